@@ -18,7 +18,7 @@ endif()
 if(ZOOKEEPER_LIB)
   add_executable(bench_zookeeper zookeeper.c ${PROJECT_SOURCE_DIR}/tests/lib/zkserver.c)
   target_include_directories(bench_zookeeper PRIVATE ${PROJECT_SOURCE_DIR}/tests/lib)
-  target_compile_definitions(bench_zookeeper PRIVATE HF_PEER="${PROJECT_SOURCE_DIR}/tests/zookeeper/Peer.java")
+  target_compile_definitions(bench_zookeeper PRIVATE HF_PEER="${PROJECT_SOURCE_DIR}/tests/stores/zookeeper/Peer.java")
   target_link_libraries(bench_zookeeper PRIVATE Holdfast::holdfast ${ZOOKEEPER_LIB} Threads::Threads)
 endif()
 

@@ -1,18 +1,23 @@
-# The tests. Each subfolder with a CMakeLists.txt of its own adds its tests by one of these two:
+# The tests. base/, core/, stores/ and cli/ mirror the source folders that they guard. The other folders are suites that
+# run on every store, and lib/ is the code that tests share.
 #
-#   hf_test(NAME <name> SOURCES <files> [INTERNAL] [LIBS <libs>] [LABELS <labels>] [TIMEOUT <seconds>] [ENV <A=B>...]
-#           [ARGS <args>] [DB mysql|postgresql])
-#       A cmocka program. It links the library and sees only the installed headers; INTERNAL: it links the library's
-#       objects and sees src/ as well. All see tests/ ("lib/..."). The program is the target test_<name>, the test is
-#       <name>, so <name> must be new in the whole tree ("unit-clock"). DB: it runs beside a database server of its own,
-#       whose URL is its first argument.
+#   hf_test(NAME <name> SOURCES <files> [INTERNAL] [LIBS <libs>] [ARGS <args>] [DB mysql|postgresql] [<options>])
+#       A cmocka program, test_<name>, and the test that runs it. DB starts a database server and passes its URL as the
+#       first argument.
 #
-#   hf_test_command(NAME <name> COMMAND <command> [LABELS <labels>] [TIMEOUT <seconds>] [ENV <A=B>...])
-#       Any command as a test: the same program once more with other arguments ("COMMAND test_api sqlite:x"), a script.
+#   hf_test_program(<target> SOURCES <files> [INTERNAL] [LIBS <libs>])
+#       The program alone. It sees the installed headers and tests/. With INTERNAL it sees src/ as well.
 #
-# Each test runs in a folder of its own below the build folder, which HF_TEST_DIR names as well; it may leave files
-# there and nowhere else. No test sees the caller's $HOLDFAST_STORE or state directory. The subfolder's name is a label
-# (ctest -L unit). Without TIMEOUT a test has 60 s; under a sanitizer each test has four times its time.
+#   hf_test_command(NAME <name> COMMAND <command> [<options>])
+#       Any command as a test.
+#
+#   <options>: [GUARDS <source folders>] [TIMEOUT <seconds>] [ENV <A=B>...]
+#
+# A test has these labels, by which `make check T=<label>` selects it: its folder ("redis/pubsub"), the folders in GUARDS,
+# and its tier. The tier is the first word of its name ("unit"). The target tests-<tier> builds the programs of a tier.
+#
+# Each test runs in its own folder below the build folder (HF_TEST_DIR), and leaves files nowhere else. No test sees the
+# caller's $HOLDFAST_STORE or state directory. The default timeout is 60 s. A sanitizer multiplies each timeout by four.
 hf_need_module(CMOCKA cmocka libcmocka-dev)
 
 set(HF_SANITIZER_ENV
@@ -21,7 +26,7 @@ set(HF_SANITIZER_ENV
     "TSAN_OPTIONS=halt_on_error=0:exitcode=66:second_deadlock_stack=1")
 
 function(hf_test_command)
-  cmake_parse_arguments(PARSE_ARGV 0 T "" "NAME;TIMEOUT" "COMMAND;LABELS;ENV")
+  cmake_parse_arguments(PARSE_ARGV 0 T "" "NAME;TIMEOUT" "COMMAND;GUARDS;ENV")
   if(NOT T_NAME OR NOT T_COMMAND OR T_UNPARSED_ARGUMENTS)
     message(FATAL_ERROR "hf_test_command: NAME or COMMAND is missing, or not known: ${T_UNPARSED_ARGUMENTS}")
   endif()
@@ -31,45 +36,63 @@ function(hf_test_command)
   if(HF_SANITIZE)
     math(EXPR T_TIMEOUT "4 * ${T_TIMEOUT}")
   endif()
-  get_filename_component(folder ${CMAKE_CURRENT_SOURCE_DIR} NAME)
+  string(REGEX MATCH "^[a-z]+" tier ${T_NAME})
+  file(RELATIVE_PATH folder ${PROJECT_SOURCE_DIR}/tests ${CMAKE_CURRENT_SOURCE_DIR})
+  string(REGEX REPLACE "^stores/" "" folder ${folder})
   set(dir ${CMAKE_CURRENT_BINARY_DIR}/run/${T_NAME})
   file(MAKE_DIRECTORY ${dir})
 
   add_test(NAME ${T_NAME} COMMAND ${T_COMMAND} WORKING_DIRECTORY ${dir})
   set_tests_properties(
     ${T_NAME} PROPERTIES
-    LABELS "${folder};${T_LABELS}"
+    LABELS "${tier};${folder};${T_GUARDS}"
     TIMEOUT ${T_TIMEOUT}
     COST ${T_TIMEOUT} # those that may last begin first, so that none is left alone in the end
     ENVIRONMENT "HF_TEST_DIR=${dir};XDG_STATE_HOME=${dir};${HF_SANITIZER_ENV};${T_ENV}"
     ENVIRONMENT_MODIFICATION "HOLDFAST_STORE=unset:;HOLDFAST_TRACE=unset:")
 endfunction()
 
+function(hf_test_program target)
+  cmake_parse_arguments(PARSE_ARGV 1 T "INTERNAL" "" "SOURCES;LIBS")
+  add_executable(${target} ${T_SOURCES})
+  target_link_libraries(${target} PRIVATE test_filter ${T_LIBS} test_support)
+  if(T_INTERNAL)
+    target_include_directories(${target} PRIVATE ${PROJECT_SOURCE_DIR}/src)
+    target_link_libraries(${target} PRIVATE holdfast_objects)
+  else()
+    target_link_libraries(${target} PRIVATE Holdfast::holdfast)
+  endif()
+endfunction()
+
 function(hf_test)
-  cmake_parse_arguments(PARSE_ARGV 0 T "INTERNAL" "NAME;TIMEOUT;DB" "SOURCES;LIBS;LABELS;ENV;ARGS")
+  cmake_parse_arguments(PARSE_ARGV 0 T "INTERNAL" "NAME;TIMEOUT;DB" "SOURCES;LIBS;GUARDS;ENV;ARGS")
   if(NOT T_NAME OR NOT T_SOURCES OR T_UNPARSED_ARGUMENTS)
     message(FATAL_ERROR "hf_test: NAME or SOURCES is missing, or not known: ${T_UNPARSED_ARGUMENTS}")
   endif()
-  add_executable(test_${T_NAME} ${T_SOURCES})
-  target_include_directories(test_${T_NAME} PRIVATE ${PROJECT_SOURCE_DIR}/tests)
+  set(internal)
   if(T_INTERNAL)
-    target_include_directories(test_${T_NAME} PRIVATE ${PROJECT_SOURCE_DIR}/src)
-    target_link_libraries(test_${T_NAME} PRIVATE holdfast_objects)
-  else()
-    target_link_libraries(test_${T_NAME} PRIVATE Holdfast::holdfast)
+    set(internal INTERNAL)
   endif()
-  target_link_libraries(test_${T_NAME} PRIVATE ${T_LIBS} PkgConfig::CMOCKA Threads::Threads)
+  hf_test_program(test_${T_NAME} SOURCES ${T_SOURCES} ${internal} LIBS ${T_LIBS})
+
+  string(REGEX MATCH "^[a-z]+" tier ${T_NAME})
+  if(NOT TARGET tests-${tier})
+    add_custom_target(tests-${tier})
+  endif()
+  add_dependencies(tests-${tier} test_${T_NAME})
+
   if(T_DB)
     set(command with_db ${T_DB} $<TARGET_FILE:test_${T_NAME}> {})
   else()
     set(command test_${T_NAME})
   endif()
-  hf_test_command(NAME ${T_NAME} COMMAND ${command} ${T_ARGS} LABELS ${T_LABELS} TIMEOUT "${T_TIMEOUT}"
-                  ENV ${T_ENV})
+  hf_test_command(NAME ${T_NAME} COMMAND ${command} ${T_ARGS} GUARDS ${T_GUARDS} TIMEOUT "${T_TIMEOUT}" ENV ${T_ENV})
 endfunction()
 
-foreach(folder lib unit timeline conformance api torture faults interop zookeeper cli examples install fuzz)
-  if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${folder}/CMakeLists.txt)
-    add_subdirectory(${folder})
-  endif()
+# The system's Python comes first: it has the system's pytest and redis packages.
+find_program(HF_PYTHON NAMES python3 PATHS /usr/bin NO_DEFAULT_PATH)
+find_program(HF_PYTHON NAMES python3 REQUIRED)
+
+foreach(folder lib conformance base core timeline stores api torture interop cli examples install fuzz)
+  add_subdirectory(${folder})
 endforeach()

@@ -1,14 +1,12 @@
 # The public interface over every store: one program, and each of its groups once for each store.
 set(groups input names basic owners leases loss callbacks waiting queues lines soak rw permits all sets loop process children
            operator)
-set(sources main.c ../lib/apitest.c ../lib/zkserver.c)
+set(sources main.c)
 foreach(group ${groups})
   list(APPEND sources ${group}.c)
 endforeach()
 
-add_executable(test_api ${sources})
-target_include_directories(test_api PRIVATE ${PROJECT_SOURCE_DIR}/tests)
-target_link_libraries(test_api PRIVATE Holdfast::holdfast PkgConfig::CMOCKA Threads::Threads)
+hf_test_program(test_api SOURCES ${sources})
 
 # The child of a process with threads may not allocate under a sanitizer (its allocator's locks stay as the fork found
 # them, where glibc's are put right), nor start threads under the thread sanitizer. These run in the plain builds.

@@ -7,8 +7,6 @@ target_include_directories(test_cli-guardian PRIVATE ${PROJECT_SOURCE_DIR}/cli)
 target_link_options(test_cli-guardian PRIVATE -Wl,--wrap=setpgid,--wrap=waitpid)
 
 if(HF_CLI)
-  find_program(HF_PYTHON NAMES python3 PATHS /usr/bin NO_DEFAULT_PATH)
-  find_program(HF_PYTHON NAMES python3 REQUIRED)
   foreach(part situations kill loss terminal look bench)
     hf_test_command(
       NAME cli-${part}

@@ -120,7 +120,7 @@ bool enter(party *p, hf_claim *claim, int64_t wait_ms, unsigned *attempts);
 void watch(party *p, hf_claim *claim);
 void unwatch(party *p, hf_claim *claim);
 
-void sleep_ms(int64_t ms);
+void sleep_ms(int64_t ms); /* of lib/apitest.c */
 
 /* ---- the tests ---- */
 

@@ -242,13 +242,3 @@ bool enter(party *p, hf_claim *claim, int64_t wait_ms, unsigned *attempts)
     release(p, claim);
     return false;
 }
-
-void sleep_ms(int64_t ms)
-{
-    int64_t until_us = hf__after_ms(hf__now_us(), ms);
-
-    while (hf__now_us() < until_us) {
-        struct timespec ts = {.tv_nsec = 2000000};
-        nanosleep(&ts, NULL);
-    }
-}

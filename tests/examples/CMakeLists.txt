@@ -34,8 +34,6 @@ endif()
 
 # --- docs/guide: its commands are run, on the embedded store and on a server ---
 if(TARGET holdfast_cli AND HF_TEST_REDIS)
-  find_program(HF_PYTHON NAMES python3 PATHS /usr/bin NO_DEFAULT_PATH)
-  find_program(HF_PYTHON NAMES python3 REQUIRED)
   hf_test_command(NAME guide TIMEOUT 120
                   COMMAND with_redis --appendonly yes --appendfsync always --
                           ${HF_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/run_guide.py $<TARGET_FILE:holdfast_cli>

@@ -5,8 +5,6 @@ target_link_libraries(interop_agent PRIVATE Holdfast::holdfast Threads::Threads)
 
 # What needs no net: keys that are laid out by hand. python3-redis is Debian's, as is pytest.
 if(HF_TEST_REDIS AND HF_CLI)
-  find_program(HF_PYTHON NAMES python3 PATHS /usr/bin NO_DEFAULT_PATH)
-  find_program(HF_PYTHON NAMES python3 REQUIRED)
   hf_test_command(
     NAME interop-layout
     COMMAND ${HF_PYTHON} -B -m pytest -q -rA -p no:cacheprovider ${CMAKE_CURRENT_SOURCE_DIR}/test_layout.py
@@ -16,7 +14,6 @@ endif()
 
 # Its benchmark, in its shortest form and with what Debian has: the table comes out whole.
 if(HF_BENCH AND HF_TEST_REDIS AND ZOOKEEPER_LIB)
-  find_program(HF_PYTHON NAMES python3 PATHS /usr/bin NO_DEFAULT_PATH)
   hf_test_command(NAME interop-peers TIMEOUT 400
                   COMMAND ${HF_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/peers_table.py
                           ${PROJECT_SOURCE_DIR}/bench/peers/run ${PROJECT_BINARY_DIR}

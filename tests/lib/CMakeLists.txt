@@ -2,19 +2,33 @@
 find_program(HF_REDIS_SERVER redis-server)
 pkg_check_modules(TEST_HIREDIS IMPORTED_TARGET GLOBAL hiredis)
 
-add_library(test_proxy STATIC proxy.c)
-target_include_directories(test_proxy PUBLIC ${PROJECT_SOURCE_DIR}/tests)
-target_link_libraries(test_proxy PUBLIC Threads::Threads)
-hf_test(NAME lib-proxy SOURCES proxy_test.c LIBS test_proxy)
+add_library(test_filter OBJECT filter.c)
+target_link_libraries(test_filter PUBLIC PkgConfig::CMOCKA)
+
+add_library(test_support STATIC apitest.c certs.c child.c dbserver.c netbox.c program.c proxy.c zkserver.c)
+target_include_directories(test_support PUBLIC ${PROJECT_SOURCE_DIR}/tests ${PROJECT_SOURCE_DIR}/include)
+target_link_libraries(test_support PUBLIC PkgConfig::CMOCKA Threads::Threads)
+hf_test(NAME lib-proxy SOURCES proxy_test.c)
+
+if(SQLITE_FOUND)
+  add_library(test_sqlite_blocker STATIC sqlite_blocker.c)
+  target_link_libraries(test_sqlite_blocker PUBLIC test_support PkgConfig::SQLITE)
+endif()
+
+# It replaces malloc(), as a sanitizer does.
+if(NOT HF_SANITIZE)
+  add_library(test_out_of_memory OBJECT EXCLUDE_FROM_ALL out_of_memory.c failing_malloc.c)
+  target_link_libraries(test_out_of_memory PUBLIC test_support)
+endif()
 
 add_library(test_skew MODULE skew.c)
 
 # The tests of the Redis store need its server beside its client library.
 if(HF_REDIS_SERVER AND TEST_HIREDIS_FOUND)
   add_library(test_redis_server STATIC redis_server.c redis_set.c redis_sentinels.c redis_cluster.c
-              ttl_watch.c program.c)
+              ttl_watch.c)
   target_include_directories(test_redis_server PUBLIC ${PROJECT_SOURCE_DIR}/tests)
-  target_link_libraries(test_redis_server PUBLIC PkgConfig::TEST_HIREDIS Threads::Threads)
+  target_link_libraries(test_redis_server PUBLIC test_support PkgConfig::TEST_HIREDIS)
   add_executable(with_redis with_redis.c)
   target_link_libraries(with_redis PRIVATE test_redis_server)
   hf_test(NAME lib-redis-server SOURCES redis_server_test.c LIBS test_redis_server)
@@ -24,7 +38,7 @@ if(HF_REDIS_SERVER AND TEST_HIREDIS_FOUND)
   if(no_networks)
     message(STATUS "Tests: no network namespaces here (or no ip): links are cut by proxies")
   else()
-    hf_test(NAME lib-netbox SOURCES netbox_test.c netbox.c LIBS test_redis_server)
+    hf_test(NAME lib-netbox SOURCES netbox_test.c LIBS test_redis_server)
   endif()
   if(HF_SANITIZE) # a sanitizer's library would have to come first
     hf_test(NAME lib-redis-sets SOURCES redis_sets_test.c LIBS test_redis_server TIMEOUT 120)
@@ -45,8 +59,8 @@ endif()
 
 # A database server of a test's own, as a program in front of any command.
 if(MARIADB_FOUND OR POSTGRES_FOUND)
-  add_executable(with_db with_db.c dbserver.c)
-  target_include_directories(with_db PRIVATE ${PROJECT_SOURCE_DIR}/tests)
+  add_executable(with_db with_db.c)
+  target_link_libraries(with_db PRIVATE test_support)
   hf_test_command(NAME lib-db-tells-why-it-does-not-start COMMAND sh -c
                   "HF_MYSQLD=/nowhere/mysqld \"$1\" mysql true 2>&1 | grep 'mysqld.*No such file'" sh $<TARGET_FILE:with_db>)
 endif()

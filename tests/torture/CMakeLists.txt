@@ -3,9 +3,9 @@
 hf_test(NAME torture-checker SOURCES checker_test.c checker.c record.c)
 
 add_executable(torture torture.c frame.c schedule.c nemesis.c crew.c after.c report.c worker.c rounds.c hold.c names.c
-               guarded.c record.c checker.c beds.c ../lib/apitest.c)
+               guarded.c record.c checker.c beds.c)
 target_include_directories(torture PRIVATE ${PROJECT_SOURCE_DIR}/tests ${CMAKE_CURRENT_BINARY_DIR})
-target_link_libraries(torture PRIVATE Holdfast::holdfast PkgConfig::CMOCKA Threads::Threads)
+target_link_libraries(torture PRIVATE test_support Holdfast::holdfast)
 
 # A bed, "redis", is `const bed bed_redis` in one of its sources (bed.h). A name with a hyphen is one with an underscore
 # there. Sources and libraries that several need may be named again.
@@ -22,20 +22,20 @@ torture_bed(NAME memory SOURCES bed_memory.c)
 pkg_check_modules(SQLITE3 REQUIRED IMPORTED_TARGET sqlite3)
 torture_bed(NAME sqlite SOURCES bed_sqlite.c LIBS PkgConfig::SQLITE3)
 if(HF_TEST_REDIS)
-  set(SERVERS_LIBS test_redis_server test_proxy)
+  set(SERVERS_LIBS test_redis_server)
   torture_bed(NAME redis SOURCES bed_redis.c bed_link.c LIBS ${SERVERS_LIBS})
   torture_bed(NAME redis-sentinel SOURCES bed_sentinel.c LIBS ${SERVERS_LIBS})
   torture_bed(NAME redis-cluster SOURCES bed_cluster.c LIBS ${SERVERS_LIBS})
-  torture_bed(NAME redlock SOURCES bed_redlock.c redlock_links.c redlock_look.c ../lib/netbox.c LIBS ${SERVERS_LIBS})
+  torture_bed(NAME redlock SOURCES bed_redlock.c redlock_links.c redlock_look.c LIBS ${SERVERS_LIBS})
 endif()
 if(ZOOKEEPER_LIB)
-  torture_bed(NAME zookeeper SOURCES bed_zookeeper.c zookeeper_ways.c ../lib/zkserver.c ../lib/zkraw.c
-              LIBS test_proxy ${ZOOKEEPER_LIB})
+  torture_bed(NAME zookeeper SOURCES bed_zookeeper.c zookeeper_ways.c ../lib/zkraw.c
+              LIBS ${ZOOKEEPER_LIB})
 endif()
 
 foreach(db mysql postgresql)
   if((db STREQUAL mysql AND MARIADB_FOUND) OR (db STREQUAL postgresql AND POSTGRES_FOUND))
-    torture_bed(NAME ${db} SOURCES bed_db.c bed_link.c ../lib/dbserver.c LIBS test_proxy)
+    torture_bed(NAME ${db} SOURCES bed_db.c bed_link.c)
   endif()
 endforeach()
 

@@ -1,0 +1,21 @@
+/* SPDX-License-Identifier: MIT */
+/* The contract, on MySQL or MariaDB: the server is at the URL of the first argument. */
+#include <stdio.h>
+
+#include "conformance/suite.h"
+#include "internals.h"
+
+extern const hf_store_ops hf__mysql_ops;
+
+int main(int argc, char **argv)
+{
+    suite_spec spec = {"mysql", &hf__mysql_ops, argc > 1 ? argv[1] : ""};
+
+    if (argc < 2) {
+        fprintf(stderr, "usage: test_conformance-mysql URL [TESTS]\n");
+        return 2;
+    }
+    if (argc > 2)
+        cmocka_set_test_filter(argv[2]);
+    return db_inside_run(spec.ops, spec.url) + suite_run(&spec);
+}

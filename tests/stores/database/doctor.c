@@ -1,0 +1,134 @@
+/* SPDX-License-Identifier: MIT */
+/* Servers and tables on which locks would not hold, or not be taken: what doctor says, and what is refused. */
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/wait.h>
+
+#include "fixture.h"
+
+static void must_say(const char *url, const char *topic, const char *word)
+{
+    hf_client  *client = db_open(url);
+    const char *text = db_doctor(client, topic);
+
+    if (strstr(text, word) == NULL)
+        fail_msg("about %s: '%s' does not say '%s'", topic, text, word);
+    must_close(client);
+}
+
+/* ---- PostgreSQL ------------------------------------------------------------------------------------------------- */
+
+/* Each of two roles finds tables of its own: a name that one holds is free for the other. */
+static void roles_with_schemas_of_their_own_are_told(void **state)
+{
+    static const char pin[] = "?options=-csearch_path%3Dalice";
+    hf_client        *alice, *bob;
+    hf_lock          *held, *other;
+
+    (void)state;
+    db_do("CREATE ROLE alice LOGIN SUPERUSER; CREATE SCHEMA alice; CREATE ROLE bob LOGIN SUPERUSER");
+    must_close(db_open(db_url("alice", "postgres", pin))); /* makes the tables there */
+    must_say(db_url("alice", "postgres", ""), "tables", "options=-csearch_path%3Dalice");
+    must_say(db_url("bob", "postgres", ""), "tables", "in the schema public");
+    alice = db_open(db_url("alice", "postgres", ""));
+    bob = db_open(db_url("bob", "postgres", pin));
+    assert_non_null(strstr(hf_client_url(alice), pin));
+    held = must_mutex(alice, "both", NULL);
+    other = must_mutex(bob, "both", NULL);
+    must_acquire(held, HF_NOWAIT);
+    assert_status(HF_BUSY, hf_acquire(other, HF_NOWAIT, NULL, NULL));
+    must_release(held);
+    hf_free(held);
+    hf_free(other);
+    must_close(alice);
+    must_close(bob);
+}
+
+/* ---- MySQL ------------------------------------------------------------------------------------------------------ */
+
+/* "Job" would be held with "job". */
+static void a_name_column_that_folds_case_is_refused(void **state)
+{
+    hf_client *client;
+    hf_error   err;
+
+    (void)state;
+    db_do("CREATE DATABASE folds");
+    must_close(db_open(db_url("app", "folds", "")));
+    db_do("ALTER TABLE folds.holdfast_claim MODIFY name VARCHAR(255) CHARACTER SET utf8mb4 NOT NULL");
+    assert_status_err(HF_EREFUSED, hf_open(&client, db_url("app", "folds", ""), NULL, &err), &err);
+    assert_non_null(strstr(err.text, "byte by byte"));
+    db_do("ALTER TABLE folds.holdfast_claim MODIFY name VARBINARY(1024) NOT NULL");
+    db_must_work(db_url("app", "folds", ""), "folds");
+}
+
+static void a_database_that_is_dumped_is_told(void **state)
+{
+    (void)state;
+    db_do("CREATE DATABASE shop");
+    must_say(db_url("app", "shop", ""), "tables", "a database of their own");
+    db_do("CREATE TABLE shop.orders (id INT PRIMARY KEY)");
+    must_say(db_url("app", "shop", ""), "tables", "--single-transaction");
+}
+
+static void start_with(const char *const *more)
+{
+    const char *const *before = dbserver_more;
+
+    if (dbserver_sql(&server, "SHUTDOWN", NULL, 0)) /* without recovery it starts read-only too */
+        waitpid(server.pid, NULL, 0);
+    server.pid = 0;
+    dbserver_more = more != NULL ? more : before;
+    assert_true(dbserver_again(&server));
+    dbserver_more = before;
+}
+
+/* It reads like any other. A client looks for the one that takes writes, again and again. */
+static void a_reader_of_a_cluster_is_told(void **state)
+{
+    static const char *const reader[] = {"--innodb-read-only=ON", NULL};
+    hf_client               *client;
+    hf_lock                 *lock;
+    hf_error                 err;
+
+    (void)state;
+    must_close(db_open(db_url("app", "locks", "")));
+    start_with(reader);
+    must_say(db_url("app", "locks", ""), "writes", "innodb_read_only=ON");
+    client = db_open(db_url("app", "locks", ""));
+    lock = must_mutex(client, "reader", NULL);
+    assert_status_err(HF_EUNREACHABLE, hf_acquire(lock, HF_NOWAIT, NULL, &err), &err);
+    assert_non_null(strstr(err.text, "a server that takes writes"));
+    start_with(NULL);
+    must_acquire(lock, 5000);
+    must_release(lock);
+    hf_free(lock);
+    must_close(client);
+}
+
+static void a_binary_log_that_is_not_synced_is_told(void **state)
+{
+    static const char *const log[] = {"--log-bin=log", "--sync-binlog=0", NULL};
+
+    (void)state;
+    start_with(log);
+    must_say(db_url("app", "locks", ""), "durability", "sync_binlog=0: a crash");
+    db_do("SET GLOBAL sync_binlog=1");
+    must_say(db_url("app", "locks", ""), "durability", "sync_binlog=1");
+    start_with(NULL);
+}
+
+int db_doctor_group(void)
+{
+    const struct CMUnitTest postgres[] = {cmocka_unit_test(roles_with_schemas_of_their_own_are_told)};
+    const struct CMUnitTest mysql[] = {
+        cmocka_unit_test(a_name_column_that_folds_case_is_refused),
+        cmocka_unit_test(a_database_that_is_dumped_is_told),
+        cmocka_unit_test(a_reader_of_a_cluster_is_told),
+        cmocka_unit_test(a_binary_log_that_is_not_synced_is_told),
+    };
+
+    return server.postgres ? cmocka_run_group_tests_name("doctor", postgres, NULL, NULL)
+                           : cmocka_run_group_tests_name("doctor", mysql, NULL, NULL);
+}

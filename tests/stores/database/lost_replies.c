@@ -1,0 +1,370 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * Answers of a database that come late or never, and news that must come all the same: a claim that nobody knows of, a
+ * waiter that nobody tells, a request that is longer than its deadline. A proxy stands between one client and the
+ * server; the others reach it directly.
+ */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "fixture.h"
+#include "lib/proxy.h"
+
+static proxy *between;
+
+static int bed_begin(void **state)
+{
+    char to[32];
+
+    (void)state;
+    snprintf(to, sizeof to, "127.0.0.1:%d", server.port);
+    between = proxy_start(to);
+    return 0;
+}
+
+static int bed_end(void **state)
+{
+    (void)state;
+    proxy_end(between);
+    return 0;
+}
+
+static const char *direct_url(void)
+{
+    return db_url("app", server.postgres ? "postgres" : "locks", "");
+}
+
+static hf_client *open_between(int64_t server_timeout_ms, int64_t watchdog_ms)
+{
+    hf_client_options options = HF_CLIENT_OPTIONS_INIT;
+    char              url[128];
+    hf_client        *client;
+    hf_error          err;
+
+    snprintf(url, sizeof url,
+             server.postgres ? "postgresql://app@127.0.0.1:%d/postgres?sslmode=disable"
+                             : "mysql://app@127.0.0.1:%d/locks",
+             proxy_port(between));
+    options.server_timeout_ms = server_timeout_ms;
+    options.watchdog_ms = watchdog_ms;
+    assert_status_err(HF_OK, hf_open(&client, url, &options, &err), &err);
+    return client;
+}
+
+/* What tells an attempt from all else on its way to the server. */
+static const char *attempt_text(void)
+{
+    return server.postgres ? "_join(" : "INSERT INTO holdfast_claim";
+}
+
+/* The client's connection ends while the attempt is on its way, and it asks again by another. The first one arrives
+ * after the claim was released: nobody would own what it takes. */
+static void an_attempt_that_was_repeated_arrives_after_the_release(void **state)
+{
+    hf_client *client = open_between(5000, 0), *other = db_open(direct_url());
+    hf_lock   *lock = must_mutex(client, "late", NULL), *warm = must_mutex(client, "early", NULL);
+    acquirer   a;
+    int        held;
+
+    (void)state;
+    must_acquire(warm, 5000); /* the session knows its statements by now */
+    must_release(warm);
+    hf_free(warm);
+    for (int i = 0; i < 2; i++) { /* both ways to take a name */
+        held =
+            proxy_add(between, &(proxy_rule){.way = PROXY_UP, .what = PROXY_HOLD, .match = attempt_text(), .times = 1});
+        acquirer_start(&a, lock, 4000, 0);
+        assert_true(proxy_await(between, held, 1, 4000));
+        proxy_drop_clients(between, PROXY_RST);
+        acquirer_join(&a);
+        assert_status_err(HF_OK, a.status, &a.err);
+        assert_status(HF_OK, a.released);
+        must_hold(other, "late", 0, 0);
+        proxy_let_go(between);
+        sleep_ms(300);
+        must_hold(other, "late", 0, 0);
+        proxy_clear(between);
+        must_acquire(lock, 5000);
+        must_release(lock);
+    }
+    hf_free(lock);
+    must_close(client);
+    must_close(other);
+}
+
+/* The release was carried out, its answer is lost, and its row is not found when it is asked again. */
+static void a_release_whose_answer_was_lost_tells_the_waiter(void **state)
+{
+    hf_client *client = open_between(5000, 0), *other = db_open(direct_url());
+    hf_lock   *lock = must_mutex(client, "told", NULL), *waiting = must_mutex(other, "told", NULL);
+    acquirer   w;
+    int64_t    released_us;
+
+    (void)state;
+    must_acquire(lock, 5000);
+    acquirer_start(&w, waiting, 30000, 0);
+    must_come_to(other, "told", 1, 1);
+    sleep_ms(1000); /* by now it listens */
+    proxy_add(between, &(proxy_rule){.way = PROXY_DOWN, .what = PROXY_CUT, .times = 1, .end = PROXY_RST});
+    released_us = now_us();
+    must_release(lock);
+    acquirer_join(&w);
+    assert_status_err(HF_OK, w.status, &w.err);
+    assert_true(w.entered_us - released_us < 4000000);
+    proxy_clear(between);
+    hf_free(lock);
+    hf_free(waiting);
+    must_close(client);
+    must_close(other);
+}
+
+/* Whoever stands behind a claim whose own answer never came, in the same client, is told when it is taken back. */
+static void a_claim_that_its_client_never_heard_of_makes_way(void **state)
+{
+    hf_client *client = open_between(2500, 0), *other = db_open(direct_url());
+    hf_lock   *first = must_mutex(client, "unheard", HF_OPTIONS(.owner = HF_OWNER_HANDLE));
+    hf_lock   *second = must_mutex(client, "unheard", HF_OPTIONS(.owner = HF_OWNER_HANDLE));
+    acquirer   a, b;
+    int        rule;
+
+    (void)state;
+    must_acquire(first, 5000);
+    must_release(first);
+    sleep_ms(200); /* what its answer has more is not what is swallowed */
+    rule = proxy_add(between, &(proxy_rule){.way = PROXY_DOWN, .what = PROXY_SWALLOW});
+    acquirer_start(&a, first, HF_NOWAIT, 0);
+    assert_true(proxy_await(between, rule, 1, 4000));
+    must_come_to(other, "unheard", 1, 0);
+    sleep_ms(200); /* an answer may come in pieces */
+    proxy_clear(between);
+    acquirer_start(&b, second, 30000, 0);
+    acquirer_join(&a);
+    acquirer_join(&b);
+    assert_status_err(HF_OK, b.status, &b.err);
+    assert_true(a.status != HF_OK);
+    assert_true(b.entered_us - a.entered_us < 4000000);
+    hf_free(first);
+    hf_free(second);
+    must_close(client);
+    must_close(other);
+}
+
+/* All of a crowd of readers come in when the writer leaves, however many they are. */
+static void a_crowd_of_readers_comes_in_at_once(void **state)
+{
+    enum { CROWD = 60 };
+    static acquirer readers[CROWD];
+    hf_client      *client = db_open(direct_url());
+    hf_lock        *writer = must_writer(client, "crowd", NULL), *handles[CROWD];
+    int64_t         released_us, last_us = 0;
+
+    (void)state;
+    must_acquire(writer, 5000);
+    for (int i = 0; i < CROWD; i++) {
+        handles[i] = must_reader(client, "crowd", NULL);
+        acquirer_start(&readers[i], handles[i], 30000, -1);
+    }
+    must_come_to(client, "crowd", 1, CROWD);
+    sleep_ms(1500); /* by now it listens, and has told all of it */
+    released_us = now_us();
+    must_release(writer);
+    for (int i = 0; i < CROWD; i++) {
+        acquirer_join(&readers[i]);
+        assert_status_err(HF_OK, readers[i].status, &readers[i].err);
+        last_us = readers[i].entered_us > last_us ? readers[i].entered_us : last_us;
+        hf_free(handles[i]);
+    }
+    assert_true(last_us - released_us < 5000000);
+    hf_free(writer);
+    must_close(client);
+}
+
+static void take_time(hf_lock *lock, int status, const hf_grant *grant, const hf_error *err, void *arg)
+{
+    (void)lock;
+    (void)status;
+    (void)grant;
+    (void)err;
+    *(int64_t *)arg = now_us();
+}
+
+/* A renewal is over at its deadline also where those who would send it wait for answers themselves. */
+static void a_renewal_behind_long_requests_ends_in_time(void **state)
+{
+    enum { BUSY = 3 };
+    hf_client  *client;
+    hf_lock    *held, *locks[BUSY];
+    int64_t     done_us[BUSY] = {0};
+    hf_snapshot stats = {.size = sizeof stats};
+    char        name[16];
+
+    (void)state;
+    client = open_between(8000, 1500);
+    held = must_mutex(client, "renewed", NULL);
+    must_acquire(held, 5000);
+    proxy_add(between, &(proxy_rule){.way = PROXY_UP, .what = PROXY_SWALLOW});
+    for (int i = 0; i < BUSY; i++) {
+        snprintf(name, sizeof name, "long/%d", i);
+        locks[i] = must_mutex(client, name, NULL);
+        assert_status(HF_OK, hf_acquire_start(locks[i], HF_NOWAIT, take_time, &done_us[i]));
+    }
+    sleep_ms(2500);
+    assert_status(HF_OK, hf_stats(client, &stats));
+    proxy_clear(between);
+    proxy_drop(between, PROXY_RST);
+    assert_int_equal(stats.renewals, 1);
+    assert_int_equal(stats.server_errors, 1);
+    assert_status(HF_LOST, hf_release(held, NULL));
+    for (int i = 0; i < BUSY; i++)
+        for (; done_us[i] == 0; sleep_ms(10))
+            hf_dispatch(client);
+    for (int i = 0; i < BUSY; i++)
+        hf_free(locks[i]);
+    hf_free(held);
+    must_close(client);
+}
+
+/* A crowd of attempts that an event loop has begun does not make renewals late. */
+static void renewals_go_before_a_crowd_of_attempts(void **state)
+{
+    enum { CROWD = 240, DELAY_MS = 25 };
+    static hf_lock *locks[CROWD];
+    static int64_t  done_us[CROWD];
+    hf_client      *client = open_between(20000, 2000);
+    hf_lock        *held = must_mutex(client, "held", NULL);
+    char            name[32];
+
+    (void)state;
+    must_acquire(held, 5000);
+    proxy_add(between, &(proxy_rule){.way = PROXY_UP, .what = PROXY_DELAY, .delay_ms = DELAY_MS});
+    for (int i = 0; i < CROWD; i++) {
+        snprintf(name, sizeof name, "busy/%d", i);
+        locks[i] = must_mutex(client, name, HF_OPTIONS(.lease_ms = 60000));
+        assert_status(HF_OK, hf_acquire_start(locks[i], 60000, take_time, &done_us[i]));
+    }
+    for (int count = 0; count < CROWD; sleep_ms(1)) {
+        int done = hf_dispatch(client);
+        assert_true(done >= 0);
+        count += done;
+    }
+    proxy_clear(between);
+    must_release(held);
+    hf_free(held);
+    for (int i = 0; i < CROWD; i++)
+        hf_free(locks[i]);
+    must_close(client);
+}
+
+/* An attempt whose answer was lost, and that was answered the second time. */
+static void acquire_at_the_second_try(hf_lock *lock)
+{
+    int rule = proxy_add(between, &(proxy_rule){.way = PROXY_DOWN, .what = PROXY_SWALLOW, .times = 1});
+
+    must_acquire(lock, 5000);
+    assert_int_equal(proxy_hits(between, rule), 1);
+    proxy_clear(between);
+}
+
+/* A release keeps what it is to keep, also of a claim whose first attempt may still arrive. */
+static void what_is_kept_stays_after_a_lost_answer(void **state)
+{
+    hf_client *client = open_between(700, 0), *other = db_open(direct_url());
+    hf_lock   *writer = must_writer(client, "kept/rw", NULL), *reader = must_reader(client, "kept/rw", NULL);
+    hf_lock   *mutex = must_mutex(client, "kept/mutex", HF_OPTIONS(.min_hold_ms = 5000));
+    hf_lock   *writer2 = must_writer(other, "kept/rw", NULL), *mutex2 = must_mutex(other, "kept/mutex", NULL);
+
+    (void)state;
+    acquire_at_the_second_try(writer);
+    must_acquire(reader, 5000);
+    must_release(writer);
+    must_hold(other, "kept/rw", 1, 0);
+    assert_status(HF_BUSY, hf_acquire(writer2, HF_NOWAIT, NULL, NULL));
+    must_release(reader);
+    must_hold(other, "kept/rw", 0, 0);
+    acquire_at_the_second_try(mutex);
+    must_release(mutex);
+    assert_status(HF_BUSY, hf_acquire(mutex2, HF_NOWAIT, NULL, NULL));
+    hf_lock *const all[] = {writer, reader, mutex, writer2, mutex2};
+    for (size_t i = 0; i < sizeof all / sizeof all[0]; i++)
+        hf_free(all[i]);
+    must_close(client);
+    must_close(other);
+}
+
+static bool count_entry(const hf_entry *entry, void *arg)
+{
+    (void)entry;
+    ++*(int *)arg;
+    return true;
+}
+
+/* An answer that stops in the middle of its rows ends the request in time, and leaves nothing behind. */
+static void an_answer_that_stops_half_way(void **state)
+{
+    enum { HELD = 60 };
+    hf_client *client = open_between(700, 60000), *other = db_open(direct_url());
+    hf_lock   *locks[HELD];
+    char       name[HF_NAME_MAX + 1];
+    int        count = 0, rule;
+
+    (void)state;
+    memset(name, 'x', sizeof name);
+    for (int i = 0; i < HELD; i++) {
+        snprintf(name + HF_NAME_MAX - 8, 9, "%08d", i);
+        locks[i] = must_mutex(other, name, NULL);
+        must_acquire(locks[i], 5000);
+    }
+    assert_status(HF_OK, hf_list(client, NULL, count_entry, &count, NULL)); /* it has its session by now */
+    count = 0;
+    rule = proxy_add(between, &(proxy_rule){.way = PROXY_DOWN, .what = PROXY_SWALLOW, .skip = 1});
+    assert_status(HF_EUNREACHABLE, hf_list(client, NULL, count_entry, &count, NULL));
+    assert_true(proxy_hits(between, rule) > 0);
+    assert_int_equal(count, 0);
+    proxy_clear(between);
+    assert_status(HF_OK, hf_list(client, NULL, count_entry, &count, NULL));
+    assert_true(count >= HELD);
+    for (int i = 0; i < HELD; i++)
+        hf_free(locks[i]);
+    must_close(client);
+    must_close(other);
+}
+
+/* Servers that are many have errors of their own by which a transaction is rolled back: the same again, no refusal. */
+static void a_transaction_that_was_rolled_back_is_tried_again(void **state)
+{
+    hf_client *client = db_open(direct_url());
+    hf_lock   *lock = must_mutex(client, "again", NULL);
+
+    (void)state;
+    db_do(server.postgres
+              ? "CREATE SEQUENCE once; CREATE FUNCTION roll_back() RETURNS trigger LANGUAGE plpgsql AS $$BEGIN"
+                " IF nextval('once')=1 THEN RAISE EXCEPTION 'the cluster says no' USING ERRCODE='40003'; END IF;"
+                " RETURN NEW; END$$; CREATE TRIGGER roll_back BEFORE INSERT ON holdfast_claim FOR EACH ROW"
+                " EXECUTE FUNCTION roll_back()"
+              : "DELIMITER //\nCREATE TRIGGER locks.roll_back BEFORE INSERT ON locks.holdfast_claim FOR EACH ROW"
+                " IF @once IS NULL THEN SET @once=1; SIGNAL SQLSTATE '40000'"
+                " SET MYSQL_ERRNO=3101, MESSAGE_TEXT='the cluster says no'; END IF//\n");
+    must_acquire(lock, 5000);
+    must_release(lock);
+    db_do(server.postgres ? "DROP TRIGGER roll_back ON holdfast_claim" : "DROP TRIGGER locks.roll_back");
+    hf_free(lock);
+    must_close(client);
+}
+
+int db_answers_group(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(an_attempt_that_was_repeated_arrives_after_the_release),
+        cmocka_unit_test(a_release_whose_answer_was_lost_tells_the_waiter),
+        cmocka_unit_test(a_claim_that_its_client_never_heard_of_makes_way),
+        cmocka_unit_test(a_crowd_of_readers_comes_in_at_once),
+        cmocka_unit_test(a_renewal_behind_long_requests_ends_in_time),
+        cmocka_unit_test(renewals_go_before_a_crowd_of_attempts),
+        cmocka_unit_test(what_is_kept_stays_after_a_lost_answer),
+        cmocka_unit_test(an_answer_that_stops_half_way),
+        cmocka_unit_test(a_transaction_that_was_rolled_back_is_tried_again),
+    };
+
+    return cmocka_run_group_tests_name("answers", tests, bed_begin, bed_end);
+}

@@ -1,0 +1,327 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * Where sessions are not what they seem: a pooler in front of PostgreSQL that gives each transaction another session,
+ * and a cluster of MariaDB, in which a named lock is its node's own. Locks work there, waiters ask, and doctor says so.
+ */
+#include <grp.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/prctl.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "fixture.h"
+
+/* ---- PgBouncer -------------------------------------------------------------------------------------------------- */
+
+static int pooler_port;
+
+static void pooler_write(const char *name, const char *text)
+{
+    FILE *file = fopen(name, "we");
+
+    assert_non_null(file);
+    fputs(text, file);
+    assert_int_equal(fclose(file), 0);
+}
+
+static _Noreturn void pooler_run(pid_t parent)
+{
+    uid_t user;
+    gid_t group;
+
+    if (freopen("pooler.log", "w", stderr) == NULL)
+        _exit(126);
+    if (geteuid() == 0 && dbserver_owner(&server, &user, &group) &&
+        (setgroups(0, NULL) != 0 || setgid(group) != 0 || setuid(user) != 0)) /* it does not run as root */
+        _exit(126);
+    prctl(PR_SET_PDEATHSIG, SIGKILL);
+    if (getppid() != parent)
+        _exit(126);
+    execl("/usr/sbin/pgbouncer", "pgbouncer", "-q", "pooler.ini", (char *)NULL);
+    execlp("pgbouncer", "pgbouncer", "-q", "pooler.ini", (char *)NULL);
+    _exit(127);
+}
+
+/* Few sessions for many clients, so that each meets all of them. */
+static pid_t pooler_start(int sessions)
+{
+    char  text[1024];
+    pid_t parent = getpid(), pid;
+
+    pooler_port = dbserver_free_port();
+    snprintf(text, sizeof text,
+             "[databases]\npostgres = host=127.0.0.1 port=%d dbname=postgres\n[pgbouncer]\nlisten_addr=127.0.0.1\n"
+             "listen_port=%d\nunix_socket_dir=\nauth_type=trust\nauth_file=pooler.users\npool_mode=transaction\n"
+             "default_pool_size=%d\n",
+             server.port, pooler_port, sessions);
+    pooler_write("pooler.ini", text);
+    pooler_write("pooler.users", "\"app\" \"\"\n");
+    pid = fork();
+    if (pid == 0)
+        pooler_run(parent);
+    return pid;
+}
+
+static const char *pooler_url(const char *more)
+{
+    static char url[256];
+
+    snprintf(url, sizeof url, "postgresql://app@127.0.0.1:%d/postgres%s", pooler_port, more);
+    return url;
+}
+
+#define THREADS 6
+
+typedef struct visitor {
+    hf_client *client;
+    int64_t    count, failed;
+    pthread_t  thread;
+} visitor;
+
+static _Atomic int64_t inside; /* by whoever holds the lock */
+
+static void *visit(void *arg)
+{
+    visitor *v = arg;
+    hf_lock *lock;
+
+    if (hf_mutex(&lock, v->client, "pooled", NULL, NULL) != HF_OK)
+        return thread_error("no handle");
+    for (int i = 0; i < 8; i++) {
+        v->failed += hf_acquire(lock, 30000, NULL, NULL) != HF_OK;
+        v->failed += ++inside != 1;
+        sleep_ms(2);
+        inside--;
+        v->failed += hf_release(lock, NULL) != HF_OK;
+        v->count++;
+    }
+    hf_free(lock);
+    return NULL;
+}
+
+/* Once it is there. */
+static hf_client *pooler_open(void)
+{
+    hf_client *client = NULL;
+    hf_error   err;
+    int        status = HF_EUNREACHABLE;
+
+    for (int i = 0; i < 100 && status == HF_EUNREACHABLE; i++, sleep_ms(50))
+        status = hf_open(&client, pooler_url(""), NULL, &err);
+    assert_status_err(HF_OK, status, &err);
+    return client;
+}
+
+static void pooler_end(pid_t pid)
+{
+    kill(pid, SIGKILL);
+    waitpid(pid, NULL, 0);
+}
+
+static void through_a_pooler_of_transactions(void **state)
+{
+    pid_t      pid = pooler_start(4);
+    hf_client *client = pooler_open(), *clients[2];
+    visitor    visitors[THREADS];
+
+    (void)state;
+    assert_non_null(strstr(db_doctor(client, "waiting"), "by asking: notifications do not arrive here"));
+    must_close(client);
+    clients[0] = db_open(pooler_url(""));
+    clients[1] = db_open(pooler_url("?news=no"));
+    for (int i = 0; i < THREADS; i++) {
+        visitors[i] = (visitor){.client = clients[i % 2]};
+        assert_int_equal(pthread_create(&visitors[i].thread, NULL, visit, &visitors[i]), 0);
+    }
+    for (int i = 0; i < THREADS; i++) {
+        void *error;
+        pthread_join(visitors[i].thread, &error);
+        assert_null(error);
+        assert_int_equal(visitors[i].failed, 0);
+        assert_int_equal(visitors[i].count, 8);
+    }
+    must_hold(clients[0], "pooled", 0, 0);
+    must_close(clients[0]);
+    must_close(clients[1]);
+    pooler_end(pid);
+}
+
+/* What another program meets in the one session that there is. */
+static void session_picture(char *text, size_t size)
+{
+    dbserver pooler = server;
+
+    pooler.port = pooler_port;
+    assert_true(dbserver_sql(&pooler,
+                             "SELECT concat_ws(' ',(SELECT count(*) FROM pg_prepared_statements WHERE name='theirs'),"
+                             "(SELECT count(*) FROM pg_prepared_statements),(SELECT count(*) FROM"
+                             " pg_listening_channels()),(SELECT string_agg(name||'='||setting,',' ORDER BY name) FROM"
+                             " pg_settings WHERE source='session' AND name NOT IN ('application_name')))",
+                             text, size));
+}
+
+/* Another program's transaction was ended by a time-out of ours, which had stayed in the pooler's session. */
+static void a_pooler_gets_its_session_back_as_it_was(void **state)
+{
+    pid_t      pid = pooler_start(1);
+    hf_client *client = pooler_open();
+    dbserver   pooler = server;
+    char       before[4000], after[4000];
+
+    (void)state;
+    must_close(client);
+    pooler.port = pooler_port;
+    assert_true(dbserver_sql(&pooler, "PREPARE theirs AS SELECT 1", NULL, 0));
+    session_picture(before, sizeof before);
+    db_must_work(pooler_url(""), "pooled");
+    client = pooler_open();
+    assert_non_null(strstr(db_doctor(client, "waiting"), "by asking"));
+    must_close(client);
+    session_picture(after, sizeof after);
+    assert_string_equal(before, after);
+    assert_int_equal(strncmp(after, "1 1 0", 5), 0);
+    assert_null(strstr(after, "timeout"));
+    pooler_end(pid);
+}
+
+/* The server comes back, as a standby or not. */
+static void come_back(bool standby)
+{
+    char path[PATH_MAX + 32];
+
+    snprintf(path, sizeof path, "%s/data/standby.signal", server.folder);
+    dbserver_kill(&server);
+    if (standby)
+        pooler_write(path, "");
+    else
+        assert_int_equal(unlink(path), 0);
+    assert_true(dbserver_again(&server));
+}
+
+/* After a switch of servers a pooler may lead to the old one for a while. That is no refusal. */
+static void a_standby_behind_a_pooler_is_waited_out(void **state)
+{
+    pid_t      pid = pooler_start(4);
+    hf_client *client = pooler_open();
+    hf_lock   *lock = must_mutex(client, "standby", NULL);
+    hf_error   err;
+
+    (void)state;
+    must_acquire(lock, 5000);
+    must_release(lock);
+    come_back(true);
+    assert_status_err(HF_EUNREACHABLE, hf_acquire(lock, 3000, NULL, &err), &err);
+    assert_non_null(strstr(err.text, "takes writes"));
+    come_back(false);
+    must_acquire(lock, 30000);
+    must_release(lock);
+    hf_free(lock);
+    must_close(client);
+    pooler_end(pid);
+}
+
+/* ---- Notifications ---------------------------------------------------------------------------------------------- */
+
+/* From version 17 on the queue of notifications can be made small. False: not here. */
+static bool start_with_small_queue(void)
+{
+    static const char *const more[] = {"-c", "max_notify_queue_pages=64", NULL};
+    char                     version[64] = "";
+
+    if (!dbserver_sql(&server, "SHOW server_version_num", version, sizeof version) || atoi(version) < 170000)
+        return false;
+    dbserver_kill(&server);
+    dbserver_more = more;
+    return dbserver_again(&server);
+}
+
+/* A session that listens and stays in a transaction keeps the queue of all from being emptied. The release did its
+ * part; the waiter asks by itself. */
+static void a_full_queue_of_notifications_refuses_no_release(void **state)
+{
+    enum { WAITERS = 3 };
+    hf_client *client, *others[WAITERS];
+    hf_lock   *holder, *waiters[WAITERS];
+    acquirer   w[WAITERS];
+    pid_t      listener;
+
+    (void)state;
+    if (!start_with_small_queue()) {
+        print_message("needs PostgreSQL 17\n");
+        return;
+    }
+    client = db_open(db_url("app", "postgres", "?news=no"));
+    holder = must_mutex(client, "full", NULL);
+    must_acquire(holder, 5000);
+    for (int i = 0; i < WAITERS; i++) {
+        others[i] = db_open(db_url("app", "postgres", "?news=no"));
+        waiters[i] = must_mutex(others[i], "full", NULL);
+        acquirer_start(&w[i], waiters[i], 60000, 0);
+    }
+    must_come_to(client, "full", 1, WAITERS);
+    listener = dbserver_sql_start(&server, "LISTEN x; COMMIT; BEGIN; SELECT pg_sleep(60)");
+    sleep_ms(1000);
+    for (int i = 0; i < 200; i++)
+        if (!dbserver_sql(&server, "SELECT pg_notify('x',repeat('x',7900))", NULL, 0))
+            break;
+    assert_false(dbserver_sql(&server, "SELECT pg_notify('x',repeat('y',7900))", NULL, 0)); /* the control */
+    must_release(holder);
+    for (int i = 0; i < WAITERS; i++) {
+        acquirer_join(&w[i]);
+        assert_status_err(HF_OK, w[i].status, &w[i].err);
+        assert_status(HF_OK, w[i].released);
+        hf_free(waiters[i]);
+        must_close(others[i]);
+    }
+    kill(listener, SIGKILL);
+    waitpid(listener, NULL, 0);
+    hf_free(holder);
+    must_close(client);
+}
+
+/* ---- Galera ----------------------------------------------------------------------------------------------------- */
+
+/* A cluster of one node. The server begins anew. */
+static void a_galera_node(void **state)
+{
+    static char       options[80];
+    const char *const more[] = {"--wsrep-on=ON",
+                                "--wsrep-provider=/usr/lib/galera/libgalera_smm.so",
+                                "--wsrep-cluster-address=gcomm://",
+                                "--wsrep-new-cluster",
+                                "--wsrep-node-address=127.0.0.1",
+                                "--binlog-format=ROW",
+                                "--innodb-autoinc-lock-mode=2",
+                                options,
+                                NULL};
+    hf_client        *client;
+
+    (void)state;
+    snprintf(options, sizeof options, "--wsrep-provider-options=gmcast.listen_addr=tcp://127.0.0.1:%d",
+             dbserver_free_port());
+    dbserver_kill(&server);
+    dbserver_more = more;
+    assert_true(dbserver_again(&server));
+    client = db_open(db_url("app", "locks", ""));
+    assert_string_equal(db_ask("SHOW STATUS LIKE 'wsrep_ready'"), "wsrep_ready\tON");
+    assert_string_equal(db_doctor(client, "waiting"),
+                        "by asking: named locks do not reach the other nodes of a Galera cluster");
+    must_close(client);
+    db_must_work(db_url("app", "locks", ""), "galera");
+    dbserver_more = NULL;
+}
+
+int db_between_group(void)
+{
+    const struct CMUnitTest postgres[] = {cmocka_unit_test(through_a_pooler_of_transactions),
+                                          cmocka_unit_test(a_pooler_gets_its_session_back_as_it_was),
+                                          cmocka_unit_test(a_standby_behind_a_pooler_is_waited_out),
+                                          cmocka_unit_test(a_full_queue_of_notifications_refuses_no_release)};
+    const struct CMUnitTest mysql[] = {cmocka_unit_test(a_galera_node)};
+
+    return server.postgres ? cmocka_run_group_tests_name("a pooler", postgres, NULL, NULL)
+                           : cmocka_run_group_tests_name("a cluster", mysql, NULL, NULL);
+}

@@ -1,0 +1,1 @@
+hf_test(NAME conformance-memory SOURCES contract.c INTERNAL LIBS test_conformance TIMEOUT 120)

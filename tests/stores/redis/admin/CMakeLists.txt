@@ -1,0 +1,1 @@
+hf_test(NAME faults-redis-list SOURCES list.c LIBS test_redis_fixture TIMEOUT 120)

@@ -1,0 +1,130 @@
+/* SPDX-License-Identifier: MIT */
+/* What list and break say of keys that are no locks, or are locks by another name. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "stores/redis/fixture.h"
+
+static hf_client *must_open_by(const char *options)
+{
+    char       url[128];
+    hf_client *client;
+    hf_error   err;
+
+    snprintf(url, sizeof(url), "%s%s", redis_url(server), options);
+    assert_status_err(HF_OK, hf_open(&client, url, HF_CLIENT_OPTIONS(0), &err), &err);
+    return client;
+}
+
+/* The fence that an idle lock leaves behind is a text of 16 digits, as a random token of another library may be. */
+static void a_fence_is_no_lock_of_the_plain_layout(void **state)
+{
+    hf_client *client = must_open(), *plain = must_open_by("?layout=plain");
+    hf_lock   *lock = must_mutex(client, "job", NULL);
+    int64_t    removed = 0, fence;
+
+    (void)state;
+    must_acquire(lock, 1000);
+    must_release(lock);
+    fence = redis_int(server, "GET redisson_lock_token:{job}");
+    assert_int_equal(must_list(plain, NULL)->total, 0);
+    hf_break(plain, "redisson_lock_token:{job}", NULL, &removed, NULL);
+    assert_int_equal(removed, 0);
+    assert_int_equal(redis_int(server, "GET redisson_lock_token:{job}"), fence);
+    hf_free(lock);
+    must_close(client);
+    must_close(plain);
+}
+
+/* All keys of {q} but the first are those of q. */
+static void a_semaphore_in_braces_is_listed_by_its_own_name(void **state)
+{
+    static const char *const names[] = {"{q}", "q"};
+    hf_client               *client = must_open();
+
+    (void)state;
+    for (int i = 0; i < 2; i++) {
+        for (int kind = 0; kind < BED_KINDS; kind++) {
+            hf_lock           *lock = bed_lock(client, kind, names[i], 0);
+            const seen_claims *seen;
+            must_acquire(lock, 1000);
+            seen = must_list(client, NULL);
+            assert_int_equal(seen->total, 1);
+            assert_string_equal(seen->of[0].name, names[i]);
+            assert_int_equal(must_list(client, names[i])->total, 1);
+            assert_int_equal(must_list(client, names[1 - i])->total, 0);
+            assert_status(HF_OK, hf_break(client, names[1 - i], NULL, NULL, NULL));
+            assert_int_equal(must_list(client, names[i])->held, 1);
+            must_release(lock);
+            hf_free(lock);
+            redis_do(server, "FLUSHALL"); /* an idle semaphore leaves its count */
+        }
+    }
+    must_close(client);
+}
+
+static void a_used_semaphore_leaves_nothing_for_longer_than_fence_keep(void **state)
+{
+    hf_client  *client = must_open_by("?fence-keep=5s");
+    hf_lock    *lock = must_semaphore(client, "kept", 3, HF_OPTIONS(.lease_ms = 1000));
+    redisReply *keys;
+
+    (void)state;
+    must_acquire(lock, 1000);
+    assert_status(HF_OK, hf_renew(lock, 2000, NULL));
+    must_release(lock);
+    keys = redis_ask(server, "KEYS *kept*");
+    assert_non_null(keys);
+    assert_true(keys->elements > 0);
+    for (size_t i = 0; i < keys->elements; i++)
+        assert_in_range(redis_pttl(server, keys->element[i]->str), 1, 5000);
+    freeReplyObject(keys);
+    hf_free(lock);
+    must_close(client);
+}
+
+static bool take_left(const hf_entry *entry, void *arg)
+{
+    if (!entry->held)
+        *(int64_t *)arg = entry->holder.left_ms;
+    return true;
+}
+
+/* `holdfast ls` shows it as LEFT. */
+static void a_waiter_is_listed_with_the_time_that_its_place_has_left(void **state)
+{
+    hf_client *client = must_open(), *other = must_open();
+
+    (void)state;
+    for (int kind = 0; kind < BED_KINDS; kind++) {
+        hf_lock *held = bed_lock(client, kind == BED_READER ? BED_WRITER : kind, "left", 20000);
+        hf_lock *wanted = bed_lock(other, kind, "left", 20000);
+        acquirer a;
+        int64_t  left_ms = -1;
+        must_acquire(held, 1000);
+        acquirer_start(&a, wanted, 20000, 0);
+        must_come_to(client, "left", 1, 1);
+        assert_status(HF_OK, hf_list(client, "left", take_left, &left_ms, NULL));
+        assert_in_range(left_ms, 1, 20000);
+        must_release(held);
+        acquirer_join(&a);
+        assert_status_err(HF_OK, a.status, &a.err);
+        hf_free(held);
+        hf_free(wanted);
+    }
+    must_close(client);
+    must_close(other);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        bed_test(a_fence_is_no_lock_of_the_plain_layout),
+        bed_test(a_semaphore_in_braces_is_listed_by_its_own_name),
+        bed_test(a_used_semaphore_leaves_nothing_for_longer_than_fence_keep),
+        bed_test(a_waiter_is_listed_with_the_time_that_its_place_has_left),
+    };
+
+    return cmocka_run_group_tests(tests, bed_begin, bed_end);
+}

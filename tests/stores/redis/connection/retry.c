@@ -1,0 +1,146 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * A connection is lost during a call, and the server is up: the call asks again in its time, and its user hears nothing
+ * of it. What was sent first may still arrive, much later: it changes nothing any more.
+ */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "stores/redis/fixture.h"
+
+/* The next reply is lost, with its connection. */
+static void lose_next(void)
+{
+    proxy_add(way, &(proxy_rule){.way = PROXY_DOWN, .what = PROXY_CUT, .times = 1, .end = PROXY_RST});
+}
+
+static void a_connection_lost_during_a_call_fails_no_call(void **state)
+{
+    hf_client *client = thru_open();
+    hf_error   err;
+
+    (void)state;
+    for (int kind = 0; kind < BED_KINDS; kind++) {
+        hf_lock *lock = bed_lock(client, kind, "again", 5000);
+        must_acquire(lock, 2000);
+        must_release(lock);
+        lose_next();
+        assert_status_err(HF_OK, hf_acquire(lock, HF_NOWAIT, NULL, &err), &err);
+        lose_next();
+        assert_status_err(HF_OK, hf_renew(lock, 5000, &err), &err);
+        lose_next();
+        assert_status_err(HF_OK, hf_release(lock, &err), &err);
+        must_be_free_within("again", 0);
+        hf_free(lock);
+        sleep_ms(300); /* new connections have a pace */
+    }
+    must_close(client);
+}
+
+static void a_connection_lost_while_locks_are_listed_fails_no_list(void **state)
+{
+    hf_client *client = thru_open();
+    hf_lock   *lock = bed_lock(client, BED_MUTEX, "listed", 5000);
+
+    (void)state;
+    must_acquire(lock, 2000);
+    for (int i = 0; i < 4; i++) {
+        lose_next();
+        assert_int_equal(must_list(client, i % 2 == 0 ? "listed" : NULL)->held, 1);
+        sleep_ms(200);
+    }
+    must_release(lock);
+    hf_free(lock);
+    must_close(client);
+}
+
+/* Faster than the client makes new connections. */
+static void connections_that_break_often_fail_no_call(void **state)
+{
+    hf_client *client = thru_open();
+    hf_lock   *lock = bed_lock(client, BED_MUTEX, "often", 5000);
+    hf_error   err;
+
+    (void)state;
+    for (int i = 0; i < 12; i++) {
+        proxy_drop(way, PROXY_RST);
+        assert_status_err(HF_OK, hf_acquire(lock, HF_NOWAIT, NULL, &err), &err);
+        lose_next();
+        assert_status_err(HF_OK, hf_release(lock, &err), &err);
+    }
+    hf_free(lock);
+    must_close(client);
+}
+
+/* The first copy of an attempt is still on its way when the second one was granted and the lock was released. */
+static void an_attempt_that_was_sent_twice_leaves_no_lock_behind(void **state)
+{
+    hf_client *client = thru_open_with(0);
+
+    (void)state;
+    for (int kind = 0; kind < BED_KINDS; kind++) {
+        hf_lock *lock = bed_lock(client, kind, "twice", 5000);
+        acquirer a;
+        must_acquire(lock, 2000);
+        must_release(lock);
+        int rule = proxy_add(way, &(proxy_rule){.way = PROXY_UP, .what = PROXY_HOLD, .match = "twice", .times = 1});
+        acquirer_start(&a, lock, HF_NOWAIT, 0);
+        assert_true(proxy_await(way, rule, 1, 2000));
+        proxy_drop_clients(way, PROXY_RST);
+        acquirer_join(&a);
+        assert_status_err(HF_OK, a.status, &a.err);
+        assert_int_equal(a.released, HF_OK);
+        must_be_free_within("twice", 0);
+        proxy_let_go(way);
+        sleep_ms(50);
+        must_be_free_within("twice", 0);
+        proxy_remove(way, rule);
+        hf_free(lock);
+        sleep_ms(300);
+    }
+    must_close(client);
+}
+
+/* The same where the second copy was refused, and the name is free when the first one arrives. */
+static void an_attempt_that_was_refused_by_its_second_copy_is_not_granted_later(void **state)
+{
+    hf_client *client = thru_open(), *other = must_open();
+
+    (void)state;
+    for (int kind = 0; kind < BED_KINDS; kind++) {
+        hf_lock *lock = bed_lock(client, kind, "later", 5000);
+        hf_lock *holder = bed_lock(other, kind == BED_READER ? BED_WRITER : kind, "later", 5000);
+        acquirer a;
+        must_acquire(holder, 2000);
+        int rule = proxy_add(way, &(proxy_rule){.way = PROXY_UP, .what = PROXY_HOLD, .match = "later", .times = 1});
+        acquirer_start(&a, lock, HF_NOWAIT, 0);
+        assert_true(proxy_await(way, rule, 1, 2000));
+        proxy_drop_clients(way, PROXY_RST);
+        acquirer_join(&a);
+        assert_true(a.status == HF_BUSY || a.status == HF_EUNREACHABLE);
+        must_release(holder);
+        proxy_let_go(way);
+        sleep_ms(50);
+        must_be_free_within("later", 0);
+        proxy_remove(way, rule);
+        hf_free(lock);
+        hf_free(holder);
+        sleep_ms(300);
+    }
+    must_close(client);
+    must_close(other);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        bed_test(a_connection_lost_during_a_call_fails_no_call),
+        bed_test(a_connection_lost_while_locks_are_listed_fails_no_list),
+        bed_test(connections_that_break_often_fail_no_call),
+        bed_test(an_attempt_that_was_sent_twice_leaves_no_lock_behind),
+        bed_test(an_attempt_that_was_refused_by_its_second_copy_is_not_granted_later),
+    };
+
+    return cmocka_run_group_tests(tests, bed_begin, bed_end);
+}

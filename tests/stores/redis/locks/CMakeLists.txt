@@ -1,0 +1,11 @@
+hf_test(NAME conformance-redis-late SOURCES late_requests.c INTERNAL LIBS test_conformance test_redis_server TIMEOUT 120)
+hf_test(NAME faults-redis-deaths SOURCES deaths.c LIBS test_redis_fixture TIMEOUT 120)
+hf_test(NAME faults-redis-replicas SOURCES replicas.c LIBS test_redis_fixture TIMEOUT 120)
+if(NOT HF_SANITIZE) # no other library may be preloaded beside a sanitizer
+  hf_test(NAME faults-redis-clock SOURCES clock.c LIBS test_redis_fixture TIMEOUT 120 ARGS $<TARGET_FILE:test_skew>)
+endif()
+# An entry in a fair queue outlasts its lease by fair-wait.
+if(TARGET test_faults-stopped-processes)
+  hf_test_command(NAME faults-redis-stopped-processes
+                  COMMAND with_redis -- $<TARGET_FILE:test_faults-stopped-processes> @URL@?fair-wait=500ms)
+endif()

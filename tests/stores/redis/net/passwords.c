@@ -1,0 +1,144 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * Passwords that change while locks are held: the server takes the new one only, the file has it, and connections end,
+ * as they do where tokens expire. Every connection of the client must be made with what the file says then.
+ */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "stores/redis/fixture.h"
+
+#define FILE_NAME "password"
+#define TOKEN_LEN 1500
+
+/* Replaced in one step, as tools do it that renew passwords. */
+static void file_set(const char *password)
+{
+    FILE *f = fopen(FILE_NAME ".new", "w");
+
+    assert_non_null(f);
+    fprintf(f, "%s\n", password);
+    assert_int_equal(fclose(f), 0);
+    assert_int_equal(rename(FILE_NAME ".new", FILE_NAME), 0);
+}
+
+static void user_set(const char *password)
+{
+    redis_do(server, "ACL SETUSER locker on resetpass >%s ~* &* +@all", password);
+}
+
+static void connections_end(void)
+{
+    redis_text(server, "CLIENT KILL USER locker");
+}
+
+static int open_by_file(hf_client **client, hf_error *err)
+{
+    char url[128];
+
+    memset(err, 0, sizeof(*err));
+    snprintf(url, sizeof(url), "redis://locker@127.0.0.1:%d?password-file=" FILE_NAME, redis_port(server));
+    return hf_open(client, url, HF_CLIENT_OPTIONS(.server_timeout_ms = 1000, .watchdog_ms = 900), err);
+}
+
+static void must_open_by_file(hf_client **client)
+{
+    hf_error err;
+    int      status = open_by_file(client, &err);
+
+    assert_status_err(HF_OK, status, &err);
+}
+
+/* Held while everything is renewed three times, waited for by another client, and given to it. */
+static void a_changed_password_in_the_file_loses_no_lock(void **state)
+{
+    char       token[TOKEN_LEN + 1];
+    hf_client *a, *b;
+    acquirer   waiter;
+
+    (void)state;
+    file_set("first");
+    user_set("first");
+    must_open_by_file(&a);
+    must_open_by_file(&b);
+    hf_lock *held = must_mutex(a, "rotation", HF_OPTIONS(0));
+    hf_lock *wanted = must_mutex(b, "rotation", HF_OPTIONS(0));
+    must_acquire(held, 1000);
+    acquirer_start(&waiter, wanted, 20000, 0);
+    for (int i = 0; i < 3; i++) {
+        memset(token, 'a' + i, TOKEN_LEN);
+        token[TOKEN_LEN] = '\0';
+        file_set(token);
+        user_set(token);
+        connections_end();
+        sleep_ms(1000); /* longer than the lease */
+        assert_true(hf_left(held) > 0);
+    }
+    must_release(held);
+    acquirer_join(&waiter);
+    assert_status_err(HF_OK, waiter.status, &waiter.err);
+    hf_free(held);
+    hf_free(wanted);
+    must_close(a);
+    must_close(b);
+}
+
+/* A password that was read stays good where its file does not. */
+static void a_password_file_that_was_deleted_or_emptied_loses_no_lock(void **state)
+{
+    hf_client *client;
+
+    (void)state;
+    file_set("first");
+    user_set("first");
+    must_open_by_file(&client);
+    hf_lock *held = must_mutex(client, "deleted", HF_OPTIONS(0));
+    must_acquire(held, 1000);
+    file_set("");
+    connections_end();
+    sleep_ms(1000);
+    assert_true(hf_left(held) > 0);
+    unlink(FILE_NAME);
+    connections_end();
+    sleep_ms(1000);
+    assert_true(hf_left(held) > 0);
+    must_release(held);
+    hf_free(held);
+    must_close(client);
+}
+
+static void a_refused_password_says_what_an_editor_left_in_its_file(void **state)
+{
+    static const char *const files[][2] = {{"\xef\xbb\xbf"
+                                            "secret",
+                                            "byte-order mark"},
+                                           {"secret ", "ends with a space"}};
+    hf_client               *client;
+    hf_error                 err;
+
+    (void)state;
+    user_set("secret");
+    for (size_t i = 0; i < 2; i++) {
+        file_set(files[i][0]);
+        assert_int_equal(open_by_file(&client, &err), HF_EREFUSED);
+        if (strstr(err.text, files[i][1]) == NULL)
+            fail_msg("%s", err.text);
+        assert_null(strstr(err.text, "secret"));
+    }
+    file_set("secret");
+    must_open_by_file(&client);
+    must_close(client);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        bed_test(a_changed_password_in_the_file_loses_no_lock),
+        bed_test(a_password_file_that_was_deleted_or_emptied_loses_no_lock),
+        bed_test(a_refused_password_says_what_an_editor_left_in_its_file),
+    };
+
+    return cmocka_run_group_tests(tests, bed_begin, bed_end);
+}

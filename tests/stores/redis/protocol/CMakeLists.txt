@@ -1,0 +1,5 @@
+hf_test(NAME unit-redis-config SOURCES config.c INTERNAL)
+hf_test(NAME unit-redis-reader SOURCES reader.c INTERNAL)
+hf_test(NAME unit-redis-reason SOURCES reason.c INTERNAL)
+hf_test(NAME unit-redis-errors SOURCES errors.c INTERNAL LIBS test_redis_unit_fixture)
+hf_test(NAME faults-redis-hostile SOURCES hostile.c LIBS test_redis_fixture TIMEOUT 120)

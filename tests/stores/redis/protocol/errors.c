@@ -1,0 +1,120 @@
+/* SPDX-License-Identifier: MIT */
+/* What the errors and the INFO of different Redis and Valkey versions mean, word by word as these servers send them. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "stores/redis/answer.h"
+#include "stores/redis/hello.h"
+#include "stores/redis/unit_fixture.h"
+
+#define ACL_LINE "docs/stores/redis.md has the ACL line"
+
+typedef struct told {
+    const char *server;
+    const char *says;
+    int         status;
+    const char *remedy; /* stands in the error's text */
+} told;
+
+static const told errors[] = {
+    {"Redis 6.2", "NOPERM this user has no permissions to run the 'evalsha' command or its subcommand", HF_EREFUSED,
+     ACL_LINE},
+    {"Redis 7.0", "ERR The user executing the script can't run this command or subcommand script: 0a1b, on x:1.",
+     HF_EREFUSED, ACL_LINE},
+    {"Redis 7.0", "ERR The user executing the script can't access at least one of the keys mentioned in the command",
+     HF_EREFUSED, ACL_LINE},
+    {"Redis 7.0", "ERR The user executing the script can't publish to the channel mentioned in the command",
+     HF_EREFUSED, ACL_LINE},
+    {"Redis 8.0", "NOPERM User u has no permissions to run the 'get' command", HF_EREFUSED, ACL_LINE},
+    {"Redis 8.0", "ERR ACL failure in script: User u has no permissions to run the 'get' command script: 0a1b, on x:1.",
+     HF_EREFUSED, ACL_LINE},
+    {"Redis 8.0", "ERR ACL failure in script: No permissions to access a key script: 0a1b, on x:1.", HF_EREFUSED,
+     ACL_LINE},
+    {"Valkey 8.1", "ERR ACL failure in script: No permissions to access a channel script: 0a1b, on x:1.", HF_EREFUSED,
+     ACL_LINE},
+    {"a user's name", "NOPERM User LOADING has no permissions to run the 'get' command", HF_EREFUSED, ACL_LINE},
+    {"Redis 7.0", "LOADING Redis is loading the dataset in memory", HF_EUNREACHABLE, "loading its data"},
+    {"Redis 8.0", "OOM command not allowed when used memory > 'maxmemory'. script: 0a1b, on x:1.", HF_EEXHAUSTED,
+     "make room"},
+};
+
+static void what_a_user_may_not_do_is_told_with_the_acl_line(void **state)
+{
+    hf_store_env     env = {.server_timeout_ms = TIMEOUT_MS, .program = "test"};
+    hf__redis_config config = {.server_timeout_ms = TIMEOUT_MS};
+    char             name[] = "127.0.0.1", port[] = "1";
+    hf__redis_host   host = {.name = name, .port = port};
+    hf__at           at;
+    hf__pump        *pump;
+    hf__conn        *conn; /* never connected */
+    hf_error         err;
+
+    (void)state;
+    assert_true(hf__at_init(&at, &host, 1));
+    assert_int_equal(hf__pump_open(&pump, &err), HF_OK);
+    assert_int_equal(hf__conn_new_idle(&conn, &config, &at, &env, pump, &err), HF_OK);
+    for (size_t i = 0; i < sizeof errors / sizeof errors[0]; i++) {
+        char      *text = strdup(errors[i].says);
+        redisReply reply = {.type = REDIS_REPLY_ERROR, .str = text, .len = strlen(text)};
+
+        if (hf__answer_error(conn, &reply, &err) != errors[i].status || strstr(err.text, errors[i].remedy) == NULL)
+            fail_msg("%s: \"%s\" became %d: %s", errors[i].server, text, err.status, err.text);
+        free(text);
+    }
+    hf__conn_free(conn);
+    hf__pump_close(pump);
+    hf__at_finish(&at);
+}
+
+/* The answer to INFO in the hello of a connection that wants a server, or a Sentinel. */
+static int greeted(bool wants_sentinel, const char *info, char *said, size_t size)
+{
+    char             client_name[] = "test";
+    hf__redis_config config = {.is_sentinel = wants_sentinel, .client_name = client_name};
+    hf__redis_facts  facts;
+    hf__hello        hello;
+    hf_error         err = {.text = ""};
+    size_t           len;
+    char            *text = strdup(info), *hail = hf__hello_begin(&hello, &config, &facts, &len);
+    redisReply       ok = {.type = REDIS_REPLY_STATUS, .str = (char[]){"OK"}, .len = 2};
+    redisReply       reply = {.type = REDIS_REPLY_STRING, .str = text, .len = strlen(text)};
+    int              status;
+
+    assert_non_null(hail);
+    assert_int_equal(hf__hello_answer(&hello, &config, &ok, "there", &err), HF_OK); /* CLIENT SETNAME */
+    status = hf__hello_answer(&hello, &config, &reply, "there", &err);
+    snprintf(said, size, "%s", err.text);
+    free(hail);
+    free(text);
+    return status;
+}
+
+static void a_sentinel_of_valkey_is_recognised_behind_a_url_for_a_server(void **state)
+{
+    static const char *const sentinels[] = {"redis_version:7.0.15\r\nredis_mode:sentinel\r\n",
+                                            "redis_version:7.2.4\r\nserver_name:valkey\r\nserver_mode:sentinel\r\n"};
+    static const char *const servers[] = {"redis_version:7.0.15\r\nredis_mode:standalone\r\n",
+                                          "redis_version:7.2.4\r\nserver_name:valkey\r\nserver_mode:standalone\r\n"};
+    char                     said[400];
+
+    (void)state;
+    for (size_t i = 0; i < 2; i++) {
+        assert_int_equal(greeted(false, servers[i], said, sizeof said), HF_OK);
+        assert_int_equal(greeted(true, sentinels[i], said, sizeof said), HF_OK);
+        assert_int_equal(greeted(false, sentinels[i], said, sizeof said), HF_EREFUSED);
+        assert_non_null(strstr(said, "redis-sentinel://"));
+        assert_int_equal(greeted(true, servers[i], said, sizeof said), HF_EREFUSED);
+        assert_non_null(strstr(said, "no Sentinel"));
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(what_a_user_may_not_do_is_told_with_the_acl_line),
+        cmocka_unit_test(a_sentinel_of_valkey_is_recognised_behind_a_url_for_a_server),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,104 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * Scripts may not publish: an ACL denies it, or the service that runs the server does. Nobody can tell waiters that a
+ * lock is free, so they ask by themselves, and doctor says so.
+ *
+ *   test_faults-redis-mute        prints how long a released lock waits for its next holder
+ */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "stores/redis/fixture.h"
+
+#define ROUNDS 30
+#define LEASE_MS 6000 /* who relies on news asks again after a third of it */
+
+static hf_client *must_open_mute(void)
+{
+    char       url[128];
+    hf_client *client;
+    hf_error   err;
+
+    redis_do(server, "ACL SETUSER mute on >pw ~* &* +@all -publish -spublish");
+    snprintf(url, sizeof(url), "redis://mute:pw@127.0.0.1:%d", redis_port(server));
+    assert_status_err(HF_OK, hf_open(&client, url, HF_CLIENT_OPTIONS(0), &err), &err);
+    return client;
+}
+
+static int compare(const void *a, const void *b)
+{
+    int64_t x = *(const int64_t *)a, y = *(const int64_t *)b;
+
+    return (x > y) - (x < y);
+}
+
+/* How long it takes from one client's release to the other's grant. */
+static int64_t hand_over_ms(hf_lock *holder, hf_lock *waiter)
+{
+    acquirer a;
+    int64_t  released_us;
+
+    must_acquire(holder, 1000);
+    acquirer_start(&a, waiter, 20000, 0);
+    sleep_ms(100);
+    released_us = now_us();
+    must_release(holder);
+    acquirer_join(&a);
+    assert_status_err(HF_OK, a.status, &a.err);
+    return (a.entered_us - released_us) / 1000;
+}
+
+static void waiters_come_in_soon_where_scripts_may_not_publish(void **state)
+{
+    hf_client *first = must_open_mute(), *second = must_open_mute();
+    int64_t    waits[ROUNDS];
+
+    (void)state;
+    for (int kind = 0; kind < BED_KINDS; kind++) {
+        hf_lock *holder = bed_lock(first, kind == BED_READER ? BED_WRITER : kind, "mute", LEASE_MS);
+        hf_lock *waiter = bed_lock(second, kind, "mute", LEASE_MS);
+        int      rounds = kind == BED_MUTEX ? ROUNDS : 3;
+        for (int i = 0; i < rounds; i++)
+            waits[i] = hand_over_ms(holder, waiter);
+        qsort(waits, (size_t)rounds, sizeof(waits[0]), compare);
+        print_message("%s: %d hand-overs, median %lld ms, longest %lld ms\n", bed_kind_names[kind], rounds,
+                      (long long)waits[rounds / 2], (long long)waits[rounds - 1]);
+        assert_true(waits[rounds / 2] < LEASE_MS / 6);
+        hf_free(holder);
+        hf_free(waiter);
+    }
+    must_close(first);
+    must_close(second);
+}
+
+static bool take_finding(const hf_finding *finding, void *arg)
+{
+    bool *told = arg;
+
+    if (strcmp(finding->topic, "news") == 0 && finding->severity > 0 && strstr(finding->text, "PUBLISH") != NULL)
+        *told = true;
+    return true;
+}
+
+static void doctor_says_that_scripts_may_not_publish(void **state)
+{
+    hf_client *client = must_open_mute();
+    hf_error   err;
+    bool       told = false;
+
+    (void)state;
+    assert_status_err(HF_OK, hf_check(client, take_finding, &told, &err), &err);
+    assert_true(told);
+    must_close(client);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        bed_test(waiters_come_in_soon_where_scripts_may_not_publish),
+        bed_test(doctor_says_that_scripts_may_not_publish),
+    };
+
+    return cmocka_run_group_tests(tests, bed_begin, bed_end);
+}

@@ -1,0 +1,1 @@
+hf_test(NAME conformance-sql-queue SOURCES queue.c INTERNAL)

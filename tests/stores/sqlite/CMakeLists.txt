@@ -1,0 +1,10 @@
+add_library(test_sqlite_fixture STATIC fixture.c helper.c roles.c)
+target_include_directories(test_sqlite_fixture PRIVATE ${PROJECT_SOURCE_DIR}/src)
+target_link_libraries(test_sqlite_fixture PUBLIC test_conformance PkgConfig::SQLITE)
+
+hf_test(NAME conformance-sqlite SOURCES contract.c INTERNAL LIBS test_sqlite_fixture GUARDS sql TIMEOUT 120)
+foreach(part files contents process crowd containers forks opens)
+  hf_test(NAME conformance-sqlite-${part} SOURCES ${part}.c INTERNAL LIBS test_sqlite_fixture TIMEOUT 120)
+endforeach()
+hf_test(NAME faults-sqlite-deaths SOURCES deaths.c TIMEOUT 90)
+hf_test(NAME faults-sqlite-blocked SOURCES blocked.c LIBS test_sqlite_blocker TIMEOUT 90)

@@ -1,0 +1,201 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * The embedded store shared with containers that have a boot id of their own, as systemd-nspawn and LXC give them one:
+ * to a client there, the file looks like one of another boot. "here" is a client outside, "there" one in a container.
+ */
+#include <signal.h>
+#include <sqlite3.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/clock.h"
+#include "fixture.h"
+#include "helper.h"
+#include "roles.h"
+
+static const suite_spec spec = {"sqlite", &hf__sqlite_ops, PROCESS_URL};
+
+static int end_helpers(void **state)
+{
+    (void)state;
+    helpers_end();
+    return 0;
+}
+
+/* A client in a container plays a role; its first line. */
+static helper *start_there(const char *role, const char *name, const char *wanted)
+{
+    const char *args[] = {"container", role, name, NULL};
+    helper     *h = helper_start(args);
+    char        line[80];
+
+    assert_true(helper_line(h, line, sizeof line));
+    if (strncmp(line, "skip", 4) == 0) {
+        if (getenv("CI") != NULL)
+            fail_msg("%s", line);
+        print_message("%s\n", line);
+        skip();
+    }
+    assert_string_equal(line, wanted);
+    return h;
+}
+
+static void container_does_not_take_what_is_held_here(void **state)
+{
+    party   *p = party_open(&spec, "here");
+    hf_claim job = claim_first(&kind_mutex, "job"), next = claim_first(&kind_mutex, "next");
+    int64_t  fence = must_grant(p, &job);
+
+    (void)state;
+    for (int i = 0; i < 3; i++)
+        assert_int_equal(helper_wait(start_there("try", "job", "refused")), 0);
+    assert_int_equal(renew(p, &job, LONG_MS), HF_RENEWAL_RENEWED);
+    assert_true(release(p, &job).found);
+    assert_int_equal(helper_wait(start_there("try", "job", "granted")), 0);
+    assert_true(must_grant(p, &next) > fence); /* a client that runs for long goes on */
+    release(p, &next);
+    party_close(p);
+}
+
+static void nobody_takes_here_what_a_container_holds(void **state)
+{
+    hf_claim job = claim_first(&kind_mutex, "job there");
+    party   *p;
+    helper  *holder;
+
+    (void)state;
+    holder = start_there("hold", "job there", "held");
+    p = party_open(&spec, "here");
+    assert_int_equal(attempt(p, &job, false).answer, HF_REFUSED);
+    helper_signal(holder, SIGKILL);
+    assert_int_equal(attempt(p, &job, false).answer, HF_GRANTED);
+    release(p, &job);
+    party_close(p);
+}
+
+/* No client lives that could tell, and the name's time is not over. */
+static void container_waits_for_a_name_that_is_kept(void **state)
+{
+    hf_claim job = claim_first(&kind_mutex, "kept job");
+    party   *p = party_open(&spec, "here");
+
+    (void)state;
+    must_grant(p, &job);
+    assert_true(release_keep(p, &job, LONG_MS).found);
+    party_close(p);
+    for (int i = 0; i < 3; i++)
+        assert_int_equal(helper_wait(start_there("try", "kept job", "refused")), 0);
+    p = party_open(&spec, "here");
+    job = claim_new_id(job);
+    assert_int_equal(attempt(p, &job, false).answer, HF_REFUSED);
+    party_close(p);
+}
+
+/* As if the file had been used first when the wall clock was behind by so much, and last just now. */
+static void set_clock_since(int64_t forward_us)
+{
+    char     text[300];
+    int64_t  base_us = hf__wall_us() - hf__now_us() - forward_us;
+    sqlite3 *db;
+
+    snprintf(text, sizeof text,
+             "UPDATE holdfast_meta SET value = %lld WHERE key = 'base_us';"
+             "UPDATE holdfast_meta SET value = %lld WHERE key = 'ceiling'",
+             (long long)base_us, (long long)(base_us + hf__now_us() + 60 * HF_US_PER_S));
+    assert_int_equal(sqlite3_open(PROCESS_FILE, &db), SQLITE_OK);
+    assert_int_equal(sqlite3_exec(db, text, NULL, NULL, NULL), SQLITE_OK);
+    sqlite3_close(db);
+}
+
+/* The wall clock is set when the machine has its time from the network: the file was first used before. */
+static void container_waits_for_a_kept_name_after_the_clock_was_set(void **state)
+{
+    hf_claim job = claim_first(&kind_mutex, "kept over a step");
+    party   *p = party_open(&spec, "here");
+
+    (void)state;
+    must_grant(p, &job);
+    assert_true(release_keep(p, &job, LONG_MS).found);
+    party_close(p);
+    set_clock_since(5 * HF_US_PER_S);
+    assert_int_equal(helper_wait(start_there("try", "kept over a step", "refused")), 0);
+}
+
+static int note_boot(void *arg, int count, char **columns, char **names)
+{
+    (void)count;
+    (void)names;
+    snprintf(arg, 64, "%s", columns[0]);
+    return 0;
+}
+
+static void read_boot(char boot[64])
+{
+    sqlite3 *db;
+
+    boot[0] = '\0';
+    assert_int_equal(sqlite3_open(PROCESS_FILE, &db), SQLITE_OK);
+    assert_int_equal(sqlite3_exec(db, "SELECT value FROM holdfast_meta WHERE key = 'boot'", note_boot, boot, NULL),
+                     SQLITE_OK);
+    sqlite3_close(db);
+}
+
+/* Clients of the first release go by the boot id in the file alone. One here has to find its own there, also after a
+ * container came while no client lived. Else it would void what the container holds. */
+static void container_leaves_the_boot_id_for_old_clients_here(void **state)
+{
+    char boot[64], after[64];
+
+    (void)state;
+    party_close(party_open(&spec, "here"));
+    read_boot(boot);
+    assert_int_equal(strlen(boot), 36);
+    start_there("hold", "between", "held");
+    read_boot(after);
+    assert_string_equal(after, boot);
+}
+
+/* What the first release of this library does when it opens the file in a container: it takes that for a reboot. */
+static void become_an_old_client_there(const char *folder)
+{
+    sql(folder, "DELETE FROM holdfast_claim;"
+                "UPDATE holdfast_meta SET value = 'of-a-container' WHERE key = 'boot';"
+                "UPDATE holdfast_meta SET value = value + 90000000 WHERE key = 'base_us';"
+                "UPDATE holdfast_meta SET value = value + 90000000 WHERE key = 'ceiling'");
+}
+
+static void client_goes_on_after_an_old_one_took_a_container_for_a_reboot(void **state)
+{
+    const char *folder = fresh_folder();
+    party      *p = open_url(url_in(folder, "l.db"));
+    hf_claim    job = claim_first(&kind_mutex, "job"), next = claim_first(&kind_mutex, "job");
+    int64_t     fence = must_grant(p, &job);
+
+    (void)state;
+    become_an_old_client_there(folder);
+    assert_int_equal(renew(p, &job, LONG_MS), HF_RENEWAL_GONE); /* the holder is told */
+    assert_true(must_grant(p, &next) > fence + 60000000);
+    assert_true(release(p, &next).found);
+    party_close(p);
+}
+
+#define TEST(function) cmocka_unit_test_teardown(function, end_helpers)
+
+int main(int argc, char **argv)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(container_does_not_take_what_is_held_here),
+        TEST(nobody_takes_here_what_a_container_holds),
+        TEST(container_waits_for_a_name_that_is_kept),
+        TEST(container_waits_for_a_kept_name_after_the_clock_was_set),
+        TEST(container_leaves_the_boot_id_for_old_clients_here),
+        TEST(client_goes_on_after_an_old_one_took_a_container_for_a_reboot),
+    };
+
+    if (argc > 1)
+        return play_process(argc, argv);
+    fixture_here();
+    remove_database(PROCESS_FILE);
+    return cmocka_run_group_tests_name("sqlite shared with containers", tests, NULL, NULL);
+}

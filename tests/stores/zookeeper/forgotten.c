@@ -1,0 +1,118 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * A firewall forgets connections: their packets vanish, and nobody is told; new connections pass. Here the routes of
+ * this test's own network namespace are the firewall.
+ */
+#include <arpa/inet.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/socket.h>
+
+#include "lib/netbox.h"
+#include "main.h"
+
+#define FDS 1024
+
+static int port_of(int fd, int (*name)(int, struct sockaddr *, socklen_t *))
+{
+    struct sockaddr_in address;
+    socklen_t          len = sizeof address;
+
+    if (name(fd, (struct sockaddr *)&address, &len) != 0 || address.sin_family != AF_INET)
+        return -1;
+    return ntohs(address.sin_port);
+}
+
+static void ip(const char *format, int from, int to)
+{
+    char command[200];
+
+    snprintf(command, sizeof command, format, from, to);
+    assert_int_equal(system(command), 0);
+}
+
+/* All connections of this process to the server. */
+static void forget(void)
+{
+    int count = 0;
+
+    for (int fd = 3; fd < FDS; fd++) {
+        int port = port_of(fd, getsockname);
+        if (port_of(fd, getpeername) != server.port)
+            continue;
+        ip("ip rule add pref 50 ipproto tcp sport %d dport %d blackhole", port, server.port);
+        ip("ip rule add pref 50 ipproto tcp sport %d dport %d blackhole", server.port, port);
+        count++;
+    }
+    assert_true(count > 0);
+}
+
+/* The first to use the connection after that was told that the store cannot be reached. */
+static void who_asks_once_gets_in_by_another_connection(void **state)
+{
+    (void)state;
+    hf_client *client = open_at(server.port, "", 0, 6000);
+    hf_lock   *locks[] = {must_mutex(client, "forgotten", NULL), must_semaphore(client, "forgotten-permits", 2, NULL)};
+
+    for (int i = 0; i < 2; i++) {
+        must_acquire(locks[i], HF_NOWAIT);
+        must_release(locks[i]);
+        forget();
+        must_acquire(locks[i], HF_NOWAIT);
+        must_release(locks[i]);
+        hf_free(locks[i]);
+    }
+    must_close(client);
+}
+
+static void a_waiter_hears_of_the_release_by_another_connection(void **state)
+{
+    (void)state;
+    hf_client *holder = open_at(server.port, "", 0, 0), *client;
+    hf_lock   *held = must_mutex(holder, "waits", NULL), *lock;
+    acquirer   a = {0};
+
+    must_acquire(held, HF_NOWAIT);
+    client = open_at(server.port, "", 0, 0);
+    lock = must_mutex(client, "waits", NULL);
+    acquirer_start(&a, lock, 60000, 0);
+    must_come_to(holder, "waits", 1, 1);
+    forget();
+    hf_release(held, NULL); /* by a connection that is forgotten as well: perhaps it is delivered later */
+    acquirer_join(&a);
+    assert_status(HF_OK, a.status);
+    hf_free(held);
+    hf_free(lock);
+    must_close(client);
+    must_close(holder);
+}
+
+static int begin(void **state)
+{
+    (void)state;
+    ip("ip rule add pref 100 lookup local && ip rule del pref 0", 0, 0); /* ours come before it */
+    return zk_server_start(&server, "server", 0) ? 0 : -1;
+}
+
+static int end(void **state)
+{
+    (void)state;
+    zk_server_stop(&server);
+    return 0;
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(who_asks_once_gets_in_by_another_connection),
+        cmocka_unit_test(a_waiter_hears_of_the_release_by_another_connection),
+    };
+    netbox *box = netbox_start(0);
+    int     failed;
+
+    if (box == NULL)
+        return 1;
+    failed = cmocka_run_group_tests(tests, begin, end);
+    netbox_end(box);
+    return failed;
+}

@@ -1,0 +1,500 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * Nodes as others leave them: removed, unremovable, with any text, in folders that vanish, of another kind of lock.
+ * What this client makes must go, and nobody may be in beside another one.
+ */
+#include <stdatomic.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "main.h"
+
+#define BY_HANDLE HF_OPTIONS(.owner = HF_OWNER_HANDLE) /* taken on one thread, released on another */
+
+static int set_rights(const char *path, int rights)
+{
+    char              world[] = "world", anyone[] = "anyone";
+    struct ACL        one[] = {{rights, {world, anyone}}};
+    struct ACL_vector acl = {1, one};
+
+    return zoo_set_acl(raw, path, -1, &acl);
+}
+
+/* Z5: whoever is first in the queue is removed from it while its list is on the way: it must not enter beside the one
+ * that is first now. */
+static void a_removed_place_lets_nobody_into_a_semaphore(void **state)
+{
+    (void)state;
+    hf_client *client = open_at(proxy_port(between), "session=20000", 0, 5000), *other = open_directly("");
+    hf_lock   *lock = must_semaphore(client, "removed-place", 1, NULL);
+    hf_lock   *second = must_semaphore(other, "removed-place", 1, NULL);
+    acquirer   a = {0};
+    char       first[300];
+
+    must_acquire(lock, HF_NOWAIT);
+    must_release(lock);
+    proxy_add(between, &(proxy_rule){.way = PROXY_DOWN, .what = PROXY_HOLD});
+    acquirer_start(&a, lock, 1500, -1);
+    assert_true(raw_comes_to(raw, folder_of("removed-place/locks"), 1));
+    raw_count(raw, folder_of("removed-place/locks"), first, sizeof first);
+    assert_int_equal(zoo_delete(raw, first, -1), ZOK);
+    must_acquire(second, HF_NOWAIT);
+    way_free(between);
+    acquirer_join(&a);
+    assert_status(HF_BUSY, a.status);
+    assert_int_equal(raw_count(raw, folder_of("removed-place/leases"), NULL, 0), 1);
+    must_release(second);
+    must_acquire(lock, 5000);
+    must_release(lock);
+    assert_true(raw_comes_to(raw, folder_of("removed-place/leases"), 0));
+    hf_free(lock);
+    hf_free(second);
+    must_close(client);
+    must_close(other);
+}
+
+/* The waiter has made its permit and left the queue, and hears of it after the request's time, before it asks again. */
+static void a_waiter_that_came_in_without_hearing_of_it(void **state)
+{
+    (void)state;
+    hf_client *client = open_at(proxy_port(between), "session=20000", 0, 500), *other = open_directly("");
+    hf_lock   *lock = must_semaphore(client, "unheard", 1, NULL), *second = must_semaphore(other, "unheard", 1, NULL);
+    proxy_rule late = {.way = PROXY_DOWN, .what = PROXY_DELAY, .match = "unheard/leases/", .times = 1};
+
+    for (int late_ms = 510; late_ms < 600; late_ms += 20) {
+        acquirer a = {0};
+        must_acquire(second, 5000);
+        acquirer_start(&a, lock, 20000, 0);
+        assert_true(raw_comes_to(raw, folder_of("unheard/locks"), 1));
+        sleep_ms(200);
+        late.delay_ms = late_ms;
+        proxy_add(between, &late);
+        must_release(second);
+        acquirer_join(&a);
+        proxy_clear(between);
+        assert_status_err(HF_OK, a.status, &a.err);
+        assert_true(raw_comes_to(raw, folder_of("unheard/leases"), 0));
+    }
+    hf_free(lock);
+    hf_free(second);
+    must_close(client);
+    must_close(other);
+}
+
+/* Nodes of one id that stand apart: each goes once. */
+static void a_break_of_nodes_of_one_id(void **state)
+{
+    (void)state;
+    hf_client *client = open_directly("");
+    hf_lock   *lock = must_semaphore(client, "one-id", 100, NULL);
+    int64_t    removed = 0;
+    char       path[200];
+
+    must_acquire(lock, HF_NOWAIT);
+    must_release(lock);
+    for (int i = 0; i < 40; i++) {
+        snprintf(path, sizeof path, "/faults/one-id/leases/_c_00000000-0000-4000-8000-0000000000%02d-lease-%010d",
+                 i % 2 == 0 ? 0 : i, i);
+        assert_int_equal(zoo_create(raw, path, "", 0, &ZOO_OPEN_ACL_UNSAFE, 0, NULL, 0), ZOK);
+    }
+    assert_status(HF_OK, hf_break(client, "one-id", NULL, &removed, NULL));
+    assert_true(raw_comes_to(raw, folder_of("one-id/leases"), 0));
+    hf_free(lock);
+    must_close(client);
+}
+
+/* What a node says about itself is anybody's: no number of it makes a waiter ask without a pause. */
+static void numbers_beyond_all_bounds(void **state)
+{
+    (void)state;
+    static const char *const texts[] = {
+        "holdfast 1\nlease=9223372036854775807\nsince=1\nlimit=9223372036854775807\nweight=9223372036854775807\n",
+        "holdfast 1\nlease=-9223372036854775808\nsince=-9223372036854775808\nlimit=-1\nweight=-9223372036854775808\n",
+        "holdfast 1\nlease=1\nsince=-9223372036854775808\npid=99999999999999999999\nlimit=0\n",
+    };
+    hf_client *client = open_directly("");
+    hf_lock *lock = must_mutex(client, "numbers", NULL), *permits = must_semaphore(client, "numbers-permits", 1, NULL);
+    hf_snapshot before = {.size = sizeof before}, after = before;
+    char        mutex[300], permit[300], queued[300];
+    int64_t     from_ms;
+
+    must_acquire(lock, HF_NOWAIT);
+    must_release(lock);
+    must_acquire(permits, HF_NOWAIT);
+    must_release(permits);
+    for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++) {
+        snprintf(mutex, sizeof mutex, "/faults/numbers/_c_00000000-0000-4000-8000-000000000000-lock-0000000000");
+        snprintf(permit, sizeof permit,
+                 "/faults/numbers-permits/leases/_c_00000000-0000-4000-8000-000000000000-lease-0000000000");
+        snprintf(queued, sizeof queued,
+                 "/faults/numbers-permits/locks/_c_00000000-0000-4000-8000-000000000001-lock-0000000000");
+        assert_int_equal(zoo_create(raw, mutex, texts[i], (int)strlen(texts[i]), &ZOO_OPEN_ACL_UNSAFE, 0, NULL, 0),
+                         ZOK);
+        assert_int_equal(zoo_create(raw, permit, "holdfast 1\nlimit=1\n", 19, &ZOO_OPEN_ACL_UNSAFE, 0, NULL, 0), ZOK);
+        assert_int_equal(zoo_create(raw, queued, texts[i], (int)strlen(texts[i]), &ZOO_OPEN_ACL_UNSAFE, 0, NULL, 0),
+                         ZOK);
+        assert_status(HF_OK, hf_stats(client, &before));
+        from_ms = now_ms();
+        assert_status(HF_BUSY, hf_acquire(lock, 300, NULL, NULL));
+        assert_status(HF_BUSY, hf_acquire(permits, 300, NULL, NULL));
+        assert_status(HF_OK, hf_stats(client, &after));
+        if (after.attempts - before.attempts > 8 + (uint64_t)(now_ms() - from_ms) / 25) /* of 50 ms at least */
+            fail_msg("%d attempts in %d ms", (int)(after.attempts - before.attempts), (int)(now_ms() - from_ms));
+        must_list(client, "numbers-permits");
+        assert_int_equal(zoo_delete(raw, mutex, -1), ZOK);
+        assert_int_equal(zoo_delete(raw, permit, -1), ZOK);
+        assert_int_equal(zoo_delete(raw, queued, -1), ZOK);
+    }
+    hf_free(lock);
+    hf_free(permits);
+    must_close(client);
+}
+
+/* Z4, Z16: the server refuses to remove a node for a while. It goes all the same, be it kept or given up. */
+static void what_may_not_be_removed_goes_later(void **state)
+{
+    (void)state;
+    hf_client *client = open_directly("session=60000"), *other = open_directly("session=60000");
+    hf_lock   *kept = must_mutex(client, "no-right", HF_OPTIONS(.min_hold_ms = 600));
+    hf_lock   *refused = must_mutex(other, "no-right", NULL);
+
+    must_acquire(kept, HF_NOWAIT);
+    must_release(kept);
+    assert_int_equal(set_rights("/faults/no-right", ZOO_PERM_ALL & ~ZOO_PERM_DELETE), ZOK);
+    assert_status(HF_BUSY, hf_acquire(refused, HF_NOWAIT, NULL, NULL));
+    sleep_ms(1200);
+    assert_int_equal(raw_count(raw, folder_of("no-right"), NULL, 0), 2);
+    assert_int_equal(set_rights("/faults/no-right", ZOO_PERM_ALL), ZOK);
+    assert_true(raw_comes_to(raw, folder_of("no-right"), 0));
+    hf_free(kept);
+    hf_free(refused);
+    must_close(client);
+    must_close(other);
+}
+
+typedef struct remover {
+    atomic_bool stop;
+    zhandle_t  *raw;
+    atomic_int  removed;
+} remover;
+
+static void *keep_removing_folders(void *arg)
+{
+    remover *r = arg;
+
+    while (!atomic_load(&r->stop)) {
+        if (zoo_delete(r->raw, "/faults/folders/leases", -1) == ZOK)
+            atomic_fetch_add(&r->removed, 1);
+        zoo_delete(r->raw, "/faults/folders/locks", -1);
+        zoo_delete(r->raw, "/faults/folders", -1);
+    }
+    return NULL;
+}
+
+static void *keep_counting(void *arg)
+{
+    hf_lock *lock;
+    hf_error err;
+
+    if (hf_semaphore(&lock, arg, "folders", 9, HF_OPTIONS(.weight = 3), NULL) != HF_OK)
+        return thread_error("no handle");
+    for (int i = 0; i < 120; i++) {
+        int status = hf_acquire(lock, 20000, NULL, &err);
+        if (status != HF_OK)
+            return thread_error(strdup(err.text));
+        if (hf_release(lock, &err) != HF_OK)
+            return thread_error("lost");
+        sleep_us(1000);
+    }
+    hf_free(lock);
+    return NULL;
+}
+
+/* Z5, Z13: the folders of a semaphore go all the time: no permit stays that nobody knows of. */
+static void z13_folders_of_a_semaphore_that_vanish(void **state)
+{
+    (void)state;
+    hf_client *clients[3] = {open_directly("session=60000"), open_directly("session=60000"),
+                             open_directly("session=60000")};
+    remover    r = {.raw = raw};
+    pthread_t  removing, locking[3];
+    void      *what;
+
+    assert_int_equal(pthread_create(&removing, NULL, keep_removing_folders, &r), 0);
+    for (int i = 0; i < 3; i++)
+        assert_int_equal(pthread_create(&locking[i], NULL, keep_counting, clients[i]), 0);
+    for (int i = 0; i < 3; i++) {
+        pthread_join(locking[i], &what);
+        if (what != NULL)
+            print_error("%s\n", (char *)what);
+        assert_null(what);
+    }
+    atomic_store(&r.stop, true);
+    pthread_join(removing, NULL);
+    assert_true(raw_comes_to(raw, folder_of("folders/leases"), 0));
+    for (int i = 0; i < 3; i++)
+        must_close(clients[i]);
+}
+
+typedef struct rival {
+    hf_lock    *lock;
+    atomic_int *inside;
+    int         both, got;
+} rival;
+
+static void *keep_trying(void *arg)
+{
+    rival *r = arg;
+
+    for (int i = 0; i < 1500; i++) {
+        int status = hf_acquire(r->lock, HF_NOWAIT, NULL, NULL);
+        if (status != HF_OK)
+            continue;
+        r->got++;
+        if (atomic_fetch_add(r->inside, 1) > 0)
+            r->both++;
+        sleep_us(300);
+        atomic_fetch_sub(r->inside, 1);
+        hf_release(r->lock, NULL);
+    }
+    return NULL;
+}
+
+/* Contract 13: while one moves from its queue to its permits it is still seen. */
+static void a_mutex_never_beside_a_semaphore(void **state)
+{
+    (void)state;
+    hf_client *client = open_directly(""), *other = open_directly("");
+    atomic_int inside = 0;
+    rival      one = {must_mutex(client, "kinds", NULL), &inside, 0, 0},
+          two = {must_semaphore(other, "kinds", 1, NULL), &inside, 0, 0};
+    pthread_t a, b;
+
+    pthread_create(&a, NULL, keep_trying, &one);
+    pthread_create(&b, NULL, keep_trying, &two);
+    pthread_join(a, NULL);
+    pthread_join(b, NULL);
+    assert_int_equal(one.both + two.both, 0);
+    hf_free(one.lock);
+    hf_free(two.lock);
+    must_close(client);
+    must_close(other);
+}
+
+/* Z10: connections that break again and again, of one that holds and of one that waits: each keeps the node that it
+ * has, and makes no other. */
+static void z10_connections_that_flap(void **state)
+{
+    (void)state;
+    hf_client *client = open_through("session=12000"), *other = open_through("session=12000");
+    hf_lock   *holds = must_mutex(client, "flaps", NULL), *waits = must_mutex(other, "flaps", BY_HANDLE);
+    acquirer   a = {0};
+    char       second[300];
+    int64_t    czxid;
+
+    must_acquire(holds, HF_NOWAIT);
+    acquirer_start(&a, waits, 60000, -1);
+    assert_true(raw_comes_to(raw, folder_of("flaps"), 2));
+    for (int i = 0; i < 15; i++) {
+        int64_t connections = proxy_look(between).accepted;
+        proxy_drop(between, PROXY_RST);
+        for (int k = 0; k < 2000 && proxy_look(between).accepted < connections + 2; k++)
+            sleep_ms(5);
+        sleep_ms(i % 3 * 5); /* and perhaps in the midst of its looking again */
+        assert_int_equal(raw_count(raw, folder_of("flaps"), NULL, 0), 2);
+    }
+    assert_true(hf_left(holds) > 0);
+    must_release(holds);
+    acquirer_join(&a);
+    assert_status(HF_OK, a.status);
+    assert_int_equal(raw_count(raw, folder_of("flaps"), second, sizeof second), 1);
+    assert_int_equal(raw_owner(raw, second, &czxid), raw_session_of(other));
+    assert_int_equal(a.grant.fence, czxid);
+    must_release(waits);
+    hf_free(holds);
+    hf_free(waits);
+    must_close(client);
+    must_close(other);
+}
+
+/* The one before it goes when it has been listed and is not watched yet: it looks again, and keeps its place. */
+static void who_is_before_goes_between_list_and_watch(void **state)
+{
+    (void)state;
+    hf_client *client = open_at(proxy_port(between), "session=20000", 0, 10000), *other = open_directly("");
+    hf_lock   *holds = must_writer(other, "between", NULL);
+    hf_lock   *waits[] = {must_writer(client, "between", BY_HANDLE), must_reader(client, "between", BY_HANDLE)};
+    acquirer   a = {0};
+    char       before[300], mine[300];
+    int64_t    czxid;
+
+    for (int i = 0; i < 2; i++) {
+        must_acquire(holds, 5000);
+        assert_int_equal(raw_count(raw, folder_of("between"), before, sizeof before), 1);
+        int rule = proxy_add(between, &(proxy_rule){.way = PROXY_UP, .what = PROXY_HOLD, .match = before});
+        acquirer_start(&a, waits[i], 20000, -1);
+        assert_true(proxy_await(between, rule, 1, 10000)); /* it asks for that node, to watch it */
+        must_release(holds);
+        assert_int_equal(raw_count(raw, folder_of("between"), mine, sizeof mine), 1);
+        raw_owner(raw, mine, &czxid);
+        way_free(between);
+        acquirer_join(&a);
+        assert_status(HF_OK, a.status);
+        assert_int_equal(a.grant.fence, czxid);
+        must_release(waits[i]);
+    }
+    hf_free(holds);
+    hf_free(waits[0]);
+    hf_free(waits[1]);
+    must_close(client);
+    must_close(other);
+}
+
+static uint64_t attempts_of(hf_client *client)
+{
+    hf_snapshot now = {.size = sizeof now};
+
+    assert_status(HF_OK, hf_stats(client, &now));
+    return now.attempts;
+}
+
+/* B75b, Z26: contenders whose names would sort the other way round. It stands behind both, watches the last one alone,
+ * and is woken once. */
+static void b75b_the_one_before_by_number_is_watched(void **state)
+{
+    (void)state;
+    hf_client *client = open_directly("");
+    hf_lock   *lock = must_mutex(client, "by-hand", BY_HANDLE);
+    acquirer   a = {0};
+    uint64_t   attempts;
+    char       first[300], last[300];
+
+    must_acquire(lock, HF_NOWAIT);
+    must_release(lock);
+    assert_int_equal(zoo_create(raw, "/faults/by-hand/x-zz-lock-", "", 0, &ZOO_OPEN_ACL_UNSAFE,
+                                ZOO_EPHEMERAL_SEQUENTIAL, first, sizeof first),
+                     ZOK);
+    assert_int_equal(zoo_create(raw, "/faults/by-hand/x-aa-lock-", "", 0, &ZOO_OPEN_ACL_UNSAFE,
+                                ZOO_EPHEMERAL_SEQUENTIAL, last, sizeof last),
+                     ZOK);
+    acquirer_start(&a, lock, 20000, -1);
+    for (int i = 0; i < 1000 && zk_server_figure(&server, "zk_watch_count") < 1; i++)
+        sleep_ms(10);
+    assert_int_equal(zk_server_figure(&server, "zk_watch_count"), 1);
+    attempts = attempts_of(client);
+    assert_int_equal(zoo_delete(raw, first, -1), ZOK);
+    sleep_ms(300);
+    assert_int_equal(attempts_of(client), attempts);
+    assert_int_equal(raw_count(raw, folder_of("by-hand"), NULL, 0), 2);
+    assert_int_equal(zoo_delete(raw, last, -1), ZOK);
+    acquirer_join(&a);
+    assert_status(HF_OK, a.status);
+    assert_int_equal(attempts_of(client), attempts + 1);
+    must_release(lock);
+    hf_free(lock);
+    must_close(client);
+}
+
+/* An ephemeral node, be it another lock's, can have none below it: that is said at once, for each kind. */
+static void a_name_below_an_ephemeral_node_is_refused(void **state)
+{
+    (void)state;
+    hf_client *client = open_directly("");
+    hf_lock   *locks[] = {must_mutex(client, "leaf/below", NULL), must_semaphore(client, "leaf/below", 1, NULL)};
+    hf_error   err;
+
+    assert_int_equal(zoo_create(raw, "/faults/leaf", "", 0, &ZOO_OPEN_ACL_UNSAFE, ZOO_EPHEMERAL, NULL, 0), ZOK);
+    for (int i = 0; i < 2; i++) {
+        assert_status(HF_EREFUSED, hf_acquire(locks[i], 5000, NULL, &err));
+        assert_non_null(strstr(err.text, "phemeral"));
+    }
+    assert_int_equal(zoo_delete(raw, "/faults/leaf", -1), ZOK);
+    for (int i = 0; i < 2; i++) {
+        must_acquire(locks[i], 5000);
+        must_release(locks[i]);
+        hf_free(locks[i]);
+    }
+    must_close(client);
+}
+
+/* ?observe= names what else is waited for, by each kind, beside the library's own nodes. */
+static void observed_nodes_are_waited_for(void **state)
+{
+    (void)state;
+    hf_client *client = open_directly("observe=__lock__,x-"), *blind = open_directly("");
+    hf_lock   *locks[] = {must_mutex(client, "observed", NULL), must_writer(client, "observed", NULL),
+                          must_reader(client, "observed", NULL)};
+    hf_lock   *other = must_mutex(blind, "observed", NULL);
+    acquirer   a = {0};
+    char       path[300];
+
+    must_acquire(other, HF_NOWAIT);
+    must_release(other);
+    for (int i = 0; i < 3; i++) {
+        const char *name = i == 1 ? "/faults/observed/x-" : "/faults/observed/0123456789abcdef0123456789abcdef__lock__";
+        assert_int_equal(
+            zoo_create(raw, name, "", 0, &ZOO_OPEN_ACL_UNSAFE, ZOO_EPHEMERAL_SEQUENTIAL, path, sizeof path), ZOK);
+        must_acquire(other, HF_NOWAIT); /* who was not told of them does not see them */
+        must_release(other);
+        assert_status(HF_BUSY, hf_acquire(locks[i], HF_NOWAIT, NULL, NULL));
+        acquirer_start(&a, locks[i], 20000, 0);
+        assert_true(raw_comes_to(raw, folder_of("observed"), 2));
+        assert_int_equal(zoo_delete(raw, path, -1), ZOK);
+        acquirer_join(&a);
+        assert_status(HF_OK, a.status);
+        hf_free(locks[i]);
+    }
+    hf_free(other);
+    must_close(client);
+    must_close(blind);
+}
+
+/* "jobs/nightly" was locked once, and its folder stays. It is no permit of the semaphore "jobs". */
+static void a_folder_below_a_semaphore_takes_no_permit(void **state)
+{
+    (void)state;
+    static const char *const options[] = {"layout=kazoo", "layout=curator"};
+    static const char *const below[] = {"below-kazoo/nightly", "below-curator/leases/nightly"};
+    static const char *const above[] = {"below-kazoo", "below-curator"};
+
+    for (int i = 0; i < 2; i++) {
+        hf_client *client = open_directly(options[i]), *other = open_directly(options[i]);
+        hf_lock   *mutex = must_mutex(client, below[i], NULL);
+        hf_lock   *lock = must_semaphore(client, above[i], 1, NULL), *second = must_semaphore(other, above[i], 1, NULL);
+        must_acquire(mutex, HF_NOWAIT);
+        must_release(mutex);
+        must_acquire(lock, HF_NOWAIT);
+        assert_status(HF_BUSY, hf_acquire(second, HF_NOWAIT, NULL, NULL));
+        must_release(lock);
+        must_acquire(second, 5000);
+        must_release(second);
+        hf_free(mutex);
+        hf_free(lock);
+        hf_free(second);
+        must_close(client);
+        must_close(other);
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_removed_place_lets_nobody_into_a_semaphore),
+        cmocka_unit_test(a_waiter_that_came_in_without_hearing_of_it),
+        cmocka_unit_test(a_break_of_nodes_of_one_id),
+        cmocka_unit_test(numbers_beyond_all_bounds),
+        cmocka_unit_test(what_may_not_be_removed_goes_later),
+        cmocka_unit_test(z13_folders_of_a_semaphore_that_vanish),
+        cmocka_unit_test(a_mutex_never_beside_a_semaphore),
+        cmocka_unit_test(z10_connections_that_flap),
+        cmocka_unit_test(who_is_before_goes_between_list_and_watch),
+        cmocka_unit_test(b75b_the_one_before_by_number_is_watched),
+        cmocka_unit_test(a_name_below_an_ephemeral_node_is_refused),
+        cmocka_unit_test(observed_nodes_are_waited_for),
+        cmocka_unit_test(a_folder_below_a_semaphore_takes_no_permit),
+    };
+
+    return cmocka_run_group_tests(tests, zk_begin, zk_end);
+}

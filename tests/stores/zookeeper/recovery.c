@@ -1,0 +1,155 @@
+/* SPDX-License-Identifier: MIT */
+/* Servers that come back otherwise than they went, and connections that die: the client finds its way by itself. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "main.h"
+
+static void lost_note(hf_lock *lock, void *arg)
+{
+    (void)lock;
+    __atomic_store_n((int *)arg, 1, __ATOMIC_RELEASE);
+}
+
+static void must_be_told(int *told)
+{
+    for (int i = 0; i < 4000 && !__atomic_load_n(told, __ATOMIC_ACQUIRE); i++)
+        sleep_ms(5);
+    assert_int_equal(*told, 1);
+}
+
+static void shell(const char *command)
+{
+    assert_int_equal(system(command), 0);
+}
+
+/* `copied`: a copy of the servers' data is made while both clients have their sessions, and restored later; else the
+ * data is lost. In either case the servers refuse whoever has seen newer data, and never say that a session is over.
+ * The copy knows the waiter's session, and not its place: it takes a new one. */
+static void outlives_older_data(const char *name, bool copied)
+{
+    int        told = 0;
+    hf_client *client = open_directly("session=6000"), *other = open_directly("session=20000");
+    hf_lock   *lock = must_mutex(client, name, HF_OPTIONS(.lost = lost_note, .lost_arg = &told));
+    hf_lock   *second = must_mutex(other, name, NULL);
+    acquirer   a = {0};
+
+    if (copied) {
+        zk_server_kill(&server);
+        shell("rm -rf copy && cp -a server/version-2 copy");
+        assert_true(zk_server_restart(&server));
+    }
+    for (int i = 0; i < 20; i++) {
+        must_acquire(lock, 20000);
+        must_release(lock);
+    }
+    must_acquire(lock, 5000);
+    acquirer_start(&a, second, 60000, 0);
+    assert_true(raw_comes_to(raw, folder_of(name), 2));
+    zk_server_kill(&server);
+    if (copied)
+        shell("rm -rf server/version-2 && mv copy server/version-2");
+    assert_true(copied ? zk_server_restart(&server) : zk_server_restart_empty(&server));
+    must_be_told(&told);
+    acquirer_join(&a);
+    assert_status(HF_OK, a.status);
+    assert_status(HF_LOST, hf_release(lock, NULL));
+    must_acquire(lock, 30000);
+    must_release(lock);
+    hf_free(lock);
+    hf_free(second);
+    must_close(client);
+    must_close(other);
+    zookeeper_close(raw); /* it has seen newer data, too */
+    raw = raw_open(server.port, 60000, NULL);
+    assert_non_null(raw);
+}
+
+static void a_client_outlives_servers_that_were_built_anew(void **state)
+{
+    (void)state;
+    outlives_older_data("rebuilt", false);
+}
+
+static void a_client_outlives_servers_that_were_restored(void **state)
+{
+    (void)state;
+    outlives_older_data("restored", true);
+}
+
+#define WAITS 400
+
+static void count_answer(hf_lock *lock, int status, const hf_grant *grant, const hf_error *err, void *arg)
+{
+    (void)grant;
+    (void)err;
+    assert_status(HF_OK, status);
+    assert_status(HF_OK, hf_release(lock, NULL));
+    ++*(int *)arg;
+}
+
+static void dispatch_until(hf_client *client, const int *count, int wanted)
+{
+    int64_t until_ms = now_ms() + 60000;
+
+    while (*count < wanted && now_ms() < until_ms) {
+        hf_dispatch(client);
+        sleep_ms(2);
+    }
+    assert_int_equal(*count, wanted);
+}
+
+/* The C client sends all its watches in one request after a reconnect. That was longer than the server takes: it closed
+ * the connection, again and again, and what the client held stayed taken. */
+static void a_client_with_many_waits_comes_back(void **state)
+{
+    (void)state;
+    hf_client *holder = open_directly("session=60000"),
+              *client = open_at(proxy_port(between), "session=60000", 0, 5000);
+    hf_lock *held[WAITS], *waits[WAITS], *own = must_mutex(client, "many/own", NULL);
+    char     name[100];
+    int      count = 0;
+
+    must_acquire(own, 5000);
+    for (int i = 0; i < WAITS; i++) {
+        snprintf(name, sizeof name, "many/a-name-that-is-not-a-short-one-%d", i);
+        held[i] = must_mutex(holder, name, HF_OPTIONS(.owner = HF_OWNER_HANDLE));
+        waits[i] = must_mutex(client, name, HF_OPTIONS(.owner = HF_OWNER_HANDLE));
+        must_acquire(held[i], 5000);
+        assert_status(HF_OK, hf_acquire_start(waits[i], 120000, count_answer, &count));
+        assert_true(raw_comes_to(raw, folder_of(name), 2));
+    }
+    proxy_drop(between, PROXY_RST);
+    for (int i = 0; i < 200 && hf_renew(own, 0, NULL) != HF_OK; i++)
+        sleep_ms(50);
+    assert_status(HF_OK, hf_renew(own, 0, NULL));
+    must_release(own);
+    for (int i = 0; i < WAITS; i++)
+        must_release(held[i]);
+    dispatch_until(client, &count, WAITS);
+    for (int i = 0; i < WAITS; i++) {
+        hf_free(held[i]);
+        hf_free(waits[i]);
+    }
+    hf_free(own);
+    must_close(client);
+    must_close(holder);
+}
+
+static int begin(void **state)
+{
+    setenv("JAVA_TOOL_OPTIONS", "-Djute.maxbuffer=20000", 1);
+    return zk_begin(state);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_client_with_many_waits_comes_back),
+        cmocka_unit_test(a_client_outlives_servers_that_were_built_anew),
+        cmocka_unit_test(a_client_outlives_servers_that_were_restored),
+    };
+
+    return cmocka_run_group_tests(tests, begin, zk_end);
+}

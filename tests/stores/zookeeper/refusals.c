@@ -1,0 +1,171 @@
+/* SPDX-License-Identifier: MIT */
+/* Servers that refuse, and ports of other services: the user is told which it is, and waits where waiting helps. */
+#include <arpa/inet.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include "main.h"
+
+#define CONNECTIONS 2
+#define CLIENTS 100 /* of another service */
+
+static int open_at_port(hf_client **client, const char *user, int port, hf_error *err)
+{
+    char url[200];
+
+    snprintf(url, sizeof url, "zookeeper://%s127.0.0.1:%d/refusals", user, port);
+    return hf_open(client, url, NULL, err);
+}
+
+/* The server takes the connection, and refuses the first request of whoever has not authenticated. */
+static void a_server_that_wants_credentials_says_so(void **state)
+{
+    (void)state;
+    zk_server  strict;
+    hf_client *client = NULL;
+    hf_lock   *lock;
+    hf_error   err;
+
+    setenv("JAVA_TOOL_OPTIONS", "-Dzookeeper.enforce.auth.enabled=true -Dzookeeper.enforce.auth.schemes=digest", 1);
+    assert_true(zk_server_start(&strict, "strict", 0));
+    unsetenv("JAVA_TOOL_OPTIONS");
+    assert_status(HF_EREFUSED, open_at_port(&client, "", strict.port, &err));
+    assert_non_null(strstr(err.text, "user and password"));
+    assert_status_err(HF_OK, open_at_port(&client, "alice:s3cret@", strict.port, &err), &err);
+    lock = must_mutex(client, "job", NULL);
+    must_acquire(lock, 5000);
+    must_release(lock);
+    hf_free(lock);
+    must_close(client);
+    zk_server_stop(&strict);
+}
+
+static void allow_connections(int count)
+{
+    char  path[4400];
+    FILE *config;
+
+    snprintf(path, sizeof path, "%s/zoo.cfg", server.dir);
+    config = fopen(path, "ae");
+    assert_non_null(config);
+    fprintf(config, "maxClientCnxns=%d\n", count);
+    assert_int_equal(fclose(config), 0);
+    zk_server_kill(&server);
+    assert_true(zk_server_restart(&server));
+}
+
+/* Each client has one connection, and behind one address there may be many. Who comes when the server takes no more
+ * waits, and does not fail. */
+static void who_comes_to_a_server_that_is_full_waits(void **state)
+{
+    (void)state;
+    zhandle_t *others[CONNECTIONS];
+    hf_client *client;
+    hf_lock   *lock, *second;
+    hf_error   err;
+    acquirer   a = {0};
+
+    allow_connections(CONNECTIONS);
+    zookeeper_close(raw);
+    for (int i = 0; i < CONNECTIONS; i++)
+        assert_non_null(others[i] = raw_open(server.port, 60000, NULL));
+    assert_status_err(HF_OK, open_at_port(&client, "", server.port, &err), &err);
+    lock = must_mutex(client, "job", NULL);
+    second = must_mutex(client, "other", NULL);
+    assert_status(HF_EUNREACHABLE, hf_acquire(second, HF_NOWAIT, NULL, &err));
+    assert_non_null(strstr(err.text, "maxClientCnxns"));
+    acquirer_start(&a, lock, 60000, 0);
+    zookeeper_close(others[0]);
+    acquirer_join(&a);
+    assert_status(HF_OK, a.status);
+    hf_free(lock);
+    hf_free(second);
+    must_close(client);
+    zookeeper_close(others[1]);
+    allow_connections(0);
+    raw = raw_open(server.port, 60000, NULL);
+    assert_non_null(raw);
+}
+
+/* ---- ports of other services ---- */
+
+typedef struct service {
+    int         fd, port;
+    const char *greeting;
+    size_t      len;
+    pthread_t   thread;
+} service;
+
+/* Greets each client and leaves it alone; or, without a greeting, closes when it is spoken to. */
+static void *serve(void *arg)
+{
+    service *s = arg;
+    char     byte;
+    int      fd, kept[CLIENTS], count = 0;
+
+    while (count < CLIENTS && (fd = accept(s->fd, NULL, NULL)) >= 0) {
+        kept[count++] = fd;
+        if (s->len > 0)
+            send(fd, s->greeting, s->len, MSG_NOSIGNAL);
+        else if (recv(fd, &byte, 1, 0) >= 0)
+            close(kept[--count]);
+    }
+    while (count > 0)
+        close(kept[--count]);
+    return NULL;
+}
+
+static void service_start(service *s)
+{
+    struct sockaddr_in address = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+
+    s->port = zk_free_port();
+    address.sin_port = htons((uint16_t)s->port);
+    s->fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    assert_int_equal(bind(s->fd, (struct sockaddr *)&address, sizeof address), 0);
+    assert_int_equal(listen(s->fd, 10), 0);
+    assert_int_equal(pthread_create(&s->thread, NULL, serve, s), 0);
+}
+
+static void service_stop(service *s)
+{
+    shutdown(s->fd, SHUT_RDWR);
+    pthread_join(s->thread, NULL);
+    close(s->fd);
+}
+
+/* The greeting of a MariaDB server reads as a session of ZooKeeper's: the client was opened, and waited for ever. */
+static void the_port_of_another_service_is_no_store(void **state)
+{
+    (void)state;
+    static const char greeting[] = "Z\0\0\0\n5.5.5-10.11.6-MariaDB-0+deb12u1\0\x1f\0\0\0QW>x_a)r\0\xfe\xf7-\2\0\xff\x81"
+                                   "\x15\0\0\0\0\0\0=\0\0\0!m[|9J]uP:{e\0mysql_native_password";
+    service           speaks = {.greeting = greeting, .len = sizeof greeting}, closes = {.len = 0};
+    hf_client        *client = NULL;
+    hf_error          err;
+
+    service_start(&speaks);
+    assert_status(HF_EUNREACHABLE, open_at_port(&client, "", speaks.port, &err));
+    if (strstr(err.text, "another service") == NULL)
+        fail_msg("%s", err.text);
+    service_stop(&speaks);
+    service_start(&closes);
+    assert_status(HF_EUNREACHABLE, open_at_port(&client, "", closes.port, &err));
+    if (strstr(err.text, "TLS") == NULL)
+        fail_msg("%s", err.text);
+    service_stop(&closes);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_server_that_wants_credentials_says_so),
+        cmocka_unit_test(who_comes_to_a_server_that_is_full_waits),
+        cmocka_unit_test(the_port_of_another_service_is_no_store),
+    };
+
+    return cmocka_run_group_tests(tests, zk_begin, zk_end);
+}

@@ -1,0 +1,37 @@
+/* SPDX-License-Identifier: MIT */
+/* See session.h. */
+#include "session.h"
+#include "core/client.h"
+#include "lib/zkraw.h"
+#include "stores/zookeeper/store.h"
+
+static clientid_t id_of(hf_client *client)
+{
+    hf__zk    *zk = (hf__zk *)client->store;
+    clientid_t id;
+
+    pthread_mutex_lock(&zk->mutex);
+    id = *hf__zk_c.zoo_client_id(zk->handle);
+    pthread_mutex_unlock(&zk->mutex);
+    return id;
+}
+
+int64_t raw_session_of(hf_client *client)
+{
+    return id_of(client).client_id;
+}
+
+/* A second client of the session closes it; unless the first one has it back before that, which the next try shows. */
+bool raw_expire(hf_client *client, int port)
+{
+    clientid_t id = id_of(client);
+    zhandle_t *twin;
+
+    for (int i = 0; i < 50; i++) {
+        twin = raw_open(port, 60000, &id);
+        if (twin == NULL)
+            return i > 0;
+        zookeeper_close(twin);
+    }
+    return false;
+}
