@@ -15,10 +15,10 @@
 #include <cmocka.h>
 
 #include "base/clock.h"
+#include "base/fair_mutex.h"
 #include "base/fork.h"
 #include "base/loop.h"
 #include "base/thread.h"
-#include "base/turn.h"
 
 static void *take_record(void *arg)
 {
@@ -83,10 +83,10 @@ static void fork_is_noticed_in_the_child_only(void **state)
 }
 
 typedef struct crowd {
-    hf__turn   turn;
-    int        inside, order[8];
-    atomic_int arrived;
-    int        left;
+    hf__fair_mutex turn;
+    int            inside, order[8];
+    atomic_int     arrived;
+    int            left;
 } crowd;
 
 static void *take_turns(void *arg)
@@ -94,14 +94,14 @@ static void *take_turns(void *arg)
     crowd *c = arg;
 
     for (int i = 0; i < 2000; i++) {
-        if (!hf__turn_take(&c->turn, HF_NEVER_US))
+        if (!hf__fair_mutex_lock(&c->turn, HF_NEVER_US))
             return NULL;
         c->inside++;
         if (c->inside != 1)
             return NULL;
         c->inside--;
         c->left++;
-        hf__turn_give(&c->turn);
+        hf__fair_mutex_unlock(&c->turn);
     }
     return NULL;
 }
@@ -112,13 +112,13 @@ static void turns_exclude(void **state)
     pthread_t threads[8];
 
     (void)state;
-    hf__turn_init(&c.turn);
+    hf__fair_mutex_init(&c.turn);
     for (int i = 0; i < 8; i++)
         assert_int_equal(pthread_create(&threads[i], NULL, take_turns, &c), 0);
     for (int i = 0; i < 8; i++)
         pthread_join(threads[i], NULL);
     assert_int_equal(c.left, 8 * 2000);
-    hf__turn_finish(&c.turn);
+    hf__fair_mutex_finish(&c.turn);
 }
 
 static void *take_in_order(void *arg)
@@ -126,9 +126,9 @@ static void *take_in_order(void *arg)
     crowd *c = arg;
     int    me = atomic_fetch_add(&c->arrived, 1);
 
-    if (hf__turn_take(&c->turn, HF_NEVER_US)) {
+    if (hf__fair_mutex_lock(&c->turn, HF_NEVER_US)) {
         c->order[c->left++] = me;
-        hf__turn_give(&c->turn);
+        hf__fair_mutex_unlock(&c->turn);
     }
     return NULL;
 }
@@ -150,22 +150,22 @@ static void turns_are_first_come_first_served_and_end_in_time(void **state)
     int64_t   before = hf__now_us();
 
     (void)state;
-    hf__turn_init(&c.turn);
-    assert_true(hf__turn_take(&c.turn, 0)); /* free: whatever the time */
-    assert_false(hf__turn_take(&c.turn, before + 20000));
+    hf__fair_mutex_init(&c.turn);
+    assert_true(hf__fair_mutex_lock(&c.turn, 0)); /* free: whatever the time */
+    assert_false(hf__fair_mutex_lock(&c.turn, before + 20000));
     assert_true(hf__now_us() >= before + 20000);
-    assert_false(hf__turn_take(&c.turn, 0));
+    assert_false(hf__fair_mutex_lock(&c.turn, 0));
     for (int i = 0; i < 8; i++) {
         assert_int_equal(pthread_create(&threads[i], NULL, take_in_order, &c), 0);
         while (!waits(&c, (unsigned)i + 1))
             usleep(1000);
     }
-    hf__turn_give(&c.turn);
+    hf__fair_mutex_unlock(&c.turn);
     for (int i = 0; i < 8; i++)
         pthread_join(threads[i], NULL);
     for (int i = 0; i < 8; i++)
         assert_int_equal(c.order[i], i);
-    hf__turn_finish(&c.turn);
+    hf__fair_mutex_finish(&c.turn);
 }
 
 typedef struct stepper {

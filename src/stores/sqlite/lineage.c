@@ -12,7 +12,7 @@
 
 /* Of the lists. Whoever has a connection's turn never waits for it: fork waits for turns with the door in hand. A turn
  * and no mutex, for a fork in a signal handler: it may have interrupted the thread that has it. */
-static hf__turn           door;
+static hf__fair_mutex     door;
 static _Thread_local bool have_door; /* the fork in progress */
 static hf__relative      *living;
 static hf__relative      *inherited; /* of a forked child: its parent's */
@@ -23,11 +23,11 @@ static void before_fork(void)
     int64_t       until_us = hf__after_ms(hf__now_us(), FORK_WAIT_MS);
     hf__relative *r;
 
-    have_door = hf__turn_take(&door, until_us);
+    have_door = hf__fair_mutex_lock(&door, until_us);
     if (!have_door)
         return;
     DL_FOREACH (living, r)
-        r->taken = hf__turn_take(r->turn, until_us);
+        r->taken = hf__fair_mutex_lock(r->turn, until_us);
 }
 
 static void in_parent(void)
@@ -38,8 +38,8 @@ static void in_parent(void)
         return;
     DL_FOREACH (living, r)
         if (r->taken)
-            hf__turn_give(r->turn);
-    hf__turn_give(&door);
+            hf__fair_mutex_unlock(r->turn);
+    hf__fair_mutex_unlock(&door);
 }
 
 /* Only notes what was: the child may be one that must do nothing but exec. Without the door the lists may be half
@@ -48,7 +48,7 @@ static void in_child(void)
 {
     hf__relative *r;
 
-    hf__turn_init(&door);
+    hf__fair_mutex_init(&door);
     torn = torn || !have_door;
     if (!have_door)
         return;
@@ -60,7 +60,7 @@ static void in_child(void)
 
 static void watch_forks(void)
 {
-    hf__turn_init(&door);
+    hf__fair_mutex_init(&door);
     pthread_atfork(before_fork, in_parent, in_child);
 }
 
@@ -87,25 +87,25 @@ static int enter(hf__relative *relative, int64_t deadline_us, hf_error *err)
 {
     int status;
 
-    if (!hf__turn_take(&door, deadline_us))
+    if (!hf__fair_mutex_lock(&door, deadline_us))
         return hf__fail(err, HF_EUNREACHABLE,
                         "a fork in another thread waits for a call that is inside the embedded store; another process "
                         "may hold the file's write lock and be stopped");
     status = disown(err);
     if (status == HF_OK) {
-        hf__turn_take(relative->turn, deadline_us); /* it is new: nobody else has it */
+        hf__fair_mutex_lock(relative->turn, deadline_us); /* it is new: nobody else has it */
         DL_APPEND(living, relative);
     }
-    hf__turn_give(&door);
+    hf__fair_mutex_unlock(&door);
     return status;
 }
 
 /* Without its turn. */
 static void leave(hf__relative *relative)
 {
-    hf__turn_take(&door, HF_NEVER_US);
+    hf__fair_mutex_lock(&door, HF_NEVER_US);
     DL_DELETE(living, relative);
-    hf__turn_give(&door);
+    hf__fair_mutex_unlock(&door);
 }
 
 int hf__lineage_open(hf__relative *relative, const hf__sqlite_path *path, int64_t deadline_us, hf_error *err)
@@ -118,7 +118,7 @@ int hf__lineage_open(hf__relative *relative, const hf__sqlite_path *path, int64_
     if (status != HF_OK)
         return status;
     status = hf__conn_open(relative->conn, path, deadline_us, err);
-    hf__turn_give(relative->turn);
+    hf__fair_mutex_unlock(relative->turn);
     if (status != HF_OK)
         leave(relative);
     return status;
@@ -126,8 +126,8 @@ int hf__lineage_open(hf__relative *relative, const hf__sqlite_path *path, int64_
 
 void hf__lineage_close(hf__relative *relative)
 {
-    hf__turn_take(relative->turn, HF_NEVER_US);
+    hf__fair_mutex_lock(relative->turn, HF_NEVER_US);
     hf__conn_close(relative->conn);
-    hf__turn_give(relative->turn);
+    hf__fair_mutex_unlock(relative->turn);
     leave(relative);
 }

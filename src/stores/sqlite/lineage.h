@@ -10,12 +10,12 @@
 #ifndef HF_STORES_SQLITE_LINEAGE_H
 #define HF_STORES_SQLITE_LINEAGE_H
 
-#include "base/turn.h"
+#include "base/fair_mutex.h"
 #include "stores/sqlite/conn.h"
 
 typedef struct hf__relative {
     struct hf__relative *prev, *next;
-    hf__turn            *turn; /* whoever has it uses the connection */
+    hf__fair_mutex      *turn; /* whoever has it uses the connection */
     hf__conn            *conn;
     bool                 taken; /* the turn, by the fork in progress */
 } hf__relative;

@@ -13,8 +13,8 @@
 
 #include "base/clock.h"
 #include "base/error.h"
+#include "base/fair_mutex.h"
 #include "base/id.h"
-#include "base/turn.h"
 #include "stores/sqlite/check.h"
 #include "stores/sqlite/conn.h"
 #include "stores/sqlite/fifo.h"
@@ -31,7 +31,7 @@ typedef struct sqlite_store {
     hf__sqlite_path path;
     hf__fifos       fifos;
     hf__newsroom    news;
-    hf__turn        turn; /* of conn and sql; before news.mutex */
+    hf__fair_mutex  turn; /* of conn and sql; before news.mutex */
     hf__conn        conn;
     hf__relative    relative;
     atomic_bool     left_behind; /* claims, perhaps: a release has failed */
@@ -67,7 +67,7 @@ static const hf__sql_hooks hooks = {hook_alive, hook_waits, hook_settled};
 
 static int lock_until(sqlite_store *store, int64_t deadline_us, hf_error *err)
 {
-    if (hf__turn_take(&store->turn, deadline_us))
+    if (hf__fair_mutex_lock(&store->turn, deadline_us))
         return HF_OK;
     return hf__fail(
         err, HF_EUNREACHABLE,
@@ -101,7 +101,7 @@ static int reap(sqlite_store *store, const char *name, size_t len, int64_t deadl
     if (status != HF_OK)
         return status;
     status = hf__sql_reap(&store->sql, name, len, deadline_us, bells, NULL);
-    hf__turn_give(&store->turn);
+    hf__fair_mutex_unlock(&store->turn);
     return status;
 }
 
@@ -125,7 +125,7 @@ static void do_bells(sqlite_store *store, hf_request *request, int (*verb)(hf__s
     if (request->status != HF_OK)
         return;
     request->status = verb(&store->sql, request, &bells);
-    hf__turn_give(&store->turn);
+    hf__fair_mutex_unlock(&store->turn);
     if (bells.count > 0)
         ring_living(store, &bells, name, len, request->deadline_us);
     free(bells.list);
@@ -139,7 +139,7 @@ static void do_renew(sqlite_store *store, hf_request *request)
     if (request->status != HF_OK)
         return;
     request->status = hf__sql_renew(&store->sql, request);
-    hf__turn_give(&store->turn);
+    hf__fair_mutex_unlock(&store->turn);
 }
 
 static void do_list(sqlite_store *store, hf_request *request)
@@ -150,7 +150,7 @@ static void do_list(sqlite_store *store, hf_request *request)
     if (request->status != HF_OK)
         return;
     request->status = hf__sql_list_read(&store->sql, request, &list);
-    hf__turn_give(&store->turn);
+    hf__fair_mutex_unlock(&store->turn);
     if (request->status == HF_OK)
         hf__sql_list_tell(list, request);
     hf__sql_list_free(list);
@@ -164,7 +164,7 @@ static void do_check(sqlite_store *store, hf_request *request)
     if (request->status != HF_OK)
         return;
     request->status = hf__sqlite_check(&store->conn, &store->fifos, request->deadline_us, &findings, &request->err);
-    hf__turn_give(&store->turn);
+    hf__fair_mutex_unlock(&store->turn);
     if (request->status == HF_OK)
         hf__findings_tell(&findings, request);
 }
@@ -284,7 +284,7 @@ static int find_haunted(sqlite_store *store, haunted *h, int64_t deadline_us)
         status = hf__conn_ops.run(&store->conn, HF__SQL_OWNERS, NULL, 0, note_haunted, h, NULL, NULL);
         hf__conn_ops.rollback(&store->conn);
     }
-    hf__turn_give(&store->turn);
+    hf__fair_mutex_unlock(&store->turn);
     return status == HF_OK && h->failed ? HF_EEXHAUSTED : status;
 }
 
@@ -323,7 +323,7 @@ static int sqlite_open(hf_store *base, const hf_url *url, hf_error *err)
 
     if (status != HF_OK)
         return status;
-    hf__turn_init(&store->turn);
+    hf__fair_mutex_init(&store->turn);
     store->relative = (hf__relative){.turn = &store->turn, .conn = &store->conn};
     status = hf__lineage_open(&store->relative, &store->path, deadline_us, err);
     if (status != HF_OK)
@@ -351,7 +351,7 @@ close_fifos:
 close_conn:
     hf__lineage_close(&store->relative);
 finish_turn:
-    hf__turn_finish(&store->turn);
+    hf__fair_mutex_finish(&store->turn);
     return status;
 }
 
@@ -365,7 +365,7 @@ static void sqlite_close(hf_store *base)
     hf__fifos_close(&store->fifos, store->left_behind);
     hf__sql_finish(&store->sql);
     hf__lineage_close(&store->relative);
-    hf__turn_finish(&store->turn);
+    hf__fair_mutex_finish(&store->turn);
 }
 
 static const char *sqlite_where(hf_store *base)

@@ -12,7 +12,7 @@
 #include <unistd.h>
 
 #include "base/clock.h"
-#include "base/turn.h"
+#include "base/fair_mutex.h"
 
 typedef struct table {
     const char *relocations; /* ElfW(Rela)s or ElfW(Rel)s */
@@ -31,8 +31,8 @@ typedef struct library {
 
 #define FORK_WAITS_MS 2000 /* for a name that is being resolved */
 
-static hf__turn resolving = {.mutex = PTHREAD_MUTEX_INITIALIZER}; /* had while the resolver runs, and by a fork */
-static bool     fork_has_it, child_must_not;
+static hf__fair_mutex resolving = {.mutex = PTHREAD_MUTEX_INITIALIZER}; /* had while the resolver runs, and by a fork */
+static bool           fork_has_it, child_must_not;
 
 static int socket_cloexec(int domain, int type, int protocol)
 {
@@ -50,27 +50,27 @@ int hf__zk_resolve(const char *node, const char *service, const struct addrinfo 
 {
     int result;
 
-    hf__turn_take(&resolving, HF_NEVER_US);
+    hf__fair_mutex_lock(&resolving, HF_NEVER_US);
     result = child_must_not ? EAI_AGAIN : getaddrinfo(node, service, hints, res);
-    hf__turn_give(&resolving);
+    hf__fair_mutex_unlock(&resolving);
     return result;
 }
 
 static void before_fork(void)
 {
-    fork_has_it = hf__turn_take(&resolving, hf__after_ms(hf__now_us(), FORK_WAITS_MS));
+    fork_has_it = hf__fair_mutex_lock(&resolving, hf__after_ms(hf__now_us(), FORK_WAITS_MS));
 }
 
 static void after_fork(void)
 {
     if (fork_has_it)
-        hf__turn_give(&resolving);
+        hf__fair_mutex_unlock(&resolving);
 }
 
 static void in_child(void)
 {
     child_must_not = child_must_not || !fork_has_it;
-    hf__turn_init(&resolving);
+    hf__fair_mutex_init(&resolving);
 }
 
 /* Some loaders leave the addresses of this section as they stand in the file. */

@@ -1,19 +1,19 @@
 /* SPDX-License-Identifier: MIT */
 /* Turns are handed over directly: who gives one up picks the next. */
-#include "base/turn.h"
+#include "base/fair_mutex.h"
 
 #include <utlist.h>
 
 #include "base/clock.h"
 #include "base/thread.h"
 
-typedef struct hf__turn_waiter {
-    struct hf__turn_waiter *prev, *next;
-    pthread_cond_t          cond;
-    bool                    ours;
-} hf__turn_waiter;
+typedef struct hf__fair_mutex_waiter {
+    struct hf__fair_mutex_waiter *prev, *next;
+    pthread_cond_t                cond;
+    bool                          ours;
+} hf__fair_mutex_waiter;
 
-void hf__turn_init(hf__turn *turn)
+void hf__fair_mutex_init(hf__fair_mutex *turn)
 {
     pthread_mutex_init(&turn->mutex, NULL);
     turn->taken = false;
@@ -21,15 +21,15 @@ void hf__turn_init(hf__turn *turn)
     turn->waiters = NULL;
 }
 
-void hf__turn_finish(hf__turn *turn)
+void hf__fair_mutex_finish(hf__fair_mutex *turn)
 {
     pthread_mutex_destroy(&turn->mutex);
 }
 
 /* Under the mutex. A waiter that was picked is in no list any more. */
-static bool wait_for_it(hf__turn *turn, int64_t until_us)
+static bool wait_for_it(hf__fair_mutex *turn, int64_t until_us)
 {
-    hf__turn_waiter me = {.ours = false};
+    hf__fair_mutex_waiter me = {.ours = false};
 
     hf__cond_init(&me.cond);
     DL_APPEND(turn->waiters, &me);
@@ -43,7 +43,7 @@ static bool wait_for_it(hf__turn *turn, int64_t until_us)
     return me.ours;
 }
 
-bool hf__turn_take(hf__turn *turn, int64_t until_us)
+bool hf__fair_mutex_lock(hf__fair_mutex *turn, int64_t until_us)
 {
     bool ours = true;
 
@@ -56,9 +56,9 @@ bool hf__turn_take(hf__turn *turn, int64_t until_us)
     return ours;
 }
 
-void hf__turn_give(hf__turn *turn)
+void hf__fair_mutex_unlock(hf__fair_mutex *turn)
 {
-    hf__turn_waiter *first;
+    hf__fair_mutex_waiter *first;
 
     pthread_mutex_lock(&turn->mutex);
     first = turn->waiters;
