@@ -8,7 +8,8 @@ target_link_libraries(holdfast_bench PRIVATE Holdfast::holdfast PkgConfig::SQLIT
 pkg_check_modules(BENCH_HIREDIS IMPORTED_TARGET hiredis)
 if(BENCH_HIREDIS_FOUND)
   add_executable(bench-redis main.c common.c redis/table.c redis/capture.c redis/pair.c redis/threads.c redis/turns.c
-                             redis/handoff.c redis/idle.c redis/redlock.c ${PROJECT_SOURCE_DIR}/tests/lib/redis_server.c)
+                             redis/handoff.c redis/idle.c redis/redlock.c ${PROJECT_SOURCE_DIR}/tests/lib/redis_server.c
+                             ${PROJECT_SOURCE_DIR}/tests/lib/server.c)
   target_include_directories(bench-redis PRIVATE ${CMAKE_CURRENT_SOURCE_DIR} ${CMAKE_CURRENT_SOURCE_DIR}/redis
                                                  ${PROJECT_SOURCE_DIR}/tests)
   target_link_libraries(bench-redis PRIVATE Holdfast::holdfast PkgConfig::BENCH_HIREDIS Threads::Threads)
@@ -16,8 +17,9 @@ endif()
 
 # Of its own, since it starts a server, and has Curator beside it.
 if(ZOOKEEPER_LIB)
-  add_executable(bench_zookeeper zookeeper.c ${PROJECT_SOURCE_DIR}/tests/lib/zkserver.c)
-  target_include_directories(bench_zookeeper PRIVATE ${PROJECT_SOURCE_DIR}/tests/lib)
+  add_executable(bench_zookeeper zookeeper.c ${PROJECT_SOURCE_DIR}/tests/lib/zkserver.c
+                                 ${PROJECT_SOURCE_DIR}/tests/lib/server.c)
+  target_include_directories(bench_zookeeper PRIVATE ${PROJECT_SOURCE_DIR}/tests ${PROJECT_SOURCE_DIR}/tests/lib)
   target_compile_definitions(bench_zookeeper PRIVATE HF_PEER="${PROJECT_SOURCE_DIR}/tests/stores/zookeeper/Peer.java")
   target_link_libraries(bench_zookeeper PRIVATE Holdfast::holdfast ${ZOOKEEPER_LIB} Threads::Threads)
 endif()

@@ -39,7 +39,7 @@ function(hf_test_command)
   string(REGEX MATCH "^[a-z]+" tier ${T_NAME})
   file(RELATIVE_PATH folder ${PROJECT_SOURCE_DIR}/tests ${CMAKE_CURRENT_SOURCE_DIR})
   string(REGEX REPLACE "^stores/" "" folder ${folder})
-  set(dir ${CMAKE_CURRENT_BINARY_DIR}/run/${T_NAME})
+  set(dir ${PROJECT_BINARY_DIR}/run/${T_NAME}) # short, since the path of a Unix socket has 107 bytes at most
   file(MAKE_DIRECTORY ${dir})
 
   add_test(NAME ${T_NAME} COMMAND ${T_COMMAND} WORKING_DIRECTORY ${dir})

@@ -5,7 +5,7 @@ pkg_check_modules(TEST_HIREDIS IMPORTED_TARGET GLOBAL hiredis)
 add_library(test_filter OBJECT filter.c)
 target_link_libraries(test_filter PUBLIC PkgConfig::CMOCKA)
 
-add_library(test_support STATIC apitest.c certs.c child.c dbserver.c netbox.c program.c proxy.c zkserver.c)
+add_library(test_support STATIC apitest.c certs.c child.c dbserver.c netbox.c program.c proxy.c server.c zkserver.c)
 target_include_directories(test_support PUBLIC ${PROJECT_SOURCE_DIR}/tests ${PROJECT_SOURCE_DIR}/include)
 target_link_libraries(test_support PUBLIC PkgConfig::CMOCKA Threads::Threads)
 hf_test(NAME lib-proxy SOURCES proxy_test.c)
@@ -21,6 +21,9 @@ if(NOT HF_SANITIZE)
   target_link_libraries(test_out_of_memory PUBLIC test_support)
 endif()
 
+add_executable(with_store with_store.c)
+target_link_libraries(with_store PRIVATE test_support)
+
 add_library(test_skew MODULE skew.c)
 
 # The tests of the Redis store need its server beside its client library.
@@ -29,6 +32,8 @@ if(HF_REDIS_SERVER AND TEST_HIREDIS_FOUND)
               ttl_watch.c)
   target_include_directories(test_redis_server PUBLIC ${PROJECT_SOURCE_DIR}/tests)
   target_link_libraries(test_redis_server PUBLIC test_support PkgConfig::TEST_HIREDIS)
+  target_link_libraries(with_store PRIVATE test_redis_server)
+  target_compile_definitions(with_store PRIVATE HF_TEST_REDIS)
   add_executable(with_redis with_redis.c)
   target_link_libraries(with_redis PRIVATE test_redis_server)
   hf_test(NAME lib-redis-server SOURCES redis_server_test.c LIBS test_redis_server)

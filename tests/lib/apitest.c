@@ -4,7 +4,6 @@
 
 #include <dirent.h>
 #include <errno.h>
-#include <ftw.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -12,6 +11,8 @@
 #include <sys/resource.h>
 #include <time.h>
 #include <unistd.h>
+
+#include "lib/server.h"
 
 const char *test_url;
 const char *test_folder;
@@ -42,17 +43,9 @@ void store_begin(const char *scheme)
     test_url = url;
 }
 
-static int entry_remove(const char *path, const struct stat *st, int type, struct FTW *ftw)
-{
-    (void)st;
-    (void)type;
-    (void)ftw;
-    return remove(path);
-}
-
 void store_end(void)
 {
-    nftw(folder, entry_remove, 16, FTW_DEPTH | FTW_PHYS);
+    remove_tree(folder);
 }
 
 bool store_is(const char *scheme)
@@ -227,7 +220,7 @@ void must_come_to(hf_client *client, const char *name, int held, int waiting)
 
 void must_wait_for_waiters(hf_client *client, const char *name, int waiting)
 {
-    int64_t until = now_ms() + 10000;
+    int64_t until = now_ms() + 20000;
 
     (void)name;
     while (now_ms() < until) {

@@ -2,37 +2,29 @@
 /* See dbserver.h. */
 #include "lib/dbserver.h"
 
-#include <arpa/inet.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <ftw.h>
-#include <grp.h>
-#include <netinet/in.h>
 #include <pwd.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
+#include <sys/shm.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
-#include <sys/wait.h>
-#include <time.h>
+#include <sys/syscall.h>
+#include <sys/time.h>
 #include <unistd.h>
 
-#define START_MS 60000
-#define TRY_MS 50
+#include "lib/program.h"
+#include "lib/server.h"
+#include "lib/when.h"
+
+#define BACKENDS_EXIT_MS 10000
 #define ARGS_MOST 40
 
 const char *const *dbserver_more;
-
-static void sleep_for(int ms)
-{
-    struct timespec ts = {.tv_sec = ms / 1000, .tv_nsec = ms % 1000 * 1000000L};
-
-    while (nanosleep(&ts, &ts) != 0 && errno == EINTR)
-        continue;
-}
 
 /* ---- Processes -------------------------------------------------------------------------------------------------- */
 
@@ -47,46 +39,18 @@ static const struct passwd *other_user(const dbserver *server)
     return user != NULL ? user : getpwnam("nobody");
 }
 
-static bool become(const struct passwd *user)
+static bool enter_folder(const void *folder)
 {
-    return user == NULL || (setgroups(0, NULL) == 0 && setgid(user->pw_gid) == 0 && setuid(user->pw_uid) == 0);
-}
-
-/* To the test's own standard error before the log is open, to the log afterwards. */
-static _Noreturn void fail_to_run(const dbserver *server, const struct passwd *user, const char *program)
-{
-    dprintf(2, "%s does not start as the user %s in %s: %s\n", program, user != NULL ? user->pw_name : "of the test",
-            server->folder, strerror(errno));
-    _exit(126);
-}
-
-static _Noreturn void run(const dbserver *server, const struct passwd *user, const char *const *argv, pid_t parent)
-{
-    char log[PATH_MAX + 8];
-    int  fd;
-
-    snprintf(log, sizeof log, "%s/log", server->folder);
-    if (!become(user))
-        fail_to_run(server, user, argv[0]);
-    fd = open(log, O_WRONLY | O_CREAT | O_APPEND, 0600);
-    if (fd < 0 || chdir(server->folder) != 0 || dup2(fd, 1) < 0 || dup2(fd, 2) < 0)
-        fail_to_run(server, user, argv[0]);
-    prctl(PR_SET_PDEATHSIG, SIGKILL); /* after the change of user, which clears it */
-    if (getppid() != parent)
-        _exit(126);
-    setenv("TMPDIR", server->folder, 1);
-    execvp(argv[0], (char *const *)argv);
-    fail_to_run(server, user, argv[0]);
+    return chdir(folder) == 0 && setenv("TMPDIR", folder, 1) == 0;
 }
 
 static pid_t spawn(const dbserver *server, const char *const *argv)
 {
-    const struct passwd *user = other_user(server);
-    pid_t                parent = getpid(), pid = fork();
-
-    if (pid == 0)
-        run(server, user, argv, parent);
-    return pid;
+    return server_spawn(&(server_process){.argv = argv,
+                                          .folder = server->folder,
+                                          .user = other_user(server),
+                                          .prepare = enter_folder,
+                                          .arg = server->folder});
 }
 
 /* The server itself, with what a test adds. */
@@ -102,49 +66,17 @@ static pid_t spawn_server(const dbserver *server, const char *const *argv)
     return spawn(server, all);
 }
 
-static bool finish(pid_t pid)
+static bool succeeds(pid_t pid)
 {
-    int status;
-
-    while (waitpid(pid, &status, 0) < 0)
-        if (errno != EINTR)
-            return false;
-    return WIFEXITED(status) && WEXITSTATUS(status) == 0;
+    return pid > 0 && program_wait(pid) == 0;
 }
 
 int dbserver_free_port(void)
 {
-    struct sockaddr_in address = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
-    socklen_t          size = sizeof address;
-    int                fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0), port = 0;
-
-    if (fd >= 0 && bind(fd, (struct sockaddr *)&address, size) == 0 &&
-        getsockname(fd, (struct sockaddr *)&address, &size) == 0)
-        port = ntohs(address.sin_port);
-    if (fd >= 0)
-        close(fd);
-    return port;
+    return server_port();
 }
 
 /* ---- Folders ---------------------------------------------------------------------------------------------------- */
-
-static int entry_remove(const char *path, const struct stat *st, int type, struct FTW *ftw)
-{
-    (void)st;
-    (void)type;
-    (void)ftw;
-    return remove(path) != 0 && errno != ENOENT ? -1 : 0;
-}
-
-/* A server that is dying may still write there. */
-static void remove_folder(const char *path)
-{
-    for (int tries = 0; tries < 20; tries++) {
-        if (nftw(path, entry_remove, 16, FTW_DEPTH | FTW_PHYS) == 0 || errno == ENOENT)
-            break;
-        sleep_for(100);
-    }
-}
 
 /* A process of its own waits for the end of this one, however it ends, and then removes the folder. */
 static bool remove_at_end(const char *path)
@@ -160,14 +92,14 @@ static bool remove_at_end(const char *path)
         if (setsid() < 0 || fork() != 0) /* nobody's child: who ends a test and its children spares it */
             _exit(0);
         dup2(fds[0], 0);
-        closefrom(1);
+        syscall(SYS_close_range, 1, ~0U, 0);
         while (read(0, &byte, 1) < 0 && errno == EINTR)
             continue;
-        remove_folder(path);
+        remove_tree(path);
         _exit(0);
     }
     close(fds[0]);
-    return pid > 0 && finish(pid); /* the other end stays open as long as we live */
+    return succeeds(pid); /* the other end stays open as long as we live */
 }
 
 static bool can_enter(const struct passwd *user, const char *path)
@@ -175,8 +107,8 @@ static bool can_enter(const struct passwd *user, const char *path)
     pid_t pid = fork();
 
     if (pid == 0)
-        _exit(!become(user) || access(path, X_OK) != 0);
-    return pid > 0 && finish(pid);
+        _exit(!server_become(user) || access(path, X_OK) != 0);
+    return succeeds(pid);
 }
 
 const char *dbserver_place(bool postgres)
@@ -195,19 +127,6 @@ const char *dbserver_place(bool postgres)
 }
 
 /* ---- MariaDB, or MySQL ------------------------------------------------------------------------------------------ */
-
-static bool write_file(const dbserver *server, const char *name, const char *text)
-{
-    char  path[PATH_MAX + 32];
-    FILE *file;
-
-    snprintf(path, sizeof path, "%s/%s", server->folder, name);
-    file = fopen(path, "we");
-    if (file == NULL)
-        return false;
-    fputs(text, file);
-    return fclose(file) == 0;
-}
 
 /* Another server than Debian's: MySQL's, which makes its tables itself. */
 static const char *other_mysqld(void)
@@ -231,11 +150,11 @@ static bool mysql_make(const dbserver *server)
                           NULL};
 
     snprintf(data, sizeof data, "--datadir=%s/data", server->folder);
-    return finish(spawn(server, other_mysqld() != NULL ? initialize : argv)) &&
-           write_file(server, "init.sql",
-                      "CREATE DATABASE IF NOT EXISTS locks;\n"
-                      "CREATE USER IF NOT EXISTS app@'%';\n"
-                      "GRANT ALL ON *.* TO app@'%' WITH GRANT OPTION;\n");
+    return succeeds(spawn(server, other_mysqld() != NULL ? initialize : argv)) &&
+           server_write_file(server->folder, "init.sql",
+                             "CREATE DATABASE IF NOT EXISTS locks;\n"
+                             "CREATE USER IF NOT EXISTS app@'%';\n"
+                             "GRANT ALL ON *.* TO app@'%' WITH GRANT OPTION;\n");
 }
 
 static pid_t mysql_run(const dbserver *server)
@@ -266,20 +185,20 @@ static pid_t mysql_run(const dbserver *server)
     return spawn_server(server, argv);
 }
 
-/* It greets whom it lets in. */
-static bool mysql_answers(const dbserver *server)
+/* A server that accepts clients sends a greeting. */
+static bool mysql_is_ready(void *arg)
 {
-    struct sockaddr_in address = {
-        .sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK), .sin_port = htons((uint16_t)server->port)};
-    struct timeval patience = {.tv_sec = 2};
-    int            fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-    char           byte;
-    bool           answers;
+    const dbserver *server = arg;
+    struct timeval  timeout = {.tv_sec = 2};
+    int             fd = server_connect(server->port);
+    char            byte;
 
-    setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof patience);
-    answers = connect(fd, (struct sockaddr *)&address, sizeof address) == 0 && recv(fd, &byte, 1, 0) == 1;
+    if (fd < 0)
+        return false;
+    setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof timeout);
+    bool greets = recv(fd, &byte, 1, 0) == 1;
     close(fd);
-    return answers;
+    return greets;
 }
 
 /* ---- PostgreSQL ------------------------------------------------------------------------------------------------- */
@@ -317,7 +236,7 @@ static bool postgres_make(const dbserver *server)
 
     if (user != NULL && chown(server->folder, user->pw_uid, user->pw_gid) != 0)
         return false;
-    return finish(spawn(server, argv));
+    return succeeds(spawn(server, argv));
 }
 
 static pid_t postgres_run(const dbserver *server)
@@ -347,42 +266,25 @@ static pid_t postgres_run(const dbserver *server)
     return spawn_server(server, argv);
 }
 
-static bool postgres_answers(const dbserver *server)
+static bool postgres_is_ready(void *arg)
 {
-    char        port[16];
-    const char *argv[] = {postgres_program("pg_isready"), "-q", "-h", "127.0.0.1", "-p", port, NULL};
+    const dbserver *server = arg;
+    char            port[16];
+    const char     *argv[] = {postgres_program("pg_isready"), "-q", "-h", "127.0.0.1", "-p", port, NULL};
 
     snprintf(port, sizeof port, "%d", server->port);
-    return finish(spawn(server, argv));
+    return succeeds(spawn(server, argv));
 }
 
 /* ---- Both ------------------------------------------------------------------------------------------------------- */
 
-static void show_log(const dbserver *server)
-{
-    char  path[PATH_MAX + 8], line[512];
-    FILE *file;
-
-    snprintf(path, sizeof path, "%s/log", server->folder);
-    file = fopen(path, "re");
-    while (file != NULL && fgets(line, sizeof line, file) != NULL)
-        fputs(line, stderr);
-    if (file != NULL)
-        fclose(file);
-}
-
 bool dbserver_again(dbserver *server)
 {
     server->pid = server->postgres ? postgres_run(server) : mysql_run(server);
-    for (int ms = 0; server->pid > 0 && ms < START_MS; ms += TRY_MS) {
-        if (server->postgres ? postgres_answers(server) : mysql_answers(server))
-            return true;
-        if (waitpid(server->pid, NULL, WNOHANG) != 0)
-            break;
-        sleep_for(TRY_MS);
-    }
+    if (server_await(&server->pid, server->postgres ? postgres_is_ready : mysql_is_ready, server))
+        return true;
     fprintf(stderr, "the database server did not start:\n");
-    show_log(server);
+    server_print_log(server->folder);
     return false;
 }
 
@@ -408,20 +310,39 @@ bool dbserver_start(dbserver *server, const char *kind, bool durable)
     if (server->postgres ? postgres_make(server) : mysql_make(server))
         return dbserver_again(server);
     fprintf(stderr, "the database could not be made:\n");
-    show_log(server);
+    server_print_log(server->folder);
     return false;
 }
 
-/* PostgreSQL's other processes see the end of the first one, and end. The port and the shared memory are free then. */
+/* PostgreSQL's backends exit when they notice that the postmaster has died. A new postmaster refuses to start while one
+ * of them is attached to the old shared memory segment, whose key and id are line 7 of postmaster.pid. */
+static void await_backends_gone(const dbserver *server)
+{
+    int64_t         until_ms = when_ms() + BACKENDS_EXIT_MS;
+    char            path[PATH_MAX + 32], line[PATH_MAX];
+    struct shmid_ds segment;
+    int             id = -1;
+
+    snprintf(path, sizeof path, "%s/data/postmaster.pid", server->folder);
+    FILE *file = fopen(path, "re");
+    if (file == NULL)
+        return;
+    for (int number = 1; fgets(line, sizeof line, file) != NULL; number++)
+        if (number == 7)
+            sscanf(line, "%*s %d", &id);
+    fclose(file);
+    while (shmctl(id, IPC_STAT, &segment) == 0 && segment.shm_nattch > 0 && when_ms() < until_ms)
+        when_rest(10);
+    shmctl(id, IPC_RMID, NULL);
+}
+
 void dbserver_kill(dbserver *server)
 {
     if (server->pid <= 0)
         return;
-    kill(server->pid, SIGKILL);
-    finish(server->pid);
-    server->pid = 0;
+    server_kill(&server->pid);
     if (server->postgres)
-        sleep_for(300);
+        await_backends_gone(server);
 }
 
 bool dbserver_reload(const dbserver *server)
@@ -487,7 +408,7 @@ bool dbserver_sql(const dbserver *server, const char *sql, char *text, size_t si
     answer[strcspn(answer, "\n")] = '\0';
     if (text != NULL)
         snprintf(text, size, "%s", answer);
-    return pid > 0 && finish(pid);
+    return succeeds(pid);
 }
 
 /* MariaDB's KILL takes a number and no query; so a list of them is made first. */
@@ -511,5 +432,5 @@ void dbserver_end(dbserver *server)
 {
     dbserver_kill(server);
     if (server->folder[0] != '\0')
-        remove_folder(server->folder);
+        remove_tree(server->folder);
 }

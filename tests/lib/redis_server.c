@@ -2,12 +2,9 @@
 /* Starting, stopping and looking into a Redis server of the test's own. See redis_server.h. */
 #include "lib/redis_server.h"
 
-#include <arpa/inet.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <ftw.h>
 #include <limits.h>
-#include <netinet/in.h>
 #include <pthread.h>
 #include <sched.h>
 #include <signal.h>
@@ -15,18 +12,12 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/prctl.h>
-#include <sys/random.h>
-#include <sys/socket.h>
-#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "lib/when.h"
+#include "lib/server.h"
 
 #define ARGS_MOST 64
-#define STARTS_MOST 5      /* ports that others were quicker to take */
-#define ANSWER_WITHIN_S 20 /* a start, on a machine with much to do */
 
 struct redis_server {
     redis_setup     setup;
@@ -46,46 +37,23 @@ static void die(const redis_server *s, const char *what)
 
 /* ------------------------------------------------------------------ starting ---------------------------------- */
 
-/*
- * A port below those that the system gives to connections, so that none of these takes it while the server is down. Two
- * tests may pick the same in the same moment; then one of their servers ends at once, and its test picks another.
- */
-static int port_pick(void)
+static bool prepare_child(const void *arg)
 {
-    for (int tries = 0; tries < 1000; tries++) {
-        struct sockaddr_in a = {.sin_family = AF_INET};
-        uint16_t           dice;
-        int                fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-        if (getrandom(&dice, sizeof(dice), 0) != sizeof(dice))
-            break;
-        a.sin_port = htons((uint16_t)(12000 + dice % 20000));
-        a.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
-        bool fine = bind(fd, (struct sockaddr *)&a, sizeof(a)) == 0;
-        close(fd);
-        if (fine)
-            return ntohs(a.sin_port);
-    }
-    die(NULL, "no free port");
-    return -1;
+    const redis_setup *setup = arg;
+
+    if (setup->preload)
+        setenv("LD_PRELOAD", setup->preload, 1);
+    if (setup->skew)
+        setenv("HF_SKEW", setup->skew, 1);
+    return setup->netns <= 0 || setns(setup->netns, CLONE_NEWNET) == 0;
 }
 
-static void child_run(redis_server *s, pid_t parent)
+static void launch(redis_server *s)
 {
     const char *argv[ARGS_MOST + 40];
     char        port[16], tls_port[16], bus_port[16], config[PATH_MAX + 16];
-    int         n = 0, log = open(s->log, O_WRONLY | O_CREAT | O_APPEND, 0600);
-    sigset_t    none;
+    int         n = 0;
 
-    prctl(PR_SET_PDEATHSIG, SIGKILL);
-    if (getppid() != parent || log < 0)
-        _exit(1);
-    sigemptyset(&none);
-    sigprocmask(SIG_SETMASK, &none, NULL);
-    dup2(log, STDOUT_FILENO);
-    dup2(log, STDERR_FILENO);
-    if (s->setup.netns > 0 && setns(s->setup.netns, CLONE_NEWNET) != 0)
-        _exit(1);
-    syscall(SYS_close_range, 3, ~0U, 0); /* nothing of the test's lives on in the server */
     snprintf(port, sizeof(port), "%d", s->port);
     snprintf(tls_port, sizeof(tls_port), "%d", s->tls_port);
     snprintf(bus_port, sizeof(bus_port), "%d", s->bus_port);
@@ -130,35 +98,15 @@ static void child_run(redis_server *s, pid_t parent)
     for (int i = 0; s->args[i]; i++)
         argv[n++] = s->args[i];
     argv[n] = NULL;
-    if (s->setup.preload)
-        setenv("LD_PRELOAD", s->setup.preload, 1);
-    if (s->setup.skew)
-        setenv("HF_SKEW", s->setup.skew, 1);
-    execvp("redis-server", (char *const *)argv);
-    _exit(127);
-}
-
-static void launch(redis_server *s)
-{
-    pid_t parent = getpid(), pid = fork();
-
-    if (pid < 0)
+    s->pid =
+        server_spawn(&(server_process){.argv = argv, .folder = s->folder, .prepare = prepare_child, .arg = &s->setup});
+    if (s->pid < 0)
         die(s, "fork");
-    if (pid == 0)
-        child_run(s, parent);
-    s->pid = pid;
 }
 
 bool redis_gone(redis_server *s)
 {
-    int how;
-
-    if (s->pid == 0)
-        return true;
-    if (waitpid(s->pid, &how, WNOHANG) != s->pid)
-        return false;
-    s->pid = 0;
-    return true;
+    return server_exited(&s->pid);
 }
 
 /* Under the mutex, as all that uses the look. */
@@ -214,31 +162,29 @@ static bool look_answers(redis_server *s)
     return ours;
 }
 
-static bool answers(redis_server *s)
+static bool is_ready(void *arg)
 {
+    redis_server *s = arg;
+
     pthread_mutex_lock(&s->mutex);
-    bool does = look_answers(s);
+    bool replies = look_answers(s);
     pthread_mutex_unlock(&s->mutex);
-    return does;
+    return replies && strncmp(redis_text(s, "PING"), "LOADING", 7) != 0;
 }
 
-static bool wait_until_it_answers(redis_server *s)
+static void await_ready(redis_server *s)
 {
-    int64_t until_ms = when_ms() + ANSWER_WITHIN_S * 1000;
-
-    while (when_ms() < until_ms && !redis_gone(s)) {
-        if (answers(s) && strncmp(redis_text(s, "PING"), "LOADING", 7) != 0)
-            return true;
-        when_rest(3);
-    }
-    return false;
+    if (server_await(&s->pid, is_ready, s))
+        return;
+    server_print_log(s->folder);
+    die(s, "the server did not start");
 }
 
-static void name_ports(redis_server *s)
+static void choose_ports(redis_server *s)
 {
-    s->port = port_pick();
-    s->tls_port = s->setup.tls ? port_pick() : 0;
-    s->bus_port = s->setup.bus ? port_pick() : 0;
+    s->port = server_port();
+    s->tls_port = s->setup.tls ? server_port() : 0;
+    s->bus_port = s->setup.bus ? server_port() : 0;
     snprintf(s->url, sizeof(s->url), "redis://%s:%d", s->setup.host, s->port);
     snprintf(s->upstream, sizeof(s->upstream), "%s:%d", s->setup.host, s->port);
 }
@@ -256,18 +202,6 @@ static void folder_make(redis_server *s)
     snprintf(s->log, sizeof(s->log), "%s/log", s->folder);
 }
 
-static void config_write(redis_server *s)
-{
-    char  path[PATH_MAX + 16];
-    FILE *f;
-
-    snprintf(path, sizeof(path), "%s/conf", s->folder);
-    if (!s->setup.config)
-        return;
-    if (!(f = fopen(path, "we")) || fputs(s->setup.config, f) < 0 || fclose(f) != 0)
-        die(s, path);
-}
-
 redis_server *redis_start(const redis_setup *setup)
 {
     redis_server *s = calloc(1, sizeof(*s));
@@ -281,17 +215,12 @@ redis_server *redis_start(const redis_setup *setup)
     pthread_mutex_init(&s->mutex, NULL);
     redis_change(s, s->setup.args);
     folder_make(s);
-    config_write(s);
-    for (int tries = 0; tries < STARTS_MOST; tries++) {
-        name_ports(s);
-        launch(s);
-        if (wait_until_it_answers(s))
-            return s;
-        redis_kill(s);
-    }
-    errno = 0;
-    die(s, "it does not start");
-    return NULL;
+    if (s->setup.config && !server_write_file(s->folder, "conf", s->setup.config))
+        die(s, "cannot write the configuration");
+    choose_ports(s);
+    launch(s);
+    await_ready(s);
+    return s;
 }
 
 void redis_change(redis_server *s, const char *const args[])
@@ -312,16 +241,7 @@ void redis_again_at_once(redis_server *s)
 void redis_again(redis_server *s)
 {
     redis_again_at_once(s);
-    if (!wait_until_it_answers(s))
-        die(s, "it does not start again");
-}
-
-static int entry_remove(const char *path, const struct stat *st, int type, struct FTW *ftw)
-{
-    (void)st;
-    (void)type;
-    (void)ftw;
-    return remove(path);
+    await_ready(s);
 }
 
 /* Where the server keeps an append-only file, and where a snapshot. */
@@ -332,7 +252,7 @@ void redis_wipe(redis_server *s)
 
     for (size_t i = 0; i < sizeof(kept) / sizeof(kept[0]); i++) {
         snprintf(path, sizeof(path), "%s/%s", s->folder, kept[i]);
-        nftw(path, entry_remove, 16, FTW_DEPTH | FTW_PHYS);
+        remove_tree(path);
     }
 }
 
@@ -341,7 +261,7 @@ void redis_end(redis_server *s)
     if (!s)
         return;
     redis_kill(s);
-    nftw(s->folder, entry_remove, 16, FTW_DEPTH | FTW_PHYS);
+    remove_tree(s->folder);
     pthread_mutex_destroy(&s->mutex);
     free(s);
 }
@@ -353,12 +273,7 @@ void redis_kill(redis_server *s)
     pthread_mutex_lock(&s->mutex);
     look_close(s);
     pthread_mutex_unlock(&s->mutex);
-    if (s->pid == 0)
-        return;
-    kill(s->pid, SIGKILL);
-    while (waitpid(s->pid, NULL, 0) < 0 && errno == EINTR)
-        continue;
-    s->pid = 0;
+    server_kill(&s->pid);
 }
 
 /* A stop is asked for by kill() and done a moment later: waits until it is. Of a server that is gone the pid is 0,

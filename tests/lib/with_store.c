@@ -1,0 +1,161 @@
+/* SPDX-License-Identifier: MIT */
+/* Runs a command beside private servers. The servers end with this program, however it ends. */
+#include <limits.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "lib/dbserver.h"
+#include "lib/program.h"
+#include "lib/zkserver.h"
+#ifdef HF_TEST_REDIS
+#include "lib/redis_cluster.h"
+#include "lib/redis_sentinels.h"
+#include "lib/redis_set.h"
+#endif
+
+#define PLACEHOLDER "@URL@"
+
+static const char usage[] = "usage: with_store STORE [--durable] COMMAND [ARGUMENT...]\n"
+                            "\n"
+                            "Starts the servers of STORE, runs the command, and exits as the command does.\n"
+                            "In each argument, " PLACEHOLDER " becomes the store's URL.\n"
+                            "\n"
+                            "  redis, zookeeper, mysql, postgresql   one server\n"
+                            "  redis-sentinel   a master, two replicas and three Sentinels\n"
+                            "  redis-cluster    three masters with one replica each\n"
+                            "  redlock          five independent servers\n"
+                            "  --durable        Redis and the databases sync each write to the disk\n";
+
+static char **command;
+static bool   durable;
+static pid_t  command_pid;
+
+static void forward_signal(int number)
+{
+    kill(command_pid, number);
+}
+
+/* `address` and `path` follow `scheme` in the URL. */
+static int run(const char *scheme, const char *address, const char *path)
+{
+    for (char **arg = command; *arg != NULL; arg++) {
+        const char *text = *arg, *at = strstr(text, PLACEHOLDER);
+        if (at != NULL &&
+            asprintf(arg, "%.*s%s%s%s%s", (int)(at - text), text, scheme, address, path, at + strlen(PLACEHOLDER)) < 0)
+            return 2;
+    }
+    command_pid = program_start(command);
+    signal(SIGTERM, forward_signal);
+    signal(SIGINT, forward_signal);
+    return program_wait(command_pid);
+}
+
+static int with_database(const char *kind)
+{
+    dbserver server;
+    int      code = dbserver_start(&server, kind, durable) ? run("", server.url, "") : 2;
+
+    dbserver_end(&server);
+    return code;
+}
+
+static int with_mysql(void)
+{
+    return with_database("mysql");
+}
+
+static int with_postgresql(void)
+{
+    return with_database("postgresql");
+}
+
+static int with_zookeeper(void)
+{
+    zk_server server;
+    char      name[] = "zookeeper-XXXXXX", folder[PATH_MAX], address[32];
+
+    if (mkdtemp(name) == NULL || realpath(name, folder) == NULL) {
+        perror("cannot create a folder for the server");
+        return 2;
+    }
+    bool started = zk_server_start(&server, folder, 0);
+    snprintf(address, sizeof address, "127.0.0.1:%d", server.port);
+    int code = started ? run("zookeeper://", address, "/command") : 2;
+    zk_server_stop(&server);
+    return code;
+}
+
+#ifdef HF_TEST_REDIS
+/* No server fails here, so the failure detectors must not mistake a busy machine for a failure. */
+#define FAILURE_TIMEOUT_MS 5000
+
+static const char *const *redis_arguments(void)
+{
+    static const char *const sync_always[] = {"--appendonly", "yes", "--appendfsync", "always", NULL};
+
+    return durable ? sync_always : NULL;
+}
+
+static int with_redis(void)
+{
+    redis_server *server = redis_start(&(redis_setup){.args = redis_arguments()});
+    int           code = run("", redis_url(server), "");
+
+    redis_end(server);
+    return code;
+}
+
+static int with_sentinels(void)
+{
+    redis_sentinels_setup setup = {.args = redis_arguments(), .down_after_ms = FAILURE_TIMEOUT_MS};
+    redis_sentinels      *servers = redis_sentinels_start(&setup);
+    int                   code = run("redis-sentinel://", redis_sentinels_hosts(servers), "/" REDIS_SENTINELS_NAME);
+
+    redis_sentinels_end(servers);
+    return code;
+}
+
+static int with_cluster(void)
+{
+    redis_cluster_setup setup = {.args = redis_arguments(), .node_timeout_ms = FAILURE_TIMEOUT_MS};
+    redis_cluster      *servers = redis_cluster_start(&setup);
+    int                 code = run("redis-cluster://", redis_cluster_hosts(servers), "");
+
+    redis_cluster_end(servers);
+    return code;
+}
+
+static int with_redlock(void)
+{
+    redis_set *servers = redis_set_start(&(redis_set_setup){.args = redis_arguments()});
+    int        code = run("redlock://", redis_set_hosts(servers), "");
+
+    redis_set_end(servers);
+    return code;
+}
+#endif
+
+static const struct {
+    const char *name;
+    int (*run)(void);
+} stores[] = {
+    {"mysql", with_mysql},     {"postgresql", with_postgresql},    {"zookeeper", with_zookeeper},
+#ifdef HF_TEST_REDIS
+    {"redis", with_redis},     {"redis-sentinel", with_sentinels}, {"redis-cluster", with_cluster},
+    {"redlock", with_redlock},
+#endif
+};
+
+int main(int argc, char **argv)
+{
+    durable = argc > 2 && strcmp(argv[2], "--durable") == 0;
+    command = argv + 2 + durable;
+    for (size_t i = 0; argc > 2 + durable && i < sizeof stores / sizeof stores[0]; i++)
+        if (strcmp(argv[1], stores[i].name) == 0)
+            return stores[i].run();
+    fputs(usage, stderr);
+    return 2;
+}
