@@ -1,5 +1,4 @@
 /* SPDX-License-Identifier: MIT */
-/* What the tests of the public interface share; see the header. */
 #include "apitest.h"
 
 #include <dirent.h>
@@ -227,7 +226,7 @@ void must_wait_for_waiters(hf_client *client, const char *name, int waiting)
         hf_snapshot stats = {.size = sizeof(stats)};
         assert_status(HF_OK, hf_stats(client, &stats));
         if ((int)stats.waiting >= waiting) {
-            sleep_ms(20); /* counted as waiting before it is refused: let it get to its wait */
+            sleep_ms(20); /* a waiter is counted before its first attempt is refused */
             return;
         }
         sleep_ms(2);
@@ -323,7 +322,7 @@ static int entries_in(const char *path)
 
 int fds_open(void)
 {
-    return entries_in("/proc/self/fd") - 1; /* the one that looks */
+    return entries_in("/proc/self/fd") - 1; /* without the descriptor of the directory itself */
 }
 
 int threads_running(void)

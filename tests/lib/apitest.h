@@ -1,11 +1,10 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * What the tests of the public interface share: the store under test, clients and handles that fail the test when they
- * cannot be made, what the store holds (hf_list) as a plain array, time, threads, and counts of the process's own
- * descriptors and threads. Uses <holdfast.h> only.
+ * Helpers for tests of the public API: the store under test, clients and handles, the store's claims as an array,
+ * time, threads, and counts of descriptors and threads. They use <holdfast.h> only.
  *
- * Functions that begin with must_ end the test on a failure; they run on the test's own thread only, since cmocka
- * leaves a test by longjmp. Threads report by value.
+ * A function that begins with must_ fails the test on an error. Call it on the test's own thread only, since cmocka
+ * leaves a test by longjmp(). Other threads return their results as values.
  */
 #ifndef HF_TESTS_APITEST_H
 #define HF_TESTS_APITEST_H
@@ -46,7 +45,7 @@ void       must_close(hf_client *client);
 #define assert_status_err(expected, seen, err) status_check((expected), (seen), (err), __FILE__, __LINE__)
 void status_check(int expected, int seen, const hf_error *err, const char *file, int line);
 
-/* ---- what the store holds */
+/* ---- the store's claims */
 #define SEEN_MAX 64
 typedef struct seen_claim {
     bool    held;
@@ -66,7 +65,7 @@ typedef struct seen_claims {
 /* Claims on `name` (NULL: all). The big struct lives in static memory: valid until the next call. */
 const seen_claims *must_list(hf_client *client, const char *name);
 
-/* Both counts, at once or (the second form) within five seconds: where something goes on in the background. */
+/* Both assert the numbers of holders and waiters. The second function waits up to five seconds for them. */
 void must_hold(hf_client *client, const char *name, int held, int waiting);
 void must_come_to(hf_client *client, const char *name, int held, int waiting);
 
@@ -93,17 +92,17 @@ typedef struct acquirer {
 /* Acquires on a thread of its own, holds, and releases. */
 void  acquirer_start(acquirer *a, hf_lock *lock, int64_t wait_ms, int64_t hold_ms);
 void  acquirer_join(acquirer *a);
-/* What a thread returns when something failed: a text for the test to print; NULL is success. */
+/* A thread's return value for a failure: the text that the test prints. A thread returns NULL on success. */
 void *thread_error(const char *what);
 
-/* Waits until the store shows `waiting` waiters of the name, or (a store that does not queue) the client waits. */
+/* Waits until at least `waiting` acquires of this client are waiting. */
 void must_wait_for_waiters(hf_client *client, const char *name, int waiting);
 
 /* ---- the process */
 int fds_open(void);
 int threads_running(void);
 
-/* A small generator of its own, so that a seed replays a run. */
+/* A seeded random generator, so that a run can be replayed. */
 uint64_t rng_next(uint64_t *state);
 int64_t  rng_below(uint64_t *state, int64_t bound);
 

@@ -1,5 +1,4 @@
 /* SPDX-License-Identifier: MIT */
-/* A process to be killed or stopped; see the header. */
 #include "lib/child.h"
 
 #include <errno.h>

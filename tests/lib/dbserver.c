@@ -1,5 +1,4 @@
 /* SPDX-License-Identifier: MIT */
-/* See dbserver.h. */
 #include "lib/dbserver.h"
 
 #include <errno.h>
@@ -28,7 +27,7 @@ const char *const *dbserver_more;
 
 /* ---- Processes -------------------------------------------------------------------------------------------------- */
 
-/* Who runs PostgreSQL; NULL: ourselves. */
+/* The user that runs the server. NULL: the test's user. */
 static const struct passwd *other_user(const dbserver *server)
 {
     const struct passwd *user;
@@ -53,7 +52,7 @@ static pid_t spawn(const dbserver *server, const char *const *argv)
                                           .arg = server->folder});
 }
 
-/* The server itself, with what a test adds. */
+/* Starts the server with the test's extra arguments. */
 static pid_t spawn_server(const dbserver *server, const char *const *argv)
 {
     const char *all[ARGS_MOST + 1] = {NULL};
@@ -78,7 +77,7 @@ int dbserver_free_port(void)
 
 /* ---- Folders ---------------------------------------------------------------------------------------------------- */
 
-/* A process of its own waits for the end of this one, however it ends, and then removes the folder. */
+/* A helper process waits until this process has ended, however it ends, and then removes the folder. */
 static bool remove_at_end(const char *path)
 {
     int   fds[2];
@@ -89,7 +88,7 @@ static bool remove_at_end(const char *path)
         return false;
     pid = fork();
     if (pid == 0) {
-        if (setsid() < 0 || fork() != 0) /* nobody's child: who ends a test and its children spares it */
+        if (setsid() < 0 || fork() != 0) /* detached, so that it outlives a killed test */
             _exit(0);
         dup2(fds[0], 0);
         syscall(SYS_close_range, 1, ~0U, 0);
@@ -99,7 +98,7 @@ static bool remove_at_end(const char *path)
         _exit(0);
     }
     close(fds[0]);
-    return succeeds(pid); /* the other end stays open as long as we live */
+    return succeeds(pid); /* the write end stays open until this process ends */
 }
 
 static bool can_enter(const struct passwd *user, const char *path)
@@ -128,7 +127,7 @@ const char *dbserver_place(bool postgres)
 
 /* ---- MariaDB, or MySQL ------------------------------------------------------------------------------------------ */
 
-/* Another server than Debian's: MySQL's, which makes its tables itself. */
+/* The path of a MySQL server to use instead of MariaDB, or NULL. */
 static const char *other_mysqld(void)
 {
     return getenv("HF_MYSQLD");
@@ -411,7 +410,7 @@ bool dbserver_sql(const dbserver *server, const char *sql, char *text, size_t si
     return succeeds(pid);
 }
 
-/* MariaDB's KILL takes a number and no query; so a list of them is made first. */
+/* MariaDB's KILL takes a number, not a query. So a query first builds the list of statements. */
 bool dbserver_cut(const dbserver *server)
 {
     char kills[4096];
@@ -425,7 +424,7 @@ bool dbserver_cut(const dbserver *server)
                         "SELECT COALESCE(GROUP_CONCAT(CONCAT('KILL ',id) SEPARATOR ';'),'DO 0') FROM"
                         " information_schema.processlist WHERE db='locks' AND id<>CONNECTION_ID()",
                         kills, sizeof kills) &&
-           (dbserver_sql(server, kills, NULL, 0) || true); /* one may have gone by itself */
+           (dbserver_sql(server, kills, NULL, 0) || true); /* a connection may have closed meanwhile */
 }
 
 void dbserver_end(dbserver *server)

@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * A real MariaDB or PostgreSQL server of a test's own: in a folder of its own below dbserver_place(), on a
- * loopback port of its own. It dies with the thread that started it, so start it on the main thread. PostgreSQL does
- * not run as root: then it runs as the user "postgres" or "nobody". HF_MYSQLD in the environment: that mysqld takes
- * MariaDB's place. HF_POSTGRES: the folder of another PostgreSQL's programs.
+ * A private MariaDB or PostgreSQL server, on a loopback port and in a folder below dbserver_place(). The server dies
+ * with the thread that started it, so start it on the main thread. PostgreSQL refuses to run as root, so root runs
+ * it as "postgres" or "nobody".
+ *
+ * $HF_MYSQLD names a mysqld to use instead of MariaDB. $HF_POSTGRES names the folder of another PostgreSQL's
+ * programs.
  */
 #ifndef HF_TESTS_DBSERVER_H
 #define HF_TESTS_DBSERVER_H
@@ -28,11 +30,12 @@ extern const char *const *dbserver_more;
  * on standard error. */
 bool dbserver_start(dbserver *server, const char *kind, bool durable);
 
-/* The folder for a server's files and for what it must read: the working directory. Where the server's user cannot
- * enter that, as below /root, it is one that is removed when this process ends. NULL: there is none; errno says why. */
+/* The folder for the files that a server reads and writes. It is the working directory if the server's user can
+ * enter that. Otherwise it is a temporary folder, which is removed when this process ends. Returns NULL and sets
+ * errno on failure. */
 const char *dbserver_place(bool postgres);
 
-/* Kills it at once (SIGKILL); starts it again on the same files and port. */
+/* Kills the server with SIGKILL; restarts it with the same files and port. */
 void dbserver_kill(dbserver *server);
 bool dbserver_again(dbserver *server);
 
@@ -42,19 +45,19 @@ int dbserver_free_port(void);
 /* Has the server read its certificates again. */
 bool dbserver_reload(const dbserver *server);
 
-/* The user that the server runs as, where that is not ours: whom its files must belong to. */
+/* True if the server runs as another user than the test. That user must own the server's files. */
 bool dbserver_owner(const dbserver *server, uid_t *user, gid_t *group);
 
-/* Runs SQL by the server's own command; the first line of the answer goes into `text` (may be NULL). */
+/* Runs SQL with the server's command-line client. `text` (may be NULL) receives the first line of the result. */
 bool dbserver_sql(const dbserver *server, const char *sql, char *text, size_t size);
 
-/* The same without waiting; a process to wait for. */
+/* Starts the SQL and returns the process to wait for. */
 pid_t dbserver_sql_start(const dbserver *server, const char *sql);
 
 /* Ends the connections of all clients of this library. */
 bool dbserver_cut(const dbserver *server);
 
-/* Kills it and removes the folder. */
+/* Kills the server and removes its folder. */
 void dbserver_end(dbserver *server);
 
 #endif

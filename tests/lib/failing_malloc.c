@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * malloc and its kin of the whole process: they can be told to fail, and what they gave stands in a table until it is
- * freed. A lock of its own, which nothing is called under, guards the table.
+ * Replaces the allocation functions of the whole process. They fail on demand, and record each block in a table
+ * until it is freed. A lock guards the table, and no function is called under it.
  */
 #include "lib/failing_malloc.h"
 
@@ -24,7 +24,7 @@ void *__libc_realloc(void *old, size_t size);
 void  __libc_free(void *block);
 void *__libc_memalign(size_t align, size_t size);
 
-/* ---- who asks */
+/* ---- the caller of an allocation */
 struct range {
     uintptr_t from, to;
 };
@@ -59,7 +59,7 @@ static bool asks(const struct range *range, const void *caller)
 }
 
 /* ---- failing */
-static atomic_long countdown; /* > 0: so many allocations until one fails; 0: none fails */
+static atomic_long countdown; /* allocations until one fails; 0: none fails */
 static atomic_long in_a_row;  /* how many fail then */
 static atomic_bool only_ours, has_failed;
 
@@ -95,9 +95,9 @@ static bool fails(const void *caller)
     return true;
 }
 
-/* ---- the table: open addressing; what is freed leaves a grave */
+/* ---- the table: open addressing; a freed block leaves a tombstone */
 #define SLOTS (1u << 18)
-#define GRAVE ((void *)1)
+#define TOMBSTONE ((void *)1)
 
 static struct slot {
     void       *block;
@@ -129,7 +129,7 @@ static void *block_note(void *block, const void *caller)
         return block;
     table_lock();
     unsigned at = slot_of(block);
-    while (slots[at].block != NULL && slots[at].block != GRAVE)
+    while (slots[at].block != NULL && slots[at].block != TOMBSTONE)
         at = (at + 1) % SLOTS;
     slots[at] = (struct slot){block, caller, mark};
     count++;
@@ -137,7 +137,8 @@ static void *block_note(void *block, const void *caller)
     return block;
 }
 
-/* Before it is freed: after that another thread may have it. False: it is not in the table. */
+/* Call before the block is freed, since another thread may get its address afterwards. False: the block is not in
+ * the table. */
 static bool block_forget(void *block, struct slot *was)
 {
     bool found = false;
@@ -149,13 +150,13 @@ static bool block_forget(void *block, struct slot *was)
         found = true;
         *was = slots[at];
         count--;
-        slots[at].block = slots[(at + 1) % SLOTS].block == NULL ? NULL : GRAVE;
+        slots[at].block = slots[(at + 1) % SLOTS].block == NULL ? NULL : TOMBSTONE;
     }
     table_unlock();
     return found;
 }
 
-/* A block that was moved counts from when it was made. */
+/* A reallocated block keeps its age. */
 static void block_moved(void *block, const void *caller, const struct slot *was, bool found)
 {
     block_note(block, caller);
@@ -193,7 +194,7 @@ void blocks_show(void)
 
     table_lock();
     for (unsigned i = 0; i < SLOTS && shown < 8; i++)
-        if (slots[i].block != NULL && slots[i].block != GRAVE && slots[i].mark == mark)
+        if (slots[i].block != NULL && slots[i].block != TOMBSTONE && slots[i].mark == mark)
             found[shown++] = slots[i];
     table_unlock();
     for (int i = 0; i < shown; i++)

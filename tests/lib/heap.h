@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* How many bytes of the heap are in use. musl does not tell: 0 there, so that tests of growth judge with glibc only. */
+/* The bytes of the heap that are in use. musl does not report them: the result is 0 there, so only glibc builds
+ * detect growth. */
 #ifndef HF_TESTS_LIB_HEAP_H
 #define HF_TESTS_LIB_HEAP_H
 

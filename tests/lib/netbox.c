@@ -1,8 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/*
- * Hosts around a router; see netbox.h. A cut is a rule of the router's: "from A to B blackhole" drops what it would
- * have forwarded, without a word to the sender.
- */
+/* A cut is a rule in the router: "from A to B blackhole" drops the packets silently. */
 #include "lib/netbox.h"
 
 #include <errno.h>
@@ -64,7 +61,7 @@ static bool file_write(const char *path, const char *text)
     return fine;
 }
 
-/* As root plainly; else as root of a user namespace of our own, where the system allows that. */
+/* Root creates the namespace directly. Another user needs a user namespace, if the system allows one. */
 static bool leave(void)
 {
     char map[64], group[64];
@@ -77,7 +74,7 @@ static bool leave(void)
            file_write("/proc/self/uid_map", map) && file_write("/proc/self/gid_map", group);
 }
 
-/* A namespace lives by our descriptor; the process that made it is needed only until its link is there. */
+/* Our descriptor keeps the namespace alive. The process that created it is needed only until its link exists. */
 static bool host_make(netbox *box, int i)
 {
     host *h = &box->of[i];
@@ -123,7 +120,7 @@ netbox *netbox_start(int hosts)
 
     if (!box || hosts > NETBOX_HOSTS)
         return NULL;
-    if (!ip_run(-1, "")) { /* before it is too late: the new namespace has nothing, not even a loopback */
+    if (!ip_run(-1, "")) { /* check first: this process cannot leave the new namespace again */
         fprintf(stderr, "netbox: no ip(8)\n");
         free(box);
         return NULL;

@@ -1,11 +1,10 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * Hosts of a test's own, each a network namespace, around a router that is this process's own new namespace. Packets
- * from one host to another can be made to vanish on the way, one direction at a time, as where a network is parted:
- * nobody is told, and nothing is refused.
+ * Private test hosts. Each host is a network namespace, and this process's new namespace routes between them. A test
+ * can drop the packets from one host to another silently, as a network partition does.
  *
- * It needs the right to make network namespaces (root, or user namespaces that the system allows) and ip(8). Where
- * either is missing, netbox_start() says why and returns NULL. Nothing is left on the machine when this process ends.
+ * This needs ip(8) and the right to create network namespaces (root, or user namespaces). If either is missing,
+ * netbox_start() prints the reason and returns NULL. Nothing stays on the machine when this process ends.
  */
 #ifndef HF_TESTS_NETBOX_H
 #define HF_TESTS_NETBOX_H
@@ -24,7 +23,8 @@ const char *netbox_address(const netbox *box, int host); /* "10.77.3.2" */
 int         netbox_fd(const netbox *box, int host);      /* of its namespace, close-on-exec */
 const char *netbox_path(const netbox *box, int host);    /* of its namespace, while this process lives */
 
-/* Notes that packets between the two hosts are to vanish, or to pass again, and does all that is noted. */
+/* netbox_cut() records that packets from one host to another are dropped, or pass again. netbox_apply() applies the
+ * recorded changes. */
 void netbox_cut(netbox *box, int from, int to, bool cut);
 void netbox_apply(netbox *box);
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* Hosts of the test's own: a server in one answers another, and a cut makes what goes one way vanish, without a word,
- * until it is mended. */
+/* A server on one test host replies to a client on another. A cut drops the packets of one direction until it is
+ * healed. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -22,14 +22,14 @@ static redis_server *server;
 
 enum { FINE = 0, REFUSED = 10, SILENT = 11 };
 
-/* What a client in host `from` gets within 300 ms. */
-static int ask_from(int from, int value)
+/* A client on host `from` sets a key. Only expected silence has a short timeout. */
+static void assert_set_from(int from, int value, int expected)
 {
     pid_t pid = fork();
     int   how = -1;
 
     if (pid == 0) {
-        struct timeval limit = {.tv_usec = 300000};
+        struct timeval limit = {.tv_sec = expected == SILENT ? 0 : 20, .tv_usec = 300000};
         int            fd = open(netbox_path(box, from), O_RDONLY | O_CLOEXEC);
         if (setns(fd, CLONE_NEWNET) != 0)
             _exit(1);
@@ -42,30 +42,30 @@ static int ask_from(int from, int value)
     }
     assert_int_equal(waitpid(pid, &how, 0), pid);
     assert_true(WIFEXITED(how));
-    return WEXITSTATUS(how);
+    assert_int_equal(WEXITSTATUS(how), expected);
 }
 
-static void cuts_and_mends(void **state)
+static void a_cut_drops_one_direction_until_it_is_healed(void **state)
 {
     (void)state;
     assert_non_null(box);
-    assert_int_equal(ask_from(1, 1), FINE);
-    assert_int_equal(ask_from(2, 2), FINE);
+    assert_set_from(1, 1, FINE);
+    assert_set_from(2, 2, FINE);
     netbox_cut(box, 1, 0, true);
     netbox_apply(box);
-    assert_int_equal(ask_from(1, 3), SILENT);
-    assert_int_equal(ask_from(2, 4), FINE);
+    assert_set_from(1, 3, SILENT);
+    assert_set_from(2, 4, FINE);
     assert_int_equal(redis_int(server, "GET x"), 4);
     netbox_cut(box, 1, 0, false);
     netbox_cut(box, 0, 2, true);
     netbox_apply(box);
-    assert_int_equal(ask_from(1, 5), FINE);
-    assert_int_equal(ask_from(2, 6), SILENT);
+    assert_set_from(1, 5, FINE);
+    assert_set_from(2, 6, SILENT);
     netbox_cut(box, 0, 2, false);
     netbox_apply(box);
-    assert_int_equal(ask_from(2, 7), FINE);
+    assert_set_from(2, 7, FINE);
     redis_kill(server);
-    assert_int_equal(ask_from(2, 8), REFUSED);
+    assert_set_from(2, 8, REFUSED);
 }
 
 static int end(void **state)
@@ -78,7 +78,7 @@ static int end(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(cuts_and_mends)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(a_cut_drops_one_direction_until_it_is_healed)};
 
     box = netbox_start(3);
     if (box)

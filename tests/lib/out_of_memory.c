@@ -1,5 +1,4 @@
 /* SPDX-License-Identifier: MIT */
-/* The calling sequence in which allocations fail, and what is asked of it; see the header. */
 #include "lib/out_of_memory.h"
 
 #include <stdlib.h>
@@ -9,9 +8,9 @@
 #include "lib/failing_malloc.h"
 
 /* ---- the sequence */
-static int  bad_status; /* the first that the header does not allow where memory runs out */
-static bool majority;   /* struct shortage says what that means */
-static int  failures;   /* answers that tell of a failure */
+static int  bad_status; /* the first status that is not allowed after a failed allocation */
+static bool majority;   /* see struct shortage */
+static int  failures;   /* calls that reported a failure */
 
 static int allow(int status)
 {
@@ -21,7 +20,7 @@ static int allow(int status)
     case HF_OK:
     case HF_BUSY:
     case HF_LOST:
-    case HF_NOT_OWNER: /* what was to be taken before was not */
+    case HF_NOT_OWNER: /* the acquire before it failed */
     case HF_EEXHAUSTED:
     case HF_EUNREACHABLE:
     case HF_ENOQUORUM:
@@ -97,7 +96,7 @@ static void use(hf_client *client, hf_client *other)
     hf_free(lock);
 }
 
-/* False where a client said that it could not deliver all its releases: those names are free with their leases. */
+/* False if a client reported undelivered releases. Those names become free when their leases end. */
 static bool sequence(void)
 {
     hf_client *client = NULL, *other = NULL;
@@ -115,7 +114,7 @@ static bool sequence(void)
     return closed == HF_OK && other_closed == HF_OK;
 }
 
-/* The operator's way out of what was told. */
+/* Frees the names of undelivered releases, as an operator would. */
 static void break_all(hf_client *watcher)
 {
     seen_claims left = *must_list(watcher, NULL);
@@ -124,7 +123,7 @@ static void break_all(hf_client *watcher)
         assert_status(HF_OK, hf_break(watcher, left.of[i].name, left.of[i].claim, NULL, NULL));
 }
 
-/* What a minority of the servers may still have ends with its lease, and keeps nobody out. */
+/* Claims that remain on a minority of the servers end with their leases, and block no client. */
 static void must_get_in(hf_client *watcher)
 {
     hf_lock *locks[] = {must_mutex(watcher, "m", NULL), must_writer(watcher, "rw", NULL)};
@@ -136,7 +135,7 @@ static void must_get_in(hf_client *watcher)
     }
 }
 
-/* The n-th fails. Returns whether it was reached. */
+/* Makes the n-th allocation fail. False if the sequence has fewer allocations. */
 static bool try_one(hf_client *watcher, long n, const struct shortage *how, long *told)
 {
     bad_status = 0;
@@ -177,7 +176,7 @@ void shortage_sweep(const char *url, const struct shortage *how)
 {
     store_begin(url);
     majority = how->majority;
-    sequence(); /* what libraries make once stays */
+    sequence(); /* libraries keep some allocations after their first use */
     must_close(must_open());
     if (how->clear)
         how->clear();

@@ -1,5 +1,4 @@
 /* SPDX-License-Identifier: MIT */
-/* A program run beside a test; see program.h. */
 #include "lib/program.h"
 
 #include <errno.h>

@@ -5,11 +5,10 @@
 
 #include <sys/types.h>
 
-/* By its path, or searched for in $PATH; exits with 127 where it cannot be run, and ends the caller where there is no
- * process to be had. */
+/* Searches $PATH. The child exits with 127 if the program cannot be run. The caller exits if fork() fails. */
 pid_t program_start(char *const argv[]);
 
-/* Waits for its end: its exit code, or 128 and the signal. */
+/* Waits for the program. Returns its exit code, or 128 plus the signal number. */
 int program_wait(pid_t pid);
 
 #endif

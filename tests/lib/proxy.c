@@ -23,6 +23,8 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "lib/server.h"
+
 #define RULES_MOST 32
 #define LINKS_MOST 512
 #define PIECE_MOST 65536
@@ -33,7 +35,7 @@ typedef struct piece piece;
 struct piece {
     piece  *next;
     int64_t due_us; /* NEVER: held */
-    bool    last;   /* the connection ends when it is handed on */
+    bool    last;   /* the connection ends after this piece */
     int     end;
     size_t  len, done;
     char    bytes[];
@@ -43,7 +45,7 @@ typedef struct pipe_way {
     piece  *first, **tail;
     size_t  waiting;  /* bytes in the list */
     bool    over;     /* the sender has ended */
-    bool    told;     /* and the receiver knows */
+    bool    told;     /* the receiver has got the end of file */
     bool    ending;   /* a cut has been decided: take no more */
     int64_t cut_left; /* bytes until the cut; -1: none */
     int     cut_end;
@@ -52,8 +54,8 @@ typedef struct pipe_way {
 } pipe_way;
 
 typedef struct conn {
-    bool used;
-    int  fd[3]; /* PROXY_UP: the server's socket, what goes up is written there; PROXY_DOWN: the client's. -1: closed */
+    bool     used;
+    int      fd[3];  /* by PROXY_UP the server's socket, by PROXY_DOWN the client's; -1: closed */
     pipe_way way[3]; /* index 0 is unused */
 } conn;
 
@@ -65,7 +67,7 @@ typedef struct rule {
 
 struct proxy {
     pthread_t       thread;
-    pthread_mutex_t mutex; /* of all that follows */
+    pthread_mutex_t mutex; /* guards the members below */
     pthread_cond_t  moved; /* a rule has applied */
     char            upstream[128];
     int             listener, wake, port;
@@ -113,17 +115,7 @@ static int listen_on(int port)
     return fd;
 }
 
-static int port_of(int fd)
-{
-    struct sockaddr_in a;
-    socklen_t          len = sizeof(a);
-
-    if (getsockname(fd, (struct sockaddr *)&a, &len) != 0)
-        die("getsockname");
-    return ntohs(a.sin_port);
-}
-
-/* A connection on its way; -1 where the system refuses at once. */
+/* Begins to connect. Returns -1 if the connection is refused at once. */
 static int connect_up(const char *upstream)
 {
     struct sockaddr_un u = {.sun_family = AF_UNIX};
@@ -182,7 +174,7 @@ static piece *piece_put(pipe_way *w, const char *bytes, size_t len, int64_t due_
     if (!n)
         die("no memory");
     if (due_us < w->last_due_us)
-        due_us = w->last_due_us; /* what was sent later does not come sooner */
+        due_us = w->last_due_us; /* keeps the order */
     *n = (piece){.due_us = due_us, .len = len};
     memcpy(n->bytes, bytes, len);
     *w->tail = n;
@@ -237,7 +229,7 @@ static void cut_begin(pipe_way *w, const proxy_rule *is)
     w->cut_end = is->end;
 }
 
-/* A piece while a cut counts down. */
+/* Forwards a piece while a cut counts down its bytes. */
 static void piece_cut(pipe_way *w, const char *bytes, size_t len)
 {
     size_t most = (int64_t)len < w->cut_left ? len : (size_t)w->cut_left;
@@ -291,7 +283,7 @@ static int other(int way)
     return way == PROXY_UP ? PROXY_DOWN : PROXY_UP;
 }
 
-/* What goes `way` is read from the socket of the other side. */
+/* Reads the bytes of one direction from the sender's socket. */
 static void conn_read(proxy *p, conn *c, int way)
 {
     pipe_way *w = &c->way[way];
@@ -310,7 +302,7 @@ static void conn_read(proxy *p, conn *c, int way)
     piece_take(p, w, way, p->buffer, (size_t)n);
 }
 
-/* Writes what is due; false where the connection has ended. */
+/* Writes the pieces that are due. False: the connection has ended. */
 static bool conn_write(conn *c, int way, int64_t now_us)
 {
     pipe_way *w = &c->way[way];
@@ -343,7 +335,7 @@ static bool conn_write(conn *c, int way, int64_t now_us)
     return true;
 }
 
-/* Passes the end of a sender on, once all that it sent has gone. */
+/* Forwards a sender's end of file after the last of its bytes. */
 static void conn_settle(conn *c)
 {
     for (int way = PROXY_UP; way <= PROXY_DOWN; way++) {
@@ -354,7 +346,7 @@ static void conn_settle(conn *c)
         if (c->fd[way] >= 0)
             shutdown(c->fd[way], SHUT_WR);
     }
-    /* A server that has ended has nothing more to say. One whose client has ended will end. */
+    /* The connection is over when the server has closed. A server closes after its client has. */
     if (c->way[PROXY_DOWN].told)
         conn_close(c, PROXY_FIN);
 }
@@ -387,7 +379,7 @@ static void conn_accept(proxy *p)
 
 /* ------------------------------------------------------------------ the thread -------------------------------- */
 
-/* What to poll of one side of a connection: the way that is read from it, and the way that is written to it. */
+/* The events to poll on one side's socket, for both directions. */
 static short events_of(const conn *c, int side, int64_t now_us)
 {
     const pipe_way *in = &c->way[other(side)], *out = &c->way[side];
@@ -420,7 +412,7 @@ static void conn_step(conn *c, int64_t now_us)
 {
     if (!conn_write(c, PROXY_UP, now_us) || !conn_write(c, PROXY_DOWN, now_us))
         return;
-    /* Where the receiver is gone and nothing is held for the other, there is nobody left to serve. */
+    /* The connection is useless without its server, or without its client and without bytes for the server. */
     if (c->fd[PROXY_UP] < 0 || (c->fd[PROXY_DOWN] < 0 && !c->way[PROXY_UP].first)) {
         conn_close(c, PROXY_FIN);
         return;
@@ -514,8 +506,8 @@ proxy *proxy_start(const char *upstream)
     pthread_condattr_setclock(&attr, CLOCK_MONOTONIC);
     pthread_cond_init(&p->moved, &attr);
     p->rng = (uint64_t)clock_us();
-    p->listener = listen_on(0);
-    p->port = port_of(p->listener);
+    p->port = server_port();
+    p->listener = listen_on(p->port);
     p->wake = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     sigfillset(&all);
     pthread_sigmask(SIG_BLOCK, &all, &old);

@@ -1,5 +1,4 @@
 /* SPDX-License-Identifier: MIT */
-/* A Redis cluster of the test's own; see redis_cluster.h. */
 #include "lib/redis_cluster.h"
 
 #include <stdio.h>
@@ -8,15 +7,15 @@
 
 #include "lib/when.h"
 
-#define SETTLE_WITHIN_MS 40000 /* a start, on a machine with much to do */
-#define PIECE 100              /* keys that one MIGRATE takes */
+#define SETTLE_WITHIN_MS 40000 /* enough for a busy machine */
+#define MIGRATE_BATCH 100      /* keys that one MIGRATE takes */
 
 struct redis_cluster {
     int           masters, count;
     redis_server *node[REDIS_CLUSTER_MAX];
     char          id[REDIS_CLUSTER_MAX][48];
     const char   *password;
-    char          timeout[16]; /* an argument, of later starts as well */
+    char          timeout[16]; /* a server argument, kept for restarts */
     char          hosts[REDIS_CLUSTER_MAX * 32];
 };
 
@@ -50,8 +49,8 @@ static void node_start(redis_cluster *c, int i, const redis_cluster_setup *setup
     snprintf(c->hosts + used, sizeof(c->hosts) - used, "%s%s", i ? "," : "", redis_upstream(c->node[i]));
 }
 
-/* Each gets an epoch of its own, so that none has to be found; then each meets each: faster than by hearsay. */
-static void acquaint(redis_cluster *c)
+/* Each node gets its own epoch, which avoids collisions. Each node meets every other, which is faster than gossip. */
+static void meet_all(redis_cluster *c)
 {
     for (int i = 0; i < c->count; i++)
         redis_do(c->node[i], "CLUSTER SET-CONFIG-EPOCH %d", i + 1);
@@ -63,7 +62,7 @@ static void acquaint(redis_cluster *c)
                  (i + 1) * REDIS_CLUSTER_SLOTS / c->masters - 1);
 }
 
-/* A replica can be made of one only who knows its master. */
+/* A node can become a replica only after it has met its master. */
 static bool replicas_make(redis_cluster *c)
 {
     int64_t until_ms = when_ms() + SETTLE_WITHIN_MS;
@@ -95,7 +94,7 @@ redis_cluster *redis_cluster_start(const redis_cluster_setup *setup)
         die("too many");
     for (int i = 0; i < c->count; i++)
         node_start(c, i, setup);
-    acquaint(c);
+    meet_all(c);
     if (!replicas_make(c) || !redis_cluster_settle(c, SETTLE_WITHIN_MS))
         die("it does not settle");
     return c;
@@ -141,7 +140,7 @@ static int node_on(const redis_cluster *c, int64_t port)
     return -1;
 }
 
-/* Whom one node names: of CLUSTER SLOTS the range that holds the slot; its third element is the master. */
+/* The slot's master according to one node. It is the third element of the slot's range in CLUSTER SLOTS. */
 static int owner_by(redis_cluster *c, redis_server *node, int slot)
 {
     redisReply *reply = redis_ask(node, "CLUSTER SLOTS");
@@ -213,7 +212,7 @@ static bool settled(redis_cluster *c)
             return false;
         followers += !master;
     }
-    for (int i = 0; i < c->count; i++) { /* hearsay of who follows whom must have come round */
+    for (int i = 0; i < c->count; i++) { /* every node must know the role of every other */
         redisReply *reply = redis_ask(c->node[i], "CLUSTER NODES");
         int         seen = 0;
         for (const char *at = reply ? reply->str : NULL; at && (at = strstr(at, "slave ")) != NULL; at++)
@@ -255,18 +254,18 @@ bool redis_cluster_switch(redis_cluster *c, int replica)
 
 /* ------------------------------------------------------------------ moving a slot ----------------------------- */
 
-/* The target first: it takes what is asked for by ASKING before anybody is sent there. */
+/* The target comes first: it must accept ASKING before the source redirects a client. */
 void redis_cluster_move_begin(redis_cluster *c, int slot, int from, int to)
 {
     redis_do(c->node[to], "CLUSTER SETSLOT %d IMPORTING %s", slot, c->id[from]);
     redis_do(c->node[from], "CLUSTER SETSLOT %d MIGRATING %s", slot, c->id[to]);
 }
 
-/* MIGRATE of these keys, whose bytes may be any. */
+/* Migrates these keys, which may be binary. */
 static void keys_move(redis_cluster *c, int from, int to, const redisReply *keys)
 {
-    const char *argv[PIECE + 16] = {"MIGRATE", "127.0.0.1", NULL, "", "0", "10000"};
-    size_t      lens[PIECE + 16] = {7, 9, 0, 0, 1, 5};
+    const char *argv[MIGRATE_BATCH + 16] = {"MIGRATE", "127.0.0.1", NULL, "", "0", "10000"};
+    size_t      lens[MIGRATE_BATCH + 16] = {7, 9, 0, 0, 1, 5};
     char        port[16];
     int         n = 6;
 
@@ -280,7 +279,7 @@ static void keys_move(redis_cluster *c, int from, int to, const redisReply *keys
     }
     argv[n] = "KEYS";
     lens[n++] = 4;
-    for (size_t i = 0; i < keys->elements && i < PIECE; i++) {
+    for (size_t i = 0; i < keys->elements && i < MIGRATE_BATCH; i++) {
         argv[n] = keys->element[i]->str;
         lens[n++] = keys->element[i]->len;
     }
@@ -295,7 +294,7 @@ int64_t redis_cluster_move_keys(redis_cluster *c, int slot, int from, int to, in
     int64_t moved = 0;
 
     while (most < 0 || moved < most) {
-        int64_t     piece = most >= 0 && most - moved < PIECE ? most - moved : PIECE;
+        int64_t     piece = most >= 0 && most - moved < MIGRATE_BATCH ? most - moved : MIGRATE_BATCH;
         redisReply *keys = redis_ask(c->node[from], "CLUSTER GETKEYSINSLOT %d %lld", slot, (long long)piece);
         if (!keys || keys->type != REDIS_REPLY_ARRAY)
             die(keys && keys->str ? keys->str : "CLUSTER GETKEYSINSLOT: no answer");
@@ -310,8 +309,8 @@ int64_t redis_cluster_move_keys(redis_cluster *c, int slot, int from, int to, in
     return moved;
 }
 
-/* The target first: were the source first, and both died, nobody would serve the slot. Then the other masters hear it
- * from us, too, as they would a moment later from the target. */
+/* The target comes first. If the source came first and both died, no node would serve the slot. The other masters
+ * are told directly, which is faster than gossip. */
 void redis_cluster_move_end(redis_cluster *c, int slot, int from, int to)
 {
     redis_do(c->node[to], "CLUSTER SETSLOT %d NODE %s", slot, c->id[to]);

@@ -1,11 +1,10 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * A Redis cluster of the test's own, on ports of 127.0.0.1: masters that share the slots evenly, and one replica or
- * more of each. When redis_cluster_start() returns, every node says that all is well, and every replica is in step.
+ * A private Redis cluster on loopback ports: masters that share the slots evenly, and their replicas. When
+ * redis_cluster_start() returns, every node reports cluster_state:ok and every replica is in sync.
  *
- * A slot is moved from one master to another in the steps that an operator's tool takes, so that a test may pause
- * between any two of them. One server is stopped, continued and killed by redis_server.h. They live as long as the
- * thread that started them.
+ * A slot moves in the same steps as with redis-cli, and a test may pause between them. redis_server.h stops,
+ * continues and kills single nodes. The nodes die with the thread that started them.
  */
 #ifndef HF_TESTS_REDIS_CLUSTER_H
 #define HF_TESTS_REDIS_CLUSTER_H
@@ -26,7 +25,7 @@ typedef struct redis_cluster_setup {
     bool               tls;             /* each has a port with TLS, too; certificates are in `args` */
 } redis_cluster_setup;
 
-redis_cluster *redis_cluster_start(const redis_cluster_setup *setup); /* NULL: all as it is by default */
+redis_cluster *redis_cluster_start(const redis_cluster_setup *setup); /* NULL: the defaults */
 void           redis_cluster_end(redis_cluster *c);                   /* NULL is allowed */
 
 /* The masters come first; node masters + i is a replica of node i % masters. */
@@ -40,22 +39,21 @@ int redis_cluster_slot(redis_cluster *c, const char *key, size_t len); /* as the
  * of 1 << i: stopped ones) are not asked. */
 int redis_cluster_owner(redis_cluster *c, int slot, unsigned silent);
 
-/* Waits until another than `old` serves the slot and every node that is asked says that all is well: its index, or -1
- * after wait_ms. */
+/* Waits until a node other than `old` serves the slot and the cluster is up. Returns its index, or -1 after wait_ms. */
 int redis_cluster_await(redis_cluster *c, int slot, int old, unsigned silent, int64_t wait_ms);
 
-/* Waits until all nodes say that all is well and all replicas are in step; false after wait_ms. */
+/* Waits until every node reports the cluster as up and all replicas are in sync. False after wait_ms. */
 bool redis_cluster_settle(redis_cluster *c, int64_t wait_ms);
 
-/* Continues and starts again what does not run, and waits until that has settled. */
+/* Continues stopped nodes, restarts dead ones, and waits until the cluster has settled. */
 bool redis_cluster_mend(redis_cluster *c, int64_t wait_ms);
 
-/* Makes this replica the master in its master's place, without a fault. */
+/* Starts a manual failover to this replica. */
 bool redis_cluster_switch(redis_cluster *c, int replica);
 
 /* ---- moving a slot from one master to another */
 void    redis_cluster_move_begin(redis_cluster *c, int slot, int from, int to);
-/* At most so many of its keys (< 0: all); how many were moved. */
+/* Moves at most `most` keys (< 0: all). Returns how many were moved. */
 int64_t redis_cluster_move_keys(redis_cluster *c, int slot, int from, int to, int64_t most);
 void    redis_cluster_move_end(redis_cluster *c, int slot, int from, int to);
 void    redis_cluster_move(redis_cluster *c, int slot, int from, int to); /* all three */

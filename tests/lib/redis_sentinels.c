@@ -1,5 +1,4 @@
 /* SPDX-License-Identifier: MIT */
-/* A Redis master, its replicas and their Sentinels; see redis_sentinels.h. */
 #include "lib/redis_sentinels.h"
 
 #include <stdio.h>
@@ -8,7 +7,7 @@
 
 #include "lib/when.h"
 
-#define SETTLE_WITHIN_MS 30000 /* a start, on a machine with much to do */
+#define SETTLE_WITHIN_MS 30000 /* enough for a busy machine */
 
 struct redis_sentinels {
     redis_sentinels_setup setup;
@@ -24,7 +23,7 @@ static void die(const char *what)
 
 /* ------------------------------------------------------------------ starting ---------------------------------- */
 
-/* A replica need not wait for others to come: the delay of a first copy is for those. */
+/* The first sync begins at once, without waiting for more replicas. */
 static void data_start(redis_sentinels *s, int i)
 {
     const redis_sentinels_setup *setup = &s->setup;
@@ -43,11 +42,11 @@ static void data_start(redis_sentinels *s, int i)
     args[n] = NULL;
     s->data[i] = redis_start(&(redis_setup){.args = args, .password = setup->password, .tls = setup->tls});
     snprintf(port, sizeof(port), "%d", redis_port(s->data[0]));
-    if (i > 0) /* a command, not an argument: after a switch another is the master */
+    if (i > 0) /* not an argument, since a failover changes the master before a restart */
         redis_do(s->data[i], "REPLICAOF 127.0.0.1 %s", port);
 }
 
-static void hasten(redis_server *sentinel, bool hasty)
+static void set_fast_periods(redis_server *sentinel, bool hasty)
 {
     redis_do(sentinel, hasty ? "SENTINEL DEBUG PUBLISH-PERIOD 200 INFO-PERIOD 500"
                              : "SENTINEL DEBUG PUBLISH-PERIOD 2000 INFO-PERIOD 10000");
@@ -75,7 +74,7 @@ static void sentinel_start(redis_sentinels *s, int i)
         snprintf(config + n, sizeof(config) - (size_t)n, "requirepass %s\nsentinel sentinel-pass %s\n",
                  setup->sentinel_password, setup->sentinel_password);
     s->of[i] = redis_start(&(redis_setup){.args = args, .config = config, .password = setup->sentinel_password});
-    hasten(s->of[i], true);
+    set_fast_periods(s->of[i], true);
     size_t used = strlen(s->hosts);
     snprintf(s->hosts + used, sizeof(s->hosts) - used, "%s%s", i ? "," : "", redis_upstream(s->of[i]));
 }
@@ -102,7 +101,7 @@ redis_sentinels *redis_sentinels_start(const redis_sentinels_setup *setup)
     if (!redis_sentinels_settle(s, SETTLE_WITHIN_MS))
         die("it does not settle");
     for (int i = 0; i < own->sentinels && !own->hasty; i++)
-        hasten(s->of[i], false);
+        set_fast_periods(s->of[i], false);
     return s;
 }
 
@@ -141,7 +140,7 @@ static int data_on(const redis_sentinels *s, int port)
     return -1;
 }
 
-/* Whom one Sentinel names; -1 where it does not answer. */
+/* The master according to one Sentinel, or -1 if it does not reply. */
 static int named_by(redis_sentinels *s, redis_server *sentinel)
 {
     redisReply *reply;
@@ -188,7 +187,7 @@ bool redis_sentinels_switch(redis_sentinels *s)
     return strcmp(redis_text(s->of[0], "SENTINEL FAILOVER %s", REDIS_SENTINELS_NAME), "OK") == 0;
 }
 
-/* What one Sentinel says of the master, as field and value one after the other. */
+/* Whether a field of SENTINEL MASTER has this value. */
 static bool sentinel_sees(redis_server *sentinel, const char *field, const char *value)
 {
     redisReply *reply = redis_ask(sentinel, "SENTINEL MASTER %s", REDIS_SENTINELS_NAME);
@@ -202,7 +201,7 @@ static bool sentinel_sees(redis_server *sentinel, const char *field, const char 
     return does;
 }
 
-/* What it says of each replica: whether it is up and its link to the master, too. */
+/* Whether the Sentinel sees every replica as up and connected to the master. */
 static bool sentinel_sees_replicas(redis_sentinels *s, redis_server *sentinel)
 {
     redisReply *reply = redis_ask(sentinel, "SENTINEL REPLICAS %s", REDIS_SENTINELS_NAME);
@@ -254,7 +253,7 @@ bool redis_sentinels_settle(redis_sentinels *s, int64_t wait_ms)
     return false;
 }
 
-static void wake(redis_server *server)
+static void revive(redis_server *server)
 {
     if (redis_gone(server))
         redis_again(server);
@@ -262,17 +261,17 @@ static void wake(redis_server *server)
         redis_cont(server);
 }
 
-/* By hand, since Sentinels give a master that came back much time. */
+/* Sends REPLICAOF itself, since Sentinels take long to demote an old master. */
 bool redis_sentinels_mend(redis_sentinels *s, int64_t wait_ms)
 {
     int64_t until_ms = when_ms() + wait_ms;
     int     master = -1;
 
     for (int i = 0; i < s->setup.data; i++)
-        wake(s->data[i]);
+        revive(s->data[i]);
     for (int i = 0; i < s->setup.sentinels; i++) {
-        wake(s->of[i]);
-        hasten(s->of[i], true);
+        revive(s->of[i]);
+        set_fast_periods(s->of[i], true);
     }
     while ((master = redis_sentinels_master(s)) < 0 && when_ms() < until_ms)
         when_rest(10);
@@ -281,6 +280,6 @@ bool redis_sentinels_mend(redis_sentinels *s, int64_t wait_ms)
             redis_do(s->data[i], "REPLICAOF 127.0.0.1 %d", redis_port(s->data[master]));
     bool fine = redis_sentinels_settle(s, until_ms - when_ms());
     for (int i = 0; i < s->setup.sentinels && !s->setup.hasty; i++)
-        hasten(s->of[i], false);
+        set_fast_periods(s->of[i], false);
     return fine;
 }

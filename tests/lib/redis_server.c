@@ -1,5 +1,4 @@
 /* SPDX-License-Identifier: MIT */
-/* Starting, stopping and looking into a Redis server of the test's own. See redis_server.h. */
 #include "lib/redis_server.h"
 
 #include <errno.h>
@@ -25,8 +24,8 @@ struct redis_server {
     pid_t           pid;
     int             port, tls_port, bus_port;
     char            folder[PATH_MAX], socket[PATH_MAX + 16], url[96], upstream[80], log[PATH_MAX + 16];
-    pthread_mutex_t mutex; /* of the look */
-    redisContext   *look;
+    pthread_mutex_t mutex; /* guards the control connection */
+    redisContext   *control;
 };
 
 static void die(const redis_server *s, const char *what)
@@ -109,50 +108,50 @@ bool redis_gone(redis_server *s)
     return server_exited(&s->pid);
 }
 
-/* Under the mutex, as all that uses the look. */
-static void look_close(redis_server *s)
+/* The caller holds the mutex, as for every use of the control connection. */
+static void control_close(redis_server *s)
 {
-    if (s->look)
-        redisFree(s->look);
-    s->look = NULL;
+    if (s->control)
+        redisFree(s->control);
+    s->control = NULL;
 }
 
-static bool look_open(redis_server *s)
+static bool control_open(redis_server *s)
 {
     struct timeval ten = {.tv_sec = 10};
     redisReply    *reply;
 
-    look_close(s);
-    if (s->setup.netns > 0) /* where its port is not ours to reach */
-        s->look = redisConnectUnixWithTimeout(s->socket, ten);
+    control_close(s);
+    if (s->setup.netns > 0) /* its port is in another network namespace */
+        s->control = redisConnectUnixWithTimeout(s->socket, ten);
     else
-        s->look = redisConnectWithTimeout(s->setup.host, s->port, ten);
-    if (!s->look || s->look->err) {
-        look_close(s);
+        s->control = redisConnectWithTimeout(s->setup.host, s->port, ten);
+    if (!s->control || s->control->err) {
+        control_close(s);
         return false;
     }
-    fcntl(s->look->fd, F_SETFD, FD_CLOEXEC);
-    redisSetTimeout(s->look, ten);
+    fcntl(s->control->fd, F_SETFD, FD_CLOEXEC);
+    redisSetTimeout(s->control, ten);
     if (!s->setup.password)
         return true;
-    reply = redisCommand(s->look, "AUTH %s %s", s->setup.user ? s->setup.user : "default", s->setup.password);
+    reply = redisCommand(s->control, "AUTH %s %s", s->setup.user ? s->setup.user : "default", s->setup.password);
     if (reply)
         freeReplyObject(reply);
     return true;
 }
 
-/* It answers, and it is the one that we started, not another on the same port. Under the mutex. */
-static bool look_answers(redis_server *s)
+/* Whether the server on the port replies and is our process. The caller holds the mutex. */
+static bool control_replies(redis_server *s)
 {
     redisReply *reply;
     char        line[48];
     bool        ours = false;
 
-    if (!s->look && !look_open(s))
+    if (!s->control && !control_open(s))
         return false;
-    reply = redisCommand(s->look, "INFO server");
+    reply = redisCommand(s->control, "INFO server");
     if (!reply) {
-        look_close(s);
+        control_close(s);
         return false;
     }
     snprintf(line, sizeof(line), "process_id:%d\r", (int)s->pid);
@@ -167,7 +166,7 @@ static bool is_ready(void *arg)
     redis_server *s = arg;
 
     pthread_mutex_lock(&s->mutex);
-    bool replies = look_answers(s);
+    bool replies = control_replies(s);
     pthread_mutex_unlock(&s->mutex);
     return replies && strncmp(redis_text(s, "PING"), "LOADING", 7) != 0;
 }
@@ -244,7 +243,7 @@ void redis_again(redis_server *s)
     await_ready(s);
 }
 
-/* Where the server keeps an append-only file, and where a snapshot. */
+/* Removes the append-only files and the snapshot. */
 void redis_wipe(redis_server *s)
 {
     static const char *const kept[] = {"appendonlydir", "dump.rdb"};
@@ -271,13 +270,13 @@ void redis_end(redis_server *s)
 void redis_kill(redis_server *s)
 {
     pthread_mutex_lock(&s->mutex);
-    look_close(s);
+    control_close(s);
     pthread_mutex_unlock(&s->mutex);
     server_kill(&s->pid);
 }
 
-/* A stop is asked for by kill() and done a moment later: waits until it is. Of a server that is gone the pid is 0,
- * which would be the whole group of processes: other tests, too. */
+/* SIGSTOP is asynchronous, so this waits until the server has stopped. A dead server has the pid 0, which kill()
+ * would take for the whole process group. */
 void redis_stop(redis_server *s)
 {
     int how;
@@ -338,20 +337,20 @@ const char *redis_folder(const redis_server *s)
 /* ------------------------------------------------------------------ looking ----------------------------------- */
 
 /* One more try on a new connection: the server may have ended the old one. */
-static redisReply *ask(redis_server *s, const char *format, va_list ap)
+static redisReply *send_command(redis_server *s, const char *format, va_list ap)
 {
     redisReply *reply = NULL;
 
     pthread_mutex_lock(&s->mutex);
     for (int tries = 0; tries < 2 && !reply; tries++) {
         va_list copy;
-        if (!s->look && !look_open(s))
+        if (!s->control && !control_open(s))
             continue;
         va_copy(copy, ap);
-        reply = redisvCommand(s->look, format, copy);
+        reply = redisvCommand(s->control, format, copy);
         va_end(copy);
         if (!reply)
-            look_close(s);
+            control_close(s);
     }
     pthread_mutex_unlock(&s->mutex);
     return reply;
@@ -371,7 +370,7 @@ redisReply *redis_ask(redis_server *s, const char *format, ...)
     va_list ap;
 
     va_start(ap, format);
-    redisReply *reply = ask(s, format, ap);
+    redisReply *reply = send_command(s, format, ap);
     va_end(ap);
     return reply;
 }
@@ -381,10 +380,10 @@ redisReply *redis_ask_words(redis_server *s, int count, const char **words, cons
     redisReply *reply = NULL;
 
     pthread_mutex_lock(&s->mutex);
-    if (s->look || look_open(s))
-        reply = redisCommandArgv(s->look, count, words, lens);
+    if (s->control || control_open(s))
+        reply = redisCommandArgv(s->control, count, words, lens);
     if (!reply)
-        look_close(s);
+        control_close(s);
     pthread_mutex_unlock(&s->mutex);
     return reply;
 }
@@ -395,7 +394,7 @@ int64_t redis_int(redis_server *s, const char *format, ...)
     int64_t value = INT64_MIN;
 
     va_start(ap, format);
-    redisReply *reply = must(s, ask(s, format, ap), format);
+    redisReply *reply = must(s, send_command(s, format, ap), format);
     va_end(ap);
     if (reply->type == REDIS_REPLY_INTEGER)
         value = reply->integer;
@@ -411,7 +410,7 @@ const char *redis_text(redis_server *s, const char *format, ...)
     va_list              ap;
 
     va_start(ap, format);
-    redisReply *reply = must(s, ask(s, format, ap), format);
+    redisReply *reply = must(s, send_command(s, format, ap), format);
     va_end(ap);
     text[0] = '\0';
     if (reply->str)
@@ -435,7 +434,7 @@ void redis_do(redis_server *s, const char *format, ...)
     va_list ap;
 
     va_start(ap, format);
-    redisReply *reply = must(s, ask(s, format, ap), format);
+    redisReply *reply = must(s, send_command(s, format, ap), format);
     va_end(ap);
     if (reply->type == REDIS_REPLY_ERROR) {
         fprintf(stderr, "redis-server: %s: %s\n", format, reply->str);
@@ -454,30 +453,30 @@ int64_t redis_keys(redis_server *s)
     return redis_int(s, "DBSIZE");
 }
 
-/* Calls of one line of commandstats or errorstats: "cmdstat_evalsha:calls=12,usec=..." */
-static int64_t figure(const char *line, const char *what)
+/* One counter of a line of INFO, such as "cmdstat_evalsha:calls=12,usec=...". */
+static int64_t line_counter(const char *line, const char *what)
 {
     const char *at = strstr(line, what);
 
     return at ? strtoll(at + strlen(what), NULL, 10) : 0;
 }
 
-/* The figure `what` in the line that begins with `start` of a section of INFO; 0: there is no such line. */
-static int64_t figure_of(redis_server *s, const char *section, const char *start, const char *what)
+/* The counter `what` in the line of INFO that begins with `start`. 0: there is no such line. */
+static int64_t info_counter(redis_server *s, const char *section, const char *start, const char *what)
 {
     redisReply *reply = must(s, redis_ask(s, "INFO %s", section), section);
     const char *line = strstr(reply->str, start);
-    int64_t     value = line ? figure(line, what) : 0;
+    int64_t     value = line ? line_counter(line, what) : 0;
 
     freeReplyObject(reply);
     return value;
 }
 
-/* To wait for more replicas than there are puts a question to all of them into what they copy. To have confirmed what
- * was written before this client's last command is to have heard it. */
+/* WAIT for too many replicas puts a GETACK into the replication stream. A replica that confirms the offset of the
+ * next command has received it. */
 bool redis_reaches_replicas(redis_server *s)
 {
-    int64_t replicas = figure_of(s, "replication", "connected_slaves:", "connected_slaves:");
+    int64_t replicas = info_counter(s, "replication", "connected_slaves:", "connected_slaves:");
 
     if (replicas == 0)
         return true;
@@ -491,7 +490,7 @@ int64_t redis_calls(redis_server *s, const char *command)
     char start[64];
 
     snprintf(start, sizeof(start), "cmdstat_%s:", command);
-    return figure_of(s, "commandstats", start, "calls=");
+    return info_counter(s, "commandstats", start, "calls=");
 }
 
 int64_t redis_errors(redis_server *s, const char *prefix)
@@ -499,10 +498,10 @@ int64_t redis_errors(redis_server *s, const char *prefix)
     char start[64];
 
     snprintf(start, sizeof(start), "errorstat_%s:", prefix);
-    return figure_of(s, "errorstats", start, "count=");
+    return info_counter(s, "errorstats", start, "count=");
 }
 
-/* What a script calls is counted by commandstats too, so that the few commands that clients send are summed up. */
+/* commandstats also counts the calls of scripts, so this sums only the commands that clients send. */
 int64_t redis_commands(redis_server *s)
 {
     static const char *const sent[] = {"evalsha",    "eval",  "script|load", "subscribe", "unsubscribe",   "ping",
@@ -522,7 +521,7 @@ void redis_forget(redis_server *s)
 int64_t redis_clients(redis_server *s)
 {
     redisReply *reply = must(s, redis_ask(s, "INFO clients"), "INFO clients");
-    int64_t     clients = figure(reply->str, "connected_clients:") - 1;
+    int64_t     clients = line_counter(reply->str, "connected_clients:") - 1;
 
     freeReplyObject(reply);
     return clients;

@@ -1,11 +1,10 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * A Redis server of the test's own: started from the system's redis-server on a free port of 127.0.0.1 in a folder
- * below the working directory, killed with the test, and gone afterwards. Beside it a direct look at what it holds, on
- * a connection of our own that no proxy touches.
+ * A private Redis server, on a loopback port and in a folder below the working directory. A test inspects it over a
+ * control connection, which passes no proxy.
  *
- * Functions end the test program (exit code 3) when the server cannot be had; they may be called from any thread, but
- * the server lives as long as the thread that started it.
+ * The functions exit with code 3 when the server is not available. Any thread may call them. The server dies with
+ * the thread that started it.
  */
 #ifndef HF_TESTS_REDIS_SERVER_H
 #define HF_TESTS_REDIS_SERVER_H
@@ -20,7 +19,7 @@
 typedef struct redis_server redis_server;
 
 typedef struct redis_setup {
-    const char        *user, *password; /* of our own looks; NULL: none is asked for */
+    const char        *user, *password; /* for the control connection; NULL: none */
     bool               tls;             /* listens on a second port, with TLS; certificates are among the arguments */
     const char *const *args;            /* more arguments, ended by NULL; they come last, so they win */
     const char        *preload;         /* LD_PRELOAD of the server; NULL: none */
@@ -31,8 +30,8 @@ typedef struct redis_setup {
     int                netns;           /* descriptor of the network namespace that it runs in; 0: ours */
 } redis_setup;
 
-/* Without persistence unless the arguments say otherwise. `setup` may be NULL; what it points at must stay valid,
- * but for `config` and the arguments' array. Waits until the server answers. */
+/* Starts a server without persistence, unless the arguments turn it on, and waits until it replies. `setup` may be
+ * NULL. Its strings must stay valid, except `config`. */
 redis_server *redis_start(const redis_setup *setup);
 void          redis_end(redis_server *s); /* NULL is allowed */
 
@@ -45,24 +44,24 @@ const char *redis_upstream(const redis_server *s); /* "127.0.0.1:7001", for a pr
 const char *redis_socket(const redis_server *s);   /* path of its Unix socket */
 const char *redis_folder(const redis_server *s);   /* where it keeps its data */
 
-/* Signals to the process, and a start on the same port with the same data; the last waits until it answers. */
+/* Control of the process. A restart keeps the port and the data. */
 void redis_stop(redis_server *s);
 void redis_cont(redis_server *s);
-void redis_kill(redis_server *s);          /* SIGKILL, and takes note of the end */
-bool redis_gone(redis_server *s);          /* it has ended by itself */
-void redis_again(redis_server *s);         /* starts it again */
-void redis_again_at_once(redis_server *s); /* the same, without waiting for an answer */
+void redis_kill(redis_server *s);          /* sends SIGKILL and reaps it */
+bool redis_gone(redis_server *s);          /* whether it has exited */
+void redis_again(redis_server *s);         /* restarts it and waits for a reply */
+void redis_again_at_once(redis_server *s); /* restarts it without waiting */
 void redis_wipe(redis_server *s);          /* deletes the data of a server that does not run */
-/* Its arguments from the next start on. */
+/* Sets the extra arguments for the next start. */
 void redis_change(redis_server *s, const char *const args[]);
 
-/* ---- looking: the format is hiredis's (%s, %b with a length, %lld) ---- */
+/* ---- commands, in the format of hiredis (%s, %b with a length, %lld) ---- */
 
 /* The reply, to be freed by freeReplyObject(); an error of the server is a reply, too. NULL where it does not answer
  * within ten seconds. */
 redisReply *redis_ask(redis_server *s, const char *format, ...);
 
-/* The same, of words that may hold any bytes. */
+/* The same with binary arguments. */
 redisReply *redis_ask_words(redis_server *s, int count, const char **words, const size_t *lens);
 
 /* An integer or a number in text; ends the test program where it is neither. A nil is INT64_MIN. */
@@ -71,28 +70,28 @@ int64_t redis_int(redis_server *s, const char *format, ...);
 /* Text, status or error; "" for nil; in static memory of this thread, until the next call. */
 const char *redis_text(redis_server *s, const char *format, ...);
 
-/* Whether what it answers to the command holds the text; false, too, where it does not run. */
+/* Whether the reply to the command contains the text. False if the server is not running. */
 bool redis_says(redis_server *s, const char *command, const char *text);
 
-/* Must answer no error. */
+/* Exits on an error reply. */
 void redis_do(redis_server *s, const char *format, ...);
 
-int64_t redis_pttl(redis_server *s, const char *key); /* -2: no such key, -1: it has no end */
+int64_t redis_pttl(redis_server *s, const char *key); /* -2: no such key, -1: no expiry */
 int64_t redis_keys(redis_server *s);                  /* how many keys there are */
 
-/* Whether what is written to this server reaches all replicas that it has. That a replica's link is up does not say so:
- * after its first copy the master holds everything back until it hears from it again, which may be a second later. */
+/* Whether writes reach all replicas of this server. A replica's link status does not prove that: after the first
+ * sync the master holds writes back until the replica acknowledges, up to a second later. */
 bool redis_reaches_replicas(redis_server *s);
 
-/* How often a command was called since the server started or redis_forget(); "evalsha". Our own looks count. */
+/* The calls of a command ("evalsha") since the start or redis_forget(), those of the control connection included. */
 int64_t redis_calls(redis_server *s, const char *command);
-/* All commands from clients, but for those that scripts call and our own looks. */
+/* The commands that clients have sent, without those of scripts and of the control connection. */
 int64_t redis_commands(redis_server *s);
 void    redis_forget(redis_server *s); /* CONFIG RESETSTAT, SLOWLOG aside */
 /* Error replies of this prefix, "NOSCRIPT". */
 int64_t redis_errors(redis_server *s, const char *prefix);
 
-/* Clients connected, our own look aside; of these the ones that subscribe. */
+/* The connected clients, without the control connection; the channels that have subscribers. */
 int64_t redis_clients(redis_server *s);
 int64_t redis_channels(redis_server *s);
 

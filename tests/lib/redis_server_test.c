@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* Servers of the test's own: they start beside each other, come back with or without their data, and are gone at the
- * end, also when the test is killed. */
+/* Test servers run side by side, restart with or without their data, and die when their test is killed. */
 #include <errno.h>
 #include <setjmp.h>
 #include <signal.h>
@@ -126,7 +125,7 @@ static void ends_with_its_test(void **state)
         if ((f = fopen(path, "r")) != NULL) {
             int got = fscanf(f, "%*d %*s %7s", how);
             fclose(f);
-            if (got == 1 && how[0] == 'Z') /* nobody here takes note of its end */
+            if (got == 1 && how[0] == 'Z') /* a zombie: no process here reaps it */
                 break;
         }
         nanosleep(&t, NULL);

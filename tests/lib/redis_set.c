@@ -1,5 +1,4 @@
 /* SPDX-License-Identifier: MIT */
-/* Redis servers that know nothing of each other; see redis_set.h. */
 #include "lib/redis_set.h"
 
 #include <fcntl.h>

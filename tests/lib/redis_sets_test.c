@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* Several servers of the test's own: independent ones, a master with Sentinels, a cluster. Each does what the tests of
- * locks rely on: they forget when asked to, step their clocks, are switched and moved, and all of that is seen. */
+/* Tests of the groups of test servers: independent servers, Sentinels, and a cluster. They lose data, step clocks,
+ * fail over and move slots on demand. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -77,7 +77,7 @@ static void set_steps_one_clock(void **state)
     assert_int_equal(redis_pttl(a, "x"), -2);
     assert_in_range(redis_pttl(b, "x"), 1, 30000);
     assert_int_equal(redis_set_offset(set, 0), 60000000);
-    redis_set_again(set, 0, false); /* it comes back with the clock that it had */
+    redis_set_again(set, 0, false); /* a restart keeps the offset */
     assert_in_range(redis_int(a, "EVAL %s 0", "return redis.call('time')[1]") - (int64_t)time(NULL), 50, 70);
     redis_set_end(set);
 }

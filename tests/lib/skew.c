@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * A library to preload into a server: its wall clock is off by what the file named by $HF_SKEW holds, as one int64_t of
- * microseconds that a test may change at any time. Other clocks are left alone.
+ * A preloaded library that shifts a server's wall clock. The file $HF_SKEW holds the offset as one int64_t of
+ * microseconds, which a test may change at any time. Other clocks are not shifted.
  */
 #include <fcntl.h>
 #include <stdint.h>

@@ -1,5 +1,4 @@
 /* SPDX-License-Identifier: MIT */
-/* Holding SQLite's write lock; see the header. */
 #include "lib/sqlite_blocker.h"
 
 #include <limits.h>

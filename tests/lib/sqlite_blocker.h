@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * A store that is silent: another program holds the database's write lock, as one that is stopped inside a transaction
- * does. Of the store that store_begin("sqlite:") made.
+ * Makes the store of store_begin("sqlite:") unresponsive. It holds the database's write lock, as a process does that
+ * is stopped inside a transaction.
  */
 #ifndef HF_TESTS_LIB_SQLITE_BLOCKER_H
 #define HF_TESTS_LIB_SQLITE_BLOCKER_H

@@ -1,5 +1,4 @@
 /* SPDX-License-Identifier: MIT */
-/* Keys without an end; see the header. */
 #include "lib/ttl_watch.h"
 
 #include <pthread.h>
@@ -17,7 +16,7 @@ struct ttl_watch {
     char          first[256];
 };
 
-/* Hashes are locks; the strings of readers have this in their names. What else has no end by design is left out. */
+/* Finds locks (hashes) and readers' keys that have no expiry. Other keys may have none by design. */
 static const char look_script[] = "local found = {}\n"
                                   "for _, key in ipairs(redis.call('keys', '*')) do\n"
                                   "  local hash = redis.call('type', key).ok == 'hash'\n"

@@ -1,5 +1,4 @@
 /* SPDX-License-Identifier: MIT */
-/* See zkraw.h. */
 #include "lib/zkraw.h"
 
 #include <stdio.h>
@@ -9,8 +8,8 @@
 
 #define PATIENCE_MS 30000
 
-/* Asked by the leak checker of the address sanitizer, where that is built in. This client library, which only the tests
- * use, loses an event of the session that comes while its handle is closed. */
+/* LeakSanitizer calls this. The threaded client library, which only tests use, leaks a session event that arrives
+ * while its handle closes. */
 __attribute__((visibility("default"))) const char *__lsan_default_suppressions(void);
 
 const char *__lsan_default_suppressions(void)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* A bare client of ZooKeeper, which looks at what the servers hold. */
+/* A plain ZooKeeper client, with which tests inspect the nodes. */
 #ifndef HF_TESTS_ZKRAW_H
 #define HF_TESTS_ZKRAW_H
 
@@ -10,10 +10,11 @@
 #define THREADED 1
 #include <zookeeper/zookeeper.h>
 
-/* NULL after wait_ms without a session, or where it is over: then *state is ZOO_EXPIRED_SESSION_STATE. */
+/* Returns NULL if there is no session after wait_ms. For an expired session *state is ZOO_EXPIRED_SESSION_STATE. */
 zhandle_t *raw_open_at(const char *hosts, int session_ms, const clientid_t *id, int wait_ms, int *state);
 
-/* NULL after 20 seconds without a session, or where it is over. `id`: of a session to be continued, or NULL. */
+/* Returns NULL if there is no session after 20 s, or if it has expired. `id` names a session to continue, or is
+ * NULL. */
 zhandle_t *raw_open(int port, int session_ms, const clientid_t *id);
 
 /* Names of the children of `path`; -1: there is no such node. `first` (may be NULL) is the lowest by its number. */

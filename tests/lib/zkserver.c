@@ -1,5 +1,4 @@
 /* SPDX-License-Identifier: MIT */
-/* See zkserver.h. */
 #include "zkserver.h"
 
 #include <errno.h>
@@ -16,7 +15,7 @@
 #include "lib/server.h"
 
 #define TICK_MS 200
-#define SWEEP_MS 2000 /* empty folders of an ensemble go that often */
+#define SWEEP_MS 2000 /* how often an ensemble removes empty containers */
 #define NEVER_MS 86400000
 #define LOG_HEADER 16 /* bytes */
 #define JARS "/usr/share/java/zookeeper.jar:/usr/share/java/slf4j-simple.jar:/usr/share/java/slf4j-api.jar"
@@ -26,7 +25,7 @@ int zk_free_port(void)
     return server_port();
 }
 
-/* What a test that was killed has left in the folder goes first. */
+/* First removes the files that a killed test may have left. */
 static bool configure(zk_server *server, const char *peers)
 {
     char text[6000];
@@ -159,8 +158,8 @@ bool zk_ensemble_start(zk_server servers[ZK_ENSEMBLE_MOST], const char *dir, int
     return up;
 }
 
-/* One that was killed right after it had begun a log file does not start with it again, until somebody removes it;
- * nothing that stands in there has been acknowledged. */
+/* A server that was killed just after it created a log file does not start until that file is removed. The file
+ * holds no acknowledged write. */
 static int remove_truncated_log(const char *path, const struct stat *st, int type, struct FTW *ftw)
 {
     if (type == FTW_F && st->st_size < LOG_HEADER && strncmp(path + ftw->base, "log.", 4) == 0)

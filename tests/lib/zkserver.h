@@ -1,8 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/*
- * ZooKeeper servers for tests: Debian's, each a process of its own on a private loopback port, with short ticks and its
- * data in a folder of the test. A server dies with the thread that started it. Nothing is found or ended by name.
- */
+/* Private ZooKeeper servers on loopback ports, with short ticks. A server dies with the thread that started it. */
 #ifndef HF_TESTS_ZKSERVER_H
 #define HF_TESTS_ZKSERVER_H
 
@@ -19,29 +16,28 @@ typedef struct zk_server {
     int   sweep_ms;
 } zk_server;
 
-/* Makes the folder, chooses a port, starts the server and waits until it serves. False (with a line on stderr): it does
- * not. With tick_ms 0: 200. It leaves empty folders alone, though they are containers: where the answer to a create is
- * to be lost, that create has to find its folder. */
+/* Starts a server in a new folder and waits until it serves. Prints the reason of a failure. tick_ms 0 means 200.
+ * The server keeps empty containers: a create whose reply a test drops must find its parent. */
 bool zk_server_start(zk_server *server, const char *dir, int tick_ms);
 
-/* Three that know each other; waits until they have a leader. They remove empty folders every two seconds. */
+/* Starts an ensemble of three and waits for its leader. The ensemble removes empty containers every two seconds. */
 bool zk_ensemble_start(zk_server servers[ZK_ENSEMBLE_MOST], const char *dir, int tick_ms);
 
-/* Again, with the same port and data. */
+/* Restarts the server with the same port and data. */
 bool zk_server_restart(zk_server *server);
 
-/* Again, with the same port and none of its data. */
+/* Restarts the server with the same port and no data. */
 bool zk_server_restart_empty(zk_server *server);
 
 void zk_server_kill(zk_server *server); /* SIGKILL, and reaped; its folder stays */
-void zk_server_stop(zk_server *server); /* the same, and the folder's data goes */
+void zk_server_stop(zk_server *server); /* kills the server and removes its folder */
 void zk_server_freeze(const zk_server *server);
 void zk_server_thaw(const zk_server *server);
 
 /* Asks a four-letter word; the answer is cut to `size`. False: no answer within two seconds. */
 bool zk_server_ask(const zk_server *server, const char *word, char *answer, int size);
 
-/* A figure of `mntr`, say "zk_packets_received"; -1: it is not there. */
+/* A value of `mntr`, such as "zk_packets_received". -1: there is no such value. */
 long long zk_server_figure(const zk_server *server, const char *key);
 
 /* A port that is free on 127.0.0.1 now. */
