@@ -5,17 +5,18 @@
 #                   (STORE=redis://localhost: with its locks there, instead of in a file of its own;
 #                   STORE=mysql://user@host/database or postgresql://...: locks and orders there)
 #   make test       installs what the tests need, builds, and runs all tests
+#   make check T=redis/pubsub   builds, and runs the tests that guard one source folder (CASE=text: only these cases)
 #   make bench      builds and runs the benchmarks (BENCH=--full: those of minutes too; BENCH=sqlite: one of them)
 #   make bench-redis  the same for the Redis store, on servers that it starts (BENCH=--full, BENCH=pair)
 #   make bench-peers  Holdfast beside other lock libraries, fetched by their ordinary clients: one table (BENCH=--quick)
-#   make torture    hurts processes and servers of every store for a minute each, and says what came of it
+#   make torture    injects faults into the processes and servers of every store, for a minute each
 #                   (TORTURE='--seconds 600': for longer; '--on redis': that store alone; '--help': all options)
 #   make install    [PREFIX=/usr/local] [DESTDIR=...]
 #   make static     builds the command as one file that runs on any Linux, with the stores sqlite and redis
 #   make deb        builds Debian packages into build/deb/
 #   make clean      removes build/
 #
-# BUILD=<folder>, JOBS=<n>, TEST_JOBS=<n> and CONFIGURE=<options for cmake> change what they say.
+# BUILD=<folder>, JOBS=<n>, TEST_JOBS=<n> and CONFIGURE=<options for cmake> override the defaults.
 BUILD     ?= build
 JOBS      ?= $(shell nproc)
 TEST_JOBS ?=
@@ -25,14 +26,14 @@ STORE     ?=
 TORTURE   ?=
 MUSL      ?= $(BUILD)/musl
 
-# The build is a make of its own: what this one tells its children must not leak into it.
+# CMake runs its own make, which must not inherit the flags of this one.
 run_build = env -u MAKEFLAGS -u MFLAGS -u MAKELEVEL cmake --build $(or $(1),$(BUILD)) -j $(JOBS)
 configure = cmake -S . -B $(BUILD) -DCMAKE_INSTALL_PREFIX=$(PREFIX) $(CONFIGURE)
 # Options that name no store are for all of them.
 one_run   = $(filter --on --on=% --store --store=% --list --help,$(TORTURE))
 step      = @printf '\n==> %s\n'
 
-.PHONY: all demo test torture bench bench-redis bench-peers install static deb clean
+.PHONY: all demo test check test-build torture bench bench-redis bench-peers install static deb clean
 
 all:
 	$(step) "configure $(BUILD)/"
@@ -47,15 +48,21 @@ demo:
 	$(step) "demo: order settlement, locks $(if $(STORE),in the store of STORE,in the embedded store)"
 	@$(BUILD)/examples/settlement/settlement demo $(if $(STORE),--store '$(STORE)')
 
-test:
+test-build:
 	$(step) "packages"
 	@scripts/install-packages test
 	$(step) "configure $(BUILD)/"
 	@$(configure) -DHF_TESTS=ON -DHF_BENCH=ON
 	$(step) "build"
 	@$(run_build)
+
+test: test-build
 	$(step) "test"
 	@JOBS=$(TEST_JOBS) scripts/run-tests $(BUILD)
+
+check: test-build
+	$(step) "test $(T)"
+	@JOBS=$(TEST_JOBS) scripts/select-tests $(BUILD) '$(T)' '$(CASE)'
 
 torture:
 	$(step) "packages"
@@ -91,7 +98,7 @@ bench-peers:
 install: all
 	$(step) "install"
 	@DESTDIR=$(DESTDIR) cmake --install $(BUILD)
-	@# The loader knows a new library in /usr/local/lib only when it was told.
+	@# The loader finds a new library in /usr/local/lib only after ldconfig.
 	@[ -n "$(DESTDIR)" ] || [ "$$(id -u)" -ne 0 ] || PATH="$$PATH:/usr/sbin:/sbin" ldconfig
 
 static:
