@@ -1,10 +1,11 @@
 -- SPDX-License-Identifier: MIT
--- May this claim in, now? A fair mutex: Redisson's RFairLock with RFencedLock's token.
+-- Tries to acquire a fair mutex. The keys are those of Redisson's RFairLock, plus RFencedLock's token.
 --
--- KEYS and ARGV as in attempt_mutex.lua; 4: '1': take a place in the fair queue when refused; 7: how long a place lives
---       unrenewed (ms), the lease at most.
--- Sets  the fence; the lock with its TTL; the place, of which an attempt that finds it renews the score.
--- Answers as attempt_mutex.lua; ear 2: the waiter's own Redisson channel too, since a foreign client is ahead of it.
+-- KEYS     As in attempt_mutex.lua.
+-- ARGV     As in attempt_mutex.lua, except that '1' in ARGV[4] joins the fair queue if the claim is refused, and
+--          ARGV[7] is how long an entry lives without a refresh (ms; at most the lease).
+-- Writes   The fence, the lock with its TTL, and the queue entry. A repeated attempt refreshes its entry.
+-- Returns  As attempt_mutex.lua. The subscription is 2 if a foreign client holds the lock or is ahead in the queue.
 --#include part_fence.lua
 --#include part_who.lua
 local time = redis.call('TIME')
@@ -44,7 +45,7 @@ if not kind and (not head or head == ARGV[1]) then
   return answer
 end
 
--- The score of a place behind the first `last` of the line.
+-- Returns the score for an entry behind the first `last` entries of the queue.
 local function place_score(line, last)
   local those = behind_nobody(ms, wait)
   for i = 1, last do
@@ -55,7 +56,8 @@ local function place_score(line, last)
   return those.life + half
 end
 
--- The queue outlives its waiters by a day at most. One that Redisson made has no end, and keeps none.
+-- Makes a queue key expire at most a day after its last waiter. A key that Redisson created keeps having no TTL.
+-- Returns true if the key does not exist yet.
 local function keep(key)
   local life = redis.call('PTTL', key)
   if life == -2 or (life >= 0 and life < DAY / 2) then
@@ -81,7 +83,7 @@ end
 if place > 0 then
   local old, new = tonumber(redis.call('ZSCORE', KEYS[6], ARGV[1]) or 0), place_score(line, place - 1)
   if new > old or (new % 1 > old % 1) then
-    redis.call('ZREM', KEYS[6], '') -- where memory is full, a script that has written before may go on
+    redis.call('ZREM', KEYS[6], '') -- no-op: Redis skips its OOM check once a script has written
     redis.call('ZADD', KEYS[6], string.format('%.1f', math.max(new, math.floor(old) + new % 1)), ARGV[1])
   end
 elseif ARGV[4] == '1' then

@@ -1,19 +1,34 @@
 -- SPDX-License-Identifier: MIT
--- May this claim in, now? A mutex: Redisson's RLock with RFencedLock's token.
+-- Tries to acquire a mutex. The keys are those of Redisson's RLock, plus RFencedLock's token. The attempt never
+-- overtakes waiters in the fair queue. A "foreign" client is one of another library.
 --
--- KEYS  1 the lock  2 its last fence  3 the claim's tombstone  4 the line of waiters  5 the fair queue  6 its scores
---       7 permits (of a semaphore of that name)  8 what holders say of themselves
--- ARGV  1 owner  2 lease (ms)  3 not after (server's us)  4 '1': stand in the line when refused; '2': and be
---       refused where another one stands at its head, although the lock is free
---       '3': '1', of one that stands there, as far as its client knows
---       5 how long a fence is kept (ms); '0': Redisson's counter  6 the claim's note, or ''  7 a fair head's time (ms)
--- Sets  the fence; the lock with its TTL; a place in the line. An attempt that finds its own grant renews it.
--- Answers  {1, lease left, fence}   granted
---          {0, ms until something ends (-1: never), owner in the way, its client, place, ear, its note, its fence}
---          {2, kind, detail}        in use as something else
---          {3, server's us}         too late
---          {4}                      released already
--- Waiters of the fair queue are not passed.
+-- KEYS     1 lock
+--          2 last fence
+--          3 the claim's tombstone
+--          4 wake list (Holdfast's waiters outside the fair queue)
+--          5 fair queue
+--          6 scores of the fair queue
+--          7 held permits, in case the name is a semaphore
+--          8 notes of the holders
+-- ARGV     1 owner
+--          2 lease (ms)
+--          3 deadline of this request (server time, us)
+--          4 wait mode. '0': do not wait. '1': join the wake list if refused. '2': like '1', but yield a free lock to
+--            the head of the wake list. '3': like '1', but the client expects to be in the list already.
+--          5 TTL of the fence (ms), or '0' for Redisson's counter
+--          6 the claim's note, or ''
+--          7 time for the head of the fair queue to take a free lock (ms)
+-- Writes   The fence, the lock with its TTL, and the wake list. A repeated attempt renews its own grant.
+-- Returns  {1, remaining lease, fence}   granted
+--          {0, ms until the blocker expires (-1: never), blocking owner, its client info, queue position,
+--              subscription, the blocker's note, its fence}
+--                                        refused
+--          {2, kind, detail}             the name is in use as something else; see occupant()
+--          {3, server time in us}        the request arrived after its deadline
+--          {4}                           the claim was already released
+--
+-- `subscription` says which channel the waiter needs besides its client's own: 0 none, 1 Redisson's channel of the
+-- lock, 2 Redisson's channel of this fair waiter. 4 is added if the waiter must poll.
 --#include part_fence.lua
 --#include part_who.lua
 local time = redis.call('TIME')
@@ -27,7 +42,7 @@ end
 if ARGV[4] ~= '3' and redis.call('EXISTS', KEYS[1], KEYS[3], KEYS[4], KEYS[5]) == 0 then
   return grant()
 end
--- The same where others stand in the line: whoever was told comes here, and the next one waits for him.
+-- The lock is free, but the wake list is not empty. This is the usual path of a waiter that was just woken.
 if ARGV[4] ~= '2' and redis.call('EXISTS', KEYS[1], KEYS[3], KEYS[5]) == 0 then
   local answer = grant()
   redis.call('ZREM', KEYS[4], ARGV[1])
@@ -55,7 +70,7 @@ else
   detail, score = head_of(KEYS[5], KEYS[6], ms, tonumber(ARGV[7]), true)
   local first = not detail and ARGV[4] == '2' and redis.call('ZRANGE', KEYS[4], 0, 0)[1]
   if first and first ~= ARGV[1] then
-    detail, score = first, ms + 100 -- it was told, and may be dead
+    detail, score = first, ms + 100 -- that waiter was notified, but may be dead
   end
   if not detail then
     local answer = grant()

@@ -1,15 +1,29 @@
 -- SPDX-License-Identifier: MIT
--- May this claim in, now? Permits of a semaphore: Redisson's RPermitExpirableSemaphore.
+-- Tries to acquire permits of a semaphore. The keys are those of Redisson's RPermitExpirableSemaphore.
 --
--- KEYS  1 free permits  2 permits that are out, by their ends (ms)  3 the last fence  4 the claim's tombstone
---       5 who waits  6 what holders say of themselves  7 the fair queue (of a mutex of that name)  8 its scores
--- ARGV  1 owner  2 lease (ms)  3 not after (server's us)  4 '1': is noted as waiting when refused;
---       '2': and be refused where another one waits, although there are permits
---       5 how long a fence is kept (ms); '0': Redisson's counter  6 the claim's note, or ''  7 how many permits
---       8 the limit  9 Redisson's channel  10 the claim's id, 16 bytes, which is its first permit
--- Sets  the fence; the permits, whose scores end them; the count. What Holdfast makes lives as long as a fence, a day at
---       most, or for the lease; what has no end (Redisson's trySetPermits) keeps none, and its limit counts.
--- Answers  as attempt_mutex.lua; nobody has a place, and the ear is always 1.
+-- KEYS     1 counter of free permits
+--          2 held permits, scored by expiry time (ms)
+--          3 last fence
+--          4 the claim's tombstone
+--          5 wake list
+--          6 notes of the holders
+--          7 fair queue, in case the name is a mutex
+--          8 scores of the fair queue
+-- ARGV     1 owner
+--          2 lease (ms)
+--          3 deadline of this request (server time, us)
+--          4 wait mode. '0': do not wait. '1': join the wake list if refused. '2': like '1', but yield free permits to
+--            another waiter.
+--          5 TTL of the fence (ms), or '0' for Redisson's counter
+--          6 the claim's note, or ''
+--          7 number of permits
+--          8 limit
+--          9 Redisson's channel
+--         10 the claim's id (16 bytes), which is also the id of its first permit
+-- Writes   The fence, the permits and the counter. Keys that Holdfast creates get the fence's TTL, capped at a day, or
+--          the lease if that is longer. A counter without a TTL (Redisson's trySetPermits) gets none, and fixes the
+--          limit.
+-- Returns  As attempt_mutex.lua. The queue position is always 0 and the subscription 1.
 --#include part_fence.lua
 --#include part_who.lua
 local time = redis.call('TIME')
@@ -26,7 +40,7 @@ local ms = math.floor(us / 1000)
 local lease, weight, limit = tonumber(ARGV[2]), tonumber(ARGV[7]), tonumber(ARGV[8])
 local first = string.sub(ARGV[10], 1, 12)
 
--- The count, as a number; else what the key is in use as.
+-- Read the counter. If the key holds anything else, report a conflict.
 local value = redis.pcall('GET', KEYS[1])
 if type(value) == 'table' then
   if not string.find(value.err, 'wrong kind') then
@@ -44,7 +58,7 @@ if value and not free then
   return {2, 'plain', string.sub(value, 1, 200)}
 end
 
--- What has ended goes back.
+-- Reclaim expired permits.
 --#include part_publish.lua
 if value then
   local ended = redis.call('ZRANGEBYSCORE', KEYS[2], '-inf', string.format('%.0f', ms), 'LIMIT', 0, 1000)
@@ -72,7 +86,7 @@ if out == 0 and redis.call('EXISTS', KEYS[7]) == 1 then
   end
 end
 
--- A permit is the claim's id with its index added to the last four bytes.
+-- A permit's id is the claim's id with the permit's index added to the last four bytes.
 local function permit(index)
   local a, b, c, d = string.byte(ARGV[10], 13, 16)
   local sum = (((a * 256 + b) * 256 + c) * 256 + d + index) % 4294967296
@@ -96,11 +110,11 @@ local function set_ends(ends)
   end
 end
 
--- How long what Holdfast makes lives: no shorter than other claims need it.
+-- The TTL for the semaphore's keys. It must still cover the permits of other claims.
 local life = string.format('%.0f', math.max(keep, lease, redis.call('PTTL', KEYS[2])))
 
--- Raises the lives of what Holdfast made. What has no end keeps none; of the two either may be so, since Redisson's SET
--- takes the end of the count away.
+-- Extends the TTLs of the counter and the permits. A key without a TTL gets none. Each key is checked separately,
+-- because Redisson's SET removes the TTL of the counter alone.
 local function live_on()
   for i = 1, 2 do
     local left = redis.call('PTTL', KEYS[i])
@@ -130,7 +144,7 @@ local set = false
 if out == 0 and left ~= -1 then
   set, free = free ~= limit, limit
 elseif not free then
-  set, free = true, limit - out -- the count was evicted, the permits were not
+  set, free = true, limit - out -- the counter was evicted, but the permits were not
 elseif free + out ~= limit then
   return {2, 'semaphore', free + out}
 end
@@ -144,9 +158,9 @@ if free >= weight and ARGV[4] == '2' then
 end
 if free >= weight and not ahead then
   local number = fence(KEYS[3], ARGV[5], us)
-  -- Each PEXPIRE before its key is made: where it is denied there is nothing yet that would stay for ever.
+  -- Call PEXPIRE before creating each key. If the server denies it, the script fails without leaving a permanent key.
   if out == 0 then
-    redis.pcall('DEL', KEYS[6]) -- what holders said that Redisson has taken out
+    redis.pcall('DEL', KEYS[6]) -- stale notes of permits that Redisson reclaimed
   end
   redis.call('PEXPIRE', KEYS[6], life)
   local said = ARGV[1] .. ' ' .. string.format('%.0f', number) .. ' ' .. ARGV[6]
@@ -180,7 +194,7 @@ local said = next_end[1] and redis.call('HGET', KEYS[6], string.sub(next_end[1],
 local owner, number, note = string.match(said, '^(%S+) (%d+) (.*)$')
 local wait = next_end[2] and tonumber(next_end[2]) < 900000000000000 and next_end[2] - ms or -1
 if ahead then
-  owner, number, note, wait = ahead, '', '', 100 -- it was told, and may be dead
+  owner, number, note, wait = ahead, '', '', 100 -- that waiter was notified, but may be dead
 end
 local ear = 1
 if ARGV[4] ~= '0' then

@@ -1,13 +1,21 @@
 -- SPDX-License-Identifier: MIT
--- May this claim in, now? A mutex in the plain layout: one string, as SET NX PX makes it.
+-- Tries to acquire a mutex in the plain layout, where the lock is one string as SET NX PX creates it.
 --
--- KEYS  1 the lock  2 its last fence  3 the claim's tombstone  4 the line of Holdfast's waiters
---       5 what holders say of themselves  6 permits (of a semaphore of that name)
--- ARGV  1 token, "holdfast:<uuid>:<claim>"  2 lease (ms)  3 not after (server's us)
---       4 as in attempt_mutex.lua  5 how long a fence is kept (ms)  6 the claim's note, or ''
---       7 owner
--- Sets  the fence; the lock with its TTL; a place in the line.
--- Answers as attempt_mutex.lua; the ear is 1 where a foreign holder will tell nobody.
+-- KEYS     1 lock
+--          2 last fence
+--          3 the claim's tombstone
+--          4 wake list
+--          5 notes of the holders
+--          6 held permits, in case the name is a semaphore
+-- ARGV     1 token, "holdfast:<uuid>:<claim>"
+--          2 lease (ms)
+--          3 deadline of this request (server time, us)
+--          4 wait mode, as in attempt_mutex.lua
+--          5 TTL of the fence (ms)
+--          6 the claim's note, or ''
+--          7 owner
+-- Writes   The fence, the lock with its TTL, and the wake list.
+-- Returns  As attempt_mutex.lua. Subscription 1 means that the holder is foreign and will not publish its release.
 --#include part_fence.lua
 --#include part_who.lua
 local time = redis.call('TIME')

@@ -1,15 +1,26 @@
 -- SPDX-License-Identifier: MIT
--- May this claim in, now? A reader or a writer: Redisson's RReadWriteLock.
+-- Tries to acquire a read or write lock. The keys are those of Redisson's RReadWriteLock.
 --
--- KEYS  1 the lock  2 its last fence  3 the claim's tombstone  4 who waits  5 the reader's own key
---       6 permits (of a semaphore of that name)  7 what holders say of themselves  8 the fair queue (of a mutex of that
---       name)  9 its scores
--- ARGV  1 owner  2 lease (ms)  3 not after (server's us)  4 '1': is noted as waiting when refused;
---       '2': and be refused where another one waits before it, although the lock is free
---       5 how long a fence is kept (ms); '0': Redisson's counter  6 the claim's note, or ''  7 '1': the writer
--- Sets  the fence; a reader's own key, whose value is its fence, with its TTL; the lock with its TTL, which is never
---       lowered. An attempt that finds its own grant renews it.
--- Answers as attempt_mutex.lua; nobody has a place, and the ear is always 1.
+-- KEYS     1 lock
+--          2 last fence
+--          3 the claim's tombstone
+--          4 wake list
+--          5 this reader's lease key
+--          6 held permits, in case the name is a semaphore
+--          7 notes of the holders
+--          8 fair queue, in case the name is a mutex
+--          9 scores of the fair queue
+-- ARGV     1 owner
+--          2 lease (ms)
+--          3 deadline of this request (server time, us)
+--          4 wait mode. '0': do not wait. '1': join the wake list if refused. '2': like '1', but yield a free lock to
+--            an earlier waiter.
+--          5 TTL of the fence (ms), or '0' for Redisson's counter
+--          6 the claim's note, or ''
+--          7 '1' for a writer
+-- Writes   The fence, a reader's lease key (whose value is its fence), and the lock, whose TTL is never shortened. A
+--          repeated attempt renews its own grant.
+-- Returns  As attempt_mutex.lua. The queue position is always 0 and the subscription 1.
 --#include part_fence.lua
 --#include part_who.lua
 local time = redis.call('TIME')
@@ -20,7 +31,7 @@ end
 local writer = ARGV[7] == '1'
 local field = writer and ARGV[1] .. ':write' or ARGV[1]
 
--- `life`: the lock's PTTL, -2 where it is not there.
+-- `ttl` is the lock's PTTL, which is -2 if the key does not exist.
 local function grant(life)
   local number = fence(KEYS[2], ARGV[5], us)
   if not writer then
@@ -49,12 +60,12 @@ end
 --#include part_occupant.lua
 --#include part_queue.lua
 
--- Its own grant. A reader's own key has the say: without it the grant has ended.
+-- Renews the claim's existing grant. `own` is the key that carries its lease: the lock, or a reader's lease key.
 local function again(own)
   local left = math.max(raise(own, ARGV[2]), tonumber(ARGV[2]))
   local shared = redis.call('PTTL', KEYS[1])
   if shared >= 0 and shared < left then
-    redis.call('PEXPIRE', KEYS[1], string.format('%.0f', left)) -- a Redisson reader's watchdog may have cut it
+    redis.call('PEXPIRE', KEYS[1], string.format('%.0f', left)) -- a Redisson watchdog may have shortened it
   end
   local number = redis.call('GET', writer and KEYS[2] or own)
   return {1, left, tonumber(number or 0)}
@@ -66,7 +77,7 @@ if held and (writer or redis.call('EXISTS', KEYS[5]) == 1) then
   return again(writer and KEYS[1] or KEYS[5])
 end
 if writer and redis.pcall('HEXISTS', KEYS[1], ARGV[1]) == 1 then
-  return {4} -- it has become a reader since this was sent
+  return {4} -- the claim was downgraded to a reader after this request was sent
 end
 local kind, detail = occupant(KEYS[1], KEYS[6], KEYS[7], ms)
 if kind and kind ~= 'rw' then
@@ -76,8 +87,8 @@ if not kind and head_of(KEYS[8], KEYS[9], ms, 5000, false) then
   return {2, 'mutex', ''}
 end
 
--- A writer of Holdfast's that waits goes before readers that come after it, or it would never get in. One whose client
--- nobody hears any more is taken out. `any`: readers count too.
+-- Returns a Holdfast writer that waits ahead of this claim. Later readers yield to it, so that it cannot starve. With
+-- `any`, waiting readers count too. Removes the waiters that it finds unsubscribed.
 local function waits_ahead(any)
   for _, member in ipairs(redis.call('ZRANGE', KEYS[4], 0, 99)) do
     if member == field then
@@ -94,8 +105,8 @@ local function waits_ahead(any)
   end
 end
 
--- Who dies while waiting stays in the line; so each time that it has grown by some, all are asked for at once. Who came
--- just now may not be heard yet.
+-- Removes dead waiters from the wake list whenever it has grown to a multiple of 64. Waiters that joined in the last
+-- second are kept, because they may not have subscribed yet.
 local function sweep()
   local new = tonumber(redis.call('ZSCORE', KEYS[4], field)) == us
   if not new or redis.call('ZCARD', KEYS[4]) % 64 ~= 0 then
@@ -123,10 +134,10 @@ if not ahead and (not kind or (detail == 'read' and not writer)) then
   return answer
 end
 
--- Somebody in the way, and when the last of those ends, where they are few enough to be asked one by one.
+-- Find a blocking owner to report, and the time at which the last blocker expires. At most 64 readers are inspected.
 local base, holder, number, left = string.sub(KEYS[6], 1, -8), '', '', life
 if ahead then
-  holder, left = ahead, yields and 100 or 2000 -- it may die, and nobody tells
+  holder, left = ahead, yields and 100 or 2000 -- retry soon: no message announces that waiter's death
 elseif detail == 'write' then
   for _, name in ipairs(redis.call('HKEYS', KEYS[1])) do
     if string.sub(name, -6) == ':write' then

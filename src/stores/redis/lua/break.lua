@@ -1,13 +1,14 @@
 -- SPDX-License-Identifier: MIT
--- break: takes claims away by force: the one with an id, or all grants of the name. Whoever can get in now is woken,
--- as a release would; a waiter that is taken out of its queue is told, and its claim's id is dead: it gives up.
+-- Forcibly removes one claim, or all grants of a name, and wakes waiters as a release does. A removed waiter gets a
+-- tombstone and a notification, so that it stops waiting.
 --
---   KEYS  those of a name, as looking.lua says
---   ARGV  1 the claim's id in hexadecimal, or "" (all grants); 2 the same as an owner has it (40 digits)
---         3 how long the head of a fair queue may take (ms); 4 what a text is that ends by itself, as token_of() has it
---         5 '+' in a cluster, or ''
---
---   answers {how many claims were taken away, "" or the type of the key: it is no lock, and was not touched}
+-- KEYS     The keys of one name, as listed in looking.lua.
+-- ARGV     1 the claim's id in hexadecimal, or '' for all grants
+--          2 the same id as it appears in an owner (40 decimal digits)
+--          3 time for the head of the fair queue to take a free lock (ms)
+--          4 which strings count as plain locks; see token_of()
+--          5 '+' in a cluster, otherwise ''
+-- Returns  {number of removed claims, type}. The type is '' unless the key is not a lock and was left unchanged.
 
 --#include looking.lua
 --#include part_who.lua
@@ -44,7 +45,8 @@ local function break_mutex(fields)
   end
 end
 
--- A writer may have read locks beneath: they stay, unless they are meant, too. A reader's own keys go with its field.
+-- Read locks nested in a write lock stay unless they are targeted too. A reader's lease keys are deleted with its
+-- field.
 local function break_rw(fields, mode)
   local lives, left = permits:sub(1, -#'timeout' - 1), 0
   for _, field in ipairs(fields) do
@@ -81,7 +83,7 @@ local function break_permits()
     end
   end
   if count > 0 then
-    -- A count that is gone (it was evicted) is made by the next attempt; made here it would stay for ever.
+    -- The next attempt recreates an evicted counter. INCRBY would create it without a TTL.
     local free = redis.call('EXISTS', lock) == 1 and redis.call('INCRBY', lock, count) or count
     tell_redisson('redisson_sc', tostring(math.max(free, 0)))
   end
@@ -94,19 +96,19 @@ local function break_token(token)
   end
 end
 
--- A semaphore of which no permit is out.
+-- Returns true if the string looks like the counter of an idle semaphore.
 local function is_count(key)
   return redis.call('STRLEN', key) < 16 and redis.call('GET', key):match('^%-?%d+$') ~= nil
 end
 
--- The waiter finds its claim's tombstone when it asks again: as soon as it is told, or after a third of its lease. The
--- line that it stands in lives for its lease at least.
+-- A removed waiter finds its tombstone at its next attempt: when it is notified, or after a third of its lease. The
+-- wake list's TTL is at least that lease, so the tombstone lives long enough.
 local life = string.format('%.0f', math.max(60000, redis.call('PTTL', wake)))
 local function bury_waiter()
   redis.pcall('SET', 'holdfast_dead' .. wake:sub(#'holdfast_wake' + 1) .. ':' .. id, '1', 'PX', life)
 end
 
--- Waiters are only taken out one by one. What is taken out is told, so that it gives up.
+-- Removes at most one waiter, and notifies it so that it stops waiting.
 local function break_waiters()
   if type_of(queue) == 'list' and type_of(timeouts) == 'zset' then
     for index, owner in ipairs(redis.call('LRANGE', queue, 0, MOST - 1)) do
@@ -130,7 +132,7 @@ local function break_waiters()
   end
 end
 
--- Answers the type of a key that is no lock.
+-- Returns the key's type if the key is not a lock, otherwise ''.
 local function break_grants()
   local kind = type_of(lock)
   if kind == 'hash' then

@@ -1,17 +1,16 @@
 -- SPDX-License-Identifier: MIT
--- check: what this user may do, and whether a key can be written. Leaves nothing behind, and touches no lock.
+-- Checks the user's permissions and whether the server accepts writes. Touches no lock and leaves no key behind.
 --
---   KEYS  1 a key for the trial
---   ARGV  1 our own channel, 2 how many keys of locks follow; then these; then channels of Redisson's. (They are no KEYS,
---         since a user who lacks one of them could not call the script at all.)
---
---   answers {error of the trial or "", error of PUBLISH or "", commands that are missing, those that are only wanted,
---   keys and channels that may not be used}; of a server before 7.0, which cannot say, only the first two.
+-- KEYS     One key for the trial write.
+-- ARGV     The client's channel, a count, that many lock keys, and then Redisson's channels. The lock keys are not in
+--          KEYS, because a user without access to one of them could not call the script at all.
+-- Returns  {error of the trial write or '', error of PUBLISH or '', denied required commands, denied optional commands,
+--          denied keys and channels}. Servers before 7.0 cannot check ACLs, and return only the first two.
 
 local trial, own, count = KEYS[1], ARGV[1], tonumber(ARGV[2])
 
--- What the scripts call, and what the client sends itself, with as many arguments as it takes, or more: Redis 7.0 ends
--- when it is asked about a command without its key. "k" stands for a key.
+-- The commands that the scripts and the client use. "k" stands for a key and "c" for a channel. Each has all its
+-- mandatory arguments, because Redis 7.0 crashes if acl_check_cmd() gets a command without its key.
 local needed = {
   'EVALSHA x 1 k', 'EVAL x 1 k', 'INFO', 'TIME', 'TYPE k', 'EXISTS k', 'DEL k', 'PTTL k', 'PEXPIRE k 1', 'PERSIST k',
   'GET k', 'GETRANGE k 0 1', 'STRLEN k', 'SET k 1', 'INCR k', 'INCRBY k 1', 'DECRBY k 1',
@@ -21,7 +20,7 @@ local needed = {
   'ZREM k x', 'ZREMRANGEBYSCORE k 0 1',
 }
 
--- Without these there is less comfort: waiters poll, or are not woken; some waiters, names and notes are not listed.
+-- Without these, locks still work, but waiters poll or are not woken, and listings omit some waiters, names and notes.
 local wanted = {'SUBSCRIBE c', 'UNSUBSCRIBE c', 'PUBLISH c x', 'PUBSUB NUMSUB c', 'SCAN 0', 'CLIENT SETNAME x',
   'HSTRLEN k f'}
 
@@ -30,7 +29,7 @@ local function may(...)
   return allowed or not known
 end
 
--- Whether a command line is allowed with this key.
+-- Returns true if the user may run this command line with this key.
 local function may_line(line, key)
   local words = {}
   for word in line:gmatch('%S+') do
@@ -49,7 +48,7 @@ local function missing_of(list, key)
   return missing
 end
 
--- The keys that may not be used, and one that may: by a command that is allowed on one of them.
+-- Returns the denied keys and one usable key. Tests them with the first command that is allowed on any of them.
 local function keys_of()
   for _, line in ipairs({'SET k 1', 'DEL k', 'PEXPIRE k 1', 'HSET k f 1', 'GET k'}) do
     local denied, usable = {}, nil
@@ -71,7 +70,7 @@ local function error_of(answer)
   return type(answer) == 'table' and answer.err or ''
 end
 
--- As the scripts of locks do it: some services allow in a script less than outside.
+-- The trial runs inside a script, because some managed services allow less there than outside.
 local function try_to_write()
   local failed = error_of(redis.pcall('TIME'))
   if failed == '' then

@@ -1,33 +1,37 @@
 -- SPDX-License-Identifier: MIT
--- list: what stands at some names; changes nothing.
+-- Lists the holders and waiters of some names. Changes nothing.
 --
---   KEYS  of "shape": the locks; of "show": seven for each name, as looking.lua says
---   ARGV  1 "shape" or "show"; 2 what a text is that ends by itself, as token_of() has it; in a cluster the keys
---         follow, where they are of many slots. What has left this node meanwhile is shown as nothing.
+-- KEYS     For "shape", the lock keys. For "show", seven keys per name, as listed in looking.lua.
+-- ARGV     1 "shape" or "show"
+--          2 which strings count as plain locks; see token_of()
+--          3 and following: the keys, instead of KEYS, if they span several cluster slots. A key that has moved to
+--            another node is reported as absent.
 --
---   "shape" answers for each key 1 where there may be a lock, 0 where it is data of somebody else's.
---   "show" answers first {uuid, who, ...}: what Holdfast's clients that are met tell of themselves; then for the first
---   names, one at least and all unless there is very much to tell,
---   {shape, left_ms, fence, total, grants, queue, wake, strangers}:
---     shape      "none", "data", "mutex", "rw", "permits", or "token": then grants is the token, the id and its note
---     left_ms    of the lock's key; -1: no end
---     fence      the last fence, as text
---     total      permits in all, free and held
---     grants     flat: owner, id, "x" (exclusive) "s" (shared) or the weight, left_ms, fence, note. Of a foreign permit
---                the owner is "". The id is "" where it stands in the owner.
---     queue      flat: owner, id, left_ms, note, in order; those that are over left out
---     wake       flat: owner, id, rest, joined or over at (us), left_ms, in order; dead clients left out
---     strangers  how many more hear the channel on which Redisson's clients wait; at least
+-- "shape" returns, for each key, 1 if it may be a lock and 0 if it is other data.
+--
+-- "show" first returns {uuid, client info, ...} for the Holdfast clients that it found. One element per name follows.
+-- If the reply grows too large, it ends early, but has at least one name. Each element is an array of:
+--   shape     "none", "data", "mutex", "rw", "permits" or "token"
+--   left_ms   TTL of the lock key; -1 if it has none
+--   fence     the last fence, as a string
+--   total     free plus held permits
+--   grants    a flat list of: owner, id, "x" (exclusive) or "s" (shared) or the weight, left_ms, fence, note.
+--             The owner of a foreign permit is "". The id is "" if the owner contains it.
+--             For the shape "token", the list is: token, id, note.
+--   queue     the unexpired fair waiters in order, as a flat list of: owner, id, left_ms, note
+--   wake      the wake list in order, without dead clients, as a flat list of: owner, id, suffix of the entry,
+--             join or expiry time (us), left_ms
+--   foreign   a lower bound of the foreign subscribers of Redisson's channel
 
 --#include looking.lua
 
-local WHO_MOST = 1024 -- bytes of what a client tells of itself
-local WHO_SHOWN = 256 -- of these
-local ENOUGH = 60000 -- elements of an answer, after which the rest of the names is left for the next one
+local WHO_MOST = 1024 -- bytes; longer client info and notes are ignored
+local WHO_SHOWN = 256 -- bytes of them that are returned
+local ENOUGH = 60000 -- elements; the remaining names are left for the next call
 
 local clients, met = {}, {}
 
--- The id of an owner's claim, as id_of() has it; who he is, is told beside.
+-- Returns id_of(owner), and adds the info of the owner's client to `clients`.
 local function claim_of(owner)
   local uuid = owner:sub(1, 36)
   if not met[uuid] and uuid:sub(15, 15) == '8' then
@@ -42,7 +46,7 @@ local function claim_of(owner)
   return id_of(owner)
 end
 
--- What the holder said of this one grant.
+-- Returns the note of one claim, or ''.
 local function note_of(keys, field)
   local size = redis.pcall('HSTRLEN', keys[7], field)
   return type(size) == 'number' and size <= WHO_MOST and (redis.call('HGET', keys[7], field) or ''):sub(1, WHO_SHOWN) or ''
@@ -110,7 +114,7 @@ local function queue_of(keys)
   return queue
 end
 
--- How many hear a channel; nil where we may not ask.
+-- Returns the number of subscribers of a channel, or nil if the server denies PUBSUB.
 local function hearers(name)
   local answer = redis.pcall('PUBSUB', 'NUMSUB', name)
   return answer[2]
@@ -139,8 +143,9 @@ local function wake_of(keys, timed)
   return wake
 end
 
--- Who hears the channel of Redisson's waiters and is none of ours, nor may be one of ours that has just got in and has
--- not left the channel yet. Of a mutex only our first waiter hears it, and only when the holder is foreign.
+-- Counts the subscribers of Redisson's channel that cannot be Holdfast clients. A Holdfast client that has just
+-- acquired may still be subscribed. On a mutex, only the first Holdfast waiter subscribes, and only behind a foreign
+-- holder.
 local function strangers(name, seen, grants, wake)
   local ours, counted = 0, {}
   if seen == 'mutex' then
@@ -153,7 +158,7 @@ local function strangers(name, seen, grants, wake)
       counted[uuid] = true
     end
   end
-  local shard = redis.pcall('PUBSUB', 'SHARDNUMSUB', name)[2] or 0 -- in a cluster ours hear both
+  local shard = redis.pcall('PUBSUB', 'SHARDNUMSUB', name)[2] or 0 -- in a cluster, Holdfast subscribes both ways
   return math.max(math.max(hearers(name) or 0, shard) - ours, 0)
 end
 

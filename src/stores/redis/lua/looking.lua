@@ -1,13 +1,18 @@
 -- SPDX-License-Identifier: MIT
--- Included by list and break: what stands at a name, recognised by its shape, whoever wrote it. Reads only.
+-- Read-only helpers of list.lua and break.lua. They recognise the locks of any library by the shape of their keys.
+-- Other programs may have written these keys, so every loop over their content is bounded.
 --
--- The keys of a name, in this order: 1 the lock, 2 its last fence, 3 the fair queue, 4 the deadlines of those who
--- queue, 5 the permits, 6 the wake list, 7 what holders say of themselves. All that is read was written by somebody
--- else, so each loop over it has a bound.
+-- KEYS     1 lock
+--          2 last fence
+--          3 fair queue
+--          4 scores of the fair queue
+--          5 held permits
+--          6 wake list
+--          7 notes of the holders
 
-local MOST = 10000 -- entries of one hash, queue or zset; beyond that it is data, or shown in part
-local RE_ENTRIES = 100 -- of one reader
-local NEVER_MS = 922337203685477 -- Redisson's score of a permit without an end
+local MOST = 10000 -- a larger hash is not a lock; a larger queue or sorted set is truncated
+local RE_ENTRIES = 100 -- per reader
+local NEVER_MS = 922337203685477 -- Redisson's score for a permit that never expires
 
 local x4 = '%x%x%x%x'
 local UUID = '^' .. x4 .. x4 .. '%-' .. x4 .. '%-' .. x4 .. '%-' .. x4 .. '%-' .. x4 .. x4 .. x4 .. '$'
@@ -16,7 +21,8 @@ local time = redis.call('TIME')
 local now_us = time[1] * 1000000 + time[2]
 local now_ms = math.floor(now_us / 1000)
 
--- "<uuid>:<decimal>" and what follows it (":write", a number of permits), or nil.
+-- Splits an entry into its owner, "<uuid>:<decimal>", and a suffix (":write" or a number of permits). Returns nil if it
+-- has no owner.
 local function split(member)
   if not member:sub(1, 36):match(UUID) then
     return nil
@@ -28,8 +34,8 @@ local function split(member)
   return member:sub(1, 36) .. ':' .. decimal, rest
 end
 
--- The id by which a claim is listed and broken: of Holdfast's own owners the claim's, which the caller reads from the
--- owner (""), of others a digest.
+-- Returns the id by which a foreign claim is listed and broken: a digest of its owner. Returns '' for a Holdfast owner,
+-- from which the caller reads the claim's id.
 local function id_of(owner)
   if owner:sub(15, 15) == '8' and owner:match('^:%d+$', 37) and #owner == 77 then
     return ''
@@ -41,13 +47,13 @@ local function type_of(key)
   return redis.call('TYPE', key).ok
 end
 
--- The names N and {N} have all keys in common but the first: it tells whose the others are.
+-- The names N and {N} share all keys except the lock key. Returns true if the shared keys belong to the other name.
 local function is_of_twin(key)
   local twin = key:match('^{([^{}]+)}$') or not key:find('{', 1, true) and '{' .. key .. '}'
   return twin and redis.pcall('EXISTS', key) == 0 and redis.pcall('EXISTS', twin) == 1
 end
 
--- When a reader's last re-entry ends: milliseconds, -1 never, nil: it is over. `lives`: what its keys begin with.
+-- Returns the longest TTL of a reader's lease keys in ms: -1 if one has no TTL, nil if all have expired.
 local function reader_left(lives, owner, count)
   local left
   for i = math.min(count, RE_ENTRIES), 1, -1 do
@@ -62,7 +68,8 @@ local function reader_left(lives, owner, count)
   return left
 end
 
--- A mutex or a reader/writer lock: its fields {owner, rest, count}, and the mode; nil: this hash is no lock.
+-- Returns the fields {owner, write, count} and the mode of a mutex or read-write lock, or nil if the hash is not a
+-- lock.
 local function fields_of(key)
   local size = redis.call('HLEN', key)
   if size == 0 or size > MOST then
@@ -91,8 +98,8 @@ local function fields_of(key)
   return fields, mode
 end
 
--- The permits that are held, those of one claim together: {id, weight, score, members}. Those of a claim follow each
--- other in their last four bytes and end at one time.
+-- Returns the held permits, grouped by claim as {id, weight, score, members}. The permits of one claim have the same
+-- expiry time and consecutive values in their last four bytes.
 local function permits_of(key)
   local all = redis.call('ZRANGEBYSCORE', key, '(' .. now_ms, '+inf', 'WITHSCORES', 'LIMIT', 0, MOST)
   local groups, found = {}, {}
@@ -120,7 +127,7 @@ local function permits_of(key)
   return claims
 end
 
--- Redisson's channels of a name begin with their own word; the rest is that of the key of the queue.
+-- Returns one of Redisson's channels for the name. It is the key of the fair queue with another prefix.
 local function channel(keys, word)
   return word .. keys[3]:sub(#'redisson_lock_queue' + 1)
 end
@@ -129,10 +136,10 @@ local function hex(bytes)
   return (bytes:gsub('.', function(c) return string.format('%02x', c:byte()) end))
 end
 
-local TOKEN_MOST = 512 -- bytes of what may be the token of a plain lock
+local TOKEN_MOST = 512 -- bytes; a longer string is not a plain lock
 
--- A random token as other libraries make it: 16 bytes, 20 or a UUID in hexadecimal, 16 bytes in base64. Where the
--- layout says that locks are plain, anything of that length that has no spaces.
+-- Returns true for Holdfast's tokens and the random tokens of other libraries: 16 or 20 bytes in hexadecimal, a UUID,
+-- or 16 bytes in base64. With `plain` (layout=plain), any word of 16 to 128 characters counts.
 local function is_token(value, plain)
   if value:match('^holdfast:') and value:sub(10, 45):match(UUID) then
     return true
@@ -146,13 +153,13 @@ local function is_token(value, plain)
   return value:match(UUID) ~= nil or (#value == 22 or #value == 24) and value:match('^[%w+/_%-]+=?=?$') ~= nil
 end
 
--- The fence of a lock of either layout looks like a random token, and is none.
+-- A fence of either layout looks like a random token, so it must be excluded by its key.
 local function is_fence(key)
   return key:find('^redisson_lock_token:') or key:find('^holdfast_fence:')
 end
 
--- The token of a plain lock, whose key ends by itself. `how`: "any": it may look as it likes; "plain", "": is_token().
--- redis-py also makes locks that never end: with "any", where one name is asked for, these count if they look like one.
+-- Returns the token of a plain lock, or nil. If `how` is "" or "plain", the key needs a TTL and must pass is_token().
+-- If it is "any" (the caller named this key), either is enough, because redis-py can create locks without a TTL.
 local function token_of(key, how)
   local endless = redis.call('PTTL', key) < 0
   if is_fence(key) or endless and how ~= 'any' or redis.call('STRLEN', key) > TOKEN_MOST then
@@ -162,7 +169,7 @@ local function token_of(key, how)
   return value and (how == 'any' and not endless or is_token(value, how == 'plain')) and value or nil
 end
 
--- The claim's id: in a token of our own, "holdfast:<uuid>:<id>"; of others a digest.
+-- Returns the claim's id from a Holdfast token, "holdfast:<uuid>:<id>", or a digest of a foreign token.
 local function token_id(token)
   local id = token:match('^holdfast:.*:(%x+)$')
   return id and #id == 32 and #token == 78 and token:sub(10, 45):match(UUID) and id or redis.sha1hex(token):sub(1, 32)

@@ -1,8 +1,10 @@
 -- SPDX-License-Identifier: MIT
--- fence(token, keep, us) -> the next fence: above the last one, and the server's microseconds at least.
--- A key that has no end (Redisson's) keeps none; ours lives `keep` ms beyond its last use. keep '0': Redisson's counter,
--- from 1 and for ever. It is the first write of an attempt: where memory is short the server refuses it here.
-local BEYOND = 9e15 -- from there on scripts do not count exactly, and what cannot rise is no fence
+-- fence() stores and returns the next fence, which is above the last one and at least `us`, the server's time. The key
+-- lives `keep` ms after its last use, but a key without a TTL (Redisson's) gets none. If `keep` is '0', the fence is
+-- Redisson's counter, which starts at 1 and never expires.
+--
+-- This is the first write of a grant, so a server that is out of memory rejects the attempt here.
+local BEYOND = 9e15 -- Lua numbers are not exact above this, so the fence might not increase
 local function none()
   error('wrong kind of value in the key of the fence')
 end

@@ -1,6 +1,6 @@
 -- SPDX-License-Identifier: MIT
--- grant(): a mutex becomes ours, with the keys and arguments of attempt_mutex.lua. The first PEXPIRE changes nothing:
--- where it is denied, it is so before there is a key that would stay for ever.
+-- Grants a mutex, using the KEYS and ARGV of attempt_mutex.lua. The first PEXPIRE changes nothing. If the server denies
+-- the command, the script fails there, before it creates a key without a TTL.
 local function grant()
   local number = fence(KEYS[2], ARGV[5], us)
   redis.call('PEXPIRE', KEYS[1], ARGV[2])

@@ -1,15 +1,15 @@
 -- SPDX-License-Identifier: MIT
--- Telling who stands first in the line. News is a hint: nothing here may stop the verb that gives it.
+-- Wakes Holdfast waiters. Notifications are only hints, so a failed PUBLISH must not fail the operation.
 
--- tell(owner): how many connections of this Holdfast client heard that its claim may get in.
+-- Notifies the owner's client that its claim should retry. Returns the number of receivers, or 1 if PUBLISH is denied.
 local function tell(owner)
   local heard = redis.pcall('PUBLISH', 'holdfast_news:' .. string.sub(owner, 1, 36),
                             'c' .. string.sub(owner, 38, 77))
   return type(heard) == 'number' and heard or 1
 end
 
--- wake_line(wake) -> true: somebody heard it. The first of those outside the fair queue who does. Who does not is dead,
--- or has lost its connection: then it looks again by itself when it is back.
+-- Wakes the first subscribed waiter in the wake list, and returns true if there is one. Removes the waiters before it.
+-- They are dead or disconnected, and a disconnected client retries when it reconnects.
 local function wake_line(wake)
   while true do
     local first = redis.call('ZRANGE', wake, 0, 0)[1]

@@ -1,8 +1,8 @@
 -- SPDX-License-Identifier: MIT
 local OWNER = '^%x+%-%x+%-%x+%-%x+%-%x+:%-?%d+'
 
--- readers_gone(lock, base, all): takes out readers whose own keys have ended. True: none is left, and the key is gone.
--- `base` is what the names of these keys begin with, `all` the hash. A Redisson reader has one key for each level.
+-- Removes the readers whose lease keys have expired. If none is left, deletes the lock and returns true. `base` is the
+-- prefix of the lease keys, and `all` is the lock's HGETALL. A Redisson reader has one key per re-entry level.
 local function readers_gone(lock, base, all)
   local first = {}
   for i = 1, #all, 2 do
@@ -37,10 +37,13 @@ local function readers_gone(lock, base, all)
   return alive == 0
 end
 
--- occupant(lock, permits, holders, ms) -> what lives at a lock's key, after what is dead was taken out:
---   nil                  nothing
---   'mutex', owner       'rw', 'read' or 'write'      'semaphore', limit
---   'plain', token       'data', type: no lock of any layout; it is never touched
+-- Removes expired state from a lock's key, and returns what the key is in use as:
+--   nil                       nothing
+--   'mutex', owner
+--   'rw', 'read' or 'write'
+--   'semaphore', limit
+--   'plain', token
+--   'data', type              not a lock of any layout; the key is never modified
 local function occupant(lock, permits, holders, ms)
   local kind = redis.call('TYPE', lock).ok
   if kind == 'none' then
@@ -49,7 +52,7 @@ local function occupant(lock, permits, holders, ms)
   if kind == 'hash' then
     local mode = redis.call('HGET', lock, 'mode')
     if not mode then
-      -- One owner; a client that broke its lock's rules may have left a second: then nobody is let in beside either.
+      -- A mutex has one owner. If a faulty client left a second one, each of them blocks new claims.
       local fields = redis.call('HLEN', lock) < 10 and redis.call('HKEYS', lock) or {''}
       local holder = fields[1]
       for i = 1, #fields do
@@ -87,7 +90,7 @@ local function occupant(lock, permits, holders, ms)
   end
   if redis.call('ZCOUNT', permits, string.format('(%.0f', ms), '+inf') == 0 and
       redis.call('HEXISTS', holders, 'limit') == 1 then
-    redis.call('DEL', lock, permits, holders) -- Holdfast made it, and it is idle
+    redis.call('DEL', lock, permits, holders) -- an idle semaphore that Holdfast created
     return nil
   end
   return 'semaphore', count + redis.call('ZCARD', permits)

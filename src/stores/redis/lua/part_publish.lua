@@ -1,7 +1,6 @@
 -- SPDX-License-Identifier: MIT
--- publish(channel, text): to who waits on a channel of Redisson's. News is a hint: nothing here may stop the verb that
--- gives it. In a cluster there is a "+" before the channel: there Redisson's clients hear sharded messages or the others,
--- as they are set, and each is told.
+-- Publishes on one of Redisson's channels. Notifications are only hints, so a failure must not fail the operation. A
+-- leading "+" marks a cluster. Redisson clients may use sharded or classic pub/sub there, so both get the message.
 local function publish(channel, text)
   if string.byte(channel) == 43 then
     channel = string.sub(channel, 2)

@@ -1,20 +1,22 @@
 -- SPDX-License-Identifier: MIT
--- The fair queue. A score is the time (ms) at which its waiter counts as dead. One of Holdfast's has half a millisecond
--- more when its client heard its channel as it took its place: then nobody hears there only when it is dead.
+-- The fair queue. An entry's score is the time (ms) at which its waiter counts as dead. Holdfast adds 0.5 if the client
+-- was subscribed when it wrote the entry. For such an entry, a channel without subscribers means that the client is
+-- dead.
 local function drop(queue, timeouts, owner)
   redis.call('ZREM', timeouts, owner)
   redis.call('LREM', queue, 1, owner)
 end
 
--- Until when a place behind some others lives: `wait` from now, to begin with. But Redisson's waiters never raise their
--- scores, and one that gets in or leaves takes its whole wait off everybody else's: as much as it stands above another one
--- of theirs, and where nobody can tell, five minutes (its default), or all of its score where that is more.
+-- expiry_start() and expiry_add() compute the score of an entry from the entries ahead of it. The base is `wait` ms
+-- from now. Redisson waiters never refresh their scores, and one that acquires or leaves subtracts its whole wait from
+-- the other scores, so that wait is added in advance. It is the distance to the score of the Redisson waiter just
+-- before it. Without one, it is five minutes (Redisson's default), or the entry's remaining time if that is longer.
 local FOREIGN_WAIT = 300000
 local function behind_nobody(ms, wait)
   return {ms = ms, life = ms + wait, chained = false}
 end
 
--- behind(those, owner, score): now behind this one too. The score matters of foreign ones only.
+-- Accounts for one more entry ahead. `score` is used only for foreign entries.
 local function behind(those, owner, score)
   if ours(owner) then
     those.before = nil
@@ -28,9 +30,9 @@ local function behind(those, owner, score)
   those.before = score
 end
 
--- head_of(queue, timeouts, ms, wait, free) -> owner, score of the first that is alive; nil. The dead before it leave.
--- One of Holdfast's that could get in (free) has `wait` ms for it at most. A place without a score, which no client makes,
--- gets one, so that it ends.
+-- Removes expired entries from the front, and returns the owner and score of the first live one, or nil. If the lock is
+-- `free`, a Holdfast head gets at most `wait` ms to take it. No client creates an entry without a score, but such an
+-- entry gets one, so that it expires.
 local function head_of(queue, timeouts, ms, wait, free)
   while true do
     local head = redis.call('LINDEX', queue, 0)

@@ -1,5 +1,5 @@
 -- SPDX-License-Identifier: MIT
--- The end of a renewal of a mutex, with the keys and arguments of renew_mutex.lua: its owner has it.
+-- The common end of renew_mutex.lua and renew_plain.lua, after they have verified that the claim holds the lock.
 if ARGV[2] == '0' then
   return 2
 end

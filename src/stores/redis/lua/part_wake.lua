@@ -1,10 +1,9 @@
 -- SPDX-License-Identifier: MIT
--- Telling who may get in to a mutex, where there is a fair queue. News is a hint: nothing here may stop the verb that
--- gives it. With publish() of part_publish.lua, tell() of part_line.lua, and part_queue.lua.
+-- Wakes the head of a fair queue. Needs part_publish.lua, part_wake_list.lua and part_queue.lua.
 
--- wake_queue(channel, queue, timeouts, ms, wait) -> true: somebody stands in the fair queue, and was told. One of
--- Holdfast's that nobody heard for is dead if it was heard before, and leaves; else it has `wait` ms, and the next one
--- is told too, who will come back by then.
+-- Returns true if the queue has a waiter. A Holdfast waiter that does not receive the message is removed as dead if it
+-- was subscribed earlier. Otherwise it gets `wait` ms more, and the next waiter is notified too, so that it retries by
+-- then.
 local function wake_queue(channel, queue, timeouts, ms, wait)
   local owner, score = head_of(queue, timeouts, ms, wait, true)
   local index = 0

@@ -1,11 +1,13 @@
 -- SPDX-License-Identifier: MIT
--- ours(owner): a Holdfast client's? Its uuid is of version 8.
+-- Helpers that most scripts share.
+
+-- Returns true if the owner belongs to a Holdfast client, whose UUID is version 8.
 local function ours(owner)
   return string.sub(owner, 15, 15) == '8'
 end
 
--- who(owner): what the owner's client says of itself; '' where nothing is known. That key lies in a slot of its own, so
--- it may be out of reach.
+-- Returns the host, pid, program and note of the owner's client, or ''. The key is in another slot than the lock, so
+-- reading it may fail.
 local function who(owner)
   if not ours(owner) then
     return ''
@@ -14,8 +16,8 @@ local function who(owner)
   return type(text) == 'string' and text or ''
 end
 
--- raise(key, ms): a life of ms at least. Also to be called before the key is made: then it changes nothing, but a
--- server that denies PEXPIRE says so while there is nothing that would stay for ever.
+-- Extends the key's TTL to at least `ms`, and returns the old PTTL. Callers also use it before they create the key. It
+-- changes nothing then, but a server that denies PEXPIRE fails the script before a key without a TTL exists.
 local function raise(key, ms)
   local left = redis.call('PTTL', key)
   if left < tonumber(ms) then
@@ -24,8 +26,8 @@ local function raise(key, ms)
   return left
 end
 
--- enlist(line, lease, score, member, ...): stands in a line that lives for the lease at least; `...` may be NX. ZREM takes
--- nothing out: where memory is full, a script that has written before may go on, and who waits need not fail.
+-- Adds a waiter to the wake list, which then lives at least for the lease. `...` may be NX. The ZREM removes nothing.
+-- Redis skips its OOM check once a script has written, so a waiter can join even if memory is full.
 local function enlist(line, lease, score, member, ...)
   local life = raise(line, lease)
   redis.call('ZREM', line, '')
@@ -38,14 +40,14 @@ local function enlist(line, lease, score, member, ...)
   end
 end
 
--- listens(ear) -> ear, and 4 more where a script may not publish here (an ACL, or a service that does not let it): then
--- nobody can tell this waiter, and it must ask by itself. Nobody listens to the channel that is tried.
+-- Adds 4 to the subscription if scripts may not publish (because of an ACL or a managed service). The waiter must then
+-- poll. The probed channel has no subscribers.
 local function listens(ear)
   return type(redis.pcall('PUBLISH', 'holdfast_news:', '')) == 'number' and ear or ear + 4
 end
 
--- say(holders, owner, note, ms): what a holder or waiter says of itself, for ms at least. It is for people, and may fail;
--- but without PEXPIRE it would stay for ever.
+-- Stores the note of a holder or waiter for at least `ms`. Notes are only informational, so errors are ignored. If the
+-- server denies PEXPIRE, the note is not stored, because it would never expire.
 local function say(holders, owner, note, ms)
   if note == '' then
     return

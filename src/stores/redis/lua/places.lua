@@ -1,12 +1,16 @@
 -- SPDX-License-Identifier: MIT
--- Keeps a client's places in one fair queue alive, and sees to it that a dead head does not hold up the living: a foreign
--- holder that leaves tells the head, and nobody else.
+-- Refreshes one client's entries in a fair queue. If the lock is free, also wakes the first live waiter. This is needed
+-- because a foreign holder notifies only the head, which may be dead.
 --
--- KEYS  1 the fair queue  2 its scores  3 the lock
--- ARGV  1 how long a place lives unrenewed (ms)  2 '+' in a cluster, or ''  3.. owners, all of one client
--- Sets  each owner's score as part_queue.lua says, up; down only when no foreign waiter is ahead any more. A place of ours
---       that Redisson's subtractions have made look dead, and that nobody has taken out yet, lives.
--- Answers  how many places there are. Where the lock is free, tells who may get in.
+-- KEYS     1 fair queue
+--          2 scores of the fair queue
+--          3 lock
+-- ARGV     1 how long an entry lives without a refresh (ms)
+--          2 '+' in a cluster, otherwise ''
+--          3 and following: the client's owners
+-- Writes   Each owner's score, as part_queue.lua computes it. A score is lowered only if no foreign waiter is ahead. An
+--          entry that looks expired after Redisson's subtractions is revived if it is still in the queue.
+-- Returns  The number of entries found.
 --#include part_who.lua
 --#include part_queue.lua
 --#include part_publish.lua
@@ -21,7 +25,7 @@ for i = 1, 2 do
     redis.call('PEXPIRE', KEYS[i], 86400000)
   end
 end
-redis.call('ZREM', KEYS[2], '') -- where memory is full, a script that has written before may go on
+redis.call('ZREM', KEYS[2], '') -- no-op: Redis skips its OOM check once a script has written
 for i = 3, #ARGV do
   mine[ARGV[i]] = true
 end

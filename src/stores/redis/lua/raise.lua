@@ -1,9 +1,13 @@
 -- SPDX-License-Identifier: MIT
--- Raises a holder's fence to one that another server gave for the same claim.
+-- Raises a holder's fence to the value that another Redlock server returned for the same claim.
 --
--- KEYS  1 the lock  2 its last fence
--- ARGV  1 the owner's field, or the plain layout's token  2 the fence  3 how long a fence is kept (ms)  4 '1': plain
--- Answers  1: the last fence is at least that; 0: the claim does not hold the lock here.
+-- KEYS     1 lock
+--          2 last fence
+-- ARGV     1 the owner's hash field, or its token in the plain layout
+--          2 new fence
+--          3 TTL of the fence (ms)
+--          4 '1' for the plain layout
+-- Returns  1 if the last fence is now at least that value, 0 if the claim does not hold the lock on this server.
 local mine
 if ARGV[4] == '1' then
   mine = redis.call('GET', KEYS[1]) == ARGV[1]

@@ -1,13 +1,19 @@
 -- SPDX-License-Identifier: MIT
--- Takes a claim out of a mutex, fair or not, whatever its state: granted, waiting, unknown.
+-- Removes a claim from a mutex or fair mutex. The claim may be granted, waiting or unknown. For a grant, the script
+-- publishes '0' on Redisson's channel. It wakes the head of the fair queue, or else the head of the wake list.
 --
--- KEYS  1 the lock  2 the line of waiters  3 the fair queue  4 its scores  5 the claim's tombstone
--- ARGV  1 owner  2 Redisson's channel  3 how long a place lives unrenewed (ms)
---       4 until when an unanswered attempt may come (server's us); '0': none  5 keep the lock for that long (ms); '0'
--- Sets  the tombstone; when kept the lock's TTL, up or down.
--- Answers  1: there was a grant or a place; 0
--- Publishes '0' on Redisson's channel when the lock was granted to the claim, and tells who may get in: the head of the
--- fair queue, else the first in the line.
+-- KEYS     1 lock
+--          2 wake list
+--          3 fair queue
+--          4 scores of the fair queue
+--          5 the claim's tombstone
+-- ARGV     1 owner
+--          2 Redisson's channel
+--          3 how long a fair entry lives without a refresh (ms)
+--          4 deadline of an attempt that got no reply (server time, us), or '0'
+--          5 time for which the lock is to be kept (ms), or '0'
+-- Writes   The tombstone. A kept lock gets the new TTL, even if that is shorter.
+-- Returns  1 if the claim was granted or waiting, otherwise 0.
 --#include part_publish.lua
 local kept = ARGV[5] ~= '0' and redis.pcall('HEXISTS', KEYS[1], ARGV[1]) == 1
 local found = kept and 1 or redis.pcall('HDEL', KEYS[1], ARGV[1])
@@ -15,7 +21,7 @@ if type(found) == 'table' then
   if not string.find(found.err, 'wrong kind') then
     return found
   end
-  found = 0 -- something else has the key by now
+  found = 0 -- the key now has another type
 end
 if kept or ARGV[4] ~= '0' then
   --#include part_bury.lua
@@ -32,8 +38,8 @@ if waiting == 0 then
   return found
 end
 
--- The usual hand-over, before what only the others need is made: where one of the two keys is there, and somebody stands
--- in the line, there is no fair queue.
+-- Fast path for the usual hand-over, before the fair queue's functions are defined. If only one of the two keys exists
+-- and the wake list has a waiter, there is no fair queue.
 --#include part_line.lua
 if found == 1 and waiting == 1 and wake_line(KEYS[2]) then
   return found

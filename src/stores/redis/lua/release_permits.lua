@@ -1,14 +1,19 @@
 -- SPDX-License-Identifier: MIT
--- Takes a claim's permits back, whatever its state.
+-- Removes a claim from a semaphore, whatever its state, and publishes the number of free permits on Redisson's channel.
 --
--- KEYS  1 free permits  2 permits that are out, by their ends (ms)  3 who waits  4 what holders say of themselves
---       5 the claim's tombstone
--- ARGV  1 owner  2 Redisson's channel  3 how many permits
---       4 until when an unanswered attempt may come (server's us); '0': none  5 keep them for that long (ms); '0'
---       6 the claim's id, 16 bytes, which is its first permit
--- Sets  the count; the tombstone; when kept the ends of the permits, up or down.
--- Answers  1: there were permits that had not ended, or a place; 0
--- Publishes the count on Redisson's channel.
+-- KEYS     1 counter of free permits
+--          2 held permits, scored by expiry time (ms)
+--          3 wake list
+--          4 notes of the holders
+--          5 the claim's tombstone
+-- ARGV     1 owner
+--          2 Redisson's channel
+--          3 number of permits
+--          4 deadline of an attempt that got no reply (server time, us), or '0'
+--          5 time for which the permits are to be kept (ms), or '0'
+--          6 the claim's id (16 bytes), which is also the id of its first permit
+-- Writes   The counter and the tombstone. Kept permits get the new expiry time, even if that is earlier.
+-- Returns  1 if the claim had unexpired permits or was waiting, otherwise 0.
 --#include part_publish.lua
 local time = redis.call('TIME')
 local ms = time[1] * 1000 + math.floor(time[2] / 1000)
@@ -26,18 +31,18 @@ if type(score) == 'table' then
   if not string.find(score.err, 'wrong kind') then
     return score
   end
-  score = false -- something else has the key by now
+  score = false -- the key now has another type
 end
 local found = score and tonumber(score) > ms and 1 or 0
 local kept = found == 1 and ARGV[5] ~= '0'
 if kept then
   local ends = string.format('%.0f', ms + ARGV[5])
-  redis.call('ZREM', KEYS[2], '') -- where memory is full, a script that has written before may go on
+  redis.call('ZREM', KEYS[2], '') -- no-op: Redis skips its OOM check once a script has written
   for i = 1, #permits do
     redis.call('ZADD', KEYS[2], 'XX', ends, permits[i])
   end
   for i = 1, 2 do
-    local life = redis.call('PTTL', KEYS[i]) -- what has no end keeps none
+    local life = redis.call('PTTL', KEYS[i]) -- a key without a TTL gets none
     if life >= 0 and life < tonumber(ARGV[5]) then
       redis.call('PEXPIRE', KEYS[i], ARGV[5])
     end
@@ -49,7 +54,7 @@ elseif score then
     back = back + redis.call('ZREM', KEYS[2], unpack(permits, i, math.min(i + 999, #permits)))
   end
   if back > 0 then
-    -- A count that is gone (it was evicted) is made by the next attempt.
+    -- The next attempt recreates an evicted counter.
     local free = redis.call('EXISTS', KEYS[1]) == 1 and redis.call('INCRBY', KEYS[1], back) or back
     publish(ARGV[2], string.format('%.0f', math.max(free, 0)))
   end

@@ -1,17 +1,21 @@
 -- SPDX-License-Identifier: MIT
--- Takes a claim out of a mutex in the plain layout, whatever its state: compare and delete.
+-- Removes a claim from a plain mutex by compare-and-delete, whatever its state, and wakes the head of the wake list.
 --
--- KEYS  1 the lock  2 the line of Holdfast's waiters  3 the claim's tombstone
--- ARGV  1 token, "holdfast:<uuid>:<claim>"  2 owner
---       3 until when an unanswered attempt may come (server's us); '0': none  4 keep the lock for that long (ms); '0'
--- Sets  the tombstone; when kept the lock's TTL, up or down.
--- Answers  1: there was a grant or a place; 0. Tells the first in the line.
+-- KEYS     1 lock
+--          2 wake list
+--          3 the claim's tombstone
+-- ARGV     1 token, "holdfast:<uuid>:<claim>"
+--          2 owner
+--          3 deadline of an attempt that got no reply (server time, us), or '0'
+--          4 time for which the lock is to be kept (ms), or '0'
+-- Writes   The tombstone. A kept lock gets the new TTL, even if that is shorter.
+-- Returns  1 if the claim was granted or waiting, otherwise 0.
 local held = redis.pcall('GET', KEYS[1])
 if type(held) == 'table' then
   if not string.find(held.err, 'wrong kind') then
     return held
   end
-  held = false -- something else has the key by now
+  held = false -- the key now has another type
 end
 local found = held == ARGV[1] and 1 or 0
 local kept = found == 1 and ARGV[4] ~= '0'

@@ -1,24 +1,31 @@
 -- SPDX-License-Identifier: MIT
--- Takes a reader or a writer out, whatever its state; or turns a writer into a reader in one step.
+-- Removes a reader or writer, whatever its state, or atomically downgrades a writer to a reader. On Redisson's channel,
+-- the script publishes '1' if a writer released, stopped waiting or downgraded, and '0' if the last reader released.
 --
--- KEYS  1 the lock  2 who waits  3 the reader's own key  4 the claim's tombstone  5 the lock's last fence
--- ARGV  1 owner  2 Redisson's channel  3 '1': the claim waits as a writer
---       4 until when an unanswered attempt may come (server's us); '0': none  5 keep the grant for that long (ms); '0'
---       6 '1': turn the writer into a reader  7 the lease of that reader (ms), where the lock has no end
--- Sets  the tombstone; when kept the TTLs of the grant, up or down; when turned, the reader's own key; the lock's TTL down
---       to that of the reader that is left and lives longest, by which Redisson's writers go.
--- Answers  1: there was a grant or a place; 0
--- Publishes on Redisson's channel '1' when a writer has left, waits no more or became a reader, '0' when the last reader
--- has left.
+-- KEYS     1 lock
+--          2 wake list
+--          3 this reader's lease key
+--          4 the claim's tombstone
+--          5 last fence
+-- ARGV     1 owner
+--          2 Redisson's channel
+--          3 '1' if the claim waits as a writer
+--          4 deadline of an attempt that got no reply (server time, us), or '0'
+--          5 time for which the grant is to be kept (ms), or '0'
+--          6 '1' to downgrade
+--          7 lease after the downgrade (ms), used only if the lock has no TTL
+-- Writes   The tombstone, and the reader's lease key on a downgrade. A kept grant gets the new TTL, even if that is
+--          shorter. The lock's TTL drops to the longest remaining reader lease, because Redisson's writers wait for it.
+-- Returns  1 if the claim was granted or waiting, otherwise 0.
 --#include part_publish.lua
 local levels = redis.pcall('HMGET', KEYS[1], ARGV[1], ARGV[1] .. ':write')
 if levels.err then
   if not string.find(levels.err, 'wrong kind') then
     return levels
   end
-  levels = {} -- something else has the key by now
+  levels = {} -- the key now has another type
 end
--- Nobody may know whether a writer has become a reader yet; so what is there counts, not what the claim says.
+-- The client may not know whether an earlier downgrade ran, so the stored mode takes precedence over ARGV[3].
 local writer = levels[2] and true or not levels[1] and ARGV[3] == '1'
 local field = writer and ARGV[1] .. ':write' or ARGV[1]
 local held = (levels[1] or levels[2]) and 1 or 0
@@ -27,8 +34,8 @@ if ARGV[6] == '1' then
     return held == 1 and redis.call('EXISTS', KEYS[3]) or 0
   end
   local left = redis.call('PTTL', KEYS[1])
-  redis.call('HDEL', KEYS[1], '') -- where memory is full, a script that has written before may go on
-  if left < 0 then -- somebody took its end away
+  redis.call('HDEL', KEYS[1], '') -- no-op: Redis skips its OOM check once a script has written
+  if left < 0 then -- another client removed the TTL
     left = ARGV[7]
     redis.call('PEXPIRE', KEYS[1], left)
   end
@@ -39,7 +46,7 @@ if ARGV[6] == '1' then
   return 1
 end
 
--- lower(lock, base, all): the lock ends with the last of its readers (`base`, `all`: as readers_gone() has them).
+-- Makes the lock expire with its last reader. `base` and `all` are as in prune_readers().
 local function lower(lock, base, all)
   local most = -1
   for i = 1, #all, 2 do
@@ -58,7 +65,7 @@ end
 
 local found, kept = held, held == 1 and ARGV[5] ~= '0'
 if not writer and held == 1 then
-  found = redis.call('EXISTS', KEYS[3]) -- without its own key a reader's grant has ended
+  found = redis.call('EXISTS', KEYS[3]) -- a reader without its lease key has expired
   kept = kept and found == 1
 end
 if kept then
@@ -76,7 +83,7 @@ elseif held == 1 then
   end
 end
 if held == 1 and not kept then
-  -- What is left without anybody in it goes.
+  -- Delete the lock if no live owner remains.
   local left = redis.call('HLEN', KEYS[1])
   if left == 1 and redis.call('HEXISTS', KEYS[1], 'mode') == 1 then
     redis.call('DEL', KEYS[1])
@@ -105,7 +112,7 @@ end
 if held == 0 and redis.call('ZREM', KEYS[2], field) == 1 then
   found = 1
   if writer then
-    publish(ARGV[2], '1') -- readers stood behind it
+    publish(ARGV[2], '1') -- readers may have waited behind this writer
   end
 end
 return found

@@ -1,9 +1,12 @@
 -- SPDX-License-Identifier: MIT
--- Renews a mutex, fair or not; only its owner's, only one that is there, and never to a shorter life.
+-- Renews a mutex or fair mutex if the claim still holds it. Never shortens the lease.
 --
--- KEYS  1 the lock  2 the claim's tombstone  3 what holders say of themselves
--- ARGV  1 owner  2 lease (ms); '0': only look
--- Answers  1 renewed, 2 held, 3 gone
+-- KEYS     1 lock
+--          2 the claim's tombstone
+--          3 notes of the holders
+-- ARGV     1 owner
+--          2 lease (ms), or '0' to check without renewing
+-- Returns  1 renewed, 2 held but not renewed, 3 lost.
 local held = redis.pcall('HEXISTS', KEYS[1], ARGV[1])
 if type(held) == 'table' then
   if not string.find(held.err, 'wrong kind') then

@@ -1,11 +1,15 @@
 -- SPDX-License-Identifier: MIT
--- Renews a claim's permits; only those that have not ended, and never to an earlier end.
+-- Renews a claim's permits if they have not expired. Never shortens the lease.
 --
--- KEYS  1 free permits  2 permits that are out, by their ends (ms)  3 the claim's tombstone
---       4 what holders say of themselves
--- ARGV  1 lease (ms); '0': only look  2 how many permits  3 the claim's id, 16 bytes, which is its first permit
---       4 how long a fence is kept (ms); '0': Redisson's counter
--- Answers  1 renewed, 2 held, 3 gone
+-- KEYS     1 counter of free permits
+--          2 held permits, scored by expiry time (ms)
+--          3 the claim's tombstone
+--          4 notes of the holders
+-- ARGV     1 lease (ms), or '0' to check without renewing
+--          2 number of permits
+--          3 the claim's id (16 bytes), which is also the id of its first permit
+--          4 TTL of the fence (ms), or '0' for Redisson's counter
+-- Returns  1 renewed, 2 held but not renewed, 3 lost.
 local time = redis.call('TIME')
 local ms = time[1] * 1000 + math.floor(time[2] / 1000)
 local score = redis.pcall('ZSCORE', KEYS[2], ARGV[3])
@@ -27,7 +31,7 @@ local base = ((a * 256 + b) * 256 + c) * 256 + d
 local keep = ARGV[4] == '0' and 86400000 or math.min(86400000, tonumber(ARGV[4]))
 local life = string.format('%.0f', math.max(lease, keep))
 for i = 1, 2 do
-  local left = redis.call('PTTL', KEYS[i]) -- what has no end keeps none
+  local left = redis.call('PTTL', KEYS[i]) -- a key without a TTL gets none
   if left >= 0 and left < math.max(lease, keep / 2) then
     redis.call('PEXPIRE', KEYS[i], life)
     if i == 2 then
@@ -36,7 +40,7 @@ for i = 1, 2 do
   end
 end
 if tonumber(score) < ms + lease then
-  redis.call('ZREM', KEYS[2], '') -- where memory is full, a script that has written before may go on
+  redis.call('ZREM', KEYS[2], '') -- no-op: Redis skips its OOM check once a script has written
   for index = 0, tonumber(ARGV[2]) - 1 do
     local sum = (base + index) % 4294967296
     redis.call('ZADD', KEYS[2], 'XX', string.format('%.0f', ms + lease),

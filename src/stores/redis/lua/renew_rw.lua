@@ -1,10 +1,14 @@
 -- SPDX-License-Identifier: MIT
--- Renews a reader or a writer; only its owner's, only one that is there, and never to a shorter life. A reader with a
--- fixed lease, which is only looked at, raises the shared key again, that a Redisson reader's watchdog may have cut.
+-- Renews a read or write lock if the claim still holds it. Never shortens the lease. Even a mere check of a reader
+-- restores the lock's TTL, which the watchdog of a Redisson reader may have shortened.
 --
--- KEYS  1 the lock  2 the claim's tombstone  3 the reader's own key  4 what holders say of themselves
--- ARGV  1 owner  2 lease (ms); '0': only look
--- Answers  1 renewed, 2 held, 3 gone
+-- KEYS     1 lock
+--          2 the claim's tombstone
+--          3 this reader's lease key
+--          4 notes of the holders
+-- ARGV     1 owner
+--          2 lease (ms), or '0' to check without renewing
+-- Returns  1 renewed, 2 held but not renewed, 3 lost.
 local levels = redis.pcall('HMGET', KEYS[1], ARGV[1], ARGV[1] .. ':write')
 if levels.err then
   if not string.find(levels.err, 'wrong kind') then
