@@ -51,8 +51,8 @@ local function place_score(line, last)
   for i = 1, last do
     behind(those, line[i], not ours(line[i]) and tonumber(redis.call('ZSCORE', KEYS[6], line[i]) or ms))
   end
-  local heard = redis.pcall('PUBSUB', 'NUMSUB', 'holdfast_news:' .. string.sub(ARGV[1], 1, 36))
-  local half = type(heard) == 'table' and not heard.err and tonumber(heard[2]) > 0 and 0.5 or 0
+  local receivers = redis.pcall('PUBSUB', 'NUMSUB', 'holdfast_news:' .. string.sub(ARGV[1], 1, 36))
+  local half = type(receivers) == 'table' and not receivers.err and tonumber(receivers[2]) > 0 and 0.5 or 0
   return those.life + half
 end
 
@@ -66,7 +66,7 @@ local function keep(key)
   return life == -2
 end
 
-local place, ear = 0, 0
+local place, subscription = 0, 0
 local line = redis.call('LRANGE', KEYS[5], 0, -1)
 for i = 1, #line do
   if line[i] == ARGV[1] then
@@ -74,11 +74,11 @@ for i = 1, #line do
     break
   end
   if not ours(line[i]) then
-    ear = 2
+    subscription = 2
   end
 end
 if holder and not ours(holder) then
-  ear = 2
+  subscription = 2
 end
 if place > 0 then
   local old, new = tonumber(redis.call('ZSCORE', KEYS[6], ARGV[1]) or 0), place_score(line, place - 1)
@@ -102,7 +102,7 @@ elseif ARGV[4] == '1' then
   say(KEYS[8], ARGV[1], ARGV[6], DAY)
 end
 if ARGV[4] == '1' then
-  ear = listens(ear)
+  subscription = with_poll_flag(subscription)
 end
 local before, left = holder, nil
 if holder then
@@ -110,5 +110,5 @@ if holder then
 else
   before, left = head, math.ceil(score - ms)
 end
-return {0, left, before, who(before), place, ear, redis.call('HGET', KEYS[8], before) or '',
+return {0, left, before, who(before), place, subscription, redis.call('HGET', KEYS[8], before) or '',
         holder and redis.call('GET', KEYS[2]) or ''}

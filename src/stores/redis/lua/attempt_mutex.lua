@@ -80,13 +80,13 @@ else
   left = math.ceil(score - ms)
 end
 
-local ear = 0
+local subscription = 0
 if ARGV[4] ~= '0' then
   enlist(KEYS[4], ARGV[2], us, ARGV[1], 'NX')
   if not ours(detail) and redis.call('ZRANGE', KEYS[4], 0, 0)[1] == ARGV[1] then
-    ear = 1
+    subscription = 1
   end
-  ear = ARGV[4] == '3' and ear or listens(ear)
+  subscription = ARGV[4] == '3' and subscription or with_poll_flag(subscription)
 end
-return {0, left, detail, who(detail), 0, ear, redis.call('HGET', KEYS[8], detail) or '',
+return {0, left, detail, who(detail), 0, subscription, redis.call('HGET', KEYS[8], detail) or '',
         kind and redis.call('GET', KEYS[2]) or ''}

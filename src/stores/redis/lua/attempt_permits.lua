@@ -196,10 +196,10 @@ local wait = next_end[2] and tonumber(next_end[2]) < 900000000000000 and next_en
 if ahead then
   owner, number, note, wait = ahead, '', '', 100 -- that waiter was notified, but may be dead
 end
-local ear = 1
+local subscription = 1
 if ARGV[4] ~= '0' then
   redis.call('ZREMRANGEBYSCORE', KEYS[5], '-inf', string.format('%.0f', us))
   enlist(KEYS[5], ARGV[2], us + lease * 1000, ARGV[1] .. ':' .. ARGV[7])
-  ear = listens(ear)
+  subscription = with_poll_flag(subscription)
 end
-return {0, wait, owner or '', who(owner or ''), 0, ear, note or '', number or ''}
+return {0, wait, owner or '', who(owner or ''), 0, subscription, note or '', number or ''}

@@ -57,10 +57,10 @@ if not held and not first then
   return {1, tonumber(ARGV[2]), number}
 end
 local holder = first or (string.sub(held, 1, 9) == 'holdfast:' and string.sub(held, 10) or '')
-local ear = holder == '' and 1 or 0
+local subscription = holder == '' and 1 or 0
 if ARGV[4] ~= '0' then
   enlist(KEYS[4], ARGV[2], us, ARGV[7], 'NX')
-  ear = ARGV[4] == '3' and ear or listens(ear)
+  subscription = ARGV[4] == '3' and subscription or with_poll_flag(subscription)
 end
-return {0, first and 100 or redis.call('PTTL', KEYS[1]), holder, who(holder), 0, ear,
+return {0, first and 100 or redis.call('PTTL', KEYS[1]), holder, who(holder), 0, subscription,
         redis.call('HGET', KEYS[5], holder) or '', redis.call('GET', KEYS[2]) or ''}

@@ -96,8 +96,8 @@ local function waits_ahead(any)
     end
     local writes = string.sub(member, -6) == ':write'
     if writes or any then
-      local heard = redis.pcall('PUBSUB', 'NUMSUB', 'holdfast_news:' .. string.sub(member, 1, 36))
-      if heard.err or tonumber(heard[2]) > 0 then
+      local receivers = redis.pcall('PUBSUB', 'NUMSUB', 'holdfast_news:' .. string.sub(member, 1, 36))
+      if receivers.err or tonumber(receivers[2]) > 0 then
         return writes and string.sub(member, 1, -7) or member
       end
       redis.call('ZREM', KEYS[4], member)
@@ -117,9 +117,9 @@ local function sweep()
   for i = 1, #old do
     channels[i] = 'holdfast_news:' .. string.sub(old[i], 1, 36)
   end
-  local heard = redis.pcall('PUBSUB', 'NUMSUB', unpack(channels))
-  for i = 1, heard.err and 0 or #old do
-    if tonumber(heard[2 * i]) == 0 then
+  local receivers = redis.pcall('PUBSUB', 'NUMSUB', unpack(channels))
+  for i = 1, receivers.err and 0 or #old do
+    if tonumber(receivers[2 * i]) == 0 then
       redis.call('ZREM', KEYS[4], old[i])
     end
   end
@@ -159,10 +159,10 @@ else
     left = last
   end
 end
-local ear = 1
+local subscription = 1
 if ARGV[4] ~= '0' then
   enlist(KEYS[4], ARGV[2], us, field, 'NX')
   sweep()
-  ear = listens(ear)
+  subscription = with_poll_flag(subscription)
 end
-return {0, left, holder, who(holder), 0, ear, redis.call('HGET', KEYS[7], holder) or '', number}
+return {0, left, holder, who(holder), 0, subscription, redis.call('HGET', KEYS[7], holder) or '', number}

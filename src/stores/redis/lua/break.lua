@@ -29,7 +29,7 @@ local function is_meant(owner)
   return own == id or own == '' and owner:sub(38) == digits
 end
 
-local function tell_redisson(word, text)
+local function notify_redisson(word, text)
   publish(ARGV[5] .. channel(KEYS, word), text)
 end
 
@@ -41,7 +41,7 @@ local function break_mutex(fields)
     end
   end
   if redis.call('EXISTS', lock) == 0 then
-    tell_redisson('redisson_lock__channel', '0')
+    notify_redisson('redisson_lock__channel', '0')
   end
 end
 
@@ -67,7 +67,7 @@ local function break_rw(fields, mode)
     redis.call('HSET', lock, 'mode', mode)
   end
   if removed > 0 then
-    tell_redisson('redisson_rwlock', '1')
+    notify_redisson('redisson_rwlock', '1')
   end
 end
 
@@ -85,7 +85,7 @@ local function break_permits()
   if count > 0 then
     -- The next attempt recreates an evicted counter. INCRBY would create it without a TTL.
     local free = redis.call('EXISTS', lock) == 1 and redis.call('INCRBY', lock, count) or count
-    tell_redisson('redisson_sc', tostring(math.max(free, 0)))
+    notify_redisson('redisson_sc', tostring(math.max(free, 0)))
   end
 end
 
@@ -116,7 +116,7 @@ local function break_waiters()
         drop(queue, timeouts, owner)
         removed, was_head = 1, index == 1
         bury_waiter()
-        tell(owner)
+        notify(owner)
       end
     end
   end
@@ -126,7 +126,7 @@ local function break_waiters()
       if owner and is_meant(owner) and removed == 0 then
         removed, was_head = redis.call('ZREM', wake, member), index == 1
         bury_waiter()
-        tell(owner)
+        notify(owner)
       end
     end
   end

@@ -80,9 +80,9 @@ local function try_to_write()
   return failed
 end
 
-local result, mute = try_to_write(), error_of(redis.pcall('PUBLISH', own, ''))
+local result, publish_error = try_to_write(), error_of(redis.pcall('PUBLISH', own, ''))
 if not redis.acl_check_cmd then
-  return {result, mute}
+  return {result, publish_error}
 end
 local denied, usable = keys_of()
 for i = 3 + count, #ARGV do
@@ -92,6 +92,6 @@ for i = 3 + count, #ARGV do
   end
 end
 if not usable then
-  return {result, mute, {}, {}, denied}
+  return {result, publish_error, {}, {}, denied}
 end
-return {result, mute, missing_of(needed, usable), missing_of(wanted, usable), denied}
+return {result, publish_error, missing_of(needed, usable), missing_of(wanted, usable), denied}

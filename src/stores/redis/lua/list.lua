@@ -115,7 +115,7 @@ local function queue_of(keys)
 end
 
 -- Returns the number of subscribers of a channel, or nil if the server denies PUBSUB.
-local function hearers(name)
+local function subscribers(name)
   local answer = redis.pcall('PUBSUB', 'NUMSUB', name)
   return answer[2]
 end
@@ -130,7 +130,7 @@ local function wake_of(keys, timed)
     local owner, rest = split(all[i])
     local uuid = all[i]:sub(1, 36)
     if owner and lives[uuid] == nil then
-      lives[uuid] = hearers('holdfast_news:' .. uuid) ~= 0
+      lives[uuid] = subscribers('holdfast_news:' .. uuid) ~= 0
     end
     local ends = owner and (timed or rest:match('^:%d'))
     local left = ends and math.floor((tonumber(all[i + 1]) - now_us) / 1000) or line_left
@@ -146,7 +146,7 @@ end
 -- Counts the subscribers of Redisson's channel that cannot be Holdfast clients. A Holdfast client that has just
 -- acquired may still be subscribed. On a mutex, only the first Holdfast waiter subscribes, and only behind a foreign
 -- holder.
-local function strangers(name, seen, grants, wake)
+local function foreign_subscribers(name, seen, grants, wake)
   local ours, counted = 0, {}
   if seen == 'mutex' then
     ours = #wake > 0 and grants[2] ~= '' and 1 or 0
@@ -159,7 +159,7 @@ local function strangers(name, seen, grants, wake)
     end
   end
   local shard = redis.pcall('PUBSUB', 'SHARDNUMSUB', name)[2] or 0 -- in a cluster, Holdfast subscribes both ways
-  return math.max(math.max(hearers(name) or 0, shard) - ours, 0)
+  return math.max(math.max(subscribers(name) or 0, shard) - ours, 0)
 end
 
 local function text_of(key)
@@ -192,7 +192,7 @@ local function show(keys)
   end
   local wake = wake_of(keys, seen == 'permits')
   return {seen, left, fence, total, grants, queue_of(keys), wake,
-    strangers(channel(keys, word), seen, grants, wake)}
+    foreign_subscribers(channel(keys, word), seen, grants, wake)}
 end
 
 local keys, ask = KEYS, function(question, ...) return question(...) end

@@ -12,7 +12,7 @@ local function wake_queue(channel, queue, timeouts, ms, wait)
       publish(channel .. ':' .. owner, '0')
       return true
     end
-    if tell(owner) > 0 then
+    if notify(owner) > 0 then
       return true
     end
     if score % 1 ~= 0 then

@@ -42,8 +42,8 @@ end
 
 -- Adds 4 to the subscription if scripts may not publish (because of an ACL or a managed service). The waiter must then
 -- poll. The probed channel has no subscribers.
-local function listens(ear)
-  return type(redis.pcall('PUBLISH', 'holdfast_news:', '')) == 'number' and ear or ear + 4
+local function with_poll_flag(subscription)
+  return type(redis.pcall('PUBLISH', 'holdfast_news:', '')) == 'number' and subscription or subscription + 4
 end
 
 -- Stores the note of a holder or waiter for at least `ms`. Notes are only informational, so errors are ignored. If the
