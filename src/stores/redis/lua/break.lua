@@ -104,7 +104,7 @@ end
 -- A removed waiter finds its tombstone at its next attempt: when it is notified, or after a third of its lease. The
 -- wake list's TTL is at least that lease, so the tombstone lives long enough.
 local life = string.format('%.0f', math.max(60000, redis.call('PTTL', wake)))
-local function bury_waiter()
+local function set_waiter_tombstone()
   redis.pcall('SET', 'holdfast_dead' .. wake:sub(#'holdfast_wake' + 1) .. ':' .. id, '1', 'PX', life)
 end
 
@@ -115,7 +115,7 @@ local function break_waiters()
       if is_meant(owner) and removed == 0 then
         drop(queue, timeouts, owner)
         removed, was_head = 1, index == 1
-        bury_waiter()
+        set_waiter_tombstone()
         notify(owner)
       end
     end
@@ -125,7 +125,7 @@ local function break_waiters()
       local owner = split(member)
       if owner and is_meant(owner) and removed == 0 then
         removed, was_head = redis.call('ZREM', wake, member), index == 1
-        bury_waiter()
+        set_waiter_tombstone()
         notify(owner)
       end
     end

@@ -24,11 +24,11 @@ if type(found) == 'table' then
   found = 0 -- the key now has another type
 end
 if kept or ARGV[4] ~= '0' then
-  --#include part_bury.lua
+  --#include part_tombstone.lua
   if kept then
     redis.call('PEXPIRE', KEYS[1], ARGV[5])
   end
-  bury(KEYS[5], ARGV[4], kept and ARGV[5] + 1000 or 0)
+  set_tombstone(KEYS[5], ARGV[4], kept and ARGV[5] + 1000 or 0)
 end
 if found == 1 then
   publish(ARGV[2], '0')

@@ -61,8 +61,8 @@ elseif score then
   redis.pcall('HDEL', KEYS[4], string.sub(ARGV[6], 1, 12))
 end
 if kept or ARGV[4] ~= '0' then
-  --#include part_bury.lua
-  bury(KEYS[5], ARGV[4], kept and ARGV[5] + 1000 or 0)
+  --#include part_tombstone.lua
+  set_tombstone(KEYS[5], ARGV[4], kept and ARGV[5] + 1000 or 0)
 end
 if not score and redis.call('ZREM', KEYS[3], ARGV[1] .. ':' .. ARGV[3]) == 1 then
   found = 1

@@ -23,11 +23,11 @@ if found == 1 and not kept then
   redis.call('DEL', KEYS[1])
 end
 if kept or ARGV[3] ~= '0' then
-  --#include part_bury.lua
+  --#include part_tombstone.lua
   if kept then
     redis.call('PEXPIRE', KEYS[1], ARGV[4])
   end
-  bury(KEYS[3], ARGV[3], kept and ARGV[4] + 1000 or 0)
+  set_tombstone(KEYS[3], ARGV[3], kept and ARGV[4] + 1000 or 0)
 end
 local first = redis.call('ZRANGE', KEYS[2], 0, 0)[1]
 if not first then

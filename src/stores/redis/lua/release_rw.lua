@@ -106,8 +106,8 @@ elseif kept then
   publish(ARGV[2], '1')
 end
 if kept or ARGV[4] ~= '0' then
-  --#include part_bury.lua
-  bury(KEYS[4], ARGV[4], kept and ARGV[5] + 1000 or 0)
+  --#include part_tombstone.lua
+  set_tombstone(KEYS[4], ARGV[4], kept and ARGV[5] + 1000 or 0)
 end
 if held == 0 and redis.call('ZREM', KEYS[2], field) == 1 then
   found = 1
