@@ -33,32 +33,32 @@ if kind and kind ~= 'mutex' then
 end
 if holder == ARGV[1] then
   local left = raise(KEYS[1], ARGV[2])
-  drop(KEYS[5], KEYS[6], ARGV[1])
+  dequeue(KEYS[5], KEYS[6], ARGV[1])
   return {1, math.max(left, tonumber(ARGV[2])), tonumber(redis.call('GET', KEYS[2]) or 0)}
 end
 local head, score = head_of(KEYS[5], KEYS[6], ms, wait, not kind)
 if not kind and (not head or head == ARGV[1]) then
   local answer = grant()
   if head then
-    drop(KEYS[5], KEYS[6], head)
+    dequeue(KEYS[5], KEYS[6], head)
   end
   return answer
 end
 
 -- Returns the score for an entry behind the first `last` entries of the queue.
-local function place_score(line, last)
-  local those = behind_nobody(ms, wait)
+local function entry_score(entries, last)
+  local expiry = expiry_start(ms, wait)
   for i = 1, last do
-    behind(those, line[i], not ours(line[i]) and tonumber(redis.call('ZSCORE', KEYS[6], line[i]) or ms))
+    expiry_add(expiry, entries[i], not ours(entries[i]) and tonumber(redis.call('ZSCORE', KEYS[6], entries[i]) or ms))
   end
   local receivers = redis.pcall('PUBSUB', 'NUMSUB', 'holdfast_news:' .. string.sub(ARGV[1], 1, 36))
   local half = type(receivers) == 'table' and not receivers.err and tonumber(receivers[2]) > 0 and 0.5 or 0
-  return those.life + half
+  return expiry.score + half
 end
 
 -- Makes a queue key expire at most a day after its last waiter. A key that Redisson created keeps having no TTL.
 -- Returns true if the key does not exist yet.
-local function keep(key)
+local function keep_alive(key)
   local life = redis.call('PTTL', key)
   if life == -2 or (life >= 0 and life < DAY / 2) then
     redis.call('PEXPIRE', key, DAY)
@@ -66,29 +66,29 @@ local function keep(key)
   return life == -2
 end
 
-local place, subscription = 0, 0
-local line = redis.call('LRANGE', KEYS[5], 0, -1)
-for i = 1, #line do
-  if line[i] == ARGV[1] then
-    place = i
+local position, subscription = 0, 0
+local entries = redis.call('LRANGE', KEYS[5], 0, -1)
+for i = 1, #entries do
+  if entries[i] == ARGV[1] then
+    position = i
     break
   end
-  if not ours(line[i]) then
+  if not ours(entries[i]) then
     subscription = 2
   end
 end
 if holder and not ours(holder) then
   subscription = 2
 end
-if place > 0 then
-  local old, new = tonumber(redis.call('ZSCORE', KEYS[6], ARGV[1]) or 0), place_score(line, place - 1)
+if position > 0 then
+  local old, new = tonumber(redis.call('ZSCORE', KEYS[6], ARGV[1]) or 0), entry_score(entries, position - 1)
   if new > old or (new % 1 > old % 1) then
     redis.call('ZREM', KEYS[6], '') -- no-op: Redis skips its OOM check once a script has written
     redis.call('ZADD', KEYS[6], string.format('%.1f', math.max(new, math.floor(old) + new % 1)), ARGV[1])
   end
 elseif ARGV[4] == '1' then
-  local new = place_score(line, #line)
-  local fresh, scores_fresh = keep(KEYS[5]), keep(KEYS[6])
+  local new = entry_score(entries, #entries)
+  local fresh, scores_fresh = keep_alive(KEYS[5]), keep_alive(KEYS[6])
   redis.call('ZREM', KEYS[6], '')
   redis.call('ZADD', KEYS[6], string.format('%.1f', new), ARGV[1])
   if scores_fresh then
@@ -98,17 +98,17 @@ elseif ARGV[4] == '1' then
   if fresh then
     redis.call('PEXPIRE', KEYS[5], DAY)
   end
-  place = #line + 1
+  position = #entries + 1
   say(KEYS[8], ARGV[1], ARGV[6], DAY)
 end
 if ARGV[4] == '1' then
   subscription = with_poll_flag(subscription)
 end
-local before, left = holder, nil
+local blocker, left = holder, nil
 if holder then
   left = redis.call('PTTL', KEYS[1])
 else
-  before, left = head, math.ceil(score - ms)
+  blocker, left = head, math.ceil(score - ms)
 end
-return {0, left, before, who(before), place, subscription, redis.call('HGET', KEYS[8], before) or '',
+return {0, left, blocker, who(blocker), position, subscription, redis.call('HGET', KEYS[8], blocker) or '',
         holder and redis.call('GET', KEYS[2]) or ''}

@@ -82,7 +82,7 @@ end
 
 local subscription = 0
 if ARGV[4] ~= '0' then
-  enlist(KEYS[4], ARGV[2], us, ARGV[1], 'NX')
+  add_waiter(KEYS[4], ARGV[2], us, ARGV[1], 'NX')
   if not ours(detail) and redis.call('ZRANGE', KEYS[4], 0, 0)[1] == ARGV[1] then
     subscription = 1
   end

@@ -199,7 +199,7 @@ end
 local subscription = 1
 if ARGV[4] ~= '0' then
   redis.call('ZREMRANGEBYSCORE', KEYS[5], '-inf', string.format('%.0f', us))
-  enlist(KEYS[5], ARGV[2], us + lease * 1000, ARGV[1] .. ':' .. ARGV[7])
+  add_waiter(KEYS[5], ARGV[2], us + lease * 1000, ARGV[1] .. ':' .. ARGV[7])
   subscription = with_poll_flag(subscription)
 end
 return {0, wait, owner or '', who(owner or ''), 0, subscription, note or '', number or ''}

@@ -59,7 +59,7 @@ end
 local holder = first or (string.sub(held, 1, 9) == 'holdfast:' and string.sub(held, 10) or '')
 local subscription = holder == '' and 1 or 0
 if ARGV[4] ~= '0' then
-  enlist(KEYS[4], ARGV[2], us, ARGV[7], 'NX')
+  add_waiter(KEYS[4], ARGV[2], us, ARGV[7], 'NX')
   subscription = ARGV[4] == '3' and subscription or with_poll_flag(subscription)
 end
 return {0, first and 100 or redis.call('PTTL', KEYS[1]), holder, who(holder), 0, subscription,

@@ -161,7 +161,7 @@ else
 end
 local subscription = 1
 if ARGV[4] ~= '0' then
-  enlist(KEYS[4], ARGV[2], us, field, 'NX')
+  add_waiter(KEYS[4], ARGV[2], us, field, 'NX')
   sweep()
   subscription = with_poll_flag(subscription)
 end

@@ -14,8 +14,8 @@
 --#include part_who.lua
 --#include part_queue.lua
 --#include part_publish.lua
---#include part_line.lua
---#include part_wake.lua
+--#include part_wake_list.lua
+--#include part_wake_queue.lua
 
 local lock, queue, timeouts, permits, wake, holders = KEYS[1], KEYS[3], KEYS[4], KEYS[5], KEYS[6], KEYS[7]
 local id, digits, wait = ARGV[1], ARGV[2], tonumber(ARGV[3])
@@ -113,7 +113,7 @@ local function break_waiters()
   if type_of(queue) == 'list' and type_of(timeouts) == 'zset' then
     for index, owner in ipairs(redis.call('LRANGE', queue, 0, MOST - 1)) do
       if is_meant(owner) and removed == 0 then
-        drop(queue, timeouts, owner)
+        dequeue(queue, timeouts, owner)
         removed, was_head = 1, index == 1
         set_waiter_tombstone()
         notify(owner)
@@ -168,7 +168,7 @@ if id ~= '' and removed == 0 then
 end
 if was_head or removed > 0 and redis.call('EXISTS', lock) == 0 then
   if not wake_queue(ARGV[5] .. channel(KEYS, 'redisson_lock__channel'), queue, timeouts, now_ms, wait) then
-    wake_line(wake)
+    wake_first(wake)
   end
 end
 return {removed, data}

@@ -125,7 +125,7 @@ local function wake_of(keys, timed)
   if type_of(keys[6]) ~= 'zset' then
     return wake
   end
-  local all, line_left = redis.call('ZRANGE', keys[6], 0, MOST - 1, 'WITHSCORES'), redis.call('PTTL', keys[6])
+  local all, list_ttl = redis.call('ZRANGE', keys[6], 0, MOST - 1, 'WITHSCORES'), redis.call('PTTL', keys[6])
   for i = 1, #all, 2 do
     local owner, rest = split(all[i])
     local uuid = all[i]:sub(1, 36)
@@ -133,7 +133,7 @@ local function wake_of(keys, timed)
       lives[uuid] = subscribers('holdfast_news:' .. uuid) ~= 0
     end
     local ends = owner and (timed or rest:match('^:%d'))
-    local left = ends and math.floor((tonumber(all[i + 1]) - now_us) / 1000) or line_left
+    local left = ends and math.floor((tonumber(all[i + 1]) - now_us) / 1000) or list_ttl
     if owner and lives[uuid] and not (ends and left <= 0) then
       for _, value in ipairs({owner, claim_of(owner), rest, all[i + 1], left}) do
         wake[#wake + 1] = value

@@ -2,7 +2,7 @@
 -- The fair queue. An entry's score is the time (ms) at which its waiter counts as dead. Holdfast adds 0.5 if the client
 -- was subscribed when it wrote the entry. For such an entry, a channel without subscribers means that the client is
 -- dead.
-local function drop(queue, timeouts, owner)
+local function dequeue(queue, timeouts, owner)
   redis.call('ZREM', timeouts, owner)
   redis.call('LREM', queue, 1, owner)
 end
@@ -12,22 +12,22 @@ end
 -- the other scores, so that wait is added in advance. It is the distance to the score of the Redisson waiter just
 -- before it. Without one, it is five minutes (Redisson's default), or the entry's remaining time if that is longer.
 local FOREIGN_WAIT = 300000
-local function behind_nobody(ms, wait)
-  return {ms = ms, life = ms + wait, chained = false}
+local function expiry_start(ms, wait)
+  return {ms = ms, score = ms + wait, foreign_ahead = false}
 end
 
 -- Accounts for one more entry ahead. `score` is used only for foreign entries.
-local function behind(those, owner, score)
+local function expiry_add(expiry, owner, score)
   if ours(owner) then
-    those.before = nil
+    expiry.previous = nil
     return
   end
-  those.chained = true
-  if score and score > those.ms then
-    local wait = those.before and math.max(score - those.before, 0) or math.max(score - those.ms, FOREIGN_WAIT)
-    those.life = those.life + math.floor(wait)
+  expiry.foreign_ahead = true
+  if score and score > expiry.ms then
+    local wait = expiry.previous and math.max(score - expiry.previous, 0) or math.max(score - expiry.ms, FOREIGN_WAIT)
+    expiry.score = expiry.score + math.floor(wait)
   end
-  those.before = score
+  expiry.previous = score
 end
 
 -- Removes expired entries from the front, and returns the owner and score of the first live one, or nil. If the lock is
@@ -47,6 +47,6 @@ local function head_of(queue, timeouts, ms, wait, free)
       end
       return head, score
     end
-    drop(queue, timeouts, head)
+    dequeue(queue, timeouts, head)
   end
 end

@@ -28,15 +28,15 @@ end
 
 -- Adds a waiter to the wake list, which then lives at least for the lease. `...` may be NX. The ZREM removes nothing.
 -- Redis skips its OOM check once a script has written, so a waiter can join even if memory is full.
-local function enlist(line, lease, score, member, ...)
-  local life = raise(line, lease)
-  redis.call('ZREM', line, '')
+local function add_waiter(wake, lease, score, member, ...)
+  local life = raise(wake, lease)
+  redis.call('ZREM', wake, '')
   local args = {...}
   args[#args + 1] = string.format('%.0f', score)
   args[#args + 1] = member
-  redis.call('ZADD', line, unpack(args))
+  redis.call('ZADD', wake, unpack(args))
   if life == -2 then
-    redis.call('PEXPIRE', line, lease)
+    redis.call('PEXPIRE', wake, lease)
   end
 end
 

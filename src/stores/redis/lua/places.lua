@@ -14,8 +14,8 @@
 --#include part_who.lua
 --#include part_queue.lua
 --#include part_publish.lua
---#include part_line.lua
---#include part_wake.lua
+--#include part_wake_list.lua
+--#include part_wake_queue.lua
 local time = redis.call('TIME')
 local ms = time[1] * 1000 + math.floor(time[2] / 1000)
 local wait, mine, score = tonumber(ARGV[1]), {}, {}
@@ -33,17 +33,17 @@ local scored = redis.call('ZRANGE', KEYS[2], 0, -1, 'WITHSCORES')
 for i = 1, #scored, 2 do
   score[scored[i]] = tonumber(scored[i + 1])
 end
-local those, found = behind_nobody(ms, wait), 0
+local expiry, found = expiry_start(ms, wait), 0
 for _, owner in ipairs(redis.call('LRANGE', KEYS[1], 0, -1)) do
   local own = score[owner]
   if own and mine[owner] then
     found = found + 1
-    local life = those.life + own % 1
-    if life > own or (not those.chained and life < own) then
-      redis.call('ZADD', KEYS[2], 'XX', string.format('%.1f', life), owner)
+    local new_score = expiry.score + own % 1
+    if new_score > own or (not expiry.foreign_ahead and new_score < own) then
+      redis.call('ZADD', KEYS[2], 'XX', string.format('%.1f', new_score), owner)
     end
   end
-  behind(those, owner, own)
+  expiry_add(expiry, owner, own)
 end
 if redis.call('EXISTS', KEYS[3]) == 0 then
   wake_queue(ARGV[2] .. 'redisson_lock__channel' .. string.sub(KEYS[1], #'redisson_lock_queue' + 1), KEYS[1], KEYS[2],

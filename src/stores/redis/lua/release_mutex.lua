@@ -40,15 +40,15 @@ end
 
 -- Fast path for the usual hand-over, before the fair queue's functions are defined. If only one of the two keys exists
 -- and the wake list has a waiter, there is no fair queue.
---#include part_line.lua
-if found == 1 and waiting == 1 and wake_line(KEYS[2]) then
+--#include part_wake_list.lua
+if found == 1 and waiting == 1 and wake_first(KEYS[2]) then
   return found
 end
 --#include part_who.lua
 --#include part_queue.lua
---#include part_wake.lua
+--#include part_wake_queue.lua
 if found == 1 and redis.call('EXISTS', KEYS[3]) == 0 then
-  wake_line(KEYS[2])
+  wake_first(KEYS[2])
   return found
 end
 local wait = tonumber(ARGV[3])
@@ -68,6 +68,6 @@ if found == 0 then
   end
 end
 if not wake_queue(ARGV[2], KEYS[3], KEYS[4], ms, wait) then
-  wake_line(KEYS[2])
+  wake_first(KEYS[2])
 end
 return found

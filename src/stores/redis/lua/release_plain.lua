@@ -39,6 +39,6 @@ if found == 0 then
     return found
   end
 end
---#include part_line.lua
-wake_line(KEYS[2])
+--#include part_wake_list.lua
+wake_first(KEYS[2])
 return found

@@ -16,7 +16,7 @@ local function wake_queue(channel, queue, timeouts, ms, wait)
       return true
     end
     if score % 1 ~= 0 then
-      drop(queue, timeouts, owner)
+      dequeue(queue, timeouts, owner)
     else
       redis.call('ZADD', timeouts, string.format('%.1f', math.min(score, ms + wait)), owner)
       index = index + 1

@@ -10,7 +10,7 @@ end
 
 -- Wakes the first subscribed waiter in the wake list, and returns true if there is one. Removes the waiters before it.
 -- They are dead or disconnected, and a disconnected client retries when it reconnects.
-local function wake_line(wake)
+local function wake_first(wake)
   while true do
     local first = redis.call('ZRANGE', wake, 0, 0)[1]
     if not first or notify(first) > 0 then
