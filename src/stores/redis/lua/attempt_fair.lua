@@ -32,7 +32,7 @@ if kind and kind ~= 'mutex' then
   return {2, kind, holder}
 end
 if holder == ARGV[1] then
-  local left = raise(KEYS[1], ARGV[2])
+  local left = extend_ttl(KEYS[1], ARGV[2])
   dequeue(KEYS[5], KEYS[6], ARGV[1])
   return {1, math.max(left, tonumber(ARGV[2])), tonumber(redis.call('GET', KEYS[2]) or 0)}
 end
@@ -59,11 +59,11 @@ end
 -- Makes a queue key expire at most a day after its last waiter. A key that Redisson created keeps having no TTL.
 -- Returns true if the key does not exist yet.
 local function keep_alive(key)
-  local life = redis.call('PTTL', key)
-  if life == -2 or (life >= 0 and life < DAY / 2) then
+  local ttl = redis.call('PTTL', key)
+  if ttl == -2 or (ttl >= 0 and ttl < DAY / 2) then
     redis.call('PEXPIRE', key, DAY)
   end
-  return life == -2
+  return ttl == -2
 end
 
 local position, subscription = 0, 0

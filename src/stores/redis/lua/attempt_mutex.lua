@@ -59,7 +59,7 @@ if kind and kind ~= 'mutex' then
   return {2, kind, detail}
 end
 if detail == ARGV[1] then
-  local left = raise(KEYS[1], ARGV[2])
+  local left = extend_ttl(KEYS[1], ARGV[2])
   return {1, math.max(left, tonumber(ARGV[2])), tonumber(redis.call('GET', KEYS[2]) or 0)}
 end
 local left

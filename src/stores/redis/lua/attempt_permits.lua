@@ -61,25 +61,25 @@ end
 -- Reclaim expired permits.
 --#include part_publish.lua
 if value then
-  local ended = redis.call('ZRANGEBYSCORE', KEYS[2], '-inf', string.format('%.0f', ms), 'LIMIT', 0, 1000)
-  while #ended > 0 do
-    redis.call('ZREM', KEYS[2], unpack(ended))
-    for i = 1, #ended do
-      redis.pcall('HDEL', KEYS[6], string.sub(ended[i], 1, 12))
+  local expired = redis.call('ZRANGEBYSCORE', KEYS[2], '-inf', string.format('%.0f', ms), 'LIMIT', 0, 1000)
+  while #expired > 0 do
+    redis.call('ZREM', KEYS[2], unpack(expired))
+    for i = 1, #expired do
+      redis.pcall('HDEL', KEYS[6], string.sub(expired[i], 1, 12))
     end
-    free = redis.call('INCRBY', KEYS[1], #ended)
+    free = redis.call('INCRBY', KEYS[1], #expired)
     if free > 0 then
       publish(ARGV[9], string.format('%.0f', free))
     end
-    ended = redis.call('ZRANGEBYSCORE', KEYS[2], '-inf', string.format('%.0f', ms), 'LIMIT', 0, 1000)
+    expired = redis.call('ZRANGEBYSCORE', KEYS[2], '-inf', string.format('%.0f', ms), 'LIMIT', 0, 1000)
   end
 end
-local out = redis.call('ZCARD', KEYS[2])
-if not value and out > 0 then
+local held = redis.call('ZCARD', KEYS[2])
+if not value and held > 0 then
   redis.call('ZREMRANGEBYSCORE', KEYS[2], '-inf', string.format('%.0f', ms))
-  out = redis.call('ZCARD', KEYS[2])
+  held = redis.call('ZCARD', KEYS[2])
 end
-if out == 0 and redis.call('EXISTS', KEYS[7]) == 1 then
+if held == 0 and redis.call('EXISTS', KEYS[7]) == 1 then
   --#include part_queue.lua
   if head_of(KEYS[7], KEYS[8], ms, 5000, false) then
     return {2, 'mutex', ''}
@@ -94,12 +94,12 @@ local function permit(index)
                               sum % 256)
 end
 
-local function set_ends(ends)
+local function set_expiry(expires_at)
   local i = 0
   while i < weight do
     local args = {}
     for index = i, math.min(i + 999, weight - 1) do
-      args[#args + 1] = ends
+      args[#args + 1] = expires_at
       args[#args + 1] = permit(index)
     end
     local answer = redis.pcall('ZADD', KEYS[2], unpack(args))
@@ -111,27 +111,27 @@ local function set_ends(ends)
 end
 
 -- The TTL for the semaphore's keys. It must still cover the permits of other claims.
-local life = string.format('%.0f', math.max(keep, lease, redis.call('PTTL', KEYS[2])))
+local ttl = string.format('%.0f', math.max(keep, lease, redis.call('PTTL', KEYS[2])))
 
 -- Extends the TTLs of the counter and the permits. A key without a TTL gets none. Each key is checked separately,
 -- because Redisson's SET removes the TTL of the counter alone.
-local function live_on()
+local function extend_ttls()
   for i = 1, 2 do
     local left = redis.call('PTTL', KEYS[i])
-    if left >= 0 and left < tonumber(life) then
-      redis.call('PEXPIRE', KEYS[i], life)
+    if left >= 0 and left < tonumber(ttl) then
+      redis.call('PEXPIRE', KEYS[i], ttl)
     end
   end
-  redis.pcall('PEXPIRE', KEYS[6], life)
+  redis.pcall('PEXPIRE', KEYS[6], ttl)
 end
 
-local score = out > 0 and tonumber(redis.call('ZSCORE', KEYS[2], ARGV[10]))
+local score = held > 0 and tonumber(redis.call('ZSCORE', KEYS[2], ARGV[10]))
 local left = redis.call('PTTL', KEYS[1])
 if score then
-  live_on()
+  extend_ttls()
   if score < ms + lease then
     score = ms + lease
-    local failed = set_ends(string.format('%.0f', score))
+    local failed = set_expiry(string.format('%.0f', score))
     if failed then
       return failed
     end
@@ -141,12 +141,12 @@ if score then
 end
 
 local set = false
-if out == 0 and left ~= -1 then
+if held == 0 and left ~= -1 then
   set, free = free ~= limit, limit
 elseif not free then
-  set, free = true, limit - out -- the counter was evicted, but the permits were not
-elseif free + out ~= limit then
-  return {2, 'semaphore', free + out}
+  set, free = true, limit - held -- the counter was evicted, but the permits were not
+elseif free + held ~= limit then
+  return {2, 'semaphore', free + held}
 end
 local ahead
 if free >= weight and ARGV[4] == '2' then
@@ -159,40 +159,40 @@ end
 if free >= weight and not ahead then
   local number = fence(KEYS[3], ARGV[5], us)
   -- Call PEXPIRE before creating each key. If the server denies it, the script fails without leaving a permanent key.
-  if out == 0 then
+  if held == 0 then
     redis.pcall('DEL', KEYS[6]) -- stale notes of permits that Redisson reclaimed
   end
-  redis.call('PEXPIRE', KEYS[6], life)
+  redis.call('PEXPIRE', KEYS[6], ttl)
   local said = ARGV[1] .. ' ' .. string.format('%.0f', number) .. ' ' .. ARGV[6]
   if left == -1 then
     redis.call('HSET', KEYS[6], first, said)
   else
     redis.call('HSET', KEYS[6], first, said, 'limit', ARGV[8])
-    redis.call('PEXPIRE', KEYS[2], life)
+    redis.call('PEXPIRE', KEYS[2], ttl)
   end
-  redis.call('PEXPIRE', KEYS[6], life)
+  redis.call('PEXPIRE', KEYS[6], ttl)
   if set or not value then
-    redis.call('SET', KEYS[1], string.format('%.0f', free), 'PX', life)
+    redis.call('SET', KEYS[1], string.format('%.0f', free), 'PX', ttl)
   elseif left >= 0 and left < math.max(keep / 2, lease) then
-    redis.call('PEXPIRE', KEYS[1], life)
+    redis.call('PEXPIRE', KEYS[1], ttl)
   end
   redis.call('DECRBY', KEYS[1], weight)
-  local failed = set_ends(string.format('%.0f', ms + lease))
+  local failed = set_expiry(string.format('%.0f', ms + lease))
   if failed then
     redis.call('INCRBY', KEYS[1], weight)
     return failed
   end
   if left ~= -1 or redis.call('PTTL', KEYS[2]) >= 0 then
-    redis.call('PEXPIRE', KEYS[2], life)
+    redis.call('PEXPIRE', KEYS[2], ttl)
   end
   redis.call('ZREM', KEYS[5], ARGV[1] .. ':' .. ARGV[7])
   return {1, lease, number}
 end
 
-local next_end = redis.call('ZRANGE', KEYS[2], 0, 0, 'WITHSCORES')
-local said = next_end[1] and redis.call('HGET', KEYS[6], string.sub(next_end[1], 1, 12)) or ''
+local next_expiry = redis.call('ZRANGE', KEYS[2], 0, 0, 'WITHSCORES')
+local said = next_expiry[1] and redis.call('HGET', KEYS[6], string.sub(next_expiry[1], 1, 12)) or ''
 local owner, number, note = string.match(said, '^(%S+) (%d+) (.*)$')
-local wait = next_end[2] and tonumber(next_end[2]) < 900000000000000 and next_end[2] - ms or -1
+local wait = next_expiry[2] and tonumber(next_expiry[2]) < 900000000000000 and next_expiry[2] - ms or -1
 if ahead then
   owner, number, note, wait = ahead, '', '', 100 -- that waiter was notified, but may be dead
 end

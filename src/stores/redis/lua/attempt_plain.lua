@@ -42,7 +42,7 @@ if held and string.find(held, '^%-?%d+$') then
   held = kind and held
 end
 if held == ARGV[1] then
-  local left = raise(KEYS[1], ARGV[2])
+  local left = extend_ttl(KEYS[1], ARGV[2])
   return {1, math.max(left, tonumber(ARGV[2])), tonumber(redis.call('GET', KEYS[2]) or 0)}
 end
 local first = not held and ARGV[4] == '2' and redis.call('ZRANGE', KEYS[4], 0, 0)[1]

@@ -32,17 +32,17 @@ local writer = ARGV[7] == '1'
 local field = writer and ARGV[1] .. ':write' or ARGV[1]
 
 -- `ttl` is the lock's PTTL, which is -2 if the key does not exist.
-local function grant(life)
+local function grant(ttl)
   local number = fence(KEYS[2], ARGV[5], us)
   if not writer then
     redis.call('SET', KEYS[5], string.format('%.0f', number), 'PX', ARGV[2])
   end
-  if life == -2 then
+  if ttl == -2 then
     redis.call('PEXPIRE', KEYS[1], ARGV[2])
     redis.call('HSET', KEYS[1], 'mode', writer and 'write' or 'read', field, '1')
     redis.call('PEXPIRE', KEYS[1], ARGV[2])
   else
-    if life >= 0 and life < tonumber(ARGV[2]) then
+    if ttl >= 0 and ttl < tonumber(ARGV[2]) then
       redis.call('PEXPIRE', KEYS[1], ARGV[2])
     end
     redis.call('HSET', KEYS[1], field, '1')
@@ -61,8 +61,8 @@ end
 --#include part_queue.lua
 
 -- Renews the claim's existing grant. `own` is the key that carries its lease: the lock, or a reader's lease key.
-local function again(own)
-  local left = math.max(raise(own, ARGV[2]), tonumber(ARGV[2]))
+local function renew_grant(own)
+  local left = math.max(extend_ttl(own, ARGV[2]), tonumber(ARGV[2]))
   local shared = redis.call('PTTL', KEYS[1])
   if shared >= 0 and shared < left then
     redis.call('PEXPIRE', KEYS[1], string.format('%.0f', left)) -- a Redisson watchdog may have shortened it
@@ -74,7 +74,7 @@ end
 local ms = math.floor(us / 1000)
 local held = redis.pcall('HEXISTS', KEYS[1], field) == 1
 if held and (writer or redis.call('EXISTS', KEYS[5]) == 1) then
-  return again(writer and KEYS[1] or KEYS[5])
+  return renew_grant(writer and KEYS[1] or KEYS[5])
 end
 if writer and redis.pcall('HEXISTS', KEYS[1], ARGV[1]) == 1 then
   return {4} -- the claim was downgraded to a reader after this request was sent
@@ -125,17 +125,17 @@ local function sweep()
   end
 end
 
-local life = redis.call('PTTL', KEYS[1])
+local ttl = redis.call('PTTL', KEYS[1])
 local yields = not kind and ARGV[4] == '2'
 local ahead = (yields or (not writer and detail ~= 'write')) and waits_ahead(yields)
 if not ahead and (not kind or (detail == 'read' and not writer)) then
-  local answer = grant(life)
+  local answer = grant(ttl)
   redis.call('ZREM', KEYS[4], field)
   return answer
 end
 
 -- Find a blocking owner to report, and the time at which the last blocker expires. At most 64 readers are inspected.
-local base, holder, number, left = string.sub(KEYS[6], 1, -8), '', '', life
+local base, holder, number, left = string.sub(KEYS[6], 1, -8), '', '', ttl
 if ahead then
   holder, left = ahead, yields and 100 or 2000 -- retry soon: no message announces that waiter's death
 elseif detail == 'write' then
@@ -155,7 +155,7 @@ else
       last = math.max(last, redis.call('PTTL', own))
     end
   end
-  if #readers <= 65 and last > 0 and (life < 0 or last < life) and ours(holder) then
+  if #readers <= 65 and last > 0 and (ttl < 0 or last < ttl) and ours(holder) then
     left = last
   end
 end

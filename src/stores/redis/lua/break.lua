@@ -48,13 +48,13 @@ end
 -- Read locks nested in a write lock stay unless they are targeted too. A reader's lease keys are deleted with its
 -- field.
 local function break_rw(fields, mode)
-  local lives, left = permits:sub(1, -#'timeout' - 1), 0
+  local key_prefix, left = permits:sub(1, -#'timeout' - 1), 0
   for _, field in ipairs(fields) do
     if is_meant(field.owner) then
       removed = removed + redis.call('HDEL', lock, field.owner .. (field.write and ':write' or ''))
       redis.pcall('HDEL', holders, field.owner)
       for i = 1, field.write and 0 or math.min(field.count, RE_ENTRIES) do
-        redis.call('DEL', lives .. field.owner .. ':rwlock_timeout:' .. i)
+        redis.call('DEL', key_prefix .. field.owner .. ':rwlock_timeout:' .. i)
       end
       mode = field.write and 'read' or mode
     else
@@ -103,9 +103,9 @@ end
 
 -- A removed waiter finds its tombstone at its next attempt: when it is notified, or after a third of its lease. The
 -- wake list's TTL is at least that lease, so the tombstone lives long enough.
-local life = string.format('%.0f', math.max(60000, redis.call('PTTL', wake)))
+local ttl = string.format('%.0f', math.max(60000, redis.call('PTTL', wake)))
 local function set_waiter_tombstone()
-  redis.pcall('SET', 'holdfast_dead' .. wake:sub(#'holdfast_wake' + 1) .. ':' .. id, '1', 'PX', life)
+  redis.pcall('SET', 'holdfast_dead' .. wake:sub(#'holdfast_wake' + 1) .. ':' .. id, '1', 'PX', ttl)
 end
 
 -- Removes at most one waiter, and notifies it so that it stops waiting.

@@ -64,18 +64,18 @@ local function shape(key)
 end
 
 local function grants_of_hash(keys, fields, mode, left, fence)
-  local grants, lives = {}, keys[5]:sub(1, -#'timeout' - 1)
+  local grants, key_prefix = {}, keys[5]:sub(1, -#'timeout' - 1)
   for _, field in ipairs(fields) do
-    local ends, mark, its_fence = left, 'x', fence
+    local ttl, mark, its_fence = left, 'x', fence
     if mode and not field.write then
-      ends, mark, its_fence = reader_left(lives, field.owner, field.count), 's', ''
-      if ends then
-        its_fence = redis.call('GET', lives .. field.owner .. ':rwlock_timeout:1') or ''
+      ttl, mark, its_fence = reader_left(key_prefix, field.owner, field.count), 's', ''
+      if ttl then
+        its_fence = redis.call('GET', key_prefix .. field.owner .. ':rwlock_timeout:1') or ''
       end
     end
-    if ends then
+    if ttl then
       local note = note_of(keys, field.owner)
-      for _, value in ipairs({field.owner, claim_of(field.owner), mark, ends, its_fence, note}) do
+      for _, value in ipairs({field.owner, claim_of(field.owner), mark, ttl, its_fence, note}) do
         grants[#grants + 1] = value
       end
     end
@@ -121,7 +121,7 @@ local function subscribers(name)
 end
 
 local function wake_of(keys, timed)
-  local wake, lives = {}, {}
+  local wake, alive = {}, {}
   if type_of(keys[6]) ~= 'zset' then
     return wake
   end
@@ -129,12 +129,12 @@ local function wake_of(keys, timed)
   for i = 1, #all, 2 do
     local owner, rest = split(all[i])
     local uuid = all[i]:sub(1, 36)
-    if owner and lives[uuid] == nil then
-      lives[uuid] = subscribers('holdfast_news:' .. uuid) ~= 0
+    if owner and alive[uuid] == nil then
+      alive[uuid] = subscribers('holdfast_news:' .. uuid) ~= 0
     end
-    local ends = owner and (timed or rest:match('^:%d'))
-    local left = ends and math.floor((tonumber(all[i + 1]) - now_us) / 1000) or list_ttl
-    if owner and lives[uuid] and not (ends and left <= 0) then
+    local expires = owner and (timed or rest:match('^:%d'))
+    local left = expires and math.floor((tonumber(all[i + 1]) - now_us) / 1000) or list_ttl
+    if owner and alive[uuid] and not (expires and left <= 0) then
       for _, value in ipairs({owner, claim_of(owner), rest, all[i + 1], left}) do
         wake[#wake + 1] = value
       end

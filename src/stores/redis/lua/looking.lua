@@ -54,10 +54,10 @@ local function is_of_twin(key)
 end
 
 -- Returns the longest TTL of a reader's lease keys in ms: -1 if one has no TTL, nil if all have expired.
-local function reader_left(lives, owner, count)
+local function reader_left(key_prefix, owner, count)
   local left
   for i = math.min(count, RE_ENTRIES), 1, -1 do
-    local ms = redis.call('PTTL', lives .. owner .. ':rwlock_timeout:' .. i)
+    local ms = redis.call('PTTL', key_prefix .. owner .. ':rwlock_timeout:' .. i)
     if ms == -1 then
       return -1
     end
@@ -161,12 +161,12 @@ end
 -- Returns the token of a plain lock, or nil. If `how` is "" or "plain", the key needs a TTL and must pass is_token().
 -- If it is "any" (the caller named this key), either is enough, because redis-py can create locks without a TTL.
 local function token_of(key, how)
-  local endless = redis.call('PTTL', key) < 0
-  if is_fence(key) or endless and how ~= 'any' or redis.call('STRLEN', key) > TOKEN_MOST then
+  local persistent = redis.call('PTTL', key) < 0
+  if is_fence(key) or persistent and how ~= 'any' or redis.call('STRLEN', key) > TOKEN_MOST then
     return nil
   end
   local value = redis.call('GET', key)
-  return value and (how == 'any' and not endless or is_token(value, how == 'plain')) and value or nil
+  return value and (how == 'any' and not persistent or is_token(value, how == 'plain')) and value or nil
 end
 
 -- Returns the claim's id from a Holdfast token, "holdfast:<uuid>:<id>", or a digest of a foreign token.

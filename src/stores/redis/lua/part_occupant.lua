@@ -3,7 +3,7 @@ local OWNER = '^%x+%-%x+%-%x+%-%x+%-%x+:%-?%d+'
 
 -- Removes the readers whose lease keys have expired. If none is left, deletes the lock and returns true. `base` is the
 -- prefix of the lease keys, and `all` is the lock's HGETALL. A Redisson reader has one key per re-entry level.
-local function readers_gone(lock, base, all)
+local function prune_readers(lock, base, all)
   local first = {}
   for i = 1, #all, 2 do
     if all[i] ~= 'mode' then
@@ -75,7 +75,7 @@ local function occupant(lock, permits, holders, ms)
     if mode ~= 'read' or #all == 2 then
       return 'data', kind
     end
-    if readers_gone(lock, string.sub(permits, 1, -8), all) then
+    if prune_readers(lock, string.sub(permits, 1, -8), all) then
       return nil
     end
     return 'rw', mode

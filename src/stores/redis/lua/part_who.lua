@@ -18,7 +18,7 @@ end
 
 -- Extends the key's TTL to at least `ms`, and returns the old PTTL. Callers also use it before they create the key. It
 -- changes nothing then, but a server that denies PEXPIRE fails the script before a key without a TTL exists.
-local function raise(key, ms)
+local function extend_ttl(key, ms)
   local left = redis.call('PTTL', key)
   if left < tonumber(ms) then
     redis.call('PEXPIRE', key, ms)
@@ -29,13 +29,13 @@ end
 -- Adds a waiter to the wake list, which then lives at least for the lease. `...` may be NX. The ZREM removes nothing.
 -- Redis skips its OOM check once a script has written, so a waiter can join even if memory is full.
 local function add_waiter(wake, lease, score, member, ...)
-  local life = raise(wake, lease)
+  local ttl = extend_ttl(wake, lease)
   redis.call('ZREM', wake, '')
   local args = {...}
   args[#args + 1] = string.format('%.0f', score)
   args[#args + 1] = member
   redis.call('ZADD', wake, unpack(args))
-  if life == -2 then
+  if ttl == -2 then
     redis.call('PEXPIRE', wake, lease)
   end
 end
@@ -52,12 +52,12 @@ local function say(holders, owner, note, ms)
   if note == '' then
     return
   end
-  local count, life = redis.pcall('HLEN', holders), redis.pcall('PTTL', holders)
+  local count, ttl = redis.pcall('HLEN', holders), redis.pcall('PTTL', holders)
   if type(count) == 'number' and count >= 64 then
     redis.pcall('DEL', holders)
   end
-  if type(life) == 'number' and type(redis.pcall('PEXPIRE', holders, math.max(life, ms))) == 'number' then
+  if type(ttl) == 'number' and type(redis.pcall('PEXPIRE', holders, math.max(ttl, ms))) == 'number' then
     redis.pcall('HSET', holders, owner, note)
-    redis.pcall('PEXPIRE', holders, math.max(life, ms))
+    redis.pcall('PEXPIRE', holders, math.max(ttl, ms))
   end
 end

@@ -20,8 +20,8 @@ local time = redis.call('TIME')
 local ms = time[1] * 1000 + math.floor(time[2] / 1000)
 local wait, mine, score = tonumber(ARGV[1]), {}, {}
 for i = 1, 2 do
-  local life = redis.call('PTTL', KEYS[i])
-  if life >= 0 and life < 43200000 then
+  local ttl = redis.call('PTTL', KEYS[i])
+  if ttl >= 0 and ttl < 43200000 then
     redis.call('PEXPIRE', KEYS[i], 86400000)
   end
 end

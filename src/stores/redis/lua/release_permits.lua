@@ -36,26 +36,26 @@ end
 local found = score and tonumber(score) > ms and 1 or 0
 local kept = found == 1 and ARGV[5] ~= '0'
 if kept then
-  local ends = string.format('%.0f', ms + ARGV[5])
+  local expires_at = string.format('%.0f', ms + ARGV[5])
   redis.call('ZREM', KEYS[2], '') -- no-op: Redis skips its OOM check once a script has written
   for i = 1, #permits do
-    redis.call('ZADD', KEYS[2], 'XX', ends, permits[i])
+    redis.call('ZADD', KEYS[2], 'XX', expires_at, permits[i])
   end
   for i = 1, 2 do
-    local life = redis.call('PTTL', KEYS[i]) -- a key without a TTL gets none
-    if life >= 0 and life < tonumber(ARGV[5]) then
+    local ttl = redis.call('PTTL', KEYS[i]) -- a key without a TTL gets none
+    if ttl >= 0 and ttl < tonumber(ARGV[5]) then
       redis.call('PEXPIRE', KEYS[i], ARGV[5])
     end
   end
   publish(ARGV[2], '0')
 elseif score then
-  local back = 0
+  local released = 0
   for i = 1, #permits, 1000 do
-    back = back + redis.call('ZREM', KEYS[2], unpack(permits, i, math.min(i + 999, #permits)))
+    released = released + redis.call('ZREM', KEYS[2], unpack(permits, i, math.min(i + 999, #permits)))
   end
-  if back > 0 then
+  if released > 0 then
     -- The next attempt recreates an evicted counter.
-    local free = redis.call('EXISTS', KEYS[1]) == 1 and redis.call('INCRBY', KEYS[1], back) or back
+    local free = redis.call('EXISTS', KEYS[1]) == 1 and redis.call('INCRBY', KEYS[1], released) or released
     publish(ARGV[2], string.format('%.0f', math.max(free, 0)))
   end
   redis.pcall('HDEL', KEYS[4], string.sub(ARGV[6], 1, 12))

@@ -47,19 +47,19 @@ if ARGV[6] == '1' then
 end
 
 -- Makes the lock expire with its last reader. `base` and `all` are as in prune_readers().
-local function lower(lock, base, all)
-  local most = -1
+local function shorten_ttl(lock, base, all)
+  local longest = -1
   for i = 1, #all, 2 do
     for level = 1, all[i] ~= 'mode' and math.min(tonumber(all[i + 1]) or 1, 1000) or 0 do
       local left = redis.call('PTTL', base .. all[i] .. ':rwlock_timeout:' .. level)
       if left == -1 then
         return
       end
-      most = math.max(most, left)
+      longest = math.max(longest, left)
     end
   end
-  if most > 0 and most < redis.call('PTTL', lock) then
-    redis.call('PEXPIRE', lock, most)
+  if longest > 0 and longest < redis.call('PTTL', lock) then
+    redis.call('PEXPIRE', lock, longest)
   end
 end
 
@@ -69,8 +69,8 @@ if not writer and held == 1 then
   kept = kept and found == 1
 end
 if kept then
-  local mode_left = redis.call('PTTL', KEYS[1])
-  if writer or redis.call('HLEN', KEYS[1]) == 2 or (mode_left >= 0 and mode_left < tonumber(ARGV[5])) then
+  local lock_ttl = redis.call('PTTL', KEYS[1])
+  if writer or redis.call('HLEN', KEYS[1]) == 2 or (lock_ttl >= 0 and lock_ttl < tonumber(ARGV[5])) then
     redis.call('PEXPIRE', KEYS[1], ARGV[5])
   end
   if not writer then
@@ -92,10 +92,10 @@ if held == 1 and not kept then
     --#include part_occupant.lua
     local all, base = redis.call('HGETALL', KEYS[1]), string.sub(KEYS[3], 1, -(#ARGV[1] + 18))
     if redis.call('HGET', KEYS[1], 'mode') == 'read' then
-      if readers_gone(KEYS[1], base, all) then
+      if prune_readers(KEYS[1], base, all) then
         left = 0
       else
-        lower(KEYS[1], base, all)
+        shorten_ttl(KEYS[1], base, all)
       end
     end
   end

@@ -29,13 +29,13 @@ end
 local a, b, c, d = string.byte(ARGV[3], 13, 16)
 local base = ((a * 256 + b) * 256 + c) * 256 + d
 local keep = ARGV[4] == '0' and 86400000 or math.min(86400000, tonumber(ARGV[4]))
-local life = string.format('%.0f', math.max(lease, keep))
+local ttl = string.format('%.0f', math.max(lease, keep))
 for i = 1, 2 do
   local left = redis.call('PTTL', KEYS[i]) -- a key without a TTL gets none
   if left >= 0 and left < math.max(lease, keep / 2) then
-    redis.call('PEXPIRE', KEYS[i], life)
+    redis.call('PEXPIRE', KEYS[i], ttl)
     if i == 2 then
-      redis.pcall('PEXPIRE', KEYS[4], life)
+      redis.pcall('PEXPIRE', KEYS[4], ttl)
     end
   end
 end

@@ -21,7 +21,7 @@ if not (levels[1] or levels[2]) or redis.call('EXISTS', KEYS[2]) == 1 then
 end
 local writer = levels[2] and true
 local own = writer and KEYS[1] or KEYS[3]
-local left, life = redis.call('PTTL', own), redis.call('PTTL', KEYS[1])
+local left, ttl = redis.call('PTTL', own), redis.call('PTTL', KEYS[1])
 if left == -2 then
   return 3
 end
@@ -30,7 +30,7 @@ if left >= 0 and left < lease then
   redis.call('PEXPIRE', own, ARGV[2])
   left = lease
 end
-if not writer and life >= 0 and life < left then
+if not writer and ttl >= 0 and ttl < left then
   redis.call('PEXPIRE', KEYS[1], left)
 end
 if lease == 0 then
