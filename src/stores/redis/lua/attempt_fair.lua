@@ -38,18 +38,19 @@ if holder == ARGV[1] then
 end
 local head, score = head_of(KEYS[5], KEYS[6], ms, wait, not kind)
 if not kind and (not head or head == ARGV[1]) then
-  local answer = grant()
+  local reply = grant()
   if head then
     dequeue(KEYS[5], KEYS[6], head)
   end
-  return answer
+  return reply
 end
 
 -- Returns the score for an entry behind the first `last` entries of the queue.
 local function entry_score(entries, last)
   local expiry = expiry_start(ms, wait)
   for i = 1, last do
-    expiry_add(expiry, entries[i], not ours(entries[i]) and tonumber(redis.call('ZSCORE', KEYS[6], entries[i]) or ms))
+    expiry_add(expiry, entries[i],
+               not is_holdfast(entries[i]) and tonumber(redis.call('ZSCORE', KEYS[6], entries[i]) or ms))
   end
   local receivers = redis.pcall('PUBSUB', 'NUMSUB', 'holdfast_news:' .. string.sub(ARGV[1], 1, 36))
   local half = type(receivers) == 'table' and not receivers.err and tonumber(receivers[2]) > 0 and 0.5 or 0
@@ -73,11 +74,11 @@ for i = 1, #entries do
     position = i
     break
   end
-  if not ours(entries[i]) then
+  if not is_holdfast(entries[i]) then
     subscription = 2
   end
 end
-if holder and not ours(holder) then
+if holder and not is_holdfast(holder) then
   subscription = 2
 end
 if position > 0 then
@@ -99,7 +100,7 @@ elseif ARGV[4] == '1' then
     redis.call('PEXPIRE', KEYS[5], DAY)
   end
   position = #entries + 1
-  say(KEYS[8], ARGV[1], ARGV[6], DAY)
+  set_note(KEYS[8], ARGV[1], ARGV[6], DAY)
 end
 if ARGV[4] == '1' then
   subscription = with_poll_flag(subscription)
@@ -110,5 +111,5 @@ if holder then
 else
   blocker, left = head, math.ceil(score - ms)
 end
-return {0, left, blocker, who(blocker), position, subscription, redis.call('HGET', KEYS[8], blocker) or '',
+return {0, left, blocker, client_info(blocker), position, subscription, redis.call('HGET', KEYS[8], blocker) or '',
         holder and redis.call('GET', KEYS[2]) or ''}

@@ -44,9 +44,9 @@ if ARGV[4] ~= '3' and redis.call('EXISTS', KEYS[1], KEYS[3], KEYS[4], KEYS[5]) =
 end
 -- The lock is free, but the wake list is not empty. This is the usual path of a waiter that was just woken.
 if ARGV[4] ~= '2' and redis.call('EXISTS', KEYS[1], KEYS[3], KEYS[5]) == 0 then
-  local answer = grant()
+  local reply = grant()
   redis.call('ZREM', KEYS[4], ARGV[1])
-  return answer
+  return reply
 end
 if redis.call('EXISTS', KEYS[3]) == 1 then
   return {4}
@@ -73,9 +73,9 @@ else
     detail, score = first, ms + 100 -- that waiter was notified, but may be dead
   end
   if not detail then
-    local answer = grant()
+    local reply = grant()
     redis.call('ZREM', KEYS[4], ARGV[1])
-    return answer
+    return reply
   end
   left = math.ceil(score - ms)
 end
@@ -83,10 +83,10 @@ end
 local subscription = 0
 if ARGV[4] ~= '0' then
   add_waiter(KEYS[4], ARGV[2], us, ARGV[1], 'NX')
-  if not ours(detail) and redis.call('ZRANGE', KEYS[4], 0, 0)[1] == ARGV[1] then
+  if not is_holdfast(detail) and redis.call('ZRANGE', KEYS[4], 0, 0)[1] == ARGV[1] then
     subscription = 1
   end
   subscription = ARGV[4] == '3' and subscription or with_poll_flag(subscription)
 end
-return {0, left, detail, who(detail), 0, subscription, redis.call('HGET', KEYS[8], detail) or '',
+return {0, left, detail, client_info(detail), 0, subscription, redis.call('HGET', KEYS[8], detail) or '',
         kind and redis.call('GET', KEYS[2]) or ''}

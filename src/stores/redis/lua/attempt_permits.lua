@@ -102,9 +102,9 @@ local function set_expiry(expires_at)
       args[#args + 1] = expires_at
       args[#args + 1] = permit(index)
     end
-    local answer = redis.pcall('ZADD', KEYS[2], unpack(args))
-    if type(answer) == 'table' then
-      return answer
+    local reply = redis.pcall('ZADD', KEYS[2], unpack(args))
+    if type(reply) == 'table' then
+      return reply
     end
     i = i + 1000
   end
@@ -136,8 +136,8 @@ if score then
       return failed
     end
   end
-  local said = redis.call('HGET', KEYS[6], first)
-  return {1, score - ms, tonumber(said and string.match(said, '^%S+ (%d+)') or redis.call('GET', KEYS[3]) or 0)}
+  local record = redis.call('HGET', KEYS[6], first)
+  return {1, score - ms, tonumber(record and string.match(record, '^%S+ (%d+)') or redis.call('GET', KEYS[3]) or 0)}
 end
 
 local set = false
@@ -157,17 +157,17 @@ if free >= weight and ARGV[4] == '2' then
   end
 end
 if free >= weight and not ahead then
-  local number = fence(KEYS[3], ARGV[5], us)
+  local fence_value = fence(KEYS[3], ARGV[5], us)
   -- Call PEXPIRE before creating each key. If the server denies it, the script fails without leaving a permanent key.
   if held == 0 then
     redis.pcall('DEL', KEYS[6]) -- stale notes of permits that Redisson reclaimed
   end
   redis.call('PEXPIRE', KEYS[6], ttl)
-  local said = ARGV[1] .. ' ' .. string.format('%.0f', number) .. ' ' .. ARGV[6]
+  local record = ARGV[1] .. ' ' .. string.format('%.0f', fence_value) .. ' ' .. ARGV[6]
   if left == -1 then
-    redis.call('HSET', KEYS[6], first, said)
+    redis.call('HSET', KEYS[6], first, record)
   else
-    redis.call('HSET', KEYS[6], first, said, 'limit', ARGV[8])
+    redis.call('HSET', KEYS[6], first, record, 'limit', ARGV[8])
     redis.call('PEXPIRE', KEYS[2], ttl)
   end
   redis.call('PEXPIRE', KEYS[6], ttl)
@@ -186,15 +186,15 @@ if free >= weight and not ahead then
     redis.call('PEXPIRE', KEYS[2], ttl)
   end
   redis.call('ZREM', KEYS[5], ARGV[1] .. ':' .. ARGV[7])
-  return {1, lease, number}
+  return {1, lease, fence_value}
 end
 
 local next_expiry = redis.call('ZRANGE', KEYS[2], 0, 0, 'WITHSCORES')
-local said = next_expiry[1] and redis.call('HGET', KEYS[6], string.sub(next_expiry[1], 1, 12)) or ''
-local owner, number, note = string.match(said, '^(%S+) (%d+) (.*)$')
+local record = next_expiry[1] and redis.call('HGET', KEYS[6], string.sub(next_expiry[1], 1, 12)) or ''
+local owner, fence_value, note = string.match(record, '^(%S+) (%d+) (.*)$')
 local wait = next_expiry[2] and tonumber(next_expiry[2]) < 900000000000000 and next_expiry[2] - ms or -1
 if ahead then
-  owner, number, note, wait = ahead, '', '', 100 -- that waiter was notified, but may be dead
+  owner, fence_value, note, wait = ahead, '', '', 100 -- that waiter was notified, but may be dead
 end
 local subscription = 1
 if ARGV[4] ~= '0' then
@@ -202,4 +202,4 @@ if ARGV[4] ~= '0' then
   add_waiter(KEYS[5], ARGV[2], us + lease * 1000, ARGV[1] .. ':' .. ARGV[7])
   subscription = with_poll_flag(subscription)
 end
-return {0, wait, owner or '', who(owner or ''), 0, subscription, note or '', number or ''}
+return {0, wait, owner or '', client_info(owner or ''), 0, subscription, note or '', fence_value or ''}

@@ -50,11 +50,11 @@ if first == ARGV[7] then
   first = false
 end
 if not held and not first then
-  local number = fence(KEYS[2], ARGV[5], us)
+  local fence_value = fence(KEYS[2], ARGV[5], us)
   redis.call('SET', KEYS[1], ARGV[1], 'PX', ARGV[2])
-  say(KEYS[5], string.sub(ARGV[1], 10), ARGV[6], ARGV[2] + 60000)
+  set_note(KEYS[5], string.sub(ARGV[1], 10), ARGV[6], ARGV[2] + 60000)
   redis.call('ZREM', KEYS[4], ARGV[7])
-  return {1, tonumber(ARGV[2]), number}
+  return {1, tonumber(ARGV[2]), fence_value}
 end
 local holder = first or (string.sub(held, 1, 9) == 'holdfast:' and string.sub(held, 10) or '')
 local subscription = holder == '' and 1 or 0
@@ -62,5 +62,5 @@ if ARGV[4] ~= '0' then
   add_waiter(KEYS[4], ARGV[2], us, ARGV[7], 'NX')
   subscription = ARGV[4] == '3' and subscription or with_poll_flag(subscription)
 end
-return {0, first and 100 or redis.call('PTTL', KEYS[1]), holder, who(holder), 0, subscription,
+return {0, first and 100 or redis.call('PTTL', KEYS[1]), holder, client_info(holder), 0, subscription,
         redis.call('HGET', KEYS[5], holder) or '', redis.call('GET', KEYS[2]) or ''}

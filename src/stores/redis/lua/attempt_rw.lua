@@ -33,9 +33,9 @@ local field = writer and ARGV[1] .. ':write' or ARGV[1]
 
 -- `ttl` is the lock's PTTL, which is -2 if the key does not exist.
 local function grant(ttl)
-  local number = fence(KEYS[2], ARGV[5], us)
+  local fence_value = fence(KEYS[2], ARGV[5], us)
   if not writer then
-    redis.call('SET', KEYS[5], string.format('%.0f', number), 'PX', ARGV[2])
+    redis.call('SET', KEYS[5], string.format('%.0f', fence_value), 'PX', ARGV[2])
   end
   if ttl == -2 then
     redis.call('PEXPIRE', KEYS[1], ARGV[2])
@@ -47,8 +47,8 @@ local function grant(ttl)
     end
     redis.call('HSET', KEYS[1], field, '1')
   end
-  say(KEYS[7], ARGV[1], ARGV[6], ARGV[2] + 60000)
-  return {1, tonumber(ARGV[2]), number}
+  set_note(KEYS[7], ARGV[1], ARGV[6], ARGV[2] + 60000)
+  return {1, tonumber(ARGV[2]), fence_value}
 end
 
 if redis.call('EXISTS', KEYS[1], KEYS[3], KEYS[4], KEYS[8]) == 0 then
@@ -67,8 +67,8 @@ local function renew_grant(own)
   if shared >= 0 and shared < left then
     redis.call('PEXPIRE', KEYS[1], string.format('%.0f', left)) -- a Redisson watchdog may have shortened it
   end
-  local number = redis.call('GET', writer and KEYS[2] or own)
-  return {1, left, tonumber(number or 0)}
+  local fence_value = redis.call('GET', writer and KEYS[2] or own)
+  return {1, left, tonumber(fence_value or 0)}
 end
 
 local ms = math.floor(us / 1000)
@@ -129,13 +129,13 @@ local ttl = redis.call('PTTL', KEYS[1])
 local yields = not kind and ARGV[4] == '2'
 local ahead = (yields or (not writer and detail ~= 'write')) and waits_ahead(yields)
 if not ahead and (not kind or (detail == 'read' and not writer)) then
-  local answer = grant(ttl)
+  local reply = grant(ttl)
   redis.call('ZREM', KEYS[4], field)
-  return answer
+  return reply
 end
 
 -- Find a blocking owner to report, and the time at which the last blocker expires. At most 64 readers are inspected.
-local base, holder, number, left = string.sub(KEYS[6], 1, -8), '', '', ttl
+local base, holder, fence_value, left = string.sub(KEYS[6], 1, -8), '', '', ttl
 if ahead then
   holder, left = ahead, yields and 100 or 2000 -- retry soon: no message announces that waiter's death
 elseif detail == 'write' then
@@ -144,18 +144,18 @@ elseif detail == 'write' then
       holder = string.sub(name, 1, -7)
     end
   end
-  number = redis.call('GET', KEYS[2]) or ''
+  fence_value = redis.call('GET', KEYS[2]) or ''
 else
   local readers, last = redis.call('HKEYS', KEYS[1]), -2
   for i = 1, math.min(#readers, 65) do
     if readers[i] ~= 'mode' then
       local own = base .. readers[i] .. ':rwlock_timeout:1'
       holder = readers[i]
-      number = redis.call('GET', own) or ''
+      fence_value = redis.call('GET', own) or ''
       last = math.max(last, redis.call('PTTL', own))
     end
   end
-  if #readers <= 65 and last > 0 and (ttl < 0 or last < ttl) and ours(holder) then
+  if #readers <= 65 and last > 0 and (ttl < 0 or last < ttl) and is_holdfast(holder) then
     left = last
   end
 end
@@ -165,4 +165,4 @@ if ARGV[4] ~= '0' then
   sweep()
   subscription = with_poll_flag(subscription)
 end
-return {0, left, holder, who(holder), 0, subscription, redis.call('HGET', KEYS[7], holder) or '', number}
+return {0, left, holder, client_info(holder), 0, subscription, redis.call('HGET', KEYS[7], holder) or '', fence_value}

@@ -21,7 +21,7 @@ local lock, queue, timeouts, permits, wake, holders = KEYS[1], KEYS[3], KEYS[4],
 local id, digits, wait = ARGV[1], ARGV[2], tonumber(ARGV[3])
 local removed, was_head = 0, false
 
-local function is_meant(owner)
+local function is_target(owner)
   if id == '' then
     return true
   end
@@ -29,13 +29,13 @@ local function is_meant(owner)
   return own == id or own == '' and owner:sub(38) == digits
 end
 
-local function notify_redisson(word, text)
-  publish(ARGV[5] .. channel(KEYS, word), text)
+local function notify_redisson(prefix, text)
+  publish(ARGV[5] .. channel(KEYS, prefix), text)
 end
 
 local function break_mutex(fields)
   for _, field in ipairs(fields) do
-    if is_meant(field.owner) then
+    if is_target(field.owner) then
       removed = removed + redis.call('HDEL', lock, field.owner)
       redis.pcall('HDEL', holders, field.owner)
     end
@@ -50,10 +50,10 @@ end
 local function break_rw(fields, mode)
   local key_prefix, left = permits:sub(1, -#'timeout' - 1), 0
   for _, field in ipairs(fields) do
-    if is_meant(field.owner) then
+    if is_target(field.owner) then
       removed = removed + redis.call('HDEL', lock, field.owner .. (field.write and ':write' or ''))
       redis.pcall('HDEL', holders, field.owner)
-      for i = 1, field.write and 0 or math.min(field.count, RE_ENTRIES) do
+      for i = 1, field.write and 0 or math.min(field.count, MAX_REENTRIES) do
         redis.call('DEL', key_prefix .. field.owner .. ':rwlock_timeout:' .. i)
       end
       mode = field.write and 'read' or mode
@@ -111,8 +111,8 @@ end
 -- Removes at most one waiter, and notifies it so that it stops waiting.
 local function break_waiters()
   if type_of(queue) == 'list' and type_of(timeouts) == 'zset' then
-    for index, owner in ipairs(redis.call('LRANGE', queue, 0, MOST - 1)) do
-      if is_meant(owner) and removed == 0 then
+    for index, owner in ipairs(redis.call('LRANGE', queue, 0, MAX_ENTRIES - 1)) do
+      if is_target(owner) and removed == 0 then
         dequeue(queue, timeouts, owner)
         removed, was_head = 1, index == 1
         set_waiter_tombstone()
@@ -121,9 +121,9 @@ local function break_waiters()
     end
   end
   if type_of(wake) == 'zset' then
-    for index, member in ipairs(redis.call('ZRANGE', wake, 0, MOST - 1)) do
+    for index, member in ipairs(redis.call('ZRANGE', wake, 0, MAX_ENTRIES - 1)) do
       local owner = split(member)
-      if owner and is_meant(owner) and removed == 0 then
+      if owner and is_target(owner) and removed == 0 then
         removed, was_head = redis.call('ZREM', wake, member), index == 1
         set_waiter_tombstone()
         notify(owner)
@@ -159,7 +159,7 @@ local function break_grants()
   return ''
 end
 
-if is_of_twin(lock) then
+if belongs_to_alias(lock) then
   return {0, ''}
 end
 local data = break_grants()

@@ -11,7 +11,7 @@ local trial, own, count = KEYS[1], ARGV[1], tonumber(ARGV[2])
 
 -- The commands that the scripts and the client use. "k" stands for a key and "c" for a channel. Each has all its
 -- mandatory arguments, because Redis 7.0 crashes if acl_check_cmd() gets a command without its key.
-local needed = {
+local required = {
   'EVALSHA x 1 k', 'EVAL x 1 k', 'INFO', 'TIME', 'TYPE k', 'EXISTS k', 'DEL k', 'PTTL k', 'PEXPIRE k 1', 'PERSIST k',
   'GET k', 'GETRANGE k 0 1', 'STRLEN k', 'SET k 1', 'INCR k', 'INCRBY k 1', 'DECRBY k 1',
   'HGET k f', 'HMGET k f', 'HGETALL k', 'HKEYS k', 'HLEN k', 'HEXISTS k f', 'HSET k f 1', 'HDEL k f',
@@ -21,27 +21,27 @@ local needed = {
 }
 
 -- Without these, locks still work, but waiters poll or are not woken, and listings omit some waiters, names and notes.
-local wanted = {'SUBSCRIBE c', 'UNSUBSCRIBE c', 'PUBLISH c x', 'PUBSUB NUMSUB c', 'SCAN 0', 'CLIENT SETNAME x',
+local optional = {'SUBSCRIBE c', 'UNSUBSCRIBE c', 'PUBLISH c x', 'PUBSUB NUMSUB c', 'SCAN 0', 'CLIENT SETNAME x',
   'HSTRLEN k f'}
 
-local function may(...)
+local function is_allowed(...)
   local known, allowed = pcall(redis.acl_check_cmd, ...)
   return allowed or not known
 end
 
 -- Returns true if the user may run this command line with this key.
-local function may_line(line, key)
+local function is_line_allowed(line, key)
   local words = {}
   for word in line:gmatch('%S+') do
     words[#words + 1] = word == 'k' and key or word == 'c' and own or word
   end
-  return may(unpack(words))
+  return is_allowed(unpack(words))
 end
 
 local function missing_of(list, key)
   local missing = {}
   for _, line in ipairs(list) do
-    if not may_line(line, key) then
+    if not is_line_allowed(line, key) then
       missing[#missing + 1] = line:match('^%u+ ?%u*'):match('^(.-) ?$')
     end
   end
@@ -53,7 +53,7 @@ local function keys_of()
   for _, line in ipairs({'SET k 1', 'DEL k', 'PEXPIRE k 1', 'HSET k f 1', 'GET k'}) do
     local denied, usable = {}, nil
     for i = 3, 2 + count do
-      if may_line(line, ARGV[i]) then
+      if is_line_allowed(line, ARGV[i]) then
         usable = ARGV[i]
       else
         denied[#denied + 1] = ARGV[i]
@@ -66,8 +66,8 @@ local function keys_of()
   return {unpack(ARGV, 3, 2 + count)}, nil
 end
 
-local function error_of(answer)
-  return type(answer) == 'table' and answer.err or ''
+local function error_of(reply)
+  return type(reply) == 'table' and reply.err or ''
 end
 
 -- The trial runs inside a script, because some managed services allow less there than outside.
@@ -87,11 +87,12 @@ end
 local denied, usable = keys_of()
 for i = 3 + count, #ARGV do
   local name = ARGV[i]:match('^%+?(.*)$')
-  if not may('PUBLISH', name, '0') or name ~= ARGV[i] and not (may('SPUBLISH', name, '0') and may('SSUBSCRIBE', name)) then
+  if not is_allowed('PUBLISH', name, '0') or
+      name ~= ARGV[i] and not (is_allowed('SPUBLISH', name, '0') and is_allowed('SSUBSCRIBE', name)) then
     denied[#denied + 1] = name
   end
 end
 if not usable then
   return {result, publish_error, {}, {}, denied}
 end
-return {result, publish_error, missing_of(needed, usable), missing_of(wanted, usable), denied}
+return {result, publish_error, missing_of(required, usable), missing_of(optional, usable), denied}

@@ -25,9 +25,9 @@
 
 --#include looking.lua
 
-local WHO_MOST = 1024 -- bytes; longer client info and notes are ignored
-local WHO_SHOWN = 256 -- bytes of them that are returned
-local ENOUGH = 60000 -- elements; the remaining names are left for the next call
+local MAX_INFO = 1024 -- bytes; longer client info and notes are ignored
+local INFO_SHOWN = 256 -- bytes of them that are returned
+local MAX_REPLY = 60000 -- elements; the remaining names are left for the next call
 
 local clients, met = {}, {}
 
@@ -38,9 +38,9 @@ local function claim_of(owner)
     met[uuid] = true
     local key = 'holdfast_client:' .. uuid
     local size = redis.pcall('STRLEN', key)
-    if type(size) == 'number' and size > 0 and size <= WHO_MOST then
+    if type(size) == 'number' and size > 0 and size <= MAX_INFO then
       clients[#clients + 1] = uuid
-      clients[#clients + 1] = redis.call('GET', key):sub(1, WHO_SHOWN)
+      clients[#clients + 1] = redis.call('GET', key):sub(1, INFO_SHOWN)
     end
   end
   return id_of(owner)
@@ -49,7 +49,8 @@ end
 -- Returns the note of one claim, or ''.
 local function note_of(keys, field)
   local size = redis.pcall('HSTRLEN', keys[7], field)
-  return type(size) == 'number' and size <= WHO_MOST and (redis.call('HGET', keys[7], field) or ''):sub(1, WHO_SHOWN) or ''
+  return type(size) == 'number' and size <= MAX_INFO and
+      (redis.call('HGET', keys[7], field) or ''):sub(1, INFO_SHOWN) or ''
 end
 
 local function shape(key)
@@ -103,7 +104,7 @@ local function queue_of(keys)
   if type_of(keys[3]) ~= 'list' or type_of(keys[4]) ~= 'zset' then
     return queue
   end
-  for _, owner in ipairs(redis.call('LRANGE', keys[3], 0, MOST - 1)) do
+  for _, owner in ipairs(redis.call('LRANGE', keys[3], 0, MAX_ENTRIES - 1)) do
     local score = tonumber(redis.call('ZSCORE', keys[4], owner) or now_ms)
     if split(owner) and score > now_ms then
       for _, value in ipairs({owner, claim_of(owner), score - now_ms, note_of(keys, owner)}) do
@@ -116,8 +117,8 @@ end
 
 -- Returns the number of subscribers of a channel, or nil if the server denies PUBSUB.
 local function subscribers(name)
-  local answer = redis.pcall('PUBSUB', 'NUMSUB', name)
-  return answer[2]
+  local reply = redis.pcall('PUBSUB', 'NUMSUB', name)
+  return reply[2]
 end
 
 local function wake_of(keys, timed)
@@ -125,7 +126,7 @@ local function wake_of(keys, timed)
   if type_of(keys[6]) ~= 'zset' then
     return wake
   end
-  local all, list_ttl = redis.call('ZRANGE', keys[6], 0, MOST - 1, 'WITHSCORES'), redis.call('PTTL', keys[6])
+  local all, list_ttl = redis.call('ZRANGE', keys[6], 0, MAX_ENTRIES - 1, 'WITHSCORES'), redis.call('PTTL', keys[6])
   for i = 1, #all, 2 do
     local owner, rest = split(all[i])
     local uuid = all[i]:sub(1, 36)
@@ -146,20 +147,20 @@ end
 -- Counts the subscribers of Redisson's channel that cannot be Holdfast clients. A Holdfast client that has just
 -- acquired may still be subscribed. On a mutex, only the first Holdfast waiter subscribes, and only behind a foreign
 -- holder.
-local function foreign_subscribers(name, seen, grants, wake)
-  local ours, counted = 0, {}
-  if seen == 'mutex' then
-    ours = #wake > 0 and grants[2] ~= '' and 1 or 0
+local function foreign_subscribers(name, lock_type, grants, wake)
+  local own_count, counted = 0, {}
+  if lock_type == 'mutex' then
+    own_count = #wake > 0 and grants[2] ~= '' and 1 or 0
   else
-    ours = #grants / 6
+    own_count = #grants / 6
     for i = 1, #wake, 5 do
       local uuid = wake[i]:sub(1, 36)
-      ours = ours + (counted[uuid] and 0 or 1)
+      own_count = own_count + (counted[uuid] and 0 or 1)
       counted[uuid] = true
     end
   end
   local shard = redis.pcall('PUBSUB', 'SHARDNUMSUB', name)[2] or 0 -- in a cluster, Holdfast subscribes both ways
-  return math.max(math.max(subscribers(name) or 0, shard) - ours, 0)
+  return math.max(math.max(subscribers(name) or 0, shard) - own_count, 0)
 end
 
 local function text_of(key)
@@ -167,60 +168,61 @@ local function text_of(key)
 end
 
 local function show(keys)
-  if is_of_twin(keys[1]) then
+  if belongs_to_alias(keys[1]) then
     return {'none', -2, '', 0, {}, {}, {}, 0}
   end
   local kind, left, fence = type_of(keys[1]), redis.call('PTTL', keys[1]), text_of(keys[2])
-  local seen, total, grants, word = 'none', 0, {}, 'redisson_lock__channel'
+  local lock_type, total, grants, prefix = 'none', 0, {}, 'redisson_lock__channel'
   if kind == 'hash' then
     local fields, mode = fields_of(keys[1])
-    seen = not fields and 'data' or mode and 'rw' or 'mutex'
+    lock_type = not fields and 'data' or mode and 'rw' or 'mutex'
     grants = fields and grants_of_hash(keys, fields, mode, left, fence) or {}
-    word = mode and 'redisson_rwlock' or word
+    prefix = mode and 'redisson_rwlock' or prefix
   elseif type_of(keys[5]) == 'zset' and (kind == 'string' or kind == 'none') then
-    seen, word = 'permits', 'redisson_sc'
+    lock_type, prefix = 'permits', 'redisson_sc'
     total = (tonumber(text_of(keys[1])) or 0) + redis.call('ZCARD', keys[5])
     grants = grants_of_permits(keys, permits_of(keys[5]))
   elseif kind == 'string' then
     local token = token_of(keys[1], ARGV[2])
-    seen, grants = token and 'token' or 'data', token and {token, token_id(token), note_of(keys, token:sub(10))} or {}
+    lock_type, grants = token and 'token' or 'data',
+        token and {token, token_id(token), note_of(keys, token:sub(10))} or {}
     if token and token:find('^holdfast:') then
       claim_of(token:sub(10))
     end
   elseif kind ~= 'none' then
-    seen = 'data'
+    lock_type = 'data'
   end
-  local wake = wake_of(keys, seen == 'permits')
-  return {seen, left, fence, total, grants, queue_of(keys), wake,
-    foreign_subscribers(channel(keys, word), seen, grants, wake)}
+  local wake = wake_of(keys, lock_type == 'permits')
+  return {lock_type, left, fence, total, grants, queue_of(keys), wake,
+    foreign_subscribers(channel(keys, prefix), lock_type, grants, wake)}
 end
 
-local keys, ask = KEYS, function(question, ...) return question(...) end
+local keys, inspect = KEYS, function(fn, ...) return fn(...) end
 if #KEYS == 0 then
   keys = {}
   for i = 3, #ARGV do
     keys[i - 2] = ARGV[i]
   end
-  ask = function(question, ...)
-    local here, answer = pcall(question, ...)
-    return here and answer or question == shape and 0 or {'none', -2, '', 0, {}, {}, {}, 0}
+  inspect = function(fn, ...)
+    local ok, reply = pcall(fn, ...)
+    return ok and reply or fn == shape and 0 or {'none', -2, '', 0, {}, {}, {}, 0}
   end
 end
-local answer = {}
+local reply = {}
 if ARGV[1] == 'shape' then
   for i, key in ipairs(keys) do
-    answer[i] = ask(shape, key)
+    reply[i] = inspect(shape, key)
   end
 else
-  answer[1] = clients
-  local told = 0
+  reply[1] = clients
+  local elements = 0
   for i = 1, #keys, 7 do
-    local name = ask(show, {unpack(keys, i, i + 6)})
-    answer[#answer + 1] = name
-    told = told + #name[5] + #name[6] + #name[7]
-    if told + #clients > ENOUGH then
+    local name = inspect(show, {unpack(keys, i, i + 6)})
+    reply[#reply + 1] = name
+    elements = elements + #name[5] + #name[6] + #name[7]
+    if elements + #clients > MAX_REPLY then
       break
     end
   end
 end
-return answer
+return reply

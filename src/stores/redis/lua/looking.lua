@@ -10,8 +10,8 @@
 --          6 wake list
 --          7 notes of the holders
 
-local MOST = 10000 -- a larger hash is not a lock; a larger queue or sorted set is truncated
-local RE_ENTRIES = 100 -- per reader
+local MAX_ENTRIES = 10000 -- a larger hash is not a lock; a larger queue or sorted set is truncated
+local MAX_REENTRIES = 100 -- per reader
 local NEVER_MS = 922337203685477 -- Redisson's score for a permit that never expires
 
 local x4 = '%x%x%x%x'
@@ -48,15 +48,15 @@ local function type_of(key)
 end
 
 -- The names N and {N} share all keys except the lock key. Returns true if the shared keys belong to the other name.
-local function is_of_twin(key)
-  local twin = key:match('^{([^{}]+)}$') or not key:find('{', 1, true) and '{' .. key .. '}'
-  return twin and redis.pcall('EXISTS', key) == 0 and redis.pcall('EXISTS', twin) == 1
+local function belongs_to_alias(key)
+  local alias = key:match('^{([^{}]+)}$') or not key:find('{', 1, true) and '{' .. key .. '}'
+  return alias and redis.pcall('EXISTS', key) == 0 and redis.pcall('EXISTS', alias) == 1
 end
 
 -- Returns the longest TTL of a reader's lease keys in ms: -1 if one has no TTL, nil if all have expired.
 local function reader_left(key_prefix, owner, count)
   local left
-  for i = math.min(count, RE_ENTRIES), 1, -1 do
+  for i = math.min(count, MAX_REENTRIES), 1, -1 do
     local ms = redis.call('PTTL', key_prefix .. owner .. ':rwlock_timeout:' .. i)
     if ms == -1 then
       return -1
@@ -72,7 +72,7 @@ end
 -- lock.
 local function fields_of(key)
   local size = redis.call('HLEN', key)
-  if size == 0 or size > MOST then
+  if size == 0 or size > MAX_ENTRIES then
     return nil
   end
   local all, fields, mode = redis.call('HGETALL', key), {}, nil
@@ -101,7 +101,7 @@ end
 -- Returns the held permits, grouped by claim as {id, weight, score, members}. The permits of one claim have the same
 -- expiry time and consecutive values in their last four bytes.
 local function permits_of(key)
-  local all = redis.call('ZRANGEBYSCORE', key, '(' .. now_ms, '+inf', 'WITHSCORES', 'LIMIT', 0, MOST)
+  local all = redis.call('ZRANGEBYSCORE', key, '(' .. now_ms, '+inf', 'WITHSCORES', 'LIMIT', 0, MAX_ENTRIES)
   local groups, found = {}, {}
   for i = 1, #all, 2 do
     local member, score = all[i], all[i + 1]
@@ -117,7 +117,7 @@ local function permits_of(key)
     local group, index = groups[permit.group], struct.unpack('>I4', permit.member:sub(13))
     if not group[(index - 1) % 4294967296] then
       local members = {}
-      while group[index] and #members < MOST do
+      while group[index] and #members < MAX_ENTRIES do
         members[#members + 1] = permit.member:sub(1, 12) .. struct.pack('>I4', index)
         index = (index + 1) % 4294967296
       end
@@ -128,15 +128,15 @@ local function permits_of(key)
 end
 
 -- Returns one of Redisson's channels for the name. It is the key of the fair queue with another prefix.
-local function channel(keys, word)
-  return word .. keys[3]:sub(#'redisson_lock_queue' + 1)
+local function channel(keys, prefix)
+  return prefix .. keys[3]:sub(#'redisson_lock_queue' + 1)
 end
 
 local function hex(bytes)
   return (bytes:gsub('.', function(c) return string.format('%02x', c:byte()) end))
 end
 
-local TOKEN_MOST = 512 -- bytes; a longer string is not a plain lock
+local MAX_TOKEN = 512 -- bytes; a longer string is not a plain lock
 
 -- Returns true for Holdfast's tokens and the random tokens of other libraries: 16 or 20 bytes in hexadecimal, a UUID,
 -- or 16 bytes in base64. With `plain` (layout=plain), any word of 16 to 128 characters counts.
@@ -162,7 +162,7 @@ end
 -- If it is "any" (the caller named this key), either is enough, because redis-py can create locks without a TTL.
 local function token_of(key, how)
   local persistent = redis.call('PTTL', key) < 0
-  if is_fence(key) or persistent and how ~= 'any' or redis.call('STRLEN', key) > TOKEN_MOST then
+  if is_fence(key) or persistent and how ~= 'any' or redis.call('STRLEN', key) > MAX_TOKEN then
     return nil
   end
   local value = redis.call('GET', key)

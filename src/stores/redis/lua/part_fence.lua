@@ -4,16 +4,16 @@
 -- Redisson's counter, which starts at 1 and never expires.
 --
 -- This is the first write of a grant, so a server that is out of memory rejects the attempt here.
-local BEYOND = 9e15 -- Lua numbers are not exact above this, so the fence might not increase
-local function none()
+local MAX_FENCE = 9e15 -- Lua numbers are not exact above this, so the fence might not increase
+local function invalid_fence()
   error('wrong kind of value in the key of the fence')
 end
 
 local function fence(token, keep, us)
   if keep == '0' then
     local count = redis.call('INCR', token)
-    if count > BEYOND then
-      none()
+    if count > MAX_FENCE then
+      invalid_fence()
     end
     if count > 1e12 then
       redis.call('PERSIST', token)
@@ -23,8 +23,8 @@ local function fence(token, keep, us)
   local last = redis.call('GET', token)
   if last then
     last = tonumber(last)
-    if not last or last > BEYOND then
-      none()
+    if not last or last > MAX_FENCE then
+      invalid_fence()
     end
     if us <= last then
       us = last + 1

@@ -59,7 +59,7 @@ local function occupant(lock, permits, holders, ms)
         if not string.find(fields[i], OWNER .. '$') then
           return 'data', kind
         end
-        holder = ours(fields[i]) and holder or fields[i]
+        holder = is_holdfast(fields[i]) and holder or fields[i]
       end
       return 'mutex', holder
     end

@@ -18,7 +18,7 @@ end
 
 -- Accounts for one more entry ahead. `score` is used only for foreign entries.
 local function expiry_add(expiry, owner, score)
-  if ours(owner) then
+  if is_holdfast(owner) then
     expiry.previous = nil
     return
   end
@@ -41,7 +41,7 @@ local function head_of(queue, timeouts, ms, wait, free)
     end
     local score = tonumber(redis.call('ZSCORE', timeouts, head) or ms + wait)
     if score > ms then
-      if (free and ours(head) and score > ms + wait + 1) or not redis.call('ZSCORE', timeouts, head) then
+      if (free and is_holdfast(head) and score > ms + wait + 1) or not redis.call('ZSCORE', timeouts, head) then
         score = ms + wait + score % 1
         redis.call('ZADD', timeouts, string.format('%.1f', score), head)
       end

@@ -8,7 +8,7 @@ local function wake_queue(channel, queue, timeouts, ms, wait)
   local owner, score = head_of(queue, timeouts, ms, wait, true)
   local index = 0
   while owner do
-    if not ours(owner) then
+    if not is_holdfast(owner) then
       publish(channel .. ':' .. owner, '0')
       return true
     end

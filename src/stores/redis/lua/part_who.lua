@@ -2,14 +2,14 @@
 -- Helpers that most scripts share.
 
 -- Returns true if the owner belongs to a Holdfast client, whose UUID is version 8.
-local function ours(owner)
+local function is_holdfast(owner)
   return string.sub(owner, 15, 15) == '8'
 end
 
 -- Returns the host, pid, program and note of the owner's client, or ''. The key is in another slot than the lock, so
 -- reading it may fail.
-local function who(owner)
-  if not ours(owner) then
+local function client_info(owner)
+  if not is_holdfast(owner) then
     return ''
   end
   local text = redis.pcall('GET', 'holdfast_client:' .. string.sub(owner, 1, 36))
@@ -48,7 +48,7 @@ end
 
 -- Stores the note of a holder or waiter for at least `ms`. Notes are only informational, so errors are ignored. If the
 -- server denies PEXPIRE, the note is not stored, because it would never expire.
-local function say(holders, owner, note, ms)
+local function set_note(holders, owner, note, ms)
   if note == '' then
     return
   end
