@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* What all benchmarks share: clocks, medians, and lines of a table. */
+/* Helpers for all benchmarks: clocks, quantiles and table rows. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/resource.h>

@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * A database store side by side with the bare client library on the same server, in one run:
+ * Compares a database store with the bare client library on the same server, in one run.
  *
- *   bench_mysql URL [SECONDS]      bench_postgresql URL [SECONDS]
+ *   bench_mysql URL [SECONDS]
+ *   bench_postgresql URL [SECONDS]
  *
- * What is printed: uncontended acquire and release beside one autocommit INSERT and DELETE; how long a hand-over takes
- * beside the bare trip and commit; the statements that contenders and waiters cost, and the deadlocks, both by the
- * server's own counters. The server is to be this program's alone.
+ * It compares an uncontended acquire and release with an autocommit INSERT and DELETE, and a hand-over with a bare
+ * round trip and commit. It also reports the statements and deadlocks that contending and waiting clients cause.
+ * These come from the server's counters, so no other program may use the server.
  */
 #include <pthread.h>
 #include <stdatomic.h>
@@ -64,7 +65,7 @@ static hf_lock *mutex_open(hf_client *client, const char *name)
 
 /* ---- Uncontended ------------------------------------------------------------------------------------------------ */
 
-#define ROUND 8 /* pairs that are timed as one */
+#define ROUND 8 /* acquire/release pairs per sample */
 #define ROUNDS_MOST 20000
 
 static int by_value(const void *a, const void *b)
@@ -103,7 +104,7 @@ static void lock_pairs(hf_lock *lock)
     }
 }
 
-/* In turns of a few milliseconds, and medians of them, so that the machine's other work falls on both. */
+/* The two sides alternate every few milliseconds, so that machine load affects both medians alike. */
 static void uncontended(void)
 {
     static int64_t bare_us[ROUNDS_MOST], ours_us[ROUNDS_MOST];
@@ -126,7 +127,7 @@ static void uncontended(void)
     ours = (double)median(ours_us, rounds) / ROUND;
     printf("  %-58s %10.0f us\n", "bare INSERT and DELETE (median)", bare);
     printf("  %-58s %10.0f us\n", "acquire and release, uncontended (median)", ours);
-    printf("  %-58s %10.2f   to reach: 0.60\n", "  ratio", bare / ours);
+    printf("  %-58s %10.2f   target: 0.60\n", "  ratio", bare / ours);
     hf_free(lock);
     hf_close(client, 1000);
 }
@@ -138,7 +139,7 @@ typedef struct relay {
     atomic_int    turn;
     atomic_llong  released_us;
     int64_t       took_us[HANDOVERS];
-    bool          measures; /* the bare times too, in the same minutes */
+    bool          measures; /* this thread also samples the bare times */
     int64_t       trip_us[HANDOVERS], commit_us[HANDOVERS];
     struct relay *other;
 } relay;
@@ -164,7 +165,7 @@ static void bare_times(int64_t *trip_us, int64_t *commit_us)
     *commit_us = now_us() - begun_us;
 }
 
-/* Both take the lock in turns: whoever waits gets it when the other releases. */
+/* Two threads alternate: each waits for the lock while the other holds it. */
 static void *relay_run(void *arg)
 {
     relay *r = arg;
@@ -172,7 +173,7 @@ static void *relay_run(void *arg)
     for (int i = 0; i < HANDOVERS; i++) {
         must(hf_acquire(r->lock, 60000, NULL, NULL), NULL, "acquire");
         r->took_us[i] = now_us() - atomic_load(&r->other->released_us);
-        nap(15); /* the other is back in its wait */
+        nap(15); /* lets the other thread start waiting again */
         if (r->measures)
             bare_times(&r->trip_us[i], &r->commit_us[i]);
         atomic_store(&r->released_us, now_us());
@@ -198,17 +199,17 @@ static void handover(void)
     pthread_join(thread, NULL);
     trip_us = median(one.trip_us, HANDOVERS);
     commit_us = median(one.commit_us, HANDOVERS);
-    printf("  %-58s %10lld us\n", "a bare trip (median)", (long long)trip_us);
-    printf("  %-58s %10lld us\n", "a bare trip with a commit", (long long)commit_us);
-    printf("  %-58s %10lld us   to reach: release's own commit, 3 trips, 1 commit: %lld\n",
-           "from the begin of a release to the next one's enter",
+    printf("  %-58s %10lld us\n", "bare round trip (median)", (long long)trip_us);
+    printf("  %-58s %10lld us\n", "bare round trip with a commit", (long long)commit_us);
+    printf("  %-58s %10lld us   target: 2 commits + 3 round trips: %lld\n",
+           "hand-over, from release to the waiter's acquire",
            (long long)median(two.took_us + HANDOVERS / 4, HANDOVERS / 2),
            (long long)(commit_us + 3 * trip_us + commit_us));
     hf_close(a, 1000);
     hf_close(b, 1000);
 }
 
-/* ---- Crowds ----------------------------------------------------------------------------------------------------- */
+/* ---- Contention ------------------------------------------------------------------------------------------------- */
 
 typedef struct crowd {
     hf_client   *client;
@@ -236,7 +237,7 @@ static void *crowd_run(void *arg)
     return NULL;
 }
 
-/* Counted when all are connected and at it. */
+/* Counting starts after all threads have had time to connect. */
 static void crowd_of(int threads, int names)
 {
     hf_client  *clients[CLIENTS];
@@ -264,9 +265,9 @@ static void crowd_of(int threads, int names)
            names > 1 ? "s:" : ":", (double)first * 1e6 / (double)(now_us() - begun_us));
     for (int i = 0; i < threads; i++)
         pthread_join(ids[i], NULL);
-    printf("  %-58s %10.1f   to reach: 10\n", "  statements per acquire and release",
+    printf("  %-58s %10.1f   target: 10\n", "  statements per acquire and release",
            (double)statements / (double)(first > 0 ? first : 1));
-    printf("  %-58s %10lld   to reach: 0\n", "  deadlocks", (long long)(bare_run(bare_deadlocks) - deadlocks));
+    printf("  %-58s %10lld   target: 0\n", "  deadlocks", (long long)(bare_run(bare_deadlocks) - deadlocks));
     for (int i = 0; i < CLIENTS; i++)
         hf_close(clients[i], 1000);
 }
@@ -280,7 +281,7 @@ static void *waiter_run(void *arg)
     return NULL;
 }
 
-/* Told by bells or notifications, or all by themselves. */
+/* Measures the server load of idle waiters, which either get notifications or poll. */
 static void waiting(bool polls)
 {
     hf_client *clients[CLIENTS], *holder = client_open();
@@ -301,10 +302,10 @@ static void waiting(bool polls)
         nap(500);
     statements = bare_run(bare_statements) - statements - 1;
     if (polls)
-        printf("  %-58s %10.2f /s   to reach: 20\n", "the same without news (news=no): statements",
+        printf("  %-58s %10.2f /s   target: 20\n", "the same with polling (news=no): statements",
                (double)statements / hold_s);
     else
-        printf("  %-58s %10.2f /s   to reach: %.1f (each asks once a third of its lease, in two statements)\n",
+        printf("  %-58s %10.2f /s   target: %.1f (two statements per waiter every third of a lease)\n",
                "20 waiters of a held name: statements", (double)statements / hold_s, 2 * WAITERS / 10.0 + 0.6);
     must(hf_release(lock, NULL), NULL, "release");
     for (int i = 0; i < WAITERS; i++)

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * From the call of a release to the return of the next one's acquire, in another process: N processes take one mutex in
- * turn, hold it long enough for the others to be waiting, and note when they let go and when they got in.
+ * Hand-over latency: the time from the call of a release until an acquire returns in another process. N processes
+ * contend for one mutex. Each holds it long enough for the others to be waiting, and records both times.
  */
 #include <signal.h>
 #include <stdatomic.h>
@@ -21,7 +21,7 @@ typedef struct shared {
     atomic_int ready;
     atomic_int go;
     /* Guarded by the lock under test. */
-    int        last; /* who had it */
+    int        last; /* the previous holder */
     int64_t    released_us;
     int        count;
     int        wanted;
@@ -69,7 +69,7 @@ static void game(const bench_options *options, int players, int samples)
     s->wanted = samples;
     for (int i = 1; i <= players; i++)
         if (fork() == 0)
-            _exit(player(options, s, i)); /* not exit: what the parent has not printed yet is the parent's */
+            _exit(player(options, s, i)); /* exit() would flush the parent's buffered output again */
     while (atomic_load(&s->ready) < players)
         bench_sleep_us(1000);
     atomic_store(&s->go, 1);
@@ -78,12 +78,12 @@ static void game(const bench_options *options, int players, int samples)
         wait(&how);
         failed |= how;
     }
-    bench_must(failed ? HF_EUNREACHABLE : HF_OK, NULL, "a process of the hand-off");
+    bench_must(failed ? HF_EUNREACHABLE : HF_OK, NULL, "worker process");
     double median = bench_part(s->took_us, (size_t)s->count, 0.5), p90 = bench_part(s->took_us, (size_t)s->count, 0.9);
     snprintf(what, sizeof(what), "%2d processes, %d hand-offs", players, s->count);
     snprintf(text, sizeof(text), "%.3f ms", median / 1000);
     bench_row(what, text, players == 2 ? "<= 1 ms" : NULL, median <= 1000);
-    printf("    %-50s %10.3f ms, longest %.3f ms\n", "nine of ten take at most", p90 / 1000,
+    printf("    %-50s %10.3f ms, longest %.3f ms\n", "90th percentile", p90 / 1000,
            bench_part(s->took_us, (size_t)s->count, 1) / 1000);
     munmap(s, sizeof(*s));
 }
@@ -92,7 +92,7 @@ int bench_handoff(const bench_options *options)
 {
     static const int players[] = {2, 5, 10, 20, 50};
 
-    printf("hand-off on sqlite: from the call of the release to the next one's entry, median\n");
+    printf("hand-off on sqlite: from release to the waiter's acquire, median\n");
     for (size_t i = 0; i < sizeof(players) / sizeof(players[0]); i++)
         game(options, players[i], options->full ? 3000 : 600);
     return 0;

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * bench [--full] [--folder FOLDER] [NAME...]      (bench-redis: the same, with other benchmarks)
+ * bench [--full] [--folder FOLDER] [NAME...]
  *
- * Runs the benchmarks named (all, when none is) and prints their tables. --full takes as long as the targets ask for:
- * minutes. The folder is where a new one is made for the databases; without it the working directory. Exit: 0, or 1
- * when something did not work; a target that was missed is shown, and is no failure.
+ * Runs the named benchmarks, or all of them, and prints their tables. bench-redis is the same program with another
+ * list of benchmarks. --full runs the long versions, which take minutes. The databases go into a temporary directory
+ * in FOLDER, by default the working directory. The exit code is 1 after an error; a missed target is only printed.
  */
 #include <ftw.h>
 #include <getopt.h>
@@ -25,7 +25,7 @@ static int entry_remove(const char *path, const struct stat *st, int type, struc
     return remove(path);
 }
 
-/* In a process of its own: what one does to its memory and threads does not disturb the next. */
+/* Runs a benchmark in a child process, so that its memory and threads do not affect the next one. */
 static int bench_run(const bench_entry *b, const char *parent, bool full)
 {
     char  folder[PATH_MAX - 64], url[PATH_MAX];
@@ -46,7 +46,7 @@ static int bench_run(const bench_entry *b, const char *parent, bool full)
         how = 1;
     nftw(folder, entry_remove, 16, FTW_DEPTH | FTW_PHYS);
     if (how != 0)
-        fprintf(stderr, "bench %s did not work (0x%x)\n", b->name, how);
+        fprintf(stderr, "bench %s failed (wait status 0x%x)\n", b->name, how);
     return how != 0;
 }
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * One client that holds 10,000 names: memory of each (mallinfo2), renewals (one batch a period), and processor time of
- * the whole process in five seconds between two periods (getrusage).
+ * One client holds 10,000 locks. Measures the memory per lock (mallinfo2), the renewal batches per period, and the
+ * CPU time of the process during five seconds between two renewals (getrusage).
  */
 #include <malloc.h>
 #include <stdio.h>
@@ -28,7 +28,7 @@ static size_t heap_bytes(void)
     return m.uordblks + m.hblkhd;
 }
 
-/* Until the count of batches moves and then rests for half a second. */
+/* Waits until the batch counter has changed and then stayed constant for half a second. */
 static hf_snapshot after_next_batch(hf_client *client)
 {
     int64_t     until_us = bench_now_us() + 2 * WATCHDOG_MS * INT64_C(1000), moved_us = 0;
@@ -66,13 +66,13 @@ static void print(double bytes, int64_t taken_us, hf_snapshot a, hf_snapshot b, 
 
     printf("one client holds %d names of 64 bytes on sqlite; lease %d s\n", NAMES, WATCHDOG_MS / 1000);
     snprintf(text, sizeof(text), "%.1f s", (double)taken_us / 1e6);
-    bench_row("taken one by one in", text, NULL, true);
+    bench_row("time to acquire them one by one", text, NULL, true);
     snprintf(text, sizeof(text), "%.0f bytes", bytes);
-    bench_row("memory of the client for each", text, "< 1024", bytes < 1024);
+    bench_row("client memory per lock", text, "< 1024", bytes < 1024);
     snprintf(text, sizeof(text), "%.2f", (double)(b.renewals - a.renewals) / periods);
-    bench_row("batches of renewals a period", text, "1", b.renewals - a.renewals == (uint64_t)periods);
+    bench_row("renewal batches per period", text, "1", b.renewals - a.renewals == (uint64_t)periods);
     snprintf(text, sizeof(text), "%.0f", (double)(b.renewed - a.renewed) / periods);
-    bench_row("claims renewed a period", text, "10000", b.renewed - a.renewed == (uint64_t)periods * NAMES);
+    bench_row("claims renewed per period", text, "10000", b.renewed - a.renewed == (uint64_t)periods * NAMES);
     snprintf(text, sizeof(text), "%.3f ms", *quiet / 1000);
     bench_row("processor time in 5 s between periods", text, "< 1 ms", *quiet < 1000);
 }
@@ -96,7 +96,7 @@ int bench_many(const bench_options *options)
     double      quiet = (double)(bench_cpu_us() - cpu_us);
     hf_snapshot still = stats_of(client);
     if (still.renewals != a.renewals)
-        printf("  (a renewal fell into the quiet time: not between periods)\n");
+        printf("  (a renewal ran during the idle measurement)\n");
     for (int i = 0; i < periods; i++)
         b = after_next_batch(client);
     print(bytes, taken_us, a, b, periods, &quiet);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * The cost of taking a lock again that one has, against a nested lock and unlock of a recursive pthread mutex and two
- * readings of CLOCK_BOOTTIME; and that the store is not asked at all.
+ * Compares the cost of re-entry with a nested lock and unlock of a recursive pthread mutex plus two reads of
+ * CLOCK_BOOTTIME. Also checks that re-entry sends no request to the store.
  */
 #include <pthread.h>
 #include <stdio.h>
@@ -46,7 +46,7 @@ static uint64_t verbs(hf_client *client, uint64_t *reentered)
 
     bench_must(hf_stats(client, &s), NULL, "stats");
     *reentered = s.reentered;
-    return s.attempts + s.releases; /* renewals of the outer level go on, as they must */
+    return s.attempts + s.releases; /* excludes renewals, which continue for the outer level */
 }
 
 int bench_reentry(const bench_options *options)
@@ -62,7 +62,7 @@ int bench_reentry(const bench_options *options)
     pthread_mutexattr_init(&recursive);
     pthread_mutexattr_settype(&recursive, PTHREAD_MUTEX_RECURSIVE);
     pthread_mutex_init(&mutex, &recursive);
-    pthread_mutex_lock(&mutex); /* nested, both */
+    pthread_mutex_lock(&mutex); /* both sides measure a nested acquire */
     bench_must(hf_acquire(lock, HF_NOWAIT, NULL, NULL), NULL, "acquire");
     before = verbs(client, &reentered);
     for (int i = 0; i < ROUNDS; i++) {
@@ -73,7 +73,7 @@ int bench_reentry(const bench_options *options)
     after = verbs(client, &reentered);
     bench_must(hf_release(lock, NULL), NULL, "release");
 
-    printf("re-entry; %d rounds of %d turns, medians\n", ROUNDS, TURNS);
+    printf("re-entry; %d rounds of %d iterations, medians\n", ROUNDS, TURNS);
     snprintf(text, sizeof(text), "%.0f ns", bench_part(mutex_of, ROUNDS, 0.5));
     bench_row("nested recursive pthread mutex + 2 x BOOTTIME", text, NULL, true);
     snprintf(text, sizeof(text), "%.0f ns", bench_part(lock_of, ROUNDS, 0.5));
@@ -81,7 +81,7 @@ int bench_reentry(const bench_options *options)
     snprintf(text, sizeof(text), "%.2f", bench_part(ratio, ROUNDS, 0.5));
     bench_row("ratio, round by round", text, "<= 10", bench_part(ratio, ROUNDS, 0.5) <= 10);
     snprintf(text, sizeof(text), "%llu", (unsigned long long)(after - before));
-    bench_row("statements for all of them", text, "0", after == before);
+    bench_row("store requests in total", text, "0", after == before);
     pthread_mutex_unlock(&mutex);
     pthread_mutex_destroy(&mutex);
     pthread_mutexattr_destroy(&recursive);

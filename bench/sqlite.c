@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * The rate of an uncontended acquire and release, against that of the least that a lock in SQLite could do: one INSERT
- * and one DELETE, each in a BEGIN IMMEDIATE transaction of its own, prepared statements, WAL, synchronous=NORMAL, the
- * same folder. The bare loop runs before and after each turn of the library: bare against bare is the spread.
+ * Compares the rate of uncontended acquire/release pairs with a minimal SQLite lock: one prepared INSERT and one
+ * DELETE, each in its own BEGIN IMMEDIATE transaction, with WAL and synchronous=NORMAL, in the same directory. The
+ * bare loop runs before and after each round of Holdfast. The ratio of those two runs shows the machine's noise.
  */
 #include <limits.h>
 #include <sqlite3.h>
@@ -70,7 +70,7 @@ static void transaction(bare *b, sqlite3_stmt *statement, int64_t ticket)
     step(b, b->commit);
 }
 
-/* Pairs a second. */
+/* Returns pairs per second. */
 static double bare_rate(bare *b)
 {
     int64_t from_us = bench_now_us();
@@ -111,7 +111,7 @@ static void row(const char *what, double *values, size_t count, const char *form
     bench_row(what, text, target, bench_part(values, count, 0.5) >= least);
     snprintf(all, sizeof(all), format, bench_part(values, count, 0.1));
     snprintf(text, sizeof(text), format, bench_part(values, count, 0.9));
-    printf("    %-50s %7s to %s\n", "a tenth is below the first, above the second", all, text);
+    printf("    %-50s %7s to %s\n", "10th to 90th percentile", all, text);
 }
 
 int bench_sqlite(const bench_options *options)
@@ -123,7 +123,7 @@ int bench_sqlite(const bench_options *options)
     bare       b = {0};
 
     bare_open(&b, options->folder);
-    bare_rate(&b); /* one turn of each to warm up */
+    bare_rate(&b); /* warm up both sides */
     lock_rate(lock);
     for (size_t i = 0; i < rounds; i++) {
         before[i] = bare_rate(&b);
@@ -137,7 +137,7 @@ int bench_sqlite(const bench_options *options)
     row("bare INSERT + DELETE, pairs/s", before, rounds, "%.0f", NULL, 0);
     row("holdfast acquire + release, pairs/s", with, rounds, "%.0f", NULL, 0);
     row("holdfast / bare, round by round", ratio, rounds, "%.3f", ">= 0.6", 0.6);
-    row("bare / bare, the spread of this machine", spread, rounds, "%.3f", NULL, 0);
+    row("bare / bare (noise)", spread, rounds, "%.3f", NULL, 0);
     bare_close(&b);
     hf_free(lock);
     bench_must(hf_close(client, 1000), NULL, "close");

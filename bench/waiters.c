@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * What waiting costs: 50 processes wait for one mutex while a holder keeps it for a minute. Counted are the attempts of
- * each waiter (hf_stats) and the times that any thread of it went to sleep of its own will (its wake-ups), both over
- * the time of the wait alone.
+ * The cost of waiting: 50 processes wait for a held mutex, for a minute with --full. During that time the benchmark
+ * counts each waiter's attempts (hf_stats) and its wake-ups (the voluntary context switches of its threads).
  */
 #include <dirent.h>
 #include <limits.h>
@@ -38,7 +37,7 @@ typedef struct reporter {
     int        ask, answer;
 } reporter;
 
-/* Sleeps until it is asked: it does not disturb the count. */
+/* Sends the waiter's statistics on request. It blocks in between, so it adds no wake-ups. */
 static void *report_run(void *arg)
 {
     reporter *r = arg;
@@ -68,7 +67,7 @@ static int wait_in_line(const bench_options *options, int ask, int answer)
     bench_must(hf_acquire(lock, HF_FOREVER, NULL, &err), &err, "acquire");
     bench_must(hf_release(lock, &err), &err, "release");
     hf_free(lock);
-    pthread_join(thread, NULL); /* the other side closes the pipe */
+    pthread_join(thread, NULL); /* ends when the parent closes the pipe */
     bench_must(hf_close(client, 1000), NULL, "close");
     return 0;
 }
@@ -85,7 +84,7 @@ static waiter waiter_start(const bench_options *options)
     if ((w.pid = fork()) == 0) {
         close(down[1]);
         close(up[0]);
-        for (int fd = 3; fd < 1024; fd++) /* the pipes of those before us: theirs must end with the parent's side */
+        for (int fd = 3; fd < 1024; fd++) /* inherited pipe ends would keep earlier waiters from seeing EOF */
             if (fd != down[0] && fd != up[1])
                 close(fd);
         _exit(wait_in_line(options, down[0], up[1]));
@@ -106,7 +105,7 @@ static report waiter_ask(const waiter *w)
     return r;
 }
 
-/* Voluntary switches of all threads of a process. */
+/* Returns the voluntary context switches of all threads of a process. */
 static int64_t woken(pid_t pid)
 {
     char    path[PATH_MAX], line[256];
@@ -158,13 +157,13 @@ static void print(int seconds, const double *attempts, const double *wakes, doub
            WATCHDOG_MS / 1000);
     snprintf(text, sizeof(text), "%.0f", bench_part(a, WAITERS, 1));
     snprintf(target, sizeof(target), "<= %.0f", allowed);
-    bench_row("attempts of a waiter meanwhile, the most", text, target, bench_part(a, WAITERS, 1) <= allowed);
+    bench_row("attempts per waiter, maximum", text, target, bench_part(a, WAITERS, 1) <= allowed);
     snprintf(text, sizeof(text), "%.0f", bench_part(a, WAITERS, 0.5));
-    bench_row("attempts of a waiter meanwhile, median", text, NULL, true);
+    bench_row("attempts per waiter, median", text, NULL, true);
     snprintf(text, sizeof(text), "%.0f", news);
-    bench_row("news taken by all waiters meanwhile", text, NULL, true);
+    bench_row("notifications received by all waiters", text, NULL, true);
     snprintf(text, sizeof(text), "%.3f /s", bench_part(w, WAITERS, 1) / seconds);
-    bench_row("wake-ups of all threads of a waiter, the most", text, "< 1 /s", bench_part(w, WAITERS, 1) / seconds < 1);
+    bench_row("wake-ups of all threads of a waiter, maximum", text, "< 1 /s", bench_part(w, WAITERS, 1) / seconds < 1);
     snprintf(text, sizeof(text), "%.3f /s", bench_part(w, WAITERS, 0.5) / seconds);
     bench_row("wake-ups of all threads of a waiter, median", text, NULL, true);
 }
@@ -177,7 +176,7 @@ int bench_waiters(const bench_options *options)
     int    seconds = options->full ? FULL : SECONDS, failed = 0;
     char   text[64];
 
-    /* All are forked while this process has no client; the first to come holds until the rest wait: the parent. */
+    /* Fork the holder and the waiters before this process opens a client. */
     hf_client *client;
     hf_lock   *lock;
     int        gate[2];
@@ -216,7 +215,7 @@ int bench_waiters(const bench_options *options)
         news += (double)(r.news - before[i].news);
     }
     int64_t from_us = bench_now_us();
-    close(gate[1]); /* the holder lets go; the waiters follow, one by one */
+    close(gate[1]); /* the holder releases, and the waiters acquire one by one */
     waitpid(holder, &failed, 0);
     for (int i = 0; i < WAITERS; i++)
         close(all[i].ask);
@@ -228,7 +227,7 @@ int bench_waiters(const bench_options *options)
     }
     print(seconds, attempts, wakes, news);
     snprintf(text, sizeof(text), "%.1f ms", (double)(bench_now_us() - from_us) / 1000);
-    bench_row("from the release until all had had their turn", text, NULL, true);
+    bench_row("from the release until all waiters had finished", text, NULL, true);
     bench_must(hf_close(client, 1000), NULL, "close");
     return failed != 0;
 }

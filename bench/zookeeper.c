@@ -2,10 +2,9 @@
 /*
  * bench_zookeeper [FOLDER]
  *
- * The rate of an uncontended acquire and release on ZooKeeper, against the least that a lock there does when it asks
- * one thing after another (create, get-children, delete by the C client's blocking calls), and against Apache Curator's
- * InterProcessMutex. One server, whose data lies in FOLDER (/dev/shm), for all three, which take turns; the medians of
- * the ratios, round by round.
+ * Compares the rate of uncontended acquire/release pairs on ZooKeeper with a minimal sequential lock (blocking
+ * create, get-children and delete in the C client) and with Apache Curator's InterProcessMutex. The three alternate
+ * on one server, whose data is in FOLDER (default /dev/shm). The results are medians of the per-round ratios.
  */
 #include <limits.h>
 #include <poll.h>
@@ -90,7 +89,7 @@ static double bare_rate(zhandle_t *bare, int64_t for_us)
     return (double)count * 1e6 / (double)(bench_now_us() - from_us);
 }
 
-/* ---- ours ---- */
+/* ---- Holdfast ---- */
 
 static double lock_rate(hf_lock *lock, int64_t for_us)
 {
@@ -184,11 +183,10 @@ static void measure(zhandle_t *bare, hf_lock *lock)
         to_bare[i] = l[i] / b[i];
         to_curator[i] = l[i] / c[i];
     }
-    printf("uncontended acquire + release on ZooKeeper; %d rounds, medians (and all but the least and the most)\n",
-           ROUNDS);
-    row("bare create, get-children, delete; a second", b, "%.0f", 0);
-    row("Curator's InterProcessMutex; a second", c, "%.0f", 0);
-    row("holdfast; a second", l, "%.0f", 0);
+    printf("uncontended acquire + release on ZooKeeper; %d rounds, medians (range without the two extremes)\n", ROUNDS);
+    row("bare create, get-children, delete, pairs/s", b, "%.0f", 0);
+    row("Curator's InterProcessMutex, pairs/s", c, "%.0f", 0);
+    row("holdfast, pairs/s", l, "%.0f", 0);
     row("holdfast / bare", to_bare, "%.3f", 1.15);
     row("holdfast / Curator", to_curator, "%.3f", 1.3);
 }

@@ -1,27 +1,27 @@
 # SPDX-License-Identifier: MIT
-"""Agents: one program for each contestant, which does what it is told on its standard input, a line at a time.
+"""Starts and drives agents. An agent wraps one lock library and reads one command per line from standard input.
 
-    open URL                                its client; answers the library's version
-    pairs NAME MS                           takes and gives back NAME for so long:  ok COUNT NANOSECONDS
-    reenter NAME MS                         the same while it has NAME; "none" where the library's lock cannot
-    hold PREFIX COUNT                       takes PREFIX/0, PREFIX/1 ... one after the other, and keeps them
-    free x                                  gives all those back
+    open URL                                opens a client; replies with the library's version
+    pairs NAME MS                           acquires and releases NAME for MS; replies: ok COUNT NANOSECONDS
+    reenter NAME MS                         the same while holding NAME; "none" if the lock is not re-entrant
+    hold PREFIX COUNT                       acquires PREFIX/0, PREFIX/1, ... and keeps them
+    free x                                  releases those locks
     turns NAME THREADS COUNT HOLD_US PAUSE_US
-                                            THREADS owners take NAME COUNT times each, hold it and stay away for so
-                                            long; answers all turns: ok IN:OUT IN:OUT ... (wall time, nanoseconds)
+                                            THREADS owners each acquire NAME COUNT times, hold it, and pause;
+                                            replies: ok IN:OUT IN:OUT ... (wall time, nanoseconds)
 
-The answers to the last ones are as that of pairs. A failure is "failed TEXT", and ends the agent.
+`reenter`, `hold` and `free` reply like `pairs`. After an error, the agent replies "failed TEXT" and exits.
 """
 import os
 import resource
 import subprocess
 import threading
 
-PATIENCE_S = 180  # a busy machine may take it
+PATIENCE_S = 180  # generous, for a busy machine
 
 
 class Failed(Exception):
-    """An agent could not do what it was told."""
+    """An agent failed to execute a command."""
 
 
 def more_files():
@@ -45,7 +45,7 @@ class Agent:
             raise Failed("the agent has ended") from error
 
     def hear(self):
-        """The words behind "ok"; None: the library has no such thing. One that does not answer is ended."""
+        """Returns the words after "ok", or None if the library lacks the feature. Kills the agent on a timeout."""
         timer = threading.Timer(PATIENCE_S, self.process.kill)
         timer.start()
         try:
@@ -53,7 +53,7 @@ class Agent:
         finally:
             timer.cancel()
         if not words or words[0] not in ("ok", "none"):
-            raise Failed(" ".join(words[1:]) or f"no answer in {PATIENCE_S} s, or it has ended (see {self.log.name})")
+            raise Failed(" ".join(words[1:]) or f"the agent exited or hung for {PATIENCE_S} s (see {self.log.name})")
         return words[1:] if words[0] == "ok" else None
 
     def ask(self, *words):

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: MIT
-"""The scenarios of bench/peers. Each takes the agents of one contestant, and returns its figures by name.
-
-All but `memory` are played in rounds, in which the contestants take turns; a figure is the median of its rounds.
-"""
+"""The scenarios of bench/peers. Each uses the agents of one library and returns its results by name. All except
+`memory` run in rounds in which the libraries alternate. A result is the median of the rounds."""
 import itertools
 import random
 import statistics
@@ -11,7 +9,7 @@ import time
 from agents import Failed
 
 numbers = itertools.count(1)
-CLOCKS_NS = 2000000  # by which two runtimes may differ when they say what time it is
+CLOCKS_NS = 2000000  # tolerated difference between the clocks of two runtimes
 
 
 def new_name():
@@ -27,7 +25,7 @@ def turns_of(answer):
 
 
 class Player:
-    """A contestant on a store, with two agents: two processes."""
+    """One library on one store, with two agent processes."""
 
     def __init__(self, name, agents, server, options):
         self.name = name
@@ -36,7 +34,7 @@ class Player:
         self.options = options
 
     def requests(self, game):
-        """What the game returned, and what the server was asked meanwhile; None: it does not say."""
+        """Returns the scenario's result and the number of server requests during it (None if unknown)."""
         if self.server is None:
             return game(), None
         before = self.server.requests()
@@ -45,7 +43,7 @@ class Player:
 
 
 def warm(player):
-    """Until what compiles while it runs has compiled."""
+    """Warms up the JIT compilers."""
     for agent in player.agents:
         agent.tell("pairs", new_name(), player.options.warm_ms)
     for agent in player.agents:
@@ -53,7 +51,7 @@ def warm(player):
 
 
 def memory(player):
-    """What a process that has held little so far grows by, for each lock that it holds."""
+    """Measures the memory growth per held lock, in a process that has held few locks so far."""
     agent, count = player.agents[0], player.options.names
     agent.ask("hold", new_name(), 20)
     agent.ask("free", "x")
@@ -65,7 +63,7 @@ def memory(player):
 
 
 def many(player):
-    """Names that nobody had before: taken, all held, given back."""
+    """Acquires many unused names, then releases them all."""
     agent = player.agents[1]
     took = per_item(agent.ask("hold", new_name(), player.options.names // 5), 1000)
     return {"names_us": took + per_item(agent.ask("free", "x"), 1000)}
@@ -81,26 +79,26 @@ def reentry(player):
 
 
 def handoff(player):
-    """One process has the name, the other begins to wait, and after a time of random length the first lets go; then the
-    other way round. Were both free to try at once, who polls would mostly take the name again before the other looks,
-    and only the lucky moments would count."""
+    """One process holds the lock while the other starts to wait, and releases it after a random time. Then they swap
+    roles. If both competed freely, the holder in a polling library would usually reacquire before the waiter polls, and
+    only the lucky polls would be measured."""
     gaps = []
     for i in range(player.options.hands):
         name, first, second = new_name(), player.agents[i % 2], player.agents[1 - i % 2]
         first.tell("turns", name, 1, 1, random.randint(50000, 120000), 0)
-        time.sleep(0.03)  # it is in
+        time.sleep(0.03)  # lets the first agent acquire
         second.tell("turns", name, 1, 1, 0, 0)
         (began, left), (entered, ended) = turns_of(first.hear())[0], turns_of(second.hear())[0]
         if ended - CLOCKS_NS < began:
-            continue  # on a busy machine the second was there first: nothing was handed over
+            continue  # the second agent acquired first, so there was no hand-over to sample
         if entered < left - CLOCKS_NS:
-            raise Failed(f"{player.name} let the second in before the first was out")
+            raise Failed(f"{player.name} granted the lock before its holder released it")
         gaps.append((entered - left) / 1000)
     return {"handoff_us": statistics.median(gaps) if gaps else None}
 
 
 def herd(player):
-    """50 owners in two processes."""
+    """50 owners in two processes contend for one lock."""
     name, each = new_name(), player.options.herd_turns
 
     def play():
@@ -114,7 +112,7 @@ def herd(player):
 
 
 def idle(player):
-    """20 owners of one process wait while another process has the name: what that costs the server."""
+    """Measures the server load while 20 owners in one process wait for a lock that another process holds."""
     holder, waiter = player.agents
     prefix, seconds = new_name(), player.options.idle_s
     holder.ask("hold", prefix, 1)

@@ -1,10 +1,10 @@
 # SPDX-License-Identifier: MIT
-"""Holdfast beside other lock libraries, on the same servers in one run.
+"""Compares Holdfast with other lock libraries on the same servers, in one run.
 
     peers.py --redis URL --zookeeper URL [options]        (bench/peers/run starts the servers and gives the URLs)
 
-Contestants of a store take turns, round by round, each with two processes of its own that live through the whole run.
-A figure is the median of its rounds; below it stands how many times Holdfast's it is.
+The libraries of a store alternate in each round. Each has two agent processes for the whole run. A result is the median
+of the rounds, and is printed with its ratio to Holdfast's.
 """
 import argparse
 import json
@@ -20,15 +20,15 @@ from agents import Agent, Failed
 HERE = os.path.dirname(os.path.abspath(__file__))
 JAVA = ["-Xmx256m", "-XX:+UseSerialGC"]
 
-# What a column holds: key, head, unit.
+# Key, heading and unit of each column.
 COLUMNS = [
     ("pair_us", "acquire + release", "us"),
     ("names_us", "new names, each", "us"),
-    ("lock_bytes", "memory, a held lock", "bytes"),
+    ("lock_bytes", "memory per lock", "bytes"),
     ("reentry_ns", "re-entry", "ns"),
     ("handoff_us", "hand-over", "us"),
-    ("herd_us", "50 waiters, a turn", "us"),
-    ("herd_requests", "50 waiters, a turn", "requests"),
+    ("herd_us", "50 waiters, each", "us"),
+    ("herd_requests", "50 waiters, each", "requests"),
     ("idle_requests", "20 idle waiters", "requests/s"),
 ]
 
@@ -39,7 +39,7 @@ class Contestant:
 
 
 def fetched(options, folder, name, argv, env=None):
-    """A library from a registry: its folder says whether it could be had."""
+    """Describes a library from a package registry. Marker files in its folder show whether the fetch succeeded."""
     place = os.path.join(options.fetched, folder)
     if os.path.exists(os.path.join(place, "ready")):
         return Contestant(name, argv(place), env=env(place) if env else None)
@@ -61,7 +61,7 @@ def debian_jars():
 
 
 def contestants(options):
-    """By store; Holdfast first, which the others are measured by."""
+    """Returns the libraries by store. Holdfast is first in each list, because the ratios refer to it."""
     own, python = options.agent, [sys.executable, "-B", os.path.join(HERE, "python", "agent.py")]
     redis = [
         Contestant("Holdfast", [own, "holdfast"]),
@@ -92,11 +92,11 @@ def wanted(options, contestant):
 
 
 class Group:
-    """The contestants of one store."""
+    """The libraries that are compared on one store."""
 
     def __init__(self, title, server):
         self.title, self.server = title, server
-        self.rows = []  # name, version, figures, or why it is absent
+        self.rows = []  # per library: name, version, and results or the reason for its absence
 
     def begin(self, options, contestant, url, server):
         row = {"name": contestant.name, "version": "", "absent": contestant.absent, "rounds": {}, "player": None}
@@ -176,7 +176,7 @@ def make_redis(options, all_of):
 
 def make_zookeeper(options, all_of, etcd):
     server = servers.ZooKeeper(options.zookeeper)
-    group = Group("ZooKeeper, and etcd", f"{server.about}, its data where the run's folder is")
+    group = Group("ZooKeeper, and etcd", f"{server.about}, data in the run's directory")
     for contestant in filter(lambda one: wanted(options, one), all_of):
         group.begin(options, contestant, options.zookeeper, server)
     other = None
@@ -232,7 +232,7 @@ def print_group(group):
 
 
 def file_of_caller(name):
-    """Opened before the run, which takes minutes and works in a folder of its own."""
+    """Opens the output file relative to the caller's directory, before the run, so that a bad path fails early."""
     try:
         return open(os.path.join(os.environ.get("HF_PEERS_FROM", ""), name), "w", encoding="utf-8")
     except OSError as error:
@@ -241,21 +241,21 @@ def file_of_caller(name):
 
 def options_read():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--redis", required=True, help="URL of a Redis server of the run's own")
-    parser.add_argument("--zookeeper", required=True, help="URL of a ZooKeeper server of the run's own")
-    parser.add_argument("--agent", required=True, help="the agent in C (build/bench/peers_agent)")
-    parser.add_argument("--folder", required=True, help="for logs and files, made anew by who calls")
-    parser.add_argument("--fetched", default="", help="folder of the libraries from registries; none: Debian's only")
-    parser.add_argument("--only", type=lambda text: text.lower().split(","), help="names of contestants, with commas")
+    parser.add_argument("--redis", required=True, help="URL of a dedicated Redis server")
+    parser.add_argument("--zookeeper", required=True, help="URL of a dedicated ZooKeeper server")
+    parser.add_argument("--agent", required=True, help="the C agent (build/bench/peers/peers_agent)")
+    parser.add_argument("--folder", required=True, help="a fresh directory for logs and files")
+    parser.add_argument("--fetched", default="", help="directory of the fetched libraries (default: Debian's only)")
+    parser.add_argument("--only", type=lambda text: text.lower().split(","), help="comma-separated library names")
     parser.add_argument("--scenario", type=lambda text: text.split(","), help=",".join(games.ROUNDS))
     parser.add_argument("--rounds", type=int, default=5)
-    parser.add_argument("--quick", action="store_true", help="one short round: shows that all of them work")
-    parser.add_argument("--json", metavar="FILE", type=file_of_caller, help="writes all figures there as well")
-    parser.add_argument("--quiet", action="store_true", help="no progress")
+    parser.add_argument("--quick", action="store_true", help="run one short round as a smoke test")
+    parser.add_argument("--json", metavar="FILE", type=file_of_caller, help="also write the results to FILE")
+    parser.add_argument("--quiet", action="store_true", help="do not print progress")
     options = parser.parse_args()
     unknown = set(options.scenario or ()) - set(games.ROUNDS)
     if unknown:
-        parser.error(f"there is no scenario {', '.join(sorted(unknown))}; there are {', '.join(games.ROUNDS)}")
+        parser.error(f"unknown scenario {', '.join(sorted(unknown))}; one of: {', '.join(games.ROUNDS)}")
     options.warm_ms, options.round_ms, options.names, options.idle_s = 2000, 600, 1000, 4
     options.hands, options.herd_turns = 12, 6
     if options.quick:
@@ -269,7 +269,7 @@ def main():
     began = time.monotonic()
     redis, zookeeper, etcd, machine = contestants(options)
     groups = [make_redis(options, redis), make_zookeeper(options, zookeeper, etcd), make_machine(options, machine)]
-    print("How many times Holdfast's a figure is stands in brackets; less is better everywhere."
+    print("Ratios to Holdfast are in parentheses; lower is better."
           f" Medians of {options.rounds} rounds, one run of {time.monotonic() - began:.0f} s.")
     for group in groups:
         print_group(group)

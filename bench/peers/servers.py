@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""What the servers of bench/peers say of themselves: version, requests so far, the time of one round trip."""
+"""Queries the servers of bench/peers for their version, request count and round-trip time."""
 import shutil
 import socket
 import statistics
@@ -8,7 +8,7 @@ import time
 
 
 def talk(port, request, until=None):
-    """Sends the bytes, and returns what comes: to its end, or until it holds `until`."""
+    """Sends the request and returns the reply, read to EOF or until it contains `until`."""
     with socket.create_connection(("127.0.0.1", port), timeout=5) as link:
         link.sendall(request)
         answer = b""
@@ -32,7 +32,7 @@ class Redis:
     def requests(self):
         return int(self.info("total_reads_processed"))
 
-    OWN_REQUESTS = 1  # that a look at the number adds
+    OWN_REQUESTS = 1  # reading the counter is itself a request
 
     def trip_us(self):
         with socket.create_connection(("127.0.0.1", self.port)) as link:
@@ -59,7 +59,7 @@ class ZooKeeper:
 
 
 class Etcd:
-    """Started here, since no other test has one."""
+    """An etcd server. It is started here because the tests have no helper for it."""
 
     def __init__(self, folder):
         if shutil.which("etcd") is None:

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * The library's own commands, taken from MONITOR, and a bare blocking hiredis client that sends them again. What they
- * cost the server is then the same on both sides, and only what the client does differs.
+ * Captures Holdfast's commands with MONITOR, so that a bare blocking hiredis client can replay them. Both sides of a
+ * comparison then cost the server the same, and only the client's work differs.
  */
 #include <hiredis/sds.h>
 #include <stdio.h>
@@ -11,7 +11,7 @@
 #include "redis.h"
 
 #define HOUR_US 3600000000LL
-#define SKIPPED 2 /* the first pair loads scripts and says who we are */
+#define SKIPPED 2 /* the first pair loads the scripts and sends the client info */
 
 static void fail(const char *what)
 {
@@ -65,7 +65,7 @@ double bare_loop(redisContext *context, const bare_pair *pair, int count)
     return count * 1e6 / (double)(bench_now_us() - from_us);
 }
 
-/* An attempt is good until a time of the server's, in microseconds: here until long after the benchmark. */
+/* An attempt carries a deadline in server microseconds. Moves it an hour ahead, so that the replays are accepted. */
 static void make_lasting(bare_command *command)
 {
     for (int i = 3; i < command->argc; i++) {
@@ -80,7 +80,8 @@ static void make_lasting(bare_command *command)
     }
 }
 
-/* `1700000000.123456 [0 127.0.0.1:4711] "evalsha" "..." ...`: false where it is another command. */
+/* Parses a MONITOR line: `1700000000.123456 [0 127.0.0.1:4711] "evalsha" "..." ...`. Returns false for other
+ * commands. */
 static bool take_line(const char *line, bare_command *command)
 {
     const char *rest = strchr(line, ']');

@@ -1,16 +1,16 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * From the call of a release to the other process's entry, against a bare program that does the same by hand:
- * SUBSCRIBE on one connection, the two EVALSHAs on another, one thread. Then what the server gets for each turn, and
- * how long a hand-over takes, when many wait.
+ * Hand-over latency between two processes, compared with a single-threaded bare client that uses SUBSCRIBE on one
+ * connection and the two EVALSHAs on another. A second benchmark measures the commands per acquire and the latency
+ * with many waiters.
  *
- * The server redis_start() gives is this thread's: the games fork players, which use its address only.
+ * The server from redis_start() belongs to this thread. The forked workers use only its address.
  */
 #include <stdio.h>
 
 #include "turns.h"
 
-#define ROUNDS 41 /* short ones: each pair of them starts anew, on whichever processors the system chooses */
+#define ROUNDS 41 /* many short rounds, so that the workers are scheduled on varying processors */
 #define HOLD_US 700
 #define PAUSE_US 350
 
@@ -34,13 +34,13 @@ int bench_redis_handoff(const bench_options *options)
         ours[i] = two_processes(server, false, wanted).median_us;
         ratio[i] = ours[i] / bare[i];
     }
-    printf("redis, release to the other process's entry: %d rounds of %d hand-offs, bare, ours\n", ROUNDS, wanted);
+    printf("redis, release to the other process's acquire: %d rounds of %d hand-offs, bare, ours\n", ROUNDS, wanted);
     snprintf(text, sizeof text, "%.3f", bench_part(ratio, ROUNDS, 0.5));
     snprintf(what, sizeof what, "ours / bare, median of medians (ours %.0f us, bare %.0f us)",
              bench_part(ours, ROUNDS, 0.5), bench_part(bare, ROUNDS, 0.5));
     bench_row(what, text, "<= 1.2", bench_part(ratio, ROUNDS, 0.5) <= 1.2);
     snprintf(text, sizeof text, "%.3f .. %.3f", ratio[0], ratio[ROUNDS - 1]);
-    bench_row("ours / bare, least and most", text, NULL, true);
+    bench_row("ours / bare, minimum and maximum", text, NULL, true);
     redis_end(server);
     return 0;
 }
@@ -49,13 +49,13 @@ static void row(const char *what, turns_result r, double pair_us, double most)
 {
     char text[64], target[32], line[96];
 
-    snprintf(line, sizeof line, "%s: commands for each turn", what);
+    snprintf(line, sizeof line, "%s: commands per acquire", what);
     snprintf(text, sizeof text, "%.2f", r.commands);
     snprintf(target, sizeof target, "<= %.0f", most);
     bench_row(line, text, target, r.commands <= most);
     if (pair_us <= 0)
         return;
-    snprintf(line, sizeof line, "%s: gap, median (%.0f us) / two processes'", what, r.median_us);
+    snprintf(line, sizeof line, "%s: median hand-over (%.0f us) / two processes", what, r.median_us);
     snprintf(text, sizeof text, "%.2f", r.median_us / pair_us);
     bench_row(line, text, "<= 5", r.median_us <= 5 * pair_us);
 }

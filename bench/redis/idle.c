@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * What waiting costs the server: twenty clients wait for one mutex that is held all the time. After they have
- * subscribed, the server may get nothing from them but an attempt of each in a third of its lease.
+ * The server load of waiting: twenty clients wait for a mutex that stays held. Once subscribed, each should send
+ * only one attempt per third of its lease.
  */
 #include <pthread.h>
 #include <stdio.h>
@@ -11,7 +11,7 @@
 #define WAITERS 20
 #define SECONDS 12
 #define FULL 60
-#define THIRD_S 10 /* of the watchdog's lease */
+#define THIRD_S 10 /* a third of the default lease */
 
 typedef struct idler {
     pthread_t  thread;
@@ -63,13 +63,13 @@ int bench_redis_idle(const bench_options *options)
         idlers[i].lock = bench_mutex(idlers[i].client, "held", NULL);
         pthread_create(&idlers[i].thread, NULL, wait_run, &idlers[i]);
     }
-    bench_sleep_us(2000000); /* all have subscribed */
+    bench_sleep_us(2000000); /* lets all waiters subscribe */
     redis_forget(server);
     attempts = attempts_of(idlers);
     renewals = (int64_t)stats_of(holder).renewals;
     bench_sleep_us(seconds * 1000000LL);
     commands = redis_commands(server);
-    loads = redis_calls(server, "eval"); /* of a script that the server did not have yet: the first renewal's */
+    loads = redis_calls(server, "eval"); /* the first renewal loads its script */
     attempts = attempts_of(idlers) - attempts;
     renewals = (int64_t)stats_of(holder).renewals - renewals;
     printf("redis, %d clients wait for %d s on a held mutex; lease 30 s\n", WAITERS, seconds);

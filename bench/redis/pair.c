@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * The rate of an uncontended acquire and release on a Redis server, one thread, loopback, against that of a bare
- * blocking hiredis client that sends the same two EVALSHAs on one connection. In a round they take turns of some
- * milliseconds, the bare loop before and after each of the library's, so that a machine whose speed drifts disturbs all
- * of them alike; bare against bare is the spread. Re-entry must cost no command at all.
+ * The rate of uncontended acquire/release pairs on one thread over loopback, compared with a bare blocking hiredis
+ * client that sends the same two EVALSHAs. Batches of a few milliseconds alternate (bare, Holdfast, bare), so that
+ * changes in machine speed affect all alike. The ratio of the two bare batches shows the noise. The benchmark also
+ * checks that re-entry sends no command.
  */
 #include <stdio.h>
 
@@ -18,7 +18,7 @@ typedef struct contest {
     redisContext *context;
     bare_pair     pair;
     hf_lock      *lock;
-    int64_t       our_cpu_us, bare_cpu_us; /* of all rounds */
+    int64_t       our_cpu_us, bare_cpu_us; /* summed over all rounds */
 } contest;
 
 static void our_loop(hf_lock *lock, int count)
@@ -31,7 +31,7 @@ static void our_loop(hf_lock *lock, int count)
     }
 }
 
-/* Adds what one turn took to *time_us and *cpu_us. */
+/* Runs one batch, and adds its cost to *time_us and *cpu_us. */
 static void turn(contest *c, bool bare, int64_t *time_us, int64_t *cpu_us)
 {
     int64_t from_us = bench_now_us(), cpu_from_us = bench_cpu_us();
@@ -44,7 +44,7 @@ static void turn(contest *c, bool bare, int64_t *time_us, int64_t *cpu_us)
     *cpu_us += bench_cpu_us() - cpu_from_us;
 }
 
-/* Pairs a second: the bare loop before, ours, the bare loop behind. */
+/* Stores pairs per second in `rates`: bare, Holdfast, bare. */
 static void play_round(contest *c, int count, double rates[3])
 {
     int64_t time_us[3] = {0}, unused = 0;
@@ -100,11 +100,11 @@ int bench_redis_pair(const bench_options *options)
     snprintf(what, sizeof what, "ours / bare, median (ours %.0f/s, bare %.0f/s)", bench_part(ours, ROUNDS, 0.5),
              bench_part(bare, ROUNDS, 0.5));
     bench_row(what, text, ">= 0.95", bench_part(ratio, ROUNDS, 0.5) >= 0.95);
-    snprintf(text, sizeof text, "%.3f .. %.3f", ratio[0], ratio[ROUNDS - 1]); /* sorted by now */
-    bench_row("ours / bare, least and most", text, NULL, true);
+    snprintf(text, sizeof text, "%.3f .. %.3f", ratio[0], ratio[ROUNDS - 1]); /* bench_part() sorted them */
+    bench_row("ours / bare, minimum and maximum", text, NULL, true);
     bench_part(spread, ROUNDS, 0.5);
     snprintf(text, sizeof text, "%.3f (%.3f .. %.3f)", spread[ROUNDS / 2], spread[0], spread[ROUNDS - 1]);
-    bench_row("bare / bare, the spread", text, NULL, true);
+    bench_row("bare / bare (noise)", text, NULL, true);
     snprintf(text, sizeof text, "%.1f us, %.1f us", (double)c.our_cpu_us / (ROUNDS * count),
              (double)c.bare_cpu_us / (ROUNDS * count));
     bench_row("processor time of a pair in the client: ours, bare", text, NULL, true);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* What the benchmarks of the Redis store share: a server of their own, and the same work done by hand. */
+/* The Redis benchmarks, and the bare hiredis client that is their baseline. */
 #ifndef HF_BENCH_REDIS_H
 #define HF_BENCH_REDIS_H
 
@@ -10,13 +10,12 @@
 
 bench_fn bench_redis_pair;    /* uncontended acquire + release against a bare hiredis loop */
 bench_fn bench_redis_threads; /* 16 threads of one client against 16 bare connections */
-bench_fn bench_redis_handoff; /* release to next acquire between two processes, against the same by hand */
+bench_fn bench_redis_handoff; /* hand-over between two processes against a bare client */
 bench_fn bench_redis_herd;    /* requests for each hand-over, with many waiters */
-bench_fn bench_redis_idle;    /* what waiting costs the server */
-bench_fn bench_redis_redlock; /* a majority of five servers against one, and five in turn; some of them stopped */
+bench_fn bench_redis_idle;    /* the server load of idle waiters */
+bench_fn bench_redis_redlock; /* Redlock on five servers against one server and five in sequence */
 
-/* The two commands that the library sends to take and to give back one mutex, seen by MONITOR, to be sent again by a
- * bare client as often as it likes. */
+/* A command of Holdfast's, captured with MONITOR. A bare client can replay it any number of times. */
 typedef struct bare_command {
     int          argc;
     const char **argv;
@@ -32,16 +31,16 @@ void      bare_free(bare_pair *pair);
 
 redisContext *bare_connect(redis_server *server);
 
-/* The reply, which must not be an error. */
+/* Sends the command and returns its reply. Exits on an error reply. */
 redisReply *bare_send(redisContext *context, const bare_command *command);
 
-/* Whether this reply to bare_pair.acquire is a grant, as the one to a capture was. */
+/* Returns true if this reply to bare_pair.acquire is a grant. */
 bool bare_granted(const redisReply *reply);
 
-/* acquire and release, `count` times; the rate per second. */
+/* Acquires and releases `count` times. Returns pairs per second. */
 double bare_loop(redisContext *context, const bare_pair *pair, int count);
 
-/* A client of ours on this server. */
+/* Opens a Holdfast client on this server. */
 hf_client *redis_client(redis_server *server);
 
 #endif

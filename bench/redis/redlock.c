@@ -1,14 +1,13 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * A majority of five servers beside one: the time of an uncontended acquire and release, on one thread, all of it on
- * this machine. In each round one server alone, five one after the other, and redlock: over the same five. Then the
- * same with one and with two of them stopped (SIGSTOP), which nobody may wait for.
+ * The time of an uncontended acquire and release on one thread, with all servers on this machine. Each round
+ * measures one server, five servers in sequence, and redlock: on the same five. Then one and two servers are paused
+ * with SIGSTOP, and the client must not wait for them.
  *
- * Where client and servers run decides what one server takes. Left alone, the system sometimes puts the client and the
- * server that it talks to on one core, where the two take turns without ever waiting for a wake-up: no network is like
- * that. So what is judged is measured with the servers that are asked one at a time kept off the client's core, as
- * other machines would be. Asked at once, five servers and their client have all cores to share. How it is when the
- * system chooses everything stands beside it.
+ * CPU placement dominates the single-server time. The scheduler sometimes puts client and server on one core, where
+ * they never wait for a wake-up, unlike on any network. The targets therefore apply to a run in which the
+ * sequentially used servers are pinned away from the client's core. For Redlock, the servers share all cores. An
+ * unpinned run is printed too.
  */
 #include <sched.h>
 #include <stdio.h>
@@ -64,7 +63,7 @@ static bed *open_bed(void)
         b.single_locks[i] = bench_mutex(b.singles[i], "single:1001", NULL);
         sprintf(url + strlen(url), "%s%s", i > 0 ? "," : "", redis_upstream(b.servers[i]));
     }
-    strcat(url, "?durable=yes"); /* they are young */
+    strcat(url, "?durable=yes"); /* otherwise the new servers would not vote */
     bench_must(hf_open(&b.client, url, NULL, &err), &err, "open");
     b.lock = bench_mutex(b.client, "order:1001", NULL);
     return &b;
@@ -81,7 +80,7 @@ static void close_bed(bed *b)
     }
 }
 
-/* The longest of `count` pairs as well: one that waited for a server's timeout would be seen. */
+/* Also prints the slowest pair, which would reveal a wait for a server timeout. */
 static void row_stopped(bed *b, int stopped, int count, double healthy_us)
 {
     double worst = 0, *took = malloc((size_t)count * sizeof *took), median;
@@ -107,7 +106,7 @@ typedef struct cores {
     cpu_set_t all, others;
 } cores;
 
-/* NULL: where the system likes. */
+/* Does nothing if `set` is NULL. */
 static void put_servers(const bed *b, const cpu_set_t *set)
 {
     for (int i = 0; set != NULL && i < SERVERS; i++)
@@ -131,10 +130,10 @@ static void measure(bed *b, int count, const cores *c, times *t)
     }
     snprintf(text, sizeof text, "%.0f us, %.0f us, %.0f us", bench_part(t->one, ROUNDS, 0.5),
              bench_part(t->five, ROUNDS, 0.5), bench_part(t->ours, ROUNDS, 0.5));
-    bench_row("one server, five in turn, redlock over five", text, NULL, true);
+    bench_row("one server, five in sequence, redlock over five", text, NULL, true);
 }
 
-/* The calling thread on the first core. False: there is one. */
+/* Pins the calling thread to the first core. Returns false if there is only one core. */
 static bool sit_apart(cores *c)
 {
     cpu_set_t first;
@@ -169,16 +168,15 @@ int bench_redis_redlock(const bench_options *options)
     times t;
 
     printf("redlock, uncontended acquire + release, 1 thread: %d rounds of %d pairs\n", ROUNDS, count);
-    printf("cores as the system chooses\n");
+    printf("without CPU pinning\n");
     measure(b, count, NULL, &t);
     row_ratio("redlock / one server", t.by_one, 0, NULL);
-    row_ratio("redlock / five in turn", t.by_five, 0, NULL);
+    row_ratio("redlock / five in sequence", t.by_five, 0, NULL);
     apart = sit_apart(&c);
-    printf("%s\n",
-           apart ? "servers that are asked one at a time are off the client's core" : "there is one core for all");
+    printf("%s\n", apart ? "sequential servers pinned away from the client's core" : "only one core is available");
     measure(b, count, apart ? &c : NULL, &t);
     row_ratio("redlock / one server", t.by_one, 3, "<= 3");
-    row_ratio("redlock / five in turn", t.by_five, 0.65, "<= 0.65");
+    row_ratio("redlock / five in sequence", t.by_five, 0.65, "<= 0.65");
     for (int stopped = 1; stopped <= 2; stopped++) {
         redis_stop(b->servers[stopped]);
         row_stopped(b, stopped, 10 * count, bench_part(t.ours, ROUNDS, 0.5));

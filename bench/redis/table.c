@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* The benchmarks of the Redis store, on a server that each starts for itself. */
+/* The benchmarks of the Redis store. Each starts its own server. */
 #include "redis.h"
 
 const bench_entry bench_table[] = {

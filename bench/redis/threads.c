@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * Sixteen threads that share one client and take sixteen names, against sixteen threads with a bare hiredis connection
- * each that send the same commands. Alternating, several rounds, medians.
+ * Sixteen threads share one client and lock one name each. The baseline is sixteen threads that send the same
+ * commands, each on its own hiredis connection. The two alternate, and the result is the median of the rounds.
  */
 #include <pthread.h>
 #include <stdio.h>
@@ -44,7 +44,7 @@ static void *our_run(void *arg)
     return NULL;
 }
 
-/* Pairs per second of all threads together. */
+/* Returns the pairs per second of all threads together. */
 static double turn(worker *workers, void *(*run)(void *))
 {
     pthread_barrier_t barrier;
@@ -92,10 +92,10 @@ int bench_redis_threads(const bench_options *options)
     snprintf(what, sizeof what, "ours / bare, median (ours %.0f/s)", bench_part(ours, ROUNDS, 0.5));
     bench_row(what, text, ">= 1.1", bench_part(ratio, ROUNDS, 0.5) >= 1.1);
     snprintf(text, sizeof text, "%.3f .. %.3f", ratio[0], ratio[ROUNDS - 1]);
-    bench_row("ours / bare, least and most", text, NULL, true);
+    bench_row("ours / bare, minimum and maximum", text, NULL, true);
     bench_part(spread, ROUNDS, 0.5);
     snprintf(text, sizeof text, "%.3f (%.3f .. %.3f)", spread[ROUNDS / 2], spread[0], spread[ROUNDS - 1]);
-    bench_row("bare / bare, the spread", text, NULL, true);
+    bench_row("bare / bare (noise)", text, NULL, true);
     for (int i = 0; i < THREADS; i++) {
         hf_free(workers[i].lock);
         redisFree(workers[i].context);

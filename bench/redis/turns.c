@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* The game of turns.h. Players are forked before their process has a client or a thread. */
+/* See turns.h. Workers are forked before the process has a client or a second thread. */
 #include "turns.h"
 
 #include <pthread.h>
@@ -19,7 +19,7 @@
 typedef struct board {
     atomic_int ready, go;
     /* Guarded by the lock under test. */
-    int        last; /* who had it */
+    int        last; /* the previous holder */
     int64_t    released_us;
     int        turns, count;
     double     took_us[SAMPLES_MAX];
@@ -41,7 +41,7 @@ static void wait_for_start(board *b)
         bench_sleep_us(500);
 }
 
-/* While the name is ours. False: enough has been seen. */
+/* Runs while the worker holds the lock. Returns false when there are enough samples. */
 static bool take_turn(const player *p)
 {
     board  *b = p->board;
@@ -133,13 +133,13 @@ static int process_run(player *first)
     return 0;
 }
 
-/* A bare player captures its commands, which takes the name for a moment: one after the other. */
+/* Bare workers start one at a time, because each briefly takes the lock to capture its commands. */
 static void start_processes(redis_server *server, const turns_setup *setup, board *b)
 {
     for (int i = 0; i < setup->processes; i++) {
         player p = {.board = b, .setup = setup, .server = server, .me = 1 + i * setup->threads};
         if (fork() == 0)
-            _exit(process_run(&p)); /* not exit: what the parent has not printed yet is the parent's */
+            _exit(process_run(&p)); /* exit() would flush the parent's buffered output again */
         while (setup->bare && atomic_load(&b->ready) <= i)
             bench_sleep_us(1000);
     }
@@ -161,7 +161,7 @@ turns_result turns_play(redis_server *server, const turns_setup *setup)
         wait(&how);
         failed |= how;
     }
-    bench_must(failed ? HF_EUNREACHABLE : HF_OK, NULL, "a process of the game");
+    bench_must(failed ? HF_EUNREACHABLE : HF_OK, NULL, "worker process");
     result.commands = (double)redis_commands(server) / b->turns;
     result.median_us = bench_part(b->took_us, (size_t)b->count, 0.5);
     result.p90_us = bench_part(b->took_us, (size_t)b->count, 0.9);

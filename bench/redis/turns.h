@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * A game: players in several processes, several threads each, take one name in turn, and note in shared memory, which
- * the lock under test guards, when it was let go and who got in how long after.
+ * A contention workload: threads in several processes take turns on one lock. They record each release time and
+ * hand-over latency in shared memory, which the lock under test protects.
  */
 #ifndef HF_BENCH_REDIS_TURNS_H
 #define HF_BENCH_REDIS_TURNS_H
@@ -10,16 +10,16 @@
 
 typedef struct turns_setup {
     int  processes, threads;
-    int  wanted;   /* hand-overs */
-    int  hold_us;  /* how long each holds */
-    int  pause_us; /* how long each stays away after its turn */
+    int  wanted;   /* number of hand-overs to sample */
+    int  hold_us;  /* how long a worker holds the lock */
+    int  pause_us; /* pause after each release */
     bool fair;
-    bool bare; /* by hand: SUBSCRIBE on one connection, the two EVALSHAs on another */
+    bool bare; /* use hiredis directly: SUBSCRIBE on one connection, the two EVALSHAs on another */
 } turns_setup;
 
 typedef struct turns_result {
-    double median_us, p90_us, longest_us; /* from the call of a release to another player's entry */
-    double commands;                      /* that the server got for each turn */
+    double median_us, p90_us, longest_us; /* from the call of a release until another worker acquires */
+    double commands;                      /* server commands per acquire */
 } turns_result;
 
 turns_result turns_play(redis_server *server, const turns_setup *setup);

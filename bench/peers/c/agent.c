@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * The agent of the contestants in C. What an agent is told, and what it answers, stands in ../agents.py.
+ * The agent for the C libraries. ../agents.py describes the protocol.
  *
  *   peers_agent holdfast|bare|flock
  */
@@ -176,7 +176,7 @@ static void obey(const char *verb, const char *name, const int n[4])
         who->open(name);
         printf("ok %s\n", who->version());
     } else {
-        agent_fail("verb", verb);
+        agent_fail("unknown command", verb);
     }
     fflush(stdout);
 }

@@ -1,7 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/*
- * A contestant of bench/peers in C: how one library opens, takes, gives back. agent.c does what it is told with it.
- */
+/* The interface through which agent.c uses a lock library. */
 #ifndef HF_BENCH_PEERS_AGENT_H
 #define HF_BENCH_PEERS_AGENT_H
 
@@ -13,17 +11,17 @@ typedef struct owner owner;
 typedef struct contestant {
     const char *name;
     const char *(*version)(void);
-    void (*open)(const char *url); /* the process's client; ends the process where it cannot */
+    void (*open)(const char *url); /* opens the process's client; exits on failure */
     owner *(*owner_new)(const char *name);
-    void (*acquire)(owner *o); /* waits as the library waits */
+    void (*acquire)(owner *o); /* blocks, using the library's own way of waiting */
     void (*release)(owner *o);
     void (*owner_free)(owner *o);
-    bool re_enters; /* an owner that has the name may acquire it again */
+    bool re_enters; /* the holder may acquire the lock again */
 } contestant;
 
 extern const contestant contestant_holdfast, contestant_bare, contestant_flock;
 
-/* Prints "failed WHAT" as the answer, and ends the process. */
+/* Replies "failed WHAT: REASON" and exits. */
 void agent_fail(const char *what, const char *why) __attribute__((noreturn));
 
 #endif

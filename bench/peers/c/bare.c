@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * The lock that people write by hand over hiredis: SET NX PX with a token, compare-and-delete by a script, a connection
- * for each thread, and while it is taken a try each 25 to 75 ms. Nothing is renewed.
+ * A typical hand-written lock on hiredis: SET NX PX with a token, a compare-and-delete script, one connection per
+ * thread, and a retry every 25 to 75 ms. It does not renew.
  */
 #include <hiredis/hiredis.h>
 #include <stdio.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * flock(2) as a contestant: a file for each name, below the folder of the URL "file:///folder". It has no lease, no
- * fence and one machine, and the kernel wakes who is next.
+ * flock(2), with one file per name in the directory of the URL "file:///folder". It works on one machine and has no
+ * lease or fence. The kernel wakes the next waiter.
  */
 #include <errno.h>
 #include <fcntl.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* Holdfast as a contestant: a mutex with the watchdog, which is what a user has who chooses nothing. */
+/* Holdfast with its defaults: a mutex that is renewed automatically. */
 #include <stdio.h>
 
 #include <holdfast.h>

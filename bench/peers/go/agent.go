@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-// The agent of the contestants in Go; its argument says which. What it is told stands in ../agents.py.
+// The agent for the Go libraries. Its argument selects the library. ../agents.py describes the protocol.
 package main
 
 import (
@@ -13,7 +13,7 @@ import (
 	"time"
 )
 
-// One owner of one name. acquire waits as the library waits.
+// One owner of one name. acquire blocks, using the library's own way of waiting.
 type owner interface {
 	acquire() error
 	release() error
@@ -111,7 +111,7 @@ func obey(verb, name string, n [4]int) string {
 	case "turns":
 		return turns(name, n[0], n[1], n[2], n[3])
 	}
-	return "none" // reenter: none of these libraries has it
+	return "none" // reenter: none of these locks is re-entrant
 }
 
 func main() {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 
-// redsync and bsm/redislock with a lease of 30 s and their usual way of trying again, without an end; and the mutex of
-// etcd's own client.
+// redsync and bsm/redislock, with a 30 s lease and unlimited retries at their usual delays, and the mutex of etcd's
+// client.
 package main
 
 import (
@@ -68,7 +68,7 @@ func (o syncOwner) release() error {
 	return err
 }
 
-// ---- redislock: its user says how to try again; 25 to 75 ms here.
+// ---- redislock: the caller chooses the retry delay, here 25 to 75 ms.
 
 type bsmLib struct{ locks *redislock.Client }
 type bsmOwner struct {
@@ -91,7 +91,7 @@ func (l *bsmLib) open(url string) (string, error) {
 func (l *bsmLib) owner(name string) owner { return &bsmOwner{lib: l, name: name} }
 
 func (o *bsmOwner) acquire() (err error) {
-	ctx, cancel := context.WithTimeout(forever, 10*time.Minute) // without one, it stops after a lease
+	ctx, cancel := context.WithTimeout(forever, 10*time.Minute) // without a deadline, Obtain gives up after one lease
 	defer cancel()
 	o.lock, err = o.lib.locks.Obtain(ctx, o.name, lease, &redislock.Options{RetryStrategy: jitter{}})
 	return err
@@ -99,7 +99,7 @@ func (o *bsmOwner) acquire() (err error) {
 
 func (o *bsmOwner) release() error { return o.lock.Release(forever) }
 
-// ---- etcd: a session owns a name once only, so the second owner of a name has the second session, and so on.
+// ---- etcd: a session can own a name only once, so the nth owner of a name uses the nth session.
 
 type etcdLib struct {
 	client   *clientv3.Client

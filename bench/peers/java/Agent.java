@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: MIT
 //
-// The agent of the contestants in Java: Contestant says how one library opens, takes and gives back. What an agent is
-// told, and what it answers, stands in ../agents.py.
+// The agent for the Java libraries, each of which implements Library. ../agents.py describes the protocol.
 
 import java.io.BufferedReader;
 import java.io.IOException;
@@ -21,7 +20,7 @@ public class Agent {
     }
 
     interface Contestant {
-        // Answers the library's version.
+        // Returns the library's version.
         String open(String url) throws Exception;
 
         Owner owner(String name) throws Exception;
@@ -54,7 +53,7 @@ public class Agent {
         return "ok " + count + " " + (now - began);
     }
 
-    // By the same object: Curator's does not know another of its name.
+    // Reuses the lock object, because Curator tracks re-entry per object.
     static String reenter(Owner owner, long ms) throws Exception {
         owner.acquire();
         String answer = pairs(owner, ms);
@@ -136,7 +135,7 @@ public class Agent {
         case "turns":
             return turns(w[1], n[0], n[1], n[2], n[3]);
         default:
-            throw new IllegalArgumentException("verb " + w[0]);
+            throw new IllegalArgumentException("unknown command " + w[0]);
         }
     }
 

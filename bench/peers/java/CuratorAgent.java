@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 //
-// Apache Curator as a contestant: InterProcessMutex. The URL is "zookeeper://host:port/folder".
+// Apache Curator's InterProcessMutex. The URL is "zookeeper://host:port/folder".
 
 import org.apache.curator.framework.CuratorFramework;
 import org.apache.curator.framework.CuratorFrameworkFactory;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 //
-// Redisson as a contestant: RLock with the watchdog, default settings.
+// Redisson's RLock with the watchdog, default settings.
 
 import org.redisson.Redisson;
 import org.redisson.api.RLock;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 //
-// node-redlock as a contestant, on one server and with its default retries, but without an end. Its locks are not
-// renewed: a lease of 30 s. What an agent is told stands in ../agents.py; a thread there is a chain of promises here.
+// node-redlock on one server, with unlimited retries at its default delay, and a 30 s lease without renewal.
+// ../agents.py describes the protocol. Each of its threads is a promise chain here.
 'use strict';
 const readline = require('readline');
 const { performance } = require('perf_hooks');

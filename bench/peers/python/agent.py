@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""The agent of the contestants in Python, redis-py and Kazoo. What an agent is told stands in ../agents.py.
+"""The agent for redis-py and Kazoo. ../agents.py describes the protocol.
 
     agent.py redis-py|kazoo
 """
@@ -9,7 +9,7 @@ import time
 
 
 class RedisPy:
-    """Its Lock has no renewal: a lease of 30 s. It polls each 0.1 s."""
+    """redis-py's Lock with a 30 s lease. It does not renew, and polls every 0.1 s."""
 
     def open(self, url):
         import redis

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-// rueidislock on one server: a key for each lock, renewed by itself, waiters woken by client-side caching.
+// rueidislock on one server: one key per lock, automatic renewal, and waiters woken by client-side cache invalidation.
 package main
 
 import (
