@@ -1,10 +1,10 @@
-# What `make install` puts where: libraries, headers, the pkg-config file, the CMake package, the man page of the
-# library. The command installs itself, its man page and its completion (cli/CMakeLists.txt).
+# Install rules for the libraries, the headers, the pkg-config file, the CMake package and the library's man page. The
+# rules for the command, its man page and its completion are in cli/CMakeLists.txt.
 #
-# Everything installed finds the rest relative to itself, so the tree may be moved, and DESTDIR works.
+# Installed files refer to each other by relative paths, so the tree is relocatable and DESTDIR works.
 include(CMakePackageConfigHelpers)
 
-# One version, told twice: here and in the header that programs compare with.
+# The version is defined both in CMakeLists.txt and in the public header. They must match.
 file(STRINGS ${PROJECT_SOURCE_DIR}/include/holdfast.h lines REGEX "^#define HF_VERSION_(MAJOR|MINOR|PATCH) ")
 string(REGEX REPLACE "[^0-9;]" "" header_version "${lines}")
 string(REPLACE ";" "." header_version "${header_version}")
@@ -15,7 +15,7 @@ endif()
 set(HF_CMAKE_DIR ${CMAKE_INSTALL_LIBDIR}/cmake/Holdfast)
 set(HF_PC_DIR ${CMAKE_INSTALL_LIBDIR}/pkgconfig)
 
-# What a static link needs: the pkg-config modules that src/ and each store have named.
+# A static link needs the pkg-config modules that src/ and the stores have registered.
 get_property(HF_PC_REQUIRES GLOBAL PROPERTY HF_PC_REQUIRES)
 list(REMOVE_DUPLICATES HF_PC_REQUIRES)
 set_property(
@@ -25,7 +25,7 @@ set_property(
            $<INSTALL_INTERFACE:$<LINK_ONLY:PkgConfig::HOLDFAST_DEPS>>
            $<INSTALL_INTERFACE:$<LINK_ONLY:Threads::Threads>>)
 
-# The static library has an export of its own: who uses only the shared one needs none of the modules above.
+# The static library has its own export, so that users of the shared library need none of these modules.
 install(TARGETS holdfast EXPORT HoldfastShared)
 install(TARGETS holdfast_static EXPORT HoldfastStatic)
 install(EXPORT HoldfastShared NAMESPACE Holdfast:: DESTINATION ${HF_CMAKE_DIR})
@@ -38,8 +38,8 @@ install(DIRECTORY ${PROJECT_SOURCE_DIR}/include/holdfast DESTINATION ${CMAKE_INS
 file(RELATIVE_PATH HF_PC_TO_PREFIX /p/${HF_PC_DIR} /p)
 string(REGEX REPLACE "/$" "" HF_PC_TO_PREFIX ${HF_PC_TO_PREFIX})
 list(JOIN HF_PC_REQUIRES " " HF_PC_REQUIRES_TEXT)
-# The libraries themselves, and no Requires.private: pkg-config would want the development packages of all of them for a
-# shared link too. They are linked as shared, so that what they need themselves plays no part.
+# List the libraries directly. With Requires.private, pkg-config would demand their development packages even for a
+# shared link. They are linked dynamically, so their own dependencies need not be listed.
 foreach(module IN LISTS HF_PC_REQUIRES)
   pkg_check_modules(HF_PC_${module} QUIET ${module})
   list(APPEND HF_PC_LIBS ${HF_PC_${module}_LIBRARIES})
@@ -55,7 +55,7 @@ write_basic_package_version_file(${PROJECT_BINARY_DIR}/HoldfastConfigVersion.cma
 install(FILES ${PROJECT_BINARY_DIR}/HoldfastConfig.cmake ${PROJECT_BINARY_DIR}/HoldfastConfigVersion.cmake
         DESTINATION ${HF_CMAKE_DIR})
 
-# holdfast(3), and one page per function that leads to it: "man hf_acquire" works.
+# holdfast(3), and an alias page for each function, so that "man hf_acquire" works.
 if(EXISTS ${PROJECT_SOURCE_DIR}/docs/man/holdfast.3)
   install(FILES ${PROJECT_SOURCE_DIR}/docs/man/holdfast.3 DESTINATION ${CMAKE_INSTALL_MANDIR}/man3)
   file(STRINGS ${PROJECT_SOURCE_DIR}/include/holdfast.h lines REGEX "^HF_API ")

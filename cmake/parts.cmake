@@ -1,15 +1,15 @@
-# What is built, what is left out, and the package that it needs: told at the end of the configure step. Packages have
-# their names in Debian and Ubuntu.
+# The summary at the end of the configure step: which parts are built, and which package each omitted part needs.
+# Package names are those of Debian and Ubuntu.
 #
-#   hf_need_module(<prefix> <module> <package>)   a pkg-config module that nothing can be built without
-#   hf_part(<name> <state>)                       notes a part for the summary
+#   hf_need_module(<prefix> <module> <package>)   finds a required pkg-config module
+#   hf_part(<name> <state>)                       adds a part to the summary
 #   hf_print_parts()                              prints the summary
 
 function(hf_need_module prefix module package)
   pkg_check_modules(${prefix} QUIET IMPORTED_TARGET GLOBAL ${module})
   if(NOT ${prefix}_FOUND)
     message(FATAL_ERROR "Holdfast needs ${module}, which pkg-config does not find. In Debian and Ubuntu it is the "
-                        "package ${package}; scripts/install-packages build installs all that the build needs.")
+                        "package ${package}; scripts/install-packages build installs all build dependencies.")
   endif()
 endfunction()
 

@@ -1,6 +1,6 @@
-# The installed package, as a stranger's program uses it: pkg-config and CMake, C99 and C++, shared and static. And the
-# tree inside another project.
-# Not under a sanitizer: a stranger's program is not built with one, and could not load the library then.
+# Tests the installed package as external programs use it (pkg-config and CMake, C99 and C++, shared and static), and
+# the source tree as a subproject. Sanitizer builds are excluded, because an uninstrumented program cannot load their
+# library.
 if(HF_INSTALL AND NOT HF_SANITIZE AND NOT HF_STATIC)
   find_program(HF_CXX NAMES c++ g++ clang++ REQUIRED)
   hf_test_command(NAME install-consumers TIMEOUT 180

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * A stranger's program in C99: knows only the installed header. Takes a name, sees that a second client is refused and
- * told who holds it, releases, and sees the fence rise. Exit code 0 when all was so.
+ * An external C99 program that uses only the installed header. It checks that a held lock is busy for a second
+ * client, and that the fence increases after the release. It exits with 0 on success.
  */
 #include <holdfast.h>
 #include <stdio.h>

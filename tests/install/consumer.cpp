@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 //
-// A stranger's program in C++: the handles in smart pointers, options by HF_OPTIONS_INIT. Exit code 0 when a reader
-// shuts out a writer, and the writer gets in when the reader is gone.
+// An external C++ program, with handles in smart pointers and options from HF_OPTIONS_INIT. It exits with 0 if a reader
+// blocks a writer, and the writer acquires after the reader's release.
 #include <holdfast.h>
 
 #include <iostream>
@@ -56,7 +56,7 @@ void run(const char *url)
     lock_ptr writer_owner(writer);
 
     need(hf_acquire(reader, HF_NOWAIT, nullptr, nullptr), HF_OK, "reader");
-    need(hf_acquire(writer, HF_NOWAIT, nullptr, nullptr), HF_BUSY, "writer beside the reader");
+    need(hf_acquire(writer, HF_NOWAIT, nullptr, nullptr), HF_BUSY, "writer while the read lock is held");
     need(hf_release(reader, nullptr), HF_OK, "release of the reader");
     need(hf_acquire(writer, 5000, nullptr, nullptr), HF_OK, "writer");
     need(hf_release(writer, nullptr), HF_OK, "release of the writer");

@@ -1,4 +1,4 @@
-# A stranger's project. It knows nothing of Holdfast's tree but the installed package.
+# An external project that uses only the installed package.
 cmake_minimum_required(VERSION 3.25)
 project(consumer LANGUAGES C CXX)
 

@@ -1,4 +1,4 @@
-# A stranger's project that fetches Holdfast from a git repository. It has targets, tests and installed files of its own.
+# An external project that fetches Holdfast from a git repository, and has its own targets, tests and installed files.
 cmake_minimum_required(VERSION 3.25)
 project(parent LANGUAGES C)
 enable_testing()
@@ -12,7 +12,7 @@ target_link_libraries(parent PRIVATE Holdfast::holdfast)
 add_executable(parent-static ${CONSUMER})
 target_link_libraries(parent-static PRIVATE Holdfast::holdfast_static)
 
-# Names that a project may well have.
+# Common target names, which must not collide with Holdfast's.
 foreach(target bench test_api torture settlement install_all)
   add_custom_target(${target})
 endforeach()
