@@ -1,17 +1,18 @@
 # SPDX-License-Identifier: MIT
-"""Runs every command of docs/guide, as a reader would, and compares what comes out with what the pages show.
+"""Runs every command in docs/guide and compares its output with the page.
 
   run_guide.py HOLDFAST ROOT REDIS-URL
 
-Each page is run twice, with the embedded store and with a Redis server, in a folder and a database of its own; each block
-begins with an empty store. What a block says must match the ```output block behind it: "..." stands for anything, on a line
-of its own for any lines. Units of systemd are verified by systemd-analyze, and their commands are run; so are the commands
-of crontabs and of Kubernetes' YAML. A fence of any other language fails, unless "<!-- not run: REASON -->" stands before it.
+Each page runs twice, on SQLite and on Redis, in its own directory and database. Each block starts with an empty store.
+Its output must match the ```output block that follows it, where "..." matches any text, or any lines if it stands
+alone. systemd units are checked with systemd-analyze. The commands in units, crontabs and Kubernetes YAML are run. A
+block in any other language fails, unless "<!-- not run: REASON -->" precedes it. HF_CASE selects runs by name, such as
+"recipes-redis".
 
-What is not as on a reader's machine: the host locks.example, the group lockers, /var/lib/locks, the folders of programs and
-the default store are the test's own; "report" and "mailer" only note that they ran. And time: "sleep 1" waits until somebody
-has a lock, and any other sleep until the block comes to its "wait", so that nothing depends on how busy this machine is. But
-"sleep 60" is what it says: something else ends it.
+The test substitutes the host locks.example, the group lockers, /var/lib/locks, the program directories and the default
+store. "report" and "mailer" only record that they ran. "sleep" is replaced, so that machine load does not matter:
+"sleep 1" waits until a lock is held, and other sleeps wait until the block reaches its "wait". Only "sleep 60" really
+sleeps, because the example terminates it.
 """
 import concurrent.futures
 import ctypes
@@ -29,7 +30,7 @@ HOLDFAST, ROOT, REDIS = sys.argv[1:]
 GUIDE = os.path.join(ROOT, "docs", "guide")
 HERE = os.environ.get("HF_TEST_DIR", os.getcwd())
 LIBC = ctypes.CDLL(None)
-PATIENCE = 60  # seconds for a block: for what takes one or two, on a machine that is busy
+PATIENCE = 60  # seconds per block; generous, for a busy machine
 
 SLEEP = """#!/bin/sh
 [ "$1" != 60 ] || exec /bin/sleep 60
@@ -51,7 +52,7 @@ def die_with_parent():
 
 
 class Block:
-    """A fenced block: its language, its text, the output that is shown behind it, why it is not run."""
+    """A fenced code block, with its expected output and the reason for skipping it, if any."""
 
     def __init__(self, page, line, language, text, excuse):
         self.where = f"{page}:{line}"
@@ -65,7 +66,7 @@ def blocks_of(page):
             if text is not None and line.rstrip() == "```":
                 if language == "output":
                     if not found or found[-1].output is not None:
-                        raise Failure(f"{page}:{start}: output of nothing")
+                        raise Failure(f"{page}:{start}: output block without a command")
                     found[-1].output = "".join(text)
                 else:
                     excuse = re.match(r"<!-- not run: (.+) -->$", before)
@@ -78,12 +79,12 @@ def blocks_of(page):
             if text is None and line.strip():
                 before = line.strip()
     if text is not None:
-        raise Failure(f"{page}:{start}: this block has no end")
+        raise Failure(f"{page}:{start}: unterminated block")
     return found
 
 
 class Place:
-    """A folder with stand-ins for a reader's programs, and a store. `redis` is the URL of a database of its own."""
+    """A working directory with stub programs and a store. `redis` is the URL of a database that only this run uses."""
 
     def __init__(self, name, redis, on_redis):
         self.dir = os.path.join(HERE, "guide-" + name)
@@ -105,7 +106,7 @@ class Place:
         os.chmod(self.path("bin/" + name), 0o755)
 
     def begin(self):
-        """An empty store, and nothing that has run."""
+        """Empties the store and the record of the programs that ran."""
         self.count += 1
         for name in "go", "ran":
             if os.path.exists(self.path(name)):
@@ -129,7 +130,7 @@ class Place:
         return env
 
     def run(self, argv, where, more=None):
-        """What it says. It must end with 0, and in time."""
+        """Returns the command's output. The command must exit with 0 before the timeout."""
         process = subprocess.Popen(argv, cwd=self.dir, env=self.environment(more or {}), text=True,
                                    stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
                                    start_new_session=True, preexec_fn=die_with_parent)
@@ -139,7 +140,7 @@ class Place:
             os.killpg(process.pid, signal.SIGKILL)
             raise Failure(f"{where}: did not end in {PATIENCE} s") from None
         if process.returncode != 0:
-            raise Failure(f"{where}: ended with {process.returncode}:\n{said}")
+            raise Failure(f"{where}: exited with {process.returncode}:\n{said}")
         return said
 
     def ran(self):
@@ -151,7 +152,7 @@ class Place:
 
 
 def matches(expected, said):
-    """Columns may be wider than on the page."""
+    """Compares output with the page, ignoring column widths."""
     pattern = ""
     for line in expected.splitlines():
         if line.strip() == "...":
@@ -164,7 +165,7 @@ def matches(expected, said):
 
 def compare(block, said):
     if block.output is not None and not matches(block.output, said):
-        raise Failure(f"{block.where}: the page shows\n{block.output}\nbut what came was\n{said}")
+        raise Failure(f"{block.where}: the page shows\n{block.output}\nbut the output was\n{said}")
 
 
 def run_sh(place, block):
@@ -179,7 +180,7 @@ def run_python(place, block):
 
 
 def run_whole(place, where, argv, more):
-    """A command that stands alone. With --at-least a second machine, whose clock is behind, does not run it again."""
+    """Checks that the job runs exactly once. With --at-least, a second start stands for a machine with a late clock."""
     for _ in range(2 if "--at-least" in " ".join(argv) else 1):
         place.run(argv, where, more)
     if len(place.ran()) != 1:
@@ -197,7 +198,7 @@ def run_crontab(place, block):
             run_whole(place, block.where, ["sh", "-euc", job[2]], more)
             lines += 1
         elif line.strip():
-            raise Failure(f"{block.where}: no line of a crontab: {line}")
+            raise Failure(f"{block.where}: invalid crontab line: {line}")
     if not lines:
         raise Failure(f"{block.where}: no job")
 
@@ -205,7 +206,7 @@ def run_crontab(place, block):
 def run_ini(place, block):
     name = re.match(r"# (\S+\.(service|timer))\n", block.text)
     if not name:
-        raise Failure(f"{block.where}: which unit is it?")
+        raise Failure(f"{block.where}: the first line must be a comment with the unit's file name")
     text = place.fill(block.text)
     with open(place.path(name[1]), "w") as file:
         file.write(text)
@@ -245,17 +246,17 @@ def run_page(page, blocks, number, on_redis):
 
 
 def check_text(page, text, manual, header):
-    """Options, functions and links that the prose names must be there."""
+    """Checks that the options, functions and links in the prose exist."""
     prose = re.sub(r"(?ms)^```.*?^```$", "", text)
     for option in re.findall(r"`(?!systemctl )[^`]*?(--[a-z][a-z-]+)", prose):
         if option != "--version" and not re.search(rf"\bFl -{option[2:]}\b", manual):
-            yield f"{page}: holdfast(1) does not know {option}"
+            yield f"{page}: holdfast(1) does not document {option}"
     for word in re.findall(r"\b(?:hf|HF)_\w+", prose):
         if not re.search(rf"\b{word}\b", header):
-            yield f"{page}: holdfast.h does not know {word}"
+            yield f"{page}: holdfast.h does not declare {word}"
     for link in re.findall(r"\]\(([^)#]+)", prose):
         if "://" not in link and not os.path.exists(os.path.join(GUIDE, link)):
-            yield f"{page}: {link} is not there"
+            yield f"{page}: broken link to {link}"
 
 
 def check_texts(pages):
@@ -269,13 +270,13 @@ def check_texts(pages):
     known = subprocess.run([HOLDFAST, "--version"], check=True, capture_output=True, text=True).stdout
     for scheme in re.findall(r"`([a-z][a-z+-]+):(?:/[^`]*)?`", "".join(texts.values())):
         if not re.search(rf"[ (]{re.escape(scheme)}[ )\n]", known):
-            yield f"the store {scheme}: is told of, and holdfast does not know it"
+            yield f"the guide mentions {scheme}:, which holdfast --version does not list"
     for status in re.findall(r"(?m)^    (HF_\w+) = -?\d+,? +/\*", header[:header.index("hf_status_name")]):
         if f"`{status}`" not in texts["operation.md"]:
-            yield f"operation.md: nothing is said of {status}"
-    for field in re.findall(r"(?m)^\| `(\w+)`.* \| .*(?:it|mean|tail|stays|rise)", texts["operation.md"]):
+            yield f"operation.md: {status} is not documented"
+    for field in re.findall(r"(?m)^\| `(\w+)`", texts["operation.md"]):
         if not field.startswith("HF_") and not re.search(rf" {field};", header):
-            yield f"operation.md: holdfast.h has no figure {field}"
+            yield f"operation.md: holdfast.h has no field {field}"
 
 
 def main():

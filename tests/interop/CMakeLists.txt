@@ -1,9 +1,9 @@
-# Other libraries on the same names. The peers are fetched from the net, so their tests are a stage of .ci/run (interop)
-# and no test of CTest. The agent of Holdfast is built here, so that it stays a program that builds.
+# Interoperability with other lock libraries. These are downloaded, so their tests are the interop stage of .ci/run and
+# not part of CTest. Holdfast's agent is built here, so that every build checks it.
 add_executable(interop_agent agent.c guard.c)
 target_link_libraries(interop_agent PRIVATE Holdfast::holdfast Threads::Threads)
 
-# What needs no net: keys that are laid out by hand. python3-redis is Debian's, as is pytest.
+# The offline part, which writes the other libraries' keys directly. It uses Debian's python3-redis and pytest.
 if(HF_TEST_REDIS AND HF_CLI)
   hf_test_command(
     NAME interop-layout
@@ -12,7 +12,7 @@ if(HF_TEST_REDIS AND HF_CLI)
     ENV HOLDFAST=$<TARGET_FILE:holdfast_cli> HF_INTEROP_AGENT=$<TARGET_FILE:interop_agent>)
 endif()
 
-# Its benchmark, in its shortest form and with what Debian has: the table comes out whole.
+# A smoke test of bench/peers with Debian's libraries: the table must be complete.
 if(HF_BENCH AND HF_TEST_REDIS AND ZOOKEEPER_LIB)
   hf_test_command(NAME interop-peers TIMEOUT 400
                   COMMAND ${HF_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/peers_table.py

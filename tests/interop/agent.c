@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * The agent of Holdfast: a program over <holdfast.h> that takes locks and gives them back as it is told on its standard
- * input. agents.py says what is said to it, and what it answers. An actor is a thread here, and so an owner; the loop
- * over a guarded folder is in guard.c.
+ * Holdfast's agent: acquires and releases locks on commands from standard input. agents.py describes the protocol.
+ * Each actor is a thread, and therefore a lock owner. guard.c has the critical section of the `loop` command.
  */
 #include <inttypes.h>
 #include <pthread.h>
@@ -19,7 +18,7 @@
 
 enum { MAX_WORDS = 16, NAME_SIZE = 64, MAX_CLIENTS = 1024 };
 
-/* One line that an actor has still to do; words point into text. */
+/* A command that is queued for an actor. The words point into `text`. */
 struct job {
     char       *text;
     char       *word[MAX_WORDS];
@@ -37,15 +36,15 @@ struct held {
 struct actor {
     char            who[NAME_SIZE];
     hf_client      *client;
-    pthread_mutex_t mutex; /* of jobs and waiting */
+    pthread_mutex_t mutex; /* guards jobs and waiting */
     pthread_cond_t  more;
     struct job     *jobs;
-    hf_lock        *waiting; /* the handle that an acquire waits through, for cancel */
-    struct held    *grants;  /* the actor's own thread only */
+    hf_lock        *waiting; /* the handle of the running acquire, for `cancel` */
+    struct held    *grants;  /* used only by the actor's thread */
     struct actor   *prev, *next;
 };
 
-/* The clients and actors: the reading thread's only. */
+/* Only the main thread uses `clients` and `actors`. */
 static struct {
     char       name[NAME_SIZE];
     hf_client *client;
@@ -112,7 +111,7 @@ static void set_waiting(struct actor *actor, hf_lock *lock)
     pthread_mutex_unlock(&actor->mutex);
 }
 
-/* Takes the lock with a handle of its own, and remembers that. */
+/* Acquires the lock with a new handle, and adds it to the actor's grants. */
 static int take(struct actor *actor, const char *name, const char *kind, int64_t wait_ms, int64_t lease_ms,
                 int64_t *fence, hf_error *err)
 {
@@ -233,7 +232,7 @@ static void act(struct actor *actor, const struct job *job)
     } else if (strcmp(verb, "loop") == 0 && job->words == 10) {
         loop(actor, job);
     } else {
-        answer(job, "failed verb %s", verb);
+        answer(job, "failed unknown command %s", verb);
     }
 }
 
@@ -359,6 +358,6 @@ int main(void)
         else
             free_job(job);
     }
-    /* Whatever is still held is left to its lease, as by a crash. */
+    /* Exit as in a crash: locks that are still held expire with their leases. */
     _exit(0);
 }

@@ -1,23 +1,22 @@
 # SPDX-License-Identifier: MIT
-"""Agents: one program per library, each doing what it is told on its standard input, a line at a time.
+"""Starts and drives agents. An agent wraps one lock library and reads one command per line from standard input.
 
-    SEQ CLIENT open URL [WATCHDOG_MS [FAIR_WAIT_MS]]    a client of its library
+    SEQ CLIENT open URL [WATCHDOG_MS [FAIR_WAIT_MS]]      opens a client
     SEQ CLIENT close
-    SEQ CLIENT/ACTOR acquire NAME KIND WAIT_MS LEASE_MS   WAIT_MS: 0 once, -1 without end; LEASE_MS: 0 is the watchdog's
+    SEQ CLIENT/ACTOR acquire NAME KIND WAIT_MS LEASE_MS   WAIT_MS: 0 no wait, -1 forever; LEASE_MS: 0 auto-renew
     SEQ CLIENT/ACTOR release NAME KIND
-    SEQ CLIENT/ACTOR left NAME KIND                       what is left of a grant that this actor holds, 0: none
-    SEQ CLIENT/ACTOR force NAME KIND                      frees it, whoever holds it
+    SEQ CLIENT/ACTOR left NAME KIND                       the actor's remaining lease, or 0
+    SEQ CLIENT/ACTOR force NAME KIND                      frees the lock regardless of its holder
     SEQ CLIENT/ACTOR cancel                               ends a wait of this actor
     SEQ CLIENT/ACTOR loop NAME KIND WAIT_MS LEASE_MS ROUNDS HOLD_MS FOLDER
 
-The answer is "SEQ WORD...": `ok [NUMBER]`, `busy`, `lost`, `failed TEXT`. An actor is a thread: an owner, that does
-one thing after the other; different actors work side by side, so answers come in any order. KIND is mutex, fenced,
-fair, spin, reader, writer, semaphore:LIMIT[:WEIGHT]. Not every library has every verb and kind.
+The reply is SEQ followed by `ok [NUMBER]`, `busy`, `lost` or `failed TEXT`. An actor is a thread and a lock owner. It
+runs its commands in order, but actors run concurrently, so replies can arrive in any order. KIND is mutex, fenced,
+fair, spin, reader, writer or semaphore:LIMIT[:WEIGHT]. Not every library supports every command and kind.
 
-`loop` takes and gives back the lock ROUNDS times, and guards nothing but a folder: whoever is in leaves a file there
-(`x.` exclusive, `s.` shared, `c.` counted), then looks who else is in. The answer is `ok GRANTS BUSY CLASHES`. Where
-the library gives a fence, `loop` also checks that the number in the folder's file `fence` is below it, and writes its
-own there.
+`loop` acquires and releases the lock ROUNDS times. Each holder creates a marker file in FOLDER (`x.` exclusive, `s.`
+shared, `c.` counted) and then checks for conflicting markers. The reply is `ok GRANTS BUSY VIOLATIONS`. If the library
+provides a fence, the holder also checks that the number in the file `fence` is lower, and stores its own.
 """
 import itertools
 import os
@@ -25,13 +24,13 @@ import subprocess
 import threading
 import time
 
-PATIENCE = 30  # seconds, for what should happen in milliseconds, on a machine that is busy
-ROUNDS = int(os.environ.get("HF_INTEROP_ROUNDS", "8"))  # of each owner in a crowd
-LOOPS = 60 + 4 * ROUNDS  # seconds for them
+PATIENCE = 30  # seconds; generous, for a busy machine
+ROUNDS = int(os.environ.get("HF_INTEROP_ROUNDS", "8"))  # acquires per owner in the contention tests
+LOOPS = 60 + 4 * ROUNDS  # seconds for those rounds
 
 
 class Answer:
-    """What will be answered."""
+    """A future for an agent's reply."""
 
     def __init__(self, request):
         self.request = request
@@ -106,7 +105,7 @@ class Agent:
         return answer
 
     def kill(self):
-        """As a power cut ends it."""
+        """Ends the agent without any cleanup."""
         self.process.kill()
         self.process.wait()
 
@@ -121,7 +120,7 @@ class Agent:
 
 
 class Client:
-    """A client of a library, in some agent; its actors are made by naming them."""
+    """A library's client inside an agent. Actors are created on first use."""
 
     numbers = itertools.count(1)
 
@@ -154,21 +153,21 @@ class Actor:
         return self.client.agent.send(self.who, *words)
 
     def acquire(self, name, kind, wait_ms=0, lease_ms=0):
-        """The answer's first word."""
+        """Returns the first word of the reply."""
         return self.start(name, kind, wait_ms, lease_ms).word(PATIENCE + max(wait_ms, 0) / 1000)
 
     def start(self, name, kind, wait_ms=60000, lease_ms=0):
         return self.send("acquire", name, kind, wait_ms, lease_ms)
 
     def take(self, name, kind, wait_ms=0, lease_ms=0):
-        """Must be granted. Its fence, 0 where there is none."""
+        """Asserts that the lock is granted. Returns its fence, or 0 if it has none."""
         return self.start(name, kind, wait_ms, lease_ms).ok(PATIENCE + max(wait_ms, 0) / 1000)
 
     def release(self, name, kind):
         return self.send("release", name, kind).word()
 
     def give(self, name, kind):
-        """Must be released."""
+        """Asserts that the release succeeds."""
         self.send("release", name, kind).ok()
 
     def left(self, name, kind):
@@ -185,7 +184,7 @@ class Actor:
 
 
 def until(condition, what, patience=PATIENCE):
-    """Waits for something that must happen."""
+    """Waits until the condition is true and returns its value. Fails on a timeout."""
     end = time.monotonic() + patience
     while time.monotonic() < end:
         value = condition()

@@ -1,10 +1,9 @@
 # SPDX-License-Identifier: MIT
-"""What the interop tests share: a Redis server of their own, the peers that were fetched, and a table of what was
-seen.
+"""Fixtures of the interop tests: a private Redis server, the agents of the fetched libraries, and a summary table.
 
-Environment: HOLDFAST (the command), HF_INTEROP_AGENT (the agent of Holdfast), HF_INTEROP_PEERS (what
-tests/interop/fetch made; may be missing), HF_WITH_REDIS (the program that starts several servers), HF_TEST_DIR (where
-all files go).
+Environment: HOLDFAST (the command), HF_INTEROP_AGENT (Holdfast's agent), HF_INTEROP_PEERS (the output directory of
+tests/interop/fetch; optional), HF_WITH_REDIS (the program that starts several servers), HF_TEST_DIR (the directory for
+all files), HF_CASE (runs only the cases whose names contain this text).
 """
 import os
 import shutil
@@ -25,7 +24,7 @@ AGENT = os.environ.get("HF_INTEROP_AGENT", "interop_agent")
 PEERS = os.environ.get("HF_INTEROP_PEERS", "")
 DIR = os.environ.get("HF_TEST_DIR", ".")
 HERE = os.path.dirname(os.path.abspath(__file__))
-ROWS = []  # the table: test, figures
+ROWS = []  # (test, measurement) for the summary table
 
 
 def free_port():
@@ -35,12 +34,12 @@ def free_port():
 
 
 class Server:
-    """A redis-server on a port and a socket of its own."""
+    """A private redis-server on a free port."""
 
     def __init__(self):
         self.dir = os.path.join(DIR, f"redis-{uuid.uuid4().hex[:8]}")
         os.makedirs(self.dir)
-        for _ in range(5):  # the port may be taken by somebody else meanwhile
+        for _ in range(5):  # another process may take the port first
             self.port = free_port()
             self.process = subprocess.Popen(
                 ["setpriv", "--pdeathsig", "KILL", "--", "redis-server", "--port", str(self.port),
@@ -67,7 +66,7 @@ class Server:
         shutil.rmtree(self.dir, ignore_errors=True)
 
     def keys(self, name):
-        """Every key that belongs to the name: {key: ttl in ms, -1 none}."""
+        """Returns {key: TTL in ms, or -1} for every key that contains the name."""
         found = {}
         for key in self.redis.scan_iter(match=f"*{name}*", count=1000):
             ttl = self.redis.pttl(key)
@@ -77,7 +76,7 @@ class Server:
 
 
 class Arrangement:
-    """Several servers, which with_redis starts and ends: what it puts in for a mark is where they are."""
+    """Several servers that with_redis starts and stops. It replaces the placeholder in the URL with their addresses."""
 
     MARKS = {"redlock": "redlock://@REDLOCK@", "sentinel": "redis-sentinel://@SENTINEL@",
              "cluster": "redis-cluster://@CLUSTER@"}
@@ -88,7 +87,7 @@ class Arrangement:
              self.MARKS[name]], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, cwd=DIR)
         self.url = self.process.stdout.readline().strip()
         assert self.url, f"{name}: the servers do not start"
-        # They are as young as can be, and would not vote yet.
+        # Newly started Redlock servers would not vote otherwise.
         self.query = "?durable=yes" if name == "redlock" else ""
 
     def close(self):
@@ -97,7 +96,7 @@ class Arrangement:
 
 
 def peer_state(peer):
-    """(is there, version or reason)"""
+    """Returns (True, version) for a fetched peer, otherwise (False, reason)."""
     for state in ("ready", "absent"):
         try:
             with open(os.path.join(PEERS, peer, state)) as file:
@@ -107,19 +106,19 @@ def peer_state(peer):
     return False, "not fetched (tests/interop/fetch)"
 
 
-# Of its own, and only where it was fetched: it takes minutes, and wants the machine for itself.
+# The MySQL tests run only if that server was fetched explicitly. They take minutes and need an idle machine.
 collect_ignore = [] if peer_state("mysql")[0] else ["test_mysql.py"]
 
 
 def peer_path(peer, *rest):
     there, why = peer_state(peer)
     if not there:
-        pytest.skip(f"{peer} cannot be had here: {why}")
+        pytest.skip(f"{peer} is unavailable: {why}")
     return os.path.join(PEERS, peer, *rest)
 
 
 class World:
-    """The server and the agents, for the whole run: there is one Java process."""
+    """The servers and agents that all tests share, so that only one JVM is started."""
 
     def __init__(self):
         self.server = Server()
@@ -142,7 +141,7 @@ class World:
             small = ["-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1"]
             return ["java", *small, "-cp", f"{jars}:{classes}", "Agent"], None
         if name == "redis-py":
-            there, _ = peer_state(name)  # else Debian's
+            there, _ = peer_state(name)  # falls back to Debian's
             env = environment(PYTHONPATH=os.path.join(PEERS, name, "modules")) if there else environment()
             return [sys.executable, "-B", os.path.join(HERE, "peers", name, "agent.py")], env
         if name == "node-redlock":
@@ -176,7 +175,7 @@ def world():
 
 
 class Place:
-    """What one test has: a name of its own, clients that end with it, a folder."""
+    """The state of one test: a unique lock name, a directory, and clients that are closed when the test ends."""
 
     def __init__(self, world, test):
         self.world = world
@@ -187,10 +186,10 @@ class Place:
         self.clients = []
 
     def client(self, library, own=False, url="", options=(), at=None, query=""):
-        """A client of a library. `own`: in a process of its own. `url`: what is appended to Holdfast's URL. `at`: an
-        arrangement of several servers. `query`: what is appended to another library's URL."""
+        """Opens a client of a library. `own` gives it a separate process, and `at` selects a Topology. `url` is
+        appended to Holdfast's URL, and `query` to the URL of any other library."""
         if library == "redisson" and own:
-            raise ValueError("there is one Java process")
+            raise ValueError("all Redisson clients share one JVM")
         query = url if library == "holdfast" else query
         if at and library == "holdfast":
             query = at.query + (url.replace("?", "&") if at.query else url)
@@ -238,7 +237,7 @@ def place(world, request):
 
 
 def label(nodeid):
-    """"tests/interop/test_fair.py::test_turns[a-b]" is "fair: turns[a-b]"."""
+    """Turns "tests/interop/test_fair.py::test_name[a-b]" into "fair: name[a-b]"."""
     file, _, test = nodeid.partition("::")
     return f"{os.path.basename(file)[len('test_'):-len('.py')]}: {test.removeprefix('test_')}"
 
@@ -260,7 +259,7 @@ def pytest_terminal_summary(terminalreporter):
         there, what = peer_state(peer)
         line = what if there else "LEFT OUT: " + " ".join(what.split())
         if peer == "redis-py" and not there:
-            line += f"; Debian's {redis.__version__} stands in for it"
+            line += f"; Debian's {redis.__version__} is used instead"
         terminalreporter.write_line(f"{peer:<14}{line}")
     terminalreporter.write_line("")
     for test, word in outcome.items():

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* The guarded folder. A file is made before the others are looked at: of two that overlap, the later one sees both. */
+/* See guard.h. A holder creates its marker before it reads the others, so the later of two overlapping holders sees
+ * both. */
 #include <dirent.h>
 #include <fcntl.h>
 #include <inttypes.h>

@@ -1,15 +1,15 @@
 /* SPDX-License-Identifier: MIT */
-/* What a lock guards in these tests: a folder, in which whoever is in leaves a file (agents.py). */
+/* The resource that the locks protect in these tests: a directory in which each holder keeps a marker file. */
 #ifndef GUARD_H
 #define GUARD_H
 
 #include <stdint.h>
 
-/* Goes in, looks who else is in, stays hold_ms, and leaves. How many of two things were wrong: somebody was in beside
- * us whom this kind excludes; the last fence was not below ours. Aborts where the folder cannot be used. */
+/* Runs the critical section for hold_ms. Returns the number of violations: one for a conflicting holder, and one for
+ * a fence that is not above the last. Aborts on an I/O error. */
 int guard_inside(const char *folder, const char *kind, int hold_ms, int64_t fence);
 
-/* Of "semaphore:LIMIT[:WEIGHT]". */
+/* These parse "semaphore:LIMIT[:WEIGHT]". */
 int64_t guard_limit(const char *kind);
 int64_t guard_weight(const char *kind);
 

@@ -1,6 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""The table of bench/peers, with the libraries that Debian has, in its shortest form: every row is there, and each has
-its figures.
+"""Runs the quick version of bench/peers with Debian's libraries, and checks that every row has all its results.
 
     peers_table.py BENCH-PEERS-RUN BUILD-FOLDER
 """
@@ -10,7 +9,7 @@ import subprocess
 import sys
 
 COMMON = {"pair_us", "names_us", "lock_bytes", "handoff_us", "herd_us"}
-SERVED = {"herd_requests", "idle_requests"}  # where there is a server to ask
+SERVED = {"herd_requests", "idle_requests"}  # only for stores with a server
 ROWS = {
     "Redis": {"Holdfast": SERVED | {"reentry_ns"}, "by hand (hiredis)": SERVED, "redis-py": SERVED},
     "ZooKeeper, and etcd": {"Holdfast": SERVED | {"reentry_ns"}, "Curator": SERVED | {"reentry_ns"}, "Kazoo": SERVED},
@@ -23,7 +22,7 @@ LEFT_OUT = {"Redis": {"Redisson", "node-redlock", "redsync", "bsm/redislock", "r
 def main():
     folder = os.path.join(os.environ["HF_TEST_DIR"], "peers")
     table = os.path.join(os.environ["HF_TEST_DIR"], "peers.json")
-    # The run works elsewhere: the name of the file is meant from here, as in `make bench-peers`.
+    # The run changes directory, but the --json path must stay relative to the caller, as in `make bench-peers`.
     printed = subprocess.run([sys.argv[1], sys.argv[2], "--debian", "--quick", "--quiet", "--json", "peers.json"],
                              check=True, stdout=subprocess.PIPE, text=True, cwd=os.path.dirname(table),
                              env={**os.environ, "HF_TEST_DIR": folder}).stdout
@@ -42,7 +41,7 @@ def main():
             assert all(figures[key] > 0 for key in figures if key not in ("idle_requests", "lock_bytes")), figures
             assert f"{name}  " in printed, f"{name} is not in the table"
         for name in absent:
-            assert f"{name}: left out: " in printed, f"nothing says that {name} was left out"
+            assert f"{name}: left out: " in printed, f"the output does not say that {name} was left out"
 
 
 main()

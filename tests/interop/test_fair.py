@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""The fair queue, shared: first come, first served; who dies in it delays the others only for a while."""
+"""The shared fair queue is first come, first served, and a dead waiter delays it only for a bounded time."""
 import time
 
 import pytest
@@ -8,7 +8,7 @@ from agents import LOOPS, ROUNDS, until
 from conftest import milliseconds
 from test_kinds import LEASE_MS, LIBRARIES, SOON, pairs
 
-SLACK = 3  # seconds on top of a bound, on a machine that is busy
+SLACK = 3  # seconds added to each time bound, for a busy machine
 HEAD_WAIT = 5  # seconds that a dead Holdfast head may delay the queue
 
 
@@ -25,7 +25,7 @@ def queued(place):
 
 
 def join(place, actor, wait_ms=60000, lease_ms=LEASE_MS):
-    """Waits in the queue: it is there when this returns."""
+    """Starts an acquire, and returns once the waiter is in the queue."""
     before = queued(place)
     answer = actor.start(place.name, "fair", wait_ms, lease_ms)
     until(lambda: queued(place) == before + 1 or answer.done(), "the waiter is in the queue")
@@ -34,11 +34,11 @@ def join(place, actor, wait_ms=60000, lease_ms=LEASE_MS):
 
 
 def serve(place, waiters):
-    """Each comes in, and before the next one."""
+    """Asserts that the waiters acquire in this order."""
     for i, (actor, answer) in enumerate(waiters):
         answer.ok(SOON)
         time.sleep(0.03)
-        assert not any(later.done() for _, later in waiters[i + 1:]), "somebody overtook"
+        assert not any(later.done() for _, later in waiters[i + 1:]), "a later waiter acquired first"
         actor.give(place.name, "fair")
 
 
@@ -50,7 +50,7 @@ def assert_idle(place):
 
 @pairs
 def test_first_come_first_served(place, first, second):
-    """Eight waiters of two clients of each, mixed."""
+    """Eight waiters are interleaved across two clients of each library."""
     one, other = [place.client(first) for _ in range(2)], [place.client(second) for _ in range(2)]
     holder = one[0].actor("holder")
     holder.take(place.name, "fair", 0, LEASE_MS)
@@ -68,7 +68,7 @@ def test_first_come_first_served(place, first, second):
 
 @pairs
 def test_who_gives_up_leaves(place, first, second):
-    """A waiter whose time is over leaves the queue as if it had never been there."""
+    """A waiter that times out leaves no trace in the queue."""
     holder, early, gone, late = (place.actor(library) for library in (first, second, first, second))
     holder.take(place.name, "fair", 0, LEASE_MS)
     waiters = [(early, join(place, early))]
@@ -76,7 +76,7 @@ def test_who_gives_up_leaves(place, first, second):
     waiters.append((late, join(place, late)))
     scores = place.redis.zrange(timeout_key(place), 0, -1, withscores=True)
     assert leaves.word() == "busy"
-    until(lambda: queued(place) == 2, "it has left")
+    until(lambda: queued(place) == 2, "the waiter has left the queue")
     after = dict(place.redis.zrange(timeout_key(place), 0, -1, withscores=True))
     assert len(scores) == 3 and len(after) == 2
     holder.give(place.name, "fair")
@@ -86,14 +86,14 @@ def test_who_gives_up_leaves(place, first, second):
 
 @pytest.mark.parametrize("behind", LIBRARIES)
 def test_who_is_cancelled_leaves(place, behind):
-    """A waiter of Holdfast's that is cancelled leaves at once, and tells who is the head now."""
+    """A cancelled Holdfast waiter leaves immediately and notifies the new head."""
     a, gone, b = place.actor("redisson"), place.actor("holdfast"), place.actor(behind)
     a.take(place.name, "fair", 0, LEASE_MS)
     cancelled = join(place, gone)
     waiters = [(b, join(place, b))]
     gone.cancel()
     assert cancelled.word() == "cancelled"
-    until(lambda: queued(place) == 1, "it has left")
+    until(lambda: queued(place) == 1, "the waiter has left the queue")
     a.give(place.name, "fair")
     serve(place, waiters)
     assert_idle(place)
@@ -101,7 +101,7 @@ def test_who_is_cancelled_leaves(place, behind):
 
 @pairs
 def test_one_shot_stands_back(place, first, second):
-    """Who does not wait does not overtake those who do, though the lock is free: here behind a waiter of nobody's."""
+    """The lock is free, but the queue has an orphaned entry."""
     a, b = place.actor(first), place.actor(second)
     nobody = "00000000-0000-4000-8000-000000000000:1"
     place.redis.rpush(queue_key(place), nobody)
@@ -118,7 +118,7 @@ def test_one_shot_stands_back(place, first, second):
 
 @pytest.mark.parametrize("who", ["holdfast"])
 def test_no_spin(place, who):
-    """Behind a dead head with the lock free Redisson asks without a pause; Holdfast asks now and then."""
+    """Redisson polls without pausing if the lock is free and the head is dead. Holdfast must not."""
     nobody = "00000000-0000-4000-8000-000000000000:1"
     place.redis.rpush(queue_key(place), nobody)
     place.redis.zadd(timeout_key(place), {nobody: (time.time() + 3) * 1000})
@@ -140,7 +140,7 @@ def scripts(place):
 
 @pytest.mark.parametrize("holder", LIBRARIES)
 def test_dead_holdfast_head(place, holder):
-    """The head of the queue is killed. The next one comes in 5 s after the release at the latest."""
+    """The head of the queue is killed. The next waiter acquires within 5 s of the release."""
     a, dead, b = place.actor(holder), place.client("holdfast", own=True), place.actor("holdfast")
     a.take(place.name, "fair", 0, LEASE_MS)
     join(place, dead.actor())
@@ -150,15 +150,15 @@ def test_dead_holdfast_head(place, holder):
     released = time.monotonic()
     a.give(place.name, "fair")
     waiting.ok(HEAD_WAIT + SLACK)
-    place.note(f"in after {milliseconds(released, waiting.came)} ms")
+    place.note(f"acquired after {milliseconds(released, waiting.came)} ms")
     b.give(place.name, "fair")
     assert_idle(place)
 
 
 @pytest.mark.parametrize("holder", LIBRARIES)
 def test_dead_holdfast_head_before_redisson(place, holder):
-    """The same before a waiter of Redisson's. Behind any dead head that one sleeps until the lease of the lock that
-    it saw is over; so that the bound is that, or 5 s, whichever is later."""
+    """Behind any dead head, a Redisson waiter sleeps until the lease that it saw expires. The bound is that time or 5
+    s, whichever is later."""
     a, dead, b = place.actor(holder), place.client("holdfast", own=True), place.actor("redisson")
     a.take(place.name, "fair", 0, 8000)
     taken = time.monotonic()
@@ -169,7 +169,7 @@ def test_dead_holdfast_head_before_redisson(place, holder):
     released = time.monotonic()
     a.give(place.name, "fair")
     waiting.ok(20)
-    place.note(f"in after {milliseconds(released, waiting.came)} ms")
+    place.note(f"acquired after {milliseconds(released, waiting.came)} ms")
     assert waiting.came - released < HEAD_WAIT + SLACK or waiting.came - taken < 8 + SLACK
     b.give(place.name, "fair")
     assert_idle(place)
@@ -177,8 +177,8 @@ def test_dead_holdfast_head_before_redisson(place, holder):
 
 @pairs
 def test_dead_redisson_head(place, first, second):
-    """A client of Redisson that is shut down leaves its place behind, and that holds up the queue until its own time
-    is over: here 2 s after the end of the lease that it saw."""
+    """A Redisson client that shuts down leaves its entry behind. The entry blocks the queue until it expires, here 2 s
+    after the lease that the client saw."""
     a, b = place.actor(first), place.actor(second)
     dead = place.client("redisson", options=(30000, 2000))
     a.take(place.name, "fair", 0, 3000)
@@ -190,7 +190,7 @@ def test_dead_redisson_head(place, first, second):
     place.clients.remove(dead)
     a.give(place.name, "fair")
     waiting.ok(20)
-    place.note(f"in {milliseconds(taken, waiting.came)} ms after the lock was taken")
+    place.note(f"acquired {milliseconds(taken, waiting.came)} ms after the lock was taken")
     assert waiting.came - taken < 3 + 2 + 2 * SLACK
     b.give(place.name, "fair")
     assert_idle(place)
@@ -198,7 +198,7 @@ def test_dead_redisson_head(place, first, second):
 
 @pytest.mark.parametrize("behind", LIBRARIES)
 def test_place_is_kept(place, behind):
-    """A waiter of Holdfast keeps its place for longer than a dead one would."""
+    """A live Holdfast waiter refreshes its entry, so it outlasts the timeout for dead waiters."""
     a, b, c = place.actor("redisson"), place.actor("holdfast"), place.actor(behind)
     a.take(place.name, "fair", 0, LEASE_MS)
     waiters = [(b, join(place, b)), (c, join(place, c))]
@@ -210,8 +210,8 @@ def test_place_is_kept(place, behind):
 
 @pairs
 def test_nobody_is_overtaken_after_a_long_wait(place, first, second):
-    """A waiter of Redisson's takes its whole wait off the times of all behind it when it gets in: those of Holdfast's
-    live through that, also when they have waited for longer than one of their places lives."""
+    """A Redisson waiter that acquires subtracts its whole wait from the scores behind it. Holdfast's entries survive
+    that, even after waiting longer than an entry's lifetime."""
     a = place.actor(first)
     a.take(place.name, "fair", 0, LEASE_MS)
     waiters = []
@@ -232,7 +232,7 @@ def test_nobody_is_overtaken_after_a_long_wait(place, first, second):
 
 @pairs
 def test_turns(place, first, second):
-    """Ten owners, short waits among them: nobody is in beside another, and nothing is left in the queue."""
+    """Ten owners contend, two of them with short waits. Grants never overlap, and the queue ends up empty."""
     one, other = place.client(first), place.client(second)
     folder = place.folder()
     loops = [client.actor(f"t{i}").loop(place.name, "fair", wait_ms, LEASE_MS, ROUNDS, 4, folder)
@@ -241,6 +241,6 @@ def test_turns(place, first, second):
     assert all(word[0] == "ok" and word[3] == "0" for word in words), words
     assert all(word[1] == str(ROUNDS) for word in words[:8]), words
     grants, busy = (sum(int(word[i]) for word in words) for i in (1, 2))
-    place.note(f"{grants} grants, {busy} gave up, 0 clashes")
+    place.note(f"{grants} grants, {busy} gave up, 0 violations")
     until(lambda: queued(place) == 0, "the queue is empty", 10)
     assert_idle(place)

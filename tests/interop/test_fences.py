@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""Fences beside RFencedLock's tokens: each is above all that were given before, whichever library gave them."""
+"""Holdfast's fences and RFencedLock's tokens form one increasing sequence."""
 import pytest
 
 from agents import LOOPS, ROUNDS
@@ -27,7 +27,7 @@ def test_counted(place, first, second):
 
 @pairs
 def test_clock(place, first, second):
-    """Without it Holdfast's fences come from the server's clock; Redisson counts on from there."""
+    """By default, Holdfast's fences come from the server's clock, and Redisson increments from there."""
     a, b = (place.actor(library) for library in (first, second))
     fences = [grant(place, actor) for actor in (a, b, b, a, b, a)]
     assert fences == sorted(set(fences)), fences
@@ -35,7 +35,7 @@ def test_clock(place, first, second):
 
 
 def test_beside_a_lock_without_tokens(place):
-    """A holder through Redisson's plain lock draws no number; ours before and after it differ all the same."""
+    """Redisson's RLock draws no token. Holdfast's fences before and after it still differ."""
     ours, theirs = place.actor("holdfast", url="?fence=redisson"), place.actor("redisson")
     fences = []
     for _ in range(3):
@@ -58,7 +58,7 @@ def test_busy_draws_none(place, first, second):
 @pytest.mark.parametrize("url", ["?fence=redisson", ""], ids=["counted", "clock"])
 @pairs
 def test_crowd(place, first, second, url):
-    """The fence is checked inside, where only one is: eight owners of both."""
+    """Eight owners from both libraries check the fence inside the critical section."""
     one, other = (place.client(library, url=url) for library in (first, second))
     folder = place.folder()
     loops = [client.actor(f"t{i}").loop(place.name, "fenced", -1, LEASE_MS, ROUNDS, 2, folder)

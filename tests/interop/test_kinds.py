@@ -1,9 +1,6 @@
 # SPDX-License-Identifier: MIT
-"""Each kind, between each two of Redisson and Holdfast: who holds, blocks; who gives back, wakes; what expires, is
-free.
-
-Redisson beside Redisson shows what its own answers are, and that the agents do what they should.
-"""
+"""Every lock kind, for every pairing of Redisson and Holdfast: a holder blocks others, a release wakes a waiter, and an
+expired lock is free. Pairing Redisson with itself shows the reference behaviour and validates the agents."""
 import time
 
 import pytest
@@ -13,7 +10,7 @@ from conftest import milliseconds
 
 LIBRARIES = ("redisson", "holdfast")
 PAIRS = [(a, b) for a in LIBRARIES for b in LIBRARIES]
-# who holds, who comes beside it
+# (kind that is held, conflicting kind that is requested)
 KINDS = [("mutex", "mutex"), ("fenced", "fenced"), ("fair", "fair"), ("writer", "writer"), ("writer", "reader"),
          ("reader", "writer"), ("semaphore:1", "semaphore:1"), ("semaphore:3:3", "semaphore:3:2")]
 LEASE_MS = 30000
@@ -49,7 +46,7 @@ def test_excludes(place, first, second, held, wanted):
 @pairs
 @kinds
 def test_wakes(place, first, second, held, wanted):
-    """Well before the lease ends: by its message alone."""
+    """The waiter acquires long before the lease expires, so the notification woke it."""
     a, b = two(place, first, second, held)
     took = []
     for _ in range(3):
@@ -68,7 +65,7 @@ def test_wakes(place, first, second, held, wanted):
 @pairs
 @kinds
 def test_expires(place, first, second, held, wanted):
-    """A holder that is silent: its lease ends, the next one comes in, and the late release touches nothing."""
+    """The holder's lease expires, the waiter acquires, and the late release changes nothing."""
     a, b = two(place, first, second, held)
     before = time.monotonic()
     a.take(place.name, held, 0, 1500)
@@ -83,7 +80,7 @@ def test_expires(place, first, second, held, wanted):
 
 @pairs
 def test_watchdog(place, first, second):
-    """Without a lease it is renewed, and nobody comes in however long that is."""
+    """A lock without a fixed lease is renewed, so it stays held for longer than one lease."""
     one, other = place.client(first, options=(1500,)), place.client(second, options=(1500,))
     kinds = [("mutex", "mutex"), ("fair", "fair"), ("reader", "writer"), ("writer", "writer")]
     waits = []
@@ -100,8 +97,8 @@ def test_watchdog(place, first, second):
 @pairs
 @pytest.mark.parametrize("kind", ["mutex", "fair", "writer", "reader"])
 def test_forced(place, first, second, kind):
-    """Freed by force, by the other library: a waiter comes in, and the holder's release says that it was late. A waiter
-    of Holdfast behind a holder of Holdfast's does not hear Redisson's force: it looks after a third of its lease."""
+    """After a forced unlock, a waiter acquires and the old holder's release reports the loss. A Holdfast waiter behind
+    a Holdfast holder gets no message from Redisson's forceUnlock, and retries after a third of its lease."""
     waits_for = "writer" if kind == "reader" else kind
     a, b, c = place.actor(first), place.actor(second), place.actor(first)
     a.take(place.name, kind, 0, LEASE_MS)
@@ -118,28 +115,27 @@ def test_forced(place, first, second, kind):
 
 @pytest.mark.parametrize("kind", ["mutex", "fair", "writer"])
 def test_force_is_told(place, kind):
-    """Whose lock Redisson has freed by force learns of it at the next renewal."""
+    """A Holdfast holder notices Redisson's forceUnlock at its next renewal."""
     a, b = place.actor("holdfast", options=(1500,)), place.actor("redisson")
     a.take(place.name, kind)
     time.sleep(0.7)
     assert a.left(place.name, kind) > 0
     forced = time.monotonic()
     assert b.force(place.name, kind) == "ok"
-    until(lambda: a.left(place.name, kind) == 0, "it is told", 5)
-    place.note(f"told after {milliseconds(forced, time.monotonic())} ms, lease 1500")
+    until(lambda: a.left(place.name, kind) == 0, "the holder notices the loss", 5)
+    place.note(f"notified after {milliseconds(forced, time.monotonic())} ms, lease 1500")
     assert a.release(place.name, kind) == "lost"
 
 
 @pytest.mark.parametrize("waiter", LIBRARIES)
 @pytest.mark.parametrize("held,wanted", [("mutex", "mutex"), ("fair", "fair"), ("writer", "reader")])
 def test_kept(place, waiter, held, wanted):
-    """What stays taken for a while after its release (--at-least) is free then, and not at the end of the lease that a
-    waiter saw."""
+    """A waiter acquires when the --at-least time ends, not when the lease that it saw would have expired."""
     b = place.actor(waiter)
     options = {"fair": ["--fair"], "writer": ["-x"]}.get(held, [])
     start = time.monotonic()
     run = place.begin("run", *options, "--at-least", "2500ms", place.name, "sleep", "0.5")
-    until(lambda: place.redis.exists(place.name), "it is held")
+    until(lambda: place.redis.exists(place.name), "the lock is held")
     waiting = b.start(place.name, wanted, 60000, LEASE_MS)
     assert run.wait(20) == 0
     assert not waiting.done()
@@ -151,7 +147,7 @@ def test_kept(place, waiter, held, wanted):
 
 @pytest.mark.parametrize("waiter", LIBRARIES)
 def test_spin_lock(place, waiter):
-    """Redisson's spin lock tells nobody of its release: who waits comes in at the end of the lease that it saw."""
+    """Redisson's spin lock publishes no release, so the waiter acquires when the lease that it saw expires."""
     a, b = place.actor("redisson"), place.actor(waiter)
     a.take(place.name, "spin", 0, 3000)
     waiting = b.start(place.name, "mutex", 60000, LEASE_MS)
@@ -159,7 +155,7 @@ def test_spin_lock(place, waiter):
     a.give(place.name, "spin")
     start = time.monotonic()
     waiting.ok(10)
-    place.note(f"in {milliseconds(start, waiting.came)} ms after a release that nobody was told of, lease 3000")
+    place.note(f"acquired {milliseconds(start, waiting.came)} ms after an unpublished release, lease 3000")
     assert a.acquire(place.name, "spin", 0, LEASE_MS) == "busy"
     b.give(place.name, "mutex")
     a.take(place.name, "spin", 0, LEASE_MS)
@@ -172,7 +168,7 @@ ODD = ["a{b}c", "{tag}", "colon:{x}:y", "100%-%s", "Gr\u00fc\u00dfe", "quote'\"\
 @pytest.mark.parametrize("first,second", [("holdfast", "redisson"), ("redisson", "holdfast")])
 @pytest.mark.parametrize("odd", ODD, ids=["braces", "tag", "colons", "percents", "utf8", "quotes"])
 def test_odd_names(place, first, second, odd):
-    """The same name is the same keys and channels, whatever is in it."""
+    """Both libraries derive the same keys and channels from names with special characters."""
     a, b = place.actor(first), place.actor(second)
     for held, wanted in KINDS:
         name = f"{place.name}-{odd}-{held}-{wanted}"
@@ -187,7 +183,7 @@ def test_odd_names(place, first, second, odd):
 
 
 def test_prefix(place):
-    """With ?prefix= a name is what Redisson finds behind the prefix."""
+    """With ?prefix=, Holdfast's lock is Redisson's lock of the prefixed name."""
     a, b = place.actor("holdfast", url="?prefix=app:"), place.actor("redisson")
     for kind in ("mutex", "fair", "writer", "semaphore:1"):
         name = place.name + kind[:3]
@@ -207,7 +203,7 @@ def test_prefix(place):
 
 @pairs
 def test_reentrant_holder(place, first, second):
-    """A holder that took it twice holds it until it gave it back twice, whoever waits beside."""
+    """A holder that acquired twice keeps the lock until its second release."""
     a, b = place.actor(first), place.actor(second)
     a.take(place.name, "mutex", 0, LEASE_MS)
     a.take(place.name, "mutex", 0, LEASE_MS)
@@ -223,7 +219,7 @@ def test_reentrant_holder(place, first, second):
 
 @pairs
 def test_many_in_turn(place, first, second):
-    """Twelve owners of both take turns at a folder that only one may be in."""
+    """Twelve owners from both libraries contend for a mutex."""
     one, other = place.client(first), place.client(second)
     loops = [client.actor(f"t{i}").loop(place.name, "mutex", -1, LEASE_MS, ROUNDS, 5, place.folder())
              for i in range(6) for client in (one, other)]
@@ -233,7 +229,7 @@ def test_many_in_turn(place, first, second):
 
 @pytest.mark.parametrize("first,second", [("holdfast", "redisson"), ("redisson", "holdfast")])
 def test_killed_holder(place, first, second):
-    """A holder that is killed (or, in Java, whose client is shut down) blocks nobody for longer than its lease."""
+    """A killed holder (for Redisson, a client that was shut down) blocks waiters for at most its lease."""
     a = place.client(first, own=first == "holdfast", options=(2000,))
     b = place.actor(second)
     a.actor().take(place.name, "mutex")
@@ -243,14 +239,14 @@ def test_killed_holder(place, first, second):
     a.kill() if first == "holdfast" else a.close()
     place.clients.remove(a)
     waiting.ok(20)
-    place.note(f"free {milliseconds(killed, waiting.came)} ms after its end, lease 2000")
+    place.note(f"free {milliseconds(killed, waiting.came)} ms after the kill, lease 2000")
     assert waiting.came - killed < 10
     b.give(place.name, "mutex")
 
 
 @pairs
 def test_leftovers(place, first, second):
-    """What stays in the store afterwards has an end, but for what Redisson itself leaves without one."""
+    """All remaining keys have a TTL, except those that Redisson itself leaves without one."""
     a, b = place.actor(first), place.actor(second)
     for held, wanted in KINDS:
         name = f"{place.name}-{held.replace(':', '')}-{wanted.replace(':', '')}"
@@ -260,12 +256,12 @@ def test_leftovers(place, first, second):
         a.give(name, held)
         waiting.ok()
         b.give(name, wanted)
-    until(lambda: not endless(place), "nothing without an end is left")
+    until(lambda: not endless(place), "all remaining keys have a TTL")
     place.note(f"{len(place.server.keys(place.name))} keys left, each with a TTL")
 
 
 def endless(place):
-    """Keys without a TTL, but for the tokens and the counters of semaphores, which Redisson keeps for ever."""
+    """Returns the keys without a TTL, except tokens and semaphore counters, which Redisson keeps forever."""
     return [key for key, ttl in place.server.keys(place.name).items()
             if ttl == -1 and not key.startswith("redisson_lock_token:") and not is_counter(place, key)]
 

@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: MIT
-"""Keys laid out by hand as Redisson and the plain libraries lay them out, and what Holdfast makes of them; and
-Holdfast's own, looked at by hand. Needs no net: this is left where the libraries themselves cannot be had.
-"""
+"""Tests the key layout without the other libraries, so it runs offline. The first half writes keys as Redisson and the
+SET NX libraries do, and checks how Holdfast treats them. The second half inspects the keys that Holdfast writes."""
 import json
 import re
 import time
@@ -19,7 +18,7 @@ BUSY, REFUSED = 75, 69
 
 
 class Heard:
-    """What is published meanwhile, on every channel: [(channel, payload)]."""
+    """Records the messages on all channels as [(channel, payload)]."""
 
     def __init__(self, redis):
         self.pubsub = redis.pubsub()
@@ -28,7 +27,7 @@ class Heard:
         self.messages = []
 
     def about(self, name):
-        """Of Redisson's channels of that name."""
+        """Returns the messages published so far on Redisson's channels of this name."""
         message = self.pubsub.get_message(timeout=0.3)
         while message:
             self.messages.append((message["channel"].decode(), message["data"]))
@@ -106,7 +105,7 @@ def broken(place, *options, query=""):
     return done
 
 
-# ---------------------------------------------------------------- theirs, read and broken by us
+# ---------------------------------------------------------------- Holdfast reads and breaks foreign keys
 
 
 def test_their_mutex(place, heard):
@@ -120,7 +119,7 @@ def test_their_mutex(place, heard):
     assert place.redis.hgetall(place.name) == {f"{JAVA}:7".encode(): b"1"}
     broken(place)
     assert not place.redis.exists(place.name)
-    assert (prefix("redisson_lock__channel", place.name), b"0") in heard.about(place.name), "its waiters are told"
+    assert (prefix("redisson_lock__channel", place.name), b"0") in heard.about(place.name), "its waiters are notified"
     assert run(place).returncode == 0
 
 
@@ -140,7 +139,7 @@ def test_their_mutex_by_claim(place):
 
 
 def test_their_mutex_without_an_end(place):
-    """A key that somebody made PERSIST: still theirs, and broken as any other."""
+    """A lock whose TTL was removed with PERSIST still counts as held."""
     lay_mutex(place)
     place.redis.persist(place.name)
     assert run(place).returncode == BUSY
@@ -165,12 +164,12 @@ def test_their_fair_queue(place, heard):
     assert [claim["state"] for claim in shown] == ["held", "waiting", "waiting"]
     assert [claim["place"] for claim in shown[1:]] == [1, 2]
     assert run(place, "--fair").returncode == BUSY
-    assert place.redis.llen(prefix("redisson_lock_queue", place.name)) == 2, "who does not wait leaves no place"
+    assert place.redis.llen(prefix("redisson_lock_queue", place.name)) == 2, "a no-wait acquire must not queue"
     broken(place)
     assert not place.redis.exists(place.name)
     head = prefix("redisson_lock__channel", place.name) + f":{JAVA}:8"
-    assert (head, b"0") in heard.about(place.name), "the head is told"
-    assert run(place, "--fair").returncode == BUSY, "the queue stands before us"
+    assert (head, b"0") in heard.about(place.name), "the head is notified"
+    assert run(place, "--fair").returncode == BUSY, "the queued waiters go first"
 
 
 def test_their_waiter_is_broken(place):
@@ -183,7 +182,7 @@ def test_their_waiter_is_broken(place):
 
 
 def test_their_dead_waiters(place):
-    """Places whose time is over are taken out by whoever comes next."""
+    """The next attempt removes expired queue entries."""
     lay_fair(place)
     place.redis.delete(place.name)
     for owner in (f"{JAVA}:8", f"{OTHER}:3"):
@@ -201,7 +200,7 @@ def test_their_readers(place, heard):
     assert run(place, "-x").returncode == BUSY
     before = place.redis.hgetall(place.name)
     assert run(place, "-s").returncode == 0
-    assert place.redis.hgetall(place.name) == before, "we came and went"
+    assert place.redis.hgetall(place.name) == before, "the reader must leave no trace"
     assert place.redis.pttl(place.name) > LEASE_MS / 2
     broken(place)
     assert not place.redis.exists(place.name)
@@ -227,7 +226,7 @@ def test_their_writer(place, heard):
     assert run(place, "-x").returncode == BUSY
     assert run(place).returncode == REFUSED, "in use as another kind"
     broken(place)
-    assert (prefix("redisson_rwlock", place.name), b"1") in heard.about(place.name), "all readers are told"
+    assert (prefix("redisson_rwlock", place.name), b"1") in heard.about(place.name), "all readers are notified"
     assert run(place, "-s").returncode == 0
 
 
@@ -266,7 +265,7 @@ def test_plain_lock(place):
 
 
 def test_plain_lock_without_an_end(place):
-    """redis-py's, where nobody gave it a timeout: shown and broken by its name. Other texts without an end are data."""
+    """A redis-py lock without a timeout can be shown and broken by name. Other strings without a TTL count as data."""
     query = "?layout=plain"
     place.redis.set(place.name, "9f86d081884c11ed9a2feaa0c55ad015")
     assert run(place, query=query).returncode == BUSY
@@ -275,14 +274,14 @@ def test_plain_lock_without_an_end(place):
     assert place.command("break", "--yes", place.name).returncode == REFUSED, "in the other layout it may be data"
     broken(place, query=query)
     assert not place.redis.exists(place.name)
-    place.redis.set(place.name, "somebody's text")
+    place.redis.set(place.name, "ordinary text")
     assert claims(place, query) == []
     assert place.command("break", "--yes", place.name, query=query).returncode == REFUSED
     assert place.redis.exists(place.name)
 
 
 def test_plain_lock_beside_redissons(place):
-    """A value that is no lock of Redisson's is shown as what it may be, or not at all; it is never touched."""
+    """In the default layout, an acquire never modifies a value that is not a Redisson lock."""
     place.redis.set(place.name, "5f0c3a7a9c5f4c0d8e1b", px=LEASE_MS)
     assert run(place).returncode == REFUSED
     assert place.redis.get(place.name) == b"5f0c3a7a9c5f4c0d8e1b"
@@ -290,14 +289,14 @@ def test_plain_lock_beside_redissons(place):
 
 SHAPES = ("list", "set", "zset", "text", "number", "hash")
 KINDS = {"mutex": [], "fair": ["--fair"], "reader": ["-s"], "writer": ["-x"], "semaphore": ["--permits", "3"]}
-# A number is a semaphore of Redisson's, and a text a plain lock.
+# Excluded, because they are valid locks: a number as a Redisson semaphore, and any string as a plain lock.
 DATA = [(shape, kind, "") for shape in SHAPES for kind in KINDS if (shape, kind) != ("number", "semaphore")]
 DATA += [(shape, "mutex", "?layout=plain") for shape in SHAPES if shape not in ("text", "number")]
 
 
 @pytest.mark.parametrize("shape,kind,query", DATA, ids=["-".join(case) for case in DATA])
 def test_data_is_not_touched(place, shape, kind, query):
-    """A key that is no lock at all: refused, and left as it is."""
+    """Holdfast refuses a key that is not a lock, and leaves it unchanged."""
     {"list": lambda: place.redis.rpush(place.name, "a", "b"), "set": lambda: place.redis.sadd(place.name, "a"),
      "zset": lambda: place.redis.zadd(place.name, {"a": 1}), "text": lambda: place.redis.set(place.name, "hello"),
      "number": lambda: place.redis.set(place.name, 17),
@@ -308,11 +307,11 @@ def test_data_is_not_touched(place, shape, kind, query):
     assert place.redis.dump(place.name) == before
     assert place.redis.ttl(place.name) == -1
     place.command("break", "--yes", place.name, query=query)
-    assert place.redis.dump(place.name) == before, "break took what is no lock"
+    assert place.redis.dump(place.name) == before, "break removed a key that is not a lock"
 
 
 def test_their_leftovers(place):
-    """What Redisson leaves behind is in nobody's way, and is no lock in a list."""
+    """The keys that Redisson leaves behind block no acquire and are not listed as locks."""
     name = place.name
     place.redis.set(prefix("redisson_unlock_latch", name) + ":4f0c4f0c4f0c4f0c4f0c4f0c4f0c4f0c", 1, px=20000)
     place.redis.set(suffix(name, f"{JAVA}:7:rwlock_timeout:1"), 1, px=20000)
@@ -323,7 +322,7 @@ def test_their_leftovers(place):
     assert run(place, "-x").returncode == 0
 
 
-# ---------------------------------------------------------------- ours, as they would read it
+# ---------------------------------------------------------------- Holdfast's keys, as other libraries read them
 
 
 NAMES = ["", "a{b}c", "with space", "100%", "a:b", "colon:{tag}:x"]
@@ -344,14 +343,14 @@ def test_our_mutex(place, heard, odd):
 
 
 def test_our_mutex_is_handed_over_with_one_message(place, heard):
-    """However many wait in Redisson: the shared channel says 0 once per release, never anything else."""
+    """The lock's channel gets exactly one "0" per release, regardless of the number of Redisson waiters."""
     for _ in range(3):
         assert run(place).returncode == 0
     assert [data for channel, data in heard.about(place.name)] == [b"0"] * 3
 
 
 def test_our_fair_waiter(place):
-    """The queue, the times and the lock are where a script of Redisson's looks for them."""
+    """The queue, its scores and the lock are where Redisson's scripts expect them."""
     a, b = place.actor("holdfast"), place.actor("holdfast")
     a.take(place.name, "fair", 0, LEASE_MS)
     waiting = b.start(place.name, "fair", 60000, LEASE_MS)
@@ -361,7 +360,7 @@ def test_our_fair_waiter(place):
     for _ in range(8):
         score = place.redis.zscore(times, owner)
         ahead = place.redis.pttl(place.name)
-        assert score - time.time() * 1000 <= ahead + 5000 + 1000, "dead, it would hold up the queue for too long"
+        assert score - time.time() * 1000 <= ahead + 5000 + 1000, "a dead waiter would block the queue too long"
         assert score > time.time() * 1000
         time.sleep(0.5)
     a.give(place.name, "fair")
@@ -372,8 +371,8 @@ def test_our_fair_waiter(place):
 
 
 def test_our_place_outlives_their_subtraction(place):
-    """A waiter of Redisson's that has waited for long gets in, and takes its five minutes off the times of all behind
-    it: ours is not taken for dead, and comes down to its own length afterwards."""
+    """A Redisson waiter acquires after a long wait and subtracts five minutes from the scores behind it. Holdfast's
+    entry does not expire, and returns to its normal lifetime afterwards."""
     queue, times = prefix("redisson_lock_queue", place.name), prefix("redisson_lock_timeout", place.name)
     lay_mutex(place)
     place.redis.rpush(queue, f"{OTHER}:3")
@@ -386,7 +385,7 @@ def test_our_place_outlives_their_subtraction(place):
         they.delete(place.name).lpop(queue).zrem(times, f"{OTHER}:3").zincrby(times, -300000, ours)
         they.hset(place.name, f"{OTHER}:3", 1).pexpire(place.name, LEASE_MS).execute()
     assert place.redis.zscore(times, ours) > time.time() * 1000
-    until(lambda: place.redis.zscore(times, ours) < (time.time() + 6) * 1000, "its place is short again", 10)
+    until(lambda: place.redis.zscore(times, ours) < (time.time() + 6) * 1000, "the score is lowered again", 10)
     assert place.redis.lrange(queue, 0, -1) == [ours]
     place.redis.delete(place.name)
     place.redis.publish(prefix("redisson_lock__channel", place.name) + ":" + ours.decode(), "0")
@@ -395,8 +394,7 @@ def test_our_place_outlives_their_subtraction(place):
 
 
 def test_our_dead_head_behind_their_holder(place):
-    """Redisson's holder tells the head of the queue, who is dead, and nobody else. The next one comes in all the
-    same."""
+    """A Redisson holder notifies only the head of the queue, which is dead. The next waiter still acquires."""
     queue, times = prefix("redisson_lock_queue", place.name), prefix("redisson_lock_timeout", place.name)
     dead = "2b7e9d64-0a55-8c0e-8b8f-7a1d3e5f9b10:17"
     lay_mutex(place)
@@ -405,7 +403,7 @@ def test_our_dead_head_behind_their_holder(place):
     a = place.actor("holdfast")
     waiting = a.start(place.name, "fair", 60000, LEASE_MS)
     until(lambda: place.redis.llen(queue) == 2, "the waiter is in the queue")
-    time.sleep(0.5)  # it has subscribed, and looked once more
+    time.sleep(0.5)  # lets the waiter subscribe and retry
     place.redis.delete(place.name)
     place.redis.publish(prefix("redisson_lock__channel", place.name) + ":" + dead, "0")
     waiting.ok(8)
@@ -413,7 +411,7 @@ def test_our_dead_head_behind_their_holder(place):
 
 
 def test_our_reader_leaves_with_its_lease(place):
-    """The time of the lock goes down to that of the readers that are left: Redisson's writers sleep by it."""
+    """The lock's TTL drops to that of the remaining readers, because Redisson's writers sleep for that time."""
     place.redis.hset(place.name, mapping={"mode": "read", f"{JAVA}:7": 1})
     place.redis.set(suffix(place.name, f"{JAVA}:7:rwlock_timeout:1"), 1, px=9000)
     place.redis.pexpire(place.name, 9000)
@@ -475,7 +473,7 @@ def test_our_plain_lock(place):
     a.give(place.name, "mutex")
     assert not place.redis.exists(place.name)
     a.take(place.name, "mutex", 0, LEASE_MS)
-    assert place.redis.get(place.name) != first, "a token of its own for each grant"
-    place.redis.set(place.name, "somebody else's", px=LEASE_MS)
+    assert place.redis.get(place.name) != first, "each grant needs a new token"
+    place.redis.set(place.name, "another token", px=LEASE_MS)
     assert a.release(place.name, "mutex") == "lost"
-    assert place.redis.get(place.name) == b"somebody else's"
+    assert place.redis.get(place.name) == b"another token"

@@ -1,6 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""What live Redisson clients lay out: that it is what test_layout.py lays out by hand, and that the command shows and
-breaks it."""
+"""Live Redisson clients write the keys that test_layout.py assumes, and the command can show and break their locks."""
 import re
 import time
 
@@ -47,7 +46,7 @@ def test_keys_of_a_fair_queue(place):
     for actor, answer in waiters:
         answer.ok(SOON)
         actor.give(place.name, "fair")
-    assert a.release(place.name, "fair") in ("lost", "ok"), "Redisson lets who is late release a fair lock that is gone"
+    assert a.release(place.name, "fair") in ("lost", "ok"), "Redisson may accept the release of a missing fair lock"
 
 
 def test_keys_of_readers_and_writer(place):
@@ -94,7 +93,7 @@ def test_keys_of_permits(place):
 
 
 def test_broken_under_a_watchdog(place):
-    """A lock of Redisson's that is broken while it is renewed: gone, not renewed again, and free for us."""
+    """Redisson's watchdog neither restores a broken lock nor changes the next holder's TTL."""
     a = place.actor("redisson", options=(1500,))
     a.take(place.name, "mutex")
     assert run(place).returncode == 75
@@ -103,7 +102,7 @@ def test_broken_under_a_watchdog(place):
     b = place.actor("holdfast")
     b.take(place.name, "mutex", 0, LEASE_MS)
     time.sleep(1.2)
-    assert place.redis.pttl(place.name) > 5000, "its watchdog left ours alone"
+    assert place.redis.pttl(place.name) > 5000, "Redisson's watchdog shortened Holdfast's lease"
     assert a.release(place.name, "mutex") == "lost"
     assert place.redis.exists(place.name)
     b.give(place.name, "mutex")
@@ -119,4 +118,4 @@ def test_broken_claim_by_claim(place):
     assert len(claims(place)) == 1
     assert run(place, "-x").returncode == 75
     b.give(place.name, "reader")
-    until(lambda: run(place, "-x").returncode == 0, "it is free", 5)
+    until(lambda: run(place, "-x").returncode == 0, "the lock is free", 5)

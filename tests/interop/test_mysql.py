@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: MIT
-"""The store mysql: on MySQL 8. `make test` has MariaDB, which Debian has; these are the same programs, on the server that
-`tests/interop/fetch FOLDER mysql` has got."""
+"""Runs the mysql: test programs on the MySQL 8 server from `tests/interop/fetch FOLDER mysql`. `make test` runs the
+same programs on Debian's MariaDB."""
 import os
 import re
 import subprocess
@@ -25,8 +25,8 @@ def test_on_mysql_8(program, request):
     mysqld = os.path.abspath(peer_path("mysql", "server", "bin", "mysqld"))
     argv = [os.path.join(TESTS, word) if "/" in word else word for word in PROGRAMS[program]]
     if not os.path.exists(argv[0]):
-        pytest.skip("this build has no store mysql")
-    # The time is for a machine that is busy: they take about five minutes together where it is not.
+        pytest.skip("this build lacks the mysql: store")
+    # The timeout allows for a busy machine. On an idle one, all programs together take about five minutes.
     done = subprocess.run(["setpriv", "--pdeathsig", "KILL", "--", *argv], env=environment(HF_MYSQLD=mysqld), cwd=DIR,
                           stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=900)
     text = done.stdout.decode(errors="replace")

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""Semaphores, whose permits both libraries take."""
+"""Semaphores that Redisson and Holdfast share."""
 import time
 
 import pytest
@@ -25,7 +25,7 @@ def taken(place):
 
 @pairs
 def test_counts(place, first, second):
-    """Three permits, by ones and twos; who waits gets what the other gives back."""
+    """Claims of weight one and two share three permits. A waiter acquires once enough permits are free."""
     a, b, c = place.actor(first), place.actor(second), place.actor(second)
     a.take(place.name, kind(2), 0, LEASE_MS)
     b.take(place.name, kind(1), 0, LEASE_MS)
@@ -36,11 +36,11 @@ def test_counts(place, first, second):
     time.sleep(0.2)
     b.give(place.name, kind(1))
     time.sleep(0.3)
-    assert not waiting.done(), "one permit is not two"
+    assert not waiting.done(), "only one of two permits is free"
     released = time.monotonic()
     a.give(place.name, kind(2))
     waiting.ok(SOON)
-    place.note(f"in after {milliseconds(released, waiting.came)} ms")
+    place.note(f"acquired after {milliseconds(released, waiting.came)} ms")
     b.take(place.name, kind(1), 0, LEASE_MS)
     assert (free(place), taken(place)) == (0, 3)
     c.give(place.name, kind(2))
@@ -50,7 +50,7 @@ def test_counts(place, first, second):
 
 @pairs
 def test_all_come_in(place, first, second):
-    """Three permits come free at once, and three that wait, of both, come in."""
+    """Three permits are released at once, and three waiters from both libraries acquire."""
     a = place.actor(first)
     waiting = [place.actor(library) for library in (second, first, second)]
     a.take(place.name, kind(3), 0, LEASE_MS)
@@ -60,7 +60,7 @@ def test_all_come_in(place, first, second):
     a.give(place.name, kind(3))
     for answer in answers:
         answer.ok(SOON)
-    place.note(f"3 in after {max(milliseconds(released, answer.came) for answer in answers)} ms")
+    place.note(f"3 acquired after {max(milliseconds(released, answer.came) for answer in answers)} ms")
     for actor in waiting:
         actor.give(place.name, kind(1))
     assert (free(place), taken(place)) == (3, 0)
@@ -68,12 +68,12 @@ def test_all_come_in(place, first, second):
 
 @pairs
 def test_permits_come_back(place, first, second):
-    """Permits whose lease is over are given to the other, and a late release adds none."""
+    """Expired permits go to the waiter, and the late release adds none."""
     a, b = place.actor(first), place.actor(second)
     a.take(place.name, kind(3), 0, 1500)
     start = time.monotonic()
     b.take(place.name, kind(2), 20000, LEASE_MS)
-    place.note(f"in after {milliseconds(start, time.monotonic())} ms of 1500")
+    place.note(f"acquired after {milliseconds(start, time.monotonic())} ms of 1500")
     assert a.release(place.name, kind(3)) == "lost"
     assert free(place) + taken(place) == 3
     b.give(place.name, kind(2))
@@ -81,22 +81,22 @@ def test_permits_come_back(place, first, second):
 
 
 def test_killed_holder(place):
-    """The permits of a client of Holdfast that was killed come back; those of Redisson without a lease never would."""
+    """The permits of a killed Holdfast client expire. Redisson's permits without a lease never would."""
     dead = place.client("holdfast", own=True, options=(2000,))
     dead.actor().take(place.name, kind(3))
     b = place.actor("redisson")
-    assert b.acquire(place.name, kind(1), 3500, LEASE_MS) == "busy", "it is renewed"
+    assert b.acquire(place.name, kind(1), 3500, LEASE_MS) == "busy", "the permits must have been renewed"
     killed = time.monotonic()
     dead.kill()
     place.clients.remove(dead)
     b.take(place.name, kind(3), 20000, LEASE_MS)
-    place.note(f"in {milliseconds(killed, time.monotonic())} ms after its end, lease 2000")
+    place.note(f"acquired {milliseconds(killed, time.monotonic())} ms after the kill, lease 2000")
     b.give(place.name, kind(3))
     assert (free(place), taken(place)) == (3, 0)
 
 
 def test_other_limit_is_refused(place):
-    """A name that Redisson uses with three permits is in use with three."""
+    """While Redisson uses a semaphore with three permits, any other limit is a conflict."""
     a, b = place.actor("redisson"), place.actor("holdfast")
     a.take(place.name, kind(1), 0, LEASE_MS)
     words = b.start(place.name, kind(1, 5), 0, LEASE_MS).wait()
@@ -121,7 +121,7 @@ def test_other_kind_is_refused(place, holder, held, wanted):
 
 @pairs
 def test_crowd(place, first, second):
-    """Owners of both with one permit or two in a folder that holds three."""
+    """Owners from both libraries, with weight one or two, contend for three permits."""
     one, other = place.client(first), place.client(second)
     folder = place.folder()
     loops = [client.actor(f"t{i}").loop(place.name, kind(weight), -1, LEASE_MS, ROUNDS, 4, folder)

@@ -1,6 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""?layout=plain beside the libraries that lock by SET NX PX. None of them is told of a release: each asks again and
-again."""
+"""?layout=plain against the libraries that lock with SET NX PX. All of them poll."""
 import time
 
 import pytest
@@ -10,7 +9,7 @@ from conftest import milliseconds
 from test_layout import broken, claims, listed
 
 PEERS = ("redis-py", "node-redlock", "redsync", "redislock")
-# Holdfast beside each, and a ring of the others, which shows what they do beside each other.
+# Holdfast is paired with each library. The libraries are also paired in a ring, to show the reference behaviour.
 PAIRS = [pair for peer in PEERS for pair in (("holdfast", peer), (peer, "holdfast"))]
 PAIRS += [(peer, PEERS[(i + 1) % len(PEERS)]) for i, peer in enumerate(PEERS)] + [("holdfast", "holdfast")]
 LEASE_MS = 30000
@@ -48,20 +47,20 @@ def test_waits(place, first, second):
     released = time.monotonic()
     a.give(place.name, "mutex")
     waiting.ok(10)
-    place.note(f"in after {milliseconds(released, waiting.came)} ms")
+    place.note(f"acquired after {milliseconds(released, waiting.came)} ms")
     b.give(place.name, "mutex")
 
 
 @pairs
 def test_expires(place, first, second):
-    """The late release of who lost the lock leaves the next one's alone."""
+    """The late release of an expired holder does not affect the next holder's lock."""
     a, b = two(place, first, second)
     before = time.monotonic()
     a.take(place.name, "mutex", 0, 1500)
     waiting = b.start(place.name, "mutex", 20000, LEASE_MS)
     waiting.ok(20)
     assert waiting.came - before >= 1.4
-    place.note(f"in after {milliseconds(before, waiting.came)} ms of 1500")
+    place.note(f"acquired after {milliseconds(before, waiting.came)} ms of 1500")
     token = place.redis.get(place.name)
     assert a.release(place.name, "mutex") == "lost"
     assert place.redis.get(place.name) == token
@@ -83,7 +82,7 @@ def test_watchdog(place, peer):
 
 @pytest.mark.parametrize("peer", PEERS)
 def test_is_shown_and_broken(place, peer):
-    """The command shows their locks in both layouts, by the look of the token, and breaks them."""
+    """The command recognises their locks by the token's format in both layouts, and can break them."""
     a, b = two(place, peer, "holdfast")
     for query in (PLAIN, ""):
         a.take(place.name, "mutex", 0, LEASE_MS)
@@ -100,7 +99,7 @@ def test_is_shown_and_broken(place, peer):
 
 @pytest.mark.parametrize("peer", PEERS)
 def test_turns(place, peer):
-    """Six owners of both in a folder that only one may be in."""
+    """Six owners from both libraries contend for a mutex."""
     one, other = place.client("holdfast", url=PLAIN), place.client(peer)
     folder = place.folder()
     loops = [client.actor(f"t{i}").loop(place.name, "mutex", 60000, LEASE_MS, ROUNDS, 4, folder)
@@ -108,4 +107,4 @@ def test_turns(place, peer):
     for loop in loops:
         assert loop.wait(LOOPS) == ["ok", str(ROUNDS), "0", "0"]
     until(lambda: not place.redis.exists(place.name), "the lock is free")
-    assert not [key for key, ttl in place.server.keys(place.name).items() if ttl == -1], "something is left for ever"
+    assert not [key for key, ttl in place.server.keys(place.name).items() if ttl == -1], "a key has no TTL"

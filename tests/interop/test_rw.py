@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""Readers and writers of both libraries beside each other."""
+"""Read-write locks that Redisson and Holdfast share."""
 import itertools
 import time
 
@@ -13,7 +13,7 @@ from test_kinds import LEASE_MS, LIBRARIES, SOON, pairs
 @pytest.mark.parametrize("writer", LIBRARIES)
 @pytest.mark.parametrize("last", LIBRARIES)
 def test_readers_together(place, writer, last):
-    """Four readers at once; the writer comes in when the last of them leaves."""
+    """Four readers hold the lock together. The writer acquires when the last one releases."""
     readers = [place.actor(library) for library in sorted(LIBRARIES * 2, key=lambda library: library == last)]
     w = place.actor(writer)
     for reader in readers:
@@ -25,17 +25,17 @@ def test_readers_together(place, writer, last):
         released = time.monotonic()
         reader.give(place.name, "reader")
     waiting.ok(SOON)
-    place.note(f"writer in after {milliseconds(released, waiting.came)} ms")
+    place.note(f"writer acquired after {milliseconds(released, waiting.came)} ms")
     for reader in readers:
         assert reader.acquire(place.name, "reader", 0, LEASE_MS) == "busy"
     w.give(place.name, "writer")
     until(lambda: not place.redis.exists(place.name), "the lock is free")
-    assert not [key for key in place.server.keys(place.name) if "rwlock_timeout" in key], "a reader's life is left"
+    assert not [key for key in place.server.keys(place.name) if "rwlock_timeout" in key], "a lease key remains"
 
 
 @pytest.mark.parametrize("writer", LIBRARIES)
 def test_readers_come_in_together(place, writer):
-    """When the writer leaves, all readers that wait come in, of both."""
+    """When the writer releases, the waiting readers of both libraries acquire."""
     w = place.actor(writer)
     clients = [place.client(library) for library in LIBRARIES]
     readers = [client.actor(f"r{i}") for client, i in itertools.product(clients, range(3))]
@@ -47,14 +47,14 @@ def test_readers_come_in_together(place, writer):
     w.give(place.name, "writer")
     for answer in answers:
         answer.ok(SOON)
-    place.note(f"6 readers in after {max(milliseconds(released, answer.came) for answer in answers)} ms")
+    place.note(f"6 readers acquired after {max(milliseconds(released, answer.came) for answer in answers)} ms")
     for reader in readers:
         reader.give(place.name, "reader")
 
 
 @pytest.mark.parametrize("reader", LIBRARIES)
 def test_holdfast_downgrades(place, reader):
-    """A writer of Holdfast becomes a reader: readers come in, and no writer does."""
+    """After a Holdfast writer downgrades, readers acquire and writers keep waiting."""
     a, r, w = place.actor("holdfast"), place.actor(reader), place.actor(reader)
     a.take(place.name, "writer", 0, LEASE_MS)
     a.take(place.name, "reader", 0, LEASE_MS)
@@ -66,7 +66,7 @@ def test_holdfast_downgrades(place, reader):
     released = time.monotonic()
     a.give(place.name, "writer")
     wants_read.ok(SOON)
-    place.note(f"reader in after {milliseconds(released, wants_read.came)} ms")
+    place.note(f"reader acquired after {milliseconds(released, wants_read.came)} ms")
     assert not wants_write.done()
     r.give(place.name, "reader")
     time.sleep(0.2)
@@ -78,8 +78,8 @@ def test_holdfast_downgrades(place, reader):
 
 @pytest.mark.parametrize("reader", LIBRARIES)
 def test_redisson_downgrades(place, reader):
-    """Redisson tells nobody of its downgrade: a reader that waits comes in when the lease that it saw is over, at the
-    latest; one that comes later, at once."""
+    """Redisson publishes no downgrade. A waiting reader acquires by the end of the lease that it saw, and a new reader
+    acquires immediately."""
     a, r, late = place.actor("redisson"), place.actor(reader), place.actor(reader)
     a.take(place.name, "writer", 0, 4000)
     a.take(place.name, "reader", 0, 4000)
@@ -89,7 +89,7 @@ def test_redisson_downgrades(place, reader):
     a.give(place.name, "writer")
     late.take(place.name, "reader", 0, LEASE_MS)
     waits.ok(10)
-    place.note(f"the reader that waited is in after {milliseconds(released, waits.came)} ms of a lease of 4000")
+    place.note(f"waiting reader acquired after {milliseconds(released, waits.came)} ms of a lease of 4000")
     assert place.actor("holdfast").acquire(place.name, "writer", 0, LEASE_MS) == "busy"
     r.give(place.name, "reader")
     late.give(place.name, "reader")
@@ -98,8 +98,8 @@ def test_redisson_downgrades(place, reader):
 @pytest.mark.parametrize("writer", LIBRARIES)
 @pairs
 def test_dead_reader(place, first, second, writer):
-    """A reader that is silent keeps writers out until its lease ends, and not until the end of a longer one that was
-    given back before."""
+    """A dead reader blocks writers until its own lease expires, not for the longer lease of a reader that has
+    released."""
     silent, other, w = place.actor(first), place.actor(second), place.actor(writer)
     silent.take(place.name, "reader", 0, 2500)
     taken = time.monotonic()
@@ -114,8 +114,8 @@ def test_dead_reader(place, first, second, writer):
 
 
 def test_reader_survives_a_shorter_watchdog(place):
-    """The watchdog of a Redisson reader cuts the time of the whole lock to its own; a reader of Holdfast with a
-    longer lease sees to it that its own time stands."""
+    """A Redisson reader's watchdog shortens the TTL of the whole lock. A Holdfast reader with a longer lease restores
+    it."""
     ours = place.actor("holdfast")
     theirs = place.client("redisson", options=(3000,))
     w = place.actor("redisson")
@@ -127,7 +127,7 @@ def test_reader_survives_a_shorter_watchdog(place):
     place.clients.remove(theirs)
     sleep_until(taken + 5.3)
     left = ours.left(place.name, "reader")
-    assert left > 0, "it was lost"
+    assert left > 0, "the reader lost its lock"
     assert w.acquire(place.name, "writer", 0, LEASE_MS) == "busy"
     w.take(place.name, "writer", 10000, LEASE_MS)
     assert time.monotonic() - taken >= 5.9
@@ -136,7 +136,7 @@ def test_reader_survives_a_shorter_watchdog(place):
 
 @pairs
 def test_crowd(place, first, second):
-    """Readers and writers of both in a folder that only readers share."""
+    """Readers and writers from both libraries contend, and only readers overlap."""
     one, other = place.client(first), place.client(second)
     folder = place.folder()
     loops = [client.actor(f"{kind}{i}").loop(place.name, kind, -1, LEASE_MS, ROUNDS, 4, folder)

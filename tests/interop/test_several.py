@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: MIT
-"""Beyond one server: Redisson's RedLock over five servers, Redisson beside Sentinels and in a cluster, and node-redlock
-and redsync over the same five. Who holds, blocks; who gives back, wakes; what expires, is free."""
+"""Exclusion, waking and expiry on several servers: Redisson with RedLock on five servers, with Sentinel and in a
+cluster, and node-redlock and redsync on the same five servers."""
 import time
 
 import pytest
@@ -35,7 +35,7 @@ def two_plain(place, first, second):
 
 
 def handed_over(place, a, b, held, wanted):
-    """The first holds it; the second waits, and comes in when it is given back."""
+    """Asserts that `a` blocks `b`, and that `b` acquires when `a` releases."""
     a.take(place.name, held, 0, LEASE_MS)
     assert b.acquire(place.name, wanted, 0, LEASE_MS) == "busy"
     waiting = b.start(place.name, wanted, 60000, LEASE_MS)
@@ -44,7 +44,7 @@ def handed_over(place, a, b, held, wanted):
     released = time.monotonic()
     a.give(place.name, held)
     waiting.ok(SOON)
-    place.note(f"in after {milliseconds(released, waiting.came)} ms")
+    place.note(f"acquired after {milliseconds(released, waiting.came)} ms")
     assert a.acquire(place.name, held, 0, LEASE_MS) == "busy"
     b.give(place.name, wanted)
 
@@ -68,14 +68,14 @@ def test_expires(place, several, first, second):
     waiting.ok(20)
     assert waiting.came - before >= 1.4
     place.note(f"free after {milliseconds(before, waiting.came)} ms of a lease of 1500")
-    a.release(place.name, "mutex")  # RedLock's own release tells nobody that it was late
+    a.release(place.name, "mutex")  # Redisson's RedLock does not report a late release
     assert a.acquire(place.name, "mutex", 0, LEASE_MS) == "busy"
     b.give(place.name, "mutex")
 
 
 @pytest.mark.parametrize("several", SEVERAL)
 def test_turns(place, several):
-    """Six owners of both in a folder that only one may be in."""
+    """Six owners from both libraries contend for a mutex."""
     at, folder = place.world.arrangement(several), place.folder()
     one, other = place.client("holdfast", at=at), place.client("redisson", at=at)
     loops = [client.actor(f"t{i}").loop(place.name, "mutex", -1, LEASE_MS, ROUNDS, 4, folder)
@@ -87,7 +87,7 @@ def test_turns(place, several):
 @pytest.mark.parametrize("first,second", [("redisson", "holdfast"), ("holdfast", "redisson")])
 @pytest.mark.parametrize("kind", ["mutex", "fair", "writer"])
 def test_cluster_by_classic_messages(place, first, second, kind):
-    """Redisson that publishes by PUBLISH, as it does when it is told not to shard, and as its older versions do."""
+    """Redisson uses PUBLISH if sharded pub/sub is off, as its older versions always do."""
     at = place.world.arrangement("cluster")
     clients = {"holdfast": place.client("holdfast", at=at)}
     clients["redisson"] = place.client("redisson", at=at, query="?classic")

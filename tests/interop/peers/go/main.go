@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 
-// The agent of two Go libraries, redsync and bsm/redislock (agents.py says what is said to it); its argument says
-// which. An actor is a goroutine. Its locks always have a lease.
+// The agent for redsync and bsm/redislock. Its argument selects the library, and agents.py describes the protocol. An
+// actor is a goroutine. All locks have a fixed lease.
 package main
 
 import (
@@ -28,7 +28,7 @@ const (
 	retry        = 50 * time.Millisecond
 )
 
-// A lock that is held, of either library.
+// A held lock of either library.
 type held interface {
 	release(ctx context.Context) (bool, error)
 }
@@ -55,7 +55,7 @@ func (h bsmHeld) release(ctx context.Context) (bool, error) {
 
 type actor struct {
 	library string
-	servers []*redis.Client // more than one where they decide by majority
+	servers []*redis.Client // several for Redlock
 	held    map[string][]held
 	work    chan []string
 }
@@ -194,7 +194,7 @@ func (a *actor) act(w []string) (string, error) {
 	case "loop":
 		return a.loop(w[3], numbers, w[len(w)-1])
 	}
-	return "", fmt.Errorf("verb %s", w[2])
+	return "", fmt.Errorf("unknown command %s", w[2])
 }
 
 func (a *actor) run() {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 //
-// The agent of node-redlock (agents.py says what is said to it). An actor is a chain of promises. Its locks
-// always have a lease.
+// The agent for node-redlock. agents.py describes the protocol. An actor is a promise chain. All locks have a fixed
+// lease.
 'use strict';
 const crypto = require('crypto');
 const fs = require('fs');
@@ -18,7 +18,7 @@ const actors = new Map();
 const answer = (sequence, text) => process.stdout.write(`${sequence} ${text}\n`);
 const sleep = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
 
-// One server, or several that decide by majority: redlock://HOST,HOST,HOST
+// Connects to one server, or to all servers of redlock://HOST,HOST,HOST.
 function open(url) {
     if (!url.startsWith('redlock://')) return [new Redis(url)];
     return url.slice('redlock://'.length).split(',').map((host) => new Redis(`redis://${host}`));
@@ -80,7 +80,7 @@ async function act(actor, verb, name, kind, numbers) {
     case 'loop':
         return loop(actor, name, numbers.slice(0, 4).map(Number), numbers[4]);
     default:
-        return `failed verb ${verb}`;
+        return `failed unknown command ${command}`;
     }
 }
 

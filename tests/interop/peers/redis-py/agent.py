@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""The agent of redis-py's Lock (agents.py says what is said to it). An actor is a thread. Its locks always have a
+"""The agent for redis-py's Lock. agents.py describes the protocol. An actor is a thread. All locks have a fixed
 lease."""
 import os
 import queue
@@ -43,7 +43,7 @@ class Actor:
             sequence, words = self.work.get()
             try:
                 answer(sequence, self.act(*words))
-            except Exception as e:  # whatever it is, the driver is to see it
+            except Exception as e:  # report every error to the driver
                 answer(sequence, f"failed {type(e).__name__} {e}")
 
     def acquire(self, name, wait_ms, lease_ms):
@@ -79,7 +79,7 @@ class Actor:
                 clashes += inside(numbers[4], hold_ms)
                 self.release(name)
             return f"ok {grants} {busy} {clashes}"
-        return f"failed verb {verb}"
+        return f"failed unknown command {verb}"
 
 
 def serve(sequence, who, verb, *rest):

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MIT
 //
-// The agent of Redisson (agents.py says what is said to it). An actor is a thread of its own, as Redisson's owners are.
+// The agent for Redisson. agents.py describes the protocol. An actor is a thread, because Redisson's owners are
+// threads.
 
 import java.io.BufferedReader;
 import java.io.IOException;
@@ -34,7 +35,7 @@ import org.redisson.config.SentinelServersConfig;
 import org.redisson.config.ShardedSubscriptionMode;
 
 public class Agent {
-    // More than one where independent servers decide by majority.
+    // A client has one RedissonClient per Redlock server, otherwise just one.
     static final Map<String, List<RedissonClient>> clients = new ConcurrentHashMap<>();
     static final Map<String, Actor> actors = new ConcurrentHashMap<>();
 
@@ -57,7 +58,7 @@ public class Agent {
         }
     }
 
-    // redis-cluster://HOST,HOST,HOST, or with ?classic: messages by PUBLISH, not by SPUBLISH
+    // redis-cluster://HOST,HOST,HOST. With ?classic, Redisson uses PUBLISH instead of SPUBLISH.
     static void useCluster(Config config, String[] hosts, boolean classic) {
         ClusterServersConfig servers = config.useClusterServers();
         small(servers);
@@ -147,7 +148,7 @@ public class Agent {
             }
         }
 
-        // The token, 0 where the kind has none, -1: busy.
+        // Returns the fencing token, 0 if this kind has none, or -1 if the lock is busy.
         long acquire(String name, String kind, long waitMs, long leaseMs) throws InterruptedException {
             if (kind.startsWith("semaphore:")) {
                 return acquirePermits(name, kind, waitMs, leaseMs);
@@ -247,12 +248,12 @@ public class Agent {
             case "loop":
                 return loop(w);
             default:
-                return "failed verb " + w[2];
+                return "failed unknown command " + w[2];
             }
         }
     }
 
-    // The folder that is guarded.
+    // The protected directory; see guard.h.
     static class Guard {
         static int inside(Path folder, String kind, long holdMs, long fence) throws Exception {
             char letter = kind.equals("reader") ? 's' : kind.startsWith("semaphore:") ? 'c' : 'x';

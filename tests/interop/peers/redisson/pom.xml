@@ -1,6 +1,6 @@
 <?xml version="1.0" encoding="UTF-8"?>
 <!-- SPDX-License-Identifier: MIT -->
-<!-- Which Redisson the tests run against. Only used to fetch it: `mvn dependency:copy-dependencies`. -->
+<!-- Pins the Redisson version of the tests. It is fetched with `mvn dependency:copy-dependencies`. -->
 <project>
   <modelVersion>4.0.0</modelVersion>
   <groupId>holdfast</groupId>
