@@ -29,6 +29,7 @@ import yaml
 HOLDFAST, ROOT, REDIS = sys.argv[1:]
 GUIDE = os.path.join(ROOT, "docs", "guide")
 HERE = os.environ.get("HF_TEST_DIR", os.getcwd())
+CASE = os.environ.get("HF_CASE", "")
 LIBC = ctypes.CDLL(None)
 PATIENCE = 60  # seconds per block; generous, for a busy machine
 
@@ -228,8 +229,12 @@ def run_yaml(place, block):
 RUNNERS = {"sh": run_sh, "python": run_python, "crontab": run_crontab, "ini": run_ini, "yaml": run_yaml}
 
 
+def case_name(page, on_redis):
+    return f"{page.removesuffix('.md')}-{'redis' if on_redis else 'embedded'}"
+
+
 def run_page(page, blocks, number, on_redis):
-    name = f"{page.removesuffix('.md')}-{'redis' if on_redis else 'embedded'}"
+    name = case_name(page, on_redis)
     place = Place(name, f"{REDIS}/{number}", on_redis)
     failures = []
     for block in blocks:
@@ -283,17 +288,18 @@ def main():
     pages = sorted(name for name in os.listdir(GUIDE) if name.endswith(".md"))
     blocks = {page: blocks_of(page) for page in pages}
     failures = list(check_texts(pages))
-    jobs = [(page, on_redis) for page in pages for on_redis in (False, True)]
-    with concurrent.futures.ThreadPoolExecutor(len(jobs)) as pool:
+    jobs = [(page, on_redis) for page in pages for on_redis in (False, True) if CASE in case_name(page, on_redis)]
+    with concurrent.futures.ThreadPoolExecutor(2 * len(pages)) as pool:
         running = [pool.submit(run_page, page, blocks[page], number, on_redis)
                    for number, (page, on_redis) in enumerate(jobs)]
         for one in running:
             failures += one.result()
     for failure in failures:
         print("FAILED:", failure)
-    for page in pages:
+    for page, on_redis in jobs:
         run = [block for block in blocks[page] if not block.excuse]
-        print(f"{page}: {len(run)} blocks run on two stores, {sum(b.output is not None for b in run)} outputs compared")
+        compared = sum(block.output is not None for block in run)
+        print(f"{case_name(page, on_redis)}: {len(run)} blocks run, {compared} outputs compared")
         for block in blocks[page]:
             if block.excuse:
                 print(f"{block.where}: not run: {block.excuse}")

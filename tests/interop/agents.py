@@ -195,6 +195,6 @@ def until(condition, what, patience=PATIENCE):
 
 
 def environment(**more):
-    env = {k: v for k, v in os.environ.items() if not k.startswith("HOLDFAST")}
+    env = {k: v for k, v in os.environ.items() if not k.startswith("HOLDFAST") and k != "HF_CASE"}
     env.update(more)
     return env

@@ -23,6 +23,7 @@ WITH_REDIS = os.environ.get("HF_WITH_REDIS", "with_redis")
 AGENT = os.environ.get("HF_INTEROP_AGENT", "interop_agent")
 PEERS = os.environ.get("HF_INTEROP_PEERS", "")
 DIR = os.environ.get("HF_TEST_DIR", ".")
+CASE = os.environ.get("HF_CASE", "")
 HERE = os.path.dirname(os.path.abspath(__file__))
 ROWS = []  # (test, measurement) for the summary table
 
@@ -244,6 +245,17 @@ def label(nodeid):
 
 def milliseconds(start, end):
     return round((end - start) * 1000)
+
+
+def pytest_collection_modifyitems(config, items):
+    config.hook.pytest_deselected(items=[item for item in items if CASE not in item.name])
+    items[:] = [item for item in items if CASE in item.name]
+
+
+def pytest_sessionfinish(session, exitstatus):
+    """As in the cmocka programs, it is not a failure if HF_CASE matches no case."""
+    if CASE and exitstatus == pytest.ExitCode.NO_TESTS_COLLECTED:
+        session.exitstatus = pytest.ExitCode.OK
 
 
 def pytest_terminal_summary(terminalreporter):
