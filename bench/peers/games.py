@@ -83,7 +83,8 @@ def handoff(player):
     roles. If both competed freely, the holder in a polling library would usually reacquire before the waiter polls, and
     only the lucky polls would be measured."""
     gaps = []
-    for i in range(player.options.hands):
+    while len(gaps) < player.options.hands:
+        i = len(gaps)
         name, first, second = new_name(), player.agents[i % 2], player.agents[1 - i % 2]
         first.tell("turns", name, 1, 1, random.randint(50000, 120000), 0)
         time.sleep(0.03)  # lets the first agent acquire
@@ -94,7 +95,7 @@ def handoff(player):
         if entered < left - CLOCKS_NS:
             raise Failed(f"{player.name} granted the lock before its holder released it")
         gaps.append((entered - left) / 1000)
-    return {"handoff_us": statistics.median(gaps) if gaps else None}
+    return {"handoff_us": statistics.median(gaps)}
 
 
 def herd(player):

@@ -36,7 +36,7 @@ PATIENCE = 60  # seconds per block; generous, for a busy machine
 SLEEP = """#!/bin/sh
 [ "$1" != 60 ] || exec /bin/sleep 60
 try=0
-while [ $try -lt 300 ]; do
+while [ $try -lt 1200 ]; do
     if [ "$1" = 1 ]; then [ -z "$(holdfast ls --names)" ] || exit 0; elif [ -e go ]; then exit 0; fi
     /bin/sleep 0.05
     try=$((try + 1))

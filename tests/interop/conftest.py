@@ -56,7 +56,7 @@ class Server:
 
     def answers(self):
         try:
-            return self.redis.ping()
+            return self.redis.info("server")["process_id"] == self.process.pid
         except redis.ConnectionError:
             return False
 

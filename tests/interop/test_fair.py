@@ -72,7 +72,7 @@ def test_who_gives_up_leaves(place, first, second):
     holder, early, gone, late = (place.actor(library) for library in (first, second, first, second))
     holder.take(place.name, "fair", 0, LEASE_MS)
     waiters = [(early, join(place, early))]
-    leaves = join(place, gone, 800)
+    leaves = join(place, gone, 2500)
     waiters.append((late, join(place, late)))
     scores = place.redis.zrange(timeout_key(place), 0, -1, withscores=True)
     assert leaves.word() == "busy"
@@ -105,10 +105,10 @@ def test_one_shot_stands_back(place, first, second):
     a, b = place.actor(first), place.actor(second)
     nobody = "00000000-0000-4000-8000-000000000000:1"
     place.redis.rpush(queue_key(place), nobody)
+    start = time.monotonic()
     place.redis.zadd(timeout_key(place), {nobody: (time.time() + 3) * 1000})
     assert a.acquire(place.name, "fair", 0, LEASE_MS) == "busy"
     assert b.acquire(place.name, "fair", 0, LEASE_MS) == "busy"
-    start = time.monotonic()
     b.take(place.name, "fair", 20000, LEASE_MS)
     place.note(f"free after {milliseconds(start, time.monotonic())} ms of 3000")
     assert 2 < time.monotonic() - start < 3 + 2 * SLACK
@@ -116,13 +116,12 @@ def test_one_shot_stands_back(place, first, second):
     assert_idle(place)
 
 
-@pytest.mark.parametrize("who", ["holdfast"])
-def test_no_spin(place, who):
+def test_no_spin(place):
     """Redisson polls without pausing if the lock is free and the head is dead. Holdfast must not."""
     nobody = "00000000-0000-4000-8000-000000000000:1"
     place.redis.rpush(queue_key(place), nobody)
     place.redis.zadd(timeout_key(place), {nobody: (time.time() + 3) * 1000})
-    actor = place.actor(who)
+    actor = place.actor("holdfast")
     before = scripts(place)
     start = time.monotonic()
     actor.take(place.name, "fair", 20000, LEASE_MS)

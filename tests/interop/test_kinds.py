@@ -81,7 +81,7 @@ def test_expires(place, first, second, held, wanted):
 @pairs
 def test_watchdog(place, first, second):
     """A lock without a fixed lease is renewed, so it stays held for longer than one lease."""
-    one, other = place.client(first, options=(1500,)), place.client(second, options=(1500,))
+    one, other = place.client(first, options=(3000,)), place.client(second, options=(3000,))
     kinds = [("mutex", "mutex"), ("fair", "fair"), ("reader", "writer"), ("writer", "writer")]
     waits = []
     for held, wanted in kinds:
@@ -116,14 +116,14 @@ def test_forced(place, first, second, kind):
 @pytest.mark.parametrize("kind", ["mutex", "fair", "writer"])
 def test_force_is_told(place, kind):
     """A Holdfast holder notices Redisson's forceUnlock at its next renewal."""
-    a, b = place.actor("holdfast", options=(1500,)), place.actor("redisson")
+    a, b = place.actor("holdfast", options=(3000,)), place.actor("redisson")
     a.take(place.name, kind)
-    time.sleep(0.7)
+    time.sleep(1.2)  # past the first renewal
     assert a.left(place.name, kind) > 0
     forced = time.monotonic()
     assert b.force(place.name, kind) == "ok"
     until(lambda: a.left(place.name, kind) == 0, "the holder notices the loss", 5)
-    place.note(f"notified after {milliseconds(forced, time.monotonic())} ms, lease 1500")
+    place.note(f"notified after {milliseconds(forced, time.monotonic())} ms, lease 3000")
     assert a.release(place.name, kind) == "lost"
 
 

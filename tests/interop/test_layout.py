@@ -7,7 +7,7 @@ import time
 
 import pytest
 
-from agents import until
+from agents import PATIENCE, until
 
 JAVA = "6f1c1b0e-5b1f-4f4e-9f3a-0c8f5a1b2c3d"  # the id of a Redisson client: a UUID of version 4
 OTHER = "2b7e9d64-0a55-4c0e-8b8f-7a1d3e5f9b10"
@@ -21,6 +21,7 @@ class Heard:
     """Records the messages on all channels as [(channel, payload)]."""
 
     def __init__(self, redis):
+        self.redis = redis
         self.pubsub = redis.pubsub()
         self.pubsub.psubscribe("*")
         until(lambda: self.pubsub.get_message(timeout=0.1), "subscribed")
@@ -28,10 +29,9 @@ class Heard:
 
     def about(self, name):
         """Returns the messages published so far on Redisson's channels of this name."""
-        message = self.pubsub.get_message(timeout=0.3)
-        while message:
+        self.redis.publish("barrier", "")  # arrives after all earlier messages
+        while (message := self.pubsub.get_message(timeout=PATIENCE))["channel"] != b"barrier":
             self.messages.append((message["channel"].decode(), message["data"]))
-            message = self.pubsub.get_message(timeout=0.1)
         return [(channel, data) for channel, data in self.messages
                 if channel.startswith("redisson_") and name in channel]
 

@@ -94,7 +94,7 @@ def test_keys_of_permits(place):
 
 def test_broken_under_a_watchdog(place):
     """Redisson's watchdog neither restores a broken lock nor changes the next holder's TTL."""
-    a = place.actor("redisson", options=(1500,))
+    a = place.actor("redisson", options=(3000,))
     a.take(place.name, "mutex")
     assert run(place).returncode == 75
     broken(place)

@@ -70,7 +70,7 @@ def test_expires(place, first, second):
 @pytest.mark.parametrize("peer", PEERS)
 def test_watchdog(place, peer):
     """Holdfast renews a plain lock as well, and a renewal leaves the value alone."""
-    a, b = place.actor("holdfast", url=PLAIN, options=(1500,)), place.actor(peer)
+    a, b = place.actor("holdfast", url=PLAIN, options=(3000,)), place.actor(peer)
     a.take(place.name, "mutex")
     token = place.redis.get(place.name)
     assert b.acquire(place.name, "mutex", 4000, LEASE_MS) == "busy"

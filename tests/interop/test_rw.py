@@ -59,7 +59,8 @@ def test_holdfast_downgrades(place, reader):
     a.take(place.name, "writer", 0, LEASE_MS)
     a.take(place.name, "reader", 0, LEASE_MS)
     wants_read = r.start(place.name, "reader", 60000, LEASE_MS)
-    time.sleep(0.2)  # a reader that comes after a writer stands behind it
+    # The reader must wait first, or it would queue behind the writer.
+    until(lambda: place.redis.pubsub_numsub(f"redisson_rwlock:{{{place.name}}}")[0][1], "the reader is waiting")
     wants_write = w.start(place.name, "writer", 60000, LEASE_MS)
     time.sleep(0.2)
     assert not wants_read.done()
@@ -101,8 +102,8 @@ def test_dead_reader(place, first, second, writer):
     """A dead reader blocks writers until its own lease expires, not for the longer lease of a reader that has
     released."""
     silent, other, w = place.actor(first), place.actor(second), place.actor(writer)
-    silent.take(place.name, "reader", 0, 2500)
     taken = time.monotonic()
+    silent.take(place.name, "reader", 0, 2500)
     other.take(place.name, "reader", 0, LEASE_MS)
     assert w.acquire(place.name, "writer", 0, LEASE_MS) == "busy"
     other.give(place.name, "reader")
@@ -117,20 +118,20 @@ def test_reader_survives_a_shorter_watchdog(place):
     """A Redisson reader's watchdog shortens the TTL of the whole lock. A Holdfast reader with a longer lease restores
     it."""
     ours = place.actor("holdfast")
-    theirs = place.client("redisson", options=(3000,))
+    theirs = place.client("redisson", options=(6000,))
     w = place.actor("redisson")
-    ours.take(place.name, "reader", 0, 6000)
     taken = time.monotonic()
+    ours.take(place.name, "reader", 0, 12000)
     theirs.actor().take(place.name, "reader")
-    sleep_until(taken + 1.5)
+    sleep_until(taken + 3)
     theirs.close()
     place.clients.remove(theirs)
-    sleep_until(taken + 5.3)
+    sleep_until(taken + 10)
     left = ours.left(place.name, "reader")
     assert left > 0, "the reader lost its lock"
     assert w.acquire(place.name, "writer", 0, LEASE_MS) == "busy"
     w.take(place.name, "writer", 10000, LEASE_MS)
-    assert time.monotonic() - taken >= 5.9
+    assert time.monotonic() - taken >= 11.9
     w.give(place.name, "writer")
 
 
