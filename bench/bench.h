@@ -44,7 +44,7 @@ int64_t bench_cpu_us(void);
 void    bench_sleep_us(int64_t us);
 
 /* Returns the p-quantile (0 to 1) of the values. Sorts them in place. */
-double bench_part(double *values, size_t count, double p);
+double bench_quantile(double *values, size_t count, double p);
 
 /* Prints one table row: label, value, target, and whether the target was met. The target may be NULL. */
 void bench_row(const char *what, const char *value, const char *target, bool met);

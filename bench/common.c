@@ -64,7 +64,7 @@ static int compare(const void *a, const void *b)
     return x < y ? -1 : x > y;
 }
 
-double bench_part(double *values, size_t count, double p)
+double bench_quantile(double *values, size_t count, double p)
 {
     if (count == 0)
         return 0;

@@ -79,12 +79,13 @@ static void game(const bench_options *options, int players, int samples)
         failed |= how;
     }
     bench_must(failed ? HF_EUNREACHABLE : HF_OK, NULL, "worker process");
-    double median = bench_part(s->took_us, (size_t)s->count, 0.5), p90 = bench_part(s->took_us, (size_t)s->count, 0.9);
+    double median = bench_quantile(s->took_us, (size_t)s->count, 0.5),
+           p90 = bench_quantile(s->took_us, (size_t)s->count, 0.9);
     snprintf(what, sizeof(what), "%2d processes, %d hand-offs", players, s->count);
     snprintf(text, sizeof(text), "%.3f ms", median / 1000);
     bench_row(what, text, players == 2 ? "<= 1 ms" : NULL, median <= 1000);
     printf("    %-50s %10.3f ms, longest %.3f ms\n", "90th percentile", p90 / 1000,
-           bench_part(s->took_us, (size_t)s->count, 1) / 1000);
+           bench_quantile(s->took_us, (size_t)s->count, 1) / 1000);
     munmap(s, sizeof(*s));
 }
 

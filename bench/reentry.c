@@ -74,12 +74,12 @@ int bench_reentry(const bench_options *options)
     bench_must(hf_release(lock, NULL), NULL, "release");
 
     printf("re-entry; %d rounds of %d iterations, medians\n", ROUNDS, TURNS);
-    snprintf(text, sizeof(text), "%.0f ns", bench_part(mutex_of, ROUNDS, 0.5));
+    snprintf(text, sizeof(text), "%.0f ns", bench_quantile(mutex_of, ROUNDS, 0.5));
     bench_row("nested recursive pthread mutex + 2 x BOOTTIME", text, NULL, true);
-    snprintf(text, sizeof(text), "%.0f ns", bench_part(lock_of, ROUNDS, 0.5));
+    snprintf(text, sizeof(text), "%.0f ns", bench_quantile(lock_of, ROUNDS, 0.5));
     bench_row("nested hf_acquire + hf_release", text, NULL, true);
-    snprintf(text, sizeof(text), "%.2f", bench_part(ratio, ROUNDS, 0.5));
-    bench_row("ratio, round by round", text, "<= 10", bench_part(ratio, ROUNDS, 0.5) <= 10);
+    snprintf(text, sizeof(text), "%.2f", bench_quantile(ratio, ROUNDS, 0.5));
+    bench_row("ratio, round by round", text, "<= 10", bench_quantile(ratio, ROUNDS, 0.5) <= 10);
     snprintf(text, sizeof(text), "%llu", (unsigned long long)(after - before));
     bench_row("store requests in total", text, "0", after == before);
     pthread_mutex_unlock(&mutex);

@@ -107,10 +107,10 @@ static void row(const char *what, double *values, size_t count, const char *form
 {
     char text[64], all[96];
 
-    snprintf(text, sizeof(text), format, bench_part(values, count, 0.5));
-    bench_row(what, text, target, bench_part(values, count, 0.5) >= least);
-    snprintf(all, sizeof(all), format, bench_part(values, count, 0.1));
-    snprintf(text, sizeof(text), format, bench_part(values, count, 0.9));
+    snprintf(text, sizeof(text), format, bench_quantile(values, count, 0.5));
+    bench_row(what, text, target, bench_quantile(values, count, 0.5) >= least);
+    snprintf(all, sizeof(all), format, bench_quantile(values, count, 0.1));
+    snprintf(text, sizeof(text), format, bench_quantile(values, count, 0.9));
     printf("    %-50s %7s to %s\n", "10th to 90th percentile", all, text);
 }
 

@@ -155,16 +155,17 @@ static void print(int seconds, const double *attempts, const double *wakes, doub
     memcpy(w, wakes, sizeof(w));
     printf("%d processes wait on sqlite while the holder holds for %d s; lease %d s\n", WAITERS, seconds,
            WATCHDOG_MS / 1000);
-    snprintf(text, sizeof(text), "%.0f", bench_part(a, WAITERS, 1));
+    snprintf(text, sizeof(text), "%.0f", bench_quantile(a, WAITERS, 1));
     snprintf(target, sizeof(target), "<= %.0f", allowed);
-    bench_row("attempts per waiter, maximum", text, target, bench_part(a, WAITERS, 1) <= allowed);
-    snprintf(text, sizeof(text), "%.0f", bench_part(a, WAITERS, 0.5));
+    bench_row("attempts per waiter, maximum", text, target, bench_quantile(a, WAITERS, 1) <= allowed);
+    snprintf(text, sizeof(text), "%.0f", bench_quantile(a, WAITERS, 0.5));
     bench_row("attempts per waiter, median", text, NULL, true);
     snprintf(text, sizeof(text), "%.0f", news);
     bench_row("notifications received by all waiters", text, NULL, true);
-    snprintf(text, sizeof(text), "%.3f /s", bench_part(w, WAITERS, 1) / seconds);
-    bench_row("wake-ups of all threads of a waiter, maximum", text, "< 1 /s", bench_part(w, WAITERS, 1) / seconds < 1);
-    snprintf(text, sizeof(text), "%.3f /s", bench_part(w, WAITERS, 0.5) / seconds);
+    snprintf(text, sizeof(text), "%.3f /s", bench_quantile(w, WAITERS, 1) / seconds);
+    bench_row("wake-ups of all threads of a waiter, maximum", text, "< 1 /s",
+              bench_quantile(w, WAITERS, 1) / seconds < 1);
+    snprintf(text, sizeof(text), "%.3f /s", bench_quantile(w, WAITERS, 0.5) / seconds);
     bench_row("wake-ups of all threads of a waiter, median", text, NULL, true);
 }
 

@@ -96,13 +96,13 @@ int bench_redis_pair(const bench_options *options)
     }
     int64_t extra = commands_of_reentry(server, c.lock);
     printf("redis, uncontended acquire + release, 1 thread: %d rounds of %d pairs, bare, ours, bare\n", ROUNDS, count);
-    snprintf(text, sizeof text, "%.3f", bench_part(ratio, ROUNDS, 0.5));
-    snprintf(what, sizeof what, "ours / bare, median (ours %.0f/s, bare %.0f/s)", bench_part(ours, ROUNDS, 0.5),
-             bench_part(bare, ROUNDS, 0.5));
-    bench_row(what, text, ">= 0.95", bench_part(ratio, ROUNDS, 0.5) >= 0.95);
-    snprintf(text, sizeof text, "%.3f .. %.3f", ratio[0], ratio[ROUNDS - 1]); /* bench_part() sorted them */
+    snprintf(text, sizeof text, "%.3f", bench_quantile(ratio, ROUNDS, 0.5));
+    snprintf(what, sizeof what, "ours / bare, median (ours %.0f/s, bare %.0f/s)", bench_quantile(ours, ROUNDS, 0.5),
+             bench_quantile(bare, ROUNDS, 0.5));
+    bench_row(what, text, ">= 0.95", bench_quantile(ratio, ROUNDS, 0.5) >= 0.95);
+    snprintf(text, sizeof text, "%.3f .. %.3f", ratio[0], ratio[ROUNDS - 1]); /* bench_quantile() sorted them */
     bench_row("ours / bare, minimum and maximum", text, NULL, true);
-    bench_part(spread, ROUNDS, 0.5);
+    bench_quantile(spread, ROUNDS, 0.5);
     snprintf(text, sizeof text, "%.3f (%.3f .. %.3f)", spread[ROUNDS / 2], spread[0], spread[ROUNDS - 1]);
     bench_row("bare / bare (noise)", text, NULL, true);
     snprintf(text, sizeof text, "%.1f us, %.1f us", (double)c.our_cpu_us / (ROUNDS * count),

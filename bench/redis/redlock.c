@@ -46,7 +46,7 @@ static double median_us(bed *b, int count, int singles)
         for (int s = 0; s < singles; s++)
             took[i] += pair_us(b->single_locks[s]);
     }
-    median = bench_part(took, (size_t)count, 0.5);
+    median = bench_quantile(took, (size_t)count, 0.5);
     free(took);
     return median;
 }
@@ -91,7 +91,7 @@ static void row_stopped(bed *b, int stopped, int count, double healthy_us)
         if (took[i] > worst)
             worst = took[i];
     }
-    median = bench_part(took, (size_t)count, 0.5);
+    median = bench_quantile(took, (size_t)count, 0.5);
     free(took);
     snprintf(what, sizeof what, "with %d of %d stopped / healthy, median", stopped, SERVERS);
     snprintf(text, sizeof text, "%.2f (%.0f us, worst %.1f ms)", median / healthy_us, median, worst / 1000);
@@ -128,8 +128,8 @@ static void measure(bed *b, int count, const cores *c, times *t)
         t->by_one[i] = t->ours[i] / t->one[i];
         t->by_five[i] = t->ours[i] / t->five[i];
     }
-    snprintf(text, sizeof text, "%.0f us, %.0f us, %.0f us", bench_part(t->one, ROUNDS, 0.5),
-             bench_part(t->five, ROUNDS, 0.5), bench_part(t->ours, ROUNDS, 0.5));
+    snprintf(text, sizeof text, "%.0f us, %.0f us, %.0f us", bench_quantile(t->one, ROUNDS, 0.5),
+             bench_quantile(t->five, ROUNDS, 0.5), bench_quantile(t->ours, ROUNDS, 0.5));
     bench_row("one server, five in sequence, redlock over five", text, NULL, true);
 }
 
@@ -152,7 +152,7 @@ static bool sit_apart(cores *c)
 
 static void row_ratio(const char *what, double *ratios, double most, const char *wanted)
 {
-    double median = bench_part(ratios, ROUNDS, 0.5);
+    double median = bench_quantile(ratios, ROUNDS, 0.5);
     char   text[16];
 
     snprintf(text, sizeof text, "%.2f", median);
@@ -179,7 +179,7 @@ int bench_redis_redlock(const bench_options *options)
     row_ratio("redlock / five in sequence", t.by_five, 0.65, "<= 0.65");
     for (int stopped = 1; stopped <= 2; stopped++) {
         redis_stop(b->servers[stopped]);
-        row_stopped(b, stopped, 10 * count, bench_part(t.ours, ROUNDS, 0.5));
+        row_stopped(b, stopped, 10 * count, bench_quantile(t.ours, ROUNDS, 0.5));
     }
     redis_cont(b->servers[1]);
     redis_cont(b->servers[2]);

@@ -88,12 +88,12 @@ int bench_redis_threads(const bench_options *options)
         spread[i] = second / first;
     }
     printf("redis, %d threads, one client, %d names; bare: %d connections\n", THREADS, THREADS, THREADS);
-    snprintf(text, sizeof text, "%.3f", bench_part(ratio, ROUNDS, 0.5));
-    snprintf(what, sizeof what, "ours / bare, median (ours %.0f/s)", bench_part(ours, ROUNDS, 0.5));
-    bench_row(what, text, ">= 1.1", bench_part(ratio, ROUNDS, 0.5) >= 1.1);
+    snprintf(text, sizeof text, "%.3f", bench_quantile(ratio, ROUNDS, 0.5));
+    snprintf(what, sizeof what, "ours / bare, median (ours %.0f/s)", bench_quantile(ours, ROUNDS, 0.5));
+    bench_row(what, text, ">= 1.1", bench_quantile(ratio, ROUNDS, 0.5) >= 1.1);
     snprintf(text, sizeof text, "%.3f .. %.3f", ratio[0], ratio[ROUNDS - 1]);
     bench_row("ours / bare, minimum and maximum", text, NULL, true);
-    bench_part(spread, ROUNDS, 0.5);
+    bench_quantile(spread, ROUNDS, 0.5);
     snprintf(text, sizeof text, "%.3f (%.3f .. %.3f)", spread[ROUNDS / 2], spread[0], spread[ROUNDS - 1]);
     bench_row("bare / bare (noise)", text, NULL, true);
     for (int i = 0; i < THREADS; i++) {

@@ -163,9 +163,9 @@ turns_result turns_play(redis_server *server, const turns_setup *setup)
     }
     bench_must(failed ? HF_EUNREACHABLE : HF_OK, NULL, "worker process");
     result.commands = (double)redis_commands(server) / b->turns;
-    result.median_us = bench_part(b->took_us, (size_t)b->count, 0.5);
-    result.p90_us = bench_part(b->took_us, (size_t)b->count, 0.9);
-    result.longest_us = bench_part(b->took_us, (size_t)b->count, 1);
+    result.median_us = bench_quantile(b->took_us, (size_t)b->count, 0.5);
+    result.p90_us = bench_quantile(b->took_us, (size_t)b->count, 0.9);
+    result.longest_us = bench_quantile(b->took_us, (size_t)b->count, 1);
     munmap(b, sizeof *b);
     return result;
 }
