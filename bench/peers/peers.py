@@ -40,11 +40,11 @@ class Contestant:
 
 def fetched(options, folder, name, argv, env=None):
     """Describes a library from a package registry. Marker files in its folder show whether the fetch succeeded."""
-    place = os.path.join(options.fetched, folder)
-    if os.path.exists(os.path.join(place, "ready")):
-        return Contestant(name, argv(place), env=env(place) if env else None)
+    path = os.path.join(options.fetched, folder)
+    if os.path.exists(os.path.join(path, "ready")):
+        return Contestant(name, argv(path), env=env(path) if env else None)
     try:
-        with open(os.path.join(place, "absent"), encoding="utf-8") as file:
+        with open(os.path.join(path, "absent"), encoding="utf-8") as file:
             absent = file.read().strip()
     except OSError:
         absent = "not fetched"
@@ -67,22 +67,22 @@ def contestants(options):
         Contestant("Holdfast", [own, "holdfast"]),
         Contestant("by hand (hiredis)", [own, "bare"]),
         fetched(options, "redisson", "Redisson",
-                lambda place: ["java", *JAVA, "-cp", f"{place}/jars/*:{place}/bench", "RedissonAgent"]),
-        fetched(options, "redis-py", "redis-py", lambda place: [*python, "redis-py"],
-                lambda place: {"PYTHONPATH": os.path.join(place, "modules")})
+                lambda path: ["java", *JAVA, "-cp", f"{path}/jars/*:{path}/bench", "RedissonAgent"]),
+        fetched(options, "redis-py", "redis-py", lambda path: [*python, "redis-py"],
+                lambda path: {"PYTHONPATH": os.path.join(path, "modules")})
         if options.fetched else Contestant("redis-py", [*python, "redis-py"]),
-        fetched(options, "node-redlock", "node-redlock", lambda place: ["node", os.path.join(HERE, "node", "agent.js")],
-                lambda place: {"NODE_PATH": os.path.join(place, "node_modules")}),
-        fetched(options, "go-locks", "redsync", lambda place: [f"{place}/agent", "redsync"]),
-        fetched(options, "go-locks", "bsm/redislock", lambda place: [f"{place}/agent", "redislock"]),
-        fetched(options, "rueidis", "rueidislock", lambda place: [f"{place}/agent", "rueidislock"]),
+        fetched(options, "node-redlock", "node-redlock", lambda path: ["node", os.path.join(HERE, "node", "agent.js")],
+                lambda path: {"NODE_PATH": os.path.join(path, "node_modules")}),
+        fetched(options, "go-locks", "redsync", lambda path: [f"{path}/agent", "redsync"]),
+        fetched(options, "go-locks", "bsm/redislock", lambda path: [f"{path}/agent", "redislock"]),
+        fetched(options, "rueidis", "rueidislock", lambda path: [f"{path}/agent", "rueidislock"]),
     ]
     zookeeper = [
         Contestant("Holdfast", [own, "holdfast"]),
         Contestant("Curator", ["java", *JAVA, "-cp", ":".join([*debian_jars(), classes(options)]), "CuratorAgent"]),
         Contestant("Kazoo", [*python, "kazoo"]),
     ]
-    etcd = fetched(options, "go-locks", "etcd's mutex", lambda place: [f"{place}/agent", "etcd"])
+    etcd = fetched(options, "go-locks", "etcd's mutex", lambda path: [f"{path}/agent", "etcd"])
     machine = [Contestant("Holdfast", [own, "holdfast"]), Contestant("flock(2)", [own, "flock"])]
     return redis, zookeeper, etcd, machine
 
@@ -194,9 +194,9 @@ def make_zookeeper(options, all_of, etcd):
 
 def make_machine(options, all_of):
     group = Group("One machine", "Holdfast with its embedded store, flock(2) with a file for each name")
-    place = os.path.join(options.folder, "files")
-    os.makedirs(place, exist_ok=True)
-    urls = [f"sqlite://{place}/locks.db", f"file://{place}"]
+    path = os.path.join(options.folder, "files")
+    os.makedirs(path, exist_ok=True)
+    urls = [f"sqlite://{path}/locks.db", f"file://{path}"]
     for contestant, url in zip(all_of, urls):
         if wanted(options, contestant):
             group.begin(options, contestant, url, None)

@@ -14,12 +14,12 @@
 #define PAIRS_FULL 6000
 #define TURN 50 /* pairs */
 
-typedef struct contest {
+typedef struct fixture {
     redisContext *context;
     bare_pair     pair;
     hf_lock      *lock;
     int64_t       our_cpu_us, bare_cpu_us; /* summed over all rounds */
-} contest;
+} fixture;
 
 static void our_loop(hf_lock *lock, int count)
 {
@@ -32,27 +32,27 @@ static void our_loop(hf_lock *lock, int count)
 }
 
 /* Runs one batch, and adds its cost to *time_us and *cpu_us. */
-static void turn(contest *c, bool bare, int64_t *time_us, int64_t *cpu_us)
+static void turn(fixture *f, bool bare, int64_t *time_us, int64_t *cpu_us)
 {
     int64_t from_us = bench_now_us(), cpu_from_us = bench_cpu_us();
 
     if (bare)
-        bare_loop(c->context, &c->pair, TURN);
+        bare_loop(f->context, &f->pair, TURN);
     else
-        our_loop(c->lock, TURN);
+        our_loop(f->lock, TURN);
     *time_us += bench_now_us() - from_us;
     *cpu_us += bench_cpu_us() - cpu_from_us;
 }
 
 /* Stores pairs per second in `rates`: bare, Holdfast, bare. */
-static void play_round(contest *c, int count, double rates[3])
+static void play_round(fixture *f, int count, double rates[3])
 {
     int64_t time_us[3] = {0}, unused = 0;
 
     for (int done = 0; done < count; done += TURN) {
-        turn(c, true, &time_us[0], &c->bare_cpu_us);
-        turn(c, false, &time_us[1], &c->our_cpu_us);
-        turn(c, true, &time_us[2], &unused);
+        turn(f, true, &time_us[0], &f->bare_cpu_us);
+        turn(f, false, &time_us[1], &f->our_cpu_us);
+        turn(f, true, &time_us[2], &unused);
     }
     for (int i = 0; i < 3; i++)
         rates[i] = count * 1e6 / (double)time_us[i];
@@ -78,23 +78,23 @@ int bench_redis_pair(const bench_options *options)
 {
     redis_server *server = redis_start(NULL);
     hf_client    *client = redis_client(server);
-    contest       c = {.pair = bare_capture(server, "order:1001")};
+    fixture       f = {.pair = bare_capture(server, "order:1001")};
     int           count = options->full ? PAIRS_FULL : PAIRS;
     double        ratio[ROUNDS], spread[ROUNDS], ours[ROUNDS], bare[ROUNDS], rates[3];
     char          text[64], what[96];
 
-    c.context = bare_connect(server);
-    c.lock = bench_mutex(client, "order:1001", NULL);
-    play_round(&c, count, rates); /* to warm up */
-    c.our_cpu_us = c.bare_cpu_us = 0;
+    f.context = bare_connect(server);
+    f.lock = bench_mutex(client, "order:1001", NULL);
+    play_round(&f, count, rates); /* to warm up */
+    f.our_cpu_us = f.bare_cpu_us = 0;
     for (int i = 0; i < ROUNDS; i++) {
-        play_round(&c, count, rates);
+        play_round(&f, count, rates);
         ours[i] = rates[1];
         bare[i] = (rates[0] + rates[2]) / 2;
         ratio[i] = ours[i] / bare[i];
         spread[i] = rates[2] / rates[0];
     }
-    int64_t extra = commands_of_reentry(server, c.lock);
+    int64_t extra = commands_of_reentry(server, f.lock);
     printf("redis, uncontended acquire + release, 1 thread: %d rounds of %d pairs, bare, ours, bare\n", ROUNDS, count);
     snprintf(text, sizeof text, "%.3f", bench_quantile(ratio, ROUNDS, 0.5));
     snprintf(what, sizeof what, "ours / bare, median (ours %.0f/s, bare %.0f/s)", bench_quantile(ours, ROUNDS, 0.5),
@@ -105,15 +105,15 @@ int bench_redis_pair(const bench_options *options)
     bench_quantile(spread, ROUNDS, 0.5);
     snprintf(text, sizeof text, "%.3f (%.3f .. %.3f)", spread[ROUNDS / 2], spread[0], spread[ROUNDS - 1]);
     bench_row("bare / bare (noise)", text, NULL, true);
-    snprintf(text, sizeof text, "%.1f us, %.1f us", (double)c.our_cpu_us / (ROUNDS * count),
-             (double)c.bare_cpu_us / (ROUNDS * count));
+    snprintf(text, sizeof text, "%.1f us, %.1f us", (double)f.our_cpu_us / (ROUNDS * count),
+             (double)f.bare_cpu_us / (ROUNDS * count));
     bench_row("processor time of a pair in the client: ours, bare", text, NULL, true);
     snprintf(text, sizeof text, "%lld", (long long)extra);
     bench_row("commands of 1,000 re-entries", text, "0", extra == 0);
-    hf_free(c.lock);
+    hf_free(f.lock);
     bench_must(hf_close(client, 1000), NULL, "close");
-    redisFree(c.context);
-    bare_free(&c.pair);
+    redisFree(f.context);
+    bare_free(&f.pair);
     redis_end(server);
     return 0;
 }

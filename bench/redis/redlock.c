@@ -21,11 +21,11 @@
 #define PAIRS 150
 #define PAIRS_FULL 1500
 
-typedef struct bed {
+typedef struct fixture {
     redis_server *servers[SERVERS];
     hf_client    *singles[SERVERS], *client;
     hf_lock      *single_locks[SERVERS], *lock;
-} bed;
+} fixture;
 
 static double pair_us(hf_lock *lock)
 {
@@ -37,57 +37,57 @@ static double pair_us(hf_lock *lock)
     return (double)(bench_now_us() - from_us);
 }
 
-static double median_us(bed *b, int count, int singles)
+static double median_us(fixture *f, int count, int singles)
 {
     double *took = malloc((size_t)count * sizeof *took), median;
 
     for (int i = 0; i < count; i++) {
-        took[i] = singles > 0 ? 0 : pair_us(b->lock);
+        took[i] = singles > 0 ? 0 : pair_us(f->lock);
         for (int s = 0; s < singles; s++)
-            took[i] += pair_us(b->single_locks[s]);
+            took[i] += pair_us(f->single_locks[s]);
     }
     median = bench_quantile(took, (size_t)count, 0.5);
     free(took);
     return median;
 }
 
-static bed *open_bed(void)
+static fixture *fixture_open(void)
 {
-    static bed b;
-    char       url[400] = "redlock://";
-    hf_error   err;
+    static fixture f;
+    char           url[400] = "redlock://";
+    hf_error       err;
 
     for (int i = 0; i < SERVERS; i++) {
-        b.servers[i] = redis_start(NULL);
-        b.singles[i] = redis_client(b.servers[i]);
-        b.single_locks[i] = bench_mutex(b.singles[i], "single:1001", NULL);
-        sprintf(url + strlen(url), "%s%s", i > 0 ? "," : "", redis_upstream(b.servers[i]));
+        f.servers[i] = redis_start(NULL);
+        f.singles[i] = redis_client(f.servers[i]);
+        f.single_locks[i] = bench_mutex(f.singles[i], "single:1001", NULL);
+        sprintf(url + strlen(url), "%s%s", i > 0 ? "," : "", redis_upstream(f.servers[i]));
     }
     strcat(url, "?durable=yes"); /* otherwise the new servers would not vote */
-    bench_must(hf_open(&b.client, url, NULL, &err), &err, "open");
-    b.lock = bench_mutex(b.client, "order:1001", NULL);
-    return &b;
+    bench_must(hf_open(&f.client, url, NULL, &err), &err, "open");
+    f.lock = bench_mutex(f.client, "order:1001", NULL);
+    return &f;
 }
 
-static void close_bed(bed *b)
+static void fixture_close(fixture *f)
 {
-    hf_free(b->lock);
-    hf_close(b->client, 0);
+    hf_free(f->lock);
+    hf_close(f->client, 0);
     for (int i = 0; i < SERVERS; i++) {
-        hf_free(b->single_locks[i]);
-        hf_close(b->singles[i], 0);
-        redis_end(b->servers[i]);
+        hf_free(f->single_locks[i]);
+        hf_close(f->singles[i], 0);
+        redis_end(f->servers[i]);
     }
 }
 
 /* Also prints the slowest pair, which would reveal a wait for a server timeout. */
-static void row_stopped(bed *b, int stopped, int count, double healthy_us)
+static void row_stopped(fixture *f, int stopped, int count, double healthy_us)
 {
     double worst = 0, *took = malloc((size_t)count * sizeof *took), median;
     char   text[64], what[80];
 
     for (int i = 0; i < count; i++) {
-        took[i] = pair_us(b->lock);
+        took[i] = pair_us(f->lock);
         if (took[i] > worst)
             worst = took[i];
     }
@@ -107,24 +107,24 @@ typedef struct cores {
 } cores;
 
 /* Does nothing if `set` is NULL. */
-static void put_servers(const bed *b, const cpu_set_t *set)
+static void put_servers(const fixture *f, const cpu_set_t *set)
 {
     for (int i = 0; set != NULL && i < SERVERS; i++)
-        sched_setaffinity(redis_pid(b->servers[i]), sizeof *set, set);
+        sched_setaffinity(redis_pid(f->servers[i]), sizeof *set, set);
 }
 
-static void measure(bed *b, int count, const cores *c, times *t)
+static void measure(fixture *f, int count, const cores *c, times *t)
 {
     char text[80];
 
-    median_us(b, count, SERVERS);
-    median_us(b, count, 0);
+    median_us(f, count, SERVERS);
+    median_us(f, count, 0);
     for (int i = 0; i < ROUNDS; i++) {
-        put_servers(b, c != NULL ? &c->others : NULL);
-        t->one[i] = median_us(b, count, 1);
-        t->five[i] = median_us(b, count, SERVERS);
-        put_servers(b, c != NULL ? &c->all : NULL);
-        t->ours[i] = median_us(b, count, 0);
+        put_servers(f, c != NULL ? &c->others : NULL);
+        t->one[i] = median_us(f, count, 1);
+        t->five[i] = median_us(f, count, SERVERS);
+        put_servers(f, c != NULL ? &c->all : NULL);
+        t->ours[i] = median_us(f, count, 0);
         t->by_one[i] = t->ours[i] / t->one[i];
         t->by_five[i] = t->ours[i] / t->five[i];
     }
@@ -161,28 +161,28 @@ static void row_ratio(const char *what, double *ratios, double most, const char 
 
 int bench_redis_redlock(const bench_options *options)
 {
-    bed  *b = open_bed();
-    int   count = options->full ? PAIRS_FULL : PAIRS;
-    bool  apart;
-    cores c;
-    times t;
+    fixture *f = fixture_open();
+    int      count = options->full ? PAIRS_FULL : PAIRS;
+    bool     apart;
+    cores    c;
+    times    t;
 
     printf("redlock, uncontended acquire + release, 1 thread: %d rounds of %d pairs\n", ROUNDS, count);
     printf("without CPU pinning\n");
-    measure(b, count, NULL, &t);
+    measure(f, count, NULL, &t);
     row_ratio("redlock / one server", t.by_one, 0, NULL);
     row_ratio("redlock / five in sequence", t.by_five, 0, NULL);
     apart = sit_apart(&c);
     printf("%s\n", apart ? "sequential servers pinned away from the client's core" : "only one core is available");
-    measure(b, count, apart ? &c : NULL, &t);
+    measure(f, count, apart ? &c : NULL, &t);
     row_ratio("redlock / one server", t.by_one, 3, "<= 3");
     row_ratio("redlock / five in sequence", t.by_five, 0.65, "<= 0.65");
     for (int stopped = 1; stopped <= 2; stopped++) {
-        redis_stop(b->servers[stopped]);
-        row_stopped(b, stopped, 10 * count, bench_quantile(t.ours, ROUNDS, 0.5));
+        redis_stop(f->servers[stopped]);
+        row_stopped(f, stopped, 10 * count, bench_quantile(t.ours, ROUNDS, 0.5));
     }
-    redis_cont(b->servers[1]);
-    redis_cont(b->servers[2]);
-    close_bed(b);
+    redis_cont(f->servers[1]);
+    redis_cont(f->servers[2]);
+    fixture_close(f);
     return 0;
 }

@@ -84,7 +84,7 @@ def blocks_of(page):
     return found
 
 
-class Place:
+class Sandbox:
     """A working directory with stub programs and a store. `redis` is the URL of a database that only this run uses."""
 
     def __init__(self, name, redis, on_redis):
@@ -169,34 +169,34 @@ def compare(block, said):
         raise Failure(f"{block.where}: the page shows\n{block.output}\nbut the output was\n{said}")
 
 
-def run_sh(place, block):
-    text = re.sub(r"(?m)^wait\b", ": >go; wait", place.fill(block.text))
-    compare(block, place.run(["sh", "-euc", text], block.where))
-    if block.output is None and "-- report" in block.text and not place.ran():
+def run_sh(sandbox, block):
+    text = re.sub(r"(?m)^wait\b", ": >go; wait", sandbox.fill(block.text))
+    compare(block, sandbox.run(["sh", "-euc", text], block.where))
+    if block.output is None and "-- report" in block.text and not sandbox.ran():
         raise Failure(f"{block.where}: nothing was run")
 
 
-def run_python(place, block):
-    compare(block, place.run([sys.executable, "-B", "-c", place.fill(block.text)], block.where))
+def run_python(sandbox, block):
+    compare(block, sandbox.run([sys.executable, "-B", "-c", sandbox.fill(block.text)], block.where))
 
 
-def run_whole(place, where, argv, more):
+def run_whole(sandbox, where, argv, more):
     """Checks that the job runs exactly once. With --at-least, a second start stands for a machine with a late clock."""
     for _ in range(2 if "--at-least" in " ".join(argv) else 1):
-        place.run(argv, where, more)
-    if len(place.ran()) != 1:
-        raise Failure(f"{where}: {' '.join(argv)} ran its command {len(place.ran())} times")
+        sandbox.run(argv, where, more)
+    if len(sandbox.ran()) != 1:
+        raise Failure(f"{where}: {' '.join(argv)} ran its command {len(sandbox.ran())} times")
 
 
-def run_crontab(place, block):
+def run_crontab(sandbox, block):
     more, lines = {}, 0
-    for line in place.fill(block.text).splitlines():
+    for line in sandbox.fill(block.text).splitlines():
         setting = re.match(r"(\w+)=(.*)$", line)
         job = re.match(r"(\S+\s+){5}(.*)$", line)
         if setting:
             more[setting[1]] = setting[2]
         elif job and "%" not in job[2]:
-            run_whole(place, block.where, ["sh", "-euc", job[2]], more)
+            run_whole(sandbox, block.where, ["sh", "-euc", job[2]], more)
             lines += 1
         elif line.strip():
             raise Failure(f"{block.where}: invalid crontab line: {line}")
@@ -204,26 +204,26 @@ def run_crontab(place, block):
         raise Failure(f"{block.where}: no job")
 
 
-def run_ini(place, block):
+def run_ini(sandbox, block):
     name = re.match(r"# (\S+\.(service|timer))\n", block.text)
     if not name:
         raise Failure(f"{block.where}: the first line must be a comment with the unit's file name")
-    text = place.fill(block.text)
-    with open(place.path(name[1]), "w") as file:
+    text = sandbox.fill(block.text)
+    with open(sandbox.path(name[1]), "w") as file:
         file.write(text)
-    said = place.run(["systemd-analyze", "verify", place.path(name[1])], block.where)
-    if place.dir in said:
+    said = sandbox.run(["systemd-analyze", "verify", sandbox.path(name[1])], block.where)
+    if sandbox.dir in said:
         raise Failure(f"{block.where}: systemd says\n{said}")
     more = dict(re.findall(r"(?m)^Environment=(\w+)=(.*)$", text))
     for command in re.findall(r"(?m)^ExecStart=(.*)$", text):
-        run_whole(place, block.where, shlex.split(command), more)
+        run_whole(sandbox, block.where, shlex.split(command), more)
 
 
-def run_yaml(place, block):
-    pod = yaml.safe_load(place.fill(block.text))["spec"]["jobTemplate"]["spec"]["template"]["spec"]
+def run_yaml(sandbox, block):
+    pod = yaml.safe_load(sandbox.fill(block.text))["spec"]["jobTemplate"]["spec"]["template"]["spec"]
     for container in pod["containers"]:
         more = {one["name"]: one["value"] for one in container["env"] if "value" in one}
-        run_whole(place, block.where, container["command"], more)
+        run_whole(sandbox, block.where, container["command"], more)
 
 
 RUNNERS = {"sh": run_sh, "python": run_python, "crontab": run_crontab, "ini": run_ini, "yaml": run_yaml}
@@ -235,7 +235,7 @@ def case_name(page, on_redis):
 
 def run_page(page, blocks, number, on_redis):
     name = case_name(page, on_redis)
-    place = Place(name, f"{REDIS}/{number}", on_redis)
+    sandbox = Sandbox(name, f"{REDIS}/{number}", on_redis)
     failures = []
     for block in blocks:
         if block.excuse:
@@ -243,8 +243,8 @@ def run_page(page, blocks, number, on_redis):
         try:
             if block.language not in RUNNERS:
                 raise Failure(f"{block.where}: '{block.language}' is not run, and no reason is given")
-            place.begin()
-            RUNNERS[block.language](place, block)
+            sandbox.begin()
+            RUNNERS[block.language](sandbox, block)
         except Failure as failure:
             failures.append(f"{name}: {failure}")
     return failures

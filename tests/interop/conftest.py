@@ -76,16 +76,16 @@ class Server:
         return found
 
 
-class Arrangement:
+class Topology:
     """Several servers that with_redis starts and stops. It replaces the placeholder in the URL with their addresses."""
 
-    MARKS = {"redlock": "redlock://@REDLOCK@", "sentinel": "redis-sentinel://@SENTINEL@",
+    URLS = {"redlock": "redlock://@REDLOCK@", "sentinel": "redis-sentinel://@SENTINEL@",
              "cluster": "redis-cluster://@CLUSTER@"}
 
     def __init__(self, name):
         self.process = subprocess.Popen(
             ["setpriv", "--pdeathsig", "KILL", "--", WITH_REDIS, "--", "sh", "-c", "echo $1; exec cat", "sh",
-             self.MARKS[name]], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, cwd=DIR)
+             self.URLS[name]], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, cwd=DIR)
         self.url = self.process.stdout.readline().strip()
         assert self.url, f"{name}: the servers do not start"
         # Newly started Redlock servers would not vote otherwise.
@@ -118,18 +118,18 @@ def peer_path(peer, *rest):
     return os.path.join(PEERS, peer, *rest)
 
 
-class World:
+class Session:
     """The servers and agents that all tests share, so that only one JVM is started."""
 
     def __init__(self):
         self.server = Server()
         self.agents = {}
-        self.arrangements = {}
+        self.topologies = {}
 
-    def arrangement(self, name):
-        if name not in self.arrangements:
-            self.arrangements[name] = Arrangement(name)
-        return self.arrangements[name]
+    def topology(self, name):
+        if name not in self.topologies:
+            self.topologies[name] = Topology(name)
+        return self.topologies[name]
 
     def log(self, name):
         return os.path.join(DIR, f"{name}.log")
@@ -163,25 +163,25 @@ class World:
     def close(self):
         for agent in self.agents.values():
             agent.close()
-        for arrangement in self.arrangements.values():
-            arrangement.close()
+        for topology in self.topologies.values():
+            topology.close()
         self.server.close()
 
 
 @pytest.fixture(scope="session")
-def world():
-    world = World()
-    yield world
-    world.close()
+def shared():
+    shared = Session()
+    yield shared
+    shared.close()
 
 
-class Place:
+class Case:
     """The state of one test: a unique lock name, a directory, and clients that are closed when the test ends."""
 
-    def __init__(self, world, test):
-        self.world = world
-        self.server = world.server
-        self.redis = world.server.redis
+    def __init__(self, shared, test):
+        self.shared = shared
+        self.server = shared.server
+        self.redis = shared.server.redis
         self.test = test
         self.name = f"n{uuid.uuid4().hex[:10]}"
         self.clients = []
@@ -195,7 +195,7 @@ class Place:
         if at and library == "holdfast":
             query = at.query + (url.replace("?", "&") if at.query else url)
         base = at.url if at else self.server.url
-        client = Client(self.world.agent(library, own), base + query, *options, own_agent=own)
+        client = Client(self.shared.agent(library, own), base + query, *options, own_agent=own)
         self.clients.append(client)
         return client
 
@@ -231,10 +231,10 @@ class Place:
 
 
 @pytest.fixture
-def place(world, request):
-    place = Place(world, label(request.node.nodeid))
-    yield place
-    place.close()
+def case(shared, request):
+    case = Case(shared, label(request.node.nodeid))
+    yield case
+    case.close()
 
 
 def label(nodeid):

@@ -24,142 +24,142 @@ def query(kind):
     return "?fence=redisson" if kind == "fenced" else ""
 
 
-def two(place, first, second, kind):
-    return place.actor(first, url=query(kind)), place.actor(second, url=query(kind))
+def two(case, first, second, kind):
+    return case.actor(first, url=query(kind)), case.actor(second, url=query(kind))
 
 
 @pairs
 @kinds
-def test_excludes(place, first, second, held, wanted):
-    a, b = two(place, first, second, held)
-    a.take(place.name, held, 0, LEASE_MS)
-    assert b.acquire(place.name, wanted, 0, LEASE_MS) == "busy"
-    assert b.acquire(place.name, wanted, 300, LEASE_MS) == "busy"
-    a.give(place.name, held)
-    b.take(place.name, wanted, 0, LEASE_MS)
-    assert a.acquire(place.name, held, 0, LEASE_MS) == "busy"
-    b.give(place.name, wanted)
-    a.take(place.name, held, 0, LEASE_MS)
-    a.give(place.name, held)
+def test_excludes(case, first, second, held, wanted):
+    a, b = two(case, first, second, held)
+    a.take(case.name, held, 0, LEASE_MS)
+    assert b.acquire(case.name, wanted, 0, LEASE_MS) == "busy"
+    assert b.acquire(case.name, wanted, 300, LEASE_MS) == "busy"
+    a.give(case.name, held)
+    b.take(case.name, wanted, 0, LEASE_MS)
+    assert a.acquire(case.name, held, 0, LEASE_MS) == "busy"
+    b.give(case.name, wanted)
+    a.take(case.name, held, 0, LEASE_MS)
+    a.give(case.name, held)
 
 
 @pairs
 @kinds
-def test_wakes(place, first, second, held, wanted):
+def test_wakes(case, first, second, held, wanted):
     """The waiter acquires long before the lease expires, so the notification woke it."""
-    a, b = two(place, first, second, held)
+    a, b = two(case, first, second, held)
     took = []
     for _ in range(3):
-        a.take(place.name, held, 10000, LEASE_MS)
-        waiting = b.start(place.name, wanted, 60000, LEASE_MS)
+        a.take(case.name, held, 10000, LEASE_MS)
+        waiting = b.start(case.name, wanted, 60000, LEASE_MS)
         time.sleep(0.3)
         assert not waiting.done()
         released = time.monotonic()
-        a.give(place.name, held)
+        a.give(case.name, held)
         waiting.ok(SOON)
         took.append(milliseconds(released, waiting.came))
-        b.give(place.name, wanted)
-    place.note(f"woken after {sorted(took)[1]} ms")
+        b.give(case.name, wanted)
+    case.note(f"woken after {sorted(took)[1]} ms")
 
 
 @pairs
 @kinds
-def test_expires(place, first, second, held, wanted):
+def test_expires(case, first, second, held, wanted):
     """The holder's lease expires, the waiter acquires, and the late release changes nothing."""
-    a, b = two(place, first, second, held)
+    a, b = two(case, first, second, held)
     before = time.monotonic()
-    a.take(place.name, held, 0, 1500)
-    waiting = b.start(place.name, wanted, 60000, LEASE_MS)
+    a.take(case.name, held, 0, 1500)
+    waiting = b.start(case.name, wanted, 60000, LEASE_MS)
     waiting.ok(20)
     assert waiting.came - before >= 1.5
-    place.note(f"free after {milliseconds(before, waiting.came)} ms of a lease of 1500")
-    assert a.release(place.name, held) == "lost"
-    assert a.acquire(place.name, held, 0, LEASE_MS) == "busy"
-    b.give(place.name, wanted)
+    case.note(f"free after {milliseconds(before, waiting.came)} ms of a lease of 1500")
+    assert a.release(case.name, held) == "lost"
+    assert a.acquire(case.name, held, 0, LEASE_MS) == "busy"
+    b.give(case.name, wanted)
 
 
 @pairs
-def test_watchdog(place, first, second):
+def test_watchdog(case, first, second):
     """A lock without a fixed lease is renewed, so it stays held for longer than one lease."""
-    one, other = place.client(first, options=(3000,)), place.client(second, options=(3000,))
+    one, other = case.client(first, options=(3000,)), case.client(second, options=(3000,))
     kinds = [("mutex", "mutex"), ("fair", "fair"), ("reader", "writer"), ("writer", "writer")]
     waits = []
     for held, wanted in kinds:
-        one.actor(held).take(place.name + held, held)
-        waits.append(other.actor(held).start(place.name + held, wanted, 5000, LEASE_MS))
+        one.actor(held).take(case.name + held, held)
+        waits.append(other.actor(held).start(case.name + held, wanted, 5000, LEASE_MS))
     assert [wait.word() for wait in waits] == ["busy"] * len(kinds)
     for held, wanted in kinds:
-        one.actor(held).give(place.name + held, held)
-        other.actor(held).take(place.name + held, wanted, 5000, LEASE_MS)
-        other.actor(held).give(place.name + held, wanted)
+        one.actor(held).give(case.name + held, held)
+        other.actor(held).take(case.name + held, wanted, 5000, LEASE_MS)
+        other.actor(held).give(case.name + held, wanted)
 
 
 @pairs
 @pytest.mark.parametrize("kind", ["mutex", "fair", "writer", "reader"])
-def test_forced(place, first, second, kind):
+def test_forced(case, first, second, kind):
     """After a forced unlock, a waiter acquires and the old holder's release reports the loss. A Holdfast waiter behind
     a Holdfast holder gets no message from Redisson's forceUnlock, and retries after a third of its lease."""
     waits_for = "writer" if kind == "reader" else kind
-    a, b, c = place.actor(first), place.actor(second), place.actor(first)
-    a.take(place.name, kind, 0, LEASE_MS)
-    waiting = c.start(place.name, waits_for, 60000, LEASE_MS)
+    a, b, c = case.actor(first), case.actor(second), case.actor(first)
+    a.take(case.name, kind, 0, LEASE_MS)
+    waiting = c.start(case.name, waits_for, 60000, LEASE_MS)
     time.sleep(0.3)
     forced = time.monotonic()
-    assert b.force(place.name, kind) == "ok"
+    assert b.force(case.name, kind) == "ok"
     deaf = (first, second) == ("holdfast", "redisson") and kind in ("mutex", "fair")
     waiting.ok(LEASE_MS / 3000 + SOON if deaf else SOON)
-    place.note(f"woken after {milliseconds(forced, waiting.came)} ms")
-    assert a.release(place.name, kind) == "lost"
-    c.give(place.name, waits_for)
+    case.note(f"woken after {milliseconds(forced, waiting.came)} ms")
+    assert a.release(case.name, kind) == "lost"
+    c.give(case.name, waits_for)
 
 
 @pytest.mark.parametrize("kind", ["mutex", "fair", "writer"])
-def test_force_is_told(place, kind):
+def test_force_is_told(case, kind):
     """A Holdfast holder notices Redisson's forceUnlock at its next renewal."""
-    a, b = place.actor("holdfast", options=(3000,)), place.actor("redisson")
-    a.take(place.name, kind)
+    a, b = case.actor("holdfast", options=(3000,)), case.actor("redisson")
+    a.take(case.name, kind)
     time.sleep(1.2)  # past the first renewal
-    assert a.left(place.name, kind) > 0
+    assert a.left(case.name, kind) > 0
     forced = time.monotonic()
-    assert b.force(place.name, kind) == "ok"
-    until(lambda: a.left(place.name, kind) == 0, "the holder notices the loss", 5)
-    place.note(f"notified after {milliseconds(forced, time.monotonic())} ms, lease 3000")
-    assert a.release(place.name, kind) == "lost"
+    assert b.force(case.name, kind) == "ok"
+    until(lambda: a.left(case.name, kind) == 0, "the holder notices the loss", 5)
+    case.note(f"notified after {milliseconds(forced, time.monotonic())} ms, lease 3000")
+    assert a.release(case.name, kind) == "lost"
 
 
 @pytest.mark.parametrize("waiter", LIBRARIES)
 @pytest.mark.parametrize("held,wanted", [("mutex", "mutex"), ("fair", "fair"), ("writer", "reader")])
-def test_kept(place, waiter, held, wanted):
+def test_kept(case, waiter, held, wanted):
     """A waiter acquires when the --at-least time ends, not when the lease that it saw would have expired."""
-    b = place.actor(waiter)
+    b = case.actor(waiter)
     options = {"fair": ["--fair"], "writer": ["-x"]}.get(held, [])
     start = time.monotonic()
-    run = place.begin("run", *options, "--at-least", "2500ms", place.name, "sleep", "0.5")
-    until(lambda: place.redis.exists(place.name), "the lock is held")
-    waiting = b.start(place.name, wanted, 60000, LEASE_MS)
+    run = case.begin("run", *options, "--at-least", "2500ms", case.name, "sleep", "0.5")
+    until(lambda: case.redis.exists(case.name), "the lock is held")
+    waiting = b.start(case.name, wanted, 60000, LEASE_MS)
     assert run.wait(20) == 0
     assert not waiting.done()
     waiting.ok(15)
-    place.note(f"free after {milliseconds(start, waiting.came)} ms of 2500")
+    case.note(f"free after {milliseconds(start, waiting.came)} ms of 2500")
     assert 2.3 < waiting.came - start < 8
-    b.give(place.name, wanted)
+    b.give(case.name, wanted)
 
 
 @pytest.mark.parametrize("waiter", LIBRARIES)
-def test_spin_lock(place, waiter):
+def test_spin_lock(case, waiter):
     """Redisson's spin lock publishes no release, so the waiter acquires when the lease that it saw expires."""
-    a, b = place.actor("redisson"), place.actor(waiter)
-    a.take(place.name, "spin", 0, 3000)
-    waiting = b.start(place.name, "mutex", 60000, LEASE_MS)
+    a, b = case.actor("redisson"), case.actor(waiter)
+    a.take(case.name, "spin", 0, 3000)
+    waiting = b.start(case.name, "mutex", 60000, LEASE_MS)
     time.sleep(0.3)
-    a.give(place.name, "spin")
+    a.give(case.name, "spin")
     start = time.monotonic()
     waiting.ok(10)
-    place.note(f"acquired {milliseconds(start, waiting.came)} ms after an unpublished release, lease 3000")
-    assert a.acquire(place.name, "spin", 0, LEASE_MS) == "busy"
-    b.give(place.name, "mutex")
-    a.take(place.name, "spin", 0, LEASE_MS)
-    a.give(place.name, "spin")
+    case.note(f"acquired {milliseconds(start, waiting.came)} ms after an unpublished release, lease 3000")
+    assert a.acquire(case.name, "spin", 0, LEASE_MS) == "busy"
+    b.give(case.name, "mutex")
+    a.take(case.name, "spin", 0, LEASE_MS)
+    a.give(case.name, "spin")
 
 
 ODD = ["a{b}c", "{tag}", "colon:{x}:y", "100%-%s", "Gr\u00fc\u00dfe", "quote'\"\\"]
@@ -167,11 +167,11 @@ ODD = ["a{b}c", "{tag}", "colon:{x}:y", "100%-%s", "Gr\u00fc\u00dfe", "quote'\"\
 
 @pytest.mark.parametrize("first,second", [("holdfast", "redisson"), ("redisson", "holdfast")])
 @pytest.mark.parametrize("odd", ODD, ids=["braces", "tag", "colons", "percents", "utf8", "quotes"])
-def test_odd_names(place, first, second, odd):
+def test_odd_names(case, first, second, odd):
     """Both libraries derive the same keys and channels from names with special characters."""
-    a, b = place.actor(first), place.actor(second)
+    a, b = case.actor(first), case.actor(second)
     for held, wanted in KINDS:
-        name = f"{place.name}-{odd}-{held}-{wanted}"
+        name = f"{case.name}-{odd}-{held}-{wanted}"
         a.take(name, held, 10000, LEASE_MS)
         assert b.acquire(name, wanted, 0, LEASE_MS) == "busy"
         waiting = b.start(name, wanted, 60000, LEASE_MS)
@@ -179,14 +179,14 @@ def test_odd_names(place, first, second, odd):
         a.give(name, held)
         waiting.ok(SOON)
         b.give(name, wanted)
-        place.redis.delete(name)
+        case.redis.delete(name)
 
 
-def test_prefix(place):
+def test_prefix(case):
     """With ?prefix=, Holdfast's lock is Redisson's lock of the prefixed name."""
-    a, b = place.actor("holdfast", url="?prefix=app:"), place.actor("redisson")
+    a, b = case.actor("holdfast", url="?prefix=app:"), case.actor("redisson")
     for kind in ("mutex", "fair", "writer", "semaphore:1"):
-        name = place.name + kind[:3]
+        name = case.name + kind[:3]
         a.take(name, kind, 0, LEASE_MS)
         waiting = b.start("app:" + name, kind, 60000, LEASE_MS)
         time.sleep(0.2)
@@ -202,69 +202,69 @@ def test_prefix(place):
 
 
 @pairs
-def test_reentrant_holder(place, first, second):
+def test_reentrant_holder(case, first, second):
     """A holder that acquired twice keeps the lock until its second release."""
-    a, b = place.actor(first), place.actor(second)
-    a.take(place.name, "mutex", 0, LEASE_MS)
-    a.take(place.name, "mutex", 0, LEASE_MS)
-    waiting = b.start(place.name, "mutex", 60000, LEASE_MS)
+    a, b = case.actor(first), case.actor(second)
+    a.take(case.name, "mutex", 0, LEASE_MS)
+    a.take(case.name, "mutex", 0, LEASE_MS)
+    waiting = b.start(case.name, "mutex", 60000, LEASE_MS)
     time.sleep(0.3)
-    a.give(place.name, "mutex")
+    a.give(case.name, "mutex")
     time.sleep(0.3)
     assert not waiting.done()
-    a.give(place.name, "mutex")
+    a.give(case.name, "mutex")
     waiting.ok(SOON)
-    b.give(place.name, "mutex")
+    b.give(case.name, "mutex")
 
 
 @pairs
-def test_many_in_turn(place, first, second):
+def test_many_in_turn(case, first, second):
     """Twelve owners from both libraries contend for a mutex."""
-    one, other = place.client(first), place.client(second)
-    loops = [client.actor(f"t{i}").loop(place.name, "mutex", -1, LEASE_MS, ROUNDS, 5, place.folder())
+    one, other = case.client(first), case.client(second)
+    loops = [client.actor(f"t{i}").loop(case.name, "mutex", -1, LEASE_MS, ROUNDS, 5, case.folder())
              for i in range(6) for client in (one, other)]
     for loop in loops:
         assert loop.wait(LOOPS) == ["ok", str(ROUNDS), "0", "0"]
 
 
 @pytest.mark.parametrize("first,second", [("holdfast", "redisson"), ("redisson", "holdfast")])
-def test_killed_holder(place, first, second):
+def test_killed_holder(case, first, second):
     """A killed holder (for Redisson, a client that was shut down) blocks waiters for at most its lease."""
-    a = place.client(first, own=first == "holdfast", options=(2000,))
-    b = place.actor(second)
-    a.actor().take(place.name, "mutex")
-    waiting = b.start(place.name, "mutex", 60000, LEASE_MS)
+    a = case.client(first, own=first == "holdfast", options=(2000,))
+    b = case.actor(second)
+    a.actor().take(case.name, "mutex")
+    waiting = b.start(case.name, "mutex", 60000, LEASE_MS)
     time.sleep(0.3)
     killed = time.monotonic()
     a.kill() if first == "holdfast" else a.close()
-    place.clients.remove(a)
+    case.clients.remove(a)
     waiting.ok(20)
-    place.note(f"free {milliseconds(killed, waiting.came)} ms after the kill, lease 2000")
+    case.note(f"free {milliseconds(killed, waiting.came)} ms after the kill, lease 2000")
     assert waiting.came - killed < 10
-    b.give(place.name, "mutex")
+    b.give(case.name, "mutex")
 
 
 @pairs
-def test_leftovers(place, first, second):
+def test_leftovers(case, first, second):
     """All remaining keys have a TTL, except those that Redisson itself leaves without one."""
-    a, b = place.actor(first), place.actor(second)
+    a, b = case.actor(first), case.actor(second)
     for held, wanted in KINDS:
-        name = f"{place.name}-{held.replace(':', '')}-{wanted.replace(':', '')}"
+        name = f"{case.name}-{held.replace(':', '')}-{wanted.replace(':', '')}"
         a.take(name, held, 0, LEASE_MS)
         waiting = b.start(name, wanted, 60000, LEASE_MS)
         time.sleep(0.1)
         a.give(name, held)
         waiting.ok()
         b.give(name, wanted)
-    until(lambda: not endless(place), "all remaining keys have a TTL")
-    place.note(f"{len(place.server.keys(place.name))} keys left, each with a TTL")
+    until(lambda: not endless(case), "all remaining keys have a TTL")
+    case.note(f"{len(case.server.keys(case.name))} keys left, each with a TTL")
 
 
-def endless(place):
+def endless(case):
     """Returns the keys without a TTL, except tokens and semaphore counters, which Redisson keeps forever."""
-    return [key for key, ttl in place.server.keys(place.name).items()
-            if ttl == -1 and not key.startswith("redisson_lock_token:") and not is_counter(place, key)]
+    return [key for key, ttl in case.server.keys(case.name).items()
+            if ttl == -1 and not key.startswith("redisson_lock_token:") and not is_counter(case, key)]
 
 
-def is_counter(place, key):
-    return "semaphore" in key and place.redis.type(key) == b"string"
+def is_counter(case, key):
+    return "semaphore" in key and case.redis.type(key) == b"string"

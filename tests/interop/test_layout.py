@@ -37,8 +37,8 @@ class Heard:
 
 
 @pytest.fixture
-def heard(place):
-    heard = Heard(place.redis)
+def heard(case):
+    heard = Heard(case.redis)
     yield heard
     heard.pubsub.close()
 
@@ -51,56 +51,56 @@ def suffix(name, word):
     return f"{name}:{word}" if "{" in name else f"{{{name}}}:{word}"
 
 
-def lay_mutex(place, holds=1):
-    place.redis.hset(place.name, f"{JAVA}:7", holds)
-    place.redis.pexpire(place.name, LEASE_MS)
+def lay_mutex(case, holds=1):
+    case.redis.hset(case.name, f"{JAVA}:7", holds)
+    case.redis.pexpire(case.name, LEASE_MS)
 
 
-def lay_readers(place):
-    place.redis.hset(place.name, mapping={"mode": "read", f"{JAVA}:7": 2, f"{OTHER}:9": 1})
+def lay_readers(case):
+    case.redis.hset(case.name, mapping={"mode": "read", f"{JAVA}:7": 2, f"{OTHER}:9": 1})
     for i in (1, 2):
-        place.redis.set(suffix(place.name, f"{JAVA}:7:rwlock_timeout:{i}"), 1, px=LEASE_MS)
-    place.redis.set(suffix(place.name, f"{OTHER}:9:rwlock_timeout:1"), 1, px=LEASE_MS)
-    place.redis.pexpire(place.name, LEASE_MS)
+        case.redis.set(suffix(case.name, f"{JAVA}:7:rwlock_timeout:{i}"), 1, px=LEASE_MS)
+    case.redis.set(suffix(case.name, f"{OTHER}:9:rwlock_timeout:1"), 1, px=LEASE_MS)
+    case.redis.pexpire(case.name, LEASE_MS)
 
 
-def lay_writer(place):
-    place.redis.hset(place.name, mapping={"mode": "write", f"{JAVA}:7:write": 1})
-    place.redis.pexpire(place.name, LEASE_MS)
+def lay_writer(case):
+    case.redis.hset(case.name, mapping={"mode": "write", f"{JAVA}:7:write": 1})
+    case.redis.pexpire(case.name, LEASE_MS)
 
 
-def lay_permits(place, limit=3, taken=2):
-    place.redis.set(place.name, limit - taken)
+def lay_permits(case, limit=3, taken=2):
+    case.redis.set(case.name, limit - taken)
     for i in range(taken):
         ends = time.time() * 1000 + LEASE_MS if i else NEVER
-        place.redis.zadd(suffix(place.name, "timeout"), {bytes([0xC3, i] * 8): ends})
+        case.redis.zadd(suffix(case.name, "timeout"), {bytes([0xC3, i] * 8): ends})
 
 
-def lay_fair(place):
-    lay_mutex(place)
+def lay_fair(case):
+    lay_mutex(case)
     for i, owner in enumerate((f"{JAVA}:8", f"{OTHER}:3")):
-        place.redis.rpush(prefix("redisson_lock_queue", place.name), owner)
-        place.redis.zadd(prefix("redisson_lock_timeout", place.name), {owner: (time.time() + 300 + 300 * i) * 1000})
+        case.redis.rpush(prefix("redisson_lock_queue", case.name), owner)
+        case.redis.zadd(prefix("redisson_lock_timeout", case.name), {owner: (time.time() + 300 + 300 * i) * 1000})
 
 
-def claims(place, query=""):
-    shown = place.command("show", "--json", place.name, query=query)
+def claims(case, query=""):
+    shown = case.command("show", "--json", case.name, query=query)
     assert shown.returncode == 0, shown.stderr
     return json.loads(shown.stdout)["claims"]
 
 
-def listed(place, query=""):
-    shown = place.command("ls", "--json", query=query)
+def listed(case, query=""):
+    shown = case.command("ls", "--json", query=query)
     assert shown.returncode == 0, shown.stderr
     return {row["name"]: row for row in next(iter(json.loads(shown.stdout).values()))}
 
 
-def run(place, *options, query=""):
-    return place.command("run", "-n", *options, place.name, "--", "printenv", "HOLDFAST_FENCE", query=query)
+def run(case, *options, query=""):
+    return case.command("run", "-n", *options, case.name, "--", "printenv", "HOLDFAST_FENCE", query=query)
 
 
-def broken(place, *options, query=""):
-    done = place.command("break", "--yes", *options, place.name, query=query)
+def broken(case, *options, query=""):
+    done = case.command("break", "--yes", *options, case.name, query=query)
     assert done.returncode == 0, done.stderr
     return done
 
@@ -108,183 +108,183 @@ def broken(place, *options, query=""):
 # ---------------------------------------------------------------- Holdfast reads and breaks foreign keys
 
 
-def test_their_mutex(place, heard):
-    lay_mutex(place)
-    row = listed(place)[place.name]
+def test_their_mutex(case, heard):
+    lay_mutex(case)
+    row = listed(case)[case.name]
     assert (row["kind"], row["held"], row["waiting"]) == ("mutex", 1, 0)
     assert 0 < row["left_ms"] <= LEASE_MS
-    claim, = claims(place)
+    claim, = claims(case)
     assert (claim["state"], claim["kind"], claim["mode"]) == ("held", "mutex", "exclusive")
-    assert run(place).returncode == BUSY
-    assert place.redis.hgetall(place.name) == {f"{JAVA}:7".encode(): b"1"}
-    broken(place)
-    assert not place.redis.exists(place.name)
-    assert (prefix("redisson_lock__channel", place.name), b"0") in heard.about(place.name), "its waiters are notified"
-    assert run(place).returncode == 0
+    assert run(case).returncode == BUSY
+    assert case.redis.hgetall(case.name) == {f"{JAVA}:7".encode(): b"1"}
+    broken(case)
+    assert not case.redis.exists(case.name)
+    assert (prefix("redisson_lock__channel", case.name), b"0") in heard.about(case.name), "its waiters are notified"
+    assert run(case).returncode == 0
 
 
-def test_their_mutex_held_twice(place):
-    lay_mutex(place, holds=2)
-    assert len(claims(place)) == 1
-    assert run(place).returncode == BUSY
-    broken(place)
-    assert run(place).returncode == 0
+def test_their_mutex_held_twice(case):
+    lay_mutex(case, holds=2)
+    assert len(claims(case)) == 1
+    assert run(case).returncode == BUSY
+    broken(case)
+    assert run(case).returncode == 0
 
 
-def test_their_mutex_by_claim(place):
-    lay_mutex(place)
-    claim, = claims(place)
-    broken(place, "--claim", claim["claim"])
-    assert not place.redis.exists(place.name)
+def test_their_mutex_by_claim(case):
+    lay_mutex(case)
+    claim, = claims(case)
+    broken(case, "--claim", claim["claim"])
+    assert not case.redis.exists(case.name)
 
 
-def test_their_mutex_without_an_end(place):
+def test_their_mutex_without_an_end(case):
     """A lock whose TTL was removed with PERSIST still counts as held."""
-    lay_mutex(place)
-    place.redis.persist(place.name)
-    assert run(place).returncode == BUSY
-    assert claims(place)[0]["state"] == "held"
-    broken(place)
-    assert run(place).returncode == 0
+    lay_mutex(case)
+    case.redis.persist(case.name)
+    assert run(case).returncode == BUSY
+    assert claims(case)[0]["state"] == "held"
+    broken(case)
+    assert run(case).returncode == 0
 
 
-def test_their_token(place):
-    place.redis.set(prefix("redisson_lock_token", place.name), 41)
-    done = run(place, query="?fence=redisson")
+def test_their_token(case):
+    case.redis.set(prefix("redisson_lock_token", case.name), 41)
+    done = run(case, query="?fence=redisson")
     assert (done.returncode, done.stdout) == (0, b"42\n")
-    assert place.redis.get(prefix("redisson_lock_token", place.name)) == b"42"
-    assert place.redis.ttl(prefix("redisson_lock_token", place.name)) == -1
+    assert case.redis.get(prefix("redisson_lock_token", case.name)) == b"42"
+    assert case.redis.ttl(prefix("redisson_lock_token", case.name)) == -1
 
 
-def test_their_fair_queue(place, heard):
-    lay_fair(place)
-    row = listed(place)[place.name]
+def test_their_fair_queue(case, heard):
+    lay_fair(case)
+    row = listed(case)[case.name]
     assert (row["kind"], row["held"], row["waiting"]) == ("mutex", 1, 2)
-    shown = claims(place)
+    shown = claims(case)
     assert [claim["state"] for claim in shown] == ["held", "waiting", "waiting"]
     assert [claim["place"] for claim in shown[1:]] == [1, 2]
-    assert run(place, "--fair").returncode == BUSY
-    assert place.redis.llen(prefix("redisson_lock_queue", place.name)) == 2, "a no-wait acquire must not queue"
-    broken(place)
-    assert not place.redis.exists(place.name)
-    head = prefix("redisson_lock__channel", place.name) + f":{JAVA}:8"
-    assert (head, b"0") in heard.about(place.name), "the head is notified"
-    assert run(place, "--fair").returncode == BUSY, "the queued waiters go first"
+    assert run(case, "--fair").returncode == BUSY
+    assert case.redis.llen(prefix("redisson_lock_queue", case.name)) == 2, "a no-wait acquire must not queue"
+    broken(case)
+    assert not case.redis.exists(case.name)
+    head = prefix("redisson_lock__channel", case.name) + f":{JAVA}:8"
+    assert (head, b"0") in heard.about(case.name), "the head is notified"
+    assert run(case, "--fair").returncode == BUSY, "the queued waiters go first"
 
 
-def test_their_waiter_is_broken(place):
-    lay_fair(place)
-    second = claims(place)[2]
-    broken(place, "--claim", second["claim"])
-    assert place.redis.lrange(prefix("redisson_lock_queue", place.name), 0, -1) == [f"{JAVA}:8".encode()]
-    assert place.redis.zscore(prefix("redisson_lock_timeout", place.name), f"{OTHER}:3") is None
-    assert place.redis.exists(place.name)
+def test_their_waiter_is_broken(case):
+    lay_fair(case)
+    second = claims(case)[2]
+    broken(case, "--claim", second["claim"])
+    assert case.redis.lrange(prefix("redisson_lock_queue", case.name), 0, -1) == [f"{JAVA}:8".encode()]
+    assert case.redis.zscore(prefix("redisson_lock_timeout", case.name), f"{OTHER}:3") is None
+    assert case.redis.exists(case.name)
 
 
-def test_their_dead_waiters(place):
+def test_their_dead_waiters(case):
     """The next attempt removes expired queue entries."""
-    lay_fair(place)
-    place.redis.delete(place.name)
+    lay_fair(case)
+    case.redis.delete(case.name)
     for owner in (f"{JAVA}:8", f"{OTHER}:3"):
-        place.redis.zadd(prefix("redisson_lock_timeout", place.name), {owner: (time.time() - 1) * 1000})
-    assert run(place, "--fair").returncode == 0
-    assert not place.redis.exists(prefix("redisson_lock_queue", place.name))
-    assert not place.redis.exists(prefix("redisson_lock_timeout", place.name))
+        case.redis.zadd(prefix("redisson_lock_timeout", case.name), {owner: (time.time() - 1) * 1000})
+    assert run(case, "--fair").returncode == 0
+    assert not case.redis.exists(prefix("redisson_lock_queue", case.name))
+    assert not case.redis.exists(prefix("redisson_lock_timeout", case.name))
 
 
-def test_their_readers(place, heard):
-    lay_readers(place)
-    row = listed(place)[place.name]
+def test_their_readers(case, heard):
+    lay_readers(case)
+    row = listed(case)[case.name]
     assert (row["kind"], row["held"]) == ("rw", 2)
-    assert [(claim["state"], claim["mode"]) for claim in claims(place)] == [("held", "shared")] * 2
-    assert run(place, "-x").returncode == BUSY
-    before = place.redis.hgetall(place.name)
-    assert run(place, "-s").returncode == 0
-    assert place.redis.hgetall(place.name) == before, "the reader must leave no trace"
-    assert place.redis.pttl(place.name) > LEASE_MS / 2
-    broken(place)
-    assert not place.redis.exists(place.name)
-    assert heard.about(place.name)[-1][0] == prefix("redisson_rwlock", place.name)
-    assert run(place, "-x").returncode == 0
+    assert [(claim["state"], claim["mode"]) for claim in claims(case)] == [("held", "shared")] * 2
+    assert run(case, "-x").returncode == BUSY
+    before = case.redis.hgetall(case.name)
+    assert run(case, "-s").returncode == 0
+    assert case.redis.hgetall(case.name) == before, "the reader must leave no trace"
+    assert case.redis.pttl(case.name) > LEASE_MS / 2
+    broken(case)
+    assert not case.redis.exists(case.name)
+    assert heard.about(case.name)[-1][0] == prefix("redisson_rwlock", case.name)
+    assert run(case, "-x").returncode == 0
 
 
-def test_their_reader_is_broken(place):
-    lay_readers(place)
-    broken(place, "--claim", claims(place)[0]["claim"])
-    left = place.redis.hgetall(place.name)
+def test_their_reader_is_broken(case):
+    lay_readers(case)
+    broken(case, "--claim", claims(case)[0]["claim"])
+    left = case.redis.hgetall(case.name)
     assert len(left) == 2 and left[b"mode"] == b"read"
-    assert run(place, "-x").returncode == BUSY
-    broken(place, "--claim", claims(place)[0]["claim"])
-    assert run(place, "-x").returncode == 0
+    assert run(case, "-x").returncode == BUSY
+    broken(case, "--claim", claims(case)[0]["claim"])
+    assert run(case, "-x").returncode == 0
 
 
-def test_their_writer(place, heard):
-    lay_writer(place)
-    claim, = claims(place)
+def test_their_writer(case, heard):
+    lay_writer(case)
+    claim, = claims(case)
     assert (claim["state"], claim["kind"], claim["mode"]) == ("held", "rw", "exclusive")
-    assert run(place, "-s").returncode == BUSY
-    assert run(place, "-x").returncode == BUSY
-    assert run(place).returncode == REFUSED, "in use as another kind"
-    broken(place)
-    assert (prefix("redisson_rwlock", place.name), b"1") in heard.about(place.name), "all readers are notified"
-    assert run(place, "-s").returncode == 0
+    assert run(case, "-s").returncode == BUSY
+    assert run(case, "-x").returncode == BUSY
+    assert run(case).returncode == REFUSED, "in use as another kind"
+    broken(case)
+    assert (prefix("redisson_rwlock", case.name), b"1") in heard.about(case.name), "all readers are notified"
+    assert run(case, "-s").returncode == 0
 
 
-def test_their_permits(place, heard):
-    lay_permits(place)
-    row = listed(place)[place.name]
+def test_their_permits(case, heard):
+    lay_permits(case)
+    row = listed(case)[case.name]
     assert (row["kind"], row["held"], row["limit"]) == ("semaphore", 2, 3)
-    assert {(claim["state"], claim["mode"]) for claim in claims(place)} == {("held", "counted")}
-    assert run(place, "--permits", "3").returncode == 0
-    assert run(place, "--permits", "3", "--weight", "2").returncode == BUSY
-    assert run(place, "--permits", "4").returncode == REFUSED
-    assert (place.redis.get(place.name), place.redis.zcard(suffix(place.name, "timeout"))) == (b"1", 2)
-    broken(place)
-    assert (place.redis.get(place.name), place.redis.zcard(suffix(place.name, "timeout"))) == (b"3", 0)
-    said = [data for channel, data in heard.about(place.name) if channel == prefix("redisson_sc", place.name)]
+    assert {(claim["state"], claim["mode"]) for claim in claims(case)} == {("held", "counted")}
+    assert run(case, "--permits", "3").returncode == 0
+    assert run(case, "--permits", "3", "--weight", "2").returncode == BUSY
+    assert run(case, "--permits", "4").returncode == REFUSED
+    assert (case.redis.get(case.name), case.redis.zcard(suffix(case.name, "timeout"))) == (b"1", 2)
+    broken(case)
+    assert (case.redis.get(case.name), case.redis.zcard(suffix(case.name, "timeout"))) == (b"3", 0)
+    said = [data for channel, data in heard.about(case.name) if channel == prefix("redisson_sc", case.name)]
     assert said and all(re.fullmatch(rb"[0-9]+", data) for data in said)
 
 
-def test_their_permits_that_are_over(place):
-    lay_permits(place, 3, 3)
-    place.redis.zadd(suffix(place.name, "timeout"), {bytes([0xC3, 1] * 8): time.time() * 1000 - 1})
-    assert run(place, "--permits", "3").returncode == 0
-    assert (place.redis.get(place.name), place.redis.zcard(suffix(place.name, "timeout"))) == (b"1", 2)
+def test_their_permits_that_are_over(case):
+    lay_permits(case, 3, 3)
+    case.redis.zadd(suffix(case.name, "timeout"), {bytes([0xC3, 1] * 8): time.time() * 1000 - 1})
+    assert run(case, "--permits", "3").returncode == 0
+    assert (case.redis.get(case.name), case.redis.zcard(suffix(case.name, "timeout"))) == (b"1", 2)
 
 
-def test_plain_lock(place):
-    place.redis.set(place.name, "5f0c3a7a9c5f4c0d8e1b", px=LEASE_MS)
+def test_plain_lock(case):
+    case.redis.set(case.name, "5f0c3a7a9c5f4c0d8e1b", px=LEASE_MS)
     query = "?layout=plain"
-    assert listed(place, query)[place.name]["held"] == 1
-    claim, = claims(place, query)
+    assert listed(case, query)[case.name]["held"] == 1
+    claim, = claims(case, query)
     assert claim["state"] == "held" and 0 < claim["left_ms"] <= LEASE_MS
-    assert run(place, query=query).returncode == BUSY
-    broken(place, query=query)
-    assert not place.redis.exists(place.name)
-    assert run(place, query=query).returncode == 0
+    assert run(case, query=query).returncode == BUSY
+    broken(case, query=query)
+    assert not case.redis.exists(case.name)
+    assert run(case, query=query).returncode == 0
 
 
-def test_plain_lock_without_an_end(place):
+def test_plain_lock_without_an_end(case):
     """A redis-py lock without a timeout can be shown and broken by name. Other strings without a TTL count as data."""
     query = "?layout=plain"
-    place.redis.set(place.name, "9f86d081884c11ed9a2feaa0c55ad015")
-    assert run(place, query=query).returncode == BUSY
-    claim, = claims(place, query)
+    case.redis.set(case.name, "9f86d081884c11ed9a2feaa0c55ad015")
+    assert run(case, query=query).returncode == BUSY
+    claim, = claims(case, query)
     assert claim["state"] == "held"
-    assert place.command("break", "--yes", place.name).returncode == REFUSED, "in the other layout it may be data"
-    broken(place, query=query)
-    assert not place.redis.exists(place.name)
-    place.redis.set(place.name, "ordinary text")
-    assert claims(place, query) == []
-    assert place.command("break", "--yes", place.name, query=query).returncode == REFUSED
-    assert place.redis.exists(place.name)
+    assert case.command("break", "--yes", case.name).returncode == REFUSED, "in the other layout it may be data"
+    broken(case, query=query)
+    assert not case.redis.exists(case.name)
+    case.redis.set(case.name, "ordinary text")
+    assert claims(case, query) == []
+    assert case.command("break", "--yes", case.name, query=query).returncode == REFUSED
+    assert case.redis.exists(case.name)
 
 
-def test_plain_lock_beside_redissons(place):
+def test_plain_lock_beside_redissons(case):
     """In the default layout, an acquire never modifies a value that is not a Redisson lock."""
-    place.redis.set(place.name, "5f0c3a7a9c5f4c0d8e1b", px=LEASE_MS)
-    assert run(place).returncode == REFUSED
-    assert place.redis.get(place.name) == b"5f0c3a7a9c5f4c0d8e1b"
+    case.redis.set(case.name, "5f0c3a7a9c5f4c0d8e1b", px=LEASE_MS)
+    assert run(case).returncode == REFUSED
+    assert case.redis.get(case.name) == b"5f0c3a7a9c5f4c0d8e1b"
 
 
 SHAPES = ("list", "set", "zset", "text", "number", "hash")
@@ -294,32 +294,32 @@ DATA = [(shape, kind, "") for shape in SHAPES for kind in KINDS if (shape, kind)
 DATA += [(shape, "mutex", "?layout=plain") for shape in SHAPES if shape not in ("text", "number")]
 
 
-@pytest.mark.parametrize("shape,kind,query", DATA, ids=["-".join(case) for case in DATA])
-def test_data_is_not_touched(place, shape, kind, query):
+@pytest.mark.parametrize("shape,kind,query", DATA, ids=["-".join(row) for row in DATA])
+def test_data_is_not_touched(case, shape, kind, query):
     """Holdfast refuses a key that is not a lock, and leaves it unchanged."""
-    {"list": lambda: place.redis.rpush(place.name, "a", "b"), "set": lambda: place.redis.sadd(place.name, "a"),
-     "zset": lambda: place.redis.zadd(place.name, {"a": 1}), "text": lambda: place.redis.set(place.name, "hello"),
-     "number": lambda: place.redis.set(place.name, 17),
-     "hash": lambda: place.redis.hset(place.name, mapping={"user": "jane", "age": "40"})}[shape]()
-    before = place.redis.dump(place.name)
-    done = run(place, *KINDS[kind], query=query)
+    {"list": lambda: case.redis.rpush(case.name, "a", "b"), "set": lambda: case.redis.sadd(case.name, "a"),
+     "zset": lambda: case.redis.zadd(case.name, {"a": 1}), "text": lambda: case.redis.set(case.name, "hello"),
+     "number": lambda: case.redis.set(case.name, 17),
+     "hash": lambda: case.redis.hset(case.name, mapping={"user": "jane", "age": "40"})}[shape]()
+    before = case.redis.dump(case.name)
+    done = run(case, *KINDS[kind], query=query)
     assert done.returncode == REFUSED, done
-    assert place.redis.dump(place.name) == before
-    assert place.redis.ttl(place.name) == -1
-    place.command("break", "--yes", place.name, query=query)
-    assert place.redis.dump(place.name) == before, "break removed a key that is not a lock"
+    assert case.redis.dump(case.name) == before
+    assert case.redis.ttl(case.name) == -1
+    case.command("break", "--yes", case.name, query=query)
+    assert case.redis.dump(case.name) == before, "break removed a key that is not a lock"
 
 
-def test_their_leftovers(place):
+def test_their_leftovers(case):
     """The keys that Redisson leaves behind block no acquire and are not listed as locks."""
-    name = place.name
-    place.redis.set(prefix("redisson_unlock_latch", name) + ":4f0c4f0c4f0c4f0c4f0c4f0c4f0c4f0c", 1, px=20000)
-    place.redis.set(suffix(name, f"{JAVA}:7:rwlock_timeout:1"), 1, px=20000)
-    place.redis.set(prefix("redisson_lock_token", name), 5)
-    assert [row for row in listed(place) if name in row] == []
-    assert claims(place) == []
-    assert run(place).returncode == 0
-    assert run(place, "-x").returncode == 0
+    name = case.name
+    case.redis.set(prefix("redisson_unlock_latch", name) + ":4f0c4f0c4f0c4f0c4f0c4f0c4f0c4f0c", 1, px=20000)
+    case.redis.set(suffix(name, f"{JAVA}:7:rwlock_timeout:1"), 1, px=20000)
+    case.redis.set(prefix("redisson_lock_token", name), 5)
+    assert [row for row in listed(case) if name in row] == []
+    assert claims(case) == []
+    assert run(case).returncode == 0
+    assert run(case, "-x").returncode == 0
 
 
 # ---------------------------------------------------------------- Holdfast's keys, as other libraries read them
@@ -329,151 +329,151 @@ NAMES = ["", "a{b}c", "with space", "100%", "a:b", "colon:{tag}:x"]
 
 
 @pytest.mark.parametrize("odd", NAMES, ids=["plain", "tag", "space", "percent", "colon", "tags"])
-def test_our_mutex(place, heard, odd):
-    name = place.name = place.name + odd
-    done = place.command("run", "-n", name, "-c", f"redis-cli -p {place.server.port} hgetall '{name}'; "
-                         f"redis-cli -p {place.server.port} pttl '{name}'")
+def test_our_mutex(case, heard, odd):
+    name = case.name = case.name + odd
+    done = case.command("run", "-n", name, "-c", f"redis-cli -p {case.server.port} hgetall '{name}'; "
+                         f"redis-cli -p {case.server.port} pttl '{name}'")
     assert done.returncode == 0, done.stderr
     field, count, ttl = done.stdout.split(b"\n")[:3]
     assert OWNER.match(field) and count == b"1"
     assert 0 < int(ttl) <= LEASE_MS
-    assert not place.redis.exists(name)
-    assert int(place.redis.get(prefix("redisson_lock_token", name))) > 1_700_000_000_000_000
-    assert (prefix("redisson_lock__channel", name), b"0") in heard.about(place.name)
+    assert not case.redis.exists(name)
+    assert int(case.redis.get(prefix("redisson_lock_token", name))) > 1_700_000_000_000_000
+    assert (prefix("redisson_lock__channel", name), b"0") in heard.about(case.name)
 
 
-def test_our_mutex_is_handed_over_with_one_message(place, heard):
+def test_our_mutex_is_handed_over_with_one_message(case, heard):
     """The lock's channel gets exactly one "0" per release, regardless of the number of Redisson waiters."""
     for _ in range(3):
-        assert run(place).returncode == 0
-    assert [data for channel, data in heard.about(place.name)] == [b"0"] * 3
+        assert run(case).returncode == 0
+    assert [data for channel, data in heard.about(case.name)] == [b"0"] * 3
 
 
-def test_our_fair_waiter(place):
+def test_our_fair_waiter(case):
     """The queue, its scores and the lock are where Redisson's scripts expect them."""
-    a, b = place.actor("holdfast"), place.actor("holdfast")
-    a.take(place.name, "fair", 0, LEASE_MS)
-    waiting = b.start(place.name, "fair", 60000, LEASE_MS)
-    queue, times = prefix("redisson_lock_queue", place.name), prefix("redisson_lock_timeout", place.name)
-    owner, = until(lambda: place.redis.lrange(queue, 0, -1), "the waiter is in the queue")
+    a, b = case.actor("holdfast"), case.actor("holdfast")
+    a.take(case.name, "fair", 0, LEASE_MS)
+    waiting = b.start(case.name, "fair", 60000, LEASE_MS)
+    queue, times = prefix("redisson_lock_queue", case.name), prefix("redisson_lock_timeout", case.name)
+    owner, = until(lambda: case.redis.lrange(queue, 0, -1), "the waiter is in the queue")
     assert OWNER.match(owner)
     for _ in range(8):
-        score = place.redis.zscore(times, owner)
-        ahead = place.redis.pttl(place.name)
+        score = case.redis.zscore(times, owner)
+        ahead = case.redis.pttl(case.name)
         assert score - time.time() * 1000 <= ahead + 5000 + 1000, "a dead waiter would block the queue too long"
         assert score > time.time() * 1000
         time.sleep(0.5)
-    a.give(place.name, "fair")
+    a.give(case.name, "fair")
     waiting.ok()
-    assert not place.redis.exists(queue) and not place.redis.exists(times)
-    assert list(place.redis.hgetall(place.name).values()) == [b"1"]
-    b.give(place.name, "fair")
+    assert not case.redis.exists(queue) and not case.redis.exists(times)
+    assert list(case.redis.hgetall(case.name).values()) == [b"1"]
+    b.give(case.name, "fair")
 
 
-def test_our_place_outlives_their_subtraction(place):
+def test_our_place_outlives_their_subtraction(case):
     """A Redisson waiter acquires after a long wait and subtracts five minutes from the scores behind it. Holdfast's
     entry does not expire, and returns to its normal lifetime afterwards."""
-    queue, times = prefix("redisson_lock_queue", place.name), prefix("redisson_lock_timeout", place.name)
-    lay_mutex(place)
-    place.redis.rpush(queue, f"{OTHER}:3")
-    place.redis.zadd(times, {f"{OTHER}:3": (time.time() + 100) * 1000})
-    a = place.actor("holdfast")
-    waiting = a.start(place.name, "fair", 60000, LEASE_MS)
-    until(lambda: place.redis.llen(queue) == 2, "the waiter is in the queue")
-    ours = place.redis.lindex(queue, 1)
-    with place.redis.pipeline() as they:
-        they.delete(place.name).lpop(queue).zrem(times, f"{OTHER}:3").zincrby(times, -300000, ours)
-        they.hset(place.name, f"{OTHER}:3", 1).pexpire(place.name, LEASE_MS).execute()
-    assert place.redis.zscore(times, ours) > time.time() * 1000
-    until(lambda: place.redis.zscore(times, ours) < (time.time() + 6) * 1000, "the score is lowered again", 10)
-    assert place.redis.lrange(queue, 0, -1) == [ours]
-    place.redis.delete(place.name)
-    place.redis.publish(prefix("redisson_lock__channel", place.name) + ":" + ours.decode(), "0")
+    queue, times = prefix("redisson_lock_queue", case.name), prefix("redisson_lock_timeout", case.name)
+    lay_mutex(case)
+    case.redis.rpush(queue, f"{OTHER}:3")
+    case.redis.zadd(times, {f"{OTHER}:3": (time.time() + 100) * 1000})
+    a = case.actor("holdfast")
+    waiting = a.start(case.name, "fair", 60000, LEASE_MS)
+    until(lambda: case.redis.llen(queue) == 2, "the waiter is in the queue")
+    ours = case.redis.lindex(queue, 1)
+    with case.redis.pipeline() as they:
+        they.delete(case.name).lpop(queue).zrem(times, f"{OTHER}:3").zincrby(times, -300000, ours)
+        they.hset(case.name, f"{OTHER}:3", 1).pexpire(case.name, LEASE_MS).execute()
+    assert case.redis.zscore(times, ours) > time.time() * 1000
+    until(lambda: case.redis.zscore(times, ours) < (time.time() + 6) * 1000, "the score is lowered again", 10)
+    assert case.redis.lrange(queue, 0, -1) == [ours]
+    case.redis.delete(case.name)
+    case.redis.publish(prefix("redisson_lock__channel", case.name) + ":" + ours.decode(), "0")
     waiting.ok(5)
-    a.give(place.name, "fair")
+    a.give(case.name, "fair")
 
 
-def test_our_dead_head_behind_their_holder(place):
+def test_our_dead_head_behind_their_holder(case):
     """A Redisson holder notifies only the head of the queue, which is dead. The next waiter still acquires."""
-    queue, times = prefix("redisson_lock_queue", place.name), prefix("redisson_lock_timeout", place.name)
+    queue, times = prefix("redisson_lock_queue", case.name), prefix("redisson_lock_timeout", case.name)
     dead = "2b7e9d64-0a55-8c0e-8b8f-7a1d3e5f9b10:17"
-    lay_mutex(place)
-    place.redis.rpush(queue, dead)
-    place.redis.zadd(times, {dead: int(time.time() * 1000) + 5000.5})
-    a = place.actor("holdfast")
-    waiting = a.start(place.name, "fair", 60000, LEASE_MS)
-    until(lambda: place.redis.llen(queue) == 2, "the waiter is in the queue")
+    lay_mutex(case)
+    case.redis.rpush(queue, dead)
+    case.redis.zadd(times, {dead: int(time.time() * 1000) + 5000.5})
+    a = case.actor("holdfast")
+    waiting = a.start(case.name, "fair", 60000, LEASE_MS)
+    until(lambda: case.redis.llen(queue) == 2, "the waiter is in the queue")
     time.sleep(0.5)  # lets the waiter subscribe and retry
-    place.redis.delete(place.name)
-    place.redis.publish(prefix("redisson_lock__channel", place.name) + ":" + dead, "0")
+    case.redis.delete(case.name)
+    case.redis.publish(prefix("redisson_lock__channel", case.name) + ":" + dead, "0")
     waiting.ok(8)
-    a.give(place.name, "fair")
+    a.give(case.name, "fair")
 
 
-def test_our_reader_leaves_with_its_lease(place):
+def test_our_reader_leaves_with_its_lease(case):
     """The lock's TTL drops to that of the remaining readers, because Redisson's writers sleep for that time."""
-    place.redis.hset(place.name, mapping={"mode": "read", f"{JAVA}:7": 1})
-    place.redis.set(suffix(place.name, f"{JAVA}:7:rwlock_timeout:1"), 1, px=9000)
-    place.redis.pexpire(place.name, 9000)
-    a = place.actor("holdfast")
-    a.take(place.name, "reader", 0, LEASE_MS)
-    assert place.redis.pttl(place.name) > 20000
-    a.give(place.name, "reader")
-    assert 0 < place.redis.pttl(place.name) <= 9000
+    case.redis.hset(case.name, mapping={"mode": "read", f"{JAVA}:7": 1})
+    case.redis.set(suffix(case.name, f"{JAVA}:7:rwlock_timeout:1"), 1, px=9000)
+    case.redis.pexpire(case.name, 9000)
+    a = case.actor("holdfast")
+    a.take(case.name, "reader", 0, LEASE_MS)
+    assert case.redis.pttl(case.name) > 20000
+    a.give(case.name, "reader")
+    assert 0 < case.redis.pttl(case.name) <= 9000
 
 
-def test_our_readers_and_writer(place, heard):
-    a, b = place.actor("holdfast"), place.actor("holdfast")
-    a.take(place.name, "reader", 0, LEASE_MS)
-    b.take(place.name, "reader", 0, LEASE_MS)
-    fields = place.redis.hgetall(place.name)
+def test_our_readers_and_writer(case, heard):
+    a, b = case.actor("holdfast"), case.actor("holdfast")
+    a.take(case.name, "reader", 0, LEASE_MS)
+    b.take(case.name, "reader", 0, LEASE_MS)
+    fields = case.redis.hgetall(case.name)
     assert fields.pop(b"mode") == b"read"
     assert len(fields) == 2 and set(fields.values()) == {b"1"}
     for owner in fields:
         assert OWNER.match(owner)
-        life = suffix(place.name, f"{owner.decode()}:rwlock_timeout:1")
-        assert 0 < place.redis.pttl(life) <= LEASE_MS
-    assert 0 < place.redis.pttl(place.name) <= LEASE_MS
-    a.give(place.name, "reader")
-    assert heard.about(place.name) == []
-    b.give(place.name, "reader")
-    assert not place.redis.exists(place.name)
-    channel = prefix("redisson_rwlock", place.name)
-    assert heard.about(place.name) == [(channel, b"0")]
-    a.take(place.name, "writer", 0, LEASE_MS)
-    fields = place.redis.hgetall(place.name)
+        life = suffix(case.name, f"{owner.decode()}:rwlock_timeout:1")
+        assert 0 < case.redis.pttl(life) <= LEASE_MS
+    assert 0 < case.redis.pttl(case.name) <= LEASE_MS
+    a.give(case.name, "reader")
+    assert heard.about(case.name) == []
+    b.give(case.name, "reader")
+    assert not case.redis.exists(case.name)
+    channel = prefix("redisson_rwlock", case.name)
+    assert heard.about(case.name) == [(channel, b"0")]
+    a.take(case.name, "writer", 0, LEASE_MS)
+    fields = case.redis.hgetall(case.name)
     assert fields.pop(b"mode") == b"write"
     (owner, count), = fields.items()
     assert OWNER.match(owner.removesuffix(b":write")) and owner.endswith(b":write") and count == b"1"
-    a.give(place.name, "writer")
-    assert heard.about(place.name) == [(channel, b"0"), (channel, b"1")]
+    a.give(case.name, "writer")
+    assert heard.about(case.name) == [(channel, b"0"), (channel, b"1")]
 
 
-def test_our_permits(place, heard):
-    a, b = place.actor("holdfast"), place.actor("holdfast")
-    a.take(place.name, "semaphore:3:2", 0, LEASE_MS)
-    b.take(place.name, "semaphore:3:1", 0, LEASE_MS)
-    ids = place.redis.zrange(suffix(place.name, "timeout"), 0, -1, withscores=True)
+def test_our_permits(case, heard):
+    a, b = case.actor("holdfast"), case.actor("holdfast")
+    a.take(case.name, "semaphore:3:2", 0, LEASE_MS)
+    b.take(case.name, "semaphore:3:1", 0, LEASE_MS)
+    ids = case.redis.zrange(suffix(case.name, "timeout"), 0, -1, withscores=True)
     assert len({id for id, _ in ids}) == 3 and all(len(id) == 16 for id, _ in ids)
     assert all(0 < score - time.time() * 1000 <= LEASE_MS + 1000 for _, score in ids)
-    assert place.redis.get(place.name) == b"0"
-    a.give(place.name, "semaphore:3:2")
-    assert place.redis.get(place.name) == b"2"
-    b.give(place.name, "semaphore:3:1")
-    assert place.redis.get(place.name) == b"3"
-    assert [(channel, data) for channel, data in heard.about(place.name)] == [
-        (prefix("redisson_sc", place.name), b"2"), (prefix("redisson_sc", place.name), b"3")]
+    assert case.redis.get(case.name) == b"0"
+    a.give(case.name, "semaphore:3:2")
+    assert case.redis.get(case.name) == b"2"
+    b.give(case.name, "semaphore:3:1")
+    assert case.redis.get(case.name) == b"3"
+    assert [(channel, data) for channel, data in heard.about(case.name)] == [
+        (prefix("redisson_sc", case.name), b"2"), (prefix("redisson_sc", case.name), b"3")]
 
 
-def test_our_plain_lock(place):
-    a = place.actor("holdfast", url="?layout=plain")
-    a.take(place.name, "mutex", 0, LEASE_MS)
-    first = place.redis.get(place.name)
-    assert first and 0 < place.redis.pttl(place.name) <= LEASE_MS
-    a.give(place.name, "mutex")
-    assert not place.redis.exists(place.name)
-    a.take(place.name, "mutex", 0, LEASE_MS)
-    assert place.redis.get(place.name) != first, "each grant needs a new token"
-    place.redis.set(place.name, "another token", px=LEASE_MS)
-    assert a.release(place.name, "mutex") == "lost"
-    assert place.redis.get(place.name) == b"another token"
+def test_our_plain_lock(case):
+    a = case.actor("holdfast", url="?layout=plain")
+    a.take(case.name, "mutex", 0, LEASE_MS)
+    first = case.redis.get(case.name)
+    assert first and 0 < case.redis.pttl(case.name) <= LEASE_MS
+    a.give(case.name, "mutex")
+    assert not case.redis.exists(case.name)
+    a.take(case.name, "mutex", 0, LEASE_MS)
+    assert case.redis.get(case.name) != first, "each grant needs a new token"
+    case.redis.set(case.name, "another token", px=LEASE_MS)
+    assert a.release(case.name, "mutex") == "lost"
+    assert case.redis.get(case.name) == b"another token"

@@ -15,117 +15,117 @@ def kind(weight=1, limit=LIMIT):
     return f"semaphore:{limit}:{weight}"
 
 
-def free(place):
-    return int(place.redis.get(place.name) or 0)
+def free(case):
+    return int(case.redis.get(case.name) or 0)
 
 
-def taken(place):
-    return place.redis.zcard(f"{{{place.name}}}:timeout")
+def taken(case):
+    return case.redis.zcard(f"{{{case.name}}}:timeout")
 
 
 @pairs
-def test_counts(place, first, second):
+def test_counts(case, first, second):
     """Claims of weight one and two share three permits. A waiter acquires once enough permits are free."""
-    a, b, c = place.actor(first), place.actor(second), place.actor(second)
-    a.take(place.name, kind(2), 0, LEASE_MS)
-    b.take(place.name, kind(1), 0, LEASE_MS)
-    assert (free(place), taken(place)) == (0, 3)
-    assert a.acquire(place.name, kind(1), 0, LEASE_MS) == "busy"
-    assert c.acquire(place.name, kind(1), 300, LEASE_MS) == "busy"
-    waiting = c.start(place.name, kind(2), 60000, LEASE_MS)
+    a, b, c = case.actor(first), case.actor(second), case.actor(second)
+    a.take(case.name, kind(2), 0, LEASE_MS)
+    b.take(case.name, kind(1), 0, LEASE_MS)
+    assert (free(case), taken(case)) == (0, 3)
+    assert a.acquire(case.name, kind(1), 0, LEASE_MS) == "busy"
+    assert c.acquire(case.name, kind(1), 300, LEASE_MS) == "busy"
+    waiting = c.start(case.name, kind(2), 60000, LEASE_MS)
     time.sleep(0.2)
-    b.give(place.name, kind(1))
+    b.give(case.name, kind(1))
     time.sleep(0.3)
     assert not waiting.done(), "only one of two permits is free"
     released = time.monotonic()
-    a.give(place.name, kind(2))
+    a.give(case.name, kind(2))
     waiting.ok(SOON)
-    place.note(f"acquired after {milliseconds(released, waiting.came)} ms")
-    b.take(place.name, kind(1), 0, LEASE_MS)
-    assert (free(place), taken(place)) == (0, 3)
-    c.give(place.name, kind(2))
-    b.give(place.name, kind(1))
-    assert (free(place), taken(place)) == (3, 0)
+    case.note(f"acquired after {milliseconds(released, waiting.came)} ms")
+    b.take(case.name, kind(1), 0, LEASE_MS)
+    assert (free(case), taken(case)) == (0, 3)
+    c.give(case.name, kind(2))
+    b.give(case.name, kind(1))
+    assert (free(case), taken(case)) == (3, 0)
 
 
 @pairs
-def test_all_come_in(place, first, second):
+def test_all_come_in(case, first, second):
     """Three permits are released at once, and three waiters from both libraries acquire."""
-    a = place.actor(first)
-    waiting = [place.actor(library) for library in (second, first, second)]
-    a.take(place.name, kind(3), 0, LEASE_MS)
-    answers = [actor.start(place.name, kind(1), 60000, LEASE_MS) for actor in waiting]
+    a = case.actor(first)
+    waiting = [case.actor(library) for library in (second, first, second)]
+    a.take(case.name, kind(3), 0, LEASE_MS)
+    answers = [actor.start(case.name, kind(1), 60000, LEASE_MS) for actor in waiting]
     time.sleep(0.5)
     released = time.monotonic()
-    a.give(place.name, kind(3))
+    a.give(case.name, kind(3))
     for answer in answers:
         answer.ok(SOON)
-    place.note(f"3 acquired after {max(milliseconds(released, answer.came) for answer in answers)} ms")
+    case.note(f"3 acquired after {max(milliseconds(released, answer.came) for answer in answers)} ms")
     for actor in waiting:
-        actor.give(place.name, kind(1))
-    assert (free(place), taken(place)) == (3, 0)
+        actor.give(case.name, kind(1))
+    assert (free(case), taken(case)) == (3, 0)
 
 
 @pairs
-def test_permits_come_back(place, first, second):
+def test_permits_come_back(case, first, second):
     """Expired permits go to the waiter, and the late release adds none."""
-    a, b = place.actor(first), place.actor(second)
-    a.take(place.name, kind(3), 0, 1500)
+    a, b = case.actor(first), case.actor(second)
+    a.take(case.name, kind(3), 0, 1500)
     start = time.monotonic()
-    b.take(place.name, kind(2), 20000, LEASE_MS)
-    place.note(f"acquired after {milliseconds(start, time.monotonic())} ms of 1500")
-    assert a.release(place.name, kind(3)) == "lost"
-    assert free(place) + taken(place) == 3
-    b.give(place.name, kind(2))
-    until(lambda: free(place) == 3 and taken(place) == 0, "all permits are back")
+    b.take(case.name, kind(2), 20000, LEASE_MS)
+    case.note(f"acquired after {milliseconds(start, time.monotonic())} ms of 1500")
+    assert a.release(case.name, kind(3)) == "lost"
+    assert free(case) + taken(case) == 3
+    b.give(case.name, kind(2))
+    until(lambda: free(case) == 3 and taken(case) == 0, "all permits are back")
 
 
-def test_killed_holder(place):
+def test_killed_holder(case):
     """The permits of a killed Holdfast client expire. Redisson's permits without a lease never would."""
-    dead = place.client("holdfast", own=True, options=(2000,))
-    dead.actor().take(place.name, kind(3))
-    b = place.actor("redisson")
-    assert b.acquire(place.name, kind(1), 3500, LEASE_MS) == "busy", "the permits must have been renewed"
+    dead = case.client("holdfast", own=True, options=(2000,))
+    dead.actor().take(case.name, kind(3))
+    b = case.actor("redisson")
+    assert b.acquire(case.name, kind(1), 3500, LEASE_MS) == "busy", "the permits must have been renewed"
     killed = time.monotonic()
     dead.kill()
-    place.clients.remove(dead)
-    b.take(place.name, kind(3), 20000, LEASE_MS)
-    place.note(f"acquired {milliseconds(killed, time.monotonic())} ms after the kill, lease 2000")
-    b.give(place.name, kind(3))
-    assert (free(place), taken(place)) == (3, 0)
+    case.clients.remove(dead)
+    b.take(case.name, kind(3), 20000, LEASE_MS)
+    case.note(f"acquired {milliseconds(killed, time.monotonic())} ms after the kill, lease 2000")
+    b.give(case.name, kind(3))
+    assert (free(case), taken(case)) == (3, 0)
 
 
-def test_other_limit_is_refused(place):
+def test_other_limit_is_refused(case):
     """While Redisson uses a semaphore with three permits, any other limit is a conflict."""
-    a, b = place.actor("redisson"), place.actor("holdfast")
-    a.take(place.name, kind(1), 0, LEASE_MS)
-    words = b.start(place.name, kind(1, 5), 0, LEASE_MS).wait()
+    a, b = case.actor("redisson"), case.actor("holdfast")
+    a.take(case.name, kind(1), 0, LEASE_MS)
+    words = b.start(case.name, kind(1, 5), 0, LEASE_MS).wait()
     assert words[:2] == ["failed", "HF_ECONFLICT"]
-    assert (free(place), taken(place)) == (2, 1)
-    a.give(place.name, kind(1))
+    assert (free(case), taken(case)) == (2, 1)
+    a.give(case.name, kind(1))
 
 
 @pytest.mark.parametrize("held,wanted",
                          [("mutex", "writer"), ("writer", "mutex"), ("mutex", kind()), (kind(), "mutex")])
 @pytest.mark.parametrize("holder", LIBRARIES)
-def test_other_kind_is_refused(place, holder, held, wanted):
+def test_other_kind_is_refused(case, holder, held, wanted):
     """A name that is in use as another kind is left as it is."""
-    a, b = place.actor(holder), place.actor("holdfast")
-    a.take(place.name, held, 0, LEASE_MS)
-    before = place.redis.dump(place.name)
-    words = b.start(place.name, wanted, 0, LEASE_MS).wait()
+    a, b = case.actor(holder), case.actor("holdfast")
+    a.take(case.name, held, 0, LEASE_MS)
+    before = case.redis.dump(case.name)
+    words = b.start(case.name, wanted, 0, LEASE_MS).wait()
     assert words[:2] == ["failed", "HF_ECONFLICT"], words
-    assert place.redis.dump(place.name) == before
-    a.give(place.name, held)
+    assert case.redis.dump(case.name) == before
+    a.give(case.name, held)
 
 
 @pairs
-def test_crowd(place, first, second):
+def test_crowd(case, first, second):
     """Owners from both libraries, with weight one or two, contend for three permits."""
-    one, other = place.client(first), place.client(second)
-    folder = place.folder()
-    loops = [client.actor(f"t{i}").loop(place.name, kind(weight), -1, LEASE_MS, ROUNDS, 4, folder)
+    one, other = case.client(first), case.client(second)
+    folder = case.folder()
+    loops = [client.actor(f"t{i}").loop(case.name, kind(weight), -1, LEASE_MS, ROUNDS, 4, folder)
              for i, weight in enumerate((1, 1, 2, 2)) for client in (one, other)]
     for loop in loops:
         assert loop.wait(LOOPS) == ["ok", str(ROUNDS), "0", "0"]
-    assert (free(place), taken(place)) == (3, 0)
+    assert (free(case), taken(case)) == (3, 0)

@@ -18,93 +18,93 @@ PLAIN = "?layout=plain"
 pairs = pytest.mark.parametrize("first,second", PAIRS, ids=["+".join(pair) for pair in PAIRS])
 
 
-def two(place, first, second):
-    return (place.actor(library, url=PLAIN) for library in (first, second))
+def two(case, first, second):
+    return (case.actor(library, url=PLAIN) for library in (first, second))
 
 
 @pairs
-def test_excludes(place, first, second):
-    a, b = two(place, first, second)
-    a.take(place.name, "mutex", 0, LEASE_MS)
-    assert place.redis.type(place.name) == b"string"
-    assert 0 < place.redis.pttl(place.name) <= LEASE_MS
-    assert b.acquire(place.name, "mutex", 0, LEASE_MS) == "busy"
-    assert b.acquire(place.name, "mutex", 300, LEASE_MS) == "busy"
-    a.give(place.name, "mutex")
-    assert not place.redis.exists(place.name)
-    b.take(place.name, "mutex", 0, LEASE_MS)
-    assert a.acquire(place.name, "mutex", 0, LEASE_MS) == "busy"
-    b.give(place.name, "mutex")
+def test_excludes(case, first, second):
+    a, b = two(case, first, second)
+    a.take(case.name, "mutex", 0, LEASE_MS)
+    assert case.redis.type(case.name) == b"string"
+    assert 0 < case.redis.pttl(case.name) <= LEASE_MS
+    assert b.acquire(case.name, "mutex", 0, LEASE_MS) == "busy"
+    assert b.acquire(case.name, "mutex", 300, LEASE_MS) == "busy"
+    a.give(case.name, "mutex")
+    assert not case.redis.exists(case.name)
+    b.take(case.name, "mutex", 0, LEASE_MS)
+    assert a.acquire(case.name, "mutex", 0, LEASE_MS) == "busy"
+    b.give(case.name, "mutex")
 
 
 @pairs
-def test_waits(place, first, second):
-    a, b = two(place, first, second)
-    a.take(place.name, "mutex", 0, LEASE_MS)
-    waiting = b.start(place.name, "mutex", 20000, LEASE_MS)
+def test_waits(case, first, second):
+    a, b = two(case, first, second)
+    a.take(case.name, "mutex", 0, LEASE_MS)
+    waiting = b.start(case.name, "mutex", 20000, LEASE_MS)
     time.sleep(0.5)
     assert not waiting.done()
     released = time.monotonic()
-    a.give(place.name, "mutex")
+    a.give(case.name, "mutex")
     waiting.ok(10)
-    place.note(f"acquired after {milliseconds(released, waiting.came)} ms")
-    b.give(place.name, "mutex")
+    case.note(f"acquired after {milliseconds(released, waiting.came)} ms")
+    b.give(case.name, "mutex")
 
 
 @pairs
-def test_expires(place, first, second):
+def test_expires(case, first, second):
     """The late release of an expired holder does not affect the next holder's lock."""
-    a, b = two(place, first, second)
+    a, b = two(case, first, second)
     before = time.monotonic()
-    a.take(place.name, "mutex", 0, 1500)
-    waiting = b.start(place.name, "mutex", 20000, LEASE_MS)
+    a.take(case.name, "mutex", 0, 1500)
+    waiting = b.start(case.name, "mutex", 20000, LEASE_MS)
     waiting.ok(20)
     assert waiting.came - before >= 1.4
-    place.note(f"acquired after {milliseconds(before, waiting.came)} ms of 1500")
-    token = place.redis.get(place.name)
-    assert a.release(place.name, "mutex") == "lost"
-    assert place.redis.get(place.name) == token
-    b.give(place.name, "mutex")
+    case.note(f"acquired after {milliseconds(before, waiting.came)} ms of 1500")
+    token = case.redis.get(case.name)
+    assert a.release(case.name, "mutex") == "lost"
+    assert case.redis.get(case.name) == token
+    b.give(case.name, "mutex")
 
 
 @pytest.mark.parametrize("peer", PEERS)
-def test_watchdog(place, peer):
+def test_watchdog(case, peer):
     """Holdfast renews a plain lock as well, and a renewal leaves the value alone."""
-    a, b = place.actor("holdfast", url=PLAIN, options=(3000,)), place.actor(peer)
-    a.take(place.name, "mutex")
-    token = place.redis.get(place.name)
-    assert b.acquire(place.name, "mutex", 4000, LEASE_MS) == "busy"
-    assert place.redis.get(place.name) == token
-    a.give(place.name, "mutex")
-    b.take(place.name, "mutex", 2000, LEASE_MS)
-    b.give(place.name, "mutex")
+    a, b = case.actor("holdfast", url=PLAIN, options=(3000,)), case.actor(peer)
+    a.take(case.name, "mutex")
+    token = case.redis.get(case.name)
+    assert b.acquire(case.name, "mutex", 4000, LEASE_MS) == "busy"
+    assert case.redis.get(case.name) == token
+    a.give(case.name, "mutex")
+    b.take(case.name, "mutex", 2000, LEASE_MS)
+    b.give(case.name, "mutex")
 
 
 @pytest.mark.parametrize("peer", PEERS)
-def test_is_shown_and_broken(place, peer):
+def test_is_shown_and_broken(case, peer):
     """The command recognises their locks by the token's format in both layouts, and can break them."""
-    a, b = two(place, peer, "holdfast")
+    a, b = two(case, peer, "holdfast")
     for query in (PLAIN, ""):
-        a.take(place.name, "mutex", 0, LEASE_MS)
-        row = listed(place, query)[place.name]
+        a.take(case.name, "mutex", 0, LEASE_MS)
+        row = listed(case, query)[case.name]
         assert (row["kind"], row["held"]) == ("mutex", 1)
-        claim, = claims(place, query)
+        claim, = claims(case, query)
         assert claim["state"] == "held" and 0 < claim["left_ms"] <= LEASE_MS
-        broken(place, query=query)
-        assert not place.redis.exists(place.name)
-        b.take(place.name, "mutex", 0, LEASE_MS)
-        assert a.release(place.name, "mutex") == "lost"
-        b.give(place.name, "mutex")
+        broken(case, query=query)
+        assert not case.redis.exists(case.name)
+        b.take(case.name, "mutex", 0, LEASE_MS)
+        assert a.release(case.name, "mutex") == "lost"
+        b.give(case.name, "mutex")
 
 
 @pytest.mark.parametrize("peer", PEERS)
-def test_turns(place, peer):
+def test_turns(case, peer):
     """Six owners from both libraries contend for a mutex."""
-    one, other = place.client("holdfast", url=PLAIN), place.client(peer)
-    folder = place.folder()
-    loops = [client.actor(f"t{i}").loop(place.name, "mutex", 60000, LEASE_MS, ROUNDS, 4, folder)
+    one, other = case.client("holdfast", url=PLAIN), case.client(peer)
+    folder = case.folder()
+    loops = [client.actor(f"t{i}").loop(case.name, "mutex", 60000, LEASE_MS, ROUNDS, 4, folder)
              for i in range(3) for client in (one, other)]
     for loop in loops:
         assert loop.wait(LOOPS) == ["ok", str(ROUNDS), "0", "0"]
-    until(lambda: not place.redis.exists(place.name), "the lock is free")
-    assert not [key for key, ttl in place.server.keys(place.name).items() if ttl == -1], "a key has no TTL"
+    until(lambda: not case.redis.exists(case.name), "the lock is free")
+    assert not [key for key, ttl in case.server.keys(case.name).items() if ttl == -1], "a key has no TTL"

@@ -24,61 +24,61 @@ cases = pytest.mark.parametrize("several,held,wanted", CASES,
                                 ids=[f"{several}-{held}+{wanted}" for several, held, wanted in CASES])
 
 
-def two(place, several, first, second, kind):
-    at, query = place.world.arrangement(several), "?fence=redisson" if kind == "fenced" else ""
-    return place.actor(first, url=query, at=at), place.actor(second, url=query, at=at)
+def two(case, several, first, second, kind):
+    at, query = case.shared.topology(several), "?fence=redisson" if kind == "fenced" else ""
+    return case.actor(first, url=query, at=at), case.actor(second, url=query, at=at)
 
 
-def two_plain(place, first, second):
-    at = place.world.arrangement("redlock")
-    return place.actor(first, url="?layout=plain", at=at), place.actor(second, url="?layout=plain", at=at)
+def two_plain(case, first, second):
+    at = case.shared.topology("redlock")
+    return case.actor(first, url="?layout=plain", at=at), case.actor(second, url="?layout=plain", at=at)
 
 
-def handed_over(place, a, b, held, wanted):
+def handed_over(case, a, b, held, wanted):
     """Asserts that `a` blocks `b`, and that `b` acquires when `a` releases."""
-    a.take(place.name, held, 0, LEASE_MS)
-    assert b.acquire(place.name, wanted, 0, LEASE_MS) == "busy"
-    waiting = b.start(place.name, wanted, 60000, LEASE_MS)
+    a.take(case.name, held, 0, LEASE_MS)
+    assert b.acquire(case.name, wanted, 0, LEASE_MS) == "busy"
+    waiting = b.start(case.name, wanted, 60000, LEASE_MS)
     time.sleep(0.4)
     assert not waiting.done()
     released = time.monotonic()
-    a.give(place.name, held)
+    a.give(case.name, held)
     waiting.ok(SOON)
-    place.note(f"acquired after {milliseconds(released, waiting.came)} ms")
-    assert a.acquire(place.name, held, 0, LEASE_MS) == "busy"
-    b.give(place.name, wanted)
+    case.note(f"acquired after {milliseconds(released, waiting.came)} ms")
+    assert a.acquire(case.name, held, 0, LEASE_MS) == "busy"
+    b.give(case.name, wanted)
 
 
 @pairs
 @cases
-def test_excludes_and_wakes(place, several, first, second, held, wanted):
-    a, b = two(place, several, first, second, held)
-    handed_over(place, a, b, held, wanted)
-    a.take(place.name, held, 10000, LEASE_MS)
-    a.give(place.name, held)
+def test_excludes_and_wakes(case, several, first, second, held, wanted):
+    a, b = two(case, several, first, second, held)
+    handed_over(case, a, b, held, wanted)
+    a.take(case.name, held, 10000, LEASE_MS)
+    a.give(case.name, held)
 
 
 @pytest.mark.parametrize("several", SEVERAL)
 @pytest.mark.parametrize("first,second", [("redisson", "holdfast"), ("holdfast", "redisson")])
-def test_expires(place, several, first, second):
-    a, b = two(place, several, first, second, "mutex")
+def test_expires(case, several, first, second):
+    a, b = two(case, several, first, second, "mutex")
     before = time.monotonic()
-    a.take(place.name, "mutex", 0, 1500)
-    waiting = b.start(place.name, "mutex", 60000, LEASE_MS)
+    a.take(case.name, "mutex", 0, 1500)
+    waiting = b.start(case.name, "mutex", 60000, LEASE_MS)
     waiting.ok(20)
     assert waiting.came - before >= 1.4
-    place.note(f"free after {milliseconds(before, waiting.came)} ms of a lease of 1500")
-    a.release(place.name, "mutex")  # Redisson's RedLock does not report a late release
-    assert a.acquire(place.name, "mutex", 0, LEASE_MS) == "busy"
-    b.give(place.name, "mutex")
+    case.note(f"free after {milliseconds(before, waiting.came)} ms of a lease of 1500")
+    a.release(case.name, "mutex")  # Redisson's RedLock does not report a late release
+    assert a.acquire(case.name, "mutex", 0, LEASE_MS) == "busy"
+    b.give(case.name, "mutex")
 
 
 @pytest.mark.parametrize("several", SEVERAL)
-def test_turns(place, several):
+def test_turns(case, several):
     """Six owners from both libraries contend for a mutex."""
-    at, folder = place.world.arrangement(several), place.folder()
-    one, other = place.client("holdfast", at=at), place.client("redisson", at=at)
-    loops = [client.actor(f"t{i}").loop(place.name, "mutex", -1, LEASE_MS, ROUNDS, 4, folder)
+    at, folder = case.shared.topology(several), case.folder()
+    one, other = case.client("holdfast", at=at), case.client("redisson", at=at)
+    loops = [client.actor(f"t{i}").loop(case.name, "mutex", -1, LEASE_MS, ROUNDS, 4, folder)
              for i in range(3) for client in (one, other)]
     for loop in loops:
         assert loop.wait(LOOPS) == ["ok", str(ROUNDS), "0", "0"]
@@ -86,24 +86,24 @@ def test_turns(place, several):
 
 @pytest.mark.parametrize("first,second", [("redisson", "holdfast"), ("holdfast", "redisson")])
 @pytest.mark.parametrize("kind", ["mutex", "fair", "writer"])
-def test_cluster_by_classic_messages(place, first, second, kind):
+def test_cluster_by_classic_messages(case, first, second, kind):
     """Redisson uses PUBLISH if sharded pub/sub is off, as its older versions always do."""
-    at = place.world.arrangement("cluster")
-    clients = {"holdfast": place.client("holdfast", at=at)}
-    clients["redisson"] = place.client("redisson", at=at, query="?classic")
-    handed_over(place, clients[first].actor(), clients[second].actor(), kind, kind)
+    at = case.shared.topology("cluster")
+    clients = {"holdfast": case.client("holdfast", at=at)}
+    clients["redisson"] = case.client("redisson", at=at, query="?classic")
+    handed_over(case, clients[first].actor(), clients[second].actor(), kind, kind)
 
 
 @plain_pairs
-def test_plain_excludes(place, first, second):
-    handed_over(place, *two_plain(place, first, second), "mutex", "mutex")
+def test_plain_excludes(case, first, second):
+    handed_over(case, *two_plain(case, first, second), "mutex", "mutex")
 
 
 @pytest.mark.parametrize("peer", PLAIN_PEERS)
-def test_plain_turns(place, peer):
-    at, folder = place.world.arrangement("redlock"), place.folder()
-    one, other = place.client("holdfast", url="?layout=plain", at=at), place.client(peer, at=at)
-    loops = [client.actor(f"t{i}").loop(place.name, "mutex", 60000, LEASE_MS, ROUNDS, 4, folder)
+def test_plain_turns(case, peer):
+    at, folder = case.shared.topology("redlock"), case.folder()
+    one, other = case.client("holdfast", url="?layout=plain", at=at), case.client(peer, at=at)
+    loops = [client.actor(f"t{i}").loop(case.name, "mutex", 60000, LEASE_MS, ROUNDS, 4, folder)
              for i in range(2) for client in (one, other)]
     for loop in loops:
         assert loop.wait(LOOPS) == ["ok", str(ROUNDS), "0", "0"]
