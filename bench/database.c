@@ -22,7 +22,7 @@
 #include "bare.h"
 
 #define CLIENTS 4
-#define CROWD 32
+#define MAX_THREADS 32
 #define WAITERS 20
 #define HANDOVERS 200
 
@@ -211,20 +211,20 @@ static void handover(void)
 
 /* ---- Contention ------------------------------------------------------------------------------------------------- */
 
-typedef struct crowd {
+typedef struct contender {
     hf_client   *client;
     int          names;
     int          index;
     int64_t      until_us;
     atomic_long *entered;
-} crowd;
+} contender;
 
-static void *crowd_run(void *arg)
+static void *contender_run(void *arg)
 {
-    crowd   *c = arg;
-    char     name[32];
-    hf_lock *lock;
-    hf_error err;
+    contender *c = arg;
+    char       name[32];
+    hf_lock   *lock;
+    hf_error   err;
 
     snprintf(name, sizeof name, "bench/crowd-%d", c->index % c->names);
     lock = mutex_open(c->client, name);
@@ -238,19 +238,19 @@ static void *crowd_run(void *arg)
 }
 
 /* Counting starts after all threads have had time to connect. */
-static void crowd_of(int threads, int names)
+static void contention(int threads, int names)
 {
     hf_client  *clients[CLIENTS];
-    crowd       all[CROWD];
-    pthread_t   ids[CROWD];
+    contender   all[MAX_THREADS];
+    pthread_t   ids[MAX_THREADS];
     atomic_long entered = 0;
     int64_t     statements, deadlocks = bare_run(bare_deadlocks), begun_us = now_us() + 1500000, first;
 
     for (int i = 0; i < CLIENTS; i++)
         clients[i] = client_open();
     for (int i = 0; i < threads; i++) {
-        all[i] = (crowd){clients[i % CLIENTS], names, i / CLIENTS, begun_us + 2 * seconds * 1000000, &entered};
-        pthread_create(&ids[i], NULL, crowd_run, &all[i]);
+        all[i] = (contender){clients[i % CLIENTS], names, i / CLIENTS, begun_us + 2 * seconds * 1000000, &entered};
+        pthread_create(&ids[i], NULL, contender_run, &all[i]);
     }
     while (now_us() < begun_us)
         nap(10);
@@ -333,8 +333,8 @@ int main(int argc, char **argv)
     printf("%s\n", url);
     uncontended();
     handover();
-    crowd_of(16, 4);
-    crowd_of(CROWD, 1);
+    contention(16, 4);
+    contention(MAX_THREADS, 1);
     waiting(false);
     snprintf(polling, sizeof polling, "%s%cnews=no", url, strchr(url, '?') != NULL ? '&' : '?');
     url = polling;

@@ -28,13 +28,13 @@ typedef struct shared {
     double     took_us[SAMPLES_MAX];
 } shared;
 
-static void note_entry(shared *s, int me, int64_t entered_us)
+static void record_handoff(shared *s, int id, int64_t entered_us)
 {
-    if (s->last != me && s->last != 0 && s->count < s->wanted)
+    if (s->last != id && s->last != 0 && s->count < s->wanted)
         s->took_us[s->count++] = (double)(entered_us - s->released_us);
 }
 
-static int player(const bench_options *options, shared *s, int me)
+static int worker(const bench_options *options, shared *s, int id)
 {
     hf_client *client = bench_open(options, NULL);
     hf_lock   *lock = bench_mutex(client, "hand-off", HF_OPTIONS(.fair = true));
@@ -47,11 +47,11 @@ static int player(const bench_options *options, shared *s, int me)
         bench_sleep_us(500);
     while (more) {
         bench_must(hf_acquire(lock, 60000, NULL, &err), &err, "acquire");
-        note_entry(s, me, bench_now_us());
+        record_handoff(s, id, bench_now_us());
         more = s->count < s->wanted;
         if (more)
             bench_sleep_us(HOLD_US);
-        s->last = me;
+        s->last = id;
         s->released_us = bench_now_us();
         bench_must(hf_release(lock, &err), &err, "release");
     }
@@ -60,20 +60,20 @@ static int player(const bench_options *options, shared *s, int me)
     return 0;
 }
 
-static void game(const bench_options *options, int players, int samples)
+static void measure(const bench_options *options, int workers, int samples)
 {
     shared *s = mmap(NULL, sizeof(*s), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
     int     failed = 0;
     char    what[64], text[64];
 
     s->wanted = samples;
-    for (int i = 1; i <= players; i++)
+    for (int i = 1; i <= workers; i++)
         if (fork() == 0)
-            _exit(player(options, s, i)); /* exit() would flush the parent's buffered output again */
-    while (atomic_load(&s->ready) < players)
+            _exit(worker(options, s, i)); /* exit() would flush the parent's buffered output again */
+    while (atomic_load(&s->ready) < workers)
         bench_sleep_us(1000);
     atomic_store(&s->go, 1);
-    for (int i = 0; i < players; i++) {
+    for (int i = 0; i < workers; i++) {
         int how;
         wait(&how);
         failed |= how;
@@ -81,9 +81,9 @@ static void game(const bench_options *options, int players, int samples)
     bench_must(failed ? HF_EUNREACHABLE : HF_OK, NULL, "worker process");
     double median = bench_quantile(s->took_us, (size_t)s->count, 0.5),
            p90 = bench_quantile(s->took_us, (size_t)s->count, 0.9);
-    snprintf(what, sizeof(what), "%2d processes, %d hand-offs", players, s->count);
+    snprintf(what, sizeof(what), "%2d processes, %d hand-offs", workers, s->count);
     snprintf(text, sizeof(text), "%.3f ms", median / 1000);
-    bench_row(what, text, players == 2 ? "<= 1 ms" : NULL, median <= 1000);
+    bench_row(what, text, workers == 2 ? "<= 1 ms" : NULL, median <= 1000);
     printf("    %-50s %10.3f ms, longest %.3f ms\n", "90th percentile", p90 / 1000,
            bench_quantile(s->took_us, (size_t)s->count, 1) / 1000);
     munmap(s, sizeof(*s));
@@ -91,10 +91,10 @@ static void game(const bench_options *options, int players, int samples)
 
 int bench_handoff(const bench_options *options)
 {
-    static const int players[] = {2, 5, 10, 20, 50};
+    static const int workers[] = {2, 5, 10, 20, 50};
 
     printf("hand-off on sqlite: from release to the waiter's acquire, median\n");
-    for (size_t i = 0; i < sizeof(players) / sizeof(players[0]); i++)
-        game(options, players[i], options->full ? 3000 : 600);
+    for (size_t i = 0; i < sizeof(workers) / sizeof(workers[0]); i++)
+        measure(options, workers[i], options->full ? 3000 : 600);
     return 0;
 }

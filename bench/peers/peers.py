@@ -13,7 +13,7 @@ import statistics
 import sys
 import time
 
-import games
+import scenarios
 import servers
 from agents import Agent, Failed
 
@@ -33,7 +33,7 @@ COLUMNS = [
 ]
 
 
-class Contestant:
+class Library:
     def __init__(self, name, argv, absent=None, env=None):
         self.name, self.argv, self.absent, self.env = name, argv, absent, env
 
@@ -42,13 +42,13 @@ def fetched(options, folder, name, argv, env=None):
     """Describes a library from a package registry. Marker files in its folder show whether the fetch succeeded."""
     path = os.path.join(options.fetched, folder)
     if os.path.exists(os.path.join(path, "ready")):
-        return Contestant(name, argv(path), env=env(path) if env else None)
+        return Library(name, argv(path), env=env(path) if env else None)
     try:
         with open(os.path.join(path, "absent"), encoding="utf-8") as file:
             absent = file.read().strip()
     except OSError:
         absent = "not fetched"
-    return Contestant(name, None, absent)
+    return Library(name, None, absent)
 
 
 def classes(options):
@@ -60,17 +60,17 @@ def debian_jars():
     return [f"/usr/share/java/{name}.jar" for name in names]
 
 
-def contestants(options):
+def libraries(options):
     """Returns the libraries by store. Holdfast is first in each list, because the ratios refer to it."""
     own, python = options.agent, [sys.executable, "-B", os.path.join(HERE, "python", "agent.py")]
     redis = [
-        Contestant("Holdfast", [own, "holdfast"]),
-        Contestant("by hand (hiredis)", [own, "bare"]),
+        Library("Holdfast", [own, "holdfast"]),
+        Library("by hand (hiredis)", [own, "bare"]),
         fetched(options, "redisson", "Redisson",
                 lambda path: ["java", *JAVA, "-cp", f"{path}/jars/*:{path}/bench", "RedissonAgent"]),
         fetched(options, "redis-py", "redis-py", lambda path: [*python, "redis-py"],
                 lambda path: {"PYTHONPATH": os.path.join(path, "modules")})
-        if options.fetched else Contestant("redis-py", [*python, "redis-py"]),
+        if options.fetched else Library("redis-py", [*python, "redis-py"]),
         fetched(options, "node-redlock", "node-redlock", lambda path: ["node", os.path.join(HERE, "node", "agent.js")],
                 lambda path: {"NODE_PATH": os.path.join(path, "node_modules")}),
         fetched(options, "go-locks", "redsync", lambda path: [f"{path}/agent", "redsync"]),
@@ -78,17 +78,17 @@ def contestants(options):
         fetched(options, "rueidis", "rueidislock", lambda path: [f"{path}/agent", "rueidislock"]),
     ]
     zookeeper = [
-        Contestant("Holdfast", [own, "holdfast"]),
-        Contestant("Curator", ["java", *JAVA, "-cp", ":".join([*debian_jars(), classes(options)]), "CuratorAgent"]),
-        Contestant("Kazoo", [*python, "kazoo"]),
+        Library("Holdfast", [own, "holdfast"]),
+        Library("Curator", ["java", *JAVA, "-cp", ":".join([*debian_jars(), classes(options)]), "CuratorAgent"]),
+        Library("Kazoo", [*python, "kazoo"]),
     ]
     etcd = fetched(options, "go-locks", "etcd's mutex", lambda path: [f"{path}/agent", "etcd"])
-    machine = [Contestant("Holdfast", [own, "holdfast"]), Contestant("flock(2)", [own, "flock"])]
+    machine = [Library("Holdfast", [own, "holdfast"]), Library("flock(2)", [own, "flock"])]
     return redis, zookeeper, etcd, machine
 
 
-def wanted(options, contestant):
-    return not options.only or contestant.name.lower().startswith(tuple(options.only)) or contestant.name == "Holdfast"
+def wanted(options, library):
+    return not options.only or library.name.lower().startswith(tuple(options.only)) or library.name == "Holdfast"
 
 
 class Group:
@@ -98,41 +98,41 @@ class Group:
         self.title, self.server = title, server
         self.rows = []  # per library: name, version, and results or the reason for its absence
 
-    def begin(self, options, contestant, url, server):
-        row = {"name": contestant.name, "version": "", "absent": contestant.absent, "rounds": {}, "player": None}
+    def begin(self, options, library, url, server):
+        row = {"name": library.name, "version": "", "absent": library.absent, "rounds": {}, "subject": None}
         self.rows.append(row)
-        if contestant.absent:
+        if library.absent:
             return
-        log = os.path.join(options.folder, contestant.name.split()[0].replace("/", "-") + ".log")
+        log = os.path.join(options.folder, library.name.split()[0].replace("/", "-") + ".log")
         try:
-            agents = [Agent(contestant.argv, url, log, contestant.env) for _ in range(2)]
+            agents = [Agent(library.argv, url, log, library.env) for _ in range(2)]
             row["version"] = agents[0].version
-            row["player"] = games.Player(contestant.name, agents, server, options)
-            self.play(row, games.warm)
+            row["subject"] = scenarios.Subject(library.name, agents, server, options)
+            self.measure(row, scenarios.warm)
         except (Failed, OSError) as error:
             self.leave_out(row, error)
 
     @staticmethod
     def leave_out(row, error):
-        row["absent"], row["player"] = str(error) or type(error).__name__, None
+        row["absent"], row["subject"] = str(error) or type(error).__name__, None
 
-    def play(self, row, game):
-        for key, value in (game(row["player"]) or {}).items():
+    def measure(self, row, scenario):
+        for key, value in (scenario(row["subject"]) or {}).items():
             row["rounds"].setdefault(key, []).append(value)
 
-    def round(self, game):
+    def round(self, scenario):
         for row in self.rows:
-            if row["player"]:
+            if row["subject"]:
                 try:
-                    self.play(row, game)
+                    self.measure(row, scenario)
                 except (Failed, OSError) as error:
                     self.leave_out(row, error)
 
     def end(self):
         for row in self.rows:
-            player = row.pop("player")
-            if player:
-                for agent in player.agents:
+            subject = row.pop("subject")
+            if subject:
+                for agent in subject.agents:
                     agent.close()
             row["figures"] = {key: median(values) for key, values in row.pop("rounds").items()}
         ours = self.rows[0]["figures"]
@@ -152,24 +152,24 @@ def say(options, text):
 
 
 def run(options, group):
-    for game in games.ONCE:
-        say(options, f"{group.title}: {game.__name__}")
-        group.round(game)
-    for name, game in games.ROUNDS.items():
+    for scenario in scenarios.ONCE:
+        say(options, f"{group.title}: {scenario.__name__}")
+        group.round(scenario)
+    for name, scenario in scenarios.ROUNDS.items():
         if options.scenario and name not in options.scenario:
             continue
         rounds = 1 if name == "idle" else options.rounds
         for i in range(rounds):
             say(options, f"{group.title}: {name}, round {i + 1} of {rounds}")
-            group.round(game)
+            group.round(scenario)
     group.end()
 
 
 def make_redis(options, all_of):
     server = servers.Redis(options.redis)
     group = Group("Redis", f"{server.about}; a PING takes {server.trip_us():.0f} us")
-    for contestant in filter(lambda one: wanted(options, one), all_of):
-        group.begin(options, contestant, options.redis, server)
+    for library in filter(lambda one: wanted(options, one), all_of):
+        group.begin(options, library, options.redis, server)
     run(options, group)
     return group
 
@@ -177,8 +177,8 @@ def make_redis(options, all_of):
 def make_zookeeper(options, all_of, etcd):
     server = servers.ZooKeeper(options.zookeeper)
     group = Group("ZooKeeper, and etcd", f"{server.about}, data in the run's directory")
-    for contestant in filter(lambda one: wanted(options, one), all_of):
-        group.begin(options, contestant, options.zookeeper, server)
+    for library in filter(lambda one: wanted(options, one), all_of):
+        group.begin(options, library, options.zookeeper, server)
     other = None
     if wanted(options, etcd):
         try:
@@ -197,9 +197,9 @@ def make_machine(options, all_of):
     path = os.path.join(options.folder, "files")
     os.makedirs(path, exist_ok=True)
     urls = [f"sqlite://{path}/locks.db", f"file://{path}"]
-    for contestant, url in zip(all_of, urls):
-        if wanted(options, contestant):
-            group.begin(options, contestant, url, None)
+    for library, url in zip(all_of, urls):
+        if wanted(options, library):
+            group.begin(options, library, url, None)
     run(options, group)
     return group
 
@@ -247,27 +247,27 @@ def options_read():
     parser.add_argument("--folder", required=True, help="a fresh directory for logs and files")
     parser.add_argument("--fetched", default="", help="directory of the fetched libraries (default: Debian's only)")
     parser.add_argument("--only", type=lambda text: text.lower().split(","), help="comma-separated library names")
-    parser.add_argument("--scenario", type=lambda text: text.split(","), help=",".join(games.ROUNDS))
+    parser.add_argument("--scenario", type=lambda text: text.split(","), help=",".join(scenarios.ROUNDS))
     parser.add_argument("--rounds", type=int, default=5)
     parser.add_argument("--quick", action="store_true", help="run one short round as a smoke test")
     parser.add_argument("--json", metavar="FILE", type=file_of_caller, help="also write the results to FILE")
     parser.add_argument("--quiet", action="store_true", help="do not print progress")
     options = parser.parse_args()
-    unknown = set(options.scenario or ()) - set(games.ROUNDS)
+    unknown = set(options.scenario or ()) - set(scenarios.ROUNDS)
     if unknown:
-        parser.error(f"unknown scenario {', '.join(sorted(unknown))}; one of: {', '.join(games.ROUNDS)}")
+        parser.error(f"unknown scenario {', '.join(sorted(unknown))}; one of: {', '.join(scenarios.ROUNDS)}")
     options.warm_ms, options.round_ms, options.names, options.idle_s = 2000, 600, 1000, 4
-    options.hands, options.herd_turns = 12, 6
+    options.handoffs, options.herd_turns = 12, 6
     if options.quick:
         options.rounds, options.warm_ms, options.round_ms, options.names, options.idle_s = 1, 50, 80, 50, 0.5
-        options.hands, options.herd_turns = 4, 1
+        options.handoffs, options.herd_turns = 4, 1
     return options
 
 
 def main():
     options = options_read()
     began = time.monotonic()
-    redis, zookeeper, etcd, machine = contestants(options)
+    redis, zookeeper, etcd, machine = libraries(options)
     groups = [make_redis(options, redis), make_zookeeper(options, zookeeper, etcd), make_machine(options, machine)]
     print("Ratios to Holdfast are in parentheses; lower is better."
           f" Medians of {options.rounds} rounds, one run of {time.monotonic() - began:.0f} s.")

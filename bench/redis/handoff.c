@@ -16,7 +16,7 @@
 
 static turns_result two_processes(redis_server *server, bool bare, int wanted)
 {
-    return turns_play(
+    return turns_run(
         server,
         &(turns_setup){
             .processes = 2, .threads = 1, .wanted = wanted, .hold_us = HOLD_US, .pause_us = PAUSE_US, .bare = bare});
@@ -71,13 +71,13 @@ int bench_redis_herd(const bench_options *options)
     char          what[64];
 
     printf("redis, many waiters for one name; two processes hand over in %.0f us\n", pair_us);
-    row("mutex, 50 waiters in 5 processes", turns_play(server, &mutex), pair_us, 12);
+    row("mutex, 50 waiters in 5 processes", turns_run(server, &mutex), pair_us, 12);
     mutex.processes = 50;
     mutex.threads = 1;
-    row("mutex, 50 waiters in 50 processes", turns_play(server, &mutex), pair_us, 12);
+    row("mutex, 50 waiters in 50 processes", turns_run(server, &mutex), pair_us, 12);
     for (int waiters = 10; waiters <= 200; waiters *= waiters == 10 ? 5 : 4) {
         fair.threads = waiters / fair.processes;
-        r = turns_play(server, &fair);
+        r = turns_run(server, &fair);
         snprintf(what, sizeof what, "fair, %d waiters in 5 processes", waiters);
         row(what, r, 0, 6);
     }

@@ -45,7 +45,7 @@ static void turn(fixture *f, bool bare, int64_t *time_us, int64_t *cpu_us)
 }
 
 /* Stores pairs per second in `rates`: bare, Holdfast, bare. */
-static void play_round(fixture *f, int count, double rates[3])
+static void run_round(fixture *f, int count, double rates[3])
 {
     int64_t time_us[3] = {0}, unused = 0;
 
@@ -85,10 +85,10 @@ int bench_redis_pair(const bench_options *options)
 
     f.context = bare_connect(server);
     f.lock = bench_mutex(client, "order:1001", NULL);
-    play_round(&f, count, rates); /* to warm up */
+    run_round(&f, count, rates); /* to warm up */
     f.our_cpu_us = f.bare_cpu_us = 0;
     for (int i = 0; i < ROUNDS; i++) {
-        play_round(&f, count, rates);
+        run_round(&f, count, rates);
         ours[i] = rates[1];
         bare[i] = (rates[0] + rates[2]) / 2;
         ratio[i] = ours[i] / bare[i];

@@ -16,62 +16,62 @@
 #define NAME "hand-off"
 #define SAMPLES_MAX 20000
 
-typedef struct board {
+typedef struct shared_state {
     atomic_int ready, go;
     /* Guarded by the lock under test. */
     int        last; /* the previous holder */
     int64_t    released_us;
     int        turns, count;
     double     took_us[SAMPLES_MAX];
-} board;
+} shared_state;
 
-typedef struct player {
+typedef struct worker {
     pthread_t          thread;
-    board             *board;
+    shared_state      *shared_state;
     const turns_setup *setup;
     redis_server      *server;
     hf_client         *client;
-    int                me;
-} player;
+    int                id;
+} worker;
 
-static void wait_for_start(board *b)
+static void wait_for_start(shared_state *s)
 {
-    atomic_fetch_add(&b->ready, 1);
-    while (!atomic_load(&b->go))
+    atomic_fetch_add(&s->ready, 1);
+    while (!atomic_load(&s->go))
         bench_sleep_us(500);
 }
 
 /* Runs while the worker holds the lock. Returns false when there are enough samples. */
-static bool take_turn(const player *p)
+static bool take_turn(const worker *w)
 {
-    board  *b = p->board;
-    int64_t entered_us = bench_now_us();
-    bool    more;
+    shared_state *s = w->shared_state;
+    int64_t       entered_us = bench_now_us();
+    bool          more;
 
-    if (b->last != p->me && b->last != 0 && b->count < p->setup->wanted)
-        b->took_us[b->count++] = (double)(entered_us - b->released_us);
-    b->turns++;
-    more = b->count < p->setup->wanted;
+    if (s->last != w->id && s->last != 0 && s->count < w->setup->wanted)
+        s->took_us[s->count++] = (double)(entered_us - s->released_us);
+    s->turns++;
+    more = s->count < w->setup->wanted;
     if (more)
-        bench_sleep_us(p->setup->hold_us);
-    b->last = p->me;
-    b->released_us = bench_now_us();
+        bench_sleep_us(w->setup->hold_us);
+    s->last = w->id;
+    s->released_us = bench_now_us();
     return more;
 }
 
 static void *our_run(void *arg)
 {
-    const player *p = arg;
-    hf_lock      *lock = bench_mutex(p->client, NAME, HF_OPTIONS(.fair = p->setup->fair));
+    const worker *w = arg;
+    hf_lock      *lock = bench_mutex(w->client, NAME, HF_OPTIONS(.fair = w->setup->fair));
     hf_error      err;
     bool          more = true;
 
-    wait_for_start(p->board);
+    wait_for_start(w->shared_state);
     while (more) {
         bench_must(hf_acquire(lock, 120000, NULL, &err), &err, "acquire");
-        more = take_turn(p);
+        more = take_turn(w);
         bench_must(hf_release(lock, &err), &err, "release");
-        bench_sleep_us(p->setup->pause_us);
+        bench_sleep_us(w->setup->pause_us);
     }
     hf_free(lock);
     return NULL;
@@ -91,29 +91,29 @@ static void bare_acquire(redisContext *commands, redisContext *news, const bare_
     }
 }
 
-static void bare_run(const player *p)
+static void bare_run(const worker *w)
 {
-    bare_pair     pair = bare_capture(p->server, NAME);
-    redisContext *commands = bare_connect(p->server);
-    redisContext *news = bare_connect(p->server);
+    bare_pair     pair = bare_capture(w->server, NAME);
+    redisContext *commands = bare_connect(w->server);
+    redisContext *news = bare_connect(w->server);
     bool          more = true;
 
     freeReplyObject(redisCommand(news, "SUBSCRIBE redisson_lock__channel:{%s}", NAME));
-    wait_for_start(p->board);
+    wait_for_start(w->shared_state);
     while (more) {
         bare_acquire(commands, news, &pair);
-        more = take_turn(p);
+        more = take_turn(w);
         freeReplyObject(bare_send(commands, &pair.release));
-        bench_sleep_us(p->setup->pause_us);
+        bench_sleep_us(w->setup->pause_us);
     }
     redisFree(commands);
     redisFree(news);
     bare_free(&pair);
 }
 
-static int process_run(player *first)
+static int process_run(worker *first)
 {
-    player all[64];
+    worker all[64];
     int    threads = first->setup->threads;
 
     prctl(PR_SET_PDEATHSIG, SIGKILL);
@@ -124,7 +124,7 @@ static int process_run(player *first)
     first->client = redis_client(first->server);
     for (int i = 0; i < threads; i++) {
         all[i] = *first;
-        all[i].me += i;
+        all[i].id += i;
         pthread_create(&all[i].thread, NULL, our_run, &all[i]);
     }
     for (int i = 0; i < threads; i++)
@@ -134,38 +134,38 @@ static int process_run(player *first)
 }
 
 /* Bare workers start one at a time, because each briefly takes the lock to capture its commands. */
-static void start_processes(redis_server *server, const turns_setup *setup, board *b)
+static void start_processes(redis_server *server, const turns_setup *setup, shared_state *s)
 {
     for (int i = 0; i < setup->processes; i++) {
-        player p = {.board = b, .setup = setup, .server = server, .me = 1 + i * setup->threads};
+        worker w = {.shared_state = s, .setup = setup, .server = server, .id = 1 + i * setup->threads};
         if (fork() == 0)
-            _exit(process_run(&p)); /* exit() would flush the parent's buffered output again */
-        while (setup->bare && atomic_load(&b->ready) <= i)
+            _exit(process_run(&w)); /* exit() would flush the parent's buffered output again */
+        while (setup->bare && atomic_load(&s->ready) <= i)
             bench_sleep_us(1000);
     }
-    while (atomic_load(&b->ready) < setup->processes * setup->threads)
+    while (atomic_load(&s->ready) < setup->processes * setup->threads)
         bench_sleep_us(1000);
 }
 
-turns_result turns_play(redis_server *server, const turns_setup *setup)
+turns_result turns_run(redis_server *server, const turns_setup *setup)
 {
-    board       *b = mmap(NULL, sizeof *b, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
-    turns_result result = {0};
-    int          failed = 0;
+    shared_state *s = mmap(NULL, sizeof *s, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    turns_result  result = {0};
+    int           failed = 0;
 
-    start_processes(server, setup, b);
+    start_processes(server, setup, s);
     redis_forget(server);
-    atomic_store(&b->go, 1);
+    atomic_store(&s->go, 1);
     for (int i = 0; i < setup->processes; i++) {
         int how;
         wait(&how);
         failed |= how;
     }
     bench_must(failed ? HF_EUNREACHABLE : HF_OK, NULL, "worker process");
-    result.commands = (double)redis_commands(server) / b->turns;
-    result.median_us = bench_quantile(b->took_us, (size_t)b->count, 0.5);
-    result.p90_us = bench_quantile(b->took_us, (size_t)b->count, 0.9);
-    result.longest_us = bench_quantile(b->took_us, (size_t)b->count, 1);
-    munmap(b, sizeof *b);
+    result.commands = (double)redis_commands(server) / s->turns;
+    result.median_us = bench_quantile(s->took_us, (size_t)s->count, 0.5);
+    result.p90_us = bench_quantile(s->took_us, (size_t)s->count, 0.9);
+    result.longest_us = bench_quantile(s->took_us, (size_t)s->count, 1);
+    munmap(s, sizeof *s);
     return result;
 }

@@ -22,6 +22,6 @@ typedef struct turns_result {
     double commands;                      /* server commands per acquire */
 } turns_result;
 
-turns_result turns_play(redis_server *server, const turns_setup *setup);
+turns_result turns_run(redis_server *server, const turns_setup *setup);
 
 #endif

@@ -23,18 +23,18 @@ typedef struct turn {
     int64_t in_ns, out_ns;
 } turn;
 
-static const contestant *all[] = {&contestant_holdfast, &contestant_bare, &contestant_flock};
-static const contestant *who;
+static const library *all[] = {&library_holdfast, &library_bare, &library_flock};
+static const library *lib;
 
 static owner **held;
 static int     held_count;
 
-static struct game {
+static struct workload {
     char       name[NAME_ROOM];
     int        turns, hold_us, pause_us;
     turn       done[TURNS_MOST];
     atomic_int count;
-} game;
+} workload;
 
 void agent_fail(const char *what, const char *why)
 {
@@ -53,17 +53,17 @@ static int64_t wall_ns(void)
 
 static void pairs(const char *name, int ms)
 {
-    owner  *o = who->owner_new(name);
+    owner  *o = lib->owner_new(name);
     int64_t began_ns = wall_ns(), now_ns, count = 0;
 
     do {
-        who->acquire(o);
-        who->release(o);
+        lib->acquire(o);
+        lib->release(o);
         count++;
         now_ns = wall_ns();
     } while (now_ns < began_ns + ms * INT64_C(1000000));
     printf("ok %lld %lld\n", (long long)count, (long long)(now_ns - began_ns));
-    who->owner_free(o);
+    lib->owner_free(o);
 }
 
 static void reenter(const char *name, int ms)
@@ -71,23 +71,23 @@ static void reenter(const char *name, int ms)
     owner  *o;
     int64_t began_ns, now_ns, count = 0;
 
-    if (!who->re_enters) {
+    if (!lib->re_enters) {
         puts("none");
         return;
     }
-    o = who->owner_new(name);
-    who->acquire(o);
+    o = lib->owner_new(name);
+    lib->acquire(o);
     began_ns = wall_ns();
     do {
         for (int i = 0; i < 100; i++, count++) {
-            who->acquire(o);
-            who->release(o);
+            lib->acquire(o);
+            lib->release(o);
         }
         now_ns = wall_ns();
     } while (now_ns < began_ns + ms * INT64_C(1000000));
-    who->release(o);
+    lib->release(o);
     printf("ok %lld %lld\n", (long long)count, (long long)(now_ns - began_ns));
-    who->owner_free(o);
+    lib->owner_free(o);
 }
 
 static void hold(const char *prefix, int count)
@@ -98,8 +98,8 @@ static void hold(const char *prefix, int count)
     for (held_count = 0; held_count < count; held_count++) {
         char name[NAME_ROOM + 16];
         snprintf(name, sizeof name, "%s/%d", prefix, held_count);
-        held[held_count] = who->owner_new(name);
-        who->acquire(held[held_count]);
+        held[held_count] = lib->owner_new(name);
+        lib->acquire(held[held_count]);
     }
     printf("ok %d %lld\n", count, (long long)(wall_ns() - began_ns));
 }
@@ -109,33 +109,33 @@ static void give_back(void)
     int64_t began_ns = wall_ns();
 
     for (int i = 0; i < held_count; i++)
-        who->release(held[i]);
+        lib->release(held[i]);
     printf("ok %d %lld\n", held_count, (long long)(wall_ns() - began_ns));
     for (int i = 0; i < held_count; i++)
-        who->owner_free(held[i]);
+        lib->owner_free(held[i]);
     free(held);
     held = NULL;
     held_count = 0;
 }
 
-static void *play(void *arg)
+static void *contend(void *arg)
 {
-    owner *o = who->owner_new(game.name);
+    owner *o = lib->owner_new(workload.name);
 
     (void)arg;
-    for (int i = 0; i < game.turns; i++) {
+    for (int i = 0; i < workload.turns; i++) {
         turn t;
-        who->acquire(o);
+        lib->acquire(o);
         t.in_ns = wall_ns();
-        if (game.hold_us > 0)
-            usleep((useconds_t)game.hold_us);
+        if (workload.hold_us > 0)
+            usleep((useconds_t)workload.hold_us);
         t.out_ns = wall_ns();
-        who->release(o);
-        game.done[atomic_fetch_add(&game.count, 1)] = t;
-        if (game.pause_us > 0)
-            usleep((useconds_t)game.pause_us);
+        lib->release(o);
+        workload.done[atomic_fetch_add(&workload.count, 1)] = t;
+        if (workload.pause_us > 0)
+            usleep((useconds_t)workload.pause_us);
     }
-    who->owner_free(o);
+    lib->owner_free(o);
     return NULL;
 }
 
@@ -143,16 +143,16 @@ static void turns(int threads)
 {
     pthread_t thread[THREADS_MOST];
 
-    if (threads > THREADS_MOST || threads * game.turns > TURNS_MOST)
+    if (threads > THREADS_MOST || threads * workload.turns > TURNS_MOST)
         agent_fail("turns", "too many");
-    atomic_store(&game.count, 0);
+    atomic_store(&workload.count, 0);
     for (int i = 0; i < threads; i++)
-        pthread_create(&thread[i], NULL, play, NULL);
+        pthread_create(&thread[i], NULL, contend, NULL);
     for (int i = 0; i < threads; i++)
         pthread_join(thread[i], NULL);
     printf("ok");
-    for (int i = 0; i < game.count; i++)
-        printf(" %lld:%lld", (long long)game.done[i].in_ns, (long long)game.done[i].out_ns);
+    for (int i = 0; i < workload.count; i++)
+        printf(" %lld:%lld", (long long)workload.done[i].in_ns, (long long)workload.done[i].out_ns);
     printf("\n");
 }
 
@@ -167,14 +167,14 @@ static void obey(const char *verb, const char *name, const int n[4])
     } else if (strcmp(verb, "free") == 0) {
         give_back();
     } else if (strcmp(verb, "turns") == 0) {
-        snprintf(game.name, sizeof game.name, "%s", name);
-        game.turns = n[1];
-        game.hold_us = n[2];
-        game.pause_us = n[3];
+        snprintf(workload.name, sizeof workload.name, "%s", name);
+        workload.turns = n[1];
+        workload.hold_us = n[2];
+        workload.pause_us = n[3];
         turns(n[0]);
     } else if (strcmp(verb, "open") == 0) {
-        who->open(name);
-        printf("ok %s\n", who->version());
+        lib->open(name);
+        printf("ok %s\n", lib->version());
     } else {
         agent_fail("unknown command", verb);
     }
@@ -187,8 +187,8 @@ int main(int argc, char **argv)
 
     for (size_t i = 0; argc > 1 && i < sizeof all / sizeof all[0]; i++)
         if (strcmp(argv[1], all[i]->name) == 0)
-            who = all[i];
-    if (who == NULL) {
+            lib = all[i];
+    if (lib == NULL) {
         fprintf(stderr, "usage: peers_agent holdfast|bare|flock\n");
         return 2;
     }

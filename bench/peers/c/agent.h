@@ -8,7 +8,7 @@
 /* One owner of one name. */
 typedef struct owner owner;
 
-typedef struct contestant {
+typedef struct library {
     const char *name;
     const char *(*version)(void);
     void (*open)(const char *url); /* opens the process's client; exits on failure */
@@ -17,9 +17,9 @@ typedef struct contestant {
     void (*release)(owner *o);
     void (*owner_free)(owner *o);
     bool re_enters; /* the holder may acquire the lock again */
-} contestant;
+} library;
 
-extern const contestant contestant_holdfast, contestant_bare, contestant_flock;
+extern const library library_holdfast, library_bare, library_flock;
 
 /* Replies "failed WHAT: REASON" and exits. */
 void agent_fail(const char *what, const char *why) __attribute__((noreturn));

@@ -19,13 +19,13 @@ type owner interface {
 	release() error
 }
 
-type contestant interface {
+type library interface {
 	open(url string) (version string, err error)
 	owner(name string) owner
 }
 
 var (
-	who  contestant
+	selected  library
 	held []owner
 )
 
@@ -37,7 +37,7 @@ func must(err error) {
 }
 
 func pairs(name string, ms int) string {
-	o := who.owner(name)
+	o := selected.owner(name)
 	began := time.Now()
 	for count := 1; ; count++ {
 		must(o.acquire())
@@ -51,7 +51,7 @@ func pairs(name string, ms int) string {
 func hold(prefix string, count int) string {
 	began := time.Now()
 	for i := 0; i < count; i++ {
-		o := who.owner(fmt.Sprintf("%s/%d", prefix, i))
+		o := selected.owner(fmt.Sprintf("%s/%d", prefix, i))
 		must(o.acquire())
 		held = append(held, o)
 	}
@@ -71,14 +71,14 @@ func giveBack() string {
 func turns(name string, threads, count, holdUs, pauseUs int) string {
 	var (
 		mutex   sync.Mutex
-		players sync.WaitGroup
+		workers sync.WaitGroup
 		done    = []string{"ok"}
 	)
 	for i := 0; i < threads; i++ {
-		players.Add(1)
+		workers.Add(1)
 		go func() {
-			defer players.Done()
-			o := who.owner(name)
+			defer workers.Done()
+			o := selected.owner(name)
 			for i := 0; i < count; i++ {
 				must(o.acquire())
 				began := time.Now().UnixNano()
@@ -92,14 +92,14 @@ func turns(name string, threads, count, holdUs, pauseUs int) string {
 			}
 		}()
 	}
-	players.Wait()
+	workers.Wait()
 	return strings.Join(done, " ")
 }
 
 func obey(verb, name string, n [4]int) string {
 	switch verb {
 	case "open":
-		version, err := who.open(name)
+		version, err := selected.open(name)
 		must(err)
 		return "ok " + version
 	case "pairs":
@@ -115,7 +115,7 @@ func obey(verb, name string, n [4]int) string {
 }
 
 func main() {
-	who = contestants[os.Args[1]]
+	selected = libraries[os.Args[1]]
 	scanner := bufio.NewScanner(os.Stdin)
 	for scanner.Scan() {
 		w := strings.Fields(scanner.Text())

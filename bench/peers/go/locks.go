@@ -24,7 +24,7 @@ const lease = 30 * time.Second
 
 var (
 	forever     = context.Background()
-	contestants = map[string]contestant{"redsync": &syncLib{}, "redislock": &bsmLib{}, "etcd": &etcdLib{}}
+	libraries = map[string]library{"redsync": &syncLib{}, "redislock": &bsmLib{}, "etcd": &etcdLib{}}
 )
 
 func version(path string) string {

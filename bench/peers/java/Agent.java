@@ -19,14 +19,14 @@ public class Agent {
         void release() throws Exception;
     }
 
-    interface Contestant {
+    interface Library {
         // Returns the library's version.
         String open(String url) throws Exception;
 
         Owner owner(String name) throws Exception;
     }
 
-    static Contestant who;
+    static Library lib;
     static final List<Owner> held = new ArrayList<>();
 
     static long wallNs() {
@@ -64,7 +64,7 @@ public class Agent {
     static String hold(String prefix, int count) throws Exception {
         long began = wallNs();
         for (int i = 0; i < count; i++) {
-            Owner owner = who.owner(prefix + "/" + i);
+            Owner owner = lib.owner(prefix + "/" + i);
             owner.acquire();
             held.add(owner);
         }
@@ -87,7 +87,7 @@ public class Agent {
         for (int t = 0; t < threads; t++) {
             Thread thread = new Thread(() -> {
                 try {
-                    Owner owner = who.owner(name);
+                    Owner owner = lib.owner(name);
                     for (int i = 0; i < turns; i++) {
                         owner.acquire();
                         long in = wallNs();
@@ -123,11 +123,11 @@ public class Agent {
         }
         switch (w[0]) {
         case "open":
-            return "ok " + who.open(w[1]);
+            return "ok " + lib.open(w[1]);
         case "pairs":
-            return pairs(who.owner(w[1]), n[0]);
+            return pairs(lib.owner(w[1]), n[0]);
         case "reenter":
-            return reenter(who.owner(w[1]), n[0]);
+            return reenter(lib.owner(w[1]), n[0]);
         case "hold":
             return hold(w[1], n[0]);
         case "free":
@@ -139,8 +139,8 @@ public class Agent {
         }
     }
 
-    static void run(Contestant contestant) throws IOException {
-        who = contestant;
+    static void run(Library library) throws IOException {
+        lib = library;
         BufferedReader in = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8));
         for (String line = in.readLine(); line != null; line = in.readLine()) {
             try {

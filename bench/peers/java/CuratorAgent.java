@@ -7,7 +7,7 @@ import org.apache.curator.framework.CuratorFrameworkFactory;
 import org.apache.curator.framework.recipes.locks.InterProcessMutex;
 import org.apache.curator.retry.ExponentialBackoffRetry;
 
-public class CuratorAgent implements Agent.Contestant {
+public class CuratorAgent implements Agent.Library {
     private CuratorFramework client;
 
     @Override

@@ -7,7 +7,7 @@ import org.redisson.api.RLock;
 import org.redisson.api.RedissonClient;
 import org.redisson.config.Config;
 
-public class RedissonAgent implements Agent.Contestant {
+public class RedissonAgent implements Agent.Library {
     private RedissonClient client;
 
     @Override

@@ -49,7 +49,7 @@ async function free() {
 
 async function turns(name, threads, count, holdUs, pauseUs) {
     const done = [];
-    async function play() {
+    async function contend() {
         for (let i = 0; i < count; i++) {
             const lock = await redlock.lock(name, LEASE_MS);
             const began = wallNs();
@@ -60,7 +60,7 @@ async function turns(name, threads, count, holdUs, pauseUs) {
             await sleep(pauseUs);
         }
     }
-    await Promise.all(Array.from({ length: threads }, play));
+    await Promise.all(Array.from({ length: threads }, contend));
     return ['ok', ...done].join(' ');
 }
 

@@ -35,12 +35,12 @@ class Kazoo:
         return lock.acquire, lock.release
 
 
-who = {"redis-py": RedisPy, "kazoo": Kazoo}[sys.argv[1]]()
+lib = {"redis-py": RedisPy, "kazoo": Kazoo}[sys.argv[1]]()
 held = []
 
 
 def pairs(name, ms, *_):
-    acquire, release = who.owner(name)
+    acquire, release = lib.owner(name)
     began = time.time_ns()
     count = 0
     while True:
@@ -55,7 +55,7 @@ def pairs(name, ms, *_):
 def hold(prefix, count, *_):
     began = time.time_ns()
     for i in range(count):
-        owner = who.owner(f"{prefix}/{i}")
+        owner = lib.owner(f"{prefix}/{i}")
         owner[0]()
         held.append(owner)
     return f"ok {count} {time.time_ns() - began}"
@@ -73,8 +73,8 @@ def give_back(*_):
 def turns(name, threads, count, hold_us, pause_us):
     done = []
 
-    def play():
-        acquire, release = who.owner(name)
+    def contend():
+        acquire, release = lib.owner(name)
         for _ in range(count):
             acquire()
             began = time.time_ns()
@@ -86,16 +86,16 @@ def turns(name, threads, count, hold_us, pause_us):
             if pause_us:
                 time.sleep(pause_us / 1e6)
 
-    players = [threading.Thread(target=play) for _ in range(threads)]
-    for player in players:
+    workers = [threading.Thread(target=contend) for _ in range(threads)]
+    for player in workers:
         player.start()
-    for player in players:
+    for player in workers:
         player.join()
     return " ".join(["ok", *done])
 
 
 VERBS = {
-    "open": lambda url, *_: f"ok {who.open(url)}",
+    "open": lambda url, *_: f"ok {lib.open(url)}",
     "pairs": pairs,
     "reenter": lambda *_: "none",  # neither lock is re-entrant
     "hold": hold,

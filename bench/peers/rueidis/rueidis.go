@@ -12,7 +12,7 @@ import (
 	"github.com/redis/rueidis/rueidislock"
 )
 
-var contestants = map[string]contestant{"rueidislock": &lib{}}
+var libraries = map[string]library{"rueidislock": &lib{}}
 
 type lib struct{ locker rueidislock.Locker }
 type lockOwner struct {

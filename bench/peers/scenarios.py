@@ -24,7 +24,7 @@ def turns_of(answer):
     return [tuple(map(int, word.split(":"))) for word in answer]
 
 
-class Player:
+class Subject:
     """One library on one store, with two agent processes."""
 
     def __init__(self, name, agents, server, options):
@@ -33,26 +33,26 @@ class Player:
         self.server = server
         self.options = options
 
-    def requests(self, game):
+    def requests(self, scenario):
         """Returns the scenario's result and the number of server requests during it (None if unknown)."""
         if self.server is None:
-            return game(), None
+            return scenario(), None
         before = self.server.requests()
-        result = game()
+        result = scenario()
         return result, self.server.requests() - before - self.server.OWN_REQUESTS
 
 
-def warm(player):
+def warm(subject):
     """Warms up the JIT compilers."""
-    for agent in player.agents:
-        agent.tell("pairs", new_name(), player.options.warm_ms)
-    for agent in player.agents:
+    for agent in subject.agents:
+        agent.tell("pairs", new_name(), subject.options.warm_ms)
+    for agent in subject.agents:
         agent.hear()
 
 
-def memory(player):
+def memory(subject):
     """Measures the memory growth per held lock, in a process that has held few locks so far."""
-    agent, count = player.agents[0], player.options.names
+    agent, count = subject.agents[0], subject.options.names
     agent.ask("hold", new_name(), 20)
     agent.ask("free", "x")
     before = agent.resident_bytes()
@@ -62,30 +62,30 @@ def memory(player):
     return {"lock_bytes": grown / count}
 
 
-def many(player):
+def many(subject):
     """Acquires many unused names, then releases them all."""
-    agent = player.agents[1]
-    took = per_item(agent.ask("hold", new_name(), player.options.names // 5), 1000)
+    agent = subject.agents[1]
+    took = per_item(agent.ask("hold", new_name(), subject.options.names // 5), 1000)
     return {"names_us": took + per_item(agent.ask("free", "x"), 1000)}
 
 
-def uncontended(player):
-    return {"pair_us": per_item(player.agents[0].ask("pairs", new_name(), player.options.round_ms), 1000)}
+def uncontended(subject):
+    return {"pair_us": per_item(subject.agents[0].ask("pairs", new_name(), subject.options.round_ms), 1000)}
 
 
-def reentry(player):
-    answer = player.agents[0].ask("reenter", new_name(), player.options.round_ms // 4)
+def reentry(subject):
+    answer = subject.agents[0].ask("reenter", new_name(), subject.options.round_ms // 4)
     return {"reentry_ns": per_item(answer, 1) if answer else None}
 
 
-def handoff(player):
+def handoff(subject):
     """One process holds the lock while the other starts to wait, and releases it after a random time. Then they swap
     roles. If both competed freely, the holder in a polling library would usually reacquire before the waiter polls, and
     only the lucky polls would be measured."""
     gaps = []
-    while len(gaps) < player.options.hands:
+    while len(gaps) < subject.options.handoffs:
         i = len(gaps)
-        name, first, second = new_name(), player.agents[i % 2], player.agents[1 - i % 2]
+        name, first, second = new_name(), subject.agents[i % 2], subject.agents[1 - i % 2]
         first.tell("turns", name, 1, 1, random.randint(50000, 120000), 0)
         time.sleep(0.03)  # lets the first agent acquire
         second.tell("turns", name, 1, 1, 0, 0)
@@ -93,33 +93,33 @@ def handoff(player):
         if ended - CLOCKS_NS < began:
             continue  # the second agent acquired first, so there was no hand-over to sample
         if entered < left - CLOCKS_NS:
-            raise Failed(f"{player.name} granted the lock before its holder released it")
+            raise Failed(f"{subject.name} granted the lock before its holder released it")
         gaps.append((entered - left) / 1000)
     return {"handoff_us": statistics.median(gaps)}
 
 
-def herd(player):
+def herd(subject):
     """50 owners in two processes contend for one lock."""
-    name, each = new_name(), player.options.herd_turns
+    name, each = new_name(), subject.options.herd_turns
 
-    def play():
-        for agent in player.agents:
+    def measure():
+        for agent in subject.agents:
             agent.tell("turns", name, 25, each, 300, 0)
-        return [turn for agent in player.agents for turn in turns_of(agent.hear())]
+        return [turn for agent in subject.agents for turn in turns_of(agent.hear())]
 
-    turns, asked = player.requests(play)
+    turns, asked = subject.requests(measure)
     took_us = (max(turn[1] for turn in turns) - min(turn[0] for turn in turns)) / 1000
     return {"herd_us": took_us / len(turns), "herd_requests": None if asked is None else asked / len(turns)}
 
 
-def idle(player):
+def idle(subject):
     """Measures the server load while 20 owners in one process wait for a lock that another process holds."""
-    holder, waiter = player.agents
-    prefix, seconds = new_name(), player.options.idle_s
+    holder, waiter = subject.agents
+    prefix, seconds = new_name(), subject.options.idle_s
     holder.ask("hold", prefix, 1)
     waiter.tell("turns", prefix + "/0", 20, 1, 0, 0)
     time.sleep(1)
-    _, asked = player.requests(lambda: time.sleep(seconds))
+    _, asked = subject.requests(lambda: time.sleep(seconds))
     holder.ask("free", "x")
     waiter.hear()
     return {"idle_requests": None if asked is None else asked / seconds}
