@@ -24,7 +24,7 @@
 
 typedef struct waiter {
     pid_t   pid;
-    int     ask, answer; /* pipes to its reporting thread */
+    int     request_fd, reply_fd; /* pipes to its reporting thread */
     int64_t woken_before;
 } waiter;
 
@@ -34,7 +34,7 @@ typedef struct report {
 
 typedef struct reporter {
     hf_client *client;
-    int        ask, answer;
+    int        request_fd, reply_fd;
 } reporter;
 
 /* Sends the waiter's statistics on request. It blocks in between, so it adds no wake-ups. */
@@ -43,22 +43,22 @@ static void *report_run(void *arg)
     reporter *r = arg;
     char      byte;
 
-    while (read(r->ask, &byte, 1) == 1) {
+    while (read(r->request_fd, &byte, 1) == 1) {
         hf_snapshot s = {.size = sizeof(s)};
         report      out;
         hf_stats(r->client, &s);
         out = (report){.attempts = s.attempts, .news = s.news, .renewals = s.renewals};
-        if (write(r->answer, &out, sizeof(out)) != (ssize_t)sizeof(out))
+        if (write(r->reply_fd, &out, sizeof(out)) != (ssize_t)sizeof(out))
             break;
     }
     return NULL;
 }
 
-static int wait_in_line(const bench_options *options, int ask, int answer)
+static int wait_in_line(const bench_options *options, int request_fd, int reply_fd)
 {
     hf_client *client = bench_open(options, HF_CLIENT_OPTIONS(.watchdog_ms = WATCHDOG_MS));
     hf_lock   *lock = bench_mutex(client, "wait", NULL);
-    reporter   r = {.client = client, .ask = ask, .answer = answer};
+    reporter   r = {.client = client, .request_fd = request_fd, .reply_fd = reply_fd};
     pthread_t  thread;
     hf_error   err;
 
@@ -91,16 +91,16 @@ static waiter waiter_start(const bench_options *options)
     }
     close(down[0]);
     close(up[1]);
-    w.ask = down[1];
-    w.answer = up[0];
+    w.request_fd = down[1];
+    w.reply_fd = up[0];
     return w;
 }
 
-static report waiter_ask(const waiter *w)
+static report waiter_report(const waiter *w)
 {
     report r = {0};
 
-    if (write(w->ask, "?", 1) != 1 || read(w->answer, &r, sizeof(r)) != (ssize_t)sizeof(r))
+    if (write(w->request_fd, "?", 1) != 1 || read(w->reply_fd, &r, sizeof(r)) != (ssize_t)sizeof(r))
         fprintf(stderr, "bench waiters: a waiter did not answer\n");
     return r;
 }
@@ -203,7 +203,7 @@ int bench_waiters(const bench_options *options)
     client = bench_open(options, NULL);
     wait_for_all(client);
     for (int i = 0; i < WAITERS; i++)
-        before[i] = waiter_ask(&all[i]);
+        before[i] = waiter_report(&all[i]);
     bench_sleep_us(200000);
     for (int i = 0; i < WAITERS; i++)
         all[i].woken_before = woken(all[i].pid);
@@ -211,7 +211,7 @@ int bench_waiters(const bench_options *options)
     for (int i = 0; i < WAITERS; i++)
         wakes[i] = (double)(woken(all[i].pid) - all[i].woken_before);
     for (int i = 0; i < WAITERS; i++) {
-        report r = waiter_ask(&all[i]);
+        report r = waiter_report(&all[i]);
         attempts[i] = (double)(r.attempts - before[i].attempts);
         news += (double)(r.news - before[i].news);
     }
@@ -219,12 +219,12 @@ int bench_waiters(const bench_options *options)
     close(gate[1]); /* the holder releases, and the waiters acquire one by one */
     waitpid(holder, &failed, 0);
     for (int i = 0; i < WAITERS; i++)
-        close(all[i].ask);
+        close(all[i].request_fd);
     for (int i = 0; i < WAITERS; i++) {
         int how;
         waitpid(all[i].pid, &how, 0);
         failed |= how;
-        close(all[i].answer);
+        close(all[i].reply_fd);
     }
     print(seconds, attempts, wakes, news);
     snprintf(text, sizeof(text), "%.1f ms", (double)(bench_now_us() - from_us) / 1000);

@@ -35,16 +35,16 @@ class Agent:
         self.process = subprocess.Popen(
             ["setpriv", "--pdeathsig", "KILL", "--", *argv], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
             stderr=self.log, text=True, bufsize=1, env={**os.environ, **(env or {})}, preexec_fn=more_files)
-        self.version = " ".join(self.ask("open", url)).removeprefix("v")
+        self.version = " ".join(self.request("open", url)).removeprefix("v")
 
-    def tell(self, *words):
+    def send(self, *words):
         try:
             self.process.stdin.write(" ".join(map(str, words)) + "\n")
             self.process.stdin.flush()
         except BrokenPipeError as error:
             raise Failed("the agent has ended") from error
 
-    def hear(self):
+    def receive(self):
         """Returns the words after "ok", or None if the library lacks the feature. Kills the agent on a timeout."""
         timer = threading.Timer(PATIENCE_S, self.process.kill)
         timer.start()
@@ -56,9 +56,9 @@ class Agent:
             raise Failed(" ".join(words[1:]) or f"the agent exited or hung for {PATIENCE_S} s (see {self.log.name})")
         return words[1:] if words[0] == "ok" else None
 
-    def ask(self, *words):
-        self.tell(*words)
-        return self.hear()
+    def request(self, *words):
+        self.send(*words)
+        return self.receive()
 
     def resident_bytes(self):
         with open(f"/proc/{self.process.pid}/smaps_rollup", encoding="ascii") as rows:

@@ -146,21 +146,21 @@ def median(values):
     return statistics.median(there) if there else None
 
 
-def say(options, text):
+def progress(options, text):
     if not options.quiet:
         print(text, file=sys.stderr, flush=True)
 
 
 def run(options, group):
     for scenario in scenarios.ONCE:
-        say(options, f"{group.title}: {scenario.__name__}")
+        progress(options, f"{group.title}: {scenario.__name__}")
         group.round(scenario)
     for name, scenario in scenarios.ROUNDS.items():
         if options.scenario and name not in options.scenario:
             continue
         rounds = 1 if name == "idle" else options.rounds
         for i in range(rounds):
-            say(options, f"{group.title}: {name}, round {i + 1} of {rounds}")
+            progress(options, f"{group.title}: {name}, round {i + 1} of {rounds}")
             group.round(scenario)
     group.end()
 

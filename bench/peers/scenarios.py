@@ -16,12 +16,12 @@ def new_name():
     return f"peers-{next(numbers)}"
 
 
-def per_item(answer, unit_ns):
-    return int(answer[1]) / int(answer[0]) / unit_ns
+def per_item(reply, unit_ns):
+    return int(reply[1]) / int(reply[0]) / unit_ns
 
 
-def turns_of(answer):
-    return [tuple(map(int, word.split(":"))) for word in answer]
+def turns_of(reply):
+    return [tuple(map(int, word.split(":"))) for word in reply]
 
 
 class Subject:
@@ -45,37 +45,37 @@ class Subject:
 def warm(subject):
     """Warms up the JIT compilers."""
     for agent in subject.agents:
-        agent.tell("pairs", new_name(), subject.options.warm_ms)
+        agent.send("pairs", new_name(), subject.options.warm_ms)
     for agent in subject.agents:
-        agent.hear()
+        agent.receive()
 
 
 def memory(subject):
     """Measures the memory growth per held lock, in a process that has held few locks so far."""
     agent, count = subject.agents[0], subject.options.names
-    agent.ask("hold", new_name(), 20)
-    agent.ask("free", "x")
+    agent.request("hold", new_name(), 20)
+    agent.request("free", "x")
     before = agent.resident_bytes()
-    agent.ask("hold", new_name(), count)
+    agent.request("hold", new_name(), count)
     grown = max(agent.resident_bytes() - before, 0)
-    agent.ask("free", "x")
+    agent.request("free", "x")
     return {"lock_bytes": grown / count}
 
 
 def many(subject):
     """Acquires many unused names, then releases them all."""
     agent = subject.agents[1]
-    took = per_item(agent.ask("hold", new_name(), subject.options.names // 5), 1000)
-    return {"names_us": took + per_item(agent.ask("free", "x"), 1000)}
+    took = per_item(agent.request("hold", new_name(), subject.options.names // 5), 1000)
+    return {"names_us": took + per_item(agent.request("free", "x"), 1000)}
 
 
 def uncontended(subject):
-    return {"pair_us": per_item(subject.agents[0].ask("pairs", new_name(), subject.options.round_ms), 1000)}
+    return {"pair_us": per_item(subject.agents[0].request("pairs", new_name(), subject.options.round_ms), 1000)}
 
 
 def reentry(subject):
-    answer = subject.agents[0].ask("reenter", new_name(), subject.options.round_ms // 4)
-    return {"reentry_ns": per_item(answer, 1) if answer else None}
+    reply = subject.agents[0].request("reenter", new_name(), subject.options.round_ms // 4)
+    return {"reentry_ns": per_item(reply, 1) if reply else None}
 
 
 def handoff(subject):
@@ -86,10 +86,10 @@ def handoff(subject):
     while len(gaps) < subject.options.handoffs:
         i = len(gaps)
         name, first, second = new_name(), subject.agents[i % 2], subject.agents[1 - i % 2]
-        first.tell("turns", name, 1, 1, random.randint(50000, 120000), 0)
+        first.send("turns", name, 1, 1, random.randint(50000, 120000), 0)
         time.sleep(0.03)  # lets the first agent acquire
-        second.tell("turns", name, 1, 1, 0, 0)
-        (began, left), (entered, ended) = turns_of(first.hear())[0], turns_of(second.hear())[0]
+        second.send("turns", name, 1, 1, 0, 0)
+        (began, left), (entered, ended) = turns_of(first.receive())[0], turns_of(second.receive())[0]
         if ended - CLOCKS_NS < began:
             continue  # the second agent acquired first, so there was no hand-over to sample
         if entered < left - CLOCKS_NS:
@@ -104,25 +104,25 @@ def herd(subject):
 
     def measure():
         for agent in subject.agents:
-            agent.tell("turns", name, 25, each, 300, 0)
-        return [turn for agent in subject.agents for turn in turns_of(agent.hear())]
+            agent.send("turns", name, 25, each, 300, 0)
+        return [turn for agent in subject.agents for turn in turns_of(agent.receive())]
 
-    turns, asked = subject.requests(measure)
+    turns, requests = subject.requests(measure)
     took_us = (max(turn[1] for turn in turns) - min(turn[0] for turn in turns)) / 1000
-    return {"herd_us": took_us / len(turns), "herd_requests": None if asked is None else asked / len(turns)}
+    return {"herd_us": took_us / len(turns), "herd_requests": None if requests is None else requests / len(turns)}
 
 
 def idle(subject):
     """Measures the server load while 20 owners in one process wait for a lock that another process holds."""
     holder, waiter = subject.agents
     prefix, seconds = new_name(), subject.options.idle_s
-    holder.ask("hold", prefix, 1)
-    waiter.tell("turns", prefix + "/0", 20, 1, 0, 0)
+    holder.request("hold", prefix, 1)
+    waiter.send("turns", prefix + "/0", 20, 1, 0, 0)
     time.sleep(1)
-    _, asked = subject.requests(lambda: time.sleep(seconds))
-    holder.ask("free", "x")
-    waiter.hear()
-    return {"idle_requests": None if asked is None else asked / seconds}
+    _, requests = subject.requests(lambda: time.sleep(seconds))
+    holder.request("free", "x")
+    waiter.receive()
+    return {"idle_requests": None if requests is None else requests / seconds}
 
 
 ONCE = [memory]

@@ -7,17 +7,17 @@ import subprocess
 import time
 
 
-def talk(port, request, until=None):
+def query(port, request, until=None):
     """Sends the request and returns the reply, read to EOF or until it contains `until`."""
-    with socket.create_connection(("127.0.0.1", port), timeout=5) as link:
-        link.sendall(request)
-        answer = b""
-        while until is None or until not in answer:
-            piece = link.recv(65536)
+    with socket.create_connection(("127.0.0.1", port), timeout=5) as sock:
+        sock.sendall(request)
+        reply = b""
+        while until is None or until not in reply:
+            piece = sock.recv(65536)
             if not piece:
                 break
-            answer += piece
-        return answer.decode("utf-8", "replace")
+            reply += piece
+        return reply.decode("utf-8", "replace")
 
 
 class Redis:
@@ -26,7 +26,7 @@ class Redis:
         self.about = f"Redis {self.info('redis_version')}, nothing is written to disk"
 
     def info(self, key):
-        rows = talk(self.port, b"INFO\r\n", b"# Keyspace").splitlines()
+        rows = query(self.port, b"INFO\r\n", b"# Keyspace").splitlines()
         return next(row.split(":", 1)[1] for row in rows if row.startswith(key + ":"))
 
     def requests(self):
@@ -35,9 +35,9 @@ class Redis:
     OWN_REQUESTS = 1  # reading the counter is itself a request
 
     def trip_us(self):
-        with socket.create_connection(("127.0.0.1", self.port)) as link:
-            link.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-            return trips_us(lambda: (link.sendall(b"PING\r\n"), link.recv(64)))
+        with socket.create_connection(("127.0.0.1", self.port)) as sock:
+            sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+            return trips_us(lambda: (sock.sendall(b"PING\r\n"), sock.recv(64)))
 
 
 class ZooKeeper:
@@ -46,7 +46,7 @@ class ZooKeeper:
         self.about = f"ZooKeeper {self.figure('zk_version').split('-')[0]}, one server"
 
     def figure(self, key):
-        rows = talk(self.port, b"mntr").splitlines()
+        rows = query(self.port, b"mntr").splitlines()
         return next(row.split("\t", 1)[1] for row in rows if row.startswith(key + "\t"))
 
     def requests(self):
@@ -55,7 +55,7 @@ class ZooKeeper:
     OWN_REQUESTS = 1
 
     def trip_us(self):
-        return trips_us(lambda: talk(self.port, b"ruok"))
+        return trips_us(lambda: query(self.port, b"ruok"))
 
 
 class Etcd:
@@ -81,7 +81,7 @@ class Etcd:
         until = time.monotonic() + 15
         while time.monotonic() < until:
             try:
-                if '"health":"true"' in talk(self.port, b"GET /health HTTP/1.0\r\n\r\n"):
+                if '"health":"true"' in query(self.port, b"GET /health HTTP/1.0\r\n\r\n"):
                     return
             except OSError:
                 pass
@@ -95,12 +95,12 @@ class Etcd:
 
 
 def free_ports(count):
-    links = [socket.socket() for _ in range(count)]
-    for link in links:
-        link.bind(("127.0.0.1", 0))
-    ports = [link.getsockname()[1] for link in links]
-    for link in links:
-        link.close()
+    sockets = [socket.socket() for _ in range(count)]
+    for sock in sockets:
+        sock.bind(("127.0.0.1", 0))
+    ports = [sock.getsockname()[1] for sock in sockets]
+    for sock in sockets:
+        sock.close()
     return ports
 
 

@@ -52,7 +52,7 @@ static struct {
 static struct actor   *actors;
 static pthread_mutex_t output = PTHREAD_MUTEX_INITIALIZER;
 
-__attribute__((format(printf, 2, 3))) static void answer(const struct job *job, const char *format, ...)
+__attribute__((format(printf, 2, 3))) static void reply(const struct job *job, const char *format, ...)
 {
     va_list args;
 
@@ -66,24 +66,24 @@ __attribute__((format(printf, 2, 3))) static void answer(const struct job *job, 
     pthread_mutex_unlock(&output);
 }
 
-static void answer_status(const struct job *job, int status, const hf_error *err)
+static void reply_status(const struct job *job, int status, const hf_error *err)
 {
     switch (status) {
     case HF_OK:
-        answer(job, "ok");
+        reply(job, "ok");
         break;
     case HF_BUSY:
-        answer(job, "busy");
+        reply(job, "busy");
         break;
     case HF_CANCELLED:
-        answer(job, "cancelled");
+        reply(job, "cancelled");
         break;
     case HF_LOST:
     case HF_NOT_OWNER:
-        answer(job, "lost");
+        reply(job, "lost");
         break;
     default:
-        answer(job, "failed %s %s", hf_status_name(status), err->text);
+        reply(job, "failed %s %s", hf_status_name(status), err->text);
     }
 }
 
@@ -171,16 +171,16 @@ static void acquire(struct actor *actor, const struct job *job)
     int      status = take(actor, job->word[3], job->word[4], atoll(job->word[5]), atoll(job->word[6]), &fence, &err);
 
     if (status == HF_OK)
-        answer(job, "ok %" PRId64, fence);
+        reply(job, "ok %" PRId64, fence);
     else
-        answer_status(job, status, &err);
+        reply_status(job, status, &err);
 }
 
 static void left(struct actor *actor, const struct job *job)
 {
     struct held *held = find(actor, job->word[3], job->word[4]);
 
-    answer(job, "ok %" PRId64, held ? hf_left(held->lock) : 0);
+    reply(job, "ok %" PRId64, held ? hf_left(held->lock) : 0);
 }
 
 static void loop(struct actor *actor, const struct job *job)
@@ -198,41 +198,41 @@ static void loop(struct actor *actor, const struct job *job)
             continue;
         }
         if (status != HF_OK) {
-            answer_status(job, status, &err);
+            reply_status(job, status, &err);
             return;
         }
         grants++;
         clashes += guard_inside(folder, kind, atoi(job->word[8]), fence);
         status = give(actor, name, kind, &err);
         if (status != HF_OK) {
-            answer(job, "failed release %s %s", hf_status_name(status), err.text);
+            reply(job, "failed release %s %s", hf_status_name(status), err.text);
             return;
         }
     }
-    answer(job, "ok %d %d %d", grants, busy, clashes);
+    reply(job, "ok %d %d %d", grants, busy, clashes);
 }
 
-static void act(struct actor *actor, const struct job *job)
+static void execute(struct actor *actor, const struct job *job)
 {
-    const char *verb = job->word[2];
+    const char *command = job->word[2];
     hf_error    err = {0};
     int64_t     removed = 0;
     int         status;
 
-    if (strcmp(verb, "acquire") == 0 && job->words == 7) {
+    if (strcmp(command, "acquire") == 0 && job->words == 7) {
         acquire(actor, job);
-    } else if (strcmp(verb, "release") == 0 && job->words == 5) {
+    } else if (strcmp(command, "release") == 0 && job->words == 5) {
         status = give(actor, job->word[3], job->word[4], &err);
-        answer_status(job, status, &err);
-    } else if (strcmp(verb, "left") == 0 && job->words == 5) {
+        reply_status(job, status, &err);
+    } else if (strcmp(command, "left") == 0 && job->words == 5) {
         left(actor, job);
-    } else if (strcmp(verb, "force") == 0 && job->words == 5) {
+    } else if (strcmp(command, "force") == 0 && job->words == 5) {
         status = hf_break(actor->client, job->word[3], NULL, &removed, &err);
-        answer_status(job, status == HF_OK && removed == 0 ? HF_LOST : status, &err);
-    } else if (strcmp(verb, "loop") == 0 && job->words == 10) {
+        reply_status(job, status == HF_OK && removed == 0 ? HF_LOST : status, &err);
+    } else if (strcmp(command, "loop") == 0 && job->words == 10) {
         loop(actor, job);
     } else {
-        answer(job, "failed unknown command %s", verb);
+        reply(job, "failed unknown command %s", command);
     }
 }
 
@@ -254,7 +254,7 @@ static void *run(void *arg)
         job = actor->jobs;
         DL_DELETE(actor->jobs, job);
         pthread_mutex_unlock(&actor->mutex);
-        act(actor, job);
+        execute(actor, job);
         free_job(job);
     }
     return NULL;
@@ -301,10 +301,10 @@ static void serve_client(const struct job *job)
     options.note = "interop";
     if (strcmp(job->word[2], "open") == 0 && job->words >= 4) {
         options.watchdog_ms = job->words > 4 ? atoll(job->word[4]) : 0;
-        answer_status(job, hf_open(client, job->word[3], &options, &err), &err);
+        reply_status(job, hf_open(client, job->word[3], &options, &err), &err);
     } else {
         /* The slot stays taken: the actors of this client still point to it. */
-        answer_status(job, hf_close(*client, 2000), &err);
+        reply_status(job, hf_close(*client, 2000), &err);
     }
 }
 
@@ -322,7 +322,7 @@ static void serve(struct job *job)
     if (strcmp(job->word[2], "cancel") == 0) {
         if (actor->waiting)
             hf_cancel(actor->waiting);
-        answer(job, "ok");
+        reply(job, "ok");
         free_job(job);
     } else {
         DL_APPEND(actor->jobs, job);

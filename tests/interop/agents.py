@@ -29,18 +29,18 @@ ROUNDS = int(os.environ.get("HF_INTEROP_ROUNDS", "8"))  # acquires per owner in 
 LOOPS = 60 + 4 * ROUNDS  # seconds for those rounds
 
 
-class Answer:
+class Reply:
     """A future for an agent's reply."""
 
     def __init__(self, request):
         self.request = request
         self.sent = time.monotonic()
-        self.came = None
+        self.received = None
         self.words = None
         self.event = threading.Event()
 
     def arrive(self, words):
-        self.came = time.monotonic()
+        self.received = time.monotonic()
         self.words = words
         self.event.set()
 
@@ -80,20 +80,20 @@ class Agent:
             words = line.split()
             self.log.write(f"< {line}".encode())
             with self.mutex:
-                answer = self.pending.pop(words[0], None)
-            if answer:
-                answer.arrive(words[1:])
+                reply = self.pending.pop(words[0], None)
+            if reply:
+                reply.arrive(words[1:])
         with self.mutex:
             left, self.pending = self.pending, {}
-        for answer in left.values():
-            answer.arrive(["failed", "the agent has ended"])
+        for reply in left.values():
+            reply.arrive(["failed", "the agent has ended"])
 
     def send(self, who, *words):
         sequence = str(next(self.sequence))
         line = " ".join([sequence, who, *map(str, words)])
-        answer = Answer(f"{self.name}: {line}")
+        reply = Reply(f"{self.name}: {line}")
         with self.mutex:
-            self.pending[sequence] = answer
+            self.pending[sequence] = reply
             self.log.write(f"> {line}\n".encode())
             self.log.flush()
             try:
@@ -101,8 +101,8 @@ class Agent:
                 self.process.stdin.flush()
             except (BrokenPipeError, ValueError):
                 self.pending.pop(sequence, None)
-                answer.arrive(["failed", "the agent has ended"])
-        return answer
+                reply.arrive(["failed", "the agent has ended"])
+        return reply
 
     def kill(self):
         """Ends the agent without any cleanup."""

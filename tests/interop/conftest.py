@@ -48,13 +48,13 @@ class Server:
                  "--logfile", os.path.join(self.dir, "log")],
                 stdin=subprocess.DEVNULL)
             self.redis = redis.Redis(port=self.port)
-            if until(lambda: self.answers() or self.process.poll() is not None, "redis-server answers") \
+            if until(lambda: self.is_ready() or self.process.poll() is not None, "redis-server answers") \
                     and self.process.poll() is None:
                 break
         assert self.process.poll() is None, "redis-server does not start"
         self.url = f"redis://127.0.0.1:{self.port}"
 
-    def answers(self):
+    def is_ready(self):
         try:
             return self.redis.info("server")["process_id"] == self.process.pid
         except redis.ConnectionError:

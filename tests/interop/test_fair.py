@@ -27,16 +27,16 @@ def queued(case):
 def join(case, actor, wait_ms=60000, lease_ms=LEASE_MS):
     """Starts an acquire, and returns once the waiter is in the queue."""
     before = queued(case)
-    answer = actor.start(case.name, "fair", wait_ms, lease_ms)
-    until(lambda: queued(case) == before + 1 or answer.done(), "the waiter is in the queue")
-    assert not answer.done()
-    return answer
+    reply = actor.start(case.name, "fair", wait_ms, lease_ms)
+    until(lambda: queued(case) == before + 1 or reply.done(), "the waiter is in the queue")
+    assert not reply.done()
+    return reply
 
 
 def serve(case, waiters):
     """Asserts that the waiters acquire in this order."""
-    for i, (actor, answer) in enumerate(waiters):
-        answer.ok(SOON)
+    for i, (actor, reply) in enumerate(waiters):
+        reply.ok(SOON)
         time.sleep(0.03)
         assert not any(later.done() for _, later in waiters[i + 1:]), "a later waiter acquired first"
         actor.give(case.name, "fair")
@@ -126,9 +126,9 @@ def test_no_spin(case):
     start = time.monotonic()
     actor.take(case.name, "fair", 20000, LEASE_MS)
     seconds = time.monotonic() - start
-    asked = scripts(case) - before
-    case.note(f"{asked} scripts in {seconds:.1f} s")
-    assert asked < 25 * seconds
+    calls = scripts(case) - before
+    case.note(f"{calls} scripts in {seconds:.1f} s")
+    assert calls < 25 * seconds
     actor.give(case.name, "fair")
 
 
@@ -149,7 +149,7 @@ def test_dead_holdfast_head(case, holder):
     released = time.monotonic()
     a.give(case.name, "fair")
     waiting.ok(HEAD_WAIT + SLACK)
-    case.note(f"acquired after {milliseconds(released, waiting.came)} ms")
+    case.note(f"acquired after {milliseconds(released, waiting.received)} ms")
     b.give(case.name, "fair")
     assert_idle(case)
 
@@ -168,8 +168,8 @@ def test_dead_holdfast_head_before_redisson(case, holder):
     released = time.monotonic()
     a.give(case.name, "fair")
     waiting.ok(20)
-    case.note(f"acquired after {milliseconds(released, waiting.came)} ms")
-    assert waiting.came - released < HEAD_WAIT + SLACK or waiting.came - taken < 8 + SLACK
+    case.note(f"acquired after {milliseconds(released, waiting.received)} ms")
+    assert waiting.received - released < HEAD_WAIT + SLACK or waiting.received - taken < 8 + SLACK
     b.give(case.name, "fair")
     assert_idle(case)
 
@@ -189,8 +189,8 @@ def test_dead_redisson_head(case, first, second):
     case.clients.remove(dead)
     a.give(case.name, "fair")
     waiting.ok(20)
-    case.note(f"acquired {milliseconds(taken, waiting.came)} ms after the lock was taken")
-    assert waiting.came - taken < 3 + 2 + 2 * SLACK
+    case.note(f"acquired {milliseconds(taken, waiting.received)} ms after the lock was taken")
+    assert waiting.received - taken < 3 + 2 + 2 * SLACK
     b.give(case.name, "fair")
     assert_idle(case)
 

@@ -57,7 +57,7 @@ def test_wakes(case, first, second, held, wanted):
         released = time.monotonic()
         a.give(case.name, held)
         waiting.ok(SOON)
-        took.append(milliseconds(released, waiting.came))
+        took.append(milliseconds(released, waiting.received))
         b.give(case.name, wanted)
     case.note(f"woken after {sorted(took)[1]} ms")
 
@@ -71,8 +71,8 @@ def test_expires(case, first, second, held, wanted):
     a.take(case.name, held, 0, 1500)
     waiting = b.start(case.name, wanted, 60000, LEASE_MS)
     waiting.ok(20)
-    assert waiting.came - before >= 1.5
-    case.note(f"free after {milliseconds(before, waiting.came)} ms of a lease of 1500")
+    assert waiting.received - before >= 1.5
+    case.note(f"free after {milliseconds(before, waiting.received)} ms of a lease of 1500")
     assert a.release(case.name, held) == "lost"
     assert a.acquire(case.name, held, 0, LEASE_MS) == "busy"
     b.give(case.name, wanted)
@@ -106,9 +106,9 @@ def test_forced(case, first, second, kind):
     time.sleep(0.3)
     forced = time.monotonic()
     assert b.force(case.name, kind) == "ok"
-    deaf = (first, second) == ("holdfast", "redisson") and kind in ("mutex", "fair")
-    waiting.ok(LEASE_MS / 3000 + SOON if deaf else SOON)
-    case.note(f"woken after {milliseconds(forced, waiting.came)} ms")
+    unnotified = (first, second) == ("holdfast", "redisson") and kind in ("mutex", "fair")
+    waiting.ok(LEASE_MS / 3000 + SOON if unnotified else SOON)
+    case.note(f"woken after {milliseconds(forced, waiting.received)} ms")
     assert a.release(case.name, kind) == "lost"
     c.give(case.name, waits_for)
 
@@ -140,8 +140,8 @@ def test_kept(case, waiter, held, wanted):
     assert run.wait(20) == 0
     assert not waiting.done()
     waiting.ok(15)
-    case.note(f"free after {milliseconds(start, waiting.came)} ms of 2500")
-    assert 2.3 < waiting.came - start < 8
+    case.note(f"free after {milliseconds(start, waiting.received)} ms of 2500")
+    assert 2.3 < waiting.received - start < 8
     b.give(case.name, wanted)
 
 
@@ -155,7 +155,7 @@ def test_spin_lock(case, waiter):
     a.give(case.name, "spin")
     start = time.monotonic()
     waiting.ok(10)
-    case.note(f"acquired {milliseconds(start, waiting.came)} ms after an unpublished release, lease 3000")
+    case.note(f"acquired {milliseconds(start, waiting.received)} ms after an unpublished release, lease 3000")
     assert a.acquire(case.name, "spin", 0, LEASE_MS) == "busy"
     b.give(case.name, "mutex")
     a.take(case.name, "spin", 0, LEASE_MS)
@@ -239,8 +239,8 @@ def test_killed_holder(case, first, second):
     a.kill() if first == "holdfast" else a.close()
     case.clients.remove(a)
     waiting.ok(20)
-    case.note(f"free {milliseconds(killed, waiting.came)} ms after the kill, lease 2000")
-    assert waiting.came - killed < 10
+    case.note(f"free {milliseconds(killed, waiting.received)} ms after the kill, lease 2000")
+    assert waiting.received - killed < 10
     b.give(case.name, "mutex")
 
 

@@ -17,7 +17,7 @@ LEASE_MS = 30000
 BUSY, REFUSED = 75, 69
 
 
-class Heard:
+class Published:
     """Records the messages on all channels as [(channel, payload)]."""
 
     def __init__(self, redis):
@@ -27,7 +27,7 @@ class Heard:
         until(lambda: self.pubsub.get_message(timeout=0.1), "subscribed")
         self.messages = []
 
-    def about(self, name):
+    def messages_for(self, name):
         """Returns the messages published so far on Redisson's channels of this name."""
         self.redis.publish("barrier", "")  # arrives after all earlier messages
         while (message := self.pubsub.get_message(timeout=PATIENCE))["channel"] != b"barrier":
@@ -37,10 +37,10 @@ class Heard:
 
 
 @pytest.fixture
-def heard(case):
-    heard = Heard(case.redis)
-    yield heard
-    heard.pubsub.close()
+def published(case):
+    published = Published(case.redis)
+    yield published
+    published.pubsub.close()
 
 
 def prefix(word, name):
@@ -108,7 +108,7 @@ def broken(case, *options, query=""):
 # ---------------------------------------------------------------- Holdfast reads and breaks foreign keys
 
 
-def test_their_mutex(case, heard):
+def test_their_mutex(case, published):
     lay_mutex(case)
     row = listed(case)[case.name]
     assert (row["kind"], row["held"], row["waiting"]) == ("mutex", 1, 0)
@@ -119,7 +119,7 @@ def test_their_mutex(case, heard):
     assert case.redis.hgetall(case.name) == {f"{JAVA}:7".encode(): b"1"}
     broken(case)
     assert not case.redis.exists(case.name)
-    assert (prefix("redisson_lock__channel", case.name), b"0") in heard.about(case.name), "its waiters are notified"
+    assert (prefix("redisson_lock__channel", case.name), b"0") in published.messages_for(case.name), "its waiters are notified"
     assert run(case).returncode == 0
 
 
@@ -156,7 +156,7 @@ def test_their_token(case):
     assert case.redis.ttl(prefix("redisson_lock_token", case.name)) == -1
 
 
-def test_their_fair_queue(case, heard):
+def test_their_fair_queue(case, published):
     lay_fair(case)
     row = listed(case)[case.name]
     assert (row["kind"], row["held"], row["waiting"]) == ("mutex", 1, 2)
@@ -168,7 +168,7 @@ def test_their_fair_queue(case, heard):
     broken(case)
     assert not case.redis.exists(case.name)
     head = prefix("redisson_lock__channel", case.name) + f":{JAVA}:8"
-    assert (head, b"0") in heard.about(case.name), "the head is notified"
+    assert (head, b"0") in published.messages_for(case.name), "the head is notified"
     assert run(case, "--fair").returncode == BUSY, "the queued waiters go first"
 
 
@@ -192,7 +192,7 @@ def test_their_dead_waiters(case):
     assert not case.redis.exists(prefix("redisson_lock_timeout", case.name))
 
 
-def test_their_readers(case, heard):
+def test_their_readers(case, published):
     lay_readers(case)
     row = listed(case)[case.name]
     assert (row["kind"], row["held"]) == ("rw", 2)
@@ -204,7 +204,7 @@ def test_their_readers(case, heard):
     assert case.redis.pttl(case.name) > LEASE_MS / 2
     broken(case)
     assert not case.redis.exists(case.name)
-    assert heard.about(case.name)[-1][0] == prefix("redisson_rwlock", case.name)
+    assert published.messages_for(case.name)[-1][0] == prefix("redisson_rwlock", case.name)
     assert run(case, "-x").returncode == 0
 
 
@@ -218,7 +218,7 @@ def test_their_reader_is_broken(case):
     assert run(case, "-x").returncode == 0
 
 
-def test_their_writer(case, heard):
+def test_their_writer(case, published):
     lay_writer(case)
     claim, = claims(case)
     assert (claim["state"], claim["kind"], claim["mode"]) == ("held", "rw", "exclusive")
@@ -226,11 +226,11 @@ def test_their_writer(case, heard):
     assert run(case, "-x").returncode == BUSY
     assert run(case).returncode == REFUSED, "in use as another kind"
     broken(case)
-    assert (prefix("redisson_rwlock", case.name), b"1") in heard.about(case.name), "all readers are notified"
+    assert (prefix("redisson_rwlock", case.name), b"1") in published.messages_for(case.name), "all readers are notified"
     assert run(case, "-s").returncode == 0
 
 
-def test_their_permits(case, heard):
+def test_their_permits(case, published):
     lay_permits(case)
     row = listed(case)[case.name]
     assert (row["kind"], row["held"], row["limit"]) == ("semaphore", 2, 3)
@@ -241,8 +241,8 @@ def test_their_permits(case, heard):
     assert (case.redis.get(case.name), case.redis.zcard(suffix(case.name, "timeout"))) == (b"1", 2)
     broken(case)
     assert (case.redis.get(case.name), case.redis.zcard(suffix(case.name, "timeout"))) == (b"3", 0)
-    said = [data for channel, data in heard.about(case.name) if channel == prefix("redisson_sc", case.name)]
-    assert said and all(re.fullmatch(rb"[0-9]+", data) for data in said)
+    payloads = [data for channel, data in published.messages_for(case.name) if channel == prefix("redisson_sc", case.name)]
+    assert payloads and all(re.fullmatch(rb"[0-9]+", data) for data in payloads)
 
 
 def test_their_permits_that_are_over(case):
@@ -329,7 +329,7 @@ NAMES = ["", "a{b}c", "with space", "100%", "a:b", "colon:{tag}:x"]
 
 
 @pytest.mark.parametrize("odd", NAMES, ids=["plain", "tag", "space", "percent", "colon", "tags"])
-def test_our_mutex(case, heard, odd):
+def test_our_mutex(case, published, odd):
     name = case.name = case.name + odd
     done = case.command("run", "-n", name, "-c", f"redis-cli -p {case.server.port} hgetall '{name}'; "
                          f"redis-cli -p {case.server.port} pttl '{name}'")
@@ -339,14 +339,14 @@ def test_our_mutex(case, heard, odd):
     assert 0 < int(ttl) <= LEASE_MS
     assert not case.redis.exists(name)
     assert int(case.redis.get(prefix("redisson_lock_token", name))) > 1_700_000_000_000_000
-    assert (prefix("redisson_lock__channel", name), b"0") in heard.about(case.name)
+    assert (prefix("redisson_lock__channel", name), b"0") in published.messages_for(case.name)
 
 
-def test_our_mutex_is_handed_over_with_one_message(case, heard):
+def test_our_mutex_is_handed_over_with_one_message(case, published):
     """The lock's channel gets exactly one "0" per release, regardless of the number of Redisson waiters."""
     for _ in range(3):
         assert run(case).returncode == 0
-    assert [data for channel, data in heard.about(case.name)] == [b"0"] * 3
+    assert [data for channel, data in published.messages_for(case.name)] == [b"0"] * 3
 
 
 def test_our_fair_waiter(case):
@@ -422,7 +422,7 @@ def test_our_reader_leaves_with_its_lease(case):
     assert 0 < case.redis.pttl(case.name) <= 9000
 
 
-def test_our_readers_and_writer(case, heard):
+def test_our_readers_and_writer(case, published):
     a, b = case.actor("holdfast"), case.actor("holdfast")
     a.take(case.name, "reader", 0, LEASE_MS)
     b.take(case.name, "reader", 0, LEASE_MS)
@@ -435,21 +435,21 @@ def test_our_readers_and_writer(case, heard):
         assert 0 < case.redis.pttl(life) <= LEASE_MS
     assert 0 < case.redis.pttl(case.name) <= LEASE_MS
     a.give(case.name, "reader")
-    assert heard.about(case.name) == []
+    assert published.messages_for(case.name) == []
     b.give(case.name, "reader")
     assert not case.redis.exists(case.name)
     channel = prefix("redisson_rwlock", case.name)
-    assert heard.about(case.name) == [(channel, b"0")]
+    assert published.messages_for(case.name) == [(channel, b"0")]
     a.take(case.name, "writer", 0, LEASE_MS)
     fields = case.redis.hgetall(case.name)
     assert fields.pop(b"mode") == b"write"
     (owner, count), = fields.items()
     assert OWNER.match(owner.removesuffix(b":write")) and owner.endswith(b":write") and count == b"1"
     a.give(case.name, "writer")
-    assert heard.about(case.name) == [(channel, b"0"), (channel, b"1")]
+    assert published.messages_for(case.name) == [(channel, b"0"), (channel, b"1")]
 
 
-def test_our_permits(case, heard):
+def test_our_permits(case, published):
     a, b = case.actor("holdfast"), case.actor("holdfast")
     a.take(case.name, "semaphore:3:2", 0, LEASE_MS)
     b.take(case.name, "semaphore:3:1", 0, LEASE_MS)
@@ -461,7 +461,7 @@ def test_our_permits(case, heard):
     assert case.redis.get(case.name) == b"2"
     b.give(case.name, "semaphore:3:1")
     assert case.redis.get(case.name) == b"3"
-    assert [(channel, data) for channel, data in heard.about(case.name)] == [
+    assert [(channel, data) for channel, data in published.messages_for(case.name)] == [
         (prefix("redisson_sc", case.name), b"2"), (prefix("redisson_sc", case.name), b"3")]
 
 

@@ -43,8 +43,8 @@ def test_keys_of_a_fair_queue(case):
     row = listed(case)[case.name]
     assert (row["kind"], row["held"], row["waiting"]) == ("mutex", 1, 2)
     broken(case)
-    for actor, answer in waiters:
-        answer.ok(SOON)
+    for actor, reply in waiters:
+        reply.ok(SOON)
         actor.give(case.name, "fair")
     assert a.release(case.name, "fair") in ("lost", "ok"), "Redisson may accept the release of a missing fair lock"
 
@@ -83,11 +83,11 @@ def test_keys_of_permits(case):
     row = listed(case)[case.name]
     assert (row["kind"], row["held"], row["limit"]) == ("semaphore", 3, 3)
     waiting = case.actor("redisson")
-    answer = waiting.start(case.name, "semaphore:3:3", 60000, LEASE_MS)
+    reply = waiting.start(case.name, "semaphore:3:3", 60000, LEASE_MS)
     time.sleep(0.3)
-    assert not answer.done()
+    assert not reply.done()
     broken(case)
-    answer.ok(SOON)
+    reply.ok(SOON)
     waiting.give(case.name, "semaphore:3:3")
     assert a.release(case.name, "semaphore:3:2") == "lost"
 

@@ -40,7 +40,7 @@ def test_counts(case, first, second):
     released = time.monotonic()
     a.give(case.name, kind(2))
     waiting.ok(SOON)
-    case.note(f"acquired after {milliseconds(released, waiting.came)} ms")
+    case.note(f"acquired after {milliseconds(released, waiting.received)} ms")
     b.take(case.name, kind(1), 0, LEASE_MS)
     assert (free(case), taken(case)) == (0, 3)
     c.give(case.name, kind(2))
@@ -54,13 +54,13 @@ def test_all_come_in(case, first, second):
     a = case.actor(first)
     waiting = [case.actor(library) for library in (second, first, second)]
     a.take(case.name, kind(3), 0, LEASE_MS)
-    answers = [actor.start(case.name, kind(1), 60000, LEASE_MS) for actor in waiting]
+    replies = [actor.start(case.name, kind(1), 60000, LEASE_MS) for actor in waiting]
     time.sleep(0.5)
     released = time.monotonic()
     a.give(case.name, kind(3))
-    for answer in answers:
-        answer.ok(SOON)
-    case.note(f"3 acquired after {max(milliseconds(released, answer.came) for answer in answers)} ms")
+    for reply in replies:
+        reply.ok(SOON)
+    case.note(f"3 acquired after {max(milliseconds(released, reply.received) for reply in replies)} ms")
     for actor in waiting:
         actor.give(case.name, kind(1))
     assert (free(case), taken(case)) == (3, 0)

@@ -47,7 +47,7 @@ def test_waits(case, first, second):
     released = time.monotonic()
     a.give(case.name, "mutex")
     waiting.ok(10)
-    case.note(f"acquired after {milliseconds(released, waiting.came)} ms")
+    case.note(f"acquired after {milliseconds(released, waiting.received)} ms")
     b.give(case.name, "mutex")
 
 
@@ -59,8 +59,8 @@ def test_expires(case, first, second):
     a.take(case.name, "mutex", 0, 1500)
     waiting = b.start(case.name, "mutex", 20000, LEASE_MS)
     waiting.ok(20)
-    assert waiting.came - before >= 1.4
-    case.note(f"acquired after {milliseconds(before, waiting.came)} ms of 1500")
+    assert waiting.received - before >= 1.4
+    case.note(f"acquired after {milliseconds(before, waiting.received)} ms of 1500")
     token = case.redis.get(case.name)
     assert a.release(case.name, "mutex") == "lost"
     assert case.redis.get(case.name) == token

@@ -25,7 +25,7 @@ def test_readers_together(case, writer, last):
         released = time.monotonic()
         reader.give(case.name, "reader")
     waiting.ok(SOON)
-    case.note(f"writer acquired after {milliseconds(released, waiting.came)} ms")
+    case.note(f"writer acquired after {milliseconds(released, waiting.received)} ms")
     for reader in readers:
         assert reader.acquire(case.name, "reader", 0, LEASE_MS) == "busy"
     w.give(case.name, "writer")
@@ -40,14 +40,14 @@ def test_readers_come_in_together(case, writer):
     clients = [case.client(library) for library in LIBRARIES]
     readers = [client.actor(f"r{i}") for client, i in itertools.product(clients, range(3))]
     w.take(case.name, "writer", 0, LEASE_MS)
-    answers = [reader.start(case.name, "reader", 60000, LEASE_MS) for reader in readers]
+    replies = [reader.start(case.name, "reader", 60000, LEASE_MS) for reader in readers]
     time.sleep(0.5)
-    assert not any(answer.done() for answer in answers)
+    assert not any(reply.done() for reply in replies)
     released = time.monotonic()
     w.give(case.name, "writer")
-    for answer in answers:
-        answer.ok(SOON)
-    case.note(f"6 readers acquired after {max(milliseconds(released, answer.came) for answer in answers)} ms")
+    for reply in replies:
+        reply.ok(SOON)
+    case.note(f"6 readers acquired after {max(milliseconds(released, reply.received) for reply in replies)} ms")
     for reader in readers:
         reader.give(case.name, "reader")
 
@@ -67,7 +67,7 @@ def test_holdfast_downgrades(case, reader):
     released = time.monotonic()
     a.give(case.name, "writer")
     wants_read.ok(SOON)
-    case.note(f"reader acquired after {milliseconds(released, wants_read.came)} ms")
+    case.note(f"reader acquired after {milliseconds(released, wants_read.received)} ms")
     assert not wants_write.done()
     r.give(case.name, "reader")
     time.sleep(0.2)
@@ -90,7 +90,7 @@ def test_redisson_downgrades(case, reader):
     a.give(case.name, "writer")
     late.take(case.name, "reader", 0, LEASE_MS)
     waits.ok(10)
-    case.note(f"waiting reader acquired after {milliseconds(released, waits.came)} ms of a lease of 4000")
+    case.note(f"waiting reader acquired after {milliseconds(released, waits.received)} ms of a lease of 4000")
     assert case.actor("holdfast").acquire(case.name, "writer", 0, LEASE_MS) == "busy"
     r.give(case.name, "reader")
     late.give(case.name, "reader")
@@ -109,8 +109,8 @@ def test_dead_reader(case, first, second, writer):
     other.give(case.name, "reader")
     waiting = w.start(case.name, "writer", 60000, LEASE_MS)
     waiting.ok(15)
-    case.note(f"writer in {milliseconds(taken, waiting.came)} ms after a reader with a lease of 2500")
-    assert 2.4 <= waiting.came - taken < 10
+    case.note(f"writer in {milliseconds(taken, waiting.received)} ms after a reader with a lease of 2500")
+    assert 2.4 <= waiting.received - taken < 10
     w.give(case.name, "writer")
 
 

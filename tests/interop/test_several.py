@@ -44,7 +44,7 @@ def handed_over(case, a, b, held, wanted):
     released = time.monotonic()
     a.give(case.name, held)
     waiting.ok(SOON)
-    case.note(f"acquired after {milliseconds(released, waiting.came)} ms")
+    case.note(f"acquired after {milliseconds(released, waiting.received)} ms")
     assert a.acquire(case.name, held, 0, LEASE_MS) == "busy"
     b.give(case.name, wanted)
 
@@ -66,8 +66,8 @@ def test_expires(case, several, first, second):
     a.take(case.name, "mutex", 0, 1500)
     waiting = b.start(case.name, "mutex", 60000, LEASE_MS)
     waiting.ok(20)
-    assert waiting.came - before >= 1.4
-    case.note(f"free after {milliseconds(before, waiting.came)} ms of a lease of 1500")
+    assert waiting.received - before >= 1.4
+    case.note(f"free after {milliseconds(before, waiting.received)} ms of a lease of 1500")
     a.release(case.name, "mutex")  # Redisson's RedLock does not report a late release
     assert a.acquire(case.name, "mutex", 0, LEASE_MS) == "busy"
     b.give(case.name, "mutex")

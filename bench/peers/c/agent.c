@@ -156,34 +156,34 @@ static void turns(int threads)
     printf("\n");
 }
 
-static void obey(const char *verb, const char *name, const int n[4])
+static void execute(const char *command, const char *name, const int n[4])
 {
-    if (strcmp(verb, "pairs") == 0) {
+    if (strcmp(command, "pairs") == 0) {
         pairs(name, n[0]);
-    } else if (strcmp(verb, "reenter") == 0) {
+    } else if (strcmp(command, "reenter") == 0) {
         reenter(name, n[0]);
-    } else if (strcmp(verb, "hold") == 0) {
+    } else if (strcmp(command, "hold") == 0) {
         hold(name, n[0]);
-    } else if (strcmp(verb, "free") == 0) {
+    } else if (strcmp(command, "free") == 0) {
         give_back();
-    } else if (strcmp(verb, "turns") == 0) {
+    } else if (strcmp(command, "turns") == 0) {
         snprintf(workload.name, sizeof workload.name, "%s", name);
         workload.turns = n[1];
         workload.hold_us = n[2];
         workload.pause_us = n[3];
         turns(n[0]);
-    } else if (strcmp(verb, "open") == 0) {
+    } else if (strcmp(command, "open") == 0) {
         lib->open(name);
         printf("ok %s\n", lib->version());
     } else {
-        agent_fail("unknown command", verb);
+        agent_fail("unknown command", command);
     }
     fflush(stdout);
 }
 
 int main(int argc, char **argv)
 {
-    char line[1024], verb[16], name[NAME_ROOM];
+    char line[1024], command[16], name[NAME_ROOM];
 
     for (size_t i = 0; argc > 1 && i < sizeof all / sizeof all[0]; i++)
         if (strcmp(argv[1], all[i]->name) == 0)
@@ -194,8 +194,8 @@ int main(int argc, char **argv)
     }
     while (fgets(line, sizeof line, stdin) != NULL) {
         int n[4] = {0};
-        if (sscanf(line, "%15s %511s %d %d %d %d", verb, name, &n[0], &n[1], &n[2], &n[3]) >= 2)
-            obey(verb, name, n);
+        if (sscanf(line, "%15s %511s %d %d %d %d", command, name, &n[0], &n[1], &n[2], &n[3]) >= 2)
+            execute(command, name, n);
     }
     return 0;
 }

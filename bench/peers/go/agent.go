@@ -96,8 +96,8 @@ func turns(name string, threads, count, holdUs, pauseUs int) string {
 	return strings.Join(done, " ")
 }
 
-func obey(verb, name string, n [4]int) string {
-	switch verb {
+func execute(command, name string, n [4]int) string {
+	switch command {
 	case "open":
 		version, err := selected.open(name)
 		must(err)
@@ -126,6 +126,6 @@ func main() {
 		for i := 0; i < 4 && i+2 < len(w); i++ {
 			n[i], _ = strconv.Atoi(w[i+2])
 		}
-		fmt.Println(obey(w[0], w[1], n))
+		fmt.Println(execute(w[0], w[1], n))
 	}
 }

@@ -56,9 +56,9 @@ public class Agent {
     // Reuses the lock object, because Curator tracks re-entry per object.
     static String reenter(Owner owner, long ms) throws Exception {
         owner.acquire();
-        String answer = pairs(owner, ms);
+        String reply = pairs(owner, ms);
         owner.release();
-        return answer;
+        return reply;
     }
 
     static String hold(String prefix, int count) throws Exception {
@@ -76,9 +76,9 @@ public class Agent {
         for (Owner owner : held) {
             owner.release();
         }
-        String answer = "ok " + held.size() + " " + (wallNs() - began);
+        String reply = "ok " + held.size() + " " + (wallNs() - began);
         held.clear();
-        return answer;
+        return reply;
     }
 
     static String turns(String name, int threads, int turns, int holdUs, int pauseUs) throws Exception {
@@ -116,7 +116,7 @@ public class Agent {
         Runtime.getRuntime().halt(1);
     }
 
-    static String obey(String[] w) throws Exception {
+    static String execute(String[] w) throws Exception {
         int[] n = new int[4];
         for (int i = 0; i < 4 && i + 2 < w.length; i++) {
             n[i] = Integer.parseInt(w[i + 2]);
@@ -144,7 +144,7 @@ public class Agent {
         BufferedReader in = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8));
         for (String line = in.readLine(); line != null; line = in.readLine()) {
             try {
-                System.out.println(obey(line.trim().split(" +")));
+                System.out.println(execute(line.trim().split(" +")));
                 System.out.flush();
             } catch (Exception e) {
                 fail(e);

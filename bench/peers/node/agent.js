@@ -42,9 +42,9 @@ async function hold(prefix, count) {
 async function free() {
     const began = wallNs();
     for (const lock of held) await lock.unlock();
-    const answer = `ok ${held.length} ${wallNs() - began}`;
+    const reply = `ok ${held.length} ${wallNs() - began}`;
     held = [];
-    return answer;
+    return reply;
 }
 
 async function turns(name, threads, count, holdUs, pauseUs) {
@@ -64,13 +64,13 @@ async function turns(name, threads, count, holdUs, pauseUs) {
     return ['ok', ...done].join(' ');
 }
 
-const verbs = { open, pairs, hold, free, turns, reenter: async () => 'none' };
+const commands = { open, pairs, hold, free, turns, reenter: async () => 'none' };
 let last = Promise.resolve();
 
 readline.createInterface({ input: process.stdin })
     .on('line', (line) => {
-        const [verb, name, ...numbers] = line.trim().split(/ +/);
-        last = last.then(() => verbs[verb](name, ...numbers.map(Number)))
+        const [command, name, ...numbers] = line.trim().split(/ +/);
+        last = last.then(() => commands[command](name, ...numbers.map(Number)))
             .then((text) => process.stdout.write(`${text}\n`), (error) => {
                 process.stdout.write(`failed ${String(error).replace(/\n/g, ' ')}\n`);
                 process.exit(1);

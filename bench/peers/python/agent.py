@@ -94,7 +94,7 @@ def turns(name, threads, count, hold_us, pause_us):
     return " ".join(["ok", *done])
 
 
-VERBS = {
+COMMANDS = {
     "open": lambda url, *_: f"ok {lib.open(url)}",
     "pairs": pairs,
     "reenter": lambda *_: "none",  # neither lock is re-entrant
@@ -104,10 +104,10 @@ VERBS = {
 }
 
 for line in sys.stdin:
-    verb, name, *numbers = line.split()
+    command, name, *numbers = line.split()
     numbers = [int(number) for number in numbers] + [0] * (4 - len(numbers))
     try:
-        print(VERBS[verb](name, *numbers), flush=True)
+        print(COMMANDS[command](name, *numbers), flush=True)
     except Exception as error:  # the driver shows it in the table
         print("failed", type(error).__name__, str(error).replace("\n", " "), flush=True)
         sys.exit(1)

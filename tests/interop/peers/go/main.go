@@ -67,7 +67,7 @@ var (
 	unique  = make(chan int)
 )
 
-func answer(sequence, text string) {
+func reply(sequence, text string) {
 	output.Lock()
 	defer output.Unlock()
 	fmt.Println(sequence, text)
@@ -177,7 +177,7 @@ func word(ok bool, yes, no string, err error) (string, error) {
 	return no, err
 }
 
-func (a *actor) act(w []string) (string, error) {
+func (a *actor) execute(w []string) (string, error) {
 	var numbers []int
 	for _, text := range w[5:] {
 		if number, err := strconv.Atoi(text); err == nil {
@@ -199,11 +199,11 @@ func (a *actor) act(w []string) (string, error) {
 
 func (a *actor) run() {
 	for w := range a.work {
-		text, err := a.act(w)
+		text, err := a.execute(w)
 		if err != nil {
 			text = "failed " + strings.ReplaceAll(err.Error(), "\n", " ")
 		}
-		answer(w[0], text)
+		reply(w[0], text)
 	}
 }
 
@@ -229,13 +229,13 @@ func serve(library string, w []string) {
 			}
 			options, err := redis.ParseURL(url)
 			if err != nil {
-				answer(w[0], "failed "+err.Error())
+				reply(w[0], "failed "+err.Error())
 				return
 			}
 			clients[client] = append(clients[client], redis.NewClient(options))
 		}
 	}
-	answer(w[0], "ok")
+	reply(w[0], "ok")
 }
 
 func main() {

@@ -15,7 +15,7 @@ const RETRY_MS = 50;
 const clients = new Map();
 const actors = new Map();
 
-const answer = (sequence, text) => process.stdout.write(`${sequence} ${text}\n`);
+const reply = (sequence, text) => process.stdout.write(`${sequence} ${text}\n`);
 const sleep = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
 
 // Connects to one server, or to all servers of redlock://HOST,HOST,HOST.
@@ -71,8 +71,8 @@ async function loop(actor, name, [waitMs, leaseMs, rounds, holdMs], folder) {
     return `ok ${grants} ${busy} ${clashes}`;
 }
 
-async function act(actor, verb, name, kind, numbers) {
-    switch (verb) {
+async function execute(actor, command, name, kind, numbers) {
+    switch (command) {
     case 'acquire':
         return (await acquire(actor, name, Number(numbers[0]), Number(numbers[1]))) ? 'ok 0' : 'busy';
     case 'release':
@@ -84,11 +84,11 @@ async function act(actor, verb, name, kind, numbers) {
     }
 }
 
-function serve(sequence, who, verb, name, kind, ...numbers) {
+function serve(sequence, who, command, name, kind, ...numbers) {
     if (!who.includes('/')) {
-        if (verb === 'open') clients.set(who, open(name));
+        if (command === 'open') clients.set(who, open(name));
         else clients.get(who).forEach((client) => client.disconnect());
-        answer(sequence, 'ok');
+        reply(sequence, 'ok');
         return;
     }
     if (!actors.has(who)) {
@@ -96,8 +96,8 @@ function serve(sequence, who, verb, name, kind, ...numbers) {
         actors.set(who, { clients: opened, held: new Map(), last: Promise.resolve() });
     }
     const actor = actors.get(who);
-    actor.last = actor.last.then(() => act(actor, verb, name, kind, numbers))
-        .then((text) => answer(sequence, text), (error) => answer(sequence, `failed ${error}`));
+    actor.last = actor.last.then(() => execute(actor, command, name, kind, numbers))
+        .then((text) => reply(sequence, text), (error) => reply(sequence, `failed ${error}`));
 }
 
 readline.createInterface({ input: process.stdin })

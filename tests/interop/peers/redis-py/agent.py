@@ -17,7 +17,7 @@ actors = {}
 output = threading.Lock()
 
 
-def answer(sequence, text):
+def reply(sequence, text):
     with output:
         print(sequence, text, flush=True)
 
@@ -42,9 +42,9 @@ class Actor:
         while True:
             sequence, words = self.work.get()
             try:
-                answer(sequence, self.act(*words))
+                reply(sequence, self.execute(*words))
             except Exception as e:  # report every error to the driver
-                answer(sequence, f"failed {type(e).__name__} {e}")
+                reply(sequence, f"failed {type(e).__name__} {e}")
 
     def acquire(self, name, wait_ms, lease_ms):
         lock = self.client.lock(name, timeout=(lease_ms or DEFAULT_LEASE_MS) / 1000)
@@ -60,15 +60,15 @@ class Actor:
         except (LockNotOwnedError, LockError):
             return "lost"
 
-    def act(self, verb, name, kind, *numbers):
-        if verb == "acquire":
+    def execute(self, command, name, kind, *numbers):
+        if command == "acquire":
             return "ok 0" if self.acquire(name, int(numbers[0]), int(numbers[1])) else "busy"
-        if verb == "release":
+        if command == "release":
             return self.release(name)
-        if verb == "left":
+        if command == "left":
             lock = self.held[name][-1]
             return f"ok {max(self.client.pttl(name), 0) if lock.owned() else 0}"
-        if verb == "loop":
+        if command == "loop":
             wait_ms, lease_ms, rounds, hold_ms = map(int, numbers[:4])
             grants = busy = clashes = 0
             for _ in range(rounds):
@@ -79,18 +79,18 @@ class Actor:
                 clashes += inside(numbers[4], hold_ms)
                 self.release(name)
             return f"ok {grants} {busy} {clashes}"
-        return f"failed unknown command {verb}"
+        return f"failed unknown command {command}"
 
 
-def serve(sequence, who, verb, *rest):
+def serve(sequence, who, command, *rest):
     if "/" in who:
         if who not in actors:
             actors[who] = Actor(clients[who.split("/")[0]])
-        actors[who].work.put((sequence, (verb, *rest)))
+        actors[who].work.put((sequence, (command, *rest)))
         return
-    if verb == "open":
+    if command == "open":
         clients[who] = redis.Redis.from_url(rest[0])
-    answer(sequence, "ok")
+    reply(sequence, "ok")
 
 
 for line in sys.stdin:

@@ -39,7 +39,7 @@ public class Agent {
     static final Map<String, List<RedissonClient>> clients = new ConcurrentHashMap<>();
     static final Map<String, Actor> actors = new ConcurrentHashMap<>();
 
-    static synchronized void answer(String sequence, String text) {
+    static synchronized void reply(String sequence, String text) {
         System.out.println(sequence + " " + text.replace('\n', ' '));
         System.out.flush();
     }
@@ -234,7 +234,7 @@ public class Agent {
             return "ok " + grants + " " + busy + " " + clashes;
         }
 
-        String act(String[] w) throws Exception {
+        String execute(String[] w) throws Exception {
             switch (w[2]) {
             case "acquire":
                 long fence = acquire(w[3], w[4], Long.parseLong(w[5]), Long.parseLong(w[6]));
@@ -307,25 +307,25 @@ public class Agent {
                         client.shutdown(0, 1, TimeUnit.SECONDS);
                     }
                 }
-                answer(w[0], "ok");
+                reply(w[0], "ok");
             } catch (Exception e) {
-                answer(w[0], "failed " + e);
+                reply(w[0], "failed " + e);
             }
             return;
         }
         Actor actor = actors.computeIfAbsent(w[1], who -> new Actor(clients.get(who.substring(0, who.indexOf('/')))));
         if (w[2].equals("cancel")) {
             actor.thread.interrupt();
-            answer(w[0], "ok");
+            reply(w[0], "ok");
             return;
         }
         actor.executor.execute(() -> {
             try {
-                answer(w[0], actor.act(w));
+                reply(w[0], actor.execute(w));
             } catch (InterruptedException e) {
-                answer(w[0], "cancelled");
+                reply(w[0], "cancelled");
             } catch (Exception e) {
-                answer(w[0], "failed " + e);
+                reply(w[0], "failed " + e);
             }
         });
     }
