@@ -66,7 +66,7 @@ static hf_lock *mutex_open(hf_client *client, const char *name)
 /* ---- Uncontended ------------------------------------------------------------------------------------------------ */
 
 #define ROUND 8 /* acquire/release pairs per sample */
-#define ROUNDS_MOST 20000
+#define MAX_ROUNDS 20000
 
 static int by_value(const void *a, const void *b)
 {
@@ -107,7 +107,7 @@ static void lock_pairs(hf_lock *lock)
 /* The two sides alternate every few milliseconds, so that machine load affects both medians alike. */
 static void uncontended(void)
 {
-    static int64_t bare_us[ROUNDS_MOST], ours_us[ROUNDS_MOST];
+    static int64_t bare_us[MAX_ROUNDS], ours_us[MAX_ROUNDS];
     hf_client     *client = client_open();
     hf_lock       *lock = mutex_open(client, "bench/pairs");
     int64_t        until_us = now_us() + 2 * seconds * 1000000, begun_us;
@@ -115,7 +115,7 @@ static void uncontended(void)
     int            rounds = 0;
 
     lock_pairs(lock);
-    for (; rounds < ROUNDS_MOST && now_us() < until_us; rounds++) {
+    for (; rounds < MAX_ROUNDS && now_us() < until_us; rounds++) {
         begun_us = now_us();
         bare_pairs();
         bare_us[rounds] = now_us() - begun_us;
@@ -144,7 +144,7 @@ typedef struct relay {
     struct relay *other;
 } relay;
 
-static void nap(int ms)
+static void sleep_ms(int ms)
 {
     struct timespec ts = {.tv_nsec = ms * 1000000L};
 
@@ -173,7 +173,7 @@ static void *relay_run(void *arg)
     for (int i = 0; i < HANDOVERS; i++) {
         must(hf_acquire(r->lock, 60000, NULL, NULL), NULL, "acquire");
         r->took_us[i] = now_us() - atomic_load(&r->other->released_us);
-        nap(15); /* lets the other thread start waiting again */
+        sleep_ms(15); /* lets the other thread start waiting again */
         if (r->measures)
             bare_times(&r->trip_us[i], &r->commit_us[i]);
         atomic_store(&r->released_us, now_us());
@@ -253,12 +253,12 @@ static void contention(int threads, int names)
         pthread_create(&ids[i], NULL, contender_run, &all[i]);
     }
     while (now_us() < begun_us)
-        nap(10);
+        sleep_ms(10);
     statements = bare_run(bare_statements);
     first = atomic_load(&entered);
     begun_us = now_us();
     for (int i = 0; i < 4 * seconds; i++)
-        nap(450);
+        sleep_ms(450);
     statements = bare_run(bare_statements) - statements - 1;
     first = atomic_load(&entered) - first;
     printf("  %2d threads of %d clients on %d name%-22s %10.0f acquires/s\n", threads, CLIENTS, names,
@@ -295,11 +295,11 @@ static void waiting(bool polls)
         clients[i] = client_open();
     for (int i = 0; i < WAITERS; i++)
         pthread_create(&ids[i], NULL, waiter_run, mutex_open(clients[i % CLIENTS], "bench/held"));
-    nap(900);
-    nap(900);
+    sleep_ms(900);
+    sleep_ms(900);
     statements = bare_run(bare_statements);
     for (int i = 0; i < 2 * hold_s; i++)
-        nap(500);
+        sleep_ms(500);
     statements = bare_run(bare_statements) - statements - 1;
     if (polls)
         printf("  %-58s %10.2f /s   target: 20\n", "the same with polling (news=no): statements",

@@ -74,9 +74,9 @@ static void measure(const bench_options *options, int workers, int samples)
         bench_sleep_us(1000);
     atomic_store(&s->go, 1);
     for (int i = 0; i < workers; i++) {
-        int how;
-        wait(&how);
-        failed |= how;
+        int status;
+        wait(&status);
+        failed |= status;
     }
     bench_must(failed ? HF_EUNREACHABLE : HF_OK, NULL, "worker process");
     double median = bench_quantile(s->took_us, (size_t)s->count, 0.5),

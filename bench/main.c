@@ -29,7 +29,7 @@ static int entry_remove(const char *path, const struct stat *st, int type, struc
 static int bench_run(const bench_entry *b, const char *parent, bool full)
 {
     char  folder[PATH_MAX - 64], url[PATH_MAX];
-    int   how = 0;
+    int   status = 0;
     pid_t pid;
 
     snprintf(folder, sizeof(folder), "%.3900s/bench-XXXXXX", parent);
@@ -42,12 +42,12 @@ static int bench_run(const bench_entry *b, const char *parent, bool full)
     fflush(stdout);
     if ((pid = fork()) == 0)
         exit(b->run(&options));
-    if (pid < 0 || waitpid(pid, &how, 0) != pid)
-        how = 1;
+    if (pid < 0 || waitpid(pid, &status, 0) != pid)
+        status = 1;
     nftw(folder, entry_remove, 16, FTW_DEPTH | FTW_PHYS);
-    if (how != 0)
-        fprintf(stderr, "bench %s failed (wait status 0x%x)\n", b->name, how);
-    return how != 0;
+    if (status != 0)
+        fprintf(stderr, "bench %s failed (wait status 0x%x)\n", b->name, status);
+    return status != 0;
 }
 
 static bool wanted(const char *name, int argc, char **argv)

@@ -47,7 +47,7 @@ static hf_snapshot after_next_batch(hf_client *client)
     exit(1);
 }
 
-static void take_all(hf_client *client, hf_lock **locks)
+static void acquire_all(hf_client *client, hf_lock **locks)
 {
     char     name[80];
     hf_error err;
@@ -87,7 +87,7 @@ int bench_many(const bench_options *options)
 
     if (!locks)
         return 1;
-    take_all(client, locks);
+    acquire_all(client, locks);
     int64_t     taken_us = bench_now_us() - from_us;
     double      bytes = (double)(heap_bytes() - before) / NAMES;
     hf_snapshot a = after_next_batch(client), b = a;

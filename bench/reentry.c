@@ -10,20 +10,20 @@
 #include "bench.h"
 
 #define ROUNDS 21
-#define TURNS 100000
+#define ITERATIONS 100000
 
 static double mutex_ns(pthread_mutex_t *mutex)
 {
     struct timespec t;
     int64_t         from_us = bench_now_us();
 
-    for (int i = 0; i < TURNS; i++) {
+    for (int i = 0; i < ITERATIONS; i++) {
         pthread_mutex_lock(mutex);
         clock_gettime(CLOCK_BOOTTIME, &t);
         pthread_mutex_unlock(mutex);
         clock_gettime(CLOCK_BOOTTIME, &t);
     }
-    return (double)(bench_now_us() - from_us) * 1000 / TURNS;
+    return (double)(bench_now_us() - from_us) * 1000 / ITERATIONS;
 }
 
 static double lock_ns(hf_lock *lock)
@@ -32,15 +32,15 @@ static double lock_ns(hf_lock *lock)
     hf_grant grant;
     int      bad = 0;
 
-    for (int i = 0; i < TURNS; i++) {
+    for (int i = 0; i < ITERATIONS; i++) {
         bad |= hf_acquire(lock, HF_NOWAIT, &grant, NULL);
         bad |= hf_release(lock, NULL);
     }
     bench_must(bad, NULL, "re-entry");
-    return (double)(bench_now_us() - from_us) * 1000 / TURNS;
+    return (double)(bench_now_us() - from_us) * 1000 / ITERATIONS;
 }
 
-static uint64_t verbs(hf_client *client, uint64_t *reentered)
+static uint64_t store_requests(hf_client *client, uint64_t *reentered)
 {
     hf_snapshot s = {.size = sizeof(s)};
 
@@ -64,16 +64,16 @@ int bench_reentry(const bench_options *options)
     pthread_mutex_init(&mutex, &recursive);
     pthread_mutex_lock(&mutex); /* both sides measure a nested acquire */
     bench_must(hf_acquire(lock, HF_NOWAIT, NULL, NULL), NULL, "acquire");
-    before = verbs(client, &reentered);
+    before = store_requests(client, &reentered);
     for (int i = 0; i < ROUNDS; i++) {
         mutex_of[i] = mutex_ns(&mutex);
         lock_of[i] = lock_ns(lock);
         ratio[i] = lock_of[i] / mutex_of[i];
     }
-    after = verbs(client, &reentered);
+    after = store_requests(client, &reentered);
     bench_must(hf_release(lock, NULL), NULL, "release");
 
-    printf("re-entry; %d rounds of %d iterations, medians\n", ROUNDS, TURNS);
+    printf("re-entry; %d rounds of %d iterations, medians\n", ROUNDS, ITERATIONS);
     snprintf(text, sizeof(text), "%.0f ns", bench_quantile(mutex_of, ROUNDS, 0.5));
     bench_row("nested recursive pthread mutex + 2 x BOOTTIME", text, NULL, true);
     snprintf(text, sizeof(text), "%.0f ns", bench_quantile(lock_of, ROUNDS, 0.5));
@@ -87,5 +87,5 @@ int bench_reentry(const bench_options *options)
     pthread_mutexattr_destroy(&recursive);
     hf_free(lock);
     bench_must(hf_close(client, 1000), NULL, "close");
-    return reentered == (uint64_t)ROUNDS * TURNS ? 0 : 1;
+    return reentered == (uint64_t)ROUNDS * ITERATIONS ? 0 : 1;
 }

@@ -103,12 +103,12 @@ static double lock_rate(hf_lock *lock)
     return PAIRS * 1e6 / (double)(bench_now_us() - from_us);
 }
 
-static void row(const char *what, double *values, size_t count, const char *format, const char *target, double least)
+static void row(const char *what, double *values, size_t count, const char *format, const char *target, double minimum)
 {
     char text[64], all[96];
 
     snprintf(text, sizeof(text), format, bench_quantile(values, count, 0.5));
-    bench_row(what, text, target, bench_quantile(values, count, 0.5) >= least);
+    bench_row(what, text, target, bench_quantile(values, count, 0.5) >= minimum);
     snprintf(all, sizeof(all), format, bench_quantile(values, count, 0.1));
     snprintf(text, sizeof(text), format, bench_quantile(values, count, 0.9));
     printf("    %-50s %7s to %s\n", "10th to 90th percentile", all, text);
@@ -116,7 +116,7 @@ static void row(const char *what, double *values, size_t count, const char *form
 
 int bench_sqlite(const bench_options *options)
 {
-    double     before[ROUNDS_FULL], with[ROUNDS_FULL], after[ROUNDS_FULL], ratio[ROUNDS_FULL], spread[ROUNDS_FULL];
+    double     before[ROUNDS_FULL], with[ROUNDS_FULL], after[ROUNDS_FULL], ratio[ROUNDS_FULL], noise[ROUNDS_FULL];
     size_t     rounds = options->full ? ROUNDS_FULL : ROUNDS;
     hf_client *client = bench_open(options, NULL);
     hf_lock   *lock = bench_mutex(client, "order:1001", NULL);
@@ -130,14 +130,14 @@ int bench_sqlite(const bench_options *options)
         with[i] = lock_rate(lock);
         after[i] = bare_rate(&b);
         ratio[i] = with[i] * 2 / (before[i] + after[i]);
-        spread[i] = after[i] / before[i];
+        noise[i] = after[i] / before[i];
     }
     printf("uncontended acquire + release on sqlite, against a bare loop; %zu rounds of %d pairs, medians\n", rounds,
            PAIRS);
     row("bare INSERT + DELETE, pairs/s", before, rounds, "%.0f", NULL, 0);
     row("holdfast acquire + release, pairs/s", with, rounds, "%.0f", NULL, 0);
     row("holdfast / bare, round by round", ratio, rounds, "%.3f", ">= 0.6", 0.6);
-    row("bare / bare (noise)", spread, rounds, "%.3f", NULL, 0);
+    row("bare / bare (noise)", noise, rounds, "%.3f", NULL, 0);
     bare_close(&b);
     hf_free(lock);
     bench_must(hf_close(client, 1000), NULL, "close");

@@ -29,7 +29,7 @@ typedef struct waiter {
 } waiter;
 
 typedef struct report {
-    uint64_t attempts, news, renewals;
+    uint64_t attempts, notifications, renewals;
 } report;
 
 typedef struct reporter {
@@ -47,14 +47,14 @@ static void *report_run(void *arg)
         hf_snapshot s = {.size = sizeof(s)};
         report      out;
         hf_stats(r->client, &s);
-        out = (report){.attempts = s.attempts, .news = s.news, .renewals = s.renewals};
+        out = (report){.attempts = s.attempts, .notifications = s.news, .renewals = s.renewals};
         if (write(r->reply_fd, &out, sizeof(out)) != (ssize_t)sizeof(out))
             break;
     }
     return NULL;
 }
 
-static int wait_in_line(const bench_options *options, int request_fd, int reply_fd)
+static int waiter_main(const bench_options *options, int request_fd, int reply_fd)
 {
     hf_client *client = bench_open(options, HF_CLIENT_OPTIONS(.watchdog_ms = WATCHDOG_MS));
     hf_lock   *lock = bench_mutex(client, "wait", NULL);
@@ -87,7 +87,7 @@ static waiter waiter_start(const bench_options *options)
         for (int fd = 3; fd < 1024; fd++) /* inherited pipe ends would keep earlier waiters from seeing EOF */
             if (fd != down[0] && fd != up[1])
                 close(fd);
-        _exit(wait_in_line(options, down[0], up[1]));
+        _exit(waiter_main(options, down[0], up[1]));
     }
     close(down[0]);
     close(up[1]);
@@ -145,7 +145,7 @@ static void wait_for_all(hf_client *client)
     bench_sleep_us(SETTLE_S * 1000000);
 }
 
-static void print(int seconds, const double *attempts, const double *wakes, double news)
+static void print(int seconds, const double *attempts, const double *wakes, double notifications)
 {
     double a[WAITERS], w[WAITERS];
     char   text[64], target[64];
@@ -160,7 +160,7 @@ static void print(int seconds, const double *attempts, const double *wakes, doub
     bench_row("attempts per waiter, maximum", text, target, bench_quantile(a, WAITERS, 1) <= allowed);
     snprintf(text, sizeof(text), "%.0f", bench_quantile(a, WAITERS, 0.5));
     bench_row("attempts per waiter, median", text, NULL, true);
-    snprintf(text, sizeof(text), "%.0f", news);
+    snprintf(text, sizeof(text), "%.0f", notifications);
     bench_row("notifications received by all waiters", text, NULL, true);
     snprintf(text, sizeof(text), "%.3f /s", bench_quantile(w, WAITERS, 1) / seconds);
     bench_row("wake-ups of all threads of a waiter, maximum", text, "< 1 /s",
@@ -173,30 +173,30 @@ int bench_waiters(const bench_options *options)
 {
     waiter all[WAITERS];
     report before[WAITERS];
-    double attempts[WAITERS], wakes[WAITERS], news = 0;
+    double attempts[WAITERS], wakes[WAITERS], notifications = 0;
     int    seconds = options->full ? FULL : SECONDS, failed = 0;
     char   text[64];
 
     /* Fork the holder and the waiters before this process opens a client. */
     hf_client *client;
     hf_lock   *lock;
-    int        gate[2];
-    if (pipe(gate) != 0)
+    int        release_pipe[2];
+    if (pipe(release_pipe) != 0)
         return 1;
     pid_t holder = fork();
     if (holder == 0) {
         char byte;
-        close(gate[1]);
+        close(release_pipe[1]);
         client = bench_open(options, NULL);
         lock = bench_mutex(client, "wait", NULL);
         bench_must(hf_acquire(lock, HF_NOWAIT, NULL, NULL), NULL, "acquire");
-        if (read(gate[0], &byte, 1) < 0)
+        if (read(release_pipe[0], &byte, 1) < 0)
             _exit(1);
         bench_must(hf_release(lock, NULL), NULL, "release");
         hf_free(lock);
         _exit(hf_close(client, 1000));
     }
-    close(gate[0]);
+    close(release_pipe[0]);
     bench_sleep_us(300000);
     for (int i = 0; i < WAITERS; i++)
         all[i] = waiter_start(options);
@@ -213,20 +213,20 @@ int bench_waiters(const bench_options *options)
     for (int i = 0; i < WAITERS; i++) {
         report r = waiter_report(&all[i]);
         attempts[i] = (double)(r.attempts - before[i].attempts);
-        news += (double)(r.news - before[i].news);
+        notifications += (double)(r.notifications - before[i].notifications);
     }
     int64_t from_us = bench_now_us();
-    close(gate[1]); /* the holder releases, and the waiters acquire one by one */
+    close(release_pipe[1]); /* the holder releases, and the waiters acquire one by one */
     waitpid(holder, &failed, 0);
     for (int i = 0; i < WAITERS; i++)
         close(all[i].request_fd);
     for (int i = 0; i < WAITERS; i++) {
-        int how;
-        waitpid(all[i].pid, &how, 0);
-        failed |= how;
+        int status;
+        waitpid(all[i].pid, &status, 0);
+        failed |= status;
         close(all[i].reply_fd);
     }
-    print(seconds, attempts, wakes, news);
+    print(seconds, attempts, wakes, notifications);
     snprintf(text, sizeof(text), "%.1f ms", (double)(bench_now_us() - from_us) / 1000);
     bench_row("from the release until all waiters had finished", text, NULL, true);
     bench_must(hf_close(client, 1000), NULL, "close");

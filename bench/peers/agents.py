@@ -17,16 +17,16 @@ import resource
 import subprocess
 import threading
 
-PATIENCE_S = 180  # generous, for a busy machine
+TIMEOUT_S = 180  # generous, for a busy machine
 
 
 class Failed(Exception):
     """An agent failed to execute a command."""
 
 
-def more_files():
-    _, most = resource.getrlimit(resource.RLIMIT_NOFILE)
-    resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))
+def raise_file_limit():
+    _, hard_limit = resource.getrlimit(resource.RLIMIT_NOFILE)
+    resource.setrlimit(resource.RLIMIT_NOFILE, (hard_limit, hard_limit))
 
 
 class Agent:
@@ -34,7 +34,7 @@ class Agent:
         self.log = open(log, "ab")
         self.process = subprocess.Popen(
             ["setpriv", "--pdeathsig", "KILL", "--", *argv], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
-            stderr=self.log, text=True, bufsize=1, env={**os.environ, **(env or {})}, preexec_fn=more_files)
+            stderr=self.log, text=True, bufsize=1, env={**os.environ, **(env or {})}, preexec_fn=raise_file_limit)
         self.version = " ".join(self.request("open", url)).removeprefix("v")
 
     def send(self, *words):
@@ -46,14 +46,14 @@ class Agent:
 
     def receive(self):
         """Returns the words after "ok", or None if the library lacks the feature. Kills the agent on a timeout."""
-        timer = threading.Timer(PATIENCE_S, self.process.kill)
+        timer = threading.Timer(TIMEOUT_S, self.process.kill)
         timer.start()
         try:
             words = self.process.stdout.readline().split()
         finally:
             timer.cancel()
         if not words or words[0] not in ("ok", "none"):
-            raise Failed(" ".join(words[1:]) or f"the agent exited or hung for {PATIENCE_S} s (see {self.log.name})")
+            raise Failed(" ".join(words[1:]) or f"the agent exited or hung for {TIMEOUT_S} s (see {self.log.name})")
         return words[1:] if words[0] == "ok" else None
 
     def request(self, *words):

@@ -142,8 +142,8 @@ class Group:
 
 
 def median(values):
-    there = [value for value in values if value is not None]
-    return statistics.median(there) if there else None
+    present = [value for value in values if value is not None]
+    return statistics.median(present) if present else None
 
 
 def progress(options, text):
@@ -165,19 +165,19 @@ def run(options, group):
     group.end()
 
 
-def make_redis(options, all_of):
+def make_redis(options, candidates):
     server = servers.Redis(options.redis)
     group = Group("Redis", f"{server.about}; a PING takes {server.trip_us():.0f} us")
-    for library in filter(lambda one: wanted(options, one), all_of):
+    for library in filter(lambda one: wanted(options, one), candidates):
         group.begin(options, library, options.redis, server)
     run(options, group)
     return group
 
 
-def make_zookeeper(options, all_of, etcd):
+def make_zookeeper(options, candidates, etcd):
     server = servers.ZooKeeper(options.zookeeper)
     group = Group("ZooKeeper, and etcd", f"{server.about}, data in the run's directory")
-    for library in filter(lambda one: wanted(options, one), all_of):
+    for library in filter(lambda one: wanted(options, one), candidates):
         group.begin(options, library, options.zookeeper, server)
     other = None
     if wanted(options, etcd):
@@ -192,12 +192,12 @@ def make_zookeeper(options, all_of, etcd):
     return group
 
 
-def make_machine(options, all_of):
+def make_machine(options, candidates):
     group = Group("One machine", "Holdfast with its embedded store, flock(2) with a file for each name")
     path = os.path.join(options.folder, "files")
     os.makedirs(path, exist_ok=True)
     urls = [f"sqlite://{path}/locks.db", f"file://{path}"]
-    for library, url in zip(all_of, urls):
+    for library, url in zip(candidates, urls):
         if wanted(options, library):
             group.begin(options, library, url, None)
     run(options, group)
@@ -219,8 +219,8 @@ def cell(row, key):
 def print_group(group):
     used = [column for column in COLUMNS if any(row["figures"].get(column[0]) is not None for row in group.rows)]
     lines = [["", ""] + [head for _, head, _ in used], ["", "version"] + [unit for _, _, unit in used]]
-    there = [row for row in group.rows if not row["absent"]]
-    lines += [[row["name"], row["version"]] + [cell(row, key) for key, _, _ in used] for row in there]
+    present = [row for row in group.rows if not row["absent"]]
+    lines += [[row["name"], row["version"]] + [cell(row, key) for key, _, _ in used] for row in present]
     widths = [max(len(line[i]) for line in lines) for i in range(len(lines[0]))]
     print(f"\n{group.title}: {group.server}")
     for line in lines:
@@ -231,7 +231,7 @@ def print_group(group):
             print(f"  {row['name']}: left out: {row['absent']}")
 
 
-def file_of_caller(name):
+def open_output(name):
     """Opens the output file relative to the caller's directory, before the run, so that a bad path fails early."""
     try:
         return open(os.path.join(os.environ.get("HF_PEERS_FROM", ""), name), "w", encoding="utf-8")
@@ -250,7 +250,7 @@ def options_read():
     parser.add_argument("--scenario", type=lambda text: text.split(","), help=",".join(scenarios.ROUNDS))
     parser.add_argument("--rounds", type=int, default=5)
     parser.add_argument("--quick", action="store_true", help="run one short round as a smoke test")
-    parser.add_argument("--json", metavar="FILE", type=file_of_caller, help="also write the results to FILE")
+    parser.add_argument("--json", metavar="FILE", type=open_output, help="also write the results to FILE")
     parser.add_argument("--quiet", action="store_true", help="do not print progress")
     options = parser.parse_args()
     unknown = set(options.scenario or ()) - set(scenarios.ROUNDS)

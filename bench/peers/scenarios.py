@@ -9,7 +9,7 @@ import time
 from agents import Failed
 
 numbers = itertools.count(1)
-CLOCKS_NS = 2000000  # tolerated difference between the clocks of two runtimes
+CLOCK_SKEW_NS = 2000000  # tolerated difference between the clocks of two runtimes
 
 
 def new_name():
@@ -90,9 +90,9 @@ def handoff(subject):
         time.sleep(0.03)  # lets the first agent acquire
         second.send("turns", name, 1, 1, 0, 0)
         (began, left), (entered, ended) = turns_of(first.receive())[0], turns_of(second.receive())[0]
-        if ended - CLOCKS_NS < began:
+        if ended - CLOCK_SKEW_NS < began:
             continue  # the second agent acquired first, so there was no hand-over to sample
-        if entered < left - CLOCKS_NS:
+        if entered < left - CLOCK_SKEW_NS:
             raise Failed(f"{subject.name} granted the lock before its holder released it")
         gaps.append((entered - left) / 1000)
     return {"handoff_us": statistics.median(gaps)}

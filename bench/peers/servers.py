@@ -43,14 +43,14 @@ class Redis:
 class ZooKeeper:
     def __init__(self, url):
         self.port = int(url.removeprefix("zookeeper://").split("/")[0].rsplit(":", 1)[1])
-        self.about = f"ZooKeeper {self.figure('zk_version').split('-')[0]}, one server"
+        self.about = f"ZooKeeper {self.metric('zk_version').split('-')[0]}, one server"
 
-    def figure(self, key):
+    def metric(self, key):
         rows = query(self.port, b"mntr").splitlines()
         return next(row.split("\t", 1)[1] for row in rows if row.startswith(key + "\t"))
 
     def requests(self):
-        return int(self.figure("zk_packets_received"))
+        return int(self.metric("zk_packets_received"))
 
     OWN_REQUESTS = 1
 

@@ -66,7 +66,7 @@ double bare_loop(redisContext *context, const bare_pair *pair, int count)
 }
 
 /* An attempt carries a deadline in server microseconds. Moves it an hour ahead, so that the replays are accepted. */
-static void make_lasting(bare_command *command)
+static void extend_deadline(bare_command *command)
 {
     for (int i = 3; i < command->argc; i++) {
         char     *end;
@@ -82,7 +82,7 @@ static void make_lasting(bare_command *command)
 
 /* Parses a MONITOR line: `1700000000.123456 [0 127.0.0.1:4711] "evalsha" "..." ...`. Returns false for other
  * commands. */
-static bool take_line(const char *line, bare_command *command)
+static bool parse_monitor_line(const char *line, bare_command *command)
 {
     const char *rest = strchr(line, ']');
     sds        *words;
@@ -115,7 +115,7 @@ static void next_evalsha(redisContext *monitor, bare_command *command)
         redisReply *reply;
         if (redisGetReply(monitor, (void **)&reply) != REDIS_OK)
             fail(monitor->errstr);
-        bool taken = reply->type == REDIS_REPLY_STATUS && take_line(reply->str, command);
+        bool taken = reply->type == REDIS_REPLY_STATUS && parse_monitor_line(reply->str, command);
         freeReplyObject(reply);
         if (taken)
             return;
@@ -136,7 +136,7 @@ void bare_free(bare_pair *pair)
     command_free(&pair->release);
 }
 
-static void once(hf_lock *lock)
+static void acquire_release(hf_lock *lock)
 {
     hf_error err;
 
@@ -152,12 +152,12 @@ bare_pair bare_capture(redis_server *server, const char *name)
     bare_pair     pair;
 
     for (int i = 0; i < SKIPPED; i++)
-        once(lock);
+        acquire_release(lock);
     freeReplyObject(redisCommand(monitor, "MONITOR"));
-    once(lock);
+    acquire_release(lock);
     next_evalsha(monitor, &pair.acquire);
     next_evalsha(monitor, &pair.release);
-    make_lasting(&pair.acquire);
+    extend_deadline(&pair.acquire);
     redisFree(monitor);
     hf_free(lock);
     bench_must(hf_close(client, 1000), NULL, "close");

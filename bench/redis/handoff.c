@@ -45,14 +45,14 @@ int bench_redis_handoff(const bench_options *options)
     return 0;
 }
 
-static void row(const char *what, turns_result r, double pair_us, double most)
+static void row(const char *what, turns_result r, double pair_us, double limit)
 {
     char text[64], target[32], line[96];
 
     snprintf(line, sizeof line, "%s: commands per acquire", what);
     snprintf(text, sizeof text, "%.2f", r.commands);
-    snprintf(target, sizeof target, "<= %.0f", most);
-    bench_row(line, text, target, r.commands <= most);
+    snprintf(target, sizeof target, "<= %.0f", limit);
+    bench_row(line, text, target, r.commands <= limit);
     if (pair_us <= 0)
         return;
     snprintf(line, sizeof line, "%s: median hand-over (%.0f us) / two processes", what, r.median_us);

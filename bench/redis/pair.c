@@ -12,7 +12,7 @@
 #define ROUNDS 15
 #define PAIRS 1500
 #define PAIRS_FULL 6000
-#define TURN 50 /* pairs */
+#define BATCH 50 /* pairs */
 
 typedef struct fixture {
     redisContext *context;
@@ -21,7 +21,7 @@ typedef struct fixture {
     int64_t       our_cpu_us, bare_cpu_us; /* summed over all rounds */
 } fixture;
 
-static void our_loop(hf_lock *lock, int count)
+static void holdfast_loop(hf_lock *lock, int count)
 {
     hf_error err;
 
@@ -32,14 +32,14 @@ static void our_loop(hf_lock *lock, int count)
 }
 
 /* Runs one batch, and adds its cost to *time_us and *cpu_us. */
-static void turn(fixture *f, bool bare, int64_t *time_us, int64_t *cpu_us)
+static void run_batch(fixture *f, bool bare, int64_t *time_us, int64_t *cpu_us)
 {
     int64_t from_us = bench_now_us(), cpu_from_us = bench_cpu_us();
 
     if (bare)
-        bare_loop(f->context, &f->pair, TURN);
+        bare_loop(f->context, &f->pair, BATCH);
     else
-        our_loop(f->lock, TURN);
+        holdfast_loop(f->lock, BATCH);
     *time_us += bench_now_us() - from_us;
     *cpu_us += bench_cpu_us() - cpu_from_us;
 }
@@ -49,10 +49,10 @@ static void run_round(fixture *f, int count, double rates[3])
 {
     int64_t time_us[3] = {0}, unused = 0;
 
-    for (int done = 0; done < count; done += TURN) {
-        turn(f, true, &time_us[0], &f->bare_cpu_us);
-        turn(f, false, &time_us[1], &f->our_cpu_us);
-        turn(f, true, &time_us[2], &unused);
+    for (int done = 0; done < count; done += BATCH) {
+        run_batch(f, true, &time_us[0], &f->bare_cpu_us);
+        run_batch(f, false, &time_us[1], &f->our_cpu_us);
+        run_batch(f, true, &time_us[2], &unused);
     }
     for (int i = 0; i < 3; i++)
         rates[i] = count * 1e6 / (double)time_us[i];
@@ -80,7 +80,7 @@ int bench_redis_pair(const bench_options *options)
     hf_client    *client = redis_client(server);
     fixture       f = {.pair = bare_capture(server, "order:1001")};
     int           count = options->full ? PAIRS_FULL : PAIRS;
-    double        ratio[ROUNDS], spread[ROUNDS], ours[ROUNDS], bare[ROUNDS], rates[3];
+    double        ratio[ROUNDS], noise[ROUNDS], ours[ROUNDS], bare[ROUNDS], rates[3];
     char          text[64], what[96];
 
     f.context = bare_connect(server);
@@ -92,7 +92,7 @@ int bench_redis_pair(const bench_options *options)
         ours[i] = rates[1];
         bare[i] = (rates[0] + rates[2]) / 2;
         ratio[i] = ours[i] / bare[i];
-        spread[i] = rates[2] / rates[0];
+        noise[i] = rates[2] / rates[0];
     }
     int64_t extra = commands_of_reentry(server, f.lock);
     printf("redis, uncontended acquire + release, 1 thread: %d rounds of %d pairs, bare, ours, bare\n", ROUNDS, count);
@@ -102,8 +102,8 @@ int bench_redis_pair(const bench_options *options)
     bench_row(what, text, ">= 0.95", bench_quantile(ratio, ROUNDS, 0.5) >= 0.95);
     snprintf(text, sizeof text, "%.3f .. %.3f", ratio[0], ratio[ROUNDS - 1]); /* bench_quantile() sorted them */
     bench_row("ours / bare, minimum and maximum", text, NULL, true);
-    bench_quantile(spread, ROUNDS, 0.5);
-    snprintf(text, sizeof text, "%.3f (%.3f .. %.3f)", spread[ROUNDS / 2], spread[0], spread[ROUNDS - 1]);
+    bench_quantile(noise, ROUNDS, 0.5);
+    snprintf(text, sizeof text, "%.3f (%.3f .. %.3f)", noise[ROUNDS / 2], noise[0], noise[ROUNDS - 1]);
     bench_row("bare / bare (noise)", text, NULL, true);
     snprintf(text, sizeof text, "%.1f us, %.1f us", (double)f.our_cpu_us / (ROUNDS * count),
              (double)f.bare_cpu_us / (ROUNDS * count));

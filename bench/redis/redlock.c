@@ -107,7 +107,7 @@ typedef struct cores {
 } cores;
 
 /* Does nothing if `set` is NULL. */
-static void put_servers(const fixture *f, const cpu_set_t *set)
+static void pin_servers(const fixture *f, const cpu_set_t *set)
 {
     for (int i = 0; set != NULL && i < SERVERS; i++)
         sched_setaffinity(redis_pid(f->servers[i]), sizeof *set, set);
@@ -120,10 +120,10 @@ static void measure(fixture *f, int count, const cores *c, times *t)
     median_us(f, count, SERVERS);
     median_us(f, count, 0);
     for (int i = 0; i < ROUNDS; i++) {
-        put_servers(f, c != NULL ? &c->others : NULL);
+        pin_servers(f, c != NULL ? &c->others : NULL);
         t->one[i] = median_us(f, count, 1);
         t->five[i] = median_us(f, count, SERVERS);
-        put_servers(f, c != NULL ? &c->all : NULL);
+        pin_servers(f, c != NULL ? &c->all : NULL);
         t->ours[i] = median_us(f, count, 0);
         t->by_one[i] = t->ours[i] / t->one[i];
         t->by_five[i] = t->ours[i] / t->five[i];
@@ -134,7 +134,7 @@ static void measure(fixture *f, int count, const cores *c, times *t)
 }
 
 /* Pins the calling thread to the first core. Returns false if there is only one core. */
-static bool sit_apart(cores *c)
+static bool pin_client(cores *c)
 {
     cpu_set_t first;
     int       cpu = 0;
@@ -150,20 +150,20 @@ static bool sit_apart(cores *c)
     return sched_setaffinity(0, sizeof first, &first) == 0;
 }
 
-static void row_ratio(const char *what, double *ratios, double most, const char *wanted)
+static void row_ratio(const char *what, double *ratios, double limit, const char *wanted)
 {
     double median = bench_quantile(ratios, ROUNDS, 0.5);
     char   text[16];
 
     snprintf(text, sizeof text, "%.2f", median);
-    bench_row(what, text, wanted, wanted == NULL || median <= most);
+    bench_row(what, text, wanted, wanted == NULL || median <= limit);
 }
 
 int bench_redis_redlock(const bench_options *options)
 {
     fixture *f = fixture_open();
     int      count = options->full ? PAIRS_FULL : PAIRS;
-    bool     apart;
+    bool     pinned;
     cores    c;
     times    t;
 
@@ -172,9 +172,9 @@ int bench_redis_redlock(const bench_options *options)
     measure(f, count, NULL, &t);
     row_ratio("redlock / one server", t.by_one, 0, NULL);
     row_ratio("redlock / five in sequence", t.by_five, 0, NULL);
-    apart = sit_apart(&c);
-    printf("%s\n", apart ? "sequential servers pinned away from the client's core" : "only one core is available");
-    measure(f, count, apart ? &c : NULL, &t);
+    pinned = pin_client(&c);
+    printf("%s\n", pinned ? "sequential servers pinned away from the client's core" : "only one core is available");
+    measure(f, count, pinned ? &c : NULL, &t);
     row_ratio("redlock / one server", t.by_one, 3, "<= 3");
     row_ratio("redlock / five in sequence", t.by_five, 0.65, "<= 0.65");
     for (int stopped = 1; stopped <= 2; stopped++) {

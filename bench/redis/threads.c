@@ -31,7 +31,7 @@ static void *bare_run(void *arg)
     return NULL;
 }
 
-static void *our_run(void *arg)
+static void *holdfast_run(void *arg)
 {
     worker  *w = arg;
     hf_error err;
@@ -45,7 +45,7 @@ static void *our_run(void *arg)
 }
 
 /* Returns the pairs per second of all threads together. */
-static double turn(worker *workers, void *(*run)(void *))
+static double run_batch(worker *workers, void *(*run)(void *))
 {
     pthread_barrier_t barrier;
     int64_t           from_us;
@@ -68,7 +68,7 @@ int bench_redis_threads(const bench_options *options)
     redis_server *server = redis_start(NULL);
     hf_client    *client = redis_client(server);
     worker        workers[THREADS] = {{0}};
-    double        ratio[ROUNDS], spread[ROUNDS], ours[ROUNDS];
+    double        ratio[ROUNDS], noise[ROUNDS], ours[ROUNDS];
     char          name[32], text[64], what[96];
 
     for (int i = 0; i < THREADS; i++) {
@@ -78,14 +78,14 @@ int bench_redis_threads(const bench_options *options)
         workers[i].context = bare_connect(server);
         workers[i].lock = bench_mutex(client, name, NULL);
     }
-    turn(workers, bare_run);
-    turn(workers, our_run);
+    run_batch(workers, bare_run);
+    run_batch(workers, holdfast_run);
     for (int i = 0; i < ROUNDS; i++) {
-        double first = turn(workers, bare_run);
-        ours[i] = turn(workers, our_run);
-        double second = turn(workers, bare_run);
+        double first = run_batch(workers, bare_run);
+        ours[i] = run_batch(workers, holdfast_run);
+        double second = run_batch(workers, bare_run);
         ratio[i] = ours[i] / ((first + second) / 2);
-        spread[i] = second / first;
+        noise[i] = second / first;
     }
     printf("redis, %d threads, one client, %d names; bare: %d connections\n", THREADS, THREADS, THREADS);
     snprintf(text, sizeof text, "%.3f", bench_quantile(ratio, ROUNDS, 0.5));
@@ -93,8 +93,8 @@ int bench_redis_threads(const bench_options *options)
     bench_row(what, text, ">= 1.1", bench_quantile(ratio, ROUNDS, 0.5) >= 1.1);
     snprintf(text, sizeof text, "%.3f .. %.3f", ratio[0], ratio[ROUNDS - 1]);
     bench_row("ours / bare, minimum and maximum", text, NULL, true);
-    bench_quantile(spread, ROUNDS, 0.5);
-    snprintf(text, sizeof text, "%.3f (%.3f .. %.3f)", spread[ROUNDS / 2], spread[0], spread[ROUNDS - 1]);
+    bench_quantile(noise, ROUNDS, 0.5);
+    snprintf(text, sizeof text, "%.3f (%.3f .. %.3f)", noise[ROUNDS / 2], noise[0], noise[ROUNDS - 1]);
     bench_row("bare / bare (noise)", text, NULL, true);
     for (int i = 0; i < THREADS; i++) {
         hf_free(workers[i].lock);

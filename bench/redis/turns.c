@@ -59,7 +59,7 @@ static bool take_turn(const worker *w)
     return more;
 }
 
-static void *our_run(void *arg)
+static void *holdfast_run(void *arg)
 {
     const worker *w = arg;
     hf_lock      *lock = bench_mutex(w->client, NAME, HF_OPTIONS(.fair = w->setup->fair));
@@ -77,7 +77,7 @@ static void *our_run(void *arg)
     return NULL;
 }
 
-static void bare_acquire(redisContext *commands, redisContext *news, const bare_pair *pair)
+static void bare_acquire(redisContext *commands, redisContext *pubsub, const bare_pair *pair)
 {
     for (;;) {
         redisReply *reply = bare_send(commands, &pair->acquire);
@@ -85,7 +85,7 @@ static void bare_acquire(redisContext *commands, redisContext *news, const bare_
         freeReplyObject(reply);
         if (granted)
             return;
-        if (redisGetReply(news, (void **)&reply) != REDIS_OK)
+        if (redisGetReply(pubsub, (void **)&reply) != REDIS_OK)
             _exit(1);
         freeReplyObject(reply);
     }
@@ -95,19 +95,19 @@ static void bare_run(const worker *w)
 {
     bare_pair     pair = bare_capture(w->server, NAME);
     redisContext *commands = bare_connect(w->server);
-    redisContext *news = bare_connect(w->server);
+    redisContext *pubsub = bare_connect(w->server);
     bool          more = true;
 
-    freeReplyObject(redisCommand(news, "SUBSCRIBE redisson_lock__channel:{%s}", NAME));
+    freeReplyObject(redisCommand(pubsub, "SUBSCRIBE redisson_lock__channel:{%s}", NAME));
     wait_for_start(w->shared_state);
     while (more) {
-        bare_acquire(commands, news, &pair);
+        bare_acquire(commands, pubsub, &pair);
         more = take_turn(w);
         freeReplyObject(bare_send(commands, &pair.release));
         bench_sleep_us(w->setup->pause_us);
     }
     redisFree(commands);
-    redisFree(news);
+    redisFree(pubsub);
     bare_free(&pair);
 }
 
@@ -125,7 +125,7 @@ static int process_run(worker *first)
     for (int i = 0; i < threads; i++) {
         all[i] = *first;
         all[i].id += i;
-        pthread_create(&all[i].thread, NULL, our_run, &all[i]);
+        pthread_create(&all[i].thread, NULL, holdfast_run, &all[i]);
     }
     for (int i = 0; i < threads; i++)
         pthread_join(all[i].thread, NULL);
@@ -157,9 +157,9 @@ turns_result turns_run(redis_server *server, const turns_setup *setup)
     redis_forget(server);
     atomic_store(&s->go, 1);
     for (int i = 0; i < setup->processes; i++) {
-        int how;
-        wait(&how);
-        failed |= how;
+        int status;
+        wait(&status);
+        failed |= status;
     }
     bench_must(failed ? HF_EUNREACHABLE : HF_OK, NULL, "worker process");
     result.commands = (double)redis_commands(server) / s->turns;

@@ -31,7 +31,7 @@ GUIDE = os.path.join(ROOT, "docs", "guide")
 HERE = os.environ.get("HF_TEST_DIR", os.getcwd())
 CASE = os.environ.get("HF_CASE", "")
 LIBC = ctypes.CDLL(None)
-PATIENCE = 60  # seconds per block; generous, for a busy machine
+TIMEOUT = 60  # seconds per block; generous, for a busy machine
 
 SLEEP = """#!/bin/sh
 [ "$1" != 60 ] || exec /bin/sleep 60
@@ -55,9 +55,9 @@ def die_with_parent():
 class Block:
     """A fenced code block, with its expected output and the reason for skipping it, if any."""
 
-    def __init__(self, page, line, language, text, excuse):
+    def __init__(self, page, line, language, text, skip_reason):
         self.where = f"{page}:{line}"
-        self.language, self.text, self.excuse, self.output = language, text, excuse, None
+        self.language, self.text, self.skip_reason, self.output = language, text, skip_reason, None
 
 
 def blocks_of(page):
@@ -70,8 +70,8 @@ def blocks_of(page):
                         raise Failure(f"{page}:{start}: output block without a command")
                     found[-1].output = "".join(text)
                 else:
-                    excuse = re.match(r"<!-- not run: (.+) -->$", before)
-                    found.append(Block(page, start, language, "".join(text), excuse and excuse[1]))
+                    skip_reason = re.match(r"<!-- not run: (.+) -->$", before)
+                    found.append(Block(page, start, language, "".join(text), skip_reason and skip_reason[1]))
                 text = None
             elif text is not None:
                 text.append(line)
@@ -106,7 +106,7 @@ class Sandbox:
             file.write(text)
         os.chmod(self.path("bin/" + name), 0o755)
 
-    def begin(self):
+    def reset(self):
         """Empties the store and the record of the programs that ran."""
         self.count += 1
         for name in "go", "ran":
@@ -114,7 +114,7 @@ class Sandbox:
                 os.unlink(self.path(name))
         subprocess.run(["redis-cli", "-u", self.redis, "FLUSHDB"], check=True, stdout=subprocess.DEVNULL)
 
-    def fill(self, text):
+    def substitute(self, text):
         group = grp.getgrgid(os.getegid()).gr_name
         for name, value in (("redis://locks.example", self.redis), ("/var/lib/locks", self.path("shared")),
                             ("/usr/bin/", self.path("bin/")), ("/usr/local/bin/", self.path("bin/")),
@@ -122,27 +122,27 @@ class Sandbox:
             text = text.replace(name, value)
         return text
 
-    def environment(self, more):
+    def environment(self, extra_env):
         env = {k: v for k, v in os.environ.items() if not k.startswith("HOLDFAST")}
         env.update(PATH=self.path("bin") + ":/usr/local/bin:/usr/bin:/bin", SHELL="/bin/sh", RAN=self.path("ran"),
                    LC_ALL="C.UTF-8")
         env["HOLDFAST_STORE"] = self.redis if self.on_redis else f"sqlite://{self.dir}/locks{self.count}.db"
-        env.update(more)
+        env.update(extra_env)
         return env
 
-    def run(self, argv, where, more=None):
+    def run(self, argv, where, extra_env=None):
         """Returns the command's output. The command must exit with 0 before the timeout."""
-        process = subprocess.Popen(argv, cwd=self.dir, env=self.environment(more or {}), text=True,
+        process = subprocess.Popen(argv, cwd=self.dir, env=self.environment(extra_env or {}), text=True,
                                    stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
                                    start_new_session=True, preexec_fn=die_with_parent)
         try:
-            said, _ = process.communicate(timeout=PATIENCE)
+            output, _ = process.communicate(timeout=TIMEOUT)
         except subprocess.TimeoutExpired:
             os.killpg(process.pid, signal.SIGKILL)
-            raise Failure(f"{where}: did not end in {PATIENCE} s") from None
+            raise Failure(f"{where}: did not end in {TIMEOUT} s") from None
         if process.returncode != 0:
-            raise Failure(f"{where}: exited with {process.returncode}:\n{said}")
-        return said
+            raise Failure(f"{where}: exited with {process.returncode}:\n{output}")
+        return output
 
     def ran(self):
         try:
@@ -152,7 +152,7 @@ class Sandbox:
             return []
 
 
-def matches(expected, said):
+def matches(expected, output):
     """Compares output with the page, ignoring column widths."""
     pattern = ""
     for line in expected.splitlines():
@@ -161,42 +161,42 @@ def matches(expected, said):
         else:
             parts = re.split(r"\s*\.\.\.\s*", re.sub(" +", " ", line.rstrip()))
             pattern += ".*".join(map(re.escape, parts)) + " ?\n"
-    return re.fullmatch(pattern, re.sub(" +", " ", said)) is not None
+    return re.fullmatch(pattern, re.sub(" +", " ", output)) is not None
 
 
-def compare(block, said):
-    if block.output is not None and not matches(block.output, said):
-        raise Failure(f"{block.where}: the page shows\n{block.output}\nbut the output was\n{said}")
+def compare(block, output):
+    if block.output is not None and not matches(block.output, output):
+        raise Failure(f"{block.where}: the page shows\n{block.output}\nbut the output was\n{output}")
 
 
 def run_sh(sandbox, block):
-    text = re.sub(r"(?m)^wait\b", ": >go; wait", sandbox.fill(block.text))
+    text = re.sub(r"(?m)^wait\b", ": >go; wait", sandbox.substitute(block.text))
     compare(block, sandbox.run(["sh", "-euc", text], block.where))
     if block.output is None and "-- report" in block.text and not sandbox.ran():
         raise Failure(f"{block.where}: nothing was run")
 
 
 def run_python(sandbox, block):
-    compare(block, sandbox.run([sys.executable, "-B", "-c", sandbox.fill(block.text)], block.where))
+    compare(block, sandbox.run([sys.executable, "-B", "-c", sandbox.substitute(block.text)], block.where))
 
 
-def run_whole(sandbox, where, argv, more):
+def run_job(sandbox, where, argv, extra_env):
     """Checks that the job runs exactly once. With --at-least, a second start stands for a machine with a late clock."""
     for _ in range(2 if "--at-least" in " ".join(argv) else 1):
-        sandbox.run(argv, where, more)
+        sandbox.run(argv, where, extra_env)
     if len(sandbox.ran()) != 1:
         raise Failure(f"{where}: {' '.join(argv)} ran its command {len(sandbox.ran())} times")
 
 
 def run_crontab(sandbox, block):
-    more, lines = {}, 0
-    for line in sandbox.fill(block.text).splitlines():
+    extra_env, lines = {}, 0
+    for line in sandbox.substitute(block.text).splitlines():
         setting = re.match(r"(\w+)=(.*)$", line)
         job = re.match(r"(\S+\s+){5}(.*)$", line)
         if setting:
-            more[setting[1]] = setting[2]
+            extra_env[setting[1]] = setting[2]
         elif job and "%" not in job[2]:
-            run_whole(sandbox, block.where, ["sh", "-euc", job[2]], more)
+            run_job(sandbox, block.where, ["sh", "-euc", job[2]], extra_env)
             lines += 1
         elif line.strip():
             raise Failure(f"{block.where}: invalid crontab line: {line}")
@@ -208,22 +208,22 @@ def run_ini(sandbox, block):
     name = re.match(r"# (\S+\.(service|timer))\n", block.text)
     if not name:
         raise Failure(f"{block.where}: the first line must be a comment with the unit's file name")
-    text = sandbox.fill(block.text)
+    text = sandbox.substitute(block.text)
     with open(sandbox.path(name[1]), "w") as file:
         file.write(text)
-    said = sandbox.run(["systemd-analyze", "verify", sandbox.path(name[1])], block.where)
-    if sandbox.dir in said:
-        raise Failure(f"{block.where}: systemd says\n{said}")
-    more = dict(re.findall(r"(?m)^Environment=(\w+)=(.*)$", text))
+    output = sandbox.run(["systemd-analyze", "verify", sandbox.path(name[1])], block.where)
+    if sandbox.dir in output:
+        raise Failure(f"{block.where}: systemd says\n{output}")
+    extra_env = dict(re.findall(r"(?m)^Environment=(\w+)=(.*)$", text))
     for command in re.findall(r"(?m)^ExecStart=(.*)$", text):
-        run_whole(sandbox, block.where, shlex.split(command), more)
+        run_job(sandbox, block.where, shlex.split(command), extra_env)
 
 
 def run_yaml(sandbox, block):
-    pod = yaml.safe_load(sandbox.fill(block.text))["spec"]["jobTemplate"]["spec"]["template"]["spec"]
+    pod = yaml.safe_load(sandbox.substitute(block.text))["spec"]["jobTemplate"]["spec"]["template"]["spec"]
     for container in pod["containers"]:
-        more = {one["name"]: one["value"] for one in container["env"] if "value" in one}
-        run_whole(sandbox, block.where, container["command"], more)
+        extra_env = {one["name"]: one["value"] for one in container["env"] if "value" in one}
+        run_job(sandbox, block.where, container["command"], extra_env)
 
 
 RUNNERS = {"sh": run_sh, "python": run_python, "crontab": run_crontab, "ini": run_ini, "yaml": run_yaml}
@@ -238,12 +238,12 @@ def run_page(page, blocks, number, on_redis):
     sandbox = Sandbox(name, f"{REDIS}/{number}", on_redis)
     failures = []
     for block in blocks:
-        if block.excuse:
+        if block.skip_reason:
             continue
         try:
             if block.language not in RUNNERS:
                 raise Failure(f"{block.where}: '{block.language}' is not run, and no reason is given")
-            sandbox.begin()
+            sandbox.reset()
             RUNNERS[block.language](sandbox, block)
         except Failure as failure:
             failures.append(f"{name}: {failure}")
@@ -297,12 +297,12 @@ def main():
     for failure in failures:
         print("FAILED:", failure)
     for page, on_redis in jobs:
-        run = [block for block in blocks[page] if not block.excuse]
+        run = [block for block in blocks[page] if not block.skip_reason]
         compared = sum(block.output is not None for block in run)
         print(f"{case_name(page, on_redis)}: {len(run)} blocks run, {compared} outputs compared")
         for block in blocks[page]:
-            if block.excuse:
-                print(f"{block.where}: not run: {block.excuse}")
+            if block.skip_reason:
+                print(f"{block.where}: not run: {block.skip_reason}")
     sys.exit(1 if failures or not any(blocks.values()) else 0)
 
 

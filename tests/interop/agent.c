@@ -34,10 +34,10 @@ struct held {
 };
 
 struct actor {
-    char            who[NAME_SIZE];
+    char            id[NAME_SIZE];
     hf_client      *client;
     pthread_mutex_t mutex; /* guards jobs and waiting */
-    pthread_cond_t  more;
+    pthread_cond_t  job_added;
     struct job     *jobs;
     hf_lock        *waiting; /* the handle of the running acquire, for `cancel` */
     struct held    *grants;  /* used only by the actor's thread */
@@ -87,7 +87,8 @@ static void reply_status(const struct job *job, int status, const hf_error *err)
     }
 }
 
-static int make(hf_lock **lock, hf_client *client, const char *name, const char *kind, int64_t lease_ms, hf_error *err)
+static int create_lock(hf_lock **lock, hf_client *client, const char *name, const char *kind, int64_t lease_ms,
+                       hf_error *err)
 {
     hf_options options = HF_OPTIONS_INIT;
 
@@ -112,13 +113,13 @@ static void set_waiting(struct actor *actor, hf_lock *lock)
 }
 
 /* Acquires the lock with a new handle, and adds it to the actor's grants. */
-static int take(struct actor *actor, const char *name, const char *kind, int64_t wait_ms, int64_t lease_ms,
-                int64_t *fence, hf_error *err)
+static int acquire_lock(struct actor *actor, const char *name, const char *kind, int64_t wait_ms, int64_t lease_ms,
+                        int64_t *fence, hf_error *err)
 {
     hf_lock     *lock;
     hf_grant     grant = {0};
     struct held *held;
-    int          status = make(&lock, actor->client, name, kind, lease_ms, err);
+    int          status = create_lock(&lock, actor->client, name, kind, lease_ms, err);
 
     if (status != HF_OK)
         return status;
@@ -150,7 +151,7 @@ static struct held *find(struct actor *actor, const char *name, const char *kind
     return NULL;
 }
 
-static int give(struct actor *actor, const char *name, const char *kind, hf_error *err)
+static int release_lock(struct actor *actor, const char *name, const char *kind, hf_error *err)
 {
     struct held *held = find(actor, name, kind);
     int          status;
@@ -168,7 +169,8 @@ static void acquire(struct actor *actor, const struct job *job)
 {
     hf_error err = {0};
     int64_t  fence = 0;
-    int      status = take(actor, job->word[3], job->word[4], atoll(job->word[5]), atoll(job->word[6]), &fence, &err);
+    int      status =
+        acquire_lock(actor, job->word[3], job->word[4], atoll(job->word[5]), atoll(job->word[6]), &fence, &err);
 
     if (status == HF_OK)
         reply(job, "ok %" PRId64, fence);
@@ -188,10 +190,10 @@ static void loop(struct actor *actor, const struct job *job)
     const char *name = job->word[3], *kind = job->word[4], *folder = job->word[9];
     int64_t     wait_ms = atoll(job->word[5]), lease_ms = atoll(job->word[6]), fence = 0;
     hf_error    err = {0};
-    int         grants = 0, busy = 0, clashes = 0;
+    int         grants = 0, busy = 0, violations = 0;
 
     for (int i = atoi(job->word[7]); i > 0; i--) {
-        int status = take(actor, name, kind, wait_ms, lease_ms, &fence, &err);
+        int status = acquire_lock(actor, name, kind, wait_ms, lease_ms, &fence, &err);
 
         if (status == HF_BUSY) {
             busy++;
@@ -202,14 +204,14 @@ static void loop(struct actor *actor, const struct job *job)
             return;
         }
         grants++;
-        clashes += guard_inside(folder, kind, atoi(job->word[8]), fence);
-        status = give(actor, name, kind, &err);
+        violations += guard_critical_section(folder, kind, atoi(job->word[8]), fence);
+        status = release_lock(actor, name, kind, &err);
         if (status != HF_OK) {
             reply(job, "failed release %s %s", hf_status_name(status), err.text);
             return;
         }
     }
-    reply(job, "ok %d %d %d", grants, busy, clashes);
+    reply(job, "ok %d %d %d", grants, busy, violations);
 }
 
 static void execute(struct actor *actor, const struct job *job)
@@ -222,7 +224,7 @@ static void execute(struct actor *actor, const struct job *job)
     if (strcmp(command, "acquire") == 0 && job->words == 7) {
         acquire(actor, job);
     } else if (strcmp(command, "release") == 0 && job->words == 5) {
-        status = give(actor, job->word[3], job->word[4], &err);
+        status = release_lock(actor, job->word[3], job->word[4], &err);
         reply_status(job, status, &err);
     } else if (strcmp(command, "left") == 0 && job->words == 5) {
         left(actor, job);
@@ -250,7 +252,7 @@ static void *run(void *arg)
     for (;;) {
         pthread_mutex_lock(&actor->mutex);
         while (!actor->jobs)
-            pthread_cond_wait(&actor->more, &actor->mutex);
+            pthread_cond_wait(&actor->job_added, &actor->mutex);
         job = actor->jobs;
         DL_DELETE(actor->jobs, job);
         pthread_mutex_unlock(&actor->mutex);
@@ -270,21 +272,21 @@ static hf_client **find_client(const char *name, size_t len)
     abort();
 }
 
-static struct actor *find_actor(const char *who)
+static struct actor *find_actor(const char *id)
 {
     struct actor *actor;
     pthread_t     thread;
 
     DL_FOREACH (actors, actor)
-        if (strcmp(actor->who, who) == 0)
+        if (strcmp(actor->id, id) == 0)
             return actor;
     actor = calloc(1, sizeof(*actor));
     if (!actor)
         abort();
-    snprintf(actor->who, sizeof(actor->who), "%s", who);
-    actor->client = *find_client(who, strcspn(who, "/"));
+    snprintf(actor->id, sizeof(actor->id), "%s", id);
+    actor->client = *find_client(id, strcspn(id, "/"));
     pthread_mutex_init(&actor->mutex, NULL);
-    pthread_cond_init(&actor->more, NULL);
+    pthread_cond_init(&actor->job_added, NULL);
     DL_APPEND(actors, actor);
     if (!actor->client || pthread_create(&thread, NULL, run, actor) != 0)
         abort();
@@ -326,7 +328,7 @@ static void serve(struct job *job)
         free_job(job);
     } else {
         DL_APPEND(actor->jobs, job);
-        pthread_cond_signal(&actor->more);
+        pthread_cond_signal(&actor->job_added);
     }
     pthread_mutex_unlock(&actor->mutex);
 }
@@ -334,12 +336,12 @@ static void serve(struct job *job)
 static struct job *parse(const char *line)
 {
     struct job *job = calloc(1, sizeof(*job));
-    char       *place;
+    char       *rest;
 
     if (!job || !(job->text = strdup(line)))
         abort();
-    for (char *word = strtok_r(job->text, " \n", &place); word && job->words < MAX_WORDS;
-         word = strtok_r(NULL, " \n", &place))
+    for (char *word = strtok_r(job->text, " \n", &rest); word && job->words < MAX_WORDS;
+         word = strtok_r(NULL, " \n", &rest))
         job->word[job->words++] = word;
     return job;
 }

@@ -24,9 +24,9 @@ import subprocess
 import threading
 import time
 
-PATIENCE = 30  # seconds; generous, for a busy machine
+TIMEOUT = 30  # seconds; generous, for a busy machine
 ROUNDS = int(os.environ.get("HF_INTEROP_ROUNDS", "8"))  # acquires per owner in the contention tests
-LOOPS = 60 + 4 * ROUNDS  # seconds for those rounds
+LOOP_TIMEOUT = 60 + 4 * ROUNDS  # seconds for those rounds
 
 
 class Reply:
@@ -47,15 +47,15 @@ class Reply:
     def done(self):
         return self.event.is_set()
 
-    def wait(self, patience=PATIENCE):
-        assert self.event.wait(patience), f"no answer in {patience} s: {self.request}"
+    def wait(self, timeout=TIMEOUT):
+        assert self.event.wait(timeout), f"no answer in {timeout} s: {self.request}"
         return self.words
 
-    def word(self, patience=PATIENCE):
-        return self.wait(patience)[0]
+    def word(self, timeout=TIMEOUT):
+        return self.wait(timeout)[0]
 
-    def ok(self, patience=PATIENCE):
-        words = self.wait(patience)
+    def ok(self, timeout=TIMEOUT):
+        words = self.wait(timeout)
         assert words[0] == "ok", f"{self.request}: {' '.join(words)}"
         return int(words[1]) if len(words) > 1 else None
 
@@ -88,9 +88,9 @@ class Agent:
         for reply in left.values():
             reply.arrive(["failed", "the agent has ended"])
 
-    def send(self, who, *words):
+    def send(self, id, *words):
         sequence = str(next(self.sequence))
-        line = " ".join([sequence, who, *map(str, words)])
+        line = " ".join([sequence, id, *map(str, words)])
         reply = Reply(f"{self.name}: {line}")
         with self.mutex:
             self.pending[sequence] = reply
@@ -147,26 +147,26 @@ class Client:
 class Actor:
     def __init__(self, client, name):
         self.client = client
-        self.who = f"{client.name}/{name}"
+        self.id = f"{client.name}/{name}"
 
     def send(self, *words):
-        return self.client.agent.send(self.who, *words)
+        return self.client.agent.send(self.id, *words)
 
     def acquire(self, name, kind, wait_ms=0, lease_ms=0):
         """Returns the first word of the reply."""
-        return self.start(name, kind, wait_ms, lease_ms).word(PATIENCE + max(wait_ms, 0) / 1000)
+        return self.start(name, kind, wait_ms, lease_ms).word(TIMEOUT + max(wait_ms, 0) / 1000)
 
     def start(self, name, kind, wait_ms=60000, lease_ms=0):
         return self.send("acquire", name, kind, wait_ms, lease_ms)
 
-    def take(self, name, kind, wait_ms=0, lease_ms=0):
+    def lock(self, name, kind, wait_ms=0, lease_ms=0):
         """Asserts that the lock is granted. Returns its fence, or 0 if it has none."""
-        return self.start(name, kind, wait_ms, lease_ms).ok(PATIENCE + max(wait_ms, 0) / 1000)
+        return self.start(name, kind, wait_ms, lease_ms).ok(TIMEOUT + max(wait_ms, 0) / 1000)
 
     def release(self, name, kind):
         return self.send("release", name, kind).word()
 
-    def give(self, name, kind):
+    def unlock(self, name, kind):
         """Asserts that the release succeeds."""
         self.send("release", name, kind).ok()
 
@@ -183,15 +183,15 @@ class Actor:
         return self.send("loop", name, kind, wait_ms, lease_ms, rounds, hold_ms, folder)
 
 
-def until(condition, what, patience=PATIENCE):
+def until(condition, what, timeout=TIMEOUT):
     """Waits until the condition is true and returns its value. Fails on a timeout."""
-    end = time.monotonic() + patience
+    end = time.monotonic() + timeout
     while time.monotonic() < end:
         value = condition()
         if value:
             return value
         time.sleep(0.005)
-    raise AssertionError(f"did not happen in {patience} s: {what}")
+    raise AssertionError(f"did not happen in {timeout} s: {what}")
 
 
 def environment(**more):

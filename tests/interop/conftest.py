@@ -112,9 +112,9 @@ collect_ignore = [] if peer_state("mysql")[0] else ["test_mysql.py"]
 
 
 def peer_path(peer, *rest):
-    there, why = peer_state(peer)
-    if not there:
-        pytest.skip(f"{peer} is unavailable: {why}")
+    available, reason = peer_state(peer)
+    if not available:
+        pytest.skip(f"{peer} is unavailable: {reason}")
     return os.path.join(PEERS, peer, *rest)
 
 
@@ -142,8 +142,8 @@ class Session:
             small = ["-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1"]
             return ["java", *small, "-cp", f"{jars}:{classes}", "Agent"], None
         if name == "redis-py":
-            there, _ = peer_state(name)  # falls back to Debian's
-            env = environment(PYTHONPATH=os.path.join(PEERS, name, "modules")) if there else environment()
+            available, _ = peer_state(name)  # falls back to Debian's
+            env = environment(PYTHONPATH=os.path.join(PEERS, name, "modules")) if available else environment()
             return [sys.executable, "-B", os.path.join(HERE, "peers", name, "agent.py")], env
         if name == "node-redlock":
             return ["node", peer_path(name, "agent.js")], None
@@ -268,9 +268,9 @@ def pytest_terminal_summary(terminalreporter):
         figures.setdefault(test, []).append(text)
     terminalreporter.section("interop")
     for peer in ("redisson", "redis-py", "node-redlock", "go") if PEERS else ():
-        there, what = peer_state(peer)
-        line = what if there else "LEFT OUT: " + " ".join(what.split())
-        if peer == "redis-py" and not there:
+        available, what = peer_state(peer)
+        line = what if available else "LEFT OUT: " + " ".join(what.split())
+        if peer == "redis-py" and not available:
             line += f"; Debian's {redis.__version__} is used instead"
         terminalreporter.write_line(f"{peer:<14}{line}")
     terminalreporter.write_line("")

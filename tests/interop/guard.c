@@ -37,31 +37,31 @@ static char letter_of(const char *kind)
     return strncmp(kind, "semaphore:", 10) == 0 ? 'c' : 'x';
 }
 
-static bool clash(const char *folder, const char *mine, char letter, int64_t limit)
+static bool conflict(const char *folder, const char *marker, char letter, int64_t limit)
 {
     DIR           *dir = opendir(folder);
     struct dirent *entry;
     int64_t        counted = 0;
-    bool           clash = false;
+    bool           conflict = false;
 
     if (!dir)
         abort();
     while ((entry = readdir(dir))) {
         const char *file = entry->d_name;
 
-        if (file[0] == '.' || file[1] != '.' || strcmp(file, mine) == 0)
+        if (file[0] == '.' || file[1] != '.' || strcmp(file, marker) == 0)
             continue;
         if (file[0] == 'c')
             counted += atoll(strrchr(file, '.') + 1);
-        clash = clash || letter == 'x' || file[0] == 'x';
+        conflict = conflict || letter == 'x' || file[0] == 'x';
     }
     closedir(dir);
     if (letter == 'c')
-        counted += atoll(strrchr(mine, '.') + 1);
-    return clash || (letter == 'c' && counted > limit);
+        counted += atoll(strrchr(marker, '.') + 1);
+    return conflict || (letter == 'c' && counted > limit);
 }
 
-static bool rises(const char *folder, int64_t fence)
+static bool increases(const char *folder, int64_t fence)
 {
     char    path[PATH_SIZE];
     int64_t last = 0;
@@ -82,25 +82,25 @@ static bool rises(const char *folder, int64_t fence)
     return last < fence;
 }
 
-int guard_inside(const char *folder, const char *kind, int hold_ms, int64_t fence)
+int guard_critical_section(const char *folder, const char *kind, int hold_ms, int64_t fence)
 {
     static atomic_int     number;
     const char            letter = letter_of(kind);
     const struct timespec hold = {hold_ms / 1000, (long)(hold_ms % 1000) * 1000000};
-    char                  mine[NAME_MAX], path[PATH_SIZE];
-    int                   fd, wrong;
+    char                  marker[NAME_MAX], path[PATH_SIZE];
+    int                   fd, violations;
 
-    snprintf(mine, sizeof(mine), "%c.%d-%d.%" PRId64, letter, (int)getpid(), atomic_fetch_add(&number, 1),
+    snprintf(marker, sizeof(marker), "%c.%d-%d.%" PRId64, letter, (int)getpid(), atomic_fetch_add(&number, 1),
              guard_weight(kind));
-    snprintf(path, sizeof(path), "%s/%s", folder, mine);
+    snprintf(path, sizeof(path), "%s/%s", folder, marker);
     fd = open(path, O_CREAT | O_EXCL | O_WRONLY | O_CLOEXEC, 0600);
     if (fd < 0)
         abort();
     close(fd);
-    wrong = clash(folder, mine, letter, letter == 'c' ? guard_limit(kind) : 0);
-    if (letter == 'x' && fence > 0 && !rises(folder, fence))
-        wrong++;
+    violations = conflict(folder, marker, letter, letter == 'c' ? guard_limit(kind) : 0);
+    if (letter == 'x' && fence > 0 && !increases(folder, fence))
+        violations++;
     nanosleep(&hold, NULL);
     unlink(path);
-    return wrong;
+    return violations;
 }

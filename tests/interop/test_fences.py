@@ -2,7 +2,7 @@
 """Holdfast's fences and RFencedLock's tokens form one increasing sequence."""
 import pytest
 
-from agents import LOOPS, ROUNDS
+from agents import LOOP_TIMEOUT, ROUNDS
 from test_kinds import LEASE_MS, pairs
 
 
@@ -11,8 +11,8 @@ def token_key(case):
 
 
 def grant(case, actor):
-    fence = actor.take(case.name, "fenced", 10000, LEASE_MS)
-    actor.give(case.name, "fenced")
+    fence = actor.lock(case.name, "fenced", 10000, LEASE_MS)
+    actor.unlock(case.name, "fenced")
     return fence
 
 
@@ -40,19 +40,19 @@ def test_beside_a_lock_without_tokens(case):
     fences = []
     for _ in range(3):
         fences.append(grant(case, ours))
-        theirs.take(case.name, "mutex", 0, LEASE_MS)
-        theirs.give(case.name, "mutex")
+        theirs.lock(case.name, "mutex", 0, LEASE_MS)
+        theirs.unlock(case.name, "mutex")
     assert fences == [1, 2, 3]
 
 
 @pairs
 def test_busy_draws_none(case, first, second):
     a, b = (case.actor(library, url="?fence=redisson") for library in (first, second))
-    a.take(case.name, "fenced", 0, LEASE_MS)
+    a.lock(case.name, "fenced", 0, LEASE_MS)
     for _ in range(3):
         assert b.acquire(case.name, "fenced", 0, LEASE_MS) == "busy"
     assert case.redis.get(token_key(case)) == b"1"
-    a.give(case.name, "fenced")
+    a.unlock(case.name, "fenced")
 
 
 @pytest.mark.parametrize("url", ["?fence=redisson", ""], ids=["counted", "clock"])
@@ -64,4 +64,4 @@ def test_crowd(case, first, second, url):
     loops = [client.actor(f"t{i}").loop(case.name, "fenced", -1, LEASE_MS, ROUNDS, 2, folder)
              for i in range(4) for client in (one, other)]
     for loop in loops:
-        assert loop.wait(LOOPS) == ["ok", str(ROUNDS), "0", "0"]
+        assert loop.wait(LOOP_TIMEOUT) == ["ok", str(ROUNDS), "0", "0"]

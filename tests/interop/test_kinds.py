@@ -5,7 +5,7 @@ import time
 
 import pytest
 
-from agents import LOOPS, ROUNDS, until
+from agents import LOOP_TIMEOUT, ROUNDS, until
 from conftest import milliseconds
 
 LIBRARIES = ("redisson", "holdfast")
@@ -32,15 +32,15 @@ def two(case, first, second, kind):
 @kinds
 def test_excludes(case, first, second, held, wanted):
     a, b = two(case, first, second, held)
-    a.take(case.name, held, 0, LEASE_MS)
+    a.lock(case.name, held, 0, LEASE_MS)
     assert b.acquire(case.name, wanted, 0, LEASE_MS) == "busy"
     assert b.acquire(case.name, wanted, 300, LEASE_MS) == "busy"
-    a.give(case.name, held)
-    b.take(case.name, wanted, 0, LEASE_MS)
+    a.unlock(case.name, held)
+    b.lock(case.name, wanted, 0, LEASE_MS)
     assert a.acquire(case.name, held, 0, LEASE_MS) == "busy"
-    b.give(case.name, wanted)
-    a.take(case.name, held, 0, LEASE_MS)
-    a.give(case.name, held)
+    b.unlock(case.name, wanted)
+    a.lock(case.name, held, 0, LEASE_MS)
+    a.unlock(case.name, held)
 
 
 @pairs
@@ -50,15 +50,15 @@ def test_wakes(case, first, second, held, wanted):
     a, b = two(case, first, second, held)
     took = []
     for _ in range(3):
-        a.take(case.name, held, 10000, LEASE_MS)
+        a.lock(case.name, held, 10000, LEASE_MS)
         waiting = b.start(case.name, wanted, 60000, LEASE_MS)
         time.sleep(0.3)
         assert not waiting.done()
         released = time.monotonic()
-        a.give(case.name, held)
+        a.unlock(case.name, held)
         waiting.ok(SOON)
         took.append(milliseconds(released, waiting.received))
-        b.give(case.name, wanted)
+        b.unlock(case.name, wanted)
     case.note(f"woken after {sorted(took)[1]} ms")
 
 
@@ -68,14 +68,14 @@ def test_expires(case, first, second, held, wanted):
     """The holder's lease expires, the waiter acquires, and the late release changes nothing."""
     a, b = two(case, first, second, held)
     before = time.monotonic()
-    a.take(case.name, held, 0, 1500)
+    a.lock(case.name, held, 0, 1500)
     waiting = b.start(case.name, wanted, 60000, LEASE_MS)
     waiting.ok(20)
     assert waiting.received - before >= 1.5
     case.note(f"free after {milliseconds(before, waiting.received)} ms of a lease of 1500")
     assert a.release(case.name, held) == "lost"
     assert a.acquire(case.name, held, 0, LEASE_MS) == "busy"
-    b.give(case.name, wanted)
+    b.unlock(case.name, wanted)
 
 
 @pairs
@@ -85,13 +85,13 @@ def test_watchdog(case, first, second):
     kinds = [("mutex", "mutex"), ("fair", "fair"), ("reader", "writer"), ("writer", "writer")]
     waits = []
     for held, wanted in kinds:
-        one.actor(held).take(case.name + held, held)
+        one.actor(held).lock(case.name + held, held)
         waits.append(other.actor(held).start(case.name + held, wanted, 5000, LEASE_MS))
     assert [wait.word() for wait in waits] == ["busy"] * len(kinds)
     for held, wanted in kinds:
-        one.actor(held).give(case.name + held, held)
-        other.actor(held).take(case.name + held, wanted, 5000, LEASE_MS)
-        other.actor(held).give(case.name + held, wanted)
+        one.actor(held).unlock(case.name + held, held)
+        other.actor(held).lock(case.name + held, wanted, 5000, LEASE_MS)
+        other.actor(held).unlock(case.name + held, wanted)
 
 
 @pairs
@@ -101,7 +101,7 @@ def test_forced(case, first, second, kind):
     a Holdfast holder gets no message from Redisson's forceUnlock, and retries after a third of its lease."""
     waits_for = "writer" if kind == "reader" else kind
     a, b, c = case.actor(first), case.actor(second), case.actor(first)
-    a.take(case.name, kind, 0, LEASE_MS)
+    a.lock(case.name, kind, 0, LEASE_MS)
     waiting = c.start(case.name, waits_for, 60000, LEASE_MS)
     time.sleep(0.3)
     forced = time.monotonic()
@@ -110,14 +110,14 @@ def test_forced(case, first, second, kind):
     waiting.ok(LEASE_MS / 3000 + SOON if unnotified else SOON)
     case.note(f"woken after {milliseconds(forced, waiting.received)} ms")
     assert a.release(case.name, kind) == "lost"
-    c.give(case.name, waits_for)
+    c.unlock(case.name, waits_for)
 
 
 @pytest.mark.parametrize("kind", ["mutex", "fair", "writer"])
 def test_force_is_told(case, kind):
     """A Holdfast holder notices Redisson's forceUnlock at its next renewal."""
     a, b = case.actor("holdfast", options=(3000,)), case.actor("redisson")
-    a.take(case.name, kind)
+    a.lock(case.name, kind)
     time.sleep(1.2)  # past the first renewal
     assert a.left(case.name, kind) > 0
     forced = time.monotonic()
@@ -142,43 +142,43 @@ def test_kept(case, waiter, held, wanted):
     waiting.ok(15)
     case.note(f"free after {milliseconds(start, waiting.received)} ms of 2500")
     assert 2.3 < waiting.received - start < 8
-    b.give(case.name, wanted)
+    b.unlock(case.name, wanted)
 
 
 @pytest.mark.parametrize("waiter", LIBRARIES)
 def test_spin_lock(case, waiter):
     """Redisson's spin lock publishes no release, so the waiter acquires when the lease that it saw expires."""
     a, b = case.actor("redisson"), case.actor(waiter)
-    a.take(case.name, "spin", 0, 3000)
+    a.lock(case.name, "spin", 0, 3000)
     waiting = b.start(case.name, "mutex", 60000, LEASE_MS)
     time.sleep(0.3)
-    a.give(case.name, "spin")
+    a.unlock(case.name, "spin")
     start = time.monotonic()
     waiting.ok(10)
     case.note(f"acquired {milliseconds(start, waiting.received)} ms after an unpublished release, lease 3000")
     assert a.acquire(case.name, "spin", 0, LEASE_MS) == "busy"
-    b.give(case.name, "mutex")
-    a.take(case.name, "spin", 0, LEASE_MS)
-    a.give(case.name, "spin")
+    b.unlock(case.name, "mutex")
+    a.lock(case.name, "spin", 0, LEASE_MS)
+    a.unlock(case.name, "spin")
 
 
-ODD = ["a{b}c", "{tag}", "colon:{x}:y", "100%-%s", "Gr\u00fc\u00dfe", "quote'\"\\"]
+SPECIAL = ["a{b}c", "{tag}", "colon:{x}:y", "100%-%s", "Gr\u00fc\u00dfe", "quote'\"\\"]
 
 
 @pytest.mark.parametrize("first,second", [("holdfast", "redisson"), ("redisson", "holdfast")])
-@pytest.mark.parametrize("odd", ODD, ids=["braces", "tag", "colons", "percents", "utf8", "quotes"])
-def test_odd_names(case, first, second, odd):
+@pytest.mark.parametrize("special", SPECIAL, ids=["braces", "tag", "colons", "percents", "utf8", "quotes"])
+def test_odd_names(case, first, second, special):
     """Both libraries derive the same keys and channels from names with special characters."""
     a, b = case.actor(first), case.actor(second)
     for held, wanted in KINDS:
-        name = f"{case.name}-{odd}-{held}-{wanted}"
-        a.take(name, held, 10000, LEASE_MS)
+        name = f"{case.name}-{special}-{held}-{wanted}"
+        a.lock(name, held, 10000, LEASE_MS)
         assert b.acquire(name, wanted, 0, LEASE_MS) == "busy"
         waiting = b.start(name, wanted, 60000, LEASE_MS)
         time.sleep(0.15)
-        a.give(name, held)
+        a.unlock(name, held)
         waiting.ok(SOON)
-        b.give(name, wanted)
+        b.unlock(name, wanted)
         case.redis.delete(name)
 
 
@@ -187,34 +187,34 @@ def test_prefix(case):
     a, b = case.actor("holdfast", url="?prefix=app:"), case.actor("redisson")
     for kind in ("mutex", "fair", "writer", "semaphore:1"):
         name = case.name + kind[:3]
-        a.take(name, kind, 0, LEASE_MS)
+        a.lock(name, kind, 0, LEASE_MS)
         waiting = b.start("app:" + name, kind, 60000, LEASE_MS)
         time.sleep(0.2)
         assert not waiting.done()
-        a.give(name, kind)
+        a.unlock(name, kind)
         waiting.ok(SOON)
         assert a.acquire(name, kind, 0, LEASE_MS) == "busy"
         waiting = a.start(name, kind, 60000, LEASE_MS)
         time.sleep(0.2)
-        b.give("app:" + name, kind)
+        b.unlock("app:" + name, kind)
         waiting.ok(SOON)
-        a.give(name, kind)
+        a.unlock(name, kind)
 
 
 @pairs
 def test_reentrant_holder(case, first, second):
     """A holder that acquired twice keeps the lock until its second release."""
     a, b = case.actor(first), case.actor(second)
-    a.take(case.name, "mutex", 0, LEASE_MS)
-    a.take(case.name, "mutex", 0, LEASE_MS)
+    a.lock(case.name, "mutex", 0, LEASE_MS)
+    a.lock(case.name, "mutex", 0, LEASE_MS)
     waiting = b.start(case.name, "mutex", 60000, LEASE_MS)
     time.sleep(0.3)
-    a.give(case.name, "mutex")
+    a.unlock(case.name, "mutex")
     time.sleep(0.3)
     assert not waiting.done()
-    a.give(case.name, "mutex")
+    a.unlock(case.name, "mutex")
     waiting.ok(SOON)
-    b.give(case.name, "mutex")
+    b.unlock(case.name, "mutex")
 
 
 @pairs
@@ -224,7 +224,7 @@ def test_many_in_turn(case, first, second):
     loops = [client.actor(f"t{i}").loop(case.name, "mutex", -1, LEASE_MS, ROUNDS, 5, case.folder())
              for i in range(6) for client in (one, other)]
     for loop in loops:
-        assert loop.wait(LOOPS) == ["ok", str(ROUNDS), "0", "0"]
+        assert loop.wait(LOOP_TIMEOUT) == ["ok", str(ROUNDS), "0", "0"]
 
 
 @pytest.mark.parametrize("first,second", [("holdfast", "redisson"), ("redisson", "holdfast")])
@@ -232,7 +232,7 @@ def test_killed_holder(case, first, second):
     """A killed holder (for Redisson, a client that was shut down) blocks waiters for at most its lease."""
     a = case.client(first, own=first == "holdfast", options=(2000,))
     b = case.actor(second)
-    a.actor().take(case.name, "mutex")
+    a.actor().lock(case.name, "mutex")
     waiting = b.start(case.name, "mutex", 60000, LEASE_MS)
     time.sleep(0.3)
     killed = time.monotonic()
@@ -241,7 +241,7 @@ def test_killed_holder(case, first, second):
     waiting.ok(20)
     case.note(f"free {milliseconds(killed, waiting.received)} ms after the kill, lease 2000")
     assert waiting.received - killed < 10
-    b.give(case.name, "mutex")
+    b.unlock(case.name, "mutex")
 
 
 @pairs
@@ -250,17 +250,17 @@ def test_leftovers(case, first, second):
     a, b = case.actor(first), case.actor(second)
     for held, wanted in KINDS:
         name = f"{case.name}-{held.replace(':', '')}-{wanted.replace(':', '')}"
-        a.take(name, held, 0, LEASE_MS)
+        a.lock(name, held, 0, LEASE_MS)
         waiting = b.start(name, wanted, 60000, LEASE_MS)
         time.sleep(0.1)
-        a.give(name, held)
+        a.unlock(name, held)
         waiting.ok()
-        b.give(name, wanted)
-    until(lambda: not endless(case), "all remaining keys have a TTL")
+        b.unlock(name, wanted)
+    until(lambda: not keys_without_ttl(case), "all remaining keys have a TTL")
     case.note(f"{len(case.server.keys(case.name))} keys left, each with a TTL")
 
 
-def endless(case):
+def keys_without_ttl(case):
     """Returns the keys without a TTL, except tokens and semaphore counters, which Redisson keeps forever."""
     return [key for key, ttl in case.server.keys(case.name).items()
             if ttl == -1 and not key.startswith("redisson_lock_token:") and not is_counter(case, key)]

@@ -7,7 +7,7 @@ import time
 
 import pytest
 
-from agents import PATIENCE, until
+from agents import TIMEOUT, until
 
 JAVA = "6f1c1b0e-5b1f-4f4e-9f3a-0c8f5a1b2c3d"  # the id of a Redisson client: a UUID of version 4
 OTHER = "2b7e9d64-0a55-4c0e-8b8f-7a1d3e5f9b10"
@@ -30,7 +30,7 @@ class Published:
     def messages_for(self, name):
         """Returns the messages published so far on Redisson's channels of this name."""
         self.redis.publish("barrier", "")  # arrives after all earlier messages
-        while (message := self.pubsub.get_message(timeout=PATIENCE))["channel"] != b"barrier":
+        while (message := self.pubsub.get_message(timeout=TIMEOUT))["channel"] != b"barrier":
             self.messages.append((message["channel"].decode(), message["data"]))
         return [(channel, data) for channel, data in self.messages
                 if channel.startswith("redisson_") and name in channel]
@@ -51,12 +51,12 @@ def suffix(name, word):
     return f"{name}:{word}" if "{" in name else f"{{{name}}}:{word}"
 
 
-def lay_mutex(case, holds=1):
+def seed_mutex(case, holds=1):
     case.redis.hset(case.name, f"{JAVA}:7", holds)
     case.redis.pexpire(case.name, LEASE_MS)
 
 
-def lay_readers(case):
+def seed_readers(case):
     case.redis.hset(case.name, mapping={"mode": "read", f"{JAVA}:7": 2, f"{OTHER}:9": 1})
     for i in (1, 2):
         case.redis.set(suffix(case.name, f"{JAVA}:7:rwlock_timeout:{i}"), 1, px=LEASE_MS)
@@ -64,20 +64,20 @@ def lay_readers(case):
     case.redis.pexpire(case.name, LEASE_MS)
 
 
-def lay_writer(case):
+def seed_writer(case):
     case.redis.hset(case.name, mapping={"mode": "write", f"{JAVA}:7:write": 1})
     case.redis.pexpire(case.name, LEASE_MS)
 
 
-def lay_permits(case, limit=3, taken=2):
+def seed_permits(case, limit=3, taken=2):
     case.redis.set(case.name, limit - taken)
     for i in range(taken):
         ends = time.time() * 1000 + LEASE_MS if i else NEVER
         case.redis.zadd(suffix(case.name, "timeout"), {bytes([0xC3, i] * 8): ends})
 
 
-def lay_fair(case):
-    lay_mutex(case)
+def seed_fair(case):
+    seed_mutex(case)
     for i, owner in enumerate((f"{JAVA}:8", f"{OTHER}:3")):
         case.redis.rpush(prefix("redisson_lock_queue", case.name), owner)
         case.redis.zadd(prefix("redisson_lock_timeout", case.name), {owner: (time.time() + 300 + 300 * i) * 1000})
@@ -99,7 +99,7 @@ def run(case, *options, query=""):
     return case.command("run", "-n", *options, case.name, "--", "printenv", "HOLDFAST_FENCE", query=query)
 
 
-def broken(case, *options, query=""):
+def break_lock(case, *options, query=""):
     done = case.command("break", "--yes", *options, case.name, query=query)
     assert done.returncode == 0, done.stderr
     return done
@@ -109,7 +109,7 @@ def broken(case, *options, query=""):
 
 
 def test_their_mutex(case, published):
-    lay_mutex(case)
+    seed_mutex(case)
     row = listed(case)[case.name]
     assert (row["kind"], row["held"], row["waiting"]) == ("mutex", 1, 0)
     assert 0 < row["left_ms"] <= LEASE_MS
@@ -117,34 +117,34 @@ def test_their_mutex(case, published):
     assert (claim["state"], claim["kind"], claim["mode"]) == ("held", "mutex", "exclusive")
     assert run(case).returncode == BUSY
     assert case.redis.hgetall(case.name) == {f"{JAVA}:7".encode(): b"1"}
-    broken(case)
+    break_lock(case)
     assert not case.redis.exists(case.name)
     assert (prefix("redisson_lock__channel", case.name), b"0") in published.messages_for(case.name), "its waiters are notified"
     assert run(case).returncode == 0
 
 
 def test_their_mutex_held_twice(case):
-    lay_mutex(case, holds=2)
+    seed_mutex(case, holds=2)
     assert len(claims(case)) == 1
     assert run(case).returncode == BUSY
-    broken(case)
+    break_lock(case)
     assert run(case).returncode == 0
 
 
 def test_their_mutex_by_claim(case):
-    lay_mutex(case)
+    seed_mutex(case)
     claim, = claims(case)
-    broken(case, "--claim", claim["claim"])
+    break_lock(case, "--claim", claim["claim"])
     assert not case.redis.exists(case.name)
 
 
 def test_their_mutex_without_an_end(case):
     """A lock whose TTL was removed with PERSIST still counts as held."""
-    lay_mutex(case)
+    seed_mutex(case)
     case.redis.persist(case.name)
     assert run(case).returncode == BUSY
     assert claims(case)[0]["state"] == "held"
-    broken(case)
+    break_lock(case)
     assert run(case).returncode == 0
 
 
@@ -157,7 +157,7 @@ def test_their_token(case):
 
 
 def test_their_fair_queue(case, published):
-    lay_fair(case)
+    seed_fair(case)
     row = listed(case)[case.name]
     assert (row["kind"], row["held"], row["waiting"]) == ("mutex", 1, 2)
     shown = claims(case)
@@ -165,7 +165,7 @@ def test_their_fair_queue(case, published):
     assert [claim["place"] for claim in shown[1:]] == [1, 2]
     assert run(case, "--fair").returncode == BUSY
     assert case.redis.llen(prefix("redisson_lock_queue", case.name)) == 2, "a no-wait acquire must not queue"
-    broken(case)
+    break_lock(case)
     assert not case.redis.exists(case.name)
     head = prefix("redisson_lock__channel", case.name) + f":{JAVA}:8"
     assert (head, b"0") in published.messages_for(case.name), "the head is notified"
@@ -173,9 +173,9 @@ def test_their_fair_queue(case, published):
 
 
 def test_their_waiter_is_broken(case):
-    lay_fair(case)
+    seed_fair(case)
     second = claims(case)[2]
-    broken(case, "--claim", second["claim"])
+    break_lock(case, "--claim", second["claim"])
     assert case.redis.lrange(prefix("redisson_lock_queue", case.name), 0, -1) == [f"{JAVA}:8".encode()]
     assert case.redis.zscore(prefix("redisson_lock_timeout", case.name), f"{OTHER}:3") is None
     assert case.redis.exists(case.name)
@@ -183,7 +183,7 @@ def test_their_waiter_is_broken(case):
 
 def test_their_dead_waiters(case):
     """The next attempt removes expired queue entries."""
-    lay_fair(case)
+    seed_fair(case)
     case.redis.delete(case.name)
     for owner in (f"{JAVA}:8", f"{OTHER}:3"):
         case.redis.zadd(prefix("redisson_lock_timeout", case.name), {owner: (time.time() - 1) * 1000})
@@ -193,7 +193,7 @@ def test_their_dead_waiters(case):
 
 
 def test_their_readers(case, published):
-    lay_readers(case)
+    seed_readers(case)
     row = listed(case)[case.name]
     assert (row["kind"], row["held"]) == ("rw", 2)
     assert [(claim["state"], claim["mode"]) for claim in claims(case)] == [("held", "shared")] * 2
@@ -202,36 +202,36 @@ def test_their_readers(case, published):
     assert run(case, "-s").returncode == 0
     assert case.redis.hgetall(case.name) == before, "the reader must leave no trace"
     assert case.redis.pttl(case.name) > LEASE_MS / 2
-    broken(case)
+    break_lock(case)
     assert not case.redis.exists(case.name)
     assert published.messages_for(case.name)[-1][0] == prefix("redisson_rwlock", case.name)
     assert run(case, "-x").returncode == 0
 
 
 def test_their_reader_is_broken(case):
-    lay_readers(case)
-    broken(case, "--claim", claims(case)[0]["claim"])
+    seed_readers(case)
+    break_lock(case, "--claim", claims(case)[0]["claim"])
     left = case.redis.hgetall(case.name)
     assert len(left) == 2 and left[b"mode"] == b"read"
     assert run(case, "-x").returncode == BUSY
-    broken(case, "--claim", claims(case)[0]["claim"])
+    break_lock(case, "--claim", claims(case)[0]["claim"])
     assert run(case, "-x").returncode == 0
 
 
 def test_their_writer(case, published):
-    lay_writer(case)
+    seed_writer(case)
     claim, = claims(case)
     assert (claim["state"], claim["kind"], claim["mode"]) == ("held", "rw", "exclusive")
     assert run(case, "-s").returncode == BUSY
     assert run(case, "-x").returncode == BUSY
     assert run(case).returncode == REFUSED, "in use as another kind"
-    broken(case)
+    break_lock(case)
     assert (prefix("redisson_rwlock", case.name), b"1") in published.messages_for(case.name), "all readers are notified"
     assert run(case, "-s").returncode == 0
 
 
 def test_their_permits(case, published):
-    lay_permits(case)
+    seed_permits(case)
     row = listed(case)[case.name]
     assert (row["kind"], row["held"], row["limit"]) == ("semaphore", 2, 3)
     assert {(claim["state"], claim["mode"]) for claim in claims(case)} == {("held", "counted")}
@@ -239,14 +239,14 @@ def test_their_permits(case, published):
     assert run(case, "--permits", "3", "--weight", "2").returncode == BUSY
     assert run(case, "--permits", "4").returncode == REFUSED
     assert (case.redis.get(case.name), case.redis.zcard(suffix(case.name, "timeout"))) == (b"1", 2)
-    broken(case)
+    break_lock(case)
     assert (case.redis.get(case.name), case.redis.zcard(suffix(case.name, "timeout"))) == (b"3", 0)
     payloads = [data for channel, data in published.messages_for(case.name) if channel == prefix("redisson_sc", case.name)]
     assert payloads and all(re.fullmatch(rb"[0-9]+", data) for data in payloads)
 
 
 def test_their_permits_that_are_over(case):
-    lay_permits(case, 3, 3)
+    seed_permits(case, 3, 3)
     case.redis.zadd(suffix(case.name, "timeout"), {bytes([0xC3, 1] * 8): time.time() * 1000 - 1})
     assert run(case, "--permits", "3").returncode == 0
     assert (case.redis.get(case.name), case.redis.zcard(suffix(case.name, "timeout"))) == (b"1", 2)
@@ -259,7 +259,7 @@ def test_plain_lock(case):
     claim, = claims(case, query)
     assert claim["state"] == "held" and 0 < claim["left_ms"] <= LEASE_MS
     assert run(case, query=query).returncode == BUSY
-    broken(case, query=query)
+    break_lock(case, query=query)
     assert not case.redis.exists(case.name)
     assert run(case, query=query).returncode == 0
 
@@ -272,7 +272,7 @@ def test_plain_lock_without_an_end(case):
     claim, = claims(case, query)
     assert claim["state"] == "held"
     assert case.command("break", "--yes", case.name).returncode == REFUSED, "in the other layout it may be data"
-    broken(case, query=query)
+    break_lock(case, query=query)
     assert not case.redis.exists(case.name)
     case.redis.set(case.name, "ordinary text")
     assert claims(case, query) == []
@@ -328,9 +328,9 @@ def test_their_leftovers(case):
 NAMES = ["", "a{b}c", "with space", "100%", "a:b", "colon:{tag}:x"]
 
 
-@pytest.mark.parametrize("odd", NAMES, ids=["plain", "tag", "space", "percent", "colon", "tags"])
-def test_our_mutex(case, published, odd):
-    name = case.name = case.name + odd
+@pytest.mark.parametrize("special", NAMES, ids=["plain", "tag", "space", "percent", "colon", "tags"])
+def test_our_mutex(case, published, special):
+    name = case.name = case.name + special
     done = case.command("run", "-n", name, "-c", f"redis-cli -p {case.server.port} hgetall '{name}'; "
                          f"redis-cli -p {case.server.port} pttl '{name}'")
     assert done.returncode == 0, done.stderr
@@ -352,7 +352,7 @@ def test_our_mutex_is_handed_over_with_one_message(case, published):
 def test_our_fair_waiter(case):
     """The queue, its scores and the lock are where Redisson's scripts expect them."""
     a, b = case.actor("holdfast"), case.actor("holdfast")
-    a.take(case.name, "fair", 0, LEASE_MS)
+    a.lock(case.name, "fair", 0, LEASE_MS)
     waiting = b.start(case.name, "fair", 60000, LEASE_MS)
     queue, times = prefix("redisson_lock_queue", case.name), prefix("redisson_lock_timeout", case.name)
     owner, = until(lambda: case.redis.lrange(queue, 0, -1), "the waiter is in the queue")
@@ -363,41 +363,41 @@ def test_our_fair_waiter(case):
         assert score - time.time() * 1000 <= ahead + 5000 + 1000, "a dead waiter would block the queue too long"
         assert score > time.time() * 1000
         time.sleep(0.5)
-    a.give(case.name, "fair")
+    a.unlock(case.name, "fair")
     waiting.ok()
     assert not case.redis.exists(queue) and not case.redis.exists(times)
     assert list(case.redis.hgetall(case.name).values()) == [b"1"]
-    b.give(case.name, "fair")
+    b.unlock(case.name, "fair")
 
 
 def test_our_place_outlives_their_subtraction(case):
     """A Redisson waiter acquires after a long wait and subtracts five minutes from the scores behind it. Holdfast's
     entry does not expire, and returns to its normal lifetime afterwards."""
     queue, times = prefix("redisson_lock_queue", case.name), prefix("redisson_lock_timeout", case.name)
-    lay_mutex(case)
+    seed_mutex(case)
     case.redis.rpush(queue, f"{OTHER}:3")
     case.redis.zadd(times, {f"{OTHER}:3": (time.time() + 100) * 1000})
     a = case.actor("holdfast")
     waiting = a.start(case.name, "fair", 60000, LEASE_MS)
     until(lambda: case.redis.llen(queue) == 2, "the waiter is in the queue")
     ours = case.redis.lindex(queue, 1)
-    with case.redis.pipeline() as they:
-        they.delete(case.name).lpop(queue).zrem(times, f"{OTHER}:3").zincrby(times, -300000, ours)
-        they.hset(case.name, f"{OTHER}:3", 1).pexpire(case.name, LEASE_MS).execute()
+    with case.redis.pipeline() as redisson:
+        redisson.delete(case.name).lpop(queue).zrem(times, f"{OTHER}:3").zincrby(times, -300000, ours)
+        redisson.hset(case.name, f"{OTHER}:3", 1).pexpire(case.name, LEASE_MS).execute()
     assert case.redis.zscore(times, ours) > time.time() * 1000
     until(lambda: case.redis.zscore(times, ours) < (time.time() + 6) * 1000, "the score is lowered again", 10)
     assert case.redis.lrange(queue, 0, -1) == [ours]
     case.redis.delete(case.name)
     case.redis.publish(prefix("redisson_lock__channel", case.name) + ":" + ours.decode(), "0")
     waiting.ok(5)
-    a.give(case.name, "fair")
+    a.unlock(case.name, "fair")
 
 
 def test_our_dead_head_behind_their_holder(case):
     """A Redisson holder notifies only the head of the queue, which is dead. The next waiter still acquires."""
     queue, times = prefix("redisson_lock_queue", case.name), prefix("redisson_lock_timeout", case.name)
     dead = "2b7e9d64-0a55-8c0e-8b8f-7a1d3e5f9b10:17"
-    lay_mutex(case)
+    seed_mutex(case)
     case.redis.rpush(queue, dead)
     case.redis.zadd(times, {dead: int(time.time() * 1000) + 5000.5})
     a = case.actor("holdfast")
@@ -407,7 +407,7 @@ def test_our_dead_head_behind_their_holder(case):
     case.redis.delete(case.name)
     case.redis.publish(prefix("redisson_lock__channel", case.name) + ":" + dead, "0")
     waiting.ok(8)
-    a.give(case.name, "fair")
+    a.unlock(case.name, "fair")
 
 
 def test_our_reader_leaves_with_its_lease(case):
@@ -416,50 +416,50 @@ def test_our_reader_leaves_with_its_lease(case):
     case.redis.set(suffix(case.name, f"{JAVA}:7:rwlock_timeout:1"), 1, px=9000)
     case.redis.pexpire(case.name, 9000)
     a = case.actor("holdfast")
-    a.take(case.name, "reader", 0, LEASE_MS)
+    a.lock(case.name, "reader", 0, LEASE_MS)
     assert case.redis.pttl(case.name) > 20000
-    a.give(case.name, "reader")
+    a.unlock(case.name, "reader")
     assert 0 < case.redis.pttl(case.name) <= 9000
 
 
 def test_our_readers_and_writer(case, published):
     a, b = case.actor("holdfast"), case.actor("holdfast")
-    a.take(case.name, "reader", 0, LEASE_MS)
-    b.take(case.name, "reader", 0, LEASE_MS)
+    a.lock(case.name, "reader", 0, LEASE_MS)
+    b.lock(case.name, "reader", 0, LEASE_MS)
     fields = case.redis.hgetall(case.name)
     assert fields.pop(b"mode") == b"read"
     assert len(fields) == 2 and set(fields.values()) == {b"1"}
     for owner in fields:
         assert OWNER.match(owner)
-        life = suffix(case.name, f"{owner.decode()}:rwlock_timeout:1")
-        assert 0 < case.redis.pttl(life) <= LEASE_MS
+        lease_key = suffix(case.name, f"{owner.decode()}:rwlock_timeout:1")
+        assert 0 < case.redis.pttl(lease_key) <= LEASE_MS
     assert 0 < case.redis.pttl(case.name) <= LEASE_MS
-    a.give(case.name, "reader")
+    a.unlock(case.name, "reader")
     assert published.messages_for(case.name) == []
-    b.give(case.name, "reader")
+    b.unlock(case.name, "reader")
     assert not case.redis.exists(case.name)
     channel = prefix("redisson_rwlock", case.name)
     assert published.messages_for(case.name) == [(channel, b"0")]
-    a.take(case.name, "writer", 0, LEASE_MS)
+    a.lock(case.name, "writer", 0, LEASE_MS)
     fields = case.redis.hgetall(case.name)
     assert fields.pop(b"mode") == b"write"
     (owner, count), = fields.items()
     assert OWNER.match(owner.removesuffix(b":write")) and owner.endswith(b":write") and count == b"1"
-    a.give(case.name, "writer")
+    a.unlock(case.name, "writer")
     assert published.messages_for(case.name) == [(channel, b"0"), (channel, b"1")]
 
 
 def test_our_permits(case, published):
     a, b = case.actor("holdfast"), case.actor("holdfast")
-    a.take(case.name, "semaphore:3:2", 0, LEASE_MS)
-    b.take(case.name, "semaphore:3:1", 0, LEASE_MS)
+    a.lock(case.name, "semaphore:3:2", 0, LEASE_MS)
+    b.lock(case.name, "semaphore:3:1", 0, LEASE_MS)
     ids = case.redis.zrange(suffix(case.name, "timeout"), 0, -1, withscores=True)
     assert len({id for id, _ in ids}) == 3 and all(len(id) == 16 for id, _ in ids)
     assert all(0 < score - time.time() * 1000 <= LEASE_MS + 1000 for _, score in ids)
     assert case.redis.get(case.name) == b"0"
-    a.give(case.name, "semaphore:3:2")
+    a.unlock(case.name, "semaphore:3:2")
     assert case.redis.get(case.name) == b"2"
-    b.give(case.name, "semaphore:3:1")
+    b.unlock(case.name, "semaphore:3:1")
     assert case.redis.get(case.name) == b"3"
     assert [(channel, data) for channel, data in published.messages_for(case.name)] == [
         (prefix("redisson_sc", case.name), b"2"), (prefix("redisson_sc", case.name), b"3")]
@@ -467,12 +467,12 @@ def test_our_permits(case, published):
 
 def test_our_plain_lock(case):
     a = case.actor("holdfast", url="?layout=plain")
-    a.take(case.name, "mutex", 0, LEASE_MS)
+    a.lock(case.name, "mutex", 0, LEASE_MS)
     first = case.redis.get(case.name)
     assert first and 0 < case.redis.pttl(case.name) <= LEASE_MS
-    a.give(case.name, "mutex")
+    a.unlock(case.name, "mutex")
     assert not case.redis.exists(case.name)
-    a.take(case.name, "mutex", 0, LEASE_MS)
+    a.lock(case.name, "mutex", 0, LEASE_MS)
     assert case.redis.get(case.name) != first, "each grant needs a new token"
     case.redis.set(case.name, "another token", px=LEASE_MS)
     assert a.release(case.name, "mutex") == "lost"

@@ -4,7 +4,7 @@ import time
 
 import pytest
 
-from agents import LOOPS, ROUNDS, until
+from agents import LOOP_TIMEOUT, ROUNDS, until
 from conftest import milliseconds
 from test_kinds import LEASE_MS, LIBRARIES, SOON, pairs
 
@@ -27,24 +27,24 @@ def taken(case):
 def test_counts(case, first, second):
     """Claims of weight one and two share three permits. A waiter acquires once enough permits are free."""
     a, b, c = case.actor(first), case.actor(second), case.actor(second)
-    a.take(case.name, kind(2), 0, LEASE_MS)
-    b.take(case.name, kind(1), 0, LEASE_MS)
+    a.lock(case.name, kind(2), 0, LEASE_MS)
+    b.lock(case.name, kind(1), 0, LEASE_MS)
     assert (free(case), taken(case)) == (0, 3)
     assert a.acquire(case.name, kind(1), 0, LEASE_MS) == "busy"
     assert c.acquire(case.name, kind(1), 300, LEASE_MS) == "busy"
     waiting = c.start(case.name, kind(2), 60000, LEASE_MS)
     time.sleep(0.2)
-    b.give(case.name, kind(1))
+    b.unlock(case.name, kind(1))
     time.sleep(0.3)
     assert not waiting.done(), "only one of two permits is free"
     released = time.monotonic()
-    a.give(case.name, kind(2))
+    a.unlock(case.name, kind(2))
     waiting.ok(SOON)
     case.note(f"acquired after {milliseconds(released, waiting.received)} ms")
-    b.take(case.name, kind(1), 0, LEASE_MS)
+    b.lock(case.name, kind(1), 0, LEASE_MS)
     assert (free(case), taken(case)) == (0, 3)
-    c.give(case.name, kind(2))
-    b.give(case.name, kind(1))
+    c.unlock(case.name, kind(2))
+    b.unlock(case.name, kind(1))
     assert (free(case), taken(case)) == (3, 0)
 
 
@@ -53,16 +53,16 @@ def test_all_come_in(case, first, second):
     """Three permits are released at once, and three waiters from both libraries acquire."""
     a = case.actor(first)
     waiting = [case.actor(library) for library in (second, first, second)]
-    a.take(case.name, kind(3), 0, LEASE_MS)
+    a.lock(case.name, kind(3), 0, LEASE_MS)
     replies = [actor.start(case.name, kind(1), 60000, LEASE_MS) for actor in waiting]
     time.sleep(0.5)
     released = time.monotonic()
-    a.give(case.name, kind(3))
+    a.unlock(case.name, kind(3))
     for reply in replies:
         reply.ok(SOON)
     case.note(f"3 acquired after {max(milliseconds(released, reply.received) for reply in replies)} ms")
     for actor in waiting:
-        actor.give(case.name, kind(1))
+        actor.unlock(case.name, kind(1))
     assert (free(case), taken(case)) == (3, 0)
 
 
@@ -70,39 +70,39 @@ def test_all_come_in(case, first, second):
 def test_permits_come_back(case, first, second):
     """Expired permits go to the waiter, and the late release adds none."""
     a, b = case.actor(first), case.actor(second)
-    a.take(case.name, kind(3), 0, 1500)
+    a.lock(case.name, kind(3), 0, 1500)
     start = time.monotonic()
-    b.take(case.name, kind(2), 20000, LEASE_MS)
+    b.lock(case.name, kind(2), 20000, LEASE_MS)
     case.note(f"acquired after {milliseconds(start, time.monotonic())} ms of 1500")
     assert a.release(case.name, kind(3)) == "lost"
     assert free(case) + taken(case) == 3
-    b.give(case.name, kind(2))
+    b.unlock(case.name, kind(2))
     until(lambda: free(case) == 3 and taken(case) == 0, "all permits are back")
 
 
 def test_killed_holder(case):
     """The permits of a killed Holdfast client expire. Redisson's permits without a lease never would."""
     dead = case.client("holdfast", own=True, options=(2000,))
-    dead.actor().take(case.name, kind(3))
+    dead.actor().lock(case.name, kind(3))
     b = case.actor("redisson")
     assert b.acquire(case.name, kind(1), 3500, LEASE_MS) == "busy", "the permits must have been renewed"
     killed = time.monotonic()
     dead.kill()
     case.clients.remove(dead)
-    b.take(case.name, kind(3), 20000, LEASE_MS)
+    b.lock(case.name, kind(3), 20000, LEASE_MS)
     case.note(f"acquired {milliseconds(killed, time.monotonic())} ms after the kill, lease 2000")
-    b.give(case.name, kind(3))
+    b.unlock(case.name, kind(3))
     assert (free(case), taken(case)) == (3, 0)
 
 
 def test_other_limit_is_refused(case):
     """While Redisson uses a semaphore with three permits, any other limit is a conflict."""
     a, b = case.actor("redisson"), case.actor("holdfast")
-    a.take(case.name, kind(1), 0, LEASE_MS)
+    a.lock(case.name, kind(1), 0, LEASE_MS)
     words = b.start(case.name, kind(1, 5), 0, LEASE_MS).wait()
     assert words[:2] == ["failed", "HF_ECONFLICT"]
     assert (free(case), taken(case)) == (2, 1)
-    a.give(case.name, kind(1))
+    a.unlock(case.name, kind(1))
 
 
 @pytest.mark.parametrize("held,wanted",
@@ -111,12 +111,12 @@ def test_other_limit_is_refused(case):
 def test_other_kind_is_refused(case, holder, held, wanted):
     """A name that is in use as another kind is left as it is."""
     a, b = case.actor(holder), case.actor("holdfast")
-    a.take(case.name, held, 0, LEASE_MS)
+    a.lock(case.name, held, 0, LEASE_MS)
     before = case.redis.dump(case.name)
     words = b.start(case.name, wanted, 0, LEASE_MS).wait()
     assert words[:2] == ["failed", "HF_ECONFLICT"], words
     assert case.redis.dump(case.name) == before
-    a.give(case.name, held)
+    a.unlock(case.name, held)
 
 
 @pairs
@@ -127,5 +127,5 @@ def test_crowd(case, first, second):
     loops = [client.actor(f"t{i}").loop(case.name, kind(weight), -1, LEASE_MS, ROUNDS, 4, folder)
              for i, weight in enumerate((1, 1, 2, 2)) for client in (one, other)]
     for loop in loops:
-        assert loop.wait(LOOPS) == ["ok", str(ROUNDS), "0", "0"]
+        assert loop.wait(LOOP_TIMEOUT) == ["ok", str(ROUNDS), "0", "0"]
     assert (free(case), taken(case)) == (3, 0)

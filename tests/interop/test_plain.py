@@ -4,9 +4,9 @@ import time
 
 import pytest
 
-from agents import LOOPS, ROUNDS, until
+from agents import LOOP_TIMEOUT, ROUNDS, until
 from conftest import milliseconds
-from test_layout import broken, claims, listed
+from test_layout import break_lock, claims, listed
 
 PEERS = ("redis-py", "node-redlock", "redsync", "redislock")
 # Holdfast is paired with each library. The libraries are also paired in a ring, to show the reference behaviour.
@@ -25,30 +25,30 @@ def two(case, first, second):
 @pairs
 def test_excludes(case, first, second):
     a, b = two(case, first, second)
-    a.take(case.name, "mutex", 0, LEASE_MS)
+    a.lock(case.name, "mutex", 0, LEASE_MS)
     assert case.redis.type(case.name) == b"string"
     assert 0 < case.redis.pttl(case.name) <= LEASE_MS
     assert b.acquire(case.name, "mutex", 0, LEASE_MS) == "busy"
     assert b.acquire(case.name, "mutex", 300, LEASE_MS) == "busy"
-    a.give(case.name, "mutex")
+    a.unlock(case.name, "mutex")
     assert not case.redis.exists(case.name)
-    b.take(case.name, "mutex", 0, LEASE_MS)
+    b.lock(case.name, "mutex", 0, LEASE_MS)
     assert a.acquire(case.name, "mutex", 0, LEASE_MS) == "busy"
-    b.give(case.name, "mutex")
+    b.unlock(case.name, "mutex")
 
 
 @pairs
 def test_waits(case, first, second):
     a, b = two(case, first, second)
-    a.take(case.name, "mutex", 0, LEASE_MS)
+    a.lock(case.name, "mutex", 0, LEASE_MS)
     waiting = b.start(case.name, "mutex", 20000, LEASE_MS)
     time.sleep(0.5)
     assert not waiting.done()
     released = time.monotonic()
-    a.give(case.name, "mutex")
+    a.unlock(case.name, "mutex")
     waiting.ok(10)
     case.note(f"acquired after {milliseconds(released, waiting.received)} ms")
-    b.give(case.name, "mutex")
+    b.unlock(case.name, "mutex")
 
 
 @pairs
@@ -56,7 +56,7 @@ def test_expires(case, first, second):
     """The late release of an expired holder does not affect the next holder's lock."""
     a, b = two(case, first, second)
     before = time.monotonic()
-    a.take(case.name, "mutex", 0, 1500)
+    a.lock(case.name, "mutex", 0, 1500)
     waiting = b.start(case.name, "mutex", 20000, LEASE_MS)
     waiting.ok(20)
     assert waiting.received - before >= 1.4
@@ -64,20 +64,20 @@ def test_expires(case, first, second):
     token = case.redis.get(case.name)
     assert a.release(case.name, "mutex") == "lost"
     assert case.redis.get(case.name) == token
-    b.give(case.name, "mutex")
+    b.unlock(case.name, "mutex")
 
 
 @pytest.mark.parametrize("peer", PEERS)
 def test_watchdog(case, peer):
     """Holdfast renews a plain lock as well, and a renewal leaves the value alone."""
     a, b = case.actor("holdfast", url=PLAIN, options=(3000,)), case.actor(peer)
-    a.take(case.name, "mutex")
+    a.lock(case.name, "mutex")
     token = case.redis.get(case.name)
     assert b.acquire(case.name, "mutex", 4000, LEASE_MS) == "busy"
     assert case.redis.get(case.name) == token
-    a.give(case.name, "mutex")
-    b.take(case.name, "mutex", 2000, LEASE_MS)
-    b.give(case.name, "mutex")
+    a.unlock(case.name, "mutex")
+    b.lock(case.name, "mutex", 2000, LEASE_MS)
+    b.unlock(case.name, "mutex")
 
 
 @pytest.mark.parametrize("peer", PEERS)
@@ -85,16 +85,16 @@ def test_is_shown_and_broken(case, peer):
     """The command recognises their locks by the token's format in both layouts, and can break them."""
     a, b = two(case, peer, "holdfast")
     for query in (PLAIN, ""):
-        a.take(case.name, "mutex", 0, LEASE_MS)
+        a.lock(case.name, "mutex", 0, LEASE_MS)
         row = listed(case, query)[case.name]
         assert (row["kind"], row["held"]) == ("mutex", 1)
         claim, = claims(case, query)
         assert claim["state"] == "held" and 0 < claim["left_ms"] <= LEASE_MS
-        broken(case, query=query)
+        break_lock(case, query=query)
         assert not case.redis.exists(case.name)
-        b.take(case.name, "mutex", 0, LEASE_MS)
+        b.lock(case.name, "mutex", 0, LEASE_MS)
         assert a.release(case.name, "mutex") == "lost"
-        b.give(case.name, "mutex")
+        b.unlock(case.name, "mutex")
 
 
 @pytest.mark.parametrize("peer", PEERS)
@@ -105,6 +105,6 @@ def test_turns(case, peer):
     loops = [client.actor(f"t{i}").loop(case.name, "mutex", 60000, LEASE_MS, ROUNDS, 4, folder)
              for i in range(3) for client in (one, other)]
     for loop in loops:
-        assert loop.wait(LOOPS) == ["ok", str(ROUNDS), "0", "0"]
+        assert loop.wait(LOOP_TIMEOUT) == ["ok", str(ROUNDS), "0", "0"]
     until(lambda: not case.redis.exists(case.name), "the lock is free")
     assert not [key for key, ttl in case.server.keys(case.name).items() if ttl == -1], "a key has no TTL"

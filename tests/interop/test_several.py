@@ -5,14 +5,14 @@ import time
 
 import pytest
 
-from agents import LOOPS, ROUNDS
+from agents import LOOP_TIMEOUT, ROUNDS
 from conftest import milliseconds
 
 PAIRS = [("redisson", "holdfast"), ("holdfast", "redisson"), ("holdfast", "holdfast")]
 MAJORITY_KINDS = [("mutex", "mutex"), ("writer", "reader"), ("reader", "writer")]
 KINDS = MAJORITY_KINDS + [("fenced", "fenced"), ("fair", "fair"), ("semaphore:3:3", "semaphore:3:2")]
-SEVERAL = ["redlock", "sentinel", "cluster"]
-CASES = [(several, *kinds) for several in SEVERAL for kinds in (MAJORITY_KINDS if several == "redlock" else KINDS)]
+TOPOLOGIES = ["redlock", "sentinel", "cluster"]
+CASES = [(topology, *kinds) for topology in TOPOLOGIES for kinds in (MAJORITY_KINDS if topology == "redlock" else KINDS)]
 PLAIN_PEERS = ("node-redlock", "redsync")
 PLAIN_PAIRS = [pair for peer in PLAIN_PEERS for pair in (("holdfast", peer), (peer, "holdfast"))]
 LEASE_MS = 30000
@@ -20,12 +20,12 @@ SOON = 5  # seconds: far below the lease, far above a hand-over
 
 pairs = pytest.mark.parametrize("first,second", PAIRS, ids=["-".join(pair) for pair in PAIRS])
 plain_pairs = pytest.mark.parametrize("first,second", PLAIN_PAIRS, ids=["-".join(pair) for pair in PLAIN_PAIRS])
-cases = pytest.mark.parametrize("several,held,wanted", CASES,
-                                ids=[f"{several}-{held}+{wanted}" for several, held, wanted in CASES])
+cases = pytest.mark.parametrize("topology,held,wanted", CASES,
+                                ids=[f"{topology}-{held}+{wanted}" for topology, held, wanted in CASES])
 
 
-def two(case, several, first, second, kind):
-    at, query = case.shared.topology(several), "?fence=redisson" if kind == "fenced" else ""
+def two(case, topology, first, second, kind):
+    at, query = case.shared.topology(topology), "?fence=redisson" if kind == "fenced" else ""
     return case.actor(first, url=query, at=at), case.actor(second, url=query, at=at)
 
 
@@ -34,54 +34,54 @@ def two_plain(case, first, second):
     return case.actor(first, url="?layout=plain", at=at), case.actor(second, url="?layout=plain", at=at)
 
 
-def handed_over(case, a, b, held, wanted):
+def assert_handover(case, a, b, held, wanted):
     """Asserts that `a` blocks `b`, and that `b` acquires when `a` releases."""
-    a.take(case.name, held, 0, LEASE_MS)
+    a.lock(case.name, held, 0, LEASE_MS)
     assert b.acquire(case.name, wanted, 0, LEASE_MS) == "busy"
     waiting = b.start(case.name, wanted, 60000, LEASE_MS)
     time.sleep(0.4)
     assert not waiting.done()
     released = time.monotonic()
-    a.give(case.name, held)
+    a.unlock(case.name, held)
     waiting.ok(SOON)
     case.note(f"acquired after {milliseconds(released, waiting.received)} ms")
     assert a.acquire(case.name, held, 0, LEASE_MS) == "busy"
-    b.give(case.name, wanted)
+    b.unlock(case.name, wanted)
 
 
 @pairs
 @cases
-def test_excludes_and_wakes(case, several, first, second, held, wanted):
-    a, b = two(case, several, first, second, held)
-    handed_over(case, a, b, held, wanted)
-    a.take(case.name, held, 10000, LEASE_MS)
-    a.give(case.name, held)
+def test_excludes_and_wakes(case, topology, first, second, held, wanted):
+    a, b = two(case, topology, first, second, held)
+    assert_handover(case, a, b, held, wanted)
+    a.lock(case.name, held, 10000, LEASE_MS)
+    a.unlock(case.name, held)
 
 
-@pytest.mark.parametrize("several", SEVERAL)
+@pytest.mark.parametrize("topology", TOPOLOGIES)
 @pytest.mark.parametrize("first,second", [("redisson", "holdfast"), ("holdfast", "redisson")])
-def test_expires(case, several, first, second):
-    a, b = two(case, several, first, second, "mutex")
+def test_expires(case, topology, first, second):
+    a, b = two(case, topology, first, second, "mutex")
     before = time.monotonic()
-    a.take(case.name, "mutex", 0, 1500)
+    a.lock(case.name, "mutex", 0, 1500)
     waiting = b.start(case.name, "mutex", 60000, LEASE_MS)
     waiting.ok(20)
     assert waiting.received - before >= 1.4
     case.note(f"free after {milliseconds(before, waiting.received)} ms of a lease of 1500")
     a.release(case.name, "mutex")  # Redisson's RedLock does not report a late release
     assert a.acquire(case.name, "mutex", 0, LEASE_MS) == "busy"
-    b.give(case.name, "mutex")
+    b.unlock(case.name, "mutex")
 
 
-@pytest.mark.parametrize("several", SEVERAL)
-def test_turns(case, several):
+@pytest.mark.parametrize("topology", TOPOLOGIES)
+def test_turns(case, topology):
     """Six owners from both libraries contend for a mutex."""
-    at, folder = case.shared.topology(several), case.folder()
+    at, folder = case.shared.topology(topology), case.folder()
     one, other = case.client("holdfast", at=at), case.client("redisson", at=at)
     loops = [client.actor(f"t{i}").loop(case.name, "mutex", -1, LEASE_MS, ROUNDS, 4, folder)
              for i in range(3) for client in (one, other)]
     for loop in loops:
-        assert loop.wait(LOOPS) == ["ok", str(ROUNDS), "0", "0"]
+        assert loop.wait(LOOP_TIMEOUT) == ["ok", str(ROUNDS), "0", "0"]
 
 
 @pytest.mark.parametrize("first,second", [("redisson", "holdfast"), ("holdfast", "redisson")])
@@ -91,12 +91,12 @@ def test_cluster_by_classic_messages(case, first, second, kind):
     at = case.shared.topology("cluster")
     clients = {"holdfast": case.client("holdfast", at=at)}
     clients["redisson"] = case.client("redisson", at=at, query="?classic")
-    handed_over(case, clients[first].actor(), clients[second].actor(), kind, kind)
+    assert_handover(case, clients[first].actor(), clients[second].actor(), kind, kind)
 
 
 @plain_pairs
 def test_plain_excludes(case, first, second):
-    handed_over(case, *two_plain(case, first, second), "mutex", "mutex")
+    assert_handover(case, *two_plain(case, first, second), "mutex", "mutex")
 
 
 @pytest.mark.parametrize("peer", PLAIN_PEERS)
@@ -106,4 +106,4 @@ def test_plain_turns(case, peer):
     loops = [client.actor(f"t{i}").loop(case.name, "mutex", 60000, LEASE_MS, ROUNDS, 4, folder)
              for i in range(2) for client in (one, other)]
     for loop in loops:
-        assert loop.wait(LOOPS) == ["ok", str(ROUNDS), "0", "0"]
+        assert loop.wait(LOOP_TIMEOUT) == ["ok", str(ROUNDS), "0", "0"]

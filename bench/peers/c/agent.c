@@ -15,9 +15,9 @@
 #include <time.h>
 #include <unistd.h>
 
-#define TURNS_MOST 100000
-#define THREADS_MOST 256
-#define NAME_ROOM 512
+#define MAX_TURNS 100000
+#define MAX_THREADS 256
+#define NAME_SIZE 512
 
 typedef struct turn {
     int64_t in_ns, out_ns;
@@ -30,15 +30,15 @@ static owner **held;
 static int     held_count;
 
 static struct workload {
-    char       name[NAME_ROOM];
+    char       name[NAME_SIZE];
     int        turns, hold_us, pause_us;
-    turn       done[TURNS_MOST];
+    turn       done[MAX_TURNS];
     atomic_int count;
 } workload;
 
-void agent_fail(const char *what, const char *why)
+void agent_fail(const char *what, const char *reason)
 {
-    printf("failed %s: %s\n", what, why);
+    printf("failed %s: %s\n", what, reason);
     fflush(stdout);
     exit(1);
 }
@@ -71,7 +71,7 @@ static void reenter(const char *name, int ms)
     owner  *o;
     int64_t began_ns, now_ns, count = 0;
 
-    if (!lib->re_enters) {
+    if (!lib->reentrant) {
         puts("none");
         return;
     }
@@ -96,7 +96,7 @@ static void hold(const char *prefix, int count)
 
     held = calloc((size_t)count, sizeof(*held));
     for (held_count = 0; held_count < count; held_count++) {
-        char name[NAME_ROOM + 16];
+        char name[NAME_SIZE + 16];
         snprintf(name, sizeof name, "%s/%d", prefix, held_count);
         held[held_count] = lib->owner_new(name);
         lib->acquire(held[held_count]);
@@ -104,7 +104,7 @@ static void hold(const char *prefix, int count)
     printf("ok %d %lld\n", count, (long long)(wall_ns() - began_ns));
 }
 
-static void give_back(void)
+static void release_all(void)
 {
     int64_t began_ns = wall_ns();
 
@@ -141,9 +141,9 @@ static void *contend(void *arg)
 
 static void turns(int threads)
 {
-    pthread_t thread[THREADS_MOST];
+    pthread_t thread[MAX_THREADS];
 
-    if (threads > THREADS_MOST || threads * workload.turns > TURNS_MOST)
+    if (threads > MAX_THREADS || threads * workload.turns > MAX_TURNS)
         agent_fail("turns", "too many");
     atomic_store(&workload.count, 0);
     for (int i = 0; i < threads; i++)
@@ -165,7 +165,7 @@ static void execute(const char *command, const char *name, const int n[4])
     } else if (strcmp(command, "hold") == 0) {
         hold(name, n[0]);
     } else if (strcmp(command, "free") == 0) {
-        give_back();
+        release_all();
     } else if (strcmp(command, "turns") == 0) {
         snprintf(workload.name, sizeof workload.name, "%s", name);
         workload.turns = n[1];
@@ -183,7 +183,7 @@ static void execute(const char *command, const char *name, const int n[4])
 
 int main(int argc, char **argv)
 {
-    char line[1024], command[16], name[NAME_ROOM];
+    char line[1024], command[16], name[NAME_SIZE];
 
     for (size_t i = 0; argc > 1 && i < sizeof all / sizeof all[0]; i++)
         if (strcmp(argv[1], all[i]->name) == 0)

@@ -16,12 +16,12 @@ typedef struct library {
     void (*acquire)(owner *o); /* blocks, using the library's own way of waiting */
     void (*release)(owner *o);
     void (*owner_free)(owner *o);
-    bool re_enters; /* the holder may acquire the lock again */
+    bool reentrant; /* the holder may acquire the lock again */
 } library;
 
 extern const library library_holdfast, library_bare, library_flock;
 
 /* Replies "failed WHAT: REASON" and exits. */
-void agent_fail(const char *what, const char *why) __attribute__((noreturn));
+void agent_fail(const char *what, const char *reason) __attribute__((noreturn));
 
 #endif

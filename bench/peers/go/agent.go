@@ -58,7 +58,7 @@ func hold(prefix string, count int) string {
 	return fmt.Sprintf("ok %d %d", count, time.Since(began).Nanoseconds())
 }
 
-func giveBack() string {
+func releaseAll() string {
 	began := time.Now()
 	for _, o := range held {
 		must(o.release())
@@ -107,7 +107,7 @@ func execute(command, name string, n [4]int) string {
 	case "hold":
 		return hold(name, n[0])
 	case "free":
-		return giveBack()
+		return releaseAll()
 	case "turns":
 		return turns(name, n[0], n[1], n[2], n[3])
 	}

@@ -12,8 +12,8 @@ public class CuratorAgent implements Agent.Library {
 
     @Override
     public String open(String url) throws Exception {
-        String place = url.substring("zookeeper://".length());
-        client = CuratorFrameworkFactory.newClient(place, new ExponentialBackoffRetry(10, 20));
+        String hosts = url.substring("zookeeper://".length());
+        client = CuratorFrameworkFactory.newClient(hosts, new ExponentialBackoffRetry(10, 20));
         client.start();
         client.blockUntilConnected();
         String version = CuratorFramework.class.getPackage().getImplementationVersion();

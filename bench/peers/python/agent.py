@@ -61,7 +61,7 @@ def hold(prefix, count, *_):
     return f"ok {count} {time.time_ns() - began}"
 
 
-def give_back(*_):
+def release_all(*_):
     began = time.time_ns()
     for _, release in held:
         release()
@@ -99,7 +99,7 @@ COMMANDS = {
     "pairs": pairs,
     "reenter": lambda *_: "none",  # neither lock is re-entrant
     "hold": hold,
-    "free": give_back,
+    "free": release_all,
     "turns": turns,
 }
 

@@ -126,8 +126,8 @@ func (a *actor) release(name string) (bool, error) {
 }
 
 func inside(folder string, hold time.Duration) (int, error) {
-	mine := fmt.Sprintf("x.%d-%d.1", os.Getpid(), <-unique)
-	file, err := os.OpenFile(filepath.Join(folder, mine), os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
+	marker := fmt.Sprintf("x.%d-%d.1", os.Getpid(), <-unique)
+	file, err := os.OpenFile(filepath.Join(folder, marker), os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
 	if err != nil {
 		return 0, err
 	}
@@ -136,18 +136,18 @@ func inside(folder string, hold time.Duration) (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	clashes := 0
+	violations := 0
 	for _, entry := range entries {
-		if entry.Name() != mine && entry.Name()[1] == '.' {
-			clashes = 1
+		if entry.Name() != marker && entry.Name()[1] == '.' {
+			violations = 1
 		}
 	}
 	time.Sleep(hold)
-	return clashes, os.Remove(filepath.Join(folder, mine))
+	return violations, os.Remove(filepath.Join(folder, marker))
 }
 
 func (a *actor) loop(name string, n []int, folder string) (string, error) {
-	grants, busy, clashes := 0, 0, 0
+	grants, busy, violations := 0, 0, 0
 	for i := 0; i < n[2]; i++ {
 		ok, err := a.acquire(name, n[0], n[1])
 		if err != nil {
@@ -158,16 +158,16 @@ func (a *actor) loop(name string, n []int, folder string) (string, error) {
 			continue
 		}
 		grants++
-		clash, err := inside(folder, time.Duration(n[3])*time.Millisecond)
+		conflict, err := inside(folder, time.Duration(n[3])*time.Millisecond)
 		if err != nil {
 			return "", err
 		}
-		clashes += clash
+		violations += conflict
 		if _, err := a.release(name); err != nil {
 			return "", err
 		}
 	}
-	return fmt.Sprintf("ok %d %d %d", grants, busy, clashes), nil
+	return fmt.Sprintf("ok %d %d %d", grants, busy, violations), nil
 }
 
 func word(ok bool, yes, no string, err error) (string, error) {

@@ -49,26 +49,26 @@ async function release(actor, name) {
 }
 
 async function inside(folder, holdMs) {
-    const mine = `x.${crypto.randomUUID()}.1`;
-    fs.closeSync(fs.openSync(path.join(folder, mine), 'wx'));
-    const others = fs.readdirSync(folder).filter((name) => name !== mine && name[1] === '.');
+    const marker = `x.${crypto.randomUUID()}.1`;
+    fs.closeSync(fs.openSync(path.join(folder, marker), 'wx'));
+    const others = fs.readdirSync(folder).filter((name) => name !== marker && name[1] === '.');
     await sleep(holdMs);
-    fs.unlinkSync(path.join(folder, mine));
+    fs.unlinkSync(path.join(folder, marker));
     return others.length ? 1 : 0;
 }
 
 async function loop(actor, name, [waitMs, leaseMs, rounds, holdMs], folder) {
-    let grants = 0, busy = 0, clashes = 0;
+    let grants = 0, busy = 0, violations = 0;
     for (let i = 0; i < rounds; i++) {
         if (!(await acquire(actor, name, waitMs, leaseMs))) {
             busy++;
             continue;
         }
         grants++;
-        clashes += await inside(folder, holdMs);
+        violations += await inside(folder, holdMs);
         await release(actor, name);
     }
-    return `ok ${grants} ${busy} ${clashes}`;
+    return `ok ${grants} ${busy} ${violations}`;
 }
 
 async function execute(actor, command, name, kind, numbers) {
@@ -84,18 +84,18 @@ async function execute(actor, command, name, kind, numbers) {
     }
 }
 
-function serve(sequence, who, command, name, kind, ...numbers) {
-    if (!who.includes('/')) {
-        if (command === 'open') clients.set(who, open(name));
-        else clients.get(who).forEach((client) => client.disconnect());
+function serve(sequence, id, command, name, kind, ...numbers) {
+    if (!id.includes('/')) {
+        if (command === 'open') clients.set(id, open(name));
+        else clients.get(id).forEach((client) => client.disconnect());
         reply(sequence, 'ok');
         return;
     }
-    if (!actors.has(who)) {
-        const opened = clients.get(who.split('/')[0]);
-        actors.set(who, { clients: opened, held: new Map(), last: Promise.resolve() });
+    if (!actors.has(id)) {
+        const opened = clients.get(id.split('/')[0]);
+        actors.set(id, { clients: opened, held: new Map(), last: Promise.resolve() });
     }
-    const actor = actors.get(who);
+    const actor = actors.get(id);
     actor.last = actor.last.then(() => execute(actor, command, name, kind, numbers))
         .then((text) => reply(sequence, text), (error) => reply(sequence, `failed ${error}`));
 }

@@ -23,11 +23,11 @@ def reply(sequence, text):
 
 
 def inside(folder, hold_ms):
-    mine = os.path.join(folder, f"x.{uuid.uuid4()}.1")
-    os.close(os.open(mine, os.O_CREAT | os.O_EXCL | os.O_WRONLY))
-    others = [name for name in os.listdir(folder) if name != os.path.basename(mine) and name[1] == "."]
+    marker = os.path.join(folder, f"x.{uuid.uuid4()}.1")
+    os.close(os.open(marker, os.O_CREAT | os.O_EXCL | os.O_WRONLY))
+    others = [name for name in os.listdir(folder) if name != os.path.basename(marker) and name[1] == "."]
     time.sleep(hold_ms / 1000)
-    os.unlink(mine)
+    os.unlink(marker)
     return 1 if others else 0
 
 
@@ -70,26 +70,26 @@ class Actor:
             return f"ok {max(self.client.pttl(name), 0) if lock.owned() else 0}"
         if command == "loop":
             wait_ms, lease_ms, rounds, hold_ms = map(int, numbers[:4])
-            grants = busy = clashes = 0
+            grants = busy = violations = 0
             for _ in range(rounds):
                 if not self.acquire(name, wait_ms, lease_ms):
                     busy += 1
                     continue
                 grants += 1
-                clashes += inside(numbers[4], hold_ms)
+                violations += inside(numbers[4], hold_ms)
                 self.release(name)
-            return f"ok {grants} {busy} {clashes}"
+            return f"ok {grants} {busy} {violations}"
         return f"failed unknown command {command}"
 
 
-def serve(sequence, who, command, *rest):
-    if "/" in who:
-        if who not in actors:
-            actors[who] = Actor(clients[who.split("/")[0]])
-        actors[who].work.put((sequence, (command, *rest)))
+def serve(sequence, id, command, *rest):
+    if "/" in id:
+        if id not in actors:
+            actors[id] = Actor(clients[id.split("/")[0]])
+        actors[id].work.put((sequence, (command, *rest)))
         return
     if command == "open":
-        clients[who] = redis.Redis.from_url(rest[0])
+        clients[id] = redis.Redis.from_url(rest[0])
     reply(sequence, "ok")
 
 

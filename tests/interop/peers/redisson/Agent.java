@@ -52,7 +52,7 @@ public class Agent {
     // redis-sentinel://HOST,HOST,HOST/MASTER
     static void useSentinels(Config config, String[] hosts, String master) {
         SentinelServersConfig servers = config.useSentinelServers().setMasterName(master);
-        small(servers);
+        useSmallPools(servers);
         for (String host : hosts) {
             servers.addSentinelAddress("redis://" + host);
         }
@@ -61,7 +61,7 @@ public class Agent {
     // redis-cluster://HOST,HOST,HOST. With ?classic, Redisson uses PUBLISH instead of SPUBLISH.
     static void useCluster(Config config, String[] hosts, boolean classic) {
         ClusterServersConfig servers = config.useClusterServers();
-        small(servers);
+        useSmallPools(servers);
         if (classic) {
             servers.setShardedSubscriptionMode(ShardedSubscriptionMode.OFF);
         }
@@ -70,7 +70,7 @@ public class Agent {
         }
     }
 
-    static void small(BaseMasterSlaveServersConfig<?> servers) {
+    static void useSmallPools(BaseMasterSlaveServersConfig<?> servers) {
         servers.setReadMode(ReadMode.MASTER).setMasterConnectionMinimumIdleSize(1).setMasterConnectionPoolSize(16)
             .setSlaveConnectionMinimumIdleSize(1).setSlaveConnectionPoolSize(4)
             .setSubscriptionConnectionMinimumIdleSize(1).setSubscriptionConnectionPoolSize(8);
@@ -79,8 +79,8 @@ public class Agent {
     static List<RedissonClient> open(String url, long watchdogMs, long fairWaitMs) {
         String rest = url.substring(url.indexOf("://") + 3);
         String query = rest.contains("?") ? rest.substring(rest.indexOf('?') + 1) : "";
-        String[] place = rest.split("[?]")[0].split("/");
-        String[] hosts = place[0].split(",");
+        String[] parts = rest.split("[?]")[0].split("/");
+        String[] hosts = parts[0].split(",");
         List<RedissonClient> all = new ArrayList<>();
         if (url.startsWith("redlock:")) {
             for (String host : hosts) {
@@ -90,7 +90,7 @@ public class Agent {
         }
         Config config = new Config();
         if (url.startsWith("redis-sentinel:")) {
-            useSentinels(config, hosts, place[1]);
+            useSentinels(config, hosts, parts[1]);
         } else if (url.startsWith("redis-cluster:")) {
             useCluster(config, hosts, query.equals("classic"));
         } else {
@@ -156,8 +156,8 @@ public class Agent {
             RLock lock = lock(name, kind);
             long lease = leaseMs > 0 ? leaseMs : -1;
             if (lock instanceof RFencedLock) {
-                long most = waitMs < 0 ? 3600000 : waitMs;
-                Long token = ((RFencedLock) lock).tryLockAndGetToken(most, lease, TimeUnit.MILLISECONDS);
+                long timeoutMs = waitMs < 0 ? 3600000 : waitMs;
+                Long token = ((RFencedLock) lock).tryLockAndGetToken(timeoutMs, lease, TimeUnit.MILLISECONDS);
                 return token == null ? -1 : token;
             }
             if (waitMs < 0) {
@@ -168,9 +168,9 @@ public class Agent {
                 }
                 return 0;
             }
-            boolean had = waitMs == 0 && leaseMs <= 0 ? lock.tryLock()
+            boolean acquired = waitMs == 0 && leaseMs <= 0 ? lock.tryLock()
                                                       : lock.tryLock(waitMs, lease, TimeUnit.MILLISECONDS);
-            return had ? 0 : -1;
+            return acquired ? 0 : -1;
         }
 
         long acquirePermits(String name, String kind, long waitMs, long leaseMs) throws InterruptedException {
@@ -220,7 +220,7 @@ public class Agent {
             Path folder = Path.of(w[9]);
             int grants = 0;
             int busy = 0;
-            int clashes = 0;
+            int violations = 0;
             for (int i = 0; i < rounds; i++) {
                 long fence = acquire(name, kind, waitMs, leaseMs);
                 if (fence < 0) {
@@ -228,10 +228,10 @@ public class Agent {
                     continue;
                 }
                 grants++;
-                clashes += Guard.inside(folder, kind, holdMs, fence);
+                violations += Guard.inside(folder, kind, holdMs, fence);
                 release(name, kind);
             }
-            return "ok " + grants + " " + busy + " " + clashes;
+            return "ok " + grants + " " + busy + " " + violations;
         }
 
         String execute(String[] w) throws Exception {
@@ -258,34 +258,34 @@ public class Agent {
         static int inside(Path folder, String kind, long holdMs, long fence) throws Exception {
             char letter = kind.equals("reader") ? 's' : kind.startsWith("semaphore:") ? 'c' : 'x';
             long weight = kind.split(":").length > 2 ? Long.parseLong(kind.split(":")[2]) : 1;
-            Path mine = folder.resolve(letter + "." + UUID.randomUUID() + "." + weight);
-            Files.createFile(mine);
-            int clashes = clash(folder, letter, kind, mine) ? 1 : 0;
-            if (letter == 'x' && fence > 0 && !rises(folder.resolve("fence"), fence)) {
-                clashes++;
+            Path marker = folder.resolve(letter + "." + UUID.randomUUID() + "." + weight);
+            Files.createFile(marker);
+            int violations = conflict(folder, letter, kind, marker) ? 1 : 0;
+            if (letter == 'x' && fence > 0 && !increases(folder.resolve("fence"), fence)) {
+                violations++;
             }
             Thread.sleep(holdMs);
-            Files.delete(mine);
-            return clashes;
+            Files.delete(marker);
+            return violations;
         }
 
-        static boolean clash(Path folder, char letter, String kind, Path mine) throws IOException {
+        static boolean conflict(Path folder, char letter, String kind, Path marker) throws IOException {
             long counted = 0;
-            boolean clash = false;
+            boolean conflict = false;
             try (Stream<Path> all = Files.list(folder)) {
                 for (Path path : (Iterable<Path>) all::iterator) {
                     String file = path.getFileName().toString();
                     if (file.startsWith("c.")) {
                         counted += Long.parseLong(file.substring(file.lastIndexOf('.') + 1));
-                    } else if (!path.equals(mine) && file.charAt(1) == '.') {
-                        clash = clash || letter == 'x' || file.startsWith("x.");
+                    } else if (!path.equals(marker) && file.charAt(1) == '.') {
+                        conflict = conflict || letter == 'x' || file.startsWith("x.");
                     }
                 }
             }
-            return clash || (letter == 'c' && counted > Long.parseLong(kind.split(":")[1]));
+            return conflict || (letter == 'c' && counted > Long.parseLong(kind.split(":")[1]));
         }
 
-        static boolean rises(Path file, long fence) throws IOException {
+        static boolean increases(Path file, long fence) throws IOException {
             long last = Files.exists(file) ? Long.parseLong(Files.readString(file).trim()) : 0;
             Files.writeString(file, fence + "\n");
             return last < fence;
@@ -313,7 +313,7 @@ public class Agent {
             }
             return;
         }
-        Actor actor = actors.computeIfAbsent(w[1], who -> new Actor(clients.get(who.substring(0, who.indexOf('/')))));
+        Actor actor = actors.computeIfAbsent(w[1], id -> new Actor(clients.get(id.substring(0, id.indexOf('/')))));
         if (w[2].equals("cancel")) {
             actor.thread.interrupt();
             reply(w[0], "ok");
