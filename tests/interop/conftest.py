@@ -275,7 +275,7 @@ def pytest_terminal_summary(terminalreporter):
         terminalreporter.write_line(f"{peer:<14}{line}")
     terminalreporter.write_line("")
     for test, word in outcome.items():
-        terminalreporter.write_line(f"{test:<64} | {word:<8} | {'; '.join(figures.get(test, []))}".rstrip(" |"))
+        terminalreporter.write_line(f"{test:<96} | {word:<8} | {'; '.join(figures.get(test, []))}".rstrip(" |"))
 
 
 def sleep_until(moment):

@@ -67,7 +67,7 @@ def test_first_come_first_served(case, first, second):
 
 
 @pairs
-def test_who_gives_up_leaves(case, first, second):
+def test_timed_out_waiter_leaves_the_queue(case, first, second):
     """A waiter that times out leaves no trace in the queue."""
     holder, early, gone, late = (case.actor(library) for library in (first, second, first, second))
     holder.lock(case.name, "fair", 0, LEASE_MS)
@@ -85,7 +85,7 @@ def test_who_gives_up_leaves(case, first, second):
 
 
 @pytest.mark.parametrize("behind", LIBRARIES)
-def test_who_is_cancelled_leaves(case, behind):
+def test_cancelled_waiter_leaves_the_queue(case, behind):
     """A cancelled Holdfast waiter leaves immediately and notifies the new head."""
     a, gone, b = case.actor("redisson"), case.actor("holdfast"), case.actor(behind)
     a.lock(case.name, "fair", 0, LEASE_MS)
@@ -100,7 +100,7 @@ def test_who_is_cancelled_leaves(case, behind):
 
 
 @pairs
-def test_one_shot_stands_back(case, first, second):
+def test_nowait_acquire_does_not_overtake(case, first, second):
     """The lock is free, but the queue has an orphaned entry."""
     a, b = case.actor(first), case.actor(second)
     orphan = "00000000-0000-4000-8000-000000000000:1"
@@ -116,7 +116,7 @@ def test_one_shot_stands_back(case, first, second):
     assert_idle(case)
 
 
-def test_no_spin(case):
+def test_waiter_does_not_spin_behind_a_dead_head(case):
     """Redisson polls without pausing if the lock is free and the head is dead. Holdfast must not."""
     orphan = "00000000-0000-4000-8000-000000000000:1"
     case.redis.rpush(queue_key(case), orphan)
@@ -138,7 +138,7 @@ def scripts(case):
 
 
 @pytest.mark.parametrize("holder", LIBRARIES)
-def test_dead_holdfast_head(case, holder):
+def test_holdfast_skips_a_dead_holdfast_head(case, holder):
     """The head of the queue is killed. The next waiter acquires within 5 s of the release."""
     a, dead, b = case.actor(holder), case.client("holdfast", own=True), case.actor("holdfast")
     a.lock(case.name, "fair", 0, LEASE_MS)
@@ -155,7 +155,7 @@ def test_dead_holdfast_head(case, holder):
 
 
 @pytest.mark.parametrize("holder", LIBRARIES)
-def test_dead_holdfast_head_before_redisson(case, holder):
+def test_redisson_skips_a_dead_holdfast_head(case, holder):
     """Behind any dead head, a Redisson waiter sleeps until the lease that it saw expires. The bound is that time or 5
     s, whichever is later."""
     a, dead, b = case.actor(holder), case.client("holdfast", own=True), case.actor("redisson")
@@ -175,7 +175,7 @@ def test_dead_holdfast_head_before_redisson(case, holder):
 
 
 @pairs
-def test_dead_redisson_head(case, first, second):
+def test_dead_redisson_head_expires(case, first, second):
     """A Redisson client that shuts down leaves its entry behind. The entry blocks the queue until it expires, here 2 s
     after the lease that the client saw."""
     a, b = case.actor(first), case.actor(second)
@@ -196,7 +196,7 @@ def test_dead_redisson_head(case, first, second):
 
 
 @pytest.mark.parametrize("behind", LIBRARIES)
-def test_place_is_kept(case, behind):
+def test_live_waiter_keeps_its_position(case, behind):
     """A live Holdfast waiter refreshes its entry, so it outlasts the timeout for dead waiters."""
     a, b, c = case.actor("redisson"), case.actor("holdfast"), case.actor(behind)
     a.lock(case.name, "fair", 0, LEASE_MS)
@@ -208,7 +208,7 @@ def test_place_is_kept(case, behind):
 
 
 @pairs
-def test_nobody_is_overtaken_after_a_long_wait(case, first, second):
+def test_order_survives_a_long_wait(case, first, second):
     """A Redisson waiter that acquires subtracts its whole wait from the scores behind it. Holdfast's entries survive
     that, even after waiting longer than an entry's lifetime."""
     a = case.actor(first)
@@ -230,7 +230,7 @@ def test_nobody_is_overtaken_after_a_long_wait(case, first, second):
 
 
 @pairs
-def test_turns(case, first, second):
+def test_exclusion_under_contention(case, first, second):
     """Ten owners contend, two of them with short waits. Grants never overlap, and the queue ends up empty."""
     one, other = case.client(first), case.client(second)
     folder = case.folder()

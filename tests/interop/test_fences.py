@@ -17,7 +17,7 @@ def grant(case, actor):
 
 
 @pairs
-def test_counted(case, first, second):
+def test_redisson_fences_count_from_one(case, first, second):
     """With ?fence=redisson the tokens are 1, 2, 3, ..., and the counter is kept for ever."""
     a, b = (case.actor(library, url="?fence=redisson") for library in (first, second))
     assert [grant(case, actor) for actor in (a, b, b, a, b, a)] == [1, 2, 3, 4, 5, 6]
@@ -26,7 +26,7 @@ def test_counted(case, first, second):
 
 
 @pairs
-def test_clock(case, first, second):
+def test_clock_fences_increase(case, first, second):
     """By default, Holdfast's fences come from the server's clock, and Redisson increments from there."""
     a, b = (case.actor(library) for library in (first, second))
     fences = [grant(case, actor) for actor in (a, b, b, a, b, a)]
@@ -34,7 +34,7 @@ def test_clock(case, first, second):
     case.note(f"{fences[0]} ... {fences[-1]}")
 
 
-def test_beside_a_lock_without_tokens(case):
+def test_unfenced_holder_does_not_change_the_fence(case):
     """Redisson's RLock draws no token. Holdfast's fences before and after it still differ."""
     ours, theirs = case.actor("holdfast", url="?fence=redisson"), case.actor("redisson")
     fences = []
@@ -46,7 +46,7 @@ def test_beside_a_lock_without_tokens(case):
 
 
 @pairs
-def test_busy_draws_none(case, first, second):
+def test_refused_acquire_does_not_change_the_fence(case, first, second):
     a, b = (case.actor(library, url="?fence=redisson") for library in (first, second))
     a.lock(case.name, "fenced", 0, LEASE_MS)
     for _ in range(3):
@@ -57,7 +57,7 @@ def test_busy_draws_none(case, first, second):
 
 @pytest.mark.parametrize("url", ["?fence=redisson", ""], ids=["counted", "clock"])
 @pairs
-def test_crowd(case, first, second, url):
+def test_fences_increase_under_contention(case, first, second, url):
     """Eight owners from both libraries check the fence inside the critical section."""
     one, other = (case.client(library, url=url) for library in (first, second))
     folder = case.folder()

@@ -30,7 +30,7 @@ def two(case, first, second, kind):
 
 @pairs
 @kinds
-def test_excludes(case, first, second, held, wanted):
+def test_holder_blocks_others(case, first, second, held, wanted):
     a, b = two(case, first, second, held)
     a.lock(case.name, held, 0, LEASE_MS)
     assert b.acquire(case.name, wanted, 0, LEASE_MS) == "busy"
@@ -45,7 +45,7 @@ def test_excludes(case, first, second, held, wanted):
 
 @pairs
 @kinds
-def test_wakes(case, first, second, held, wanted):
+def test_release_wakes_the_waiter(case, first, second, held, wanted):
     """The waiter acquires long before the lease expires, so the notification woke it."""
     a, b = two(case, first, second, held)
     took = []
@@ -64,7 +64,7 @@ def test_wakes(case, first, second, held, wanted):
 
 @pairs
 @kinds
-def test_expires(case, first, second, held, wanted):
+def test_expired_lock_is_free(case, first, second, held, wanted):
     """The holder's lease expires, the waiter acquires, and the late release changes nothing."""
     a, b = two(case, first, second, held)
     before = time.monotonic()
@@ -79,7 +79,7 @@ def test_expires(case, first, second, held, wanted):
 
 
 @pairs
-def test_watchdog(case, first, second):
+def test_renewal_keeps_the_lock(case, first, second):
     """A lock without a fixed lease is renewed, so it stays held for longer than one lease."""
     one, other = case.client(first, options=(3000,)), case.client(second, options=(3000,))
     kinds = [("mutex", "mutex"), ("fair", "fair"), ("reader", "writer"), ("writer", "writer")]
@@ -96,7 +96,7 @@ def test_watchdog(case, first, second):
 
 @pairs
 @pytest.mark.parametrize("kind", ["mutex", "fair", "writer", "reader"])
-def test_forced(case, first, second, kind):
+def test_forced_unlock_admits_the_waiter(case, first, second, kind):
     """After a forced unlock, a waiter acquires and the old holder's release reports the loss. A Holdfast waiter behind
     a Holdfast holder gets no message from Redisson's forceUnlock, and retries after a third of its lease."""
     waits_for = "writer" if kind == "reader" else kind
@@ -114,7 +114,7 @@ def test_forced(case, first, second, kind):
 
 
 @pytest.mark.parametrize("kind", ["mutex", "fair", "writer"])
-def test_force_is_told(case, kind):
+def test_holder_notices_a_forced_unlock(case, kind):
     """A Holdfast holder notices Redisson's forceUnlock at its next renewal."""
     a, b = case.actor("holdfast", options=(3000,)), case.actor("redisson")
     a.lock(case.name, kind)
@@ -129,7 +129,7 @@ def test_force_is_told(case, kind):
 
 @pytest.mark.parametrize("waiter", LIBRARIES)
 @pytest.mark.parametrize("held,wanted", [("mutex", "mutex"), ("fair", "fair"), ("writer", "reader")])
-def test_kept(case, waiter, held, wanted):
+def test_lock_is_free_after_the_minimum_hold(case, waiter, held, wanted):
     """A waiter acquires when the --at-least time ends, not when the lease that it saw would have expired."""
     b = case.actor(waiter)
     options = {"fair": ["--fair"], "writer": ["-x"]}.get(held, [])
@@ -146,7 +146,7 @@ def test_kept(case, waiter, held, wanted):
 
 
 @pytest.mark.parametrize("waiter", LIBRARIES)
-def test_spin_lock(case, waiter):
+def test_waiter_acquires_after_a_spin_lock(case, waiter):
     """Redisson's spin lock publishes no release, so the waiter acquires when the lease that it saw expires."""
     a, b = case.actor("redisson"), case.actor(waiter)
     a.lock(case.name, "spin", 0, 3000)
@@ -167,7 +167,7 @@ SPECIAL = ["a{b}c", "{tag}", "colon:{x}:y", "100%-%s", "Gr\u00fc\u00dfe", "quote
 
 @pytest.mark.parametrize("first,second", [("holdfast", "redisson"), ("redisson", "holdfast")])
 @pytest.mark.parametrize("special", SPECIAL, ids=["braces", "tag", "colons", "percents", "utf8", "quotes"])
-def test_odd_names(case, first, second, special):
+def test_special_characters_map_to_the_same_keys(case, first, second, special):
     """Both libraries derive the same keys and channels from names with special characters."""
     a, b = case.actor(first), case.actor(second)
     for held, wanted in KINDS:
@@ -182,7 +182,7 @@ def test_odd_names(case, first, second, special):
         case.redis.delete(name)
 
 
-def test_prefix(case):
+def test_prefix_maps_to_the_same_keys(case):
     """With ?prefix=, Holdfast's lock is Redisson's lock of the prefixed name."""
     a, b = case.actor("holdfast", url="?prefix=app:"), case.actor("redisson")
     for kind in ("mutex", "fair", "writer", "semaphore:1"):
@@ -202,7 +202,7 @@ def test_prefix(case):
 
 
 @pairs
-def test_reentrant_holder(case, first, second):
+def test_reentrant_holder_blocks_until_its_last_release(case, first, second):
     """A holder that acquired twice keeps the lock until its second release."""
     a, b = case.actor(first), case.actor(second)
     a.lock(case.name, "mutex", 0, LEASE_MS)
@@ -218,7 +218,7 @@ def test_reentrant_holder(case, first, second):
 
 
 @pairs
-def test_many_in_turn(case, first, second):
+def test_exclusion_under_contention(case, first, second):
     """Twelve owners from both libraries contend for a mutex."""
     one, other = case.client(first), case.client(second)
     loops = [client.actor(f"t{i}").loop(case.name, "mutex", -1, LEASE_MS, ROUNDS, 5, case.folder())
@@ -228,7 +228,7 @@ def test_many_in_turn(case, first, second):
 
 
 @pytest.mark.parametrize("first,second", [("holdfast", "redisson"), ("redisson", "holdfast")])
-def test_killed_holder(case, first, second):
+def test_lock_of_a_killed_holder_expires(case, first, second):
     """A killed holder (for Redisson, a client that was shut down) blocks waiters for at most its lease."""
     a = case.client(first, own=first == "holdfast", options=(2000,))
     b = case.actor(second)
@@ -245,7 +245,7 @@ def test_killed_holder(case, first, second):
 
 
 @pairs
-def test_leftovers(case, first, second):
+def test_leftover_keys_have_a_ttl(case, first, second):
     """All remaining keys have a TTL, except those that Redisson itself leaves without one."""
     a, b = case.actor(first), case.actor(second)
     for held, wanted in KINDS:

@@ -108,7 +108,7 @@ def break_lock(case, *options, query=""):
 # ---------------------------------------------------------------- Holdfast reads and breaks foreign keys
 
 
-def test_their_mutex(case, published):
+def test_redisson_mutex_is_listed_and_broken(case, published):
     seed_mutex(case)
     row = listed(case)[case.name]
     assert (row["kind"], row["held"], row["waiting"]) == ("mutex", 1, 0)
@@ -123,7 +123,7 @@ def test_their_mutex(case, published):
     assert run(case).returncode == 0
 
 
-def test_their_mutex_held_twice(case):
+def test_reentered_redisson_mutex_is_one_claim(case):
     seed_mutex(case, holds=2)
     assert len(claims(case)) == 1
     assert run(case).returncode == BUSY
@@ -131,14 +131,14 @@ def test_their_mutex_held_twice(case):
     assert run(case).returncode == 0
 
 
-def test_their_mutex_by_claim(case):
+def test_redisson_mutex_is_broken_by_claim(case):
     seed_mutex(case)
     claim, = claims(case)
     break_lock(case, "--claim", claim["claim"])
     assert not case.redis.exists(case.name)
 
 
-def test_their_mutex_without_an_end(case):
+def test_redisson_mutex_without_ttl_is_held(case):
     """A lock whose TTL was removed with PERSIST still counts as held."""
     seed_mutex(case)
     case.redis.persist(case.name)
@@ -148,7 +148,7 @@ def test_their_mutex_without_an_end(case):
     assert run(case).returncode == 0
 
 
-def test_their_token(case):
+def test_redisson_token_is_incremented(case):
     case.redis.set(prefix("redisson_lock_token", case.name), 41)
     done = run(case, query="?fence=redisson")
     assert (done.returncode, done.stdout) == (0, b"42\n")
@@ -156,7 +156,7 @@ def test_their_token(case):
     assert case.redis.ttl(prefix("redisson_lock_token", case.name)) == -1
 
 
-def test_their_fair_queue(case, published):
+def test_redisson_fair_queue_is_listed_and_respected(case, published):
     seed_fair(case)
     row = listed(case)[case.name]
     assert (row["kind"], row["held"], row["waiting"]) == ("mutex", 1, 2)
@@ -172,7 +172,7 @@ def test_their_fair_queue(case, published):
     assert run(case, "--fair").returncode == BUSY, "the queued waiters go first"
 
 
-def test_their_waiter_is_broken(case):
+def test_redisson_waiter_is_removed_by_claim(case):
     seed_fair(case)
     second = claims(case)[2]
     break_lock(case, "--claim", second["claim"])
@@ -181,7 +181,7 @@ def test_their_waiter_is_broken(case):
     assert case.redis.exists(case.name)
 
 
-def test_their_dead_waiters(case):
+def test_expired_redisson_waiters_are_removed(case):
     """The next attempt removes expired queue entries."""
     seed_fair(case)
     case.redis.delete(case.name)
@@ -192,7 +192,7 @@ def test_their_dead_waiters(case):
     assert not case.redis.exists(prefix("redisson_lock_timeout", case.name))
 
 
-def test_their_readers(case, published):
+def test_redisson_readers_block_only_writers(case, published):
     seed_readers(case)
     row = listed(case)[case.name]
     assert (row["kind"], row["held"]) == ("rw", 2)
@@ -208,7 +208,7 @@ def test_their_readers(case, published):
     assert run(case, "-x").returncode == 0
 
 
-def test_their_reader_is_broken(case):
+def test_redisson_readers_are_broken_one_by_one(case):
     seed_readers(case)
     break_lock(case, "--claim", claims(case)[0]["claim"])
     left = case.redis.hgetall(case.name)
@@ -218,7 +218,7 @@ def test_their_reader_is_broken(case):
     assert run(case, "-x").returncode == 0
 
 
-def test_their_writer(case, published):
+def test_redisson_writer_blocks_all(case, published):
     seed_writer(case)
     claim, = claims(case)
     assert (claim["state"], claim["kind"], claim["mode"]) == ("held", "rw", "exclusive")
@@ -230,7 +230,7 @@ def test_their_writer(case, published):
     assert run(case, "-s").returncode == 0
 
 
-def test_their_permits(case, published):
+def test_redisson_permits_are_counted_and_broken(case, published):
     seed_permits(case)
     row = listed(case)[case.name]
     assert (row["kind"], row["held"], row["limit"]) == ("semaphore", 2, 3)
@@ -245,14 +245,14 @@ def test_their_permits(case, published):
     assert payloads and all(re.fullmatch(rb"[0-9]+", data) for data in payloads)
 
 
-def test_their_permits_that_are_over(case):
+def test_expired_redisson_permits_are_reclaimed(case):
     seed_permits(case, 3, 3)
     case.redis.zadd(suffix(case.name, "timeout"), {bytes([0xC3, 1] * 8): time.time() * 1000 - 1})
     assert run(case, "--permits", "3").returncode == 0
     assert (case.redis.get(case.name), case.redis.zcard(suffix(case.name, "timeout"))) == (b"1", 2)
 
 
-def test_plain_lock(case):
+def test_plain_lock_is_listed_and_broken(case):
     case.redis.set(case.name, "5f0c3a7a9c5f4c0d8e1b", px=LEASE_MS)
     query = "?layout=plain"
     assert listed(case, query)[case.name]["held"] == 1
@@ -264,7 +264,7 @@ def test_plain_lock(case):
     assert run(case, query=query).returncode == 0
 
 
-def test_plain_lock_without_an_end(case):
+def test_plain_lock_without_ttl_is_broken_by_name(case):
     """A redis-py lock without a timeout can be shown and broken by name. Other strings without a TTL count as data."""
     query = "?layout=plain"
     case.redis.set(case.name, "9f86d081884c11ed9a2feaa0c55ad015")
@@ -280,7 +280,7 @@ def test_plain_lock_without_an_end(case):
     assert case.redis.exists(case.name)
 
 
-def test_plain_lock_beside_redissons(case):
+def test_plain_lock_conflicts_with_the_default_layout(case):
     """In the default layout, an acquire never modifies a value that is not a Redisson lock."""
     case.redis.set(case.name, "5f0c3a7a9c5f4c0d8e1b", px=LEASE_MS)
     assert run(case).returncode == REFUSED
@@ -310,7 +310,7 @@ def test_data_is_not_touched(case, shape, kind, query):
     assert case.redis.dump(case.name) == before, "break removed a key that is not a lock"
 
 
-def test_their_leftovers(case):
+def test_redisson_leftovers_are_ignored(case):
     """The keys that Redisson leaves behind block no acquire and are not listed as locks."""
     name = case.name
     case.redis.set(prefix("redisson_unlock_latch", name) + ":4f0c4f0c4f0c4f0c4f0c4f0c4f0c4f0c", 1, px=20000)
@@ -329,7 +329,7 @@ NAMES = ["", "a{b}c", "with space", "100%", "a:b", "colon:{tag}:x"]
 
 
 @pytest.mark.parametrize("special", NAMES, ids=["plain", "tag", "space", "percent", "colon", "tags"])
-def test_our_mutex(case, published, special):
+def test_mutex_has_the_redisson_layout(case, published, special):
     name = case.name = case.name + special
     done = case.command("run", "-n", name, "-c", f"redis-cli -p {case.server.port} hgetall '{name}'; "
                          f"redis-cli -p {case.server.port} pttl '{name}'")
@@ -342,14 +342,14 @@ def test_our_mutex(case, published, special):
     assert (prefix("redisson_lock__channel", name), b"0") in published.messages_for(case.name)
 
 
-def test_our_mutex_is_handed_over_with_one_message(case, published):
+def test_release_publishes_one_message(case, published):
     """The lock's channel gets exactly one "0" per release, regardless of the number of Redisson waiters."""
     for _ in range(3):
         assert run(case).returncode == 0
     assert [data for channel, data in published.messages_for(case.name)] == [b"0"] * 3
 
 
-def test_our_fair_waiter(case):
+def test_fair_waiter_has_the_redisson_layout(case):
     """The queue, its scores and the lock are where Redisson's scripts expect them."""
     a, b = case.actor("holdfast"), case.actor("holdfast")
     a.lock(case.name, "fair", 0, LEASE_MS)
@@ -370,7 +370,7 @@ def test_our_fair_waiter(case):
     b.unlock(case.name, "fair")
 
 
-def test_our_place_outlives_their_subtraction(case):
+def test_fair_entry_survives_the_redisson_subtraction(case):
     """A Redisson waiter acquires after a long wait and subtracts five minutes from the scores behind it. Holdfast's
     entry does not expire, and returns to its normal lifetime afterwards."""
     queue, times = prefix("redisson_lock_queue", case.name), prefix("redisson_lock_timeout", case.name)
@@ -393,7 +393,7 @@ def test_our_place_outlives_their_subtraction(case):
     a.unlock(case.name, "fair")
 
 
-def test_our_dead_head_behind_their_holder(case):
+def test_dead_head_behind_a_redisson_holder_is_skipped(case):
     """A Redisson holder notifies only the head of the queue, which is dead. The next waiter still acquires."""
     queue, times = prefix("redisson_lock_queue", case.name), prefix("redisson_lock_timeout", case.name)
     dead = "2b7e9d64-0a55-8c0e-8b8f-7a1d3e5f9b10:17"
@@ -410,7 +410,7 @@ def test_our_dead_head_behind_their_holder(case):
     a.unlock(case.name, "fair")
 
 
-def test_our_reader_leaves_with_its_lease(case):
+def test_reader_release_shortens_the_lock_ttl(case):
     """The lock's TTL drops to that of the remaining readers, because Redisson's writers sleep for that time."""
     case.redis.hset(case.name, mapping={"mode": "read", f"{JAVA}:7": 1})
     case.redis.set(suffix(case.name, f"{JAVA}:7:rwlock_timeout:1"), 1, px=9000)
@@ -422,7 +422,7 @@ def test_our_reader_leaves_with_its_lease(case):
     assert 0 < case.redis.pttl(case.name) <= 9000
 
 
-def test_our_readers_and_writer(case, published):
+def test_read_write_lock_has_the_redisson_layout(case, published):
     a, b = case.actor("holdfast"), case.actor("holdfast")
     a.lock(case.name, "reader", 0, LEASE_MS)
     b.lock(case.name, "reader", 0, LEASE_MS)
@@ -449,7 +449,7 @@ def test_our_readers_and_writer(case, published):
     assert published.messages_for(case.name) == [(channel, b"0"), (channel, b"1")]
 
 
-def test_our_permits(case, published):
+def test_semaphore_has_the_redisson_layout(case, published):
     a, b = case.actor("holdfast"), case.actor("holdfast")
     a.lock(case.name, "semaphore:3:2", 0, LEASE_MS)
     b.lock(case.name, "semaphore:3:1", 0, LEASE_MS)
@@ -465,7 +465,7 @@ def test_our_permits(case, published):
         (prefix("redisson_sc", case.name), b"2"), (prefix("redisson_sc", case.name), b"3")]
 
 
-def test_our_plain_lock(case):
+def test_plain_lock_has_a_unique_token(case):
     a = case.actor("holdfast", url="?layout=plain")
     a.lock(case.name, "mutex", 0, LEASE_MS)
     first = case.redis.get(case.name)

@@ -24,7 +24,7 @@ def taken(case):
 
 
 @pairs
-def test_counts(case, first, second):
+def test_weighted_permits_are_counted(case, first, second):
     """Claims of weight one and two share three permits. A waiter acquires once enough permits are free."""
     a, b, c = case.actor(first), case.actor(second), case.actor(second)
     a.lock(case.name, kind(2), 0, LEASE_MS)
@@ -49,7 +49,7 @@ def test_counts(case, first, second):
 
 
 @pairs
-def test_all_come_in(case, first, second):
+def test_release_admits_several_waiters(case, first, second):
     """Three permits are released at once, and three waiters from both libraries acquire."""
     a = case.actor(first)
     waiting = [case.actor(library) for library in (second, first, second)]
@@ -67,7 +67,7 @@ def test_all_come_in(case, first, second):
 
 
 @pairs
-def test_permits_come_back(case, first, second):
+def test_expired_permits_are_reclaimed(case, first, second):
     """Expired permits go to the waiter, and the late release adds none."""
     a, b = case.actor(first), case.actor(second)
     a.lock(case.name, kind(3), 0, 1500)
@@ -80,7 +80,7 @@ def test_permits_come_back(case, first, second):
     until(lambda: free(case) == 3 and taken(case) == 0, "all permits are back")
 
 
-def test_killed_holder(case):
+def test_permits_of_a_killed_holder_expire(case):
     """The permits of a killed Holdfast client expire. Redisson's permits without a lease never would."""
     dead = case.client("holdfast", own=True, options=(2000,))
     dead.actor().lock(case.name, kind(3))
@@ -120,7 +120,7 @@ def test_other_kind_is_refused(case, holder, held, wanted):
 
 
 @pairs
-def test_crowd(case, first, second):
+def test_limit_holds_under_contention(case, first, second):
     """Owners from both libraries, with weight one or two, contend for three permits."""
     one, other = case.client(first), case.client(second)
     folder = case.folder()

@@ -23,7 +23,7 @@ def two(case, first, second):
 
 
 @pairs
-def test_excludes(case, first, second):
+def test_holder_blocks_others(case, first, second):
     a, b = two(case, first, second)
     a.lock(case.name, "mutex", 0, LEASE_MS)
     assert case.redis.type(case.name) == b"string"
@@ -38,7 +38,7 @@ def test_excludes(case, first, second):
 
 
 @pairs
-def test_waits(case, first, second):
+def test_waiter_acquires_after_the_release(case, first, second):
     a, b = two(case, first, second)
     a.lock(case.name, "mutex", 0, LEASE_MS)
     waiting = b.start(case.name, "mutex", 20000, LEASE_MS)
@@ -52,7 +52,7 @@ def test_waits(case, first, second):
 
 
 @pairs
-def test_expires(case, first, second):
+def test_expired_lock_is_free(case, first, second):
     """The late release of an expired holder does not affect the next holder's lock."""
     a, b = two(case, first, second)
     before = time.monotonic()
@@ -68,7 +68,7 @@ def test_expires(case, first, second):
 
 
 @pytest.mark.parametrize("peer", PEERS)
-def test_watchdog(case, peer):
+def test_renewal_keeps_the_token(case, peer):
     """Holdfast renews a plain lock as well, and a renewal leaves the value alone."""
     a, b = case.actor("holdfast", url=PLAIN, options=(3000,)), case.actor(peer)
     a.lock(case.name, "mutex")
@@ -81,7 +81,7 @@ def test_watchdog(case, peer):
 
 
 @pytest.mark.parametrize("peer", PEERS)
-def test_is_shown_and_broken(case, peer):
+def test_foreign_lock_is_listed_and_broken(case, peer):
     """The command recognises their locks by the token's format in both layouts, and can break them."""
     a, b = two(case, peer, "holdfast")
     for query in (PLAIN, ""):
@@ -98,7 +98,7 @@ def test_is_shown_and_broken(case, peer):
 
 
 @pytest.mark.parametrize("peer", PEERS)
-def test_turns(case, peer):
+def test_exclusion_under_contention(case, peer):
     """Six owners from both libraries contend for a mutex."""
     one, other = case.client("holdfast", url=PLAIN), case.client(peer)
     folder = case.folder()

@@ -12,7 +12,7 @@ from test_kinds import LEASE_MS, LIBRARIES, SOON, pairs
 
 @pytest.mark.parametrize("writer", LIBRARIES)
 @pytest.mark.parametrize("last", LIBRARIES)
-def test_readers_together(case, writer, last):
+def test_writer_waits_for_the_last_reader(case, writer, last):
     """Four readers hold the lock together. The writer acquires when the last one releases."""
     readers = [case.actor(library) for library in sorted(LIBRARIES * 2, key=lambda library: library == last)]
     w = case.actor(writer)
@@ -34,7 +34,7 @@ def test_readers_together(case, writer, last):
 
 
 @pytest.mark.parametrize("writer", LIBRARIES)
-def test_readers_come_in_together(case, writer):
+def test_writer_release_admits_all_readers(case, writer):
     """When the writer releases, the waiting readers of both libraries acquire."""
     w = case.actor(writer)
     clients = [case.client(library) for library in LIBRARIES]
@@ -53,7 +53,7 @@ def test_readers_come_in_together(case, writer):
 
 
 @pytest.mark.parametrize("reader", LIBRARIES)
-def test_holdfast_downgrades(case, reader):
+def test_holdfast_downgrade_admits_readers(case, reader):
     """After a Holdfast writer downgrades, readers acquire and writers keep waiting."""
     a, r, w = case.actor("holdfast"), case.actor(reader), case.actor(reader)
     a.lock(case.name, "writer", 0, LEASE_MS)
@@ -78,7 +78,7 @@ def test_holdfast_downgrades(case, reader):
 
 
 @pytest.mark.parametrize("reader", LIBRARIES)
-def test_redisson_downgrades(case, reader):
+def test_redisson_downgrade_admits_readers(case, reader):
     """Redisson publishes no downgrade. A waiting reader acquires by the end of the lease that it saw, and a new reader
     acquires immediately."""
     a, r, late = case.actor("redisson"), case.actor(reader), case.actor(reader)
@@ -98,7 +98,7 @@ def test_redisson_downgrades(case, reader):
 
 @pytest.mark.parametrize("writer", LIBRARIES)
 @pairs
-def test_dead_reader(case, first, second, writer):
+def test_dead_reader_blocks_only_for_its_lease(case, first, second, writer):
     """A dead reader blocks writers until its own lease expires, not for the longer lease of a reader that has
     released."""
     silent, other, w = case.actor(first), case.actor(second), case.actor(writer)
@@ -136,7 +136,7 @@ def test_reader_survives_a_shorter_watchdog(case):
 
 
 @pairs
-def test_crowd(case, first, second):
+def test_exclusion_under_contention(case, first, second):
     """Readers and writers from both libraries contend, and only readers overlap."""
     one, other = case.client(first), case.client(second)
     folder = case.folder()

@@ -92,7 +92,7 @@ def test_keys_of_permits(case):
     assert a.release(case.name, "semaphore:3:2") == "lost"
 
 
-def test_broken_under_a_watchdog(case):
+def test_watchdog_does_not_restore_a_broken_lock(case):
     """Redisson's watchdog neither restores a broken lock nor changes the next holder's TTL."""
     a = case.actor("redisson", options=(3000,))
     a.lock(case.name, "mutex")
@@ -108,7 +108,7 @@ def test_broken_under_a_watchdog(case):
     b.unlock(case.name, "mutex")
 
 
-def test_broken_claim_by_claim(case):
+def test_breaking_one_reader_keeps_the_other(case):
     """One of two readers is broken, and the other stays."""
     a, b = case.actor("redisson"), case.actor("holdfast")
     a.lock(case.name, "reader", 0, LEASE_MS)

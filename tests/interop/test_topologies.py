@@ -51,7 +51,7 @@ def assert_handover(case, a, b, held, wanted):
 
 @pairs
 @cases
-def test_excludes_and_wakes(case, topology, first, second, held, wanted):
+def test_holder_blocks_and_release_wakes(case, topology, first, second, held, wanted):
     a, b = two(case, topology, first, second, held)
     assert_handover(case, a, b, held, wanted)
     a.lock(case.name, held, 10000, LEASE_MS)
@@ -60,7 +60,7 @@ def test_excludes_and_wakes(case, topology, first, second, held, wanted):
 
 @pytest.mark.parametrize("topology", TOPOLOGIES)
 @pytest.mark.parametrize("first,second", [("redisson", "holdfast"), ("holdfast", "redisson")])
-def test_expires(case, topology, first, second):
+def test_expired_lock_is_free(case, topology, first, second):
     a, b = two(case, topology, first, second, "mutex")
     before = time.monotonic()
     a.lock(case.name, "mutex", 0, 1500)
@@ -74,7 +74,7 @@ def test_expires(case, topology, first, second):
 
 
 @pytest.mark.parametrize("topology", TOPOLOGIES)
-def test_turns(case, topology):
+def test_exclusion_under_contention(case, topology):
     """Six owners from both libraries contend for a mutex."""
     at, folder = case.shared.topology(topology), case.folder()
     one, other = case.client("holdfast", at=at), case.client("redisson", at=at)
@@ -86,7 +86,7 @@ def test_turns(case, topology):
 
 @pytest.mark.parametrize("first,second", [("redisson", "holdfast"), ("holdfast", "redisson")])
 @pytest.mark.parametrize("kind", ["mutex", "fair", "writer"])
-def test_cluster_by_classic_messages(case, first, second, kind):
+def test_unsharded_messages_wake_in_a_cluster(case, first, second, kind):
     """Redisson uses PUBLISH if sharded pub/sub is off, as its older versions always do."""
     at = case.shared.topology("cluster")
     clients = {"holdfast": case.client("holdfast", at=at)}
@@ -95,12 +95,12 @@ def test_cluster_by_classic_messages(case, first, second, kind):
 
 
 @plain_pairs
-def test_plain_excludes(case, first, second):
+def test_plain_holder_blocks_others(case, first, second):
     assert_handover(case, *two_plain(case, first, second), "mutex", "mutex")
 
 
 @pytest.mark.parametrize("peer", PLAIN_PEERS)
-def test_plain_turns(case, peer):
+def test_plain_exclusion_under_contention(case, peer):
     at, folder = case.shared.topology("redlock"), case.folder()
     one, other = case.client("holdfast", url="?layout=plain", at=at), case.client(peer, at=at)
     loops = [client.actor(f"t{i}").loop(case.name, "mutex", 60000, LEASE_MS, ROUNDS, 4, folder)
