@@ -119,7 +119,8 @@ def test_redisson_mutex_is_listed_and_broken(case, published):
     assert case.redis.hgetall(case.name) == {f"{JAVA}:7".encode(): b"1"}
     break_lock(case)
     assert not case.redis.exists(case.name)
-    assert (prefix("redisson_lock__channel", case.name), b"0") in published.messages_for(case.name), "its waiters are notified"
+    assert (prefix("redisson_lock__channel", case.name), b"0") in published.messages_for(case.name), \
+        "its waiters are notified"
     assert run(case).returncode == 0
 
 
@@ -241,7 +242,8 @@ def test_redisson_permits_are_counted_and_broken(case, published):
     assert (case.redis.get(case.name), case.redis.zcard(suffix(case.name, "timeout"))) == (b"1", 2)
     break_lock(case)
     assert (case.redis.get(case.name), case.redis.zcard(suffix(case.name, "timeout"))) == (b"3", 0)
-    payloads = [data for channel, data in published.messages_for(case.name) if channel == prefix("redisson_sc", case.name)]
+    payloads = [data for channel, data in published.messages_for(case.name)
+                if channel == prefix("redisson_sc", case.name)]
     assert payloads and all(re.fullmatch(rb"[0-9]+", data) for data in payloads)
 
 
@@ -332,7 +334,7 @@ NAMES = ["", "a{b}c", "with space", "100%", "a:b", "colon:{tag}:x"]
 def test_mutex_has_the_redisson_layout(case, published, special):
     name = case.name = case.name + special
     done = case.command("run", "-n", name, "-c", f"redis-cli -p {case.server.port} hgetall '{name}'; "
-                         f"redis-cli -p {case.server.port} pttl '{name}'")
+                        f"redis-cli -p {case.server.port} pttl '{name}'")
     assert done.returncode == 0, done.stderr
     field, count, ttl = done.stdout.split(b"\n")[:3]
     assert OWNER.match(field) and count == b"1"

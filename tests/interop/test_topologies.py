@@ -12,7 +12,8 @@ PAIRS = [("redisson", "holdfast"), ("holdfast", "redisson"), ("holdfast", "holdf
 MAJORITY_KINDS = [("mutex", "mutex"), ("writer", "reader"), ("reader", "writer")]
 KINDS = MAJORITY_KINDS + [("fenced", "fenced"), ("fair", "fair"), ("semaphore:3:3", "semaphore:3:2")]
 TOPOLOGIES = ["redlock", "sentinel", "cluster"]
-CASES = [(topology, *kinds) for topology in TOPOLOGIES for kinds in (MAJORITY_KINDS if topology == "redlock" else KINDS)]
+CASES = [(topology, *kinds) for topology in TOPOLOGIES
+         for kinds in (MAJORITY_KINDS if topology == "redlock" else KINDS)]
 PLAIN_PEERS = ("node-redlock", "redsync")
 PLAIN_PAIRS = [pair for peer in PLAIN_PEERS for pair in (("holdfast", peer), (peer, "holdfast"))]
 LEASE_MS = 30000

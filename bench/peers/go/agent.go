@@ -25,8 +25,8 @@ type library interface {
 }
 
 var (
-	selected  library
-	held []owner
+	selected library
+	held     []owner
 )
 
 func must(err error) {

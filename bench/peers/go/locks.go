@@ -23,7 +23,7 @@ import (
 const lease = 30 * time.Second
 
 var (
-	forever     = context.Background()
+	forever   = context.Background()
 	libraries = map[string]library{"redsync": &syncLib{}, "redislock": &bsmLib{}, "etcd": &etcdLib{}}
 )
 
