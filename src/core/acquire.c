@@ -44,7 +44,7 @@ static int finish(hf__acquire *a, int status)
         a->lock->cancel_next = true; /* it came too late for this one: it is not swallowed */
     DL_DELETE(a->lock->acquires, a);
     DL_DELETE2(client->acquires, a, client_prev, client_next);
-    hf__hub_leave(&client->hub, &a->sleeper);
+    hf__waiters_remove(&client->waiters, &a->waiter);
     if (a->hold != NULL)
         hf__hold_unref(a->hold);
     if (a->gated && status != HF_OK) {
@@ -77,7 +77,7 @@ static int send_attempt(hf__acquire *a, int64_t now_us)
     hf_store *store = a->lock->client->store;
 
     a->phase = HF__PHASE_ATTEMPT;
-    a->seen = a->sleeper.count;
+    a->seen = a->waiter.count;
     memset(&a->request, 0, sizeof a->request);
     a->request.verb = HF_VERB_ATTEMPT;
     a->request.claim = &a->hold->claim;
@@ -244,9 +244,9 @@ static int attempted(hf__acquire *a, int64_t now_us)
     }
 }
 
-static void sleeper_wake(hf__sleeper *sleeper)
+static void on_notification(hf__waiter *waiter)
 {
-    hf__acquire *a = (hf__acquire *)((char *)sleeper - offsetof(hf__acquire, sleeper));
+    hf__acquire *a = (hf__acquire *)((char *)waiter - offsetof(hf__acquire, waiter));
 
     a->nudge(a);
 }
@@ -254,9 +254,9 @@ static void sleeper_wake(hf__sleeper *sleeper)
 /* Its turn to ask the store: from now on it hears the news of the name. */
 static int first_attempt(hf__acquire *a, int64_t now_us)
 {
-    hf__hub *hub = &a->lock->client->hub;
+    hf__waiters *waiters = &a->lock->client->waiters;
 
-    if (a->until_us > now_us && !hf__hub_join(hub, &a->sleeper, &a->hold->claim))
+    if (a->until_us > now_us && !hf__waiters_add(waiters, &a->waiter, &a->hold->claim))
         return finish(a, hf__fail(&a->err, HF_EEXHAUSTED, "out of memory for a claim"));
     return send_attempt(a, now_us);
 }
@@ -277,7 +277,7 @@ static int claim(hf__acquire *a, int64_t now_us)
     hf__thread *thread = a->by_handle ? NULL : hf__thread_self();
 
     a->hold = hf__hold_new(lock, a->by_handle ? lock->number : hf__thread_number(thread), thread);
-    a->sleeper.wake = sleeper_wake;
+    a->waiter.wake = on_notification;
     if (a->hold == NULL)
         return finish(a, hf__fail(&a->err, HF_EEXHAUSTED, "out of memory for a claim"));
     if (a->until_us <= now_us || !hf__line_wanted(a))
@@ -437,7 +437,7 @@ static int look_again(hf__acquire *a, int64_t now_us)
         return at_gate(a, now_us);
     if (a->phase == HF__PHASE_LINE)
         return in_line(a, now_us);
-    if (a->sleeper.count != a->seen || now_us >= a->wake_us)
+    if (a->waiter.count != a->seen || now_us >= a->wake_us)
         return send_attempt(a, now_us);
     return HF__NEXT_SLEEP;
 }
@@ -476,7 +476,7 @@ bool hf__acquire_hand_over(hf__acquire *a, int64_t now_us)
 
     if (!asleep || a->handed != HF__HANDED_NO || hf__acquire_is_cancelled(a) || now_us >= a->until_us)
         return false;
-    if (a->sleeper.topic == NULL && !hf__hub_join(&a->lock->client->hub, &a->sleeper, &a->hold->claim))
+    if (a->waiter.of_name == NULL && !hf__waiters_add(&a->lock->client->waiters, &a->waiter, &a->hold->claim))
         return false;
     send_attempt(a, now_us);
     a->handed_over = true;

@@ -18,7 +18,7 @@
 
 #include <holdfast/store.h>
 
-#include "core/hub.h"
+#include "core/waiters.h"
 
 struct hf__hold;
 
@@ -56,11 +56,11 @@ struct hf__acquire {
     hf__acquire     *prev, *next;               /* among those through the same handle */
     hf__acquire     *client_prev, *client_next; /* among all of the client */
     hf__acquire     *line_prev, *line_next;
-    hf__acquire     *bed_prev, *bed_next; /* among the client's sleepers that may doze */
+    hf__acquire     *blocked_prev, *blocked_next; /* among the client's sleepers that may doze */
     hf_lock         *lock;
     struct hf__hold *hold; /* a reference, until it is granted or undone */
     struct hf__line *line; /* it stands in; or NULL */
-    hf__sleeper      sleeper;
+    hf__waiter       waiter;
     void (*nudge)(hf__acquire *acquire); /* under the mutex: look again (woken); set by the driver */
     hf__bounds bounds;
 

@@ -67,12 +67,12 @@ static int sleep_until_due(blocking *run)
 
     pthread_mutex_lock(&client->mutex);
     a->rests = true;
-    DL_APPEND2(client->sleepers, a, bed_prev, bed_next);
+    DL_APPEND2(client->blocked, a, blocked_prev, blocked_next);
     while (!hf__acquire_is_due(a, hf__now_us()))
         sleep_once(run);
-    DL_DELETE2(client->sleepers, a, bed_prev, bed_next);
-    if (client->dozer == NULL && client->sleepers != NULL && client->sleepers->dozes)
-        client->sleepers->nudge(client->sleepers);
+    DL_DELETE2(client->blocked, a, blocked_prev, blocked_next);
+    if (client->dozer == NULL && client->blocked != NULL && client->blocked->dozes)
+        client->blocked->nudge(client->blocked);
     pthread_mutex_unlock(&client->mutex);
     return hf__acquire_woken(a);
 }

@@ -55,7 +55,7 @@ bool hf__acquire_is_due(const hf__acquire *a, int64_t now_us)
         return !hf__line_waits(a, now_us);
     if (a->phase == HF__PHASE_GATE)
         return !a->lock->gate_taken || gate_is_lost(a->lock);
-    return a->sleeper.count != a->seen;
+    return a->waiter.count != a->seen;
 }
 
 /* From now on it has one server timeout, like everything that must end. */

@@ -33,7 +33,7 @@ static void core_post(void *core, const char *name, size_t name_len)
     hf_client *client = core;
 
     pthread_mutex_lock(&client->mutex);
-    hf__hub_post(&client->hub, name, name_len);
+    hf__waiters_post(&client->waiters, name, name_len);
     pthread_mutex_unlock(&client->mutex);
 }
 
@@ -42,7 +42,7 @@ static void core_post_claim(void *core, const hf_id *claim)
     hf_client *client = core;
 
     pthread_mutex_lock(&client->mutex);
-    if (!hf__hub_post_claim(&client->hub, claim))
+    if (!hf__waiters_post_claim(&client->waiters, claim))
         hf__holds_look(client, claim, hf__now_us());
     pthread_mutex_unlock(&client->mutex);
 }

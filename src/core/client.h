@@ -10,20 +10,20 @@
 
 #include "base/fork.h"
 #include "core/hold.h"
-#include "core/hub.h"
 #include "core/keeper.h"
 #include "core/teller.h"
+#include "core/waiters.h"
 #include "core/worker.h"
 
 struct hf_client {
     pthread_mutex_t mutex; /* everything below it in this struct, holds and handles too; never held in a verb */
     hf__hold       *holds;
     hf__hold       *holds_by_id;
-    hf__hub         hub;
+    hf__waiters     waiters;
     hf_snapshot     stats;
 
     struct hf__acquire *acquires; /* in progress */
-    struct hf__acquire *sleepers; /* blocked threads; one of them is in the store's doze() where there is one */
+    struct hf__acquire *blocked;  /* blocked threads; one of them is in the store's doze() where there is one */
     struct hf__acquire *dozer;
     struct hf__line    *lines;        /* who waits for what, where the store keeps no order */
     pthread_t           dozer_thread; /* while there is a dozer */

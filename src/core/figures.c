@@ -37,7 +37,7 @@ int hf_stats(hf_client *client, hf_snapshot *snapshot)
     size = snapshot->size;
     pthread_mutex_lock(&client->mutex);
     now = client->stats;
-    now.news = client->hub.taken;
+    now.news = client->waiters.notifications;
     now.undelivered = client->keeper.debt_count;
     now.lingers_ms = (uint64_t)hf__ms_until(client->lingers_until_us, hf__now_us());
     pthread_mutex_unlock(&client->mutex);

@@ -9,57 +9,57 @@
 #include <cmocka.h>
 
 #include "base/id.h"
-#include "core/hub.h"
+#include "core/waiters.h"
 
 static unsigned woken;
 
-static void wake(hf__sleeper *sleeper)
+static void wake(hf__waiter *waiter)
 {
-    (void)sleeper;
+    (void)waiter;
     woken++;
 }
 
-static void join(hf__hub *hub, hf__sleeper *sleeper, hf_claim *claim, const char *name)
+static void join(hf__waiters *waiters, hf__waiter *waiter, hf_claim *claim, const char *name)
 {
     memset(claim, 0, sizeof *claim);
-    memset(sleeper, 0, sizeof *sleeper);
+    memset(waiter, 0, sizeof *waiter);
     assert_true(hf__id_random(&claim->id));
     claim->name = name;
     claim->name_len = strlen(name);
-    sleeper->wake = wake;
-    assert_true(hf__hub_join(hub, sleeper, claim));
+    waiter->wake = wake;
+    assert_true(hf__waiters_add(waiters, waiter, claim));
 }
 
 static void news_reaches_those_concerned(void **state)
 {
-    hf__hub     hub = {0};
-    hf__sleeper s[3];
+    hf__waiters waiters = {0};
+    hf__waiter  s[3];
     hf_claim    c[3], stranger;
 
     (void)state;
-    join(&hub, &s[0], &c[0], "a");
-    join(&hub, &s[1], &c[1], "a");
-    join(&hub, &s[2], &c[2], "b");
+    join(&waiters, &s[0], &c[0], "a");
+    join(&waiters, &s[1], &c[1], "a");
+    join(&waiters, &s[2], &c[2], "b");
     woken = 0;
-    hf__hub_post(&hub, "a", 1);
+    hf__waiters_post(&waiters, "a", 1);
     assert_int_equal(woken, 2);
     assert_int_equal(s[0].count + s[1].count, 2);
     assert_int_equal(s[2].count, 0);
-    hf__hub_post(&hub, NULL, 0);
+    hf__waiters_post(&waiters, NULL, 0);
     assert_int_equal(woken, 5);
-    assert_true(hf__hub_post_claim(&hub, &c[1].id));
+    assert_true(hf__waiters_post_claim(&waiters, &c[1].id));
     assert_int_equal(s[1].count, 3);
     assert_int_equal(s[0].count, 2);
     hf__id_random(&stranger.id);
-    assert_false(hf__hub_post_claim(&hub, &stranger.id));
-    hf__hub_post(&hub, "nobody", 6);
+    assert_false(hf__waiters_post_claim(&waiters, &stranger.id));
+    hf__waiters_post(&waiters, "nobody", 6);
     assert_int_equal(woken, 6);
-    assert_int_equal(hub.taken, 5);
+    assert_int_equal(waiters.notifications, 5);
     for (int i = 0; i < 3; i++)
-        hf__hub_leave(&hub, &s[i]);
-    hf__hub_leave(&hub, &s[0]); /* not in it: allowed */
-    assert_null(hub.topics);
-    assert_null(hub.claims);
+        hf__waiters_remove(&waiters, &s[i]);
+    hf__waiters_remove(&waiters, &s[0]); /* not in it: allowed */
+    assert_null(waiters.by_name);
+    assert_null(waiters.by_claim);
 }
 
 int main(void)

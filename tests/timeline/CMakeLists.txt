@@ -47,8 +47,8 @@ endfunction()
 
 timeline_mutant(
   counter-read-after-the-attempt awake core/acquire.c
-  OLD "    a->seen = a->sleeper.count;" NEW ""
-  OLD2 "    count_failures(a, 0);" NEW2 "    count_failures(a, 0), a->seen = a->sleeper.count;")
+  OLD "    a->seen = a->waiter.count;" NEW ""
+  OLD2 "    count_failures(a, 0);" NEW2 "    count_failures(a, 0), a->seen = a->waiter.count;")
 timeline_mutant(no-post-on-a-fresh-watch awake stores/memory/memory.c
                 OLD "at_once = row == NULL || row->pending" NEW "at_once = false")
 timeline_mutant(unknown-resets-the-deadline deadline core/hold.c
