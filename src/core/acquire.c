@@ -17,7 +17,7 @@
 #include "core/client.h"
 #include "core/entry.h"
 #include "core/figures.h"
-#include "core/line.h"
+#include "core/local_queue.h"
 #include "core/lock.h"
 
 #define YIELD_MS 100 /* who gave way goes on to do so, since it hears the same news as those to whom it did */
@@ -35,7 +35,7 @@ static int finish(hf__acquire *a, int status)
     hf_client *client = a->lock->client;
 
     count_failures(a, 0);
-    hf__line_leave(a, NULL);
+    hf__local_queue_leave(a, NULL);
     a->phase = HF__PHASE_DONE;
     a->status = status;
     if (status == HF_BUSY)
@@ -99,7 +99,7 @@ static int give_up(hf__acquire *a, int64_t now_us)
 {
     hf_client *client = a->lock->client;
 
-    hf__line_leave(a, NULL); /* the others need not wait for what may take a server timeout */
+    hf__local_queue_leave(a, NULL); /* the others need not wait for what may take a server timeout */
     if (!a->left_trace)
         return finish(a, a->status);
     a->phase = HF__PHASE_UNDO;
@@ -169,7 +169,7 @@ static int granted(hf__acquire *a, int64_t now_us)
         a->status = hf__fail(&a->err, HF_EEXHAUSTED, "out of memory for a grant");
         return give_up(a, now_us);
     }
-    hf__line_leave(a, hold);
+    hf__local_queue_leave(a, hold);
     a->hold = NULL; /* the table's now */
     a->lock->client->stats.acquired++;
     hf__histogram_add(&a->lock->client->stats.waited, now_us - a->begun_us);
@@ -191,7 +191,7 @@ static int refused(hf__acquire *a, int64_t now_us)
     a->status = HF_BUSY;
     a->holder = verdict->holder;
     a->place = verdict->place;
-    hf__line_answered(a, now_us);
+    hf__local_queue_save_status(a, now_us);
     if (is_over(a, now_us))
         return give_up(a, now_us);
     if (a->request.yield && a->sent_us >= a->yields_until_us)
@@ -216,7 +216,7 @@ static int failed(hf__acquire *a, int64_t now_us)
     a->status = a->request.status;
     a->err = a->request.err;
     if (is_passing(a->status))
-        hf__line_answered(a, now_us);
+        hf__local_queue_save_status(a, now_us);
     if (a->request.late && a->failures == 1 && is_passing(a->status) && now_us < a->budget_us)
         return send_attempt(a, now_us); /* the store's clock was set: who asks only once has not been judged yet */
     if (is_over(a, now_us) || !is_passing(a->status))
@@ -262,12 +262,12 @@ static int first_attempt(hf__acquire *a, int64_t now_us)
 }
 
 /* Behind others of this client, or while this client has the name itself. */
-static int in_line(hf__acquire *a, int64_t now_us)
+static int wait_in_local_queue(hf__acquire *a, int64_t now_us)
 {
-    if (!hf__line_waits(a, now_us))
+    if (!hf__local_queue_must_wait(a, now_us))
         return first_attempt(a, now_us);
     a->status = HF_BUSY;
-    return wait_until(a, hf__line_ask_us(a), HF__PHASE_LINE);
+    return wait_until(a, hf__local_queue_attempt_us(a), HF__PHASE_LOCAL_QUEUE);
 }
 
 /* Nobody of this owner has it: a claim of its own, and a place in line or the first attempt. */
@@ -280,11 +280,11 @@ static int claim(hf__acquire *a, int64_t now_us)
     a->waiter.wake = on_notification;
     if (a->hold == NULL)
         return finish(a, hf__fail(&a->err, HF_EEXHAUSTED, "out of memory for a claim"));
-    if (a->until_us <= now_us || !hf__line_wanted(a))
+    if (a->until_us <= now_us || !hf__local_queue_applies(a))
         return first_attempt(a, now_us);
-    if (!hf__line_join(a))
+    if (!hf__local_queue_join(a))
         return finish(a, hf__fail(&a->err, HF_EEXHAUSTED, "out of memory for a claim"));
-    return in_line(a, now_us);
+    return wait_in_local_queue(a, now_us);
 }
 
 /* A handle-owned lock is taken once at a time: who comes second waits here, before the store hears of it. */
@@ -422,7 +422,8 @@ static int end_wait(hf__acquire *a, int64_t now_us)
 {
     if (a->phase == HF__PHASE_GATE)
         return finish(a, a->status);
-    if (a->phase == HF__PHASE_LINE && a->status == HF_BUSY && !hf__line_describe(a) && now_us < a->budget_us)
+    if (a->phase == HF__PHASE_LOCAL_QUEUE && a->status == HF_BUSY && !hf__local_queue_load_status(a) &&
+        now_us < a->budget_us)
         return first_attempt(a, now_us);
     return give_up(a, now_us);
 }
@@ -435,8 +436,8 @@ static int look_again(hf__acquire *a, int64_t now_us)
         return end_wait(a, now_us);
     if (a->phase == HF__PHASE_GATE)
         return at_gate(a, now_us);
-    if (a->phase == HF__PHASE_LINE)
-        return in_line(a, now_us);
+    if (a->phase == HF__PHASE_LOCAL_QUEUE)
+        return wait_in_local_queue(a, now_us);
     if (a->waiter.count != a->seen || now_us >= a->wake_us)
         return send_attempt(a, now_us);
     return HF__NEXT_SLEEP;
@@ -472,7 +473,7 @@ static void handed_done(hf_request *request)
 
 bool hf__acquire_hand_over(hf__acquire *a, int64_t now_us)
 {
-    bool asleep = a->phase == HF__PHASE_LINE || (a->phase == HF__PHASE_WAIT && a->failures == 0 && a->rests);
+    bool asleep = a->phase == HF__PHASE_LOCAL_QUEUE || (a->phase == HF__PHASE_WAIT && a->failures == 0 && a->rests);
 
     if (!asleep || a->handed != HF__HANDED_NO || hf__acquire_is_cancelled(a) || now_us >= a->until_us)
         return false;

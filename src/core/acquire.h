@@ -29,11 +29,11 @@ enum hf__acquire_next {
 };
 
 enum hf__acquire_phase {
-    HF__PHASE_GATE,    /* the handle has a grant or an acquire in progress already */
-    HF__PHASE_LINE,    /* others of this client wait for the name too, and one of them asks for all */
-    HF__PHASE_ATTEMPT, /* the request is an attempt */
-    HF__PHASE_WAIT,    /* refused, or to be tried again */
-    HF__PHASE_UNDO,    /* the request is a release of what may have been left in the store */
+    HF__PHASE_GATE,        /* the handle has a grant or an acquire in progress already */
+    HF__PHASE_LOCAL_QUEUE, /* others of this client wait for the name too, and one of them asks for all */
+    HF__PHASE_ATTEMPT,     /* the request is an attempt */
+    HF__PHASE_WAIT,        /* refused, or to be tried again */
+    HF__PHASE_UNDO,        /* the request is a release of what may have been left in the store */
     HF__PHASE_DONE,
 };
 
@@ -53,14 +53,14 @@ typedef struct hf__bounds {
 
 typedef struct hf__acquire hf__acquire;
 struct hf__acquire {
-    hf__acquire     *prev, *next;               /* among those through the same handle */
-    hf__acquire     *client_prev, *client_next; /* among all of the client */
-    hf__acquire     *line_prev, *line_next;
-    hf__acquire     *blocked_prev, *blocked_next; /* among the client's sleepers that may doze */
-    hf_lock         *lock;
-    struct hf__hold *hold; /* a reference, until it is granted or undone */
-    struct hf__line *line; /* it stands in; or NULL */
-    hf__waiter       waiter;
+    hf__acquire            *prev, *next;               /* among those through the same handle */
+    hf__acquire            *client_prev, *client_next; /* among all of the client */
+    hf__acquire            *queue_prev, *queue_next;
+    hf__acquire            *blocked_prev, *blocked_next; /* among the client's sleepers that may doze */
+    hf_lock                *lock;
+    struct hf__hold        *hold;  /* a reference, until it is granted or undone */
+    struct hf__local_queue *queue; /* it stands in; or NULL */
+    hf__waiter              waiter;
     void (*nudge)(hf__acquire *acquire); /* under the mutex: look again (woken); set by the driver */
     hf__bounds bounds;
 

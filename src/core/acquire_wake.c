@@ -6,7 +6,7 @@
 #include "base/id.h"
 #include "core/acquire.h"
 #include "core/client.h"
-#include "core/line.h"
+#include "core/local_queue.h"
 #include "core/lock.h"
 
 #define BACKOFF_MIN_MS 50
@@ -51,8 +51,8 @@ bool hf__acquire_is_due(const hf__acquire *a, int64_t now_us)
         return a->handed == HF__HANDED_ANSWERED;
     if (hf__acquire_is_cancelled(a) || a->lock->client->closed || now_us >= a->wake_us)
         return true;
-    if (a->phase == HF__PHASE_LINE)
-        return !hf__line_waits(a, now_us);
+    if (a->phase == HF__PHASE_LOCAL_QUEUE)
+        return !hf__local_queue_must_wait(a, now_us);
     if (a->phase == HF__PHASE_GATE)
         return !a->lock->gate_taken || gate_is_lost(a->lock);
     return a->waiter.count != a->seen;

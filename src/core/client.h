@@ -22,17 +22,17 @@ struct hf_client {
     hf__waiters     waiters;
     hf_snapshot     stats;
 
-    struct hf__acquire *acquires; /* in progress */
-    struct hf__acquire *blocked;  /* blocked threads; one of them is in the store's doze() where there is one */
-    struct hf__acquire *dozer;
-    struct hf__line    *lines;        /* who waits for what, where the store keeps no order */
-    pthread_t           dozer_thread; /* while there is a dozer */
-    unsigned            refs;         /* the opener's and each handle's */
-    unsigned            active;       /* calls inside that use the store */
-    pthread_cond_t      idle;         /* active became 0, a debt was paid, or an operation is done */
-    bool                closed;
-    int64_t             close_by_us;      /* closing: no call of an acquire waits for the store longer */
-    int64_t             lingers_until_us; /* until then the store keeps names that go when it is closed */
+    struct hf__acquire     *acquires; /* in progress */
+    struct hf__acquire     *blocked;  /* blocked threads; one of them is in the store's doze() where there is one */
+    struct hf__acquire     *dozer;
+    struct hf__local_queue *local_queues; /* who waits for what, where the store keeps no order */
+    pthread_t               dozer_thread; /* while there is a dozer */
+    unsigned                refs;         /* the opener's and each handle's */
+    unsigned                active;       /* calls inside that use the store */
+    pthread_cond_t          idle;         /* active became 0, a debt was paid, or an operation is done */
+    bool                    closed;
+    int64_t                 close_by_us;      /* closing: no call of an acquire waits for the store longer */
+    int64_t                 lingers_until_us; /* until then the store keeps names that go when it is closed */
 
     /* With a mutex-guarded inside of their own rules; see each header. */
     hf__keeper keeper;

@@ -58,11 +58,11 @@ typedef struct hf__hold {
     int64_t           leased_until_us; /* the store has it no longer than this, whatever was answered or lost */
     hf__take          first;           /* the outermost taker, and those nested in it */
     unsigned          refs;
-    unsigned char     state; /* enum hf__hold_state */
-    bool              fixed; /* a fixed lease: looked at, not renewed */
-    bool              news;  /* since it was last asked about: the answer to that may be older */
-    int               votes; /* by how many servers it was granted */
-    bool              lined; /* counted by the line in which it was waited for: see line.h */
+    unsigned char     state;          /* enum hf__hold_state */
+    bool              fixed;          /* a fixed lease: looked at, not renewed */
+    bool              news;           /* since it was last asked about: the answer to that may be older */
+    int               votes;          /* by how many servers it was granted */
+    bool              in_local_queue; /* counted by the line in which it was waited for: see line.h */
     size_t            key_len;
     char              key[]; /* the owner's number, then the name with a NUL */
 } hf__hold;

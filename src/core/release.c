@@ -14,7 +14,7 @@
 #include "core/all.h"
 #include "core/call.h"
 #include "core/client.h"
-#include "core/line.h"
+#include "core/local_queue.h"
 #include "core/lock.h"
 #include "core/own.h"
 
@@ -62,9 +62,9 @@ static void end_hold(hf__release *release, hf__hold *hold, int64_t now_us)
     client->stats.released++;
     fill_request(release, hf__now_us());
     if (client->closed || release->was_lost || release->request.keep_ms > 0)
-        hf__line_over(hold);
+        hf__local_queue_grant_ended(hold);
     else
-        release->next = hf__line_successor(hold, hf__now_us());
+        release->next = hf__local_queue_successor(hold, hf__now_us());
 }
 
 static int lost_status(hf_error *err)
@@ -94,7 +94,7 @@ static int leave(hf__release *release, hf__hold *hold, int64_t now_us, hf_error 
     if (writers > 0 || hold->claim.kind != HF_KIND_RW || hold->claim.mode == HF_MODE_SHARED)
         return HF_OK;
     release->downgrade = true;
-    hf__line_over(hold);
+    hf__local_queue_grant_ended(hold);
     release->hold = hf__hold_ref(hold);
     fill_request(release, now_us);
     return HF_OK;

@@ -62,5 +62,5 @@ timeline_mutant(failed-attempt-is-forgotten ghost core/acquire.c
                 OLD "    if (!a->left_trace)" NEW "    if (true)")
 timeline_mutant(renewal-shortens-the-lease deadline stores/memory/rules.c
                 OLD "    return HF_RENEWAL_RENEWED" NEW "    row->expires_us -= 300000; return HF_RENEWAL_RENEWED")
-timeline_mutant(next-front-is-not-told awake core/line.c UNORDERED
-                OLD "    if (was_front && line->members != NULL && line->holder == NULL)" NEW "    if (false && was_front)")
+timeline_mutant(next-front-is-not-told awake core/local_queue.c UNORDERED
+                OLD "    if (was_head && queue->members != NULL && queue->holder == NULL)" NEW "    if (false && was_head)")

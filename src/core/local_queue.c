@@ -1,0 +1,256 @@
+/* SPDX-License-Identifier: MIT */
+/* The lines of a client, by what their members wait for. */
+#include "core/local_queue.h"
+
+#include <stddef.h>
+#include <stdlib.h>
+#include <string.h>
+#include <utlist.h>
+
+#include "base/clock.h"
+#include "core/client.h"
+#include "core/lock.h"
+
+#define LOCAL_GRANTS_MAX 16 /* local hand-overs in a row, before those who wait elsewhere have theirs */
+#define ATTEMPT_DIVISOR 3   /* of a lease: a keeper that works would have renewed the grant by then, or lost it */
+
+typedef struct key_prefix {
+    int64_t weight;
+    int     kind, mode;
+} key_prefix;
+
+typedef struct hf__local_queue {
+    UT_hash_handle         hh;
+    hf__acquire           *members;      /* in the order in which they came; the first is the front */
+    const struct hf__hold *holder;       /* an exclusive grant of this client that a member got, while it lasts */
+    int64_t                attempt_us;   /* although there is a holder, the front asks from then on */
+    unsigned               live_grants;  /* grants that members got, and that last: they keep the line, and its turns */
+    unsigned               local_grants; /* grants in a row that nobody else had a chance at */
+    int                    status;       /* the last that is known of the name; HF_OK: nothing yet */
+    int64_t                status_us;
+    hf_error               err; /* of a failure */
+    hf_holder              blocker;
+    char                   key[]; /* a key_prefix, then the name */
+} hf__local_queue;
+
+#define KEY_MAX (sizeof(key_prefix) + HF_NAME_MAX)
+
+static size_t make_key(char *key, const hf_claim *claim)
+{
+    key_prefix prefix;
+
+    memset(&prefix, 0, sizeof prefix);
+    prefix = (key_prefix){.weight = claim->weight, .kind = claim->kind, .mode = claim->mode};
+    memcpy(key, &prefix, sizeof prefix);
+    memcpy(key + sizeof prefix, claim->name, claim->name_len);
+    return sizeof prefix + claim->name_len;
+}
+
+static hf__local_queue *find(const hf_client *client, const hf_claim *claim)
+{
+    char             key[KEY_MAX];
+    size_t           key_len;
+    hf__local_queue *queue;
+
+    if (client->local_queues == NULL)
+        return NULL;
+    key_len = make_key(key, claim);
+    HASH_FIND(hh, client->local_queues, key, key_len, queue);
+    return queue;
+}
+
+static hf__local_queue *find_or_add(hf_client *client, const hf_claim *claim)
+{
+    hf__local_queue *queue = find(client, claim);
+    size_t           key_len;
+
+    if (queue != NULL)
+        return queue;
+    queue = malloc(sizeof *queue + sizeof(key_prefix) + claim->name_len);
+    if (queue == NULL)
+        return NULL;
+    memset(queue, 0, offsetof(hf__local_queue, err));
+    key_len = make_key(queue->key, claim);
+    HASH_ADD_KEYPTR(hh, client->local_queues, queue->key, key_len, queue);
+    if (queue->hh.tbl != NULL)
+        return queue;
+    free(queue);
+    return NULL;
+}
+
+static void drop_if_idle(hf_client *client, hf__local_queue *queue)
+{
+    if (queue->members != NULL || queue->live_grants > 0)
+        return;
+    HASH_DEL(client->local_queues, queue);
+    free(queue);
+}
+
+/* A store whose verbs complete in the call would send the next attempt in the releaser's time. */
+bool hf__local_queue_applies(const hf__acquire *acquire)
+{
+    return !acquire->lock->fair && !hf__client_can(acquire->lock->client, HF_CAP_FIFO | HF_CAP_IN_CALL);
+}
+
+bool hf__local_queue_join(hf__acquire *acquire)
+{
+    acquire->queue = find_or_add(acquire->lock->client, &acquire->hold->claim);
+    if (acquire->queue == NULL)
+        return false;
+    DL_APPEND2(acquire->queue->members, acquire, queue_prev, queue_next);
+    return true;
+}
+
+static void remove_member(hf__local_queue *queue, hf__acquire *acquire)
+{
+    DL_DELETE2(queue->members, acquire, queue_prev, queue_next);
+    acquire->queue = NULL;
+}
+
+/* Readers do not keep each other out: once one is in, all of them ask. */
+static void dissolve(hf__local_queue *queue)
+{
+    hf__acquire *member;
+
+    while ((member = queue->members) != NULL) {
+        remove_member(queue, member);
+        member->nudge(member);
+    }
+}
+
+/* A grant that was waited for in the store's own order is a turn that the others had their chance at. */
+static void record_grant(hf__local_queue *queue, const hf__acquire *acquire, struct hf__hold *hold)
+{
+    queue->local_grants = acquire->handed_over || !acquire->refused ? queue->local_grants + 1 : 0;
+    if (hold->claim.mode == HF_MODE_SHARED) {
+        dissolve(queue);
+        return;
+    }
+    hold->in_local_queue = true;
+    queue->live_grants++;
+    if (queue->status != HF_BUSY)
+        queue->status = HF_OK; /* an earlier failure is over */
+    if (hold->claim.mode != HF_MODE_EXCLUSIVE)
+        return;
+    queue->holder = hold;
+    queue->attempt_us = hf__after_ms(hold->granted_us, hold->claim.lease_ms / ATTEMPT_DIVISOR);
+    queue->status = HF_BUSY;
+    queue->blocker = acquire->lock->client->self;
+}
+
+void hf__local_queue_leave(hf__acquire *acquire, struct hf__hold *hold)
+{
+    hf__local_queue *queue = acquire->queue;
+    bool             was_head;
+
+    if (queue == NULL)
+        return;
+    was_head = queue->members == acquire;
+    remove_member(queue, acquire);
+    if (hold != NULL)
+        record_grant(queue, acquire, hold);
+    if (was_head && queue->members != NULL && queue->holder == NULL)
+        queue->members->nudge(queue->members);
+    drop_if_idle(acquire->lock->client, queue);
+}
+
+static bool is_head(const hf__acquire *acquire)
+{
+    return acquire->queue != NULL && acquire->queue->members == acquire;
+}
+
+bool hf__local_queue_must_wait(const hf__acquire *acquire, int64_t now_us)
+{
+    const hf__local_queue *queue = acquire->queue;
+
+    if (queue == NULL)
+        return false;
+    return queue->members != acquire || (queue->holder != NULL && now_us < queue->attempt_us);
+}
+
+int64_t hf__local_queue_attempt_us(const hf__acquire *acquire)
+{
+    return is_head(acquire) ? acquire->queue->attempt_us : HF_NEVER_US;
+}
+
+void hf__local_queue_save_status(const hf__acquire *acquire, int64_t now_us)
+{
+    hf__local_queue *queue = acquire->queue;
+
+    if (queue == NULL)
+        return;
+    queue->status = acquire->status;
+    queue->status_us = now_us;
+    if (queue->status == HF_BUSY)
+        queue->blocker = acquire->holder;
+    else
+        queue->err = acquire->err;
+}
+
+/* What is older than the wait counts unless the front is asking: else it sleeps and would be told of a change. */
+bool hf__local_queue_load_status(hf__acquire *acquire)
+{
+    const hf__local_queue *queue = acquire->queue;
+
+    if (queue == NULL || queue->status == HF_OK ||
+        (queue->status_us < acquire->begun_us && queue->members->phase == HF__PHASE_ATTEMPT))
+        return false;
+    acquire->status = queue->status;
+    if (queue->status == HF_BUSY)
+        acquire->holder = queue->blocker;
+    else
+        acquire->err = queue->err;
+    return true;
+}
+
+/* A grant has ended: its line, which it keeps no longer, or NULL. */
+static hf__local_queue *detach_grant(struct hf__hold *hold)
+{
+    hf__local_queue *queue = find(hold->client, &hold->claim);
+
+    if (queue == NULL)
+        return NULL;
+    if (hold->in_local_queue)
+        queue->live_grants--;
+    hold->in_local_queue = false;
+    if (queue->holder == hold) {
+        queue->holder = NULL;
+        queue->status_us = hf__now_us();
+    }
+    return queue;
+}
+
+/* Readers do not make way for readers. */
+hf__acquire *hf__local_queue_successor(struct hf__hold *hold, int64_t now_us)
+{
+    hf__local_queue *queue = hold->claim.mode == HF_MODE_SHARED ? NULL : detach_grant(hold);
+    hf__acquire     *head;
+
+    if (queue == NULL)
+        return NULL;
+    head = queue->members;
+    if (head == NULL) {
+        drop_if_idle(hold->client, queue);
+        return NULL;
+    }
+    head->yields = queue->local_grants >= LOCAL_GRANTS_MAX;
+    if (!hf__acquire_hand_over(head, now_us)) {
+        head->yields = false; /* it may come before this release: then it would give way to nobody */
+        head->nudge(head);
+        return NULL;
+    }
+    if (queue->local_grants >= LOCAL_GRANTS_MAX)
+        queue->local_grants = 0;
+    return head;
+}
+
+void hf__local_queue_grant_ended(struct hf__hold *hold)
+{
+    hf__local_queue *queue = hold->in_local_queue ? detach_grant(hold) : NULL;
+
+    if (queue == NULL)
+        return;
+    if (queue->members != NULL && queue->holder == NULL)
+        queue->members->nudge(queue->members);
+    drop_if_idle(hold->client, queue);
+}
