@@ -47,8 +47,8 @@ static int finish(hf__acquire *a, int status)
     hf__waiters_remove(&client->waiters, &a->waiter);
     if (a->hold != NULL)
         hf__hold_unref(a->hold);
-    if (a->gated && status != HF_OK) {
-        a->lock->gate_taken = false;
+    if (a->occupies_handle && status != HF_OK) {
+        a->lock->occupied = false;
         hf__acquires_nudge(a->lock);
     }
     client->stats.waiting--;
@@ -288,13 +288,13 @@ static int claim(hf__acquire *a, int64_t now_us)
 }
 
 /* A handle-owned lock is taken once at a time: who comes second waits here, before the store hears of it. */
-static int at_gate(hf__acquire *a, int64_t now_us)
+static int wait_in_handle_queue(hf__acquire *a, int64_t now_us)
 {
     hf_lock  *lock = a->lock;
     hf__hold *hold;
 
-    if (!lock->gate_taken) {
-        lock->gate_taken = a->gated = true;
+    if (!lock->occupied) {
+        lock->occupied = a->occupies_handle = true;
         return claim(a, now_us);
     }
     hold = hf__hold_find(lock->client, lock->number, lock->name, lock->name_len);
@@ -305,7 +305,7 @@ static int at_gate(hf__acquire *a, int64_t now_us)
     a->holder = lock->client->self;
     if (is_over(a, now_us))
         return finish(a, a->status);
-    return wait_until(a, HF_NEVER_US, HF__PHASE_GATE);
+    return wait_until(a, HF_NEVER_US, HF__PHASE_HANDLE_QUEUE);
 }
 
 static int enter(hf__acquire *a, int64_t now_us)
@@ -321,7 +321,7 @@ static int enter(hf__acquire *a, int64_t now_us)
     if (hf__acquire_is_cancelled(a))
         return finish(a, hf__fail(&a->err, HF_CANCELLED, "the wait was cancelled"));
     if (a->by_handle)
-        return at_gate(a, now_us);
+        return wait_in_handle_queue(a, now_us);
     thread = hf__thread_self();
     if (thread == NULL)
         return finish(a, hf__fail(&a->err, HF_EEXHAUSTED, "out of memory for a thread's record"));
@@ -420,7 +420,7 @@ int hf__acquire_answered(hf__acquire *a)
 /* The wait is over before the store was asked, or asked again. Who knows nothing of the name has to ask after all. */
 static int end_wait(hf__acquire *a, int64_t now_us)
 {
-    if (a->phase == HF__PHASE_GATE)
+    if (a->phase == HF__PHASE_HANDLE_QUEUE)
         return finish(a, a->status);
     if (a->phase == HF__PHASE_LOCAL_QUEUE && a->status == HF_BUSY && !hf__local_queue_load_status(a) &&
         now_us < a->budget_us)
@@ -434,8 +434,8 @@ static int look_again(hf__acquire *a, int64_t now_us)
         return HF__NEXT_SLEEP;
     if (is_over(a, now_us))
         return end_wait(a, now_us);
-    if (a->phase == HF__PHASE_GATE)
-        return at_gate(a, now_us);
+    if (a->phase == HF__PHASE_HANDLE_QUEUE)
+        return wait_in_handle_queue(a, now_us);
     if (a->phase == HF__PHASE_LOCAL_QUEUE)
         return wait_in_local_queue(a, now_us);
     if (a->waiter.count != a->seen || now_us >= a->wake_us)

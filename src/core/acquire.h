@@ -29,11 +29,11 @@ enum hf__acquire_next {
 };
 
 enum hf__acquire_phase {
-    HF__PHASE_GATE,        /* the handle has a grant or an acquire in progress already */
-    HF__PHASE_LOCAL_QUEUE, /* others of this client wait for the name too, and one of them asks for all */
-    HF__PHASE_ATTEMPT,     /* the request is an attempt */
-    HF__PHASE_WAIT,        /* refused, or to be tried again */
-    HF__PHASE_UNDO,        /* the request is a release of what may have been left in the store */
+    HF__PHASE_HANDLE_QUEUE, /* the handle has a grant or an acquire in progress already */
+    HF__PHASE_LOCAL_QUEUE,  /* others of this client wait for the name too, and one of them asks for all */
+    HF__PHASE_ATTEMPT,      /* the request is an attempt */
+    HF__PHASE_WAIT,         /* refused, or to be tried again */
+    HF__PHASE_UNDO,         /* the request is a release of what may have been left in the store */
     HF__PHASE_DONE,
 };
 
@@ -73,10 +73,10 @@ struct hf__acquire {
     int64_t  yields_until_us; /* after it gave way */
     uint32_t seen;            /* the sleeper's counter before the attempt */
     unsigned failures;
-    uint8_t  phase;            /* enum hf__acquire_phase */
-    bool     by_handle, gated; /* the gate is ours */
-    bool     left_trace;       /* the store may know of the claim */
-    bool     refused;          /* before */
+    uint8_t  phase;                      /* enum hf__acquire_phase */
+    bool     by_handle, occupies_handle; /* the gate is ours */
+    bool     left_trace;                 /* the store may know of the claim */
+    bool     refused;                    /* before */
     bool     watching;
     bool     yields;      /* the next attempt gives way to those who wait elsewhere */
     bool     handed_over; /* the last attempt was sent by a releaser */

@@ -38,7 +38,7 @@ bool hf__acquire_is_cancelled(const hf__acquire *a)
 }
 
 /* The handle's own grant, that a waiter at its gate waits for. */
-static bool gate_is_lost(const hf_lock *lock)
+static bool handle_grant_is_lost(const hf_lock *lock)
 {
     const hf__hold *hold = hf__hold_find(lock->client, lock->number, lock->name, lock->name_len);
 
@@ -53,8 +53,8 @@ bool hf__acquire_is_due(const hf__acquire *a, int64_t now_us)
         return true;
     if (a->phase == HF__PHASE_LOCAL_QUEUE)
         return !hf__local_queue_must_wait(a, now_us);
-    if (a->phase == HF__PHASE_GATE)
-        return !a->lock->gate_taken || gate_is_lost(a->lock);
+    if (a->phase == HF__PHASE_HANDLE_QUEUE)
+        return !a->lock->occupied || handle_grant_is_lost(a->lock);
     return a->waiter.count != a->seen;
 }
 

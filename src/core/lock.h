@@ -24,7 +24,7 @@ struct hf_lock {
     bool        fair;
     bool        by_handle; /* owner = HF_OWNER_HANDLE */
 
-    bool                gate_taken;  /* a handle-owned acquire is in progress or holds */
+    bool                occupied;    /* a handle-owned acquire is in progress or holds */
     bool                cancel_next; /* hf_cancel found nobody waiting */
     struct hf__acquire *acquires;    /* in progress through this handle */
     unsigned            ops;         /* started without blocking, and not done */

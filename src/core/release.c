@@ -39,12 +39,12 @@ static void fill_request(hf__release *release, int64_t now_us)
 }
 
 /* Under the mutex. */
-static void open_gate(hf__release *release)
+static void vacate_handle(hf__release *release)
 {
-    if (!release->opens_gate)
+    if (!release->vacates_handle)
         return;
-    release->opens_gate = false;
-    release->lock->gate_taken = false;
+    release->vacates_handle = false;
+    release->lock->occupied = false;
     hf__acquires_nudge(release->lock);
 }
 
@@ -53,11 +53,11 @@ static void end_hold(hf__release *release, hf__hold *hold, int64_t now_us)
 {
     hf_client *client = hold->client;
 
-    release->opens_gate = hold->thread == NULL && !client->closed; /* nobody waits at a closed client's gates */
+    release->vacates_handle = hold->thread == NULL && !client->closed; /* nobody waits at a closed client's gates */
     release->hold = hold;
     hf__hold_end(hold, now_us);
     if (release->was_lost)
-        open_gate(release); /* the callback that the next line waits for may wait there */
+        vacate_handle(release); /* the callback that the next line waits for may wait there */
     hf__teller_hush(client, hold, NULL);
     client->stats.released++;
     fill_request(release, hf__now_us());
@@ -109,7 +109,7 @@ int hf__release_begin(hf__release *release, hf_lock *lock, hf_error *err)
     release->hold = NULL;
     release->next = NULL;
     release->lock = lock;
-    release->was_lost = release->downgrade = release->opens_gate = false;
+    release->was_lost = release->downgrade = release->vacates_handle = false;
     pthread_mutex_lock(&client->mutex);
     status = hf__client_enter(client, err);
     if (status == HF_OK) {
@@ -153,7 +153,7 @@ static void settle(hf__release *release, int64_t now_us)
     } else {
         hf__keeper_owe(hold, &release->request, now_us);
     }
-    open_gate(release);
+    vacate_handle(release);
 }
 
 int hf__release_finish(hf__release *release, hf_error *err)

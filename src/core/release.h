@@ -20,7 +20,7 @@ typedef struct hf__release {
     hf_claim            claim; /* of a downgrade: a copy, since the hold lives on */
     bool                was_lost;
     bool                downgrade; /* the hold stays, as a reader's */
-    bool                opens_gate;
+    bool                vacates_handle;
 } hf__release;
 
 /* The local part, for the calling thread's or the handle's grant. Returns the status if nothing is to be sent
