@@ -118,7 +118,7 @@ static int undone(hf__acquire *a, int64_t now_us)
     if (a->request.status != HF_OK) {
         a->lock->client->stats.server_errors++;
         a->hold->claim.note = "";
-        hf__keeper_owe(a->hold, &a->request, now_us);
+        hf__pending_release_add(a->hold, &a->request, now_us);
         a->hold = NULL;
         if (a->status == HF_BUSY && a->request.err.status != HF_OK) { /* the refusal is older than the silence */
             a->err = a->request.err;

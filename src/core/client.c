@@ -14,7 +14,7 @@
 #include "base/options.h"
 #include "base/url.h"
 #include "core/acquire.h"
-#include "core/debt.h"
+#include "core/pending_release.h"
 #include "core/release.h"
 #include "core/stores.h"
 
@@ -190,7 +190,7 @@ static void client_stop(hf_client *client)
     hf__loop_stop(&client->keeper.loop);
     store_close(client);
     pthread_mutex_lock(&client->mutex);
-    hf__debts_drop(client);
+    hf__pending_releases_drop(client);
     pthread_mutex_unlock(&client->mutex);
     hf__worker_finish(&client->worker);
     hf__keeper_finish(&client->keeper);
@@ -313,11 +313,11 @@ static void wait_for_calls(hf_client *client)
 }
 
 /* Under the mutex. The keeper delivers meanwhile. */
-static unsigned wait_for_debts(hf_client *client, int64_t bound_us)
+static unsigned wait_for_pending_releases(hf_client *client, int64_t bound_us)
 {
-    while (client->keeper.debt_count > 0 && hf__now_us() < bound_us && !client->manual)
+    while (client->keeper.pending_count > 0 && hf__now_us() < bound_us && !client->manual)
         hf__cond_wait_until(&client->idle, &client->mutex, bound_us);
-    return client->keeper.debt_count;
+    return client->keeper.pending_count;
 }
 
 void hf__client_kept(hf_client *client, const hf_request *release, int64_t now_us)
@@ -357,7 +357,7 @@ int hf_close(hf_client *client, int64_t drain_ms)
     pthread_mutex_unlock(&client->mutex);
     hf__release_everything(client, held_bound_us);
     pthread_mutex_lock(&client->mutex);
-    undelivered = wait_for_debts(client, bound_us);
+    undelivered = wait_for_pending_releases(client, bound_us);
     linger(client, bound_us);
     pthread_mutex_unlock(&client->mutex);
     hf__loop_stop(&client->worker.loop);

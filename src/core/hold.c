@@ -8,10 +8,10 @@
 #include "base/clock.h"
 #include "base/id.h"
 #include "core/client.h"
-#include "core/debt.h"
 #include "core/figures.h"
 #include "core/local_queue.h"
 #include "core/lock.h"
+#include "core/pending_release.h"
 
 /* Allowed for between two clocks: 1 % and 2 ms, as the Redlock page has it. */
 #define DRIFT_PART 100
@@ -43,7 +43,7 @@ hf__hold *hf__hold_new(hf_lock *lock, uint64_t owner, hf__thread *thread)
     if (hold == NULL)
         return NULL;
     memset(hold, 0, size);
-    if (!hf__client_new_id(lock->client, &hold->claim.id) || !hf__debts_reserve(lock->client)) {
+    if (!hf__client_new_id(lock->client, &hold->claim.id) || !hf__pending_releases_reserve(lock->client)) {
         free(hold);
         return NULL;
     }

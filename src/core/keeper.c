@@ -6,7 +6,7 @@
 
 #include "base/clock.h"
 #include "core/client.h"
-#include "core/debt.h"
+#include "core/pending_release.h"
 
 /* Of a lease: holds that are due within this time are renewed along with one that is due now, so that many names are
  * renewed in one batch a period. */
@@ -17,8 +17,8 @@ bool hf__keeper_init(hf__keeper *keeper, hf_client *client)
 {
     hf__loop_init(&keeper->loop, hf__keeper_step, client);
     keeper->next_us = 0;
-    keeper->spare = calloc(1, sizeof *keeper->spare);
-    return keeper->spare != NULL;
+    keeper->spare_retry = calloc(1, sizeof *keeper->spare_retry);
+    return keeper->spare_retry != NULL;
 }
 
 static void free_batch(hf__keeper *keeper)
@@ -41,8 +41,8 @@ void hf__keeper_finish(hf__keeper *keeper)
     hf__loop_finish(&keeper->loop);
     hf__heap_finish(&keeper->looks);
     hf__heap_finish(&keeper->ends);
-    hf__heap_finish(&keeper->debts);
-    free(keeper->spare);
+    hf__heap_finish(&keeper->pending_releases);
+    free(keeper->spare_retry);
 }
 
 void hf__keeper_want(hf__keeper *keeper, int64_t at_us)
@@ -247,7 +247,7 @@ static int64_t next_time(const hf_client *client)
 {
     const hf__keeper *keeper = &client->keeper;
     const hf__hold   *hold = hold_to_look_at(keeper);
-    int64_t           next_us = hf__debts_next(client);
+    int64_t           next_us = hf__pending_releases_next_us(client);
 
     if (keeper->answered)
         return 0;
@@ -276,7 +276,7 @@ int64_t hf__keeper_step(void *arg)
     pthread_mutex_unlock(&client->mutex);
     while (renew_what_is_due(client))
         ;
-    hf__debts_step(client);
+    hf__pending_releases_step(client);
     pthread_mutex_lock(&client->mutex);
     next_us = next_time(client);
     if (wanted_us > hf__now_us() && wanted_us < next_us)

@@ -19,19 +19,19 @@
 
 struct hf_client;
 struct hf__hold;
-struct hf__errand;
+struct hf__release_retry;
 
 typedef struct hf__keeper {
     hf__loop loop;
 
     /* Under the client's mutex. */
-    hf__heap           looks;   /* of holds: when to renew or to look */
-    hf__heap           ends;    /* of the same holds: their deadlines */
-    int64_t            next_us; /* when the loop means to step again */
-    hf__heap           debts;   /* of holds: when their release is to be delivered; those in flight are in none */
-    struct hf__errand *back;    /* answered, to be settled */
-    struct hf__errand *spare;   /* for when there is no memory; NULL: on its way */
-    unsigned           debt_count;
+    hf__heap looks;            /* of holds: when to renew or to look */
+    hf__heap ends;             /* of the same holds: their deadlines */
+    int64_t  next_us;          /* when the loop means to step again */
+    hf__heap pending_releases; /* of holds: when their release is to be delivered; those in flight are in none */
+    struct hf__release_retry *completed_retries; /* answered, to be settled */
+    struct hf__release_retry *spare_retry;       /* for when there is no memory; NULL: on its way */
+    unsigned                  pending_count;
 
     /* The renewal in flight; only the stepping thread looks, but for `answered`, which is under the mutex. */
     hf_request        request;
@@ -60,6 +60,6 @@ void hf__keeper_watch(struct hf__hold *hold, int64_t at_us);
 void hf__keeper_unwatch(struct hf__hold *hold);
 
 /* Under the client's mutex: deliver this release, or downgrade, later; takes the caller's reference. Never fails. */
-void hf__keeper_owe(struct hf__hold *hold, const hf_request *release, int64_t now_us);
+void hf__pending_release_add(struct hf__hold *hold, const hf_request *release, int64_t now_us);
 
 #endif

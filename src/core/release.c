@@ -151,7 +151,7 @@ static void settle(hf__release *release, int64_t now_us)
         hf__client_kept(hold->client, &release->request, now_us);
         hf__hold_unref(hold);
     } else {
-        hf__keeper_owe(hold, &release->request, now_us);
+        hf__pending_release_add(hold, &release->request, now_us);
     }
     vacate_handle(release);
 }

@@ -6,8 +6,8 @@
  * What is owed is noted in the hold itself, so that it can be owed without memory. Only what is on its way to the store
  * (an errand) needs some, and one of those is always kept in reserve.
  */
-#ifndef HF_CORE_DEBT_H
-#define HF_CORE_DEBT_H
+#ifndef HF_CORE_PENDING_RELEASE_H
+#define HF_CORE_PENDING_RELEASE_H
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -17,24 +17,24 @@
 struct hf_client;
 struct hf__hold;
 
-typedef struct hf__errand {
-    struct hf__errand *prev, *next; /* among those that are back */
-    struct hf__hold   *hold;        /* the debt's reference, which keeps the claim's name */
-    hf_claim           claim;       /* a copy: after a failed downgrade the hold lives on */
-    hf_request         request;
-} hf__errand;
+typedef struct hf__release_retry {
+    struct hf__release_retry *prev, *next; /* among those that are back */
+    struct hf__hold          *hold;        /* the debt's reference, which keeps the claim's name */
+    hf_claim                  claim;       /* a copy: after a failed downgrade the hold lives on */
+    hf_request                request;
+} hf__release_retry;
 
 /* Under the mutex: room for one more hold's debt. False: no memory. */
-bool hf__debts_reserve(struct hf_client *client);
+bool hf__pending_releases_reserve(struct hf_client *client);
 
 /* Settles what was answered, and begins what is due: one at a time, if the store keeps the caller until it is done. Not
  * under the mutex. */
-void hf__debts_step(struct hf_client *client);
+void hf__pending_releases_step(struct hf_client *client);
 
 /* When there is something to do; 0: an answer to take. Under the mutex. */
-int64_t hf__debts_next(const struct hf_client *client);
+int64_t hf__pending_releases_next_us(const struct hf_client *client);
 
 /* Forgets them all, delivered or not: the store is closed. Under the mutex. */
-void hf__debts_drop(struct hf_client *client);
+void hf__pending_releases_drop(struct hf_client *client);
 
 #endif

@@ -1,0 +1,222 @@
+/* SPDX-License-Identifier: MIT */
+/* Delivering releases again and again. */
+#include "core/pending_release.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <utlist.h>
+
+#include "base/clock.h"
+#include "core/client.h"
+
+#define BACKOFF_MIN_MS 50
+#define BACKOFF_MAX_MS 1000
+#define BACKOFF_STEPS 6      /* from then on the pause does not grow */
+#define CLOCK_MARGIN_MS 1000 /* beyond the lease's end, for what the store's clock may differ */
+
+bool hf__pending_releases_reserve(hf_client *client)
+{
+    size_t count = (size_t)client->stats.holds + client->stats.waiting + client->keeper.pending_count + 1;
+
+    return hf__heap_reserve(&client->keeper.pending_releases, count);
+}
+
+static void schedule_retry(hf__hold *hold, int64_t due_us)
+{
+    hf__heap_set(&hold->client->keeper.pending_releases, &hold->retry_timer, due_us);
+    hf__keeper_want(&hold->client->keeper, due_us);
+}
+
+/* A hold owes one thing: a release makes an undelivered downgrade void. */
+void hf__pending_release_add(hf__hold *hold, const hf_request *release, int64_t now_us)
+{
+    hf_client *client = hold->client;
+
+    hold->pending_downgrade = release->to_shared;
+    hold->keep_until_us = release->keep_ms > 0 ? hf__after_ms(now_us, release->keep_ms) : 0;
+    hold->retries = 0;
+    hold->claim.note = "";
+    if (hold->retry_timer.place != 0)
+        hf__hold_unref(hold); /* the first debt's reference serves both */
+    else
+        client->keeper.pending_count++;
+    schedule_retry(hold, hf__after_ms(now_us, BACKOFF_MIN_MS));
+}
+
+/* The debt is over, and its reference. */
+static void remove_pending(hf_client *client, hf__hold *hold)
+{
+    client->keeper.pending_count--;
+    hf__hold_unref(hold);
+    pthread_cond_broadcast(&client->idle);
+}
+
+static void retry_done(hf_request *request)
+{
+    hf__release_retry *retry = request->owner;
+    hf_client         *client = retry->hold->client;
+
+    pthread_mutex_lock(&client->mutex);
+    DL_APPEND(client->keeper.completed_retries, retry);
+    hf__keeper_want(&client->keeper, 0);
+    pthread_mutex_unlock(&client->mutex);
+}
+
+static int64_t backoff_ms(unsigned retries)
+{
+    int64_t ms = BACKOFF_MIN_MS << (retries < BACKOFF_STEPS ? retries : BACKOFF_STEPS);
+
+    return ms < BACKOFF_MAX_MS ? ms : BACKOFF_MAX_MS;
+}
+
+/* A downgrade is owed as long as its hold lives, since that is renewed. */
+static bool is_obsolete(const hf__hold *hold, int64_t now_us)
+{
+    int64_t until_us = hold->leased_until_us > hold->keep_until_us ? hold->leased_until_us : hold->keep_until_us;
+
+    if (hold->pending_downgrade)
+        return hold->state == HF__HOLD_RELEASED;
+    return now_us >= hf__after_ms(until_us, CLOCK_MARGIN_MS);
+}
+
+static hf__release_retry *retry_new(hf__keeper *keeper)
+{
+    hf__release_retry *retry = calloc(1, sizeof *retry);
+
+    if (retry == NULL) {
+        retry = keeper->spare_retry;
+        keeper->spare_retry = NULL;
+    }
+    return retry;
+}
+
+static void retry_free(hf__keeper *keeper, hf__release_retry *retry)
+{
+    if (keeper->spare_retry == NULL)
+        keeper->spare_retry = retry;
+    else
+        free(retry);
+}
+
+/* Under the mutex. */
+static void handle_reply(hf_client *client, hf__release_retry *retry, int64_t now_us)
+{
+    hf__hold *hold = retry->hold;
+    bool      delivered = retry->request.status == HF_OK;
+    bool superseded = hold->retry_timer.place != 0; /* something was owed anew meanwhile, with a reference of its own */
+
+    if (delivered)
+        hf__client_kept(client, &retry->request, now_us);
+    retry_free(&client->keeper, retry);
+    if (!delivered)
+        client->stats.server_errors++;
+    if (delivered || superseded) {
+        remove_pending(client, hold);
+        return;
+    }
+    hold->retries++;
+    schedule_retry(hold, hf__after_ms(now_us, backoff_ms(hold->retries)));
+}
+
+/* Under the mutex. */
+static void handle_replies(hf_client *client, int64_t now_us)
+{
+    hf__release_retry *retry;
+
+    while ((retry = client->keeper.completed_retries) != NULL) {
+        DL_DELETE(client->keeper.completed_retries, retry);
+        handle_reply(client, retry, now_us);
+    }
+}
+
+/* Under the mutex: a hold whose debt is due, out of the heap; or NULL. */
+static hf__hold *take_due(hf_client *client, int64_t now_us)
+{
+    hf__heap  *pending_releases = &client->keeper.pending_releases;
+    hf__timer *top;
+
+    while ((top = hf__heap_top(pending_releases)) != NULL && top->at_us <= now_us) {
+        hf__hold *hold = (hf__hold *)((char *)top - offsetof(hf__hold, retry_timer));
+        hf__heap_remove(pending_releases, top);
+        if (!is_obsolete(hold, now_us))
+            return hold;
+        remove_pending(client, hold);
+    }
+    return NULL;
+}
+
+/* Under the mutex. */
+static void prepare(hf__release_retry *retry, hf__hold *hold, int64_t now_us)
+{
+    hf_client  *client = hold->client;
+    hf_request *request = &retry->request;
+    int64_t     deadline_us = hf__after_ms(now_us, client->server_timeout_ms);
+    int64_t     bound_us = hf__keeper_bound(client);
+
+    memset(retry, 0, sizeof *retry);
+    retry->hold = hold;
+    retry->claim = hold->claim;
+    request->verb = HF_VERB_RELEASE;
+    request->claim = &retry->claim;
+    request->to_shared = hold->pending_downgrade;
+    request->unanswered = hold->late_us != 0;
+    request->not_after_us = hold->late_us;
+    if (hold->keep_until_us > 0)
+        request->keep_ms = hf__ms_until(hold->keep_until_us, now_us);
+    request->deadline_us = deadline_us < bound_us ? deadline_us : bound_us;
+    request->owner = retry;
+    request->done = retry_done;
+    client->stats.releases++;
+}
+
+/* Under the mutex: the next errand; NULL: none is due, or there is no memory for it, and it is put off. */
+static hf__release_retry *next_retry(hf_client *client, int64_t now_us)
+{
+    hf__hold          *hold = take_due(client, now_us);
+    hf__release_retry *retry;
+
+    if (hold == NULL)
+        return NULL;
+    retry = retry_new(&client->keeper);
+    if (retry != NULL)
+        prepare(retry, hold, now_us);
+    else
+        schedule_retry(hold, hf__after_ms(now_us, BACKOFF_MIN_MS));
+    return retry;
+}
+
+void hf__pending_releases_step(hf_client *client)
+{
+    hf__release_retry *retry;
+
+    do {
+        int64_t now_us = hf__now_us();
+        pthread_mutex_lock(&client->mutex);
+        handle_replies(client, now_us);
+        retry = next_retry(client, now_us);
+        pthread_mutex_unlock(&client->mutex);
+        if (retry != NULL)
+            client->store->ops->begin(client->store, &retry->request);
+    } while (retry != NULL && !hf__client_can(client, HF_CAP_IN_CALL));
+}
+
+int64_t hf__pending_releases_next_us(const hf_client *client)
+{
+    const hf__timer *top = hf__heap_top(&client->keeper.pending_releases);
+
+    if (client->keeper.completed_retries != NULL)
+        return 0;
+    return top != NULL ? top->at_us : HF_NEVER_US;
+}
+
+void hf__pending_releases_drop(hf_client *client)
+{
+    hf__heap  *pending_releases = &client->keeper.pending_releases;
+    hf__timer *top;
+
+    handle_replies(client, 0);
+    while ((top = hf__heap_top(pending_releases)) != NULL) {
+        hf__heap_remove(pending_releases, top);
+        remove_pending(client, (hf__hold *)((char *)top - offsetof(hf__hold, retry_timer)));
+    }
+}
