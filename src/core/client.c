@@ -170,7 +170,7 @@ static int client_start(hf_client *client, const hf_url *url, hf_error *err)
     hf__worker_init(&client->worker, client);
     hf__teller_init(&client->teller);
     client->url = strdup(url->text);
-    if (!hf__keeper_init(&client->keeper, client) || client->url == NULL)
+    if (!hf__renewer_init(&client->renewer, client) || client->url == NULL)
         return hf__fail(err, HF_EEXHAUSTED, "out of memory for a client");
     ops = hf__store_find(url->scheme, err, &status);
     if (ops == NULL)
@@ -178,7 +178,7 @@ static int client_start(hf_client *client, const hf_url *url, hf_error *err)
     client->scheme = ops->scheme;
     if ((status = store_open(client, ops, url, err)) != HF_OK)
         return status;
-    if (client->manual || (result = hf__loop_start(&client->keeper.loop, "hf-keeper")) == 0)
+    if (client->manual || (result = hf__loop_start(&client->renewer.loop, "hf-renewer")) == 0)
         return HF_OK;
     return hf__fail_sys(err, HF_EEXHAUSTED, result, "cannot start the thread that renews leases");
 }
@@ -187,13 +187,13 @@ static int client_start(hf_client *client, const hf_url *url, hf_error *err)
 static void client_stop(hf_client *client)
 {
     hf__loop_stop(&client->worker.loop);
-    hf__loop_stop(&client->keeper.loop);
+    hf__loop_stop(&client->renewer.loop);
     store_close(client);
     pthread_mutex_lock(&client->mutex);
     hf__pending_releases_drop(client);
     pthread_mutex_unlock(&client->mutex);
     hf__worker_finish(&client->worker);
-    hf__keeper_finish(&client->keeper);
+    hf__renewer_finish(&client->renewer);
     hf__teller_finish(client);
 }
 
@@ -288,13 +288,13 @@ void hf__client_leave(hf_client *client)
 
 int64_t hf__client_step(hf_client *client)
 {
-    int64_t keeper_us, worker_us;
+    int64_t renewer_us, worker_us;
 
     do {
         worker_us = hf__worker_step(client);
-        keeper_us = hf__keeper_step(client);
+        renewer_us = hf__renewer_step(client);
     } while (hf__teller_step(client) || hf_dispatch(client) > 0);
-    return worker_us < keeper_us ? worker_us : keeper_us;
+    return worker_us < renewer_us ? worker_us : renewer_us;
 }
 
 /* Under the mutex. The calls inside end within one server timeout: their waits see that the client is closed, and their
@@ -315,9 +315,9 @@ static void wait_for_calls(hf_client *client)
 /* Under the mutex. The keeper delivers meanwhile. */
 static unsigned wait_for_pending_releases(hf_client *client, int64_t bound_us)
 {
-    while (client->keeper.pending_count > 0 && hf__now_us() < bound_us && !client->manual)
+    while (client->renewer.pending_count > 0 && hf__now_us() < bound_us && !client->manual)
         hf__cond_wait_until(&client->idle, &client->mutex, bound_us);
-    return client->keeper.pending_count;
+    return client->renewer.pending_count;
 }
 
 void hf__client_kept(hf_client *client, const hf_request *release, int64_t now_us)

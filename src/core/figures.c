@@ -38,7 +38,7 @@ int hf_stats(hf_client *client, hf_snapshot *snapshot)
     pthread_mutex_lock(&client->mutex);
     now = client->stats;
     now.news = client->waiters.notifications;
-    now.undelivered = client->keeper.pending_count;
+    now.undelivered = client->renewer.pending_count;
     now.lingers_ms = (uint64_t)hf__ms_until(client->lingers_until_us, hf__now_us());
     pthread_mutex_unlock(&client->mutex);
     now.size = size;

@@ -105,7 +105,7 @@ int64_t hf__hold_deadline(const hf__hold *hold, int64_t lease_ms, int64_t sent_u
 }
 
 /* When the keeper looks next: a third of the lease after the last word from the store. */
-static int64_t next_look_us(const hf__hold *hold, int64_t sent_us)
+static int64_t regular_renewal_us(const hf__hold *hold, int64_t sent_us)
 {
     int64_t lease_ms = hold->claim.lease_ms;
 
@@ -117,19 +117,19 @@ static int64_t next_look_us(const hf__hold *hold, int64_t sent_us)
 }
 
 /* The same, or sooner: the store wants to be asked for what is missing still. */
-static int64_t look_or_again_us(const hf__hold *hold, int64_t again_ms, int64_t sent_us, int64_t now_us)
+static int64_t next_renewal_us(const hf__hold *hold, int64_t again_ms, int64_t sent_us, int64_t now_us)
 {
-    int64_t look_us = next_look_us(hold, sent_us);
+    int64_t renewal_us = regular_renewal_us(hold, sent_us);
     int64_t again_us = again_ms > 0 ? hf__after_ms(now_us, again_ms) : HF_NEVER_US;
 
-    return again_us < look_us ? again_us : look_us;
+    return again_us < renewal_us ? again_us : renewal_us;
 }
 
-static void watch(hf__hold *hold, int64_t look_us)
+static void watch(hf__hold *hold, int64_t renewal_us)
 {
     if (hold->news)
-        look_us = 0;
-    hf__keeper_watch(hold, look_us < hold->deadline_us ? look_us : hold->deadline_us);
+        renewal_us = 0;
+    hf__renewer_watch(hold, renewal_us < hold->deadline_us ? renewal_us : hold->deadline_us);
 }
 
 /* In both tables, or in none. */
@@ -170,7 +170,7 @@ bool hf__hold_grant(hf__hold *hold, const hf_verdict *verdict, int64_t sent_us, 
     hf_lock   *lock = hold->first.lock;
     int64_t    lease_ms = hold->claim.lease_ms;
 
-    if (!hf__keeper_reserve(client) || !table_add(hold))
+    if (!hf__renewer_reserve(client) || !table_add(hold))
         return false;
     if (verdict->lease_ms < lease_ms)
         lease_ms = verdict->lease_ms;
@@ -185,7 +185,7 @@ bool hf__hold_grant(hf__hold *hold, const hf_verdict *verdict, int64_t sent_us, 
     hf__hold_enter(hold, lock, lock->mode);
     client->stats.holds++;
     hold->claim.note = ""; /* the store has it, and the handle may be freed before the hold ends */
-    watch(hold, look_or_again_us(hold, verdict->again_ms, sent_us, now_us));
+    watch(hold, next_renewal_us(hold, verdict->again_ms, sent_us, now_us));
     return true;
 }
 
@@ -309,7 +309,7 @@ void hf__hold_lose(hf__hold *hold)
         return;
     hold->state = HF__HOLD_LOST;
     client->stats.lost++;
-    hf__keeper_unwatch(hold);
+    hf__renewer_unwatch(hold);
     hf__local_queue_grant_ended(hold);
     for (hf__take *take = &hold->first; take != NULL; take = take->next) {
         if (!taken_by(take))
@@ -350,7 +350,7 @@ void hf__holds_look(hf_client *client, const hf_id *claim, int64_t now_us)
     if (hold == NULL || hold->state != HF__HOLD_HELD)
         return;
     hold->news = true;
-    hf__keeper_watch(hold, now_us);
+    hf__renewer_watch(hold, now_us);
 }
 
 void hf__hold_end(hf__hold *hold, int64_t now_us)
@@ -360,7 +360,7 @@ void hf__hold_end(hf__hold *hold, int64_t now_us)
             unlink_take(take);
     hf__histogram_add(&hold->client->stats.held, now_us - hold->granted_us);
     hold->state = HF__HOLD_RELEASED;
-    hf__keeper_unwatch(hold);
+    hf__renewer_unwatch(hold);
     table_remove(hold);
 }
 
@@ -398,11 +398,11 @@ void hf__hold_renewed(hf__hold *hold, const hf_renewal *renewal, int64_t sent_us
         if (deadline_us > hold->deadline_us)
             hold->deadline_us = deadline_us;
         hold->client->stats.renewed++;
-        watch(hold, look_or_again_us(hold, renewal->again_ms, sent_us, now_us));
+        watch(hold, next_renewal_us(hold, renewal->again_ms, sent_us, now_us));
         break;
     }
     case HF_RENEWAL_HELD:
-        watch(hold, look_or_again_us(hold, renewal->again_ms, sent_us, now_us));
+        watch(hold, next_renewal_us(hold, renewal->again_ms, sent_us, now_us));
         break;
     case HF_RENEWAL_GONE:
         hf__hold_lose(hold);

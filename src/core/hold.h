@@ -36,12 +36,12 @@ typedef struct hf__take {
 } hf__take;
 
 typedef struct hf__hold {
-    UT_hash_handle   hh;          /* by owner and name */
-    UT_hash_handle   by_id;       /* by claim */
-    struct hf__hold *due;         /* the keeper's, while it gathers a batch */
-    hf__timer        look;        /* when it is to be renewed, or looked at */
-    hf__timer        end;         /* at its deadline */
-    hf__timer        retry_timer; /* when its release, or downgrade, is to be delivered again */
+    UT_hash_handle   hh;             /* by owner and name */
+    UT_hash_handle   by_id;          /* by claim */
+    struct hf__hold *next_due;       /* the keeper's, while it gathers a batch */
+    hf__timer        renewal_timer;  /* when it is to be renewed, or looked at */
+    hf__timer        deadline_timer; /* at its deadline */
+    hf__timer        retry_timer;    /* when its release, or downgrade, is to be delivered again */
     int64_t  keep_until_us; /* of that release: min_hold_ms counts from the first try, however late it gets through */
     unsigned retries;       /* of it */
     bool     pending_downgrade; /* it is a downgrade */

@@ -16,15 +16,15 @@
 
 bool hf__pending_releases_reserve(hf_client *client)
 {
-    size_t count = (size_t)client->stats.holds + client->stats.waiting + client->keeper.pending_count + 1;
+    size_t count = (size_t)client->stats.holds + client->stats.waiting + client->renewer.pending_count + 1;
 
-    return hf__heap_reserve(&client->keeper.pending_releases, count);
+    return hf__heap_reserve(&client->renewer.pending_releases, count);
 }
 
 static void schedule_retry(hf__hold *hold, int64_t due_us)
 {
-    hf__heap_set(&hold->client->keeper.pending_releases, &hold->retry_timer, due_us);
-    hf__keeper_want(&hold->client->keeper, due_us);
+    hf__heap_set(&hold->client->renewer.pending_releases, &hold->retry_timer, due_us);
+    hf__renewer_want(&hold->client->renewer, due_us);
 }
 
 /* A hold owes one thing: a release makes an undelivered downgrade void. */
@@ -39,14 +39,14 @@ void hf__pending_release_add(hf__hold *hold, const hf_request *release, int64_t 
     if (hold->retry_timer.place != 0)
         hf__hold_unref(hold); /* the first debt's reference serves both */
     else
-        client->keeper.pending_count++;
+        client->renewer.pending_count++;
     schedule_retry(hold, hf__after_ms(now_us, BACKOFF_MIN_MS));
 }
 
 /* The debt is over, and its reference. */
 static void remove_pending(hf_client *client, hf__hold *hold)
 {
-    client->keeper.pending_count--;
+    client->renewer.pending_count--;
     hf__hold_unref(hold);
     pthread_cond_broadcast(&client->idle);
 }
@@ -57,8 +57,8 @@ static void retry_done(hf_request *request)
     hf_client         *client = retry->hold->client;
 
     pthread_mutex_lock(&client->mutex);
-    DL_APPEND(client->keeper.completed_retries, retry);
-    hf__keeper_want(&client->keeper, 0);
+    DL_APPEND(client->renewer.completed_retries, retry);
+    hf__renewer_want(&client->renewer, 0);
     pthread_mutex_unlock(&client->mutex);
 }
 
@@ -79,21 +79,21 @@ static bool is_obsolete(const hf__hold *hold, int64_t now_us)
     return now_us >= hf__after_ms(until_us, CLOCK_MARGIN_MS);
 }
 
-static hf__release_retry *retry_new(hf__keeper *keeper)
+static hf__release_retry *retry_new(hf__renewer *renewer)
 {
     hf__release_retry *retry = calloc(1, sizeof *retry);
 
     if (retry == NULL) {
-        retry = keeper->spare_retry;
-        keeper->spare_retry = NULL;
+        retry = renewer->spare_retry;
+        renewer->spare_retry = NULL;
     }
     return retry;
 }
 
-static void retry_free(hf__keeper *keeper, hf__release_retry *retry)
+static void retry_free(hf__renewer *renewer, hf__release_retry *retry)
 {
-    if (keeper->spare_retry == NULL)
-        keeper->spare_retry = retry;
+    if (renewer->spare_retry == NULL)
+        renewer->spare_retry = retry;
     else
         free(retry);
 }
@@ -107,7 +107,7 @@ static void handle_reply(hf_client *client, hf__release_retry *retry, int64_t no
 
     if (delivered)
         hf__client_kept(client, &retry->request, now_us);
-    retry_free(&client->keeper, retry);
+    retry_free(&client->renewer, retry);
     if (!delivered)
         client->stats.server_errors++;
     if (delivered || superseded) {
@@ -123,8 +123,8 @@ static void handle_replies(hf_client *client, int64_t now_us)
 {
     hf__release_retry *retry;
 
-    while ((retry = client->keeper.completed_retries) != NULL) {
-        DL_DELETE(client->keeper.completed_retries, retry);
+    while ((retry = client->renewer.completed_retries) != NULL) {
+        DL_DELETE(client->renewer.completed_retries, retry);
         handle_reply(client, retry, now_us);
     }
 }
@@ -132,7 +132,7 @@ static void handle_replies(hf_client *client, int64_t now_us)
 /* Under the mutex: a hold whose debt is due, out of the heap; or NULL. */
 static hf__hold *take_due(hf_client *client, int64_t now_us)
 {
-    hf__heap  *pending_releases = &client->keeper.pending_releases;
+    hf__heap  *pending_releases = &client->renewer.pending_releases;
     hf__timer *top;
 
     while ((top = hf__heap_top(pending_releases)) != NULL && top->at_us <= now_us) {
@@ -151,7 +151,7 @@ static void prepare(hf__release_retry *retry, hf__hold *hold, int64_t now_us)
     hf_client  *client = hold->client;
     hf_request *request = &retry->request;
     int64_t     deadline_us = hf__after_ms(now_us, client->server_timeout_ms);
-    int64_t     bound_us = hf__keeper_bound(client);
+    int64_t     bound_us = hf__renewer_bound(client);
 
     memset(retry, 0, sizeof *retry);
     retry->hold = hold;
@@ -177,7 +177,7 @@ static hf__release_retry *next_retry(hf_client *client, int64_t now_us)
 
     if (hold == NULL)
         return NULL;
-    retry = retry_new(&client->keeper);
+    retry = retry_new(&client->renewer);
     if (retry != NULL)
         prepare(retry, hold, now_us);
     else
@@ -202,16 +202,16 @@ void hf__pending_releases_step(hf_client *client)
 
 int64_t hf__pending_releases_next_us(const hf_client *client)
 {
-    const hf__timer *top = hf__heap_top(&client->keeper.pending_releases);
+    const hf__timer *top = hf__heap_top(&client->renewer.pending_releases);
 
-    if (client->keeper.completed_retries != NULL)
+    if (client->renewer.completed_retries != NULL)
         return 0;
     return top != NULL ? top->at_us : HF_NEVER_US;
 }
 
 void hf__pending_releases_drop(hf_client *client)
 {
-    hf__heap  *pending_releases = &client->keeper.pending_releases;
+    hf__heap  *pending_releases = &client->renewer.pending_releases;
     hf__timer *top;
 
     handle_replies(client, 0);

@@ -3,11 +3,11 @@
  * The keeper, or watchdog: renews what is held, in batches; marks lost what has passed its deadline; and goes on
  * delivering releases that found no answer (debts).
  *
- * It is a step function (hf__keeper_step) on a thread of its own. It never waits for the store beyond the earliest
+ * It is a step function (hf__renewer_step) on a thread of its own. It never waits for the store beyond the earliest
  * local deadline of all holds, so that each loss is told in time.
  */
-#ifndef HF_CORE_KEEPER_H
-#define HF_CORE_KEEPER_H
+#ifndef HF_CORE_RENEWER_H
+#define HF_CORE_RENEWER_H
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -21,12 +21,12 @@ struct hf_client;
 struct hf__hold;
 struct hf__release_retry;
 
-typedef struct hf__keeper {
+typedef struct hf__renewer {
     hf__loop loop;
 
     /* Under the client's mutex. */
-    hf__heap looks;            /* of holds: when to renew or to look */
-    hf__heap ends;             /* of the same holds: their deadlines */
+    hf__heap renewals;         /* of holds: when to renew or to look */
+    hf__heap deadlines;        /* of the same holds: their deadlines */
     int64_t  next_us;          /* when the loop means to step again */
     hf__heap pending_releases; /* of holds: when their release is to be delivered; those in flight are in none */
     struct hf__release_retry *completed_retries; /* answered, to be settled */
@@ -39,25 +39,25 @@ typedef struct hf__keeper {
     struct hf__hold **batch;  /* referenced */
     int64_t           sent_us;
     bool              in_flight, answered;
-} hf__keeper;
+} hf__renewer;
 
 /* False: no memory. */
-bool    hf__keeper_init(hf__keeper *keeper, struct hf_client *client);
-void    hf__keeper_finish(hf__keeper *keeper);
-int64_t hf__keeper_step(void *client);
+bool    hf__renewer_init(hf__renewer *renewer, struct hf_client *client);
+void    hf__renewer_finish(hf__renewer *renewer);
+int64_t hf__renewer_step(void *client);
 
 /* Under the client's mutex: step at this time at the latest. */
-void hf__keeper_want(hf__keeper *keeper, int64_t at_us);
+void hf__renewer_want(hf__renewer *renewer, int64_t at_us);
 
 /* Under the client's mutex: the earliest local deadline of all holds, beyond which no verb may keep the keeper. */
-int64_t hf__keeper_bound(const struct hf_client *client);
+int64_t hf__renewer_bound(const struct hf_client *client);
 
 /* Under the client's mutex: room for one more hold. False: no memory. */
-bool hf__keeper_reserve(struct hf_client *client);
+bool hf__renewer_reserve(struct hf_client *client);
 
 /* Under the client's mutex: renew it, or look after it, at this time; and mind its deadline. Or no longer. */
-void hf__keeper_watch(struct hf__hold *hold, int64_t at_us);
-void hf__keeper_unwatch(struct hf__hold *hold);
+void hf__renewer_watch(struct hf__hold *hold, int64_t at_us);
+void hf__renewer_unwatch(struct hf__hold *hold);
 
 /* Under the client's mutex: deliver this release, or downgrade, later; takes the caller's reference. Never fails. */
 void hf__pending_release_add(struct hf__hold *hold, const hf_request *release, int64_t now_us);

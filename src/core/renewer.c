@@ -1,0 +1,288 @@
+/* SPDX-License-Identifier: MIT */
+/* Losses first, then renewals, then debts: one step of the watchdog. */
+#include "core/renewer.h"
+
+#include <stdlib.h>
+
+#include "base/clock.h"
+#include "core/client.h"
+#include "core/pending_release.h"
+
+/* Of a lease: holds that are due within this time are renewed along with one that is due now, so that many names are
+ * renewed in one batch a period. */
+#define BATCH_WINDOW_DIVISOR 6
+#define NO_MEMORY_PAUSE_MS 100
+
+bool hf__renewer_init(hf__renewer *renewer, hf_client *client)
+{
+    hf__loop_init(&renewer->loop, hf__renewer_step, client);
+    renewer->next_us = 0;
+    renewer->spare_retry = calloc(1, sizeof *renewer->spare_retry);
+    return renewer->spare_retry != NULL;
+}
+
+static void free_batch(hf__renewer *renewer)
+{
+    free(renewer->claims);
+    free(renewer->batch);
+    free(renewer->request.renewals);
+    renewer->claims = NULL;
+    renewer->batch = NULL;
+    renewer->request.renewals = NULL;
+    renewer->request.count = 0;
+}
+
+/* A renewal that was in flight has been completed by the store's close, but nobody takes its answers any more. */
+void hf__renewer_finish(hf__renewer *renewer)
+{
+    for (size_t i = 0; i < renewer->request.count; i++)
+        hf__hold_unref(renewer->batch[i]);
+    free_batch(renewer);
+    hf__loop_finish(&renewer->loop);
+    hf__heap_finish(&renewer->renewals);
+    hf__heap_finish(&renewer->deadlines);
+    hf__heap_finish(&renewer->pending_releases);
+    free(renewer->spare_retry);
+}
+
+void hf__renewer_want(hf__renewer *renewer, int64_t at_us)
+{
+    if (at_us >= renewer->next_us)
+        return;
+    renewer->next_us = at_us;
+    hf__loop_wake(&renewer->loop);
+}
+
+bool hf__renewer_reserve(hf_client *client)
+{
+    size_t count = client->stats.holds + 1;
+
+    return hf__heap_reserve(&client->renewer.renewals, count) && hf__heap_reserve(&client->renewer.deadlines, count);
+}
+
+void hf__renewer_watch(hf__hold *hold, int64_t at_us)
+{
+    hf__renewer *renewer = &hold->client->renewer;
+
+    hf__heap_set(&renewer->renewals, &hold->renewal_timer, at_us);
+    hf__heap_set(&renewer->deadlines, &hold->deadline_timer, hold->deadline_us);
+    hf__renewer_want(renewer, at_us < hold->deadline_us ? at_us : hold->deadline_us);
+}
+
+void hf__renewer_unwatch(hf__hold *hold)
+{
+    hf__renewer *renewer = &hold->client->renewer;
+
+    hf__heap_remove(&renewer->renewals, &hold->renewal_timer);
+    hf__heap_remove(&renewer->deadlines, &hold->deadline_timer);
+}
+
+static hf__hold *next_to_renew(const hf__renewer *renewer)
+{
+    hf__timer *top = hf__heap_top(&renewer->renewals);
+
+    return top != NULL ? (hf__hold *)((char *)top - offsetof(hf__hold, renewal_timer)) : NULL;
+}
+
+/* HF_NEVER_US: no hold has one. */
+static int64_t earliest_deadline(const hf__renewer *renewer)
+{
+    hf__timer *top = hf__heap_top(&renewer->deadlines);
+
+    return top != NULL ? top->at_us : HF_NEVER_US;
+}
+
+int64_t hf__renewer_bound(const hf_client *client)
+{
+    return earliest_deadline(&client->renewer);
+}
+
+/* Only its thread could release it. */
+static void abandon_if_orphan(hf__hold *hold)
+{
+    if (hold->state == HF__HOLD_LOST && hold->thread != NULL && hf__thread_ended(hold->thread))
+        hf__hold_abandon(hold);
+}
+
+/* Under the mutex. */
+static void mark_expired_lost(hf__renewer *renewer, int64_t now_us)
+{
+    while (earliest_deadline(renewer) <= now_us) {
+        hf__hold *hold = (hf__hold *)((char *)hf__heap_top(&renewer->deadlines) - offsetof(hf__hold, deadline_timer));
+        hf__hold_lose(hold);
+        abandon_if_orphan(hold);
+    }
+}
+
+/* Under the mutex: takes the holds that are due out of the heap, with those that soon are; a list of them. */
+static hf__hold *take_due(hf__renewer *renewer, int64_t now_us, size_t *count)
+{
+    hf__hold *list = NULL;
+    hf__hold *hold;
+
+    *count = 0;
+    hold = next_to_renew(renewer);
+    if (hold == NULL || hold->renewal_timer.at_us > now_us)
+        return NULL;
+    while (hold != NULL &&
+           hold->renewal_timer.at_us <= hf__after_ms(now_us, hold->claim.lease_ms / BATCH_WINDOW_DIVISOR)) {
+        hf__heap_remove(&renewer->renewals, &hold->renewal_timer);
+        hold->next_due = list;
+        list = hold;
+        ++*count;
+        hold = next_to_renew(renewer);
+    }
+    return list;
+}
+
+static bool alloc_batch(hf__renewer *renewer, size_t count)
+{
+    renewer->claims = calloc(count, sizeof *renewer->claims);
+    renewer->batch = calloc(count, sizeof(struct hf__hold *));
+    renewer->request.renewals = calloc(count, sizeof *renewer->request.renewals);
+    return renewer->claims != NULL && renewer->batch != NULL && renewer->request.renewals != NULL;
+}
+
+static void postpone(hf__renewer *renewer, hf__hold *list, int64_t at_us)
+{
+    for (hf__hold *hold = list; hold != NULL; hold = hold->next_due)
+        hf__heap_set(&renewer->renewals, &hold->renewal_timer, at_us);
+}
+
+/* Under the mutex: the list as a batch. Until its answer a hold's next look is its deadline. */
+static void fill_batch(hf__renewer *renewer, hf__hold *list, int64_t now_us)
+{
+    size_t i = 0;
+
+    for (hf__hold *hold = list; hold != NULL; hold = hold->next_due, i++) {
+        hf_renewal *renewal = &renewer->request.renewals[i];
+        renewer->batch[i] = hf__hold_ref(hold);
+        renewer->claims[i] = hold->claim;
+        renewal->claim = &renewer->claims[i];
+        hold->news = false;
+        renewal->lease_ms = hf__hold_renewal_ms(hold, now_us);
+        renewal->left_ms = hf__ms_until(hold->deadline_us, now_us);
+        hf__hold_asked(hold, renewal->lease_ms, renewer->request.deadline_us);
+        hf__heap_set(&renewer->renewals, &hold->renewal_timer, hold->deadline_us);
+    }
+    renewer->request.count = i;
+}
+
+static void renewal_done(hf_request *request)
+{
+    hf_client *client = request->owner;
+
+    pthread_mutex_lock(&client->mutex);
+    client->renewer.answered = true;
+    hf__renewer_want(&client->renewer, 0);
+    pthread_mutex_unlock(&client->mutex);
+}
+
+/* Under the mutex. True where a batch is ready to be begun. */
+static bool prepare_renewal(hf_client *client, int64_t now_us)
+{
+    hf__renewer *renewer = &client->renewer;
+    int64_t      deadline_us = hf__after_ms(now_us, client->server_timeout_ms);
+    int64_t      bound_us = earliest_deadline(renewer);
+    size_t       count;
+    hf__hold    *list = renewer->in_flight ? NULL : take_due(renewer, now_us, &count);
+
+    if (list == NULL)
+        return false;
+    if (!alloc_batch(renewer, count)) {
+        free_batch(renewer);
+        postpone(renewer, list, hf__after_ms(now_us, NO_MEMORY_PAUSE_MS));
+        return false;
+    }
+    renewer->request.verb = HF_VERB_RENEW;
+    renewer->request.deadline_us = deadline_us < bound_us ? deadline_us : bound_us;
+    renewer->request.owner = client;
+    renewer->request.done = renewal_done;
+    fill_batch(renewer, list, now_us);
+    renewer->sent_us = now_us;
+    renewer->in_flight = true;
+    client->stats.renewals++;
+    return true;
+}
+
+/* Under the mutex. A hold that was released meanwhile is left alone. What a failed request says of one claim is not
+ * believed. */
+static void handle_reply(hf_client *client, int64_t now_us)
+{
+    hf__renewer *renewer = &client->renewer;
+    bool         failed = renewer->request.status != HF_OK;
+
+    if (failed)
+        client->stats.server_errors++;
+    for (size_t i = 0; i < renewer->request.count; i++) {
+        hf_renewal *renewal = &renewer->request.renewals[i];
+        if (failed)
+            renewal->answer = HF_RENEWAL_UNKNOWN;
+        hf__hold_renewed(renewer->batch[i], renewal, renewer->sent_us, now_us);
+        abandon_if_orphan(renewer->batch[i]);
+        hf__hold_unref(renewer->batch[i]);
+    }
+    free_batch(renewer);
+    renewer->in_flight = renewer->answered = false;
+}
+
+/* True where a renewal was begun, which may have been answered in the call. */
+static bool renew_due_grants(hf_client *client)
+{
+    int64_t now_us = hf__now_us();
+    bool    begin;
+
+    pthread_mutex_lock(&client->mutex);
+    if (client->renewer.answered)
+        handle_reply(client, now_us);
+    mark_expired_lost(&client->renewer, now_us);
+    begin = prepare_renewal(client, now_us);
+    pthread_mutex_unlock(&client->mutex);
+    if (begin)
+        client->store->ops->begin(client->store, &client->renewer.request);
+    return begin;
+}
+
+/* Under the mutex: when there is something to do again, as far as the state tells. */
+static int64_t next_step_us(const hf_client *client)
+{
+    const hf__renewer *renewer = &client->renewer;
+    const hf__hold    *hold = next_to_renew(renewer);
+    int64_t            next_us = hf__pending_releases_next_us(client);
+
+    if (renewer->answered)
+        return 0;
+    if (earliest_deadline(renewer) < next_us)
+        next_us = earliest_deadline(renewer);
+    if (!renewer->in_flight && hold != NULL && hold->renewal_timer.at_us < next_us)
+        next_us = hold->renewal_timer.at_us;
+    return next_us;
+}
+
+/*
+ * While it runs, next_us is 0: whoever wants something from it need not wake it, since it looks at the state once more
+ * before it goes to sleep.
+ *
+ * A time that was wanted and is still to come is kept, although the hold that wanted it may be gone: otherwise a loop
+ * of acquire and release would wake the keeper each time, only for it to find nothing.
+ */
+int64_t hf__renewer_step(void *arg)
+{
+    hf_client *client = arg;
+    int64_t    wanted_us, next_us;
+
+    pthread_mutex_lock(&client->mutex);
+    wanted_us = client->renewer.next_us;
+    client->renewer.next_us = 0;
+    pthread_mutex_unlock(&client->mutex);
+    while (renew_due_grants(client))
+        ;
+    hf__pending_releases_step(client);
+    pthread_mutex_lock(&client->mutex);
+    next_us = next_step_us(client);
+    if (wanted_us > hf__now_us() && wanted_us < next_us)
+        next_us = wanted_us;
+    client->renewer.next_us = next_us;
+    pthread_mutex_unlock(&client->mutex);
+    return next_us;
+}
