@@ -168,7 +168,7 @@ static int client_start(hf_client *client, const hf_url *url, hf_error *err)
     int                 status, result;
 
     hf__worker_init(&client->worker, client);
-    hf__teller_init(&client->teller);
+    hf__callbacks_init(&client->callbacks);
     client->url = strdup(url->text);
     if (!hf__renewer_init(&client->renewer, client) || client->url == NULL)
         return hf__fail(err, HF_EEXHAUSTED, "out of memory for a client");
@@ -194,7 +194,7 @@ static void client_stop(hf_client *client)
     pthread_mutex_unlock(&client->mutex);
     hf__worker_finish(&client->worker);
     hf__renewer_finish(&client->renewer);
-    hf__teller_finish(client);
+    hf__callbacks_finish(client);
 }
 
 int hf__client_open(hf_client **client, const char *text, const hf_client_options *given, bool manual, hf_error *err)
@@ -293,7 +293,7 @@ int64_t hf__client_step(hf_client *client)
     do {
         worker_us = hf__worker_step(client);
         renewer_us = hf__renewer_step(client);
-    } while (hf__teller_step(client) || hf_dispatch(client) > 0);
+    } while (hf__callbacks_step(client) || hf_dispatch(client) > 0);
     return worker_us < renewer_us ? worker_us : renewer_us;
 }
 

@@ -9,9 +9,9 @@
 #include <holdfast/store.h>
 
 #include "base/fork.h"
+#include "core/callbacks.h"
 #include "core/hold.h"
 #include "core/renewer.h"
-#include "core/teller.h"
 #include "core/waiters.h"
 #include "core/worker.h"
 
@@ -35,9 +35,9 @@ struct hf_client {
     int64_t                 lingers_until_us; /* until then the store keeps names that go when it is closed */
 
     /* With a mutex-guarded inside of their own rules; see each header. */
-    hf__renewer renewer;
-    hf__worker  worker;
-    hf__teller  teller;
+    hf__renewer   renewer;
+    hf__worker    worker;
+    hf__callbacks callbacks;
 
     /* Random ids in store: a system call for each acquire would be dear. A forked child never uses the client, so that
      * no id can come up twice. */

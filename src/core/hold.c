@@ -272,10 +272,10 @@ static void unlink_take(hf__take *take)
 {
     take->lock->takes -= take->exclusive + take->shared;
     take->lock->linked--;
-    if (take->told)
+    if (take->loss_reported)
         hf__lock_lost_one_less(take->lock);
     take->exclusive = take->shared = 0;
-    take->told = false;
+    take->loss_reported = false;
     take->lock = NULL;
 }
 
@@ -314,9 +314,9 @@ void hf__hold_lose(hf__hold *hold)
     for (hf__take *take = &hold->first; take != NULL; take = take->next) {
         if (!taken_by(take))
             continue;
-        take->told = true;
+        take->loss_reported = true;
         hf__lock_lost_one_more(take->lock);
-        hf__teller_tell(take->lock, hold);
+        hf__callbacks_queue(take->lock, hold);
     }
 }
 
@@ -325,9 +325,9 @@ void hf__hold_abandon(hf__hold *hold)
     for (hf__take *take = &hold->first; take != NULL; take = take->next) {
         if (take->lock == NULL)
             continue;
-        if (take->told)
+        if (take->loss_reported)
             hf__lock_lost_left_behind(take->lock);
-        take->told = false;
+        take->loss_reported = false;
         unlink_take(take);
     }
     hold->state = HF__HOLD_RELEASED;

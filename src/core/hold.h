@@ -30,8 +30,8 @@ enum hf__hold_state {
 /* One handle's share in the levels of a hold. */
 typedef struct hf__take {
     struct hf__take *next;
-    struct hf_lock  *lock; /* NULL: freed */
-    bool             told; /* of the loss */
+    struct hf_lock  *lock;          /* NULL: freed */
+    bool             loss_reported; /* of the loss */
     unsigned         exclusive, shared;
 } hf__take;
 

@@ -109,7 +109,7 @@ static int lock_join(hf_lock *lock, hf_client *client, hf_error *err)
 
     pthread_mutex_lock(&client->mutex);
     status = client->closed ? hf__fail(err, HF_ECLOSED, "the client was closed") : HF_OK;
-    if (status == HF_OK && lock->lost != NULL && (result = hf__teller_start(client)) != 0)
+    if (status == HF_OK && lock->lost != NULL && (result = hf__callbacks_start(client)) != 0)
         status = hf__fail_sys(err, HF_EEXHAUSTED, result, "cannot start the thread that runs lost callbacks");
     if (status == HF_OK) {
         lock->client = client;
@@ -256,7 +256,7 @@ void hf_free(hf_lock *lock)
     hf__worker_forget(lock);
     hf__release_all_of(lock, hf__after_ms(hf__now_us(), client->server_timeout_ms));
     pthread_mutex_lock(&client->mutex);
-    hf__teller_hush(client, NULL, lock);
+    hf__callbacks_cancel(client, NULL, lock);
     pthread_mutex_unlock(&client->mutex);
     if (lock->lost_fd >= 0)
         close(lock->lost_fd);

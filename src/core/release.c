@@ -58,7 +58,7 @@ static void end_hold(hf__release *release, hf__hold *hold, int64_t now_us)
     hf__hold_end(hold, now_us);
     if (release->was_lost)
         vacate_handle(release); /* the callback that the next line waits for may wait there */
-    hf__teller_hush(client, hold, NULL);
+    hf__callbacks_cancel(client, hold, NULL);
     client->stats.released++;
     fill_request(release, hf__now_us());
     if (client->closed || release->was_lost || release->request.keep_ms > 0)
@@ -88,7 +88,7 @@ static int leave(hf__release *release, hf__hold *hold, int64_t now_us, hf_error 
     }
     if (release->was_lost) {
         if (release->lock->takes == 0)
-            hf__teller_hush(hold->client, hold, release->lock);
+            hf__callbacks_cancel(hold->client, hold, release->lock);
         return lost_status(err);
     }
     if (writers > 0 || hold->claim.kind != HF_KIND_RW || hold->claim.mode == HF_MODE_SHARED)

@@ -350,7 +350,7 @@ int hf_fd(hf_client *client)
     return fd;
 }
 
-static void op_tell(hf__op *op)
+static void op_dispatch(hf__op *op)
 {
     const hf_error *err = op->kind == OP_ACQUIRE ? &op->acquire.err : &op->err;
     const hf_grant *grant = op->kind == OP_ACQUIRE && op->status == HF_OK ? &op->acquire.grant : NULL;
@@ -399,7 +399,7 @@ int hf_dispatch(hf_client *client)
     count = begin_dispatch(&client->worker);
     pthread_mutex_unlock(&client->mutex);
     while (called < count && (op = take_done(client)) != NULL) {
-        op_tell(op);
+        op_dispatch(op);
         called++;
     }
     hf__client_unref(client);

@@ -1,0 +1,133 @@
+/* SPDX-License-Identifier: MIT */
+/* The queue of lost callbacks and the thread that runs them. */
+#include "core/callbacks.h"
+
+#include <stdlib.h>
+#include <utlist.h>
+
+#include "base/thread.h"
+#include "core/client.h"
+#include "core/lock.h"
+
+typedef struct hf__callback {
+    struct hf__callback *prev, *next;
+    hf_lock             *lock;
+    hf__hold            *hold; /* compared, never looked into */
+} hf__callback;
+
+void hf__callbacks_init(hf__callbacks *callbacks)
+{
+    *callbacks = (hf__callbacks){0};
+    hf__cond_init(&callbacks->changed);
+}
+
+/* Under the mutex, which is let go while the callback runs. False where there was none. */
+static bool run_first(hf_client *client)
+{
+    hf__callbacks *callbacks = &client->callbacks;
+    hf__callback  *call = callbacks->queue;
+
+    if (call == NULL)
+        return false;
+    DL_DELETE(callbacks->queue, call);
+    callbacks->running_lock = call->lock;
+    callbacks->running_hold = call->hold;
+    pthread_mutex_unlock(&client->mutex);
+    call->lock->lost(call->lock, call->lock->lost_arg);
+    pthread_mutex_lock(&client->mutex);
+    callbacks->running_lock = NULL;
+    callbacks->running_hold = NULL;
+    free(call);
+    pthread_cond_broadcast(&callbacks->changed);
+    return true;
+}
+
+bool hf__callbacks_step(hf_client *client)
+{
+    bool any = false;
+
+    pthread_mutex_lock(&client->mutex);
+    while (run_first(client))
+        any = true;
+    pthread_mutex_unlock(&client->mutex);
+    return any;
+}
+
+static void *callbacks_run(void *arg)
+{
+    hf_client *client = arg;
+
+    pthread_mutex_lock(&client->mutex);
+    while (!client->callbacks.stop)
+        if (!run_first(client))
+            pthread_cond_wait(&client->callbacks.changed, &client->mutex);
+    pthread_mutex_unlock(&client->mutex);
+    return NULL;
+}
+
+int hf__callbacks_start(hf_client *client)
+{
+    int result;
+
+    if (client->callbacks.started || client->manual)
+        return 0;
+    result = hf__thread_start(&client->callbacks.thread, callbacks_run, client, "hf-callbacks");
+    client->callbacks.started = result == 0;
+    return result;
+}
+
+void hf__callbacks_finish(hf_client *client)
+{
+    hf__callbacks *callbacks = &client->callbacks;
+    hf__callback  *call, *next;
+
+    pthread_mutex_lock(&client->mutex);
+    callbacks->stop = true;
+    pthread_cond_broadcast(&callbacks->changed);
+    pthread_mutex_unlock(&client->mutex);
+    if (callbacks->started)
+        pthread_join(callbacks->thread, NULL);
+    DL_FOREACH_SAFE (callbacks->queue, call, next) {
+        DL_DELETE(callbacks->queue, call);
+        free(call);
+    }
+    pthread_cond_destroy(&callbacks->changed);
+}
+
+void hf__callbacks_queue(hf_lock *lock, hf__hold *hold)
+{
+    hf__callbacks *callbacks = &lock->client->callbacks;
+    hf__callback  *call;
+
+    if (lock->lost == NULL)
+        return;
+    call = calloc(1, sizeof *call);
+    if (call == NULL)
+        return; /* the lost fd and hf_left() still tell */
+    call->lock = lock;
+    call->hold = hold;
+    DL_APPEND(callbacks->queue, call);
+    pthread_cond_broadcast(&callbacks->changed);
+}
+
+static bool matches(const void *want_hold, const void *want_lock, const void *hold, const void *lock)
+{
+    return hold != NULL && (want_hold == NULL || want_hold == hold) && (want_lock == NULL || want_lock == lock);
+}
+
+void hf__callbacks_cancel(hf_client *client, const hf__hold *hold, const hf_lock *lock)
+{
+    hf__callbacks *callbacks = &client->callbacks;
+    hf__callback  *call, *next;
+
+    DL_FOREACH_SAFE (callbacks->queue, call, next) {
+        if (!matches(hold, lock, call->hold, call->lock))
+            continue;
+        DL_DELETE(callbacks->queue, call);
+        free(call);
+    }
+    if (callbacks->started && pthread_equal(callbacks->thread, pthread_self()))
+        return; /* this is that callback */
+    while (matches(hold, lock, callbacks->running_hold, callbacks->running_lock) && !client->manual)
+        pthread_cond_wait(&callbacks->changed, &client->mutex);
+}
