@@ -45,8 +45,8 @@ static int finish(hf__acquire *a, int status)
     DL_DELETE(a->lock->acquires, a);
     DL_DELETE2(client->acquires, a, client_prev, client_next);
     hf__waiters_remove(&client->waiters, &a->waiter);
-    if (a->hold != NULL)
-        hf__hold_unref(a->hold);
+    if (a->held != NULL)
+        hf__held_grant_unref(a->held);
     if (a->occupies_handle && status != HF_OK) {
         a->lock->occupied = false;
         hf__acquires_nudge(a->lock);
@@ -80,7 +80,7 @@ static int send_attempt(hf__acquire *a, int64_t now_us)
     a->seen = a->waiter.count;
     memset(&a->request, 0, sizeof a->request);
     a->request.verb = HF_VERB_ATTEMPT;
-    a->request.claim = &a->hold->claim;
+    a->request.claim = &a->held->claim;
     a->request.queue = a->until_us > now_us;
     a->request.yield = a->yields || now_us < a->yields_until_us;
     a->yields = a->handed_over = false;
@@ -89,7 +89,7 @@ static int send_attempt(hf__acquire *a, int64_t now_us)
     if (hf__client_can(a->lock->client, HF_CAP_LATE))
         a->request.not_after_us = store->ops->clock_us(store) + (a->request.deadline_us - now_us);
     a->sent_us = now_us;
-    hf__hold_asked(a->hold, a->hold->claim.lease_ms, a->request.deadline_us);
+    hf__held_grant_note_request(a->held, a->held->claim.lease_ms, a->request.deadline_us);
     a->lock->client->stats.attempts++;
     return HF__NEXT_SEND;
 }
@@ -105,9 +105,9 @@ static int give_up(hf__acquire *a, int64_t now_us)
     a->phase = HF__PHASE_UNDO;
     memset(&a->request, 0, sizeof a->request);
     a->request.verb = HF_VERB_RELEASE;
-    a->request.claim = &a->hold->claim;
-    a->request.not_after_us = a->hold->late_us;
-    a->request.unanswered = a->hold->late_us != 0;
+    a->request.claim = &a->held->claim;
+    a->request.not_after_us = a->held->not_after_us;
+    a->request.unanswered = a->held->not_after_us != 0;
     a->request.deadline_us = request_deadline(a, now_us);
     client->stats.releases++;
     return HF__NEXT_SEND;
@@ -117,9 +117,9 @@ static int undone(hf__acquire *a, int64_t now_us)
 {
     if (a->request.status != HF_OK) {
         a->lock->client->stats.server_errors++;
-        a->hold->claim.note = "";
-        hf__pending_release_add(a->hold, &a->request, now_us);
-        a->hold = NULL;
+        a->held->claim.note = "";
+        hf__pending_release_add(a->held, &a->request, now_us);
+        a->held = NULL;
         if (a->status == HF_BUSY && a->request.err.status != HF_OK) { /* the refusal is older than the silence */
             a->err = a->request.err;
             a->status = a->request.status;
@@ -149,8 +149,8 @@ static int wait_until(hf__acquire *a, int64_t wake_us, int phase)
 
 static int granted(hf__acquire *a, int64_t now_us)
 {
-    hf__hold *hold = a->hold;
-    int64_t   lease_ms = hold->claim.lease_ms;
+    hf__held_grant *held = a->held;
+    int64_t         lease_ms = held->claim.lease_ms;
 
     if (a->request.verdict.lease_ms < lease_ms)
         lease_ms = a->request.verdict.lease_ms;
@@ -159,21 +159,21 @@ static int granted(hf__acquire *a, int64_t now_us)
         a->status = hf__fail(&a->err, HF_ECLOSED, "the client was closed");
         return give_up(a, now_us);
     }
-    if (hf__hold_deadline(hold, lease_ms, a->sent_us) <= now_us) { /* asked again, it is renewed */
+    if (hf__held_grant_deadline(held, lease_ms, a->sent_us) <= now_us) { /* asked again, it is renewed */
         if (now_us < a->budget_us)
             return send_attempt(a, now_us);
         a->status = hf__fail(&a->err, HF_EUNREACHABLE, "the store's answers take longer than the lease");
         return give_up(a, now_us);
     }
-    if (!hf__hold_grant(hold, &a->request.verdict, a->sent_us, now_us)) {
+    if (!hf__held_grant_activate(held, &a->request.verdict, a->sent_us, now_us)) {
         a->status = hf__fail(&a->err, HF_EEXHAUSTED, "out of memory for a grant");
         return give_up(a, now_us);
     }
-    hf__local_queue_leave(a, hold);
-    a->hold = NULL; /* the table's now */
+    hf__local_queue_leave(a, held);
+    a->held = NULL; /* the table's now */
     a->lock->client->stats.acquired++;
     hf__histogram_add(&a->lock->client->stats.waited, now_us - a->begun_us);
-    hf__entry_describe(hold, now_us, &a->grant);
+    hf__entry_describe(held, now_us, &a->grant);
     a->grant.waited_us = now_us - a->begun_us;
     return finish(a, HF_OK);
 }
@@ -210,8 +210,9 @@ static int failed(hf__acquire *a, int64_t now_us)
 {
     a->left_trace = true;
     count_failures(a, a->failures + 1);
-    if (a->request.not_after_us > a->hold->late_us) /* the store's clock may have been set back since an earlier one */
-        a->hold->late_us = a->request.not_after_us;
+    if (a->request.not_after_us >
+        a->held->not_after_us) /* the store's clock may have been set back since an earlier one */
+        a->held->not_after_us = a->request.not_after_us;
     a->lock->client->stats.server_errors++;
     a->status = a->request.status;
     a->err = a->request.err;
@@ -256,7 +257,7 @@ static int first_attempt(hf__acquire *a, int64_t now_us)
 {
     hf__waiters *waiters = &a->lock->client->waiters;
 
-    if (a->until_us > now_us && !hf__waiters_add(waiters, &a->waiter, &a->hold->claim))
+    if (a->until_us > now_us && !hf__waiters_add(waiters, &a->waiter, &a->held->claim))
         return finish(a, hf__fail(&a->err, HF_EEXHAUSTED, "out of memory for a claim"));
     return send_attempt(a, now_us);
 }
@@ -276,9 +277,9 @@ static int claim(hf__acquire *a, int64_t now_us)
     hf_lock    *lock = a->lock;
     hf__thread *thread = a->by_handle ? NULL : hf__thread_self();
 
-    a->hold = hf__hold_new(lock, a->by_handle ? lock->number : hf__thread_number(thread), thread);
+    a->held = hf__held_grant_new(lock, a->by_handle ? lock->number : hf__thread_number(thread), thread);
     a->waiter.wake = on_notification;
-    if (a->hold == NULL)
+    if (a->held == NULL)
         return finish(a, hf__fail(&a->err, HF_EEXHAUSTED, "out of memory for a claim"));
     if (a->until_us <= now_us || !hf__local_queue_applies(a))
         return first_attempt(a, now_us);
@@ -290,15 +291,15 @@ static int claim(hf__acquire *a, int64_t now_us)
 /* A handle-owned lock is taken once at a time: who comes second waits here, before the store hears of it. */
 static int wait_in_handle_queue(hf__acquire *a, int64_t now_us)
 {
-    hf_lock  *lock = a->lock;
-    hf__hold *hold;
+    hf_lock        *lock = a->lock;
+    hf__held_grant *held;
 
     if (!lock->occupied) {
         lock->occupied = a->occupies_handle = true;
         return claim(a, now_us);
     }
-    hold = hf__hold_find(lock->client, lock->number, lock->name, lock->name_len);
-    if (hold != NULL && hf__hold_is_lost(hold, now_us))
+    held = hf__held_grant_find(lock->client, lock->number, lock->name, lock->name_len);
+    if (held != NULL && hf__held_grant_is_lost(held, now_us))
         return finish(a,
                       hf__fail(&a->err, HF_LOST, "this handle's grant has ended; release it before the next acquire"));
     a->status = HF_BUSY;
@@ -310,9 +311,9 @@ static int wait_in_handle_queue(hf__acquire *a, int64_t now_us)
 
 static int enter(hf__acquire *a, int64_t now_us)
 {
-    hf_lock    *lock = a->lock;
-    hf__thread *thread;
-    hf__hold   *hold;
+    hf_lock        *lock = a->lock;
+    hf__thread     *thread;
+    hf__held_grant *held;
 
     if (lock->cancel_next) {
         lock->cancel_next = false;
@@ -325,10 +326,10 @@ static int enter(hf__acquire *a, int64_t now_us)
     thread = hf__thread_self();
     if (thread == NULL)
         return finish(a, hf__fail(&a->err, HF_EEXHAUSTED, "out of memory for a thread's record"));
-    hold = hf__hold_find(lock->client, hf__thread_number(thread), lock->name, lock->name_len);
-    if (hold == NULL)
+    held = hf__held_grant_find(lock->client, hf__thread_number(thread), lock->name, lock->name_len);
+    if (held == NULL)
         return claim(a, now_us);
-    return finish(a, hf__entry_again(hold, lock, now_us, &a->grant, &a->err));
+    return finish(a, hf__entry_again(held, lock, now_us, &a->grant, &a->err));
 }
 
 int hf__acquire_begin(hf__acquire *a, hf_lock *lock, int64_t wait_ms, bool by_handle, const hf__bounds *bounds)
@@ -366,7 +367,7 @@ static void end_watch(hf__acquire *a)
     if (!a->watching)
         return;
     a->watching = false;
-    store->ops->unwatch(store, &a->hold->claim);
+    store->ops->unwatch(store, &a->held->claim);
 }
 
 /* Not under the mutex, since it may post at once. */
@@ -377,7 +378,7 @@ static void begin_watch(hf__acquire *a)
     if (store->ops->watch == NULL)
         return;
     a->watching = true;
-    store->ops->watch(store, &a->hold->claim, a->dozes);
+    store->ops->watch(store, &a->held->claim, a->dozes);
 }
 
 /* An undo whose time is over before it was sent is the keeper's. */
@@ -477,7 +478,7 @@ bool hf__acquire_hand_over(hf__acquire *a, int64_t now_us)
 
     if (!asleep || a->handed != HF__HANDED_NO || hf__acquire_is_cancelled(a) || now_us >= a->until_us)
         return false;
-    if (a->waiter.of_name == NULL && !hf__waiters_add(&a->lock->client->waiters, &a->waiter, &a->hold->claim))
+    if (a->waiter.of_name == NULL && !hf__waiters_add(&a->lock->client->waiters, &a->waiter, &a->held->claim))
         return false;
     send_attempt(a, now_us);
     a->handed_over = true;

@@ -20,7 +20,7 @@
 
 #include "core/waiters.h"
 
-struct hf__hold;
+struct hf__held_grant;
 
 enum hf__acquire_next {
     HF__NEXT_SEND,  /* begin acquire->request; then hf__acquire_answered() */
@@ -58,7 +58,7 @@ struct hf__acquire {
     hf__acquire            *queue_prev, *queue_next;
     hf__acquire            *blocked_prev, *blocked_next; /* among the client's sleepers that may doze */
     hf_lock                *lock;
-    struct hf__hold        *hold;  /* a reference, until it is granted or undone */
+    struct hf__held_grant  *held;  /* a reference, until it is granted or undone */
     struct hf__local_queue *queue; /* it stands in; or NULL */
     hf__waiter              waiter;
     void (*nudge)(hf__acquire *acquire); /* under the mutex: look again (woken); set by the driver */

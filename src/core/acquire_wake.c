@@ -25,8 +25,8 @@ int64_t hf__acquire_backoff_ms(unsigned failures)
  * by a part that its claim's id draws, the first time only. */
 int64_t hf__acquire_renewal_us(hf__acquire *a)
 {
-    int64_t third_ms = a->hold->claim.lease_ms / RENEWALS;
-    int64_t early_ms = a->refused ? 0 : third_ms / EARLY_PART * a->hold->claim.id.bytes[0] / 256;
+    int64_t third_ms = a->held->claim.lease_ms / RENEWALS;
+    int64_t early_ms = a->refused ? 0 : third_ms / EARLY_PART * a->held->claim.id.bytes[0] / 256;
 
     a->refused = true;
     return hf__after_ms(a->sent_us, third_ms - early_ms);
@@ -40,9 +40,9 @@ bool hf__acquire_is_cancelled(const hf__acquire *a)
 /* The handle's own grant, that a waiter at its gate waits for. */
 static bool handle_grant_is_lost(const hf_lock *lock)
 {
-    const hf__hold *hold = hf__hold_find(lock->client, lock->number, lock->name, lock->name_len);
+    const hf__held_grant *held = hf__held_grant_find(lock->client, lock->number, lock->name, lock->name_len);
 
-    return hold != NULL && hold->state == HF__HOLD_LOST;
+    return held != NULL && held->state == HF__GRANT_LOST;
 }
 
 bool hf__acquire_is_due(const hf__acquire *a, int64_t now_us)

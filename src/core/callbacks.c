@@ -12,7 +12,7 @@
 typedef struct hf__callback {
     struct hf__callback *prev, *next;
     hf_lock             *lock;
-    hf__hold            *hold; /* compared, never looked into */
+    hf__held_grant      *held; /* compared, never looked into */
 } hf__callback;
 
 void hf__callbacks_init(hf__callbacks *callbacks)
@@ -31,12 +31,12 @@ static bool run_first(hf_client *client)
         return false;
     DL_DELETE(callbacks->queue, call);
     callbacks->running_lock = call->lock;
-    callbacks->running_hold = call->hold;
+    callbacks->running_grant = call->held;
     pthread_mutex_unlock(&client->mutex);
     call->lock->lost(call->lock, call->lock->lost_arg);
     pthread_mutex_lock(&client->mutex);
     callbacks->running_lock = NULL;
-    callbacks->running_hold = NULL;
+    callbacks->running_grant = NULL;
     free(call);
     pthread_cond_broadcast(&callbacks->changed);
     return true;
@@ -94,7 +94,7 @@ void hf__callbacks_finish(hf_client *client)
     pthread_cond_destroy(&callbacks->changed);
 }
 
-void hf__callbacks_queue(hf_lock *lock, hf__hold *hold)
+void hf__callbacks_queue(hf_lock *lock, hf__held_grant *held)
 {
     hf__callbacks *callbacks = &lock->client->callbacks;
     hf__callback  *call;
@@ -105,29 +105,29 @@ void hf__callbacks_queue(hf_lock *lock, hf__hold *hold)
     if (call == NULL)
         return; /* the lost fd and hf_left() still tell */
     call->lock = lock;
-    call->hold = hold;
+    call->held = held;
     DL_APPEND(callbacks->queue, call);
     pthread_cond_broadcast(&callbacks->changed);
 }
 
-static bool matches(const void *want_hold, const void *want_lock, const void *hold, const void *lock)
+static bool matches(const void *want_held, const void *want_lock, const void *held, const void *lock)
 {
-    return hold != NULL && (want_hold == NULL || want_hold == hold) && (want_lock == NULL || want_lock == lock);
+    return held != NULL && (want_held == NULL || want_held == held) && (want_lock == NULL || want_lock == lock);
 }
 
-void hf__callbacks_cancel(hf_client *client, const hf__hold *hold, const hf_lock *lock)
+void hf__callbacks_cancel(hf_client *client, const hf__held_grant *held, const hf_lock *lock)
 {
     hf__callbacks *callbacks = &client->callbacks;
     hf__callback  *call, *next;
 
     DL_FOREACH_SAFE (callbacks->queue, call, next) {
-        if (!matches(hold, lock, call->hold, call->lock))
+        if (!matches(held, lock, call->held, call->lock))
             continue;
         DL_DELETE(callbacks->queue, call);
         free(call);
     }
     if (callbacks->started && pthread_equal(callbacks->thread, pthread_self()))
         return; /* this is that callback */
-    while (matches(hold, lock, callbacks->running_hold, callbacks->running_lock) && !client->manual)
+    while (matches(held, lock, callbacks->running_grant, callbacks->running_lock) && !client->manual)
         pthread_cond_wait(&callbacks->changed, &client->mutex);
 }

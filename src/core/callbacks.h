@@ -12,16 +12,16 @@
 
 struct hf_client;
 struct hf_lock;
-struct hf__hold;
+struct hf__held_grant;
 struct hf__callback;
 
 typedef struct hf__callbacks {
-    struct hf__callback   *queue;
-    const struct hf_lock  *running_lock; /* whose callback runs now */
-    const struct hf__hold *running_hold;
-    pthread_t              thread;
-    pthread_cond_t         changed;
-    bool                   started, stop;
+    struct hf__callback         *queue;
+    const struct hf_lock        *running_lock; /* whose callback runs now */
+    const struct hf__held_grant *running_grant;
+    pthread_t                    thread;
+    pthread_cond_t               changed;
+    bool                         started, stop;
 } hf__callbacks;
 
 void hf__callbacks_init(hf__callbacks *callbacks);
@@ -31,11 +31,11 @@ void hf__callbacks_finish(struct hf_client *client);
 int hf__callbacks_start(struct hf_client *client);
 
 /* Queues the callback of `lock` for this hold, if it has one. Under the client's mutex. */
-void hf__callbacks_queue(struct hf_lock *lock, struct hf__hold *hold);
+void hf__callbacks_queue(struct hf_lock *lock, struct hf__held_grant *held);
 
 /* No callback for this hold and this handle (NULL: any) runs or will run after the return, unless the caller is that
  * callback. Under the client's mutex, which it may let go meanwhile. */
-void hf__callbacks_cancel(struct hf_client *client, const struct hf__hold *hold, const struct hf_lock *lock);
+void hf__callbacks_cancel(struct hf_client *client, const struct hf__held_grant *held, const struct hf_lock *lock);
 
 /* Runs what is queued, on the calling thread: for clients without threads. True where there was any. */
 bool hf__callbacks_step(struct hf_client *client);

@@ -43,7 +43,7 @@ static void core_post_claim(void *core, const hf_id *claim)
 
     pthread_mutex_lock(&client->mutex);
     if (!hf__waiters_post_claim(&client->waiters, claim))
-        hf__holds_look(client, claim, hf__now_us());
+        hf__held_grant_notify(client, claim, hf__now_us());
     pthread_mutex_unlock(&client->mutex);
 }
 

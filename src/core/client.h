@@ -10,15 +10,15 @@
 
 #include "base/fork.h"
 #include "core/callbacks.h"
-#include "core/hold.h"
+#include "core/held_grant.h"
 #include "core/renewer.h"
 #include "core/waiters.h"
 #include "core/worker.h"
 
 struct hf_client {
     pthread_mutex_t mutex; /* everything below it in this struct, holds and handles too; never held in a verb */
-    hf__hold       *holds;
-    hf__hold       *holds_by_id;
+    hf__held_grant *grants;
+    hf__held_grant *grants_by_id;
     hf__waiters     waiters;
     hf_snapshot     stats;
 

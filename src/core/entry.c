@@ -16,50 +16,50 @@
 #define SHOWN_NAME 100
 #define SHOWN_WHO 300
 
-void hf__entry_describe(hf__hold *hold, int64_t now_us, hf_grant *grant)
+void hf__entry_describe(hf__held_grant *held, int64_t now_us, hf_grant *grant)
 {
     memset(grant, 0, sizeof *grant);
-    grant->fence = hold->fence;
-    grant->lease_ms = hold->claim.lease_ms;
-    grant->left_ms = hold->state == HF__HOLD_HELD ? hf__ms_until(hold->deadline_us, now_us) : 0;
-    grant->level = (int)(hf__hold_levels(hold, HF_MODE_EXCLUSIVE) + hf__hold_levels(hold, HF_MODE_SHARED));
-    grant->votes = hold->votes;
+    grant->fence = held->fence;
+    grant->lease_ms = held->claim.lease_ms;
+    grant->left_ms = held->state == HF__GRANT_HELD ? hf__ms_until(held->deadline_us, now_us) : 0;
+    grant->level = (int)(hf__held_grant_levels(held, HF_MODE_EXCLUSIVE) + hf__held_grant_levels(held, HF_MODE_SHARED));
+    grant->votes = held->votes;
 }
 
 /* Why not; HF_OK: it may. */
-static int check_again(hf__hold *hold, const hf_lock *lock, int64_t now_us, const char **why)
+static int check_again(hf__held_grant *held, const hf_lock *lock, int64_t now_us, const char **why)
 {
-    if (hf__hold_is_lost(hold, now_us)) {
+    if (hf__held_grant_is_lost(held, now_us)) {
         *why = "the grant that this thread had has ended; release it first";
         return HF_LOST;
     }
-    if (hold->claim.kind != lock->kind) {
+    if (held->claim.kind != lock->kind) {
         *why = "this thread holds the name as another kind of lock";
         return HF_ECONFLICT;
     }
-    if (lock->mode == HF_MODE_EXCLUSIVE && hold->claim.mode == HF_MODE_SHARED) {
+    if (lock->mode == HF_MODE_EXCLUSIVE && held->claim.mode == HF_MODE_SHARED) {
         *why = "this thread reads and asks to write: release the reader first";
         return HF_WOULD_DEADLOCK;
     }
-    if (lock->mode == HF_MODE_EXCLUSIVE && hf__hold_levels(hold, HF_MODE_EXCLUSIVE) == 0) {
+    if (lock->mode == HF_MODE_EXCLUSIVE && hf__held_grant_levels(held, HF_MODE_EXCLUSIVE) == 0) {
         *why = "this thread has let go of the writer: release the reader first";
         return HF_WOULD_DEADLOCK;
     }
     return HF_OK;
 }
 
-int hf__entry_again(hf__hold *hold, hf_lock *lock, int64_t now_us, hf_grant *grant, hf_error *err)
+int hf__entry_again(hf__held_grant *held, hf_lock *lock, int64_t now_us, hf_grant *grant, hf_error *err)
 {
     char        name[SHOWN_NAME];
     const char *why = "out of memory for another level";
-    int         status = check_again(hold, lock, now_us, &why);
+    int         status = check_again(held, lock, now_us, &why);
 
-    if (status == HF_OK && !hf__hold_enter(hold, lock, lock->mode))
+    if (status == HF_OK && !hf__held_grant_enter(held, lock, lock->mode))
         status = HF_EEXHAUSTED;
     if (status != HF_OK)
         return hf__fail(err, status, "\"%s\": %s", hf__name_show(lock->name, lock->name_len, name, sizeof name), why);
-    hold->client->stats.reentered++;
-    hf__entry_describe(hold, now_us, grant);
+    held->client->stats.reentered++;
+    hf__entry_describe(held, now_us, grant);
     return HF_OK;
 }
 

@@ -7,13 +7,13 @@
 
 #include <holdfast/store.h>
 
-struct hf__hold;
+struct hf__held_grant;
 
 /* The owner of `hold` asks for `lock`, of the same name: another level of it, or the reason why not. Fills *grant or
  * *err, and returns the status. */
-int hf__entry_again(struct hf__hold *hold, hf_lock *lock, int64_t now_us, hf_grant *grant, hf_error *err);
+int hf__entry_again(struct hf__held_grant *held, hf_lock *lock, int64_t now_us, hf_grant *grant, hf_error *err);
 
-void hf__entry_describe(struct hf__hold *hold, int64_t now_us, hf_grant *grant);
+void hf__entry_describe(struct hf__held_grant *held, int64_t now_us, hf_grant *grant);
 
 /* HF_BUSY, with who holds it in a sentence and in err->holder. `place` is 0 where there is no queue. */
 int hf__entry_busy(const hf_lock *lock, const hf_holder *holder, int64_t place, hf_error *err);

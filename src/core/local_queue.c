@@ -20,17 +20,17 @@ typedef struct key_prefix {
 } key_prefix;
 
 typedef struct hf__local_queue {
-    UT_hash_handle         hh;
-    hf__acquire           *members;      /* in the order in which they came; the first is the front */
-    const struct hf__hold *holder;       /* an exclusive grant of this client that a member got, while it lasts */
-    int64_t                attempt_us;   /* although there is a holder, the front asks from then on */
-    unsigned               live_grants;  /* grants that members got, and that last: they keep the line, and its turns */
-    unsigned               local_grants; /* grants in a row that nobody else had a chance at */
-    int                    status;       /* the last that is known of the name; HF_OK: nothing yet */
-    int64_t                status_us;
-    hf_error               err; /* of a failure */
-    hf_holder              blocker;
-    char                   key[]; /* a key_prefix, then the name */
+    UT_hash_handle               hh;
+    hf__acquire                 *members;    /* in the order in which they came; the first is the front */
+    const struct hf__held_grant *holder;     /* an exclusive grant of this client that a member got, while it lasts */
+    int64_t                      attempt_us; /* although there is a holder, the front asks from then on */
+    unsigned  live_grants;  /* grants that members got, and that last: they keep the line, and its turns */
+    unsigned  local_grants; /* grants in a row that nobody else had a chance at */
+    int       status;       /* the last that is known of the name; HF_OK: nothing yet */
+    int64_t   status_us;
+    hf_error  err; /* of a failure */
+    hf_holder blocker;
+    char      key[]; /* a key_prefix, then the name */
 } hf__local_queue;
 
 #define KEY_MAX (sizeof(key_prefix) + HF_NAME_MAX)
@@ -94,7 +94,7 @@ bool hf__local_queue_applies(const hf__acquire *acquire)
 
 bool hf__local_queue_join(hf__acquire *acquire)
 {
-    acquire->queue = find_or_add(acquire->lock->client, &acquire->hold->claim);
+    acquire->queue = find_or_add(acquire->lock->client, &acquire->held->claim);
     if (acquire->queue == NULL)
         return false;
     DL_APPEND2(acquire->queue->members, acquire, queue_prev, queue_next);
@@ -119,26 +119,26 @@ static void dissolve(hf__local_queue *queue)
 }
 
 /* A grant that was waited for in the store's own order is a turn that the others had their chance at. */
-static void record_grant(hf__local_queue *queue, const hf__acquire *acquire, struct hf__hold *hold)
+static void record_grant(hf__local_queue *queue, const hf__acquire *acquire, struct hf__held_grant *held)
 {
     queue->local_grants = acquire->handed_over || !acquire->refused ? queue->local_grants + 1 : 0;
-    if (hold->claim.mode == HF_MODE_SHARED) {
+    if (held->claim.mode == HF_MODE_SHARED) {
         dissolve(queue);
         return;
     }
-    hold->in_local_queue = true;
+    held->in_local_queue = true;
     queue->live_grants++;
     if (queue->status != HF_BUSY)
         queue->status = HF_OK; /* an earlier failure is over */
-    if (hold->claim.mode != HF_MODE_EXCLUSIVE)
+    if (held->claim.mode != HF_MODE_EXCLUSIVE)
         return;
-    queue->holder = hold;
-    queue->attempt_us = hf__after_ms(hold->granted_us, hold->claim.lease_ms / ATTEMPT_DIVISOR);
+    queue->holder = held;
+    queue->attempt_us = hf__after_ms(held->granted_us, held->claim.lease_ms / ATTEMPT_DIVISOR);
     queue->status = HF_BUSY;
     queue->blocker = acquire->lock->client->self;
 }
 
-void hf__local_queue_leave(hf__acquire *acquire, struct hf__hold *hold)
+void hf__local_queue_leave(hf__acquire *acquire, struct hf__held_grant *held)
 {
     hf__local_queue *queue = acquire->queue;
     bool             was_head;
@@ -147,8 +147,8 @@ void hf__local_queue_leave(hf__acquire *acquire, struct hf__hold *hold)
         return;
     was_head = queue->members == acquire;
     remove_member(queue, acquire);
-    if (hold != NULL)
-        record_grant(queue, acquire, hold);
+    if (held != NULL)
+        record_grant(queue, acquire, held);
     if (was_head && queue->members != NULL && queue->holder == NULL)
         queue->members->nudge(queue->members);
     drop_if_idle(acquire->lock->client, queue);
@@ -204,16 +204,16 @@ bool hf__local_queue_load_status(hf__acquire *acquire)
 }
 
 /* A grant has ended: its line, which it keeps no longer, or NULL. */
-static hf__local_queue *detach_grant(struct hf__hold *hold)
+static hf__local_queue *detach_grant(struct hf__held_grant *held)
 {
-    hf__local_queue *queue = find(hold->client, &hold->claim);
+    hf__local_queue *queue = find(held->client, &held->claim);
 
     if (queue == NULL)
         return NULL;
-    if (hold->in_local_queue)
+    if (held->in_local_queue)
         queue->live_grants--;
-    hold->in_local_queue = false;
-    if (queue->holder == hold) {
+    held->in_local_queue = false;
+    if (queue->holder == held) {
         queue->holder = NULL;
         queue->status_us = hf__now_us();
     }
@@ -221,16 +221,16 @@ static hf__local_queue *detach_grant(struct hf__hold *hold)
 }
 
 /* Readers do not make way for readers. */
-hf__acquire *hf__local_queue_successor(struct hf__hold *hold, int64_t now_us)
+hf__acquire *hf__local_queue_successor(struct hf__held_grant *held, int64_t now_us)
 {
-    hf__local_queue *queue = hold->claim.mode == HF_MODE_SHARED ? NULL : detach_grant(hold);
+    hf__local_queue *queue = held->claim.mode == HF_MODE_SHARED ? NULL : detach_grant(held);
     hf__acquire     *head;
 
     if (queue == NULL)
         return NULL;
     head = queue->members;
     if (head == NULL) {
-        drop_if_idle(hold->client, queue);
+        drop_if_idle(held->client, queue);
         return NULL;
     }
     head->yields = queue->local_grants >= LOCAL_GRANTS_MAX;
@@ -244,13 +244,13 @@ hf__acquire *hf__local_queue_successor(struct hf__hold *hold, int64_t now_us)
     return head;
 }
 
-void hf__local_queue_grant_ended(struct hf__hold *hold)
+void hf__local_queue_grant_ended(struct hf__held_grant *held)
 {
-    hf__local_queue *queue = hold->in_local_queue ? detach_grant(hold) : NULL;
+    hf__local_queue *queue = held->in_local_queue ? detach_grant(held) : NULL;
 
     if (queue == NULL)
         return;
     if (queue->members != NULL && queue->holder == NULL)
         queue->members->nudge(queue->members);
-    drop_if_idle(hold->client, queue);
+    drop_if_idle(held->client, queue);
 }

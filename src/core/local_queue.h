@@ -17,7 +17,7 @@
 #include "base/table.h"
 #include "core/acquire.h"
 
-struct hf__hold;
+struct hf__held_grant;
 
 /* Whether this acquire is to stand in a line. */
 bool hf__local_queue_applies(const hf__acquire *acquire);
@@ -27,7 +27,7 @@ bool hf__local_queue_join(hf__acquire *acquire);
 
 /* Ends its place; `hold`: what it was granted, or NULL. The next front looks again, unless that grant is one that it
  * waits for. Nothing where it stands in no line. */
-void hf__local_queue_leave(hf__acquire *acquire, struct hf__hold *hold);
+void hf__local_queue_leave(hf__acquire *acquire, struct hf__held_grant *held);
 
 /* Whether it has to sleep on: behind another one, or while this client has the name itself. */
 bool hf__local_queue_must_wait(const hf__acquire *acquire, int64_t now_us);
@@ -42,9 +42,9 @@ void hf__local_queue_save_status(const hf__acquire *acquire, int64_t now_us);
 bool hf__local_queue_load_status(hf__acquire *acquire);
 
 /* This grant is being released: the acquire whose attempt is to be sent right behind, or NULL. */
-hf__acquire *hf__local_queue_successor(struct hf__hold *hold, int64_t now_us);
+hf__acquire *hf__local_queue_successor(struct hf__held_grant *held, int64_t now_us);
 
 /* This grant has ended in another way. */
-void hf__local_queue_grant_ended(struct hf__hold *hold);
+void hf__local_queue_grant_ended(struct hf__held_grant *held);
 
 #endif

@@ -28,8 +28,8 @@ struct hf_lock {
     bool                cancel_next; /* hf_cancel found nobody waiting */
     struct hf__acquire *acquires;    /* in progress through this handle */
     unsigned            ops;         /* started without blocking, and not done */
-    unsigned            takes;       /* levels held through this handle */
-    unsigned            linked;      /* takes of live holds that point here */
+    unsigned            level_count; /* levels held through this handle */
+    unsigned            grant_links; /* takes of live holds that point here */
     bool                lost_left;   /* see hf__lock_lost_left_behind() */
     unsigned            lost_count;  /* grants of it that were lost and are not yet released */
     int                 lost_fd;     /* -1: not asked for */

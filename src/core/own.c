@@ -16,27 +16,27 @@
 
 /* What the thread took through this handle; else what the handle itself owns; else what the thread took through another
  * handle of the name. */
-hf__hold *hf__own_hold(hf_lock *lock)
+hf__held_grant *hf__own_hold(hf_lock *lock)
 {
-    hf__thread *thread = lock->by_handle ? NULL : hf__thread_self();
-    hf__hold   *threads = NULL;
-    hf__hold   *hold;
+    hf__thread     *thread = lock->by_handle ? NULL : hf__thread_self();
+    hf__held_grant *threads = NULL;
+    hf__held_grant *held;
 
     if (thread != NULL)
-        threads = hf__hold_find(lock->client, hf__thread_number(thread), lock->name, lock->name_len);
+        threads = hf__held_grant_find(lock->client, hf__thread_number(thread), lock->name, lock->name_len);
     if (threads != NULL && threads->claim.kind != lock->kind)
         threads = NULL;
-    if (threads != NULL && hf__hold_has_level(threads, lock))
+    if (threads != NULL && hf__held_grant_has_level(threads, lock))
         return threads;
-    hold = hf__hold_find(lock->client, lock->number, lock->name, lock->name_len);
-    return hold != NULL ? hold : threads;
+    held = hf__held_grant_find(lock->client, lock->number, lock->name, lock->name_len);
+    return held != NULL ? held : threads;
 }
 
 int64_t hf_left(hf_lock *lock)
 {
-    hf__hold *hold;
-    int64_t   now_us;
-    int64_t   left_ms = 0;
+    hf__held_grant *held;
+    int64_t         now_us;
+    int64_t         left_ms = 0;
 
     if (hf__lock_usable(lock, NULL) != HF_OK)
         return 0;
@@ -44,56 +44,56 @@ int64_t hf_left(hf_lock *lock)
         return hf__all_left(lock);
     now_us = hf__now_us();
     pthread_mutex_lock(&lock->client->mutex);
-    hold = hf__own_hold(lock);
-    if (hold != NULL && !hf__hold_is_lost(hold, now_us))
-        left_ms = hf__ms_until(hold->deadline_us, now_us);
+    held = hf__own_hold(lock);
+    if (held != NULL && !hf__held_grant_is_lost(held, now_us))
+        left_ms = hf__ms_until(held->deadline_us, now_us);
     pthread_mutex_unlock(&lock->client->mutex);
     return left_ms;
 }
 
 int64_t hf_fence(hf_lock *lock)
 {
-    hf__hold *hold;
-    int64_t   fence = 0;
+    hf__held_grant *held;
+    int64_t         fence = 0;
 
     if (hf__lock_usable(lock, NULL) != HF_OK || lock->all != NULL)
         return 0;
     pthread_mutex_lock(&lock->client->mutex);
-    hold = hf__own_hold(lock);
-    if (hold != NULL)
-        fence = hold->fence;
+    held = hf__own_hold(lock);
+    if (held != NULL)
+        fence = held->fence;
     pthread_mutex_unlock(&lock->client->mutex);
     return fence;
 }
 
 typedef struct renewing {
-    hf__hold  *hold; /* a reference */
-    hf_claim   claim;
-    hf_renewal renewal;
-    hf_request request;
-    int64_t    sent_us;
+    hf__held_grant *held; /* a reference */
+    hf_claim        claim;
+    hf_renewal      renewal;
+    hf_request      request;
+    int64_t         sent_us;
 } renewing;
 
 /* Under the mutex. */
 static int renew_begin(renewing *renew, hf_lock *lock, int64_t lease_ms, int64_t bound_us, hf_error *err)
 {
-    hf__hold *hold = hf__own_hold(lock);
-    int64_t   now_us = hf__now_us();
-    int64_t   rest_ms;
+    hf__held_grant *held = hf__own_hold(lock);
+    int64_t         now_us = hf__now_us();
+    int64_t         rest_ms;
 
-    if (hold == NULL)
+    if (held == NULL)
         return hf__fail(err, HF_NOT_OWNER, "the calling owner holds nothing through this handle");
-    if (hf__hold_is_lost(hold, now_us))
+    if (hf__held_grant_is_lost(held, now_us))
         return hf__fail(err, HF_LOST, "the grant has ended");
-    rest_ms = hf__ms_until(hold->hold_until_us, now_us);
+    rest_ms = hf__ms_until(held->hold_until_us, now_us);
     memset(renew, 0, sizeof *renew);
-    renew->hold = hf__hold_ref(hold);
-    renew->claim = hold->claim;
+    renew->held = hf__held_grant_ref(held);
+    renew->claim = held->claim;
     renew->renewal.claim = &renew->claim;
-    renew->renewal.lease_ms = lease_ms > 0 ? lease_ms : hold->claim.lease_ms;
+    renew->renewal.lease_ms = lease_ms > 0 ? lease_ms : held->claim.lease_ms;
     if (rest_ms < renew->renewal.lease_ms)
         renew->renewal.lease_ms = rest_ms;
-    renew->renewal.left_ms = hf__ms_until(hold->deadline_us, now_us);
+    renew->renewal.left_ms = hf__ms_until(held->deadline_us, now_us);
     renew->request.verb = HF_VERB_RENEW;
     renew->request.renewals = &renew->renewal;
     renew->request.count = 1;
@@ -101,7 +101,7 @@ static int renew_begin(renewing *renew, hf_lock *lock, int64_t lease_ms, int64_t
     if (bound_us < renew->request.deadline_us)
         renew->request.deadline_us = bound_us;
     renew->sent_us = now_us;
-    hf__hold_asked(hold, renew->renewal.lease_ms, renew->request.deadline_us);
+    hf__held_grant_note_request(held, renew->renewal.lease_ms, renew->request.deadline_us);
     lock->client->stats.renewals++;
     return HF_OK;
 }
@@ -109,22 +109,22 @@ static int renew_begin(renewing *renew, hf_lock *lock, int64_t lease_ms, int64_t
 /* Under the mutex. */
 static int renew_finish(renewing *renew, hf_error *err)
 {
-    hf_client *client = renew->hold->client;
+    hf_client *client = renew->held->client;
     int        status = renew->request.status;
 
     if (status != HF_OK)
         renew->renewal.answer = HF_RENEWAL_UNKNOWN; /* what a failed request says of a claim is not believed */
-    hf__hold_renewed(renew->hold, &renew->renewal, renew->sent_us, hf__now_us());
+    hf__held_grant_renewed(renew->held, &renew->renewal, renew->sent_us, hf__now_us());
     if (status != HF_OK) {
         client->stats.server_errors++;
         if (err != NULL)
             *err = renew->request.err;
-    } else if (renew->hold->state != HF__HOLD_HELD) {
+    } else if (renew->held->state != HF__GRANT_HELD) {
         status = hf__fail(err, HF_LOST, "the grant has ended");
     } else if (renew->renewal.answer == HF_RENEWAL_UNKNOWN) {
         status = hf__fail(err, HF_EUNREACHABLE, "the store gave no answer to the renewal");
     }
-    hf__hold_unref(renew->hold);
+    hf__held_grant_unref(renew->held);
     return status;
 }
 

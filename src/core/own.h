@@ -5,10 +5,10 @@
 
 #include <holdfast/store.h>
 
-struct hf__hold;
+struct hf__held_grant;
 
 /* The calling thread's hold of the handle's name, or else the handle's own; NULL. Under the mutex. */
-struct hf__hold *hf__own_hold(hf_lock *lock);
+struct hf__held_grant *hf__own_hold(hf_lock *lock);
 
 /* hf_renew(), with the store asked until bound_us at most. */
 int hf__renew_until(hf_lock *lock, int64_t lease_ms, int64_t bound_us, hf_error *err);

@@ -21,40 +21,40 @@ bool hf__pending_releases_reserve(hf_client *client)
     return hf__heap_reserve(&client->renewer.pending_releases, count);
 }
 
-static void schedule_retry(hf__hold *hold, int64_t due_us)
+static void schedule_retry(hf__held_grant *held, int64_t due_us)
 {
-    hf__heap_set(&hold->client->renewer.pending_releases, &hold->retry_timer, due_us);
-    hf__renewer_want(&hold->client->renewer, due_us);
+    hf__heap_set(&held->client->renewer.pending_releases, &held->retry_timer, due_us);
+    hf__renewer_want(&held->client->renewer, due_us);
 }
 
 /* A hold owes one thing: a release makes an undelivered downgrade void. */
-void hf__pending_release_add(hf__hold *hold, const hf_request *release, int64_t now_us)
+void hf__pending_release_add(hf__held_grant *held, const hf_request *release, int64_t now_us)
 {
-    hf_client *client = hold->client;
+    hf_client *client = held->client;
 
-    hold->pending_downgrade = release->to_shared;
-    hold->keep_until_us = release->keep_ms > 0 ? hf__after_ms(now_us, release->keep_ms) : 0;
-    hold->retries = 0;
-    hold->claim.note = "";
-    if (hold->retry_timer.place != 0)
-        hf__hold_unref(hold); /* the first debt's reference serves both */
+    held->pending_downgrade = release->to_shared;
+    held->keep_until_us = release->keep_ms > 0 ? hf__after_ms(now_us, release->keep_ms) : 0;
+    held->retries = 0;
+    held->claim.note = "";
+    if (held->retry_timer.place != 0)
+        hf__held_grant_unref(held); /* the first debt's reference serves both */
     else
         client->renewer.pending_count++;
-    schedule_retry(hold, hf__after_ms(now_us, BACKOFF_MIN_MS));
+    schedule_retry(held, hf__after_ms(now_us, BACKOFF_MIN_MS));
 }
 
 /* The debt is over, and its reference. */
-static void remove_pending(hf_client *client, hf__hold *hold)
+static void remove_pending(hf_client *client, hf__held_grant *held)
 {
     client->renewer.pending_count--;
-    hf__hold_unref(hold);
+    hf__held_grant_unref(held);
     pthread_cond_broadcast(&client->idle);
 }
 
 static void retry_done(hf_request *request)
 {
     hf__release_retry *retry = request->owner;
-    hf_client         *client = retry->hold->client;
+    hf_client         *client = retry->held->client;
 
     pthread_mutex_lock(&client->mutex);
     DL_APPEND(client->renewer.completed_retries, retry);
@@ -70,12 +70,12 @@ static int64_t backoff_ms(unsigned retries)
 }
 
 /* A downgrade is owed as long as its hold lives, since that is renewed. */
-static bool is_obsolete(const hf__hold *hold, int64_t now_us)
+static bool is_obsolete(const hf__held_grant *held, int64_t now_us)
 {
-    int64_t until_us = hold->leased_until_us > hold->keep_until_us ? hold->leased_until_us : hold->keep_until_us;
+    int64_t until_us = held->leased_until_us > held->keep_until_us ? held->leased_until_us : held->keep_until_us;
 
-    if (hold->pending_downgrade)
-        return hold->state == HF__HOLD_RELEASED;
+    if (held->pending_downgrade)
+        return held->state == HF__GRANT_RELEASED;
     return now_us >= hf__after_ms(until_us, CLOCK_MARGIN_MS);
 }
 
@@ -101,9 +101,9 @@ static void retry_free(hf__renewer *renewer, hf__release_retry *retry)
 /* Under the mutex. */
 static void handle_reply(hf_client *client, hf__release_retry *retry, int64_t now_us)
 {
-    hf__hold *hold = retry->hold;
-    bool      delivered = retry->request.status == HF_OK;
-    bool superseded = hold->retry_timer.place != 0; /* something was owed anew meanwhile, with a reference of its own */
+    hf__held_grant *held = retry->held;
+    bool            delivered = retry->request.status == HF_OK;
+    bool superseded = held->retry_timer.place != 0; /* something was owed anew meanwhile, with a reference of its own */
 
     if (delivered)
         hf__client_kept(client, &retry->request, now_us);
@@ -111,11 +111,11 @@ static void handle_reply(hf_client *client, hf__release_retry *retry, int64_t no
     if (!delivered)
         client->stats.server_errors++;
     if (delivered || superseded) {
-        remove_pending(client, hold);
+        remove_pending(client, held);
         return;
     }
-    hold->retries++;
-    schedule_retry(hold, hf__after_ms(now_us, backoff_ms(hold->retries)));
+    held->retries++;
+    schedule_retry(held, hf__after_ms(now_us, backoff_ms(held->retries)));
 }
 
 /* Under the mutex. */
@@ -130,39 +130,39 @@ static void handle_replies(hf_client *client, int64_t now_us)
 }
 
 /* Under the mutex: a hold whose debt is due, out of the heap; or NULL. */
-static hf__hold *take_due(hf_client *client, int64_t now_us)
+static hf__held_grant *take_due(hf_client *client, int64_t now_us)
 {
     hf__heap  *pending_releases = &client->renewer.pending_releases;
     hf__timer *top;
 
     while ((top = hf__heap_top(pending_releases)) != NULL && top->at_us <= now_us) {
-        hf__hold *hold = (hf__hold *)((char *)top - offsetof(hf__hold, retry_timer));
+        hf__held_grant *held = (hf__held_grant *)((char *)top - offsetof(hf__held_grant, retry_timer));
         hf__heap_remove(pending_releases, top);
-        if (!is_obsolete(hold, now_us))
-            return hold;
-        remove_pending(client, hold);
+        if (!is_obsolete(held, now_us))
+            return held;
+        remove_pending(client, held);
     }
     return NULL;
 }
 
 /* Under the mutex. */
-static void prepare(hf__release_retry *retry, hf__hold *hold, int64_t now_us)
+static void prepare(hf__release_retry *retry, hf__held_grant *held, int64_t now_us)
 {
-    hf_client  *client = hold->client;
+    hf_client  *client = held->client;
     hf_request *request = &retry->request;
     int64_t     deadline_us = hf__after_ms(now_us, client->server_timeout_ms);
     int64_t     bound_us = hf__renewer_bound(client);
 
     memset(retry, 0, sizeof *retry);
-    retry->hold = hold;
-    retry->claim = hold->claim;
+    retry->held = held;
+    retry->claim = held->claim;
     request->verb = HF_VERB_RELEASE;
     request->claim = &retry->claim;
-    request->to_shared = hold->pending_downgrade;
-    request->unanswered = hold->late_us != 0;
-    request->not_after_us = hold->late_us;
-    if (hold->keep_until_us > 0)
-        request->keep_ms = hf__ms_until(hold->keep_until_us, now_us);
+    request->to_shared = held->pending_downgrade;
+    request->unanswered = held->not_after_us != 0;
+    request->not_after_us = held->not_after_us;
+    if (held->keep_until_us > 0)
+        request->keep_ms = hf__ms_until(held->keep_until_us, now_us);
     request->deadline_us = deadline_us < bound_us ? deadline_us : bound_us;
     request->owner = retry;
     request->done = retry_done;
@@ -172,16 +172,16 @@ static void prepare(hf__release_retry *retry, hf__hold *hold, int64_t now_us)
 /* Under the mutex: the next errand; NULL: none is due, or there is no memory for it, and it is put off. */
 static hf__release_retry *next_retry(hf_client *client, int64_t now_us)
 {
-    hf__hold          *hold = take_due(client, now_us);
+    hf__held_grant    *held = take_due(client, now_us);
     hf__release_retry *retry;
 
-    if (hold == NULL)
+    if (held == NULL)
         return NULL;
     retry = retry_new(&client->renewer);
     if (retry != NULL)
-        prepare(retry, hold, now_us);
+        prepare(retry, held, now_us);
     else
-        schedule_retry(hold, hf__after_ms(now_us, BACKOFF_MIN_MS));
+        schedule_retry(held, hf__after_ms(now_us, BACKOFF_MIN_MS));
     return retry;
 }
 
@@ -217,6 +217,6 @@ void hf__pending_releases_drop(hf_client *client)
     handle_replies(client, 0);
     while ((top = hf__heap_top(pending_releases)) != NULL) {
         hf__heap_remove(pending_releases, top);
-        remove_pending(client, (hf__hold *)((char *)top - offsetof(hf__hold, retry_timer)));
+        remove_pending(client, (hf__held_grant *)((char *)top - offsetof(hf__held_grant, retry_timer)));
     }
 }

@@ -15,11 +15,11 @@
 #include <holdfast/store.h>
 
 struct hf_client;
-struct hf__hold;
+struct hf__held_grant;
 
 typedef struct hf__release_retry {
     struct hf__release_retry *prev, *next; /* among those that are back */
-    struct hf__hold          *hold;        /* the debt's reference, which keeps the claim's name */
+    struct hf__held_grant    *held;        /* the debt's reference, which keeps the claim's name */
     hf_claim                  claim;       /* a copy: after a failed downgrade the hold lives on */
     hf_request                request;
 } hf__release_retry;

@@ -20,21 +20,21 @@
 
 static void fill_request(hf__release *release, int64_t now_us)
 {
-    hf__hold   *hold = release->hold;
-    hf_client  *client = hold->client;
-    hf_request *request = &release->request;
-    int64_t     held_ms = (now_us - hold->granted_us) / HF_US_PER_MS;
+    hf__held_grant *held = release->held;
+    hf_client      *client = held->client;
+    hf_request     *request = &release->request;
+    int64_t         held_ms = (now_us - held->granted_us) / HF_US_PER_MS;
 
     memset(request, 0, sizeof *request);
     request->verb = HF_VERB_RELEASE;
-    release->claim = hold->claim;
-    request->claim = release->downgrade ? &release->claim : &hold->claim;
+    release->claim = held->claim;
+    request->claim = release->downgrade ? &release->claim : &held->claim;
     request->deadline_us = hf__after_ms(now_us, client->server_timeout_ms);
-    request->not_after_us = hold->late_us;
-    request->unanswered = hold->late_us != 0;
+    request->not_after_us = held->not_after_us;
+    request->unanswered = held->not_after_us != 0;
     request->to_shared = release->downgrade;
-    if (!release->was_lost && !release->downgrade && held_ms < hold->min_hold_ms)
-        request->keep_ms = hold->min_hold_ms - held_ms;
+    if (!release->was_lost && !release->downgrade && held_ms < held->min_hold_ms)
+        request->keep_ms = held->min_hold_ms - held_ms;
     client->stats.releases++;
 }
 
@@ -49,22 +49,22 @@ static void vacate_handle(hf__release *release)
 }
 
 /* Under the mutex. The last level has gone: the hold leaves the table, and no callback of it runs any more. */
-static void end_hold(hf__release *release, hf__hold *hold, int64_t now_us)
+static void end_grant(hf__release *release, hf__held_grant *held, int64_t now_us)
 {
-    hf_client *client = hold->client;
+    hf_client *client = held->client;
 
-    release->vacates_handle = hold->thread == NULL && !client->closed; /* nobody waits at a closed client's gates */
-    release->hold = hold;
-    hf__hold_end(hold, now_us);
+    release->vacates_handle = held->thread == NULL && !client->closed; /* nobody waits at a closed client's gates */
+    release->held = held;
+    hf__held_grant_end(held, now_us);
     if (release->was_lost)
         vacate_handle(release); /* the callback that the next line waits for may wait there */
-    hf__callbacks_cancel(client, hold, NULL);
+    hf__callbacks_cancel(client, held, NULL);
     client->stats.released++;
     fill_request(release, hf__now_us());
     if (client->closed || release->was_lost || release->request.keep_ms > 0)
-        hf__local_queue_grant_ended(hold);
+        hf__local_queue_grant_ended(held);
     else
-        release->next = hf__local_queue_successor(hold, hf__now_us());
+        release->next = hf__local_queue_successor(held, hf__now_us());
 }
 
 static int lost_status(hf_error *err)
@@ -73,50 +73,50 @@ static int lost_status(hf_error *err)
 }
 
 /* Under the mutex. */
-static int leave(hf__release *release, hf__hold *hold, int64_t now_us, hf_error *err)
+static int leave(hf__release *release, hf__held_grant *held, int64_t now_us, hf_error *err)
 {
     unsigned writers, readers;
 
-    if (!hf__hold_leave(hold, release->lock, release->lock->mode))
+    if (!hf__held_grant_leave(held, release->lock, release->lock->mode))
         return hf__fail(err, HF_NOT_OWNER, "this owner has no such grant");
-    release->was_lost = hf__hold_is_lost(hold, now_us);
-    writers = hf__hold_levels(hold, HF_MODE_EXCLUSIVE);
-    readers = hf__hold_levels(hold, HF_MODE_SHARED);
+    release->was_lost = hf__held_grant_is_lost(held, now_us);
+    writers = hf__held_grant_levels(held, HF_MODE_EXCLUSIVE);
+    readers = hf__held_grant_levels(held, HF_MODE_SHARED);
     if (writers + readers == 0) {
-        end_hold(release, hold, now_us);
+        end_grant(release, held, now_us);
         return HF_OK;
     }
     if (release->was_lost) {
-        if (release->lock->takes == 0)
-            hf__callbacks_cancel(hold->client, hold, release->lock);
+        if (release->lock->level_count == 0)
+            hf__callbacks_cancel(held->client, held, release->lock);
         return lost_status(err);
     }
-    if (writers > 0 || hold->claim.kind != HF_KIND_RW || hold->claim.mode == HF_MODE_SHARED)
+    if (writers > 0 || held->claim.kind != HF_KIND_RW || held->claim.mode == HF_MODE_SHARED)
         return HF_OK;
     release->downgrade = true;
-    hf__local_queue_grant_ended(hold);
-    release->hold = hf__hold_ref(hold);
+    hf__local_queue_grant_ended(held);
+    release->held = hf__held_grant_ref(held);
     fill_request(release, now_us);
     return HF_OK;
 }
 
 int hf__release_begin(hf__release *release, hf_lock *lock, hf_error *err)
 {
-    hf_client *client = lock->client;
-    hf__hold  *hold;
-    int        status;
+    hf_client      *client = lock->client;
+    hf__held_grant *held;
+    int             status;
 
-    release->hold = NULL;
+    release->held = NULL;
     release->next = NULL;
     release->lock = lock;
     release->was_lost = release->downgrade = release->vacates_handle = false;
     pthread_mutex_lock(&client->mutex);
     status = hf__client_enter(client, err);
     if (status == HF_OK) {
-        hold = hf__own_hold(lock);
-        status = hold != NULL ? leave(release, hold, hf__now_us(), err)
+        held = hf__own_hold(lock);
+        status = held != NULL ? leave(release, held, hf__now_us(), err)
                               : hf__fail(err, HF_NOT_OWNER, "the calling owner holds nothing through this handle");
-        if (release->hold == NULL)
+        if (release->held == NULL)
             hf__client_leave(client);
     }
     pthread_mutex_unlock(&client->mutex);
@@ -129,7 +129,7 @@ static int outcome(hf__release *release, hf_error *err)
     if (release->request.status == HF_OK && !release->was_lost && !release->request.verdict.found)
         return lost_status(err);
     if (release->request.status != HF_OK)
-        release->hold->client->stats.server_errors++;
+        release->held->client->stats.server_errors++;
     if (release->was_lost)
         return lost_status(err);
     if (release->request.status != HF_OK && err != NULL)
@@ -140,18 +140,18 @@ static int outcome(hf__release *release, hf_error *err)
 /* Under the mutex. */
 static void settle(hf__release *release, int64_t now_us)
 {
-    hf__hold *hold = release->hold;
+    hf__held_grant *held = release->held;
 
     if (release->downgrade) {
-        hold->claim.mode = HF_MODE_SHARED;
+        held->claim.mode = HF_MODE_SHARED;
         if (release->request.status == HF_OK && !release->request.verdict.found)
-            hf__hold_lose(hold);
+            hf__held_grant_mark_lost(held);
     }
     if (release->request.status == HF_OK) {
-        hf__client_kept(hold->client, &release->request, now_us);
-        hf__hold_unref(hold);
+        hf__client_kept(held->client, &release->request, now_us);
+        hf__held_grant_unref(held);
     } else {
-        hf__pending_release_add(hold, &release->request, now_us);
+        hf__pending_release_add(held, &release->request, now_us);
     }
     vacate_handle(release);
 }
@@ -191,7 +191,7 @@ int hf__release_until(hf_lock *lock, int64_t bound_us, hf_error *err)
     hf__release release;
     int         status = hf__release_begin(&release, lock, err);
 
-    if (release.hold == NULL)
+    if (release.held == NULL)
         return status;
     ask_store(lock->client, &release, bound_us);
     return hf__release_finish(&release, err);
@@ -209,37 +209,37 @@ int hf_release(hf_lock *lock, hf_error *err)
 }
 
 /* Under the mutex: a hold that has levels through this handle; the calling owner's first, which is found at once. */
-static hf__hold *any_hold_of(hf_lock *lock)
+static hf__held_grant *any_grant_of(hf_lock *lock)
 {
-    hf__hold *hold = hf__own_hold(lock);
-    hf__hold *next;
+    hf__held_grant *held = hf__own_hold(lock);
+    hf__held_grant *next;
 
-    if (hold != NULL && hf__hold_has_level(hold, lock))
-        return hold;
-    HASH_ITER (hh, lock->client->holds, hold, next)
-        if (hf__hold_has_level(hold, lock))
-            return hold;
+    if (held != NULL && hf__held_grant_has_level(held, lock))
+        return held;
+    HASH_ITER (hh, lock->client->grants, held, next)
+        if (hf__held_grant_has_level(held, lock))
+            return held;
     return NULL;
 }
 
 /* Under the mutex: drops one level, as its owner would have done. */
 static void drop_one(hf__release *release, hf_lock *lock)
 {
-    hf__hold *hold = any_hold_of(lock);
+    hf__held_grant *held = any_grant_of(lock);
 
     *release = (hf__release){.lock = lock};
-    if (hold != NULL)
-        leave(release, hold, hf__now_us(), NULL);
+    if (held != NULL)
+        leave(release, held, hf__now_us(), NULL);
 }
 
 static void forget_everywhere(hf_lock *lock)
 {
-    hf__hold *hold, *next;
+    hf__held_grant *held, *next;
 
-    if (lock->linked == 0)
+    if (lock->grant_links == 0)
         return;
-    HASH_ITER (hh, lock->client->holds, hold, next)
-        hf__hold_forget(hold, lock);
+    HASH_ITER (hh, lock->client->grants, held, next)
+        hf__held_grant_detach(held, lock);
 }
 
 void hf__release_all_of(hf_lock *lock, int64_t bound_us)
@@ -249,9 +249,9 @@ void hf__release_all_of(hf_lock *lock, int64_t bound_us)
     bool        open;
 
     pthread_mutex_lock(&client->mutex);
-    while ((open = hf__client_enter(client, NULL) == HF_OK) && lock->takes > 0) {
+    while ((open = hf__client_enter(client, NULL) == HF_OK) && lock->level_count > 0) {
         drop_one(&release, lock);
-        if (release.hold == NULL) {
+        if (release.held == NULL) {
             hf__client_leave(client);
             continue;
         }
@@ -267,13 +267,13 @@ void hf__release_all_of(hf_lock *lock, int64_t bound_us)
 }
 
 /* Under the mutex: the hold of a closing client, all levels at once. */
-static void take_whole(hf__release *release, hf__hold *hold)
+static void take_whole(hf__release *release, hf__held_grant *held)
 {
     int64_t now_us = hf__now_us();
 
-    *release = (hf__release){.lock = hold->first.lock};
-    release->was_lost = hf__hold_is_lost(hold, now_us);
-    end_hold(release, hold, now_us);
+    *release = (hf__release){.lock = held->levels.lock};
+    release->was_lost = hf__held_grant_is_lost(held, now_us);
+    end_grant(release, held, now_us);
 }
 
 void hf__release_everything(hf_client *client, int64_t bound_us)
@@ -281,8 +281,8 @@ void hf__release_everything(hf_client *client, int64_t bound_us)
     hf__release release;
 
     pthread_mutex_lock(&client->mutex);
-    while (client->holds != NULL) {
-        take_whole(&release, client->holds);
+    while (client->grants != NULL) {
+        take_whole(&release, client->grants);
         pthread_mutex_unlock(&client->mutex);
         ask_store(client, &release, bound_us);
         pthread_mutex_lock(&client->mutex);

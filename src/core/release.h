@@ -9,13 +9,13 @@
 #include <holdfast/store.h>
 
 struct hf__acquire;
-struct hf__hold;
+struct hf__held_grant;
 
 /* One release on its way. */
 typedef struct hf__release {
-    struct hf__hold    *hold; /* a reference; NULL: nothing is to be sent */
-    hf_lock            *lock;
-    hf_request          request;
+    struct hf__held_grant *held; /* a reference; NULL: nothing is to be sent */
+    hf_lock               *lock;
+    hf_request             request;
     struct hf__acquire *next;  /* the waiter of this client that comes after it, or NULL: see hf__acquire_hand_over() */
     hf_claim            claim; /* of a downgrade: a copy, since the hold lives on */
     bool                was_lost;

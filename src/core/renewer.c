@@ -36,7 +36,7 @@ static void free_batch(hf__renewer *renewer)
 void hf__renewer_finish(hf__renewer *renewer)
 {
     for (size_t i = 0; i < renewer->request.count; i++)
-        hf__hold_unref(renewer->batch[i]);
+        hf__held_grant_unref(renewer->batch[i]);
     free_batch(renewer);
     hf__loop_finish(&renewer->loop);
     hf__heap_finish(&renewer->renewals);
@@ -60,28 +60,28 @@ bool hf__renewer_reserve(hf_client *client)
     return hf__heap_reserve(&client->renewer.renewals, count) && hf__heap_reserve(&client->renewer.deadlines, count);
 }
 
-void hf__renewer_watch(hf__hold *hold, int64_t at_us)
+void hf__renewer_watch(hf__held_grant *held, int64_t at_us)
 {
-    hf__renewer *renewer = &hold->client->renewer;
+    hf__renewer *renewer = &held->client->renewer;
 
-    hf__heap_set(&renewer->renewals, &hold->renewal_timer, at_us);
-    hf__heap_set(&renewer->deadlines, &hold->deadline_timer, hold->deadline_us);
-    hf__renewer_want(renewer, at_us < hold->deadline_us ? at_us : hold->deadline_us);
+    hf__heap_set(&renewer->renewals, &held->renewal_timer, at_us);
+    hf__heap_set(&renewer->deadlines, &held->deadline_timer, held->deadline_us);
+    hf__renewer_want(renewer, at_us < held->deadline_us ? at_us : held->deadline_us);
 }
 
-void hf__renewer_unwatch(hf__hold *hold)
+void hf__renewer_unwatch(hf__held_grant *held)
 {
-    hf__renewer *renewer = &hold->client->renewer;
+    hf__renewer *renewer = &held->client->renewer;
 
-    hf__heap_remove(&renewer->renewals, &hold->renewal_timer);
-    hf__heap_remove(&renewer->deadlines, &hold->deadline_timer);
+    hf__heap_remove(&renewer->renewals, &held->renewal_timer);
+    hf__heap_remove(&renewer->deadlines, &held->deadline_timer);
 }
 
-static hf__hold *next_to_renew(const hf__renewer *renewer)
+static hf__held_grant *next_to_renew(const hf__renewer *renewer)
 {
     hf__timer *top = hf__heap_top(&renewer->renewals);
 
-    return top != NULL ? (hf__hold *)((char *)top - offsetof(hf__hold, renewal_timer)) : NULL;
+    return top != NULL ? (hf__held_grant *)((char *)top - offsetof(hf__held_grant, renewal_timer)) : NULL;
 }
 
 /* HF_NEVER_US: no hold has one. */
@@ -98,39 +98,40 @@ int64_t hf__renewer_bound(const hf_client *client)
 }
 
 /* Only its thread could release it. */
-static void abandon_if_orphan(hf__hold *hold)
+static void abandon_if_orphan(hf__held_grant *held)
 {
-    if (hold->state == HF__HOLD_LOST && hold->thread != NULL && hf__thread_ended(hold->thread))
-        hf__hold_abandon(hold);
+    if (held->state == HF__GRANT_LOST && held->thread != NULL && hf__thread_ended(held->thread))
+        hf__held_grant_abandon(held);
 }
 
 /* Under the mutex. */
 static void mark_expired_lost(hf__renewer *renewer, int64_t now_us)
 {
     while (earliest_deadline(renewer) <= now_us) {
-        hf__hold *hold = (hf__hold *)((char *)hf__heap_top(&renewer->deadlines) - offsetof(hf__hold, deadline_timer));
-        hf__hold_lose(hold);
-        abandon_if_orphan(hold);
+        hf__held_grant *held =
+            (hf__held_grant *)((char *)hf__heap_top(&renewer->deadlines) - offsetof(hf__held_grant, deadline_timer));
+        hf__held_grant_mark_lost(held);
+        abandon_if_orphan(held);
     }
 }
 
 /* Under the mutex: takes the holds that are due out of the heap, with those that soon are; a list of them. */
-static hf__hold *take_due(hf__renewer *renewer, int64_t now_us, size_t *count)
+static hf__held_grant *take_due(hf__renewer *renewer, int64_t now_us, size_t *count)
 {
-    hf__hold *list = NULL;
-    hf__hold *hold;
+    hf__held_grant *list = NULL;
+    hf__held_grant *held;
 
     *count = 0;
-    hold = next_to_renew(renewer);
-    if (hold == NULL || hold->renewal_timer.at_us > now_us)
+    held = next_to_renew(renewer);
+    if (held == NULL || held->renewal_timer.at_us > now_us)
         return NULL;
-    while (hold != NULL &&
-           hold->renewal_timer.at_us <= hf__after_ms(now_us, hold->claim.lease_ms / BATCH_WINDOW_DIVISOR)) {
-        hf__heap_remove(&renewer->renewals, &hold->renewal_timer);
-        hold->next_due = list;
-        list = hold;
+    while (held != NULL &&
+           held->renewal_timer.at_us <= hf__after_ms(now_us, held->claim.lease_ms / BATCH_WINDOW_DIVISOR)) {
+        hf__heap_remove(&renewer->renewals, &held->renewal_timer);
+        held->next_due = list;
+        list = held;
         ++*count;
-        hold = next_to_renew(renewer);
+        held = next_to_renew(renewer);
     }
     return list;
 }
@@ -138,32 +139,32 @@ static hf__hold *take_due(hf__renewer *renewer, int64_t now_us, size_t *count)
 static bool alloc_batch(hf__renewer *renewer, size_t count)
 {
     renewer->claims = calloc(count, sizeof *renewer->claims);
-    renewer->batch = calloc(count, sizeof(struct hf__hold *));
+    renewer->batch = calloc(count, sizeof(struct hf__held_grant *));
     renewer->request.renewals = calloc(count, sizeof *renewer->request.renewals);
     return renewer->claims != NULL && renewer->batch != NULL && renewer->request.renewals != NULL;
 }
 
-static void postpone(hf__renewer *renewer, hf__hold *list, int64_t at_us)
+static void postpone(hf__renewer *renewer, hf__held_grant *list, int64_t at_us)
 {
-    for (hf__hold *hold = list; hold != NULL; hold = hold->next_due)
-        hf__heap_set(&renewer->renewals, &hold->renewal_timer, at_us);
+    for (hf__held_grant *held = list; held != NULL; held = held->next_due)
+        hf__heap_set(&renewer->renewals, &held->renewal_timer, at_us);
 }
 
 /* Under the mutex: the list as a batch. Until its answer a hold's next look is its deadline. */
-static void fill_batch(hf__renewer *renewer, hf__hold *list, int64_t now_us)
+static void fill_batch(hf__renewer *renewer, hf__held_grant *list, int64_t now_us)
 {
     size_t i = 0;
 
-    for (hf__hold *hold = list; hold != NULL; hold = hold->next_due, i++) {
+    for (hf__held_grant *held = list; held != NULL; held = held->next_due, i++) {
         hf_renewal *renewal = &renewer->request.renewals[i];
-        renewer->batch[i] = hf__hold_ref(hold);
-        renewer->claims[i] = hold->claim;
+        renewer->batch[i] = hf__held_grant_ref(held);
+        renewer->claims[i] = held->claim;
         renewal->claim = &renewer->claims[i];
-        hold->news = false;
-        renewal->lease_ms = hf__hold_renewal_ms(hold, now_us);
-        renewal->left_ms = hf__ms_until(hold->deadline_us, now_us);
-        hf__hold_asked(hold, renewal->lease_ms, renewer->request.deadline_us);
-        hf__heap_set(&renewer->renewals, &hold->renewal_timer, hold->deadline_us);
+        held->notified = false;
+        renewal->lease_ms = hf__held_grant_renewal_ms(held, now_us);
+        renewal->left_ms = hf__ms_until(held->deadline_us, now_us);
+        hf__held_grant_note_request(held, renewal->lease_ms, renewer->request.deadline_us);
+        hf__heap_set(&renewer->renewals, &held->renewal_timer, held->deadline_us);
     }
     renewer->request.count = i;
 }
@@ -181,11 +182,11 @@ static void renewal_done(hf_request *request)
 /* Under the mutex. True where a batch is ready to be begun. */
 static bool prepare_renewal(hf_client *client, int64_t now_us)
 {
-    hf__renewer *renewer = &client->renewer;
-    int64_t      deadline_us = hf__after_ms(now_us, client->server_timeout_ms);
-    int64_t      bound_us = earliest_deadline(renewer);
-    size_t       count;
-    hf__hold    *list = renewer->in_flight ? NULL : take_due(renewer, now_us, &count);
+    hf__renewer    *renewer = &client->renewer;
+    int64_t         deadline_us = hf__after_ms(now_us, client->server_timeout_ms);
+    int64_t         bound_us = earliest_deadline(renewer);
+    size_t          count;
+    hf__held_grant *list = renewer->in_flight ? NULL : take_due(renewer, now_us, &count);
 
     if (list == NULL)
         return false;
@@ -218,9 +219,9 @@ static void handle_reply(hf_client *client, int64_t now_us)
         hf_renewal *renewal = &renewer->request.renewals[i];
         if (failed)
             renewal->answer = HF_RENEWAL_UNKNOWN;
-        hf__hold_renewed(renewer->batch[i], renewal, renewer->sent_us, now_us);
+        hf__held_grant_renewed(renewer->batch[i], renewal, renewer->sent_us, now_us);
         abandon_if_orphan(renewer->batch[i]);
-        hf__hold_unref(renewer->batch[i]);
+        hf__held_grant_unref(renewer->batch[i]);
     }
     free_batch(renewer);
     renewer->in_flight = renewer->answered = false;
@@ -246,16 +247,16 @@ static bool renew_due_grants(hf_client *client)
 /* Under the mutex: when there is something to do again, as far as the state tells. */
 static int64_t next_step_us(const hf_client *client)
 {
-    const hf__renewer *renewer = &client->renewer;
-    const hf__hold    *hold = next_to_renew(renewer);
-    int64_t            next_us = hf__pending_releases_next_us(client);
+    const hf__renewer    *renewer = &client->renewer;
+    const hf__held_grant *held = next_to_renew(renewer);
+    int64_t               next_us = hf__pending_releases_next_us(client);
 
     if (renewer->answered)
         return 0;
     if (earliest_deadline(renewer) < next_us)
         next_us = earliest_deadline(renewer);
-    if (!renewer->in_flight && hold != NULL && hold->renewal_timer.at_us < next_us)
-        next_us = hold->renewal_timer.at_us;
+    if (!renewer->in_flight && held != NULL && held->renewal_timer.at_us < next_us)
+        next_us = held->renewal_timer.at_us;
     return next_us;
 }
 

@@ -18,7 +18,7 @@
 #include "base/loop.h"
 
 struct hf_client;
-struct hf__hold;
+struct hf__held_grant;
 struct hf__release_retry;
 
 typedef struct hf__renewer {
@@ -34,11 +34,11 @@ typedef struct hf__renewer {
     unsigned                  pending_count;
 
     /* The renewal in flight; only the stepping thread looks, but for `answered`, which is under the mutex. */
-    hf_request        request;
-    hf_claim         *claims; /* copies: a release may run beside the renewal */
-    struct hf__hold **batch;  /* referenced */
-    int64_t           sent_us;
-    bool              in_flight, answered;
+    hf_request              request;
+    hf_claim               *claims; /* copies: a release may run beside the renewal */
+    struct hf__held_grant **batch;  /* referenced */
+    int64_t                 sent_us;
+    bool                    in_flight, answered;
 } hf__renewer;
 
 /* False: no memory. */
@@ -56,10 +56,10 @@ int64_t hf__renewer_bound(const struct hf_client *client);
 bool hf__renewer_reserve(struct hf_client *client);
 
 /* Under the client's mutex: renew it, or look after it, at this time; and mind its deadline. Or no longer. */
-void hf__renewer_watch(struct hf__hold *hold, int64_t at_us);
-void hf__renewer_unwatch(struct hf__hold *hold);
+void hf__renewer_watch(struct hf__held_grant *held, int64_t at_us);
+void hf__renewer_unwatch(struct hf__held_grant *held);
 
 /* Under the client's mutex: deliver this release, or downgrade, later; takes the caller's reference. Never fails. */
-void hf__pending_release_add(struct hf__hold *hold, const hf_request *release, int64_t now_us);
+void hf__pending_release_add(struct hf__held_grant *held, const hf_request *release, int64_t now_us);
 
 #endif

@@ -329,7 +329,7 @@ int hf_release_start(hf_lock *lock, hf_done_fn *done, void *arg)
     if (status != HF_OK)
         return status;
     op->status = hf__release_begin(&op->release, lock, &op->err);
-    op->step = op->release.hold != NULL ? HF__NEXT_SEND : HF__NEXT_DONE;
+    op->step = op->release.held != NULL ? HF__NEXT_SEND : HF__NEXT_DONE;
     op_launch(op);
     return HF_OK;
 }

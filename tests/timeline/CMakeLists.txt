@@ -51,11 +51,11 @@ timeline_mutant(
   OLD2 "    count_failures(a, 0);" NEW2 "    count_failures(a, 0), a->seen = a->waiter.count;")
 timeline_mutant(no-post-on-a-fresh-watch awake stores/memory/memory.c
                 OLD "at_once = row == NULL || row->pending" NEW "at_once = false")
-timeline_mutant(unknown-resets-the-deadline deadline core/hold.c
-                OLD "        watch(hold, retry_us(hold, now_us))"
-                NEW "        hold->deadline_us = hf__hold_deadline(hold, renewal->lease_ms, sent_us), watch(hold, retry_us(hold, now_us))")
-timeline_mutant(deadline-counted-from-the-answer deadline core/hold.c
-                OLD "hf__hold_deadline(hold, lease_ms, sent_us)" NEW "hf__hold_deadline(hold, lease_ms, now_us)")
+timeline_mutant(unknown-resets-the-deadline deadline core/held_grant.c
+                OLD "        schedule_renewal(held, retry_us(held, now_us))"
+                NEW "        held->deadline_us = hf__held_grant_deadline(held, renewal->lease_ms, sent_us), schedule_renewal(held, retry_us(held, now_us))")
+timeline_mutant(deadline-counted-from-the-answer deadline core/held_grant.c
+                OLD "hf__held_grant_deadline(held, lease_ms, sent_us)" NEW "hf__held_grant_deadline(held, lease_ms, now_us)")
 timeline_mutant(release-without-a-tombstone ghost stores/memory/rules.c
                 OLD "request->unanswered && !bury(w, request)" NEW "false && !bury(w, request)")
 timeline_mutant(failed-attempt-is-forgotten ghost core/acquire.c

@@ -1,0 +1,415 @@
+/* SPDX-License-Identifier: MIT */
+/* The table of holds, their levels, and what each clock reading means for them. */
+#include "core/held_grant.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/clock.h"
+#include "base/id.h"
+#include "core/client.h"
+#include "core/figures.h"
+#include "core/local_queue.h"
+#include "core/lock.h"
+#include "core/pending_release.h"
+
+/* Allowed for between two clocks: 1 % and 2 ms, as the Redlock page has it. */
+#define DRIFT_DIVISOR 100
+#define DRIFT_FIXED_MS 2
+#define RETRY_DIVISOR 30 /* of a lease, between renewals without an answer */
+#define RETRY_MIN_MS 20
+#define RETRY_MAX_MS 1000
+#define RENEWALS 3 /* in one lease */
+
+static size_t make_key(char *key, uint64_t owner, const char *name, size_t name_len)
+{
+    memcpy(key, &owner, sizeof owner);
+    memcpy(key + sizeof owner, name, name_len);
+    return sizeof owner + name_len;
+}
+
+static int64_t first_lease_ms(const hf_lock *lock)
+{
+    int64_t lease_ms = lock->lease_ms > 0 ? lock->lease_ms : lock->client->watchdog_ms;
+
+    return lock->max_hold_ms > 0 && lock->max_hold_ms < lease_ms ? lock->max_hold_ms : lease_ms;
+}
+
+hf__held_grant *hf__held_grant_new(hf_lock *lock, uint64_t owner, hf__thread *thread)
+{
+    size_t          size = sizeof(hf__held_grant) + sizeof owner + lock->name_len + 1;
+    hf__held_grant *held =
+        malloc(size + 1); /* not calloc(), nor what a compiler makes into it: its memory is never warm */
+
+    if (held == NULL)
+        return NULL;
+    memset(held, 0, size);
+    if (!hf__client_new_id(lock->client, &held->claim.id) || !hf__pending_releases_reserve(lock->client)) {
+        free(held);
+        return NULL;
+    }
+    held->key_len = make_key(held->key, owner, lock->name, lock->name_len);
+    held->client = lock->client;
+    held->thread = hf__thread_ref(thread);
+    held->min_hold_ms = lock->min_hold_ms;
+    held->hold_until_us = HF_NEVER_US;
+    held->fixed = lock->lease_ms > 0;
+    held->levels.lock = lock;
+    held->refs = 1;
+    held->claim.name = held->key + sizeof owner;
+    held->claim.name_len = lock->name_len;
+    held->claim.note = lock->note;
+    held->claim.kind = lock->kind;
+    held->claim.mode = lock->mode;
+    held->claim.fair = lock->fair;
+    held->claim.limit = lock->limit;
+    held->claim.weight = lock->weight;
+    held->claim.lease_ms = first_lease_ms(lock);
+    return held;
+}
+
+hf__held_grant *hf__held_grant_ref(hf__held_grant *held)
+{
+    held->refs++;
+    return held;
+}
+
+void hf__held_grant_unref(hf__held_grant *held)
+{
+    if (--held->refs > 0)
+        return;
+    for (hf__levels *levels = held->levels.next; levels != NULL;) {
+        hf__levels *next = levels->next;
+        free(levels);
+        levels = next;
+    }
+    hf__thread_unref(held->thread);
+    free(held);
+}
+
+hf__held_grant *hf__held_grant_find(hf_client *client, uint64_t owner, const char *name, size_t name_len)
+{
+    char            key[sizeof owner + HF_NAME_MAX];
+    size_t          key_len = make_key(key, owner, name, name_len);
+    hf__held_grant *held;
+
+    HASH_FIND(hh, client->grants, key, key_len, held);
+    return held;
+}
+
+int64_t hf__held_grant_deadline(const hf__held_grant *held, int64_t lease_ms, int64_t sent_us)
+{
+    int64_t drift_ms = hf__client_can(held->client, HF_CAP_SAME_CLOCK) ? 0 : lease_ms / DRIFT_DIVISOR + DRIFT_FIXED_MS;
+    int64_t deadline_us = hf__after_ms(sent_us, lease_ms - drift_ms);
+
+    return deadline_us < held->hold_until_us ? deadline_us : held->hold_until_us;
+}
+
+/* When the keeper looks next: a third of the lease after the last word from the store. */
+static int64_t regular_renewal_us(const hf__held_grant *held, int64_t sent_us)
+{
+    int64_t lease_ms = held->claim.lease_ms;
+
+    if (held->fixed && lease_ms > held->client->watchdog_ms)
+        lease_ms = held->client->watchdog_ms;
+    if (held->store_lease_ms < lease_ms)
+        lease_ms = held->store_lease_ms;
+    return hf__after_ms(sent_us, lease_ms / RENEWALS);
+}
+
+/* The same, or sooner: the store wants to be asked for what is missing still. */
+static int64_t next_renewal_us(const hf__held_grant *held, int64_t again_ms, int64_t sent_us, int64_t now_us)
+{
+    int64_t renewal_us = regular_renewal_us(held, sent_us);
+    int64_t again_us = again_ms > 0 ? hf__after_ms(now_us, again_ms) : HF_NEVER_US;
+
+    return again_us < renewal_us ? again_us : renewal_us;
+}
+
+static void schedule_renewal(hf__held_grant *held, int64_t renewal_us)
+{
+    if (held->notified)
+        renewal_us = 0;
+    hf__renewer_watch(held, renewal_us < held->deadline_us ? renewal_us : held->deadline_us);
+}
+
+/* In both tables, or in none. */
+static bool table_add(hf__held_grant *held)
+{
+    hf_client *client = held->client;
+
+    HASH_ADD_KEYPTR(hh, client->grants, held->key, held->key_len, held);
+    if (held->hh.tbl == NULL)
+        return false;
+    HASH_ADD(by_id, client->grants_by_id, claim.id, sizeof held->claim.id, held);
+    if (held->by_id.tbl != NULL)
+        return true;
+    HASH_DEL(client->grants, held);
+    return false;
+}
+
+static void table_remove(hf__held_grant *held)
+{
+    hf_client *client = held->client;
+
+    HASH_DEL(client->grants, held);
+    HASH_DELETE(by_id, client->grants_by_id, held);
+    client->stats.holds--;
+}
+
+void hf__held_grant_note_request(hf__held_grant *held, int64_t lease_ms, int64_t deadline_us)
+{
+    int64_t until_us = hf__after_ms(deadline_us, lease_ms);
+
+    if (until_us > held->leased_until_us)
+        held->leased_until_us = until_us;
+}
+
+bool hf__held_grant_activate(hf__held_grant *held, const hf_verdict *verdict, int64_t sent_us, int64_t now_us)
+{
+    hf_client *client = held->client;
+    hf_lock   *lock = held->levels.lock;
+    int64_t    lease_ms = held->claim.lease_ms;
+
+    if (!hf__renewer_reserve(client) || !table_add(held))
+        return false;
+    if (verdict->lease_ms < lease_ms)
+        lease_ms = verdict->lease_ms;
+    held->store_lease_ms = lease_ms;
+    held->state = HF__GRANT_HELD;
+    held->fence = verdict->fence;
+    held->votes = verdict->votes;
+    held->granted_us = now_us;
+    held->hold_until_us = lock->max_hold_ms > 0 ? hf__after_ms(now_us, lock->max_hold_ms) : HF_NEVER_US;
+    held->deadline_us = hf__held_grant_deadline(held, lease_ms, sent_us);
+    lock->grant_links++;
+    hf__held_grant_enter(held, lock, lock->mode);
+    client->stats.holds++;
+    held->claim.note = ""; /* the store has it, and the handle may be freed before the hold ends */
+    schedule_renewal(held, next_renewal_us(held, verdict->again_ms, sent_us, now_us));
+    return true;
+}
+
+static hf__levels *find_levels(hf__held_grant *held, const hf_lock *lock)
+{
+    for (hf__levels *levels = &held->levels; levels != NULL; levels = levels->next)
+        if (levels->lock == lock)
+            return levels;
+    return NULL;
+}
+
+static hf__levels *add_levels(hf__held_grant *held, hf_lock *lock)
+{
+    hf__levels *levels = held->levels.lock == NULL ? &held->levels : calloc(1, sizeof *levels);
+
+    if (levels == NULL)
+        return NULL;
+    levels->lock = lock;
+    lock->grant_links++;
+    if (levels == &held->levels)
+        return levels;
+    levels->next = held->levels.next;
+    held->levels.next = levels;
+    return levels;
+}
+
+bool hf__held_grant_enter(hf__held_grant *held, hf_lock *lock, int mode)
+{
+    hf__levels *levels = find_levels(held, lock);
+
+    if (levels == NULL)
+        levels = add_levels(held, lock);
+    if (levels == NULL)
+        return false;
+    *(mode == HF_MODE_SHARED ? &levels->shared : &levels->exclusive) += 1;
+    lock->level_count++;
+    hf__lock_lost_clear(lock);
+    return true;
+}
+
+static bool remove_level(hf__levels *levels, int mode)
+{
+    unsigned *count = mode == HF_MODE_SHARED ? &levels->shared : &levels->exclusive;
+
+    if (*count == 0)
+        return false;
+    *count -= 1;
+    levels->lock->level_count--;
+    return true;
+}
+
+/* Its own levels first; then those that the same owner took through another handle of the name. */
+bool hf__held_grant_leave(hf__held_grant *held, hf_lock *lock, int mode)
+{
+    hf__levels *own = find_levels(held, lock);
+
+    if (own != NULL && remove_level(own, mode))
+        return true;
+    for (hf__levels *levels = &held->levels; levels != NULL; levels = levels->next)
+        if (remove_level(levels, mode))
+            return true;
+    return false;
+}
+
+bool hf__held_grant_has_level(const hf__held_grant *held, const hf_lock *lock)
+{
+    for (const hf__levels *levels = &held->levels; levels != NULL; levels = levels->next)
+        if (levels->lock == lock && levels->exclusive + levels->shared > 0)
+            return true;
+    return false;
+}
+
+unsigned hf__held_grant_levels(const hf__held_grant *held, int mode)
+{
+    unsigned count = 0;
+
+    for (const hf__levels *levels = &held->levels; levels != NULL; levels = levels->next)
+        count += mode == HF_MODE_SHARED ? levels->shared : levels->exclusive;
+    return count;
+}
+
+/* The take's handle no longer has a share in the hold. */
+static void unlink_levels(hf__levels *levels)
+{
+    levels->lock->level_count -= levels->exclusive + levels->shared;
+    levels->lock->grant_links--;
+    if (levels->loss_reported)
+        hf__lock_lost_one_less(levels->lock);
+    levels->exclusive = levels->shared = 0;
+    levels->loss_reported = false;
+    levels->lock = NULL;
+}
+
+/* The first take is a part of the hold, and is used again; the others are freed. */
+void hf__held_grant_detach(hf__held_grant *held, const hf_lock *lock)
+{
+    hf__levels *levels = find_levels(held, lock);
+
+    if (levels == NULL)
+        return;
+    unlink_levels(levels);
+    for (hf__levels *before = &held->levels; before != NULL && levels != &held->levels; before = before->next) {
+        if (before->next != levels)
+            continue;
+        before->next = levels->next;
+        free(levels);
+        return;
+    }
+}
+
+static bool has_any(const hf__levels *levels)
+{
+    return levels->exclusive + levels->shared > 0;
+}
+
+void hf__held_grant_mark_lost(hf__held_grant *held)
+{
+    hf_client *client = held->client;
+
+    if (held->state != HF__GRANT_HELD)
+        return;
+    held->state = HF__GRANT_LOST;
+    client->stats.lost++;
+    hf__renewer_unwatch(held);
+    hf__local_queue_grant_ended(held);
+    for (hf__levels *levels = &held->levels; levels != NULL; levels = levels->next) {
+        if (!has_any(levels))
+            continue;
+        levels->loss_reported = true;
+        hf__lock_lost_one_more(levels->lock);
+        hf__callbacks_queue(levels->lock, held);
+    }
+}
+
+void hf__held_grant_abandon(hf__held_grant *held)
+{
+    for (hf__levels *levels = &held->levels; levels != NULL; levels = levels->next) {
+        if (levels->lock == NULL)
+            continue;
+        if (levels->loss_reported)
+            hf__lock_lost_left_behind(levels->lock);
+        levels->loss_reported = false;
+        unlink_levels(levels);
+    }
+    held->state = HF__GRANT_RELEASED;
+    table_remove(held);
+    hf__held_grant_unref(held);
+}
+
+bool hf__held_grant_is_lost(hf__held_grant *held, int64_t now_us)
+{
+    if (held->state == HF__GRANT_HELD && now_us >= held->deadline_us)
+        hf__held_grant_mark_lost(held);
+    return held->state == HF__GRANT_LOST;
+}
+
+void hf__held_grant_notify(hf_client *client, const hf_id *claim, int64_t now_us)
+{
+    hf__held_grant *held;
+
+    HASH_FIND(by_id, client->grants_by_id, claim, sizeof *claim, held);
+    if (held == NULL || held->state != HF__GRANT_HELD)
+        return;
+    held->notified = true;
+    hf__renewer_watch(held, now_us);
+}
+
+void hf__held_grant_end(hf__held_grant *held, int64_t now_us)
+{
+    for (hf__levels *levels = &held->levels; levels != NULL; levels = levels->next)
+        if (levels->lock != NULL)
+            unlink_levels(levels);
+    hf__histogram_add(&held->client->stats.held, now_us - held->granted_us);
+    held->state = HF__GRANT_RELEASED;
+    hf__renewer_unwatch(held);
+    table_remove(held);
+}
+
+int64_t hf__held_grant_renewal_ms(const hf__held_grant *held, int64_t now_us)
+{
+    int64_t lease_ms = held->claim.lease_ms;
+    int64_t rest_ms = hf__ms_until(held->hold_until_us, now_us);
+
+    if (held->fixed || (held->thread != NULL && hf__thread_ended(held->thread)))
+        return 0;
+    if (held->deadline_us >= held->hold_until_us)
+        return 0;
+    return rest_ms < lease_ms ? rest_ms : lease_ms;
+}
+
+static int64_t retry_us(const hf__held_grant *held, int64_t now_us)
+{
+    int64_t pause_ms = held->claim.lease_ms / RETRY_DIVISOR;
+
+    if (pause_ms < RETRY_MIN_MS)
+        pause_ms = RETRY_MIN_MS;
+    if (pause_ms > RETRY_MAX_MS)
+        pause_ms = RETRY_MAX_MS;
+    return hf__after_ms(now_us, pause_ms);
+}
+
+/* Unknown moves no deadline: only the lease's own length ends a grant (contract 8). */
+void hf__held_grant_renewed(hf__held_grant *held, const hf_renewal *renewal, int64_t sent_us, int64_t now_us)
+{
+    if (held->state != HF__GRANT_HELD || hf__held_grant_is_lost(held, now_us))
+        return;
+    switch (renewal->answer) {
+    case HF_RENEWAL_RENEWED: {
+        int64_t deadline_us = hf__held_grant_deadline(held, renewal->lease_ms, sent_us);
+        if (deadline_us > held->deadline_us)
+            held->deadline_us = deadline_us;
+        held->client->stats.renewed++;
+        schedule_renewal(held, next_renewal_us(held, renewal->again_ms, sent_us, now_us));
+        break;
+    }
+    case HF_RENEWAL_HELD:
+        schedule_renewal(held, next_renewal_us(held, renewal->again_ms, sent_us, now_us));
+        break;
+    case HF_RENEWAL_GONE:
+        hf__held_grant_mark_lost(held);
+        break;
+    default:
+        schedule_renewal(held, retry_us(held, now_us));
+        break;
+    }
+}
