@@ -15,10 +15,10 @@
 #include "base/clock.h"
 #include "base/error.h"
 #include "core/client.h"
-#include "core/entry.h"
-#include "core/figures.h"
 #include "core/local_queue.h"
 #include "core/lock.h"
+#include "core/reentry.h"
+#include "core/stats.h"
 
 #define YIELD_MS 100 /* who gave way goes on to do so, since it hears the same news as those to whom it did */
 
@@ -329,7 +329,7 @@ static int enter(hf__acquire *a, int64_t now_us)
     held = hf__held_grant_find(lock->client, hf__thread_number(thread), lock->name, lock->name_len);
     if (held == NULL)
         return claim(a, now_us);
-    return finish(a, hf__entry_again(held, lock, now_us, &a->grant, &a->err));
+    return finish(a, hf__reenter(held, lock, now_us, &a->grant, &a->err));
 }
 
 int hf__acquire_begin(hf__acquire *a, hf_lock *lock, int64_t wait_ms, bool by_handle, const hf__bounds *bounds)

@@ -10,10 +10,10 @@
 #include "base/clock.h"
 #include "base/error.h"
 #include "base/id.h"
+#include "core/accessors.h"
 #include "core/acquire.h"
 #include "core/client.h"
 #include "core/lock.h"
-#include "core/own.h"
 #include "core/release.h"
 
 #define PAUSE_MAX_MS 64 /* after rounds that others got in between */

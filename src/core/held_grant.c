@@ -8,10 +8,10 @@
 #include "base/clock.h"
 #include "base/id.h"
 #include "core/client.h"
-#include "core/figures.h"
 #include "core/local_queue.h"
 #include "core/lock.h"
 #include "core/pending_release.h"
+#include "core/stats.h"
 
 /* Allowed for between two clocks: 1 % and 2 ms, as the Redlock page has it. */
 #define DRIFT_DIVISOR 100

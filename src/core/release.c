@@ -10,13 +10,13 @@
 #include "base/clock.h"
 #include "base/error.h"
 #include "base/thread.h"
+#include "core/accessors.h"
 #include "core/acquire.h"
 #include "core/all.h"
 #include "core/call.h"
 #include "core/client.h"
 #include "core/local_queue.h"
 #include "core/lock.h"
-#include "core/own.h"
 
 static void fill_request(hf__release *release, int64_t now_us)
 {
@@ -113,7 +113,7 @@ int hf__release_begin(hf__release *release, hf_lock *lock, hf_error *err)
     pthread_mutex_lock(&client->mutex);
     status = hf__client_enter(client, err);
     if (status == HF_OK) {
-        held = hf__own_hold(lock);
+        held = hf__caller_grant(lock);
         status = held != NULL ? leave(release, held, hf__now_us(), err)
                               : hf__fail(err, HF_NOT_OWNER, "the calling owner holds nothing through this handle");
         if (release->held == NULL)
@@ -211,7 +211,7 @@ int hf_release(hf_lock *lock, hf_error *err)
 /* Under the mutex: a hold that has levels through this handle; the calling owner's first, which is found at once. */
 static hf__held_grant *any_grant_of(hf_lock *lock)
 {
-    hf__held_grant *held = hf__own_hold(lock);
+    hf__held_grant *held = hf__caller_grant(lock);
     hf__held_grant *next;
 
     if (held != NULL && hf__held_grant_has_level(held, lock))

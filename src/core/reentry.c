@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* Re-entrancy: counted here, never in a store (contract 9). */
-#include "core/entry.h"
+#include "core/reentry.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -27,7 +27,7 @@ void hf__entry_describe(hf__held_grant *held, int64_t now_us, hf_grant *grant)
 }
 
 /* Why not; HF_OK: it may. */
-static int check_again(hf__held_grant *held, const hf_lock *lock, int64_t now_us, const char **why)
+static int check_reentry(hf__held_grant *held, const hf_lock *lock, int64_t now_us, const char **why)
 {
     if (hf__held_grant_is_lost(held, now_us)) {
         *why = "the grant that this thread had has ended; release it first";
@@ -48,11 +48,11 @@ static int check_again(hf__held_grant *held, const hf_lock *lock, int64_t now_us
     return HF_OK;
 }
 
-int hf__entry_again(hf__held_grant *held, hf_lock *lock, int64_t now_us, hf_grant *grant, hf_error *err)
+int hf__reenter(hf__held_grant *held, hf_lock *lock, int64_t now_us, hf_grant *grant, hf_error *err)
 {
     char        name[SHOWN_NAME];
     const char *why = "out of memory for another level";
-    int         status = check_again(held, lock, now_us, &why);
+    int         status = check_reentry(held, lock, now_us, &why);
 
     if (status == HF_OK && !hf__held_grant_enter(held, lock, lock->mode))
         status = HF_EEXHAUSTED;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* The histograms of hf_stats(). */
-#ifndef HF_CORE_FIGURES_H
-#define HF_CORE_FIGURES_H
+#ifndef HF_CORE_STATS_H
+#define HF_CORE_STATS_H
 
 #include <holdfast.h>
 

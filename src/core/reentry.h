@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* What an owner that has the name already may take beside it; and how a refusal is told. Under the client's mutex. */
-#ifndef HF_CORE_ENTRY_H
-#define HF_CORE_ENTRY_H
+#ifndef HF_CORE_REENTRY_H
+#define HF_CORE_REENTRY_H
 
 #include <stdint.h>
 
@@ -11,7 +11,7 @@ struct hf__held_grant;
 
 /* The owner of `hold` asks for `lock`, of the same name: another level of it, or the reason why not. Fills *grant or
  * *err, and returns the status. */
-int hf__entry_again(struct hf__held_grant *held, hf_lock *lock, int64_t now_us, hf_grant *grant, hf_error *err);
+int hf__reenter(struct hf__held_grant *held, hf_lock *lock, int64_t now_us, hf_grant *grant, hf_error *err);
 
 void hf__entry_describe(struct hf__held_grant *held, int64_t now_us, hf_grant *grant);
 

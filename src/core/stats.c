@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* hf_stats(): counters are kept where things happen; here they are copied out. */
-#include "core/figures.h"
+#include "core/stats.h"
 
 #include <string.h>
 

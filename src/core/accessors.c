@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* hf_left(), hf_fence(), hf_renew(), hf_cancel(): for the calling owner. */
-#include "core/own.h"
+#include "core/accessors.h"
 
 #include <inttypes.h>
 #include <string.h>
@@ -16,20 +16,20 @@
 
 /* What the thread took through this handle; else what the handle itself owns; else what the thread took through another
  * handle of the name. */
-hf__held_grant *hf__own_hold(hf_lock *lock)
+hf__held_grant *hf__caller_grant(hf_lock *lock)
 {
     hf__thread     *thread = lock->by_handle ? NULL : hf__thread_self();
-    hf__held_grant *threads = NULL;
+    hf__held_grant *of_thread = NULL;
     hf__held_grant *held;
 
     if (thread != NULL)
-        threads = hf__held_grant_find(lock->client, hf__thread_number(thread), lock->name, lock->name_len);
-    if (threads != NULL && threads->claim.kind != lock->kind)
-        threads = NULL;
-    if (threads != NULL && hf__held_grant_has_level(threads, lock))
-        return threads;
+        of_thread = hf__held_grant_find(lock->client, hf__thread_number(thread), lock->name, lock->name_len);
+    if (of_thread != NULL && of_thread->claim.kind != lock->kind)
+        of_thread = NULL;
+    if (of_thread != NULL && hf__held_grant_has_level(of_thread, lock))
+        return of_thread;
     held = hf__held_grant_find(lock->client, lock->number, lock->name, lock->name_len);
-    return held != NULL ? held : threads;
+    return held != NULL ? held : of_thread;
 }
 
 int64_t hf_left(hf_lock *lock)
@@ -44,7 +44,7 @@ int64_t hf_left(hf_lock *lock)
         return hf__all_left(lock);
     now_us = hf__now_us();
     pthread_mutex_lock(&lock->client->mutex);
-    held = hf__own_hold(lock);
+    held = hf__caller_grant(lock);
     if (held != NULL && !hf__held_grant_is_lost(held, now_us))
         left_ms = hf__ms_until(held->deadline_us, now_us);
     pthread_mutex_unlock(&lock->client->mutex);
@@ -59,25 +59,25 @@ int64_t hf_fence(hf_lock *lock)
     if (hf__lock_usable(lock, NULL) != HF_OK || lock->all != NULL)
         return 0;
     pthread_mutex_lock(&lock->client->mutex);
-    held = hf__own_hold(lock);
+    held = hf__caller_grant(lock);
     if (held != NULL)
         fence = held->fence;
     pthread_mutex_unlock(&lock->client->mutex);
     return fence;
 }
 
-typedef struct renewing {
+typedef struct renew_call {
     hf__held_grant *held; /* a reference */
     hf_claim        claim;
     hf_renewal      renewal;
     hf_request      request;
     int64_t         sent_us;
-} renewing;
+} renew_call;
 
 /* Under the mutex. */
-static int renew_begin(renewing *renew, hf_lock *lock, int64_t lease_ms, int64_t bound_us, hf_error *err)
+static int renew_begin(renew_call *renew, hf_lock *lock, int64_t lease_ms, int64_t bound_us, hf_error *err)
 {
-    hf__held_grant *held = hf__own_hold(lock);
+    hf__held_grant *held = hf__caller_grant(lock);
     int64_t         now_us = hf__now_us();
     int64_t         rest_ms;
 
@@ -107,7 +107,7 @@ static int renew_begin(renewing *renew, hf_lock *lock, int64_t lease_ms, int64_t
 }
 
 /* Under the mutex. */
-static int renew_finish(renewing *renew, hf_error *err)
+static int renew_finish(renew_call *renew, hf_error *err)
 {
     hf_client *client = renew->held->client;
     int        status = renew->request.status;
@@ -131,7 +131,7 @@ static int renew_finish(renewing *renew, hf_error *err)
 int hf__renew_until(hf_lock *lock, int64_t lease_ms, int64_t bound_us, hf_error *err)
 {
     hf_client *client = lock->client;
-    renewing   renew;
+    renew_call renew;
     int        status;
 
     pthread_mutex_lock(&client->mutex);
