@@ -49,7 +49,7 @@ static int finish(hf__acquire *a, int status)
         hf__held_grant_unref(a->held);
     if (a->occupies_handle && status != HF_OK) {
         a->lock->occupied = false;
-        hf__acquires_nudge(a->lock);
+        hf__lock_wake_acquires(a->lock);
     }
     client->stats.waiting--;
     if (status == HF_BUSY)
@@ -249,7 +249,7 @@ static void on_notification(hf__waiter *waiter)
 {
     hf__acquire *a = (hf__acquire *)((char *)waiter - offsetof(hf__acquire, waiter));
 
-    a->nudge(a);
+    a->wake(a);
 }
 
 /* Its turn to ask the store: from now on it hears the news of the name. */
@@ -468,7 +468,7 @@ static void handed_done(hf_request *request)
 
     pthread_mutex_lock(&client->mutex);
     a->handed = HF__HANDED_ANSWERED;
-    a->nudge(a);
+    a->wake(a);
     pthread_mutex_unlock(&client->mutex);
 }
 

@@ -61,7 +61,7 @@ struct hf__acquire {
     struct hf__held_grant  *held;  /* a reference, until it is granted or undone */
     struct hf__local_queue *queue; /* it stands in; or NULL */
     hf__waiter              waiter;
-    void (*nudge)(hf__acquire *acquire); /* under the mutex: look again (woken); set by the driver */
+    void (*wake)(hf__acquire *acquire); /* under the mutex: look again (woken); set by the driver */
     hf__bounds bounds;
 
     int64_t  begun_us;
@@ -120,10 +120,10 @@ int64_t hf__acquire_backoff_ms(unsigned failures);
 void hf__acquire_cancel(hf__acquire *acquire);
 
 /* The handle's gate is open again: all that are in progress through it look again. Under the mutex. */
-void hf__acquires_nudge(hf_lock *lock);
+void hf__lock_wake_acquires(hf_lock *lock);
 
 /* The client is closing: all that are in progress look again. Under the mutex. */
-void hf__acquires_nudge_all(hf_client *client);
+void hf__client_wake_acquires(hf_client *client);
 
 /* The whole on the calling thread. `bounds` may be NULL. */
 int hf__acquire_run(hf_lock *lock, int64_t wait_ms, const hf__bounds *bounds, hf_grant *grant, hf_error *err);

@@ -21,7 +21,7 @@ typedef struct blocking {
     pthread_cond_t cond;
 } blocking;
 
-static void nudge(hf__acquire *acquire)
+static void wake(hf__acquire *acquire)
 {
     blocking *run = (blocking *)((char *)acquire - offsetof(blocking, acquire));
 
@@ -72,7 +72,7 @@ static int sleep_until_due(blocking *run)
         sleep_once(run);
     DL_DELETE2(client->blocked, a, blocked_prev, blocked_next);
     if (client->dozer == NULL && client->blocked != NULL && client->blocked->dozes)
-        client->blocked->nudge(client->blocked);
+        client->blocked->wake(client->blocked);
     pthread_mutex_unlock(&client->mutex);
     return hf__acquire_woken(a);
 }
@@ -83,7 +83,7 @@ int hf__acquire_run(hf_lock *lock, int64_t wait_ms, const hf__bounds *bounds, hf
     int      next;
 
     memset(&run.acquire, 0, offsetof(hf__acquire, request));
-    run.acquire.nudge = nudge;
+    run.acquire.wake = wake;
     run.acquire.dozes = lock->client->dozes;
     hf__cond_init(&run.cond);
     next = hf__acquire_begin(&run.acquire, lock, wait_ms, false, bounds);

@@ -66,21 +66,21 @@ void hf__acquire_cancel(hf__acquire *a)
     a->cancelled = true;
     if (budget_us < a->budget_us)
         a->budget_us = budget_us;
-    a->nudge(a);
+    a->wake(a);
 }
 
-void hf__acquires_nudge(hf_lock *lock)
+void hf__lock_wake_acquires(hf_lock *lock)
 {
     hf__acquire *a;
 
     DL_FOREACH (lock->acquires, a)
-        a->nudge(a);
+        a->wake(a);
 }
 
-void hf__acquires_nudge_all(hf_client *client)
+void hf__client_wake_acquires(hf_client *client)
 {
     hf__acquire *a;
 
     DL_FOREACH2 (client->acquires, a, client_next)
-        a->nudge(a);
+        a->wake(a);
 }

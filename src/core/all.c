@@ -274,7 +274,7 @@ int hf__all_cancel(hf_lock *lock)
     for (size_t i = 0; any && i < all->count; i++) {
         hf_lock *member = all->members[i];
         pthread_mutex_lock(&member->client->mutex);
-        hf__acquires_nudge(member);
+        hf__lock_wake_acquires(member);
         pthread_mutex_unlock(&member->client->mutex);
     }
     return HF_OK;

@@ -352,7 +352,7 @@ int hf_close(hf_client *client, int64_t drain_ms)
     pthread_mutex_lock(&client->mutex);
     client->closed = true;
     client->close_by_us = hf__after_ms(hf__now_us(), client->server_timeout_ms);
-    hf__acquires_nudge_all(client);
+    hf__client_wake_acquires(client);
     wait_for_calls(client);
     pthread_mutex_unlock(&client->mutex);
     hf__release_everything(client, held_bound_us);

@@ -114,7 +114,7 @@ static void dissolve(hf__local_queue *queue)
 
     while ((member = queue->members) != NULL) {
         remove_member(queue, member);
-        member->nudge(member);
+        member->wake(member);
     }
 }
 
@@ -150,7 +150,7 @@ void hf__local_queue_leave(hf__acquire *acquire, struct hf__held_grant *held)
     if (held != NULL)
         record_grant(queue, acquire, held);
     if (was_head && queue->members != NULL && queue->holder == NULL)
-        queue->members->nudge(queue->members);
+        queue->members->wake(queue->members);
     drop_if_idle(acquire->lock->client, queue);
 }
 
@@ -236,7 +236,7 @@ hf__acquire *hf__local_queue_successor(struct hf__held_grant *held, int64_t now_
     head->yields = queue->local_grants >= LOCAL_GRANTS_MAX;
     if (!hf__acquire_hand_over(head, now_us)) {
         head->yields = false; /* it may come before this release: then it would give way to nobody */
-        head->nudge(head);
+        head->wake(head);
         return NULL;
     }
     if (queue->local_grants >= LOCAL_GRANTS_MAX)
@@ -251,6 +251,6 @@ void hf__local_queue_grant_ended(struct hf__held_grant *held)
     if (queue == NULL)
         return;
     if (queue->members != NULL && queue->holder == NULL)
-        queue->members->nudge(queue->members);
+        queue->members->wake(queue->members);
     drop_if_idle(held->client, queue);
 }

@@ -199,7 +199,7 @@ void hf__lock_lost_one_more(hf_lock *lock)
 {
     if (lock->lost_count++ == 0 && !lock->lost_left)
         set_readable(lock, true);
-    hf__acquires_nudge(lock); /* who waits at the handle's gate waits for a grant that is no more */
+    hf__lock_wake_acquires(lock); /* who waits at the handle's gate waits for a grant that is no more */
 }
 
 void hf__lock_lost_one_less(hf_lock *lock)

@@ -45,7 +45,7 @@ static void vacate_handle(hf__release *release)
         return;
     release->vacates_handle = false;
     release->lock->occupied = false;
-    hf__acquires_nudge(release->lock);
+    hf__lock_wake_acquires(release->lock);
 }
 
 /* Under the mutex. The last level has gone: the hold leaves the table, and no callback of it runs any more. */

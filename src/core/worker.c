@@ -74,7 +74,7 @@ static void make_ready(hf__op *op)
     hf__loop_wake(&worker->loop);
 }
 
-static void op_nudge(hf__acquire *acquire)
+static void op_wake(hf__acquire *acquire)
 {
     hf__op *op = (hf__op *)((char *)acquire - offsetof(hf__op, acquire));
 
@@ -314,7 +314,7 @@ int hf_acquire_start(hf_lock *lock, int64_t wait_ms, hf_done_fn *done, void *arg
 
     if (status != HF_OK)
         return status;
-    op->acquire.nudge = op_nudge;
+    op->acquire.wake = op_wake;
     op->step = (unsigned char)hf__acquire_begin(&op->acquire, lock, wait_ms, true, NULL);
     op->status = op->acquire.status;
     op_launch(op);
