@@ -38,7 +38,7 @@ int64_t hf_left(hf_lock *lock)
     int64_t         now_us;
     int64_t         left_ms = 0;
 
-    if (hf__lock_usable(lock, NULL) != HF_OK)
+    if (hf__lock_check(lock, NULL) != HF_OK)
         return 0;
     if (lock->all != NULL)
         return hf__all_left(lock);
@@ -56,7 +56,7 @@ int64_t hf_fence(hf_lock *lock)
     hf__held_grant *held;
     int64_t         fence = 0;
 
-    if (hf__lock_usable(lock, NULL) != HF_OK || lock->all != NULL)
+    if (hf__lock_check(lock, NULL) != HF_OK || lock->all != NULL)
         return 0;
     pthread_mutex_lock(&lock->client->mutex);
     held = hf__caller_grant(lock);
@@ -79,20 +79,20 @@ static int renew_begin(renew_call *renew, hf_lock *lock, int64_t lease_ms, int64
 {
     hf__held_grant *held = hf__caller_grant(lock);
     int64_t         now_us = hf__now_us();
-    int64_t         rest_ms;
+    int64_t         remaining_ms;
 
     if (held == NULL)
         return hf__fail(err, HF_NOT_OWNER, "the calling owner holds nothing through this handle");
     if (hf__held_grant_is_lost(held, now_us))
         return hf__fail(err, HF_LOST, "the grant has ended");
-    rest_ms = hf__ms_until(held->hold_until_us, now_us);
+    remaining_ms = hf__ms_until(held->hold_until_us, now_us);
     memset(renew, 0, sizeof *renew);
     renew->held = hf__held_grant_ref(held);
     renew->claim = held->claim;
     renew->renewal.claim = &renew->claim;
     renew->renewal.lease_ms = lease_ms > 0 ? lease_ms : held->claim.lease_ms;
-    if (rest_ms < renew->renewal.lease_ms)
-        renew->renewal.lease_ms = rest_ms;
+    if (remaining_ms < renew->renewal.lease_ms)
+        renew->renewal.lease_ms = remaining_ms;
     renew->renewal.left_ms = hf__ms_until(held->deadline_us, now_us);
     renew->request.verb = HF_VERB_RENEW;
     renew->request.renewals = &renew->renewal;
@@ -152,7 +152,7 @@ int hf__renew_until(hf_lock *lock, int64_t lease_ms, int64_t bound_us, hf_error 
 
 int hf_renew(hf_lock *lock, int64_t lease_ms, hf_error *err)
 {
-    int status = hf__lock_usable(lock, err);
+    int status = hf__lock_check(lock, err);
 
     if (status != HF_OK)
         return status;
@@ -166,7 +166,7 @@ int hf_renew(hf_lock *lock, int64_t lease_ms, hf_error *err)
 int hf_cancel(hf_lock *lock)
 {
     hf__acquire *acquire;
-    int          status = hf__lock_usable(lock, NULL);
+    int          status = hf__lock_check(lock, NULL);
 
     if (status != HF_OK)
         return status;
@@ -183,7 +183,7 @@ int hf_cancel(hf_lock *lock)
 
 int hf_acquire(hf_lock *lock, int64_t wait_ms, hf_grant *grant, hf_error *err)
 {
-    int status = hf__lock_usable(lock, err);
+    int status = hf__lock_check(lock, err);
 
     if (status != HF_OK)
         return status;
@@ -191,5 +191,5 @@ int hf_acquire(hf_lock *lock, int64_t wait_ms, hf_grant *grant, hf_error *err)
         return hf__fail(err, HF_EINVALID, "a wait of %" PRId64 " ms is below 0", wait_ms);
     if (lock->all != NULL)
         return hf__all_acquire(lock, wait_ms, grant, err);
-    return hf__acquire_run(lock, wait_ms, NULL, grant, err);
+    return hf__acquire_blocking(lock, wait_ms, NULL, grant, err);
 }

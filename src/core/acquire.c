@@ -100,7 +100,7 @@ static int give_up(hf__acquire *a, int64_t now_us)
     hf_client *client = a->lock->client;
 
     hf__local_queue_leave(a, NULL); /* the others need not wait for what may take a server timeout */
-    if (!a->left_trace)
+    if (!a->needs_undo)
         return finish(a, a->status);
     a->phase = HF__PHASE_UNDO;
     memset(&a->request, 0, sizeof a->request);
@@ -113,7 +113,7 @@ static int give_up(hf__acquire *a, int64_t now_us)
     return HF__NEXT_SEND;
 }
 
-static int undone(hf__acquire *a, int64_t now_us)
+static int on_undo_reply(hf__acquire *a, int64_t now_us)
 {
     if (a->request.status != HF_OK) {
         a->lock->client->stats.server_errors++;
@@ -147,14 +147,14 @@ static int wait_until(hf__acquire *a, int64_t wake_us, int phase)
     return HF__NEXT_SLEEP;
 }
 
-static int granted(hf__acquire *a, int64_t now_us)
+static int on_granted(hf__acquire *a, int64_t now_us)
 {
     hf__held_grant *held = a->held;
     int64_t         lease_ms = held->claim.lease_ms;
 
     if (a->request.verdict.lease_ms < lease_ms)
         lease_ms = a->request.verdict.lease_ms;
-    a->left_trace = true;
+    a->needs_undo = true;
     if (a->lock->client->closed) {
         a->status = hf__fail(&a->err, HF_ECLOSED, "the client was closed");
         return give_up(a, now_us);
@@ -178,13 +178,13 @@ static int granted(hf__acquire *a, int64_t now_us)
     return finish(a, HF_OK);
 }
 
-static int refused(hf__acquire *a, int64_t now_us)
+static int on_refused(hf__acquire *a, int64_t now_us)
 {
     const hf_verdict *verdict = &a->request.verdict;
     int64_t           wake_us = hf__after_ms(now_us, verdict->again_ms);
     int64_t           renew_us = hf__acquire_renewal_us(a);
 
-    a->left_trace = a->left_trace || a->request.queue;
+    a->needs_undo = a->needs_undo || a->request.queue;
     if (a->request.queue)
         a->place_until_us = hf__after_ms(a->sent_us, verdict->lease_ms);
     count_failures(a, 0);
@@ -196,19 +196,19 @@ static int refused(hf__acquire *a, int64_t now_us)
         return give_up(a, now_us);
     if (a->request.yield && a->sent_us >= a->yields_until_us)
         a->yields_until_us = hf__after_ms(now_us, YIELD_MS);
-    a->rests = false; /* until what is to be watched is told to the store */
+    a->parked = false; /* until what is to be watched is told to the store */
     return wait_until(a, a->request.queue && renew_us < wake_us ? renew_us : wake_us, HF__PHASE_WAIT);
 }
 
 /* The same question may get another answer soon. */
-static bool is_passing(int status)
+static bool is_transient(int status)
 {
     return status == HF_EUNREACHABLE || status == HF_ENOQUORUM;
 }
 
-static int failed(hf__acquire *a, int64_t now_us)
+static int on_failed(hf__acquire *a, int64_t now_us)
 {
-    a->left_trace = true;
+    a->needs_undo = true;
     count_failures(a, a->failures + 1);
     if (a->request.not_after_us >
         a->held->not_after_us) /* the store's clock may have been set back since an earlier one */
@@ -216,32 +216,32 @@ static int failed(hf__acquire *a, int64_t now_us)
     a->lock->client->stats.server_errors++;
     a->status = a->request.status;
     a->err = a->request.err;
-    if (is_passing(a->status))
+    if (is_transient(a->status))
         hf__local_queue_save_status(a, now_us);
-    if (a->request.late && a->failures == 1 && is_passing(a->status) && now_us < a->budget_us)
+    if (a->request.late && a->failures == 1 && is_transient(a->status) && now_us < a->budget_us)
         return send_attempt(a, now_us); /* the store's clock was set: who asks only once has not been judged yet */
-    if (is_over(a, now_us) || !is_passing(a->status))
+    if (is_over(a, now_us) || !is_transient(a->status))
         return give_up(a, now_us);
     return wait_until(a, hf__after_ms(now_us, hf__acquire_backoff_ms(a->failures)), HF__PHASE_WAIT);
 }
 
-static int attempted(hf__acquire *a, int64_t now_us)
+static int on_attempt_reply(hf__acquire *a, int64_t now_us)
 {
     if (a->request.status == HF_CANCELLED) { /* contract 14 */
         a->status = hf__entry_removed(a->lock, &a->err);
         return give_up(a, now_us);
     }
     if (a->request.status != HF_OK)
-        return failed(a, now_us);
+        return on_failed(a, now_us);
     switch (a->request.verdict.answer) {
     case HF_GRANTED:
-        return granted(a, now_us);
+        return on_granted(a, now_us);
     case HF_CONFLICTED:
         a->err = a->request.err;
         a->err.status = a->status = HF_ECONFLICT;
         return give_up(a, now_us);
     default:
-        return refused(a, now_us);
+        return on_refused(a, now_us);
     }
 }
 
@@ -272,7 +272,7 @@ static int wait_in_local_queue(hf__acquire *a, int64_t now_us)
 }
 
 /* Nobody of this owner has it: a claim of its own, and a place in line or the first attempt. */
-static int claim(hf__acquire *a, int64_t now_us)
+static int new_claim(hf__acquire *a, int64_t now_us)
 {
     hf_lock    *lock = a->lock;
     hf__thread *thread = a->by_handle ? NULL : hf__thread_self();
@@ -296,14 +296,14 @@ static int wait_in_handle_queue(hf__acquire *a, int64_t now_us)
 
     if (!lock->occupied) {
         lock->occupied = a->occupies_handle = true;
-        return claim(a, now_us);
+        return new_claim(a, now_us);
     }
     held = hf__held_grant_find(lock->client, lock->number, lock->name, lock->name_len);
     if (held != NULL && hf__held_grant_is_lost(held, now_us))
         return finish(a,
                       hf__fail(&a->err, HF_LOST, "this handle's grant has ended; release it before the next acquire"));
     a->status = HF_BUSY;
-    a->holder = lock->client->self;
+    a->holder = lock->client->info;
     if (is_over(a, now_us))
         return finish(a, a->status);
     return wait_until(a, HF_NEVER_US, HF__PHASE_HANDLE_QUEUE);
@@ -328,7 +328,7 @@ static int enter(hf__acquire *a, int64_t now_us)
         return finish(a, hf__fail(&a->err, HF_EEXHAUSTED, "out of memory for a thread's record"));
     held = hf__held_grant_find(lock->client, hf__thread_number(thread), lock->name, lock->name_len);
     if (held == NULL)
-        return claim(a, now_us);
+        return new_claim(a, now_us);
     return finish(a, hf__reenter(held, lock, now_us, &a->grant, &a->err));
 }
 
@@ -378,7 +378,7 @@ static void begin_watch(hf__acquire *a)
     if (store->ops->watch == NULL)
         return;
     a->watching = true;
-    store->ops->watch(store, &a->held->claim, a->dozes);
+    store->ops->watch(store, &a->held->claim, a->polls_store);
 }
 
 /* An undo whose time is over before it was sent is the keeper's. */
@@ -394,12 +394,12 @@ static int check_undo(hf__acquire *a, int next)
         return next;
     a->request.status = HF_EUNREACHABLE;
     pthread_mutex_lock(&client->mutex);
-    next = undone(a, now_us);
+    next = on_undo_reply(a, now_us);
     pthread_mutex_unlock(&client->mutex);
     return next;
 }
 
-int hf__acquire_answered(hf__acquire *a)
+int hf__acquire_on_reply(hf__acquire *a)
 {
     hf_client *client = a->lock->client;
     bool       refusal =
@@ -411,7 +411,7 @@ int hf__acquire_answered(hf__acquire *a)
         end_watch(a);
     now_us = hf__now_us();
     pthread_mutex_lock(&client->mutex);
-    next = a->phase == HF__PHASE_UNDO ? undone(a, now_us) : attempted(a, now_us);
+    next = a->phase == HF__PHASE_UNDO ? on_undo_reply(a, now_us) : on_attempt_reply(a, now_us);
     pthread_mutex_unlock(&client->mutex);
     if (refusal && next == HF__NEXT_SLEEP)
         begin_watch(a);
@@ -429,9 +429,9 @@ static int end_wait(hf__acquire *a, int64_t now_us)
     return give_up(a, now_us);
 }
 
-static int look_again(hf__acquire *a, int64_t now_us)
+static int resume(hf__acquire *a, int64_t now_us)
 {
-    if (a->handed == HF__HANDED_SENT)
+    if (a->hand_over == HF__HAND_OVER_SENT)
         return HF__NEXT_SLEEP;
     if (is_over(a, now_us))
         return end_wait(a, now_us);
@@ -444,47 +444,47 @@ static int look_again(hf__acquire *a, int64_t now_us)
     return HF__NEXT_SLEEP;
 }
 
-int hf__acquire_woken(hf__acquire *a)
+int hf__acquire_on_wake(hf__acquire *a)
 {
     hf_client *client = a->lock->client;
-    bool       answered;
+    bool       replied;
     int        next = HF__NEXT_SLEEP;
 
     pthread_mutex_lock(&client->mutex);
-    answered = a->handed == HF__HANDED_ANSWERED;
-    if (answered)
-        a->handed = HF__HANDED_NO;
+    replied = a->hand_over == HF__HAND_OVER_REPLIED;
+    if (replied)
+        a->hand_over = HF__HAND_OVER_NONE;
     else
-        next = look_again(a, hf__now_us());
+        next = resume(a, hf__now_us());
     pthread_mutex_unlock(&client->mutex);
-    return answered ? hf__acquire_answered(a) : check_undo(a, next);
+    return replied ? hf__acquire_on_reply(a) : check_undo(a, next);
 }
 
 /* On whichever thread completes it. The acquire may be gone as soon as the mutex is let go. */
-static void handed_done(hf_request *request)
+static void hand_over_done(hf_request *request)
 {
     hf__acquire *a = request->owner;
     hf_client   *client = a->lock->client;
 
     pthread_mutex_lock(&client->mutex);
-    a->handed = HF__HANDED_ANSWERED;
+    a->hand_over = HF__HAND_OVER_REPLIED;
     a->wake(a);
     pthread_mutex_unlock(&client->mutex);
 }
 
 bool hf__acquire_hand_over(hf__acquire *a, int64_t now_us)
 {
-    bool asleep = a->phase == HF__PHASE_LOCAL_QUEUE || (a->phase == HF__PHASE_WAIT && a->failures == 0 && a->rests);
+    bool asleep = a->phase == HF__PHASE_LOCAL_QUEUE || (a->phase == HF__PHASE_WAIT && a->failures == 0 && a->parked);
 
-    if (!asleep || a->handed != HF__HANDED_NO || hf__acquire_is_cancelled(a) || now_us >= a->until_us)
+    if (!asleep || a->hand_over != HF__HAND_OVER_NONE || hf__acquire_is_cancelled(a) || now_us >= a->until_us)
         return false;
     if (a->waiter.of_name == NULL && !hf__waiters_add(&a->lock->client->waiters, &a->waiter, &a->held->claim))
         return false;
     send_attempt(a, now_us);
     a->handed_over = true;
-    a->handed = HF__HANDED_SENT;
+    a->hand_over = HF__HAND_OVER_SENT;
     a->wake_us = HF_NEVER_US; /* the store answers by the request's deadline */
     a->request.owner = a;
-    a->request.done = handed_done;
+    a->request.done = hand_over_done;
     return true;
 }

@@ -23,8 +23,8 @@
 struct hf__held_grant;
 
 enum hf__acquire_next {
-    HF__NEXT_SEND,  /* begin acquire->request; then hf__acquire_answered() */
-    HF__NEXT_SLEEP, /* until acquire->wake_us or a nudge; then hf__acquire_woken() */
+    HF__NEXT_SEND,  /* begin acquire->request; then hf__acquire_on_reply() */
+    HF__NEXT_SLEEP, /* until acquire->wake_us or a nudge; then hf__acquire_on_wake() */
     HF__NEXT_DONE,  /* acquire->status stands */
 };
 
@@ -38,10 +38,10 @@ enum hf__acquire_phase {
 };
 
 /* An attempt that the releaser sent right behind his release, on his thread. */
-enum hf__acquire_handed {
-    HF__HANDED_NO,
-    HF__HANDED_SENT,
-    HF__HANDED_ANSWERED,
+enum hf__hand_over_state {
+    HF__HAND_OVER_NONE,
+    HF__HAND_OVER_SENT,
+    HF__HAND_OVER_REPLIED,
 };
 
 /* What an acquire that is a part of a larger one (hf_all) is bound by. */
@@ -75,14 +75,14 @@ struct hf__acquire {
     unsigned failures;
     uint8_t  phase;                      /* enum hf__acquire_phase */
     bool     by_handle, occupies_handle; /* the gate is ours */
-    bool     left_trace;                 /* the store may know of the claim */
+    bool     needs_undo;                 /* the store may know of the claim */
     bool     refused;                    /* before */
     bool     watching;
     bool     yields;      /* the next attempt gives way to those who wait elsewhere */
     bool     handed_over; /* the last attempt was sent by a releaser */
-    uint8_t  handed;      /* enum hf__acquire_handed */
-    bool     rests;       /* after a refusal its driver has laid it down: its request may be sent by another thread */
-    bool     dozes;       /* asleep, it or another one is in the store's doze(); set by the driver */
+    uint8_t  hand_over;   /* enum hf__hand_over_state */
+    bool     parked;      /* after a refusal its driver has laid it down: its request may be sent by another thread */
+    bool     polls_store; /* asleep, it or another one is in the store's doze(); set by the driver */
     bool     cancelled;
 
     hf_holder holder; /* of the last refusal */
@@ -97,10 +97,10 @@ struct hf__acquire {
 /* Begins an acquire that waits for wait_ms. `by_handle`: the handle is the owner, whatever its options. `bounds` may be
  * NULL. */
 int hf__acquire_begin(hf__acquire *acquire, hf_lock *lock, int64_t wait_ms, bool by_handle, const hf__bounds *bounds);
-int hf__acquire_answered(hf__acquire *acquire);
-int hf__acquire_woken(hf__acquire *acquire);
+int hf__acquire_on_reply(hf__acquire *acquire);
+int hf__acquire_on_wake(hf__acquire *acquire);
 
-/* Whether hf__acquire_woken() would do more than sleep on. Under the mutex. */
+/* Whether hf__acquire_on_wake() would do more than sleep on. Under the mutex. */
 bool hf__acquire_is_due(const hf__acquire *acquire, int64_t now_us);
 
 /* Makes the next attempt ready to be begun by the caller, right behind a release; false: it is not asleep. Under the
@@ -126,6 +126,6 @@ void hf__lock_wake_acquires(hf_lock *lock);
 void hf__client_wake_acquires(hf_client *client);
 
 /* The whole on the calling thread. `bounds` may be NULL. */
-int hf__acquire_run(hf_lock *lock, int64_t wait_ms, const hf__bounds *bounds, hf_grant *grant, hf_error *err);
+int hf__acquire_blocking(hf_lock *lock, int64_t wait_ms, const hf__bounds *bounds, hf_grant *grant, hf_error *err);
 
 #endif

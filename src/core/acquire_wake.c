@@ -11,25 +11,25 @@
 
 #define BACKOFF_MIN_MS 50
 #define BACKOFF_MAX_MS 1000
-#define RENEWALS 3   /* a place in the queue is renewed at a third of its lease */
-#define EARLY_PART 8 /* of that third */
+#define RENEWALS_PER_LEASE 3 /* a place in the queue is renewed at a third of its lease */
+#define JITTER_DIVISOR 8     /* of that third */
 
 int64_t hf__acquire_backoff_ms(unsigned failures)
 {
-    int64_t most_ms = BACKOFF_MIN_MS << (failures < 5 ? failures : 5);
+    int64_t max_ms = BACKOFF_MIN_MS << (failures < 5 ? failures : 5);
 
-    return 1 + hf__random_below(most_ms < BACKOFF_MAX_MS ? most_ms : BACKOFF_MAX_MS);
+    return 1 + hf__random_below(max_ms < BACKOFF_MAX_MS ? max_ms : BACKOFF_MAX_MS);
 }
 
 /* Those who came at one moment would all come again at one moment, and crowd the store: so each comes a little early,
  * by a part that its claim's id draws, the first time only. */
 int64_t hf__acquire_renewal_us(hf__acquire *a)
 {
-    int64_t third_ms = a->held->claim.lease_ms / RENEWALS;
-    int64_t early_ms = a->refused ? 0 : third_ms / EARLY_PART * a->held->claim.id.bytes[0] / 256;
+    int64_t third_ms = a->held->claim.lease_ms / RENEWALS_PER_LEASE;
+    int64_t jitter_ms = a->refused ? 0 : third_ms / JITTER_DIVISOR * a->held->claim.id.bytes[0] / 256;
 
     a->refused = true;
-    return hf__after_ms(a->sent_us, third_ms - early_ms);
+    return hf__after_ms(a->sent_us, third_ms - jitter_ms);
 }
 
 bool hf__acquire_is_cancelled(const hf__acquire *a)
@@ -47,8 +47,8 @@ static bool handle_grant_is_lost(const hf_lock *lock)
 
 bool hf__acquire_is_due(const hf__acquire *a, int64_t now_us)
 {
-    if (a->handed != HF__HANDED_NO)
-        return a->handed == HF__HANDED_ANSWERED;
+    if (a->hand_over != HF__HAND_OVER_NONE)
+        return a->hand_over == HF__HAND_OVER_REPLIED;
     if (hf__acquire_is_cancelled(a) || a->lock->client->closed || now_us >= a->wake_us)
         return true;
     if (a->phase == HF__PHASE_LOCAL_QUEUE)

@@ -9,7 +9,7 @@
 #include "core/call.h"
 #include "core/client.h"
 
-static int ask(hf_client *client, hf_request *request, hf_error *err)
+static int run_request(hf_client *client, hf_request *request, hf_error *err)
 {
     int status;
 
@@ -46,7 +46,7 @@ int hf_list(hf_client *client, const char *name, hf_entry_fn *each, void *arg, h
         if ((status = hf__name_check(name, request.name_len, err)) != HF_OK)
             return status;
     }
-    return ask(client, &request, err);
+    return run_request(client, &request, err);
 }
 
 int hf_break(hf_client *client, const char *name, const char *claim, int64_t *removed, hf_error *err)
@@ -66,7 +66,7 @@ int hf_break(hf_client *client, const char *name, const char *claim, int64_t *re
         return status;
     if (claim != NULL && !hf__id_parse(&id, claim))
         return hf__fail(err, HF_EINVALID, "a claim's id is 32 hexadecimal digits, as hf_list shows it");
-    status = ask(client, &request, err);
+    status = run_request(client, &request, err);
     if (status == HF_OK && removed != NULL)
         *removed = request.verdict.removed;
     return status;
@@ -81,5 +81,5 @@ int hf_check(hf_client *client, hf_finding_fn *each, void *arg, hf_error *err)
         return hf__fail(err, HF_EINVALID, "hf_check needs a client and a function to call");
     if ((status = hf__client_check_fork(client, err)) != HF_OK)
         return status;
-    return ask(client, &request, err);
+    return run_request(client, &request, err);
 }

@@ -33,7 +33,7 @@ typedef struct hf__all {
 static int check_members(hf_lock *const members[], size_t count, hf_error *err)
 {
     for (size_t i = 0; i < count; i++) {
-        int status = hf__lock_usable(members[i], err);
+        int status = hf__lock_check(members[i], err);
         if (status != HF_OK)
             return status;
         if (members[i]->all != NULL)
@@ -86,12 +86,12 @@ int hf_all(hf_lock **lock, hf_lock *const members[], size_t count, const hf_opti
     return HF_OK;
 }
 
-int hf__all_usable(const hf_lock *lock, hf_error *err)
+int hf__all_check(const hf_lock *lock, hf_error *err)
 {
     int status = HF_OK;
 
     for (size_t i = 0; i < lock->all->count && status == HF_OK; i++)
-        status = hf__lock_usable(lock->all->members[i], err);
+        status = hf__lock_check(lock->all->members[i], err);
     return status;
 }
 
@@ -101,44 +101,44 @@ static int release_range(hf__all *all, size_t first, size_t taken, int64_t bound
     int worst = HF_OK;
 
     for (size_t n = taken; n > 0; n--) {
-        hf_error one;
-        int      status = hf__release_until(all->members[(first + n - 1) % all->count], bound_us, &one);
+        hf_error member_err;
+        int      status = hf__release_until(all->members[(first + n - 1) % all->count], bound_us, &member_err);
         if (status == HF_OK || worst == HF_LOST || (worst != HF_OK && status != HF_LOST))
             continue;
         worst = status;
         if (err != NULL)
-            *err = one;
+            *err = member_err;
     }
     return worst;
 }
 
-static int64_t left_of_wait_ms(int64_t until_us, int64_t now_us)
+static int64_t remaining_wait_ms(int64_t until_us, int64_t now_us)
 {
     return until_us == HF_NEVER_US ? HF_FOREVER : hf__ms_until(until_us, now_us);
 }
 
-static void pause_a_little(unsigned rounds)
+static void back_off(unsigned rounds)
 {
-    int64_t         most_ms = INT64_C(1) << (rounds < 6 ? rounds : 6);
-    int64_t         us = hf__random_below((most_ms < PAUSE_MAX_MS ? most_ms : PAUSE_MAX_MS) * HF_US_PER_MS);
+    int64_t         max_ms = INT64_C(1) << (rounds < 6 ? rounds : 6);
+    int64_t         us = hf__random_below((max_ms < PAUSE_MAX_MS ? max_ms : PAUSE_MAX_MS) * HF_US_PER_MS);
     struct timespec pause = {.tv_nsec = (long)us * 1000};
 
     nanosleep(&pause, NULL);
 }
 
 /* One round: waits for the member *stuck, tries the others. *stuck is then who refused. */
-static int try_round(hf__all *all, size_t *stuck, int64_t wait_ms, const hf__bounds *bounds, hf_error *err)
+static int try_round(hf__all *all, size_t *blocking_member, int64_t wait_ms, const hf__bounds *bounds, hf_error *err)
 {
-    size_t first = *stuck;
-    int    status = hf__acquire_run(all->members[first], wait_ms, bounds, NULL, err);
+    size_t first = *blocking_member;
+    int    status = hf__acquire_blocking(all->members[first], wait_ms, bounds, NULL, err);
 
     if (status != HF_OK)
         return status;
     for (size_t taken = 1; taken < all->count; taken++) {
         size_t next = (first + taken) % all->count;
-        status = hf__acquire_run(all->members[next], HF_NOWAIT, bounds, NULL, err);
+        status = hf__acquire_blocking(all->members[next], HF_NOWAIT, bounds, NULL, err);
         if (status != HF_OK) {
-            *stuck = next;
+            *blocking_member = next;
             release_range(all, first, taken, bounds->until_us, NULL);
             return status;
         }
@@ -150,14 +150,14 @@ static int try_round(hf__all *all, size_t *stuck, int64_t wait_ms, const hf__bou
 static int try_rounds(hf_lock *lock, int64_t until_us, const hf__bounds *bounds, hf_error *err)
 {
     hf__all *all = lock->all;
-    size_t   stuck = 0;
+    size_t   blocking_member = 0;
     unsigned rounds = 0;
     int      status;
 
     do {
         if (rounds++ > 1)
-            pause_a_little(rounds);
-        status = try_round(all, &stuck, left_of_wait_ms(until_us, hf__now_us()), bounds, err);
+            back_off(rounds);
+        status = try_round(all, &blocking_member, remaining_wait_ms(until_us, hf__now_us()), bounds, err);
         if (status == HF_OK && hf__all_left(lock) == 0) {
             release_range(all, 0, all->count, bounds->until_us, NULL);
             status = hf__fail(err, HF_BUSY, "a member's lease ended while the others were asked");
@@ -191,7 +191,7 @@ static void leave(hf__all *all, int status)
     pthread_mutex_unlock(&all->mutex);
 }
 
-static void describe(hf_lock *lock, int64_t begun_us, hf_grant *grant)
+static void fill_grant(hf_lock *lock, int64_t begun_us, hf_grant *grant)
 {
     memset(grant, 0, sizeof *grant);
     grant->left_ms = grant->lease_ms = hf__all_left(lock);
@@ -205,17 +205,17 @@ int hf__all_acquire(hf_lock *lock, int64_t wait_ms, hf_grant *grant, hf_error *e
     int64_t    begun_us = hf__now_us();
     int64_t    until_us = hf__after_ms(begun_us, wait_ms);
     hf__bounds bounds = {.until_us = hf__after_ms(until_us, all->server_timeout_ms)};
-    hf_error   why;
+    hf_error   failure;
     int        status;
 
     if (!enter(all, &bounds))
         return hf__fail(err, HF_CANCELLED, "the wait was cancelled");
-    status = try_rounds(lock, until_us, &bounds, &why);
+    status = try_rounds(lock, until_us, &bounds, &failure);
     leave(all, status);
     if (status == HF_OK && grant != NULL)
-        describe(lock, begun_us, grant);
+        fill_grant(lock, begun_us, grant);
     if (status != HF_OK && err != NULL)
-        *err = why;
+        *err = failure;
     return status;
 }
 
@@ -238,14 +238,14 @@ int hf__all_release(hf_lock *lock, hf_error *err)
 
 int64_t hf__all_left(hf_lock *lock)
 {
-    int64_t least_ms = INT64_MAX;
+    int64_t min_ms = INT64_MAX;
 
     for (size_t i = 0; i < lock->all->count; i++) {
         int64_t left_ms = hf_left(lock->all->members[i]);
-        if (left_ms < least_ms)
-            least_ms = left_ms;
+        if (left_ms < min_ms)
+            min_ms = left_ms;
     }
-    return least_ms;
+    return min_ms;
 }
 
 int hf__all_renew(hf_lock *lock, int64_t lease_ms, hf_error *err)

@@ -8,7 +8,7 @@
 
 #include <holdfast/store.h>
 
-int     hf__all_usable(const hf_lock *lock, hf_error *err);
+int     hf__all_check(const hf_lock *lock, hf_error *err);
 int     hf__all_acquire(hf_lock *lock, int64_t wait_ms, hf_grant *grant, hf_error *err);
 int     hf__all_release(hf_lock *lock, hf_error *err);
 int64_t hf__all_left(hf_lock *lock);

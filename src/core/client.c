@@ -60,14 +60,14 @@ static int check_options(const hf_client_options *options, hf_error *err)
     return HF_OK;
 }
 
-static void fill_self(hf_holder *self, const char *note)
+static void fill_client_info(hf_holder *info, const char *note)
 {
-    if (gethostname(self->host, sizeof self->host - 1) != 0)
-        self->host[0] = '\0';
-    strncpy(self->program, program_invocation_short_name, sizeof self->program - 1);
+    if (gethostname(info->host, sizeof info->host - 1) != 0)
+        info->host[0] = '\0';
+    strncpy(info->program, program_invocation_short_name, sizeof info->program - 1);
     if (note != NULL)
-        strncpy(self->note, note, sizeof self->note - 1);
-    self->pid = getpid();
+        strncpy(info->note, note, sizeof info->note - 1);
+    info->pid = getpid();
 }
 
 static void client_free(hf_client *client)
@@ -92,15 +92,15 @@ static hf_client *client_new(const hf_client_options *options, bool manual)
     client->manual = manual;
     client->watchdog_ms = options->watchdog_ms != 0 ? options->watchdog_ms : WATCHDOG_MS;
     client->server_timeout_ms = options->server_timeout_ms != 0 ? options->server_timeout_ms : SERVER_TIMEOUT_MS;
-    fill_self(&client->self, options->note);
+    fill_client_info(&client->info, options->note);
     client->env = (hf_store_env){
         .core = client,
         .post = core_post,
         .post_claim = core_post_claim,
-        .host = client->self.host,
-        .program = client->self.program,
-        .note = client->self.note,
-        .pid = client->self.pid,
+        .host = client->info.host,
+        .program = client->info.program,
+        .note = client->info.note,
+        .pid = client->info.pid,
         .server_timeout_ms = client->server_timeout_ms,
     };
     client->guard = hf__fork_guard_new();
@@ -112,7 +112,7 @@ static hf_client *client_new(const hf_client_options *options, bool manual)
 }
 
 /* The store may know better than its URL where it is. */
-static int take_place(hf_client *client, hf_error *err)
+static int take_store_url(hf_client *client, hf_error *err)
 {
     hf_store *store = client->store;
     char     *url;
@@ -145,8 +145,8 @@ static int store_open(hf_client *client, const hf_store_ops *ops, const hf_url *
         return status;
     }
     client->caps = client->store->caps;
-    client->dozes = ops->doze != NULL && !client->manual;
-    status = take_place(client, err);
+    client->polls_store = ops->doze != NULL && !client->manual;
+    status = take_store_url(client, err);
     if (status != HF_OK || trace == NULL || trace[0] == '\0' || strcmp(trace, "0") == 0)
         return status;
     return hf__store_trace(&client->store, err);
@@ -320,7 +320,7 @@ static unsigned wait_for_pending_releases(hf_client *client, int64_t bound_us)
     return client->renewer.pending_count;
 }
 
-void hf__client_kept(hf_client *client, const hf_request *release, int64_t now_us)
+void hf__client_note_release(hf_client *client, const hf_request *release, int64_t now_us)
 {
     int64_t until_us = hf__after_ms(now_us, release->keep_ms);
 
@@ -355,7 +355,7 @@ int hf_close(hf_client *client, int64_t drain_ms)
     hf__client_wake_acquires(client);
     wait_for_calls(client);
     pthread_mutex_unlock(&client->mutex);
-    hf__release_everything(client, held_bound_us);
+    hf__release_all_of_client(client, held_bound_us);
     pthread_mutex_lock(&client->mutex);
     undelivered = wait_for_pending_releases(client, bound_us);
     linger(client, bound_us);

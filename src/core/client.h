@@ -24,12 +24,12 @@ struct hf_client {
 
     struct hf__acquire     *acquires; /* in progress */
     struct hf__acquire     *blocked;  /* blocked threads; one of them is in the store's doze() where there is one */
-    struct hf__acquire     *dozer;
-    struct hf__local_queue *local_queues; /* who waits for what, where the store keeps no order */
-    pthread_t               dozer_thread; /* while there is a dozer */
-    unsigned                refs;         /* the opener's and each handle's */
-    unsigned                active;       /* calls inside that use the store */
-    pthread_cond_t          idle;         /* active became 0, a debt was paid, or an operation is done */
+    struct hf__acquire     *poller;
+    struct hf__local_queue *local_queues;  /* who waits for what, where the store keeps no order */
+    pthread_t               poller_thread; /* while there is a dozer */
+    unsigned                refs;          /* the opener's and each handle's */
+    unsigned                active;        /* calls inside that use the store */
+    pthread_cond_t          idle;          /* active became 0, a debt was paid, or an operation is done */
     bool                    closed;
     int64_t                 close_by_us;      /* closing: no call of an acquire waits for the store longer */
     int64_t                 lingers_until_us; /* until then the store keeps names that go when it is closed */
@@ -50,12 +50,12 @@ struct hf_client {
     unsigned        caps;
     hf__fork_guard *guard;
     hf_store_env    env;
-    hf_holder       self; /* backs env's strings, and names us in our own errors */
+    hf_holder       info; /* backs env's strings, and names us in our own errors */
     char           *url;
     int64_t         watchdog_ms;
     int64_t         server_timeout_ms;
-    bool            manual; /* no threads: a test steps the client */
-    bool            dozes;  /* blocked threads lend themselves to the store */
+    bool            manual;      /* no threads: a test steps the client */
+    bool            polls_store; /* blocked threads lend themselves to the store */
 };
 
 /* As hf_open; `manual` makes a client without threads, for tests on a clock of their own: hf__client_step() then does
@@ -78,7 +78,7 @@ void hf__client_leave(hf_client *client);
 int hf__client_check_fork(const hf_client *client, hf_error *err);
 
 /* Under the mutex: a release was answered. What it kept may need the client to stay open. */
-void hf__client_kept(hf_client *client, const hf_request *release, int64_t now_us);
+void hf__client_note_release(hf_client *client, const hf_request *release, int64_t now_us);
 
 static inline bool hf__client_can(const hf_client *client, unsigned capability)
 {

@@ -19,7 +19,7 @@
 #define RETRY_DIVISOR 30 /* of a lease, between renewals without an answer */
 #define RETRY_MIN_MS 20
 #define RETRY_MAX_MS 1000
-#define RENEWALS 3 /* in one lease */
+#define RENEWALS_PER_LEASE 3 /* in one lease */
 
 static size_t make_key(char *key, uint64_t owner, const char *name, size_t name_len)
 {
@@ -114,7 +114,7 @@ static int64_t regular_renewal_us(const hf__held_grant *held, int64_t sent_us)
         lease_ms = held->client->watchdog_ms;
     if (held->store_lease_ms < lease_ms)
         lease_ms = held->store_lease_ms;
-    return hf__after_ms(sent_us, lease_ms / RENEWALS);
+    return hf__after_ms(sent_us, lease_ms / RENEWALS_PER_LEASE);
 }
 
 /* The same, or sooner: the store wants to be asked for what is missing still. */
@@ -274,7 +274,7 @@ static void unlink_levels(hf__levels *levels)
     levels->lock->level_count -= levels->exclusive + levels->shared;
     levels->lock->grant_links--;
     if (levels->loss_reported)
-        hf__lock_lost_one_less(levels->lock);
+        hf__lock_lost_remove(levels->lock);
     levels->exclusive = levels->shared = 0;
     levels->loss_reported = false;
     levels->lock = NULL;
@@ -316,7 +316,7 @@ void hf__held_grant_mark_lost(hf__held_grant *held)
         if (!has_any(levels))
             continue;
         levels->loss_reported = true;
-        hf__lock_lost_one_more(levels->lock);
+        hf__lock_lost_add(levels->lock);
         hf__callbacks_queue(levels->lock, held);
     }
 }
@@ -327,7 +327,7 @@ void hf__held_grant_abandon(hf__held_grant *held)
         if (levels->lock == NULL)
             continue;
         if (levels->loss_reported)
-            hf__lock_lost_left_behind(levels->lock);
+            hf__lock_lost_orphan(levels->lock);
         levels->loss_reported = false;
         unlink_levels(levels);
     }
@@ -368,13 +368,13 @@ void hf__held_grant_end(hf__held_grant *held, int64_t now_us)
 int64_t hf__held_grant_renewal_ms(const hf__held_grant *held, int64_t now_us)
 {
     int64_t lease_ms = held->claim.lease_ms;
-    int64_t rest_ms = hf__ms_until(held->hold_until_us, now_us);
+    int64_t remaining_ms = hf__ms_until(held->hold_until_us, now_us);
 
     if (held->fixed || (held->thread != NULL && hf__thread_ended(held->thread)))
         return 0;
     if (held->deadline_us >= held->hold_until_us)
         return 0;
-    return rest_ms < lease_ms ? rest_ms : lease_ms;
+    return remaining_ms < lease_ms ? remaining_ms : lease_ms;
 }
 
 static int64_t retry_us(const hf__held_grant *held, int64_t now_us)

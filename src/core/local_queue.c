@@ -135,7 +135,7 @@ static void record_grant(hf__local_queue *queue, const hf__acquire *acquire, str
     queue->holder = held;
     queue->attempt_us = hf__after_ms(held->granted_us, held->claim.lease_ms / ATTEMPT_DIVISOR);
     queue->status = HF_BUSY;
-    queue->blocker = acquire->lock->client->self;
+    queue->blocker = acquire->lock->client->info;
 }
 
 void hf__local_queue_leave(hf__acquire *acquire, struct hf__held_grant *held)

@@ -21,12 +21,12 @@
 
 #define NOTE_MAX (sizeof((hf_holder *)0)->note - 1)
 
-static int check_span(int64_t ms, int64_t least_ms, const char *what, hf_error *err)
+static int check_duration(int64_t ms, int64_t min_ms, const char *what, hf_error *err)
 {
-    if (ms == 0 || (ms >= least_ms && ms <= HF_LEASE_MAX_MS))
+    if (ms == 0 || (ms >= min_ms && ms <= HF_LEASE_MAX_MS))
         return HF_OK;
     return hf__fail(err, HF_EINVALID, "%s of %" PRId64 " ms is out of range: %" PRId64 " to %" PRId64 " ms, or 0", what,
-                    ms, least_ms, HF_LEASE_MAX_MS);
+                    ms, min_ms, HF_LEASE_MAX_MS);
 }
 
 static int check_options(const hf_options *options, int kind, hf_error *err)
@@ -35,10 +35,10 @@ static int check_options(const hf_options *options, int kind, hf_error *err)
         return hf__fail(err, HF_EINVALID, "there is no owner number %d", options->owner);
     if (options->weight != 0 && kind != HF_KIND_SEMAPHORE)
         return hf__fail(err, HF_EINVALID, "only a semaphore's grants have a weight");
-    if (check_span(options->lease_ms, HF_LEASE_MIN_MS, "a lease", err) != HF_OK ||
-        check_span(options->max_hold_ms, HF_LEASE_MIN_MS, "max_hold_ms", err) != HF_OK)
+    if (check_duration(options->lease_ms, HF_LEASE_MIN_MS, "a lease", err) != HF_OK ||
+        check_duration(options->max_hold_ms, HF_LEASE_MIN_MS, "max_hold_ms", err) != HF_OK)
         return HF_EINVALID;
-    return check_span(options->min_hold_ms, 1, "min_hold_ms", err);
+    return check_duration(options->min_hold_ms, 1, "min_hold_ms", err);
 }
 
 static int check_permits(int64_t limit, int64_t weight, hf_error *err)
@@ -102,7 +102,7 @@ static void lock_fill(hf_lock *lock, const hf_options *options, int kind, int mo
 }
 
 /* The handle joins its client, which must be open. */
-static int lock_join(hf_lock *lock, hf_client *client, hf_error *err)
+static int attach_to_client(hf_lock *lock, hf_client *client, hf_error *err)
 {
     int status;
     int result = 0;
@@ -145,7 +145,7 @@ static int lock_new(hf_lock **lock, hf_client *client, const char *name, int kin
     if (*lock == NULL)
         return hf__fail(err, HF_EEXHAUSTED, "out of memory for a handle");
     lock_fill(*lock, &options, kind, mode, limit);
-    status = lock_join(*lock, client, err);
+    status = attach_to_client(*lock, client, err);
     if (status != HF_OK) {
         free(*lock);
         *lock = NULL;
@@ -174,12 +174,12 @@ int hf_semaphore(hf_lock **lock, hf_client *client, const char *name, int64_t li
     return lock_new(lock, client, name, HF_KIND_SEMAPHORE, HF_MODE_COUNTED, limit, options, err);
 }
 
-int hf__lock_usable(const hf_lock *lock, hf_error *err)
+int hf__lock_check(const hf_lock *lock, hf_error *err)
 {
     if (lock == NULL)
         return hf__fail(err, HF_EINVALID, "there is no lock handle");
     if (lock->all != NULL)
-        return hf__all_usable(lock, err);
+        return hf__all_check(lock, err);
     return hf__client_check_fork(lock->client, err);
 }
 
@@ -195,36 +195,36 @@ static void set_readable(const hf_lock *lock, bool readable)
     while (done < 0 && errno == EINTR);
 }
 
-void hf__lock_lost_one_more(hf_lock *lock)
+void hf__lock_lost_add(hf_lock *lock)
 {
-    if (lock->lost_count++ == 0 && !lock->lost_left)
+    if (lock->lost_count++ == 0 && !lock->lost_orphaned)
         set_readable(lock, true);
     hf__lock_wake_acquires(lock); /* who waits at the handle's gate waits for a grant that is no more */
 }
 
-void hf__lock_lost_one_less(hf_lock *lock)
+void hf__lock_lost_remove(hf_lock *lock)
 {
-    if (--lock->lost_count == 0 && !lock->lost_left)
+    if (--lock->lost_count == 0 && !lock->lost_orphaned)
         set_readable(lock, false);
 }
 
-void hf__lock_lost_left_behind(hf_lock *lock)
+void hf__lock_lost_orphan(hf_lock *lock)
 {
     lock->lost_count--;
-    lock->lost_left = true;
+    lock->lost_orphaned = true;
 }
 
 void hf__lock_lost_clear(hf_lock *lock)
 {
-    if (!lock->lost_left || lock->lost_count > 0)
+    if (!lock->lost_orphaned || lock->lost_count > 0)
         return;
-    lock->lost_left = false;
+    lock->lost_orphaned = false;
     set_readable(lock, false);
 }
 
 int hf_lost_fd(hf_lock *lock)
 {
-    int status = hf__lock_usable(lock, NULL);
+    int status = hf__lock_check(lock, NULL);
     int fd;
 
     if (status != HF_OK)
@@ -233,7 +233,7 @@ int hf_lost_fd(hf_lock *lock)
         return HF_EUNSUPPORTED;
     pthread_mutex_lock(&lock->client->mutex);
     if (lock->lost_fd < 0) {
-        lock->lost_fd = eventfd(lock->lost_count > 0 || lock->lost_left, EFD_CLOEXEC | EFD_NONBLOCK);
+        lock->lost_fd = eventfd(lock->lost_count > 0 || lock->lost_orphaned, EFD_CLOEXEC | EFD_NONBLOCK);
         if (lock->lost_fd < 0)
             lock->lost_fd = -1;
     }
@@ -246,15 +246,15 @@ void hf_free(hf_lock *lock)
 {
     hf_client *client;
 
-    if (lock == NULL || hf__lock_usable(lock, NULL) != HF_OK)
+    if (lock == NULL || hf__lock_check(lock, NULL) != HF_OK)
         return; /* in a forked child it is the parent's: leave it */
     if (lock->all != NULL) {
         hf__all_free(lock);
         return;
     }
     client = lock->client;
-    hf__worker_forget(lock);
-    hf__release_all_of(lock, hf__after_ms(hf__now_us(), client->server_timeout_ms));
+    hf__worker_cancel(lock);
+    hf__release_all_of_handle(lock, hf__after_ms(hf__now_us(), client->server_timeout_ms));
     pthread_mutex_lock(&client->mutex);
     hf__callbacks_cancel(client, NULL, lock);
     pthread_mutex_unlock(&client->mutex);

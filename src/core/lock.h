@@ -24,15 +24,15 @@ struct hf_lock {
     bool        fair;
     bool        by_handle; /* owner = HF_OWNER_HANDLE */
 
-    bool                occupied;    /* a handle-owned acquire is in progress or holds */
-    bool                cancel_next; /* hf_cancel found nobody waiting */
-    struct hf__acquire *acquires;    /* in progress through this handle */
-    unsigned            ops;         /* started without blocking, and not done */
-    unsigned            level_count; /* levels held through this handle */
-    unsigned            grant_links; /* takes of live holds that point here */
-    bool                lost_left;   /* see hf__lock_lost_left_behind() */
-    unsigned            lost_count;  /* grants of it that were lost and are not yet released */
-    int                 lost_fd;     /* -1: not asked for */
+    bool                occupied;      /* a handle-owned acquire is in progress or holds */
+    bool                cancel_next;   /* hf_cancel found nobody waiting */
+    struct hf__acquire *acquires;      /* in progress through this handle */
+    unsigned            ops;           /* started without blocking, and not done */
+    unsigned            level_count;   /* levels held through this handle */
+    unsigned            grant_links;   /* takes of live holds that point here */
+    bool                lost_orphaned; /* see hf__lock_lost_orphan() */
+    unsigned            lost_count;    /* grants of it that were lost and are not yet released */
+    int                 lost_fd;       /* -1: not asked for */
 
     struct hf__all *all; /* hf_all only */
     size_t          name_len;
@@ -41,15 +41,15 @@ struct hf_lock {
 };
 
 /* HF_OK; or what every function answers to a handle that can't be used: HF_EINVALID, HF_EFORKED. */
-int hf__lock_usable(const hf_lock *lock, hf_error *err);
+int hf__lock_check(const hf_lock *lock, hf_error *err);
 
 /* A grant that was taken through this handle was lost; one of those was released. The lost fd is readable in between.
  * Under the client's mutex. */
-void hf__lock_lost_one_more(hf_lock *lock);
-void hf__lock_lost_one_less(hf_lock *lock);
+void hf__lock_lost_add(hf_lock *lock);
+void hf__lock_lost_remove(hf_lock *lock);
 
 /* A lost grant that nobody will release (its thread has ended): the fd stays readable until the next grant. */
-void hf__lock_lost_left_behind(hf_lock *lock);
+void hf__lock_lost_orphan(hf_lock *lock);
 void hf__lock_lost_clear(hf_lock *lock);
 
 #endif

@@ -106,7 +106,7 @@ static void handle_reply(hf_client *client, hf__release_retry *retry, int64_t no
     bool superseded = held->retry_timer.place != 0; /* something was owed anew meanwhile, with a reference of its own */
 
     if (delivered)
-        hf__client_kept(client, &retry->request, now_us);
+        hf__client_note_release(client, &retry->request, now_us);
     retry_free(&client->renewer, retry);
     if (!delivered)
         client->stats.server_errors++;

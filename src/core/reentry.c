@@ -14,7 +14,7 @@
 #include "core/lock.h"
 
 #define SHOWN_NAME 100
-#define SHOWN_WHO 300
+#define SHOWN_HOLDER 300
 
 void hf__entry_describe(hf__held_grant *held, int64_t now_us, hf_grant *grant)
 {
@@ -27,22 +27,22 @@ void hf__entry_describe(hf__held_grant *held, int64_t now_us, hf_grant *grant)
 }
 
 /* Why not; HF_OK: it may. */
-static int check_reentry(hf__held_grant *held, const hf_lock *lock, int64_t now_us, const char **why)
+static int check_reentry(hf__held_grant *held, const hf_lock *lock, int64_t now_us, const char **reason)
 {
     if (hf__held_grant_is_lost(held, now_us)) {
-        *why = "the grant that this thread had has ended; release it first";
+        *reason = "the grant that this thread had has ended; release it first";
         return HF_LOST;
     }
     if (held->claim.kind != lock->kind) {
-        *why = "this thread holds the name as another kind of lock";
+        *reason = "this thread holds the name as another kind of lock";
         return HF_ECONFLICT;
     }
     if (lock->mode == HF_MODE_EXCLUSIVE && held->claim.mode == HF_MODE_SHARED) {
-        *why = "this thread reads and asks to write: release the reader first";
+        *reason = "this thread reads and asks to write: release the reader first";
         return HF_WOULD_DEADLOCK;
     }
     if (lock->mode == HF_MODE_EXCLUSIVE && hf__held_grant_levels(held, HF_MODE_EXCLUSIVE) == 0) {
-        *why = "this thread has let go of the writer: release the reader first";
+        *reason = "this thread has let go of the writer: release the reader first";
         return HF_WOULD_DEADLOCK;
     }
     return HF_OK;
@@ -51,13 +51,14 @@ static int check_reentry(hf__held_grant *held, const hf_lock *lock, int64_t now_
 int hf__reenter(hf__held_grant *held, hf_lock *lock, int64_t now_us, hf_grant *grant, hf_error *err)
 {
     char        name[SHOWN_NAME];
-    const char *why = "out of memory for another level";
-    int         status = check_reentry(held, lock, now_us, &why);
+    const char *reason = "out of memory for another level";
+    int         status = check_reentry(held, lock, now_us, &reason);
 
     if (status == HF_OK && !hf__held_grant_enter(held, lock, lock->mode))
         status = HF_EEXHAUSTED;
     if (status != HF_OK)
-        return hf__fail(err, status, "\"%s\": %s", hf__name_show(lock->name, lock->name_len, name, sizeof name), why);
+        return hf__fail(err, status, "\"%s\": %s", hf__name_show(lock->name, lock->name_len, name, sizeof name),
+                        reason);
     held->client->stats.reentered++;
     hf__entry_describe(held, now_us, grant);
     return HF_OK;
@@ -85,13 +86,13 @@ static void describe_holder(const hf_holder *holder, char *text, size_t size)
 
 int hf__entry_busy(const hf_lock *lock, const hf_holder *holder, int64_t place, hf_error *err)
 {
-    char name[SHOWN_NAME], who[SHOWN_WHO], queue[48] = "";
+    char name[SHOWN_NAME], holder_text[SHOWN_HOLDER], queue[48] = "";
 
     hf__name_show(lock->name, lock->name_len, name, sizeof name);
-    describe_holder(holder, who, sizeof who);
+    describe_holder(holder, holder_text, sizeof holder_text);
     if (place > 0)
         snprintf(queue, sizeof queue, "; place %" PRId64 " in the queue", place);
-    hf__fail(err, HF_BUSY, "\"%s\" is held by %s%s", name, who, queue);
+    hf__fail(err, HF_BUSY, "\"%s\" is held by %s%s", name, holder_text, queue);
     err->holder = *holder;
     return HF_BUSY;
 }

@@ -124,7 +124,7 @@ int hf__release_begin(hf__release *release, hf_lock *lock, hf_error *err)
 }
 
 /* Under the mutex. A claim that was gone although its lease had time left was broken by somebody. */
-static int outcome(hf__release *release, hf_error *err)
+static int release_status(hf__release *release, hf_error *err)
 {
     if (release->request.status == HF_OK && !release->was_lost && !release->request.verdict.found)
         return lost_status(err);
@@ -138,7 +138,7 @@ static int outcome(hf__release *release, hf_error *err)
 }
 
 /* Under the mutex. */
-static void settle(hf__release *release, int64_t now_us)
+static void apply_reply(hf__release *release, int64_t now_us)
 {
     hf__held_grant *held = release->held;
 
@@ -148,7 +148,7 @@ static void settle(hf__release *release, int64_t now_us)
             hf__held_grant_mark_lost(held);
     }
     if (release->request.status == HF_OK) {
-        hf__client_kept(held->client, &release->request, now_us);
+        hf__client_note_release(held->client, &release->request, now_us);
         hf__held_grant_unref(held);
     } else {
         hf__pending_release_add(held, &release->request, now_us);
@@ -162,15 +162,15 @@ int hf__release_finish(hf__release *release, hf_error *err)
     int        status;
 
     pthread_mutex_lock(&client->mutex);
-    status = outcome(release, err);
-    settle(release, hf__now_us());
+    status = release_status(release, err);
+    apply_reply(release, hf__now_us());
     hf__client_leave(client);
     pthread_mutex_unlock(&client->mutex);
     return status;
 }
 
 /* Not under the mutex. What is past its time already is not sent: then it is owed. */
-static void ask_store(hf_client *client, hf__release *release, int64_t bound_us)
+static void send_release(hf_client *client, hf__release *release, int64_t bound_us)
 {
     hf_request *request = &release->request;
     hf_request *next = release->next != NULL ? &release->next->request : NULL;
@@ -193,13 +193,13 @@ int hf__release_until(hf_lock *lock, int64_t bound_us, hf_error *err)
 
     if (release.held == NULL)
         return status;
-    ask_store(lock->client, &release, bound_us);
+    send_release(lock->client, &release, bound_us);
     return hf__release_finish(&release, err);
 }
 
 int hf_release(hf_lock *lock, hf_error *err)
 {
-    int status = hf__lock_usable(lock, err);
+    int status = hf__lock_check(lock, err);
 
     if (status != HF_OK)
         return status;
@@ -223,7 +223,7 @@ static hf__held_grant *any_grant_of(hf_lock *lock)
 }
 
 /* Under the mutex: drops one level, as its owner would have done. */
-static void drop_one(hf__release *release, hf_lock *lock)
+static void drop_level(hf__release *release, hf_lock *lock)
 {
     hf__held_grant *held = any_grant_of(lock);
 
@@ -232,7 +232,7 @@ static void drop_one(hf__release *release, hf_lock *lock)
         leave(release, held, hf__now_us(), NULL);
 }
 
-static void forget_everywhere(hf_lock *lock)
+static void detach_from_grants(hf_lock *lock)
 {
     hf__held_grant *held, *next;
 
@@ -242,7 +242,7 @@ static void forget_everywhere(hf_lock *lock)
         hf__held_grant_detach(held, lock);
 }
 
-void hf__release_all_of(hf_lock *lock, int64_t bound_us)
+void hf__release_all_of_handle(hf_lock *lock, int64_t bound_us)
 {
     hf_client  *client = lock->client;
     hf__release release;
@@ -250,24 +250,24 @@ void hf__release_all_of(hf_lock *lock, int64_t bound_us)
 
     pthread_mutex_lock(&client->mutex);
     while ((open = hf__client_enter(client, NULL) == HF_OK) && lock->level_count > 0) {
-        drop_one(&release, lock);
+        drop_level(&release, lock);
         if (release.held == NULL) {
             hf__client_leave(client);
             continue;
         }
         pthread_mutex_unlock(&client->mutex);
-        ask_store(client, &release, bound_us);
+        send_release(client, &release, bound_us);
         hf__release_finish(&release, NULL);
         pthread_mutex_lock(&client->mutex);
     }
     if (open)
         hf__client_leave(client);
-    forget_everywhere(lock);
+    detach_from_grants(lock);
     pthread_mutex_unlock(&client->mutex);
 }
 
 /* Under the mutex: the hold of a closing client, all levels at once. */
-static void take_whole(hf__release *release, hf__held_grant *held)
+static void end_all_levels(hf__release *release, hf__held_grant *held)
 {
     int64_t now_us = hf__now_us();
 
@@ -276,17 +276,17 @@ static void take_whole(hf__release *release, hf__held_grant *held)
     end_grant(release, held, now_us);
 }
 
-void hf__release_everything(hf_client *client, int64_t bound_us)
+void hf__release_all_of_client(hf_client *client, int64_t bound_us)
 {
     hf__release release;
 
     pthread_mutex_lock(&client->mutex);
     while (client->grants != NULL) {
-        take_whole(&release, client->grants);
+        end_all_levels(&release, client->grants);
         pthread_mutex_unlock(&client->mutex);
-        ask_store(client, &release, bound_us);
+        send_release(client, &release, bound_us);
         pthread_mutex_lock(&client->mutex);
-        settle(&release, hf__now_us());
+        apply_reply(&release, hf__now_us());
     }
     pthread_mutex_unlock(&client->mutex);
 }

@@ -35,9 +35,9 @@ int hf__release_finish(hf__release *release, hf_error *err);
 int hf__release_until(hf_lock *lock, int64_t bound_us, hf_error *err);
 
 /* Gives up everything that is held through this handle, by whatever owner; the store is asked until bound_us. */
-void hf__release_all_of(hf_lock *lock, int64_t bound_us);
+void hf__release_all_of_handle(hf_lock *lock, int64_t bound_us);
 
 /* Gives up every hold of a closing client: the store is given until bound_us; the rest is owed. */
-void hf__release_everything(hf_client *client, int64_t bound_us);
+void hf__release_all_of_client(hf_client *client, int64_t bound_us);
 
 #endif

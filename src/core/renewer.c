@@ -174,7 +174,7 @@ static void renewal_done(hf_request *request)
     hf_client *client = request->owner;
 
     pthread_mutex_lock(&client->mutex);
-    client->renewer.answered = true;
+    client->renewer.replied = true;
     hf__renewer_want(&client->renewer, 0);
     pthread_mutex_unlock(&client->mutex);
 }
@@ -224,7 +224,7 @@ static void handle_reply(hf_client *client, int64_t now_us)
         hf__held_grant_unref(renewer->batch[i]);
     }
     free_batch(renewer);
-    renewer->in_flight = renewer->answered = false;
+    renewer->in_flight = renewer->replied = false;
 }
 
 /* True where a renewal was begun, which may have been answered in the call. */
@@ -234,7 +234,7 @@ static bool renew_due_grants(hf_client *client)
     bool    begin;
 
     pthread_mutex_lock(&client->mutex);
-    if (client->renewer.answered)
+    if (client->renewer.replied)
         handle_reply(client, now_us);
     mark_expired_lost(&client->renewer, now_us);
     begin = prepare_renewal(client, now_us);
@@ -251,7 +251,7 @@ static int64_t next_step_us(const hf_client *client)
     const hf__held_grant *held = next_to_renew(renewer);
     int64_t               next_us = hf__pending_releases_next_us(client);
 
-    if (renewer->answered)
+    if (renewer->replied)
         return 0;
     if (earliest_deadline(renewer) < next_us)
         next_us = earliest_deadline(renewer);

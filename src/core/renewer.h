@@ -38,7 +38,7 @@ typedef struct hf__renewer {
     hf_claim               *claims; /* copies: a release may run beside the renewal */
     struct hf__held_grant **batch;  /* referenced */
     int64_t                 sent_us;
-    bool                    in_flight, answered;
+    bool                    in_flight, replied;
 } hf__renewer;
 
 /* False: no memory. */

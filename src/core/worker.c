@@ -19,7 +19,7 @@
 #include "core/lock.h"
 #include "core/release.h"
 
-enum op_place { OP_NOWHERE, OP_READY, OP_IN_FLIGHT, OP_ASLEEP };
+enum op_state { OP_UNLISTED, OP_READY, OP_IN_FLIGHT, OP_ASLEEP };
 enum op_kind { OP_ACQUIRE, OP_RELEASE };
 
 typedef struct hf__op {
@@ -29,9 +29,9 @@ typedef struct hf__op {
     hf_done_fn    *done;
     void          *arg;
     hf__timer      timer;
-    unsigned char  kind, place; /* under the mutex */
+    unsigned char  kind, state; /* under the mutex */
     unsigned char  step;        /* enum hf__acquire_next: what is to be done next */
-    bool           answered;
+    bool           replied;
     int            status;
     union {
         hf__acquire acquire;
@@ -67,9 +67,9 @@ static void make_ready(hf__op *op)
 {
     hf__worker *worker = &op->client->worker;
 
-    if (op->place == OP_ASLEEP)
+    if (op->state == OP_ASLEEP)
         hf__heap_remove(&worker->timers, &op->timer);
-    op->place = OP_READY;
+    op->state = OP_READY;
     DL_APPEND(worker->ready, op);
     hf__loop_wake(&worker->loop);
 }
@@ -78,17 +78,17 @@ static void op_wake(hf__acquire *acquire)
 {
     hf__op *op = (hf__op *)((char *)acquire - offsetof(hf__op, acquire));
 
-    if (op->place == OP_ASLEEP)
+    if (op->state == OP_ASLEEP)
         make_ready(op);
 }
 
-static void op_answered(hf_request *request)
+static void op_on_reply(hf_request *request)
 {
     hf__op    *op = request->owner;
     hf_client *client = op->client;
 
     pthread_mutex_lock(&client->mutex);
-    op->answered = true;
+    op->replied = true;
     make_ready(op);
     pthread_mutex_unlock(&client->mutex);
 }
@@ -107,7 +107,7 @@ static void make_done(hf__op *op)
 {
     hf__worker *worker = &op->client->worker;
 
-    op->place = OP_NOWHERE;
+    op->state = OP_UNLISTED;
     op->lock->ops--;
     worker->pending--;
     DL_APPEND(worker->done, op);
@@ -116,16 +116,16 @@ static void make_done(hf__op *op)
 }
 
 /* Under the mutex: asleep, unless something has happened meanwhile. */
-static void lay_down(hf__op *op)
+static void put_to_sleep(hf__op *op)
 {
     hf__worker *worker = &op->client->worker;
 
-    op->acquire.rests = true;
+    op->acquire.parked = true;
     if (hf__acquire_is_due(&op->acquire, hf__now_us())) {
         make_ready(op);
         return;
     }
-    op->place = OP_ASLEEP;
+    op->state = OP_ASLEEP;
     hf__heap_set(&worker->timers, &op->timer, op->acquire.wake_us);
 }
 
@@ -142,7 +142,7 @@ static void send(hf__op *op)
     hf__acquire *next = op->kind == OP_RELEASE ? op->release.next : NULL;
 
     request->owner = op;
-    request->done = op_answered;
+    request->done = op_on_reply;
     store->ops->begin(store, request);
     if (next != NULL)
         store->ops->begin(store, &next->request);
@@ -151,11 +151,11 @@ static void send(hf__op *op)
 /* What the op wants next, after its answer or its sleep. */
 static void advance(hf__op *op)
 {
-    bool answered = op->answered;
+    bool replied = op->replied;
 
-    op->answered = false;
+    op->replied = false;
     if (op->kind == OP_ACQUIRE) {
-        op->step = (unsigned char)(answered ? hf__acquire_answered(&op->acquire) : hf__acquire_woken(&op->acquire));
+        op->step = (unsigned char)(replied ? hf__acquire_on_reply(&op->acquire) : hf__acquire_on_wake(&op->acquire));
         op->status = op->acquire.status;
     } else {
         op->status = hf__release_finish(&op->release, &op->err);
@@ -169,16 +169,16 @@ static void op_step(hf__op *op)
     hf_client    *client = op->client;
     unsigned char step;
 
-    if (op->answered || op->step == HF__NEXT_SLEEP)
+    if (op->replied || op->step == HF__NEXT_SLEEP)
         advance(op);
     step = op->step;
     pthread_mutex_lock(&client->mutex);
     if (step == HF__NEXT_DONE)
         make_done(op);
     else if (step == HF__NEXT_SLEEP)
-        lay_down(op);
+        put_to_sleep(op);
     else
-        op->place = OP_IN_FLIGHT;
+        op->state = OP_IN_FLIGHT;
     pthread_mutex_unlock(&client->mutex);
     /* Done, it may be told of and freed by now. To be sent, it is ours still: only its answer moves an op in flight. */
     if (step == HF__NEXT_SEND)
@@ -201,7 +201,7 @@ static hf__op *take_ready(hf__worker *worker, int64_t now_us)
     op = worker->ready;
     if (op != NULL) {
         DL_DELETE(worker->ready, op);
-        op->place = OP_NOWHERE;
+        op->state = OP_UNLISTED;
     }
     return op;
 }
@@ -239,7 +239,7 @@ static int worker_start(hf_client *client, hf_error *err)
 static int op_new(hf__op **op, hf_lock *lock, unsigned char kind, hf_done_fn *done, void *arg)
 {
     hf_client *client;
-    int        status = hf__lock_usable(lock, NULL);
+    int        status = hf__lock_check(lock, NULL);
 
     if (status != HF_OK || done == NULL)
         return status != HF_OK ? status : HF_EINVALID;
@@ -268,7 +268,7 @@ static int op_new(hf__op **op, hf_lock *lock, unsigned char kind, hf_done_fn *do
     return status;
 }
 
-void hf__worker_forget(hf_lock *lock)
+void hf__worker_cancel(hf_lock *lock)
 {
     hf_client   *client = lock->client;
     hf__acquire *acquire;

@@ -32,6 +32,6 @@ void    hf__worker_finish(hf__worker *worker);
 int64_t hf__worker_step(void *client);
 
 /* The handle is about to be freed: its operations are cancelled and waited for, and their `done` is not called. */
-void hf__worker_forget(struct hf_lock *lock);
+void hf__worker_cancel(struct hf_lock *lock);
 
 #endif

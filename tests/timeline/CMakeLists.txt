@@ -59,7 +59,7 @@ timeline_mutant(deadline-counted-from-the-answer deadline core/held_grant.c
 timeline_mutant(release-without-a-tombstone ghost stores/memory/rules.c
                 OLD "request->unanswered && !bury(w, request)" NEW "false && !bury(w, request)")
 timeline_mutant(failed-attempt-is-forgotten ghost core/acquire.c
-                OLD "    if (!a->left_trace)" NEW "    if (true)")
+                OLD "    if (!a->needs_undo)" NEW "    if (true)")
 timeline_mutant(renewal-shortens-the-lease deadline stores/memory/rules.c
                 OLD "    return HF_RENEWAL_RENEWED" NEW "    row->expires_us -= 300000; return HF_RENEWAL_RENEWED")
 timeline_mutant(next-front-is-not-told awake core/local_queue.c UNORDERED

@@ -27,25 +27,25 @@ static void wake(hf__acquire *acquire)
 
     hf_client *client = acquire->lock->client;
 
-    if (client->dozer != acquire)
+    if (client->poller != acquire)
         pthread_cond_signal(&run->cond);
-    else if (!pthread_equal(client->dozer_thread, pthread_self())) /* else it posts from within its own doze */
+    else if (!pthread_equal(client->poller_thread, pthread_self())) /* else it posts from within its own doze */
         client->store->ops->rouse(client->store);
 }
 
 /* Under the mutex, which it lets go of meanwhile. */
-static void doze(hf__acquire *a)
+static void poll_store(hf__acquire *a)
 {
     hf_client *client = a->lock->client;
     hf_store  *store = client->store;
     int64_t    wake_us = a->wake_us;
 
-    client->dozer = a;
-    client->dozer_thread = pthread_self();
+    client->poller = a;
+    client->poller_thread = pthread_self();
     pthread_mutex_unlock(&client->mutex);
     store->ops->doze(store, wake_us);
     pthread_mutex_lock(&client->mutex);
-    client->dozer = NULL;
+    client->poller = NULL;
 }
 
 /* Under the mutex. */
@@ -54,8 +54,8 @@ static void sleep_once(blocking *run)
     hf__acquire *a = &run->acquire;
     hf_client   *client = a->lock->client;
 
-    if (a->dozes && client->dozer == NULL)
-        doze(a);
+    if (a->polls_store && client->poller == NULL)
+        poll_store(a);
     else
         hf__cond_wait_until(&run->cond, &client->mutex, a->wake_us);
 }
@@ -66,31 +66,31 @@ static int sleep_until_due(blocking *run)
     hf_client   *client = a->lock->client;
 
     pthread_mutex_lock(&client->mutex);
-    a->rests = true;
+    a->parked = true;
     DL_APPEND2(client->blocked, a, blocked_prev, blocked_next);
     while (!hf__acquire_is_due(a, hf__now_us()))
         sleep_once(run);
     DL_DELETE2(client->blocked, a, blocked_prev, blocked_next);
-    if (client->dozer == NULL && client->blocked != NULL && client->blocked->dozes)
+    if (client->poller == NULL && client->blocked != NULL && client->blocked->polls_store)
         client->blocked->wake(client->blocked);
     pthread_mutex_unlock(&client->mutex);
-    return hf__acquire_woken(a);
+    return hf__acquire_on_wake(a);
 }
 
-int hf__acquire_run(hf_lock *lock, int64_t wait_ms, const hf__bounds *bounds, hf_grant *grant, hf_error *err)
+int hf__acquire_blocking(hf_lock *lock, int64_t wait_ms, const hf__bounds *bounds, hf_grant *grant, hf_error *err)
 {
     blocking run;
     int      next;
 
     memset(&run.acquire, 0, offsetof(hf__acquire, request));
     run.acquire.wake = wake;
-    run.acquire.dozes = lock->client->dozes;
+    run.acquire.polls_store = lock->client->polls_store;
     hf__cond_init(&run.cond);
     next = hf__acquire_begin(&run.acquire, lock, wait_ms, false, bounds);
     while (next != HF__NEXT_DONE) {
         if (next == HF__NEXT_SEND) {
             hf__call(lock->client, &run.acquire.request);
-            next = hf__acquire_answered(&run.acquire);
+            next = hf__acquire_on_reply(&run.acquire);
         } else {
             next = sleep_until_due(&run);
         }
