@@ -56,11 +56,11 @@ timeline_mutant(unknown-resets-the-deadline deadline core/held_grant.c
                 NEW "        held->deadline_us = hf__held_grant_deadline(held, renewal->lease_ms, sent_us), schedule_renewal(held, retry_us(held, now_us))")
 timeline_mutant(deadline-counted-from-the-answer deadline core/held_grant.c
                 OLD "hf__held_grant_deadline(held, lease_ms, sent_us)" NEW "hf__held_grant_deadline(held, lease_ms, now_us)")
-timeline_mutant(release-without-a-tombstone ghost stores/memory/rules.c
-                OLD "request->unanswered && !bury(w, request)" NEW "false && !bury(w, request)")
+timeline_mutant(release-without-a-tombstone ghost stores/memory/operations.c
+                OLD "request->unanswered && !add_tombstone(table, request)" NEW "false && !add_tombstone(table, request)")
 timeline_mutant(failed-attempt-is-forgotten ghost core/acquire.c
                 OLD "    if (!a->needs_undo)" NEW "    if (true)")
-timeline_mutant(renewal-shortens-the-lease deadline stores/memory/rules.c
+timeline_mutant(renewal-shortens-the-lease deadline stores/memory/operations.c
                 OLD "    return HF_RENEWAL_RENEWED" NEW "    row->expires_us -= 300000; return HF_RENEWAL_RENEWED")
 timeline_mutant(next-front-is-not-told awake core/local_queue.c UNORDERED
                 OLD "    if (was_head && queue->members != NULL && queue->holder == NULL)" NEW "    if (false && was_head)")

@@ -14,7 +14,7 @@
 #include "base/error.h"
 #include "base/id.h"
 #include "base/url.h"
-#include "stores/memory/world.h"
+#include "stores/memory/lock_table.h"
 
 static int memory_open(hf_store *base, const hf_url *url, hf_error *err)
 {
@@ -26,108 +26,108 @@ static int memory_open(hf_store *base, const hf_url *url, hf_error *err)
         return status;
     if (url->host != NULL)
         return hf__fail(err, HF_EINVALID, "a memory: store has no host; write memory:NAME");
-    store->world = hf__world_join(url->path != NULL ? url->path : "");
-    if (store->world == NULL)
+    store->table = hf__lock_table_open(url->path != NULL ? url->path : "");
+    if (store->table == NULL)
         return hf__fail(err, HF_EEXHAUSTED, "out of memory for a store");
     return HF_OK;
 }
 
 /* Claims that are left behind have nobody to post to. */
-static bool forget_store(const world_line *line, const world_row *row, int64_t place, void *arg)
+static bool detach_store(const lock_queue *queue, const claim_row *row, int64_t place, void *arg)
 {
-    (void)line;
+    (void)queue;
     (void)place;
     if (row->store == arg)
-        ((world_row *)row)->store = NULL;
+        ((claim_row *)row)->store = NULL;
     return true;
 }
 
 static void memory_close(hf_store *base)
 {
     memory_store    *store = (memory_store *)base;
-    world           *w = store->world;
+    lock_table      *table = store->table;
     const hf_request all = {0};
 
-    pthread_mutex_lock(&w->mutex);
-    hf__world_visit(w, &all, forget_store, store);
+    pthread_mutex_lock(&table->mutex);
+    hf__lock_table_visit(table, &all, detach_store, store);
     while (store->posting > 0)
-        pthread_cond_wait(&w->posted, &w->mutex);
-    pthread_mutex_unlock(&w->mutex);
-    hf__world_leave(w);
+        pthread_cond_wait(&table->posted, &table->mutex);
+    pthread_mutex_unlock(&table->mutex);
+    hf__lock_table_close(table);
 }
 
 /* Under the world's mutex at entry; free of it at exit. Posts what the verb has rung. */
-static void post_all(world *w)
+static void post_all(lock_table *table)
 {
-    world_ring *rung = w->rung;
-    size_t      count = w->rung_count;
+    notification *outbox = table->outbox;
+    size_t        count = table->outbox_count;
 
-    w->rung = NULL;
-    w->rung_count = w->rung_room = 0;
-    pthread_mutex_unlock(&w->mutex);
+    table->outbox = NULL;
+    table->outbox_count = table->outbox_capacity = 0;
+    pthread_mutex_unlock(&table->mutex);
     for (size_t i = 0; i < count; i++)
-        rung[i].store->base.env->post_claim(rung[i].store->base.env->core, &rung[i].claim);
+        outbox[i].store->base.env->post_claim(outbox[i].store->base.env->core, &outbox[i].claim);
     if (count == 0)
         return;
-    pthread_mutex_lock(&w->mutex);
+    pthread_mutex_lock(&table->mutex);
     for (size_t i = 0; i < count; i++)
-        rung[i].store->posting--;
-    pthread_cond_broadcast(&w->posted);
-    pthread_mutex_unlock(&w->mutex);
-    free(rung);
+        outbox[i].store->posting--;
+    pthread_cond_broadcast(&table->posted);
+    pthread_mutex_unlock(&table->mutex);
+    free(outbox);
 }
 
 /* One row as the user sees it, kept until the world's mutex is free: `each` may call anything. */
-typedef struct listed {
-    struct listed *next;
-    hf_entry       entry;
-    char           name[];
-} listed;
+typedef struct list_item {
+    struct list_item *next;
+    hf_entry          entry;
+    char              name[];
+} list_item;
 
 typedef struct listing {
-    listed *first, **end;
-    int64_t now_us;
-    bool    failed;
+    list_item *first, **end;
+    int64_t    now_us;
+    bool       failed;
 } listing;
 
-static bool list_row(const world_line *line, const world_row *row, int64_t place, void *arg)
+static bool list_row(const lock_queue *queue, const claim_row *row, int64_t place, void *arg)
 {
-    listing *list = arg;
-    listed  *one = calloc(1, sizeof *one + line->name_len + 1);
+    listing   *list = arg;
+    list_item *item = calloc(1, sizeof *item + queue->name_len + 1);
 
-    list->failed = one == NULL;
-    if (one == NULL)
+    list->failed = item == NULL;
+    if (item == NULL)
         return false;
-    memcpy(one->name, line->name, line->name_len);
-    one->entry = (hf_entry){
-        .name = one->name,
-        .name_len = line->name_len,
-        .kind = line->kind,
+    memcpy(item->name, queue->name, queue->name_len);
+    item->entry = (hf_entry){
+        .name = item->name,
+        .name_len = queue->name_len,
+        .kind = queue->kind,
         .mode = row->mode,
         .held = place == 0,
         .place = place,
-        .weight = line->kind == HF_KIND_SEMAPHORE ? row->weight : 1,
-        .limit = line->limit,
+        .weight = queue->kind == HF_KIND_SEMAPHORE ? row->weight : 1,
+        .limit = queue->limit,
         .fence = row->ticket,
         .holder = row->holder,
     };
-    one->entry.holder.left_ms = hf__ms_until(row->expires_us, list->now_us);
-    hf__id_hex(&row->id, one->entry.claim);
-    *list->end = one;
-    list->end = &one->next;
+    item->entry.holder.left_ms = hf__ms_until(row->expires_us, list->now_us);
+    hf__id_hex(&row->id, item->entry.claim);
+    *list->end = item;
+    list->end = &item->next;
     return true;
 }
 
-static void list_tell(listing *list, const hf_request *request)
+static void report_listing(listing *list, const hf_request *request)
 {
     bool more = true;
 
-    for (listed *one = list->first; one != NULL;) {
-        listed *next = one->next;
-        if (more && one->entry.holder.left_ms > 0)
-            more = request->each(&one->entry, request->each_arg);
-        free(one);
-        one = next;
+    for (list_item *item = list->first; item != NULL;) {
+        list_item *next = item->next;
+        if (more && item->entry.holder.left_ms > 0)
+            more = request->each(&item->entry, request->each_arg);
+        free(item);
+        item = next;
     }
 }
 
@@ -135,10 +135,10 @@ static void memory_list(memory_store *store, hf_request *request, int64_t now_us
 {
     listing list = {.end = &list.first, .now_us = now_us};
 
-    pthread_mutex_lock(&store->world->mutex);
-    hf__world_visit(store->world, request, list_row, &list);
-    pthread_mutex_unlock(&store->world->mutex);
-    list_tell(&list, request);
+    pthread_mutex_lock(&store->table->mutex);
+    hf__lock_table_visit(store->table, request, list_row, &list);
+    pthread_mutex_unlock(&store->table->mutex);
+    report_listing(&list, request);
     if (list.failed)
         request->status = hf__fail(&request->err, HF_EEXHAUSTED, "out of memory for a listing");
 }
@@ -151,20 +151,20 @@ static void memory_check(hf_request *request)
     request->finding(&finding, request->each_arg);
 }
 
-static void change(memory_store *store, hf_request *request, int64_t now_us)
+static void apply_request(memory_store *store, hf_request *request, int64_t now_us)
 {
-    world *w = store->world;
+    lock_table *table = store->table;
 
-    pthread_mutex_lock(&w->mutex);
+    pthread_mutex_lock(&table->mutex);
     if (request->verb == HF_VERB_ATTEMPT)
-        hf__world_attempt(w, store, request, now_us);
+        hf__lock_table_attempt(table, store, request, now_us);
     else if (request->verb == HF_VERB_RELEASE)
-        hf__world_release(w, request, now_us);
+        hf__lock_table_release(table, request, now_us);
     else if (request->verb == HF_VERB_RENEW)
-        hf__world_renew(w, request, now_us);
+        hf__lock_table_renew(table, request, now_us);
     else
-        hf__world_break(w, request, now_us);
-    post_all(w);
+        hf__lock_table_break(table, request, now_us);
+    post_all(table);
 }
 
 static void memory_begin(hf_store *base, hf_request *request)
@@ -178,25 +178,25 @@ static void memory_begin(hf_store *base, hf_request *request)
     else if (request->verb == HF_VERB_CHECK)
         memory_check(request);
     else
-        change(store, request, now_us);
+        apply_request(store, request, now_us);
     request->done(request);
 }
 
 static void memory_watch(hf_store *base, hf_claim *claim, bool dozes)
 {
     memory_store *store = (memory_store *)base;
-    world_row    *row;
+    claim_row    *row;
     bool          at_once;
 
     (void)dozes;
-    pthread_mutex_lock(&store->world->mutex);
-    row = hf__world_find(store->world, claim);
+    pthread_mutex_lock(&store->table->mutex);
+    row = hf__lock_table_find(store->table, claim);
     at_once = row == NULL || row->pending;
     if (row != NULL) {
         row->watching = true;
         row->pending = false;
     }
-    pthread_mutex_unlock(&store->world->mutex);
+    pthread_mutex_unlock(&store->table->mutex);
     if (at_once)
         base->env->post_claim(base->env->core, &claim->id);
 }
@@ -204,13 +204,13 @@ static void memory_watch(hf_store *base, hf_claim *claim, bool dozes)
 static void memory_unwatch(hf_store *base, hf_claim *claim)
 {
     memory_store *store = (memory_store *)base;
-    world_row    *row;
+    claim_row    *row;
 
-    pthread_mutex_lock(&store->world->mutex);
-    row = hf__world_find(store->world, claim);
+    pthread_mutex_lock(&store->table->mutex);
+    row = hf__lock_table_find(store->table, claim);
     if (row != NULL)
         row->watching = false;
-    pthread_mutex_unlock(&store->world->mutex);
+    pthread_mutex_unlock(&store->table->mutex);
 }
 
 static int64_t memory_clock_us(hf_store *base)

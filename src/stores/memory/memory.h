@@ -5,12 +5,12 @@
 
 #include <holdfast/store.h>
 
-struct world;
+struct lock_table;
 
 typedef struct memory_store {
-    hf_store      base;
-    struct world *world;
-    unsigned      posting; /* posts in progress: close() waits for them */
+    hf_store           base;
+    struct lock_table *table;
+    unsigned           posting; /* posts in progress: close() waits for them */
 } memory_store;
 
 #endif

@@ -1,0 +1,252 @@
+/* SPDX-License-Identifier: MIT */
+/* Worlds and their lines: finding, making, dropping, and whom to ring. */
+#include "stores/memory/lock_table.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <utlist.h>
+
+#include "base/clock.h"
+#include "base/error.h"
+#include "base/id.h"
+#include "base/name.h"
+#include "base/thread.h"
+#include "stores/memory/memory.h"
+
+static pthread_mutex_t tables_mutex = PTHREAD_MUTEX_INITIALIZER;
+static lock_table     *tables;
+
+/* A forked child begins with none: what the parent's threads held at that moment stays behind, locked or not. */
+static void reset_in_child(void)
+{
+    tables = NULL;
+    pthread_mutex_init(&tables_mutex, NULL);
+}
+
+static void watch_for_fork(void)
+{
+    pthread_atfork(NULL, NULL, reset_in_child);
+}
+
+static lock_table *table_new(const char *name)
+{
+    lock_table *table = calloc(1, sizeof *table + strlen(name) + 1);
+
+    if (table == NULL)
+        return NULL;
+    strcpy(table->name, name);
+    pthread_mutex_init(&table->mutex, NULL);
+    hf__cond_init(&table->posted);
+    DL_APPEND(tables, table);
+    return table;
+}
+
+lock_table *hf__lock_table_open(const char *name)
+{
+    static pthread_once_t once = PTHREAD_ONCE_INIT;
+    lock_table           *table;
+
+    pthread_once(&once, watch_for_fork);
+    pthread_mutex_lock(&tables_mutex);
+    DL_FOREACH (tables, table)
+        if (strcmp(table->name, name) == 0)
+            break;
+    if (table == NULL)
+        table = table_new(name);
+    if (table != NULL)
+        table->refs++;
+    pthread_mutex_unlock(&tables_mutex);
+    return table;
+}
+
+static void queue_free(lock_table *table, lock_queue *queue)
+{
+    claim_row *row, *next;
+
+    DL_FOREACH_SAFE (queue->rows, row, next)
+        free(row);
+    HASH_DEL(table->queues, queue);
+    free(queue);
+}
+
+static void table_free(lock_table *table)
+{
+    lock_queue *queue, *next;
+    tombstone  *entry, *later;
+
+    HASH_ITER (hh, table->queues, queue, next)
+        queue_free(table, queue);
+    DL_FOREACH_SAFE (table->tombstones, entry, later)
+        free(entry);
+    pthread_cond_destroy(&table->posted);
+    pthread_mutex_destroy(&table->mutex);
+    free(table);
+}
+
+void hf__lock_table_close(lock_table *table)
+{
+    pthread_mutex_lock(&tables_mutex);
+    if (--table->refs == 0) {
+        DL_DELETE(tables, table);
+        table_free(table);
+    }
+    pthread_mutex_unlock(&tables_mutex);
+}
+
+lock_queue *hf__lock_table_queue_find(lock_table *table, const char *name, size_t len)
+{
+    lock_queue *queue;
+
+    HASH_FIND(hh, table->queues, name, len, queue);
+    return queue;
+}
+
+lock_queue *hf__lock_table_queue_add(lock_table *table, const hf_claim *claim)
+{
+    lock_queue *queue = calloc(1, sizeof *queue + claim->name_len + 1);
+
+    if (queue == NULL)
+        return NULL;
+    memcpy(queue->name, claim->name, claim->name_len);
+    queue->name_len = claim->name_len;
+    HASH_ADD_KEYPTR(hh, table->queues, queue->name, queue->name_len, queue);
+    if (queue->hh.tbl != NULL)
+        return queue;
+    free(queue);
+    return NULL;
+}
+
+/* An idle name leaves nothing but the floor, above which its next ticket starts. */
+void hf__lock_table_queue_drop_if_idle(lock_table *table, lock_queue *queue)
+{
+    if (queue->rows != NULL)
+        return;
+    if (queue->last_ticket > table->ticket_floor)
+        table->ticket_floor = queue->last_ticket;
+    queue_free(table, queue);
+}
+
+claim_row *hf__lock_table_row_find(const lock_queue *queue, const hf_id *id)
+{
+    claim_row *row;
+
+    DL_FOREACH (queue->rows, row)
+        if (hf__id_equal(&row->id, id))
+            return row;
+    return NULL;
+}
+
+claim_row *hf__lock_table_find(lock_table *table, const hf_claim *claim)
+{
+    lock_queue *queue = hf__lock_table_queue_find(table, claim->name, claim->name_len);
+
+    return queue != NULL ? hf__lock_table_row_find(queue, &claim->id) : NULL;
+}
+
+static bool reserve_notification(lock_table *table)
+{
+    size_t        capacity = table->outbox_capacity == 0 ? 8 : table->outbox_capacity * 2;
+    notification *outbox;
+
+    if (table->outbox_count < table->outbox_capacity)
+        return true;
+    outbox = realloc(table->outbox, capacity * sizeof *outbox);
+    if (outbox == NULL)
+        return false;
+    table->outbox = outbox;
+    table->outbox_capacity = capacity;
+    return true;
+}
+
+/* Where there is no memory to remember it with, the waiter finds out when it asks again. */
+void hf__lock_table_notify_row(lock_table *table, const claim_row *row)
+{
+    if (row->store == NULL || !reserve_notification(table))
+        return;
+    table->outbox[table->outbox_count++] = (notification){row->store, row->id};
+    row->store->posting++;
+}
+
+static void notify_if_watched(lock_table *table, claim_row *row)
+{
+    if (row->watching)
+        hf__lock_table_notify_row(table, row);
+    else
+        row->pending = true;
+}
+
+/* Rows that the weights before them now let in, and that nobody has told yet. */
+void hf__lock_table_grant_waiters(lock_table *table, lock_queue *queue)
+{
+    int64_t    sum = 0;
+    claim_row *row;
+
+    DL_FOREACH (queue->rows, row) {
+        sum += row->weight;
+        if (sum > queue->capacity)
+            return;
+        if (!row->granted) {
+            row->granted = true;
+            notify_if_watched(table, row);
+        }
+    }
+}
+
+/* Those who wait must learn of an end that comes sooner than they were told. */
+void hf__lock_table_notify_first_waiter(lock_table *table, lock_queue *queue)
+{
+    claim_row *row;
+
+    DL_FOREACH (queue->rows, row)
+        if (!row->granted) {
+            notify_if_watched(table, row);
+            return;
+        }
+}
+
+void hf__lock_table_row_remove(lock_queue *queue, claim_row *row)
+{
+    DL_DELETE(queue->rows, row);
+    free(row);
+}
+
+/* What has expired is removed before anyone is let past it (contract 11). */
+void hf__lock_table_remove_expired(lock_table *table, lock_queue *queue, int64_t now_us)
+{
+    claim_row *row, *next;
+    bool       any = false;
+
+    DL_FOREACH_SAFE (queue->rows, row, next)
+        if (row->expires_us <= now_us) {
+            hf__lock_table_row_remove(queue, row);
+            any = true;
+        }
+    if (any)
+        hf__lock_table_grant_waiters(table, queue);
+}
+
+static int by_name(const lock_queue *a, const lock_queue *b)
+{
+    size_t common_len = a->name_len < b->name_len ? a->name_len : b->name_len;
+    int    order = memcmp(a->name, b->name, common_len);
+
+    return order != 0 ? order : (a->name_len > b->name_len) - (a->name_len < b->name_len);
+}
+
+void hf__lock_table_visit(lock_table *table, const hf_request                                        *request,
+                          bool (*each)(const lock_queue *, const claim_row *, int64_t, void *), void *arg)
+{
+    lock_queue *queue, *next;
+    claim_row  *row;
+
+    HASH_SORT(table->queues, by_name);
+    HASH_ITER (hh, table->queues, queue, next) {
+        int64_t place = 0;
+        if (request->name != NULL &&
+            (queue->name_len != request->name_len || memcmp(queue->name, request->name, request->name_len) != 0))
+            continue;
+        DL_FOREACH (queue->rows, row)
+            if (!each(queue, row, row->granted ? 0 : ++place, arg))
+                return;
+    }
+}

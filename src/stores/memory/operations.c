@@ -1,0 +1,313 @@
+/* SPDX-License-Identifier: MIT */
+/* What each verb does to a line: the contract of <holdfast/store.h>, rule by rule. */
+#include <stdlib.h>
+#include <string.h>
+#include <utlist.h>
+
+#include "base/clock.h"
+#include "base/error.h"
+#include "base/id.h"
+#include "base/name.h"
+#include "stores/memory/lock_table.h"
+#include "stores/memory/memory.h"
+
+#define READERS_MAX INT64_C(1000000)
+#define RENEWALS_PER_LEASE 3 /* of a place, in one lease */
+
+static bool has_tombstone(lock_table *table, const hf_id *id, int64_t now_us)
+{
+    tombstone *entry, *next;
+    bool       found = false;
+
+    DL_FOREACH_SAFE (table->tombstones, entry, next) {
+        if (entry->until_us < now_us) {
+            DL_DELETE(table->tombstones, entry);
+            free(entry);
+        } else if (hf__id_equal(&entry->id, id)) {
+            found = true;
+        }
+    }
+    return found;
+}
+
+static bool add_tombstone(lock_table *table, const hf_request *request)
+{
+    tombstone *entry = calloc(1, sizeof *entry);
+
+    if (entry == NULL)
+        return false;
+    entry->id = request->claim->id;
+    entry->until_us = request->not_after_us;
+    DL_APPEND(table->tombstones, entry);
+    return true;
+}
+
+static int64_t capacity_of(const hf_claim *claim)
+{
+    return claim->kind == HF_KIND_MUTEX ? 1 : claim->kind == HF_KIND_RW ? READERS_MAX : claim->limit;
+}
+
+static int64_t weight_of(const hf_claim *claim)
+{
+    if (claim->kind == HF_KIND_RW)
+        return claim->mode == HF_MODE_SHARED ? 1 : READERS_MAX;
+    return claim->kind == HF_KIND_MUTEX ? 1 : claim->weight;
+}
+
+static const char *kind_text(int kind)
+{
+    return kind == HF_KIND_MUTEX ? "mutex" : kind == HF_KIND_RW ? "reader/writer lock" : "semaphore";
+}
+
+static bool conflicts(const lock_queue *queue, hf_request *request)
+{
+    const hf_claim *claim = request->claim;
+    char            name[120];
+
+    if (queue->rows == NULL || (queue->kind == claim->kind && queue->capacity == capacity_of(claim)))
+        return false;
+    request->verdict.answer = HF_CONFLICTED;
+    hf__fail(&request->err, HF_ECONFLICT, "\"%s\" is in use as a %s of limit %lld",
+             hf__name_show(claim->name, claim->name_len, name, sizeof name), kind_text(queue->kind),
+             (long long)queue->limit);
+    return true;
+}
+
+static int64_t next_ticket(const lock_table *table, const lock_queue *queue)
+{
+    int64_t ticket = hf__wall_us();
+
+    if (ticket <= queue->last_ticket)
+        ticket = queue->last_ticket + 1;
+    if (ticket <= table->ticket_floor)
+        ticket = table->ticket_floor + 1;
+    return ticket;
+}
+
+static void holder_fill(claim_row *row, const hf_claim *claim)
+{
+    const hf_store_env *env = row->store->base.env;
+
+    strncpy(row->holder.host, env->host, sizeof row->holder.host - 1);
+    strncpy(row->holder.program, env->program, sizeof row->holder.program - 1);
+    strncpy(row->holder.note, claim->note != NULL ? claim->note : env->note, sizeof row->holder.note - 1);
+    row->holder.pid = env->pid;
+    row->holder.since_ms = hf__wall_us() / HF_US_PER_MS;
+}
+
+static claim_row *row_add(lock_table *table, lock_queue *queue, struct memory_store *store, const hf_claim *claim)
+{
+    claim_row *row = calloc(1, sizeof *row);
+
+    if (row == NULL)
+        return NULL;
+    if (queue->rows == NULL) {
+        queue->kind = claim->kind;
+        queue->limit = claim->limit;
+        queue->capacity = capacity_of(claim);
+    }
+    row->id = claim->id;
+    row->store = store;
+    row->mode = claim->mode;
+    row->weight = weight_of(claim);
+    row->ticket = queue->last_ticket = next_ticket(table, queue);
+    holder_fill(row, claim);
+    DL_APPEND(queue->rows, row);
+    return row;
+}
+
+static int64_t left_ms(const claim_row *row, int64_t now_us)
+{
+    return hf__ms_until(row->expires_us, now_us);
+}
+
+/* What stands before `mine` (NULL: before a newcomer): the verdict of a refusal. */
+static void describe_refusal(const lock_queue *queue, const claim_row *own, hf_verdict *verdict, int64_t now_us)
+{
+    const claim_row *row;
+    int64_t          again_ms = INT64_MAX;
+    int64_t          place = 1;
+
+    DL_FOREACH (queue->rows, row) {
+        if (row == own)
+            break;
+        if (left_ms(row, now_us) < again_ms)
+            again_ms = left_ms(row, now_us);
+        if (!row->granted)
+            place++;
+    }
+    verdict->answer = HF_REFUSED;
+    verdict->again_ms = again_ms + 1;
+    verdict->place = own != NULL ? place : 0;
+    verdict->holder = queue->rows->holder;
+    verdict->holder.left_ms = left_ms(queue->rows, now_us);
+}
+
+static int64_t sum_before(const lock_queue *queue, const claim_row *own)
+{
+    const claim_row *row;
+    int64_t          sum = 0;
+
+    DL_FOREACH (queue->rows, row) {
+        if (row == own)
+            break;
+        sum += row->weight;
+    }
+    return sum;
+}
+
+static void fill_verdict(const lock_queue *queue, claim_row *row, hf_request *request, int64_t now_us)
+{
+    hf_verdict *verdict = &request->verdict;
+    int64_t     renew_ms = request->claim->lease_ms / RENEWALS_PER_LEASE;
+
+    row->pending = false;
+    verdict->lease_ms = left_ms(row, now_us);
+    if (sum_before(queue, row) + row->weight > queue->capacity) {
+        describe_refusal(queue, row, verdict, now_us);
+        if (renew_ms < verdict->again_ms)
+            verdict->again_ms = renew_ms;
+        return;
+    }
+    row->granted = true;
+    verdict->answer = HF_GRANTED;
+    verdict->fence = row->ticket;
+}
+
+static void attempt_in(lock_table *table, lock_queue *queue, struct memory_store *store, hf_request *request,
+                       int64_t now_us)
+{
+    hf_claim  *claim = request->claim;
+    claim_row *row = hf__lock_table_row_find(queue, &claim->id);
+    int64_t    until_us = hf__after_ms(now_us, claim->lease_ms);
+
+    if (row != NULL && row->store == NULL) {
+        request->status = hf__fail(&request->err, HF_EUNREACHABLE, "the claim was released");
+        return;
+    }
+    if (row == NULL && request->place_until_us > now_us) {
+        request->status = hf__fail(&request->err, HF_CANCELLED, "the claim was broken while it waited");
+        return;
+    }
+    if (row == NULL && conflicts(queue, request))
+        return;
+    if (row == NULL && !request->queue && queue->rows != NULL &&
+        sum_before(queue, NULL) + weight_of(claim) > queue->capacity) {
+        describe_refusal(queue, NULL, &request->verdict, now_us);
+        return;
+    }
+    if (row == NULL)
+        row = row_add(table, queue, store, claim);
+    if (row == NULL) {
+        request->status = hf__fail(&request->err, HF_EEXHAUSTED, "out of memory for a claim");
+        return;
+    }
+    claim->mark = row->ticket;
+    if (until_us > row->expires_us)
+        row->expires_us = until_us;
+    fill_verdict(queue, row, request, now_us);
+}
+
+void hf__lock_table_attempt(lock_table *table, struct memory_store *store, hf_request *request, int64_t now_us)
+{
+    hf_claim   *claim = request->claim;
+    lock_queue *queue = hf__lock_table_queue_find(table, claim->name, claim->name_len);
+
+    if (claim->mode == HF_MODE_COUNTED && (claim->weight < 1 || claim->weight > claim->limit)) {
+        request->status = hf__fail(&request->err, HF_EINVALID, "a claim above the limit can never be granted");
+        return;
+    }
+    request->late = now_us > request->not_after_us;
+    if (request->late || has_tombstone(table, &claim->id, now_us)) {
+        request->status = hf__fail(&request->err, HF_EUNREACHABLE, "the attempt came too late");
+        return;
+    }
+    if (queue == NULL)
+        queue = hf__lock_table_queue_add(table, claim);
+    if (queue == NULL) {
+        request->status = hf__fail(&request->err, HF_EEXHAUSTED, "out of memory for a name");
+        return;
+    }
+    hf__lock_table_remove_expired(table, queue, now_us);
+    attempt_in(table, queue, store, request, now_us);
+    hf__lock_table_queue_drop_if_idle(table, queue);
+}
+
+static void release_row(lock_table *table, lock_queue *queue, claim_row *row, const hf_request *request, int64_t now_us)
+{
+    if (request->keep_ms > 0 && row->granted) {
+        row->expires_us = hf__after_ms(now_us, request->keep_ms);
+        row->store = NULL;
+        hf__lock_table_notify_first_waiter(table, queue);
+    } else if (request->to_shared) {
+        row->mode = HF_MODE_SHARED;
+        row->weight = 1;
+        hf__lock_table_grant_waiters(table, queue);
+    } else {
+        hf__lock_table_row_remove(queue, row);
+        hf__lock_table_grant_waiters(table, queue);
+    }
+}
+
+void hf__lock_table_release(lock_table *table, hf_request *request, int64_t now_us)
+{
+    lock_queue *queue = hf__lock_table_queue_find(table, request->claim->name, request->claim->name_len);
+    claim_row  *row;
+
+    if (request->unanswered && !add_tombstone(table, request)) {
+        request->status = hf__fail(&request->err, HF_EEXHAUSTED, "out of memory for a tombstone");
+        return;
+    }
+    if (queue == NULL)
+        return;
+    hf__lock_table_remove_expired(table, queue, now_us);
+    row = hf__lock_table_row_find(queue, &request->claim->id);
+    request->verdict.found = row != NULL;
+    if (row != NULL)
+        release_row(table, queue, row, request, now_us);
+    hf__lock_table_queue_drop_if_idle(table, queue);
+}
+
+static int renew_one(lock_table *table, const hf_renewal *renewal, int64_t now_us)
+{
+    claim_row *row = hf__lock_table_find(table, renewal->claim);
+    int64_t    until_us = hf__after_ms(now_us, renewal->lease_ms);
+
+    if (row == NULL || row->expires_us <= now_us || row->store == NULL) /* kept: released, whatever comes late */
+        return HF_RENEWAL_GONE;
+    if (renewal->lease_ms == 0)
+        return HF_RENEWAL_HELD;
+    if (until_us > row->expires_us)
+        row->expires_us = until_us;
+    return HF_RENEWAL_RENEWED;
+}
+
+void hf__lock_table_renew(lock_table *table, hf_request *request, int64_t now_us)
+{
+    for (size_t i = 0; i < request->count; i++)
+        request->renewals[i].answer = renew_one(table, &request->renewals[i], now_us);
+}
+
+void hf__lock_table_break(lock_table *table, hf_request *request, int64_t now_us)
+{
+    lock_queue *queue = hf__lock_table_queue_find(table, request->name, request->name_len);
+    claim_row  *row, *next;
+    hf_id       id;
+
+    if (request->claim_hex != NULL && !hf__id_parse(&id, request->claim_hex)) {
+        request->status = hf__fail(&request->err, HF_EINVALID, "this is not a claim's id");
+        return;
+    }
+    if (queue == NULL)
+        return;
+    hf__lock_table_remove_expired(table, queue, now_us);
+    DL_FOREACH_SAFE (queue->rows, row, next) {
+        if (request->claim_hex != NULL ? !hf__id_equal(&row->id, &id) : !row->granted)
+            continue;
+        hf__lock_table_notify_row(table, row); /* whose it was hears of it too */
+        hf__lock_table_row_remove(queue, row);
+        request->verdict.removed++;
+    }
+    hf__lock_table_grant_waiters(table, queue);
+    hf__lock_table_queue_drop_if_idle(table, queue);
+}
