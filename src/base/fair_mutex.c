@@ -10,64 +10,64 @@
 typedef struct hf__fair_mutex_waiter {
     struct hf__fair_mutex_waiter *prev, *next;
     pthread_cond_t                cond;
-    bool                          ours;
+    bool                          acquired;
 } hf__fair_mutex_waiter;
 
-void hf__fair_mutex_init(hf__fair_mutex *turn)
+void hf__fair_mutex_init(hf__fair_mutex *lock)
 {
-    pthread_mutex_init(&turn->mutex, NULL);
-    turn->taken = false;
-    turn->waiting = 0;
-    turn->waiters = NULL;
+    pthread_mutex_init(&lock->mutex, NULL);
+    lock->taken = false;
+    lock->waiting = 0;
+    lock->waiters = NULL;
 }
 
-void hf__fair_mutex_finish(hf__fair_mutex *turn)
+void hf__fair_mutex_finish(hf__fair_mutex *lock)
 {
-    pthread_mutex_destroy(&turn->mutex);
+    pthread_mutex_destroy(&lock->mutex);
 }
 
 /* Under the mutex. A waiter that was picked is in no list any more. */
-static bool wait_for_it(hf__fair_mutex *turn, int64_t until_us)
+static bool wait_in_queue(hf__fair_mutex *lock, int64_t until_us)
 {
-    hf__fair_mutex_waiter me = {.ours = false};
+    hf__fair_mutex_waiter waiter = {.acquired = false};
 
-    hf__cond_init(&me.cond);
-    DL_APPEND(turn->waiters, &me);
-    turn->waiting++;
-    while (!me.ours && hf__now_us() < until_us)
-        hf__cond_wait_until(&me.cond, &turn->mutex, until_us);
-    turn->waiting--;
-    if (!me.ours)
-        DL_DELETE(turn->waiters, &me);
-    pthread_cond_destroy(&me.cond);
-    return me.ours;
+    hf__cond_init(&waiter.cond);
+    DL_APPEND(lock->waiters, &waiter);
+    lock->waiting++;
+    while (!waiter.acquired && hf__now_us() < until_us)
+        hf__cond_wait_until(&waiter.cond, &lock->mutex, until_us);
+    lock->waiting--;
+    if (!waiter.acquired)
+        DL_DELETE(lock->waiters, &waiter);
+    pthread_cond_destroy(&waiter.cond);
+    return waiter.acquired;
 }
 
-bool hf__fair_mutex_lock(hf__fair_mutex *turn, int64_t until_us)
+bool hf__fair_mutex_lock(hf__fair_mutex *lock, int64_t until_us)
 {
-    bool ours = true;
+    bool acquired = true;
 
-    pthread_mutex_lock(&turn->mutex);
-    if (turn->taken)
-        ours = wait_for_it(turn, until_us);
+    pthread_mutex_lock(&lock->mutex);
+    if (lock->taken)
+        acquired = wait_in_queue(lock, until_us);
     else
-        turn->taken = true;
-    pthread_mutex_unlock(&turn->mutex);
-    return ours;
+        lock->taken = true;
+    pthread_mutex_unlock(&lock->mutex);
+    return acquired;
 }
 
-void hf__fair_mutex_unlock(hf__fair_mutex *turn)
+void hf__fair_mutex_unlock(hf__fair_mutex *lock)
 {
     hf__fair_mutex_waiter *first;
 
-    pthread_mutex_lock(&turn->mutex);
-    first = turn->waiters;
+    pthread_mutex_lock(&lock->mutex);
+    first = lock->waiters;
     if (first != NULL) {
-        DL_DELETE(turn->waiters, first);
-        first->ours = true;
+        DL_DELETE(lock->waiters, first);
+        first->acquired = true;
         pthread_cond_signal(&first->cond);
     } else {
-        turn->taken = false;
+        lock->taken = false;
     }
-    pthread_mutex_unlock(&turn->mutex);
+    pthread_mutex_unlock(&lock->mutex);
 }

@@ -20,11 +20,11 @@ typedef struct hf__fair_mutex {
     struct hf__fair_mutex_waiter *waiters;
 } hf__fair_mutex;
 
-void hf__fair_mutex_init(hf__fair_mutex *turn);
-void hf__fair_mutex_finish(hf__fair_mutex *turn);
+void hf__fair_mutex_init(hf__fair_mutex *lock);
+void hf__fair_mutex_finish(hf__fair_mutex *lock);
 
 /* False: not ours by until_us (hf__now_us). A free turn is taken whatever the time. */
-bool hf__fair_mutex_lock(hf__fair_mutex *turn, int64_t until_us);
-void hf__fair_mutex_unlock(hf__fair_mutex *turn);
+bool hf__fair_mutex_lock(hf__fair_mutex *lock, int64_t until_us);
+void hf__fair_mutex_unlock(hf__fair_mutex *lock);
 
 #endif

@@ -6,18 +6,18 @@
 
 bool hf__heap_reserve(hf__heap *heap, size_t count)
 {
-    size_t      room = heap->room == 0 ? 16 : heap->room;
+    size_t      capacity = heap->capacity == 0 ? 16 : heap->capacity;
     hf__timer **nodes;
 
-    if (count <= heap->room)
+    if (count <= heap->capacity)
         return true;
-    while (room < count)
-        room *= 2;
-    nodes = realloc(heap->nodes, room * sizeof *nodes);
+    while (capacity < count)
+        capacity *= 2;
+    nodes = realloc(heap->nodes, capacity * sizeof *nodes);
     if (nodes == NULL)
         return false;
     heap->nodes = nodes;
-    heap->room = room;
+    heap->capacity = capacity;
     return true;
 }
 
@@ -91,5 +91,5 @@ void hf__heap_finish(hf__heap *heap)
 {
     free(heap->nodes);
     heap->nodes = NULL;
-    heap->count = heap->room = 0;
+    heap->count = heap->capacity = 0;
 }

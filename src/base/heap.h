@@ -17,7 +17,7 @@ typedef struct hf__timer {
 
 typedef struct hf__heap {
     hf__timer **nodes;
-    size_t      count, room;
+    size_t      count, capacity;
 } hf__heap;
 
 /* Makes room for `count` timers in all, so that hf__heap_set cannot fail. False: no memory. */

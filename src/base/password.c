@@ -38,7 +38,7 @@ static ssize_t read_line(int fd, char *text, size_t size)
 }
 
 /* The first line of an open file, malloc'ed. */
-static int take_line(char **line, int fd, const char *path, hf_error *err)
+static int read_password(char **line, int fd, const char *path, hf_error *err)
 {
     char    text[PASSWORD_MAX + 2];
     ssize_t len = read_line(fd, text, sizeof text - 1);
@@ -58,21 +58,21 @@ static int take_line(char **line, int fd, const char *path, hf_error *err)
 }
 
 /* No links are resolved: a new password often comes as another target. */
-static char *absolute(const char *path)
+static char *absolute_path(const char *path)
 {
-    char *folder = path[0] != '/' ? getcwd(NULL, 0) : NULL, *whole = NULL;
+    char *folder = path[0] != '/' ? getcwd(NULL, 0) : NULL, *result = NULL;
 
     if (path[0] == '/')
         return strdup(path);
-    if (folder != NULL && asprintf(&whole, "%s/%s", folder, path) < 0)
-        whole = NULL;
+    if (folder != NULL && asprintf(&result, "%s/%s", folder, path) < 0)
+        result = NULL;
     free(folder);
-    return whole;
+    return result;
 }
 
 /* What a pipe gives is gone when it was read. Behind the name of a descriptor, as /dev/fd/63 of a shell, there may be
  * another file later, whose text must not be sent to a server. */
-static bool is_lasting(const char *path, int fd)
+static bool can_be_reread(const char *path, int fd)
 {
     static const char *const descriptors[] = {"/dev/fd/", "/dev/stdin", "/proc/"};
     struct stat              status;
@@ -91,10 +91,10 @@ int hf__password_open(hf__password **result, const char *path, hf_error *err)
     if (fd < 0)
         return hf__fail_sys(err, HF_EINVALID, errno, "the password file %s cannot be read", path);
     password = calloc(1, sizeof *password);
-    status = password != NULL ? take_line(&password->last, fd, path, err)
+    status = password != NULL ? read_password(&password->last, fd, path, err)
                               : hf__fail(err, HF_EEXHAUSTED, "out of memory for a password");
-    if (status == HF_OK && is_lasting(path, fd))
-        password->path = absolute(path);
+    if (status == HF_OK && can_be_reread(path, fd))
+        password->path = absolute_path(path);
     close(fd);
     if (status != HF_OK) {
         free(password);
@@ -127,8 +127,8 @@ char *hf__password_now(hf__password *password)
     int   fd = password->path != NULL ? open(password->path, O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK) : -1;
     char *line = NULL, *copy;
 
-    if (fd >= 0 && is_lasting(password->path, fd))
-        take_line(&line, fd, password->path, NULL);
+    if (fd >= 0 && can_be_reread(password->path, fd))
+        read_password(&line, fd, password->path, NULL);
     if (fd >= 0)
         close(fd);
     pthread_mutex_lock(&password->mutex);

@@ -17,8 +17,8 @@
 #include "base/error.h"
 #include "base/thread.h"
 
-#define AT_WORK_MAX 16 /* in this process: name servers that are silent must not cost a thread per try */
-#define TURN_MS 10     /* between looks whether another one may begin */
+#define THREADS_MAX 16 /* in this process: name servers that are silent must not cost a thread per try */
+#define RETRY_MS 10    /* between looks whether another one may begin */
 
 struct hf__resolve {
     atomic_int       refs;
@@ -29,7 +29,7 @@ struct hf__resolve {
     char            *host, *port;
 };
 
-static atomic_int     at_work;
+static atomic_int     thread_count;
 static pthread_once_t forks_once = PTHREAD_ONCE_INIT;
 
 static const struct addrinfo hints = {.ai_family = AF_UNSPEC, .ai_socktype = SOCK_STREAM};
@@ -43,7 +43,7 @@ struct addrinfo *hf__resolve_numeric(const char *host, const char *port)
     return getaddrinfo(host, port, &numeric, &list) == 0 ? list : NULL;
 }
 
-static void leave(hf__resolve *resolve)
+static void unref(hf__resolve *resolve)
 {
     if (atomic_fetch_sub(&resolve->refs, 1) != 1)
         return;
@@ -67,15 +67,15 @@ static void *run(void *arg)
     atomic_store(&resolve->finished, true);
     while (write(resolve->fd, &one, sizeof one) < 0 && errno == EINTR)
         ;
-    leave(resolve);
-    atomic_fetch_sub(&at_work, 1);
+    unref(resolve);
+    atomic_fetch_sub(&thread_count, 1);
     return NULL;
 }
 
 /* The threads are the parent's. */
 static void in_child(void)
 {
-    atomic_store(&at_work, 0);
+    atomic_store(&thread_count, 0);
 }
 
 static void watch_forks(void)
@@ -89,15 +89,15 @@ static int start_thread(hf__resolve *resolve)
     int       result;
 
     pthread_once(&forks_once, watch_forks);
-    if (atomic_fetch_add(&at_work, 1) >= AT_WORK_MAX) {
-        atomic_fetch_sub(&at_work, 1);
+    if (atomic_fetch_add(&thread_count, 1) >= THREADS_MAX) {
+        atomic_fetch_sub(&thread_count, 1);
         return EAGAIN;
     }
     result = hf__thread_start(&thread, run, resolve, "hf-resolve");
     if (result == 0)
         pthread_detach(thread);
     else
-        atomic_fetch_sub(&at_work, 1);
+        atomic_fetch_sub(&thread_count, 1);
     return result == EAGAIN ? ENOMEM : result;
 }
 
@@ -119,7 +119,7 @@ hf__resolve *hf__resolve_start(const char *host, const char *port)
     if (result == 0)
         return resolve;
     atomic_store(&resolve->refs, 1);
-    leave(resolve);
+    unref(resolve);
     errno = result;
     return NULL;
 }
@@ -142,10 +142,10 @@ bool hf__resolve_take(hf__resolve *resolve, struct addrinfo **list, int *error)
 void hf__resolve_leave(hf__resolve *resolve)
 {
     if (resolve != NULL)
-        leave(resolve);
+        unref(resolve);
 }
 
-static bool wait_for_answer(int fd, int stop_fd, int64_t deadline_us)
+static bool wait_for_result(int fd, int stop_fd, int64_t deadline_us)
 {
     struct pollfd fds[2] = {{.fd = fd, .events = POLLIN}, {.fd = stop_fd, .events = POLLIN}};
     int           ready;
@@ -157,13 +157,13 @@ static bool wait_for_answer(int fd, int stop_fd, int64_t deadline_us)
 }
 
 /* Where too many are at work already, it begins when one of them has ended. */
-static hf__resolve *start_in_turn(const char *host, const char *port, int stop_fd, int64_t deadline_us)
+static hf__resolve *start_with_retry(const char *host, const char *port, int stop_fd, int64_t deadline_us)
 {
     struct pollfd stop = {.fd = stop_fd, .events = POLLIN};
     hf__resolve  *resolve = hf__resolve_start(host, port);
 
     while (resolve == NULL && errno == EAGAIN && hf__now_us() < deadline_us) {
-        if (poll(&stop, stop_fd > 0, TURN_MS) > 0) {
+        if (poll(&stop, stop_fd > 0, RETRY_MS) > 0) {
             errno = EAGAIN;
             break;
         }
@@ -175,7 +175,7 @@ static hf__resolve *start_in_turn(const char *host, const char *port, int stop_f
 struct addrinfo *hf__resolve_by(const char *host, const char *port, int stop_fd, int64_t deadline_us, hf_error *err)
 {
     struct addrinfo *list = hf__resolve_numeric(host, port);
-    hf__resolve     *resolve = list == NULL ? start_in_turn(host, port, stop_fd, deadline_us) : NULL;
+    hf__resolve     *resolve = list == NULL ? start_with_retry(host, port, stop_fd, deadline_us) : NULL;
     int              error = 0;
 
     if (list != NULL)
@@ -184,7 +184,7 @@ struct addrinfo *hf__resolve_by(const char *host, const char *port, int stop_fd,
         hf__fail_sys(err, HF_EUNREACHABLE, errno, "the host name %s cannot be resolved now", host);
         return NULL;
     }
-    wait_for_answer(resolve->fd, stop_fd, deadline_us);
+    wait_for_result(resolve->fd, stop_fd, deadline_us);
     if (!hf__resolve_take(resolve, &list, &error))
         hf__fail(err, HF_EUNREACHABLE, "the host name %s was not resolved in time: are the name servers reachable?",
                  host);

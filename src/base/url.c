@@ -16,12 +16,12 @@
 #define URL_MAX 4096
 
 /* The pieces of the text before the grammar sees it. */
-typedef struct split {
+typedef struct url_parts {
     char rest[URL_MAX + 8]; /* the URL with "h" in place of its authority */
     char user_info[URL_MAX];
     char hosts[URL_MAX];
     bool has_authority, has_user;
-} split;
+} url_parts;
 
 static void copy_span(char *to, const char *from, size_t len)
 {
@@ -29,7 +29,7 @@ static void copy_span(char *to, const char *from, size_t len)
     to[len] = '\0';
 }
 
-static void split_text(split *parts, const char *text)
+static void split_text(url_parts *parts, const char *text)
 {
     const char *mark = strstr(text, "://");
     const char *authority, *host, *end;
@@ -62,7 +62,7 @@ static char *decoded(const char *text, size_t len)
     return copy;
 }
 
-static bool take_user_info(hf_url *url, const split *parts)
+static bool parse_user_info(hf_url *url, const url_parts *parts)
 {
     const char *colon = strchr(parts->user_info, ':');
     size_t      user_len = colon != NULL ? (size_t)(colon - parts->user_info) : strlen(parts->user_info);
@@ -74,7 +74,7 @@ static bool take_user_info(hf_url *url, const split *parts)
     return colon == NULL || (url->password = decoded(colon + 1, strlen(colon + 1))) != NULL;
 }
 
-static bool take_path(hf_url *url, const UriUriA *uri, bool has_authority)
+static bool parse_path(hf_url *url, const UriUriA *uri, bool has_authority)
 {
     size_t len = 2;
     char  *path;
@@ -101,7 +101,7 @@ static bool take_path(hf_url *url, const UriUriA *uri, bool has_authority)
 }
 
 /* A "+" is a "+", as in the rest of the URL: passwords and paths of files have it. */
-static bool take_params(hf_url *url, const UriUriA *uri)
+static bool parse_params(hf_url *url, const UriUriA *uri)
 {
     UriQueryListA *list = NULL;
     int            count = 0;
@@ -157,34 +157,34 @@ static void append_query(char *to, const char *query)
 }
 
 /* The text as it may be shown: with "***" for a password, and for a parameter that is named like one. */
-static char *shown_text(const hf_url *url, const split *parts, const char *text)
+static char *redacted_text(const hf_url *url, const url_parts *parts, const char *text)
 {
-    char        shown[3 * URL_MAX];
+    char        redacted[3 * URL_MAX];
     const char *rest = parts->has_authority ? parts->rest + strlen(url->scheme) + 3 + 1 : text;
     int         path_len = (int)strcspn(rest, "?");
     const char *query = rest + path_len;
     int         user_len = (int)strcspn(parts->user_info, ":");
 
     if (!parts->has_authority)
-        snprintf(shown, sizeof shown, "%.*s", path_len, rest);
+        snprintf(redacted, sizeof redacted, "%.*s", path_len, rest);
     else
-        snprintf(shown, sizeof shown, "%s://%.*s%s%s%s%.*s", url->scheme, user_len, parts->user_info,
+        snprintf(redacted, sizeof redacted, "%s://%.*s%s%s%s%.*s", url->scheme, user_len, parts->user_info,
                  url->password != NULL ? ":***" : "", parts->has_user ? "@" : "", parts->hosts, path_len, rest);
-    append_query(shown, query);
-    return strdup(shown);
+    append_query(redacted, query);
+    return strdup(redacted);
 }
 
-static int fill(hf_url *url, const UriUriA *uri, const split *parts, const char *text, hf_error *err)
+static int fill(hf_url *url, const UriUriA *uri, const url_parts *parts, const char *text, hf_error *err)
 {
-    bool whole;
+    bool ok;
 
     url->scheme = strndup(uri->scheme.first, (size_t)(uri->scheme.afterLast - uri->scheme.first));
-    whole = url->scheme != NULL && take_user_info(url, parts);
-    if (whole && parts->has_authority && parts->hosts[0] != '\0')
-        whole = (url->host = decoded(parts->hosts, strlen(parts->hosts))) != NULL;
-    whole = whole && take_path(url, uri, parts->has_authority) && take_params(url, uri);
-    whole = whole && (url->text = shown_text(url, parts, text)) != NULL;
-    if (whole)
+    ok = url->scheme != NULL && parse_user_info(url, parts);
+    if (ok && parts->has_authority && parts->hosts[0] != '\0')
+        ok = (url->host = decoded(parts->hosts, strlen(parts->hosts))) != NULL;
+    ok = ok && parse_path(url, uri, parts->has_authority) && parse_params(url, uri);
+    ok = ok && (url->text = redacted_text(url, parts, text)) != NULL;
+    if (ok)
         return HF_OK;
     hf__url_finish(url);
     return hf__fail(err, HF_EEXHAUSTED, "out of memory for a store URL");
@@ -198,7 +198,7 @@ static int refuse_cut_password(hf_error *err)
                     "the store URL has an '@' behind a '/' or '?'; in a password write '/' as %%2F and '?' as %%3F");
 }
 
-static bool has_cut_password(const split *parts)
+static bool has_cut_password(const url_parts *parts)
 {
     const char *port = strrchr(parts->hosts, ':');
 
@@ -209,7 +209,7 @@ static bool has_cut_password(const split *parts)
 
 int hf__url_parse(hf_url *url, const char *text, hf_error *err)
 {
-    split       parts;
+    url_parts   parts;
     UriUriA     uri;
     const char *at = NULL;
     int         status;
@@ -273,7 +273,7 @@ const char *hf__url_param(const hf_url *url, const char *key)
     return NULL;
 }
 
-int hf__url_time(int64_t *ms, const hf_url *url, const char *key, int64_t least_ms, int64_t most_ms, hf_error *err)
+int hf__url_time(int64_t *ms, const hf_url *url, const char *key, int64_t min_ms, int64_t max_ms, hf_error *err)
 {
     static const struct {
         const char *name;
@@ -288,11 +288,11 @@ int hf__url_time(int64_t *ms, const hf_url *url, const char *key, int64_t least_
     for (size_t i = 0; digits > 0 && digits <= 11 && i < sizeof units / sizeof units[0]; i++)
         if (strcmp(text + digits, units[i].name) == 0)
             time_ms = strtoll(text, NULL, 10) * units[i].ms;
-    if (time_ms < least_ms || time_ms > most_ms)
+    if (time_ms < min_ms || time_ms > max_ms)
         return hf__fail(err, HF_EINVALID,
                         "the option \"%s\" of the %s URL is a time from %" PRId64 "ms to %" PRId64
                         "ms, like 5000ms or 5s",
-                        key, url->scheme, least_ms, most_ms);
+                        key, url->scheme, min_ms, max_ms);
     *ms = time_ms;
     return HF_OK;
 }

@@ -14,7 +14,7 @@ const char *hf__url_param(const hf_url *url, const char *key);
 
 /* Reads a parameter that is a time into *ms: "5000", "5000ms", "5s", "2m", "12h", "1d". An absent one leaves it as it
  * is. HF_EINVALID, with the reason, where it is none or out of bounds. */
-int hf__url_time(int64_t *ms, const hf_url *url, const char *key, int64_t least_ms, int64_t most_ms, hf_error *err);
+int hf__url_time(int64_t *ms, const hf_url *url, const char *key, int64_t min_ms, int64_t max_ms, hf_error *err);
 
 /* HF_EINVALID where the URL has a parameter that is not in `known` (which ends with NULL): a misspelt option must not
  * be ignored. */

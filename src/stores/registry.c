@@ -15,7 +15,7 @@
 #include "stores/sql/batch.h"
 #include "stores/trace/trace.h"
 
-#define ADDED_MAX 16
+#define REGISTERED_MAX 16
 
 extern const hf_store_ops hf__memory_ops;
 #ifdef HF_STORE_SQLITE
@@ -96,8 +96,8 @@ static const struct {
 };
 
 static pthread_mutex_t     mutex = PTHREAD_MUTEX_INITIALIZER; /* guards `added` */
-static const hf_store_ops *added[ADDED_MAX];
-static size_t              added_count;
+static const hf_store_ops *registered[REGISTERED_MAX];
+static size_t              registered_count;
 
 #define COUNT(array) (sizeof(array) / sizeof(array)[0])
 
@@ -116,7 +116,7 @@ static const hf_store_ops *find(const char *scheme)
     if (ops != NULL)
         return ops;
     pthread_mutex_lock(&mutex);
-    ops = find_in(added, added_count, scheme);
+    ops = find_in(registered, registered_count, scheme);
     pthread_mutex_unlock(&mutex);
     return ops;
 }
@@ -194,7 +194,7 @@ const char *hf_schema(const char *scheme)
     return NULL;
 }
 
-static bool is_whole(const hf_store_ops *ops)
+static bool is_valid(const hf_store_ops *ops)
 {
     return ops->abi == HF_STORE_ABI && ops->scheme != NULL && ops->size >= sizeof(hf_store) && ops->open != NULL &&
            ops->close != NULL && ops->begin != NULL && ops->clock_us != NULL &&
@@ -205,15 +205,15 @@ int hf_store_register(const hf_store_ops *ops)
 {
     int status = HF_OK;
 
-    if (ops == NULL || !is_whole(ops) || packages_for(ops->scheme) != NULL)
+    if (ops == NULL || !is_valid(ops) || packages_for(ops->scheme) != NULL)
         return HF_EINVALID;
     pthread_mutex_lock(&mutex);
-    if (find_in(added, added_count, ops->scheme) != NULL)
+    if (find_in(registered, registered_count, ops->scheme) != NULL)
         status = HF_EINVALID;
-    else if (added_count == ADDED_MAX)
+    else if (registered_count == REGISTERED_MAX)
         status = HF_EEXHAUSTED;
     else
-        added[added_count++] = ops;
+        registered[registered_count++] = ops;
     pthread_mutex_unlock(&mutex);
     return status;
 }

@@ -33,7 +33,7 @@ typedef struct trace_call {
     int64_t begun_us;
 } trace_call;
 
-static const char *const verb_names[] = {"?", "attempt", "release", "renew", "list", "break", "check"};
+static const char *const operation_names[] = {"?", "attempt", "release", "renew", "list", "break", "check"};
 
 static void claim_text(const hf_claim *claim, char *text, size_t size)
 {
@@ -69,7 +69,7 @@ static size_t count_answers(const hf_request *request, int answer)
     return count;
 }
 
-static void answer_text(const hf_request *request, char *text, size_t size)
+static void reply_text(const hf_request *request, char *text, size_t size)
 {
     const hf_verdict *v = &request->verdict;
 
@@ -114,8 +114,8 @@ static void trace_done(hf_request *request)
     char        subject[300], answer[480];
 
     subject_text(request, subject, sizeof subject);
-    answer_text(request, answer, sizeof answer);
-    print_line(call->trace, verb_names[request->verb], subject, answer, hf__now_us() - call->begun_us);
+    reply_text(request, answer, sizeof answer);
+    print_line(call->trace, operation_names[request->verb], subject, answer, hf__now_us() - call->begun_us);
     request->done = call->done;
     request->owner = call->owner;
     free(call);
