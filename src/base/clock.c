@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* The system's clocks, behind the seam that clock.h describes. */
+/* The system's clocks, replaceable by tests. */
 #include "base/clock.h"
 
 #include <stddef.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* Status names and the sentences of hf_error. */
+/* Status names and error messages. */
 
-/* GNU's strerror_r() returns the text; that of POSIX, which musl has, an int. This file uses the latter everywhere. */
+/* GNU's strerror_r() returns a string. The POSIX version, the only one in musl, returns an int and is used here. */
 #undef _GNU_SOURCE
 #define _POSIX_C_SOURCE 200809L
 
@@ -48,7 +48,7 @@ static void begin_error(hf_error *err, int status, int sys)
     err->sys = sys;
 }
 
-/* A sentence may hold what a server said, and is fit to print all the same. */
+/* Replaces control characters, because a message may quote a server. */
 static void write_text(hf_error *err, const char *format, va_list args)
 {
     vsnprintf(err->text, sizeof err->text, format, args);

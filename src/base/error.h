@@ -10,7 +10,7 @@
 
 int hf__fail(hf_error *err, int status, const char *format, ...) __attribute__((format(printf, 3, 4)));
 
-/* The same with the system's number `sys`, whose text is appended. */
+/* Like hf__fail(), and appends the text of the errno value `sys`. */
 int hf__fail_sys(hf_error *err, int status, int sys, const char *format, ...) __attribute__((format(printf, 4, 5)));
 
 #endif

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* Turns are handed over directly: who gives one up picks the next. */
+/* The unlocking thread hands the lock directly to the first waiter. */
 #include "base/fair_mutex.h"
 
 #include <utlist.h>
@@ -26,7 +26,7 @@ void hf__fair_mutex_finish(hf__fair_mutex *lock)
     pthread_mutex_destroy(&lock->mutex);
 }
 
-/* Under the mutex. A waiter that was picked is in no list any more. */
+/* Under lock->mutex. The unlocking thread removes the waiter that it picks from the list. */
 static bool wait_in_queue(hf__fair_mutex *lock, int64_t until_us)
 {
     hf__fair_mutex_waiter waiter = {.acquired = false};

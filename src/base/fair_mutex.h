@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * A lock that is waited for until a deadline, first come, first served. For what takes long: a database connection that
- * many threads share. (A plain mutex lets the luckiest thread in, and its timed forms either follow the wall clock or
- * are unknown to ThreadSanitizer.)
+ * A first-come, first-served mutex with a deadline, for long critical sections such as the use of a shared database
+ * connection. A pthread mutex is not fair, and its timed forms either follow the wall clock or are unknown to
+ * ThreadSanitizer.
  */
 #ifndef HF_BASE_FAIR_MUTEX_H
 #define HF_BASE_FAIR_MUTEX_H
@@ -14,7 +14,7 @@
 struct hf__fair_mutex_waiter;
 
 typedef struct hf__fair_mutex {
-    pthread_mutex_t               mutex; /* of the rest; held for moments only */
+    pthread_mutex_t               mutex; /* guards the other fields; held only briefly */
     bool                          taken;
     unsigned                      waiting;
     struct hf__fair_mutex_waiter *waiters;
@@ -23,7 +23,7 @@ typedef struct hf__fair_mutex {
 void hf__fair_mutex_init(hf__fair_mutex *lock);
 void hf__fair_mutex_finish(hf__fair_mutex *lock);
 
-/* False: not ours by until_us (hf__now_us). A free turn is taken whatever the time. */
+/* Returns false on a timeout at until_us (hf__now_us). A free mutex is locked even if that time has passed. */
 bool hf__fair_mutex_lock(hf__fair_mutex *lock, int64_t until_us);
 void hf__fair_mutex_unlock(hf__fair_mutex *lock);
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* The page that fork wipes. */
+/* A fork guard is one page that the kernel zeroes in the child. */
 #include "base/fork.h"
 
 #include <sys/mman.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * Knowing that one is a forked child: a page that the kernel wipes in the child (MADV_WIPEONFORK). Not by process id,
- * which a child of a child may share with a dead ancestor, and which costs a system call.
+ * Detects a forked child through MADV_WIPEONFORK. Comparing process ids would cost a system call, and a grandchild
+ * may reuse the id of a dead ancestor.
  */
 #ifndef HF_BASE_FORK_H
 #define HF_BASE_FORK_H
@@ -10,7 +10,7 @@
 
 typedef struct hf__fork_guard hf__fork_guard;
 
-/* NULL where there is no memory, or the kernel cannot wipe. */
+/* Returns NULL if out of memory, or if the kernel lacks MADV_WIPEONFORK. */
 hf__fork_guard *hf__fork_guard_new(void);
 void            hf__fork_guard_free(hf__fork_guard *guard);
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * A binary heap of timers: what must be looked at first is on top. A node is embedded in what it times, and knows its
- * place, so that it can be moved or removed. (uthash has no heap; libuv's is not exported.)
+ * A binary min-heap of timers. A timer is embedded in its owner and stores its index, so it can be moved or removed.
+ * (uthash has no heap, and libuv does not export its own.)
  */
 #ifndef HF_BASE_HEAP_H
 #define HF_BASE_HEAP_H
@@ -20,14 +20,14 @@ typedef struct hf__heap {
     size_t      count, capacity;
 } hf__heap;
 
-/* Makes room for `count` timers in all, so that hf__heap_set cannot fail. False: no memory. */
+/* Reserves capacity for `count` timers in total, so that hf__heap_set() cannot fail. Returns false if out of memory. */
 bool hf__heap_reserve(hf__heap *heap, size_t count);
 
-/* Puts the timer in, or moves it, to at_us. Reserve first. */
+/* Inserts the timer or changes its time. The capacity must have been reserved. */
 void hf__heap_set(hf__heap *heap, hf__timer *timer, int64_t at_us);
 void hf__heap_remove(hf__heap *heap, hf__timer *timer);
 
-/* The earliest, or NULL. */
+/* Returns the earliest timer, or NULL. */
 hf__timer *hf__heap_top(const hf__heap *heap);
 
 void hf__heap_finish(hf__heap *heap);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* Random ids of 128 bits, from the system's generator: nothing of them survives a fork in both halves. */
+/* Random 128-bit ids. They come from the kernel, so parent and child share no generator state after a fork. */
 #ifndef HF_BASE_ID_H
 #define HF_BASE_ID_H
 
@@ -9,20 +9,20 @@
 
 #define HF_ID_HEX 33 /* bytes of the hexadecimal form with its NUL */
 
-/* False where the system has no random bytes to give. */
+/* Returns false if the system has no random bytes. */
 bool hf__id_random(hf_id *id);
 
 bool hf__random_fill(void *bytes, size_t count);
 
-/* A number from 0 to bound - 1; 0 where there is no randomness. */
+/* Returns a number from 0 to bound - 1, or 0 if the system has no random bytes. */
 int64_t hf__random_below(int64_t bound);
 
-/* For tests: randomness of one's own, so that a run can be repeated; NULL restores the system's. */
+/* Tests install a generator to make runs repeatable. NULL restores the system's generator. */
 void hf__random_replace(bool (*fill)(void *bytes, size_t count));
 
 void hf__id_hex(const hf_id *id, char hex[HF_ID_HEX]);
 
-/* False where `hex` is not 32 hexadecimal digits. */
+/* Returns false unless `hex` is 32 hexadecimal digits. */
 bool hf__id_parse(hf_id *id, const char *hex);
 
 bool hf__id_equal(const hf_id *a, const hf_id *b);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* The stepping thread: poll on an eventfd and a timerfd. */
+/* Between steps the thread polls an eventfd, a timerfd and an optional descriptor. */
 #include "base/loop.h"
 
 #include <errno.h>

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * A thread that runs a step function: at a time, or when it is woken. The timer is on CLOCK_BOOTTIME, so that what came
- * due during suspend is done right after it. The step function itself neither sleeps nor knows of the thread: a test
- * calls it directly, with a clock of its own.
+ * A thread that runs a step function at a given time, or when woken. The timer uses CLOCK_BOOTTIME, so work that
+ * fell due during a suspend runs right after it. The step function never sleeps and does not depend on the thread,
+ * so a test can call it directly on a virtual clock.
  */
 #ifndef HF_BASE_LOOP_H
 #define HF_BASE_LOOP_H
@@ -12,7 +12,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* Does what is due and returns the time (hf__now_us) at which it wants to run again. */
+/* Does the work that is due. Returns the time (hf__now_us) of the next step. */
 typedef int64_t hf__step_fn(void *arg);
 
 typedef struct hf__loop {
@@ -22,22 +22,22 @@ typedef struct hf__loop {
     bool         started;
     atomic_bool  stop;
     int          wake_fd, timer_fd;
-    int          fd;     /* the step's own: it also runs when this is ready for */
-    short        events; /* these; -1 and 0 at first. It may be closed elsewhere: that it is ready is a hint */
+    int          fd;     /* set by the step function, which also runs when fd is ready; -1: none */
+    short        events; /* to poll fd for. Readiness is only a hint: another thread may close fd */
 } hf__loop;
 
 void hf__loop_init(hf__loop *loop, hf__step_fn *step, void *arg);
 
-/* Starts the thread, unless it runs already; 0 or an errno. Calls must not overlap. */
+/* Starts the thread unless it is running. Returns 0 or an errno. Calls must not overlap. */
 int hf__loop_start(hf__loop *loop, const char *name);
 
-/* Makes it step soon. From any thread, also before the start. */
+/* Requests a step. May be called from any thread, even before the start. */
 void hf__loop_wake(hf__loop *loop);
 
-/* Ends and joins the thread. Allowed when it was never started. It may still be woken, to no effect. */
+/* Stops and joins the thread, if it was started. Waking a stopped loop is harmless. */
 void hf__loop_stop(hf__loop *loop);
 
-/* After the stop, when nobody wakes it any more. */
+/* Closes the descriptors. No thread may wake the loop from now on. */
 void hf__loop_finish(hf__loop *loop);
 
 #endif

@@ -7,7 +7,7 @@
 
 #include "base/error.h"
 
-/* A size above, or one that would cut a field in two, is a struct that was never initialised. */
+/* A larger size, or one that would split a field, means that the struct was not initialised. */
 #define SIZE_SANE 65536
 #define SIZE_STEP sizeof(void *)
 

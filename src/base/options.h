@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * Option structs that begin with their size: a shorter one (an older header) leaves the rest at its default; a longer
- * one (a newer header) is refused where it sets something that this library does not know.
+ * Option structs begin with their size. A shorter struct, from an older header, leaves the other options at their
+ * defaults. A longer struct, from a newer header, is refused if it sets an option that this library does not know.
  */
 #ifndef HF_BASE_OPTIONS_H
 #define HF_BASE_OPTIONS_H
@@ -10,7 +10,7 @@
 
 #include <holdfast.h>
 
-/* Copies the caller's struct `from` (NULL: all defaults) into `to` of `size` bytes. HF_EINVALID with the reason. */
+/* Copies the caller's struct `from` (NULL: all defaults) to `to`, of `size` bytes. Returns HF_OK or HF_EINVALID. */
 int hf__options_copy(void *to, size_t size, const void *from, const char *what, hf_error *err);
 
 #endif

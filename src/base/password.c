@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* See password.h. */
+/* Reading and rereading a password file. */
 #include "base/password.h"
 
 #include <errno.h>
@@ -17,12 +17,12 @@
 #define PASSWORD_MAX 4096
 
 struct hf__password {
-    char           *path; /* absolute, since the process may change its folder. NULL: it can be read only once */
+    char           *path; /* absolute, because the process may call chdir(); NULL: the file cannot be reread */
     pthread_mutex_t mutex;
-    char           *last; /* as it was read last */
+    char           *last; /* the password that was read last */
 };
 
-/* Up to the end of the first line, or of `size`. < 0: errno says why. */
+/* Reads until a newline or `size` bytes. Returns the length, or -1 with errno set. */
 static ssize_t read_line(int fd, char *text, size_t size)
 {
     size_t  len = 0;
@@ -37,7 +37,7 @@ static ssize_t read_line(int fd, char *text, size_t size)
     return (ssize_t)len;
 }
 
-/* The first line of an open file, malloc'ed. */
+/* Sets *line to an allocated copy of the file's first line. */
 static int read_password(char **line, int fd, const char *path, hf_error *err)
 {
     char    text[PASSWORD_MAX + 2];
@@ -57,7 +57,7 @@ static int read_password(char **line, int fd, const char *path, hf_error *err)
     return status;
 }
 
-/* No links are resolved: a new password often comes as another target. */
+/* Does not resolve symbolic links, because rotating a password often changes a link's target. */
 static char *absolute_path(const char *path)
 {
     char *folder = path[0] != '/' ? getcwd(NULL, 0) : NULL, *result = NULL;
@@ -70,8 +70,8 @@ static char *absolute_path(const char *path)
     return result;
 }
 
-/* What a pipe gives is gone when it was read. Behind the name of a descriptor, as /dev/fd/63 of a shell, there may be
- * another file later, whose text must not be sent to a server. */
+/* A pipe can be read only once. A descriptor's path, such as a shell's /dev/fd/63, may later refer to another file,
+ * whose contents must not be sent to a server. */
 static bool can_be_reread(const char *path, int fd)
 {
     static const char *const descriptors[] = {"/dev/fd/", "/dev/stdin", "/proc/"};

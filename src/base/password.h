@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * A password that stands in a file. Who rotates passwords, or has tokens that expire, replaces the file; so it is read
- * anew for each connection. While the file cannot be read, or is empty, the password that was read last is used.
+ * A password kept in a file. The file is reread for each connection, so that passwords and tokens can be rotated.
+ * While the file is unreadable or empty, the previous password is used.
  *
- * Locks: its own mutex, for moments, under any other; under it none.
+ * The internal mutex is a leaf: it may be locked under any other, and no other is locked under it.
  */
 #ifndef HF_BASE_PASSWORD_H
 #define HF_BASE_PASSWORD_H
@@ -15,13 +15,13 @@ typedef struct hf__password hf__password;
 /* Reads the first line of the file. HF_OK, HF_EINVALID (the file cannot be read, or its line is too long),
  * HF_EEXHAUSTED. */
 int  hf__password_open(hf__password **password, const char *path, hf_error *err);
-void hf__password_close(hf__password *password); /* wipes it. NULL is allowed */
+void hf__password_close(hf__password *password); /* wipes the password; NULL is allowed */
 
-/* As it is now: to be given to hf__password_wipe(). NULL: no memory. */
+/* Returns a copy of the current password, or NULL if out of memory. Free it with hf__password_wipe(). */
 char *hf__password_now(hf__password *password);
 void  hf__password_wipe(char *text); /* NULL is allowed */
 
-/* What in the password is hardly meant to be part of it, to be told when a server refuses it. NULL: nothing. */
+/* Returns a hint about a likely mistake in the password, or NULL. Stores report it when a login is refused. */
 const char *hf__password_flaw(const char *text);
 
 #endif

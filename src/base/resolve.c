@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* The helper thread and its caller share a job, freed by whoever leaves last. See resolve.h. */
+/* The resolver thread and its caller share a reference-counted job. */
 #include "base/resolve.h"
 
 #include <errno.h>
@@ -17,13 +17,13 @@
 #include "base/error.h"
 #include "base/thread.h"
 
-#define THREADS_MAX 16 /* in this process: name servers that are silent must not cost a thread per try */
-#define RETRY_MS 10    /* between looks whether another one may begin */
+#define THREADS_MAX 16 /* per process, so that silent name servers do not cost a thread per try */
+#define RETRY_MS 10    /* between tries to start a thread while at the limit */
 
 struct hf__resolve {
     atomic_int       refs;
     int              fd;
-    atomic_bool      finished; /* list and error are written before */
+    atomic_bool      finished; /* set after list and error are written */
     struct addrinfo *list;
     int              error;
     char            *host, *port;
@@ -72,7 +72,7 @@ static void *run(void *arg)
     return NULL;
 }
 
-/* The threads are the parent's. */
+/* A forked child does not inherit the threads. */
 static void in_child(void)
 {
     atomic_store(&thread_count, 0);
@@ -108,7 +108,7 @@ hf__resolve *hf__resolve_start(const char *host, const char *port)
 
     if (resolve == NULL)
         return NULL;
-    atomic_init(&resolve->refs, 2); /* ours and the thread's */
+    atomic_init(&resolve->refs, 2); /* the caller's and the thread's */
     resolve->fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     resolve->host = strdup(host);
     resolve->port = strdup(port);
@@ -156,7 +156,7 @@ static bool wait_for_result(int fd, int stop_fd, int64_t deadline_us)
     return ready > 0 && fds[0].revents != 0;
 }
 
-/* Where too many are at work already, it begins when one of them has ended. */
+/* If the thread limit is reached, waits until a thread has ended. */
 static hf__resolve *start_with_retry(const char *host, const char *port, int stop_fd, int64_t deadline_us)
 {
     struct pollfd stop = {.fd = stop_fd, .events = POLLIN};

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * Resolving a host's name without waiting for it. getaddrinfo() may block for half a minute, whatever its caller's
- * deadline, so it runs on a thread of its own, which is left behind when nobody wants its answer any more.
+ * Asynchronous resolution of host names. getaddrinfo() may block for half a minute, whatever the caller's deadline.
+ * So it runs on a detached thread, which the caller can abandon.
  */
 #ifndef HF_BASE_RESOLVE_H
 #define HF_BASE_RESOLVE_H
@@ -15,23 +15,24 @@ struct addrinfo;
 
 typedef struct hf__resolve hf__resolve;
 
-/* A numeric address, at once; NULL: it is none. To be freed by freeaddrinfo(). */
+/* Parses a numeric address without blocking. Returns NULL for any other host. Free the list with freeaddrinfo(). */
 struct addrinfo *hf__resolve_numeric(const char *host, const char *port);
 
-/* NULL: no memory, no thread, or too many are at work already; errno says which (EAGAIN: too many). */
+/* Starts a lookup. Returns NULL with errno set on failure. EAGAIN means that too many lookups are running. */
 hf__resolve *hf__resolve_start(const char *host, const char *port);
 
-/* Readable when there is an answer. */
+/* Returns a descriptor that becomes readable when the lookup has finished. */
 int hf__resolve_fd(const hf__resolve *resolve);
 
-/* False: not yet. True: the list is the caller's; NULL: *error is one of getaddrinfo(). */
+/* Returns false while the lookup runs. Otherwise the caller owns *list. If that is NULL, *error is the result of
+ * getaddrinfo(). */
 bool hf__resolve_take(hf__resolve *resolve, struct addrinfo **list, int *error);
 
-/* Finished or not. NULL is allowed. */
+/* Drops the caller's reference, whether or not the lookup has finished. NULL is allowed. */
 void hf__resolve_leave(hf__resolve *resolve);
 
-/* For a caller who may wait until the deadline, or until stop_fd is readable (0: none). To be freed by freeaddrinfo();
- * NULL: err says why. */
+/* A blocking lookup that gives up at the deadline, or when stop_fd (0: none) is readable. Returns a list to free
+ * with freeaddrinfo(), or NULL with *err filled. */
 struct addrinfo *hf__resolve_by(const char *host, const char *port, int stop_fd, int64_t deadline_us, hf_error *err);
 
 #endif

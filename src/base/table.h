@@ -1,15 +1,15 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * uthash's tables, in the form that does not end the program where there is no memory: what could not be added has
- * hh.tbl == NULL after it. Include this, never <uthash.h>.
+ * uthash, configured not to exit when out of memory: after a failed add, the element has hh.tbl == NULL. Include
+ * this header instead of <uthash.h>.
  */
 #ifndef HF_BASE_TABLE_H
 #define HF_BASE_TABLE_H
 
 #define HASH_NONFATAL_OOM 1
 
-/* A byte more than is then cleared: else compilers make it a calloc(), which is slow where a table of one element comes
- * and goes all the time. */
+/* The extra byte keeps compilers from merging malloc() and memset() into calloc(). calloc() is slow for a
+ * one-element table that is created and freed all the time. */
 #define uthash_malloc(size) malloc((size) + 1)
 #include <uthash.h>
 

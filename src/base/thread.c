@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* Thread records in thread-specific data, whose destructor marks the end; and the start of our own threads. */
+/* Thread records live in thread-specific data, whose destructor marks the thread as ended. */
 #include "base/thread.h"
 
 #include <signal.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * Taking a store's URL apart. liburiparser does the grammar of RFC 3986, which knows one host; an authority with
- * several ("redlock://h1:6379,h2:6379/0") is cut out first and kept as written for the store to split.
+ * Parses store URLs with liburiparser. RFC 3986 allows only one host, so the authority is cut out first. A list of
+ * hosts ("redlock://h1:6379,h2:6379/0") is kept as written, for the store to split.
  */
 #include "base/url.h"
 
@@ -15,7 +15,7 @@
 
 #define URL_MAX 4096
 
-/* The pieces of the text before the grammar sees it. */
+/* The URL, split before liburiparser sees it. */
 typedef struct url_parts {
     char rest[URL_MAX + 8]; /* the URL with "h" in place of its authority */
     char user_info[URL_MAX];
@@ -100,7 +100,7 @@ static bool parse_path(hf_url *url, const UriUriA *uri, bool has_authority)
     return true;
 }
 
-/* A "+" is a "+", as in the rest of the URL: passwords and paths of files have it. */
+/* A "+" is not decoded as a space, because passwords and file paths contain it. */
 static bool parse_params(hf_url *url, const UriUriA *uri)
 {
     UriQueryListA *list = NULL;
@@ -126,21 +126,21 @@ static bool parse_params(hf_url *url, const UriUriA *uri)
     return params != NULL && i == (size_t)count;
 }
 
-/* A parameter that is named like a secret, also in percent-encoding; or that may hold one. */
+/* Returns true if the parameter's decoded name suggests that its value holds a secret. */
 static bool is_secret(const char *key, size_t len)
 {
     static const char *const words[] = {"pass", "secret", "token"};
     char                    *plain = decoded(key, len);
-    bool                     secret = plain == NULL; /* no memory to look at it: rather hide it */
+    bool                     secret = plain == NULL; /* if out of memory, hide the value */
 
     for (size_t i = 0; plain != NULL && i < sizeof words / sizeof words[0]; i++)
         secret = secret || strcasestr(plain, words[i]) != NULL;
-    secret = secret || strcmp(plain + strspn(plain, "?"), "server") == 0; /* a URL in the URL, which may have one */
+    secret = secret || strcmp(plain + strspn(plain, "?"), "server") == 0; /* a nested URL may have a password */
     free(plain);
     return secret;
 }
 
-/* Appends the query with "***" for what is named like a secret. `to` has room for twice the text. */
+/* Appends the query, with "***" in place of secrets. `to` must hold twice the query's length. */
 static void append_query(char *to, const char *query)
 {
     to += strlen(to);
@@ -156,7 +156,7 @@ static void append_query(char *to, const char *query)
     }
 }
 
-/* The text as it may be shown: with "***" for a password, and for a parameter that is named like one. */
+/* Returns the URL for display, with "***" in place of the password and of secret parameters. */
 static char *redacted_text(const hf_url *url, const url_parts *parts, const char *text)
 {
     char        redacted[3 * URL_MAX];

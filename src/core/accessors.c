@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* hf_left(), hf_fence(), hf_renew(), hf_cancel(): for the calling owner. */
+/* Finding, reading and renewing the calling owner's grant. */
 #include "core/accessors.h"
 
 #include <inttypes.h>
@@ -14,8 +14,8 @@
 #include "core/client.h"
 #include "core/lock.h"
 
-/* What the thread took through this handle; else what the handle itself owns; else what the thread took through another
- * handle of the name. */
+/* In order of preference: the thread's grant through this handle, the handle's own grant, and the thread's grant
+ * through another handle of the name. */
 hf__held_grant *hf__caller_grant(hf_lock *lock)
 {
     hf__thread     *thread = lock->by_handle ? NULL : hf__thread_self();
@@ -113,7 +113,7 @@ static int renew_finish(renew_call *renew, hf_error *err)
     int        status = renew->request.status;
 
     if (status != HF_OK)
-        renew->renewal.answer = HF_RENEWAL_UNKNOWN; /* what a failed request says of a claim is not believed */
+        renew->renewal.answer = HF_RENEWAL_UNKNOWN; /* the results of a failed request are not trusted */
     hf__held_grant_renewed(renew->held, &renew->renewal, renew->sent_us, hf__now_us());
     if (status != HF_OK) {
         client->stats.server_errors++;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* What the calling owner has through a handle: its deadline, its fence, its renewal. */
+/* Access to the calling owner's grant through a handle. */
 #ifndef HF_CORE_ACCESSORS_H
 #define HF_CORE_ACCESSORS_H
 
@@ -7,10 +7,10 @@
 
 struct hf__held_grant;
 
-/* The calling thread's hold of the handle's name, or else the handle's own; NULL. Under the mutex. */
+/* Under the mutex. Returns the grant of the calling thread or of the handle, or NULL. */
 struct hf__held_grant *hf__caller_grant(hf_lock *lock);
 
-/* hf_renew(), with the store asked until bound_us at most. */
+/* Implements hf_renew() for a single lock. Waits for the store until bound_us at most. */
 int hf__renew_until(hf_lock *lock, int64_t lease_ms, int64_t bound_us, hf_error *err);
 
 #endif

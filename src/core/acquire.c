@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * The acquire's state machine. What matters:
+ * The state machine of an acquire. Its invariants:
  *
- *  - The news counter is read before the attempt is sent (contract 6).
- *  - The deadline of a grant is counted from the moment before its request was sent, anew for each attempt.
- *  - What may have been left in the store is released before the acquire ends, or owed to the keeper.
- *  - However late, the last request ends at budget_us: the wait plus one server timeout.
+ *  - The notification counter is read before the attempt is sent (contract 6).
+ *  - A grant's deadline counts from just before the attempt that got it was sent.
+ *  - A claim that may remain in the store is released before the acquire ends, or becomes a pending release.
+ *  - The last request ends by budget_us: the wait plus one server timeout.
  */
 #include "core/acquire.h"
 
@@ -20,7 +20,7 @@
 #include "core/reentry.h"
 #include "core/stats.h"
 
-#define YIELD_MS 100 /* who gave way goes on to do so, since it hears the same news as those to whom it did */
+#define YIELD_MS 100 /* a waiter keeps yielding this long, because it gets the same notifications as its rivals */
 
 static void count_failures(hf__acquire *a, unsigned failures)
 {
@@ -41,7 +41,7 @@ static int finish(hf__acquire *a, int status)
     if (status == HF_BUSY)
         hf__entry_busy(a->lock, &a->holder, a->place, &a->err);
     if (a->cancelled && status != HF_OK && status != HF_CANCELLED)
-        a->lock->cancel_next = true; /* it came too late for this one: it is not swallowed */
+        a->lock->cancel_next = true; /* the cancel came too late, so it applies to the next acquire */
     DL_DELETE(a->lock->acquires, a);
     DL_DELETE2(client->acquires, a, client_prev, client_next);
     hf__waiters_remove(&client->waiters, &a->waiter);
@@ -94,12 +94,12 @@ static int send_attempt(hf__acquire *a, int64_t now_us)
     return HF__NEXT_SEND;
 }
 
-/* The end, with a->status; first what may have been left in the store is taken back. */
+/* Ends the acquire with a->status. First releases the claim if the store may have it. */
 static int give_up(hf__acquire *a, int64_t now_us)
 {
     hf_client *client = a->lock->client;
 
-    hf__local_queue_leave(a, NULL); /* the others need not wait for what may take a server timeout */
+    hf__local_queue_leave(a, NULL); /* the other members need not wait for the undo */
     if (!a->needs_undo)
         return finish(a, a->status);
     a->phase = HF__PHASE_UNDO;
@@ -120,7 +120,7 @@ static int on_undo_reply(hf__acquire *a, int64_t now_us)
         a->held->claim.note = "";
         hf__pending_release_add(a->held, &a->request, now_us);
         a->held = NULL;
-        if (a->status == HF_BUSY && a->request.err.status != HF_OK) { /* the refusal is older than the silence */
+        if (a->status == HF_BUSY && a->request.err.status != HF_OK) { /* the failure is newer than the refusal */
             a->err = a->request.err;
             a->status = a->request.status;
         }
@@ -128,7 +128,7 @@ static int on_undo_reply(hf__acquire *a, int64_t now_us)
     return finish(a, a->status);
 }
 
-/* Whether the wait must end now. The status of a wait that has run out is the last answer's. */
+/* Returns true if the wait must end now. A wait that times out keeps the status of the last reply. */
 static bool is_over(hf__acquire *a, int64_t now_us)
 {
     if (hf__acquire_is_cancelled(a))
@@ -159,7 +159,7 @@ static int on_granted(hf__acquire *a, int64_t now_us)
         a->status = hf__fail(&a->err, HF_ECLOSED, "the client was closed");
         return give_up(a, now_us);
     }
-    if (hf__held_grant_deadline(held, lease_ms, a->sent_us) <= now_us) { /* asked again, it is renewed */
+    if (hf__held_grant_deadline(held, lease_ms, a->sent_us) <= now_us) { /* already expired: a retry renews it */
         if (now_us < a->budget_us)
             return send_attempt(a, now_us);
         a->status = hf__fail(&a->err, HF_EUNREACHABLE, "the store's answers take longer than the lease");
@@ -170,7 +170,7 @@ static int on_granted(hf__acquire *a, int64_t now_us)
         return give_up(a, now_us);
     }
     hf__local_queue_leave(a, held);
-    a->held = NULL; /* the table's now */
+    a->held = NULL; /* the table owns the reference now */
     a->lock->client->stats.acquired++;
     hf__histogram_add(&a->lock->client->stats.waited, now_us - a->begun_us);
     hf__entry_describe(held, now_us, &a->grant);
@@ -196,11 +196,11 @@ static int on_refused(hf__acquire *a, int64_t now_us)
         return give_up(a, now_us);
     if (a->request.yield && a->sent_us >= a->yields_until_us)
         a->yields_until_us = hf__after_ms(now_us, YIELD_MS);
-    a->parked = false; /* until what is to be watched is told to the store */
+    a->parked = false; /* no hand-over until the store's watch() has been called */
     return wait_until(a, a->request.queue && renew_us < wake_us ? renew_us : wake_us, HF__PHASE_WAIT);
 }
 
-/* The same question may get another answer soon. */
+/* Returns true if a retry may succeed soon. */
 static bool is_transient(int status)
 {
     return status == HF_EUNREACHABLE || status == HF_ENOQUORUM;
@@ -210,8 +210,7 @@ static int on_failed(hf__acquire *a, int64_t now_us)
 {
     a->needs_undo = true;
     count_failures(a, a->failures + 1);
-    if (a->request.not_after_us >
-        a->held->not_after_us) /* the store's clock may have been set back since an earlier one */
+    if (a->request.not_after_us > a->held->not_after_us) /* the store's clock may have been set back */
         a->held->not_after_us = a->request.not_after_us;
     a->lock->client->stats.server_errors++;
     a->status = a->request.status;
@@ -219,7 +218,7 @@ static int on_failed(hf__acquire *a, int64_t now_us)
     if (is_transient(a->status))
         hf__local_queue_save_status(a, now_us);
     if (a->request.late && a->failures == 1 && is_transient(a->status) && now_us < a->budget_us)
-        return send_attempt(a, now_us); /* the store's clock was set: who asks only once has not been judged yet */
+        return send_attempt(a, now_us); /* the store's clock jumped: even HF_NOWAIT gets a second attempt */
     if (is_over(a, now_us) || !is_transient(a->status))
         return give_up(a, now_us);
     return wait_until(a, hf__after_ms(now_us, hf__acquire_backoff_ms(a->failures)), HF__PHASE_WAIT);
@@ -252,7 +251,7 @@ static void on_notification(hf__waiter *waiter)
     a->wake(a);
 }
 
-/* Its turn to ask the store: from now on it hears the news of the name. */
+/* Registers the acquire for notifications if it may wait, and prepares its first attempt. */
 static int first_attempt(hf__acquire *a, int64_t now_us)
 {
     hf__waiters *waiters = &a->lock->client->waiters;
@@ -262,7 +261,6 @@ static int first_attempt(hf__acquire *a, int64_t now_us)
     return send_attempt(a, now_us);
 }
 
-/* Behind others of this client, or while this client has the name itself. */
 static int wait_in_local_queue(hf__acquire *a, int64_t now_us)
 {
     if (!hf__local_queue_must_wait(a, now_us))
@@ -271,7 +269,7 @@ static int wait_in_local_queue(hf__acquire *a, int64_t now_us)
     return wait_until(a, hf__local_queue_attempt_us(a), HF__PHASE_LOCAL_QUEUE);
 }
 
-/* Nobody of this owner has it: a claim of its own, and a place in line or the first attempt. */
+/* The owner does not hold the name. Creates a claim, then joins the local queue or prepares an attempt. */
 static int new_claim(hf__acquire *a, int64_t now_us)
 {
     hf_lock    *lock = a->lock;
@@ -288,7 +286,7 @@ static int new_claim(hf__acquire *a, int64_t now_us)
     return wait_in_local_queue(a, now_us);
 }
 
-/* A handle-owned lock is taken once at a time: who comes second waits here, before the store hears of it. */
+/* A handle-owned lock has one claim at a time. Further acquires wait here and send nothing to the store. */
 static int wait_in_handle_queue(hf__acquire *a, int64_t now_us)
 {
     hf_lock        *lock = a->lock;
@@ -359,7 +357,7 @@ int hf__acquire_begin(hf__acquire *a, hf_lock *lock, int64_t wait_ms, bool by_ha
     return next;
 }
 
-/* Before the claim is let go of: the store must not hold on to it. Not under the mutex. */
+/* Call without the mutex before the claim is dropped, so that the store keeps no pointer to it. */
 static void end_watch(hf__acquire *a)
 {
     hf_store *store = a->lock->client->store;
@@ -370,7 +368,7 @@ static void end_watch(hf__acquire *a)
     store->ops->unwatch(store, &a->held->claim);
 }
 
-/* Not under the mutex, since it may post at once. */
+/* Call without the mutex, because the store may post at once. */
 static void begin_watch(hf__acquire *a)
 {
     hf_store *store = a->lock->client->store;
@@ -381,7 +379,7 @@ static void begin_watch(hf__acquire *a)
     store->ops->watch(store, &a->held->claim, a->polls_store);
 }
 
-/* An undo whose time is over before it was sent is the keeper's. */
+/* Ends the watch before an undo. An undo whose deadline has already passed becomes a pending release. */
 static int check_undo(hf__acquire *a, int next)
 {
     hf_client *client = a->lock->client;
@@ -418,7 +416,7 @@ int hf__acquire_on_reply(hf__acquire *a)
     return check_undo(a, next);
 }
 
-/* The wait is over before the store was asked, or asked again. Who knows nothing of the name has to ask after all. */
+/* The wait ended during a sleep. A member of a local queue that has no status to report sends one attempt. */
 static int end_wait(hf__acquire *a, int64_t now_us)
 {
     if (a->phase == HF__PHASE_HANDLE_QUEUE)
@@ -460,7 +458,7 @@ int hf__acquire_on_wake(hf__acquire *a)
     return replied ? hf__acquire_on_reply(a) : check_undo(a, next);
 }
 
-/* On whichever thread completes it. The acquire may be gone as soon as the mutex is let go. */
+/* Runs on the thread that completes the request. The acquire may be freed as soon as the mutex is unlocked. */
 static void hand_over_done(hf_request *request)
 {
     hf__acquire *a = request->owner;
@@ -483,7 +481,7 @@ bool hf__acquire_hand_over(hf__acquire *a, int64_t now_us)
     send_attempt(a, now_us);
     a->handed_over = true;
     a->hand_over = HF__HAND_OVER_SENT;
-    a->wake_us = HF_NEVER_US; /* the store answers by the request's deadline */
+    a->wake_us = HF_NEVER_US; /* the store completes the request by its deadline */
     a->request.owner = a;
     a->request.done = hand_over_done;
     return true;

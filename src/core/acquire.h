@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * One acquire, as a state machine: it says what to do next (send its request, sleep, or nothing more) and is told what
- * came of it. It neither blocks nor calls a verb. hf_acquire() drives it on the caller's thread, the worker drives
- * those that were started without blocking.
+ * One acquire as a state machine. Each step returns the next action: send the request, sleep, or stop. A driver
+ * performs the action and calls the next step, so the state machine never blocks and never begins a request itself.
+ * The drivers are acquire_blocking.c, on the caller's thread, and worker.c.
  *
- *      begin --> SEND --answered--> SLEEP --woken--> SEND ... DONE
+ *      begin --> SEND --on_reply--> SLEEP --on_wake--> SEND ... DONE
  *
- * Each function takes the client's mutex itself, unless it says otherwise.
+ * Each function locks the client's mutex itself, unless its comment says "Under the mutex".
  */
 #ifndef HF_CORE_ACQUIRE_H
 #define HF_CORE_ACQUIRE_H
@@ -23,109 +23,104 @@
 struct hf__held_grant;
 
 enum hf__acquire_next {
-    HF__NEXT_SEND,  /* begin acquire->request; then hf__acquire_on_reply() */
-    HF__NEXT_SLEEP, /* until acquire->wake_us or a nudge; then hf__acquire_on_wake() */
-    HF__NEXT_DONE,  /* acquire->status stands */
+    HF__NEXT_SEND,  /* begin acquire->request, then call hf__acquire_on_reply() */
+    HF__NEXT_SLEEP, /* sleep until acquire->wake_us or wake(), then call hf__acquire_on_wake() */
+    HF__NEXT_DONE,  /* acquire->status is final */
 };
 
 enum hf__acquire_phase {
-    HF__PHASE_HANDLE_QUEUE, /* the handle has a grant or an acquire in progress already */
-    HF__PHASE_LOCAL_QUEUE,  /* others of this client wait for the name too, and one of them asks for all */
+    HF__PHASE_HANDLE_QUEUE, /* a grant or another acquire occupies the handle */
+    HF__PHASE_LOCAL_QUEUE,  /* waiting behind other waiters of this client; see local_queue.h */
     HF__PHASE_ATTEMPT,      /* the request is an attempt */
-    HF__PHASE_WAIT,         /* refused, or to be tried again */
-    HF__PHASE_UNDO,         /* the request is a release of what may have been left in the store */
+    HF__PHASE_WAIT,         /* sleeping after a refusal or a transient failure */
+    HF__PHASE_UNDO,         /* the request releases a claim that may remain in the store */
     HF__PHASE_DONE,
 };
 
-/* An attempt that the releaser sent right behind his release, on his thread. */
+/* The state of an attempt that a releasing thread sends on behalf of this acquire. */
 enum hf__hand_over_state {
     HF__HAND_OVER_NONE,
     HF__HAND_OVER_SENT,
     HF__HAND_OVER_REPLIED,
 };
 
-/* What an acquire that is a part of a larger one (hf_all) is bound by. */
+/* The limits that hf_all puts on the acquire of one member. */
 typedef struct hf__bounds {
-    int64_t            until_us; /* it has returned by then, however long its own wait */
-    const atomic_uint *cancels;  /* it is cancelled when this has moved from cancels_seen */
+    int64_t            until_us; /* the acquire returns by this time, whatever its own wait */
+    const atomic_uint *cancels;  /* the acquire is cancelled when this differs from cancels_seen */
     unsigned           cancels_seen;
 } hf__bounds;
 
 typedef struct hf__acquire hf__acquire;
 struct hf__acquire {
-    hf__acquire            *prev, *next;               /* among those through the same handle */
-    hf__acquire            *client_prev, *client_next; /* among all of the client */
+    hf__acquire            *prev, *next;               /* in lock->acquires */
+    hf__acquire            *client_prev, *client_next; /* in client->acquires */
     hf__acquire            *queue_prev, *queue_next;
-    hf__acquire            *blocked_prev, *blocked_next; /* among the client's sleepers that may doze */
+    hf__acquire            *blocked_prev, *blocked_next; /* in client->blocked */
     hf_lock                *lock;
-    struct hf__held_grant  *held;  /* a reference, until it is granted or undone */
-    struct hf__local_queue *queue; /* it stands in; or NULL */
+    struct hf__held_grant  *held;  /* a reference, until the claim is granted or undone */
+    struct hf__local_queue *queue; /* NULL: in no local queue */
     hf__waiter              waiter;
-    void (*wake)(hf__acquire *acquire); /* under the mutex: look again (woken); set by the driver */
+    void (*wake)(hf__acquire *acquire); /* set by the driver; called under the mutex */
     hf__bounds bounds;
 
     int64_t  begun_us;
-    int64_t  until_us;  /* the wait is over */
-    int64_t  budget_us; /* until_us plus one server timeout: the call must have returned */
-    int64_t  sent_us;   /* before the request was begun */
+    int64_t  until_us;  /* the end of the wait */
+    int64_t  budget_us; /* until_us plus one server timeout: the call returns by then */
+    int64_t  sent_us;   /* the time just before the request was begun */
     int64_t  wake_us;
-    int64_t  place_until_us;  /* until then the store keeps our place in its queue; 0: we have none */
-    int64_t  yields_until_us; /* after it gave way */
-    uint32_t seen;            /* the sleeper's counter before the attempt */
+    int64_t  place_until_us;  /* until then the store keeps the claim queued; 0: not queued */
+    int64_t  yields_until_us; /* until then each attempt yields to other clients */
+    uint32_t seen;            /* waiter.count before the last attempt */
     unsigned failures;
     uint8_t  phase;                      /* enum hf__acquire_phase */
-    bool     by_handle, occupies_handle; /* the gate is ours */
-    bool     needs_undo;                 /* the store may know of the claim */
-    bool     refused;                    /* before */
+    bool     by_handle, occupies_handle; /* the handle is the owner; this acquire set lock->occupied */
+    bool     needs_undo;                 /* the store may have the claim */
+    bool     refused;                    /* at least one attempt was refused */
     bool     watching;
-    bool     yields;      /* the next attempt gives way to those who wait elsewhere */
-    bool     handed_over; /* the last attempt was sent by a releaser */
+    bool     yields;      /* the next attempt yields to waiters of other clients */
+    bool     handed_over; /* a releasing thread sent the last attempt */
     uint8_t  hand_over;   /* enum hf__hand_over_state */
-    bool     parked;      /* after a refusal its driver has laid it down: its request may be sent by another thread */
-    bool     polls_store; /* asleep, it or another one is in the store's doze(); set by the driver */
+    bool     parked;      /* the driver is done with the last refusal, so another thread may send the request */
+    bool     polls_store; /* set by the driver: while this acquire sleeps, a thread is in doze() */
     bool     cancelled;
 
-    hf_holder holder; /* of the last refusal */
+    hf_holder holder; /* from the last refusal */
     int64_t   place;
 
-    int        status; /* the outcome, when DONE; before, what it will be when nothing better comes */
+    int        status; /* the result; provisional until the phase is DONE */
     hf_request request;
     hf_error   err; /* belongs to status */
     hf_grant   grant;
 };
 
-/* Begins an acquire that waits for wait_ms. `by_handle`: the handle is the owner, whatever its options. `bounds` may be
- * NULL. */
+/* The three steps. Each returns an enum hf__acquire_next. With `by_handle` the handle owns the grant, whatever its
+ * options say. `bounds` may be NULL. */
 int hf__acquire_begin(hf__acquire *acquire, hf_lock *lock, int64_t wait_ms, bool by_handle, const hf__bounds *bounds);
 int hf__acquire_on_reply(hf__acquire *acquire);
 int hf__acquire_on_wake(hf__acquire *acquire);
 
-/* Whether hf__acquire_on_wake() would do more than sleep on. Under the mutex. */
+/* Under the mutex. Returns true if hf__acquire_on_wake() has work to do. */
 bool hf__acquire_is_due(const hf__acquire *acquire, int64_t now_us);
 
-/* Makes the next attempt ready to be begun by the caller, right behind a release; false: it is not asleep. Under the
- * mutex. Then acquire->request is to be begun, without the mutex, whatever became of the release. */
+/* Under the mutex, while `released` is being released. Prepares the attempt of the next waiter in the local queue
+ * and returns that waiter, or NULL. The caller must begin the waiter's request right after the release, without the
+ * mutex, even if the release fails. */
 bool hf__acquire_hand_over(hf__acquire *acquire, int64_t now_us);
 
-/* Cancelled by itself, or with the larger one that it is a part of. Under the mutex. */
 bool hf__acquire_is_cancelled(const hf__acquire *acquire);
 
-/* When the place in the queue is to be renewed, after a refusal. Under the mutex. */
 int64_t hf__acquire_renewal_us(hf__acquire *acquire);
 
-/* How long to wait after so many failed attempts in a row. */
 int64_t hf__acquire_backoff_ms(unsigned failures);
 
-/* Ends this acquire as cancelled, at its next step. Under the mutex. */
+/* Under the mutex. Makes the acquire end with HF_CANCELLED at its next step. */
 void hf__acquire_cancel(hf__acquire *acquire);
 
-/* The handle's gate is open again: all that are in progress through it look again. Under the mutex. */
 void hf__lock_wake_acquires(hf_lock *lock);
 
-/* The client is closing: all that are in progress look again. Under the mutex. */
 void hf__client_wake_acquires(hf_client *client);
 
-/* The whole on the calling thread. `bounds` may be NULL. */
 int hf__acquire_blocking(hf_lock *lock, int64_t wait_ms, const hf__bounds *bounds, hf_grant *grant, hf_error *err);
 
 #endif

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * Driving an acquire on the calling thread: its requests are blocking calls; it sleeps on a condition, or in the
- * store's doze(), so that it hears the news itself and no other thread must wake it. One of a client's sleepers
- * dozes; when it leaves, the next one takes its place.
+ * Drives an acquire on the calling thread. One blocked thread per client, the poller, sleeps in the store's doze().
+ * It receives notifications itself, which saves a thread switch. The other threads sleep on condition variables.
+ * When the poller leaves, the next blocked thread takes over.
  */
 #include <pthread.h>
 #include <string.h>
@@ -29,11 +29,11 @@ static void wake(hf__acquire *acquire)
 
     if (client->poller != acquire)
         pthread_cond_signal(&run->cond);
-    else if (!pthread_equal(client->poller_thread, pthread_self())) /* else it posts from within its own doze */
+    else if (!pthread_equal(client->poller_thread, pthread_self())) /* doze() returns by itself after its own post */
         client->store->ops->rouse(client->store);
 }
 
-/* Under the mutex, which it lets go of meanwhile. */
+/* Under the mutex, which it unlocks while it waits. */
 static void poll_store(hf__acquire *a)
 {
     hf_client *client = a->lock->client;

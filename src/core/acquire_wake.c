@@ -11,8 +11,8 @@
 
 #define BACKOFF_MIN_MS 50
 #define BACKOFF_MAX_MS 1000
-#define RENEWALS_PER_LEASE 3 /* a place in the queue is renewed at a third of its lease */
-#define JITTER_DIVISOR 8     /* of that third */
+#define RENEWALS_PER_LEASE 3 /* of a place in the store's queue */
+#define JITTER_DIVISOR 8     /* the jitter is at most this fraction of the renewal interval */
 
 int64_t hf__acquire_backoff_ms(unsigned failures)
 {
@@ -21,8 +21,8 @@ int64_t hf__acquire_backoff_ms(unsigned failures)
     return 1 + hf__random_below(max_ms < BACKOFF_MAX_MS ? max_ms : BACKOFF_MAX_MS);
 }
 
-/* Those who came at one moment would all come again at one moment, and crowd the store: so each comes a little early,
- * by a part that its claim's id draws, the first time only. */
+/* Returns when a refused claim renews its place in the store's queue. The first renewal comes early by a jitter
+ * taken from the claim's id, so that waiters that arrived together do not all renew together. */
 int64_t hf__acquire_renewal_us(hf__acquire *a)
 {
     int64_t third_ms = a->held->claim.lease_ms / RENEWALS_PER_LEASE;
@@ -37,7 +37,7 @@ bool hf__acquire_is_cancelled(const hf__acquire *a)
     return a->cancelled || (a->bounds.cancels != NULL && atomic_load(a->bounds.cancels) != a->bounds.cancels_seen);
 }
 
-/* The handle's own grant, that a waiter at its gate waits for. */
+/* Returns true if the grant that occupies the handle is lost. */
 static bool handle_grant_is_lost(const hf_lock *lock)
 {
     const hf__held_grant *held = hf__held_grant_find(lock->client, lock->number, lock->name, lock->name_len);
@@ -58,7 +58,7 @@ bool hf__acquire_is_due(const hf__acquire *a, int64_t now_us)
     return a->waiter.count != a->seen;
 }
 
-/* From now on it has one server timeout, like everything that must end. */
+/* A cancelled acquire has one server timeout left to undo its claim. */
 void hf__acquire_cancel(hf__acquire *a)
 {
     int64_t budget_us = hf__after_ms(hf__now_us(), a->lock->client->server_timeout_ms);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* Looking at the store and breaking claims by force: hf_list(), hf_break() and hf_check(). */
+/* Administration: hf_list(), hf_break() and hf_check(). */
 #include <string.h>
 
 #include "base/clock.h"

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* All of several locks, or none. */
+/* Acquiring, releasing and renewing the members of an hf_all. */
 #include "core/all.h"
 
 #include <stdlib.h>
@@ -16,20 +16,20 @@
 #include "core/lock.h"
 #include "core/release.h"
 
-#define PAUSE_MAX_MS 64 /* after rounds that others got in between */
+#define PAUSE_MAX_MS 64 /* the longest backoff between failed rounds */
 
 typedef struct hf__all {
-    pthread_mutex_t mutex;             /* of the next three; never held while a member is asked */
+    pthread_mutex_t mutex;             /* guards the next three fields; not held in calls on members */
     unsigned        waiting;           /* acquires in progress */
     unsigned        levels;            /* held */
     bool            cancel_next;       /* hf_cancel found none in progress */
-    atomic_uint     cancels;           /* ends what is in progress; read under the members' clients' mutexes */
-    int64_t         server_timeout_ms; /* the longest of the members' */
+    atomic_uint     cancels;           /* incremented to cancel; read under each member's client mutex */
+    int64_t         server_timeout_ms; /* the longest among the members */
     size_t          count;
     hf_lock        *members[];
 } hf__all;
 
-/* A handle-owned lock that stands twice would wait for itself. */
+/* A handle-owned lock that is listed twice would wait for itself. */
 static int check_members(hf_lock *const members[], size_t count, hf_error *err)
 {
     for (size_t i = 0; i < count; i++) {
@@ -95,7 +95,7 @@ int hf__all_check(const hf_lock *lock, hf_error *err)
     return status;
 }
 
-/* In the reverse order of taking, as nested locks are. The first failure is what is told, a loss before all. */
+/* Releases members in reverse order, like nested locks. Returns HF_LOST if any was lost, else the first failure. */
 static int release_range(hf__all *all, size_t first, size_t taken, int64_t bound_us, hf_error *err)
 {
     int worst = HF_OK;
@@ -126,7 +126,7 @@ static void back_off(unsigned rounds)
     nanosleep(&pause, NULL);
 }
 
-/* One round: waits for the member *stuck, tries the others. *stuck is then who refused. */
+/* Waits for *blocking_member, then tries the others. Sets *blocking_member to the member that failed. */
 static int try_round(hf__all *all, size_t *blocking_member, int64_t wait_ms, const hf__bounds *bounds, hf_error *err)
 {
     size_t first = *blocking_member;
@@ -146,7 +146,7 @@ static int try_round(hf__all *all, size_t *blocking_member, int64_t wait_ms, con
     return HF_OK;
 }
 
-/* Rounds until all are held or the wait is over. What ended while the others were asked is let go, and asked anew. */
+/* Repeats rounds until all members are held or the wait ends. A round also fails if a lease expired during it. */
 static int try_rounds(hf_lock *lock, int64_t until_us, const hf__bounds *bounds, hf_error *err)
 {
     hf__all *all = lock->all;
@@ -166,7 +166,7 @@ static int try_rounds(hf_lock *lock, int64_t until_us, const hf__bounds *bounds,
     return status;
 }
 
-/* False: a cancel was waiting for this one. */
+/* Returns false if an earlier hf_cancel() applies to this acquire. */
 static bool enter(hf__all *all, hf__bounds *bounds)
 {
     bool cancelled;
@@ -258,7 +258,7 @@ int hf__all_renew(hf_lock *lock, int64_t lease_ms, hf_error *err)
     return status;
 }
 
-/* The count is looked at before each sleep, under the mutex that this takes to wake the sleeper: none is missed. */
+/* No cancel is missed: a waiter reads the counter before each sleep, under the mutex that is locked here. */
 int hf__all_cancel(hf_lock *lock)
 {
     hf__all *all = lock->all;

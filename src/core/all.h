@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * hf_all: several locks as one, all or none. It blocks only while it holds no member: it waits for the one that
- * refused it last, and then tries the others. So two of them in opposite order cannot deadlock.
+ * hf_all: acquires several locks, all or none. It blocks only while it holds no member: it waits for the member that
+ * was refused last, then tries the others without waiting. So two callers with opposite orders cannot deadlock.
  */
 #ifndef HF_CORE_ALL_H
 #define HF_CORE_ALL_H

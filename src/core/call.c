@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* Begin plus drive. */
+/* A blocking request: the store's begin(), its drive(), then a wait for the completion. */
 #include "core/call.h"
 
 #include <pthread.h>
@@ -15,7 +15,7 @@ typedef struct completion {
     bool            done;
 } completion;
 
-/* The waiting thread may leave, and the completion with it, as soon as the mutex is let go. */
+/* The completion is on the waiting thread's stack, and may be gone as soon as its mutex is unlocked. */
 static void call_done(hf_request *request)
 {
     completion *done = request->owner;

@@ -12,7 +12,7 @@
 typedef struct hf__callback {
     struct hf__callback *prev, *next;
     hf_lock             *lock;
-    hf__held_grant      *held; /* compared, never looked into */
+    hf__held_grant      *held; /* only compared, never dereferenced */
 } hf__callback;
 
 void hf__callbacks_init(hf__callbacks *callbacks)
@@ -21,7 +21,7 @@ void hf__callbacks_init(hf__callbacks *callbacks)
     hf__cond_init(&callbacks->changed);
 }
 
-/* Under the mutex, which is let go while the callback runs. False where there was none. */
+/* Under the mutex, which it unlocks while the callback runs. Returns false if the queue is empty. */
 static bool run_first(hf_client *client)
 {
     hf__callbacks *callbacks = &client->callbacks;
@@ -103,7 +103,7 @@ void hf__callbacks_queue(hf_lock *lock, hf__held_grant *held)
         return;
     call = calloc(1, sizeof *call);
     if (call == NULL)
-        return; /* the lost fd and hf_left() still tell */
+        return; /* the lost fd and hf_left() still report the loss */
     call->lock = lock;
     call->held = held;
     DL_APPEND(callbacks->queue, call);
@@ -127,7 +127,7 @@ void hf__callbacks_cancel(hf_client *client, const hf__held_grant *held, const h
         free(call);
     }
     if (callbacks->started && pthread_equal(callbacks->thread, pthread_self()))
-        return; /* this is that callback */
+        return; /* a callback must not wait for itself */
     while (matches(held, lock, callbacks->running_grant, callbacks->running_lock) && !client->manual)
         pthread_cond_wait(&callbacks->changed, &client->mutex);
 }

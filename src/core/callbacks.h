@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * The teller: runs the users' lost callbacks, one after another, on a thread of its own that is started with the first
- * handle that has one. A callback that has not begun when its grant is released is not run; one that runs is waited
- * for.
+ * Runs the user's lost callbacks one at a time, on a thread that starts with the first handle that has a callback.
+ * Releasing a grant cancels its queued callback, and waits for one that is running.
  */
 #ifndef HF_CORE_CALLBACKS_H
 #define HF_CORE_CALLBACKS_H
@@ -17,7 +16,7 @@ struct hf__callback;
 
 typedef struct hf__callbacks {
     struct hf__callback         *queue;
-    const struct hf_lock        *running_lock; /* whose callback runs now */
+    const struct hf_lock        *running_lock; /* the handle whose callback is running */
     const struct hf__held_grant *running_grant;
     pthread_t                    thread;
     pthread_cond_t               changed;
@@ -27,17 +26,17 @@ typedef struct hf__callbacks {
 void hf__callbacks_init(hf__callbacks *callbacks);
 void hf__callbacks_finish(struct hf_client *client);
 
-/* Starts the thread; 0 or an errno. Under the client's mutex. */
+/* Under the mutex. Starts the thread if needed. Returns 0 or an errno. */
 int hf__callbacks_start(struct hf_client *client);
 
-/* Queues the callback of `lock` for this hold, if it has one. Under the client's mutex. */
+/* Under the mutex. Queues the handle's callback, if it has one. */
 void hf__callbacks_queue(struct hf_lock *lock, struct hf__held_grant *held);
 
-/* No callback for this hold and this handle (NULL: any) runs or will run after the return, unless the caller is that
- * callback. Under the client's mutex, which it may let go meanwhile. */
+/* Under the mutex, which it may unlock to wait. Cancels the queued callbacks of this grant and handle (NULL matches
+ * any). Waits for a running callback, unless it is called from that callback. */
 void hf__callbacks_cancel(struct hf_client *client, const struct hf__held_grant *held, const struct hf_lock *lock);
 
-/* Runs what is queued, on the calling thread: for clients without threads. True where there was any. */
+/* Runs the queued callbacks of a client without threads. Returns true if there were any. */
 bool hf__callbacks_step(struct hf_client *client);
 
 #endif

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* Opening and closing clients: the order in which threads and the store begin and end. */
+/* hf_open() and hf_close(): the order in which the store and the client's threads start and stop. */
 #include "core/client.h"
 
 #include <errno.h>
@@ -111,7 +111,7 @@ static hf_client *client_new(const hf_client_options *options, bool manual)
     return client;
 }
 
-/* The store may know better than its URL where it is. */
+/* Replaces the client's URL by the store's canonical one, if the store has one. */
 static int take_store_url(hf_client *client, hf_error *err)
 {
     hf_store *store = client->store;
@@ -161,7 +161,7 @@ static void store_close(hf_client *client)
     client->store = NULL;
 }
 
-/* From here on, what was started is stopped by client_stop(). */
+/* After a failure the caller cleans up with client_stop(). */
 static int client_start(hf_client *client, const hf_url *url, hf_error *err)
 {
     const hf_store_ops *ops;
@@ -183,7 +183,8 @@ static int client_start(hf_client *client, const hf_url *url, hf_error *err)
     return hf__fail_sys(err, HF_EEXHAUSTED, result, "cannot start the thread that renews leases");
 }
 
-/* Threads first, since they use the store; then the store, which completes what is begun; then what that wakes. */
+/* Stops the threads first, because they use the store. Closing the store completes the requests in flight, so the
+ * state that their completions touch is freed last. */
 static void client_stop(hf_client *client)
 {
     hf__loop_stop(&client->worker.loop);
@@ -297,8 +298,8 @@ int64_t hf__client_step(hf_client *client)
     return worker_us < renewer_us ? worker_us : renewer_us;
 }
 
-/* Under the mutex. The calls inside end within one server timeout: their waits see that the client is closed, and their
- * requests end at close_by_us; what is to be undone later is owed. */
+/* Under the mutex. Calls in progress end within one server timeout: their waits see that the client is closed, and
+ * their requests end at close_by_us. An undo that does not fit becomes a pending release. */
 static void wait_for_calls(hf_client *client)
 {
     while (client->active > 0) {
@@ -312,7 +313,7 @@ static void wait_for_calls(hf_client *client)
     }
 }
 
-/* Under the mutex. The keeper delivers meanwhile. */
+/* Under the mutex. Returns how many releases the renewer has not delivered by bound_us. */
 static unsigned wait_for_pending_releases(hf_client *client, int64_t bound_us)
 {
     while (client->renewer.pending_count > 0 && hf__now_us() < bound_us && !client->manual)

@@ -1,5 +1,10 @@
 /* SPDX-License-Identifier: MIT */
-/* The client: the store, the holds, and the threads. ARCHITECTURE.md draws who touches what under which lock. */
+/*
+ * The state of a client. api/open.c opens and closes it.
+ *
+ * Throughout the core, "the mutex" is client->mutex, and "Under the mutex" means that the caller holds it. "Contract
+ * N" is rule N in <holdfast/store.h>.
+ */
 #ifndef HF_CORE_CLIENT_H
 #define HF_CORE_CLIENT_H
 
@@ -16,31 +21,31 @@
 #include "core/worker.h"
 
 struct hf_client {
-    pthread_mutex_t mutex; /* everything below it in this struct, holds and handles too; never held in a verb */
+    pthread_mutex_t mutex; /* guards the fields below, grants and handles; not held in begin() */
     hf__held_grant *grants;
     hf__held_grant *grants_by_id;
     hf__waiters     waiters;
     hf_snapshot     stats;
 
     struct hf__acquire     *acquires; /* in progress */
-    struct hf__acquire     *blocked;  /* blocked threads; one of them is in the store's doze() where there is one */
+    struct hf__acquire     *blocked;  /* acquires whose threads sleep; `poller` is the one in doze() */
     struct hf__acquire     *poller;
-    struct hf__local_queue *local_queues;  /* who waits for what, where the store keeps no order */
-    pthread_t               poller_thread; /* while there is a dozer */
-    unsigned                refs;          /* the opener's and each handle's */
-    unsigned                active;        /* calls inside that use the store */
-    pthread_cond_t          idle;          /* active became 0, a debt was paid, or an operation is done */
+    struct hf__local_queue *local_queues;  /* used if the store does not order waiters */
+    pthread_t               poller_thread; /* valid while poller is set */
+    unsigned                refs;          /* one from hf_open(), one per handle */
+    unsigned                active;        /* calls in progress that use the store */
+    pthread_cond_t          idle;          /* signals: active is 0, or a pending release or an op has ended */
     bool                    closed;
-    int64_t                 close_by_us;      /* closing: no call of an acquire waits for the store longer */
-    int64_t                 lingers_until_us; /* until then the store keeps names that go when it is closed */
+    int64_t                 close_by_us;      /* set by hf_close(): the latest deadline for requests of acquires */
+    int64_t                 lingers_until_us; /* until then, closing would free names kept for min_hold_ms */
 
-    /* With a mutex-guarded inside of their own rules; see each header. */
+    /* Each header says which fields the mutex guards. */
     hf__renewer   renewer;
     hf__worker    worker;
     hf__callbacks callbacks;
 
-    /* Random ids in store: a system call for each acquire would be dear. A forked child never uses the client, so that
-     * no id can come up twice. */
+    /* A pool of random ids, which saves a system call per acquire. A forked child never uses the client, so no id is
+     * used twice. */
     hf_id    ids[32];
     unsigned ids_left;
 
@@ -50,34 +55,33 @@ struct hf_client {
     unsigned        caps;
     hf__fork_guard *guard;
     hf_store_env    env;
-    hf_holder       info; /* backs env's strings, and names us in our own errors */
+    hf_holder       info; /* host, pid and note of this client; owns the strings of env */
     char           *url;
     int64_t         watchdog_ms;
     int64_t         server_timeout_ms;
     bool            manual;      /* no threads: a test steps the client */
-    bool            polls_store; /* blocked threads lend themselves to the store */
+    bool            polls_store; /* blocked threads wait in the store's doze() */
 };
 
-/* As hf_open; `manual` makes a client without threads, for tests on a clock of their own: hf__client_step() then does
- * what is due and returns when it wants to be called again. */
+/* Frees the memory of a client whose threads and store have been stopped. */
 int hf__client_open(hf_client **client, const char *url, const hf_client_options *options, bool manual, hf_error *err);
 int64_t hf__client_step(hf_client *client);
 
-/* A new random id; false: the system has none to give. Under the mutex. */
+/* Under the mutex. Draws a random id. Returns false if the system has no random bytes. */
 bool hf__client_new_id(hf_client *client, hf_id *id);
 
-/* A reference for a handle; under the mutex. Dropping the last one frees the client: not under the mutex. */
+/* Take a reference under the mutex, and drop it without. Dropping the last reference frees the client. */
 void hf__client_ref(hf_client *client);
 void hf__client_unref(hf_client *client);
 
-/* Brackets a call that may use the store: HF_OK, HF_EFORKED, HF_ECLOSED. Under the mutex. */
+/* Under the mutex. These bracket a call that may use the store. Entering returns HF_OK or HF_ECLOSED. */
 int  hf__client_enter(hf_client *client, hf_error *err);
 void hf__client_leave(hf_client *client);
 
-/* HF_OK or HF_EFORKED; asks nobody. */
+/* Returns HF_EFORKED in a forked child, otherwise HF_OK. */
 int hf__client_check_fork(const hf_client *client, hf_error *err);
 
-/* Under the mutex: a release was answered. What it kept may need the client to stay open. */
+/* Under the mutex, after a successful release. Records how long the client must stay open for its keep_ms. */
 void hf__client_note_release(hf_client *client, const hf_request *release, int64_t now_us);
 
 static inline bool hf__client_can(const hf_client *client, unsigned capability)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* The table of holds, their levels, and what each clock reading means for them. */
+/* The table of held grants, with their levels, deadlines and renewal times. */
 #include "core/held_grant.h"
 
 #include <stdlib.h>
@@ -13,13 +13,13 @@
 #include "core/pending_release.h"
 #include "core/stats.h"
 
-/* Allowed for between two clocks: 1 % and 2 ms, as the Redlock page has it. */
+/* The allowance for clock drift is 1 % plus 2 ms, as in the Redlock algorithm. */
 #define DRIFT_DIVISOR 100
 #define DRIFT_FIXED_MS 2
-#define RETRY_DIVISOR 30 /* of a lease, between renewals without an answer */
+#define RETRY_DIVISOR 30 /* an unanswered renewal is retried after this fraction of the lease */
 #define RETRY_MIN_MS 20
 #define RETRY_MAX_MS 1000
-#define RENEWALS_PER_LEASE 3 /* in one lease */
+#define RENEWALS_PER_LEASE 3
 
 static size_t make_key(char *key, uint64_t owner, const char *name, size_t name_len)
 {
@@ -38,8 +38,7 @@ static int64_t first_lease_ms(const hf_lock *lock)
 hf__held_grant *hf__held_grant_new(hf_lock *lock, uint64_t owner, hf__thread *thread)
 {
     size_t          size = sizeof(hf__held_grant) + sizeof owner + lock->name_len + 1;
-    hf__held_grant *held =
-        malloc(size + 1); /* not calloc(), nor what a compiler makes into it: its memory is never warm */
+    hf__held_grant *held = malloc(size + 1); /* + 1 keeps the compiler from using the slower calloc() */
 
     if (held == NULL)
         return NULL;
@@ -105,7 +104,7 @@ int64_t hf__held_grant_deadline(const hf__held_grant *held, int64_t lease_ms, in
     return deadline_us < held->hold_until_us ? deadline_us : held->hold_until_us;
 }
 
-/* When the keeper looks next: a third of the lease after the last word from the store. */
+/* A renewal is due a third of the lease after the last successful request was sent. */
 static int64_t regular_renewal_us(const hf__held_grant *held, int64_t sent_us)
 {
     int64_t lease_ms = held->claim.lease_ms;
@@ -117,7 +116,7 @@ static int64_t regular_renewal_us(const hf__held_grant *held, int64_t sent_us)
     return hf__after_ms(sent_us, lease_ms / RENEWALS_PER_LEASE);
 }
 
-/* The same, or sooner: the store wants to be asked for what is missing still. */
+/* The store may request an earlier renewal through again_ms. */
 static int64_t next_renewal_us(const hf__held_grant *held, int64_t again_ms, int64_t sent_us, int64_t now_us)
 {
     int64_t renewal_us = regular_renewal_us(held, sent_us);
@@ -133,7 +132,7 @@ static void schedule_renewal(hf__held_grant *held, int64_t renewal_us)
     hf__renewer_watch(held, renewal_us < held->deadline_us ? renewal_us : held->deadline_us);
 }
 
-/* In both tables, or in none. */
+/* Adds the grant to both hash tables, or to neither. */
 static bool table_add(hf__held_grant *held)
 {
     hf_client *client = held->client;
@@ -185,7 +184,7 @@ bool hf__held_grant_activate(hf__held_grant *held, const hf_verdict *verdict, in
     lock->grant_links++;
     hf__held_grant_enter(held, lock, lock->mode);
     client->stats.holds++;
-    held->claim.note = ""; /* the store has it, and the handle may be freed before the hold ends */
+    held->claim.note = ""; /* the store has the note, and the handle that owns it may be freed first */
     schedule_renewal(held, next_renewal_us(held, verdict->again_ms, sent_us, now_us));
     return true;
 }
@@ -238,7 +237,7 @@ static bool remove_level(hf__levels *levels, int mode)
     return true;
 }
 
-/* Its own levels first; then those that the same owner took through another handle of the name. */
+/* Prefers a level of this handle to one that the owner took through another handle. */
 bool hf__held_grant_leave(hf__held_grant *held, hf_lock *lock, int mode)
 {
     hf__levels *own = find_levels(held, lock);
@@ -268,7 +267,7 @@ unsigned hf__held_grant_levels(const hf__held_grant *held, int mode)
     return count;
 }
 
-/* The take's handle no longer has a share in the hold. */
+/* Detaches a record of levels from its handle. */
 static void unlink_levels(hf__levels *levels)
 {
     levels->lock->level_count -= levels->exclusive + levels->shared;
@@ -280,7 +279,7 @@ static void unlink_levels(hf__levels *levels)
     levels->lock = NULL;
 }
 
-/* The first take is a part of the hold, and is used again; the others are freed. */
+/* The first record is embedded in the grant and is reused. The others are freed. */
 void hf__held_grant_detach(hf__held_grant *held, const hf_lock *lock)
 {
     hf__levels *levels = find_levels(held, lock);
@@ -388,7 +387,7 @@ static int64_t retry_us(const hf__held_grant *held, int64_t now_us)
     return hf__after_ms(now_us, pause_ms);
 }
 
-/* Unknown moves no deadline: only the lease's own length ends a grant (contract 8). */
+/* HF_RENEWAL_UNKNOWN leaves the deadline unchanged (contract 8). */
 void hf__held_grant_renewed(hf__held_grant *held, const hf_renewal *renewal, int64_t sent_us, int64_t now_us)
 {
     if (held->state != HF__GRANT_HELD || hf__held_grant_is_lost(held, now_us))

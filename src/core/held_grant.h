@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * Holds: the grants that a client has, from the claim before its first attempt to the release. A hold knows its owner,
- * its levels (re-entrancy), its local deadline, and whether it was lost.
+ * A held grant is the client's record of one claim, from before its first attempt until its release. It has an
+ * owner, levels of re-entry and a local deadline.
  *
- * All functions here run under the client's mutex, ask no store, and get the time from the caller.
+ * All functions run under the client's mutex. They send no request, and the caller passes in the time.
  */
 #ifndef HF_CORE_HELD_GRANT_H
 #define HF_CORE_HELD_GRANT_H
@@ -23,97 +23,97 @@ struct hf_lock;
 enum hf__held_grant_state {
     HF__GRANT_CLAIM,    /* not granted yet: belongs to an acquire in progress */
     HF__GRANT_HELD,     /* granted, in the table */
-    HF__GRANT_LOST,     /* ended unasked, still in the table until its outermost release */
+    HF__GRANT_LOST,     /* expired or broken; in the table until its outermost release */
     HF__GRANT_RELEASED, /* out of the table: belongs to a release in progress */
 };
 
-/* One handle's share in the levels of a hold. */
+/* The levels of a grant that were acquired through one handle. */
 typedef struct hf__levels {
     struct hf__levels *next;
-    struct hf_lock    *lock;          /* NULL: freed */
-    bool               loss_reported; /* of the loss */
+    struct hf_lock    *lock;          /* NULL: the handle is detached */
+    bool               loss_reported; /* counted in lock->lost_count */
     unsigned           exclusive, shared;
 } hf__levels;
 
 typedef struct hf__held_grant {
-    UT_hash_handle         hh;             /* by owner and name */
-    UT_hash_handle         by_id;          /* by claim */
-    struct hf__held_grant *next_due;       /* the keeper's, while it gathers a batch */
-    hf__timer              renewal_timer;  /* when it is to be renewed, or looked at */
-    hf__timer              deadline_timer; /* at its deadline */
-    hf__timer              retry_timer;    /* when its release, or downgrade, is to be delivered again */
-    int64_t  keep_until_us; /* of that release: min_hold_ms counts from the first try, however late it gets through */
-    unsigned retries;       /* of it */
-    bool     pending_downgrade; /* it is a downgrade */
-    struct hf_client *client;
-    hf_claim          claim;
-    hf__thread       *thread; /* a reference; NULL: owned by a handle */
-    int64_t           fence;
-    int64_t           granted_us;
-    int64_t           deadline_us;   /* local: counted from before the request was sent */
-    int64_t           hold_until_us; /* max_hold_ms; HF_NEVER_US: no bound */
-    int64_t           min_hold_ms;
-    int64_t           store_lease_ms;  /* what the store keeps of a lease at once, at most */
-    int64_t           not_after_us;    /* store time until which an unanswered attempt may still arrive; 0: none */
-    int64_t           leased_until_us; /* the store has it no longer than this, whatever was answered or lost */
-    hf__levels        levels;          /* the outermost taker, and those nested in it */
-    unsigned          refs;
-    unsigned char     state;          /* enum hf__held_grant_state */
-    bool              fixed;          /* a fixed lease: looked at, not renewed */
-    bool              notified;       /* since it was last asked about: the answer to that may be older */
-    int               votes;          /* by how many servers it was granted */
-    bool              in_local_queue; /* counted by the line in which it was waited for: see line.h */
-    size_t            key_len;
-    char              key[]; /* the owner's number, then the name with a NUL */
+    UT_hash_handle         hh;                /* by owner and name */
+    UT_hash_handle         by_id;             /* by claim */
+    struct hf__held_grant *next_due;          /* links the batch that the renewer is collecting */
+    hf__timer              renewal_timer;     /* the next renewal or check */
+    hf__timer              deadline_timer;    /* fires at deadline_us */
+    hf__timer              retry_timer;       /* the next retry of the pending release */
+    int64_t                keep_until_us;     /* the end of the pending release's keep_ms; retries do not move it */
+    unsigned               retries;           /* of the pending release */
+    bool                   pending_downgrade; /* the pending release is a downgrade */
+    struct hf_client      *client;
+    hf_claim               claim;
+    hf__thread            *thread; /* a reference; NULL: owned by a handle */
+    int64_t                fence;
+    int64_t                granted_us;
+    int64_t                deadline_us;   /* local: counted from before the request was sent */
+    int64_t                hold_until_us; /* max_hold_ms; HF_NEVER_US: no bound */
+    int64_t                min_hold_ms;
+    int64_t                store_lease_ms;  /* the longest lease that the store gives at a time */
+    int64_t                not_after_us;    /* store time until which an unanswered attempt may arrive; 0: none */
+    int64_t                leased_until_us; /* upper bound of the store's lease, even if replies were lost */
+    hf__levels             levels;          /* the list head, used by the first handle */
+    unsigned               refs;
+    unsigned char          state;          /* enum hf__held_grant_state */
+    bool                   fixed;          /* a fixed lease is checked but not renewed */
+    bool                   notified;       /* a notification came after the last renewal was sent */
+    int                    votes;          /* the number of servers that granted it */
+    bool                   in_local_queue; /* counted in its local queue's live_grants */
+    size_t                 key_len;
+    char                   key[]; /* the owner's number, then the name with a NUL */
 } hf__held_grant;
 
-/* A new hold with a fresh claim id, one reference, for this owner through this handle; NULL: no memory or randomness.
- * Its release can then be owed without any more memory. */
+/* Creates a record with a new claim id and one reference, and reserves memory for a pending release. Returns NULL if
+ * memory or random bytes are lacking. */
 hf__held_grant *hf__held_grant_new(struct hf_lock *lock, uint64_t owner, hf__thread *thread);
 hf__held_grant *hf__held_grant_ref(hf__held_grant *held);
 void            hf__held_grant_unref(hf__held_grant *held);
 
 hf__held_grant *hf__held_grant_find(struct hf_client *client, uint64_t owner, const char *name, size_t name_len);
 
-/* The claim was granted by a verdict to a request that was sent at sent_us: into the table, the first level taken.
- * False: no memory. */
+/* Records the store's grant: adds it to the table and takes the first level. The request was sent at sent_us.
+ * Returns false if out of memory. */
 bool hf__held_grant_activate(hf__held_grant *held, const hf_verdict *verdict, int64_t sent_us, int64_t now_us);
 
-/* A request is about to be sent, to be done by deadline_us, which may make the store keep the claim for lease_ms. */
+/* Call before sending a request that may extend the store's lease. Updates leased_until_us. */
 void hf__held_grant_note_request(hf__held_grant *held, int64_t lease_ms, int64_t deadline_us);
 
-/* The local deadline of a lease of lease_ms that was asked for at sent_us. */
+/* Returns the local deadline of a lease that was requested at sent_us. */
 int64_t hf__held_grant_deadline(const hf__held_grant *held, int64_t lease_ms, int64_t sent_us);
 
-/* Adds a level through `lock`. False: no memory. Removes one again: false where there is none of that mode. */
+/* Entering adds a level, and fails if out of memory. Leaving removes one, and fails if there is none of that mode. */
 bool hf__held_grant_enter(hf__held_grant *held, struct hf_lock *lock, int mode);
 bool hf__held_grant_leave(hf__held_grant *held, struct hf_lock *lock, int mode);
 
-/* The handle is about to be freed: its levels are gone, and nothing points to it any more. */
+/* Drops the levels of a handle that is about to be freed, and all pointers to it. */
 void hf__held_grant_detach(hf__held_grant *held, const struct hf_lock *lock);
 
 bool     hf__held_grant_has_level(const hf__held_grant *held, const struct hf_lock *lock);
 unsigned hf__held_grant_levels(const hf__held_grant *held, int mode);
 
-/* Marks it lost when its deadline has passed; true where it is lost, now or before. */
+/* Marks the grant lost if its deadline has passed. Returns true if the grant is lost. */
 bool hf__held_grant_is_lost(hf__held_grant *held, int64_t now_us);
 
-/* It has ended unasked: tells every taker. Nothing where it is lost already. */
+/* Reports the loss to every handle that has a level. Does nothing unless the grant is held. */
 void hf__held_grant_mark_lost(hf__held_grant *held);
 
-/* Lost, and its thread has ended: nobody will release it. Out of the table; the table's reference is gone. */
+/* Removes a lost grant whose owning thread has ended, and drops the table's reference. */
 void hf__held_grant_abandon(hf__held_grant *held);
 
-/* News about this claim, which may be held: the keeper looks after it now. */
+/* Handles a notification about a claim. If the claim is held, the renewer checks it at once. */
 void hf__held_grant_notify(struct hf_client *client, const hf_id *claim, int64_t now_us);
 
-/* Out of the table and of the keeper's timers: what follows is a release. */
+/* Removes the grant from the table and the schedule. The caller then releases it in the store. */
 void hf__held_grant_end(hf__held_grant *held, int64_t now_us);
 
-/* A renewal's answer to a request that was sent at sent_us. */
+/* Applies the reply to a renewal that was sent at sent_us. */
 void hf__held_grant_renewed(hf__held_grant *held, const hf_renewal *renewal, int64_t sent_us, int64_t now_us);
 
-/* The lease to ask for in a renewal now; 0: only look. */
+/* Returns the lease that a renewal should request now; 0: only check that the claim exists. */
 int64_t hf__held_grant_renewal_ms(const hf__held_grant *held, int64_t now_us);
 
 #endif

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* The lines of a client, by what their members wait for. */
+/* A client's local queues, keyed by name, kind, mode and weight. */
 #include "core/local_queue.h"
 
 #include <stddef.h>
@@ -11,8 +11,8 @@
 #include "core/client.h"
 #include "core/lock.h"
 
-#define LOCAL_GRANTS_MAX 16 /* local hand-overs in a row, before those who wait elsewhere have theirs */
-#define ATTEMPT_DIVISOR 3   /* of a lease: a keeper that works would have renewed the grant by then, or lost it */
+#define LOCAL_GRANTS_MAX 16 /* local hand-overs in a row before the head yields to other clients */
+#define ATTEMPT_DIVISOR 3   /* after this fraction of its lease, a grant should be renewed or lost */
 
 typedef struct key_prefix {
     int64_t weight;
@@ -21,16 +21,16 @@ typedef struct key_prefix {
 
 typedef struct hf__local_queue {
     UT_hash_handle               hh;
-    hf__acquire                 *members;    /* in the order in which they came; the first is the front */
-    const struct hf__held_grant *holder;     /* an exclusive grant of this client that a member got, while it lasts */
-    int64_t                      attempt_us; /* although there is a holder, the front asks from then on */
-    unsigned  live_grants;  /* grants that members got, and that last: they keep the line, and its turns */
-    unsigned  local_grants; /* grants in a row that nobody else had a chance at */
-    int       status;       /* the last that is known of the name; HF_OK: nothing yet */
-    int64_t   status_us;
-    hf_error  err; /* of a failure */
-    hf_holder blocker;
-    char      key[]; /* a key_prefix, then the name */
+    hf__acquire                 *members;      /* in order of arrival; the first is the head */
+    const struct hf__held_grant *holder;       /* a former member's exclusive grant, or NULL */
+    int64_t                      attempt_us;   /* from then on the head sends attempts despite the holder */
+    unsigned                     live_grants;  /* grants of former members; they keep the queue allocated */
+    unsigned                     local_grants; /* grants in a row that other clients had no chance to get */
+    int                          status;       /* the last refusal or failure; HF_OK: none */
+    int64_t                      status_us;
+    hf_error                     err; /* of a failure */
+    hf_holder                    blocker;
+    char                         key[]; /* a key_prefix, then the name */
 } hf__local_queue;
 
 #define KEY_MAX (sizeof(key_prefix) + HF_NAME_MAX)
@@ -86,7 +86,7 @@ static void drop_if_idle(hf_client *client, hf__local_queue *queue)
     free(queue);
 }
 
-/* A store whose verbs complete in the call would send the next attempt in the releaser's time. */
+/* With HF_CAP_IN_CALL, a hand-over would block the releasing thread for the whole attempt. */
 bool hf__local_queue_applies(const hf__acquire *acquire)
 {
     return !acquire->lock->fair && !hf__client_can(acquire->lock->client, HF_CAP_FIFO | HF_CAP_IN_CALL);
@@ -107,7 +107,7 @@ static void remove_member(hf__local_queue *queue, hf__acquire *acquire)
     acquire->queue = NULL;
 }
 
-/* Readers do not keep each other out: once one is in, all of them ask. */
+/* Readers do not exclude each other. Once one is granted, all of them send attempts. */
 static void dissolve(hf__local_queue *queue)
 {
     hf__acquire *member;
@@ -118,7 +118,7 @@ static void dissolve(hf__local_queue *queue)
     }
 }
 
-/* A grant that was waited for in the store's own order is a turn that the others had their chance at. */
+/* A grant that followed a refusal without a hand-over resets the count, because other clients could compete. */
 static void record_grant(hf__local_queue *queue, const hf__acquire *acquire, struct hf__held_grant *held)
 {
     queue->local_grants = acquire->handed_over || !acquire->refused ? queue->local_grants + 1 : 0;
@@ -187,7 +187,7 @@ void hf__local_queue_save_status(const hf__acquire *acquire, int64_t now_us)
         queue->err = acquire->err;
 }
 
-/* What is older than the wait counts unless the front is asking: else it sleeps and would be told of a change. */
+/* A status from before this wait is still valid while the head sleeps, because a change would wake the head. */
 bool hf__local_queue_load_status(hf__acquire *acquire)
 {
     const hf__local_queue *queue = acquire->queue;
@@ -203,7 +203,7 @@ bool hf__local_queue_load_status(hf__acquire *acquire)
     return true;
 }
 
-/* A grant has ended: its line, which it keeps no longer, or NULL. */
+/* Removes an ended grant from its queue's counts. Returns the queue, or NULL. */
 static hf__local_queue *detach_grant(struct hf__held_grant *held)
 {
     hf__local_queue *queue = find(held->client, &held->claim);
@@ -220,7 +220,7 @@ static hf__local_queue *detach_grant(struct hf__held_grant *held)
     return queue;
 }
 
-/* Readers do not make way for readers. */
+/* A reader has no successor, because the members of its queue are readers and do not wait for it. */
 hf__acquire *hf__local_queue_successor(struct hf__held_grant *held, int64_t now_us)
 {
     hf__local_queue *queue = held->claim.mode == HF_MODE_SHARED ? NULL : detach_grant(held);
@@ -235,7 +235,7 @@ hf__acquire *hf__local_queue_successor(struct hf__held_grant *held, int64_t now_
     }
     head->yields = queue->local_grants >= LOCAL_GRANTS_MAX;
     if (!hf__acquire_hand_over(head, now_us)) {
-        head->yields = false; /* it may come before this release: then it would give way to nobody */
+        head->yields = false; /* the head's own attempt may overtake the release, and must not yield */
         head->wake(head);
         return NULL;
     }

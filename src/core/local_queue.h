@@ -1,13 +1,12 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * Local queues. Where a store keeps no order, many waiters of one client for one name would only crowd it: so they
- * stand in a line, and the first of them, the front, speaks with the store for all. There is a line for each name,
- * kind, mode and weight that somebody waits for.
+ * Local queues reduce the load on a store that does not order waiters. A client's waiters for the same name, kind,
+ * mode and weight form a queue, and only its head sends attempts.
  *
- * Every hand-over still goes through the store, so that the fence rises: when a grant of this client ends by a release,
- * the front's next attempt is sent in the same write, right behind it. After LOCAL_GRANTS_MAX such turns the front gives way
- * once to who waits elsewhere. While an exclusive grant of the line's own client lasts, the front sends nothing for a
- * third of its lease.
+ * Every hand-over still goes through the store, so that the fence rises. When this client releases a grant, the
+ * head's attempt follows the release in the same write. After LOCAL_GRANTS_MAX such grants in a row, the head yields
+ * once to waiters of other clients. While this client holds the name exclusively, the head sends nothing for a third
+ * of the lease.
  *
  * All functions run under the client's mutex.
  */
@@ -19,32 +18,32 @@
 
 struct hf__held_grant;
 
-/* Whether this acquire is to stand in a line. */
+/* Returns true if the acquire should join a local queue. */
 bool hf__local_queue_applies(const hf__acquire *acquire);
 
-/* Takes its place at the end. False: no memory. */
+/* Appends the acquire to its queue. Returns false if out of memory. */
 bool hf__local_queue_join(hf__acquire *acquire);
 
-/* Ends its place; `hold`: what it was granted, or NULL. The next front looks again, unless that grant is one that it
- * waits for. Nothing where it stands in no line. */
+/* Removes the acquire from its queue, if it is in one. `held` is the grant that it got, or NULL. Wakes the new head,
+ * unless this client holds the name exclusively. */
 void hf__local_queue_leave(hf__acquire *acquire, struct hf__held_grant *held);
 
-/* Whether it has to sleep on: behind another one, or while this client has the name itself. */
+/* Returns true while the acquire is not the head, or this client holds the name itself. */
 bool hf__local_queue_must_wait(const hf__acquire *acquire, int64_t now_us);
 
-/* When it asks although this client has the name; HF_NEVER_US: it is not the front. */
+/* Returns when the head sends an attempt even though this client holds the name; HF_NEVER_US for other members. */
 int64_t hf__local_queue_attempt_us(const hf__acquire *acquire);
 
-/* What the store said to a member, of a refusal or a failure, is known to all. */
+/* Saves a member's refusal or failure for the other members. */
 void hf__local_queue_save_status(const hf__acquire *acquire, int64_t now_us);
 
-/* What is known of the name, for one whose wait is over and who never asked the store. False: nothing is. */
+/* Copies the saved status to a member that timed out without an attempt. Returns false if none is usable. */
 bool hf__local_queue_load_status(hf__acquire *acquire);
 
-/* This grant is being released: the acquire whose attempt is to be sent right behind, or NULL. */
+/* Call when a grant is being released. Returns the head that may be granted the name next, or NULL. */
 hf__acquire *hf__local_queue_successor(struct hf__held_grant *held, int64_t now_us);
 
-/* This grant has ended in another way. */
+/* Call when a grant ends without a hand-over. */
 void hf__local_queue_grant_ended(struct hf__held_grant *held);
 
 #endif

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* Making and freeing handles: every option is checked here, once. */
+/* Creating and freeing lock handles. All options are validated here. */
 #include "core/lock.h"
 
 #include <errno.h>
@@ -101,7 +101,7 @@ static void lock_fill(hf_lock *lock, const hf_options *options, int kind, int mo
     lock->lost_arg = options->lost_arg;
 }
 
-/* The handle joins its client, which must be open. */
+/* Takes a reference to the client. Fails if the client is closed. */
 static int attach_to_client(hf_lock *lock, hf_client *client, hf_error *err)
 {
     int status;
@@ -199,7 +199,7 @@ void hf__lock_lost_add(hf_lock *lock)
 {
     if (lock->lost_count++ == 0 && !lock->lost_orphaned)
         set_readable(lock, true);
-    hf__lock_wake_acquires(lock); /* who waits at the handle's gate waits for a grant that is no more */
+    hf__lock_wake_acquires(lock); /* acquires in the handle queue end with HF_LOST */
 }
 
 void hf__lock_lost_remove(hf_lock *lock)
@@ -247,7 +247,7 @@ void hf_free(hf_lock *lock)
     hf_client *client;
 
     if (lock == NULL || hf__lock_check(lock, NULL) != HF_OK)
-        return; /* in a forked child it is the parent's: leave it */
+        return; /* in a forked child the handle belongs to the parent */
     if (lock->all != NULL) {
         hf__all_free(lock);
         return;

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* The handle: what a user named and chose. Its changing parts are under the client's mutex. */
+/* The state of a lock handle. api/handle.c creates and frees it. The client's mutex guards the mutable fields, and
+ * all functions here run under it. */
 #ifndef HF_CORE_LOCK_H
 #define HF_CORE_LOCK_H
 
@@ -19,36 +20,35 @@ struct hf_lock {
     int64_t     lease_ms; /* fixed; 0: the watchdog's */
     int64_t     max_hold_ms, min_hold_ms;
     int64_t     limit, weight;
-    uint64_t    number; /* its own owner number */
+    uint64_t    number; /* identifies the handle as an owner */
     int         kind, mode;
     bool        fair;
     bool        by_handle; /* owner = HF_OWNER_HANDLE */
 
-    bool                occupied;      /* a handle-owned acquire is in progress or holds */
-    bool                cancel_next;   /* hf_cancel found nobody waiting */
+    bool                occupied;      /* by a handle-owned acquire or grant; further acquires queue */
+    bool                cancel_next;   /* hf_cancel() found no waiter */
     struct hf__acquire *acquires;      /* in progress through this handle */
-    unsigned            ops;           /* started without blocking, and not done */
+    unsigned            ops;           /* non-blocking operations in progress */
     unsigned            level_count;   /* levels held through this handle */
-    unsigned            grant_links;   /* takes of live holds that point here */
+    unsigned            grant_links;   /* hf__levels records that point to this handle */
     bool                lost_orphaned; /* see hf__lock_lost_orphan() */
-    unsigned            lost_count;    /* grants of it that were lost and are not yet released */
-    int                 lost_fd;       /* -1: not asked for */
+    unsigned            lost_count;    /* lost grants that have not been released yet */
+    int                 lost_fd;       /* -1: not created yet */
 
     struct hf__all *all; /* hf_all only */
     size_t          name_len;
     const char     *note;
-    char            name[]; /* then the note */
+    char            name[]; /* followed by the note */
 };
 
-/* HF_OK; or what every function answers to a handle that can't be used: HF_EINVALID, HF_EFORKED. */
+/* Wakes all acquires in progress through this handle. */
 int hf__lock_check(const hf_lock *lock, hf_error *err);
 
-/* A grant that was taken through this handle was lost; one of those was released. The lost fd is readable in between.
- * Under the client's mutex. */
+/* These count a lost grant and its release. The lost fd is readable while the count is above 0. */
 void hf__lock_lost_add(hf_lock *lock);
 void hf__lock_lost_remove(hf_lock *lock);
 
-/* A lost grant that nobody will release (its thread has ended): the fd stays readable until the next grant. */
+/* A lost grant whose thread has ended is never released. The fd stays readable until the next grant clears it. */
 void hf__lock_lost_orphan(hf_lock *lock);
 void hf__lock_lost_clear(hf_lock *lock);
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* Delivering releases again and again. */
+/* Retrying releases with backoff. */
 #include "core/pending_release.h"
 
 #include <stdlib.h>
@@ -11,8 +11,8 @@
 
 #define BACKOFF_MIN_MS 50
 #define BACKOFF_MAX_MS 1000
-#define BACKOFF_STEPS 6      /* from then on the pause does not grow */
-#define CLOCK_MARGIN_MS 1000 /* beyond the lease's end, for what the store's clock may differ */
+#define BACKOFF_STEPS 6      /* the backoff stops growing after this many retries */
+#define CLOCK_MARGIN_MS 1000 /* retries outlast the lease by this much, for clock drift */
 
 bool hf__pending_releases_reserve(hf_client *client)
 {
@@ -27,7 +27,7 @@ static void schedule_retry(hf__held_grant *held, int64_t due_us)
     hf__renewer_want(&held->client->renewer, due_us);
 }
 
-/* A hold owes one thing: a release makes an undelivered downgrade void. */
+/* A grant has at most one pending release: a release replaces a pending downgrade. */
 void hf__pending_release_add(hf__held_grant *held, const hf_request *release, int64_t now_us)
 {
     hf_client *client = held->client;
@@ -37,13 +37,13 @@ void hf__pending_release_add(hf__held_grant *held, const hf_request *release, in
     held->retries = 0;
     held->claim.note = "";
     if (held->retry_timer.place != 0)
-        hf__held_grant_unref(held); /* the first debt's reference serves both */
+        hf__held_grant_unref(held); /* the earlier pending release already has a reference */
     else
         client->renewer.pending_count++;
     schedule_retry(held, hf__after_ms(now_us, BACKOFF_MIN_MS));
 }
 
-/* The debt is over, and its reference. */
+/* Ends a pending release and drops its reference. */
 static void remove_pending(hf_client *client, hf__held_grant *held)
 {
     client->renewer.pending_count--;
@@ -69,7 +69,8 @@ static int64_t backoff_ms(unsigned retries)
     return ms < BACKOFF_MAX_MS ? ms : BACKOFF_MAX_MS;
 }
 
-/* A downgrade is owed as long as its hold lives, since that is renewed. */
+/* A release is obsolete when the lease has certainly expired. A downgrade is needed until the grant is released,
+ * because the grant is still being renewed. */
 static bool is_obsolete(const hf__held_grant *held, int64_t now_us)
 {
     int64_t until_us = held->leased_until_us > held->keep_until_us ? held->leased_until_us : held->keep_until_us;
@@ -103,7 +104,7 @@ static void handle_reply(hf_client *client, hf__release_retry *retry, int64_t no
 {
     hf__held_grant *held = retry->held;
     bool            delivered = retry->request.status == HF_OK;
-    bool superseded = held->retry_timer.place != 0; /* something was owed anew meanwhile, with a reference of its own */
+    bool superseded = held->retry_timer.place != 0; /* by a newer pending release, which has its own reference */
 
     if (delivered)
         hf__client_note_release(client, &retry->request, now_us);
@@ -129,7 +130,7 @@ static void handle_replies(hf_client *client, int64_t now_us)
     }
 }
 
-/* Under the mutex: a hold whose debt is due, out of the heap; or NULL. */
+/* Under the mutex. Removes and returns a grant whose retry is due, or NULL. */
 static hf__held_grant *take_due(hf_client *client, int64_t now_us)
 {
     hf__heap  *pending_releases = &client->renewer.pending_releases;
@@ -169,7 +170,7 @@ static void prepare(hf__release_retry *retry, hf__held_grant *held, int64_t now_
     client->stats.releases++;
 }
 
-/* Under the mutex: the next errand; NULL: none is due, or there is no memory for it, and it is put off. */
+/* Under the mutex. Returns the next retry. Returns NULL if none is due, or if lack of memory postponed it. */
 static hf__release_retry *next_retry(hf_client *client, int64_t now_us)
 {
     hf__held_grant    *held = take_due(client, now_us);

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * Debts: releases that are still to be delivered, after their caller has gone. Each is repeated with a growing pause
- * until the store has answered, or until the store has the claim surely no longer.
+ * Pending releases: releases that the store had not confirmed when their caller returned. The renewer retries each
+ * one with backoff, until the store replies or the claim has certainly expired.
  *
- * What is owed is noted in the hold itself, so that it can be owed without memory. Only what is on its way to the store
- * (an errand) needs some, and one of those is always kept in reserve.
+ * A pending release is recorded in the held grant itself, so adding one cannot fail. Only a retry in flight needs
+ * memory, and one spare retry is allocated in advance.
  */
 #ifndef HF_CORE_PENDING_RELEASE_H
 #define HF_CORE_PENDING_RELEASE_H
@@ -18,23 +18,23 @@ struct hf_client;
 struct hf__held_grant;
 
 typedef struct hf__release_retry {
-    struct hf__release_retry *prev, *next; /* among those that are back */
-    struct hf__held_grant    *held;        /* the debt's reference, which keeps the claim's name */
-    hf_claim                  claim;       /* a copy: after a failed downgrade the hold lives on */
+    struct hf__release_retry *prev, *next; /* in renewer.completed_retries */
+    struct hf__held_grant    *held;        /* the pending release's reference; owns the claim's name */
+    hf_claim                  claim;       /* a copy, because the grant lives on after a failed downgrade */
     hf_request                request;
 } hf__release_retry;
 
-/* Under the mutex: room for one more hold's debt. False: no memory. */
+/* Under the mutex. Schedules retries of a failed release or downgrade. Takes over the caller's reference. */
 bool hf__pending_releases_reserve(struct hf_client *client);
 
-/* Settles what was answered, and begins what is due: one at a time, if the store keeps the caller until it is done. Not
- * under the mutex. */
+/* Handles replies and begins the retries that are due; only one if the store blocks in begin(). Call without the
+ * mutex. */
 void hf__pending_releases_step(struct hf_client *client);
 
-/* When there is something to do; 0: an answer to take. Under the mutex. */
+/* Under the mutex. Returns the time of the next step, or 0 if a reply is waiting. */
 int64_t hf__pending_releases_next_us(const struct hf_client *client);
 
-/* Forgets them all, delivered or not: the store is closed. Under the mutex. */
+/* Under the mutex, after the store is closed. Drops all pending releases. */
 void hf__pending_releases_drop(struct hf_client *client);
 
 #endif

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* Re-entrancy: counted here, never in a store (contract 9). */
+/* The rules of re-entry. The core counts the levels; a store never sees them. */
 #include "core/reentry.h"
 
 #include <inttypes.h>
@@ -26,7 +26,7 @@ void hf__entry_describe(hf__held_grant *held, int64_t now_us, hf_grant *grant)
     grant->votes = held->votes;
 }
 
-/* Why not; HF_OK: it may. */
+/* Returns HF_OK if the owner may re-enter. Otherwise sets *reason. */
 static int check_reentry(hf__held_grant *held, const hf_lock *lock, int64_t now_us, const char **reason)
 {
     if (hf__held_grant_is_lost(held, now_us)) {
@@ -64,8 +64,8 @@ int hf__reenter(hf__held_grant *held, hf_lock *lock, int64_t now_us, hf_grant *g
     return HF_OK;
 }
 
-/* "host 12 (program, "note") since 10:12:13Z", as far as it is known; made printable, since another process wrote
- * it. */
+/* Formats the known parts of "HOST pid 12 PROGRAM (NOTE) since TIME". The strings are escaped, because another
+ * process wrote them. */
 static void describe_holder(const hf_holder *holder, char *text, size_t size)
 {
     char      host[80], program[48], note[80], since[32] = "";

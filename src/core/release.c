@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * hf_release() and its kin. The order: first the hold leaves the table, so that no renewal and no other thread finds
- * it; then its lost callback is over; then the store is asked. Whatever it answers, the local state is clean.
+ * A release has three steps. The grant leaves the table, so that neither the renewer nor another thread finds it.
+ * Its lost callback is cancelled or waited for. Then the request goes to the store. The local state is clean
+ * whatever the store replies.
  */
 #include "core/release.h"
 
@@ -48,16 +49,16 @@ static void vacate_handle(hf__release *release)
     hf__lock_wake_acquires(release->lock);
 }
 
-/* Under the mutex. The last level has gone: the hold leaves the table, and no callback of it runs any more. */
+/* Under the mutex, after the last level is gone. Ends the grant locally and prepares the request. */
 static void end_grant(hf__release *release, hf__held_grant *held, int64_t now_us)
 {
     hf_client *client = held->client;
 
-    release->vacates_handle = held->thread == NULL && !client->closed; /* nobody waits at a closed client's gates */
+    release->vacates_handle = held->thread == NULL && !client->closed; /* a closed client has no waiters */
     release->held = held;
     hf__held_grant_end(held, now_us);
     if (release->was_lost)
-        vacate_handle(release); /* the callback that the next line waits for may wait there */
+        vacate_handle(release); /* the callback that is awaited below may be in the handle queue */
     hf__callbacks_cancel(client, held, NULL);
     client->stats.released++;
     fill_request(release, hf__now_us());
@@ -123,7 +124,7 @@ int hf__release_begin(hf__release *release, hf_lock *lock, hf_error *err)
     return status;
 }
 
-/* Under the mutex. A claim that was gone although its lease had time left was broken by somebody. */
+/* Under the mutex. A claim that the store did not find before its deadline was removed by force, and counts as lost. */
 static int release_status(hf__release *release, hf_error *err)
 {
     if (release->request.status == HF_OK && !release->was_lost && !release->request.verdict.found)
@@ -169,7 +170,7 @@ int hf__release_finish(hf__release *release, hf_error *err)
     return status;
 }
 
-/* Not under the mutex. What is past its time already is not sent: then it is owed. */
+/* Call without the mutex. A request whose deadline has passed fails unsent, and becomes a pending release. */
 static void send_release(hf_client *client, hf__release *release, int64_t bound_us)
 {
     hf_request *request = &release->request;
@@ -208,7 +209,7 @@ int hf_release(hf_lock *lock, hf_error *err)
     return hf__release_until(lock, HF_NEVER_US, err);
 }
 
-/* Under the mutex: a hold that has levels through this handle; the calling owner's first, which is found at once. */
+/* Under the mutex. Returns a grant with levels through this handle. Tries the caller's first, to avoid a scan. */
 static hf__held_grant *any_grant_of(hf_lock *lock)
 {
     hf__held_grant *held = hf__caller_grant(lock);
@@ -222,7 +223,7 @@ static hf__held_grant *any_grant_of(hf_lock *lock)
     return NULL;
 }
 
-/* Under the mutex: drops one level, as its owner would have done. */
+/* Under the mutex. Drops one level on behalf of its owner. */
 static void drop_level(hf__release *release, hf_lock *lock)
 {
     hf__held_grant *held = any_grant_of(lock);
@@ -266,7 +267,7 @@ void hf__release_all_of_handle(hf_lock *lock, int64_t bound_us)
     pthread_mutex_unlock(&client->mutex);
 }
 
-/* Under the mutex: the hold of a closing client, all levels at once. */
+/* Under the mutex. Ends a grant of a closing client. */
 static void end_all_levels(hf__release *release, hf__held_grant *held)
 {
     int64_t now_us = hf__now_us();

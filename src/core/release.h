@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* Giving grants back: the local part, which cannot fail, and the store's part, which may be owed. */
+/* Releasing grants. The local part cannot fail. If the store's part fails, it becomes a pending release. */
 #ifndef HF_CORE_RELEASE_H
 #define HF_CORE_RELEASE_H
 
@@ -11,33 +11,33 @@
 struct hf__acquire;
 struct hf__held_grant;
 
-/* One release on its way. */
+/* One release in progress. */
 typedef struct hf__release {
     struct hf__held_grant *held; /* a reference; NULL: nothing is to be sent */
     hf_lock               *lock;
     hf_request             request;
-    struct hf__acquire *next;  /* the waiter of this client that comes after it, or NULL: see hf__acquire_hand_over() */
-    hf_claim            claim; /* of a downgrade: a copy, since the hold lives on */
-    bool                was_lost;
-    bool                downgrade; /* the hold stays, as a reader's */
-    bool                vacates_handle;
+    struct hf__acquire    *next;  /* the local waiter to hand over to, or NULL */
+    hf_claim               claim; /* a copy for a downgrade, because the grant lives on */
+    bool                   was_lost;
+    bool                   downgrade; /* the grant stays, in shared mode */
+    bool                   vacates_handle;
 } hf__release;
 
-/* The local part, for the calling thread's or the handle's grant. Returns the status if nothing is to be sent
- * (release->hold is NULL then), else HF_OK: begin release->request, then release->next's request if there is
- * one, and then finish. */
+/* Does the local part of a release. If release->held is NULL afterwards, the returned status is final. Otherwise the
+ * caller begins release->request, then the request of release->next if there is one, and calls hf__release_finish()
+ * after the reply. */
 int hf__release_begin(hf__release *release, hf_lock *lock, hf_error *err);
 
-/* What the store answered; what it did not, the keeper owes. Returns hf_release()'s status. */
+/* Handles the store's reply, or its absence. Returns the status for hf_release(). */
 int hf__release_finish(hf__release *release, hf_error *err);
 
-/* hf_release(), with the store asked until bound_us; beyond that the release is owed. */
+/* Implements hf_release() for a single lock. After bound_us the release becomes a pending release. */
 int hf__release_until(hf_lock *lock, int64_t bound_us, hf_error *err);
 
-/* Gives up everything that is held through this handle, by whatever owner; the store is asked until bound_us. */
+/* Releases all levels that any owner holds through this handle. bound_us is as above. */
 void hf__release_all_of_handle(hf_lock *lock, int64_t bound_us);
 
-/* Gives up every hold of a closing client: the store is given until bound_us; the rest is owed. */
+/* Releases all grants of a closing client. bound_us is as above. */
 void hf__release_all_of_client(hf_client *client, int64_t bound_us);
 
 #endif

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* Losses first, then renewals, then debts: one step of the watchdog. */
+/* One step of the renewer handles losses first, then renewals, then pending releases. */
 #include "core/renewer.h"
 
 #include <stdlib.h>
@@ -8,8 +8,8 @@
 #include "core/client.h"
 #include "core/pending_release.h"
 
-/* Of a lease: holds that are due within this time are renewed along with one that is due now, so that many names are
- * renewed in one batch a period. */
+/* Grants that are due within this fraction of their lease join the current batch. So many grants need only one
+ * request per period. */
 #define BATCH_WINDOW_DIVISOR 6
 #define NO_MEMORY_PAUSE_MS 100
 
@@ -32,7 +32,7 @@ static void free_batch(hf__renewer *renewer)
     renewer->request.count = 0;
 }
 
-/* A renewal that was in flight has been completed by the store's close, but nobody takes its answers any more. */
+/* Closing the store has completed any renewal in flight. Its reply is discarded. */
 void hf__renewer_finish(hf__renewer *renewer)
 {
     for (size_t i = 0; i < renewer->request.count; i++)
@@ -84,7 +84,6 @@ static hf__held_grant *next_to_renew(const hf__renewer *renewer)
     return top != NULL ? (hf__held_grant *)((char *)top - offsetof(hf__held_grant, renewal_timer)) : NULL;
 }
 
-/* HF_NEVER_US: no hold has one. */
 static int64_t earliest_deadline(const hf__renewer *renewer)
 {
     hf__timer *top = hf__heap_top(&renewer->deadlines);
@@ -97,7 +96,7 @@ int64_t hf__renewer_bound(const hf_client *client)
     return earliest_deadline(&client->renewer);
 }
 
-/* Only its thread could release it. */
+/* Only the owning thread can release a lost grant, so the grant is dropped if that thread has ended. */
 static void abandon_if_orphan(hf__held_grant *held)
 {
     if (held->state == HF__GRANT_LOST && held->thread != NULL && hf__thread_ended(held->thread))
@@ -115,7 +114,7 @@ static void mark_expired_lost(hf__renewer *renewer, int64_t now_us)
     }
 }
 
-/* Under the mutex: takes the holds that are due out of the heap, with those that soon are; a list of them. */
+/* Under the mutex. If a grant is due, removes it and those due soon from the heap, and returns them as a list. */
 static hf__held_grant *take_due(hf__renewer *renewer, int64_t now_us, size_t *count)
 {
     hf__held_grant *list = NULL;
@@ -150,7 +149,7 @@ static void postpone(hf__renewer *renewer, hf__held_grant *list, int64_t at_us)
         hf__heap_set(&renewer->renewals, &held->renewal_timer, at_us);
 }
 
-/* Under the mutex: the list as a batch. Until its answer a hold's next look is its deadline. */
+/* Under the mutex. Until the reply comes, each grant's renewal timer is set to its deadline. */
 static void fill_batch(hf__renewer *renewer, hf__held_grant *list, int64_t now_us)
 {
     size_t i = 0;
@@ -179,7 +178,7 @@ static void renewal_done(hf_request *request)
     pthread_mutex_unlock(&client->mutex);
 }
 
-/* Under the mutex. True where a batch is ready to be begun. */
+/* Under the mutex. Returns true if a batch is ready to send. */
 static bool prepare_renewal(hf_client *client, int64_t now_us)
 {
     hf__renewer    *renewer = &client->renewer;
@@ -206,8 +205,7 @@ static bool prepare_renewal(hf_client *client, int64_t now_us)
     return true;
 }
 
-/* Under the mutex. A hold that was released meanwhile is left alone. What a failed request says of one claim is not
- * believed. */
+/* Under the mutex. Skips grants that were released meanwhile. If the request failed, all results are unknown. */
 static void handle_reply(hf_client *client, int64_t now_us)
 {
     hf__renewer *renewer = &client->renewer;
@@ -227,7 +225,7 @@ static void handle_reply(hf_client *client, int64_t now_us)
     renewer->in_flight = renewer->replied = false;
 }
 
-/* True where a renewal was begun, which may have been answered in the call. */
+/* Returns true if a renewal was begun. It may be complete already. */
 static bool renew_due_grants(hf_client *client)
 {
     int64_t now_us = hf__now_us();
@@ -244,7 +242,7 @@ static bool renew_due_grants(hf_client *client)
     return begin;
 }
 
-/* Under the mutex: when there is something to do again, as far as the state tells. */
+/* Under the mutex. */
 static int64_t next_step_us(const hf_client *client)
 {
     const hf__renewer    *renewer = &client->renewer;
@@ -261,11 +259,11 @@ static int64_t next_step_us(const hf_client *client)
 }
 
 /*
- * While it runs, next_us is 0: whoever wants something from it need not wake it, since it looks at the state once more
- * before it goes to sleep.
+ * next_us is 0 during the step, so threads that add work do not wake the renewer. The renewer reads the state again
+ * before it sleeps.
  *
- * A time that was wanted and is still to come is kept, although the hold that wanted it may be gone: otherwise a loop
- * of acquire and release would wake the keeper each time, only for it to find nothing.
+ * A requested wake time in the future is kept even if its grant is gone. Otherwise a loop of acquire and release
+ * would wake the renewer in every iteration.
  */
 int64_t hf__renewer_step(void *arg)
 {

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* hf_stats(): counters are kept where things happen; here they are copied out. */
+/* Histograms, and the snapshot for hf_stats(). Other files update the counters. */
 #include "core/stats.h"
 
 #include <string.h>

@@ -1,16 +1,15 @@
 /* SPDX-License-Identifier: MIT */
-/* What the core asks of the registry of stores (src/stores/registry.c), the only file that sees both sides. */
+/* The core's interface to the registry of stores, which src/stores/registry.c implements. */
 #ifndef HF_CORE_STORES_H
 #define HF_CORE_STORES_H
 
 #include <holdfast/store.h>
 
-/* The store of a scheme; or NULL and a status: HF_EINVALID for an unknown one, HF_EUNSUPPORTED for one that this build
- * leaves out. */
+/* Returns the store for a scheme, or NULL. *status is then HF_EINVALID for an unknown scheme, or HF_EUNSUPPORTED for
+ * one that this build leaves out. */
 const hf_store_ops *hf__store_find(const char *scheme, hf_error *err, int *status);
 
-/* Puts the store that prints each call around an opened one: *store is then the outer, which owns the inner. HF_OK or
- * HF_EEXHAUSTED; then *store is as it was. */
+/* Replaces an open *store by a trace store that owns it. Returns HF_OK, or HF_EEXHAUSTED with *store unchanged. */
 int hf__store_trace(hf_store **store, hf_error *err);
 
 #endif

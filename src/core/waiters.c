@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* The sleepers, by name and by claim. */
+/* The hash tables of waiters, by name and by claim. */
 #include "core/waiters.h"
 
 #include <stdlib.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * Operations without blocking. An op is in one place at a time: ready (to be stepped), in flight (its request is the
- * store's), asleep (a timer, and news), or done (for hf_dispatch). Only the worker's thread steps one.
+ * A non-blocking operation (op) is in one state at a time: ready to be stepped, in flight at the store, asleep until
+ * a timer or notification, or done and waiting for hf_dispatch(). Only the worker's thread steps an op.
  */
 #include "core/worker.h"
 
@@ -30,7 +30,7 @@ typedef struct hf__op {
     void          *arg;
     hf__timer      timer;
     unsigned char  kind, state; /* under the mutex */
-    unsigned char  step;        /* enum hf__acquire_next: what is to be done next */
+    unsigned char  step;        /* enum hf__acquire_next */
     bool           replied;
     int            status;
     union {
@@ -115,7 +115,7 @@ static void make_done(hf__op *op)
     pthread_cond_broadcast(&op->client->idle); /* hf_free() may wait for it */
 }
 
-/* Under the mutex: asleep, unless something has happened meanwhile. */
+/* Under the mutex. An op that became due meanwhile is made ready instead. */
 static void put_to_sleep(hf__op *op)
 {
     hf__worker *worker = &op->client->worker;
@@ -134,7 +134,7 @@ static hf_request *op_request(hf__op *op)
     return op->kind == OP_ACQUIRE ? &op->acquire.request : &op->release.request;
 }
 
-/* Once its request is begun, the op may be answered, told of and freed. */
+/* Once its request is begun, the op may be completed, dispatched and freed. */
 static void send(hf__op *op)
 {
     hf_request  *request = op_request(op);
@@ -148,7 +148,7 @@ static void send(hf__op *op)
         store->ops->begin(store, &next->request);
 }
 
-/* What the op wants next, after its answer or its sleep. */
+/* Runs the op's state machine after a reply or a sleep. */
 static void advance(hf__op *op)
 {
     bool replied = op->replied;
@@ -163,7 +163,7 @@ static void advance(hf__op *op)
     }
 }
 
-/* On the worker's thread; the op is nowhere else now. */
+/* Runs on the worker's thread, while the op is in no list. */
 static void op_step(hf__op *op)
 {
     hf_client    *client = op->client;
@@ -180,7 +180,7 @@ static void op_step(hf__op *op)
     else
         op->state = OP_IN_FLIGHT;
     pthread_mutex_unlock(&client->mutex);
-    /* Done, it may be told of and freed by now. To be sent, it is ours still: only its answer moves an op in flight. */
+    /* A done op may be freed by now. An op to be sent is still valid, because only its reply can move it on. */
     if (step == HF__NEXT_SEND)
         send(op);
 }
@@ -359,7 +359,7 @@ static void op_dispatch(hf__op *op)
     op_free(op);
 }
 
-/* One at a time, since a callback may free the handle of another operation. */
+/* Takes one op at a time, because a callback may free the handle of another op. */
 static hf__op *take_done(hf_client *client)
 {
     hf__op *op;
@@ -372,7 +372,7 @@ static hf__op *take_done(hf_client *client)
     return op;
 }
 
-/* Under the mutex: how many are done now. What their callbacks start and finish is for the next call. */
+/* Under the mutex. Resets the fd and counts the done ops. Ops that finish later wait for the next dispatch. */
 static int begin_dispatch(hf__worker *worker)
 {
     uint64_t value;

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * The registry: which scheme is which store. The only file that sees both the core's side and the stores'. The build
- * tells by a definition which stores are there; the others are known by name, so that the answer can be "this build
- * leaves it out" and not "never heard of it".
+ * Maps URL schemes to stores. This is the only file that includes headers of both the core and the stores. The build
+ * defines HF_STORE_* for each store that it includes. The other schemes are still listed, so that an error can tell
+ * a store that was left out from an unknown one.
  */
 #include <pthread.h>
 #include <stdio.h>
@@ -65,7 +65,7 @@ static const hf_store_ops *const built_in[] = {
     &hf__memory_ops,
 };
 
-/* What makes the tables of those that have some. The last one ends the list where none is built. */
+/* The schemas of the SQL stores. The last entry keeps the array from being empty. */
 static const struct {
     const char        *scheme;
     const char *const *tables, *const *view;
@@ -82,7 +82,7 @@ static const struct {
     {NULL, NULL, NULL},
 };
 
-/* All schemes of Holdfast's own, and the packages that a build needs for each (the build defines them). */
+/* All of Holdfast's schemes, and the packages needed to build each. The build defines HF_PACKAGES_*. */
 static const struct {
     const char *scheme, *packages;
 } known[] = {
@@ -95,7 +95,7 @@ static const struct {
     {"postgresql", HF_PACKAGES_POSTGRESQL}, {"postgres", HF_PACKAGES_POSTGRESQL},
 };
 
-static pthread_mutex_t     mutex = PTHREAD_MUTEX_INITIALIZER; /* guards `added` */
+static pthread_mutex_t     mutex = PTHREAD_MUTEX_INITIALIZER; /* guards `registered` */
 static const hf_store_ops *registered[REGISTERED_MAX];
 static size_t              registered_count;
 
@@ -172,7 +172,7 @@ const char *hf_schemes(void)
     return schemes;
 }
 
-/* Tables first, then the view for people. */
+/* A schema's text has the tables first, then the view for operators. */
 #define SCHEMA_SIZE 8192
 static char           schemas[COUNT(sql_schemas)][SCHEMA_SIZE];
 static pthread_once_t schema_once = PTHREAD_ONCE_INIT;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* Worlds and their lines: finding, making, dropping, and whom to ring. */
+/* The lock tables of the process, their queues, and the choice of waiters to notify. */
 #include "stores/memory/lock_table.h"
 
 #include <stdlib.h>
@@ -16,7 +16,7 @@
 static pthread_mutex_t tables_mutex = PTHREAD_MUTEX_INITIALIZER;
 static lock_table     *tables;
 
-/* A forked child begins with none: what the parent's threads held at that moment stays behind, locked or not. */
+/* A forked child starts without tables, because the parent's threads may have held their mutexes. */
 static void reset_in_child(void)
 {
     tables = NULL;
@@ -116,7 +116,6 @@ lock_queue *hf__lock_table_queue_add(lock_table *table, const hf_claim *claim)
     return NULL;
 }
 
-/* An idle name leaves nothing but the floor, above which its next ticket starts. */
 void hf__lock_table_queue_drop_if_idle(lock_table *table, lock_queue *queue)
 {
     if (queue->rows != NULL)
@@ -158,7 +157,7 @@ static bool reserve_notification(lock_table *table)
     return true;
 }
 
-/* Where there is no memory to remember it with, the waiter finds out when it asks again. */
+/* If out of memory, the notification is dropped. The waiter sees the change at its next attempt. */
 void hf__lock_table_notify_row(lock_table *table, const claim_row *row)
 {
     if (row->store == NULL || !reserve_notification(table))
@@ -175,7 +174,7 @@ static void notify_if_watched(lock_table *table, claim_row *row)
         row->pending = true;
 }
 
-/* Rows that the weights before them now let in, and that nobody has told yet. */
+/* Grants the waiting rows that now fit the capacity. */
 void hf__lock_table_grant_waiters(lock_table *table, lock_queue *queue)
 {
     int64_t    sum = 0;
@@ -192,7 +191,7 @@ void hf__lock_table_grant_waiters(lock_table *table, lock_queue *queue)
     }
 }
 
-/* Those who wait must learn of an end that comes sooner than they were told. */
+/* The waiter must learn that the grant ahead expires earlier than its last refusal said. */
 void hf__lock_table_notify_first_waiter(lock_table *table, lock_queue *queue)
 {
     claim_row *row;
@@ -210,7 +209,6 @@ void hf__lock_table_row_remove(lock_queue *queue, claim_row *row)
     free(row);
 }
 
-/* What has expired is removed before anyone is let past it (contract 11). */
 void hf__lock_table_remove_expired(lock_table *table, lock_queue *queue, int64_t now_us)
 {
     claim_row *row, *next;

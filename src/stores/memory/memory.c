@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * The store for threads of one process, and the contract in executable form. "memory:" is the world that all clients of
- * the process share; "memory:NAME" another one.
+ * The store for the threads of one process. Clients that open "memory:" share one lock table, and each "memory:NAME"
+ * is a separate table.
  *
- * A verb runs under the world's mutex and completes in the call, at once. News is posted after the mutex is free.
+ * A request runs under the table's mutex and completes inside begin(). Notifications are posted after the mutex is
+ * unlocked.
  */
 #include "stores/memory/memory.h"
 
@@ -32,7 +33,7 @@ static int memory_open(hf_store *base, const hf_url *url, hf_error *err)
     return HF_OK;
 }
 
-/* Claims that are left behind have nobody to post to. */
+/* Claims that outlive their client get no more notifications. */
 static bool detach_store(const lock_queue *queue, const claim_row *row, int64_t place, void *arg)
 {
     (void)queue;
@@ -56,7 +57,7 @@ static void memory_close(hf_store *base)
     hf__lock_table_close(table);
 }
 
-/* Under the world's mutex at entry; free of it at exit. Posts what the verb has rung. */
+/* Unlocks the table's mutex, then posts the notifications in the outbox. */
 static void post_all(lock_table *table)
 {
     notification *outbox = table->outbox;
@@ -77,7 +78,7 @@ static void post_all(lock_table *table)
     free(outbox);
 }
 
-/* One row as the user sees it, kept until the world's mutex is free: `each` may call anything. */
+/* A copy of one row. It is reported after the mutex is unlocked, because `each` may call the library. */
 typedef struct list_item {
     struct list_item *next;
     hf_entry          entry;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* One client's side of a world. */
+/* The memory store's state for one client. */
 #ifndef HF_STORES_MEMORY_H
 #define HF_STORES_MEMORY_H
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* What each verb does to a line: the contract of <holdfast/store.h>, rule by rule. */
+/* Attempt, release, renew and break on a lock table, following the contract of <holdfast/store.h>. */
 #include <stdlib.h>
 #include <string.h>
 #include <utlist.h>
@@ -12,7 +12,7 @@
 #include "stores/memory/memory.h"
 
 #define READERS_MAX INT64_C(1000000)
-#define RENEWALS_PER_LEASE 3 /* of a place, in one lease */
+#define RENEWALS_PER_LEASE 3 /* of a place in the queue */
 
 static bool has_tombstone(lock_table *table, const hf_id *id, int64_t now_us)
 {
@@ -121,7 +121,7 @@ static int64_t left_ms(const claim_row *row, int64_t now_us)
     return hf__ms_until(row->expires_us, now_us);
 }
 
-/* What stands before `mine` (NULL: before a newcomer): the verdict of a refusal. */
+/* Fills in a refusal from the rows ahead of `own`, or from all rows if `own` is NULL. */
 static void describe_refusal(const lock_queue *queue, const claim_row *own, hf_verdict *verdict, int64_t now_us)
 {
     const claim_row *row;
@@ -273,7 +273,7 @@ static int renew_one(lock_table *table, const hf_renewal *renewal, int64_t now_u
     claim_row *row = hf__lock_table_find(table, renewal->claim);
     int64_t    until_us = hf__after_ms(now_us, renewal->lease_ms);
 
-    if (row == NULL || row->expires_us <= now_us || row->store == NULL) /* kept: released, whatever comes late */
+    if (row == NULL || row->expires_us <= now_us || row->store == NULL) /* a row left by keep_ms is not renewed */
         return HF_RENEWAL_GONE;
     if (renewal->lease_ms == 0)
         return HF_RENEWAL_HELD;
@@ -304,7 +304,7 @@ void hf__lock_table_break(lock_table *table, hf_request *request, int64_t now_us
     DL_FOREACH_SAFE (queue->rows, row, next) {
         if (request->claim_hex != NULL ? !hf__id_equal(&row->id, &id) : !row->granted)
             continue;
-        hf__lock_table_notify_row(table, row); /* whose it was hears of it too */
+        hf__lock_table_notify_row(table, row); /* the claim's owner is notified too */
         hf__lock_table_row_remove(queue, row);
         request->verdict.removed++;
     }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * The trace store: wraps any store and prints each verb and its answer to standard error, one line each. Switched on by
- * HOLDFAST_TRACE=1. Names, notes and hosts are foreign text and are made printable.
+ * The trace store wraps another store and prints one line per request and reply to standard error. HOLDFAST_TRACE=1
+ * enables it. Names are untrusted, so they are escaped.
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -21,11 +21,11 @@
 
 typedef struct trace_store {
     hf_store     base;
-    hf_store_ops ops; /* our table with the inner store's capabilities */
+    hf_store_ops ops; /* the inner store's table, with its functions wrapped */
     hf_store    *inner;
 } trace_store;
 
-/* What stands in a request while it is with the inner store. */
+/* The request's original completion, saved while the inner store has the request. */
 typedef struct trace_call {
     trace_store *trace;
     void (*done)(hf_request *);
@@ -127,7 +127,7 @@ static void trace_begin(hf_store *store, hf_request *request)
     trace_store *trace = (trace_store *)store;
     trace_call  *call = malloc(sizeof *call);
 
-    if (call != NULL) { /* else it runs untraced */
+    if (call != NULL) { /* if out of memory, the request runs untraced */
         *call = (trace_call){trace, request->done, request->owner, hf__now_us()};
         request->owner = call;
         request->done = trace_done;

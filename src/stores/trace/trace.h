@@ -5,7 +5,7 @@
 
 #include <holdfast/store.h>
 
-/* Puts the trace store around an opened one: *store is then the outer, which owns the inner. */
+/* Replaces an open *store by a trace store that owns it. */
 int hf__trace_wrap(hf_store **store, hf_error *err);
 
 #endif
