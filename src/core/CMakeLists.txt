@@ -1,2 +1,24 @@
-target_sources(holdfast_objects PRIVATE acquire.c acquire_blocking.c acquire_wake.c all.c admin.c call.c client.c pending_release.c reentry.c stats.c
-                                        held_grant.c waiters.c renewer.c local_queue.c lock.c accessors.c release.c callbacks.c worker.c)
+target_sources(holdfast_objects PRIVATE
+  accessors.c
+  acquire.c
+  acquire_blocking.c
+  acquire_wake.c
+  all.c
+  call.c
+  callbacks.c
+  client.c
+  held_grant.c
+  local_queue.c
+  lock.c
+  pending_release.c
+  reentry.c
+  release.c
+  renewer.c
+  stats.c
+  waiters.c
+  worker.c
+  api/admin.c
+  api/async.c
+  api/handle.c
+  api/locking.c
+  api/open.c)

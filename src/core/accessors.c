@@ -2,16 +2,15 @@
 /* Finding, reading and renewing the calling owner's grant. */
 #include "core/accessors.h"
 
-#include <inttypes.h>
+#include <pthread.h>
 #include <string.h>
-#include <utlist.h>
 
 #include "base/clock.h"
 #include "base/error.h"
-#include "core/acquire.h"
-#include "core/all.h"
+#include "base/thread.h"
 #include "core/call.h"
 #include "core/client.h"
+#include "core/held_grant.h"
 #include "core/lock.h"
 
 /* In order of preference: the thread's grant through this handle, the handle's own grant, and the thread's grant
@@ -32,38 +31,18 @@ hf__held_grant *hf__caller_grant(hf_lock *lock)
     return held != NULL ? held : of_thread;
 }
 
-int64_t hf_left(hf_lock *lock)
+int64_t hf__caller_left_ms(hf_lock *lock)
 {
     hf__held_grant *held;
-    int64_t         now_us;
+    int64_t         now_us = hf__now_us();
     int64_t         left_ms = 0;
 
-    if (hf__lock_check(lock, NULL) != HF_OK)
-        return 0;
-    if (lock->all != NULL)
-        return hf__all_left(lock);
-    now_us = hf__now_us();
     pthread_mutex_lock(&lock->client->mutex);
     held = hf__caller_grant(lock);
     if (held != NULL && !hf__held_grant_is_lost(held, now_us))
         left_ms = hf__ms_until(held->deadline_us, now_us);
     pthread_mutex_unlock(&lock->client->mutex);
     return left_ms;
-}
-
-int64_t hf_fence(hf_lock *lock)
-{
-    hf__held_grant *held;
-    int64_t         fence = 0;
-
-    if (hf__lock_check(lock, NULL) != HF_OK || lock->all != NULL)
-        return 0;
-    pthread_mutex_lock(&lock->client->mutex);
-    held = hf__caller_grant(lock);
-    if (held != NULL)
-        fence = held->fence;
-    pthread_mutex_unlock(&lock->client->mutex);
-    return fence;
 }
 
 typedef struct renew_call {
@@ -148,48 +127,4 @@ int hf__renew_until(hf_lock *lock, int64_t lease_ms, int64_t bound_us, hf_error 
     }
     pthread_mutex_unlock(&client->mutex);
     return status;
-}
-
-int hf_renew(hf_lock *lock, int64_t lease_ms, hf_error *err)
-{
-    int status = hf__lock_check(lock, err);
-
-    if (status != HF_OK)
-        return status;
-    if (lease_ms != 0 && (lease_ms < HF_LEASE_MIN_MS || lease_ms > HF_LEASE_MAX_MS))
-        return hf__fail(err, HF_EINVALID, "a lease of %" PRId64 " ms is out of range", lease_ms);
-    if (lock->all != NULL)
-        return hf__all_renew(lock, lease_ms, err);
-    return hf__renew_until(lock, lease_ms, HF_NEVER_US, err);
-}
-
-int hf_cancel(hf_lock *lock)
-{
-    hf__acquire *acquire;
-    int          status = hf__lock_check(lock, NULL);
-
-    if (status != HF_OK)
-        return status;
-    if (lock->all != NULL)
-        return hf__all_cancel(lock);
-    pthread_mutex_lock(&lock->client->mutex);
-    status = lock->client->closed ? HF_ECLOSED : HF_OK;
-    lock->cancel_next = lock->acquires == NULL;
-    DL_FOREACH (lock->acquires, acquire)
-        hf__acquire_cancel(acquire);
-    pthread_mutex_unlock(&lock->client->mutex);
-    return status;
-}
-
-int hf_acquire(hf_lock *lock, int64_t wait_ms, hf_grant *grant, hf_error *err)
-{
-    int status = hf__lock_check(lock, err);
-
-    if (status != HF_OK)
-        return status;
-    if (wait_ms < 0)
-        return hf__fail(err, HF_EINVALID, "a wait of %" PRId64 " ms is below 0", wait_ms);
-    if (lock->all != NULL)
-        return hf__all_acquire(lock, wait_ms, grant, err);
-    return hf__acquire_blocking(lock, wait_ms, NULL, grant, err);
 }

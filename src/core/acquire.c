@@ -9,16 +9,22 @@
  */
 #include "core/acquire.h"
 
+#include <pthread.h>
+#include <stddef.h>
 #include <string.h>
 #include <utlist.h>
 
 #include "base/clock.h"
 #include "base/error.h"
+#include "base/thread.h"
 #include "core/client.h"
+#include "core/held_grant.h"
 #include "core/local_queue.h"
 #include "core/lock.h"
 #include "core/reentry.h"
+#include "core/renewer.h"
 #include "core/stats.h"
+#include "core/waiters.h"
 
 #define YIELD_MS 100 /* a waiter keeps yielding this long, because it gets the same notifications as its rivals */
 

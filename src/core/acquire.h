@@ -117,10 +117,6 @@ int64_t hf__acquire_backoff_ms(unsigned failures);
 /* Under the mutex. Makes the acquire end with HF_CANCELLED at its next step. */
 void hf__acquire_cancel(hf__acquire *acquire);
 
-void hf__lock_wake_acquires(hf_lock *lock);
-
-void hf__client_wake_acquires(hf_client *client);
-
 int hf__acquire_blocking(hf_lock *lock, int64_t wait_ms, const hf__bounds *bounds, hf_grant *grant, hf_error *err);
 
 #endif

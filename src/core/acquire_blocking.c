@@ -5,8 +5,8 @@
  * When the poller leaves, the next blocked thread takes over.
  */
 #include <pthread.h>
+#include <stddef.h>
 #include <string.h>
-
 #include <utlist.h>
 
 #include "base/clock.h"

@@ -1,11 +1,10 @@
 /* SPDX-License-Identifier: MIT */
 /* What makes an acquire look again: a cancel, news, its time, an opened gate. All under the client's mutex. */
-#include <utlist.h>
-
 #include "base/clock.h"
 #include "base/id.h"
 #include "core/acquire.h"
 #include "core/client.h"
+#include "core/held_grant.h"
 #include "core/local_queue.h"
 #include "core/lock.h"
 
@@ -67,20 +66,4 @@ void hf__acquire_cancel(hf__acquire *a)
     if (budget_us < a->budget_us)
         a->budget_us = budget_us;
     a->wake(a);
-}
-
-void hf__lock_wake_acquires(hf_lock *lock)
-{
-    hf__acquire *a;
-
-    DL_FOREACH (lock->acquires, a)
-        a->wake(a);
-}
-
-void hf__client_wake_acquires(hf_client *client)
-{
-    hf__acquire *a;
-
-    DL_FOREACH2 (client->acquires, a, client_next)
-        a->wake(a);
 }

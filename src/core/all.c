@@ -2,10 +2,10 @@
 /* Acquiring, releasing and renewing the members of an hf_all. */
 #include "core/all.h"
 
+#include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
-#include <utlist.h>
 
 #include "base/clock.h"
 #include "base/error.h"
@@ -29,24 +29,7 @@ typedef struct hf__all {
     hf_lock        *members[];
 } hf__all;
 
-/* A handle-owned lock that is listed twice would wait for itself. */
-static int check_members(hf_lock *const members[], size_t count, hf_error *err)
-{
-    for (size_t i = 0; i < count; i++) {
-        int status = hf__lock_check(members[i], err);
-        if (status != HF_OK)
-            return status;
-        if (members[i]->all != NULL)
-            return hf__fail(err, HF_EUNSUPPORTED, "a member of hf_all cannot be an hf_all itself");
-        for (size_t j = 0; j < i; j++)
-            if (members[i] == members[j] && members[i]->by_handle)
-                return hf__fail(err, HF_EINVALID,
-                                "a lock that its handle owns stands twice among the members of hf_all");
-    }
-    return HF_OK;
-}
-
-static hf__all *all_new(hf_lock *const members[], size_t count)
+hf__all *hf__all_new(hf_lock *const members[], size_t count)
 {
     hf__all *all = calloc(1, sizeof *all + count * sizeof all->members[0]);
 
@@ -61,37 +44,12 @@ static hf__all *all_new(hf_lock *const members[], size_t count)
     return all;
 }
 
-int hf_all(hf_lock **lock, hf_lock *const members[], size_t count, const hf_options *options, hf_error *err)
-{
-    int status;
-
-    if (lock == NULL)
-        return hf__fail(err, HF_EINVALID, "there is no place for the new handle");
-    *lock = NULL;
-    if (members == NULL || count == 0)
-        return hf__fail(err, HF_EINVALID, "hf_all needs at least one member");
-    if (options != NULL && options->size >= sizeof *options && options->lost != NULL)
-        return hf__fail(err, HF_EUNSUPPORTED, "hf_all has no lost callback: give each member its own");
-    if ((status = check_members(members, count, err)) != HF_OK)
-        return status;
-    *lock = calloc(1, sizeof **lock + 1);
-    if (*lock != NULL)
-        (*lock)->all = all_new(members, count);
-    if (*lock == NULL || (*lock)->all == NULL) {
-        free(*lock);
-        *lock = NULL;
-        return hf__fail(err, HF_EEXHAUSTED, "out of memory for a handle");
-    }
-    (*lock)->lost_fd = -1;
-    return HF_OK;
-}
-
-int hf__all_check(const hf_lock *lock, hf_error *err)
+int hf__all_check_fork(const hf_lock *lock, hf_error *err)
 {
     int status = HF_OK;
 
     for (size_t i = 0; i < lock->all->count && status == HF_OK; i++)
-        status = hf__lock_check(lock->all->members[i], err);
+        status = hf__client_check_fork(lock->all->members[i]->client, err);
     return status;
 }
 
@@ -241,7 +199,7 @@ int64_t hf__all_left(hf_lock *lock)
     int64_t min_ms = INT64_MAX;
 
     for (size_t i = 0; i < lock->all->count; i++) {
-        int64_t left_ms = hf_left(lock->all->members[i]);
+        int64_t left_ms = hf__caller_left_ms(lock->all->members[i]);
         if (left_ms < min_ms)
             min_ms = left_ms;
     }

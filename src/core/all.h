@@ -8,7 +8,13 @@
 
 #include <holdfast/store.h>
 
-int     hf__all_check(const hf_lock *lock, hf_error *err);
+/* Returns NULL if out of memory. */
+struct hf__all *hf__all_new(hf_lock *const members[], size_t count);
+
+/* Returns HF_EFORKED if any member belongs to the parent process, otherwise HF_OK. */
+int hf__all_check_fork(const hf_lock *lock, hf_error *err);
+
+/* These implement the public functions of the same names for a handle made by hf_all(). */
 int     hf__all_acquire(hf_lock *lock, int64_t wait_ms, hf_grant *grant, hf_error *err);
 int     hf__all_release(hf_lock *lock, hf_error *err);
 int64_t hf__all_left(hf_lock *lock);

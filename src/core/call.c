@@ -3,7 +3,6 @@
 #include "core/call.h"
 
 #include <pthread.h>
-#include <stdbool.h>
 
 #include "base/clock.h"
 #include "base/thread.h"

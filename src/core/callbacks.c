@@ -2,11 +2,13 @@
 /* The queue of lost callbacks and the thread that runs them. */
 #include "core/callbacks.h"
 
+#include <pthread.h>
 #include <stdlib.h>
 #include <utlist.h>
 
 #include "base/thread.h"
 #include "core/client.h"
+#include "core/held_grant.h"
 #include "core/lock.h"
 
 typedef struct hf__callback {

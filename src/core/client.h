@@ -64,8 +64,7 @@ struct hf_client {
 };
 
 /* Frees the memory of a client whose threads and store have been stopped. */
-int hf__client_open(hf_client **client, const char *url, const hf_client_options *options, bool manual, hf_error *err);
-int64_t hf__client_step(hf_client *client);
+void hf__client_free(hf_client *client);
 
 /* Under the mutex. Draws a random id. Returns false if the system has no random bytes. */
 bool hf__client_new_id(hf_client *client, hf_id *id);

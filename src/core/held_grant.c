@@ -6,11 +6,13 @@
 #include <string.h>
 
 #include "base/clock.h"
-#include "base/id.h"
+#include "base/thread.h"
+#include "core/callbacks.h"
 #include "core/client.h"
 #include "core/local_queue.h"
 #include "core/lock.h"
 #include "core/pending_release.h"
+#include "core/renewer.h"
 #include "core/stats.h"
 
 /* The allowance for clock drift is 1 % plus 2 ms, as in the Redlock algorithm. */

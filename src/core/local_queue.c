@@ -8,7 +8,9 @@
 #include <utlist.h>
 
 #include "base/clock.h"
+#include "core/acquire.h"
 #include "core/client.h"
+#include "core/held_grant.h"
 #include "core/lock.h"
 
 #define LOCAL_GRANTS_MAX 16 /* local hand-overs in a row before the head yields to other clients */

@@ -42,7 +42,7 @@ struct hf_lock {
 };
 
 /* Wakes all acquires in progress through this handle. */
-int hf__lock_check(const hf_lock *lock, hf_error *err);
+void hf__lock_wake_acquires(hf_lock *lock);
 
 /* These count a lost grant and its release. The lost fd is readable while the count is above 0. */
 void hf__lock_lost_add(hf_lock *lock);

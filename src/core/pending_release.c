@@ -2,12 +2,17 @@
 /* Retrying releases with backoff. */
 #include "core/pending_release.h"
 
+#include <pthread.h>
+#include <stddef.h>
 #include <stdlib.h>
 #include <string.h>
 #include <utlist.h>
 
 #include "base/clock.h"
+#include "base/heap.h"
 #include "core/client.h"
+#include "core/held_grant.h"
+#include "core/renewer.h"
 
 #define BACKOFF_MIN_MS 50
 #define BACKOFF_MAX_MS 1000

@@ -11,6 +11,7 @@
 #include "base/error.h"
 #include "base/name.h"
 #include "core/client.h"
+#include "core/held_grant.h"
 #include "core/lock.h"
 
 #define SHOWN_NAME 100

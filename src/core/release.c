@@ -6,18 +6,19 @@
  */
 #include "core/release.h"
 
+#include <pthread.h>
 #include <string.h>
 
 #include "base/clock.h"
 #include "base/error.h"
-#include "base/thread.h"
 #include "core/accessors.h"
-#include "core/acquire.h"
-#include "core/all.h"
 #include "core/call.h"
+#include "core/callbacks.h"
 #include "core/client.h"
+#include "core/held_grant.h"
 #include "core/local_queue.h"
 #include "core/lock.h"
+#include "core/renewer.h"
 
 static void fill_request(hf__release *release, int64_t now_us)
 {
@@ -196,17 +197,6 @@ int hf__release_until(hf_lock *lock, int64_t bound_us, hf_error *err)
         return status;
     send_release(lock->client, &release, bound_us);
     return hf__release_finish(&release, err);
-}
-
-int hf_release(hf_lock *lock, hf_error *err)
-{
-    int status = hf__lock_check(lock, err);
-
-    if (status != HF_OK)
-        return status;
-    if (lock->all != NULL)
-        return hf__all_release(lock, err);
-    return hf__release_until(lock, HF_NEVER_US, err);
 }
 
 /* Under the mutex. Returns a grant with levels through this handle. Tries the caller's first, to avoid a scan. */

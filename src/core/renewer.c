@@ -2,10 +2,16 @@
 /* One step of the renewer handles losses first, then renewals, then pending releases. */
 #include "core/renewer.h"
 
+#include <pthread.h>
+#include <stddef.h>
 #include <stdlib.h>
 
 #include "base/clock.h"
+#include "base/heap.h"
+#include "base/loop.h"
+#include "base/thread.h"
 #include "core/client.h"
+#include "core/held_grant.h"
 #include "core/pending_release.h"
 
 /* Grants that are due within this fraction of their lease join the current batch. So many grants need only one

@@ -6,14 +6,17 @@
 #include "core/worker.h"
 
 #include <errno.h>
+#include <pthread.h>
+#include <stddef.h>
 #include <stdlib.h>
-#include <string.h>
 #include <sys/eventfd.h>
 #include <unistd.h>
 #include <utlist.h>
 
 #include "base/clock.h"
 #include "base/error.h"
+#include "base/heap.h"
+#include "base/loop.h"
 #include "core/acquire.h"
 #include "core/client.h"
 #include "core/lock.h"
@@ -46,11 +49,6 @@ void hf__worker_init(hf__worker *worker, hf_client *client)
 {
     hf__loop_init(&worker->loop, hf__worker_step, client);
     worker->fd = -1;
-}
-
-static void op_free(hf__op *op)
-{
-    free(op);
 }
 
 void hf__worker_finish(hf__worker *worker)
@@ -238,14 +236,9 @@ static int worker_start(hf_client *client, hf_error *err)
 
 static int op_new(hf__op **op, hf_lock *lock, unsigned char kind, hf_done_fn *done, void *arg)
 {
-    hf_client *client;
-    int        status = hf__lock_check(lock, NULL);
+    hf_client *client = lock->client;
+    int        status;
 
-    if (status != HF_OK || done == NULL)
-        return status != HF_OK ? status : HF_EINVALID;
-    if (lock->all != NULL)
-        return HF_EUNSUPPORTED;
-    client = lock->client;
     *op = calloc(1, sizeof **op);
     if (*op == NULL)
         return HF_EEXHAUSTED;
@@ -290,7 +283,7 @@ void hf__worker_cancel(hf_lock *lock)
         if (op->lock != lock)
             continue;
         DL_DELETE(client->worker.done, op);
-        op_free(op);
+        free(op);
     }
     pthread_mutex_unlock(&client->mutex);
 }
@@ -307,10 +300,10 @@ static void op_launch(hf__op *op)
     pthread_mutex_unlock(&client->mutex);
 }
 
-int hf_acquire_start(hf_lock *lock, int64_t wait_ms, hf_done_fn *done, void *arg)
+int hf__worker_acquire(hf_lock *lock, int64_t wait_ms, hf_done_fn *done, void *arg)
 {
     hf__op *op;
-    int     status = wait_ms < 0 ? HF_EINVALID : op_new(&op, lock, OP_ACQUIRE, done, arg);
+    int     status = op_new(&op, lock, OP_ACQUIRE, done, arg);
 
     if (status != HF_OK)
         return status;
@@ -321,7 +314,7 @@ int hf_acquire_start(hf_lock *lock, int64_t wait_ms, hf_done_fn *done, void *arg
     return HF_OK;
 }
 
-int hf_release_start(hf_lock *lock, hf_done_fn *done, void *arg)
+int hf__worker_release(hf_lock *lock, hf_done_fn *done, void *arg)
 {
     hf__op *op;
     int     status = op_new(&op, lock, OP_RELEASE, done, arg);
@@ -334,14 +327,11 @@ int hf_release_start(hf_lock *lock, hf_done_fn *done, void *arg)
     return HF_OK;
 }
 
-int hf_fd(hf_client *client)
+int hf__worker_fd(hf_client *client)
 {
-    hf__worker *worker;
+    hf__worker *worker = &client->worker;
     int         fd;
 
-    if (client == NULL || hf__client_check_fork(client, NULL) != HF_OK)
-        return client == NULL ? HF_EINVALID : HF_EFORKED;
-    worker = &client->worker;
     pthread_mutex_lock(&client->mutex);
     if (worker->fd < 0)
         worker->fd = eventfd(worker->done != NULL, EFD_CLOEXEC | EFD_NONBLOCK);
@@ -356,7 +346,7 @@ static void op_dispatch(hf__op *op)
     const hf_grant *grant = op->kind == OP_ACQUIRE && op->status == HF_OK ? &op->acquire.grant : NULL;
 
     op->done(op->lock, op->status, grant, op->status == HF_OK ? NULL : err, op->arg);
-    op_free(op);
+    free(op);
 }
 
 /* Takes one op at a time, because a callback may free the handle of another op. */
@@ -386,14 +376,12 @@ static int begin_dispatch(hf__worker *worker)
     return count;
 }
 
-int hf_dispatch(hf_client *client)
+int hf__worker_dispatch(hf_client *client)
 {
     hf__op *op;
     int     count;
     int     called = 0;
 
-    if (client == NULL || hf__client_check_fork(client, NULL) != HF_OK)
-        return client == NULL ? HF_EINVALID : HF_EFORKED;
     pthread_mutex_lock(&client->mutex);
     hf__client_ref(client); /* a callback may close it */
     count = begin_dispatch(&client->worker);

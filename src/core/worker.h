@@ -9,11 +9,11 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include <holdfast.h>
+
 #include "base/heap.h"
 #include "base/loop.h"
 
-struct hf_client;
-struct hf_lock;
 struct hf__op;
 
 typedef struct hf__worker {
@@ -33,5 +33,11 @@ int64_t hf__worker_step(void *client);
 
 /* Cancels the operations of a handle that is about to be freed, and waits for them. Their `done` is not called. */
 void hf__worker_cancel(struct hf_lock *lock);
+
+/* These implement hf_acquire_start(), hf_release_start(), hf_fd() and hf_dispatch() for valid arguments. */
+int hf__worker_acquire(hf_lock *lock, int64_t wait_ms, hf_done_fn *done, void *arg);
+int hf__worker_release(hf_lock *lock, hf_done_fn *done, void *arg);
+int hf__worker_fd(hf_client *client);
+int hf__worker_dispatch(hf_client *client);
 
 #endif

@@ -9,6 +9,7 @@
 
 #include "base/clock.h"
 #include "base/id.h"
+#include "core/api/open.h"
 #include "core/client.h"
 #include "timeline/net.h"
 

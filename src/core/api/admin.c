@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* Administration: hf_list(), hf_break() and hf_check(). */
+/* Administration: hf_list(), hf_break(), hf_check() and hf_stats(). */
+#include <pthread.h>
 #include <string.h>
 
 #include "base/clock.h"
@@ -82,4 +83,27 @@ int hf_check(hf_client *client, hf_finding_fn *each, void *arg, hf_error *err)
     if ((status = hf__client_check_fork(client, err)) != HF_OK)
         return status;
     return run_request(client, &request, err);
+}
+
+int hf_stats(hf_client *client, hf_snapshot *snapshot)
+{
+    hf_snapshot now;
+    uint32_t    size;
+    int         status;
+
+    if (client == NULL || snapshot == NULL || snapshot->size < sizeof snapshot->size)
+        return HF_EINVALID;
+    status = hf__client_check_fork(client, NULL);
+    if (status != HF_OK)
+        return status;
+    size = snapshot->size;
+    pthread_mutex_lock(&client->mutex);
+    now = client->stats;
+    now.news = client->waiters.notifications;
+    now.undelivered = client->renewer.pending_count;
+    now.lingers_ms = (uint64_t)hf__ms_until(client->lingers_until_us, hf__now_us());
+    pthread_mutex_unlock(&client->mutex);
+    now.size = size;
+    memcpy(snapshot, &now, size < sizeof now ? size : sizeof now);
+    return HF_OK;
 }

@@ -1,0 +1,50 @@
+/* SPDX-License-Identifier: MIT */
+/* The non-blocking functions. Each validates its arguments and passes the call to the worker. */
+#include "core/api/handle.h"
+#include "core/client.h"
+#include "core/lock.h"
+#include "core/worker.h"
+
+static int check_start(const hf_lock *lock, hf_done_fn *done)
+{
+    int status = hf__lock_check(lock, NULL);
+
+    if (status != HF_OK)
+        return status;
+    if (done == NULL)
+        return HF_EINVALID;
+    return lock->all != NULL ? HF_EUNSUPPORTED : HF_OK;
+}
+
+static int check_client(const hf_client *client)
+{
+    return client != NULL ? hf__client_check_fork(client, NULL) : HF_EINVALID;
+}
+
+int hf_acquire_start(hf_lock *lock, int64_t wait_ms, hf_done_fn *done, void *arg)
+{
+    int status = wait_ms < 0 ? HF_EINVALID : check_start(lock, done);
+
+    return status == HF_OK ? hf__worker_acquire(lock, wait_ms, done, arg) : status;
+}
+
+int hf_release_start(hf_lock *lock, hf_done_fn *done, void *arg)
+{
+    int status = check_start(lock, done);
+
+    return status == HF_OK ? hf__worker_release(lock, done, arg) : status;
+}
+
+int hf_fd(hf_client *client)
+{
+    int status = check_client(client);
+
+    return status == HF_OK ? hf__worker_fd(client) : status;
+}
+
+int hf_dispatch(hf_client *client)
+{
+    int status = check_client(client);
+
+    return status == HF_OK ? hf__worker_dispatch(client) : status;
+}

@@ -1,0 +1,93 @@
+/* SPDX-License-Identifier: MIT */
+/* The blocking functions on a handle. Each validates its arguments, then acts on one lock or on an hf_all. */
+#include <inttypes.h>
+#include <pthread.h>
+#include <utlist.h>
+
+#include "base/clock.h"
+#include "base/error.h"
+#include "core/accessors.h"
+#include "core/acquire.h"
+#include "core/all.h"
+#include "core/api/handle.h"
+#include "core/client.h"
+#include "core/held_grant.h"
+#include "core/lock.h"
+#include "core/release.h"
+
+int hf_acquire(hf_lock *lock, int64_t wait_ms, hf_grant *grant, hf_error *err)
+{
+    int status = hf__lock_check(lock, err);
+
+    if (status != HF_OK)
+        return status;
+    if (wait_ms < 0)
+        return hf__fail(err, HF_EINVALID, "a wait of %" PRId64 " ms is below 0", wait_ms);
+    if (lock->all != NULL)
+        return hf__all_acquire(lock, wait_ms, grant, err);
+    return hf__acquire_blocking(lock, wait_ms, NULL, grant, err);
+}
+
+int hf_release(hf_lock *lock, hf_error *err)
+{
+    int status = hf__lock_check(lock, err);
+
+    if (status != HF_OK)
+        return status;
+    if (lock->all != NULL)
+        return hf__all_release(lock, err);
+    return hf__release_until(lock, HF_NEVER_US, err);
+}
+
+int64_t hf_left(hf_lock *lock)
+{
+    if (hf__lock_check(lock, NULL) != HF_OK)
+        return 0;
+    return lock->all != NULL ? hf__all_left(lock) : hf__caller_left_ms(lock);
+}
+
+int64_t hf_fence(hf_lock *lock)
+{
+    hf__held_grant *held;
+    int64_t         fence = 0;
+
+    if (hf__lock_check(lock, NULL) != HF_OK || lock->all != NULL)
+        return 0;
+    pthread_mutex_lock(&lock->client->mutex);
+    held = hf__caller_grant(lock);
+    if (held != NULL)
+        fence = held->fence;
+    pthread_mutex_unlock(&lock->client->mutex);
+    return fence;
+}
+
+int hf_renew(hf_lock *lock, int64_t lease_ms, hf_error *err)
+{
+    int status = hf__lock_check(lock, err);
+
+    if (status != HF_OK)
+        return status;
+    if (lease_ms != 0 && (lease_ms < HF_LEASE_MIN_MS || lease_ms > HF_LEASE_MAX_MS))
+        return hf__fail(err, HF_EINVALID, "a lease of %" PRId64 " ms is out of range", lease_ms);
+    if (lock->all != NULL)
+        return hf__all_renew(lock, lease_ms, err);
+    return hf__renew_until(lock, lease_ms, HF_NEVER_US, err);
+}
+
+int hf_cancel(hf_lock *lock)
+{
+    hf__acquire *acquire;
+    int          status = hf__lock_check(lock, NULL);
+
+    if (status != HF_OK)
+        return status;
+    if (lock->all != NULL)
+        return hf__all_cancel(lock);
+    pthread_mutex_lock(&lock->client->mutex);
+    status = lock->client->closed ? HF_ECLOSED : HF_OK;
+    lock->cancel_next = lock->acquires == NULL;
+    DL_FOREACH (lock->acquires, acquire)
+        hf__acquire_cancel(acquire);
+    pthread_mutex_unlock(&lock->client->mutex);
+    return status;
+}
