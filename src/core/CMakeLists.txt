@@ -1,24 +1,12 @@
+# Listed from the bottom up: a file calls only files that are listed before it.
 target_sources(holdfast_objects PRIVATE
-  accessors.c
-  acquire.c
-  acquire_blocking.c
-  acquire_wake.c
-  all.c
-  call.c
-  callbacks.c
-  client.c
-  held_grant.c
-  local_queue.c
-  lock.c
-  pending_release.c
-  reentry.c
-  release.c
-  renewer.c
-  stats.c
-  waiters.c
-  worker.c
-  api/admin.c
-  api/async.c
-  api/handle.c
-  api/locking.c
-  api/open.c)
+  # state
+  client.c lock.c stats.c waiters.c local_queue.c schedule.c callbacks.c call.c
+  # grants
+  held_grant.c reentry.c accessors.c pending_release.c
+  # state machines
+  acquire.c release.c
+  # drivers
+  acquire_blocking.c all.c worker.c renewer.c
+  # public functions
+  api/handle.c api/locking.c api/async.c api/admin.c api/open.c)

@@ -119,7 +119,7 @@ int hf__renew_until(hf_lock *lock, int64_t lease_ms, int64_t bound_us, hf_error 
         status = renew_begin(&renew, lock, lease_ms, bound_us, err);
         if (status == HF_OK) {
             pthread_mutex_unlock(&client->mutex);
-            hf__call(client, &renew.request);
+            hf__call(client, &renew.request, NULL);
             pthread_mutex_lock(&client->mutex);
             status = renew_finish(&renew, err);
         }

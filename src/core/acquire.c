@@ -9,24 +9,101 @@
  */
 #include "core/acquire.h"
 
+#include <inttypes.h>
 #include <pthread.h>
 #include <stddef.h>
+#include <stdio.h>
 #include <string.h>
+#include <time.h>
 #include <utlist.h>
 
 #include "base/clock.h"
 #include "base/error.h"
+#include "base/id.h"
+#include "base/name.h"
 #include "base/thread.h"
 #include "core/client.h"
 #include "core/held_grant.h"
 #include "core/local_queue.h"
 #include "core/lock.h"
+#include "core/pending_release.h"
 #include "core/reentry.h"
-#include "core/renewer.h"
 #include "core/stats.h"
 #include "core/waiters.h"
 
+#define SHOWN_NAME 100 /* buffer sizes for parts of messages */
+#define SHOWN_HOLDER 300
+
+#define BACKOFF_MIN_MS 50
+#define BACKOFF_MAX_MS 1000
+#define RENEWALS_PER_LEASE 3 /* of a place in the store's queue */
+#define JITTER_DIVISOR 8     /* the jitter is at most this fraction of the renewal interval */
+
 #define YIELD_MS 100 /* a waiter keeps yielding this long, because it gets the same notifications as its rivals */
+
+/* Formats the known parts of "HOST pid 12 PROGRAM (NOTE) since TIME". The strings are escaped, because another
+ * process wrote them. */
+static void describe_holder(const hf_holder *holder, char *text, size_t size)
+{
+    char      host[80], program[48], note[80], since[32] = "";
+    time_t    seconds = (time_t)(holder->since_ms / 1000);
+    struct tm utc;
+
+    hf__name_show(holder->host, strnlen(holder->host, sizeof holder->host), host, sizeof host);
+    hf__name_show(holder->program, strnlen(holder->program, sizeof holder->program), program, sizeof program);
+    hf__name_show(holder->note, strnlen(holder->note, sizeof holder->note), note, sizeof note);
+    if (holder->since_ms > 0 && gmtime_r(&seconds, &utc) != NULL)
+        strftime(since, sizeof since, " since %Y-%m-%d %H:%M:%SZ", &utc);
+    if (host[0] == '\0' && holder->pid == 0)
+        snprintf(text, size, "another owner%s", since);
+    else
+        snprintf(text, size, "%s pid %" PRId64 "%s%s%s%s%s%s", host, holder->pid, program[0] != '\0' ? " " : "",
+                 program, note[0] != '\0' ? " (" : "", note, note[0] != '\0' ? ")" : "", since);
+}
+
+static int fail_busy(const hf_lock *lock, const hf_holder *holder, int64_t place, hf_error *err)
+{
+    char name[SHOWN_NAME], holder_text[SHOWN_HOLDER], queue[48] = "";
+
+    hf__name_show(lock->name, lock->name_len, name, sizeof name);
+    describe_holder(holder, holder_text, sizeof holder_text);
+    if (place > 0)
+        snprintf(queue, sizeof queue, "; place %" PRId64 " in the queue", place);
+    hf__fail(err, HF_BUSY, "\"%s\" is held by %s%s", name, holder_text, queue);
+    err->holder = *holder;
+    return HF_BUSY;
+}
+
+static int fail_removed(const hf_lock *lock, hf_error *err)
+{
+    char name[SHOWN_NAME];
+
+    return hf__fail(err, HF_CANCELLED, "the waiter for \"%s\" was removed by force (holdfast break, hf_break)",
+                    hf__name_show(lock->name, lock->name_len, name, sizeof name));
+}
+
+static int64_t backoff_ms(unsigned failures)
+{
+    int64_t max_ms = BACKOFF_MIN_MS << (failures < 5 ? failures : 5);
+
+    return 1 + hf__random_below(max_ms < BACKOFF_MAX_MS ? max_ms : BACKOFF_MAX_MS);
+}
+
+/* Returns when a refused claim renews its place in the store's queue. The first renewal comes early by a jitter
+ * taken from the claim's id, so that waiters that arrived together do not all renew together. */
+static int64_t place_renewal_us(hf__acquire *a)
+{
+    int64_t third_ms = a->held->claim.lease_ms / RENEWALS_PER_LEASE;
+    int64_t jitter_ms = a->refused ? 0 : third_ms / JITTER_DIVISOR * a->held->claim.id.bytes[0] / 256;
+
+    a->refused = true;
+    return hf__after_ms(a->sent_us, third_ms - jitter_ms);
+}
+
+static bool is_cancelled(const hf__acquire *a)
+{
+    return a->cancelled || (a->bounds.cancels != NULL && atomic_load(a->bounds.cancels) != a->bounds.cancels_seen);
+}
 
 static void count_failures(hf__acquire *a, unsigned failures)
 {
@@ -45,7 +122,7 @@ static int finish(hf__acquire *a, int status)
     a->phase = HF__PHASE_DONE;
     a->status = status;
     if (status == HF_BUSY)
-        hf__entry_busy(a->lock, &a->holder, a->place, &a->err);
+        fail_busy(a->lock, &a->holder, a->place, &a->err);
     if (a->cancelled && status != HF_OK && status != HF_CANCELLED)
         a->lock->cancel_next = true; /* the cancel came too late, so it applies to the next acquire */
     DL_DELETE(a->lock->acquires, a);
@@ -137,7 +214,7 @@ static int on_undo_reply(hf__acquire *a, int64_t now_us)
 /* Returns true if the wait must end now. A wait that times out keeps the status of the last reply. */
 static bool is_over(hf__acquire *a, int64_t now_us)
 {
-    if (hf__acquire_is_cancelled(a))
+    if (is_cancelled(a))
         a->status = hf__fail(&a->err, HF_CANCELLED, "the wait was cancelled");
     else if (a->lock->client->closed)
         a->status = hf__fail(&a->err, HF_ECLOSED, "the client was closed");
@@ -179,7 +256,7 @@ static int on_granted(hf__acquire *a, int64_t now_us)
     a->held = NULL; /* the table owns the reference now */
     a->lock->client->stats.acquired++;
     hf__histogram_add(&a->lock->client->stats.waited, now_us - a->begun_us);
-    hf__entry_describe(held, now_us, &a->grant);
+    hf__held_grant_describe(held, now_us, &a->grant);
     a->grant.waited_us = now_us - a->begun_us;
     return finish(a, HF_OK);
 }
@@ -188,7 +265,7 @@ static int on_refused(hf__acquire *a, int64_t now_us)
 {
     const hf_verdict *verdict = &a->request.verdict;
     int64_t           wake_us = hf__after_ms(now_us, verdict->again_ms);
-    int64_t           renew_us = hf__acquire_renewal_us(a);
+    int64_t           renew_us = place_renewal_us(a);
 
     a->needs_undo = a->needs_undo || a->request.queue;
     if (a->request.queue)
@@ -227,13 +304,13 @@ static int on_failed(hf__acquire *a, int64_t now_us)
         return send_attempt(a, now_us); /* the store's clock jumped: even HF_NOWAIT gets a second attempt */
     if (is_over(a, now_us) || !is_transient(a->status))
         return give_up(a, now_us);
-    return wait_until(a, hf__after_ms(now_us, hf__acquire_backoff_ms(a->failures)), HF__PHASE_WAIT);
+    return wait_until(a, hf__after_ms(now_us, backoff_ms(a->failures)), HF__PHASE_WAIT);
 }
 
 static int on_attempt_reply(hf__acquire *a, int64_t now_us)
 {
     if (a->request.status == HF_CANCELLED) { /* contract 14 */
-        a->status = hf__entry_removed(a->lock, &a->err);
+        a->status = fail_removed(a->lock, &a->err);
         return give_up(a, now_us);
     }
     if (a->request.status != HF_OK)
@@ -323,7 +400,7 @@ static int enter(hf__acquire *a, int64_t now_us)
         lock->cancel_next = false;
         a->cancelled = true;
     }
-    if (hf__acquire_is_cancelled(a))
+    if (is_cancelled(a))
         return finish(a, hf__fail(&a->err, HF_CANCELLED, "the wait was cancelled"));
     if (a->by_handle)
         return wait_in_handle_queue(a, now_us);
@@ -476,11 +553,12 @@ static void hand_over_done(hf_request *request)
     pthread_mutex_unlock(&client->mutex);
 }
 
-bool hf__acquire_hand_over(hf__acquire *a, int64_t now_us)
+/* Returns false unless the acquire is asleep and still wants the name. */
+static bool prepare_hand_over(hf__acquire *a, int64_t now_us)
 {
     bool asleep = a->phase == HF__PHASE_LOCAL_QUEUE || (a->phase == HF__PHASE_WAIT && a->failures == 0 && a->parked);
 
-    if (!asleep || a->hand_over != HF__HAND_OVER_NONE || hf__acquire_is_cancelled(a) || now_us >= a->until_us)
+    if (!asleep || a->hand_over != HF__HAND_OVER_NONE || is_cancelled(a) || now_us >= a->until_us)
         return false;
     if (a->waiter.of_name == NULL && !hf__waiters_add(&a->lock->client->waiters, &a->waiter, &a->held->claim))
         return false;
@@ -491,4 +569,52 @@ bool hf__acquire_hand_over(hf__acquire *a, int64_t now_us)
     a->request.owner = a;
     a->request.done = hand_over_done;
     return true;
+}
+
+hf__acquire *hf__acquire_hand_over(hf__held_grant *released, int64_t now_us)
+{
+    hf__acquire *head = hf__local_queue_successor(released);
+
+    if (head == NULL)
+        return NULL;
+    head->yields = hf__local_queue_must_yield(head);
+    if (!prepare_hand_over(head, now_us)) {
+        head->yields = false; /* the head's own attempt may overtake the release, and must not yield */
+        head->wake(head);
+        return NULL;
+    }
+    hf__local_queue_handed_over(head);
+    return head;
+}
+
+/* Returns true if the grant that occupies the handle is lost. */
+static bool handle_grant_is_lost(const hf_lock *lock)
+{
+    const hf__held_grant *held = hf__held_grant_find(lock->client, lock->number, lock->name, lock->name_len);
+
+    return held != NULL && held->state == HF__GRANT_LOST;
+}
+
+bool hf__acquire_is_due(const hf__acquire *a, int64_t now_us)
+{
+    if (a->hand_over != HF__HAND_OVER_NONE)
+        return a->hand_over == HF__HAND_OVER_REPLIED;
+    if (is_cancelled(a) || a->lock->client->closed || now_us >= a->wake_us)
+        return true;
+    if (a->phase == HF__PHASE_LOCAL_QUEUE)
+        return !hf__local_queue_must_wait(a, now_us);
+    if (a->phase == HF__PHASE_HANDLE_QUEUE)
+        return !a->lock->occupied || handle_grant_is_lost(a->lock);
+    return a->waiter.count != a->seen;
+}
+
+/* A cancelled acquire has one server timeout left to undo its claim. */
+void hf__acquire_cancel(hf__acquire *a)
+{
+    int64_t budget_us = hf__after_ms(hf__now_us(), a->lock->client->server_timeout_ms);
+
+    a->cancelled = true;
+    if (budget_us < a->budget_us)
+        a->budget_us = budget_us;
+    a->wake(a);
 }

@@ -106,17 +106,9 @@ bool hf__acquire_is_due(const hf__acquire *acquire, int64_t now_us);
 /* Under the mutex, while `released` is being released. Prepares the attempt of the next waiter in the local queue
  * and returns that waiter, or NULL. The caller must begin the waiter's request right after the release, without the
  * mutex, even if the release fails. */
-bool hf__acquire_hand_over(hf__acquire *acquire, int64_t now_us);
-
-bool hf__acquire_is_cancelled(const hf__acquire *acquire);
-
-int64_t hf__acquire_renewal_us(hf__acquire *acquire);
-
-int64_t hf__acquire_backoff_ms(unsigned failures);
+hf__acquire *hf__acquire_hand_over(struct hf__held_grant *released, int64_t now_us);
 
 /* Under the mutex. Makes the acquire end with HF_CANCELLED at its next step. */
 void hf__acquire_cancel(hf__acquire *acquire);
-
-int hf__acquire_blocking(hf_lock *lock, int64_t wait_ms, const hf__bounds *bounds, hf_grant *grant, hf_error *err);
 
 #endif

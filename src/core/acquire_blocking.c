@@ -4,6 +4,8 @@
  * It receives notifications itself, which saves a thread switch. The other threads sleep on condition variables.
  * When the poller leaves, the next blocked thread takes over.
  */
+#include "core/acquire_blocking.h"
+
 #include <pthread.h>
 #include <stddef.h>
 #include <string.h>
@@ -89,7 +91,7 @@ int hf__acquire_blocking(hf_lock *lock, int64_t wait_ms, const hf__bounds *bound
     next = hf__acquire_begin(&run.acquire, lock, wait_ms, false, bounds);
     while (next != HF__NEXT_DONE) {
         if (next == HF__NEXT_SEND) {
-            hf__call(lock->client, &run.acquire.request);
+            hf__call(lock->client, &run.acquire.request, NULL);
             next = hf__acquire_on_reply(&run.acquire);
         } else {
             next = sleep_until_due(&run);

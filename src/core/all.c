@@ -12,6 +12,7 @@
 #include "base/id.h"
 #include "core/accessors.h"
 #include "core/acquire.h"
+#include "core/acquire_blocking.h"
 #include "core/client.h"
 #include "core/lock.h"
 #include "core/release.h"

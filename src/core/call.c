@@ -30,12 +30,7 @@ static void call_done_in_call(hf_request *request)
     (void)request;
 }
 
-void hf__call(struct hf_client *client, hf_request *request)
-{
-    hf__call_and_begin(client, request, NULL);
-}
-
-void hf__call_and_begin(struct hf_client *client, hf_request *request, hf_request *next)
+void hf__call(struct hf_client *client, hf_request *request, hf_request *next)
 {
     hf_store  *store = client->store;
     completion done;

@@ -7,10 +7,8 @@
 
 struct hf_client;
 
-void hf__call(struct hf_client *client, hf_request *request);
-
 /* Returns when `request` is complete, at its deadline at the latest. If `next` is not NULL, it is begun right after
  * `request` and is not waited for. Call without the client's mutex. */
-void hf__call_and_begin(struct hf_client *client, hf_request *request, hf_request *next);
+void hf__call(struct hf_client *client, hf_request *request, hf_request *next);
 
 #endif

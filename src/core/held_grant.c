@@ -11,8 +11,7 @@
 #include "core/client.h"
 #include "core/local_queue.h"
 #include "core/lock.h"
-#include "core/pending_release.h"
-#include "core/renewer.h"
+#include "core/schedule.h"
 #include "core/stats.h"
 
 /* The allowance for clock drift is 1 % plus 2 ms, as in the Redlock algorithm. */
@@ -45,7 +44,7 @@ hf__held_grant *hf__held_grant_new(hf_lock *lock, uint64_t owner, hf__thread *th
     if (held == NULL)
         return NULL;
     memset(held, 0, size);
-    if (!hf__client_new_id(lock->client, &held->claim.id) || !hf__pending_releases_reserve(lock->client)) {
+    if (!hf__client_new_id(lock->client, &held->claim.id) || !hf__schedule_reserve_retry(lock->client)) {
         free(held);
         return NULL;
     }
@@ -131,7 +130,7 @@ static void schedule_renewal(hf__held_grant *held, int64_t renewal_us)
 {
     if (held->notified)
         renewal_us = 0;
-    hf__renewer_watch(held, renewal_us < held->deadline_us ? renewal_us : held->deadline_us);
+    hf__schedule_set(held, renewal_us < held->deadline_us ? renewal_us : held->deadline_us);
 }
 
 /* Adds the grant to both hash tables, or to neither. */
@@ -172,7 +171,7 @@ bool hf__held_grant_activate(hf__held_grant *held, const hf_verdict *verdict, in
     hf_lock   *lock = held->levels.lock;
     int64_t    lease_ms = held->claim.lease_ms;
 
-    if (!hf__renewer_reserve(client) || !table_add(held))
+    if (!hf__schedule_reserve_renewal(client) || !table_add(held))
         return false;
     if (verdict->lease_ms < lease_ms)
         lease_ms = verdict->lease_ms;
@@ -311,7 +310,7 @@ void hf__held_grant_mark_lost(hf__held_grant *held)
         return;
     held->state = HF__GRANT_LOST;
     client->stats.lost++;
-    hf__renewer_unwatch(held);
+    hf__schedule_remove(held);
     hf__local_queue_grant_ended(held);
     for (hf__levels *levels = &held->levels; levels != NULL; levels = levels->next) {
         if (!has_any(levels))
@@ -352,7 +351,7 @@ void hf__held_grant_notify(hf_client *client, const hf_id *claim, int64_t now_us
     if (held == NULL || held->state != HF__GRANT_HELD)
         return;
     held->notified = true;
-    hf__renewer_watch(held, now_us);
+    hf__schedule_set(held, now_us);
 }
 
 void hf__held_grant_end(hf__held_grant *held, int64_t now_us)
@@ -362,7 +361,7 @@ void hf__held_grant_end(hf__held_grant *held, int64_t now_us)
             unlink_levels(levels);
     hf__histogram_add(&held->client->stats.held, now_us - held->granted_us);
     held->state = HF__GRANT_RELEASED;
-    hf__renewer_unwatch(held);
+    hf__schedule_remove(held);
     table_remove(held);
 }
 
@@ -413,4 +412,14 @@ void hf__held_grant_renewed(hf__held_grant *held, const hf_renewal *renewal, int
         schedule_renewal(held, retry_us(held, now_us));
         break;
     }
+}
+
+void hf__held_grant_describe(hf__held_grant *held, int64_t now_us, hf_grant *grant)
+{
+    memset(grant, 0, sizeof *grant);
+    grant->fence = held->fence;
+    grant->lease_ms = held->claim.lease_ms;
+    grant->left_ms = held->state == HF__GRANT_HELD ? hf__ms_until(held->deadline_us, now_us) : 0;
+    grant->level = (int)(hf__held_grant_levels(held, HF_MODE_EXCLUSIVE) + hf__held_grant_levels(held, HF_MODE_SHARED));
+    grant->votes = held->votes;
 }

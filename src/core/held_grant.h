@@ -116,4 +116,7 @@ void hf__held_grant_renewed(hf__held_grant *held, const hf_renewal *renewal, int
 /* Returns the lease that a renewal should request now; 0: only check that the claim exists. */
 int64_t hf__held_grant_renewal_ms(const hf__held_grant *held, int64_t now_us);
 
+/* Fills the caller's hf_grant, except for waited_us. */
+void hf__held_grant_describe(hf__held_grant *held, int64_t now_us, hf_grant *grant);
+
 #endif

@@ -223,7 +223,7 @@ static hf__local_queue *detach_grant(struct hf__held_grant *held)
 }
 
 /* A reader has no successor, because the members of its queue are readers and do not wait for it. */
-hf__acquire *hf__local_queue_successor(struct hf__held_grant *held, int64_t now_us)
+hf__acquire *hf__local_queue_successor(struct hf__held_grant *held)
 {
     hf__local_queue *queue = held->claim.mode == HF_MODE_SHARED ? NULL : detach_grant(held);
     hf__acquire     *head;
@@ -231,19 +231,20 @@ hf__acquire *hf__local_queue_successor(struct hf__held_grant *held, int64_t now_
     if (queue == NULL)
         return NULL;
     head = queue->members;
-    if (head == NULL) {
+    if (head == NULL)
         drop_if_idle(held->client, queue);
-        return NULL;
-    }
-    head->yields = queue->local_grants >= LOCAL_GRANTS_MAX;
-    if (!hf__acquire_hand_over(head, now_us)) {
-        head->yields = false; /* the head's own attempt may overtake the release, and must not yield */
-        head->wake(head);
-        return NULL;
-    }
-    if (queue->local_grants >= LOCAL_GRANTS_MAX)
-        queue->local_grants = 0;
     return head;
+}
+
+bool hf__local_queue_must_yield(const hf__acquire *head)
+{
+    return head->queue->local_grants >= LOCAL_GRANTS_MAX;
+}
+
+void hf__local_queue_handed_over(const hf__acquire *head)
+{
+    if (hf__local_queue_must_yield(head))
+        head->queue->local_grants = 0;
 }
 
 void hf__local_queue_grant_ended(struct hf__held_grant *held)

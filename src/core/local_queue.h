@@ -41,7 +41,13 @@ void hf__local_queue_save_status(const hf__acquire *acquire, int64_t now_us);
 bool hf__local_queue_load_status(hf__acquire *acquire);
 
 /* Call when a grant is being released. Returns the head that may be granted the name next, or NULL. */
-hf__acquire *hf__local_queue_successor(struct hf__held_grant *held, int64_t now_us);
+hf__acquire *hf__local_queue_successor(struct hf__held_grant *held);
+
+/* Returns true if the next hand-over must yield to waiters of other clients. */
+bool hf__local_queue_must_yield(const hf__acquire *head);
+
+/* Call when the head's hand-over is prepared. A hand-over that yields restarts the count of local grants. */
+void hf__local_queue_handed_over(const hf__acquire *head);
 
 /* Call when a grant ends without a hand-over. */
 void hf__local_queue_grant_ended(struct hf__held_grant *held);

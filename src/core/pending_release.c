@@ -13,23 +13,17 @@
 #include "core/client.h"
 #include "core/held_grant.h"
 #include "core/renewer.h"
+#include "core/schedule.h"
 
 #define BACKOFF_MIN_MS 50
 #define BACKOFF_MAX_MS 1000
 #define BACKOFF_STEPS 6      /* the backoff stops growing after this many retries */
 #define CLOCK_MARGIN_MS 1000 /* retries outlast the lease by this much, for clock drift */
 
-bool hf__pending_releases_reserve(hf_client *client)
-{
-    size_t count = (size_t)client->stats.holds + client->stats.waiting + client->renewer.pending_count + 1;
-
-    return hf__heap_reserve(&client->renewer.pending_releases, count);
-}
-
 static void schedule_retry(hf__held_grant *held, int64_t due_us)
 {
     hf__heap_set(&held->client->renewer.pending_releases, &held->retry_timer, due_us);
-    hf__renewer_want(&held->client->renewer, due_us);
+    hf__schedule_step(&held->client->renewer, due_us);
 }
 
 /* A grant has at most one pending release: a release replaces a pending downgrade. */
@@ -63,7 +57,7 @@ static void retry_done(hf_request *request)
 
     pthread_mutex_lock(&client->mutex);
     DL_APPEND(client->renewer.completed_retries, retry);
-    hf__renewer_want(&client->renewer, 0);
+    hf__schedule_step(&client->renewer, 0);
     pthread_mutex_unlock(&client->mutex);
 }
 
@@ -157,7 +151,7 @@ static void prepare(hf__release_retry *retry, hf__held_grant *held, int64_t now_
     hf_client  *client = held->client;
     hf_request *request = &retry->request;
     int64_t     deadline_us = hf__after_ms(now_us, client->server_timeout_ms);
-    int64_t     bound_us = hf__renewer_bound(client);
+    int64_t     bound_us = hf__schedule_first_deadline(&client->renewer);
 
     memset(retry, 0, sizeof *retry);
     retry->held = held;

@@ -25,7 +25,7 @@ typedef struct hf__release_retry {
 } hf__release_retry;
 
 /* Under the mutex. Schedules retries of a failed release or downgrade. Takes over the caller's reference. */
-bool hf__pending_releases_reserve(struct hf_client *client);
+void hf__pending_release_add(struct hf__held_grant *held, const hf_request *release, int64_t now_us);
 
 /* Handles replies and begins the retries that are due; only one if the store blocks in begin(). Call without the
  * mutex. */

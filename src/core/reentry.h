@@ -13,10 +13,4 @@ struct hf__held_grant;
  * the status. */
 int hf__reenter(struct hf__held_grant *held, hf_lock *lock, int64_t now_us, hf_grant *grant, hf_error *err);
 
-void hf__entry_describe(struct hf__held_grant *held, int64_t now_us, hf_grant *grant);
-
-int hf__entry_busy(const hf_lock *lock, const hf_holder *holder, int64_t place, hf_error *err);
-
-int hf__entry_removed(const hf_lock *lock, hf_error *err);
-
 #endif

@@ -12,13 +12,14 @@
 #include "base/clock.h"
 #include "base/error.h"
 #include "core/accessors.h"
+#include "core/acquire.h"
 #include "core/call.h"
 #include "core/callbacks.h"
 #include "core/client.h"
 #include "core/held_grant.h"
 #include "core/local_queue.h"
 #include "core/lock.h"
-#include "core/renewer.h"
+#include "core/pending_release.h"
 
 static void fill_request(hf__release *release, int64_t now_us)
 {
@@ -66,7 +67,7 @@ static void end_grant(hf__release *release, hf__held_grant *held, int64_t now_us
     if (client->closed || release->was_lost || release->request.keep_ms > 0)
         hf__local_queue_grant_ended(held);
     else
-        release->next = hf__local_queue_successor(held, hf__now_us());
+        release->next = hf__acquire_hand_over(held, hf__now_us());
 }
 
 static int lost_status(hf_error *err)
@@ -180,7 +181,7 @@ static void send_release(hf_client *client, hf__release *release, int64_t bound_
     if (bound_us < request->deadline_us)
         request->deadline_us = bound_us;
     if (request->deadline_us > hf__now_us()) {
-        hf__call_and_begin(client, request, next);
+        hf__call(client, request, next);
         return;
     }
     request->status = hf__fail(&request->err, HF_EUNREACHABLE, "no time was left to ask the store");

@@ -13,6 +13,7 @@
 #include "core/client.h"
 #include "core/held_grant.h"
 #include "core/pending_release.h"
+#include "core/schedule.h"
 
 /* Grants that are due within this fraction of their lease join the current batch. So many grants need only one
  * request per period. */
@@ -51,55 +52,11 @@ void hf__renewer_finish(hf__renewer *renewer)
     free(renewer->spare_retry);
 }
 
-void hf__renewer_want(hf__renewer *renewer, int64_t at_us)
-{
-    if (at_us >= renewer->next_us)
-        return;
-    renewer->next_us = at_us;
-    hf__loop_wake(&renewer->loop);
-}
-
-bool hf__renewer_reserve(hf_client *client)
-{
-    size_t count = client->stats.holds + 1;
-
-    return hf__heap_reserve(&client->renewer.renewals, count) && hf__heap_reserve(&client->renewer.deadlines, count);
-}
-
-void hf__renewer_watch(hf__held_grant *held, int64_t at_us)
-{
-    hf__renewer *renewer = &held->client->renewer;
-
-    hf__heap_set(&renewer->renewals, &held->renewal_timer, at_us);
-    hf__heap_set(&renewer->deadlines, &held->deadline_timer, held->deadline_us);
-    hf__renewer_want(renewer, at_us < held->deadline_us ? at_us : held->deadline_us);
-}
-
-void hf__renewer_unwatch(hf__held_grant *held)
-{
-    hf__renewer *renewer = &held->client->renewer;
-
-    hf__heap_remove(&renewer->renewals, &held->renewal_timer);
-    hf__heap_remove(&renewer->deadlines, &held->deadline_timer);
-}
-
 static hf__held_grant *next_to_renew(const hf__renewer *renewer)
 {
     hf__timer *top = hf__heap_top(&renewer->renewals);
 
     return top != NULL ? (hf__held_grant *)((char *)top - offsetof(hf__held_grant, renewal_timer)) : NULL;
-}
-
-static int64_t earliest_deadline(const hf__renewer *renewer)
-{
-    hf__timer *top = hf__heap_top(&renewer->deadlines);
-
-    return top != NULL ? top->at_us : HF_NEVER_US;
-}
-
-int64_t hf__renewer_bound(const hf_client *client)
-{
-    return earliest_deadline(&client->renewer);
 }
 
 /* Only the owning thread can release a lost grant, so the grant is dropped if that thread has ended. */
@@ -112,7 +69,7 @@ static void abandon_if_orphan(hf__held_grant *held)
 /* Under the mutex. */
 static void mark_expired_lost(hf__renewer *renewer, int64_t now_us)
 {
-    while (earliest_deadline(renewer) <= now_us) {
+    while (hf__schedule_first_deadline(renewer) <= now_us) {
         hf__held_grant *held =
             (hf__held_grant *)((char *)hf__heap_top(&renewer->deadlines) - offsetof(hf__held_grant, deadline_timer));
         hf__held_grant_mark_lost(held);
@@ -180,7 +137,7 @@ static void renewal_done(hf_request *request)
 
     pthread_mutex_lock(&client->mutex);
     client->renewer.replied = true;
-    hf__renewer_want(&client->renewer, 0);
+    hf__schedule_step(&client->renewer, 0);
     pthread_mutex_unlock(&client->mutex);
 }
 
@@ -189,7 +146,7 @@ static bool prepare_renewal(hf_client *client, int64_t now_us)
 {
     hf__renewer    *renewer = &client->renewer;
     int64_t         deadline_us = hf__after_ms(now_us, client->server_timeout_ms);
-    int64_t         bound_us = earliest_deadline(renewer);
+    int64_t         bound_us = hf__schedule_first_deadline(renewer);
     size_t          count;
     hf__held_grant *list = renewer->in_flight ? NULL : take_due(renewer, now_us, &count);
 
@@ -257,8 +214,8 @@ static int64_t next_step_us(const hf_client *client)
 
     if (renewer->replied)
         return 0;
-    if (earliest_deadline(renewer) < next_us)
-        next_us = earliest_deadline(renewer);
+    if (hf__schedule_first_deadline(renewer) < next_us)
+        next_us = hf__schedule_first_deadline(renewer);
     if (!renewer->in_flight && held != NULL && held->renewal_timer.at_us < next_us)
         next_us = held->renewal_timer.at_us;
     return next_us;

@@ -46,15 +46,4 @@ bool    hf__renewer_init(hf__renewer *renewer, struct hf_client *client);
 void    hf__renewer_finish(hf__renewer *renewer);
 int64_t hf__renewer_step(void *client);
 
-void hf__renewer_want(hf__renewer *renewer, int64_t at_us);
-
-int64_t hf__renewer_bound(const struct hf_client *client);
-
-bool hf__renewer_reserve(struct hf_client *client);
-
-void hf__renewer_watch(struct hf__held_grant *held, int64_t at_us);
-void hf__renewer_unwatch(struct hf__held_grant *held);
-
-void hf__pending_release_add(struct hf__held_grant *held, const hf_request *release, int64_t now_us);
-
 #endif

@@ -20,7 +20,7 @@ static int run_request(hf_client *client, hf_request *request, hf_error *err)
     if (status != HF_OK)
         return status;
     request->deadline_us = hf__after_ms(hf__now_us(), client->server_timeout_ms);
-    hf__call(client, request);
+    hf__call(client, request, NULL);
     status = request->status;
     if (status != HF_OK && err != NULL)
         *err = request->err;

@@ -8,6 +8,7 @@
 #include "base/error.h"
 #include "core/accessors.h"
 #include "core/acquire.h"
+#include "core/acquire_blocking.h"
 #include "core/all.h"
 #include "core/api/handle.h"
 #include "core/client.h"
