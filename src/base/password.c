@@ -153,8 +153,9 @@ const char *hf__password_flaw(const char *text)
     size_t len = strlen(text);
 
     if (strncmp(text, "\xef\xbb\xbf", 3) == 0 || strncmp(text, "\xff\xfe", 2) == 0 || strncmp(text, "\xfe\xff", 2) == 0)
-        return "the password file begins with a byte-order mark, which counts: save it as UTF-8 without one";
+        return "the password file begins with a byte-order mark, which counts as part of the password: save it as "
+               "UTF-8 without one";
     if (len > 0 && (is_blank(text[0]) || is_blank(text[len - 1])))
-        return "the password file's line begins or ends with a space, which counts: is it meant?";
+        return "the password file's line begins or ends with a space, which counts as part of the password";
     return NULL;
 }

@@ -195,7 +195,7 @@ static int fill(hf_url *url, const UriUriA *uri, const url_parts *parts, const c
 static int refuse_cut_password(hf_error *err)
 {
     return hf__fail(err, HF_EINVALID,
-                    "the store URL has an '@' behind a '/' or '?'; in a password write '/' as %%2F and '?' as %%3F");
+                    "the store URL has an '@' after a '/' or '?'; in a password write '/' as %%2F and '?' as %%3F");
 }
 
 static bool has_cut_password(const url_parts *parts)

@@ -101,7 +101,7 @@ static int renew_finish(renew_call *renew, hf_error *err)
     } else if (renew->held->state != HF__GRANT_HELD) {
         status = hf__fail(err, HF_LOST, "the grant has ended");
     } else if (renew->renewal.answer == HF_RENEWAL_UNKNOWN) {
-        status = hf__fail(err, HF_EUNREACHABLE, "the store gave no answer to the renewal");
+        status = hf__fail(err, HF_EUNREACHABLE, "the store did not reply to the renewal");
     }
     hf__held_grant_unref(renew->held);
     return status;

@@ -245,7 +245,8 @@ static int on_granted(hf__acquire *a, int64_t now_us)
     if (hf__held_grant_deadline(held, lease_ms, a->sent_us) <= now_us) { /* already expired: a retry renews it */
         if (now_us < a->budget_us)
             return send_attempt(a, now_us);
-        a->status = hf__fail(&a->err, HF_EUNREACHABLE, "the store's answers take longer than the lease");
+        a->status =
+            hf__fail(&a->err, HF_EUNREACHABLE, "the store's replies take longer than the lease; use a longer lease");
         return give_up(a, now_us);
     }
     if (!hf__held_grant_activate(held, &a->request.verdict, a->sent_us, now_us)) {

@@ -119,7 +119,7 @@ static int try_rounds(hf_lock *lock, int64_t until_us, const hf__bounds *bounds,
         status = try_round(all, &blocking_member, remaining_wait_ms(until_us, hf__now_us()), bounds, err);
         if (status == HF_OK && hf__all_left(lock) == 0) {
             release_range(all, 0, all->count, bounds->until_us, NULL);
-            status = hf__fail(err, HF_BUSY, "a member's lease ended while the others were asked");
+            status = hf__fail(err, HF_BUSY, "a member's lease ended while the other members were being acquired");
         }
     } while (status == HF_BUSY && hf__now_us() < until_us);
     return status;

@@ -14,7 +14,7 @@
 static int check_reentry(hf__held_grant *held, const hf_lock *lock, int64_t now_us, const char **reason)
 {
     if (hf__held_grant_is_lost(held, now_us)) {
-        *reason = "the grant that this thread had has ended; release it first";
+        *reason = "this thread's grant has ended; release it first";
         return HF_LOST;
     }
     if (held->claim.kind != lock->kind) {
@@ -22,11 +22,11 @@ static int check_reentry(hf__held_grant *held, const hf_lock *lock, int64_t now_
         return HF_ECONFLICT;
     }
     if (lock->mode == HF_MODE_EXCLUSIVE && held->claim.mode == HF_MODE_SHARED) {
-        *reason = "this thread reads and asks to write: release the reader first";
+        *reason = "this thread holds the read lock; release it before asking for the write lock";
         return HF_WOULD_DEADLOCK;
     }
     if (lock->mode == HF_MODE_EXCLUSIVE && hf__held_grant_levels(held, HF_MODE_EXCLUSIVE) == 0) {
-        *reason = "this thread has let go of the writer: release the reader first";
+        *reason = "this thread has downgraded to the read lock; release it before asking for the write lock";
         return HF_WOULD_DEADLOCK;
     }
     return HF_OK;

@@ -81,7 +81,7 @@ static int leave(hf__release *release, hf__held_grant *held, int64_t now_us, hf_
     unsigned writers, readers;
 
     if (!hf__held_grant_leave(held, release->lock, release->lock->mode))
-        return hf__fail(err, HF_NOT_OWNER, "this owner has no such grant");
+        return hf__fail(err, HF_NOT_OWNER, "the calling owner does not hold the lock in this mode");
     release->was_lost = hf__held_grant_is_lost(held, now_us);
     writers = hf__held_grant_levels(held, HF_MODE_EXCLUSIVE);
     readers = hf__held_grant_levels(held, HF_MODE_SHARED);
@@ -184,7 +184,7 @@ static void send_release(hf_client *client, hf__release *release, int64_t bound_
         hf__call(client, request, next);
         return;
     }
-    request->status = hf__fail(&request->err, HF_EUNREACHABLE, "no time was left to ask the store");
+    request->status = hf__fail(&request->err, HF_EUNREACHABLE, "the deadline passed before the release could be sent");
     if (next != NULL)
         client->store->ops->begin(client->store, next);
 }

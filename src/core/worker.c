@@ -230,7 +230,7 @@ static int worker_start(hf_client *client, hf_error *err)
     int result = client->manual ? 0 : hf__loop_start(&client->worker.loop, "hf-worker");
 
     if (result != 0)
-        return hf__fail_sys(err, HF_EEXHAUSTED, result, "cannot start the thread for operations without blocking");
+        return hf__fail_sys(err, HF_EEXHAUSTED, result, "cannot start the thread for non-blocking operations");
     return HF_OK;
 }
 

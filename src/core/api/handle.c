@@ -34,7 +34,7 @@ static int check_duration(int64_t ms, int64_t min_ms, const char *what, hf_error
 static int check_options(const hf_options *options, int kind, hf_error *err)
 {
     if (options->owner != HF_OWNER_THREAD && options->owner != HF_OWNER_HANDLE)
-        return hf__fail(err, HF_EINVALID, "there is no owner number %d", options->owner);
+        return hf__fail(err, HF_EINVALID, "invalid owner %d; use HF_OWNER_THREAD or HF_OWNER_HANDLE", options->owner);
     if (options->weight != 0 && kind != HF_KIND_SEMAPHORE)
         return hf__fail(err, HF_EINVALID, "only a semaphore's grants have a weight");
     if (check_duration(options->lease_ms, HF_LEASE_MIN_MS, "a lease", err) != HF_OK ||
@@ -63,7 +63,7 @@ static int check_store(const hf_client *client, int kind, const hf_options *opti
     else if (options->fair && !hf__client_can(client, HF_CAP_FAIR))
         what = "fair locks";
     else if (options->min_hold_ms > 0 && !hf__client_can(client, HF_CAP_KEEP))
-        what = "a minimum hold";
+        what = "minimum hold";
     if (what == NULL)
         return HF_OK;
     return hf__fail(err, HF_EUNSUPPORTED, "the store %s: has no %s%s%s", client->scheme, what,
@@ -129,10 +129,10 @@ static int lock_new(hf_lock **lock, hf_client *client, const char *name, int kin
     int        status;
 
     if (lock == NULL)
-        return hf__fail(err, HF_EINVALID, "there is no place for the new handle");
+        return hf__fail(err, HF_EINVALID, "the `lock` argument is NULL");
     *lock = NULL;
     if (client == NULL)
-        return hf__fail(err, HF_EINVALID, "a lock needs a client");
+        return hf__fail(err, HF_EINVALID, "the `client` argument is NULL");
     if ((status = hf__client_check_fork(client, err)) != HF_OK ||
         (status = hf__options_copy(&options, sizeof options, given, "the lock's options", err)) != HF_OK)
         return status;
@@ -187,8 +187,7 @@ static int check_members(hf_lock *const members[], size_t count, hf_error *err)
             return hf__fail(err, HF_EUNSUPPORTED, "a member of hf_all cannot be an hf_all itself");
         for (size_t j = 0; j < i; j++)
             if (members[i] == members[j] && members[i]->by_handle)
-                return hf__fail(err, HF_EINVALID,
-                                "a lock that its handle owns stands twice among the members of hf_all");
+                return hf__fail(err, HF_EINVALID, "a handle-owned lock is listed twice among the members of hf_all");
     }
     return HF_OK;
 }
@@ -198,7 +197,7 @@ int hf_all(hf_lock **lock, hf_lock *const members[], size_t count, const hf_opti
     int status;
 
     if (lock == NULL)
-        return hf__fail(err, HF_EINVALID, "there is no place for the new handle");
+        return hf__fail(err, HF_EINVALID, "the `lock` argument is NULL");
     *lock = NULL;
     if (members == NULL || count == 0)
         return hf__fail(err, HF_EINVALID, "hf_all needs at least one member");
@@ -221,7 +220,7 @@ int hf_all(hf_lock **lock, hf_lock *const members[], size_t count, const hf_opti
 int hf__lock_check(const hf_lock *lock, hf_error *err)
 {
     if (lock == NULL)
-        return hf__fail(err, HF_EINVALID, "there is no lock handle");
+        return hf__fail(err, HF_EINVALID, "the `lock` argument is NULL");
     if (lock->all != NULL)
         return hf__all_check_fork(lock, err);
     return hf__client_check_fork(lock->client, err);

@@ -23,7 +23,7 @@ int hf_acquire(hf_lock *lock, int64_t wait_ms, hf_grant *grant, hf_error *err)
     if (status != HF_OK)
         return status;
     if (wait_ms < 0)
-        return hf__fail(err, HF_EINVALID, "a wait of %" PRId64 " ms is below 0", wait_ms);
+        return hf__fail(err, HF_EINVALID, "a wait of %" PRId64 " ms is invalid: it must not be negative", wait_ms);
     if (lock->all != NULL)
         return hf__all_acquire(lock, wait_ms, grant, err);
     return hf__acquire_blocking(lock, wait_ms, NULL, grant, err);

@@ -230,7 +230,7 @@ int hf_open(hf_client **client, const char *url, const hf_client_options *option
     const char *from_env = getenv("HOLDFAST_STORE");
 
     if (client == NULL)
-        return hf__fail(err, HF_EINVALID, "there is no place for the new client");
+        return hf__fail(err, HF_EINVALID, "the `client` argument is NULL");
     if (url == NULL || url[0] == '\0')
         url = from_env != NULL && from_env[0] != '\0' ? from_env : "sqlite:";
     return hf__client_open(client, url, options, false, err);

@@ -148,7 +148,7 @@ static void memory_check(hf_request *request)
 {
     hf_finding finding = {.severity = 1, .topic = "reach"};
 
-    strcpy(finding.text, "a memory: store is seen by the threads of this process only");
+    strcpy(finding.text, "a memory: store is visible to the threads of this process only");
     request->finding(&finding, request->each_arg);
 }
 

@@ -295,7 +295,7 @@ void hf__lock_table_break(lock_table *table, hf_request *request, int64_t now_us
     hf_id       id;
 
     if (request->claim_hex != NULL && !hf__id_parse(&id, request->claim_hex)) {
-        request->status = hf__fail(&request->err, HF_EINVALID, "this is not a claim's id");
+        request->status = hf__fail(&request->err, HF_EINVALID, "invalid claim id");
         return;
     }
     if (queue == NULL)
