@@ -30,8 +30,8 @@
 extern "C" {
 #endif
 
-/* Puts the client into the epoll set, level-triggered. Returns HF_OK; what hf_fd() says where it has none to give;
- * HF_EEXHAUSTED (the kernel's limits) or HF_EINVALID (anything else; errno says what). */
+/* Adds the client to the epoll set, level-triggered. Returns HF_OK, a failure of hf_fd(), HF_EEXHAUSTED for a kernel
+ * limit, or HF_EINVALID for any other error (see errno). */
 static inline int hf_epoll_add(int epoll_fd, hf_client *client)
 {
     struct epoll_event event;
@@ -46,7 +46,8 @@ static inline int hf_epoll_add(int epoll_fd, hf_client *client)
     return errno == ENOMEM || errno == ENOSPC ? HF_EEXHAUSTED : HF_EINVALID;
 }
 
-/* Takes it out again; call it before hf_close(). Returns HF_OK, what hf_fd() says, or HF_EINVALID (it was not in). */
+/* Removes the client from the epoll set. Call it before hf_close(). Returns HF_OK, a failure of hf_fd(), or
+ * HF_EINVALID if the client was not in the set. */
 static inline int hf_epoll_remove(int epoll_fd, hf_client *client)
 {
     int fd = hf_fd(client);
@@ -55,8 +56,8 @@ static inline int hf_epoll_remove(int epoll_fd, hf_client *client)
     return epoll_ctl(epoll_fd, EPOLL_CTL_DEL, fd, NULL) == 0 ? HF_OK : HF_EINVALID;
 }
 
-/* False: the event is not this client's. True: it was, and the callbacks have run; *result (unless NULL) is what
- * hf_dispatch() returned: how many, or a status below 0. */
+/* Returns false if the event is not this client's. Otherwise runs the callbacks, stores the result of hf_dispatch()
+ * in *result unless that is NULL, and returns true. */
 static inline bool hf_epoll_handle(hf_client *client, const struct epoll_event *event, int *result)
 {
     int count;

@@ -3,42 +3,43 @@
 #define HOLDFAST_STORE_H
 
 /*
- * The seam: what a store must do. For those who write one; users of locks need only <holdfast.h>.
+ * The interface between the core and a store. Programs that only use locks need just <holdfast.h>.
  *
- * A store answers one question: may this claim in, now? It keeps no timers, decides no retries and never sleeps for a
- * lock to come free. Everything about owners, re-entrancy, waiting, renewal and loss is the core's.
+ * A store decides whether a claim can be granted now. It keeps no timers, schedules no retries and never sleeps until
+ * a lock is free. The core handles owners, re-entry, waiting, renewal and loss.
  *
  *
  * SPLIT PHASE
  *
- *  Every verb is a request. begin() starts it; the store calls request->done(request) exactly once, perhaps before
- *  begin() returns, perhaps on another thread, holding none of its own locks that begin(), drive() or unwatch() take.
- *  The request and all that it points to stay valid until then, and may be gone as soon as done() was called.
- *  By request->deadline_us at the latest a store completes the request, with HF_EUNREACHABLE if it must: the outcome is
- *  then open.
+ *  Every operation (enum hf_verb) is a request, which begin() starts. The store calls request->done(request) exactly
+ *  once, possibly before begin() returns or on another thread. During that call it must not hold a lock that begin(),
+ *  drive() or unwatch() take. The request and the memory it points to are valid only until done() is called.
+ *
+ *  The store completes each request by request->deadline_us, if necessary with HF_EUNREACHABLE. That status means that
+ *  the outcome is unknown.
  *
  *
- * THE CONTRACT (tests/conformance has a test for each line)
+ * THE CONTRACT (tests/conformance tests each rule; comments cite them as "contract N")
  *
- *   1 A claim's id is new for each acquire. Any verb may be repeated with it. A repeated attempt finds its own earlier
- *     grant or place, and renews it: verdict.lease_ms never overstates what the store keeps.
- *   2 An attempt that fails leaves the outcome open: the core repeats it or releases, and never forgets it.
- *   3 An answered release kills the id. A store that can be reached late (HF_CAP_LATE) refuses an attempt after its
- *     not_after_us, and says `late`: it is asked once more, since its clock may have been set. A release with
- *     `unanswered` set leaves a tombstone until not_after_us.
- *   4 release works in any state of the claim: granted, queued, unknown to the store.
- *   5 verdict.again_ms bounds how long anyone relies on news. A queued claim lives as long as its lease; its repeated
- *     attempt renews it.
- *   6 News is level-triggered: watch() posts at once when a change since the verdict may have been missed.
- *   7 The store's time decides expiry.
- *   8 In renew, HF_RENEWAL_UNKNOWN says nothing: it neither resets nor ends a grant.
- *  11 What is expired is removed under the store's write lock before anyone is let past it. A renewal is conditional on
- *     being unexpired and never shortens a lease.
- *  12 release with to_shared turns an exclusive claim of HF_KIND_RW into a shared one in one step.
- *  13 An idle name takes any kind and limit. Beside live claims of another kind or limit the answer is HF_CONFLICTED,
- *     and err.text says what the name is in use as; nothing is queued then.
- *  14 A break that names a waiting claim ends its wait: the next attempt of the claim completes with HF_CANCELLED. A
- *     place that was lost in any other way is taken anew.
+ *   1 Each acquire has a new claim id, and any request may be repeated with that id. A repeated attempt finds the
+ *     claim's earlier grant or place in the queue, and renews it. verdict.lease_ms never exceeds the store's lease.
+ *   2 The outcome of a failed attempt is unknown. The core always repeats the attempt or releases the claim.
+ *   3 After a release is answered, the id is dead. If requests can arrive late (HF_CAP_LATE), the store fails an
+ *     attempt after its not_after_us and sets `late`. The core then tries once more, because the store's clock may
+ *     have jumped. A release with `unanswered` set leaves a tombstone until not_after_us.
+ *   4 A release works in any state of the claim: granted, queued, or unknown to the store.
+ *   5 verdict.again_ms limits how long a waiter relies on notifications. A queued claim lives as long as its lease,
+ *     and a repeated attempt renews it.
+ *   6 Notifications are level-triggered: watch() posts at once if a change since the verdict may have been missed.
+ *   7 The store's clock decides expiry.
+ *   8 HF_RENEWAL_UNKNOWN neither extends nor ends a grant.
+ *  11 The store removes an expired claim under its write lock before it lets another claim pass. A renewal succeeds
+ *     only for an unexpired claim, and never shortens a lease.
+ *  12 A release with to_shared atomically turns an exclusive claim of HF_KIND_RW into a shared one.
+ *  13 An idle name accepts any kind and limit. If the name has live claims of another kind or limit, the answer is
+ *     HF_CONFLICTED and the claim is not queued. err.text then says how the name is in use.
+ *  14 Breaking a waiting claim by its id ends its wait: the claim's next attempt completes with HF_CANCELLED. A claim
+ *     that lost its place in any other way is queued again.
  */
 
 #include <holdfast.h>
@@ -53,7 +54,7 @@ typedef struct hf_id {
     unsigned char bytes[16];
 } hf_id;
 
-/* One wish for one grant. The core's memory; a store writes only `mark`. */
+/* A claim represents one acquire in the store, waiting or granted. The core owns it; a store writes only `mark`. */
 typedef struct hf_claim {
     hf_id       id;
     const char *name; /* name_len bytes, then a NUL that does not count */
@@ -64,8 +65,8 @@ typedef struct hf_claim {
     bool        fair;
     int64_t     limit;    /* HF_MODE_COUNTED: permits of the name */
     int64_t     weight;   /* HF_MODE_COUNTED: permits of this claim; else 1 */
-    int64_t     lease_ms; /* asked for by the next attempt */
-    int64_t     mark;     /* the store's own, 0 at first: a ticket, a sequence number */
+    int64_t     lease_ms; /* the lease that the next attempt requests */
+    int64_t     mark;     /* for the store's use, such as a ticket; initially 0 */
 } hf_claim;
 
 enum hf_verb {
@@ -86,29 +87,29 @@ enum hf_answer {
 typedef struct hf_verdict {
     int       answer;   /* enum hf_answer */
     int64_t   fence;    /* granted: above all earlier ones of the name; 0: none */
-    int64_t   lease_ms; /* granted or queued: what the store keeps, counted from its answer */
-    int64_t   again_ms; /* refused: ask again after this time at the latest, news or not. Granted: renew it, or look
-                         * at it, after this time at the latest, since something is still missing (0: nothing is) */
+    int64_t   lease_ms; /* granted or queued: the lease in the store, counted from its reply */
+    int64_t   again_ms; /* refused: the longest time until the next attempt, even without a notification. Granted:
+                         * the longest time until the next renewal, if the grant is incomplete; else 0 */
     int64_t   place;    /* refused and queued: 1 is next; 0: not in a queue */
-    hf_holder holder;   /* refused: one of those in the way */
+    hf_holder holder;   /* refused: one of the holders that block the claim */
     bool      found;    /* release: there was a live claim to remove */
     int64_t   removed;  /* break: how many claims */
-    int       votes;    /* granted: by how many servers, where a majority of several decides; else 0 */
+    int       votes;    /* granted by a majority store: the number of servers; else 0 */
 } hf_verdict;
 
 enum hf_renewal_answer {
-    HF_RENEWAL_UNKNOWN = 0, /* no word from the store */
+    HF_RENEWAL_UNKNOWN = 0, /* the outcome is unknown */
     HF_RENEWAL_RENEWED = 1,
-    HF_RENEWAL_HELD = 2, /* there, but not extended (asked with lease_ms == 0) */
+    HF_RENEWAL_HELD = 2, /* the claim exists and was not extended (lease_ms == 0) */
     HF_RENEWAL_GONE = 3,
 };
 
 typedef struct hf_renewal {
     hf_claim *claim;
-    int64_t lease_ms; /* new lease from now; 0: only look. With RENEWED a store writes what it keeps, if that is less */
-    int     answer;   /* enum hf_renewal_answer, written by the store */
-    int64_t left_ms;  /* what is left of the grant, by the holder's own deadline */
-    int64_t again_ms; /* 0 at first; a store may write when it wants to be asked again, as in a verdict */
+    int64_t   lease_ms; /* the new lease; 0: only check. If the store renews for less, it writes that here */
+    int       answer;   /* enum hf_renewal_answer, written by the store */
+    int64_t   left_ms;  /* the time until the holder's local deadline */
+    int64_t   again_ms; /* initially 0; the store may set it, as in a verdict */
 } hf_renewal;
 
 typedef struct hf_request hf_request;
@@ -116,14 +117,14 @@ struct hf_request {
     int     verb;         /* enum hf_verb */
     int64_t deadline_us;  /* complete by then, on the clock of hf__now_us (CLOCK_BOOTTIME, microseconds) */
     int64_t not_after_us; /* attempt, release: see contract 3; on the clock of ops->clock_us */
-    bool    yield;        /* attempt: refuse it where others wait already, if the store can tell */
+    bool    yield;        /* attempt: refuse it if the store knows that other clients are waiting */
     bool    driven;       /* drive() follows at once: the store may leave the sending to it */
 
     hf_claim *claim;      /* attempt, release */
-    bool      queue;      /* attempt: take a place when refused */
+    bool      queue;      /* attempt: queue the claim if it is refused */
     bool      unanswered; /* release: an attempt of this claim has not been answered */
     bool      to_shared;  /* release: contract 12 */
-    int64_t   keep_ms;    /* release of a grant: leave it for that long, unrenewed and freed from its holder's life */
+    int64_t   keep_ms;    /* release: keep the name taken this long, unrenewed, even if the holder dies */
 
     hf_renewal *renewals; /* renew */
     size_t      count;
@@ -132,12 +133,12 @@ struct hf_request {
     size_t         name_len;
     const char    *claim_hex; /* break: NULL is all grants of the name */
     hf_entry_fn   *each;      /* list; called inside begin() or drive() only */
-    hf_finding_fn *finding;   /* check; the same */
+    hf_finding_fn *finding;   /* check; called like `each` */
     void          *each_arg;
 
-    /* The answer. */
-    int        status; /* HF_OK: the verdict (or the renewals) stand; < 0: failed, `err` says why */
-    bool       late;   /* attempt that failed for its not_after_us alone; ops->clock_us() has learnt from that */
+    /* The reply. */
+    int        status; /* HF_OK: the verdict or the renewals are valid; < 0: see `err` */
+    bool       late;   /* the attempt failed only for not_after_us, and ops->clock_us() is now corrected */
     hf_verdict verdict;
     hf_error   err;
 
@@ -145,27 +146,27 @@ struct hf_request {
     void (*done)(hf_request *request);
     void *owner;
 
-    void *store_data; /* the store's own while the request runs */
+    void *store_data; /* for the store's use while the request runs */
 
-    /* Attempt: until then the store surely keeps the place that an earlier refusal gave to this claim; 0: none did.
-     * Where the place is gone before, or the id of a claim that had one is dead, it was a break (contract 14). */
+    /* Attempt: the time until which an earlier refusal guarantees the claim's place in the queue; 0: not queued. If
+     * the place is gone before then, or a queued claim's id is dead, the claim was broken (contract 14). */
     int64_t place_until_us;
 };
 
-/* What the core gives to a store. Valid until close() returns. */
+/* The core's services to a store. Valid until close() returns. */
 typedef struct hf_store_env {
     void *core;
 
-    /* Something about this name may have changed; NULL: about every name. From any thread, with no lock of the store
-     * held that begin(), watch() or unwatch() take. Returns at once. */
+    /* Notifies the core that a name (NULL: any name) may have changed. It returns at once. Any thread may call it,
+     * but must not hold a lock that begin(), watch() or unwatch() take. */
     void (*post)(void *core, const char *name, size_t name_len);
 
-    /* The same about one claim of this client: it may get in now, or it was broken. A store that knows whom it lets in
-     * wakes only him, and not everyone who waits for the name. */
+    /* Like post(), for one claim of this client that may be granted now or was broken. It wakes only that claim's
+     * waiter, so prefer it if the store knows which claim is next. */
     void (*post_claim)(void *core, const hf_id *claim);
 
     hf_id       client; /* random, new for each client */
-    const char *host;   /* who we are, for hf_holder */
+    const char *host;   /* this and the next three describe the client, for hf_holder */
     const char *program;
     const char *note;
     int64_t     pid;
@@ -173,17 +174,16 @@ typedef struct hf_store_env {
 } hf_store_env;
 
 enum hf_capability {
-    HF_CAP_IN_CALL =
-        1 << 0, /* verbs complete inside begin(), and may take long: do not call it where one must not block */
+    HF_CAP_IN_CALL = 1 << 0,    /* begin() blocks until the request is complete */
     HF_CAP_LATE = 1 << 1,       /* a message may arrive late: contract 3 */
     HF_CAP_FIFO = 1 << 2,       /* every kind is first come, first served */
     HF_CAP_FENCE = 1 << 3,      /* grants carry a fence */
-    HF_CAP_KEEP = 1 << 4,       /* release can keep (min_hold_ms) */
-    HF_CAP_SEMAPHORE = 1 << 5,  /* counts */
+    HF_CAP_KEEP = 1 << 4,       /* release supports keep_ms (min_hold_ms) */
+    HF_CAP_SEMAPHORE = 1 << 5,  /* semaphores */
     HF_CAP_RW = 1 << 6,         /* readers and writers */
     HF_CAP_FAIR = 1 << 7,       /* fair mutexes */
     HF_CAP_SAME_CLOCK = 1 << 8, /* the store's clock is this machine's: no drift to allow for */
-    HF_CAP_LINGER = 1 << 9      /* what a release keeps is kept until close() at most: the core puts that off */
+    HF_CAP_LINGER = 1 << 9      /* keep_ms ends at close(), so the core delays closing */
 };
 
 struct hf_url;
@@ -192,49 +192,58 @@ struct hf_url;
 typedef struct hf_store {
     const struct hf_store_ops *ops;
     const hf_store_env        *env;
-    unsigned                   caps; /* ops->caps at first; open() may take away what this URL cannot do */
-    const char *lacks; /* static; NULL at first: why it can not do what others can, for who asks for that */
+    unsigned                   caps;  /* initially ops->caps; open() may clear bits for this URL */
+    const char                *lacks; /* a static text that explains missing capabilities, or NULL */
 } hf_store;
 
 /* One table per scheme. No member may be NULL unless it says so. */
 typedef struct hf_store_ops {
     int         abi;    /* HF_STORE_ABI */
     const char *scheme; /* "sqlite" */
-    size_t      size;   /* of the store's state; the core allocates it, zeroed, and sets what hf_store has */
+    size_t      size;   /* of the store's state; the core allocates it zeroed and fills in the hf_store */
     unsigned    caps;   /* enum hf_capability */
 
     /* Connects. May block for env->server_timeout_ms. On failure nothing is left to close. */
     int (*open)(hf_store *store, const struct hf_url *url, hf_error *err);
 
-    /* Ends everything: completes what is begun, stops threads. No post() after it returns. */
+    /* Completes all requests and stops the store's threads. The store must not post after it returns. */
     void (*close)(hf_store *store);
 
     /* Begins a request; see SPLIT PHASE. Called from any thread, with no lock of the core's held. */
     void (*begin)(hf_store *store, hf_request *request);
 
-    /* Lends the calling thread to the store until `request` is done or its deadline has passed. NULL: the store has
-     * threads of its own, or completes in the call. Runs no user code; hands the driving over before it returns. */
+    /* Does the store's I/O on the calling thread until `request` is done or its deadline has passed. It runs no user
+     * code, and passes remaining I/O to another thread before it returns. May be NULL if the store has its own
+     * threads or completes requests in begin(). */
     void (*drive)(hf_store *store, hf_request *request);
 
-    /* A refused claim is about to be waited for, or no longer. watch() may be called again after each verdict. NULL
-     * where there is no news: the core then relies on again_ms. Must not block. unwatch() of an unwatched claim is
-     * allowed, and no post() for the claim is needed after it. `dozes`: as long as it is watched, a thread is in doze()
-     * or on its way there, so that the store needs no thread of its own to hear the news. */
+    /*
+     * Start and stop notifications for a refused claim. They must not block. The core may call watch() again after
+     * each verdict, and unwatch() for a claim that is not watched. Both are NULL if the store has no notifications;
+     * the core then relies on again_ms.
+     *
+     * If `dozes` is true, a thread is in doze() or about to enter it for as long as the claim is watched. The store
+     * then needs no thread of its own to receive notifications.
+     */
     void (*watch)(hf_store *store, hf_claim *claim, bool dozes);
     void (*unwatch)(hf_store *store, hf_claim *claim);
 
-    /* A thread that waits for a lock lends itself to the store, which may receive news and replies on it, post and
-     * complete requests. Returns at until_us, after a rouse(), after each post or completion, or earlier for no reason.
-     * One thread is inside at a time. rouse() ends the doze of the thread inside, or the next one; it may be called
-     * with any lock held. Both NULL where dozing saves nothing. */
+    /*
+     * doze() polls the store on a thread that waits for a lock. The store may receive notifications and replies
+     * there, post, and complete requests. It returns at until_us, after rouse(), after each post or completion, or
+     * spuriously. Only one thread is inside at a time.
+     *
+     * rouse() wakes the thread in doze(), or makes the next doze() return. It may be called with any lock held. Both
+     * may be NULL.
+     */
     void (*doze)(hf_store *store, int64_t until_us);
     void (*rouse)(hf_store *store);
 
     /* The store's clock in microseconds, as far as this client knows it. Must not block. */
     int64_t (*clock_us)(hf_store *store);
 
-    /* Where the store is, as a URL that leads to the same place from anywhere, without secrets; the store's memory,
-     * valid until close(). NULL: as it was given. */
+    /* Returns the store's canonical URL, without secrets and independent of the caller's environment. The store owns
+     * the string until close(). If this member is NULL, the core uses the URL as given. */
     const char *(*where)(hf_store *store);
 } hf_store_ops;
 
@@ -244,14 +253,14 @@ typedef struct hf_store_ops {
  */
 HF_API int hf_store_register(const hf_store_ops *ops);
 
-/* A URL taken apart. Strings are percent-decoded and end with NUL; absent parts are NULL. */
+/* A parsed URL. Strings are percent-decoded and end with NUL. Absent parts are NULL. */
 typedef struct hf_url_param {
     const char *key;
     const char *value;
 } hf_url_param;
 
 typedef struct hf_url {
-    const char         *text; /* the whole, without its password */
+    const char         *text; /* the whole URL, with secrets hidden */
     const char         *scheme;
     const char         *user;
     const char         *password;

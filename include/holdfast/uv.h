@@ -4,7 +4,7 @@
 
 /*
  * Holdfast in a libuv loop: a uv_poll_t around hf_fd() and hf_dispatch(). Header only; needs <holdfast.h> and libuv
- * (1.x). Linking with libuv is the program's. In strict C (-std=c99) <uv.h> needs _POSIX_C_SOURCE of 200112L or more.
+ * (1.x). The program must link with libuv. In strict C (-std=c99) <uv.h> needs _POSIX_C_SOURCE of 200112L or more.
  *
  *      static hf_uv glue;                          lives until its close callback has run
  *      hf_uv_start(&glue, uv_default_loop(), client);
@@ -13,8 +13,8 @@
  *      ...
  *      hf_uv_stop(&glue, NULL);                    for instance in `done`
  *
- * All callbacks (`done`) run on the loop's thread, inside a turn of the loop. The handle keeps the loop alive, like any
- * other; uv_unref((uv_handle_t *)&glue.poll) makes it not do so.
+ * All callbacks (`done`) run on the loop's thread, inside uv_run(). The handle keeps the loop alive, like any
+ * other; uv_unref((uv_handle_t *)&glue.poll) prevents that.
  */
 
 #include <holdfast.h>
@@ -31,7 +31,7 @@ struct hf_uv {
     hf_client *client;
     int        error; /* the last failure of libuv or of hf_dispatch(), below 0; 0: none */
     void (*closed)(hf_uv *glue);
-    void *data; /* the program's own */
+    void *data; /* for the program's use */
 };
 
 static inline void hf_uv_on_readable(uv_poll_t *poll, int status, int events)
@@ -51,9 +51,8 @@ static inline void hf_uv_on_closed(uv_handle_t *handle)
         glue->closed(glue);
 }
 
-/* Watches the client from now on. Returns HF_OK; what hf_fd() says where it has none to give; HF_EINVALID where libuv
- * would not (glue->error has its number). After a failure there is nothing to stop, but *glue must stay for one
- * turn. */
+/* Starts watching the client. Returns HF_OK, a failure of hf_fd(), or HF_EINVALID if libuv fails (see glue->error).
+ * After a failure do not call hf_uv_stop(), but keep *glue valid for one iteration of the loop. */
 static inline int hf_uv_start(hf_uv *glue, uv_loop_t *loop, hf_client *client)
 {
     int fd = hf_fd(client);
@@ -73,8 +72,8 @@ static inline int hf_uv_start(hf_uv *glue, uv_loop_t *loop, hf_client *client)
     return HF_EINVALID;
 }
 
-/* Stops watching at once: hf_close() may follow. `closed` (may be NULL) is called in a later turn of the loop; until
- * then *glue must stay. */
+/* Stops watching at once, so hf_close() may follow. `closed` (may be NULL) is called in a later iteration of the
+ * loop. Keep *glue valid until then. */
 static inline void hf_uv_stop(hf_uv *glue, void (*closed)(hf_uv *glue))
 {
     glue->closed = closed;
