@@ -38,7 +38,7 @@ static void ms_until_rounds_down_and_stops_at_zero(void **state)
     assert_int_equal(hf__ms_until(999, 1000), 0);
 }
 
-static void now_moves_and_wall_is_of_this_century(void **state)
+static void clocks_advance_and_wall_time_is_plausible(void **state)
 {
     int64_t before = hf__now_us();
 
@@ -49,7 +49,7 @@ static void now_moves_and_wall_is_of_this_century(void **state)
     assert_true(hf__wall_us() > INT64_C(1700000000) * HF_US_PER_S);
 }
 
-static void ids_are_new_and_survive_their_hexadecimal_form(void **state)
+static void ids_are_unique_and_round_trip_through_hex(void **state)
 {
     hf_id a, b, c;
     char  hex[HF_ID_HEX];
@@ -66,7 +66,7 @@ static void ids_are_new_and_survive_their_hexadecimal_form(void **state)
     assert_false(hf__id_parse(&c, "000000000000000000000000000000000"));
 }
 
-static void names_of_b61(void **state)
+static void names_have_1_to_1024_bytes_without_nul(void **state)
 {
     char     longest[HF_NAME_MAX + 2];
     hf_error err;
@@ -93,7 +93,7 @@ static void shown_names_are_printable_and_cut(void **state)
     assert_string_equal(hf__name_show("a\\", 2, text, sizeof text), "a\\x5c");
 }
 
-static void older_and_newer_options(void **state)
+static void options_of_older_and_newer_headers_are_handled(void **state)
 {
     struct {
         hf_options known;
@@ -148,8 +148,8 @@ static void long_errors_are_cut_not_overrun(void **state)
     assert_int_equal(hf__fail(NULL, HF_LOST, "unseen"), HF_LOST);
 }
 
-/* Random settings, moves and removals against a plain search for the least. */
-static void heap_always_knows_the_earliest(void **state)
+/* Compares the heap with a linear search, over random inserts, moves and removals. */
+static void heap_top_is_the_earliest_timer(void **state)
 {
     static hf__timer timers[200];
     hf__heap         heap = {0};
@@ -187,8 +187,8 @@ static int file_with(const char *text)
     return fd;
 }
 
-/* As `3<secret` of a shell gives it. The process may have another file there later, whose text is nobody's password. */
-static void a_password_by_a_descriptor_is_read_once(void **state)
+/* A shell's `3<secret` gives such a path. The descriptor may later refer to a file that is not a password. */
+static void a_password_from_a_descriptor_is_read_once(void **state)
 {
     int           fd = file_with("secret\n"), other = file_with("something else\n");
     hf__password *password;
@@ -211,15 +211,15 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(after_ms_never_overflows),
         cmocka_unit_test(ms_until_rounds_down_and_stops_at_zero),
-        cmocka_unit_test(now_moves_and_wall_is_of_this_century),
-        cmocka_unit_test(ids_are_new_and_survive_their_hexadecimal_form),
-        cmocka_unit_test(names_of_b61),
+        cmocka_unit_test(clocks_advance_and_wall_time_is_plausible),
+        cmocka_unit_test(ids_are_unique_and_round_trip_through_hex),
+        cmocka_unit_test(names_have_1_to_1024_bytes_without_nul),
         cmocka_unit_test(shown_names_are_printable_and_cut),
-        cmocka_unit_test(older_and_newer_options),
+        cmocka_unit_test(options_of_older_and_newer_headers_are_handled),
         cmocka_unit_test(every_status_has_a_name),
         cmocka_unit_test(long_errors_are_cut_not_overrun),
-        cmocka_unit_test(heap_always_knows_the_earliest),
-        cmocka_unit_test(a_password_by_a_descriptor_is_read_once),
+        cmocka_unit_test(heap_top_is_the_earliest_timer),
+        cmocka_unit_test(a_password_from_a_descriptor_is_read_once),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

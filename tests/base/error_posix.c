@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* The sentences of hf_error on a system without GNU's extensions. */
+/* Error messages on a system without GNU extensions, such as musl. */
 #include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -10,7 +10,7 @@
 
 #include "base/error.h"
 
-static void messages_ended_in_null_on_musl(void **state)
+static void errno_text_is_appended_with_posix_strerror_r(void **state)
 {
     hf_error err;
 
@@ -21,7 +21,7 @@ static void messages_ended_in_null_on_musl(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(messages_ended_in_null_on_musl)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(errno_text_is_appended_with_posix_strerror_r)};
 
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* Owners, turns, loops, and the page that fork wipes. */
+/* Thread records, fair mutexes, loops and the fork guard. */
 #include <poll.h>
 #include <pthread.h>
 #include <setjmp.h>
@@ -51,7 +51,7 @@ static void *blocked_signals(void *arg)
     return NULL;
 }
 
-static void our_threads_take_no_signals(void **state)
+static void background_threads_block_signals(void **state)
 {
     pthread_t thread;
     sigset_t  mask;
@@ -82,90 +82,90 @@ static void fork_is_noticed_in_the_child_only(void **state)
     hf__fork_guard_free(guard);
 }
 
-typedef struct crowd {
-    hf__fair_mutex turn;
+typedef struct contenders {
+    hf__fair_mutex lock;
     int            inside, order[8];
     atomic_int     arrived;
     int            left;
-} crowd;
+} contenders;
 
-static void *take_turns(void *arg)
+static void *lock_repeatedly(void *arg)
 {
-    crowd *c = arg;
+    contenders *c = arg;
 
     for (int i = 0; i < 2000; i++) {
-        if (!hf__fair_mutex_lock(&c->turn, HF_NEVER_US))
+        if (!hf__fair_mutex_lock(&c->lock, HF_NEVER_US))
             return NULL;
         c->inside++;
         if (c->inside != 1)
             return NULL;
         c->inside--;
         c->left++;
-        hf__fair_mutex_unlock(&c->turn);
+        hf__fair_mutex_unlock(&c->lock);
     }
     return NULL;
 }
 
-static void turns_exclude(void **state)
+static void a_fair_mutex_excludes(void **state)
 {
-    crowd     c = {0};
-    pthread_t threads[8];
+    contenders c = {0};
+    pthread_t  threads[8];
 
     (void)state;
-    hf__fair_mutex_init(&c.turn);
+    hf__fair_mutex_init(&c.lock);
     for (int i = 0; i < 8; i++)
-        assert_int_equal(pthread_create(&threads[i], NULL, take_turns, &c), 0);
+        assert_int_equal(pthread_create(&threads[i], NULL, lock_repeatedly, &c), 0);
     for (int i = 0; i < 8; i++)
         pthread_join(threads[i], NULL);
     assert_int_equal(c.left, 8 * 2000);
-    hf__fair_mutex_finish(&c.turn);
+    hf__fair_mutex_finish(&c.lock);
 }
 
 static void *take_in_order(void *arg)
 {
-    crowd *c = arg;
-    int    me = atomic_fetch_add(&c->arrived, 1);
+    contenders *c = arg;
+    int         me = atomic_fetch_add(&c->arrived, 1);
 
-    if (hf__fair_mutex_lock(&c->turn, HF_NEVER_US)) {
+    if (hf__fair_mutex_lock(&c->lock, HF_NEVER_US)) {
         c->order[c->left++] = me;
-        hf__fair_mutex_unlock(&c->turn);
+        hf__fair_mutex_unlock(&c->lock);
     }
     return NULL;
 }
 
-static bool waits(crowd *c, unsigned count)
+static bool has_waiters(contenders *c, unsigned count)
 {
     bool all;
 
-    pthread_mutex_lock(&c->turn.mutex);
-    all = c->turn.waiting == count;
-    pthread_mutex_unlock(&c->turn.mutex);
+    pthread_mutex_lock(&c->lock.mutex);
+    all = c->lock.waiting == count;
+    pthread_mutex_unlock(&c->lock.mutex);
     return all;
 }
 
-static void turns_are_first_come_first_served_and_end_in_time(void **state)
+static void a_fair_mutex_is_fifo_and_times_out(void **state)
 {
-    crowd     c = {0};
-    pthread_t threads[8];
-    int64_t   before = hf__now_us();
+    contenders c = {0};
+    pthread_t  threads[8];
+    int64_t    before = hf__now_us();
 
     (void)state;
-    hf__fair_mutex_init(&c.turn);
-    assert_true(hf__fair_mutex_lock(&c.turn, 0)); /* free: whatever the time */
-    assert_false(hf__fair_mutex_lock(&c.turn, before + 20000));
+    hf__fair_mutex_init(&c.lock);
+    assert_true(hf__fair_mutex_lock(&c.lock, 0)); /* a free mutex ignores the deadline */
+    assert_false(hf__fair_mutex_lock(&c.lock, before + 20000));
     assert_true(hf__now_us() >= before + 20000);
-    assert_false(hf__fair_mutex_lock(&c.turn, 0));
+    assert_false(hf__fair_mutex_lock(&c.lock, 0));
     for (int i = 0; i < 8; i++) {
         assert_int_equal(pthread_create(&threads[i], NULL, take_in_order, &c), 0);
-        while (!waits(&c, (unsigned)i + 1))
+        while (!has_waiters(&c, (unsigned)i + 1))
             usleep(1000);
     }
-    hf__fair_mutex_unlock(&c.turn);
+    hf__fair_mutex_unlock(&c.lock);
     for (int i = 0; i < 8; i++)
         pthread_join(threads[i], NULL);
     for (int i = 0; i < 8; i++)
         assert_int_equal(c.order[i], i);
-    hf__fair_mutex_finish(&c.turn);
+    hf__fair_mutex_finish(&c.lock);
 }
 
 typedef struct stepper {
@@ -189,20 +189,20 @@ static void await_steps(stepper *s, int count)
     assert_true(atomic_load(&s->steps) >= count);
 }
 
-/* A descriptor that is ready is a reason to step; the step takes what made it so. */
-typedef struct heard {
+/* A loop whose step function reads an eventfd. */
+typedef struct fd_reader {
     hf__loop   loop;
     int        fd;
-    atomic_int words;
-} heard;
+    atomic_int events;
+} fd_reader;
 
-static int64_t hear_step(void *arg)
+static int64_t read_step(void *arg)
 {
-    heard   *h = arg;
-    uint64_t value;
+    fd_reader *h = arg;
+    uint64_t   value;
 
     if (read(h->fd, &value, sizeof value) == (ssize_t)sizeof value)
-        atomic_fetch_add(&h->words, (int)value);
+        atomic_fetch_add(&h->events, (int)value);
     h->loop.fd = h->fd;
     h->loop.events = POLLIN;
     return HF_NEVER_US;
@@ -211,17 +211,17 @@ static int64_t hear_step(void *arg)
 static void a_loop_steps_when_its_descriptor_is_ready(void **state)
 {
     (void)state;
-    heard          h = {.fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)};
+    fd_reader      h = {.fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)};
     const uint64_t one = 1;
 
     assert_true(h.fd >= 0);
-    hf__loop_init(&h.loop, hear_step, &h);
-    assert_int_equal(hf__loop_start(&h.loop, "hears"), 0);
+    hf__loop_init(&h.loop, read_step, &h);
+    assert_int_equal(hf__loop_start(&h.loop, "reader"), 0);
     for (int i = 1; i <= 3; i++) {
         assert_int_equal(write(h.fd, &one, sizeof one), sizeof one);
-        for (int k = 0; k < 5000 && atomic_load(&h.words) < i; k++)
+        for (int k = 0; k < 5000 && atomic_load(&h.events) < i; k++)
             usleep(1000);
-        assert_int_equal(atomic_load(&h.words), i);
+        assert_int_equal(atomic_load(&h.events), i);
     }
     hf__loop_finish(&h.loop);
     close(h.fd);
@@ -234,7 +234,7 @@ static void a_loop_steps_in_time_and_when_woken(void **state)
     (void)state;
     hf__loop_init(&timed.loop, count_step, &timed);
     hf__loop_init(&woken.loop, count_step, &woken);
-    hf__loop_wake(&woken.loop); /* before the start: allowed */
+    hf__loop_wake(&woken.loop); /* allowed before the start */
     assert_int_equal(hf__loop_start(&timed.loop, "timed"), 0);
     assert_int_equal(hf__loop_start(&woken.loop, "woken"), 0);
     await_steps(&timed, 5);
@@ -245,7 +245,7 @@ static void a_loop_steps_in_time_and_when_woken(void **state)
     await_steps(&woken, 2);
     hf__loop_finish(&timed.loop);
     hf__loop_stop(&woken.loop);
-    hf__loop_wake(&woken.loop); /* after the stop: to no effect */
+    hf__loop_wake(&woken.loop); /* harmless after the stop */
     hf__loop_finish(&woken.loop);
 }
 
@@ -253,10 +253,10 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_thread_that_ended_is_known_and_its_number_is_not_used_again),
-        cmocka_unit_test(our_threads_take_no_signals),
+        cmocka_unit_test(background_threads_block_signals),
         cmocka_unit_test(fork_is_noticed_in_the_child_only),
-        cmocka_unit_test(turns_exclude),
-        cmocka_unit_test(turns_are_first_come_first_served_and_end_in_time),
+        cmocka_unit_test(a_fair_mutex_excludes),
+        cmocka_unit_test(a_fair_mutex_is_fifo_and_times_out),
         cmocka_unit_test(a_loop_steps_in_time_and_when_woken),
         cmocka_unit_test(a_loop_steps_when_its_descriptor_is_ready),
     };

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* Store URLs: what is taken apart how, what is refused, and that no password is ever shown. */
+/* Parsing store URLs, refusing malformed ones, and hiding passwords. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -22,7 +22,7 @@ static void assert_same(const char *seen, const char *expected)
         assert_string_equal(seen, expected);
 }
 
-static void taken_apart(void **state)
+static void urls_are_parsed_and_redacted(void **state)
 {
     static const expectation all[] = {
         {"sqlite:", "sqlite", NULL, NULL, NULL, NULL, "sqlite:"},
@@ -57,7 +57,7 @@ static void taken_apart(void **state)
     }
 }
 
-static void parameters(void **state)
+static void parameters_are_decoded_and_validated(void **state)
 {
     static const char *const known[] = {"create", "mode", NULL};
     hf_url                   url;
@@ -79,7 +79,7 @@ static void parameters(void **state)
     hf__url_finish(&url);
 }
 
-static void refused(void **state)
+static void malformed_urls_are_refused(void **state)
 {
     static const char *const bad[] = {"",     "no-scheme",  "/a/path", "sqlite:///a b.db", "sqlite:///a%zz",
                                       "://x", "sqlite:///%"};
@@ -96,9 +96,8 @@ static void refused(void **state)
         assert_int_equal(hf__url_parse(&url, bad[i], &err), HF_EINVALID);
 }
 
-/* A password whose '/' or '?' stands as it is: the error says what to write, and not the half of it that looks like an
- * option. */
-static void a_password_that_was_cut(void **state)
+/* The error for an unescaped '/' or '?' in a password says how to escape it, and shows no part of the password. */
+static void an_unescaped_password_is_refused_and_not_shown(void **state)
 {
     static const char *const known[] = {"db", NULL};
     static const char *const cut[] = {"redis://:se/cret@h", "redis://u:se?cret@h", "redis://:12?cret@h",
@@ -121,8 +120,7 @@ static void a_password_that_was_cut(void **state)
     hf__url_finish(&url);
 }
 
-/* "session=10s" was refused, where other options took units. */
-static void a_time_takes_a_unit_in_every_store(void **state)
+static void durations_accept_units(void **state)
 {
     static const struct {
         const char *text;
@@ -163,11 +161,11 @@ static void a_time_takes_a_unit_in_every_store(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(taken_apart),
-        cmocka_unit_test(parameters),
-        cmocka_unit_test(refused),
-        cmocka_unit_test(a_password_that_was_cut),
-        cmocka_unit_test(a_time_takes_a_unit_in_every_store),
+        cmocka_unit_test(urls_are_parsed_and_redacted),
+        cmocka_unit_test(parameters_are_decoded_and_validated),
+        cmocka_unit_test(malformed_urls_are_refused),
+        cmocka_unit_test(an_unescaped_password_is_refused_and_not_shown),
+        cmocka_unit_test(durations_accept_units),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

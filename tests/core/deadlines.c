@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * A silent store, and calls that have much to do: many waiters, many members, many releases that wait for their
- * delivery. Each call is bound by one server timeout, and not by one for each of these.
+ * Calls that involve many waiters, members or pending releases, on a store that does not reply. Each call must end
+ * within one server timeout in total.
  */
 #include <stdio.h>
 #include <string.h>
@@ -9,8 +9,8 @@
 #include "lib/sqlite_blocker.h"
 
 #define SERVER_TIMEOUT_MS 400
-#define MANY 24         /* times the server timeout is far above what is allowed */
-#define ALLOWED_MS 4000 /* of a machine with other things to do; one timeout is a tenth */
+#define MANY 24         /* one timeout for each would take far longer than ALLOWED_MS */
+#define ALLOWED_MS 4000 /* one timeout, plus a margin for a busy machine */
 
 static hf_client *open_short(int64_t watchdog_ms)
 {
@@ -33,8 +33,8 @@ static void free_many(hf_lock *locks[MANY])
         hf_free(locks[i]);
 }
 
-/* Delivered until the lease is over, and hf_renew() had made that one longer than all others of the client. */
-static void a_release_is_delivered_as_long_as_its_lease_lasts(void **state)
+/* hf_renew() makes this lease much longer than the client's default. The retries must last as long. */
+static void a_release_is_retried_until_its_lease_ends(void **state)
 {
     (void)state;
     hf_client  *client = open_short(1000), *other = must_open();
@@ -58,8 +58,8 @@ static void a_release_is_delivered_as_long_as_its_lease_lasts(void **state)
     must_close(other);
 }
 
-/* The renewal's own answer was lost: the store may have done it. */
-static void an_unanswered_renewal_counts_for_the_delivery(void **state)
+/* The renewal got no reply, so the store may have extended the lease. */
+static void an_unanswered_renewal_prolongs_release_retries(void **state)
 {
     (void)state;
     hf_client  *client = open_short(1500);
@@ -80,15 +80,15 @@ static void an_unanswered_renewal_counts_for_the_delivery(void **state)
     must_close(client);
 }
 
-/* Releases that are tried again and again, with a lease that outlasts the test. */
-static void closing_does_not_wait_for_what_is_undelivered(void **state)
+/* The leases outlast the test, so the releases stay pending. */
+static void closing_does_not_wait_for_pending_releases(void **state)
 {
     (void)state;
     enum { OWED = 6 };
     hf_client *client = open_short(0);
     hf_lock   *locks[MANY];
 
-    make_many(locks, client, "owed", false);
+    make_many(locks, client, "pending", false);
     for (int i = 0; i < OWED; i++)
         must_acquire(locks[i], HF_NOWAIT);
     block();
@@ -110,7 +110,7 @@ static void done_count(hf_lock *lock, int status, const hf_grant *grant, const h
     *(int *)arg += 1;
 }
 
-/* Waits that were started, and waits of threads: all end, within one server timeout. */
+/* Covers both non-blocking and blocking waits. */
 static void closing_ends_many_waits_in_one_timeout(void **state)
 {
     (void)state;
@@ -145,7 +145,7 @@ static void closing_ends_many_waits_in_one_timeout(void **state)
     must_close(other);
 }
 
-/* The worker has many to ask for; who frees one handle does not wait for all others. */
+/* hf_free() must not wait while the worker undoes the claims of all other handles. */
 static void freeing_one_of_many_waiting_handles_is_bounded(void **state)
 {
     (void)state;
@@ -160,7 +160,7 @@ static void freeing_one_of_many_waiting_handles_is_bounded(void **state)
     must_wait_for_waiters(client, "frees/0", MANY);
     sleep_ms(200);
     block();
-    for (int i = 0; i + 1 < MANY; i++) /* all want to give up their places now */
+    for (int i = 0; i + 1 < MANY; i++) /* each now has a claim to undo */
         assert_status(HF_OK, hf_cancel(locks[i]));
     sleep_ms(50);
     int64_t from_ms = now_ms();
@@ -176,7 +176,7 @@ static void freeing_one_of_many_waiting_handles_is_bounded(void **state)
     must_close(other);
 }
 
-static void a_set_is_released_in_one_timeout(void **state)
+static void hf_all_is_released_within_one_timeout(void **state)
 {
     (void)state;
     hf_client *client = open_short(0);
@@ -194,7 +194,7 @@ static void a_set_is_released_in_one_timeout(void **state)
         assert_int_equal(hf_left(members[i]), 0);
     assert_status(HF_NOT_OWNER, hf_release(all, NULL));
     unblock();
-    must_come_to(client, NULL, 0, 0); /* the rest is delivered */
+    must_come_to(client, NULL, 0, 0); /* the pending releases are delivered */
     must_acquire(all, 5000);
     block();
     from_ms = now_ms();
@@ -211,7 +211,7 @@ static void *take_and_end(void *arg)
     return hf_acquire(arg, 5000, NULL, NULL) == HF_OK ? NULL : thread_error("hf_acquire");
 }
 
-/* What many threads hold through one handle. */
+/* Many threads hold read locks through one handle. */
 static void freeing_a_handle_of_many_owners_is_bounded(void **state)
 {
     (void)state;
@@ -254,13 +254,13 @@ static int end(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(a_release_is_delivered_as_long_as_its_lease_lasts, begin, end),
-        cmocka_unit_test_setup_teardown(an_unanswered_renewal_counts_for_the_delivery, begin, end),
-        cmocka_unit_test_setup_teardown(closing_does_not_wait_for_what_is_undelivered, begin, end),
+        cmocka_unit_test_setup_teardown(a_release_is_retried_until_its_lease_ends, begin, end),
+        cmocka_unit_test_setup_teardown(an_unanswered_renewal_prolongs_release_retries, begin, end),
+        cmocka_unit_test_setup_teardown(closing_does_not_wait_for_pending_releases, begin, end),
         cmocka_unit_test_setup_teardown(closing_ends_many_waits_in_one_timeout, begin, end),
         cmocka_unit_test_setup_teardown(freeing_one_of_many_waiting_handles_is_bounded, begin, end),
-        cmocka_unit_test_setup_teardown(a_set_is_released_in_one_timeout, begin, end),
+        cmocka_unit_test_setup_teardown(hf_all_is_released_within_one_timeout, begin, end),
         cmocka_unit_test_setup_teardown(freeing_a_handle_of_many_owners_is_bounded, begin, end),
     };
-    return cmocka_run_group_tests_name("bounds", tests, NULL, NULL);
+    return cmocka_run_group_tests_name("deadlines", tests, NULL, NULL);
 }

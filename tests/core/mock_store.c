@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* A store with ways of its own; see the header. Its rows are guarded by one mutex, which nobody sleeps under. */
+/* The mock store. One mutex guards its rows, and no thread sleeps while holding it. */
 #include "mock_store.h"
 
 #include <string.h>
@@ -9,7 +9,7 @@
 #define ROWS 64
 #define AGAIN_MS 20
 
-odd_ways odd;
+mock_settings mock;
 
 typedef struct row {
     hf_id   id;
@@ -18,17 +18,17 @@ typedef struct row {
     int64_t fence, expires_us;
 } row;
 
-typedef struct odd_store {
+typedef struct mock_store {
     hf_store    base;
-    hf_request *waiting; /* oddly: the renewal that is completed at the end */
-} odd_store;
+    hf_request *waiting; /* mock-deferred: the renewal that close() completes */
+} mock_store;
 
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
 static row             rows[ROWS];
-static atomic_llong    clock_us; /* how far it is set back */
+static atomic_llong    clock_us; /* how far the store's clock is set back */
 static int64_t         fences;
 
-static bool is_of(const row *r, const char *name, int64_t at_us)
+static bool holds_name(const row *r, const char *name, int64_t at_us)
 {
     return r->expires_us > at_us && strcmp(r->name, name) == 0;
 }
@@ -44,7 +44,7 @@ static row *find(const hf_id *id, int64_t at_us)
 static bool fits(const hf_claim *claim, int64_t at_us)
 {
     for (int i = 0; i < ROWS; i++)
-        if (is_of(&rows[i], claim->name, at_us) && !(rows[i].shared && claim->mode == HF_MODE_SHARED))
+        if (holds_name(&rows[i], claim->name, at_us) && !(rows[i].shared && claim->mode == HF_MODE_SHARED))
             return false;
     return true;
 }
@@ -61,20 +61,20 @@ static row *add(const hf_claim *claim, int64_t at_us)
     return NULL;
 }
 
-/* Of the next grant. */
+/* Returns the lease of the next grant. */
 static int64_t lease_of(const hf_claim *claim)
 {
-    int left = odd.keeps_so_often;
+    int left = mock.short_leases;
 
-    if (odd.keeps_ms == 0 || left == 0)
+    if (mock.short_lease_ms == 0 || left == 0)
         return claim->lease_ms;
     if (left > 0)
-        odd.keeps_so_often--;
-    return odd.keeps_ms;
+        mock.short_leases--;
+    return mock.short_lease_ms;
 }
 
-/* Takes its time: false where that is more than the request has. */
-static bool takes(const hf_request *request, int64_t ms)
+/* Sleeps for ms. Returns false if the request's deadline comes first. */
+static bool delay(const hf_request *request, int64_t ms)
 {
     int64_t left_us = request->deadline_us - now_us();
 
@@ -84,29 +84,29 @@ static bool takes(const hf_request *request, int64_t ms)
 
 static int64_t attempt_ms(void)
 {
-    int left = odd.slow_attempts;
+    int left = mock.slow_attempts;
 
     if (left == 0)
         return 0;
     if (left > 0)
-        odd.slow_attempts--;
-    return odd.attempt_ms;
+        mock.slow_attempts--;
+    return mock.attempt_ms;
 }
 
-static bool odd_attempt(hf_request *request)
+static bool mock_attempt(hf_request *request)
 {
     hf_claim *claim = request->claim;
     int64_t   at_us;
     row      *r;
 
-    odd.attempts++;
-    if (odd.fails_attempt) {
-        if (request->not_after_us > odd.late_us)
-            odd.late_us = request->not_after_us;
-        clock_us += odd.clock_back_ms * INT64_C(1000);
+    mock.attempts++;
+    if (mock.fails_attempt) {
+        if (request->not_after_us > mock.late_us)
+            mock.late_us = request->not_after_us;
+        clock_us += mock.clock_back_ms * INT64_C(1000);
         return false;
     }
-    if (!takes(request, attempt_ms()))
+    if (!delay(request, attempt_ms()))
         return false;
     at_us = now_us();
     pthread_mutex_lock(&mutex);
@@ -117,8 +117,8 @@ static bool odd_attempt(hf_request *request)
         request->verdict.answer = HF_GRANTED;
         request->verdict.fence = r->fence;
         request->verdict.lease_ms = lease_of(claim);
-        request->verdict.votes = odd.votes;
-        request->verdict.again_ms = odd.again_ms;
+        request->verdict.votes = mock.votes;
+        request->verdict.again_ms = mock.again_ms;
         r->expires_us = at_us + request->verdict.lease_ms * 1000;
     } else {
         request->verdict.again_ms = AGAIN_MS;
@@ -127,14 +127,14 @@ static bool odd_attempt(hf_request *request)
     return true;
 }
 
-static bool odd_release(hf_request *request)
+static bool mock_release(hf_request *request)
 {
     int64_t at_us;
     row    *r;
 
-    odd.releases++;
-    odd.forgets_late = odd.forgets_late || (odd.late_us > 0 && request->not_after_us < odd.late_us);
-    if (!takes(request, odd.release_ms) || odd.fails_release)
+    mock.releases++;
+    mock.short_tombstone = mock.short_tombstone || (mock.late_us > 0 && request->not_after_us < mock.late_us);
+    if (!delay(request, mock.release_ms) || mock.fails_release)
         return false;
     at_us = now_us();
     pthread_mutex_lock(&mutex);
@@ -150,50 +150,50 @@ static bool odd_release(hf_request *request)
 
 static void check_note(const hf_claim *claim)
 {
-    if (claim->note != NULL && claim->note[0] != '\0' && strcmp(claim->note, ODD_NOTE) != 0)
-        odd.wrong_note = true;
+    if (claim->note != NULL && claim->note[0] != '\0' && strcmp(claim->note, MOCK_NOTE) != 0)
+        mock.wrong_note = true;
 }
 
-static bool odd_renew(hf_request *request)
+static bool mock_renew(hf_request *request)
 {
     int64_t at_us = now_us();
 
-    odd.renewals++;
+    mock.renewals++;
     pthread_mutex_lock(&mutex);
     for (size_t i = 0; i < request->count; i++) {
         hf_renewal *renewal = &request->renewals[i];
         row        *r = find(&renewal->claim->id, at_us);
         check_note(renewal->claim);
-        odd.left_ms = renewal->left_ms;
-        renewal->again_ms = odd.again_ms;
+        mock.left_ms = renewal->left_ms;
+        renewal->again_ms = mock.again_ms;
         renewal->answer = r == NULL ? HF_RENEWAL_GONE : renewal->lease_ms == 0 ? HF_RENEWAL_HELD : HF_RENEWAL_RENEWED;
-        if (renewal->answer == HF_RENEWAL_RENEWED && !odd.fails_renewal)
+        if (renewal->answer == HF_RENEWAL_RENEWED && !mock.fails_renewal)
             r->expires_us = at_us + renewal->lease_ms * 1000;
     }
     pthread_mutex_unlock(&mutex);
-    return !odd.fails_renewal;
+    return !mock.fails_renewal;
 }
 
-static void complete(hf_request *request, bool well)
+static void complete(hf_request *request, bool ok)
 {
-    request->status = well ? HF_OK : HF_EUNREACHABLE;
-    if (!well)
-        strcpy(request->err.text, "the odd store did not do it");
+    request->status = ok ? HF_OK : HF_EUNREACHABLE;
+    if (!ok)
+        strcpy(request->err.text, "the mock store failed the request");
     request->err.status = request->status;
     request->done(request);
 }
 
-static void odd_verb(hf_request *request)
+static void execute(hf_request *request)
 {
     switch (request->verb) {
     case HF_VERB_ATTEMPT:
-        complete(request, odd_attempt(request));
+        complete(request, mock_attempt(request));
         break;
     case HF_VERB_RELEASE:
-        complete(request, odd_release(request));
+        complete(request, mock_release(request));
         break;
     case HF_VERB_RENEW:
-        complete(request, odd_renew(request));
+        complete(request, mock_renew(request));
         break;
     default:
         complete(request, false);
@@ -201,10 +201,10 @@ static void odd_verb(hf_request *request)
     }
 }
 
-/* What was renewed is removed, and told, while the answer is still on its way. */
+/* Removes the renewed claims and posts that, before the renewal completes. */
 static void break_renewed(hf_store *store, hf_request *request)
 {
-    odd.again_ms = 0;
+    mock.again_ms = 0;
     for (size_t i = 0; i < request->count; i++) {
         hf_renewal *renewal = &request->renewals[i];
         pthread_mutex_lock(&mutex);
@@ -217,32 +217,32 @@ static void break_renewed(hf_store *store, hf_request *request)
     }
 }
 
-static void odd_do(hf_store *store, hf_request *request)
+static void mock_begin(hf_store *store, hf_request *request)
 {
     bool renewed;
 
-    if (request->verb != HF_VERB_RENEW || !atomic_exchange(&odd.breaks_renewed, false)) {
-        odd_verb(request);
+    if (request->verb != HF_VERB_RENEW || !atomic_exchange(&mock.breaks_renewed, false)) {
+        execute(request);
         return;
     }
-    renewed = odd_renew(request);
+    renewed = mock_renew(request);
     break_renewed(store, request);
     complete(request, renewed);
 }
 
-static void oddly_do(hf_store *base, hf_request *request)
+static void deferred_begin(hf_store *base, hf_request *request)
 {
-    odd_store *store = (odd_store *)base;
+    mock_store *store = (mock_store *)base;
 
     if (request->verb != HF_VERB_RENEW) {
-        odd_verb(request);
+        execute(request);
         return;
     }
-    store->waiting = request; /* the core has one in flight */
-    odd.renewals_waiting++;
+    store->waiting = request; /* the core has at most one renewal in flight */
+    mock.renewals_waiting++;
 }
 
-static int odd_open(hf_store *store, const hf_url *url, hf_error *err)
+static int mock_open(hf_store *store, const hf_url *url, hf_error *err)
 {
     (void)store;
     (void)url;
@@ -250,83 +250,83 @@ static int odd_open(hf_store *store, const hf_url *url, hf_error *err)
     return HF_OK;
 }
 
-static void odd_close(hf_store *base)
+static void mock_close(hf_store *base)
 {
-    odd_store *store = (odd_store *)base;
+    mock_store *store = (mock_store *)base;
 
     if (store->waiting != NULL)
         complete(store->waiting, false);
 }
 
-static int64_t odd_clock_us(hf_store *store)
+static int64_t mock_clock_us(hf_store *store)
 {
     (void)store;
     return now_us() - clock_us;
 }
 
-static const hf_store_ops odd_ops = {
+static const hf_store_ops mock_ops = {
     .abi = HF_STORE_ABI,
-    .scheme = "odd",
-    .size = sizeof(odd_store),
+    .scheme = "mock",
+    .size = sizeof(mock_store),
     .caps = HF_CAP_IN_CALL | HF_CAP_LATE | HF_CAP_RW | HF_CAP_FENCE | HF_CAP_SAME_CLOCK,
-    .open = odd_open,
-    .close = odd_close,
-    .begin = odd_do,
-    .clock_us = odd_clock_us,
+    .open = mock_open,
+    .close = mock_close,
+    .begin = mock_begin,
+    .clock_us = mock_clock_us,
 };
 
-static const hf_store_ops oddly_ops = {
+static const hf_store_ops deferred_ops = {
     .abi = HF_STORE_ABI,
-    .scheme = "oddly",
-    .size = sizeof(odd_store),
+    .scheme = "mock-deferred",
+    .size = sizeof(mock_store),
     .caps = HF_CAP_RW | HF_CAP_FENCE | HF_CAP_SAME_CLOCK,
-    .open = odd_open,
-    .close = odd_close,
-    .begin = oddly_do,
-    .clock_us = odd_clock_us,
+    .open = mock_open,
+    .close = mock_close,
+    .begin = deferred_begin,
+    .clock_us = mock_clock_us,
 };
 
-void odd_begin(void)
+void mock_reset(void)
 {
     static bool registered;
 
     if (!registered) {
-        assert_status(HF_OK, hf_store_register(&odd_ops));
-        assert_status(HF_OK, hf_store_register(&oddly_ops));
+        assert_status(HF_OK, hf_store_register(&mock_ops));
+        assert_status(HF_OK, hf_store_register(&deferred_ops));
         registered = true;
     }
     pthread_mutex_lock(&mutex);
     memset(rows, 0, sizeof(rows));
     pthread_mutex_unlock(&mutex);
-    odd = (odd_ways){0};
+    mock = (mock_settings){0};
     clock_us = 0;
 }
 
-const hf_store_ops *odd_ops_of(void)
+const hf_store_ops *mock_store_ops(void)
 {
-    return &odd_ops;
+    return &mock_ops;
 }
 
-int odd_holders(const char *name)
+int mock_holders(const char *name)
 {
     int     count = 0;
     int64_t at_us = now_us();
 
     pthread_mutex_lock(&mutex);
     for (int i = 0; i < ROWS; i++)
-        count += is_of(&rows[i], name, at_us);
+        count += holds_name(&rows[i], name, at_us);
     pthread_mutex_unlock(&mutex);
     return count;
 }
 
-bool odd_is_shared(const char *name)
+bool mock_is_shared(const char *name)
 {
     bool    shared = false;
     int64_t at_us = now_us();
 
     pthread_mutex_lock(&mutex);
     for (int i = 0; i < ROWS; i++)
-        shared = shared || (is_of(&rows[i], name, at_us) && rows[i].shared);
+        shared = shared || (holds_name(&rows[i], name, at_us) && rows[i].shared);
     pthread_mutex_unlock(&mutex);
     return shared;
 }

@@ -1,10 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * A store of our own, registered as any program may: mutexes and reader/writer locks in this process, first come, first
- * served by luck. It can be told to be slow, to refuse its service, to grant less than was asked for, and to say wrong
- * things of renewals that it failed.
+ * A mock store, registered through hf_store_register(). It has mutexes and reader/writer locks, and no queue. A test
+ * can make it slow, fail requests, grant short leases, or misreport failed renewals.
  *
- * "odd:" completes in the call; "oddly:" is the same, but renewals are completed when the store is closed.
+ * "mock:" completes requests in begin(). "mock-deferred:" differs in that it completes renewals only in close().
  */
 #ifndef HF_TESTS_CORE_MOCK_STORE_H
 #define HF_TESTS_CORE_MOCK_STORE_H
@@ -13,39 +12,39 @@
 
 #include "lib/apitest.h"
 
-typedef struct odd_ways {
-    atomic_int   attempt_ms;     /* each attempt takes so long */
-    atomic_int   slow_attempts;  /* only so many of them; below 0: all */
-    atomic_int   release_ms;     /* each release */
-    atomic_int   keeps_ms;       /* a grant has this lease, whatever was asked; 0: as asked */
-    atomic_int   keeps_so_often; /* so many grants; below 0: all */
+typedef struct mock_settings {
+    atomic_int   attempt_ms;     /* the delay of a slow attempt */
+    atomic_int   slow_attempts;  /* how many attempts are slow; below 0: all */
+    atomic_int   release_ms;     /* the delay of each release */
+    atomic_int   short_lease_ms; /* overrides the requested lease; 0: no override */
+    atomic_int   short_leases;   /* how many grants get that lease; below 0: all */
     atomic_int   votes;          /* of each grant */
-    atomic_int   again_ms;       /* each grant and renewal wishes to be looked at after so long; 0: no wish */
-    atomic_llong left_ms;        /* what the last renewal said that is left */
+    atomic_int   again_ms;       /* returned with each grant and renewal */
+    atomic_llong left_ms;        /* from the last renewal request */
     atomic_bool  fails_release;
-    atomic_bool  fails_attempt; /* and each time the clock is set back by so much (ms) */
+    atomic_bool  fails_attempt; /* each failure sets the clock back by clock_back_ms */
     atomic_int   clock_back_ms;
-    atomic_llong late_us;                      /* the latest time until which an attempt counts */
-    atomic_bool  forgets_late;                 /* a release did not say that it is to be guarded against until then */
-    atomic_bool  fails_renewal;                /* and says RENEWED of each claim */
+    atomic_llong late_us;                      /* the highest not_after_us of a failed attempt */
+    atomic_bool  short_tombstone;              /* a release had a not_after_us below late_us */
+    atomic_bool  fails_renewal;                /* the failed request still reports HF_RENEWAL_RENEWED */
     atomic_int   attempts, releases, renewals; /* begun */
-    atomic_int   renewals_waiting;             /* oddly: not completed yet */
-    atomic_bool  breaks_renewed; /* the next renewal: renewed, and broken and told before it is answered */
-    atomic_bool  wrong_note;     /* a claim's note was not what its handle was given, nor empty */
-} odd_ways;
+    atomic_int   renewals_waiting;             /* mock-deferred: not completed yet */
+    atomic_bool  breaks_renewed;               /* break the next renewal's claims before it completes */
+    atomic_bool  wrong_note;                   /* a claim's note was neither MOCK_NOTE nor empty */
+} mock_settings;
 
-extern odd_ways odd;
+extern mock_settings mock;
 
-/* Registers both, once. Then: all ways as they should be, nothing held. */
-void odd_begin(void);
+/* Registers both schemes on the first call. Resets all settings and claims. */
+void mock_reset(void);
 
-/* The operations of odd:, for another scheme. */
-const struct hf_store_ops *odd_ops_of(void);
+/* Returns the operations of mock:, to register under another scheme. */
+const struct hf_store_ops *mock_store_ops(void);
 
-#define ODD_NOTE "odd's note"
+#define MOCK_NOTE "mock's note"
 
-/* How the store has the name: held by so many, exclusively or not. */
-int  odd_holders(const char *name);
-bool odd_is_shared(const char *name);
+/* These return the number of holders of a name, and whether it is held in shared mode. */
+int  mock_holders(const char *name);
+bool mock_is_shared(const char *name);
 
 #endif

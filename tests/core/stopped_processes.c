@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * Processes that are stopped for longer than their lease and continued: they learn of it first thing, harm nobody.
- *
- *   stops [URL]        sqlite: without one
+ * Processes that are stopped for longer than their lease. When continued, they see the loss at once and do not
+ * disturb the next holder. The optional argument is the store's URL; the default is sqlite:.
  */
 #include <poll.h>
 #include <signal.h>
@@ -25,7 +24,7 @@ typedef struct stopped {
     int64_t     watchdog_ms;
 } stopped;
 
-/* Without a wait; what went wrong is said here, since only the status is told. */
+/* Acquires without waiting. Prints any error, because only the status reaches the parent. */
 static int try_once(hf_lock *lock)
 {
     hf_error err;
@@ -36,7 +35,7 @@ static int try_once(hf_lock *lock)
     return status;
 }
 
-/* Holds; is stopped by its own hand, so that what follows is the first thing after the continue. */
+/* The child stops itself, so that hf_left() is its first call after SIGCONT. */
 static int hold_through_a_stop(child *self, const void *arg)
 {
     const stopped *s = arg;
@@ -54,7 +53,7 @@ static int hold_through_a_stop(child *self, const void *arg)
     child_tell(self, try_once(lock));
     struct pollfd p = {.fd = fd, .events = POLLIN};
     child_tell(self, poll(&p, 1, 1000));
-    sleep_ms(200); /* a callback that has not begun is not called any more once the release has told of the loss */
+    sleep_ms(200);
     child_tell(self, hf_release(lock, NULL));
     child_tell(self, hf_release(lock, NULL));
     child_tell(self, __atomic_load_n(&lost, __ATOMIC_ACQUIRE));
@@ -63,7 +62,6 @@ static int hold_through_a_stop(child *self, const void *arg)
     return hf_close(client, 1000);
 }
 
-/* C02, R16, B11, B29, twice: a fixed lease and a renewed one. */
 static void stopped_beyond_the_lease(const stopped *s)
 {
     child holder = child_start(hold_through_a_stop, s);
@@ -73,14 +71,14 @@ static void stopped_beyond_the_lease(const stopped *s)
     hf_client *client = must_open();
     hf_lock   *lock = must_mutex(client, s->name, NULL);
     int64_t    from_us = now_us();
-    hf_grant   grant = must_acquire(lock, 10000); /* when the lease of the stopped one is over */
+    hf_grant   grant = must_acquire(lock, 10000); /* granted when the child's lease ends */
     assert_true(now_us() - from_us > 100000);
     seen_claim before = must_list(client, s->name)->of[0];
     assert_true(before.fence == grant.fence);
 
     child_signal(&holder, SIGCONT);
     assert_int_equal(child_hear(&holder), 0);       /* its first hf_left */
-    assert_int_equal(child_hear(&holder), HF_LOST); /* renew brings nothing back */
+    assert_int_equal(child_hear(&holder), HF_LOST); /* renew */
     assert_int_equal(child_hear(&holder), HF_LOST); /* acquire: release it first */
     assert_int_equal(child_hear(&holder), 1);       /* the descriptor is readable */
     assert_int_equal(child_hear(&holder), HF_LOST); /* release */
@@ -100,20 +98,20 @@ static void stopped_beyond_the_lease(const stopped *s)
     must_close(client);
 }
 
-static void r16_a_holder_stopped_beyond_a_fixed_lease(void **state)
+static void a_stopped_holder_loses_a_fixed_lease(void **state)
 {
     (void)state;
     stopped_beyond_the_lease(&(stopped){.name = "fixed", .lease_ms = 500});
 }
 
-static void r16_a_holder_stopped_beyond_a_renewed_lease(void **state)
+static void a_stopped_holder_loses_a_renewed_lease(void **state)
 {
     (void)state;
     stopped_beyond_the_lease(&(stopped){.name = "renewed", .watchdog_ms = 500});
 }
 
-/* Nobody else came: the holder is told all the same, since it cannot know; it is free to take the name again. */
-static void a_holder_stopped_beyond_its_lease_is_told_though_nobody_came(void **state)
+/* The grant is lost even though no other client took the name. The holder can then acquire it again. */
+static void a_stopped_holder_loses_an_uncontended_lock(void **state)
 {
     (void)state;
     static const stopped s = {.name = "alone", .watchdog_ms = 400};
@@ -130,14 +128,13 @@ static void a_holder_stopped_beyond_its_lease_is_told_though_nobody_came(void **
     assert_int_equal(child_hear(&holder), HF_LOST);
     assert_int_equal(child_hear(&holder), HF_NOT_OWNER);
     assert_int_equal(child_hear(&holder), 1);
-    assert_int_equal(child_hear(&holder), HF_OK); /* once more */
+    assert_int_equal(child_hear(&holder), HF_OK); /* the new acquire */
     assert_int_equal(child_end(&holder), 0);
     hf_client *client = must_open();
     must_hold(client, NULL, 0, 0);
     must_close(client);
 }
 
-/* A stop that is shorter than the lease is no loss. */
 static int hold_and_report(child *self, const void *arg)
 {
     hf_client *client = child_open(HF_CLIENT_OPTIONS(.watchdog_ms = 2000));
@@ -187,25 +184,25 @@ static int wait_through_a_stop(child *self, const void *arg)
     return hf_close(client, 1000);
 }
 
-/* B36: a waiter stopped beyond its own lease: it gets in with a fresh one, behind those who came meanwhile. */
-static void b36_a_waiter_stopped_beyond_its_lease(void **state)
+/* The waiter gets a new lease, and queues behind clients that came meanwhile. */
+static void a_waiter_stopped_beyond_its_lease_queues_again(void **state)
 {
     (void)state;
-    child      waiter = child_start(wait_through_a_stop, "b36");
+    child      waiter = child_start(wait_through_a_stop, "waiter");
     hf_client *client = must_open();
-    hf_lock   *lock = must_mutex(client, "b36", HF_OPTIONS(.fair = true));
+    hf_lock   *lock = must_mutex(client, "waiter", HF_OPTIONS(.fair = true));
 
     must_acquire(lock, HF_NOWAIT);
-    child_tell(&waiter, 0); /* now it asks */
+    child_tell(&waiter, 0); /* the child starts to acquire */
     assert_int_equal(child_hear(&waiter), 1);
-    must_come_to(client, "b36", 1, 1);
+    must_come_to(client, "waiter", 1, 1);
     child_signal(&waiter, SIGSTOP);
-    sleep_ms(900); /* its place has lapsed */
+    sleep_ms(900); /* its place in the queue expires */
     must_release(lock);
-    hf_grant grant = must_acquire(lock, 2000); /* the stopped one is not waited for, beyond its lease */
+    hf_grant grant = must_acquire(lock, 2000); /* the expired waiter does not block the name */
     child_signal(&waiter, SIGCONT);
-    must_come_to(client, "b36", 1, 1);
-    seen_claim held = must_list(client, "b36")->of[0];
+    must_come_to(client, "waiter", 1, 1);
+    seen_claim held = must_list(client, "waiter")->of[0];
     assert_true(held.fence == grant.fence);
     sleep_ms(100);
     must_release(lock);
@@ -213,7 +210,7 @@ static void b36_a_waiter_stopped_beyond_its_lease(void **state)
     int64_t left_ms = child_hear(&waiter);
     assert_in_range(left_ms, 1, 500);
     assert_true(child_hear(&waiter) > grant.fence);
-    must_hold(client, "b36", 1, 0);
+    must_hold(client, "waiter", 1, 0);
     child_tell(&waiter, 0);
     assert_int_equal(child_hear(&waiter), HF_OK);
     assert_int_equal(child_end(&waiter), 0);
@@ -222,7 +219,7 @@ static void b36_a_waiter_stopped_beyond_its_lease(void **state)
     must_close(client);
 }
 
-/* A stopped process that holds nothing and is in no transaction holds nobody up. */
+/* The child holds no lock and is in no transaction. */
 static int idle_client(child *self, const void *arg)
 {
     (void)arg;
@@ -233,7 +230,7 @@ static int idle_client(child *self, const void *arg)
     return hf_close(client, 1000);
 }
 
-static void an_idle_client_that_is_stopped_holds_nobody_up(void **state)
+static void a_stopped_idle_client_blocks_no_other_client(void **state)
 {
     (void)state;
     child idle = child_start(idle_client, NULL);
@@ -274,14 +271,14 @@ static int end(void **state)
 int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(r16_a_holder_stopped_beyond_a_fixed_lease),
-        cmocka_unit_test(r16_a_holder_stopped_beyond_a_renewed_lease),
-        cmocka_unit_test(a_holder_stopped_beyond_its_lease_is_told_though_nobody_came),
+        cmocka_unit_test(a_stopped_holder_loses_a_fixed_lease),
+        cmocka_unit_test(a_stopped_holder_loses_a_renewed_lease),
+        cmocka_unit_test(a_stopped_holder_loses_an_uncontended_lock),
         cmocka_unit_test(a_stop_shorter_than_the_lease_is_no_loss),
-        cmocka_unit_test(b36_a_waiter_stopped_beyond_its_lease),
-        cmocka_unit_test(an_idle_client_that_is_stopped_holds_nobody_up),
+        cmocka_unit_test(a_waiter_stopped_beyond_its_lease_queues_again),
+        cmocka_unit_test(a_stopped_idle_client_blocks_no_other_client),
     };
     if (argc > 1)
         store = argv[1];
-    return cmocka_run_group_tests_name("stops", tests, begin, end);
+    return cmocka_run_group_tests_name("stopped processes", tests, begin, end);
 }

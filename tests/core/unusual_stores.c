@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * Stores that are within the contract but not like ours: slow, mean with leases, silent about one verb and not another,
- * and careless with the answers of what they failed. Nothing of it may make a holder believe what is not so.
+ * Stores that keep the contract but behave unlike the built-in ones: they are slow, grant short leases, fail only
+ * one kind of request, or leave wrong results in a failed request. A holder must never trust a grant that has ended.
  */
 #include <stdio.h>
 #include <string.h>
@@ -10,7 +10,7 @@
 
 #include "mock_store.h"
 
-static hf_client *open_odd(const char *url, const hf_client_options *options)
+static hf_client *open_mock(const char *url, const hf_client_options *options)
 {
     hf_client *client;
     hf_error   err;
@@ -20,48 +20,48 @@ static hf_client *open_odd(const char *url, const hf_client_options *options)
     return client;
 }
 
-/* It wrote RENEWED for each claim, and then could not keep it: the local deadline must not move. */
-static void what_a_failed_renewal_says_is_not_believed(void **state)
+/* The store writes HF_RENEWAL_RENEWED for each claim, then fails the request. */
+static void a_failed_renewal_does_not_extend_the_deadline(void **state)
 {
     (void)state;
-    hf_client *client = open_odd("odd:", HF_CLIENT_OPTIONS(.watchdog_ms = 900, .server_timeout_ms = 400));
+    hf_client *client = open_mock("mock:", HF_CLIENT_OPTIONS(.watchdog_ms = 900, .server_timeout_ms = 400));
     hf_lock   *lock = must_mutex(client, "believed", NULL);
 
-    odd.fails_renewal = true;
+    mock.fails_renewal = true;
     must_acquire(lock, HF_NOWAIT);
     int64_t granted_ms = now_ms();
-    assert_status(HF_EUNREACHABLE, hf_renew(lock, 60000, NULL)); /* by hand */
+    assert_status(HF_EUNREACHABLE, hf_renew(lock, 60000, NULL));
     assert_true(hf_left(lock) <= 900);
-    while (hf_left(lock) > 0 && now_ms() - granted_ms < 10000) /* and by the watchdog, which asks again and again */
+    while (hf_left(lock) > 0 && now_ms() - granted_ms < 10000) /* the renewer keeps retrying */
         sleep_ms(10);
-    assert_true(odd.renewals > 2);
+    assert_true(mock.renewals > 2);
     assert_true(now_ms() - granted_ms < 5000);
     sleep_ms(500);
-    assert_int_equal(odd_holders("believed"), 0); /* no longer there, as was to be believed */
+    assert_int_equal(mock_holders("believed"), 0);
     assert_status(HF_LOST, hf_release(lock, NULL));
     hf_free(lock);
     hf_close(client, 1000);
 }
 
-/* Less than was asked for, and less than the answer took: it is asked again, and never told as a grant that is over. */
-static void a_lease_that_is_over_when_it_comes_is_no_grant(void **state)
+/* The granted lease is shorter than the request took. The client must repeat the attempt. */
+static void a_grant_that_arrives_expired_is_requested_again(void **state)
 {
     (void)state;
-    hf_client *client = open_odd("odd:", HF_CLIENT_OPTIONS(.server_timeout_ms = 5000));
+    hf_client *client = open_mock("mock:", HF_CLIENT_OPTIONS(.server_timeout_ms = 5000));
     hf_lock   *lock = must_mutex(client, "mean", NULL);
 
-    odd.keeps_ms = 150;
-    odd.keeps_so_often = 1;
-    odd.attempt_ms = 400;
-    odd.slow_attempts = 1;
+    mock.short_lease_ms = 150;
+    mock.short_leases = 1;
+    mock.attempt_ms = 400;
+    mock.slow_attempts = 1;
     hf_grant grant = must_acquire(lock, 1000);
     assert_true(grant.left_ms > 0);
     assert_true(hf_left(lock) > 0);
-    assert_int_equal(odd.attempts, 2);
+    assert_int_equal(mock.attempts, 2);
     must_release(lock);
 
-    odd.keeps_ms = 2000; /* what it grants is what counts, not what was asked for */
-    odd.keeps_so_often = 1;
+    mock.short_lease_ms = 2000; /* the granted lease counts, not the requested one */
+    mock.short_leases = 1;
     grant = must_acquire(lock, 1000);
     assert_in_range(grant.left_ms, 1, 2000);
     must_release(lock);
@@ -71,69 +71,68 @@ static void a_lease_that_is_over_when_it_comes_is_no_grant(void **state)
 
 static void await_renewals(int more)
 {
-    int     seen = odd.renewals;
+    int     seen = mock.renewals;
     int64_t until_ms = now_ms() + 10000;
 
-    while (odd.renewals < seen + more && now_ms() < until_ms)
+    while (mock.renewals < seen + more && now_ms() < until_ms)
         sleep_ms(1);
-    assert_true(odd.renewals >= seen + more);
+    assert_true(mock.renewals >= seen + more);
 }
 
 /* A third of these leases would be 20 minutes. */
-static void a_grant_is_looked_at_when_the_store_wishes(void **state)
+static void again_ms_brings_a_renewal_forward(void **state)
 {
     (void)state;
-    hf_client *client = open_odd("odd:", HF_CLIENT_OPTIONS(.watchdog_ms = 3600000));
+    hf_client *client = open_mock("mock:", HF_CLIENT_OPTIONS(.watchdog_ms = 3600000));
     hf_lock   *renewed = must_mutex(client, "wished", NULL);
     hf_lock   *fixed = must_mutex(client, "wished too", HF_OPTIONS(.lease_ms = 3600000));
     hf_grant   grant;
 
-    odd.votes = 3;
-    odd.again_ms = 30;
+    mock.votes = 3;
+    mock.again_ms = 30;
     grant = must_acquire(renewed, HF_NOWAIT);
     assert_int_equal(grant.votes, 3);
     await_renewals(3);
-    assert_in_range(odd.left_ms, 3500000, 3600000);
+    assert_in_range(mock.left_ms, 3500000, 3600000);
     must_release(renewed);
 
     must_acquire(fixed, HF_NOWAIT);
     await_renewals(3);
-    odd.again_ms = 0;
+    mock.again_ms = 0;
     await_renewals(1);
-    int seen = odd.renewals;
+    int seen = mock.renewals;
     sleep_ms(300);
-    assert_true(odd.renewals <= seen + 1);
+    assert_true(mock.renewals <= seen + 1);
     must_release(fixed);
     hf_free(renewed);
     hf_free(fixed);
     must_close(client);
 }
 
-/* What is told of a claim while its renewal is on its way is looked at after it, not a third of the lease (20 minutes)
- * later. */
-static void news_during_a_renewal_is_not_lost(void **state)
+/* The client must check the claim right after the renewal, not a third of the lease (20 minutes) later. */
+static void a_notification_during_a_renewal_is_not_lost(void **state)
 {
     (void)state;
-    hf_client *client = open_odd("odd:", HF_CLIENT_OPTIONS(.watchdog_ms = 3600000));
+    hf_client *client = open_mock("mock:", HF_CLIENT_OPTIONS(.watchdog_ms = 3600000));
     hf_lock   *lock = must_mutex(client, "broken meanwhile", NULL);
 
-    odd.again_ms = 30;
+    mock.again_ms = 30;
     must_acquire(lock, HF_NOWAIT);
-    odd.breaks_renewed = true;
+    mock.breaks_renewed = true;
     for (int i = 0; i < 3000 && hf_left(lock) > 0; i++)
         sleep_ms(1);
     assert_int_equal(hf_left(lock), 0);
-    sleep_ms(5); /* the last millisecond counts as none */
+    sleep_ms(5); /* hf_left() rounds the last millisecond down to 0 */
     assert_status(HF_LOST, hf_release(lock, NULL));
     hf_free(lock);
     must_close(client);
 }
 
-/* A set whose first member is over when the last one is had: not told as held. */
-static void a_set_is_had_while_every_lease_lasts(void **state)
+/* The first members expire while the last one is being acquired, so hf_all must start over. */
+static void hf_all_retries_when_a_member_expires(void **state)
 {
     (void)state;
-    hf_client *client = open_odd("odd:", HF_CLIENT_OPTIONS(.server_timeout_ms = 5000));
+    hf_client *client = open_mock("mock:", HF_CLIENT_OPTIONS(.server_timeout_ms = 5000));
     hf_lock   *members[3], *all;
     char       name[32];
 
@@ -142,11 +141,11 @@ static void a_set_is_had_while_every_lease_lasts(void **state)
         members[i] = must_mutex(client, name, HF_OPTIONS(.lease_ms = 1000));
     }
     assert_status(HF_OK, hf_all(&all, members, 3, NULL, NULL));
-    odd.attempt_ms = 600;
-    odd.slow_attempts = 3;
+    mock.attempt_ms = 600;
+    mock.slow_attempts = 3;
     must_acquire(all, 20000);
     assert_true(hf_left(all) > 0);
-    assert_true(odd.attempts >= 6);
+    assert_true(mock.attempts >= 6);
     must_release(all);
     hf_free(all);
     for (int i = 0; i < 3; i++)
@@ -154,29 +153,29 @@ static void a_set_is_had_while_every_lease_lasts(void **state)
     must_close(client);
 }
 
-/* The hold lives on, renewed, for longer than the lease: so long the store must come to know that it is a reader's. */
-static void a_downgrade_is_delivered_while_its_hold_lives(void **state)
+/* Renewals keep the grant alive beyond its first lease. The retries of the downgrade must last as long. */
+static void a_downgrade_is_retried_while_the_grant_lives(void **state)
 {
     (void)state;
-    hf_client  *client = open_odd("odd:", HF_CLIENT_OPTIONS(.watchdog_ms = 600, .server_timeout_ms = 400));
+    hf_client  *client = open_mock("mock:", HF_CLIENT_OPTIONS(.watchdog_ms = 600, .server_timeout_ms = 400));
     hf_lock    *writer = must_writer(client, "down", NULL), *reader = must_reader(client, "down", NULL);
     hf_snapshot stats = {.size = sizeof(stats)};
     int64_t     until_ms;
 
     must_acquire(writer, HF_NOWAIT);
     must_acquire(reader, HF_NOWAIT);
-    odd.fails_release = true;
+    mock.fails_release = true;
     assert_status(HF_EUNREACHABLE, hf_release(writer, NULL));
-    sleep_ms(4000); /* far beyond the lease of the answer */
+    sleep_ms(4000); /* beyond the lease that the grant had at the downgrade */
     assert_true(hf_left(reader) > 0);
-    assert_false(odd_is_shared("down"));
-    odd.fails_release = false;
-    for (until_ms = now_ms() + 10000; !odd_is_shared("down") && now_ms() < until_ms; sleep_ms(10))
+    assert_false(mock_is_shared("down"));
+    mock.fails_release = false;
+    for (until_ms = now_ms() + 10000; !mock_is_shared("down") && now_ms() < until_ms; sleep_ms(10))
         ;
-    assert_true(odd_is_shared("down"));
+    assert_true(mock_is_shared("down"));
     assert_true(hf_left(reader) > 0);
     must_release(reader);
-    assert_int_equal(odd_holders("down"), 0);
+    assert_int_equal(mock_holders("down"), 0);
     hf_stats(client, &stats);
     assert_int_equal(stats.undelivered, 0);
     hf_free(writer);
@@ -184,48 +183,48 @@ static void a_downgrade_is_delivered_while_its_hold_lives(void **state)
     must_close(client);
 }
 
-/* The store's clock goes back between attempts that it does not answer: the first may still come after the last. */
-static void a_release_guards_against_every_attempt(void **state)
+/* The store's clock goes back between unanswered attempts, so the first attempt has the highest not_after_us. */
+static void a_tombstone_covers_every_unanswered_attempt(void **state)
 {
     (void)state;
-    hf_client *client = open_odd("odd:", NULL);
+    hf_client *client = open_mock("mock:", NULL);
     hf_lock   *lock = must_mutex(client, "late", NULL);
 
-    odd.clock_back_ms = 60000;
-    odd.fails_attempt = true;
+    mock.clock_back_ms = 60000;
+    mock.fails_attempt = true;
     assert_status(HF_EUNREACHABLE, hf_acquire(lock, 300, NULL, NULL));
-    odd.fails_attempt = false;
-    assert_true(odd.attempts > 1);
-    assert_true(odd.releases > 0);
-    assert_false(odd.forgets_late);
+    mock.fails_attempt = false;
+    assert_true(mock.attempts > 1);
+    assert_true(mock.releases > 0);
+    assert_false(mock.short_tombstone);
     hf_free(lock);
     must_close(client);
 }
 
-/* Its wait is over, and it gives up its place, which takes long: a cancel now is not for nothing. */
+/* The cancel comes while a timed-out acquire is undoing its claim. */
 static void a_cancel_that_comes_too_late_ends_the_next_wait(void **state)
 {
     (void)state;
-    hf_client *client = open_odd("odd:", NULL), *other = open_odd("odd:", NULL);
+    hf_client *client = open_mock("mock:", NULL), *other = open_mock("mock:", NULL);
     hf_lock   *lock = must_mutex(client, "swallow", NULL), *held = must_mutex(other, "swallow", NULL);
     acquirer   a;
 
     must_acquire(held, HF_NOWAIT);
-    odd.release_ms = 1000;
+    mock.release_ms = 1000;
     acquirer_start(&a, lock, 100, 0);
-    while (odd.releases == 0)
+    while (mock.releases == 0)
         sleep_ms(1);
     sleep_ms(100);
     assert_status(HF_OK, hf_cancel(lock));
     acquirer_join(&a);
-    odd.release_ms = 0;
+    mock.release_ms = 0;
     assert_true(a.status == HF_BUSY || a.status == HF_CANCELLED);
     if (a.status == HF_BUSY) {
         int64_t from_ms = now_ms();
         assert_status(HF_CANCELLED, hf_acquire(lock, 20000, NULL, NULL));
         assert_true(now_ms() - from_ms < 5000);
     }
-    assert_status(HF_BUSY, hf_acquire(lock, HF_NOWAIT, NULL, NULL)); /* once */
+    assert_status(HF_BUSY, hf_acquire(lock, HF_NOWAIT, NULL, NULL)); /* the cancel applies only once */
     must_release(held);
     hf_free(lock);
     hf_free(held);
@@ -233,19 +232,19 @@ static void a_cancel_that_comes_too_late_ends_the_next_wait(void **state)
     must_close(other);
 }
 
-/* Of a set, while its last member is being asked for: that acquire may be had, but nothing of the cancel stays. */
-static void a_late_cancel_of_a_set_does_not_stick(void **state)
+/* The cancel comes during the last member's attempt. That acquire may succeed, and the next one is not cancelled. */
+static void a_late_cancel_of_hf_all_does_not_persist(void **state)
 {
     (void)state;
-    hf_client *client = open_odd("odd:", NULL);
+    hf_client *client = open_mock("mock:", NULL);
     hf_lock   *members[2] = {must_mutex(client, "stick/1", NULL), must_mutex(client, "stick/2", NULL)}, *all;
     acquirer   a;
 
     assert_status(HF_OK, hf_all(&all, members, 2, NULL, NULL));
-    odd.attempt_ms = 400;
-    odd.slow_attempts = -1;
+    mock.attempt_ms = 400;
+    mock.slow_attempts = -1;
     acquirer_start(&a, all, 20000, 0);
-    while (odd.attempts < 2)
+    while (mock.attempts < 2)
         sleep_ms(1);
     sleep_ms(50);
     assert_status(HF_OK, hf_cancel(all));
@@ -253,36 +252,36 @@ static void a_late_cancel_of_a_set_does_not_stick(void **state)
     assert_true(a.status == HF_OK || a.status == HF_CANCELLED);
     must_acquire(all, 20000);
     must_release(all);
-    assert_int_equal(odd_holders("stick/1") + odd_holders("stick/2"), 0);
+    assert_int_equal(mock_holders("stick/1") + mock_holders("stick/2"), 0);
     hf_free(all);
     hf_free(members[0]);
     hf_free(members[1]);
     must_close(client);
 }
 
-/* The handle that took the name first is freed, while another's level goes on and is renewed. */
-static void a_renewal_points_to_nothing_that_was_freed(void **state)
+/* The first handle is freed, while a level of another handle keeps the grant alive. */
+static void a_renewal_does_not_use_a_freed_handle(void **state)
 {
     (void)state;
     enum { N = 40 };
-    hf_client *client = open_odd("odd:", HF_CLIENT_OPTIONS(.watchdog_ms = 300));
-    hf_lock   *first = must_mutex(client, "noted", HF_OPTIONS(.note = ODD_NOTE));
-    hf_lock   *nested = must_mutex(client, "noted", HF_OPTIONS(.note = ODD_NOTE)), *others[N];
+    hf_client *client = open_mock("mock:", HF_CLIENT_OPTIONS(.watchdog_ms = 300));
+    hf_lock   *first = must_mutex(client, "noted", HF_OPTIONS(.note = MOCK_NOTE));
+    hf_lock   *nested = must_mutex(client, "noted", HF_OPTIONS(.note = MOCK_NOTE)), *others[N];
 
     for (int i = 0; i < N; i++)
         others[i] = must_mutex(client, "other", HF_OPTIONS(.note = "for a bin"));
     must_acquire(first, HF_NOWAIT);
     must_acquire(nested, HF_NOWAIT);
     must_release(first);
-    for (int i = 0; i < N; i++) /* the allocator keeps the first few aside */
+    for (int i = 0; i < N; i++) /* fills the allocator's cache */
         hf_free(others[i]);
     hf_free(first);
-    for (int i = 0; i < N; i++) /* its memory is another's now */
+    for (int i = 0; i < N; i++) /* reuses the freed handle's memory */
         others[i] = must_mutex(client, "other", HF_OPTIONS(.note = "not yours!"));
-    int before = odd.renewals;
-    while (odd.renewals < before + 3)
+    int before = mock.renewals;
+    while (mock.renewals < before + 3)
         sleep_ms(10);
-    assert_false(odd.wrong_note);
+    assert_false(mock.wrong_note);
     assert_true(hf_left(nested) > 0);
     must_release(nested);
     for (int i = 0; i < N; i++)
@@ -291,28 +290,28 @@ static void a_renewal_points_to_nothing_that_was_freed(void **state)
     must_close(client);
 }
 
-/* Completed by the store's close only: its holds go with it (the sanitizer sees what would not). */
-static void closing_with_a_renewal_in_flight_leaves_nothing(void **state)
+/* Only the store's close() completes the renewal. LeakSanitizer would report a leaked grant. */
+static void closing_with_a_renewal_in_flight_leaks_nothing(void **state)
 {
     (void)state;
-    hf_client *client = open_odd("oddly:", HF_CLIENT_OPTIONS(.watchdog_ms = 900));
+    hf_client *client = open_mock("mock-deferred:", HF_CLIENT_OPTIONS(.watchdog_ms = 900));
     hf_lock   *lock = must_mutex(client, "in-flight", NULL);
 
     must_acquire(lock, HF_NOWAIT);
-    for (int64_t until_ms = now_ms() + 10000; odd.renewals_waiting == 0 && now_ms() < until_ms;)
+    for (int64_t until_ms = now_ms() + 10000; mock.renewals_waiting == 0 && now_ms() < until_ms;)
         sleep_ms(5);
-    assert_int_equal(odd.renewals_waiting, 1);
+    assert_int_equal(mock.renewals_waiting, 1);
     assert_status(HF_OK, hf_close(client, 1000));
-    assert_int_equal(odd_holders("in-flight"), 0);
+    assert_int_equal(mock_holders("in-flight"), 0);
     hf_free(lock);
 }
 
-/* Each member takes long to ask for, and longer to give back: together that would be twenty server timeouts. */
-static void a_set_is_asked_for_in_one_timeout(void **state)
+/* Attempts and releases are slow. For all members together they would take many server timeouts. */
+static void hf_all_gives_up_within_one_timeout(void **state)
 {
     (void)state;
     enum { N = 24 };
-    hf_client *client = open_odd("odd:", HF_CLIENT_OPTIONS(.server_timeout_ms = 400));
+    hf_client *client = open_mock("mock:", HF_CLIENT_OPTIONS(.server_timeout_ms = 400));
     hf_lock   *members[N], *all;
     char       name[32];
 
@@ -321,14 +320,14 @@ static void a_set_is_asked_for_in_one_timeout(void **state)
         members[i] = must_mutex(client, name, NULL);
     }
     assert_status(HF_OK, hf_all(&all, members, N, NULL, NULL));
-    odd.attempt_ms = odd.release_ms = 300;
-    odd.slow_attempts = -1;
+    mock.attempt_ms = mock.release_ms = 300;
+    mock.slow_attempts = -1;
     int64_t from_ms = now_ms();
     assert_status(HF_EUNREACHABLE, hf_acquire(all, HF_NOWAIT, NULL, NULL));
     assert_true(now_ms() - from_ms < 4000);
     assert_int_equal(hf_left(all), 0);
-    odd.attempt_ms = odd.release_ms = 0;
-    must_acquire(all, 10000); /* what was given back, or is owed, is not in the way for long */
+    mock.attempt_ms = mock.release_ms = 0;
+    must_acquire(all, 10000); /* pending releases block the names only briefly */
     must_release(all);
     hf_free(all);
     for (int i = 0; i < N; i++)
@@ -336,30 +335,30 @@ static void a_set_is_asked_for_in_one_timeout(void **state)
     must_close(client);
 }
 
-/* Releases that time out one after the other, so that one is always due: what is held is renewed all the same. */
-static void undelivered_releases_do_not_keep_renewals_back(void **state)
+/* The releases time out one after another, so a retry is always due. */
+static void pending_releases_do_not_starve_renewals(void **state)
 {
     (void)state;
     enum { N = 6 };
-    hf_client *client = open_odd("odd:", HF_CLIENT_OPTIONS(.watchdog_ms = 3000, .server_timeout_ms = 400));
-    hf_lock   *owed[N], *kept = must_mutex(client, "kept", NULL);
+    hf_client *client = open_mock("mock:", HF_CLIENT_OPTIONS(.watchdog_ms = 3000, .server_timeout_ms = 400));
+    hf_lock   *pending[N], *kept = must_mutex(client, "kept", NULL);
     char       name[32];
 
     for (int i = 0; i < N; i++) {
-        snprintf(name, sizeof(name), "owed/%d", i);
-        owed[i] = must_mutex(client, name, HF_OPTIONS(.lease_ms = 60000));
-        must_acquire(owed[i], HF_NOWAIT);
+        snprintf(name, sizeof(name), "pending/%d", i);
+        pending[i] = must_mutex(client, name, HF_OPTIONS(.lease_ms = 60000));
+        must_acquire(pending[i], HF_NOWAIT);
     }
-    odd.release_ms = 5000;
+    mock.release_ms = 5000;
     for (int i = 0; i < N; i++)
-        assert_status(HF_EUNREACHABLE, hf_release(owed[i], NULL));
+        assert_status(HF_EUNREACHABLE, hf_release(pending[i], NULL));
     must_acquire(kept, HF_NOWAIT);
     for (int64_t until_ms = now_ms() + 6000; now_ms() < until_ms; sleep_ms(50))
         assert_true(hf_left(kept) > 0);
-    odd.release_ms = 0;
+    mock.release_ms = 0;
     must_release(kept);
     for (int i = 0; i < N; i++)
-        hf_free(owed[i]);
+        hf_free(pending[i]);
     hf_free(kept);
     must_close(client);
 }
@@ -379,7 +378,7 @@ static void *register_run(void *arg)
     return NULL;
 }
 
-/* Many threads, one scheme: one of them adds it. The last test, since there is no way to take a store away. */
+/* Many threads register one scheme. This case runs last, because a store cannot be unregistered. */
 static void a_scheme_is_added_once(void **state)
 {
     (void)state;
@@ -394,7 +393,7 @@ static void a_scheme_is_added_once(void **state)
         snprintf(schemes[scheme], sizeof(schemes[scheme]), "once%d", scheme);
         pthread_barrier_init(&barrier, NULL, THREADS);
         for (int i = 0; i < THREADS; i++) {
-            registrars[scheme][i] = (registrar){.ops = *odd_ops_of(), .barrier = &barrier};
+            registrars[scheme][i] = (registrar){.ops = *mock_store_ops(), .barrier = &barrier};
             registrars[scheme][i].ops.scheme = schemes[scheme];
             assert_int_equal(pthread_create(&threads[i], NULL, register_run, &registrars[scheme][i]), 0);
         }
@@ -411,27 +410,27 @@ static void a_scheme_is_added_once(void **state)
 static int begin(void **state)
 {
     (void)state;
-    odd_begin();
+    mock_reset();
     return 0;
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup(what_a_failed_renewal_says_is_not_believed, begin),
-        cmocka_unit_test_setup(a_lease_that_is_over_when_it_comes_is_no_grant, begin),
-        cmocka_unit_test_setup(a_grant_is_looked_at_when_the_store_wishes, begin),
-        cmocka_unit_test_setup(news_during_a_renewal_is_not_lost, begin),
-        cmocka_unit_test_setup(a_set_is_had_while_every_lease_lasts, begin),
-        cmocka_unit_test_setup(a_downgrade_is_delivered_while_its_hold_lives, begin),
-        cmocka_unit_test_setup(a_release_guards_against_every_attempt, begin),
+        cmocka_unit_test_setup(a_failed_renewal_does_not_extend_the_deadline, begin),
+        cmocka_unit_test_setup(a_grant_that_arrives_expired_is_requested_again, begin),
+        cmocka_unit_test_setup(again_ms_brings_a_renewal_forward, begin),
+        cmocka_unit_test_setup(a_notification_during_a_renewal_is_not_lost, begin),
+        cmocka_unit_test_setup(hf_all_retries_when_a_member_expires, begin),
+        cmocka_unit_test_setup(a_downgrade_is_retried_while_the_grant_lives, begin),
+        cmocka_unit_test_setup(a_tombstone_covers_every_unanswered_attempt, begin),
         cmocka_unit_test_setup(a_cancel_that_comes_too_late_ends_the_next_wait, begin),
-        cmocka_unit_test_setup(a_late_cancel_of_a_set_does_not_stick, begin),
-        cmocka_unit_test_setup(a_renewal_points_to_nothing_that_was_freed, begin),
-        cmocka_unit_test_setup(closing_with_a_renewal_in_flight_leaves_nothing, begin),
-        cmocka_unit_test_setup(a_set_is_asked_for_in_one_timeout, begin),
-        cmocka_unit_test_setup(undelivered_releases_do_not_keep_renewals_back, begin),
+        cmocka_unit_test_setup(a_late_cancel_of_hf_all_does_not_persist, begin),
+        cmocka_unit_test_setup(a_renewal_does_not_use_a_freed_handle, begin),
+        cmocka_unit_test_setup(closing_with_a_renewal_in_flight_leaks_nothing, begin),
+        cmocka_unit_test_setup(hf_all_gives_up_within_one_timeout, begin),
+        cmocka_unit_test_setup(pending_releases_do_not_starve_renewals, begin),
         cmocka_unit_test_setup(a_scheme_is_added_once, begin),
     };
-    return cmocka_run_group_tests_name("odd stores", tests, NULL, NULL);
+    return cmocka_run_group_tests_name("unusual stores", tests, NULL, NULL);
 }

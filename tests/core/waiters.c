@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* News by name and by claim: who is told, and who is not. */
+/* Notifications by name and by claim wake the right waiters. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -30,11 +30,11 @@ static void join(hf__waiters *waiters, hf__waiter *waiter, hf_claim *claim, cons
     assert_true(hf__waiters_add(waiters, waiter, claim));
 }
 
-static void news_reaches_those_concerned(void **state)
+static void notifications_wake_only_matching_waiters(void **state)
 {
     hf__waiters waiters = {0};
     hf__waiter  s[3];
-    hf_claim    c[3], stranger;
+    hf_claim    c[3], unknown;
 
     (void)state;
     join(&waiters, &s[0], &c[0], "a");
@@ -50,21 +50,21 @@ static void news_reaches_those_concerned(void **state)
     assert_true(hf__waiters_post_claim(&waiters, &c[1].id));
     assert_int_equal(s[1].count, 3);
     assert_int_equal(s[0].count, 2);
-    hf__id_random(&stranger.id);
-    assert_false(hf__waiters_post_claim(&waiters, &stranger.id));
+    hf__id_random(&unknown.id);
+    assert_false(hf__waiters_post_claim(&waiters, &unknown.id));
     hf__waiters_post(&waiters, "nobody", 6);
     assert_int_equal(woken, 6);
     assert_int_equal(waiters.notifications, 5);
     for (int i = 0; i < 3; i++)
         hf__waiters_remove(&waiters, &s[i]);
-    hf__waiters_remove(&waiters, &s[0]); /* not in it: allowed */
+    hf__waiters_remove(&waiters, &s[0]); /* removing twice is allowed */
     assert_null(waiters.by_name);
     assert_null(waiters.by_claim);
 }
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(news_reaches_those_concerned)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(notifications_wake_only_matching_waiters)};
 
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * Any arguments to the public functions, on the memory store: odd names, leases, limits, sizes of options, in any
- * order, on any of a few handles. The input's bytes are the choices. What must be refused is refused as the header says
- * and leaves no handle; whatever else happens, the answer is one of the documented ones and the client stays usable.
+ * Calls the public functions on the memory store, in any order and with arbitrary names, leases, limits and option
+ * sizes. The input's bytes make the choices. Invalid arguments must be refused and leave no handle. Every call must
+ * return a documented status and leave the client usable.
  */
 #include <holdfast.h>
 #include <string.h>
@@ -12,7 +12,7 @@
 
 #define HANDLES 6
 
-/* Options as a newer header would have them: with fields that this library has never heard of. */
+/* Options from a newer header, with fields that this library does not know. */
 typedef struct newer_options {
     hf_options options;
     uint64_t   unknown[2];
@@ -20,21 +20,21 @@ typedef struct newer_options {
 
 static hf_client *client;
 static hf_lock   *handles[HANDLES];
-static unsigned   started, done; /* non-blocking calls: begun, and told of */
+static unsigned   started, done; /* counts of non-blocking calls */
 static bool       closed;
 
 static int64_t number(fuzz_input *in)
 {
-    static const int64_t telling[] = {0,         1,         -1,           HF_LEASE_MIN_MS - 1, HF_LEASE_MIN_MS,
-                                      30000,     86400000,  INT32_MAX,    HF_LEASE_MAX_MS,     HF_LEASE_MAX_MS + 1,
-                                      INT64_MAX, INT64_MIN, INT64_MAX - 1};
+    static const int64_t interesting[] = {0,         1,         -1,           HF_LEASE_MIN_MS - 1, HF_LEASE_MIN_MS,
+                                          30000,     86400000,  INT32_MAX,    HF_LEASE_MAX_MS,     HF_LEASE_MAX_MS + 1,
+                                          INT64_MAX, INT64_MIN, INT64_MAX - 1};
     uint8_t              choice = fuzz_byte(in);
 
-    return choice < 200 ? telling[choice % (sizeof telling / sizeof *telling)]
+    return choice < 200 ? interesting[choice % (sizeof interesting / sizeof *interesting)]
                         : (int64_t)(fuzz_byte(in) << 8 | fuzz_byte(in));
 }
 
-/* Waits end soon; a wait for ever is no argument error but a hang. */
+/* HF_FOREVER is left out, because it is valid and would hang. */
 static int64_t wait_ms(fuzz_input *in)
 {
     static const int64_t waits[] = {HF_NOWAIT, 1, 2, -1, INT64_MIN};
@@ -54,7 +54,7 @@ static void check_status(int status)
     NEED((status == HF_ECLOSED) <= closed);
 }
 
-static void check_answer(int status, const hf_error *err)
+static void check_result(int status, const hf_error *err)
 {
     check_status(status);
     if (status == HF_OK)
@@ -63,22 +63,22 @@ static void check_answer(int status, const hf_error *err)
     NEED(err->text[0] != '\0' && memchr(err->text, '\0', sizeof err->text) != NULL);
 }
 
-static bool lease_is_wrong(int64_t lease_ms)
+static bool lease_is_invalid(int64_t lease_ms)
 {
     return lease_ms != 0 && (lease_ms < HF_LEASE_MIN_MS || lease_ms > HF_LEASE_MAX_MS);
 }
 
-/* What no handle may be made of. */
-static bool is_wrong(const char *name, const hf_options *options)
+/* Returns true if creating a handle must fail. */
+static bool is_invalid(const char *name, const hf_options *options)
 {
     size_t len = options->name_len > 0 ? options->name_len : strlen(name);
 
-    return len == 0 || len > HF_NAME_MAX || memchr(name, '\0', len) != NULL || lease_is_wrong(options->lease_ms) ||
+    return len == 0 || len > HF_NAME_MAX || memchr(name, '\0', len) != NULL || lease_is_invalid(options->lease_ms) ||
            options->max_hold_ms < 0 || options->min_hold_ms < 0 || options->weight < 0 || options->owner < 0 ||
            options->owner > HF_OWNER_HANDLE;
 }
 
-/* Few names of few bytes, so that the handles meet; and now and then one that is too long, empty, or has a NUL. */
+/* Mostly picks one of three names, so that handles contend. Sometimes the name is too long, empty or has a NUL. */
 static void pick_name(fuzz_input *in, char name[HF_NAME_MAX + 2], hf_options *options)
 {
     uint8_t choice = fuzz_byte(in);
@@ -92,13 +92,13 @@ static void pick_name(fuzz_input *in, char name[HF_NAME_MAX + 2], hf_options *op
         options->name_len = len;
 }
 
-static void pick_options(fuzz_input *in, newer_options *whole)
+static void pick_options(fuzz_input *in, newer_options *full)
 {
     static const newer_options defaults = {HF_OPTIONS_INIT, {0, 0}};
-    hf_options                *options = &whole->options;
+    hf_options                *options = &full->options;
     uint8_t                    which = fuzz_byte(in);
 
-    *whole = defaults;
+    *full = defaults;
     options->fair = which & 1;
     if (which & 2)
         options->owner = (int8_t)fuzz_byte(in) % 3;
@@ -113,8 +113,8 @@ static void pick_options(fuzz_input *in, newer_options *whole)
     if (which & 64)
         options->note = "fuzz\033[31m\"\\";
     if (which & 128) {
-        options->size = fuzz_byte(in) % 2 ? sizeof *whole : fuzz_byte(in) % (sizeof *whole + 1);
-        whole->unknown[0] = fuzz_byte(in) % 2;
+        options->size = fuzz_byte(in) % 2 ? sizeof *full : fuzz_byte(in) % (sizeof *full + 1);
+        full->unknown[0] = fuzz_byte(in) % 2;
     }
 }
 
@@ -137,7 +137,7 @@ static void on_done(hf_lock *lock, int status, const hf_grant *grant, const hf_e
     (void)arg;
     NEED(lock != NULL);
     if (status != HF_OK)
-        check_answer(status, err);
+        check_result(status, err);
     else
         NEED(grant == NULL || grant->left_ms >= 0);
     done++;
@@ -157,7 +157,7 @@ static void finish_started(void)
 static void do_new(fuzz_input *in)
 {
     char          name[HF_NAME_MAX + 2];
-    newer_options whole;
+    newer_options full;
     hf_error      err = {0};
     hf_lock      *lock = NULL;
     uint8_t       kind = fuzz_byte(in);
@@ -165,14 +165,14 @@ static void do_new(fuzz_input *in)
     size_t        slot = fuzz_byte(in) % HANDLES;
     int           status;
 
-    pick_options(in, &whole);
-    pick_name(in, name, &whole.options);
-    status = make(kind, &lock, name, &whole.options, limit, &err);
-    check_answer(status, &err);
+    pick_options(in, &full);
+    pick_name(in, name, &full.options);
+    status = make(kind, &lock, name, &full.options, limit, &err);
+    check_result(status, &err);
     NEED((status == HF_OK) == (lock != NULL));
-    if (!closed && whole.options.size == sizeof(hf_options) && is_wrong(name, &whole.options))
+    if (!closed && full.options.size == sizeof(hf_options) && is_invalid(name, &full.options))
         NEED(status == HF_EINVALID);
-    if (!closed && whole.options.size > sizeof(hf_options) && whole.unknown[0] != 0)
+    if (!closed && full.options.size > sizeof(hf_options) && full.unknown[0] != 0)
         NEED(status == HF_EINVALID);
     if (lock == NULL)
         return;
@@ -181,16 +181,16 @@ static void do_new(fuzz_input *in)
     handles[slot] = lock;
 }
 
-/* Of all, what is left: nothing, where the grant of a member that was held already ended a moment ago. */
-static void acquire(hf_lock *lock, fuzz_input *in, int64_t least_lease_ms)
+/* An hf_all may report a lease of 0, if a member that was already held has just expired. */
+static void acquire(hf_lock *lock, fuzz_input *in, int64_t min_lease_ms)
 {
     hf_error err = {0};
     hf_grant grant = {0};
     int      status = hf_acquire(lock, wait_ms(in), &grant, &err);
 
-    check_answer(status, &err);
+    check_result(status, &err);
     if (status == HF_OK)
-        NEED(grant.level >= 1 && grant.lease_ms >= least_lease_ms && grant.left_ms >= 0);
+        NEED(grant.level >= 1 && grant.lease_ms >= min_lease_ms && grant.left_ms >= 0);
 }
 
 static void do_acquire(hf_lock *lock, fuzz_input *in)
@@ -203,7 +203,7 @@ static void do_release(hf_lock *lock, fuzz_input *in)
     hf_error err = {0};
 
     (void)in;
-    check_answer(hf_release(lock, &err), &err);
+    check_result(hf_release(lock, &err), &err);
 }
 
 static void do_renew(hf_lock *lock, fuzz_input *in)
@@ -212,12 +212,12 @@ static void do_renew(hf_lock *lock, fuzz_input *in)
     int64_t  lease_ms = number(in);
     int      status = hf_renew(lock, lease_ms, &err);
 
-    check_answer(status, &err);
+    check_result(status, &err);
     if (status == HF_OK)
-        NEED(!lease_is_wrong(lease_ms));
+        NEED(!lease_is_invalid(lease_ms));
 }
 
-static void do_look(hf_lock *lock, fuzz_input *in)
+static void do_inspect(hf_lock *lock, fuzz_input *in)
 {
     int fd = hf_lost_fd(lock);
 
@@ -246,7 +246,7 @@ static void do_start(hf_lock *lock, fuzz_input *in)
         finish_started();
 }
 
-/* All of some handles, in any order and perhaps one twice, or a place without one. */
+/* An hf_all of random handles, which may include duplicates and NULL. */
 static void do_all(hf_lock *lock, fuzz_input *in)
 {
     hf_lock *members[HANDLES] = {lock};
@@ -258,13 +258,13 @@ static void do_all(hf_lock *lock, fuzz_input *in)
     for (size_t i = 1; i < count; i++)
         members[i] = handles[fuzz_byte(in) % HANDLES];
     status = hf_all(&all, members, count, NULL, &err);
-    check_answer(status, &err);
+    check_result(status, &err);
     NEED((status == HF_OK) == (all != NULL));
     if (all == NULL)
         return;
     finish_started();
     acquire(all, in, 0);
-    do_look(all, in);
+    do_inspect(all, in);
     do_release(all, in);
     NEED(hf_acquire_start(all, HF_NOWAIT, on_done, NULL) < 0);
     hf_free(all);
@@ -301,17 +301,17 @@ static void do_client(fuzz_input *in)
     pick_name(in, name, &options);
     switch (fuzz_byte(in) % 5) {
     case 0:
-        check_answer(hf_list(client, fuzz_byte(in) % 2 ? name : NULL, each_entry, &left, &err), &err);
+        check_result(hf_list(client, fuzz_byte(in) % 2 ? name : NULL, each_entry, &left, &err), &err);
         break;
     case 1:
-        check_answer(hf_break(client, name, fuzz_byte(in) % 2 ? "00ff" : NULL, &removed, &err), &err);
+        check_result(hf_break(client, name, fuzz_byte(in) % 2 ? "00ff" : NULL, &removed, &err), &err);
         NEED(removed >= 0);
         break;
     case 2:
         check_status(hf_stats(client, &snapshot));
         break;
     case 3:
-        check_answer(hf_check(client, each_finding, &left, &err), &err);
+        check_result(hf_check(client, each_finding, &left, &err), &err);
         break;
     default:
         NEED(hf_dispatch(client) >= 0 || closed);
@@ -321,7 +321,7 @@ static void do_client(fuzz_input *in)
 static void do_lock(fuzz_input *in)
 {
     static void (*const actions[])(hf_lock *, fuzz_input *) = {do_acquire, do_acquire, do_release, do_release, do_renew,
-                                                               do_look,    do_cancel,  do_start,   do_all};
+                                                               do_inspect, do_cancel,  do_start,   do_all};
     hf_lock *lock = handles[fuzz_byte(in) % HANDLES];
 
     if (lock != NULL)
@@ -340,9 +340,9 @@ static bool open_client(fuzz_input *in)
         options.note = "a note of the fuzzer that is longer than what is kept of notes, which is ninety-five bytes and "
                        "not one more";
     status = hf_open(&client, "memory:", &options, &err);
-    check_answer(status, &err);
+    check_result(status, &err);
     NEED((status == HF_OK) == (client != NULL));
-    if (lease_is_wrong(options.watchdog_ms))
+    if (lease_is_invalid(options.watchdog_ms))
         NEED(status == HF_EINVALID);
     return status == HF_OK;
 }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * What each fuzz target sees: the one function that it defines, NEED, which stops the run with the place and the
- * condition, and the input as a row of choices. The driver (libFuzzer, or replay.c) then has the input at hand.
+ * Shared by the fuzz targets: their entry point, the assertion macro, and a reader for the input. The driver is
+ * libFuzzer or replay.c.
  */
 #ifndef HF_FUZZ_H
 #define HF_FUZZ_H
@@ -11,7 +11,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-/* One input. Returns 0; a broken promise aborts. */
+/* Tests one input. Returns 0, or aborts if an assertion fails. */
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 #define NEED(condition)                                                                                                \
@@ -22,7 +22,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
         }                                                                                                              \
     } while (0)
 
-/* What of the input is left; when it is used up, every choice is 0. */
+/* The unread part of the input. After its end, fuzz_byte() returns 0. */
 typedef struct fuzz_input {
     const uint8_t *at, *end;
 } fuzz_input;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * Any bytes as a name. What is allowed is the rule of the header and nothing else; what is shown is printable, fits,
- * and ends.
+ * Arbitrary bytes as a name. Validation must match the documented rule. The escaped form must be printable,
+ * terminated and within its buffer.
  */
 #include "base/name.h"
 
@@ -20,14 +20,14 @@ static void check_rule(const char *name, size_t len)
     NEED(hf__name_check(name, len, NULL) == status);
 }
 
-static void check_shown(const char *name, size_t len, size_t room)
+static void check_shown(const char *name, size_t len, size_t size)
 {
-    char  *text = malloc(room);
+    char  *text = malloc(size);
     size_t used;
 
     NEED(text != NULL);
-    NEED(hf__name_show(name, len, text, room) == text);
-    NEED(memchr(text, '\0', room) != NULL);
+    NEED(hf__name_show(name, len, text, size) == text);
+    NEED(memchr(text, '\0', size) != NULL);
     used = strlen(text);
     for (size_t i = 0; i < used; i++)
         NEED(text[i] >= ' ' && text[i] < 0x7f);

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * The plain driver of a fuzz target: replays each file of a corpus, then seeded mutations of it, then random inputs.
- * The same arguments give the same inputs on every machine. Before each input it is written to "input" in the working
- * folder when the run is repeated with HF_FUZZ_KEEP=1: what a crash leaves there goes into the corpus.
+ * Runs a fuzz target without libFuzzer: each file of a corpus, seeded mutations of it, then random inputs. The same
+ * arguments give the same inputs on every machine. With HF_FUZZ_KEEP=1 each input is first written to the file
+ * "input". After a crash, add that file to the corpus.
  *
  *      fuzz_url CORPUS MUTATIONS SEED
  */
@@ -35,7 +35,7 @@ static size_t random_below(size_t bound)
     return bound == 0 ? 0 : (size_t)(random_next() % bound);
 }
 
-static void keep(const input *in)
+static void save_input(const input *in)
 {
     FILE *file;
 
@@ -45,14 +45,14 @@ static void keep(const input *in)
     fclose(file);
 }
 
-/* A copy of exactly its size, so that a sanitizer sees a read beyond it. */
+/* Passes a copy of the exact size, so that a sanitizer detects a read past the end. */
 static void run(const input *in)
 {
     uint8_t *copy = malloc(in->size + (in->size == 0));
 
     NEED(copy != NULL);
     memcpy(copy, in->bytes, in->size);
-    keep(in);
+    save_input(in);
     NEED(LLVMFuzzerTestOneInput(copy, in->size) == 0);
     free(copy);
 }
@@ -84,12 +84,12 @@ static void erase(input *in, size_t at, size_t count)
     in->size -= count;
 }
 
-/* Bytes that mean something to a parser come up more often than chance would have it. */
+/* Favours bytes that are special to a parser. */
 static uint8_t random_byte(void)
 {
-    static const char telling[] = "%:/?#[]@&=+,;.\\ \"'0aF";
+    static const char interesting[] = "%:/?#[]@&=+,;.\\ \"'0aF";
 
-    return random_below(2) == 0 ? (uint8_t)random_next() : (uint8_t)telling[random_below(sizeof telling)];
+    return random_below(2) == 0 ? (uint8_t)random_next() : (uint8_t)interesting[random_below(sizeof interesting)];
 }
 
 static void mutate(input *in)

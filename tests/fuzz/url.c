@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * Any text as a store's URL. Either it is refused with a reason, or its parts hang together: the text that may be shown
- * parses again to the same parts, and never holds the password.
+ * Arbitrary text as a store URL. It is either refused with a message, or its redacted form parses to the same parts
+ * and does not contain the password.
  */
 #include "base/url.h"
 
@@ -10,7 +10,7 @@
 #include "fuzz/fuzz.h"
 
 #define SECRET "s3cretS3cret"
-#define LONGEST 4096 /* what is longer is refused */
+#define LONGEST 4096 /* URLs of this length or more are refused */
 
 static bool same(const char *a, const char *b)
 {
@@ -72,17 +72,17 @@ static void check_text(const char *text)
     hf__url_finish(&url);
 }
 
-/* The same text behind a user and a password. */
+/* Prefixes the text with a user and a password, which must not leak. */
 static void check_secret(const char *text)
 {
-    char     whole[8300];
+    char     full[8300];
     hf_url   url;
     hf_error err;
 
     if (strstr(text, SECRET) != NULL)
         return;
-    snprintf(whole, sizeof whole, "redis://user:" SECRET "@%s", text);
-    if (hf__url_parse(&url, whole, &err) == HF_OK) {
+    snprintf(full, sizeof full, "redis://user:" SECRET "@%s", text);
+    if (hf__url_parse(&url, full, &err) == HF_OK) {
         NEED(url.password != NULL && strstr(url.text, SECRET) == NULL);
         hf__url_finish(&url);
     } else {

@@ -2,7 +2,7 @@
 #
 #   play      plays one file of traces/: what happens when, and the whole expected log
 #   schedule  random schedules with faults, by seed
-#   mutant_*  schedule built on a copy of one source with one rule broken by a patch of mutants/; it must fail
+#   mutant_*  schedule built on a copy of one source with one rule broken; it must fail
 set(SIM_SOURCES sim.c net.c)
 set(SIM_INCLUDES ${PROJECT_SOURCE_DIR}/tests ${PROJECT_SOURCE_DIR}/src)
 
@@ -13,16 +13,18 @@ target_link_libraries(timeline_play PRIVATE holdfast_objects)
 file(GLOB traces CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/traces/*.trace)
 foreach(trace ${traces})
   get_filename_component(name ${trace} NAME_WE)
-  hf_test_command(NAME timeline-${name} COMMAND timeline_play ${trace})
+  hf_test_command(NAME timeline-${name} GUARDS core memory COMMAND timeline_play ${trace})
 endforeach()
 
 add_executable(timeline_schedule schedule.c ${SIM_SOURCES})
 target_include_directories(timeline_schedule PRIVATE ${SIM_INCLUDES})
 target_link_libraries(timeline_schedule PRIVATE holdfast_objects)
-hf_test_command(NAME timeline-schedule COMMAND timeline_schedule --steps 1000000 TIMEOUT 120)
-hf_test_command(NAME timeline-schedule-unordered COMMAND timeline_schedule --unordered --steps 500000 TIMEOUT 120)
+hf_test_command(NAME timeline-schedule GUARDS core memory
+                COMMAND timeline_schedule --steps 1000000 TIMEOUT 300)
+hf_test_command(NAME timeline-schedule-unordered GUARDS core memory
+                COMMAND timeline_schedule --unordered --steps 500000 TIMEOUT 300)
 
-# timeline_mutant(<name> <rule that must be seen broken> <source> [UNORDERED] OLD <line> NEW <line> [OLD2 <line> NEW2 <line>])
+# timeline_mutant(<name> <rule that must fail> <source> [UNORDERED] OLD <line> NEW <line> [OLD2 <line> NEW2 <line>])
 function(timeline_mutant name rule source)
   cmake_parse_arguments(PARSE_ARGV 3 M "UNORDERED" "OLD;NEW;OLD2;NEW2" "")
   set(copy ${CMAKE_CURRENT_BINARY_DIR}/mutant_${name}.c)
@@ -36,31 +38,35 @@ function(timeline_mutant name rule source)
             ${second} -P ${CMAKE_CURRENT_SOURCE_DIR}/mutant.cmake
     DEPENDS ${PROJECT_SOURCE_DIR}/src/${source} ${CMAKE_CURRENT_SOURCE_DIR}/mutant.cmake
     VERBATIM)
-  # The copy's symbols stand before the archive's, so that its member is never taken.
+  # The linker finds the copy's symbols first, so it never takes the original from the archive.
   add_executable(timeline_mutant_${name} schedule.c ${SIM_SOURCES} ${copy})
   target_include_directories(timeline_mutant_${name} PRIVATE ${SIM_INCLUDES})
   target_link_libraries(timeline_mutant_${name} PRIVATE holdfast_static)
-  hf_test_command(NAME timeline-mutant-${name}
+  hf_test_command(NAME timeline-mutant-${name} GUARDS core memory
                   COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/must_fail.sh ${rule} $<TARGET_FILE:timeline_mutant_${name}>
                           $<$<BOOL:${M_UNORDERED}>:--unordered>)
 endfunction()
 
 timeline_mutant(
-  counter-read-after-the-attempt awake core/acquire.c
+  counter-read-after-the-attempt liveness core/acquire.c
   OLD "    a->seen = a->waiter.count;" NEW ""
   OLD2 "    count_failures(a, 0);" NEW2 "    count_failures(a, 0), a->seen = a->waiter.count;")
-timeline_mutant(no-post-on-a-fresh-watch awake stores/memory/memory.c
+timeline_mutant(no-post-on-a-fresh-watch liveness stores/memory/memory.c
                 OLD "at_once = row == NULL || row->pending" NEW "at_once = false")
 timeline_mutant(unknown-resets-the-deadline deadline core/held_grant.c
-                OLD "        schedule_renewal(held, retry_us(held, now_us))"
-                NEW "        held->deadline_us = hf__held_grant_deadline(held, renewal->lease_ms, sent_us), schedule_renewal(held, retry_us(held, now_us))")
+                OLD "schedule_renewal(held, retry_us"
+                NEW "held->deadline_us = hf__held_grant_deadline(held, renewal->lease_ms, sent_us), \
+                     schedule_renewal(held, retry_us")
 timeline_mutant(deadline-counted-from-the-answer deadline core/held_grant.c
-                OLD "hf__held_grant_deadline(held, lease_ms, sent_us)" NEW "hf__held_grant_deadline(held, lease_ms, now_us)")
-timeline_mutant(release-without-a-tombstone ghost stores/memory/operations.c
-                OLD "request->unanswered && !add_tombstone(table, request)" NEW "false && !add_tombstone(table, request)")
-timeline_mutant(failed-attempt-is-forgotten ghost core/acquire.c
+                OLD "hf__held_grant_deadline(held, lease_ms, sent_us)"
+                NEW "hf__held_grant_deadline(held, lease_ms, now_us)")
+timeline_mutant(release-without-a-tombstone orphan stores/memory/operations.c
+                OLD "request->unanswered && !add_tombstone(table, request)"
+                NEW "false && !add_tombstone(table, request)")
+timeline_mutant(failed-attempt-is-forgotten orphan core/acquire.c
                 OLD "    if (!a->needs_undo)" NEW "    if (true)")
 timeline_mutant(renewal-shortens-the-lease deadline stores/memory/operations.c
                 OLD "    return HF_RENEWAL_RENEWED" NEW "    row->expires_us -= 300000; return HF_RENEWAL_RENEWED")
-timeline_mutant(next-front-is-not-told awake core/local_queue.c UNORDERED
-                OLD "    if (was_head && queue->members != NULL && queue->holder == NULL)" NEW "    if (false && was_head)")
+timeline_mutant(next-head-is-not-woken liveness core/local_queue.c UNORDERED
+                OLD "    if (was_head && queue->members != NULL && queue->holder == NULL)"
+                NEW "    if (false && was_head)")

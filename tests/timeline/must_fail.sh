@@ -1,6 +1,6 @@
 #!/bin/sh
 # SPDX-License-Identifier: MIT
-# must_fail.sh RULE PROGRAM [ARGUMENTS]: succeeds where the program fails with a violation of this rule.
+# must_fail.sh RULE PROGRAM [ARGUMENTS]: succeeds if the program fails with a violation of this rule.
 rule=$1
 shift
 if "$@" >out.txt 2>&1; then

@@ -1,4 +1,4 @@
-# Writes a copy of one source with one rule broken: cmake -DIN= -DOUT= -DOLD= -DNEW= -P mutant.cmake. It fails where the
+# Writes a copy of one source with one rule broken: cmake -DIN= -DOUT= -DOLD= -DNEW= -P mutant.cmake. It fails if the
 # source no longer has the line, so that a mutant cannot go stale unseen. A second pair OLD2, NEW2 is optional.
 file(READ ${IN} text)
 foreach(n "" 2)

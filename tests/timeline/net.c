@@ -21,7 +21,7 @@ typedef struct net_store {
     hf_store     base;
     sim_peer    *peer;
     hf_store    *inner;
-    hf_store_env inner_env; /* whose news comes through the network as well */
+    hf_store_env inner_env; /* routes notifications through the network too */
 } net_store;
 
 typedef struct message {
@@ -37,30 +37,24 @@ typedef struct message {
     size_t          count;
 } message;
 
-typedef struct news {
-    struct news *prev, *next;
-    net_store   *store;
-    int64_t      at_us;
-    bool         by_claim, every;
-    hf_id        claim;
-    char         name[HF_NAME_MAX + 1];
-    size_t       name_len;
-} news;
+typedef struct notification {
+    struct notification *prev, *next;
+    net_store           *store;
+    int64_t              at_us;
+    bool                 by_claim, every;
+    hf_id                claim;
+    char                 name[HF_NAME_MAX + 1];
+    size_t               name_len;
+} notification;
 
 static struct {
-    message         *messages;
-    news            *news;
-    bool             instant;
-    bool             registered;
-    hf_store        *observer; /* a memory store of our own, to look behind the network's back */
-    hf_store_env     observer_env;
-    sim_executed_fn *executed;
+    message      *messages;
+    notification *notifications;
+    bool          instant;
+    bool          registered;
+    hf_store     *observer; /* inspects the lock table without the network */
+    hf_store_env  observer_env;
 } net;
-
-void sim_on_executed(sim_executed_fn *fn)
-{
-    net.executed = fn;
-}
 
 /* ------------------------------------------------------------------ messages ---------------------------------- */
 
@@ -158,12 +152,10 @@ static void execute(message *m)
     m->copy.done = inner_done;
     m->store->inner->ops->begin(m->store->inner, &m->copy);
     log_executed(m);
-    if (net.executed != NULL)
-        net.executed(m->store->peer->letter, &m->copy);
     m->reply_us = m->reply_lost ? HF_NEVER_US : hf__now_us() + m->in_us;
 }
 
-/* The sender gets its request back; the message may live on, to be executed late. */
+/* Completes the sender's request. The message may still be executed later. */
 static void complete(message *m, bool answered)
 {
     hf_request *original = m->original;
@@ -189,7 +181,7 @@ static bool is_over(const message *m)
     return m->original == NULL && m->execute_us == HF_NEVER_US;
 }
 
-static bool can_take(const sim_peer *peer)
+static bool can_receive(const sim_peer *peer)
 {
     return !peer->stopped && !peer->killed;
 }
@@ -233,17 +225,17 @@ static void net_store_begin(hf_store *base, hf_request *request)
     message_free(m);
 }
 
-/* ------------------------------------------------------------------ news -------------------------------------- */
+/* ------------------------------------------------------------------ notifications ----------------------------- */
 
-static void news_add(net_store *store, const hf_id *claim, const char *name, size_t name_len)
+static void notification_add(net_store *store, const hf_id *claim, const char *name, size_t name_len)
 {
-    news *item;
+    notification *item;
 
-    if (net.instant || store->peer->killed || take_one(&store->peer->net.lose_news))
+    if (net.instant || store->peer->killed || take_one(&store->peer->net.lose_notifications))
         return;
     item = calloc(1, sizeof *item);
     item->store = store;
-    item->at_us = hf__now_us() + store->peer->net.news_ms * HF_US_PER_MS;
+    item->at_us = hf__now_us() + store->peer->net.notify_ms * HF_US_PER_MS;
     item->by_claim = claim != NULL;
     item->every = claim == NULL && name == NULL;
     if (claim != NULL)
@@ -251,20 +243,20 @@ static void news_add(net_store *store, const hf_id *claim, const char *name, siz
     if (name != NULL)
         memcpy(item->name, name, name_len);
     item->name_len = name_len;
-    DL_APPEND(net.news, item);
+    DL_APPEND(net.notifications, item);
 }
 
 static void net_post(void *core, const char *name, size_t name_len)
 {
-    news_add(core, NULL, name, name_len);
+    notification_add(core, NULL, name, name_len);
 }
 
 static void net_post_claim(void *core, const hf_id *claim)
 {
-    news_add(core, claim, NULL, 0);
+    notification_add(core, claim, NULL, 0);
 }
 
-static void news_tell(news *item)
+static void notification_deliver(notification *item)
 {
     const hf_store_env *env = item->store->base.env;
 
@@ -272,7 +264,7 @@ static void news_tell(news *item)
         env->post_claim(env->core, &item->claim);
     else
         env->post(env->core, item->every ? NULL : item->name, item->name_len);
-    DL_DELETE(net.news, item);
+    DL_DELETE(net.notifications, item);
     free(item);
 }
 
@@ -280,7 +272,7 @@ static void news_tell(news *item)
 
 static int net_store_open(hf_store *base, const hf_url *url, hf_error *err)
 {
-    static const hf_url world = {.text = "memory:sim", .scheme = "memory", .path = "sim"};
+    static const hf_url table_url = {.text = "memory:sim", .scheme = "memory", .path = "sim"};
     net_store          *store = (net_store *)base;
 
     store->peer = sim_peer_by_letter(url->path[0]);
@@ -291,23 +283,23 @@ static int net_store_open(hf_store *base, const hf_url *url, hf_error *err)
     store->inner = calloc(1, hf__memory_ops.size);
     store->inner->ops = &hf__memory_ops;
     store->inner->env = &store->inner_env;
-    return hf__memory_ops.open(store->inner, &world, err);
+    return hf__memory_ops.open(store->inner, &table_url, err);
 }
 
 static void net_store_close(hf_store *base)
 {
-    net_store *store = (net_store *)base;
-    message   *m, *next;
-    news      *item, *later;
+    net_store    *store = (net_store *)base;
+    message      *m, *next;
+    notification *item, *later;
 
     hf__memory_ops.close(store->inner);
     free(store->inner);
     DL_FOREACH_SAFE (net.messages, m, next)
         if (m->store == store)
             message_free(m);
-    DL_FOREACH_SAFE (net.news, item, later)
+    DL_FOREACH_SAFE (net.notifications, item, later)
         if (item->store == store) {
-            DL_DELETE(net.news, item);
+            DL_DELETE(net.notifications, item);
             free(item);
         }
 }
@@ -350,7 +342,7 @@ static int64_t message_due(const message *m)
 {
     int64_t due_us = m->execute_us;
 
-    if (m->original != NULL && can_take(m->store->peer)) {
+    if (m->original != NULL && can_receive(m->store->peer)) {
         if (m->reply_us < due_us)
             due_us = m->reply_us;
         if (m->timeout_us < due_us)
@@ -359,12 +351,12 @@ static int64_t message_due(const message *m)
     return due_us;
 }
 
-/* What came for a stopped peer is due when it goes on: a reply before a timeout. */
+/* A stopped peer gets its messages when it continues. A reply takes precedence over a timeout. */
 static void message_step(message *m, int64_t now_us)
 {
     if (m->execute_us <= now_us)
         execute(m);
-    if (m->original != NULL && can_take(m->store->peer)) {
+    if (m->original != NULL && can_receive(m->store->peer)) {
         if (m->reply_us <= now_us)
             complete(m, true);
         else if (m->timeout_us <= now_us)
@@ -376,42 +368,42 @@ static void message_step(message *m, int64_t now_us)
 
 void net_step(void)
 {
-    int64_t  now_us = hf__now_us();
-    message *m, *next;
-    news    *item, *later;
+    int64_t       now_us = hf__now_us();
+    message      *m, *next;
+    notification *item, *later;
 
     DL_FOREACH_SAFE (net.messages, m, next)
         if (message_due(m) <= now_us)
             message_step(m, now_us);
-    DL_FOREACH_SAFE (net.news, item, later)
-        if (item->at_us <= now_us && can_take(item->store->peer))
-            news_tell(item);
+    DL_FOREACH_SAFE (net.notifications, item, later)
+        if (item->at_us <= now_us && can_receive(item->store->peer))
+            notification_deliver(item);
 }
 
 int64_t net_next(void)
 {
-    int64_t  next_us = HF_NEVER_US;
-    message *m;
-    news    *item;
+    int64_t       next_us = HF_NEVER_US;
+    message      *m;
+    notification *item;
 
     DL_FOREACH (net.messages, m)
         if (message_due(m) < next_us)
             next_us = message_due(m);
-    DL_FOREACH (net.news, item)
-        if (can_take(item->store->peer) && item->at_us < next_us)
+    DL_FOREACH (net.notifications, item)
+        if (can_receive(item->store->peer) && item->at_us < next_us)
             next_us = item->at_us;
     return next_us;
 }
 
 bool sim_busy(const sim_peer *peer)
 {
-    message *m;
-    news    *item;
+    message      *m;
+    notification *item;
 
     DL_FOREACH (net.messages, m)
         if (m->store->peer == peer)
             return true;
-    DL_FOREACH (net.news, item)
+    DL_FOREACH (net.notifications, item)
         if (item->store->peer == peer)
             return true;
     return false;
@@ -445,7 +437,7 @@ static void ignore_post_claim(void *core, const hf_id *claim)
 
 void net_begin(void)
 {
-    static const hf_url world = {.text = "memory:sim", .scheme = "memory", .path = "sim"};
+    static const hf_url table_url = {.text = "memory:sim", .scheme = "memory", .path = "sim"};
     bool                registered = net.registered;
 
     memset(&net, 0, sizeof net);
@@ -456,7 +448,7 @@ void net_begin(void)
     net.observer = calloc(1, hf__memory_ops.size);
     net.observer->ops = &hf__memory_ops;
     net.observer->env = &net.observer_env;
-    hf__memory_ops.open(net.observer, &world, NULL);
+    hf__memory_ops.open(net.observer, &table_url, NULL);
 }
 
 void sim_unordered(void)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* The simulated network, as the simulated world steps it: a store "net:X" around the memory store, for peer X. */
+/* The simulated network. Peer X opens the store "net:X", which wraps the memory store. */
 #ifndef TIMELINE_NET_H
 #define TIMELINE_NET_H
 
@@ -8,13 +8,13 @@
 void net_begin(void);
 void net_end(void);
 
-/* Does what is due. */
+/* Delivers the messages and notifications that are due. */
 void net_step(void);
 
-/* When something will be due. */
+/* Returns the time of the next event. */
 int64_t net_next(void);
 
-/* Every message on its way fails at once, and from now on none takes time or is lost. */
+/* Fails all messages in flight. Later messages are neither delayed nor lost. */
 void net_abandon(void);
 
 sim_peer *sim_peer_by_letter(char letter);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * Plays a trace file: a script of what happens when, a line "--", and the whole expected log. It fails where they
+ * Plays a trace file: a script of what happens when, a line "--", and the whole expected log. It fails if the logs
  * differ, and prints both. `play --print FILE` prints the log only.
  *
  *      <ms> <peer> open watchdog=<ms>
@@ -8,7 +8,7 @@
  *      <ms> <peer> release|cancel|left <kind> <name>
  *      <ms> <peer> break - <name>
  *      <ms> <peer> stop|cont|kill
- *      <ms> <peer> net [out= in= news= lose-requests= lose-replies= lose-news= late= cuts=]
+ *      <ms> <peer> net [out= in= notify= lose-requests= lose-replies= lose-notifications= late= cuts=]
  *      <ms> - unordered
  *      <ms> - end
  *
@@ -35,7 +35,7 @@ typedef struct handle {
 static handle handles[HANDLES];
 static size_t handle_count;
 
-/* The value of key= in a line; `otherwise` where it is not there. */
+/* Returns the value of key= in the line, or `otherwise` if it is absent. */
 static int64_t value_of(const char *line, const char *key, int64_t otherwise)
 {
     char        wanted[32];
@@ -49,7 +49,7 @@ static int64_t value_of(const char *line, const char *key, int64_t otherwise)
     return strncmp(at, "forever", 7) == 0 ? HF_FOREVER : atoll(at);
 }
 
-static void told_lost(hf_lock *lock, void *arg)
+static void on_lost(hf_lock *lock, void *arg)
 {
     handle *h = arg;
 
@@ -71,7 +71,7 @@ static hf_lock *make(const handle *h, const char *line, hf_error *err)
     options.min_hold_ms = value_of(line, "min", 0);
     options.weight = value_of(line, "weight", 0);
     options.fair = strstr(line, " fair") != NULL;
-    options.lost = told_lost;
+    options.lost = on_lost;
     options.lost_arg = (void *)h;
     if (strcmp(h->kind, "mutex") == 0)
         hf_mutex(&lock, h->peer->client, name, &options, err);
@@ -111,8 +111,8 @@ static void acquired(hf_lock *lock, int status, const hf_grant *grant, const hf_
     (void)lock;
     (void)err;
     if (status == HF_OK)
-        sim_log(h->peer->letter, "acquire %s: ours, fence=%lld left=%lld waited=%lld", h->name, (long long)grant->fence,
-                (long long)grant->left_ms, (long long)grant->waited_us / 1000);
+        sim_log(h->peer->letter, "acquire %s: granted, fence=%lld left=%lld waited=%lld", h->name,
+                (long long)grant->fence, (long long)grant->left_ms, (long long)grant->waited_us / 1000);
     else
         sim_log(h->peer->letter, "acquire %s: %s", h->name, hf_status_name(status));
 }
@@ -131,55 +131,55 @@ static void set_net(sim_net *n, const char *line)
 {
     n->out_ms = value_of(line, "out", n->out_ms);
     n->in_ms = value_of(line, "in", n->in_ms);
-    n->news_ms = value_of(line, "news", n->news_ms);
+    n->notify_ms = value_of(line, "notify", n->notify_ms);
     n->late_ms = value_of(line, "late", 0);
     n->lose_requests = (int)value_of(line, "lose-requests", 0);
     n->cuts = (int)value_of(line, "cuts", 0);
     n->lose_replies = (int)value_of(line, "lose-replies", 0);
-    n->lose_news = (int)value_of(line, "lose-news", 0);
+    n->lose_notifications = (int)value_of(line, "lose-notifications", 0);
 }
 
-static void do_verb(sim_peer *peer, const char *verb, const char *kind, const char *name, const char *line)
+static void run_command(sim_peer *peer, const char *command, const char *kind, const char *name, const char *line)
 {
-    if (strcmp(verb, "stop") == 0)
+    if (strcmp(command, "stop") == 0)
         peer->stopped = true;
-    else if (strcmp(verb, "cont") == 0)
+    else if (strcmp(command, "cont") == 0)
         sim_continue(peer);
-    else if (strcmp(verb, "kill") == 0)
+    else if (strcmp(command, "kill") == 0)
         peer->killed = true;
-    else if (strcmp(verb, "net") == 0)
+    else if (strcmp(command, "net") == 0)
         set_net(&peer->net, line);
-    else if (strcmp(verb, "break") == 0)
+    else if (strcmp(command, "break") == 0)
         sim_break(name);
-    else if (strcmp(verb, "acquire") == 0)
+    else if (strcmp(command, "acquire") == 0)
         hf_acquire_start(handle_get(peer, kind, name, line)->lock, value_of(line, "wait", 0), acquired,
                          handle_get(peer, kind, name, line));
-    else if (strcmp(verb, "release") == 0)
+    else if (strcmp(command, "release") == 0)
         hf_release_start(handle_get(peer, kind, name, line)->lock, released, handle_get(peer, kind, name, line));
-    else if (strcmp(verb, "cancel") == 0)
+    else if (strcmp(command, "cancel") == 0)
         hf_cancel(handle_get(peer, kind, name, line)->lock);
-    else if (strcmp(verb, "left") == 0)
+    else if (strcmp(command, "left") == 0)
         sim_log(peer->letter, "left %s: %lld", name, (long long)hf_left(handle_get(peer, kind, name, line)->lock));
-    else if (strcmp(verb, "open") != 0)
-        exit((fprintf(stderr, "no such verb: %s\n", line), 2));
+    else if (strcmp(command, "open") != 0)
+        exit((fprintf(stderr, "unknown command: %s\n", line), 2));
 }
 
 static void play_line(const char *line)
 {
     long long at_ms;
-    char      letter, verb[16] = "", kind[16] = "", name[32] = "";
+    char      letter, command[16] = "", kind[16] = "", name[32] = "";
 
     if (line[0] == '#' || line[0] == '\0')
         return;
-    if (sscanf(line, "%lld %c %15s %15s %31s", &at_ms, &letter, verb, kind, name) < 3)
-        exit((fprintf(stderr, "not a line of a script: %s\n", line), 2));
+    if (sscanf(line, "%lld %c %15s %15s %31s", &at_ms, &letter, command, kind, name) < 3)
+        exit((fprintf(stderr, "malformed script line: %s\n", line), 2));
     if (at_ms < sim_now_ms())
         exit((fprintf(stderr, "back in time: %s\n", line), 2));
     sim_run(at_ms);
-    if (strcmp(verb, "unordered") == 0)
+    if (strcmp(command, "unordered") == 0)
         sim_unordered();
     if (letter != '-')
-        do_verb(sim_peer_get(letter, value_of(line, "watchdog", 3000)), verb, kind, name, line);
+        run_command(sim_peer_get(letter, value_of(line, "watchdog", 3000)), command, kind, name, line);
     sim_run(at_ms);
 }
 
@@ -198,7 +198,7 @@ static char *play(char *text)
     return NULL;
 }
 
-static char *read_whole(const char *path)
+static char *read_file(const char *path)
 {
     FILE  *file = fopen(path, "r");
     char  *text = calloc(1, 65536);
@@ -218,7 +218,7 @@ int main(int argc, char **argv)
 
     if (argc < 2)
         exit((fprintf(stderr, "usage: play [--print] FILE\n"), 2));
-    text = read_whole(argv[argc - 1]);
+    text = read_file(argv[argc - 1]);
     sim_begin(1, false);
     expected = play(text);
     if (print) {

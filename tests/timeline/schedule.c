@@ -1,21 +1,19 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * Random schedules: peers acquire, wait, hold, release and cancel, while messages are delayed, lost and late, news is
- * lost, peers are stopped and operators break locks. After every step the rules are checked:
+ * Random schedules. Peers acquire, wait, release and cancel, while messages are delayed or lost, peers are stopped and
+ * operators break locks. These rules are checked after every step:
  *
- *   exclusion   no two incompatible grants within their local deadlines
+ *   exclusion   no two incompatible grants are within their local deadlines
  *   fence       exclusive fences of a name rise in the order of grants
- *   deadline    no grant's local deadline lies beyond what the store keeps (contract 1, 7, 8)
- *   awake       with a network that loses nothing, nobody sleeps long beside a place or a name that is free (contract
- *               6)
- *   ghost       no claim is in the store whose handle is idle, once nothing of its client is on its way or owed
- *   clean       when all have ended and the leases are over, the store holds nothing (contract 2, 3, 4)
+ *   deadline    no local deadline is later than the expiry in the store (contract 1, 7, 8)
+ *   liveness    on a fault-free network, no waiter sleeps for long while it could be granted (contract 6)
+ *   orphan      an idle handle has no claim in the store, unless a message or release of its client is pending
+ *   clean       the store is empty after all peers have finished and the leases have ended (contract 2, 3, 4)
  *
- *      schedule [--unordered] [--seed N] [--steps N]
+ *   timeline_schedule [--unordered] [--seed N] [--steps N]
  *
- * "unordered": the store does not promise an order, so that waiters of a client stand in lines; two handles per
- * peer and name then. A seed fixes the whole run. It ends at the first violation with the seed and the last lines
- * of the log.
+ * With --unordered the peers use local queues, and have two handles per name. The seed determines the whole run. The
+ * first violation ends it, and prints the seed and the end of the log.
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -32,26 +30,26 @@
 #define NAMES 3
 #define WATCHDOG_MS 600
 #define ROUND_STEPS 2000
-#define CALM_SLACK_MS 90 /* thrice the longest round trip of the calm network, below a third of a lease */
+#define WAKE_SLACK_MS 90 /* three round trips of a fault-free network; below a third of a lease */
 
-enum place { PLACE_IDLE, PLACE_ASKED, PLACE_HELD, PLACE_LEAVING };
+enum state { SLOT_IDLE, SLOT_ACQUIRING, SLOT_HELD, SLOT_RELEASING };
 
 typedef struct slot {
     sim_peer  *peer;
     hf_lock   *lock;
-    char       note[3]; /* the peer's letter, and which of its handles */
+    char       note[3]; /* the peer's letter and the handle's number */
     int        name, kind, mode;
     int64_t    weight;
-    enum place place;
+    enum state state;
     int64_t    fence;
-    int64_t    free_since_ms; /* the store would let it in; -1: not so */
+    int64_t    free_since_ms; /* since when the store could grant the claim; -1: it cannot */
 } slot;
 
 static slot     slots[SLOTS];
 static size_t   slot_count;
 static int64_t  top_fence[NAMES];
-static bool     calm;
-static int64_t  broken_until_ms; /* whose grant an operator broke may not have heard of it before */
+static bool     fault_free;
+static int64_t  broken_until_ms; /* until then a holder may not know that its grant was broken */
 static uint64_t seed = 1, grants, violations;
 
 static const struct {
@@ -73,13 +71,13 @@ static void violation(const char *rule, const slot *s)
 static bool compatible(const slot *a, const slot *b)
 {
     if (a->kind == HF_KIND_SEMAPHORE)
-        return true; /* counted together */
+        return true; /* check_exclusion() sums the permits */
     return a->mode == HF_MODE_SHARED && b->mode == HF_MODE_SHARED;
 }
 
 static bool valid(const slot *s)
 {
-    return s->place == PLACE_HELD && hf_left(s->lock) > 0;
+    return s->state == SLOT_HELD && hf_left(s->lock) > 0;
 }
 
 static void check_exclusion(void)
@@ -97,13 +95,13 @@ static void check_exclusion(void)
     }
 }
 
-/* One look at the store, for the rules that compare. */
-typedef struct found {
+/* A snapshot of the store, to compare with the clients' state. */
+typedef struct store_view {
     int64_t left_ms[SLOTS]; /* by fence; -1: not there */
     bool    in[SLOTS];      /* granted in the store */
     size_t  granted[NAMES];
     size_t  rows;
-} found;
+} store_view;
 
 static slot *slot_of_entry(const hf_entry *entry)
 {
@@ -115,21 +113,21 @@ static slot *slot_of_entry(const hf_entry *entry)
     return NULL;
 }
 
-/* The handle is idle and nothing of its client is on its way, or owed: then what is this claim doing there? */
-static bool is_ghost(const slot *s)
+/* A claim must not exist if its handle is idle and its client has no message in flight and no pending release. */
+static bool is_orphan(const slot *s)
 {
     hf_snapshot snapshot = {.size = sizeof snapshot};
 
-    if (s->place != PLACE_IDLE || s->peer->stopped || sim_busy(s->peer))
+    if (s->state != SLOT_IDLE || s->peer->stopped || sim_busy(s->peer))
         return false;
     hf_stats(s->peer->client, &snapshot);
     return snapshot.undelivered == 0;
 }
 
-static bool look(const hf_entry *entry, void *arg)
+static bool record_entry(const hf_entry *entry, void *arg)
 {
-    found *f = arg;
-    slot  *s = slot_of_entry(entry);
+    store_view *f = arg;
+    slot       *s = slot_of_entry(entry);
 
     f->rows++;
     for (int i = 0; i < NAMES; i++)
@@ -138,53 +136,53 @@ static bool look(const hf_entry *entry, void *arg)
             f->granted[i]++;
     if (s == NULL)
         return true;
-    if (is_ghost(s))
-        violation("ghost", s);
-    if (s->place == PLACE_HELD && s->fence != entry->fence)
-        return true; /* an older claim of the same handle, on its way out */
+    if (is_orphan(s))
+        violation("orphan", s);
+    if (s->state == SLOT_HELD && s->fence != entry->fence)
+        return true; /* an older claim of the same handle that is being released */
     f->left_ms[s - slots] = entry->holder.left_ms;
     f->in[s - slots] = entry->held;
     return true;
 }
 
-static void look_at_store(found *f)
+static void inspect_store(store_view *f)
 {
     memset(f, 0, sizeof *f);
     for (size_t i = 0; i < slot_count; i++)
         f->left_ms[i] = -1;
-    sim_list(look, f);
+    sim_list(record_entry, f);
 }
 
-static void check_deadlines(const found *f)
+static void check_deadlines(const store_view *f)
 {
     for (size_t i = 0; i < slot_count; i++)
         if (valid(&slots[i]) && hf_left(slots[i].lock) > f->left_ms[i])
             violation("deadline", &slots[i]);
 }
 
-static void check_awake(const found *f)
+static void check_liveness(const store_view *f)
 {
     for (size_t i = 0; i < slot_count; i++) {
         slot *s = &slots[i];
-        if (!calm || s->place != PLACE_ASKED || !(f->in[i] || f->granted[s->name] == 0))
+        if (!fault_free || s->state != SLOT_ACQUIRING || !(f->in[i] || f->granted[s->name] == 0))
             s->free_since_ms = -1;
         else if (s->free_since_ms < 0)
             s->free_since_ms = sim_now_ms();
-        else if (sim_now_ms() - s->free_since_ms > CALM_SLACK_MS)
-            violation("awake", s);
+        else if (sim_now_ms() - s->free_since_ms > WAKE_SLACK_MS)
+            violation("liveness", s);
     }
 }
 
 static void check(void)
 {
-    found f;
+    store_view f;
 
-    look_at_store(&f);
+    inspect_store(&f);
     if (sim_now_ms() > broken_until_ms) {
         check_exclusion();
         check_deadlines(&f);
     }
-    check_awake(&f);
+    check_liveness(&f);
 }
 
 static void acquired(hf_lock *lock, int status, const hf_grant *grant, const hf_error *err, void *arg)
@@ -193,7 +191,7 @@ static void acquired(hf_lock *lock, int status, const hf_grant *grant, const hf_
 
     (void)lock;
     (void)err;
-    s->place = status == HF_OK ? PLACE_HELD : PLACE_IDLE;
+    s->state = status == HF_OK ? SLOT_HELD : SLOT_IDLE;
     if (status != HF_OK)
         return;
     grants++;
@@ -213,7 +211,7 @@ static void released(hf_lock *lock, int status, const hf_grant *grant, const hf_
     (void)status;
     (void)grant;
     (void)err;
-    s->place = PLACE_IDLE;
+    s->state = SLOT_IDLE;
 }
 
 static void slot_act(slot *s)
@@ -222,18 +220,18 @@ static void slot_act(slot *s)
 
     if (s->peer->stopped)
         return;
-    if (s->place == PLACE_IDLE) {
-        s->place = PLACE_ASKED;
+    if (s->state == SLOT_IDLE) {
+        s->state = SLOT_ACQUIRING;
         hf_acquire_start(s->lock, waits_ms[sim_random(5)], acquired, s);
-    } else if (s->place == PLACE_HELD) {
-        s->place = PLACE_LEAVING;
+    } else if (s->state == SLOT_HELD) {
+        s->state = SLOT_RELEASING;
         hf_release_start(s->lock, released, s);
-    } else if (s->place == PLACE_ASKED && sim_random(20) == 0) {
+    } else if (s->state == SLOT_ACQUIRING && sim_random(20) == 0) {
         hf_cancel(s->lock);
     }
 }
 
-static void disturb(void)
+static void inject_fault(void)
 {
     slot    *s = &slots[sim_random(slot_count)];
     sim_net *n = &s->peer->net;
@@ -246,7 +244,7 @@ static void disturb(void)
         n->lose_replies = (int)sim_random(3);
         break;
     case 2:
-        n->lose_news = (int)sim_random(4);
+        n->lose_notifications = (int)sim_random(4);
         break;
     case 3:
         n->late_ms = (int64_t)sim_random(900);
@@ -277,8 +275,8 @@ static void disturb(void)
 static void step(void)
 {
     slot_act(&slots[sim_random(slot_count)]);
-    if (!calm && sim_random(8) == 0)
-        disturb();
+    if (!fault_free && sim_random(8) == 0)
+        inject_fault();
     sim_run(sim_now_ms() + (int64_t)sim_random(12));
     check();
 }
@@ -291,23 +289,23 @@ static void heal(void)
     }
 }
 
-/* Everybody lets go; then nothing may be left behind. */
+/* After all peers have released, the store must be empty. */
 static void check_clean(void)
 {
-    found f;
+    store_view f;
 
     heal();
     sim_run(sim_now_ms() + 12000);
     for (size_t i = 0; i < slot_count; i++)
-        if (slots[i].place == PLACE_HELD) {
-            slots[i].place = PLACE_LEAVING;
+        if (slots[i].state == SLOT_HELD) {
+            slots[i].state = SLOT_RELEASING;
             hf_release_start(slots[i].lock, released, &slots[i]);
         }
     sim_run(sim_now_ms() + 12000);
     for (size_t i = 0; i < slot_count; i++)
-        if (slots[i].place != PLACE_IDLE)
+        if (slots[i].state != SLOT_IDLE)
             violation("clean: still busy", &slots[i]);
-    look_at_store(&f);
+    inspect_store(&f);
     if (f.rows > 0)
         violation("clean", &slots[0]);
 }
@@ -343,7 +341,7 @@ static void slot_make(size_t i)
         hf_writer(&s->lock, s->peer->client, names[s->name].text, &options, NULL);
 }
 
-/* One world: calm ones for liveness, rough ones for safety. */
+/* One simulation. Fault-free rounds check liveness, and the others check safety. */
 static void run_round(uint64_t round_seed, uint64_t steps, bool unordered)
 {
     seed = round_seed;
@@ -351,7 +349,7 @@ static void run_round(uint64_t round_seed, uint64_t steps, bool unordered)
     slot_count = unordered ? SLOTS : SLOTS / 2;
     if (unordered)
         sim_unordered();
-    calm = seed % 3 == 0;
+    fault_free = seed % 3 == 0;
     broken_until_ms = -1;
     memset(top_fence, 0, sizeof top_fence);
     for (size_t i = 0; i < slot_count; i++)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* The clock, the peers and the log of a simulated world; its network is in net.c. */
+/* The clock, the peers and the log of a simulation. The network is in net.c. */
 #include "timeline/sim.h"
 
 #include <stdarg.h>
@@ -126,7 +126,7 @@ static int64_t peers_step(void)
     return next_us;
 }
 
-/* Everything that is due now, until nothing is; returns when something will be. */
+/* Runs until no more work is due now. Returns the time of the next event. */
 static int64_t settle(void)
 {
     int64_t peers_us, net_us;
@@ -158,11 +158,11 @@ void sim_continue(sim_peer *peer)
 void sim_log(char letter, const char *format, ...)
 {
     va_list args;
-    size_t  room = LOG_MAX - sim.used;
+    size_t  available = LOG_MAX - sim.used;
 
-    if (sim.quiet || room < 400)
+    if (sim.quiet || available < 400)
         return;
-    sim.used += (size_t)snprintf(sim.log + sim.used, room, "%6lld %c ", (long long)sim_now_ms(), letter);
+    sim.used += (size_t)snprintf(sim.log + sim.used, available, "%6lld %c ", (long long)sim_now_ms(), letter);
     va_start(args, format);
     sim.used += (size_t)vsnprintf(sim.log + sim.used, LOG_MAX - sim.used, format, args);
     va_end(args);

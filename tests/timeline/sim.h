@@ -1,9 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * A world on a virtual clock: several clients ("peers") without threads, each with a network of its own to one memory
- * store. Messages can be delayed, lost on the way there (the request) or back (the reply), or arrive after their sender
- * has given up; peers can be stopped, continued and killed. Nothing happens by itself: sim_run() goes from one due time
- * to the next. Everything that happens is a line of a log.
+ * A simulation on a virtual clock. Several clients without threads ("peers") reach one memory store, each through
+ * its own network. Requests and replies can be delayed or lost, or arrive after the sender has given up. Peers can
+ * be stopped, continued and killed. Only sim_run() advances the time, and each event adds a line to a log.
  */
 #ifndef TIMELINE_SIM_H
 #define TIMELINE_SIM_H
@@ -17,10 +16,10 @@
 #define SIM_PEERS 8
 
 typedef struct sim_net {
-    int64_t out_ms, in_ms, news_ms;                 /* delays from now on */
-    int     lose_requests, lose_replies, lose_news; /* how many of the next ones */
-    int     cuts;    /* of the next ones: the sender hears of a broken connection at once, the request goes on */
-    int64_t late_ms; /* the next request arrives that late; its sender does not wait */
+    int64_t out_ms, in_ms, notify_ms;                        /* delays from now on */
+    int     lose_requests, lose_replies, lose_notifications; /* how many to drop next */
+    int     cuts;    /* this many requests fail at once for the sender, but still reach the store */
+    int64_t late_ms; /* the delay of the next request only */
 } sim_net;
 
 typedef struct sim_peer {
@@ -33,22 +32,21 @@ typedef struct sim_peer {
 /* Begins at time 0 with no peers; `seed` fixes all randomness. */
 void sim_begin(uint64_t seed, bool quiet);
 
-/* From now on peers are told that the store keeps no order (it still does): their waiters for one name stand in
- * lines. */
+/* Peers opened from now on see a store without HF_CAP_FIFO, so they use local queues. */
 void sim_unordered(void);
 
 /* Ends every peer. */
 void sim_end(void);
 
-/* The peer of this letter, opened at need with this watchdog lease. */
+/* Returns the peer with this letter. The first call opens it with this watchdog lease. */
 sim_peer *sim_peer_get(char letter, int64_t watchdog_ms);
 
-/* Continues a stopped peer: what has arrived for it meanwhile is delivered. */
+/* Continues a stopped peer, which then gets the messages that arrived meanwhile. */
 void sim_continue(sim_peer *peer);
 
 int64_t sim_now_ms(void);
 
-/* Runs until this time; what is due at it is done. */
+/* Runs all events up to and including this time. */
 void sim_run(int64_t until_ms);
 
 /* A random number below `bound`. */
@@ -57,17 +55,13 @@ uint64_t sim_random(uint64_t bound);
 void        sim_log(char letter, const char *format, ...) __attribute__((format(printf, 2, 3)));
 const char *sim_text(void);
 
-/* Called for each release verb that the store executes, and so on: may be NULL. */
-typedef void sim_executed_fn(char letter, const hf_request *request);
-void         sim_on_executed(sim_executed_fn *fn);
-
-/* What the store holds now, asked behind the network's back. */
+/* Lists the store's claims, bypassing the network. */
 int sim_list(hf_entry_fn *each, void *arg);
 
-/* The operator's hand: breaks all grants of a name. */
+/* Breaks all grants of a name, as an operator would. */
 void sim_break(const char *name);
 
-/* True while a message of the peer is on its way, or news for it. */
+/* Returns true while a message or a notification of the peer is in flight. */
 bool sim_busy(const sim_peer *peer);
 
 #endif
