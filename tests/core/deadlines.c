@@ -8,9 +8,9 @@
 
 #include "lib/sqlite_blocker.h"
 
-#define SERVER_TIMEOUT_MS 400
-#define MANY 24         /* one timeout for each would take far longer than ALLOWED_MS */
-#define ALLOWED_MS 4000 /* one timeout, plus a margin for a busy machine */
+#define SERVER_TIMEOUT_MS 1200
+#define MANY 24          /* one timeout for each would take far longer than ALLOWED_MS */
+#define ALLOWED_MS 10000 /* one timeout, plus a margin for a busy machine */
 
 static hf_client *open_short(int64_t watchdog_ms)
 {
@@ -37,7 +37,7 @@ static void free_many(hf_lock *locks[MANY])
 static void a_release_is_retried_until_its_lease_ends(void **state)
 {
     (void)state;
-    hf_client  *client = open_short(1000), *other = must_open();
+    hf_client  *client = open_short(1500), *other = must_open();
     hf_lock    *lock = must_mutex(client, "longer", NULL), *second = must_mutex(other, "longer", NULL);
     hf_snapshot stats = {.size = sizeof(stats)};
 
@@ -45,7 +45,7 @@ static void a_release_is_retried_until_its_lease_ends(void **state)
     assert_status(HF_OK, hf_renew(lock, 600000, NULL));
     block();
     assert_status(HF_EUNREACHABLE, hf_release(lock, NULL));
-    sleep_ms(4000); /* far beyond the watchdog's lease */
+    sleep_ms(5000); /* far beyond the watchdog's lease */
     hf_stats(client, &stats);
     assert_int_equal(stats.undelivered, 1);
     unblock();
@@ -84,17 +84,16 @@ static void an_unanswered_renewal_prolongs_release_retries(void **state)
 static void closing_does_not_wait_for_pending_releases(void **state)
 {
     (void)state;
-    enum { OWED = 6 };
     hf_client *client = open_short(0);
-    hf_lock   *locks[MANY];
+    hf_lock   *locks[MANY], *all;
 
     make_many(locks, client, "pending", false);
-    for (int i = 0; i < OWED; i++)
-        must_acquire(locks[i], HF_NOWAIT);
+    assert_status(HF_OK, hf_all(&all, locks, MANY, NULL, NULL));
+    must_acquire(all, 20000);
     block();
-    for (int i = 0; i < OWED; i++)
-        assert_status(HF_EUNREACHABLE, hf_release(locks[i], NULL));
-    sleep_ms(1000);
+    assert_status(HF_EUNREACHABLE, hf_release(all, NULL));
+    hf_free(all);
+    sleep_ms(200); /* lets the retries begin */
     int64_t from_ms = now_ms();
     assert_status(HF_EUNREACHABLE, hf_close(client, 0));
     assert_true(now_ms() - from_ms < ALLOWED_MS);
@@ -127,7 +126,7 @@ static void closing_ends_many_waits_in_one_timeout(void **state)
     for (int i = 0; i < THREADS; i++)
         acquirer_start(&a[i], lock, HF_FOREVER, 0);
     must_wait_for_waiters(client, "waits/0", MANY + THREADS);
-    sleep_ms(200);
+    must_come_to(other, "waits/0", 1, MANY + THREADS);
     block();
     int64_t from_ms = now_ms();
     hf_close(client, 0);
@@ -158,7 +157,7 @@ static void freeing_one_of_many_waiting_handles_is_bounded(void **state)
     for (int i = 0; i < MANY; i++)
         assert_status(HF_OK, hf_acquire_start(locks[i], HF_FOREVER, done_count, &done));
     must_wait_for_waiters(client, "frees/0", MANY);
-    sleep_ms(200);
+    must_come_to(other, "frees/0", 1, MANY);
     block();
     for (int i = 0; i + 1 < MANY; i++) /* each now has a claim to undo */
         assert_status(HF_OK, hf_cancel(locks[i]));
@@ -185,7 +184,7 @@ static void hf_all_is_released_within_one_timeout(void **state)
 
     make_many(members, client, "set", false);
     assert_status(HF_OK, hf_all(&all, members, MANY, NULL, NULL));
-    must_acquire(all, 5000);
+    must_acquire(all, 20000);
     block();
     int64_t from_ms = now_ms();
     assert_status(HF_EUNREACHABLE, hf_release(all, &err));
@@ -195,7 +194,7 @@ static void hf_all_is_released_within_one_timeout(void **state)
     assert_status(HF_NOT_OWNER, hf_release(all, NULL));
     unblock();
     must_come_to(client, NULL, 0, 0); /* the pending releases are delivered */
-    must_acquire(all, 5000);
+    must_acquire(all, 20000);
     block();
     from_ms = now_ms();
     hf_free(all);
@@ -208,7 +207,7 @@ static void hf_all_is_released_within_one_timeout(void **state)
 
 static void *take_and_end(void *arg)
 {
-    return hf_acquire(arg, 5000, NULL, NULL) == HF_OK ? NULL : thread_error("hf_acquire");
+    return hf_acquire(arg, 20000, NULL, NULL) == HF_OK ? NULL : thread_error("hf_acquire");
 }
 
 /* Many threads hold read locks through one handle. */

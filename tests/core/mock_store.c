@@ -78,6 +78,8 @@ static bool delay(const hf_request *request, int64_t ms)
 {
     int64_t left_us = request->deadline_us - now_us();
 
+    if (ms == 0)
+        return true;
     sleep_us(ms * 1000 < left_us ? ms * 1000 : left_us);
     return ms * 1000 < left_us;
 }
@@ -86,7 +88,7 @@ static int64_t attempt_ms(void)
 {
     int left = mock.slow_attempts;
 
-    if (left == 0)
+    if (left == 0 || mock.attempts <= mock.fast_attempts)
         return 0;
     if (left > 0)
         mock.slow_attempts--;
@@ -99,7 +101,8 @@ static bool mock_attempt(hf_request *request)
     int64_t   at_us;
     row      *r;
 
-    mock.attempts++;
+    for (int number = ++mock.attempts; number == mock.paused_attempt;)
+        sleep_ms(1);
     if (mock.fails_attempt) {
         if (request->not_after_us > mock.late_us)
             mock.late_us = request->not_after_us;
@@ -133,6 +136,8 @@ static bool mock_release(hf_request *request)
     row    *r;
 
     mock.releases++;
+    while (mock.pauses_release)
+        sleep_ms(1);
     mock.short_tombstone = mock.short_tombstone || (mock.late_us > 0 && request->not_after_us < mock.late_us);
     if (!delay(request, mock.release_ms) || mock.fails_release)
         return false;
@@ -157,6 +162,7 @@ static void check_note(const hf_claim *claim)
 static bool mock_renew(hf_request *request)
 {
     int64_t at_us = now_us();
+    int     again_ms = mock.again_ms; /* read first: a renewal that was counted has its value */
 
     mock.renewals++;
     pthread_mutex_lock(&mutex);
@@ -165,7 +171,7 @@ static bool mock_renew(hf_request *request)
         row        *r = find(&renewal->claim->id, at_us);
         check_note(renewal->claim);
         mock.left_ms = renewal->left_ms;
-        renewal->again_ms = mock.again_ms;
+        renewal->again_ms = again_ms;
         renewal->answer = r == NULL ? HF_RENEWAL_GONE : renewal->lease_ms == 0 ? HF_RENEWAL_HELD : HF_RENEWAL_RENEWED;
         if (renewal->answer == HF_RENEWAL_RENEWED && !mock.fails_renewal)
             r->expires_us = at_us + renewal->lease_ms * 1000;

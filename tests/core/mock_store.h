@@ -15,6 +15,9 @@
 typedef struct mock_settings {
     atomic_int   attempt_ms;     /* the delay of a slow attempt */
     atomic_int   slow_attempts;  /* how many attempts are slow; below 0: all */
+    atomic_int   paused_attempt; /* the attempt with this number blocks until this is reset */
+    atomic_int   fast_attempts;  /* how many attempts come before the slow ones */
+    atomic_bool  pauses_release; /* releases block until this is reset */
     atomic_int   release_ms;     /* the delay of each release */
     atomic_int   short_lease_ms; /* overrides the requested lease; 0: no override */
     atomic_int   short_leases;   /* how many grants get that lease; below 0: all */

@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include "lib/child.h"
@@ -16,6 +17,14 @@ static void count_loss(hf_lock *lock, void *arg)
 {
     (void)lock;
     __atomic_add_fetch((int *)arg, 1, __ATOMIC_RELEASE);
+}
+
+static void await_stop(const child *c)
+{
+    int how;
+
+    assert_int_equal(waitpid(c->pid, &how, WUNTRACED), c->pid);
+    assert_true(WIFSTOPPED(how));
 }
 
 typedef struct stopped {
@@ -53,7 +62,9 @@ static int hold_through_a_stop(child *self, const void *arg)
     child_tell(self, try_once(lock));
     struct pollfd p = {.fd = fd, .events = POLLIN};
     child_tell(self, poll(&p, 1, 1000));
-    sleep_ms(200);
+    /* The release would cancel a callback that has not begun. */
+    for (int i = 0; i < 20000 && __atomic_load_n(&lost, __ATOMIC_ACQUIRE) == 0; i++)
+        sleep_ms(1);
     child_tell(self, hf_release(lock, NULL));
     child_tell(self, hf_release(lock, NULL));
     child_tell(self, __atomic_load_n(&lost, __ATOMIC_ACQUIRE));
@@ -64,15 +75,17 @@ static int hold_through_a_stop(child *self, const void *arg)
 
 static void stopped_beyond_the_lease(const stopped *s)
 {
-    child holder = child_start(hold_through_a_stop, s);
+    int64_t from_us = now_us();
+    child   holder = child_start(hold_through_a_stop, s);
 
     assert_int_equal(child_hear(&holder), HF_OK);
     child_tell(&holder, 0);
+    await_stop(&holder);
+
     hf_client *client = must_open();
     hf_lock   *lock = must_mutex(client, s->name, NULL);
-    int64_t    from_us = now_us();
     hf_grant   grant = must_acquire(lock, 10000); /* granted when the child's lease ends */
-    assert_true(now_us() - from_us > 100000);
+    assert_true(now_us() - from_us > (s->lease_ms + s->watchdog_ms) * 900);
     seen_claim before = must_list(client, s->name)->of[0];
     assert_true(before.fence == grant.fence);
 
@@ -107,7 +120,7 @@ static void a_stopped_holder_loses_a_fixed_lease(void **state)
 static void a_stopped_holder_loses_a_renewed_lease(void **state)
 {
     (void)state;
-    stopped_beyond_the_lease(&(stopped){.name = "renewed", .watchdog_ms = 500});
+    stopped_beyond_the_lease(&(stopped){.name = "renewed", .watchdog_ms = 2000});
 }
 
 /* The grant is lost even though no other client took the name. The holder can then acquire it again. */
@@ -119,6 +132,7 @@ static void a_stopped_holder_loses_an_uncontended_lock(void **state)
 
     assert_int_equal(child_hear(&holder), HF_OK);
     child_tell(&holder, 0);
+    await_stop(&holder);
     sleep_ms(900);
     child_signal(&holder, SIGCONT);
     assert_int_equal(child_hear(&holder), 0);
@@ -137,7 +151,7 @@ static void a_stopped_holder_loses_an_uncontended_lock(void **state)
 
 static int hold_and_report(child *self, const void *arg)
 {
-    hf_client *client = child_open(HF_CLIENT_OPTIONS(.watchdog_ms = 2000));
+    hf_client *client = child_open(HF_CLIENT_OPTIONS(.watchdog_ms = 4500));
     hf_lock   *lock = child_mutex(client, arg, NULL);
 
     child_tell(self, hf_acquire(lock, HF_NOWAIT, NULL, NULL));
@@ -166,15 +180,44 @@ static void a_stop_shorter_than_the_lease_is_no_loss(void **state)
     assert_int_equal(child_end(&holder), 0);
 }
 
+static bool ignore_entry(const hf_entry *entry, void *arg)
+{
+    (void)entry;
+    (void)arg;
+    return true;
+}
+
+typedef struct stopper {
+    child     *self;
+    hf_client *client;
+} stopper;
+
+/* Stops the child on the parent's request. hf_list() first waits for the waiter's request to end, because a process
+ * that is stopped inside a transaction would block the whole store. */
+static void *stop_between_requests(void *arg)
+{
+    stopper *s = arg;
+
+    child_hear(s->self);
+    hf_list(s->client, NULL, ignore_entry, NULL, NULL);
+    raise(SIGSTOP);
+    return NULL;
+}
+
 static int wait_through_a_stop(child *self, const void *arg)
 {
-    hf_client *client = child_open(HF_CLIENT_OPTIONS(.watchdog_ms = 500));
+    hf_client *client = child_open(HF_CLIENT_OPTIONS(.watchdog_ms = 2000));
     hf_lock   *lock = child_mutex(client, arg, HF_OPTIONS(.fair = true));
     hf_grant   grant;
+    stopper    stop = {self, client};
+    pthread_t  thread;
 
     child_hear(self);
+    if (pthread_create(&thread, NULL, stop_between_requests, &stop) != 0)
+        return 1;
     child_tell(self, 1);
     int status = hf_acquire(lock, HF_FOREVER, &grant, NULL);
+    pthread_join(thread, NULL);
     child_tell(self, status);
     child_tell(self, status == HF_OK ? grant.left_ms : 0);
     child_tell(self, status == HF_OK ? grant.fence : 0);
@@ -196,10 +239,11 @@ static void a_waiter_stopped_beyond_its_lease_queues_again(void **state)
     child_tell(&waiter, 0); /* the child starts to acquire */
     assert_int_equal(child_hear(&waiter), 1);
     must_come_to(client, "waiter", 1, 1);
-    child_signal(&waiter, SIGSTOP);
-    sleep_ms(900); /* its place in the queue expires */
+    child_tell(&waiter, 0);
+    await_stop(&waiter);
+    sleep_ms(2100); /* its place in the queue expires */
     must_release(lock);
-    hf_grant grant = must_acquire(lock, 2000); /* the expired waiter does not block the name */
+    hf_grant grant = must_acquire(lock, 10000); /* the expired waiter does not block the name */
     child_signal(&waiter, SIGCONT);
     must_come_to(client, "waiter", 1, 1);
     seen_claim held = must_list(client, "waiter")->of[0];
@@ -208,7 +252,7 @@ static void a_waiter_stopped_beyond_its_lease_queues_again(void **state)
     must_release(lock);
     assert_int_equal(child_hear(&waiter), HF_OK);
     int64_t left_ms = child_hear(&waiter);
-    assert_in_range(left_ms, 1, 500);
+    assert_in_range(left_ms, 1, 2000);
     assert_true(child_hear(&waiter) > grant.fence);
     must_hold(client, "waiter", 1, 0);
     child_tell(&waiter, 0);
@@ -237,6 +281,7 @@ static void a_stopped_idle_client_blocks_no_other_client(void **state)
 
     assert_int_equal(child_hear(&idle), 0);
     child_signal(&idle, SIGSTOP);
+    await_stop(&idle);
     hf_client *client = must_open();
     hf_lock   *lock = must_mutex(client, "idle", NULL);
     int64_t    from_us = now_us();
@@ -244,7 +289,7 @@ static void a_stopped_idle_client_blocks_no_other_client(void **state)
         must_acquire(lock, HF_NOWAIT);
         must_release(lock);
     }
-    assert_true(now_us() - from_us < 2000000);
+    assert_true(now_us() - from_us < 10000000); /* a timeout per pair would take 100 s */
     child_signal(&idle, SIGCONT);
     child_tell(&idle, 0);
     assert_int_equal(child_end(&idle), 0);

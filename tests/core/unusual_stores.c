@@ -10,6 +10,13 @@
 
 #include "mock_store.h"
 
+#define AWAIT(condition)                                                                                               \
+    do {                                                                                                               \
+        for (int64_t end_ms = now_ms() + 20000; !(condition) && now_ms() < end_ms;)                                    \
+            sleep_ms(1);                                                                                               \
+        assert_true(condition);                                                                                        \
+    } while (0)
+
 static hf_client *open_mock(const char *url, const hf_client_options *options)
 {
     hf_client *client;
@@ -24,20 +31,19 @@ static hf_client *open_mock(const char *url, const hf_client_options *options)
 static void a_failed_renewal_does_not_extend_the_deadline(void **state)
 {
     (void)state;
-    hf_client *client = open_mock("mock:", HF_CLIENT_OPTIONS(.watchdog_ms = 900, .server_timeout_ms = 400));
+    hf_client *client = open_mock("mock:", HF_CLIENT_OPTIONS(.watchdog_ms = 2400));
     hf_lock   *lock = must_mutex(client, "believed", NULL);
 
     mock.fails_renewal = true;
     must_acquire(lock, HF_NOWAIT);
     int64_t granted_ms = now_ms();
     assert_status(HF_EUNREACHABLE, hf_renew(lock, 60000, NULL));
-    assert_true(hf_left(lock) <= 900);
-    while (hf_left(lock) > 0 && now_ms() - granted_ms < 10000) /* the renewer keeps retrying */
+    assert_true(hf_left(lock) <= 2400);
+    while (hf_left(lock) > 0 && now_ms() - granted_ms < 30000) /* the renewer keeps retrying */
         sleep_ms(10);
     assert_true(mock.renewals > 2);
-    assert_true(now_ms() - granted_ms < 5000);
-    sleep_ms(500);
-    assert_int_equal(mock_holders("believed"), 0);
+    assert_true(now_ms() - granted_ms < 10000);
+    AWAIT(mock_holders("believed") == 0);
     assert_status(HF_LOST, hf_release(lock, NULL));
     hf_free(lock);
     hf_close(client, 1000);
@@ -60,10 +66,10 @@ static void a_grant_that_arrives_expired_is_requested_again(void **state)
     assert_int_equal(mock.attempts, 2);
     must_release(lock);
 
-    mock.short_lease_ms = 2000; /* the granted lease counts, not the requested one */
+    mock.short_lease_ms = 10000; /* the granted lease counts, not the requested one */
     mock.short_leases = 1;
     grant = must_acquire(lock, 1000);
-    assert_in_range(grant.left_ms, 1, 2000);
+    assert_in_range(grant.left_ms, 1, 10000);
     must_release(lock);
     hf_free(lock);
     must_close(client);
@@ -71,12 +77,9 @@ static void a_grant_that_arrives_expired_is_requested_again(void **state)
 
 static void await_renewals(int more)
 {
-    int     seen = mock.renewals;
-    int64_t until_ms = now_ms() + 10000;
+    int seen = mock.renewals;
 
-    while (mock.renewals < seen + more && now_ms() < until_ms)
-        sleep_ms(1);
-    assert_true(mock.renewals >= seen + more);
+    AWAIT(mock.renewals >= seen + more);
 }
 
 /* A third of these leases would be 20 minutes. */
@@ -98,9 +101,10 @@ static void again_ms_brings_a_renewal_forward(void **state)
 
     must_acquire(fixed, HF_NOWAIT);
     await_renewals(3);
-    mock.again_ms = 0;
-    await_renewals(1);
     int seen = mock.renewals;
+    mock.again_ms = 0;
+    AWAIT(mock.renewals > seen);
+    seen = mock.renewals;
     sleep_ms(300);
     assert_true(mock.renewals <= seen + 1);
     must_release(fixed);
@@ -119,9 +123,7 @@ static void a_notification_during_a_renewal_is_not_lost(void **state)
     mock.again_ms = 30;
     must_acquire(lock, HF_NOWAIT);
     mock.breaks_renewed = true;
-    for (int i = 0; i < 3000 && hf_left(lock) > 0; i++)
-        sleep_ms(1);
-    assert_int_equal(hf_left(lock), 0);
+    AWAIT(hf_left(lock) == 0);
     sleep_ms(5); /* hf_left() rounds the last millisecond down to 0 */
     assert_status(HF_LOST, hf_release(lock, NULL));
     hf_free(lock);
@@ -138,11 +140,12 @@ static void hf_all_retries_when_a_member_expires(void **state)
 
     for (int i = 0; i < 3; i++) {
         snprintf(name, sizeof(name), "lasts/%d", i);
-        members[i] = must_mutex(client, name, HF_OPTIONS(.lease_ms = 1000));
+        members[i] = must_mutex(client, name, HF_OPTIONS(.lease_ms = 2000));
     }
     assert_status(HF_OK, hf_all(&all, members, 3, NULL, NULL));
-    mock.attempt_ms = 600;
-    mock.slow_attempts = 3;
+    mock.fast_attempts = 2;
+    mock.attempt_ms = 2100;
+    mock.slow_attempts = 1;
     must_acquire(all, 20000);
     assert_true(hf_left(all) > 0);
     assert_true(mock.attempts >= 6);
@@ -157,27 +160,23 @@ static void hf_all_retries_when_a_member_expires(void **state)
 static void a_downgrade_is_retried_while_the_grant_lives(void **state)
 {
     (void)state;
-    hf_client  *client = open_mock("mock:", HF_CLIENT_OPTIONS(.watchdog_ms = 600, .server_timeout_ms = 400));
+    hf_client  *client = open_mock("mock:", HF_CLIENT_OPTIONS(.watchdog_ms = 2400, .server_timeout_ms = 400));
     hf_lock    *writer = must_writer(client, "down", NULL), *reader = must_reader(client, "down", NULL);
     hf_snapshot stats = {.size = sizeof(stats)};
-    int64_t     until_ms;
 
     must_acquire(writer, HF_NOWAIT);
     must_acquire(reader, HF_NOWAIT);
     mock.fails_release = true;
     assert_status(HF_EUNREACHABLE, hf_release(writer, NULL));
-    sleep_ms(4000); /* beyond the lease that the grant had at the downgrade */
+    sleep_ms(5000); /* beyond the lease that the grant had at the downgrade */
     assert_true(hf_left(reader) > 0);
     assert_false(mock_is_shared("down"));
     mock.fails_release = false;
-    for (until_ms = now_ms() + 10000; !mock_is_shared("down") && now_ms() < until_ms; sleep_ms(10))
-        ;
-    assert_true(mock_is_shared("down"));
+    AWAIT(mock_is_shared("down"));
     assert_true(hf_left(reader) > 0);
     must_release(reader);
     assert_int_equal(mock_holders("down"), 0);
-    hf_stats(client, &stats);
-    assert_int_equal(stats.undelivered, 0);
+    AWAIT(hf_stats(client, &stats) == HF_OK && stats.undelivered == 0);
     hf_free(writer);
     hf_free(reader);
     must_close(client);
@@ -192,7 +191,7 @@ static void a_tombstone_covers_every_unanswered_attempt(void **state)
 
     mock.clock_back_ms = 60000;
     mock.fails_attempt = true;
-    assert_status(HF_EUNREACHABLE, hf_acquire(lock, 300, NULL, NULL));
+    assert_status(HF_EUNREACHABLE, hf_acquire(lock, 1500, NULL, NULL));
     mock.fails_attempt = false;
     assert_true(mock.attempts > 1);
     assert_true(mock.releases > 0);
@@ -210,14 +209,12 @@ static void a_cancel_that_comes_too_late_ends_the_next_wait(void **state)
     acquirer   a;
 
     must_acquire(held, HF_NOWAIT);
-    mock.release_ms = 1000;
+    mock.pauses_release = true;
     acquirer_start(&a, lock, 100, 0);
-    while (mock.releases == 0)
-        sleep_ms(1);
-    sleep_ms(100);
+    AWAIT(mock.releases > 0);
     assert_status(HF_OK, hf_cancel(lock));
+    mock.pauses_release = false;
     acquirer_join(&a);
-    mock.release_ms = 0;
     assert_true(a.status == HF_BUSY || a.status == HF_CANCELLED);
     if (a.status == HF_BUSY) {
         int64_t from_ms = now_ms();
@@ -241,13 +238,11 @@ static void a_late_cancel_of_hf_all_does_not_persist(void **state)
     acquirer   a;
 
     assert_status(HF_OK, hf_all(&all, members, 2, NULL, NULL));
-    mock.attempt_ms = 400;
-    mock.slow_attempts = -1;
+    mock.paused_attempt = 2;
     acquirer_start(&a, all, 20000, 0);
-    while (mock.attempts < 2)
-        sleep_ms(1);
-    sleep_ms(50);
+    AWAIT(mock.attempts == 2);
     assert_status(HF_OK, hf_cancel(all));
+    mock.paused_attempt = 0;
     acquirer_join(&a);
     assert_true(a.status == HF_OK || a.status == HF_CANCELLED);
     must_acquire(all, 20000);
@@ -264,12 +259,13 @@ static void a_renewal_does_not_use_a_freed_handle(void **state)
 {
     (void)state;
     enum { N = 40 };
-    hf_client *client = open_mock("mock:", HF_CLIENT_OPTIONS(.watchdog_ms = 300));
+    hf_client *client = open_mock("mock:", NULL);
     hf_lock   *first = must_mutex(client, "noted", HF_OPTIONS(.note = MOCK_NOTE));
     hf_lock   *nested = must_mutex(client, "noted", HF_OPTIONS(.note = MOCK_NOTE)), *others[N];
 
     for (int i = 0; i < N; i++)
         others[i] = must_mutex(client, "other", HF_OPTIONS(.note = "for a bin"));
+    mock.again_ms = 10;
     must_acquire(first, HF_NOWAIT);
     must_acquire(nested, HF_NOWAIT);
     must_release(first);
@@ -278,9 +274,7 @@ static void a_renewal_does_not_use_a_freed_handle(void **state)
     hf_free(first);
     for (int i = 0; i < N; i++) /* reuses the freed handle's memory */
         others[i] = must_mutex(client, "other", HF_OPTIONS(.note = "not yours!"));
-    int before = mock.renewals;
-    while (mock.renewals < before + 3)
-        sleep_ms(10);
+    await_renewals(3);
     assert_false(mock.wrong_note);
     assert_true(hf_left(nested) > 0);
     must_release(nested);
@@ -294,13 +288,12 @@ static void a_renewal_does_not_use_a_freed_handle(void **state)
 static void closing_with_a_renewal_in_flight_leaks_nothing(void **state)
 {
     (void)state;
-    hf_client *client = open_mock("mock-deferred:", HF_CLIENT_OPTIONS(.watchdog_ms = 900));
+    hf_client *client = open_mock("mock-deferred:", NULL);
     hf_lock   *lock = must_mutex(client, "in-flight", NULL);
 
+    mock.again_ms = 10;
     must_acquire(lock, HF_NOWAIT);
-    for (int64_t until_ms = now_ms() + 10000; mock.renewals_waiting == 0 && now_ms() < until_ms;)
-        sleep_ms(5);
-    assert_int_equal(mock.renewals_waiting, 1);
+    AWAIT(mock.renewals_waiting == 1);
     assert_status(HF_OK, hf_close(client, 1000));
     assert_int_equal(mock_holders("in-flight"), 0);
     hf_free(lock);
@@ -311,7 +304,7 @@ static void hf_all_gives_up_within_one_timeout(void **state)
 {
     (void)state;
     enum { N = 24 };
-    hf_client *client = open_mock("mock:", HF_CLIENT_OPTIONS(.server_timeout_ms = 400));
+    hf_client *client = open_mock("mock:", HF_CLIENT_OPTIONS(.server_timeout_ms = 1500));
     hf_lock   *members[N], *all;
     char       name[32];
 
@@ -320,11 +313,11 @@ static void hf_all_gives_up_within_one_timeout(void **state)
         members[i] = must_mutex(client, name, NULL);
     }
     assert_status(HF_OK, hf_all(&all, members, N, NULL, NULL));
-    mock.attempt_ms = mock.release_ms = 300;
+    mock.attempt_ms = mock.release_ms = 1100;
     mock.slow_attempts = -1;
     int64_t from_ms = now_ms();
     assert_status(HF_EUNREACHABLE, hf_acquire(all, HF_NOWAIT, NULL, NULL));
-    assert_true(now_ms() - from_ms < 4000);
+    assert_true(now_ms() - from_ms < 10000);
     assert_int_equal(hf_left(all), 0);
     mock.attempt_ms = mock.release_ms = 0;
     must_acquire(all, 10000); /* pending releases block the names only briefly */
