@@ -89,15 +89,16 @@ static void reply_text(const hf_request *request, char *text, size_t size)
     else if (request->verb == HF_VERB_BREAK)
         snprintf(text, size, "removed=%" PRId64, v->removed);
     else
-        snprintf(text, size, "told");
+        snprintf(text, size, "done");
 }
 
 /* One write, so that lines of several threads and processes do not mix. */
-static void print_line(const trace_store *trace, const char *verb, const char *subject, const char *answer, int64_t us)
+static void print_line(const trace_store *trace, const char *operation, const char *subject, const char *reply,
+                       int64_t us)
 {
     char    line[LINE_MAX_BYTES];
     int     len = snprintf(line, sizeof line, "holdfast: %s: %s %s -> %s (%" PRId64 " us)\n", trace->inner->ops->scheme,
-                           verb, subject, answer, us);
+                           operation, subject, reply, us);
     ssize_t ignored;
 
     if (len >= (int)sizeof line) {
@@ -111,11 +112,11 @@ static void print_line(const trace_store *trace, const char *verb, const char *s
 static void trace_done(hf_request *request)
 {
     trace_call *call = request->owner;
-    char        subject[300], answer[480];
+    char        subject[300], reply[480];
 
     subject_text(request, subject, sizeof subject);
-    reply_text(request, answer, sizeof answer);
-    print_line(call->trace, operation_names[request->verb], subject, answer, hf__now_us() - call->begun_us);
+    reply_text(request, reply, sizeof reply);
+    print_line(call->trace, operation_names[request->verb], subject, reply, hf__now_us() - call->begun_us);
     request->done = call->done;
     request->owner = call->owner;
     free(call);
