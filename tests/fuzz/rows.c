@@ -30,7 +30,7 @@ static uint64_t   random_state;
 static unsigned   repeats; /* how often a failure was one to try again after, which takes milliseconds */
 static unsigned   completed;
 
-/* ---- A world that is the same each time ------------------------------------------------------------------------- */
+/* ---- A world that is the same each time -------------------------------------------------------------------------- */
 
 static int64_t read_now(void)
 {
@@ -65,7 +65,7 @@ static hf_store_env env = {.post = post,
                            .pid = 7,
                            .server_timeout_ms = 2000};
 
-/* ---- Rows ------------------------------------------------------------------------------------------------------- */
+/* ---- Rows -------------------------------------------------------------------------------------------------------- */
 
 static uint8_t choose(void)
 {
@@ -185,7 +185,7 @@ static bool give_row(hf__sql_row_fn *row, void *arg, int wanted)
     return more;
 }
 
-/* ---- The client library of a server ----------------------------------------------------------------------------- */
+/* ---- The client library of a server ------------------------------------------------------------------------------ */
 
 static int stub_connect(void *conn, void *target, int64_t deadline_us, hf_error *err)
 {
@@ -243,7 +243,7 @@ static hf__driver driver = {
     .exchange = stub_exchange,
 };
 
-/* ---- The connection of a store in the process ------------------------------------------------------------------- */
+/* ---- The connection of a store in the process -------------------------------------------------------------------- */
 
 typedef struct connection {
     bool begun, writes;
@@ -347,7 +347,7 @@ static void settled(void *owner, const hf_claim *claim)
 
 static const hf__sql_hooks hooks = {.alive = is_alive, .waits = waits, .settled = settled};
 
-/* ---- Answers ---------------------------------------------------------------------------------------------------- */
+/* ---- Answers ----------------------------------------------------------------------------------------------------- */
 
 static void check_holder(const hf_holder *holder)
 {
@@ -402,7 +402,7 @@ static void done(hf_request *request)
     completed++;
 }
 
-/* ---- Questions -------------------------------------------------------------------------------------------------- */
+/* ---- Questions --------------------------------------------------------------------------------------------------- */
 
 static void make_claims(void)
 {
@@ -454,7 +454,7 @@ static void ask(hf_request *request, hf_renewal renewals[2])
     request->count = 2;
 }
 
-/* ---- A store on a server ---------------------------------------------------------------------------------------- */
+/* ---- A store on a server ----------------------------------------------------------------------------------------- */
 
 static void check_server(uint8_t choice)
 {
@@ -491,7 +491,7 @@ static void check_server(uint8_t choice)
     hf__db_close(&db);
 }
 
-/* ---- A store in the process ------------------------------------------------------------------------------------- */
+/* ---- A store in the process -------------------------------------------------------------------------------------- */
 
 static int run_here(hf__sql *sql, hf_request *request, hf__sql_bells *bells)
 {

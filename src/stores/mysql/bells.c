@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* See bells.h. */
+/* See named_lock_notify.h. */
 #include "stores/mysql/bells.h"
 
 #include <stdio.h>
@@ -15,7 +15,7 @@
 #include "base/thread.h"
 #include "stores/mysql/mysql.h"
 
-#define SLICE_S 600 /* one wait at the server; then it is asked anew */
+#define SLICE_S 600 /* timeout of one GET_LOCK, which is then repeated */
 #define SLACK_MS 10000
 
 typedef enum heard { RUNG, NOT_YET, FAILED } heard;
@@ -26,7 +26,7 @@ static bool take_answer(void *arg, const hf__sql_value *columns, int count)
     return true;
 }
 
-/* Blocks until the bell is free. The connection owns it for no longer than the statement takes. */
+/* Blocks until the predecessor's named lock is free. The same statement releases it again. */
 static heard listen_for(hf__listener *listener, hf__my_conn *conn, const hf_id *pred)
 {
     hf__db   *db = listener->bells->db;
@@ -51,7 +51,7 @@ static heard listen_for(hf__listener *listener, hf__my_conn *conn, const hf_id *
     return FAILED;
 }
 
-/* Under the mutex: one that nobody listens for yet. */
+/* Finds a waiter that has no listener yet. The caller holds the waiters' mutex. */
 static hf__waiter *next_waiter(hf__db *db)
 {
     hf__waiter *waiter;
@@ -62,8 +62,8 @@ static hf__waiter *next_waiter(hf__db *db)
     return NULL;
 }
 
-/* Under the mutex. True: the waiter is to be told. What failed, and what rang, is not listened for again: if the claim
- * still lives then, its bell says nothing. */
+/* Returns true if the waiter must be woken. After a release or a failure, that named lock is not waited for again:
+ * if its claim still lives, the lock no longer tracks it. The caller holds the waiters' mutex. */
 static bool settle(hf__db *db, const hf_id *id, const hf_id *pred, heard answer)
 {
     hf__waiter *waiter = hf__waiters_find(&db->waiters, id);
@@ -87,7 +87,7 @@ static void drain(int fd)
         continue;
 }
 
-/* Under the mutex, which it lets go of while it listens. */
+/* Called with the waiters' mutex held. Releases the mutex while it blocks. */
 static void serve(hf__listener *listener, hf__my_conn *conn, hf__waiter *waiter)
 {
     hf__db             *db = listener->bells->db;
@@ -134,9 +134,9 @@ static void *listener_run(void *arg)
     return NULL;
 }
 
-/* ---- What the waiters ask --------------------------------------------------------------------------------------- */
+/* ---- The notifier's functions ------------------------------------------------------------------------------------ */
 
-/* Under the mutex. */
+/* The caller holds the waiters' mutex. */
 static bool bells_hear(hf__db *db, hf__waiter *waiter, bool has_bell)
 {
     bool can = db->bells && has_bell && !hf__id_equal(&waiter->deaf_to, &waiter->pred_id);
@@ -160,7 +160,7 @@ static void stop(const hf__listener *listener)
         return; /* it was stopped already */
 }
 
-/* Under the mutex: nobody listens for what is no longer waited for. True: there is a listener that is free. */
+/* Stops listeners whose waiters are gone. Returns true if a listener is idle. The caller holds the waiters' mutex. */
 static bool tidy(hf__bells *bells)
 {
     bool free_one = false;
@@ -180,7 +180,7 @@ static bool tidy(hf__bells *bells)
     return free_one;
 }
 
-/* Under the mutex. */
+/* The caller holds the waiters' mutex. */
 static void start_one(hf__bells *bells)
 {
     for (int i = 0; i < HF__BELLS_MOST; i++) {
@@ -235,9 +235,9 @@ static void bells_close(hf__db *db)
 
 const hf__db_news hf__mysql_news = {bells_hear, bells_wake, bells_close};
 
-/* ---- Whether there are bells here ------------------------------------------------------------------------------- */
+/* ---- Probing the server for named locks -------------------------------------------------------------------------- */
 
-/* Of a Galera node named locks are its own, and rows of others come without them. */
+/* Galera replicates rows between nodes, but not named locks. */
 static bool is_galera(hf__db *db, hf__slot *slot, int64_t deadline_us)
 {
     static const char *const questions[] = {

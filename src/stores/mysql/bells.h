@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * Bells: a waiter blocks in GET_LOCK for the named lock of the claim before it, which that claim's connection lets go
- * of when the claim goes, or when it dies. At most eight such connections per client, each with a thread; each owns
- * nothing while it blocks, so that the server can never see a circle of them. A bell that is free although its claim
- * lives (its connection was lost) says nothing: then the waiter polls.
+ * Notification by named locks. Each claim's connection holds a named lock until the claim leaves or the connection
+ * dies. A listener blocks in GET_LOCK on the named lock of a waiter's predecessor.
+ *
+ * A client has at most eight listeners, each with a thread and a connection. A listener holds no lock while it
+ * blocks, so listeners cannot deadlock. If a claim outlives its named lock because its connection was lost, the
+ * waiter polls.
  */
 #ifndef HF_STORES_MYSQL_BELLS_H
 #define HF_STORES_MYSQL_BELLS_H
@@ -19,9 +21,9 @@ typedef struct hf__listener {
     struct hf__bells *bells;
     pthread_t         thread;
     bool              started;
-    hf_id             waiter; /* under the waiters' mutex, as what follows */
+    hf_id             waiter; /* this and `busy` are guarded by the waiters' mutex */
     bool              busy;
-    int               stop_fd; /* readable: what it listens for is not wanted any more */
+    int               stop_fd; /* becomes readable to cancel the current wait */
 } hf__listener;
 
 typedef struct hf__bells {
@@ -29,12 +31,12 @@ typedef struct hf__bells {
     pthread_cond_t work; /* with the waiters' mutex */
     bool           closing;
     hf__listener   listeners[HF__BELLS_MOST];
-    char           why[200]; /* why there are none; "": there are */
+    char           why[200]; /* why named locks are unusable; "" if they work */
 } hf__bells;
 
 extern const hf__db_news hf__mysql_news;
 
-/* Asks the server whether bells can be had here, and says why not. */
+/* Tests whether named locks work on this server, and records the reason if they do not. */
 int hf__bells_probe(hf__bells *bells, hf__db *db, int64_t deadline_us, hf_error *err);
 
 #endif

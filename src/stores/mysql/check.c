@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* What an operator should know about this server: the store's check verb. */
+/* The check operation: reports the server's settings that matter for locks. */
 #include <stdio.h>
 #include <string.h>
 
@@ -45,7 +45,7 @@ static void check_writes(hf__db_check *c)
     hf__db_find(c->request, why != NULL ? 2 : 0, "writes", "%s", why != NULL ? why : "the server takes writes");
 }
 
-/* What locks a whole database, such as a dump, locks these tables too, and nobody can renew meanwhile. */
+/* A dump that locks the whole database locks these tables too, which blocks all renewals. */
 static void check_tables(hf__db_check *c)
 {
     char text[64];
@@ -63,7 +63,7 @@ static void check_tables(hf__db_check *c)
                     text);
 }
 
-/* Where there is a binary log, a server that comes back keeps what is in it. */
+/* With a binary log, crash recovery keeps only the transactions that are in that log. */
 static void check_binary_log(hf__db_check *c)
 {
     char text[64];
@@ -75,7 +75,7 @@ static void check_binary_log(hf__db_check *c)
                 strcmp(text, "1") == 0 ? "" : FORGETS);
 }
 
-/* The last grants must not be forgotten by a server that comes back. */
+/* The newest grants must survive a crash of the server. */
 static void check_durability(hf__db_check *c)
 {
     char text[64];

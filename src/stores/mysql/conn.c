@@ -39,7 +39,7 @@ static size_t give_row(MYSQL_RES *result, MYSQL_ROW row, hf__reply *reply)
     return bytes;
 }
 
-/* LAST_INSERT_ID(number) comes with the answer, without rows: it is given as one. */
+/* The value of LAST_INSERT_ID(number) arrives in the OK packet. This passes it on as a row. */
 static void give_drawn(const hf__my_conn *conn, hf__reply *reply)
 {
     hf__sql_value drawn = HF__NUMBER((int64_t)mysql_insert_id(conn->mysql));
@@ -48,7 +48,7 @@ static void give_drawn(const hf__my_conn *conn, hf__reply *reply)
         reply->row(reply->arg, &drawn, 1);
 }
 
-/* The rows of one statement, as they come. */
+/* Streams the rows of one statement. */
 static int read_rows(hf__my_conn *conn, int64_t deadline_us, hf__reply *reply, size_t *bytes, hf_error *err)
 {
     MYSQL_RES *result = mysql_use_result(conn->mysql);
@@ -60,7 +60,7 @@ static int read_rows(hf__my_conn *conn, int64_t deadline_us, hf__reply *reply, s
     for (;;) {
         if (!HF__MY_FINISHED(conn, mysql_fetch_row_start(&row, result), deadline_us,
                              mysql_fetch_row_cont(&row, result, ready_))) {
-            result->handle = NULL; /* the rest of the rows goes with the connection */
+            result->handle = NULL; /* the remaining rows are dropped with the connection */
             mysql_free_result(result);
             return hf__my_late(conn, reply, err);
         }
@@ -132,7 +132,7 @@ static int conn_exchange(void *arg, const char *text, size_t len, int64_t deadli
     return status;
 }
 
-/* What was left of the last answer: nobody asks what it says, but it comes first. */
+/* Reads and discards the unread results of the previous batch. */
 static bool catch_up(hf__my_conn *conn, int64_t deadline_us)
 {
     hf__reply reply = {.row = NULL};
@@ -145,7 +145,7 @@ static bool catch_up(hf__my_conn *conn, int64_t deadline_us)
     return more < 0 || (more == 0 && read_answers(conn, deadline_us, &reply, NULL) == HF_OK);
 }
 
-/* Nothing comes unasked but the end. */
+/* The server sends nothing unrequested, so a readable socket means that it has closed the connection. */
 static bool conn_ended(void *arg, int64_t deadline_us)
 {
     hf__my_conn  *conn = arg;

@@ -16,7 +16,7 @@
 #include "stores/mysql/why.h"
 #include "stores/sql/reach.h"
 
-/* Of a call of the client library that waits for its socket; TLS needs more than the library's default. */
+/* The stack of the client library's non-blocking calls. TLS needs more than the default. */
 #define STACK_SIZE ((size_t)256 << 10)
 
 #define HOST_SIZE 1025
@@ -28,9 +28,9 @@
 #define CLIENT_FORGIVES 30400                    /* the client library's version: see check_tls() */
 #define TLS_VERIFY_STATUS (enum mariadb_value)37 /* MARIADB_TLS_VERIFY_STATUS, which older headers do not have */
 
-/* ---- Descriptors and forks -------------------------------------------------------------------------------------- */
+/* ---- Descriptors and forks --------------------------------------------------------------------------------------- */
 
-/* The library's sockets are not close-on-exec from the start. A fork waits until a new one is. */
+/* The library creates sockets without close-on-exec. This lock makes fork() wait until the flag is set. */
 static pthread_mutex_t door = PTHREAD_MUTEX_INITIALIZER;
 static pthread_once_t  door_once = PTHREAD_ONCE_INIT;
 
@@ -58,10 +58,10 @@ static void close_on_exec(MYSQL *mysql)
         fcntl(fd, F_SETFD, FD_CLOEXEC);
 }
 
-/* ---- Connecting ------------------------------------------------------------------------------------------------- */
+/* ---- Connecting -------------------------------------------------------------------------------------------------- */
 
-/* Own settings, whatever the server's defaults and its init_connect are. A lock wait ends after a second, and is asked
- * again: so no answer is later than its deadline by more. An idle connection is not to be cut off. */
+/* Overrides the server's defaults and init_connect. A lock wait times out after a second and is retried, so a
+ * statement overruns its deadline by a second at most. Idle connections do not time out. */
 static const char set_up[] =
     "SET SESSION TRANSACTION ISOLATION LEVEL READ COMMITTED;"
     "SET SESSION TRANSACTION READ WRITE;"
@@ -114,8 +114,8 @@ static void set_options(hf__my_conn *conn)
     mysql_options(mysql, MYSQL_OPT_SSL_KEY, target->key);
 }
 
-/* tls=yes: whether the session is encrypted, with a certificate that was verified. From version 3.4 on the client
- * library takes one of an unknown CA where none was named and the server is local, or knows the password. */
+/* With tls=yes, checks that the session is encrypted and the certificate was verified. If no CA is named, library
+ * versions from 3.4 on accept an unknown CA from a server that is local or knows the password. */
 static int check_tls(const hf__my_conn *conn, hf_error *err)
 {
     const hf__my_target *target = conn->target;
@@ -135,7 +135,7 @@ static int check_tls(const hf__my_conn *conn, hf_error *err)
                     target->url);
 }
 
-/* Each step may make a socket: none of them beside a fork. */
+/* Any step of connecting may create a socket, so each step holds the fork lock. */
 static int connect_start(hf__my_conn *conn, const char *host, const char *password, MYSQL **made)
 {
     const hf__my_target *t = conn->target;
@@ -170,13 +170,13 @@ void hf__my_close(void *arg)
         return;
     hf__my_io_begin(&guard);
     if (fd >= 0)
-        shutdown(fd, SHUT_RDWR); /* no farewell waits for room in a buffer */
+        shutdown(fd, SHUT_RDWR); /* so that sending COM_QUIT cannot block */
     mysql_close(conn->mysql);
     hf__my_io_end(&guard);
     conn->mysql = NULL;
 }
 
-/* A firewall forgets a connection that is silent for minutes. */
+/* Firewalls drop connections that are idle for minutes. */
 static void keep_alive(const hf__my_conn *conn)
 {
     static const int settings[][3] = {{SOL_SOCKET, SO_KEEPALIVE, 1},
@@ -189,8 +189,9 @@ static void keep_alive(const hf__my_conn *conn)
 }
 
 /*
- * Connects to `address`, with the name of the URL's host for the certificate. The library takes one text for both: it
- * connects before it waits for the first time, and takes the host's name down later, when the server has greeted.
+ * Connects to `address`, but verifies the certificate against the URL's host name. The library takes one string for
+ * both. It connects before its first wait and copies the name only after the server's greeting, so the buffer is
+ * rewritten in between.
  */
 static int log_in(hf__my_conn *conn, const char *password, const char *address, int64_t deadline_us, hf_error *err)
 {
@@ -217,7 +218,7 @@ static int log_in(hf__my_conn *conn, const char *password, const char *address, 
     return status == HF_OK ? start_session(conn, deadline_us, err) : status;
 }
 
-/* Whether the certificate was looked at for the address: the library took it down before we gave it the name. */
+/* Whether the library may have verified the certificate against the address, by copying the buffer too early. */
 static bool was_misled(const hf__my_conn *conn, int status, const hf_error *err)
 {
     if (!conn->target->tls)
@@ -237,7 +238,7 @@ static int connect_to(void *arg, int host, const char *address, int64_t until_us
     const char  *name = conn->target->host;
     int          status = log_in(conn, v->password, address != NULL ? address : name, until_us, err);
 
-    (void)host; /* there is one */
+    (void)host; /* a MySQL URL has one host */
     if (address != NULL && strcmp(address, name) != 0 && was_misled(conn, status, err)) {
         hf__my_close(conn);
         status = log_in(conn, v->password, name, until_us, err);

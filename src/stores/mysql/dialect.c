@@ -1,16 +1,15 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * Everything is at READ COMMITTED, where InnoDB locks no gaps, and where what an INSERT or an UPDATE reads on the
- * side is the newest that was committed. No statement locks two names' rows. The clock is SYSDATE(6), the time at
- * which it is evaluated and not the statement's begin: a statement may have waited for a lock. The session's time
- * zone is UTC.
+ * All statements run at READ COMMITTED. There InnoDB takes no gap locks, and subqueries of INSERT and UPDATE read
+ * the newest committed data. No statement locks the rows of two names. The clock is SYSDATE(6), the time of
+ * evaluation, because a statement may have waited for a lock since it began. The session's time zone is UTC.
  */
 #include "stores/mysql/dialect.h"
 
 #define NOW "TIMESTAMPDIFF(MICROSECOND,'1970-01-01 00:00:00',SYSDATE(6))"
 #define NOBODY "X'00000000000000000000000000000000'"
 
-/* The row of holdfast_meta comes last: who finds it finds all the rest. */
+/* The row of holdfast_meta is inserted last, so its presence proves that all tables exist. */
 static const char schema[] =
     "CREATE TABLE IF NOT EXISTS holdfast_lock (\n"
     "  name VARBINARY(1024) NOT NULL PRIMARY KEY COMMENT 'bytes, compared as such',\n"
@@ -70,8 +69,8 @@ static const char view[] =
 #define CLAIM_COLUMNS                                                                                                  \
     "(name,ticket,id,kind,mode,capacity,weight,expires_us,queued_us,entered_us,client,bell,host,program,note,pid)"
 
-/* ROW_COUNT() is that of the statement before: without a ticket, since the name had no row yet, nobody joins, although
- * another may have made the row in between. */
+/* ROW_COUNT()=1 proves that the previous statement drew a ticket. If the name had no row then, the claim must not
+ * join, even if another client has created the row since. */
 #define JOIN(bell)                                                                                                     \
     "INSERT INTO holdfast_claim " CLAIM_COLUMNS " SELECT ?1,l.tail,?2,?3,?4,?5,?6," NOW "+?7," NOW                     \
     ",CASE WHEN s.taken+?6<=?5 THEN " NOW " ELSE 0 END,?8," bell                                                       \
@@ -79,8 +78,8 @@ static const char view[] =
     "COALESCE(SUM(weight>0 AND (kind<>?3 OR capacity<>?5)),0) AS others FROM holdfast_claim WHERE name=?1) s"          \
     " WHERE l.name=?1 AND ROW_COUNT()=1 AND s.mine=0 AND s.others=0 AND " NOW "<=?13 AND (?14=1 OR s.taken+?6<=?5)"
 
-/* LAST_INSERT_ID() is the ticket. Without one, or too late, the name is NULL, which the table refuses: VALUES with that
- * cost the server a tenth less than SELECT with a condition. */
+/* LAST_INSERT_ID() is the ticket. If none was drawn, or the attempt is late, the name becomes NULL and the insert
+ * fails. This costs the server 10% less than INSERT ... SELECT with a condition. */
 #define SOLE_JOIN(bell)                                                                                                \
     "INSERT INTO holdfast_claim " CLAIM_COLUMNS                                                                        \
     " VALUES (IF(ROW_COUNT()=1 AND LAST_INSERT_ID()<=?13,?1,NULL),LAST_INSERT_ID(),?2,?3,?4,?5,?6," NOW                \
@@ -105,7 +104,7 @@ static const char *const statements[HF__DB_STATEMENTS] = {
     [HF__DB_QUEUE] = QUEUE(""),
     [HF__DB_AHEAD] = QUEUE(" AND c.ticket<=?2"),
     [HF__DB_REAP] = "DELETE FROM holdfast_claim WHERE name=?1 AND expires_us<=" NOW,
-    /* Who stands behind a waiter of a semaphore waits for it to get in, and so its bell goes then. */
+    /* The successor of a semaphore's waiter waits for it to enter, so entering clears its named lock (`bell`). */
     [HF__DB_RENEW] = "UPDATE holdfast_claim SET expires_us=GREATEST(expires_us," NOW "+?4),"
                      "bell=CASE WHEN ?5=1 AND kind=3 THEN 0 ELSE bell END,"
                      "entered_us=CASE WHEN ?5=1 AND entered_us=0 THEN " NOW " ELSE entered_us END"

@@ -27,7 +27,7 @@ void hf__my_io_begin(hf__my_io *guard)
         pthread_sigmask(SIG_BLOCK, &set, &guard->old);
 }
 
-/* One that a write to a dead server has raised is taken away. */
+/* Consumes the SIGPIPE that a write to a dead server has raised. */
 void hf__my_io_end(const hf__my_io *guard)
 {
     const struct timespec now = {0};

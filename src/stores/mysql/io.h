@@ -1,8 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/*
- * The client library's calls in the form that does not block: each of its waits is ours and has a deadline, and no
- * write of it raises SIGPIPE.
- */
+/* Helpers for the client library's non-blocking calls: waits with a deadline, and protection from SIGPIPE. */
 #ifndef HF_STORES_MYSQL_IO_H
 #define HF_STORES_MYSQL_IO_H
 
@@ -15,15 +12,15 @@ typedef struct hf__my_io {
     bool     guards;
 } hf__my_io;
 
-/* Around all calls of the library that write: SIGPIPE does not reach this thread. */
+/* These enclose every library call that writes, and keep SIGPIPE from the calling thread. */
 void hf__my_io_begin(hf__my_io *io);
 void hf__my_io_end(const hf__my_io *io);
 
-/* What the library waits for, until the deadline. 0: it did not come, or the caller is to come back. */
+/* Waits for the MYSQL_WAIT_* events in `wanted`. Returns the ready ones, or 0 on timeout or cancellation. */
 int hf__my_wait(const hf__my_conn *conn, int wanted, int64_t deadline_us);
 
-/* Runs a call of the library in its form that does not block: `wait` is what its start returned, `go_on` its other
- * half. False: the deadline passed, and the connection can only be closed. */
+/* Completes a non-blocking call. `wait` is the result of its _start function, and `resume` calls its _cont function.
+ * Yields false if the deadline has passed; the connection must then be closed. */
 #define HF__MY_FINISHED(conn, wait, deadline_us, go_on)                                                                \
     ({                                                                                                                 \
         int wait_ = (wait), ready_ = 1;                                                                                \

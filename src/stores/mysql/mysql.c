@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* The store mysql: the ticket design (stores/sql) on MySQL 8 or MariaDB. Waiters hear bells, or poll. */
+/* The mysql: store, which runs stores/database on MySQL 8 or MariaDB. Waiters block on named locks, or poll. */
 #include "stores/mysql/mysql.h"
 
 #include <string.h>
@@ -8,7 +8,7 @@
 
 extern const hf_store_ops hf__mysql_ops;
 
-/* A name is bytes. A column that somebody has given a type of text takes "Job" for "job", or "job " for it. */
+/* Names are bytes. A column that was altered to a text type would treat "Job" and "job " as "job". */
 static int check_names(hf__db *db, hf_error *err)
 {
     static const char sql[] = "SELECT CONCAT_WS(',',COLLATION(c.name),COLLATION(l.name)) FROM (SELECT 1) one"

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* The store mysql:, between its own files. */
+/* The state that the files of the mysql: store share. */
 #ifndef HF_STORES_MYSQL_MYSQL_H
 #define HF_STORES_MYSQL_MYSQL_H
 
@@ -16,7 +16,7 @@ static inline hf__bells *hf__mysql_bells(hf__db *db)
     return &((hf__mysql *)db)->bells;
 }
 
-/* What an operator should know about this server. */
+/* The check operation. */
 int hf__mysql_check(hf__db *db, hf__slot *slot, hf_request *request);
 
 #endif

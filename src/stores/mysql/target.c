@@ -89,7 +89,7 @@ int hf__my_target_open(hf__my_target *target, const hf_url *url, hf_error *err)
         status = split_host(target, url->host != NULL ? url->host : "localhost", err);
     if (status == HF_OK)
         target->local = !target->tcp && strcmp(target->host, "localhost") == 0;
-    /* The client library would go to the host, and say nothing. */
+    /* The client library would silently ignore the socket and connect to the host. */
     if (status == HF_OK && target->socket != NULL && !target->local)
         status = hf__fail(err, HF_EINVALID, "socket= is for the host localhost, without a port");
     if (status == HF_OK)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* Where a MySQL store connects to: a URL taken apart. */
+/* The connection parameters of a mysql: URL. */
 #ifndef HF_STORES_MYSQL_TARGET_H
 #define HF_STORES_MYSQL_TARGET_H
 
@@ -12,12 +12,12 @@
 typedef struct hf__my_target {
     char         *url; /* without secrets */
     char         *host, *user, *password, *database, *socket;
-    hf__password *password_file; /* NULL: `password` is it */
+    hf__password *password_file; /* NULL: use `password` */
     char         *ca, *cert, *key;
     unsigned      port;
-    bool          tcp;   /* a port was given: never the socket that "localhost" stands for */
-    bool          local; /* by a unix socket */
-    bool          tls;   /* verified; else there is none */
+    bool          tcp;   /* a port was given, so "localhost" does not mean the Unix socket */
+    bool          local; /* connect through a Unix socket */
+    bool          tls;   /* verified TLS; otherwise no TLS */
     bool          create;
     bool          news;
 

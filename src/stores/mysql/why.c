@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* See why.h. */
+/* See errors.h. */
 #include "stores/mysql/why.h"
 
 #include <string.h>
@@ -14,35 +14,35 @@ static hf__trouble trouble_of(unsigned number)
     case 1213: /* deadlock */
     case 1205: /* lock wait timeout */
     case 1020: /* the row has changed */
-    case 1062: /* a duplicate, of a row that another made at the same moment */
+    case 1062: /* duplicate key: another client created the row at the same moment */
     case 1317: /* the statement was killed */
-    case 1969: /* statement timeout */
-    case 3024: /* the same, MySQL's */
+    case 1969: /* statement timeout (MariaDB) */
+    case 3024: /* statement timeout (MySQL) */
         return HF__TROUBLE_AGAIN;
-    case 1048: /* NULL where there may be none */
+    case 1048: /* NULL in a NOT NULL column */
         return HF__TROUBLE_UNMET;
     case 1146: /* no such table */
         return HF__TROUBLE_ABSENT;
     case 1040: /* too many connections */
     case 1203:
     case 1226:
-    case 1047: /* the node is no part of its cluster */
-    case 1053: /* the server shuts down */
+    case 1047: /* the node is not ready in its cluster */
+    case 1053: /* the server is shutting down */
     case 1927: /* the connection was killed */
-    case 1290: /* the server is read-only: its successor may not be */
+    case 1290: /* the server is read-only; a new connection may reach the new primary */
     case 1792:
     case 1836:
-    case 1036: /* its tables are */
-    case 1874: /* the same, of InnoDB: as on the reader of a managed cluster */
-    case 3032: /* it is offline for all but its administrators */
+    case 1036: /* the table is read-only */
+    case 1874: /* InnoDB is read-only, as on the reader of a managed cluster */
+    case 3032: /* offline mode */
         return HF__TROUBLE_LOST;
     default:
         return (number >= 2000 && number < 3000) || number >= 5000 ? HF__TROUBLE_LOST : HF__TROUBLE_REFUSED;
     }
 }
 
-/* A failure of TLS is a refusal where a certificate, a key or the lack of it is to blame, for which the library has
- * words and no numbers; else the connection ended in the middle of it. */
+/* A TLS error is a refusal if a certificate, a key or missing TLS support caused it. The library shows that only in
+ * its message. Any other TLS error means that the connection broke. */
 static hf__trouble trouble_with(unsigned number, const char *state, const char *text)
 {
     static const char *const words[] = {"certificate",  "verification",     "key", "SSL is required", " alert ",
@@ -51,7 +51,7 @@ static hf__trouble trouble_with(unsigned number, const char *state, const char *
     for (size_t i = 0; number == HF__MY_TLS_FAILED && i < sizeof words / sizeof words[0]; i++)
         if (strcasestr(text, words[i]) != NULL)
             return HF__TROUBLE_REFUSED;
-    if (strncmp(state, "40", 2) == 0) /* the transaction was rolled back, by whatever kind of cluster */
+    if (strncmp(state, "40", 2) == 0) /* SQLSTATE class 40: rolled back, in any kind of cluster */
         return HF__TROUBLE_AGAIN;
     return trouble_of(number);
 }

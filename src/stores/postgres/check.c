@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* What an operator should know about this server: the store's check verb. */
+/* The check operation: reports the server's settings that matter for locks. */
 #include <stdio.h>
 #include <string.h>
 
@@ -37,7 +37,7 @@ static void check_schema(hf__db_check *c)
         hf__db_find(c->request, 0, "tables", "in the schema %s", store->schema);
 }
 
-/* The last grants must not be forgotten by a server that comes back. */
+/* The newest grants must survive a crash of the server. */
 static void check_durability(hf__db_check *c)
 {
     static const char *const settings[] = {"fsync", "synchronous_commit", "full_page_writes"};
@@ -52,7 +52,7 @@ static void check_durability(hf__db_check *c)
     }
 }
 
-/* Nothing is known before somebody waits; so it is tried. */
+/* The listener starts only with the first waiter, so the check may have to probe by itself. */
 static void check_waiting(hf__db_check *c)
 {
     hf__listen *listen = hf__postgres_listen(c->db);

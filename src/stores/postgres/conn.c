@@ -20,7 +20,7 @@
 #define NO_SUCH_FEATURE "0A000"
 #define READ_ONLY "25006"
 
-/* ---- Waiting ---------------------------------------------------------------------------------------------------- */
+/* ---- Waiting ----------------------------------------------------------------------------------------------------- */
 
 int hf__pg_wait(const hf__pg_conn *conn, short events, int64_t deadline_us)
 {
@@ -37,7 +37,7 @@ int hf__pg_wait(const hf__pg_conn *conn, short events, int64_t deadline_us)
     return ready > 0 ? fd.revents : 0;
 }
 
-/* ---- Rows ------------------------------------------------------------------------------------------------------- */
+/* ---- Rows -------------------------------------------------------------------------------------------------------- */
 
 static int64_t number_of(const char *text, size_t len)
 {
@@ -55,7 +55,7 @@ static int digit(char c)
     return c <= '9' ? c - '0' : (c | 32) - 'a' + 10;
 }
 
-/* "\x6a6f62", as the session was told to write bytes. */
+/* Decodes bytea in the session's hex format: "\x6a6f62". */
 static size_t decode(unsigned char *to, const char *text, size_t len)
 {
     size_t count = 0;
@@ -106,7 +106,7 @@ static bool give_row(hf__pg_conn *conn, const PGresult *result, int row, hf__rep
     return true;
 }
 
-/* ---- Batches ---------------------------------------------------------------------------------------------------- */
+/* ---- Batches ----------------------------------------------------------------------------------------------------- */
 
 static bool begins_with(const char *text, const char *word)
 {
@@ -114,9 +114,9 @@ static bool begins_with(const char *text, const char *word)
 }
 
 /*
- * Puts each statement of the text into the pipeline, and a sync after each that is a transaction of its own. From BEGIN
- * on there is none up to the statement after COMMIT: that one is a transaction of its own again, and the server answers
- * all of them at once. `whole`: there is one at the end only, so that a pooler leaves us in one session for all of it.
+ * Puts each statement into the pipeline, with a sync after each one that is a transaction by itself. There is no
+ * sync from BEGIN until after the statement that follows COMMIT, so the server replies to all of those at once. With
+ * `single_sync`, the only sync is at the end, so that a pooler keeps the whole batch in one session.
  */
 static bool send_all(hf__pg_conn *conn, char *text, bool whole, size_t *syncs)
 {
@@ -167,7 +167,7 @@ static int next_result(hf__pg_conn *conn, PGresult **result, int64_t deadline_us
     return HF_OK;
 }
 
-/* Through a pooler each transaction begins READ WRITE (pooled.c). A standby refuses that by a state of its own. */
+/* Behind a pooler each transaction begins READ WRITE (pooled.c), which a standby rejects as "not supported". */
 static const char *state_of(const hf__pg_conn *conn, const PGresult *result)
 {
     const char *state = PQresultErrorField(result, PG_DIAG_SQLSTATE);
@@ -206,22 +206,22 @@ static int take_result(hf__pg_conn *conn, const PGresult *result, hf__reply *rep
                     HF__REPLY_BYTES_MOST >> 20);
 }
 
-/* Of what is not needed a failure that the server tells is none. */
+/* Whether this is a server error in an optional statement (see hf__reply.needed). */
 static bool may_fail(const hf__reply *reply, const PGresult *result)
 {
     return reply->needed > 0 && reply->count >= reply->needed && PQresultStatus(result) == PGRES_FATAL_ERROR &&
            PQresultErrorField(result, PG_DIAG_SQLSTATE) != NULL;
 }
 
-/* The first failure is the batch's: what follows it in the same transaction fails by it. The rest is read all the same,
- * so that the connection can go on. `added` may be NULL: of each statement, whether it is not the batch's. */
+/* Returns the first error, since it causes the later ones in its transaction. Reads all results anyway, so that the
+ * connection stays usable. `added` may be NULL; it flags the statements that pooled.c has inserted. */
 static int read_all(hf__pg_conn *conn, size_t expected, const bool *added, int64_t deadline_us, hf__reply *reply,
                     hf_error *err)
 {
     hf__reply nobody = {.row = NULL};
     size_t    syncs = 0, bytes = 0;
     PGresult *result;
-    bool      ended = false; /* a statement's results; two ends in a row: libpq waits for nothing more */
+    bool      ended = false; /* the last result was NULL; two in a row mean that libpq expects no more */
     int       status = HF_OK, failed = HF_OK;
 
     while (syncs < expected) {
@@ -253,7 +253,7 @@ static int read_all(hf__pg_conn *conn, size_t expected, const bool *added, int64
     return failed;
 }
 
-/* `text` is used up. `added`: see read_all(). */
+/* Frees `text`. For `added`, see read_all(). */
 static int send_and_read(hf__pg_conn *conn, char *text, const bool *added, int64_t deadline_us, hf__reply *reply,
                          hf_error *err)
 {
@@ -313,7 +313,7 @@ static void start_over(hf__pg_conn *conn, int64_t deadline_us, hf__reply *reply)
         reply->restart(reply->arg);
 }
 
-/* In a new session the statements are not prepared. Those that are stay as they are. */
+/* Prepares the statements in a new session. Statements that already exist stay as they are. */
 static bool prepare(hf__pg_conn *conn, int64_t deadline_us)
 {
     hf__reply reply = {.row = NULL};
@@ -336,7 +336,7 @@ int hf__pg_exchange(void *arg, const char *text, size_t len, int64_t deadline_us
         return status;
     start_over(conn, deadline_us, reply);
     if (!conn->prepared) {
-        if (!prepare(conn, deadline_us)) /* it ended meanwhile: no refusal, whatever the first try was told */
+        if (!prepare(conn, deadline_us)) /* report the lost connection, not the first try's error */
             return hf__pg_lost(conn, reply, err);
         conn->prepared = true;
         status = exchange_once(conn, text, len, deadline_us, reply, err);
@@ -348,13 +348,13 @@ int hf__pg_exchange(void *arg, const char *text, size_t len, int64_t deadline_us
     return exchange_pooled(conn, text, len, deadline_us, reply, err);
 }
 
-/* A notice or a changed setting may come unasked, so it is read; the end is not taken for one. */
+/* A readable socket may carry a notice or a changed setting. Only reading tells those from a closed connection. */
 static bool conn_ended(void *arg, int64_t deadline_us)
 {
     hf__pg_conn  *conn = arg;
     struct pollfd fd = {.fd = PQsocket(conn->pg), .events = POLLIN};
 
-    (void)deadline_us; /* no answer is left unread */
+    (void)deadline_us; /* this driver leaves no results unread */
     if (poll(&fd, 1, 0) == 0)
         return false;
     return !PQconsumeInput(conn->pg) || PQstatus(conn->pg) != CONNECTION_OK;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * One connection to PostgreSQL: libpq's calls that do not block, each wait bounded by a deadline. A batch goes out as a
- * pipeline, in which each statement is a transaction of its own unless BEGIN says otherwise.
+ * One connection to PostgreSQL, through libpq's non-blocking calls. Every wait has a deadline. A batch is sent as a
+ * pipeline, in which each statement outside BEGIN and COMMIT is a transaction by itself.
  */
 #ifndef HF_STORES_POSTGRES_CONN_H
 #define HF_STORES_POSTGRES_CONN_H
@@ -14,19 +14,19 @@
 typedef struct hf__pg_conn {
     PGconn              *pg;
     const hf__pg_target *target;
-    unsigned char       *scratch; /* of bytes that were decoded: one row's */
+    unsigned char       *scratch; /* the decoded bytea columns of one row */
     size_t               room;
-    bool                 unprepared; /* the last batch met a session without our prepared statements */
-    bool                 prepared;   /* they were made through this connection */
-    bool                 pooled;     /* a pooler between may give each transaction another session */
+    bool                 unprepared; /* the last batch found the prepared statements missing */
+    bool                 prepared;   /* this connection has prepared the statements */
+    bool                 pooled;     /* a pooler may give each transaction a different session */
 } hf__pg_conn;
 
 extern const hf__driver hf__postgres_driver;
 
-/* The driver's exchange. */
+/* The driver's exchange() and ended(). */
 int hf__pg_exchange(void *conn, const char *text, size_t len, int64_t deadline_us, hf__reply *reply, hf_error *err);
 
-/* What is ready of `events` (of poll) on the socket, by the deadline; 0: nothing. */
+/* Polls the socket for `events`. Returns the ready ones, or 0 on timeout. */
 int hf__pg_wait(const hf__pg_conn *conn, short events, int64_t deadline_us);
 
 #endif

@@ -12,8 +12,8 @@
 #include "stores/postgres/why.h"
 #include "stores/sql/reach.h"
 
-/* While it connects, libpq and the libraries below it hold locks of their own, which a child would find held for ever.
- * So a fork waits for the step that runs. */
+/* While connecting, libpq and its dependencies hold internal locks, which would stay locked in a forked child. This
+ * lock makes fork() wait for the current step. */
 static pthread_mutex_t door = PTHREAD_MUTEX_INITIALIZER;
 static pthread_once_t  door_once = PTHREAD_ONCE_INIT;
 
@@ -32,7 +32,7 @@ static void door_make(void)
     pthread_atfork(door_lock, door_unlock, door_unlock);
 }
 
-/* ---- The session ------------------------------------------------------------------------------------------------ */
+/* ---- The session ------------------------------------------------------------------------------------------------- */
 
 static bool take_number(void *arg, const hf__sql_value *columns, int count)
 {
@@ -49,7 +49,7 @@ int64_t hf__pg_session(hf__pg_conn *conn, int64_t deadline_us, hf_error *err)
     return hf__pg_exchange(conn, sql, sizeof sql - 1, deadline_us, &reply, err) == HF_OK ? pid : 0;
 }
 
-/* A pooler names another session than the one that answers. */
+/* Detects a pooler: the process id that it announces differs from that of the real backend. */
 static int start_session(hf__pg_conn *conn, int64_t deadline_us, hf_error *err)
 {
     hf__reply none = {.row = NULL};
@@ -63,7 +63,7 @@ static int start_session(hf__pg_conn *conn, int64_t deadline_us, hf_error *err)
     return hf__pg_exchange(conn, hf__pg_set_session, strlen(hf__pg_set_session), deadline_us, &none, err);
 }
 
-/* ---- The connection --------------------------------------------------------------------------------------------- */
+/* ---- The connection ---------------------------------------------------------------------------------------------- */
 
 static int connect_by(hf__pg_conn *conn, int64_t deadline_us, hf_error *err)
 {
@@ -101,7 +101,7 @@ static void ignore_notice(void *arg, const PGresult *result)
     (void)result;
 }
 
-/* The target's words, and this one of its hosts: of several words libpq takes the last. */
+/* Appends one host to the target's keywords. libpq uses the last value of a repeated keyword. */
 static PGconn *start(const hf__pg_target *t, int host, const char *address)
 {
     const char *keywords[HF__PG_WORDS_MOST + 3], *values[HF__PG_WORDS_MOST + 3];
@@ -132,7 +132,7 @@ static int connect_to(void *arg, int host, const char *address, int64_t until_us
     if (conn->pg == NULL)
         return hf__fail(err, HF_EEXHAUSTED, "out of memory for a connection");
     PQsetNoticeReceiver(conn->pg, ignore_notice, NULL);
-    PQsetErrorVerbosity(conn->pg, PQERRORS_VERBOSE); /* for the state of what the server says against us */
+    PQsetErrorVerbosity(conn->pg, PQERRORS_VERBOSE); /* puts the SQLSTATE into login errors */
     status = PQstatus(conn->pg) != CONNECTION_BAD ? connect_by(conn, until_us, err) : hf__pg_not_connected(conn, err);
     PQsetErrorVerbosity(conn->pg, PQERRORS_DEFAULT);
     if (status == HF_OK && (PQsetnonblocking(conn->pg, 1) != 0 || PQenterPipelineMode(conn->pg) != 1))

@@ -1,15 +1,15 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * At READ COMMITTED each statement has a snapshot of its own, so what must be seen after a lock was waited for stands
- * in a later statement than the lock. The clock is clock_timestamp(), not the transaction's begin. Statements are
- * sent one by one in a pipeline, cut at the semicolons: no text here may have one inside.
+ * At READ COMMITTED each statement has its own snapshot. A read that must see the state after a lock wait is
+ * therefore a later statement than the lock. The clock is clock_timestamp(), not the start of the transaction. The
+ * driver splits batches at semicolons, so no statement may contain one.
  */
 #include "stores/postgres/dialect.h"
 
 #define NOW "(extract(epoch FROM clock_timestamp())*1000000)::bigint"
 #define NOBODY "'\\x00000000000000000000000000000000'::bytea"
 
-/* The row of holdfast_meta comes last: who finds it finds all the rest. */
+/* The row of holdfast_meta is inserted last, so its presence proves that all tables exist. */
 static const char schema[] =
     "CREATE TABLE IF NOT EXISTS holdfast_lock (\n"
     "  name bytea PRIMARY KEY,\n"
@@ -42,7 +42,7 @@ static const char schema[] =
     ");\n"
     "INSERT INTO holdfast_meta (id, version, floor, swept_us) VALUES (1, 1, 0, 0) ON CONFLICT DO NOTHING";
 
-/* The digits of UTF-8, byte by byte (Unicode, table 3-7): convert_from() fails with any others. */
+/* Matches valid UTF-8 in hex (Unicode, table 3-7). convert_from() fails on anything else. */
 #define NEXT "[89ab]."
 #define UTF8_DIGITS                                                                                                    \
     "^([0-7].|(c[2-9a-f]|d.)" NEXT "|(e0[ab].|e[1-9a-cef]" NEXT "|ed[89].|f0[9ab]." NEXT "|f[1-3]" NEXT NEXT           \
@@ -79,8 +79,8 @@ const char hf__postgres_prepare[] =
     "PREPARE hf_ticket(bytea) AS "
     "UPDATE holdfast_lock SET tail=greatest(tail+1," NOW "),idle=0 WHERE name=$1"
     ";"
-    /* xmin: the name's row was written by this transaction. Without a ticket, since the name had no row yet, nobody
-     * joins, although another may have made the row in between. */
+    /* xmin proves that this transaction drew a ticket. If the name had no row then, the claim must not join, even if
+     * another client has created the row since. */
     "PREPARE hf_join(bytea,bytea,int,int,bigint,bigint,bigint,bytea,text,text,text,bigint,bigint,int) AS "
     "INSERT INTO holdfast_claim " CLAIM_COLUMNS " SELECT $1,l.tail,$2,$3,$4,$5,$6," NOW "+$7," NOW
     ",CASE WHEN s.taken+$6<=$5 THEN " NOW " ELSE 0 END,$8,$9,$10,$11,$12 FROM holdfast_lock l,"
@@ -89,7 +89,7 @@ const char hf__postgres_prepare[] =
     " WHERE l.name=$1 AND l.xmin=pg_current_xact_id()::xid AND s.mine=0 AND s.others=0 AND " NOW
     "<=$13 AND ($14=1 OR s.taken+$6<=$5)"
     ";"
-    /* Nothing is read but the name's row, whose lock makes a snapshot too old see the newest of it. */
+    /* Reads only the lock's row. UPDATE rechecks its newest version, so an old snapshot does no harm. */
     "PREPARE hf_sole_join(bytea,bytea,int,int,bigint,bigint,bigint,bytea,text,text,text,bigint,bigint) AS "
     "WITH t AS (UPDATE holdfast_lock SET tail=greatest(tail+1," NOW "),idle=0 WHERE name=$1 AND idle=1 RETURNING tail)"
     " INSERT INTO holdfast_claim " CLAIM_COLUMNS " SELECT $1,t.tail,$2,$3,$4,$5,$6," NOW "+$7,t.tail,t.tail"
@@ -117,7 +117,7 @@ const char hf__postgres_prepare[] =
     ";"
     "PREPARE hf_delete(bytea,bigint,bytea) AS "
     "DELETE FROM holdfast_claim WHERE " MINE_PREPARED " AND mode<>0 AND expires_us>" NOW ";"
-    /* Only where somebody waits is anything notified: a commit with a notification locks the whole server. */
+    /* Notifies only if there is a waiter, because a commit with a notification takes a server-wide lock. */
     "PREPARE hf_ring(bytea,bytea,int) AS "
     "SELECT CASE WHEN w.client=$2 THEN w.id END,"
     "CASE WHEN w.client<>$2 THEN "

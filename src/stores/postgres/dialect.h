@@ -7,7 +7,7 @@
 
 extern const hf__dialect hf__postgres_dialect;
 
-/* Prepares what the statements execute; once the tables are there. */
+/* The PREPARE commands for the statements that use EXECUTE. The tables must exist. */
 extern const char hf__postgres_prepare[];
 
 #endif

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* See listen.h. */
+/* See listener.h. */
 #include "stores/postgres/listen.h"
 
 #include <poll.h>
@@ -28,7 +28,7 @@ static void set_ready(hf__listen *listen, bool ready, const char *why)
     pthread_mutex_unlock(&listen->db->waiters.mutex);
 }
 
-/* False: it is time to end. */
+/* Returns false if the thread must stop. */
 static bool pause_ms(const hf__listen *listen, int64_t ms)
 {
     struct pollfd fd = {.fd = listen->stop_fd, .events = POLLIN};
@@ -36,7 +36,7 @@ static bool pause_ms(const hf__listen *listen, int64_t ms)
     return poll(&fd, 1, (int)ms) == 0;
 }
 
-/* Waits for the socket or the end; what came has been taken in. False: lost, or the end, or nothing by then. */
+/* Waits for input and consumes it. Returns false on a lost connection, a stop request or a timeout. */
 static bool take_in(const hf__listen *listen, hf__pg_conn *conn, int ms)
 {
     struct pollfd fds[2] = {{.fd = PQsocket(conn->pg), .events = POLLIN}, {.fd = listen->stop_fd, .events = POLLIN}};
@@ -46,7 +46,7 @@ static bool take_in(const hf__listen *listen, hf__pg_conn *conn, int ms)
     return PQconsumeInput(conn->pg) == 1 && PQstatus(conn->pg) == CONNECTION_OK;
 }
 
-/* A channel of the client's own: who lets one of its claims in says so there. */
+/* The client's own channel. A releaser sends the ids of the claims that it unblocks there. */
 static void channel_of(const hf__db *db, char channel[CHANNEL_SIZE])
 {
     char hex[HF_ID_HEX];
@@ -55,8 +55,8 @@ static void channel_of(const hf__db *db, char channel[CHANNEL_SIZE])
     snprintf(channel, CHANNEL_SIZE, "holdfast_%s", hex);
 }
 
-/* Tells the waiters whose ids came; true: the message to ourselves was among them. A pooler's session may still listen
- * for other clients: what is for them says nothing about us. */
+/* Wakes the waiters whose ids have arrived. Returns true if this client's probe has arrived. Other channels are
+ * ignored, because a pooler's session may still listen on those of other clients. */
 static bool deliver(const hf__listen *listen, hf__pg_conn *conn)
 {
     char                channel[CHANNEL_SIZE];
@@ -84,8 +84,8 @@ static int say(hf__pg_conn *conn, const char *sql, int64_t until_us, hf_error *e
     return hf__postgres_driver.exchange(conn, sql, strlen(sql), until_us, &reply, err);
 }
 
-/* Whether a pooler gives both connections the same session in turn, or one of them another one: who listens there hears
- * nothing, and leaves it listening for whoever gets it next. */
+/* Whether a pooler shares or switches the sessions of the two connections. LISTEN would then receive nothing, and
+ * would stay active for the session's next user. */
 static bool sessions_change(hf__pg_conn *a, hf__pg_conn *b, int64_t until_us)
 {
     int64_t first = a->pooled ? hf__pg_session(a, until_us, NULL) : 0;
@@ -96,8 +96,8 @@ static bool sessions_change(hf__pg_conn *a, hf__pg_conn *b, int64_t until_us)
     return false;
 }
 
-/* Listens, and sees a message arrive that the other connection sends: to the one that sends it itself, a message comes
- * with the answer, also through a pooler that swallows all others. */
+/* Listens, and waits for a probe from the other connection. A probe on the same connection would prove nothing: it
+ * arrives with the reply, even through a pooler that drops all other notifications. */
 static int try_channel(const hf__listen *listen, hf__pg_conn *conn, hf__pg_conn *other, int64_t until_us, hf_error *err)
 {
     char channel[CHANNEL_SIZE], sql[160];
@@ -118,7 +118,7 @@ static int try_channel(const hf__listen *listen, hf__pg_conn *conn, hf__pg_conn 
     return status;
 }
 
-/* Connects, and listens. Otherwise nothing is left open. */
+/* Connects and listens. On failure nothing is left open. */
 static int begin(hf__listen *listen, hf__pg_conn *conn, int64_t until_us, hf_error *err)
 {
     hf__pg_conn other = {0};
@@ -149,14 +149,14 @@ static void *listen_run(void *arg)
         set_ready(listen, status == HF_OK, status == HF_OK ? "" : err.text);
         if (status != HF_OK)
             continue;
-        env->post(env->core, NULL, 0); /* what came before was not heard */
+        env->post(env->core, NULL, 0); /* earlier notifications were missed */
         do
             deliver(listen, &conn);
         while (take_in(listen, &conn, -1));
         set_ready(listen, false, "the listening connection was lost");
         hf__postgres_driver.close(&conn);
         if (pause_ms(listen, 0))
-            env->post(env->core, NULL, 0); /* whoever relied on it asks now */
+            env->post(env->core, NULL, 0); /* the waiters must fall back to polling */
     } while (pause_ms(listen, status == HF_EUNSUPPORTED ? SWALLOWED_MS : AGAIN_MS));
     return NULL;
 }
@@ -171,9 +171,9 @@ int hf__listen_try(hf__listen *listen, int64_t deadline_us, hf_error *err)
     return status;
 }
 
-/* ---- What the waiters ask --------------------------------------------------------------------------------------- */
+/* ---- The notifier's functions ------------------------------------------------------------------------------------ */
 
-/* Under the mutex. Before the first wait it is not ready; wake() begins it then. */
+/* The caller holds the waiters' mutex. The listener is not ready before wake() has started it. */
 static bool listen_hears(hf__db *db, hf__waiter *waiter, bool has_bell)
 {
     (void)waiter;

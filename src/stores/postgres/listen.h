@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * Notifications: one connection per client that listens on the client's own channel, for who releases to call its
- * waiters by name. It is begun with the first waiter, and proves with a message to itself that messages arrive: a
- * pooler may swallow them. Until then, and whenever it is lost, the waiters ask.
+ * The listener: one thread and connection per client, which LISTENs on the client's own channel. It starts with the
+ * first waiter. A pooler may drop notifications, so the listener first sends itself a probe. Waiters poll until the
+ * probe arrives, and whenever the connection is lost.
  */
 #ifndef HF_STORES_POSTGRES_LISTEN_H
 #define HF_STORES_POSTGRES_LISTEN_H
@@ -15,18 +15,18 @@
 typedef struct hf__listen {
     hf__db   *db;
     pthread_t thread;
-    bool      started; /* under the waiters' mutex, as what follows */
+    bool      started; /* the waiters' mutex guards this, `ready` and `reason` */
     bool      ready;
-    bool      off;      /* the URL says so */
+    bool      off;      /* the URL has news=no */
     char      why[200]; /* why it is not ready */
-    int       stop_fd;  /* readable: end */
+    int       stop_fd;  /* becomes readable to stop the thread */
 } hf__listen;
 
 extern const hf__db_news hf__postgres_news;
 
 bool hf__listen_init(hf__listen *listen, hf__db *db);
 
-/* Whether a message arrives here: on a connection for this once. HF_EUNSUPPORTED: it was swallowed. */
+/* Probes on a temporary connection. Returns HF_EUNSUPPORTED if the notification does not arrive. */
 int hf__listen_try(hf__listen *listen, int64_t deadline_us, hf_error *err);
 
 #endif

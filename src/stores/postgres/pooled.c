@@ -8,8 +8,8 @@
 
 #include "stores/postgres/dialect.h"
 
-/* A name's rows come and go: only a plain scan of the index remembers which entries are dead, and the planner knows too
- * little of the tables to choose it. */
+/* Claims are short-lived rows, and only a plain index scan marks dead index entries. The planner's statistics are
+ * too poor to choose that scan, so the others are disabled. */
 #define SETTINGS(local)                                                                                                \
     "SELECT set_config('default_transaction_isolation','read committed'," local                                        \
     "),set_config('default_transaction_read_only','off'," local "),set_config('client_min_messages','error'," local    \
@@ -20,7 +20,7 @@
     "),set_config('plan_cache_mode','force_generic_plan'," local                                                       \
     "),set_config('standard_conforming_strings','on'," local ")"
 
-#define ADDED " " /* what a statement of ours begins with, and none of a batch */
+#define ADDED " " /* prefix of inserted statements; no statement of a batch has it */
 #define BEGIN "BEGIN ISOLATION LEVEL READ COMMITTED READ WRITE;"
 
 const char hf__pg_set_session[] = SETTINGS("false");
@@ -36,8 +36,7 @@ static bool begins_with(const char *text, const char *word)
     return strncmp(text, word, strlen(word)) == 0;
 }
 
-/* The item of this number, from 1, of a list with commas, at whose begin `list` is; an item may have parentheses and
- * quotes. */
+/* Finds item `number` (from 1) of a comma-separated list. An item may contain parentheses and quotes. */
 static const char *item_of(const char *list, int number, int *len)
 {
     const char *from = list, *at = list;
@@ -58,7 +57,7 @@ static const char *item_of(const char *list, int number, int *len)
     return from;
 }
 
-/* "EXECUTE hf_x(a,b)", as the statement that would have been prepared by this name, with its arguments. */
+/* Expands "EXECUTE hf_x(a,b)" to the body of that prepared statement, with the arguments substituted. */
 static void write_out(FILE *to, const char *execute)
 {
     const char *name = execute + strlen("EXECUTE "), *arguments = strchr(name, '(') + 1;

@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * A batch for a pooler that gives each transaction another session, whose next user is another program. Nothing that is
- * set or prepared may stay there: each transaction begins with its own settings, and what would be executed by name is
- * written out.
+ * Rewrites a batch for a pooler in transaction mode. Other programs share the sessions, so no setting or prepared
+ * statement may remain in them. Each transaction starts with local settings, and EXECUTE is expanded in place.
  */
 #ifndef HF_STORES_POSTGRES_POOLED_H
 #define HF_STORES_POSTGRES_POOLED_H
@@ -10,13 +9,13 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-/* Our settings, whatever the server's, the database's and the role's are; for the session or for this transaction. */
+/* SQL that overrides the defaults of server, database and role, for the session or for one transaction. */
 extern const char hf__pg_set_session[], hf__pg_set_local[];
 
-/* The batch, to be freed; NULL: no memory. */
+/* Returns the rewritten batch, which the caller frees, or NULL if out of memory. */
 char *hf__pg_pooled(const char *text, size_t len);
 
-/* Whether this statement was added to the batch: nobody waits for its answer. */
+/* Whether the rewrite inserted this statement. Its result is not passed on. */
 bool hf__pg_pooled_added(const char *statement);
 
 #endif

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* The store postgresql: the ticket design (stores/sql) on PostgreSQL. Waiters are notified, or poll. */
+/* The postgresql: store, which runs stores/database on PostgreSQL. Waiters are notified, or poll. */
 #include "stores/postgres/postgres.h"
 
 #include <errno.h>
@@ -16,8 +16,8 @@ bool hf__postgres_is_pinned(const hf__pg_target *target)
     return strstr(target->url, "options=") != NULL;
 }
 
-/* Roles may find tables of the same names in schemas of their own: then the URL alone does not say which locks it
- * means. A pooler does not hand the option on. */
+/* Each role may find the tables in its own schema, so the URL alone does not identify the locks. This adds the
+ * schema to the reported URL, except behind a pooler, which would not pass the option on. */
 static int take_schema(hf__postgres *store, const char *schema, bool pooled, hf_error *err)
 {
     const char *url = store->target.url;
@@ -36,7 +36,7 @@ static int take_schema(hf__postgres *store, const char *schema, bool pooled, hf_
     return HF_OK;
 }
 
-/* A server whose text is not UTF-8 gets notes in ASCII: it could not store others. */
+/* Reads the encoding and the tables' schema. Unless the encoding is UTF-8, notes are reduced to ASCII. */
 static int ask_place(hf__postgres *store, hf_error *err)
 {
     static const char sql[] = "SELECT getdatabaseencoding()||' '||(SELECT nspname FROM pg_class c JOIN pg_namespace n"
@@ -116,6 +116,6 @@ static void postgres_close(hf_store *base)
         .watch = hf__db_watch, .unwatch = hf__db_unwatch, .clock_us = hf__db_clock_us, .where = postgres_where,        \
     }
 
-/* libpq's URLs begin with either. */
+/* libpq accepts both schemes. */
 const hf_store_ops hf__postgresql_ops = POSTGRES_OPS("postgresql");
 const hf_store_ops hf__postgres_ops = POSTGRES_OPS("postgres");

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* The store postgresql:, between its own files. */
+/* The state that the files of the postgresql: store share. */
 #ifndef HF_STORES_POSTGRES_POSTGRES_H
 #define HF_STORES_POSTGRES_POSTGRES_H
 
@@ -9,8 +9,8 @@ typedef struct hf__postgres {
     hf__db        db;
     hf__pg_target target;
     hf__listen    listen;
-    char          schema[64]; /* that the tables are in */
-    char         *where;      /* the URL; where the schema is not the usual one, with that */
+    char          schema[64]; /* the schema that contains the tables */
+    char         *where;      /* the URL, with the schema unless that is `public` */
 } hf__postgres;
 
 static inline hf__listen *hf__postgres_listen(hf__db *db)
@@ -18,10 +18,10 @@ static inline hf__listen *hf__postgres_listen(hf__db *db)
     return &((hf__postgres *)db)->listen;
 }
 
-/* Whether the URL says which schema it means. */
+/* Whether the URL selects a schema. */
 bool hf__postgres_is_pinned(const hf__pg_target *target);
 
-/* What an operator should know about this server. */
+/* The check operation. */
 int hf__postgres_check(hf__db *db, hf__slot *slot, hf_request *request);
 
 #endif

@@ -13,7 +13,7 @@ static int no_memory(hf_error *err)
     return hf__fail(err, HF_EEXHAUSTED, "out of memory for a store URL");
 }
 
-/* As libpq does, of several the last one; NULL: none. */
+/* The keyword's last value, as in libpq, or NULL. */
 static const char *value_of(const hf__pg_target *target, const char *keyword)
 {
     for (int i = target->count - 1; i >= 0; i--)
@@ -22,7 +22,7 @@ static const char *value_of(const hf__pg_target *target, const char *keyword)
     return NULL;
 }
 
-/* "" where it is not set. */
+/* Returns "" if the option is not set. */
 static const char *option(const PQconninfoOption *all, const char *keyword)
 {
     for (; all->keyword != NULL; all++)
@@ -43,7 +43,7 @@ static int add_word(hf__pg_target *target, const char *keyword, const char *valu
     return target->keywords[i] != NULL && target->values[i] != NULL ? HF_OK : no_memory(err);
 }
 
-/* The colon before the port of the first host; NULL: there is none. A socket's folder may have colons of its own. */
+/* The colon before the first host's port, or NULL. The path of a socket directory may itself contain colons. */
 static const char *port_colon(const char *host, size_t len)
 {
     const char *bracket = host[0] == '[' ? memchr(host, ']', len) : NULL;
@@ -55,7 +55,7 @@ static const char *port_colon(const char *host, size_t len)
     return len - (size_t)(colon + 1 - host) == strspn(colon + 1, "0123456789") && colon[1] != '\0' ? colon : NULL;
 }
 
-/* "h1:p1,h2" is host=h1,h2 and port=p1, with an empty one for the default. */
+/* Turns "h1:p1,h2" into host="h1,h2" and port="p1,". An empty port means the default. */
 static int add_hosts(hf__pg_target *target, const char *text, hf_error *err)
 {
     char *hosts = calloc(1, strlen(text) + 1), *ports = calloc(1, strlen(text) + 1);
@@ -97,7 +97,7 @@ static int yes_or_no(bool *to, const hf_url_param *param, hf_error *err)
     return hf__fail(err, HF_EINVALID, "the store postgresql: takes %s=yes or %s=no", param->key, param->key);
 }
 
-/* libpq would say so at each connect only; a misspelt option is the caller's mistake. */
+/* Rejects a misspelt option as the caller's error. libpq would only report it as a failed connect. */
 static int known_to_libpq(const char *keyword, hf_error *err)
 {
     PQconninfoOption *all = PQconndefaults();
@@ -133,25 +133,25 @@ static int add_defaults(hf__pg_target *target, const PQconninfoOption *all, hf_e
 {
     static const char *const ours[][2] = {
         {"fallback_application_name", "holdfast"},
-        {"keepalives_idle", "15"}, /* a firewall forgets a connection that is silent for minutes; as on Redis */
+        {"keepalives_idle", "15"}, /* firewalls drop connections that are idle for minutes */
         {"keepalives_interval", "5"},
         {"keepalives_count", "3"},
     };
     int status = HF_OK;
 
-    if (value_of(target, "client_encoding") == NULL) /* $PGCLIENTENCODING is what people's terminals want */
+    if (value_of(target, "client_encoding") == NULL) /* ignore $PGCLIENTENCODING, which is meant for terminals */
         status = add_word(target, "client_encoding", "UTF8", err);
     for (size_t i = 0; i < sizeof ours / sizeof ours[0] && status == HF_OK; i++)
         if (option(all, ours[i][0])[0] == '\0')
             status = add_word(target, ours[i][0], ours[i][1], err);
-    /* Of several hosts the one that takes writes is meant. */
+    /* With several hosts, the default is the one that accepts writes. */
     if (status == HF_OK && target->host_count > 1 && strcmp(option(all, "target_session_attrs"), "any") == 0 &&
         value_of(target, "target_session_attrs") == NULL && getenv("PGTARGETSESSIONATTRS") == NULL)
         status = add_word(target, "target_session_attrs", "read-write", err);
     return status;
 }
 
-/* The item of this number of a list with commas, to be freed. */
+/* Copies item `number` (from 0) of a comma-separated list. The caller frees it. */
 static char *item(const char *list, int number)
 {
     for (; number > 0 && *list != '\0'; number--)
@@ -192,8 +192,8 @@ static int split_hosts(hf__pg_target *target, const PQconninfoOption *all, hf_er
     return HF_OK;
 }
 
-/* What libpq makes of the URL, a service file and the environment. It tells that of a connection only; a word that it
- * does not know the value of makes it stop before it connects. */
+/* The options that libpq derives from the URL, a service file and the environment. libpq exposes them only on a
+ * connection, so this starts one with an invalid option value, which makes libpq stop before it connects. */
 static PQconninfoOption *read_options(hf__pg_target *target)
 {
     int count = target->count;
@@ -235,7 +235,7 @@ int hf__pg_target_open(hf__pg_target *target, const hf_url *url, hf_error *err)
         status = add_word(target, "password", url->password, err);
     if (status == HF_OK && database != NULL && database[0] != '\0')
         status = add_word(target, "dbname", database, err);
-    if (status == HF_OK) /* what it says there counts more, as with libpq */
+    if (status == HF_OK) /* parameters override the other parts, as in libpq */
         status = add_params(target, url, err);
     if (status == HF_OK)
         status = settle(target, err);

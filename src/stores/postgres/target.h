@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * Where a PostgreSQL store connects to: the URL's parts as libpq's own keywords, so that its rules, its environment and
- * its TLS options hold; two words are ours.
+ * The connection parameters of a postgresql: URL, as libpq keywords. libpq's rules, environment variables and TLS
+ * options therefore apply. Only `create` and `news` are Holdfast's own.
  */
 #ifndef HF_STORES_POSTGRES_TARGET_H
 #define HF_STORES_POSTGRES_TARGET_H

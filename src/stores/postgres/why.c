@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* See why.h. */
+/* See errors.h. */
 #include "stores/postgres/why.h"
 
 #include <string.h>
@@ -9,7 +9,7 @@
 hf__trouble hf__pg_trouble_of(const char *state)
 {
     static const struct {
-        const char *state; /* a whole one, or a class of two letters */
+        const char *state; /* an SQLSTATE, or its two-character class */
         hf__trouble trouble;
     } known[] = {
         {"40", HF__TROUBLE_AGAIN},     {"55P03", HF__TROUBLE_AGAIN}, {"57014", HF__TROUBLE_AGAIN},
@@ -45,7 +45,7 @@ int hf__pg_fail(const hf__pg_conn *conn, hf__trouble trouble, const char *state,
     int status = trouble == HF__TROUBLE_AGAIN || trouble == HF__TROUBLE_LOST ? HF_EUNREACHABLE : HF_EREFUSED;
     int len;
 
-    if (message[0] == '\0') /* libpq does not always say */
+    if (message[0] == '\0') /* libpq does not always give a message */
         message = "the connection failed without a reason";
     len = (int)strcspn(message, "\n");
     if (reply != NULL && reply->trouble == HF__TROUBLE_NONE)
@@ -59,7 +59,7 @@ int hf__pg_lost(const hf__pg_conn *conn, hf__reply *reply, hf_error *err)
     return hf__pg_fail(conn, HF__TROUBLE_LOST, "", PQerrorMessage(conn->pg), reply, err);
 }
 
-/* The state in "FATAL:  28P01: ...", as the verbose form of a message has it; "" where there is none. */
+/* Extracts the SQLSTATE from a verbose message such as "FATAL: 28P01: ...". Writes "" if there is none. */
 static void find_state(const char *line, size_t len, char state[6])
 {
     state[0] = '\0';
@@ -71,8 +71,8 @@ static void find_state(const char *line, size_t len, char state[6])
         }
 }
 
-/* A certificate, a key, a server without TLS, or one that says no: there is no state for it, and the network is not to
- * blame. That the connection ended in the middle of it is another matter. */
+/* Whether the error is about a certificate, a key, missing TLS support or a TLS alert. These are refusals without an
+ * SQLSTATE. A connection that breaks during the handshake is not one of them. */
 static bool is_about_tls(const char *line, size_t len)
 {
     static const char *const words[] = {"certificate", "private key", "SSL was required", " alert "};
@@ -83,7 +83,7 @@ static bool is_about_tls(const char *line, size_t len)
     return false;
 }
 
-/* Where one of several hosts was not reached, it may be the one that lets us in. */
+/* If any host was unreachable, so is the store: that host may be the one that accepts the client. */
 int hf__pg_not_connected(const hf__pg_conn *conn, hf_error *err)
 {
     const char *text = PQerrorMessage(conn->pg);

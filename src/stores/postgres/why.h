@@ -1,7 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/*
- * Why something failed: what a state of the server's means for a request, and the sentence about it.
- */
+/* Classifies the errors of the server and of libpq, and writes their messages. */
 #ifndef HF_STORES_POSTGRES_WHY_H
 #define HF_STORES_POSTGRES_WHY_H
 
@@ -9,16 +7,16 @@
 
 hf__trouble hf__pg_trouble_of(const char *state);
 
-/* With the first line of a message of libpq's. `reply` and `err` may be NULL. */
+/* Reports an error with the first line of libpq's message. `reply` and `err` may be NULL. */
 int hf__pg_fail(const hf__pg_conn *conn, hf__trouble trouble, const char *state, const char *message, hf__reply *reply,
                 hf_error *err);
 
-/* The connection ended; the answer did not come in time. */
+/* These report a lost connection and a timeout. */
 int hf__pg_lost(const hf__pg_conn *conn, hf__reply *reply, hf_error *err);
 int hf__pg_late(const hf__pg_conn *conn, hf__reply *reply, hf_error *err);
 
-/* No connection was made. Libpq says why in words only, a line for each host; in the verbose form the server's state is
- * among them. */
+/* Reports a failed connect. libpq gives the reason only as text, one line per host. In verbose mode the text
+ * includes the SQLSTATE. */
 int hf__pg_not_connected(const hf__pg_conn *conn, hf_error *err);
 
 #endif

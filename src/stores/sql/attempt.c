@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* attempt: may this claim in, now? One transaction, from the queue as it stands to the verdict. */
+/* The attempt operation: one transaction that reads the queue and decides whether the claim is granted. */
 #include "stores/sql/sql.h"
 
 #include <stdio.h>
@@ -9,7 +9,7 @@
 #include "base/clock.h"
 #include "base/error.h"
 
-/* Whom a refused claim waits for. More than these are not watched: their leases tell. */
+/* A refused claim watches at most this many blockers. For the others it relies on their leases. */
 #define WATCHED_AT_MOST 64
 
 static int64_t left_ms(const hf__sql *sql, const hf__place *place)
@@ -17,7 +17,7 @@ static int64_t left_ms(const hf__sql *sql, const hf__place *place)
     return hf__ms_until(place->expires_us, sql->now_us);
 }
 
-/* Adds the claim at the tail. The ticket is drawn under the write lock: its order is the order of commits. */
+/* Appends the claim to the queue. The ticket is drawn under the write lock, so tickets are in commit order. */
 static int join(hf__sql *sql, hf_claim *claim, hf__place **place)
 {
     const hf_store_env *env = sql->env;
@@ -62,7 +62,7 @@ static int join(hf__sql *sql, hf_claim *claim, hf__place **place)
     return hf__sql_run(sql, HF__SQL_INSERT, args, sizeof args / sizeof args[0]);
 }
 
-/* A repeated attempt: the place stays, its lease is never shortened. */
+/* A repeated attempt keeps its place and never shortens its lease. */
 static int extend(hf__sql *sql, const hf_claim *claim, hf__place *place)
 {
     int64_t       expires_us = hf__after_ms(sql->now_us, claim->lease_ms);
@@ -116,7 +116,7 @@ static const hf__place *first_live(const hf__queue *queue)
     return place;
 }
 
-/* Ask again when the first of those in the way ends by itself. A queued claim also has its own lease to renew. */
+/* The time until the first blocker expires. A queued claim must also retry in time to renew its own lease. */
 static int64_t again_ms(const hf__sql *sql, const hf_claim *claim, const obstacles *o, bool queued)
 {
     int64_t ms = (o->first_end_us - sql->now_us + HF_US_PER_MS - 1) / HF_US_PER_MS;
@@ -126,7 +126,7 @@ static int64_t again_ms(const hf__sql *sql, const hf_claim *claim, const obstacl
     return ms > 0 ? ms : 1;
 }
 
-/* `place` is NULL where the claim took none. */
+/* `place` is NULL if the claim was not queued. */
 static int refuse(hf__sql *sql, hf_request *request, const hf__place *place)
 {
     obstacles   o = {.first_end_us = INT64_MAX};
@@ -151,7 +151,7 @@ static void grant(hf__sql *sql, hf_request *request, const hf__place *place)
     request->verdict.lease_ms = left_ms(sql, place);
 }
 
-/* Contract 13. Nothing of the claim stays. */
+/* Rule 13 of <holdfast/store.h>: the claim is not queued. */
 static int conflict(hf__sql *sql, hf_request *request, const hf__place *other)
 {
     request->verdict.answer = HF_CONFLICTED;
@@ -198,8 +198,8 @@ static int decide(hf__sql *sql, hf_request *request)
     return HF_OK;
 }
 
-/* Whoever let this waiter in should have told those who came in with it, but may have died before it could. So each
- * tells the next, too. */
+/* The releaser should have woken all waiters that were granted together, but it may have died first. So each granted
+ * waiter also wakes the next one. */
 static void pass_on(hf__sql *sql, hf__place *place)
 {
     hf__place *end = sql->queue.places + sql->queue.count;

@@ -30,7 +30,7 @@ void hf__batch_free(hf__batch *batch)
     batch->room = batch->len = 0;
 }
 
-/* Room for `more` bytes and a NUL; NULL where there is no memory. */
+/* Reserves `more` bytes and a NUL. Returns NULL if out of memory. */
 static char *reserve(hf__batch *batch, size_t more)
 {
     size_t room = batch->room > 0 ? batch->room : 2048;
@@ -76,7 +76,7 @@ static void put_hex(hf__batch *batch, const unsigned char *bytes, size_t len)
     batch->text[batch->len] = '\0';
 }
 
-/* The length of the UTF-8 character at `p`; 0: it is none. */
+/* The length of the UTF-8 character at `p`, or 0 if it is invalid. */
 static size_t utf8_length(const unsigned char *p, size_t left)
 {
     uint32_t code;
@@ -107,7 +107,7 @@ static size_t utf8_length(const unsigned char *p, size_t left)
     return len;
 }
 
-/* What no server could take for more than its letters. Shorter, and read faster, than digits. */
+/* Whether the text needs no escaping on any server. A plain literal is shorter than hex, and parsed faster. */
 static bool is_plain(const unsigned char *text, size_t len)
 {
     static const char plain[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789 ._:/@+-";
@@ -118,7 +118,7 @@ static bool is_plain(const unsigned char *text, size_t len)
     return true;
 }
 
-/* Text is for people: what the server would refuse becomes a question mark, so that a note never stops a lock. */
+/* Replaces characters that the server would reject with '?', so that a bad note never makes an acquire fail. */
 static void put_text(hf__batch *batch, const unsigned char *text, size_t len)
 {
     for (size_t i = 0; i < len;) {

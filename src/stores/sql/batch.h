@@ -1,32 +1,33 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * The text of one trip to a database server: statements from a dialect, with their arguments as literals. Bytes become
- * hexadecimal digits, and so does text but for a few plain characters, so that nothing that stands in a name or a note
- * can be taken for SQL.
+ * Builds the SQL text of one round trip from a dialect's statements, with the arguments as literals. Bytes are
+ * written in hex. So is text, unless it has only safe characters. A name or a note can therefore never be parsed as
+ * SQL.
  */
 #ifndef HF_STORES_SQL_BATCH_H
 #define HF_STORES_SQL_BATCH_H
 
 #include "stores/sql/sql.h"
 
-/* How one server's SQL is written. */
+/* The SQL of one kind of server. */
 typedef struct hf__dialect {
     const char *const *statements;                 /* by enum hf__db_statement; ?1.. are the arguments */
-    const char        *schema;                     /* what makes the tables */
-    bool               sole_in_one;                /* the name's row says that it is idle: SOLE_JOIN, SOLE_LEAVE */
-    const char        *view;                       /* and the view for people */
-    const char        *bytes_before, *bytes_after; /* around the digits of bytes */
-    const char        *text_before, *text_after;   /* around those of text in UTF-8 */
+    const char        *schema;                     /* creates the tables */
+    bool               sole_in_one;                /* the lock's row has an `idle` column, so the fast path is one
+                                                    * statement */
+    const char        *view;                       /* creates the view for operators */
+    const char        *bytes_before, *bytes_after; /* enclose a hex literal of bytes */
+    const char        *text_before, *text_after;   /* enclose a hex literal of UTF-8 text */
 } hf__dialect;
 
 typedef struct hf__batch {
     const hf__dialect *dialect;
-    bool               ascii; /* the server keeps no other text */
+    bool               ascii; /* the server cannot store UTF-8 */
     char              *text;
     size_t             len, room;
-    size_t             count;     /* statements */
-    bool               failed;    /* no memory: the text is not whole */
-    char               undo[256]; /* what undoes it where it failed half-way */
+    size_t             count;     /* number of statements */
+    bool               failed;    /* out of memory: the text is incomplete */
+    char               undo[256]; /* SQL that cleans up after a partial failure */
 } hf__batch;
 
 void hf__batch_init(hf__batch *batch, const hf__dialect *dialect, bool ascii);
@@ -36,7 +37,7 @@ void hf__batch_free(hf__batch *batch);
 /* Adds one statement. */
 void hf__batch_add(hf__batch *batch, int statement, const hf__sql_value *args, int count);
 
-/* Adds a text of our own, of any number of statements. */
+/* Adds trusted SQL text, which may contain several statements. */
 void hf__batch_add_text(hf__batch *batch, const char *sql);
 
 #endif

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* See db.h: who runs a request, opening and closing. */
+/* Opens and closes a database store. See database.h. */
 #include "stores/sql/db.h"
 
 #include <stdio.h>
@@ -11,14 +11,14 @@
 #include "base/id.h"
 #include "base/thread.h"
 
-#define CREW_MOST 2 /* the other slots are for those who drive */
+#define CREW_MOST 2 /* the other connections are left to callers of drive() */
 #define VERB_SWEEP 100
-#define SWEEP_MS INT64_C(600000)      /* between two sweeps of one database, whoever makes them */
-#define IDLE_MS INT64_C(86400000)     /* a name's row goes a day after its last ticket */
-#define FIRST_SWEEP_MS INT64_C(60000) /* of a client that lives on */
-#define SHORT_LIVED_PART 20           /* of those that may not live on, one in so many sweeps at once */
+#define SWEEP_MS INT64_C(600000)      /* minimum interval between two sweeps of a database, by any client */
+#define IDLE_MS INT64_C(86400000)     /* a lock's row is deleted a day after its last ticket */
+#define FIRST_SWEEP_MS INT64_C(60000) /* delay of a client's first sweep */
+#define SHORT_LIVED_PART 20           /* one in this many clients sweeps at once, since all may be short-lived */
 
-/* ---- Running one request ---------------------------------------------------------------------------------------- */
+/* ---- Running one request ----------------------------------------------------------------------------------------- */
 
 static int check(hf__db *db, hf_request *request)
 {
@@ -76,14 +76,14 @@ static void run(hf__db *db, hf_request *request)
     request->done(request);
 }
 
-/* ---- The inbox and the crew ------------------------------------------------------------------------------------- */
+/* ---- The inbox and the workers ----------------------------------------------------------------------------------- */
 
 static hf_request *next_of(const hf_request *request)
 {
     return request->store_data;
 }
 
-/* A crowd of attempts must not make those late who hold. */
+/* Releases and renewals have their own inbox, so that a burst of attempts cannot delay them. */
 static hf__inbox *inbox_of(hf__db *db, const hf_request *request)
 {
     bool waits = request->verb != HF_VERB_RELEASE && request->verb != HF_VERB_RENEW;
@@ -91,7 +91,7 @@ static hf__inbox *inbox_of(hf__db *db, const hf_request *request)
     return &db->inbox[waits];
 }
 
-/* Under the mutex. False: it is not there any more. */
+/* The caller holds workers_mutex. Returns false if another thread has taken the request. */
 static bool take_out(hf__db *db, hf_request *request)
 {
     hf__inbox  *inbox = inbox_of(db, request);
@@ -111,7 +111,7 @@ static bool take_out(hf__db *db, hf_request *request)
     return false;
 }
 
-/* Under the mutex. */
+/* The caller holds workers_mutex. */
 static hf_request *take_first(hf__db *db)
 {
     hf_request *request = db->inbox[0].first != NULL ? db->inbox[0].first : db->inbox[1].first;
@@ -143,7 +143,7 @@ static void *crew_run(void *arg)
     return NULL;
 }
 
-/* Under the mutex. False: there is nobody to run it. */
+/* The caller holds workers_mutex. Returns false if no worker exists and none can be started. */
 static bool call_crew(hf__db *db)
 {
     if (db->crew_idle > 0) {
@@ -155,7 +155,7 @@ static bool call_crew(hf__db *db)
     return db->crew_count > 0;
 }
 
-/* It is whole when it goes into the list: from then on it is another thread's. */
+/* Once the request is in the inbox, it belongs to another thread. */
 static bool put_in(hf__db *db, hf_request *request)
 {
     hf__inbox *inbox = inbox_of(db, request);
@@ -215,7 +215,8 @@ static void sweep_done(hf_request *request)
     pthread_mutex_unlock(&db->crew_mutex);
 }
 
-/* Under the mutex: adds the requests that are past their deadline, and tells when the next one will be. */
+/* Moves expired requests to the list `overdue`, and lowers *next_us to the next deadline. The caller holds
+ * workers_mutex. */
 static hf_request *take_overdue(hf__db *db, const hf__inbox *inbox, hf_request *overdue, int64_t now_us,
                                 int64_t *next_us)
 {
@@ -255,7 +256,7 @@ static void begin_sweep(hf__db *db, int64_t now_us)
         sweep_done(&db->sweep);
 }
 
-/* A crew that has long work must not make others' answers late. */
+/* Fails requests that reach their deadline in the inbox while the workers are busy. Also starts the sweep. */
 static int64_t clerk_step(void *arg)
 {
     hf__db     *db = arg;
@@ -281,7 +282,7 @@ static int64_t clerk_step(void *arg)
     return next_us;
 }
 
-/* ---- Open and close --------------------------------------------------------------------------------------------- */
+/* ---- Open and close ---------------------------------------------------------------------------------------------- */
 
 static int make_tables(hf__db *db, hf__slot *slot, int64_t deadline_us, hf_error *err)
 {
@@ -292,7 +293,7 @@ static int make_tables(hf__db *db, hf__slot *slot, int64_t deadline_us, hf_error
     hf__batch_init(&batch, db->driver->dialect, false);
     hf__batch_add_text(&batch, db->driver->dialect->schema);
     status = hf__db_trip(db, slot, &batch, deadline_us, &reply, err);
-    if (status == HF_OK) { /* the view is for people: who may not make one does without */
+    if (status == HF_OK) { /* the view is optional: the user may lack the privilege to create it */
         reply = (hf__reply){.row = NULL};
         hf__batch_clear(&batch);
         hf__batch_add_text(&batch, db->driver->dialect->view);
@@ -393,7 +394,7 @@ int hf__db_go(hf__db *db, hf_error *err)
                : hf__fail(err, HF_EEXHAUSTED, "no thread could be started for the store");
 }
 
-/* Our own threads end first, since they use all the rest. */
+/* Stops the threads first, because they use everything else. */
 void hf__db_close(hf__db *db)
 {
     hf__inbox left[2];
@@ -419,7 +420,7 @@ void hf__db_close(hf__db *db)
     pthread_mutex_destroy(&db->crew_mutex);
 }
 
-/* What is listened for was settled with the verdict, and begun; so nothing is left to do, and nothing was missed. */
+/* The attempt has already registered the waiter, so no notification was missed. Only the listener is updated. */
 void hf__db_watch(hf_store *store, hf_claim *claim, bool dozes)
 {
     hf__db *db = (hf__db *)store;

@@ -1,15 +1,16 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * A store on a database server: the ticket design where each statement costs a trip, and where whoever is in the middle
- * of a transaction may fall silent.
+ * The engine of the MySQL and PostgreSQL stores: the ticket queue (stores/sql/queue.h) on a database server.
  *
- * So no transaction ever waits for its client: each verb is one batch of statements, sent whole, with its conditions in
- * the SQL. A name has a row of its own (holdfast_lock), whose lock orders the claims of the name and gives out its
- * tickets; the batch of an attempt has it from the ticket to the commit. The queue is read afterwards, and what it says
- * is settled here (stores/sql/queue.h), since a claim that is in stays in until its row goes.
+ * Each exchange with the server costs a round trip, and a client may stall at any moment. So a transaction never
+ * waits for its client: it is sent as one batch of statements, with its conditions in the SQL.
  *
- * Who calls with drive() runs his own request on one of a few connections. What nobody drives is run by a small crew of
- * threads. A connection whose answer did not come in time is closed.
+ * Each name has a row in holdfast_lock. The lock on that row orders the name's claims, and the row issues their
+ * tickets. An attempt holds the row lock from drawing its ticket to the commit. It reads the queue afterwards and
+ * evaluates it in the client. That is safe because a granted claim stays granted until its own row is deleted.
+ *
+ * A caller of drive() runs its own request on a pooled connection. Worker threads run all other requests. A
+ * connection is closed if its reply does not arrive in time.
  */
 #ifndef HF_STORES_SQL_DB_H
 #define HF_STORES_SQL_DB_H
@@ -20,45 +21,50 @@
 #include "stores/sql/pool.h"
 #include "stores/sql/waiters.h"
 
-/* Statements; N is the server's clock in microseconds. A "place" is the columns of HF__SQL_QUEUE, with the claim's bell
- * in place of the device; a "who" those of HF__SQL_WHO. Ticket 0 among the arguments: any. */
+/*
+ * The statements that a dialect provides, as "(arguments) -> result columns". `now` is the server's clock in
+ * microseconds. `place` and `holder` are the column groups of stores/sql/row.h; here the `device` column is 1 if the
+ * claim holds a named lock. A ticket argument of 0 matches any ticket. A claim is "live" if it has neither expired
+ * nor been released.
+ */
 enum hf__db_statement {
-    HF__DB_CLOCK,          /* -> N */
-    HF__DB_BEGIN,          /* at read committed */
-    HF__DB_COMMIT,         /* */
-    HF__DB_ANCHOR,         /* name: makes its row */
-    HF__DB_TICKET,         /* name: draws one, and has the row's lock from here on */
-    HF__DB_JOIN,           /* name id kind mode capacity weight lease client host program note pid not_after queue */
-    HF__DB_JOIN_BELL,      /* the same and bell: taken along with the row */
-    HF__DB_SOLE_TICKET,    /* name ticket: draws one, where that was the last one -> the new ticket */
-    HF__DB_SOLE_JOIN,      /* as JOIN: alone, with that ticket; in one: where the name is idle, -> the ticket */
-    HF__DB_SOLE_JOIN_BELL, /* */
-    HF__DB_SOLE_LEAVE,     /* name ticket id: DELETE; in one: -> rows deleted, 1 where the name is idle now */
-    HF__DB_QUEUE,          /* name -> place who N; at least one row, with ticket NULL where there is none */
-    HF__DB_AHEAD,          /* name ticket -> the same, as far as this ticket */
-    HF__DB_REAP,           /* name: deletes what is expired */
-    HF__DB_RENEW,          /* name ticket id lease entered: at least so, where it is unexpired and somebody's */
-    HF__DB_TAKE,           /* name ticket id lease: renews and enters, where it fits and lives */
-    HF__DB_LOOK,           /* name ticket id number -> number, where it is unexpired and somebody's */
-    HF__DB_DELETE,         /* name ticket id, where it is unexpired */
-    HF__DB_CLEAR,          /* name ticket id */
-    HF__DB_KEEP,           /* name ticket id for: exactly so, without a client */
-    HF__DB_SHARE,          /* name ticket id */
-    HF__DB_TOMBSTONE,      /* name id until */
-    HF__DB_RING,    /* name client first: tells the clients whose claims are in now and do not know; "first": also
-                         the first that waits. -> id of those of `client`. Only where dialect and server have it */
-    HF__DB_UNBELL,  /* bell: lets the bell go. The same */
-    HF__DB_NAME,    /* name -> place who name; unexpired, by ticket */
-    HF__DB_ALL,     /* -> the same of every name */
-    HF__DB_EXPIRED, /* most -> name ticket */
-    HF__DB_DROP,    /* name ticket, where it is expired */
-    HF__DB_SWEEPER, /* now floor interval: changes a row where it is time to sweep; the floor of new tickets rises */
-    HF__DB_IDLE,    /* before most -> name of rows whose last ticket is older */
-    HF__DB_FORGET,  /* name before: the row goes, where that is still so */
+    HF__DB_CLOCK,          /* -> now */
+    HF__DB_BEGIN,          /* at READ COMMITTED */
+    HF__DB_COMMIT,
+    HF__DB_ANCHOR,         /* (name): creates the lock's row */
+    HF__DB_TICKET,         /* (name): locks the row and draws a ticket */
+    HF__DB_JOIN,           /* (name id kind mode capacity weight lease client host program note pid not_after queue):
+                            * inserts the claim */
+    HF__DB_JOIN_BELL,      /* (as JOIN, named_lock): also takes the named lock */
+    HF__DB_SOLE_TICKET,    /* (name ticket) -> a new ticket, if `ticket` is still the last one */
+    HF__DB_SOLE_JOIN,      /* (as JOIN): skips the queue check; with an idle column -> ticket */
+    HF__DB_SOLE_JOIN_BELL, /* (as JOIN_LOCKED) */
+    HF__DB_SOLE_LEAVE,     /* (name ticket id): DELETE; with an idle column -> deleted, idle */
+    HF__DB_QUEUE,          /* (name) -> place holder now; an empty queue gives a NULL ticket */
+    HF__DB_AHEAD,          /* (name ticket) -> as QUEUE, up to this ticket */
+    HF__DB_REAP,           /* (name): deletes the expired claims */
+    HF__DB_RENEW,          /* (name ticket id lease entered): extends a live claim */
+    HF__DB_TAKE,           /* (name ticket id lease): extends and enters a live claim that fits */
+    HF__DB_LOOK,           /* (name ticket id number) -> number, if the claim is live */
+    HF__DB_DELETE,         /* (name ticket id): deletes an unexpired claim */
+    HF__DB_CLEAR,          /* (name ticket id): deletes a claim, expired or not */
+    HF__DB_KEEP,           /* (name ticket id lease): sets the lease and clears the client */
+    HF__DB_SHARE,          /* (name ticket id): downgrades a writer to a reader */
+    HF__DB_TOMBSTONE,      /* (name id until) */
+    HF__DB_RING,    /* (name client first): notifies newly granted claims,
+                     * and with `first` the first waiter -> ids of the claims of `client` */
+    HF__DB_UNBELL,  /* (named_lock): releases the named lock */
+    HF__DB_NAME,    /* (name) -> place holder name; unexpired claims, by ticket */
+    HF__DB_ALL,     /* -> as NAME, for all names */
+    HF__DB_EXPIRED, /* (limit) -> name ticket */
+    HF__DB_DROP,    /* (name ticket): deletes the claim if it has expired */
+    HF__DB_SWEEPER, /* (now floor interval): raises the ticket floor if a sweep is due */
+    HF__DB_IDLE,    /* (before limit) -> names whose last ticket is older */
+    HF__DB_FORGET,  /* (name before): deletes the lock's row if it is still that old */
     HF__DB_STATEMENTS
 };
 
-/* Requests that nobody runs yet, linked by store_data. */
+/* Requests that wait for a worker, linked by store_data. */
 typedef struct hf__inbox {
     hf_request *first, *last;
 } hf__inbox;
@@ -66,7 +72,7 @@ typedef struct hf__inbox {
 #define HF__BELL_SIZE 48
 #define HF__HINTS 256
 
-/* A name that this client left empty, and the last ticket that was drawn for it until then. */
+/* A name whose queue this client left empty, and its last ticket at that time. */
 typedef struct hf__db_left {
     char   *name;
     size_t  len;
@@ -75,11 +81,12 @@ typedef struct hf__db_left {
 
 struct hf__db;
 
-/* What tells a waiter. All of it may be absent: then everybody polls. */
+/* How waiters learn of releases by other clients. */
 typedef struct hf__db_news {
-    /* Under the waiters' mutex: whether news of waiter->pred_id will come by itself. Asked anew at each refusal. */
+    /* Whether the waiter will be notified when waiter->pred_id leaves. Called after each refusal, with the waiters'
+     * mutex held. */
     bool (*hears)(struct hf__db *db, hf__waiter *waiter, bool has_bell);
-    /* Starts what it needs, after hears() has said yes. Not under the mutex. */
+    /* Starts or stops listening after the waiters have changed. Called without the mutex. */
     void (*wake)(struct hf__db *db);
     void (*close)(struct hf__db *db);
 } hf__db_news;
@@ -87,40 +94,40 @@ typedef struct hf__db_news {
 typedef struct hf__db {
     hf_store           base;
     const hf__driver  *driver;
-    void              *target; /* the driver's */
-    const char        *url;    /* without secrets; for sentences */
+    void              *target; /* the driver's connection parameters */
+    const char        *url;    /* without secrets, for messages */
     bool               create;
-    const hf__db_news *news;  /* NULL: nobody is told, everybody polls */
-    bool               bells; /* HF__DB_JOIN_BELL, HF__DB_UNBELL */
-    bool               rings; /* HF__DB_RING */
+    const hf__db_news *news;  /* NULL: all waiters poll */
+    bool               bells; /* use HF__DB_JOIN_BELL and HF__DB_UNBELL */
+    bool               rings; /* use HF__DB_RING */
     bool               ascii;
-    atomic_uchar       hints[HF__HINTS];                                  /* by name: see db_sole.c */
-    hf__db_left        left[HF__HINTS];                                   /* the same */
-    pthread_mutex_t    left_mutex;                                        /* of `left`; nothing is taken under it */
-    int (*check)(struct hf__db *db, hf__slot *slot, hf_request *request); /* the findings of this kind of server */
+    atomic_uchar       hints[HF__HINTS];                                  /* by hash of the name; see uncontended.c */
+    hf__db_left        left[HF__HINTS];                                   /* by hash of the name */
+    pthread_mutex_t    left_mutex;                                        /* a leaf lock */
+    int (*check)(struct hf__db *db, hf__slot *slot, hf_request *request); /* server-specific checks */
 
     hf__pool            pool;
     hf__waiters         waiters;
-    atomic_int_fast64_t offset_us; /* of the server's clock from ours, as last seen */
+    atomic_int_fast64_t offset_us; /* the server's clock minus the client's, as last seen */
 
-    pthread_mutex_t crew_mutex; /* of the inbox and the crew */
+    pthread_mutex_t crew_mutex; /* guards the inboxes and the workers */
     pthread_cond_t  crew_wake;
-    hf__inbox       inbox[2]; /* first come, first: what gives back and what renews, before all else */
-    int64_t         clerk_us; /* when the clerk comes by */
+    hf__inbox       inbox[2]; /* 0: releases and renewals, which run first; 1: all others */
+    int64_t         clerk_us; /* the next run of `timeouts` */
     pthread_t       crew[HF__POOL_SLOTS];
     int             crew_count, crew_idle;
     bool            closing;
-    hf__loop        clerk; /* completes what nobody came to in time */
+    hf__loop        clerk; /* fails requests that expire in an inbox */
     hf_request      sweep;
-    bool            sweeps; /* `sweep` is begun */
+    bool            sweeps; /* `sweep` is in flight */
     int64_t         sweep_us;
 } hf__db;
 
-/* ---- For the stores -------------------------------------------------------------------------------------------- */
+/* ---- For the stores ---------------------------------------------------------------------------------------------- */
 
-/* Connects, looks for the tables or makes them. base, driver, target, url and create are set. */
+/* Connects, and checks or creates the tables. The caller has set base, driver, target, url and create. */
 int  hf__db_open(hf__db *db, hf_error *err);
-int  hf__db_go(hf__db *db, hf_error *err); /* and then starts a thread: all of `db` is settled by now */
+int  hf__db_go(hf__db *db, hf_error *err); /* starts the timeouts thread; call it when `db` is complete */
 void hf__db_close(hf__db *db);
 
 void    hf__db_begin(hf_store *store, hf_request *request);
@@ -129,23 +136,23 @@ void    hf__db_watch(hf_store *store, hf_claim *claim, bool dozes);
 void    hf__db_unwatch(hf_store *store, hf_claim *claim);
 int64_t hf__db_clock_us(hf_store *store);
 
-/* One trip: connects where need be, tries again where the server says so, until the deadline. */
+/* Runs a batch. Connects if needed, and retries transient errors until the deadline. */
 int hf__db_trip(hf__db *db, hf__slot *slot, hf__batch *batch, int64_t deadline_us, hf__reply *reply, hf_error *err);
 
-/* The first column of the first row of a text as text, "" where there is none. */
+/* Runs `sql` and returns the first column of the first row as text, or "" if there is no row. */
 int hf__db_ask(hf__db *db, hf__slot *slot, const char *sql, char *text, size_t size, int64_t deadline_us,
                hf_error *err);
 
 /* A deadline of one server timeout from now. */
 int64_t hf__db_soon(const hf__db *db);
 
-/* The name of a claim's bell. */
+/* The name of a claim's named lock (GET_LOCK). */
 void hf__db_bell(const hf_id *id, char bell[HF__BELL_SIZE]);
 
-/* Deletes what is expired everywhere, and the rows of names whose last ticket is older. */
+/* Deletes all expired claims, and the rows of names whose last ticket is older than older_us. */
 int hf__db_sweep(hf__db *db, hf__slot *slot, int64_t older_us, int64_t interval_us, int64_t deadline_us, hf_error *err);
 
-/* ---- Between the files of this folder --------------------------------------------------------------------------- */
+/* ---- Internal to this folder ------------------------------------------------------------------------------------- */
 
 int hf__db_attempt(hf__db *db, hf_request *request);
 int hf__db_release(hf__db *db, hf_request *request);
@@ -153,16 +160,16 @@ int hf__db_break(hf__db *db, hf_request *request);
 int hf__db_renew(hf__db *db, hf_request *request);
 int hf__db_list(hf__db *db, hf_request *request);
 
-/* This client's waiters that are called by a release. */
+/* This client's own waiters that a release must wake. */
 #define HF__CALLED_MOST 32
 typedef struct hf__db_called {
     hf_id  ids[HF__CALLED_MOST];
     size_t count;
-    bool   more; /* than there is room for: then all who wait for the name are told */
+    bool   more; /* `ids` overflowed: wake all waiters of the name */
 } hf__db_called;
 
-/* The mark of a claim: its ticket, whether it found no other row of its name when it came in, the slot that has its
- * bell, and whether an attempt of it was sent more than once: then one may arrive after the claim has gone. */
+/* hf_claim.mark packs the claim's ticket, whether the queue was empty when it joined, and the slot that holds its
+ * named lock. HF__MARK_DOUBT means that an attempt was sent twice, so a copy may still arrive after the release. */
 #define HF__MARK_DOUBT 8
 #define HF__MARK_SLOTS 16
 static inline int64_t hf__mark(int64_t ticket, bool sole, int slot)
@@ -186,26 +193,25 @@ static inline bool hf__mark_in_doubt(int64_t mark)
     return mark > 0 && (mark & HF__MARK_DOUBT) != 0;
 }
 
-/* The short way for a name that nobody else wants. hf__db_sole_join: the claim may be granted by it (then *granted);
- * hf__db_sole_leave: a claim whose mark says so goes by it. */
+/* The fast path for an uncontended name (uncontended.c). hf__db_sole_join() sets *granted if it succeeds.
+ * hf__db_sole_leave() releases a claim that is marked as uncontended. */
 bool hf__db_may_be_sole(hf__db *db, const hf_claim *claim, int64_t *last);
 void hf__db_sole_free(hf__db *db);
-bool hf__db_knows(hf__db *db, const hf_claim *claim); /* that the name has a row */
+bool hf__db_knows(hf__db *db, const hf_claim *claim); /* the name probably has a row */
 void hf__db_saw_crowd(hf__db *db, const hf_claim *claim, bool alone);
 int  hf__db_sole_join(hf__db *db, hf__slot *slot, hf__batch *batch, hf_request *request, int64_t last, bool *granted);
 int  hf__db_sole_leave(hf__db *db, hf__slot *slot, hf__batch *batch, hf_request *request, hf__db_called *called);
 
-/* JOIN or SOLE_JOIN, with the bell where there are bells (the statement that follows it in the list). */
+/* Adds a JOIN statement. If named locks are in use, it adds the _LOCKED variant, which is next in the enum. */
 void hf__db_add_join(const hf__db *db, hf__batch *batch, const hf_request *request, int statement);
 
-/* Takes a slot and prepares a batch for it; a failure says that none was free. What gives back, what renews and
- * who was called goes before what else takes (hf__db_enter_first): a crowd of attempts must not make it late. */
+/* Takes a connection from the pool and initializes a batch. Fails if none is free by the deadline. Releases,
+ * renewals and woken waiters use the urgent form, so that a burst of attempts cannot delay them. */
 int  hf__db_enter(hf__db *db, int number, int64_t deadline_us, hf__slot **slot, hf__batch *batch, hf_error *err);
 int  hf__db_enter_first(hf__db *db, int number, int64_t deadline_us, hf__slot **slot, hf__batch *batch, hf_error *err);
 void hf__db_leave(hf__db *db, hf__slot *slot, hf__batch *batch);
 
-/* Bells and rings, where this server has them: lets go of a place's bell, if it is ours; makes a failed batch let go of
- * this claim's; tells those who may come in, as a trip of its own or as a statement whose rows go into `called`. */
+/* Waking waiters; each function is described in notify.c. */
 void hf__db_add_unbell(const hf__db *db, hf__batch *batch, const hf__place *place);
 void hf__db_undo_bell(hf__batch *batch, const hf_id *id);
 void hf__db_add_ring(const hf__db *db, hf__batch *batch, const char *name, size_t len, bool first);
@@ -215,15 +221,15 @@ void hf__db_called_post(const hf__db *db, const hf__db_called *called, const cha
 void hf__db_tell(hf__db *db, hf__slot *slot, hf__batch *batch, const char *name, size_t len, bool first,
                  int64_t deadline_us);
 
-/* What was read of one name. */
+/* The queue of one name, as read from the server. */
 typedef struct hf__db_queue {
     hf__queue    queue;  /* claims, without tombstones */
-    hf_holder    holder; /* of the first unexpired one */
+    hf_holder    holder; /* of the first unexpired claim */
     bool         has_holder;
     int64_t      now_us;
     bool         failed;
-    size_t       stones;    /* tombstones */
-    bool         tombstone; /* of `id` */
+    size_t       stones;
+    bool         tombstone; /* `id` has a tombstone */
     const hf_id *id;
 } hf__db_queue;
 
@@ -231,7 +237,7 @@ bool hf__db_queue_row(void *arg, const hf__sql_value *columns, int count);
 void hf__db_queue_restart(void *arg);
 bool hf__db_queue_expired(const hf__db_queue *queue, const hf__place *before);
 
-/* The server's time, just now. */
+/* Records a reading of the server's clock that has just arrived. */
 void hf__db_saw_clock(hf__db *db, int64_t now_us);
 
 #endif

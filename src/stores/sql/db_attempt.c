@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * attempt: a new claim is one trip, which takes its ticket, joins the queue where its conditions hold, commits, and
- * reads the queue as it is then. A claim that has a place already only reads; what the sums say is settled here. To
- * be let in it renews its row, which proves that the row was there after the sums were read: and sums only shrink.
+ * The attempt operation. A new claim takes one round trip, which draws a ticket, joins the queue if the conditions
+ * hold, commits, and reads the queue. A claim that is already queued only reads, and the client sums the weights.
+ *
+ * If a queued claim fits, it renews its row. That proves that the row still existed after the read. The claim still
+ * fits then, because the sum of the weights ahead of it can only shrink.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -15,9 +17,9 @@
 #define ROUNDS_MOST 8
 #define POLL_FIRST_MS 5
 #define POLL_MOST_MS 300
-#define POLL_PART 4 /* of the time it has waited */
+#define POLL_PART 4 /* the poll interval is this fraction of the time waited */
 #define POLL_PLACES 32
-#define CALLED_PART 4 /* of the time to ask again: the last part counts as that time having come */
+#define CALLED_PART 4 /* an attempt in the last quarter of the retry interval counts as a timed retry */
 
 typedef enum next { DONE, FAILED, LOOK_AGAIN, JOIN_AGAIN } next;
 
@@ -30,14 +32,14 @@ typedef struct trying {
     hf__db_queue q;
     int          rounds;
     bool         fresh;  /* the claim joined in this call */
-    bool         called; /* it was told to ask */
-    bool         missed; /* what it is to wait for went since the queue was read */
-    bool         doubt;  /* it was sent more than once, now or earlier */
-    uint64_t     rings;  /* when that was */
+    bool         called; /* a notification caused this attempt */
+    bool         missed; /* the predecessor left after the queue was read */
+    bool         doubt;  /* an attempt of this claim was sent more than once */
+    uint64_t     rings;  /* the waiters' wake count before the queue was read */
     int          status;
 } trying;
 
-/* ---- Reading a queue -------------------------------------------------------------------------------------------- */
+/* ---- Reading a queue --------------------------------------------------------------------------------------------- */
 
 #define WHO_COLUMN HF__SQL_PLACE_COLUMNS
 #define NOW_COLUMN (WHO_COLUMN + HF__SQL_WHO_COLUMNS)
@@ -92,7 +94,7 @@ bool hf__db_queue_expired(const hf__db_queue *q, const hf__place *before)
     return false;
 }
 
-/* ---- Trips ------------------------------------------------------------------------------------------------------ */
+/* ---- Round trips ------------------------------------------------------------------------------------------------- */
 
 static bool fail(trying *t, int status, const char *sentence)
 {
@@ -127,7 +129,7 @@ static hf__sql_value name_of(const trying *t)
     return HF__BYTES(t->claim->name, t->claim->name_len);
 }
 
-/* One trip, also for a name that was never used: a name that this client has not seen gets its row first. */
+/* Takes one round trip even for a new name: if this client has not seen the name, the batch creates its row. */
 static bool join(trying *t)
 {
     hf__sql_value name = name_of(t);
@@ -149,7 +151,7 @@ static bool join(trying *t)
         t->doubt = t->doubt || reply.in_doubt;
         t->fresh = from[2] == 1;
         if (from[1] == 0)
-            continue; /* no row, or a sweep took it in between */
+            continue; /* the row is missing, or a sweep has just deleted it */
         hf__db_saw_crowd(t->db, t->claim, t->fresh && is_alone(t));
         return true;
     }
@@ -167,7 +169,7 @@ static bool look(trying *t, int64_t ticket)
     return trip(t, &reply);
 }
 
-/* Deletes what is expired, and tells whoever waited for it. */
+/* Deletes the expired claims and wakes their successors. */
 static bool reap(trying *t)
 {
     hf__sql_value name = name_of(t);
@@ -191,8 +193,8 @@ static bool reap(trying *t)
     return true;
 }
 
-/* 1: the row lives and has its lease; 0: it is gone; -1: failed. A waiter of a semaphore that gets in lets its bell go:
- * who stands behind it is next now. */
+/* Returns 1 if the row was renewed, 0 if it is gone, and -1 on failure. A semaphore's waiter releases its named lock
+ * when it enters, because its successor then becomes the first waiter. */
 static int renew(trying *t, const hf__place *place, bool enters)
 {
     bool          passes_on = enters && t->claim->kind == HF_KIND_SEMAPHORE;
@@ -213,7 +215,7 @@ static int renew(trying *t, const hf__place *place, bool enters)
     return changed[0] > 0;
 }
 
-/* ---- Refusals --------------------------------------------------------------------------------------------------- */
+/* ---- Refusals ---------------------------------------------------------------------------------------------------- */
 
 typedef struct obstacles {
     const hf_id *client;
@@ -233,8 +235,8 @@ static bool note_obstacle(void *arg, hf__place *place)
     return true;
 }
 
-/* Whom a waiter waits for, of those in the way; NULL: any of them. A reader waits for the last writer ahead, since it
- * comes in with the readers before it. */
+/* The blocker that a waiter waits for, or NULL for any of them. A reader waits for the last writer ahead, because it
+ * enters together with the readers in between. */
 static const hf__place *predecessor(const hf__queue *queue, const hf__place *place, const obstacles *o)
 {
     const hf__place *at = place - 1;
@@ -246,7 +248,7 @@ static const hf__place *predecessor(const hf__queue *queue, const hf__place *pla
     return at;
 }
 
-/* Notes the waiter; whether news will reach it. */
+/* Registers the waiter. Returns whether it will be notified. */
 static bool will_hear(trying *t, const hf__place *pred, const obstacles *o, int64_t again_ms)
 {
     hf__db     *db = t->db;
@@ -276,8 +278,8 @@ static bool will_hear(trying *t, const hf__place *pred, const obstacles *o, int6
     return hears && waiter != NULL;
 }
 
-/* The one at the head asks often, those behind it the less often the further back: together they ask about as often
- * as the head. A ticket is about the time it was drawn at. */
+/* The poll interval grows with the position, so a long queue adds little load to that of its head. A ticket
+ * approximates the time at which it was drawn. */
 static int64_t poll_ms(const trying *t, const hf__place *place, int64_t position)
 {
     int64_t ms = (t->q.now_us - place->ticket) / HF_US_PER_MS / POLL_PART;
@@ -286,7 +288,7 @@ static int64_t poll_ms(const trying *t, const hf__place *place, int64_t position
     return ms * (position < POLL_PLACES ? position : POLL_PLACES);
 }
 
-/* `place` is NULL where the claim took none. */
+/* `place` is NULL if the claim was not queued. */
 static void refuse(trying *t, const hf__place *place)
 {
     hf_verdict *verdict = &t->request->verdict;
@@ -308,7 +310,7 @@ static void refuse(trying *t, const hf__place *place)
     verdict->again_ms = ms > 0 ? ms : 1;
 }
 
-/* ---- Deciding --------------------------------------------------------------------------------------------------- */
+/* ---- Deciding ---------------------------------------------------------------------------------------------------- */
 
 static next decide_absent(trying *t)
 {
@@ -328,12 +330,12 @@ static next decide_absent(trying *t)
         return FAILED;
     }
     if (request->queue || (fits && t->rounds == 0))
-        return JOIN_AGAIN; /* those in its way went in the meantime; a claim that takes no place is not patient */
+        return JOIN_AGAIN; /* the blockers have left meanwhile; a no-wait claim retries only once */
     refuse(t, NULL);
     return DONE;
 }
 
-/* Who asks often does not renew its place each time. */
+/* A waiter that polls often need not renew its place each time. */
 static bool is_stale(const trying *t, const hf__place *place)
 {
     return place->expires_us - t->q.now_us < hf__after_ms(0, t->claim->lease_ms) / 6 * 5;
@@ -369,7 +371,7 @@ static void set_mark(trying *t, const hf__place *place)
     else if (t->fresh)
         t->claim->mark = hf__mark(place->ticket, is_alone(t), t->slot->number);
     else if (hf__mark_ticket(t->claim->mark) != place->ticket)
-        t->claim->mark = hf__mark(place->ticket, false, HF__POOL_ANY); /* it is not known who has its bell */
+        t->claim->mark = hf__mark(place->ticket, false, HF__POOL_ANY); /* slot unknown */
     if (place != NULL && t->doubt)
         t->claim->mark |= HF__MARK_DOUBT;
 }
@@ -398,7 +400,7 @@ static next decide(trying *t)
     return decide_present(t, place);
 }
 
-/* Whether the claim asks because it was told to, and not because its time to ask again has come. */
+/* Whether a notification caused this attempt, as opposed to the retry timer. */
 static bool was_called(trying *t)
 {
     hf__waiters *waiters = &t->db->waiters;
@@ -414,8 +416,8 @@ static bool was_called(trying *t)
     return called;
 }
 
-/* Who was called can most likely get in: so it renews, on the condition that it fits, and needs not read the queue. A
- * bell of a semaphore would have to be let go as well; those read. */
+/* A woken waiter most likely fits. So it renews on the condition that it fits, without reading the queue. Semaphores
+ * skip this shortcut, because they must also release their named lock. */
 static bool take_place(trying *t)
 {
     int64_t       changed[1] = {0}, ticket = hf__mark_ticket(t->claim->mark);
@@ -434,7 +436,7 @@ static bool take_place(trying *t)
     return true;
 }
 
-/* What changes under its eyes is looked at again, each time with a reason to. */
+/* Repeats the attempt while the queue changes under it, up to ROUNDS_MOST times. */
 static next try_rounds(trying *t)
 {
     next    now = t->claim->mark != 0 ? LOOK_AGAIN : JOIN_AGAIN;
@@ -464,7 +466,8 @@ static next try_rounds(trying *t)
     return now;
 }
 
-/* A claim without a place is forgotten by its owner; but not where an attempt of it may still arrive. */
+/* The core forgets a claim that has no place. If a copy of the attempt may still arrive, the request fails instead,
+ * so that the core releases the claim. */
 static void remember_doubt(trying *t)
 {
     if (t->status == HF_OK && t->doubt && t->claim->mark == 0)
@@ -481,7 +484,7 @@ int hf__db_attempt(hf__db *db, hf_request *request)
         return hf__fail(&request->err, HF_EINVALID, "a claim for %lld of %lld can never be granted",
                         (long long)hf__claim_weight(claim), (long long)hf__claim_capacity(claim));
     t.doubt = hf__mark_in_doubt(claim->mark);
-    t.called = was_called(&t); /* it goes before a crowd that only begins to wait */
+    t.called = was_called(&t); /* a woken waiter gets a connection before new claims */
     t.status = (t.called ? hf__db_enter_first : hf__db_enter)(db, number, request->deadline_us, &t.slot, &t.batch,
                                                               &request->err);
     if (t.status != HF_OK)

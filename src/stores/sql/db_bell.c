@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* Telling those who may come in: bells that are let go, and statements that call the clients by name. */
+/* Wakes waiters through the server: by releasing a named lock (MySQL), or by NOTIFY (PostgreSQL). */
 #include <stdio.h>
 #include <string.h>
 
@@ -24,7 +24,8 @@ static void add_unbell(hf__batch *batch, const hf_id *id)
     hf__batch_add(batch, HF__DB_UNBELL, &arg, 1);
 }
 
-/* A bell that another connection has is not let go by this; that connection's end lets it go at the latest. */
+/* Releases the named lock of one of this client's claims. This has no effect if another connection holds the lock.
+ * The server releases it when that connection closes, at the latest. */
 void hf__db_add_unbell(const hf__db *db, hf__batch *batch, const hf__place *place)
 {
     if (db->bells && place->life.device != 0 && hf__id_equal(&place->life.client, &db->base.env->client))

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* See db_check.h. */
+/* See check.h. */
 #include "stores/sql/db_check.h"
 
 #include <stdarg.h>
@@ -36,7 +36,7 @@ void hf__db_check_claims(hf__db_check *check)
     hf__db_find(check->request, 0, "claims", "%s in the table", text);
 }
 
-/* In the place of a function that wants no more. */
+/* Replaces a callback that has asked to stop. */
 static bool heard_enough(const hf_finding *finding, void *arg)
 {
     (void)finding;

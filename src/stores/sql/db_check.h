@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* What the check verbs of all database servers have in common. */
+/* The parts of the check operation that MySQL and PostgreSQL share. */
 #ifndef HF_STORES_SQL_DB_CHECK_H
 #define HF_STORES_SQL_DB_CHECK_H
 
@@ -9,17 +9,17 @@ typedef struct hf__db_check {
     hf__db     *db;
     hf__slot   *slot;
     hf_request *request;
-    int         status; /* not HF_OK: the server could not be asked */
+    int         status; /* HF_OK unless the server was unreachable */
 } hf__db_check;
 
-/* "" where the server has no such thing. */
+/* Runs a query. The result is "" if the server does not support it. */
 void hf__db_check_ask(hf__db_check *check, const char *sql, char *text, size_t size);
 
-/* How far the server's clock is from ours; how many claims there are. */
+/* These report the offset of the server's clock, and the number of claims. */
 void hf__db_check_clock(hf__db_check *check);
 void hf__db_check_claims(hf__db_check *check);
 
-/* Tells one finding, unless it was said to stop. */
+/* Reports one finding, unless the callback has asked to stop. */
 void hf__db_find(hf_request *request, int severity, const char *topic, const char *format, ...)
     __attribute__((format(printf, 4, 5)));
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * release and break. A release is one statement, a delete of its row, and the bell after it: first it is done, then it
- * is told. Whoever came into the queue before the delete is told; whoever came after it read the queue without it.
+ * The release and break operations. A release deletes the claim's row first and notifies afterwards. A waiter that
+ * joined before the delete is notified. A waiter that joined later has read the queue without the row.
  */
 #include <string.h>
 
@@ -10,7 +10,7 @@
 #include "base/id.h"
 #include "stores/sql/db.h"
 
-/* Beyond the attempt's own time: the server's clock may be set back. */
+/* A tombstone outlives the attempt's time limit by this margin, since the server's clock may be set back. */
 #define TOMBSTONE_US (60 * HF_US_PER_S)
 
 typedef struct leaving {
@@ -20,13 +20,13 @@ typedef struct leaving {
     size_t        len;
     hf__slot     *slot;
     hf__batch     batch;
-    size_t        unbells; /* statements at the batch's end whose answer nobody needs */
+    size_t        unbells; /* number of trailing statements whose results are not needed */
     hf__db_called called;
 } leaving;
 
-/* ---- Trips ------------------------------------------------------------------------------------------------------ */
+/* ---- Round trips ------------------------------------------------------------------------------------------------- */
 
-/* The batch, and those who may come in after it. */
+/* Runs the batch, followed by the notification of the waiters that it unblocks. */
 static int trip(leaving *l, int64_t *changed, size_t room, bool first, bool *in_doubt)
 {
     hf__reply reply = {.row = hf__db_called_row,
@@ -38,7 +38,7 @@ static int trip(leaving *l, int64_t *changed, size_t room, bool first, bool *in_
     int       status;
 
     hf__db_called_restart(&l->called);
-    reply.needed = l->batch.count; /* a server may be unable to call anybody: they ask by themselves, later */
+    reply.needed = l->batch.count; /* NOTIFY may fail; the waiters then retry on their timers */
     hf__db_add_ring(l->db, &l->batch, l->name, l->len, first);
     status = hf__db_trip(l->db, l->slot, &l->batch, l->request->deadline_us, &reply, &l->request->err);
     if (in_doubt != NULL)
@@ -62,7 +62,7 @@ static int read_queue(leaving *l, hf__db_queue *q)
     return status;
 }
 
-/* ---- release ---------------------------------------------------------------------------------------------------- */
+/* ---- Release ----------------------------------------------------------------------------------------------------- */
 
 #define OWN_ARGS(l, ticket)                                                                                            \
     HF__BYTES((l)->name, (l)->len), HF__NUMBER(ticket),                                                                \
@@ -77,8 +77,8 @@ static void add_own_unbell(leaving *l)
     l->unbells = l->batch.count - l->unbells;
 }
 
-/* Not found: it may be there as an expired one, which must go as well. Where the first try was sent on a connection
- * that was lost, it may have been that which removed it: a row that was not found is no loss then. */
+/* If no live row is found, an expired one may exist, and is deleted too. If the batch was resent after a lost
+ * connection, the first copy may have deleted the row. A missing row then does not mean that the lock was lost. */
 static int remove_claim(leaving *l, int64_t ticket)
 {
     hf__sql_value args[] = {OWN_ARGS(l, ticket)};
@@ -106,8 +106,8 @@ static int remove_claim(leaving *l, int64_t ticket)
     return trip(l, changed, 1, false, NULL);
 }
 
-/* In the server's time: until when an attempt may still be let in. One that this store sent more than once in one call,
- * of which the core knows nothing, was to be done within a server timeout. */
+/* The server time until which a late attempt may still be accepted. The core does not know of attempts that this
+ * store resent within one call. Their limit is at most one server timeout away. */
 static int64_t late_until_us(const leaving *l)
 {
     int64_t until_us = l->request->unanswered ? l->request->not_after_us : 0, ours_us;
@@ -118,8 +118,8 @@ static int64_t late_until_us(const leaving *l)
     return ours_us > until_us ? ours_us : until_us;
 }
 
-/* Contract 3: an attempt may still be on its way. Under the name's lock the claim goes, and a row of weight 0 with
- * its id stays as long as that attempt could be let in. */
+/* An attempt may still be in flight (rule 3 of <holdfast/store.h>). Under the row lock, the claim is replaced with a
+ * tombstone: a row of weight 0 with its id, which stays as long as that attempt could be accepted. */
 static int remove_for_good(leaving *l, int64_t ticket)
 {
     enum { TICKET = 2, DELETED = 3, STATEMENTS = 7 };
@@ -140,12 +140,12 @@ static int remove_for_good(leaving *l, int64_t ticket)
     add_own_unbell(l);
     status = trip(l, changed, STATEMENTS, false, NULL);
     l->request->verdict.found = changed[DELETED] > 0;
-    if (status == HF_OK && changed[TICKET] == 0) /* a sweep came between the name's row and its lock */
+    if (status == HF_OK && changed[TICKET] == 0) /* a sweep deleted the row before it was locked */
         return hf__fail(&l->request->err, HF_EUNREACHABLE, "the lock database %s: the name's row went", l->db->url);
     return status;
 }
 
-/* How long to keep it. As long as it is there, an attempt that comes late finds it: so it stays until none can. */
+/* How long a kept claim stays. Its row also acts as a tombstone, so it must outlast any late attempt. */
 static int64_t keep_us(const leaving *l)
 {
     int64_t keep_us = hf__after_ms(0, l->request->keep_ms), late_us = late_until_us(l);
@@ -155,7 +155,7 @@ static int64_t keep_us(const leaving *l)
     return late_us > keep_us ? late_us : keep_us;
 }
 
-/* Kept, or turned reader: the row stays. Those behind it look again, and not for its bell. */
+/* Keeps or downgrades the claim. The row stays without its named lock, and its successors reread the queue. */
 static int alter(leaving *l, int64_t ticket)
 {
     hf_request   *request = l->request;
@@ -201,7 +201,7 @@ int hf__db_release(hf__db *db, hf_request *request)
     leaving         l = {.db = db, .request = request, .name = claim->name, .len = claim->name_len};
     int             number = db->bells ? hf__mark_slot(claim->mark) : HF__POOL_ANY, status;
 
-    hf__waiters_forget(&db->waiters, &claim->id); /* whatever comes of this, it waits no longer */
+    hf__waiters_forget(&db->waiters, &claim->id); /* the claim stops waiting even if the release fails */
     status = hf__db_enter_first(db, number, request->deadline_us, &l.slot, &l.batch, &request->err);
     if (status != HF_OK)
         return status;
@@ -215,9 +215,9 @@ int hf__db_release(hf__db *db, hf_request *request)
     return HF_OK;
 }
 
-/* ---- break ------------------------------------------------------------------------------------------------------ */
+/* ---- Break ------------------------------------------------------------------------------------------------------- */
 
-/* Whose it was hears of it, where that is us; another client's renewal tells it. */
+/* Wakes this client's broken claims and their successors. Other clients notice a break when they renew. */
 static void told(leaving *l, const hf__db_queue *q)
 {
     const hf_store_env *env = l->db->base.env;
@@ -233,7 +233,7 @@ static void told(leaving *l, const hf__db_queue *q)
     hf__db_called_post(l->db, &l->called, l->name, l->len);
 }
 
-/* Which ones go is settled before the first goes: taking away a grant lets the next one in. */
+/* Selects all claims before any is removed, because removing a grant would grant the next claim. */
 static void choose(hf__db_queue *q, const hf_id *id)
 {
     size_t granted = 0;
@@ -244,8 +244,8 @@ static void choose(hf__db_queue *q, const hf_id *id)
         q->queue.places[i].gone = id != NULL ? hf__id_equal(&q->queue.places[i].id, id) : i < granted;
 }
 
-/* Contract 14: a waiter that was named finds that its id is dead. It asks again before its place would have ended.
- * Under the name's lock, as in remove_for_good(). */
+/* A claim that is broken by its id gets a tombstone (rule 14 of <holdfast/store.h>). The waiter finds it, because it
+ * retries before its place would have expired. This runs under the row lock, as in remove_for_good(). */
 static void add_removal(leaving *l, const hf__db_queue *q, const hf__place *place)
 {
     hf__sql_value args[] = {HF__BYTES(l->name, l->len), HF__NUMBER(place->ticket),
@@ -295,8 +295,8 @@ static bool is_bell_gone(const hf__db *db, const hf__place *place)
     return place->gone && place->life.device != 0 && hf__id_equal(&place->life.client, &db->base.env->client);
 }
 
-/* A bell is let go only by the connection that has it: one of ours, and not perhaps the one that did the rest. What
- * cannot be reached in time lets go when its holder hears of the break. */
+/* Only the connection that holds a named lock can release it, so this tries the pool's other connections. If one is
+ * not free in time, its named lock is released when the holder notices the break. */
 static void unbell_elsewhere(hf__db *db, int done, const hf__db_queue *q, int64_t deadline_us)
 {
     size_t bells = 0;

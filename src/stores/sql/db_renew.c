@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* renew: many claims in a trip and a commit; and list. */
+/* The renew operation: many claims in one round trip and one commit. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -14,7 +14,7 @@ typedef struct renewing {
     hf_request  *request;
     hf__slot    *slot;
     hf__batch    batch;
-    hf_renewal **order; /* by name and ticket: two clients never wait for each other's rows in a circle */
+    hf_renewal **order; /* sorted by name and ticket, so that two clients cannot deadlock */
     hf_renewal **chunk;
     size_t       count; /* of the chunk */
 } renewing;
@@ -32,7 +32,7 @@ static int by_place(const void *a, const void *b)
     return x->mark < y->mark ? -1 : x->mark > y->mark;
 }
 
-/* A look that finds its claim answers with its number in the chunk. */
+/* HF__DB_LOOK returns the claim's index in the chunk if the claim is live. */
 static bool take_look(void *arg, const hf__sql_value *columns, int count)
 {
     renewing *r = arg;
@@ -119,9 +119,9 @@ int hf__db_renew(hf__db *db, hf_request *request)
     return status;
 }
 
-/* ---- list ------------------------------------------------------------------------------------------------------- */
+/* ---- List -------------------------------------------------------------------------------------------------------- */
 
-/* The clock comes last, as a row of one column: what was renewed before the read is not overstated. */
+/* The clock is read last, as a row of one column, so that the time left of a fresh renewal is not overstated. */
 static bool take_claim(void *arg, const hf__sql_value *columns, int count)
 {
     if (count > 1)

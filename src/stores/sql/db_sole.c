@@ -1,12 +1,14 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * The short way in and out of a name that nobody else wants. Who knows that the name has no other row needs no look at
- * the queue, only its ticket and its row. It has none after a claim that found no other row when it came in has left,
- * as long as no ticket is drawn after that claim's: whatever comes into the queue, also what is released but may come
- * late, draws one. Where a write to the name's row costs little, the last to leave says so there (idle). Else the
- * client remembers the ticket it left with, and draws the next one only if that is still the last.
+ * The fast path for an uncontended name. A client that knows that the queue is empty need not read it. It only draws
+ * a ticket and inserts its row.
  *
- * A client remembers which names were crowded, by their hash only: a wrong guess costs a trip.
+ * The queue is empty if a claim joined an empty queue, has left, and no ticket was drawn after its own. Every claim
+ * and every tombstone draws a ticket. On PostgreSQL, where the extra write is cheap, the leaving claim sets `idle`
+ * in the lock's row. On MySQL the client remembers its last ticket, and draws the next only if that is still the
+ * last.
+ *
+ * The client remembers contended names by their hash only. A wrong guess costs one round trip.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -17,8 +19,8 @@
 #include "stores/sql/db.h"
 
 #define UNKNOWN 0  /* the name may have no row yet */
-#define QUIET 1    /* the short way may do */
-#define CROWDED 16 /* so many attempts go the long way */
+#define QUIET 1    /* try the fast path */
+#define CROWDED 16 /* this many attempts take the slow path */
 
 static atomic_uchar *hint_of(hf__db *db, const hf_claim *claim)
 {
@@ -28,7 +30,7 @@ static atomic_uchar *hint_of(hf__db *db, const hf_claim *claim)
     return &db->hints[hash % HF__HINTS];
 }
 
-/* ---- What was left empty ---------------------------------------------------------------------------------------- */
+/* ---- The cache of idle names ------------------------------------------------------------------------------------- */
 
 static hf__db_left *left_of(hf__db *db, const hf_claim *claim)
 {
@@ -38,7 +40,7 @@ static hf__db_left *left_of(hf__db *db, const hf_claim *claim)
     return &db->left[hash % HF__HINTS];
 }
 
-/* Without memory for the name it is forgotten. */
+/* If memory runs out, the name is not cached. */
 static void remember_left(hf__db *db, const hf_claim *claim, int64_t ticket)
 {
     hf__db_left *left = left_of(db, claim);
@@ -55,7 +57,7 @@ static void remember_left(hf__db *db, const hf_claim *claim, int64_t ticket)
     pthread_mutex_unlock(&db->left_mutex);
 }
 
-/* Taken by one attempt; 0: it is not known to be empty. */
+/* Consumes the cached ticket. Returns 0 if the name is not known to be idle. */
 static int64_t take_left_ticket(hf__db *db, const hf_claim *claim)
 {
     hf__db_left *left = left_of(db, claim);
@@ -77,7 +79,7 @@ void hf__db_sole_free(hf__db *db)
     pthread_mutex_destroy(&db->left_mutex);
 }
 
-/* ---- What is worth a try ---------------------------------------------------------------------------------------- */
+/* ---- Contention hints -------------------------------------------------------------------------------------------- */
 
 bool hf__db_may_be_sole(hf__db *db, const hf_claim *claim, int64_t *last)
 {
@@ -140,7 +142,7 @@ void hf__db_add_join(const hf__db *db, hf__batch *batch, const hf_request *reque
         hf__db_undo_bell(batch, &claim->id);
 }
 
-/* ---- In --------------------------------------------------------------------------------------------------------- */
+/* ---- Acquire ----------------------------------------------------------------------------------------------------- */
 
 static bool take_ticket(void *arg, const hf__sql_value *columns, int count)
 {
@@ -187,7 +189,7 @@ int hf__db_sole_join(hf__db *db, hf__slot *slot, hf__batch *batch, hf_request *r
     return HF_OK;
 }
 
-/* ---- Out -------------------------------------------------------------------------------------------------------- */
+/* ---- Release ----------------------------------------------------------------------------------------------------- */
 
 typedef struct left {
     int64_t deleted, idle;
@@ -205,8 +207,8 @@ static void forget_left(void *arg)
     *(left *)arg = (left){0, 0};
 }
 
-/* Its row is looked for as one that lives: where it is not found, the long way settles why. Who came after it is told:
- * with bells by its bell, with rings by a statement that no claim costs unless somebody came. */
+/* Deletes the row only if it is unexpired; otherwise the slow path takes over. A successor is woken by the named
+ * lock or by NOTIFY. The extra round trip for NOTIFY is made only if another claim has joined. */
 int hf__db_sole_leave(hf__db *db, hf__slot *slot, hf__batch *batch, hf_request *request, hf__db_called *called)
 {
     const hf_claim *claim = request->claim;

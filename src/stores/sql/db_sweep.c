@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * The sweep: what expired where nobody came by since, and the rows of names that were not used for long. One client
- * at a time does it. A name's row may go because tickets of a new one start above the floor, which rises first.
+ * The sweep deletes expired claims that no attempt has removed, and the rows of long-unused names. One client sweeps
+ * at a time. It raises the ticket floor first, so the tickets of a recreated row stay above the old ones.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -9,7 +9,7 @@
 #include "base/error.h"
 #include "stores/sql/db.h"
 
-#define MOST 500 /* of each, in one sweep's round */
+#define MOST 500 /* rows of each table per round */
 #define ROUNDS 20
 
 typedef struct row {
@@ -80,7 +80,7 @@ static int find(sweeping *s, int statement, const hf__sql_value *args, int count
     return status;
 }
 
-/* Each by its key, where it still is what it was found as: a sweep holds no row that somebody uses. */
+/* Deletes each row by its key and rechecks the condition, so that the sweep holds no row that is in use. */
 static int remove_found(sweeping *s, int statement, const int64_t *before)
 {
     hf__reply reply = {.row = NULL};
@@ -103,7 +103,7 @@ static bool take_clock(void *arg, const hf__sql_value *columns, int count)
     return true;
 }
 
-/* Whether it is this client's turn; *cutoff_us is the new floor. */
+/* Sets *ours if a sweep is due and this client has won it. *cutoff_us is the new floor. */
 static int take_turn(sweeping *s, int64_t older_us, int64_t interval_us, int64_t *cutoff_us, bool *ours)
 {
     int64_t   now_us = 0, changed[1] = {0};

@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * One trip: a batch sent on a connection, and what to do when it fails. A deadlock or a lock wait is the server's way
- * to say "once more"; it is never an answer. A connection that was lost is replaced once within the call, since every
- * verb may be repeated; after the deadline it is closed and left at that.
+ * Sends a batch and handles its failures. A deadlock or a lock wait timeout is retried until the deadline. A lost
+ * connection is replaced once per call, since every operation is idempotent. After the deadline it is only closed.
  */
 #include <stdio.h>
 #include <string.h>
@@ -32,7 +31,7 @@ static int make_open(hf__db *db, hf__slot *slot, int64_t deadline_us, hf_error *
     return status;
 }
 
-/* What the server has begun of it must not stay. Where it does not say so in time, its session ends. */
+/* Rolls back a partly executed batch. Closes the connection if the server does not confirm that in time. */
 static void undo(hf__db *db, hf__slot *slot, const hf__batch *batch, int64_t deadline_us)
 {
     hf__reply reply = {.row = NULL};
@@ -55,7 +54,7 @@ static void pause_for(int64_t deadline_us)
     nanosleep(&ts, NULL);
 }
 
-/* True: it may be sent once more. */
+/* Returns true if the batch may be sent again. */
 static bool mend(hf__db *db, hf__slot *slot, const hf__batch *batch, int64_t deadline_us, hf__reply *reply, int *lost)
 {
     switch (reply->trouble) {

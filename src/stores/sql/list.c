@@ -1,8 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/*
- * list: every claim of a name, or of all names. It is read into memory first, so that the caller's function runs with
- * neither the connection nor a transaction held.
- */
+/* See list.h. */
 #include "stores/sql/sql.h"
 
 #include <stdlib.h>
@@ -100,7 +97,7 @@ static int read_rows(hf__sql *sql, const hf_request *request, hf__sql_list *list
         status = sql->ops->run(sql->conn, HF__SQL_ALL, &now, 1, hf__sql_list_row, list, NULL, sql->err);
     if (status == HF_OK)
         status =
-            sql->ops->now(sql->conn, &list->now_us, sql->err); /* what was renewed before the read is not overstated */
+            sql->ops->now(sql->conn, &list->now_us, sql->err); /* again, not to overstate a fresh renewal */
     return status == HF_OK ? hf__sql_list_whole(list, sql->err) : status;
 }
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* See pool.h. Slots are handed over directly: who gives one up picks the next. */
+/* See pool.h. A returned slot is handed directly to the next waiter. */
 #include "stores/sql/pool.h"
 
 #include <stdlib.h>
@@ -54,7 +54,7 @@ void hf__slot_close(hf__pool *pool, hf__slot *slot)
     slot->open = false;
 }
 
-/* Under the mutex. */
+/* The caller holds the mutex. */
 static hf__slot *free_slot(hf__pool *pool, int number)
 {
     hf__slot *found = NULL;
@@ -69,7 +69,7 @@ static hf__slot *free_slot(hf__pool *pool, int number)
     return found;
 }
 
-/* Under the mutex: behind all, or behind those that are as urgent. */
+/* An urgent waiter queues behind the other urgent ones, any other at the end. The caller holds the mutex. */
 static void stand_in_line(hf__pool *pool, hf__pool_waiter *me)
 {
     hf__pool_waiter *other = NULL;
@@ -84,7 +84,7 @@ static void stand_in_line(hf__pool *pool, hf__pool_waiter *me)
         DL_APPEND(pool->waiters, me);
 }
 
-/* Under the mutex. */
+/* The caller holds the mutex. */
 static hf__slot *wait_for_slot(hf__pool *pool, int number, bool urgent, int64_t until_us)
 {
     hf__pool_waiter me = {.number = number, .urgent = urgent};

@@ -90,7 +90,7 @@ bool hf__queue_fits(const hf__queue *queue, int64_t capacity, int64_t weight)
     return sum <= capacity;
 }
 
-/* Sums never shrink along the queue: behind the first that does not fit nobody does, however small. */
+/* The sums grow along the queue: behind a claim that does not fit, no claim fits, however small. */
 bool hf__queue_granted(const hf__queue *queue, const hf__place *place)
 {
     int64_t sum = 0;
@@ -145,12 +145,12 @@ void hf__queue_in_the_way(const hf__queue *queue, const hf__place *place, hf__pl
     }
 }
 
-/* The walk of hf__queue_to_wake(): the same queue as it was and as it is. */
+/* The running totals of hf__queue_to_wake(), for the queue either before or after the transaction. */
 typedef struct side {
     int64_t          sum;
     size_t           granted;
     size_t           waiting;
-    const hf__place *last; /* the live one before the place looked at */
+    const hf__place *last; /* the live place before the current one */
 } side;
 
 static void side_step(side *s, const hf__place *place, int64_t weight)
@@ -163,8 +163,8 @@ static void side_step(side *s, const hf__place *place, int64_t weight)
     s->last = place;
 }
 
-/* What the place watched before and must watch now differ, and not only by somebody less. `before` and `after` are
- * the sides as far as the place before it. */
+/* Whether a waiter has a new blocker to watch. Merely losing a blocker does not count. `before` and `after` are the
+ * totals up to its predecessor. */
 static bool watches_anew(const side *before, const side *after, bool altered)
 {
     if (after->waiting > 0)

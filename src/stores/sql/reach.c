@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* See reach.h. */
+/* See failover.h. */
 #include "stores/sql/reach.h"
 
 #include <netdb.h>
@@ -8,9 +8,9 @@
 #include "base/error.h"
 #include "base/resolve.h"
 
-#define ADDRESSES_MOST 64 /* of one name */
+#define ADDRESSES_MOST 64 /* per host name */
 
-/* Until when the next of so many may take. */
+/* The deadline of the next of `left` candidates, which share the remaining time equally. */
 static int64_t share_until(int64_t deadline_us, int left)
 {
     int64_t now_us = hf__now_us();
@@ -34,8 +34,8 @@ static int reach_address(const hf__reach *reach, int host, const struct addrinfo
     return reach->connect(reach->arg, host, address, until_us, err);
 }
 
-/* All addresses of one name, from `first` on. They are one server's: if one of them refuses us, it is no matter that
- * another one was out of reach. */
+/* Tries all addresses of one name, starting at `first`. They belong to one server, so a refusal from one address is
+ * reported even if another was unreachable. */
 static int reach_name(const hf__reach *reach, int host, int first, int64_t deadline_us, hf_error *err)
 {
     struct addrinfo *list = hf__resolve_by(reach->hosts[host].name, "0", reach->stop_fd, deadline_us, err);
@@ -83,7 +83,7 @@ int hf__reach_any(const hf__reach *reach, int64_t deadline_us, hf_error *err)
         if (status != HF_OK && i == 0)
             tell(err, &why);
         else if (status != HF_OK && status != HF_EUNREACHABLE)
-            return HF_EUNREACHABLE; /* an earlier host was out of reach, and may be the one that lets us in */
+            return HF_EUNREACHABLE; /* an earlier host was unreachable, and may be the one that accepts the client */
     }
     return status;
 }

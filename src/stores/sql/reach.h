@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * Connecting to the first host that answers: of several hosts, and of each name's several addresses. Each may take its
- * share of the time that is left, so that a silent one does not use up that of the others.
+ * Connects to the first host and address that responds. Each candidate gets a share of the remaining time, so that a
+ * silent one cannot use up the deadline.
  */
 #ifndef HF_STORES_SQL_REACH_H
 #define HF_STORES_SQL_REACH_H
@@ -13,22 +13,22 @@
 
 typedef struct hf__host {
     char *name;
-    bool  resolve; /* else the client library knows the way: a unix socket, an address beside the name */
+    bool  resolve; /* false for a Unix socket, or if the address is given beside the name */
 } hf__host;
 
 typedef struct hf__reach {
     const hf__host *hosts;
     int             count;
-    atomic_int     *last;    /* what worked last is tried first; 0 at the beginning */
-    int             stop_fd; /* readable: the caller is to come back; 0: none */
+    atomic_int     *last;    /* the last candidate that worked, which is tried first; initially 0 */
+    int             stop_fd; /* becomes readable to cancel the call; 0: none */
 
-    /* Connects to this host, at this address where its name was resolved (else NULL). After HF_EUNREACHABLE the next
-     * one is tried. */
+    /* Connects to this host. `address` is NULL unless the name was resolved. After HF_EUNREACHABLE the next
+     * candidate is tried. */
     int (*connect)(void *arg, int host, const char *address, int64_t until_us, hf_error *err);
     void *arg;
 } hf__reach;
 
-/* HF_OK, or the failure of the first that was out of reach, or the refusal of one that was not. */
+/* Returns HF_OK, or the error of the first host that was tried. */
 int hf__reach_any(const hf__reach *reach, int64_t deadline_us, hf_error *err);
 
 #endif

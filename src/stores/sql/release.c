@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* release and break: taking claims away, or making them smaller, and telling whom that lets in. */
+/* The release and break operations: they remove or downgrade claims, and collect the waiters to wake. */
 #include "stores/sql/sql.h"
 
 #include <string.h>
@@ -8,7 +8,7 @@
 #include "base/error.h"
 #include "base/id.h"
 
-/* The claim stays for as long as its holder had asked, without being anybody's any more. */
+/* The claim stays for keep_ms, but no longer belongs to a client. */
 static int keep(hf__sql *sql, hf__place *place, int64_t keep_ms)
 {
     static const hf_id nobody;
@@ -21,7 +21,7 @@ static int keep(hf__sql *sql, hf__place *place, int64_t keep_ms)
     return hf__sql_run(sql, HF__SQL_KEEP, args, 4);
 }
 
-/* Contract 12: the same row, so that no writer slips in between. */
+/* Downgrades the row in place, so that no writer can get in between (rule 12 of <holdfast/store.h>). */
 static int share(hf__sql *sql, hf__place *place)
 {
     hf__sql_value args[] = {HF__BYTES(sql->name, sql->name_len), HF__NUMBER(place->ticket), HF__NUMBER(HF_MODE_SHARED),
@@ -49,7 +49,7 @@ int hf__sql_release(hf__sql *sql, hf_request *request, hf__sql_bells *bells)
     hf__place *place;
     int        status;
 
-    sql->hooks->settled(sql->owner, claim); /* whatever comes of this, it waits no longer */
+    sql->hooks->settled(sql->owner, claim); /* the claim stops waiting even if the release fails */
     status = hf__sql_enter(sql, claim->name, claim->name_len, request->deadline_us, bells, &request->err);
     if (status != HF_OK)
         return status;
@@ -60,7 +60,7 @@ int hf__sql_release(hf__sql *sql, hf_request *request, hf__sql_bells *bells)
     return status == HF_OK ? hf__sql_leave(sql) : hf__sql_abandon(sql, status);
 }
 
-/* Which ones go is settled before the first goes: taking away a grant lets the next one in. */
+/* Counts the grants before any is removed, because removing a grant would grant the next claim. */
 static int break_these(hf__sql *sql, const hf_id *id, int64_t *removed)
 {
     hf__queue *queue = &sql->queue;
@@ -74,7 +74,7 @@ static int break_these(hf__sql *sql, const hf_id *id, int64_t *removed)
         if (place->gone || (id != NULL ? !hf__id_equal(&place->id, id) : i >= granted))
             continue;
         status = hf__sql_remove(sql, place);
-        hf__sql_bell_note(sql->bells, place); /* whose it was hears of it too */
+        hf__sql_bell_note(sql->bells, place); /* wake the broken claim's own client too */
         (*removed)++;
     }
     return status;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* renew: a batch of claims in one transaction. */
+/* The renew operation: a batch of claims in one transaction. */
 #include "stores/sql/sql.h"
 
 #include <string.h>
@@ -13,7 +13,7 @@ static bool take_number(void *arg, const hf__sql_value *columns, int count)
     return false;
 }
 
-/* The ticket of a claim whose attempt was never answered. 0: it has none. */
+/* Looks the ticket up if the claim's attempt never returned one. *ticket is 0 if the claim has no row. */
 static int find_ticket(hf__sql *sql, const hf_claim *claim, int64_t *ticket)
 {
     hf__sql_value args[] = {HF__BYTES(claim->name, claim->name_len),

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* What the verbs share: a write transaction on one name's queue, from reading it to knowing whom to wake. */
+/* A write transaction on one name's queue: it reads the queue, changes it, and finds the waiters to wake. */
 #include "stores/sql/sql.h"
 
 #include <stdio.h>
@@ -34,7 +34,7 @@ int64_t hf__sql_time_read(const hf__sql_value *column)
 void hf__sql_place_read(hf__place *place, const hf__sql_value *columns)
 {
     memset(place, 0, sizeof *place);
-    place->ticket = between(columns[0].number, 1, HF__SQL_TIME_MAX_US); /* 0 is that of a claim without a place */
+    place->ticket = between(columns[0].number, 1, HF__SQL_TIME_MAX_US); /* 0 would mean "not queued" */
     copy_id(&place->id, &columns[1]);
     place->kind = (int)columns[2].number;
     place->mode = (int)columns[3].number;
@@ -172,7 +172,7 @@ int hf__sql_abandon(hf__sql *sql, int status)
     return status;
 }
 
-/* A bell that there is no memory for is left out: the waiter then asks again in time. */
+/* If memory runs out, the wake is dropped. The waiter then retries on its timer. */
 bool hf__sql_bell_note(void *arg, hf__place *place)
 {
     hf__sql_bells *bells = arg;

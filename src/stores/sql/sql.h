@@ -1,37 +1,36 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * The ticket design: the verbs of the seam as transactions over one table of claims, for any SQL store.
+ * The store's operations, each as one transaction on the table of claims.
  *
- * A store gives a connection (a handful of verbs, hf__sql_conn_ops), a dialect (the texts behind the statement numbers)
- * and two answers that SQL cannot give: whether a client still lives, and a place to note whom a refused claim waits
- * for. It gets back whom to wake. This folder knows neither files nor sockets nor threads.
+ * This layer knows no files or threads. The caller supplies a connection (hf__sql_conn_ops) and hooks that test
+ * whether a client is alive and that register waiters. Each operation returns the waiters to wake.
  *
- * Rules, each of which was broken somewhere before:
- *   - The ticket is drawn under the lock that the transaction holds until its commit, so that the order of tickets is
- *     the order of commits. It is the fence.
- *   - What is expired is deleted, under that lock, before anything is decided; it is never merely ignored.
- *   - A renewal is conditional on being unexpired, and never shortens.
- *   - Every failure rolls back. What was answered is what was committed.
+ * Invariants:
+ * - A ticket is drawn under the write lock, so tickets are in commit order. The ticket is the fence.
+ * - Expired claims are deleted under that lock before any decision. They are never merely ignored.
+ * - A renewal applies only to an unexpired claim, and never shortens its lease.
+ * - Every failure rolls back, so a result always describes committed state.
  */
 #ifndef HF_STORES_SQL_SQL_H
 #define HF_STORES_SQL_SQL_H
 
 #include "stores/sql/queue.h"
 
-/* The statements. ?1.. are the arguments; columns in this order. Names are bytes, compared byte by byte. */
+/* The statements, as "(arguments) -> result columns". `place` and `holder` are the column groups of
+ * stores/sql/row.h. Names are compared byte by byte. */
 enum hf__sql_statement {
-    HF__SQL_QUEUE,  /* name -> ticket id kind mode capacity weight expires client device inode; by ticket */
-    HF__SQL_WHO,    /* name ticket -> host program note pid since_ms */
-    HF__SQL_INSERT, /* name, the columns of HF__SQL_QUEUE, those of HF__SQL_WHO */
-    HF__SQL_DELETE, /* name ticket */
-    HF__SQL_EXTEND, /* name ticket expires: at least so */
-    HF__SQL_KEEP,   /* name ticket expires nobody: exactly so, and without a client */
-    HF__SQL_SHARE,  /* name ticket mode weight */
-    HF__SQL_RENEW,  /* name ticket id expires now: at least so, where it is unexpired and somebody's */
-    HF__SQL_LOOK,   /* name ticket id now -> 1, where it is unexpired */
-    HF__SQL_FIND,   /* name id -> ticket */
-    HF__SQL_NAME,   /* name now -> the columns of HF__SQL_QUEUE, of HF__SQL_WHO, name; unexpired, by ticket */
-    HF__SQL_ALL,    /* now -> the same of every name, by name and ticket */
+    HF__SQL_QUEUE,  /* (name) -> place; by ticket */
+    HF__SQL_WHO,    /* (name ticket) -> holder */
+    HF__SQL_INSERT, /* (name place holder) */
+    HF__SQL_DELETE, /* (name ticket) */
+    HF__SQL_EXTEND, /* (name ticket expires): never shortens the lease */
+    HF__SQL_KEEP,   /* (name ticket expires zero_id): sets the expiry and clears the client */
+    HF__SQL_SHARE,  /* (name ticket mode weight) */
+    HF__SQL_RENEW,  /* (name ticket id expires now): extends a claim unless it is expired or released */
+    HF__SQL_LOOK,   /* (name ticket id now) -> 1, unless the claim is expired or released */
+    HF__SQL_FIND,   /* (name id) -> ticket */
+    HF__SQL_NAME,   /* (name now) -> place holder name; unexpired claims, by ticket */
+    HF__SQL_ALL,    /* (now) -> as NAME, for all names, by name and ticket */
     HF__SQL_OWNERS, /* -> name client inode; by name */
     HF__SQL_STATEMENTS
 };
@@ -47,17 +46,18 @@ typedef struct hf__sql_value {
 #define HF__BYTES(p, len) ((hf__sql_value){HF__SQL_BYTES, 0, (p), (len)})
 #define HF__TEXT(text) ((hf__sql_value){HF__SQL_TEXT, 0, (text), strlen(text)})
 
-/* One row, valid during the call; false ends the statement without a failure. */
+/* Receives one row, which is valid during the call. Returning false ends the statement without an error. */
 typedef bool hf__sql_row_fn(void *arg, const hf__sql_value *columns, int count);
 
-/* A connection: every verb returns HF_OK or a failure with its sentence, by deadline_us of the begin() before it. */
+/* A connection. Each function returns HF_OK or an error by the deadline that was given to begin(). */
 typedef struct hf__sql_conn_ops {
-    /* Opens a transaction. `write`: takes the lock that orders all writers of a name, and holds it until the end. */
+    /* Opens a transaction. With `write` it takes the write lock and holds it until the transaction ends. */
     int (*begin)(void *conn, bool write, int64_t deadline_us, hf_error *err);
     int (*commit)(void *conn, hf_error *err);
     void (*rollback)(void *conn);
 
-    /* Inside a write transaction: the store's clock, and a ticket above all earlier ones of the name and `above`. */
+    /* The store's clock, and a ticket above both `above` and the name's earlier tickets. ticket() needs a write
+     * transaction. */
     int (*now)(void *conn, int64_t *now_us, hf_error *err);
     int (*ticket)(void *conn, const char *name, size_t len, int64_t above, int64_t *ticket, hf_error *err);
 
@@ -68,19 +68,19 @@ typedef struct hf__sql_conn_ops {
 
 typedef enum hf__sql_alive { HF__ALIVE, HF__DEAD, HF__UNSURE } hf__sql_alive;
 
-/* What a store adds. Called inside a transaction: quick, and no SQL. */
+/* The store's hooks. They run inside a transaction, so they must be quick and must not run SQL. */
 typedef struct hf__sql_hooks {
     hf__sql_alive (*alive)(void *owner, const hf__sql_life *life);
 
-    /* The claim stays in the queue; these are whom it must watch. False: no memory. Before the commit, so that whoever
-     * sees the claim finds it noted. */
+    /* Registers a queued claim with the clients that it must watch. This happens before the commit, so a visible
+     * claim is always registered. Returns false if out of memory. */
     bool (*waits)(void *owner, const hf_claim *claim, const hf__sql_life *lives, size_t count);
 
-    /* The claim waits no longer. */
+    /* Unregisters a claim that no longer waits. */
     void (*settled)(void *owner, const hf_claim *claim);
 } hf__sql_hooks;
 
-/* Whom to wake, after the commit and without the connection. */
+/* A waiter to wake after the commit, once the connection is unlocked. */
 typedef struct hf__sql_bell {
     hf__sql_life life; /* of the client */
     hf_id        claim;
@@ -92,7 +92,7 @@ typedef struct hf__sql_bells {
     size_t        room;
 } hf__sql_bells;
 
-/* One per connection, under its lock. */
+/* The state of one connection, guarded by its mutex. */
 typedef struct hf__sql {
     const hf__sql_conn_ops *ops;
     void                   *conn;
@@ -101,7 +101,7 @@ typedef struct hf__sql {
     const hf_store_env     *env;
     hf__sql_life            self;
 
-    /* Of the running transaction. */
+    /* The current transaction. */
     hf__queue      queue;
     const char    *name;
     size_t         name_len;
@@ -111,24 +111,22 @@ typedef struct hf__sql {
     hf_error      *err;
 } hf__sql;
 
-/* One verb each: fill request's answer and the bells, return its status. Not done(): that is the store's. */
+/* The operations. Each fills in the request's result and `wakes`, and returns the status. The caller calls done(). */
 int hf__sql_attempt(hf__sql *sql, hf_request *request, hf__sql_bells *bells);
 int hf__sql_release(hf__sql *sql, hf_request *request, hf__sql_bells *bells);
 int hf__sql_renew(hf__sql *sql, hf_request *request);
 int hf__sql_break(hf__sql *sql, hf_request *request, hf__sql_bells *bells);
 
-/* Removes what is expired, and the claims of the dead, from one name's queue. */
+/* Removes expired claims and those of dead clients from one name's queue. */
 int hf__sql_reap(hf__sql *sql, const char *name, size_t len, int64_t deadline_us, hf__sql_bells *bells, hf_error *err);
 
-/* Reads the list into memory; hf__sql_list_tell() then runs request->each without the connection, and
- * hf__sql_list_free() ends it. What is expired, and the claims of the dead, are left out. */
+/* Reads the claims into *list, except expired ones and those of dead clients. The caller frees the list, also after
+ * a failure. */
 typedef struct hf__sql_list hf__sql_list;
 int                         hf__sql_list_read(hf__sql *sql, hf_request *request, hf__sql_list **list);
 void                        hf__sql_list_tell(const hf__sql_list *list, hf_request *request);
 void                        hf__sql_list_free(hf__sql_list *list);
 
-/* The same in steps: an empty one (NULL: no memory), row by row (a hf__sql_row_fn, of the columns of HF__SQL_NAME), the
- * store's time after them, and whether all of it found memory. */
 hf__sql_list *hf__sql_list_new(void);
 void          hf__sql_list_restart(hf__sql_list *list);
 void          hf__sql_list_now(hf__sql_list *list, int64_t now_us);
@@ -137,12 +135,12 @@ int           hf__sql_list_whole(const hf__sql_list *list, hf_error *err);
 
 void hf__sql_finish(hf__sql *sql);
 
-/* ---- Between the files of this folder ------------------------------------------------------------------------- */
+/* ---- For the operations ------------------------------------------------------------------------------------------ */
 
-/* Begins a write transaction on a name, reads its queue and deletes what is expired. On failure it is rolled back. */
+/* Begins a write transaction, reads the name's queue and deletes expired claims. Rolls back on failure. */
 int hf__sql_enter(hf__sql *sql, const char *name, size_t len, int64_t deadline_us, hf__sql_bells *bells, hf_error *err);
 
-/* Works out the bells and commits (or rolls back, where nothing was written). */
+/* Collects the waiters to wake, and commits. Rolls back if nothing was written. */
 int hf__sql_leave(hf__sql *sql);
 
 /* Rolls back; returns `status`. */
@@ -150,32 +148,32 @@ int hf__sql_abandon(hf__sql *sql, int status);
 
 int hf__sql_run(hf__sql *sql, int statement, const hf__sql_value *args, int count);
 
-/* After the commit this place's client gets news of its claim. `bells` is a hf__sql_bells; false: no memory. */
+/* Adds the place's claim to `wakes`, an hf__sql_bells. Returns false if out of memory. */
 bool hf__sql_bell_note(void *bells, hf__place *place);
 
 /* Deletes a place's row. */
 int hf__sql_remove(hf__sql *sql, hf__place *place);
 
-/* Deletes the claims of the dead among those in the way of `place` (NULL: of a claim behind all; `all`: anywhere),
- * until the ones in the way live. */
+/* Deletes blockers of `place` whose clients are dead, until only live blockers remain. A NULL `place` stands for the
+ * end of the queue. With `all`, every other claim is checked. */
 int hf__sql_bury(hf__sql *sql, const hf__place *place, bool all);
 
-/* Contract 13: what the name is in use as, as a failure's sentence. */
+/* Writes into `err` which kind of lock the name is in use as (rule 13 of <holdfast/store.h>). */
 void hf__sql_conflict_tell(const hf__place *other, const char *name, size_t len, hf_error *err);
 
-/* Released, and kept for a while: it is nobody's any more, whatever comes late. NULL: false. */
+/* Whether the claim was released and is only being kept. A late attempt must not revive it. False for NULL. */
 bool hf__sql_was_released(const hf__place *place);
 
-/* Rows are foreign: whatever stands in them, no sum, difference or mark must overflow. A time, or a ticket, which is
- * one: not below 0, and not beyond some 9,000 years. */
+/* Reads a time or a ticket. Rows are untrusted, so the value is clamped to between 0 and about 9,000 years. No sum,
+ * difference or mark can then overflow. */
 #define HF__SQL_TIME_MAX_US (INT64_MAX / 32)
 int64_t hf__sql_time_read(const hf__sql_value *column);
 
-/* Takes the columns of HF__SQL_QUEUE. */
+/* Reads the column group `place`: ticket id kind mode capacity weight expires client device inode. */
 #define HF__SQL_PLACE_COLUMNS 10
 void hf__sql_place_read(hf__place *place, const hf__sql_value *columns);
 
-/* Takes the columns of HF__SQL_WHO. */
+/* Reads the column group `holder`: host program note pid since_ms. */
 #define HF__SQL_WHO_COLUMNS 5
 void hf__sql_holder_read(hf_holder *holder, const hf__sql_value *columns);
 

@@ -103,7 +103,7 @@ bool hf__waiters_missed(const hf__waiters *waiters, const hf__waiter *waiter, ui
     return false;
 }
 
-/* Where they are many, all who wait for the name are told: those who read it together come in together. */
+/* If there are many successors, as with readers that enter together, all waiters of the name are woken. */
 void hf__waiters_ring(hf__waiters *waiters, const hf_store_env *env, const char *name, size_t len, int64_t ticket)
 {
     hf_id       rung[RUNG_AT_ONCE];

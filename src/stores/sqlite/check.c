@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* The store's check verb. See check.h. */
+/* See check.h. */
 #include "stores/sqlite/check.h"
 
 #include <stdarg.h>
@@ -114,7 +114,7 @@ bool hf__sqlite_has_reset_bug(int version)
     return version >= 3007000 && version < 3051003 && !fixed_in_its_series;
 }
 
-/* The number does not tell what a distribution has mended. */
+/* The version number does not show fixes that a distribution has backported. */
 static void check_library(hf__findings *findings)
 {
     if (hf__sqlite_has_reset_bug(sqlite3_libversion_number()))

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* What an operator should know about this database: the store's check verb. */
+/* The check operation: reports the state of the database file and its surroundings. */
 #ifndef HF_STORES_SQLITE_CHECK_H
 #define HF_STORES_SQLITE_CHECK_H
 
@@ -11,15 +11,15 @@ typedef struct hf__findings {
     size_t     count;
 } hf__findings;
 
-/* Collects them, with the connection in hand. */
+/* Collects the findings. The caller holds the connection's mutex. */
 int hf__sqlite_check(hf__conn *conn, const hf__fifos *fifos, int64_t deadline_us, hf__findings *findings,
                      hf_error *err);
 
-/* Tells them, without it. */
+/* Passes the findings to the request's callback. The caller must not hold the mutex. */
 void hf__findings_tell(const hf__findings *findings, hf_request *request);
 
-/* Whether this version of SQLite, as sqlite3_libversion_number() has it, may damage a file in WAL mode when one process
- * begins its log anew while another makes a checkpoint. */
+/* Whether this version (as in sqlite3_libversion_number()) may corrupt a file when one process resets the WAL while
+ * another runs a checkpoint. */
 bool hf__sqlite_has_reset_bug(int version);
 
 #endif

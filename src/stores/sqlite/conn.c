@@ -12,7 +12,7 @@
 #include "stores/sqlite/dialect.h"
 #include "stores/sqlite/vfs.h"
 
-#define ROLLBACKS 3 /* at once; the next verb tries again */
+#define ROLLBACKS 3 /* tries in a row; the next operation tries again */
 
 static const char *const own_texts[HF__CONN_OWN] = {"BEGIN IMMEDIATE", "BEGIN", "COMMIT", "ROLLBACK"};
 
@@ -72,7 +72,7 @@ int hf__conn_fail(const hf__conn *conn, int result, hf_error *err)
     return status;
 }
 
-/* SQLite asks whether to wait longer. */
+/* SQLite's busy handler. */
 static int keep_waiting(void *arg, int count)
 {
     hf__conn *conn = arg;
@@ -97,7 +97,7 @@ static void end_write(hf__conn *conn)
     conn->writes = false;
 }
 
-/* A rollback may itself find no memory. It must not stay at that: an open transaction keeps every other client out. */
+/* A rollback can itself run out of memory. It is retried, because an open transaction blocks all other clients. */
 static void conn_rollback(void *arg)
 {
     hf__conn *conn = arg;
@@ -107,7 +107,7 @@ static void conn_rollback(void *arg)
     end_write(conn);
 }
 
-/* The files are looked at inside the transaction, so that nothing is decided long after the look. */
+/* Verifies the files inside the transaction, so that the check is still fresh when the decision is made. */
 static int conn_begin(void *arg, bool write, int64_t deadline_us, hf_error *err)
 {
     hf__conn *conn = arg;
@@ -270,7 +270,7 @@ static int prepare_all(hf__conn *conn, hf_error *err)
     return status;
 }
 
-/* The busy handler is not asked for the switch. */
+/* SQLite does not call the busy handler for this switch. */
 static int switch_to_wal(hf__conn *conn, char *mode, size_t size, hf_error *err)
 {
     const struct timespec pause = {.tv_nsec = 2000000};
@@ -282,8 +282,8 @@ static int switch_to_wal(hf__conn *conn, char *mode, size_t size, hf_error *err)
     return status;
 }
 
-/* WAL, so that readers and the writer do not stop each other, and a commit needs no fsync. The newest grants may fall
- * to a power failure; so do all their holders, which run on this machine. */
+/* In WAL mode, readers and the writer do not block each other, and a commit needs no fsync. A power failure may lose
+ * the newest grants, but it also ends their holders, which run on this machine. */
 static int set_up(hf__conn *conn, hf_error *err)
 {
     char mode[16];

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * One SQLite connection: statements prepared once, transactions, a bound on every wait, and SQLite's results in
- * Holdfast's words. Used by one thread at a time (the store's mutex). These are the verbs that stores/sql asks for.
+ * One SQLite connection, as transaction.h needs it: prepared statements, transactions, a deadline on every wait, and
+ * the translation of errors. The store's mutex lets one thread at a time use it.
  */
 #ifndef HF_STORES_SQLITE_CONN_H
 #define HF_STORES_SQLITE_CONN_H
@@ -22,8 +22,8 @@ typedef struct hf__conn {
     sqlite3_stmt          *statements[HF__SQL_STATEMENTS];
     const hf__sqlite_path *path;
     hf__meta               meta;
-    int64_t                deadline_us; /* of the transaction that runs */
-    bool                   writes;      /* it is one that writes */
+    int64_t                deadline_us; /* of the current transaction */
+    bool                   writes;      /* the current transaction writes */
     hf__write_queue        write_queue;
     hf__side               sides[2]; /* the log and its index */
 } hf__conn;
@@ -35,13 +35,13 @@ extern const hf__sql_conn_ops hf__conn_ops;
 int  hf__conn_open(hf__conn *conn, const hf__sqlite_path *path, int64_t deadline_us, hf_error *err);
 void hf__conn_close(hf__conn *conn);
 
-/* Runs statements that answer nothing. */
+/* Runs statements that return no rows. */
 int hf__conn_exec(hf__conn *conn, const char *sql, hf_error *err);
 
-/* The first column of the first row as text, "" where there is none. */
+/* Runs `sql` and returns the first column of the first row as text, or "" if there is no row. */
 int hf__conn_ask(hf__conn *conn, const char *sql, char *text, size_t size, hf_error *err);
 
-/* SQLite's result as a failure. */
+/* Translates an SQLite result code into a status and a message. */
 int hf__conn_fail(const hf__conn *conn, int result, hf_error *err);
 
 #endif

@@ -1,9 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * The SQL of SQLite. One table holds the claims, with the ticket in its key: a name's claims lie side by side, and an
- * acquire or a release writes one page. There is no row per name (no "anchor"): the transaction's write lock orders the
- * writers of all names, the tickets come from a clock that never goes back (stores/sqlite/meta.h), and an idle name
- * leaves nothing behind.
+ * The SQL of SQLite. One table holds the claims, keyed by name and ticket. A name's claims are thus adjacent, and an
+ * acquire or a release writes one page. There is no row per name: the file's write lock orders all writers, and
+ * tickets come from a monotonic clock (meta.h). An idle name leaves nothing behind.
  */
 #include "stores/sqlite/dialect.h"
 
@@ -21,14 +20,14 @@ const char *const hf__sqlite_schema =
     " capacity INTEGER NOT NULL,"   /* of the name */
     " weight INTEGER NOT NULL,"     /* granted: the weights up to this ticket fit into the capacity */
     " expires_us INTEGER NOT NULL," /* CLOCK_BOOTTIME of the boot in holdfast_meta */
-    " client BLOB NOT NULL,"        /* 16 bytes; zeros: nobody's */
+    " client BLOB NOT NULL,"        /* 16 bytes; zeros once released */
     " life_device INTEGER NOT NULL,"
-    " life_inode INTEGER NOT NULL," /* of the client's FIFO; 0: only the lease tells */
+    " life_inode INTEGER NOT NULL," /* of the client's FIFO; 0: only the lease decides */
     " host TEXT NOT NULL,"
     " program TEXT NOT NULL,"
     " note TEXT NOT NULL,"
     " pid INTEGER NOT NULL,"
-    " since_ms INTEGER NOT NULL," /* wall clock, for people */
+    " since_ms INTEGER NOT NULL," /* wall clock, for display */
     " PRIMARY KEY (name, ticket)"
     ") WITHOUT ROWID;";
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* The SQL of SQLite: the texts behind the numbers of stores/sql/sql.h, and the tables. */
+/* The SQL of SQLite: the statements of transaction.h, and the tables. */
 #ifndef HF_STORES_SQLITE_DIALECT_H
 #define HF_STORES_SQLITE_DIALECT_H
 

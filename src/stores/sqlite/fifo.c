@@ -20,8 +20,8 @@
 #define HALF_MADE_S 60
 #define WRITE_OPTIONS (O_WRONLY | O_NONBLOCK | O_CLOEXEC | O_NOFOLLOW)
 
-/* Whoever may write to the database may take locks as he likes: a folder that another of its group has made again is as
- * good as the first. Not where everybody could have made it. */
+/* Members of the database's group can change any lock anyway, so a folder that one of them has recreated is trusted.
+ * That does not apply if the parent folder is world-writable. */
 static bool is_the_groups(const hf__sqlite_path *path, const struct stat *folder)
 {
     const mode_t group = S_IRGRP | S_IWGRP;
@@ -39,7 +39,7 @@ static bool is_trusted(const hf__sqlite_path *path, const struct stat *folder)
            is_the_groups(path, folder);
 }
 
-/* Its maker may have died before it had its rights. */
+/* The folder's creator may have died before it set the permissions. */
 static bool lacks_rights(const hf__sqlite_path *path, const struct stat *folder)
 {
     mode_t wanted = path->mode & (S_IRWXU | S_IRWXG);
@@ -75,7 +75,7 @@ static int open_folder(hf__fifos *fifos, const hf__sqlite_path *path, hf_error *
     return HF_OK;
 }
 
-/* Under another name first: see fifo.h. */
+/* Creates the FIFO under a temporary name first; see fifo.h. */
 static int make_fifo(hf__fifos *fifos, const hf__sqlite_path *path, const char *name)
 {
     char        half[sizeof HALF_MADE + HF_ID_HEX];
@@ -201,8 +201,8 @@ hf__sql_alive hf__fifos_alive(const hf__fifos *fifos, const hf__sql_life *life)
     return alive;
 }
 
-/* Pipes know no MSG_NOSIGNAL. SIGPIPE is directed at the writing thread, so it is enough to hold it off in this thread
- * and to take back the one that the write made, unless one had been pending before. */
+/* Pipes have no MSG_NOSIGNAL. SIGPIPE goes to the writing thread, so this blocks it in that thread. It then consumes
+ * the signal that the write raised, unless one was already pending. */
 static void write_quietly(int fd, const hf_id *claim)
 {
     static const struct timespec at_once;
@@ -231,7 +231,7 @@ hf__sql_alive hf__fifos_ring(hf__fifos *fifos, const hf__sql_life *life, const h
     if (fd < 0 && (errno == EMFILE || errno == ENFILE) && lend_spare(fifos))
         fd = hf__fifos_watch(fifos, life, &alive);
     if (fd >= 0) {
-        /* A full FIFO is as good as a written one: its reader takes it for news of every name. */
+        /* A full FIFO loses no wake: its reader then wakes all its waiters. */
         write_quietly(fd, claim);
         close(fd);
     }
@@ -249,7 +249,7 @@ static void remove_half_made(const hf__fifos *fifos, const char *name)
         unlinkat(fifos->dir_fd, name, 0);
 }
 
-/* The client whose FIFO has this name in the folder. errno says why it is unsure. */
+/* Probes the client whose FIFO has this name. After HF__UNSURE, errno has the reason. */
 static hf__sql_alive look_at(const hf__fifos *fifos, const char *name, hf__sql_life *life)
 {
     struct stat   st;
@@ -267,7 +267,7 @@ static hf__sql_alive look_at(const hf__fifos *fifos, const char *name, hf__sql_l
     return alive;
 }
 
-/* NULL with errno. */
+/* Returns NULL and sets errno on failure. */
 static DIR *list_folder(const hf__fifos *fifos)
 {
     int  fd = openat(fifos->dir_fd, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -296,7 +296,7 @@ size_t hf__fifos_dead(const hf__fifos *fifos, hf__sql_life *lives, size_t most)
     return count;
 }
 
-/* Another client than this one. 0, or the errno that kept us from looking at a client. */
+/* Searches for another live client. Returns 0, or the errno that prevented a probe. */
 static int find_living(const hf__fifos *fifos, bool *found)
 {
     DIR           *dir = list_folder(fifos);
@@ -330,7 +330,7 @@ int hf__fifos_any_alive(const hf__sqlite_path *path, bool *found, hf_error *err)
 
     *found = false;
     if (!name_folder(&fifos, path))
-        return HF_OK; /* no client could make it either */
+        return HF_OK; /* no client could have created the folder either */
     fifos.dir_fd = open(fifos.folder, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
     if (fifos.dir_fd < 0 && errno == ENOENT)
         return HF_OK;

@@ -8,15 +8,15 @@
 #include "base/clock.h"
 #include "base/error.h"
 
-#define FORK_WAIT_MS 2000 /* for all that is in use; longer, and the child may not use SQLite */
+#define FORK_WAIT_MS 2000 /* for all busy connections; after a timeout the child cannot use SQLite */
 
-/* Of the lists. Whoever has a connection's turn never waits for it: fork waits for turns with the door in hand. A turn
- * and no mutex, for a fork in a signal handler: it may have interrupted the thread that has it. */
+/* Guards the lists. fork() holds it while it waits for the connections' mutexes, so a thread that holds one of those
+ * must not wait for it. It has a deadline because a signal handler may fork on the thread that holds it. */
 static hf__fair_mutex     door;
-static _Thread_local bool have_door; /* the fork in progress */
+static _Thread_local bool have_door; /* by the fork in progress */
 static hf__relative      *living;
-static hf__relative      *inherited; /* of a forked child: its parent's */
-static bool               torn;      /* the fork fell into the use of one: SQLite's own memory is unsure */
+static hf__relative      *inherited; /* in a forked child: the parent's connections */
+static bool               torn;      /* forked during a call: SQLite's state may be inconsistent */
 
 static void before_fork(void)
 {
@@ -42,8 +42,8 @@ static void in_parent(void)
     hf__fair_mutex_unlock(&door);
 }
 
-/* Only notes what was: the child may be one that must do nothing but exec. Without the door the lists may be half
- * changed, and are looked at no more. */
+/* Only records the state, because the child may be restricted to exec. If the fork lock was not taken, the lists may
+ * be inconsistent and are never read again. */
 static void in_child(void)
 {
     hf__relative *r;
@@ -64,8 +64,9 @@ static void watch_forks(void)
     pthread_atfork(before_fork, in_parent, in_child);
 }
 
-/* With the door. No checkpoint and no removal of the log: the parent's connection lives. The unlocking that SQLite
- * does is of locks that this process never had, and its descriptors are copies. Its turn stays taken for ever. */
+/* Closes the inherited connections; the caller holds the fork lock. The parent still uses the WAL, so there is no
+ * checkpoint and no removal. Closing is harmless: this process never held the file locks, and its descriptors are
+ * copies. The connections' mutexes stay locked. */
 static int disown(hf_error *err)
 {
     hf__relative *r, *next;
@@ -76,7 +77,7 @@ static int disown(hf_error *err)
                         "the store after the fork only");
     DL_FOREACH_SAFE (inherited, r, next) {
         DL_DELETE(inherited, r);
-        if (r->conn->db != NULL) /* else the fork fell between its closing and its leaving the list */
+        if (r->conn->db != NULL) /* NULL: closed, but not yet unregistered at the fork */
             sqlite3_db_config(r->conn->db, SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, 1, (int *)NULL);
         hf__conn_close(r->conn);
     }
@@ -93,14 +94,14 @@ static int enter(hf__relative *relative, int64_t deadline_us, hf_error *err)
                         "may hold the file's write lock and be stopped");
     status = disown(err);
     if (status == HF_OK) {
-        hf__fair_mutex_lock(relative->turn, deadline_us); /* it is new: nobody else has it */
+        hf__fair_mutex_lock(relative->turn, deadline_us); /* new, so it is free */
         DL_APPEND(living, relative);
     }
     hf__fair_mutex_unlock(&door);
     return status;
 }
 
-/* Without its turn. */
+/* The caller must not hold the connection's mutex. */
 static void leave(hf__relative *relative)
 {
     hf__fair_mutex_lock(&door, HF_NEVER_US);

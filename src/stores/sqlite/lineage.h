@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * What fork does to SQLite, and the cure. SQLite remembers for each process which locks that has on a file. A forked
- * child inherits the memory but not the locks (POSIX locks do not pass to a child): a connection that it opened to the
- * same file would believe itself protected, and two processes could be inside.
+ * Makes SQLite safe across fork(). SQLite records in memory which file locks the process holds. A child inherits
+ * that memory, but not the POSIX locks. A new connection in the child would rely on locks that it does not have, and
+ * two processes could write at once.
  *
- * So every open connection of ours stands in a list. Fork waits until none is in use; and before a child opens its
- * first one, the inherited ones are closed in it, which makes SQLite forget.
+ * So all open connections are registered here, and fork() waits until none is in use. Before a child opens its first
+ * connection, it closes the inherited ones, which clears SQLite's records.
  */
 #ifndef HF_STORES_SQLITE_LINEAGE_H
 #define HF_STORES_SQLITE_LINEAGE_H
@@ -15,16 +15,16 @@
 
 typedef struct hf__relative {
     struct hf__relative *prev, *next;
-    hf__fair_mutex      *turn; /* whoever has it uses the connection */
+    hf__fair_mutex      *turn; /* held while the connection is in use */
     hf__conn            *conn;
-    bool                 taken; /* the turn, by the fork in progress */
+    bool                 taken; /* the fork in progress holds the mutex */
 } hf__relative;
 
-/* Opens the connection, as hf__conn_open(), and enters it. Its turn must be new; it is taken meanwhile. Connections of
- * several threads are opened at once. */
+/* Registers the connection and opens it as hf__conn_open() does. Its mutex must be new, and is held meanwhile.
+ * Several threads can open connections in parallel. */
 int hf__lineage_open(hf__relative *relative, const hf__sqlite_path *path, int64_t deadline_us, hf_error *err);
 
-/* Closes it, when it is its turn, and takes it out. */
+/* Waits for the connection's mutex, then closes and unregisters the connection. */
 void hf__lineage_close(hf__relative *relative);
 
 #endif

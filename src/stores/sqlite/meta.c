@@ -16,7 +16,7 @@
 #include "stores/sqlite/fifo.h"
 
 #define CEILING_AHEAD_US (60 * HF_US_PER_S)
-#define CLOCK_STEP_US (2 * HF_US_PER_S) /* leap seconds; no machine reboots as fast */
+#define CLOCK_STEP_US (2 * HF_US_PER_S) /* tolerates leap seconds; no machine reboots this fast */
 #define SANE_US (INT64_C(1) << 60)      /* some 36,000 years: sums of two stay within 64 bits */
 
 static int read_small(const char *path, char *text, size_t size)
@@ -45,8 +45,8 @@ static int read_boot(hf__meta *meta, hf_error *err)
     return HF_OK;
 }
 
-/* In a time namespace of its own a process reads another CLOCK_BOOTTIME than its neighbours: it would take their leases
- * for over. A kernel without such namespaces has no such file. */
+/* In a time namespace, a process reads a different CLOCK_BOOTTIME and would misjudge other clients' leases. Kernels
+ * without time namespaces do not have this file. */
 static int check_time_namespace(hf_error *err)
 {
     char        text[256];
@@ -101,7 +101,7 @@ static int write_tickets(hf__conn *conn, hf_error *err)
     return hf__conn_exec(conn, sql, err);
 }
 
-/* All leases of an earlier boot are over, and so are their holders. */
+/* A reboot has ended all holders, so their claims are deleted. */
 static int begin_boot(hf__conn *conn, hf_error *err)
 {
     char sql[300];
@@ -114,10 +114,14 @@ static int begin_boot(hf__conn *conn, hf_error *err)
     return hf__conn_exec(conn, sql, err);
 }
 
-/* Whether the machine has started since the file was last used, by its clocks. Either the clock of leases is behind the
- * newest ticket; or the boot began, by wall time, after that ticket, and after the base. The base is the wall time at
- * which a boot began, or later where tickets had to go on above earlier ones. A boot that began after the base, and not
- * after the ticket, is the same one: the wall clock was set. */
+/*
+ * Whether the clocks show a reboot since the file was last used. There are two signs:
+ * - The lease clock is behind the newest ticket.
+ * - In wall time, this boot began after both the newest ticket and the base.
+ *
+ * The base is the wall time at which a boot began, or later if tickets had to stay above older ones. If this boot
+ * seems to begin between the base and the newest ticket, only the wall clock was set.
+ */
 static bool has_rebooted(const hf__meta *meta)
 {
     int64_t now_us = hf__now_us(), began_us = hf__wall_us() - now_us;
@@ -126,7 +130,7 @@ static bool has_rebooted(const hf__meta *meta)
     return now_us + meta->base_us < newest || (began_us > newest && began_us > meta->base_us + CLOCK_STEP_US);
 }
 
-/* Sets a base from which tickets go on above all earlier ones. */
+/* Sets the base so that new tickets are above all earlier ones. */
 static int set_base(hf__conn *conn, hf_error *err)
 {
     hf__meta *meta = &conn->meta;
@@ -140,9 +144,9 @@ static int set_base(hf__conn *conn, hf_error *err)
 }
 
 /*
- * The file was last settled under another boot id. A client that lives settled it in this boot, and its base stays. If
- * none lives, the clocks tell. Without a reboot the leases and the FIFOs of their clients go on to decide, and the boot
- * id stays: older clients outside this container go by it alone.
+ * Handles a file with a different boot id. A live client proves that this is the same boot, and the base stays.
+ * Otherwise the clocks decide. Without a reboot the claims stay valid. The stored boot id stays too, because older
+ * clients outside this container rely on it alone.
  */
 static int settle_boot(hf__conn *conn, hf_error *err)
 {
@@ -248,7 +252,7 @@ static int read_tickets(hf__conn *conn, hf_error *err)
     return HF_OK;
 }
 
-/* The ceiling is never more than a minute above the newest ticket. Where it is, another client's clock is ahead. */
+/* The ceiling is at most a minute above the newest ticket. A higher one means that another client's clock is ahead. */
 static int keep_below_ceiling(hf__conn *conn, int64_t ticket, hf_error *err)
 {
     hf__meta *meta = &conn->meta;

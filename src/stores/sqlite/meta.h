@@ -1,15 +1,15 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * What the database knows of itself: its schema, the boot whose clock its leases are in, and the tickets.
+ * The database's metadata: the schema version, the boot that the leases refer to, and the source of tickets.
  *
- * A ticket is CLOCK_BOOTTIME plus a base that is fixed for a boot, in microseconds, read under the write lock. That
- * clock never goes back within a boot, so tickets rise for every name for ever without a row per name. The base of a
- * new boot is such that the first ticket is wall time, or above all tickets that may have been given out before,
- * whichever is more. For that a ceiling is kept, a minute ahead of the newest ticket: it is written once a minute, not
- * once a grant. Base and ceiling are read for each ticket: another client may have set them anew.
+ * A ticket is CLOCK_BOOTTIME plus a per-boot base, in microseconds, read under the write lock. That clock is
+ * monotonic, so tickets rise without a row per name. After a reboot the base makes the first ticket equal to wall
+ * time, or higher if earlier tickets may have been higher. A stored ceiling bounds the earlier tickets. It is set a
+ * minute ahead, so it is written once a minute instead of once per grant. Each ticket rereads base and ceiling,
+ * because another client may have changed them.
  *
- * The id of the boot does not tell a reboot from a container, which has an id of its own on the same kernel. So claims
- * are void only where the id differs, no client lives, and the clocks say that the machine has started since.
+ * A container may have its own boot id on the same kernel. So claims are deleted only if the id differs, no client
+ * is alive, and the clocks show a reboot.
  */
 #ifndef HF_STORES_SQLITE_META_H
 #define HF_STORES_SQLITE_META_H

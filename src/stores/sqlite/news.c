@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* The waiters of this client, and the thread that brings them news. See news.h. */
+/* See listener.h. */
 #include "stores/sqlite/news.h"
 
 #include <errno.h>
@@ -14,11 +14,11 @@
 #include "base/table.h"
 #include "base/thread.h"
 
-#define RINGS_AT_ONCE 256 /* a longer reading is news of every name */
+#define RINGS_AT_ONCE 256 /* a longer read wakes all waiters */
 #define POSTS_AT_ONCE 256
 #define EVENTS_AT_ONCE 16
 
-/* What an event is of. */
+/* The sources of epoll events. */
 #define EVENT_RING UINT64_C(1)
 #define EVENT_WAKE UINT64_C(2)
 #define EVENT_PEER UINT64_C(3) /* and above: a peer's serial */
@@ -26,14 +26,14 @@
 struct hf__peer {
     UT_hash_handle hh;
     hf__sql_life   life;   /* the key is life.client */
-    uint64_t       serial; /* never used again: a late event of a closed descriptor finds nobody */
-    int            fd;     /* -1: its FIFO was closed; in no table any more */
+    uint64_t       serial; /* never reused, so a late event of a closed descriptor matches no peer */
+    int            fd;     /* -1: closed, and removed from the table */
     unsigned       refs;
 };
 
 typedef struct obstacle {
     hf__sql_life life;
-    hf__peer    *peer; /* while watching: a reference; NULL where only the lease tells */
+    hf__peer    *peer; /* a reference while watched; NULL if only the lease decides */
 } obstacle;
 
 struct hf__waiter {
@@ -47,10 +47,10 @@ struct hf__waiter {
 typedef struct post_list {
     hf_id  claims[POSTS_AT_ONCE];
     size_t count;
-    bool   every; /* more than that, or something was missed: news of every name */
+    bool   every; /* overflow, or a wake was lost: wake all waiters */
 } post_list;
 
-/* Not by an initialiser, which would clear all of it. */
+/* An initializer would needlessly clear the whole array. */
 static void post_list_init(post_list *list)
 {
     list->count = 0;
@@ -65,7 +65,7 @@ static void post_later(post_list *list, const hf_id *claim)
         list->claims[list->count++] = *claim;
 }
 
-/* Not under the mutex. */
+/* The caller must not hold the mutex. */
 static void post_now(const hf__newsroom *room, const post_list *list)
 {
     const hf_store_env *env = room->env;
@@ -91,8 +91,8 @@ static void watch_fd(hf__newsroom *room, int fd, uint32_t events, uint64_t what)
     epoll_ctl(room->epoll_fd, EPOLL_CTL_ADD, fd, &event);
 }
 
-/* Nobody finds it any more, also while waiters still refer to it: whoever watches that client next, looks again. It
- * goes out of the epoll set by hand: a forked child may still have the descriptor, and would keep it in there. */
+/* Removes the peer from the table, even if waiters still refer to it, so that the next watch probes it again. The
+ * explicit EPOLL_CTL_DEL is needed because a forked child may still have a copy of the descriptor. */
 static void forget_peer(hf__newsroom *room, hf__peer *peer)
 {
     HASH_DEL(room->peers, peer);
@@ -101,7 +101,7 @@ static void forget_peer(hf__newsroom *room, hf__peer *peer)
     peer->fd = -1;
 }
 
-/* NULL where there is no memory, which is where only the lease tells. Takes the descriptor. */
+/* Takes ownership of `fd`. Returns NULL if out of memory; then only the lease decides. */
 static hf__peer *peer_new(hf__newsroom *room, const hf__sql_life *life, int fd)
 {
     hf__peer *peer = calloc(1, sizeof *peer);
@@ -117,11 +117,11 @@ static hf__peer *peer_new(hf__newsroom *room, const hf__sql_life *life, int fd)
     }
     peer->fd = fd;
     peer->serial = room->next_serial++;
-    watch_fd(room, fd, 0, peer->serial); /* 0: EPOLLERR is always told */
+    watch_fd(room, fd, 0, peer->serial); /* EPOLLERR is always reported */
     return peer;
 }
 
-/* Starts to watch. False: the client is dead. */
+/* Starts to watch the blocker's client. Returns false if that client is dead. */
 static bool join_peer(hf__newsroom *room, obstacle *o)
 {
     hf__sql_alive alive = HF__ALIVE;
@@ -163,7 +163,7 @@ static void take_ring(hf__newsroom *room, post_list *list)
 
     if (got < 0)
         return;
-    /* More than that, or a torn one: news of every name, and the rest is of no interest. */
+    /* After a full buffer or a partial id, all waiters are woken and the rest is discarded. */
     if (got == (ssize_t)sizeof claims || got % (ssize_t)sizeof claims[0] != 0)
         list->every = true;
     while (got == (ssize_t)sizeof claims)
@@ -297,7 +297,7 @@ static hf__waiter *waiter_new(hf__newsroom *room, const hf_claim *claim)
     return NULL;
 }
 
-/* What was watched so far is let go: the verdict that this belongs to is followed by a new watch(). */
+/* Drops the current watches. The core calls watch() again after the verdict. */
 static bool set_obstacles(hf__newsroom *room, hf__waiter *waiter, const hf__sql_life *lives, size_t count)
 {
     obstacle *obstacles = calloc(count > 0 ? count : 1, sizeof *obstacles);
@@ -338,7 +338,7 @@ void hf__newsroom_forget(hf__newsroom *room, const hf_claim *claim)
     pthread_mutex_unlock(&room->mutex);
 }
 
-/* Without the thread there is no news: then the store's own time to ask again has to do. */
+/* If the thread cannot be started, the waiters rely on their retry timers. */
 static void start_thread(hf__newsroom *room)
 {
     if (!room->started && !room->stop)
@@ -354,7 +354,7 @@ void hf__newsroom_watch(hf__newsroom *room, const hf_claim *claim)
     pthread_mutex_lock(&room->mutex);
     start_thread(room);
     waiter = find_waiter(room, claim);
-    if (waiter == NULL) /* it was refused without a place: nobody will ring */
+    if (waiter == NULL) /* the claim is not queued, so no releaser will wake it */
         post_later(&list, &claim->id);
     if (waiter != NULL) {
         disarm(room, waiter);

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * News: whom this client's waiters wait for, and the one thread that learns of it. It sleeps on this client's FIFO
- * (somebody rang for a claim) and on writing ends of the FIFOs of those that are waited for (somebody died), and posts
- * the claims concerned. It starts with the first watch; what was rung before lies in the FIFO until then.
+ * The listener: this client's waiters with their blockers, and the thread that wakes them. The thread polls the
+ * client's own FIFO for wakes, and the blockers' FIFOs for deaths. It starts with the first watch. Earlier wakes
+ * stay in the FIFO until then.
  *
- * Its own mutex is taken after the connection's, and neither is ever held in a post.
+ * Its mutex is taken after the connection's. Neither is held during a post.
  */
 #ifndef HF_STORES_SQLITE_NEWS_H
 #define HF_STORES_SQLITE_NEWS_H
@@ -21,7 +21,7 @@ typedef struct hf__newsroom {
     const hf__fifos    *fifos;
     pthread_mutex_t     mutex;
     hf__waiter         *waiters; /* by claim id */
-    hf__peer           *peers;   /* by client id: those whose FIFO we keep an end of */
+    hf__peer           *peers;   /* the watched clients, by client id */
     pthread_t           thread;
     bool                started;
     bool                stop;
@@ -33,7 +33,7 @@ typedef struct hf__newsroom {
 int  hf__newsroom_open(hf__newsroom *room, const hf_store_env *env, const hf__fifos *fifos, hf_error *err);
 void hf__newsroom_close(hf__newsroom *room);
 
-/* The claim waits; these are whom it has to watch. False: no memory. */
+/* Registers a waiting claim with the clients that it must watch. Returns false if out of memory. */
 bool hf__newsroom_note(hf__newsroom *room, const hf_claim *claim, const hf__sql_life *lives, size_t count);
 void hf__newsroom_forget(hf__newsroom *room, const hf_claim *claim);
 

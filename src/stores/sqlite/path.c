@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* Finding, checking and making the database file. See path.h, and docs/stores/sqlite.md for the rules in words. */
+/* Locates, checks and creates the database file. See path.h; docs/stores/sqlite.md explains the rules. */
 #include "stores/sqlite/path.h"
 
 #include <errno.h>
@@ -46,7 +46,7 @@ static int fits(int len, size_t size, hf_error *err)
     return HF_OK;
 }
 
-/* The user's own place, by the XDG rules; root's is the machine's. */
+/* The user's state directory by the XDG rules, or /var/lib for root. */
 static int default_path(char *path, size_t size, hf_error *err)
 {
     const char *state = getenv("XDG_STATE_HOME");
@@ -78,7 +78,7 @@ static int wanted_path(char *path, size_t size, const hf_url *url, bool *is_defa
     return fits(snprintf(path, size, "%s", url->path), size, err);
 }
 
-/* By its name, or by its number: a container's groups often have none. */
+/* Accepts a name or a number, since groups in containers often have no name. */
 static bool find_group(const char *text, gid_t *group)
 {
     const struct group *found = getgrnam(text);
@@ -115,7 +115,7 @@ static int wanted_rights(hf__sqlite_path *path, const hf_url *url, hf_error *err
     return HF_OK;
 }
 
-/* Cuts "a/b" into "a" and "b". "b" gets "." and "/" for its folder. */
+/* Splits "a/b" into "a" and "b". The folder of "b" is ".", and that of "/b" is "/". */
 static int split(const char *path, char *folder, size_t size, const char **base, hf_error *err)
 {
     const char *slash = strrchr(path, '/');
@@ -127,7 +127,7 @@ static int split(const char *path, char *folder, size_t size, const char **base,
     return fits(snprintf(folder, size, "%.*s", len, slash == NULL ? "." : path), size, err);
 }
 
-/* The nearest folder above that exists. */
+/* Truncates the path to its nearest existing ancestor. */
 static void existing_part(char *path)
 {
     struct stat st;
@@ -179,8 +179,8 @@ static int make_folders(char *folder, hf_error *err)
     }
 }
 
-/* A folder above that others may write to: then they can put another folder in our folder's place, unless it is sticky.
- * A symbolic link there may be anybody's. */
+/* If an ancestor is world-writable and not sticky, any user could replace the folder below it. Any user could also
+ * have planted a symbolic link in a world-writable ancestor. */
 static int check_way(const char *folder, hf_error *err)
 {
     char        part[PATH_MAX];
@@ -211,7 +211,7 @@ static int check_way(const char *folder, hf_error *err)
     return HF_OK;
 }
 
-/* A group of one: many systems give each user one of the same name, and make folders group-writable. */
+/* Many systems give each user a private group of the same name, and make folders group-writable. */
 static bool is_private_group(gid_t gid)
 {
     struct passwd *user = getpwuid(geteuid());
@@ -231,7 +231,7 @@ static bool is_private_group(gid_t gid)
     return true;
 }
 
-/* Others: anybody but us, root, and the group that the URL names. */
+/* "Others" are all users except the caller, root, and the group that the URL names. */
 static bool others_may_write(const hf__sqlite_path *path, const struct stat *st)
 {
     if (st->st_uid != geteuid() && st->st_uid != 0 && geteuid() != 0 && path->group == NO_GROUP)
@@ -265,9 +265,9 @@ static int check_folder(const hf__sqlite_path *path, const struct stat *folder, 
 }
 
 /*
- * Makes the empty file under another name and links it into its place, so that it appears with its rights. A file that
- * is there already is never opened by us: closing any descriptor of a file drops all of the process's POSIX locks on
- * it, SQLite's included.
+ * Creates the empty file under a temporary name and links it into place, so that it appears with its final
+ * permissions. This code never opens an existing database: closing any descriptor of a file drops all of the
+ * process's POSIX locks on it, including SQLite's.
  */
 static int make_file(const hf__sqlite_path *path, hf_error *err)
 {
@@ -289,7 +289,7 @@ static int make_file(const hf__sqlite_path *path, hf_error *err)
                             path->text);
     if (hf__sqlite_path_grant(path, fd, false) != 0)
         sys = errno;
-    close(fd); /* before it has its name, under which another thread's SQLite may lock it */
+    close(fd); /* before the link, after which SQLite may lock the file on another thread */
     if (sys == 0 && link(other, path->text) != 0 && errno != EEXIST)
         sys = errno;
     unlink(other);
@@ -354,7 +354,7 @@ static int use_file(hf__sqlite_path *path, const struct stat *folder, hf_error *
     return status == HF_OK ? hf__sqlite_path_side_files(path, err) : status;
 }
 
-/* A link in a folder of one's own is one's own business: follow it. In any other it is refused by use_file(). */
+/* Follows a symbolic link unless its folder is world-writable. use_file() refuses the others. */
 static void follow_own_link(char *wanted, size_t size)
 {
     char        resolved[PATH_MAX], folder[PATH_MAX];
@@ -367,7 +367,7 @@ static void follow_own_link(char *wanted, size_t size)
         snprintf(wanted, size, "%s", resolved);
 }
 
-/* The path as a URL that leads to it from anywhere. */
+/* Writes the path as an absolute URL. */
 static void write_url(hf__sqlite_path *path)
 {
     static const char plain[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789/-._~";

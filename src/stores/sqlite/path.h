@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * From a URL to a database file that is safe to use: where it is, what kind of file system holds it, who else may write
- * there, and with which rights it is made. Nothing is created before all that is known to be right.
+ * Turns a URL into a database file that is safe to use. It checks the location, the type of file system, and the
+ * write permissions of other users. Nothing is created before these checks pass.
  */
 #ifndef HF_STORES_SQLITE_PATH_H
 #define HF_STORES_SQLITE_PATH_H
@@ -15,31 +15,31 @@
 typedef struct hf__sqlite_path {
     char   text[PATH_MAX];         /* absolute, without symbolic links */
     char   url[3 * PATH_MAX + 16]; /* the same as a URL */
-    char   folder[PATH_MAX];       /* that holds it */
-    mode_t mode;                   /* of files that are made; of folders with the search bits added */
-    gid_t  group;                  /* (gid_t)-1: as it comes */
+    char   folder[PATH_MAX];       /* contains the file */
+    mode_t mode;                   /* of new files; folders also get the search bits */
+    gid_t  group;                  /* (gid_t)-1: the default group */
     dev_t  device;                 /* of the file */
     ino_t  inode;
     uid_t  owner;
     gid_t  owner_group;
 } hf__sqlite_path;
 
-/* Works out the path, checks it, and makes the file (empty) where it is missing. */
+/* Resolves and checks the path, and creates an empty file if it is missing. */
 int hf__sqlite_path_open(hf__sqlite_path *path, const hf_url *url, hf_error *err);
 
-/* HF_EREFUSED where the path leads to another file now, or to none. One stat. */
+/* Returns HF_EREFUSED if the file was replaced or removed. Costs one stat(). */
 int hf__sqlite_path_same(const hf__sqlite_path *path, hf_error *err);
 
-/* Whether SQLite's locks and shared memory work on a file system of this type (statfs.f_type); its name, or NULL for
- * those that are not known to be local. */
+/* The name of this type of file system (statfs.f_type) if SQLite's locks and shared memory are known to work on it;
+ * otherwise NULL. */
 const char *hf__sqlite_local_fs(unsigned long type);
 
-/* HF_EREFUSED where the files that SQLite keeps beside the database are somebody else's: in a folder that others may
- * write to, they may have been put there. */
+/* Returns HF_EREFUSED if the -wal, -shm or -journal file belongs to another user, who may have planted it in a
+ * shared folder. */
 int hf__sqlite_path_side_files(const hf__sqlite_path *path, hf_error *err);
 
-/* Gives a file or folder that we made the rights that the path asks for, and, made by root, its database's owner. By
- * descriptor: a name may be another file's by now. 0 or -1 with errno. */
+/* Gives a new file or folder the URL's permissions. For root, it also sets the database's owner. It takes a
+ * descriptor because the name may refer to another file by now. Returns 0, or -1 with errno. */
 int hf__sqlite_path_grant(const hf__sqlite_path *path, int fd, bool folder);
 
 #endif

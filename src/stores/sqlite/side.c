@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* The log and its index, watched. See side.h. */
+/* See wal_files.h. */
 #include "stores/sqlite/side.h"
 
 #include <errno.h>

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * The embedded store: the ticket design (stores/sql) on one SQLite file, for the processes of one machine.
+ * The sqlite: store: the ticket queue (stores/sql/queue.h) in one SQLite file, for the processes of one machine.
  *
- * Each verb is one transaction on this client's connection, done in the call when it is its turn. Bells are rung and
- * news is posted after the commit, with no lock held.
+ * Each operation is one transaction, which runs inside begin() under the connection's mutex. Waiters are woken after
+ * the commit, with no lock held.
  */
 #include <stdatomic.h>
 #include <stdlib.h>
@@ -22,7 +22,7 @@
 #include "stores/sqlite/news.h"
 #include "stores/sqlite/path.h"
 
-#define DEAD_AT_ONCE 64 /* clients cleared away by one open */
+#define DEAD_AT_ONCE 64 /* dead clients that one open cleans up */
 
 extern const hf_store_ops hf__sqlite_ops;
 
@@ -31,14 +31,14 @@ typedef struct sqlite_store {
     hf__sqlite_path path;
     hf__fifos       fifos;
     hf__newsroom    news;
-    hf__fair_mutex  turn; /* of conn and sql; before news.mutex */
+    hf__fair_mutex  turn; /* guards conn and txn; taken before listener.mutex */
     hf__conn        conn;
     hf__relative    relative;
-    atomic_bool     left_behind; /* claims, perhaps: a release has failed */
+    atomic_bool     left_behind; /* a release has failed, so claims may remain */
     hf__sql         sql;
 } sqlite_store;
 
-/* ---- What the ticket design asks of us ------------------------------------------------------------------------ */
+/* ---- Hooks for transactions -------------------------------------------------------------------------------------- */
 
 static hf__sql_alive hook_alive(void *owner, const hf__sql_life *life)
 {
@@ -63,7 +63,7 @@ static void hook_settled(void *owner, const hf_claim *claim)
 
 static const hf__sql_hooks hooks = {hook_alive, hook_waits, hook_settled};
 
-/* ---- The connection's turn, with a deadline ---------------------------------------------------------------------- */
+/* ---- The connection's mutex -------------------------------------------------------------------------------------- */
 
 static int lock_until(sqlite_store *store, int64_t deadline_us, hf_error *err)
 {
@@ -76,9 +76,9 @@ static int lock_until(sqlite_store *store, int64_t deadline_us, hf_error *err)
         store->path.text);
 }
 
-/* ---- Bells ------------------------------------------------------------------------------------------------------ */
+/* ---- Waking waiters ---------------------------------------------------------------------------------------------- */
 
-/* Wakes those who can get in now. True: one of them is dead, so that its place has to be cleared for the next. */
+/* Returns true if one of the waiters is dead. Its claim must then be removed for the next waiter. */
 static bool ring(sqlite_store *store, const hf__sql_bells *bells)
 {
     const hf_store_env *env = store->base.env;
@@ -105,7 +105,7 @@ static int reap(sqlite_store *store, const char *name, size_t len, int64_t deadl
     return status;
 }
 
-/* Ends with nobody dead among those who were let in, or with the deadline: then whoever waits behind them sees it. */
+/* Removes dead waiters until all woken ones are alive. After the deadline, their successors must do that. */
 static void ring_living(sqlite_store *store, hf__sql_bells *bells, const char *name, size_t len, int64_t deadline_us)
 {
     while (ring(store, bells)) {
@@ -114,7 +114,7 @@ static void ring_living(sqlite_store *store, hf__sql_bells *bells, const char *n
     }
 }
 
-/* ---- Verbs ------------------------------------------------------------------------------------------------------ */
+/* ---- Operations -------------------------------------------------------------------------------------------------- */
 
 static void do_bells(sqlite_store *store, hf_request *request, int (*verb)(hf__sql *, hf_request *, hf__sql_bells *),
                      const char *name, size_t len)
@@ -169,7 +169,7 @@ static void do_check(sqlite_store *store, hf_request *request)
         hf__findings_tell(&findings, request);
 }
 
-/* A release that failed may leave its claim behind, for whoever comes later to see that its client is dead. */
+/* A failed release may leave its claim behind. Other clients must be able to see later that its client is dead. */
 static void do_release(sqlite_store *store, hf_request *request)
 {
     do_bells(store, request, hf__sql_release, request->claim->name, request->claim->name_len);
@@ -224,7 +224,7 @@ static int64_t sqlite_clock_us(hf_store *base)
     return hf__now_us();
 }
 
-/* ---- Open and close --------------------------------------------------------------------------------------------- */
+/* ---- Open and close ---------------------------------------------------------------------------------------------- */
 
 typedef struct haunted {
     const hf__sql_life *dead;
@@ -272,7 +272,7 @@ static bool note_haunted(void *arg, const hf__sql_value *columns, int count)
     return true;
 }
 
-/* One pass over the table for all of them. */
+/* Finds the names with claims of the dead clients, in one pass over the table. */
 static int find_haunted(sqlite_store *store, haunted *h, int64_t deadline_us)
 {
     int status = lock_until(store, deadline_us, NULL);
@@ -289,8 +289,8 @@ static int find_haunted(sqlite_store *store, haunted *h, int64_t deadline_us)
 }
 
 /*
- * Clears away what clients that were killed have left: first their claims, then their FIFOs. Nothing depends on it, so
- * what fails is left to the next open. A dead client makes no new claims, so none can appear between the two steps.
+ * Removes the claims of dead clients, and then their FIFOs. A dead client makes no new claims between the two steps.
+ * Nothing depends on this cleanup, so after a failure it is left to the next open.
  */
 static void clear_away(sqlite_store *store, int64_t deadline_us)
 {
@@ -328,7 +328,7 @@ static int sqlite_open(hf_store *base, const hf_url *url, hf_error *err)
     status = hf__lineage_open(&store->relative, &store->path, deadline_us, err);
     if (status != HF_OK)
         goto finish_turn;
-    status = hf__sqlite_path_side_files(&store->path, err); /* again: those that were made just now */
+    status = hf__sqlite_path_side_files(&store->path, err); /* again, for the newly created files */
     if (status == HF_OK)
         status = hf__fifos_open(&store->fifos, &store->path, &base->env->client, err);
     if (status != HF_OK)
@@ -355,7 +355,7 @@ finish_turn:
     return status;
 }
 
-/* The FIFO goes before the connection: once it is gone nobody takes us for dead. */
+/* Removes the FIFO before it closes the connection. Without a FIFO, the client is never taken for dead. */
 static void sqlite_close(hf_store *base)
 {
     sqlite_store *store = (sqlite_store *)base;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* Sleeps with an end. See vfs.h. */
+/* See vfs.h. */
 #include "stores/sqlite/vfs.h"
 
 #include <pthread.h>
@@ -26,7 +26,7 @@ static int sleep_within(sqlite3_vfs *vfs, int us)
     return (int)sleep_us;
 }
 
-/* "unix" is the one that locks as POSIX says, which all users of a file have to agree in. */
+/* Builds on "unix", which uses POSIX locks. All users of a file must lock it in the same way. */
 static void make(void)
 {
     const sqlite3_vfs *unix_vfs = sqlite3_vfs_find("unix");
@@ -40,7 +40,7 @@ static void make(void)
     registered = sqlite3_vfs_register(&ours, 0) == SQLITE_OK;
 }
 
-/* SQLite may outlive us in a program that loads and unloads libraries. */
+/* SQLite may stay loaded after this library is unloaded. */
 __attribute__((destructor)) static void unmake(void)
 {
     if (registered)

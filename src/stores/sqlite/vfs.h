@@ -1,19 +1,19 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * SQLite's own way to the system's files, with one difference: it sleeps no longer than the transaction may take.
+ * SQLite's "unix" VFS with one change: it never sleeps past the transaction's deadline.
  *
- * Where another process stands in the midst of beginning the log anew, SQLite does not ask the busy handler: it tries a
- * hundred times, with sleeps of its own, some ten seconds in all. After the deadline these are none.
+ * While another process resets the WAL, SQLite does not call the busy handler. It retries a hundred times, and
+ * sleeps about ten seconds in total. This VFS skips the sleeps after the deadline.
  */
 #ifndef HF_STORES_SQLITE_VFS_H
 #define HF_STORES_SQLITE_VFS_H
 
 #include <stdint.h>
 
-/* Registers it with SQLite the first time; NULL, SQLite's own, where there is nothing to build on. */
+/* Registers the VFS on first use. Returns NULL, which selects SQLite's default, if that fails. */
 const char *hf__vfs_name(void);
 
-/* For what this thread does next. */
+/* Sets the deadline for the calling thread. */
 void hf__vfs_sleep_until(int64_t deadline_us);
 
 #endif

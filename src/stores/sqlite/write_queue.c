@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* Who writes next. See write_queue.h. */
+/* See write_queue.h. */
 #include "stores/sqlite/write_queue.h"
 
 #include <errno.h>
@@ -18,18 +18,18 @@
 #define PAGE_NAME ".write-queue"
 #define QUEUE_PAGE_SIZE 4096
 
-#define SLEEP_FIRST_US 30 /* a write transaction takes some ten microseconds */
-#define SLEEPS_SHORT 9    /* each twice as long as the one before */
-#define SLEEPS_TURN 5     /* the same, with the turn; then SLEEP_TURN_US */
-#define TRIES_TURN 40     /* after that a process is stopped with the lock, or has no processor */
+#define SLEEP_FIRST_US 30 /* a write transaction takes tens of microseconds */
+#define SLEEPS_SHORT 9    /* number of doubling sleeps */
+#define SLEEPS_TURN 5     /* the same for the client that has the turn; then SLEEP_TURN_US */
+#define TRIES_TURN 40     /* after that, the lock's holder is probably stopped or descheduled */
 #define SLEEP_TURN_US 1000
 #define SLEEP_LONG_US (10 * HF_US_PER_MS)
-#define SLEEP_QUEUE_US (200 * HF_US_PER_MS) /* a wake may be lost with the process that owed it */
+#define SLEEP_QUEUE_US (200 * HF_US_PER_MS) /* a wake is lost if the process that should send it dies */
 #define LONG_WAIT_US (10 * HF_US_PER_MS)
 #define MAKE_AFTER_US (50 * HF_US_PER_MS)
 #define LOOK_US (50 * HF_US_PER_MS) /* how often a client without the page looks for it */
 
-/* `make`: it becomes so. */
+/* Whether the file has the size of a page. With `make`, a shorter file is extended. */
 static bool is_whole(int fd, const hf__sqlite_path *path, bool make)
 {
     static const char zeros[QUEUE_PAGE_SIZE];
@@ -41,7 +41,7 @@ static bool is_whole(int fd, const hf__sqlite_path *path, bool make)
                                              pwrite(fd, zeros, QUEUE_PAGE_SIZE, 0) == QUEUE_PAGE_SIZE);
 }
 
-/* Maps the page if it is there. One that waits for long makes it: most files never need one. */
+/* Maps the page if it exists. Only a client that has waited long creates it, so most databases never have one. */
 static void look_for_page(hf__write_queue *queue, int64_t now_us, bool make)
 {
     int   flags = O_RDWR | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK | (make ? O_CREAT : 0), fd;
@@ -85,7 +85,7 @@ void hf__write_queue_tidy(const hf__write_queue *queue)
         unlinkat(queue->fifos->dir_fd, PAGE_NAME, 0);
 }
 
-/* False: there is none, or it was cut short. */
+/* Returns false if there is no page, or its file was truncated. */
 static bool read_page(hf__write_queue *queue)
 {
     if (queue->mapped == NULL)
@@ -96,7 +96,7 @@ static bool read_page(hf__write_queue *queue)
     return false;
 }
 
-/* Shows the others a part of queue->page; on a full disk, perhaps not. */
+/* Writes a part of queue->page to the file. A failure, as on a full disk, is ignored. */
 static void show(const hf__write_queue *queue, const void *from, const void *end)
 {
     const char *begin = (const char *)&queue->page;
@@ -106,7 +106,7 @@ static void show(const hf__write_queue *queue, const void *from, const void *end
     (void)shown;
 }
 
-/* Whether a time in the page is still to come. None is set further ahead. */
+/* Whether a time from the page is in the future. A time further ahead than any client would set is ignored. */
 static bool is_ahead(int64_t until_us, int64_t now_us)
 {
     return until_us > now_us && until_us <= now_us + 2 * SLEEP_QUEUE_US;
@@ -125,11 +125,11 @@ static void take_turn(hf__write_queue *queue)
     show(queue, &queue->page.who, &queue->page.turns);
 }
 
-/* Until the time is over, or this client has the turn. */
+/* Sleeps until the time is over or this client gets the turn. */
 static void sleep_for(hf__write_queue *queue, int64_t sleep_us)
 {
     const struct timespec ts = {.tv_sec = sleep_us / HF_US_PER_S, .tv_nsec = sleep_us % HF_US_PER_S * 1000};
-    const long            futex_ts[] = {(long)ts.tv_sec, ts.tv_nsec}; /* as the system call has it everywhere */
+    const long            futex_ts[] = {(long)ts.tv_sec, ts.tv_nsec}; /* the system call's layout on all platforms */
 
     if (queue->mapped == NULL || has_turn(queue)) {
         nanosleep(&ts, NULL);
@@ -138,7 +138,7 @@ static void sleep_for(hf__write_queue *queue, int64_t sleep_us)
     queue->seen = queue->page.turns;
     if (syscall(SYS_futex, &queue->mapped->turns, FUTEX_WAIT, queue->seen, futex_ts, NULL, 0) == 0)
         take_turn(queue);
-    else if (errno == EFAULT) /* the page was cut short */
+    else if (errno == EFAULT) /* the file was truncated */
         nanosleep(&ts, NULL);
 }
 
@@ -151,8 +151,8 @@ void hf__write_queue_enter(hf__write_queue *queue, int64_t deadline_us)
         sleep_for(queue, SLEEP_QUEUE_US);
 }
 
-/* While turns are given, this client's will come. While none are, clients may write that know nothing of turns. Then
- * this one tries by itself: less often the longer that lasts, since a crowd that tries often has no time to write. */
+/* While turns are being passed on, this client waits for its own. Otherwise the writers may be clients that do not
+ * use the page, so this client polls. It backs off, because many fast pollers would starve the writer. */
 static int64_t choose_sleep(hf__write_queue *queue, int tries, int64_t now_us)
 {
     bool    crowded = queue->mapped != NULL && is_ahead(queue->page.crowded_us, now_us);
@@ -171,7 +171,7 @@ static int64_t choose_sleep(hf__write_queue *queue, int tries, int64_t now_us)
     return long_us < SLEEP_QUEUE_US ? long_us : SLEEP_QUEUE_US;
 }
 
-/* Tells the others that this client has waited for long, and that it uses its turn. */
+/* Publishes that this client is using its turn, and whether it has waited long. */
 static void show_wait(hf__write_queue *queue, int64_t now_us)
 {
     hf__write_queue_page *page = &queue->page;

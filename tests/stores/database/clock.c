@@ -38,7 +38,7 @@ typedef struct other {
     FILE *to, *from;
 } other;
 
-/* ---- The other process ------------------------------------------------------------------------------------------ */
+/* ---- The other process ------------------------------------------------------------------------------------------- */
 
 static void tell(const char *what, int64_t number)
 {
@@ -74,7 +74,7 @@ int db_clock_child(int argc, char **argv)
     return hf_close(client, 1000) != HF_OK;
 }
 
-/* ---- Ours ------------------------------------------------------------------------------------------------------- */
+/* ---- Ours -------------------------------------------------------------------------------------------------------- */
 
 /* The file for HF_SKEW, which may be written again. Servers that run as another user read it too. */
 static int skew_file(const char *name, int64_t off_s, char path[1100])

@@ -17,7 +17,7 @@ static void must_say(const char *url, const char *topic, const char *word)
     must_close(client);
 }
 
-/* ---- PostgreSQL ------------------------------------------------------------------------------------------------- */
+/* ---- PostgreSQL -------------------------------------------------------------------------------------------------- */
 
 /* Each of two roles finds tables of its own: a name that one holds is free for the other. */
 static void roles_with_schemas_of_their_own_are_told(void **state)
@@ -45,7 +45,7 @@ static void roles_with_schemas_of_their_own_are_told(void **state)
     must_close(bob);
 }
 
-/* ---- MySQL ------------------------------------------------------------------------------------------------------ */
+/* ---- MySQL ------------------------------------------------------------------------------------------------------- */
 
 /* "Job" would be held with "job". */
 static void a_name_column_that_folds_case_is_refused(void **state)

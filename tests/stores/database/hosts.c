@@ -22,7 +22,7 @@
 
 #define STALLS_MS 9000
 
-/* ---- Names ------------------------------------------------------------------------------------------------------ */
+/* ---- Names ------------------------------------------------------------------------------------------------------- */
 
 typedef int resolver(const char *, const char *, const struct addrinfo *, struct addrinfo **);
 
@@ -82,7 +82,7 @@ static const char *at_port(const char *host, int port)
     return at;
 }
 
-/* ---- Silent hosts ----------------------------------------------------------------------------------------------- */
+/* ---- Silent hosts ------------------------------------------------------------------------------------------------ */
 
 /* Takes connections, and says nothing. */
 static int silent_at(const char *address, int port)
@@ -145,7 +145,7 @@ static void an_open_client_leaves_a_silent_host(void **state)
     proxy_end(first);
 }
 
-/* ---- Idle connections ------------------------------------------------------------------------------------------- */
+/* ---- Idle connections -------------------------------------------------------------------------------------------- */
 
 static int option_of(int fd, int level, int option)
 {
@@ -177,7 +177,7 @@ static void no_connection_is_silent_for_minutes(void **state)
     must_close(client);
 }
 
-/* ---- Silent name servers ---------------------------------------------------------------------------------------- */
+/* ---- Silent name servers ----------------------------------------------------------------------------------------- */
 
 static void a_release_does_not_wait_for_name_servers(void **state)
 {
@@ -295,7 +295,7 @@ static void a_child_of_a_fork_looks_names_up(void **state)
     assert_int_equal(WEXITSTATUS(how), 0);
 }
 
-/* ---- Passwords -------------------------------------------------------------------------------------------------- */
+/* ---- Passwords --------------------------------------------------------------------------------------------------- */
 
 #define TOKEN_LENGTH 1500 /* as long as those of some clouds */
 

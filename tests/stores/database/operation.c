@@ -16,7 +16,7 @@
 
 dbserver server;
 
-/* ---- The bed ---------------------------------------------------------------------------------------------------- */
+/* ---- The bed ----------------------------------------------------------------------------------------------------- */
 
 const char *db_ask(const char *sql)
 {
@@ -99,7 +99,7 @@ const char *db_doctor(hf_client *client, const char *topic)
     return text;
 }
 
-/* ---- The schema ------------------------------------------------------------------------------------------------- */
+/* ---- The schema -------------------------------------------------------------------------------------------------- */
 
 /* A place for tables: a database of MySQL, a schema of PostgreSQL. */
 static const char *place_url(const char *place, const char *more)
@@ -209,7 +209,7 @@ static void what_is_wrong_is_told_as_such(void **state)
     }
 }
 
-/* ---- URLs ------------------------------------------------------------------------------------------------------- */
+/* ---- URLs -------------------------------------------------------------------------------------------------------- */
 
 static void must_lead_here(const char *url)
 {
@@ -306,7 +306,7 @@ static void urls_lead_where_they_say(void **state)
     server.postgres ? urls_of_libpq() : urls_of_mysql();
 }
 
-/* ---- The view --------------------------------------------------------------------------------------------------- */
+/* ---- The view ---------------------------------------------------------------------------------------------------- */
 
 /* The columns that people know from lock tables, with the server's times in UTC. */
 static void the_view_has_the_classic_columns(void **state)
@@ -365,7 +365,7 @@ static void the_view_has_the_classic_columns(void **state)
     must_close(b);
 }
 
-/* ---- The doctor ------------------------------------------------------------------------------------------------- */
+/* ---- The doctor -------------------------------------------------------------------------------------------------- */
 
 static void doctor_says_how_waiting_works(void **state)
 {

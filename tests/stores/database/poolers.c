@@ -14,7 +14,7 @@
 
 #include "fixture.h"
 
-/* ---- PgBouncer -------------------------------------------------------------------------------------------------- */
+/* ---- PgBouncer --------------------------------------------------------------------------------------------------- */
 
 static int pooler_port;
 
@@ -223,7 +223,7 @@ static void a_standby_behind_a_pooler_is_waited_out(void **state)
     pooler_end(pid);
 }
 
-/* ---- Notifications ---------------------------------------------------------------------------------------------- */
+/* ---- Notifications ----------------------------------------------------------------------------------------------- */
 
 /* From version 17 on the queue of notifications can be made small. False: not here. */
 static bool start_with_small_queue(void)
@@ -282,7 +282,7 @@ static void a_full_queue_of_notifications_refuses_no_release(void **state)
     must_close(client);
 }
 
-/* ---- Galera ----------------------------------------------------------------------------------------------------- */
+/* ---- Galera ------------------------------------------------------------------------------------------------------ */
 
 /* A cluster of one node. The server begins anew. */
 static void a_galera_node(void **state)

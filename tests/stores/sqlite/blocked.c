@@ -237,7 +237,7 @@ static void start_and_dispatch_do_not_block_though_the_store_is_silent(void **st
     must_close(client);
 }
 
-/* ---- F31: the file is removed or replaced under its users */
+/* ---- F31: the file is removed or replaced under its users -------------------------------------------------------- */
 static void f31_a_replaced_file_fails_closed(void **state)
 {
     (void)state;
@@ -268,7 +268,7 @@ static void f31_a_replaced_file_fails_closed(void **state)
     must_close(newcomer);
 }
 
-/* ---- F30, B41: a full disk, on a small file system of our own in a mount namespace of a child */
+/* ---- F30, B41: a full disk, on a small file system of our own in a mount namespace of a child -------------------- */
 static int fill(const char *path)
 {
     char block_of[4096] = "";
@@ -350,7 +350,7 @@ static void f30_a_full_disk_is_told_and_survived(void **state)
     assert_int_equal(child_end(&c), 0);
 }
 
-/* ---- the folder of the clients is cleaned by somebody, as folders for temporary files are */
+/* ---- The folder of the clients is cleaned by somebody, as folders for temporary files are ------------------------ */
 static void clean_the_folder(bool replace)
 {
     char           path[PATH_MAX], entry[2 * PATH_MAX];
@@ -403,7 +403,7 @@ static void a_cleaned_folder_kills_nobody(void **state)
     hf_close(other, 1000);
 }
 
-/* ---- a stray open and close of the file by the same process, which drops POSIX locks (seen with SQLite) */
+/* ---- A stray open and close of the file by the same process, which drops POSIX locks (seen with SQLite) ---------- */
 static void a_stray_close_of_the_file_costs_nothing(void **state)
 {
     (void)state;

@@ -22,7 +22,7 @@
 #include "stores/sqlite/fifo.h"
 #include "stores/sqlite/path.h"
 
-/* ---- rights ------------------------------------------------------------------------------------------------------ */
+/* ---- Rights ------------------------------------------------------------------------------------------------------ */
 
 static void made_for_the_owner_alone(void **state)
 {
@@ -186,7 +186,7 @@ static void group_that_new_files_would_not_have(void **state)
     party_close(open_url(url_in(folder, "l.db?mode=0660&group=daemon")));
 }
 
-/* ---- file systems ------------------------------------------------------------------------------------------------ */
+/* ---- File systems ------------------------------------------------------------------------------------------------ */
 
 static void local_file_systems(void **state)
 {
@@ -213,7 +213,7 @@ static void unknown_file_systems(void **state)
     expect_refusal("sqlite:///sys/l.db", HF_EREFUSED, "file system");
 }
 
-/* ---- taken away -------------------------------------------------------------------------------------------------- */
+/* ---- Taken away -------------------------------------------------------------------------------------------------- */
 
 static void expect_all_refused(party *p, hf_claim *held)
 {
@@ -286,7 +286,7 @@ static void relative_paths_stay(void **state)
     assert_true(exists(folder, "l.db"));
 }
 
-/* ---- in other processes: another user, a full disk, another time namespace --------------------------------------- */
+/* ---- In other processes: another user, a full disk, another time namespace --------------------------------------- */
 
 /* `folder`: what the role has to get to; may be NULL. */
 static void expect_role(const char *role, const char *arg, const char *folder, const char *wanted)
@@ -359,7 +359,7 @@ static void time_namespace(void **state)
     expect_role("timens", url_in(fresh_folder(), "l.db"), NULL, "time namespace");
 }
 
-/* ---- bells whose reader comes and goes --------------------------------------------------------------------------- */
+/* ---- Bells whose reader comes and goes --------------------------------------------------------------------------- */
 
 typedef struct flicker {
     const char *path;

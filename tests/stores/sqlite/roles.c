@@ -273,7 +273,7 @@ int play_process(int argc, char **argv)
     return 64;
 }
 
-/* ---- roles of the tests of files --------------------------------------------------------------------------------- */
+/* ---- Roles of the tests of files --------------------------------------------------------------------------------- */
 
 /* Whether somebody gets through to what lies below `folder`. */
 static bool lets_through(const char *folder)
