@@ -3,6 +3,7 @@ target_sources(holdfast_objects PRIVATE registry.c)
 add_subdirectory(memory)
 add_subdirectory(trace)
 add_subdirectory(sql)
+add_subdirectory(database)
 
 set(stores sqlite redis zookeeper mysql postgresql)
 set(unknown ${HF_STORES})

@@ -1,11 +1,10 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * Any rows as what a database answers, to each verb of the ticket design: of the stores on a server (through a client
- * library that is this file) and of the one in the process (through a connection that is this file). Whatever the
- * columns hold, however many there are, and whatever fails when: each verb ends with a documented answer that hangs
- * together, a transaction that was begun is ended, and no sum overflows.
+ * Feeds arbitrary rows and failures to every operation of both SQL engines. This file is the driver of
+ * stores/database and the connection of stores/sqlite. Each operation must end with a documented and consistent
+ * result, every transaction must be ended, and no sum may overflow.
  *
- * The first byte of the input says which of the two, the rest are choices: what is asked, and what is answered.
+ * The first byte of the input selects the engine. The other bytes choose the requests and the replies.
  */
 #include <string.h>
 
@@ -15,22 +14,23 @@
 #include "fuzz/fuzz.h"
 #include "stores/mysql/dialect.h"
 #include "stores/postgres/dialect.h"
-#include "stores/sql/db.h"
+#include "stores/database/database.h"
+#include "stores/sqlite/transaction.h"
 
 #define VERBS_MOST 24
 #define CLAIMS 4
 #define EVERYTHING (HF__SQL_PLACE_COLUMNS + HF__SQL_WHO_COLUMNS + 1)
 #define NAME "orders"
 
-static fuzz_input input; /* of the run; also what the stubs answer from */
+static fuzz_input input; /* the stubs also draw their replies from it */
 static hf_claim   claims[CLAIMS];
 static hf_id      client = {{0xc1}};
 static int64_t    now_us;
 static uint64_t   random_state;
-static unsigned   repeats; /* how often a failure was one to try again after, which takes milliseconds */
+static unsigned   repeats; /* number of retryable failures so far; each costs milliseconds */
 static unsigned   completed;
 
-/* ---- A world that is the same each time -------------------------------------------------------------------------- */
+/* ---- Deterministic clock and randomness -------------------------------------------------------------------------- */
 
 static int64_t read_now(void)
 {
@@ -72,7 +72,7 @@ static uint8_t choose(void)
     return fuzz_byte(&input);
 }
 
-/* Small, near the clock, at the ends of what a column can hold, or any. */
+/* A number that is small, near the clock, at a limit, or arbitrary. */
 static int64_t pick_number(void)
 {
     static const int64_t telling[] = {0,
@@ -97,8 +97,8 @@ static int64_t pick_number(void)
     return (int64_t)((uint64_t)choose() << 56 | (uint64_t)choose() << 8 | choose());
 }
 
-/* The client libraries give every column as bytes and as the number that its digits make; SQLite some only as a number.
- * In memory of exactly its size, so that a read beyond it is seen. */
+/* The drivers give each column both as bytes and as a number; SQLite gives some only as a number. The buffer has the
+ * exact size, so that a sanitizer detects a read past it. */
 static hf__sql_value column_of(const void *bytes, size_t len, int64_t number)
 {
     char *copy = malloc(len + (len == 0));
@@ -141,7 +141,7 @@ static hf__sql_value pick_id(const hf_id *own)
     return pick_text(40);
 }
 
-/* The columns of a claim, of who made it, and whatever comes behind: the clock, or the name. */
+/* The column groups `place` and `holder`, followed by the clock or the name. */
 static hf__sql_value pick_column(int i)
 {
     switch (i) {
@@ -167,7 +167,7 @@ static int pick_count(int wanted)
     return choice < 200 ? wanted : 1 + choice % HF__COLUMNS_MOST;
 }
 
-/* One row; `wanted` columns or another number of them. False: no more are wanted. */
+/* Passes one row, usually with `wanted` columns. Returns false if the callback wants no more. */
 static bool give_row(hf__sql_row_fn *row, void *arg, int wanted)
 {
     int            count = pick_count(wanted);
@@ -185,7 +185,7 @@ static bool give_row(hf__sql_row_fn *row, void *arg, int wanted)
     return more;
 }
 
-/* ---- The client library of a server ------------------------------------------------------------------------------ */
+/* ---- The stub driver --------------------------------------------------------------------------------------------- */
 
 static int stub_connect(void *conn, void *target, int64_t deadline_us, hf_error *err)
 {
@@ -222,7 +222,7 @@ static int stub_exchange(void *conn, const char *text, size_t len, int64_t deadl
     bool             version = memmem(text, len, "SELECT version", 14) != NULL;
 
     NEED(*(int *)conn == 1 && len == strlen(text) && deadline_us > 0);
-    if (version && choose() < 250) { /* else nothing but the opening would be tried */
+    if (version && choose() < 250) { /* otherwise almost every run would fail at open */
         hf__sql_value one = HF__BYTES("1", 1);
         reply->row(reply->arg, &one, 1);
         return HF_OK;
@@ -243,7 +243,7 @@ static hf__driver driver = {
     .exchange = stub_exchange,
 };
 
-/* ---- The connection of a store in the process -------------------------------------------------------------------- */
+/* ---- The stub connection ----------------------------------------------------------------------------------------- */
 
 typedef struct connection {
     bool begun, writes;
@@ -265,7 +265,7 @@ static int conn_begin(void *arg, bool write, int64_t deadline_us, hf_error *err)
     return HF_OK;
 }
 
-/* A commit that failed is rolled back as well. */
+/* The engine must also roll back after a failed commit. */
 static int conn_commit(void *arg, hf_error *err)
 {
     connection *conn = arg;
@@ -347,7 +347,7 @@ static void settled(void *owner, const hf_claim *claim)
 
 static const hf__sql_hooks hooks = {.alive = is_alive, .waits = waits, .settled = settled};
 
-/* ---- Answers ----------------------------------------------------------------------------------------------------- */
+/* ---- Results ----------------------------------------------------------------------------------------------------- */
 
 static void check_holder(const hf_holder *holder)
 {
@@ -402,7 +402,7 @@ static void done(hf_request *request)
     completed++;
 }
 
-/* ---- Questions --------------------------------------------------------------------------------------------------- */
+/* ---- Requests ---------------------------------------------------------------------------------------------------- */
 
 static void make_claims(void)
 {
@@ -454,7 +454,7 @@ static void ask(hf_request *request, hf_renewal renewals[2])
     request->count = 2;
 }
 
-/* ---- A store on a server ----------------------------------------------------------------------------------------- */
+/* ---- The engine of stores/database ------------------------------------------------------------------------------- */
 
 static void check_server(uint8_t choice)
 {
@@ -467,7 +467,7 @@ static void check_server(uint8_t choice)
     driver.dialect = choice & 8 ? &hf__postgres_dialect : &hf__mysql_dialect;
     db.bells = !(choice & 8) && choice & 16;
     db.rings = choice & 8 && choice & 16;
-    if (hf__db_open(&db, &err) != HF_OK) { /* closed again by itself */
+    if (hf__db_open(&db, &err) != HF_OK) { /* a failed open cleans up by itself */
         NEED(err.status < 0 && err.text[0] != '\0');
         return;
     }
@@ -491,7 +491,7 @@ static void check_server(uint8_t choice)
     hf__db_close(&db);
 }
 
-/* ---- A store in the process -------------------------------------------------------------------------------------- */
+/* ---- The engine of stores/sqlite --------------------------------------------------------------------------------- */
 
 static int run_here(hf__sql *sql, hf_request *request, hf__sql_bells *bells)
 {

@@ -1,5 +1,5 @@
 # MySQL and MariaDB, by MariaDB's client library.
-target_sources(holdfast_objects PRIVATE mysql.c target.c conn.c connect.c io.c why.c dialect.c bells.c check.c)
+target_sources(holdfast_objects PRIVATE bells.c check.c conn.c connect.c dialect.c io.c mysql.c target.c why.c)
 target_link_libraries(holdfast_objects PUBLIC PkgConfig::MARIADB)
 target_compile_definitions(holdfast_objects PRIVATE HF_STORE_MYSQL)
 set_property(GLOBAL APPEND PROPERTY HF_PC_REQUIRES libmariadb)

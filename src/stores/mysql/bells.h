@@ -10,8 +10,8 @@
 #ifndef HF_STORES_MYSQL_BELLS_H
 #define HF_STORES_MYSQL_BELLS_H
 
+#include "stores/database/database.h"
 #include "stores/mysql/conn.h"
-#include "stores/sql/db.h"
 
 #define HF__BELLS_MOST 8
 

@@ -3,8 +3,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "stores/database/check.h"
 #include "stores/mysql/mysql.h"
-#include "stores/sql/db_check.h"
 
 #define FORGETS                                                                                                        \
     ": a crash of the server's machine may forget the newest grants, and a second holder gets in beside the first"

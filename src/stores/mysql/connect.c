@@ -12,9 +12,9 @@
 #include <sys/socket.h>
 
 #include "base/error.h"
+#include "stores/database/failover.h"
 #include "stores/mysql/io.h"
 #include "stores/mysql/why.h"
-#include "stores/sql/reach.h"
 
 /* The stack of the client library's non-blocking calls. TLS needs more than the default. */
 #define STACK_SIZE ((size_t)256 << 10)

@@ -21,7 +21,7 @@ typedef struct hf__my_target {
     bool          create;
     bool          news;
 
-    atomic_int last; /* see stores/sql/reach.h */
+    atomic_int last; /* see stores/database/failover.h */
 } hf__my_target;
 
 int  hf__my_target_open(hf__my_target *target, const hf_url *url, hf_error *err);

@@ -4,8 +4,8 @@
 #include <string.h>
 
 #include "base/clock.h"
+#include "stores/database/check.h"
 #include "stores/postgres/postgres.h"
-#include "stores/sql/db_check.h"
 
 static void check_server(hf__db_check *c)
 {

@@ -8,9 +8,9 @@
 #include <string.h>
 
 #include "base/error.h"
+#include "stores/database/failover.h"
 #include "stores/postgres/pooled.h"
 #include "stores/postgres/why.h"
-#include "stores/sql/reach.h"
 
 /* While connecting, libpq and its dependencies hold internal locks, which would stay locked in a forked child. This
  * lock makes fork() wait for the current step. */

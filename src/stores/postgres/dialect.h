@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: MIT */
-/* The SQL of PostgreSQL: the statements of stores/sql/db.h, and the tables. */
+/* The SQL of PostgreSQL: the statements of stores/database/database.h, and the tables. */
 #ifndef HF_STORES_POSTGRES_DIALECT_H
 #define HF_STORES_POSTGRES_DIALECT_H
 
-#include "stores/sql/db.h"
+#include "stores/database/database.h"
 
 extern const hf__dialect hf__postgres_dialect;
 

@@ -9,8 +9,8 @@
 
 #include <pthread.h>
 
+#include "stores/database/database.h"
 #include "stores/postgres/conn.h"
-#include "stores/sql/db.h"
 
 typedef struct hf__listen {
     hf__db   *db;

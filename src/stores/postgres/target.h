@@ -8,7 +8,7 @@
 
 #include <holdfast/store.h>
 
-#include "stores/sql/reach.h"
+#include "stores/database/failover.h"
 
 #define HF__PG_WORDS_MOST 48
 #define HF__PG_HOSTS_MOST 32
@@ -26,7 +26,7 @@ typedef struct hf__pg_target {
     char      *ports[HF__PG_HOSTS_MOST];
     char      *addresses[HF__PG_HOSTS_MOST]; /* hostaddr; "": none was given */
     int        host_count;
-    atomic_int last; /* see stores/sql/reach.h */
+    atomic_int last; /* see stores/database/failover.h */
 } hf__pg_target;
 
 int  hf__pg_target_open(hf__pg_target *target, const hf_url *url, hf_error *err);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* See list.h. */
-#include "stores/sql/sql.h"
+#include "stores/sql/list.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -12,49 +12,31 @@
 #define WHO_COLUMN HF__SQL_PLACE_COLUMNS
 #define NAME_COLUMN (WHO_COLUMN + HF__SQL_WHO_COLUMNS)
 
-typedef struct listed {
-    hf__place place;
-    hf_holder holder;
-    char     *name;
-    size_t    name_len;
-} listed;
-
-struct hf__sql_list {
-    listed *items;
-    size_t  count;
-    size_t  room;
-    int64_t now_us;
-    bool    failed;
-};
-
 hf__sql_list *hf__sql_list_new(void)
 {
     return calloc(1, sizeof(hf__sql_list));
 }
 
-void hf__sql_list_restart(hf__sql_list *list)
+void hf__sql_list_restart(void *arg)
 {
+    hf__sql_list *list = arg;
+
     for (size_t i = 0; i < list->count; i++)
         free(list->items[i].name);
     list->count = 0;
     list->failed = false;
 }
 
-void hf__sql_list_now(hf__sql_list *list, int64_t now_us)
-{
-    list->now_us = now_us;
-}
-
 bool hf__sql_list_row(void *arg, const hf__sql_value *columns, int count)
 {
-    hf__sql_list *list = arg;
-    listed       *item;
+    hf__sql_list      *list = arg;
+    hf__sql_list_item *item;
 
     if (count <= NAME_COLUMN)
         return true;
     if (list->count == list->room) {
-        size_t  room = list->room > 0 ? 2 * list->room : 32;
-        listed *items = realloc(list->items, room * sizeof *items);
+        size_t             room = list->room > 0 ? 2 * list->room : 32;
+        hf__sql_list_item *items = realloc(list->items, room * sizeof *items);
         list->failed = items == NULL;
         if (list->failed)
             return false;
@@ -82,47 +64,7 @@ int hf__sql_list_whole(const hf__sql_list *list, hf_error *err)
     return hf__fail(err, HF_EEXHAUSTED, "out of memory after %zu claims of the list", list->count);
 }
 
-static int read_rows(hf__sql *sql, const hf_request *request, hf__sql_list *list)
-{
-    hf__sql_value name = HF__BYTES(request->name, request->name_len), now;
-    int           status = sql->ops->now(sql->conn, &list->now_us, sql->err);
-
-    if (status != HF_OK)
-        return status;
-    now = HF__NUMBER(list->now_us);
-    if (request->name != NULL)
-        status = sql->ops->run(sql->conn, HF__SQL_NAME, (hf__sql_value[]){name, now}, 2, hf__sql_list_row, list, NULL,
-                               sql->err);
-    else
-        status = sql->ops->run(sql->conn, HF__SQL_ALL, &now, 1, hf__sql_list_row, list, NULL, sql->err);
-    if (status == HF_OK)
-        status =
-            sql->ops->now(sql->conn, &list->now_us, sql->err); /* again, not to overstate a fresh renewal */
-    return status == HF_OK ? hf__sql_list_whole(list, sql->err) : status;
-}
-
-int hf__sql_list_read(hf__sql *sql, hf_request *request, hf__sql_list **out)
-{
-    hf__sql_list *list = hf__sql_list_new();
-    int           status;
-
-    *out = list;
-    if (list == NULL)
-        return hf__fail(&request->err, HF_EEXHAUSTED, "out of memory while listing");
-    sql->err = &request->err;
-    status = sql->ops->begin(sql->conn, false, request->deadline_us, &request->err);
-    if (status == HF_OK) {
-        status = read_rows(sql, request, list);
-        sql->ops->rollback(sql->conn);
-    }
-    for (size_t i = 0; i < list->count; i++) {
-        hf__place *place = &list->items[i].place;
-        place->gone = place->life.inode != 0 && sql->hooks->alive(sql->owner, &place->life) == HF__DEAD;
-    }
-    return status;
-}
-
-static bool tell_one(const listed *item, int64_t position, int64_t now_us, const hf_request *request)
+static bool tell_one(const hf__sql_list_item *item, int64_t position, int64_t now_us, const hf_request *request)
 {
     const hf__place *place = &item->place;
     hf_entry         entry = {.name = item->name,
@@ -141,7 +83,7 @@ static bool tell_one(const listed *item, int64_t position, int64_t now_us, const
     return request->each(&entry, request->each_arg);
 }
 
-static bool same_name(const listed *a, const listed *b)
+static bool same_name(const hf__sql_list_item *a, const hf__sql_list_item *b)
 {
     return a->name_len == b->name_len && memcmp(a->name, b->name, a->name_len) == 0;
 }
@@ -151,7 +93,7 @@ void hf__sql_list_tell(const hf__sql_list *list, hf_request *request)
     int64_t sum = 0, position = 0;
 
     for (size_t i = 0; i < list->count; i++) {
-        const listed *item = &list->items[i];
+        const hf__sql_list_item *item = &list->items[i];
         if (i > 0 && !same_name(item, item - 1))
             sum = position = 0;
         if (item->place.gone)

@@ -24,6 +24,8 @@ typedef struct hf__sql_life {
     int64_t inode;
 } hf__sql_life;
 
+typedef enum hf__sql_alive { HF__ALIVE, HF__DEAD, HF__UNSURE } hf__sql_alive;
+
 /* One claim of the name. */
 typedef struct hf__place {
     int64_t      ticket;

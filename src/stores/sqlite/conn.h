@@ -8,10 +8,10 @@
 
 #include <sqlite3.h>
 
-#include "stores/sql/sql.h"
 #include "stores/sqlite/meta.h"
 #include "stores/sqlite/path.h"
 #include "stores/sqlite/side.h"
+#include "stores/sqlite/transaction.h"
 #include "stores/sqlite/write_queue.h"
 
 enum hf__conn_own { HF__CONN_BEGIN_WRITE, HF__CONN_BEGIN_READ, HF__CONN_COMMIT, HF__CONN_ROLLBACK, HF__CONN_OWN };

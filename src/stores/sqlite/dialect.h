@@ -3,7 +3,7 @@
 #ifndef HF_STORES_SQLITE_DIALECT_H
 #define HF_STORES_SQLITE_DIALECT_H
 
-#include "stores/sql/sql.h"
+#include "stores/sqlite/transaction.h"
 
 #define HF__SQLITE_SCHEMA_VERSION 1
 

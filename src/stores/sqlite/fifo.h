@@ -16,7 +16,7 @@
 
 #include <stdatomic.h>
 
-#include "stores/sql/sql.h"
+#include "stores/sql/row.h"
 #include "stores/sqlite/path.h"
 
 typedef struct hf__fifos {

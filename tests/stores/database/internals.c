@@ -9,7 +9,7 @@
 #include "base/clock.h"
 #include "conformance/suite.h"
 #include "internals.h"
-#include "stores/sql/db.h"
+#include "stores/database/database.h"
 
 static suite_spec spec;
 static party     *a, *b;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* See failover.h. */
-#include "stores/sql/reach.h"
+#include "stores/database/failover.h"
 
 #include <netdb.h>
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* See check.h. */
-#include "stores/sql/db_check.h"
+#include "stores/database/check.h"
 
 #include <stdarg.h>
 #include <stdio.h>

@@ -3,10 +3,10 @@
  * The interface to a database's client library: connect, and run a batch of statements in one round trip. Every call
  * returns by its deadline. One thread at a time uses a connection.
  */
-#ifndef HF_STORES_SQL_DRIVER_H
-#define HF_STORES_SQL_DRIVER_H
+#ifndef HF_STORES_DATABASE_DRIVER_H
+#define HF_STORES_DATABASE_DRIVER_H
 
-#include "stores/sql/batch.h"
+#include "stores/database/batch.h"
 
 /* The class of a failure, which decides how it is handled. */
 typedef enum hf__trouble {

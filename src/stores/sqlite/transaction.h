@@ -11,10 +11,10 @@
  * - A renewal applies only to an unexpired claim, and never shortens its lease.
  * - Every failure rolls back, so a result always describes committed state.
  */
-#ifndef HF_STORES_SQL_SQL_H
-#define HF_STORES_SQL_SQL_H
+#ifndef HF_STORES_SQLITE_TRANSACTION_H
+#define HF_STORES_SQLITE_TRANSACTION_H
 
-#include "stores/sql/queue.h"
+#include "stores/sql/list.h"
 
 /* The statements, as "(arguments) -> result columns". `place` and `holder` are the column groups of
  * stores/sql/row.h. Names are compared byte by byte. */
@@ -35,20 +35,6 @@ enum hf__sql_statement {
     HF__SQL_STATEMENTS
 };
 
-typedef struct hf__sql_value {
-    enum { HF__SQL_NUMBER, HF__SQL_BYTES, HF__SQL_TEXT } type;
-    int64_t     number;
-    const void *bytes;
-    size_t      len;
-} hf__sql_value;
-
-#define HF__NUMBER(n) ((hf__sql_value){.type = HF__SQL_NUMBER, .number = (n)})
-#define HF__BYTES(p, len) ((hf__sql_value){HF__SQL_BYTES, 0, (p), (len)})
-#define HF__TEXT(text) ((hf__sql_value){HF__SQL_TEXT, 0, (text), strlen(text)})
-
-/* Receives one row, which is valid during the call. Returning false ends the statement without an error. */
-typedef bool hf__sql_row_fn(void *arg, const hf__sql_value *columns, int count);
-
 /* A connection. Each function returns HF_OK or an error by the deadline that was given to begin(). */
 typedef struct hf__sql_conn_ops {
     /* Opens a transaction. With `write` it takes the write lock and holds it until the transaction ends. */
@@ -65,8 +51,6 @@ typedef struct hf__sql_conn_ops {
     int (*run)(void *conn, int statement, const hf__sql_value *args, int count, hf__sql_row_fn *row, void *arg,
                int64_t *changed, hf_error *err);
 } hf__sql_conn_ops;
-
-typedef enum hf__sql_alive { HF__ALIVE, HF__DEAD, HF__UNSURE } hf__sql_alive;
 
 /* The store's hooks. They run inside a transaction, so they must be quick and must not run SQL. */
 typedef struct hf__sql_hooks {
@@ -122,16 +106,7 @@ int hf__sql_reap(hf__sql *sql, const char *name, size_t len, int64_t deadline_us
 
 /* Reads the claims into *list, except expired ones and those of dead clients. The caller frees the list, also after
  * a failure. */
-typedef struct hf__sql_list hf__sql_list;
-int                         hf__sql_list_read(hf__sql *sql, hf_request *request, hf__sql_list **list);
-void                        hf__sql_list_tell(const hf__sql_list *list, hf_request *request);
-void                        hf__sql_list_free(hf__sql_list *list);
-
-hf__sql_list *hf__sql_list_new(void);
-void          hf__sql_list_restart(hf__sql_list *list);
-void          hf__sql_list_now(hf__sql_list *list, int64_t now_us);
-bool          hf__sql_list_row(void *list, const hf__sql_value *columns, int count);
-int           hf__sql_list_whole(const hf__sql_list *list, hf_error *err);
+int hf__sql_list_read(hf__sql *sql, hf_request *request, hf__sql_list **list);
 
 void hf__sql_finish(hf__sql *sql);
 
@@ -157,24 +132,5 @@ int hf__sql_remove(hf__sql *sql, hf__place *place);
 /* Deletes blockers of `place` whose clients are dead, until only live blockers remain. A NULL `place` stands for the
  * end of the queue. With `all`, every other claim is checked. */
 int hf__sql_bury(hf__sql *sql, const hf__place *place, bool all);
-
-/* Writes into `err` which kind of lock the name is in use as (rule 13 of <holdfast/store.h>). */
-void hf__sql_conflict_tell(const hf__place *other, const char *name, size_t len, hf_error *err);
-
-/* Whether the claim was released and is only being kept. A late attempt must not revive it. False for NULL. */
-bool hf__sql_was_released(const hf__place *place);
-
-/* Reads a time or a ticket. Rows are untrusted, so the value is clamped to between 0 and about 9,000 years. No sum,
- * difference or mark can then overflow. */
-#define HF__SQL_TIME_MAX_US (INT64_MAX / 32)
-int64_t hf__sql_time_read(const hf__sql_value *column);
-
-/* Reads the column group `place`: ticket id kind mode capacity weight expires client device inode. */
-#define HF__SQL_PLACE_COLUMNS 10
-void hf__sql_place_read(hf__place *place, const hf__sql_value *columns);
-
-/* Reads the column group `holder`: host program note pid since_ms. */
-#define HF__SQL_WHO_COLUMNS 5
-void hf__sql_holder_read(hf_holder *holder, const hf__sql_value *columns);
 
 #endif

@@ -16,7 +16,7 @@
 #include "base/clock.h"
 #include "base/error.h"
 #include "base/table.h"
-#include "stores/sql/db.h"
+#include "stores/database/database.h"
 
 #define UNKNOWN 0  /* the name may have no row yet */
 #define QUIET 1    /* try the fast path */

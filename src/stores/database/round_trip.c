@@ -10,7 +10,7 @@
 #include "base/clock.h"
 #include "base/error.h"
 #include "base/id.h"
-#include "stores/sql/db.h"
+#include "stores/database/database.h"
 
 #define PAUSE_MOST_US 8000
 #define LOST_MOST 1

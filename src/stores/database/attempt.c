@@ -12,7 +12,7 @@
 #include "base/clock.h"
 #include "base/error.h"
 #include "base/id.h"
-#include "stores/sql/db.h"
+#include "stores/database/database.h"
 
 #define ROUNDS_MOST 8
 #define POLL_FIRST_MS 5

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* See pool.h. A returned slot is handed directly to the next waiter. */
-#include "stores/sql/pool.h"
+#include "stores/database/pool.h"
 
 #include <stdlib.h>
 #include <string.h>

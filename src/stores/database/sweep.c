@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "base/error.h"
-#include "stores/sql/db.h"
+#include "stores/database/database.h"
 
 #define MOST 500 /* rows of each table per round */
 #define ROUNDS 20

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/id.h"
-#include "stores/sql/db.h"
+#include "stores/database/database.h"
 
 void hf__db_bell(const hf_id *id, char bell[HF__BELL_SIZE])
 {

@@ -3,12 +3,12 @@
  * One client's pool of database connections. Threads wait for a slot in FIFO order, until their deadline. A thread
  * closes a connection that has failed, and the next user of the slot reopens it.
  */
-#ifndef HF_STORES_SQL_POOL_H
-#define HF_STORES_SQL_POOL_H
+#ifndef HF_STORES_DATABASE_POOL_H
+#define HF_STORES_DATABASE_POOL_H
 
 #include <pthread.h>
 
-#include "stores/sql/driver.h"
+#include "stores/database/driver.h"
 
 #define HF__POOL_SLOTS 4
 #define HF__POOL_ANY (-1)

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* See batch.h. */
-#include "stores/sql/batch.h"
+#include "stores/database/batch.h"
 
 #include <inttypes.h>
 #include <stdint.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* See waiters.h. */
-#include "stores/sql/waiters.h"
+#include "stores/database/waiters.h"
 
 #include <stdlib.h>
 #include <string.h>

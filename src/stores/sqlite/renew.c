@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* The renew operation: a batch of claims in one transaction. */
-#include "stores/sql/sql.h"
+#include "stores/sqlite/transaction.h"
 
 #include <string.h>
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* The release and break operations: they remove or downgrade claims, and collect the waiters to wake. */
-#include "stores/sql/sql.h"
+#include "stores/sqlite/transaction.h"
 
 #include <string.h>
 

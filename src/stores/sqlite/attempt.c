@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* The attempt operation: one transaction that reads the queue and decides whether the claim is granted. */
-#include "stores/sql/sql.h"
+#include "stores/sqlite/transaction.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -8,7 +8,7 @@
 #include "base/clock.h"
 #include "base/error.h"
 #include "base/id.h"
-#include "stores/sql/db.h"
+#include "stores/database/database.h"
 
 /* A tombstone outlives the attempt's time limit by this margin, since the server's clock may be set back. */
 #define TOMBSTONE_US (60 * HF_US_PER_S)

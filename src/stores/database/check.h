@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 /* The parts of the check operation that MySQL and PostgreSQL share. */
-#ifndef HF_STORES_SQL_DB_CHECK_H
-#define HF_STORES_SQL_DB_CHECK_H
+#ifndef HF_STORES_DATABASE_CHECK_H
+#define HF_STORES_DATABASE_CHECK_H
 
-#include "stores/sql/db.h"
+#include "stores/database/database.h"
 
 typedef struct hf__db_check {
     hf__db     *db;

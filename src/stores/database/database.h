@@ -12,14 +12,14 @@
  * A caller of drive() runs its own request on a pooled connection. Worker threads run all other requests. A
  * connection is closed if its reply does not arrive in time.
  */
-#ifndef HF_STORES_SQL_DB_H
-#define HF_STORES_SQL_DB_H
+#ifndef HF_STORES_DATABASE_DATABASE_H
+#define HF_STORES_DATABASE_DATABASE_H
 
 #include <stdatomic.h>
 
 #include "base/loop.h"
-#include "stores/sql/pool.h"
-#include "stores/sql/waiters.h"
+#include "stores/database/pool.h"
+#include "stores/database/waiters.h"
 
 /*
  * The statements that a dialect provides, as "(arguments) -> result columns". `now` is the server's clock in
@@ -28,8 +28,8 @@
  * nor been released.
  */
 enum hf__db_statement {
-    HF__DB_CLOCK,          /* -> now */
-    HF__DB_BEGIN,          /* at READ COMMITTED */
+    HF__DB_CLOCK, /* -> now */
+    HF__DB_BEGIN, /* at READ COMMITTED */
     HF__DB_COMMIT,
     HF__DB_ANCHOR,         /* (name): creates the lock's row */
     HF__DB_TICKET,         /* (name): locks the row and draws a ticket */
@@ -51,16 +51,16 @@ enum hf__db_statement {
     HF__DB_KEEP,           /* (name ticket id lease): sets the lease and clears the client */
     HF__DB_SHARE,          /* (name ticket id): downgrades a writer to a reader */
     HF__DB_TOMBSTONE,      /* (name id until) */
-    HF__DB_RING,    /* (name client first): notifies newly granted claims,
+    HF__DB_RING,           /* (name client first): notifies newly granted claims,
                      * and with `first` the first waiter -> ids of the claims of `client` */
-    HF__DB_UNBELL,  /* (named_lock): releases the named lock */
-    HF__DB_NAME,    /* (name) -> place holder name; unexpired claims, by ticket */
-    HF__DB_ALL,     /* -> as NAME, for all names */
-    HF__DB_EXPIRED, /* (limit) -> name ticket */
-    HF__DB_DROP,    /* (name ticket): deletes the claim if it has expired */
-    HF__DB_SWEEPER, /* (now floor interval): raises the ticket floor if a sweep is due */
-    HF__DB_IDLE,    /* (before limit) -> names whose last ticket is older */
-    HF__DB_FORGET,  /* (name before): deletes the lock's row if it is still that old */
+    HF__DB_UNBELL,         /* (named_lock): releases the named lock */
+    HF__DB_NAME,           /* (name) -> place holder name; unexpired claims, by ticket */
+    HF__DB_ALL,            /* -> as NAME, for all names */
+    HF__DB_EXPIRED,        /* (limit) -> name ticket */
+    HF__DB_DROP,           /* (name ticket): deletes the claim if it has expired */
+    HF__DB_SWEEPER,        /* (now floor interval): raises the ticket floor if a sweep is due */
+    HF__DB_IDLE,           /* (before limit) -> names whose last ticket is older */
+    HF__DB_FORGET,         /* (name before): deletes the lock's row if it is still that old */
     HF__DB_STATEMENTS
 };
 

@@ -3,13 +3,13 @@
  * This client's queued claims, each with its predecessor. A release uses them to wake a successor in the same client
  * without the server. The notifier uses them to know what to listen for.
  */
-#ifndef HF_STORES_SQL_WAITERS_H
-#define HF_STORES_SQL_WAITERS_H
+#ifndef HF_STORES_DATABASE_WAITERS_H
+#define HF_STORES_DATABASE_WAITERS_H
 
 #include <pthread.h>
 
 #include "base/table.h"
-#include "stores/sql/sql.h"
+#include "stores/sql/row.h"
 
 typedef struct hf__waiter {
     UT_hash_handle     hh; /* by id */

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* Opens and closes a database store. See database.h. */
-#include "stores/sql/db.h"
+#include "stores/database/database.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -3,8 +3,8 @@
  * Connects to the first host and address that responds. Each candidate gets a share of the remaining time, so that a
  * silent one cannot use up the deadline.
  */
-#ifndef HF_STORES_SQL_REACH_H
-#define HF_STORES_SQL_REACH_H
+#ifndef HF_STORES_DATABASE_FAILOVER_H
+#define HF_STORES_DATABASE_FAILOVER_H
 
 #include <stdatomic.h>
 #include <stdbool.h>

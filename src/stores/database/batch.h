@@ -1,0 +1,43 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * Builds the SQL text of one round trip from a dialect's statements, with the arguments as literals. Bytes are
+ * written in hex. So is text, unless it has only safe characters. A name or a note can therefore never be parsed as
+ * SQL.
+ */
+#ifndef HF_STORES_DATABASE_BATCH_H
+#define HF_STORES_DATABASE_BATCH_H
+
+#include "stores/sql/row.h"
+
+/* The SQL of one kind of server. */
+typedef struct hf__dialect {
+    const char *const *statements;                 /* by enum hf__db_statement; ?1.. are the arguments */
+    const char        *schema;                     /* creates the tables */
+    bool               sole_in_one;                /* the lock's row has an `idle` column, so the fast path is one
+                                                    * statement */
+    const char        *view;                       /* creates the view for operators */
+    const char        *bytes_before, *bytes_after; /* enclose a hex literal of bytes */
+    const char        *text_before, *text_after;   /* enclose a hex literal of UTF-8 text */
+} hf__dialect;
+
+typedef struct hf__batch {
+    const hf__dialect *dialect;
+    bool               ascii; /* the server cannot store UTF-8 */
+    char              *text;
+    size_t             len, room;
+    size_t             count;     /* number of statements */
+    bool               failed;    /* out of memory: the text is incomplete */
+    char               undo[256]; /* SQL that cleans up after a partial failure */
+} hf__batch;
+
+void hf__batch_init(hf__batch *batch, const hf__dialect *dialect, bool ascii);
+void hf__batch_clear(hf__batch *batch);
+void hf__batch_free(hf__batch *batch);
+
+/* Adds one statement. */
+void hf__batch_add(hf__batch *batch, int statement, const hf__sql_value *args, int count);
+
+/* Adds trusted SQL text, which may contain several statements. */
+void hf__batch_add_text(hf__batch *batch, const char *sql);
+
+#endif

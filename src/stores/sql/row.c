@@ -1,0 +1,77 @@
+/* SPDX-License-Identifier: MIT */
+/* See row.h. */
+#include "stores/sql/row.h"
+
+#include "base/error.h"
+#include "base/id.h"
+#include "base/name.h"
+
+static void copy_id(hf_id *id, const hf__sql_value *value)
+{
+    memset(id, 0, sizeof *id);
+    memcpy(id->bytes, value->bytes, value->len < sizeof id->bytes ? value->len : sizeof id->bytes);
+}
+
+static int64_t between(int64_t number, int64_t least, int64_t most)
+{
+    return number < least ? least : number > most ? most : number;
+}
+
+int64_t hf__sql_time_read(const hf__sql_value *column)
+{
+    return between(column->number, 0, HF__SQL_TIME_MAX_US);
+}
+
+void hf__sql_place_read(hf__place *place, const hf__sql_value *columns)
+{
+    memset(place, 0, sizeof *place);
+    place->ticket = between(columns[0].number, 1, HF__SQL_TIME_MAX_US); /* 0 would mean "not queued" */
+    copy_id(&place->id, &columns[1]);
+    place->kind = (int)columns[2].number;
+    place->mode = (int)columns[3].number;
+    place->capacity = between(columns[4].number, 1, HF_LIMIT_MAX);
+    place->weight = place->weight_before = between(columns[5].number, 1, place->capacity);
+    place->expires_us = hf__sql_time_read(&columns[6]);
+    copy_id(&place->life.client, &columns[7]);
+    place->life.device = columns[8].number;
+    place->life.inode = columns[9].number;
+}
+
+static void copy_text(char *to, size_t size, const hf__sql_value *value)
+{
+    size_t len = value->len < size - 1 ? value->len : size - 1;
+
+    if (len > 0)
+        memcpy(to, value->bytes, len);
+    to[len] = '\0';
+}
+
+void hf__sql_holder_read(hf_holder *holder, const hf__sql_value *columns)
+{
+    memset(holder, 0, sizeof *holder);
+    copy_text(holder->host, sizeof holder->host, &columns[0]);
+    copy_text(holder->program, sizeof holder->program, &columns[1]);
+    copy_text(holder->note, sizeof holder->note, &columns[2]);
+    holder->pid = columns[3].number;
+    holder->since_ms = columns[4].number;
+}
+
+void hf__sql_conflict_tell(const hf__place *other, const char *name, size_t len, hf_error *err)
+{
+    char shown[128];
+
+    hf__name_show(name, len, shown, sizeof shown);
+    if (other->kind == HF_KIND_SEMAPHORE)
+        hf__fail(err, HF_ECONFLICT, "'%s' is in use as a semaphore with a limit of %lld", shown,
+                 (long long)other->capacity);
+    else
+        hf__fail(err, HF_ECONFLICT, "'%s' is in use as a %s", shown,
+                 other->kind == HF_KIND_RW ? "reader/writer lock" : "mutex");
+}
+
+bool hf__sql_was_released(const hf__place *place)
+{
+    static const hf_id nobody;
+
+    return place != NULL && hf__id_equal(&place->life.client, &nobody);
+}
