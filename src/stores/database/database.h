@@ -154,6 +154,10 @@ int hf__db_sweep(hf__db *db, hf__slot *slot, int64_t older_us, int64_t interval_
 
 /* ---- Internal to this folder ------------------------------------------------------------------------------------- */
 
+/* hf__db_workers_finish() stops the threads and fails the requests that are still queued. */
+void hf__db_workers_init(hf__db *db);
+void hf__db_workers_finish(hf__db *db);
+
 int hf__db_attempt(hf__db *db, hf_request *request);
 int hf__db_release(hf__db *db, hf_request *request);
 int hf__db_break(hf__db *db, hf_request *request);

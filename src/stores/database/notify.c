@@ -32,6 +32,7 @@ void hf__db_add_unbell(const hf__db *db, hf__batch *batch, const hf__place *plac
         add_unbell(batch, &place->id);
 }
 
+/* Makes the rollback of a failed batch also release the claim's named lock. */
 void hf__db_undo_bell(hf__batch *batch, const hf_id *id)
 {
     hf__batch undo;
@@ -44,6 +45,7 @@ void hf__db_undo_bell(hf__batch *batch, const hf_id *id)
     hf__batch_free(&undo);
 }
 
+/* Adds HF__DB_RING if the server has it. Its rows are meant for hf__db_called_row(). */
 void hf__db_add_ring(const hf__db *db, hf__batch *batch, const char *name, size_t len, bool first)
 {
     const hf_id  *client = &db->base.env->client;
@@ -53,6 +55,7 @@ void hf__db_add_ring(const hf__db *db, hf__batch *batch, const char *name, size_
         hf__batch_add(batch, HF__DB_RING, args, 3);
 }
 
+/* Collects the ids of this client's own waiters in an hf__db_called. */
 bool hf__db_called_row(void *arg, const hf__sql_value *columns, int count)
 {
     hf__db_called *called = arg;
@@ -79,6 +82,7 @@ void hf__db_called_post(const hf__db *db, const hf__db_called *called, const cha
         db->base.env->post_claim(db->base.env->core, &called->ids[i]);
 }
 
+/* Runs HF__DB_RING as a separate round trip. After a failure the waiters retry on their timers. */
 void hf__db_tell(hf__db *db, hf__slot *slot, hf__batch *batch, const char *name, size_t len, bool first,
                  int64_t deadline_us)
 {

@@ -160,3 +160,13 @@ void hf__db_saw_clock(hf__db *db, int64_t now_us)
 {
     atomic_store(&db->offset_us, now_us - hf__now_us());
 }
+
+int64_t hf__db_clock_us(hf_store *store)
+{
+    return hf__now_us() + atomic_load(&((hf__db *)store)->offset_us);
+}
+
+int64_t hf__db_soon(const hf__db *db)
+{
+    return hf__after_ms(hf__now_us(), db->base.env->server_timeout_ms);
+}

@@ -1,0 +1,319 @@
+/* SPDX-License-Identifier: MIT */
+/* Runs requests, on the caller's thread or on a worker, and fails those that expire while they wait for one. */
+#include <string.h>
+
+#include "base/clock.h"
+#include "base/error.h"
+#include "base/id.h"
+#include "base/thread.h"
+#include "stores/database/database.h"
+
+#define CREW_MOST 2 /* the other connections are left to callers of drive() */
+#define VERB_SWEEP 100
+#define SWEEP_MS INT64_C(600000)      /* minimum interval between two sweeps of a database, by any client */
+#define IDLE_MS INT64_C(86400000)     /* a lock's row is deleted a day after its last ticket */
+#define FIRST_SWEEP_MS INT64_C(60000) /* delay of a client's first sweep */
+#define SHORT_LIVED_PART 20           /* one in this many clients sweeps at once, since all may be short-lived */
+
+/* ---- Running one request ----------------------------------------------------------------------------------------- */
+
+static int check(hf__db *db, hf_request *request)
+{
+    hf__slot *slot;
+    hf__batch batch;
+    int       status = hf__db_enter(db, HF__POOL_ANY, request->deadline_us, &slot, &batch, &request->err);
+
+    if (status != HF_OK)
+        return status;
+    status = db->check(db, slot, request);
+    hf__db_leave(db, slot, &batch);
+    return status;
+}
+
+static int sweep(hf__db *db, hf_request *request)
+{
+    hf__slot *slot;
+    hf__batch batch;
+    int       status = hf__db_enter(db, HF__POOL_ANY, request->deadline_us, &slot, &batch, &request->err);
+
+    if (status != HF_OK)
+        return status;
+    status =
+        hf__db_sweep(db, slot, IDLE_MS * HF_US_PER_MS, SWEEP_MS * HF_US_PER_MS, request->deadline_us, &request->err);
+    hf__db_leave(db, slot, &batch);
+    return status;
+}
+
+static int run_verb(hf__db *db, hf_request *request)
+{
+    switch (request->verb) {
+    case HF_VERB_ATTEMPT:
+        return hf__db_attempt(db, request);
+    case HF_VERB_RELEASE:
+        return hf__db_release(db, request);
+    case HF_VERB_RENEW:
+        return hf__db_renew(db, request);
+    case HF_VERB_LIST:
+        return hf__db_list(db, request);
+    case HF_VERB_BREAK:
+        return hf__db_break(db, request);
+    case HF_VERB_CHECK:
+        return check(db, request);
+    case VERB_SWEEP:
+        return sweep(db, request);
+    default:
+        return hf__fail(&request->err, HF_EUNSUPPORTED, "the store %s: has no verb %d", db->base.ops->scheme,
+                        request->verb);
+    }
+}
+
+static void run(hf__db *db, hf_request *request)
+{
+    request->status = run_verb(db, request);
+    request->done(request);
+}
+
+/* ---- The inbox and the workers ----------------------------------------------------------------------------------- */
+
+static hf_request *next_of(const hf_request *request)
+{
+    return request->store_data;
+}
+
+/* Releases and renewals have their own inbox, so that a burst of attempts cannot delay them. */
+static hf__inbox *inbox_of(hf__db *db, const hf_request *request)
+{
+    bool waits = request->verb != HF_VERB_RELEASE && request->verb != HF_VERB_RENEW;
+
+    return &db->inbox[waits];
+}
+
+/* The caller holds workers_mutex. Returns false if another thread has taken the request. */
+static bool take_out(hf__db *db, hf_request *request)
+{
+    hf__inbox  *inbox = inbox_of(db, request);
+    hf_request *before = NULL;
+
+    for (hf_request *at = inbox->first; at != NULL; before = at, at = next_of(at)) {
+        if (at != request)
+            continue;
+        if (before == NULL)
+            inbox->first = next_of(at);
+        else
+            before->store_data = at->store_data;
+        if (inbox->last == at)
+            inbox->last = before;
+        return true;
+    }
+    return false;
+}
+
+/* The caller holds workers_mutex. */
+static hf_request *take_first(hf__db *db)
+{
+    hf_request *request = db->inbox[0].first != NULL ? db->inbox[0].first : db->inbox[1].first;
+
+    if (request != NULL)
+        take_out(db, request);
+    return request;
+}
+
+static void *crew_run(void *arg)
+{
+    hf__db     *db = arg;
+    hf_request *request;
+
+    pthread_mutex_lock(&db->crew_mutex);
+    while (!db->closing) {
+        request = take_first(db);
+        if (request == NULL) {
+            db->crew_idle++;
+            pthread_cond_wait(&db->crew_wake, &db->crew_mutex);
+            db->crew_idle--;
+            continue;
+        }
+        pthread_mutex_unlock(&db->crew_mutex);
+        run(db, request);
+        pthread_mutex_lock(&db->crew_mutex);
+    }
+    pthread_mutex_unlock(&db->crew_mutex);
+    return NULL;
+}
+
+/* The caller holds workers_mutex. Returns false if no worker exists and none can be started. */
+static bool call_crew(hf__db *db)
+{
+    if (db->crew_idle > 0) {
+        pthread_cond_signal(&db->crew_wake);
+        return true;
+    }
+    if (db->crew_count < CREW_MOST && hf__thread_start(&db->crew[db->crew_count], crew_run, db, "hf-crew") == 0)
+        db->crew_count++;
+    return db->crew_count > 0;
+}
+
+/* Once the request is in the inbox, it belongs to another thread. */
+static bool put_in(hf__db *db, hf_request *request)
+{
+    hf__inbox *inbox = inbox_of(db, request);
+    bool       soon = false, there;
+
+    request->store_data = NULL;
+    pthread_mutex_lock(&db->crew_mutex);
+    there = call_crew(db);
+    if (there) {
+        if (inbox->last != NULL)
+            inbox->last->store_data = request;
+        else
+            inbox->first = request;
+        inbox->last = request;
+        soon = request->deadline_us < db->clerk_us;
+    }
+    pthread_mutex_unlock(&db->crew_mutex);
+    if (soon)
+        hf__loop_wake(&db->clerk);
+    return there;
+}
+
+void hf__db_begin(hf_store *store, hf_request *request)
+{
+    hf__db *db = (hf__db *)store;
+
+    memset(&request->verdict, 0, sizeof request->verdict);
+    if (request->verb == HF_VERB_RENEW)
+        for (size_t i = 0; i < request->count; i++)
+            request->renewals[i].answer = HF_RENEWAL_UNKNOWN;
+    if (request->driven || put_in(db, request))
+        return;
+    request->status = hf__fail(&request->err, HF_EEXHAUSTED, "no thread could be started for a request");
+    request->done(request);
+}
+
+void hf__db_drive(hf_store *store, hf_request *request)
+{
+    hf__db *db = (hf__db *)store;
+    bool    ours = request->driven;
+
+    if (!ours) {
+        pthread_mutex_lock(&db->crew_mutex);
+        ours = take_out(db, request);
+        pthread_mutex_unlock(&db->crew_mutex);
+    }
+    if (ours)
+        run(db, request);
+}
+
+static void sweep_done(hf_request *request)
+{
+    hf__db *db = request->owner;
+
+    pthread_mutex_lock(&db->crew_mutex);
+    db->sweeps = false;
+    pthread_mutex_unlock(&db->crew_mutex);
+}
+
+/* Moves expired requests to the list `overdue`, and lowers *next_us to the next deadline. The caller holds
+ * workers_mutex. */
+static hf_request *take_overdue(hf__db *db, const hf__inbox *inbox, hf_request *overdue, int64_t now_us,
+                                int64_t *next_us)
+{
+    hf_request *request, *next;
+
+    for (request = inbox->first; request != NULL; request = next) {
+        next = next_of(request);
+        if (request->deadline_us > now_us) {
+            *next_us = request->deadline_us < *next_us ? request->deadline_us : *next_us;
+            continue;
+        }
+        take_out(db, request);
+        request->store_data = overdue;
+        overdue = request;
+    }
+    return overdue;
+}
+
+static void complete_all(hf_request *list, const char *why)
+{
+    while (list != NULL) {
+        hf_request *request = list;
+        list = next_of(request);
+        request->status = hf__fail(&request->err, HF_EUNREACHABLE, "%s", why);
+        request->done(request);
+    }
+}
+
+static void begin_sweep(hf__db *db, int64_t now_us)
+{
+    memset(&db->sweep, 0, sizeof db->sweep);
+    db->sweep.verb = VERB_SWEEP;
+    db->sweep.deadline_us = hf__after_ms(now_us, db->base.env->server_timeout_ms);
+    db->sweep.owner = db;
+    db->sweep.done = sweep_done;
+    if (!put_in(db, &db->sweep))
+        sweep_done(&db->sweep);
+}
+
+/* Fails requests that reach their deadline in the inbox while the workers are busy. Also starts the sweep. */
+static int64_t clerk_step(void *arg)
+{
+    hf__db     *db = arg;
+    int64_t     now_us = hf__now_us(), next_us = HF_NEVER_US;
+    hf_request *overdue = NULL;
+    bool        sweeps = false;
+
+    pthread_mutex_lock(&db->crew_mutex);
+    for (int i = 0; i < 2; i++)
+        overdue = take_overdue(db, &db->inbox[i], overdue, now_us, &next_us);
+    if (now_us >= db->sweep_us) {
+        db->sweep_us = hf__after_ms(now_us, SWEEP_MS);
+        sweeps = !db->sweeps;
+        db->sweeps = true;
+    }
+    if (db->sweep_us < next_us)
+        next_us = db->sweep_us;
+    db->clerk_us = next_us;
+    pthread_mutex_unlock(&db->crew_mutex);
+    complete_all(overdue, "the database's earlier answers did not come in time");
+    if (sweeps)
+        begin_sweep(db, now_us);
+    return next_us;
+}
+
+void hf__db_workers_init(hf__db *db)
+{
+    int64_t now_us = hf__now_us();
+
+    pthread_mutex_init(&db->crew_mutex, NULL);
+    hf__cond_init(&db->crew_wake);
+    hf__loop_init(&db->clerk, clerk_step, db);
+    db->sweep_us = hf__random_below(SHORT_LIVED_PART) == 0
+                       ? now_us
+                       : hf__after_ms(now_us, FIRST_SWEEP_MS + hf__random_below(FIRST_SWEEP_MS));
+}
+
+int hf__db_go(hf__db *db, hf_error *err)
+{
+    return hf__loop_start(&db->clerk, "hf-clerk") == 0
+               ? HF_OK
+               : hf__fail(err, HF_EEXHAUSTED, "no thread could be started for the store");
+}
+
+void hf__db_workers_finish(hf__db *db)
+{
+    hf__inbox pending[2];
+
+    hf__loop_stop(&db->clerk);
+    pthread_mutex_lock(&db->crew_mutex);
+    db->closing = true;
+    pthread_cond_broadcast(&db->crew_wake);
+    pthread_mutex_unlock(&db->crew_mutex);
+    for (int i = 0; i < db->crew_count; i++)
+        pthread_join(db->crew[i], NULL);
+    memcpy(pending, db->inbox, sizeof pending);
+    memset(db->inbox, 0, sizeof db->inbox);
+    for (int i = 0; i < 2; i++)
+        complete_all(pending[i].first, "the client was closed");
+    hf__loop_finish(&db->clerk);
+    pthread_cond_destroy(&db->crew_wake);
+    pthread_mutex_destroy(&db->crew_mutex);
+}
