@@ -11,7 +11,7 @@
 #define HF_STORES_MYSQL_BELLS_H
 
 #include "stores/database/database.h"
-#include "stores/mysql/conn.h"
+#include "stores/mysql/connect.h"
 
 #define HF__BELLS_MOST 8
 

@@ -5,8 +5,6 @@
 #include <poll.h>
 
 #include "base/error.h"
-#include "stores/mysql/connect.h"
-#include "stores/mysql/dialect.h"
 #include "stores/mysql/io.h"
 #include "stores/mysql/why.h"
 
@@ -121,7 +119,7 @@ static int ask(hf__my_conn *conn, const char *text, size_t len, int64_t deadline
     return failed ? hf__my_fail(conn, reply, err) : read_answers(conn, deadline_us, reply, err);
 }
 
-static int conn_exchange(void *arg, const char *text, size_t len, int64_t deadline_us, hf__reply *reply, hf_error *err)
+int hf__my_exchange(void *arg, const char *text, size_t len, int64_t deadline_us, hf__reply *reply, hf_error *err)
 {
     hf__my_io guard;
     int       status;
@@ -146,7 +144,7 @@ static bool catch_up(hf__my_conn *conn, int64_t deadline_us)
 }
 
 /* The server sends nothing unrequested, so a readable socket means that it has closed the connection. */
-static bool conn_ended(void *arg, int64_t deadline_us)
+bool hf__my_ended(void *arg, int64_t deadline_us)
 {
     hf__my_conn  *conn = arg;
     struct pollfd fd = {.fd = mysql_get_socket(conn->mysql), .events = POLLIN | POLLRDHUP};
@@ -160,13 +158,3 @@ static bool conn_ended(void *arg, int64_t deadline_us)
     }
     return !whole || poll(&fd, 1, 0) != 0;
 }
-
-const hf__driver hf__mysql_driver = {
-    .name = "MySQL",
-    .size = sizeof(hf__my_conn),
-    .dialect = &hf__mysql_dialect,
-    .connect = hf__my_connect,
-    .close = hf__my_close,
-    .ended = conn_ended,
-    .exchange = conn_exchange,
-};

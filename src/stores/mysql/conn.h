@@ -18,6 +18,8 @@ typedef struct hf__my_conn {
     int                  stop_fd; /* becomes readable to cancel a wait; 0: none */
 } hf__my_conn;
 
-extern const hf__driver hf__mysql_driver;
+/* The driver's exchange() and ended(). */
+int  hf__my_exchange(void *conn, const char *text, size_t len, int64_t deadline_us, hf__reply *reply, hf_error *err);
+bool hf__my_ended(void *conn, int64_t deadline_us);
 
 #endif

@@ -13,6 +13,7 @@
 
 #include "base/error.h"
 #include "stores/database/failover.h"
+#include "stores/mysql/dialect.h"
 #include "stores/mysql/io.h"
 #include "stores/mysql/why.h"
 
@@ -80,7 +81,7 @@ static int start_session(hf__my_conn *conn, int64_t deadline_us, hf_error *err)
 {
     int64_t   autocommit = 0;
     hf__reply reply = {.row = take_autocommit, .arg = &autocommit};
-    int       status = hf__mysql_driver.exchange(conn, set_up, sizeof set_up - 1, deadline_us, &reply, err);
+    int       status = hf__my_exchange(conn, set_up, sizeof set_up - 1, deadline_us, &reply, err);
 
     if (status == HF_OK && autocommit != 1)
         status = hf__fail(err, HF_EREFUSED, "the lock database %s does not let this session have autocommit",
@@ -160,7 +161,7 @@ static int connect_go_on(hf__my_conn *conn, MYSQL **made, int ready)
     return wait;
 }
 
-void hf__my_close(void *arg)
+static void conn_close(void *arg)
 {
     hf__my_conn *conn = arg;
     my_socket    fd = conn->mysql != NULL ? mysql_get_socket(conn->mysql) : -1;
@@ -240,15 +241,15 @@ static int connect_to(void *arg, int host, const char *address, int64_t until_us
 
     (void)host; /* a MySQL URL has one host */
     if (address != NULL && strcmp(address, name) != 0 && was_misled(conn, status, err)) {
-        hf__my_close(conn);
+        conn_close(conn);
         status = log_in(conn, v->password, name, until_us, err);
     }
     if (status != HF_OK)
-        hf__my_close(conn);
+        conn_close(conn);
     return status;
 }
 
-int hf__my_connect(void *arg, void *target, int64_t deadline_us, hf_error *err)
+static int conn_open(void *arg, void *target, int64_t deadline_us, hf_error *err)
 {
     hf__my_conn    *conn = arg;
     hf__my_target  *t = target;
@@ -269,3 +270,13 @@ int hf__my_connect(void *arg, void *target, int64_t deadline_us, hf_error *err)
     hf__password_wipe(fresh);
     return status;
 }
+
+const hf__driver hf__mysql_driver = {
+    .name = "MySQL",
+    .size = sizeof(hf__my_conn),
+    .dialect = &hf__mysql_dialect,
+    .connect = conn_open,
+    .close = conn_close,
+    .ended = hf__my_ended,
+    .exchange = hf__my_exchange,
+};

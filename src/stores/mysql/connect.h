@@ -5,7 +5,6 @@
 
 #include "stores/mysql/conn.h"
 
-int  hf__my_connect(void *conn, void *target, int64_t deadline_us, hf_error *err);
-void hf__my_close(void *conn);
+extern const hf__driver hf__mysql_driver;
 
 #endif

@@ -27,7 +27,7 @@ static void check_schema(hf__db_check *c)
     char                own[128];
 
     hf__db_check_ask(c, "SELECT current_user", own, sizeof own);
-    if (strcmp(own, store->schema) == 0 && !hf__postgres_is_pinned(&store->target))
+    if (strcmp(own, store->schema) == 0 && !hf__pg_target_has_schema(&store->target))
         hf__db_find(
             c->request, 1, "tables",
             "in the schema %s, which is this role's own: locks of roles with schemas of theirs are others; give "

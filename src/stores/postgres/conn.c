@@ -10,7 +10,6 @@
 
 #include "base/clock.h"
 #include "base/error.h"
-#include "stores/postgres/connect.h"
 #include "stores/postgres/dialect.h"
 #include "stores/postgres/pooled.h"
 #include "stores/postgres/why.h"
@@ -349,7 +348,7 @@ int hf__pg_exchange(void *arg, const char *text, size_t len, int64_t deadline_us
 }
 
 /* A readable socket may carry a notice or a changed setting. Only reading tells those from a closed connection. */
-static bool conn_ended(void *arg, int64_t deadline_us)
+bool hf__pg_ended(void *arg, int64_t deadline_us)
 {
     hf__pg_conn  *conn = arg;
     struct pollfd fd = {.fd = PQsocket(conn->pg), .events = POLLIN};
@@ -359,13 +358,3 @@ static bool conn_ended(void *arg, int64_t deadline_us)
         return false;
     return !PQconsumeInput(conn->pg) || PQstatus(conn->pg) != CONNECTION_OK;
 }
-
-const hf__driver hf__postgres_driver = {
-    .name = "PostgreSQL",
-    .size = sizeof(hf__pg_conn),
-    .dialect = &hf__postgres_dialect,
-    .connect = hf__pg_connect,
-    .close = hf__pg_close,
-    .ended = conn_ended,
-    .exchange = hf__pg_exchange,
-};

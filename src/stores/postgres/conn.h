@@ -21,10 +21,9 @@ typedef struct hf__pg_conn {
     bool                 pooled;     /* a pooler may give each transaction a different session */
 } hf__pg_conn;
 
-extern const hf__driver hf__postgres_driver;
-
 /* The driver's exchange() and ended(). */
-int hf__pg_exchange(void *conn, const char *text, size_t len, int64_t deadline_us, hf__reply *reply, hf_error *err);
+int  hf__pg_exchange(void *conn, const char *text, size_t len, int64_t deadline_us, hf__reply *reply, hf_error *err);
+bool hf__pg_ended(void *conn, int64_t deadline_us);
 
 /* Polls the socket for `events`. Returns the ready ones, or 0 on timeout. */
 int hf__pg_wait(const hf__pg_conn *conn, short events, int64_t deadline_us);

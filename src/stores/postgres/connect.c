@@ -9,6 +9,7 @@
 
 #include "base/error.h"
 #include "stores/database/failover.h"
+#include "stores/postgres/dialect.h"
 #include "stores/postgres/pooled.h"
 #include "stores/postgres/why.h"
 
@@ -81,7 +82,7 @@ static int connect_by(hf__pg_conn *conn, int64_t deadline_us, hf_error *err)
     return HF_OK;
 }
 
-void hf__pg_close(void *arg)
+static void conn_close(void *arg)
 {
     hf__pg_conn *conn = arg;
 
@@ -140,11 +141,11 @@ static int connect_to(void *arg, int host, const char *address, int64_t until_us
     if (status == HF_OK)
         status = start_session(conn, until_us, err);
     if (status != HF_OK)
-        hf__pg_close(conn);
+        conn_close(conn);
     return status;
 }
 
-int hf__pg_connect(void *arg, void *target, int64_t deadline_us, hf_error *err)
+static int conn_open(void *arg, void *target, int64_t deadline_us, hf_error *err)
 {
     hf__pg_conn    *conn = arg;
     hf__pg_target  *t = target;
@@ -154,3 +155,13 @@ int hf__pg_connect(void *arg, void *target, int64_t deadline_us, hf_error *err)
     conn->target = t;
     return hf__reach_any(&reach, deadline_us, err);
 }
+
+const hf__driver hf__postgres_driver = {
+    .name = "PostgreSQL",
+    .size = sizeof(hf__pg_conn),
+    .dialect = &hf__postgres_dialect,
+    .connect = conn_open,
+    .close = conn_close,
+    .ended = hf__pg_ended,
+    .exchange = hf__pg_exchange,
+};

@@ -5,8 +5,7 @@
 
 #include "stores/postgres/conn.h"
 
-int  hf__pg_connect(void *conn, void *target, int64_t deadline_us, hf_error *err);
-void hf__pg_close(void *conn);
+extern const hf__driver hf__postgres_driver;
 
 /* The process id of the backend that serves the connection now, or 0 on failure. */
 int64_t hf__pg_session(hf__pg_conn *conn, int64_t deadline_us, hf_error *err);

@@ -10,7 +10,7 @@
 #include <pthread.h>
 
 #include "stores/database/database.h"
-#include "stores/postgres/conn.h"
+#include "stores/postgres/connect.h"
 
 typedef struct hf__listen {
     hf__db   *db;

@@ -11,17 +11,12 @@
 
 extern const hf_store_ops hf__postgresql_ops, hf__postgres_ops;
 
-bool hf__postgres_is_pinned(const hf__pg_target *target)
-{
-    return strstr(target->url, "options=") != NULL;
-}
-
 /* Each role may find the tables in its own schema, so the URL alone does not identify the locks. This adds the
  * schema to the reported URL, except behind a pooler, which would not pass the option on. */
 static int take_schema(hf__postgres *store, const char *schema, bool pooled, hf_error *err)
 {
     const char *url = store->target.url;
-    bool        shown = strcmp(schema, "public") != 0 && !pooled && !hf__postgres_is_pinned(&store->target) &&
+    bool        shown = strcmp(schema, "public") != 0 && !pooled && !hf__pg_target_has_schema(&store->target) &&
                  schema[strspn(schema, "abcdefghijklmnopqrstuvwxyz0123456789_")] == '\0';
 
     snprintf(store->schema, sizeof store->schema, "%s", schema);

@@ -18,9 +18,6 @@ static inline hf__listen *hf__postgres_listen(hf__db *db)
     return &((hf__postgres *)db)->listen;
 }
 
-/* Whether the URL selects a schema. */
-bool hf__postgres_is_pinned(const hf__pg_target *target);
-
 /* The check operation. */
 int hf__postgres_check(hf__db *db, hf__slot *slot, hf_request *request);
 

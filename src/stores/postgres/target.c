@@ -260,3 +260,8 @@ void hf__pg_target_close(hf__pg_target *target)
     free(target->url);
     memset(target, 0, sizeof *target);
 }
+
+bool hf__pg_target_has_schema(const hf__pg_target *target)
+{
+    return strstr(target->url, "options=") != NULL;
+}

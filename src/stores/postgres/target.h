@@ -32,4 +32,7 @@ typedef struct hf__pg_target {
 int  hf__pg_target_open(hf__pg_target *target, const hf_url *url, hf_error *err);
 void hf__pg_target_close(hf__pg_target *target);
 
+/* Whether the URL selects a schema. */
+bool hf__pg_target_has_schema(const hf__pg_target *target);
+
 #endif
