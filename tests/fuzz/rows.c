@@ -319,7 +319,7 @@ static int conn_run(void *arg, int statement, const hf__sql_value *args, int cou
     return maybe(err);
 }
 
-static const hf__sql_conn_ops conn_ops = {
+static const hf__txn_conn_ops conn_ops = {
     .begin = conn_begin,
     .commit = conn_commit,
     .rollback = conn_rollback,
@@ -345,7 +345,7 @@ static void settled(void *owner, const hf_claim *claim)
     NEED(owner != NULL && claim != NULL);
 }
 
-static const hf__sql_hooks hooks = {.alive = is_alive, .waits = waits, .settled = settled};
+static const hf__txn_hooks hooks = {.alive = is_alive, .waits = waits, .settled = settled};
 
 /* ---- Results ----------------------------------------------------------------------------------------------------- */
 
@@ -493,22 +493,22 @@ static void check_server(uint8_t choice)
 
 /* ---- The engine of stores/sqlite --------------------------------------------------------------------------------- */
 
-static int run_here(hf__sql *sql, hf_request *request, hf__sql_bells *bells)
+static int run_here(hf__txn *txn, hf_request *request, hf__sql_bells *bells)
 {
     hf__sql_list *list;
     int           status;
 
     switch (request->verb) {
     case HF_VERB_ATTEMPT:
-        return hf__sql_attempt(sql, request, bells);
+        return hf__txn_attempt(txn, request, bells);
     case HF_VERB_RELEASE:
-        return hf__sql_release(sql, request, bells);
+        return hf__txn_release(txn, request, bells);
     case HF_VERB_RENEW:
-        return hf__sql_renew(sql, request);
+        return hf__txn_renew(txn, request);
     case HF_VERB_BREAK:
-        return hf__sql_break(sql, request, bells);
+        return hf__txn_break(txn, request, bells);
     default:
-        status = hf__sql_list_read(sql, request, &list);
+        status = hf__txn_list(txn, request, &list);
         if (status == HF_OK)
             hf__sql_list_tell(list, request);
         hf__sql_list_free(list);
@@ -519,24 +519,24 @@ static int run_here(hf__sql *sql, hf_request *request, hf__sql_bells *bells)
 static void check_here(void)
 {
     connection    conn = {.begun = false};
-    hf__sql       sql = {.ops = &conn_ops, .conn = &conn, .hooks = &hooks, .owner = &conn, .env = &env};
+    hf__txn       txn = {.ops = &conn_ops, .conn = &conn, .hooks = &hooks, .owner = &conn, .env = &env};
     hf__sql_bells bells = {.list = NULL};
     hf_renewal    renewals[2];
     hf_request    request;
     hf_error      err = {0};
 
-    sql.self = (hf__sql_life){.client = client, .device = 1, .inode = 2};
+    txn.self = (hf__sql_life){.client = client, .device = 1, .inode = 2};
     for (int i = 0; i < VERBS_MOST && input.at < input.end; i++) {
         ask(&request, renewals);
-        request.status = run_here(&sql, &request, &bells);
+        request.status = run_here(&txn, &request, &bells);
         NEED(!conn.begun);
         check_answer(&request);
         if (choose() < 32)
-            hf__sql_reap(&sql, NAME, sizeof NAME - 1, now_us + 1000000, &bells, &err);
+            hf__txn_reap(&txn, NAME, sizeof NAME - 1, now_us + 1000000, &bells, &err);
         NEED(!conn.begun);
     }
     free(bells.list);
-    hf__sql_finish(&sql);
+    hf__txn_finish(&txn);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

@@ -222,7 +222,7 @@ static int conn_run(void *arg, int number, const hf__sql_value *args, int count,
     return result == SQLITE_DONE ? HF_OK : hf__conn_fail(conn, result, err);
 }
 
-const hf__sql_conn_ops hf__conn_ops = {
+const hf__txn_conn_ops hf__conn_ops = {
     .begin = conn_begin,
     .commit = conn_commit,
     .rollback = conn_rollback,

@@ -28,7 +28,7 @@ typedef struct hf__conn {
     hf__side               sides[2]; /* the log and its index */
 } hf__conn;
 
-extern const hf__sql_conn_ops hf__conn_ops;
+extern const hf__txn_conn_ops hf__conn_ops;
 
 /* Opens the database, in WAL mode, makes the tables, and voids the claims of an earlier boot. On failure nothing is
  * left open. */

@@ -9,61 +9,61 @@
 #include "base/id.h"
 
 /* The claim stays for keep_ms, but no longer belongs to a client. */
-static int keep(hf__sql *sql, hf__place *place, int64_t keep_ms)
+static int keep(hf__txn *txn, hf__place *place, int64_t keep_ms)
 {
     static const hf_id nobody;
-    int64_t            expires_us = hf__after_ms(sql->now_us, keep_ms);
-    hf__sql_value      args[] = {HF__BYTES(sql->name, sql->name_len), HF__NUMBER(place->ticket), HF__NUMBER(expires_us),
+    int64_t            expires_us = hf__after_ms(txn->now_us, keep_ms);
+    hf__sql_value      args[] = {HF__BYTES(txn->name, txn->name_len), HF__NUMBER(place->ticket), HF__NUMBER(expires_us),
                                  HF__BYTES(nobody.bytes, sizeof nobody.bytes)};
 
     place->expires_us = expires_us;
     place->altered = true;
-    return hf__sql_run(sql, HF__SQL_KEEP, args, 4);
+    return hf__txn_run(txn, HF__SQL_KEEP, args, 4);
 }
 
 /* Downgrades the row in place, so that no writer can get in between (rule 12 of <holdfast/store.h>). */
-static int share(hf__sql *sql, hf__place *place)
+static int share(hf__txn *txn, hf__place *place)
 {
-    hf__sql_value args[] = {HF__BYTES(sql->name, sql->name_len), HF__NUMBER(place->ticket), HF__NUMBER(HF_MODE_SHARED),
+    hf__sql_value args[] = {HF__BYTES(txn->name, txn->name_len), HF__NUMBER(place->ticket), HF__NUMBER(HF_MODE_SHARED),
                             HF__NUMBER(1)};
 
     place->mode = HF_MODE_SHARED;
     place->weight = 1;
-    return hf__sql_run(sql, HF__SQL_SHARE, args, 4);
+    return hf__txn_run(txn, HF__SQL_SHARE, args, 4);
 }
 
-static int give_up(hf__sql *sql, const hf_request *request, hf__place *place)
+static int give_up(hf__txn *txn, const hf_request *request, hf__place *place)
 {
-    bool granted = hf__queue_granted(&sql->queue, place);
+    bool granted = hf__queue_granted(&txn->queue, place);
 
     if (granted && request->to_shared)
-        return share(sql, place);
+        return share(txn, place);
     if (granted && request->keep_ms > 0)
-        return keep(sql, place, request->keep_ms);
-    return hf__sql_remove(sql, place);
+        return keep(txn, place, request->keep_ms);
+    return hf__txn_remove(txn, place);
 }
 
-int hf__sql_release(hf__sql *sql, hf_request *request, hf__sql_bells *bells)
+int hf__txn_release(hf__txn *txn, hf_request *request, hf__sql_bells *bells)
 {
     hf_claim  *claim = request->claim;
     hf__place *place;
     int        status;
 
-    sql->hooks->settled(sql->owner, claim); /* the claim stops waiting even if the release fails */
-    status = hf__sql_enter(sql, claim->name, claim->name_len, request->deadline_us, bells, &request->err);
+    txn->hooks->settled(txn->owner, claim); /* the claim stops waiting even if the release fails */
+    status = hf__txn_begin(txn, claim->name, claim->name_len, request->deadline_us, bells, &request->err);
     if (status != HF_OK)
         return status;
-    place = hf__queue_find(&sql->queue, &claim->id);
+    place = hf__queue_find(&txn->queue, &claim->id);
     request->verdict.found = place != NULL;
     if (place != NULL)
-        status = give_up(sql, request, place);
-    return status == HF_OK ? hf__sql_leave(sql) : hf__sql_abandon(sql, status);
+        status = give_up(txn, request, place);
+    return status == HF_OK ? hf__txn_commit(txn) : hf__txn_rollback(txn, status);
 }
 
 /* Counts the grants before any is removed, because removing a grant would grant the next claim. */
-static int break_these(hf__sql *sql, const hf_id *id, int64_t *removed)
+static int break_these(hf__txn *txn, const hf_id *id, int64_t *removed)
 {
-    hf__queue *queue = &sql->queue;
+    hf__queue *queue = &txn->queue;
     size_t     granted = 0;
     int        status = HF_OK;
 
@@ -73,28 +73,28 @@ static int break_these(hf__sql *sql, const hf_id *id, int64_t *removed)
         hf__place *place = &queue->places[i];
         if (place->gone || (id != NULL ? !hf__id_equal(&place->id, id) : i >= granted))
             continue;
-        status = hf__sql_remove(sql, place);
-        hf__sql_bell_note(sql->bells, place); /* wake the broken claim's own client too */
+        status = hf__txn_remove(txn, place);
+        hf__sql_bell_note(txn->bells, place); /* wake the broken claim's own client too */
         (*removed)++;
     }
     return status;
 }
 
-int hf__sql_break(hf__sql *sql, hf_request *request, hf__sql_bells *bells)
+int hf__txn_break(hf__txn *txn, hf_request *request, hf__sql_bells *bells)
 {
     hf_id id;
     int   status;
 
     if (request->claim_hex != NULL && !hf__id_parse(&id, request->claim_hex))
         return hf__fail(&request->err, HF_EINVALID, "a claim's id is 32 hexadecimal digits");
-    status = hf__sql_enter(sql, request->name, request->name_len, request->deadline_us, bells, &request->err);
+    status = hf__txn_begin(txn, request->name, request->name_len, request->deadline_us, bells, &request->err);
     if (status != HF_OK)
         return status;
-    status = break_these(sql, request->claim_hex != NULL ? &id : NULL, &request->verdict.removed);
+    status = break_these(txn, request->claim_hex != NULL ? &id : NULL, &request->verdict.removed);
     if (status == HF_OK)
-        status = hf__sql_leave(sql);
+        status = hf__txn_commit(txn);
     else
-        hf__sql_abandon(sql, status);
+        hf__txn_rollback(txn, status);
     if (status != HF_OK)
         request->verdict.removed = 0;
     return status;

@@ -14,7 +14,7 @@ static bool take_number(void *arg, const hf__sql_value *columns, int count)
 }
 
 /* Looks the ticket up if the claim's attempt never returned one. *ticket is 0 if the claim has no row. */
-static int find_ticket(hf__sql *sql, const hf_claim *claim, int64_t *ticket)
+static int find_ticket(hf__txn *txn, const hf_claim *claim, int64_t *ticket)
 {
     hf__sql_value args[] = {HF__BYTES(claim->name, claim->name_len),
                             HF__BYTES(claim->id.bytes, sizeof claim->id.bytes)};
@@ -22,28 +22,28 @@ static int find_ticket(hf__sql *sql, const hf_claim *claim, int64_t *ticket)
     *ticket = claim->mark;
     if (claim->mark != 0)
         return HF_OK;
-    return sql->ops->run(sql->conn, HF__SQL_FIND, args, 2, take_number, ticket, NULL, sql->err);
+    return txn->ops->run(txn->conn, HF__SQL_FIND, args, 2, take_number, ticket, NULL, txn->err);
 }
 
-static int renew_one(hf__sql *sql, hf_renewal *renewal)
+static int renew_one(hf__txn *txn, hf_renewal *renewal)
 {
     const hf_claim *claim = renewal->claim;
     int64_t         ticket, changed = 0, seen = 0;
-    int             status = find_ticket(sql, claim, &ticket);
+    int             status = find_ticket(txn, claim, &ticket);
 
     if (status != HF_OK)
         return status;
     if (renewal->lease_ms > 0) {
         hf__sql_value args[] = {HF__BYTES(claim->name, claim->name_len), HF__NUMBER(ticket),
                                 HF__BYTES(claim->id.bytes, sizeof claim->id.bytes),
-                                HF__NUMBER(hf__after_ms(sql->now_us, renewal->lease_ms)), HF__NUMBER(sql->now_us)};
-        status = sql->ops->run(sql->conn, HF__SQL_RENEW, args, 5, NULL, NULL, &changed, sql->err);
+                                HF__NUMBER(hf__after_ms(txn->now_us, renewal->lease_ms)), HF__NUMBER(txn->now_us)};
+        status = txn->ops->run(txn->conn, HF__SQL_RENEW, args, 5, NULL, NULL, &changed, txn->err);
         renewal->answer = changed > 0 ? HF_RENEWAL_RENEWED : HF_RENEWAL_GONE;
         return status;
     }
     hf__sql_value args[] = {HF__BYTES(claim->name, claim->name_len), HF__NUMBER(ticket),
-                            HF__BYTES(claim->id.bytes, sizeof claim->id.bytes), HF__NUMBER(sql->now_us)};
-    status = sql->ops->run(sql->conn, HF__SQL_LOOK, args, 4, take_number, &seen, NULL, sql->err);
+                            HF__BYTES(claim->id.bytes, sizeof claim->id.bytes), HF__NUMBER(txn->now_us)};
+    status = txn->ops->run(txn->conn, HF__SQL_LOOK, args, 4, take_number, &seen, NULL, txn->err);
     renewal->answer = seen != 0 ? HF_RENEWAL_HELD : HF_RENEWAL_GONE;
     return status;
 }
@@ -57,28 +57,28 @@ static bool only_looks(const hf_request *request)
     return true;
 }
 
-static int unknown(hf__sql *sql, hf_request *request, int status)
+static int unknown(hf__txn *txn, hf_request *request, int status)
 {
     for (size_t i = 0; i < request->count; i++)
         request->renewals[i].answer = HF_RENEWAL_UNKNOWN;
-    if (sql != NULL)
-        sql->ops->rollback(sql->conn);
+    if (txn != NULL)
+        txn->ops->rollback(txn->conn);
     return status;
 }
 
-int hf__sql_renew(hf__sql *sql, hf_request *request)
+int hf__txn_renew(hf__txn *txn, hf_request *request)
 {
     bool looks = only_looks(request);
     int  status;
 
-    sql->err = &request->err;
-    status = sql->ops->begin(sql->conn, !looks, request->deadline_us, &request->err);
+    txn->err = &request->err;
+    status = txn->ops->begin(txn->conn, !looks, request->deadline_us, &request->err);
     if (status != HF_OK)
         return unknown(NULL, request, status);
-    status = sql->ops->now(sql->conn, &sql->now_us, &request->err);
+    status = txn->ops->now(txn->conn, &txn->now_us, &request->err);
     for (size_t i = 0; i < request->count && status == HF_OK; i++)
-        status = renew_one(sql, &request->renewals[i]);
+        status = renew_one(txn, &request->renewals[i]);
     if (status == HF_OK)
-        status = sql->ops->commit(sql->conn, &request->err);
-    return status == HF_OK ? HF_OK : unknown(sql, request, status);
+        status = txn->ops->commit(txn->conn, &request->err);
+    return status == HF_OK ? HF_OK : unknown(txn, request, status);
 }

@@ -35,7 +35,7 @@ typedef struct sqlite_store {
     hf__conn        conn;
     hf__relative    relative;
     atomic_bool     left_behind; /* a release has failed, so claims may remain */
-    hf__sql         sql;
+    hf__txn         txn;
 } sqlite_store;
 
 /* ---- Hooks for transactions -------------------------------------------------------------------------------------- */
@@ -61,7 +61,7 @@ static void hook_settled(void *owner, const hf_claim *claim)
     hf__newsroom_forget(&store->news, claim);
 }
 
-static const hf__sql_hooks hooks = {hook_alive, hook_waits, hook_settled};
+static const hf__txn_hooks hooks = {hook_alive, hook_waits, hook_settled};
 
 /* ---- The connection's mutex -------------------------------------------------------------------------------------- */
 
@@ -100,7 +100,7 @@ static int reap(sqlite_store *store, const char *name, size_t len, int64_t deadl
 
     if (status != HF_OK)
         return status;
-    status = hf__sql_reap(&store->sql, name, len, deadline_us, bells, NULL);
+    status = hf__txn_reap(&store->txn, name, len, deadline_us, bells, NULL);
     hf__fair_mutex_unlock(&store->turn);
     return status;
 }
@@ -116,7 +116,7 @@ static void ring_living(sqlite_store *store, hf__sql_bells *bells, const char *n
 
 /* ---- Operations -------------------------------------------------------------------------------------------------- */
 
-static void do_bells(sqlite_store *store, hf_request *request, int (*verb)(hf__sql *, hf_request *, hf__sql_bells *),
+static void do_bells(sqlite_store *store, hf_request *request, int (*verb)(hf__txn *, hf_request *, hf__sql_bells *),
                      const char *name, size_t len)
 {
     hf__sql_bells bells = {.count = 0};
@@ -124,7 +124,7 @@ static void do_bells(sqlite_store *store, hf_request *request, int (*verb)(hf__s
     request->status = lock_until(store, request->deadline_us, &request->err);
     if (request->status != HF_OK)
         return;
-    request->status = verb(&store->sql, request, &bells);
+    request->status = verb(&store->txn, request, &bells);
     hf__fair_mutex_unlock(&store->turn);
     if (bells.count > 0)
         ring_living(store, &bells, name, len, request->deadline_us);
@@ -138,7 +138,7 @@ static void do_renew(sqlite_store *store, hf_request *request)
     request->status = lock_until(store, request->deadline_us, &request->err);
     if (request->status != HF_OK)
         return;
-    request->status = hf__sql_renew(&store->sql, request);
+    request->status = hf__txn_renew(&store->txn, request);
     hf__fair_mutex_unlock(&store->turn);
 }
 
@@ -149,7 +149,7 @@ static void do_list(sqlite_store *store, hf_request *request)
     request->status = lock_until(store, request->deadline_us, &request->err);
     if (request->status != HF_OK)
         return;
-    request->status = hf__sql_list_read(&store->sql, request, &list);
+    request->status = hf__txn_list(&store->txn, request, &list);
     hf__fair_mutex_unlock(&store->turn);
     if (request->status == HF_OK)
         hf__sql_list_tell(list, request);
@@ -172,7 +172,7 @@ static void do_check(sqlite_store *store, hf_request *request)
 /* A failed release may leave its claim behind. Other clients must be able to see later that its client is dead. */
 static void do_release(sqlite_store *store, hf_request *request)
 {
-    do_bells(store, request, hf__sql_release, request->claim->name, request->claim->name_len);
+    do_bells(store, request, hf__txn_release, request->claim->name, request->claim->name_len);
     if (request->status != HF_OK)
         atomic_store(&store->left_behind, true);
 }
@@ -184,13 +184,13 @@ static void sqlite_begin(hf_store *base, hf_request *request)
     memset(&request->verdict, 0, sizeof request->verdict);
     switch (request->verb) {
     case HF_VERB_ATTEMPT:
-        do_bells(store, request, hf__sql_attempt, request->claim->name, request->claim->name_len);
+        do_bells(store, request, hf__txn_attempt, request->claim->name, request->claim->name_len);
         break;
     case HF_VERB_RELEASE:
         do_release(store, request);
         break;
     case HF_VERB_BREAK:
-        do_bells(store, request, hf__sql_break, request->name, request->name_len);
+        do_bells(store, request, hf__txn_break, request->name, request->name_len);
         break;
     case HF_VERB_RENEW:
         do_renew(store, request);
@@ -336,7 +336,7 @@ static int sqlite_open(hf_store *base, const hf_url *url, hf_error *err)
     status = hf__newsroom_open(&store->news, base->env, &store->fifos, err);
     if (status != HF_OK)
         goto close_fifos;
-    store->sql = (hf__sql){.ops = &hf__conn_ops,
+    store->txn = (hf__txn){.ops = &hf__conn_ops,
                            .conn = &store->conn,
                            .hooks = &hooks,
                            .owner = store,
@@ -363,7 +363,7 @@ static void sqlite_close(hf_store *base)
     hf__newsroom_close(&store->news);
     hf__write_queue_tidy(&store->conn.write_queue);
     hf__fifos_close(&store->fifos, store->left_behind);
-    hf__sql_finish(&store->sql);
+    hf__txn_finish(&store->txn);
     hf__lineage_close(&store->relative);
     hf__fair_mutex_finish(&store->turn);
 }

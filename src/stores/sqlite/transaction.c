@@ -34,69 +34,69 @@ static bool load_place(void *arg, const hf__sql_value *columns, int count)
     return true;
 }
 
-int hf__sql_run(hf__sql *sql, int statement, const hf__sql_value *args, int count)
+int hf__txn_run(hf__txn *txn, int statement, const hf__sql_value *args, int count)
 {
-    sql->dirty = true;
-    return sql->ops->run(sql->conn, statement, args, count, NULL, NULL, NULL, sql->err);
+    txn->dirty = true;
+    return txn->ops->run(txn->conn, statement, args, count, NULL, NULL, NULL, txn->err);
 }
 
-int hf__sql_remove(hf__sql *sql, hf__place *place)
+int hf__txn_remove(hf__txn *txn, hf__place *place)
 {
-    hf__sql_value args[] = {HF__BYTES(sql->name, sql->name_len), HF__NUMBER(place->ticket)};
+    hf__sql_value args[] = {HF__BYTES(txn->name, txn->name_len), HF__NUMBER(place->ticket)};
 
     place->gone = true;
-    return hf__sql_run(sql, HF__SQL_DELETE, args, 2);
+    return hf__txn_run(txn, HF__SQL_DELETE, args, 2);
 }
 
-static int remove_expired(hf__sql *sql)
+static int remove_expired(hf__txn *txn)
 {
     int status = HF_OK;
 
-    for (size_t i = 0; i < sql->queue.count && status == HF_OK; i++) {
-        if (sql->queue.places[i].expires_us <= sql->now_us)
-            status = hf__sql_remove(sql, &sql->queue.places[i]);
+    for (size_t i = 0; i < txn->queue.count && status == HF_OK; i++) {
+        if (txn->queue.places[i].expires_us <= txn->now_us)
+            status = hf__txn_remove(txn, &txn->queue.places[i]);
     }
     return status;
 }
 
-static int read_queue(hf__sql *sql)
+static int read_queue(hf__txn *txn)
 {
-    hf__sql_value args[] = {HF__BYTES(sql->name, sql->name_len)};
-    loading       load = {.queue = &sql->queue};
+    hf__sql_value args[] = {HF__BYTES(txn->name, txn->name_len)};
+    loading       load = {.queue = &txn->queue};
     int           status;
 
-    sql->queue.count = 0;
-    status = sql->ops->run(sql->conn, HF__SQL_QUEUE, args, 1, load_place, &load, NULL, sql->err);
+    txn->queue.count = 0;
+    status = txn->ops->run(txn->conn, HF__SQL_QUEUE, args, 1, load_place, &load, NULL, txn->err);
     if (status == HF_OK && load.failed)
-        status = no_memory(sql->err);
+        status = no_memory(txn->err);
     return status;
 }
 
-int hf__sql_enter(hf__sql *sql, const char *name, size_t len, int64_t deadline_us, hf__sql_bells *bells, hf_error *err)
+int hf__txn_begin(hf__txn *txn, const char *name, size_t len, int64_t deadline_us, hf__sql_bells *bells, hf_error *err)
 {
     int status;
 
-    sql->name = name;
-    sql->name_len = len;
-    sql->dirty = false;
-    sql->bells = bells;
-    sql->err = err;
+    txn->name = name;
+    txn->name_len = len;
+    txn->dirty = false;
+    txn->bells = bells;
+    txn->err = err;
     bells->count = 0;
-    status = sql->ops->begin(sql->conn, true, deadline_us, err);
+    status = txn->ops->begin(txn->conn, true, deadline_us, err);
     if (status != HF_OK)
         return status;
-    status = sql->ops->now(sql->conn, &sql->now_us, err);
+    status = txn->ops->now(txn->conn, &txn->now_us, err);
     if (status == HF_OK)
-        status = read_queue(sql);
+        status = read_queue(txn);
     if (status == HF_OK)
-        status = remove_expired(sql);
-    return status == HF_OK ? HF_OK : hf__sql_abandon(sql, status);
+        status = remove_expired(txn);
+    return status == HF_OK ? HF_OK : hf__txn_rollback(txn, status);
 }
 
-int hf__sql_abandon(hf__sql *sql, int status)
+int hf__txn_rollback(hf__txn *txn, int status)
 {
-    sql->ops->rollback(sql->conn);
-    sql->bells->count = 0;
+    txn->ops->rollback(txn->conn);
+    txn->bells->count = 0;
     return status;
 }
 
@@ -117,19 +117,19 @@ bool hf__sql_bell_note(void *arg, hf__place *place)
     return true;
 }
 
-int hf__sql_leave(hf__sql *sql)
+int hf__txn_commit(hf__txn *txn)
 {
     int status;
 
-    if (!sql->dirty)
-        return hf__sql_abandon(sql, HF_OK);
-    hf__queue_to_wake(&sql->queue, hf__sql_bell_note, sql->bells);
-    status = sql->ops->commit(sql->conn, sql->err);
-    return status == HF_OK ? HF_OK : hf__sql_abandon(sql, status);
+    if (!txn->dirty)
+        return hf__txn_rollback(txn, HF_OK);
+    hf__queue_to_wake(&txn->queue, hf__sql_bell_note, txn->bells);
+    status = txn->ops->commit(txn->conn, txn->err);
+    return status == HF_OK ? HF_OK : hf__txn_rollback(txn, status);
 }
 
 typedef struct burial {
-    hf__sql *sql;
+    hf__txn *txn;
     int      status;
     bool     found;
 } burial;
@@ -137,44 +137,44 @@ typedef struct burial {
 static bool bury_one(void *arg, hf__place *place)
 {
     burial  *b = arg;
-    hf__sql *sql = b->sql;
+    hf__txn *txn = b->txn;
 
-    if (place->life.inode == 0 || sql->hooks->alive(sql->owner, &place->life) != HF__DEAD)
+    if (place->life.inode == 0 || txn->hooks->alive(txn->owner, &place->life) != HF__DEAD)
         return true;
     b->found = true;
-    b->status = hf__sql_remove(sql, place);
+    b->status = hf__txn_remove(txn, place);
     return b->status == HF_OK;
 }
 
-int hf__sql_bury(hf__sql *sql, const hf__place *place, bool all)
+int hf__txn_remove_dead(hf__txn *txn, const hf__place *place, bool all)
 {
-    burial b = {.sql = sql};
+    burial b = {.txn = txn};
 
     if (all) {
-        for (size_t i = 0; i < sql->queue.count && b.status == HF_OK; i++) {
-            if (!sql->queue.places[i].gone && &sql->queue.places[i] != place)
-                bury_one(&b, &sql->queue.places[i]);
+        for (size_t i = 0; i < txn->queue.count && b.status == HF_OK; i++) {
+            if (!txn->queue.places[i].gone && &txn->queue.places[i] != place)
+                bury_one(&b, &txn->queue.places[i]);
         }
         return b.status;
     }
     do {
         b.found = false;
-        hf__queue_in_the_way(&sql->queue, place, bury_one, &b);
-    } while (b.found && b.status == HF_OK && !(place != NULL && hf__queue_granted(&sql->queue, place)));
+        hf__queue_in_the_way(&txn->queue, place, bury_one, &b);
+    } while (b.found && b.status == HF_OK && !(place != NULL && hf__queue_granted(&txn->queue, place)));
     return b.status;
 }
 
-int hf__sql_reap(hf__sql *sql, const char *name, size_t len, int64_t deadline_us, hf__sql_bells *bells, hf_error *err)
+int hf__txn_reap(hf__txn *txn, const char *name, size_t len, int64_t deadline_us, hf__sql_bells *bells, hf_error *err)
 {
-    int status = hf__sql_enter(sql, name, len, deadline_us, bells, err);
+    int status = hf__txn_begin(txn, name, len, deadline_us, bells, err);
 
     if (status != HF_OK)
         return status;
-    status = hf__sql_bury(sql, NULL, true);
-    return status == HF_OK ? hf__sql_leave(sql) : hf__sql_abandon(sql, status);
+    status = hf__txn_remove_dead(txn, NULL, true);
+    return status == HF_OK ? hf__txn_commit(txn) : hf__txn_rollback(txn, status);
 }
 
-void hf__sql_finish(hf__sql *sql)
+void hf__txn_finish(hf__txn *txn)
 {
-    hf__queue_free(&sql->queue);
+    hf__queue_free(&txn->queue);
 }

@@ -2,7 +2,7 @@
 /*
  * The store's operations, each as one transaction on the table of claims.
  *
- * This layer knows no files or threads. The caller supplies a connection (hf__sql_conn_ops) and hooks that test
+ * This layer knows no files or threads. The caller supplies a connection (hf__txn_conn_ops) and hooks that test
  * whether a client is alive and that register waiters. Each operation returns the waiters to wake.
  *
  * Invariants:
@@ -36,7 +36,7 @@ enum hf__sql_statement {
 };
 
 /* A connection. Each function returns HF_OK or an error by the deadline that was given to begin(). */
-typedef struct hf__sql_conn_ops {
+typedef struct hf__txn_conn_ops {
     /* Opens a transaction. With `write` it takes the write lock and holds it until the transaction ends. */
     int (*begin)(void *conn, bool write, int64_t deadline_us, hf_error *err);
     int (*commit)(void *conn, hf_error *err);
@@ -50,10 +50,10 @@ typedef struct hf__sql_conn_ops {
     /* Runs a statement. `row` may be NULL; *changed (may be NULL) is how many rows it matched for writing. */
     int (*run)(void *conn, int statement, const hf__sql_value *args, int count, hf__sql_row_fn *row, void *arg,
                int64_t *changed, hf_error *err);
-} hf__sql_conn_ops;
+} hf__txn_conn_ops;
 
 /* The store's hooks. They run inside a transaction, so they must be quick and must not run SQL. */
-typedef struct hf__sql_hooks {
+typedef struct hf__txn_hooks {
     hf__sql_alive (*alive)(void *owner, const hf__sql_life *life);
 
     /* Registers a queued claim with the clients that it must watch. This happens before the commit, so a visible
@@ -62,7 +62,7 @@ typedef struct hf__sql_hooks {
 
     /* Unregisters a claim that no longer waits. */
     void (*settled)(void *owner, const hf_claim *claim);
-} hf__sql_hooks;
+} hf__txn_hooks;
 
 /* A waiter to wake after the commit, once the connection is unlocked. */
 typedef struct hf__sql_bell {
@@ -77,10 +77,10 @@ typedef struct hf__sql_bells {
 } hf__sql_bells;
 
 /* The state of one connection, guarded by its mutex. */
-typedef struct hf__sql {
-    const hf__sql_conn_ops *ops;
+typedef struct hf__txn {
+    const hf__txn_conn_ops *ops;
     void                   *conn;
-    const hf__sql_hooks    *hooks;
+    const hf__txn_hooks    *hooks;
     void                   *owner;
     const hf_store_env     *env;
     hf__sql_life            self;
@@ -93,44 +93,44 @@ typedef struct hf__sql {
     bool           dirty; /* something was written */
     hf__sql_bells *bells;
     hf_error      *err;
-} hf__sql;
+} hf__txn;
 
 /* The operations. Each fills in the request's result and `wakes`, and returns the status. The caller calls done(). */
-int hf__sql_attempt(hf__sql *sql, hf_request *request, hf__sql_bells *bells);
-int hf__sql_release(hf__sql *sql, hf_request *request, hf__sql_bells *bells);
-int hf__sql_renew(hf__sql *sql, hf_request *request);
-int hf__sql_break(hf__sql *sql, hf_request *request, hf__sql_bells *bells);
+int hf__txn_attempt(hf__txn *txn, hf_request *request, hf__sql_bells *bells);
+int hf__txn_release(hf__txn *txn, hf_request *request, hf__sql_bells *bells);
+int hf__txn_renew(hf__txn *txn, hf_request *request);
+int hf__txn_break(hf__txn *txn, hf_request *request, hf__sql_bells *bells);
 
 /* Removes expired claims and those of dead clients from one name's queue. */
-int hf__sql_reap(hf__sql *sql, const char *name, size_t len, int64_t deadline_us, hf__sql_bells *bells, hf_error *err);
+int hf__txn_reap(hf__txn *txn, const char *name, size_t len, int64_t deadline_us, hf__sql_bells *bells, hf_error *err);
 
 /* Reads the claims into *list, except expired ones and those of dead clients. The caller frees the list, also after
  * a failure. */
-int hf__sql_list_read(hf__sql *sql, hf_request *request, hf__sql_list **list);
+int hf__txn_list(hf__txn *txn, hf_request *request, hf__sql_list **list);
 
-void hf__sql_finish(hf__sql *sql);
+void hf__txn_finish(hf__txn *txn);
 
 /* ---- For the operations ------------------------------------------------------------------------------------------ */
 
 /* Begins a write transaction, reads the name's queue and deletes expired claims. Rolls back on failure. */
-int hf__sql_enter(hf__sql *sql, const char *name, size_t len, int64_t deadline_us, hf__sql_bells *bells, hf_error *err);
+int hf__txn_begin(hf__txn *txn, const char *name, size_t len, int64_t deadline_us, hf__sql_bells *bells, hf_error *err);
 
 /* Collects the waiters to wake, and commits. Rolls back if nothing was written. */
-int hf__sql_leave(hf__sql *sql);
+int hf__txn_commit(hf__txn *txn);
 
 /* Rolls back; returns `status`. */
-int hf__sql_abandon(hf__sql *sql, int status);
+int hf__txn_rollback(hf__txn *txn, int status);
 
-int hf__sql_run(hf__sql *sql, int statement, const hf__sql_value *args, int count);
+int hf__txn_run(hf__txn *txn, int statement, const hf__sql_value *args, int count);
 
 /* Adds the place's claim to `wakes`, an hf__sql_bells. Returns false if out of memory. */
 bool hf__sql_bell_note(void *bells, hf__place *place);
 
 /* Deletes a place's row. */
-int hf__sql_remove(hf__sql *sql, hf__place *place);
+int hf__txn_remove(hf__txn *txn, hf__place *place);
 
 /* Deletes blockers of `place` whose clients are dead, until only live blockers remain. A NULL `place` stands for the
  * end of the queue. With `all`, every other claim is checked. */
-int hf__sql_bury(hf__sql *sql, const hf__place *place, bool all);
+int hf__txn_remove_dead(hf__txn *txn, const hf__place *place, bool all);
 
 #endif

@@ -191,13 +191,13 @@ static void ignore(void *owner, const hf_claim *claim)
 /* A verb that fails after its first write: here, for want of memory to note a waiter. */
 static void failure_undoes_what_was_written(void **state)
 {
-    static const hf__sql_hooks hooks = {unsure, no_memory, ignore};
+    static const hf__txn_hooks hooks = {unsure, no_memory, ignore};
     static hf__sqlite_path     path;
     const char                *folder = fresh_folder();
     party                     *p = open_url(url_in(folder, "l.db"));
     hf_claim                   one = claim_first(&kind_mutex, "undo"), two = claim_second(&kind_mutex, "undo");
     hf__conn                   conn;
-    hf__sql       sql_state = {.ops = &hf__conn_ops, .conn = &conn, .hooks = &hooks, .env = party_store(p)->env};
+    hf__txn       txn = {.ops = &hf__conn_ops, .conn = &conn, .hooks = &hooks, .env = party_store(p)->env};
     hf__sql_bells bells = {.count = 0};
     hf_request    request = {.claim = &two, .queue = true, .deadline_us = hf__after_ms(hf__now_us(), 5000)};
     hf_url        url;
@@ -208,10 +208,10 @@ static void failure_undoes_what_was_written(void **state)
     assert_int_equal(hf__url_parse(&url, url_in(folder, "l.db"), &err), HF_OK);
     assert_int_equal(hf__sqlite_path_open(&path, &url, &err), HF_OK);
     assert_int_equal(hf__conn_open(&conn, &path, request.deadline_us, &err), HF_OK);
-    assert_int_equal(hf__sql_attempt(&sql_state, &request, &bells), HF_EEXHAUSTED);
+    assert_int_equal(hf__txn_attempt(&txn, &request, &bells), HF_EEXHAUSTED);
     assert_true(sqlite3_get_autocommit(conn.db));
     assert_holds(p, "undo", 1, 0);
-    hf__sql_finish(&sql_state);
+    hf__txn_finish(&txn);
     hf__conn_close(&conn);
     hf__url_finish(&url);
     free(bells.list);
