@@ -465,8 +465,8 @@ static void check_server(uint8_t choice)
     hf_request request;
 
     driver.dialect = choice & 8 ? &hf__postgres_dialect : &hf__mysql_dialect;
-    db.bells = !(choice & 8) && choice & 16;
-    db.rings = choice & 8 && choice & 16;
+    db.named_locks = !(choice & 8) && choice & 16;
+    db.has_notify = choice & 8 && choice & 16;
     if (hf__db_open(&db, &err) != HF_OK) { /* a failed open cleans up by itself */
         NEED(err.status < 0 && err.text[0] != '\0');
         return;

@@ -1,3 +1,3 @@
 # The engine that the MySQL and PostgreSQL stores share.
 target_sources(holdfast_objects PRIVATE attempt.c batch.c check.c database.c failover.c list.c notify.c pool.c release.c
-               renew.c round_trip.c sweep.c uncontended.c waiters.c)
+               renew.c round_trip.c sweep.c uncontended.c waiters.c workers.c)

@@ -179,7 +179,7 @@ static bool reap(trying *t)
     hf__batch_add(&t->batch, HF__DB_REAP, &name, 1);
     for (size_t i = 0; i < t->q.queue.count; i++) {
         if (t->q.queue.places[i].expires_us <= t->q.now_us)
-            hf__db_add_unbell(t->db, &t->batch, &t->q.queue.places[i]);
+            hf__db_add_unlock(t->db, &t->batch, &t->q.queue.places[i]);
     }
     t->status = hf__db_trip(t->db, t->slot, &t->batch, t->request->deadline_us, &reply, &t->request->err);
     if (t->status != HF_OK)
@@ -206,7 +206,7 @@ static int renew(trying *t, const hf__place *place, bool enters)
     hf__batch_clear(&t->batch);
     hf__batch_add(&t->batch, HF__DB_RENEW, args, 5);
     if (passes_on)
-        hf__db_add_unbell(t->db, &t->batch, place);
+        hf__db_add_unlock(t->db, &t->batch, place);
     t->status = hf__db_trip(t->db, t->slot, &t->batch, t->request->deadline_us, &reply, &t->request->err);
     if (t->status != HF_OK)
         return -1;
@@ -478,7 +478,7 @@ int hf__db_attempt(hf__db *db, hf_request *request)
 {
     hf_claim *claim = request->claim;
     trying    t = {.db = db, .request = request, .claim = claim, .q = {.id = &claim->id}};
-    int       number = claim->kind == HF_KIND_SEMAPHORE && db->bells ? hf__mark_slot(claim->mark) : HF__POOL_ANY;
+    int       number = claim->kind == HF_KIND_SEMAPHORE && db->named_locks ? hf__mark_slot(claim->mark) : HF__POOL_ANY;
 
     if (hf__claim_weight(claim) < 1 || hf__claim_weight(claim) > hf__claim_capacity(claim))
         return hf__fail(&request->err, HF_EINVALID, "a claim for %lld of %lld can never be granted",

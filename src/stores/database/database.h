@@ -35,10 +35,10 @@ enum hf__db_statement {
     HF__DB_TICKET,         /* (name): locks the row and draws a ticket */
     HF__DB_JOIN,           /* (name id kind mode capacity weight lease client host program note pid not_after queue):
                             * inserts the claim */
-    HF__DB_JOIN_BELL,      /* (as JOIN, named_lock): also takes the named lock */
+    HF__DB_JOIN_LOCKED,      /* (as JOIN, named_lock): also takes the named lock */
     HF__DB_SOLE_TICKET,    /* (name ticket) -> a new ticket, if `ticket` is still the last one */
     HF__DB_SOLE_JOIN,      /* (as JOIN): skips the queue check; with an idle column -> ticket */
-    HF__DB_SOLE_JOIN_BELL, /* (as JOIN_LOCKED) */
+    HF__DB_SOLE_JOIN_LOCKED, /* (as JOIN_LOCKED) */
     HF__DB_SOLE_LEAVE,     /* (name ticket id): DELETE; with an idle column -> deleted, idle */
     HF__DB_QUEUE,          /* (name) -> place holder now; an empty queue gives a NULL ticket */
     HF__DB_AHEAD,          /* (name ticket) -> as QUEUE, up to this ticket */
@@ -53,7 +53,7 @@ enum hf__db_statement {
     HF__DB_TOMBSTONE,      /* (name id until) */
     HF__DB_RING,           /* (name client first): notifies newly granted claims,
                      * and with `first` the first waiter -> ids of the claims of `client` */
-    HF__DB_UNBELL,         /* (named_lock): releases the named lock */
+    HF__DB_UNLOCK,         /* (named_lock): releases the named lock */
     HF__DB_NAME,           /* (name) -> place holder name; unexpired claims, by ticket */
     HF__DB_ALL,            /* -> as NAME, for all names */
     HF__DB_EXPIRED,        /* (limit) -> name ticket */
@@ -69,7 +69,7 @@ typedef struct hf__inbox {
     hf_request *first, *last;
 } hf__inbox;
 
-#define HF__BELL_SIZE 48
+#define HF__NAMED_LOCK_SIZE 48
 #define HF__HINTS 256
 
 /* A name whose queue this client left empty, and its last ticket at that time. */
@@ -85,7 +85,7 @@ struct hf__db;
 typedef struct hf__db_news {
     /* Whether the waiter will be notified when waiter->pred_id leaves. Called after each refusal, with the waiters'
      * mutex held. */
-    bool (*hears)(struct hf__db *db, hf__waiter *waiter, bool has_bell);
+    bool (*hears)(struct hf__db *db, hf__waiter *waiter, bool has_named_lock);
     /* Starts or stops listening after the waiters have changed. Called without the mutex. */
     void (*wake)(struct hf__db *db);
     void (*close)(struct hf__db *db);
@@ -98,8 +98,8 @@ typedef struct hf__db {
     const char        *url;    /* without secrets, for messages */
     bool               create;
     const hf__db_news *news;  /* NULL: all waiters poll */
-    bool               bells; /* use HF__DB_JOIN_BELL and HF__DB_UNBELL */
-    bool               rings; /* use HF__DB_RING */
+    bool               named_locks; /* use HF__DB_JOIN_LOCKED and HF__DB_UNLOCK */
+    bool               has_notify; /* use HF__DB_RING */
     bool               ascii;
     atomic_uchar       hints[HF__HINTS];                                  /* by hash of the name; see uncontended.c */
     hf__db_left        left[HF__HINTS];                                   /* by hash of the name */
@@ -147,7 +147,7 @@ int hf__db_ask(hf__db *db, hf__slot *slot, const char *sql, char *text, size_t s
 int64_t hf__db_soon(const hf__db *db);
 
 /* The name of a claim's named lock (GET_LOCK). */
-void hf__db_bell(const hf_id *id, char bell[HF__BELL_SIZE]);
+void hf__db_named_lock(const hf_id *id, char named_lock[HF__NAMED_LOCK_SIZE]);
 
 /* Deletes all expired claims, and the rows of names whose last ticket is older than older_us. */
 int hf__db_sweep(hf__db *db, hf__slot *slot, int64_t older_us, int64_t interval_us, int64_t deadline_us, hf_error *err);
@@ -216,8 +216,8 @@ int  hf__db_enter_first(hf__db *db, int number, int64_t deadline_us, hf__slot **
 void hf__db_leave(hf__db *db, hf__slot *slot, hf__batch *batch);
 
 /* Waking waiters; each function is described in notify.c. */
-void hf__db_add_unbell(const hf__db *db, hf__batch *batch, const hf__place *place);
-void hf__db_undo_bell(hf__batch *batch, const hf_id *id);
+void hf__db_add_unlock(const hf__db *db, hf__batch *batch, const hf__place *place);
+void hf__db_unlock_on_undo(hf__batch *batch, const hf_id *id);
 void hf__db_add_ring(const hf__db *db, hf__batch *batch, const char *name, size_t len, bool first);
 bool hf__db_called_row(void *called, const hf__sql_value *columns, int count);
 void hf__db_called_restart(void *called);

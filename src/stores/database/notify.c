@@ -6,40 +6,40 @@
 #include "base/id.h"
 #include "stores/database/database.h"
 
-void hf__db_bell(const hf_id *id, char bell[HF__BELL_SIZE])
+void hf__db_named_lock(const hf_id *id, char named_lock[HF__NAMED_LOCK_SIZE])
 {
     char hex[HF_ID_HEX];
 
     hf__id_hex(id, hex);
-    snprintf(bell, HF__BELL_SIZE, "holdfast:%s", hex);
+    snprintf(named_lock, HF__NAMED_LOCK_SIZE, "holdfast:%s", hex);
 }
 
-static void add_unbell(hf__batch *batch, const hf_id *id)
+static void add_unlock(hf__batch *batch, const hf_id *id)
 {
-    char          bell[HF__BELL_SIZE];
+    char          named_lock[HF__NAMED_LOCK_SIZE];
     hf__sql_value arg;
 
-    hf__db_bell(id, bell);
-    arg = HF__TEXT(bell);
-    hf__batch_add(batch, HF__DB_UNBELL, &arg, 1);
+    hf__db_named_lock(id, named_lock);
+    arg = HF__TEXT(named_lock);
+    hf__batch_add(batch, HF__DB_UNLOCK, &arg, 1);
 }
 
 /* Releases the named lock of one of this client's claims. This has no effect if another connection holds the lock.
  * The server releases it when that connection closes, at the latest. */
-void hf__db_add_unbell(const hf__db *db, hf__batch *batch, const hf__place *place)
+void hf__db_add_unlock(const hf__db *db, hf__batch *batch, const hf__place *place)
 {
-    if (db->bells && place->life.device != 0 && hf__id_equal(&place->life.client, &db->base.env->client))
-        add_unbell(batch, &place->id);
+    if (db->named_locks && place->life.device != 0 && hf__id_equal(&place->life.client, &db->base.env->client))
+        add_unlock(batch, &place->id);
 }
 
 /* Makes the rollback of a failed batch also release the claim's named lock. */
-void hf__db_undo_bell(hf__batch *batch, const hf_id *id)
+void hf__db_unlock_on_undo(hf__batch *batch, const hf_id *id)
 {
     hf__batch undo;
 
     hf__batch_init(&undo, batch->dialect, batch->ascii);
     hf__batch_add_text(&undo, "ROLLBACK");
-    add_unbell(&undo, id);
+    add_unlock(&undo, id);
     if (!undo.failed && undo.len < sizeof batch->undo)
         strcpy(batch->undo, undo.text);
     hf__batch_free(&undo);
@@ -51,7 +51,7 @@ void hf__db_add_ring(const hf__db *db, hf__batch *batch, const char *name, size_
     const hf_id  *client = &db->base.env->client;
     hf__sql_value args[] = {HF__BYTES(name, len), HF__BYTES(client->bytes, sizeof client->bytes), HF__NUMBER(first)};
 
-    if (db->rings)
+    if (db->has_notify)
         hf__batch_add(batch, HF__DB_RING, args, 3);
 }
 
@@ -89,7 +89,7 @@ void hf__db_tell(hf__db *db, hf__slot *slot, hf__batch *batch, const char *name,
     hf__db_called called = {.count = 0};
     hf__reply     reply = {.row = hf__db_called_row, .arg = &called, .restart = hf__db_called_restart};
 
-    if (!db->rings)
+    if (!db->has_notify)
         return;
     hf__batch_clear(batch);
     hf__db_add_ring(db, batch, name, len, first);

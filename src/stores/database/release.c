@@ -20,7 +20,7 @@ typedef struct leaving {
     size_t        len;
     hf__slot     *slot;
     hf__batch     batch;
-    size_t        unbells; /* number of trailing statements whose results are not needed */
+    size_t        unlocks; /* number of trailing statements whose results are not needed */
     hf__db_called called;
 } leaving;
 
@@ -34,7 +34,7 @@ static int trip(leaving *l, int64_t *changed, size_t room, bool first, bool *in_
                        .restart = hf__db_called_restart,
                        .changed = changed,
                        .room = room,
-                       .enough = l->db->rings ? 0 : l->batch.count - l->unbells};
+                       .enough = l->db->has_notify ? 0 : l->batch.count - l->unlocks};
     int       status;
 
     hf__db_called_restart(&l->called);
@@ -68,13 +68,13 @@ static int read_queue(leaving *l, hf__db_queue *q)
     HF__BYTES((l)->name, (l)->len), HF__NUMBER(ticket),                                                                \
         HF__BYTES((l)->request->claim->id.bytes, sizeof(l)->request->claim->id.bytes)
 
-static void add_own_unbell(leaving *l)
+static void add_own_unlock(leaving *l)
 {
     hf__place place = {.id = l->request->claim->id, .life = {.client = l->db->base.env->client, .device = 1}};
 
-    l->unbells = l->batch.count;
-    hf__db_add_unbell(l->db, &l->batch, &place);
-    l->unbells = l->batch.count - l->unbells;
+    l->unlocks = l->batch.count;
+    hf__db_add_unlock(l->db, &l->batch, &place);
+    l->unlocks = l->batch.count - l->unlocks;
 }
 
 /* If no live row is found, an expired one may exist, and is deleted too. If the batch was resent after a lost
@@ -93,7 +93,7 @@ static int remove_claim(leaving *l, int64_t ticket)
     }
     hf__batch_clear(&l->batch);
     hf__batch_add(&l->batch, HF__DB_DELETE, args, 3);
-    add_own_unbell(l);
+    add_own_unlock(l);
     status = trip(l, changed, 1, false, &in_doubt);
     if (status != HF_OK)
         return status;
@@ -101,7 +101,7 @@ static int remove_claim(leaving *l, int64_t ticket)
     if (changed[0] > 0)
         return HF_OK;
     hf__batch_clear(&l->batch);
-    l->unbells = 0;
+    l->unlocks = 0;
     hf__batch_add(&l->batch, HF__DB_CLEAR, args, 3);
     return trip(l, changed, 1, false, NULL);
 }
@@ -137,7 +137,7 @@ static int remove_for_good(leaving *l, int64_t ticket)
     hf__batch_add(&l->batch, HF__DB_CLEAR, args, 3);
     hf__batch_add(&l->batch, HF__DB_TOMBSTONE, stone, 3);
     hf__batch_add(&l->batch, HF__DB_COMMIT, NULL, 0);
-    add_own_unbell(l);
+    add_own_unlock(l);
     status = trip(l, changed, STATEMENTS, false, NULL);
     l->request->verdict.found = changed[DELETED] > 0;
     if (status == HF_OK && changed[TICKET] == 0) /* a sweep deleted the row before it was locked */
@@ -165,7 +165,7 @@ static int alter(leaving *l, int64_t ticket)
 
     hf__batch_clear(&l->batch);
     hf__batch_add(&l->batch, request->to_shared ? HF__DB_SHARE : HF__DB_KEEP, args, request->to_shared ? 3 : 4);
-    add_own_unbell(l);
+    add_own_unlock(l);
     status = trip(l, changed, 1, true, NULL);
     request->verdict.found = changed[0] > 0;
     return status;
@@ -199,7 +199,7 @@ int hf__db_release(hf__db *db, hf_request *request)
 {
     const hf_claim *claim = request->claim;
     leaving         l = {.db = db, .request = request, .name = claim->name, .len = claim->name_len};
-    int             number = db->bells ? hf__mark_slot(claim->mark) : HF__POOL_ANY, status;
+    int             number = db->named_locks ? hf__mark_slot(claim->mark) : HF__POOL_ANY, status;
 
     hf__waiters_forget(&db->waiters, &claim->id); /* the claim stops waiting even if the release fails */
     status = hf__db_enter_first(db, number, request->deadline_us, &l.slot, &l.batch, &request->err);
@@ -210,7 +210,7 @@ int hf__db_release(hf__db *db, hf_request *request)
     if (status != HF_OK)
         return status;
     hf__db_called_post(db, &l.called, claim->name, claim->name_len);
-    if (!db->rings)
+    if (!db->has_notify)
         hf__waiters_ring(&db->waiters, db->base.env, claim->name, claim->name_len, hf__mark_ticket(claim->mark));
     return HF_OK;
 }
@@ -277,7 +277,7 @@ static int remove_chosen(leaving *l, const hf__db_queue *q)
         if (!place->gone)
             continue;
         add_removal(l, q, place);
-        hf__db_add_unbell(l->db, &l->batch, place);
+        hf__db_add_unlock(l->db, &l->batch, place);
         count += place->expires_us > q->now_us;
     }
     if (l->batch.count == 0)
@@ -290,28 +290,28 @@ static int remove_chosen(leaving *l, const hf__db_queue *q)
     return status;
 }
 
-static bool is_bell_gone(const hf__db *db, const hf__place *place)
+static bool needs_unlock(const hf__db *db, const hf__place *place)
 {
     return place->gone && place->life.device != 0 && hf__id_equal(&place->life.client, &db->base.env->client);
 }
 
 /* Only the connection that holds a named lock can release it, so this tries the pool's other connections. If one is
  * not free in time, its named lock is released when the holder notices the break. */
-static void unbell_elsewhere(hf__db *db, int done, const hf__db_queue *q, int64_t deadline_us)
+static void unlock_on_other_slots(hf__db *db, int done, const hf__db_queue *q, int64_t deadline_us)
 {
-    size_t bells = 0;
+    size_t unlocks = 0;
 
     for (size_t i = 0; i < q->queue.count; i++)
-        bells += is_bell_gone(db, &q->queue.places[i]);
-    for (int number = 0; db->bells && bells > 0 && number < HF__POOL_SLOTS; number++) {
+        unlocks += needs_unlock(db, &q->queue.places[i]);
+    for (int number = 0; db->named_locks && unlocks > 0 && number < HF__POOL_SLOTS; number++) {
         hf__reply reply = {.row = NULL};
         hf__slot *slot;
         hf__batch batch;
         if (number == done || hf__db_enter(db, number, deadline_us, &slot, &batch, NULL) != HF_OK)
             continue;
         for (size_t i = 0; i < q->queue.count; i++)
-            if (is_bell_gone(db, &q->queue.places[i]))
-                hf__db_add_unbell(db, &batch, &q->queue.places[i]);
+            if (needs_unlock(db, &q->queue.places[i]))
+                hf__db_add_unlock(db, &batch, &q->queue.places[i]);
         if (slot->open)
             hf__db_trip(db, slot, &batch, deadline_us, &reply, NULL);
         hf__db_leave(db, slot, &batch);
@@ -338,7 +338,7 @@ int hf__db_break(hf__db *db, hf_request *request)
     number = l.slot->number;
     hf__db_leave(db, l.slot, &l.batch);
     if (status == HF_OK) {
-        unbell_elsewhere(db, number, &q, request->deadline_us);
+        unlock_on_other_slots(db, number, &q, request->deadline_us);
         told(&l, &q);
     }
     hf__queue_free(&q.queue);

@@ -116,7 +116,7 @@ void hf__db_add_join(const hf__db *db, hf__batch *batch, const hf_request *reque
     const hf_store_env *env = db->base.env;
     const hf_claim     *claim = request->claim;
     const char         *note = claim->note != NULL ? claim->note : env->note != NULL ? env->note : "";
-    char                bell[HF__BELL_SIZE];
+    char                named_lock[HF__NAMED_LOCK_SIZE];
     hf__sql_value       args[] = {
               HF__BYTES(claim->name, claim->name_len),
               HF__BYTES(claim->id.bytes, sizeof claim->id.bytes),
@@ -132,14 +132,14 @@ void hf__db_add_join(const hf__db *db, hf__batch *batch, const hf_request *reque
               HF__NUMBER(env->pid),
               HF__NUMBER(request->not_after_us > 0 ? request->not_after_us : INT64_MAX),
               HF__NUMBER(request->queue),
-              HF__BYTES(bell, 0),
+              HF__BYTES(named_lock, 0),
     };
 
-    hf__db_bell(&claim->id, bell);
-    args[14] = HF__TEXT(bell);
-    hf__batch_add(batch, statement + db->bells, args, db->bells ? 15 : 14);
-    if (db->bells)
-        hf__db_undo_bell(batch, &claim->id);
+    hf__db_named_lock(&claim->id, named_lock);
+    args[14] = HF__TEXT(named_lock);
+    hf__batch_add(batch, statement + db->named_locks, args, db->named_locks ? 15 : 14);
+    if (db->named_locks)
+        hf__db_unlock_on_undo(batch, &claim->id);
 }
 
 /* ---- Acquire ----------------------------------------------------------------------------------------------------- */
@@ -223,7 +223,7 @@ int hf__db_sole_leave(hf__db *db, hf__slot *slot, hf__batch *batch, hf_request *
 
     hf__batch_clear(batch);
     hf__batch_add(batch, HF__DB_SOLE_LEAVE, args, 3);
-    hf__db_add_unbell(db, batch, &place);
+    hf__db_add_unlock(db, batch, &place);
     reply.enough = 1;
     status = hf__db_trip(db, slot, batch, request->deadline_us, &reply, &request->err);
     if (status != HF_OK)

@@ -91,13 +91,13 @@ static void check_durability(hf__db_check *c)
 
 static void check_waiting(hf__db_check *c)
 {
-    const hf__bells *bells = hf__mysql_bells(c->db);
+    const hf__my_notify *notify = hf__mysql_notify(c->db);
 
-    if (bells->why[0] == '\0')
+    if (notify->why[0] == '\0')
         hf__db_find(c->request, 0, "waiting",
-                    "by named locks (GET_LOCK), %d connections at most; beyond that by asking", HF__BELLS_MOST);
+                    "by named locks (GET_LOCK), %d connections at most; beyond that by asking", HF__MY_LISTENERS_MAX);
     else
-        hf__db_find(c->request, 1, "waiting", "by asking: %s", bells->why);
+        hf__db_find(c->request, 1, "waiting", "by asking: %s", notify->why);
 }
 
 int hf__mysql_check(hf__db *db, hf__slot *slot, hf_request *request)

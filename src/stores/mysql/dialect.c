@@ -71,19 +71,19 @@ static const char view[] =
 
 /* ROW_COUNT()=1 proves that the previous statement drew a ticket. If the name had no row then, the claim must not
  * join, even if another client has created the row since. */
-#define JOIN(bell)                                                                                                     \
+#define JOIN(named_lock)                                                                                                     \
     "INSERT INTO holdfast_claim " CLAIM_COLUMNS " SELECT ?1,l.tail,?2,?3,?4,?5,?6," NOW "+?7," NOW                     \
-    ",CASE WHEN s.taken+?6<=?5 THEN " NOW " ELSE 0 END,?8," bell                                                       \
+    ",CASE WHEN s.taken+?6<=?5 THEN " NOW " ELSE 0 END,?8," named_lock                                                       \
     ",?9,?10,?11,?12 FROM holdfast_lock l,(SELECT COALESCE(SUM(weight),0) AS taken,COALESCE(SUM(id=?2),0) AS mine,"    \
     "COALESCE(SUM(weight>0 AND (kind<>?3 OR capacity<>?5)),0) AS others FROM holdfast_claim WHERE name=?1) s"          \
     " WHERE l.name=?1 AND ROW_COUNT()=1 AND s.mine=0 AND s.others=0 AND " NOW "<=?13 AND (?14=1 OR s.taken+?6<=?5)"
 
 /* LAST_INSERT_ID() is the ticket. If none was drawn, or the attempt is late, the name becomes NULL and the insert
  * fails. This costs the server 10% less than INSERT ... SELECT with a condition. */
-#define SOLE_JOIN(bell)                                                                                                \
+#define SOLE_JOIN(named_lock)                                                                                                \
     "INSERT INTO holdfast_claim " CLAIM_COLUMNS                                                                        \
     " VALUES (IF(ROW_COUNT()=1 AND LAST_INSERT_ID()<=?13,?1,NULL),LAST_INSERT_ID(),?2,?3,?4,?5,?6," NOW                \
-    "+?7,LAST_INSERT_ID(),LAST_INSERT_ID(),?8," bell ",?9,?10,?11,?12)"
+    "+?7,LAST_INSERT_ID(),LAST_INSERT_ID(),?8," named_lock ",?9,?10,?11,?12)"
 
 static const char *const statements[HF__DB_STATEMENTS] = {
     [HF__DB_CLOCK] = "SELECT " NOW,
@@ -94,11 +94,11 @@ static const char *const statements[HF__DB_STATEMENTS] = {
                       " LOCK IN SHARE MODE",
     [HF__DB_TICKET] = "UPDATE holdfast_lock SET tail=GREATEST(tail+1," NOW ") WHERE name=?1",
     [HF__DB_JOIN] = JOIN("0"),
-    [HF__DB_JOIN_BELL] = JOIN("COALESCE(GET_LOCK(?15,0),0)"),
+    [HF__DB_JOIN_LOCKED] = JOIN("COALESCE(GET_LOCK(?15,0),0)"),
     [HF__DB_SOLE_TICKET] = "UPDATE holdfast_lock SET tail=LAST_INSERT_ID(GREATEST(tail+1," NOW "))"
                            " WHERE name=?1 AND tail=?2",
     [HF__DB_SOLE_JOIN] = SOLE_JOIN("0"),
-    [HF__DB_SOLE_JOIN_BELL] = SOLE_JOIN("COALESCE(GET_LOCK(?15,0),0)"),
+    [HF__DB_SOLE_JOIN_LOCKED] = SOLE_JOIN("COALESCE(GET_LOCK(?15,0),0)"),
     [HF__DB_SOLE_LEAVE] =
         "DELETE FROM holdfast_claim WHERE name=?1 AND ticket=?2 AND id=?3 AND mode<>0 AND expires_us>" NOW,
     [HF__DB_QUEUE] = QUEUE(""),
@@ -124,7 +124,7 @@ static const char *const statements[HF__DB_STATEMENTS] = {
         ",0,'','','',0"
         " FROM holdfast_lock l WHERE l.name=?1 AND NOT EXISTS (SELECT 1 FROM holdfast_claim WHERE name=?1 AND id=?2)",
     [HF__DB_RING] = "DO 0",
-    [HF__DB_UNBELL] = "DO RELEASE_LOCK(?1)",
+    [HF__DB_UNLOCK] = "DO RELEASE_LOCK(?1)",
     [HF__DB_NAME] =
         "SELECT " PLACE "," WHO ",c.name FROM holdfast_claim c WHERE c.name=?1 AND c.mode<>0 AND c.expires_us>" NOW
         " ORDER BY c.ticket",

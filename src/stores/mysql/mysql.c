@@ -48,7 +48,7 @@ static int mysql_store_open(hf_store *base, const hf_url *url, hf_error *err)
     if (status == HF_OK) {
         status = check_names(db, err);
         if (status == HF_OK) {
-            status = hf__bells_probe(&store->bells, db, hf__db_soon(db), err);
+            status = hf__my_notify_probe(&store->notify, db, hf__db_soon(db), err);
             db->news = &hf__mysql_news;
         }
         if (status == HF_OK)

@@ -3,17 +3,17 @@
 #ifndef HF_STORES_MYSQL_MYSQL_H
 #define HF_STORES_MYSQL_MYSQL_H
 
-#include "stores/mysql/bells.h"
+#include "stores/mysql/named_lock_notify.h"
 
 typedef struct hf__mysql {
     hf__db        db;
     hf__my_target target;
-    hf__bells     bells;
+    hf__my_notify     notify;
 } hf__mysql;
 
-static inline hf__bells *hf__mysql_bells(hf__db *db)
+static inline hf__my_notify *hf__mysql_notify(hf__db *db)
 {
-    return &((hf__mysql *)db)->bells;
+    return &((hf__mysql *)db)->notify;
 }
 
 /* The check operation. */

@@ -137,10 +137,10 @@ static const char *const statements[HF__DB_STATEMENTS] = {
                       " ON CONFLICT DO NOTHING",
     [HF__DB_TICKET] = "EXECUTE hf_ticket(?1)",
     [HF__DB_JOIN] = "EXECUTE hf_join(?1,?2,?3,?4,?5,?6,?7,?8,?9,?10,?11,?12,?13,?14)",
-    [HF__DB_JOIN_BELL] = "SELECT 0",
+    [HF__DB_JOIN_LOCKED] = "SELECT 0",
     [HF__DB_SOLE_TICKET] = "SELECT 0",
     [HF__DB_SOLE_JOIN] = "EXECUTE hf_sole_join(?1,?2,?3,?4,?5,?6,?7,?8,?9,?10,?11,?12,?13)",
-    [HF__DB_SOLE_JOIN_BELL] = "SELECT 0",
+    [HF__DB_SOLE_JOIN_LOCKED] = "SELECT 0",
     [HF__DB_SOLE_LEAVE] = "EXECUTE hf_sole_leave(?1,?2,?3)",
     [HF__DB_QUEUE] = "EXECUTE hf_queue(?1)",
     [HF__DB_AHEAD] = "EXECUTE hf_ahead(?1,?2)",
@@ -158,7 +158,7 @@ static const char *const statements[HF__DB_STATEMENTS] = {
         ",'','','',0 FROM holdfast_lock l WHERE l.name=?1 AND l.xmin=pg_current_xact_id()::xid"
         " AND NOT EXISTS (SELECT 1 FROM holdfast_claim WHERE name=?1 AND id=?2)",
     [HF__DB_RING] = "EXECUTE hf_ring(?1,?2,?3)",
-    [HF__DB_UNBELL] = "SELECT 0",
+    [HF__DB_UNLOCK] = "SELECT 0",
     [HF__DB_NAME] = "SELECT " PLACE "," WHO ",c.name FROM holdfast_claim c WHERE c.name=?1 AND c.mode<>0"
                     " AND c.expires_us>" NOW " ORDER BY c.ticket",
     [HF__DB_ALL] = "SELECT " PLACE "," WHO ",c.name FROM holdfast_claim c WHERE c.mode<>0 AND c.expires_us>" NOW

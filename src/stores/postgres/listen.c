@@ -174,10 +174,10 @@ int hf__listen_try(hf__listen *listen, int64_t deadline_us, hf_error *err)
 /* ---- The notifier's functions ------------------------------------------------------------------------------------ */
 
 /* The caller holds the waiters' mutex. The listener is not ready before wake() has started it. */
-static bool listen_hears(hf__db *db, hf__waiter *waiter, bool has_bell)
+static bool listen_hears(hf__db *db, hf__waiter *waiter, bool has_named_lock)
 {
     (void)waiter;
-    (void)has_bell;
+    (void)has_named_lock;
     return hf__postgres_listen(db)->ready;
 }
 

@@ -68,7 +68,7 @@ static int postgres_open(hf_store *base, const hf_url *url, hf_error *err)
     db->url = store->target.url;
     db->create = store->target.create;
     db->check = hf__postgres_check;
-    db->rings = true;
+    db->has_notify = true;
     status = hf__db_open(db, err);
     if (status == HF_OK) {
         if (!hf__listen_init(&store->listen, db))

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* See named_lock_notify.h. */
-#include "stores/mysql/bells.h"
+#include "stores/mysql/named_lock_notify.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -27,12 +27,12 @@ static bool take_answer(void *arg, const hf__sql_value *columns, int count)
 }
 
 /* Blocks until the predecessor's named lock is free. The same statement releases it again. */
-static heard listen_for(hf__listener *listener, hf__my_conn *conn, const hf_id *pred)
+static heard listen_for(hf__my_listener *listener, hf__my_conn *conn, const hf_id *pred)
 {
-    hf__db   *db = listener->bells->db;
+    hf__db   *db = listener->notify->db;
     heard     answer = FAILED;
     hf__reply reply = {.row = take_answer, .arg = &answer};
-    char      bell[HF__BELL_SIZE], sql[200];
+    char      named_lock[HF__NAMED_LOCK_SIZE], sql[200];
     int       len, status = HF_OK;
 
     if (conn->mysql == NULL) {
@@ -41,8 +41,8 @@ static heard listen_for(hf__listener *listener, hf__my_conn *conn, const hf_id *
     }
     if (status != HF_OK)
         return FAILED;
-    hf__db_bell(pred, bell);
-    len = snprintf(sql, sizeof sql, "SELECT GET_LOCK('%s',%d),RELEASE_LOCK('%s')", bell, SLICE_S, bell);
+    hf__db_named_lock(pred, named_lock);
+    len = snprintf(sql, sizeof sql, "SELECT GET_LOCK('%s',%d),RELEASE_LOCK('%s')", named_lock, SLICE_S, named_lock);
     status = hf__mysql_driver.exchange(conn, sql, (size_t)len, hf__after_ms(hf__now_us(), SLICE_S * 1000 + SLACK_MS),
                                        &reply, NULL);
     if (status == HF_OK)
@@ -88,9 +88,9 @@ static void drain(int fd)
 }
 
 /* Called with the waiters' mutex held. Releases the mutex while it blocks. */
-static void serve(hf__listener *listener, hf__my_conn *conn, hf__waiter *waiter)
+static void serve(hf__my_listener *listener, hf__my_conn *conn, hf__waiter *waiter)
 {
-    hf__db             *db = listener->bells->db;
+    hf__db             *db = listener->notify->db;
     const hf_store_env *env = db->base.env;
     hf_id               id = waiter->id, pred = waiter->pred_id;
     heard               answer;
@@ -114,17 +114,17 @@ static void serve(hf__listener *listener, hf__my_conn *conn, hf__waiter *waiter)
 
 static void *listener_run(void *arg)
 {
-    hf__listener *listener = arg;
-    hf__bells    *bells = listener->bells;
-    hf__db       *db = bells->db;
+    hf__my_listener *listener = arg;
+    hf__my_notify    *notify = listener->notify;
+    hf__db       *db = notify->db;
     hf__my_conn   conn = {.stop_fd = listener->stop_fd};
     hf__waiter   *waiter;
 
     pthread_mutex_lock(&db->waiters.mutex);
-    while (!bells->closing) {
+    while (!notify->closing) {
         waiter = next_waiter(db);
         if (waiter == NULL)
-            pthread_cond_wait(&bells->work, &db->waiters.mutex);
+            pthread_cond_wait(&notify->work, &db->waiters.mutex);
         else
             serve(listener, &conn, waiter);
     }
@@ -137,14 +137,14 @@ static void *listener_run(void *arg)
 /* ---- The notifier's functions ------------------------------------------------------------------------------------ */
 
 /* The caller holds the waiters' mutex. */
-static bool bells_hear(hf__db *db, hf__waiter *waiter, bool has_bell)
+static bool notifier_subscribe(hf__db *db, hf__waiter *waiter, bool has_named_lock)
 {
-    bool can = db->bells && has_bell && !hf__id_equal(&waiter->deaf_to, &waiter->pred_id);
+    bool can = db->named_locks && has_named_lock && !hf__id_equal(&waiter->deaf_to, &waiter->pred_id);
 
     if (waiter->listens && !can) {
         waiter->listens = false;
         db->waiters.listening--;
-    } else if (!waiter->listens && can && db->waiters.listening < HF__BELLS_MOST) {
+    } else if (!waiter->listens && can && db->waiters.listening < HF__MY_LISTENERS_MAX) {
         waiter->listens = true;
         waiter->heard = false;
         db->waiters.listening++;
@@ -152,7 +152,7 @@ static bool bells_hear(hf__db *db, hf__waiter *waiter, bool has_bell)
     return waiter->listens;
 }
 
-static void stop(const hf__listener *listener)
+static void stop(const hf__my_listener *listener)
 {
     const uint64_t one = 1;
 
@@ -161,19 +161,19 @@ static void stop(const hf__listener *listener)
 }
 
 /* Stops listeners whose waiters are gone. Returns true if a listener is idle. The caller holds the waiters' mutex. */
-static bool tidy(hf__bells *bells)
+static bool tidy(hf__my_notify *notify)
 {
     bool free_one = false;
 
-    for (int i = 0; i < HF__BELLS_MOST; i++) {
-        hf__listener *listener = &bells->listeners[i];
+    for (int i = 0; i < HF__MY_LISTENERS_MAX; i++) {
+        hf__my_listener *listener = &notify->listeners[i];
         hf__waiter   *waiter;
         if (!listener->started)
             continue;
         free_one = free_one || !listener->busy;
         if (!listener->busy)
             continue;
-        waiter = hf__waiters_find(&bells->db->waiters, &listener->waiter);
+        waiter = hf__waiters_find(&notify->db->waiters, &listener->waiter);
         if (waiter == NULL || !waiter->listens || !waiter->heard)
             stop(listener);
     }
@@ -181,59 +181,59 @@ static bool tidy(hf__bells *bells)
 }
 
 /* The caller holds the waiters' mutex. */
-static void start_one(hf__bells *bells)
+static void start_one(hf__my_notify *notify)
 {
-    for (int i = 0; i < HF__BELLS_MOST; i++) {
-        hf__listener *listener = &bells->listeners[i];
+    for (int i = 0; i < HF__MY_LISTENERS_MAX; i++) {
+        hf__my_listener *listener = &notify->listeners[i];
         if (listener->started)
             continue;
-        listener->bells = bells;
+        listener->notify = notify;
         listener->stop_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
         if (listener->stop_fd < 0)
             return;
-        listener->started = hf__thread_start(&listener->thread, listener_run, listener, "hf-bell") == 0;
+        listener->started = hf__thread_start(&listener->thread, listener_run, listener, "hf-listen") == 0;
         if (!listener->started)
             close(listener->stop_fd);
         return;
     }
 }
 
-static void bells_wake(hf__db *db)
+static void notifier_update(hf__db *db)
 {
-    hf__bells *bells = hf__mysql_bells(db);
+    hf__my_notify *notify = hf__mysql_notify(db);
     bool       free_one;
 
     pthread_mutex_lock(&db->waiters.mutex);
-    free_one = tidy(bells);
+    free_one = tidy(notify);
     if (next_waiter(db) != NULL) {
         if (!free_one)
-            start_one(bells);
-        pthread_cond_signal(&bells->work);
+            start_one(notify);
+        pthread_cond_signal(&notify->work);
     }
     pthread_mutex_unlock(&db->waiters.mutex);
 }
 
-static void bells_close(hf__db *db)
+static void notifier_close(hf__db *db)
 {
-    hf__bells *bells = hf__mysql_bells(db);
+    hf__my_notify *notify = hf__mysql_notify(db);
 
     pthread_mutex_lock(&db->waiters.mutex);
-    bells->closing = true;
-    for (int i = 0; i < HF__BELLS_MOST; i++)
-        if (bells->listeners[i].started)
-            stop(&bells->listeners[i]);
-    pthread_cond_broadcast(&bells->work);
+    notify->closing = true;
+    for (int i = 0; i < HF__MY_LISTENERS_MAX; i++)
+        if (notify->listeners[i].started)
+            stop(&notify->listeners[i]);
+    pthread_cond_broadcast(&notify->work);
     pthread_mutex_unlock(&db->waiters.mutex);
-    for (int i = 0; i < HF__BELLS_MOST; i++) {
-        if (!bells->listeners[i].started)
+    for (int i = 0; i < HF__MY_LISTENERS_MAX; i++) {
+        if (!notify->listeners[i].started)
             continue;
-        pthread_join(bells->listeners[i].thread, NULL);
-        close(bells->listeners[i].stop_fd);
+        pthread_join(notify->listeners[i].thread, NULL);
+        close(notify->listeners[i].stop_fd);
     }
-    pthread_cond_destroy(&bells->work);
+    pthread_cond_destroy(&notify->work);
 }
 
-const hf__db_news hf__mysql_news = {bells_hear, bells_wake, bells_close};
+const hf__db_news hf__mysql_news = {notifier_subscribe, notifier_update, notifier_close};
 
 /* ---- Probing the server for named locks -------------------------------------------------------------------------- */
 
@@ -255,47 +255,47 @@ static bool is_galera(hf__db *db, hf__slot *slot, int64_t deadline_us)
 }
 
 /* A pooler may run each statement in another session, and an old server keeps one named lock per session only. */
-static void probe(hf__bells *bells, hf__slot *slot, int64_t deadline_us)
+static void probe(hf__my_notify *notify, hf__slot *slot, int64_t deadline_us)
 {
-    hf__db  *db = bells->db;
+    hf__db  *db = notify->db;
     hf_error err = {0};
     hf_id    id;
-    char     a[HF__BELL_SIZE], sql[600], first[64], second[64];
+    char     a[HF__NAMED_LOCK_SIZE], sql[600], first[64], second[64];
 
     hf__id_random(&id);
-    hf__db_bell(&id, a);
+    hf__db_named_lock(&id, a);
     snprintf(sql, sizeof sql,
              "SELECT CONCAT_WS(',',GET_LOCK('%s',0),GET_LOCK('%.30s:two',0),IS_USED_LOCK('%s')=CONNECTION_ID(),"
              "RELEASE_LOCK('%s'),RELEASE_LOCK('%.30s:two'),CONNECTION_ID())",
              a, a, a, a, a);
     if (hf__db_ask(db, slot, sql, first, sizeof first, deadline_us, &err) != HF_OK)
-        snprintf(bells->why, sizeof bells->why, "the server does not give named locks: %.150s", err.text);
+        snprintf(notify->why, sizeof notify->why, "the server does not give named locks: %.150s", err.text);
     else if (hf__db_ask(db, slot, "SELECT CONNECTION_ID()", second, sizeof second, deadline_us, &err) != HF_OK)
-        snprintf(bells->why, sizeof bells->why, "%.190s", err.text);
+        snprintf(notify->why, sizeof notify->why, "%.190s", err.text);
     else if (strncmp(first, "1,1,1,1,1,", 10) != 0)
-        snprintf(bells->why, sizeof bells->why, "the server does not keep two named locks of one session");
+        snprintf(notify->why, sizeof notify->why, "the server does not keep two named locks of one session");
     else if (strcmp(first + 10, second) != 0)
-        snprintf(bells->why, sizeof bells->why, "a proxy changes the session between two statements");
+        snprintf(notify->why, sizeof notify->why, "a proxy changes the session between two statements");
     else if (is_galera(db, slot, deadline_us))
-        snprintf(bells->why, sizeof bells->why, "named locks do not reach the other nodes of a Galera cluster");
+        snprintf(notify->why, sizeof notify->why, "named locks do not reach the other nodes of a Galera cluster");
 }
 
-int hf__bells_probe(hf__bells *bells, hf__db *db, int64_t deadline_us, hf_error *err)
+int hf__my_notify_probe(hf__my_notify *notify, hf__db *db, int64_t deadline_us, hf_error *err)
 {
     hf__slot *slot;
     hf__batch batch;
     int       status;
 
-    bells->db = db;
-    pthread_cond_init(&bells->work, NULL);
+    notify->db = db;
+    pthread_cond_init(&notify->work, NULL);
     status = hf__db_enter(db, HF__POOL_ANY, deadline_us, &slot, &batch, err);
     if (status != HF_OK)
         return status;
     if (!((const hf__my_target *)db->target)->news)
-        snprintf(bells->why, sizeof bells->why, "the URL says news=no");
+        snprintf(notify->why, sizeof notify->why, "the URL says news=no");
     else
-        probe(bells, slot, deadline_us);
+        probe(notify, slot, deadline_us);
     hf__db_leave(db, slot, &batch);
-    db->bells = bells->why[0] == '\0';
+    db->named_locks = notify->why[0] == '\0';
     return HF_OK;
 }

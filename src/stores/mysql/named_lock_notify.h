@@ -7,36 +7,36 @@
  * blocks, so listeners cannot deadlock. If a claim outlives its named lock because its connection was lost, the
  * waiter polls.
  */
-#ifndef HF_STORES_MYSQL_BELLS_H
-#define HF_STORES_MYSQL_BELLS_H
+#ifndef HF_STORES_MYSQL_NAMED_LOCK_NOTIFY_H
+#define HF_STORES_MYSQL_NAMED_LOCK_NOTIFY_H
 
 #include "stores/database/database.h"
 #include "stores/mysql/connect.h"
 
-#define HF__BELLS_MOST 8
+#define HF__MY_LISTENERS_MAX 8
 
-struct hf__bells;
+struct hf__my_notify;
 
-typedef struct hf__listener {
-    struct hf__bells *bells;
+typedef struct hf__my_listener {
+    struct hf__my_notify *notify;
     pthread_t         thread;
     bool              started;
     hf_id             waiter; /* this and `busy` are guarded by the waiters' mutex */
     bool              busy;
     int               stop_fd; /* becomes readable to cancel the current wait */
-} hf__listener;
+} hf__my_listener;
 
-typedef struct hf__bells {
+typedef struct hf__my_notify {
     hf__db        *db;
     pthread_cond_t work; /* with the waiters' mutex */
     bool           closing;
-    hf__listener   listeners[HF__BELLS_MOST];
+    hf__my_listener   listeners[HF__MY_LISTENERS_MAX];
     char           why[200]; /* why named locks are unusable; "" if they work */
-} hf__bells;
+} hf__my_notify;
 
 extern const hf__db_news hf__mysql_news;
 
 /* Tests whether named locks work on this server, and records the reason if they do not. */
-int hf__bells_probe(hf__bells *bells, hf__db *db, int64_t deadline_us, hf_error *err);
+int hf__my_notify_probe(hf__my_notify *notify, hf__db *db, int64_t deadline_us, hf_error *err);
 
 #endif
