@@ -493,20 +493,20 @@ static void check_server(uint8_t choice)
 
 /* ---- The engine of stores/sqlite --------------------------------------------------------------------------------- */
 
-static int run_here(hf__txn *txn, hf_request *request, hf__sql_bells *bells)
+static int run_here(hf__txn *txn, hf_request *request, hf__txn_wakes *wakes)
 {
     hf__sql_list *list;
     int           status;
 
     switch (request->verb) {
     case HF_VERB_ATTEMPT:
-        return hf__txn_attempt(txn, request, bells);
+        return hf__txn_attempt(txn, request, wakes);
     case HF_VERB_RELEASE:
-        return hf__txn_release(txn, request, bells);
+        return hf__txn_release(txn, request, wakes);
     case HF_VERB_RENEW:
         return hf__txn_renew(txn, request);
     case HF_VERB_BREAK:
-        return hf__txn_break(txn, request, bells);
+        return hf__txn_break(txn, request, wakes);
     default:
         status = hf__txn_list(txn, request, &list);
         if (status == HF_OK)
@@ -520,7 +520,7 @@ static void check_here(void)
 {
     connection    conn = {.begun = false};
     hf__txn       txn = {.ops = &conn_ops, .conn = &conn, .hooks = &hooks, .owner = &conn, .env = &env};
-    hf__sql_bells bells = {.list = NULL};
+    hf__txn_wakes wakes = {.list = NULL};
     hf_renewal    renewals[2];
     hf_request    request;
     hf_error      err = {0};
@@ -528,14 +528,14 @@ static void check_here(void)
     txn.self = (hf__sql_life){.client = client, .device = 1, .inode = 2};
     for (int i = 0; i < VERBS_MOST && input.at < input.end; i++) {
         ask(&request, renewals);
-        request.status = run_here(&txn, &request, &bells);
+        request.status = run_here(&txn, &request, &wakes);
         NEED(!conn.begun);
         check_answer(&request);
         if (choose() < 32)
-            hf__txn_reap(&txn, NAME, sizeof NAME - 1, now_us + 1000000, &bells, &err);
+            hf__txn_reap(&txn, NAME, sizeof NAME - 1, now_us + 1000000, &wakes, &err);
         NEED(!conn.begun);
     }
-    free(bells.list);
+    free(wakes.list);
     hf__txn_finish(&txn);
 }
 

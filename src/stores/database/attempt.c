@@ -19,7 +19,7 @@
 #define POLL_MOST_MS 300
 #define POLL_PART 4 /* the poll interval is this fraction of the time waited */
 #define POLL_PLACES 32
-#define CALLED_PART 4 /* an attempt in the last quarter of the retry interval counts as a timed retry */
+#define WOKEN_DIVISOR 4 /* an attempt in the last quarter of the retry interval counts as a timed retry */
 
 typedef enum next { DONE, FAILED, LOOK_AGAIN, JOIN_AGAIN } next;
 
@@ -32,10 +32,10 @@ typedef struct trying {
     hf__db_queue q;
     int          rounds;
     bool         fresh;  /* the claim joined in this call */
-    bool         called; /* a notification caused this attempt */
+    bool         woken; /* a notification caused this attempt */
     bool         missed; /* the predecessor left after the queue was read */
     bool         doubt;  /* an attempt of this claim was sent more than once */
-    uint64_t     rings;  /* the waiters' wake count before the queue was read */
+    uint64_t     wake_count;  /* the waiters' wake count before the queue was read */
     int          status;
 } trying;
 
@@ -109,7 +109,7 @@ static bool trip(trying *t, hf__reply *reply)
     reply->arg = &t->q;
     reply->restart = hf__db_queue_restart;
     hf__db_queue_restart(&t->q);
-    t->rings = hf__waiters_rings(&t->db->waiters);
+    t->wake_count = hf__waiters_wake_count(&t->db->waiters);
     t->status = hf__db_trip(t->db, t->slot, &t->batch, t->request->deadline_us, reply, &t->request->err);
     if (t->status != HF_OK)
         return false;
@@ -186,10 +186,10 @@ static bool reap(trying *t)
         return false;
     for (size_t i = 0; i < t->q.queue.count; i++) {
         if (t->q.queue.places[i].expires_us <= t->q.now_us)
-            hf__waiters_ring(&t->db->waiters, t->db->base.env, t->claim->name, t->claim->name_len,
+            hf__waiters_wake(&t->db->waiters, t->db->base.env, t->claim->name, t->claim->name_len,
                              t->q.queue.places[i].ticket);
     }
-    hf__db_tell(t->db, t->slot, &t->batch, t->claim->name, t->claim->name_len, true, t->request->deadline_us);
+    hf__db_notify(t->db, t->slot, &t->batch, t->claim->name, t->claim->name_len, true, t->request->deadline_us);
     return true;
 }
 
@@ -211,7 +211,7 @@ static int renew(trying *t, const hf__place *place, bool enters)
     if (t->status != HF_OK)
         return -1;
     if (passes_on && changed[0] > 0)
-        hf__waiters_ring(&t->db->waiters, t->db->base.env, t->claim->name, t->claim->name_len, place->ticket);
+        hf__waiters_wake(&t->db->waiters, t->db->base.env, t->claim->name, t->claim->name_len, place->ticket);
     return changed[0] > 0;
 }
 
@@ -254,7 +254,7 @@ static bool will_hear(trying *t, const hf__place *pred, const obstacles *o, int6
     hf__db     *db = t->db;
     hf__waiter *waiter;
     bool        hears = pred != NULL ? hf__id_equal(&pred->life.client, o->client) : o->all_ours;
-    bool        wakes = false;
+    bool        subscribed = false;
 
     pthread_mutex_lock(&db->waiters.mutex);
     waiter = hf__waiters_get(&db->waiters, t->claim);
@@ -266,14 +266,14 @@ static bool will_hear(trying *t, const hf__place *pred, const obstacles *o, int6
         if (pred != NULL)
             waiter->pred_id = pred->id;
         if (!hears && db->news != NULL)
-            hears = wakes = db->news->hears(db, waiter, pred != NULL && pred->life.device != 0);
+            hears = subscribed = db->news->hears(db, waiter, pred != NULL && pred->life.device != 0);
         else if (waiter->listens)
             waiter->listens = (db->waiters.listening--, false);
-        t->missed = hf__waiters_missed(&db->waiters, waiter, t->rings);
-        waiter->quiet_until_us = hears ? hf__now_us() + hf__after_ms(0, again_ms) / CALLED_PART * (CALLED_PART - 1) : 0;
+        t->missed = hf__waiters_missed(&db->waiters, waiter, t->wake_count);
+        waiter->quiet_until_us = hears ? hf__now_us() + hf__after_ms(0, again_ms) / WOKEN_DIVISOR * (WOKEN_DIVISOR - 1) : 0;
     }
     pthread_mutex_unlock(&db->waiters.mutex);
-    if (wakes)
+    if (subscribed)
         db->news->wake(db);
     return hears && waiter != NULL;
 }
@@ -401,19 +401,19 @@ static next decide(trying *t)
 }
 
 /* Whether a notification caused this attempt, as opposed to the retry timer. */
-static bool was_called(trying *t)
+static bool was_woken(trying *t)
 {
     hf__waiters *waiters = &t->db->waiters;
     hf__waiter  *waiter;
-    bool         called;
+    bool         woken;
 
     if (t->claim->mark == 0 || t->claim->kind == HF_KIND_SEMAPHORE)
         return false;
     pthread_mutex_lock(&waiters->mutex);
     waiter = hf__waiters_find(waiters, &t->claim->id);
-    called = waiter != NULL && hf__now_us() < waiter->quiet_until_us;
+    woken = waiter != NULL && hf__now_us() < waiter->quiet_until_us;
     pthread_mutex_unlock(&waiters->mutex);
-    return called;
+    return woken;
 }
 
 /* A woken waiter most likely fits. So it renews on the condition that it fits, without reading the queue. Semaphores
@@ -451,7 +451,7 @@ static next try_rounds(trying *t)
         if (t->status != HF_OK || granted)
             return t->status == HF_OK ? DONE : FAILED;
     }
-    if (t->called && (take_place(t) || t->status != HF_OK))
+    if (t->woken && (take_place(t) || t->status != HF_OK))
         return t->status == HF_OK ? DONE : FAILED;
     for (; t->rounds < ROUNDS_MOST && now > FAILED; t->rounds++) {
         if (now == LOOK_AGAIN && look(t, hf__mark_ticket(t->claim->mark)) &&
@@ -484,8 +484,8 @@ int hf__db_attempt(hf__db *db, hf_request *request)
         return hf__fail(&request->err, HF_EINVALID, "a claim for %lld of %lld can never be granted",
                         (long long)hf__claim_weight(claim), (long long)hf__claim_capacity(claim));
     t.doubt = hf__mark_in_doubt(claim->mark);
-    t.called = was_called(&t); /* a woken waiter gets a connection before new claims */
-    t.status = (t.called ? hf__db_enter_first : hf__db_enter)(db, number, request->deadline_us, &t.slot, &t.batch,
+    t.woken = was_woken(&t); /* a woken waiter gets a connection before new claims */
+    t.status = (t.woken ? hf__db_enter_first : hf__db_enter)(db, number, request->deadline_us, &t.slot, &t.batch,
                                                               &request->err);
     if (t.status != HF_OK)
         return t.status;

@@ -51,7 +51,7 @@ enum hf__db_statement {
     HF__DB_KEEP,           /* (name ticket id lease): sets the lease and clears the client */
     HF__DB_SHARE,          /* (name ticket id): downgrades a writer to a reader */
     HF__DB_TOMBSTONE,      /* (name id until) */
-    HF__DB_RING,           /* (name client first): notifies newly granted claims,
+    HF__DB_NOTIFY,           /* (name client first): notifies newly granted claims,
                      * and with `first` the first waiter -> ids of the claims of `client` */
     HF__DB_UNLOCK,         /* (named_lock): releases the named lock */
     HF__DB_NAME,           /* (name) -> place holder name; unexpired claims, by ticket */
@@ -99,7 +99,7 @@ typedef struct hf__db {
     bool               create;
     const hf__db_news *news;  /* NULL: all waiters poll */
     bool               named_locks; /* use HF__DB_JOIN_LOCKED and HF__DB_UNLOCK */
-    bool               has_notify; /* use HF__DB_RING */
+    bool               has_notify; /* use HF__DB_NOTIFY */
     bool               ascii;
     atomic_uchar       hints[HF__HINTS];                                  /* by hash of the name; see uncontended.c */
     hf__db_left        left[HF__HINTS];                                   /* by hash of the name */
@@ -165,12 +165,12 @@ int hf__db_renew(hf__db *db, hf_request *request);
 int hf__db_list(hf__db *db, hf_request *request);
 
 /* This client's own waiters that a release must wake. */
-#define HF__CALLED_MOST 32
-typedef struct hf__db_called {
-    hf_id  ids[HF__CALLED_MOST];
+#define HF__DB_WAKES_MAX 32
+typedef struct hf__db_wakes {
+    hf_id  ids[HF__DB_WAKES_MAX];
     size_t count;
     bool   more; /* `ids` overflowed: wake all waiters of the name */
-} hf__db_called;
+} hf__db_wakes;
 
 /* hf_claim.mark packs the claim's ticket, whether the queue was empty when it joined, and the slot that holds its
  * named lock. HF__MARK_DOUBT means that an attempt was sent twice, so a copy may still arrive after the release. */
@@ -204,7 +204,7 @@ void hf__db_sole_free(hf__db *db);
 bool hf__db_knows(hf__db *db, const hf_claim *claim); /* the name probably has a row */
 void hf__db_saw_crowd(hf__db *db, const hf_claim *claim, bool alone);
 int  hf__db_sole_join(hf__db *db, hf__slot *slot, hf__batch *batch, hf_request *request, int64_t last, bool *granted);
-int  hf__db_sole_leave(hf__db *db, hf__slot *slot, hf__batch *batch, hf_request *request, hf__db_called *called);
+int  hf__db_sole_leave(hf__db *db, hf__slot *slot, hf__batch *batch, hf_request *request, hf__db_wakes *wakes);
 
 /* Adds a JOIN statement. If named locks are in use, it adds the _LOCKED variant, which is next in the enum. */
 void hf__db_add_join(const hf__db *db, hf__batch *batch, const hf_request *request, int statement);
@@ -218,11 +218,11 @@ void hf__db_leave(hf__db *db, hf__slot *slot, hf__batch *batch);
 /* Waking waiters; each function is described in notify.c. */
 void hf__db_add_unlock(const hf__db *db, hf__batch *batch, const hf__place *place);
 void hf__db_unlock_on_undo(hf__batch *batch, const hf_id *id);
-void hf__db_add_ring(const hf__db *db, hf__batch *batch, const char *name, size_t len, bool first);
-bool hf__db_called_row(void *called, const hf__sql_value *columns, int count);
-void hf__db_called_restart(void *called);
-void hf__db_called_post(const hf__db *db, const hf__db_called *called, const char *name, size_t len);
-void hf__db_tell(hf__db *db, hf__slot *slot, hf__batch *batch, const char *name, size_t len, bool first,
+void hf__db_add_notify(const hf__db *db, hf__batch *batch, const char *name, size_t len, bool first);
+bool hf__db_wakes_row(void *wakes, const hf__sql_value *columns, int count);
+void hf__db_wakes_restart(void *wakes);
+void hf__db_wakes_post(const hf__db *db, const hf__db_wakes *wakes, const char *name, size_t len);
+void hf__db_notify(hf__db *db, hf__slot *slot, hf__batch *batch, const char *name, size_t len, bool first,
                  int64_t deadline_us);
 
 /* The queue of one name, as read from the server. */

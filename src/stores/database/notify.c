@@ -45,54 +45,54 @@ void hf__db_unlock_on_undo(hf__batch *batch, const hf_id *id)
     hf__batch_free(&undo);
 }
 
-/* Adds HF__DB_RING if the server has it. Its rows are meant for hf__db_called_row(). */
-void hf__db_add_ring(const hf__db *db, hf__batch *batch, const char *name, size_t len, bool first)
+/* Adds HF__DB_NOTIFY if the server has it. Its rows are meant for hf__db_wakes_row(). */
+void hf__db_add_notify(const hf__db *db, hf__batch *batch, const char *name, size_t len, bool first)
 {
     const hf_id  *client = &db->base.env->client;
     hf__sql_value args[] = {HF__BYTES(name, len), HF__BYTES(client->bytes, sizeof client->bytes), HF__NUMBER(first)};
 
     if (db->has_notify)
-        hf__batch_add(batch, HF__DB_RING, args, 3);
+        hf__batch_add(batch, HF__DB_NOTIFY, args, 3);
 }
 
-/* Collects the ids of this client's own waiters in an hf__db_called. */
-bool hf__db_called_row(void *arg, const hf__sql_value *columns, int count)
+/* Collects the ids of this client's own waiters in an hf__db_wakes. */
+bool hf__db_wakes_row(void *arg, const hf__sql_value *columns, int count)
 {
-    hf__db_called *called = arg;
+    hf__db_wakes *wakes = arg;
 
     if (count < 1 || columns[0].len != sizeof(hf_id))
         return true;
-    called->more = called->count == HF__CALLED_MOST;
-    if (called->more)
+    wakes->more = wakes->count == HF__DB_WAKES_MAX;
+    if (wakes->more)
         return true;
-    memcpy(called->ids[called->count++].bytes, columns[0].bytes, sizeof(hf_id));
+    memcpy(wakes->ids[wakes->count++].bytes, columns[0].bytes, sizeof(hf_id));
     return true;
 }
 
-void hf__db_called_restart(void *arg)
+void hf__db_wakes_restart(void *arg)
 {
-    *(hf__db_called *)arg = (hf__db_called){.count = 0};
+    *(hf__db_wakes *)arg = (hf__db_wakes){.count = 0};
 }
 
-void hf__db_called_post(const hf__db *db, const hf__db_called *called, const char *name, size_t len)
+void hf__db_wakes_post(const hf__db *db, const hf__db_wakes *wakes, const char *name, size_t len)
 {
-    if (called->more)
+    if (wakes->more)
         db->base.env->post(db->base.env->core, name, len);
-    for (size_t i = 0; i < called->count; i++)
-        db->base.env->post_claim(db->base.env->core, &called->ids[i]);
+    for (size_t i = 0; i < wakes->count; i++)
+        db->base.env->post_claim(db->base.env->core, &wakes->ids[i]);
 }
 
-/* Runs HF__DB_RING as a separate round trip. After a failure the waiters retry on their timers. */
-void hf__db_tell(hf__db *db, hf__slot *slot, hf__batch *batch, const char *name, size_t len, bool first,
+/* Runs HF__DB_NOTIFY as a separate round trip. After a failure the waiters retry on their timers. */
+void hf__db_notify(hf__db *db, hf__slot *slot, hf__batch *batch, const char *name, size_t len, bool first,
                  int64_t deadline_us)
 {
-    hf__db_called called = {.count = 0};
-    hf__reply     reply = {.row = hf__db_called_row, .arg = &called, .restart = hf__db_called_restart};
+    hf__db_wakes wakes = {.count = 0};
+    hf__reply     reply = {.row = hf__db_wakes_row, .arg = &wakes, .restart = hf__db_wakes_restart};
 
     if (!db->has_notify)
         return;
     hf__batch_clear(batch);
-    hf__db_add_ring(db, batch, name, len, first);
+    hf__db_add_notify(db, batch, name, len, first);
     if (hf__db_trip(db, slot, batch, deadline_us, &reply, NULL) == HF_OK)
-        hf__db_called_post(db, &called, name, len);
+        hf__db_wakes_post(db, &wakes, name, len);
 }

@@ -21,7 +21,7 @@ typedef struct leaving {
     hf__slot     *slot;
     hf__batch     batch;
     size_t        unlocks; /* number of trailing statements whose results are not needed */
-    hf__db_called called;
+    hf__db_wakes wakes;
 } leaving;
 
 /* ---- Round trips ------------------------------------------------------------------------------------------------- */
@@ -29,17 +29,17 @@ typedef struct leaving {
 /* Runs the batch, followed by the notification of the waiters that it unblocks. */
 static int trip(leaving *l, int64_t *changed, size_t room, bool first, bool *in_doubt)
 {
-    hf__reply reply = {.row = hf__db_called_row,
-                       .arg = &l->called,
-                       .restart = hf__db_called_restart,
+    hf__reply reply = {.row = hf__db_wakes_row,
+                       .arg = &l->wakes,
+                       .restart = hf__db_wakes_restart,
                        .changed = changed,
                        .room = room,
                        .enough = l->db->has_notify ? 0 : l->batch.count - l->unlocks};
     int       status;
 
-    hf__db_called_restart(&l->called);
+    hf__db_wakes_restart(&l->wakes);
     reply.needed = l->batch.count; /* NOTIFY may fail; the waiters then retry on their timers */
-    hf__db_add_ring(l->db, &l->batch, l->name, l->len, first);
+    hf__db_add_notify(l->db, &l->batch, l->name, l->len, first);
     status = hf__db_trip(l->db, l->slot, &l->batch, l->request->deadline_us, &reply, &l->request->err);
     if (in_doubt != NULL)
         *in_doubt = reply.in_doubt;
@@ -87,7 +87,7 @@ static int remove_claim(leaving *l, int64_t ticket)
     int           status;
 
     if (hf__mark_sole(l->request->claim->mark)) {
-        status = hf__db_sole_leave(l->db, l->slot, &l->batch, l->request, &l->called);
+        status = hf__db_sole_leave(l->db, l->slot, &l->batch, l->request, &l->wakes);
         if (status != HF_OK || l->request->verdict.found)
             return status;
     }
@@ -209,16 +209,16 @@ int hf__db_release(hf__db *db, hf_request *request)
     hf__db_leave(db, l.slot, &l.batch);
     if (status != HF_OK)
         return status;
-    hf__db_called_post(db, &l.called, claim->name, claim->name_len);
+    hf__db_wakes_post(db, &l.wakes, claim->name, claim->name_len);
     if (!db->has_notify)
-        hf__waiters_ring(&db->waiters, db->base.env, claim->name, claim->name_len, hf__mark_ticket(claim->mark));
+        hf__waiters_wake(&db->waiters, db->base.env, claim->name, claim->name_len, hf__mark_ticket(claim->mark));
     return HF_OK;
 }
 
 /* ---- Break ------------------------------------------------------------------------------------------------------- */
 
 /* Wakes this client's broken claims and their successors. Other clients notice a break when they renew. */
-static void told(leaving *l, const hf__db_queue *q)
+static void wake_broken(leaving *l, const hf__db_queue *q)
 {
     const hf_store_env *env = l->db->base.env;
 
@@ -228,9 +228,9 @@ static void told(leaving *l, const hf__db_queue *q)
             continue;
         if (hf__id_equal(&place->life.client, &env->client))
             env->post_claim(env->core, &place->id);
-        hf__waiters_ring(&l->db->waiters, env, l->name, l->len, place->ticket);
+        hf__waiters_wake(&l->db->waiters, env, l->name, l->len, place->ticket);
     }
-    hf__db_called_post(l->db, &l->called, l->name, l->len);
+    hf__db_wakes_post(l->db, &l->wakes, l->name, l->len);
 }
 
 /* Selects all claims before any is removed, because removing a grant would grant the next claim. */
@@ -267,7 +267,7 @@ static void add_removal(leaving *l, const hf__db_queue *q, const hf__place *plac
 
 static int remove_chosen(leaving *l, const hf__db_queue *q)
 {
-    hf__reply reply = {.row = hf__db_called_row, .arg = &l->called, .restart = hf__db_called_restart};
+    hf__reply reply = {.row = hf__db_wakes_row, .arg = &l->wakes, .restart = hf__db_wakes_restart};
     int64_t   count = 0;
     int       status;
 
@@ -283,7 +283,7 @@ static int remove_chosen(leaving *l, const hf__db_queue *q)
     if (l->batch.count == 0)
         return HF_OK;
     reply.needed = l->batch.count;
-    hf__db_add_ring(l->db, &l->batch, l->name, l->len, true);
+    hf__db_add_notify(l->db, &l->batch, l->name, l->len, true);
     status = hf__db_trip(l->db, l->slot, &l->batch, l->request->deadline_us, &reply, &l->request->err);
     if (status == HF_OK)
         l->request->verdict.removed = count;
@@ -339,7 +339,7 @@ int hf__db_break(hf__db *db, hf_request *request)
     hf__db_leave(db, l.slot, &l.batch);
     if (status == HF_OK) {
         unlock_on_other_slots(db, number, &q, request->deadline_us);
-        told(&l, &q);
+        wake_broken(&l, &q);
     }
     hf__queue_free(&q.queue);
     return status;

@@ -209,7 +209,7 @@ static void forget_left(void *arg)
 
 /* Deletes the row only if it is unexpired; otherwise the slow path takes over. A successor is woken by the named
  * lock or by NOTIFY. The extra round trip for NOTIFY is made only if another claim has joined. */
-int hf__db_sole_leave(hf__db *db, hf__slot *slot, hf__batch *batch, hf_request *request, hf__db_called *called)
+int hf__db_sole_leave(hf__db *db, hf__slot *slot, hf__batch *batch, hf_request *request, hf__db_wakes *wakes)
 {
     const hf_claim *claim = request->claim;
     bool            in_one = batch->dialect->sole_in_one;
@@ -231,10 +231,10 @@ int hf__db_sole_leave(hf__db *db, hf__slot *slot, hf__batch *batch, hf_request *
     if (!in_one)
         l = (left){changed[0], 0};
     request->verdict.found = l.deleted > 0 || reply.in_doubt;
-    hf__db_called_restart(called);
+    hf__db_wakes_restart(wakes);
     if (!in_one && l.deleted > 0)
         remember_left(db, claim, hf__mark_ticket(claim->mark));
     if (in_one && request->verdict.found && l.idle == 0)
-        hf__db_tell(db, slot, batch, claim->name, claim->name_len, false, request->deadline_us);
+        hf__db_notify(db, slot, batch, claim->name, claim->name_len, false, request->deadline_us);
     return HF_OK;
 }

@@ -6,7 +6,7 @@
 #include <string.h>
 #include <utlist.h>
 
-#define RUNG_AT_ONCE 32
+#define WAKES_AT_ONCE 32
 
 void hf__waiters_init(hf__waiters *waiters)
 {
@@ -78,49 +78,49 @@ static unsigned hash_of(const char *name, size_t len)
     return hash;
 }
 
-uint64_t hf__waiters_rings(hf__waiters *waiters)
+uint64_t hf__waiters_wake_count(hf__waiters *waiters)
 {
-    uint64_t rings;
+    uint64_t wake_count;
 
     pthread_mutex_lock(&waiters->mutex);
-    rings = waiters->rings;
+    wake_count = waiters->wake_count;
     pthread_mutex_unlock(&waiters->mutex);
-    return rings;
+    return wake_count;
 }
 
-bool hf__waiters_missed(const hf__waiters *waiters, const hf__waiter *waiter, uint64_t rings)
+bool hf__waiters_missed(const hf__waiters *waiters, const hf__waiter *waiter, uint64_t wake_count)
 {
     unsigned name;
 
-    if (waiters->rings - rings > HF__RUNG_KEPT)
+    if (waiters->wake_count - wake_count > HF__RECENT_WAKES)
         return true;
-    name = rings < waiters->rings ? hash_of(waiter->name, waiter->name_len) : 0;
-    for (; rings < waiters->rings; rings++) {
-        const hf__rung *rung = &waiters->rung[rings % HF__RUNG_KEPT];
-        if (rung->name == name && (rung->ticket == waiter->pred || waiter->pred == 0 || rung->ticket == 0))
+    name = wake_count < waiters->wake_count ? hash_of(waiter->name, waiter->name_len) : 0;
+    for (; wake_count < waiters->wake_count; wake_count++) {
+        const hf__recent_wake *woken = &waiters->recent[wake_count % HF__RECENT_WAKES];
+        if (woken->name == name && (woken->ticket == waiter->pred || waiter->pred == 0 || woken->ticket == 0))
             return true;
     }
     return false;
 }
 
 /* If there are many successors, as with readers that enter together, all waiters of the name are woken. */
-void hf__waiters_ring(hf__waiters *waiters, const hf_store_env *env, const char *name, size_t len, int64_t ticket)
+void hf__waiters_wake(hf__waiters *waiters, const hf_store_env *env, const char *name, size_t len, int64_t ticket)
 {
-    hf_id       rung[RUNG_AT_ONCE];
+    hf_id       woken[WAKES_AT_ONCE];
     size_t      count = 0;
     bool        more = false;
     hf__waiter *waiter;
 
     pthread_mutex_lock(&waiters->mutex);
-    waiters->rung[waiters->rings++ % HF__RUNG_KEPT] = (hf__rung){hash_of(name, len), ticket};
+    waiters->recent[waiters->wake_count++ % HF__RECENT_WAKES] = (hf__recent_wake){hash_of(name, len), ticket};
     DL_FOREACH (waiters->list, waiter) {
         if (waiter->name_len != len || memcmp(waiter->name, name, len) != 0 ||
             (waiter->pred != ticket && waiter->pred != 0 && ticket != 0))
             continue;
-        more = count == RUNG_AT_ONCE;
+        more = count == WAKES_AT_ONCE;
         if (more)
             break;
-        rung[count++] = waiter->id;
+        woken[count++] = waiter->id;
     }
     pthread_mutex_unlock(&waiters->mutex);
     if (more) {
@@ -128,5 +128,5 @@ void hf__waiters_ring(hf__waiters *waiters, const hf_store_env *env, const char 
         return;
     }
     for (size_t i = 0; i < count; i++)
-        env->post_claim(env->core, &rung[i]);
+        env->post_claim(env->core, &woken[i]);
 }

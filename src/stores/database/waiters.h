@@ -25,18 +25,18 @@ typedef struct hf__waiter {
     char               name[];
 } hf__waiter;
 
-#define HF__RUNG_KEPT 256
+#define HF__RECENT_WAKES 256
 
 /* A recent wake. A waiter registers after it has read the queue, so it checks these for a wake in between. */
-typedef struct hf__rung {
+typedef struct hf__recent_wake {
     unsigned name; /* hash of the name */
     int64_t  ticket;
-} hf__rung;
+} hf__recent_wake;
 
 typedef struct hf__waiters {
     pthread_mutex_t mutex; /* guards all fields; never held during a post */
-    uint64_t        rings; /* total number of wakes */
-    hf__rung        rung[HF__RUNG_KEPT];
+    uint64_t        wake_count; /* total number of wakes */
+    hf__recent_wake        recent[HF__RECENT_WAKES];
     hf__waiter     *by_id;
     hf__waiter     *list; /* in order of arrival */
     size_t          listening;
@@ -53,11 +53,11 @@ hf__waiter *hf__waiters_find(hf__waiters *waiters, const hf_id *id);
 /* Unregisters a claim that no longer waits. */
 void hf__waiters_forget(hf__waiters *waiters, const hf_id *id);
 
-/* hf__waiters_ring() wakes the successors of the claim with this ticket (0: of any claim), and raises the count. */
-uint64_t hf__waiters_rings(hf__waiters *waiters);
-void     hf__waiters_ring(hf__waiters *waiters, const hf_store_env *env, const char *name, size_t len, int64_t ticket);
+/* hf__waiters_wake() wakes the successors of the claim with this ticket (0: of any claim), and raises the count. */
+uint64_t hf__waiters_wake_count(hf__waiters *waiters);
+void     hf__waiters_wake(hf__waiters *waiters, const hf_store_env *env, const char *name, size_t len, int64_t ticket);
 
 /* Whether the waiter missed a wake since the count was `wake_count`. The caller holds the mutex. */
-bool hf__waiters_missed(const hf__waiters *waiters, const hf__waiter *waiter, uint64_t rings);
+bool hf__waiters_missed(const hf__waiters *waiters, const hf__waiter *waiter, uint64_t wake_count);
 
 #endif

@@ -123,7 +123,7 @@ static const char *const statements[HF__DB_STATEMENTS] = {
         "INSERT INTO holdfast_claim " CLAIM_COLUMNS " SELECT ?1,l.tail,?2,0,0,1,0,?3," NOW "," NOW "," NOBODY
         ",0,'','','',0"
         " FROM holdfast_lock l WHERE l.name=?1 AND NOT EXISTS (SELECT 1 FROM holdfast_claim WHERE name=?1 AND id=?2)",
-    [HF__DB_RING] = "DO 0",
+    [HF__DB_NOTIFY] = "DO 0",
     [HF__DB_UNLOCK] = "DO RELEASE_LOCK(?1)",
     [HF__DB_NAME] =
         "SELECT " PLACE "," WHO ",c.name FROM holdfast_claim c WHERE c.name=?1 AND c.mode<>0 AND c.expires_us>" NOW

@@ -18,11 +18,11 @@
 #define SLICE_S 600 /* timeout of one GET_LOCK, which is then repeated */
 #define SLACK_MS 10000
 
-typedef enum heard { RUNG, NOT_YET, FAILED } heard;
+typedef enum heard { RELEASED, TIMED_OUT, FAILED } heard;
 
 static bool take_answer(void *arg, const hf__sql_value *columns, int count)
 {
-    *(heard *)arg = count < 1 || columns[0].len == 0 ? FAILED : columns[0].number == 1 ? RUNG : NOT_YET;
+    *(heard *)arg = count < 1 || columns[0].len == 0 ? FAILED : columns[0].number == 1 ? RELEASED : TIMED_OUT;
     return true;
 }
 
@@ -71,7 +71,7 @@ static bool settle(hf__db *db, const hf_id *id, const hf_id *pred, heard answer)
     if (waiter == NULL || !waiter->listens || !waiter->heard || !hf__id_equal(&waiter->pred_id, pred))
         return false;
     waiter->heard = false;
-    if (answer == NOT_YET)
+    if (answer == TIMED_OUT)
         return false;
     waiter->listens = false;
     db->waiters.listening--;
@@ -94,7 +94,7 @@ static void serve(hf__my_listener *listener, hf__my_conn *conn, hf__waiter *wait
     const hf_store_env *env = db->base.env;
     hf_id               id = waiter->id, pred = waiter->pred_id;
     heard               answer;
-    bool                tell;
+    bool                must_wake;
 
     waiter->heard = true;
     listener->busy = true;
@@ -104,8 +104,8 @@ static void serve(hf__my_listener *listener, hf__my_conn *conn, hf__waiter *wait
     pthread_mutex_lock(&db->waiters.mutex);
     listener->busy = false;
     drain(listener->stop_fd);
-    tell = settle(db, &id, &pred, answer);
-    if (!tell)
+    must_wake = settle(db, &id, &pred, answer);
+    if (!must_wake)
         return;
     pthread_mutex_unlock(&db->waiters.mutex);
     env->post_claim(env->core, &id);

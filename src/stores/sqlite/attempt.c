@@ -200,7 +200,7 @@ static int decide(hf__txn *txn, hf_request *request)
 
 /* The releaser should have woken all waiters that were granted together, but it may have died first. So each granted
  * waiter also wakes the next one. */
-static void pass_on(hf__txn *txn, hf__place *place)
+static void wake_successor(hf__txn *txn, hf__place *place)
 {
     hf__place *end = txn->queue.places + txn->queue.count;
 
@@ -208,10 +208,10 @@ static void pass_on(hf__txn *txn, hf__place *place)
         place++;
     } while (place < end && place->gone);
     if (place < end && hf__queue_granted(&txn->queue, place))
-        hf__sql_bell_note(txn->bells, place);
+        hf__txn_add_wake(txn->wakes, place);
 }
 
-int hf__txn_attempt(hf__txn *txn, hf_request *request, hf__sql_bells *bells)
+int hf__txn_attempt(hf__txn *txn, hf_request *request, hf__txn_wakes *wakes)
 {
     hf_claim *claim = request->claim;
     int       status;
@@ -219,7 +219,7 @@ int hf__txn_attempt(hf__txn *txn, hf_request *request, hf__sql_bells *bells)
     if (hf__claim_weight(claim) < 1 || hf__claim_weight(claim) > hf__claim_capacity(claim))
         return hf__fail(&request->err, HF_EINVALID, "a claim for %lld of %lld can never be granted",
                         (long long)hf__claim_weight(claim), (long long)hf__claim_capacity(claim));
-    status = hf__txn_begin(txn, claim->name, claim->name_len, request->deadline_us, bells, &request->err);
+    status = hf__txn_begin(txn, claim->name, claim->name_len, request->deadline_us, wakes, &request->err);
     if (status != HF_OK)
         return status;
     status = decide(txn, request);
@@ -233,6 +233,6 @@ int hf__txn_attempt(hf__txn *txn, hf_request *request, hf__sql_bells *bells)
     if (request->verdict.answer != HF_REFUSED || place == NULL)
         txn->hooks->settled(txn->owner, claim);
     if (request->verdict.answer == HF_GRANTED && !place->fresh)
-        pass_on(txn, place);
+        wake_successor(txn, place);
     return HF_OK;
 }

@@ -221,7 +221,7 @@ static void write_quietly(int fd, const hf_id *claim)
     pthread_sigmask(SIG_SETMASK, &before, NULL);
 }
 
-hf__sql_alive hf__fifos_ring(hf__fifos *fifos, const hf__sql_life *life, const hf_id *claim)
+hf__sql_alive hf__fifos_wake(hf__fifos *fifos, const hf__sql_life *life, const hf_id *claim)
 {
     hf__sql_alive alive;
     int           fd;

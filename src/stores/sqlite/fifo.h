@@ -37,7 +37,7 @@ void hf__fifos_close(hf__fifos *fifos, bool leave);
 hf__sql_alive hf__fifos_alive(const hf__fifos *fifos, const hf__sql_life *life);
 
 /* Writes the claim's id into the client's FIFO. It never blocks and never raises SIGPIPE. */
-hf__sql_alive hf__fifos_ring(hf__fifos *fifos, const hf__sql_life *life, const hf_id *claim);
+hf__sql_alive hf__fifos_wake(hf__fifos *fifos, const hf__sql_life *life, const hf_id *claim);
 
 /* Opens a write end for watching. Returns the descriptor, or -1 with the reason in *alive. */
 int hf__fifos_watch(const hf__fifos *fifos, const hf__sql_life *life, hf__sql_alive *alive);

@@ -14,13 +14,13 @@
 #include "base/table.h"
 #include "base/thread.h"
 
-#define RINGS_AT_ONCE 256 /* a longer read wakes all waiters */
+#define WAKES_AT_ONCE 256 /* a longer read wakes all waiters */
 #define POSTS_AT_ONCE 256
 #define EVENTS_AT_ONCE 16
 
 /* The sources of epoll events. */
-#define EVENT_RING UINT64_C(1)
-#define EVENT_WAKE UINT64_C(2)
+#define EVENT_FIFO UINT64_C(1)
+#define EVENT_STOP UINT64_C(2)
 #define EVENT_PEER UINT64_C(3) /* and above: a peer's serial */
 
 struct hf__peer {
@@ -156,9 +156,9 @@ static void disarm(hf__newsroom *room, hf__waiter *waiter)
         leave_peer(room, &waiter->obstacles[i]);
 }
 
-static void take_ring(hf__newsroom *room, post_list *list)
+static void on_wakes(hf__newsroom *room, post_list *list)
 {
-    hf_id   claims[RINGS_AT_ONCE];
+    hf_id   claims[WAKES_AT_ONCE];
     ssize_t got = read(room->fifos->read_fd, claims, sizeof claims);
 
     if (got < 0)
@@ -172,7 +172,7 @@ static void take_ring(hf__newsroom *room, post_list *list)
         post_later(list, &claims[i]);
 }
 
-static void take_death(hf__newsroom *room, uint64_t serial, post_list *list)
+static void on_death(hf__newsroom *room, uint64_t serial, post_list *list)
 {
     hf__peer *peer = room->peers;
 
@@ -189,11 +189,11 @@ static void take_death(hf__newsroom *room, uint64_t serial, post_list *list)
     }
 }
 
-static void take_wake(hf__newsroom *room)
+static void on_stop(hf__newsroom *room)
 {
     uint64_t count;
 
-    if (read(room->wake_fd, &count, sizeof count) < 0)
+    if (read(room->stop_fd, &count, sizeof count) < 0)
         return;
 }
 
@@ -209,12 +209,12 @@ static void *run(void *arg)
         post_list_init(&list);
         pthread_mutex_lock(&room->mutex);
         for (int i = 0; i < count; i++) {
-            if (events[i].data.u64 == EVENT_RING)
-                take_ring(room, &list);
-            else if (events[i].data.u64 == EVENT_WAKE)
-                take_wake(room);
+            if (events[i].data.u64 == EVENT_FIFO)
+                on_wakes(room, &list);
+            else if (events[i].data.u64 == EVENT_STOP)
+                on_stop(room);
             else
-                take_death(room, events[i].data.u64, &list);
+                on_death(room, events[i].data.u64, &list);
         }
         stop = room->stop;
         pthread_mutex_unlock(&room->mutex);
@@ -231,18 +231,18 @@ int hf__newsroom_open(hf__newsroom *room, const hf_store_env *env, const hf__fif
     room->fifos = fifos;
     room->next_serial = EVENT_PEER;
     room->epoll_fd = epoll_create1(EPOLL_CLOEXEC);
-    room->wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-    if (room->epoll_fd < 0 || room->wake_fd < 0) {
+    room->stop_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+    if (room->epoll_fd < 0 || room->stop_fd < 0) {
         int sys = errno;
         if (room->epoll_fd >= 0)
             close(room->epoll_fd);
-        if (room->wake_fd >= 0)
-            close(room->wake_fd);
+        if (room->stop_fd >= 0)
+            close(room->stop_fd);
         return hf__fail_sys(err, HF_EEXHAUSTED, sys, "no descriptor left for waiting");
     }
     pthread_mutex_init(&room->mutex, NULL);
-    watch_fd(room, fifos->read_fd, EPOLLIN, EVENT_RING);
-    watch_fd(room, room->wake_fd, EPOLLIN, EVENT_WAKE);
+    watch_fd(room, fifos->read_fd, EPOLLIN, EVENT_FIFO);
+    watch_fd(room, room->stop_fd, EPOLLIN, EVENT_STOP);
     return HF_OK;
 }
 
@@ -257,7 +257,7 @@ static void stop_thread(hf__newsroom *room)
     pthread_mutex_unlock(&room->mutex);
     if (!started)
         return;
-    while (write(room->wake_fd, &one, sizeof one) < 0 && errno == EINTR)
+    while (write(room->stop_fd, &one, sizeof one) < 0 && errno == EINTR)
         continue;
     pthread_join(room->thread, NULL);
 }
@@ -279,7 +279,7 @@ void hf__newsroom_close(hf__newsroom *room)
         drop_waiter(room, waiter);
     }
     close(room->epoll_fd);
-    close(room->wake_fd);
+    close(room->stop_fd);
     pthread_mutex_destroy(&room->mutex);
 }
 

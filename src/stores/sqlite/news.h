@@ -27,7 +27,7 @@ typedef struct hf__newsroom {
     bool                stop;
     uint64_t            next_serial;
     int                 epoll_fd;
-    int                 wake_fd;
+    int                 stop_fd;
 } hf__newsroom;
 
 int  hf__newsroom_open(hf__newsroom *room, const hf_store_env *env, const hf__fifos *fifos, hf_error *err);

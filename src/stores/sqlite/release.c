@@ -43,14 +43,14 @@ static int give_up(hf__txn *txn, const hf_request *request, hf__place *place)
     return hf__txn_remove(txn, place);
 }
 
-int hf__txn_release(hf__txn *txn, hf_request *request, hf__sql_bells *bells)
+int hf__txn_release(hf__txn *txn, hf_request *request, hf__txn_wakes *wakes)
 {
     hf_claim  *claim = request->claim;
     hf__place *place;
     int        status;
 
     txn->hooks->settled(txn->owner, claim); /* the claim stops waiting even if the release fails */
-    status = hf__txn_begin(txn, claim->name, claim->name_len, request->deadline_us, bells, &request->err);
+    status = hf__txn_begin(txn, claim->name, claim->name_len, request->deadline_us, wakes, &request->err);
     if (status != HF_OK)
         return status;
     place = hf__queue_find(&txn->queue, &claim->id);
@@ -74,20 +74,20 @@ static int break_these(hf__txn *txn, const hf_id *id, int64_t *removed)
         if (place->gone || (id != NULL ? !hf__id_equal(&place->id, id) : i >= granted))
             continue;
         status = hf__txn_remove(txn, place);
-        hf__sql_bell_note(txn->bells, place); /* wake the broken claim's own client too */
+        hf__txn_add_wake(txn->wakes, place); /* wake the broken claim's own client too */
         (*removed)++;
     }
     return status;
 }
 
-int hf__txn_break(hf__txn *txn, hf_request *request, hf__sql_bells *bells)
+int hf__txn_break(hf__txn *txn, hf_request *request, hf__txn_wakes *wakes)
 {
     hf_id id;
     int   status;
 
     if (request->claim_hex != NULL && !hf__id_parse(&id, request->claim_hex))
         return hf__fail(&request->err, HF_EINVALID, "a claim's id is 32 hexadecimal digits");
-    status = hf__txn_begin(txn, request->name, request->name_len, request->deadline_us, bells, &request->err);
+    status = hf__txn_begin(txn, request->name, request->name_len, request->deadline_us, wakes, &request->err);
     if (status != HF_OK)
         return status;
     status = break_these(txn, request->claim_hex != NULL ? &id : NULL, &request->verdict.removed);

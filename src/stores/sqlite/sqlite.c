@@ -79,56 +79,56 @@ static int lock_until(sqlite_store *store, int64_t deadline_us, hf_error *err)
 /* ---- Waking waiters ---------------------------------------------------------------------------------------------- */
 
 /* Returns true if one of the waiters is dead. Its claim must then be removed for the next waiter. */
-static bool ring(sqlite_store *store, const hf__sql_bells *bells)
+static bool send_wakes(sqlite_store *store, const hf__txn_wakes *wakes)
 {
     const hf_store_env *env = store->base.env;
     bool                dead = false;
 
-    for (size_t i = 0; i < bells->count; i++) {
-        const hf__sql_bell *bell = &bells->list[i];
-        if (hf__id_equal(&bell->life.client, &env->client))
-            env->post_claim(env->core, &bell->claim);
-        else if (bell->life.inode != 0 && hf__fifos_ring(&store->fifos, &bell->life, &bell->claim) == HF__DEAD)
+    for (size_t i = 0; i < wakes->count; i++) {
+        const hf__txn_wake *wake = &wakes->list[i];
+        if (hf__id_equal(&wake->life.client, &env->client))
+            env->post_claim(env->core, &wake->claim);
+        else if (wake->life.inode != 0 && hf__fifos_wake(&store->fifos, &wake->life, &wake->claim) == HF__DEAD)
             dead = true;
     }
     return dead;
 }
 
-static int reap(sqlite_store *store, const char *name, size_t len, int64_t deadline_us, hf__sql_bells *bells)
+static int reap(sqlite_store *store, const char *name, size_t len, int64_t deadline_us, hf__txn_wakes *wakes)
 {
     int status = lock_until(store, deadline_us, NULL);
 
     if (status != HF_OK)
         return status;
-    status = hf__txn_reap(&store->txn, name, len, deadline_us, bells, NULL);
+    status = hf__txn_reap(&store->txn, name, len, deadline_us, wakes, NULL);
     hf__fair_mutex_unlock(&store->turn);
     return status;
 }
 
 /* Removes dead waiters until all woken ones are alive. After the deadline, their successors must do that. */
-static void ring_living(sqlite_store *store, hf__sql_bells *bells, const char *name, size_t len, int64_t deadline_us)
+static void wake_and_reap(sqlite_store *store, hf__txn_wakes *wakes, const char *name, size_t len, int64_t deadline_us)
 {
-    while (ring(store, bells)) {
-        if (reap(store, name, len, deadline_us, bells) != HF_OK)
+    while (send_wakes(store, wakes)) {
+        if (reap(store, name, len, deadline_us, wakes) != HF_OK)
             return;
     }
 }
 
 /* ---- Operations -------------------------------------------------------------------------------------------------- */
 
-static void do_bells(sqlite_store *store, hf_request *request, int (*verb)(hf__txn *, hf_request *, hf__sql_bells *),
+static void run_and_wake(sqlite_store *store, hf_request *request, int (*verb)(hf__txn *, hf_request *, hf__txn_wakes *),
                      const char *name, size_t len)
 {
-    hf__sql_bells bells = {.count = 0};
+    hf__txn_wakes wakes = {.count = 0};
 
     request->status = lock_until(store, request->deadline_us, &request->err);
     if (request->status != HF_OK)
         return;
-    request->status = verb(&store->txn, request, &bells);
+    request->status = verb(&store->txn, request, &wakes);
     hf__fair_mutex_unlock(&store->turn);
-    if (bells.count > 0)
-        ring_living(store, &bells, name, len, request->deadline_us);
-    free(bells.list);
+    if (wakes.count > 0)
+        wake_and_reap(store, &wakes, name, len, request->deadline_us);
+    free(wakes.list);
 }
 
 static void do_renew(sqlite_store *store, hf_request *request)
@@ -172,7 +172,7 @@ static void do_check(sqlite_store *store, hf_request *request)
 /* A failed release may leave its claim behind. Other clients must be able to see later that its client is dead. */
 static void do_release(sqlite_store *store, hf_request *request)
 {
-    do_bells(store, request, hf__txn_release, request->claim->name, request->claim->name_len);
+    run_and_wake(store, request, hf__txn_release, request->claim->name, request->claim->name_len);
     if (request->status != HF_OK)
         atomic_store(&store->left_behind, true);
 }
@@ -184,13 +184,13 @@ static void sqlite_begin(hf_store *base, hf_request *request)
     memset(&request->verdict, 0, sizeof request->verdict);
     switch (request->verb) {
     case HF_VERB_ATTEMPT:
-        do_bells(store, request, hf__txn_attempt, request->claim->name, request->claim->name_len);
+        run_and_wake(store, request, hf__txn_attempt, request->claim->name, request->claim->name_len);
         break;
     case HF_VERB_RELEASE:
         do_release(store, request);
         break;
     case HF_VERB_BREAK:
-        do_bells(store, request, hf__txn_break, request->name, request->name_len);
+        run_and_wake(store, request, hf__txn_break, request->name, request->name_len);
         break;
     case HF_VERB_RENEW:
         do_renew(store, request);
@@ -296,23 +296,23 @@ static void clear_away(sqlite_store *store, int64_t deadline_us)
 {
     hf__sql_life  dead[DEAD_AT_ONCE];
     haunted       h = {.dead = dead, .dead_count = hf__fifos_dead(&store->fifos, dead, DEAD_AT_ONCE)};
-    hf__sql_bells bells = {.count = 0};
+    hf__txn_wakes wakes = {.count = 0};
     int           status;
 
     if (h.dead_count == 0)
         return;
     status = find_haunted(store, &h, deadline_us);
     for (size_t i = 0; i < h.count && status == HF_OK; i++) {
-        status = reap(store, h.names[i].text, h.names[i].len, deadline_us, &bells);
+        status = reap(store, h.names[i].text, h.names[i].len, deadline_us, &wakes);
         if (status == HF_OK)
-            ring_living(store, &bells, h.names[i].text, h.names[i].len, deadline_us);
+            wake_and_reap(store, &wakes, h.names[i].text, h.names[i].len, deadline_us);
     }
     for (size_t i = 0; i < h.dead_count && status == HF_OK; i++)
         hf__fifos_bury(&store->fifos, &dead[i]);
     for (size_t i = 0; i < h.count; i++)
         free(h.names[i].text);
     free(h.names);
-    free(bells.list);
+    free(wakes.list);
 }
 
 static int sqlite_open(hf_store *base, const hf_url *url, hf_error *err)

@@ -72,16 +72,16 @@ static int read_queue(hf__txn *txn)
     return status;
 }
 
-int hf__txn_begin(hf__txn *txn, const char *name, size_t len, int64_t deadline_us, hf__sql_bells *bells, hf_error *err)
+int hf__txn_begin(hf__txn *txn, const char *name, size_t len, int64_t deadline_us, hf__txn_wakes *wakes, hf_error *err)
 {
     int status;
 
     txn->name = name;
     txn->name_len = len;
     txn->dirty = false;
-    txn->bells = bells;
+    txn->wakes = wakes;
     txn->err = err;
-    bells->count = 0;
+    wakes->count = 0;
     status = txn->ops->begin(txn->conn, true, deadline_us, err);
     if (status != HF_OK)
         return status;
@@ -96,24 +96,24 @@ int hf__txn_begin(hf__txn *txn, const char *name, size_t len, int64_t deadline_u
 int hf__txn_rollback(hf__txn *txn, int status)
 {
     txn->ops->rollback(txn->conn);
-    txn->bells->count = 0;
+    txn->wakes->count = 0;
     return status;
 }
 
 /* If memory runs out, the wake is dropped. The waiter then retries on its timer. */
-bool hf__sql_bell_note(void *arg, hf__place *place)
+bool hf__txn_add_wake(void *arg, hf__place *place)
 {
-    hf__sql_bells *bells = arg;
+    hf__txn_wakes *wakes = arg;
 
-    if (bells->count == bells->room) {
-        size_t        room = bells->room > 0 ? 2 * bells->room : 8;
-        hf__sql_bell *list = realloc(bells->list, room * sizeof *list);
+    if (wakes->count == wakes->room) {
+        size_t        room = wakes->room > 0 ? 2 * wakes->room : 8;
+        hf__txn_wake *list = realloc(wakes->list, room * sizeof *list);
         if (list == NULL)
             return false;
-        bells->list = list;
-        bells->room = room;
+        wakes->list = list;
+        wakes->room = room;
     }
-    bells->list[bells->count++] = (hf__sql_bell){place->life, place->id};
+    wakes->list[wakes->count++] = (hf__txn_wake){place->life, place->id};
     return true;
 }
 
@@ -123,7 +123,7 @@ int hf__txn_commit(hf__txn *txn)
 
     if (!txn->dirty)
         return hf__txn_rollback(txn, HF_OK);
-    hf__queue_to_wake(&txn->queue, hf__sql_bell_note, txn->bells);
+    hf__queue_to_wake(&txn->queue, hf__txn_add_wake, txn->wakes);
     status = txn->ops->commit(txn->conn, txn->err);
     return status == HF_OK ? HF_OK : hf__txn_rollback(txn, status);
 }
@@ -164,9 +164,9 @@ int hf__txn_remove_dead(hf__txn *txn, const hf__place *place, bool all)
     return b.status;
 }
 
-int hf__txn_reap(hf__txn *txn, const char *name, size_t len, int64_t deadline_us, hf__sql_bells *bells, hf_error *err)
+int hf__txn_reap(hf__txn *txn, const char *name, size_t len, int64_t deadline_us, hf__txn_wakes *wakes, hf_error *err)
 {
-    int status = hf__txn_begin(txn, name, len, deadline_us, bells, err);
+    int status = hf__txn_begin(txn, name, len, deadline_us, wakes, err);
 
     if (status != HF_OK)
         return status;

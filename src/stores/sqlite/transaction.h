@@ -65,16 +65,16 @@ typedef struct hf__txn_hooks {
 } hf__txn_hooks;
 
 /* A waiter to wake after the commit, once the connection is unlocked. */
-typedef struct hf__sql_bell {
+typedef struct hf__txn_wake {
     hf__sql_life life; /* of the client */
     hf_id        claim;
-} hf__sql_bell;
+} hf__txn_wake;
 
-typedef struct hf__sql_bells {
-    hf__sql_bell *list;
+typedef struct hf__txn_wakes {
+    hf__txn_wake *list;
     size_t        count;
     size_t        room;
-} hf__sql_bells;
+} hf__txn_wakes;
 
 /* The state of one connection, guarded by its mutex. */
 typedef struct hf__txn {
@@ -91,18 +91,18 @@ typedef struct hf__txn {
     size_t         name_len;
     int64_t        now_us;
     bool           dirty; /* something was written */
-    hf__sql_bells *bells;
+    hf__txn_wakes *wakes;
     hf_error      *err;
 } hf__txn;
 
 /* The operations. Each fills in the request's result and `wakes`, and returns the status. The caller calls done(). */
-int hf__txn_attempt(hf__txn *txn, hf_request *request, hf__sql_bells *bells);
-int hf__txn_release(hf__txn *txn, hf_request *request, hf__sql_bells *bells);
+int hf__txn_attempt(hf__txn *txn, hf_request *request, hf__txn_wakes *wakes);
+int hf__txn_release(hf__txn *txn, hf_request *request, hf__txn_wakes *wakes);
 int hf__txn_renew(hf__txn *txn, hf_request *request);
-int hf__txn_break(hf__txn *txn, hf_request *request, hf__sql_bells *bells);
+int hf__txn_break(hf__txn *txn, hf_request *request, hf__txn_wakes *wakes);
 
 /* Removes expired claims and those of dead clients from one name's queue. */
-int hf__txn_reap(hf__txn *txn, const char *name, size_t len, int64_t deadline_us, hf__sql_bells *bells, hf_error *err);
+int hf__txn_reap(hf__txn *txn, const char *name, size_t len, int64_t deadline_us, hf__txn_wakes *wakes, hf_error *err);
 
 /* Reads the claims into *list, except expired ones and those of dead clients. The caller frees the list, also after
  * a failure. */
@@ -113,7 +113,7 @@ void hf__txn_finish(hf__txn *txn);
 /* ---- For the operations ------------------------------------------------------------------------------------------ */
 
 /* Begins a write transaction, reads the name's queue and deletes expired claims. Rolls back on failure. */
-int hf__txn_begin(hf__txn *txn, const char *name, size_t len, int64_t deadline_us, hf__sql_bells *bells, hf_error *err);
+int hf__txn_begin(hf__txn *txn, const char *name, size_t len, int64_t deadline_us, hf__txn_wakes *wakes, hf_error *err);
 
 /* Collects the waiters to wake, and commits. Rolls back if nothing was written. */
 int hf__txn_commit(hf__txn *txn);
@@ -123,8 +123,8 @@ int hf__txn_rollback(hf__txn *txn, int status);
 
 int hf__txn_run(hf__txn *txn, int statement, const hf__sql_value *args, int count);
 
-/* Adds the place's claim to `wakes`, an hf__sql_bells. Returns false if out of memory. */
-bool hf__sql_bell_note(void *bells, hf__place *place);
+/* Adds the place's claim to `wakes`, an hf__txn_wakes. Returns false if out of memory. */
+bool hf__txn_add_wake(void *wakes, hf__place *place);
 
 /* Deletes a place's row. */
 int hf__txn_remove(hf__txn *txn, hf__place *place);

@@ -198,7 +198,7 @@ static void failure_undoes_what_was_written(void **state)
     hf_claim                   one = claim_first(&kind_mutex, "undo"), two = claim_second(&kind_mutex, "undo");
     hf__conn                   conn;
     hf__txn       txn = {.ops = &hf__conn_ops, .conn = &conn, .hooks = &hooks, .env = party_store(p)->env};
-    hf__sql_bells bells = {.count = 0};
+    hf__txn_wakes wakes = {.count = 0};
     hf_request    request = {.claim = &two, .queue = true, .deadline_us = hf__after_ms(hf__now_us(), 5000)};
     hf_url        url;
     hf_error      err;
@@ -208,13 +208,13 @@ static void failure_undoes_what_was_written(void **state)
     assert_int_equal(hf__url_parse(&url, url_in(folder, "l.db"), &err), HF_OK);
     assert_int_equal(hf__sqlite_path_open(&path, &url, &err), HF_OK);
     assert_int_equal(hf__conn_open(&conn, &path, request.deadline_us, &err), HF_OK);
-    assert_int_equal(hf__txn_attempt(&txn, &request, &bells), HF_EEXHAUSTED);
+    assert_int_equal(hf__txn_attempt(&txn, &request, &wakes), HF_EEXHAUSTED);
     assert_true(sqlite3_get_autocommit(conn.db));
     assert_holds(p, "undo", 1, 0);
     hf__txn_finish(&txn);
     hf__conn_close(&conn);
     hf__url_finish(&url);
-    free(bells.list);
+    free(wakes.list);
     party_close(p);
 }
 

@@ -390,7 +390,7 @@ static void broken_bells_raise_nothing(void **state)
     pthread_t    thread;
     struct stat  st;
     sigset_t     pending;
-    int          rung = 0;
+    int          delivered = 0;
 
     (void)state;
     hf__id_hex(&life.client, hex);
@@ -401,12 +401,12 @@ static void broken_bells_raise_nothing(void **state)
     life.inode = (int64_t)st.st_ino;
     fifos.dir_fd = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     assert_int_equal(pthread_create(&thread, NULL, run_flicker, &f), 0);
-    for (int i = 0; i < 200000 && rung < 2000; i++)
-        rung += hf__fifos_ring(&fifos, &life, &life.client) == HF__ALIVE;
+    for (int i = 0; i < 200000 && delivered < 2000; i++)
+        delivered += hf__fifos_wake(&fifos, &life, &life.client) == HF__ALIVE;
     atomic_store(&f.stop, true);
     pthread_join(thread, NULL);
     close(fifos.dir_fd);
-    assert_true(rung > 0);
+    assert_true(delivered > 0);
     sigpending(&pending);
     assert_false(sigismember(&pending, SIGPIPE));
 }
