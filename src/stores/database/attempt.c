@@ -249,33 +249,33 @@ static const hf__place *predecessor(const hf__queue *queue, const hf__place *pla
 }
 
 /* Registers the waiter. Returns whether it will be notified. */
-static bool will_hear(trying *t, const hf__place *pred, const obstacles *o, int64_t again_ms)
+static bool register_waiter(trying *t, const hf__place *pred, const obstacles *o, int64_t again_ms)
 {
     hf__db     *db = t->db;
     hf__waiter *waiter;
-    bool        hears = pred != NULL ? hf__id_equal(&pred->life.client, o->client) : o->all_ours;
+    bool        notified = pred != NULL ? hf__id_equal(&pred->life.client, o->client) : o->all_ours;
     bool        subscribed = false;
 
     pthread_mutex_lock(&db->waiters.mutex);
     waiter = hf__waiters_get(&db->waiters, t->claim);
     if (waiter != NULL) {
         if (pred == NULL || !hf__id_equal(&waiter->pred_id, &pred->id))
-            waiter->heard = false;
+            waiter->has_listener = false;
         waiter->pred = pred != NULL ? pred->ticket : 0;
         memset(&waiter->pred_id, 0, sizeof waiter->pred_id);
         if (pred != NULL)
             waiter->pred_id = pred->id;
-        if (!hears && db->news != NULL)
-            hears = subscribed = db->news->hears(db, waiter, pred != NULL && pred->life.device != 0);
-        else if (waiter->listens)
-            waiter->listens = (db->waiters.listening--, false);
+        if (!notified && db->notifier != NULL)
+            notified = subscribed = db->notifier->subscribe(db, waiter, pred != NULL && pred->life.device != 0);
+        else if (waiter->wants_listener)
+            waiter->wants_listener = (db->waiters.listening--, false);
         t->missed = hf__waiters_missed(&db->waiters, waiter, t->wake_count);
-        waiter->quiet_until_us = hears ? hf__now_us() + hf__after_ms(0, again_ms) / WOKEN_DIVISOR * (WOKEN_DIVISOR - 1) : 0;
+        waiter->quiet_until_us = notified ? hf__now_us() + hf__after_ms(0, again_ms) / WOKEN_DIVISOR * (WOKEN_DIVISOR - 1) : 0;
     }
     pthread_mutex_unlock(&db->waiters.mutex);
     if (subscribed)
-        db->news->wake(db);
-    return hears && waiter != NULL;
+        db->notifier->update(db);
+    return notified && waiter != NULL;
 }
 
 /* The poll interval grows with the position, so a long queue adds little load to that of its head. A ticket
@@ -304,7 +304,7 @@ static void refuse(trying *t, const hf__place *place)
         verdict->place = hf__queue_position(&t->q.queue, place);
         verdict->lease_ms = hf__ms_until(place->expires_us, t->q.now_us);
         ms = ms < t->claim->lease_ms / 3 ? ms : t->claim->lease_ms / 3;
-        most_ms = will_hear(t, predecessor(&t->q.queue, place, &o), &o, ms) ? ms : poll_ms(t, place, verdict->place);
+        most_ms = register_waiter(t, predecessor(&t->q.queue, place, &o), &o, ms) ? ms : poll_ms(t, place, verdict->place);
         ms = t->missed ? 1 : ms < most_ms ? ms : most_ms;
     }
     verdict->again_ms = ms > 0 ? ms : 1;

@@ -37,7 +37,7 @@ void hf__db_check_claims(hf__db_check *check)
 }
 
 /* Replaces a callback that has asked to stop. */
-static bool heard_enough(const hf_finding *finding, void *arg)
+static bool ignore_finding(const hf_finding *finding, void *arg)
 {
     (void)finding;
     (void)arg;
@@ -54,5 +54,5 @@ void hf__db_find(hf_request *request, int severity, const char *topic, const cha
     vsnprintf(finding.text, sizeof finding.text, format, args);
     va_end(args);
     if (!request->finding(&finding, request->each_arg))
-        request->finding = heard_enough;
+        request->finding = ignore_finding;
 }

@@ -107,8 +107,8 @@ int hf__db_open(hf__db *db, hf_error *err)
 void hf__db_close(hf__db *db)
 {
     hf__db_workers_finish(db);
-    if (db->news != NULL)
-        db->news->close(db);
+    if (db->notifier != NULL)
+        db->notifier->close(db);
     hf__pool_finish(&db->pool);
     hf__waiters_finish(&db->waiters);
     hf__db_sole_free(db);
@@ -121,8 +121,8 @@ void hf__db_watch(hf_store *store, hf_claim *claim, bool dozes)
 
     (void)claim;
     (void)dozes;
-    if (db->news != NULL)
-        db->news->wake(db);
+    if (db->notifier != NULL)
+        db->notifier->update(db);
 }
 
 void hf__db_unwatch(hf_store *store, hf_claim *claim)
@@ -130,6 +130,6 @@ void hf__db_unwatch(hf_store *store, hf_claim *claim)
     hf__db *db = (hf__db *)store;
 
     hf__waiters_forget(&db->waiters, &claim->id);
-    if (db->news != NULL)
-        db->news->wake(db);
+    if (db->notifier != NULL)
+        db->notifier->update(db);
 }

@@ -82,14 +82,14 @@ typedef struct hf__db_left {
 struct hf__db;
 
 /* How waiters learn of releases by other clients. */
-typedef struct hf__db_news {
+typedef struct hf__db_notifier {
     /* Whether the waiter will be notified when waiter->pred_id leaves. Called after each refusal, with the waiters'
      * mutex held. */
-    bool (*hears)(struct hf__db *db, hf__waiter *waiter, bool has_named_lock);
+    bool (*subscribe)(struct hf__db *db, hf__waiter *waiter, bool has_named_lock);
     /* Starts or stops listening after the waiters have changed. Called without the mutex. */
-    void (*wake)(struct hf__db *db);
+    void (*update)(struct hf__db *db);
     void (*close)(struct hf__db *db);
-} hf__db_news;
+} hf__db_notifier;
 
 typedef struct hf__db {
     hf_store           base;
@@ -97,7 +97,7 @@ typedef struct hf__db {
     void              *target; /* the driver's connection parameters */
     const char        *url;    /* without secrets, for messages */
     bool               create;
-    const hf__db_news *news;  /* NULL: all waiters poll */
+    const hf__db_notifier *notifier;  /* NULL: all waiters poll */
     bool               named_locks; /* use HF__DB_JOIN_LOCKED and HF__DB_UNLOCK */
     bool               has_notify; /* use HF__DB_NOTIFY */
     bool               ascii;

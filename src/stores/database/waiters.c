@@ -18,7 +18,7 @@ static void drop(hf__waiters *waiters, hf__waiter *waiter)
 {
     HASH_DEL(waiters->by_id, waiter);
     DL_DELETE(waiters->list, waiter);
-    if (waiter->listens)
+    if (waiter->wants_listener)
         waiters->listening--;
     free(waiter);
 }

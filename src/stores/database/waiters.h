@@ -17,10 +17,10 @@ typedef struct hf__waiter {
     hf_id              id;
     int64_t            pred;           /* the predecessor's ticket; 0: any claim of the name */
     hf_id              pred_id;        /* the predecessor's id, which names its named lock */
-    hf_id              deaf_to;        /* a predecessor whose named lock was free while it lived */
+    hf_id              unlocked_pred;        /* a predecessor whose named lock was free while it lived */
     int64_t            quiet_until_us; /* an attempt before this time was caused by a wake */
-    bool               listens;        /* the waiter needs a listener */
-    bool               heard;          /* a listener is serving the waiter */
+    bool               wants_listener;        /* the waiter needs a listener */
+    bool               has_listener;          /* a listener is serving the waiter */
     size_t             name_len;
     char               name[];
 } hf__waiter;

@@ -49,7 +49,7 @@ static int mysql_store_open(hf_store *base, const hf_url *url, hf_error *err)
         status = check_names(db, err);
         if (status == HF_OK) {
             status = hf__my_notify_probe(&store->notify, db, hf__db_soon(db), err);
-            db->news = &hf__mysql_news;
+            db->notifier = &hf__mysql_notifier;
         }
         if (status == HF_OK)
             status = hf__db_go(db, err);

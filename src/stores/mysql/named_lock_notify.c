@@ -18,19 +18,19 @@
 #define SLICE_S 600 /* timeout of one GET_LOCK, which is then repeated */
 #define SLACK_MS 10000
 
-typedef enum heard { RELEASED, TIMED_OUT, FAILED } heard;
+typedef enum wait_result { RELEASED, TIMED_OUT, FAILED } wait_result;
 
 static bool take_answer(void *arg, const hf__sql_value *columns, int count)
 {
-    *(heard *)arg = count < 1 || columns[0].len == 0 ? FAILED : columns[0].number == 1 ? RELEASED : TIMED_OUT;
+    *(wait_result *)arg = count < 1 || columns[0].len == 0 ? FAILED : columns[0].number == 1 ? RELEASED : TIMED_OUT;
     return true;
 }
 
 /* Blocks until the predecessor's named lock is free. The same statement releases it again. */
-static heard listen_for(hf__my_listener *listener, hf__my_conn *conn, const hf_id *pred)
+static wait_result listen_for(hf__my_listener *listener, hf__my_conn *conn, const hf_id *pred)
 {
     hf__db   *db = listener->notify->db;
-    heard     answer = FAILED;
+    wait_result     answer = FAILED;
     hf__reply reply = {.row = take_answer, .arg = &answer};
     char      named_lock[HF__NAMED_LOCK_SIZE], sql[200];
     int       len, status = HF_OK;
@@ -57,25 +57,25 @@ static hf__waiter *next_waiter(hf__db *db)
     hf__waiter *waiter;
 
     DL_FOREACH (db->waiters.list, waiter)
-        if (waiter->listens && !waiter->heard)
+        if (waiter->wants_listener && !waiter->has_listener)
             return waiter;
     return NULL;
 }
 
 /* Returns true if the waiter must be woken. After a release or a failure, that named lock is not waited for again:
  * if its claim still lives, the lock no longer tracks it. The caller holds the waiters' mutex. */
-static bool settle(hf__db *db, const hf_id *id, const hf_id *pred, heard answer)
+static bool settle(hf__db *db, const hf_id *id, const hf_id *pred, wait_result answer)
 {
     hf__waiter *waiter = hf__waiters_find(&db->waiters, id);
 
-    if (waiter == NULL || !waiter->listens || !waiter->heard || !hf__id_equal(&waiter->pred_id, pred))
+    if (waiter == NULL || !waiter->wants_listener || !waiter->has_listener || !hf__id_equal(&waiter->pred_id, pred))
         return false;
-    waiter->heard = false;
+    waiter->has_listener = false;
     if (answer == TIMED_OUT)
         return false;
-    waiter->listens = false;
+    waiter->wants_listener = false;
     db->waiters.listening--;
-    waiter->deaf_to = *pred;
+    waiter->unlocked_pred = *pred;
     return true;
 }
 
@@ -93,10 +93,10 @@ static void serve(hf__my_listener *listener, hf__my_conn *conn, hf__waiter *wait
     hf__db             *db = listener->notify->db;
     const hf_store_env *env = db->base.env;
     hf_id               id = waiter->id, pred = waiter->pred_id;
-    heard               answer;
+    wait_result               answer;
     bool                must_wake;
 
-    waiter->heard = true;
+    waiter->has_listener = true;
     listener->busy = true;
     listener->waiter = id;
     pthread_mutex_unlock(&db->waiters.mutex);
@@ -139,17 +139,17 @@ static void *listener_run(void *arg)
 /* The caller holds the waiters' mutex. */
 static bool notifier_subscribe(hf__db *db, hf__waiter *waiter, bool has_named_lock)
 {
-    bool can = db->named_locks && has_named_lock && !hf__id_equal(&waiter->deaf_to, &waiter->pred_id);
+    bool can = db->named_locks && has_named_lock && !hf__id_equal(&waiter->unlocked_pred, &waiter->pred_id);
 
-    if (waiter->listens && !can) {
-        waiter->listens = false;
+    if (waiter->wants_listener && !can) {
+        waiter->wants_listener = false;
         db->waiters.listening--;
-    } else if (!waiter->listens && can && db->waiters.listening < HF__MY_LISTENERS_MAX) {
-        waiter->listens = true;
-        waiter->heard = false;
+    } else if (!waiter->wants_listener && can && db->waiters.listening < HF__MY_LISTENERS_MAX) {
+        waiter->wants_listener = true;
+        waiter->has_listener = false;
         db->waiters.listening++;
     }
-    return waiter->listens;
+    return waiter->wants_listener;
 }
 
 static void stop(const hf__my_listener *listener)
@@ -174,7 +174,7 @@ static bool tidy(hf__my_notify *notify)
         if (!listener->busy)
             continue;
         waiter = hf__waiters_find(&notify->db->waiters, &listener->waiter);
-        if (waiter == NULL || !waiter->listens || !waiter->heard)
+        if (waiter == NULL || !waiter->wants_listener || !waiter->has_listener)
             stop(listener);
     }
     return free_one;
@@ -233,7 +233,7 @@ static void notifier_close(hf__db *db)
     pthread_cond_destroy(&notify->work);
 }
 
-const hf__db_news hf__mysql_news = {notifier_subscribe, notifier_update, notifier_close};
+const hf__db_notifier hf__mysql_notifier = {notifier_subscribe, notifier_update, notifier_close};
 
 /* ---- Probing the server for named locks -------------------------------------------------------------------------- */
 
@@ -291,7 +291,7 @@ int hf__my_notify_probe(hf__my_notify *notify, hf__db *db, int64_t deadline_us, 
     status = hf__db_enter(db, HF__POOL_ANY, deadline_us, &slot, &batch, err);
     if (status != HF_OK)
         return status;
-    if (!((const hf__my_target *)db->target)->news)
+    if (!((const hf__my_target *)db->target)->notifications)
         snprintf(notify->why, sizeof notify->why, "the URL says news=no");
     else
         probe(notify, slot, deadline_us);

@@ -34,7 +34,7 @@ typedef struct hf__my_notify {
     char           why[200]; /* why named locks are unusable; "" if they work */
 } hf__my_notify;
 
-extern const hf__db_news hf__mysql_news;
+extern const hf__db_notifier hf__mysql_notifier;
 
 /* Tests whether named locks work on this server, and records the reason if they do not. */
 int hf__my_notify_probe(hf__my_notify *notify, hf__db *db, int64_t deadline_us, hf_error *err);

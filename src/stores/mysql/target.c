@@ -81,7 +81,7 @@ int hf__my_target_open(hf__my_target *target, const hf_url *url, hf_error *err)
     int                      status = hf__url_only(url, known, err);
 
     memset(target, 0, sizeof *target);
-    target->create = target->news = true;
+    target->create = target->notifications = true;
     target->tls = hf__url_param(url, "tls_ca") != NULL;
     if (status == HF_OK)
         status = take_parts(target, url, err);
@@ -95,7 +95,7 @@ int hf__my_target_open(hf__my_target *target, const hf_url *url, hf_error *err)
     if (status == HF_OK)
         status = yes_or_no(&target->create, url, "create", err);
     if (status == HF_OK)
-        status = yes_or_no(&target->news, url, "news", err);
+        status = yes_or_no(&target->notifications, url, "news", err);
     if (status == HF_OK)
         status = yes_or_no(&target->tls, url, "tls", err);
     if (status != HF_OK)

@@ -19,7 +19,7 @@ typedef struct hf__my_target {
     bool          local; /* connect through a Unix socket */
     bool          tls;   /* verified TLS; otherwise no TLS */
     bool          create;
-    bool          news;
+    bool          notifications;
 
     atomic_int last; /* see stores/database/failover.h */
 } hf__my_target;

@@ -55,18 +55,18 @@ static void check_durability(hf__db_check *c)
 /* The listener starts only with the first waiter, so the check may have to probe by itself. */
 static void check_waiting(hf__db_check *c)
 {
-    hf__listen *listen = hf__postgres_listen(c->db);
+    hf__pg_listener *listener = hf__postgres_listener(c->db);
     char        why[200];
     hf_error    err = {0};
     bool        ready;
 
     pthread_mutex_lock(&c->db->waiters.mutex);
-    ready = listen->ready;
-    snprintf(why, sizeof why, "%s", listen->why);
+    ready = listener->ready;
+    snprintf(why, sizeof why, "%s", listener->why);
     pthread_mutex_unlock(&c->db->waiters.mutex);
-    if (!ready && !listen->off) {
+    if (!ready && !listener->off) {
         int64_t now_us = hf__now_us(), half_us = (c->request->deadline_us - now_us) / 2;
-        ready = hf__listen_try(listen, now_us + half_us, &err) == HF_OK;
+        ready = hf__pg_listener_probe(listener, now_us + half_us, &err) == HF_OK;
         snprintf(why, sizeof why, "%.190s", err.text);
     }
     if (ready)

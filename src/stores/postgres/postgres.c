@@ -71,10 +71,10 @@ static int postgres_open(hf_store *base, const hf_url *url, hf_error *err)
     db->has_notify = true;
     status = hf__db_open(db, err);
     if (status == HF_OK) {
-        if (!hf__listen_init(&store->listen, db))
+        if (!hf__pg_listener_init(&store->listener, db))
             status = hf__fail_sys(err, HF_EEXHAUSTED, errno, "no descriptor for the store");
         else
-            db->news = &hf__postgres_news;
+            db->notifier = &hf__postgres_notifier;
         if (status == HF_OK)
             status = ask_place(store, err);
         if (status == HF_OK)

@@ -3,19 +3,19 @@
 #ifndef HF_STORES_POSTGRES_POSTGRES_H
 #define HF_STORES_POSTGRES_POSTGRES_H
 
-#include "stores/postgres/listen.h"
+#include "stores/postgres/listener.h"
 
 typedef struct hf__postgres {
     hf__db        db;
     hf__pg_target target;
-    hf__listen    listen;
+    hf__pg_listener    listener;
     char          schema[64]; /* the schema that contains the tables */
     char         *where;      /* the URL, with the schema unless that is `public` */
 } hf__postgres;
 
-static inline hf__listen *hf__postgres_listen(hf__db *db)
+static inline hf__pg_listener *hf__postgres_listener(hf__db *db)
 {
-    return &((hf__postgres *)db)->listen;
+    return &((hf__postgres *)db)->listener;
 }
 
 /* The check operation. */

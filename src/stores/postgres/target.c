@@ -120,7 +120,7 @@ static int add_params(hf__pg_target *target, const hf_url *url, hf_error *err)
         if (strcmp(param->key, "create") == 0)
             status = yes_or_no(&target->create, param, err);
         else if (strcmp(param->key, "news") == 0)
-            status = yes_or_no(&target->news, param, err);
+            status = yes_or_no(&target->notifications, param, err);
         else if (strcmp(param->key, "ssl") == 0 && strcmp(param->value, "true") == 0) /* as libpq reads its URLs */
             status = add_word(target, "sslmode", "require", err);
         else if ((status = known_to_libpq(param->key, err)) == HF_OK)
@@ -224,7 +224,7 @@ int hf__pg_target_open(hf__pg_target *target, const hf_url *url, hf_error *err)
     int         status;
 
     memset(target, 0, sizeof *target);
-    target->create = target->news = true;
+    target->create = target->notifications = true;
     target->url = strdup(url->text);
     status = target->url != NULL ? HF_OK : no_memory(err);
     if (status == HF_OK && url->host != NULL)

@@ -19,7 +19,7 @@ typedef struct hf__pg_target {
     char *values[HF__PG_WORDS_MOST + 1];
     int   count;
     bool  create;
-    bool  news;
+    bool  notifications;
 
     /* The hosts one by one, from wherever libpq has them: the URL, a service file, the environment. */
     hf__host   hosts[HF__PG_HOSTS_MOST];

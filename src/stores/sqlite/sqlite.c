@@ -19,7 +19,7 @@
 #include "stores/sqlite/conn.h"
 #include "stores/sqlite/fifo.h"
 #include "stores/sqlite/lineage.h"
-#include "stores/sqlite/news.h"
+#include "stores/sqlite/listener.h"
 #include "stores/sqlite/path.h"
 
 #define DEAD_AT_ONCE 64 /* dead clients that one open cleans up */
@@ -30,7 +30,7 @@ typedef struct sqlite_store {
     hf_store        base;
     hf__sqlite_path path;
     hf__fifos       fifos;
-    hf__newsroom    news;
+    hf__sqlite_listener    listener;
     hf__fair_mutex  turn; /* guards conn and txn; taken before listener.mutex */
     hf__conn        conn;
     hf__relative    relative;
@@ -51,14 +51,14 @@ static bool hook_waits(void *owner, const hf_claim *claim, const hf__sql_life *l
 {
     sqlite_store *store = owner;
 
-    return hf__newsroom_note(&store->news, claim, lives, count);
+    return hf__sqlite_listener_add(&store->listener, claim, lives, count);
 }
 
 static void hook_settled(void *owner, const hf_claim *claim)
 {
     sqlite_store *store = owner;
 
-    hf__newsroom_forget(&store->news, claim);
+    hf__sqlite_listener_remove(&store->listener, claim);
 }
 
 static const hf__txn_hooks hooks = {hook_alive, hook_waits, hook_settled};
@@ -210,12 +210,12 @@ static void sqlite_begin(hf_store *base, hf_request *request)
 static void sqlite_watch(hf_store *base, hf_claim *claim, bool dozes)
 {
     (void)dozes;
-    hf__newsroom_watch(&((sqlite_store *)base)->news, claim);
+    hf__sqlite_listener_watch(&((sqlite_store *)base)->listener, claim);
 }
 
 static void sqlite_unwatch(hf_store *base, hf_claim *claim)
 {
-    hf__newsroom_unwatch(&((sqlite_store *)base)->news, claim);
+    hf__sqlite_listener_unwatch(&((sqlite_store *)base)->listener, claim);
 }
 
 static int64_t sqlite_clock_us(hf_store *base)
@@ -333,7 +333,7 @@ static int sqlite_open(hf_store *base, const hf_url *url, hf_error *err)
         status = hf__fifos_open(&store->fifos, &store->path, &base->env->client, err);
     if (status != HF_OK)
         goto close_conn;
-    status = hf__newsroom_open(&store->news, base->env, &store->fifos, err);
+    status = hf__sqlite_listener_open(&store->listener, base->env, &store->fifos, err);
     if (status != HF_OK)
         goto close_fifos;
     store->txn = (hf__txn){.ops = &hf__conn_ops,
@@ -360,7 +360,7 @@ static void sqlite_close(hf_store *base)
 {
     sqlite_store *store = (sqlite_store *)base;
 
-    hf__newsroom_close(&store->news);
+    hf__sqlite_listener_close(&store->listener);
     hf__write_queue_tidy(&store->conn.write_queue);
     hf__fifos_close(&store->fifos, store->left_behind);
     hf__txn_finish(&store->txn);

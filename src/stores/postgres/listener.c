@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* See listener.h. */
-#include "stores/postgres/listen.h"
+#include "stores/postgres/listener.h"
 
 #include <poll.h>
 #include <stdio.h>
@@ -20,26 +20,26 @@
 #define SWALLOWED_MS 60000
 #define TRIES 4
 
-static void set_ready(hf__listen *listen, bool ready, const char *why)
+static void set_ready(hf__pg_listener *listener, bool ready, const char *why)
 {
-    pthread_mutex_lock(&listen->db->waiters.mutex);
-    listen->ready = ready;
-    snprintf(listen->why, sizeof listen->why, "%.190s", why);
-    pthread_mutex_unlock(&listen->db->waiters.mutex);
+    pthread_mutex_lock(&listener->db->waiters.mutex);
+    listener->ready = ready;
+    snprintf(listener->why, sizeof listener->why, "%.190s", why);
+    pthread_mutex_unlock(&listener->db->waiters.mutex);
 }
 
 /* Returns false if the thread must stop. */
-static bool pause_ms(const hf__listen *listen, int64_t ms)
+static bool pause_ms(const hf__pg_listener *listener, int64_t ms)
 {
-    struct pollfd fd = {.fd = listen->stop_fd, .events = POLLIN};
+    struct pollfd fd = {.fd = listener->stop_fd, .events = POLLIN};
 
     return poll(&fd, 1, (int)ms) == 0;
 }
 
 /* Waits for input and consumes it. Returns false on a lost connection, a stop request or a timeout. */
-static bool take_in(const hf__listen *listen, hf__pg_conn *conn, int ms)
+static bool take_in(const hf__pg_listener *listener, hf__pg_conn *conn, int ms)
 {
-    struct pollfd fds[2] = {{.fd = PQsocket(conn->pg), .events = POLLIN}, {.fd = listen->stop_fd, .events = POLLIN}};
+    struct pollfd fds[2] = {{.fd = PQsocket(conn->pg), .events = POLLIN}, {.fd = listener->stop_fd, .events = POLLIN}};
 
     if (poll(fds, 2, ms) <= 0 || fds[1].revents != 0)
         return false;
@@ -57,15 +57,15 @@ static void channel_of(const hf__db *db, char channel[CHANNEL_SIZE])
 
 /* Wakes the waiters whose ids have arrived. Returns true if this client's probe has arrived. Other channels are
  * ignored, because a pooler's session may still listen on those of other clients. */
-static bool deliver(const hf__listen *listen, hf__pg_conn *conn)
+static bool deliver(const hf__pg_listener *listener, hf__pg_conn *conn)
 {
     char                channel[CHANNEL_SIZE];
-    const hf_store_env *env = listen->db->base.env;
+    const hf_store_env *env = listener->db->base.env;
     bool                probe = false;
     PGnotify           *note;
     hf_id               id;
 
-    channel_of(listen->db, channel);
+    channel_of(listener->db, channel);
     while ((note = PQnotifies(conn->pg)) != NULL) {
         bool ours = strcmp(note->relname, channel) == 0;
         if (ours && hf__id_parse(&id, note->extra))
@@ -98,20 +98,20 @@ static bool sessions_change(hf__pg_conn *a, hf__pg_conn *b, int64_t until_us)
 
 /* Listens, and waits for a probe from the other connection. A probe on the same connection would prove nothing: it
  * arrives with the reply, even through a pooler that drops all other notifications. */
-static int try_channel(const hf__listen *listen, hf__pg_conn *conn, hf__pg_conn *other, int64_t until_us, hf_error *err)
+static int try_channel(const hf__pg_listener *listener, hf__pg_conn *conn, hf__pg_conn *other, int64_t until_us, hf_error *err)
 {
     char channel[CHANNEL_SIZE], sql[160];
     bool arrived = false;
     int  status;
 
-    channel_of(listen->db, channel);
+    channel_of(listener->db, channel);
     snprintf(sql, sizeof sql, "LISTEN %s", channel);
     status = sessions_change(conn, other, until_us) ? HF_EUNSUPPORTED : say(conn, sql, until_us, err);
     snprintf(sql, sizeof sql, "SELECT pg_notify('%s','probe')", channel);
     if (status == HF_OK)
         status = say(other, sql, until_us, err);
-    while (status == HF_OK && !(arrived = deliver(listen, conn)))
-        if (!take_in(listen, conn, (int)hf__ms_until(until_us, hf__now_us())))
+    while (status == HF_OK && !(arrived = deliver(listener, conn)))
+        if (!take_in(listener, conn, (int)hf__ms_until(until_us, hf__now_us())))
             break;
     if (status == HF_EUNSUPPORTED || (status == HF_OK && !arrived))
         status = hf__fail(err, HF_EUNSUPPORTED, "notifications do not arrive here (a pooler between?)");
@@ -119,16 +119,16 @@ static int try_channel(const hf__listen *listen, hf__pg_conn *conn, hf__pg_conn 
 }
 
 /* Connects and listens. On failure nothing is left open. */
-static int begin(hf__listen *listen, hf__pg_conn *conn, int64_t until_us, hf_error *err)
+static int begin(hf__pg_listener *listener, hf__pg_conn *conn, int64_t until_us, hf_error *err)
 {
     hf__pg_conn other = {0};
-    int         status = hf__postgres_driver.connect(conn, listen->db->target, until_us, err);
+    int         status = hf__postgres_driver.connect(conn, listener->db->target, until_us, err);
 
     if (status != HF_OK)
         return status;
-    status = hf__postgres_driver.connect(&other, listen->db->target, until_us, err);
+    status = hf__postgres_driver.connect(&other, listener->db->target, until_us, err);
     if (status == HF_OK) {
-        status = try_channel(listen, conn, &other, until_us, err);
+        status = try_channel(listener, conn, &other, until_us, err);
         hf__postgres_driver.close(&other);
     }
     if (status != HF_OK)
@@ -136,35 +136,35 @@ static int begin(hf__listen *listen, hf__pg_conn *conn, int64_t until_us, hf_err
     return status;
 }
 
-static void *listen_run(void *arg)
+static void *listener_run(void *arg)
 {
-    hf__listen         *listen = arg;
-    const hf_store_env *env = listen->db->base.env;
+    hf__pg_listener         *listener = arg;
+    const hf_store_env *env = listener->db->base.env;
     hf__pg_conn         conn = {0};
     hf_error            err = {0};
     int                 status;
 
     do {
-        status = begin(listen, &conn, hf__db_soon(listen->db), &err);
-        set_ready(listen, status == HF_OK, status == HF_OK ? "" : err.text);
+        status = begin(listener, &conn, hf__db_soon(listener->db), &err);
+        set_ready(listener, status == HF_OK, status == HF_OK ? "" : err.text);
         if (status != HF_OK)
             continue;
         env->post(env->core, NULL, 0); /* earlier notifications were missed */
         do
-            deliver(listen, &conn);
-        while (take_in(listen, &conn, -1));
-        set_ready(listen, false, "the listening connection was lost");
+            deliver(listener, &conn);
+        while (take_in(listener, &conn, -1));
+        set_ready(listener, false, "the listening connection was lost");
         hf__postgres_driver.close(&conn);
-        if (pause_ms(listen, 0))
+        if (pause_ms(listener, 0))
             env->post(env->core, NULL, 0); /* the waiters must fall back to polling */
-    } while (pause_ms(listen, status == HF_EUNSUPPORTED ? SWALLOWED_MS : AGAIN_MS));
+    } while (pause_ms(listener, status == HF_EUNSUPPORTED ? SWALLOWED_MS : AGAIN_MS));
     return NULL;
 }
 
-int hf__listen_try(hf__listen *listen, int64_t deadline_us, hf_error *err)
+int hf__pg_listener_probe(hf__pg_listener *listener, int64_t deadline_us, hf_error *err)
 {
     hf__pg_conn conn = {0};
-    int         status = begin(listen, &conn, deadline_us, err);
+    int         status = begin(listener, &conn, deadline_us, err);
 
     if (status == HF_OK)
         hf__postgres_driver.close(&conn);
@@ -173,41 +173,41 @@ int hf__listen_try(hf__listen *listen, int64_t deadline_us, hf_error *err)
 
 /* ---- The notifier's functions ------------------------------------------------------------------------------------ */
 
-/* The caller holds the waiters' mutex. The listener is not ready before wake() has started it. */
-static bool listen_hears(hf__db *db, hf__waiter *waiter, bool has_named_lock)
+/* The caller holds the waiters' mutex. The listener is not ready before update() has started it. */
+static bool notifier_subscribe(hf__db *db, hf__waiter *waiter, bool has_named_lock)
 {
     (void)waiter;
     (void)has_named_lock;
-    return hf__postgres_listen(db)->ready;
+    return hf__postgres_listener(db)->ready;
 }
 
-static void listen_wake(hf__db *db)
+static void notifier_update(hf__db *db)
 {
-    hf__listen *listen = hf__postgres_listen(db);
+    hf__pg_listener *listener = hf__postgres_listener(db);
 
     pthread_mutex_lock(&db->waiters.mutex);
-    if (!listen->started && !listen->off && db->waiters.list != NULL)
-        listen->started = hf__thread_start(&listen->thread, listen_run, listen, "hf-listen") == 0;
+    if (!listener->started && !listener->off && db->waiters.list != NULL)
+        listener->started = hf__thread_start(&listener->thread, listener_run, listener, "hf-listen") == 0;
     pthread_mutex_unlock(&db->waiters.mutex);
 }
 
-static void listen_close(hf__db *db)
+static void notifier_close(hf__db *db)
 {
-    hf__listen    *listen = hf__postgres_listen(db);
+    hf__pg_listener    *listener = hf__postgres_listener(db);
     const uint64_t one = 1;
 
-    if (listen->started && write(listen->stop_fd, &one, sizeof one) == (ssize_t)sizeof one)
-        pthread_join(listen->thread, NULL);
-    close(listen->stop_fd);
+    if (listener->started && write(listener->stop_fd, &one, sizeof one) == (ssize_t)sizeof one)
+        pthread_join(listener->thread, NULL);
+    close(listener->stop_fd);
 }
 
-const hf__db_news hf__postgres_news = {listen_hears, listen_wake, listen_close};
+const hf__db_notifier hf__postgres_notifier = {notifier_subscribe, notifier_update, notifier_close};
 
-bool hf__listen_init(hf__listen *listen, hf__db *db)
+bool hf__pg_listener_init(hf__pg_listener *listener, hf__db *db)
 {
-    listen->db = db;
-    listen->off = !((const hf__pg_target *)db->target)->news;
-    snprintf(listen->why, sizeof listen->why, "%s", listen->off ? "the URL says news=no" : "nobody has waited yet");
-    listen->stop_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-    return listen->stop_fd >= 0;
+    listener->db = db;
+    listener->off = !((const hf__pg_target *)db->target)->notifications;
+    snprintf(listener->why, sizeof listener->why, "%s", listener->off ? "the URL says news=no" : "nobody has waited yet");
+    listener->stop_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+    return listener->stop_fd >= 0;
 }

@@ -6,21 +6,21 @@
  *
  * Its mutex is taken after the connection's. Neither is held during a post.
  */
-#ifndef HF_STORES_SQLITE_NEWS_H
-#define HF_STORES_SQLITE_NEWS_H
+#ifndef HF_STORES_SQLITE_LISTENER_H
+#define HF_STORES_SQLITE_LISTENER_H
 
 #include <pthread.h>
 
 #include "stores/sqlite/fifo.h"
 
-typedef struct hf__waiter hf__waiter;
+typedef struct hf__sqlite_waiter hf__sqlite_waiter;
 typedef struct hf__peer   hf__peer;
 
-typedef struct hf__newsroom {
+typedef struct hf__sqlite_listener {
     const hf_store_env *env;
     const hf__fifos    *fifos;
     pthread_mutex_t     mutex;
-    hf__waiter         *waiters; /* by claim id */
+    hf__sqlite_waiter         *waiters; /* by claim id */
     hf__peer           *peers;   /* the watched clients, by client id */
     pthread_t           thread;
     bool                started;
@@ -28,17 +28,17 @@ typedef struct hf__newsroom {
     uint64_t            next_serial;
     int                 epoll_fd;
     int                 stop_fd;
-} hf__newsroom;
+} hf__sqlite_listener;
 
-int  hf__newsroom_open(hf__newsroom *room, const hf_store_env *env, const hf__fifos *fifos, hf_error *err);
-void hf__newsroom_close(hf__newsroom *room);
+int  hf__sqlite_listener_open(hf__sqlite_listener *listener, const hf_store_env *env, const hf__fifos *fifos, hf_error *err);
+void hf__sqlite_listener_close(hf__sqlite_listener *listener);
 
 /* Registers a waiting claim with the clients that it must watch. Returns false if out of memory. */
-bool hf__newsroom_note(hf__newsroom *room, const hf_claim *claim, const hf__sql_life *lives, size_t count);
-void hf__newsroom_forget(hf__newsroom *room, const hf_claim *claim);
+bool hf__sqlite_listener_add(hf__sqlite_listener *listener, const hf_claim *claim, const hf__sql_life *lives, size_t count);
+void hf__sqlite_listener_remove(hf__sqlite_listener *listener, const hf_claim *claim);
 
 /* The seam's watch() and unwatch(). */
-void hf__newsroom_watch(hf__newsroom *room, const hf_claim *claim);
-void hf__newsroom_unwatch(hf__newsroom *room, const hf_claim *claim);
+void hf__sqlite_listener_watch(hf__sqlite_listener *listener, const hf_claim *claim);
+void hf__sqlite_listener_unwatch(hf__sqlite_listener *listener, const hf_claim *claim);
 
 #endif

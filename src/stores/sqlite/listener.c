@@ -1,0 +1,379 @@
+/* SPDX-License-Identifier: MIT */
+/* See listener.h. */
+#include "stores/sqlite/listener.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/epoll.h>
+#include <sys/eventfd.h>
+#include <unistd.h>
+
+#include "base/error.h"
+#include "base/id.h"
+#include "base/table.h"
+#include "base/thread.h"
+
+#define WAKES_AT_ONCE 256 /* a longer read wakes all waiters */
+#define POSTS_AT_ONCE 256
+#define EVENTS_AT_ONCE 16
+
+/* The sources of epoll events. */
+#define EVENT_FIFO UINT64_C(1)
+#define EVENT_STOP UINT64_C(2)
+#define EVENT_PEER UINT64_C(3) /* and above: a peer's serial */
+
+struct hf__peer {
+    UT_hash_handle hh;
+    hf__sql_life   life;   /* the key is life.client */
+    uint64_t       serial; /* never reused, so a late event of a closed descriptor matches no peer */
+    int            fd;     /* -1: closed, and removed from the table */
+    unsigned       refs;
+};
+
+typedef struct obstacle {
+    hf__sql_life life;
+    hf__peer    *peer; /* a reference while watched; NULL if only the lease decides */
+} obstacle;
+
+struct hf__sqlite_waiter {
+    UT_hash_handle hh;
+    hf_id          id;
+    obstacle      *obstacles;
+    size_t         count;
+};
+
+/* Claims to post, once the mutex is free. */
+typedef struct post_list {
+    hf_id  claims[POSTS_AT_ONCE];
+    size_t count;
+    bool   every; /* overflow, or a wake was lost: wake all waiters */
+} post_list;
+
+/* An initializer would needlessly clear the whole array. */
+static void post_list_init(post_list *list)
+{
+    list->count = 0;
+    list->every = false;
+}
+
+static void post_later(post_list *list, const hf_id *claim)
+{
+    if (list->count == POSTS_AT_ONCE)
+        list->every = true;
+    else
+        list->claims[list->count++] = *claim;
+}
+
+/* The caller must not hold the mutex. */
+static void post_now(const hf__sqlite_listener *listener, const post_list *list)
+{
+    const hf_store_env *env = listener->env;
+
+    if (list->every)
+        env->post(env->core, NULL, 0);
+    for (size_t i = 0; i < list->count && !list->every; i++)
+        env->post_claim(env->core, &list->claims[i]);
+}
+
+static hf__sqlite_waiter *find_waiter(const hf__sqlite_listener *listener, const hf_claim *claim)
+{
+    hf__sqlite_waiter *waiter;
+
+    HASH_FIND(hh, listener->waiters, &claim->id, sizeof claim->id, waiter);
+    return waiter;
+}
+
+static void watch_fd(hf__sqlite_listener *listener, int fd, uint32_t events, uint64_t what)
+{
+    struct epoll_event event = {.events = events, .data.u64 = what};
+
+    epoll_ctl(listener->epoll_fd, EPOLL_CTL_ADD, fd, &event);
+}
+
+/* Removes the peer from the table, even if waiters still refer to it, so that the next watch probes it again. The
+ * explicit EPOLL_CTL_DEL is needed because a forked child may still have a copy of the descriptor. */
+static void forget_peer(hf__sqlite_listener *listener, hf__peer *peer)
+{
+    HASH_DEL(listener->peers, peer);
+    epoll_ctl(listener->epoll_fd, EPOLL_CTL_DEL, peer->fd, NULL);
+    close(peer->fd);
+    peer->fd = -1;
+}
+
+/* Takes ownership of `fd`. Returns NULL if out of memory; then only the lease decides. */
+static hf__peer *peer_new(hf__sqlite_listener *listener, const hf__sql_life *life, int fd)
+{
+    hf__peer *peer = calloc(1, sizeof *peer);
+
+    if (peer != NULL) {
+        peer->life = *life;
+        HASH_ADD(hh, listener->peers, life.client, sizeof peer->life.client, peer);
+    }
+    if (peer == NULL || peer->hh.tbl == NULL) {
+        free(peer);
+        close(fd);
+        return NULL;
+    }
+    peer->fd = fd;
+    peer->serial = listener->next_serial++;
+    watch_fd(listener, fd, 0, peer->serial); /* EPOLLERR is always reported */
+    return peer;
+}
+
+/* Starts to watch the blocker's client. Returns false if that client is dead. */
+static bool join_peer(hf__sqlite_listener *listener, obstacle *o)
+{
+    hf__sql_alive alive = HF__ALIVE;
+
+    HASH_FIND(hh, listener->peers, &o->life.client, sizeof o->life.client, o->peer);
+    if (o->peer == NULL && !hf__id_equal(&o->life.client, &listener->fifos->self.client)) {
+        int fd = hf__fifos_watch(listener->fifos, &o->life, &alive);
+        if (fd >= 0)
+            o->peer = peer_new(listener, &o->life, fd);
+    }
+    if (o->peer == NULL)
+        return alive != HF__DEAD;
+    o->peer->refs++;
+    return true;
+}
+
+static void leave_peer(hf__sqlite_listener *listener, obstacle *o)
+{
+    hf__peer *peer = o->peer;
+
+    o->peer = NULL;
+    if (peer == NULL || --peer->refs > 0)
+        return;
+    if (peer->fd >= 0)
+        forget_peer(listener, peer);
+    free(peer);
+}
+
+static void disarm(hf__sqlite_listener *listener, hf__sqlite_waiter *waiter)
+{
+    for (size_t i = 0; i < waiter->count; i++)
+        leave_peer(listener, &waiter->obstacles[i]);
+}
+
+static void on_wakes(hf__sqlite_listener *listener, post_list *list)
+{
+    hf_id   claims[WAKES_AT_ONCE];
+    ssize_t got = read(listener->fifos->read_fd, claims, sizeof claims);
+
+    if (got < 0)
+        return;
+    /* After a full buffer or a partial id, all waiters are woken and the rest is discarded. */
+    if (got == (ssize_t)sizeof claims || got % (ssize_t)sizeof claims[0] != 0)
+        list->every = true;
+    while (got == (ssize_t)sizeof claims)
+        got = read(listener->fifos->read_fd, claims, sizeof claims);
+    for (size_t i = 0; !list->every && i < (size_t)got / sizeof claims[0]; i++)
+        post_later(list, &claims[i]);
+}
+
+static void on_death(hf__sqlite_listener *listener, uint64_t serial, post_list *list)
+{
+    hf__peer *peer = listener->peers;
+
+    while (peer != NULL && peer->serial != serial)
+        peer = peer->hh.next;
+    if (peer == NULL)
+        return;
+    forget_peer(listener, peer);
+    for (hf__sqlite_waiter *w = listener->waiters; w != NULL; w = w->hh.next) {
+        for (size_t i = 0; i < w->count; i++) {
+            if (w->obstacles[i].peer == peer)
+                post_later(list, &w->id);
+        }
+    }
+}
+
+static void on_stop(hf__sqlite_listener *listener)
+{
+    uint64_t count;
+
+    if (read(listener->stop_fd, &count, sizeof count) < 0)
+        return;
+}
+
+static void *run(void *arg)
+{
+    hf__sqlite_listener      *listener = arg;
+    struct epoll_event events[EVENTS_AT_ONCE];
+    bool               stop = false;
+
+    while (!stop) {
+        int       count = epoll_wait(listener->epoll_fd, events, EVENTS_AT_ONCE, -1);
+        post_list list;
+        post_list_init(&list);
+        pthread_mutex_lock(&listener->mutex);
+        for (int i = 0; i < count; i++) {
+            if (events[i].data.u64 == EVENT_FIFO)
+                on_wakes(listener, &list);
+            else if (events[i].data.u64 == EVENT_STOP)
+                on_stop(listener);
+            else
+                on_death(listener, events[i].data.u64, &list);
+        }
+        stop = listener->stop;
+        pthread_mutex_unlock(&listener->mutex);
+        if (!stop)
+            post_now(listener, &list);
+    }
+    return NULL;
+}
+
+int hf__sqlite_listener_open(hf__sqlite_listener *listener, const hf_store_env *env, const hf__fifos *fifos, hf_error *err)
+{
+    memset(listener, 0, sizeof *listener);
+    listener->env = env;
+    listener->fifos = fifos;
+    listener->next_serial = EVENT_PEER;
+    listener->epoll_fd = epoll_create1(EPOLL_CLOEXEC);
+    listener->stop_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+    if (listener->epoll_fd < 0 || listener->stop_fd < 0) {
+        int sys = errno;
+        if (listener->epoll_fd >= 0)
+            close(listener->epoll_fd);
+        if (listener->stop_fd >= 0)
+            close(listener->stop_fd);
+        return hf__fail_sys(err, HF_EEXHAUSTED, sys, "no descriptor left for waiting");
+    }
+    pthread_mutex_init(&listener->mutex, NULL);
+    watch_fd(listener, fifos->read_fd, EPOLLIN, EVENT_FIFO);
+    watch_fd(listener, listener->stop_fd, EPOLLIN, EVENT_STOP);
+    return HF_OK;
+}
+
+static void stop_thread(hf__sqlite_listener *listener)
+{
+    uint64_t one = 1;
+    bool     started;
+
+    pthread_mutex_lock(&listener->mutex);
+    listener->stop = true;
+    started = listener->started;
+    pthread_mutex_unlock(&listener->mutex);
+    if (!started)
+        return;
+    while (write(listener->stop_fd, &one, sizeof one) < 0 && errno == EINTR)
+        continue;
+    pthread_join(listener->thread, NULL);
+}
+
+static void drop_waiter(hf__sqlite_listener *listener, hf__sqlite_waiter *waiter)
+{
+    disarm(listener, waiter);
+    HASH_DEL(listener->waiters, waiter);
+    free(waiter->obstacles);
+    free(waiter);
+}
+
+void hf__sqlite_listener_close(hf__sqlite_listener *listener)
+{
+    hf__sqlite_waiter *waiter, *next;
+
+    stop_thread(listener);
+    HASH_ITER (hh, listener->waiters, waiter, next) {
+        drop_waiter(listener, waiter);
+    }
+    close(listener->epoll_fd);
+    close(listener->stop_fd);
+    pthread_mutex_destroy(&listener->mutex);
+}
+
+static hf__sqlite_waiter *waiter_new(hf__sqlite_listener *listener, const hf_claim *claim)
+{
+    hf__sqlite_waiter *waiter = calloc(1, sizeof *waiter);
+
+    if (waiter == NULL)
+        return NULL;
+    waiter->id = claim->id;
+    HASH_ADD(hh, listener->waiters, id, sizeof waiter->id, waiter);
+    if (waiter->hh.tbl != NULL)
+        return waiter;
+    free(waiter);
+    return NULL;
+}
+
+/* Drops the current watches. The core calls watch() again after the verdict. */
+static bool set_obstacles(hf__sqlite_listener *listener, hf__sqlite_waiter *waiter, const hf__sql_life *lives, size_t count)
+{
+    obstacle *obstacles = calloc(count > 0 ? count : 1, sizeof *obstacles);
+
+    if (obstacles == NULL)
+        return false;
+    for (size_t i = 0; i < count; i++)
+        obstacles[i].life = lives[i];
+    disarm(listener, waiter);
+    free(waiter->obstacles);
+    waiter->obstacles = obstacles;
+    waiter->count = count;
+    return true;
+}
+
+bool hf__sqlite_listener_add(hf__sqlite_listener *listener, const hf_claim *claim, const hf__sql_life *lives, size_t count)
+{
+    hf__sqlite_waiter *waiter;
+    bool        noted;
+
+    pthread_mutex_lock(&listener->mutex);
+    waiter = find_waiter(listener, claim);
+    if (waiter == NULL)
+        waiter = waiter_new(listener, claim);
+    noted = waiter != NULL && set_obstacles(listener, waiter, lives, count);
+    pthread_mutex_unlock(&listener->mutex);
+    return noted;
+}
+
+void hf__sqlite_listener_remove(hf__sqlite_listener *listener, const hf_claim *claim)
+{
+    hf__sqlite_waiter *waiter;
+
+    pthread_mutex_lock(&listener->mutex);
+    waiter = find_waiter(listener, claim);
+    if (waiter != NULL)
+        drop_waiter(listener, waiter);
+    pthread_mutex_unlock(&listener->mutex);
+}
+
+/* If the thread cannot be started, the waiters rely on their retry timers. */
+static void start_thread(hf__sqlite_listener *listener)
+{
+    if (!listener->started && !listener->stop)
+        listener->started = hf__thread_start(&listener->thread, run, listener, "hf-listen") == 0;
+}
+
+void hf__sqlite_listener_watch(hf__sqlite_listener *listener, const hf_claim *claim)
+{
+    post_list   list;
+    hf__sqlite_waiter *waiter;
+
+    post_list_init(&list);
+    pthread_mutex_lock(&listener->mutex);
+    start_thread(listener);
+    waiter = find_waiter(listener, claim);
+    if (waiter == NULL) /* the claim is not queued, so no releaser will wake it */
+        post_later(&list, &claim->id);
+    if (waiter != NULL) {
+        disarm(listener, waiter);
+        for (size_t i = 0; i < waiter->count; i++) {
+            if (!join_peer(listener, &waiter->obstacles[i]))
+                post_later(&list, &waiter->id);
+        }
+    }
+    pthread_mutex_unlock(&listener->mutex);
+    post_now(listener, &list);
+}
+
+void hf__sqlite_listener_unwatch(hf__sqlite_listener *listener, const hf_claim *claim)
+{
+    hf__sqlite_waiter *waiter;
+
+    pthread_mutex_lock(&listener->mutex);
+    waiter = find_waiter(listener, claim);
+    if (waiter != NULL)
+        disarm(listener, waiter);
+    pthread_mutex_unlock(&listener->mutex);
+}
