@@ -110,16 +110,16 @@ typedef struct hf__db {
     hf__waiters         waiters;
     atomic_int_fast64_t offset_us; /* the server's clock minus the client's, as last seen */
 
-    pthread_mutex_t crew_mutex; /* guards the inboxes and the workers */
-    pthread_cond_t  crew_wake;
+    pthread_mutex_t workers_mutex; /* guards the inboxes and the workers */
+    pthread_cond_t  workers_wake;
     hf__inbox       inbox[2]; /* 0: releases and renewals, which run first; 1: all others */
-    int64_t         clerk_us; /* the next run of `timeouts` */
-    pthread_t       crew[HF__POOL_SLOTS];
-    int             crew_count, crew_idle;
+    int64_t         timeouts_us; /* the next run of `timeouts` */
+    pthread_t       workers[HF__POOL_SLOTS];
+    int             worker_count, idle_workers;
     bool            closing;
-    hf__loop        clerk; /* fails requests that expire in an inbox */
+    hf__loop        timeouts; /* fails requests that expire in an inbox */
     hf_request      sweep;
-    bool            sweeps; /* `sweep` is in flight */
+    bool            sweep_started; /* `sweep` is in flight */
     int64_t         sweep_us;
 } hf__db;
 

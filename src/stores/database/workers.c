@@ -8,7 +8,7 @@
 #include "base/thread.h"
 #include "stores/database/database.h"
 
-#define CREW_MOST 2 /* the other connections are left to callers of drive() */
+#define WORKERS_MAX 2 /* the other connections are left to callers of drive() */
 #define VERB_SWEEP 100
 #define SWEEP_MS INT64_C(600000)      /* minimum interval between two sweeps of a database, by any client */
 #define IDLE_MS INT64_C(86400000)     /* a lock's row is deleted a day after its last ticket */
@@ -89,7 +89,7 @@ static hf__inbox *inbox_of(hf__db *db, const hf_request *request)
 }
 
 /* The caller holds workers_mutex. Returns false if another thread has taken the request. */
-static bool take_out(hf__db *db, hf_request *request)
+static bool dequeue(hf__db *db, hf_request *request)
 {
     hf__inbox  *inbox = inbox_of(db, request);
     hf_request *before = NULL;
@@ -114,65 +114,65 @@ static hf_request *take_first(hf__db *db)
     hf_request *request = db->inbox[0].first != NULL ? db->inbox[0].first : db->inbox[1].first;
 
     if (request != NULL)
-        take_out(db, request);
+        dequeue(db, request);
     return request;
 }
 
-static void *crew_run(void *arg)
+static void *worker_run(void *arg)
 {
     hf__db     *db = arg;
     hf_request *request;
 
-    pthread_mutex_lock(&db->crew_mutex);
+    pthread_mutex_lock(&db->workers_mutex);
     while (!db->closing) {
         request = take_first(db);
         if (request == NULL) {
-            db->crew_idle++;
-            pthread_cond_wait(&db->crew_wake, &db->crew_mutex);
-            db->crew_idle--;
+            db->idle_workers++;
+            pthread_cond_wait(&db->workers_wake, &db->workers_mutex);
+            db->idle_workers--;
             continue;
         }
-        pthread_mutex_unlock(&db->crew_mutex);
+        pthread_mutex_unlock(&db->workers_mutex);
         run(db, request);
-        pthread_mutex_lock(&db->crew_mutex);
+        pthread_mutex_lock(&db->workers_mutex);
     }
-    pthread_mutex_unlock(&db->crew_mutex);
+    pthread_mutex_unlock(&db->workers_mutex);
     return NULL;
 }
 
 /* The caller holds workers_mutex. Returns false if no worker exists and none can be started. */
-static bool call_crew(hf__db *db)
+static bool wake_worker(hf__db *db)
 {
-    if (db->crew_idle > 0) {
-        pthread_cond_signal(&db->crew_wake);
+    if (db->idle_workers > 0) {
+        pthread_cond_signal(&db->workers_wake);
         return true;
     }
-    if (db->crew_count < CREW_MOST && hf__thread_start(&db->crew[db->crew_count], crew_run, db, "hf-crew") == 0)
-        db->crew_count++;
-    return db->crew_count > 0;
+    if (db->worker_count < WORKERS_MAX && hf__thread_start(&db->workers[db->worker_count], worker_run, db, "hf-db-worker") == 0)
+        db->worker_count++;
+    return db->worker_count > 0;
 }
 
 /* Once the request is in the inbox, it belongs to another thread. */
-static bool put_in(hf__db *db, hf_request *request)
+static bool enqueue(hf__db *db, hf_request *request)
 {
     hf__inbox *inbox = inbox_of(db, request);
-    bool       soon = false, there;
+    bool       soon = false, has_worker;
 
     request->store_data = NULL;
-    pthread_mutex_lock(&db->crew_mutex);
-    there = call_crew(db);
-    if (there) {
+    pthread_mutex_lock(&db->workers_mutex);
+    has_worker = wake_worker(db);
+    if (has_worker) {
         if (inbox->last != NULL)
             inbox->last->store_data = request;
         else
             inbox->first = request;
         inbox->last = request;
-        soon = request->deadline_us < db->clerk_us;
+        soon = request->deadline_us < db->timeouts_us;
     }
-    pthread_mutex_unlock(&db->crew_mutex);
+    pthread_mutex_unlock(&db->workers_mutex);
     if (soon)
-        hf__loop_wake(&db->clerk);
-    return there;
+        hf__loop_wake(&db->timeouts);
+    return has_worker;
 }
 
 void hf__db_begin(hf_store *store, hf_request *request)
@@ -183,7 +183,7 @@ void hf__db_begin(hf_store *store, hf_request *request)
     if (request->verb == HF_VERB_RENEW)
         for (size_t i = 0; i < request->count; i++)
             request->renewals[i].answer = HF_RENEWAL_UNKNOWN;
-    if (request->driven || put_in(db, request))
+    if (request->driven || enqueue(db, request))
         return;
     request->status = hf__fail(&request->err, HF_EEXHAUSTED, "no thread could be started for a request");
     request->done(request);
@@ -195,9 +195,9 @@ void hf__db_drive(hf_store *store, hf_request *request)
     bool    ours = request->driven;
 
     if (!ours) {
-        pthread_mutex_lock(&db->crew_mutex);
-        ours = take_out(db, request);
-        pthread_mutex_unlock(&db->crew_mutex);
+        pthread_mutex_lock(&db->workers_mutex);
+        ours = dequeue(db, request);
+        pthread_mutex_unlock(&db->workers_mutex);
     }
     if (ours)
         run(db, request);
@@ -207,9 +207,9 @@ static void sweep_done(hf_request *request)
 {
     hf__db *db = request->owner;
 
-    pthread_mutex_lock(&db->crew_mutex);
-    db->sweeps = false;
-    pthread_mutex_unlock(&db->crew_mutex);
+    pthread_mutex_lock(&db->workers_mutex);
+    db->sweep_started = false;
+    pthread_mutex_unlock(&db->workers_mutex);
 }
 
 /* Moves expired requests to the list `overdue`, and lowers *next_us to the next deadline. The caller holds
@@ -225,7 +225,7 @@ static hf_request *take_overdue(hf__db *db, const hf__inbox *inbox, hf_request *
             *next_us = request->deadline_us < *next_us ? request->deadline_us : *next_us;
             continue;
         }
-        take_out(db, request);
+        dequeue(db, request);
         request->store_data = overdue;
         overdue = request;
     }
@@ -249,32 +249,32 @@ static void begin_sweep(hf__db *db, int64_t now_us)
     db->sweep.deadline_us = hf__after_ms(now_us, db->base.env->server_timeout_ms);
     db->sweep.owner = db;
     db->sweep.done = sweep_done;
-    if (!put_in(db, &db->sweep))
+    if (!enqueue(db, &db->sweep))
         sweep_done(&db->sweep);
 }
 
 /* Fails requests that reach their deadline in the inbox while the workers are busy. Also starts the sweep. */
-static int64_t clerk_step(void *arg)
+static int64_t timeouts_step(void *arg)
 {
     hf__db     *db = arg;
     int64_t     now_us = hf__now_us(), next_us = HF_NEVER_US;
     hf_request *overdue = NULL;
-    bool        sweeps = false;
+    bool        sweep_started = false;
 
-    pthread_mutex_lock(&db->crew_mutex);
+    pthread_mutex_lock(&db->workers_mutex);
     for (int i = 0; i < 2; i++)
         overdue = take_overdue(db, &db->inbox[i], overdue, now_us, &next_us);
     if (now_us >= db->sweep_us) {
         db->sweep_us = hf__after_ms(now_us, SWEEP_MS);
-        sweeps = !db->sweeps;
-        db->sweeps = true;
+        sweep_started = !db->sweep_started;
+        db->sweep_started = true;
     }
     if (db->sweep_us < next_us)
         next_us = db->sweep_us;
-    db->clerk_us = next_us;
-    pthread_mutex_unlock(&db->crew_mutex);
+    db->timeouts_us = next_us;
+    pthread_mutex_unlock(&db->workers_mutex);
     complete_all(overdue, "the database's earlier answers did not come in time");
-    if (sweeps)
+    if (sweep_started)
         begin_sweep(db, now_us);
     return next_us;
 }
@@ -283,9 +283,9 @@ void hf__db_workers_init(hf__db *db)
 {
     int64_t now_us = hf__now_us();
 
-    pthread_mutex_init(&db->crew_mutex, NULL);
-    hf__cond_init(&db->crew_wake);
-    hf__loop_init(&db->clerk, clerk_step, db);
+    pthread_mutex_init(&db->workers_mutex, NULL);
+    hf__cond_init(&db->workers_wake);
+    hf__loop_init(&db->timeouts, timeouts_step, db);
     db->sweep_us = hf__random_below(SHORT_LIVED_PART) == 0
                        ? now_us
                        : hf__after_ms(now_us, FIRST_SWEEP_MS + hf__random_below(FIRST_SWEEP_MS));
@@ -293,7 +293,7 @@ void hf__db_workers_init(hf__db *db)
 
 int hf__db_go(hf__db *db, hf_error *err)
 {
-    return hf__loop_start(&db->clerk, "hf-clerk") == 0
+    return hf__loop_start(&db->timeouts, "hf-db-timeouts") == 0
                ? HF_OK
                : hf__fail(err, HF_EEXHAUSTED, "no thread could be started for the store");
 }
@@ -302,18 +302,18 @@ void hf__db_workers_finish(hf__db *db)
 {
     hf__inbox pending[2];
 
-    hf__loop_stop(&db->clerk);
-    pthread_mutex_lock(&db->crew_mutex);
+    hf__loop_stop(&db->timeouts);
+    pthread_mutex_lock(&db->workers_mutex);
     db->closing = true;
-    pthread_cond_broadcast(&db->crew_wake);
-    pthread_mutex_unlock(&db->crew_mutex);
-    for (int i = 0; i < db->crew_count; i++)
-        pthread_join(db->crew[i], NULL);
+    pthread_cond_broadcast(&db->workers_wake);
+    pthread_mutex_unlock(&db->workers_mutex);
+    for (int i = 0; i < db->worker_count; i++)
+        pthread_join(db->workers[i], NULL);
     memcpy(pending, db->inbox, sizeof pending);
     memset(db->inbox, 0, sizeof db->inbox);
     for (int i = 0; i < 2; i++)
         complete_all(pending[i].first, "the client was closed");
-    hf__loop_finish(&db->clerk);
-    pthread_cond_destroy(&db->crew_wake);
-    pthread_mutex_destroy(&db->crew_mutex);
+    hf__loop_finish(&db->timeouts);
+    pthread_cond_destroy(&db->workers_wake);
+    pthread_mutex_destroy(&db->workers_mutex);
 }
