@@ -133,7 +133,7 @@ static hf__sql_value name_of(const trying *t)
 static bool join(trying *t)
 {
     hf__sql_value name = name_of(t);
-    bool          anchor = !hf__db_knows(t->db, t->claim);
+    bool          anchor = !hf__db_has_seen(t->db, t->claim);
 
     for (int rounds = 0; rounds < ROUNDS_MOST; rounds++, anchor = true) {
         int64_t   changed[6] = {0}, *from = changed + anchor;
@@ -152,7 +152,7 @@ static bool join(trying *t)
         t->fresh = from[2] == 1;
         if (from[1] == 0)
             continue; /* the row is missing, or a sweep has just deleted it */
-        hf__db_saw_crowd(t->db, t->claim, t->fresh && is_alone(t));
+        hf__db_update_hint(t->db, t->claim, t->fresh && is_alone(t));
         return true;
     }
     return fail(t, HF_EUNREACHABLE, "the name's row in the lock database goes each time it is made");
@@ -442,9 +442,9 @@ static next try_rounds(trying *t)
     next    now = t->claim->mark != 0 ? LOOK_AGAIN : JOIN_AGAIN;
     int64_t last;
 
-    if (now == JOIN_AGAIN && hf__db_may_be_sole(t->db, t->claim, &last)) {
+    if (now == JOIN_AGAIN && hf__db_may_be_uncontended(t->db, t->claim, &last)) {
         bool granted;
-        t->status = hf__db_sole_join(t->db, t->slot, &t->batch, t->request, last, &granted);
+        t->status = hf__db_uncontended_join(t->db, t->slot, &t->batch, t->request, last, &granted);
         t->doubt = t->doubt || t->slot->in_doubt;
         if (granted && t->doubt)
             t->claim->mark |= HF__MARK_DOUBT;

@@ -92,7 +92,7 @@ int hf__db_open(hf__db *db, hf_error *err)
     int status;
 
     hf__db_workers_init(db);
-    pthread_mutex_init(&db->left_mutex, NULL);
+    pthread_mutex_init(&db->idle_names_mutex, NULL);
     hf__waiters_init(&db->waiters);
     status =
         hf__pool_init(&db->pool, db->driver) ? HF_OK : hf__fail(err, HF_EEXHAUSTED, "out of memory for connections");
@@ -111,7 +111,7 @@ void hf__db_close(hf__db *db)
         db->notifier->close(db);
     hf__pool_finish(&db->pool);
     hf__waiters_finish(&db->waiters);
-    hf__db_sole_free(db);
+    hf__db_idle_names_free(db);
 }
 
 /* The attempt has already registered the waiter, so no notification was missed. Only the listener is updated. */

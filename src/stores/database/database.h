@@ -36,10 +36,10 @@ enum hf__db_statement {
     HF__DB_JOIN,           /* (name id kind mode capacity weight lease client host program note pid not_after queue):
                             * inserts the claim */
     HF__DB_JOIN_LOCKED,      /* (as JOIN, named_lock): also takes the named lock */
-    HF__DB_SOLE_TICKET,    /* (name ticket) -> a new ticket, if `ticket` is still the last one */
-    HF__DB_SOLE_JOIN,      /* (as JOIN): skips the queue check; with an idle column -> ticket */
-    HF__DB_SOLE_JOIN_LOCKED, /* (as JOIN_LOCKED) */
-    HF__DB_SOLE_LEAVE,     /* (name ticket id): DELETE; with an idle column -> deleted, idle */
+    HF__DB_FAST_TICKET,    /* (name ticket) -> a new ticket, if `ticket` is still the last one */
+    HF__DB_FAST_JOIN,      /* (as JOIN): skips the queue check; with an idle column -> ticket */
+    HF__DB_FAST_JOIN_LOCKED, /* (as JOIN_LOCKED) */
+    HF__DB_FAST_LEAVE,     /* (name ticket id): DELETE; with an idle column -> deleted, idle */
     HF__DB_QUEUE,          /* (name) -> place holder now; an empty queue gives a NULL ticket */
     HF__DB_AHEAD,          /* (name ticket) -> as QUEUE, up to this ticket */
     HF__DB_REAP,           /* (name): deletes the expired claims */
@@ -73,11 +73,11 @@ typedef struct hf__inbox {
 #define HF__HINTS 256
 
 /* A name whose queue this client left empty, and its last ticket at that time. */
-typedef struct hf__db_left {
+typedef struct hf__db_idle_name {
     char   *name;
     size_t  len;
     int64_t ticket;
-} hf__db_left;
+} hf__db_idle_name;
 
 struct hf__db;
 
@@ -102,8 +102,8 @@ typedef struct hf__db {
     bool               has_notify; /* use HF__DB_NOTIFY */
     bool               ascii;
     atomic_uchar       hints[HF__HINTS];                                  /* by hash of the name; see uncontended.c */
-    hf__db_left        left[HF__HINTS];                                   /* by hash of the name */
-    pthread_mutex_t    left_mutex;                                        /* a leaf lock */
+    hf__db_idle_name        idle_names[HF__HINTS];                                   /* by hash of the name */
+    pthread_mutex_t    idle_names_mutex;                                        /* a leaf lock */
     int (*check)(struct hf__db *db, hf__slot *slot, hf_request *request); /* server-specific checks */
 
     hf__pool            pool;
@@ -176,15 +176,15 @@ typedef struct hf__db_wakes {
  * named lock. HF__MARK_DOUBT means that an attempt was sent twice, so a copy may still arrive after the release. */
 #define HF__MARK_DOUBT 8
 #define HF__MARK_SLOTS 16
-static inline int64_t hf__mark(int64_t ticket, bool sole, int slot)
+static inline int64_t hf__mark(int64_t ticket, bool uncontended, int slot)
 {
-    return (ticket * 2 + sole) * HF__MARK_SLOTS + slot + 1;
+    return (ticket * 2 + uncontended) * HF__MARK_SLOTS + slot + 1;
 }
 static inline int64_t hf__mark_ticket(int64_t mark)
 {
     return mark / HF__MARK_SLOTS / 2;
 }
-static inline bool hf__mark_sole(int64_t mark)
+static inline bool hf__mark_uncontended(int64_t mark)
 {
     return mark / HF__MARK_SLOTS % 2 == 1;
 }
@@ -197,14 +197,14 @@ static inline bool hf__mark_in_doubt(int64_t mark)
     return mark > 0 && (mark & HF__MARK_DOUBT) != 0;
 }
 
-/* The fast path for an uncontended name (uncontended.c). hf__db_sole_join() sets *granted if it succeeds.
- * hf__db_sole_leave() releases a claim that is marked as uncontended. */
-bool hf__db_may_be_sole(hf__db *db, const hf_claim *claim, int64_t *last);
-void hf__db_sole_free(hf__db *db);
-bool hf__db_knows(hf__db *db, const hf_claim *claim); /* the name probably has a row */
-void hf__db_saw_crowd(hf__db *db, const hf_claim *claim, bool alone);
-int  hf__db_sole_join(hf__db *db, hf__slot *slot, hf__batch *batch, hf_request *request, int64_t last, bool *granted);
-int  hf__db_sole_leave(hf__db *db, hf__slot *slot, hf__batch *batch, hf_request *request, hf__db_wakes *wakes);
+/* The fast path for an uncontended name (uncontended.c). hf__db_uncontended_join() sets *granted if it succeeds.
+ * hf__db_uncontended_leave() releases a claim that is marked as uncontended. */
+bool hf__db_may_be_uncontended(hf__db *db, const hf_claim *claim, int64_t *last);
+void hf__db_idle_names_free(hf__db *db);
+bool hf__db_has_seen(hf__db *db, const hf_claim *claim); /* the name probably has a row */
+void hf__db_update_hint(hf__db *db, const hf_claim *claim, bool alone);
+int  hf__db_uncontended_join(hf__db *db, hf__slot *slot, hf__batch *batch, hf_request *request, int64_t last, bool *granted);
+int  hf__db_uncontended_leave(hf__db *db, hf__slot *slot, hf__batch *batch, hf_request *request, hf__db_wakes *wakes);
 
 /* Adds a JOIN statement. If named locks are in use, it adds the _LOCKED variant, which is next in the enum. */
 void hf__db_add_join(const hf__db *db, hf__batch *batch, const hf_request *request, int statement);

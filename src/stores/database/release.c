@@ -86,8 +86,8 @@ static int remove_claim(leaving *l, int64_t ticket)
     bool          in_doubt;
     int           status;
 
-    if (hf__mark_sole(l->request->claim->mark)) {
-        status = hf__db_sole_leave(l->db, l->slot, &l->batch, l->request, &l->wakes);
+    if (hf__mark_uncontended(l->request->claim->mark)) {
+        status = hf__db_uncontended_leave(l->db, l->slot, &l->batch, l->request, &l->wakes);
         if (status != HF_OK || l->request->verdict.found)
             return status;
     }

@@ -19,8 +19,8 @@
 #include "stores/database/database.h"
 
 #define UNKNOWN 0  /* the name may have no row yet */
-#define QUIET 1    /* try the fast path */
-#define CROWDED 16 /* this many attempts take the slow path */
+#define UNCONTENDED 1    /* try the fast path */
+#define CONTENDED 16 /* this many attempts take the slow path */
 
 static atomic_uchar *hint_of(hf__db *db, const hf_claim *claim)
 {
@@ -32,83 +32,83 @@ static atomic_uchar *hint_of(hf__db *db, const hf_claim *claim)
 
 /* ---- The cache of idle names ------------------------------------------------------------------------------------- */
 
-static hf__db_left *left_of(hf__db *db, const hf_claim *claim)
+static hf__db_idle_name *idle_name_of(hf__db *db, const hf_claim *claim)
 {
     unsigned hash;
 
     HASH_VALUE(claim->name, claim->name_len, hash);
-    return &db->left[hash % HF__HINTS];
+    return &db->idle_names[hash % HF__HINTS];
 }
 
 /* If memory runs out, the name is not cached. */
-static void remember_left(hf__db *db, const hf_claim *claim, int64_t ticket)
+static void remember_idle(hf__db *db, const hf_claim *claim, int64_t ticket)
 {
-    hf__db_left *left = left_of(db, claim);
+    hf__db_idle_name *idle = idle_name_of(db, claim);
 
-    pthread_mutex_lock(&db->left_mutex);
-    if (left->name == NULL || left->len != claim->name_len || memcmp(left->name, claim->name, left->len) != 0) {
-        free(left->name);
-        left->name = malloc(claim->name_len);
-        left->len = claim->name_len;
-        if (left->name != NULL)
-            memcpy(left->name, claim->name, left->len);
+    pthread_mutex_lock(&db->idle_names_mutex);
+    if (idle->name == NULL || idle->len != claim->name_len || memcmp(idle->name, claim->name, idle->len) != 0) {
+        free(idle->name);
+        idle->name = malloc(claim->name_len);
+        idle->len = claim->name_len;
+        if (idle->name != NULL)
+            memcpy(idle->name, claim->name, idle->len);
     }
-    left->ticket = ticket;
-    pthread_mutex_unlock(&db->left_mutex);
+    idle->ticket = ticket;
+    pthread_mutex_unlock(&db->idle_names_mutex);
 }
 
 /* Consumes the cached ticket. Returns 0 if the name is not known to be idle. */
-static int64_t take_left_ticket(hf__db *db, const hf_claim *claim)
+static int64_t take_idle_ticket(hf__db *db, const hf_claim *claim)
 {
-    hf__db_left *left = left_of(db, claim);
+    hf__db_idle_name *idle = idle_name_of(db, claim);
     int64_t      ticket = 0;
 
-    pthread_mutex_lock(&db->left_mutex);
-    if (left->name != NULL && left->len == claim->name_len && memcmp(left->name, claim->name, left->len) == 0) {
-        ticket = left->ticket;
-        left->ticket = 0;
+    pthread_mutex_lock(&db->idle_names_mutex);
+    if (idle->name != NULL && idle->len == claim->name_len && memcmp(idle->name, claim->name, idle->len) == 0) {
+        ticket = idle->ticket;
+        idle->ticket = 0;
     }
-    pthread_mutex_unlock(&db->left_mutex);
+    pthread_mutex_unlock(&db->idle_names_mutex);
     return ticket;
 }
 
-void hf__db_sole_free(hf__db *db)
+void hf__db_idle_names_free(hf__db *db)
 {
     for (int i = 0; i < HF__HINTS; i++)
-        free(db->left[i].name);
-    pthread_mutex_destroy(&db->left_mutex);
+        free(db->idle_names[i].name);
+    pthread_mutex_destroy(&db->idle_names_mutex);
 }
 
 /* ---- Contention hints -------------------------------------------------------------------------------------------- */
 
-bool hf__db_may_be_sole(hf__db *db, const hf_claim *claim, int64_t *last)
+bool hf__db_may_be_uncontended(hf__db *db, const hf_claim *claim, int64_t *last)
 {
     atomic_uchar *hint = hint_of(db, claim);
     unsigned char now = atomic_load_explicit(hint, memory_order_relaxed);
 
     *last = 0;
-    if (now > QUIET)
+    if (now > UNCONTENDED)
         atomic_store_explicit(hint, now - 1, memory_order_relaxed);
-    if (now != QUIET)
+    if (now != UNCONTENDED)
         return false;
-    if (!db->driver->dialect->sole_in_one)
-        *last = take_left_ticket(db, claim);
-    return db->driver->dialect->sole_in_one || *last > 0;
+    if (!db->driver->dialect->has_idle_column)
+        *last = take_idle_ticket(db, claim);
+    return db->driver->dialect->has_idle_column || *last > 0;
 }
 
-bool hf__db_knows(hf__db *db, const hf_claim *claim)
+bool hf__db_has_seen(hf__db *db, const hf_claim *claim)
 {
     return atomic_load_explicit(hint_of(db, claim), memory_order_relaxed) != UNKNOWN;
 }
 
-void hf__db_saw_crowd(hf__db *db, const hf_claim *claim, bool alone)
+void hf__db_update_hint(hf__db *db, const hf_claim *claim, bool alone)
 {
     atomic_uchar *hint = hint_of(db, claim);
 
     if (alone)
-        atomic_store_explicit(hint, QUIET, memory_order_relaxed);
-    else if (atomic_load_explicit(hint, memory_order_relaxed) <= QUIET)
-        atomic_store_explicit(hint, CROWDED, memory_order_relaxed);
+        atomic_store_explicit(hint, UNCONTENDED, memory_order_relaxed);
+    else if (atomic_load_explicit(hint, memory_order_relaxed) <= UNCONTENDED)
+        atomic_store_explicit(hint, CONTENDED, memory_order_relaxed);
 }
 
 void hf__db_add_join(const hf__db *db, hf__batch *batch, const hf_request *request, int statement)
@@ -156,22 +156,22 @@ static void forget_ticket(void *arg)
     *(int64_t *)arg = 0;
 }
 
-int hf__db_sole_join(hf__db *db, hf__slot *slot, hf__batch *batch, hf_request *request, int64_t last, bool *granted)
+int hf__db_uncontended_join(hf__db *db, hf__slot *slot, hf__batch *batch, hf_request *request, int64_t last, bool *granted)
 {
     hf_claim     *claim = request->claim;
-    bool          in_one = batch->dialect->sole_in_one;
+    bool          has_idle_column = batch->dialect->has_idle_column;
     int64_t       ticket = 0, changed[3] = {0};
     hf__reply     reply = {.row = take_ticket, .arg = &ticket, .restart = forget_ticket, .changed = changed, .room = 3};
     hf__sql_value args[] = {HF__BYTES(claim->name, claim->name_len), HF__NUMBER(last)};
     int           status;
 
     hf__batch_clear(batch);
-    if (!in_one) {
+    if (!has_idle_column) {
         hf__batch_add(batch, HF__DB_BEGIN, NULL, 0);
-        hf__batch_add(batch, HF__DB_SOLE_TICKET, args, 2);
+        hf__batch_add(batch, HF__DB_FAST_TICKET, args, 2);
     }
-    hf__db_add_join(db, batch, request, HF__DB_SOLE_JOIN);
-    if (!in_one)
+    hf__db_add_join(db, batch, request, HF__DB_FAST_JOIN);
+    if (!has_idle_column)
         hf__batch_add(batch, HF__DB_COMMIT, NULL, 0);
     status = hf__db_trip(db, slot, batch, request->deadline_us, &reply, &request->err);
     if (slot->trouble == HF__TROUBLE_UNMET) {
@@ -179,7 +179,7 @@ int hf__db_sole_join(hf__db *db, hf__slot *slot, hf__batch *batch, hf_request *r
         status = HF_OK;
         ticket = 0;
     }
-    *granted = status == HF_OK && ticket > 0 && (in_one || changed[2] == 1);
+    *granted = status == HF_OK && ticket > 0 && (has_idle_column || changed[2] == 1);
     if (!*granted)
         return status;
     claim->mark = hf__mark(ticket, true, slot->number);
@@ -191,50 +191,50 @@ int hf__db_sole_join(hf__db *db, hf__slot *slot, hf__batch *batch, hf_request *r
 
 /* ---- Release ----------------------------------------------------------------------------------------------------- */
 
-typedef struct left {
+typedef struct leave_result {
     int64_t deleted, idle;
-} left;
+} leave_result;
 
-static bool take_left(void *arg, const hf__sql_value *columns, int count)
+static bool on_leave_row(void *arg, const hf__sql_value *columns, int count)
 {
     if (count == 2)
-        *(left *)arg = (left){columns[0].number, columns[1].number};
+        *(leave_result *)arg = (leave_result){columns[0].number, columns[1].number};
     return true;
 }
 
-static void forget_left(void *arg)
+static void reset_leave_result(void *arg)
 {
-    *(left *)arg = (left){0, 0};
+    *(leave_result *)arg = (leave_result){0, 0};
 }
 
 /* Deletes the row only if it is unexpired; otherwise the slow path takes over. A successor is woken by the named
  * lock or by NOTIFY. The extra round trip for NOTIFY is made only if another claim has joined. */
-int hf__db_sole_leave(hf__db *db, hf__slot *slot, hf__batch *batch, hf_request *request, hf__db_wakes *wakes)
+int hf__db_uncontended_leave(hf__db *db, hf__slot *slot, hf__batch *batch, hf_request *request, hf__db_wakes *wakes)
 {
     const hf_claim *claim = request->claim;
-    bool            in_one = batch->dialect->sole_in_one;
+    bool            has_idle_column = batch->dialect->has_idle_column;
     hf__place       place = {.id = claim->id, .life = {.client = db->base.env->client, .device = 1}};
     hf__sql_value   args[] = {HF__BYTES(claim->name, claim->name_len), HF__NUMBER(hf__mark_ticket(claim->mark)),
                               HF__BYTES(claim->id.bytes, sizeof claim->id.bytes)};
     int64_t         changed[2] = {0};
-    left            l = {0, 0};
-    hf__reply       reply = {.row = take_left, .arg = &l, .restart = forget_left, .changed = changed, .room = 2};
+    leave_result            l = {0, 0};
+    hf__reply       reply = {.row = on_leave_row, .arg = &l, .restart = reset_leave_result, .changed = changed, .room = 2};
     int             status;
 
     hf__batch_clear(batch);
-    hf__batch_add(batch, HF__DB_SOLE_LEAVE, args, 3);
+    hf__batch_add(batch, HF__DB_FAST_LEAVE, args, 3);
     hf__db_add_unlock(db, batch, &place);
     reply.enough = 1;
     status = hf__db_trip(db, slot, batch, request->deadline_us, &reply, &request->err);
     if (status != HF_OK)
         return status;
-    if (!in_one)
-        l = (left){changed[0], 0};
+    if (!has_idle_column)
+        l = (leave_result){changed[0], 0};
     request->verdict.found = l.deleted > 0 || reply.in_doubt;
     hf__db_wakes_restart(wakes);
-    if (!in_one && l.deleted > 0)
-        remember_left(db, claim, hf__mark_ticket(claim->mark));
-    if (in_one && request->verdict.found && l.idle == 0)
+    if (!has_idle_column && l.deleted > 0)
+        remember_idle(db, claim, hf__mark_ticket(claim->mark));
+    if (has_idle_column && request->verdict.found && l.idle == 0)
         hf__db_notify(db, slot, batch, claim->name, claim->name_len, false, request->deadline_us);
     return HF_OK;
 }

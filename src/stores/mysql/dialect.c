@@ -80,7 +80,7 @@ static const char view[] =
 
 /* LAST_INSERT_ID() is the ticket. If none was drawn, or the attempt is late, the name becomes NULL and the insert
  * fails. This costs the server 10% less than INSERT ... SELECT with a condition. */
-#define SOLE_JOIN(named_lock)                                                                                                \
+#define FAST_JOIN(named_lock)                                                                                                \
     "INSERT INTO holdfast_claim " CLAIM_COLUMNS                                                                        \
     " VALUES (IF(ROW_COUNT()=1 AND LAST_INSERT_ID()<=?13,?1,NULL),LAST_INSERT_ID(),?2,?3,?4,?5,?6," NOW                \
     "+?7,LAST_INSERT_ID(),LAST_INSERT_ID(),?8," named_lock ",?9,?10,?11,?12)"
@@ -95,11 +95,11 @@ static const char *const statements[HF__DB_STATEMENTS] = {
     [HF__DB_TICKET] = "UPDATE holdfast_lock SET tail=GREATEST(tail+1," NOW ") WHERE name=?1",
     [HF__DB_JOIN] = JOIN("0"),
     [HF__DB_JOIN_LOCKED] = JOIN("COALESCE(GET_LOCK(?15,0),0)"),
-    [HF__DB_SOLE_TICKET] = "UPDATE holdfast_lock SET tail=LAST_INSERT_ID(GREATEST(tail+1," NOW "))"
+    [HF__DB_FAST_TICKET] = "UPDATE holdfast_lock SET tail=LAST_INSERT_ID(GREATEST(tail+1," NOW "))"
                            " WHERE name=?1 AND tail=?2",
-    [HF__DB_SOLE_JOIN] = SOLE_JOIN("0"),
-    [HF__DB_SOLE_JOIN_LOCKED] = SOLE_JOIN("COALESCE(GET_LOCK(?15,0),0)"),
-    [HF__DB_SOLE_LEAVE] =
+    [HF__DB_FAST_JOIN] = FAST_JOIN("0"),
+    [HF__DB_FAST_JOIN_LOCKED] = FAST_JOIN("COALESCE(GET_LOCK(?15,0),0)"),
+    [HF__DB_FAST_LEAVE] =
         "DELETE FROM holdfast_claim WHERE name=?1 AND ticket=?2 AND id=?3 AND mode<>0 AND expires_us>" NOW,
     [HF__DB_QUEUE] = QUEUE(""),
     [HF__DB_AHEAD] = QUEUE(" AND c.ticket<=?2"),

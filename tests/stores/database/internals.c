@@ -103,7 +103,7 @@ static void an_attempt_after_its_time(void **state)
 /* Where names' rows do not say it, a client knows of the names that it left. */
 static bool rows_say_idle(void)
 {
-    return ((hf__db *)party_store(b))->driver->dialect->sole_in_one;
+    return ((hf__db *)party_store(b))->driver->dialect->has_idle_column;
 }
 
 static int64_t idle_names(void)
