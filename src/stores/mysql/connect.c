@@ -32,22 +32,22 @@
 /* ---- Descriptors and forks --------------------------------------------------------------------------------------- */
 
 /* The library creates sockets without close-on-exec. This lock makes fork() wait until the flag is set. */
-static pthread_mutex_t door = PTHREAD_MUTEX_INITIALIZER;
-static pthread_once_t  door_once = PTHREAD_ONCE_INIT;
+static pthread_mutex_t fork_lock = PTHREAD_MUTEX_INITIALIZER;
+static pthread_once_t  init_once = PTHREAD_ONCE_INIT;
 
-static void door_lock(void)
+static void fork_lock_acquire(void)
 {
-    pthread_mutex_lock(&door);
+    pthread_mutex_lock(&fork_lock);
 }
 
-static void door_unlock(void)
+static void fork_lock_release(void)
 {
-    pthread_mutex_unlock(&door);
+    pthread_mutex_unlock(&fork_lock);
 }
 
-static void door_make(void)
+static void init_process(void)
 {
-    pthread_atfork(door_lock, door_unlock, door_unlock);
+    pthread_atfork(fork_lock_acquire, fork_lock_release, fork_lock_release);
     mysql_library_init(0, NULL, NULL);
 }
 
@@ -142,11 +142,11 @@ static int connect_start(hf__my_conn *conn, const char *host, const char *passwo
     const hf__my_target *t = conn->target;
     int                  wait;
 
-    door_lock();
+    fork_lock_acquire();
     wait = mysql_real_connect_start(made, conn->mysql, host, t->user, password, t->database, t->port, t->socket,
                                     CLIENT_FOUND_ROWS | CLIENT_MULTI_STATEMENTS);
     close_on_exec(conn->mysql);
-    door_unlock();
+    fork_lock_release();
     return wait;
 }
 
@@ -154,10 +154,10 @@ static int connect_go_on(hf__my_conn *conn, MYSQL **made, int ready)
 {
     int wait;
 
-    door_lock();
+    fork_lock_acquire();
     wait = mysql_real_connect_cont(made, conn->mysql, ready);
     close_on_exec(conn->mysql);
-    door_unlock();
+    fork_lock_release();
     return wait;
 }
 
@@ -260,7 +260,7 @@ static int conn_open(void *arg, void *target, int64_t deadline_us, hf_error *err
     hf__my_io       guard;
     int             status;
 
-    pthread_once(&door_once, door_make);
+    pthread_once(&init_once, init_process);
     conn->target = t;
     if (t->password_file != NULL && fresh == NULL)
         return hf__fail(err, HF_EEXHAUSTED, "out of memory for a password");

@@ -15,22 +15,22 @@
 
 /* While connecting, libpq and its dependencies hold internal locks, which would stay locked in a forked child. This
  * lock makes fork() wait for the current step. */
-static pthread_mutex_t door = PTHREAD_MUTEX_INITIALIZER;
-static pthread_once_t  door_once = PTHREAD_ONCE_INIT;
+static pthread_mutex_t fork_lock = PTHREAD_MUTEX_INITIALIZER;
+static pthread_once_t  init_once = PTHREAD_ONCE_INIT;
 
-static void door_lock(void)
+static void fork_lock_acquire(void)
 {
-    pthread_mutex_lock(&door);
+    pthread_mutex_lock(&fork_lock);
 }
 
-static void door_unlock(void)
+static void fork_lock_release(void)
 {
-    pthread_mutex_unlock(&door);
+    pthread_mutex_unlock(&fork_lock);
 }
 
-static void door_make(void)
+static void init_process(void)
 {
-    pthread_atfork(door_lock, door_unlock, door_unlock);
+    pthread_atfork(fork_lock_acquire, fork_lock_release, fork_lock_release);
 }
 
 /* ---- The session ------------------------------------------------------------------------------------------------- */
@@ -75,9 +75,9 @@ static int connect_by(hf__pg_conn *conn, int64_t deadline_us, hf_error *err)
             return hf__pg_not_connected(conn, err);
         if (hf__pg_wait(conn, step == PGRES_POLLING_READING ? POLLIN : POLLOUT, deadline_us) == 0)
             return hf__pg_late(conn, NULL, err);
-        door_lock();
+        fork_lock_acquire();
         step = PQconnectPoll(conn->pg);
-        door_unlock();
+        fork_lock_release();
     }
     return HF_OK;
 }
@@ -86,9 +86,9 @@ static void conn_close(void *arg)
 {
     hf__pg_conn *conn = arg;
 
-    door_lock();
+    fork_lock_acquire();
     PQfinish(conn->pg);
-    door_unlock();
+    fork_lock_release();
     free(conn->scratch);
     conn->pg = NULL;
     conn->scratch = NULL;
@@ -118,9 +118,9 @@ static PGconn *start(const hf__pg_target *t, int host, const char *address)
     values[count++] = t->ports[host];
     keywords[count] = NULL;
     values[count] = NULL;
-    door_lock();
+    fork_lock_acquire();
     PGconn *pg = PQconnectStartParams(keywords, values, 0);
-    door_unlock();
+    fork_lock_release();
     return pg;
 }
 
@@ -151,7 +151,7 @@ static int conn_open(void *arg, void *target, int64_t deadline_us, hf_error *err
     hf__pg_target  *t = target;
     const hf__reach reach = {t->hosts, t->host_count, &t->last, 0, connect_to, conn};
 
-    pthread_once(&door_once, door_make);
+    pthread_once(&init_once, init_process);
     conn->target = t;
     return hf__reach_any(&reach, deadline_us, err);
 }

@@ -10,7 +10,7 @@
 
 #include "stores/sqlite/meta.h"
 #include "stores/sqlite/path.h"
-#include "stores/sqlite/side.h"
+#include "stores/sqlite/wal_files.h"
 #include "stores/sqlite/transaction.h"
 #include "stores/sqlite/write_queue.h"
 

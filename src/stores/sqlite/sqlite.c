@@ -18,7 +18,7 @@
 #include "stores/sqlite/check.h"
 #include "stores/sqlite/conn.h"
 #include "stores/sqlite/fifo.h"
-#include "stores/sqlite/lineage.h"
+#include "stores/sqlite/fork_registry.h"
 #include "stores/sqlite/listener.h"
 #include "stores/sqlite/path.h"
 
@@ -31,9 +31,9 @@ typedef struct sqlite_store {
     hf__sqlite_path path;
     hf__fifos       fifos;
     hf__sqlite_listener    listener;
-    hf__fair_mutex  turn; /* guards conn and txn; taken before listener.mutex */
+    hf__fair_mutex  mutex; /* guards conn and txn; taken before listener.mutex */
     hf__conn        conn;
-    hf__relative    relative;
+    hf__fork_entry    fork_entry;
     atomic_bool     left_behind; /* a release has failed, so claims may remain */
     hf__txn         txn;
 } sqlite_store;
@@ -67,7 +67,7 @@ static const hf__txn_hooks hooks = {hook_alive, hook_waits, hook_settled};
 
 static int lock_until(sqlite_store *store, int64_t deadline_us, hf_error *err)
 {
-    if (hf__fair_mutex_lock(&store->turn, deadline_us))
+    if (hf__fair_mutex_lock(&store->mutex, deadline_us))
         return HF_OK;
     return hf__fail(
         err, HF_EUNREACHABLE,
@@ -101,7 +101,7 @@ static int reap(sqlite_store *store, const char *name, size_t len, int64_t deadl
     if (status != HF_OK)
         return status;
     status = hf__txn_reap(&store->txn, name, len, deadline_us, wakes, NULL);
-    hf__fair_mutex_unlock(&store->turn);
+    hf__fair_mutex_unlock(&store->mutex);
     return status;
 }
 
@@ -125,7 +125,7 @@ static void run_and_wake(sqlite_store *store, hf_request *request, int (*verb)(h
     if (request->status != HF_OK)
         return;
     request->status = verb(&store->txn, request, &wakes);
-    hf__fair_mutex_unlock(&store->turn);
+    hf__fair_mutex_unlock(&store->mutex);
     if (wakes.count > 0)
         wake_and_reap(store, &wakes, name, len, request->deadline_us);
     free(wakes.list);
@@ -139,7 +139,7 @@ static void do_renew(sqlite_store *store, hf_request *request)
     if (request->status != HF_OK)
         return;
     request->status = hf__txn_renew(&store->txn, request);
-    hf__fair_mutex_unlock(&store->turn);
+    hf__fair_mutex_unlock(&store->mutex);
 }
 
 static void do_list(sqlite_store *store, hf_request *request)
@@ -150,7 +150,7 @@ static void do_list(sqlite_store *store, hf_request *request)
     if (request->status != HF_OK)
         return;
     request->status = hf__txn_list(&store->txn, request, &list);
-    hf__fair_mutex_unlock(&store->turn);
+    hf__fair_mutex_unlock(&store->mutex);
     if (request->status == HF_OK)
         hf__sql_list_tell(list, request);
     hf__sql_list_free(list);
@@ -164,7 +164,7 @@ static void do_check(sqlite_store *store, hf_request *request)
     if (request->status != HF_OK)
         return;
     request->status = hf__sqlite_check(&store->conn, &store->fifos, request->deadline_us, &findings, &request->err);
-    hf__fair_mutex_unlock(&store->turn);
+    hf__fair_mutex_unlock(&store->mutex);
     if (request->status == HF_OK)
         hf__findings_tell(&findings, request);
 }
@@ -284,7 +284,7 @@ static int find_haunted(sqlite_store *store, haunted *h, int64_t deadline_us)
         status = hf__conn_ops.run(&store->conn, HF__SQL_OWNERS, NULL, 0, note_haunted, h, NULL, NULL);
         hf__conn_ops.rollback(&store->conn);
     }
-    hf__fair_mutex_unlock(&store->turn);
+    hf__fair_mutex_unlock(&store->mutex);
     return status == HF_OK && h->failed ? HF_EEXHAUSTED : status;
 }
 
@@ -323,11 +323,11 @@ static int sqlite_open(hf_store *base, const hf_url *url, hf_error *err)
 
     if (status != HF_OK)
         return status;
-    hf__fair_mutex_init(&store->turn);
-    store->relative = (hf__relative){.turn = &store->turn, .conn = &store->conn};
-    status = hf__lineage_open(&store->relative, &store->path, deadline_us, err);
+    hf__fair_mutex_init(&store->mutex);
+    store->fork_entry = (hf__fork_entry){.mutex = &store->mutex, .conn = &store->conn};
+    status = hf__fork_registry_open(&store->fork_entry, &store->path, deadline_us, err);
     if (status != HF_OK)
-        goto finish_turn;
+        goto finish_mutex;
     status = hf__sqlite_path_side_files(&store->path, err); /* again, for the newly created files */
     if (status == HF_OK)
         status = hf__fifos_open(&store->fifos, &store->path, &base->env->client, err);
@@ -349,9 +349,9 @@ static int sqlite_open(hf_store *base, const hf_url *url, hf_error *err)
 close_fifos:
     hf__fifos_close(&store->fifos, false);
 close_conn:
-    hf__lineage_close(&store->relative);
-finish_turn:
-    hf__fair_mutex_finish(&store->turn);
+    hf__fork_registry_close(&store->fork_entry);
+finish_mutex:
+    hf__fair_mutex_finish(&store->mutex);
     return status;
 }
 
@@ -364,8 +364,8 @@ static void sqlite_close(hf_store *base)
     hf__write_queue_tidy(&store->conn.write_queue);
     hf__fifos_close(&store->fifos, store->left_behind);
     hf__txn_finish(&store->txn);
-    hf__lineage_close(&store->relative);
-    hf__fair_mutex_finish(&store->turn);
+    hf__fork_registry_close(&store->fork_entry);
+    hf__fair_mutex_finish(&store->mutex);
 }
 
 static const char *sqlite_where(hf_store *base)

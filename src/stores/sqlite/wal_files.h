@@ -4,8 +4,8 @@
  * when the last one closes. If they are removed earlier, later clients create new ones and no longer see the earlier
  * clients. So they are verified like the database file itself.
  */
-#ifndef HF_STORES_SQLITE_SIDE_H
-#define HF_STORES_SQLITE_SIDE_H
+#ifndef HF_STORES_SQLITE_WAL_FILES_H
+#define HF_STORES_SQLITE_WAL_FILES_H
 
 #include "stores/sqlite/path.h"
 

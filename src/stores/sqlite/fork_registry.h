@@ -7,24 +7,24 @@
  * So all open connections are registered here, and fork() waits until none is in use. Before a child opens its first
  * connection, it closes the inherited ones, which clears SQLite's records.
  */
-#ifndef HF_STORES_SQLITE_LINEAGE_H
-#define HF_STORES_SQLITE_LINEAGE_H
+#ifndef HF_STORES_SQLITE_FORK_REGISTRY_H
+#define HF_STORES_SQLITE_FORK_REGISTRY_H
 
 #include "base/fair_mutex.h"
 #include "stores/sqlite/conn.h"
 
-typedef struct hf__relative {
-    struct hf__relative *prev, *next;
-    hf__fair_mutex      *turn; /* held while the connection is in use */
+typedef struct hf__fork_entry {
+    struct hf__fork_entry *prev, *next;
+    hf__fair_mutex      *mutex; /* held while the connection is in use */
     hf__conn            *conn;
     bool                 taken; /* the fork in progress holds the mutex */
-} hf__relative;
+} hf__fork_entry;
 
 /* Registers the connection and opens it as hf__conn_open() does. Its mutex must be new, and is held meanwhile.
  * Several threads can open connections in parallel. */
-int hf__lineage_open(hf__relative *relative, const hf__sqlite_path *path, int64_t deadline_us, hf_error *err);
+int hf__fork_registry_open(hf__fork_entry *fork_entry, const hf__sqlite_path *path, int64_t deadline_us, hf_error *err);
 
 /* Waits for the connection's mutex, then closes and unregisters the connection. */
-void hf__lineage_close(hf__relative *relative);
+void hf__fork_registry_close(hf__fork_entry *fork_entry);
 
 #endif

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* See wal_files.h. */
-#include "stores/sqlite/side.h"
+#include "stores/sqlite/wal_files.h"
 
 #include <errno.h>
 #include <fcntl.h>
