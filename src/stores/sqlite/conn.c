@@ -126,7 +126,7 @@ static int conn_begin(void *arg, bool write, int64_t deadline_us, hf_error *err)
     }
     status = hf__sqlite_path_same(conn->path, err);
     if (status == HF_OK)
-        status = hf__sides_same(conn->sides, err);
+        status = hf__wal_files_same(conn->wal_files, err);
     if (status != HF_OK)
         conn_rollback(conn);
     return status;
@@ -306,7 +306,7 @@ static int set_up(hf__conn *conn, hf_error *err)
         status = hf__meta_open(conn, err);
     if (status == HF_OK)
         status = prepare_all(conn, err);
-    return status == HF_OK ? hf__sides_open(conn->sides, conn->path, err) : status;
+    return status == HF_OK ? hf__wal_files_open(conn->wal_files, conn->path, err) : status;
 }
 
 int hf__conn_open(hf__conn *conn, const hf__sqlite_path *path, int64_t deadline_us, hf_error *err)
@@ -314,7 +314,7 @@ int hf__conn_open(hf__conn *conn, const hf__sqlite_path *path, int64_t deadline_
     int result, status;
 
     memset(conn, 0, sizeof *conn);
-    hf__sides_init(conn->sides);
+    hf__wal_files_init(conn->wal_files);
     conn->path = path;
     conn->deadline_us = deadline_us;
     hf__vfs_sleep_until(deadline_us);
@@ -343,8 +343,8 @@ void hf__conn_close(hf__conn *conn)
         sqlite3_finalize(conn->statements[i]);
     hf__meta_close(&conn->meta);
     hf__write_queue_close(&conn->write_queue);
-    hf__sides_close(conn->sides);
+    hf__wal_files_close(conn->wal_files);
     sqlite3_close(conn->db);
     memset(conn, 0, sizeof *conn);
-    hf__sides_init(conn->sides);
+    hf__wal_files_init(conn->wal_files);
 }

@@ -25,7 +25,7 @@ typedef struct hf__conn {
     int64_t                deadline_us; /* of the current transaction */
     bool                   writes;      /* the current transaction writes */
     hf__write_queue        write_queue;
-    hf__side               sides[2]; /* the log and its index */
+    hf__wal_file               wal_files[2]; /* the log and its index */
 } hf__conn;
 
 extern const hf__txn_conn_ops hf__conn_ops;

@@ -307,7 +307,7 @@ int hf__sqlite_path_grant(const hf__sqlite_path *path, int fd, bool folder)
     return fchmod(fd, mode);
 }
 
-int hf__sqlite_path_side_files(const hf__sqlite_path *path, hf_error *err)
+int hf__sqlite_path_check_wal_files(const hf__sqlite_path *path, hf_error *err)
 {
     static const char *const suffixes[] = {"-wal", "-shm", "-journal"};
     char                     file[PATH_MAX + 16];
@@ -351,7 +351,7 @@ static int use_file(hf__sqlite_path *path, const struct stat *folder, hf_error *
     path->owner = st.st_uid;
     path->owner_group = st.st_gid;
     status = check_folder(path, folder, &st, err);
-    return status == HF_OK ? hf__sqlite_path_side_files(path, err) : status;
+    return status == HF_OK ? hf__sqlite_path_check_wal_files(path, err) : status;
 }
 
 /* Follows a symbolic link unless its folder is world-writable. use_file() refuses the others. */

@@ -36,7 +36,7 @@ const char *hf__sqlite_local_fs(unsigned long type);
 
 /* Returns HF_EREFUSED if the -wal, -shm or -journal file belongs to another user, who may have planted it in a
  * shared folder. */
-int hf__sqlite_path_side_files(const hf__sqlite_path *path, hf_error *err);
+int hf__sqlite_path_check_wal_files(const hf__sqlite_path *path, hf_error *err);
 
 /* Gives a new file or folder the URL's permissions. For root, it also sets the database's owner. It takes a
  * descriptor because the name may refer to another file by now. Returns 0, or -1 with errno. */

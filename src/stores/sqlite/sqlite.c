@@ -328,7 +328,7 @@ static int sqlite_open(hf_store *base, const hf_url *url, hf_error *err)
     status = hf__fork_registry_open(&store->fork_entry, &store->path, deadline_us, err);
     if (status != HF_OK)
         goto finish_mutex;
-    status = hf__sqlite_path_side_files(&store->path, err); /* again, for the newly created files */
+    status = hf__sqlite_path_check_wal_files(&store->path, err); /* again, for the newly created files */
     if (status == HF_OK)
         status = hf__fifos_open(&store->fifos, &store->path, &base->env->client, err);
     if (status != HF_OK)

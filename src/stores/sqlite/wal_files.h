@@ -9,23 +9,23 @@
 
 #include "stores/sqlite/path.h"
 
-typedef struct hf__side {
+typedef struct hf__wal_file {
     char  text[PATH_MAX + 8];
     char  base[NAME_MAX + 8]; /* relative to folder_fd, for a faster stat */
     int   folder_fd;
     int   fd; /* prevents reuse of the inode number; O_PATH, so closing it drops no lock */
     dev_t device;
     ino_t inode;
-} hf__side;
+} hf__wal_file;
 
-/* Marks both files as closed, so that hf__sides_close() is safe. */
-void hf__sides_init(hf__side sides[2]);
+/* Marks both files as closed, so that hf__wal_files_close() is safe. */
+void hf__wal_files_init(hf__wal_file wal_files[2]);
 
 /* Call this after the first read from the database, when the files exist. */
-int  hf__sides_open(hf__side sides[2], const hf__sqlite_path *path, hf_error *err);
-void hf__sides_close(hf__side sides[2]);
+int  hf__wal_files_open(hf__wal_file wal_files[2], const hf__sqlite_path *path, hf_error *err);
+void hf__wal_files_close(hf__wal_file wal_files[2]);
 
 /* Returns HF_EREFUSED if a file was removed or replaced. */
-int hf__sides_same(const hf__side sides[2], hf_error *err);
+int hf__wal_files_same(const hf__wal_file wal_files[2], hf_error *err);
 
 #endif
