@@ -328,15 +328,15 @@ static const hf__txn_conn_ops conn_ops = {
     .run = conn_run,
 };
 
-static hf__sql_alive is_alive(void *owner, const hf__sql_life *life)
+static hf__liveness_state is_alive(void *owner, const hf__liveness *liveness)
 {
-    NEED(owner != NULL && life->inode != 0);
-    return (hf__sql_alive)(choose() % 3);
+    NEED(owner != NULL && liveness->inode != 0);
+    return (hf__liveness_state)(choose() % 3);
 }
 
-static bool waits(void *owner, const hf_claim *claim, const hf__sql_life *lives, size_t count)
+static bool waits(void *owner, const hf_claim *claim, const hf__liveness *clients, size_t count)
 {
-    NEED(owner != NULL && claim != NULL && (count == 0 || lives != NULL));
+    NEED(owner != NULL && claim != NULL && (count == 0 || clients != NULL));
     return choose() < 250;
 }
 
@@ -525,7 +525,7 @@ static void check_here(void)
     hf_request    request;
     hf_error      err = {0};
 
-    txn.self = (hf__sql_life){.client = client, .device = 1, .inode = 2};
+    txn.self = (hf__liveness){.client = client, .device = 1, .inode = 2};
     for (int i = 0; i < VERBS_MOST && input.at < input.end; i++) {
         ask(&request, renewals);
         request.status = run_here(&txn, &request, &wakes);

@@ -230,7 +230,7 @@ static bool note_obstacle(void *arg, hf__place *place)
 
     if (place->expires_us < o->first_end_us)
         o->first_end_us = place->expires_us;
-    o->all_ours = o->all_ours && hf__id_equal(&place->life.client, o->client);
+    o->all_ours = o->all_ours && hf__id_equal(&place->liveness.client, o->client);
     o->count++;
     return true;
 }
@@ -253,7 +253,7 @@ static bool register_waiter(trying *t, const hf__place *pred, const obstacles *o
 {
     hf__db     *db = t->db;
     hf__waiter *waiter;
-    bool        notified = pred != NULL ? hf__id_equal(&pred->life.client, o->client) : o->all_ours;
+    bool        notified = pred != NULL ? hf__id_equal(&pred->liveness.client, o->client) : o->all_ours;
     bool        subscribed = false;
 
     pthread_mutex_lock(&db->waiters.mutex);
@@ -266,7 +266,7 @@ static bool register_waiter(trying *t, const hf__place *pred, const obstacles *o
         if (pred != NULL)
             waiter->pred_id = pred->id;
         if (!notified && db->notifier != NULL)
-            notified = subscribed = db->notifier->subscribe(db, waiter, pred != NULL && pred->life.device != 0);
+            notified = subscribed = db->notifier->subscribe(db, waiter, pred != NULL && pred->liveness.device != 0);
         else if (waiter->wants_listener)
             waiter->wants_listener = (db->waiters.listening--, false);
         t->missed = hf__waiters_missed(&db->waiters, waiter, t->wake_count);

@@ -70,7 +70,7 @@ static int read_queue(leaving *l, hf__db_queue *q)
 
 static void add_own_unlock(leaving *l)
 {
-    hf__place place = {.id = l->request->claim->id, .life = {.client = l->db->base.env->client, .device = 1}};
+    hf__place place = {.id = l->request->claim->id, .liveness = {.client = l->db->base.env->client, .device = 1}};
 
     l->unlocks = l->batch.count;
     hf__db_add_unlock(l->db, &l->batch, &place);
@@ -226,7 +226,7 @@ static void wake_broken(leaving *l, const hf__db_queue *q)
         const hf__place *place = &q->queue.places[i];
         if (!place->gone)
             continue;
-        if (hf__id_equal(&place->life.client, &env->client))
+        if (hf__id_equal(&place->liveness.client, &env->client))
             env->post_claim(env->core, &place->id);
         hf__waiters_wake(&l->db->waiters, env, l->name, l->len, place->ticket);
     }
@@ -292,7 +292,7 @@ static int remove_chosen(leaving *l, const hf__db_queue *q)
 
 static bool needs_unlock(const hf__db *db, const hf__place *place)
 {
-    return place->gone && place->life.device != 0 && hf__id_equal(&place->life.client, &db->base.env->client);
+    return place->gone && place->liveness.device != 0 && hf__id_equal(&place->liveness.client, &db->base.env->client);
 }
 
 /* Only the connection that holds a named lock can release it, so this tries the pool's other connections. If one is

@@ -213,7 +213,7 @@ int hf__db_uncontended_leave(hf__db *db, hf__slot *slot, hf__batch *batch, hf_re
 {
     const hf_claim *claim = request->claim;
     bool            has_idle_column = batch->dialect->has_idle_column;
-    hf__place       place = {.id = claim->id, .life = {.client = db->base.env->client, .device = 1}};
+    hf__place       place = {.id = claim->id, .liveness = {.client = db->base.env->client, .device = 1}};
     hf__sql_value   args[] = {HF__BYTES(claim->name, claim->name_len), HF__NUMBER(hf__mark_ticket(claim->mark)),
                               HF__BYTES(claim->id.bytes, sizeof claim->id.bytes)};
     int64_t         changed[2] = {0};

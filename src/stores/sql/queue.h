@@ -18,13 +18,13 @@
 #define HF__SQL_RW_CAPACITY INT64_C(1000000)
 
 /* A claim's client, and the FIFO that shows whether it is alive. With inode 0, only the lease decides. */
-typedef struct hf__sql_life {
+typedef struct hf__liveness {
     hf_id   client;
     int64_t device;
     int64_t inode;
-} hf__sql_life;
+} hf__liveness;
 
-typedef enum hf__sql_alive { HF__ALIVE, HF__DEAD, HF__UNSURE } hf__sql_alive;
+typedef enum hf__liveness_state { HF__ALIVE, HF__DEAD, HF__UNSURE } hf__liveness_state;
 
 /* One claim of the name. */
 typedef struct hf__place {
@@ -36,7 +36,7 @@ typedef struct hf__place {
     int64_t      weight;
     int64_t      weight_before; /* as it was when the transaction began */
     int64_t      expires_us;
-    hf__sql_life life;
+    hf__liveness liveness;
     bool         gone;    /* removed in this transaction */
     bool         fresh;   /* added in this transaction */
     bool         altered; /* its expiry changed, so its waiter must retry */

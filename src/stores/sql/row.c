@@ -32,9 +32,9 @@ void hf__sql_place_read(hf__place *place, const hf__sql_value *columns)
     place->capacity = between(columns[4].number, 1, HF_LIMIT_MAX);
     place->weight = place->weight_before = between(columns[5].number, 1, place->capacity);
     place->expires_us = hf__sql_time_read(&columns[6]);
-    copy_id(&place->life.client, &columns[7]);
-    place->life.device = columns[8].number;
-    place->life.inode = columns[9].number;
+    copy_id(&place->liveness.client, &columns[7]);
+    place->liveness.device = columns[8].number;
+    place->liveness.inode = columns[9].number;
 }
 
 static void copy_text(char *to, size_t size, const hf__sql_value *value)
@@ -73,5 +73,5 @@ bool hf__sql_was_released(const hf__place *place)
 {
     static const hf_id nobody;
 
-    return place != NULL && hf__id_equal(&place->life.client, &nobody);
+    return place != NULL && hf__id_equal(&place->liveness.client, &nobody);
 }

@@ -37,7 +37,7 @@ static int join(hf__txn *txn, hf_claim *claim, hf__place **place)
                           .capacity = hf__claim_capacity(claim),
                           .weight = hf__claim_weight(claim),
                           .expires_us = expires_us,
-                          .life = txn->self,
+                          .liveness = txn->self,
                           .fresh = true};
     hf__sql_value args[] = {
         HF__BYTES(claim->name, claim->name_len),
@@ -91,7 +91,7 @@ static int tell_holder(hf__txn *txn, const hf__place *place, hf_holder *holder)
 }
 
 typedef struct obstacles {
-    hf__sql_life lives[WATCHED_AT_MOST];
+    hf__liveness clients[WATCHED_AT_MOST];
     size_t       count;
     int64_t      first_end_us;
 } obstacles;
@@ -102,8 +102,8 @@ static bool note_obstacle(void *arg, hf__place *place)
 
     if (place->expires_us < o->first_end_us)
         o->first_end_us = place->expires_us;
-    if (place->life.inode != 0 && o->count < WATCHED_AT_MOST)
-        o->lives[o->count++] = place->life;
+    if (place->liveness.inode != 0 && o->count < WATCHED_AT_MOST)
+        o->clients[o->count++] = place->liveness;
     return true;
 }
 
@@ -138,7 +138,7 @@ static int refuse(hf__txn *txn, hf_request *request, const hf__place *place)
     if (place != NULL) {
         verdict->place = hf__queue_position(&txn->queue, place);
         verdict->lease_ms = left_ms(txn, place);
-        if (!txn->hooks->waits(txn->owner, request->claim, o.lives, o.count))
+        if (!txn->hooks->waits(txn->owner, request->claim, o.clients, o.count))
             return hf__fail(txn->err, HF_EEXHAUSTED, "out of memory while noting a waiter");
     }
     return tell_holder(txn, first_live(&txn->queue), &verdict->holder);

@@ -93,7 +93,7 @@ static int check_pragmas(hf__conn *conn, hf__findings *findings, hf_error *err)
 static int check_claims(hf__conn *conn, const hf__fifos *fifos, hf__findings *findings, hf_error *err)
 {
     char         text[32];
-    hf__sql_life dead[16];
+    hf__liveness dead[16];
     size_t       count;
     int          status = hf__conn_ask(conn, "SELECT count(*) FROM holdfast_claim", text, sizeof text, err);
 

@@ -159,28 +159,28 @@ void hf__fifos_close(hf__fifos *fifos, bool leave)
     close_all(fifos);
 }
 
-static bool is_its_own(const struct stat *st, const hf__sql_life *life)
+static bool is_its_own(const struct stat *st, const hf__liveness *liveness)
 {
-    return S_ISFIFO(st->st_mode) && (int64_t)st->st_dev == life->device && (int64_t)st->st_ino == life->inode;
+    return S_ISFIFO(st->st_mode) && (int64_t)st->st_dev == liveness->device && (int64_t)st->st_ino == liveness->inode;
 }
 
-int hf__fifos_watch(const hf__fifos *fifos, const hf__sql_life *life, hf__sql_alive *alive)
+int hf__fifos_watch(const hf__fifos *fifos, const hf__liveness *liveness, hf__liveness_state *alive)
 {
     char        name[HF_ID_HEX];
     struct stat st;
     int         fd;
 
     *alive = HF__UNSURE;
-    if (life->inode == 0)
+    if (liveness->inode == 0)
         return -1;
-    hf__id_hex(&life->client, name);
+    hf__id_hex(&liveness->client, name);
     fd = openat(fifos->dir_fd, name, WRITE_OPTIONS);
     if (fd < 0) {
-        if (errno == ENXIO && fstatat(fifos->dir_fd, name, &st, AT_SYMLINK_NOFOLLOW) == 0 && is_its_own(&st, life))
+        if (errno == ENXIO && fstatat(fifos->dir_fd, name, &st, AT_SYMLINK_NOFOLLOW) == 0 && is_its_own(&st, liveness))
             *alive = HF__DEAD;
         return -1;
     }
-    if (fstat(fd, &st) != 0 || !is_its_own(&st, life)) {
+    if (fstat(fd, &st) != 0 || !is_its_own(&st, liveness)) {
         close(fd);
         return -1;
     }
@@ -188,14 +188,14 @@ int hf__fifos_watch(const hf__fifos *fifos, const hf__sql_life *life, hf__sql_al
     return fd;
 }
 
-hf__sql_alive hf__fifos_alive(const hf__fifos *fifos, const hf__sql_life *life)
+hf__liveness_state hf__fifos_alive(const hf__fifos *fifos, const hf__liveness *liveness)
 {
-    hf__sql_alive alive;
+    hf__liveness_state alive;
     int           fd;
 
-    if (hf__id_equal(&life->client, &fifos->self.client))
+    if (hf__id_equal(&liveness->client, &fifos->self.client))
         return HF__ALIVE;
-    fd = hf__fifos_watch(fifos, life, &alive);
+    fd = hf__fifos_watch(fifos, liveness, &alive);
     if (fd >= 0)
         close(fd);
     return alive;
@@ -221,15 +221,15 @@ static void write_quietly(int fd, const hf_id *claim)
     pthread_sigmask(SIG_SETMASK, &before, NULL);
 }
 
-hf__sql_alive hf__fifos_wake(hf__fifos *fifos, const hf__sql_life *life, const hf_id *claim)
+hf__liveness_state hf__fifos_wake(hf__fifos *fifos, const hf__liveness *liveness, const hf_id *claim)
 {
-    hf__sql_alive alive;
+    hf__liveness_state alive;
     int           fd;
 
     errno = 0;
-    fd = hf__fifos_watch(fifos, life, &alive);
+    fd = hf__fifos_watch(fifos, liveness, &alive);
     if (fd < 0 && (errno == EMFILE || errno == ENFILE) && lend_spare(fifos))
-        fd = hf__fifos_watch(fifos, life, &alive);
+        fd = hf__fifos_watch(fifos, liveness, &alive);
     if (fd >= 0) {
         /* A full FIFO loses no wake: its reader then wakes all its waiters. */
         write_quietly(fd, claim);
@@ -250,18 +250,18 @@ static void remove_half_made(const hf__fifos *fifos, const char *name)
 }
 
 /* Probes the client whose FIFO has this name. After HF__UNSURE, errno has the reason. */
-static hf__sql_alive look_at(const hf__fifos *fifos, const char *name, hf__sql_life *life)
+static hf__liveness_state look_at(const hf__fifos *fifos, const char *name, hf__liveness *liveness)
 {
     struct stat   st;
-    hf__sql_alive alive;
+    hf__liveness_state alive;
     int           fd;
 
     errno = 0;
-    if (!hf__id_parse(&life->client, name) || fstatat(fifos->dir_fd, name, &st, AT_SYMLINK_NOFOLLOW) != 0)
+    if (!hf__id_parse(&liveness->client, name) || fstatat(fifos->dir_fd, name, &st, AT_SYMLINK_NOFOLLOW) != 0)
         return HF__UNSURE;
-    life->device = (int64_t)st.st_dev;
-    life->inode = (int64_t)st.st_ino;
-    fd = hf__fifos_watch(fifos, life, &alive);
+    liveness->device = (int64_t)st.st_dev;
+    liveness->inode = (int64_t)st.st_ino;
+    fd = hf__fifos_watch(fifos, liveness, &alive);
     if (fd >= 0)
         close(fd);
     return alive;
@@ -278,7 +278,7 @@ static DIR *list_folder(const hf__fifos *fifos)
     return dir;
 }
 
-size_t hf__fifos_dead(const hf__fifos *fifos, hf__sql_life *lives, size_t most)
+size_t hf__fifos_dead(const hf__fifos *fifos, hf__liveness *clients, size_t most)
 {
     DIR           *dir = list_folder(fifos);
     struct dirent *entry;
@@ -289,7 +289,7 @@ size_t hf__fifos_dead(const hf__fifos *fifos, hf__sql_life *lives, size_t most)
     while (count < most && (entry = readdir(dir)) != NULL) {
         if (strncmp(entry->d_name, HALF_MADE, strlen(HALF_MADE)) == 0)
             remove_half_made(fifos, entry->d_name);
-        else if (look_at(fifos, entry->d_name, &lives[count]) == HF__DEAD)
+        else if (look_at(fifos, entry->d_name, &clients[count]) == HF__DEAD)
             count++;
     }
     closedir(dir);
@@ -301,13 +301,13 @@ static int find_living(const hf__fifos *fifos, bool *found)
 {
     DIR           *dir = list_folder(fifos);
     struct dirent *entry;
-    hf__sql_life   life;
+    hf__liveness   liveness;
     int            sys = dir == NULL ? errno : 0;
 
     *found = false;
     while (sys == 0 && !*found && (entry = readdir(dir)) != NULL) {
-        hf__sql_alive alive = look_at(fifos, entry->d_name, &life);
-        *found = alive == HF__ALIVE && !hf__id_equal(&life.client, &fifos->self.client);
+        hf__liveness_state alive = look_at(fifos, entry->d_name, &liveness);
+        *found = alive == HF__ALIVE && !hf__id_equal(&liveness.client, &fifos->self.client);
         if (alive == HF__UNSURE && (errno == EMFILE || errno == ENFILE || errno == ENOMEM))
             sys = errno;
     }
@@ -343,12 +343,12 @@ int hf__fifos_any_alive(const hf__sqlite_path *path, bool *found, hf_error *err)
                         "cannot see in %s whether the lock database has living clients", fifos.folder);
 }
 
-void hf__fifos_bury(const hf__fifos *fifos, const hf__sql_life *life)
+void hf__fifos_remove_dead(const hf__fifos *fifos, const hf__liveness *liveness)
 {
     char name[HF_ID_HEX];
 
-    if (hf__fifos_alive(fifos, life) != HF__DEAD)
+    if (hf__fifos_alive(fifos, liveness) != HF__DEAD)
         return;
-    hf__id_hex(&life->client, name);
+    hf__id_hex(&liveness->client, name);
     unlinkat(fifos->dir_fd, name, 0);
 }

@@ -25,7 +25,7 @@ typedef struct hf__fifos {
     int          read_fd;
     int          write_fd; /* keeps the read end from reporting end of file */
     atomic_int   spare_fd; /* closed to send a wake when descriptors run out; -1: in use or unavailable */
-    hf__sql_life self;
+    hf__liveness self;
 } hf__fifos;
 
 /* Creates this client's FIFO, and the folder if it is missing. On failure nothing is left open. */
@@ -34,16 +34,16 @@ int hf__fifos_open(hf__fifos *fifos, const hf__sqlite_path *path, const hf_id *c
 /* With `leave`, the FIFO stays without a reader, so that other clients see leftover claims as dead. */
 void hf__fifos_close(hf__fifos *fifos, bool leave);
 
-hf__sql_alive hf__fifos_alive(const hf__fifos *fifos, const hf__sql_life *life);
+hf__liveness_state hf__fifos_alive(const hf__fifos *fifos, const hf__liveness *liveness);
 
 /* Writes the claim's id into the client's FIFO. It never blocks and never raises SIGPIPE. */
-hf__sql_alive hf__fifos_wake(hf__fifos *fifos, const hf__sql_life *life, const hf_id *claim);
+hf__liveness_state hf__fifos_wake(hf__fifos *fifos, const hf__liveness *liveness, const hf_id *claim);
 
 /* Opens a write end for watching. Returns the descriptor, or -1 with the reason in *alive. */
-int hf__fifos_watch(const hf__fifos *fifos, const hf__sql_life *life, hf__sql_alive *alive);
+int hf__fifos_watch(const hf__fifos *fifos, const hf__liveness *liveness, hf__liveness_state *alive);
 
 /* Lists up to `max` dead clients whose FIFOs remain. Also removes abandoned temporary FIFOs. */
-size_t hf__fifos_dead(const hf__fifos *fifos, hf__sql_life *lives, size_t most);
+size_t hf__fifos_dead(const hf__fifos *fifos, hf__liveness *clients, size_t most);
 
 /* Whether any client is alive, for a caller that has no FIFO yet. *found is meaningless after a failure. */
 int hf__fifos_any_alive(const hf__sqlite_path *path, bool *found, hf_error *err);
@@ -52,6 +52,6 @@ int hf__fifos_any_alive(const hf__sqlite_path *path, bool *found, hf_error *err)
 bool hf__fifos_alone(const hf__fifos *fifos);
 
 /* Removes a dead client's FIFO. Its claims must be deleted first, since only the FIFO shows that they are dead. */
-void hf__fifos_bury(const hf__fifos *fifos, const hf__sql_life *life);
+void hf__fifos_remove_dead(const hf__fifos *fifos, const hf__liveness *liveness);
 
 #endif

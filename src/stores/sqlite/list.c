@@ -37,7 +37,7 @@ int hf__txn_list(hf__txn *txn, hf_request *request, hf__sql_list **out)
     }
     for (size_t i = 0; i < list->count; i++) {
         hf__place *place = &list->items[i].place;
-        place->gone = place->life.inode != 0 && txn->hooks->alive(txn->owner, &place->life) == HF__DEAD;
+        place->gone = place->liveness.inode != 0 && txn->hooks->alive(txn->owner, &place->liveness) == HF__DEAD;
     }
     return status;
 }

@@ -25,14 +25,14 @@
 
 struct hf__peer {
     UT_hash_handle hh;
-    hf__sql_life   life;   /* the key is life.client */
+    hf__liveness   liveness;   /* the key is life.client */
     uint64_t       serial; /* never reused, so a late event of a closed descriptor matches no peer */
     int            fd;     /* -1: closed, and removed from the table */
     unsigned       refs;
 };
 
 typedef struct obstacle {
-    hf__sql_life life;
+    hf__liveness liveness;
     hf__peer    *peer; /* a reference while watched; NULL if only the lease decides */
 } obstacle;
 
@@ -102,13 +102,13 @@ static void forget_peer(hf__sqlite_listener *listener, hf__peer *peer)
 }
 
 /* Takes ownership of `fd`. Returns NULL if out of memory; then only the lease decides. */
-static hf__peer *peer_new(hf__sqlite_listener *listener, const hf__sql_life *life, int fd)
+static hf__peer *peer_new(hf__sqlite_listener *listener, const hf__liveness *liveness, int fd)
 {
     hf__peer *peer = calloc(1, sizeof *peer);
 
     if (peer != NULL) {
-        peer->life = *life;
-        HASH_ADD(hh, listener->peers, life.client, sizeof peer->life.client, peer);
+        peer->liveness = *liveness;
+        HASH_ADD(hh, listener->peers, liveness.client, sizeof peer->liveness.client, peer);
     }
     if (peer == NULL || peer->hh.tbl == NULL) {
         free(peer);
@@ -124,13 +124,13 @@ static hf__peer *peer_new(hf__sqlite_listener *listener, const hf__sql_life *lif
 /* Starts to watch the blocker's client. Returns false if that client is dead. */
 static bool join_peer(hf__sqlite_listener *listener, obstacle *o)
 {
-    hf__sql_alive alive = HF__ALIVE;
+    hf__liveness_state alive = HF__ALIVE;
 
-    HASH_FIND(hh, listener->peers, &o->life.client, sizeof o->life.client, o->peer);
-    if (o->peer == NULL && !hf__id_equal(&o->life.client, &listener->fifos->self.client)) {
-        int fd = hf__fifos_watch(listener->fifos, &o->life, &alive);
+    HASH_FIND(hh, listener->peers, &o->liveness.client, sizeof o->liveness.client, o->peer);
+    if (o->peer == NULL && !hf__id_equal(&o->liveness.client, &listener->fifos->self.client)) {
+        int fd = hf__fifos_watch(listener->fifos, &o->liveness, &alive);
         if (fd >= 0)
-            o->peer = peer_new(listener, &o->life, fd);
+            o->peer = peer_new(listener, &o->liveness, fd);
     }
     if (o->peer == NULL)
         return alive != HF__DEAD;
@@ -298,14 +298,14 @@ static hf__sqlite_waiter *waiter_new(hf__sqlite_listener *listener, const hf_cla
 }
 
 /* Drops the current watches. The core calls watch() again after the verdict. */
-static bool set_obstacles(hf__sqlite_listener *listener, hf__sqlite_waiter *waiter, const hf__sql_life *lives, size_t count)
+static bool set_obstacles(hf__sqlite_listener *listener, hf__sqlite_waiter *waiter, const hf__liveness *clients, size_t count)
 {
     obstacle *obstacles = calloc(count > 0 ? count : 1, sizeof *obstacles);
 
     if (obstacles == NULL)
         return false;
     for (size_t i = 0; i < count; i++)
-        obstacles[i].life = lives[i];
+        obstacles[i].liveness = clients[i];
     disarm(listener, waiter);
     free(waiter->obstacles);
     waiter->obstacles = obstacles;
@@ -313,7 +313,7 @@ static bool set_obstacles(hf__sqlite_listener *listener, hf__sqlite_waiter *wait
     return true;
 }
 
-bool hf__sqlite_listener_add(hf__sqlite_listener *listener, const hf_claim *claim, const hf__sql_life *lives, size_t count)
+bool hf__sqlite_listener_add(hf__sqlite_listener *listener, const hf_claim *claim, const hf__liveness *clients, size_t count)
 {
     hf__sqlite_waiter *waiter;
     bool        noted;
@@ -322,7 +322,7 @@ bool hf__sqlite_listener_add(hf__sqlite_listener *listener, const hf_claim *clai
     waiter = find_waiter(listener, claim);
     if (waiter == NULL)
         waiter = waiter_new(listener, claim);
-    noted = waiter != NULL && set_obstacles(listener, waiter, lives, count);
+    noted = waiter != NULL && set_obstacles(listener, waiter, clients, count);
     pthread_mutex_unlock(&listener->mutex);
     return noted;
 }

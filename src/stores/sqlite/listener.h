@@ -34,7 +34,7 @@ int  hf__sqlite_listener_open(hf__sqlite_listener *listener, const hf_store_env 
 void hf__sqlite_listener_close(hf__sqlite_listener *listener);
 
 /* Registers a waiting claim with the clients that it must watch. Returns false if out of memory. */
-bool hf__sqlite_listener_add(hf__sqlite_listener *listener, const hf_claim *claim, const hf__sql_life *lives, size_t count);
+bool hf__sqlite_listener_add(hf__sqlite_listener *listener, const hf_claim *claim, const hf__liveness *clients, size_t count);
 void hf__sqlite_listener_remove(hf__sqlite_listener *listener, const hf_claim *claim);
 
 /* The seam's watch() and unwatch(). */

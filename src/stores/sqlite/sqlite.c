@@ -40,18 +40,18 @@ typedef struct sqlite_store {
 
 /* ---- Hooks for transactions -------------------------------------------------------------------------------------- */
 
-static hf__sql_alive hook_alive(void *owner, const hf__sql_life *life)
+static hf__liveness_state hook_alive(void *owner, const hf__liveness *liveness)
 {
     sqlite_store *store = owner;
 
-    return hf__fifos_alive(&store->fifos, life);
+    return hf__fifos_alive(&store->fifos, liveness);
 }
 
-static bool hook_waits(void *owner, const hf_claim *claim, const hf__sql_life *lives, size_t count)
+static bool hook_waits(void *owner, const hf_claim *claim, const hf__liveness *clients, size_t count)
 {
     sqlite_store *store = owner;
 
-    return hf__sqlite_listener_add(&store->listener, claim, lives, count);
+    return hf__sqlite_listener_add(&store->listener, claim, clients, count);
 }
 
 static void hook_settled(void *owner, const hf_claim *claim)
@@ -86,9 +86,9 @@ static bool send_wakes(sqlite_store *store, const hf__txn_wakes *wakes)
 
     for (size_t i = 0; i < wakes->count; i++) {
         const hf__txn_wake *wake = &wakes->list[i];
-        if (hf__id_equal(&wake->life.client, &env->client))
+        if (hf__id_equal(&wake->liveness.client, &env->client))
             env->post_claim(env->core, &wake->claim);
-        else if (wake->life.inode != 0 && hf__fifos_wake(&store->fifos, &wake->life, &wake->claim) == HF__DEAD)
+        else if (wake->liveness.inode != 0 && hf__fifos_wake(&store->fifos, &wake->liveness, &wake->claim) == HF__DEAD)
             dead = true;
     }
     return dead;
@@ -226,8 +226,8 @@ static int64_t sqlite_clock_us(hf_store *base)
 
 /* ---- Open and close ---------------------------------------------------------------------------------------------- */
 
-typedef struct haunted {
-    const hf__sql_life *dead;
+typedef struct orphans {
+    const hf__liveness *dead;
     size_t              dead_count;
     struct {
         char  *text;
@@ -235,45 +235,45 @@ typedef struct haunted {
     } * names;
     size_t count;
     bool   failed;
-} haunted;
+} orphans;
 
-static bool is_one_of(const haunted *h, const hf__sql_value *client, int64_t inode)
+static bool is_dead_client(const orphans *found, const hf__sql_value *client, int64_t inode)
 {
-    for (size_t i = 0; i < h->dead_count; i++) {
-        if (client->len == sizeof h->dead[i].client && h->dead[i].inode == inode &&
-            memcmp(client->bytes, h->dead[i].client.bytes, client->len) == 0)
+    for (size_t i = 0; i < found->dead_count; i++) {
+        if (client->len == sizeof found->dead[i].client && found->dead[i].inode == inode &&
+            memcmp(client->bytes, found->dead[i].client.bytes, client->len) == 0)
             return true;
     }
     return false;
 }
 
-static bool note_haunted(void *arg, const hf__sql_value *columns, int count)
+static bool on_owner_row(void *arg, const hf__sql_value *columns, int count)
 {
-    haunted *h = arg;
+    orphans *found = arg;
 
     (void)count;
-    if (!is_one_of(h, &columns[1], columns[2].number))
+    if (!is_dead_client(found, &columns[1], columns[2].number))
         return true;
-    if (h->count > 0 && h->names[h->count - 1].len == columns[0].len &&
-        memcmp(h->names[h->count - 1].text, columns[0].bytes, columns[0].len) == 0)
+    if (found->count > 0 && found->names[found->count - 1].len == columns[0].len &&
+        memcmp(found->names[found->count - 1].text, columns[0].bytes, columns[0].len) == 0)
         return true;
-    void *names = realloc(h->names, (h->count + 1) * sizeof h->names[0]);
+    void *names = realloc(found->names, (found->count + 1) * sizeof found->names[0]);
     char *text = malloc(columns[0].len + 1);
     if (names != NULL)
-        h->names = names;
-    h->failed = names == NULL || text == NULL;
-    if (h->failed) {
+        found->names = names;
+    found->failed = names == NULL || text == NULL;
+    if (found->failed) {
         free(text);
         return false;
     }
     memcpy(text, columns[0].bytes, columns[0].len);
-    h->names[h->count].text = text;
-    h->names[h->count++].len = columns[0].len;
+    found->names[found->count].text = text;
+    found->names[found->count++].len = columns[0].len;
     return true;
 }
 
 /* Finds the names with claims of the dead clients, in one pass over the table. */
-static int find_haunted(sqlite_store *store, haunted *h, int64_t deadline_us)
+static int find_orphans(sqlite_store *store, orphans *found, int64_t deadline_us)
 {
     int status = lock_until(store, deadline_us, NULL);
 
@@ -281,37 +281,37 @@ static int find_haunted(sqlite_store *store, haunted *h, int64_t deadline_us)
         return status;
     status = hf__conn_ops.begin(&store->conn, false, deadline_us, NULL);
     if (status == HF_OK) {
-        status = hf__conn_ops.run(&store->conn, HF__SQL_OWNERS, NULL, 0, note_haunted, h, NULL, NULL);
+        status = hf__conn_ops.run(&store->conn, HF__SQL_OWNERS, NULL, 0, on_owner_row, found, NULL, NULL);
         hf__conn_ops.rollback(&store->conn);
     }
     hf__fair_mutex_unlock(&store->mutex);
-    return status == HF_OK && h->failed ? HF_EEXHAUSTED : status;
+    return status == HF_OK && found->failed ? HF_EEXHAUSTED : status;
 }
 
 /*
  * Removes the claims of dead clients, and then their FIFOs. A dead client makes no new claims between the two steps.
  * Nothing depends on this cleanup, so after a failure it is left to the next open.
  */
-static void clear_away(sqlite_store *store, int64_t deadline_us)
+static void clean_up_dead_clients(sqlite_store *store, int64_t deadline_us)
 {
-    hf__sql_life  dead[DEAD_AT_ONCE];
-    haunted       h = {.dead = dead, .dead_count = hf__fifos_dead(&store->fifos, dead, DEAD_AT_ONCE)};
+    hf__liveness  dead[DEAD_AT_ONCE];
+    orphans       found = {.dead = dead, .dead_count = hf__fifos_dead(&store->fifos, dead, DEAD_AT_ONCE)};
     hf__txn_wakes wakes = {.count = 0};
     int           status;
 
-    if (h.dead_count == 0)
+    if (found.dead_count == 0)
         return;
-    status = find_haunted(store, &h, deadline_us);
-    for (size_t i = 0; i < h.count && status == HF_OK; i++) {
-        status = reap(store, h.names[i].text, h.names[i].len, deadline_us, &wakes);
+    status = find_orphans(store, &found, deadline_us);
+    for (size_t i = 0; i < found.count && status == HF_OK; i++) {
+        status = reap(store, found.names[i].text, found.names[i].len, deadline_us, &wakes);
         if (status == HF_OK)
-            wake_and_reap(store, &wakes, h.names[i].text, h.names[i].len, deadline_us);
+            wake_and_reap(store, &wakes, found.names[i].text, found.names[i].len, deadline_us);
     }
-    for (size_t i = 0; i < h.dead_count && status == HF_OK; i++)
-        hf__fifos_bury(&store->fifos, &dead[i]);
-    for (size_t i = 0; i < h.count; i++)
-        free(h.names[i].text);
-    free(h.names);
+    for (size_t i = 0; i < found.dead_count && status == HF_OK; i++)
+        hf__fifos_remove_dead(&store->fifos, &dead[i]);
+    for (size_t i = 0; i < found.count; i++)
+        free(found.names[i].text);
+    free(found.names);
     free(wakes.list);
 }
 
@@ -343,7 +343,7 @@ static int sqlite_open(hf_store *base, const hf_url *url, hf_error *err)
                            .env = base->env,
                            .self = store->fifos.self};
     hf__write_queue_open(&store->conn.write_queue, &store->fifos, &store->path);
-    clear_away(store, deadline_us);
+    clean_up_dead_clients(store, deadline_us);
     return HF_OK;
 
 close_fifos:

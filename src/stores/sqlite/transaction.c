@@ -113,7 +113,7 @@ bool hf__txn_add_wake(void *arg, hf__place *place)
         wakes->list = list;
         wakes->room = room;
     }
-    wakes->list[wakes->count++] = (hf__txn_wake){place->life, place->id};
+    wakes->list[wakes->count++] = (hf__txn_wake){place->liveness, place->id};
     return true;
 }
 
@@ -128,40 +128,40 @@ int hf__txn_commit(hf__txn *txn)
     return status == HF_OK ? HF_OK : hf__txn_rollback(txn, status);
 }
 
-typedef struct burial {
+typedef struct dead_scan {
     hf__txn *txn;
     int      status;
     bool     found;
-} burial;
+} dead_scan;
 
-static bool bury_one(void *arg, hf__place *place)
+static bool remove_if_dead(void *arg, hf__place *place)
 {
-    burial  *b = arg;
-    hf__txn *txn = b->txn;
+    dead_scan  *scan = arg;
+    hf__txn *txn = scan->txn;
 
-    if (place->life.inode == 0 || txn->hooks->alive(txn->owner, &place->life) != HF__DEAD)
+    if (place->liveness.inode == 0 || txn->hooks->alive(txn->owner, &place->liveness) != HF__DEAD)
         return true;
-    b->found = true;
-    b->status = hf__txn_remove(txn, place);
-    return b->status == HF_OK;
+    scan->found = true;
+    scan->status = hf__txn_remove(txn, place);
+    return scan->status == HF_OK;
 }
 
 int hf__txn_remove_dead(hf__txn *txn, const hf__place *place, bool all)
 {
-    burial b = {.txn = txn};
+    dead_scan scan = {.txn = txn};
 
     if (all) {
-        for (size_t i = 0; i < txn->queue.count && b.status == HF_OK; i++) {
+        for (size_t i = 0; i < txn->queue.count && scan.status == HF_OK; i++) {
             if (!txn->queue.places[i].gone && &txn->queue.places[i] != place)
-                bury_one(&b, &txn->queue.places[i]);
+                remove_if_dead(&scan, &txn->queue.places[i]);
         }
-        return b.status;
+        return scan.status;
     }
     do {
-        b.found = false;
-        hf__queue_in_the_way(&txn->queue, place, bury_one, &b);
-    } while (b.found && b.status == HF_OK && !(place != NULL && hf__queue_granted(&txn->queue, place)));
-    return b.status;
+        scan.found = false;
+        hf__queue_in_the_way(&txn->queue, place, remove_if_dead, &scan);
+    } while (scan.found && scan.status == HF_OK && !(place != NULL && hf__queue_granted(&txn->queue, place)));
+    return scan.status;
 }
 
 int hf__txn_reap(hf__txn *txn, const char *name, size_t len, int64_t deadline_us, hf__txn_wakes *wakes, hf_error *err)

@@ -54,11 +54,11 @@ typedef struct hf__txn_conn_ops {
 
 /* The store's hooks. They run inside a transaction, so they must be quick and must not run SQL. */
 typedef struct hf__txn_hooks {
-    hf__sql_alive (*alive)(void *owner, const hf__sql_life *life);
+    hf__liveness_state (*alive)(void *owner, const hf__liveness *liveness);
 
     /* Registers a queued claim with the clients that it must watch. This happens before the commit, so a visible
      * claim is always registered. Returns false if out of memory. */
-    bool (*waits)(void *owner, const hf_claim *claim, const hf__sql_life *lives, size_t count);
+    bool (*waits)(void *owner, const hf_claim *claim, const hf__liveness *clients, size_t count);
 
     /* Unregisters a claim that no longer waits. */
     void (*settled)(void *owner, const hf_claim *claim);
@@ -66,7 +66,7 @@ typedef struct hf__txn_hooks {
 
 /* A waiter to wake after the commit, once the connection is unlocked. */
 typedef struct hf__txn_wake {
-    hf__sql_life life; /* of the client */
+    hf__liveness liveness; /* of the client */
     hf_id        claim;
 } hf__txn_wake;
 
@@ -83,7 +83,7 @@ typedef struct hf__txn {
     const hf__txn_hooks    *hooks;
     void                   *owner;
     const hf_store_env     *env;
-    hf__sql_life            self;
+    hf__liveness            self;
 
     /* The current transaction. */
     hf__queue      queue;

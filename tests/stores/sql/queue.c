@@ -28,7 +28,7 @@ static hf__queue parse(const char *text)
         assert_non_null(place);
         place->ticket = (int64_t)queue.count;
         place->capacity = capacity;
-        place->id.bytes[0] = place->life.client.bytes[0] = (unsigned char)*p;
+        place->id.bytes[0] = place->liveness.client.bytes[0] = (unsigned char)*p;
         place->weight = place->weight_before = strtoll(p + 1, (char **)&p, 10);
         p--;
     }

@@ -166,18 +166,18 @@ static void meta_of_nonsense(void **state)
     party_close(open_url(url_in(folder, "l.db")));
 }
 
-static hf__sql_alive unsure(void *owner, const hf__sql_life *life)
+static hf__liveness_state unsure(void *owner, const hf__liveness *liveness)
 {
     (void)owner;
-    (void)life;
+    (void)liveness;
     return HF__UNSURE;
 }
 
-static bool no_memory(void *owner, const hf_claim *claim, const hf__sql_life *lives, size_t count)
+static bool no_memory(void *owner, const hf_claim *claim, const hf__liveness *clients, size_t count)
 {
     (void)owner;
     (void)claim;
-    (void)lives;
+    (void)clients;
     (void)count;
     return false;
 }

@@ -384,7 +384,7 @@ static void broken_bells_raise_nothing(void **state)
 {
     const char  *folder = fresh_folder();
     hf__fifos    fifos = {.read_fd = -1, .write_fd = -1};
-    hf__sql_life life = {.client = {{1, 2, 3}}};
+    hf__liveness liveness = {.client = {{1, 2, 3}}};
     char         hex[HF_ID_HEX], path[PATH_MAX + 128];
     flicker      f = {.path = path};
     pthread_t    thread;
@@ -393,16 +393,16 @@ static void broken_bells_raise_nothing(void **state)
     int          delivered = 0;
 
     (void)state;
-    hf__id_hex(&life.client, hex);
+    hf__id_hex(&liveness.client, hex);
     snprintf(path, sizeof path, "%s/%s", folder, hex);
     assert_int_equal(mkfifo(path, 0600), 0);
     assert_int_equal(stat(path, &st), 0);
-    life.device = (int64_t)st.st_dev;
-    life.inode = (int64_t)st.st_ino;
+    liveness.device = (int64_t)st.st_dev;
+    liveness.inode = (int64_t)st.st_ino;
     fifos.dir_fd = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     assert_int_equal(pthread_create(&thread, NULL, run_flicker, &f), 0);
     for (int i = 0; i < 200000 && delivered < 2000; i++)
-        delivered += hf__fifos_wake(&fifos, &life, &life.client) == HF__ALIVE;
+        delivered += hf__fifos_wake(&fifos, &liveness, &liveness.client) == HF__ALIVE;
     atomic_store(&f.stop, true);
     pthread_join(thread, NULL);
     close(fifos.dir_fd);

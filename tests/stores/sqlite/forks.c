@@ -43,7 +43,7 @@ static void hear(int fd)
     assert_int_equal(read(fd, &c, 1), 1);
 }
 
-static kid start_kid(void (*life)(int hear, int tell), unsigned generations)
+static kid start_kid(void (*body)(int hear, int tell), unsigned generations)
 {
     int to[2], from[2];
     kid k;
@@ -63,7 +63,7 @@ static kid start_kid(void (*life)(int hear, int tell), unsigned generations)
                 continue;
             _exit(waitpid(pid, &how, 0) == pid && WIFEXITED(how) ? WEXITSTATUS(how) : 98);
         }
-        life(to[0], from[1]);
+        body(to[0], from[1]);
         _exit(0);
     }
     close(to[0]);
