@@ -210,10 +210,10 @@ static bool stub_ended(void *conn, int64_t deadline_us)
 
 static int stub_fail(hf__reply *reply, hf_error *err)
 {
-    reply->trouble = 1 + choose() % HF__TROUBLE_REFUSED;
-    if ((reply->trouble == HF__TROUBLE_AGAIN && ++repeats > 1) || reply->trouble == HF__TROUBLE_NONE)
-        reply->trouble = HF__TROUBLE_REFUSED;
-    return hf__fail(err, reply->trouble == HF__TROUBLE_REFUSED ? HF_EREFUSED : HF_EUNREACHABLE, "as was chosen");
+    reply->error_class = 1 + choose() % HF__ERROR_REFUSED;
+    if ((reply->error_class == HF__ERROR_RETRY && ++repeats > 1) || reply->error_class == HF__ERROR_NONE)
+        reply->error_class = HF__ERROR_REFUSED;
+    return hf__fail(err, reply->error_class == HF__ERROR_REFUSED ? HF_EREFUSED : HF_EUNREACHABLE, "as was chosen");
 }
 
 static int stub_exchange(void *conn, const char *text, size_t len, int64_t deadline_us, hf__reply *reply, hf_error *err)

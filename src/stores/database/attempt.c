@@ -96,9 +96,9 @@ bool hf__db_queue_expired(const hf__db_queue *q, const hf__place *before)
 
 /* ---- Round trips ------------------------------------------------------------------------------------------------- */
 
-static bool fail(trying *t, int status, const char *sentence)
+static bool fail(trying *t, int status, const char *message)
 {
-    t->status = hf__fail(&t->request->err, status, "%s", sentence);
+    t->status = hf__fail(&t->request->err, status, "%s", message);
     return false;
 }
 

@@ -9,14 +9,14 @@
 #include "stores/database/batch.h"
 
 /* The class of a failure, which decides how it is handled. */
-typedef enum hf__trouble {
-    HF__TROUBLE_NONE,
-    HF__TROUBLE_AGAIN,   /* deadlock, lock wait timeout or serialization failure: retry */
-    HF__TROUBLE_LOST,    /* the connection is unusable; the batch may have run */
-    HF__TROUBLE_UNMET,   /* a statement's condition was not met */
-    HF__TROUBLE_ABSENT,  /* a table is missing */
-    HF__TROUBLE_REFUSED, /* any other error from the server */
-} hf__trouble;
+typedef enum hf__error_class {
+    HF__ERROR_NONE,
+    HF__ERROR_RETRY,   /* deadlock, lock wait timeout or serialization failure: retry */
+    HF__ERROR_LOST,    /* the connection is unusable; the batch may have run */
+    HF__ERROR_UNMET,   /* a statement's condition was not met */
+    HF__ERROR_NO_TABLE,  /* a table is missing */
+    HF__ERROR_REFUSED, /* any other error from the server */
+} hf__error_class;
 
 /* The results of one batch. */
 typedef struct hf__reply {
@@ -28,7 +28,7 @@ typedef struct hf__reply {
     size_t      count;  /* number of results read */
     size_t      enough; /* the driver may return after this many results; 0: read all */
     size_t      needed; /* errors after this many statements are ignored; 0: none is */
-    hf__trouble trouble;
+    hf__error_class error_class;
     bool        in_doubt; /* resent after a lost connection: the first copy may have run */
 } hf__reply;
 
@@ -49,7 +49,7 @@ typedef struct hf__driver {
     /* Whether the server has closed an idle connection, or the unread rest of a reply did not arrive in time. */
     bool (*ended)(void *conn, int64_t deadline_us);
 
-    /* Sends the batch and reads its results. After HF__TROUBLE_LOST the caller must close the connection. */
+    /* Sends the batch and reads its results. After HF__ERROR_LOST the caller must close the connection. */
     int (*exchange)(void *conn, const char *text, size_t len, int64_t deadline_us, hf__reply *reply, hf_error *err);
 } hf__driver;
 

@@ -18,10 +18,10 @@ static int64_t share_until(int64_t deadline_us, int left)
     return now_us + (deadline_us - now_us) / left;
 }
 
-static void tell(hf_error *err, const hf_error *why)
+static void copy_error(hf_error *err, const hf_error *failure)
 {
     if (err != NULL)
-        *err = *why;
+        *err = *failure;
 }
 
 static int reach_address(const hf__reach *reach, int host, const struct addrinfo *at, int64_t until_us, hf_error *err)
@@ -45,15 +45,15 @@ static int reach_name(const hf__reach *reach, int host, int first, int64_t deadl
         count++;
     for (int i = 0; i < count && status == HF_EUNREACHABLE; i++) {
         const struct addrinfo *at = list;
-        hf_error               why = {0};
+        hf_error               failure = {0};
         int                    number = (first + i) % count;
         for (int skip = number; skip > 0; skip--)
             at = at->ai_next;
-        status = reach_address(reach, host, at, share_until(deadline_us, count - i), &why);
+        status = reach_address(reach, host, at, share_until(deadline_us, count - i), &failure);
         if (status == HF_OK)
             atomic_store(reach->last, host * ADDRESSES_MOST + number);
         else if (i == 0 || status != HF_EUNREACHABLE)
-            tell(err, &why);
+            copy_error(err, &failure);
     }
     if (list != NULL)
         freeaddrinfo(list);
@@ -77,11 +77,11 @@ int hf__reach_any(const hf__reach *reach, int64_t deadline_us, hf_error *err)
     int last = atomic_load(reach->last), status = HF_EUNREACHABLE;
 
     for (int i = 0; i < reach->count && status == HF_EUNREACHABLE; i++) {
-        hf_error why = {0};
+        hf_error failure = {0};
         status = reach_host(reach, (last / ADDRESSES_MOST + i) % reach->count, i == 0 ? last % ADDRESSES_MOST : 0,
-                            share_until(deadline_us, reach->count - i), &why);
+                            share_until(deadline_us, reach->count - i), &failure);
         if (status != HF_OK && i == 0)
-            tell(err, &why);
+            copy_error(err, &failure);
         else if (status != HF_OK && status != HF_EUNREACHABLE)
             return HF_EUNREACHABLE; /* an earlier host was unreachable, and may be the one that accepts the client */
     }

@@ -18,7 +18,7 @@ typedef struct hf__slot {
     bool        taken;
     bool        open; /* this and the following fields belong to the thread that took the slot */
     void       *conn;
-    hf__trouble trouble;  /* of the last round trip */
+    hf__error_class error_class;  /* of the last round trip */
     bool        in_doubt; /* the last batch was resent, and its first copy may still arrive */
 } hf__slot;
 

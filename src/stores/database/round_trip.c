@@ -55,14 +55,14 @@ static void pause_for(int64_t deadline_us)
 }
 
 /* Returns true if the batch may be sent again. */
-static bool mend(hf__db *db, hf__slot *slot, const hf__batch *batch, int64_t deadline_us, hf__reply *reply, int *lost)
+static bool recover(hf__db *db, hf__slot *slot, const hf__batch *batch, int64_t deadline_us, hf__reply *reply, int *lost)
 {
-    switch (reply->trouble) {
-    case HF__TROUBLE_AGAIN:
+    switch (reply->error_class) {
+    case HF__ERROR_RETRY:
         undo(db, slot, batch, deadline_us);
         pause_for(deadline_us);
         return hf__now_us() < deadline_us;
-    case HF__TROUBLE_LOST:
+    case HF__ERROR_LOST:
         hf__slot_close(&db->pool, slot);
         reply->in_doubt = slot->in_doubt = true;
         return ++*lost <= LOST_MOST && hf__now_us() < deadline_us;
@@ -76,7 +76,7 @@ int hf__db_trip(hf__db *db, hf__slot *slot, hf__batch *batch, int64_t deadline_u
 {
     int lost = 0, status;
 
-    slot->trouble = HF__TROUBLE_NONE;
+    slot->error_class = HF__ERROR_NONE;
     slot->in_doubt = false;
     for (;;) {
         if (batch->failed)
@@ -87,10 +87,10 @@ int hf__db_trip(hf__db *db, hf__slot *slot, hf__batch *batch, int64_t deadline_u
         if (status != HF_OK)
             return status;
         reply->count = 0;
-        reply->trouble = HF__TROUBLE_NONE;
+        reply->error_class = HF__ERROR_NONE;
         status = db->driver->exchange(slot->conn, batch->text, batch->len, deadline_us, reply, err);
-        slot->trouble = reply->trouble;
-        if (status == HF_OK || !mend(db, slot, batch, deadline_us, reply, &lost))
+        slot->error_class = reply->error_class;
+        if (status == HF_OK || !recover(db, slot, batch, deadline_us, reply, &lost))
             return status;
         if (reply->restart != NULL)
             reply->restart(reply->arg);

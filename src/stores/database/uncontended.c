@@ -174,7 +174,7 @@ int hf__db_uncontended_join(hf__db *db, hf__slot *slot, hf__batch *batch, hf_req
     if (!has_idle_column)
         hf__batch_add(batch, HF__DB_COMMIT, NULL, 0);
     status = hf__db_trip(db, slot, batch, request->deadline_us, &reply, &request->err);
-    if (slot->trouble == HF__TROUBLE_UNMET) {
+    if (slot->error_class == HF__ERROR_UNMET) {
         request->err = (hf_error){0};
         status = HF_OK;
         ticket = 0;

@@ -232,12 +232,12 @@ static hf_request *take_overdue(hf__db *db, const hf__inbox *inbox, hf_request *
     return overdue;
 }
 
-static void complete_all(hf_request *list, const char *why)
+static void complete_all(hf_request *list, const char *reason)
 {
     while (list != NULL) {
         hf_request *request = list;
         list = next_of(request);
-        request->status = hf__fail(&request->err, HF_EUNREACHABLE, "%s", why);
+        request->status = hf__fail(&request->err, HF_EUNREACHABLE, "%s", reason);
         request->done(request);
     }
 }

@@ -38,11 +38,11 @@ static void check_writes(hf__db_check *c)
         {"innodb_read_only", "innodb_read_only=ON, as on the reader of a cluster: nothing can be taken or released"},
         {"offline_mode", "offline_mode=ON: only administrators are let in"},
     };
-    const char *why = NULL;
+    const char *reason = NULL;
 
-    for (size_t i = 0; i < sizeof variables / sizeof variables[0] && why == NULL; i++)
-        why = is_on(c, variables[i][0]) ? variables[i][1] : NULL;
-    hf__db_find(c->request, why != NULL ? 2 : 0, "writes", "%s", why != NULL ? why : "the server takes writes");
+    for (size_t i = 0; i < sizeof variables / sizeof variables[0] && reason == NULL; i++)
+        reason = is_on(c, variables[i][0]) ? variables[i][1] : NULL;
+    hf__db_find(c->request, reason != NULL ? 2 : 0, "writes", "%s", reason != NULL ? reason : "the server takes writes");
 }
 
 /* A dump that locks the whole database locks these tables too, which blocks all renewals. */
@@ -93,11 +93,11 @@ static void check_waiting(hf__db_check *c)
 {
     const hf__my_notify *notify = hf__mysql_notify(c->db);
 
-    if (notify->why[0] == '\0')
+    if (notify->reason[0] == '\0')
         hf__db_find(c->request, 0, "waiting",
                     "by named locks (GET_LOCK), %d connections at most; beyond that by asking", HF__MY_LISTENERS_MAX);
     else
-        hf__db_find(c->request, 1, "waiting", "by asking: %s", notify->why);
+        hf__db_find(c->request, 1, "waiting", "by asking: %s", notify->reason);
 }
 
 int hf__mysql_check(hf__db *db, hf__slot *slot, hf_request *request)

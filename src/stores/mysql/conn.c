@@ -6,7 +6,7 @@
 
 #include "base/error.h"
 #include "stores/mysql/io.h"
-#include "stores/mysql/why.h"
+#include "stores/mysql/errors.h"
 
 static int64_t number_of(const char *text, size_t len)
 {
@@ -60,13 +60,13 @@ static int read_rows(hf__my_conn *conn, int64_t deadline_us, hf__reply *reply, s
                              mysql_fetch_row_cont(&row, result, ready_))) {
             result->handle = NULL; /* the remaining rows are dropped with the connection */
             mysql_free_result(result);
-            return hf__my_late(conn, reply, err);
+            return hf__my_timed_out(conn, reply, err);
         }
         if (row == NULL)
             break;
         *bytes += give_row(result, row, reply);
         if (*bytes > HF__REPLY_BYTES_MOST) {
-            reply->trouble = HF__TROUBLE_LOST;
+            reply->error_class = HF__ERROR_LOST;
             result->handle = NULL;
             mysql_free_result(result);
             return hf__fail(err, HF_EEXHAUSTED, "the lock database %s: its answer is longer than %u MiB",
@@ -101,7 +101,7 @@ static int read_answers(hf__my_conn *conn, int64_t deadline_us, hf__reply *reply
         conn->behind = false;
         if (!HF__MY_FINISHED(conn, mysql_next_result_start(&more, conn->mysql), deadline_us,
                              mysql_next_result_cont(&more, conn->mysql, ready_)))
-            return hf__my_late(conn, reply, err);
+            return hf__my_timed_out(conn, reply, err);
         if (more > 0)
             return hf__my_fail(conn, reply, err);
         if (more < 0)
@@ -115,7 +115,7 @@ static int ask(hf__my_conn *conn, const char *text, size_t len, int64_t deadline
 
     if (!HF__MY_FINISHED(conn, mysql_real_query_start(&failed, conn->mysql, text, len), deadline_us,
                          mysql_real_query_cont(&failed, conn->mysql, ready_)))
-        return hf__my_late(conn, reply, err);
+        return hf__my_timed_out(conn, reply, err);
     return failed ? hf__my_fail(conn, reply, err) : read_answers(conn, deadline_us, reply, err);
 }
 

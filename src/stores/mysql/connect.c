@@ -15,7 +15,7 @@
 #include "stores/database/failover.h"
 #include "stores/mysql/dialect.h"
 #include "stores/mysql/io.h"
-#include "stores/mysql/why.h"
+#include "stores/mysql/errors.h"
 
 /* The stack of the client library's non-blocking calls. TLS needs more than the default. */
 #define STACK_SIZE ((size_t)256 << 10)
@@ -208,7 +208,7 @@ static int log_in(hf__my_conn *conn, const char *password, const char *address, 
     wait = connect_start(conn, host, password, &made);
     snprintf(host, sizeof host, "%s", conn->target->host);
     if (!HF__MY_FINISHED(conn, wait, deadline_us, connect_go_on(conn, &made, ready_)))
-        status = hf__my_late(conn, NULL, err);
+        status = hf__my_timed_out(conn, NULL, err);
     else if (made == NULL)
         status =
             hf__my_not_connected(conn, conn->target->password_file != NULL ? hf__password_flaw(password) : NULL, err);

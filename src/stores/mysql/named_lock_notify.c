@@ -269,15 +269,15 @@ static void probe(hf__my_notify *notify, hf__slot *slot, int64_t deadline_us)
              "RELEASE_LOCK('%s'),RELEASE_LOCK('%.30s:two'),CONNECTION_ID())",
              a, a, a, a, a);
     if (hf__db_ask(db, slot, sql, first, sizeof first, deadline_us, &err) != HF_OK)
-        snprintf(notify->why, sizeof notify->why, "the server does not give named locks: %.150s", err.text);
+        snprintf(notify->reason, sizeof notify->reason, "the server does not give named locks: %.150s", err.text);
     else if (hf__db_ask(db, slot, "SELECT CONNECTION_ID()", second, sizeof second, deadline_us, &err) != HF_OK)
-        snprintf(notify->why, sizeof notify->why, "%.190s", err.text);
+        snprintf(notify->reason, sizeof notify->reason, "%.190s", err.text);
     else if (strncmp(first, "1,1,1,1,1,", 10) != 0)
-        snprintf(notify->why, sizeof notify->why, "the server does not keep two named locks of one session");
+        snprintf(notify->reason, sizeof notify->reason, "the server does not keep two named locks of one session");
     else if (strcmp(first + 10, second) != 0)
-        snprintf(notify->why, sizeof notify->why, "a proxy changes the session between two statements");
+        snprintf(notify->reason, sizeof notify->reason, "a proxy changes the session between two statements");
     else if (is_galera(db, slot, deadline_us))
-        snprintf(notify->why, sizeof notify->why, "named locks do not reach the other nodes of a Galera cluster");
+        snprintf(notify->reason, sizeof notify->reason, "named locks do not reach the other nodes of a Galera cluster");
 }
 
 int hf__my_notify_probe(hf__my_notify *notify, hf__db *db, int64_t deadline_us, hf_error *err)
@@ -292,10 +292,10 @@ int hf__my_notify_probe(hf__my_notify *notify, hf__db *db, int64_t deadline_us, 
     if (status != HF_OK)
         return status;
     if (!((const hf__my_target *)db->target)->notifications)
-        snprintf(notify->why, sizeof notify->why, "the URL says news=no");
+        snprintf(notify->reason, sizeof notify->reason, "the URL says news=no");
     else
         probe(notify, slot, deadline_us);
     hf__db_leave(db, slot, &batch);
-    db->named_locks = notify->why[0] == '\0';
+    db->named_locks = notify->reason[0] == '\0';
     return HF_OK;
 }

@@ -31,7 +31,7 @@ typedef struct hf__my_notify {
     pthread_cond_t work; /* with the waiters' mutex */
     bool           closing;
     hf__my_listener   listeners[HF__MY_LISTENERS_MAX];
-    char           why[200]; /* why named locks are unusable; "" if they work */
+    char           reason[200]; /* why named locks are unusable; "" if they work */
 } hf__my_notify;
 
 extern const hf__db_notifier hf__mysql_notifier;

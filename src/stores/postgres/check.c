@@ -56,23 +56,23 @@ static void check_durability(hf__db_check *c)
 static void check_waiting(hf__db_check *c)
 {
     hf__pg_listener *listener = hf__postgres_listener(c->db);
-    char        why[200];
+    char        reason[200];
     hf_error    err = {0};
     bool        ready;
 
     pthread_mutex_lock(&c->db->waiters.mutex);
     ready = listener->ready;
-    snprintf(why, sizeof why, "%s", listener->why);
+    snprintf(reason, sizeof reason, "%s", listener->reason);
     pthread_mutex_unlock(&c->db->waiters.mutex);
     if (!ready && !listener->off) {
         int64_t now_us = hf__now_us(), half_us = (c->request->deadline_us - now_us) / 2;
         ready = hf__pg_listener_probe(listener, now_us + half_us, &err) == HF_OK;
-        snprintf(why, sizeof why, "%.190s", err.text);
+        snprintf(reason, sizeof reason, "%.190s", err.text);
     }
     if (ready)
         hf__db_find(c->request, 0, "waiting", "by notifications (LISTEN), on one connection of a client");
     else
-        hf__db_find(c->request, 1, "waiting", "by asking: %s", why);
+        hf__db_find(c->request, 1, "waiting", "by asking: %s", reason);
 }
 
 int hf__postgres_check(hf__db *db, hf__slot *slot, hf_request *request)

@@ -12,7 +12,7 @@
 #include "base/error.h"
 #include "stores/postgres/dialect.h"
 #include "stores/postgres/pooled.h"
-#include "stores/postgres/why.h"
+#include "stores/postgres/errors.h"
 
 #define BYTEA 17
 #define NO_SUCH_STATEMENT "26000"
@@ -146,7 +146,7 @@ static int flush_all(hf__pg_conn *conn, int64_t deadline_us, hf__reply *reply, h
     while ((left = PQflush(conn->pg)) > 0) {
         int ready = hf__pg_wait(conn, POLLIN | POLLOUT, deadline_us);
         if (ready == 0)
-            return hf__pg_late(conn, reply, err);
+            return hf__pg_timed_out(conn, reply, err);
         if ((ready & POLLIN) && !PQconsumeInput(conn->pg))
             return hf__pg_lost(conn, reply, err);
     }
@@ -158,7 +158,7 @@ static int next_result(hf__pg_conn *conn, PGresult **result, int64_t deadline_us
     *result = NULL;
     while (PQisBusy(conn->pg)) {
         if (hf__pg_wait(conn, POLLIN, deadline_us) == 0)
-            return hf__pg_late(conn, reply, err);
+            return hf__pg_timed_out(conn, reply, err);
         if (!PQconsumeInput(conn->pg))
             return hf__pg_lost(conn, reply, err);
     }
@@ -195,12 +195,12 @@ static int take_result(hf__pg_conn *conn, const PGresult *result, hf__reply *rep
         if (state == NULL)
             return hf__pg_lost(conn, reply, err);
         conn->unprepared = strcmp(state, NO_SUCH_STATEMENT) == 0;
-        return hf__pg_fail(conn, hf__pg_trouble_of(state), state, PQresultErrorField(result, PG_DIAG_MESSAGE_PRIMARY),
+        return hf__pg_fail(conn, hf__pg_classify(state), state, PQresultErrorField(result, PG_DIAG_MESSAGE_PRIMARY),
                            reply, err);
     }
     if (*bytes <= HF__REPLY_BYTES_MOST)
         return HF_OK;
-    reply->trouble = HF__TROUBLE_LOST;
+    reply->error_class = HF__ERROR_LOST;
     return hf__fail(err, HF_EEXHAUSTED, "the lock database %s: its answer is longer than %u MiB", conn->target->url,
                     HF__REPLY_BYTES_MOST >> 20);
 }
@@ -228,7 +228,7 @@ static int read_all(hf__pg_conn *conn, size_t expected, const bool *added, int64
         if (status != HF_OK)
             return failed == HF_OK ? status : failed;
         if (result == NULL && ended) {
-            reply->trouble = HF__TROUBLE_LOST;
+            reply->error_class = HF__ERROR_LOST;
             return failed != HF_OK ? failed : hf__pg_lost(conn, reply, err);
         }
         ended = result == NULL;
@@ -242,10 +242,10 @@ static int read_all(hf__pg_conn *conn, size_t expected, const bool *added, int64
         else if (failed == HF_OK && PQresultStatus(result) != PGRES_PIPELINE_ABORTED && !may_fail(reply, result))
             failed = take_result(conn, result, added != NULL && *added ? &nobody : reply, &bytes, err);
         PQclear(result);
-        if (reply->trouble == HF__TROUBLE_NONE)
-            reply->trouble = nobody.trouble;
+        if (reply->error_class == HF__ERROR_NONE)
+            reply->error_class = nobody.error_class;
         if (PQstatus(conn->pg) != CONNECTION_OK) {
-            reply->trouble = HF__TROUBLE_LOST;
+            reply->error_class = HF__ERROR_LOST;
             return failed != HF_OK ? failed : hf__pg_lost(conn, reply, err);
         }
     }
@@ -307,7 +307,7 @@ static void start_over(hf__pg_conn *conn, int64_t deadline_us, hf__reply *reply)
     exchange_once(conn, "ROLLBACK", 8, deadline_us, &none, NULL);
     conn->unprepared = false;
     reply->count = 0;
-    reply->trouble = HF__TROUBLE_NONE;
+    reply->error_class = HF__ERROR_NONE;
     if (reply->restart != NULL)
         reply->restart(reply->arg);
 }
@@ -319,7 +319,7 @@ static bool prepare(hf__pg_conn *conn, int64_t deadline_us)
 
     exchange_once(conn, hf__postgres_prepare, strlen(hf__postgres_prepare), deadline_us, &reply, NULL);
     conn->unprepared = false;
-    return reply.trouble != HF__TROUBLE_LOST;
+    return reply.error_class != HF__ERROR_LOST;
 }
 
 int hf__pg_exchange(void *arg, const char *text, size_t len, int64_t deadline_us, hf__reply *reply, hf_error *err)

@@ -11,7 +11,7 @@
 #include "stores/database/failover.h"
 #include "stores/postgres/dialect.h"
 #include "stores/postgres/pooled.h"
-#include "stores/postgres/why.h"
+#include "stores/postgres/errors.h"
 
 /* While connecting, libpq and its dependencies hold internal locks, which would stay locked in a forked child. This
  * lock makes fork() wait for the current step. */
@@ -74,7 +74,7 @@ static int connect_by(hf__pg_conn *conn, int64_t deadline_us, hf_error *err)
         if (step == PGRES_POLLING_FAILED)
             return hf__pg_not_connected(conn, err);
         if (hf__pg_wait(conn, step == PGRES_POLLING_READING ? POLLIN : POLLOUT, deadline_us) == 0)
-            return hf__pg_late(conn, NULL, err);
+            return hf__pg_timed_out(conn, NULL, err);
         fork_lock_acquire();
         step = PQconnectPoll(conn->pg);
         fork_lock_release();

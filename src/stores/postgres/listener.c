@@ -20,11 +20,11 @@
 #define SWALLOWED_MS 60000
 #define TRIES 4
 
-static void set_ready(hf__pg_listener *listener, bool ready, const char *why)
+static void set_ready(hf__pg_listener *listener, bool ready, const char *reason)
 {
     pthread_mutex_lock(&listener->db->waiters.mutex);
     listener->ready = ready;
-    snprintf(listener->why, sizeof listener->why, "%.190s", why);
+    snprintf(listener->reason, sizeof listener->reason, "%.190s", reason);
     pthread_mutex_unlock(&listener->db->waiters.mutex);
 }
 
@@ -207,7 +207,7 @@ bool hf__pg_listener_init(hf__pg_listener *listener, hf__db *db)
 {
     listener->db = db;
     listener->off = !((const hf__pg_target *)db->target)->notifications;
-    snprintf(listener->why, sizeof listener->why, "%s", listener->off ? "the URL says news=no" : "nobody has waited yet");
+    snprintf(listener->reason, sizeof listener->reason, "%s", listener->off ? "the URL says news=no" : "nobody has waited yet");
     listener->stop_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     return listener->stop_fd >= 0;
 }

@@ -18,7 +18,7 @@ typedef struct hf__pg_listener {
     bool      started; /* the waiters' mutex guards this, `ready` and `reason` */
     bool      ready;
     bool      off;      /* the URL has news=no */
-    char      why[200]; /* why it is not ready */
+    char      reason[200]; /* why it is not ready */
     int       stop_fd;  /* becomes readable to stop the thread */
 } hf__pg_listener;
 

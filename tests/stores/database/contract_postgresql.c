@@ -5,7 +5,7 @@
 
 #include "conformance/suite.h"
 #include "internals.h"
-#include "stores/postgres/why.h"
+#include "stores/postgres/errors.h"
 
 extern const hf_store_ops hf__postgresql_ops;
 

@@ -1,37 +1,37 @@
 /* SPDX-License-Identifier: MIT */
 /* See errors.h. */
-#include "stores/postgres/why.h"
+#include "stores/postgres/errors.h"
 
 #include <string.h>
 
 #include "base/error.h"
 
-hf__trouble hf__pg_trouble_of(const char *state)
+hf__error_class hf__pg_classify(const char *state)
 {
     static const struct {
         const char *state; /* an SQLSTATE, or its two-character class */
-        hf__trouble trouble;
+        hf__error_class error_class;
     } known[] = {
-        {"40", HF__TROUBLE_AGAIN},     {"55P03", HF__TROUBLE_AGAIN}, {"57014", HF__TROUBLE_AGAIN},
-        {"23505", HF__TROUBLE_AGAIN},  {"42P07", HF__TROUBLE_AGAIN}, {"42710", HF__TROUBLE_AGAIN},
-        {"42P01", HF__TROUBLE_ABSENT}, {"25006", HF__TROUBLE_LOST},  {"53300", HF__TROUBLE_LOST},
-        {"57", HF__TROUBLE_LOST},      {"08", HF__TROUBLE_LOST},     {"25", HF__TROUBLE_LOST},
+        {"40", HF__ERROR_RETRY},     {"55P03", HF__ERROR_RETRY}, {"57014", HF__ERROR_RETRY},
+        {"23505", HF__ERROR_RETRY},  {"42P07", HF__ERROR_RETRY}, {"42710", HF__ERROR_RETRY},
+        {"42P01", HF__ERROR_NO_TABLE}, {"25006", HF__ERROR_LOST},  {"53300", HF__ERROR_LOST},
+        {"57", HF__ERROR_LOST},      {"08", HF__ERROR_LOST},     {"25", HF__ERROR_LOST},
     };
 
     for (size_t i = 0; i < sizeof known / sizeof known[0]; i++)
         if (strncmp(state, known[i].state, strlen(known[i].state)) == 0)
-            return known[i].trouble;
-    return HF__TROUBLE_REFUSED;
+            return known[i].error_class;
+    return HF__ERROR_REFUSED;
 }
 
-static const char *advice(hf__trouble trouble, const char *state)
+static const char *advice(hf__error_class error_class, const char *state)
 {
-    switch (trouble) {
-    case HF__TROUBLE_AGAIN:
+    switch (error_class) {
+    case HF__ERROR_RETRY:
         return "somebody else holds its row";
-    case HF__TROUBLE_ABSENT:
+    case HF__ERROR_NO_TABLE:
         return "the tables are not there; make them with `holdfast schema postgresql`, or leave create=no out";
-    case HF__TROUBLE_LOST:
+    case HF__ERROR_LOST:
         return strcmp(state, "25006") == 0 ? "a server that takes writes is needed"
                                            : "is it running, and reachable from here?";
     default:
@@ -39,24 +39,24 @@ static const char *advice(hf__trouble trouble, const char *state)
     }
 }
 
-int hf__pg_fail(const hf__pg_conn *conn, hf__trouble trouble, const char *state, const char *message, hf__reply *reply,
+int hf__pg_fail(const hf__pg_conn *conn, hf__error_class error_class, const char *state, const char *message, hf__reply *reply,
                 hf_error *err)
 {
-    int status = trouble == HF__TROUBLE_AGAIN || trouble == HF__TROUBLE_LOST ? HF_EUNREACHABLE : HF_EREFUSED;
+    int status = error_class == HF__ERROR_RETRY || error_class == HF__ERROR_LOST ? HF_EUNREACHABLE : HF_EREFUSED;
     int len;
 
     if (message[0] == '\0') /* libpq does not always give a message */
         message = "the connection failed without a reason";
     len = (int)strcspn(message, "\n");
-    if (reply != NULL && reply->trouble == HF__TROUBLE_NONE)
-        reply->trouble = trouble;
+    if (reply != NULL && reply->error_class == HF__ERROR_NONE)
+        reply->error_class = error_class;
     return hf__fail(err, status, "the lock database %s: %.*s%s%s; %s", conn->target->url, len < 200 ? len : 200,
-                    message, state[0] != '\0' ? " " : "", state, advice(trouble, state));
+                    message, state[0] != '\0' ? " " : "", state, advice(error_class, state));
 }
 
 int hf__pg_lost(const hf__pg_conn *conn, hf__reply *reply, hf_error *err)
 {
-    return hf__pg_fail(conn, HF__TROUBLE_LOST, "", PQerrorMessage(conn->pg), reply, err);
+    return hf__pg_fail(conn, HF__ERROR_LOST, "", PQerrorMessage(conn->pg), reply, err);
 }
 
 /* Extracts the SQLSTATE from a verbose message such as "FATAL: 28P01: ...". Writes "" if there is none. */
@@ -87,25 +87,25 @@ static bool is_about_tls(const char *line, size_t len)
 int hf__pg_not_connected(const hf__pg_conn *conn, hf_error *err)
 {
     const char *text = PQerrorMessage(conn->pg);
-    hf__trouble trouble = HF__TROUBLE_NONE;
+    hf__error_class error_class = HF__ERROR_NONE;
     char        state[6] = "";
 
-    for (const char *line = text; *line != '\0' && trouble != HF__TROUBLE_LOST;) {
+    for (const char *line = text; *line != '\0' && error_class != HF__ERROR_LOST;) {
         size_t len = strcspn(line, "\n");
         if (line == text || strncmp(line, "connection to server", 20) == 0) {
             find_state(line, len, state);
-            trouble = state[0] != '\0'          ? hf__pg_trouble_of(state)
-                      : is_about_tls(line, len) ? HF__TROUBLE_REFUSED
-                                                : HF__TROUBLE_LOST;
+            error_class = state[0] != '\0'          ? hf__pg_classify(state)
+                      : is_about_tls(line, len) ? HF__ERROR_REFUSED
+                                                : HF__ERROR_LOST;
         }
         line += len + (line[len] == '\n');
     }
-    return hf__pg_fail(conn, trouble, "", text, NULL, err);
+    return hf__pg_fail(conn, error_class, "", text, NULL, err);
 }
 
-int hf__pg_late(const hf__pg_conn *conn, hf__reply *reply, hf_error *err)
+int hf__pg_timed_out(const hf__pg_conn *conn, hf__reply *reply, hf_error *err)
 {
     if (reply != NULL)
-        reply->trouble = HF__TROUBLE_LOST;
+        reply->error_class = HF__ERROR_LOST;
     return hf__fail(err, HF_EUNREACHABLE, "the lock database %s did not answer in time", conn->target->url);
 }

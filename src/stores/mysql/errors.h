@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* Classifies the errors of the server and the client library, and writes their messages. */
-#ifndef HF_STORES_MYSQL_WHY_H
-#define HF_STORES_MYSQL_WHY_H
+#ifndef HF_STORES_MYSQL_ERRORS_H
+#define HF_STORES_MYSQL_ERRORS_H
 
 #include "stores/mysql/conn.h"
 
@@ -10,6 +10,6 @@
 /* These report a failed call, a failed connect and a timeout. `reply` and `err` may be NULL. */
 int hf__my_fail(hf__my_conn *conn, hf__reply *reply, hf_error *err);
 int hf__my_not_connected(hf__my_conn *conn, const char *password_flaw, hf_error *err);
-int hf__my_late(const hf__my_conn *conn, hf__reply *reply, hf_error *err);
+int hf__my_timed_out(const hf__my_conn *conn, hf__reply *reply, hf_error *err);
 
 #endif

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* See errors.h. */
-#include "stores/mysql/why.h"
+#include "stores/mysql/errors.h"
 
 #include <string.h>
 
@@ -8,7 +8,7 @@
 
 #define ACCESS_DENIED 1045
 
-static hf__trouble trouble_of(unsigned number)
+static hf__error_class classify_number(unsigned number)
 {
     switch (number) {
     case 1213: /* deadlock */
@@ -18,11 +18,11 @@ static hf__trouble trouble_of(unsigned number)
     case 1317: /* the statement was killed */
     case 1969: /* statement timeout (MariaDB) */
     case 3024: /* statement timeout (MySQL) */
-        return HF__TROUBLE_AGAIN;
+        return HF__ERROR_RETRY;
     case 1048: /* NULL in a NOT NULL column */
-        return HF__TROUBLE_UNMET;
+        return HF__ERROR_UNMET;
     case 1146: /* no such table */
-        return HF__TROUBLE_ABSENT;
+        return HF__ERROR_NO_TABLE;
     case 1040: /* too many connections */
     case 1203:
     case 1226:
@@ -35,25 +35,25 @@ static hf__trouble trouble_of(unsigned number)
     case 1036: /* the table is read-only */
     case 1874: /* InnoDB is read-only, as on the reader of a managed cluster */
     case 3032: /* offline mode */
-        return HF__TROUBLE_LOST;
+        return HF__ERROR_LOST;
     default:
-        return (number >= 2000 && number < 3000) || number >= 5000 ? HF__TROUBLE_LOST : HF__TROUBLE_REFUSED;
+        return (number >= 2000 && number < 3000) || number >= 5000 ? HF__ERROR_LOST : HF__ERROR_REFUSED;
     }
 }
 
 /* A TLS error is a refusal if a certificate, a key or missing TLS support caused it. The library shows that only in
  * its message. Any other TLS error means that the connection broke. */
-static hf__trouble trouble_with(unsigned number, const char *state, const char *text)
+static hf__error_class classify(unsigned number, const char *state, const char *text)
 {
     static const char *const words[] = {"certificate",  "verification",     "key", "SSL is required", " alert ",
                                         "No such file", "Permission denied"};
 
     for (size_t i = 0; number == HF__MY_TLS_FAILED && i < sizeof words / sizeof words[0]; i++)
         if (strcasestr(text, words[i]) != NULL)
-            return HF__TROUBLE_REFUSED;
+            return HF__ERROR_REFUSED;
     if (strncmp(state, "40", 2) == 0) /* SQLSTATE class 40: rolled back, in any kind of cluster */
-        return HF__TROUBLE_AGAIN;
-    return trouble_of(number);
+        return HF__ERROR_RETRY;
+    return classify_number(number);
 }
 
 static bool is_read_only(unsigned number)
@@ -61,14 +61,14 @@ static bool is_read_only(unsigned number)
     return number == 1290 || number == 1792 || number == 1836 || number == 1036 || number == 1874;
 }
 
-static const char *advice(unsigned number, hf__trouble trouble)
+static const char *advice(unsigned number, hf__error_class error_class)
 {
-    switch (trouble) {
-    case HF__TROUBLE_AGAIN:
+    switch (error_class) {
+    case HF__ERROR_RETRY:
         return "another transaction holds its row, or a dump or a schema change its table";
-    case HF__TROUBLE_ABSENT:
+    case HF__ERROR_NO_TABLE:
         return "the tables are not there; make them with `holdfast schema mysql`, or leave create=no out";
-    case HF__TROUBLE_LOST:
+    case HF__ERROR_LOST:
         return is_read_only(number) ? "a server that takes writes is needed"
                                     : "is it running, and reachable from here?";
     default:
@@ -82,13 +82,13 @@ static const char *advice(unsigned number, hf__trouble trouble)
 static int fail(hf__my_conn *conn, const char *flaw, hf__reply *reply, hf_error *err)
 {
     unsigned    number = mysql_errno(conn->mysql);
-    hf__trouble trouble = trouble_with(number, mysql_sqlstate(conn->mysql), mysql_error(conn->mysql));
-    int         status = trouble == HF__TROUBLE_AGAIN || trouble == HF__TROUBLE_LOST ? HF_EUNREACHABLE : HF_EREFUSED;
+    hf__error_class error_class = classify(number, mysql_sqlstate(conn->mysql), mysql_error(conn->mysql));
+    int         status = error_class == HF__ERROR_RETRY || error_class == HF__ERROR_LOST ? HF_EUNREACHABLE : HF_EREFUSED;
 
     if (reply != NULL)
-        reply->trouble = trouble;
+        reply->error_class = error_class;
     hf__fail(err, status, "the lock database %s: %.200s (MySQL %u); %s", conn->target->url, mysql_error(conn->mysql),
-             number, flaw != NULL && number == ACCESS_DENIED ? flaw : advice(number, trouble));
+             number, flaw != NULL && number == ACCESS_DENIED ? flaw : advice(number, error_class));
     if (err != NULL)
         err->sys = (int)number;
     return status;
@@ -104,9 +104,9 @@ int hf__my_not_connected(hf__my_conn *conn, const char *password_flaw, hf_error 
     return fail(conn, password_flaw, NULL, err);
 }
 
-int hf__my_late(const hf__my_conn *conn, hf__reply *reply, hf_error *err)
+int hf__my_timed_out(const hf__my_conn *conn, hf__reply *reply, hf_error *err)
 {
     if (reply != NULL)
-        reply->trouble = HF__TROUBLE_LOST;
+        reply->error_class = HF__ERROR_LOST;
     return hf__fail(err, HF_EUNREACHABLE, "the lock database %s did not answer in time", conn->target->url);
 }
