@@ -482,10 +482,10 @@ static void check_server(uint8_t choice)
         if (choose() < 32) {
             hf__slot *slot;
             hf__batch batch;
-            if (hf__db_enter(&db, HF__POOL_ANY, request.deadline_us, &slot, &batch, &err) != HF_OK)
+            if (hf__db_checkout(&db, HF__POOL_ANY, request.deadline_us, &slot, &batch, &err) != HF_OK)
                 continue;
             hf__db_sweep(&db, slot, 1000, 1000, request.deadline_us, &err);
-            hf__db_leave(&db, slot, &batch);
+            hf__db_checkin(&db, slot, &batch);
         }
     }
     hf__db_close(&db);
@@ -510,7 +510,7 @@ static int run_here(hf__txn *txn, hf_request *request, hf__txn_wakes *wakes)
     default:
         status = hf__txn_list(txn, request, &list);
         if (status == HF_OK)
-            hf__sql_list_tell(list, request);
+            hf__sql_list_report(list, request);
         hf__sql_list_free(list);
         return status;
     }

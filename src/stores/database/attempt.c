@@ -103,19 +103,19 @@ static bool fail(trying *t, int status, const char *message)
 }
 
 /* The batch ends with a statement that reads the queue. */
-static bool trip(trying *t, hf__reply *reply)
+static bool round_trip(trying *t, hf__reply *reply)
 {
     reply->row = hf__db_queue_row;
     reply->arg = &t->q;
     reply->restart = hf__db_queue_restart;
     hf__db_queue_restart(&t->q);
     t->wake_count = hf__waiters_wake_count(&t->db->waiters);
-    t->status = hf__db_trip(t->db, t->slot, &t->batch, t->request->deadline_us, reply, &t->request->err);
+    t->status = hf__db_round_trip(t->db, t->slot, &t->batch, t->request->deadline_us, reply, &t->request->err);
     if (t->status != HF_OK)
         return false;
     if (t->q.failed)
         return fail(t, HF_EEXHAUSTED, "out of memory while reading the claims of a name");
-    hf__db_saw_clock(t->db, t->q.now_us);
+    hf__db_record_clock(t->db, t->q.now_us);
     return true;
 }
 
@@ -146,7 +146,7 @@ static bool join(trying *t)
         hf__db_add_join(t->db, &t->batch, t->request, HF__DB_JOIN);
         hf__batch_add(&t->batch, HF__DB_COMMIT, NULL, 0);
         hf__batch_add(&t->batch, HF__DB_QUEUE, &name, 1);
-        if (!trip(t, &reply))
+        if (!round_trip(t, &reply))
             return false;
         t->doubt = t->doubt || reply.in_doubt;
         t->fresh = from[2] == 1;
@@ -166,7 +166,7 @@ static bool look(trying *t, int64_t ticket)
     t->fresh = false;
     hf__batch_clear(&t->batch);
     hf__batch_add(&t->batch, HF__DB_AHEAD, args, 2);
-    return trip(t, &reply);
+    return round_trip(t, &reply);
 }
 
 /* Deletes the expired claims and wakes their successors. */
@@ -181,7 +181,7 @@ static bool reap(trying *t)
         if (t->q.queue.places[i].expires_us <= t->q.now_us)
             hf__db_add_unlock(t->db, &t->batch, &t->q.queue.places[i]);
     }
-    t->status = hf__db_trip(t->db, t->slot, &t->batch, t->request->deadline_us, &reply, &t->request->err);
+    t->status = hf__db_round_trip(t->db, t->slot, &t->batch, t->request->deadline_us, &reply, &t->request->err);
     if (t->status != HF_OK)
         return false;
     for (size_t i = 0; i < t->q.queue.count; i++) {
@@ -207,7 +207,7 @@ static int renew(trying *t, const hf__place *place, bool enters)
     hf__batch_add(&t->batch, HF__DB_RENEW, args, 5);
     if (passes_on)
         hf__db_add_unlock(t->db, &t->batch, place);
-    t->status = hf__db_trip(t->db, t->slot, &t->batch, t->request->deadline_us, &reply, &t->request->err);
+    t->status = hf__db_round_trip(t->db, t->slot, &t->batch, t->request->deadline_us, &reply, &t->request->err);
     if (t->status != HF_OK)
         return -1;
     if (passes_on && changed[0] > 0)
@@ -321,7 +321,7 @@ static next decide_absent(trying *t)
     if (other != NULL) {
         t->request->verdict.answer = HF_CONFLICTED;
         t->request->verdict.holder = t->q.holder;
-        hf__sql_conflict_tell(other, t->claim->name, t->claim->name_len, &t->request->err);
+        hf__sql_conflict_error(other, t->claim->name, t->claim->name_len, &t->request->err);
         return DONE;
     }
     if (request->not_after_us > 0 && t->q.now_us > request->not_after_us) {
@@ -427,7 +427,7 @@ static bool take_place(trying *t)
 
     hf__batch_clear(&t->batch);
     hf__batch_add(&t->batch, HF__DB_TAKE, args, 4);
-    t->status = hf__db_trip(t->db, t->slot, &t->batch, t->request->deadline_us, &reply, &t->request->err);
+    t->status = hf__db_round_trip(t->db, t->slot, &t->batch, t->request->deadline_us, &reply, &t->request->err);
     if (t->status != HF_OK || changed[0] == 0)
         return false;
     t->request->verdict.answer = HF_GRANTED;
@@ -485,13 +485,13 @@ int hf__db_attempt(hf__db *db, hf_request *request)
                         (long long)hf__claim_weight(claim), (long long)hf__claim_capacity(claim));
     t.doubt = hf__mark_in_doubt(claim->mark);
     t.woken = was_woken(&t); /* a woken waiter gets a connection before new claims */
-    t.status = (t.woken ? hf__db_enter_first : hf__db_enter)(db, number, request->deadline_us, &t.slot, &t.batch,
+    t.status = (t.woken ? hf__db_checkout_urgent : hf__db_checkout)(db, number, request->deadline_us, &t.slot, &t.batch,
                                                               &request->err);
     if (t.status != HF_OK)
         return t.status;
     try_rounds(&t);
     remember_doubt(&t);
-    hf__db_leave(db, t.slot, &t.batch);
+    hf__db_checkin(db, t.slot, &t.batch);
     hf__queue_free(&t.q.queue);
     if (t.status == HF_OK && (request->verdict.answer != HF_REFUSED || request->verdict.place == 0))
         hf__waiters_forget(&db->waiters, &claim->id);

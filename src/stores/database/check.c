@@ -8,10 +8,10 @@
 
 #include "base/clock.h"
 
-void hf__db_check_ask(hf__db_check *check, const char *sql, char *text, size_t size)
+void hf__db_check_query(hf__db_check *check, const char *sql, char *text, size_t size)
 {
     hf_request *request = check->request;
-    int         status = hf__db_ask(check->db, check->slot, sql, text, size, request->deadline_us, &request->err);
+    int         status = hf__db_query(check->db, check->slot, sql, text, size, request->deadline_us, &request->err);
 
     if (status == HF_EUNREACHABLE)
         check->status = status;
@@ -22,9 +22,9 @@ void hf__db_check_clock(hf__db_check *check)
     int64_t off_ms;
     char    text[64];
 
-    hf__db_check_ask(check, check->db->driver->dialect->statements[HF__DB_CLOCK], text, sizeof text);
+    hf__db_check_query(check, check->db->driver->dialect->statements[HF__DB_CLOCK], text, sizeof text);
     off_ms = (strtoll(text, NULL, 10) - hf__wall_us()) / HF_US_PER_MS;
-    hf__db_find(check->request, 0, "clock", "the server's is %lld ms %s ours; only the server's counts",
+    hf__db_report(check->request, 0, "clock", "the server's is %lld ms %s ours; only the server's counts",
                 (long long)llabs(off_ms), off_ms < 0 ? "behind" : "ahead of");
 }
 
@@ -32,8 +32,8 @@ void hf__db_check_claims(hf__db_check *check)
 {
     char text[64];
 
-    hf__db_check_ask(check, "SELECT COUNT(*) FROM holdfast_claim", text, sizeof text);
-    hf__db_find(check->request, 0, "claims", "%s in the table", text);
+    hf__db_check_query(check, "SELECT COUNT(*) FROM holdfast_claim", text, sizeof text);
+    hf__db_report(check->request, 0, "claims", "%s in the table", text);
 }
 
 /* Replaces a callback that has asked to stop. */
@@ -44,7 +44,7 @@ static bool ignore_finding(const hf_finding *finding, void *arg)
     return false;
 }
 
-void hf__db_find(hf_request *request, int severity, const char *topic, const char *format, ...)
+void hf__db_report(hf_request *request, int severity, const char *topic, const char *format, ...)
 {
     hf_finding finding = {.severity = severity};
     va_list    args;

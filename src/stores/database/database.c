@@ -14,12 +14,12 @@ static int make_tables(hf__db *db, hf__slot *slot, int64_t deadline_us, hf_error
 
     hf__batch_init(&batch, db->driver->dialect, false);
     hf__batch_add_text(&batch, db->driver->dialect->schema);
-    status = hf__db_trip(db, slot, &batch, deadline_us, &reply, err);
+    status = hf__db_round_trip(db, slot, &batch, deadline_us, &reply, err);
     if (status == HF_OK) { /* the view is optional: the user may lack the privilege to create it */
         reply = (hf__reply){.row = NULL};
         hf__batch_clear(&batch);
         hf__batch_add_text(&batch, db->driver->dialect->view);
-        hf__db_trip(db, slot, &batch, deadline_us, &reply, NULL);
+        hf__db_round_trip(db, slot, &batch, deadline_us, &reply, NULL);
     }
     hf__batch_free(&batch);
     return status;
@@ -40,18 +40,18 @@ static int check_version(const hf__db *db, const char *version, hf_error *err)
                     db->url, version, SCHEMA_VERSION);
 }
 
-static const char ask_version[] = "SELECT version FROM holdfast_meta WHERE id = 1";
+static const char version_query[] = "SELECT version FROM holdfast_meta WHERE id = 1";
 
 static int prepare_tables(hf__db *db, hf__slot *slot, int64_t deadline_us, hf_error *err)
 {
     char version[32];
-    int  status = hf__db_ask(db, slot, ask_version, version, sizeof version, deadline_us, err);
+    int  status = hf__db_query(db, slot, version_query, version, sizeof version, deadline_us, err);
 
     bool absent = status == HF_OK ? version[0] == '\0' : slot->error_class == HF__ERROR_NO_TABLE;
     if (absent && db->create) {
         status = make_tables(db, slot, deadline_us, err);
         if (status == HF_OK)
-            status = hf__db_ask(db, slot, ask_version, version, sizeof version, deadline_us, err);
+            status = hf__db_query(db, slot, version_query, version, sizeof version, deadline_us, err);
     }
     return status == HF_OK ? check_version(db, version, err) : status;
 }
@@ -59,7 +59,7 @@ static int prepare_tables(hf__db *db, hf__slot *slot, int64_t deadline_us, hf_er
 static bool take_clock(void *arg, const hf__sql_value *columns, int count)
 {
     (void)count;
-    hf__db_saw_clock(arg, hf__sql_time_read(&columns[0]));
+    hf__db_record_clock(arg, hf__sql_time_read(&columns[0]));
     return true;
 }
 
@@ -68,22 +68,22 @@ static int read_clock(hf__db *db, hf__slot *slot, hf__batch *batch, int64_t dead
     hf__reply reply = {.row = take_clock, .arg = db};
 
     hf__batch_add(batch, HF__DB_CLOCK, NULL, 0);
-    return hf__db_trip(db, slot, batch, deadline_us, &reply, err);
+    return hf__db_round_trip(db, slot, batch, deadline_us, &reply, err);
 }
 
-static int first_trip(hf__db *db, hf_error *err)
+static int connect_and_prepare(hf__db *db, hf_error *err)
 {
-    int64_t   deadline_us = hf__db_soon(db);
+    int64_t   deadline_us = hf__db_deadline(db);
     hf__slot *slot;
     hf__batch batch;
-    int       status = hf__db_enter(db, HF__POOL_ANY, deadline_us, &slot, &batch, err);
+    int       status = hf__db_checkout(db, HF__POOL_ANY, deadline_us, &slot, &batch, err);
 
     if (status != HF_OK)
         return status;
     status = prepare_tables(db, slot, deadline_us, err);
     if (status == HF_OK)
         status = read_clock(db, slot, &batch, deadline_us, err);
-    hf__db_leave(db, slot, &batch);
+    hf__db_checkin(db, slot, &batch);
     return status;
 }
 
@@ -97,7 +97,7 @@ int hf__db_open(hf__db *db, hf_error *err)
     status =
         hf__pool_init(&db->pool, db->driver) ? HF_OK : hf__fail(err, HF_EEXHAUSTED, "out of memory for connections");
     if (status == HF_OK)
-        status = first_trip(db, err);
+        status = connect_and_prepare(db, err);
     if (status != HF_OK)
         hf__db_close(db);
     return status;

@@ -127,7 +127,7 @@ typedef struct hf__db {
 
 /* Connects, and checks or creates the tables. The caller has set base, driver, target, url and create. */
 int  hf__db_open(hf__db *db, hf_error *err);
-int  hf__db_go(hf__db *db, hf_error *err); /* starts the timeouts thread; call it when `db` is complete */
+int  hf__db_start(hf__db *db, hf_error *err); /* starts the timeouts thread; call it when `db` is complete */
 void hf__db_close(hf__db *db);
 
 void    hf__db_begin(hf_store *store, hf_request *request);
@@ -137,14 +137,14 @@ void    hf__db_unwatch(hf_store *store, hf_claim *claim);
 int64_t hf__db_clock_us(hf_store *store);
 
 /* Runs a batch. Connects if needed, and retries transient errors until the deadline. */
-int hf__db_trip(hf__db *db, hf__slot *slot, hf__batch *batch, int64_t deadline_us, hf__reply *reply, hf_error *err);
+int hf__db_round_trip(hf__db *db, hf__slot *slot, hf__batch *batch, int64_t deadline_us, hf__reply *reply, hf_error *err);
 
 /* Runs `sql` and returns the first column of the first row as text, or "" if there is no row. */
-int hf__db_ask(hf__db *db, hf__slot *slot, const char *sql, char *text, size_t size, int64_t deadline_us,
+int hf__db_query(hf__db *db, hf__slot *slot, const char *sql, char *text, size_t size, int64_t deadline_us,
                hf_error *err);
 
 /* A deadline of one server timeout from now. */
-int64_t hf__db_soon(const hf__db *db);
+int64_t hf__db_deadline(const hf__db *db);
 
 /* The name of a claim's named lock (GET_LOCK). */
 void hf__db_named_lock(const hf_id *id, char named_lock[HF__NAMED_LOCK_SIZE]);
@@ -211,9 +211,9 @@ void hf__db_add_join(const hf__db *db, hf__batch *batch, const hf_request *reque
 
 /* Takes a connection from the pool and initializes a batch. Fails if none is free by the deadline. Releases,
  * renewals and woken waiters use the urgent form, so that a burst of attempts cannot delay them. */
-int  hf__db_enter(hf__db *db, int number, int64_t deadline_us, hf__slot **slot, hf__batch *batch, hf_error *err);
-int  hf__db_enter_first(hf__db *db, int number, int64_t deadline_us, hf__slot **slot, hf__batch *batch, hf_error *err);
-void hf__db_leave(hf__db *db, hf__slot *slot, hf__batch *batch);
+int  hf__db_checkout(hf__db *db, int number, int64_t deadline_us, hf__slot **slot, hf__batch *batch, hf_error *err);
+int  hf__db_checkout_urgent(hf__db *db, int number, int64_t deadline_us, hf__slot **slot, hf__batch *batch, hf_error *err);
+void hf__db_checkin(hf__db *db, hf__slot *slot, hf__batch *batch);
 
 /* Waking waiters; each function is described in notify.c. */
 void hf__db_add_unlock(const hf__db *db, hf__batch *batch, const hf__place *place);
@@ -242,6 +242,6 @@ void hf__db_queue_restart(void *arg);
 bool hf__db_queue_expired(const hf__db_queue *queue, const hf__place *before);
 
 /* Records a reading of the server's clock that has just arrived. */
-void hf__db_saw_clock(hf__db *db, int64_t now_us);
+void hf__db_record_clock(hf__db *db, int64_t now_us);
 
 #endif

@@ -24,21 +24,21 @@ static void copy_error(hf_error *err, const hf_error *failure)
         *err = *failure;
 }
 
-static int reach_address(const hf__reach *reach, int host, const struct addrinfo *at, int64_t until_us, hf_error *err)
+static int try_address(const hf__failover *failover, int host, const struct addrinfo *at, int64_t until_us, hf_error *err)
 {
     char address[NI_MAXHOST];
     int  error = getnameinfo(at->ai_addr, at->ai_addrlen, address, sizeof address, NULL, 0, NI_NUMERICHOST);
 
     if (error != 0)
-        return hf__fail(err, HF_EUNREACHABLE, "an address of %s: %s", reach->hosts[host].name, gai_strerror(error));
-    return reach->connect(reach->arg, host, address, until_us, err);
+        return hf__fail(err, HF_EUNREACHABLE, "an address of %s: %s", failover->hosts[host].name, gai_strerror(error));
+    return failover->connect(failover->arg, host, address, until_us, err);
 }
 
 /* Tries all addresses of one name, starting at `first`. They belong to one server, so a refusal from one address is
  * reported even if another was unreachable. */
-static int reach_name(const hf__reach *reach, int host, int first, int64_t deadline_us, hf_error *err)
+static int try_name(const hf__failover *failover, int host, int first, int64_t deadline_us, hf_error *err)
 {
-    struct addrinfo *list = hf__resolve_by(reach->hosts[host].name, "0", reach->stop_fd, deadline_us, err);
+    struct addrinfo *list = hf__resolve_by(failover->hosts[host].name, "0", failover->stop_fd, deadline_us, err);
     int              count = 0, status = HF_EUNREACHABLE;
 
     for (const struct addrinfo *at = list; at != NULL && count < ADDRESSES_MOST; at = at->ai_next)
@@ -49,9 +49,9 @@ static int reach_name(const hf__reach *reach, int host, int first, int64_t deadl
         int                    number = (first + i) % count;
         for (int skip = number; skip > 0; skip--)
             at = at->ai_next;
-        status = reach_address(reach, host, at, share_until(deadline_us, count - i), &failure);
+        status = try_address(failover, host, at, share_until(deadline_us, count - i), &failure);
         if (status == HF_OK)
-            atomic_store(reach->last, host * ADDRESSES_MOST + number);
+            atomic_store(failover->last, host * ADDRESSES_MOST + number);
         else if (i == 0 || status != HF_EUNREACHABLE)
             copy_error(err, &failure);
     }
@@ -60,26 +60,26 @@ static int reach_name(const hf__reach *reach, int host, int first, int64_t deadl
     return status;
 }
 
-static int reach_host(const hf__reach *reach, int host, int first, int64_t deadline_us, hf_error *err)
+static int try_host(const hf__failover *failover, int host, int first, int64_t deadline_us, hf_error *err)
 {
     int status;
 
-    if (reach->hosts[host].resolve)
-        return reach_name(reach, host, first, deadline_us, err);
-    status = reach->connect(reach->arg, host, NULL, deadline_us, err);
+    if (failover->hosts[host].resolve)
+        return try_name(failover, host, first, deadline_us, err);
+    status = failover->connect(failover->arg, host, NULL, deadline_us, err);
     if (status == HF_OK)
-        atomic_store(reach->last, host * ADDRESSES_MOST);
+        atomic_store(failover->last, host * ADDRESSES_MOST);
     return status;
 }
 
-int hf__reach_any(const hf__reach *reach, int64_t deadline_us, hf_error *err)
+int hf__failover_connect(const hf__failover *failover, int64_t deadline_us, hf_error *err)
 {
-    int last = atomic_load(reach->last), status = HF_EUNREACHABLE;
+    int last = atomic_load(failover->last), status = HF_EUNREACHABLE;
 
-    for (int i = 0; i < reach->count && status == HF_EUNREACHABLE; i++) {
+    for (int i = 0; i < failover->count && status == HF_EUNREACHABLE; i++) {
         hf_error failure = {0};
-        status = reach_host(reach, (last / ADDRESSES_MOST + i) % reach->count, i == 0 ? last % ADDRESSES_MOST : 0,
-                            share_until(deadline_us, reach->count - i), &failure);
+        status = try_host(failover, (last / ADDRESSES_MOST + i) % failover->count, i == 0 ? last % ADDRESSES_MOST : 0,
+                            share_until(deadline_us, failover->count - i), &failure);
         if (status != HF_OK && i == 0)
             copy_error(err, &failure);
         else if (status != HF_OK && status != HF_EUNREACHABLE)

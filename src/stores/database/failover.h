@@ -16,7 +16,7 @@ typedef struct hf__host {
     bool  resolve; /* false for a Unix socket, or if the address is given beside the name */
 } hf__host;
 
-typedef struct hf__reach {
+typedef struct hf__failover {
     const hf__host *hosts;
     int             count;
     atomic_int     *last;    /* the last candidate that worked, which is tried first; initially 0 */
@@ -26,9 +26,9 @@ typedef struct hf__reach {
      * candidate is tried. */
     int (*connect)(void *arg, int host, const char *address, int64_t until_us, hf_error *err);
     void *arg;
-} hf__reach;
+} hf__failover;
 
 /* Returns HF_OK, or the error of the first host that was tried. */
-int hf__reach_any(const hf__reach *reach, int64_t deadline_us, hf_error *err);
+int hf__failover_connect(const hf__failover *failover, int64_t deadline_us, hf_error *err);
 
 #endif

@@ -24,17 +24,17 @@ int hf__db_list(hf__db *db, hf_request *request)
 
     if (list == NULL)
         return hf__fail(&request->err, HF_EEXHAUSTED, "out of memory while listing");
-    status = hf__db_enter(db, HF__POOL_ANY, request->deadline_us, &slot, &batch, &request->err);
+    status = hf__db_checkout(db, HF__POOL_ANY, request->deadline_us, &slot, &batch, &request->err);
     if (status == HF_OK) {
         hf__batch_add(&batch, request->name != NULL ? HF__DB_NAME : HF__DB_ALL, &name, request->name != NULL);
         hf__batch_add(&batch, HF__DB_CLOCK, NULL, 0);
-        status = hf__db_trip(db, slot, &batch, request->deadline_us, &reply, &request->err);
-        hf__db_leave(db, slot, &batch);
+        status = hf__db_round_trip(db, slot, &batch, request->deadline_us, &reply, &request->err);
+        hf__db_checkin(db, slot, &batch);
     }
     if (status == HF_OK)
-        status = hf__sql_list_whole(list, &request->err);
+        status = hf__sql_list_status(list, &request->err);
     if (status == HF_OK)
-        hf__sql_list_tell(list, request);
+        hf__sql_list_report(list, request);
     hf__sql_list_free(list);
     return status;
 }

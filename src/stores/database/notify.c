@@ -93,6 +93,6 @@ void hf__db_notify(hf__db *db, hf__slot *slot, hf__batch *batch, const char *nam
         return;
     hf__batch_clear(batch);
     hf__db_add_notify(db, batch, name, len, first);
-    if (hf__db_trip(db, slot, batch, deadline_us, &reply, NULL) == HF_OK)
+    if (hf__db_round_trip(db, slot, batch, deadline_us, &reply, NULL) == HF_OK)
         hf__db_wakes_post(db, &wakes, name, len);
 }

@@ -27,7 +27,7 @@ typedef struct leaving {
 /* ---- Round trips ------------------------------------------------------------------------------------------------- */
 
 /* Runs the batch, followed by the notification of the waiters that it unblocks. */
-static int trip(leaving *l, int64_t *changed, size_t room, bool first, bool *in_doubt)
+static int round_trip(leaving *l, int64_t *changed, size_t room, bool first, bool *in_doubt)
 {
     hf__reply reply = {.row = hf__db_wakes_row,
                        .arg = &l->wakes,
@@ -40,7 +40,7 @@ static int trip(leaving *l, int64_t *changed, size_t room, bool first, bool *in_
     hf__db_wakes_restart(&l->wakes);
     reply.needed = l->batch.count; /* NOTIFY may fail; the waiters then retry on their timers */
     hf__db_add_notify(l->db, &l->batch, l->name, l->len, first);
-    status = hf__db_trip(l->db, l->slot, &l->batch, l->request->deadline_us, &reply, &l->request->err);
+    status = hf__db_round_trip(l->db, l->slot, &l->batch, l->request->deadline_us, &reply, &l->request->err);
     if (in_doubt != NULL)
         *in_doubt = reply.in_doubt;
     return status;
@@ -54,11 +54,11 @@ static int read_queue(leaving *l, hf__db_queue *q)
 
     hf__batch_clear(&l->batch);
     hf__batch_add(&l->batch, HF__DB_QUEUE, &name, 1);
-    status = hf__db_trip(l->db, l->slot, &l->batch, l->request->deadline_us, &reply, &l->request->err);
+    status = hf__db_round_trip(l->db, l->slot, &l->batch, l->request->deadline_us, &reply, &l->request->err);
     if (status == HF_OK && q->failed)
         return hf__fail(&l->request->err, HF_EEXHAUSTED, "out of memory while reading the claims of a name");
     if (status == HF_OK)
-        hf__db_saw_clock(l->db, q->now_us);
+        hf__db_record_clock(l->db, q->now_us);
     return status;
 }
 
@@ -94,7 +94,7 @@ static int remove_claim(leaving *l, int64_t ticket)
     hf__batch_clear(&l->batch);
     hf__batch_add(&l->batch, HF__DB_DELETE, args, 3);
     add_own_unlock(l);
-    status = trip(l, changed, 1, false, &in_doubt);
+    status = round_trip(l, changed, 1, false, &in_doubt);
     if (status != HF_OK)
         return status;
     l->request->verdict.found = changed[0] > 0 || in_doubt;
@@ -103,7 +103,7 @@ static int remove_claim(leaving *l, int64_t ticket)
     hf__batch_clear(&l->batch);
     l->unlocks = 0;
     hf__batch_add(&l->batch, HF__DB_CLEAR, args, 3);
-    return trip(l, changed, 1, false, NULL);
+    return round_trip(l, changed, 1, false, NULL);
 }
 
 /* The server time until which a late attempt may still be accepted. The core does not know of attempts that this
@@ -138,7 +138,7 @@ static int remove_for_good(leaving *l, int64_t ticket)
     hf__batch_add(&l->batch, HF__DB_TOMBSTONE, stone, 3);
     hf__batch_add(&l->batch, HF__DB_COMMIT, NULL, 0);
     add_own_unlock(l);
-    status = trip(l, changed, STATEMENTS, false, NULL);
+    status = round_trip(l, changed, STATEMENTS, false, NULL);
     l->request->verdict.found = changed[DELETED] > 0;
     if (status == HF_OK && changed[TICKET] == 0) /* a sweep deleted the row before it was locked */
         return hf__fail(&l->request->err, HF_EUNREACHABLE, "the lock database %s: the name's row went", l->db->url);
@@ -166,7 +166,7 @@ static int alter(leaving *l, int64_t ticket)
     hf__batch_clear(&l->batch);
     hf__batch_add(&l->batch, request->to_shared ? HF__DB_SHARE : HF__DB_KEEP, args, request->to_shared ? 3 : 4);
     add_own_unlock(l);
-    status = trip(l, changed, 1, true, NULL);
+    status = round_trip(l, changed, 1, true, NULL);
     request->verdict.found = changed[0] > 0;
     return status;
 }
@@ -202,11 +202,11 @@ int hf__db_release(hf__db *db, hf_request *request)
     int             number = db->named_locks ? hf__mark_slot(claim->mark) : HF__POOL_ANY, status;
 
     hf__waiters_forget(&db->waiters, &claim->id); /* the claim stops waiting even if the release fails */
-    status = hf__db_enter_first(db, number, request->deadline_us, &l.slot, &l.batch, &request->err);
+    status = hf__db_checkout_urgent(db, number, request->deadline_us, &l.slot, &l.batch, &request->err);
     if (status != HF_OK)
         return status;
     status = give_up(&l);
-    hf__db_leave(db, l.slot, &l.batch);
+    hf__db_checkin(db, l.slot, &l.batch);
     if (status != HF_OK)
         return status;
     hf__db_wakes_post(db, &l.wakes, claim->name, claim->name_len);
@@ -284,7 +284,7 @@ static int remove_chosen(leaving *l, const hf__db_queue *q)
         return HF_OK;
     reply.needed = l->batch.count;
     hf__db_add_notify(l->db, &l->batch, l->name, l->len, true);
-    status = hf__db_trip(l->db, l->slot, &l->batch, l->request->deadline_us, &reply, &l->request->err);
+    status = hf__db_round_trip(l->db, l->slot, &l->batch, l->request->deadline_us, &reply, &l->request->err);
     if (status == HF_OK)
         l->request->verdict.removed = count;
     return status;
@@ -307,14 +307,14 @@ static void unlock_on_other_slots(hf__db *db, int done, const hf__db_queue *q, i
         hf__reply reply = {.row = NULL};
         hf__slot *slot;
         hf__batch batch;
-        if (number == done || hf__db_enter(db, number, deadline_us, &slot, &batch, NULL) != HF_OK)
+        if (number == done || hf__db_checkout(db, number, deadline_us, &slot, &batch, NULL) != HF_OK)
             continue;
         for (size_t i = 0; i < q->queue.count; i++)
             if (needs_unlock(db, &q->queue.places[i]))
                 hf__db_add_unlock(db, &batch, &q->queue.places[i]);
         if (slot->open)
-            hf__db_trip(db, slot, &batch, deadline_us, &reply, NULL);
-        hf__db_leave(db, slot, &batch);
+            hf__db_round_trip(db, slot, &batch, deadline_us, &reply, NULL);
+        hf__db_checkin(db, slot, &batch);
     }
 }
 
@@ -327,7 +327,7 @@ int hf__db_break(hf__db *db, hf_request *request)
 
     if (request->claim_hex != NULL && !hf__id_parse(&id, request->claim_hex))
         return hf__fail(&request->err, HF_EINVALID, "a claim's id is 32 hexadecimal digits");
-    status = hf__db_enter(db, HF__POOL_ANY, request->deadline_us, &l.slot, &l.batch, &request->err);
+    status = hf__db_checkout(db, HF__POOL_ANY, request->deadline_us, &l.slot, &l.batch, &request->err);
     if (status != HF_OK)
         return status;
     status = read_queue(&l, &q);
@@ -336,7 +336,7 @@ int hf__db_break(hf__db *db, hf_request *request)
         status = remove_chosen(&l, &q);
     }
     number = l.slot->number;
-    hf__db_leave(db, l.slot, &l.batch);
+    hf__db_checkin(db, l.slot, &l.batch);
     if (status == HF_OK) {
         unlock_on_other_slots(db, number, &q, request->deadline_us);
         wake_broken(&l, &q);

@@ -74,7 +74,7 @@ static int renew_chunk(renewing *r)
     for (size_t i = 0; i < r->count; i++)
         add_one(r, i);
     hf__batch_add(&r->batch, HF__DB_COMMIT, NULL, 0);
-    status = hf__db_trip(r->db, r->slot, &r->batch, r->request->deadline_us, &reply, &r->request->err);
+    status = hf__db_round_trip(r->db, r->slot, &r->batch, r->request->deadline_us, &reply, &r->request->err);
     for (size_t i = 0; i < r->count && status == HF_OK; i++) {
         if (r->chunk[i]->lease_ms > 0)
             r->chunk[i]->answer = changed[i + 1] > 0 ? HF_RENEWAL_RENEWED : HF_RENEWAL_GONE;
@@ -108,10 +108,10 @@ int hf__db_renew(hf__db *db, hf_request *request)
     r.order = calloc(request->count, sizeof r.order[0]);
     if (r.order == NULL)
         return hf__fail(&request->err, HF_EEXHAUSTED, "out of memory for a renewal");
-    status = hf__db_enter_first(db, HF__POOL_ANY, request->deadline_us, &r.slot, &r.batch, &request->err);
+    status = hf__db_checkout_urgent(db, HF__POOL_ANY, request->deadline_us, &r.slot, &r.batch, &request->err);
     if (status == HF_OK) {
         status = renew_all(&r);
-        hf__db_leave(db, r.slot, &r.batch);
+        hf__db_checkin(db, r.slot, &r.batch);
     }
     for (size_t i = 0; i < request->count && status != HF_OK; i++)
         request->renewals[i].answer = HF_RENEWAL_UNKNOWN;

@@ -15,7 +15,7 @@
 #define PAUSE_MOST_US 8000
 #define LOST_MOST 1
 
-static int make_open(hf__db *db, hf__slot *slot, int64_t deadline_us, hf_error *err)
+static int ensure_open(hf__db *db, hf__slot *slot, int64_t deadline_us, hf_error *err)
 {
     int status;
 
@@ -43,7 +43,7 @@ static void undo(hf__db *db, hf__slot *slot, const hf__batch *batch, int64_t dea
         hf__slot_close(&db->pool, slot);
 }
 
-static void pause_for(int64_t deadline_us)
+static void back_off(int64_t deadline_us)
 {
     int64_t         us = 1000 + hf__random_below(PAUSE_MOST_US), left_us = deadline_us - hf__now_us();
     struct timespec ts;
@@ -60,7 +60,7 @@ static bool recover(hf__db *db, hf__slot *slot, const hf__batch *batch, int64_t 
     switch (reply->error_class) {
     case HF__ERROR_RETRY:
         undo(db, slot, batch, deadline_us);
-        pause_for(deadline_us);
+        back_off(deadline_us);
         return hf__now_us() < deadline_us;
     case HF__ERROR_LOST:
         hf__slot_close(&db->pool, slot);
@@ -72,7 +72,7 @@ static bool recover(hf__db *db, hf__slot *slot, const hf__batch *batch, int64_t 
     }
 }
 
-int hf__db_trip(hf__db *db, hf__slot *slot, hf__batch *batch, int64_t deadline_us, hf__reply *reply, hf_error *err)
+int hf__db_round_trip(hf__db *db, hf__slot *slot, hf__batch *batch, int64_t deadline_us, hf__reply *reply, hf_error *err)
 {
     int lost = 0, status;
 
@@ -83,7 +83,7 @@ int hf__db_trip(hf__db *db, hf__slot *slot, hf__batch *batch, int64_t deadline_u
             return hf__fail(err, HF_EEXHAUSTED, "out of memory for the statements of a request");
         if (hf__now_us() >= deadline_us)
             return hf__fail(err, HF_EUNREACHABLE, "the lock database %s: no time was left to ask it", db->url);
-        status = make_open(db, slot, deadline_us, err);
+        status = ensure_open(db, slot, deadline_us, err);
         if (status != HF_OK)
             return status;
         reply->count = 0;
@@ -97,7 +97,7 @@ int hf__db_trip(hf__db *db, hf__slot *slot, hf__batch *batch, int64_t deadline_u
     }
 }
 
-static int enter(hf__db *db, int number, bool urgent, int64_t deadline_us, hf__slot **slot, hf__batch *batch,
+static int checkout(hf__db *db, int number, bool urgent, int64_t deadline_us, hf__slot **slot, hf__batch *batch,
                  hf_error *err)
 {
     *slot = hf__pool_take(&db->pool, number, urgent, deadline_us);
@@ -108,55 +108,55 @@ static int enter(hf__db *db, int number, bool urgent, int64_t deadline_us, hf__s
     return HF_OK;
 }
 
-int hf__db_enter(hf__db *db, int number, int64_t deadline_us, hf__slot **slot, hf__batch *batch, hf_error *err)
+int hf__db_checkout(hf__db *db, int number, int64_t deadline_us, hf__slot **slot, hf__batch *batch, hf_error *err)
 {
-    return enter(db, number, false, deadline_us, slot, batch, err);
+    return checkout(db, number, false, deadline_us, slot, batch, err);
 }
 
-int hf__db_enter_first(hf__db *db, int number, int64_t deadline_us, hf__slot **slot, hf__batch *batch, hf_error *err)
+int hf__db_checkout_urgent(hf__db *db, int number, int64_t deadline_us, hf__slot **slot, hf__batch *batch, hf_error *err)
 {
-    return enter(db, number, true, deadline_us, slot, batch, err);
+    return checkout(db, number, true, deadline_us, slot, batch, err);
 }
 
-void hf__db_leave(hf__db *db, hf__slot *slot, hf__batch *batch)
+void hf__db_checkin(hf__db *db, hf__slot *slot, hf__batch *batch)
 {
     hf__batch_free(batch);
     hf__pool_give(&db->pool, slot);
 }
 
-typedef struct asking {
+typedef struct query_result {
     char  *text;
     size_t size;
     bool   have;
-} asking;
+} query_result;
 
-static bool take_first(void *arg, const hf__sql_value *columns, int count)
+static bool on_first_row(void *arg, const hf__sql_value *columns, int count)
 {
-    asking *a = arg;
+    query_result *result = arg;
 
-    if (a->have || count < 1)
+    if (result->have || count < 1)
         return true;
-    a->have = true;
-    snprintf(a->text, a->size, "%.*s", (int)columns[0].len, (const char *)columns[0].bytes);
+    result->have = true;
+    snprintf(result->text, result->size, "%.*s", (int)columns[0].len, (const char *)columns[0].bytes);
     return true;
 }
 
-int hf__db_ask(hf__db *db, hf__slot *slot, const char *sql, char *text, size_t size, int64_t deadline_us, hf_error *err)
+int hf__db_query(hf__db *db, hf__slot *slot, const char *sql, char *text, size_t size, int64_t deadline_us, hf_error *err)
 {
-    asking    a = {.text = text, .size = size};
-    hf__reply reply = {.row = take_first, .arg = &a};
+    query_result    result = {.text = text, .size = size};
+    hf__reply reply = {.row = on_first_row, .arg = &result};
     hf__batch batch;
     int       status;
 
     text[0] = '\0';
     hf__batch_init(&batch, db->driver->dialect, db->ascii);
     hf__batch_add_text(&batch, sql);
-    status = hf__db_trip(db, slot, &batch, deadline_us, &reply, err);
+    status = hf__db_round_trip(db, slot, &batch, deadline_us, &reply, err);
     hf__batch_free(&batch);
     return status;
 }
 
-void hf__db_saw_clock(hf__db *db, int64_t now_us)
+void hf__db_record_clock(hf__db *db, int64_t now_us)
 {
     atomic_store(&db->offset_us, now_us - hf__now_us());
 }
@@ -166,7 +166,7 @@ int64_t hf__db_clock_us(hf_store *store)
     return hf__now_us() + atomic_load(&((hf__db *)store)->offset_us);
 }
 
-int64_t hf__db_soon(const hf__db *db)
+int64_t hf__db_deadline(const hf__db *db)
 {
     return hf__after_ms(hf__now_us(), db->base.env->server_timeout_ms);
 }

@@ -61,9 +61,9 @@ typedef struct sweeping {
     rows      found;
 } sweeping;
 
-static int trip(sweeping *s, hf__reply *reply)
+static int round_trip(sweeping *s, hf__reply *reply)
 {
-    return hf__db_trip(s->db, s->slot, &s->batch, s->deadline_us, reply, s->err);
+    return hf__db_round_trip(s->db, s->slot, &s->batch, s->deadline_us, reply, s->err);
 }
 
 static int find(sweeping *s, int statement, const hf__sql_value *args, int count)
@@ -74,7 +74,7 @@ static int find(sweeping *s, int statement, const hf__sql_value *args, int count
     rows_clear(&s->found);
     hf__batch_clear(&s->batch);
     hf__batch_add(&s->batch, statement, args, count);
-    status = trip(s, &reply);
+    status = round_trip(s, &reply);
     if (status == HF_OK && s->found.failed)
         return hf__fail(s->err, HF_EEXHAUSTED, "out of memory for a sweep");
     return status;
@@ -93,7 +93,7 @@ static int remove_found(sweeping *s, int statement, const int64_t *before)
         hf__sql_value args[] = {HF__BYTES(at->name, at->len), HF__NUMBER(before != NULL ? *before : at->ticket)};
         hf__batch_add(&s->batch, statement, args, 2);
     }
-    return trip(s, &reply);
+    return round_trip(s, &reply);
 }
 
 static bool take_clock(void *arg, const hf__sql_value *columns, int count)
@@ -112,14 +112,14 @@ static int take_turn(sweeping *s, int64_t older_us, int64_t interval_us, int64_t
 
     hf__batch_clear(&s->batch);
     hf__batch_add(&s->batch, HF__DB_CLOCK, NULL, 0);
-    status = trip(s, &clock);
+    status = round_trip(s, &clock);
     if (status != HF_OK)
         return status;
     *cutoff_us = now_us - older_us;
     hf__sql_value args[] = {HF__NUMBER(now_us), HF__NUMBER(*cutoff_us), HF__NUMBER(interval_us)};
     hf__batch_clear(&s->batch);
     hf__batch_add(&s->batch, HF__DB_SWEEPER, args, 3);
-    status = trip(s, &turn);
+    status = round_trip(s, &turn);
     *ours = changed[0] > 0;
     return status;
 }

@@ -173,7 +173,7 @@ int hf__db_uncontended_join(hf__db *db, hf__slot *slot, hf__batch *batch, hf_req
     hf__db_add_join(db, batch, request, HF__DB_FAST_JOIN);
     if (!has_idle_column)
         hf__batch_add(batch, HF__DB_COMMIT, NULL, 0);
-    status = hf__db_trip(db, slot, batch, request->deadline_us, &reply, &request->err);
+    status = hf__db_round_trip(db, slot, batch, request->deadline_us, &reply, &request->err);
     if (slot->error_class == HF__ERROR_UNMET) {
         request->err = (hf_error){0};
         status = HF_OK;
@@ -225,7 +225,7 @@ int hf__db_uncontended_leave(hf__db *db, hf__slot *slot, hf__batch *batch, hf_re
     hf__batch_add(batch, HF__DB_FAST_LEAVE, args, 3);
     hf__db_add_unlock(db, batch, &place);
     reply.enough = 1;
-    status = hf__db_trip(db, slot, batch, request->deadline_us, &reply, &request->err);
+    status = hf__db_round_trip(db, slot, batch, request->deadline_us, &reply, &request->err);
     if (status != HF_OK)
         return status;
     if (!has_idle_column)

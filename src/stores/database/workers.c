@@ -21,12 +21,12 @@ static int check(hf__db *db, hf_request *request)
 {
     hf__slot *slot;
     hf__batch batch;
-    int       status = hf__db_enter(db, HF__POOL_ANY, request->deadline_us, &slot, &batch, &request->err);
+    int       status = hf__db_checkout(db, HF__POOL_ANY, request->deadline_us, &slot, &batch, &request->err);
 
     if (status != HF_OK)
         return status;
     status = db->check(db, slot, request);
-    hf__db_leave(db, slot, &batch);
+    hf__db_checkin(db, slot, &batch);
     return status;
 }
 
@@ -34,17 +34,17 @@ static int sweep(hf__db *db, hf_request *request)
 {
     hf__slot *slot;
     hf__batch batch;
-    int       status = hf__db_enter(db, HF__POOL_ANY, request->deadline_us, &slot, &batch, &request->err);
+    int       status = hf__db_checkout(db, HF__POOL_ANY, request->deadline_us, &slot, &batch, &request->err);
 
     if (status != HF_OK)
         return status;
     status =
         hf__db_sweep(db, slot, IDLE_MS * HF_US_PER_MS, SWEEP_MS * HF_US_PER_MS, request->deadline_us, &request->err);
-    hf__db_leave(db, slot, &batch);
+    hf__db_checkin(db, slot, &batch);
     return status;
 }
 
-static int run_verb(hf__db *db, hf_request *request)
+static int run_operation(hf__db *db, hf_request *request)
 {
     switch (request->verb) {
     case HF_VERB_ATTEMPT:
@@ -69,7 +69,7 @@ static int run_verb(hf__db *db, hf_request *request)
 
 static void run(hf__db *db, hf_request *request)
 {
-    request->status = run_verb(db, request);
+    request->status = run_operation(db, request);
     request->done(request);
 }
 
@@ -291,7 +291,7 @@ void hf__db_workers_init(hf__db *db)
                        : hf__after_ms(now_us, FIRST_SWEEP_MS + hf__random_below(FIRST_SWEEP_MS));
 }
 
-int hf__db_go(hf__db *db, hf_error *err)
+int hf__db_start(hf__db *db, hf_error *err)
 {
     return hf__loop_start(&db->timeouts, "hf-db-timeouts") == 0
                ? HF_OK

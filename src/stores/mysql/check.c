@@ -14,10 +14,10 @@ static void check_server(hf__db_check *c)
     char text[128];
     int  more = 0;
 
-    hf__db_check_ask(c, "SELECT VERSION()", text, sizeof text);
-    hf__db_find(c->request, more, "server", "%s, %s", text, c->db->url);
-    hf__db_check_ask(c, "SELECT CONCAT(@@autocommit+0,' ',@@hostname)", text, sizeof text);
-    hf__db_find(c->request, text[0] == '1' ? 0 : 2, "session", "autocommit %s, read committed, on host %.80s",
+    hf__db_check_query(c, "SELECT VERSION()", text, sizeof text);
+    hf__db_report(c->request, more, "server", "%s, %s", text, c->db->url);
+    hf__db_check_query(c, "SELECT CONCAT(@@autocommit+0,' ',@@hostname)", text, sizeof text);
+    hf__db_report(c->request, text[0] == '1' ? 0 : 2, "session", "autocommit %s, read committed, on host %.80s",
                 text[0] == '1' ? "on" : "OFF: what is taken is not committed", text[0] != '\0' ? text + 2 : "?");
 }
 
@@ -27,7 +27,7 @@ static bool is_on(hf__db_check *c, const char *variable)
     char sql[64], text[64];
 
     snprintf(sql, sizeof sql, "SELECT @@global.%s", variable);
-    hf__db_check_ask(c, sql, text, sizeof text);
+    hf__db_check_query(c, sql, text, sizeof text);
     return text[0] != '\0' && strcmp(text, "0") != 0 && strcmp(text, "OFF") != 0;
 }
 
@@ -42,7 +42,7 @@ static void check_writes(hf__db_check *c)
 
     for (size_t i = 0; i < sizeof variables / sizeof variables[0] && reason == NULL; i++)
         reason = is_on(c, variables[i][0]) ? variables[i][1] : NULL;
-    hf__db_find(c->request, reason != NULL ? 2 : 0, "writes", "%s", reason != NULL ? reason : "the server takes writes");
+    hf__db_report(c->request, reason != NULL ? 2 : 0, "writes", "%s", reason != NULL ? reason : "the server takes writes");
 }
 
 /* A dump that locks the whole database locks these tables too, which blocks all renewals. */
@@ -50,14 +50,14 @@ static void check_tables(hf__db_check *c)
 {
     char text[64];
 
-    hf__db_check_ask(c,
+    hf__db_check_query(c,
                      "SELECT COUNT(*) FROM information_schema.tables WHERE table_schema=DATABASE()"
                      " AND table_name NOT IN ('holdfast_lock','holdfast_claim','holdfast_meta','holdfast_view')",
                      text, sizeof text);
     if (strcmp(text, "0") == 0)
-        hf__db_find(c->request, 0, "tables", "in a database of their own");
+        hf__db_report(c->request, 0, "tables", "in a database of their own");
     else
-        hf__db_find(c->request, 1, "tables",
+        hf__db_report(c->request, 1, "tables",
                     "beside %s others: a dump without --single-transaction locks all, and ends the locks if it takes "
                     "longer than their leases; a database of their own is safer",
                     text);
@@ -70,8 +70,8 @@ static void check_binary_log(hf__db_check *c)
 
     if (!is_on(c, "log_bin"))
         return;
-    hf__db_check_ask(c, "SELECT @@global.sync_binlog", text, sizeof text);
-    hf__db_find(c->request, strcmp(text, "1") == 0 ? 0 : 1, "durability", "sync_binlog=%s%s", text,
+    hf__db_check_query(c, "SELECT @@global.sync_binlog", text, sizeof text);
+    hf__db_report(c->request, strcmp(text, "1") == 0 ? 0 : 1, "durability", "sync_binlog=%s%s", text,
                 strcmp(text, "1") == 0 ? "" : FORGETS);
 }
 
@@ -80,12 +80,12 @@ static void check_durability(hf__db_check *c)
 {
     char text[64];
 
-    hf__db_check_ask(c, "SELECT @@global.innodb_flush_log_at_trx_commit", text, sizeof text);
-    hf__db_find(c->request, text[0] == '1' ? 0 : 1, "durability", "innodb_flush_log_at_trx_commit=%s%s", text,
+    hf__db_check_query(c, "SELECT @@global.innodb_flush_log_at_trx_commit", text, sizeof text);
+    hf__db_report(c->request, text[0] == '1' ? 0 : 1, "durability", "innodb_flush_log_at_trx_commit=%s%s", text,
                 text[0] == '1' ? "" : FORGETS);
     check_binary_log(c);
-    hf__db_check_ask(c, "SELECT @@global.binlog_format", text, sizeof text);
-    hf__db_find(c->request, strcmp(text, "STATEMENT") == 0 ? 2 : 0, "binary log", "format %s%s", text,
+    hf__db_check_query(c, "SELECT @@global.binlog_format", text, sizeof text);
+    hf__db_report(c->request, strcmp(text, "STATEMENT") == 0 ? 2 : 0, "binary log", "format %s%s", text,
                 strcmp(text, "STATEMENT") == 0 ? ": READ COMMITTED cannot be written to it; use ROW or MIXED" : "");
 }
 
@@ -94,10 +94,10 @@ static void check_waiting(hf__db_check *c)
     const hf__my_notify *notify = hf__mysql_notify(c->db);
 
     if (notify->reason[0] == '\0')
-        hf__db_find(c->request, 0, "waiting",
+        hf__db_report(c->request, 0, "waiting",
                     "by named locks (GET_LOCK), %d connections at most; beyond that by asking", HF__MY_LISTENERS_MAX);
     else
-        hf__db_find(c->request, 1, "waiting", "by asking: %s", notify->reason);
+        hf__db_report(c->request, 1, "waiting", "by asking: %s", notify->reason);
 }
 
 int hf__mysql_check(hf__db *db, hf__slot *slot, hf_request *request)

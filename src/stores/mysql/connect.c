@@ -256,7 +256,7 @@ static int conn_open(void *arg, void *target, int64_t deadline_us, hf_error *err
     char           *fresh = t->password_file != NULL ? hf__password_now(t->password_file) : NULL;
     visit           v = {conn, fresh != NULL ? fresh : t->password};
     const hf__host  host = {.name = t->host, .resolve = !t->local};
-    const hf__reach reach = {&host, 1, &t->last, conn->stop_fd, connect_to, &v};
+    const hf__failover failover = {&host, 1, &t->last, conn->stop_fd, connect_to, &v};
     hf__my_io       guard;
     int             status;
 
@@ -265,7 +265,7 @@ static int conn_open(void *arg, void *target, int64_t deadline_us, hf_error *err
     if (t->password_file != NULL && fresh == NULL)
         return hf__fail(err, HF_EEXHAUSTED, "out of memory for a password");
     hf__my_io_begin(&guard);
-    status = hf__reach_any(&reach, deadline_us, err);
+    status = hf__failover_connect(&failover, deadline_us, err);
     hf__my_io_end(&guard);
     hf__password_wipe(fresh);
     return status;

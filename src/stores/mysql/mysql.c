@@ -13,16 +13,16 @@ static int check_names(hf__db *db, hf_error *err)
 {
     static const char sql[] = "SELECT CONCAT_WS(',',COLLATION(c.name),COLLATION(l.name)) FROM (SELECT 1) one"
                               " LEFT JOIN holdfast_claim c ON FALSE LEFT JOIN holdfast_lock l ON FALSE";
-    int64_t           deadline_us = hf__db_soon(db);
+    int64_t           deadline_us = hf__db_deadline(db);
     hf__slot         *slot;
     hf__batch         batch;
     char              collations[128];
-    int               status = hf__db_enter(db, HF__POOL_ANY, deadline_us, &slot, &batch, err);
+    int               status = hf__db_checkout(db, HF__POOL_ANY, deadline_us, &slot, &batch, err);
 
     if (status != HF_OK)
         return status;
-    status = hf__db_ask(db, slot, sql, collations, sizeof collations, deadline_us, err);
-    hf__db_leave(db, slot, &batch);
+    status = hf__db_query(db, slot, sql, collations, sizeof collations, deadline_us, err);
+    hf__db_checkin(db, slot, &batch);
     if (status == HF_OK && strcmp(collations, "binary,binary") != 0)
         status = hf__fail(err, HF_EREFUSED,
                           "the lock database %s: the column `name` of holdfast_claim or holdfast_lock does not compare "
@@ -48,11 +48,11 @@ static int mysql_store_open(hf_store *base, const hf_url *url, hf_error *err)
     if (status == HF_OK) {
         status = check_names(db, err);
         if (status == HF_OK) {
-            status = hf__my_notify_probe(&store->notify, db, hf__db_soon(db), err);
+            status = hf__my_notify_probe(&store->notify, db, hf__db_deadline(db), err);
             db->notifier = &hf__mysql_notifier;
         }
         if (status == HF_OK)
-            status = hf__db_go(db, err);
+            status = hf__db_start(db, err);
         if (status != HF_OK)
             hf__db_close(db);
     }

@@ -247,7 +247,7 @@ static bool is_galera(hf__db *db, hf__slot *slot, int64_t deadline_us)
     char answer[32];
 
     for (size_t i = 0; i < sizeof questions / sizeof questions[0]; i++) {
-        if (hf__db_ask(db, slot, questions[i], answer, sizeof answer, deadline_us, NULL) == HF_OK &&
+        if (hf__db_query(db, slot, questions[i], answer, sizeof answer, deadline_us, NULL) == HF_OK &&
             (strcasecmp(answer, "ON") == 0 || strcmp(answer, "1") == 0))
             return true;
     }
@@ -268,9 +268,9 @@ static void probe(hf__my_notify *notify, hf__slot *slot, int64_t deadline_us)
              "SELECT CONCAT_WS(',',GET_LOCK('%s',0),GET_LOCK('%.30s:two',0),IS_USED_LOCK('%s')=CONNECTION_ID(),"
              "RELEASE_LOCK('%s'),RELEASE_LOCK('%.30s:two'),CONNECTION_ID())",
              a, a, a, a, a);
-    if (hf__db_ask(db, slot, sql, first, sizeof first, deadline_us, &err) != HF_OK)
+    if (hf__db_query(db, slot, sql, first, sizeof first, deadline_us, &err) != HF_OK)
         snprintf(notify->reason, sizeof notify->reason, "the server does not give named locks: %.150s", err.text);
-    else if (hf__db_ask(db, slot, "SELECT CONNECTION_ID()", second, sizeof second, deadline_us, &err) != HF_OK)
+    else if (hf__db_query(db, slot, "SELECT CONNECTION_ID()", second, sizeof second, deadline_us, &err) != HF_OK)
         snprintf(notify->reason, sizeof notify->reason, "%.190s", err.text);
     else if (strncmp(first, "1,1,1,1,1,", 10) != 0)
         snprintf(notify->reason, sizeof notify->reason, "the server does not keep two named locks of one session");
@@ -288,14 +288,14 @@ int hf__my_notify_probe(hf__my_notify *notify, hf__db *db, int64_t deadline_us, 
 
     notify->db = db;
     pthread_cond_init(&notify->work, NULL);
-    status = hf__db_enter(db, HF__POOL_ANY, deadline_us, &slot, &batch, err);
+    status = hf__db_checkout(db, HF__POOL_ANY, deadline_us, &slot, &batch, err);
     if (status != HF_OK)
         return status;
     if (!((const hf__my_target *)db->target)->notifications)
         snprintf(notify->reason, sizeof notify->reason, "the URL says news=no");
     else
         probe(notify, slot, deadline_us);
-    hf__db_leave(db, slot, &batch);
+    hf__db_checkin(db, slot, &batch);
     db->named_locks = notify->reason[0] == '\0';
     return HF_OK;
 }

@@ -11,12 +11,12 @@ static void check_server(hf__db_check *c)
 {
     char text[128];
 
-    hf__db_check_ask(c, "SHOW server_version", text, sizeof text);
-    hf__db_find(c->request, 0, "server", "PostgreSQL %s, %s", text, c->db->url);
-    hf__db_check_ask(c, "SHOW transaction_isolation", text, sizeof text);
-    hf__db_find(c->request, strcmp(text, "read committed") == 0 ? 0 : 2, "session", "%s", text);
-    hf__db_check_ask(c, "SELECT pg_is_in_recovery()", text, sizeof text);
-    hf__db_find(c->request, text[0] == 't' ? 2 : 0, "writes",
+    hf__db_check_query(c, "SHOW server_version", text, sizeof text);
+    hf__db_report(c->request, 0, "server", "PostgreSQL %s, %s", text, c->db->url);
+    hf__db_check_query(c, "SHOW transaction_isolation", text, sizeof text);
+    hf__db_report(c->request, strcmp(text, "read committed") == 0 ? 0 : 2, "session", "%s", text);
+    hf__db_check_query(c, "SELECT pg_is_in_recovery()", text, sizeof text);
+    hf__db_report(c->request, text[0] == 't' ? 2 : 0, "writes",
                 text[0] == 't' ? "the server is a standby: nothing can be taken or released"
                                : "the server takes writes");
 }
@@ -26,15 +26,15 @@ static void check_schema(hf__db_check *c)
     const hf__postgres *store = (const hf__postgres *)c->db;
     char                own[128];
 
-    hf__db_check_ask(c, "SELECT current_user", own, sizeof own);
+    hf__db_check_query(c, "SELECT current_user", own, sizeof own);
     if (strcmp(own, store->schema) == 0 && !hf__pg_target_has_schema(&store->target))
-        hf__db_find(
+        hf__db_report(
             c->request, 1, "tables",
             "in the schema %s, which is this role's own: locks of roles with schemas of theirs are others; give "
             "all the same one, by options=-csearch_path%%3D%s in the URL",
             store->schema, store->schema);
     else
-        hf__db_find(c->request, 0, "tables", "in the schema %s", store->schema);
+        hf__db_report(c->request, 0, "tables", "in the schema %s", store->schema);
 }
 
 /* The newest grants must survive a crash of the server. */
@@ -45,9 +45,9 @@ static void check_durability(hf__db_check *c)
     for (size_t i = 0; i < sizeof settings / sizeof settings[0]; i++) {
         char sql[64], text[64];
         snprintf(sql, sizeof sql, "SHOW %s", settings[i]);
-        hf__db_check_ask(c, sql, text, sizeof text);
+        hf__db_check_query(c, sql, text, sizeof text);
         bool off = strcmp(text, "off") == 0;
-        hf__db_find(c->request, off ? 1 : 0, "durability", "%s=%s%s", settings[i], text,
+        hf__db_report(c->request, off ? 1 : 0, "durability", "%s=%s%s", settings[i], text,
                     off ? ": a crash may forget the newest grants, and a second holder gets in beside the first" : "");
     }
 }
@@ -70,9 +70,9 @@ static void check_waiting(hf__db_check *c)
         snprintf(reason, sizeof reason, "%.190s", err.text);
     }
     if (ready)
-        hf__db_find(c->request, 0, "waiting", "by notifications (LISTEN), on one connection of a client");
+        hf__db_report(c->request, 0, "waiting", "by notifications (LISTEN), on one connection of a client");
     else
-        hf__db_find(c->request, 1, "waiting", "by asking: %s", reason);
+        hf__db_report(c->request, 1, "waiting", "by asking: %s", reason);
 }
 
 int hf__postgres_check(hf__db *db, hf__slot *slot, hf_request *request)

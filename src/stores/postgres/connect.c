@@ -149,11 +149,11 @@ static int conn_open(void *arg, void *target, int64_t deadline_us, hf_error *err
 {
     hf__pg_conn    *conn = arg;
     hf__pg_target  *t = target;
-    const hf__reach reach = {t->hosts, t->host_count, &t->last, 0, connect_to, conn};
+    const hf__failover failover = {t->hosts, t->host_count, &t->last, 0, connect_to, conn};
 
     pthread_once(&init_once, init_process);
     conn->target = t;
-    return hf__reach_any(&reach, deadline_us, err);
+    return hf__failover_connect(&failover, deadline_us, err);
 }
 
 const hf__driver hf__postgres_driver = {

@@ -145,7 +145,7 @@ static void *listener_run(void *arg)
     int                 status;
 
     do {
-        status = begin(listener, &conn, hf__db_soon(listener->db), &err);
+        status = begin(listener, &conn, hf__db_deadline(listener->db), &err);
         set_ready(listener, status == HF_OK, status == HF_OK ? "" : err.text);
         if (status != HF_OK)
             continue;

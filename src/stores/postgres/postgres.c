@@ -32,26 +32,26 @@ static int take_schema(hf__postgres *store, const char *schema, bool pooled, hf_
 }
 
 /* Reads the encoding and the tables' schema. Unless the encoding is UTF-8, notes are reduced to ASCII. */
-static int ask_place(hf__postgres *store, hf_error *err)
+static int read_encoding_and_schema(hf__postgres *store, hf_error *err)
 {
     static const char sql[] = "SELECT getdatabaseencoding()||' '||(SELECT nspname FROM pg_class c JOIN pg_namespace n"
                               " ON n.oid=c.relnamespace WHERE c.oid='holdfast_lock'::regclass)";
     hf__db           *db = &store->db;
-    int64_t           deadline_us = hf__db_soon(db);
+    int64_t           deadline_us = hf__db_deadline(db);
     hf__slot         *slot;
     hf__batch         batch;
     char              text[128], *schema;
-    int               status = hf__db_enter(db, HF__POOL_ANY, deadline_us, &slot, &batch, err);
+    int               status = hf__db_checkout(db, HF__POOL_ANY, deadline_us, &slot, &batch, err);
 
     if (status != HF_OK)
         return status;
-    status = hf__db_ask(db, slot, sql, text, sizeof text, deadline_us, err);
+    status = hf__db_query(db, slot, sql, text, sizeof text, deadline_us, err);
     schema = text + strcspn(text, " ");
     schema += schema[0] == ' ';
     db->ascii = strncmp(text, "UTF8 ", 5) != 0;
     if (status == HF_OK)
         status = take_schema(store, schema, ((const hf__pg_conn *)slot->conn)->pooled, err);
-    hf__db_leave(db, slot, &batch);
+    hf__db_checkin(db, slot, &batch);
     return status;
 }
 
@@ -76,9 +76,9 @@ static int postgres_open(hf_store *base, const hf_url *url, hf_error *err)
         else
             db->notifier = &hf__postgres_notifier;
         if (status == HF_OK)
-            status = ask_place(store, err);
+            status = read_encoding_and_schema(store, err);
         if (status == HF_OK)
-            status = hf__db_go(db, err);
+            status = hf__db_start(db, err);
         if (status != HF_OK)
             hf__db_close(db);
     }

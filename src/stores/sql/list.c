@@ -57,14 +57,14 @@ bool hf__sql_list_row(void *arg, const hf__sql_value *columns, int count)
     return true;
 }
 
-int hf__sql_list_whole(const hf__sql_list *list, hf_error *err)
+int hf__sql_list_status(const hf__sql_list *list, hf_error *err)
 {
     if (!list->failed)
         return HF_OK;
     return hf__fail(err, HF_EEXHAUSTED, "out of memory after %zu claims of the list", list->count);
 }
 
-static bool tell_one(const hf__sql_list_item *item, int64_t position, int64_t now_us, const hf_request *request)
+static bool report_item(const hf__sql_list_item *item, int64_t position, int64_t now_us, const hf_request *request)
 {
     const hf__place *place = &item->place;
     hf_entry         entry = {.name = item->name,
@@ -88,7 +88,7 @@ static bool same_name(const hf__sql_list_item *a, const hf__sql_list_item *b)
     return a->name_len == b->name_len && memcmp(a->name, b->name, a->name_len) == 0;
 }
 
-void hf__sql_list_tell(const hf__sql_list *list, hf_request *request)
+void hf__sql_list_report(const hf__sql_list *list, hf_request *request)
 {
     int64_t sum = 0, position = 0;
 
@@ -101,7 +101,7 @@ void hf__sql_list_tell(const hf__sql_list *list, hf_request *request)
         sum += item->place.weight;
         if (sum > item->place.capacity)
             position++;
-        if (!tell_one(item, position, list->now_us, request))
+        if (!report_item(item, position, list->now_us, request))
             return;
     }
 }

@@ -34,9 +34,9 @@ bool hf__sql_list_row(void *list, const hf__sql_value *columns, int count);
 void hf__sql_list_restart(void *list);
 
 /* Returns HF_EEXHAUSTED if a row was dropped for lack of memory. */
-int hf__sql_list_whole(const hf__sql_list *list, hf_error *err);
+int hf__sql_list_status(const hf__sql_list *list, hf_error *err);
 
 /* Calls request->each for the claims that are not flagged as gone. */
-void hf__sql_list_tell(const hf__sql_list *list, hf_request *request);
+void hf__sql_list_report(const hf__sql_list *list, hf_request *request);
 
 #endif

@@ -56,7 +56,7 @@ void hf__sql_holder_read(hf_holder *holder, const hf__sql_value *columns)
     holder->since_ms = columns[4].number;
 }
 
-void hf__sql_conflict_tell(const hf__place *other, const char *name, size_t len, hf_error *err)
+void hf__sql_conflict_error(const hf__place *other, const char *name, size_t len, hf_error *err)
 {
     char shown[128];
 

@@ -81,7 +81,7 @@ static bool take_holder(void *arg, const hf__sql_value *columns, int count)
     return false;
 }
 
-static int tell_holder(hf__txn *txn, const hf__place *place, hf_holder *holder)
+static int read_holder(hf__txn *txn, const hf__place *place, hf_holder *holder)
 {
     hf__sql_value args[] = {HF__BYTES(txn->name, txn->name_len), HF__NUMBER(place->ticket)};
     int           status = txn->ops->run(txn->conn, HF__SQL_WHO, args, 2, take_holder, holder, NULL, txn->err);
@@ -141,7 +141,7 @@ static int refuse(hf__txn *txn, hf_request *request, const hf__place *place)
         if (!txn->hooks->waits(txn->owner, request->claim, o.clients, o.count))
             return hf__fail(txn->err, HF_EEXHAUSTED, "out of memory while noting a waiter");
     }
-    return tell_holder(txn, first_live(&txn->queue), &verdict->holder);
+    return read_holder(txn, first_live(&txn->queue), &verdict->holder);
 }
 
 static void grant(hf__txn *txn, hf_request *request, const hf__place *place)
@@ -155,8 +155,8 @@ static void grant(hf__txn *txn, hf_request *request, const hf__place *place)
 static int conflict(hf__txn *txn, hf_request *request, const hf__place *other)
 {
     request->verdict.answer = HF_CONFLICTED;
-    hf__sql_conflict_tell(other, txn->name, txn->name_len, &request->err);
-    return tell_holder(txn, other, &request->verdict.holder);
+    hf__sql_conflict_error(other, txn->name, txn->name_len, &request->err);
+    return read_holder(txn, other, &request->verdict.holder);
 }
 
 static int decide(hf__txn *txn, hf_request *request)

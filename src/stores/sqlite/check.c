@@ -75,12 +75,12 @@ static void check_wal(const hf__conn *conn, hf__findings *findings)
 static int check_pragmas(hf__conn *conn, hf__findings *findings, hf_error *err)
 {
     char text[32];
-    int  status = hf__conn_ask(conn, "PRAGMA journal_mode", text, sizeof text, err);
+    int  status = hf__conn_query(conn, "PRAGMA journal_mode", text, sizeof text, err);
 
     if (status != HF_OK)
         return status;
     find(findings, strcmp(text, "wal") != 0, "journal mode", "%s", text);
-    status = hf__conn_ask(conn, "PRAGMA synchronous", text, sizeof text, err);
+    status = hf__conn_query(conn, "PRAGMA synchronous", text, sizeof text, err);
     if (status != HF_OK)
         return status;
     find(findings, strcmp(text, "0") == 0 ? 1 : 0, "synchronous", "%s",
@@ -95,7 +95,7 @@ static int check_claims(hf__conn *conn, const hf__fifos *fifos, hf__findings *fi
     char         text[32];
     hf__liveness dead[16];
     size_t       count;
-    int          status = hf__conn_ask(conn, "SELECT count(*) FROM holdfast_claim", text, sizeof text, err);
+    int          status = hf__conn_query(conn, "SELECT count(*) FROM holdfast_claim", text, sizeof text, err);
 
     if (status != HF_OK)
         return status;
@@ -146,7 +146,7 @@ int hf__sqlite_check(hf__conn *conn, const hf__fifos *fifos, int64_t deadline_us
     return status;
 }
 
-void hf__findings_tell(const hf__findings *findings, hf_request *request)
+void hf__findings_report(const hf__findings *findings, hf_request *request)
 {
     for (size_t i = 0; i < findings->count; i++) {
         if (!request->finding(&findings->items[i], request->each_arg))

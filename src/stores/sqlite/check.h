@@ -16,7 +16,7 @@ int hf__sqlite_check(hf__conn *conn, const hf__fifos *fifos, int64_t deadline_us
                      hf_error *err);
 
 /* Passes the findings to the request's callback. The caller must not hold the mutex. */
-void hf__findings_tell(const hf__findings *findings, hf_request *request);
+void hf__findings_report(const hf__findings *findings, hf_request *request);
 
 /* Whether this version (as in sqlite3_libversion_number()) may corrupt a file when one process resets the WAL while
  * another runs a checkpoint. */

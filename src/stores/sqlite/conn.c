@@ -238,7 +238,7 @@ int hf__conn_exec(hf__conn *conn, const char *sql, hf_error *err)
     return hf__conn_fail(conn, sqlite3_extended_errcode(conn->db), err);
 }
 
-int hf__conn_ask(hf__conn *conn, const char *sql, char *text, size_t size, hf_error *err)
+int hf__conn_query(hf__conn *conn, const char *sql, char *text, size_t size, hf_error *err)
 {
     sqlite3_stmt *statement;
     int           result = sqlite3_prepare_v2(conn->db, sql, -1, &statement, NULL);
@@ -276,7 +276,7 @@ static int switch_to_wal(hf__conn *conn, char *mode, size_t size, hf_error *err)
     const struct timespec pause = {.tv_nsec = 2000000};
     int                   status;
 
-    while ((status = hf__conn_ask(conn, "PRAGMA journal_mode = WAL", mode, size, err)) == HF_EUNREACHABLE &&
+    while ((status = hf__conn_query(conn, "PRAGMA journal_mode = WAL", mode, size, err)) == HF_EUNREACHABLE &&
            hf__now_us() < conn->deadline_us)
         nanosleep(&pause, NULL);
     return status;
@@ -292,7 +292,7 @@ static int set_up(hf__conn *conn, hf_error *err)
     for (int i = 0; i < HF__CONN_OWN && status == HF_OK; i++)
         status = prepare(conn, own_texts[i], &conn->own[i], err);
     if (status == HF_OK)
-        status = hf__conn_ask(conn, "PRAGMA journal_mode", mode, sizeof mode, err);
+        status = hf__conn_query(conn, "PRAGMA journal_mode", mode, sizeof mode, err);
     if (status == HF_OK && strcmp(mode, "wal") != 0)
         status = switch_to_wal(conn, mode, sizeof mode, err);
     if (status != HF_OK)

@@ -39,7 +39,7 @@ void hf__conn_close(hf__conn *conn);
 int hf__conn_exec(hf__conn *conn, const char *sql, hf_error *err);
 
 /* Runs `sql` and returns the first column of the first row as text, or "" if there is no row. */
-int hf__conn_ask(hf__conn *conn, const char *sql, char *text, size_t size, hf_error *err);
+int hf__conn_query(hf__conn *conn, const char *sql, char *text, size_t size, hf_error *err);
 
 /* Translates an SQLite result code into a status and a message. */
 int hf__conn_fail(const hf__conn *conn, int result, hf_error *err);

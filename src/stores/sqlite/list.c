@@ -18,7 +18,7 @@ static int read_rows(hf__txn *txn, const hf_request *request, hf__sql_list *list
         status = txn->ops->run(txn->conn, HF__SQL_ALL, &now, 1, hf__sql_list_row, list, NULL, txn->err);
     if (status == HF_OK)
         status = txn->ops->now(txn->conn, &list->now_us, txn->err); /* again, not to overstate a fresh renewal */
-    return status == HF_OK ? hf__sql_list_whole(list, txn->err) : status;
+    return status == HF_OK ? hf__sql_list_status(list, txn->err) : status;
 }
 
 int hf__txn_list(hf__txn *txn, hf_request *request, hf__sql_list **out)

@@ -66,10 +66,10 @@ static int check_time_namespace(hf_error *err)
                     seconds);
 }
 
-static int ask_number(hf__conn *conn, const char *sql, int64_t *number, hf_error *err)
+static int query_number(hf__conn *conn, const char *sql, int64_t *number, hf_error *err)
 {
     char text[32];
-    int  status = hf__conn_ask(conn, sql, text, sizeof text, err);
+    int  status = hf__conn_query(conn, sql, text, sizeof text, err);
 
     *number = strtoll(text, NULL, 10);
     return status;
@@ -78,14 +78,14 @@ static int ask_number(hf__conn *conn, const char *sql, int64_t *number, hf_error
 static int read_state(hf__conn *conn, char *boot, size_t size, int64_t *version, hf_error *err)
 {
     hf__meta *meta = &conn->meta;
-    int       status = ask_number(conn, "SELECT value FROM holdfast_meta WHERE key = 'schema'", version, err);
+    int       status = query_number(conn, "SELECT value FROM holdfast_meta WHERE key = 'schema'", version, err);
 
     if (status == HF_OK)
-        status = hf__conn_ask(conn, "SELECT value FROM holdfast_meta WHERE key = 'boot'", boot, size, err);
+        status = hf__conn_query(conn, "SELECT value FROM holdfast_meta WHERE key = 'boot'", boot, size, err);
     if (status == HF_OK)
-        status = ask_number(conn, "SELECT value FROM holdfast_meta WHERE key = 'base_us'", &meta->base_us, err);
+        status = query_number(conn, "SELECT value FROM holdfast_meta WHERE key = 'base_us'", &meta->base_us, err);
     if (status == HF_OK)
-        status = ask_number(conn, "SELECT value FROM holdfast_meta WHERE key = 'ceiling'", &meta->ceiling, err);
+        status = query_number(conn, "SELECT value FROM holdfast_meta WHERE key = 'ceiling'", &meta->ceiling, err);
     return status;
 }
 
@@ -189,7 +189,7 @@ static int settle_state(hf__conn *conn, hf_error *err)
     int64_t tables;
     int     status;
 
-    status = ask_number(conn, "SELECT count(*) FROM sqlite_schema WHERE name IN ('holdfast_meta', 'holdfast_claim')",
+    status = query_number(conn, "SELECT count(*) FROM sqlite_schema WHERE name IN ('holdfast_meta', 'holdfast_claim')",
                         &tables, err);
     if (status == HF_OK)
         status = hf__conn_exec(conn, "BEGIN IMMEDIATE", err);

@@ -152,7 +152,7 @@ static void do_list(sqlite_store *store, hf_request *request)
     request->status = hf__txn_list(&store->txn, request, &list);
     hf__fair_mutex_unlock(&store->mutex);
     if (request->status == HF_OK)
-        hf__sql_list_tell(list, request);
+        hf__sql_list_report(list, request);
     hf__sql_list_free(list);
 }
 
@@ -166,7 +166,7 @@ static void do_check(sqlite_store *store, hf_request *request)
     request->status = hf__sqlite_check(&store->conn, &store->fifos, request->deadline_us, &findings, &request->err);
     hf__fair_mutex_unlock(&store->mutex);
     if (request->status == HF_OK)
-        hf__findings_tell(&findings, request);
+        hf__findings_report(&findings, request);
 }
 
 /* A failed release may leave its claim behind. Other clients must be able to see later that its client is dead. */

@@ -30,9 +30,9 @@ static void sweep_all(party *p)
     hf__slot *slot;
     hf__batch batch;
 
-    assert_int_equal(hf__db_enter(db, HF__POOL_ANY, deadline_us, &slot, &batch, NULL), HF_OK);
+    assert_int_equal(hf__db_checkout(db, HF__POOL_ANY, deadline_us, &slot, &batch, NULL), HF_OK);
     assert_int_equal(hf__db_sweep(db, slot, -HF_US_PER_S, -HF_US_PER_S, deadline_us, NULL), HF_OK);
-    hf__db_leave(db, slot, &batch);
+    hf__db_checkin(db, slot, &batch);
 }
 
 static int64_t count(party *p, const char *sql)
@@ -43,9 +43,9 @@ static int64_t count(party *p, const char *sql)
     hf__batch batch;
     char      text[64];
 
-    assert_int_equal(hf__db_enter(db, HF__POOL_ANY, deadline_us, &slot, &batch, NULL), HF_OK);
-    assert_int_equal(hf__db_ask(db, slot, sql, text, sizeof text, deadline_us, NULL), HF_OK);
-    hf__db_leave(db, slot, &batch);
+    assert_int_equal(hf__db_checkout(db, HF__POOL_ANY, deadline_us, &slot, &batch, NULL), HF_OK);
+    assert_int_equal(hf__db_query(db, slot, sql, text, sizeof text, deadline_us, NULL), HF_OK);
+    hf__db_checkin(db, slot, &batch);
     return strtoll(text, NULL, 10);
 }
 
@@ -293,9 +293,9 @@ static void a_break_over_another_connection_rings(void **state)
     hf__batch batch;
 
     (void)state;
-    assert_int_equal(hf__db_enter(db, 0, hf__after_ms(hf__now_us(), 10000), &slot, &batch, NULL), HF_OK);
+    assert_int_equal(hf__db_checkout(db, 0, hf__after_ms(hf__now_us(), 10000), &slot, &batch, NULL), HF_OK);
     must_grant(a, &one);
-    hf__db_leave(db, slot, &batch);
+    hf__db_checkin(db, slot, &batch);
     for (int i = 0; i < 20; i++) {
         seen = party_news(b, &two);
         must_wait(b, &two);
