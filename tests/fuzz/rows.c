@@ -17,9 +17,9 @@
 #include "stores/database/database.h"
 #include "stores/sqlite/transaction.h"
 
-#define VERBS_MOST 24
+#define REQUESTS_MAX 24
 #define CLAIMS 4
-#define EVERYTHING (HF__SQL_PLACE_COLUMNS + HF__SQL_WHO_COLUMNS + 1)
+#define ALL_COLUMNS (HF__SQL_PLACE_COLUMNS + HF__SQL_HOLDER_COLUMNS + 1)
 #define NAME "orders"
 
 static fuzz_input input; /* the stubs also draw their replies from it */
@@ -75,7 +75,7 @@ static uint8_t choose(void)
 /* A number that is small, near the clock, at a limit, or arbitrary. */
 static int64_t pick_number(void)
 {
-    static const int64_t telling[] = {0,
+    static const int64_t limits[] = {0,
                                       1,
                                       -1,
                                       2,
@@ -93,7 +93,7 @@ static int64_t pick_number(void)
     if (choice < 170)
         return now_us + (choice - 130) * INT64_C(1000000);
     if (choice < 240)
-        return telling[choice % (sizeof telling / sizeof telling[0])];
+        return limits[choice % (sizeof limits / sizeof limits[0])];
     return (int64_t)((uint64_t)choose() << 56 | (uint64_t)choose() << 8 | choose());
 }
 
@@ -108,10 +108,10 @@ static hf__sql_value column_of(const void *bytes, size_t len, int64_t number)
     return (hf__sql_value){.type = HF__SQL_BYTES, .bytes = copy, .len = len, .number = number};
 }
 
-static hf__sql_value pick_text(size_t most)
+static hf__sql_value pick_text(size_t max)
 {
     uint8_t bytes[256];
-    size_t  len = choose() % most;
+    size_t  len = choose() % max;
 
     for (size_t i = 0; i < len; i++)
         bytes[i] = choose();
@@ -129,7 +129,7 @@ static hf__sql_value pick_digits(void)
 
 static hf__sql_value pick_id(const hf_id *own)
 {
-    static const hf_id nobody, other = {{0x0e}};
+    static const hf_id no_client, other = {{0x0e}};
     uint8_t            choice = choose();
 
     if (choice < 100)
@@ -137,7 +137,7 @@ static hf__sql_value pick_id(const hf_id *own)
     if (choice < 180)
         return column_of(other.bytes, sizeof other.bytes, 0);
     if (choice < 220)
-        return column_of(nobody.bytes, sizeof nobody.bytes, 0);
+        return column_of(no_client.bytes, sizeof no_client.bytes, 0);
     return pick_text(40);
 }
 
@@ -164,11 +164,11 @@ static int pick_count(int wanted)
 {
     uint8_t choice = choose();
 
-    return choice < 200 ? wanted : 1 + choice % HF__COLUMNS_MOST;
+    return choice < 200 ? wanted : 1 + choice % HF__COLUMNS_MAX;
 }
 
 /* Passes one row, usually with `wanted` columns. Returns false if the callback wants no more. */
-static bool give_row(hf__sql_row_fn *row, void *arg, int wanted)
+static bool emit_row(hf__sql_row_fn *row, void *arg, int wanted)
 {
     int            count = pick_count(wanted);
     hf__sql_value *columns = malloc((size_t)count * sizeof *columns);
@@ -218,7 +218,7 @@ static int stub_fail(hf__reply *reply, hf_error *err)
 
 static int stub_exchange(void *conn, const char *text, size_t len, int64_t deadline_us, hf__reply *reply, hf_error *err)
 {
-    static const int wanted[] = {1, 1, 2, EVERYTHING};
+    static const int wanted[] = {1, 1, 2, ALL_COLUMNS};
     bool             version = memmem(text, len, "SELECT version", 14) != NULL;
 
     NEED(*(int *)conn == 1 && len == strlen(text) && deadline_us > 0);
@@ -228,8 +228,8 @@ static int stub_exchange(void *conn, const char *text, size_t len, int64_t deadl
         return HF_OK;
     }
     for (uint8_t rows = choose() % 8; rows > 0; rows--)
-        give_row(reply->row, reply->arg, choose() % 4 ? EVERYTHING : wanted[choose() % 4]);
-    for (size_t i = 0; i < reply->room; i++)
+        emit_row(reply->row, reply->arg, choose() % 4 ? ALL_COLUMNS : wanted[choose() % 4]);
+    for (size_t i = 0; i < reply->capacity; i++)
         reply->changed[i] = choose() < 200 ? 1 : choose() % 4 - 1;
     return choose() > 240 ? stub_fail(reply, err) : HF_OK;
 }
@@ -249,7 +249,7 @@ typedef struct connection {
     bool begun, writes;
 } connection;
 
-static int maybe(hf_error *err)
+static int maybe_fail(hf_error *err)
 {
     return choose() > 250 ? hf__fail(err, HF_EUNREACHABLE, "as was chosen") : HF_OK;
 }
@@ -259,7 +259,7 @@ static int conn_begin(void *arg, bool write, int64_t deadline_us, hf_error *err)
     connection *conn = arg;
 
     NEED(!conn->begun && deadline_us > 0);
-    if (maybe(err) != HF_OK)
+    if (maybe_fail(err) != HF_OK)
         return HF_EUNREACHABLE;
     *conn = (connection){.begun = true, .writes = write};
     return HF_OK;
@@ -271,7 +271,7 @@ static int conn_commit(void *arg, hf_error *err)
     connection *conn = arg;
 
     NEED(conn->begun);
-    if (maybe(err) != HF_OK)
+    if (maybe_fail(err) != HF_OK)
         return HF_EUNREACHABLE;
     conn->begun = false;
     return HF_OK;
@@ -286,7 +286,7 @@ static int conn_now(void *arg, int64_t *now, hf_error *err)
 {
     NEED(((connection *)arg)->begun);
     *now = read_now();
-    return maybe(err);
+    return maybe_fail(err);
 }
 
 static int conn_ticket(void *arg, const char *name, size_t len, int64_t above, int64_t *ticket, hf_error *err)
@@ -295,28 +295,28 @@ static int conn_ticket(void *arg, const char *name, size_t len, int64_t above, i
 
     NEED(conn->begun && conn->writes && len == strlen(name) && above >= 0 && above < INT64_MAX);
     *ticket = above + 1;
-    return maybe(err);
+    return maybe_fail(err);
 }
 
 static int conn_run(void *arg, int statement, const hf__sql_value *args, int count, hf__sql_row_fn *row, void *row_arg,
                     int64_t *changed, hf_error *err)
 {
     static const int wanted[HF__SQL_STATEMENTS] = {[HF__SQL_QUEUE] = HF__SQL_PLACE_COLUMNS,
-                                                   [HF__SQL_WHO] = HF__SQL_WHO_COLUMNS,
-                                                   [HF__SQL_LOOK] = 1,
+                                                   [HF__SQL_HOLDER] = HF__SQL_HOLDER_COLUMNS,
+                                                   [HF__SQL_INSPECT] = 1,
                                                    [HF__SQL_FIND] = 1,
-                                                   [HF__SQL_NAME] = EVERYTHING,
-                                                   [HF__SQL_ALL] = EVERYTHING};
+                                                   [HF__SQL_NAME] = ALL_COLUMNS,
+                                                   [HF__SQL_ALL] = ALL_COLUMNS};
     connection      *conn = arg;
 
     NEED(conn->begun && statement >= 0 && statement < HF__SQL_STATEMENTS && (count == 0 || args != NULL));
     NEED(wanted[statement] > 0 || conn->writes);
     for (uint8_t rows = wanted[statement] > 0 ? choose() % 8 : 0; rows > 0; rows--)
-        if (!give_row(row, row_arg, wanted[statement]))
+        if (!emit_row(row, row_arg, wanted[statement]))
             break;
     if (changed != NULL)
         *changed = choose() % 3;
-    return maybe(err);
+    return maybe_fail(err);
 }
 
 static const hf__txn_conn_ops conn_ops = {
@@ -334,18 +334,18 @@ static hf__liveness_state is_alive(void *owner, const hf__liveness *liveness)
     return (hf__liveness_state)(choose() % 3);
 }
 
-static bool waits(void *owner, const hf_claim *claim, const hf__liveness *clients, size_t count)
+static bool add_waiter(void *owner, const hf_claim *claim, const hf__liveness *clients, size_t count)
 {
     NEED(owner != NULL && claim != NULL && (count == 0 || clients != NULL));
     return choose() < 250;
 }
 
-static void settled(void *owner, const hf_claim *claim)
+static void remove_waiter(void *owner, const hf_claim *claim)
 {
     NEED(owner != NULL && claim != NULL);
 }
 
-static const hf__txn_hooks hooks = {.alive = is_alive, .waits = waits, .settled = settled};
+static const hf__txn_hooks hooks = {.alive = is_alive, .add_waiter = add_waiter, .remove_waiter = remove_waiter};
 
 /* ---- Results ----------------------------------------------------------------------------------------------------- */
 
@@ -372,7 +372,7 @@ static void check_verdict(const hf_request *request)
         NEED(request->err.text[0] != '\0');
 }
 
-static void check_answer(const hf_request *request)
+static void check_result(const hf_request *request)
 {
     NEED(request->status <= HF_OK && request->status >= HF_ECLOSED);
     NEED(memchr(request->err.text, '\0', sizeof request->err.text) != NULL);
@@ -420,7 +420,7 @@ static void make_claims(void)
                                .lease_ms = 30000};
 }
 
-static void ask(hf_request *request, hf_renewal renewals[2])
+static void make_request(hf_request *request, hf_renewal renewals[2])
 {
     static const int verbs[] = {HF_VERB_ATTEMPT, HF_VERB_ATTEMPT, HF_VERB_ATTEMPT, HF_VERB_RELEASE,
                                 HF_VERB_RENEW,   HF_VERB_LIST,    HF_VERB_BREAK};
@@ -456,7 +456,7 @@ static void ask(hf_request *request, hf_renewal renewals[2])
 
 /* ---- The engine of stores/database ------------------------------------------------------------------------------- */
 
-static void check_server(uint8_t choice)
+static void fuzz_database_engine(uint8_t choice)
 {
     hf_store_ops ops = {.scheme = "fuzz"};
     hf__db   db = {.base = {.ops = &ops, .env = &env}, .driver = &driver, .url = "fuzz://server", .create = choice & 4};
@@ -471,13 +471,13 @@ static void check_server(uint8_t choice)
         NEED(err.status < 0 && err.text[0] != '\0');
         return;
     }
-    for (int i = 0; i < VERBS_MOST && input.at < input.end; i++) {
+    for (int i = 0; i < REQUESTS_MAX && input.at < input.end; i++) {
         unsigned before = completed;
-        ask(&request, renewals);
+        make_request(&request, renewals);
         hf__db_begin(&db.base, &request);
         hf__db_drive(&db.base, &request);
         NEED(completed == before + 1);
-        check_answer(&request);
+        check_result(&request);
         hf__db_clock_us(&db.base);
         if (choose() < 32) {
             hf__slot *slot;
@@ -493,7 +493,7 @@ static void check_server(uint8_t choice)
 
 /* ---- The engine of stores/sqlite --------------------------------------------------------------------------------- */
 
-static int run_here(hf__txn *txn, hf_request *request, hf__txn_wakes *wakes)
+static int run_transaction(hf__txn *txn, hf_request *request, hf__txn_wakes *wakes)
 {
     hf__sql_list *list;
     int           status;
@@ -516,7 +516,7 @@ static int run_here(hf__txn *txn, hf_request *request, hf__txn_wakes *wakes)
     }
 }
 
-static void check_here(void)
+static void fuzz_sqlite_engine(void)
 {
     connection    conn = {.begun = false};
     hf__txn       txn = {.ops = &conn_ops, .conn = &conn, .hooks = &hooks, .owner = &conn, .env = &env};
@@ -526,11 +526,11 @@ static void check_here(void)
     hf_error      err = {0};
 
     txn.self = (hf__liveness){.client = client, .device = 1, .inode = 2};
-    for (int i = 0; i < VERBS_MOST && input.at < input.end; i++) {
-        ask(&request, renewals);
-        request.status = run_here(&txn, &request, &wakes);
+    for (int i = 0; i < REQUESTS_MAX && input.at < input.end; i++) {
+        make_request(&request, renewals);
+        request.status = run_transaction(&txn, &request, &wakes);
         NEED(!conn.begun);
-        check_answer(&request);
+        check_result(&request);
         if (choose() < 32)
             hf__txn_reap(&txn, NAME, sizeof NAME - 1, now_us + 1000000, &wakes, &err);
         NEED(!conn.begun);
@@ -552,9 +552,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     hf__random_replace(fill_random);
     make_claims();
     if (choose() & 1)
-        check_here();
+        fuzz_sqlite_engine();
     else
-        check_server(size > 0 ? data[0] : 0);
+        fuzz_database_engine(size > 0 ? data[0] : 0);
     hf__clock_replace(NULL);
     hf__random_replace(NULL);
     return 0;

@@ -14,16 +14,16 @@
 #include "base/id.h"
 #include "stores/database/database.h"
 
-#define ROUNDS_MOST 8
+#define ROUNDS_MAX 8
 #define POLL_FIRST_MS 5
 #define POLL_MOST_MS 300
-#define POLL_PART 4 /* the poll interval is this fraction of the time waited */
+#define POLL_DIVISOR 4 /* the poll interval is this fraction of the time waited */
 #define POLL_PLACES 32
 #define WOKEN_DIVISOR 4 /* an attempt in the last quarter of the retry interval counts as a timed retry */
 
-typedef enum next { DONE, FAILED, LOOK_AGAIN, JOIN_AGAIN } next;
+typedef enum next_step { DONE, FAILED, READ_AGAIN, JOIN_AGAIN } next_step;
 
-typedef struct trying {
+typedef struct attempt_state {
     hf__db      *db;
     hf_request  *request;
     hf_claim    *claim;
@@ -31,18 +31,18 @@ typedef struct trying {
     hf__batch    batch;
     hf__db_queue q;
     int          rounds;
-    bool         fresh;  /* the claim joined in this call */
-    bool         woken; /* a notification caused this attempt */
-    bool         missed; /* the predecessor left after the queue was read */
-    bool         doubt;  /* an attempt of this claim was sent more than once */
-    uint64_t     wake_count;  /* the waiters' wake count before the queue was read */
+    bool         fresh;      /* the claim joined in this call */
+    bool         woken;      /* a notification caused this attempt */
+    bool         missed;     /* the predecessor left after the queue was read */
+    bool         doubt;      /* an attempt of this claim was sent more than once */
+    uint64_t     wake_count; /* the waiters' wake count before the queue was read */
     int          status;
-} trying;
+} attempt_state;
 
 /* ---- Reading a queue --------------------------------------------------------------------------------------------- */
 
-#define WHO_COLUMN HF__SQL_PLACE_COLUMNS
-#define NOW_COLUMN (WHO_COLUMN + HF__SQL_WHO_COLUMNS)
+#define HOLDER_COLUMN HF__SQL_PLACE_COLUMNS
+#define NOW_COLUMN (HOLDER_COLUMN + HF__SQL_HOLDER_COLUMNS)
 
 bool hf__db_queue_row(void *arg, const hf__sql_value *columns, int count)
 {
@@ -56,7 +56,7 @@ bool hf__db_queue_row(void *arg, const hf__sql_value *columns, int count)
         return true;
     hf__sql_place_read(&read, columns);
     if (read.mode == 0) { /* a tombstone */
-        q->stones++;
+        q->tombstones++;
         q->tombstone = q->tombstone || (q->id != NULL && hf__id_equal(&read.id, q->id) && read.expires_us > q->now_us);
         return true;
     }
@@ -68,7 +68,7 @@ bool hf__db_queue_row(void *arg, const hf__sql_value *columns, int count)
     *place = read;
     if (!q->has_holder && place->expires_us > q->now_us) {
         q->has_holder = true;
-        hf__sql_holder_read(&q->holder, columns + WHO_COLUMN);
+        hf__sql_holder_read(&q->holder, columns + HOLDER_COLUMN);
         q->holder.left_ms = hf__ms_until(place->expires_us, q->now_us);
     }
     return true;
@@ -78,7 +78,7 @@ void hf__db_queue_restart(void *arg)
 {
     hf__db_queue *q = arg;
 
-    q->queue.count = q->stones = 0;
+    q->queue.count = q->tombstones = 0;
     q->has_holder = q->failed = q->tombstone = false;
 }
 
@@ -96,152 +96,152 @@ bool hf__db_queue_expired(const hf__db_queue *q, const hf__place *before)
 
 /* ---- Round trips ------------------------------------------------------------------------------------------------- */
 
-static bool fail(trying *t, int status, const char *message)
+static bool fail(attempt_state *op, int status, const char *message)
 {
-    t->status = hf__fail(&t->request->err, status, "%s", message);
+    op->status = hf__fail(&op->request->err, status, "%s", message);
     return false;
 }
 
 /* The batch ends with a statement that reads the queue. */
-static bool round_trip(trying *t, hf__reply *reply)
+static bool round_trip(attempt_state *op, hf__reply *reply)
 {
     reply->row = hf__db_queue_row;
-    reply->arg = &t->q;
+    reply->arg = &op->q;
     reply->restart = hf__db_queue_restart;
-    hf__db_queue_restart(&t->q);
-    t->wake_count = hf__waiters_wake_count(&t->db->waiters);
-    t->status = hf__db_round_trip(t->db, t->slot, &t->batch, t->request->deadline_us, reply, &t->request->err);
-    if (t->status != HF_OK)
+    hf__db_queue_restart(&op->q);
+    op->wake_count = hf__waiters_wake_count(&op->db->waiters);
+    op->status = hf__db_round_trip(op->db, op->slot, &op->batch, op->request->deadline_us, reply, &op->request->err);
+    if (op->status != HF_OK)
         return false;
-    if (t->q.failed)
-        return fail(t, HF_EEXHAUSTED, "out of memory while reading the claims of a name");
-    hf__db_record_clock(t->db, t->q.now_us);
+    if (op->q.failed)
+        return fail(op, HF_EEXHAUSTED, "out of memory while reading the claims of a name");
+    hf__db_record_clock(op->db, op->q.now_us);
     return true;
 }
 
-static bool is_alone(const trying *t)
+static bool is_alone(const attempt_state *op)
 {
-    return t->q.queue.count == 1 && t->q.stones == 0;
+    return op->q.queue.count == 1 && op->q.tombstones == 0;
 }
 
-static hf__sql_value name_of(const trying *t)
+static hf__sql_value name_of(const attempt_state *op)
 {
-    return HF__BYTES(t->claim->name, t->claim->name_len);
+    return HF__BYTES(op->claim->name, op->claim->name_len);
 }
 
 /* Takes one round trip even for a new name: if this client has not seen the name, the batch creates its row. */
-static bool join(trying *t)
+static bool join(attempt_state *op)
 {
-    hf__sql_value name = name_of(t);
-    bool          anchor = !hf__db_has_seen(t->db, t->claim);
+    hf__sql_value name = name_of(op);
+    bool          create_row = !hf__db_has_seen(op->db, op->claim);
 
-    for (int rounds = 0; rounds < ROUNDS_MOST; rounds++, anchor = true) {
-        int64_t   changed[6] = {0}, *from = changed + anchor;
-        hf__reply reply = {.changed = changed, .room = 6};
-        hf__batch_clear(&t->batch);
-        if (anchor)
-            hf__batch_add(&t->batch, HF__DB_ANCHOR, &name, 1);
-        hf__batch_add(&t->batch, HF__DB_BEGIN, NULL, 0);
-        hf__batch_add(&t->batch, HF__DB_TICKET, &name, 1);
-        hf__db_add_join(t->db, &t->batch, t->request, HF__DB_JOIN);
-        hf__batch_add(&t->batch, HF__DB_COMMIT, NULL, 0);
-        hf__batch_add(&t->batch, HF__DB_QUEUE, &name, 1);
-        if (!round_trip(t, &reply))
+    for (int rounds = 0; rounds < ROUNDS_MAX; rounds++, create_row = true) {
+        int64_t   changed[6] = {0}, *from = changed + create_row;
+        hf__reply reply = {.changed = changed, .capacity = 6};
+        hf__batch_clear(&op->batch);
+        if (create_row)
+            hf__batch_add(&op->batch, HF__DB_CREATE_ROW, &name, 1);
+        hf__batch_add(&op->batch, HF__DB_BEGIN, NULL, 0);
+        hf__batch_add(&op->batch, HF__DB_TICKET, &name, 1);
+        hf__db_add_join(op->db, &op->batch, op->request, HF__DB_JOIN);
+        hf__batch_add(&op->batch, HF__DB_COMMIT, NULL, 0);
+        hf__batch_add(&op->batch, HF__DB_QUEUE, &name, 1);
+        if (!round_trip(op, &reply))
             return false;
-        t->doubt = t->doubt || reply.in_doubt;
-        t->fresh = from[2] == 1;
+        op->doubt = op->doubt || reply.in_doubt;
+        op->fresh = from[2] == 1;
         if (from[1] == 0)
             continue; /* the row is missing, or a sweep has just deleted it */
-        hf__db_update_hint(t->db, t->claim, t->fresh && is_alone(t));
+        hf__db_update_hint(op->db, op->claim, op->fresh && is_alone(op));
         return true;
     }
-    return fail(t, HF_EUNREACHABLE, "the name's row in the lock database goes each time it is made");
+    return fail(op, HF_EUNREACHABLE, "the name's row in the lock database goes each time it is made");
 }
 
-static bool look(trying *t, int64_t ticket)
+static bool read_ahead(attempt_state *op, int64_t ticket)
 {
-    hf__sql_value args[] = {name_of(t), HF__NUMBER(ticket)};
+    hf__sql_value args[] = {name_of(op), HF__NUMBER(ticket)};
     hf__reply     reply = {.changed = NULL};
 
-    t->fresh = false;
-    hf__batch_clear(&t->batch);
-    hf__batch_add(&t->batch, HF__DB_AHEAD, args, 2);
-    return round_trip(t, &reply);
+    op->fresh = false;
+    hf__batch_clear(&op->batch);
+    hf__batch_add(&op->batch, HF__DB_AHEAD, args, 2);
+    return round_trip(op, &reply);
 }
 
 /* Deletes the expired claims and wakes their successors. */
-static bool reap(trying *t)
+static bool reap(attempt_state *op)
 {
-    hf__sql_value name = name_of(t);
+    hf__sql_value name = name_of(op);
     hf__reply     reply = {.row = NULL};
 
-    hf__batch_clear(&t->batch);
-    hf__batch_add(&t->batch, HF__DB_REAP, &name, 1);
-    for (size_t i = 0; i < t->q.queue.count; i++) {
-        if (t->q.queue.places[i].expires_us <= t->q.now_us)
-            hf__db_add_unlock(t->db, &t->batch, &t->q.queue.places[i]);
+    hf__batch_clear(&op->batch);
+    hf__batch_add(&op->batch, HF__DB_REAP, &name, 1);
+    for (size_t i = 0; i < op->q.queue.count; i++) {
+        if (op->q.queue.places[i].expires_us <= op->q.now_us)
+            hf__db_add_unlock(op->db, &op->batch, &op->q.queue.places[i]);
     }
-    t->status = hf__db_round_trip(t->db, t->slot, &t->batch, t->request->deadline_us, &reply, &t->request->err);
-    if (t->status != HF_OK)
+    op->status = hf__db_round_trip(op->db, op->slot, &op->batch, op->request->deadline_us, &reply, &op->request->err);
+    if (op->status != HF_OK)
         return false;
-    for (size_t i = 0; i < t->q.queue.count; i++) {
-        if (t->q.queue.places[i].expires_us <= t->q.now_us)
-            hf__waiters_wake(&t->db->waiters, t->db->base.env, t->claim->name, t->claim->name_len,
-                             t->q.queue.places[i].ticket);
+    for (size_t i = 0; i < op->q.queue.count; i++) {
+        if (op->q.queue.places[i].expires_us <= op->q.now_us)
+            hf__waiters_wake(&op->db->waiters, op->db->base.env, op->claim->name, op->claim->name_len,
+                             op->q.queue.places[i].ticket);
     }
-    hf__db_notify(t->db, t->slot, &t->batch, t->claim->name, t->claim->name_len, true, t->request->deadline_us);
+    hf__db_notify(op->db, op->slot, &op->batch, op->claim->name, op->claim->name_len, true, op->request->deadline_us);
     return true;
 }
 
 /* Returns 1 if the row was renewed, 0 if it is gone, and -1 on failure. A semaphore's waiter releases its named lock
  * when it enters, because its successor then becomes the first waiter. */
-static int renew(trying *t, const hf__place *place, bool enters)
+static int renew(attempt_state *op, const hf__place *place, bool enters)
 {
-    bool          passes_on = enters && t->claim->kind == HF_KIND_SEMAPHORE;
+    bool          passes_on = enters && op->claim->kind == HF_KIND_SEMAPHORE;
     int64_t       changed[2] = {0};
-    hf__reply     reply = {.changed = changed, .room = 2};
-    hf__sql_value args[] = {name_of(t), HF__NUMBER(place->ticket), HF__BYTES(place->id.bytes, sizeof place->id.bytes),
-                            HF__NUMBER(hf__after_ms(0, t->claim->lease_ms)), HF__NUMBER(enters)};
+    hf__reply     reply = {.changed = changed, .capacity = 2};
+    hf__sql_value args[] = {name_of(op), HF__NUMBER(place->ticket), HF__BYTES(place->id.bytes, sizeof place->id.bytes),
+                            HF__NUMBER(hf__after_ms(0, op->claim->lease_ms)), HF__NUMBER(enters)};
 
-    hf__batch_clear(&t->batch);
-    hf__batch_add(&t->batch, HF__DB_RENEW, args, 5);
+    hf__batch_clear(&op->batch);
+    hf__batch_add(&op->batch, HF__DB_RENEW, args, 5);
     if (passes_on)
-        hf__db_add_unlock(t->db, &t->batch, place);
-    t->status = hf__db_round_trip(t->db, t->slot, &t->batch, t->request->deadline_us, &reply, &t->request->err);
-    if (t->status != HF_OK)
+        hf__db_add_unlock(op->db, &op->batch, place);
+    op->status = hf__db_round_trip(op->db, op->slot, &op->batch, op->request->deadline_us, &reply, &op->request->err);
+    if (op->status != HF_OK)
         return -1;
     if (passes_on && changed[0] > 0)
-        hf__waiters_wake(&t->db->waiters, t->db->base.env, t->claim->name, t->claim->name_len, place->ticket);
+        hf__waiters_wake(&op->db->waiters, op->db->base.env, op->claim->name, op->claim->name_len, place->ticket);
     return changed[0] > 0;
 }
 
 /* ---- Refusals ---------------------------------------------------------------------------------------------------- */
 
-typedef struct obstacles {
+typedef struct blockers {
     const hf_id *client;
     int64_t      first_end_us;
     size_t       count;
     bool         all_ours;
-} obstacles;
+} blockers;
 
-static bool note_obstacle(void *arg, hf__place *place)
+static bool add_blocker(void *arg, hf__place *place)
 {
-    obstacles *o = arg;
+    blockers *ahead = arg;
 
-    if (place->expires_us < o->first_end_us)
-        o->first_end_us = place->expires_us;
-    o->all_ours = o->all_ours && hf__id_equal(&place->liveness.client, o->client);
-    o->count++;
+    if (place->expires_us < ahead->first_end_us)
+        ahead->first_end_us = place->expires_us;
+    ahead->all_ours = ahead->all_ours && hf__id_equal(&place->liveness.client, ahead->client);
+    ahead->count++;
     return true;
 }
 
 /* The blocker that a waiter waits for, or NULL for any of them. A reader waits for the last writer ahead, because it
  * enters together with the readers in between. */
-static const hf__place *predecessor(const hf__queue *queue, const hf__place *place, const obstacles *o)
+static const hf__place *predecessor(const hf__queue *queue, const hf__place *place, const blockers *ahead)
 {
     const hf__place *at = place - 1;
 
-    if (place->kind == HF_KIND_SEMAPHORE && hf__queue_position(queue, place) == 1 && o->count > 1)
+    if (place->kind == HF_KIND_SEMAPHORE && hf__queue_position(queue, place) == 1 && ahead->count > 1)
         return NULL;
     while (place->mode == HF_MODE_SHARED && at > queue->places && at->mode == HF_MODE_SHARED)
         at--;
@@ -249,15 +249,15 @@ static const hf__place *predecessor(const hf__queue *queue, const hf__place *pla
 }
 
 /* Registers the waiter. Returns whether it will be notified. */
-static bool register_waiter(trying *t, const hf__place *pred, const obstacles *o, int64_t again_ms)
+static bool register_waiter(attempt_state *op, const hf__place *pred, const blockers *ahead, int64_t again_ms)
 {
-    hf__db     *db = t->db;
+    hf__db     *db = op->db;
     hf__waiter *waiter;
-    bool        notified = pred != NULL ? hf__id_equal(&pred->liveness.client, o->client) : o->all_ours;
+    bool        notified = pred != NULL ? hf__id_equal(&pred->liveness.client, ahead->client) : ahead->all_ours;
     bool        subscribed = false;
 
     pthread_mutex_lock(&db->waiters.mutex);
-    waiter = hf__waiters_get(&db->waiters, t->claim);
+    waiter = hf__waiters_get(&db->waiters, op->claim);
     if (waiter != NULL) {
         if (pred == NULL || !hf__id_equal(&waiter->pred_id, &pred->id))
             waiter->has_listener = false;
@@ -269,8 +269,9 @@ static bool register_waiter(trying *t, const hf__place *pred, const obstacles *o
             notified = subscribed = db->notifier->subscribe(db, waiter, pred != NULL && pred->liveness.device != 0);
         else if (waiter->wants_listener)
             waiter->wants_listener = (db->waiters.listening--, false);
-        t->missed = hf__waiters_missed(&db->waiters, waiter, t->wake_count);
-        waiter->quiet_until_us = notified ? hf__now_us() + hf__after_ms(0, again_ms) / WOKEN_DIVISOR * (WOKEN_DIVISOR - 1) : 0;
+        op->missed = hf__waiters_missed(&db->waiters, waiter, op->wake_count);
+        waiter->quiet_until_us =
+            notified ? hf__now_us() + hf__after_ms(0, again_ms) / WOKEN_DIVISOR * (WOKEN_DIVISOR - 1) : 0;
     }
     pthread_mutex_unlock(&db->waiters.mutex);
     if (subscribed)
@@ -280,137 +281,139 @@ static bool register_waiter(trying *t, const hf__place *pred, const obstacles *o
 
 /* The poll interval grows with the position, so a long queue adds little load to that of its head. A ticket
  * approximates the time at which it was drawn. */
-static int64_t poll_ms(const trying *t, const hf__place *place, int64_t position)
+static int64_t poll_ms(const attempt_state *op, const hf__place *place, int64_t position)
 {
-    int64_t ms = (t->q.now_us - place->ticket) / HF_US_PER_MS / POLL_PART;
+    int64_t ms = (op->q.now_us - place->ticket) / HF_US_PER_MS / POLL_DIVISOR;
 
     ms = ms < POLL_FIRST_MS ? POLL_FIRST_MS : ms > POLL_MOST_MS ? POLL_MOST_MS : ms;
     return ms * (position < POLL_PLACES ? position : POLL_PLACES);
 }
 
 /* `place` is NULL if the claim was not queued. */
-static void refuse(trying *t, const hf__place *place)
+static void refuse(attempt_state *op, const hf__place *place)
 {
-    hf_verdict *verdict = &t->request->verdict;
-    obstacles   o = {.client = &t->db->base.env->client, .first_end_us = INT64_MAX, .all_ours = true};
-    int64_t     ms, most_ms;
+    hf_verdict *verdict = &op->request->verdict;
+    blockers    ahead = {.client = &op->db->base.env->client, .first_end_us = INT64_MAX, .all_ours = true};
+    int64_t     ms, max_ms;
 
-    hf__queue_in_the_way(&t->q.queue, place, note_obstacle, &o);
-    t->missed = false;
+    hf__queue_blockers(&op->q.queue, place, add_blocker, &ahead);
+    op->missed = false;
     verdict->answer = HF_REFUSED;
-    verdict->holder = t->q.holder;
-    ms = o.count > 0 ? (o.first_end_us - t->q.now_us + HF_US_PER_MS - 1) / HF_US_PER_MS : 1;
+    verdict->holder = op->q.holder;
+    ms = ahead.count > 0 ? (ahead.first_end_us - op->q.now_us + HF_US_PER_MS - 1) / HF_US_PER_MS : 1;
     if (place != NULL) {
-        verdict->place = hf__queue_position(&t->q.queue, place);
-        verdict->lease_ms = hf__ms_until(place->expires_us, t->q.now_us);
-        ms = ms < t->claim->lease_ms / 3 ? ms : t->claim->lease_ms / 3;
-        most_ms = register_waiter(t, predecessor(&t->q.queue, place, &o), &o, ms) ? ms : poll_ms(t, place, verdict->place);
-        ms = t->missed ? 1 : ms < most_ms ? ms : most_ms;
+        verdict->place = hf__queue_position(&op->q.queue, place);
+        verdict->lease_ms = hf__ms_until(place->expires_us, op->q.now_us);
+        ms = ms < op->claim->lease_ms / 3 ? ms : op->claim->lease_ms / 3;
+        max_ms = register_waiter(op, predecessor(&op->q.queue, place, &ahead), &ahead, ms)
+                     ? ms
+                     : poll_ms(op, place, verdict->place);
+        ms = op->missed ? 1 : ms < max_ms ? ms : max_ms;
     }
     verdict->again_ms = ms > 0 ? ms : 1;
 }
 
 /* ---- Deciding ---------------------------------------------------------------------------------------------------- */
 
-static next decide_absent(trying *t)
+static next_step decide_absent(attempt_state *op)
 {
-    const hf_request *request = t->request;
-    const hf__place  *other = hf__queue_conflict(&t->q.queue, t->claim);
-    bool              fits = hf__queue_fits(&t->q.queue, hf__claim_capacity(t->claim), hf__claim_weight(t->claim));
+    const hf_request *request = op->request;
+    const hf__place  *other = hf__queue_conflict(&op->q.queue, op->claim);
+    bool              fits = hf__queue_fits(&op->q.queue, hf__claim_capacity(op->claim), hf__claim_weight(op->claim));
 
     if (other != NULL) {
-        t->request->verdict.answer = HF_CONFLICTED;
-        t->request->verdict.holder = t->q.holder;
-        hf__sql_conflict_error(other, t->claim->name, t->claim->name_len, &t->request->err);
+        op->request->verdict.answer = HF_CONFLICTED;
+        op->request->verdict.holder = op->q.holder;
+        hf__sql_conflict_error(other, op->claim->name, op->claim->name_len, &op->request->err);
         return DONE;
     }
-    if (request->not_after_us > 0 && t->q.now_us > request->not_after_us) {
-        t->request->late = true;
-        fail(t, HF_EUNREACHABLE, "the attempt reached the database after its time");
+    if (request->not_after_us > 0 && op->q.now_us > request->not_after_us) {
+        op->request->late = true;
+        fail(op, HF_EUNREACHABLE, "the attempt reached the database after its time");
         return FAILED;
     }
-    if (request->queue || (fits && t->rounds == 0))
+    if (request->queue || (fits && op->rounds == 0))
         return JOIN_AGAIN; /* the blockers have left meanwhile; a no-wait claim retries only once */
-    refuse(t, NULL);
+    refuse(op, NULL);
     return DONE;
 }
 
 /* A waiter that polls often need not renew its place each time. */
-static bool is_stale(const trying *t, const hf__place *place)
+static bool is_stale(const attempt_state *op, const hf__place *place)
 {
-    return place->expires_us - t->q.now_us < hf__after_ms(0, t->claim->lease_ms) / 6 * 5;
+    return place->expires_us - op->q.now_us < hf__after_ms(0, op->claim->lease_ms) / 6 * 5;
 }
 
-static next decide_present(trying *t, hf__place *place)
+static next_step decide_present(attempt_state *op, hf__place *place)
 {
-    bool    granted = hf__queue_granted(&t->q.queue, place);
-    int64_t left_ms = hf__ms_until(place->expires_us, t->q.now_us);
+    bool    granted = hf__queue_granted(&op->q.queue, place);
+    int64_t left_ms = hf__ms_until(place->expires_us, op->q.now_us);
     int     renewed = 1;
 
-    if (!t->fresh && (granted || is_stale(t, place))) {
-        renewed = renew(t, place, granted);
-        if (renewed > 0 && t->claim->lease_ms > left_ms) {
-            left_ms = t->claim->lease_ms;
-            place->expires_us = hf__after_ms(t->q.now_us, left_ms);
+    if (!op->fresh && (granted || is_stale(op, place))) {
+        renewed = renew(op, place, granted);
+        if (renewed > 0 && op->claim->lease_ms > left_ms) {
+            left_ms = op->claim->lease_ms;
+            place->expires_us = hf__after_ms(op->q.now_us, left_ms);
         }
     }
     if (renewed <= 0)
         return renewed < 0 ? FAILED : JOIN_AGAIN;
     if (!granted) {
-        refuse(t, place);
-        return t->missed && t->rounds + 2 < ROUNDS_MOST ? LOOK_AGAIN : DONE;
+        refuse(op, place);
+        return op->missed && op->rounds + 2 < ROUNDS_MAX ? READ_AGAIN : DONE;
     }
-    t->request->verdict = (hf_verdict){.answer = HF_GRANTED, .fence = place->ticket, .lease_ms = left_ms};
+    op->request->verdict = (hf_verdict){.answer = HF_GRANTED, .fence = place->ticket, .lease_ms = left_ms};
     return DONE;
 }
 
-static void set_mark(trying *t, const hf__place *place)
+static void set_mark(attempt_state *op, const hf__place *place)
 {
     if (place == NULL)
-        t->claim->mark = 0;
-    else if (t->fresh)
-        t->claim->mark = hf__mark(place->ticket, is_alone(t), t->slot->number);
-    else if (hf__mark_ticket(t->claim->mark) != place->ticket)
-        t->claim->mark = hf__mark(place->ticket, false, HF__POOL_ANY); /* slot unknown */
-    if (place != NULL && t->doubt)
-        t->claim->mark |= HF__MARK_DOUBT;
+        op->claim->mark = 0;
+    else if (op->fresh)
+        op->claim->mark = hf__mark(place->ticket, is_alone(op), op->slot->number);
+    else if (hf__mark_ticket(op->claim->mark) != place->ticket)
+        op->claim->mark = hf__mark(place->ticket, false, HF__POOL_ANY); /* slot unknown */
+    if (place != NULL && op->doubt)
+        op->claim->mark |= HF__MARK_DOUBT;
 }
 
-static next decide(trying *t)
+static next_step decide(attempt_state *op)
 {
-    hf__place *place = hf__queue_find(&t->q.queue, &t->claim->id);
+    hf__place *place = hf__queue_find(&op->q.queue, &op->claim->id);
 
-    if (t->q.tombstone && t->request->place_until_us != 0) {
-        fail(t, HF_CANCELLED, "the claim was broken while it waited");
+    if (op->q.tombstone && op->request->place_until_us != 0) {
+        fail(op, HF_CANCELLED, "the claim was broken while it waited");
         return FAILED;
     }
-    if (t->q.tombstone || hf__sql_was_released(place)) {
-        fail(t, HF_EUNREACHABLE, "the claim was released");
+    if (op->q.tombstone || hf__sql_was_released(place)) {
+        fail(op, HF_EUNREACHABLE, "the claim was released");
         return FAILED;
     }
-    set_mark(t, place);
-    if (hf__db_queue_expired(&t->q, place)) {
-        bool mine = place != NULL && place->expires_us <= t->q.now_us;
-        if (!reap(t))
+    set_mark(op, place);
+    if (hf__db_queue_expired(&op->q, place)) {
+        bool mine = place != NULL && place->expires_us <= op->q.now_us;
+        if (!reap(op))
             return FAILED;
-        return place == NULL || mine ? JOIN_AGAIN : LOOK_AGAIN;
+        return place == NULL || mine ? JOIN_AGAIN : READ_AGAIN;
     }
     if (place == NULL)
-        return decide_absent(t);
-    return decide_present(t, place);
+        return decide_absent(op);
+    return decide_present(op, place);
 }
 
 /* Whether a notification caused this attempt, as opposed to the retry timer. */
-static bool was_woken(trying *t)
+static bool was_woken(attempt_state *op)
 {
-    hf__waiters *waiters = &t->db->waiters;
+    hf__waiters *waiters = &op->db->waiters;
     hf__waiter  *waiter;
     bool         woken;
 
-    if (t->claim->mark == 0 || t->claim->kind == HF_KIND_SEMAPHORE)
+    if (op->claim->mark == 0 || op->claim->kind == HF_KIND_SEMAPHORE)
         return false;
     pthread_mutex_lock(&waiters->mutex);
-    waiter = hf__waiters_find(waiters, &t->claim->id);
+    waiter = hf__waiters_find(waiters, &op->claim->id);
     woken = waiter != NULL && hf__now_us() < waiter->quiet_until_us;
     pthread_mutex_unlock(&waiters->mutex);
     return woken;
@@ -418,82 +421,82 @@ static bool was_woken(trying *t)
 
 /* A woken waiter most likely fits. So it renews on the condition that it fits, without reading the queue. Semaphores
  * skip this shortcut, because they must also release their named lock. */
-static bool take_place(trying *t)
+static bool try_enter(attempt_state *op)
 {
-    int64_t       changed[1] = {0}, ticket = hf__mark_ticket(t->claim->mark);
-    hf__reply     reply = {.changed = changed, .room = 1};
-    hf__sql_value args[] = {name_of(t), HF__NUMBER(ticket), HF__BYTES(t->claim->id.bytes, sizeof t->claim->id.bytes),
-                            HF__NUMBER(hf__after_ms(0, t->claim->lease_ms))};
+    int64_t       changed[1] = {0}, ticket = hf__mark_ticket(op->claim->mark);
+    hf__reply     reply = {.changed = changed, .capacity = 1};
+    hf__sql_value args[] = {name_of(op), HF__NUMBER(ticket), HF__BYTES(op->claim->id.bytes, sizeof op->claim->id.bytes),
+                            HF__NUMBER(hf__after_ms(0, op->claim->lease_ms))};
 
-    hf__batch_clear(&t->batch);
-    hf__batch_add(&t->batch, HF__DB_TAKE, args, 4);
-    t->status = hf__db_round_trip(t->db, t->slot, &t->batch, t->request->deadline_us, &reply, &t->request->err);
-    if (t->status != HF_OK || changed[0] == 0)
+    hf__batch_clear(&op->batch);
+    hf__batch_add(&op->batch, HF__DB_ENTER, args, 4);
+    op->status = hf__db_round_trip(op->db, op->slot, &op->batch, op->request->deadline_us, &reply, &op->request->err);
+    if (op->status != HF_OK || changed[0] == 0)
         return false;
-    t->request->verdict.answer = HF_GRANTED;
-    t->request->verdict.fence = ticket;
-    t->request->verdict.lease_ms = t->claim->lease_ms;
+    op->request->verdict.answer = HF_GRANTED;
+    op->request->verdict.fence = ticket;
+    op->request->verdict.lease_ms = op->claim->lease_ms;
     return true;
 }
 
-/* Repeats the attempt while the queue changes under it, up to ROUNDS_MOST times. */
-static next try_rounds(trying *t)
+/* Repeats the attempt while the queue changes under it, up to ROUNDS_MAX times. */
+static next_step try_rounds(attempt_state *op)
 {
-    next    now = t->claim->mark != 0 ? LOOK_AGAIN : JOIN_AGAIN;
-    int64_t last;
+    next_step step = op->claim->mark != 0 ? READ_AGAIN : JOIN_AGAIN;
+    int64_t   last;
 
-    if (now == JOIN_AGAIN && hf__db_may_be_uncontended(t->db, t->claim, &last)) {
+    if (step == JOIN_AGAIN && hf__db_may_be_uncontended(op->db, op->claim, &last)) {
         bool granted;
-        t->status = hf__db_uncontended_join(t->db, t->slot, &t->batch, t->request, last, &granted);
-        t->doubt = t->doubt || t->slot->in_doubt;
-        if (granted && t->doubt)
-            t->claim->mark |= HF__MARK_DOUBT;
-        if (t->status != HF_OK || granted)
-            return t->status == HF_OK ? DONE : FAILED;
+        op->status = hf__db_uncontended_join(op->db, op->slot, &op->batch, op->request, last, &granted);
+        op->doubt = op->doubt || op->slot->in_doubt;
+        if (granted && op->doubt)
+            op->claim->mark |= HF__MARK_DOUBT;
+        if (op->status != HF_OK || granted)
+            return op->status == HF_OK ? DONE : FAILED;
     }
-    if (t->woken && (take_place(t) || t->status != HF_OK))
-        return t->status == HF_OK ? DONE : FAILED;
-    for (; t->rounds < ROUNDS_MOST && now > FAILED; t->rounds++) {
-        if (now == LOOK_AGAIN && look(t, hf__mark_ticket(t->claim->mark)) &&
-            hf__queue_find(&t->q.queue, &t->claim->id) == NULL && !t->q.tombstone)
-            now = JOIN_AGAIN;
-        if (t->status == HF_OK && now == JOIN_AGAIN)
-            join(t);
-        now = t->status == HF_OK ? decide(t) : FAILED;
+    if (op->woken && (try_enter(op) || op->status != HF_OK))
+        return op->status == HF_OK ? DONE : FAILED;
+    for (; op->rounds < ROUNDS_MAX && step > FAILED; op->rounds++) {
+        if (step == READ_AGAIN && read_ahead(op, hf__mark_ticket(op->claim->mark)) &&
+            hf__queue_find(&op->q.queue, &op->claim->id) == NULL && !op->q.tombstone)
+            step = JOIN_AGAIN;
+        if (op->status == HF_OK && step == JOIN_AGAIN)
+            join(op);
+        step = op->status == HF_OK ? decide(op) : FAILED;
     }
-    if (now > FAILED)
-        fail(t, HF_EUNREACHABLE, "the name changes faster than it could be read");
-    return now;
+    if (step > FAILED)
+        fail(op, HF_EUNREACHABLE, "the name changes faster than it could be read");
+    return step;
 }
 
 /* The core forgets a claim that has no place. If a copy of the attempt may still arrive, the request fails instead,
  * so that the core releases the claim. */
-static void remember_doubt(trying *t)
+static void fail_if_in_doubt(attempt_state *op)
 {
-    if (t->status == HF_OK && t->doubt && t->claim->mark == 0)
-        fail(t, HF_EUNREACHABLE, "the connection to the lock database was lost, and the attempt may still arrive");
+    if (op->status == HF_OK && op->doubt && op->claim->mark == 0)
+        fail(op, HF_EUNREACHABLE, "the connection to the lock database was lost, and the attempt may still arrive");
 }
 
 int hf__db_attempt(hf__db *db, hf_request *request)
 {
-    hf_claim *claim = request->claim;
-    trying    t = {.db = db, .request = request, .claim = claim, .q = {.id = &claim->id}};
-    int       number = claim->kind == HF_KIND_SEMAPHORE && db->named_locks ? hf__mark_slot(claim->mark) : HF__POOL_ANY;
+    hf_claim     *claim = request->claim;
+    attempt_state op = {.db = db, .request = request, .claim = claim, .q = {.id = &claim->id}};
+    int number = claim->kind == HF_KIND_SEMAPHORE && db->named_locks ? hf__mark_slot(claim->mark) : HF__POOL_ANY;
 
     if (hf__claim_weight(claim) < 1 || hf__claim_weight(claim) > hf__claim_capacity(claim))
         return hf__fail(&request->err, HF_EINVALID, "a claim for %lld of %lld can never be granted",
                         (long long)hf__claim_weight(claim), (long long)hf__claim_capacity(claim));
-    t.doubt = hf__mark_in_doubt(claim->mark);
-    t.woken = was_woken(&t); /* a woken waiter gets a connection before new claims */
-    t.status = (t.woken ? hf__db_checkout_urgent : hf__db_checkout)(db, number, request->deadline_us, &t.slot, &t.batch,
-                                                              &request->err);
-    if (t.status != HF_OK)
-        return t.status;
-    try_rounds(&t);
-    remember_doubt(&t);
-    hf__db_checkin(db, t.slot, &t.batch);
-    hf__queue_free(&t.q.queue);
-    if (t.status == HF_OK && (request->verdict.answer != HF_REFUSED || request->verdict.place == 0))
-        hf__waiters_forget(&db->waiters, &claim->id);
-    return t.status;
+    op.doubt = hf__mark_in_doubt(claim->mark);
+    op.woken = was_woken(&op); /* a woken waiter gets a connection before new claims */
+    op.status = (op.woken ? hf__db_checkout_urgent : hf__db_checkout)(db, number, request->deadline_us, &op.slot,
+                                                                      &op.batch, &request->err);
+    if (op.status != HF_OK)
+        return op.status;
+    try_rounds(&op);
+    fail_if_in_doubt(&op);
+    hf__db_checkin(db, op.slot, &op.batch);
+    hf__queue_free(&op.q.queue);
+    if (op.status == HF_OK && (request->verdict.answer != HF_REFUSED || request->verdict.place == 0))
+        hf__waiters_remove(&db->waiters, &claim->id);
+    return op.status;
 }

@@ -27,25 +27,25 @@ void hf__batch_free(hf__batch *batch)
 {
     free(batch->text);
     batch->text = NULL;
-    batch->room = batch->len = 0;
+    batch->capacity = batch->len = 0;
 }
 
 /* Reserves `more` bytes and a NUL. Returns NULL if out of memory. */
 static char *reserve(hf__batch *batch, size_t more)
 {
-    size_t room = batch->room > 0 ? batch->room : 2048;
+    size_t capacity = batch->capacity > 0 ? batch->capacity : 2048;
     char  *text;
 
-    while (room < batch->len + more + 1)
-        room *= 2;
-    if (room > batch->room) {
-        text = realloc(batch->text, room);
+    while (capacity < batch->len + more + 1)
+        capacity *= 2;
+    if (capacity > batch->capacity) {
+        text = realloc(batch->text, capacity);
         if (text == NULL) {
             batch->failed = true;
             return NULL;
         }
         batch->text = text;
-        batch->room = room;
+        batch->capacity = capacity;
     }
     return batch->text + batch->len;
 }

@@ -13,7 +13,7 @@
 typedef struct hf__dialect {
     const char *const *statements;                 /* by enum hf__db_statement; ?1.. are the arguments */
     const char        *schema;                     /* creates the tables */
-    bool               has_idle_column;                /* the lock's row has an `idle` column, so the fast path is one
+    bool               has_idle_column;            /* the lock's row has an `idle` column, so the fast path is one
                                                     * statement */
     const char        *view;                       /* creates the view for operators */
     const char        *bytes_before, *bytes_after; /* enclose a hex literal of bytes */
@@ -24,7 +24,7 @@ typedef struct hf__batch {
     const hf__dialect *dialect;
     bool               ascii; /* the server cannot store UTF-8 */
     char              *text;
-    size_t             len, room;
+    size_t             len, capacity;
     size_t             count;     /* number of statements */
     bool               failed;    /* out of memory: the text is incomplete */
     char               undo[256]; /* SQL that cleans up after a partial failure */

@@ -56,7 +56,7 @@ static int prepare_tables(hf__db *db, hf__slot *slot, int64_t deadline_us, hf_er
     return status == HF_OK ? check_version(db, version, err) : status;
 }
 
-static bool take_clock(void *arg, const hf__sql_value *columns, int count)
+static bool on_clock_row(void *arg, const hf__sql_value *columns, int count)
 {
     (void)count;
     hf__db_record_clock(arg, hf__sql_time_read(&columns[0]));
@@ -65,7 +65,7 @@ static bool take_clock(void *arg, const hf__sql_value *columns, int count)
 
 static int read_clock(hf__db *db, hf__slot *slot, hf__batch *batch, int64_t deadline_us, hf_error *err)
 {
-    hf__reply reply = {.row = take_clock, .arg = db};
+    hf__reply reply = {.row = on_clock_row, .arg = db};
 
     hf__batch_add(batch, HF__DB_CLOCK, NULL, 0);
     return hf__db_round_trip(db, slot, batch, deadline_us, &reply, err);
@@ -129,7 +129,7 @@ void hf__db_unwatch(hf_store *store, hf_claim *claim)
 {
     hf__db *db = (hf__db *)store;
 
-    hf__waiters_forget(&db->waiters, &claim->id);
+    hf__waiters_remove(&db->waiters, &claim->id);
     if (db->notifier != NULL)
         db->notifier->update(db);
 }

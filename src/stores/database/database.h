@@ -31,36 +31,36 @@ enum hf__db_statement {
     HF__DB_CLOCK, /* -> now */
     HF__DB_BEGIN, /* at READ COMMITTED */
     HF__DB_COMMIT,
-    HF__DB_ANCHOR,         /* (name): creates the lock's row */
-    HF__DB_TICKET,         /* (name): locks the row and draws a ticket */
-    HF__DB_JOIN,           /* (name id kind mode capacity weight lease client host program note pid not_after queue):
+    HF__DB_CREATE_ROW,       /* (name): creates the lock's row */
+    HF__DB_TICKET,           /* (name): locks the row and draws a ticket */
+    HF__DB_JOIN,             /* (name id kind mode capacity weight lease client host program note pid not_after queue):
                             * inserts the claim */
     HF__DB_JOIN_LOCKED,      /* (as JOIN, named_lock): also takes the named lock */
-    HF__DB_FAST_TICKET,    /* (name ticket) -> a new ticket, if `ticket` is still the last one */
-    HF__DB_FAST_JOIN,      /* (as JOIN): skips the queue check; with an idle column -> ticket */
+    HF__DB_FAST_TICKET,      /* (name ticket) -> a new ticket, if `ticket` is still the last one */
+    HF__DB_FAST_JOIN,        /* (as JOIN): skips the queue check; with an idle column -> ticket */
     HF__DB_FAST_JOIN_LOCKED, /* (as JOIN_LOCKED) */
-    HF__DB_FAST_LEAVE,     /* (name ticket id): DELETE; with an idle column -> deleted, idle */
-    HF__DB_QUEUE,          /* (name) -> place holder now; an empty queue gives a NULL ticket */
-    HF__DB_AHEAD,          /* (name ticket) -> as QUEUE, up to this ticket */
-    HF__DB_REAP,           /* (name): deletes the expired claims */
-    HF__DB_RENEW,          /* (name ticket id lease entered): extends a live claim */
-    HF__DB_TAKE,           /* (name ticket id lease): extends and enters a live claim that fits */
-    HF__DB_LOOK,           /* (name ticket id number) -> number, if the claim is live */
-    HF__DB_DELETE,         /* (name ticket id): deletes an unexpired claim */
-    HF__DB_CLEAR,          /* (name ticket id): deletes a claim, expired or not */
-    HF__DB_KEEP,           /* (name ticket id lease): sets the lease and clears the client */
-    HF__DB_SHARE,          /* (name ticket id): downgrades a writer to a reader */
-    HF__DB_TOMBSTONE,      /* (name id until) */
+    HF__DB_FAST_LEAVE,       /* (name ticket id): DELETE; with an idle column -> deleted, idle */
+    HF__DB_QUEUE,            /* (name) -> place holder now; an empty queue gives a NULL ticket */
+    HF__DB_AHEAD,            /* (name ticket) -> as QUEUE, up to this ticket */
+    HF__DB_REAP,             /* (name): deletes the expired claims */
+    HF__DB_RENEW,            /* (name ticket id lease entered): extends a live claim */
+    HF__DB_ENTER,            /* (name ticket id lease): extends and enters a live claim that fits */
+    HF__DB_INSPECT,          /* (name ticket id number) -> number, if the claim is live */
+    HF__DB_DELETE,           /* (name ticket id): deletes an unexpired claim */
+    HF__DB_CLEAR,            /* (name ticket id): deletes a claim, expired or not */
+    HF__DB_KEEP,             /* (name ticket id lease): sets the lease and clears the client */
+    HF__DB_SHARE,            /* (name ticket id): downgrades a writer to a reader */
+    HF__DB_TOMBSTONE,        /* (name id until) */
     HF__DB_NOTIFY,           /* (name client first): notifies newly granted claims,
                      * and with `first` the first waiter -> ids of the claims of `client` */
-    HF__DB_UNLOCK,         /* (named_lock): releases the named lock */
-    HF__DB_NAME,           /* (name) -> place holder name; unexpired claims, by ticket */
-    HF__DB_ALL,            /* -> as NAME, for all names */
-    HF__DB_EXPIRED,        /* (limit) -> name ticket */
-    HF__DB_DROP,           /* (name ticket): deletes the claim if it has expired */
-    HF__DB_SWEEPER,        /* (now floor interval): raises the ticket floor if a sweep is due */
-    HF__DB_IDLE,           /* (before limit) -> names whose last ticket is older */
-    HF__DB_FORGET,         /* (name before): deletes the lock's row if it is still that old */
+    HF__DB_UNLOCK,           /* (named_lock): releases the named lock */
+    HF__DB_NAME,             /* (name) -> place holder name; unexpired claims, by ticket */
+    HF__DB_ALL,              /* -> as NAME, for all names */
+    HF__DB_EXPIRED,          /* (limit) -> name ticket */
+    HF__DB_DROP,             /* (name ticket): deletes the claim if it has expired */
+    HF__DB_BEGIN_SWEEP,      /* (now floor interval): raises the ticket floor if a sweep is due */
+    HF__DB_IDLE,             /* (before limit) -> names whose last ticket is older */
+    HF__DB_DELETE_ROW,       /* (name before): deletes the lock's row if it is still that old */
     HF__DB_STATEMENTS
 };
 
@@ -92,18 +92,18 @@ typedef struct hf__db_notifier {
 } hf__db_notifier;
 
 typedef struct hf__db {
-    hf_store           base;
-    const hf__driver  *driver;
-    void              *target; /* the driver's connection parameters */
-    const char        *url;    /* without secrets, for messages */
-    bool               create;
-    const hf__db_notifier *notifier;  /* NULL: all waiters poll */
-    bool               named_locks; /* use HF__DB_JOIN_LOCKED and HF__DB_UNLOCK */
-    bool               has_notify; /* use HF__DB_NOTIFY */
-    bool               ascii;
-    atomic_uchar       hints[HF__HINTS];                                  /* by hash of the name; see uncontended.c */
-    hf__db_idle_name        idle_names[HF__HINTS];                                   /* by hash of the name */
-    pthread_mutex_t    idle_names_mutex;                                        /* a leaf lock */
+    hf_store               base;
+    const hf__driver      *driver;
+    void                  *target; /* the driver's connection parameters */
+    const char            *url;    /* without secrets, for messages */
+    bool                   create;
+    const hf__db_notifier *notifier;    /* NULL: all waiters poll */
+    bool                   named_locks; /* use HF__DB_JOIN_LOCKED and HF__DB_UNLOCK */
+    bool                   has_notify;  /* use HF__DB_NOTIFY */
+    bool                   ascii;
+    atomic_uchar           hints[HF__HINTS];                              /* by hash of the name; see uncontended.c */
+    hf__db_idle_name       idle_names[HF__HINTS];                         /* by hash of the name */
+    pthread_mutex_t        idle_names_mutex;                              /* a leaf lock */
     int (*check)(struct hf__db *db, hf__slot *slot, hf_request *request); /* server-specific checks */
 
     hf__pool            pool;
@@ -112,7 +112,7 @@ typedef struct hf__db {
 
     pthread_mutex_t workers_mutex; /* guards the inboxes and the workers */
     pthread_cond_t  workers_wake;
-    hf__inbox       inbox[2]; /* 0: releases and renewals, which run first; 1: all others */
+    hf__inbox       inbox[2];    /* 0: releases and renewals, which run first; 1: all others */
     int64_t         timeouts_us; /* the next run of `timeouts` */
     pthread_t       workers[HF__POOL_SLOTS];
     int             worker_count, idle_workers;
@@ -137,11 +137,12 @@ void    hf__db_unwatch(hf_store *store, hf_claim *claim);
 int64_t hf__db_clock_us(hf_store *store);
 
 /* Runs a batch. Connects if needed, and retries transient errors until the deadline. */
-int hf__db_round_trip(hf__db *db, hf__slot *slot, hf__batch *batch, int64_t deadline_us, hf__reply *reply, hf_error *err);
+int hf__db_round_trip(hf__db *db, hf__slot *slot, hf__batch *batch, int64_t deadline_us, hf__reply *reply,
+                      hf_error *err);
 
 /* Runs `sql` and returns the first column of the first row as text, or "" if there is no row. */
 int hf__db_query(hf__db *db, hf__slot *slot, const char *sql, char *text, size_t size, int64_t deadline_us,
-               hf_error *err);
+                 hf_error *err);
 
 /* A deadline of one server timeout from now. */
 int64_t hf__db_deadline(const hf__db *db);
@@ -203,7 +204,8 @@ bool hf__db_may_be_uncontended(hf__db *db, const hf_claim *claim, int64_t *last)
 void hf__db_idle_names_free(hf__db *db);
 bool hf__db_has_seen(hf__db *db, const hf_claim *claim); /* the name probably has a row */
 void hf__db_update_hint(hf__db *db, const hf_claim *claim, bool alone);
-int  hf__db_uncontended_join(hf__db *db, hf__slot *slot, hf__batch *batch, hf_request *request, int64_t last, bool *granted);
+int  hf__db_uncontended_join(hf__db *db, hf__slot *slot, hf__batch *batch, hf_request *request, int64_t last,
+                             bool *granted);
 int  hf__db_uncontended_leave(hf__db *db, hf__slot *slot, hf__batch *batch, hf_request *request, hf__db_wakes *wakes);
 
 /* Adds a JOIN statement. If named locks are in use, it adds the _LOCKED variant, which is next in the enum. */
@@ -212,7 +214,8 @@ void hf__db_add_join(const hf__db *db, hf__batch *batch, const hf_request *reque
 /* Takes a connection from the pool and initializes a batch. Fails if none is free by the deadline. Releases,
  * renewals and woken waiters use the urgent form, so that a burst of attempts cannot delay them. */
 int  hf__db_checkout(hf__db *db, int number, int64_t deadline_us, hf__slot **slot, hf__batch *batch, hf_error *err);
-int  hf__db_checkout_urgent(hf__db *db, int number, int64_t deadline_us, hf__slot **slot, hf__batch *batch, hf_error *err);
+int  hf__db_checkout_urgent(hf__db *db, int number, int64_t deadline_us, hf__slot **slot, hf__batch *batch,
+                            hf_error *err);
 void hf__db_checkin(hf__db *db, hf__slot *slot, hf__batch *batch);
 
 /* Waking waiters; each function is described in notify.c. */
@@ -223,7 +226,7 @@ bool hf__db_wakes_row(void *wakes, const hf__sql_value *columns, int count);
 void hf__db_wakes_restart(void *wakes);
 void hf__db_wakes_post(const hf__db *db, const hf__db_wakes *wakes, const char *name, size_t len);
 void hf__db_notify(hf__db *db, hf__slot *slot, hf__batch *batch, const char *name, size_t len, bool first,
-                 int64_t deadline_us);
+                   int64_t deadline_us);
 
 /* The queue of one name, as read from the server. */
 typedef struct hf__db_queue {
@@ -232,7 +235,7 @@ typedef struct hf__db_queue {
     bool         has_holder;
     int64_t      now_us;
     bool         failed;
-    size_t       stones;
+    size_t       tombstones;
     bool         tombstone; /* `id` has a tombstone */
     const hf_id *id;
 } hf__db_queue;

@@ -11,11 +11,11 @@
 /* The class of a failure, which decides how it is handled. */
 typedef enum hf__error_class {
     HF__ERROR_NONE,
-    HF__ERROR_RETRY,   /* deadlock, lock wait timeout or serialization failure: retry */
-    HF__ERROR_LOST,    /* the connection is unusable; the batch may have run */
-    HF__ERROR_UNMET,   /* a statement's condition was not met */
-    HF__ERROR_NO_TABLE,  /* a table is missing */
-    HF__ERROR_REFUSED, /* any other error from the server */
+    HF__ERROR_RETRY,    /* deadlock, lock wait timeout or serialization failure: retry */
+    HF__ERROR_LOST,     /* the connection is unusable; the batch may have run */
+    HF__ERROR_UNMET,    /* a statement's condition was not met */
+    HF__ERROR_NO_TABLE, /* a table is missing */
+    HF__ERROR_REFUSED,  /* any other error from the server */
 } hf__error_class;
 
 /* The results of one batch. */
@@ -23,17 +23,17 @@ typedef struct hf__reply {
     hf__sql_row_fn *row; /* called for each row; its return value is ignored; may be NULL */
     void           *arg;
     void (*restart)(void *arg); /* discards the rows so far, before a retry; may be NULL */
-    int64_t    *changed;        /* rows that each statement matched for writing; `capacity` entries */
-    size_t      room;
-    size_t      count;  /* number of results read */
-    size_t      enough; /* the driver may return after this many results; 0: read all */
-    size_t      needed; /* errors after this many statements are ignored; 0: none is */
+    int64_t        *changed;    /* rows that each statement matched for writing; `capacity` entries */
+    size_t          capacity;
+    size_t          count;      /* number of results read */
+    size_t          read_limit; /* the driver may return after this many results; 0: read all */
+    size_t          required;   /* errors after this many statements are ignored; 0: none is */
     hf__error_class error_class;
-    bool        in_doubt; /* resent after a lost connection: the first copy may have run */
+    bool            in_doubt; /* resent after a lost connection: the first copy may have run */
 } hf__reply;
 
-#define HF__REPLY_BYTES_MOST (64u << 20) /* a longer reply closes the connection */
-#define HF__COLUMNS_MOST 24
+#define HF__REPLY_BYTES_MAX (64u << 20) /* a longer reply closes the connection */
+#define HF__COLUMNS_MAX 24
 
 typedef struct hf__driver {
     const char        *name; /* the product's name */

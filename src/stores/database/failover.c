@@ -8,7 +8,7 @@
 #include "base/error.h"
 #include "base/resolve.h"
 
-#define ADDRESSES_MOST 64 /* per host name */
+#define ADDRESSES_MAX 64 /* per host name */
 
 /* The deadline of the next of `left` candidates, which share the remaining time equally. */
 static int64_t share_until(int64_t deadline_us, int left)
@@ -24,7 +24,8 @@ static void copy_error(hf_error *err, const hf_error *failure)
         *err = *failure;
 }
 
-static int try_address(const hf__failover *failover, int host, const struct addrinfo *at, int64_t until_us, hf_error *err)
+static int try_address(const hf__failover *failover, int host, const struct addrinfo *at, int64_t until_us,
+                       hf_error *err)
 {
     char address[NI_MAXHOST];
     int  error = getnameinfo(at->ai_addr, at->ai_addrlen, address, sizeof address, NULL, 0, NI_NUMERICHOST);
@@ -41,7 +42,7 @@ static int try_name(const hf__failover *failover, int host, int first, int64_t d
     struct addrinfo *list = hf__resolve_by(failover->hosts[host].name, "0", failover->stop_fd, deadline_us, err);
     int              count = 0, status = HF_EUNREACHABLE;
 
-    for (const struct addrinfo *at = list; at != NULL && count < ADDRESSES_MOST; at = at->ai_next)
+    for (const struct addrinfo *at = list; at != NULL && count < ADDRESSES_MAX; at = at->ai_next)
         count++;
     for (int i = 0; i < count && status == HF_EUNREACHABLE; i++) {
         const struct addrinfo *at = list;
@@ -51,7 +52,7 @@ static int try_name(const hf__failover *failover, int host, int first, int64_t d
             at = at->ai_next;
         status = try_address(failover, host, at, share_until(deadline_us, count - i), &failure);
         if (status == HF_OK)
-            atomic_store(failover->last, host * ADDRESSES_MOST + number);
+            atomic_store(failover->last, host * ADDRESSES_MAX + number);
         else if (i == 0 || status != HF_EUNREACHABLE)
             copy_error(err, &failure);
     }
@@ -68,7 +69,7 @@ static int try_host(const hf__failover *failover, int host, int first, int64_t d
         return try_name(failover, host, first, deadline_us, err);
     status = failover->connect(failover->arg, host, NULL, deadline_us, err);
     if (status == HF_OK)
-        atomic_store(failover->last, host * ADDRESSES_MOST);
+        atomic_store(failover->last, host * ADDRESSES_MAX);
     return status;
 }
 
@@ -78,8 +79,8 @@ int hf__failover_connect(const hf__failover *failover, int64_t deadline_us, hf_e
 
     for (int i = 0; i < failover->count && status == HF_EUNREACHABLE; i++) {
         hf_error failure = {0};
-        status = try_host(failover, (last / ADDRESSES_MOST + i) % failover->count, i == 0 ? last % ADDRESSES_MOST : 0,
-                            share_until(deadline_us, failover->count - i), &failure);
+        status = try_host(failover, (last / ADDRESSES_MAX + i) % failover->count, i == 0 ? last % ADDRESSES_MAX : 0,
+                          share_until(deadline_us, failover->count - i), &failure);
         if (status != HF_OK && i == 0)
             copy_error(err, &failure);
         else if (status != HF_OK && status != HF_EUNREACHABLE)

@@ -5,7 +5,7 @@
 #include "stores/database/database.h"
 
 /* The clock is read last, as a row of one column, so that the time left of a fresh renewal is not overstated. */
-static bool take_claim(void *arg, const hf__sql_value *columns, int count)
+static bool on_claim_row(void *arg, const hf__sql_value *columns, int count)
 {
     if (count > 1)
         return hf__sql_list_row(arg, columns, count);
@@ -17,7 +17,7 @@ int hf__db_list(hf__db *db, hf_request *request)
 {
     hf__sql_list *list = hf__sql_list_new();
     hf__sql_value name = HF__BYTES(request->name, request->name_len);
-    hf__reply     reply = {.row = take_claim, .arg = list, .restart = hf__sql_list_restart};
+    hf__reply     reply = {.row = on_claim_row, .arg = list, .restart = hf__sql_list_restart};
     hf__slot     *slot;
     hf__batch     batch;
     int           status;

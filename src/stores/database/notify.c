@@ -84,10 +84,10 @@ void hf__db_wakes_post(const hf__db *db, const hf__db_wakes *wakes, const char *
 
 /* Runs HF__DB_NOTIFY as a separate round trip. After a failure the waiters retry on their timers. */
 void hf__db_notify(hf__db *db, hf__slot *slot, hf__batch *batch, const char *name, size_t len, bool first,
-                 int64_t deadline_us)
+                   int64_t deadline_us)
 {
     hf__db_wakes wakes = {.count = 0};
-    hf__reply     reply = {.row = hf__db_wakes_row, .arg = &wakes, .restart = hf__db_wakes_restart};
+    hf__reply    reply = {.row = hf__db_wakes_row, .arg = &wakes, .restart = hf__db_wakes_restart};
 
     if (!db->has_notify)
         return;

@@ -20,7 +20,7 @@ typedef struct hf__pool_waiter hf__pool_waiter;
 
 bool hf__pool_init(hf__pool *pool, const hf__driver *driver)
 {
-    bool whole = true;
+    bool complete = true;
 
     memset(pool, 0, sizeof *pool);
     pthread_mutex_init(&pool->mutex, NULL);
@@ -28,11 +28,11 @@ bool hf__pool_init(hf__pool *pool, const hf__driver *driver)
     for (int i = 0; i < HF__POOL_SLOTS; i++) {
         pool->slots[i].number = i;
         pool->slots[i].conn = calloc(1, driver->size);
-        whole = whole && pool->slots[i].conn != NULL;
+        complete = complete && pool->slots[i].conn != NULL;
     }
-    if (!whole)
+    if (!complete)
         hf__pool_finish(pool);
-    return whole;
+    return complete;
 }
 
 void hf__pool_finish(hf__pool *pool)
@@ -70,7 +70,7 @@ static hf__slot *free_slot(hf__pool *pool, int number)
 }
 
 /* An urgent waiter queues behind the other urgent ones, any other at the end. The caller holds the mutex. */
-static void stand_in_line(hf__pool *pool, hf__pool_waiter *me)
+static void enqueue(hf__pool *pool, hf__pool_waiter *me)
 {
     hf__pool_waiter *other = NULL;
 
@@ -90,7 +90,7 @@ static hf__slot *wait_for_slot(hf__pool *pool, int number, bool urgent, int64_t 
     hf__pool_waiter me = {.number = number, .urgent = urgent};
 
     hf__cond_init(&me.cond);
-    stand_in_line(pool, &me);
+    enqueue(pool, &me);
     while (me.slot == NULL && hf__now_us() < until_us)
         hf__cond_wait_until(&me.cond, &pool->mutex, until_us);
     if (me.slot == NULL)
@@ -113,7 +113,7 @@ hf__slot *hf__pool_take(hf__pool *pool, int number, bool urgent, int64_t until_u
     return slot;
 }
 
-void hf__pool_give(hf__pool *pool, hf__slot *slot)
+void hf__pool_return(hf__pool *pool, hf__slot *slot)
 {
     hf__pool_waiter *waiter;
 

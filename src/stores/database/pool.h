@@ -14,12 +14,12 @@
 #define HF__POOL_ANY (-1)
 
 typedef struct hf__slot {
-    int         number;
-    bool        taken;
-    bool        open; /* this and the following fields belong to the thread that took the slot */
-    void       *conn;
-    hf__error_class error_class;  /* of the last round trip */
-    bool        in_doubt; /* the last batch was resent, and its first copy may still arrive */
+    int             number;
+    bool            taken;
+    bool            open; /* this and the following fields belong to the thread that took the slot */
+    void           *conn;
+    hf__error_class error_class; /* of the last round trip */
+    bool            in_doubt;    /* the last batch was resent, and its first copy may still arrive */
 } hf__slot;
 
 struct hf__pool_waiter;
@@ -39,7 +39,7 @@ void hf__pool_finish(hf__pool *pool);
 /* Takes the slot with this number, or any slot, preferably an open one. Returns NULL on timeout. Urgent callers are
  * served first. */
 hf__slot *hf__pool_take(hf__pool *pool, int number, bool urgent, int64_t until_us);
-void      hf__pool_give(hf__pool *pool, hf__slot *slot);
+void      hf__pool_return(hf__pool *pool, hf__slot *slot);
 
 /* Closes the slot's connection. */
 void hf__slot_close(hf__pool *pool, hf__slot *slot);

@@ -13,167 +13,167 @@
 /* A tombstone outlives the attempt's time limit by this margin, since the server's clock may be set back. */
 #define TOMBSTONE_US (60 * HF_US_PER_S)
 
-typedef struct leaving {
-    hf__db       *db;
-    hf_request   *request;
-    const char   *name;
-    size_t        len;
-    hf__slot     *slot;
-    hf__batch     batch;
-    size_t        unlocks; /* number of trailing statements whose results are not needed */
+typedef struct release_state {
+    hf__db      *db;
+    hf_request  *request;
+    const char  *name;
+    size_t       len;
+    hf__slot    *slot;
+    hf__batch    batch;
+    size_t       unlocks; /* number of trailing statements whose results are not needed */
     hf__db_wakes wakes;
-} leaving;
+} release_state;
 
 /* ---- Round trips ------------------------------------------------------------------------------------------------- */
 
 /* Runs the batch, followed by the notification of the waiters that it unblocks. */
-static int round_trip(leaving *l, int64_t *changed, size_t room, bool first, bool *in_doubt)
+static int round_trip(release_state *op, int64_t *changed, size_t capacity, bool first, bool *in_doubt)
 {
     hf__reply reply = {.row = hf__db_wakes_row,
-                       .arg = &l->wakes,
+                       .arg = &op->wakes,
                        .restart = hf__db_wakes_restart,
                        .changed = changed,
-                       .room = room,
-                       .enough = l->db->has_notify ? 0 : l->batch.count - l->unlocks};
+                       .capacity = capacity,
+                       .read_limit = op->db->has_notify ? 0 : op->batch.count - op->unlocks};
     int       status;
 
-    hf__db_wakes_restart(&l->wakes);
-    reply.needed = l->batch.count; /* NOTIFY may fail; the waiters then retry on their timers */
-    hf__db_add_notify(l->db, &l->batch, l->name, l->len, first);
-    status = hf__db_round_trip(l->db, l->slot, &l->batch, l->request->deadline_us, &reply, &l->request->err);
+    hf__db_wakes_restart(&op->wakes);
+    reply.required = op->batch.count; /* NOTIFY may fail; the waiters then retry on their timers */
+    hf__db_add_notify(op->db, &op->batch, op->name, op->len, first);
+    status = hf__db_round_trip(op->db, op->slot, &op->batch, op->request->deadline_us, &reply, &op->request->err);
     if (in_doubt != NULL)
         *in_doubt = reply.in_doubt;
     return status;
 }
 
-static int read_queue(leaving *l, hf__db_queue *q)
+static int read_queue(release_state *op, hf__db_queue *q)
 {
-    hf__sql_value name = HF__BYTES(l->name, l->len);
+    hf__sql_value name = HF__BYTES(op->name, op->len);
     hf__reply     reply = {.row = hf__db_queue_row, .arg = q, .restart = hf__db_queue_restart};
     int           status;
 
-    hf__batch_clear(&l->batch);
-    hf__batch_add(&l->batch, HF__DB_QUEUE, &name, 1);
-    status = hf__db_round_trip(l->db, l->slot, &l->batch, l->request->deadline_us, &reply, &l->request->err);
+    hf__batch_clear(&op->batch);
+    hf__batch_add(&op->batch, HF__DB_QUEUE, &name, 1);
+    status = hf__db_round_trip(op->db, op->slot, &op->batch, op->request->deadline_us, &reply, &op->request->err);
     if (status == HF_OK && q->failed)
-        return hf__fail(&l->request->err, HF_EEXHAUSTED, "out of memory while reading the claims of a name");
+        return hf__fail(&op->request->err, HF_EEXHAUSTED, "out of memory while reading the claims of a name");
     if (status == HF_OK)
-        hf__db_record_clock(l->db, q->now_us);
+        hf__db_record_clock(op->db, q->now_us);
     return status;
 }
 
 /* ---- Release ----------------------------------------------------------------------------------------------------- */
 
-#define OWN_ARGS(l, ticket)                                                                                            \
-    HF__BYTES((l)->name, (l)->len), HF__NUMBER(ticket),                                                                \
-        HF__BYTES((l)->request->claim->id.bytes, sizeof(l)->request->claim->id.bytes)
+#define OWN_ARGS(op, ticket)                                                                                           \
+    HF__BYTES((op)->name, (op)->len), HF__NUMBER(ticket),                                                              \
+        HF__BYTES((op)->request->claim->id.bytes, sizeof(op)->request->claim->id.bytes)
 
-static void add_own_unlock(leaving *l)
+static void add_own_unlock(release_state *op)
 {
-    hf__place place = {.id = l->request->claim->id, .liveness = {.client = l->db->base.env->client, .device = 1}};
+    hf__place place = {.id = op->request->claim->id, .liveness = {.client = op->db->base.env->client, .device = 1}};
 
-    l->unlocks = l->batch.count;
-    hf__db_add_unlock(l->db, &l->batch, &place);
-    l->unlocks = l->batch.count - l->unlocks;
+    op->unlocks = op->batch.count;
+    hf__db_add_unlock(op->db, &op->batch, &place);
+    op->unlocks = op->batch.count - op->unlocks;
 }
 
 /* If no live row is found, an expired one may exist, and is deleted too. If the batch was resent after a lost
  * connection, the first copy may have deleted the row. A missing row then does not mean that the lock was lost. */
-static int remove_claim(leaving *l, int64_t ticket)
+static int remove_claim(release_state *op, int64_t ticket)
 {
-    hf__sql_value args[] = {OWN_ARGS(l, ticket)};
+    hf__sql_value args[] = {OWN_ARGS(op, ticket)};
     int64_t       changed[2] = {0};
     bool          in_doubt;
     int           status;
 
-    if (hf__mark_uncontended(l->request->claim->mark)) {
-        status = hf__db_uncontended_leave(l->db, l->slot, &l->batch, l->request, &l->wakes);
-        if (status != HF_OK || l->request->verdict.found)
+    if (hf__mark_uncontended(op->request->claim->mark)) {
+        status = hf__db_uncontended_leave(op->db, op->slot, &op->batch, op->request, &op->wakes);
+        if (status != HF_OK || op->request->verdict.found)
             return status;
     }
-    hf__batch_clear(&l->batch);
-    hf__batch_add(&l->batch, HF__DB_DELETE, args, 3);
-    add_own_unlock(l);
-    status = round_trip(l, changed, 1, false, &in_doubt);
+    hf__batch_clear(&op->batch);
+    hf__batch_add(&op->batch, HF__DB_DELETE, args, 3);
+    add_own_unlock(op);
+    status = round_trip(op, changed, 1, false, &in_doubt);
     if (status != HF_OK)
         return status;
-    l->request->verdict.found = changed[0] > 0 || in_doubt;
+    op->request->verdict.found = changed[0] > 0 || in_doubt;
     if (changed[0] > 0)
         return HF_OK;
-    hf__batch_clear(&l->batch);
-    l->unlocks = 0;
-    hf__batch_add(&l->batch, HF__DB_CLEAR, args, 3);
-    return round_trip(l, changed, 1, false, NULL);
+    hf__batch_clear(&op->batch);
+    op->unlocks = 0;
+    hf__batch_add(&op->batch, HF__DB_CLEAR, args, 3);
+    return round_trip(op, changed, 1, false, NULL);
 }
 
 /* The server time until which a late attempt may still be accepted. The core does not know of attempts that this
  * store resent within one call. Their limit is at most one server timeout away. */
-static int64_t late_until_us(const leaving *l)
+static int64_t late_until_us(const release_state *op)
 {
-    int64_t until_us = l->request->unanswered ? l->request->not_after_us : 0, ours_us;
+    int64_t until_us = op->request->unanswered ? op->request->not_after_us : 0, ours_us;
 
-    if (!hf__mark_in_doubt(l->request->claim->mark))
+    if (!hf__mark_in_doubt(op->request->claim->mark))
         return until_us;
-    ours_us = hf__after_ms(hf__db_clock_us(&l->db->base), l->db->base.env->server_timeout_ms);
+    ours_us = hf__after_ms(hf__db_clock_us(&op->db->base), op->db->base.env->server_timeout_ms);
     return ours_us > until_us ? ours_us : until_us;
 }
 
 /* An attempt may still be in flight (rule 3 of <holdfast/store.h>). Under the row lock, the claim is replaced with a
  * tombstone: a row of weight 0 with its id, which stays as long as that attempt could be accepted. */
-static int remove_for_good(leaving *l, int64_t ticket)
+static int remove_with_tombstone(release_state *op, int64_t ticket)
 {
     enum { TICKET = 2, DELETED = 3, STATEMENTS = 7 };
-    int64_t       until_us = late_until_us(l) + TOMBSTONE_US;
-    hf__sql_value args[] = {OWN_ARGS(l, ticket)};
-    hf__sql_value stone[] = {args[0], args[2], HF__NUMBER(until_us)};
+    int64_t       until_us = late_until_us(op) + TOMBSTONE_US;
+    hf__sql_value args[] = {OWN_ARGS(op, ticket)};
+    hf__sql_value tombstone[] = {args[0], args[2], HF__NUMBER(until_us)};
     int64_t       changed[STATEMENTS] = {0};
     int           status;
 
-    hf__batch_clear(&l->batch);
-    hf__batch_add(&l->batch, HF__DB_ANCHOR, args, 1);
-    hf__batch_add(&l->batch, HF__DB_BEGIN, NULL, 0);
-    hf__batch_add(&l->batch, HF__DB_TICKET, args, 1);
-    hf__batch_add(&l->batch, HF__DB_DELETE, args, 3);
-    hf__batch_add(&l->batch, HF__DB_CLEAR, args, 3);
-    hf__batch_add(&l->batch, HF__DB_TOMBSTONE, stone, 3);
-    hf__batch_add(&l->batch, HF__DB_COMMIT, NULL, 0);
-    add_own_unlock(l);
-    status = round_trip(l, changed, STATEMENTS, false, NULL);
-    l->request->verdict.found = changed[DELETED] > 0;
+    hf__batch_clear(&op->batch);
+    hf__batch_add(&op->batch, HF__DB_CREATE_ROW, args, 1);
+    hf__batch_add(&op->batch, HF__DB_BEGIN, NULL, 0);
+    hf__batch_add(&op->batch, HF__DB_TICKET, args, 1);
+    hf__batch_add(&op->batch, HF__DB_DELETE, args, 3);
+    hf__batch_add(&op->batch, HF__DB_CLEAR, args, 3);
+    hf__batch_add(&op->batch, HF__DB_TOMBSTONE, tombstone, 3);
+    hf__batch_add(&op->batch, HF__DB_COMMIT, NULL, 0);
+    add_own_unlock(op);
+    status = round_trip(op, changed, STATEMENTS, false, NULL);
+    op->request->verdict.found = changed[DELETED] > 0;
     if (status == HF_OK && changed[TICKET] == 0) /* a sweep deleted the row before it was locked */
-        return hf__fail(&l->request->err, HF_EUNREACHABLE, "the lock database %s: the name's row went", l->db->url);
+        return hf__fail(&op->request->err, HF_EUNREACHABLE, "the lock database %s: the name's row went", op->db->url);
     return status;
 }
 
 /* How long a kept claim stays. Its row also acts as a tombstone, so it must outlast any late attempt. */
-static int64_t keep_us(const leaving *l)
+static int64_t keep_us(const release_state *op)
 {
-    int64_t keep_us = hf__after_ms(0, l->request->keep_ms), late_us = late_until_us(l);
+    int64_t keep_us = hf__after_ms(0, op->request->keep_ms), late_us = late_until_us(op);
 
     if (late_us > 0)
-        late_us -= hf__db_clock_us(&l->db->base);
+        late_us -= hf__db_clock_us(&op->db->base);
     return late_us > keep_us ? late_us : keep_us;
 }
 
 /* Keeps or downgrades the claim. The row stays without its named lock, and its successors reread the queue. */
-static int alter(leaving *l, int64_t ticket)
+static int keep_or_downgrade(release_state *op, int64_t ticket)
 {
-    hf_request   *request = l->request;
-    hf__sql_value args[] = {OWN_ARGS(l, ticket), HF__NUMBER(keep_us(l))};
+    hf_request   *request = op->request;
+    hf__sql_value args[] = {OWN_ARGS(op, ticket), HF__NUMBER(keep_us(op))};
     int64_t       changed[1] = {0};
     int           status;
 
-    hf__batch_clear(&l->batch);
-    hf__batch_add(&l->batch, request->to_shared ? HF__DB_SHARE : HF__DB_KEEP, args, request->to_shared ? 3 : 4);
-    add_own_unlock(l);
-    status = round_trip(l, changed, 1, true, NULL);
+    hf__batch_clear(&op->batch);
+    hf__batch_add(&op->batch, request->to_shared ? HF__DB_SHARE : HF__DB_KEEP, args, request->to_shared ? 3 : 4);
+    add_own_unlock(op);
+    status = round_trip(op, changed, 1, true, NULL);
     request->verdict.found = changed[0] > 0;
     return status;
 }
 
-static int give_up(leaving *l)
+static int release_claim(release_state *op)
 {
-    hf_request  *request = l->request;
+    hf_request  *request = op->request;
     int64_t      ticket = hf__mark_ticket(request->claim->mark);
     bool         late = request->unanswered || hf__mark_in_doubt(request->claim->mark);
     hf__db_queue q = {.id = &request->claim->id};
@@ -182,8 +182,8 @@ static int give_up(leaving *l)
     int          status;
 
     if (!request->to_shared && request->keep_ms <= 0)
-        return late ? remove_for_good(l, ticket) : remove_claim(l, ticket);
-    status = read_queue(l, &q);
+        return late ? remove_with_tombstone(op, ticket) : remove_claim(op, ticket);
+    status = read_queue(op, &q);
     place = hf__queue_find(&q.queue, &request->claim->id);
     granted = place != NULL && hf__queue_granted(&q.queue, place);
     ticket = place != NULL ? place->ticket : 0;
@@ -191,25 +191,25 @@ static int give_up(leaving *l)
     if (status != HF_OK)
         return status;
     if (granted)
-        return alter(l, ticket);
-    return late ? remove_for_good(l, ticket) : remove_claim(l, ticket);
+        return keep_or_downgrade(op, ticket);
+    return late ? remove_with_tombstone(op, ticket) : remove_claim(op, ticket);
 }
 
 int hf__db_release(hf__db *db, hf_request *request)
 {
     const hf_claim *claim = request->claim;
-    leaving         l = {.db = db, .request = request, .name = claim->name, .len = claim->name_len};
+    release_state   op = {.db = db, .request = request, .name = claim->name, .len = claim->name_len};
     int             number = db->named_locks ? hf__mark_slot(claim->mark) : HF__POOL_ANY, status;
 
-    hf__waiters_forget(&db->waiters, &claim->id); /* the claim stops waiting even if the release fails */
-    status = hf__db_checkout_urgent(db, number, request->deadline_us, &l.slot, &l.batch, &request->err);
+    hf__waiters_remove(&db->waiters, &claim->id); /* the claim stops waiting even if the release fails */
+    status = hf__db_checkout_urgent(db, number, request->deadline_us, &op.slot, &op.batch, &request->err);
     if (status != HF_OK)
         return status;
-    status = give_up(&l);
-    hf__db_checkin(db, l.slot, &l.batch);
+    status = release_claim(&op);
+    hf__db_checkin(db, op.slot, &op.batch);
     if (status != HF_OK)
         return status;
-    hf__db_wakes_post(db, &l.wakes, claim->name, claim->name_len);
+    hf__db_wakes_post(db, &op.wakes, claim->name, claim->name_len);
     if (!db->has_notify)
         hf__waiters_wake(&db->waiters, db->base.env, claim->name, claim->name_len, hf__mark_ticket(claim->mark));
     return HF_OK;
@@ -218,9 +218,9 @@ int hf__db_release(hf__db *db, hf_request *request)
 /* ---- Break ------------------------------------------------------------------------------------------------------- */
 
 /* Wakes this client's broken claims and their successors. Other clients notice a break when they renew. */
-static void wake_broken(leaving *l, const hf__db_queue *q)
+static void wake_broken(release_state *op, const hf__db_queue *q)
 {
-    const hf_store_env *env = l->db->base.env;
+    const hf_store_env *env = op->db->base.env;
 
     for (size_t i = 0; i < q->queue.count; i++) {
         const hf__place *place = &q->queue.places[i];
@@ -228,13 +228,13 @@ static void wake_broken(leaving *l, const hf__db_queue *q)
             continue;
         if (hf__id_equal(&place->liveness.client, &env->client))
             env->post_claim(env->core, &place->id);
-        hf__waiters_wake(&l->db->waiters, env, l->name, l->len, place->ticket);
+        hf__waiters_wake(&op->db->waiters, env, op->name, op->len, place->ticket);
     }
-    hf__db_wakes_post(l->db, &l->wakes, l->name, l->len);
+    hf__db_wakes_post(op->db, &op->wakes, op->name, op->len);
 }
 
 /* Selects all claims before any is removed, because removing a grant would grant the next claim. */
-static void choose(hf__db_queue *q, const hf_id *id)
+static void select_broken(hf__db_queue *q, const hf_id *id)
 {
     size_t granted = 0;
 
@@ -245,48 +245,48 @@ static void choose(hf__db_queue *q, const hf_id *id)
 }
 
 /* A claim that is broken by its id gets a tombstone (rule 14 of <holdfast/store.h>). The waiter finds it, because it
- * retries before its place would have expired. This runs under the row lock, as in remove_for_good(). */
-static void add_removal(leaving *l, const hf__db_queue *q, const hf__place *place)
+ * retries before its place would have expired. This runs under the row lock, as in remove_with_tombstone(). */
+static void add_removal(release_state *op, const hf__db_queue *q, const hf__place *place)
 {
-    hf__sql_value args[] = {HF__BYTES(l->name, l->len), HF__NUMBER(place->ticket),
+    hf__sql_value args[] = {HF__BYTES(op->name, op->len), HF__NUMBER(place->ticket),
                             HF__BYTES(place->id.bytes, sizeof place->id.bytes)};
     int64_t       until_us = place->expires_us > q->now_us ? place->expires_us : q->now_us;
-    hf__sql_value stone[] = {args[0], args[2], HF__NUMBER(until_us + TOMBSTONE_US)};
-    bool          named = l->request->claim_hex != NULL;
+    hf__sql_value tombstone[] = {args[0], args[2], HF__NUMBER(until_us + TOMBSTONE_US)};
+    bool          named = op->request->claim_hex != NULL;
 
     if (named) {
-        hf__batch_add(&l->batch, HF__DB_BEGIN, NULL, 0);
-        hf__batch_add(&l->batch, HF__DB_TICKET, args, 1);
+        hf__batch_add(&op->batch, HF__DB_BEGIN, NULL, 0);
+        hf__batch_add(&op->batch, HF__DB_TICKET, args, 1);
     }
-    hf__batch_add(&l->batch, HF__DB_CLEAR, args, 3);
+    hf__batch_add(&op->batch, HF__DB_CLEAR, args, 3);
     if (named) {
-        hf__batch_add(&l->batch, HF__DB_TOMBSTONE, stone, 3);
-        hf__batch_add(&l->batch, HF__DB_COMMIT, NULL, 0);
+        hf__batch_add(&op->batch, HF__DB_TOMBSTONE, tombstone, 3);
+        hf__batch_add(&op->batch, HF__DB_COMMIT, NULL, 0);
     }
 }
 
-static int remove_chosen(leaving *l, const hf__db_queue *q)
+static int remove_broken(release_state *op, const hf__db_queue *q)
 {
-    hf__reply reply = {.row = hf__db_wakes_row, .arg = &l->wakes, .restart = hf__db_wakes_restart};
+    hf__reply reply = {.row = hf__db_wakes_row, .arg = &op->wakes, .restart = hf__db_wakes_restart};
     int64_t   count = 0;
     int       status;
 
-    hf__batch_clear(&l->batch);
+    hf__batch_clear(&op->batch);
     for (size_t i = 0; i < q->queue.count; i++) {
         const hf__place *place = &q->queue.places[i];
         if (!place->gone)
             continue;
-        add_removal(l, q, place);
-        hf__db_add_unlock(l->db, &l->batch, place);
+        add_removal(op, q, place);
+        hf__db_add_unlock(op->db, &op->batch, place);
         count += place->expires_us > q->now_us;
     }
-    if (l->batch.count == 0)
+    if (op->batch.count == 0)
         return HF_OK;
-    reply.needed = l->batch.count;
-    hf__db_add_notify(l->db, &l->batch, l->name, l->len, true);
-    status = hf__db_round_trip(l->db, l->slot, &l->batch, l->request->deadline_us, &reply, &l->request->err);
+    reply.required = op->batch.count;
+    hf__db_add_notify(op->db, &op->batch, op->name, op->len, true);
+    status = hf__db_round_trip(op->db, op->slot, &op->batch, op->request->deadline_us, &reply, &op->request->err);
     if (status == HF_OK)
-        l->request->verdict.removed = count;
+        op->request->verdict.removed = count;
     return status;
 }
 
@@ -320,26 +320,26 @@ static void unlock_on_other_slots(hf__db *db, int done, const hf__db_queue *q, i
 
 int hf__db_break(hf__db *db, hf_request *request)
 {
-    leaving      l = {.db = db, .request = request, .name = request->name, .len = request->name_len};
-    hf__db_queue q = {.id = NULL};
-    hf_id        id;
-    int          status, number;
+    release_state op = {.db = db, .request = request, .name = request->name, .len = request->name_len};
+    hf__db_queue  q = {.id = NULL};
+    hf_id         id;
+    int           status, number;
 
     if (request->claim_hex != NULL && !hf__id_parse(&id, request->claim_hex))
         return hf__fail(&request->err, HF_EINVALID, "a claim's id is 32 hexadecimal digits");
-    status = hf__db_checkout(db, HF__POOL_ANY, request->deadline_us, &l.slot, &l.batch, &request->err);
+    status = hf__db_checkout(db, HF__POOL_ANY, request->deadline_us, &op.slot, &op.batch, &request->err);
     if (status != HF_OK)
         return status;
-    status = read_queue(&l, &q);
+    status = read_queue(&op, &q);
     if (status == HF_OK) {
-        choose(&q, request->claim_hex != NULL ? &id : NULL);
-        status = remove_chosen(&l, &q);
+        select_broken(&q, request->claim_hex != NULL ? &id : NULL);
+        status = remove_broken(&op, &q);
     }
-    number = l.slot->number;
-    hf__db_checkin(db, l.slot, &l.batch);
+    number = op.slot->number;
+    hf__db_checkin(db, op.slot, &op.batch);
     if (status == HF_OK) {
         unlock_on_other_slots(db, number, &q, request->deadline_us);
-        wake_broken(&l, &q);
+        wake_broken(&op, &q);
     }
     hf__queue_free(&q.queue);
     return status;

@@ -13,7 +13,7 @@
 #include "stores/database/database.h"
 
 #define PAUSE_MOST_US 8000
-#define LOST_MOST 1
+#define LOST_MAX 1
 
 static int ensure_open(hf__db *db, hf__slot *slot, int64_t deadline_us, hf_error *err)
 {
@@ -55,7 +55,8 @@ static void back_off(int64_t deadline_us)
 }
 
 /* Returns true if the batch may be sent again. */
-static bool recover(hf__db *db, hf__slot *slot, const hf__batch *batch, int64_t deadline_us, hf__reply *reply, int *lost)
+static bool recover(hf__db *db, hf__slot *slot, const hf__batch *batch, int64_t deadline_us, hf__reply *reply,
+                    int *lost)
 {
     switch (reply->error_class) {
     case HF__ERROR_RETRY:
@@ -65,14 +66,15 @@ static bool recover(hf__db *db, hf__slot *slot, const hf__batch *batch, int64_t 
     case HF__ERROR_LOST:
         hf__slot_close(&db->pool, slot);
         reply->in_doubt = slot->in_doubt = true;
-        return ++*lost <= LOST_MOST && hf__now_us() < deadline_us;
+        return ++*lost <= LOST_MAX && hf__now_us() < deadline_us;
     default:
         undo(db, slot, batch, deadline_us);
         return false;
     }
 }
 
-int hf__db_round_trip(hf__db *db, hf__slot *slot, hf__batch *batch, int64_t deadline_us, hf__reply *reply, hf_error *err)
+int hf__db_round_trip(hf__db *db, hf__slot *slot, hf__batch *batch, int64_t deadline_us, hf__reply *reply,
+                      hf_error *err)
 {
     int lost = 0, status;
 
@@ -98,7 +100,7 @@ int hf__db_round_trip(hf__db *db, hf__slot *slot, hf__batch *batch, int64_t dead
 }
 
 static int checkout(hf__db *db, int number, bool urgent, int64_t deadline_us, hf__slot **slot, hf__batch *batch,
-                 hf_error *err)
+                    hf_error *err)
 {
     *slot = hf__pool_take(&db->pool, number, urgent, deadline_us);
     if (*slot == NULL)
@@ -113,7 +115,8 @@ int hf__db_checkout(hf__db *db, int number, int64_t deadline_us, hf__slot **slot
     return checkout(db, number, false, deadline_us, slot, batch, err);
 }
 
-int hf__db_checkout_urgent(hf__db *db, int number, int64_t deadline_us, hf__slot **slot, hf__batch *batch, hf_error *err)
+int hf__db_checkout_urgent(hf__db *db, int number, int64_t deadline_us, hf__slot **slot, hf__batch *batch,
+                           hf_error *err)
 {
     return checkout(db, number, true, deadline_us, slot, batch, err);
 }
@@ -121,7 +124,7 @@ int hf__db_checkout_urgent(hf__db *db, int number, int64_t deadline_us, hf__slot
 void hf__db_checkin(hf__db *db, hf__slot *slot, hf__batch *batch)
 {
     hf__batch_free(batch);
-    hf__pool_give(&db->pool, slot);
+    hf__pool_return(&db->pool, slot);
 }
 
 typedef struct query_result {
@@ -141,12 +144,13 @@ static bool on_first_row(void *arg, const hf__sql_value *columns, int count)
     return true;
 }
 
-int hf__db_query(hf__db *db, hf__slot *slot, const char *sql, char *text, size_t size, int64_t deadline_us, hf_error *err)
+int hf__db_query(hf__db *db, hf__slot *slot, const char *sql, char *text, size_t size, int64_t deadline_us,
+                 hf_error *err)
 {
-    query_result    result = {.text = text, .size = size};
-    hf__reply reply = {.row = on_first_row, .arg = &result};
-    hf__batch batch;
-    int       status;
+    query_result result = {.text = text, .size = size};
+    hf__reply    reply = {.row = on_first_row, .arg = &result};
+    hf__batch    batch;
+    int          status;
 
     text[0] = '\0';
     hf__batch_init(&batch, db->driver->dialect, db->ascii);

@@ -9,7 +9,7 @@
 #include "base/error.h"
 #include "stores/database/database.h"
 
-#define MOST 500 /* rows of each table per round */
+#define ROWS_MAX 500 /* rows of each table per round */
 #define ROUNDS 20
 
 typedef struct row {
@@ -19,17 +19,17 @@ typedef struct row {
 } row;
 
 typedef struct rows {
-    row    list[MOST];
+    row    list[ROWS_MAX];
     size_t count;
     bool   failed;
 } rows;
 
-static bool take_row(void *arg, const hf__sql_value *columns, int count)
+static bool on_row(void *arg, const hf__sql_value *columns, int count)
 {
     rows *r = arg;
     row  *at = &r->list[r->count];
 
-    if (r->count == MOST || r->failed)
+    if (r->count == ROWS_MAX || r->failed)
         return true;
     at->len = columns[0].len;
     at->ticket = count > 1 ? hf__sql_time_read(&columns[1]) : 0;
@@ -52,23 +52,23 @@ static void rows_clear(void *arg)
     r->failed = false;
 }
 
-typedef struct sweeping {
+typedef struct sweep_state {
     hf__db   *db;
     hf__slot *slot;
     hf__batch batch;
     int64_t   deadline_us;
     hf_error *err;
     rows      found;
-} sweeping;
+} sweep_state;
 
-static int round_trip(sweeping *s, hf__reply *reply)
+static int round_trip(sweep_state *s, hf__reply *reply)
 {
     return hf__db_round_trip(s->db, s->slot, &s->batch, s->deadline_us, reply, s->err);
 }
 
-static int find(sweeping *s, int statement, const hf__sql_value *args, int count)
+static int find(sweep_state *s, int statement, const hf__sql_value *args, int count)
 {
-    hf__reply reply = {.row = take_row, .arg = &s->found, .restart = rows_clear};
+    hf__reply reply = {.row = on_row, .arg = &s->found, .restart = rows_clear};
     int       status;
 
     rows_clear(&s->found);
@@ -81,7 +81,7 @@ static int find(sweeping *s, int statement, const hf__sql_value *args, int count
 }
 
 /* Deletes each row by its key and rechecks the condition, so that the sweep holds no row that is in use. */
-static int remove_found(sweeping *s, int statement, const int64_t *before)
+static int remove_found(sweep_state *s, int statement, const int64_t *before)
 {
     hf__reply reply = {.row = NULL};
 
@@ -96,7 +96,7 @@ static int remove_found(sweeping *s, int statement, const int64_t *before)
     return round_trip(s, &reply);
 }
 
-static bool take_clock(void *arg, const hf__sql_value *columns, int count)
+static bool on_clock_row(void *arg, const hf__sql_value *columns, int count)
 {
     (void)count;
     *(int64_t *)arg = hf__sql_time_read(&columns[0]);
@@ -104,10 +104,10 @@ static bool take_clock(void *arg, const hf__sql_value *columns, int count)
 }
 
 /* Sets *ours if a sweep is due and this client has won it. *cutoff_us is the new floor. */
-static int take_turn(sweeping *s, int64_t older_us, int64_t interval_us, int64_t *cutoff_us, bool *ours)
+static int begin_sweep(sweep_state *s, int64_t older_us, int64_t interval_us, int64_t *cutoff_us, bool *ours)
 {
     int64_t   now_us = 0, changed[1] = {0};
-    hf__reply clock = {.row = take_clock, .arg = &now_us}, turn = {.changed = changed, .room = 1};
+    hf__reply clock = {.row = on_clock_row, .arg = &now_us}, turn = {.changed = changed, .capacity = 1};
     int       status;
 
     hf__batch_clear(&s->batch);
@@ -118,28 +118,28 @@ static int take_turn(sweeping *s, int64_t older_us, int64_t interval_us, int64_t
     *cutoff_us = now_us - older_us;
     hf__sql_value args[] = {HF__NUMBER(now_us), HF__NUMBER(*cutoff_us), HF__NUMBER(interval_us)};
     hf__batch_clear(&s->batch);
-    hf__batch_add(&s->batch, HF__DB_SWEEPER, args, 3);
+    hf__batch_add(&s->batch, HF__DB_BEGIN_SWEEP, args, 3);
     status = round_trip(s, &turn);
     *ours = changed[0] > 0;
     return status;
 }
 
-static int sweep_both(sweeping *s, int64_t cutoff_us)
+static int sweep_both(sweep_state *s, int64_t cutoff_us)
 {
-    hf__sql_value most = HF__NUMBER(MOST), idle[] = {HF__NUMBER(cutoff_us), HF__NUMBER(MOST)};
+    hf__sql_value max = HF__NUMBER(ROWS_MAX), idle[] = {HF__NUMBER(cutoff_us), HF__NUMBER(ROWS_MAX)};
     int           status;
 
     for (int round = 0; round < ROUNDS; round++) {
         size_t found;
-        status = find(s, HF__DB_EXPIRED, &most, 1);
+        status = find(s, HF__DB_EXPIRED, &max, 1);
         if (status == HF_OK)
             status = remove_found(s, HF__DB_DROP, NULL);
         found = s->found.count;
         if (status == HF_OK)
             status = find(s, HF__DB_IDLE, idle, 2);
         if (status == HF_OK)
-            status = remove_found(s, HF__DB_FORGET, &cutoff_us);
-        if (status != HF_OK || (found < MOST && s->found.count < MOST))
+            status = remove_found(s, HF__DB_DELETE_ROW, &cutoff_us);
+        if (status != HF_OK || (found < ROWS_MAX && s->found.count < ROWS_MAX))
             return status;
     }
     return HF_OK;
@@ -147,16 +147,16 @@ static int sweep_both(sweeping *s, int64_t cutoff_us)
 
 int hf__db_sweep(hf__db *db, hf__slot *slot, int64_t older_us, int64_t interval_us, int64_t deadline_us, hf_error *err)
 {
-    sweeping *s = calloc(1, sizeof *s);
-    int64_t   cutoff_us;
-    bool      ours = false;
-    int       status;
+    sweep_state *s = calloc(1, sizeof *s);
+    int64_t      cutoff_us;
+    bool         ours = false;
+    int          status;
 
     if (s == NULL)
         return hf__fail(err, HF_EEXHAUSTED, "out of memory for a sweep");
-    *s = (sweeping){.db = db, .slot = slot, .deadline_us = deadline_us, .err = err};
+    *s = (sweep_state){.db = db, .slot = slot, .deadline_us = deadline_us, .err = err};
     hf__batch_init(&s->batch, db->driver->dialect, db->ascii);
-    status = take_turn(s, older_us, interval_us, &cutoff_us, &ours);
+    status = begin_sweep(s, older_us, interval_us, &cutoff_us, &ours);
     if (status == HF_OK && ours)
         status = sweep_both(s, cutoff_us);
     rows_clear(&s->found);

@@ -18,9 +18,9 @@
 #include "base/table.h"
 #include "stores/database/database.h"
 
-#define UNKNOWN 0  /* the name may have no row yet */
-#define UNCONTENDED 1    /* try the fast path */
-#define CONTENDED 16 /* this many attempts take the slow path */
+#define UNKNOWN 0     /* the name may have no row yet */
+#define UNCONTENDED 1 /* try the fast path */
+#define CONTENDED 16  /* this many attempts take the slow path */
 
 static atomic_uchar *hint_of(hf__db *db, const hf_claim *claim)
 {
@@ -61,7 +61,7 @@ static void remember_idle(hf__db *db, const hf_claim *claim, int64_t ticket)
 static int64_t take_idle_ticket(hf__db *db, const hf_claim *claim)
 {
     hf__db_idle_name *idle = idle_name_of(db, claim);
-    int64_t      ticket = 0;
+    int64_t           ticket = 0;
 
     pthread_mutex_lock(&db->idle_names_mutex);
     if (idle->name != NULL && idle->len == claim->name_len && memcmp(idle->name, claim->name, idle->len) == 0) {
@@ -144,24 +144,26 @@ void hf__db_add_join(const hf__db *db, hf__batch *batch, const hf_request *reque
 
 /* ---- Acquire ----------------------------------------------------------------------------------------------------- */
 
-static bool take_ticket(void *arg, const hf__sql_value *columns, int count)
+static bool on_ticket_row(void *arg, const hf__sql_value *columns, int count)
 {
     if (count == 1)
         *(int64_t *)arg = hf__sql_time_read(&columns[0]);
     return true;
 }
 
-static void forget_ticket(void *arg)
+static void reset_ticket(void *arg)
 {
     *(int64_t *)arg = 0;
 }
 
-int hf__db_uncontended_join(hf__db *db, hf__slot *slot, hf__batch *batch, hf_request *request, int64_t last, bool *granted)
+int hf__db_uncontended_join(hf__db *db, hf__slot *slot, hf__batch *batch, hf_request *request, int64_t last,
+                            bool *granted)
 {
-    hf_claim     *claim = request->claim;
-    bool          has_idle_column = batch->dialect->has_idle_column;
-    int64_t       ticket = 0, changed[3] = {0};
-    hf__reply     reply = {.row = take_ticket, .arg = &ticket, .restart = forget_ticket, .changed = changed, .room = 3};
+    hf_claim *claim = request->claim;
+    bool      has_idle_column = batch->dialect->has_idle_column;
+    int64_t   ticket = 0, changed[3] = {0};
+    hf__reply reply = {
+        .row = on_ticket_row, .arg = &ticket, .restart = reset_ticket, .changed = changed, .capacity = 3};
     hf__sql_value args[] = {HF__BYTES(claim->name, claim->name_len), HF__NUMBER(last)};
     int           status;
 
@@ -217,24 +219,25 @@ int hf__db_uncontended_leave(hf__db *db, hf__slot *slot, hf__batch *batch, hf_re
     hf__sql_value   args[] = {HF__BYTES(claim->name, claim->name_len), HF__NUMBER(hf__mark_ticket(claim->mark)),
                               HF__BYTES(claim->id.bytes, sizeof claim->id.bytes)};
     int64_t         changed[2] = {0};
-    leave_result            l = {0, 0};
-    hf__reply       reply = {.row = on_leave_row, .arg = &l, .restart = reset_leave_result, .changed = changed, .room = 2};
-    int             status;
+    leave_result    result = {0, 0};
+    hf__reply       reply = {
+              .row = on_leave_row, .arg = &result, .restart = reset_leave_result, .changed = changed, .capacity = 2};
+    int status;
 
     hf__batch_clear(batch);
     hf__batch_add(batch, HF__DB_FAST_LEAVE, args, 3);
     hf__db_add_unlock(db, batch, &place);
-    reply.enough = 1;
+    reply.read_limit = 1;
     status = hf__db_round_trip(db, slot, batch, request->deadline_us, &reply, &request->err);
     if (status != HF_OK)
         return status;
     if (!has_idle_column)
-        l = (leave_result){changed[0], 0};
-    request->verdict.found = l.deleted > 0 || reply.in_doubt;
+        result = (leave_result){changed[0], 0};
+    request->verdict.found = result.deleted > 0 || reply.in_doubt;
     hf__db_wakes_restart(wakes);
-    if (!has_idle_column && l.deleted > 0)
+    if (!has_idle_column && result.deleted > 0)
         remember_idle(db, claim, hf__mark_ticket(claim->mark));
-    if (has_idle_column && request->verdict.found && l.idle == 0)
+    if (has_idle_column && request->verdict.found && result.idle == 0)
         hf__db_notify(db, slot, batch, claim->name, claim->name_len, false, request->deadline_us);
     return HF_OK;
 }

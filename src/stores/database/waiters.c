@@ -59,7 +59,7 @@ hf__waiter *hf__waiters_get(hf__waiters *waiters, const hf_claim *claim)
     return waiter;
 }
 
-void hf__waiters_forget(hf__waiters *waiters, const hf_id *id)
+void hf__waiters_remove(hf__waiters *waiters, const hf_id *id)
 {
     hf__waiter *waiter;
 

@@ -17,10 +17,10 @@ typedef struct hf__waiter {
     hf_id              id;
     int64_t            pred;           /* the predecessor's ticket; 0: any claim of the name */
     hf_id              pred_id;        /* the predecessor's id, which names its named lock */
-    hf_id              unlocked_pred;        /* a predecessor whose named lock was free while it lived */
+    hf_id              unlocked_pred;  /* a predecessor whose named lock was free while it lived */
     int64_t            quiet_until_us; /* an attempt before this time was caused by a wake */
-    bool               wants_listener;        /* the waiter needs a listener */
-    bool               has_listener;          /* a listener is serving the waiter */
+    bool               wants_listener; /* the waiter needs a listener */
+    bool               has_listener;   /* a listener is serving the waiter */
     size_t             name_len;
     char               name[];
 } hf__waiter;
@@ -34,9 +34,9 @@ typedef struct hf__recent_wake {
 } hf__recent_wake;
 
 typedef struct hf__waiters {
-    pthread_mutex_t mutex; /* guards all fields; never held during a post */
+    pthread_mutex_t mutex;      /* guards all fields; never held during a post */
     uint64_t        wake_count; /* total number of wakes */
-    hf__recent_wake        recent[HF__RECENT_WAKES];
+    hf__recent_wake recent[HF__RECENT_WAKES];
     hf__waiter     *by_id;
     hf__waiter     *list; /* in order of arrival */
     size_t          listening;
@@ -51,7 +51,7 @@ hf__waiter *hf__waiters_get(hf__waiters *waiters, const hf_claim *claim);
 hf__waiter *hf__waiters_find(hf__waiters *waiters, const hf_id *id);
 
 /* Unregisters a claim that no longer waits. */
-void hf__waiters_forget(hf__waiters *waiters, const hf_id *id);
+void hf__waiters_remove(hf__waiters *waiters, const hf_id *id);
 
 /* hf__waiters_wake() wakes the successors of the claim with this ticket (0: of any claim), and raises the count. */
 uint64_t hf__waiters_wake_count(hf__waiters *waiters);

@@ -13,7 +13,7 @@
 #define SWEEP_MS INT64_C(600000)      /* minimum interval between two sweeps of a database, by any client */
 #define IDLE_MS INT64_C(86400000)     /* a lock's row is deleted a day after its last ticket */
 #define FIRST_SWEEP_MS INT64_C(60000) /* delay of a client's first sweep */
-#define SHORT_LIVED_PART 20           /* one in this many clients sweeps at once, since all may be short-lived */
+#define EARLY_SWEEP_ODDS 20           /* one in this many clients sweeps at once, since all may be short-lived */
 
 /* ---- Running one request ----------------------------------------------------------------------------------------- */
 
@@ -147,7 +147,8 @@ static bool wake_worker(hf__db *db)
         pthread_cond_signal(&db->workers_wake);
         return true;
     }
-    if (db->worker_count < WORKERS_MAX && hf__thread_start(&db->workers[db->worker_count], worker_run, db, "hf-db-worker") == 0)
+    if (db->worker_count < WORKERS_MAX &&
+        hf__thread_start(&db->workers[db->worker_count], worker_run, db, "hf-db-worker") == 0)
         db->worker_count++;
     return db->worker_count > 0;
 }
@@ -286,7 +287,7 @@ void hf__db_workers_init(hf__db *db)
     pthread_mutex_init(&db->workers_mutex, NULL);
     hf__cond_init(&db->workers_wake);
     hf__loop_init(&db->timeouts, timeouts_step, db);
-    db->sweep_us = hf__random_below(SHORT_LIVED_PART) == 0
+    db->sweep_us = hf__random_below(EARLY_SWEEP_ODDS) == 0
                        ? now_us
                        : hf__after_ms(now_us, FIRST_SWEEP_MS + hf__random_below(FIRST_SWEEP_MS));
 }

@@ -6,7 +6,7 @@
 #include "stores/database/check.h"
 #include "stores/mysql/mysql.h"
 
-#define FORGETS                                                                                                        \
+#define CRASH_WARNING                                                                                                  \
     ": a crash of the server's machine may forget the newest grants, and a second holder gets in beside the first"
 
 static void check_server(hf__db_check *c)
@@ -18,7 +18,7 @@ static void check_server(hf__db_check *c)
     hf__db_report(c->request, more, "server", "%s, %s", text, c->db->url);
     hf__db_check_query(c, "SELECT CONCAT(@@autocommit+0,' ',@@hostname)", text, sizeof text);
     hf__db_report(c->request, text[0] == '1' ? 0 : 2, "session", "autocommit %s, read committed, on host %.80s",
-                text[0] == '1' ? "on" : "OFF: what is taken is not committed", text[0] != '\0' ? text + 2 : "?");
+                  text[0] == '1' ? "on" : "OFF: what is taken is not committed", text[0] != '\0' ? text + 2 : "?");
 }
 
 /* A variable that this server does not know is off. */
@@ -42,7 +42,8 @@ static void check_writes(hf__db_check *c)
 
     for (size_t i = 0; i < sizeof variables / sizeof variables[0] && reason == NULL; i++)
         reason = is_on(c, variables[i][0]) ? variables[i][1] : NULL;
-    hf__db_report(c->request, reason != NULL ? 2 : 0, "writes", "%s", reason != NULL ? reason : "the server takes writes");
+    hf__db_report(c->request, reason != NULL ? 2 : 0, "writes", "%s",
+                  reason != NULL ? reason : "the server takes writes");
 }
 
 /* A dump that locks the whole database locks these tables too, which blocks all renewals. */
@@ -51,16 +52,16 @@ static void check_tables(hf__db_check *c)
     char text[64];
 
     hf__db_check_query(c,
-                     "SELECT COUNT(*) FROM information_schema.tables WHERE table_schema=DATABASE()"
-                     " AND table_name NOT IN ('holdfast_lock','holdfast_claim','holdfast_meta','holdfast_view')",
-                     text, sizeof text);
+                       "SELECT COUNT(*) FROM information_schema.tables WHERE table_schema=DATABASE()"
+                       " AND table_name NOT IN ('holdfast_lock','holdfast_claim','holdfast_meta','holdfast_view')",
+                       text, sizeof text);
     if (strcmp(text, "0") == 0)
         hf__db_report(c->request, 0, "tables", "in a database of their own");
     else
         hf__db_report(c->request, 1, "tables",
-                    "beside %s others: a dump without --single-transaction locks all, and ends the locks if it takes "
-                    "longer than their leases; a database of their own is safer",
-                    text);
+                      "beside %s others: a dump without --single-transaction locks all, and ends the locks if it takes "
+                      "longer than their leases; a database of their own is safer",
+                      text);
 }
 
 /* With a binary log, crash recovery keeps only the transactions that are in that log. */
@@ -72,7 +73,7 @@ static void check_binary_log(hf__db_check *c)
         return;
     hf__db_check_query(c, "SELECT @@global.sync_binlog", text, sizeof text);
     hf__db_report(c->request, strcmp(text, "1") == 0 ? 0 : 1, "durability", "sync_binlog=%s%s", text,
-                strcmp(text, "1") == 0 ? "" : FORGETS);
+                  strcmp(text, "1") == 0 ? "" : CRASH_WARNING);
 }
 
 /* The newest grants must survive a crash of the server. */
@@ -82,11 +83,11 @@ static void check_durability(hf__db_check *c)
 
     hf__db_check_query(c, "SELECT @@global.innodb_flush_log_at_trx_commit", text, sizeof text);
     hf__db_report(c->request, text[0] == '1' ? 0 : 1, "durability", "innodb_flush_log_at_trx_commit=%s%s", text,
-                text[0] == '1' ? "" : FORGETS);
+                  text[0] == '1' ? "" : CRASH_WARNING);
     check_binary_log(c);
     hf__db_check_query(c, "SELECT @@global.binlog_format", text, sizeof text);
     hf__db_report(c->request, strcmp(text, "STATEMENT") == 0 ? 2 : 0, "binary log", "format %s%s", text,
-                strcmp(text, "STATEMENT") == 0 ? ": READ COMMITTED cannot be written to it; use ROW or MIXED" : "");
+                  strcmp(text, "STATEMENT") == 0 ? ": READ COMMITTED cannot be written to it; use ROW or MIXED" : "");
 }
 
 static void check_waiting(hf__db_check *c)
@@ -95,7 +96,7 @@ static void check_waiting(hf__db_check *c)
 
     if (notify->reason[0] == '\0')
         hf__db_report(c->request, 0, "waiting",
-                    "by named locks (GET_LOCK), %d connections at most; beyond that by asking", HF__MY_LISTENERS_MAX);
+                      "by named locks (GET_LOCK), %d connections at most; beyond that by asking", HF__MY_LISTENERS_MAX);
     else
         hf__db_report(c->request, 1, "waiting", "by asking: %s", notify->reason);
 }

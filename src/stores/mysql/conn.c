@@ -5,8 +5,8 @@
 #include <poll.h>
 
 #include "base/error.h"
-#include "stores/mysql/io.h"
 #include "stores/mysql/errors.h"
+#include "stores/mysql/io.h"
 
 static int64_t number_of(const char *text, size_t len)
 {
@@ -19,14 +19,14 @@ static int64_t number_of(const char *text, size_t len)
     return negative ? -number : number;
 }
 
-static size_t give_row(MYSQL_RES *result, MYSQL_ROW row, hf__reply *reply)
+static size_t emit_row(MYSQL_RES *result, MYSQL_ROW row, hf__reply *reply)
 {
-    hf__sql_value        columns[HF__COLUMNS_MOST];
+    hf__sql_value        columns[HF__COLUMNS_MAX];
     const unsigned long *lengths = mysql_fetch_lengths(result);
     unsigned             count = mysql_num_fields(result);
     size_t               bytes = 0;
 
-    count = count < HF__COLUMNS_MOST ? count : HF__COLUMNS_MOST;
+    count = count < HF__COLUMNS_MAX ? count : HF__COLUMNS_MAX;
     for (unsigned i = 0; i < count; i++) {
         columns[i] = HF__BYTES(row[i] != NULL ? row[i] : "", row[i] != NULL ? lengths[i] : 0);
         columns[i].number = number_of(columns[i].bytes, columns[i].len);
@@ -38,7 +38,7 @@ static size_t give_row(MYSQL_RES *result, MYSQL_ROW row, hf__reply *reply)
 }
 
 /* The value of LAST_INSERT_ID(number) arrives in the OK packet. This passes it on as a row. */
-static void give_drawn(const hf__my_conn *conn, hf__reply *reply)
+static void emit_insert_id(const hf__my_conn *conn, hf__reply *reply)
 {
     hf__sql_value drawn = HF__NUMBER((int64_t)mysql_insert_id(conn->mysql));
 
@@ -64,13 +64,13 @@ static int read_rows(hf__my_conn *conn, int64_t deadline_us, hf__reply *reply, s
         }
         if (row == NULL)
             break;
-        *bytes += give_row(result, row, reply);
-        if (*bytes > HF__REPLY_BYTES_MOST) {
+        *bytes += emit_row(result, row, reply);
+        if (*bytes > HF__REPLY_BYTES_MAX) {
             reply->error_class = HF__ERROR_LOST;
             result->handle = NULL;
             mysql_free_result(result);
             return hf__fail(err, HF_EEXHAUSTED, "the lock database %s: its answer is longer than %u MiB",
-                            conn->target->url, HF__REPLY_BYTES_MOST >> 20);
+                            conn->target->url, HF__REPLY_BYTES_MAX >> 20);
         }
     }
     if (mysql_errno(conn->mysql) != 0)
@@ -79,7 +79,7 @@ static int read_rows(hf__my_conn *conn, int64_t deadline_us, hf__reply *reply, s
     return status;
 }
 
-static int read_answers(hf__my_conn *conn, int64_t deadline_us, hf__reply *reply, hf_error *err)
+static int read_results(hf__my_conn *conn, int64_t deadline_us, hf__reply *reply, hf_error *err)
 {
     size_t bytes = 0;
     int    more, status;
@@ -90,15 +90,15 @@ static int read_answers(hf__my_conn *conn, int64_t deadline_us, hf__reply *reply
             if (status != HF_OK)
                 return status;
         } else {
-            give_drawn(conn, reply);
-            if (reply->count < reply->room)
+            emit_insert_id(conn, reply);
+            if (reply->count < reply->capacity)
                 reply->changed[reply->count] = (int64_t)mysql_affected_rows(conn->mysql);
         }
         reply->count++;
-        conn->behind = mysql_more_results(conn->mysql);
-        if (conn->behind && reply->count == reply->enough)
+        conn->has_unread = mysql_more_results(conn->mysql);
+        if (conn->has_unread && reply->count == reply->read_limit)
             return HF_OK;
-        conn->behind = false;
+        conn->has_unread = false;
         if (!HF__MY_FINISHED(conn, mysql_next_result_start(&more, conn->mysql), deadline_us,
                              mysql_next_result_cont(&more, conn->mysql, ready_)))
             return hf__my_timed_out(conn, reply, err);
@@ -109,14 +109,15 @@ static int read_answers(hf__my_conn *conn, int64_t deadline_us, hf__reply *reply
     }
 }
 
-static int ask(hf__my_conn *conn, const char *text, size_t len, int64_t deadline_us, hf__reply *reply, hf_error *err)
+static int run_query(hf__my_conn *conn, const char *text, size_t len, int64_t deadline_us, hf__reply *reply,
+                     hf_error *err)
 {
     int failed;
 
     if (!HF__MY_FINISHED(conn, mysql_real_query_start(&failed, conn->mysql, text, len), deadline_us,
                          mysql_real_query_cont(&failed, conn->mysql, ready_)))
         return hf__my_timed_out(conn, reply, err);
-    return failed ? hf__my_fail(conn, reply, err) : read_answers(conn, deadline_us, reply, err);
+    return failed ? hf__my_fail(conn, reply, err) : read_results(conn, deadline_us, reply, err);
 }
 
 int hf__my_exchange(void *arg, const char *text, size_t len, int64_t deadline_us, hf__reply *reply, hf_error *err)
@@ -125,22 +126,22 @@ int hf__my_exchange(void *arg, const char *text, size_t len, int64_t deadline_us
     int       status;
 
     hf__my_io_begin(&guard);
-    status = ask(arg, text, len, deadline_us, reply, err);
+    status = run_query(arg, text, len, deadline_us, reply, err);
     hf__my_io_end(&guard);
     return status;
 }
 
 /* Reads and discards the unread results of the previous batch. */
-static bool catch_up(hf__my_conn *conn, int64_t deadline_us)
+static bool drain_results(hf__my_conn *conn, int64_t deadline_us)
 {
     hf__reply reply = {.row = NULL};
     int       more;
 
-    conn->behind = false;
+    conn->has_unread = false;
     if (!HF__MY_FINISHED(conn, mysql_next_result_start(&more, conn->mysql), deadline_us,
                          mysql_next_result_cont(&more, conn->mysql, ready_)))
         return false;
-    return more < 0 || (more == 0 && read_answers(conn, deadline_us, &reply, NULL) == HF_OK);
+    return more < 0 || (more == 0 && read_results(conn, deadline_us, &reply, NULL) == HF_OK);
 }
 
 /* The server sends nothing unrequested, so a readable socket means that it has closed the connection. */
@@ -149,12 +150,12 @@ bool hf__my_ended(void *arg, int64_t deadline_us)
     hf__my_conn  *conn = arg;
     struct pollfd fd = {.fd = mysql_get_socket(conn->mysql), .events = POLLIN | POLLRDHUP};
     hf__my_io     guard;
-    bool          whole = true;
+    bool          complete = true;
 
-    if (conn->behind) {
+    if (conn->has_unread) {
         hf__my_io_begin(&guard);
-        whole = catch_up(conn, deadline_us);
+        complete = drain_results(conn, deadline_us);
         hf__my_io_end(&guard);
     }
-    return !whole || poll(&fd, 1, 0) != 0;
+    return !complete || poll(&fd, 1, 0) != 0;
 }

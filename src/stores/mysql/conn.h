@@ -14,8 +14,8 @@
 typedef struct hf__my_conn {
     MYSQL               *mysql;
     const hf__my_target *target;
-    bool                 behind;  /* the previous batch has unread results */
-    int                  stop_fd; /* becomes readable to cancel a wait; 0: none */
+    bool                 has_unread; /* the previous batch has unread results */
+    int                  stop_fd;    /* becomes readable to cancel a wait; 0: none */
 } hf__my_conn;
 
 /* The driver's exchange() and ended(). */

@@ -14,8 +14,8 @@
 #include "base/error.h"
 #include "stores/database/failover.h"
 #include "stores/mysql/dialect.h"
-#include "stores/mysql/io.h"
 #include "stores/mysql/errors.h"
+#include "stores/mysql/io.h"
 
 /* The stack of the client library's non-blocking calls. TLS needs more than the default. */
 #define STACK_SIZE ((size_t)256 << 10)
@@ -26,7 +26,7 @@
 #define KEEP_INTERVAL_S 5
 #define KEEP_COUNT 3
 
-#define CLIENT_FORGIVES 30400                    /* the client library's version: see check_tls() */
+#define LENIENT_TLS_VERSION 30400                /* the client library's version: see check_tls() */
 #define TLS_VERIFY_STATUS (enum mariadb_value)37 /* MARIADB_TLS_VERIFY_STATUS, which older headers do not have */
 
 /* ---- Descriptors and forks --------------------------------------------------------------------------------------- */
@@ -71,7 +71,7 @@ static const char set_up[] =
     "interactive_timeout=31536000;"
     "SELECT @@autocommit";
 
-static bool take_autocommit(void *arg, const hf__sql_value *columns, int count)
+static bool on_autocommit_row(void *arg, const hf__sql_value *columns, int count)
 {
     *(int64_t *)arg = count == 1 ? columns[0].number : 0;
     return true;
@@ -80,7 +80,7 @@ static bool take_autocommit(void *arg, const hf__sql_value *columns, int count)
 static int start_session(hf__my_conn *conn, int64_t deadline_us, hf_error *err)
 {
     int64_t   autocommit = 0;
-    hf__reply reply = {.row = take_autocommit, .arg = &autocommit};
+    hf__reply reply = {.row = on_autocommit_row, .arg = &autocommit};
     int       status = hf__my_exchange(conn, set_up, sizeof set_up - 1, deadline_us, &reply, err);
 
     if (status == HF_OK && autocommit != 1)
@@ -127,7 +127,7 @@ static int check_tls(const hf__my_conn *conn, hf_error *err)
     if (mysql_get_ssl_cipher(conn->mysql) == NULL)
         return hf__fail(err, HF_EREFUSED,
                         "the lock database %s: the session is not encrypted, and the URL says tls=yes", target->url);
-    if (target->ca != NULL || mysql_get_client_version() < CLIENT_FORGIVES ||
+    if (target->ca != NULL || mysql_get_client_version() < LENIENT_TLS_VERSION ||
         (mariadb_get_infov(conn->mysql, TLS_VERIFY_STATUS, &faults) == 0 && faults == 0))
         return HF_OK;
     return hf__fail(err, HF_EREFUSED,
@@ -150,7 +150,7 @@ static int connect_start(hf__my_conn *conn, const char *host, const char *passwo
     return wait;
 }
 
-static int connect_go_on(hf__my_conn *conn, MYSQL **made, int ready)
+static int connect_resume(hf__my_conn *conn, MYSQL **made, int ready)
 {
     int wait;
 
@@ -207,7 +207,7 @@ static int log_in(hf__my_conn *conn, const char *password, const char *address, 
     snprintf(host, sizeof host, "%s", address);
     wait = connect_start(conn, host, password, &made);
     snprintf(host, sizeof host, "%s", conn->target->host);
-    if (!HF__MY_FINISHED(conn, wait, deadline_us, connect_go_on(conn, &made, ready_)))
+    if (!HF__MY_FINISHED(conn, wait, deadline_us, connect_resume(conn, &made, ready_)))
         status = hf__my_timed_out(conn, NULL, err);
     else if (made == NULL)
         status =
@@ -220,29 +220,29 @@ static int log_in(hf__my_conn *conn, const char *password, const char *address, 
 }
 
 /* Whether the library may have verified the certificate against the address, by copying the buffer too early. */
-static bool was_misled(const hf__my_conn *conn, int status, const hf_error *err)
+static bool verified_wrong_name(const hf__my_conn *conn, int status, const hf_error *err)
 {
     if (!conn->target->tls)
         return false;
     return status == HF_OK ? strcmp(conn->mysql->host, conn->target->host) != 0 : err->sys == HF__MY_TLS_FAILED;
 }
 
-typedef struct visit {
+typedef struct login {
     hf__my_conn *conn;
     const char  *password;
-} visit;
+} login;
 
 static int connect_to(void *arg, int host, const char *address, int64_t until_us, hf_error *err)
 {
-    visit       *v = arg;
-    hf__my_conn *conn = v->conn;
+    login       *args = arg;
+    hf__my_conn *conn = args->conn;
     const char  *name = conn->target->host;
-    int          status = log_in(conn, v->password, address != NULL ? address : name, until_us, err);
+    int          status = log_in(conn, args->password, address != NULL ? address : name, until_us, err);
 
     (void)host; /* a MySQL URL has one host */
-    if (address != NULL && strcmp(address, name) != 0 && was_misled(conn, status, err)) {
+    if (address != NULL && strcmp(address, name) != 0 && verified_wrong_name(conn, status, err)) {
         conn_close(conn);
-        status = log_in(conn, v->password, name, until_us, err);
+        status = log_in(conn, args->password, name, until_us, err);
     }
     if (status != HF_OK)
         conn_close(conn);
@@ -251,14 +251,14 @@ static int connect_to(void *arg, int host, const char *address, int64_t until_us
 
 static int conn_open(void *arg, void *target, int64_t deadline_us, hf_error *err)
 {
-    hf__my_conn    *conn = arg;
-    hf__my_target  *t = target;
-    char           *fresh = t->password_file != NULL ? hf__password_now(t->password_file) : NULL;
-    visit           v = {conn, fresh != NULL ? fresh : t->password};
-    const hf__host  host = {.name = t->host, .resolve = !t->local};
-    const hf__failover failover = {&host, 1, &t->last, conn->stop_fd, connect_to, &v};
-    hf__my_io       guard;
-    int             status;
+    hf__my_conn       *conn = arg;
+    hf__my_target     *t = target;
+    char              *fresh = t->password_file != NULL ? hf__password_now(t->password_file) : NULL;
+    login              args = {conn, fresh != NULL ? fresh : t->password};
+    const hf__host     host = {.name = t->host, .resolve = !t->local};
+    const hf__failover failover = {&host, 1, &t->last, conn->stop_fd, connect_to, &args};
+    hf__my_io          guard;
+    int                status;
 
     pthread_once(&init_once, init_process);
     conn->target = t;

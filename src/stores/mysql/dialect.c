@@ -7,7 +7,7 @@
 #include "stores/mysql/dialect.h"
 
 #define NOW "TIMESTAMPDIFF(MICROSECOND,'1970-01-01 00:00:00',SYSDATE(6))"
-#define NOBODY "X'00000000000000000000000000000000'"
+#define NO_CLIENT "X'00000000000000000000000000000000'"
 
 /* The row of holdfast_meta is inserted last, so its presence proves that all tables exist. */
 static const char schema[] =
@@ -59,28 +59,29 @@ static const char view[] =
     "    AND c.expires_us > TIMESTAMPDIFF(MICROSECOND,'1970-01-01 00:00:00',UTC_TIMESTAMP(6))) q";
 
 #define PLACE "c.ticket,c.id,c.kind,c.mode,c.capacity,c.weight,c.expires_us,c.client,c.bell,0"
-#define WHO "c.host,c.program,c.note,c.pid,(CASE WHEN c.entered_us>0 THEN c.entered_us ELSE c.queued_us END) DIV 1000"
+#define HOLDER                                                                                                         \
+    "c.host,c.program,c.note,c.pid,(CASE WHEN c.entered_us>0 THEN c.entered_us ELSE c.queued_us END) DIV 1000"
 #define QUEUE(more)                                                                                                    \
-    "SELECT " PLACE "," WHO "," NOW " FROM (SELECT 1) one LEFT JOIN holdfast_claim c ON c.name=?1" more                \
+    "SELECT " PLACE "," HOLDER "," NOW " FROM (SELECT 1) one LEFT JOIN holdfast_claim c ON c.name=?1" more             \
     " ORDER BY c.ticket"
-#define MINE "name=?1 AND (?2=0 OR ticket=?2) AND id=?3"
-#define LIVES "expires_us>" NOW " AND mode<>0 AND client<>" NOBODY
+#define THIS_CLAIM "name=?1 AND (?2=0 OR ticket=?2) AND id=?3"
+#define IS_LIVE "expires_us>" NOW " AND mode<>0 AND client<>" NO_CLIENT
 
 #define CLAIM_COLUMNS                                                                                                  \
     "(name,ticket,id,kind,mode,capacity,weight,expires_us,queued_us,entered_us,client,bell,host,program,note,pid)"
 
 /* ROW_COUNT()=1 proves that the previous statement drew a ticket. If the name had no row then, the claim must not
  * join, even if another client has created the row since. */
-#define JOIN(named_lock)                                                                                                     \
+#define JOIN(named_lock)                                                                                               \
     "INSERT INTO holdfast_claim " CLAIM_COLUMNS " SELECT ?1,l.tail,?2,?3,?4,?5,?6," NOW "+?7," NOW                     \
-    ",CASE WHEN s.taken+?6<=?5 THEN " NOW " ELSE 0 END,?8," named_lock                                                       \
+    ",CASE WHEN s.taken+?6<=?5 THEN " NOW " ELSE 0 END,?8," named_lock                                                 \
     ",?9,?10,?11,?12 FROM holdfast_lock l,(SELECT COALESCE(SUM(weight),0) AS taken,COALESCE(SUM(id=?2),0) AS mine,"    \
     "COALESCE(SUM(weight>0 AND (kind<>?3 OR capacity<>?5)),0) AS others FROM holdfast_claim WHERE name=?1) s"          \
     " WHERE l.name=?1 AND ROW_COUNT()=1 AND s.mine=0 AND s.others=0 AND " NOW "<=?13 AND (?14=1 OR s.taken+?6<=?5)"
 
 /* LAST_INSERT_ID() is the ticket. If none was drawn, or the attempt is late, the name becomes NULL and the insert
  * fails. This costs the server 10% less than INSERT ... SELECT with a condition. */
-#define FAST_JOIN(named_lock)                                                                                                \
+#define FAST_JOIN(named_lock)                                                                                          \
     "INSERT INTO holdfast_claim " CLAIM_COLUMNS                                                                        \
     " VALUES (IF(ROW_COUNT()=1 AND LAST_INSERT_ID()<=?13,?1,NULL),LAST_INSERT_ID(),?2,?3,?4,?5,?6," NOW                \
     "+?7,LAST_INSERT_ID(),LAST_INSERT_ID(),?8," named_lock ",?9,?10,?11,?12)"
@@ -90,8 +91,8 @@ static const char *const statements[HF__DB_STATEMENTS] = {
     [HF__DB_BEGIN] = "START TRANSACTION",
     [HF__DB_COMMIT] = "COMMIT",
     /* The floor is read under a lock, so that no sweep raises it and removes the row in between. */
-    [HF__DB_ANCHOR] = "INSERT IGNORE INTO holdfast_lock (name,tail) SELECT ?1,floor FROM holdfast_meta WHERE id=1"
-                      " LOCK IN SHARE MODE",
+    [HF__DB_CREATE_ROW] = "INSERT IGNORE INTO holdfast_lock (name,tail) SELECT ?1,floor FROM holdfast_meta WHERE id=1"
+                          " LOCK IN SHARE MODE",
     [HF__DB_TICKET] = "UPDATE holdfast_lock SET tail=GREATEST(tail+1," NOW ") WHERE name=?1",
     [HF__DB_JOIN] = JOIN("0"),
     [HF__DB_JOIN_LOCKED] = JOIN("COALESCE(GET_LOCK(?15,0),0)"),
@@ -108,33 +109,36 @@ static const char *const statements[HF__DB_STATEMENTS] = {
     [HF__DB_RENEW] = "UPDATE holdfast_claim SET expires_us=GREATEST(expires_us," NOW "+?4),"
                      "bell=CASE WHEN ?5=1 AND kind=3 THEN 0 ELSE bell END,"
                      "entered_us=CASE WHEN ?5=1 AND entered_us=0 THEN " NOW " ELSE entered_us END"
-                     " WHERE " MINE " AND " LIVES,
-    [HF__DB_TAKE] = "UPDATE holdfast_claim SET expires_us=GREATEST(expires_us," NOW "+?4),"
-                    "entered_us=CASE WHEN entered_us=0 THEN " NOW " ELSE entered_us END WHERE " MINE " AND " LIVES
-                    " AND (SELECT s.taken FROM (SELECT COALESCE(SUM(weight),0) AS taken FROM holdfast_claim"
-                    " WHERE name=?1 AND ticket<=?2) s)<=capacity",
-    [HF__DB_LOOK] = "SELECT ?4 FROM holdfast_claim WHERE " MINE " AND " LIVES,
-    [HF__DB_DELETE] = "DELETE FROM holdfast_claim WHERE " MINE " AND mode<>0 AND expires_us>" NOW,
-    [HF__DB_CLEAR] = "DELETE FROM holdfast_claim WHERE " MINE " AND mode<>0",
-    [HF__DB_KEEP] = "UPDATE holdfast_claim SET expires_us=" NOW "+?4,client=" NOBODY ",bell=0 WHERE " MINE
+                     " WHERE " THIS_CLAIM " AND " IS_LIVE,
+    [HF__DB_ENTER] =
+        "UPDATE holdfast_claim SET expires_us=GREATEST(expires_us," NOW "+?4),"
+        "entered_us=CASE WHEN entered_us=0 THEN " NOW " ELSE entered_us END WHERE " THIS_CLAIM " AND " IS_LIVE
+        " AND (SELECT s.taken FROM (SELECT COALESCE(SUM(weight),0) AS taken FROM holdfast_claim"
+        " WHERE name=?1 AND ticket<=?2) s)<=capacity",
+    [HF__DB_INSPECT] = "SELECT ?4 FROM holdfast_claim WHERE " THIS_CLAIM " AND " IS_LIVE,
+    [HF__DB_DELETE] = "DELETE FROM holdfast_claim WHERE " THIS_CLAIM " AND mode<>0 AND expires_us>" NOW,
+    [HF__DB_CLEAR] = "DELETE FROM holdfast_claim WHERE " THIS_CLAIM " AND mode<>0",
+    [HF__DB_KEEP] = "UPDATE holdfast_claim SET expires_us=" NOW "+?4,client=" NO_CLIENT ",bell=0 WHERE " THIS_CLAIM
                     " AND mode<>0 AND expires_us>" NOW,
-    [HF__DB_SHARE] = "UPDATE holdfast_claim SET mode=2,weight=1,bell=0 WHERE " MINE " AND mode<>0 AND expires_us>" NOW,
+    [HF__DB_SHARE] =
+        "UPDATE holdfast_claim SET mode=2,weight=1,bell=0 WHERE " THIS_CLAIM " AND mode<>0 AND expires_us>" NOW,
     [HF__DB_TOMBSTONE] =
-        "INSERT INTO holdfast_claim " CLAIM_COLUMNS " SELECT ?1,l.tail,?2,0,0,1,0,?3," NOW "," NOW "," NOBODY
+        "INSERT INTO holdfast_claim " CLAIM_COLUMNS " SELECT ?1,l.tail,?2,0,0,1,0,?3," NOW "," NOW "," NO_CLIENT
         ",0,'','','',0"
         " FROM holdfast_lock l WHERE l.name=?1 AND NOT EXISTS (SELECT 1 FROM holdfast_claim WHERE name=?1 AND id=?2)",
     [HF__DB_NOTIFY] = "DO 0",
     [HF__DB_UNLOCK] = "DO RELEASE_LOCK(?1)",
     [HF__DB_NAME] =
-        "SELECT " PLACE "," WHO ",c.name FROM holdfast_claim c WHERE c.name=?1 AND c.mode<>0 AND c.expires_us>" NOW
+        "SELECT " PLACE "," HOLDER ",c.name FROM holdfast_claim c WHERE c.name=?1 AND c.mode<>0 AND c.expires_us>" NOW
         " ORDER BY c.ticket",
-    [HF__DB_ALL] = "SELECT " PLACE "," WHO ",c.name FROM holdfast_claim c WHERE c.mode<>0 AND c.expires_us>" NOW
+    [HF__DB_ALL] = "SELECT " PLACE "," HOLDER ",c.name FROM holdfast_claim c WHERE c.mode<>0 AND c.expires_us>" NOW
                    " ORDER BY c.name,c.ticket",
     [HF__DB_EXPIRED] = "SELECT name,ticket FROM holdfast_claim WHERE expires_us<=" NOW " LIMIT ?1",
     [HF__DB_DROP] = "DELETE FROM holdfast_claim WHERE name=?1 AND ticket=?2 AND expires_us<=" NOW,
-    [HF__DB_SWEEPER] = "UPDATE holdfast_meta SET swept_us=?1,floor=GREATEST(floor,?2) WHERE id=1 AND swept_us<=?1-?3",
+    [HF__DB_BEGIN_SWEEP] =
+        "UPDATE holdfast_meta SET swept_us=?1,floor=GREATEST(floor,?2) WHERE id=1 AND swept_us<=?1-?3",
     [HF__DB_IDLE] = "SELECT name FROM holdfast_lock WHERE tail<?1 LIMIT ?2",
-    [HF__DB_FORGET] = "DELETE FROM holdfast_lock WHERE name=?1 AND tail<?2",
+    [HF__DB_DELETE_ROW] = "DELETE FROM holdfast_lock WHERE name=?1 AND tail<?2",
 };
 
 const hf__dialect hf__mysql_dialect = {

@@ -81,9 +81,9 @@ static const char *advice(unsigned number, hf__error_class error_class)
 
 static int fail(hf__my_conn *conn, const char *flaw, hf__reply *reply, hf_error *err)
 {
-    unsigned    number = mysql_errno(conn->mysql);
+    unsigned        number = mysql_errno(conn->mysql);
     hf__error_class error_class = classify(number, mysql_sqlstate(conn->mysql), mysql_error(conn->mysql));
-    int         status = error_class == HF__ERROR_RETRY || error_class == HF__ERROR_LOST ? HF_EUNREACHABLE : HF_EREFUSED;
+    int status = error_class == HF__ERROR_RETRY || error_class == HF__ERROR_LOST ? HF_EUNREACHABLE : HF_EREFUSED;
 
     if (reply != NULL)
         reply->error_class = error_class;

@@ -21,11 +21,11 @@ int hf__my_wait(const hf__my_conn *conn, int wanted, int64_t deadline_us);
 
 /* Completes a non-blocking call. `wait` is the result of its _start function, and `resume` calls its _cont function.
  * Yields false if the deadline has passed; the connection must then be closed. */
-#define HF__MY_FINISHED(conn, wait, deadline_us, go_on)                                                                \
+#define HF__MY_FINISHED(conn, wait, deadline_us, resume)                                                               \
     ({                                                                                                                 \
         int wait_ = (wait), ready_ = 1;                                                                                \
         while (wait_ != 0 && (ready_ = hf__my_wait((conn), wait_, (deadline_us))) != 0)                                \
-            wait_ = (go_on);                                                                                           \
+            wait_ = (resume);                                                                                          \
         ready_ != 0;                                                                                                   \
     })
 

@@ -8,7 +8,7 @@
 typedef struct hf__mysql {
     hf__db        db;
     hf__my_target target;
-    hf__my_notify     notify;
+    hf__my_notify notify;
 } hf__mysql;
 
 static inline hf__my_notify *hf__mysql_notify(hf__db *db)

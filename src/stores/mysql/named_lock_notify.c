@@ -20,7 +20,7 @@
 
 typedef enum wait_result { RELEASED, TIMED_OUT, FAILED } wait_result;
 
-static bool take_answer(void *arg, const hf__sql_value *columns, int count)
+static bool on_get_lock_row(void *arg, const hf__sql_value *columns, int count)
 {
     *(wait_result *)arg = count < 1 || columns[0].len == 0 ? FAILED : columns[0].number == 1 ? RELEASED : TIMED_OUT;
     return true;
@@ -29,11 +29,11 @@ static bool take_answer(void *arg, const hf__sql_value *columns, int count)
 /* Blocks until the predecessor's named lock is free. The same statement releases it again. */
 static wait_result listen_for(hf__my_listener *listener, hf__my_conn *conn, const hf_id *pred)
 {
-    hf__db   *db = listener->notify->db;
-    wait_result     answer = FAILED;
-    hf__reply reply = {.row = take_answer, .arg = &answer};
-    char      named_lock[HF__NAMED_LOCK_SIZE], sql[200];
-    int       len, status = HF_OK;
+    hf__db     *db = listener->notify->db;
+    wait_result result = FAILED;
+    hf__reply   reply = {.row = on_get_lock_row, .arg = &result};
+    char        named_lock[HF__NAMED_LOCK_SIZE], sql[200];
+    int         len, status = HF_OK;
 
     if (conn->mysql == NULL) {
         int64_t until_us = hf__after_ms(hf__now_us(), db->base.env->server_timeout_ms);
@@ -46,7 +46,7 @@ static wait_result listen_for(hf__my_listener *listener, hf__my_conn *conn, cons
     status = hf__mysql_driver.exchange(conn, sql, (size_t)len, hf__after_ms(hf__now_us(), SLICE_S * 1000 + SLACK_MS),
                                        &reply, NULL);
     if (status == HF_OK)
-        return answer;
+        return result;
     hf__mysql_driver.close(conn);
     return FAILED;
 }
@@ -64,14 +64,14 @@ static hf__waiter *next_waiter(hf__db *db)
 
 /* Returns true if the waiter must be woken. After a release or a failure, that named lock is not waited for again:
  * if its claim still lives, the lock no longer tracks it. The caller holds the waiters' mutex. */
-static bool settle(hf__db *db, const hf_id *id, const hf_id *pred, wait_result answer)
+static bool finish_wait(hf__db *db, const hf_id *id, const hf_id *pred, wait_result result)
 {
     hf__waiter *waiter = hf__waiters_find(&db->waiters, id);
 
     if (waiter == NULL || !waiter->wants_listener || !waiter->has_listener || !hf__id_equal(&waiter->pred_id, pred))
         return false;
     waiter->has_listener = false;
-    if (answer == TIMED_OUT)
+    if (result == TIMED_OUT)
         return false;
     waiter->wants_listener = false;
     db->waiters.listening--;
@@ -93,18 +93,18 @@ static void serve(hf__my_listener *listener, hf__my_conn *conn, hf__waiter *wait
     hf__db             *db = listener->notify->db;
     const hf_store_env *env = db->base.env;
     hf_id               id = waiter->id, pred = waiter->pred_id;
-    wait_result               answer;
+    wait_result         result;
     bool                must_wake;
 
     waiter->has_listener = true;
     listener->busy = true;
     listener->waiter = id;
     pthread_mutex_unlock(&db->waiters.mutex);
-    answer = listen_for(listener, conn, &pred);
+    result = listen_for(listener, conn, &pred);
     pthread_mutex_lock(&db->waiters.mutex);
     listener->busy = false;
     drain(listener->stop_fd);
-    must_wake = settle(db, &id, &pred, answer);
+    must_wake = finish_wait(db, &id, &pred, result);
     if (!must_wake)
         return;
     pthread_mutex_unlock(&db->waiters.mutex);
@@ -115,10 +115,10 @@ static void serve(hf__my_listener *listener, hf__my_conn *conn, hf__waiter *wait
 static void *listener_run(void *arg)
 {
     hf__my_listener *listener = arg;
-    hf__my_notify    *notify = listener->notify;
-    hf__db       *db = notify->db;
-    hf__my_conn   conn = {.stop_fd = listener->stop_fd};
-    hf__waiter   *waiter;
+    hf__my_notify   *notify = listener->notify;
+    hf__db          *db = notify->db;
+    hf__my_conn      conn = {.stop_fd = listener->stop_fd};
+    hf__waiter      *waiter;
 
     pthread_mutex_lock(&db->waiters.mutex);
     while (!notify->closing) {
@@ -161,13 +161,13 @@ static void stop(const hf__my_listener *listener)
 }
 
 /* Stops listeners whose waiters are gone. Returns true if a listener is idle. The caller holds the waiters' mutex. */
-static bool tidy(hf__my_notify *notify)
+static bool stop_unneeded(hf__my_notify *notify)
 {
     bool free_one = false;
 
     for (int i = 0; i < HF__MY_LISTENERS_MAX; i++) {
         hf__my_listener *listener = &notify->listeners[i];
-        hf__waiter   *waiter;
+        hf__waiter      *waiter;
         if (!listener->started)
             continue;
         free_one = free_one || !listener->busy;
@@ -201,10 +201,10 @@ static void start_one(hf__my_notify *notify)
 static void notifier_update(hf__db *db)
 {
     hf__my_notify *notify = hf__mysql_notify(db);
-    bool       free_one;
+    bool           free_one;
 
     pthread_mutex_lock(&db->waiters.mutex);
-    free_one = tidy(notify);
+    free_one = stop_unneeded(notify);
     if (next_waiter(db) != NULL) {
         if (!free_one)
             start_one(notify);
@@ -240,15 +240,15 @@ const hf__db_notifier hf__mysql_notifier = {notifier_subscribe, notifier_update,
 /* Galera replicates rows between nodes, but not named locks. */
 static bool is_galera(hf__db *db, hf__slot *slot, int64_t deadline_us)
 {
-    static const char *const questions[] = {
+    static const char *const queries[] = {
         "SELECT variable_value FROM information_schema.global_variables WHERE variable_name='wsrep_on'",
         "SELECT variable_value FROM performance_schema.global_variables WHERE variable_name='wsrep_on'",
     };
-    char answer[32];
+    char result[32];
 
-    for (size_t i = 0; i < sizeof questions / sizeof questions[0]; i++) {
-        if (hf__db_query(db, slot, questions[i], answer, sizeof answer, deadline_us, NULL) == HF_OK &&
-            (strcasecmp(answer, "ON") == 0 || strcmp(answer, "1") == 0))
+    for (size_t i = 0; i < sizeof queries / sizeof queries[0]; i++) {
+        if (hf__db_query(db, slot, queries[i], result, sizeof result, deadline_us, NULL) == HF_OK &&
+            (strcasecmp(result, "ON") == 0 || strcmp(result, "1") == 0))
             return true;
     }
     return false;

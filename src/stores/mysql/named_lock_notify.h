@@ -19,19 +19,19 @@ struct hf__my_notify;
 
 typedef struct hf__my_listener {
     struct hf__my_notify *notify;
-    pthread_t         thread;
-    bool              started;
-    hf_id             waiter; /* this and `busy` are guarded by the waiters' mutex */
-    bool              busy;
-    int               stop_fd; /* becomes readable to cancel the current wait */
+    pthread_t             thread;
+    bool                  started;
+    hf_id                 waiter; /* this and `busy` are guarded by the waiters' mutex */
+    bool                  busy;
+    int                   stop_fd; /* becomes readable to cancel the current wait */
 } hf__my_listener;
 
 typedef struct hf__my_notify {
-    hf__db        *db;
-    pthread_cond_t work; /* with the waiters' mutex */
-    bool           closing;
-    hf__my_listener   listeners[HF__MY_LISTENERS_MAX];
-    char           reason[200]; /* why named locks are unusable; "" if they work */
+    hf__db         *db;
+    pthread_cond_t  work; /* with the waiters' mutex */
+    bool            closing;
+    hf__my_listener listeners[HF__MY_LISTENERS_MAX];
+    char            reason[200]; /* why named locks are unusable; "" if they work */
 } hf__my_notify;
 
 extern const hf__db_notifier hf__mysql_notifier;

@@ -17,8 +17,8 @@ static void check_server(hf__db_check *c)
     hf__db_report(c->request, strcmp(text, "read committed") == 0 ? 0 : 2, "session", "%s", text);
     hf__db_check_query(c, "SELECT pg_is_in_recovery()", text, sizeof text);
     hf__db_report(c->request, text[0] == 't' ? 2 : 0, "writes",
-                text[0] == 't' ? "the server is a standby: nothing can be taken or released"
-                               : "the server takes writes");
+                  text[0] == 't' ? "the server is a standby: nothing can be taken or released"
+                                 : "the server takes writes");
 }
 
 static void check_schema(hf__db_check *c)
@@ -48,7 +48,8 @@ static void check_durability(hf__db_check *c)
         hf__db_check_query(c, sql, text, sizeof text);
         bool off = strcmp(text, "off") == 0;
         hf__db_report(c->request, off ? 1 : 0, "durability", "%s=%s%s", settings[i], text,
-                    off ? ": a crash may forget the newest grants, and a second holder gets in beside the first" : "");
+                      off ? ": a crash may forget the newest grants, and a second holder gets in beside the first"
+                          : "");
     }
 }
 
@@ -56,9 +57,9 @@ static void check_durability(hf__db_check *c)
 static void check_waiting(hf__db_check *c)
 {
     hf__pg_listener *listener = hf__postgres_listener(c->db);
-    char        reason[200];
-    hf_error    err = {0};
-    bool        ready;
+    char             reason[200];
+    hf_error         err = {0};
+    bool             ready;
 
     pthread_mutex_lock(&c->db->waiters.mutex);
     ready = listener->ready;

@@ -11,8 +11,8 @@
 #include "base/clock.h"
 #include "base/error.h"
 #include "stores/postgres/dialect.h"
-#include "stores/postgres/pooled.h"
 #include "stores/postgres/errors.h"
+#include "stores/postgres/pooled.h"
 
 #define BYTEA 17
 #define NO_SUCH_STATEMENT "26000"
@@ -64,32 +64,32 @@ static size_t decode(unsigned char *to, const char *text, size_t len)
     return count;
 }
 
-static bool make_room(hf__pg_conn *conn, const PGresult *result, int row, int count)
+static bool grow_scratch(hf__pg_conn *conn, const PGresult *result, int row, int count)
 {
     size_t         need = 1;
     unsigned char *scratch;
 
     for (int i = 0; i < count; i++)
         need += (size_t)PQgetlength(result, row, i);
-    if (need <= conn->room)
+    if (need <= conn->scratch_size)
         return true;
     scratch = realloc(conn->scratch, need);
     if (scratch == NULL)
         return false;
     conn->scratch = scratch;
-    conn->room = need;
+    conn->scratch_size = need;
     return true;
 }
 
-static bool give_row(hf__pg_conn *conn, const PGresult *result, int row, hf__reply *reply)
+static bool emit_row(hf__pg_conn *conn, const PGresult *result, int row, hf__reply *reply)
 {
-    hf__sql_value columns[HF__COLUMNS_MOST];
-    int           count = PQnfields(result) < HF__COLUMNS_MOST ? PQnfields(result) : HF__COLUMNS_MOST;
+    hf__sql_value columns[HF__COLUMNS_MAX];
+    int           count = PQnfields(result) < HF__COLUMNS_MAX ? PQnfields(result) : HF__COLUMNS_MAX;
     size_t        used = 0;
 
     if (reply->row == NULL)
         return true;
-    if (!make_room(conn, result, row, count))
+    if (!grow_scratch(conn, result, row, count))
         return false;
     for (int i = 0; i < count; i++) {
         const char *text = PQgetvalue(result, row, i);
@@ -117,7 +117,7 @@ static bool begins_with(const char *text, const char *word)
  * sync from BEGIN until after the statement that follows COMMIT, so the server replies to all of those at once. With
  * `single_sync`, the only sync is at the end, so that a pooler keeps the whole batch in one session.
  */
-static bool send_all(hf__pg_conn *conn, char *text, bool whole, size_t *syncs)
+static bool send_all(hf__pg_conn *conn, char *text, bool single_sync, size_t *syncs)
 {
     char *save = NULL, *at = strtok_r(text, ";", &save), *next;
     bool  open = false, after = false;
@@ -129,7 +129,7 @@ static bool send_all(hf__pg_conn *conn, char *text, bool whole, size_t *syncs)
         after = begins_with(at, "COMMIT");
         if (!PQsendQueryParams(conn->pg, at, 0, NULL, NULL, NULL, NULL, 0))
             return false;
-        if (next != NULL && (open || after || whole))
+        if (next != NULL && (open || after || single_sync))
             continue;
         if (!PQpipelineSync(conn->pg))
             return false;
@@ -174,7 +174,7 @@ static const char *state_of(const hf__pg_conn *conn, const PGresult *result)
     return conn->pooled && state != NULL && strcmp(state, NO_SUCH_FEATURE) == 0 ? READ_ONLY : state;
 }
 
-static int take_result(hf__pg_conn *conn, const PGresult *result, hf__reply *reply, size_t *bytes, hf_error *err)
+static int handle_result(hf__pg_conn *conn, const PGresult *result, hf__reply *reply, size_t *bytes, hf_error *err)
 {
     const char *state;
 
@@ -182,11 +182,11 @@ static int take_result(hf__pg_conn *conn, const PGresult *result, hf__reply *rep
     case PGRES_TUPLES_OK:
         *bytes += PQresultMemorySize(result);
         for (int row = 0; row < PQntuples(result); row++)
-            if (!give_row(conn, result, row, reply))
+            if (!emit_row(conn, result, row, reply))
                 return hf__fail(err, HF_EEXHAUSTED, "out of memory for an answer of the lock database");
         break;
     case PGRES_COMMAND_OK:
-        if (reply->count < reply->room)
+        if (reply->count < reply->capacity)
             reply->changed[reply->count] =
                 number_of(PQcmdTuples((PGresult *)result), strlen(PQcmdTuples((PGresult *)result)));
         break;
@@ -198,17 +198,17 @@ static int take_result(hf__pg_conn *conn, const PGresult *result, hf__reply *rep
         return hf__pg_fail(conn, hf__pg_classify(state), state, PQresultErrorField(result, PG_DIAG_MESSAGE_PRIMARY),
                            reply, err);
     }
-    if (*bytes <= HF__REPLY_BYTES_MOST)
+    if (*bytes <= HF__REPLY_BYTES_MAX)
         return HF_OK;
     reply->error_class = HF__ERROR_LOST;
     return hf__fail(err, HF_EEXHAUSTED, "the lock database %s: its answer is longer than %u MiB", conn->target->url,
-                    HF__REPLY_BYTES_MOST >> 20);
+                    HF__REPLY_BYTES_MAX >> 20);
 }
 
 /* Whether this is a server error in an optional statement (see hf__reply.needed). */
 static bool may_fail(const hf__reply *reply, const PGresult *result)
 {
-    return reply->needed > 0 && reply->count >= reply->needed && PQresultStatus(result) == PGRES_FATAL_ERROR &&
+    return reply->required > 0 && reply->count >= reply->required && PQresultStatus(result) == PGRES_FATAL_ERROR &&
            PQresultErrorField(result, PG_DIAG_SQLSTATE) != NULL;
 }
 
@@ -217,7 +217,7 @@ static bool may_fail(const hf__reply *reply, const PGresult *result)
 static int read_all(hf__pg_conn *conn, size_t expected, const bool *added, int64_t deadline_us, hf__reply *reply,
                     hf_error *err)
 {
-    hf__reply nobody = {.row = NULL};
+    hf__reply discarded = {.row = NULL};
     size_t    syncs = 0, bytes = 0;
     PGresult *result;
     bool      ended = false; /* the last result was NULL; two in a row mean that libpq expects no more */
@@ -240,10 +240,10 @@ static int read_all(hf__pg_conn *conn, size_t expected, const bool *added, int64
         if (PQresultStatus(result) == PGRES_PIPELINE_SYNC)
             syncs++;
         else if (failed == HF_OK && PQresultStatus(result) != PGRES_PIPELINE_ABORTED && !may_fail(reply, result))
-            failed = take_result(conn, result, added != NULL && *added ? &nobody : reply, &bytes, err);
+            failed = handle_result(conn, result, added != NULL && *added ? &discarded : reply, &bytes, err);
         PQclear(result);
         if (reply->error_class == HF__ERROR_NONE)
-            reply->error_class = nobody.error_class;
+            reply->error_class = discarded.error_class;
         if (PQstatus(conn->pg) != CONNECTION_OK) {
             reply->error_class = HF__ERROR_LOST;
             return failed != HF_OK ? failed : hf__pg_lost(conn, reply, err);

@@ -15,7 +15,7 @@ typedef struct hf__pg_conn {
     PGconn              *pg;
     const hf__pg_target *target;
     unsigned char       *scratch; /* the decoded bytea columns of one row */
-    size_t               room;
+    size_t               scratch_size;
     bool                 unprepared; /* the last batch found the prepared statements missing */
     bool                 prepared;   /* this connection has prepared the statements */
     bool                 pooled;     /* a pooler may give each transaction a different session */

@@ -10,8 +10,8 @@
 #include "base/error.h"
 #include "stores/database/failover.h"
 #include "stores/postgres/dialect.h"
-#include "stores/postgres/pooled.h"
 #include "stores/postgres/errors.h"
+#include "stores/postgres/pooled.h"
 
 /* While connecting, libpq and its dependencies hold internal locks, which would stay locked in a forked child. This
  * lock makes fork() wait for the current step. */
@@ -35,7 +35,7 @@ static void init_process(void)
 
 /* ---- The session ------------------------------------------------------------------------------------------------- */
 
-static bool take_number(void *arg, const hf__sql_value *columns, int count)
+static bool on_number_row(void *arg, const hf__sql_value *columns, int count)
 {
     *(int64_t *)arg = count > 0 ? columns[0].number : 0;
     return true;
@@ -45,7 +45,7 @@ int64_t hf__pg_session(hf__pg_conn *conn, int64_t deadline_us, hf_error *err)
 {
     static const char sql[] = "SELECT pg_backend_pid()";
     int64_t           pid = 0;
-    hf__reply         reply = {.row = take_number, .arg = &pid};
+    hf__reply         reply = {.row = on_number_row, .arg = &pid};
 
     return hf__pg_exchange(conn, sql, sizeof sql - 1, deadline_us, &reply, err) == HF_OK ? pid : 0;
 }
@@ -92,7 +92,7 @@ static void conn_close(void *arg)
     free(conn->scratch);
     conn->pg = NULL;
     conn->scratch = NULL;
-    conn->room = 0;
+    conn->scratch_size = 0;
     conn->prepared = conn->pooled = false;
 }
 
@@ -105,7 +105,7 @@ static void ignore_notice(void *arg, const PGresult *result)
 /* Appends one host to the target's keywords. libpq uses the last value of a repeated keyword. */
 static PGconn *start(const hf__pg_target *t, int host, const char *address)
 {
-    const char *keywords[HF__PG_WORDS_MOST + 3], *values[HF__PG_WORDS_MOST + 3];
+    const char *keywords[HF__PG_KEYWORDS_MAX + 3], *values[HF__PG_KEYWORDS_MAX + 3];
     int         count = t->count;
 
     memcpy(keywords, t->keywords, sizeof *keywords * (size_t)count);
@@ -147,8 +147,8 @@ static int connect_to(void *arg, int host, const char *address, int64_t until_us
 
 static int conn_open(void *arg, void *target, int64_t deadline_us, hf_error *err)
 {
-    hf__pg_conn    *conn = arg;
-    hf__pg_target  *t = target;
+    hf__pg_conn       *conn = arg;
+    hf__pg_target     *t = target;
     const hf__failover failover = {t->hosts, t->host_count, &t->last, 0, connect_to, conn};
 
     pthread_once(&init_once, init_process);

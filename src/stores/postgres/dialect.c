@@ -7,7 +7,7 @@
 #include "stores/postgres/dialect.h"
 
 #define NOW "(extract(epoch FROM clock_timestamp())*1000000)::bigint"
-#define NOBODY "'\\x00000000000000000000000000000000'::bytea"
+#define NO_CLIENT "'\\x00000000000000000000000000000000'::bytea"
 
 /* The row of holdfast_meta is inserted last, so its presence proves that all tables exist. */
 static const char schema[] =
@@ -66,11 +66,11 @@ static const char view[] =
     "    AND c.expires_us > (extract(epoch FROM clock_timestamp()) * 1000000)::bigint) q";
 
 #define PLACE "c.ticket,c.id,c.kind,c.mode,c.capacity,c.weight,c.expires_us,c.client,0,0"
-#define WHO "c.host,c.program,c.note,c.pid,(CASE WHEN c.entered_us>0 THEN c.entered_us ELSE c.queued_us END)/1000"
-#define QUEUE "SELECT " PLACE "," WHO "," NOW " FROM (SELECT 1) one LEFT JOIN holdfast_claim c ON c.name=$1"
-#define MINE "name=?1 AND (?2=0 OR ticket=?2) AND id=?3"
-#define MINE_PREPARED "name=$1 AND ($2=0 OR ticket=$2) AND id=$3"
-#define LIVES "expires_us>" NOW " AND mode<>0 AND client<>" NOBODY
+#define HOLDER "c.host,c.program,c.note,c.pid,(CASE WHEN c.entered_us>0 THEN c.entered_us ELSE c.queued_us END)/1000"
+#define QUEUE "SELECT " PLACE "," HOLDER "," NOW " FROM (SELECT 1) one LEFT JOIN holdfast_claim c ON c.name=$1"
+#define THIS_CLAIM "name=?1 AND (?2=0 OR ticket=?2) AND id=?3"
+#define THIS_CLAIM_PREPARED "name=$1 AND ($2=0 OR ticket=$2) AND id=$3"
+#define IS_LIVE "expires_us>" NOW " AND mode<>0 AND client<>" NO_CLIENT
 #define CLAIM_COLUMNS                                                                                                  \
     "(name,ticket,id,kind,mode,capacity,weight,expires_us,queued_us,entered_us,client,host,program,note,pid)"
 
@@ -107,16 +107,16 @@ const char hf__postgres_prepare[] =
     "PREPARE hf_renew(bytea,bigint,bytea,bigint,int) AS "
     "UPDATE holdfast_claim SET expires_us=greatest(expires_us," NOW "+$4),"
     "entered_us=CASE WHEN $5=1 AND entered_us=0 THEN " NOW " ELSE entered_us END"
-    " WHERE " MINE_PREPARED " AND " LIVES ";"
+    " WHERE " THIS_CLAIM_PREPARED " AND " IS_LIVE ";"
     "PREPARE hf_take(bytea,bigint,bytea,bigint) AS "
     "UPDATE holdfast_claim SET expires_us=greatest(expires_us," NOW "+$4),"
-    "entered_us=CASE WHEN entered_us=0 THEN " NOW " ELSE entered_us END WHERE " MINE_PREPARED " AND " LIVES
+    "entered_us=CASE WHEN entered_us=0 THEN " NOW " ELSE entered_us END WHERE " THIS_CLAIM_PREPARED " AND " IS_LIVE
     " AND (SELECT s.taken FROM (SELECT coalesce(SUM(weight),0) AS taken FROM "
     "holdfast_claim"
     " WHERE name=$1 AND ticket<=$2) s)<=capacity"
     ";"
     "PREPARE hf_delete(bytea,bigint,bytea) AS "
-    "DELETE FROM holdfast_claim WHERE " MINE_PREPARED " AND mode<>0 AND expires_us>" NOW ";"
+    "DELETE FROM holdfast_claim WHERE " THIS_CLAIM_PREPARED " AND mode<>0 AND expires_us>" NOW ";"
     /* Notifies only if there is a waiter, because a commit with a notification takes a server-wide lock. */
     "PREPARE hf_ring(bytea,bytea,int) AS "
     "SELECT CASE WHEN w.client=$2 THEN w.id END,"
@@ -124,7 +124,7 @@ const char hf__postgres_prepare[] =
     "pg_notify('holdfast_'||encode(w.client,'hex'),encode(w.id,'hex')) END"
     " FROM (SELECT id,client,entered_us,capacity,weight,sum(weight) OVER (ORDER BY "
     "ticket) AS taken"
-    " FROM holdfast_claim WHERE name=$1) w WHERE w.entered_us=0 AND w.client<>" NOBODY
+    " FROM holdfast_claim WHERE name=$1) w WHERE w.entered_us=0 AND w.client<>" NO_CLIENT
     " AND (w.taken<=w.capacity OR ($3=1 AND w.taken-w.weight<=w.capacity))"
     ";";
 
@@ -133,8 +133,9 @@ static const char *const statements[HF__DB_STATEMENTS] = {
     [HF__DB_BEGIN] = "BEGIN",
     [HF__DB_COMMIT] = "COMMIT",
     /* The floor is read under a lock, so that no sweep raises it and removes the row in between. */
-    [HF__DB_ANCHOR] = "INSERT INTO holdfast_lock (name,tail) SELECT ?1,floor FROM holdfast_meta WHERE id=1 FOR SHARE"
-                      " ON CONFLICT DO NOTHING",
+    [HF__DB_CREATE_ROW] =
+        "INSERT INTO holdfast_lock (name,tail) SELECT ?1,floor FROM holdfast_meta WHERE id=1 FOR SHARE"
+        " ON CONFLICT DO NOTHING",
     [HF__DB_TICKET] = "EXECUTE hf_ticket(?1)",
     [HF__DB_JOIN] = "EXECUTE hf_join(?1,?2,?3,?4,?5,?6,?7,?8,?9,?10,?11,?12,?13,?14)",
     [HF__DB_JOIN_LOCKED] = "SELECT 0",
@@ -146,28 +147,29 @@ static const char *const statements[HF__DB_STATEMENTS] = {
     [HF__DB_AHEAD] = "EXECUTE hf_ahead(?1,?2)",
     [HF__DB_REAP] = "DELETE FROM holdfast_claim WHERE name=?1 AND expires_us<=" NOW,
     [HF__DB_RENEW] = "EXECUTE hf_renew(?1,?2,?3,?4,?5)",
-    [HF__DB_TAKE] = "EXECUTE hf_take(?1,?2,?3,?4)",
-    [HF__DB_LOOK] = "SELECT ?4 FROM holdfast_claim WHERE " MINE " AND " LIVES,
+    [HF__DB_ENTER] = "EXECUTE hf_take(?1,?2,?3,?4)",
+    [HF__DB_INSPECT] = "SELECT ?4 FROM holdfast_claim WHERE " THIS_CLAIM " AND " IS_LIVE,
     [HF__DB_DELETE] = "EXECUTE hf_delete(?1,?2,?3)",
-    [HF__DB_CLEAR] = "DELETE FROM holdfast_claim WHERE " MINE " AND mode<>0",
-    [HF__DB_KEEP] = "UPDATE holdfast_claim SET expires_us=" NOW "+?4,client=" NOBODY " WHERE " MINE
+    [HF__DB_CLEAR] = "DELETE FROM holdfast_claim WHERE " THIS_CLAIM " AND mode<>0",
+    [HF__DB_KEEP] = "UPDATE holdfast_claim SET expires_us=" NOW "+?4,client=" NO_CLIENT " WHERE " THIS_CLAIM
                     " AND mode<>0 AND expires_us>" NOW,
-    [HF__DB_SHARE] = "UPDATE holdfast_claim SET mode=2,weight=1 WHERE " MINE " AND mode<>0 AND expires_us>" NOW,
+    [HF__DB_SHARE] = "UPDATE holdfast_claim SET mode=2,weight=1 WHERE " THIS_CLAIM " AND mode<>0 AND expires_us>" NOW,
     [HF__DB_TOMBSTONE] =
-        "INSERT INTO holdfast_claim " CLAIM_COLUMNS " SELECT ?1,l.tail,?2,0,0,1,0,?3," NOW "," NOW "," NOBODY
+        "INSERT INTO holdfast_claim " CLAIM_COLUMNS " SELECT ?1,l.tail,?2,0,0,1,0,?3," NOW "," NOW "," NO_CLIENT
         ",'','','',0 FROM holdfast_lock l WHERE l.name=?1 AND l.xmin=pg_current_xact_id()::xid"
         " AND NOT EXISTS (SELECT 1 FROM holdfast_claim WHERE name=?1 AND id=?2)",
     [HF__DB_NOTIFY] = "EXECUTE hf_ring(?1,?2,?3)",
     [HF__DB_UNLOCK] = "SELECT 0",
-    [HF__DB_NAME] = "SELECT " PLACE "," WHO ",c.name FROM holdfast_claim c WHERE c.name=?1 AND c.mode<>0"
+    [HF__DB_NAME] = "SELECT " PLACE "," HOLDER ",c.name FROM holdfast_claim c WHERE c.name=?1 AND c.mode<>0"
                     " AND c.expires_us>" NOW " ORDER BY c.ticket",
-    [HF__DB_ALL] = "SELECT " PLACE "," WHO ",c.name FROM holdfast_claim c WHERE c.mode<>0 AND c.expires_us>" NOW
+    [HF__DB_ALL] = "SELECT " PLACE "," HOLDER ",c.name FROM holdfast_claim c WHERE c.mode<>0 AND c.expires_us>" NOW
                    " ORDER BY c.name,c.ticket",
     [HF__DB_EXPIRED] = "SELECT name,ticket FROM holdfast_claim WHERE expires_us<=" NOW " LIMIT ?1",
     [HF__DB_DROP] = "DELETE FROM holdfast_claim WHERE name=?1 AND ticket=?2 AND expires_us<=" NOW,
-    [HF__DB_SWEEPER] = "UPDATE holdfast_meta SET swept_us=?1,floor=greatest(floor,?2) WHERE id=1 AND swept_us<=?1-?3",
+    [HF__DB_BEGIN_SWEEP] =
+        "UPDATE holdfast_meta SET swept_us=?1,floor=greatest(floor,?2) WHERE id=1 AND swept_us<=?1-?3",
     [HF__DB_IDLE] = "SELECT name FROM holdfast_lock WHERE tail<?1 LIMIT ?2",
-    [HF__DB_FORGET] = "DELETE FROM holdfast_lock WHERE name=?1 AND tail<?2",
+    [HF__DB_DELETE_ROW] = "DELETE FROM holdfast_lock WHERE name=?1 AND tail<?2",
 };
 
 const hf__dialect hf__postgres_dialect = {

@@ -9,13 +9,13 @@
 hf__error_class hf__pg_classify(const char *state)
 {
     static const struct {
-        const char *state; /* an SQLSTATE, or its two-character class */
+        const char     *state; /* an SQLSTATE, or its two-character class */
         hf__error_class error_class;
     } known[] = {
-        {"40", HF__ERROR_RETRY},     {"55P03", HF__ERROR_RETRY}, {"57014", HF__ERROR_RETRY},
-        {"23505", HF__ERROR_RETRY},  {"42P07", HF__ERROR_RETRY}, {"42710", HF__ERROR_RETRY},
+        {"40", HF__ERROR_RETRY},       {"55P03", HF__ERROR_RETRY}, {"57014", HF__ERROR_RETRY},
+        {"23505", HF__ERROR_RETRY},    {"42P07", HF__ERROR_RETRY}, {"42710", HF__ERROR_RETRY},
         {"42P01", HF__ERROR_NO_TABLE}, {"25006", HF__ERROR_LOST},  {"53300", HF__ERROR_LOST},
-        {"57", HF__ERROR_LOST},      {"08", HF__ERROR_LOST},     {"25", HF__ERROR_LOST},
+        {"57", HF__ERROR_LOST},        {"08", HF__ERROR_LOST},     {"25", HF__ERROR_LOST},
     };
 
     for (size_t i = 0; i < sizeof known / sizeof known[0]; i++)
@@ -39,8 +39,8 @@ static const char *advice(hf__error_class error_class, const char *state)
     }
 }
 
-int hf__pg_fail(const hf__pg_conn *conn, hf__error_class error_class, const char *state, const char *message, hf__reply *reply,
-                hf_error *err)
+int hf__pg_fail(const hf__pg_conn *conn, hf__error_class error_class, const char *state, const char *message,
+                hf__reply *reply, hf_error *err)
 {
     int status = error_class == HF__ERROR_RETRY || error_class == HF__ERROR_LOST ? HF_EUNREACHABLE : HF_EREFUSED;
     int len;
@@ -86,17 +86,17 @@ static bool is_about_tls(const char *line, size_t len)
 /* If any host was unreachable, so is the store: that host may be the one that accepts the client. */
 int hf__pg_not_connected(const hf__pg_conn *conn, hf_error *err)
 {
-    const char *text = PQerrorMessage(conn->pg);
+    const char     *text = PQerrorMessage(conn->pg);
     hf__error_class error_class = HF__ERROR_NONE;
-    char        state[6] = "";
+    char            state[6] = "";
 
     for (const char *line = text; *line != '\0' && error_class != HF__ERROR_LOST;) {
         size_t len = strcspn(line, "\n");
         if (line == text || strncmp(line, "connection to server", 20) == 0) {
             find_state(line, len, state);
             error_class = state[0] != '\0'          ? hf__pg_classify(state)
-                      : is_about_tls(line, len) ? HF__ERROR_REFUSED
-                                                : HF__ERROR_LOST;
+                          : is_about_tls(line, len) ? HF__ERROR_REFUSED
+                                                    : HF__ERROR_LOST;
         }
         line += len + (line[len] == '\n');
     }

@@ -8,8 +8,8 @@
 hf__error_class hf__pg_classify(const char *state);
 
 /* Reports an error with the first line of libpq's message. `reply` and `err` may be NULL. */
-int hf__pg_fail(const hf__pg_conn *conn, hf__error_class error_class, const char *state, const char *message, hf__reply *reply,
-                hf_error *err);
+int hf__pg_fail(const hf__pg_conn *conn, hf__error_class error_class, const char *state, const char *message,
+                hf__reply *reply, hf_error *err);
 
 /* These report a lost connection and a timeout. */
 int hf__pg_lost(const hf__pg_conn *conn, hf__reply *reply, hf_error *err);

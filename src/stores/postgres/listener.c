@@ -16,8 +16,8 @@
 #include "stores/postgres/postgres.h"
 
 #define CHANNEL_SIZE 64
-#define AGAIN_MS 1000
-#define SWALLOWED_MS 60000
+#define RETRY_MS 1000
+#define UNSUPPORTED_RETRY_MS 60000
 #define TRIES 4
 
 static void set_ready(hf__pg_listener *listener, bool ready, const char *reason)
@@ -37,7 +37,7 @@ static bool pause_ms(const hf__pg_listener *listener, int64_t ms)
 }
 
 /* Waits for input and consumes it. Returns false on a lost connection, a stop request or a timeout. */
-static bool take_in(const hf__pg_listener *listener, hf__pg_conn *conn, int ms)
+static bool consume_input(const hf__pg_listener *listener, hf__pg_conn *conn, int ms)
 {
     struct pollfd fds[2] = {{.fd = PQsocket(conn->pg), .events = POLLIN}, {.fd = listener->stop_fd, .events = POLLIN}};
 
@@ -62,22 +62,22 @@ static bool deliver(const hf__pg_listener *listener, hf__pg_conn *conn)
     char                channel[CHANNEL_SIZE];
     const hf_store_env *env = listener->db->base.env;
     bool                probe = false;
-    PGnotify           *note;
+    PGnotify           *notification;
     hf_id               id;
 
     channel_of(listener->db, channel);
-    while ((note = PQnotifies(conn->pg)) != NULL) {
-        bool ours = strcmp(note->relname, channel) == 0;
-        if (ours && hf__id_parse(&id, note->extra))
+    while ((notification = PQnotifies(conn->pg)) != NULL) {
+        bool ours = strcmp(notification->relname, channel) == 0;
+        if (ours && hf__id_parse(&id, notification->extra))
             env->post_claim(env->core, &id);
         else
             probe = probe || ours;
-        PQfreemem(note);
+        PQfreemem(notification);
     }
     return probe;
 }
 
-static int say(hf__pg_conn *conn, const char *sql, int64_t until_us, hf_error *err)
+static int execute(hf__pg_conn *conn, const char *sql, int64_t until_us, hf_error *err)
 {
     hf__reply reply = {.row = NULL};
 
@@ -98,7 +98,8 @@ static bool sessions_change(hf__pg_conn *a, hf__pg_conn *b, int64_t until_us)
 
 /* Listens, and waits for a probe from the other connection. A probe on the same connection would prove nothing: it
  * arrives with the reply, even through a pooler that drops all other notifications. */
-static int try_channel(const hf__pg_listener *listener, hf__pg_conn *conn, hf__pg_conn *other, int64_t until_us, hf_error *err)
+static int try_channel(const hf__pg_listener *listener, hf__pg_conn *conn, hf__pg_conn *other, int64_t until_us,
+                       hf_error *err)
 {
     char channel[CHANNEL_SIZE], sql[160];
     bool arrived = false;
@@ -106,12 +107,12 @@ static int try_channel(const hf__pg_listener *listener, hf__pg_conn *conn, hf__p
 
     channel_of(listener->db, channel);
     snprintf(sql, sizeof sql, "LISTEN %s", channel);
-    status = sessions_change(conn, other, until_us) ? HF_EUNSUPPORTED : say(conn, sql, until_us, err);
+    status = sessions_change(conn, other, until_us) ? HF_EUNSUPPORTED : execute(conn, sql, until_us, err);
     snprintf(sql, sizeof sql, "SELECT pg_notify('%s','probe')", channel);
     if (status == HF_OK)
-        status = say(other, sql, until_us, err);
+        status = execute(other, sql, until_us, err);
     while (status == HF_OK && !(arrived = deliver(listener, conn)))
-        if (!take_in(listener, conn, (int)hf__ms_until(until_us, hf__now_us())))
+        if (!consume_input(listener, conn, (int)hf__ms_until(until_us, hf__now_us())))
             break;
     if (status == HF_EUNSUPPORTED || (status == HF_OK && !arrived))
         status = hf__fail(err, HF_EUNSUPPORTED, "notifications do not arrive here (a pooler between?)");
@@ -138,7 +139,7 @@ static int begin(hf__pg_listener *listener, hf__pg_conn *conn, int64_t until_us,
 
 static void *listener_run(void *arg)
 {
-    hf__pg_listener         *listener = arg;
+    hf__pg_listener    *listener = arg;
     const hf_store_env *env = listener->db->base.env;
     hf__pg_conn         conn = {0};
     hf_error            err = {0};
@@ -152,12 +153,12 @@ static void *listener_run(void *arg)
         env->post(env->core, NULL, 0); /* earlier notifications were missed */
         do
             deliver(listener, &conn);
-        while (take_in(listener, &conn, -1));
+        while (consume_input(listener, &conn, -1));
         set_ready(listener, false, "the listening connection was lost");
         hf__postgres_driver.close(&conn);
         if (pause_ms(listener, 0))
             env->post(env->core, NULL, 0); /* the waiters must fall back to polling */
-    } while (pause_ms(listener, status == HF_EUNSUPPORTED ? SWALLOWED_MS : AGAIN_MS));
+    } while (pause_ms(listener, status == HF_EUNSUPPORTED ? UNSUPPORTED_RETRY_MS : RETRY_MS));
     return NULL;
 }
 
@@ -193,8 +194,8 @@ static void notifier_update(hf__db *db)
 
 static void notifier_close(hf__db *db)
 {
-    hf__pg_listener    *listener = hf__postgres_listener(db);
-    const uint64_t one = 1;
+    hf__pg_listener *listener = hf__postgres_listener(db);
+    const uint64_t   one = 1;
 
     if (listener->started && write(listener->stop_fd, &one, sizeof one) == (ssize_t)sizeof one)
         pthread_join(listener->thread, NULL);
@@ -207,7 +208,8 @@ bool hf__pg_listener_init(hf__pg_listener *listener, hf__db *db)
 {
     listener->db = db;
     listener->off = !((const hf__pg_target *)db->target)->notifications;
-    snprintf(listener->reason, sizeof listener->reason, "%s", listener->off ? "the URL says news=no" : "nobody has waited yet");
+    snprintf(listener->reason, sizeof listener->reason, "%s",
+             listener->off ? "the URL says news=no" : "nobody has waited yet");
     listener->stop_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     return listener->stop_fd >= 0;
 }

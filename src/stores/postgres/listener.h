@@ -17,9 +17,9 @@ typedef struct hf__pg_listener {
     pthread_t thread;
     bool      started; /* the waiters' mutex guards this, `ready` and `reason` */
     bool      ready;
-    bool      off;      /* the URL has news=no */
+    bool      off;         /* the URL has news=no */
     char      reason[200]; /* why it is not ready */
-    int       stop_fd;  /* becomes readable to stop the thread */
+    int       stop_fd;     /* becomes readable to stop the thread */
 } hf__pg_listener;
 
 extern const hf__db_notifier hf__postgres_notifier;

@@ -58,7 +58,7 @@ static const char *item_of(const char *list, int number, int *len)
 }
 
 /* Expands "EXECUTE hf_x(a,b)" to the body of that prepared statement, with the arguments substituted. */
-static void write_out(FILE *to, const char *execute)
+static void expand_execute(FILE *to, const char *execute)
 {
     const char *name = execute + strlen("EXECUTE "), *arguments = strchr(name, '(') + 1;
     const char *prepared = memmem(hf__postgres_prepare, strlen(hf__postgres_prepare), name, (size_t)(arguments - name));
@@ -82,7 +82,7 @@ static void put(FILE *to, const char *statement, bool open)
     if (!open)
         fprintf(to, ADDED BEGIN ADDED "%s;", hf__pg_set_local);
     if (begins_with(statement, "EXECUTE hf_"))
-        write_out(to, statement);
+        expand_execute(to, statement);
     else
         fputs(statement, to);
     fputs(open ? ";" : ";" ADDED "COMMIT;", to);

@@ -13,7 +13,7 @@ extern const hf_store_ops hf__postgresql_ops, hf__postgres_ops;
 
 /* Each role may find the tables in its own schema, so the URL alone does not identify the locks. This adds the
  * schema to the reported URL, except behind a pooler, which would not pass the option on. */
-static int take_schema(hf__postgres *store, const char *schema, bool pooled, hf_error *err)
+static int set_schema(hf__postgres *store, const char *schema, bool pooled, hf_error *err)
 {
     const char *url = store->target.url;
     bool        shown = strcmp(schema, "public") != 0 && !pooled && !hf__pg_target_has_schema(&store->target) &&
@@ -50,7 +50,7 @@ static int read_encoding_and_schema(hf__postgres *store, hf_error *err)
     schema += schema[0] == ' ';
     db->ascii = strncmp(text, "UTF8 ", 5) != 0;
     if (status == HF_OK)
-        status = take_schema(store, schema, ((const hf__pg_conn *)slot->conn)->pooled, err);
+        status = set_schema(store, schema, ((const hf__pg_conn *)slot->conn)->pooled, err);
     hf__db_checkin(db, slot, &batch);
     return status;
 }

@@ -6,11 +6,11 @@
 #include "stores/postgres/listener.h"
 
 typedef struct hf__postgres {
-    hf__db        db;
-    hf__pg_target target;
-    hf__pg_listener    listener;
-    char          schema[64]; /* the schema that contains the tables */
-    char         *where;      /* the URL, with the schema unless that is `public` */
+    hf__db          db;
+    hf__pg_target   target;
+    hf__pg_listener listener;
+    char            schema[64]; /* the schema that contains the tables */
+    char           *where;      /* the URL, with the schema unless that is `public` */
 } hf__postgres;
 
 static inline hf__pg_listener *hf__postgres_listener(hf__db *db)

@@ -31,11 +31,11 @@ static const char *option(const PQconninfoOption *all, const char *keyword)
     return "";
 }
 
-static int add_word(hf__pg_target *target, const char *keyword, const char *value, hf_error *err)
+static int add_keyword(hf__pg_target *target, const char *keyword, const char *value, hf_error *err)
 {
     int i = target->count;
 
-    if (i == HF__PG_WORDS_MOST - 1)
+    if (i == HF__PG_KEYWORDS_MAX - 1)
         return hf__fail(err, HF_EINVALID, "the store URL has too many options");
     target->keywords[i] = strdup(keyword);
     target->values[i] = strdup(value);
@@ -81,9 +81,9 @@ static int add_hosts(hf__pg_target *target, const char *text, hf_error *err)
         at += len + (at[len] == ',');
     }
     if (status == HF_OK)
-        status = add_word(target, "host", hosts, err);
+        status = add_keyword(target, "host", hosts, err);
     if (status == HF_OK && any_port)
-        status = add_word(target, "port", ports, err);
+        status = add_keyword(target, "port", ports, err);
     free(hosts);
     free(ports);
     return status;
@@ -122,9 +122,9 @@ static int add_params(hf__pg_target *target, const hf_url *url, hf_error *err)
         else if (strcmp(param->key, "news") == 0)
             status = yes_or_no(&target->notifications, param, err);
         else if (strcmp(param->key, "ssl") == 0 && strcmp(param->value, "true") == 0) /* as libpq reads its URLs */
-            status = add_word(target, "sslmode", "require", err);
+            status = add_keyword(target, "sslmode", "require", err);
         else if ((status = known_to_libpq(param->key, err)) == HF_OK)
-            status = add_word(target, param->key, param->value, err);
+            status = add_keyword(target, param->key, param->value, err);
     }
     return status;
 }
@@ -140,14 +140,14 @@ static int add_defaults(hf__pg_target *target, const PQconninfoOption *all, hf_e
     int status = HF_OK;
 
     if (value_of(target, "client_encoding") == NULL) /* ignore $PGCLIENTENCODING, which is meant for terminals */
-        status = add_word(target, "client_encoding", "UTF8", err);
+        status = add_keyword(target, "client_encoding", "UTF8", err);
     for (size_t i = 0; i < sizeof ours / sizeof ours[0] && status == HF_OK; i++)
         if (option(all, ours[i][0])[0] == '\0')
-            status = add_word(target, ours[i][0], ours[i][1], err);
+            status = add_keyword(target, ours[i][0], ours[i][1], err);
     /* With several hosts, the default is the one that accepts writes. */
     if (status == HF_OK && target->host_count > 1 && strcmp(option(all, "target_session_attrs"), "any") == 0 &&
         value_of(target, "target_session_attrs") == NULL && getenv("PGTARGETSESSIONATTRS") == NULL)
-        status = add_word(target, "target_session_attrs", "read-write", err);
+        status = add_keyword(target, "target_session_attrs", "read-write", err);
     return status;
 }
 
@@ -173,11 +173,11 @@ static int split_hosts(hf__pg_target *target, const PQconninfoOption *all, hf_er
     const char *names = option(all, "host"), *addresses = option(all, "hostaddr"), *ports = option(all, "port");
     int         count = length(addresses[0] != '\0' ? addresses : names);
 
-    if (count > HF__PG_HOSTS_MOST || (length(ports) != 1 && length(ports) != count) ||
+    if (count > HF__PG_HOSTS_MAX || (length(ports) != 1 && length(ports) != count) ||
         (names[0] != '\0' && length(names) != count))
         return hf__fail(err, HF_EINVALID,
                         "the store postgresql: takes %d hosts at most, with a port for each or for all",
-                        HF__PG_HOSTS_MOST);
+                        HF__PG_HOSTS_MAX);
     for (int i = 0; i < count; i++) {
         char *name = item(names, i), *address = item(addresses, i);
         char *port = item(ports, length(ports) == 1 ? 0 : i);
@@ -207,7 +207,7 @@ static PQconninfoOption *read_options(hf__pg_target *target)
     return all;
 }
 
-static int settle(hf__pg_target *target, hf_error *err)
+static int resolve_options(hf__pg_target *target, hf_error *err)
 {
     PQconninfoOption *all = read_options(target);
     int               status = all != NULL ? split_hosts(target, all, err) : no_memory(err);
@@ -230,15 +230,15 @@ int hf__pg_target_open(hf__pg_target *target, const hf_url *url, hf_error *err)
     if (status == HF_OK && url->host != NULL)
         status = add_hosts(target, url->host, err);
     if (status == HF_OK && url->user != NULL)
-        status = add_word(target, "user", url->user, err);
+        status = add_keyword(target, "user", url->user, err);
     if (status == HF_OK && url->password != NULL)
-        status = add_word(target, "password", url->password, err);
+        status = add_keyword(target, "password", url->password, err);
     if (status == HF_OK && database != NULL && database[0] != '\0')
-        status = add_word(target, "dbname", database, err);
+        status = add_keyword(target, "dbname", database, err);
     if (status == HF_OK) /* parameters override the other parts, as in libpq */
         status = add_params(target, url, err);
     if (status == HF_OK)
-        status = settle(target, err);
+        status = resolve_options(target, err);
     if (status != HF_OK)
         hf__pg_target_close(target);
     return status;

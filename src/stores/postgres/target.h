@@ -10,21 +10,21 @@
 
 #include "stores/database/failover.h"
 
-#define HF__PG_WORDS_MOST 48
-#define HF__PG_HOSTS_MOST 32
+#define HF__PG_KEYWORDS_MAX 48
+#define HF__PG_HOSTS_MAX 32
 
 typedef struct hf__pg_target {
     char *url; /* without secrets */
-    char *keywords[HF__PG_WORDS_MOST + 1];
-    char *values[HF__PG_WORDS_MOST + 1];
+    char *keywords[HF__PG_KEYWORDS_MAX + 1];
+    char *values[HF__PG_KEYWORDS_MAX + 1];
     int   count;
     bool  create;
     bool  notifications;
 
     /* The hosts one by one, from wherever libpq has them: the URL, a service file, the environment. */
-    hf__host   hosts[HF__PG_HOSTS_MOST];
-    char      *ports[HF__PG_HOSTS_MOST];
-    char      *addresses[HF__PG_HOSTS_MOST]; /* hostaddr; "": none was given */
+    hf__host   hosts[HF__PG_HOSTS_MAX];
+    char      *ports[HF__PG_HOSTS_MAX];
+    char      *addresses[HF__PG_HOSTS_MAX]; /* hostaddr; "": none was given */
     int        host_count;
     atomic_int last; /* see stores/database/failover.h */
 } hf__pg_target;

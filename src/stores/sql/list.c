@@ -9,8 +9,8 @@
 #include "base/error.h"
 #include "base/id.h"
 
-#define WHO_COLUMN HF__SQL_PLACE_COLUMNS
-#define NAME_COLUMN (WHO_COLUMN + HF__SQL_WHO_COLUMNS)
+#define HOLDER_COLUMN HF__SQL_PLACE_COLUMNS
+#define NAME_COLUMN (HOLDER_COLUMN + HF__SQL_HOLDER_COLUMNS)
 
 hf__sql_list *hf__sql_list_new(void)
 {
@@ -34,18 +34,18 @@ bool hf__sql_list_row(void *arg, const hf__sql_value *columns, int count)
 
     if (count <= NAME_COLUMN)
         return true;
-    if (list->count == list->room) {
-        size_t             room = list->room > 0 ? 2 * list->room : 32;
-        hf__sql_list_item *items = realloc(list->items, room * sizeof *items);
+    if (list->count == list->capacity) {
+        size_t             capacity = list->capacity > 0 ? 2 * list->capacity : 32;
+        hf__sql_list_item *items = realloc(list->items, capacity * sizeof *items);
         list->failed = items == NULL;
         if (list->failed)
             return false;
         list->items = items;
-        list->room = room;
+        list->capacity = capacity;
     }
     item = &list->items[list->count];
     hf__sql_place_read(&item->place, columns);
-    hf__sql_holder_read(&item->holder, columns + WHO_COLUMN);
+    hf__sql_holder_read(&item->holder, columns + HOLDER_COLUMN);
     item->name_len = columns[NAME_COLUMN].len;
     item->name = malloc(item->name_len + 1);
     list->failed = item->name == NULL;

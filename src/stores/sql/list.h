@@ -18,7 +18,7 @@ typedef struct hf__sql_list_item {
 typedef struct hf__sql_list {
     hf__sql_list_item *items;
     size_t             count;
-    size_t             room;
+    size_t             capacity;
     int64_t            now_us; /* the store's clock after the last row */
     bool               failed;
 } hf__sql_list;

@@ -9,13 +9,13 @@
 
 hf__place *hf__queue_add(hf__queue *queue)
 {
-    if (queue->count == queue->room) {
-        size_t     room = queue->room > 0 ? 2 * queue->room : 8;
-        hf__place *places = realloc(queue->places, room * sizeof *places);
+    if (queue->count == queue->allocated) {
+        size_t     allocated = queue->allocated > 0 ? 2 * queue->allocated : 8;
+        hf__place *places = realloc(queue->places, allocated * sizeof *places);
         if (places == NULL)
             return NULL;
         queue->places = places;
-        queue->room = room;
+        queue->allocated = allocated;
     }
     memset(&queue->places[queue->count], 0, sizeof *queue->places);
     return &queue->places[queue->count++];
@@ -118,7 +118,7 @@ int64_t hf__queue_position(const hf__queue *queue, const hf__place *place)
     return position;
 }
 
-void hf__queue_in_the_way(const hf__queue *queue, const hf__place *place, hf__place_fn *each, void *arg)
+void hf__queue_blockers(const hf__queue *queue, const hf__place *place, hf__place_fn *each, void *arg)
 {
     size_t     end = place != NULL ? (size_t)(place - queue->places) : queue->count;
     hf__place *before = NULL;
@@ -146,26 +146,26 @@ void hf__queue_in_the_way(const hf__queue *queue, const hf__place *place, hf__pl
 }
 
 /* The running totals of hf__queue_to_wake(), for the queue either before or after the transaction. */
-typedef struct side {
+typedef struct totals {
     int64_t          sum;
     size_t           granted;
     size_t           waiting;
     const hf__place *last; /* the live place before the current one */
-} side;
+} totals;
 
-static void side_step(side *s, const hf__place *place, int64_t weight)
+static void totals_add(totals *sums, const hf__place *place, int64_t weight)
 {
-    s->sum += weight;
-    if (s->sum <= place->capacity)
-        s->granted++;
+    sums->sum += weight;
+    if (sums->sum <= place->capacity)
+        sums->granted++;
     else
-        s->waiting++;
-    s->last = place;
+        sums->waiting++;
+    sums->last = place;
 }
 
 /* Whether a waiter has a new blocker to watch. Merely losing a blocker does not count. `before` and `after` are the
  * totals up to its predecessor. */
-static bool watches_anew(const side *before, const side *after, bool altered)
+static bool has_new_blocker(const totals *before, const totals *after, bool altered)
 {
     if (after->waiting > 0)
         return before->last != after->last;
@@ -176,21 +176,21 @@ static bool watches_anew(const side *before, const side *after, bool altered)
 
 void hf__queue_to_wake(const hf__queue *queue, hf__place_fn *each, void *arg)
 {
-    side before = {0}, after = {0};
-    bool altered = false;
+    totals before = {0}, after = {0};
+    bool   altered = false;
 
     for (size_t i = 0; i < queue->count; i++) {
         hf__place *place = &queue->places[i];
-        side       was = before, is = after;
+        totals     was = before, is = after;
         if (!place->fresh)
-            side_step(&before, place, place->weight_before);
+            totals_add(&before, place, place->weight_before);
         if (!place->gone)
-            side_step(&after, place, place->weight);
+            totals_add(&after, place, place->weight);
         altered = altered || place->altered;
         if (place->gone || place->fresh)
             continue;
         bool came_in = before.waiting > 0 && after.waiting == 0;
-        if ((came_in || (after.waiting > 0 && watches_anew(&was, &is, altered))) && !each(arg, place))
+        if ((came_in || (after.waiting > 0 && has_new_blocker(&was, &is, altered))) && !each(arg, place))
             return;
     }
 }

@@ -46,7 +46,7 @@ typedef struct hf__place {
 typedef struct hf__queue {
     hf__place *places;
     size_t     count;
-    size_t     room;
+    size_t     allocated;
 } hf__queue;
 
 /* Appends a zeroed place. Returns NULL if out of memory. */
@@ -80,7 +80,7 @@ int64_t hf__queue_position(const hf__queue *queue, const hf__place *place);
  * queue.
  */
 typedef bool hf__place_fn(void *arg, hf__place *place);
-void         hf__queue_in_the_way(const hf__queue *queue, const hf__place *place, hf__place_fn *each, void *arg);
+void         hf__queue_blockers(const hf__queue *queue, const hf__place *place, hf__place_fn *each, void *arg);
 
 /* Calls each() for the waiters that the transaction has granted, and for those that have a new blocker. */
 void hf__queue_to_wake(const hf__queue *queue, hf__place_fn *each, void *arg);

@@ -12,25 +12,25 @@ static void copy_id(hf_id *id, const hf__sql_value *value)
     memcpy(id->bytes, value->bytes, value->len < sizeof id->bytes ? value->len : sizeof id->bytes);
 }
 
-static int64_t between(int64_t number, int64_t least, int64_t most)
+static int64_t clamp(int64_t number, int64_t min, int64_t max)
 {
-    return number < least ? least : number > most ? most : number;
+    return number < min ? min : number > max ? max : number;
 }
 
 int64_t hf__sql_time_read(const hf__sql_value *column)
 {
-    return between(column->number, 0, HF__SQL_TIME_MAX_US);
+    return clamp(column->number, 0, HF__SQL_TIME_MAX_US);
 }
 
 void hf__sql_place_read(hf__place *place, const hf__sql_value *columns)
 {
     memset(place, 0, sizeof *place);
-    place->ticket = between(columns[0].number, 1, HF__SQL_TIME_MAX_US); /* 0 would mean "not queued" */
+    place->ticket = clamp(columns[0].number, 1, HF__SQL_TIME_MAX_US); /* 0 would mean "not queued" */
     copy_id(&place->id, &columns[1]);
     place->kind = (int)columns[2].number;
     place->mode = (int)columns[3].number;
-    place->capacity = between(columns[4].number, 1, HF_LIMIT_MAX);
-    place->weight = place->weight_before = between(columns[5].number, 1, place->capacity);
+    place->capacity = clamp(columns[4].number, 1, HF_LIMIT_MAX);
+    place->weight = place->weight_before = clamp(columns[5].number, 1, place->capacity);
     place->expires_us = hf__sql_time_read(&columns[6]);
     copy_id(&place->liveness.client, &columns[7]);
     place->liveness.device = columns[8].number;
@@ -71,7 +71,7 @@ void hf__sql_conflict_error(const hf__place *other, const char *name, size_t len
 
 bool hf__sql_was_released(const hf__place *place)
 {
-    static const hf_id nobody;
+    static const hf_id no_client;
 
-    return place != NULL && hf__id_equal(&place->liveness.client, &nobody);
+    return place != NULL && hf__id_equal(&place->liveness.client, &no_client);
 }

@@ -37,7 +37,7 @@ int64_t hf__sql_time_read(const hf__sql_value *column);
 void hf__sql_place_read(hf__place *place, const hf__sql_value *columns);
 
 /* Reads the column group `holder`: host program note pid since_ms. */
-#define HF__SQL_WHO_COLUMNS 5
+#define HF__SQL_HOLDER_COLUMNS 5
 void hf__sql_holder_read(hf_holder *holder, const hf__sql_value *columns);
 
 #endif

@@ -10,7 +10,7 @@
 #include "base/error.h"
 
 /* A refused claim watches at most this many blockers. For the others it relies on their leases. */
-#define WATCHED_AT_MOST 64
+#define WATCHED_MAX 64
 
 static int64_t left_ms(const hf__txn *txn, const hf__place *place)
 {
@@ -74,9 +74,9 @@ static int extend(hf__txn *txn, const hf_claim *claim, hf__place *place)
     return hf__txn_run(txn, HF__SQL_EXTEND, args, 3);
 }
 
-static bool take_holder(void *arg, const hf__sql_value *columns, int count)
+static bool on_holder_row(void *arg, const hf__sql_value *columns, int count)
 {
-    if (count >= HF__SQL_WHO_COLUMNS)
+    if (count >= HF__SQL_HOLDER_COLUMNS)
         hf__sql_holder_read(arg, columns);
     return false;
 }
@@ -84,26 +84,26 @@ static bool take_holder(void *arg, const hf__sql_value *columns, int count)
 static int read_holder(hf__txn *txn, const hf__place *place, hf_holder *holder)
 {
     hf__sql_value args[] = {HF__BYTES(txn->name, txn->name_len), HF__NUMBER(place->ticket)};
-    int           status = txn->ops->run(txn->conn, HF__SQL_WHO, args, 2, take_holder, holder, NULL, txn->err);
+    int           status = txn->ops->run(txn->conn, HF__SQL_HOLDER, args, 2, on_holder_row, holder, NULL, txn->err);
 
     holder->left_ms = left_ms(txn, place);
     return status;
 }
 
-typedef struct obstacles {
-    hf__liveness clients[WATCHED_AT_MOST];
+typedef struct blockers {
+    hf__liveness clients[WATCHED_MAX];
     size_t       count;
     int64_t      first_end_us;
-} obstacles;
+} blockers;
 
-static bool note_obstacle(void *arg, hf__place *place)
+static bool add_blocker(void *arg, hf__place *place)
 {
-    obstacles *o = arg;
+    blockers *ahead = arg;
 
-    if (place->expires_us < o->first_end_us)
-        o->first_end_us = place->expires_us;
-    if (place->liveness.inode != 0 && o->count < WATCHED_AT_MOST)
-        o->clients[o->count++] = place->liveness;
+    if (place->expires_us < ahead->first_end_us)
+        ahead->first_end_us = place->expires_us;
+    if (place->liveness.inode != 0 && ahead->count < WATCHED_MAX)
+        ahead->clients[ahead->count++] = place->liveness;
     return true;
 }
 
@@ -117,9 +117,9 @@ static const hf__place *first_live(const hf__queue *queue)
 }
 
 /* The time until the first blocker expires. A queued claim must also retry in time to renew its own lease. */
-static int64_t again_ms(const hf__txn *txn, const hf_claim *claim, const obstacles *o, bool queued)
+static int64_t again_ms(const hf__txn *txn, const hf_claim *claim, const blockers *ahead, bool queued)
 {
-    int64_t ms = (o->first_end_us - txn->now_us + HF_US_PER_MS - 1) / HF_US_PER_MS;
+    int64_t ms = (ahead->first_end_us - txn->now_us + HF_US_PER_MS - 1) / HF_US_PER_MS;
 
     if (queued && ms > claim->lease_ms / 3)
         ms = claim->lease_ms / 3;
@@ -129,16 +129,16 @@ static int64_t again_ms(const hf__txn *txn, const hf_claim *claim, const obstacl
 /* `place` is NULL if the claim was not queued. */
 static int refuse(hf__txn *txn, hf_request *request, const hf__place *place)
 {
-    obstacles   o = {.first_end_us = INT64_MAX};
+    blockers    ahead = {.first_end_us = INT64_MAX};
     hf_verdict *verdict = &request->verdict;
 
     verdict->answer = HF_REFUSED;
-    hf__queue_in_the_way(&txn->queue, place, note_obstacle, &o);
-    verdict->again_ms = again_ms(txn, request->claim, &o, place != NULL);
+    hf__queue_blockers(&txn->queue, place, add_blocker, &ahead);
+    verdict->again_ms = again_ms(txn, request->claim, &ahead, place != NULL);
     if (place != NULL) {
         verdict->place = hf__queue_position(&txn->queue, place);
         verdict->lease_ms = left_ms(txn, place);
-        if (!txn->hooks->waits(txn->owner, request->claim, o.clients, o.count))
+        if (!txn->hooks->add_waiter(txn->owner, request->claim, ahead.clients, ahead.count))
             return hf__fail(txn->err, HF_EEXHAUSTED, "out of memory while noting a waiter");
     }
     return read_holder(txn, first_live(&txn->queue), &verdict->holder);
@@ -231,7 +231,7 @@ int hf__txn_attempt(hf__txn *txn, hf_request *request, hf__txn_wakes *wakes)
     if (status != HF_OK)
         return status;
     if (request->verdict.answer != HF_REFUSED || place == NULL)
-        txn->hooks->settled(txn->owner, claim);
+        txn->hooks->remove_waiter(txn->owner, claim);
     if (request->verdict.answer == HF_GRANTED && !place->fresh)
         wake_successor(txn, place);
     return HF_OK;

@@ -10,12 +10,12 @@
 #include <unistd.h>
 
 #define WAL_LARGE (INT64_C(64) << 20)
-#define FREE_LITTLE (INT64_C(16) << 20)
+#define FREE_SPACE_LOW (INT64_C(16) << 20)
 
-static void find(hf__findings *findings, int severity, const char *topic, const char *format, ...)
+static void add_finding(hf__findings *findings, int severity, const char *topic, const char *format, ...)
     __attribute__((format(printf, 4, 5)));
 
-static void find(hf__findings *findings, int severity, const char *topic, const char *format, ...)
+static void add_finding(hf__findings *findings, int severity, const char *topic, const char *format, ...)
 {
     hf_finding *finding;
     va_list     args;
@@ -36,26 +36,26 @@ static void check_file(const hf__conn *conn, hf__findings *findings)
     struct stat            st;
     struct statfs          fs;
 
-    find(findings, 0, "file", "%.250s", path->text);
+    add_finding(findings, 0, "file", "%.250s", path->text);
     if (stat(path->text, &st) == 0) {
         bool all = (st.st_mode & S_IWOTH) != 0;
-        find(findings,
-             all                      ? 2
-             : (st.st_mode & S_IROTH) ? 1
-                                      : 0,
-             "rights", "mode %04o, owner %u, group %u%s", (unsigned)(st.st_mode & 07777), (unsigned)st.st_uid,
-             (unsigned)st.st_gid,
-             all                      ? ": anybody can take and break locks"
-             : (st.st_mode & S_IROTH) ? ": anybody can read the names"
-                                      : "");
+        add_finding(findings,
+                    all                      ? 2
+                    : (st.st_mode & S_IROTH) ? 1
+                                             : 0,
+                    "rights", "mode %04o, owner %u, group %u%s", (unsigned)(st.st_mode & 07777), (unsigned)st.st_uid,
+                    (unsigned)st.st_gid,
+                    all                      ? ": anybody can take and break locks"
+                    : (st.st_mode & S_IROTH) ? ": anybody can read the names"
+                                             : "");
     }
     if (statfs(path->text, &fs) == 0) {
         const char *name = hf__sqlite_local_fs((unsigned long)fs.f_type);
         int64_t     left = (int64_t)fs.f_bavail * fs.f_bsize;
-        find(findings, name == NULL ? 2 : 0, "file system", "%s",
-             name != NULL ? name : "not known to be local: locks may not exclude each other");
-        find(findings, left < FREE_LITTLE ? 2 : 0, "free space", "%lld MiB%s", (long long)(left >> 20),
-             left < FREE_LITTLE ? ": with a full disk nothing can be taken or released" : "");
+        add_finding(findings, name == NULL ? 2 : 0, "file system", "%s",
+                    name != NULL ? name : "not known to be local: locks may not exclude each other");
+        add_finding(findings, left < FREE_SPACE_LOW ? 2 : 0, "free space", "%lld MiB%s", (long long)(left >> 20),
+                    left < FREE_SPACE_LOW ? ": with a full disk nothing can be taken or released" : "");
     }
 }
 
@@ -67,9 +67,10 @@ static void check_wal(const hf__conn *conn, hf__findings *findings)
     snprintf(wal, sizeof wal, "%s-wal", conn->path->text);
     if (stat(wal, &st) != 0)
         return;
-    find(findings, st.st_size > WAL_LARGE ? 1 : 0, "write-ahead log", "%lld KiB%s", (long long)(st.st_size >> 10),
-         st.st_size > WAL_LARGE ? ": a process that reads without an end, or is stopped, keeps it from being folded in"
-                                : "");
+    add_finding(
+        findings, st.st_size > WAL_LARGE ? 1 : 0, "write-ahead log", "%lld KiB%s", (long long)(st.st_size >> 10),
+        st.st_size > WAL_LARGE ? ": a process that reads without an end, or is stopped, keeps it from being folded in"
+                               : "");
 }
 
 static int check_pragmas(hf__conn *conn, hf__findings *findings, hf_error *err)
@@ -79,14 +80,14 @@ static int check_pragmas(hf__conn *conn, hf__findings *findings, hf_error *err)
 
     if (status != HF_OK)
         return status;
-    find(findings, strcmp(text, "wal") != 0, "journal mode", "%s", text);
+    add_finding(findings, strcmp(text, "wal") != 0, "journal mode", "%s", text);
     status = hf__conn_query(conn, "PRAGMA synchronous", text, sizeof text, err);
     if (status != HF_OK)
         return status;
-    find(findings, strcmp(text, "0") == 0 ? 1 : 0, "synchronous", "%s",
-         strcmp(text, "1") == 0
-             ? "normal: a power failure may undo the newest grants, whose holders ran on this machine"
-             : text);
+    add_finding(findings, strcmp(text, "0") == 0 ? 1 : 0, "synchronous", "%s",
+                strcmp(text, "1") == 0
+                    ? "normal: a power failure may undo the newest grants, whose holders ran on this machine"
+                    : text);
     return HF_OK;
 }
 
@@ -99,11 +100,11 @@ static int check_claims(hf__conn *conn, const hf__fifos *fifos, hf__findings *fi
 
     if (status != HF_OK)
         return status;
-    find(findings, 0, "claims", "%s held or waiting, those that nobody has yet seen end included", text);
+    add_finding(findings, 0, "claims", "%s held or waiting, those that nobody has yet seen end included", text);
     count = hf__fifos_dead(fifos, dead, sizeof dead / sizeof dead[0]);
-    find(findings, 0, "dead clients", "%zu%s not yet cleared away; the next open does", count,
-         count == sizeof dead / sizeof dead[0] ? " or more" : "");
-    find(findings, 0, "boot", "%.36s", conn->meta.boot);
+    add_finding(findings, 0, "dead clients", "%zu%s not yet cleared away; the next open does", count,
+                count == sizeof dead / sizeof dead[0] ? " or more" : "");
+    add_finding(findings, 0, "boot", "%.36s", conn->meta.boot);
     return HF_OK;
 }
 
@@ -118,13 +119,13 @@ bool hf__sqlite_has_reset_bug(int version)
 static void check_library(hf__findings *findings)
 {
     if (hf__sqlite_has_reset_bug(sqlite3_libversion_number()))
-        find(
+        add_finding(
             findings, HF_NOTABLE, "SQLite",
             "%s: unless your distribution has added the fix of 3.51.3, many writers may, very rarely, damage the file; "
             "see https://sqlite.org/wal.html#walresetbug",
             sqlite3_libversion());
     else
-        find(findings, HF_FINE, "SQLite", "%s", sqlite3_libversion());
+        add_finding(findings, HF_FINE, "SQLite", "%s", sqlite3_libversion());
 }
 
 int hf__sqlite_check(hf__conn *conn, const hf__fifos *fifos, int64_t deadline_us, hf__findings *findings, hf_error *err)

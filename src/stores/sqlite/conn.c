@@ -14,7 +14,7 @@
 
 #define ROLLBACKS 3 /* tries in a row; the next operation tries again */
 
-static const char *const own_texts[HF__CONN_OWN] = {"BEGIN IMMEDIATE", "BEGIN", "COMMIT", "ROLLBACK"};
+static const char *const control_texts[HF__CONN_CONTROLS] = {"BEGIN IMMEDIATE", "BEGIN", "COMMIT", "ROLLBACK"};
 
 static int classify(int result)
 {
@@ -80,13 +80,13 @@ static int keep_waiting(void *arg, int count)
     return hf__write_queue_wait(&conn->write_queue, count, conn->deadline_us);
 }
 
-static int step_own(hf__conn *conn, enum hf__conn_own which, hf_error *err)
+static int step_control(hf__conn *conn, enum hf__conn_control which, hf_error *err)
 {
-    int result = sqlite3_step(conn->own[which]);
+    int result = sqlite3_step(conn->control[which]);
 
     if (result != SQLITE_DONE)
         result = sqlite3_extended_errcode(conn->db);
-    sqlite3_reset(conn->own[which]);
+    sqlite3_reset(conn->control[which]);
     return result == SQLITE_DONE ? HF_OK : hf__conn_fail(conn, result, err);
 }
 
@@ -103,7 +103,7 @@ static void conn_rollback(void *arg)
     hf__conn *conn = arg;
 
     for (int tries = 0; tries < ROLLBACKS && !sqlite3_get_autocommit(conn->db); tries++)
-        step_own(conn, HF__CONN_ROLLBACK, NULL);
+        step_control(conn, HF__CONN_ROLLBACK, NULL);
     end_write(conn);
 }
 
@@ -119,7 +119,7 @@ static int conn_begin(void *arg, bool write, int64_t deadline_us, hf_error *err)
     if (write)
         hf__write_queue_enter(&conn->write_queue, deadline_us);
     conn->writes = write;
-    status = step_own(conn, write ? HF__CONN_BEGIN_WRITE : HF__CONN_BEGIN_READ, err);
+    status = step_control(conn, write ? HF__CONN_BEGIN_WRITE : HF__CONN_BEGIN_READ, err);
     if (status != HF_OK) {
         end_write(conn);
         return status;
@@ -134,7 +134,7 @@ static int conn_begin(void *arg, bool write, int64_t deadline_us, hf_error *err)
 
 static int conn_commit(void *arg, hf_error *err)
 {
-    int status = step_own(arg, HF__CONN_COMMIT, err);
+    int status = step_control(arg, HF__CONN_COMMIT, err);
 
     if (status == HF_OK)
         end_write(arg);
@@ -186,11 +186,11 @@ static void read_columns(sqlite3_stmt *statement, hf__sql_value *columns, int co
     }
 }
 
-#define COLUMNS_MOST 20
+#define COLUMNS_MAX 20
 
 static int step_rows(sqlite3_stmt *statement, hf__sql_row_fn *row, void *arg)
 {
-    hf__sql_value columns[COLUMNS_MOST];
+    hf__sql_value columns[COLUMNS_MAX];
     int           count = sqlite3_column_count(statement), result;
 
     while ((result = sqlite3_step(statement)) == SQLITE_ROW) {
@@ -289,8 +289,8 @@ static int set_up(hf__conn *conn, hf_error *err)
     char mode[16];
     int  status = HF_OK;
 
-    for (int i = 0; i < HF__CONN_OWN && status == HF_OK; i++)
-        status = prepare(conn, own_texts[i], &conn->own[i], err);
+    for (int i = 0; i < HF__CONN_CONTROLS && status == HF_OK; i++)
+        status = prepare(conn, control_texts[i], &conn->control[i], err);
     if (status == HF_OK)
         status = hf__conn_query(conn, "PRAGMA journal_mode", mode, sizeof mode, err);
     if (status == HF_OK && strcmp(mode, "wal") != 0)
@@ -337,8 +337,8 @@ int hf__conn_open(hf__conn *conn, const hf__sqlite_path *path, int64_t deadline_
 
 void hf__conn_close(hf__conn *conn)
 {
-    for (int i = 0; i < HF__CONN_OWN; i++)
-        sqlite3_finalize(conn->own[i]);
+    for (int i = 0; i < HF__CONN_CONTROLS; i++)
+        sqlite3_finalize(conn->control[i]);
     for (int i = 0; i < HF__SQL_STATEMENTS; i++)
         sqlite3_finalize(conn->statements[i]);
     hf__meta_close(&conn->meta);

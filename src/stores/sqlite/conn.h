@@ -10,22 +10,28 @@
 
 #include "stores/sqlite/meta.h"
 #include "stores/sqlite/path.h"
-#include "stores/sqlite/wal_files.h"
 #include "stores/sqlite/transaction.h"
+#include "stores/sqlite/wal_files.h"
 #include "stores/sqlite/write_queue.h"
 
-enum hf__conn_own { HF__CONN_BEGIN_WRITE, HF__CONN_BEGIN_READ, HF__CONN_COMMIT, HF__CONN_ROLLBACK, HF__CONN_OWN };
+enum hf__conn_control {
+    HF__CONN_BEGIN_WRITE,
+    HF__CONN_BEGIN_READ,
+    HF__CONN_COMMIT,
+    HF__CONN_ROLLBACK,
+    HF__CONN_CONTROLS
+};
 
 typedef struct hf__conn {
     sqlite3               *db;
-    sqlite3_stmt          *own[HF__CONN_OWN];
+    sqlite3_stmt          *control[HF__CONN_CONTROLS];
     sqlite3_stmt          *statements[HF__SQL_STATEMENTS];
     const hf__sqlite_path *path;
     hf__meta               meta;
     int64_t                deadline_us; /* of the current transaction */
     bool                   writes;      /* the current transaction writes */
     hf__write_queue        write_queue;
-    hf__wal_file               wal_files[2]; /* the log and its index */
+    hf__wal_file           wal_files[2]; /* the log and its index */
 } hf__conn;
 
 extern const hf__txn_conn_ops hf__conn_ops;

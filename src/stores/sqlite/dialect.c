@@ -32,12 +32,12 @@ const char *const hf__sqlite_schema =
     ") WITHOUT ROWID;";
 
 #define PLACE_COLUMNS "ticket, id, kind, mode, capacity, weight, expires_us, client, life_device, life_inode"
-#define WHO_COLUMNS "host, program, note, pid, since_ms"
+#define HOLDER_COLUMNS "host, program, note, pid, since_ms"
 
 const char *const hf__sqlite_statements[HF__SQL_STATEMENTS] = {
     [HF__SQL_QUEUE] = "SELECT " PLACE_COLUMNS " FROM holdfast_claim WHERE name = ?1 ORDER BY ticket",
-    [HF__SQL_WHO] = "SELECT " WHO_COLUMNS " FROM holdfast_claim WHERE name = ?1 AND ticket = ?2",
-    [HF__SQL_INSERT] = "INSERT INTO holdfast_claim (name, " PLACE_COLUMNS ", " WHO_COLUMNS ")"
+    [HF__SQL_HOLDER] = "SELECT " HOLDER_COLUMNS " FROM holdfast_claim WHERE name = ?1 AND ticket = ?2",
+    [HF__SQL_INSERT] = "INSERT INTO holdfast_claim (name, " PLACE_COLUMNS ", " HOLDER_COLUMNS ")"
                        " VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, ?11, ?12, ?13, ?14, ?15, ?16)",
     [HF__SQL_DELETE] = "DELETE FROM holdfast_claim WHERE name = ?1 AND ticket = ?2",
     [HF__SQL_EXTEND] = "UPDATE holdfast_claim SET expires_us = max(expires_us, ?3) WHERE name = ?1 AND ticket = ?2",
@@ -46,12 +46,12 @@ const char *const hf__sqlite_statements[HF__SQL_STATEMENTS] = {
     [HF__SQL_SHARE] = "UPDATE holdfast_claim SET mode = ?3, weight = ?4 WHERE name = ?1 AND ticket = ?2",
     [HF__SQL_RENEW] = "UPDATE holdfast_claim SET expires_us = max(expires_us, ?4)"
                       " WHERE name = ?1 AND ticket = ?2 AND id = ?3 AND expires_us > ?5 AND client <> zeroblob(16)",
-    [HF__SQL_LOOK] = "SELECT 1 FROM holdfast_claim WHERE name = ?1 AND ticket = ?2 AND id = ?3 AND expires_us > ?4"
-                     " AND client <> zeroblob(16)",
+    [HF__SQL_INSPECT] = "SELECT 1 FROM holdfast_claim WHERE name = ?1 AND ticket = ?2 AND id = ?3 AND expires_us > ?4"
+                        " AND client <> zeroblob(16)",
     [HF__SQL_FIND] = "SELECT ticket FROM holdfast_claim WHERE name = ?1 AND id = ?2",
-    [HF__SQL_NAME] = "SELECT " PLACE_COLUMNS ", " WHO_COLUMNS ", name FROM holdfast_claim"
+    [HF__SQL_NAME] = "SELECT " PLACE_COLUMNS ", " HOLDER_COLUMNS ", name FROM holdfast_claim"
                      " WHERE name = ?1 AND expires_us > ?2 ORDER BY ticket",
-    [HF__SQL_ALL] = "SELECT " PLACE_COLUMNS ", " WHO_COLUMNS ", name FROM holdfast_claim"
+    [HF__SQL_ALL] = "SELECT " PLACE_COLUMNS ", " HOLDER_COLUMNS ", name FROM holdfast_claim"
                     " WHERE expires_us > ?1 ORDER BY name, ticket",
     [HF__SQL_OWNERS] = "SELECT name, client, life_inode FROM holdfast_claim ORDER BY name",
 };

@@ -16,13 +16,13 @@
 #include "base/error.h"
 #include "base/id.h"
 
-#define HALF_MADE "new-"
-#define HALF_MADE_S 60
+#define TEMP_PREFIX "new-"
+#define TEMP_MAX_AGE_S 60
 #define WRITE_OPTIONS (O_WRONLY | O_NONBLOCK | O_CLOEXEC | O_NOFOLLOW)
 
 /* Members of the database's group can change any lock anyway, so a folder that one of them has recreated is trusted.
  * That does not apply if the parent folder is world-writable. */
-static bool is_the_groups(const hf__sqlite_path *path, const struct stat *folder)
+static bool belongs_to_group(const hf__sqlite_path *path, const struct stat *folder)
 {
     const mode_t group = S_IRGRP | S_IWGRP;
     struct stat  above;
@@ -36,11 +36,11 @@ static bool is_trusted(const hf__sqlite_path *path, const struct stat *folder)
     if (folder->st_mode & S_IWOTH)
         return false;
     return folder->st_uid == geteuid() || folder->st_uid == path->owner || folder->st_uid == 0 ||
-           is_the_groups(path, folder);
+           belongs_to_group(path, folder);
 }
 
 /* The folder's creator may have died before it set the permissions. */
-static bool lacks_rights(const hf__sqlite_path *path, const struct stat *folder)
+static bool lacks_permissions(const hf__sqlite_path *path, const struct stat *folder)
 {
     mode_t wanted = path->mode & (S_IRWXU | S_IRWXG);
 
@@ -67,7 +67,7 @@ static int open_folder(hf__fifos *fifos, const hf__sqlite_path *path, hf_error *
     if (fifos->dir_fd < 0 || fstat(fifos->dir_fd, &st) != 0)
         return hf__fail_sys(err, errno == EMFILE || errno == ENFILE ? HF_EEXHAUSTED : HF_EREFUSED, errno,
                             "cannot open the folder %s", fifos->folder);
-    if ((made || lacks_rights(path, &st)) && hf__sqlite_path_grant(path, fifos->dir_fd, true) != 0)
+    if ((made || lacks_permissions(path, &st)) && hf__sqlite_path_set_permissions(path, fifos->dir_fd, true) != 0)
         return hf__fail_sys(err, HF_EREFUSED, errno, "cannot set the rights of the folder %s", fifos->folder);
     if (!is_trusted(path, &st))
         return hf__fail(err, HF_EREFUSED, "the folder %s is somebody else's or writable for all; remove it",
@@ -78,20 +78,20 @@ static int open_folder(hf__fifos *fifos, const hf__sqlite_path *path, hf_error *
 /* Creates the FIFO under a temporary name first; see fifo.h. */
 static int make_fifo(hf__fifos *fifos, const hf__sqlite_path *path, const char *name)
 {
-    char        half[sizeof HALF_MADE + HF_ID_HEX];
+    char        temp_name[sizeof TEMP_PREFIX + HF_ID_HEX];
     struct stat st;
 
-    snprintf(half, sizeof half, HALF_MADE "%s", name);
-    if (mkfifoat(fifos->dir_fd, half, 0600) != 0)
+    snprintf(temp_name, sizeof temp_name, TEMP_PREFIX "%s", name);
+    if (mkfifoat(fifos->dir_fd, temp_name, 0600) != 0)
         return errno;
-    fifos->read_fd = openat(fifos->dir_fd, half, O_RDONLY | O_NONBLOCK | O_CLOEXEC | O_NOFOLLOW);
+    fifos->read_fd = openat(fifos->dir_fd, temp_name, O_RDONLY | O_NONBLOCK | O_CLOEXEC | O_NOFOLLOW);
     if (fifos->read_fd >= 0)
-        fifos->write_fd = openat(fifos->dir_fd, half, WRITE_OPTIONS);
+        fifos->write_fd = openat(fifos->dir_fd, temp_name, WRITE_OPTIONS);
     if (fifos->write_fd < 0 || fstat(fifos->read_fd, &st) != 0 ||
-        hf__sqlite_path_grant(path, fifos->read_fd, false) != 0 ||
-        renameat(fifos->dir_fd, half, fifos->dir_fd, name) != 0) {
+        hf__sqlite_path_set_permissions(path, fifos->read_fd, false) != 0 ||
+        renameat(fifos->dir_fd, temp_name, fifos->dir_fd, name) != 0) {
         int sys = errno;
-        unlinkat(fifos->dir_fd, half, 0);
+        unlinkat(fifos->dir_fd, temp_name, 0);
         return sys;
     }
     fifos->self.device = (int64_t)st.st_dev;
@@ -99,7 +99,7 @@ static int make_fifo(hf__fifos *fifos, const hf__sqlite_path *path, const char *
     return 0;
 }
 
-static void take_spare(hf__fifos *fifos)
+static void open_spare(hf__fifos *fifos)
 {
     int fd = fcntl(fifos->dir_fd, F_DUPFD_CLOEXEC, 0), none = -1;
 
@@ -107,7 +107,7 @@ static void take_spare(hf__fifos *fifos)
         close(fd);
 }
 
-static bool lend_spare(hf__fifos *fifos)
+static bool close_spare(hf__fifos *fifos)
 {
     int fd = atomic_exchange(&fifos->spare_fd, -1);
 
@@ -122,7 +122,7 @@ static void close_all(hf__fifos *fifos)
         close(fifos->write_fd);
     if (fifos->dir_fd >= 0)
         close(fifos->dir_fd);
-    lend_spare(fifos);
+    close_spare(fifos);
     fifos->read_fd = fifos->write_fd = fifos->dir_fd = -1;
 }
 
@@ -141,7 +141,7 @@ int hf__fifos_open(hf__fifos *fifos, const hf__sqlite_path *path, const hf_id *c
         status = hf__fail_sys(err, sys == ENOSPC || sys == EMFILE || sys == ENFILE ? HF_EEXHAUSTED : HF_EREFUSED, sys,
                               "cannot make a FIFO in %s", fifos->folder);
     if (status == HF_OK)
-        take_spare(fifos);
+        open_spare(fifos);
     else
         close_all(fifos);
     return status;
@@ -159,7 +159,7 @@ void hf__fifos_close(hf__fifos *fifos, bool leave)
     close_all(fifos);
 }
 
-static bool is_its_own(const struct stat *st, const hf__liveness *liveness)
+static bool is_same_fifo(const struct stat *st, const hf__liveness *liveness)
 {
     return S_ISFIFO(st->st_mode) && (int64_t)st->st_dev == liveness->device && (int64_t)st->st_ino == liveness->inode;
 }
@@ -176,11 +176,12 @@ int hf__fifos_watch(const hf__fifos *fifos, const hf__liveness *liveness, hf__li
     hf__id_hex(&liveness->client, name);
     fd = openat(fifos->dir_fd, name, WRITE_OPTIONS);
     if (fd < 0) {
-        if (errno == ENXIO && fstatat(fifos->dir_fd, name, &st, AT_SYMLINK_NOFOLLOW) == 0 && is_its_own(&st, liveness))
+        if (errno == ENXIO && fstatat(fifos->dir_fd, name, &st, AT_SYMLINK_NOFOLLOW) == 0 &&
+            is_same_fifo(&st, liveness))
             *alive = HF__DEAD;
         return -1;
     }
-    if (fstat(fd, &st) != 0 || !is_its_own(&st, liveness)) {
+    if (fstat(fd, &st) != 0 || !is_same_fifo(&st, liveness)) {
         close(fd);
         return -1;
     }
@@ -191,7 +192,7 @@ int hf__fifos_watch(const hf__fifos *fifos, const hf__liveness *liveness, hf__li
 hf__liveness_state hf__fifos_alive(const hf__fifos *fifos, const hf__liveness *liveness)
 {
     hf__liveness_state alive;
-    int           fd;
+    int                fd;
 
     if (hf__id_equal(&liveness->client, &fifos->self.client))
         return HF__ALIVE;
@@ -203,7 +204,7 @@ hf__liveness_state hf__fifos_alive(const hf__fifos *fifos, const hf__liveness *l
 
 /* Pipes have no MSG_NOSIGNAL. SIGPIPE goes to the writing thread, so this blocks it in that thread. It then consumes
  * the signal that the write raised, unless one was already pending. */
-static void write_quietly(int fd, const hf_id *claim)
+static void write_without_sigpipe(int fd, const hf_id *claim)
 {
     static const struct timespec at_once;
     sigset_t                     pipe_only, before, pending;
@@ -224,37 +225,37 @@ static void write_quietly(int fd, const hf_id *claim)
 hf__liveness_state hf__fifos_wake(hf__fifos *fifos, const hf__liveness *liveness, const hf_id *claim)
 {
     hf__liveness_state alive;
-    int           fd;
+    int                fd;
 
     errno = 0;
     fd = hf__fifos_watch(fifos, liveness, &alive);
-    if (fd < 0 && (errno == EMFILE || errno == ENFILE) && lend_spare(fifos))
+    if (fd < 0 && (errno == EMFILE || errno == ENFILE) && close_spare(fifos))
         fd = hf__fifos_watch(fifos, liveness, &alive);
     if (fd >= 0) {
         /* A full FIFO loses no wake: its reader then wakes all its waiters. */
-        write_quietly(fd, claim);
+        write_without_sigpipe(fd, claim);
         close(fd);
     }
     if (atomic_load(&fifos->spare_fd) < 0)
-        take_spare(fifos);
+        open_spare(fifos);
     return alive;
 }
 
-static void remove_half_made(const hf__fifos *fifos, const char *name)
+static void remove_stale_temp(const hf__fifos *fifos, const char *name)
 {
     struct stat st;
 
     if (fstatat(fifos->dir_fd, name, &st, AT_SYMLINK_NOFOLLOW) == 0 &&
-        st.st_ctim.tv_sec + HALF_MADE_S < hf__wall_us() / HF_US_PER_S)
+        st.st_ctim.tv_sec + TEMP_MAX_AGE_S < hf__wall_us() / HF_US_PER_S)
         unlinkat(fifos->dir_fd, name, 0);
 }
 
 /* Probes the client whose FIFO has this name. After HF__UNSURE, errno has the reason. */
-static hf__liveness_state look_at(const hf__fifos *fifos, const char *name, hf__liveness *liveness)
+static hf__liveness_state probe_client(const hf__fifos *fifos, const char *name, hf__liveness *liveness)
 {
-    struct stat   st;
+    struct stat        st;
     hf__liveness_state alive;
-    int           fd;
+    int                fd;
 
     errno = 0;
     if (!hf__id_parse(&liveness->client, name) || fstatat(fifos->dir_fd, name, &st, AT_SYMLINK_NOFOLLOW) != 0)
@@ -278,7 +279,7 @@ static DIR *list_folder(const hf__fifos *fifos)
     return dir;
 }
 
-size_t hf__fifos_dead(const hf__fifos *fifos, hf__liveness *clients, size_t most)
+size_t hf__fifos_dead(const hf__fifos *fifos, hf__liveness *clients, size_t max)
 {
     DIR           *dir = list_folder(fifos);
     struct dirent *entry;
@@ -286,10 +287,10 @@ size_t hf__fifos_dead(const hf__fifos *fifos, hf__liveness *clients, size_t most
 
     if (dir == NULL)
         return 0;
-    while (count < most && (entry = readdir(dir)) != NULL) {
-        if (strncmp(entry->d_name, HALF_MADE, strlen(HALF_MADE)) == 0)
-            remove_half_made(fifos, entry->d_name);
-        else if (look_at(fifos, entry->d_name, &clients[count]) == HF__DEAD)
+    while (count < max && (entry = readdir(dir)) != NULL) {
+        if (strncmp(entry->d_name, TEMP_PREFIX, strlen(TEMP_PREFIX)) == 0)
+            remove_stale_temp(fifos, entry->d_name);
+        else if (probe_client(fifos, entry->d_name, &clients[count]) == HF__DEAD)
             count++;
     }
     closedir(dir);
@@ -297,7 +298,7 @@ size_t hf__fifos_dead(const hf__fifos *fifos, hf__liveness *clients, size_t most
 }
 
 /* Searches for another live client. Returns 0, or the errno that prevented a probe. */
-static int find_living(const hf__fifos *fifos, bool *found)
+static int find_live_client(const hf__fifos *fifos, bool *found)
 {
     DIR           *dir = list_folder(fifos);
     struct dirent *entry;
@@ -306,7 +307,7 @@ static int find_living(const hf__fifos *fifos, bool *found)
 
     *found = false;
     while (sys == 0 && !*found && (entry = readdir(dir)) != NULL) {
-        hf__liveness_state alive = look_at(fifos, entry->d_name, &liveness);
+        hf__liveness_state alive = probe_client(fifos, entry->d_name, &liveness);
         *found = alive == HF__ALIVE && !hf__id_equal(&liveness.client, &fifos->self.client);
         if (alive == HF__UNSURE && (errno == EMFILE || errno == ENFILE || errno == ENOMEM))
             sys = errno;
@@ -320,7 +321,7 @@ bool hf__fifos_alone(const hf__fifos *fifos)
 {
     bool found;
 
-    return find_living(fifos, &found) == 0 && !found;
+    return find_live_client(fifos, &found) == 0 && !found;
 }
 
 int hf__fifos_any_alive(const hf__sqlite_path *path, bool *found, hf_error *err)
@@ -334,7 +335,7 @@ int hf__fifos_any_alive(const hf__sqlite_path *path, bool *found, hf_error *err)
     fifos.dir_fd = open(fifos.folder, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
     if (fifos.dir_fd < 0 && errno == ENOENT)
         return HF_OK;
-    sys = fifos.dir_fd < 0 ? errno : find_living(&fifos, found);
+    sys = fifos.dir_fd < 0 ? errno : find_live_client(&fifos, found);
     if (fifos.dir_fd >= 0)
         close(fifos.dir_fd);
     if (sys == 0)

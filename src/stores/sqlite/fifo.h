@@ -43,7 +43,7 @@ hf__liveness_state hf__fifos_wake(hf__fifos *fifos, const hf__liveness *liveness
 int hf__fifos_watch(const hf__fifos *fifos, const hf__liveness *liveness, hf__liveness_state *alive);
 
 /* Lists up to `max` dead clients whose FIFOs remain. Also removes abandoned temporary FIFOs. */
-size_t hf__fifos_dead(const hf__fifos *fifos, hf__liveness *clients, size_t most);
+size_t hf__fifos_dead(const hf__fifos *fifos, hf__liveness *clients, size_t max);
 
 /* Whether any client is alive, for a caller that has no FIFO yet. *found is meaningless after a failure. */
 int hf__fifos_any_alive(const hf__sqlite_path *path, bool *found, hf_error *err);

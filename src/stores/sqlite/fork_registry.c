@@ -14,13 +14,13 @@
  * must not wait for it. It has a deadline because a signal handler may fork on the thread that holds it. */
 static hf__fair_mutex     fork_lock;
 static _Thread_local bool has_fork_lock; /* by the fork in progress */
-static hf__fork_entry      *open_conns;
-static hf__fork_entry      *inherited; /* in a forked child: the parent's connections */
-static bool               forked_mid_call;      /* forked during a call: SQLite's state may be inconsistent */
+static hf__fork_entry    *open_conns;
+static hf__fork_entry    *inherited;       /* in a forked child: the parent's connections */
+static bool               forked_mid_call; /* forked during a call: SQLite's state may be inconsistent */
 
 static void before_fork(void)
 {
-    int64_t       until_us = hf__after_ms(hf__now_us(), FORK_WAIT_MS);
+    int64_t         until_us = hf__after_ms(hf__now_us(), FORK_WAIT_MS);
     hf__fork_entry *entry;
 
     has_fork_lock = hf__fair_mutex_lock(&fork_lock, until_us);

@@ -15,9 +15,9 @@
 
 typedef struct hf__fork_entry {
     struct hf__fork_entry *prev, *next;
-    hf__fair_mutex      *mutex; /* held while the connection is in use */
-    hf__conn            *conn;
-    bool                 taken; /* the fork in progress holds the mutex */
+    hf__fair_mutex        *mutex; /* held while the connection is in use */
+    hf__conn              *conn;
+    bool                   taken; /* the fork in progress holds the mutex */
 } hf__fork_entry;
 
 /* Registers the connection and opens it as hf__conn_open() does. Its mutex must be new, and is held meanwhile.

@@ -25,21 +25,21 @@
 
 struct hf__peer {
     UT_hash_handle hh;
-    hf__liveness   liveness;   /* the key is life.client */
-    uint64_t       serial; /* never reused, so a late event of a closed descriptor matches no peer */
-    int            fd;     /* -1: closed, and removed from the table */
+    hf__liveness   liveness; /* the key is life.client */
+    uint64_t       serial;   /* never reused, so a late event of a closed descriptor matches no peer */
+    int            fd;       /* -1: closed, and removed from the table */
     unsigned       refs;
 };
 
-typedef struct obstacle {
+typedef struct blocker {
     hf__liveness liveness;
     hf__peer    *peer; /* a reference while watched; NULL if only the lease decides */
-} obstacle;
+} blocker;
 
 struct hf__sqlite_waiter {
     UT_hash_handle hh;
     hf_id          id;
-    obstacle      *obstacles;
+    blocker       *blockers;
     size_t         count;
 };
 
@@ -93,7 +93,7 @@ static void watch_fd(hf__sqlite_listener *listener, int fd, uint32_t events, uin
 
 /* Removes the peer from the table, even if waiters still refer to it, so that the next watch probes it again. The
  * explicit EPOLL_CTL_DEL is needed because a forked child may still have a copy of the descriptor. */
-static void forget_peer(hf__sqlite_listener *listener, hf__peer *peer)
+static void remove_peer(hf__sqlite_listener *listener, hf__peer *peer)
 {
     HASH_DEL(listener->peers, peer);
     epoll_ctl(listener->epoll_fd, EPOLL_CTL_DEL, peer->fd, NULL);
@@ -122,38 +122,38 @@ static hf__peer *peer_new(hf__sqlite_listener *listener, const hf__liveness *liv
 }
 
 /* Starts to watch the blocker's client. Returns false if that client is dead. */
-static bool join_peer(hf__sqlite_listener *listener, obstacle *o)
+static bool join_peer(hf__sqlite_listener *listener, blocker *b)
 {
     hf__liveness_state alive = HF__ALIVE;
 
-    HASH_FIND(hh, listener->peers, &o->liveness.client, sizeof o->liveness.client, o->peer);
-    if (o->peer == NULL && !hf__id_equal(&o->liveness.client, &listener->fifos->self.client)) {
-        int fd = hf__fifos_watch(listener->fifos, &o->liveness, &alive);
+    HASH_FIND(hh, listener->peers, &b->liveness.client, sizeof b->liveness.client, b->peer);
+    if (b->peer == NULL && !hf__id_equal(&b->liveness.client, &listener->fifos->self.client)) {
+        int fd = hf__fifos_watch(listener->fifos, &b->liveness, &alive);
         if (fd >= 0)
-            o->peer = peer_new(listener, &o->liveness, fd);
+            b->peer = peer_new(listener, &b->liveness, fd);
     }
-    if (o->peer == NULL)
+    if (b->peer == NULL)
         return alive != HF__DEAD;
-    o->peer->refs++;
+    b->peer->refs++;
     return true;
 }
 
-static void leave_peer(hf__sqlite_listener *listener, obstacle *o)
+static void leave_peer(hf__sqlite_listener *listener, blocker *b)
 {
-    hf__peer *peer = o->peer;
+    hf__peer *peer = b->peer;
 
-    o->peer = NULL;
+    b->peer = NULL;
     if (peer == NULL || --peer->refs > 0)
         return;
     if (peer->fd >= 0)
-        forget_peer(listener, peer);
+        remove_peer(listener, peer);
     free(peer);
 }
 
 static void disarm(hf__sqlite_listener *listener, hf__sqlite_waiter *waiter)
 {
     for (size_t i = 0; i < waiter->count; i++)
-        leave_peer(listener, &waiter->obstacles[i]);
+        leave_peer(listener, &waiter->blockers[i]);
 }
 
 static void on_wakes(hf__sqlite_listener *listener, post_list *list)
@@ -180,10 +180,10 @@ static void on_death(hf__sqlite_listener *listener, uint64_t serial, post_list *
         peer = peer->hh.next;
     if (peer == NULL)
         return;
-    forget_peer(listener, peer);
+    remove_peer(listener, peer);
     for (hf__sqlite_waiter *w = listener->waiters; w != NULL; w = w->hh.next) {
         for (size_t i = 0; i < w->count; i++) {
-            if (w->obstacles[i].peer == peer)
+            if (w->blockers[i].peer == peer)
                 post_later(list, &w->id);
         }
     }
@@ -199,9 +199,9 @@ static void on_stop(hf__sqlite_listener *listener)
 
 static void *run(void *arg)
 {
-    hf__sqlite_listener      *listener = arg;
-    struct epoll_event events[EVENTS_AT_ONCE];
-    bool               stop = false;
+    hf__sqlite_listener *listener = arg;
+    struct epoll_event   events[EVENTS_AT_ONCE];
+    bool                 stop = false;
 
     while (!stop) {
         int       count = epoll_wait(listener->epoll_fd, events, EVENTS_AT_ONCE, -1);
@@ -224,7 +224,8 @@ static void *run(void *arg)
     return NULL;
 }
 
-int hf__sqlite_listener_open(hf__sqlite_listener *listener, const hf_store_env *env, const hf__fifos *fifos, hf_error *err)
+int hf__sqlite_listener_open(hf__sqlite_listener *listener, const hf_store_env *env, const hf__fifos *fifos,
+                             hf_error *err)
 {
     memset(listener, 0, sizeof *listener);
     listener->env = env;
@@ -266,7 +267,7 @@ static void drop_waiter(hf__sqlite_listener *listener, hf__sqlite_waiter *waiter
 {
     disarm(listener, waiter);
     HASH_DEL(listener->waiters, waiter);
-    free(waiter->obstacles);
+    free(waiter->blockers);
     free(waiter);
 }
 
@@ -298,31 +299,33 @@ static hf__sqlite_waiter *waiter_new(hf__sqlite_listener *listener, const hf_cla
 }
 
 /* Drops the current watches. The core calls watch() again after the verdict. */
-static bool set_obstacles(hf__sqlite_listener *listener, hf__sqlite_waiter *waiter, const hf__liveness *clients, size_t count)
+static bool set_blockers(hf__sqlite_listener *listener, hf__sqlite_waiter *waiter, const hf__liveness *clients,
+                         size_t count)
 {
-    obstacle *obstacles = calloc(count > 0 ? count : 1, sizeof *obstacles);
+    blocker *blockers = calloc(count > 0 ? count : 1, sizeof *blockers);
 
-    if (obstacles == NULL)
+    if (blockers == NULL)
         return false;
     for (size_t i = 0; i < count; i++)
-        obstacles[i].liveness = clients[i];
+        blockers[i].liveness = clients[i];
     disarm(listener, waiter);
-    free(waiter->obstacles);
-    waiter->obstacles = obstacles;
+    free(waiter->blockers);
+    waiter->blockers = blockers;
     waiter->count = count;
     return true;
 }
 
-bool hf__sqlite_listener_add(hf__sqlite_listener *listener, const hf_claim *claim, const hf__liveness *clients, size_t count)
+bool hf__sqlite_listener_add(hf__sqlite_listener *listener, const hf_claim *claim, const hf__liveness *clients,
+                             size_t count)
 {
     hf__sqlite_waiter *waiter;
-    bool        noted;
+    bool               noted;
 
     pthread_mutex_lock(&listener->mutex);
     waiter = find_waiter(listener, claim);
     if (waiter == NULL)
         waiter = waiter_new(listener, claim);
-    noted = waiter != NULL && set_obstacles(listener, waiter, clients, count);
+    noted = waiter != NULL && set_blockers(listener, waiter, clients, count);
     pthread_mutex_unlock(&listener->mutex);
     return noted;
 }
@@ -347,7 +350,7 @@ static void start_thread(hf__sqlite_listener *listener)
 
 void hf__sqlite_listener_watch(hf__sqlite_listener *listener, const hf_claim *claim)
 {
-    post_list   list;
+    post_list          list;
     hf__sqlite_waiter *waiter;
 
     post_list_init(&list);
@@ -359,7 +362,7 @@ void hf__sqlite_listener_watch(hf__sqlite_listener *listener, const hf_claim *cl
     if (waiter != NULL) {
         disarm(listener, waiter);
         for (size_t i = 0; i < waiter->count; i++) {
-            if (!join_peer(listener, &waiter->obstacles[i]))
+            if (!join_peer(listener, &waiter->blockers[i]))
                 post_later(&list, &waiter->id);
         }
     }

@@ -14,13 +14,13 @@
 #include "stores/sqlite/fifo.h"
 
 typedef struct hf__sqlite_waiter hf__sqlite_waiter;
-typedef struct hf__peer   hf__peer;
+typedef struct hf__peer          hf__peer;
 
 typedef struct hf__sqlite_listener {
     const hf_store_env *env;
     const hf__fifos    *fifos;
     pthread_mutex_t     mutex;
-    hf__sqlite_waiter         *waiters; /* by claim id */
+    hf__sqlite_waiter  *waiters; /* by claim id */
     hf__peer           *peers;   /* the watched clients, by client id */
     pthread_t           thread;
     bool                started;
@@ -30,11 +30,13 @@ typedef struct hf__sqlite_listener {
     int                 stop_fd;
 } hf__sqlite_listener;
 
-int  hf__sqlite_listener_open(hf__sqlite_listener *listener, const hf_store_env *env, const hf__fifos *fifos, hf_error *err);
+int  hf__sqlite_listener_open(hf__sqlite_listener *listener, const hf_store_env *env, const hf__fifos *fifos,
+                              hf_error *err);
 void hf__sqlite_listener_close(hf__sqlite_listener *listener);
 
 /* Registers a waiting claim with the clients that it must watch. Returns false if out of memory. */
-bool hf__sqlite_listener_add(hf__sqlite_listener *listener, const hf_claim *claim, const hf__liveness *clients, size_t count);
+bool hf__sqlite_listener_add(hf__sqlite_listener *listener, const hf_claim *claim, const hf__liveness *clients,
+                             size_t count);
 void hf__sqlite_listener_remove(hf__sqlite_listener *listener, const hf_claim *claim);
 
 /* The seam's watch() and unwatch(). */

@@ -148,7 +148,7 @@ static int set_base(hf__conn *conn, hf_error *err)
  * Otherwise the clocks decide. Without a reboot the claims stay valid. The stored boot id stays too, because older
  * clients outside this container rely on it alone.
  */
-static int settle_boot(hf__conn *conn, hf_error *err)
+static int handle_other_boot_id(hf__conn *conn, hf_error *err)
 {
     bool in_use;
     int  status = hf__fifos_any_alive(conn->path, &in_use, err);
@@ -180,17 +180,17 @@ static int check_state(hf__conn *conn, hf_error *err)
         status = begin_boot(conn, err);
         return status == HF_OK ? set_base(conn, err) : status;
     }
-    return strcmp(boot, conn->meta.boot) == 0 ? HF_OK : settle_boot(conn, err);
+    return strcmp(boot, conn->meta.boot) == 0 ? HF_OK : handle_other_boot_id(conn, err);
 }
 
 /* Most opens find everything in place, and then write nothing. */
-static int settle_state(hf__conn *conn, hf_error *err)
+static int init_state(hf__conn *conn, hf_error *err)
 {
     int64_t tables;
     int     status;
 
     status = query_number(conn, "SELECT count(*) FROM sqlite_schema WHERE name IN ('holdfast_meta', 'holdfast_claim')",
-                        &tables, err);
+                          &tables, err);
     if (status == HF_OK)
         status = hf__conn_exec(conn, "BEGIN IMMEDIATE", err);
     if (status != HF_OK)
@@ -214,7 +214,7 @@ int hf__meta_open(hf__conn *conn, hf_error *err)
     if (status == HF_OK)
         status = check_time_namespace(err);
     if (status == HF_OK)
-        status = settle_state(conn, err);
+        status = init_state(conn, err);
     if (status != HF_OK)
         return status;
     if (sqlite3_prepare_v3(conn->db,

@@ -63,7 +63,7 @@ static int default_path(char *path, size_t size, hf_error *err)
                     "name one: sqlite:///path/to/locks.db");
 }
 
-static int wanted_path(char *path, size_t size, const hf_url *url, bool *is_default, hf_error *err)
+static int parse_path(char *path, size_t size, const hf_url *url, bool *is_default, hf_error *err)
 {
     *is_default = url->path == NULL || url->path[0] == '\0';
     if (url->host != NULL && url->host[0] != '\0')
@@ -96,7 +96,7 @@ static bool find_group(const char *text, gid_t *group)
     return *end == '\0' && number < NO_GROUP;
 }
 
-static int wanted_rights(hf__sqlite_path *path, const hf_url *url, hf_error *err)
+static int parse_permissions(hf__sqlite_path *path, const hf_url *url, hf_error *err)
 {
     const char *mode = hf__url_param(url, "mode"), *group = hf__url_param(url, "group");
 
@@ -181,7 +181,7 @@ static int make_folders(char *folder, hf_error *err)
 
 /* If an ancestor is world-writable and not sticky, any user could replace the folder below it. Any user could also
  * have planted a symbolic link in a world-writable ancestor. */
-static int check_way(const char *folder, hf_error *err)
+static int check_ancestors(const char *folder, hf_error *err)
 {
     char        part[PATH_MAX];
     struct stat parent, st;
@@ -287,7 +287,7 @@ static int make_file(const hf__sqlite_path *path, hf_error *err)
                             "cannot make the lock database %s; make its folder writable for you or name another "
                             "place with sqlite:///path or HOLDFAST_STORE",
                             path->text);
-    if (hf__sqlite_path_grant(path, fd, false) != 0)
+    if (hf__sqlite_path_set_permissions(path, fd, false) != 0)
         sys = errno;
     close(fd); /* before the link, after which SQLite may lock the file on another thread */
     if (sys == 0 && link(other, path->text) != 0 && errno != EEXIST)
@@ -296,7 +296,7 @@ static int make_file(const hf__sqlite_path *path, hf_error *err)
     return sys == 0 ? HF_OK : hf__fail_sys(err, HF_EREFUSED, sys, "cannot make the lock database %s", path->text);
 }
 
-int hf__sqlite_path_grant(const hf__sqlite_path *path, int fd, bool folder)
+int hf__sqlite_path_set_permissions(const hf__sqlite_path *path, int fd, bool folder)
 {
     mode_t mode = folder ? path->mode | (path->mode & 0060 ? 0110 : 0100) : path->mode;
     uid_t  owner = geteuid() == 0 && path->inode != 0 ? path->owner : (uid_t)-1;
@@ -386,8 +386,8 @@ int hf__sqlite_path_open(hf__sqlite_path *path, const hf_url *url, hf_error *err
     bool                     is_default;
 
     memset(path, 0, sizeof *path);
-    if (hf__url_only(url, known, err) != HF_OK || wanted_path(wanted, sizeof wanted, url, &is_default, err) != HF_OK ||
-        wanted_rights(path, url, err) != HF_OK)
+    if (hf__url_only(url, known, err) != HF_OK || parse_path(wanted, sizeof wanted, url, &is_default, err) != HF_OK ||
+        parse_permissions(path, url, err) != HF_OK)
         return HF_EINVALID;
     follow_own_link(wanted, sizeof wanted);
     if (split(wanted, folder, sizeof folder, &base, err) != HF_OK)
@@ -404,7 +404,7 @@ int hf__sqlite_path_open(hf__sqlite_path *path, const hf_url *url, hf_error *err
     if (fits(snprintf(path->text, sizeof path->text, "%s/%s", strcmp(path->folder, "/") == 0 ? "" : path->folder, base),
              sizeof path->text, err) != HF_OK)
         return HF_EINVALID;
-    if (check_way(folder, err) != HF_OK || check_way(path->folder, err) != HF_OK ||
+    if (check_ancestors(folder, err) != HF_OK || check_ancestors(path->folder, err) != HF_OK ||
         check_file_system(path->folder, path->text, err) != HF_OK)
         return HF_EREFUSED;
     write_url(path);

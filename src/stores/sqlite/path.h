@@ -40,6 +40,6 @@ int hf__sqlite_path_check_wal_files(const hf__sqlite_path *path, hf_error *err);
 
 /* Gives a new file or folder the URL's permissions. For root, it also sets the database's owner. It takes a
  * descriptor because the name may refer to another file by now. Returns 0, or -1 with errno. */
-int hf__sqlite_path_grant(const hf__sqlite_path *path, int fd, bool folder);
+int hf__sqlite_path_set_permissions(const hf__sqlite_path *path, int fd, bool folder);
 
 #endif

@@ -11,10 +11,10 @@
 /* The claim stays for keep_ms, but no longer belongs to a client. */
 static int keep(hf__txn *txn, hf__place *place, int64_t keep_ms)
 {
-    static const hf_id nobody;
+    static const hf_id no_client;
     int64_t            expires_us = hf__after_ms(txn->now_us, keep_ms);
     hf__sql_value      args[] = {HF__BYTES(txn->name, txn->name_len), HF__NUMBER(place->ticket), HF__NUMBER(expires_us),
-                                 HF__BYTES(nobody.bytes, sizeof nobody.bytes)};
+                                 HF__BYTES(no_client.bytes, sizeof no_client.bytes)};
 
     place->expires_us = expires_us;
     place->altered = true;
@@ -32,7 +32,7 @@ static int share(hf__txn *txn, hf__place *place)
     return hf__txn_run(txn, HF__SQL_SHARE, args, 4);
 }
 
-static int give_up(hf__txn *txn, const hf_request *request, hf__place *place)
+static int release_claim(hf__txn *txn, const hf_request *request, hf__place *place)
 {
     bool granted = hf__queue_granted(&txn->queue, place);
 
@@ -49,19 +49,19 @@ int hf__txn_release(hf__txn *txn, hf_request *request, hf__txn_wakes *wakes)
     hf__place *place;
     int        status;
 
-    txn->hooks->settled(txn->owner, claim); /* the claim stops waiting even if the release fails */
+    txn->hooks->remove_waiter(txn->owner, claim); /* the claim stops waiting even if the release fails */
     status = hf__txn_begin(txn, claim->name, claim->name_len, request->deadline_us, wakes, &request->err);
     if (status != HF_OK)
         return status;
     place = hf__queue_find(&txn->queue, &claim->id);
     request->verdict.found = place != NULL;
     if (place != NULL)
-        status = give_up(txn, request, place);
+        status = release_claim(txn, request, place);
     return status == HF_OK ? hf__txn_commit(txn) : hf__txn_rollback(txn, status);
 }
 
 /* Counts the grants before any is removed, because removing a grant would grant the next claim. */
-static int break_these(hf__txn *txn, const hf_id *id, int64_t *removed)
+static int break_claims(hf__txn *txn, const hf_id *id, int64_t *removed)
 {
     hf__queue *queue = &txn->queue;
     size_t     granted = 0;
@@ -90,7 +90,7 @@ int hf__txn_break(hf__txn *txn, hf_request *request, hf__txn_wakes *wakes)
     status = hf__txn_begin(txn, request->name, request->name_len, request->deadline_us, wakes, &request->err);
     if (status != HF_OK)
         return status;
-    status = break_these(txn, request->claim_hex != NULL ? &id : NULL, &request->verdict.removed);
+    status = break_claims(txn, request->claim_hex != NULL ? &id : NULL, &request->verdict.removed);
     if (status == HF_OK)
         status = hf__txn_commit(txn);
     else

@@ -6,7 +6,7 @@
 
 #include "base/clock.h"
 
-static bool take_number(void *arg, const hf__sql_value *columns, int count)
+static bool on_number_row(void *arg, const hf__sql_value *columns, int count)
 {
     (void)count;
     *(int64_t *)arg = columns[0].number;
@@ -22,7 +22,7 @@ static int find_ticket(hf__txn *txn, const hf_claim *claim, int64_t *ticket)
     *ticket = claim->mark;
     if (claim->mark != 0)
         return HF_OK;
-    return txn->ops->run(txn->conn, HF__SQL_FIND, args, 2, take_number, ticket, NULL, txn->err);
+    return txn->ops->run(txn->conn, HF__SQL_FIND, args, 2, on_number_row, ticket, NULL, txn->err);
 }
 
 static int renew_one(hf__txn *txn, hf_renewal *renewal)
@@ -43,12 +43,12 @@ static int renew_one(hf__txn *txn, hf_renewal *renewal)
     }
     hf__sql_value args[] = {HF__BYTES(claim->name, claim->name_len), HF__NUMBER(ticket),
                             HF__BYTES(claim->id.bytes, sizeof claim->id.bytes), HF__NUMBER(txn->now_us)};
-    status = txn->ops->run(txn->conn, HF__SQL_LOOK, args, 4, take_number, &seen, NULL, txn->err);
+    status = txn->ops->run(txn->conn, HF__SQL_INSPECT, args, 4, on_number_row, &seen, NULL, txn->err);
     renewal->answer = seen != 0 ? HF_RENEWAL_HELD : HF_RENEWAL_GONE;
     return status;
 }
 
-static bool only_looks(const hf_request *request)
+static bool is_read_only(const hf_request *request)
 {
     for (size_t i = 0; i < request->count; i++) {
         if (request->renewals[i].lease_ms > 0)
@@ -57,7 +57,7 @@ static bool only_looks(const hf_request *request)
     return true;
 }
 
-static int unknown(hf__txn *txn, hf_request *request, int status)
+static int fail_all(hf__txn *txn, hf_request *request, int status)
 {
     for (size_t i = 0; i < request->count; i++)
         request->renewals[i].answer = HF_RENEWAL_UNKNOWN;
@@ -68,17 +68,17 @@ static int unknown(hf__txn *txn, hf_request *request, int status)
 
 int hf__txn_renew(hf__txn *txn, hf_request *request)
 {
-    bool looks = only_looks(request);
+    bool read_only = is_read_only(request);
     int  status;
 
     txn->err = &request->err;
-    status = txn->ops->begin(txn->conn, !looks, request->deadline_us, &request->err);
+    status = txn->ops->begin(txn->conn, !read_only, request->deadline_us, &request->err);
     if (status != HF_OK)
-        return unknown(NULL, request, status);
+        return fail_all(NULL, request, status);
     status = txn->ops->now(txn->conn, &txn->now_us, &request->err);
     for (size_t i = 0; i < request->count && status == HF_OK; i++)
         status = renew_one(txn, &request->renewals[i]);
     if (status == HF_OK)
         status = txn->ops->commit(txn->conn, &request->err);
-    return status == HF_OK ? HF_OK : unknown(txn, request, status);
+    return status == HF_OK ? HF_OK : fail_all(txn, request, status);
 }

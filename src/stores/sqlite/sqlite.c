@@ -27,15 +27,15 @@
 extern const hf_store_ops hf__sqlite_ops;
 
 typedef struct sqlite_store {
-    hf_store        base;
-    hf__sqlite_path path;
-    hf__fifos       fifos;
-    hf__sqlite_listener    listener;
-    hf__fair_mutex  mutex; /* guards conn and txn; taken before listener.mutex */
-    hf__conn        conn;
-    hf__fork_entry    fork_entry;
-    atomic_bool     left_behind; /* a release has failed, so claims may remain */
-    hf__txn         txn;
+    hf_store            base;
+    hf__sqlite_path     path;
+    hf__fifos           fifos;
+    hf__sqlite_listener listener;
+    hf__fair_mutex      mutex; /* guards conn and txn; taken before listener.mutex */
+    hf__conn            conn;
+    hf__fork_entry      fork_entry;
+    atomic_bool         left_behind; /* a release has failed, so claims may remain */
+    hf__txn             txn;
 } sqlite_store;
 
 /* ---- Hooks for transactions -------------------------------------------------------------------------------------- */
@@ -47,21 +47,21 @@ static hf__liveness_state hook_alive(void *owner, const hf__liveness *liveness)
     return hf__fifos_alive(&store->fifos, liveness);
 }
 
-static bool hook_waits(void *owner, const hf_claim *claim, const hf__liveness *clients, size_t count)
+static bool hook_add_waiter(void *owner, const hf_claim *claim, const hf__liveness *clients, size_t count)
 {
     sqlite_store *store = owner;
 
     return hf__sqlite_listener_add(&store->listener, claim, clients, count);
 }
 
-static void hook_settled(void *owner, const hf_claim *claim)
+static void hook_remove_waiter(void *owner, const hf_claim *claim)
 {
     sqlite_store *store = owner;
 
     hf__sqlite_listener_remove(&store->listener, claim);
 }
 
-static const hf__txn_hooks hooks = {hook_alive, hook_waits, hook_settled};
+static const hf__txn_hooks hooks = {hook_alive, hook_add_waiter, hook_remove_waiter};
 
 /* ---- The connection's mutex -------------------------------------------------------------------------------------- */
 
@@ -116,15 +116,15 @@ static void wake_and_reap(sqlite_store *store, hf__txn_wakes *wakes, const char 
 
 /* ---- Operations -------------------------------------------------------------------------------------------------- */
 
-static void run_and_wake(sqlite_store *store, hf_request *request, int (*verb)(hf__txn *, hf_request *, hf__txn_wakes *),
-                     const char *name, size_t len)
+static void run_and_wake(sqlite_store *store, hf_request                                        *request,
+                         int (*operation)(hf__txn *, hf_request *, hf__txn_wakes *), const char *name, size_t len)
 {
     hf__txn_wakes wakes = {.count = 0};
 
     request->status = lock_until(store, request->deadline_us, &request->err);
     if (request->status != HF_OK)
         return;
-    request->status = verb(&store->txn, request, &wakes);
+    request->status = operation(&store->txn, request, &wakes);
     hf__fair_mutex_unlock(&store->mutex);
     if (wakes.count > 0)
         wake_and_reap(store, &wakes, name, len, request->deadline_us);
@@ -361,7 +361,7 @@ static void sqlite_close(hf_store *base)
     sqlite_store *store = (sqlite_store *)base;
 
     hf__sqlite_listener_close(&store->listener);
-    hf__write_queue_tidy(&store->conn.write_queue);
+    hf__write_queue_unlink(&store->conn.write_queue);
     hf__fifos_close(&store->fifos, store->left_behind);
     hf__txn_finish(&store->txn);
     hf__fork_registry_close(&store->fork_entry);

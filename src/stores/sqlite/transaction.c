@@ -13,15 +13,15 @@ static int no_memory(hf_error *err)
     return hf__fail(err, HF_EEXHAUSTED, "out of memory while reading the claims of a name");
 }
 
-typedef struct loading {
+typedef struct queue_loader {
     hf__queue *queue;
     bool       failed;
-} loading;
+} queue_loader;
 
 static bool load_place(void *arg, const hf__sql_value *columns, int count)
 {
-    loading   *load = arg;
-    hf__place *place;
+    queue_loader *load = arg;
+    hf__place    *place;
 
     if (count < HF__SQL_PLACE_COLUMNS)
         return true;
@@ -62,7 +62,7 @@ static int remove_expired(hf__txn *txn)
 static int read_queue(hf__txn *txn)
 {
     hf__sql_value args[] = {HF__BYTES(txn->name, txn->name_len)};
-    loading       load = {.queue = &txn->queue};
+    queue_loader  load = {.queue = &txn->queue};
     int           status;
 
     txn->queue.count = 0;
@@ -105,13 +105,13 @@ bool hf__txn_add_wake(void *arg, hf__place *place)
 {
     hf__txn_wakes *wakes = arg;
 
-    if (wakes->count == wakes->room) {
-        size_t        room = wakes->room > 0 ? 2 * wakes->room : 8;
-        hf__txn_wake *list = realloc(wakes->list, room * sizeof *list);
+    if (wakes->count == wakes->capacity) {
+        size_t        capacity = wakes->capacity > 0 ? 2 * wakes->capacity : 8;
+        hf__txn_wake *list = realloc(wakes->list, capacity * sizeof *list);
         if (list == NULL)
             return false;
         wakes->list = list;
-        wakes->room = room;
+        wakes->capacity = capacity;
     }
     wakes->list[wakes->count++] = (hf__txn_wake){place->liveness, place->id};
     return true;
@@ -136,8 +136,8 @@ typedef struct dead_scan {
 
 static bool remove_if_dead(void *arg, hf__place *place)
 {
-    dead_scan  *scan = arg;
-    hf__txn *txn = scan->txn;
+    dead_scan *scan = arg;
+    hf__txn   *txn = scan->txn;
 
     if (place->liveness.inode == 0 || txn->hooks->alive(txn->owner, &place->liveness) != HF__DEAD)
         return true;
@@ -159,7 +159,7 @@ int hf__txn_remove_dead(hf__txn *txn, const hf__place *place, bool all)
     }
     do {
         scan.found = false;
-        hf__queue_in_the_way(&txn->queue, place, remove_if_dead, &scan);
+        hf__queue_blockers(&txn->queue, place, remove_if_dead, &scan);
     } while (scan.found && scan.status == HF_OK && !(place != NULL && hf__queue_granted(&txn->queue, place)));
     return scan.status;
 }

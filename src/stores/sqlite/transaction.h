@@ -19,19 +19,19 @@
 /* The statements, as "(arguments) -> result columns". `place` and `holder` are the column groups of
  * stores/sql/row.h. Names are compared byte by byte. */
 enum hf__sql_statement {
-    HF__SQL_QUEUE,  /* (name) -> place; by ticket */
-    HF__SQL_WHO,    /* (name ticket) -> holder */
-    HF__SQL_INSERT, /* (name place holder) */
-    HF__SQL_DELETE, /* (name ticket) */
-    HF__SQL_EXTEND, /* (name ticket expires): never shortens the lease */
-    HF__SQL_KEEP,   /* (name ticket expires zero_id): sets the expiry and clears the client */
-    HF__SQL_SHARE,  /* (name ticket mode weight) */
-    HF__SQL_RENEW,  /* (name ticket id expires now): extends a claim unless it is expired or released */
-    HF__SQL_LOOK,   /* (name ticket id now) -> 1, unless the claim is expired or released */
-    HF__SQL_FIND,   /* (name id) -> ticket */
-    HF__SQL_NAME,   /* (name now) -> place holder name; unexpired claims, by ticket */
-    HF__SQL_ALL,    /* (now) -> as NAME, for all names, by name and ticket */
-    HF__SQL_OWNERS, /* -> name client inode; by name */
+    HF__SQL_QUEUE,   /* (name) -> place; by ticket */
+    HF__SQL_HOLDER,  /* (name ticket) -> holder */
+    HF__SQL_INSERT,  /* (name place holder) */
+    HF__SQL_DELETE,  /* (name ticket) */
+    HF__SQL_EXTEND,  /* (name ticket expires): never shortens the lease */
+    HF__SQL_KEEP,    /* (name ticket expires zero_id): sets the expiry and clears the client */
+    HF__SQL_SHARE,   /* (name ticket mode weight) */
+    HF__SQL_RENEW,   /* (name ticket id expires now): extends a claim unless it is expired or released */
+    HF__SQL_INSPECT, /* (name ticket id now) -> 1, unless the claim is expired or released */
+    HF__SQL_FIND,    /* (name id) -> ticket */
+    HF__SQL_NAME,    /* (name now) -> place holder name; unexpired claims, by ticket */
+    HF__SQL_ALL,     /* (now) -> as NAME, for all names, by name and ticket */
+    HF__SQL_OWNERS,  /* -> name client inode; by name */
     HF__SQL_STATEMENTS
 };
 
@@ -58,10 +58,10 @@ typedef struct hf__txn_hooks {
 
     /* Registers a queued claim with the clients that it must watch. This happens before the commit, so a visible
      * claim is always registered. Returns false if out of memory. */
-    bool (*waits)(void *owner, const hf_claim *claim, const hf__liveness *clients, size_t count);
+    bool (*add_waiter)(void *owner, const hf_claim *claim, const hf__liveness *clients, size_t count);
 
     /* Unregisters a claim that no longer waits. */
-    void (*settled)(void *owner, const hf_claim *claim);
+    void (*remove_waiter)(void *owner, const hf_claim *claim);
 } hf__txn_hooks;
 
 /* A waiter to wake after the commit, once the connection is unlocked. */
@@ -73,7 +73,7 @@ typedef struct hf__txn_wake {
 typedef struct hf__txn_wakes {
     hf__txn_wake *list;
     size_t        count;
-    size_t        room;
+    size_t        capacity;
 } hf__txn_wakes;
 
 /* The state of one connection, guarded by its mutex. */

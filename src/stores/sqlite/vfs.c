@@ -10,7 +10,7 @@
 #include "base/clock.h"
 
 static _Thread_local int64_t deadline_us;
-static sqlite3_vfs           ours;
+static sqlite3_vfs           bounded_vfs;
 static bool                  registered;
 
 static int sleep_within(sqlite3_vfs *vfs, int us)
@@ -27,32 +27,32 @@ static int sleep_within(sqlite3_vfs *vfs, int us)
 }
 
 /* Builds on "unix", which uses POSIX locks. All users of a file must lock it in the same way. */
-static void make(void)
+static void register_vfs(void)
 {
     const sqlite3_vfs *unix_vfs = sqlite3_vfs_find("unix");
 
     if (unix_vfs == NULL)
         return;
-    ours = *unix_vfs;
-    ours.pNext = NULL;
-    ours.zName = "holdfast";
-    ours.xSleep = sleep_within;
-    registered = sqlite3_vfs_register(&ours, 0) == SQLITE_OK;
+    bounded_vfs = *unix_vfs;
+    bounded_vfs.pNext = NULL;
+    bounded_vfs.zName = "holdfast";
+    bounded_vfs.xSleep = sleep_within;
+    registered = sqlite3_vfs_register(&bounded_vfs, 0) == SQLITE_OK;
 }
 
 /* SQLite may stay loaded after this library is unloaded. */
-__attribute__((destructor)) static void unmake(void)
+__attribute__((destructor)) static void unregister_vfs(void)
 {
     if (registered)
-        sqlite3_vfs_unregister(&ours);
+        sqlite3_vfs_unregister(&bounded_vfs);
 }
 
 const char *hf__vfs_name(void)
 {
     static pthread_once_t once = PTHREAD_ONCE_INIT;
 
-    pthread_once(&once, make);
-    return registered ? ours.zName : NULL;
+    pthread_once(&once, register_vfs);
+    return registered ? bounded_vfs.zName : NULL;
 }
 
 void hf__vfs_sleep_until(int64_t until_us)

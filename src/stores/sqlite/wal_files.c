@@ -35,7 +35,8 @@ int hf__wal_files_open(hf__wal_file wal_files[2], const hf__sqlite_path *path, h
 
     for (int i = 0; i < 2 && status == HF_OK; i++) {
         snprintf(wal_files[i].text, sizeof wal_files[i].text, "%s%s", path->text, suffixes[i]);
-        snprintf(wal_files[i].base, sizeof wal_files[i].base, "%.*s%s", NAME_MAX, strrchr(path->text, '/') + 1, suffixes[i]);
+        snprintf(wal_files[i].base, sizeof wal_files[i].base, "%.*s%s", NAME_MAX, strrchr(path->text, '/') + 1,
+                 suffixes[i]);
         wal_files[i].folder_fd = open(path->folder, O_PATH | O_DIRECTORY | O_CLOEXEC);
         status = open_one(&wal_files[i], err);
     }
@@ -58,8 +59,9 @@ int hf__wal_files_same(const hf__wal_file wal_files[2], hf_error *err)
     struct stat st;
 
     for (int i = 0; i < 2; i++)
-        if (wal_files[i].fd >= 0 && (fstatat(wal_files[i].folder_fd, wal_files[i].base, &st, AT_SYMLINK_NOFOLLOW) != 0 ||
-                                 st.st_ino != wal_files[i].inode || st.st_dev != wal_files[i].device))
+        if (wal_files[i].fd >= 0 &&
+            (fstatat(wal_files[i].folder_fd, wal_files[i].base, &st, AT_SYMLINK_NOFOLLOW) != 0 ||
+             st.st_ino != wal_files[i].inode || st.st_dev != wal_files[i].device))
             return hf__fail(err, HF_EREFUSED,
                             "%s was removed or replaced while the lock database was in use; nothing more is granted "
                             "through it. Open the store again when all its users have ended",

@@ -27,33 +27,33 @@
 #define SLEEP_QUEUE_US (200 * HF_US_PER_MS) /* a wake is lost if the process that should send it dies */
 #define LONG_WAIT_US (10 * HF_US_PER_MS)
 #define MAKE_AFTER_US (50 * HF_US_PER_MS)
-#define LOOK_US (50 * HF_US_PER_MS) /* how often a client without the page looks for it */
+#define MAP_RETRY_US (50 * HF_US_PER_MS) /* how often a client without the page looks for it */
 
 /* Whether the file has the size of a page. With `make`, a shorter file is extended. */
-static bool is_whole(int fd, const hf__sqlite_path *path, bool make)
+static bool has_page_size(int fd, const hf__sqlite_path *path, bool make)
 {
     static const char zeros[QUEUE_PAGE_SIZE];
     struct stat       st;
 
     if (fstat(fd, &st) != 0 || !S_ISREG(st.st_mode))
         return false;
-    return st.st_size >= QUEUE_PAGE_SIZE || (make && hf__sqlite_path_grant(path, fd, false) == 0 &&
+    return st.st_size >= QUEUE_PAGE_SIZE || (make && hf__sqlite_path_set_permissions(path, fd, false) == 0 &&
                                              pwrite(fd, zeros, QUEUE_PAGE_SIZE, 0) == QUEUE_PAGE_SIZE);
 }
 
 /* Maps the page if it exists. Only a client that has waited long creates it, so most databases never have one. */
-static void look_for_page(hf__write_queue *queue, int64_t now_us, bool make)
+static void map_page(hf__write_queue *queue, int64_t now_us, bool make)
 {
     int   flags = O_RDWR | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK | (make ? O_CREAT : 0), fd;
     void *page = MAP_FAILED;
 
-    if (queue->mapped != NULL || queue->fifos == NULL || now_us < queue->look_us)
+    if (queue->mapped != NULL || queue->fifos == NULL || now_us < queue->next_map_us)
         return;
-    queue->look_us = now_us + LOOK_US;
+    queue->next_map_us = now_us + MAP_RETRY_US;
     fd = openat(queue->fifos->dir_fd, PAGE_NAME, flags, 0600);
     if (fd < 0)
         return;
-    if (is_whole(fd, queue->path, make))
+    if (has_page_size(fd, queue->path, make))
         page = mmap(NULL, QUEUE_PAGE_SIZE, PROT_READ, MAP_SHARED, fd, 0);
     if (page == MAP_FAILED) {
         close(fd);
@@ -79,7 +79,7 @@ void hf__write_queue_close(hf__write_queue *queue)
     queue->mapped = NULL;
 }
 
-void hf__write_queue_tidy(const hf__write_queue *queue)
+void hf__write_queue_unlink(const hf__write_queue *queue)
 {
     if (queue->mapped != NULL && hf__fifos_alone(queue->fifos))
         unlinkat(queue->fifos->dir_fd, PAGE_NAME, 0);
@@ -97,13 +97,13 @@ static bool read_page(hf__write_queue *queue)
 }
 
 /* Writes a part of queue->page to the file. A failure, as on a full disk, is ignored. */
-static void show(const hf__write_queue *queue, const void *from, const void *end)
+static void publish(const hf__write_queue *queue, const void *from, const void *end)
 {
     const char *begin = (const char *)&queue->page;
-    ssize_t     shown =
+    ssize_t     written =
         pwrite(queue->fd, from, (size_t)((const char *)end - (const char *)from), (const char *)from - begin);
 
-    (void)shown;
+    (void)written;
 }
 
 /* Whether a time from the page is in the future. A time further ahead than any client would set is ignored. */
@@ -114,15 +114,15 @@ static bool is_ahead(int64_t until_us, int64_t now_us)
 
 static bool has_turn(const hf__write_queue *queue)
 {
-    return queue->turn && queue->page.who == queue->id;
+    return queue->turn && queue->page.owner == queue->id;
 }
 
 static void take_turn(hf__write_queue *queue)
 {
     queue->turn = true;
     queue->tries = 0;
-    queue->page.who = queue->id;
-    show(queue, &queue->page.who, &queue->page.turns);
+    queue->page.owner = queue->id;
+    publish(queue, &queue->page.owner, &queue->page.turns);
 }
 
 /* Sleeps until the time is over or this client gets the turn. */
@@ -146,8 +146,8 @@ void hf__write_queue_enter(hf__write_queue *queue, int64_t deadline_us)
 {
     int64_t now_us = hf__now_us();
 
-    look_for_page(queue, now_us, false);
-    if (read_page(queue) && is_ahead(queue->page.crowded_us, now_us) && now_us + 2 * SLEEP_QUEUE_US < deadline_us)
+    map_page(queue, now_us, false);
+    if (read_page(queue) && is_ahead(queue->page.contended_us, now_us) && now_us + 2 * SLEEP_QUEUE_US < deadline_us)
         sleep_for(queue, SLEEP_QUEUE_US);
 }
 
@@ -155,16 +155,16 @@ void hf__write_queue_enter(hf__write_queue *queue, int64_t deadline_us)
  * use the page, so this client polls. It backs off, because many fast pollers would starve the writer. */
 static int64_t choose_sleep(hf__write_queue *queue, int tries, int64_t now_us)
 {
-    bool    crowded = queue->mapped != NULL && is_ahead(queue->page.crowded_us, now_us);
+    bool    contended = queue->mapped != NULL && is_ahead(queue->page.contended_us, now_us);
     int64_t long_us = (now_us - queue->since_us) / 4;
 
     if (queue->mapped != NULL && has_turn(queue)) {
         int times = queue->tries++;
         return times < SLEEPS_TURN ? SLEEP_FIRST_US << times : times < TRIES_TURN ? SLEEP_TURN_US : SLEEP_LONG_US;
     }
-    if (crowded && queue->seen != queue->page.turns)
+    if (contended && queue->seen != queue->page.turns)
         return SLEEP_QUEUE_US;
-    if (!crowded && tries < SLEEPS_SHORT)
+    if (!contended && tries < SLEEPS_SHORT)
         return SLEEP_FIRST_US << tries;
     if (long_us < SLEEP_LONG_US)
         return SLEEP_LONG_US;
@@ -172,17 +172,17 @@ static int64_t choose_sleep(hf__write_queue *queue, int tries, int64_t now_us)
 }
 
 /* Publishes that this client is using its turn, and whether it has waited long. */
-static void show_wait(hf__write_queue *queue, int64_t now_us)
+static void publish_wait(hf__write_queue *queue, int64_t now_us)
 {
     hf__write_queue_page *page = &queue->page;
 
     if (has_turn(queue)) {
         page->turn_us = now_us + SLEEP_QUEUE_US;
-        show(queue, &page->turn_us, &page->crowded_us);
+        publish(queue, &page->turn_us, &page->contended_us);
     }
     if (now_us - queue->since_us > LONG_WAIT_US) {
-        page->crowded_us = now_us + 2 * SLEEP_QUEUE_US;
-        show(queue, &page->crowded_us, page + 1);
+        page->contended_us = now_us + 2 * SLEEP_QUEUE_US;
+        publish(queue, &page->contended_us, page + 1);
     }
 }
 
@@ -195,9 +195,9 @@ bool hf__write_queue_wait(hf__write_queue *queue, int tries, int64_t deadline_us
     if (tries == 0)
         queue->since_us = now_us;
     if (now_us - queue->since_us > MAKE_AFTER_US)
-        look_for_page(queue, now_us, true);
+        map_page(queue, now_us, true);
     if (read_page(queue))
-        show_wait(queue, now_us);
+        publish_wait(queue, now_us);
     sleep_us = choose_sleep(queue, tries, now_us);
     sleep_us = sleep_us / 2 + rand_r(&queue->seed) % sleep_us;
     sleep_for(queue, sleep_us < left_us ? sleep_us : left_us);
@@ -213,9 +213,9 @@ void hf__write_queue_leave(hf__write_queue *queue)
     queue->turn = false;
     queue->page.turn_us = now_us + SLEEP_QUEUE_US;
     queue->page.turns++;
-    show(queue, &queue->page.turns, &queue->page.crowded_us);
+    publish(queue, &queue->page.turns, &queue->page.contended_us);
     if (syscall(SYS_futex, &queue->mapped->turns, FUTEX_WAKE, 1, NULL, NULL, 0) > 0)
         return;
-    queue->page.turn_us = queue->page.crowded_us = 0;
-    show(queue, &queue->page.turn_us, &queue->page + 1);
+    queue->page.turn_us = queue->page.contended_us = 0;
+    publish(queue, &queue->page.turn_us, &queue->page + 1);
 }

@@ -20,23 +20,23 @@
 
 /* Other processes write the page too, so its content is untrusted. */
 typedef struct hf__write_queue_page {
-    uint32_t who;        /* the hf__write_queue.id of the client that has the turn */
-    uint32_t turns;      /* number of turns so far; the futex word */
-    int64_t  turn_us;    /* the turn expires then (hf__now_us), and any client may pass it on */
-    int64_t  crowded_us; /* until then, new writers sleep first */
+    uint32_t owner;        /* the hf__write_queue.id of the client that has the turn */
+    uint32_t turns;        /* number of turns so far; the futex word */
+    int64_t  turn_us;      /* the turn expires then (hf__now_us), and any client may pass it on */
+    int64_t  contended_us; /* until then, new writers sleep first */
 } hf__write_queue_page;
 
 typedef struct hf__write_queue {
     const hf__fifos       *fifos; /* NULL: not open yet; then this client only sleeps */
     const hf__sqlite_path *path;
-    hf__write_queue_page  *mapped;   /* NULL: there is no page */
-    int                    fd;       /* of the page */
-    hf__write_queue_page   page;     /* as it was read last */
-    int64_t                look_us;  /* when to look for it again */
-    int64_t                since_us; /* when this client found the file locked */
-    uint32_t               seen;     /* page.turns, when it last went to sleep */
-    bool                   turn;     /* this client was woken */
-    int                    tries;    /* since it was woken */
+    hf__write_queue_page  *mapped;      /* NULL: there is no page */
+    int                    fd;          /* of the page */
+    hf__write_queue_page   page;        /* as it was read last */
+    int64_t                next_map_us; /* when to look for it again */
+    int64_t                since_us;    /* when this client found the file locked */
+    uint32_t               seen;        /* page.turns, when it last went to sleep */
+    bool                   turn;        /* this client was woken */
+    int                    tries;       /* since it was woken */
     uint32_t               id;
     unsigned               seed; /* of the jitter */
 } hf__write_queue;
@@ -45,7 +45,7 @@ void hf__write_queue_open(hf__write_queue *queue, const hf__fifos *fifos, const 
 void hf__write_queue_close(hf__write_queue *queue);
 
 /* The last client removes the page's file. A client that opens just then may keep the old page, and queue alone. */
-void hf__write_queue_tidy(const hf__write_queue *queue);
+void hf__write_queue_unlink(const hf__write_queue *queue);
 
 /* Call before a write transaction. Yields to clients that have waited long. */
 void hf__write_queue_enter(hf__write_queue *queue, int64_t deadline_us);

@@ -84,7 +84,7 @@ static void check_way(const char *text, char who, const char *watched)
     hf__queue queue = parse(text);
     char      seen[32] = "";
 
-    hf__queue_in_the_way(&queue, who == '-' ? NULL : place_of(&queue, who), add_letter, seen);
+    hf__queue_blockers(&queue, who == '-' ? NULL : place_of(&queue, who), add_letter, seen);
     assert_string_equal(seen, watched);
     hf__queue_free(&queue);
 }
@@ -183,7 +183,7 @@ static void newcomer_is_not_woken(void **state)
 static void set_of_watched(hf__queue *queue, char who, char *watched)
 {
     memset(watched, 0, 32);
-    hf__queue_in_the_way(queue, place_of(queue, who), add_letter, watched);
+    hf__queue_blockers(queue, place_of(queue, who), add_letter, watched);
 }
 
 static bool includes(const char *set, const char *part)

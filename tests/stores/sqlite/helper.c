@@ -11,9 +11,9 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#define HELPERS_MOST 64
+#define HELPERS_MAX 64
 
-static helper helpers[HELPERS_MOST];
+static helper helpers[HELPERS_MAX];
 static size_t count;
 
 helper *helper_start(const char *const args[])
@@ -22,7 +22,7 @@ helper *helper_start(const char *const args[])
     int         ends[2];
     helper     *h = &helpers[count];
 
-    if (count == HELPERS_MOST || pipe2(ends, O_CLOEXEC) != 0)
+    if (count == HELPERS_MAX || pipe2(ends, O_CLOEXEC) != 0)
         abort();
     for (size_t i = 0; i < 14 && args[i] != NULL; i++)
         argv[i + 1] = args[i];
