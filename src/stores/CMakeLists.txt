@@ -1,4 +1,4 @@
-# One folder a store, and the registry that knows them all.
+# One folder per store, and the registry of all stores.
 target_sources(holdfast_objects PRIVATE registry.c)
 add_subdirectory(memory)
 add_subdirectory(trace)
@@ -13,8 +13,8 @@ if(unknown)
   message(FATAL_ERROR "HF_STORES has an unknown store: ${unknown}. Known are: ${stores}")
 endif()
 
-# hf_wants(<store> <variables...>) sets `wanted`. What an earlier configure step has found of a store that is no longer
-# wanted is forgotten, so that the tests of it are left out as well.
+# hf_wants(<store> <variables...>) sets `wanted`. For an unwanted store it clears the variables that an earlier
+# configure step has cached, so that the store's tests are left out as well.
 macro(hf_wants store)
   set(wanted OFF)
   if(HF_STORES STREQUAL "auto" OR "${store}" IN_LIST HF_STORES)
@@ -27,8 +27,8 @@ macro(hf_wants store)
   endif()
 endmacro()
 
-# hf_store(<store> <is found> <packages> <folders...>) builds a store that is wanted and found. The registry tells the
-# packages to whoever asks for a store that was left out.
+# hf_store(<store> <is found> <packages> <folders...>) builds a store that is wanted and found. If a URL asks for a
+# store that was left out, the registry's error message names the packages.
 function(hf_store store is_found packages)
   if(is_found)
     foreach(folder ${ARGN})

@@ -155,7 +155,7 @@ static bool join(attempt_state *op)
         hf__db_update_hint(op->db, op->claim, op->fresh && is_alone(op));
         return true;
     }
-    return fail(op, HF_EUNREACHABLE, "the name's row in the lock database goes each time it is made");
+    return fail(op, HF_EUNREACHABLE, "the lock's row keeps being deleted by another client");
 }
 
 static bool read_ahead(attempt_state *op, int64_t ticket)
@@ -329,7 +329,7 @@ static next_step decide_absent(attempt_state *op)
     }
     if (request->not_after_us > 0 && op->q.now_us > request->not_after_us) {
         op->request->late = true;
-        fail(op, HF_EUNREACHABLE, "the attempt reached the database after its time");
+        fail(op, HF_EUNREACHABLE, "the attempt reached the database after its deadline");
         return FAILED;
     }
     if (request->queue || (fits && op->rounds == 0))
@@ -465,7 +465,7 @@ static next_step try_rounds(attempt_state *op)
         step = op->status == HF_OK ? decide(op) : FAILED;
     }
     if (step > FAILED)
-        fail(op, HF_EUNREACHABLE, "the name changes faster than it could be read");
+        fail(op, HF_EUNREACHABLE, "the lock's queue kept changing during the attempt");
     return step;
 }
 

@@ -24,7 +24,8 @@ void hf__db_check_clock(hf__db_check *check)
 
     hf__db_check_query(check, check->db->driver->dialect->statements[HF__DB_CLOCK], text, sizeof text);
     off_ms = (strtoll(text, NULL, 10) - hf__wall_us()) / HF_US_PER_MS;
-    hf__db_report(check->request, 0, "clock", "the server's is %lld ms %s ours; only the server's counts",
+    hf__db_report(check->request, 0, "clock",
+                  "the server's clock is %lld ms %s this machine's; leases use only the server's",
                   (long long)llabs(off_ms), off_ms < 0 ? "behind" : "ahead of");
 }
 

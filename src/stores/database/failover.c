@@ -31,7 +31,8 @@ static int try_address(const hf__failover *failover, int host, const struct addr
     int  error = getnameinfo(at->ai_addr, at->ai_addrlen, address, sizeof address, NULL, 0, NI_NUMERICHOST);
 
     if (error != 0)
-        return hf__fail(err, HF_EUNREACHABLE, "an address of %s: %s", failover->hosts[host].name, gai_strerror(error));
+        return hf__fail(err, HF_EUNREACHABLE, "invalid address for %s: %s", failover->hosts[host].name,
+                        gai_strerror(error));
     return failover->connect(failover->arg, host, address, until_us, err);
 }
 

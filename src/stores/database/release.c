@@ -141,7 +141,8 @@ static int remove_with_tombstone(release_state *op, int64_t ticket)
     status = round_trip(op, changed, STATEMENTS, false, NULL);
     op->request->verdict.found = changed[DELETED] > 0;
     if (status == HF_OK && changed[TICKET] == 0) /* a sweep deleted the row before it was locked */
-        return hf__fail(&op->request->err, HF_EUNREACHABLE, "the lock database %s: the name's row went", op->db->url);
+        return hf__fail(&op->request->err, HF_EUNREACHABLE,
+                        "the lock database %s: another client deleted the lock's row during the release", op->db->url);
     return status;
 }
 
@@ -326,7 +327,7 @@ int hf__db_break(hf__db *db, hf_request *request)
     int           status, number;
 
     if (request->claim_hex != NULL && !hf__id_parse(&id, request->claim_hex))
-        return hf__fail(&request->err, HF_EINVALID, "a claim's id is 32 hexadecimal digits");
+        return hf__fail(&request->err, HF_EINVALID, "a claim id must be 32 hexadecimal digits");
     status = hf__db_checkout(db, HF__POOL_ANY, request->deadline_us, &op.slot, &op.batch, &request->err);
     if (status != HF_OK)
         return status;

@@ -84,7 +84,8 @@ int hf__db_round_trip(hf__db *db, hf__slot *slot, hf__batch *batch, int64_t dead
         if (batch->failed)
             return hf__fail(err, HF_EEXHAUSTED, "out of memory for the statements of a request");
         if (hf__now_us() >= deadline_us)
-            return hf__fail(err, HF_EUNREACHABLE, "the lock database %s: no time was left to ask it", db->url);
+            return hf__fail(err, HF_EUNREACHABLE,
+                            "the lock database %s: the deadline passed before the request was sent", db->url);
         status = ensure_open(db, slot, deadline_us, err);
         if (status != HF_OK)
             return status;
@@ -105,7 +106,8 @@ static int checkout(hf__db *db, int number, bool urgent, int64_t deadline_us, hf
     *slot = hf__pool_take(&db->pool, number, urgent, deadline_us);
     if (*slot == NULL)
         return hf__fail(err, HF_EUNREACHABLE,
-                        "the lock database %s: its answers to earlier requests did not come in time", db->url);
+                        "the lock database %s: timed out waiting for a connection; earlier requests got no reply",
+                        db->url);
     hf__batch_init(batch, db->driver->dialect, db->ascii);
     return HF_OK;
 }

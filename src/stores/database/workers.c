@@ -62,8 +62,8 @@ static int run_operation(hf__db *db, hf_request *request)
     case VERB_SWEEP:
         return sweep(db, request);
     default:
-        return hf__fail(&request->err, HF_EUNSUPPORTED, "the store %s: has no verb %d", db->base.ops->scheme,
-                        request->verb);
+        return hf__fail(&request->err, HF_EUNSUPPORTED, "the %s store does not support operation %d",
+                        db->base.ops->scheme, request->verb);
     }
 }
 
@@ -274,7 +274,7 @@ static int64_t timeouts_step(void *arg)
         next_us = db->sweep_us;
     db->timeouts_us = next_us;
     pthread_mutex_unlock(&db->workers_mutex);
-    complete_all(overdue, "the database's earlier answers did not come in time");
+    complete_all(overdue, "timed out behind earlier requests to the lock database");
     if (sweep_started)
         begin_sweep(db, now_us);
     return next_us;

@@ -7,7 +7,7 @@
 #include "stores/mysql/mysql.h"
 
 #define CRASH_WARNING                                                                                                  \
-    ": a crash of the server's machine may forget the newest grants, and a second holder gets in beside the first"
+    ": a crash of the server's machine may lose the newest grants, which would allow two holders at once"
 
 static void check_server(hf__db_check *c)
 {
@@ -18,7 +18,7 @@ static void check_server(hf__db_check *c)
     hf__db_report(c->request, more, "server", "%s, %s", text, c->db->url);
     hf__db_check_query(c, "SELECT CONCAT(@@autocommit+0,' ',@@hostname)", text, sizeof text);
     hf__db_report(c->request, text[0] == '1' ? 0 : 2, "session", "autocommit %s, read committed, on host %.80s",
-                  text[0] == '1' ? "on" : "OFF: what is taken is not committed", text[0] != '\0' ? text + 2 : "?");
+                  text[0] == '1' ? "on" : "OFF: grants are not committed", text[0] != '\0' ? text + 2 : "?");
 }
 
 /* A variable that this server does not know is off. */
@@ -34,9 +34,10 @@ static bool is_on(hf__db_check *c, const char *variable)
 static void check_writes(hf__db_check *c)
 {
     static const char *const variables[][2] = {
-        {"read_only", "the server is read-only: nothing can be taken or released"},
-        {"innodb_read_only", "innodb_read_only=ON, as on the reader of a cluster: nothing can be taken or released"},
-        {"offline_mode", "offline_mode=ON: only administrators are let in"},
+        {"read_only", "the server is read-only: locks cannot be acquired or released"},
+        {"innodb_read_only",
+         "innodb_read_only=ON, as on the reader of a cluster: locks cannot be acquired or released"},
+        {"offline_mode", "offline_mode=ON: only administrators can connect"},
     };
     const char *reason = NULL;
 
@@ -59,8 +60,8 @@ static void check_tables(hf__db_check *c)
         hf__db_report(c->request, 0, "tables", "in a database of their own");
     else
         hf__db_report(c->request, 1, "tables",
-                      "beside %s others: a dump without --single-transaction locks all, and ends the locks if it takes "
-                      "longer than their leases; a database of their own is safer",
+                      "share a database with %s other tables: a dump without --single-transaction blocks renewals, and "
+                      "locks are lost if it outlasts their leases; use a separate database",
                       text);
 }
 
@@ -96,9 +97,10 @@ static void check_waiting(hf__db_check *c)
 
     if (notify->reason[0] == '\0')
         hf__db_report(c->request, 0, "waiting",
-                      "by named locks (GET_LOCK), %d connections at most; beyond that by asking", HF__MY_LISTENERS_MAX);
+                      "by named locks (GET_LOCK), %d connections at most; beyond that by polling",
+                      HF__MY_LISTENERS_MAX);
     else
-        hf__db_report(c->request, 1, "waiting", "by asking: %s", notify->reason);
+        hf__db_report(c->request, 1, "waiting", "by polling: %s", notify->reason);
 }
 
 int hf__mysql_check(hf__db *db, hf__slot *slot, hf_request *request)

@@ -69,7 +69,7 @@ static int read_rows(hf__my_conn *conn, int64_t deadline_us, hf__reply *reply, s
             reply->error_class = HF__ERROR_LOST;
             result->handle = NULL;
             mysql_free_result(result);
-            return hf__fail(err, HF_EEXHAUSTED, "the lock database %s: its answer is longer than %u MiB",
+            return hf__fail(err, HF_EEXHAUSTED, "the lock database %s: the reply is longer than %u MiB",
                             conn->target->url, HF__REPLY_BYTES_MAX >> 20);
         }
     }

@@ -84,7 +84,7 @@ static int start_session(hf__my_conn *conn, int64_t deadline_us, hf_error *err)
     int       status = hf__my_exchange(conn, set_up, sizeof set_up - 1, deadline_us, &reply, err);
 
     if (status == HF_OK && autocommit != 1)
-        status = hf__fail(err, HF_EREFUSED, "the lock database %s does not let this session have autocommit",
+        status = hf__fail(err, HF_EREFUSED, "the lock database %s does not allow autocommit in this session",
                           conn->target->url);
     return status;
 }

@@ -65,9 +65,9 @@ static const char *advice(unsigned number, hf__error_class error_class)
 {
     switch (error_class) {
     case HF__ERROR_RETRY:
-        return "another transaction holds its row, or a dump or a schema change its table";
+        return "another transaction has locked the row, or a dump or a schema change has locked the table";
     case HF__ERROR_NO_TABLE:
-        return "the tables are not there; make them with `holdfast schema mysql`, or leave create=no out";
+        return "the tables are missing; create them with `holdfast schema mysql`, or remove create=no";
     case HF__ERROR_LOST:
         return is_read_only(number) ? "a server that takes writes is needed"
                                     : "is it running, and reachable from here?";
@@ -75,7 +75,7 @@ static const char *advice(unsigned number, hf__error_class error_class)
         if (number == HF__MY_TLS_FAILED)
             return "the server's certificate must name the URL's host, and be signed by tls_ca= or by a CA that this "
                    "system trusts";
-        return "see the rights and the settings in docs/stores/mysql.md";
+        return "see the privileges and settings in docs/stores/mysql.md";
     }
 }
 

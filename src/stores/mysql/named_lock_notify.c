@@ -269,11 +269,11 @@ static void probe(hf__my_notify *notify, hf__slot *slot, int64_t deadline_us)
              "RELEASE_LOCK('%s'),RELEASE_LOCK('%.30s:two'),CONNECTION_ID())",
              a, a, a, a, a);
     if (hf__db_query(db, slot, sql, first, sizeof first, deadline_us, &err) != HF_OK)
-        snprintf(notify->reason, sizeof notify->reason, "the server does not give named locks: %.150s", err.text);
+        snprintf(notify->reason, sizeof notify->reason, "the server does not support named locks: %.150s", err.text);
     else if (hf__db_query(db, slot, "SELECT CONNECTION_ID()", second, sizeof second, deadline_us, &err) != HF_OK)
         snprintf(notify->reason, sizeof notify->reason, "%.190s", err.text);
     else if (strncmp(first, "1,1,1,1,1,", 10) != 0)
-        snprintf(notify->reason, sizeof notify->reason, "the server does not keep two named locks of one session");
+        snprintf(notify->reason, sizeof notify->reason, "the server allows only one named lock per session");
     else if (strcmp(first + 10, second) != 0)
         snprintf(notify->reason, sizeof notify->reason, "a proxy changes the session between two statements");
     else if (is_galera(db, slot, deadline_us))

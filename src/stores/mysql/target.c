@@ -34,11 +34,11 @@ static int split_host(hf__my_target *target, const char *text, hf_error *err)
         end = colon;
     }
     if (strchr(text, ',') != NULL)
-        return hf__fail(err, HF_EINVALID, "the store mysql: takes one host");
+        return hf__fail(err, HF_EINVALID, "a mysql: URL takes only one host");
     if (colon != NULL) {
         unsigned long port = strtoul(colon + 1, &rest, 10);
         if (*rest != '\0' || port < 1 || port > 65535)
-            return hf__fail(err, HF_EINVALID, "the store URL's port is none");
+            return hf__fail(err, HF_EINVALID, "invalid port in the store URL");
         target->port = (unsigned)port;
         target->tcp = true;
     }
@@ -55,7 +55,7 @@ static int yes_or_no(bool *to, const hf_url *url, const char *key, hf_error *err
     *to = strcmp(value, "yes") == 0;
     if (*to || strcmp(value, "no") == 0)
         return HF_OK;
-    return hf__fail(err, HF_EINVALID, "the store mysql: takes %s=yes or %s=no", key, key);
+    return hf__fail(err, HF_EINVALID, "a mysql: URL takes %s=yes or %s=no", key, key);
 }
 
 static int take_parts(hf__my_target *target, const hf_url *url, hf_error *err)
@@ -65,7 +65,7 @@ static int take_parts(hf__my_target *target, const hf_url *url, hf_error *err)
     const char *database = url->path != NULL && url->path[0] == '/' ? url->path + 1 : url->path;
 
     if (database == NULL || database[0] == '\0' || strchr(database, '/') != NULL)
-        return hf__fail(err, HF_EINVALID, "a store mysql: names its database: mysql://user@host/database");
+        return hf__fail(err, HF_EINVALID, "missing database in the store URL; write mysql://user@host/database");
     if (!copy(&target->url, url->text) || !copy(&target->user, url->user) || !copy(&target->password, password) ||
         !copy(&target->database, database) || !copy(&target->socket, hf__url_param(url, "socket")) ||
         !copy(&target->ca, hf__url_param(url, "tls_ca")) || !copy(&target->cert, hf__url_param(url, "tls_cert")) ||
@@ -91,7 +91,7 @@ int hf__my_target_open(hf__my_target *target, const hf_url *url, hf_error *err)
         target->local = !target->tcp && strcmp(target->host, "localhost") == 0;
     /* The client library would silently ignore the socket and connect to the host. */
     if (status == HF_OK && target->socket != NULL && !target->local)
-        status = hf__fail(err, HF_EINVALID, "socket= is for the host localhost, without a port");
+        status = hf__fail(err, HF_EINVALID, "socket= requires the host localhost, without a port");
     if (status == HF_OK)
         status = yes_or_no(&target->create, url, "create", err);
     if (status == HF_OK)

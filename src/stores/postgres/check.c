@@ -17,7 +17,7 @@ static void check_server(hf__db_check *c)
     hf__db_report(c->request, strcmp(text, "read committed") == 0 ? 0 : 2, "session", "%s", text);
     hf__db_check_query(c, "SELECT pg_is_in_recovery()", text, sizeof text);
     hf__db_report(c->request, text[0] == 't' ? 2 : 0, "writes",
-                  text[0] == 't' ? "the server is a standby: nothing can be taken or released"
+                  text[0] == 't' ? "the server is a standby: locks cannot be acquired or released"
                                  : "the server takes writes");
 }
 
@@ -28,11 +28,10 @@ static void check_schema(hf__db_check *c)
 
     hf__db_check_query(c, "SELECT current_user", own, sizeof own);
     if (strcmp(own, store->schema) == 0 && !hf__pg_target_has_schema(&store->target))
-        hf__db_report(
-            c->request, 1, "tables",
-            "in the schema %s, which is this role's own: locks of roles with schemas of theirs are others; give "
-            "all the same one, by options=-csearch_path%%3D%s in the URL",
-            store->schema, store->schema);
+        hf__db_report(c->request, 1, "tables",
+                      "in this role's own schema %s: roles with other schemas do not share these locks; add "
+                      "options=-csearch_path%%3D%s to the URL of every client",
+                      store->schema, store->schema);
     else
         hf__db_report(c->request, 0, "tables", "in the schema %s", store->schema);
 }
@@ -48,8 +47,7 @@ static void check_durability(hf__db_check *c)
         hf__db_check_query(c, sql, text, sizeof text);
         bool off = strcmp(text, "off") == 0;
         hf__db_report(c->request, off ? 1 : 0, "durability", "%s=%s%s", settings[i], text,
-                      off ? ": a crash may forget the newest grants, and a second holder gets in beside the first"
-                          : "");
+                      off ? ": a crash may lose the newest grants, which would allow two holders at once" : "");
     }
 }
 
@@ -73,7 +71,7 @@ static void check_waiting(hf__db_check *c)
     if (ready)
         hf__db_report(c->request, 0, "waiting", "by notifications (LISTEN), on one connection of a client");
     else
-        hf__db_report(c->request, 1, "waiting", "by asking: %s", reason);
+        hf__db_report(c->request, 1, "waiting", "by polling: %s", reason);
 }
 
 int hf__postgres_check(hf__db *db, hf__slot *slot, hf_request *request)

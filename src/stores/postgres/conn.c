@@ -183,7 +183,7 @@ static int handle_result(hf__pg_conn *conn, const PGresult *result, hf__reply *r
         *bytes += PQresultMemorySize(result);
         for (int row = 0; row < PQntuples(result); row++)
             if (!emit_row(conn, result, row, reply))
-                return hf__fail(err, HF_EEXHAUSTED, "out of memory for an answer of the lock database");
+                return hf__fail(err, HF_EEXHAUSTED, "out of memory for a reply from the lock database");
         break;
     case PGRES_COMMAND_OK:
         if (reply->count < reply->capacity)
@@ -201,7 +201,7 @@ static int handle_result(hf__pg_conn *conn, const PGresult *result, hf__reply *r
     if (*bytes <= HF__REPLY_BYTES_MAX)
         return HF_OK;
     reply->error_class = HF__ERROR_LOST;
-    return hf__fail(err, HF_EEXHAUSTED, "the lock database %s: its answer is longer than %u MiB", conn->target->url,
+    return hf__fail(err, HF_EEXHAUSTED, "the lock database %s: the reply is longer than %u MiB", conn->target->url,
                     HF__REPLY_BYTES_MAX >> 20);
 }
 

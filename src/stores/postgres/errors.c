@@ -28,14 +28,14 @@ static const char *advice(hf__error_class error_class, const char *state)
 {
     switch (error_class) {
     case HF__ERROR_RETRY:
-        return "somebody else holds its row";
+        return "another transaction has locked the row";
     case HF__ERROR_NO_TABLE:
-        return "the tables are not there; make them with `holdfast schema postgresql`, or leave create=no out";
+        return "the tables are missing; create them with `holdfast schema postgresql`, or remove create=no";
     case HF__ERROR_LOST:
         return strcmp(state, "25006") == 0 ? "a server that takes writes is needed"
                                            : "is it running, and reachable from here?";
     default:
-        return "see the rights and the settings in docs/stores/postgresql.md";
+        return "see the privileges and settings in docs/stores/postgresql.md";
     }
 }
 

@@ -115,7 +115,7 @@ static int try_channel(const hf__pg_listener *listener, hf__pg_conn *conn, hf__p
         if (!consume_input(listener, conn, (int)hf__ms_until(until_us, hf__now_us())))
             break;
     if (status == HF_EUNSUPPORTED || (status == HF_OK && !arrived))
-        status = hf__fail(err, HF_EUNSUPPORTED, "notifications do not arrive here (a pooler between?)");
+        status = hf__fail(err, HF_EUNSUPPORTED, "notifications do not arrive here (is there a connection pooler?)");
     return status;
 }
 
@@ -209,7 +209,7 @@ bool hf__pg_listener_init(hf__pg_listener *listener, hf__db *db)
     listener->db = db;
     listener->off = !((const hf__pg_target *)db->target)->notifications;
     snprintf(listener->reason, sizeof listener->reason, "%s",
-             listener->off ? "the URL says news=no" : "nobody has waited yet");
+             listener->off ? "the URL says news=no" : "the listener has not started yet");
     listener->stop_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     return listener->stop_fd >= 0;
 }

@@ -94,7 +94,7 @@ static int yes_or_no(bool *to, const hf_url_param *param, hf_error *err)
     *to = strcmp(param->value, "yes") == 0;
     if (*to || strcmp(param->value, "no") == 0)
         return HF_OK;
-    return hf__fail(err, HF_EINVALID, "the store postgresql: takes %s=yes or %s=no", param->key, param->key);
+    return hf__fail(err, HF_EINVALID, "a postgresql: URL takes %s=yes or %s=no", param->key, param->key);
 }
 
 /* Rejects a misspelt option as the caller's error. libpq would only report it as a failed connect. */
@@ -108,7 +108,7 @@ static int known_to_libpq(const char *keyword, hf_error *err)
     for (const PQconninfoOption *o = all; o->keyword != NULL; o++)
         known = known || strcmp(o->keyword, keyword) == 0;
     PQconninfoFree(all);
-    return known ? HF_OK : hf__fail(err, HF_EINVALID, "the store postgresql: knows no option \"%s\"", keyword);
+    return known ? HF_OK : hf__fail(err, HF_EINVALID, "a postgresql: URL has no option \"%s\"", keyword);
 }
 
 static int add_params(hf__pg_target *target, const hf_url *url, hf_error *err)
@@ -175,8 +175,7 @@ static int split_hosts(hf__pg_target *target, const PQconninfoOption *all, hf_er
 
     if (count > HF__PG_HOSTS_MAX || (length(ports) != 1 && length(ports) != count) ||
         (names[0] != '\0' && length(names) != count))
-        return hf__fail(err, HF_EINVALID,
-                        "the store postgresql: takes %d hosts at most, with a port for each or for all",
+        return hf__fail(err, HF_EINVALID, "a postgresql: URL takes at most %d hosts, with one port each or one for all",
                         HF__PG_HOSTS_MAX);
     for (int i = 0; i < count; i++) {
         char *name = item(names, i), *address = item(addresses, i);

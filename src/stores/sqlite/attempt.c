@@ -139,7 +139,7 @@ static int refuse(hf__txn *txn, hf_request *request, const hf__place *place)
         verdict->place = hf__queue_position(&txn->queue, place);
         verdict->lease_ms = left_ms(txn, place);
         if (!txn->hooks->add_waiter(txn->owner, request->claim, ahead.clients, ahead.count))
-            return hf__fail(txn->err, HF_EEXHAUSTED, "out of memory while noting a waiter");
+            return hf__fail(txn->err, HF_EEXHAUSTED, "out of memory while registering a waiter");
     }
     return read_holder(txn, first_live(&txn->queue), &verdict->holder);
 }

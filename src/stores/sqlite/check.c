@@ -45,8 +45,8 @@ static void check_file(const hf__conn *conn, hf__findings *findings)
                                              : 0,
                     "rights", "mode %04o, owner %u, group %u%s", (unsigned)(st.st_mode & 07777), (unsigned)st.st_uid,
                     (unsigned)st.st_gid,
-                    all                      ? ": anybody can take and break locks"
-                    : (st.st_mode & S_IROTH) ? ": anybody can read the names"
+                    all                      ? ": any user can take and break locks"
+                    : (st.st_mode & S_IROTH) ? ": any user can read the names"
                                              : "");
     }
     if (statfs(path->text, &fs) == 0) {
@@ -55,7 +55,7 @@ static void check_file(const hf__conn *conn, hf__findings *findings)
         add_finding(findings, name == NULL ? 2 : 0, "file system", "%s",
                     name != NULL ? name : "not known to be local: locks may not exclude each other");
         add_finding(findings, left < FREE_SPACE_LOW ? 2 : 0, "free space", "%lld MiB%s", (long long)(left >> 20),
-                    left < FREE_SPACE_LOW ? ": with a full disk nothing can be taken or released" : "");
+                    left < FREE_SPACE_LOW ? ": on a full disk, locks cannot be acquired or released" : "");
     }
 }
 
@@ -67,10 +67,9 @@ static void check_wal(const hf__conn *conn, hf__findings *findings)
     snprintf(wal, sizeof wal, "%s-wal", conn->path->text);
     if (stat(wal, &st) != 0)
         return;
-    add_finding(
-        findings, st.st_size > WAL_LARGE ? 1 : 0, "write-ahead log", "%lld KiB%s", (long long)(st.st_size >> 10),
-        st.st_size > WAL_LARGE ? ": a process that reads without an end, or is stopped, keeps it from being folded in"
-                               : "");
+    add_finding(findings, st.st_size > WAL_LARGE ? 1 : 0, "write-ahead log", "%lld KiB%s",
+                (long long)(st.st_size >> 10),
+                st.st_size > WAL_LARGE ? ": a long-running or stopped reader prevents checkpoints" : "");
 }
 
 static int check_pragmas(hf__conn *conn, hf__findings *findings, hf_error *err)
@@ -100,9 +99,9 @@ static int check_claims(hf__conn *conn, const hf__fifos *fifos, hf__findings *fi
 
     if (status != HF_OK)
         return status;
-    add_finding(findings, 0, "claims", "%s held or waiting, those that nobody has yet seen end included", text);
+    add_finding(findings, 0, "claims", "%s held or waiting, including ended ones that are not yet removed", text);
     count = hf__fifos_dead(fifos, dead, sizeof dead / sizeof dead[0]);
-    add_finding(findings, 0, "dead clients", "%zu%s not yet cleared away; the next open does", count,
+    add_finding(findings, 0, "dead clients", "%zu%s not yet removed; the next open removes them", count,
                 count == sizeof dead / sizeof dead[0] ? " or more" : "");
     add_finding(findings, 0, "boot", "%.36s", conn->meta.boot);
     return HF_OK;

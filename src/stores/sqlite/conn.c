@@ -39,10 +39,10 @@ static const char *advice(int result)
     case SQLITE_BUSY:
     case SQLITE_LOCKED:
     case SQLITE_PROTOCOL:
-        return "another process holds the file's write lock and did not let it go in time; it may be stopped, or "
+        return "another process holds the file's write lock and did not release it in time; it may be stopped, or "
                "too many processes use the file";
     case SQLITE_FULL:
-        return "make room on its file system";
+        return "free some space on its file system";
     case SQLITE_IOERR:
         return "its disk is full or broken, or its files were removed";
     case SQLITE_NOMEM:
@@ -54,10 +54,9 @@ static const char *advice(int result)
         return "the file, its -wal and -shm files and its folder must be writable for you";
     case SQLITE_CORRUPT:
     case SQLITE_NOTADB:
-        return "it is damaged or no SQLite database; when all its users have ended, move it away: locks do not outlive "
-               "their holders";
+        return "the file is damaged or is not an SQLite database; stop all its users, then move it away";
     default:
-        return "see the number";
+        return "see https://sqlite.org/rescode.html";
     }
 }
 

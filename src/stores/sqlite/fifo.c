@@ -61,16 +61,16 @@ static int open_folder(hf__fifos *fifos, const hf__sqlite_path *path, hf_error *
         return hf__fail(err, HF_EINVALID, "the path of the lock database is too long");
     made = mkdir(fifos->folder, 0700) == 0;
     if (!made && errno != EEXIST)
-        return hf__fail_sys(err, errno == ENOSPC ? HF_EEXHAUSTED : HF_EREFUSED, errno, "cannot make the folder %s",
+        return hf__fail_sys(err, errno == ENOSPC ? HF_EEXHAUSTED : HF_EREFUSED, errno, "cannot create the folder %s",
                             fifos->folder);
     fifos->dir_fd = open(fifos->folder, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
     if (fifos->dir_fd < 0 || fstat(fifos->dir_fd, &st) != 0)
         return hf__fail_sys(err, errno == EMFILE || errno == ENFILE ? HF_EEXHAUSTED : HF_EREFUSED, errno,
                             "cannot open the folder %s", fifos->folder);
     if ((made || lacks_permissions(path, &st)) && hf__sqlite_path_set_permissions(path, fifos->dir_fd, true) != 0)
-        return hf__fail_sys(err, HF_EREFUSED, errno, "cannot set the rights of the folder %s", fifos->folder);
+        return hf__fail_sys(err, HF_EREFUSED, errno, "cannot set the permissions of the folder %s", fifos->folder);
     if (!is_trusted(path, &st))
-        return hf__fail(err, HF_EREFUSED, "the folder %s is somebody else's or writable for all; remove it",
+        return hf__fail(err, HF_EREFUSED, "the folder %s belongs to another user or is world-writable; remove it",
                         fifos->folder);
     return HF_OK;
 }
@@ -139,7 +139,7 @@ int hf__fifos_open(hf__fifos *fifos, const hf__sqlite_path *path, const hf_id *c
     status = open_folder(fifos, path, err);
     if (status == HF_OK && (sys = make_fifo(fifos, path, name)) != 0)
         status = hf__fail_sys(err, sys == ENOSPC || sys == EMFILE || sys == ENFILE ? HF_EEXHAUSTED : HF_EREFUSED, sys,
-                              "cannot make a FIFO in %s", fifos->folder);
+                              "cannot create a FIFO in %s", fifos->folder);
     if (status == HF_OK)
         open_spare(fifos);
     else
@@ -341,7 +341,7 @@ int hf__fifos_any_alive(const hf__sqlite_path *path, bool *found, hf_error *err)
     if (sys == 0)
         return HF_OK;
     return hf__fail_sys(err, sys == EMFILE || sys == ENFILE || sys == ENOMEM ? HF_EEXHAUSTED : HF_EREFUSED, sys,
-                        "cannot see in %s whether the lock database has living clients", fifos.folder);
+                        "cannot check %s for live clients of the lock database", fifos.folder);
 }
 
 void hf__fifos_remove_dead(const hf__fifos *fifos, const hf__liveness *liveness)

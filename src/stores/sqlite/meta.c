@@ -169,8 +169,7 @@ static int check_state(hf__conn *conn, hf_error *err)
     if (status != HF_OK)
         return status;
     if (llabs(conn->meta.base_us) > SANE_US || llabs(conn->meta.ceiling) > SANE_US)
-        return hf__fail(err, HF_EREFUSED, "the lock database %s describes itself with nonsense; move it away",
-                        conn->path->text);
+        return hf__fail(err, HF_EREFUSED, "the lock database %s has invalid metadata; move it away", conn->path->text);
     if (version != 0 && version != HF__SQLITE_SCHEMA_VERSION)
         return hf__fail(err, HF_EREFUSED,
                         "the lock database %s has layout %lld, this library knows %d; all users of it need the same "
@@ -247,7 +246,7 @@ static int read_tickets(hf__conn *conn, hf_error *err)
     if (result != SQLITE_ROW && result != SQLITE_DONE)
         return hf__conn_fail(conn, sqlite3_extended_errcode(conn->db), err);
     if (!there || llabs(meta->base_us) > SANE_US || llabs(meta->ceiling) > SANE_US)
-        return hf__fail(err, HF_EREFUSED, "the lock database %s has lost its own description; move it away",
+        return hf__fail(err, HF_EREFUSED, "the lock database %s has missing or invalid metadata; move it away",
                         conn->path->text);
     return HF_OK;
 }
@@ -261,7 +260,7 @@ static int keep_below_ceiling(hf__conn *conn, int64_t ticket, hf_error *err)
     if (meta->ceiling > ticket + CEILING_AHEAD_US)
         return hf__fail(
             err, HF_EREFUSED,
-            "the lock database %s is used with another clock, %lld s ahead of this process's; is somebody in "
+            "the lock database %s is used with another clock, %lld s ahead of this process's; is a client in "
             "a time namespace?",
             conn->path->text, (long long)((meta->ceiling - ticket) / HF_US_PER_S));
     if (ticket <= meta->ceiling)
@@ -279,8 +278,7 @@ int hf__meta_ticket(hf__conn *conn, int64_t above, int64_t *ticket, hf_error *er
     if (status != HF_OK)
         return status;
     if (above > SANE_US)
-        return hf__fail(err, HF_EREFUSED, "the lock database %s has a claim with a ticket that no clock gave",
-                        conn->path->text);
+        return hf__fail(err, HF_EREFUSED, "the lock database %s has a claim with an invalid ticket", conn->path->text);
     *ticket = hf__now_us() + conn->meta.base_us;
     if (*ticket <= above)
         *ticket = above + 1;

@@ -151,7 +151,7 @@ static int check_file_system(const char *folder, const char *file, hf_error *err
     snprintf(there, sizeof there, "%s", folder);
     existing_part(there);
     if (statfs(there, &fs) != 0)
-        return hf__fail_sys(err, HF_EREFUSED, errno, "cannot look at the file system of %s", there);
+        return hf__fail_sys(err, HF_EREFUSED, errno, "cannot access the file system of %s", there);
     if (hf__sqlite_local_fs((unsigned long)fs.f_type) == NULL)
         return hf__fail(
             err, HF_EREFUSED,
@@ -170,7 +170,7 @@ static int make_folders(char *folder, hf_error *err)
         *p = '\0';
         if (mkdir(folder, 0700) != 0 && errno != EEXIST)
             return hf__fail_sys(err, HF_EREFUSED, errno,
-                                "cannot make the folder %s for the lock database; name another place with "
+                                "cannot create the folder %s for the lock database; name another place with "
                                 "sqlite:///path or HOLDFAST_STORE",
                                 folder);
         *p = end;
@@ -194,19 +194,19 @@ static int check_ancestors(const char *folder, hf_error *err)
             continue;
         snprintf(part, sizeof part, "%.*s", (int)i, folder);
         if (lstat(part, &st) != 0)
-            return hf__fail_sys(err, HF_EREFUSED, errno, "cannot look at %s", part);
+            return hf__fail_sys(err, HF_EREFUSED, errno, "cannot access %s", part);
         if (S_ISLNK(st.st_mode) && (parent.st_mode & S_IWOTH))
             return hf__fail(err, HF_EREFUSED,
-                            "%s is a symbolic link in a folder that anybody may write to; name the lock database "
+                            "%s is a symbolic link in a world-writable folder; name the lock database "
                             "without it",
                             part);
         if ((parent.st_mode & S_IWOTH) && !(parent.st_mode & S_ISVTX))
             return hf__fail(err, HF_EREFUSED,
-                            "anybody may rename %s, since its folder is writable for all and not sticky; use another "
+                            "any user may rename %s, since its folder is writable for all and not sticky; use another "
                             "place or chmod o-w it",
                             part);
         if (stat(part, &parent) != 0)
-            return hf__fail_sys(err, HF_EREFUSED, errno, "cannot look at %s", part);
+            return hf__fail_sys(err, HF_EREFUSED, errno, "cannot access %s", part);
     }
     return HF_OK;
 }
@@ -247,7 +247,7 @@ static int check_folder(const hf__sqlite_path *path, const struct stat *folder, 
         !((folder->st_mode & S_ISGID) && folder->st_gid == path->group))
         return hf__fail(
             err, HF_EREFUSED,
-            "files that SQLite makes in %s would not be of the group that the URL names; chgrp the folder to "
+            "files that SQLite makes in %s would not belong to the group that the URL names; chgrp the folder to "
             "it and chmod g+s it",
             path->folder);
     if (!others_may_write(path, folder))
@@ -259,7 +259,7 @@ static int check_folder(const hf__sqlite_path *path, const struct stat *folder, 
                         path->folder);
     if (file != NULL && file->st_uid != geteuid())
         return hf__fail(err, HF_EREFUSED,
-                        "%s lies in a folder that others may write to and belongs to user %u, not to you", path->text,
+                        "%s is in a folder that others may write to and belongs to user %u, not to you", path->text,
                         (unsigned)file->st_uid);
     return HF_OK;
 }
@@ -276,7 +276,7 @@ static int make_file(const hf__sqlite_path *path, hf_error *err)
     int   fd, sys = 0;
 
     if (!hf__id_random(&id))
-        return hf__fail(err, HF_EEXHAUSTED, "the system has no random bytes to give");
+        return hf__fail(err, HF_EEXHAUSTED, "the system cannot provide random bytes");
     hf__id_hex(&id, hex);
     if (fits(snprintf(other, sizeof other, "%s/.holdfast-%s", path->folder, hex), sizeof other, err) != HF_OK)
         return HF_EINVALID;
@@ -284,7 +284,7 @@ static int make_file(const hf__sqlite_path *path, hf_error *err)
     if (fd < 0)
         return hf__fail_sys(err, errno == ENOSPC || errno == EMFILE || errno == ENFILE ? HF_EEXHAUSTED : HF_EREFUSED,
                             errno,
-                            "cannot make the lock database %s; make its folder writable for you or name another "
+                            "cannot create the lock database %s; make its folder writable for you or name another "
                             "place with sqlite:///path or HOLDFAST_STORE",
                             path->text);
     if (hf__sqlite_path_set_permissions(path, fd, false) != 0)
@@ -293,7 +293,7 @@ static int make_file(const hf__sqlite_path *path, hf_error *err)
     if (sys == 0 && link(other, path->text) != 0 && errno != EEXIST)
         sys = errno;
     unlink(other);
-    return sys == 0 ? HF_OK : hf__fail_sys(err, HF_EREFUSED, sys, "cannot make the lock database %s", path->text);
+    return sys == 0 ? HF_OK : hf__fail_sys(err, HF_EREFUSED, sys, "cannot create the lock database %s", path->text);
 }
 
 int hf__sqlite_path_set_permissions(const hf__sqlite_path *path, int fd, bool folder)
@@ -319,8 +319,8 @@ int hf__sqlite_path_check_wal_files(const hf__sqlite_path *path, hf_error *err)
             continue;
         bool ours = st.st_uid == path->owner || st.st_uid == geteuid() || st.st_uid == 0 || path->mode != 0600;
         if (!S_ISREG(st.st_mode) || !ours)
-            return hf__fail(err, HF_EREFUSED, "%s is not a file of yours (user %u); remove it", file,
-                            (unsigned)st.st_uid);
+            return hf__fail(err, HF_EREFUSED, "%s is not a regular file that you own (its owner is user %u); remove it",
+                            file, (unsigned)st.st_uid);
     }
     return HF_OK;
 }
@@ -332,14 +332,15 @@ static int use_file(hf__sqlite_path *path, const struct stat *folder, hf_error *
 
     if (lstat(path->text, &st) != 0) {
         if (errno != ENOENT)
-            return hf__fail_sys(err, HF_EREFUSED, errno, "cannot look at the lock database %s", path->text);
+            return hf__fail_sys(err, HF_EREFUSED, errno, "cannot access the lock database %s", path->text);
         status = check_folder(path, folder, NULL, err);
         if (status == HF_OK)
             status = make_file(path, err);
         if (status != HF_OK)
             return status;
         if (lstat(path->text, &st) != 0)
-            return hf__fail_sys(err, HF_EREFUSED, errno, "the lock database %s went away at once", path->text);
+            return hf__fail_sys(err, HF_EREFUSED, errno, "the lock database %s was removed right after its creation",
+                                path->text);
     }
     if (!S_ISREG(st.st_mode))
         return hf__fail(err, HF_EREFUSED, "%s is %s; the lock database must be a plain file", path->text,

@@ -86,7 +86,7 @@ int hf__txn_break(hf__txn *txn, hf_request *request, hf__txn_wakes *wakes)
     int   status;
 
     if (request->claim_hex != NULL && !hf__id_parse(&id, request->claim_hex))
-        return hf__fail(&request->err, HF_EINVALID, "a claim's id is 32 hexadecimal digits");
+        return hf__fail(&request->err, HF_EINVALID, "a claim id must be 32 hexadecimal digits");
     status = hf__txn_begin(txn, request->name, request->name_len, request->deadline_us, wakes, &request->err);
     if (status != HF_OK)
         return status;

@@ -69,11 +69,10 @@ static int lock_until(sqlite_store *store, int64_t deadline_us, hf_error *err)
 {
     if (hf__fair_mutex_lock(&store->mutex, deadline_us))
         return HF_OK;
-    return hf__fail(
-        err, HF_EUNREACHABLE,
-        "the lock database %s: this process's own calls before this one did not end in time; another process "
-        "may hold the file's write lock and be stopped",
-        store->path.text);
+    return hf__fail(err, HF_EUNREACHABLE,
+                    "the lock database %s: timed out behind earlier calls of this process; another process "
+                    "may hold the file's write lock and be stopped",
+                    store->path.text);
 }
 
 /* ---- Waking waiters ---------------------------------------------------------------------------------------------- */
@@ -202,7 +201,8 @@ static void sqlite_begin(hf_store *base, hf_request *request)
         do_check(store, request);
         break;
     default:
-        request->status = hf__fail(&request->err, HF_EUNSUPPORTED, "the store sqlite: has no verb %d", request->verb);
+        request->status =
+            hf__fail(&request->err, HF_EUNSUPPORTED, "the sqlite store does not support operation %d", request->verb);
     }
     request->done(request);
 }

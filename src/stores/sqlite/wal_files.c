@@ -22,7 +22,7 @@ static int open_one(hf__wal_file *file, hf_error *err)
 
     file->fd = open(file->text, O_PATH | O_CLOEXEC | O_NOFOLLOW);
     if (file->folder_fd < 0 || file->fd < 0 || fstat(file->fd, &st) != 0)
-        return hf__fail_sys(err, errno == ENOENT ? HF_EREFUSED : HF_EEXHAUSTED, errno, "cannot look at %s", file->text);
+        return hf__fail_sys(err, errno == ENOENT ? HF_EREFUSED : HF_EEXHAUSTED, errno, "cannot access %s", file->text);
     file->device = st.st_dev;
     file->inode = st.st_ino;
     return HF_OK;

@@ -378,7 +378,7 @@ static void doctor_says_how_waiting_works(void **state)
     assert_null(strstr(db_doctor(client, "session"), "OFF"));
     must_close(client);
     client = db_open(db_url("app", database, "?news=no"));
-    assert_string_equal(db_doctor(client, "waiting"), "by asking: the URL says news=no");
+    assert_string_equal(db_doctor(client, "waiting"), "by polling: the URL says news=no");
     must_close(client);
 }
 

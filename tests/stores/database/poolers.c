@@ -128,7 +128,7 @@ static void through_a_pooler_of_transactions(void **state)
     visitor    visitors[THREADS];
 
     (void)state;
-    assert_non_null(strstr(db_doctor(client, "waiting"), "by asking: notifications do not arrive here"));
+    assert_non_null(strstr(db_doctor(client, "waiting"), "by polling: notifications do not arrive here"));
     must_close(client);
     clients[0] = db_open(pooler_url(""));
     clients[1] = db_open(pooler_url("?news=no"));
@@ -178,7 +178,7 @@ static void a_pooler_gets_its_session_back_as_it_was(void **state)
     session_picture(before, sizeof before);
     db_must_work(pooler_url(""), "pooled");
     client = pooler_open();
-    assert_non_null(strstr(db_doctor(client, "waiting"), "by asking"));
+    assert_non_null(strstr(db_doctor(client, "waiting"), "by polling"));
     must_close(client);
     session_picture(after, sizeof after);
     assert_string_equal(before, after);
@@ -308,7 +308,7 @@ static void a_galera_node(void **state)
     client = db_open(db_url("app", "locks", ""));
     assert_string_equal(db_ask("SHOW STATUS LIKE 'wsrep_ready'"), "wsrep_ready\tON");
     assert_string_equal(db_doctor(client, "waiting"),
-                        "by asking: named locks do not reach the other nodes of a Galera cluster");
+                        "by polling: named locks do not reach the other nodes of a Galera cluster");
     must_close(client);
     db_must_work(db_url("app", "locks", ""), "galera");
     dbserver_more = NULL;

@@ -25,7 +25,7 @@ static void not_a_database(void **state)
 
     (void)state;
     write_file(folder, "l.db", "these are somebody's notes, and a thousand bytes are not needed for that\n");
-    expect_refusal(url_in(folder, "l.db"), HF_EREFUSED, "no SQLite database");
+    expect_refusal(url_in(folder, "l.db"), HF_EREFUSED, "not an SQLite database");
     snprintf(path, sizeof path, "%s/l.db", folder);
     f = fopen(path, "re");
     assert_non_null(fgets(text, 6, f));
@@ -161,7 +161,7 @@ static void meta_of_nonsense(void **state)
     (void)state;
     party_close(open_url(url_in(folder, "l.db")));
     sql(folder, "UPDATE holdfast_meta SET value = 9223372036854775807 WHERE key = 'ceiling'");
-    expect_refusal(url_in(folder, "l.db"), HF_EREFUSED, "nonsense");
+    expect_refusal(url_in(folder, "l.db"), HF_EREFUSED, "invalid metadata");
     sql(folder, "DELETE FROM holdfast_meta");
     party_close(open_url(url_in(folder, "l.db")));
 }
