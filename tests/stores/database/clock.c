@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * A client whose wall clock is an hour off, in another time zone, or passes through a change of summer time while it
- * holds: none of it has an effect, since the server's clock counts. The client is a process of its own, this program
- * once more, with a library preloaded that sets its clock (lib/skew.c). And a server whose own clock is set.
+ * Only the server's clock counts. A client's clock may be an hour off, in another time zone, or cross a daylight
+ * saving change. Such a client is this program run again, with tests/lib/skew.c preloaded to shift its clock. The
+ * last case steps the server's own clock.
+ *
+ * Usage: test_database_clock mysql|postgresql SKEW_LIBRARY
  */
 #include <fcntl.h>
 #include <stdio.h>
@@ -22,8 +24,8 @@ static const char *library;
 
 static const struct wrong {
     const char *name, *zone;
-    int64_t     off_s; /* from the true time */
-    int64_t     at_s;  /* or: this time, since 1970 */
+    int64_t     off_s; /* offset from the true time */
+    int64_t     at_s;  /* or an absolute Unix time */
     bool        changes;
 } wrongs[] = {
     {"ahead", "IST-5:30", 3600, 0, false},
@@ -38,7 +40,7 @@ typedef struct other {
     FILE *to, *from;
 } other;
 
-/* ---- The other process ------------------------------------------------------------------------------------------- */
+/* ---- The child process ------------------------------------------------------------------------------------------- */
 
 static void tell(const char *what, int64_t number)
 {
@@ -74,9 +76,9 @@ int db_clock_child(int argc, char **argv)
     return hf_close(client, 1000) != HF_OK;
 }
 
-/* ---- Ours -------------------------------------------------------------------------------------------------------- */
+/* ---- The test's process ------------------------------------------------------------------------------------------ */
 
-/* The file for HF_SKEW, which may be written again. Servers that run as another user read it too. */
+/* Creates the file for HF_SKEW and returns it open for updates. A server that runs as another user can read it. */
 static int skew_file(const char *name, int64_t off_s, char path[1100])
 {
     char    here[1000];
@@ -148,7 +150,7 @@ static void other_end(other *o)
     o->pid = 0;
 }
 
-/* It holds for two leases by its watchdog; nobody gets in beside it, and what others see of it is in true time. */
+/* Each child keeps its lock beyond one lease by renewing. It excludes other clients, and they see true times. */
 static void f22_holders_whose_clock_is_wrong(void **state)
 {
     other      others[WRONGS];
@@ -162,7 +164,7 @@ static void f22_holders_whose_clock_is_wrong(void **state)
     for (size_t i = 0; i < WRONGS; i++) {
         told t = hear(&others[i], "ready");
         summers[i] = t.summer;
-        assert_true(llabs(t.clock_s - (int64_t)time(NULL)) > 3000); /* its clock is wrong indeed */
+        assert_true(llabs(t.clock_s - (int64_t)time(NULL)) > 3000); /* the child's clock really is wrong */
         fences[i] = hear(&others[i], "held").number;
     }
     for (int64_t until = now_ms() + 2 * LEASE_MS; now_ms() < until; sleep_ms(200))
@@ -180,7 +182,7 @@ static void f22_holders_whose_clock_is_wrong(void **state)
         fflush(others[i].to);
         told t = hear(&others[i], "left");
         assert_in_range(t.number, 1, LEASE_MS);
-        assert_int_equal(t.summer != summers[i], wrongs[i].changes); /* that hour came and went meanwhile */
+        assert_int_equal(t.summer != summers[i], wrongs[i].changes); /* the change happened during the hold */
         assert_int_equal(hear(&others[i], "released").number, HF_OK);
         assert_true(must_acquire(lock, 5000).fence > fences[i]);
         must_release(lock);
@@ -190,7 +192,7 @@ static void f22_holders_whose_clock_is_wrong(void **state)
     must_close(client);
 }
 
-/* They wait for a lease of ours: not an hour less or more. */
+/* Each child waits until the test's lease ends, not an hour more or less. */
 static void f22_waiters_whose_clock_is_wrong(void **state)
 {
     other      others[WRONGS];
@@ -221,7 +223,7 @@ static void f22_waiters_whose_clock_is_wrong(void **state)
     must_close(client);
 }
 
-/* A server of its own whose clock is set by hours, forth and back, under a client that has seen it before. */
+/* The server's clock jumps forward and back by hours, under a client that has already read it. */
 static void b53_a_server_whose_clock_is_set(void **state)
 {
     static const int64_t steps_s[] = {3600, -3600, 0, 60};
@@ -239,7 +241,7 @@ static void b53_a_server_whose_clock_is_set(void **state)
     hf_client *client = db_open(own.url);
     hf_lock   *lock = must_mutex(client, "set", NULL);
     for (size_t i = 0; i <= sizeof steps_s / sizeof steps_s[0]; i++) {
-        hf_grant grant = must_acquire(lock, HF_NOWAIT); /* who asks only once gets in all the same */
+        hf_grant grant = must_acquire(lock, HF_NOWAIT); /* even a single attempt succeeds */
         assert_true(grant.fence > fence);
         fence = grant.fence;
         must_release(lock);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* The contract, on MySQL or MariaDB: the server is at the URL of the first argument. */
+/* The store contract on MySQL or MariaDB. The argument is the server's URL. */
 #include <stdio.h>
 
 #include "conformance/suite.h"

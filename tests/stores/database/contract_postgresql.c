@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* The contract, on PostgreSQL: the server is at the URL of the first argument. */
+/* The store contract on PostgreSQL. The argument is the server's URL. */
 #include <stdio.h>
 #include <string.h>
 
@@ -9,7 +9,7 @@
 
 extern const hf_store_ops hf__postgresql_ops;
 
-/* libpq has no words for some failures: "the lock database ...: ; is it running?" told nobody anything. */
+/* libpq gives no message for some failures. */
 static void a_failure_has_a_reason(void **state)
 {
     hf__pg_target target = {.url = (char *)"postgresql://here"};

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * A crowd on a database server of its own: 16 threads of four clients on 4 names, which must make no deadlock by the
- * server's own count, and whose fences must rise.
+ * Contention: 16 threads of four clients compete for four names. The server must count no deadlock, and fences must
+ * rise.
  *
- *   db_crowd mysql|postgresql SECONDS
+ * Usage: test_database_crowd mysql|postgresql SECONDS
  */
 #include <pthread.h>
 #include <stdatomic.h>
@@ -22,7 +22,7 @@ static int64_t deadlocks_counted(void)
                       " WHERE variable_name='INNODB_DEADLOCKS'";
     bool        told;
 
-    if (getenv("HF_MYSQLD") != NULL) /* MySQL's own */
+    if (getenv("HF_MYSQLD") != NULL) /* MySQL instead of MariaDB */
         sql = "SELECT count FROM information_schema.innodb_metrics WHERE name='lock_deadlocks' AND status='enabled'";
     told = dbserver_sql(&server, server.postgres ? "SELECT sum(deadlocks) FROM pg_stat_database" : sql, answer,
                         sizeof answer) &&

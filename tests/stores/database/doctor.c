@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* Servers and tables on which locks would not hold, or not be taken: what doctor says, and what is refused. */
+/* Servers and tables that are unsafe or unusable for locks: the doctor's findings, and the store's refusals. */
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
@@ -19,7 +19,7 @@ static void must_say(const char *url, const char *topic, const char *word)
 
 /* ---- PostgreSQL -------------------------------------------------------------------------------------------------- */
 
-/* Each of two roles finds tables of its own: a name that one holds is free for the other. */
+/* Two roles that find different tables do not exclude each other, unless the URL selects the schema. */
 static void roles_with_schemas_of_their_own_are_told(void **state)
 {
     static const char pin[] = "?options=-csearch_path%3Dalice";
@@ -47,7 +47,7 @@ static void roles_with_schemas_of_their_own_are_told(void **state)
 
 /* ---- MySQL ------------------------------------------------------------------------------------------------------- */
 
-/* "Job" would be held with "job". */
+/* Such a column would make "Job" and "job" the same lock. */
 static void a_name_column_that_folds_case_is_refused(void **state)
 {
     hf_client *client;
@@ -76,7 +76,7 @@ static void start_with(const char *const *more)
 {
     const char *const *before = dbserver_more;
 
-    if (dbserver_sql(&server, "SHUTDOWN", NULL, 0)) /* without recovery it starts read-only too */
+    if (dbserver_sql(&server, "SHUTDOWN", NULL, 0)) /* a read-only start needs a clean shutdown */
         waitpid(server.pid, NULL, 0);
     server.pid = 0;
     dbserver_more = more != NULL ? more : before;
@@ -84,7 +84,7 @@ static void start_with(const char *const *more)
     dbserver_more = before;
 }
 
-/* It reads like any other. A client looks for the one that takes writes, again and again. */
+/* The client keeps reconnecting until it reaches a server that accepts writes. */
 static void a_reader_of_a_cluster_is_told(void **state)
 {
     static const char *const reader[] = {"--innodb-read-only=ON", NULL};

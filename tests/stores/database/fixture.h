@@ -1,7 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/*
- * What the tests of one database server share: the server (db_ways.c starts it), and its groups.
- */
+/* The database server of a test program, and helpers to use it. */
 #ifndef HF_TESTS_STORES_DATABASE_FIXTURE_H
 #define HF_TESTS_STORES_DATABASE_FIXTURE_H
 
@@ -10,20 +8,21 @@
 
 extern dbserver server;
 
-/* By the server's own command; the first line of the answer. The second form fails the test where the SQL does. */
+/* Both run SQL through the server's command-line client, and fail the test on an error. db_ask() returns the first
+ * line of the result. */
 const char *db_ask(const char *sql);
 void        db_do(const char *sql);
 
-/* The server's store, as this user in this database, with more parameters ("?a=b" or ""). Static memory, four turns. */
+/* The store's URL for this user and database. `more` is "?a=b" or "". Uses four static buffers in rotation. */
 const char *db_url(const char *user, const char *database, const char *more);
 
-/* Opens; the failure of the test where that fails. */
+/* Opens a client with a generous server timeout, or fails the test. */
 hf_client *db_open(const char *url);
 
-/* Takes and gives back a name by two clients. */
+/* Checks that two clients exclude each other on this name, and hand it over. */
 void db_must_work(const char *url, const char *name);
 
-/* What doctor says about this topic; "" where nothing. Static memory. */
+/* The doctor's last finding on this topic, or "". Uses a static buffer. */
 const char *db_doctor(hf_client *client, const char *topic);
 
 /* A client whose clock is wrong (db_clock.c): its group, and its other process. `library` is preloaded there. */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * The way to a database server: hosts that are silent, names that nobody resolves, passwords that are changed under an
- * open client. Names that end with ".test" are resolved here.
+ * Connecting to a database server: silent hosts, stalled name resolution, and passwords that change under an open
+ * client. This program resolves the names in ".test" itself.
  */
 #include <arpa/inet.h>
 #include <dlfcn.h>
@@ -28,8 +28,8 @@ typedef int resolver(const char *, const char *, const struct addrinfo *, struct
 
 static atomic_bool stalls; /* the name servers are silent */
 
-/* "two.test" is 127.0.0.2 and then 127.0.0.1; "one.test" is 127.0.0.1, and so is "slow.test" after a while. The
- * libraries find this one before the C library's. */
+/* Overrides the C library's function. "two.test" is 127.0.0.2 and then 127.0.0.1. "one.test" is 127.0.0.1, and so is
+ * "slow.test" after a delay. "unknown.test" does not exist. */
 __attribute__((visibility("default"))) int getaddrinfo(const char *node, const char *service,
                                                        const struct addrinfo *hints, struct addrinfo **list)
 {
@@ -84,7 +84,7 @@ static const char *at_port(const char *host, int port)
 
 /* ---- Silent hosts ------------------------------------------------------------------------------------------------ */
 
-/* Takes connections, and says nothing. */
+/* Opens a socket that accepts connections and never replies. */
 static int silent_at(const char *address, int port)
 {
     struct sockaddr_in at = {.sin_family = AF_INET, .sin_port = htons((uint16_t)port)};
@@ -115,7 +115,7 @@ static void a_name_with_a_silent_address_leads_to_the_other(void **state)
     close(fd);
 }
 
-/* The host that a client is connected to falls silent: its next connection leads to the other one. */
+/* When its host goes silent, a client reconnects to the other one. */
 static void an_open_client_leaves_a_silent_host(void **state)
 {
     char       hosts[128];
@@ -125,7 +125,7 @@ static void an_open_client_leaves_a_silent_host(void **state)
     hf_error   err;
 
     (void)state;
-    if (!server.postgres) { /* a URL of MySQL has one host */
+    if (!server.postgres) { /* a MySQL URL has one host */
         proxy_end(first);
         return;
     }
@@ -155,8 +155,7 @@ static int option_of(int fd, int level, int option)
     return getsockopt(fd, level, option, &value, &size) == 0 ? value : -1;
 }
 
-/* A firewall forgets a connection that is silent for minutes, and says nothing: the next request waits for an answer
- * in vain. So all that lead to the server are spoken on more often. */
+/* A firewall silently drops a connection that is idle for minutes, and the next request would time out. */
 static void no_connection_is_silent_for_minutes(void **state)
 {
     hf_client *client = db_open(url_at(at_port("127.0.0.1", server.port), ""));
@@ -218,7 +217,7 @@ static void *open_one(void *arg)
     return NULL;
 }
 
-/* A program is started while another thread of this one waits for a name. */
+/* The process forks while another thread is resolving a name. */
 static void a_fork_does_not_wait_for_name_servers(void **state)
 {
     pthread_t thread;
@@ -251,7 +250,7 @@ static void *open_slowly(void *arg)
     return NULL;
 }
 
-/* More names than are looked up at a time: the rest waits for its turn. */
+/* There are more lookups than resolver threads, so some must queue. */
 static void many_clients_are_opened_at_once(void **state)
 {
     const char *url = url_at(at_port("slow.test", server.port), "");
@@ -269,7 +268,7 @@ static void many_clients_are_opened_at_once(void **state)
     assert_int_equal(failed, 0);
 }
 
-/* The child has none of the threads that waited for a name when it was forked. */
+/* The child does not inherit the resolver threads that were busy at the fork. */
 static void a_child_of_a_fork_looks_names_up(void **state)
 {
     const char *url = url_at(at_port("one.test", server.port), "");
@@ -297,14 +296,14 @@ static void a_child_of_a_fork_looks_names_up(void **state)
 
 /* ---- Passwords --------------------------------------------------------------------------------------------------- */
 
-#define TOKEN_LENGTH 1500 /* as long as those of some clouds */
+#define TOKEN_LENGTH 1500 /* the length of some cloud providers' tokens */
 
 static void password_write(const char *before, const char *password, const char *after)
 {
     FILE *file = fopen("password", "we");
 
     assert_non_null(file);
-    assert_int_equal(fchmod(fileno(file), 0600), 0); /* libpq wants it so */
+    assert_int_equal(fchmod(fileno(file), 0600), 0); /* libpq requires this mode */
     fprintf(file, "%s%s%s%s\n", before, server.postgres ? "*:*:*:changing:" : "", password, after);
     assert_int_equal(fclose(file), 0);
 }
@@ -348,7 +347,7 @@ static int changing_user(void **state)
     return dbserver_reload(&server) ? 0 : -1;
 }
 
-/* The server knows the new password a moment before the file does, and no session outlives the change. */
+/* The server gets the new password shortly before the file does, and all sessions are cut. */
 static void a_changed_password_ends_no_lock(void **state)
 {
     char       token[TOKEN_LENGTH + 1] = "";
@@ -375,7 +374,7 @@ static void a_changed_password_ends_no_lock(void **state)
     must_close(client);
 }
 
-/* What an editor adds, and nobody sees. */
+/* Editors add characters that the user cannot see. */
 static void a_password_file_that_looks_right_is_told(void **state)
 {
     static const char *const odd[][3] = {

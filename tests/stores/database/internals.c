@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * What only a store on a database server has to show: what comes late is refused, what is idle is swept, and fences
- * rise beyond that; when a name is said to be idle; names as bytes.
+ * The engine in stores/database, tested through the store interface: late attempts, the uncontended fast path, the
+ * sweep, the order of requests, and binary names.
  */
 #include <stdio.h>
 #include <string.h>
@@ -49,7 +49,7 @@ static int64_t count(party *p, const char *sql)
     return strtoll(text, NULL, 10);
 }
 
-/* Contract 3: the attempt was held up on its way, its claim was released meanwhile, and then it comes. */
+/* A delayed attempt arrives after its claim was released (rule 3 of <holdfast/store.h>). */
 static void an_attempt_after_its_release(void **state)
 {
     hf_claim   one = claim_first(&kind_mutex, "late:release"), two = claim_first(&kind_mutex, "late:release");
@@ -64,11 +64,11 @@ static void an_attempt_after_its_release(void **state)
     say(a, &late);
     assert_int_equal(late.status, HF_EUNREACHABLE);
     assert_holds(b, "late:release", 0, 0);
-    must_grant(b, &two); /* nobody else minds */
+    must_grant(b, &two); /* the tombstone blocks no other claim */
     assert_true(release(b, &two).found);
 }
 
-/* The same where the attempt had been let in, and its answer was lost. */
+/* The same, but the first attempt was granted and its reply was lost. */
 static void a_release_in_doubt_leaves_nothing(void **state)
 {
     hf_claim   one = claim_first(&kind_rw, "late:doubt");
@@ -100,7 +100,7 @@ static void an_attempt_after_its_time(void **state)
     assert_holds(b, "late:time", 0, 0);
 }
 
-/* Where names' rows do not say it, a client knows of the names that it left. */
+/* Without an idle column, the client caches the names that it left idle. */
 static bool rows_say_idle(void)
 {
     return ((hf__db *)party_store(b))->driver->dialect->has_idle_column;
@@ -116,8 +116,7 @@ static void assert_idle(int64_t expected)
     assert_int_equal(idle_names(), rows_say_idle() ? expected : 0);
 }
 
-/* A name's row says that nobody is there only while nobody is, and then the short way is taken; what may come late
- * forbids it. */
+/* The column is set only while the queue is empty, and it enables the fast path. */
 static void what_the_idle_row_says(void **state)
 {
     const char *name = "idle:row";
@@ -125,7 +124,7 @@ static void what_the_idle_row_says(void **state)
     int64_t     before = idle_names(), fence = 0;
 
     (void)state;
-    for (int i = 0; i < 3; i++) { /* the long way at first, then the short one */
+    for (int i = 0; i < 3; i++) { /* the slow path first, then the fast path */
         int64_t next = must_grant(a, &one);
         assert_true(next > fence);
         fence = next;
@@ -136,7 +135,7 @@ static void what_the_idle_row_says(void **state)
         assert_holds(b, name, 0, 0);
         one = claim_new_id(one);
     }
-    must_grant(a, &one); /* the short way, and somebody comes after it */
+    must_grant(a, &one); /* the fast path, and then another claim joins */
     must_wait(b, &two);
     assert_true(release(a, &one).found);
     assert_idle(before);
@@ -146,26 +145,26 @@ static void what_the_idle_row_says(void **state)
     assert_holds(b, name, 0, 0);
 }
 
-/* MySQL does not, without its performance schema. */
+/* MySQL does not count them without its performance schema. */
 static bool counts_selects(void)
 {
     return count(a, "SELECT VERSION() LIKE '%MariaDB%'") == 1;
 }
 
-/* The server's own count: the short way reads no queue. Other clients are counted too: what they do in the background
- * may look like a queue that was read, never the other way round. */
+/* Uses the server's count of SELECTs; the fast path has none. Background work of other clients can cause a false
+ * "true", but never a false "false". */
 static bool reads_a_queue(hf_claim *claim, int64_t *fence)
 {
     static const char selects[] =
         "SELECT variable_value FROM information_schema.global_status WHERE variable_name='COM_SELECT'";
-    bool    counts = counts_selects(); /* which selects, too */
+    bool    counts = counts_selects(); /* itself a SELECT */
     int64_t before = counts ? count(a, selects) : 0;
 
     *fence = must_grant(a, claim);
     return counts && count(a, selects) - before > 1;
 }
 
-/* A client goes the short way into a name that it left, until anybody else has drawn a ticket. */
+/* A client takes the fast path into a name that it left, until another client draws a ticket. */
 static void what_a_client_left(void **state)
 {
     hf_claim one = claim_first(&kind_mutex, "left:row"), two = claim_first(&kind_mutex, "left:row");
@@ -174,7 +173,7 @@ static void what_a_client_left(void **state)
 
     (void)state;
     if (rows_say_idle())
-        return; /* what_the_idle_row_says is of those stores */
+        return; /* what_the_idle_row_says covers this store */
     assert_true(reads_a_queue(&one, &last) || !counts_selects());
     for (int i = 0; i < 6; i++, last = fence) {
         assert_true(release(a, &one).found);
@@ -185,7 +184,7 @@ static void what_a_client_left(void **state)
     }
     assert_true(looks < 3);
     assert_true(release(a, &one).found);
-    assert_true(must_grant(b, &two) > last); /* comes in between, and is still there */
+    assert_true(must_grant(b, &two) > last); /* another client joins and stays */
     one = claim_new_id(one);
     must_wait(a, &one);
     assert_true(release(b, &two).found);
@@ -210,7 +209,7 @@ static void a_tombstone_is_not_idle(void **state)
     assert_int_equal(gone.status, HF_OK);
     assert_idle(before);
     two = claim_new_id(two);
-    must_grant(a, &two); /* beside the tombstone: the name may not be said to be idle after it */
+    must_grant(a, &two); /* the tombstone remains, so the release must not set `idle` */
     release(a, &two);
     assert_idle(before);
     late.not_after_us = gone.not_after_us;
@@ -219,7 +218,7 @@ static void a_tombstone_is_not_idle(void **state)
     assert_holds(b, name, 0, 0);
 }
 
-/* Asked again with its answer lost, granted on the short way: its own grant is found, with the same fence. */
+/* A repeated attempt finds the grant of the fast path, with the same fence. */
 static void a_lost_answer_of_the_short_way(void **state)
 {
     hf_claim one = claim_first(&kind_mutex, "idle:lost");
@@ -237,7 +236,7 @@ static void a_lost_answer_of_the_short_way(void **state)
     assert_holds(b, "idle:lost", 0, 0);
 }
 
-/* The row of one that expired is not left behind by a release on the short way. */
+/* A release on the fast path also deletes the row of an expired claim. */
 static void an_expired_one_leaves_no_row(void **state)
 {
     hf_claim one = claim_first(&kind_mutex, "idle:expired");
@@ -283,7 +282,7 @@ static void the_sweep_takes_what_is_idle(void **state)
     release(b, &more);
 }
 
-/* A bell that one connection has is not let go by another one of the same client. */
+/* Only the connection that holds a named lock can release it, so the break must find that connection. */
 static void a_break_over_another_connection_rings(void **state)
 {
     hf_claim  one = claim_first(&kind_mutex, "break:elsewhere"), two = claim_second(&kind_mutex, "break:elsewhere");
@@ -310,7 +309,7 @@ static void a_break_over_another_connection_rings(void **state)
     assert_true(release(b, &two).found);
 }
 
-/* Contract 14: a waiter with a long lease asks seldom, and its id is still dead by then. */
+/* A waiter with a long lease retries rarely, and must still find its tombstone (rule 14 of <holdfast/store.h>). */
 static void a_break_is_remembered_as_long_as_the_place(void **state)
 {
     hf_claim one = claim_first(&kind_mutex, "break:long"), two = claim_second(&kind_mutex, "break:long");
@@ -327,7 +326,7 @@ static void a_break_is_remembered_as_long_as_the_place(void **state)
     assert_true(release(a, &one).found);
 }
 
-/* Byte by byte: case, trailing spaces, accents, and a kilobyte of everything. */
+/* Names that differ in case, trailing spaces, encoding, or the last of 1,024 bytes are different locks. */
 static void names_are_bytes(void **state)
 {
     static char long_one[HF_NAME_MAX + 1], long_two[HF_NAME_MAX + 1];

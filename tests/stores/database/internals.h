@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* What only a store on a database server has to show; how many tests failed. */
+/* Runs the tests of internals.c. Returns the number of failures. */
 #ifndef HF_TESTS_STORES_DATABASE_INTERNALS_H
 #define HF_TESTS_STORES_DATABASE_INTERNALS_H
 

@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * Answers of a database that come late or never, and news that must come all the same: a claim that nobody knows of, a
- * waiter that nobody tells, a request that is longer than its deadline. A proxy stands between one client and the
- * server; the others reach it directly.
+ * Requests and replies that are late or lost. No claim may be orphaned, no waiter may miss its wake, and no request
+ * may outlast its deadline. One client connects through a proxy, the others directly.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -52,14 +51,14 @@ static hf_client *open_between(int64_t server_timeout_ms, int64_t watchdog_ms)
     return client;
 }
 
-/* What tells an attempt from all else on its way to the server. */
+/* Text that only an attempt contains. */
 static const char *attempt_text(void)
 {
     return server.postgres ? "_join(" : "INSERT INTO holdfast_claim";
 }
 
-/* The client's connection ends while the attempt is on its way, and it asks again by another. The first one arrives
- * after the claim was released: nobody would own what it takes. */
+/* The connection breaks while an attempt is in flight, and the client resends it on another. The first copy arrives
+ * after the release, and must not create a claim without an owner. */
 static void an_attempt_that_was_repeated_arrives_after_the_release(void **state)
 {
     hf_client *client = open_between(5000, 0), *other = db_open(direct_url());
@@ -68,10 +67,10 @@ static void an_attempt_that_was_repeated_arrives_after_the_release(void **state)
     int        held;
 
     (void)state;
-    must_acquire(warm, 5000); /* the session knows its statements by now */
+    must_acquire(warm, 5000); /* prepares the session's statements */
     must_release(warm);
     hf_free(warm);
-    for (int i = 0; i < 2; i++) { /* both ways to take a name */
+    for (int i = 0; i < 2; i++) { /* the slow path, then the fast path */
         held =
             proxy_add(between, &(proxy_rule){.way = PROXY_UP, .what = PROXY_HOLD, .match = attempt_text(), .times = 1});
         acquirer_start(&a, lock, 4000, 0);
@@ -93,7 +92,7 @@ static void an_attempt_that_was_repeated_arrives_after_the_release(void **state)
     must_close(other);
 }
 
-/* The release was carried out, its answer is lost, and its row is not found when it is asked again. */
+/* The release succeeds but its reply is lost, so the retry finds no row. */
 static void a_release_whose_answer_was_lost_tells_the_waiter(void **state)
 {
     hf_client *client = open_between(5000, 0), *other = db_open(direct_url());
@@ -105,7 +104,7 @@ static void a_release_whose_answer_was_lost_tells_the_waiter(void **state)
     must_acquire(lock, 5000);
     acquirer_start(&w, waiting, 30000, 0);
     must_come_to(other, "told", 1, 1);
-    sleep_ms(1000); /* by now it listens */
+    sleep_ms(1000); /* the waiter is now blocked instead of polling */
     proxy_add(between, &(proxy_rule){.way = PROXY_DOWN, .what = PROXY_CUT, .times = 1, .end = PROXY_RST});
     released_us = now_us();
     must_release(lock);
@@ -119,7 +118,7 @@ static void a_release_whose_answer_was_lost_tells_the_waiter(void **state)
     must_close(other);
 }
 
-/* Whoever stands behind a claim whose own answer never came, in the same client, is told when it is taken back. */
+/* An attempt's reply is lost. When the client undoes that claim, it must wake its own waiter behind it. */
 static void a_claim_that_its_client_never_heard_of_makes_way(void **state)
 {
     hf_client *client = open_between(2500, 0), *other = db_open(direct_url());
@@ -150,7 +149,7 @@ static void a_claim_that_its_client_never_heard_of_makes_way(void **state)
     must_close(other);
 }
 
-/* All of a crowd of readers come in when the writer leaves, however many they are. */
+/* All readers enter when the writer leaves, even if they are more than one list of wakes holds. */
 static void a_crowd_of_readers_comes_in_at_once(void **state)
 {
     enum { CROWD = 60 };
@@ -166,7 +165,7 @@ static void a_crowd_of_readers_comes_in_at_once(void **state)
         acquirer_start(&readers[i], handles[i], 30000, -1);
     }
     must_come_to(client, "crowd", 1, CROWD);
-    sleep_ms(1500); /* by now it listens, and has told all of it */
+    sleep_ms(1500); /* lets the listener's initial wake pass, which would hide a missing one */
     released_us = now_us();
     must_release(writer);
     for (int i = 0; i < CROWD; i++) {
@@ -189,7 +188,7 @@ static void take_time(hf_lock *lock, int status, const hf_grant *grant, const hf
     *(int64_t *)arg = now_us();
 }
 
-/* A renewal is over at its deadline also where those who would send it wait for answers themselves. */
+/* A renewal fails at its deadline even while all workers wait for replies. */
 static void a_renewal_behind_long_requests_ends_in_time(void **state)
 {
     enum { BUSY = 3 };
@@ -256,7 +255,7 @@ static void renewals_go_before_a_crowd_of_attempts(void **state)
     must_close(client);
 }
 
-/* An attempt whose answer was lost, and that was answered the second time. */
+/* Acquires with the first reply lost. */
 static void acquire_at_the_second_try(hf_lock *lock)
 {
     int rule = proxy_add(between, &(proxy_rule){.way = PROXY_DOWN, .what = PROXY_SWALLOW, .times = 1});
@@ -266,7 +265,7 @@ static void acquire_at_the_second_try(hf_lock *lock)
     proxy_clear(between);
 }
 
-/* A release keeps what it is to keep, also of a claim whose first attempt may still arrive. */
+/* A downgrade and min_hold_ms also work for a claim whose first attempt may still arrive. */
 static void what_is_kept_stays_after_a_lost_answer(void **state)
 {
     hf_client *client = open_between(700, 0), *other = db_open(direct_url());
@@ -299,7 +298,7 @@ static bool count_entry(const hf_entry *entry, void *arg)
     return true;
 }
 
-/* An answer that stops in the middle of its rows ends the request in time, and leaves nothing behind. */
+/* A reply that stops between rows fails the request in time, and reports no partial list. */
 static void an_answer_that_stops_half_way(void **state)
 {
     enum { HELD = 60 };
@@ -315,7 +314,7 @@ static void an_answer_that_stops_half_way(void **state)
         locks[i] = must_mutex(other, name, NULL);
         must_acquire(locks[i], 5000);
     }
-    assert_status(HF_OK, hf_list(client, NULL, count_entry, &count, NULL)); /* it has its session by now */
+    assert_status(HF_OK, hf_list(client, NULL, count_entry, &count, NULL)); /* sets up the session */
     count = 0;
     rule = proxy_add(between, &(proxy_rule){.way = PROXY_DOWN, .what = PROXY_SWALLOW, .skip = 1});
     assert_status(HF_EUNREACHABLE, hf_list(client, NULL, count_entry, &count, NULL));
@@ -330,7 +329,7 @@ static void an_answer_that_stops_half_way(void **state)
     must_close(other);
 }
 
-/* Servers that are many have errors of their own by which a transaction is rolled back: the same again, no refusal. */
+/* Clusters roll transactions back with error codes of their own. The client retries those too. */
 static void a_transaction_that_was_rolled_back_is_tried_again(void **state)
 {
     hf_client *client = db_open(direct_url());

@@ -1,12 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * What people rely on around a database store: the schema that is printed is the one that is made, nothing is made with
- * create=no, the view, what doctor says; and, in files of their own, late answers, wrong clocks, sessions, TLS, poolers
- * and clusters. One server for all of it.
+ * Operating a database store: the printed schema, create=no, URLs, the view and the doctor. The program also runs
+ * the groups of sessions.c, doctor.c, tls.c and poolers.c on the same server.
  *
- *   db_ways mysql|postgresql [SKEW_LIBRARY|"" [TESTS]]
- *
- * TESTS is a pattern of names: *clock*
+ * Usage: test_database_operation mysql|postgresql
  */
 #include "fixture.h"
 
@@ -101,7 +98,7 @@ const char *db_doctor(hf_client *client, const char *topic)
 
 /* ---- The schema -------------------------------------------------------------------------------------------------- */
 
-/* A place for tables: a database of MySQL, a schema of PostgreSQL. */
+/* A namespace for tables: a database on MySQL, a schema on PostgreSQL. */
 static const char *place_url(const char *place, const char *more)
 {
     static char text[160];
@@ -169,9 +166,9 @@ static void the_printed_schema_is_the_one_that_is_made(void **state)
     picture("printed", printed, sizeof printed);
     picture("made", made, sizeof made);
     assert_string_equal(printed, made);
-    db_do(sql); /* twice does no harm */
+    db_do(sql); /* the statements are idempotent */
     db_must_work(place_url("printed", "?create=no"), "printed");
-    /* The control: the picture shows a column more. */
+    /* Control: the fingerprint detects an added column. */
     db_do(server.postgres ? "ALTER TABLE made.holdfast_lock ADD COLUMN more int"
                           : "ALTER TABLE made.holdfast_lock ADD COLUMN more INT");
     picture("made", made, sizeof made);
@@ -192,7 +189,7 @@ static void create_no_makes_nothing(void **state)
     assert_string_equal(db_ask("SELECT COUNT(*) FROM information_schema.tables WHERE table_schema='bare'"), "4");
 }
 
-/* What no time heals is refused, and not told as a server out of reach. */
+/* A permanent error is reported as a refusal, not as an unreachable server. */
 static void what_is_wrong_is_told_as_such(void **state)
 {
     const char *wrong[] = {db_url("app", "nowhere", ""),
@@ -223,7 +220,7 @@ static void must_lead_here(const char *url)
     must_close(client);
 }
 
-/* As some clouds have them: the folder's name has colons, and there is no port. */
+/* Some cloud providers use socket directories with colons in their names, and no port. */
 static void urls_of_sockets(void)
 {
     hf_client *client;
@@ -235,7 +232,7 @@ static void urls_of_sockets(void)
     assert_non_null(strstr(err.text, "/nowhere/p:r:i/.s.PGSQL.5433"));
 }
 
-/* Several hosts mean the one that takes writes, wherever they are written. */
+/* Hosts from a service file also default to the one that accepts writes. */
 static void urls_of_services(const char *port)
 {
     hf_client *client;
@@ -252,7 +249,7 @@ static void urls_of_services(const char *port)
     unsetenv("PGSERVICEFILE");
 }
 
-/* As libpq reads them: both schemes, everything in parameters, which count more, or in the environment. */
+/* The forms that libpq accepts: both schemes, parameters that override the other parts, and the environment. */
 static void urls_of_libpq(void)
 {
     char url[256], port[16];
@@ -281,7 +278,7 @@ static void urls_of_libpq(void)
     unsetenv("PGDATABASE");
 }
 
-/* A socket is a way to this machine: beside another host it is not left out in silence. */
+/* Unix sockets and percent-encoding. */
 static void urls_of_mysql(void)
 {
     static const char *const wrong[] = {"127.0.0.1", "localhost:3306", "elsewhere"};
@@ -308,7 +305,7 @@ static void urls_lead_where_they_say(void **state)
 
 /* ---- The view ---------------------------------------------------------------------------------------------------- */
 
-/* The columns that people know from lock tables, with the server's times in UTC. */
+/* The view has the usual columns of a lock table, with times in UTC. */
 static void the_view_has_the_classic_columns(void **state)
 {
     hf_client *a = db_open(db_url("app", server.postgres ? "postgres" : "locks", "")), *b;
@@ -329,7 +326,7 @@ static void the_view_has_the_classic_columns(void **state)
     must_acquire(permits, 5000);
     acquirer_start(&w, writer, 20000, 0);
     must_come_to(a, "view/rw", 1, 1);
-    assert_string_equal(db_ask("SELECT COUNT(*) FROM holdfast_view"), "5"); /* whatever the names' bytes are */
+    assert_string_equal(db_ask("SELECT COUNT(*) FROM holdfast_view"), "5"); /* even with invalid UTF-8 */
     assert_string_equal(
         db_ask(server.postgres ? "SELECT string_agg(kind||' '||mode||' '||state||' '||place,', ' ORDER BY kind,place)"
                                  " FROM holdfast_view"

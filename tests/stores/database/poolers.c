@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * Where sessions are not what they seem: a pooler in front of PostgreSQL that gives each transaction another session,
- * and a cluster of MariaDB, in which a named lock is its node's own. Locks work there, waiters ask, and doctor says so.
+ * Set-ups without working notifications: PgBouncer in transaction mode, a full NOTIFY queue, and a Galera cluster,
+ * whose named locks are local to a node. Locks still work, waiters poll, and the doctor reports it.
  */
 #include <grp.h>
 #include <signal.h>
@@ -35,7 +35,7 @@ static _Noreturn void pooler_run(pid_t parent)
     if (freopen("pooler.log", "w", stderr) == NULL)
         _exit(126);
     if (geteuid() == 0 && dbserver_owner(&server, &user, &group) &&
-        (setgroups(0, NULL) != 0 || setgid(group) != 0 || setuid(user) != 0)) /* it does not run as root */
+        (setgroups(0, NULL) != 0 || setgid(group) != 0 || setuid(user) != 0)) /* PgBouncer refuses root */
         _exit(126);
     prctl(PR_SET_PDEATHSIG, SIGKILL);
     if (getppid() != parent)
@@ -45,7 +45,7 @@ static _Noreturn void pooler_run(pid_t parent)
     _exit(127);
 }
 
-/* Few sessions for many clients, so that each meets all of them. */
+/* With few sessions for many clients, each client uses all of them. */
 static pid_t pooler_start(int sessions)
 {
     char  text[1024];
@@ -81,7 +81,7 @@ typedef struct visitor {
     pthread_t  thread;
 } visitor;
 
-static _Atomic int64_t inside; /* by whoever holds the lock */
+static _Atomic int64_t inside; /* number of holders */
 
 static void *visit(void *arg)
 {
@@ -102,7 +102,7 @@ static void *visit(void *arg)
     return NULL;
 }
 
-/* Once it is there. */
+/* Waits until the pooler accepts connections. */
 static hf_client *pooler_open(void)
 {
     hf_client *client = NULL;
@@ -149,7 +149,7 @@ static void through_a_pooler_of_transactions(void **state)
     pooler_end(pid);
 }
 
-/* What another program meets in the one session that there is. */
+/* The state that another program finds in the pooler's only session. */
 static void session_picture(char *text, size_t size)
 {
     dbserver pooler = server;
@@ -163,7 +163,7 @@ static void session_picture(char *text, size_t size)
                              text, size));
 }
 
-/* Another program's transaction was ended by a time-out of ours, which had stayed in the pooler's session. */
+/* A timeout setting that stayed in the session could end another program's transaction. */
 static void a_pooler_gets_its_session_back_as_it_was(void **state)
 {
     pid_t      pid = pooler_start(1);
@@ -187,7 +187,7 @@ static void a_pooler_gets_its_session_back_as_it_was(void **state)
     pooler_end(pid);
 }
 
-/* The server comes back, as a standby or not. */
+/* Restarts the server, as a standby or as a primary. */
 static void come_back(bool standby)
 {
     char path[PATH_MAX + 32];
@@ -201,7 +201,7 @@ static void come_back(bool standby)
     assert_true(dbserver_again(&server));
 }
 
-/* After a switch of servers a pooler may lead to the old one for a while. That is no refusal. */
+/* After a failover, a pooler may lead to the old server for a while. That is a transient error. */
 static void a_standby_behind_a_pooler_is_waited_out(void **state)
 {
     pid_t      pid = pooler_start(4);
@@ -225,7 +225,7 @@ static void a_standby_behind_a_pooler_is_waited_out(void **state)
 
 /* ---- Notifications ----------------------------------------------------------------------------------------------- */
 
-/* From version 17 on the queue of notifications can be made small. False: not here. */
+/* Returns false before version 17, where the size of the queue is fixed. */
 static bool start_with_small_queue(void)
 {
     static const char *const more[] = {"-c", "max_notify_queue_pages=64", NULL};
@@ -238,8 +238,8 @@ static bool start_with_small_queue(void)
     return dbserver_again(&server);
 }
 
-/* A session that listens and stays in a transaction keeps the queue of all from being emptied. The release did its
- * part; the waiter asks by itself. */
+/* A listening session with an open transaction keeps the server's queue from draining. The release must succeed
+ * without NOTIFY, and the waiters poll. */
 static void a_full_queue_of_notifications_refuses_no_release(void **state)
 {
     enum { WAITERS = 3 };
@@ -284,7 +284,7 @@ static void a_full_queue_of_notifications_refuses_no_release(void **state)
 
 /* ---- Galera ------------------------------------------------------------------------------------------------------ */
 
-/* A cluster of one node. The server begins anew. */
+/* Restarts the server as a cluster of one node. */
 static void a_galera_node(void **state)
 {
     static char       options[80];

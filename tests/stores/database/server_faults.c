@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * Faults of a database server: connections that are cut, a server that dies and comes back, locks of others on our
- * rows, failures that the server calls passing, rights that are missing. One run is about one kind of server.
+ * Faults of a database server: cut connections, crashes and restarts, foreign row locks, transient errors and
+ * missing privileges.
+ *
+ * Usage: test_database_faults mysql|postgresql
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -13,7 +15,7 @@
 
 static dbserver server;
 
-/* Handles of the test that runs. */
+/* The handles of the current test. */
 static hf_lock *made[16];
 static size_t   made_count;
 
@@ -44,7 +46,7 @@ static int64_t ask(const char *text)
     return atoll(answer);
 }
 
-/* B68: the end of a session ends no lock, since no lock lives in a session. */
+/* Locks are rows, so they survive the end of a session. */
 static void b68_cut_connections_lose_nothing(void **state)
 {
     (void)state;
@@ -92,7 +94,7 @@ static void a_server_that_comes_back_knows_its_locks(void **state)
     must_close(b);
 }
 
-/* The loss is told at the deadline, and every call comes back in time. */
+/* The loss is reported at the deadline, and every call returns in time. */
 static void a_dead_server_is_told_in_time(void **state)
 {
     (void)state;
@@ -108,7 +110,7 @@ static void a_dead_server_is_told_in_time(void **state)
     while (hf_left(lock) > 0 && now_ms() - from_ms < 10000)
         sleep_ms(20);
     assert_true(now_ms() - from_ms < 5000);
-    sleep_ms(20); /* what is left is rounded down */
+    sleep_ms(20); /* hf_left() rounds down */
     assert_status(HF_LOST, hf_release(lock, NULL));
     assert_true(dbserver_again(&server));
     sleep_ms(1500);
@@ -118,8 +120,8 @@ static void a_dead_server_is_told_in_time(void **state)
     must_close(a);
 }
 
-/* B73, F27: somebody else's transaction has the name's row. It is waited for, within the time that was given, and what
- * the server calls a lock wait is neither a loss nor a grant. */
+/* Another transaction has locked the name's row. The client waits within its time limit, and takes the server's lock
+ * wait timeout for neither a loss nor a grant. */
 static void b73_a_foreign_lock_on_the_row(void **state)
 {
     (void)state;
@@ -157,7 +159,7 @@ static const char *const stumble_postgres =
     " RAISE EXCEPTION 'made' USING ERRCODE='40001'; END IF; RETURN NEW; END $$ LANGUAGE plpgsql;"
     " CREATE TRIGGER stumble BEFORE INSERT ON holdfast_claim FOR EACH ROW EXECUTE FUNCTION stumble()";
 
-/* B73: a deadlock, a serialization failure: the same once more, and told to nobody. */
+/* The caller sees neither deadlocks nor serialization failures. */
 static void b73_deadlocks_are_retried(void **state)
 {
     (void)state;
@@ -177,7 +179,7 @@ static void b73_deadlocks_are_retried(void **state)
     must_close(a);
 }
 
-/* The rights that the manual names are enough, and nothing is made with create=no. */
+/* The privileges that the docs list are enough with create=no. */
 static void the_least_rights_are_enough(void **state)
 {
     (void)state;
@@ -187,7 +189,7 @@ static void the_least_rights_are_enough(void **state)
     hf_error    err;
     int         wanted = HF_OK;
 
-    must_close(must_open()); /* the tables are there */
+    must_close(must_open()); /* creates the tables */
     if (server.postgres) {
         sql("CREATE ROLE plain LOGIN; GRANT SELECT, INSERT, UPDATE, DELETE ON holdfast_claim, holdfast_lock TO plain;"
             " GRANT SELECT, UPDATE ON holdfast_meta TO plain");
@@ -202,7 +204,7 @@ static void the_least_rights_are_enough(void **state)
     lock = made_mutex(a, "plain", NULL);
     must_acquire(lock, HF_NOWAIT);
     must_release(lock);
-    if (!server.postgres) { /* F28: a server that became read-only, as for users without special rights */
+    if (!server.postgres) { /* read_only applies only to unprivileged users */
         sql("SET GLOBAL read_only=1");
         assert_status_err(HF_EUNREACHABLE, hf_acquire(lock, HF_NOWAIT, NULL, &err), &err);
         assert_non_null(strstr(err.text, "takes writes"));
@@ -215,10 +217,10 @@ static void the_least_rights_are_enough(void **state)
     assert_status_err(HF_EREFUSED, hf_acquire(lock, HF_NOWAIT, NULL, &err), &err);
     sql(server.postgres ? "GRANT INSERT ON holdfast_claim TO plain"
                         : "GRANT INSERT ON locks.holdfast_claim TO plain@'%'");
-    assert_status(HF_OK, hf_close(a, 10000)); /* what was owed is delivered then */
+    assert_status(HF_OK, hf_close(a, 10000)); /* delivers the pending release */
 }
 
-/* Without the tables, and without the right to make them, it is said what to do. */
+/* The message says how to create the tables. */
 static void no_tables_and_create_no(void **state)
 {
     (void)state;
@@ -238,7 +240,7 @@ static void no_tables_and_create_no(void **state)
     must_close(a);
 }
 
-/* A person with a SQL prompt sees who holds and who waits. */
+/* An operator at an SQL prompt sees the holders and the waiters. */
 static void the_view_says_it_in_plain_words(void **state)
 {
     (void)state;
@@ -270,7 +272,7 @@ static void the_view_says_it_in_plain_words(void **state)
     must_close(b);
 }
 
-/* The zone of the server's sessions, and of ours, is nobody's business. */
+/* Neither the server's time zone nor the client's affects a lease. */
 static void time_zones_have_no_effect(void **state)
 {
     (void)state;

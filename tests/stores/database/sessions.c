@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * Sessions of a database, and what befalls them: defaults of the server that are not ours, time-outs of idle sessions,
- * KILL QUERY, many names in one session, and a server that is gone when a session writes to it.
+ * Database sessions: unusual server defaults, idle timeouts, KILL QUERY, many names in one session, and writes to a
+ * dead server.
  */
 #include <signal.h>
 #include <stdio.h>
@@ -27,7 +27,7 @@ static int64_t sessions(void)
     return atoll(db_ask(sql));
 }
 
-/* B73: a session begins without autocommit, at another isolation, read-only, with other forms of bytes and text. */
+/* The session starts without autocommit, serializable, read-only, or with other formats for bytes and text. */
 static void b73_defaults_of_the_server_do_not_matter(void **state)
 {
     (void)state;
@@ -44,7 +44,7 @@ static void b73_defaults_of_the_server_do_not_matter(void **state)
               " completion_type='NO_CHAIN'");
 }
 
-/* PGCLIENTENCODING is for what people see in psql. In LATIN1 this note could not be read at all. */
+/* PGCLIENTENCODING is meant for psql. This note cannot be represented in LATIN1. */
 static void the_encoding_of_the_environment_does_not_matter(void **state)
 {
     hf_client *one, *two;
@@ -68,7 +68,7 @@ static void the_encoding_of_the_environment_does_not_matter(void **state)
     must_close(two);
 }
 
-/* B68: a session that nothing is asked of is ended by the server; no lock lives in it. */
+/* The server may close an idle session, but no lock depends on it. */
 static void b68_idle_sessions_time_out(void **state)
 {
     hf_client *client;
@@ -92,7 +92,7 @@ static void b68_idle_sessions_time_out(void **state)
         db_do("SET GLOBAL wait_timeout=28800");
 }
 
-/* F26: the end of a query is no news: whoever waited for a bell asks, and is not in by it. */
+/* A waiter whose blocking query is killed retries. It must not take that for a grant. */
 static void f26_a_killed_query_lets_nobody_in(void **state)
 {
     hf_client *a = db_open(own_url()), *b = db_open(own_url());
@@ -127,7 +127,7 @@ static void f26_a_killed_query_lets_nobody_in(void **state)
     must_close(b);
 }
 
-/* B70: many names at once in few sessions; and what fails leaves no session behind. */
+/* Many held names need few sessions, and refused attempts leak none. */
 static void b70_many_names_and_many_failures(void **state)
 {
     enum { NAMES = 12, FAILURES = 1000 };
@@ -160,7 +160,7 @@ static void b70_many_names_and_many_failures(void **state)
     assert_int_equal(sessions(), 0);
 }
 
-/* Sockets that a program would have which another thread starts now. */
+/* Counts the sockets that a newly started program inherits. */
 static int sockets_of_a_child(void)
 {
     FILE *list = popen("exec ls -l /proc/self/fd", "re");
@@ -174,7 +174,7 @@ static int sockets_of_a_child(void)
     return count;
 }
 
-/* B65: the client libraries' sockets, those of whoever listens included, are closed on exec. */
+/* The client libraries' sockets are close-on-exec, including the listener's. */
 static void b65_a_program_that_is_started_has_no_session(void **state)
 {
     int        before = sockets_of_a_child();
@@ -198,8 +198,7 @@ static void b65_a_program_that_is_started_has_no_session(void **state)
     must_close(b);
 }
 
-/* B66: a bell has a name of its own, however long the lock's is; and names that differ in their last byte only are two.
- */
+/* MySQL's limit on the length of named locks does not apply to lock names, and their last byte counts. */
 static void b66_long_names_have_bells_too(void **state)
 {
     static const size_t lengths[] = {64, 65, 193, HF_NAME_MAX};
@@ -226,7 +225,7 @@ static void b66_long_names_have_bells_too(void **state)
     must_close(client);
 }
 
-/* B71: a renewal that changes no value has found its row all the same. */
+/* An UPDATE that changes no value must still count its row as found. */
 static void b71_a_renewal_that_changes_nothing_is_one(void **state)
 {
     hf_client *client = db_open(own_url());
@@ -252,7 +251,7 @@ static int outlive(void)
     sigaction(SIGPIPE, NULL, &before);
     bool holds = hf_open(&client, own_url(), HF_CLIENT_OPTIONS(.server_timeout_ms = 1000), NULL) == HF_OK &&
                  hf_mutex(&lock, client, "pipe", NULL, NULL) == HF_OK && hf_acquire(lock, 10000, NULL, NULL) == HF_OK;
-    kill(getppid(), SIGUSR1); /* the server may die */
+    kill(getppid(), SIGUSR1); /* the parent may now kill the server */
     if (!holds)
         return 1;
     sleep_ms(1500);
@@ -264,7 +263,7 @@ static int outlive(void)
     return before.sa_handler != after.sa_handler ? 2 : 0;
 }
 
-/* B63: the child runs with the signal's default, which would end it. */
+/* The child has the default action for SIGPIPE, which would kill it. */
 static void b63_a_server_that_is_gone_raises_no_sigpipe(void **state)
 {
     sigset_t usr1;

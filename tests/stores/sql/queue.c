@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * The queue of the ticket design, as pure sums: who is granted, whom a waiter watches, whom a change wakes. Queues are
- * written as text: one letter per client, a weight behind it; the capacity comes first.
+ * The ticket queue: which claims are granted, which ones a waiter watches, and which waiters a change wakes. A queue
+ * is written as its capacity, followed by a letter and a weight for each claim.
  */
 #include <setjmp.h>
 #include <stdarg.h>
@@ -102,7 +102,7 @@ static void whom_a_waiter_watches(void **state)
     check_way("3: A1 B1 C1 D1 E1", '-', "E");
 }
 
-/* Removes those in `gone`, and says who is woken. */
+/* Removes the claims in `gone`, and checks which waiters are woken. */
 static void check_woken(const char *text, const char *gone, const char *woken)
 {
     hf__queue queue = parse(text);
@@ -120,10 +120,10 @@ static void whom_a_removal_wakes(void **state)
 {
     (void)state;
     check_woken("1: A1 B1 C1 D1", "", "");
-    check_woken("1: A1 B1 C1 D1", "A", "B");      /* only who gets in; C watches B as before */
+    check_woken("1: A1 B1 C1 D1", "A", "B");      /* B is granted; C still watches B */
     check_woken("1: A1 B1 C1 D1", "B", "C");      /* C watches A now */
     check_woken("1: A1 B1 C1 D1", "C", "D");      /* D watches B now */
-    check_woken("1: A1 B1 C1 D1", "D", "");       /* nobody stood behind */
+    check_woken("1: A1 B1 C1 D1", "D", "");       /* D had no successor */
     check_woken("1: A1 B1 C1 D1", "AB", "C");     /* holder and next at once */
     check_woken("1: A1 B1 C1 D1", "AC", "BD");    /* B gets in, D watches B */
     check_woken("9: A9 B1 C1 D9 E1", "A", "BCD"); /* both readers; D is the first waiter now, with two to watch */
@@ -174,9 +174,8 @@ static void newcomer_is_not_woken(void **state)
 }
 
 /*
- * Against a simulation that knows no shortcuts: each waiter remembers whom it watches, as it learned at its last look.
- * It looks again when it is woken or one that it watches ends. Then whoever gets in, and whoever has to watch somebody
- * else than before, must have looked.
+ * Compares with a naive model, which computes each waiter's blockers before and after the removals. A waiter must be
+ * woken exactly if it is granted or has a new blocker.
  */
 #define CROWD 12
 

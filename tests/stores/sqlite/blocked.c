@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * The store does not answer, answers no, or is not what it was: the database's write lock held by another program, the
- * disk full, the file replaced. Every call returns in its time, says which it is, and nothing is left behind.
+ * An SQLite store that is blocked or damaged: another program holds the write lock, the disk is full, or the file is
+ * replaced. Every call returns in time, reports the cause, and leaves no claim behind.
  */
 #include <dirent.h>
 #include <fcntl.h>
@@ -19,7 +19,7 @@
 #include "lib/sqlite_blocker.h"
 
 #define SERVER_TIMEOUT_MS 400
-#define SLACK_MS 1500 /* of a machine with other things to do */
+#define SLACK_MS 1500 /* for a busy machine; an unbounded call would never return */
 
 static hf_client *open_short(int64_t watchdog_ms)
 {
@@ -34,7 +34,7 @@ static int64_t timed_acquire(hf_lock *lock, int64_t wait_ms, int *status, hf_err
     return now_ms() - from_ms;
 }
 
-/* B20, B01, R01: each wait is bounded by itself plus one server timeout; what may have been granted is given back. */
+/* An acquire takes at most its wait plus one server timeout, and leaves no claim. */
 static void b20_r01_a_blocked_store_bounds_every_wait(void **state)
 {
     (void)state;
@@ -55,15 +55,15 @@ static void b20_r01_a_blocked_store_bounds_every_wait(void **state)
     assert_status(HF_NOT_OWNER, hf_release(lock, NULL));
     unblock();
     must_come_to(client, "b20", 0, 0);
-    hf_grant grant = must_acquire(lock, HF_NOWAIT); /* with no new handle */
+    hf_grant grant = must_acquire(lock, HF_NOWAIT); /* the same handle still works */
     assert_int_equal(grant.level, 1);
-    must_release(lock); /* one is enough */
+    must_release(lock); /* the failures added no level */
     must_hold(client, "b20", 0, 0);
     hf_free(lock);
     must_close(client);
 }
 
-/* A wait goes through a short blockade as if it had not been. */
+/* A short blockage does not fail a waiting acquire. */
 static void a_wait_outlasts_a_short_blockade(void **state)
 {
     (void)state;
@@ -83,7 +83,7 @@ static void a_wait_outlasts_a_short_blockade(void **state)
     must_close(client);
 }
 
-/* B30, B35: renewals that fail for a while lose nothing, as long as the store is back before the deadline. */
+/* Failed renewals lose no lock if the store recovers before the deadline. */
 static void b30_a_held_lock_outlasts_a_blockade(void **state)
 {
     (void)state;
@@ -92,7 +92,7 @@ static void b30_a_held_lock_outlasts_a_blockade(void **state)
 
     hf_grant grant = must_acquire(lock, HF_NOWAIT);
     sleep_ms(500);
-    block(); /* over the renewal at 0.7 s */
+    block(); /* until a renewal has failed */
     sleep_ms(900);
     assert_true(hf_left(lock) > 0);
     unblock();
@@ -112,7 +112,7 @@ static void count_loss(hf_lock *lock, void *arg)
     __atomic_add_fetch((int *)arg, 1, __ATOMIC_RELEASE);
 }
 
-/* B29, I6: a blockade longer than the lease: told at the local deadline, not when the store is back. */
+/* The blockage outlasts the lease. The loss is reported at the local deadline, not when the store recovers. */
 static void b29_a_loss_is_told_at_the_deadline_though_the_store_is_silent(void **state)
 {
     (void)state;
@@ -131,7 +131,7 @@ static void b29_a_loss_is_told_at_the_deadline_though_the_store_is_silent(void *
     assert_true(last_left_ms <= 400);
     assert_in_range(now_ms() - at_ms, 300, 800 + 600);
     assert_int_equal(hf_left(lock), 0);
-    int status = hf_release(lock, NULL); /* the store is still silent: the local state is clean all the same */
+    int status = hf_release(lock, NULL); /* cleans up the local state although the store is blocked */
     assert_true(status == HF_LOST || status == HF_EUNREACHABLE);
     assert_status(HF_NOT_OWNER, hf_release(lock, NULL));
     unblock();
@@ -143,7 +143,7 @@ static void b29_a_loss_is_told_at_the_deadline_though_the_store_is_silent(void *
     must_close(client);
 }
 
-/* B41, R02: a release that cannot be delivered says so, and is delivered when the store is back. */
+/* The release reports its failure, and is delivered when the store recovers. */
 static void b41_an_undelivered_release_is_delivered_later(void **state)
 {
     (void)state;
@@ -162,9 +162,9 @@ static void b41_an_undelivered_release_is_delivered_later(void **state)
     assert_int_equal(stats.undelivered, 1);
     assert_int_equal(stats.holds, 0);
     unblock();
-    must_acquire(second, 10000); /* its lease is 30 s: it did not just run out */
+    must_acquire(second, 10000); /* well before the lease of 30 s ends */
     must_release(second);
-    for (int i = 0; i < 1000 && stats.undelivered > 0; i++) { /* its client has yet to take the answer in */
+    for (int i = 0; i < 1000 && stats.undelivered > 0; i++) { /* the client may not have counted the reply yet */
         sleep_ms(2);
         hf_stats(client, &stats);
     }
@@ -195,14 +195,14 @@ static void closing_is_bounded_though_the_store_is_silent(void **state)
         hf_close(refused, 0);
     client = must_open();
     lock = must_mutex(client, "close", NULL);
-    must_acquire(lock, 5000); /* the client is gone, so is its claim; at the latest with its lease */
+    must_acquire(lock, 5000); /* the claim ends with its client, or with its lease */
     must_release(lock);
     must_hold(client, NULL, 0, 0);
     hf_free(lock);
     must_close(client);
 }
 
-/* The started form: silent as well as bounded, and it does not block the loop's thread. */
+/* Records the status of an asynchronous acquire. */
 static void done_note(hf_lock *lock, int status, const hf_grant *grant, const hf_error *err, void *arg)
 {
     (void)lock;
@@ -237,7 +237,7 @@ static void start_and_dispatch_do_not_block_though_the_store_is_silent(void **st
     must_close(client);
 }
 
-/* ---- F31: the file is removed or replaced under its users -------------------------------------------------------- */
+/* ---- The file is removed or replaced while in use ---------------------------------------------------------------- */
 static void f31_a_replaced_file_fails_closed(void **state)
 {
     (void)state;
@@ -250,10 +250,10 @@ static void f31_a_replaced_file_fails_closed(void **state)
     snprintf(from, sizeof(from), "%s/locks.db", test_folder);
     snprintf(to, sizeof(to), "%s/old.db", test_folder);
     assert_int_equal(rename(from, to), 0);
-    hf_client *newcomer = must_open(); /* makes a new file: another world, which does not know of the old claims */
+    hf_client *newcomer = must_open(); /* creates a new file without the old claims */
     hf_lock   *second = must_mutex(newcomer, "f31/more", NULL);
     must_acquire(second, HF_NOWAIT);
-    int status = hf_acquire(more, HF_NOWAIT, NULL, &err); /* the old world gives nothing any more */
+    int status = hf_acquire(more, HF_NOWAIT, NULL, &err); /* the old client grants nothing more */
     assert_status_err(HF_EREFUSED, status, &err);
     sleep_ms(1300);
     assert_int_equal(hf_left(lock), 0); /* and renews nothing */
@@ -268,7 +268,7 @@ static void f31_a_replaced_file_fails_closed(void **state)
     must_close(newcomer);
 }
 
-/* ---- F30, B41: a full disk, on a small file system of our own in a mount namespace of a child -------------------- */
+/* ---- A full disk: a small tmpfs in a child's mount namespace ----------------------------------------------------- */
 static int fill(const char *path)
 {
     char block_of[4096] = "";
@@ -318,10 +318,10 @@ static int on_a_full_disk(child *self, const void *arg)
             return 4;
     }
     child_tell(self, status);
-    if (hf_left(held) <= 0) /* what was held is held */
+    if (hf_left(held) <= 0) /* the earlier lock is still held */
         return 5;
     child_tell(self, hf_release(held, &err));
-    unlink(path); /* there is room again */
+    unlink(path); /* frees the space */
     for (int i = 0; i < 100; i++) {
         if ((status = hf_acquire(held, 100, NULL, &err)) == HF_OK)
             break;
@@ -344,13 +344,13 @@ static void f30_a_full_disk_is_told_and_survived(void **state)
         skip();
     }
     assert_status(HF_EEXHAUSTED, (int)child_hear(&c));
-    int status = (int)child_hear(&c); /* a release may need room as well: then it says so, and is delivered later */
+    int status = (int)child_hear(&c); /* a release may need space too; then it is delivered later */
     assert_true(status == HF_OK || status < 0);
     assert_status(HF_OK, (int)child_hear(&c));
     assert_int_equal(child_end(&c), 0);
 }
 
-/* ---- The folder of the clients is cleaned by somebody, as folders for temporary files are ------------------------ */
+/* ---- A cleaner of temporary files empties the folder of FIFOs ---------------------------------------------------- */
 static void clean_the_folder(bool replace)
 {
     char           path[PATH_MAX], entry[2 * PATH_MAX];
@@ -364,12 +364,12 @@ static void clean_the_folder(bool replace)
         if (e->d_name[0] == '.' || unlink(entry) != 0)
             continue;
         if (replace)
-            assert_int_equal(mkfifo(entry, 0600), 0); /* with nobody at its end, as a dead client's */
+            assert_int_equal(mkfifo(entry, 0600), 0); /* without a reader, like a dead client's */
     }
     closedir(dir);
 }
 
-/* What is not there any more tells nothing: only the lease decides. */
+/* A missing or replaced FIFO does not prove a death, so only the lease decides. */
 static void a_cleaned_folder_kills_nobody(void **state)
 {
     (void)state;
@@ -381,7 +381,7 @@ static void a_cleaned_folder_kills_nobody(void **state)
         clean_the_folder(replace);
         assert_status(HF_BUSY, hf_acquire(second, HF_NOWAIT, NULL, NULL));
         assert_status(HF_BUSY, hf_acquire(second, 300, NULL, NULL));
-        hf_client *newcomer = must_open(); /* which clears away what the dead have left */
+        hf_client *newcomer = must_open(); /* opening removes the claims of dead clients */
         must_hold(newcomer, "cleaned", 1, 0);
         must_close(newcomer);
         assert_true(hf_left(lock) > 0);
@@ -393,7 +393,7 @@ static void a_cleaned_folder_kills_nobody(void **state)
     acquirer_start(&a, second, 20000, 0);
     must_wait_for_waiters(other, "cleaned", 1);
     sleep_ms(200);
-    must_release(lock); /* no bell can be rung: the waiter asks again in time */
+    must_release(lock); /* no wake can be sent, so the waiter retries on its timer */
     acquirer_join(&a);
     assert_status(HF_OK, a.status);
     must_hold(client, NULL, 0, 0);
@@ -403,7 +403,7 @@ static void a_cleaned_folder_kills_nobody(void **state)
     hf_close(other, 1000);
 }
 
-/* ---- A stray open and close of the file by the same process, which drops POSIX locks (seen with SQLite) ---------- */
+/* ---- The process itself opens and closes the file, which drops its POSIX locks ----------------------------------- */
 static void a_stray_close_of_the_file_costs_nothing(void **state)
 {
     (void)state;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * The embedded store shared with containers that have a boot id of their own, as systemd-nspawn and LXC give them one:
- * to a client there, the file looks like one of another boot. "here" is a client outside, "there" one in a container.
+ * An SQLite store that the host shares with containers. systemd-nspawn and LXC give each container its own boot id,
+ * so the file seems to come from another boot.
  */
 #include <signal.h>
 #include <sqlite3.h>
@@ -23,7 +23,7 @@ static int end_helpers(void **state)
     return 0;
 }
 
-/* A client in a container plays a role; its first line. */
+/* Runs a role in a container, and checks its first line. */
 static helper *start_there(const char *role, const char *name, const char *wanted)
 {
     const char *args[] = {"container", role, name, NULL};
@@ -53,7 +53,7 @@ static void container_does_not_take_what_is_held_here(void **state)
     assert_int_equal(renew(p, &job, LONG_MS), HF_RENEWAL_RENEWED);
     assert_true(release(p, &job).found);
     assert_int_equal(helper_wait(start_there("try", "job", "granted")), 0);
-    assert_true(must_grant(p, &next) > fence); /* a client that runs for long goes on */
+    assert_true(must_grant(p, &next) > fence); /* the long-running client still works */
     release(p, &next);
     party_close(p);
 }
@@ -74,7 +74,7 @@ static void nobody_takes_here_what_a_container_holds(void **state)
     party_close(p);
 }
 
-/* No client lives that could tell, and the name's time is not over. */
+/* The lease is still running, but no live client proves that this is the same boot. */
 static void container_waits_for_a_name_that_is_kept(void **state)
 {
     hf_claim job = claim_first(&kind_mutex, "kept job");
@@ -92,7 +92,7 @@ static void container_waits_for_a_name_that_is_kept(void **state)
     party_close(p);
 }
 
-/* As if the file had been used first when the wall clock was behind by so much, and last just now. */
+/* Makes the file look as if the wall clock was set forward by this much between its first and its last use. */
 static void set_clock_since(int64_t forward_us)
 {
     char     text[300];
@@ -108,7 +108,7 @@ static void set_clock_since(int64_t forward_us)
     sqlite3_close(db);
 }
 
-/* The wall clock is set when the machine has its time from the network: the file was first used before. */
+/* A machine may use the file before it gets its time from the network. */
 static void container_waits_for_a_kept_name_after_the_clock_was_set(void **state)
 {
     hf_claim job = claim_first(&kind_mutex, "kept over a step");
@@ -141,8 +141,8 @@ static void read_boot(char boot[64])
     sqlite3_close(db);
 }
 
-/* Clients of the first release go by the boot id in the file alone. One here has to find its own there, also after a
- * container came while no client lived. Else it would void what the container holds. */
+/* Clients of the first release rely on the stored boot id alone. If a container changed it, such a client on the
+ * host would delete the container's claims. */
 static void container_leaves_the_boot_id_for_old_clients_here(void **state)
 {
     char boot[64], after[64];
@@ -156,7 +156,7 @@ static void container_leaves_the_boot_id_for_old_clients_here(void **state)
     assert_string_equal(after, boot);
 }
 
-/* What the first release of this library does when it opens the file in a container: it takes that for a reboot. */
+/* Imitates a client of the first release in a container, which assumes a reboot. */
 static void become_an_old_client_there(const char *folder)
 {
     sql(folder, "DELETE FROM holdfast_claim;"
@@ -174,7 +174,7 @@ static void client_goes_on_after_an_old_one_took_a_container_for_a_reboot(void *
 
     (void)state;
     become_an_old_client_there(folder);
-    assert_int_equal(renew(p, &job, LONG_MS), HF_RENEWAL_GONE); /* the holder is told */
+    assert_int_equal(renew(p, &job, LONG_MS), HF_RENEWAL_GONE); /* the holder learns of the loss */
     assert_true(must_grant(p, &next) > fence + 60000000);
     assert_true(release(p, &next).found);
     party_close(p);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * The embedded store and what stands in its file: other programs' data, nonsense, other layouts, other boots, other
- * clocks; and that a verb that fails leaves nothing of itself there.
+ * The contents of the SQLite file: foreign data, invalid rows, other schema versions, other boots and other clocks.
+ * A failed operation must leave no changes.
  */
 #include <sqlite3.h>
 #include <stdio.h>
@@ -81,7 +81,7 @@ static void picture(const char *folder, char text[8192])
     assert_true(strlen(text) > 200);
 }
 
-/* Whoever makes the tables by hand has what the store makes, and can use it. */
+/* The printed schema creates the same tables as the store does, and they work. */
 static void the_printed_schema_is_the_one_that_is_made(void **state)
 {
     char     printed[8192], made[8192], path[PATH_MAX + 64];
@@ -108,7 +108,7 @@ static void the_printed_schema_is_the_one_that_is_made(void **state)
     assert_string_not_equal(printed, made);
 }
 
-/* Rows that no version of ours wrote. Nothing may be read or written where it should not; what comes of it is open. */
+/* The results on invalid rows are unspecified, but there must be no invalid memory access. */
 static void rows_of_nonsense(void **state)
 {
     static const char *const values[] = {"NULL",
@@ -188,7 +188,7 @@ static void ignore(void *owner, const hf_claim *claim)
     (void)claim;
 }
 
-/* A verb that fails after its first write: here, for want of memory to note a waiter. */
+/* The attempt fails after its first write, because there is no memory to register the waiter. */
 static void failure_undoes_what_was_written(void **state)
 {
     static const hf__txn_hooks hooks = {unsure, no_memory, ignore};
@@ -263,7 +263,7 @@ static bool note_library(const hf_finding *finding, void *arg)
     return true;
 }
 
-/* Told as a note: the file works, and a distribution may have mended this version. */
+/* The finding is only a note: the file works, and the distribution may have fixed this version. */
 static void check_tells_of_a_library_that_may_damage_the_file(void **state)
 {
     static const int may[] = {3007000, 3040001, 3044005, 3045000, 3046001, 3050006, 3051000, 3051002};
@@ -283,7 +283,7 @@ static void check_tells_of_a_library_that_may_damage_the_file(void **state)
     party_close(p);
 }
 
-/* As after a reboot: no claim counts any more, and fences still rise. The file's boot began a day earlier. */
+/* After a reboot all claims are void, and fences still rise. Here the file's boot began a day earlier. */
 static void another_boot(void **state)
 {
     const char *folder = fresh_folder();
@@ -294,7 +294,7 @@ static void another_boot(void **state)
     (void)state;
     party_close(p);
     p = open_url(url_in(folder, "l.db"));
-    assert_int_equal(attempt(p, &two, false).answer, HF_REFUSED); /* its client is gone, its lease is not over */
+    assert_int_equal(attempt(p, &two, false).answer, HF_REFUSED); /* the closed client's lease still runs */
     party_close(p);
     sql(folder, "UPDATE holdfast_meta SET value = 'another-boot' WHERE key = 'boot';"
                 "UPDATE holdfast_meta SET value = value - 86400000000 WHERE key = 'base_us'");
@@ -305,7 +305,7 @@ static void another_boot(void **state)
     party_close(p);
 }
 
-/* The machine has just started: the clock of leases is behind the one that the claims were made by. */
+/* Just after a reboot, the lease clock is behind the one that the claims were made with. */
 static void another_boot_whose_clock_began_anew(void **state)
 {
     const char *folder = fresh_folder();
@@ -323,7 +323,7 @@ static void another_boot_whose_clock_began_anew(void **state)
     party_close(p);
 }
 
-/* ... also when the machine's wall clock went back meanwhile. */
+/* Fences rise even if the wall clock went back across the reboot. */
 static void another_boot_with_an_earlier_clock(void **state)
 {
     const char *folder = fresh_folder();

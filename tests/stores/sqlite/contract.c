@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: MIT */
-/* The contract, on the embedded store. */
+/* The store contract on SQLite. */
 #include "fixture.h"
 
 int main(void)
 {
     suite_spec spec = {"sqlite", &hf__sqlite_ops, "sqlite:conformance.db"};
 
-    remove_database("conformance.db"); /* what an earlier run has left held */
+    remove_database("conformance.db"); /* an earlier run may have left claims */
     return suite_run(&spec);
 }

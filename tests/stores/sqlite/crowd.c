@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* Crowds of processes on one file of the embedded store: nobody is in beside another, fences rise, nobody starves. */
+/* Many processes on one SQLite file: exclusion holds, fences rise, and no process starves. */
 #include <signal.h>
 #include <stdatomic.h>
 #include <stdio.h>
@@ -14,7 +14,7 @@
 
 #define CROWD 16
 #define BUSY 200
-#define KILLED 20 /* of them */
+#define KILLED 20 /* of the BUSY processes */
 
 static void crowd_of_processes(void **state)
 {
@@ -40,7 +40,7 @@ static void crowd_of_processes(void **state)
     munmap(page, sizeof *page);
 }
 
-/* Takes and releases a name of its own until the time is over. 0: every call was answered. */
+/* Acquires and releases a private name until the time is over. Returns 0 if every call succeeded. */
 static int be_busy(int64_t until_us)
 {
     hf_client *client;
@@ -50,7 +50,7 @@ static int be_busy(int64_t until_us)
 
     snprintf(name, sizeof name, "busy:%d", (int)getpid());
     while (hf_open(&client, PROCESS_URL, NULL, NULL) != HF_OK)
-        continue; /* all open at the same moment */
+        continue; /* all processes open at the same moment */
     status = hf_mutex(&lock, client, name, NULL, NULL);
     while (status == HF_OK && hf__now_us() < until_us) {
         status = hf_acquire(lock, HF_NOWAIT, NULL, NULL);
@@ -60,8 +60,8 @@ static int be_busy(int64_t until_us)
     return status == HF_OK ? 0 : 1;
 }
 
-/* Each waits for its turn to write and gets it long before the server timeout, also when clients are killed that have
- * the turn. A machine that stands still for so long may fail a few. */
+/* Each process gets the write lock before the server timeout, even if clients are killed during their turn. A few
+ * may fail if the machine stalls. */
 static void nobody_starves_while_all_are_busy(void **state)
 {
     int64_t until_us = hf__after_ms(hf__now_us(), 6000);
@@ -89,8 +89,7 @@ static void nobody_starves_while_all_are_busy(void **state)
     assert_true(starved <= BUSY / 40);
 }
 
-/* The page of those who want to write is a file: whoever looks at it lives on when it is cut short, as by a copy over
- * it. */
+/* The write queue's page is a mapped file. Truncating it, as a copy over it does, must not crash a client. */
 static void a_cut_queue_ends_nobody(void **state)
 {
     int64_t until_us = hf__after_ms(hf__now_us(), 3000);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* Processes that die: what they held and waited for is free at once, for everybody, and nothing of them stays. */
+/* When a process dies, its grants and places are free at once, and it leaves nothing behind. */
 #include <dirent.h>
 #include <limits.h>
 #include <signal.h>
@@ -11,14 +11,14 @@
 
 #include "lib/child.h"
 
-/* What a child takes before it says so and sleeps until it is killed. */
+/* The lock that a child acquires before it reports to the test and sleeps until it is killed. */
 typedef struct wish {
     const char *name;
     char        kind; /* m, f(air), r, w, s */
     int64_t     limit, weight, lease_ms;
     int64_t     wait_ms; /* of the acquire */
     int64_t     watchdog_ms;
-    char afterwards; /* 0: sleep; e: exec something that lives on beside us; f: fork, the child lives on; x: exit */
+    char afterwards; /* 0: sleep; e: fork and exec; f: fork only; x: exit */
 } wish;
 
 static int wish_lock(const wish *w, hf_client *client, hf_lock **lock)
@@ -40,7 +40,7 @@ static int wish_lock(const wish *w, hf_client *client, hf_lock **lock)
     }
 }
 
-/* A process that lives on when we are killed; it ends by itself. Its pid is told, so that the test can end it. */
+/* Starts a process that outlives its parent. Returns its pid, so that the test can kill it. */
 static pid_t leave_somebody(bool exec)
 {
     pid_t pid = fork();
@@ -89,7 +89,7 @@ static int compare(const void *a, const void *b)
     return x < y ? -1 : x > y;
 }
 
-/* From the kill to the entry of the next, many times over. The lease is 30 s: it plays no part. */
+/* Measures the time from the kill to the next grant. The lease of 30 s plays no part. */
 static void the_next_enters_at_once_after_a_kill(void **state)
 {
     (void)state;
@@ -122,7 +122,7 @@ static void the_next_enters_at_once_after_a_kill(void **state)
     assert_true(took_us[ROUNDS / 2] < 500000);
 }
 
-/* One that comes after the death finds the name free, too. */
+/* A client that arrives after the death also finds the name free. */
 static void a_newcomer_enters_at_once_after_a_kill(void **state)
 {
     (void)state;
@@ -143,7 +143,7 @@ static void a_newcomer_enters_at_once_after_a_kill(void **state)
     must_close(client);
 }
 
-/* R28: dead waiters at the head of a fair queue hold nobody up. */
+/* The dead waiters are at the head of a fair queue. */
 static void r28_dead_waiters_hold_nobody_up(void **state)
 {
     (void)state;
@@ -174,7 +174,7 @@ static void r28_dead_waiters_hold_nobody_up(void **state)
     must_close(client);
 }
 
-/* B23 with a kill: the waiter dies first, the holder releases afterwards. */
+/* The waiter dies first, and then the holder. */
 static void b23_a_killed_waiter_is_not_waited_for(void **state)
 {
     (void)state;
@@ -182,7 +182,7 @@ static void b23_a_killed_waiter_is_not_waited_for(void **state)
     child             waiter = child_start(take_and_sleep, &next);
 
     assert_int_equal(child_hear(&waiter), 1);
-    assert_int_equal(child_hear(&waiter), HF_OK); /* it was free: it holds now */
+    assert_int_equal(child_hear(&waiter), HF_OK); /* the name was free */
     assert_int_equal(child_kill(&waiter), -SIGKILL);
     child dead = child_start(take_and_sleep, &(wish){.name = "b23", .kind = 'f', .wait_ms = HF_FOREVER});
     assert_int_equal(child_hear(&dead), 1);
@@ -203,7 +203,7 @@ static void b23_a_killed_waiter_is_not_waited_for(void **state)
     must_close(client);
 }
 
-/* R34: a killed reader is not kept by the renewals of a live one. */
+/* The renewals of a live reader do not keep a dead reader's claim. */
 static void r34_a_killed_reader_blocks_no_writer(void **state)
 {
     (void)state;
@@ -217,7 +217,7 @@ static void r34_a_killed_reader_blocks_no_writer(void **state)
     must_acquire(live, HF_NOWAIT);
     must_hold(client, "r34", 2, 0);
     assert_int_equal(child_kill(&dead), -SIGKILL);
-    sleep_ms(700); /* renewals of the live one go on */
+    sleep_ms(700); /* the live reader has renewed since */
     assert_status(HF_BUSY, hf_acquire(writer, HF_NOWAIT, NULL, NULL));
     must_release(live);
     must_acquire(writer, 500);
@@ -229,7 +229,7 @@ static void r34_a_killed_reader_blocks_no_writer(void **state)
     must_close(client);
 }
 
-/* R46: permits of the dead come back, all of them and no more. */
+/* Exactly the permits of the dead holders become free. */
 static void r46_permits_of_the_dead_come_back(void **state)
 {
     (void)state;
@@ -258,7 +258,7 @@ static void r46_permits_of_the_dead_come_back(void **state)
     must_close(client);
 }
 
-/* B65: a program that the holder had started lives on; the lock does not. */
+/* A program that the holder has started outlives it, but does not keep its lock. */
 static void b65_a_child_that_execs_keeps_no_lock(void **state)
 {
     (void)state;
@@ -274,7 +274,7 @@ static void b65_a_child_that_execs_keeps_no_lock(void **state)
     int64_t    from_us = now_us();
     must_acquire(lock, 5000);
     assert_true(now_us() - from_us < 1000000);
-    assert_int_equal(kill(left, 0), 0); /* it is still there */
+    assert_int_equal(kill(left, 0), 0); /* the program is still running */
     kill(left, SIGKILL);
     must_release(lock);
     must_hold(client, NULL, 0, 0);
@@ -282,7 +282,7 @@ static void b65_a_child_that_execs_keeps_no_lock(void **state)
     must_close(client);
 }
 
-/* The header's caveat: one that neither execs nor exits may keep the claim, until its lease ends at the latest. */
+/* As <holdfast.h> warns, a child that neither execs nor exits may keep the claim until its lease ends. */
 static void a_forked_child_keeps_a_claim_for_its_lease_at_most(void **state)
 {
     (void)state;
@@ -318,7 +318,7 @@ static int busy_then_free(child *self, const void *arg)
     return 0;
 }
 
-/* B13: same host name, same process number, in two containers: two owners all the same. */
+/* Two processes with the same host name and process id are still two owners. */
 static void b13_process_1_of_two_containers_are_two_owners(void **state)
 {
     (void)state;
@@ -365,7 +365,7 @@ static int entries_beside_the_database(void)
     return n;
 }
 
-/* ORACLE-L: killed clients leave nothing that grows. */
+/* The FIFOs of killed clients do not accumulate. */
 static void killed_clients_leave_no_files_behind(void **state)
 {
     (void)state;
@@ -389,7 +389,7 @@ static void killed_clients_leave_no_files_behind(void **state)
     must_close(client);
 }
 
-/* B03: holders killed at random moments of acquire and release: never a claim without an end, and free soon after. */
+/* Acquires and releases until it is killed at a random moment. */
 static int take_for_ever(child *self, const void *arg)
 {
     hf_client *client = child_open(HF_CLIENT_OPTIONS(.watchdog_ms = 500));

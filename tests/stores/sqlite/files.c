@@ -1,8 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/*
- * The embedded store and its files: where they may lie, with which rights they are made, what is refused, and what
- * happens when they are taken away or full.
- */
+/* The files of the SQLite store: allowed locations, permissions, refusals, removal while in use, and a full disk. */
 #include <fcntl.h>
 #include <grp.h>
 #include <pthread.h>
@@ -22,7 +19,7 @@
 #include "stores/sqlite/fifo.h"
 #include "stores/sqlite/path.h"
 
-/* ---- Rights ------------------------------------------------------------------------------------------------------ */
+/* ---- Permissions ------------------------------------------------------------------------------------------------- */
 
 static void made_for_the_owner_alone(void **state)
 {
@@ -126,7 +123,7 @@ static void symbolic_links(void **state)
     write_file(folder, "target.db", "");
     expect_refusal(url_in(folder, "l.db"), HF_EREFUSED, "symbolic link");
     assert_int_equal(chmod(folder, 0700), 0);
-    party_close(open_url(url_in(folder, "l.db"))); /* one's own link in one's own folder */
+    party_close(open_url(url_in(folder, "l.db"))); /* a link in a private folder is followed */
     assert_true(exists(folder, "target.db-clients"));
 }
 
@@ -156,7 +153,7 @@ static void clients_folder_that_is_a_link(void **state)
     expect_refusal(url_in(folder, "l.db"), HF_EREFUSED, "l.db-clients");
 }
 
-/* Put there by another user before the database was made, in a folder that all may write to. */
+/* Another user has planted the file in a world-writable folder before the database was created. */
 static void log_of_a_stranger(void **state)
 {
     const char *folder = fresh_folder();
@@ -213,7 +210,7 @@ static void unknown_file_systems(void **state)
     expect_refusal("sqlite:///sys/l.db", HF_EREFUSED, "file system");
 }
 
-/* ---- Taken away -------------------------------------------------------------------------------------------------- */
+/* ---- Removed or replaced files ----------------------------------------------------------------------------------- */
 
 static void expect_all_refused(party *p, hf_claim *held)
 {
@@ -243,7 +240,7 @@ static void removed_while_in_use(void **state)
     snprintf(path, sizeof path, "%s/l.db", folder);
     assert_int_equal(unlink(path), 0);
     expect_all_refused(p, &one);
-    next = open_url(url_in(folder, "l.db")); /* a new file; the old users are told, not let in beside */
+    next = open_url(url_in(folder, "l.db")); /* creates a new file; the old client must keep failing */
     must_grant(next, &two);
     expect_all_refused(p, &one);
     party_close(next);
@@ -288,7 +285,7 @@ static void relative_paths_stay(void **state)
 
 /* ---- In other processes: another user, a full disk, another time namespace --------------------------------------- */
 
-/* `folder`: what the role has to get to; may be NULL. */
+/* `folder` is the folder that the role must be able to reach; it may be NULL. */
 static void expect_role(const char *role, const char *arg, const char *folder, const char *wanted)
 {
     const char *args[] = {role, arg, folder, NULL};
@@ -359,7 +356,7 @@ static void time_namespace(void **state)
     expect_role("timens", url_in(fresh_folder(), "l.db"), NULL, "time namespace");
 }
 
-/* ---- Bells whose reader comes and goes --------------------------------------------------------------------------- */
+/* ---- A FIFO whose reader comes and goes -------------------------------------------------------------------------- */
 
 typedef struct flicker {
     const char *path;
@@ -378,8 +375,7 @@ static void *run_flicker(void *arg)
     return NULL;
 }
 
-/* The reading end goes away between the opening and the writing, again and again. The default of SIGPIPE would end
- * us. */
+/* The read end closes between the waker's open() and write(). An unhandled SIGPIPE would kill the test. */
 static void broken_bells_raise_nothing(void **state)
 {
     const char  *folder = fresh_folder();
@@ -411,7 +407,7 @@ static void broken_bells_raise_nothing(void **state)
     assert_false(sigismember(&pending, SIGPIPE));
 }
 
-/* The folder of clients was removed, and made again by a third member of the group: it is the group's still. */
+/* Another member of the group has recreated the folder of FIFOs. */
 static void clients_folder_of_another_member(void **state)
 {
     const char *folder = fresh_folder();
@@ -431,7 +427,7 @@ static void clients_folder_of_another_member(void **state)
     expect_role("open", url_in(folder, "l.db?mode=0660&group=nogroup"), folder, "HF_OK");
 }
 
-/* Who made the folder died before it had its rights: they are given when he comes again. */
+/* The folder's creator died before it set the permissions. The same user's next open sets them. */
 static void clients_folder_without_its_rights(void **state)
 {
     const char *folder = fresh_folder();
@@ -443,11 +439,11 @@ static void clients_folder_without_its_rights(void **state)
     assert_int_equal(chmod(clients, 0700), 0);
     party_close(open_url(url_in(folder, "l.db?mode=0660")));
     assert_int_equal(mode_of(folder, "l.db-clients") & 0770, 0770);
-    party_close(open_url(url_in(folder, "l.db"))); /* and another's URL takes none away */
+    party_close(open_url(url_in(folder, "l.db"))); /* a stricter URL does not reduce them */
     assert_int_equal(mode_of(folder, "l.db-clients") & 0770, 0770);
 }
 
-/* Whoever opens the store then gets a log of his own: nothing may be granted through the old one. */
+/* A new client would create a separate WAL, so the old client must grant nothing more. */
 static void log_taken_away(void **state)
 {
     static const char *const suffixes[] = {"-wal", "-shm"};
@@ -475,7 +471,7 @@ static void log_taken_away(void **state)
     }
 }
 
-/* The holder keeps what it has until its own deadline, and is told then. */
+/* The holder keeps its lock until its local deadline, and then reports the loss. */
 static void holder_without_a_log_loses(void **state)
 {
     const char *folder = fresh_folder();

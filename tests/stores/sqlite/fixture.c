@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* See sqlite_fixture.h. */
+/* See fixture.h. */
 #include "fixture.h"
 
 #include <sqlite3.h>

@@ -11,10 +11,10 @@
 
 extern const hf_store_ops hf__sqlite_ops;
 
-/* Where the test runs; call it before the others. */
+/* The test's working directory. Call this before the other functions. */
 const char *fixture_here(void);
 
-/* A new folder of our own below that, and a URL in it. Both in static memory. */
+/* A new folder below it, and a URL in a folder. Both use static buffers. */
 const char *fresh_folder(void);
 const char *url_in(const char *folder, const char *rest);
 
@@ -28,7 +28,7 @@ void   write_file(const char *folder, const char *file, const char *text);
 /* Removes a database of an earlier run. */
 void remove_database(const char *path);
 
-/* Runs SQL on the folder's l.db, as a stranger would. */
+/* Runs SQL on the folder's l.db, as another program would. */
 void sql(const char *folder, const char *text);
 
 #endif

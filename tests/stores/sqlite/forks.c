@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * Forked children that open the embedded store. SQLite's memory of locks passes to a child, and the locks do not: a
- * child is kept apart from others all the same, also when its parent has gone.
+ * Forked children that open the SQLite store. A child inherits SQLite's record of file locks, but not the locks.
+ * Exclusion must hold anyway, even after the parent has closed the store.
  */
 #include <signal.h>
 #include <sys/wait.h>
@@ -15,7 +15,7 @@ static const suite_spec spec = {"sqlite", &hf__sqlite_ops, PROCESS_URL};
 
 static pid_t test_pid;
 
-/* A child in which something failed goes no further. */
+/* A child that has failed an assertion must not run the remaining tests. */
 static int end_helpers(void **state)
 {
     (void)state;
@@ -25,7 +25,7 @@ static int end_helpers(void **state)
     return 0;
 }
 
-/* A child, and a byte each way. */
+/* A child process, with a pipe in each direction. */
 typedef struct kid {
     pid_t pid;
     int   tell, hear;
@@ -92,7 +92,8 @@ static void expect_line(helper *h, const char *wanted)
     assert_string_equal(line, wanted);
 }
 
-/* Opens; when the parent has closed its own, takes one name; when a stranger has another, is refused that. */
+/* Opens the store, and acquires a name after the parent has closed. Then it must be refused a name that another
+ * process holds. */
 static void live(int from_parent, int to_parent)
 {
     party   *p = party_open(&spec, "child");
@@ -137,7 +138,7 @@ static void child_is_kept_apart(void **state)
     keep_apart(1);
 }
 
-/* One whose parent, itself a child, has never opened anything. */
+/* The process in between never opens the store. */
 static void grandchild_is_kept_apart(void **state)
 {
     (void)state;
@@ -161,7 +162,7 @@ static void live_and_fork(int from_parent, int to_parent)
     expect_end(&k);
 }
 
-/* A child that has clients of its own, and a child of that. */
+/* The process in between has a client of its own. */
 static void child_of_a_child_with_clients_is_kept_apart(void **state)
 {
     party      *p = party_open(&spec, "grandparent");
@@ -188,7 +189,7 @@ static void live_shortly(int from_parent, int to_parent)
     party_close(p);
 }
 
-/* What children close is theirs: the parent goes on, and nobody takes the log from it. */
+/* A child that closes its client must not remove the parent's WAL or claims. */
 static void children_leave_the_parent_alone(void **state)
 {
     party      *p = party_open(&spec, "parent");

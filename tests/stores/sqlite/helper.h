@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * Other processes for a test: this same program, started again in a role. A helper says a line on its standard output
- * when it is where the test wants it. All are ended by helpers_end(), by their process ids.
+ * Helper processes: the test program, started again in a role. A helper prints a line when it has reached the state
+ * that the test needs. helpers_end() kills all of them.
  */
 #ifndef HF_TESTS_STORES_SQLITE_HELPER_H
 #define HF_TESTS_STORES_SQLITE_HELPER_H
@@ -15,16 +15,16 @@ typedef struct helper {
     int   out;
 } helper;
 
-/* argv[0] is put in front; ends with NULL. */
+/* `args` has no argv[0], and ends with NULL. */
 helper *helper_start(const char *const args[]);
 
-/* Reads one line, without its end; false at the end of the output. */
+/* Reads one line without its newline. Returns false at end of file. */
 bool helper_line(helper *h, char *line, size_t size);
 
-/* Sends a signal and, unless it is a stop or a continue, waits for the end; returns the status of waitpid. */
+/* Sends a signal. Unless it is SIGSTOP or SIGCONT, waits for the exit and returns the status of waitpid(). */
 int helper_signal(helper *h, int signal);
 
-/* Waits for the end. */
+/* Waits for the exit and returns the status of waitpid(). */
 int helper_wait(helper *h);
 
 void helpers_end(void);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* First opens of the embedded store, by many at the same moment: all get in, and none of them harms another's locks. */
+/* Many clients create the same SQLite store at once. All succeed, and none drops another's file locks. */
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -16,7 +16,7 @@
 
 static const suite_spec spec = {"sqlite", &hf__sqlite_ops, PROCESS_URL};
 
-/* Opens when the pipe ends. */
+/* Opens the store when the pipe is closed. */
 _Noreturn static void open_at_the_end_of(int ends[2], const char *url)
 {
     hf_error err;
@@ -67,7 +67,7 @@ static void *open_together(void *arg)
     return NULL;
 }
 
-/* Somebody else comes and goes: where the threads had lost their locks on the file, it would take the log with it. */
+/* Another process opens and closes the store. If the threads had lost their file locks, it would remove the WAL. */
 static void come_and_go(void)
 {
     const char *args[] = {"try", "threads", NULL};

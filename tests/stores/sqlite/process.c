@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * The embedded store between processes: deaths, stops, and bells. What a process does while the test looks on
- * is done by this program in a role (helper.h).
+ * The SQLite store across processes: deaths, stopped processes and wakes. The other processes are this program in a
+ * role (roles.h).
  */
 #include <dirent.h>
 #include <fcntl.h>
@@ -51,7 +51,7 @@ static int end_helpers(void **state)
     return 0;
 }
 
-/* The lease is half a minute; the death is seen at once. */
+/* The lease is 30 s, but the death is detected at once. */
 static void killed_holder_lets_the_next_in(void **state)
 {
     party   *p = party_open(&spec, "waiter");
@@ -74,7 +74,7 @@ static void killed_holder_lets_the_next_in(void **state)
     party_close(p);
 }
 
-/* Nobody watched when it died: whoever asks then, is let in. */
+/* No waiter was watching when the holder died. */
 static void death_before_the_question(void **state)
 {
     party   *p = party_open(&spec, "late");
@@ -89,11 +89,11 @@ static void death_before_the_question(void **state)
     assert_int_equal(attempt(p, &one, false).answer, HF_GRANTED);
     release(p, &one);
     other = claim_new_id(other);
-    assert_int_equal(attempt(p, &other, false).answer, HF_GRANTED); /* nor in the way of another kind */
+    assert_int_equal(attempt(p, &other, false).answer, HF_GRANTED); /* no conflict of kinds remains */
     party_close(p);
 }
 
-/* A kept name is nobody's life: the death of who had it does not end it. */
+/* A kept claim no longer belongs to its client, so it survives the client's death. */
 static void kept_name_outlives_its_holder(void **state)
 {
     party   *p = party_open(&spec, "next");
@@ -108,7 +108,7 @@ static void kept_name_outlives_its_holder(void **state)
     party_close(p);
 }
 
-/* Killed between the verdict and the watch. */
+/* The holder is killed between the verdict and the watch. */
 static void death_before_the_watch(void **state)
 {
     party   *p = party_open(&spec, "late");
@@ -127,7 +127,7 @@ static void death_before_the_watch(void **state)
     party_close(p);
 }
 
-/* Of a row of waiters some die: the living behind them are let in, in their order. */
+/* Some waiters die. The others are granted in their order. */
 static void killed_waiters_are_passed_over(void **state)
 {
     party   *p = party_open(&spec, "holder");
@@ -151,7 +151,7 @@ static void killed_waiters_are_passed_over(void **state)
     party_close(p);
 }
 
-/* While the holder holds, waiters ask once and then sleep; a release wakes one of them. */
+/* Waiters do not poll while the name is held, and a release wakes only one of them. */
 static void waiters_sleep(void **state)
 {
     party   *p = party_open(&spec, "holder");
@@ -172,7 +172,7 @@ static void waiters_sleep(void **state)
     for (int i = 0; i < 8; i++) {
         assert_true(helper_line(row[i], line, sizeof line));
         assert_int_equal(sscanf(line, "%*d %u", &attempts), 1);
-        assert_in_range(attempts, 1, 4); /* to begin with, when let in, and a hint or two */
+        assert_in_range(attempts, 1, 4); /* the first, the successful one, and up to two wakes */
         helper_signal(row[i], SIGKILL);
     }
     party_close(p);
@@ -204,7 +204,7 @@ static void hand_off_is_quick(void **state)
     party_close(p);
 }
 
-/* A releaser that died between its commit and its bells: the first reader that comes in tells the next. */
+/* Imitates a releaser that died between its commit and its wakes. */
 static void who_came_in_tells_the_next(void **state)
 {
     party   *a = party_open(&spec, "writer"), *b = party_open(&spec, "reader"), *c = party_open(&spec, "reader");
@@ -235,7 +235,7 @@ static void who_came_in_tells_the_next(void **state)
     party_close(a);
 }
 
-/* A client that closes and leaves claims behind is not dead: its leases decide, and nobody asks in a loop. */
+/* A client that closes without releasing is not dead. Its leases decide, and waiters must not spin. */
 static void closed_client_is_waited_for_in_peace(void **state)
 {
     party   *h = party_open(&spec, "closes"), *p = party_open(&spec, "waits");
@@ -249,14 +249,14 @@ static void closed_client_is_waited_for_in_peace(void **state)
     must_wait(p, &wait_one);
     watch(p, &wait_one);
     must_wait(p, &wait_two);
-    watch(p, &wait_two); /* and stays, whatever it hears */
+    watch(p, &wait_two); /* this watch stays active */
     party_close(h);
     assert_false(enter(p, &wait_one, 500, &attempts));
     assert_in_range(attempts, 1, 6);
     party_close(p);
 }
 
-/* Its guardian has the FIFO open still. */
+/* The guardian process still has the FIFO open. */
 static void guarded_claim_outlives_its_maker(void **state)
 {
     party   *p = party_open(&spec, "next");
@@ -315,7 +315,7 @@ static void what_the_dead_left_is_cleared_away(void **state)
         helper_signal(h[i], SIGKILL);
     party_close(p);
     p = party_open(&spec, "after");
-    assert_int_equal(count_fifos(), 1); /* our own */
+    assert_int_equal(count_fifos(), 1); /* only this client's */
     sqlite3      *db;
     sqlite3_stmt *statement;
     assert_int_equal(sqlite3_open(PROCESS_FILE, &db), SQLITE_OK);
@@ -328,7 +328,7 @@ static void what_the_dead_left_is_cleared_away(void **state)
     assert_int_equal(count_fifos(), 0);
 }
 
-/* A process that is stopped inside a write transaction holds up all others: they are told, in time, and go on after. */
+/* A process that is stopped in a write transaction blocks all others. They time out, and work again afterwards. */
 static void stopped_writer_bounds_a_request(void **state)
 {
     party     *p = party_open(&spec, "bounded");
@@ -360,7 +360,7 @@ static void stopped_writer_bounds_a_request(void **state)
     party_close(p);
 }
 
-/* SQLite has a wait of its own there, of some ten seconds, which knows no deadline. */
+/* During a WAL reset, SQLite by itself would retry for about ten seconds, regardless of the deadline. */
 static void stopped_restart_bounds_a_request(void **state)
 {
     party     *p = party_open(&spec, "bounded");
@@ -370,7 +370,7 @@ static void stopped_restart_bounds_a_request(void **state)
     helper    *h;
 
     (void)state;
-    must_grant(p, &held); /* so that the log has something that is not in the file */
+    must_grant(p, &held); /* so that the WAL is not empty */
     h = start("restart", NULL);
     expect_line(h, "restarting");
     begun_us = hf__now_us();
@@ -383,8 +383,7 @@ static void stopped_restart_bounds_a_request(void **state)
     party_close(p);
 }
 
-/* A client whose release was not delivered is dead when it has gone: the next gets in then, and not when the lease, of
- * half a minute, is over. */
+/* A client that exits with an undelivered release counts as dead. The next one need not wait for the lease of 30 s. */
 static void what_was_not_released_dies_with_its_client(void **state)
 {
     static const char *const roles[] = {"leave", "close"};
@@ -416,7 +415,7 @@ static void count_pipe(int signal)
     pipes_broken++;
 }
 
-/* Rings many that die in that moment. */
+/* Wakes waiters just as they die. */
 static void broken_pipes_raise_nothing(void **state)
 {
     struct sigaction count = {.sa_handler = count_pipe}, before, after;
@@ -444,7 +443,7 @@ static void broken_pipes_raise_nothing(void **state)
     party_close(p);
 }
 
-/* A FIFO that was written full, as by many rings at once, is news of every name; ringing it blocks nobody. */
+/* A full FIFO does not block the waker, and its reader wakes all waiters. */
 static void full_bell(void **state)
 {
     party   *a = party_open(&spec, "ringer"), *b = party_open(&spec, "rung");
@@ -464,7 +463,7 @@ static void full_bell(void **state)
         continue;
     release(a, &one);
     seen = party_news(b, &stranger);
-    watch(b, &two); /* starts its thread */
+    watch(b, &two); /* starts the listener */
     assert_true(party_await(b, &stranger, seen, 10000));
     must_grant(b, &two);
     close(fd);
@@ -472,7 +471,7 @@ static void full_bell(void **state)
     party_close(a);
 }
 
-/* A releaser that has no descriptor left rings all the same; else the waiter would ask again after ten seconds only. */
+/* Without the wake, the waiter would retry only after ten seconds. */
 static void rings_without_descriptors(void **state)
 {
     party        *p = party_open(&spec, "ringer");
@@ -506,7 +505,7 @@ static void rings_without_descriptors(void **state)
     party_close(p);
 }
 
-/* No descriptor of ours reaches a program that is started. */
+/* A started program inherits none of the store's descriptors. */
 static void descriptors_close_on_exec(void **state)
 {
     party   *p = party_open(&spec, "descriptors");

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* The roles of the embedded store's tests. See sqlite_roles.h. */
+/* See roles.h. */
 #include "roles.h"
 
 #include <errno.h>
@@ -33,7 +33,7 @@ static void say(const char *line)
     fflush(stdout);
 }
 
-/* Takes a name, says so, and stays. */
+/* Acquires a name, reports that, and sleeps. */
 _Noreturn static void role_hold(const char *name)
 {
     party   *p = party_open(&spec, "holder");
@@ -44,7 +44,7 @@ _Noreturn static void role_hold(const char *name)
         pause();
 }
 
-/* Takes a name, releases it so that it is kept for half a minute, says so, and stays. */
+/* Acquires a name, releases it with keep_ms, reports that, and sleeps. */
 _Noreturn static void role_keep(const char *name)
 {
     party   *p = party_open(&spec, "keeper");
@@ -56,7 +56,7 @@ _Noreturn static void role_keep(const char *name)
         pause();
 }
 
-/* Takes a name, with a child that outlives it and has inherited its descriptors, as a guardian would. */
+/* Acquires a name, and forks a child that keeps the descriptors open, as a guardian does. */
 _Noreturn static void role_guarded(const char *name)
 {
     party   *p = party_open(&spec, "guarded");
@@ -76,7 +76,7 @@ _Noreturn static void role_guarded(const char *name)
         pause();
 }
 
-/* Queues for a name, says so, waits, says "entered" with the time. */
+/* Queues for a name and reports that. Once granted, prints the time and the number of attempts. */
 static int role_wait(const char *name)
 {
     party   *p = party_open(&spec, "waiter");
@@ -94,7 +94,7 @@ static int role_wait(const char *name)
         pause();
 }
 
-/* Asks once for a name, and goes. */
+/* Makes one attempt and exits. */
 static int role_try(const char *name)
 {
     party   *p = party_open(&spec, "tries");
@@ -106,8 +106,8 @@ static int role_try(const char *name)
     return 0;
 }
 
-/* Holds a name through the whole library, and goes when it is told to, with or without a release of its own. What it
- * could not deliver it leaves behind. */
+/* Holds a name through the public API. On SIGUSR1 it closes the client, with or without a release first. It expects
+ * that the release cannot be delivered. */
 static int role_leave(const char *name, bool release_first)
 {
     hf_client *client;
@@ -130,8 +130,8 @@ static int role_leave(const char *name, bool release_first)
     return closed == HF_EUNREACHABLE ? 0 : 3;
 }
 
-/* Has the marks of all readers but the first, as SQLite has while it begins the log anew (byte 120 of the index and
- * those after it are its locks). */
+/* Locks all read marks but the first, as SQLite does while it resets the WAL. The locks of the WAL index start at
+ * byte 120. */
 static int role_restart(void)
 {
     struct flock marks = {.l_type = F_WRLCK, .l_whence = SEEK_SET, .l_start = 124, .l_len = 4};
@@ -144,7 +144,7 @@ static int role_restart(void)
         pause();
 }
 
-/* Stands in the middle of a write transaction. */
+/* Sleeps inside a write transaction. */
 static int role_write(void)
 {
     sqlite3 *db;
@@ -157,7 +157,7 @@ static int role_write(void)
         pause();
 }
 
-/* One of a crowd. What is inside, and the last fence, stand in a page that all share. */
+/* Maps the page in which the competing processes record the held weights and the last fences. */
 shared_page *share_page(void)
 {
     int          fd = open("crowd.page", O_RDWR | O_CREAT | O_CLOEXEC, 0600);
@@ -228,7 +228,7 @@ static int role_crowd(int64_t for_ms, unsigned seed)
     return 0;
 }
 
-/* Goes to where a container is that has a boot id of its own, as systemd-nspawn and LXC give it one. */
+/* Enters a mount namespace with its own boot id, like a container of systemd-nspawn or LXC. */
 static bool enter_container(void)
 {
     static const char id[] = "00112233-4455-4677-8899-aabbccddeeff\n";
@@ -273,9 +273,9 @@ int play_process(int argc, char **argv)
     return 64;
 }
 
-/* ---- Roles of the tests of files --------------------------------------------------------------------------------- */
+/* ---- Roles for files.c ------------------------------------------------------------------------------------------- */
 
-/* Whether somebody gets through to what lies below `folder`. */
+/* Whether other users may traverse the folder. */
 static bool lets_through(const char *folder)
 {
     struct stat st;
@@ -283,7 +283,7 @@ static bool lets_through(const char *folder)
     return stat(folder, &st) == 0 && (st.st_mode & S_IXOTH);
 }
 
-/* Whether somebody gets to the folder: a build may lie in a home that is closed to all others. */
+/* Whether other users can reach the folder. The build may be in a private home directory. */
 static bool within_reach(const char *folder)
 {
     char part[PATH_MAX];
@@ -298,7 +298,7 @@ static bool within_reach(const char *folder)
     return true;
 }
 
-/* Of root's rights, the one to pass any folder; false: this root has not got it. */
+/* Keeps only the capability to traverse any folder. Returns false if this process lacks it. */
 static bool keep_the_way(void)
 {
     struct __user_cap_header_struct header = {.version = _LINUX_CAPABILITY_VERSION_3};
@@ -319,7 +319,7 @@ static bool become_somebody(const char *folder)
     return !closed || keep_the_way();
 }
 
-/* Opens as somebody who is not root, and says what came of it. */
+/* Opens the store as an unprivileged user, and prints the result. */
 static int role_open(const char *url, const char *folder)
 {
     hf_error err;
@@ -357,7 +357,7 @@ static void room_again(const char *folder)
     unlink(path);
 }
 
-/* Takes names until the disk is full: that must be said so, leave what is held alone, and pass when there is room. */
+/* Acquires names until the disk is full. The error must say so, leave held locks alone, and end once space is freed. */
 static void live_through_full_disk(party *p, const char *folder)
 {
     hf_claim held = claim_first(&kind_mutex, "full:held");
@@ -377,7 +377,7 @@ static void live_through_full_disk(party *p, const char *folder)
     assert_true(holds_claim(p, &held, true));
     room_again(folder);
     hf_claim again = claim_first(&kind_mutex, name);
-    assert_holds(p, name, 0, 0); /* what failed was undone */
+    assert_holds(p, name, 0, 0); /* the failed attempt was rolled back */
     must_grant(p, &again);
     assert_int_equal(renew(p, &held, LONG_MS), HF_RENEWAL_RENEWED);
     assert_true(release(p, &held).found);
@@ -403,7 +403,7 @@ static int role_full(const char *folder)
     return 0;
 }
 
-/* The new time namespace is that of children. */
+/* Only children enter the new time namespace. */
 static int role_timens(const char *url)
 {
     hf_error err;

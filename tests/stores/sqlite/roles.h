@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* What other processes do in the tests of the embedded store: this program in a role. Each says a line when it is where
- * the test wants it. */
+/* The roles that helper processes (helper.h) play in the tests of the SQLite store. */
 #ifndef HF_TESTS_STORES_SQLITE_ROLES_H
 #define HF_TESTS_STORES_SQLITE_ROLES_H
 
@@ -8,7 +7,7 @@
 
 #define PROCESS_FILE "process.db"
 #define PROCESS_URL "sqlite:" PROCESS_FILE
-#define SOMEBODY 65534 /* whom a role becomes that must not be root */
+#define SOMEBODY 65534 /* user and group of roles that must not be root */
 
 #define CROWD_NAMES 4
 
@@ -21,7 +20,7 @@ typedef struct shared_page {
 
 shared_page *share_page(void);
 
-/* Plays argv[1]; the exit code. */
+/* These play the role argv[1], and return the exit code. */
 int play_process(int argc, char **argv);
 int play_files(int argc, char **argv);
 
