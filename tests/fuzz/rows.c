@@ -12,9 +12,9 @@
 #include "base/error.h"
 #include "base/id.h"
 #include "fuzz/fuzz.h"
+#include "stores/database/database.h"
 #include "stores/mysql/dialect.h"
 #include "stores/postgres/dialect.h"
-#include "stores/database/database.h"
 #include "stores/sqlite/transaction.h"
 
 #define REQUESTS_MAX 24
@@ -76,16 +76,16 @@ static uint8_t choose(void)
 static int64_t pick_number(void)
 {
     static const int64_t limits[] = {0,
-                                      1,
-                                      -1,
-                                      2,
-                                      HF_LIMIT_MAX,
-                                      HF_LIMIT_MAX + 1,
-                                      INT64_MAX,
-                                      INT64_MAX - 1,
-                                      INT64_MIN,
-                                      INT64_MIN + 1,
-                                      INT64_MAX / 16};
+                                     1,
+                                     -1,
+                                     2,
+                                     HF_LIMIT_MAX,
+                                     HF_LIMIT_MAX + 1,
+                                     INT64_MAX,
+                                     INT64_MAX - 1,
+                                     INT64_MIN,
+                                     INT64_MIN + 1,
+                                     INT64_MAX / 16};
     uint8_t              choice = choose();
 
     if (choice < 100)

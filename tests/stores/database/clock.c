@@ -53,7 +53,7 @@ static void tell(const char *what, int64_t number)
 }
 
 /* --clock-child URL NAME hold|wait */
-int db_clock_child(int argc, char **argv)
+static int child_main(int argc, char **argv)
 {
     hf_client *client;
     hf_lock   *lock;
@@ -110,7 +110,7 @@ static other other_start(const struct wrong *wrong, const char *role)
         setenv("TZ", wrong->zone, 1);
         if (getppid() != parent || dup2(down[0], 0) < 0 || dup2(up[1], 1) < 0)
             _exit(126);
-        execl("/proc/self/exe", "db_ways", "--clock-child", url, wrong->name, role, (char *)NULL);
+        execl("/proc/self/exe", "test_database_clock", "--clock-child", url, wrong->name, role, (char *)NULL);
         _exit(127);
     }
     close(down[0]);
@@ -256,7 +256,7 @@ static void b53_a_server_whose_clock_is_set(void **state)
     close(skew);
 }
 
-int db_clock_group(const char *skew)
+static int run_cases(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(f22_holders_whose_clock_is_wrong),
@@ -264,6 +264,17 @@ int db_clock_group(const char *skew)
         cmocka_unit_test(b53_a_server_whose_clock_is_set),
     };
 
-    library = skew;
     return cmocka_run_group_tests_name("clocks", tests, NULL, NULL);
+}
+
+int main(int argc, char **argv)
+{
+    if (argc < 3) {
+        fprintf(stderr, "usage: test_database_clock mysql|postgresql SKEW_LIBRARY\n");
+        return 2;
+    }
+    if (strcmp(argv[1], "--clock-child") == 0)
+        return child_main(argc, argv);
+    library = argv[2];
+    return db_main(argc, argv, run_cases);
 }

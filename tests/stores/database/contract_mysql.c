@@ -12,10 +12,8 @@ int main(int argc, char **argv)
     suite_spec spec = {"mysql", &hf__mysql_ops, argc > 1 ? argv[1] : ""};
 
     if (argc < 2) {
-        fprintf(stderr, "usage: test_conformance-mysql URL [TESTS]\n");
+        fprintf(stderr, "usage: test_conformance-mysql URL\n");
         return 2;
     }
-    if (argc > 2)
-        cmocka_set_test_filter(argv[2]);
     return db_inside_run(spec.ops, spec.url) + suite_run(&spec);
 }

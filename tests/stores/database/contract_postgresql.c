@@ -28,11 +28,9 @@ int main(int argc, char **argv)
     suite_spec spec = {"postgresql", &hf__postgresql_ops, argc > 1 ? argv[1] : ""};
 
     if (argc < 2) {
-        fprintf(stderr, "usage: test_conformance-postgresql URL [TESTS]\n");
+        fprintf(stderr, "usage: test_conformance-postgresql URL\n");
         return 2;
     }
-    if (argc > 2)
-        cmocka_set_test_filter(argv[2]);
     const struct CMUnitTest tests[] = {cmocka_unit_test_prestate(a_failure_has_a_reason, argv[1])};
     return cmocka_run_group_tests_name("reasons", tests, NULL, NULL) + db_inside_run(spec.ops, spec.url) +
            suite_run(&spec);

@@ -103,7 +103,7 @@ int main(int argc, char **argv)
     int result = 3;
 
     if (argc != 3) {
-        fprintf(stderr, "usage: db_crowd mysql|postgresql SECONDS\n");
+        fprintf(stderr, "usage: test_database_crowd mysql|postgresql SECONDS\n");
         return 2;
     }
     if (dbserver_start(&server, argv[1], false))

@@ -25,27 +25,16 @@ void db_must_work(const char *url, const char *name);
 /* The doctor's last finding on this topic, or "". Uses a static buffer. */
 const char *db_doctor(hf_client *client, const char *topic);
 
-/* A client whose clock is wrong (db_clock.c): its group, and its other process. `library` is preloaded there. */
-int db_clock_group(const char *library);
-int db_clock_child(int argc, char **argv);
+/* Starts a server of the kind argv[1], calls run_cases(), and stops the server. Returns the exit code. */
+int db_main(int argc, char **argv, int (*run_cases)(void));
 
-/* What befalls sessions (db_sessions.c). */
+/* The groups that operation.c runs. Each returns its number of failures. The poolers' group must be the last. */
 int db_sessions_group(void);
-
-/* The way to the server (db_hosts.c): silent hosts and name servers. */
-int db_hosts_group(void);
-
-/* Servers and tables that are no good for locks (db_doctor.c). */
 int db_doctor_group(void);
-
-/* Answers that come late or never (db_answers.c). */
-int db_answers_group(void);
-
-/* What stands between: a pooler before PostgreSQL, a cluster of MariaDB (db_between.c). The server ends there. */
+int db_tls_group(void);
 int db_between_group(void);
 
-/* TLS (db_tls.c). What is made before the server starts, and its arguments; the group; and the end. */
+/* Creates the certificates and the server's TLS arguments. Call it before the server starts. */
 void db_tls_make(const char *kind);
-int  db_tls_group(void);
 
 #endif

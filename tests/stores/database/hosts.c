@@ -419,7 +419,7 @@ static void a_password_comes_by_a_pipe(void **state)
     close(ends[0]);
 }
 
-int db_hosts_group(void)
+static int run_cases(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_name_with_a_silent_address_leads_to_the_other),
@@ -435,4 +435,9 @@ int db_hosts_group(void)
     };
 
     return cmocka_run_group_tests_name("hosts", tests, changing_user, NULL);
+}
+
+int main(int argc, char **argv)
+{
+    return db_main(argc, argv, run_cases);
 }

@@ -351,7 +351,7 @@ static void a_transaction_that_was_rolled_back_is_tried_again(void **state)
     must_close(client);
 }
 
-int db_answers_group(void)
+static int run_cases(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(an_attempt_that_was_repeated_arrives_after_the_release),
@@ -365,5 +365,10 @@ int db_answers_group(void)
         cmocka_unit_test(a_transaction_that_was_rolled_back_is_tried_again),
     };
 
-    return cmocka_run_group_tests_name("answers", tests, bed_begin, bed_end);
+    return cmocka_run_group_tests_name("lost replies", tests, bed_begin, bed_end);
+}
+
+int main(int argc, char **argv)
+{
+    return db_main(argc, argv, run_cases);
 }

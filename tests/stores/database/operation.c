@@ -11,91 +11,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-dbserver server;
-
-/* ---- The bed ----------------------------------------------------------------------------------------------------- */
-
-const char *db_ask(const char *sql)
-{
-    static char answer[4096];
-
-    answer[0] = '\0';
-    assert_true(dbserver_sql(&server, sql, answer, sizeof answer));
-    return answer;
-}
-
-void db_do(const char *sql)
-{
-    assert_true(dbserver_sql(&server, sql, NULL, 0));
-}
-
-const char *db_url(const char *user, const char *database, const char *more)
-{
-    static char urls[4][1024];
-    static int  next;
-    char       *url = urls[next++ % 4];
-
-    snprintf(url, sizeof urls[0], "%s://%s@127.0.0.1:%d/%s%s", server.postgres ? "postgresql" : "mysql", user,
-             server.port, database, more);
-    return url;
-}
-
-hf_client *db_open(const char *url)
-{
-    hf_client *client;
-    hf_error   err;
-
-    assert_status_err(HF_OK, hf_open(&client, url, NULL, &err), &err);
-    return client;
-}
-
-void db_must_work(const char *url, const char *name)
-{
-    hf_client *a = db_open(url), *b = db_open(url);
-    hf_lock   *holder = must_mutex(a, name, NULL), *waiter = must_mutex(b, name, NULL);
-    acquirer   w;
-
-    for (int i = 0; i < 3; i++) {
-        hf_grant grant = must_acquire(holder, 5000);
-        assert_status(HF_BUSY, hf_acquire(waiter, HF_NOWAIT, NULL, NULL));
-        acquirer_start(&w, waiter, 20000, 0);
-        must_wait_for_waiters(b, name, 1);
-        must_release(holder);
-        acquirer_join(&w);
-        assert_status_err(HF_OK, w.status, &w.err);
-        assert_true(w.grant.fence > grant.fence);
-    }
-    hf_free(holder);
-    hf_free(waiter);
-    must_close(a);
-    must_close(b);
-}
-
-typedef struct said {
-    const char *topic;
-    char       *text;
-} said;
-
-static bool said_take(const hf_finding *finding, void *arg)
-{
-    said *s = arg;
-
-    if (strcmp(finding->topic, s->topic) == 0)
-        snprintf(s->text, sizeof finding->text, "%s", finding->text);
-    return true;
-}
-
-const char *db_doctor(hf_client *client, const char *topic)
-{
-    static char text[sizeof((hf_finding *)NULL)->text];
-    said        s = {topic, text};
-    hf_error    err;
-
-    text[0] = '\0';
-    assert_status_err(HF_OK, hf_check(client, said_take, &s, &err), &err);
-    return text;
-}
-
 /* ---- The schema -------------------------------------------------------------------------------------------------- */
 
 /* A namespace for tables: a database on MySQL, a schema on PostgreSQL. */
@@ -379,7 +294,7 @@ static void doctor_says_how_waiting_works(void **state)
     must_close(client);
 }
 
-int main(int argc, char **argv)
+static int run_cases(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_printed_schema_is_the_one_that_is_made),
@@ -389,27 +304,17 @@ int main(int argc, char **argv)
         cmocka_unit_test(the_view_has_the_classic_columns),
         cmocka_unit_test(doctor_says_how_waiting_works),
     };
-    int failed = 1;
+    int failed = cmocka_run_group_tests_name("operation", tests, NULL, NULL);
 
-    if (argc > 2 && strcmp(argv[1], "--clock-child") == 0)
-        return db_clock_child(argc, argv);
-    if (argc < 2) {
-        fprintf(stderr, "usage: db_ways mysql|postgresql [SKEW_LIBRARY|\"\" [TESTS]]\n");
-        return 2;
-    }
-    if (argc > 3)
-        cmocka_set_test_filter(argv[3]);
-    db_tls_make(argv[1]);
-    if (dbserver_start(&server, argv[1], false)) {
-        failed = cmocka_run_group_tests_name("ways", tests, NULL, NULL);
-        failed += db_answers_group();
-        failed += argc > 2 && argv[2][0] != '\0' ? db_clock_group(argv[2]) : 0;
-        failed += db_sessions_group();
-        failed += db_hosts_group();
-        failed += db_doctor_group();
-        failed += db_tls_group();
-        failed += db_between_group();
-    }
-    dbserver_end(&server);
-    return failed != 0;
+    failed += db_sessions_group();
+    failed += db_doctor_group();
+    failed += db_tls_group();
+    return failed + db_between_group();
+}
+
+int main(int argc, char **argv)
+{
+    if (argc > 1)
+        db_tls_make(argv[1]);
+    return db_main(argc, argv, run_cases);
 }

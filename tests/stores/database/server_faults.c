@@ -10,10 +10,7 @@
 #include <string.h>
 #include <sys/wait.h>
 
-#include "lib/apitest.h"
-#include "lib/dbserver.h"
-
-static dbserver server;
+#include "fixture.h"
 
 /* The handles of the current test. */
 static hf_lock *made[16];
@@ -33,17 +30,9 @@ static int made_free(void **state)
     return 0;
 }
 
-static void sql(const char *text)
-{
-    assert_true(dbserver_sql(&server, text, NULL, 0));
-}
-
 static int64_t ask(const char *text)
 {
-    char answer[64];
-
-    assert_true(dbserver_sql(&server, text, answer, sizeof answer));
-    return atoll(answer);
+    return atoll(db_ask(text));
 }
 
 /* Locks are rows, so they survive the end of a session. */
@@ -167,14 +156,14 @@ static void b73_deadlocks_are_retried(void **state)
     hf_lock   *lock = made_mutex(a, "stumble", NULL);
     int64_t    last = 0;
 
-    sql(server.postgres ? stumble_postgres : stumble_mysql);
+    db_do(server.postgres ? stumble_postgres : stumble_mysql);
     for (int i = 0; i < 30; i++) {
         hf_grant grant = must_acquire(lock, 20000);
         assert_true(grant.fence > last);
         last = grant.fence;
         must_release(lock);
     }
-    sql(server.postgres ? "DROP TRIGGER stumble ON holdfast_claim" : "DROP TRIGGER stumble");
+    db_do(server.postgres ? "DROP TRIGGER stumble ON holdfast_claim" : "DROP TRIGGER stumble");
     must_hold(a, NULL, 0, 0);
     must_close(a);
 }
@@ -191,13 +180,13 @@ static void the_least_rights_are_enough(void **state)
 
     must_close(must_open()); /* creates the tables */
     if (server.postgres) {
-        sql("CREATE ROLE plain LOGIN; GRANT SELECT, INSERT, UPDATE, DELETE ON holdfast_claim, holdfast_lock TO plain;"
-            " GRANT SELECT, UPDATE ON holdfast_meta TO plain");
+        db_do("CREATE ROLE plain LOGIN; GRANT SELECT, INSERT, UPDATE, DELETE ON holdfast_claim, holdfast_lock TO plain;"
+              " GRANT SELECT, UPDATE ON holdfast_meta TO plain");
         snprintf(url, sizeof url, "postgresql://plain@127.0.0.1:%d/postgres?create=no", server.port);
     } else {
-        sql("CREATE USER plain@'%'; GRANT SELECT, INSERT, UPDATE, DELETE ON locks.holdfast_claim TO plain@'%';"
-            " GRANT SELECT, INSERT, UPDATE, DELETE ON locks.holdfast_lock TO plain@'%';"
-            " GRANT SELECT, UPDATE ON locks.holdfast_meta TO plain@'%'");
+        db_do("CREATE USER plain@'%'; GRANT SELECT, INSERT, UPDATE, DELETE ON locks.holdfast_claim TO plain@'%';"
+              " GRANT SELECT, INSERT, UPDATE, DELETE ON locks.holdfast_lock TO plain@'%';"
+              " GRANT SELECT, UPDATE ON locks.holdfast_meta TO plain@'%'");
         snprintf(url, sizeof url, "mysql://plain@127.0.0.1:%d/locks?create=no", server.port);
     }
     assert_status_err(wanted, hf_open(&a, url, NULL, &err), &err);
@@ -205,18 +194,18 @@ static void the_least_rights_are_enough(void **state)
     must_acquire(lock, HF_NOWAIT);
     must_release(lock);
     if (!server.postgres) { /* read_only applies only to unprivileged users */
-        sql("SET GLOBAL read_only=1");
+        db_do("SET GLOBAL read_only=1");
         assert_status_err(HF_EUNREACHABLE, hf_acquire(lock, HF_NOWAIT, NULL, &err), &err);
         assert_non_null(strstr(err.text, "takes writes"));
-        sql("SET GLOBAL read_only=0");
+        db_do("SET GLOBAL read_only=0");
         must_acquire(lock, 5000);
         must_release(lock);
     }
-    sql(server.postgres ? "REVOKE INSERT ON holdfast_claim FROM plain"
-                        : "REVOKE INSERT ON locks.holdfast_claim FROM plain@'%'");
+    db_do(server.postgres ? "REVOKE INSERT ON holdfast_claim FROM plain"
+                          : "REVOKE INSERT ON locks.holdfast_claim FROM plain@'%'");
     assert_status_err(HF_EREFUSED, hf_acquire(lock, HF_NOWAIT, NULL, &err), &err);
-    sql(server.postgres ? "GRANT INSERT ON holdfast_claim TO plain"
-                        : "GRANT INSERT ON locks.holdfast_claim TO plain@'%'");
+    db_do(server.postgres ? "GRANT INSERT ON holdfast_claim TO plain"
+                          : "GRANT INSERT ON locks.holdfast_claim TO plain@'%'");
     assert_status(HF_OK, hf_close(a, 10000)); /* delivers the pending release */
 }
 
@@ -229,10 +218,10 @@ static void no_tables_and_create_no(void **state)
     hf_error   err;
 
     snprintf(url, sizeof url, "%s?create=no", test_url);
-    sql("DROP VIEW IF EXISTS holdfast_view");
-    sql("DROP TABLE holdfast_claim");
-    sql("DROP TABLE holdfast_lock");
-    sql("DROP TABLE holdfast_meta");
+    db_do("DROP VIEW IF EXISTS holdfast_view");
+    db_do("DROP TABLE holdfast_claim");
+    db_do("DROP TABLE holdfast_lock");
+    db_do("DROP TABLE holdfast_meta");
     assert_status_err(HF_EREFUSED, hf_open(&a, url, NULL, &err), &err);
     assert_non_null(strstr(err.text, "holdfast schema"));
     must_close(must_open());
@@ -279,7 +268,8 @@ static void time_zones_have_no_effect(void **state)
     hf_client *a, *b;
     hf_lock   *lock, *other;
 
-    sql(server.postgres ? "ALTER DATABASE postgres SET TimeZone='America/New_York'" : "SET GLOBAL time_zone='-05:00'");
+    db_do(server.postgres ? "ALTER DATABASE postgres SET TimeZone='America/New_York'"
+                          : "SET GLOBAL time_zone='-05:00'");
     setenv("TZ", "Asia/Kolkata", 1);
     a = must_open();
     setenv("TZ", "America/New_York", 1);
@@ -296,7 +286,7 @@ static void time_zones_have_no_effect(void **state)
     must_close(b);
 }
 
-int main(int argc, char **argv)
+static int run_cases(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_teardown(b68_cut_connections_lose_nothing, made_free),
@@ -309,15 +299,15 @@ int main(int argc, char **argv)
         cmocka_unit_test_teardown(the_least_rights_are_enough, made_free),
         cmocka_unit_test_teardown(no_tables_and_create_no, made_free),
     };
-    int failed = 1;
+    int failed;
 
-    if (argc < 2)
-        return 2;
-    if (dbserver_start(&server, argv[1], false)) {
-        store_begin(server.url);
-        failed = cmocka_run_group_tests_name(argv[1], tests, NULL, NULL);
-        store_end();
-    }
-    dbserver_end(&server);
-    return failed != 0;
+    store_begin(server.url);
+    failed = cmocka_run_group_tests_name("server faults", tests, NULL, NULL);
+    store_end();
+    return failed;
+}
+
+int main(int argc, char **argv)
+{
+    return db_main(argc, argv, run_cases);
 }

@@ -197,11 +197,11 @@ static void failure_undoes_what_was_written(void **state)
     party                     *p = open_url(url_in(folder, "l.db"));
     hf_claim                   one = claim_first(&kind_mutex, "undo"), two = claim_second(&kind_mutex, "undo");
     hf__conn                   conn;
-    hf__txn       txn = {.ops = &hf__conn_ops, .conn = &conn, .hooks = &hooks, .env = party_store(p)->env};
-    hf__txn_wakes wakes = {.count = 0};
-    hf_request    request = {.claim = &two, .queue = true, .deadline_us = hf__after_ms(hf__now_us(), 5000)};
-    hf_url        url;
-    hf_error      err;
+    hf__txn                    txn = {.ops = &hf__conn_ops, .conn = &conn, .hooks = &hooks, .env = party_store(p)->env};
+    hf__txn_wakes              wakes = {.count = 0};
+    hf_request request = {.claim = &two, .queue = true, .deadline_us = hf__after_ms(hf__now_us(), 5000)};
+    hf_url     url;
+    hf_error   err;
 
     (void)state;
     must_grant(p, &one);

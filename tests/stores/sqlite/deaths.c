@@ -18,7 +18,7 @@ typedef struct wish {
     int64_t     limit, weight, lease_ms;
     int64_t     wait_ms; /* of the acquire */
     int64_t     watchdog_ms;
-    char afterwards; /* 0: sleep; e: fork and exec; f: fork only; x: exit */
+    char        afterwards; /* 0: sleep; e: fork and exec; f: fork only; x: exit */
 } wish;
 
 static int wish_lock(const wish *w, hf_client *client, hf_lock **lock)
