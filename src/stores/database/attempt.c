@@ -221,7 +221,7 @@ typedef struct blockers {
     const hf_id *client;
     int64_t      first_end_us;
     size_t       count;
-    bool         all_ours;
+    bool         all_local;
 } blockers;
 
 static bool add_blocker(void *arg, hf__place *place)
@@ -230,7 +230,7 @@ static bool add_blocker(void *arg, hf__place *place)
 
     if (place->expires_us < ahead->first_end_us)
         ahead->first_end_us = place->expires_us;
-    ahead->all_ours = ahead->all_ours && hf__id_equal(&place->liveness.client, ahead->client);
+    ahead->all_local = ahead->all_local && hf__id_equal(&place->liveness.client, ahead->client);
     ahead->count++;
     return true;
 }
@@ -253,7 +253,7 @@ static bool register_waiter(attempt_state *op, const hf__place *pred, const bloc
 {
     hf__db     *db = op->db;
     hf__waiter *waiter;
-    bool        notified = pred != NULL ? hf__id_equal(&pred->liveness.client, ahead->client) : ahead->all_ours;
+    bool        notified = pred != NULL ? hf__id_equal(&pred->liveness.client, ahead->client) : ahead->all_local;
     bool        subscribed = false;
 
     pthread_mutex_lock(&db->waiters.mutex);
@@ -293,7 +293,7 @@ static int64_t poll_ms(const attempt_state *op, const hf__place *place, int64_t 
 static void refuse(attempt_state *op, const hf__place *place)
 {
     hf_verdict *verdict = &op->request->verdict;
-    blockers    ahead = {.client = &op->db->base.env->client, .first_end_us = INT64_MAX, .all_ours = true};
+    blockers    ahead = {.client = &op->db->base.env->client, .first_end_us = INT64_MAX, .all_local = true};
     int64_t     ms, max_ms;
 
     hf__queue_blockers(&op->q.queue, place, add_blocker, &ahead);

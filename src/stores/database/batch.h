@@ -13,8 +13,7 @@
 typedef struct hf__dialect {
     const char *const *statements;                 /* by enum hf__db_statement; ?1.. are the arguments */
     const char        *schema;                     /* creates the tables */
-    bool               has_idle_column;            /* the lock's row has an `idle` column, so the fast path is one
-                                                    * statement */
+    bool               has_idle_column;            /* the fast path uses holdfast_lock.idle */
     const char        *view;                       /* creates the view for operators */
     const char        *bytes_before, *bytes_after; /* enclose a hex literal of bytes */
     const char        *text_before, *text_after;   /* enclose a hex literal of UTF-8 text */

@@ -110,12 +110,12 @@ static int remove_claim(release_state *op, int64_t ticket)
  * store resent within one call. Their limit is at most one server timeout away. */
 static int64_t late_until_us(const release_state *op)
 {
-    int64_t until_us = op->request->unanswered ? op->request->not_after_us : 0, ours_us;
+    int64_t until_us = op->request->unanswered ? op->request->not_after_us : 0, resent_until_us;
 
     if (!hf__mark_in_doubt(op->request->claim->mark))
         return until_us;
-    ours_us = hf__after_ms(hf__db_clock_us(&op->db->base), op->db->base.env->server_timeout_ms);
-    return ours_us > until_us ? ours_us : until_us;
+    resent_until_us = hf__after_ms(hf__db_clock_us(&op->db->base), op->db->base.env->server_timeout_ms);
+    return resent_until_us > until_us ? resent_until_us : until_us;
 }
 
 /* An attempt may still be in flight (rule 3 of <holdfast/store.h>). Under the row lock, the claim is replaced with a

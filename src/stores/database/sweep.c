@@ -104,7 +104,7 @@ static bool on_clock_row(void *arg, const hf__sql_value *columns, int count)
 }
 
 /* Sets *ours if a sweep is due and this client has won it. *cutoff_us is the new floor. */
-static int begin_sweep(sweep_state *s, int64_t older_us, int64_t interval_us, int64_t *cutoff_us, bool *ours)
+static int begin_sweep(sweep_state *s, int64_t older_us, int64_t interval_us, int64_t *cutoff_us, bool *won)
 {
     int64_t   now_us = 0, changed[1] = {0};
     hf__reply clock = {.row = on_clock_row, .arg = &now_us}, turn = {.changed = changed, .capacity = 1};
@@ -120,7 +120,7 @@ static int begin_sweep(sweep_state *s, int64_t older_us, int64_t interval_us, in
     hf__batch_clear(&s->batch);
     hf__batch_add(&s->batch, HF__DB_BEGIN_SWEEP, args, 3);
     status = round_trip(s, &turn);
-    *ours = changed[0] > 0;
+    *won = changed[0] > 0;
     return status;
 }
 
@@ -149,15 +149,15 @@ int hf__db_sweep(hf__db *db, hf__slot *slot, int64_t older_us, int64_t interval_
 {
     sweep_state *s = calloc(1, sizeof *s);
     int64_t      cutoff_us;
-    bool         ours = false;
+    bool         won = false;
     int          status;
 
     if (s == NULL)
         return hf__fail(err, HF_EEXHAUSTED, "out of memory for a sweep");
     *s = (sweep_state){.db = db, .slot = slot, .deadline_us = deadline_us, .err = err};
     hf__batch_init(&s->batch, db->driver->dialect, db->ascii);
-    status = begin_sweep(s, older_us, interval_us, &cutoff_us, &ours);
-    if (status == HF_OK && ours)
+    status = begin_sweep(s, older_us, interval_us, &cutoff_us, &won);
+    if (status == HF_OK && won)
         status = sweep_both(s, cutoff_us);
     rows_clear(&s->found);
     hf__batch_free(&s->batch);

@@ -193,14 +193,14 @@ void hf__db_begin(hf_store *store, hf_request *request)
 void hf__db_drive(hf_store *store, hf_request *request)
 {
     hf__db *db = (hf__db *)store;
-    bool    ours = request->driven;
+    bool    run_here = request->driven;
 
-    if (!ours) {
+    if (!run_here) {
         pthread_mutex_lock(&db->workers_mutex);
-        ours = dequeue(db, request);
+        run_here = dequeue(db, request);
         pthread_mutex_unlock(&db->workers_mutex);
     }
-    if (ours)
+    if (run_here)
         run(db, request);
 }
 

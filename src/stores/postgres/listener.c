@@ -67,11 +67,11 @@ static bool deliver(const hf__pg_listener *listener, hf__pg_conn *conn)
 
     channel_of(listener->db, channel);
     while ((notification = PQnotifies(conn->pg)) != NULL) {
-        bool ours = strcmp(notification->relname, channel) == 0;
-        if (ours && hf__id_parse(&id, notification->extra))
+        bool own_channel = strcmp(notification->relname, channel) == 0;
+        if (own_channel && hf__id_parse(&id, notification->extra))
             env->post_claim(env->core, &id);
         else
-            probe = probe || ours;
+            probe = probe || own_channel;
         PQfreemem(notification);
     }
     return probe;

@@ -131,7 +131,7 @@ static int add_params(hf__pg_target *target, const hf_url *url, hf_error *err)
 
 static int add_defaults(hf__pg_target *target, const PQconninfoOption *all, hf_error *err)
 {
-    static const char *const ours[][2] = {
+    static const char *const defaults[][2] = {
         {"fallback_application_name", "holdfast"},
         {"keepalives_idle", "15"}, /* firewalls drop connections that are idle for minutes */
         {"keepalives_interval", "5"},
@@ -141,9 +141,9 @@ static int add_defaults(hf__pg_target *target, const PQconninfoOption *all, hf_e
 
     if (value_of(target, "client_encoding") == NULL) /* ignore $PGCLIENTENCODING, which is meant for terminals */
         status = add_keyword(target, "client_encoding", "UTF8", err);
-    for (size_t i = 0; i < sizeof ours / sizeof ours[0] && status == HF_OK; i++)
-        if (option(all, ours[i][0])[0] == '\0')
-            status = add_keyword(target, ours[i][0], ours[i][1], err);
+    for (size_t i = 0; i < sizeof defaults / sizeof defaults[0] && status == HF_OK; i++)
+        if (option(all, defaults[i][0])[0] == '\0')
+            status = add_keyword(target, defaults[i][0], defaults[i][1], err);
     /* With several hosts, the default is the one that accepts writes. */
     if (status == HF_OK && target->host_count > 1 && strcmp(option(all, "target_session_attrs"), "any") == 0 &&
         value_of(target, "target_session_attrs") == NULL && getenv("PGTARGETSESSIONATTRS") == NULL)

@@ -317,8 +317,8 @@ int hf__sqlite_path_check_wal_files(const hf__sqlite_path *path, hf_error *err)
         snprintf(file, sizeof file, "%s%s", path->text, suffixes[i]);
         if (lstat(file, &st) != 0)
             continue;
-        bool ours = st.st_uid == path->owner || st.st_uid == geteuid() || st.st_uid == 0 || path->mode != 0600;
-        if (!S_ISREG(st.st_mode) || !ours)
+        bool trusted = st.st_uid == path->owner || st.st_uid == geteuid() || st.st_uid == 0 || path->mode != 0600;
+        if (!S_ISREG(st.st_mode) || !trusted)
             return hf__fail(err, HF_EREFUSED, "%s is not a regular file that you own (its owner is user %u); remove it",
                             file, (unsigned)st.st_uid);
     }
