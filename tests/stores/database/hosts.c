@@ -43,7 +43,7 @@ __attribute__((visibility("default"))) int getaddrinfo(const char *node, const c
     }
     if (node == NULL || strstr(node, ".test") == NULL)
         return real(node, service, hints, list);
-    if (hints != NULL && (hints->ai_flags & AI_NUMERICHOST))
+    if (strcmp(node, "unknown.test") == 0 || (hints != NULL && (hints->ai_flags & AI_NUMERICHOST)))
         return EAI_NONAME;
     if (stalls) {
         sleep_ms(STALLS_MS);
@@ -80,6 +80,17 @@ static const char *at_port(const char *host, int port)
 
     snprintf(at, sizeof text[0], "%s:%d", host, port);
     return at;
+}
+
+/* MySQL's client library would silently ignore socket= beside another host or a port. */
+static void a_socket_beside_another_host_is_invalid(void **state)
+{
+    const char *hosts[] = {"unknown.test", at_port("127.0.0.1", server.port), at_port("localhost", server.port)};
+    hf_client  *client;
+
+    (void)state;
+    for (size_t i = 0; !server.postgres && i < sizeof hosts / sizeof hosts[0]; i++)
+        assert_status(HF_EINVALID, hf_open(&client, url_at(hosts[i], "?socket=server.sock"), NULL, NULL));
 }
 
 /* ---- Silent hosts ------------------------------------------------------------------------------------------------ */
@@ -422,6 +433,7 @@ static void a_password_comes_by_a_pipe(void **state)
 static int run_cases(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_socket_beside_another_host_is_invalid),
         cmocka_unit_test(a_name_with_a_silent_address_leads_to_the_other),
         cmocka_unit_test(an_open_client_leaves_a_silent_host),
         cmocka_unit_test(no_connection_is_silent_for_minutes),

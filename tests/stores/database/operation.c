@@ -7,9 +7,11 @@
  */
 #include "fixture.h"
 
+#include <netinet/in.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 /* ---- The schema -------------------------------------------------------------------------------------------------- */
 
@@ -123,6 +125,22 @@ static void what_is_wrong_is_told_as_such(void **state)
 
 /* ---- URLs -------------------------------------------------------------------------------------------------------- */
 
+/* Reserves a port that refuses connections. Returns the socket that holds it. */
+static int reserve_closed_port(int *port)
+{
+    struct sockaddr_in address = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+    socklen_t          size = sizeof address;
+    int                fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+
+    assert_int_equal(bind(fd, (struct sockaddr *)&address, size), 0);
+    assert_int_equal(getsockname(fd, (struct sockaddr *)&address, &size), 0);
+    *port = ntohs(address.sin_port);
+    return fd;
+}
+
+/* A socket directory below the test's own folder that does not exist, percent-encoded. */
+#define MISSING_FOLDER "%2Fproc%2Fself%2Fcwd%2Fnowhere"
+
 static void must_lead_here(const char *url)
 {
     hf_client *client = db_open(url);
@@ -141,21 +159,22 @@ static void urls_of_sockets(void)
     hf_client *client;
     hf_error   err;
 
-    assert_status(HF_EUNREACHABLE, hf_open(&client, "postgresql://app@%2Fnowhere%2Fp%3Ar%3Ai/db", NULL, &err));
+    assert_status(HF_EUNREACHABLE, hf_open(&client, "postgresql://app@" MISSING_FOLDER "%2Fp%3Ar%3Ai/db", NULL, &err));
     assert_non_null(strstr(err.text, "/nowhere/p:r:i/.s.PGSQL.5432"));
-    assert_status(HF_EUNREACHABLE, hf_open(&client, "postgresql://app@%2Fnowhere%2Fp%3Ar%3Ai:5433/db", NULL, &err));
+    assert_status(HF_EUNREACHABLE,
+                  hf_open(&client, "postgresql://app@" MISSING_FOLDER "%2Fp%3Ar%3Ai:5433/db", NULL, &err));
     assert_non_null(strstr(err.text, "/nowhere/p:r:i/.s.PGSQL.5433"));
 }
 
 /* Hosts from a service file also default to the one that accepts writes. */
-static void urls_of_services(const char *port)
+static void urls_of_services(int closed_port, const char *port)
 {
     hf_client *client;
     hf_error   err;
     FILE      *file = fopen("services", "we");
 
     assert_non_null(file);
-    fprintf(file, "[two]\nhost=127.0.0.1,127.0.0.1\nport=1,%s\ndbname=postgres\n", port);
+    fprintf(file, "[two]\nhost=127.0.0.1,127.0.0.1\nport=%d,%s\ndbname=postgres\n", closed_port, port);
     assert_int_equal(fclose(file), 0);
     db_do("CREATE ROLE reader LOGIN SUPERUSER; ALTER ROLE reader SET default_transaction_read_only=on");
     setenv("PGSERVICEFILE", "services", 1);
@@ -168,19 +187,21 @@ static void urls_of_services(const char *port)
 static void urls_of_libpq(void)
 {
     char url[256], port[16];
+    int  closed_port, closed_fd = reserve_closed_port(&closed_port);
 
     snprintf(port, sizeof port, "%d", server.port);
     snprintf(url, sizeof url, "postgres://app@127.0.0.1:%s/postgres", port);
     must_lead_here(url);
     snprintf(url, sizeof url, "postgresql:///?host=127.0.0.1&port=%s&user=app&dbname=postgres", port);
     must_lead_here(url);
-    snprintf(url, sizeof url, "postgresql://nobody@nowhere.invalid:1/else?host=127.0.0.1&port=%s&user=app&dbname=%s",
-             port, "postgres");
+    snprintf(url, sizeof url, "postgresql://nobody@%s:%d/else?host=127.0.0.1&port=%s&user=app&dbname=postgres",
+             MISSING_FOLDER, closed_port, port);
     must_lead_here(url);
-    snprintf(url, sizeof url, "postgresql://app@127.0.0.1:1,127.0.0.1:%s/postgres", port);
+    snprintf(url, sizeof url, "postgresql://app@127.0.0.1:%d,127.0.0.1:%s/postgres", closed_port, port);
     must_lead_here(url);
     urls_of_sockets();
-    urls_of_services(port);
+    urls_of_services(closed_port, port);
+    close(closed_fd);
     setenv("PGHOST", "127.0.0.1", 1);
     setenv("PGPORT", port, 1);
     setenv("PGUSER", "app", 1);
@@ -196,9 +217,7 @@ static void urls_of_libpq(void)
 /* Unix sockets and percent-encoding. */
 static void urls_of_mysql(void)
 {
-    static const char *const wrong[] = {"127.0.0.1", "localhost:3306", "elsewhere"};
-    char                     url[PATH_MAX + 64];
-    hf_client               *client;
+    char url[PATH_MAX + 64];
 
     snprintf(url, sizeof url, "mysql://app@localhost/locks?socket=%s/data/server.sock", server.folder);
     must_lead_here(url);
@@ -206,10 +225,6 @@ static void urls_of_mysql(void)
     must_lead_here(url);
     snprintf(url, sizeof url, "mysql://%%61pp@localhost:%d/lo%%63ks", server.port);
     must_lead_here(url);
-    for (size_t i = 0; i < sizeof wrong / sizeof wrong[0]; i++) {
-        snprintf(url, sizeof url, "mysql://app@%s/locks?socket=%s/data/server.sock", wrong[i], server.folder);
-        assert_status(HF_EINVALID, hf_open(&client, url, NULL, NULL));
-    }
 }
 
 static void urls_lead_where_they_say(void **state)

@@ -2,14 +2,17 @@
 # SPDX-License-Identifier: MIT
 #
 # How long a free name waits for its next holder behind PgBouncer in transaction mode: eight commands run under one
-# lock, round after round. Prints the median and the longest time from the end of one command to the begin of the next.
+# lock, round after round. Prints the median and the longest time from the end of one command to the start of the next.
 #
-#   db_pooler_waits.sh BUILD [ROUNDS]        (BUILD/cli/holdfast and BUILD/tests/lib/with_db)
+#   pooler_waits.sh BUILD [ROUNDS]
+#
+# Uses BUILD/tests/lib/with_db, and measures BUILD/cli/holdfast or the absolute path in $HOLDFAST.
 set -euo pipefail
 build=$(cd "$1" && pwd)
 rounds=${2:-30}
+holdfast=${HOLDFAST:-$build/cli/holdfast}
 
-# The first time it makes a folder, and runs itself there beside a server, whose URL is the third argument.
+# The script creates a folder and reruns itself there under with_db, with the server's URL as the third argument.
 if [ $# -lt 3 ]; then
     self=$(cd "$(dirname "$0")" && pwd)/$(basename "$0")
     folder=$(mktemp -d /tmp/holdfast-pooler-XXXXXX)
@@ -23,7 +26,7 @@ folder=$PWD
 trap 'kill "$pooler" 2>/dev/null || true' EXIT
 port=${3##*127.0.0.1:}
 port=${port%%/*}
-pooler_port=$((20000 + RANDOM % 10000))
+pooler_port=$(python3 -c 'import socket; s = socket.socket(); s.bind(("127.0.0.1", 0)); print(s.getsockname()[1])')
 cat >"$folder/ini" <<END
 [databases]
 postgres = host=127.0.0.1 port=$port dbname=postgres
@@ -46,7 +49,7 @@ url=postgresql://app@127.0.0.1:$pooler_port/postgres
 for ((round = 0; round < rounds; round++)); do
     runs=()
     for _ in 1 2 3 4 5 6 7 8; do
-        "$build/cli/holdfast" run --store "$url" m -- sh -c 'date +%s%3N; sleep 0.15; date +%s%3N' >>"$folder/round$round" &
+        "$holdfast" run --store "$url" m -- sh -c 'date +%s%3N; sleep 0.15; date +%s%3N' >>"$folder/round$round" &
         runs+=($!)
     done
     wait "${runs[@]}"

@@ -69,7 +69,7 @@ static void bad_urls(void **state)
     expect_refusal(url_in(folder, ""), HF_EINVALID, "folder");
     expect_refusal(url_in(folder, ".."), HF_EINVALID, "folder");
     expect_refusal(url_in(folder, "missing/l.db"), HF_EREFUSED, "missing");
-    snprintf(longest, sizeof longest, "sqlite:///%0*d", 4060, 0);
+    snprintf(longest, sizeof longest, "sqlite://%.2000s/%0*d", folder, 4060 - (int)strlen(folder), 0);
     expect_refusal(longest, HF_EREFUSED, "");
     assert_false(exists(folder, "l.db"));
     assert_false(exists(folder, "missing"));
@@ -149,7 +149,7 @@ static void clients_folder_that_is_a_link(void **state)
 
     (void)state;
     snprintf(link, sizeof link, "%s/l.db-clients", folder);
-    assert_int_equal(symlink("/tmp", link), 0);
+    assert_int_equal(symlink(folder, link), 0);
     expect_refusal(url_in(folder, "l.db"), HF_EREFUSED, "l.db-clients");
 }
 
