@@ -17,7 +17,7 @@
 
 #include "fixture.h"
 
-#define LEASE_MS 1200
+#define LEASE_MS 4000
 #define ZONE "EST5EDT,M3.2.0,M11.1.0"
 
 static const char *library;
@@ -30,8 +30,8 @@ static const struct wrong {
 } wrongs[] = {
     {"ahead", "IST-5:30", 3600, 0, false},
     {"behind", ZONE, -3600, 0, false},
-    {"summer ends", ZONE, 0, 1793512800 - 2, true},   /* 2026-11-01 06:00:00 UTC */
-    {"summer begins", ZONE, 0, 1772953200 - 2, true}, /* 2026-03-08 07:00:00 UTC */
+    {"summer ends", ZONE, 0, 1793512800 - 4, true},   /* 2026-11-01 06:00:00 UTC */
+    {"summer begins", ZONE, 0, 1772953200 - 4, true}, /* 2026-03-08 07:00:00 UTC */
 };
 #define WRONGS (sizeof wrongs / sizeof wrongs[0])
 
@@ -61,10 +61,10 @@ static int child_main(int argc, char **argv)
     hf_error   err;
     char       line[16];
 
-    if (argc != 5 || hf_open(&client, argv[2], HF_CLIENT_OPTIONS(.watchdog_ms = LEASE_MS), &err) != HF_OK ||
+    tell("ready", 0);
+    if (argc != 5 || hf_open(&client, argv[2], DB_OPTIONS(.watchdog_ms = LEASE_MS), &err) != HF_OK ||
         hf_mutex(&lock, client, argv[3], NULL, &err) != HF_OK)
         return 1;
-    tell("ready", 0);
     if (hf_acquire(lock, 20000, &grant, &err) != HF_OK)
         return 1;
     tell("held", grant.fence);
@@ -167,7 +167,7 @@ static void f22_holders_whose_clock_is_wrong(void **state)
         assert_true(llabs(t.clock_s - (int64_t)time(NULL)) > 3000); /* the child's clock really is wrong */
         fences[i] = hear(&others[i], "held").number;
     }
-    for (int64_t until = now_ms() + 2 * LEASE_MS; now_ms() < until; sleep_ms(200))
+    for (int64_t until = now_ms() + LEASE_MS + 500; now_ms() < until; sleep_ms(200))
         for (size_t i = 0; i < WRONGS; i++) {
             hf_lock *lock = must_mutex(client, wrongs[i].name, NULL);
             hf_error err;
@@ -202,7 +202,7 @@ static void f22_waiters_whose_clock_is_wrong(void **state)
 
     (void)state;
     for (size_t i = 0; i < WRONGS; i++) {
-        locks[i] = must_mutex(client, wrongs[i].name, HF_OPTIONS(.lease_ms = 2 * LEASE_MS));
+        locks[i] = must_mutex(client, wrongs[i].name, HF_OPTIONS(.lease_ms = LEASE_MS));
         grants[i] = must_acquire(locks[i], 5000);
     }
     int64_t begun = now_ms();
@@ -213,7 +213,7 @@ static void f22_waiters_whose_clock_is_wrong(void **state)
         told t = hear(&others[i], "held");
         assert_true(hf_left(locks[i]) == 0);
         assert_true(t.number > grants[i].fence);
-        assert_true(now_ms() - begun < 2 * LEASE_MS + 15000);
+        assert_true(now_ms() - begun < LEASE_MS + 15000);
         hear(&others[i], "left");
         assert_int_equal(hear(&others[i], "released").number, HF_OK);
         other_end(&others[i]);

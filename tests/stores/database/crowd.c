@@ -74,11 +74,12 @@ static int crowd(int64_t seconds)
     hf_client   *clients[4];
     member       members[CROWD];
     atomic_llong fences[CROWD_NAMES] = {0};
-    int64_t      grants = 0, failures = 0, until_ms = now_ms() + seconds * 1000;
+    int64_t      grants = 0, failures = 0, until_ms;
 
     for (int i = 0; i < 4; i++)
-        if (hf_open(&clients[i], server.url, NULL, NULL) != HF_OK)
+        if (hf_open(&clients[i], server.url, HF_CLIENT_OPTIONS(.server_timeout_ms = 10000), NULL) != HF_OK)
             return 1;
+    until_ms = now_ms() + seconds * 1000;
     for (int i = 0; i < CROWD; i++) {
         members[i] = (member){.client = clients[i / 4], .number = i, .until_ms = until_ms, .fences = fences};
         pthread_create(&members[i].thread, NULL, member_run, &members[i]);

@@ -57,7 +57,7 @@ static void a_name_column_that_folds_case_is_refused(void **state)
     db_do("CREATE DATABASE folds");
     must_close(db_open(db_url("app", "folds", "")));
     db_do("ALTER TABLE folds.holdfast_claim MODIFY name VARCHAR(255) CHARACTER SET utf8mb4 NOT NULL");
-    assert_status_err(HF_EREFUSED, hf_open(&client, db_url("app", "folds", ""), NULL, &err), &err);
+    assert_status_err(HF_EREFUSED, hf_open(&client, db_url("app", "folds", ""), DB_OPTIONS(), &err), &err);
     assert_non_null(strstr(err.text, "byte by byte"));
     db_do("ALTER TABLE folds.holdfast_claim MODIFY name VARBINARY(1024) NOT NULL");
     db_must_work(db_url("app", "folds", ""), "folds");

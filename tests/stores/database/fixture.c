@@ -22,6 +22,15 @@ void db_do(const char *sql)
     assert_true(dbserver_sql(&server, sql, NULL, 0));
 }
 
+void db_await(const char *sql, int64_t min, int64_t max)
+{
+    int64_t until_ms = now_ms() + 30000, count;
+
+    while (((count = atoll(db_ask(sql))) < min || count > max) && now_ms() < until_ms)
+        sleep_ms(50);
+    assert_in_range(count, min, max);
+}
+
 const char *db_url(const char *user, const char *database, const char *more)
 {
     static char urls[4][1024];
@@ -38,7 +47,7 @@ hf_client *db_open(const char *url)
     hf_client *client;
     hf_error   err;
 
-    assert_status_err(HF_OK, hf_open(&client, url, NULL, &err), &err);
+    assert_status_err(HF_OK, hf_open(&client, url, DB_OPTIONS(), &err), &err);
     return client;
 }
 

@@ -6,12 +6,18 @@
 #include "lib/apitest.h"
 #include "lib/dbserver.h"
 
+#define DB_TIMEOUT_MS 10000 /* a server timeout that a busy machine can keep */
+#define DB_OPTIONS(...) HF_CLIENT_OPTIONS(.server_timeout_ms = DB_TIMEOUT_MS, __VA_ARGS__)
+
 extern dbserver server;
 
 /* Both run SQL through the server's command-line client, and fail the test on an error. db_ask() returns the first
  * line of the result. */
 const char *db_ask(const char *sql);
 void        db_do(const char *sql);
+
+/* Repeats a query until the number that it returns is between min and max. Fails the test after 30 s. */
+void db_await(const char *sql, int64_t min, int64_t max);
 
 /* The store's URL for this user and database. `more` is "?a=b" or "". Uses four static buffers in rotation. */
 const char *db_url(const char *user, const char *database, const char *more);

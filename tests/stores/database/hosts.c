@@ -20,13 +20,14 @@
 #include "fixture.h"
 #include "lib/proxy.h"
 
-#define STALLS_MS 9000
+#define STALLS_MS 30000
 
 /* ---- Names ------------------------------------------------------------------------------------------------------- */
 
 typedef int resolver(const char *, const char *, const struct addrinfo *, struct addrinfo **);
 
-static atomic_bool stalls; /* the name servers are silent */
+static atomic_int  stalled; /* lookups that are stalled now */
+static atomic_bool stalls;  /* the name servers are silent */
 
 /* Overrides the C library's function. "two.test" is 127.0.0.2 and then 127.0.0.1. "one.test" is 127.0.0.1, and so is
  * "slow.test" after a delay. "unknown.test" does not exist. */
@@ -45,10 +46,12 @@ __attribute__((visibility("default"))) int getaddrinfo(const char *node, const c
         return real(node, service, hints, list);
     if (strcmp(node, "unknown.test") == 0 || (hints != NULL && (hints->ai_flags & AI_NUMERICHOST)))
         return EAI_NONAME;
-    if (stalls) {
-        sleep_ms(STALLS_MS);
+    stalled++;
+    for (int64_t until_ms = now_ms() + STALLS_MS; stalls && now_ms() < until_ms;)
+        sleep_ms(20);
+    stalled--;
+    if (stalls)
         return EAI_AGAIN;
-    }
     if (strcmp(node, "slow.test") == 0)
         sleep_ms(300);
     if (strcmp(node, "two.test") != 0)
@@ -61,6 +64,12 @@ __attribute__((visibility("default"))) int getaddrinfo(const char *node, const c
         last->ai_next = other;
     }
     return error;
+}
+
+static void await_stalled_lookup(void)
+{
+    for (int64_t until_ms = now_ms() + STALLS_MS; stalled == 0; sleep_ms(5))
+        assert_true(now_ms() < until_ms);
 }
 
 static const char *url_at(const char *hosts, const char *more)
@@ -199,7 +208,7 @@ static void a_release_does_not_wait_for_name_servers(void **state)
     (void)state;
     assert_status_err(HF_OK,
                       hf_open(&client, url_at(at_port("one.test", server.port), ""),
-                              HF_CLIENT_OPTIONS(.server_timeout_ms = 1000), &err),
+                              HF_CLIENT_OPTIONS(.server_timeout_ms = 2500), &err),
                       &err);
     lock = must_mutex(client, "names", NULL);
     must_acquire(lock, HF_NOWAIT);
@@ -238,7 +247,7 @@ static void a_fork_does_not_wait_for_name_servers(void **state)
     (void)state;
     stalls = true;
     assert_int_equal(pthread_create(&thread, NULL, open_one, (void *)url_at(at_port("one.test", server.port), "")), 0);
-    sleep_ms(300);
+    await_stalled_lookup();
     from = now_ms();
     pid = fork();
     if (pid == 0)
@@ -255,7 +264,7 @@ static void *open_slowly(void *arg)
 {
     hf_client *client;
 
-    if (hf_open(&client, arg, HF_CLIENT_OPTIONS(.server_timeout_ms = 10000), NULL) != HF_OK)
+    if (hf_open(&client, arg, HF_CLIENT_OPTIONS(.server_timeout_ms = 30000), NULL) != HF_OK)
         return thread_error("not opened");
     hf_close(client, 0);
     return NULL;
@@ -291,7 +300,8 @@ static void a_child_of_a_fork_looks_names_up(void **state)
     stalls = true;
     for (int i = 0; i < AT_ONCE; i++)
         assert_int_equal(pthread_create(&threads[i], NULL, open_one, (void *)url), 0);
-    sleep_ms(500);
+    await_stalled_lookup();
+    sleep_ms(500); /* lets the other lookups occupy all resolver threads */
     pid = fork();
     if (pid == 0) {
         stalls = false;
@@ -371,14 +381,14 @@ static void a_changed_password_ends_no_lock(void **state)
     password_set("first");
     password_write("", "first", "");
     sleep_ms(300); /* the server has read its rules */
-    assert_status_err(HF_OK, hf_open(&client, password_url(), HF_CLIENT_OPTIONS(.watchdog_ms = 9000), &err), &err);
+    assert_status_err(HF_OK, hf_open(&client, password_url(), DB_OPTIONS(.watchdog_ms = 6000), &err), &err);
     lock = must_mutex(client, "password", NULL);
     must_acquire(lock, HF_NOWAIT);
     password_set(token);
     assert_true(dbserver_cut(&server));
     sleep_ms(1000);
     password_write("", token, "");
-    sleep_ms(12000);
+    sleep_ms(5500); /* more than a lease has passed since the cut */
     assert_true(hf_left(lock) > 0);
     must_release(lock);
     hf_free(lock);
@@ -397,7 +407,7 @@ static void a_password_file_that_looks_right_is_told(void **state)
         hf_client *client;
         hf_error   err;
         password_write(odd[i][0], "second", odd[i][1]);
-        assert_status_err(HF_EREFUSED, hf_open(&client, password_url(), NULL, &err), &err);
+        assert_status_err(HF_EREFUSED, hf_open(&client, password_url(), DB_OPTIONS(), &err), &err);
         assert_non_null(strstr(err.text, odd[i][2]));
     }
     password_write("", "second", "");

@@ -49,6 +49,15 @@ static int64_t count(party *p, const char *sql)
     return strtoll(text, NULL, 10);
 }
 
+/* Ends the lease of the claim with this ticket. */
+static void expire(int64_t ticket)
+{
+    char sql[100];
+
+    snprintf(sql, sizeof sql, "UPDATE holdfast_claim SET expires_us=1 WHERE ticket=%lld", (long long)ticket);
+    count(b, sql);
+}
+
 /* A delayed attempt arrives after its claim was released (rule 3 of <holdfast/store.h>). */
 static void an_attempt_after_its_release(void **state)
 {
@@ -247,9 +256,7 @@ static void an_expired_one_leaves_no_row(void **state)
     release(a, &one);
     before = idle_names();
     one = claim_new_id(one);
-    one.lease_ms = SHORT_MS;
-    must_grant(a, &one);
-    sleep_ms(2 * SHORT_MS);
+    expire(must_grant(a, &one));
     assert_false(release(a, &one).found);
     assert_int_equal(count(b, "SELECT COUNT(*) FROM holdfast_claim"), rows);
     assert_idle(before - 1);
@@ -265,9 +272,7 @@ static void the_sweep_takes_what_is_idle(void **state)
     must_grant(a, &held);
     fence = must_grant(a, &idle);
     release(a, &idle);
-    dead.lease_ms = SHORT_MS;
-    must_grant(a, &dead);
-    sleep_ms(2 * SHORT_MS);
+    expire(must_grant(a, &dead));
     sweep_all(b);
     assert_int_equal(count(a, "SELECT COUNT(*) FROM holdfast_lock"), 0);
     assert_int_equal(count(a, "SELECT COUNT(*) FROM holdfast_claim WHERE mode<>0"), 1); /* the one that is held */
@@ -324,6 +329,68 @@ static void a_break_is_remembered_as_long_as_the_place(void **state)
     assert_int_equal(count(a, "SELECT COUNT(*) FROM holdfast_claim WHERE mode=0 AND expires_us>queued_us+590000000"),
                      1);
     assert_true(release(a, &one).found);
+}
+
+#define WORKERS 2 /* as in workers.c */
+#define BURST 20
+
+static struct {
+    atomic_int  attempts_done, attempts_before_renewal;
+    atomic_bool renewed;
+    int64_t     until_us;
+} burst;
+
+/* The later attempts hold their worker until the renewal is done, so the result does not depend on scheduling. */
+static void burst_attempt_done(hf_request *request)
+{
+    (void)request;
+    if (++burst.attempts_done <= WORKERS)
+        return;
+    while (!burst.renewed && hf__now_us() < burst.until_us)
+        sleep_ms(1);
+}
+
+static void burst_renewal_done(hf_request *request)
+{
+    (void)request;
+    burst.attempts_before_renewal = burst.attempts_done;
+    burst.renewed = true;
+}
+
+/* The test holds all connections while it queues the attempts, and then the renewal. */
+static void renewals_go_before_queued_attempts(void **state)
+{
+    hf__db    *db = (hf__db *)party_store(a);
+    int64_t    deadline_us = hf__after_ms(hf__now_us(), 60000);
+    hf_claim   held = claim_first(&kind_mutex, "burst"), claims[BURST];
+    hf_renewal renewal = {.claim = &held, .lease_ms = LONG_MS};
+    hf_request attempts[BURST];
+    hf_request renewing = {.verb = HF_VERB_RENEW,
+                           .renewals = &renewal,
+                           .count = 1,
+                           .deadline_us = deadline_us,
+                           .done = burst_renewal_done};
+    hf__slot  *slots[HF__POOL_SLOTS];
+
+    (void)state;
+    must_grant(a, &held);
+    burst.until_us = hf__after_ms(hf__now_us(), 20000);
+    for (int i = 0; i < HF__POOL_SLOTS; i++)
+        slots[i] = hf__pool_take(&db->pool, i, false, deadline_us);
+    for (int i = 0; i < BURST; i++) {
+        claims[i] = claim_second(&kind_mutex, "burst");
+        attempts[i] = (hf_request){
+            .verb = HF_VERB_ATTEMPT, .claim = &claims[i], .deadline_us = deadline_us, .done = burst_attempt_done};
+        hf__db_begin(&db->base, &attempts[i]);
+    }
+    hf__db_begin(&db->base, &renewing);
+    for (int i = 0; i < HF__POOL_SLOTS; i++)
+        hf__pool_return(&db->pool, slots[i]);
+    while (!burst.renewed || burst.attempts_done < BURST)
+        sleep_ms(1);
+    assert_in_range(burst.attempts_before_renewal, 0, 2 * WORKERS);
+    assert_int_equal(renewal.answer, HF_RENEWAL_RENEWED);
+    assert_true(release(a, &held).found);
 }
 
 /* Names that differ in case, trailing spaces, encoding, or the last of 1,024 bytes are different locks. */
@@ -390,6 +457,7 @@ int db_inside_run(const hf_store_ops *ops, const char *url)
         cmocka_unit_test(the_sweep_takes_what_is_idle),
         cmocka_unit_test(a_break_over_another_connection_rings),
         cmocka_unit_test(a_break_is_remembered_as_long_as_the_place),
+        cmocka_unit_test(renewals_go_before_queued_attempts),
         cmocka_unit_test(names_are_bytes),
     };
 

@@ -99,7 +99,7 @@ static void create_no_makes_nothing(void **state)
 
     (void)state;
     place_make("bare");
-    assert_status_err(HF_EREFUSED, hf_open(&client, place_url("bare", "?create=no"), NULL, &err), &err);
+    assert_status_err(HF_EREFUSED, hf_open(&client, place_url("bare", "?create=no"), DB_OPTIONS(), &err), &err);
     assert_non_null(strstr(err.text, "holdfast schema"));
     assert_string_equal(db_ask("SELECT COUNT(*) FROM information_schema.tables WHERE table_schema='bare'"), "0");
     must_close(db_open(place_url("bare", "")));
@@ -118,7 +118,7 @@ static void what_is_wrong_is_told_as_such(void **state)
     for (size_t i = 0; i < 2; i++) {
         hf_client *client;
         hf_error   err;
-        assert_status_err(HF_EREFUSED, hf_open(&client, wrong[i], NULL, &err), &err);
+        assert_status_err(HF_EREFUSED, hf_open(&client, wrong[i], DB_OPTIONS(), &err), &err);
         assert_null(strstr(err.text, ":wrong@"));
     }
 }

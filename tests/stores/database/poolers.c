@@ -55,7 +55,7 @@ static pid_t pooler_start(int sessions)
     snprintf(text, sizeof text,
              "[databases]\npostgres = host=127.0.0.1 port=%d dbname=postgres\n[pgbouncer]\nlisten_addr=127.0.0.1\n"
              "listen_port=%d\nunix_socket_dir=\nauth_type=trust\nauth_file=pooler.users\npool_mode=transaction\n"
-             "default_pool_size=%d\n",
+             "default_pool_size=%d\nserver_login_retry=1\n",
              server.port, pooler_port, sessions);
     pooler_write("pooler.ini", text);
     pooler_write("pooler.users", "\"app\" \"\"\n");
@@ -109,8 +109,8 @@ static hf_client *pooler_open(void)
     hf_error   err;
     int        status = HF_EUNREACHABLE;
 
-    for (int i = 0; i < 100 && status == HF_EUNREACHABLE; i++, sleep_ms(50))
-        status = hf_open(&client, pooler_url(""), NULL, &err);
+    for (int i = 0; i < 600 && status == HF_EUNREACHABLE; i++, sleep_ms(50))
+        status = hf_open(&client, pooler_url(""), HF_CLIENT_OPTIONS(.server_timeout_ms = 5000), &err);
     assert_status_err(HF_OK, status, &err);
     return client;
 }
@@ -262,8 +262,8 @@ static void a_full_queue_of_notifications_refuses_no_release(void **state)
         acquirer_start(&w[i], waiters[i], 60000, 0);
     }
     must_come_to(client, "full", 1, WAITERS);
-    listener = dbserver_sql_start(&server, "LISTEN x; COMMIT; BEGIN; SELECT pg_sleep(60)");
-    sleep_ms(1000);
+    listener = dbserver_sql_start(&server, "LISTEN x; COMMIT; BEGIN; SELECT pg_sleep(300)");
+    db_await("SELECT count(*) FROM pg_stat_activity WHERE wait_event='PgSleep'", 1, 1);
     for (int i = 0; i < 200; i++)
         if (!dbserver_sql(&server, "SELECT pg_notify('x',repeat('x',7900))", NULL, 0))
             break;

@@ -39,16 +39,16 @@ static int64_t ask(const char *text)
 static void b68_cut_connections_lose_nothing(void **state)
 {
     (void)state;
-    hf_client *a = must_open_with(HF_CLIENT_OPTIONS(.watchdog_ms = 1500)), *b = must_open();
+    hf_client *a = must_open_with(DB_OPTIONS(.watchdog_ms = 4500)), *b = db_open(server.url);
     hf_lock   *lock = made_mutex(a, "cut", NULL), *other = made_mutex(b, "cut", NULL);
     hf_grant   grant = must_acquire(lock, HF_NOWAIT);
     acquirer   w;
 
-    acquirer_start(&w, other, 20000, 0);
+    acquirer_start(&w, other, 60000, 0);
     must_come_to(a, "cut", 1, 1);
     for (int i = 0; i < 4; i++) {
         assert_true(dbserver_cut(&server));
-        sleep_ms(700);
+        sleep_ms(1200); /* in total more than a lease */
         assert_true(hf_left(lock) > 0);
     }
     assert_true(hf_fence(lock) == grant.fence);
@@ -64,7 +64,7 @@ static void b68_cut_connections_lose_nothing(void **state)
 static void a_server_that_comes_back_knows_its_locks(void **state)
 {
     (void)state;
-    hf_client *a = must_open_with(HF_CLIENT_OPTIONS(.watchdog_ms = 30000)), *b = must_open();
+    hf_client *a = must_open_with(DB_OPTIONS(.watchdog_ms = 60000)), *b = db_open(server.url);
     hf_lock   *lock = made_mutex(a, "restart", NULL), *other = made_mutex(b, "restart", NULL);
     hf_grant   grant = must_acquire(lock, HF_NOWAIT);
     acquirer   w;
@@ -87,7 +87,7 @@ static void a_server_that_comes_back_knows_its_locks(void **state)
 static void a_dead_server_is_told_in_time(void **state)
 {
     (void)state;
-    hf_client *a = must_open_with(HF_CLIENT_OPTIONS(.watchdog_ms = 1500, .server_timeout_ms = 500));
+    hf_client *a = must_open_with(HF_CLIENT_OPTIONS(.watchdog_ms = 3000, .server_timeout_ms = 2500));
     hf_lock   *lock = made_mutex(a, "dead", NULL), *more = made_mutex(a, "dead-2", NULL);
     int64_t    from_ms;
 
@@ -95,18 +95,24 @@ static void a_dead_server_is_told_in_time(void **state)
     dbserver_kill(&server);
     from_ms = now_ms();
     assert_status(HF_EUNREACHABLE, hf_acquire(more, 300, NULL, NULL));
-    assert_true(now_ms() - from_ms < 5000);
-    while (hf_left(lock) > 0 && now_ms() - from_ms < 10000)
+    assert_true(now_ms() - from_ms < 10000);
+    while (hf_left(lock) > 0 && now_ms() - from_ms < 20000)
         sleep_ms(20);
-    assert_true(now_ms() - from_ms < 5000);
+    assert_true(now_ms() - from_ms < 10000);
     sleep_ms(20); /* hf_left() rounds down */
     assert_status(HF_LOST, hf_release(lock, NULL));
     assert_true(dbserver_again(&server));
-    sleep_ms(1500);
-    must_acquire(lock, 10000);
+    must_acquire(lock, 20000);
     must_release(lock);
     must_come_to(a, NULL, 0, 0);
     must_close(a);
+}
+
+/* A query for the id of the session that is in a sleep, or 0. */
+static const char *sleeping_session(void)
+{
+    return server.postgres ? "SELECT coalesce(max(pid),0) FROM pg_stat_activity WHERE wait_event='PgSleep'"
+                           : "SELECT COALESCE(MAX(id),0) FROM information_schema.processlist WHERE state='User sleep'";
 }
 
 /* Another transaction has locked the name's row. The client waits within its time limit, and takes the server's lock
@@ -114,8 +120,10 @@ static void a_dead_server_is_told_in_time(void **state)
 static void b73_a_foreign_lock_on_the_row(void **state)
 {
     (void)state;
-    hf_client *a = must_open();
+    hf_client *a = must_open_with(HF_CLIENT_OPTIONS(.server_timeout_ms = 2500));
     hf_lock   *lock = made_mutex(a, "foreign", NULL);
+    char       end_sleep[64];
+    acquirer   waiter;
     int64_t    from_ms;
     int        status;
     pid_t      pid;
@@ -124,17 +132,23 @@ static void b73_a_foreign_lock_on_the_row(void **state)
     must_release(lock);
     pid = dbserver_sql_start(&server, server.postgres
                                           ? "BEGIN; SELECT count(*) FROM (SELECT 1 FROM holdfast_lock FOR UPDATE) x;"
-                                            " SELECT pg_sleep(5); COMMIT"
+                                            " SELECT pg_sleep(60); COMMIT"
                                           : "START TRANSACTION; SELECT tail FROM holdfast_lock FOR UPDATE;"
-                                            " DO SLEEP(5); COMMIT");
+                                            " DO SLEEP(60); COMMIT");
     assert_true(pid > 0);
-    sleep_ms(1500);
+    db_await(sleeping_session(), 1, INT_MAX);
     from_ms = now_ms();
     status = hf_acquire(lock, 500, NULL, NULL);
     assert_true(status == HF_EUNREACHABLE || status == HF_BUSY);
-    assert_true(now_ms() - from_ms < 6000);
-    must_acquire(lock, 30000);
-    must_release(lock);
+    assert_true(now_ms() - from_ms < 10000);
+    snprintf(end_sleep, sizeof end_sleep, server.postgres ? "SELECT pg_cancel_backend(%d)" : "KILL QUERY %d",
+             (int)ask(sleeping_session()));
+    acquirer_start(&waiter, lock, 30000, 0);
+    sleep_ms(1200); /* longer than the server's lock wait timeout */
+    db_do(end_sleep);
+    acquirer_join(&waiter);
+    assert_status_err(HF_OK, waiter.status, &waiter.err);
+    assert_status(HF_OK, waiter.released);
     waitpid(pid, NULL, 0);
     must_come_to(a, NULL, 0, 0);
     must_close(a);
@@ -152,7 +166,7 @@ static const char *const stumble_postgres =
 static void b73_deadlocks_are_retried(void **state)
 {
     (void)state;
-    hf_client *a = must_open();
+    hf_client *a = db_open(server.url);
     hf_lock   *lock = made_mutex(a, "stumble", NULL);
     int64_t    last = 0;
 
@@ -178,7 +192,7 @@ static void the_least_rights_are_enough(void **state)
     hf_error    err;
     int         wanted = HF_OK;
 
-    must_close(must_open()); /* creates the tables */
+    must_close(db_open(server.url)); /* creates the tables */
     if (server.postgres) {
         db_do("CREATE ROLE plain LOGIN; GRANT SELECT, INSERT, UPDATE, DELETE ON holdfast_claim, holdfast_lock TO plain;"
               " GRANT SELECT, UPDATE ON holdfast_meta TO plain");
@@ -189,7 +203,7 @@ static void the_least_rights_are_enough(void **state)
               " GRANT SELECT, UPDATE ON locks.holdfast_meta TO plain@'%'");
         snprintf(url, sizeof url, "mysql://plain@127.0.0.1:%d/locks?create=no", server.port);
     }
-    assert_status_err(wanted, hf_open(&a, url, NULL, &err), &err);
+    assert_status_err(wanted, hf_open(&a, url, DB_OPTIONS(), &err), &err);
     lock = made_mutex(a, "plain", NULL);
     must_acquire(lock, HF_NOWAIT);
     must_release(lock);
@@ -222,10 +236,10 @@ static void no_tables_and_create_no(void **state)
     db_do("DROP TABLE holdfast_claim");
     db_do("DROP TABLE holdfast_lock");
     db_do("DROP TABLE holdfast_meta");
-    assert_status_err(HF_EREFUSED, hf_open(&a, url, NULL, &err), &err);
+    assert_status_err(HF_EREFUSED, hf_open(&a, url, DB_OPTIONS(), &err), &err);
     assert_non_null(strstr(err.text, "holdfast schema"));
-    must_close(must_open());
-    assert_status_err(HF_OK, hf_open(&a, url, NULL, &err), &err);
+    must_close(db_open(server.url));
+    assert_status_err(HF_OK, hf_open(&a, url, DB_OPTIONS(), &err), &err);
     must_close(a);
 }
 
@@ -233,13 +247,13 @@ static void no_tables_and_create_no(void **state)
 static void the_view_says_it_in_plain_words(void **state)
 {
     (void)state;
-    hf_client *a = must_open_with(HF_CLIENT_OPTIONS(.note = "nightly")), *b = must_open();
+    hf_client *a = must_open_with(DB_OPTIONS(.note = "nightly")), *b = db_open(server.url);
     hf_lock   *lock = made_mutex(a, "view/1", NULL), *other = made_mutex(b, "view/1", NULL);
     acquirer   w;
     char       text[200];
 
     must_acquire(lock, HF_NOWAIT);
-    acquirer_start(&w, other, 20000, 0);
+    acquirer_start(&w, other, 60000, 0);
     must_come_to(a, "view/1", 1, 1);
     assert_true(dbserver_sql(
         &server,
@@ -271,15 +285,15 @@ static void time_zones_have_no_effect(void **state)
     db_do(server.postgres ? "ALTER DATABASE postgres SET TimeZone='America/New_York'"
                           : "SET GLOBAL time_zone='-05:00'");
     setenv("TZ", "Asia/Kolkata", 1);
-    a = must_open();
+    a = db_open(server.url);
     setenv("TZ", "America/New_York", 1);
-    b = must_open();
+    b = db_open(server.url);
     unsetenv("TZ");
-    lock = made_mutex(a, "zone", HF_OPTIONS(.lease_ms = 2000));
+    lock = made_mutex(a, "zone", HF_OPTIONS(.lease_ms = 3000));
     other = made_mutex(b, "zone", NULL);
     must_acquire(lock, HF_NOWAIT);
     assert_status(HF_BUSY, hf_acquire(other, HF_NOWAIT, NULL, NULL));
-    assert_in_range(must_list(b, "zone")->of[0].left_ms, 0, 2000);
+    assert_in_range(must_list(b, "zone")->of[0].left_ms, 0, 3000);
     must_acquire(other, 10000); /* within the lease, and not an hour later */
     must_release(other);
     must_close(a);

@@ -17,14 +17,14 @@ static const char *own_url(void)
     return db_url("app", server.postgres ? "postgres" : "locks", "");
 }
 
-static int64_t sessions(void)
+static const char *count_sessions(void)
 {
     const char *sql = "SELECT COUNT(*) FROM information_schema.processlist"
                       " WHERE db='locks' AND id<>CONNECTION_ID()";
 
     if (server.postgres)
         sql = "SELECT count(*) FROM pg_stat_activity WHERE application_name='holdfast'";
-    return atoll(db_ask(sql));
+    return sql;
 }
 
 /* The session starts without autocommit, serializable, read-only, or with other formats for bytes and text. */
@@ -143,11 +143,11 @@ static void b70_many_names_and_many_failures(void **state)
         must_acquire(held[i], 5000);
     }
     assert_status(HF_BUSY, hf_acquire(refused, HF_NOWAIT, NULL, NULL));
-    before = sessions();
+    before = atoll(db_ask(count_sessions()));
     assert_true(before > 0 && before < 20);
     for (int i = 0; i < FAILURES; i++)
         assert_status(HF_BUSY, hf_acquire(refused, HF_NOWAIT, NULL, NULL));
-    assert_int_equal(sessions(), before);
+    db_await(count_sessions(), 1, before + 2); /* each client's sweep may have opened one */
     for (int i = 0; i < NAMES; i++) {
         assert_true(hf_left(held[i]) > 0);
         must_release(held[i]);
@@ -156,8 +156,7 @@ static void b70_many_names_and_many_failures(void **state)
     hf_free(refused);
     must_close(a);
     must_close(b);
-    sleep_ms(200);
-    assert_int_equal(sessions(), 0);
+    db_await(count_sessions(), 0, 0);
 }
 
 /* Counts the sockets that a newly started program inherits. */
@@ -186,8 +185,7 @@ static void b65_a_program_that_is_started_has_no_session(void **state)
     must_acquire(holder, 5000);
     acquirer_start(&w, waiter, 30000, 0);
     must_come_to(a, "child", 1, 1);
-    sleep_ms(500); /* by now it listens */
-    assert_true(sessions() >= 3);
+    db_await(count_sessions(), 3, INT_MAX); /* both clients and the listener */
     assert_int_equal(sockets_of_a_child(), before);
     must_release(holder);
     acquirer_join(&w);
@@ -249,12 +247,14 @@ static int outlive(void)
 
     signal(SIGPIPE, SIG_DFL);
     sigaction(SIGPIPE, NULL, &before);
-    bool holds = hf_open(&client, own_url(), HF_CLIENT_OPTIONS(.server_timeout_ms = 1000), NULL) == HF_OK &&
+    bool holds = hf_open(&client, own_url(), HF_CLIENT_OPTIONS(.server_timeout_ms = 5000), NULL) == HF_OK &&
                  hf_mutex(&lock, client, "pipe", NULL, NULL) == HF_OK && hf_acquire(lock, 10000, NULL, NULL) == HF_OK;
     kill(getppid(), SIGUSR1); /* the parent may now kill the server */
     if (!holds)
         return 1;
-    sleep_ms(1500);
+    while (kill(server.pid, 0) == 0)
+        sleep_ms(10);
+    sleep_ms(200); /* PostgreSQL's backends exit after their parent */
     for (int i = 0; i < 2; i++)
         hf_renew(lock, 60000, NULL);
     hf_release(lock, NULL);

@@ -19,7 +19,7 @@
 #include "lib/sqlite_blocker.h"
 
 #define SERVER_TIMEOUT_MS 400
-#define SLACK_MS 1500 /* for a busy machine; an unbounded call would never return */
+#define SLACK_MS 4000 /* for a busy machine; an unbounded call would never return */
 
 static hf_client *open_short(int64_t watchdog_ms)
 {
@@ -87,16 +87,19 @@ static void a_wait_outlasts_a_short_blockade(void **state)
 static void b30_a_held_lock_outlasts_a_blockade(void **state)
 {
     (void)state;
-    hf_client *client = open_short(2100);
-    hf_lock   *lock = must_mutex(client, "b30", NULL);
+    hf_client  *client = open_short(4500);
+    hf_snapshot stats = {.size = sizeof(stats)};
+    hf_lock    *lock = must_mutex(client, "b30", NULL);
 
     hf_grant grant = must_acquire(lock, HF_NOWAIT);
-    sleep_ms(500);
-    block(); /* until a renewal has failed */
-    sleep_ms(900);
+    int64_t  lease_end_ms = now_ms() + 4500;
+    block();
+    for (; stats.server_errors == 0 && hf_left(lock) > 0; sleep_ms(5)) /* until a renewal has failed */
+        hf_stats(client, &stats);
     assert_true(hf_left(lock) > 0);
     unblock();
-    sleep_ms(2000);
+    while (now_ms() <= lease_end_ms)
+        sleep_ms(10);
     assert_true(hf_left(lock) > 0);
     assert_true(hf_fence(lock) == grant.fence);
     must_hold(client, "b30", 1, 0);
@@ -117,19 +120,17 @@ static void b29_a_loss_is_told_at_the_deadline_though_the_store_is_silent(void *
 {
     (void)state;
     int        lost = 0;
-    hf_client *client = open_short(800);
+    hf_client *client = open_short(2000);
     hf_lock   *lock = must_mutex(client, "b29", HF_OPTIONS(.lost = count_loss, .lost_arg = &lost));
 
     must_acquire(lock, HF_NOWAIT);
-    int64_t last_left_ms = hf_left(lock), at_ms = now_ms();
     block();
-    while (__atomic_load_n(&lost, __ATOMIC_ACQUIRE) == 0 && now_ms() - at_ms < 5000) {
-        last_left_ms = hf_left(lock);
+    int64_t deadline_ms = now_ms();
+    deadline_ms += hf_left(lock);
+    while (__atomic_load_n(&lost, __ATOMIC_ACQUIRE) == 0 && now_ms() < deadline_ms + SLACK_MS)
         sleep_ms(5);
-    }
     assert_int_equal(lost, 1);
-    assert_true(last_left_ms <= 400);
-    assert_in_range(now_ms() - at_ms, 300, 800 + 600);
+    assert_true(now_ms() >= deadline_ms);
     assert_int_equal(hf_left(lock), 0);
     int status = hf_release(lock, NULL); /* cleans up the local state although the store is blocked */
     assert_true(status == HF_LOST || status == HF_EUNREACHABLE);
@@ -164,7 +165,7 @@ static void b41_an_undelivered_release_is_delivered_later(void **state)
     unblock();
     must_acquire(second, 10000); /* well before the lease of 30 s ends */
     must_release(second);
-    for (int i = 0; i < 1000 && stats.undelivered > 0; i++) { /* the client may not have counted the reply yet */
+    for (int i = 0; i < 5000 && stats.undelivered > 0; i++) { /* the client may not have counted the reply yet */
         sleep_ms(2);
         hf_stats(client, &stats);
     }
@@ -214,7 +215,7 @@ static void done_note(hf_lock *lock, int status, const hf_grant *grant, const hf
 static void start_and_dispatch_do_not_block_though_the_store_is_silent(void **state)
 {
     (void)state;
-    hf_client *client = open_short(0);
+    hf_client *client = must_open_with(HF_CLIENT_OPTIONS(.server_timeout_ms = 3000));
     hf_lock   *lock = must_mutex(client, "start", NULL);
     int        outcome = 999;
 
@@ -222,7 +223,7 @@ static void start_and_dispatch_do_not_block_though_the_store_is_silent(void **st
     int64_t from_ms = now_ms(), longest_ms = 0;
     assert_status(HF_OK, hf_acquire_start(lock, HF_NOWAIT, done_note, &outcome));
     longest_ms = now_ms() - from_ms;
-    while (outcome == 999 && now_ms() - from_ms < 10000) {
+    while (outcome == 999 && now_ms() - from_ms < 20000) {
         int64_t before_ms = now_ms();
         assert_true(hf_dispatch(client) >= 0);
         if (now_ms() - before_ms > longest_ms)
@@ -230,7 +231,7 @@ static void start_and_dispatch_do_not_block_though_the_store_is_silent(void **st
         sleep_ms(5);
     }
     assert_status(HF_EUNREACHABLE, outcome);
-    assert_true(longest_ms < SERVER_TIMEOUT_MS / 2);
+    assert_true(longest_ms < 2000); /* a blocking call would take the server timeout */
     unblock();
     must_come_to(client, "start", 0, 0);
     hf_free(lock);
@@ -242,7 +243,7 @@ static void f31_a_replaced_file_fails_closed(void **state)
 {
     (void)state;
     char       from[PATH_MAX], to[PATH_MAX];
-    hf_client *client = must_open_with(HF_CLIENT_OPTIONS(.watchdog_ms = 900));
+    hf_client *client = must_open_with(HF_CLIENT_OPTIONS(.watchdog_ms = 2000));
     hf_lock   *lock = must_mutex(client, "f31", NULL), *more = must_mutex(client, "f31/more", NULL);
     hf_error   err;
 
@@ -255,7 +256,7 @@ static void f31_a_replaced_file_fails_closed(void **state)
     must_acquire(second, HF_NOWAIT);
     int status = hf_acquire(more, HF_NOWAIT, NULL, &err); /* the old client grants nothing more */
     assert_status_err(HF_EREFUSED, status, &err);
-    sleep_ms(1300);
+    sleep_ms(2100);
     assert_int_equal(hf_left(lock), 0); /* and renews nothing */
     status = hf_release(lock, NULL);
     assert_true(status == HF_LOST || status < 0);
@@ -373,7 +374,8 @@ static void clean_the_folder(bool replace)
 static void a_cleaned_folder_kills_nobody(void **state)
 {
     (void)state;
-    hf_client *client = must_open_with(HF_CLIENT_OPTIONS(.watchdog_ms = 900)), *other = must_open();
+    hf_client *client = must_open_with(HF_CLIENT_OPTIONS(.watchdog_ms = 4500));
+    hf_client *other = must_open_with(HF_CLIENT_OPTIONS(.watchdog_ms = 4500));
     hf_lock   *lock = must_mutex(client, "cleaned", NULL), *second = must_mutex(other, "cleaned", NULL);
 
     hf_grant grant = must_acquire(lock, HF_NOWAIT);

@@ -36,7 +36,7 @@ static void crowd_of_processes(void **state)
     print_message("crowd: %lld grants, %lld timeouts\n", atomic_load(&page->grants), atomic_load(&page->timeouts));
     assert_int_equal(atomic_load(&page->violations), 0);
     assert_int_equal(atomic_load(&page->fence_faults), 0);
-    assert_true(atomic_load(&page->grants) > 200);
+    assert_true(atomic_load(&page->grants) > CROWD_GRANTS_MIN);
     munmap(page, sizeof *page);
 }
 
@@ -92,7 +92,7 @@ static void nobody_starves_while_all_are_busy(void **state)
 /* The write queue's page is a mapped file. Truncating it, as a copy over it does, must not crash a client. */
 static void a_cut_queue_ends_nobody(void **state)
 {
-    int64_t until_us = hf__after_ms(hf__now_us(), 3000);
+    int64_t until_us = hf__after_ms(hf__now_us(), 3000), limit_us = hf__after_ms(until_us, 20000);
     pid_t   pids[BUSY / 2];
     int     how, cuts = 0;
 
@@ -106,7 +106,7 @@ static void a_cut_queue_ends_nobody(void **state)
             _exit(0);
         }
     }
-    for (; hf__now_us() < until_us; sleep_ms(20))
+    for (; hf__now_us() < until_us || (cuts == 0 && hf__now_us() < limit_us); sleep_ms(20))
         cuts += truncate(PROCESS_FILE "-clients/.write-queue", 0) == 0;
     assert_true(cuts > 0);
     for (int i = 0; i < BUSY / 2; i++) {

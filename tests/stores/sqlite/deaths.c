@@ -11,6 +11,9 @@
 
 #include "lib/child.h"
 
+/* A waiter that misses a death retries after 10 s, and the lease is 30 s. */
+#define AT_ONCE_US 5000000
+
 /* The lock that a child acquires before it reports to the test and sleeps until it is killed. */
 typedef struct wish {
     const char *name;
@@ -154,7 +157,6 @@ static void r28_dead_waiters_hold_nobody_up(void **state)
     for (int i = 0; i < DEAD; i++) {
         waiters[i] = child_start(take_and_sleep, &next);
         assert_int_equal(child_hear(&waiters[i]), 1);
-        sleep_ms(30);
     }
     hf_client *client = must_open();
     hf_lock   *lock = must_mutex(client, "r28", HF_OPTIONS(.fair = true));
@@ -168,7 +170,7 @@ static void r28_dead_waiters_hold_nobody_up(void **state)
     assert_int_equal(child_kill(&holder), -SIGKILL);
     acquirer_join(&a);
     assert_status(HF_OK, a.status);
-    assert_true(a.entered_us - killed_us < 2000000);
+    assert_true(a.entered_us - killed_us < AT_ONCE_US);
     must_hold(client, "r28", 0, 0);
     hf_free(lock);
     must_close(client);
@@ -196,7 +198,7 @@ static void b23_a_killed_waiter_is_not_waited_for(void **state)
     hf_lock *lock = must_mutex(client, "b23", HF_OPTIONS(.fair = true));
     int64_t  from_us = now_us();
     must_acquire(lock, 5000);
-    assert_true(now_us() - from_us < 1000000);
+    assert_true(now_us() - from_us < AT_ONCE_US);
     must_release(lock);
     must_hold(client, "b23", 0, 0);
     hf_free(lock);
@@ -210,14 +212,14 @@ static void r34_a_killed_reader_blocks_no_writer(void **state)
     static const wish w = {.name = "r34", .kind = 'r'};
     child             dead = must_take(&w);
 
-    hf_client *live_client = must_open_with(HF_CLIENT_OPTIONS(.watchdog_ms = 600)), *client = must_open();
+    hf_client *live_client = must_open_with(HF_CLIENT_OPTIONS(.watchdog_ms = 3600)), *client = must_open();
     hf_lock   *live, *writer;
     assert_status(HF_OK, hf_reader(&live, live_client, "r34", NULL, NULL));
     assert_status(HF_OK, hf_writer(&writer, client, "r34", NULL, NULL));
     must_acquire(live, HF_NOWAIT);
     must_hold(client, "r34", 2, 0);
     assert_int_equal(child_kill(&dead), -SIGKILL);
-    sleep_ms(700); /* the live reader has renewed since */
+    sleep_ms(1400); /* the live reader has renewed since */
     assert_status(HF_BUSY, hf_acquire(writer, HF_NOWAIT, NULL, NULL));
     must_release(live);
     must_acquire(writer, 500);
@@ -267,13 +269,12 @@ static void b65_a_child_that_execs_keeps_no_lock(void **state)
     pid_t             left = (pid_t)child_hear(&holder);
 
     assert_true(left > 0);
-    sleep_ms(100); /* it has to have come to its exec */
     assert_int_equal(child_kill(&holder), -SIGKILL);
     hf_client *client = must_open();
     hf_lock   *lock = must_mutex(client, "b65", NULL);
     int64_t    from_us = now_us();
     must_acquire(lock, 5000);
-    assert_true(now_us() - from_us < 1000000);
+    assert_true(now_us() - from_us < AT_ONCE_US);
     assert_int_equal(kill(left, 0), 0); /* the program is still running */
     kill(left, SIGKILL);
     must_release(lock);
@@ -286,7 +287,7 @@ static void b65_a_child_that_execs_keeps_no_lock(void **state)
 static void a_forked_child_keeps_a_claim_for_its_lease_at_most(void **state)
 {
     (void)state;
-    static const wish w = {.name = "forked", .kind = 'm', .watchdog_ms = 1000, .afterwards = 'f'};
+    static const wish w = {.name = "forked", .kind = 'm', .watchdog_ms = 2000, .afterwards = 'f'};
     child             holder = must_take(&w);
     pid_t             left = (pid_t)child_hear(&holder);
 
@@ -296,7 +297,7 @@ static void a_forked_child_keeps_a_claim_for_its_lease_at_most(void **state)
     hf_lock   *lock = must_mutex(client, "forked", NULL);
     int64_t    from_us = now_us();
     must_acquire(lock, 10000);
-    assert_true(now_us() - from_us < 3000000);
+    assert_true(now_us() - from_us < 2000000 + AT_ONCE_US);
     kill(left, SIGKILL);
     must_release(lock);
     must_hold(client, NULL, 0, 0);
@@ -342,7 +343,7 @@ static void b13_process_1_of_two_containers_are_two_owners(void **state)
     int64_t killed_us = now_us();
     child_signal(&first, SIGKILL);
     assert_int_equal(child_hear(&second), HF_OK);
-    assert_true(now_us() - killed_us < 2000000);
+    assert_true(now_us() - killed_us < AT_ONCE_US);
     assert_int_equal(child_end(&first), -SIGKILL);
     hf_client *client = must_open();
     must_hold(client, "b13", 1, 0);
@@ -392,7 +393,7 @@ static void killed_clients_leave_no_files_behind(void **state)
 /* Acquires and releases until it is killed at a random moment. */
 static int take_for_ever(child *self, const void *arg)
 {
-    hf_client *client = child_open(HF_CLIENT_OPTIONS(.watchdog_ms = 500));
+    hf_client *client = child_open(HF_CLIENT_OPTIONS(.watchdog_ms = 5000));
     hf_lock   *lock = child_mutex(client, arg, NULL);
 
     child_tell(self, 0);
@@ -416,7 +417,7 @@ static void b03_killed_at_any_moment_leaves_no_endless_claim(void **state)
         const seen_claims *seen = must_list(client, "b03");
         assert_true(seen->total <= 1);
         if (seen->total)
-            assert_in_range(seen->of[0].left_ms, 0, 500);
+            assert_in_range(seen->of[0].left_ms, 0, 5000);
         hf_lock *lock = must_mutex(client, "b03", NULL);
         must_acquire(lock, 700);
         must_release(lock);

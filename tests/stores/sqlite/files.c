@@ -397,7 +397,7 @@ static void broken_bells_raise_nothing(void **state)
     liveness.inode = (int64_t)st.st_ino;
     fifos.dir_fd = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     assert_int_equal(pthread_create(&thread, NULL, run_flicker, &f), 0);
-    for (int i = 0; i < 200000 && delivered < 2000; i++)
+    for (int i = 0; delivered == 0 || (i < 200000 && delivered < 2000); i++)
         delivered += hf__fifos_wake(&fifos, &liveness, &liveness.client) == HF__ALIVE;
     atomic_store(&f.stop, true);
     pthread_join(thread, NULL);
@@ -480,7 +480,7 @@ static void holder_without_a_log_loses(void **state)
     char        file[PATH_MAX + 64];
 
     (void)state;
-    assert_int_equal(hf_open(&client, url_in(folder, "l.db"), HF_CLIENT_OPTIONS(.watchdog_ms = 600), NULL), HF_OK);
+    assert_int_equal(hf_open(&client, url_in(folder, "l.db"), HF_CLIENT_OPTIONS(.watchdog_ms = 2000), NULL), HF_OK);
     assert_int_equal(hf_mutex(&held, client, "held", NULL, NULL), HF_OK);
     assert_int_equal(hf_mutex(&other, client, "other", NULL, NULL), HF_OK);
     assert_int_equal(hf_acquire(held, HF_NOWAIT, NULL, NULL), HF_OK);

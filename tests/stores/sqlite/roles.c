@@ -214,7 +214,7 @@ static int role_crowd(int64_t for_ms, unsigned seed)
     shared_page *page = share_page();
     int64_t      until_us = hf__after_ms(hf__now_us(), for_ms), weight, capacity;
 
-    while (hf__now_us() < until_us) {
+    while (hf__now_us() < until_us || atomic_load(&page->grants) <= CROWD_GRANTS_MIN) {
         unsigned which = (unsigned)rand_r(&seed) % CROWD_NAMES;
         hf_claim claim = crowd_claim(which, &seed, &weight, &capacity);
         if (!enter(p, &claim, rand_r(&seed) % 8 == 0 ? 2 : 20000, NULL)) {

@@ -10,6 +10,7 @@
 #define SOMEBODY 65534 /* user and group of roles that must not be root */
 
 #define CROWD_NAMES 4
+#define CROWD_GRANTS_MIN 200 /* on a slow machine, the processes run until they have more */
 
 typedef struct shared_page {
     struct {
