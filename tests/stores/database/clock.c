@@ -151,7 +151,7 @@ static void other_end(other *o)
 }
 
 /* Each child keeps its lock beyond one lease by renewing. It excludes other clients, and they see true times. */
-static void f22_holders_whose_clock_is_wrong(void **state)
+static void a_wrong_clock_does_not_affect_a_holder(void **state)
 {
     other      others[WRONGS];
     int64_t    fences[WRONGS];
@@ -193,7 +193,7 @@ static void f22_holders_whose_clock_is_wrong(void **state)
 }
 
 /* Each child waits until the test's lease ends, not an hour more or less. */
-static void f22_waiters_whose_clock_is_wrong(void **state)
+static void a_wrong_clock_does_not_affect_a_waiter(void **state)
 {
     other      others[WRONGS];
     hf_grant   grants[WRONGS];
@@ -224,7 +224,7 @@ static void f22_waiters_whose_clock_is_wrong(void **state)
 }
 
 /* The server's clock jumps forward and back by hours, under a client that has already read it. */
-static void b53_a_server_whose_clock_is_set(void **state)
+static void fences_rise_when_the_server_clock_jumps(void **state)
 {
     static const int64_t steps_s[] = {3600, -3600, 0, 60};
     dbserver             own;
@@ -259,9 +259,9 @@ static void b53_a_server_whose_clock_is_set(void **state)
 static int run_cases(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(f22_holders_whose_clock_is_wrong),
-        cmocka_unit_test(f22_waiters_whose_clock_is_wrong),
-        cmocka_unit_test(b53_a_server_whose_clock_is_set),
+        cmocka_unit_test(a_wrong_clock_does_not_affect_a_holder),
+        cmocka_unit_test(a_wrong_clock_does_not_affect_a_waiter),
+        cmocka_unit_test(fences_rise_when_the_server_clock_jumps),
     };
 
     return cmocka_run_group_tests_name("clocks", tests, NULL, NULL);

@@ -20,7 +20,7 @@ static void must_say(const char *url, const char *topic, const char *word)
 /* ---- PostgreSQL -------------------------------------------------------------------------------------------------- */
 
 /* Two roles that find different tables do not exclude each other, unless the URL selects the schema. */
-static void roles_with_schemas_of_their_own_are_told(void **state)
+static void doctor_reports_a_schema_per_role(void **state)
 {
     static const char pin[] = "?options=-csearch_path%3Dalice";
     hf_client        *alice, *bob;
@@ -63,7 +63,7 @@ static void a_name_column_that_folds_case_is_refused(void **state)
     db_must_work(db_url("app", "folds", ""), "folds");
 }
 
-static void a_database_that_is_dumped_is_told(void **state)
+static void doctor_warns_of_dumps_in_a_shared_database(void **state)
 {
     (void)state;
     db_do("CREATE DATABASE shop");
@@ -85,7 +85,7 @@ static void start_with(const char *const *more)
 }
 
 /* The client keeps reconnecting until it reaches a server that accepts writes. */
-static void a_reader_of_a_cluster_is_told(void **state)
+static void a_read_only_server_is_reported_and_retried(void **state)
 {
     static const char *const reader[] = {"--innodb-read-only=ON", NULL};
     hf_client               *client;
@@ -107,7 +107,7 @@ static void a_reader_of_a_cluster_is_told(void **state)
     must_close(client);
 }
 
-static void a_binary_log_that_is_not_synced_is_told(void **state)
+static void doctor_reports_an_unsynced_binary_log(void **state)
 {
     static const char *const log[] = {"--log-bin=log", "--sync-binlog=0", NULL};
 
@@ -121,12 +121,12 @@ static void a_binary_log_that_is_not_synced_is_told(void **state)
 
 int db_doctor_group(void)
 {
-    const struct CMUnitTest postgres[] = {cmocka_unit_test(roles_with_schemas_of_their_own_are_told)};
+    const struct CMUnitTest postgres[] = {cmocka_unit_test(doctor_reports_a_schema_per_role)};
     const struct CMUnitTest mysql[] = {
         cmocka_unit_test(a_name_column_that_folds_case_is_refused),
-        cmocka_unit_test(a_database_that_is_dumped_is_told),
-        cmocka_unit_test(a_reader_of_a_cluster_is_told),
-        cmocka_unit_test(a_binary_log_that_is_not_synced_is_told),
+        cmocka_unit_test(doctor_warns_of_dumps_in_a_shared_database),
+        cmocka_unit_test(a_read_only_server_is_reported_and_retried),
+        cmocka_unit_test(doctor_reports_an_unsynced_binary_log),
     };
 
     return server.postgres ? cmocka_run_group_tests_name("doctor", postgres, NULL, NULL)

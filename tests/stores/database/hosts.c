@@ -116,7 +116,7 @@ static int silent_at(const char *address, int port)
     return fd;
 }
 
-static void a_name_with_a_silent_address_leads_to_the_other(void **state)
+static void a_silent_address_is_skipped(void **state)
 {
     int        fd = silent_at("127.0.0.2", server.port);
     hf_client *client;
@@ -176,7 +176,7 @@ static int option_of(int fd, int level, int option)
 }
 
 /* A firewall silently drops a connection that is idle for minutes, and the next request would time out. */
-static void no_connection_is_silent_for_minutes(void **state)
+static void connections_use_short_keepalives(void **state)
 {
     hf_client *client = db_open(url_at(at_port("127.0.0.1", server.port), ""));
     int        count = 0;
@@ -396,7 +396,7 @@ static void a_changed_password_ends_no_lock(void **state)
 }
 
 /* Editors add characters that the user cannot see. */
-static void a_password_file_that_looks_right_is_told(void **state)
+static void invisible_characters_in_a_password_file_are_reported(void **state)
 {
     static const char *const odd[][3] = {
         {"\xef\xbb\xbf", "", "byte-order mark"}, {"", " ", "space"}, {" ", "", "space"}};
@@ -415,7 +415,7 @@ static void a_password_file_that_looks_right_is_told(void **state)
 }
 
 /* As from a shell: password_file=/dev/fd/63. A pipe gives its password once, and the client connects more than once. */
-static void a_password_comes_by_a_pipe(void **state)
+static void a_password_can_come_from_a_pipe(void **state)
 {
     char       more[64];
     int        ends[2];
@@ -444,16 +444,16 @@ static int run_cases(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_socket_beside_another_host_is_invalid),
-        cmocka_unit_test(a_name_with_a_silent_address_leads_to_the_other),
+        cmocka_unit_test(a_silent_address_is_skipped),
         cmocka_unit_test(an_open_client_leaves_a_silent_host),
-        cmocka_unit_test(no_connection_is_silent_for_minutes),
+        cmocka_unit_test(connections_use_short_keepalives),
         cmocka_unit_test(a_release_does_not_wait_for_name_servers),
         cmocka_unit_test(a_fork_does_not_wait_for_name_servers),
         cmocka_unit_test(many_clients_are_opened_at_once),
         cmocka_unit_test(a_child_of_a_fork_looks_names_up),
         cmocka_unit_test(a_changed_password_ends_no_lock),
-        cmocka_unit_test(a_password_file_that_looks_right_is_told),
-        cmocka_unit_test(a_password_comes_by_a_pipe),
+        cmocka_unit_test(invisible_characters_in_a_password_file_are_reported),
+        cmocka_unit_test(a_password_can_come_from_a_pipe),
     };
 
     return cmocka_run_group_tests_name("hosts", tests, changing_user, NULL);

@@ -59,7 +59,7 @@ static void expire(int64_t ticket)
 }
 
 /* A delayed attempt arrives after its claim was released (rule 3 of <holdfast/store.h>). */
-static void an_attempt_after_its_release(void **state)
+static void an_attempt_after_its_release_is_refused(void **state)
 {
     hf_claim   one = claim_first(&kind_mutex, "late:release"), two = claim_first(&kind_mutex, "late:release");
     hf_request gone = {.verb = HF_VERB_RELEASE, .claim = &one, .unanswered = true};
@@ -96,7 +96,7 @@ static void a_release_in_doubt_leaves_nothing(void **state)
     assert_holds(b, "late:doubt", 0, 0);
 }
 
-static void an_attempt_after_its_time(void **state)
+static void an_attempt_after_its_deadline_is_refused(void **state)
 {
     hf_claim   one = claim_first(&kind_mutex, "late:time");
     hf_request late = {.verb = HF_VERB_ATTEMPT, .claim = &one, .queue = true};
@@ -126,7 +126,7 @@ static void assert_idle(int64_t expected)
 }
 
 /* The column is set only while the queue is empty, and it enables the fast path. */
-static void what_the_idle_row_says(void **state)
+static void the_idle_column_tracks_an_empty_queue(void **state)
 {
     const char *name = "idle:row";
     hf_claim    one = claim_first(&kind_mutex, name), two = claim_first(&kind_mutex, name);
@@ -174,7 +174,7 @@ static bool reads_a_queue(hf_claim *claim, int64_t *fence)
 }
 
 /* A client takes the fast path into a name that it left, until another client draws a ticket. */
-static void what_a_client_left(void **state)
+static void a_cached_idle_name_skips_the_queue(void **state)
 {
     hf_claim one = claim_first(&kind_mutex, "left:row"), two = claim_first(&kind_mutex, "left:row");
     int64_t  fence, last;
@@ -182,7 +182,7 @@ static void what_a_client_left(void **state)
 
     (void)state;
     if (rows_say_idle())
-        return; /* what_the_idle_row_says covers this store */
+        return; /* the_idle_column_tracks_an_empty_queue covers this store */
     assert_true(reads_a_queue(&one, &last) || !counts_selects());
     for (int i = 0; i < 6; i++, last = fence) {
         assert_true(release(a, &one).found);
@@ -228,7 +228,7 @@ static void a_tombstone_is_not_idle(void **state)
 }
 
 /* A repeated attempt finds the grant of the fast path, with the same fence. */
-static void a_lost_answer_of_the_short_way(void **state)
+static void a_fast_path_attempt_is_idempotent(void **state)
 {
     hf_claim one = claim_first(&kind_mutex, "idle:lost");
     int64_t  fence;
@@ -246,7 +246,7 @@ static void a_lost_answer_of_the_short_way(void **state)
 }
 
 /* A release on the fast path also deletes the row of an expired claim. */
-static void an_expired_one_leaves_no_row(void **state)
+static void an_expired_claim_leaves_no_row(void **state)
 {
     hf_claim one = claim_first(&kind_mutex, "idle:expired");
     int64_t  rows = count(b, "SELECT COUNT(*) FROM holdfast_claim"), before;
@@ -262,7 +262,7 @@ static void an_expired_one_leaves_no_row(void **state)
     assert_idle(before - 1);
 }
 
-static void the_sweep_takes_what_is_idle(void **state)
+static void the_sweep_deletes_idle_names_and_expired_claims(void **state)
 {
     hf_claim held = claim_first(&kind_mutex, "sweep:held"), idle = claim_first(&kind_mutex, "sweep:idle"), more;
     hf_claim dead = claim_first(&kind_mutex, "sweep:dead");
@@ -288,7 +288,7 @@ static void the_sweep_takes_what_is_idle(void **state)
 }
 
 /* Only the connection that holds a named lock can release it, so the break must find that connection. */
-static void a_break_over_another_connection_rings(void **state)
+static void a_break_on_another_connection_wakes_the_waiter(void **state)
 {
     hf_claim  one = claim_first(&kind_mutex, "break:elsewhere"), two = claim_second(&kind_mutex, "break:elsewhere");
     hf__db   *db = (hf__db *)party_store(a);
@@ -446,16 +446,16 @@ static int close_parties(void **state)
 int db_inside_run(const hf_store_ops *ops, const char *url)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(an_attempt_after_its_release),
+        cmocka_unit_test(an_attempt_after_its_release_is_refused),
         cmocka_unit_test(a_release_in_doubt_leaves_nothing),
-        cmocka_unit_test(an_attempt_after_its_time),
-        cmocka_unit_test(what_the_idle_row_says),
-        cmocka_unit_test(what_a_client_left),
+        cmocka_unit_test(an_attempt_after_its_deadline_is_refused),
+        cmocka_unit_test(the_idle_column_tracks_an_empty_queue),
+        cmocka_unit_test(a_cached_idle_name_skips_the_queue),
         cmocka_unit_test(a_tombstone_is_not_idle),
-        cmocka_unit_test(a_lost_answer_of_the_short_way),
-        cmocka_unit_test(an_expired_one_leaves_no_row),
-        cmocka_unit_test(the_sweep_takes_what_is_idle),
-        cmocka_unit_test(a_break_over_another_connection_rings),
+        cmocka_unit_test(a_fast_path_attempt_is_idempotent),
+        cmocka_unit_test(an_expired_claim_leaves_no_row),
+        cmocka_unit_test(the_sweep_deletes_idle_names_and_expired_claims),
+        cmocka_unit_test(a_break_on_another_connection_wakes_the_waiter),
         cmocka_unit_test(a_break_is_remembered_as_long_as_the_place),
         cmocka_unit_test(renewals_go_before_queued_attempts),
         cmocka_unit_test(names_are_bytes),

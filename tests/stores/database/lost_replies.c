@@ -63,7 +63,7 @@ static const char *attempt_text(void)
 
 /* The connection breaks while an attempt is in flight, and the client resends it on another. The first copy arrives
  * after the release, and must not create a claim without an owner. */
-static void an_attempt_that_was_repeated_arrives_after_the_release(void **state)
+static void a_late_copy_of_an_attempt_creates_no_claim(void **state)
 {
     hf_client *client = open_between(DB_TIMEOUT_MS, LONG_LEASE_MS), *other = db_open(direct_url());
     hf_lock   *lock = must_mutex(client, "late", NULL), *warm = must_mutex(client, "early", NULL);
@@ -97,7 +97,7 @@ static void an_attempt_that_was_repeated_arrives_after_the_release(void **state)
 }
 
 /* The release succeeds but its reply is lost, so the retry finds no row. */
-static void a_release_whose_answer_was_lost_tells_the_waiter(void **state)
+static void a_release_with_a_lost_reply_wakes_the_waiter(void **state)
 {
     hf_client *client = open_between(DB_TIMEOUT_MS, LONG_LEASE_MS), *other = db_open(direct_url());
     hf_lock   *lock = must_mutex(client, "told", NULL),
@@ -127,7 +127,7 @@ static void a_release_whose_answer_was_lost_tells_the_waiter(void **state)
 }
 
 /* An attempt's reply is lost. When the client undoes that claim, it must wake its own waiter behind it. */
-static void a_claim_that_its_client_never_heard_of_makes_way(void **state)
+static void undoing_an_unconfirmed_claim_wakes_its_successor(void **state)
 {
     hf_client *client = open_between(3000, LONG_LEASE_MS), *other = db_open(direct_url());
     hf_lock   *first = must_mutex(client, "unheard", HF_OPTIONS(.owner = HF_OWNER_HANDLE));
@@ -158,7 +158,7 @@ static void a_claim_that_its_client_never_heard_of_makes_way(void **state)
 }
 
 /* All readers enter when the writer leaves, even if they are more than one list of wakes holds. */
-static void a_crowd_of_readers_comes_in_at_once(void **state)
+static void many_readers_are_woken_together(void **state)
 {
     enum { CROWD = 60 };
     static acquirer readers[CROWD];
@@ -245,7 +245,7 @@ static void acquire_at_the_second_try(hf_lock *lock)
 }
 
 /* A downgrade and min_hold_ms also work for a claim whose first attempt may still arrive. */
-static void what_is_kept_stays_after_a_lost_answer(void **state)
+static void a_kept_claim_survives_a_lost_reply(void **state)
 {
     hf_client *client = open_between(2500, 0), *other = db_open(direct_url());
     hf_lock   *writer = must_writer(client, "kept/rw", NULL), *reader = must_reader(client, "kept/rw", NULL);
@@ -278,7 +278,7 @@ static bool count_entry(const hf_entry *entry, void *arg)
 }
 
 /* A reply that stops between rows fails the request in time, and reports no partial list. */
-static void an_answer_that_stops_half_way(void **state)
+static void a_truncated_reply_fails_the_request(void **state)
 {
     enum { HELD = 60 };
     hf_client *client = open_between(2500, 60000), *other = db_open(direct_url());
@@ -333,13 +333,13 @@ static void a_transaction_that_was_rolled_back_is_tried_again(void **state)
 static int run_cases(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(an_attempt_that_was_repeated_arrives_after_the_release),
-        cmocka_unit_test(a_release_whose_answer_was_lost_tells_the_waiter),
-        cmocka_unit_test(a_claim_that_its_client_never_heard_of_makes_way),
-        cmocka_unit_test(a_crowd_of_readers_comes_in_at_once),
+        cmocka_unit_test(a_late_copy_of_an_attempt_creates_no_claim),
+        cmocka_unit_test(a_release_with_a_lost_reply_wakes_the_waiter),
+        cmocka_unit_test(undoing_an_unconfirmed_claim_wakes_its_successor),
+        cmocka_unit_test(many_readers_are_woken_together),
         cmocka_unit_test(a_renewal_behind_long_requests_ends_in_time),
-        cmocka_unit_test(what_is_kept_stays_after_a_lost_answer),
-        cmocka_unit_test(an_answer_that_stops_half_way),
+        cmocka_unit_test(a_kept_claim_survives_a_lost_reply),
+        cmocka_unit_test(a_truncated_reply_fails_the_request),
         cmocka_unit_test(a_transaction_that_was_rolled_back_is_tried_again),
     };
 

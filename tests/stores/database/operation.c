@@ -67,7 +67,7 @@ static void picture(const char *place, char *text, size_t size)
     assert_int_equal(strlen(text), server.postgres ? 32 : 64);
 }
 
-static void the_printed_schema_is_the_one_that_is_made(void **state)
+static void the_printed_schema_matches_the_created_one(void **state)
 {
     const char *schema = hf_schema(server.postgres ? "postgresql" : "mysql");
     char        sql[10000], printed[80], made[80];
@@ -107,7 +107,7 @@ static void create_no_makes_nothing(void **state)
 }
 
 /* A permanent error is reported as a refusal, not as an unreachable server. */
-static void what_is_wrong_is_told_as_such(void **state)
+static void a_wrong_database_or_login_is_refused(void **state)
 {
     const char *wrong[] = {db_url("app", "nowhere", ""),
                            server.postgres ? db_url("nobody", "postgres", "") : db_url("locked:wrong", "locks", "")};
@@ -227,7 +227,7 @@ static void urls_of_mysql(void)
     must_lead_here(url);
 }
 
-static void urls_lead_where_they_say(void **state)
+static void all_url_forms_reach_the_server(void **state)
 {
     (void)state;
     server.postgres ? urls_of_libpq() : urls_of_mysql();
@@ -312,10 +312,10 @@ static void doctor_says_how_waiting_works(void **state)
 static int run_cases(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_printed_schema_is_the_one_that_is_made),
+        cmocka_unit_test(the_printed_schema_matches_the_created_one),
         cmocka_unit_test(create_no_makes_nothing),
-        cmocka_unit_test(what_is_wrong_is_told_as_such),
-        cmocka_unit_test(urls_lead_where_they_say),
+        cmocka_unit_test(a_wrong_database_or_login_is_refused),
+        cmocka_unit_test(all_url_forms_reach_the_server),
         cmocka_unit_test(the_view_has_the_classic_columns),
         cmocka_unit_test(doctor_says_how_waiting_works),
     };

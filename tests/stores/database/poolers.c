@@ -121,7 +121,7 @@ static void pooler_end(pid_t pid)
     waitpid(pid, NULL, 0);
 }
 
-static void through_a_pooler_of_transactions(void **state)
+static void locks_work_through_a_transaction_pooler(void **state)
 {
     pid_t      pid = pooler_start(4);
     hf_client *client = pooler_open(), *clients[2];
@@ -164,7 +164,7 @@ static void session_picture(char *text, size_t size)
 }
 
 /* A timeout setting that stayed in the session could end another program's transaction. */
-static void a_pooler_gets_its_session_back_as_it_was(void **state)
+static void no_setting_stays_in_a_pooled_session(void **state)
 {
     pid_t      pid = pooler_start(1);
     hf_client *client = pooler_open();
@@ -240,7 +240,7 @@ static bool start_with_small_queue(void)
 
 /* A listening session with an open transaction keeps the server's queue from draining. The release must succeed
  * without NOTIFY, and the waiters poll. */
-static void a_full_queue_of_notifications_refuses_no_release(void **state)
+static void a_release_succeeds_with_a_full_notify_queue(void **state)
 {
     enum { WAITERS = 3 };
     hf_client *client, *others[WAITERS];
@@ -285,7 +285,7 @@ static void a_full_queue_of_notifications_refuses_no_release(void **state)
 /* ---- Galera ------------------------------------------------------------------------------------------------------ */
 
 /* Restarts the server as a cluster of one node. */
-static void a_galera_node(void **state)
+static void waiters_poll_on_a_galera_node(void **state)
 {
     static char       options[80];
     const char *const more[] = {"--wsrep-on=ON",
@@ -316,11 +316,11 @@ static void a_galera_node(void **state)
 
 int db_between_group(void)
 {
-    const struct CMUnitTest postgres[] = {cmocka_unit_test(through_a_pooler_of_transactions),
-                                          cmocka_unit_test(a_pooler_gets_its_session_back_as_it_was),
+    const struct CMUnitTest postgres[] = {cmocka_unit_test(locks_work_through_a_transaction_pooler),
+                                          cmocka_unit_test(no_setting_stays_in_a_pooled_session),
                                           cmocka_unit_test(a_standby_behind_a_pooler_is_waited_out),
-                                          cmocka_unit_test(a_full_queue_of_notifications_refuses_no_release)};
-    const struct CMUnitTest mysql[] = {cmocka_unit_test(a_galera_node)};
+                                          cmocka_unit_test(a_release_succeeds_with_a_full_notify_queue)};
+    const struct CMUnitTest mysql[] = {cmocka_unit_test(waiters_poll_on_a_galera_node)};
 
     return server.postgres ? cmocka_run_group_tests_name("a pooler", postgres, NULL, NULL)
                            : cmocka_run_group_tests_name("a cluster", mysql, NULL, NULL);

@@ -36,7 +36,7 @@ static int64_t ask(const char *text)
 }
 
 /* Locks are rows, so they survive the end of a session. */
-static void b68_cut_connections_lose_nothing(void **state)
+static void cut_connections_lose_nothing(void **state)
 {
     (void)state;
     hf_client *a = must_open_with(DB_OPTIONS(.watchdog_ms = 4500)), *b = db_open(server.url);
@@ -61,7 +61,7 @@ static void b68_cut_connections_lose_nothing(void **state)
     must_close(b);
 }
 
-static void a_server_that_comes_back_knows_its_locks(void **state)
+static void locks_survive_a_server_restart(void **state)
 {
     (void)state;
     hf_client *a = must_open_with(DB_OPTIONS(.watchdog_ms = 60000)), *b = db_open(server.url);
@@ -84,7 +84,7 @@ static void a_server_that_comes_back_knows_its_locks(void **state)
 }
 
 /* The loss is reported at the deadline, and every call returns in time. */
-static void a_dead_server_is_told_in_time(void **state)
+static void a_dead_server_is_reported_in_time(void **state)
 {
     (void)state;
     hf_client *a = must_open_with(HF_CLIENT_OPTIONS(.watchdog_ms = 3000, .server_timeout_ms = 2500));
@@ -117,7 +117,7 @@ static const char *sleeping_session(void)
 
 /* Another transaction has locked the name's row. The client waits within its time limit, and takes the server's lock
  * wait timeout for neither a loss nor a grant. */
-static void b73_a_foreign_lock_on_the_row(void **state)
+static void a_foreign_row_lock_is_waited_for(void **state)
 {
     (void)state;
     hf_client *a = must_open_with(HF_CLIENT_OPTIONS(.server_timeout_ms = 2500));
@@ -163,7 +163,7 @@ static const char *const stumble_postgres =
     " CREATE TRIGGER stumble BEFORE INSERT ON holdfast_claim FOR EACH ROW EXECUTE FUNCTION stumble()";
 
 /* The caller sees neither deadlocks nor serialization failures. */
-static void b73_deadlocks_are_retried(void **state)
+static void deadlocks_are_retried(void **state)
 {
     (void)state;
     hf_client *a = db_open(server.url);
@@ -183,7 +183,7 @@ static void b73_deadlocks_are_retried(void **state)
 }
 
 /* The privileges that the docs list are enough with create=no. */
-static void the_least_rights_are_enough(void **state)
+static void the_documented_privileges_are_enough(void **state)
 {
     (void)state;
     static char url[160];
@@ -224,7 +224,7 @@ static void the_least_rights_are_enough(void **state)
 }
 
 /* The message says how to create the tables. */
-static void no_tables_and_create_no(void **state)
+static void missing_tables_are_reported_with_create_no(void **state)
 {
     (void)state;
     char       url[200];
@@ -244,7 +244,7 @@ static void no_tables_and_create_no(void **state)
 }
 
 /* An operator at an SQL prompt sees the holders and the waiters. */
-static void the_view_says_it_in_plain_words(void **state)
+static void the_view_shows_holders_and_waiters(void **state)
 {
     (void)state;
     hf_client *a = must_open_with(DB_OPTIONS(.note = "nightly")), *b = db_open(server.url);
@@ -303,15 +303,15 @@ static void time_zones_have_no_effect(void **state)
 static int run_cases(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_teardown(b68_cut_connections_lose_nothing, made_free),
-        cmocka_unit_test_teardown(a_server_that_comes_back_knows_its_locks, made_free),
-        cmocka_unit_test_teardown(a_dead_server_is_told_in_time, made_free),
-        cmocka_unit_test_teardown(b73_a_foreign_lock_on_the_row, made_free),
-        cmocka_unit_test_teardown(b73_deadlocks_are_retried, made_free),
-        cmocka_unit_test_teardown(the_view_says_it_in_plain_words, made_free),
+        cmocka_unit_test_teardown(cut_connections_lose_nothing, made_free),
+        cmocka_unit_test_teardown(locks_survive_a_server_restart, made_free),
+        cmocka_unit_test_teardown(a_dead_server_is_reported_in_time, made_free),
+        cmocka_unit_test_teardown(a_foreign_row_lock_is_waited_for, made_free),
+        cmocka_unit_test_teardown(deadlocks_are_retried, made_free),
+        cmocka_unit_test_teardown(the_view_shows_holders_and_waiters, made_free),
         cmocka_unit_test_teardown(time_zones_have_no_effect, made_free),
-        cmocka_unit_test_teardown(the_least_rights_are_enough, made_free),
-        cmocka_unit_test_teardown(no_tables_and_create_no, made_free),
+        cmocka_unit_test_teardown(the_documented_privileges_are_enough, made_free),
+        cmocka_unit_test_teardown(missing_tables_are_reported_with_create_no, made_free),
     };
     int failed;
 

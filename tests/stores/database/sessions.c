@@ -28,7 +28,7 @@ static const char *count_sessions(void)
 }
 
 /* The session starts without autocommit, serializable, read-only, or with other formats for bytes and text. */
-static void b73_defaults_of_the_server_do_not_matter(void **state)
+static void defaults_of_the_server_do_not_matter(void **state)
 {
     (void)state;
     db_do(server.postgres
@@ -69,7 +69,7 @@ static void the_encoding_of_the_environment_does_not_matter(void **state)
 }
 
 /* The server may close an idle session, but no lock depends on it. */
-static void b68_idle_sessions_time_out(void **state)
+static void locks_survive_idle_session_timeouts(void **state)
 {
     hf_client *client;
     hf_lock   *lock;
@@ -93,7 +93,7 @@ static void b68_idle_sessions_time_out(void **state)
 }
 
 /* A waiter whose blocking query is killed retries. It must not take that for a grant. */
-static void f26_a_killed_query_lets_nobody_in(void **state)
+static void a_killed_query_grants_nothing(void **state)
 {
     hf_client *a = db_open(own_url()), *b = db_open(own_url());
     hf_lock   *holder = must_mutex(a, "query", NULL), *waiter = must_mutex(b, "query", NULL);
@@ -128,7 +128,7 @@ static void f26_a_killed_query_lets_nobody_in(void **state)
 }
 
 /* Many held names need few sessions, and refused attempts leak none. */
-static void b70_many_names_and_many_failures(void **state)
+static void many_names_and_refusals_leak_no_session(void **state)
 {
     enum { NAMES = 12, FAILURES = 1000 };
     hf_client *a = db_open(own_url()), *b = db_open(own_url());
@@ -174,7 +174,7 @@ static int sockets_of_a_child(void)
 }
 
 /* The client libraries' sockets are close-on-exec, including the listener's. */
-static void b65_a_program_that_is_started_has_no_session(void **state)
+static void a_program_that_is_started_has_no_session(void **state)
 {
     int        before = sockets_of_a_child();
     hf_client *a = db_open(own_url()), *b = db_open(own_url());
@@ -197,7 +197,7 @@ static void b65_a_program_that_is_started_has_no_session(void **state)
 }
 
 /* MySQL's limit on the length of named locks does not apply to lock names, and their last byte counts. */
-static void b66_long_names_have_bells_too(void **state)
+static void long_names_are_distinct_and_handed_over(void **state)
 {
     static const size_t lengths[] = {64, 65, 193, HF_NAME_MAX};
     hf_client          *client = db_open(own_url());
@@ -224,7 +224,7 @@ static void b66_long_names_have_bells_too(void **state)
 }
 
 /* An UPDATE that changes no value must still count its row as found. */
-static void b71_a_renewal_that_changes_nothing_is_one(void **state)
+static void a_renewal_that_changes_nothing_succeeds(void **state)
 {
     hf_client *client = db_open(own_url());
     hf_lock   *lock = must_mutex(client, "equal", HF_OPTIONS(.lease_ms = 60000));
@@ -264,7 +264,7 @@ static int outlive(void)
 }
 
 /* The child has the default action for SIGPIPE, which would kill it. */
-static void b63_a_server_that_is_gone_raises_no_sigpipe(void **state)
+static void a_server_that_is_gone_raises_no_sigpipe(void **state)
 {
     sigset_t usr1;
     int      how = 0, got;
@@ -288,15 +288,15 @@ static void b63_a_server_that_is_gone_raises_no_sigpipe(void **state)
 int db_sessions_group(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(b73_defaults_of_the_server_do_not_matter),
+        cmocka_unit_test(defaults_of_the_server_do_not_matter),
         cmocka_unit_test(the_encoding_of_the_environment_does_not_matter),
-        cmocka_unit_test(b68_idle_sessions_time_out),
-        cmocka_unit_test(f26_a_killed_query_lets_nobody_in),
-        cmocka_unit_test(b70_many_names_and_many_failures),
-        cmocka_unit_test(b65_a_program_that_is_started_has_no_session),
-        cmocka_unit_test(b66_long_names_have_bells_too),
-        cmocka_unit_test(b71_a_renewal_that_changes_nothing_is_one),
-        cmocka_unit_test(b63_a_server_that_is_gone_raises_no_sigpipe),
+        cmocka_unit_test(locks_survive_idle_session_timeouts),
+        cmocka_unit_test(a_killed_query_grants_nothing),
+        cmocka_unit_test(many_names_and_refusals_leak_no_session),
+        cmocka_unit_test(a_program_that_is_started_has_no_session),
+        cmocka_unit_test(long_names_are_distinct_and_handed_over),
+        cmocka_unit_test(a_renewal_that_changes_nothing_succeeds),
+        cmocka_unit_test(a_server_that_is_gone_raises_no_sigpipe),
     };
 
     return cmocka_run_group_tests_name("sessions", tests, NULL, NULL);

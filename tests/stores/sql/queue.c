@@ -89,7 +89,7 @@ static void check_way(const char *text, char who, const char *watched)
     hf__queue_free(&queue);
 }
 
-static void whom_a_waiter_watches(void **state)
+static void a_waiter_watches_its_blockers(void **state)
 {
     (void)state;
     check_way("1: A1 B1 C1 D1", 'B', "A");
@@ -116,7 +116,7 @@ static void check_woken(const char *text, const char *gone, const char *woken)
     hf__queue_free(&queue);
 }
 
-static void whom_a_removal_wakes(void **state)
+static void a_removal_wakes_the_affected_waiters(void **state)
 {
     (void)state;
     check_woken("1: A1 B1 C1 D1", "", "");
@@ -147,7 +147,7 @@ static void downgrade_wakes_the_readers(void **state)
     hf__queue_free(&queue);
 }
 
-static void altered_end_wakes_the_first_waiter(void **state)
+static void a_changed_expiry_wakes_the_first_waiter(void **state)
 {
     hf__queue queue = parse("1: A1 B1 C1");
     char      seen[32] = "";
@@ -194,7 +194,7 @@ static bool includes(const char *set, const char *part)
     return true;
 }
 
-static void random_removals_leave_nobody_unaware(void **state)
+static void random_removals_match_a_naive_model(void **state)
 {
     unsigned seed = 1;
 
@@ -236,12 +236,12 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(granted_is_a_prefix_that_fits),
-        cmocka_unit_test(whom_a_waiter_watches),
-        cmocka_unit_test(whom_a_removal_wakes),
+        cmocka_unit_test(a_waiter_watches_its_blockers),
+        cmocka_unit_test(a_removal_wakes_the_affected_waiters),
         cmocka_unit_test(downgrade_wakes_the_readers),
-        cmocka_unit_test(altered_end_wakes_the_first_waiter),
+        cmocka_unit_test(a_changed_expiry_wakes_the_first_waiter),
         cmocka_unit_test(newcomer_is_not_woken),
-        cmocka_unit_test(random_removals_leave_nobody_unaware),
+        cmocka_unit_test(random_removals_match_a_naive_model),
     };
 
     return cmocka_run_group_tests_name("sql queue", tests, NULL, NULL);

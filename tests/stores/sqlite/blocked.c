@@ -35,11 +35,11 @@ static int64_t timed_acquire(hf_lock *lock, int64_t wait_ms, int *status, hf_err
 }
 
 /* An acquire takes at most its wait plus one server timeout, and leaves no claim. */
-static void b20_r01_a_blocked_store_bounds_every_wait(void **state)
+static void a_blocked_store_bounds_every_wait(void **state)
 {
     (void)state;
     hf_client *client = open_short(0);
-    hf_lock   *lock = must_mutex(client, "b20", NULL);
+    hf_lock   *lock = must_mutex(client, "bounded", NULL);
     hf_error   err;
     int        status;
 
@@ -54,11 +54,11 @@ static void b20_r01_a_blocked_store_bounds_every_wait(void **state)
     assert_int_equal(hf_left(lock), 0);
     assert_status(HF_NOT_OWNER, hf_release(lock, NULL));
     unblock();
-    must_come_to(client, "b20", 0, 0);
+    must_come_to(client, "bounded", 0, 0);
     hf_grant grant = must_acquire(lock, HF_NOWAIT); /* the same handle still works */
     assert_int_equal(grant.level, 1);
     must_release(lock); /* the failures added no level */
-    must_hold(client, "b20", 0, 0);
+    must_hold(client, "bounded", 0, 0);
     hf_free(lock);
     must_close(client);
 }
@@ -84,12 +84,12 @@ static void a_wait_outlasts_a_short_blockade(void **state)
 }
 
 /* Failed renewals lose no lock if the store recovers before the deadline. */
-static void b30_a_held_lock_outlasts_a_blockade(void **state)
+static void a_held_lock_outlasts_a_blockade(void **state)
 {
     (void)state;
     hf_client  *client = open_short(4500);
     hf_snapshot stats = {.size = sizeof(stats)};
-    hf_lock    *lock = must_mutex(client, "b30", NULL);
+    hf_lock    *lock = must_mutex(client, "held", NULL);
 
     hf_grant grant = must_acquire(lock, HF_NOWAIT);
     int64_t  lease_end_ms = now_ms() + 4500;
@@ -102,9 +102,9 @@ static void b30_a_held_lock_outlasts_a_blockade(void **state)
         sleep_ms(10);
     assert_true(hf_left(lock) > 0);
     assert_true(hf_fence(lock) == grant.fence);
-    must_hold(client, "b30", 1, 0);
+    must_hold(client, "held", 1, 0);
     must_release(lock);
-    must_hold(client, "b30", 0, 0);
+    must_hold(client, "held", 0, 0);
     hf_free(lock);
     must_close(client);
 }
@@ -116,12 +116,12 @@ static void count_loss(hf_lock *lock, void *arg)
 }
 
 /* The blockage outlasts the lease. The loss is reported at the local deadline, not when the store recovers. */
-static void b29_a_loss_is_told_at_the_deadline_though_the_store_is_silent(void **state)
+static void a_loss_is_reported_while_the_store_is_blocked(void **state)
 {
     (void)state;
     int        lost = 0;
     hf_client *client = open_short(2000);
-    hf_lock   *lock = must_mutex(client, "b29", HF_OPTIONS(.lost = count_loss, .lost_arg = &lost));
+    hf_lock   *lock = must_mutex(client, "lost", HF_OPTIONS(.lost = count_loss, .lost_arg = &lost));
 
     must_acquire(lock, HF_NOWAIT);
     block();
@@ -136,7 +136,7 @@ static void b29_a_loss_is_told_at_the_deadline_though_the_store_is_silent(void *
     assert_true(status == HF_LOST || status == HF_EUNREACHABLE);
     assert_status(HF_NOT_OWNER, hf_release(lock, NULL));
     unblock();
-    must_come_to(client, "b29", 0, 0);
+    must_come_to(client, "lost", 0, 0);
     must_acquire(lock, HF_NOWAIT);
     must_release(lock);
     assert_int_equal(lost, 1);
@@ -145,11 +145,11 @@ static void b29_a_loss_is_told_at_the_deadline_though_the_store_is_silent(void *
 }
 
 /* The release reports its failure, and is delivered when the store recovers. */
-static void b41_an_undelivered_release_is_delivered_later(void **state)
+static void an_undelivered_release_is_delivered_later(void **state)
 {
     (void)state;
     hf_client  *client = open_short(0), *other = must_open();
-    hf_lock    *lock = must_mutex(client, "b41", NULL), *second = must_mutex(other, "b41", NULL);
+    hf_lock    *lock = must_mutex(client, "pending", NULL), *second = must_mutex(other, "pending", NULL);
     hf_snapshot stats = {.size = sizeof(stats)};
 
     must_acquire(lock, HF_NOWAIT);
@@ -239,12 +239,12 @@ static void start_and_dispatch_do_not_block_though_the_store_is_silent(void **st
 }
 
 /* ---- The file is removed or replaced while in use ---------------------------------------------------------------- */
-static void f31_a_replaced_file_fails_closed(void **state)
+static void a_replaced_file_fails_closed(void **state)
 {
     (void)state;
     char       from[PATH_MAX], to[PATH_MAX];
     hf_client *client = must_open_with(HF_CLIENT_OPTIONS(.watchdog_ms = 2000));
-    hf_lock   *lock = must_mutex(client, "f31", NULL), *more = must_mutex(client, "f31/more", NULL);
+    hf_lock   *lock = must_mutex(client, "replaced", NULL), *more = must_mutex(client, "replaced/more", NULL);
     hf_error   err;
 
     must_acquire(lock, HF_NOWAIT);
@@ -252,7 +252,7 @@ static void f31_a_replaced_file_fails_closed(void **state)
     snprintf(to, sizeof(to), "%s/old.db", test_folder);
     assert_int_equal(rename(from, to), 0);
     hf_client *newcomer = must_open(); /* creates a new file without the old claims */
-    hf_lock   *second = must_mutex(newcomer, "f31/more", NULL);
+    hf_lock   *second = must_mutex(newcomer, "replaced/more", NULL);
     must_acquire(second, HF_NOWAIT);
     int status = hf_acquire(more, HF_NOWAIT, NULL, &err); /* the old client grants nothing more */
     assert_status_err(HF_EREFUSED, status, &err);
@@ -334,7 +334,7 @@ static int on_a_full_disk(child *self, const void *arg)
     return hf_close(client, 3000) == HF_OK ? 0 : 7;
 }
 
-static void f30_a_full_disk_is_told_and_survived(void **state)
+static void a_full_disk_is_reported_and_survived(void **state)
 {
     (void)state;
     child c = child_start(on_a_full_disk, NULL);
@@ -371,7 +371,7 @@ static void clean_the_folder(bool replace)
 }
 
 /* A missing or replaced FIFO does not prove a death, so only the lease decides. */
-static void a_cleaned_folder_kills_nobody(void **state)
+static void removed_fifos_end_no_lock(void **state)
 {
     (void)state;
     hf_client *client = must_open_with(HF_CLIENT_OPTIONS(.watchdog_ms = 4500));
@@ -447,16 +447,16 @@ static int end(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(f30_a_full_disk_is_told_and_survived, begin, end),
-        cmocka_unit_test_setup_teardown(b20_r01_a_blocked_store_bounds_every_wait, begin, end),
+        cmocka_unit_test_setup_teardown(a_full_disk_is_reported_and_survived, begin, end),
+        cmocka_unit_test_setup_teardown(a_blocked_store_bounds_every_wait, begin, end),
         cmocka_unit_test_setup_teardown(a_wait_outlasts_a_short_blockade, begin, end),
-        cmocka_unit_test_setup_teardown(b30_a_held_lock_outlasts_a_blockade, begin, end),
-        cmocka_unit_test_setup_teardown(b29_a_loss_is_told_at_the_deadline_though_the_store_is_silent, begin, end),
-        cmocka_unit_test_setup_teardown(b41_an_undelivered_release_is_delivered_later, begin, end),
+        cmocka_unit_test_setup_teardown(a_held_lock_outlasts_a_blockade, begin, end),
+        cmocka_unit_test_setup_teardown(a_loss_is_reported_while_the_store_is_blocked, begin, end),
+        cmocka_unit_test_setup_teardown(an_undelivered_release_is_delivered_later, begin, end),
         cmocka_unit_test_setup_teardown(closing_is_bounded_though_the_store_is_silent, begin, end),
         cmocka_unit_test_setup_teardown(start_and_dispatch_do_not_block_though_the_store_is_silent, begin, end),
-        cmocka_unit_test_setup_teardown(f31_a_replaced_file_fails_closed, begin, end),
-        cmocka_unit_test_setup_teardown(a_cleaned_folder_kills_nobody, begin, end),
+        cmocka_unit_test_setup_teardown(a_replaced_file_fails_closed, begin, end),
+        cmocka_unit_test_setup_teardown(removed_fifos_end_no_lock, begin, end),
         cmocka_unit_test_setup_teardown(a_stray_close_of_the_file_costs_nothing, begin, end),
     };
     return cmocka_run_group_tests_name("blocked", tests, NULL, NULL);

@@ -41,7 +41,7 @@ static helper *start_there(const char *role, const char *name, const char *wante
     return h;
 }
 
-static void container_does_not_take_what_is_held_here(void **state)
+static void a_holder_on_the_host_excludes_a_container(void **state)
 {
     party   *p = party_open(&spec, "here");
     hf_claim job = claim_first(&kind_mutex, "job"), next = claim_first(&kind_mutex, "next");
@@ -58,7 +58,7 @@ static void container_does_not_take_what_is_held_here(void **state)
     party_close(p);
 }
 
-static void nobody_takes_here_what_a_container_holds(void **state)
+static void a_holder_in_a_container_excludes_the_host(void **state)
 {
     hf_claim job = claim_first(&kind_mutex, "job there");
     party   *p;
@@ -143,7 +143,7 @@ static void read_boot(char boot[64])
 
 /* Clients of the first release rely on the stored boot id alone. If a container changed it, such a client on the
  * host would delete the container's claims. */
-static void container_leaves_the_boot_id_for_old_clients_here(void **state)
+static void container_leaves_the_stored_boot_id(void **state)
 {
     char boot[64], after[64];
 
@@ -165,7 +165,7 @@ static void become_an_old_client_there(const char *folder)
                 "UPDATE holdfast_meta SET value = value + 90000000 WHERE key = 'ceiling'");
 }
 
-static void client_goes_on_after_an_old_one_took_a_container_for_a_reboot(void **state)
+static void a_client_survives_an_old_client_in_a_container(void **state)
 {
     const char *folder = fresh_folder();
     party      *p = open_url(url_in(folder, "l.db"));
@@ -185,12 +185,12 @@ static void client_goes_on_after_an_old_one_took_a_container_for_a_reboot(void *
 int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
-        TEST(container_does_not_take_what_is_held_here),
-        TEST(nobody_takes_here_what_a_container_holds),
+        TEST(a_holder_on_the_host_excludes_a_container),
+        TEST(a_holder_in_a_container_excludes_the_host),
         TEST(container_waits_for_a_name_that_is_kept),
         TEST(container_waits_for_a_kept_name_after_the_clock_was_set),
-        TEST(container_leaves_the_boot_id_for_old_clients_here),
-        TEST(client_goes_on_after_an_old_one_took_a_container_for_a_reboot),
+        TEST(container_leaves_the_stored_boot_id),
+        TEST(a_client_survives_an_old_client_in_a_container),
     };
 
     if (argc > 1)

@@ -17,7 +17,7 @@
 #include "stores/sqlite/conn.h"
 #include "stores/sqlite/path.h"
 
-static void not_a_database(void **state)
+static void a_foreign_file_is_refused_and_untouched(void **state)
 {
     const char *folder = fresh_folder();
     char        path[PATH_MAX + 64], text[64] = "";
@@ -33,7 +33,7 @@ static void not_a_database(void **state)
     assert_string_equal(text, "these");
 }
 
-static void not_a_file(void **state)
+static void a_fifo_or_folder_is_refused(void **state)
 {
     const char *folder = fresh_folder();
     char        path[PATH_MAX + 64];
@@ -47,7 +47,7 @@ static void not_a_file(void **state)
     expect_refusal(url_in(folder, "l.db"), HF_EREFUSED, "folder");
 }
 
-static void newer_layout(void **state)
+static void a_newer_schema_is_refused(void **state)
 {
     const char *folder = fresh_folder();
 
@@ -82,7 +82,7 @@ static void picture(const char *folder, char text[8192])
 }
 
 /* The printed schema creates the same tables as the store does, and they work. */
-static void the_printed_schema_is_the_one_that_is_made(void **state)
+static void the_printed_schema_matches_the_created_one(void **state)
 {
     char     printed[8192], made[8192], path[PATH_MAX + 64];
     char     by_hand[PATH_MAX + 32];
@@ -109,7 +109,7 @@ static void the_printed_schema_is_the_one_that_is_made(void **state)
 }
 
 /* The results on invalid rows are unspecified, but there must be no invalid memory access. */
-static void rows_of_nonsense(void **state)
+static void invalid_rows_cause_no_crash(void **state)
 {
     static const char *const values[] = {"NULL",
                                          "-1",
@@ -154,7 +154,7 @@ static void rows_of_nonsense(void **state)
     party_close(p);
 }
 
-static void meta_of_nonsense(void **state)
+static void invalid_metadata_is_refused(void **state)
 {
     const char *folder = fresh_folder();
 
@@ -189,7 +189,7 @@ static void ignore(void *owner, const hf_claim *claim)
 }
 
 /* The attempt fails after its first write, because there is no memory to register the waiter. */
-static void failure_undoes_what_was_written(void **state)
+static void a_failed_attempt_is_rolled_back(void **state)
 {
     static const hf__txn_hooks hooks = {unsure, no_memory, ignore};
     static hf__sqlite_path     path;
@@ -233,7 +233,7 @@ static bool note_finding(const hf_finding *finding, void *arg)
     return strlen(f->topics) < sizeof f->topics - 64;
 }
 
-static void check_finds_open_rights(void **state)
+static void check_reports_loose_permissions(void **state)
 {
     const char *folder = fresh_folder();
     party      *p = open_url(url_in(folder, "l.db"));
@@ -264,7 +264,7 @@ static bool note_library(const hf_finding *finding, void *arg)
 }
 
 /* The finding is only a note: the file works, and the distribution may have fixed this version. */
-static void check_tells_of_a_library_that_may_damage_the_file(void **state)
+static void check_reports_the_wal_reset_bug(void **state)
 {
     static const int may[] = {3007000, 3040001, 3044005, 3045000, 3046001, 3050006, 3051000, 3051002};
     static const int may_not[] = {3044006, 3050007, 3051003, 3052000, 4000000};
@@ -284,7 +284,7 @@ static void check_tells_of_a_library_that_may_damage_the_file(void **state)
 }
 
 /* After a reboot all claims are void, and fences still rise. Here the file's boot began a day earlier. */
-static void another_boot(void **state)
+static void a_reboot_voids_all_claims(void **state)
 {
     const char *folder = fresh_folder();
     party      *p = open_url(url_in(folder, "l.db"));
@@ -306,7 +306,7 @@ static void another_boot(void **state)
 }
 
 /* Just after a reboot, the lease clock is behind the one that the claims were made with. */
-static void another_boot_whose_clock_began_anew(void **state)
+static void a_restarted_lease_clock_shows_a_reboot(void **state)
 {
     const char *folder = fresh_folder();
     party      *p = open_url(url_in(folder, "l.db"));
@@ -324,7 +324,7 @@ static void another_boot_whose_clock_began_anew(void **state)
 }
 
 /* Fences rise even if the wall clock went back across the reboot. */
-static void another_boot_with_an_earlier_clock(void **state)
+static void fences_rise_after_a_reboot_with_an_earlier_clock(void **state)
 {
     const char *folder = fresh_folder();
     int64_t     ahead = hf__wall_us() + 86400 * HF_US_PER_S;
@@ -344,7 +344,7 @@ static void another_boot_with_an_earlier_clock(void **state)
     party_close(p);
 }
 
-static void a_clock_that_differs(void **state)
+static void a_client_with_another_clock_is_refused(void **state)
 {
     const char *folder = fresh_folder();
     hf_claim    one = claim_first(&kind_mutex, "clock");
@@ -364,19 +364,19 @@ static void a_clock_that_differs(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(not_a_database),
-        cmocka_unit_test(not_a_file),
-        cmocka_unit_test(newer_layout),
-        cmocka_unit_test(the_printed_schema_is_the_one_that_is_made),
-        cmocka_unit_test(rows_of_nonsense),
-        cmocka_unit_test(meta_of_nonsense),
-        cmocka_unit_test(failure_undoes_what_was_written),
-        cmocka_unit_test(check_finds_open_rights),
-        cmocka_unit_test(check_tells_of_a_library_that_may_damage_the_file),
-        cmocka_unit_test(another_boot),
-        cmocka_unit_test(another_boot_whose_clock_began_anew),
-        cmocka_unit_test(another_boot_with_an_earlier_clock),
-        cmocka_unit_test(a_clock_that_differs),
+        cmocka_unit_test(a_foreign_file_is_refused_and_untouched),
+        cmocka_unit_test(a_fifo_or_folder_is_refused),
+        cmocka_unit_test(a_newer_schema_is_refused),
+        cmocka_unit_test(the_printed_schema_matches_the_created_one),
+        cmocka_unit_test(invalid_rows_cause_no_crash),
+        cmocka_unit_test(invalid_metadata_is_refused),
+        cmocka_unit_test(a_failed_attempt_is_rolled_back),
+        cmocka_unit_test(check_reports_loose_permissions),
+        cmocka_unit_test(check_reports_the_wal_reset_bug),
+        cmocka_unit_test(a_reboot_voids_all_claims),
+        cmocka_unit_test(a_restarted_lease_clock_shows_a_reboot),
+        cmocka_unit_test(fences_rise_after_a_reboot_with_an_earlier_clock),
+        cmocka_unit_test(a_client_with_another_clock_is_refused),
     };
 
     fixture_here();

@@ -16,7 +16,7 @@
 #define BUSY 200
 #define KILLED 20 /* of the BUSY processes */
 
-static void crowd_of_processes(void **state)
+static void many_processes_exclude_each_other(void **state)
 {
     shared_page *page;
     helper      *h[CROWD];
@@ -62,7 +62,7 @@ static int be_busy(int64_t until_us)
 
 /* Each process gets the write lock before the server timeout, even if clients are killed during their turn. A few
  * may fail if the machine stalls. */
-static void nobody_starves_while_all_are_busy(void **state)
+static void no_busy_process_starves(void **state)
 {
     int64_t until_us = hf__after_ms(hf__now_us(), 6000);
     pid_t   pids[BUSY];
@@ -90,7 +90,7 @@ static void nobody_starves_while_all_are_busy(void **state)
 }
 
 /* The write queue's page is a mapped file. Truncating it, as a copy over it does, must not crash a client. */
-static void a_cut_queue_ends_nobody(void **state)
+static void a_truncated_write_queue_crashes_no_client(void **state)
 {
     int64_t until_us = hf__after_ms(hf__now_us(), 3000), limit_us = hf__after_ms(until_us, 20000);
     pid_t   pids[BUSY / 2];
@@ -118,9 +118,9 @@ static void a_cut_queue_ends_nobody(void **state)
 int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(crowd_of_processes),
-        cmocka_unit_test(nobody_starves_while_all_are_busy),
-        cmocka_unit_test(a_cut_queue_ends_nobody),
+        cmocka_unit_test(many_processes_exclude_each_other),
+        cmocka_unit_test(no_busy_process_starves),
+        cmocka_unit_test(a_truncated_write_queue_crashes_no_client),
     };
 
     if (argc > 1)

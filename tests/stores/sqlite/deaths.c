@@ -147,11 +147,11 @@ static void a_newcomer_enters_at_once_after_a_kill(void **state)
 }
 
 /* The dead waiters are at the head of a fair queue. */
-static void r28_dead_waiters_hold_nobody_up(void **state)
+static void dead_waiters_do_not_block_the_queue(void **state)
 {
     (void)state;
     enum { DEAD = 4 };
-    static const wish first = {.name = "r28", .kind = 'f'}, next = {.name = "r28", .kind = 'f', .wait_ms = HF_FOREVER};
+    static const wish first = {.name = "queue", .kind = 'f'}, next = {.name = "queue", .kind = 'f', .wait_ms = HF_FOREVER};
     child             holder = must_take(&first), waiters[DEAD];
 
     for (int i = 0; i < DEAD; i++) {
@@ -159,11 +159,11 @@ static void r28_dead_waiters_hold_nobody_up(void **state)
         assert_int_equal(child_hear(&waiters[i]), 1);
     }
     hf_client *client = must_open();
-    hf_lock   *lock = must_mutex(client, "r28", HF_OPTIONS(.fair = true));
+    hf_lock   *lock = must_mutex(client, "queue", HF_OPTIONS(.fair = true));
     acquirer   a;
-    must_come_to(client, "r28", 1, DEAD);
+    must_come_to(client, "queue", 1, DEAD);
     acquirer_start(&a, lock, HF_FOREVER, 0);
-    must_come_to(client, "r28", 1, DEAD + 1);
+    must_come_to(client, "queue", 1, DEAD + 1);
     for (int i = 0; i < DEAD; i++)
         assert_int_equal(child_kill(&waiters[i]), -SIGKILL);
     int64_t killed_us = now_us();
@@ -171,53 +171,53 @@ static void r28_dead_waiters_hold_nobody_up(void **state)
     acquirer_join(&a);
     assert_status(HF_OK, a.status);
     assert_true(a.entered_us - killed_us < AT_ONCE_US);
-    must_hold(client, "r28", 0, 0);
+    must_hold(client, "queue", 0, 0);
     hf_free(lock);
     must_close(client);
 }
 
 /* The waiter dies first, and then the holder. */
-static void b23_a_killed_waiter_is_not_waited_for(void **state)
+static void a_killed_waiter_is_not_waited_for(void **state)
 {
     (void)state;
-    static const wish next = {.name = "b23", .kind = 'f', .wait_ms = HF_FOREVER};
+    static const wish next = {.name = "waiter", .kind = 'f', .wait_ms = HF_FOREVER};
     child             waiter = child_start(take_and_sleep, &next);
 
     assert_int_equal(child_hear(&waiter), 1);
     assert_int_equal(child_hear(&waiter), HF_OK); /* the name was free */
     assert_int_equal(child_kill(&waiter), -SIGKILL);
-    child dead = child_start(take_and_sleep, &(wish){.name = "b23", .kind = 'f', .wait_ms = HF_FOREVER});
+    child dead = child_start(take_and_sleep, &(wish){.name = "waiter", .kind = 'f', .wait_ms = HF_FOREVER});
     assert_int_equal(child_hear(&dead), 1);
     assert_int_equal(child_hear(&dead), HF_OK);
     child queued = child_start(take_and_sleep, &next);
     assert_int_equal(child_hear(&queued), 1);
     hf_client *client = must_open();
-    must_come_to(client, "b23", 1, 1);
+    must_come_to(client, "waiter", 1, 1);
     assert_int_equal(child_kill(&queued), -SIGKILL);
     assert_int_equal(child_kill(&dead), -SIGKILL);
-    hf_lock *lock = must_mutex(client, "b23", HF_OPTIONS(.fair = true));
+    hf_lock *lock = must_mutex(client, "waiter", HF_OPTIONS(.fair = true));
     int64_t  from_us = now_us();
     must_acquire(lock, 5000);
     assert_true(now_us() - from_us < AT_ONCE_US);
     must_release(lock);
-    must_hold(client, "b23", 0, 0);
+    must_hold(client, "waiter", 0, 0);
     hf_free(lock);
     must_close(client);
 }
 
 /* The renewals of a live reader do not keep a dead reader's claim. */
-static void r34_a_killed_reader_blocks_no_writer(void **state)
+static void a_killed_reader_blocks_no_writer(void **state)
 {
     (void)state;
-    static const wish w = {.name = "r34", .kind = 'r'};
+    static const wish w = {.name = "readers", .kind = 'r'};
     child             dead = must_take(&w);
 
     hf_client *live_client = must_open_with(HF_CLIENT_OPTIONS(.watchdog_ms = 3600)), *client = must_open();
     hf_lock   *live, *writer;
-    assert_status(HF_OK, hf_reader(&live, live_client, "r34", NULL, NULL));
-    assert_status(HF_OK, hf_writer(&writer, client, "r34", NULL, NULL));
+    assert_status(HF_OK, hf_reader(&live, live_client, "readers", NULL, NULL));
+    assert_status(HF_OK, hf_writer(&writer, client, "readers", NULL, NULL));
     must_acquire(live, HF_NOWAIT);
-    must_hold(client, "r34", 2, 0);
+    must_hold(client, "readers", 2, 0);
     assert_int_equal(child_kill(&dead), -SIGKILL);
     sleep_ms(1400); /* the live reader has renewed since */
     assert_status(HF_BUSY, hf_acquire(writer, HF_NOWAIT, NULL, NULL));
@@ -232,18 +232,18 @@ static void r34_a_killed_reader_blocks_no_writer(void **state)
 }
 
 /* Exactly the permits of the dead holders become free. */
-static void r46_permits_of_the_dead_come_back(void **state)
+static void permits_of_dead_holders_are_freed(void **state)
 {
     (void)state;
-    static const wish w = {.name = "r46", .kind = 's', .limit = 6, .weight = 2};
+    static const wish w = {.name = "permits", .kind = 's', .limit = 6, .weight = 2};
     child             dead[3];
 
     for (int i = 0; i < 3; i++)
         dead[i] = must_take(&w);
     hf_client *client = must_open();
     hf_lock   *one, *all;
-    assert_status(HF_OK, hf_semaphore(&one, client, "r46", 6, NULL, NULL));
-    assert_status(HF_OK, hf_semaphore(&all, client, "r46", 6, HF_OPTIONS(.weight = 6), NULL));
+    assert_status(HF_OK, hf_semaphore(&one, client, "permits", 6, NULL, NULL));
+    assert_status(HF_OK, hf_semaphore(&all, client, "permits", 6, HF_OPTIONS(.weight = 6), NULL));
     assert_status(HF_BUSY, hf_acquire(one, HF_NOWAIT, NULL, NULL));
     assert_int_equal(child_kill(&dead[0]), -SIGKILL);
     must_acquire(one, 1000);
@@ -261,17 +261,17 @@ static void r46_permits_of_the_dead_come_back(void **state)
 }
 
 /* A program that the holder has started outlives it, but does not keep its lock. */
-static void b65_a_child_that_execs_keeps_no_lock(void **state)
+static void a_child_that_execs_keeps_no_lock(void **state)
 {
     (void)state;
-    static const wish w = {.name = "b65", .kind = 'm', .afterwards = 'e'};
+    static const wish w = {.name = "exec", .kind = 'm', .afterwards = 'e'};
     child             holder = must_take(&w);
     pid_t             left = (pid_t)child_hear(&holder);
 
     assert_true(left > 0);
     assert_int_equal(child_kill(&holder), -SIGKILL);
     hf_client *client = must_open();
-    hf_lock   *lock = must_mutex(client, "b65", NULL);
+    hf_lock   *lock = must_mutex(client, "exec", NULL);
     int64_t    from_us = now_us();
     must_acquire(lock, 5000);
     assert_true(now_us() - from_us < AT_ONCE_US);
@@ -320,10 +320,10 @@ static int busy_then_free(child *self, const void *arg)
 }
 
 /* Two processes with the same host name and process id are still two owners. */
-static void b13_process_1_of_two_containers_are_two_owners(void **state)
+static void process_1_of_two_containers_are_two_owners(void **state)
 {
     (void)state;
-    child first = child_start_as_first(busy_then_free, "b13");
+    child first = child_start_as_first(busy_then_free, "pid-1");
 
     if (first.pid == 0) {
         print_message("no right to make a pid namespace here\n");
@@ -334,7 +334,7 @@ static void b13_process_1_of_two_containers_are_two_owners(void **state)
     assert_int_equal(child_hear(&first), HF_OK);
     child_tell(&first, 0);
     assert_int_equal(child_hear(&first), HF_OK); /* it holds */
-    child second = child_start_as_first(busy_then_free, "b13");
+    child second = child_start_as_first(busy_then_free, "pid-1");
     assert_int_equal(child_hear(&second), 1);
     assert_int_equal(child_hear(&second), HF_BUSY);
     assert_int_equal(child_hear(&second), HF_NOT_OWNER);
@@ -346,7 +346,7 @@ static void b13_process_1_of_two_containers_are_two_owners(void **state)
     assert_true(now_us() - killed_us < AT_ONCE_US);
     assert_int_equal(child_end(&first), -SIGKILL);
     hf_client *client = must_open();
-    must_hold(client, "b13", 1, 0);
+    must_hold(client, "pid-1", 1, 0);
     assert_int_equal(child_kill(&second), -SIGKILL);
     must_close(client);
 }
@@ -403,22 +403,22 @@ static int take_for_ever(child *self, const void *arg)
     }
 }
 
-static void b03_killed_at_any_moment_leaves_no_endless_claim(void **state)
+static void killed_at_any_moment_leaves_no_endless_claim(void **state)
 {
     (void)state;
     uint64_t rng = 3;
 
     for (int i = 0; i < 60; i++) {
-        child c = child_start(take_for_ever, "b03");
+        child c = child_start(take_for_ever, "random");
         assert_int_equal(child_hear(&c), 0);
         sleep_us(rng_below(&rng, 6000));
         assert_int_equal(child_kill(&c), -SIGKILL);
         hf_client         *client = must_open();
-        const seen_claims *seen = must_list(client, "b03");
+        const seen_claims *seen = must_list(client, "random");
         assert_true(seen->total <= 1);
         if (seen->total)
             assert_in_range(seen->of[0].left_ms, 0, 5000);
-        hf_lock *lock = must_mutex(client, "b03", NULL);
+        hf_lock *lock = must_mutex(client, "random", NULL);
         must_acquire(lock, 700);
         must_release(lock);
         hf_free(lock);
@@ -445,15 +445,15 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_next_enters_at_once_after_a_kill),
         cmocka_unit_test(a_newcomer_enters_at_once_after_a_kill),
-        cmocka_unit_test(r28_dead_waiters_hold_nobody_up),
-        cmocka_unit_test(b23_a_killed_waiter_is_not_waited_for),
-        cmocka_unit_test(r34_a_killed_reader_blocks_no_writer),
-        cmocka_unit_test(r46_permits_of_the_dead_come_back),
-        cmocka_unit_test(b65_a_child_that_execs_keeps_no_lock),
+        cmocka_unit_test(dead_waiters_do_not_block_the_queue),
+        cmocka_unit_test(a_killed_waiter_is_not_waited_for),
+        cmocka_unit_test(a_killed_reader_blocks_no_writer),
+        cmocka_unit_test(permits_of_dead_holders_are_freed),
+        cmocka_unit_test(a_child_that_execs_keeps_no_lock),
         cmocka_unit_test(a_forked_child_keeps_a_claim_for_its_lease_at_most),
-        cmocka_unit_test(b13_process_1_of_two_containers_are_two_owners),
+        cmocka_unit_test(process_1_of_two_containers_are_two_owners),
         cmocka_unit_test(killed_clients_leave_no_files_behind),
-        cmocka_unit_test(b03_killed_at_any_moment_leaves_no_endless_claim),
+        cmocka_unit_test(killed_at_any_moment_leaves_no_endless_claim),
     };
     return cmocka_run_group_tests_name("deaths", tests, begin, end);
 }

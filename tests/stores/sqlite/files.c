@@ -21,7 +21,7 @@
 
 /* ---- Permissions ------------------------------------------------------------------------------------------------- */
 
-static void made_for_the_owner_alone(void **state)
+static void files_are_private_by_default(void **state)
 {
     const char *folder = fresh_folder();
     mode_t      before = umask(0);
@@ -38,7 +38,7 @@ static void made_for_the_owner_alone(void **state)
     party_close(p);
 }
 
-static void made_for_a_group(void **state)
+static void mode_0660_shares_files_with_the_group(void **state)
 {
     const char *folder = fresh_folder();
     mode_t      before = umask(077);
@@ -55,7 +55,7 @@ static void made_for_a_group(void **state)
     party_close(p);
 }
 
-static void bad_urls(void **state)
+static void invalid_urls_are_refused(void **state)
 {
     const char *folder = fresh_folder();
     char        longest[PATH_MAX + 32];
@@ -75,7 +75,7 @@ static void bad_urls(void **state)
     assert_false(exists(folder, "missing"));
 }
 
-static void folder_that_others_may_write_to(void **state)
+static void a_world_writable_folder_must_be_sticky(void **state)
 {
     const char *folder = fresh_folder();
 
@@ -94,7 +94,7 @@ static void folder_that_others_may_write_to(void **state)
     }
 }
 
-static void folder_above_that_others_may_write_to(void **state)
+static void a_world_writable_ancestor_must_be_sticky(void **state)
 {
     const char *folder = fresh_folder();
     char        inner[PATH_MAX + 64];
@@ -108,7 +108,7 @@ static void folder_above_that_others_may_write_to(void **state)
     party_close(open_url(url_in(folder, "inner/l.db")));
 }
 
-static void symbolic_links(void **state)
+static void links_are_followed_only_in_private_folders(void **state)
 {
     const char *folder = fresh_folder();
     char        link[PATH_MAX + 64], target[PATH_MAX + 64];
@@ -127,7 +127,7 @@ static void symbolic_links(void **state)
     assert_true(exists(folder, "target.db-clients"));
 }
 
-static void linked_folder_in_a_public_one(void **state)
+static void a_linked_folder_in_a_public_one_is_refused(void **state)
 {
     const char *folder = fresh_folder();
     char        inner[PATH_MAX + 64], link[PATH_MAX + 64];
@@ -142,7 +142,7 @@ static void linked_folder_in_a_public_one(void **state)
     assert_false(exists(folder, "inner/l.db"));
 }
 
-static void clients_folder_that_is_a_link(void **state)
+static void a_linked_clients_folder_is_refused(void **state)
 {
     const char *folder = fresh_folder();
     char        link[PATH_MAX + 64];
@@ -154,7 +154,7 @@ static void clients_folder_that_is_a_link(void **state)
 }
 
 /* Another user has planted the file in a world-writable folder before the database was created. */
-static void log_of_a_stranger(void **state)
+static void a_wal_of_another_user_is_refused(void **state)
 {
     const char *folder = fresh_folder();
     char        path[PATH_MAX + 64];
@@ -169,7 +169,7 @@ static void log_of_a_stranger(void **state)
     expect_refusal(url_in(folder, "l.db"), HF_EREFUSED, "l.db-wal");
 }
 
-static void group_that_new_files_would_not_have(void **state)
+static void another_group_needs_a_setgid_folder(void **state)
 {
     const char *folder = fresh_folder();
     gid_t       other = 1; /* "daemon" on every Debian system */
@@ -185,7 +185,7 @@ static void group_that_new_files_would_not_have(void **state)
 
 /* ---- File systems ------------------------------------------------------------------------------------------------ */
 
-static void local_file_systems(void **state)
+static void local_file_systems_are_recognized(void **state)
 {
     (void)state;
     assert_string_equal(hf__sqlite_local_fs(0xef53), "ext");
@@ -202,7 +202,7 @@ static void local_file_systems(void **state)
     assert_null(hf__sqlite_local_fs(0));
 }
 
-static void unknown_file_systems(void **state)
+static void unknown_file_systems_are_refused(void **state)
 {
     (void)state;
     expect_refusal("sqlite:///proc/l.db", HF_EREFUSED, "file system");
@@ -228,7 +228,7 @@ static void expect_all_refused(party *p, hf_claim *held)
     assert_int_equal(renewal.answer, HF_RENEWAL_UNKNOWN);
 }
 
-static void removed_while_in_use(void **state)
+static void a_removed_database_fails_all_requests(void **state)
 {
     const char *folder = fresh_folder();
     party      *p = open_url(url_in(folder, "l.db")), *next;
@@ -247,7 +247,7 @@ static void removed_while_in_use(void **state)
     party_close(p);
 }
 
-static void replaced_while_in_use(void **state)
+static void a_replaced_database_fails_all_requests(void **state)
 {
     const char *folder = fresh_folder();
     party      *p = open_url(url_in(folder, "l.db"));
@@ -266,7 +266,7 @@ static void replaced_while_in_use(void **state)
     party_close(p);
 }
 
-static void relative_paths_stay(void **state)
+static void a_relative_path_survives_chdir(void **state)
 {
     const char *folder = fresh_folder();
     party      *p;
@@ -305,7 +305,7 @@ static void expect_role(const char *role, const char *arg, const char *folder, c
     assert_int_equal(helper_wait(h), 0);
 }
 
-static void unwritable_folder(void **state)
+static void an_unwritable_folder_is_refused(void **state)
 {
     const char *folder = fresh_folder();
 
@@ -315,7 +315,7 @@ static void unwritable_folder(void **state)
     expect_role("open", url_in(folder, "l.db"), folder, folder);
 }
 
-static void unreadable_file(void **state)
+static void an_unreadable_file_is_refused(void **state)
 {
     const char *folder = fresh_folder();
     char        path[PATH_MAX + 64];
@@ -328,7 +328,7 @@ static void unreadable_file(void **state)
     expect_role("open", url_in(folder, "l.db"), folder, "HF_EREFUSED");
 }
 
-static void default_place(void **state)
+static void the_default_path_follows_xdg(void **state)
 {
     const char *folder = fresh_folder();
     char        path[PATH_MAX + 64];
@@ -344,13 +344,13 @@ static void default_place(void **state)
     assert_int_equal(mode_of(folder, "state/holdfast/locks.db"), 0600);
 }
 
-static void full_disk(void **state)
+static void a_full_disk_is_survived(void **state)
 {
     (void)state;
     expect_role("full", fresh_folder(), NULL, "full disk survived");
 }
 
-static void time_namespace(void **state)
+static void a_time_namespace_is_refused(void **state)
 {
     (void)state;
     expect_role("timens", url_in(fresh_folder(), "l.db"), NULL, "time namespace");
@@ -376,7 +376,7 @@ static void *run_flicker(void *arg)
 }
 
 /* The read end closes between the waker's open() and write(). An unhandled SIGPIPE would kill the test. */
-static void broken_bells_raise_nothing(void **state)
+static void a_closed_fifo_raises_no_sigpipe(void **state)
 {
     const char  *folder = fresh_folder();
     hf__fifos    fifos = {.read_fd = -1, .write_fd = -1};
@@ -408,7 +408,7 @@ static void broken_bells_raise_nothing(void **state)
 }
 
 /* Another member of the group has recreated the folder of FIFOs. */
-static void clients_folder_of_another_member(void **state)
+static void a_clients_folder_of_a_group_member_is_trusted(void **state)
 {
     const char *folder = fresh_folder();
     char        clients[PATH_MAX + 64];
@@ -428,7 +428,7 @@ static void clients_folder_of_another_member(void **state)
 }
 
 /* The folder's creator died before it set the permissions. The same user's next open sets them. */
-static void clients_folder_without_its_rights(void **state)
+static void permissions_of_the_clients_folder_are_repaired(void **state)
 {
     const char *folder = fresh_folder();
     char        clients[PATH_MAX + 64];
@@ -444,7 +444,7 @@ static void clients_folder_without_its_rights(void **state)
 }
 
 /* A new client would create a separate WAL, so the old client must grant nothing more. */
-static void log_taken_away(void **state)
+static void removed_wal_files_fail_all_requests(void **state)
 {
     static const char *const suffixes[] = {"-wal", "-shm"};
 
@@ -472,7 +472,7 @@ static void log_taken_away(void **state)
 }
 
 /* The holder keeps its lock until its local deadline, and then reports the loss. */
-static void holder_without_a_log_loses(void **state)
+static void a_holder_loses_its_lock_without_wal_files(void **state)
 {
     const char *folder = fresh_folder();
     hf_client  *client;
@@ -502,31 +502,31 @@ static void holder_without_a_log_loses(void **state)
 int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(made_for_the_owner_alone),
-        cmocka_unit_test(clients_folder_of_another_member),
-        cmocka_unit_test(clients_folder_without_its_rights),
-        cmocka_unit_test(log_taken_away),
-        cmocka_unit_test(holder_without_a_log_loses),
-        cmocka_unit_test(made_for_a_group),
-        cmocka_unit_test(bad_urls),
-        cmocka_unit_test(folder_that_others_may_write_to),
-        cmocka_unit_test(folder_above_that_others_may_write_to),
-        cmocka_unit_test(symbolic_links),
-        cmocka_unit_test(linked_folder_in_a_public_one),
-        cmocka_unit_test(clients_folder_that_is_a_link),
-        cmocka_unit_test(log_of_a_stranger),
-        cmocka_unit_test(group_that_new_files_would_not_have),
-        cmocka_unit_test(local_file_systems),
-        cmocka_unit_test(unknown_file_systems),
-        cmocka_unit_test(removed_while_in_use),
-        cmocka_unit_test(replaced_while_in_use),
-        cmocka_unit_test(relative_paths_stay),
-        cmocka_unit_test(unwritable_folder),
-        cmocka_unit_test(unreadable_file),
-        cmocka_unit_test(default_place),
-        cmocka_unit_test(full_disk),
-        cmocka_unit_test(time_namespace),
-        cmocka_unit_test(broken_bells_raise_nothing),
+        cmocka_unit_test(files_are_private_by_default),
+        cmocka_unit_test(a_clients_folder_of_a_group_member_is_trusted),
+        cmocka_unit_test(permissions_of_the_clients_folder_are_repaired),
+        cmocka_unit_test(removed_wal_files_fail_all_requests),
+        cmocka_unit_test(a_holder_loses_its_lock_without_wal_files),
+        cmocka_unit_test(mode_0660_shares_files_with_the_group),
+        cmocka_unit_test(invalid_urls_are_refused),
+        cmocka_unit_test(a_world_writable_folder_must_be_sticky),
+        cmocka_unit_test(a_world_writable_ancestor_must_be_sticky),
+        cmocka_unit_test(links_are_followed_only_in_private_folders),
+        cmocka_unit_test(a_linked_folder_in_a_public_one_is_refused),
+        cmocka_unit_test(a_linked_clients_folder_is_refused),
+        cmocka_unit_test(a_wal_of_another_user_is_refused),
+        cmocka_unit_test(another_group_needs_a_setgid_folder),
+        cmocka_unit_test(local_file_systems_are_recognized),
+        cmocka_unit_test(unknown_file_systems_are_refused),
+        cmocka_unit_test(a_removed_database_fails_all_requests),
+        cmocka_unit_test(a_replaced_database_fails_all_requests),
+        cmocka_unit_test(a_relative_path_survives_chdir),
+        cmocka_unit_test(an_unwritable_folder_is_refused),
+        cmocka_unit_test(an_unreadable_file_is_refused),
+        cmocka_unit_test(the_default_path_follows_xdg),
+        cmocka_unit_test(a_full_disk_is_survived),
+        cmocka_unit_test(a_time_namespace_is_refused),
+        cmocka_unit_test(a_closed_fifo_raises_no_sigpipe),
     };
 
     if (argc > 1)

@@ -132,14 +132,14 @@ static void keep_apart(unsigned generations)
     expect_end(&k);
 }
 
-static void child_is_kept_apart(void **state)
+static void exclusion_holds_in_a_child(void **state)
 {
     (void)state;
     keep_apart(1);
 }
 
 /* The process in between never opens the store. */
-static void grandchild_is_kept_apart(void **state)
+static void exclusion_holds_in_a_grandchild(void **state)
 {
     (void)state;
     keep_apart(2);
@@ -163,7 +163,7 @@ static void live_and_fork(int from_parent, int to_parent)
 }
 
 /* The process in between has a client of its own. */
-static void child_of_a_child_with_clients_is_kept_apart(void **state)
+static void exclusion_holds_with_clients_in_three_generations(void **state)
 {
     party      *p = party_open(&spec, "grandparent");
     const char *try[] = {"try", "forks:mine", NULL}, *hold[] = {"hold", "forks:theirs", NULL};
@@ -213,9 +213,9 @@ static void children_leave_the_parent_alone(void **state)
 int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
-        TEST(child_is_kept_apart),
-        TEST(grandchild_is_kept_apart),
-        TEST(child_of_a_child_with_clients_is_kept_apart),
+        TEST(exclusion_holds_in_a_child),
+        TEST(exclusion_holds_in_a_grandchild),
+        TEST(exclusion_holds_with_clients_in_three_generations),
         TEST(children_leave_the_parent_alone),
     };
 

@@ -31,7 +31,7 @@ _Noreturn static void open_at_the_end_of(int ends[2], const char *url)
     _exit(status == HF_OK ? 0 : 1);
 }
 
-static void a_crowd_of_processes_opens_first(void **state)
+static void many_processes_create_the_store_at_once(void **state)
 {
     (void)state;
     for (int round = 0; round < ROUNDS; round++) {
@@ -77,7 +77,7 @@ static void come_and_go(void)
     helpers_end();
 }
 
-static void two_threads_open_first(void **state)
+static void two_threads_create_the_store_at_once(void **state)
 {
     (void)state;
     pthread_barrier_init(&barrier, NULL, THREADS);
@@ -105,8 +105,8 @@ static void two_threads_open_first(void **state)
 int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_crowd_of_processes_opens_first),
-        cmocka_unit_test(two_threads_open_first),
+        cmocka_unit_test(many_processes_create_the_store_at_once),
+        cmocka_unit_test(two_threads_create_the_store_at_once),
     };
 
     if (argc > 1)

@@ -75,7 +75,7 @@ static void killed_holder_lets_the_next_in(void **state)
 }
 
 /* No waiter was watching when the holder died. */
-static void death_before_the_question(void **state)
+static void a_death_before_the_attempt_is_detected(void **state)
 {
     party   *p = party_open(&spec, "late");
     helper  *holder = start("hold", "late");
@@ -109,7 +109,7 @@ static void kept_name_outlives_its_holder(void **state)
 }
 
 /* The holder is killed between the verdict and the watch. */
-static void death_before_the_watch(void **state)
+static void a_death_before_the_watch_is_detected(void **state)
 {
     party   *p = party_open(&spec, "late");
     helper  *holder = start("hold", "unwatched");
@@ -208,7 +208,7 @@ static void hand_off_is_quick(void **state)
 }
 
 /* Imitates a releaser that died between its commit and its wakes. */
-static void who_came_in_tells_the_next(void **state)
+static void a_granted_reader_wakes_the_next(void **state)
 {
     party   *a = party_open(&spec, "writer"), *b = party_open(&spec, "reader"), *c = party_open(&spec, "reader");
     hf_claim writer = claim_first(&kind_rw, "pass-on"), first = writer, second;
@@ -239,7 +239,7 @@ static void who_came_in_tells_the_next(void **state)
 }
 
 /* A client that closes without releasing is not dead. Its leases decide, and waiters must not spin. */
-static void closed_client_is_waited_for_in_peace(void **state)
+static void waiters_of_a_closed_client_do_not_spin(void **state)
 {
     party   *h = party_open(&spec, "closes"), *p = party_open(&spec, "waits");
     hf_claim one = claim_first(&kind_mutex, "closed:1"), two = claim_first(&kind_mutex, "closed:2");
@@ -304,7 +304,7 @@ static void path_of_fifo(party *p, char *path, size_t size)
     snprintf(path, size, PROCESS_FILE "-clients/%s", hex);
 }
 
-static void what_the_dead_left_is_cleared_away(void **state)
+static void open_cleans_up_dead_clients(void **state)
 {
     party  *p = party_open(&spec, "before");
     helper *h[3];
@@ -332,7 +332,7 @@ static void what_the_dead_left_is_cleared_away(void **state)
 }
 
 /* A process that is stopped in a write transaction blocks all others. They time out, and work again afterwards. */
-static void stopped_writer_bounds_a_request(void **state)
+static void a_request_times_out_behind_a_stopped_writer(void **state)
 {
     party     *p = party_open(&spec, "bounded");
     hf_claim   one = claim_first(&kind_mutex, "bounded"), held = claim_first(&kind_mutex, "bounded:held");
@@ -364,7 +364,7 @@ static void stopped_writer_bounds_a_request(void **state)
 }
 
 /* During a WAL reset, SQLite by itself would retry for about ten seconds, regardless of the deadline. */
-static void stopped_restart_bounds_a_request(void **state)
+static void a_request_times_out_behind_a_stopped_wal_reset(void **state)
 {
     party     *p = party_open(&spec, "bounded");
     hf_claim   held = claim_first(&kind_mutex, "restart:held"), one = claim_first(&kind_mutex, "restart");
@@ -387,7 +387,7 @@ static void stopped_restart_bounds_a_request(void **state)
 }
 
 /* A client that exits with an undelivered release counts as dead. The next one need not wait for the lease of 30 s. */
-static void what_was_not_released_dies_with_its_client(void **state)
+static void an_unreleased_claim_ends_with_its_client(void **state)
 {
     static const char *const roles[] = {"leave", "close"};
 
@@ -447,7 +447,7 @@ static void broken_pipes_raise_nothing(void **state)
 }
 
 /* A full FIFO does not block the waker, and its reader wakes all waiters. */
-static void full_bell(void **state)
+static void a_full_fifo_wakes_all_waiters(void **state)
 {
     party   *a = party_open(&spec, "ringer"), *b = party_open(&spec, "rung");
     hf_claim one = claim_first(&kind_mutex, "full"), two = claim_second(&kind_mutex, "full"),
@@ -475,7 +475,7 @@ static void full_bell(void **state)
 }
 
 /* Without the wake, the waiter would retry only after ten seconds. */
-static void rings_without_descriptors(void **state)
+static void a_wake_needs_no_free_descriptor(void **state)
 {
     party        *p = party_open(&spec, "ringer");
     struct rlimit before, few;
@@ -542,22 +542,22 @@ int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
         TEST(killed_holder_lets_the_next_in),
-        TEST(death_before_the_question),
+        TEST(a_death_before_the_attempt_is_detected),
         TEST(kept_name_outlives_its_holder),
-        TEST(death_before_the_watch),
+        TEST(a_death_before_the_watch_is_detected),
         TEST(killed_waiters_are_passed_over),
         TEST(waiters_sleep),
         TEST(hand_off_is_quick),
-        TEST(who_came_in_tells_the_next),
-        TEST(closed_client_is_waited_for_in_peace),
+        TEST(a_granted_reader_wakes_the_next),
+        TEST(waiters_of_a_closed_client_do_not_spin),
         TEST(guarded_claim_outlives_its_maker),
-        TEST(what_the_dead_left_is_cleared_away),
-        TEST(stopped_writer_bounds_a_request),
-        TEST(stopped_restart_bounds_a_request),
-        TEST(what_was_not_released_dies_with_its_client),
+        TEST(open_cleans_up_dead_clients),
+        TEST(a_request_times_out_behind_a_stopped_writer),
+        TEST(a_request_times_out_behind_a_stopped_wal_reset),
+        TEST(an_unreleased_claim_ends_with_its_client),
         TEST(broken_pipes_raise_nothing),
-        TEST(full_bell),
-        TEST(rings_without_descriptors),
+        TEST(a_full_fifo_wakes_all_waiters),
+        TEST(a_wake_needs_no_free_descriptor),
         TEST(descriptors_close_on_exec),
     };
 
