@@ -192,7 +192,7 @@ static int stub_connect(void *conn, void *target, int64_t deadline_us, hf_error 
     (void)target;
     NEED(*(int *)conn == 0 && deadline_us > 0);
     if (choose() > 250)
-        return hf__fail(err, HF_EUNREACHABLE, "no way there");
+        return hf__fail(err, HF_EUNREACHABLE, "injected connect failure");
     *(int *)conn = 1;
     return HF_OK;
 }
@@ -213,7 +213,7 @@ static int stub_fail(hf__reply *reply, hf_error *err)
     reply->error_class = 1 + choose() % HF__ERROR_REFUSED;
     if ((reply->error_class == HF__ERROR_RETRY && ++repeats > 1) || reply->error_class == HF__ERROR_NONE)
         reply->error_class = HF__ERROR_REFUSED;
-    return hf__fail(err, reply->error_class == HF__ERROR_REFUSED ? HF_EREFUSED : HF_EUNREACHABLE, "as was chosen");
+    return hf__fail(err, reply->error_class == HF__ERROR_REFUSED ? HF_EREFUSED : HF_EUNREACHABLE, "injected failure");
 }
 
 static int stub_exchange(void *conn, const char *text, size_t len, int64_t deadline_us, hf__reply *reply, hf_error *err)
@@ -251,7 +251,7 @@ typedef struct connection {
 
 static int maybe_fail(hf_error *err)
 {
-    return choose() > 250 ? hf__fail(err, HF_EUNREACHABLE, "as was chosen") : HF_OK;
+    return choose() > 250 ? hf__fail(err, HF_EUNREACHABLE, "injected failure") : HF_OK;
 }
 
 static int conn_begin(void *arg, bool write, int64_t deadline_us, hf_error *err)

@@ -31,13 +31,12 @@ enum hf__db_statement {
     HF__DB_CLOCK, /* -> now */
     HF__DB_BEGIN, /* at READ COMMITTED */
     HF__DB_COMMIT,
-    HF__DB_CREATE_ROW,       /* (name): creates the lock's row */
-    HF__DB_TICKET,           /* (name): locks the row and draws a ticket */
-    HF__DB_JOIN,             /* (name id kind mode capacity weight lease client host program note pid not_after queue):
-                            * inserts the claim */
-    HF__DB_JOIN_LOCKED,      /* (as JOIN, named_lock): also takes the named lock */
-    HF__DB_FAST_TICKET,      /* (name ticket) -> a new ticket, if `ticket` is still the last one */
-    HF__DB_FAST_JOIN,        /* (as JOIN): skips the queue check; with an idle column -> ticket */
+    HF__DB_CREATE_ROW,  /* (name): creates the lock's row */
+    HF__DB_TICKET,      /* (name): locks the row and draws a ticket */
+    HF__DB_JOIN,        /* (name id kind mode capacity weight lease client host program note pid not_after queue) */
+    HF__DB_JOIN_LOCKED, /* (as JOIN, named_lock): also takes the named lock */
+    HF__DB_FAST_TICKET, /* (name ticket) -> a new ticket, if `ticket` is still the last one */
+    HF__DB_FAST_JOIN,   /* (as JOIN): skips the queue check; with an idle column -> ticket */
     HF__DB_FAST_JOIN_LOCKED, /* (as JOIN_LOCKED) */
     HF__DB_FAST_LEAVE,       /* (name ticket id): DELETE; with an idle column -> deleted, idle */
     HF__DB_QUEUE,            /* (name) -> place holder now; an empty queue gives a NULL ticket */
@@ -51,8 +50,7 @@ enum hf__db_statement {
     HF__DB_KEEP,             /* (name ticket id lease): sets the lease and clears the client */
     HF__DB_SHARE,            /* (name ticket id): downgrades a writer to a reader */
     HF__DB_TOMBSTONE,        /* (name id until) */
-    HF__DB_NOTIFY,           /* (name client first): notifies newly granted claims,
-                     * and with `first` the first waiter -> ids of the claims of `client` */
+    HF__DB_NOTIFY,           /* (name client first): see hf__db_add_notify() */
     HF__DB_UNLOCK,           /* (named_lock): releases the named lock */
     HF__DB_NAME,             /* (name) -> place holder name; unexpired claims, by ticket */
     HF__DB_ALL,              /* -> as NAME, for all names */

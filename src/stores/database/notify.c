@@ -45,7 +45,8 @@ void hf__db_unlock_on_undo(hf__batch *batch, const hf_id *id)
     hf__batch_free(&undo);
 }
 
-/* Adds HF__DB_NOTIFY if the server has it. Its rows are meant for hf__db_wakes_row(). */
+/* Adds HF__DB_NOTIFY if the server has it. It notifies the newly granted claims, and with `first` also the first
+ * waiter. This client's own claims are returned as rows instead, for hf__db_wakes_row(). */
 void hf__db_add_notify(const hf__db *db, hf__batch *batch, const char *name, size_t len, bool first)
 {
     const hf_id  *client = &db->base.env->client;

@@ -22,27 +22,27 @@
 
 static const char *library;
 
-static const struct wrong {
+static const struct wrong_clock {
     const char *name, *zone;
     int64_t     off_s; /* offset from the true time */
     int64_t     at_s;  /* or an absolute Unix time */
     bool        changes;
-} wrongs[] = {
+} wrong_clocks[] = {
     {"ahead", "IST-5:30", 3600, 0, false},
     {"behind", ZONE, -3600, 0, false},
     {"summer ends", ZONE, 0, 1793512800 - 4, true},   /* 2026-11-01 06:00:00 UTC */
     {"summer begins", ZONE, 0, 1772953200 - 4, true}, /* 2026-03-08 07:00:00 UTC */
 };
-#define WRONGS (sizeof wrongs / sizeof wrongs[0])
+#define WRONG_CLOCKS (sizeof wrong_clocks / sizeof wrong_clocks[0])
 
-typedef struct other {
+typedef struct skewed_child {
     pid_t pid;
     FILE *to, *from;
-} other;
+} skewed_child;
 
 /* ---- The child process ------------------------------------------------------------------------------------------- */
 
-static void tell(const char *what, int64_t number)
+static void print_report(const char *what, int64_t number)
 {
     time_t    now = time(NULL);
     struct tm local;
@@ -61,17 +61,17 @@ static int child_main(int argc, char **argv)
     hf_error   err;
     char       line[16];
 
-    tell("ready", 0);
+    print_report("ready", 0);
     if (argc != 5 || hf_open(&client, argv[2], DB_OPTIONS(.watchdog_ms = LEASE_MS), &err) != HF_OK ||
         hf_mutex(&lock, client, argv[3], NULL, &err) != HF_OK)
         return 1;
     if (hf_acquire(lock, 20000, &grant, &err) != HF_OK)
         return 1;
-    tell("held", grant.fence);
+    print_report("held", grant.fence);
     if (strcmp(argv[4], "hold") == 0 && fgets(line, sizeof line, stdin) == NULL)
         return 1;
-    tell("left", hf_left(lock));
-    tell("released", hf_release(lock, NULL));
+    print_report("left", hf_left(lock));
+    print_report("released", hf_release(lock, NULL));
     hf_free(lock);
     return hf_close(client, 1000) != HF_OK;
 }
@@ -92,46 +92,47 @@ static int skew_file(const char *name, int64_t off_s, char path[1100])
     return fd;
 }
 
-static other other_start(const struct wrong *wrong, const char *role)
+static skewed_child skewed_start(const struct wrong_clock *wrong_clock, const char *role)
 {
-    char        skew[1100];
-    const char *url = db_url("app", server.postgres ? "postgres" : "locks", "");
-    pid_t       parent = getpid();
-    int         down[2], up[2];
-    other       o;
+    char         skew[1100];
+    const char  *url = db_url("app", server.postgres ? "postgres" : "locks", "");
+    pid_t        parent = getpid();
+    int          down[2], up[2];
+    skewed_child process;
 
-    close(skew_file(wrong->name, wrong->at_s != 0 ? wrong->at_s - (int64_t)time(NULL) : wrong->off_s, skew));
+    close(skew_file(wrong_clock->name,
+                    wrong_clock->at_s != 0 ? wrong_clock->at_s - (int64_t)time(NULL) : wrong_clock->off_s, skew));
     assert_true(pipe2(down, O_CLOEXEC) == 0 && pipe2(up, O_CLOEXEC) == 0);
-    o.pid = fork();
-    if (o.pid == 0) {
+    process.pid = fork();
+    if (process.pid == 0) {
         prctl(PR_SET_PDEATHSIG, SIGKILL);
         setenv("LD_PRELOAD", library, 1);
         setenv("HF_SKEW", skew, 1);
-        setenv("TZ", wrong->zone, 1);
+        setenv("TZ", wrong_clock->zone, 1);
         if (getppid() != parent || dup2(down[0], 0) < 0 || dup2(up[1], 1) < 0)
             _exit(126);
-        execl("/proc/self/exe", "test_database_clock", "--clock-child", url, wrong->name, role, (char *)NULL);
+        execl("/proc/self/exe", "test_database_clock", "--clock-child", url, wrong_clock->name, role, (char *)NULL);
         _exit(127);
     }
     close(down[0]);
     close(up[1]);
-    o.to = fdopen(down[1], "w");
-    o.from = fdopen(up[0], "r");
-    return o;
+    process.to = fdopen(down[1], "w");
+    process.from = fdopen(up[0], "r");
+    return process;
 }
 
-typedef struct told {
+typedef struct report {
     int64_t number, clock_s;
     int     summer;
-} told;
+} report;
 
-static told hear(const other *o, const char *what)
+static report read_report(const skewed_child *process, const char *what)
 {
     char      line[128] = "", word[32] = "";
     long long number = 0, clock_s = 0;
-    told      t = {0};
+    report    t = {0};
 
-    assert_non_null(fgets(line, sizeof line, o->from));
+    assert_non_null(fgets(line, sizeof line, process->from));
     assert_int_equal(sscanf(line, "%31s %lld %lld %d", word, &number, &clock_s, &t.summer), 4);
     assert_string_equal(word, what);
     t.number = number;
@@ -139,55 +140,55 @@ static told hear(const other *o, const char *what)
     return t;
 }
 
-static void other_end(other *o)
+static void skewed_end(skewed_child *process)
 {
     int how = 0;
 
-    fclose(o->to);
-    fclose(o->from);
-    assert_int_equal(waitpid(o->pid, &how, 0), o->pid);
+    fclose(process->to);
+    fclose(process->from);
+    assert_int_equal(waitpid(process->pid, &how, 0), process->pid);
     assert_int_equal(how, 0);
-    o->pid = 0;
+    process->pid = 0;
 }
 
 /* Each child keeps its lock beyond one lease by renewing. It excludes other clients, and they see true times. */
 static void a_wrong_clock_does_not_affect_a_holder(void **state)
 {
-    other      others[WRONGS];
-    int64_t    fences[WRONGS];
-    int        summers[WRONGS];
-    hf_client *client = db_open(db_url("app", server.postgres ? "postgres" : "locks", ""));
+    skewed_child children[WRONG_CLOCKS];
+    int64_t      fences[WRONG_CLOCKS];
+    int          summers[WRONG_CLOCKS];
+    hf_client   *client = db_open(db_url("app", server.postgres ? "postgres" : "locks", ""));
 
     (void)state;
-    for (size_t i = 0; i < WRONGS; i++)
-        others[i] = other_start(&wrongs[i], "hold");
-    for (size_t i = 0; i < WRONGS; i++) {
-        told t = hear(&others[i], "ready");
+    for (size_t i = 0; i < WRONG_CLOCKS; i++)
+        children[i] = skewed_start(&wrong_clocks[i], "hold");
+    for (size_t i = 0; i < WRONG_CLOCKS; i++) {
+        report t = read_report(&children[i], "ready");
         summers[i] = t.summer;
         assert_true(llabs(t.clock_s - (int64_t)time(NULL)) > 3000); /* the child's clock really is wrong */
-        fences[i] = hear(&others[i], "held").number;
+        fences[i] = read_report(&children[i], "held").number;
     }
     for (int64_t until = now_ms() + LEASE_MS + 500; now_ms() < until; sleep_ms(200))
-        for (size_t i = 0; i < WRONGS; i++) {
-            hf_lock *lock = must_mutex(client, wrongs[i].name, NULL);
+        for (size_t i = 0; i < WRONG_CLOCKS; i++) {
+            hf_lock *lock = must_mutex(client, wrong_clocks[i].name, NULL);
             hf_error err;
             assert_status(HF_BUSY, hf_acquire(lock, HF_NOWAIT, NULL, &err));
             assert_in_range(err.holder.left_ms, 0, LEASE_MS);
             assert_true(llabs(err.holder.since_ms / 1000 - (int64_t)time(NULL)) < 120);
             hf_free(lock);
         }
-    for (size_t i = 0; i < WRONGS; i++) {
-        hf_lock *lock = must_mutex(client, wrongs[i].name, NULL);
-        fputs("go\n", others[i].to);
-        fflush(others[i].to);
-        told t = hear(&others[i], "left");
+    for (size_t i = 0; i < WRONG_CLOCKS; i++) {
+        hf_lock *lock = must_mutex(client, wrong_clocks[i].name, NULL);
+        fputs("go\n", children[i].to);
+        fflush(children[i].to);
+        report t = read_report(&children[i], "left");
         assert_in_range(t.number, 1, LEASE_MS);
-        assert_int_equal(t.summer != summers[i], wrongs[i].changes); /* the change happened during the hold */
-        assert_int_equal(hear(&others[i], "released").number, HF_OK);
+        assert_int_equal(t.summer != summers[i], wrong_clocks[i].changes); /* the change happened during the hold */
+        assert_int_equal(read_report(&children[i], "released").number, HF_OK);
         assert_true(must_acquire(lock, 5000).fence > fences[i]);
         must_release(lock);
         hf_free(lock);
-        other_end(&others[i]);
+        skewed_end(&children[i]);
     }
     must_close(client);
 }
@@ -195,28 +196,28 @@ static void a_wrong_clock_does_not_affect_a_holder(void **state)
 /* Each child waits until the test's lease ends, not an hour more or less. */
 static void a_wrong_clock_does_not_affect_a_waiter(void **state)
 {
-    other      others[WRONGS];
-    hf_grant   grants[WRONGS];
-    hf_lock   *locks[WRONGS];
-    hf_client *client = db_open(db_url("app", server.postgres ? "postgres" : "locks", ""));
+    skewed_child children[WRONG_CLOCKS];
+    hf_grant     grants[WRONG_CLOCKS];
+    hf_lock     *locks[WRONG_CLOCKS];
+    hf_client   *client = db_open(db_url("app", server.postgres ? "postgres" : "locks", ""));
 
     (void)state;
-    for (size_t i = 0; i < WRONGS; i++) {
-        locks[i] = must_mutex(client, wrongs[i].name, HF_OPTIONS(.lease_ms = LEASE_MS));
+    for (size_t i = 0; i < WRONG_CLOCKS; i++) {
+        locks[i] = must_mutex(client, wrong_clocks[i].name, HF_OPTIONS(.lease_ms = LEASE_MS));
         grants[i] = must_acquire(locks[i], 5000);
     }
     int64_t begun = now_ms();
-    for (size_t i = 0; i < WRONGS; i++)
-        others[i] = other_start(&wrongs[i], "wait");
-    for (size_t i = 0; i < WRONGS; i++) {
-        hear(&others[i], "ready");
-        told t = hear(&others[i], "held");
+    for (size_t i = 0; i < WRONG_CLOCKS; i++)
+        children[i] = skewed_start(&wrong_clocks[i], "wait");
+    for (size_t i = 0; i < WRONG_CLOCKS; i++) {
+        read_report(&children[i], "ready");
+        report t = read_report(&children[i], "held");
         assert_true(hf_left(locks[i]) == 0);
         assert_true(t.number > grants[i].fence);
         assert_true(now_ms() - begun < LEASE_MS + 15000);
-        hear(&others[i], "left");
-        assert_int_equal(hear(&others[i], "released").number, HF_OK);
-        other_end(&others[i]);
+        read_report(&children[i], "left");
+        assert_int_equal(read_report(&children[i], "released").number, HF_OK);
+        skewed_end(&children[i]);
         assert_status(HF_LOST, hf_release(locks[i], NULL));
         hf_free(locks[i]);
     }

@@ -15,5 +15,5 @@ int main(int argc, char **argv)
         fprintf(stderr, "usage: test_conformance-mysql URL\n");
         return 2;
     }
-    return db_inside_run(spec.ops, spec.url) + suite_run(&spec);
+    return db_internals_run(spec.ops, spec.url) + suite_run(&spec);
 }

@@ -32,6 +32,6 @@ int main(int argc, char **argv)
         return 2;
     }
     const struct CMUnitTest tests[] = {cmocka_unit_test_prestate(a_failure_has_a_reason, argv[1])};
-    return cmocka_run_group_tests_name("reasons", tests, NULL, NULL) + db_inside_run(spec.ops, spec.url) +
+    return cmocka_run_group_tests_name("reasons", tests, NULL, NULL) + db_internals_run(spec.ops, spec.url) +
            suite_run(&spec);
 }

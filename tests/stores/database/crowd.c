@@ -17,51 +17,51 @@ static dbserver server;
 
 static int64_t deadlocks_counted(void)
 {
-    char        answer[64] = "";
+    char        result[64] = "";
     const char *sql = "SELECT variable_value FROM information_schema.global_status"
                       " WHERE variable_name='INNODB_DEADLOCKS'";
-    bool        told;
+    bool        ok;
 
     if (getenv("HF_MYSQLD") != NULL) /* MySQL instead of MariaDB */
         sql = "SELECT count FROM information_schema.innodb_metrics WHERE name='lock_deadlocks' AND status='enabled'";
-    told = dbserver_sql(&server, server.postgres ? "SELECT sum(deadlocks) FROM pg_stat_database" : sql, answer,
-                        sizeof answer) &&
-           answer[0] != '\0';
+    ok = dbserver_sql(&server, server.postgres ? "SELECT sum(deadlocks) FROM pg_stat_database" : sql, result,
+                      sizeof result) &&
+         result[0] != '\0';
 
-    return told ? atoll(answer) : -1;
+    return ok ? atoll(result) : -1;
 }
 
 #define CROWD 16
 #define CROWD_NAMES 4
 
-typedef struct member {
+typedef struct worker {
     hf_client    *client;
     int           number;
     int64_t       until_ms, grants, failures;
     atomic_llong *fences;
     pthread_t     thread;
-} member;
+} worker;
 
-static void *member_run(void *arg)
+static void *worker_run(void *arg)
 {
     static const char *const names[CROWD_NAMES] = {"crowd/1", "crowd/2", "crowd/3", "crowd/4"};
-    member                  *m = arg;
-    uint64_t                 rng = (uint64_t)m->number + 1;
+    worker                  *w = arg;
+    uint64_t                 rng = (uint64_t)w->number + 1;
     hf_lock                 *locks[CROWD_NAMES];
 
     for (int i = 0; i < CROWD_NAMES; i++)
-        if (hf_mutex(&locks[i], m->client, names[i], NULL, NULL) != HF_OK)
+        if (hf_mutex(&locks[i], w->client, names[i], NULL, NULL) != HF_OK)
             return thread_error("no handle");
-    while (now_ms() < m->until_ms) {
+    while (now_ms() < w->until_ms) {
         int      i = (int)rng_below(&rng, CROWD_NAMES);
         hf_grant grant;
         if (hf_acquire(locks[i], 20000, &grant, NULL) != HF_OK) {
-            m->failures++;
+            w->failures++;
             continue;
         }
-        m->failures += atomic_exchange(&m->fences[i], grant.fence) >= grant.fence;
-        m->failures += hf_release(locks[i], NULL) != HF_OK;
-        m->grants++;
+        w->failures += atomic_exchange(&w->fences[i], grant.fence) >= grant.fence;
+        w->failures += hf_release(locks[i], NULL) != HF_OK;
+        w->grants++;
     }
     for (int i = 0; i < CROWD_NAMES; i++)
         hf_free(locks[i]);
@@ -72,7 +72,7 @@ static void *member_run(void *arg)
 static int crowd(int64_t seconds)
 {
     hf_client   *clients[4];
-    member       members[CROWD];
+    worker       workers[CROWD];
     atomic_llong fences[CROWD_NAMES] = {0};
     int64_t      grants = 0, failures = 0, until_ms;
 
@@ -81,14 +81,14 @@ static int crowd(int64_t seconds)
             return 1;
     until_ms = now_ms() + seconds * 1000;
     for (int i = 0; i < CROWD; i++) {
-        members[i] = (member){.client = clients[i / 4], .number = i, .until_ms = until_ms, .fences = fences};
-        pthread_create(&members[i].thread, NULL, member_run, &members[i]);
+        workers[i] = (worker){.client = clients[i / 4], .number = i, .until_ms = until_ms, .fences = fences};
+        pthread_create(&workers[i].thread, NULL, worker_run, &workers[i]);
     }
     for (int i = 0; i < CROWD; i++) {
         void *error;
-        pthread_join(members[i].thread, &error);
-        failures += members[i].failures + (error != NULL);
-        grants += members[i].grants;
+        pthread_join(workers[i].thread, &error);
+        failures += workers[i].failures + (error != NULL);
+        grants += workers[i].grants;
     }
     for (int i = 0; i < 4; i++)
         hf_close(clients[i], 1000);

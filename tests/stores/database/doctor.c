@@ -7,7 +7,7 @@
 
 #include "fixture.h"
 
-static void must_say(const char *url, const char *topic, const char *word)
+static void must_report(const char *url, const char *topic, const char *word)
 {
     hf_client  *client = db_open(url);
     const char *text = db_doctor(client, topic);
@@ -29,8 +29,8 @@ static void doctor_reports_a_schema_per_role(void **state)
     (void)state;
     db_do("CREATE ROLE alice LOGIN SUPERUSER; CREATE SCHEMA alice; CREATE ROLE bob LOGIN SUPERUSER");
     must_close(db_open(db_url("alice", "postgres", pin))); /* makes the tables there */
-    must_say(db_url("alice", "postgres", ""), "tables", "options=-csearch_path%3Dalice");
-    must_say(db_url("bob", "postgres", ""), "tables", "in the schema public");
+    must_report(db_url("alice", "postgres", ""), "tables", "options=-csearch_path%3Dalice");
+    must_report(db_url("bob", "postgres", ""), "tables", "in the schema public");
     alice = db_open(db_url("alice", "postgres", ""));
     bob = db_open(db_url("bob", "postgres", pin));
     assert_non_null(strstr(hf_client_url(alice), pin));
@@ -67,9 +67,9 @@ static void doctor_warns_of_dumps_in_a_shared_database(void **state)
 {
     (void)state;
     db_do("CREATE DATABASE shop");
-    must_say(db_url("app", "shop", ""), "tables", "a database of their own");
+    must_report(db_url("app", "shop", ""), "tables", "a database of their own");
     db_do("CREATE TABLE shop.orders (id INT PRIMARY KEY)");
-    must_say(db_url("app", "shop", ""), "tables", "--single-transaction");
+    must_report(db_url("app", "shop", ""), "tables", "--single-transaction");
 }
 
 static void start_with(const char *const *more)
@@ -95,7 +95,7 @@ static void a_read_only_server_is_reported_and_retried(void **state)
     (void)state;
     must_close(db_open(db_url("app", "locks", "")));
     start_with(reader);
-    must_say(db_url("app", "locks", ""), "writes", "innodb_read_only=ON");
+    must_report(db_url("app", "locks", ""), "writes", "innodb_read_only=ON");
     client = db_open(db_url("app", "locks", ""));
     lock = must_mutex(client, "reader", NULL);
     assert_status_err(HF_EUNREACHABLE, hf_acquire(lock, HF_NOWAIT, NULL, &err), &err);
@@ -113,9 +113,9 @@ static void doctor_reports_an_unsynced_binary_log(void **state)
 
     (void)state;
     start_with(log);
-    must_say(db_url("app", "locks", ""), "durability", "sync_binlog=0: a crash");
+    must_report(db_url("app", "locks", ""), "durability", "sync_binlog=0: a crash");
     db_do("SET GLOBAL sync_binlog=1");
-    must_say(db_url("app", "locks", ""), "durability", "sync_binlog=1");
+    must_report(db_url("app", "locks", ""), "durability", "sync_binlog=1");
     start_with(NULL);
 }
 

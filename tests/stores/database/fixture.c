@@ -8,13 +8,13 @@
 
 dbserver server;
 
-const char *db_ask(const char *sql)
+const char *db_query(const char *sql)
 {
-    static char answer[4096];
+    static char result[4096];
 
-    answer[0] = '\0';
-    assert_true(dbserver_sql(&server, sql, answer, sizeof answer));
-    return answer;
+    result[0] = '\0';
+    assert_true(dbserver_sql(&server, sql, result, sizeof result));
+    return result;
 }
 
 void db_do(const char *sql)
@@ -26,7 +26,7 @@ void db_await(const char *sql, int64_t min, int64_t max)
 {
     int64_t until_ms = now_ms() + 30000, count;
 
-    while (((count = atoll(db_ask(sql))) < min || count > max) && now_ms() < until_ms)
+    while (((count = atoll(db_query(sql))) < min || count > max) && now_ms() < until_ms)
         sleep_ms(50);
     assert_in_range(count, min, max);
 }
@@ -73,14 +73,14 @@ void db_must_work(const char *url, const char *name)
     must_close(b);
 }
 
-typedef struct said {
+typedef struct finding_filter {
     const char *topic;
     char       *text;
-} said;
+} finding_filter;
 
-static bool said_take(const hf_finding *finding, void *arg)
+static bool on_finding(const hf_finding *finding, void *arg)
 {
-    said *s = arg;
+    finding_filter *s = arg;
 
     if (strcmp(finding->topic, s->topic) == 0)
         snprintf(s->text, sizeof finding->text, "%s", finding->text);
@@ -89,12 +89,12 @@ static bool said_take(const hf_finding *finding, void *arg)
 
 const char *db_doctor(hf_client *client, const char *topic)
 {
-    static char text[sizeof((hf_finding *)NULL)->text];
-    said        s = {topic, text};
-    hf_error    err;
+    static char    text[sizeof((hf_finding *)NULL)->text];
+    finding_filter s = {topic, text};
+    hf_error       err;
 
     text[0] = '\0';
-    assert_status_err(HF_OK, hf_check(client, said_take, &s, &err), &err);
+    assert_status_err(HF_OK, hf_check(client, on_finding, &s, &err), &err);
     return text;
 }
 

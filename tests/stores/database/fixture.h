@@ -11,9 +11,9 @@
 
 extern dbserver server;
 
-/* Both run SQL through the server's command-line client, and fail the test on an error. db_ask() returns the first
+/* Both run SQL through the server's command-line client, and fail the test on an error. db_query() returns the first
  * line of the result. */
-const char *db_ask(const char *sql);
+const char *db_query(const char *sql);
 void        db_do(const char *sql);
 
 /* Repeats a query until the number that it returns is between min and max. Fails the test after 30 s. */
@@ -38,7 +38,7 @@ int db_main(int argc, char **argv, int (*run_cases)(void));
 int db_sessions_group(void);
 int db_doctor_group(void);
 int db_tls_group(void);
-int db_between_group(void);
+int db_poolers_group(void);
 
 /* Creates the certificates and the server's TLS arguments. Call it before the server starts. */
 void db_tls_make(const char *kind);

@@ -398,17 +398,17 @@ static void a_changed_password_ends_no_lock(void **state)
 /* Editors add characters that the user cannot see. */
 static void invisible_characters_in_a_password_file_are_reported(void **state)
 {
-    static const char *const odd[][3] = {
+    static const char *const flaws[][3] = {
         {"\xef\xbb\xbf", "", "byte-order mark"}, {"", " ", "space"}, {" ", "", "space"}};
 
     (void)state;
     password_set("second");
-    for (size_t i = 0; !server.postgres && i < sizeof odd / sizeof odd[0]; i++) {
+    for (size_t i = 0; !server.postgres && i < sizeof flaws / sizeof flaws[0]; i++) {
         hf_client *client;
         hf_error   err;
-        password_write(odd[i][0], "second", odd[i][1]);
+        password_write(flaws[i][0], "second", flaws[i][1]);
         assert_status_err(HF_EREFUSED, hf_open(&client, password_url(), DB_OPTIONS(), &err), &err);
-        assert_non_null(strstr(err.text, odd[i][2]));
+        assert_non_null(strstr(err.text, flaws[i][2]));
     }
     password_write("", "second", "");
     db_must_work(password_url(), "password");

@@ -14,7 +14,7 @@
 static suite_spec spec;
 static party     *a, *b;
 
-static void say(party *p, hf_request *request)
+static void submit(party *p, hf_request *request)
 {
     const hf_store_ops *ops = party_store(p)->ops;
 
@@ -66,11 +66,11 @@ static void an_attempt_after_its_release_is_refused(void **state)
     hf_request late = {.verb = HF_VERB_ATTEMPT, .claim = &one, .queue = true};
 
     (void)state;
-    say(a, &gone);
+    submit(a, &gone);
     assert_int_equal(gone.status, HF_OK);
     assert_false(gone.verdict.found);
     late.not_after_us = gone.not_after_us;
-    say(a, &late);
+    submit(a, &late);
     assert_int_equal(late.status, HF_EUNREACHABLE);
     assert_holds(b, "late:release", 0, 0);
     must_grant(b, &two); /* the tombstone blocks no other claim */
@@ -87,11 +87,11 @@ static void a_release_in_doubt_leaves_nothing(void **state)
     (void)state;
     must_grant(a, &one);
     one.mark = 0;
-    say(a, &gone);
+    submit(a, &gone);
     assert_int_equal(gone.status, HF_OK);
     assert_true(gone.verdict.found);
     one.mark = 0;
-    say(a, &late);
+    submit(a, &late);
     assert_int_equal(late.status, HF_EUNREACHABLE);
     assert_holds(b, "late:doubt", 0, 0);
 }
@@ -103,26 +103,26 @@ static void an_attempt_after_its_deadline_is_refused(void **state)
 
     (void)state;
     late.not_after_us = party_store(a)->ops->clock_us(party_store(a)) - 5 * HF_US_PER_S;
-    say(a, &late);
+    submit(a, &late);
     assert_int_equal(late.status, HF_EUNREACHABLE);
     assert_true(late.late);
     assert_holds(b, "late:time", 0, 0);
 }
 
 /* Without an idle column, the client caches the names that it left idle. */
-static bool rows_say_idle(void)
+static bool has_idle_column(void)
 {
     return ((hf__db *)party_store(b))->driver->dialect->has_idle_column;
 }
 
 static int64_t idle_names(void)
 {
-    return rows_say_idle() ? count(b, "SELECT COUNT(*) FROM holdfast_lock WHERE idle=1") : 0;
+    return has_idle_column() ? count(b, "SELECT COUNT(*) FROM holdfast_lock WHERE idle=1") : 0;
 }
 
 static void assert_idle(int64_t expected)
 {
-    assert_int_equal(idle_names(), rows_say_idle() ? expected : 0);
+    assert_int_equal(idle_names(), has_idle_column() ? expected : 0);
 }
 
 /* The column is set only while the queue is empty, and it enables the fast path. */
@@ -178,20 +178,20 @@ static void a_cached_idle_name_skips_the_queue(void **state)
 {
     hf_claim one = claim_first(&kind_mutex, "left:row"), two = claim_first(&kind_mutex, "left:row");
     int64_t  fence, last;
-    int      looks = 0;
+    int      queue_reads = 0;
 
     (void)state;
-    if (rows_say_idle())
+    if (has_idle_column())
         return; /* the_idle_column_tracks_an_empty_queue covers this store */
     assert_true(reads_a_queue(&one, &last) || !counts_selects());
     for (int i = 0; i < 6; i++, last = fence) {
         assert_true(release(a, &one).found);
         one = claim_new_id(one);
-        looks += reads_a_queue(&one, &fence);
+        queue_reads += reads_a_queue(&one, &fence);
         assert_true(fence > last);
         assert_holds(b, "left:row", 1, 0);
     }
-    assert_true(looks < 3);
+    assert_true(queue_reads < 3);
     assert_true(release(a, &one).found);
     assert_true(must_grant(b, &two) > last); /* another client joins and stays */
     one = claim_new_id(one);
@@ -214,7 +214,7 @@ static void a_tombstone_is_not_idle(void **state)
     must_grant(a, &two);
     release(a, &two);
     assert_idle(before + 1);
-    say(a, &gone);
+    submit(a, &gone);
     assert_int_equal(gone.status, HF_OK);
     assert_idle(before);
     two = claim_new_id(two);
@@ -222,7 +222,7 @@ static void a_tombstone_is_not_idle(void **state)
     release(a, &two);
     assert_idle(before);
     late.not_after_us = gone.not_after_us;
-    say(a, &late);
+    submit(a, &late);
     assert_int_equal(late.status, HF_EUNREACHABLE);
     assert_holds(b, name, 0, 0);
 }
@@ -443,7 +443,7 @@ static int close_parties(void **state)
     return 0;
 }
 
-int db_inside_run(const hf_store_ops *ops, const char *url)
+int db_internals_run(const hf_store_ops *ops, const char *url)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(an_attempt_after_its_release_is_refused),

@@ -5,6 +5,6 @@
 
 #include <holdfast/store.h>
 
-int db_inside_run(const hf_store_ops *ops, const char *url);
+int db_internals_run(const hf_store_ops *ops, const char *url);
 
 #endif

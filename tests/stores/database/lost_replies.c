@@ -14,22 +14,22 @@
 #define LONG_LEASE_MS 120000
 #define WAKE_LIMIT_US 15000000
 
-static proxy *between;
+static proxy *relay;
 
-static int bed_begin(void **state)
+static int start_proxy(void **state)
 {
     char to[32];
 
     (void)state;
     snprintf(to, sizeof to, "127.0.0.1:%d", server.port);
-    between = proxy_start(to);
+    relay = proxy_start(to);
     return 0;
 }
 
-static int bed_end(void **state)
+static int stop_proxy(void **state)
 {
     (void)state;
-    proxy_end(between);
+    proxy_end(relay);
     return 0;
 }
 
@@ -38,7 +38,7 @@ static const char *direct_url(void)
     return db_url("app", server.postgres ? "postgres" : "locks", "");
 }
 
-static hf_client *open_between(int64_t server_timeout_ms, int64_t watchdog_ms)
+static hf_client *open_via_proxy(int64_t server_timeout_ms, int64_t watchdog_ms)
 {
     hf_client_options options = HF_CLIENT_OPTIONS_INIT;
     char              url[128];
@@ -48,7 +48,7 @@ static hf_client *open_between(int64_t server_timeout_ms, int64_t watchdog_ms)
     snprintf(url, sizeof url,
              server.postgres ? "postgresql://app@127.0.0.1:%d/postgres?sslmode=disable"
                              : "mysql://app@127.0.0.1:%d/locks",
-             proxy_port(between));
+             proxy_port(relay));
     options.server_timeout_ms = server_timeout_ms;
     options.watchdog_ms = watchdog_ms;
     assert_status_err(HF_OK, hf_open(&client, url, &options, &err), &err);
@@ -65,7 +65,7 @@ static const char *attempt_text(void)
  * after the release, and must not create a claim without an owner. */
 static void a_late_copy_of_an_attempt_creates_no_claim(void **state)
 {
-    hf_client *client = open_between(DB_TIMEOUT_MS, LONG_LEASE_MS), *other = db_open(direct_url());
+    hf_client *client = open_via_proxy(DB_TIMEOUT_MS, LONG_LEASE_MS), *other = db_open(direct_url());
     hf_lock   *lock = must_mutex(client, "late", NULL), *warm = must_mutex(client, "early", NULL);
     acquirer   a;
     int        held;
@@ -76,18 +76,18 @@ static void a_late_copy_of_an_attempt_creates_no_claim(void **state)
     hf_free(warm);
     for (int i = 0; i < 2; i++) { /* the slow path, then the fast path */
         held =
-            proxy_add(between, &(proxy_rule){.way = PROXY_UP, .what = PROXY_HOLD, .match = attempt_text(), .times = 1});
+            proxy_add(relay, &(proxy_rule){.way = PROXY_UP, .what = PROXY_HOLD, .match = attempt_text(), .times = 1});
         acquirer_start(&a, lock, 20000, 0);
-        assert_true(proxy_await(between, held, 1, 20000));
-        proxy_drop_clients(between, PROXY_RST);
+        assert_true(proxy_await(relay, held, 1, 20000));
+        proxy_drop_clients(relay, PROXY_RST);
         acquirer_join(&a);
         assert_status_err(HF_OK, a.status, &a.err);
         assert_status(HF_OK, a.released);
         must_hold(other, "late", 0, 0);
-        proxy_let_go(between);
+        proxy_let_go(relay);
         sleep_ms(300);
         must_hold(other, "late", 0, 0);
-        proxy_clear(between);
+        proxy_clear(relay);
         must_acquire(lock, 20000);
         must_release(lock);
     }
@@ -99,27 +99,27 @@ static void a_late_copy_of_an_attempt_creates_no_claim(void **state)
 /* The release succeeds but its reply is lost, so the retry finds no row. */
 static void a_release_with_a_lost_reply_wakes_the_waiter(void **state)
 {
-    hf_client *client = open_between(DB_TIMEOUT_MS, LONG_LEASE_MS), *other = db_open(direct_url());
-    hf_lock   *lock = must_mutex(client, "told", NULL),
-            *waiting = must_mutex(other, "told", HF_OPTIONS(.lease_ms = LONG_LEASE_MS));
+    hf_client *client = open_via_proxy(DB_TIMEOUT_MS, LONG_LEASE_MS), *other = db_open(direct_url());
+    hf_lock   *lock = must_mutex(client, "woken", NULL),
+            *waiting = must_mutex(other, "woken", HF_OPTIONS(.lease_ms = LONG_LEASE_MS));
     acquirer w;
     int64_t  released_us;
 
     (void)state;
     must_acquire(lock, 20000);
     acquirer_start(&w, waiting, 30000, 0);
-    must_come_to(other, "told", 1, 1);
+    must_come_to(other, "woken", 1, 1);
     db_await(server.postgres ? "SELECT count(*) FROM pg_stat_activity WHERE query LIKE 'LISTEN%'"
                              : "SELECT COUNT(*) FROM information_schema.processlist WHERE state='User lock'",
              1, INT_MAX);
     sleep_ms(300); /* lets the listener's initial wake pass, which would hide a missing one */
-    proxy_add(between, &(proxy_rule){.way = PROXY_DOWN, .what = PROXY_CUT, .times = 1, .end = PROXY_RST});
+    proxy_add(relay, &(proxy_rule){.way = PROXY_DOWN, .what = PROXY_CUT, .times = 1, .end = PROXY_RST});
     released_us = now_us();
     must_release(lock);
     acquirer_join(&w);
     assert_status_err(HF_OK, w.status, &w.err);
     assert_true(w.entered_us - released_us < WAKE_LIMIT_US);
-    proxy_clear(between);
+    proxy_clear(relay);
     hf_free(lock);
     hf_free(waiting);
     must_close(client);
@@ -129,22 +129,22 @@ static void a_release_with_a_lost_reply_wakes_the_waiter(void **state)
 /* An attempt's reply is lost. When the client undoes that claim, it must wake its own waiter behind it. */
 static void undoing_an_unconfirmed_claim_wakes_its_successor(void **state)
 {
-    hf_client *client = open_between(3000, LONG_LEASE_MS), *other = db_open(direct_url());
-    hf_lock   *first = must_mutex(client, "unheard", HF_OPTIONS(.owner = HF_OWNER_HANDLE));
-    hf_lock   *second = must_mutex(client, "unheard", HF_OPTIONS(.owner = HF_OWNER_HANDLE));
+    hf_client *client = open_via_proxy(3000, LONG_LEASE_MS), *other = db_open(direct_url());
+    hf_lock   *first = must_mutex(client, "unconfirmed", HF_OPTIONS(.owner = HF_OWNER_HANDLE));
+    hf_lock   *second = must_mutex(client, "unconfirmed", HF_OPTIONS(.owner = HF_OWNER_HANDLE));
     acquirer   a, b;
     int        rule;
 
     (void)state;
     must_acquire(first, 5000);
     must_release(first);
-    must_hold(client, "unheard", 0, 0); /* reads the rest of the release's reply, so that it is not swallowed */
-    rule = proxy_add(between, &(proxy_rule){.way = PROXY_DOWN, .what = PROXY_SWALLOW});
+    must_hold(client, "unconfirmed", 0, 0); /* reads the rest of the release's reply, so that it is not swallowed */
+    rule = proxy_add(relay, &(proxy_rule){.way = PROXY_DOWN, .what = PROXY_SWALLOW});
     acquirer_start(&a, first, HF_NOWAIT, 0);
-    assert_true(proxy_await(between, rule, 1, 20000));
-    must_come_to(other, "unheard", 1, 0);
+    assert_true(proxy_await(relay, rule, 1, 20000));
+    must_come_to(other, "unconfirmed", 1, 0);
     sleep_ms(200); /* a reply may arrive in pieces */
-    proxy_clear(between);
+    proxy_clear(relay);
     acquirer_start(&b, second, 30000, 0);
     acquirer_join(&a);
     acquirer_join(&b);
@@ -187,7 +187,7 @@ static void many_readers_are_woken_together(void **state)
     must_close(client);
 }
 
-static void take_time(hf_lock *lock, int status, const hf_grant *grant, const hf_error *err, void *arg)
+static void record_time(hf_lock *lock, int status, const hf_grant *grant, const hf_error *err, void *arg)
 {
     (void)lock;
     (void)status;
@@ -207,21 +207,21 @@ static void a_renewal_behind_long_requests_ends_in_time(void **state)
     char        name[16];
 
     (void)state;
-    client = open_between(40000, 3000);
+    client = open_via_proxy(40000, 3000);
     held = must_mutex(client, "renewed", NULL);
     must_acquire(held, 5000);
-    proxy_add(between, &(proxy_rule){.way = PROXY_UP, .what = PROXY_SWALLOW});
+    proxy_add(relay, &(proxy_rule){.way = PROXY_UP, .what = PROXY_SWALLOW});
     for (int i = 0; i < BUSY; i++) {
         snprintf(name, sizeof name, "long/%d", i);
         locks[i] = must_mutex(client, name, NULL);
-        assert_status(HF_OK, hf_acquire_start(locks[i], HF_NOWAIT, take_time, &done_us[i]));
+        assert_status(HF_OK, hf_acquire_start(locks[i], HF_NOWAIT, record_time, &done_us[i]));
     }
     for (int64_t until_ms = now_ms() + 20000; stats.server_errors == 0 || hf_left(held) > 0; sleep_ms(10)) {
         assert_true(now_ms() < until_ms);
         assert_status(HF_OK, hf_stats(client, &stats));
     }
-    proxy_clear(between);
-    proxy_drop(between, PROXY_RST);
+    proxy_clear(relay);
+    proxy_drop(relay, PROXY_RST);
     assert_in_range(stats.renewals, 1, 2); /* on a slow machine, one succeeds before the proxy swallows */
     assert_int_equal(stats.server_errors, 1);
     assert_status(HF_LOST, hf_release(held, NULL));
@@ -237,17 +237,17 @@ static void a_renewal_behind_long_requests_ends_in_time(void **state)
 /* Acquires with the first reply lost. */
 static void acquire_at_the_second_try(hf_lock *lock)
 {
-    int rule = proxy_add(between, &(proxy_rule){.way = PROXY_DOWN, .what = PROXY_SWALLOW, .times = 1});
+    int rule = proxy_add(relay, &(proxy_rule){.way = PROXY_DOWN, .what = PROXY_SWALLOW, .times = 1});
 
     must_acquire(lock, 20000);
-    assert_int_equal(proxy_hits(between, rule), 1);
-    proxy_clear(between);
+    assert_int_equal(proxy_hits(relay, rule), 1);
+    proxy_clear(relay);
 }
 
 /* A downgrade and min_hold_ms also work for a claim whose first attempt may still arrive. */
 static void a_kept_claim_survives_a_lost_reply(void **state)
 {
-    hf_client *client = open_between(2500, 0), *other = db_open(direct_url());
+    hf_client *client = open_via_proxy(2500, 0), *other = db_open(direct_url());
     hf_lock   *writer = must_writer(client, "kept/rw", NULL), *reader = must_reader(client, "kept/rw", NULL);
     hf_lock   *mutex = must_mutex(client, "kept/mutex", HF_OPTIONS(.min_hold_ms = 25000));
     hf_lock   *writer2 = must_writer(other, "kept/rw", NULL), *mutex2 = must_mutex(other, "kept/mutex", NULL);
@@ -281,7 +281,7 @@ static bool count_entry(const hf_entry *entry, void *arg)
 static void a_truncated_reply_fails_the_request(void **state)
 {
     enum { HELD = 60 };
-    hf_client *client = open_between(2500, 60000), *other = db_open(direct_url());
+    hf_client *client = open_via_proxy(2500, 60000), *other = db_open(direct_url());
     hf_lock   *locks[HELD];
     char       name[HF_NAME_MAX + 1];
     int        count = 0, rule;
@@ -295,11 +295,11 @@ static void a_truncated_reply_fails_the_request(void **state)
     }
     assert_status(HF_OK, hf_list(client, NULL, count_entry, &count, NULL)); /* sets up the session */
     count = 0;
-    rule = proxy_add(between, &(proxy_rule){.way = PROXY_DOWN, .what = PROXY_SWALLOW, .skip = 1});
+    rule = proxy_add(relay, &(proxy_rule){.way = PROXY_DOWN, .what = PROXY_SWALLOW, .skip = 1});
     assert_status(HF_EUNREACHABLE, hf_list(client, NULL, count_entry, &count, NULL));
-    assert_true(proxy_hits(between, rule) > 0);
+    assert_true(proxy_hits(relay, rule) > 0);
     assert_int_equal(count, 0);
-    proxy_clear(between);
+    proxy_clear(relay);
     assert_status(HF_OK, hf_list(client, NULL, count_entry, &count, NULL));
     assert_true(count >= HELD);
     for (int i = 0; i < HELD; i++)
@@ -343,7 +343,7 @@ static int run_cases(void)
         cmocka_unit_test(a_transaction_that_was_rolled_back_is_tried_again),
     };
 
-    return cmocka_run_group_tests_name("lost replies", tests, bed_begin, bed_end);
+    return cmocka_run_group_tests_name("lost replies", tests, start_proxy, stop_proxy);
 }
 
 int main(int argc, char **argv)

@@ -75,28 +75,28 @@ static const char *pooler_url(const char *more)
 
 #define THREADS 6
 
-typedef struct visitor {
+typedef struct worker {
     hf_client *client;
     int64_t    count, failed;
     pthread_t  thread;
-} visitor;
+} worker;
 
 static _Atomic int64_t inside; /* number of holders */
 
-static void *visit(void *arg)
+static void *worker_run(void *arg)
 {
-    visitor *v = arg;
+    worker  *self = arg;
     hf_lock *lock;
 
-    if (hf_mutex(&lock, v->client, "pooled", NULL, NULL) != HF_OK)
+    if (hf_mutex(&lock, self->client, "pooled", NULL, NULL) != HF_OK)
         return thread_error("no handle");
     for (int i = 0; i < 8; i++) {
-        v->failed += hf_acquire(lock, 30000, NULL, NULL) != HF_OK;
-        v->failed += ++inside != 1;
+        self->failed += hf_acquire(lock, 30000, NULL, NULL) != HF_OK;
+        self->failed += ++inside != 1;
         sleep_ms(2);
         inside--;
-        v->failed += hf_release(lock, NULL) != HF_OK;
-        v->count++;
+        self->failed += hf_release(lock, NULL) != HF_OK;
+        self->count++;
     }
     hf_free(lock);
     return NULL;
@@ -125,7 +125,7 @@ static void locks_work_through_a_transaction_pooler(void **state)
 {
     pid_t      pid = pooler_start(4);
     hf_client *client = pooler_open(), *clients[2];
-    visitor    visitors[THREADS];
+    worker     workers[THREADS];
 
     (void)state;
     assert_non_null(strstr(db_doctor(client, "waiting"), "by polling: notifications do not arrive here"));
@@ -133,15 +133,15 @@ static void locks_work_through_a_transaction_pooler(void **state)
     clients[0] = db_open(pooler_url(""));
     clients[1] = db_open(pooler_url("?news=no"));
     for (int i = 0; i < THREADS; i++) {
-        visitors[i] = (visitor){.client = clients[i % 2]};
-        assert_int_equal(pthread_create(&visitors[i].thread, NULL, visit, &visitors[i]), 0);
+        workers[i] = (worker){.client = clients[i % 2]};
+        assert_int_equal(pthread_create(&workers[i].thread, NULL, worker_run, &workers[i]), 0);
     }
     for (int i = 0; i < THREADS; i++) {
         void *error;
-        pthread_join(visitors[i].thread, &error);
+        pthread_join(workers[i].thread, &error);
         assert_null(error);
-        assert_int_equal(visitors[i].failed, 0);
-        assert_int_equal(visitors[i].count, 8);
+        assert_int_equal(workers[i].failed, 0);
+        assert_int_equal(workers[i].count, 8);
     }
     must_hold(clients[0], "pooled", 0, 0);
     must_close(clients[0]);
@@ -150,7 +150,7 @@ static void locks_work_through_a_transaction_pooler(void **state)
 }
 
 /* The state that another program finds in the pooler's only session. */
-static void session_picture(char *text, size_t size)
+static void session_state(char *text, size_t size)
 {
     dbserver pooler = server;
 
@@ -175,12 +175,12 @@ static void no_setting_stays_in_a_pooled_session(void **state)
     must_close(client);
     pooler.port = pooler_port;
     assert_true(dbserver_sql(&pooler, "PREPARE theirs AS SELECT 1", NULL, 0));
-    session_picture(before, sizeof before);
+    session_state(before, sizeof before);
     db_must_work(pooler_url(""), "pooled");
     client = pooler_open();
     assert_non_null(strstr(db_doctor(client, "waiting"), "by polling"));
     must_close(client);
-    session_picture(after, sizeof after);
+    session_state(after, sizeof after);
     assert_string_equal(before, after);
     assert_int_equal(strncmp(after, "1 1 0", 5), 0);
     assert_null(strstr(after, "timeout"));
@@ -188,7 +188,7 @@ static void no_setting_stays_in_a_pooled_session(void **state)
 }
 
 /* Restarts the server, as a standby or as a primary. */
-static void come_back(bool standby)
+static void restart_server(bool standby)
 {
     char path[PATH_MAX + 32];
 
@@ -212,10 +212,10 @@ static void a_standby_behind_a_pooler_is_waited_out(void **state)
     (void)state;
     must_acquire(lock, 5000);
     must_release(lock);
-    come_back(true);
+    restart_server(true);
     assert_status_err(HF_EUNREACHABLE, hf_acquire(lock, 3000, NULL, &err), &err);
     assert_non_null(strstr(err.text, "takes writes"));
-    come_back(false);
+    restart_server(false);
     must_acquire(lock, 30000);
     must_release(lock);
     hf_free(lock);
@@ -306,7 +306,7 @@ static void waiters_poll_on_a_galera_node(void **state)
     dbserver_more = more;
     assert_true(dbserver_again(&server));
     client = db_open(db_url("app", "locks", ""));
-    assert_string_equal(db_ask("SHOW STATUS LIKE 'wsrep_ready'"), "wsrep_ready\tON");
+    assert_string_equal(db_query("SHOW STATUS LIKE 'wsrep_ready'"), "wsrep_ready\tON");
     assert_string_equal(db_doctor(client, "waiting"),
                         "by polling: named locks do not reach the other nodes of a Galera cluster");
     must_close(client);
@@ -314,7 +314,7 @@ static void waiters_poll_on_a_galera_node(void **state)
     dbserver_more = NULL;
 }
 
-int db_between_group(void)
+int db_poolers_group(void)
 {
     const struct CMUnitTest postgres[] = {cmocka_unit_test(locks_work_through_a_transaction_pooler),
                                           cmocka_unit_test(no_setting_stays_in_a_pooled_session),

@@ -13,26 +13,26 @@
 #include "fixture.h"
 
 /* The handles of the current test. */
-static hf_lock *made[16];
-static size_t   made_count;
+static hf_lock *handles[16];
+static size_t   handle_count;
 
-static hf_lock *made_mutex(hf_client *client, const char *name, const hf_options *options)
+static hf_lock *tracked_mutex(hf_client *client, const char *name, const hf_options *options)
 {
-    assert_true(made_count < sizeof made / sizeof made[0]);
-    return made[made_count++] = must_mutex(client, name, options);
+    assert_true(handle_count < sizeof handles / sizeof handles[0]);
+    return handles[handle_count++] = must_mutex(client, name, options);
 }
 
-static int made_free(void **state)
+static int free_handles(void **state)
 {
     (void)state;
-    while (made_count > 0)
-        hf_free(made[--made_count]);
+    while (handle_count > 0)
+        hf_free(handles[--handle_count]);
     return 0;
 }
 
-static int64_t ask(const char *text)
+static int64_t query_number(const char *text)
 {
-    return atoll(db_ask(text));
+    return atoll(db_query(text));
 }
 
 /* Locks are rows, so they survive the end of a session. */
@@ -40,7 +40,7 @@ static void cut_connections_lose_nothing(void **state)
 {
     (void)state;
     hf_client *a = must_open_with(DB_OPTIONS(.watchdog_ms = 4500)), *b = db_open(server.url);
-    hf_lock   *lock = made_mutex(a, "cut", NULL), *other = made_mutex(b, "cut", NULL);
+    hf_lock   *lock = tracked_mutex(a, "cut", NULL), *other = tracked_mutex(b, "cut", NULL);
     hf_grant   grant = must_acquire(lock, HF_NOWAIT);
     acquirer   w;
 
@@ -65,7 +65,7 @@ static void locks_survive_a_server_restart(void **state)
 {
     (void)state;
     hf_client *a = must_open_with(DB_OPTIONS(.watchdog_ms = 60000)), *b = db_open(server.url);
-    hf_lock   *lock = made_mutex(a, "restart", NULL), *other = made_mutex(b, "restart", NULL);
+    hf_lock   *lock = tracked_mutex(a, "restart", NULL), *other = tracked_mutex(b, "restart", NULL);
     hf_grant   grant = must_acquire(lock, HF_NOWAIT);
     acquirer   w;
 
@@ -88,7 +88,7 @@ static void a_dead_server_is_reported_in_time(void **state)
 {
     (void)state;
     hf_client *a = must_open_with(HF_CLIENT_OPTIONS(.watchdog_ms = 3000, .server_timeout_ms = 2500));
-    hf_lock   *lock = made_mutex(a, "dead", NULL), *more = made_mutex(a, "dead-2", NULL);
+    hf_lock   *lock = tracked_mutex(a, "dead", NULL), *more = tracked_mutex(a, "dead-2", NULL);
     int64_t    from_ms;
 
     must_acquire(lock, HF_NOWAIT);
@@ -121,7 +121,7 @@ static void a_foreign_row_lock_is_waited_for(void **state)
 {
     (void)state;
     hf_client *a = must_open_with(HF_CLIENT_OPTIONS(.server_timeout_ms = 2500));
-    hf_lock   *lock = made_mutex(a, "foreign", NULL);
+    hf_lock   *lock = tracked_mutex(a, "foreign", NULL);
     char       end_sleep[64];
     acquirer   waiter;
     int64_t    from_ms;
@@ -142,7 +142,7 @@ static void a_foreign_row_lock_is_waited_for(void **state)
     assert_true(status == HF_EUNREACHABLE || status == HF_BUSY);
     assert_true(now_ms() - from_ms < 10000);
     snprintf(end_sleep, sizeof end_sleep, server.postgres ? "SELECT pg_cancel_backend(%d)" : "KILL QUERY %d",
-             (int)ask(sleeping_session()));
+             (int)query_number(sleeping_session()));
     acquirer_start(&waiter, lock, 30000, 0);
     sleep_ms(1200); /* longer than the server's lock wait timeout */
     db_do(end_sleep);
@@ -154,30 +154,30 @@ static void a_foreign_row_lock_is_waited_for(void **state)
     must_close(a);
 }
 
-static const char *const stumble_mysql =
-    "DELIMITER //\nCREATE TRIGGER stumble BEFORE INSERT ON holdfast_claim FOR EACH ROW IF RAND()<0.6 THEN"
+static const char *const deadlock_trigger_mysql =
+    "DELIMITER //\nCREATE TRIGGER deadlock BEFORE INSERT ON holdfast_claim FOR EACH ROW IF RAND()<0.6 THEN"
     " SIGNAL SQLSTATE '40001' SET MYSQL_ERRNO=1213, MESSAGE_TEXT='made'; END IF//\n";
-static const char *const stumble_postgres =
-    "CREATE FUNCTION stumble() RETURNS trigger AS $$ BEGIN IF random()<0.6 THEN"
+static const char *const deadlock_trigger_postgres =
+    "CREATE FUNCTION deadlock() RETURNS trigger AS $$ BEGIN IF random()<0.6 THEN"
     " RAISE EXCEPTION 'made' USING ERRCODE='40001'; END IF; RETURN NEW; END $$ LANGUAGE plpgsql;"
-    " CREATE TRIGGER stumble BEFORE INSERT ON holdfast_claim FOR EACH ROW EXECUTE FUNCTION stumble()";
+    " CREATE TRIGGER deadlock BEFORE INSERT ON holdfast_claim FOR EACH ROW EXECUTE FUNCTION deadlock()";
 
 /* The caller sees neither deadlocks nor serialization failures. */
 static void deadlocks_are_retried(void **state)
 {
     (void)state;
     hf_client *a = db_open(server.url);
-    hf_lock   *lock = made_mutex(a, "stumble", NULL);
+    hf_lock   *lock = tracked_mutex(a, "deadlock", NULL);
     int64_t    last = 0;
 
-    db_do(server.postgres ? stumble_postgres : stumble_mysql);
+    db_do(server.postgres ? deadlock_trigger_postgres : deadlock_trigger_mysql);
     for (int i = 0; i < 30; i++) {
         hf_grant grant = must_acquire(lock, 20000);
         assert_true(grant.fence > last);
         last = grant.fence;
         must_release(lock);
     }
-    db_do(server.postgres ? "DROP TRIGGER stumble ON holdfast_claim" : "DROP TRIGGER stumble");
+    db_do(server.postgres ? "DROP TRIGGER deadlock ON holdfast_claim" : "DROP TRIGGER deadlock");
     must_hold(a, NULL, 0, 0);
     must_close(a);
 }
@@ -204,7 +204,7 @@ static void the_documented_privileges_are_enough(void **state)
         snprintf(url, sizeof url, "mysql://plain@127.0.0.1:%d/locks?create=no", server.port);
     }
     assert_status_err(wanted, hf_open(&a, url, DB_OPTIONS(), &err), &err);
-    lock = made_mutex(a, "plain", NULL);
+    lock = tracked_mutex(a, "plain", NULL);
     must_acquire(lock, HF_NOWAIT);
     must_release(lock);
     if (!server.postgres) { /* read_only applies only to unprivileged users */
@@ -248,7 +248,7 @@ static void the_view_shows_holders_and_waiters(void **state)
 {
     (void)state;
     hf_client *a = must_open_with(DB_OPTIONS(.note = "nightly")), *b = db_open(server.url);
-    hf_lock   *lock = made_mutex(a, "view/1", NULL), *other = made_mutex(b, "view/1", NULL);
+    hf_lock   *lock = tracked_mutex(a, "view/1", NULL), *other = tracked_mutex(b, "view/1", NULL);
     acquirer   w;
     char       text[200];
 
@@ -262,13 +262,13 @@ static void the_view_shows_holders_and_waiters(void **state)
                         : "SELECT CONCAT_WS(' ',`key`,kind,state,place,note) FROM holdfast_view ORDER BY place",
         text, sizeof text));
     assert_string_equal(text, "view/1 mutex holds 1 nightly");
-    assert_int_equal(ask("SELECT count(*) FROM holdfast_view WHERE state='waits' AND place=2"), 1);
-    assert_int_equal(ask(server.postgres
-                             ? "SELECT count(*) FROM holdfast_view WHERE created_time<=now() AT TIME ZONE 'UTC'"
-                               " AND expired_time>now() AT TIME ZONE 'UTC' AND lock_by<>''"
-                             : "SELECT count(*) FROM holdfast_view WHERE created_time<=UTC_TIMESTAMP()"
-                               " + INTERVAL 1 SECOND AND expired_time>UTC_TIMESTAMP() AND lock_by<>''"),
-                     2);
+    assert_int_equal(query_number("SELECT count(*) FROM holdfast_view WHERE state='waits' AND place=2"), 1);
+    assert_int_equal(
+        query_number(server.postgres ? "SELECT count(*) FROM holdfast_view WHERE created_time<=now() AT TIME ZONE 'UTC'"
+                                       " AND expired_time>now() AT TIME ZONE 'UTC' AND lock_by<>''"
+                                     : "SELECT count(*) FROM holdfast_view WHERE created_time<=UTC_TIMESTAMP()"
+                                       " + INTERVAL 1 SECOND AND expired_time>UTC_TIMESTAMP() AND lock_by<>''"),
+        2);
     must_release(lock);
     acquirer_join(&w);
     must_close(a);
@@ -289,8 +289,8 @@ static void time_zones_have_no_effect(void **state)
     setenv("TZ", "America/New_York", 1);
     b = db_open(server.url);
     unsetenv("TZ");
-    lock = made_mutex(a, "zone", HF_OPTIONS(.lease_ms = 3000));
-    other = made_mutex(b, "zone", NULL);
+    lock = tracked_mutex(a, "zone", HF_OPTIONS(.lease_ms = 3000));
+    other = tracked_mutex(b, "zone", NULL);
     must_acquire(lock, HF_NOWAIT);
     assert_status(HF_BUSY, hf_acquire(other, HF_NOWAIT, NULL, NULL));
     assert_in_range(must_list(b, "zone")->of[0].left_ms, 0, 3000);
@@ -303,15 +303,15 @@ static void time_zones_have_no_effect(void **state)
 static int run_cases(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_teardown(cut_connections_lose_nothing, made_free),
-        cmocka_unit_test_teardown(locks_survive_a_server_restart, made_free),
-        cmocka_unit_test_teardown(a_dead_server_is_reported_in_time, made_free),
-        cmocka_unit_test_teardown(a_foreign_row_lock_is_waited_for, made_free),
-        cmocka_unit_test_teardown(deadlocks_are_retried, made_free),
-        cmocka_unit_test_teardown(the_view_shows_holders_and_waiters, made_free),
-        cmocka_unit_test_teardown(time_zones_have_no_effect, made_free),
-        cmocka_unit_test_teardown(the_documented_privileges_are_enough, made_free),
-        cmocka_unit_test_teardown(missing_tables_are_reported_with_create_no, made_free),
+        cmocka_unit_test_teardown(cut_connections_lose_nothing, free_handles),
+        cmocka_unit_test_teardown(locks_survive_a_server_restart, free_handles),
+        cmocka_unit_test_teardown(a_dead_server_is_reported_in_time, free_handles),
+        cmocka_unit_test_teardown(a_foreign_row_lock_is_waited_for, free_handles),
+        cmocka_unit_test_teardown(deadlocks_are_retried, free_handles),
+        cmocka_unit_test_teardown(the_view_shows_holders_and_waiters, free_handles),
+        cmocka_unit_test_teardown(time_zones_have_no_effect, free_handles),
+        cmocka_unit_test_teardown(the_documented_privileges_are_enough, free_handles),
+        cmocka_unit_test_teardown(missing_tables_are_reported_with_create_no, free_handles),
     };
     int failed;
 

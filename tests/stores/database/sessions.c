@@ -110,8 +110,8 @@ static void a_killed_query_grants_nothing(void **state)
         } else {
             char sql[4096];
             snprintf(sql, sizeof sql, "%s",
-                     db_ask("SELECT COALESCE(GROUP_CONCAT(CONCAT('KILL QUERY ',id) SEPARATOR ';'),'DO 0') FROM"
-                            " information_schema.processlist WHERE db='locks' AND id<>CONNECTION_ID()"));
+                     db_query("SELECT COALESCE(GROUP_CONCAT(CONCAT('KILL QUERY ',id) SEPARATOR ';'),'DO 0') FROM"
+                              " information_schema.processlist WHERE db='locks' AND id<>CONNECTION_ID()"));
             dbserver_sql(&server, sql, NULL, 0);
         }
         must_hold(a, "query", 1, 1);
@@ -143,7 +143,7 @@ static void many_names_and_refusals_leak_no_session(void **state)
         must_acquire(held[i], 5000);
     }
     assert_status(HF_BUSY, hf_acquire(refused, HF_NOWAIT, NULL, NULL));
-    before = atoll(db_ask(count_sessions()));
+    before = atoll(db_query(count_sessions()));
     assert_true(before > 0 && before < 20);
     for (int i = 0; i < FAILURES; i++)
         assert_status(HF_BUSY, hf_acquire(refused, HF_NOWAIT, NULL, NULL));
@@ -239,7 +239,7 @@ static void a_renewal_that_changes_nothing_succeeds(void **state)
     must_close(client);
 }
 
-static int outlive(void)
+static int outlive_server(void)
 {
     struct sigaction before, after;
     hf_client       *client;
@@ -276,7 +276,7 @@ static void a_server_that_is_gone_raises_no_sigpipe(void **state)
     sigprocmask(SIG_BLOCK, &usr1, NULL);
     pid = fork();
     if (pid == 0)
-        _exit(outlive());
+        _exit(outlive_server());
     assert_int_equal(sigwait(&usr1, &got), 0);
     dbserver_kill(&server);
     assert_int_equal(waitpid(pid, &how, 0), pid);

@@ -35,10 +35,10 @@ static hf__queue parse(const char *text)
     return queue;
 }
 
-static hf__place *place_of(hf__queue *queue, char who)
+static hf__place *place_of(hf__queue *queue, char letter)
 {
     for (size_t i = 0; i < queue->count; i++) {
-        if (queue->places[i].id.bytes[0] == (unsigned char)who)
+        if (queue->places[i].id.bytes[0] == (unsigned char)letter)
             return &queue->places[i];
     }
     return NULL;
@@ -79,12 +79,12 @@ static void granted_is_a_prefix_that_fits(void **state)
     check_granted("5: A2 B2 C1 D1", "ABC");
 }
 
-static void check_way(const char *text, char who, const char *watched)
+static void check_blockers(const char *text, char letter, const char *watched)
 {
     hf__queue queue = parse(text);
     char      seen[32] = "";
 
-    hf__queue_blockers(&queue, who == '-' ? NULL : place_of(&queue, who), add_letter, seen);
+    hf__queue_blockers(&queue, letter == '-' ? NULL : place_of(&queue, letter), add_letter, seen);
     assert_string_equal(seen, watched);
     hf__queue_free(&queue);
 }
@@ -92,14 +92,14 @@ static void check_way(const char *text, char who, const char *watched)
 static void a_waiter_watches_its_blockers(void **state)
 {
     (void)state;
-    check_way("1: A1 B1 C1 D1", 'B', "A");
-    check_way("1: A1 B1 C1 D1", 'D', "C");
-    check_way("1: A1", '-', "A");
-    check_way("1:", '-', "");
-    check_way("9: A1 B1 C9 D1", 'C', "AB");
-    check_way("9: A1 B1 C9 D1", 'D', "C");
-    check_way("3: A1 B1 C1 D1 E1", 'D', "ABC");
-    check_way("3: A1 B1 C1 D1 E1", '-', "E");
+    check_blockers("1: A1 B1 C1 D1", 'B', "A");
+    check_blockers("1: A1 B1 C1 D1", 'D', "C");
+    check_blockers("1: A1", '-', "A");
+    check_blockers("1:", '-', "");
+    check_blockers("9: A1 B1 C9 D1", 'C', "AB");
+    check_blockers("9: A1 B1 C9 D1", 'D', "C");
+    check_blockers("3: A1 B1 C1 D1 E1", 'D', "ABC");
+    check_blockers("3: A1 B1 C1 D1 E1", '-', "E");
 }
 
 /* Removes the claims in `gone`, and checks which waiters are woken. */
@@ -179,10 +179,10 @@ static void newcomer_is_not_woken(void **state)
  */
 #define CROWD 12
 
-static void set_of_watched(hf__queue *queue, char who, char *watched)
+static void set_of_watched(hf__queue *queue, char letter, char *watched)
 {
     memset(watched, 0, 32);
-    hf__queue_blockers(queue, place_of(queue, who), add_letter, watched);
+    hf__queue_blockers(queue, place_of(queue, letter), add_letter, watched);
 }
 
 static bool includes(const char *set, const char *part)
@@ -235,12 +235,9 @@ static void random_removals_match_a_naive_model(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(granted_is_a_prefix_that_fits),
-        cmocka_unit_test(a_waiter_watches_its_blockers),
-        cmocka_unit_test(a_removal_wakes_the_affected_waiters),
-        cmocka_unit_test(downgrade_wakes_the_readers),
-        cmocka_unit_test(a_changed_expiry_wakes_the_first_waiter),
-        cmocka_unit_test(newcomer_is_not_woken),
+        cmocka_unit_test(granted_is_a_prefix_that_fits),           cmocka_unit_test(a_waiter_watches_its_blockers),
+        cmocka_unit_test(a_removal_wakes_the_affected_waiters),    cmocka_unit_test(downgrade_wakes_the_readers),
+        cmocka_unit_test(a_changed_expiry_wakes_the_first_waiter), cmocka_unit_test(newcomer_is_not_woken),
         cmocka_unit_test(random_removals_match_a_naive_model),
     };
 

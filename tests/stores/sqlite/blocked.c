@@ -64,7 +64,7 @@ static void a_blocked_store_bounds_every_wait(void **state)
 }
 
 /* A short blockage does not fail a waiting acquire. */
-static void a_wait_outlasts_a_short_blockade(void **state)
+static void a_wait_outlasts_a_short_blockage(void **state)
 {
     (void)state;
     hf_client *client = open_short(0);
@@ -84,7 +84,7 @@ static void a_wait_outlasts_a_short_blockade(void **state)
 }
 
 /* Failed renewals lose no lock if the store recovers before the deadline. */
-static void a_held_lock_outlasts_a_blockade(void **state)
+static void a_held_lock_outlasts_a_blockage(void **state)
 {
     (void)state;
     hf_client  *client = open_short(4500);
@@ -449,8 +449,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(a_full_disk_is_reported_and_survived, begin, end),
         cmocka_unit_test_setup_teardown(a_blocked_store_bounds_every_wait, begin, end),
-        cmocka_unit_test_setup_teardown(a_wait_outlasts_a_short_blockade, begin, end),
-        cmocka_unit_test_setup_teardown(a_held_lock_outlasts_a_blockade, begin, end),
+        cmocka_unit_test_setup_teardown(a_wait_outlasts_a_short_blockage, begin, end),
+        cmocka_unit_test_setup_teardown(a_held_lock_outlasts_a_blockage, begin, end),
         cmocka_unit_test_setup_teardown(a_loss_is_reported_while_the_store_is_blocked, begin, end),
         cmocka_unit_test_setup_teardown(an_undelivered_release_is_delivered_later, begin, end),
         cmocka_unit_test_setup_teardown(closing_is_bounded_though_the_store_is_silent, begin, end),

@@ -24,7 +24,7 @@ static int end_helpers(void **state)
 }
 
 /* Runs a role in a container, and checks its first line. */
-static helper *start_there(const char *role, const char *name, const char *wanted)
+static helper *start_in_container(const char *role, const char *name, const char *wanted)
 {
     const char *args[] = {"container", role, name, NULL};
     helper     *h = helper_start(args);
@@ -49,10 +49,10 @@ static void a_holder_on_the_host_excludes_a_container(void **state)
 
     (void)state;
     for (int i = 0; i < 3; i++)
-        assert_int_equal(helper_wait(start_there("try", "job", "refused")), 0);
+        assert_int_equal(helper_wait(start_in_container("try", "job", "refused")), 0);
     assert_int_equal(renew(p, &job, LONG_MS), HF_RENEWAL_RENEWED);
     assert_true(release(p, &job).found);
-    assert_int_equal(helper_wait(start_there("try", "job", "granted")), 0);
+    assert_int_equal(helper_wait(start_in_container("try", "job", "granted")), 0);
     assert_true(must_grant(p, &next) > fence); /* the long-running client still works */
     release(p, &next);
     party_close(p);
@@ -65,7 +65,7 @@ static void a_holder_in_a_container_excludes_the_host(void **state)
     helper  *holder;
 
     (void)state;
-    holder = start_there("hold", "job there", "held");
+    holder = start_in_container("hold", "job there", "held");
     p = party_open(&spec, "here");
     assert_int_equal(attempt(p, &job, false).answer, HF_REFUSED);
     helper_signal(holder, SIGKILL);
@@ -85,7 +85,7 @@ static void container_waits_for_a_name_that_is_kept(void **state)
     assert_true(release_keep(p, &job, LONG_MS).found);
     party_close(p);
     for (int i = 0; i < 3; i++)
-        assert_int_equal(helper_wait(start_there("try", "kept job", "refused")), 0);
+        assert_int_equal(helper_wait(start_in_container("try", "kept job", "refused")), 0);
     p = party_open(&spec, "here");
     job = claim_new_id(job);
     assert_int_equal(attempt(p, &job, false).answer, HF_REFUSED);
@@ -119,7 +119,7 @@ static void container_waits_for_a_kept_name_after_the_clock_was_set(void **state
     assert_true(release_keep(p, &job, LONG_MS).found);
     party_close(p);
     set_clock_since(5 * HF_US_PER_S);
-    assert_int_equal(helper_wait(start_there("try", "kept over a step", "refused")), 0);
+    assert_int_equal(helper_wait(start_in_container("try", "kept over a step", "refused")), 0);
 }
 
 static int note_boot(void *arg, int count, char **columns, char **names)
@@ -151,13 +151,13 @@ static void container_leaves_the_stored_boot_id(void **state)
     party_close(party_open(&spec, "here"));
     read_boot(boot);
     assert_int_equal(strlen(boot), 36);
-    start_there("hold", "between", "held");
+    start_in_container("hold", "between", "held");
     read_boot(after);
     assert_string_equal(after, boot);
 }
 
 /* Imitates a client of the first release in a container, which assumes a reboot. */
-static void become_an_old_client_there(const char *folder)
+static void imitate_old_client_in_container(const char *folder)
 {
     sql(folder, "DELETE FROM holdfast_claim;"
                 "UPDATE holdfast_meta SET value = 'of-a-container' WHERE key = 'boot';"
@@ -173,7 +173,7 @@ static void a_client_survives_an_old_client_in_a_container(void **state)
     int64_t     fence = must_grant(p, &job);
 
     (void)state;
-    become_an_old_client_there(folder);
+    imitate_old_client_in_container(folder);
     assert_int_equal(renew(p, &job, LONG_MS), HF_RENEWAL_GONE); /* the holder learns of the loss */
     assert_true(must_grant(p, &next) > fence + 60000000);
     assert_true(release(p, &next).found);
@@ -185,17 +185,14 @@ static void a_client_survives_an_old_client_in_a_container(void **state)
 int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
-        TEST(a_holder_on_the_host_excludes_a_container),
-        TEST(a_holder_in_a_container_excludes_the_host),
-        TEST(container_waits_for_a_name_that_is_kept),
-        TEST(container_waits_for_a_kept_name_after_the_clock_was_set),
-        TEST(container_leaves_the_stored_boot_id),
-        TEST(a_client_survives_an_old_client_in_a_container),
+        TEST(a_holder_on_the_host_excludes_a_container), TEST(a_holder_in_a_container_excludes_the_host),
+        TEST(container_waits_for_a_name_that_is_kept),   TEST(container_waits_for_a_kept_name_after_the_clock_was_set),
+        TEST(container_leaves_the_stored_boot_id),       TEST(a_client_survives_an_old_client_in_a_container),
     };
 
     if (argc > 1)
         return play_process(argc, argv);
-    fixture_here();
+    fixture_folder();
     remove_database(PROCESS_FILE);
     return cmocka_run_group_tests_name("sqlite shared with containers", tests, NULL, NULL);
 }

@@ -57,7 +57,7 @@ static void a_newer_schema_is_refused(void **state)
     expect_refusal(url_in(folder, "l.db"), HF_EREFUSED, "layout 99");
 }
 
-static int picture_row(void *arg, int count, char **columns, char **names)
+static int fingerprint_row(void *arg, int count, char **columns, char **names)
 {
     (void)count;
     (void)names;
@@ -66,7 +66,7 @@ static int picture_row(void *arg, int count, char **columns, char **names)
 }
 
 /* The tables of the folder's l.db as SQLite knows them. */
-static void picture(const char *folder, char text[8192])
+static void fingerprint(const char *folder, char text[8192])
 {
     char     path[PATH_MAX + 64];
     sqlite3 *db;
@@ -75,7 +75,7 @@ static void picture(const char *folder, char text[8192])
     snprintf(path, sizeof path, "%s/l.db", folder);
     assert_int_equal(sqlite3_open(path, &db), SQLITE_OK);
     assert_int_equal(sqlite3_exec(db, "SELECT group_concat(sql) FROM (SELECT sql FROM sqlite_schema ORDER BY name)",
-                                  picture_row, text, NULL),
+                                  fingerprint_row, text, NULL),
                      SQLITE_OK);
     sqlite3_close(db);
     assert_true(strlen(text) > 200);
@@ -94,17 +94,17 @@ static void the_printed_schema_matches_the_created_one(void **state)
     sql(by_hand, hf_schema("sqlite"));
     snprintf(path, sizeof path, "%s/l.db", by_hand);
     assert_int_equal(chmod(path, 0600), 0);
-    picture(by_hand, printed);
+    fingerprint(by_hand, printed);
     const char *folder = fresh_folder();
     party_close(open_url(url_in(folder, "l.db")));
-    picture(folder, made);
+    fingerprint(folder, made);
     assert_string_equal(printed, made);
     p = open_url(url_in(by_hand, "l.db"));
     must_grant(p, &claim);
     assert_true(release(p, &claim).found);
     party_close(p);
     sql(folder, "ALTER TABLE holdfast_meta ADD COLUMN more"); /* the control */
-    picture(folder, made);
+    fingerprint(folder, made);
     assert_string_not_equal(printed, made);
 }
 
@@ -379,6 +379,6 @@ int main(void)
         cmocka_unit_test(a_client_with_another_clock_is_refused),
     };
 
-    fixture_here();
+    fixture_folder();
     return cmocka_run_group_tests_name("sqlite and what is in its file", tests, NULL, NULL);
 }

@@ -41,7 +41,7 @@ static void many_processes_exclude_each_other(void **state)
 }
 
 /* Acquires and releases a private name until the time is over. Returns 0 if every call succeeded. */
-static int be_busy(int64_t until_us)
+static int run_busy_client(int64_t until_us)
 {
     hf_client *client;
     hf_lock   *lock;
@@ -74,7 +74,7 @@ static void no_busy_process_starves(void **state)
         assert_true(pids[i] >= 0);
         if (pids[i] == 0) {
             alarm(60);
-            _exit(be_busy(until_us));
+            _exit(run_busy_client(until_us));
         }
     }
     for (int i = 0; i < KILLED; i++) {
@@ -102,7 +102,7 @@ static void a_truncated_write_queue_crashes_no_client(void **state)
         assert_true(pids[i] >= 0);
         if (pids[i] == 0) {
             alarm(60);
-            be_busy(until_us);
+            run_busy_client(until_us);
             _exit(0);
         }
     }

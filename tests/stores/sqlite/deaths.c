@@ -15,16 +15,16 @@
 #define AT_ONCE_US 5000000
 
 /* The lock that a child acquires before it reports to the test and sleeps until it is killed. */
-typedef struct wish {
+typedef struct child_plan {
     const char *name;
     char        kind; /* m, f(air), r, w, s */
     int64_t     limit, weight, lease_ms;
     int64_t     wait_ms; /* of the acquire */
     int64_t     watchdog_ms;
     char        afterwards; /* 0: sleep; e: fork and exec; f: fork only; x: exit */
-} wish;
+} child_plan;
 
-static int wish_lock(const wish *w, hf_client *client, hf_lock **lock)
+static int plan_lock(const child_plan *w, hf_client *client, hf_lock **lock)
 {
     hf_options o = HF_OPTIONS_INIT;
 
@@ -44,7 +44,7 @@ static int wish_lock(const wish *w, hf_client *client, hf_lock **lock)
 }
 
 /* Starts a process that outlives its parent. Returns its pid, so that the test can kill it. */
-static pid_t leave_somebody(bool exec)
+static pid_t start_survivor(bool exec)
 {
     pid_t pid = fork();
 
@@ -58,16 +58,16 @@ static pid_t leave_somebody(bool exec)
 
 static int take_and_sleep(child *self, const void *arg)
 {
-    const wish *w = arg;
-    hf_client  *client = child_open(HF_CLIENT_OPTIONS(.watchdog_ms = w->watchdog_ms));
-    hf_lock    *lock;
+    const child_plan *w = arg;
+    hf_client        *client = child_open(HF_CLIENT_OPTIONS(.watchdog_ms = w->watchdog_ms));
+    hf_lock          *lock;
 
-    if (wish_lock(w, client, &lock) != HF_OK)
+    if (plan_lock(w, client, &lock) != HF_OK)
         return 92;
     if (w->wait_ms)
         child_tell(self, 1); /* about to wait */
     int   status = hf_acquire(lock, w->wait_ms, NULL, NULL);
-    pid_t other = w->afterwards == 'e' || w->afterwards == 'f' ? leave_somebody(w->afterwards == 'e') : 0;
+    pid_t other = w->afterwards == 'e' || w->afterwards == 'f' ? start_survivor(w->afterwards == 'e') : 0;
     child_tell(self, other ? other : status);
     if (w->afterwards == 'x')
         exit(0);
@@ -75,7 +75,7 @@ static int take_and_sleep(child *self, const void *arg)
     return 0;
 }
 
-static child must_take(const wish *w)
+static child must_take(const child_plan *w)
 {
     child c = child_start(take_and_sleep, w);
 
@@ -97,9 +97,9 @@ static void the_next_enters_at_once_after_a_kill(void **state)
 {
     (void)state;
     enum { ROUNDS = 25 };
-    static const wish w = {.name = "kill", .kind = 'm'};
-    int64_t           took_us[ROUNDS];
-    child             holders[ROUNDS];
+    static const child_plan w = {.name = "kill", .kind = 'm'};
+    int64_t                 took_us[ROUNDS];
+    child                   holders[ROUNDS];
 
     for (int i = 0; i < ROUNDS; i++) {
         holders[i] = must_take(&w);
@@ -129,8 +129,9 @@ static void the_next_enters_at_once_after_a_kill(void **state)
 static void a_newcomer_enters_at_once_after_a_kill(void **state)
 {
     (void)state;
-    static const wish w = {.name = "late", .kind = 'm'}, x = {.name = "late-exit", .kind = 'm', .afterwards = 'x'};
-    child             holder = must_take(&w), leaver = must_take(&x);
+    static const child_plan w = {.name = "late", .kind = 'm'},
+                            x = {.name = "late-exit", .kind = 'm', .afterwards = 'x'};
+    child holder = must_take(&w), leaver = must_take(&x);
 
     assert_int_equal(child_kill(&holder), -SIGKILL);
     assert_int_equal(child_end(&leaver), 0);
@@ -151,8 +152,9 @@ static void dead_waiters_do_not_block_the_queue(void **state)
 {
     (void)state;
     enum { DEAD = 4 };
-    static const wish first = {.name = "queue", .kind = 'f'}, next = {.name = "queue", .kind = 'f', .wait_ms = HF_FOREVER};
-    child             holder = must_take(&first), waiters[DEAD];
+    static const child_plan first = {.name = "queue", .kind = 'f'},
+                            next = {.name = "queue", .kind = 'f', .wait_ms = HF_FOREVER};
+    child holder = must_take(&first), waiters[DEAD];
 
     for (int i = 0; i < DEAD; i++) {
         waiters[i] = child_start(take_and_sleep, &next);
@@ -180,13 +182,13 @@ static void dead_waiters_do_not_block_the_queue(void **state)
 static void a_killed_waiter_is_not_waited_for(void **state)
 {
     (void)state;
-    static const wish next = {.name = "waiter", .kind = 'f', .wait_ms = HF_FOREVER};
-    child             waiter = child_start(take_and_sleep, &next);
+    static const child_plan next = {.name = "waiter", .kind = 'f', .wait_ms = HF_FOREVER};
+    child                   waiter = child_start(take_and_sleep, &next);
 
     assert_int_equal(child_hear(&waiter), 1);
     assert_int_equal(child_hear(&waiter), HF_OK); /* the name was free */
     assert_int_equal(child_kill(&waiter), -SIGKILL);
-    child dead = child_start(take_and_sleep, &(wish){.name = "waiter", .kind = 'f', .wait_ms = HF_FOREVER});
+    child dead = child_start(take_and_sleep, &(child_plan){.name = "waiter", .kind = 'f', .wait_ms = HF_FOREVER});
     assert_int_equal(child_hear(&dead), 1);
     assert_int_equal(child_hear(&dead), HF_OK);
     child queued = child_start(take_and_sleep, &next);
@@ -209,8 +211,8 @@ static void a_killed_waiter_is_not_waited_for(void **state)
 static void a_killed_reader_blocks_no_writer(void **state)
 {
     (void)state;
-    static const wish w = {.name = "readers", .kind = 'r'};
-    child             dead = must_take(&w);
+    static const child_plan w = {.name = "readers", .kind = 'r'};
+    child                   dead = must_take(&w);
 
     hf_client *live_client = must_open_with(HF_CLIENT_OPTIONS(.watchdog_ms = 3600)), *client = must_open();
     hf_lock   *live, *writer;
@@ -235,8 +237,8 @@ static void a_killed_reader_blocks_no_writer(void **state)
 static void permits_of_dead_holders_are_freed(void **state)
 {
     (void)state;
-    static const wish w = {.name = "permits", .kind = 's', .limit = 6, .weight = 2};
-    child             dead[3];
+    static const child_plan w = {.name = "permits", .kind = 's', .limit = 6, .weight = 2};
+    child                   dead[3];
 
     for (int i = 0; i < 3; i++)
         dead[i] = must_take(&w);
@@ -264,9 +266,9 @@ static void permits_of_dead_holders_are_freed(void **state)
 static void a_child_that_execs_keeps_no_lock(void **state)
 {
     (void)state;
-    static const wish w = {.name = "exec", .kind = 'm', .afterwards = 'e'};
-    child             holder = must_take(&w);
-    pid_t             left = (pid_t)child_hear(&holder);
+    static const child_plan w = {.name = "exec", .kind = 'm', .afterwards = 'e'};
+    child                   holder = must_take(&w);
+    pid_t                   left = (pid_t)child_hear(&holder);
 
     assert_true(left > 0);
     assert_int_equal(child_kill(&holder), -SIGKILL);
@@ -287,9 +289,9 @@ static void a_child_that_execs_keeps_no_lock(void **state)
 static void a_forked_child_keeps_a_claim_for_its_lease_at_most(void **state)
 {
     (void)state;
-    static const wish w = {.name = "forked", .kind = 'm', .watchdog_ms = 2000, .afterwards = 'f'};
-    child             holder = must_take(&w);
-    pid_t             left = (pid_t)child_hear(&holder);
+    static const child_plan w = {.name = "forked", .kind = 'm', .watchdog_ms = 2000, .afterwards = 'f'};
+    child                   holder = must_take(&w);
+    pid_t                   left = (pid_t)child_hear(&holder);
 
     assert_true(left > 0);
     assert_int_equal(child_kill(&holder), -SIGKILL);
@@ -370,7 +372,7 @@ static int entries_beside_the_database(void)
 static void killed_clients_leave_no_files_behind(void **state)
 {
     (void)state;
-    static const wish w = {.name = "files", .kind = 'r'};
+    static const child_plan w = {.name = "files", .kind = 'r'};
 
     for (int round = 0; round < 3; round++) {
         child dead[10];

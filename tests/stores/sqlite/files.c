@@ -279,7 +279,7 @@ static void a_relative_path_survives_chdir(void **state)
     must_grant(p, &one);
     assert_true(release(p, &one).found);
     party_close(p);
-    assert_int_equal(chdir(fixture_here()), 0);
+    assert_int_equal(chdir(fixture_folder()), 0);
     assert_true(exists(folder, "l.db"));
 }
 
@@ -335,7 +335,7 @@ static void the_default_path_follows_xdg(void **state)
 
     (void)state;
     if (geteuid() == 0)
-        assert_int_equal(chown(folder, SOMEBODY, SOMEBODY), 0);
+        assert_int_equal(chown(folder, UNPRIVILEGED_ID, UNPRIVILEGED_ID), 0);
     snprintf(path, sizeof path, "%s/state", folder);
     setenv("XDG_STATE_HOME", path, 1);
     expect_role("open", "sqlite:", folder, "HF_OK");
@@ -358,14 +358,14 @@ static void a_time_namespace_is_refused(void **state)
 
 /* ---- A FIFO whose reader comes and goes -------------------------------------------------------------------------- */
 
-typedef struct flicker {
+typedef struct flapping_reader {
     const char *path;
     atomic_bool stop;
-} flicker;
+} flapping_reader;
 
-static void *run_flicker(void *arg)
+static void *run_flapping_reader(void *arg)
 {
-    flicker *f = arg;
+    flapping_reader *f = arg;
 
     while (!atomic_load(&f->stop)) {
         int fd = open(f->path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
@@ -378,15 +378,15 @@ static void *run_flicker(void *arg)
 /* The read end closes between the waker's open() and write(). An unhandled SIGPIPE would kill the test. */
 static void a_closed_fifo_raises_no_sigpipe(void **state)
 {
-    const char  *folder = fresh_folder();
-    hf__fifos    fifos = {.read_fd = -1, .write_fd = -1};
-    hf__liveness liveness = {.client = {{1, 2, 3}}};
-    char         hex[HF_ID_HEX], path[PATH_MAX + 128];
-    flicker      f = {.path = path};
-    pthread_t    thread;
-    struct stat  st;
-    sigset_t     pending;
-    int          delivered = 0;
+    const char     *folder = fresh_folder();
+    hf__fifos       fifos = {.read_fd = -1, .write_fd = -1};
+    hf__liveness    liveness = {.client = {{1, 2, 3}}};
+    char            hex[HF_ID_HEX], path[PATH_MAX + 128];
+    flapping_reader f = {.path = path};
+    pthread_t       thread;
+    struct stat     st;
+    sigset_t        pending;
+    int             delivered = 0;
 
     (void)state;
     hf__id_hex(&liveness.client, hex);
@@ -396,7 +396,7 @@ static void a_closed_fifo_raises_no_sigpipe(void **state)
     liveness.device = (int64_t)st.st_dev;
     liveness.inode = (int64_t)st.st_ino;
     fifos.dir_fd = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    assert_int_equal(pthread_create(&thread, NULL, run_flicker, &f), 0);
+    assert_int_equal(pthread_create(&thread, NULL, run_flapping_reader, &f), 0);
     for (int i = 0; delivered == 0 || (i < 200000 && delivered < 2000); i++)
         delivered += hf__fifos_wake(&fifos, &liveness, &liveness.client) == HF__ALIVE;
     atomic_store(&f.stop, true);
@@ -414,15 +414,15 @@ static void a_clients_folder_of_a_group_member_is_trusted(void **state)
     char        clients[PATH_MAX + 64];
 
     (void)state;
-    if (geteuid() != 0 || getgrnam("nogroup") == NULL || getgrnam("nogroup")->gr_gid != SOMEBODY)
+    if (geteuid() != 0 || getgrnam("nogroup") == NULL || getgrnam("nogroup")->gr_gid != UNPRIVILEGED_ID)
         return;
-    assert_int_equal(chown(folder, 0, SOMEBODY), 0);
+    assert_int_equal(chown(folder, 0, UNPRIVILEGED_ID), 0);
     assert_int_equal(chmod(folder, 02770), 0);
     party_close(open_url(url_in(folder, "l.db?mode=0660&group=nogroup")));
     snprintf(clients, sizeof clients, "%s/l.db-clients", folder);
     assert_int_equal(rmdir(clients), 0);
     assert_int_equal(mkdir(clients, 0700), 0);
-    assert_int_equal(chown(clients, 12345, SOMEBODY), 0);
+    assert_int_equal(chown(clients, 12345, UNPRIVILEGED_ID), 0);
     assert_int_equal(chmod(clients, 0770), 0);
     expect_role("open", url_in(folder, "l.db?mode=0660&group=nogroup"), folder, "HF_OK");
 }
@@ -531,6 +531,6 @@ int main(int argc, char **argv)
 
     if (argc > 1)
         return play_files(argc, argv);
-    fixture_here();
+    fixture_folder();
     return cmocka_run_group_tests_name("sqlite and its files", tests, NULL, NULL);
 }

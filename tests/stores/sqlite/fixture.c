@@ -11,7 +11,7 @@
 
 static char here[PATH_MAX];
 
-const char *fixture_here(void)
+const char *fixture_folder(void)
 {
     if (here[0] == '\0')
         assert_non_null(getcwd(here, sizeof here));
@@ -22,7 +22,7 @@ const char *fresh_folder(void)
 {
     static char folder[PATH_MAX + 32];
 
-    snprintf(folder, sizeof folder, "%s/folder.XXXXXX", fixture_here());
+    snprintf(folder, sizeof folder, "%s/folder.XXXXXX", fixture_folder());
     assert_non_null(mkdtemp(folder));
     return folder;
 }

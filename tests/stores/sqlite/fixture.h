@@ -12,7 +12,7 @@
 extern const hf_store_ops hf__sqlite_ops;
 
 /* The test's working directory. Call this before the other functions. */
-const char *fixture_here(void);
+const char *fixture_folder(void);
 
 /* A new folder below it, and a URL in a folder. Both use static buffers. */
 const char *fresh_folder(void);

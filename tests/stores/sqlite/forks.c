@@ -26,27 +26,27 @@ static int end_helpers(void **state)
 }
 
 /* A child process, with a pipe in each direction. */
-typedef struct kid {
+typedef struct forked {
     pid_t pid;
-    int   tell, hear;
-} kid;
+    int   write_fd, read_fd;
+} forked;
 
-static void tell(int fd)
+static void send_byte(int fd)
 {
     assert_int_equal(write(fd, "x", 1), 1);
 }
 
-static void hear(int fd)
+static void await_byte(int fd)
 {
     char c;
 
     assert_int_equal(read(fd, &c, 1), 1);
 }
 
-static kid start_kid(void (*body)(int hear, int tell), unsigned generations)
+static forked start_child(void (*body)(int read_fd, int write_fd), unsigned generations)
 {
-    int to[2], from[2];
-    kid k;
+    int    to[2], from[2];
+    forked k;
 
     assert_int_equal(pipe(to), 0);
     assert_int_equal(pipe(from), 0);
@@ -68,20 +68,20 @@ static kid start_kid(void (*body)(int hear, int tell), unsigned generations)
     }
     close(to[0]);
     close(from[1]);
-    k.tell = to[1];
-    k.hear = from[0];
+    k.write_fd = to[1];
+    k.read_fd = from[0];
     return k;
 }
 
-static void expect_end(kid *k)
+static void expect_end(forked *k)
 {
     int how;
 
     assert_int_equal(waitpid(k->pid, &how, 0), k->pid);
     assert_true(WIFEXITED(how));
     assert_int_equal(WEXITSTATUS(how), 0);
-    close(k->tell);
-    close(k->hear);
+    close(k->write_fd);
+    close(k->read_fd);
 }
 
 static void expect_line(helper *h, const char *wanted)
@@ -94,16 +94,16 @@ static void expect_line(helper *h, const char *wanted)
 
 /* Opens the store, and acquires a name after the parent has closed. Then it must be refused a name that another
  * process holds. */
-static void live(int from_parent, int to_parent)
+static void run_child(int from_parent, int to_parent)
 {
     party   *p = party_open(&spec, "child");
     hf_claim mine = claim_first(&kind_mutex, "forks:mine"), theirs = claim_first(&kind_mutex, "forks:theirs");
 
-    tell(to_parent);
-    hear(from_parent);
+    send_byte(to_parent);
+    await_byte(from_parent);
     must_grant(p, &mine);
-    tell(to_parent);
-    hear(from_parent);
+    send_byte(to_parent);
+    await_byte(from_parent);
     if (attempt(p, &theirs, false).answer != HF_REFUSED)
         _exit(1);
     if (!release(p, &mine).found)
@@ -111,54 +111,54 @@ static void live(int from_parent, int to_parent)
     party_close(p);
 }
 
-static void keep_apart(unsigned generations)
+static void check_exclusion(unsigned generations)
 {
     party      *p = party_open(&spec, "parent"), *second = party_open(&spec, "parent's second");
     hf_claim    one = claim_first(&kind_mutex, "forks:parent");
     const char *try[] = {"try", "forks:mine", NULL}, *hold[] = {"hold", "forks:theirs", NULL};
-    kid         k;
+    forked      k;
 
     must_grant(p, &one);
     assert_true(release(p, &one).found);
-    k = start_kid(live, generations);
-    hear(k.hear);
+    k = start_child(run_child, generations);
+    await_byte(k.read_fd);
     party_close(p);
     party_close(second);
-    tell(k.tell);
-    hear(k.hear);
+    send_byte(k.write_fd);
+    await_byte(k.read_fd);
     expect_line(helper_start(try), "refused");
     expect_line(helper_start(hold), "held");
-    tell(k.tell);
+    send_byte(k.write_fd);
     expect_end(&k);
 }
 
 static void exclusion_holds_in_a_child(void **state)
 {
     (void)state;
-    keep_apart(1);
+    check_exclusion(1);
 }
 
 /* The process in between never opens the store. */
 static void exclusion_holds_in_a_grandchild(void **state)
 {
     (void)state;
-    keep_apart(2);
+    check_exclusion(2);
 }
 
-static void live_and_fork(int from_parent, int to_parent)
+static void run_forking_child(int from_parent, int to_parent)
 {
     party *p = party_open(&spec, "parent, a child");
-    kid    k = start_kid(live, 1);
+    forked k = start_child(run_child, 1);
 
-    hear(k.hear);
-    tell(to_parent);
-    hear(from_parent);
+    await_byte(k.read_fd);
+    send_byte(to_parent);
+    await_byte(from_parent);
     party_close(p);
-    tell(k.tell);
-    hear(k.hear);
-    tell(to_parent);
-    hear(from_parent);
-    tell(k.tell);
+    send_byte(k.write_fd);
+    await_byte(k.read_fd);
+    send_byte(to_parent);
+    await_byte(from_parent);
+    send_byte(k.write_fd);
     expect_end(&k);
 }
 
@@ -167,20 +167,20 @@ static void exclusion_holds_with_clients_in_three_generations(void **state)
 {
     party      *p = party_open(&spec, "grandparent");
     const char *try[] = {"try", "forks:mine", NULL}, *hold[] = {"hold", "forks:theirs", NULL};
-    kid         k = start_kid(live_and_fork, 1);
+    forked      k = start_child(run_forking_child, 1);
 
     (void)state;
-    hear(k.hear);
+    await_byte(k.read_fd);
     party_close(p);
-    tell(k.tell);
-    hear(k.hear);
+    send_byte(k.write_fd);
+    await_byte(k.read_fd);
     expect_line(helper_start(try), "refused");
     expect_line(helper_start(hold), "held");
-    tell(k.tell);
+    send_byte(k.write_fd);
     expect_end(&k);
 }
 
-static void live_shortly(int from_parent, int to_parent)
+static void open_and_close(int from_parent, int to_parent)
 {
     party *p = party_open(&spec, "child");
 
@@ -199,7 +199,7 @@ static void children_leave_the_parent_alone(void **state)
     (void)state;
     must_grant(p, &one);
     for (int i = 0; i < 20; i++) {
-        kid k = start_kid(live_shortly, 1 + i % 3);
+        forked k = start_child(open_and_close, 1 + i % 3);
         expect_end(&k);
     }
     expect_line(helper_start(try), "refused");

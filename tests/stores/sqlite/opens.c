@@ -68,7 +68,7 @@ static void *open_together(void *arg)
 }
 
 /* Another process opens and closes the store. If the threads had lost their file locks, it would remove the WAL. */
-static void come_and_go(void)
+static void open_in_another_process(void)
 {
     const char *args[] = {"try", "threads", NULL};
     helper     *h = helper_start(args);
@@ -90,7 +90,7 @@ static void two_threads_create_the_store_at_once(void **state)
             assert_int_equal(pthread_create(&threads[i], NULL, open_together, &p[i]), 0);
         for (int i = 0; i < THREADS; i++)
             pthread_join(threads[i], NULL);
-        come_and_go();
+        open_in_another_process();
         for (int i = 0; i < THREADS; i++) {
             hf_claim one = claim_first(&kind_mutex, "threads");
             must_grant(p[i], &one);

@@ -422,7 +422,7 @@ static void count_pipe(int signal)
 static void broken_pipes_raise_nothing(void **state)
 {
     struct sigaction count = {.sa_handler = count_pipe}, before, after;
-    party           *p = party_open(&spec, "ringer");
+    party           *p = party_open(&spec, "waker");
 
     (void)state;
     sigaction(SIGPIPE, &count, &before);
@@ -449,7 +449,7 @@ static void broken_pipes_raise_nothing(void **state)
 /* A full FIFO does not block the waker, and its reader wakes all waiters. */
 static void a_full_fifo_wakes_all_waiters(void **state)
 {
-    party   *a = party_open(&spec, "ringer"), *b = party_open(&spec, "rung");
+    party   *a = party_open(&spec, "waker"), *b = party_open(&spec, "woken");
     hf_claim one = claim_first(&kind_mutex, "full"), two = claim_second(&kind_mutex, "full"),
              stranger = claim_first(&kind_mutex, "full:not");
     char     path[128], noise[4096] = {1};
@@ -477,7 +477,7 @@ static void a_full_fifo_wakes_all_waiters(void **state)
 /* Without the wake, the waiter would retry only after ten seconds. */
 static void a_wake_needs_no_free_descriptor(void **state)
 {
-    party        *p = party_open(&spec, "ringer");
+    party        *p = party_open(&spec, "waker");
     struct rlimit before, few;
     int           fds[256], count = 0;
 

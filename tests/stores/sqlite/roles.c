@@ -27,7 +27,7 @@ extern const hf_store_ops hf__sqlite_ops;
 
 static const suite_spec spec = {"sqlite", &hf__sqlite_ops, PROCESS_URL};
 
-static void say(const char *line)
+static void print_line(const char *line)
 {
     printf("%s\n", line);
     fflush(stdout);
@@ -39,7 +39,7 @@ _Noreturn static void role_hold(const char *name)
     party   *p = party_open(&spec, "holder");
     hf_claim one = claim_first(&kind_mutex, name);
 
-    say(attempt(p, &one, true).answer == HF_GRANTED ? "held" : "refused");
+    print_line(attempt(p, &one, true).answer == HF_GRANTED ? "held" : "refused");
     for (;;)
         pause();
 }
@@ -51,7 +51,7 @@ _Noreturn static void role_keep(const char *name)
     hf_claim one = claim_first(&kind_mutex, name);
 
     must_grant(p, &one);
-    say(release_keep(p, &one, LONG_MS).found ? "kept" : "lost");
+    print_line(release_keep(p, &one, LONG_MS).found ? "kept" : "lost");
     for (;;)
         pause();
 }
@@ -71,7 +71,7 @@ _Noreturn static void role_guarded(const char *name)
             pause();
     }
     snprintf(line, sizeof line, "%d", (int)child);
-    say(line);
+    print_line(line);
     for (;;)
         pause();
 }
@@ -85,11 +85,11 @@ static int role_wait(const char *name)
     unsigned attempts = 0;
 
     attempt(p, &one, true);
-    say("queued");
+    print_line("queued");
     if (!enter(p, &one, 60000, &attempts))
         return 1;
     snprintf(line, sizeof line, "%lld %u", (long long)hf__now_us(), attempts);
-    say(line);
+    print_line(line);
     for (;;)
         pause();
 }
@@ -100,7 +100,7 @@ static int role_try(const char *name)
     party   *p = party_open(&spec, "tries");
     hf_claim one = claim_first(&kind_mutex, name);
 
-    say(attempt(p, &one, false).answer == HF_GRANTED ? "granted" : "refused");
+    print_line(attempt(p, &one, false).answer == HF_GRANTED ? "granted" : "refused");
     release(p, &one);
     party_close(p);
     return 0;
@@ -121,7 +121,7 @@ static int role_leave(const char *name, bool release_first)
     if (hf_open(&client, PROCESS_URL, HF_CLIENT_OPTIONS(.server_timeout_ms = 300), NULL) != HF_OK ||
         hf_mutex(&lock, client, name, NULL, NULL) != HF_OK || hf_acquire(lock, HF_NOWAIT, NULL, NULL) != HF_OK)
         return 1;
-    say("held");
+    print_line("held");
     sigwait(&go, &signal);
     if (release_first && hf_release(lock, NULL) == HF_OK)
         return 2;
@@ -139,7 +139,7 @@ static int role_restart(void)
 
     if (fd < 0 || fcntl(fd, F_SETLK, &marks) != 0)
         return 1;
-    say("restarting");
+    print_line("restarting");
     for (;;)
         pause();
 }
@@ -152,7 +152,7 @@ static int role_write(void)
     if (sqlite3_open(PROCESS_FILE, &db) != SQLITE_OK ||
         sqlite3_exec(db, "BEGIN IMMEDIATE; UPDATE holdfast_meta SET value = value", NULL, NULL, NULL) != SQLITE_OK)
         return 1;
-    say("writing");
+    print_line("writing");
     for (;;)
         pause();
 }
@@ -247,7 +247,7 @@ int play_process(int argc, char **argv)
     if (argc >= 3 && strcmp(argv[1], "container") == 0) {
         if (enter_container())
             return play_process(argc - 1, argv + 1);
-        say("skip: a container needs the right to mount");
+        print_line("skip: a container needs the right to mount");
         return 0;
     }
     if (argc >= 3 && strcmp(argv[1], "hold") == 0)
@@ -276,7 +276,7 @@ int play_process(int argc, char **argv)
 /* ---- Roles for files.c ------------------------------------------------------------------------------------------- */
 
 /* Whether other users may traverse the folder. */
-static bool lets_through(const char *folder)
+static bool is_searchable(const char *folder)
 {
     struct stat st;
 
@@ -292,14 +292,14 @@ static bool within_reach(const char *folder)
         if (folder[len] != '/')
             continue;
         snprintf(part, sizeof part, "%.*s", (int)len, folder);
-        if (!lets_through(part))
+        if (!is_searchable(part))
             return false;
     }
     return true;
 }
 
 /* Keeps only the capability to traverse any folder. Returns false if this process lacks it. */
-static bool keep_the_way(void)
+static bool keep_search_capability(void)
 {
     struct __user_cap_header_struct header = {.version = _LINUX_CAPABILITY_VERSION_3};
     struct __user_cap_data_struct   rights[2] = {{0}};
@@ -308,15 +308,16 @@ static bool keep_the_way(void)
     return syscall(SYS_capset, &header, rights) == 0;
 }
 
-static bool become_somebody(const char *folder)
+static bool drop_privileges(const char *folder)
 {
     bool closed = !within_reach(folder);
 
     if (closed && prctl(PR_SET_KEEPCAPS, 1) != 0)
         return false;
-    if (setresgid(SOMEBODY, SOMEBODY, SOMEBODY) != 0 || setresuid(SOMEBODY, SOMEBODY, SOMEBODY) != 0)
+    if (setresgid(UNPRIVILEGED_ID, UNPRIVILEGED_ID, UNPRIVILEGED_ID) != 0 ||
+        setresuid(UNPRIVILEGED_ID, UNPRIVILEGED_ID, UNPRIVILEGED_ID) != 0)
         return false;
-    return !closed || keep_the_way();
+    return !closed || keep_search_capability();
 }
 
 /* Opens the store as an unprivileged user, and prints the result. */
@@ -325,8 +326,8 @@ static int role_open(const char *url, const char *folder)
     hf_error err;
     int      status;
 
-    if (geteuid() == 0 && !become_somebody(folder)) {
-        say("skip: the build is in a folder that others cannot pass, and this root has no right to let them");
+    if (geteuid() == 0 && !drop_privileges(folder)) {
+        print_line("skip: the build is in a folder that others cannot pass, and this root has no right to let them");
         return 0;
     }
     status = party_refused(&hf__sqlite_ops, url, &err);
@@ -349,7 +350,7 @@ static bool fill_up(const char *folder)
     return errno == ENOSPC;
 }
 
-static void room_again(const char *folder)
+static void free_space(const char *folder)
 {
     char path[512];
 
@@ -375,7 +376,7 @@ static void live_through_full_disk(party *p, const char *folder)
     }
     assert_int_equal(status, HF_EEXHAUSTED);
     assert_true(holds_claim(p, &held, true));
-    room_again(folder);
+    free_space(folder);
     hf_claim again = claim_first(&kind_mutex, name);
     assert_holds(p, name, 0, 0); /* the failed attempt was rolled back */
     must_grant(p, &again);
@@ -392,14 +393,14 @@ static int role_full(const char *folder)
 
     if (unshare(CLONE_NEWNS) != 0 || mount("none", "/", NULL, MS_REC | MS_PRIVATE, NULL) != 0 ||
         mount("tmpfs", folder, "tmpfs", 0, "size=400k,mode=0700") != 0) {
-        say("skip: a small file system to fill needs the right to mount");
+        print_line("skip: a small file system to fill needs the right to mount");
         return 0;
     }
     snprintf(url, sizeof url, "sqlite://%s/l.db", folder);
     p = party_open(&full, "full");
     live_through_full_disk(p, folder);
     party_close(p);
-    say("full disk survived");
+    print_line("full disk survived");
     return 0;
 }
 
@@ -411,7 +412,7 @@ static int role_timens(const char *url)
     pid_t    child;
 
     if (unshare(CLONE_NEWTIME) != 0) {
-        say("skip: a time namespace needs the right to make one");
+        print_line("skip: a time namespace needs the right to make one");
         return 0;
     }
     fd = open("/proc/self/timens_offsets", O_WRONLY | O_CLOEXEC);
@@ -421,7 +422,7 @@ static int role_timens(const char *url)
     child = fork();
     if (child == 0) {
         party_refused(&hf__sqlite_ops, url, &err);
-        say(err.text);
+        print_line(err.text);
         _exit(0);
     }
     waitpid(child, &status, 0);

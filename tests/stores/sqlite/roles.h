@@ -7,7 +7,7 @@
 
 #define PROCESS_FILE "process.db"
 #define PROCESS_URL "sqlite:" PROCESS_FILE
-#define SOMEBODY 65534 /* user and group of roles that must not be root */
+#define UNPRIVILEGED_ID 65534 /* user and group of roles that must not be root */
 
 #define CROWD_NAMES 4
 #define CROWD_GRANTS_MIN 200 /* on a slow machine, the processes run until they have more */
