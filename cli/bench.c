@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* `holdfast bench`: its options, the scenarios one after the other, and the table of what they found. */
+/* `holdfast bench`: parses the options, runs the scenarios in turn and prints the results. */
 #include "bench.h"
 
 #include <errno.h>
@@ -54,7 +54,7 @@ struct plan {
     int64_t timeout_ms;
     bool    json;
     bool    chosen[SCENARIOS];
-    int     shares; /* of all that are chosen */
+    int     shares; /* sum over the chosen scenarios */
 };
 
 /* ---- The command line ------------------------------------------------------------------------------------------- */
@@ -144,7 +144,7 @@ static const char *dash(void)
     return strcmp(nl_langinfo(CODESET), "UTF-8") == 0 ? "\xe2\x80\x93" : "-";
 }
 
-/* With three digits that count, and the unit that fits. */
+/* Formats a time with three significant digits and a suitable unit. */
 static char *span(double ns)
 {
     static const char *const units[] = {"ns", "us", "ms", "s"};
@@ -193,7 +193,7 @@ static void row_for_programs(struct table *table, const struct bench_row *row)
 
 /* ---- Running ---------------------------------------------------------------------------------------------------- */
 
-static struct bench_page    *page; /* for the handler */
+static struct bench_page    *page; /* for the signal handler */
 static volatile sig_atomic_t ended_by;
 
 static void on_signal(int number)
@@ -260,7 +260,7 @@ static void announce(const struct bench *bench, const struct plan *plan)
     free(store);
 }
 
-/* Why it did not come to an end. */
+/* Logs why the benchmark ended early, and returns the exit code. */
 static int code_of_end(const struct bench *bench)
 {
     hf_error unknown = {.status = HF_EEXHAUSTED,

@@ -1,9 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * `holdfast bench`: what the user's own store does, in figures. Two processes take part, since a lock between threads
- * of one client may never have to wait for the store: this one, and a partner that is forked before there is any
- * thread. They share a page. Each has one client, whose leases are short, so that even a bench that is killed leaves
- * nothing behind for long.
+ * `holdfast bench` measures the user's store. It needs two processes, because threads of one client may hand a lock
+ * over without waiting for the store. The second process, the partner, is forked before any thread starts, and the
+ * two share a memory page. Each has one client with short leases, so the locks of a killed benchmark expire soon.
  */
 #ifndef CLI_BENCH_H
 #define CLI_BENCH_H
@@ -17,27 +16,27 @@
 #include <holdfast.h>
 
 #define BENCH_WATCHDOG_MS 3000
-#define BENCH_WAIT_MS 5000 /* for a name that nobody else wants, or whose holder is about to let it go */
+#define BENCH_WAIT_MS 5000 /* wait for a lock that is free or about to be released */
 #define BENCH_SAMPLES 131072
 
-/* One process's samples, in nanoseconds; those that find no room only count. */
+/* The samples of one process, in nanoseconds. Samples beyond the capacity are only counted. */
 struct bench_side {
     atomic_uint_fast64_t count;
     int64_t              ns[BENCH_SAMPLES];
-    atomic_uint_fast64_t attempts; /* that its client sent to the store */
+    atomic_uint_fast64_t attempts; /* attempts that the client sent to the store */
 };
 
 /* Shared by both processes. */
 struct bench_page {
-    atomic_bool          stop;   /* a signal came */
-    atomic_bool          failed; /* `error` says why, once `told` */
+    atomic_bool          stop;   /* a signal arrived */
+    atomic_bool          failed; /* `error` has the reason once `error_ready` is set */
     atomic_bool          told;
     hf_error             error;
-    atomic_bool          over;        /* the scenario is */
-    atomic_int           turn;        /* who entered last: 0 this one, 1 the partner; -1 nobody yet */
-    atomic_uint_fast64_t asks[2];     /* how often each began to wait */
+    atomic_bool          over;        /* the current scenario has ended */
+    atomic_int           turn;        /* last holder: 0 the main process, 1 the partner, -1 none yet */
+    atomic_uint_fast64_t asks[2];     /* number of waits that each process has started */
     atomic_int_fast64_t  released_ns; /* when the last release began */
-    int64_t              settle_ns;   /* until who began to wait surely stands in the store's queue */
+    int64_t              settle_ns;   /* time allowed for a new waiter to reach the store's queue */
     struct bench_side    sides[2];
 };
 
@@ -45,31 +44,31 @@ struct bench {
     hf_client         *client;
     int                me; /* 0, or 1 for the partner */
     struct bench_page *page;
-    char               prefix[40]; /* of every name */
-    int64_t            budget_ns;  /* of the scenario that runs */
-    int                channel;    /* to the partner; -1: there is none */
+    char               prefix[40]; /* prefix of every lock name */
+    int64_t            budget_ns;  /* duration of the current scenario */
+    int                channel;    /* socket to the other process, or -1 */
     pid_t              partner;
-    bool               alone; /* the store is in this process: nobody else can see its locks */
+    bool               alone; /* the store is in-process, so the partner cannot share it */
 };
 
-/* What is not known is NAN, or -1. */
+/* The result of a scenario. Unknown values are NAN or -1. */
 struct bench_row {
     const char *scenario;
     int64_t     count;
     double      median_ns, p99_ns, per_second;
-    double      bytes;    /* of memory, for each lock that is held */
-    double      attempts; /* that are sent to the store: for each hand-over, or each waiter and second */
-    double      cpu_us;   /* of processor time: for each waiter and second */
-    bool        lacks;    /* the store cannot, and `remark` says why */
+    double      bytes;    /* memory per held lock */
+    double      attempts; /* per hand-over, or per waiter and second */
+    double      cpu_us;   /* processor time per waiter and second */
+    bool        lacks;    /* the store cannot run the scenario; `remark` has the reason */
     char        remark[400];
 };
 
-/* A scenario fills its row. False: it failed, which bench_fail() was told, or was stopped. */
+/* A scenario fills its row. It returns false if it was interrupted or has called bench_fail(). */
 typedef bool bench_fn(struct bench *bench, struct bench_row *row);
 
 struct bench_scenario {
     const char *name;
-    int         share; /* of the time */
+    int         share; /* relative share of the total time */
     const char *what;
     bench_fn   *run;
 };
@@ -83,28 +82,28 @@ bench_fn bench_handoff, bench_herd, bench_waits; /* bench_both.c */
 int64_t bench_now_ns(void);
 void    bench_sleep_ns(int64_t ns);
 
-/* True where the scenario is to end at once. */
+/* Returns true if the scenario must end now. */
 bool bench_is_ended(const struct bench *bench);
 
-/* The first failure of either process is kept; a wait that was cancelled is none, since the scenario was over. Returns
- * false. */
+/* Records the first failure of either process, and returns false. HF_CANCELLED is not recorded, because it only
+ * marks the end of a scenario. */
 bool bench_fail(struct bench *bench, const hf_error *err);
 
-/* A name of this bench's own. */
+/* Builds a lock name with the prefix of this run. */
 const char *bench_name(const struct bench *bench, const char *what, size_t number, char *name, size_t size);
 
 void bench_sample(struct bench *bench, int64_t ns);
 void bench_samples_clear(struct bench *bench);
 
-/* Median, 99th percentile and count of both sides' samples, and how many that was in a second. Sorts them. */
+/* Computes median, 99th percentile, count and rate from the samples of both processes. */
 void bench_summarise(struct bench *bench, struct bench_row *row, int64_t elapsed_ns);
 
-/* Bytes of the heap that are in use; NAN where the C library cannot tell. The build picks the file (bench_heap_*.c). */
+/* Returns the heap bytes in use, or NAN if the C library does not report them. The build picks a heap_*.c. */
 double bench_heap_bytes(void);
 
 /* ---- Threads (bench_tools.c) ------------------------------------------------------------------------------------ */
 
-/* Threads that each have a handle on a name: all the same, or each its own. */
+/* A thread with its own lock handle. The threads share one name, or have one each. */
 struct bench_thread {
     struct bench *bench;
     pthread_t     thread;
@@ -113,16 +112,16 @@ struct bench_thread {
     void (*run)(struct bench_thread *);
 };
 
-/* False: bench_fail() was told; those that run are to be ended all the same. */
+/* Returns false after calling bench_fail(). The caller must call bench_threads_end() in either case. */
 bool bench_threads_start(struct bench *bench, struct bench_thread *threads, size_t count, const char *what, bool own,
                          void (*run)(struct bench_thread *));
 
-/* Cancels what they wait for until each has ended, and frees their handles. page->over tells them. */
+/* Cancels the threads' waits until all have exited, and frees their handles. Setting page->over ends their loops. */
 void bench_threads_end(struct bench_thread *threads, size_t count);
 
 /* ---- The partner (bench_both.c) --------------------------------------------------------------------------------- */
 
-/* Forks it; to be called before any thread is there. False with errno. */
+/* Forks the partner. Call it before starting threads. Returns false and sets errno on failure. */
 bool bench_partner_start(struct bench *bench, const char *url, int64_t timeout_ms);
 void bench_partner_end(struct bench *bench);
 

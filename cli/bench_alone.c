@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* The scenarios of one process: nobody else wants its names. */
+/* The uncontended scenarios, which run in one process. */
 #include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -8,14 +8,14 @@
 #include "bench.h"
 
 #define WARM_UP 3
-#define INNER 100 /* re-entries in one sample: one alone is about as short as reading the clock */
+#define INNER 100 /* re-entries per sample: a single one takes about as long as reading the clock */
 #define NAMES_MOST 1000
 #define RENEWED_MOST 200
 #define THREADS 8
 
 /* ---- Acquire and release ---------------------------------------------------------------------------------------- */
 
-/* Once, from the call of the acquire to the end of the release. */
+/* Times one acquire and release. */
 static bool take_once(struct bench *bench, hf_lock *lock, int64_t *ns)
 {
     hf_error err;
@@ -46,7 +46,7 @@ static bool take_often(struct bench *bench, hf_lock *lock, struct bench_row *row
     return true;
 }
 
-/* What the store cannot do is a row without figures. */
+/* An unsupported lock kind yields a row without results. Any other error is a failure. */
 static bool lacks(struct bench *bench, struct bench_row *row, int status, const hf_error *err)
 {
     if (status != HF_EUNSUPPORTED)
@@ -138,7 +138,7 @@ bool bench_reentry(struct bench *bench, struct bench_row *row)
         return bench_fail(bench, &err);
     bool whole =
         hf_acquire(lock, BENCH_WAIT_MS, NULL, &err) == HF_OK ? reenter(bench, lock, row) : bench_fail(bench, &err);
-    hf_free(lock); /* which releases it */
+    hf_free(lock); /* also releases the lock */
     return whole;
 }
 
@@ -149,7 +149,7 @@ struct held {
     size_t   count;
 };
 
-/* Takes names until there are so many, or half of the time is gone: giving them back takes as long. */
+/* Acquires up to `max` locks. Stops after half of the time, because releasing them takes as long. */
 static bool hold_many(struct bench *bench, struct held *held, const char *what, size_t most)
 {
     int64_t  begin = bench_now_ns(), before = begin, now;
@@ -198,7 +198,7 @@ bool bench_names(struct bench *bench, struct bench_row *row)
     bool    whole = hold_many(bench, held, "name", NAMES_MOST);
     bench_summarise(bench, row, bench_now_ns() - begin);
     row->bytes = held->count > 0 ? (bench_heap_bytes() - before) / (double)held->count : NAN;
-    if (!(row->bytes > 0)) /* the C library does not tell, or another allocator is used */
+    if (!(row->bytes > 0)) /* the C library does not report it, or another allocator is in use */
         row->bytes = NAN;
     else
         snprintf(row->remark, sizeof(row->remark), "%zu names held at once, %.0f bytes of memory each", held->count,
@@ -210,7 +210,7 @@ bool bench_names(struct bench *bench, struct bench_row *row)
 
 /* ---- Renewal ---------------------------------------------------------------------------------------------------- */
 
-/* Waits until the watchdog has renewed all of them, and says by how many requests. */
+/* Waits until the watchdog has renewed every lock, and reports how many requests that took. */
 static bool watch_renewal(struct bench *bench, const struct held *held, struct bench_row *row)
 {
     int64_t     end = bench_now_ns() + BENCH_WATCHDOG_MS * INT64_C(1000000);

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * The scenarios in which one process waits for another, and the partner that is the other. It is told by a socket
- * which part to play, and answers when it is through; the socket's end, that this process is gone. Signals are for
- * this process alone: it tells the partner by the page.
+ * The contended scenarios, and the partner process that they need. The main process sends the partner a role over a
+ * socket, and the partner replies when it is done. End of file on the socket ends the partner. Only the main process
+ * handles signals, and it notifies the partner through the shared page.
  */
 #include <errno.h>
 #include <math.h>
@@ -20,17 +20,17 @@
 #include "exit.h"
 #include "secret.h"
 
-#define LONG_MS 600000 /* a wait that is cancelled */
+#define LONG_MS 600000 /* for waits that end by cancellation */
 #define LOOK_NS 200000
 #define SETTLE_NS 2000000
-#define HERD 25 /* of each process */
+#define HERD 25 /* threads per process */
 #define WAITERS 20
 #define WAITERS_SETTLE_NS 300000000
 #define PATIENCE_NS INT64_C(15000000000)
 
 enum part { PART_HANDOFF, PART_HERD, PART_HOLDER, PARTS };
 
-/* What the partner is told. */
+/* A request to the partner. */
 struct order {
     enum part part;
     int64_t   budget_ns;
@@ -58,7 +58,7 @@ static bool waits_for_turn(const struct bench *bench, int turn)
     return true;
 }
 
-/* From the other's release until we are in. BUSY is none where the other did not release any more. */
+/* Times one hand-over, from the other process's release to the grant. HF_BUSY is no error after the scenario ends. */
 static bool take_turn(struct bench *bench, hf_lock *lock)
 {
     struct bench_page *page = bench->page;
@@ -74,7 +74,7 @@ static bool take_turn(struct bench *bench, hf_lock *lock)
     return true;
 }
 
-/* Lets the other in, when it surely waits. False: the end; the lock is let go in any case. */
+/* Releases the lock once the other process is waiting. Returns false, also after releasing, when the scenario ends. */
 static bool give_turn(struct bench *bench, hf_lock *lock, uint_fast64_t round)
 {
     struct bench_page *page = bench->page;
@@ -128,7 +128,7 @@ static uint64_t attempts_of(hf_client *client)
     return now.attempts;
 }
 
-/* One process's half of it, until the scenario is over; `go` lets it begin. */
+/* Runs this process's half of the herd. `go` starts the scenario and returns when it is over. */
 static bool run_herd(struct bench *bench, bool (*go)(struct bench *, hf_lock *), hf_lock *gate)
 {
     struct bench_thread threads[HERD];
@@ -152,7 +152,7 @@ static bool await_end(struct bench *bench, hf_lock *gate)
 
 /* ---- The partner ------------------------------------------------------------------------------------------------ */
 
-/* Holds the name that the others wait for. */
+/* Holds the lock that the main process's threads wait for. */
 static void hold(struct bench *bench, hf_lock *lock)
 {
     hf_error err;
@@ -189,7 +189,7 @@ static void play(struct bench *bench, enum part part)
     hf_free(lock);
 }
 
-/* Its end of the socket ends with this process, whatever ends that. */
+/* Thread of the partner: stops the current scenario if the main process dies. */
 static void *heed_end(void *arg)
 {
     struct bench *bench = arg;
@@ -248,7 +248,7 @@ bool bench_partner_start(struct bench *bench, const char *url, int64_t timeout_m
     return bench->partner > 0;
 }
 
-/* Its calls end in time; should one not, it is ended: its leases are short. */
+/* The partner's calls all have timeouts. If it still hangs, it is killed, and its short leases expire. */
 void bench_partner_end(struct bench *bench)
 {
     int64_t end = bench_now_ns() + PATIENCE_NS;
@@ -283,7 +283,7 @@ static bool await_partner(struct bench *bench)
     return !atomic_load(&bench->page->failed) && !atomic_load(&bench->page->stop);
 }
 
-/* ---- This side -------------------------------------------------------------------------------------------------- */
+/* ---- The main process ------------------------------------------------------------------------------------------ */
 
 static bool is_alone(const struct bench *bench, struct bench_row *row)
 {
@@ -302,7 +302,7 @@ static void begin(struct bench *bench)
     atomic_store(&bench->page->asks[1], 0);
 }
 
-/* A lock of `what`, held. */
+/* Creates and acquires the lock with this label. */
 static hf_lock *take(struct bench *bench, const char *what)
 {
     char     name[80];
@@ -325,8 +325,8 @@ static bool has_samples(const struct bench *bench)
     return atomic_load(&bench->page->sides[0].count) + atomic_load(&bench->page->sides[1].count) > 0;
 }
 
-/* Ends a scenario that goes on by itself: in its time, which begins when the partner is there, but not before there is
- * a figure, unless that takes long. */
+/* Ends the scenario after its time budget, counted from the partner's first wait. If there is no sample by then,
+ * waits up to TIMEOUT_NS for one. */
 static void *end_in_time(void *arg)
 {
     struct bench *bench = arg;
@@ -369,7 +369,7 @@ bool bench_handoff(struct bench *bench, struct bench_row *row)
     return whole && row->count > 0;
 }
 
-/* All wait; then the gate opens. */
+/* Releases the lock once all threads are waiting for it. */
 static bool open_gate(struct bench *bench, hf_lock *gate)
 {
     struct bench_page *page = bench->page;
@@ -408,7 +408,7 @@ bool bench_herd(struct bench *bench, struct bench_row *row)
     return whole && row->count > 0;
 }
 
-/* ---- Those that only wait --------------------------------------------------------------------------------------- */
+/* ---- Idle waiters ---------------------------------------------------------------------------------------------- */
 
 static void wait_on(struct bench_thread *thread)
 {
@@ -427,7 +427,7 @@ static double processor_us(const struct rusage *usage)
            (double)(usage->ru_utime.tv_usec + usage->ru_stime.tv_usec);
 }
 
-/* What this process does while nothing happens; it looks for the end itself, now and then. */
+/* Measures the cost of idle waiters. This thread's own ten wake-ups are subtracted. */
 static bool watch_waiters(struct bench *bench, struct bench_row *row)
 {
     struct rusage before, after;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* The size of the heap, by glibc's mallinfo2(). */
+/* Heap usage from glibc's mallinfo2(). */
 #include <malloc.h>
 
 #include "bench.h"

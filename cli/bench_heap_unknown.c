@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* A C library that does not tell the size of the heap, as musl and glibc before 2.33. */
+/* Fallback for C libraries that do not report heap usage, such as musl and glibc before 2.33. */
 #include <math.h>
 
 #include "bench.h"

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* What the scenarios share: time, samples and their sums, threads, the first failure. */
+/* Helpers for the scenarios: clock, samples, statistics, threads and error reporting. */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>

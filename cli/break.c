@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* `holdfast break NAME`: asks, unless told not to, and takes the lock away, or asks its holders to end. */
+/* `holdfast break NAME`: removes claims, or asks their holders to stop. Prompts first unless --yes is given. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -17,7 +17,7 @@
 
 #define CLAIM_SIZE sizeof(((hf_entry *)0)->claim)
 
-/* What was shown, and is what the answer is about: who comes in during the question was not asked about. */
+/* The claims shown to the user. Only these are broken, and not a claim that is granted while the prompt is open. */
 struct question {
     const char *claim; /* --claim */
     bool        polite;
@@ -56,7 +56,7 @@ static bool print_victim(const hf_entry *entry, void *arg)
     return true;
 }
 
-/* -1: go on. */
+/* Returns -1 to continue, or CODE_OK if the user declines. */
 static int ask(const struct question *question, const char *shown, const char *store)
 {
     char answer[16];
@@ -73,7 +73,7 @@ static int ask(const struct question *question, const char *shown, const char *s
     return CODE_OK;
 }
 
-/* -1: what was shown is broken, as far as it was still there. */
+/* Breaks the shown claims that still exist. Returns -1 on success, or an exit code. */
 static int break_shown(hf_client *client, const char *name, const struct question *question, int64_t *removed)
 {
     hf_error err;

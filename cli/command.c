@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* The last steps before exec, and the environment prepared long before. */
+/* Builds the command's environment before the fork, and executes the command after it. */
 #include "command.h"
 
 #include <errno.h>
@@ -38,7 +38,7 @@ char **command_environment(const char *name, const struct guardian_page *page, b
     envp[used++] = (char *)page->fence;
     if (fixed)
         envp[used++] = (char *)page->deadline;
-    /* Those of an outer run would be wrong here. */
+    /* Drop the values of an outer run. */
     for (size_t i = 0; i < count; i++)
         if (!is_ours(environ[i]))
             envp[used++] = environ[i];
@@ -62,9 +62,9 @@ static _Noreturn void give_up(struct guardian_page *page, int why)
 void command_exec(const struct guardian_plan *plan, struct guardian_page *page, pid_t guardian)
 {
     setpgid(0, 0);
-    /* By us, not by the guardian: it may be killed any time, and run has to find what it leaves behind. */
+    /* The child publishes its group itself: the guardian may be killed at any time, and `run` must find the group. */
     atomic_store(&page->group, getpid());
-    /* If guardian and run are both killed with -9, at least the command itself dies with them. */
+    /* If both the guardian and `run` are killed, at least the command itself dies with them. */
     prctl(PR_SET_PDEATHSIG, SIGKILL);
     if (getppid() != guardian)
         _exit(CODE_LOST);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * The line that shows who holds what we wait for. It is kept to one row of the terminal, since a longer one could not
- * be erased. The store is asked only where somebody looks: a waiter without a terminal costs nothing.
+ * The status line of a waiter. It is limited to one terminal row, because a wrapped line could not be erased. The
+ * store is queried only if the line is shown, so a waiter without a terminal causes no extra load.
  */
 #include "display.h"
 
@@ -21,12 +21,12 @@
 #define FIRST_US INT64_C(300000) /* short waits show nothing */
 #define LOOK_US INT64_C(2000000)
 #define STORE_US INT64_C(1000000)
-#define SILENT_LOOKS 2 /* before it is said: a single answer may be lost */
+#define SILENT_LOOKS 2 /* failed checks before an outage is reported: a single reply may be lost */
 
 struct view {
     hf_holder holder;
     int64_t   holders;
-    int64_t   place; /* ours */
+    int64_t   place; /* position of this process in the queue */
     char      host[64];
 };
 
@@ -103,7 +103,7 @@ void display_begin(struct display *display, hf_client *client, const char *name,
     display->store_us = display->began_us + STORE_US;
 }
 
-/* Asks the client only, and not the store. */
+/* Reports the start and end of an outage. Reads the client's statistics, and sends nothing to the store. */
 static void look_at_store(struct display *display, int64_t now)
 {
     hf_snapshot stats = {.size = sizeof(stats)};
@@ -133,7 +133,7 @@ static void show(struct display *display)
         display->next_us = INT64_MAX;
         return;
     }
-    /* A terminal that was stopped shows it later, and once. */
+    /* Skip the redraw while the terminal is stopped (Ctrl-S), so that lines do not pile up. */
     if (say_flush(0))
         draw(display);
     display->drawn = true;

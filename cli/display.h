@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* What people see while a lock is waited for. */
+/* The status line that `holdfast run` shows while it waits for the lock. */
 #ifndef CLI_DISPLAY_H
 #define CLI_DISPLAY_H
 
@@ -11,23 +11,23 @@
 struct display {
     hf_client  *client;
     const char *name;
-    const char *shown; /* the name, fit to print */
-    const char *store; /* the store, fit to print */
-    bool        live;  /* one line on a terminal, redrawn */
-    bool        once;  /* one line, once: --verbose without a terminal */
+    const char *shown; /* the name, escaped */
+    const char *store; /* the store URL, escaped */
+    bool        live;  /* redraw the line on a terminal */
+    bool        once;  /* print the line once: --verbose without a terminal */
     bool        drawn;
     int64_t     began_us;
-    int64_t     next_us;  /* when to look again; INT64_MAX: never */
-    int64_t     store_us; /* when to look again whether the store answers the waiter */
-    int         silent;   /* looks in a row at which it did not */
-    char       *what;     /* what was found last: who holds it, our place */
+    int64_t     next_us;  /* time of the next update; INT64_MAX: never */
+    int64_t     store_us; /* time of the next check whether the store responds */
+    int         silent;   /* consecutive checks that found it unresponsive */
+    char       *what;     /* result of the last query: holder and queue position */
 };
 
 void display_begin(struct display *display, hf_client *client, const char *name, const char *shown, const char *store,
                    bool verbose);
 
-/* Looks and draws if it is time to; says once that the store has fallen silent, and that it is back. Returns the
- * milliseconds until the next time. */
+/* Updates the line if it is due. Logs once when the store stops responding, and once when it recovers. Returns the
+ * milliseconds until the next call. */
 int display_tick(struct display *display);
 
 /* Erases the line. */

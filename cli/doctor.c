@@ -49,7 +49,7 @@ static bool add(const hf_finding *finding, void *arg)
     return true;
 }
 
-/* What was found before the store failed is shown all the same: it may say why. */
+/* If the check fails midway, the findings so far are still printed, because they may explain the failure. */
 static int examine(hf_client *client, struct examination *examination)
 {
     hf_error err;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* Durations: own digits, since strtod() depends on the locale and knows infinities, exponents and hexadecimal. */
+/* Parses and formats durations. strtod() is not used: it depends on the locale and accepts "inf", exponents and hex. */
 #include "duration.h"
 
 #include <inttypes.h>
@@ -21,7 +21,7 @@ static int64_t unit_ms(const char *suffix)
     return 0;
 }
 
-/* Digits up to the first other character, in billionths; those beyond the ninth only round up. */
+/* Parses the digits of a fraction into billionths. Digits beyond the ninth only round up. */
 static const char *read_fraction(const char *text, int64_t *billionths)
 {
     int64_t place = BILLION / 10;
@@ -63,7 +63,7 @@ bool duration_parse(const char *text, int64_t *duration_ms)
     int64_t unit = unit_ms(at);
     if (!digits || unit == 0 || whole > INT64_MAX / unit - 2)
         return false;
-    /* At most a billion times a day's milliseconds: far below the limit. */
+    /* billionths * unit cannot overflow: it is at most a billion times the milliseconds of a day. */
     *duration_ms = whole * unit + (billionths * unit + BILLION - 1) / BILLION;
     return true;
 }

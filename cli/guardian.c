@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* Run's side of the guardian: making it, talking to it, taking its place when it is gone. */
+/* The side of `holdfast run`: forks the guardian, exchanges messages with it, and takes over if it dies. */
 #include "guardian.h"
 
 #include <errno.h>
@@ -54,7 +54,7 @@ bool guardian_start(struct guardian *guardian, const struct guardian_plan *plan)
 
 void guardian_begin(struct guardian *guardian)
 {
-    /* If the guardian is killed, the command's processes become our children. */
+    /* If the guardian is killed, this process adopts the command's processes. */
     prctl(PR_SET_CHILD_SUBREAPER, 1);
     guardian_send(guardian, GUARDIAN_START, 0);
 }
@@ -89,14 +89,14 @@ void guardian_force(struct guardian *guardian, int number)
 
     if (group <= 0)
         return;
-    atomic_store(&guardian->page->forced, true); /* first: the guardian must not think that it ended by itself */
+    atomic_store(&guardian->page->forced, true); /* first, so that the guardian does not assume a normal exit */
     kill(-group, number);
 }
 
 void guardian_finish(struct guardian *guardian)
 {
     if (guardian->pid > 0) {
-        /* It has nothing left to guard; and it could be stopped. */
+        /* SIGKILL, because the guardian has no work left and may be stopped. */
         kill(guardian->pid, SIGKILL);
         while (waitpid(guardian->pid, NULL, 0) < 0 && errno == EINTR)
             ;
@@ -108,7 +108,7 @@ void guardian_finish(struct guardian *guardian)
     *guardian = (struct guardian){.socket = -1};
 }
 
-/* When to kill what the guardian left. Where it was at its end, or had stopped it, there is no further grace. */
+/* Returns when to kill the processes that the guardian left. There is no new grace period after a loss. */
 static int64_t replace_at(const struct guardian *guardian, const struct guardian_plan *plan)
 {
     int64_t now = guardian_now_us(), kind = now + plan->grace_us;
@@ -119,8 +119,8 @@ static int64_t replace_at(const struct guardian *guardian, const struct guardian
     return kind < last ? kind : last;
 }
 
-/* Only the group: run may have had children of its own before it was holdfast (sh -c 'server & exec holdfast run ...'),
- * which must not be taken for the command's. */
+/* Signals only the process group. This process may have unrelated children from before its exec, as in sh -c 'server
+ * & exec holdfast run ...'. */
 int guardian_replace(struct guardian *guardian, const struct guardian_plan *plan)
 {
     struct job    job = {.group = atomic_load(&guardian->page->group)};
@@ -139,7 +139,7 @@ int guardian_replace(struct guardian *guardian, const struct guardian_plan *plan
         poll(&signals, 1, 10);
         while ((number = signals_next(plan->signals)) != 0)
             if (signals_is_end(number))
-                kill_at = guardian_now_us(); /* it was told already */
+                kill_at = guardian_now_us(); /* the group has already received SIGTERM */
             else
                 job_signal(&job, number);
     }

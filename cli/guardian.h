@@ -1,17 +1,19 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * The guardian: a small process between `holdfast run` and the command. It is the command's parent, stands outside its
- * group, and sees to it that no process of the command outlives the lock:
+ * The guardian is a small process between `holdfast run` and the command. It is the command's parent, runs in its own
+ * process group, and ensures that no process of the command outlives the lock:
  *
  *      holdfast run --- socket, shared page --- guardian --- the command (own process group) --- its descendants
  *
- * It starts the command when told to, passes signals on, reports stops and the end. It ends the command when it is
- * told that the lock is lost, when the deadline in the page comes near (run is stopped, or could not renew), and when
- * the socket closes (run was killed). As long as it lives it keeps open what it inherited, which in the embedded store
- * is what keeps the claim alive: so the name comes free only when the command is gone.
+ * It starts the command on request, forwards signals, and reports stops and the exit. It terminates the command when
+ *   - `run` reports that the lock is lost,
+ *   - the deadline in the shared page is near (`run` is stopped or could not renew), or
+ *   - the socket closes (`run` was killed).
+ * The guardian keeps its inherited descriptors open. In the embedded store they keep the claim alive, so the lock
+ * becomes free only after the command is gone.
  *
- * It is forked before the lock is asked for, and runs async-signal-safe code only (job.c, command.c, guardian_loop.c):
- * other threads may have held any lock at the time of the fork.
+ * It is forked before the acquire. Other threads may hold any mutex at that moment, so it runs only async-signal-safe
+ * code (job.c, command.c, guardian_loop.c).
  */
 #ifndef CLI_GUARDIAN_H
 #define CLI_GUARDIAN_H
@@ -25,18 +27,18 @@
 
 enum loss_policy { LOSS_TERM, LOSS_KILL, LOSS_STOP, LOSS_IGNORE };
 
-/* Shared by run (writes the upper half), guardian and command (write the lower half). */
+/* Shared memory. `run` writes the first group of fields. The second reports the state of the command. */
 struct guardian_page {
-    _Atomic int64_t deadline_us;  /* until when the lock is surely held, CLOCK_BOOTTIME */
-    _Atomic int64_t early_us;     /* SIGTERM comes so long before it: the grace, or less */
+    _Atomic int64_t deadline_us;  /* the lock is guaranteed until then (CLOCK_BOOTTIME) */
+    _Atomic int64_t early_us;     /* SIGTERM precedes the deadline by this much: at most the grace */
     char            fence[40];    /* HOLDFAST_FENCE=..., written before the command starts */
     char            deadline[48]; /* HOLDFAST_DEADLINE=... */
     _Atomic bool    foreground;   /* the command makes itself the terminal's foreground group */
 
     _Atomic int  group;       /* the command's process group, 0 before its start and after its end */
-    _Atomic int  start_errno; /* why it could not be run; ETIME: the deadline had passed */
-    _Atomic bool lost;        /* the guardian acted because the lock was lost or over */
-    _Atomic bool forced;      /* run acted in its place */
+    _Atomic int  start_errno; /* why the command could not start; ETIME: the deadline had passed */
+    _Atomic bool lost;        /* the guardian acted on a lost or expired lock */
+    _Atomic bool forced;      /* `run` signalled the command instead of the guardian */
 };
 
 struct guardian_plan {
@@ -46,19 +48,19 @@ struct guardian_plan {
     int                   terminal; /* descriptor or -1 */
     enum loss_policy      policy;
     int64_t               grace_us;  /* from SIGTERM to SIGKILL */
-    int64_t               margin_us; /* SIGKILL comes so long before it */
+    int64_t               margin_us; /* SIGKILL precedes the deadline by this much */
 };
 
 enum guardian_verb {
     /* To the guardian. */
     GUARDIAN_START = 1,
-    GUARDIAN_SIGNAL, /* value: number; pass it on to the group. One that ends kills what the policy stopped. */
-    GUARDIAN_LOST,   /* act as the policy says, now */
+    GUARDIAN_SIGNAL, /* value: signal to forward. A termination signal kills a command that LOSS_STOP stopped. */
+    GUARDIAN_LOST,   /* apply the loss policy now */
     /* From the guardian. */
     GUARDIAN_STARTED, /* value: group */
     GUARDIAN_STOPPED, /* value: signal that stopped the command */
-    GUARDIAN_FROZEN,  /* the policy stopped it */
-    GUARDIAN_ENDED    /* value: wait status; with `lost` nothing of it is left */
+    GUARDIAN_FROZEN,  /* LOSS_STOP has stopped the command */
+    GUARDIAN_ENDED    /* value: wait status. If page->lost is set, no descendant is left. */
 };
 
 struct guardian_message {
@@ -72,40 +74,39 @@ struct guardian {
     int                   socket;
 };
 
-/* Maps the page only: the environment of the command points into it. */
+/* Maps the shared page. This is a separate step because the command's environment points into the page. */
 bool guardian_map(struct guardian *guardian);
 
-/* Forks. False with errno where that fails. */
+/* Forks the guardian. Returns false and sets errno on failure. */
 bool guardian_start(struct guardian *guardian, const struct guardian_plan *plan);
 
-/* Has it start the command. */
+/* Instructs the guardian to start the command. */
 void guardian_begin(struct guardian *guardian);
 
-/* From the start of the command on we adopt: not only the command's processes, but also those that children of ours,
- * from before this was holdfast, leave behind. Collects the dead among them, while the guardian lives. */
+/* Reaps dead children other than the guardian. As a subreaper, `run` also adopts the orphans of children that it had
+ * before its exec. */
 void guardian_reap_others(const struct guardian *guardian);
 
-/* False where the guardian is gone, or has not heard of much else yet. */
+/* Returns false if the guardian is dead or its socket is full. */
 bool guardian_send(struct guardian *guardian, enum guardian_verb verb, int value);
 
-/* 1: a message; 0: none now; -1: the guardian is gone. */
+/* Returns 1 for a message, 0 if none is pending, and -1 if the guardian is dead. */
 int guardian_receive(struct guardian *guardian, struct guardian_message *message);
 
-/* In place of a guardian that should have acted: SIGKILL or SIGSTOP to the command's group. Those outside it are the
- * guardian's, as soon as it goes on, whatever it was doing when it stopped. */
+/* Sends SIGKILL or SIGSTOP to the command's group when the guardian has failed to act in time. The guardian handles
+ * processes outside the group as soon as it resumes, wherever it was interrupted. */
 void guardian_force(struct guardian *guardian, int number);
 
-/* Ends and collects it, once the command has ended or never started, and unmaps the page. */
+/* Kills and reaps the guardian, and unmaps the page. The command must have exited or never started. */
 void guardian_finish(struct guardian *guardian);
 
-/* After the guardian's death: ends what it has left behind, which is now ours, passes signals on to it (one that asks
- * for its end ends the grace), and returns when it is gone. The wait status of the command. */
+/* Takes over from a dead guardian: terminates the command's group and forwards signals until the group is empty. A
+ * termination signal cuts the grace period short. Returns the command's wait status. */
 int guardian_replace(struct guardian *guardian, const struct guardian_plan *plan);
 
-/* For guardian.c: the guardian's life. */
+/* The main loop of the guardian process. */
 _Noreturn void guardian_loop(const struct guardian_plan *plan, struct guardian_page *page, int socket);
 
-/* CLOCK_BOOTTIME in microseconds. Async-signal-safe. */
 int64_t guardian_now_us(void);
 
 #endif

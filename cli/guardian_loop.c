@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * The guardian's life: one loop over the socket from run, SIGCHLD and a timer on CLOCK_BOOTTIME (which fires right
- * after a suspend that outlasted the deadline). Async-signal-safe functions only: see guardian.h.
+ * The guardian process. It polls the socket from `run`, SIGCHLD and a timer. The timer uses CLOCK_BOOTTIME, so it
+ * fires right after a suspend that outlasted the deadline. Use only async-signal-safe functions: see guardian.h.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -19,14 +19,14 @@
 #include "job.h"
 
 #define NEVER_US INT64_MAX
-#define RETRY_US 10000 /* between two kills of what does not die at once */
+#define RETRY_US 10000 /* interval of SIGKILL while processes remain */
 
 enum state {
-    IDLE,    /* the lock is being waited for */
+    IDLE,    /* `run` waits for the lock */
     RUNNING, /* the command runs */
-    FROZEN,  /* stopped by the policy, to be looked at */
-    ENDING,  /* was told to end; killed at kill_at_us */
-    DONE     /* ended, and run knows */
+    FROZEN,  /* LOSS_STOP has stopped the command for inspection */
+    ENDING,  /* the command is terminating; SIGKILL follows at kill_at_us */
+    DONE     /* the command has exited and `run` was notified */
 };
 
 struct guard {
@@ -35,8 +35,8 @@ struct guard {
     int                         socket, signals, timer;
     enum state                  state;
     struct job                  job;
-    int                         status; /* of the command, once it has ended */
-    bool                        orphan; /* run is gone */
+    int                         status; /* wait status of the command */
+    bool                        orphan; /* `run` has died */
     int64_t                     kill_at_us;
 };
 
@@ -54,13 +54,13 @@ static void done(struct guard *guard)
         _exit(0);
     guard->state = DONE;
     atomic_store(&guard->page->group, 0);
-    /* This one must arrive, and there is nothing else left to do: run may be stopped, and the socket full. */
+    /* This message must arrive. Wait for buffer space, because `run` may be stopped and the socket full. */
     struct pollfd room = {guard->socket, POLLOUT, 0};
     poll(&room, 1, -1);
     report(guard, GUARDIAN_ENDED, guard->status);
 }
 
-/* The latest time to kill. */
+/* Returns the latest time for SIGKILL. */
 static int64_t last_us(const struct guard *guard)
 {
     return atomic_load(&guard->page->deadline_us) - guard->plan->margin_us;
@@ -71,15 +71,15 @@ static void end_at(struct guard *guard, int64_t kill_at_us)
     guard->state = ENDING;
     guard->kill_at_us = kill_at_us;
     if (guardian_now_us() >= kill_at_us)
-        return; /* SIGKILL reaches the stopped as well, and they must not run once more before it */
+        return; /* SIGKILL also reaches stopped processes, and they must not run again before it */
     job_signal(&guard->job, SIGTERM);
     job_terminate_adopted(&guard->job);
-    /* A stopped process could not act on it. */
+    /* A stopped process cannot handle SIGTERM. */
     job_signal(&guard->job, SIGCONT);
 }
 
-/* Ends the command: with grace, as far as the deadline leaves time for it. After it there is none, whatever we are told
- * then: the machine or all of us may have slept, and the next one may be in. */
+/* Terminates the command with as much grace as the deadline allows. After the deadline there is no grace: the
+ * machine may have been suspended, and the next holder may already be running. */
 static void end_in_time(struct guard *guard)
 {
     int64_t now = guardian_now_us(), last = last_us(guard);
@@ -91,7 +91,7 @@ static void end_in_time(struct guard *guard)
         end_at(guard, kind < last ? kind : last);
 }
 
-/* The lock was broken or found gone, or the deadline is near. */
+/* Applies the loss policy: the lock is lost, or its deadline is near. */
 static void lose(struct guard *guard)
 {
     if (guard->plan->policy == LOSS_IGNORE || guard->state != RUNNING)
@@ -123,7 +123,7 @@ static void start(struct guard *guard)
     setpgid(guard->job.group, guard->job.group);
     guard->state = RUNNING;
     report(guard, GUARDIAN_STARTED, guard->job.group);
-    /* From here on they are the command's alone: who reads its output must see its end. */
+    /* Give up the standard descriptors, so that a reader sees end of file when the command closes them. */
     for (int fd = 0; null >= 0 && fd <= 2; fd++)
         dup2(null, fd);
     close(null);
@@ -133,7 +133,7 @@ static void pass_on(struct guard *guard, int number)
 {
     if (guard->state != RUNNING && guard->state != FROZEN && guard->state != ENDING)
         return;
-    /* What is stopped could not act on it, and must not be continued without the lock. */
+    /* A stopped command cannot handle the signal, and must not be continued without the lock. */
     if (guard->state == FROZEN && signals_is_end(number))
         end_at(guard, guardian_now_us());
     else
@@ -184,8 +184,8 @@ static void collect(struct guard *guard)
         }
         guard->status = status;
         if (atomic_load(&guard->page->forced))
-            lose(guard); /* run had to end it while we stood here: it did not let go of those that it left behind */
-        /* Who stays behind in the group, or left it, was let go by the command: the lock is not for them. */
+            lose(guard); /* `run` killed the command while this process was stalled: end its descendants too */
+        /* After a normal exit, remaining descendants keep running without the lock. */
         if (guard->state == RUNNING)
             done(guard);
         else if (guard->state == FROZEN)
@@ -230,7 +230,7 @@ static void set_timer(struct guard *guard)
     struct itimerspec when = {0};
 
     if (at <= 0)
-        at = 1; /* long ago, and not "off" */
+        at = 1; /* 0 would disarm the timer */
     if (at != NEVER_US) {
         when.it_value.tv_sec = at / 1000000;
         when.it_value.tv_nsec = at % 1000000 * 1000;
@@ -246,7 +246,7 @@ static void prepare(struct guard *guard)
     sigprocmask(SIG_SETMASK, &all, NULL);
     setpgid(0, 0);
     prctl(PR_SET_NAME, "holdfast-guard");
-    /* What leaves the group and loses its parent comes to us. */
+    /* Adopt orphaned descendants, including those that left the group. */
     prctl(PR_SET_CHILD_SUBREAPER, 1);
     sigemptyset(&child);
     sigaddset(&child, SIGCHLD);
@@ -266,8 +266,8 @@ void guardian_loop(const struct guardian_plan *plan, struct guardian_page *page,
             {guard.orphan ? -1 : socket, POLLIN, 0}, {guard.signals, POLLIN, 0}, {guard.timer, POLLIN, 0}};
         set_timer(&guard);
         poll(fds, 3, -1);
-        /* First the clock: what we are told may be older than the deadline. The dead keep their numbers until they are
-         * collected, so that no signal goes astray. */
+        /* Check the clock first, because a queued message may predate the deadline. Dead children keep their pids
+         * until they are reaped, so no signal reaches an unrelated process. */
         act_on_time(&guard);
         if (fds[0].revents != 0)
             obey(&guard);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* What --help prints. */
+/* Prints the --help text of each subcommand. */
 #ifndef CLI_HELP_H
 #define CLI_HELP_H
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* Putting what a store tells of a holder into words; all of it is foreign text. */
+/* Formats holders for messages. Every field comes from the store and is untrusted. */
 #include "holder.h"
 
 #include <inttypes.h>

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * Signalling and collecting the command's processes. The kernel's list of our children finds those outside the group:
- * when a process dies, its children become ours, so killing our children until we have none kills every descendant.
+ * Signals and reaps the command's processes. Processes outside the group are found in the kernel's list of the
+ * caller's children. A subreaper adopts the children of each process that dies, so killing children until none is
+ * left kills every descendant.
  */
 #include "job.h"
 
@@ -58,7 +59,7 @@ void job_terminate_adopted(struct job *job)
     each_child(job, terminate_once, SIGTERM);
 }
 
-/* A child of ours keeps its number until we collect it, so this hits nobody else. */
+/* A child's pid cannot be reused before the child is reaped, so this never signals an unrelated process. */
 static void signal_child(struct job *job, pid_t pid, int number)
 {
     (void)job;
@@ -80,7 +81,7 @@ pid_t job_collect(struct job *job, int *status)
     } while ((pid > 0 && pid != job->group) || (pid < 0 && errno == EINTR));
     if (pid > 0 && !WIFSTOPPED(*status))
         job->headless = true;
-    /* From now on the group's number is free as soon as the last member is gone. */
+    /* From now on, the group id can be reused as soon as the last member exits. */
     if (job->headless)
         job_signal(job, 0);
     return pid;

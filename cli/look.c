@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* Options and words of the verbs that look at a store. */
+/* Parses the options of the administrative subcommands, and opens their client. */
 #include "look.h"
 
 #include <getopt.h>
@@ -33,7 +33,8 @@ static int take_timeout(struct look_options *options)
     return say_usage(options->verb, "--timeout takes a duration from 10ms to 10m, not '%s'", optarg);
 }
 
-/* An empty one is a variable that is not set. To the library it is the default store: one machine's own, on each. */
+/* An empty URL usually comes from an unset shell variable. The library would open the local default store, and
+ * machines would not exclude each other. */
 int look_store(const char *verb, char **store)
 {
     if (*optarg == '\0')

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* What ls, show, break and doctor have in common: their options and the client. */
+/* Options and client setup shared by ls, show, break and doctor. */
 #ifndef CLI_LOOK_H
 #define CLI_LOOK_H
 
@@ -11,32 +11,32 @@ struct look_options {
     const char *verb;
     const char *operand; /* NAME or PATTERN; NULL: none given */
     char       *store;
-    int64_t     timeout_ms; /* --timeout; 0: the library's */
+    int64_t     timeout_ms; /* --timeout; 0: the library's default */
     const char *claim;      /* --claim */
     bool        json;
     bool        names;
-    bool        null; /* names end with NUL, and stand as they are */
+    bool        null; /* print names unescaped and NUL-terminated */
     bool        yes;
     bool        polite;
 };
 
-/* Fills *options. -1: go on; else the exit code. `allowed`: letters of j(son), n(ames), 0 (null), c(laim), y(es),
- * p(olite). */
+/* Fills *options. Returns -1 to continue, or an exit code. `allowed` has a letter for each accepted option: j(son),
+ * n(ames), 0 (null), c(laim), y(es), p(olite). */
 int look_parse(struct look_options *options, int argc, char **argv, const char *allowed, void (*help)(void));
 
-/* The value of --store, which getopt has just read, into *store. -1: go on; else the exit code. */
+/* Moves getopt's current argument, the value of --store, into *store. Returns -1 to continue, or an exit code. */
 int look_store(const char *verb, char **store);
 
-/* Says why the store could not be opened; `removed`: see secret_was_removed(). The exit code. */
+/* Logs why the store could not be opened, and returns the exit code. `removed` is from secret_was_removed(). */
 int look_refused(const hf_error *err, bool removed);
 
-/* Opens the store. -1: done; else the exit code, and why was said. */
+/* Opens the store. Returns -1 on success, or an exit code. */
 int look_open(hf_client **client, struct look_options *options);
 
-/* The cells of a column that may be foreign text, as JSON or for people. Allocated. */
+/* Each returns an allocated cell, or NULL for an empty one. Text is escaped for JSON or for a terminal. */
 char *look_text(const char *bytes, size_t length, bool json);
 char *look_number(int64_t number);
-char *look_known(int64_t number); /* 0: the store does not tell, and the cell is empty */
+char *look_known(int64_t number); /* empty for 0, which means unknown */
 char *look_since(int64_t since_ms);
 
 const char *look_kind(int kind);

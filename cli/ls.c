@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* `holdfast ls`: one row per name. The list comes name by name, so one name at a time is gathered. */
+/* `holdfast ls`: one row per name. hf_list() groups its entries by name, so one name is accumulated at a time. */
 #include <fnmatch.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -34,11 +34,11 @@ static const struct table_column keys[] = {
 struct listing {
     const struct look_options *options;
     struct table               table;
-    char                       name[HF_NAME_MAX + 1]; /* the one being gathered */
+    char                       name[HF_NAME_MAX + 1]; /* the current name */
     size_t                     name_len;              /* 0: none yet */
     int                        kind;
     int64_t                    limit, held, waiting;
-    hf_holder                  holder; /* the first that holds it */
+    hf_holder                  holder; /* the first holder */
 };
 
 static char *field(const struct listing *listing, const char *text, size_t size)
@@ -89,8 +89,8 @@ static void row_for_programs(struct listing *listing)
     table_row(&listing->table, cells);
 }
 
-/* A program gets the name as it is, so that it can give it back, in any locale; but for one that would spoil the lines,
- * or the terminal at the end of a pipe. */
+/* A program receives the raw name in any locale, so that it can pass the name back to holdfast. Without --null, a
+ * name with control characters is still escaped: it could break the lines, or a terminal at the end of the pipe. */
 static void print_name(const struct listing *listing)
 {
     bool whole =

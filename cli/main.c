@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* The command `holdfast`: finds the verb and calls it. */
+/* Entry point of `holdfast`: dispatches to the subcommand. */
 #include <errno.h>
 #include <fcntl.h>
 #include <locale.h>
@@ -14,7 +14,7 @@
 #include "say.h"
 #include "verbs.h"
 
-/* A store's file must not become the standard output of a command that was started with it closed. */
+/* Opens /dev/null on closed standard descriptors. Otherwise a file of the store could become standard output. */
 static void fill_standard_descriptors(void)
 {
     int fd;
@@ -61,7 +61,7 @@ static int dispatch(int argc, char **argv)
 int main(int argc, char **argv)
 {
     fill_standard_descriptors();
-    /* For the width of characters only: numbers and messages are the same everywhere. */
+    /* Only character widths depend on the locale. Numbers and messages do not. */
     setlocale(LC_CTYPE, "");
     int code = dispatch(argc, argv);
     if (fflush(stdout) != 0 && code == CODE_OK) {

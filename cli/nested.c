@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * The runs around this one: ancestors of the same program. $HOLDFAST_NAME is the name that the nearest one holds, and
- * in that one's own environment it is the name of the next. Whether that is in the same store, the list of holders
- * says.
+ * Outer runs are ancestors with the same program name. $HOLDFAST_NAME is the lock of the nearest one, and the
+ * variable in that ancestor's environment is the lock of the next. The list of holders shows whether an outer run
+ * uses the same store.
  */
 #include "nested.h"
 
@@ -14,20 +14,20 @@
 #include <unistd.h>
 
 #define ANCESTORS_MOST 1000
-#define OUTER_MOST 16 /* runs around this one with its name */
+#define OUTER_MOST 16 /* outer runs with the same lock name */
 
 struct process {
-    char     program[17]; /* as the kernel has it */
+    char     program[17]; /* the kernel's name of the process */
     int      parent;
-    uint64_t ignored; /* signals, the first one in the lowest bit */
+    uint64_t ignored; /* mask of ignored signals; bit 0 is signal 1 */
 };
 
 struct search {
     const struct run_options *options;
     char                      host[64];
-    pid_t                     outer[OUTER_MOST]; /* 0: seen among the holders */
+    pid_t                     outer[OUTER_MOST]; /* set to 0 once matched to a holder */
     size_t                    count;
-    int64_t                   taken; /* permits that they hold */
+    int64_t                   taken; /* permits held by outer runs */
     pid_t                     holder;
 };
 
@@ -54,7 +54,7 @@ static bool read_process(pid_t pid, struct process *process)
     return found == 3;
 }
 
-/* The name that the run around this process holds. Allocated; NULL: there is none, or it cannot be read. */
+/* Returns an allocated copy of a process's $HOLDFAST_NAME, or NULL if it is unset or unreadable. */
 static char *name_around(pid_t pid)
 {
     static const char variable[] = "HOLDFAST_NAME=";
@@ -72,7 +72,7 @@ static char *name_around(pid_t pid)
     return name;
 }
 
-/* A shell has its background commands ignore SIGINT. */
+/* A shell script starts background commands with SIGINT ignored. */
 static bool is_in_background(const struct process *self, const struct process *outer)
 {
     const uint64_t interrupt = UINT64_C(1) << (SIGINT - 1);
@@ -80,7 +80,7 @@ static bool is_in_background(const struct process *self, const struct process *o
     return (self->ignored & interrupt) != 0 && (outer->ignored & interrupt) == 0;
 }
 
-/* The runs that hold the name we want, and wait for us. */
+/* Finds the outer runs that hold the requested name and wait for this process. */
 static void find_outer(struct search *search)
 {
     struct process self, at;
@@ -114,13 +114,13 @@ static bool is_outer(struct search *search, const hf_holder *holder)
     return false;
 }
 
-/* Whether a claim of ours can never stand beside this one, which an outer run holds. */
+/* Returns true if this claim of an outer run blocks the requested claim permanently. */
 static bool excludes_us(struct search *search, const hf_entry *entry)
 {
     const struct run_options *options = search->options;
 
     if ((entry->mode == HF_MODE_COUNTED) != (options->kind == RUN_SEMAPHORE))
-        return false; /* the store tells that the name is in use as another kind */
+        return false; /* the acquire will report the conflict of kinds */
     if (entry->mode != HF_MODE_COUNTED)
         return entry->mode == HF_MODE_EXCLUSIVE || options->kind != RUN_READER;
     search->taken += entry->weight;
@@ -144,6 +144,6 @@ pid_t nested_holder(hf_client *client, const struct run_options *options)
     if (search.count == 0)
         return 0;
     gethostname(search.host, sizeof(search.host) - 1);
-    hf_list(client, options->name, look_at, &search, NULL); /* where that fails, the acquire says why */
+    hf_list(client, options->name, look_at, &search, NULL); /* on failure, the acquire reports the error */
     return search.holder;
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* A `holdfast run` inside another one: whether it would wait for itself. */
+/* Detects a nested `holdfast run` that would deadlock with an outer one. */
 #ifndef CLI_NESTED_H
 #define CLI_NESTED_H
 
@@ -10,10 +10,10 @@
 #include "options.h"
 
 /*
- * The process id of an outer `holdfast run` that holds the name, and lets go of it only when this one has ended; 0:
- * there is none. Asks the store only inside a run with that name.
+ * Returns the pid of an outer `holdfast run` that holds the lock until this process exits, or 0. Queries the store
+ * only inside a run with the same name.
  *
- * What a shell script has put into the background (&) is not waited for by the outer command, and may wait.
+ * A run that a script started in the background (&) may wait, because the outer command does not wait for it.
  */
 pid_t nested_holder(hf_client *client, const struct run_options *options);
 

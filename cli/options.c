@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* Reading the command line of `holdfast run` with getopt_long, and checking what the options mean together. */
+/* Parses the command line of `holdfast run`, and validates the combination of options. */
 #include "options.h"
 
 #include <getopt.h>
@@ -16,7 +16,7 @@
 #include "look.h"
 #include "say.h"
 
-#define WATCHDOG_MS 30000 /* the library's, where --watchdog is not given */
+#define WATCHDOG_MS 30000 /* the library's default for --watchdog */
 #define DEFAULT_GRACE_MS 5000
 
 enum {
@@ -98,7 +98,7 @@ static bool read_number(const char *option, int64_t least, int64_t most, int64_t
     return wrong(option, optarg, wanted);
 }
 
-/* CODE, or OWN=CODE. */
+/* Parses the argument of -E: CODE or OWN=CODE. */
 static bool read_code(struct run_options *options)
 {
     const char *equals = strchr(optarg, '=');
@@ -152,7 +152,7 @@ static void set_shell(struct run_options *options, char *script)
     options->argv = options->shell;
 }
 
-/* False where it was wrong, which has been said then. */
+/* Returns false, after logging the reason, if the option is invalid. */
 static bool take_option(struct run_options *options, int option)
 {
     switch (option) {
@@ -219,7 +219,8 @@ int64_t options_span_ms(const struct run_options *options)
     return options->max_hold_ms > 0 && options->max_hold_ms < span ? options->max_hold_ms : span;
 }
 
-/* Renewal happens at a third of the lease: with a longer grace one that is late for a moment would end the command. */
+/* The lease is renewed after a third of its length. With a longer grace period, a slightly late renewal would
+ * terminate the command. */
 static int check_grace(struct run_options *options)
 {
     int64_t most = options_span_ms(options) / 3;
@@ -246,7 +247,7 @@ static int check(struct run_options *options)
     return check_grace(options);
 }
 
-/* What stands after the options: NAME [--] COMMAND..., or NAME [-c SCRIPT] as flock(1) has it. */
+/* Parses the operands: NAME [--] COMMAND..., or NAME [-c SCRIPT] as in flock(1). */
 static int take_operands(struct run_options *options, char **operands)
 {
     if (*operands == NULL)

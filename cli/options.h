@@ -13,8 +13,8 @@ enum run_kind { RUN_MUTEX, RUN_READER, RUN_WRITER, RUN_SEMAPHORE };
 struct run_options {
     const char      *name;
     char           **argv;     /* the command; ends with NULL */
-    char            *shell[4]; /* where argv points with -c */
-    char            *store;    /* --store with its password; NULL: not given. secret_free() frees it. */
+    char            *shell[4]; /* storage for argv with -c */
+    char            *store;    /* --store, including its password, or NULL; free with secret_free() */
     const char      *note;
     enum run_kind    kind;
     bool             fair;
@@ -23,24 +23,23 @@ struct run_options {
     bool             quiet;
     int64_t          permits;
     int64_t          weight;
-    int64_t          wait_ms;     /* HF_NOWAIT, HF_FOREVER */
+    int64_t          wait_ms;     /* may be HF_NOWAIT or HF_FOREVER */
     int64_t          min_hold_ms; /* --at-least */
     int64_t          max_hold_ms;
-    int64_t          lease_ms;    /* 0: renewed */
-    int64_t          watchdog_ms; /* 0: the library's */
-    int64_t          grace_ms;    /* filled in where it was not given */
+    int64_t          lease_ms;    /* 0: the lease is renewed */
+    int64_t          watchdog_ms; /* 0: the library's default */
+    int64_t          grace_ms;    /* --grace, or its default */
     enum loss_policy policy;
-    uint8_t          codes[256]; /* what -E puts in the place of each code of ours */
+    uint8_t          codes[256]; /* replacement for each of holdfast's own exit codes (-E) */
 };
 
-/* Fills *options. -1: run; else the exit code to end with (help was asked for, or the line is wrong and that was
- * said). */
+/* Fills *options. Returns -1 to continue, or the exit code after --help or a usage error. */
 int options_parse(struct run_options *options, int argc, char **argv);
 
-/* The code to exit with in the place of `own`, which is holdfast's own and not the command's. */
+/* Applies -E to one of holdfast's own exit codes. */
 int options_code(const struct run_options *options, int own);
 
-/* How long a grant surely lasts without a renewal: what grace is measured against. */
+/* Returns how long a grant lasts without a renewal. The grace period is limited to a third of that. */
 int64_t options_span_ms(const struct run_options *options);
 
 #endif

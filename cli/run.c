@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* `holdfast run` from its command line to its exit code. */
+/* `holdfast run`: opens the store, acquires the lock, runs the command, releases and computes the exit code. */
 #include "run.h"
 
 #include <errno.h>
@@ -21,11 +21,11 @@
 #include "text.h"
 #include "verbs.h"
 
-#define DRAIN_MS 1000     /* for a release that the store did not answer */
-#define FLUSH_STEP_MS 100 /* between two looks whether a signal came */
-#define OPEN_AGAIN_MS 250 /* between two tries to open the store */
-#define LINGER_MS 60000   /* between two looks at how long a name is to be kept yet */
-#define HURRY_MS 500      /* for what was said before something that must not wait for its reader */
+#define DRAIN_MS 1000     /* time to retry a release that the store did not answer */
+#define FLUSH_STEP_MS 100 /* interval of signal checks while flushing messages */
+#define OPEN_AGAIN_MS 250 /* pause between attempts to open the store */
+#define LINGER_MS 60000   /* longest sleep while staying alive for --at-least */
+#define HURRY_MS 500      /* flush timeout where a slow reader must not delay the next step */
 
 static int64_t clamp(int64_t value, int64_t least, int64_t most)
 {
@@ -38,8 +38,8 @@ static int say_system(const char *what)
     return CODE_SYSTEM;
 }
 
-/* Environment and guardian. The store is open already, so that the guardian inherits what keeps the claim alive; the
- * password is out of memory already, so that it inherits none. */
+/* Builds the environment and forks the guardian. The store must be open, so that the guardian inherits the
+ * descriptor that keeps the claim alive. The password must be wiped, so that the guardian does not inherit it. */
 static int make_guardian(struct run *run)
 {
     const struct run_options *options = &run->options;
@@ -63,8 +63,7 @@ static int make_guardian(struct run *run)
     return -1;
 }
 
-/* Others that find the name taken see what runs under it: the command's name, but not its arguments, which may be
- * nobody's business. */
+/* The default note is the name of the command. Its arguments are left out, because they may be confidential. */
 static const char *note_of(const struct run_options *options)
 {
     if (options->note != NULL)
@@ -72,7 +71,7 @@ static const char *note_of(const struct run_options *options)
     return options->argv == options->shell ? NULL : basename(options->argv[0]);
 }
 
-/* Takes what has passed from the time to wait. */
+/* Subtracts the time elapsed since from_us from the remaining wait. */
 static void wait_less(struct run *run, int64_t from_us)
 {
     int64_t left_ms = run->options.wait_ms - (guardian_now_us() - from_us) / 1000;
@@ -80,8 +79,8 @@ static void wait_less(struct run *run, int64_t from_us)
     run->options.wait_ms = left_ms > 0 ? left_ms : HF_NOWAIT;
 }
 
-/* A store that cannot be reached yet (its server loads its data, or has no room for a client) is asked again for as
- * long as -w says. Without -w a wrong address is to be told at once. `ended_by`: the signal that ended it, or 0. */
+/* Retries an unreachable store (a server that is loading or at its client limit) for the duration of -w. Without -w
+ * it fails at once, so that a wrong address is noticed. Sets *ended_by to the signal that interrupted it. */
 static int open_client(struct run *run, const hf_client_options *options, int *ended_by, hf_error *err)
 {
     struct pollfd signal = {.fd = run->signals.fd, .events = POLLIN};
@@ -106,7 +105,7 @@ static int open_client(struct run *run, const hf_client_options *options, int *e
 static int open_store(struct run *run, struct outcome *outcome)
 {
     hf_error          err;
-    char             *inherited = secret_take_environment(); /* in any case: the command is not to inherit it */
+    char             *inherited = secret_take_environment(); /* even with --store: the command must not inherit it */
     hf_client_options options = HF_CLIENT_OPTIONS_INIT;
 
     if (run->options.store == NULL)
@@ -154,7 +153,7 @@ static int make_lock(struct run *run)
     return status == HF_OK ? -1 : say_failure(&err);
 }
 
-/* -1: go on. Told also with --quiet: it is a mistake, and not a lock that is busy. */
+/* A nested run is a mistake and not a busy lock, so it is reported even with --quiet. */
 static int check_nested(const struct run *run)
 {
     pid_t holder = nested_holder(run->client, &run->options);
@@ -203,7 +202,7 @@ static int code_of(const struct run *run, const struct outcome *outcome)
     return WEXITSTATUS(outcome->status);
 }
 
-/* Until when the store keeps the name if it hears nothing more from us. */
+/* Returns the wall-clock time until which the store keeps the lock if the release does not arrive. */
 static int64_t taken_until_ms(const struct run *run)
 {
     int64_t left_ms = hf_left(run->lock);
@@ -212,8 +211,7 @@ static int64_t taken_until_ms(const struct run *run)
     return (int64_t)time(NULL) * 1000 + (left_ms > kept_ms ? left_ms : kept_ms);
 }
 
-/* The command is gone. Gives the name back; what the outcome of that is changes the exit code only when the lock turns
- * out to have been lost before. */
+/* Releases the lock after the command has exited. The result affects the exit code only if the lock was lost. */
 static void give_back(struct run *run, struct outcome *outcome)
 {
     int64_t until_ms = taken_until_ms(run);
@@ -229,8 +227,8 @@ static void give_back(struct run *run, struct outcome *outcome)
         say("released %s", run->shown);
 }
 
-/* Where the store keeps the name for --at-least only as long as it is open, it stays open, until a signal asks us to
- * end. */
+/* Some stores honour --at-least only while the client is connected. Stays alive that long, or until a termination
+ * signal arrives. */
 static void linger(struct run *run, bool ended)
 {
     hf_snapshot   stats = {.size = sizeof(stats)};
@@ -243,7 +241,7 @@ static void linger(struct run *run, bool ended)
     }
 }
 
-/* Nothing is held any more, so this may take as long as the reader likes, or until a signal comes. */
+/* The lock is no longer held, so this can wait for the reader indefinitely. A termination signal ends the wait. */
 static void flush(struct run *run, bool ended)
 {
     while (!say_flush(ended ? HURRY_MS : FLUSH_STEP_MS) && !ended)
@@ -255,7 +253,7 @@ static void finish(struct run *run, const struct outcome *outcome)
     char until[32];
 
     hf_free(run->lock);
-    /* This tries the release again. After it nobody does. */
+    /* hf_close() makes the last attempt to deliver a failed release. */
     if (hf_close(run->client, outcome->silent ? 0 : DRAIN_MS) != HF_OK && run->taken_until_ms > 0)
         say("%s could not be released: %s; others may find it taken until %s, unless 'holdfast break' frees it",
             run->shown, run->unreleased.text, holder_time(run->taken_until_ms, until, sizeof(until)));
@@ -284,7 +282,7 @@ int run_main(int argc, char **argv)
     if (code >= 0) {
         code = options_code(&run.options, code);
     } else {
-        /* The command's own words come after ours. */
+        /* Flush first, so that these messages precede the command's output. */
         say_flush(HURRY_MS);
         run_supervise(&run, &outcome);
         give_back(&run, &outcome);
@@ -293,7 +291,7 @@ int run_main(int argc, char **argv)
     }
     finish(&run, &outcome);
     flush(&run, outcome.ended);
-    /* A shell that runs a script ends it after Ctrl-C only where the signal reached the shell, too, and ended us. */
+    /* A shell aborts its script on Ctrl-C only if the shell received SIGINT too and its child died of it. */
     if (outcome.interrupted)
         signals_end_self(&run.signals, SIGINT, outcome.group);
     return code;

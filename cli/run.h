@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* `holdfast run`: its state, and the steps that are files of their own. */
+/* State of `holdfast run`, shared by run.c, wait.c and supervise.c. */
 #ifndef CLI_RUN_H
 #define CLI_RUN_H
 
@@ -19,32 +19,32 @@ struct run {
     hf_client           *client;
     hf_lock             *lock;
     hf_grant             grant;
-    int64_t              granted_us; /* when it came */
-    int64_t  taken_until_ms; /* wall clock: so long others find the name taken, unless it is released; 0: it is */
-    hf_error unreleased;     /* why not */
-    char    *shown;          /* the name, fit to print */
-    char    *store;          /* the store, fit to print */
+    int64_t              granted_us;     /* time of the grant */
+    int64_t              taken_until_ms; /* after a failed release: wall-clock expiry of the lock; otherwise 0 */
+    hf_error             unreleased;     /* why the release failed */
+    char                *shown;          /* the name, escaped */
+    char                *store;          /* the store URL, escaped */
 };
 
 /* How the command, or the wait, ended. */
 struct outcome {
-    int  status; /* of waitpid() */
+    int  status; /* from waitpid() */
     int  start_errno;
     bool lost;
-    bool silent;      /* the store, when the wait was over: what it still owes an answer to is not waited for */
-    bool ended;       /* the wait, by a signal or by the guardian's death */
-    bool interrupted; /* by Ctrl-C of our terminal */
-    bool group;       /* ... which only the command's group got */
+    bool silent;      /* the store was unreachable when the wait ended: do not wait for it on close */
+    bool ended;       /* a signal or the guardian's death ended the wait */
+    bool interrupted; /* ended by Ctrl-C on the controlling terminal */
+    bool group;       /* only the command's process group received that Ctrl-C */
 };
 
-/* wait.c: takes the lock. -1: held; else the exit code to end with, nothing is held, and what there was to say is
- * said. Of *outcome it fills in what became of the wait. */
+/* wait.c: acquires the lock. Returns -1 if it is held. Otherwise logs the reason, updates *outcome and returns the
+ * exit code. */
 int run_wait(struct run *run, struct outcome *outcome);
 
-/* wait.c: the same for a wait that this signal has ended. */
+/* wait.c: records that a signal ended the wait, and returns the exit code. */
 int run_ended(const struct run *run, struct outcome *outcome, int ended_by);
 
-/* supervise.c: starts the command and stays with it to its end. */
+/* supervise.c: starts the command and supervises it until it exits. */
 void run_supervise(struct run *run, struct outcome *outcome);
 
 #endif

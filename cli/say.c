@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * Lines on standard error, and the exit code that goes with a failure. Whoever reads them may not read on (a full pipe,
- * Ctrl-S), and a write then blocks for as long as he likes; so while a lock is at stake, a thread writes them.
+ * Messages on standard error, and the exit code for an error. A write can block indefinitely (a full pipe, Ctrl-S),
+ * so a background thread does the writing while a lock is waited for or held.
  */
 #include "say.h"
 
@@ -17,12 +17,12 @@
 
 #include "exit.h"
 
-/* What waits for the thread; all of it under the lock. */
+/* Text queued for the writer thread, guarded by `lock`. */
 static struct {
     pthread_mutex_t lock;
     pthread_cond_t  changed;
     bool            threaded;
-    bool            writing; /* the thread has taken something, which is not written yet */
+    bool            writing; /* the thread has dequeued text and is still writing it */
     size_t          length;
     char            text[16384];
 } queue = {.lock = PTHREAD_MUTEX_INITIALIZER};
@@ -74,7 +74,7 @@ bool say_begin(void)
     pthread_condattr_setclock(&monotonic, CLOCK_MONOTONIC);
     pthread_cond_init(&queue.changed, &monotonic);
     pthread_condattr_destroy(&monotonic);
-    /* Signals are the main thread's. */
+    /* Only the main thread handles signals. */
     sigfillset(&all);
     pthread_sigmask(SIG_SETMASK, &all, &before);
     int failed = pthread_create(&thread, NULL, write_on, NULL);
@@ -113,7 +113,7 @@ void say_text(const char *text)
         return;
     }
     pthread_mutex_lock(&queue.lock);
-    /* Else nobody has read for long, and this is lost. */
+    /* If the queue is full, the text is dropped. */
     if (length <= sizeof(queue.text) - queue.length) {
         memcpy(queue.text + queue.length, text, length);
         queue.length += length;

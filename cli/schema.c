@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* `holdfast schema`: prints the SQL that makes a store's tables, for those who do not let a program make any. */
+/* `holdfast schema`: prints the SQL that creates a store's tables, for sites where applications may not run DDL. */
 #include <stdio.h>
 #include <string.h>
 

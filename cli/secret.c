@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * Passwords are where RFC 3986 puts them (user:password@host), in a parameter whose name ends like that, or in a URL
- * that is one. Cutting is done in the string that the kernel shows to others (/proc/PID/cmdline and environ), and what
- * is left over is zeroed.
+ * A password can be in the userinfo (user:password@host), in a parameter whose name ends in "password", or in a
+ * nested URL (server=). It is removed in place, because the kernel exposes that very memory as /proc/PID/cmdline and
+ * /proc/PID/environ. The freed bytes are zeroed.
  */
 #include "secret.h"
 
@@ -11,7 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Removes [from, to) from the string and zeroes the end that comes free. */
+/* Removes [from, to) from the string and zeroes the freed bytes at its end. */
 static void cut(char *from, char *to)
 {
     size_t length = strlen(to);
@@ -20,7 +20,7 @@ static void cut(char *from, char *to)
     memset(from + length, 0, (size_t)(to - from));
 }
 
-/* Where the user and the password end; NULL: there are none. *colon: between the two; NULL: there is no password. */
+/* Returns the '@' that ends the userinfo, or NULL. Sets *colon to the ':' before the password, or NULL. */
 static char *find_userinfo(char *url, char **colon)
 {
     char *authority = strstr(url, "://");
@@ -34,7 +34,7 @@ static char *find_userinfo(char *url, char **colon)
     return at;
 }
 
-/* A server of several is a URL in the URL, which may have a password. */
+/* server= counts as a secret because its value is a URL, which may contain a password. */
 static bool is_secret(const char *name, size_t length)
 {
     static const char word[] = "password", url[] = "server";
@@ -45,7 +45,7 @@ static bool is_secret(const char *name, size_t length)
     return length == sizeof(url) - 1 && memcmp(name, url, length) == 0;
 }
 
-/* The value of the next secret parameter behind `at`; NULL: there is none. */
+/* Returns the value of the next secret parameter after `at`, or NULL. */
 static char *next_secret(char *at)
 {
     while (at != NULL) {

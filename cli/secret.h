@@ -1,28 +1,28 @@
 /* SPDX-License-Identifier: MIT */
-/* Passwords in store URLs: taken out of the argument list and of the environment before anybody else can read them. */
+/* Removes store passwords from the argument list and the environment, where other processes could read them. */
 #ifndef CLI_SECRET_H
 #define CLI_SECRET_H
 
 #include <stdbool.h>
 
-/* A copy of the URL with its password; the password is cut out of `url` itself. NULL where there is no memory. */
+/* Returns a complete copy of the URL, and removes the password from `url` itself. Returns NULL if out of memory. */
 char *secret_take(char *url);
 
-/* The same for $HOLDFAST_STORE, in place, so that no child inherits it. NULL where it is not set. */
+/* Applies secret_take() to $HOLDFAST_STORE, so that no child inherits the password. Returns NULL if it is unset. */
 char *secret_take_environment(void);
 
-/* Once the store is open: the password that stores read from a variable of its own is wiped there. */
+/* Wipes the password variables. Call it after the store has been opened. */
 void secret_forget_environment(void);
 
-/* True inside a run that has kept the store's password from its command: where it stood, in the URL (which may be NULL)
- * or in a variable, is nothing now. */
+/* Returns true if an outer `holdfast run` appears to have removed the password from the URL (which may be NULL) or
+ * from a password variable. */
 bool secret_was_removed(char *url);
 
-/* The URL with one more parameter ("break=polite"); the first one, which may be NULL for the user's own store, is wiped
- * and freed. NULL: no memory. */
+/* Returns the URL with a parameter such as "break=polite" appended, or NULL if out of memory. Wipes and frees `url`,
+ * which may be NULL for the default store. */
 char *secret_with(char *url, const char *parameter);
 
-/* Wipes and frees what the first two gave. NULL is allowed. */
+/* Wipes and frees a URL that one of the functions above returned. Accepts NULL. */
 void secret_free(char *url);
 
 #endif

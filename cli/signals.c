@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* Blocking signals and reading them from a signalfd. */
+/* Blocks signals and reads them from a signalfd. */
 #include "signals.h"
 
 #include <sys/signalfd.h>
@@ -8,7 +8,7 @@
 static const int ending[] = {SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2};
 static const int steering[] = {SIGTSTP, SIGCONT, SIGWINCH};
 
-/* Linux keeps a blocked signal pending although it is ignored, so an ignored one must not be taken. */
+/* Linux keeps a blocked signal pending even if it is ignored, so ignored signals must not be blocked. */
 static void add_unless_ignored(sigset_t *set, int number)
 {
     struct sigaction action;
@@ -21,7 +21,7 @@ static bool take(struct signals *signals)
 {
     sigset_t block = signals->taken;
 
-    /* Giving the terminal away from the background would stop us. */
+    /* Otherwise tcsetpgrp() from the background would stop this process. */
     sigaddset(&block, SIGTTOU);
     if (sigprocmask(SIG_BLOCK, &block, NULL) != 0)
         return false;
@@ -39,9 +39,9 @@ bool signals_take(struct signals *signals)
     signals->fd = -1;
     sigemptyset(&signals->taken);
     sigprocmask(SIG_SETMASK, NULL, &signals->mask);
-    /* A reader of our messages that goes away must not end the command. */
+    /* A closed standard error must not kill this process, and the command with it. */
     sigaction(SIGPIPE, &action, &signals->pipe);
-    /* Where it was ignored, nobody could be waited for. */
+    /* waitpid() does not work while SIGCHLD is ignored. */
     action.sa_handler = SIG_DFL;
     sigaction(SIGCHLD, &action, &signals->child);
     for (size_t i = 0; i < sizeof(ending) / sizeof(ending[0]); i++)
@@ -77,7 +77,7 @@ void signals_give_back(const struct signals *signals)
     sigprocmask(SIG_SETMASK, &signals->mask, NULL);
 }
 
-/* Lets one signal through. It is delivered to this thread before sigprocmask() returns: all other threads block it. */
+/* Unblocks one signal. All other threads block it, so this thread receives it before sigprocmask() returns. */
 static void let_through(int number, sigset_t *before)
 {
     sigset_t set;
@@ -96,7 +96,7 @@ void signals_stop_self(struct signals *signals, int number)
     let_through(number, &before);
     sigprocmask(SIG_SETMASK, &before, NULL);
 
-    /* The SIGCONT that woke us: the caller continues the command itself, once. */
+    /* Consume the SIGCONT that resumed this process. The caller continues the command itself, exactly once. */
     sigemptyset(&cont);
     sigaddset(&cont, SIGCONT);
     if (sigismember(&signals->taken, SIGCONT))

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * While the command runs: publishing the deadline to the guardian, passing signals on, job control, and hearing of the
- * loss of the lock and of the command's end. The guardian does the ending; where it does not (it was stopped, or
- * killed), this does.
+ * The loop of `run` while the command runs: publishes the deadline to the guardian, forwards signals, does job
+ * control, and waits for the loss of the lock or the exit of the command. The guardian normally terminates the
+ * command. This loop does so if the guardian is stopped or dead.
  */
 #include <errno.h>
 #include <inttypes.h>
@@ -16,20 +16,20 @@
 #include "say.h"
 
 #define LOOK_MOST_MS 5000
-#define RETRY_MS 10 /* the guardian's socket was full */
+#define RETRY_MS 10 /* retry interval while the guardian's socket is full */
 
 struct watch {
     struct run     *run;
     struct outcome *outcome;
     pid_t           group;
-    bool            lost;   /* the lock, or its time */
-    bool            told;   /* the guardian, of that */
-    bool            frozen; /* the policy stopped it */
+    bool            lost;   /* the lock is lost or expired */
+    bool            told;   /* GUARDIAN_LOST has been sent */
+    bool            frozen; /* LOSS_STOP has stopped the command */
     bool            ended;
-    int64_t         force_us; /* when the guardian must have acted */
+    int64_t         force_us; /* deadline for the guardian to act */
 };
 
-/* The clock is read first: the page must not be later than the truth. */
+/* Reads the clock first, so that the published deadline is never later than the real one. */
 static int64_t publish(struct run *run)
 {
     int64_t now_us = guardian_now_us(), left_ms = hf_left(run->lock);
@@ -39,7 +39,8 @@ static int64_t publish(struct run *run)
     return left_ms;
 }
 
-/* The store may keep less than the lease, and is asked again at a third of what it keeps. */
+/* Limits the grace to a third of the granted time. The store may grant less than the requested lease, and renewal
+ * starts after a third of what it granted. */
 static void choose_early(struct run *run, int64_t left_ms)
 {
     int64_t most_us = left_ms * 1000 / 3;
@@ -69,7 +70,7 @@ static void say_loss(struct watch *watch)
         done[watch->run->options.policy]);
 }
 
-/* The latest time for us to act, just after the guardian's. */
+/* Returns the latest time for `run` to act, shortly after the guardian's. */
 static int64_t last_us(const struct run *run)
 {
     return atomic_load(&run->guardian.page->deadline_us) - run->plan.margin_us / 2;
@@ -85,7 +86,7 @@ static void lose(struct watch *watch)
     watch->force_us = kind < last ? kind : last;
 }
 
-/* The guardian should have done it some time ago. */
+/* Applies the loss policy directly, because the guardian is overdue. */
 static void force(struct watch *watch)
 {
     const struct guardian_plan *plan = &watch->run->plan;
@@ -98,7 +99,7 @@ static void force(struct watch *watch)
     kill(watch->run->guardian.pid, SIGCONT);
 }
 
-/* Looks at the lock, and acts where it is lost or its time is over. What is to be said comes last. */
+/* Checks the lock and acts on a loss or expiry. The message comes last, so that it delays nothing. */
 static void look(struct watch *watch, bool lost)
 {
     struct run *run = watch->run;
@@ -125,15 +126,15 @@ static void take_signals(struct watch *watch)
     int              number;
 
     while ((number = signals_next(&watch->run->signals)) != 0) {
-        /* A shell that found us stopped took its terminal, and has now put us to the front. */
+        /* The shell took the terminal while this process was stopped, and has now resumed it with `fg`. */
         if (number == SIGCONT && terminal->given && terminal_is_front(terminal))
             terminal_give(terminal, watch->group);
         guardian_send(&watch->run->guardian, GUARDIAN_SIGNAL, number);
     }
 }
 
-/* The command stopped. Where it wants the terminal and we have it, it gets it. Where that was job control, we stop as
- * well, so that the shell sees it, and go on together. */
+/* If the command stopped because it needs the terminal and `run` has it, the command gets it. For other job control
+ * stops, `run` stops too, so that the shell notices. Both then continue together. */
 static void command_stopped(struct watch *watch, int number)
 {
     struct terminal *terminal = &watch->run->terminal;
@@ -198,7 +199,7 @@ static void take_messages(struct watch *watch)
     }
 }
 
-/* How long to sleep: the guardian's page must never be older than an eighth of the lease. */
+/* Returns the poll timeout. The published deadline must be refreshed at least every eighth of the lease. */
 static int sleep_ms(const struct watch *watch)
 {
     int64_t span = options_span_ms(&watch->run->options) / 8;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* A thin layer over libsmartcols. Cells are fit for a terminal before they come here, so its own escaping is off. */
+/* A thin layer over libsmartcols. Its escaping is turned off, because callers have already escaped the cells. */
 #include "table.h"
 
 #include <libsmartcols.h>
@@ -8,9 +8,9 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#define PROSE_MIN 30 /* columns, however narrow the terminal is */
+#define PROSE_MIN 30 /* minimum width in columns */
 
-/* Prose stands in the last column: what the others leave of the terminal is its width. Elsewhere a row is a line. */
+/* On a terminal, the prose column gets the width that the other columns leave. Otherwise it is not wrapped. */
 static size_t prose_width(const struct libscols_column *prose)
 {
     struct libscols_table *scols = scols_column_get_table(prose);

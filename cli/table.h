@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: MIT */
-/* Tables for people and the same as JSON, by libsmartcols. */
+/* Prints tables as aligned text or as JSON. */
 #ifndef CLI_TABLE_H
 #define CLI_TABLE_H
 
 #include <stdbool.h>
 #include <stddef.h>
 
-/* Prose is for the last column: on a terminal it takes as many lines as it needs. */
+/* TABLE_PROSE is for the last column, and is word-wrapped on a terminal. */
 enum table_type { TABLE_TEXT, TABLE_NUMBER, TABLE_PROSE };
 
 struct table_column {
@@ -17,16 +17,16 @@ struct table_column {
 struct table {
     struct libscols_table *scols;
     size_t                 columns;
-    bool                   failed; /* out of memory at some row */
+    bool                   failed; /* a row could not be allocated */
 };
 
-/* `name` is the key of the list in JSON. False where there is no memory. */
+/* `name` is the key of the list in JSON. Returns false if out of memory. */
 bool table_begin(struct table *table, const char *name, const struct table_column *columns, size_t count, bool json);
 
-/* Adds a row and takes the cells, which are allocated; NULL is an empty cell (null in JSON). */
+/* Adds a row and takes ownership of the cells. NULL is an empty cell (null in JSON). */
 void table_row(struct table *table, char **cells);
 
-/* Prints to standard output; false where that failed. */
+/* Prints to standard output. Returns false on failure. */
 bool table_print(struct table *table);
 void table_end(struct table *table);
 

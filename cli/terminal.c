@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* Handing the controlling terminal to the command and back. SIGTTOU is blocked in this process: see signals.c. */
+/* Hands the controlling terminal to the command and back. SIGTTOU is blocked in this process: see signals.c. */
 #include "terminal.h"
 
 #include <fcntl.h>
@@ -53,10 +53,10 @@ void terminal_take(struct terminal *terminal, pid_t group, bool modes)
     if (!terminal->given)
         return;
     terminal->given = false;
-    /* Somebody else, a shell that took its terminal back, may have given it to another job meanwhile. */
+    /* The shell may have reclaimed the terminal and given it to another job. */
     if (tcgetpgrp(terminal->fd) != group)
         return;
     tcsetpgrp(terminal->fd, getpgrp());
     if (modes && terminal->saved)
-        tcsetattr(terminal->fd, TCSANOW, &terminal->modes); /* not after its output, which may be stopped */
+        tcsetattr(terminal->fd, TCSANOW, &terminal->modes); /* not TCSADRAIN: output may be stopped */
 }

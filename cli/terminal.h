@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * Job control. The command runs in a process group of its own, so the terminal has to be told which group is in the
- * foreground: the command's while it runs, ours when it stops or has ended.
+ * Job control. The command has its own process group. That group is in the foreground while the command runs, and
+ * holdfast's group is after the command has stopped or exited.
  *
- * Where our input and output are the terminal, the command gets it at its start. In a pipeline (`holdfast run ... |
- * less`) it stays with our group, and the command gets it only when it stops because it wanted to read or set it.
+ * If standard input and output are the terminal, the command starts in the foreground. In a pipeline (`holdfast run
+ * ... | less`) it gets the terminal only when it stops on an attempt to read or configure it.
  */
 #ifndef CLI_TERMINAL_H
 #define CLI_TERMINAL_H
@@ -18,24 +18,24 @@ struct terminal {
     bool           given;
     bool           eager;
     bool           saved;
-    struct termios modes; /* as they were before the command got it */
+    struct termios modes; /* saved before the command got the terminal */
 };
 
 void terminal_open(struct terminal *terminal);
 void terminal_close(struct terminal *terminal);
 
-/* True where our group is in the foreground. */
+/* Returns true if holdfast's process group is in the foreground. */
 bool terminal_is_front(const struct terminal *terminal);
 
-/* True where our group, or the command's through us, is in the foreground. */
+/* Returns true if holdfast is in the foreground or has handed the terminal to the command. */
 bool terminal_is_ours(const struct terminal *terminal);
 
-/* Decides whether the command gets the terminal at its start, and makes ready for it. */
+/* Returns whether the command starts in the foreground, and if so saves the terminal modes. */
 bool terminal_prepare(struct terminal *terminal);
 
 void terminal_give(struct terminal *terminal, pid_t group);
 
-/* Takes it back from the command. `modes`: the command was ended by force, so put its modes back too. */
+/* Takes the terminal back. With `modes` it also restores the saved modes, which a killed command could not do. */
 void terminal_take(struct terminal *terminal, pid_t group, bool modes);
 
 #endif

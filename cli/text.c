@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* UTF-8 by its definition (RFC 3629): no overlong forms, no surrogates, nothing above U+10FFFF. */
+/* UTF-8 is validated as in RFC 3629: no overlong forms, no surrogates, nothing above U+10FFFF. */
 #include "text.h"
 
 #include <langinfo.h>
@@ -9,7 +9,7 @@
 #include <string.h>
 #include <wchar.h>
 
-/* Length of the character at `bytes`, and the character; 0 where it is not valid. */
+/* Decodes one character. Returns its length in bytes, or 0 if it is invalid. */
 static size_t utf8_read(const char *bytes, size_t length, uint32_t *character)
 {
     static const uint32_t least[] = {0, 0, 0x80, 0x800, 0x10000};
@@ -30,7 +30,7 @@ static size_t utf8_read(const char *bytes, size_t length, uint32_t *character)
     return size;
 }
 
-/* Characters that a terminal may obey rather than show, or that hide or reorder what stands beside them. */
+/* Characters that a terminal may interpret, or that hide or reorder adjacent text. */
 static bool is_dangerous(uint32_t c)
 {
     return c < 0x20 || c == 0x5c || (c >= 0x7f && c < 0xa0) || c == 0xad || c == 0x61c || c == 0x180e ||
@@ -80,7 +80,7 @@ bool text_is_harmless(const char *bytes, size_t length)
     return true;
 }
 
-/* JSON has escapes for the rest; these would reach a terminal as they are. */
+/* The JSON writer escapes only ASCII controls. Other dangerous characters would reach a terminal unescaped. */
 static bool is_whole(uint32_t c)
 {
     return c < 0x7f || !is_dangerous(c);

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* Foreign bytes (names, notes, host names) made fit for a terminal and for JSON. */
+/* Escapes untrusted bytes (names, notes, host names) for a terminal and for JSON.
+ * The caller frees returned strings. NULL means out of memory. */
 #ifndef CLI_TEXT_H
 #define CLI_TEXT_H
 
@@ -7,25 +8,25 @@
 #include <stddef.h>
 
 /*
- * For people: printable characters stay (those outside ASCII only where the locale is UTF-8), all else becomes \xNN, as
- * do the characters that hide or reorder text. The result is allocated; NULL where there is no memory.
+ * Escapes for a terminal. Printable characters are kept, those outside ASCII only in a UTF-8 locale. All other bytes
+ * become \xNN, as do characters that hide or reorder text.
  */
 char *text_show(const char *bytes, size_t length);
 
-/* True where a terminal shows the bytes and obeys none of them, and they are one line. */
+/* Returns true if the bytes are a single line without characters that a terminal would interpret. */
 bool text_is_harmless(const char *bytes, size_t length);
 
-/* For JSON: valid UTF-8 stays; other bytes, and from U+007F on the characters that text_show() would not show, become
- * U+FFFD. Quoting is the writer's. Allocated, or NULL. */
+/* Sanitizes for JSON. Invalid UTF-8 becomes U+FFFD, as do the characters from U+007F up that text_escape() escapes.
+ * The JSON writer does the quoting. */
 char *text_utf8(const char *bytes, size_t length);
 
-/* True where text_utf8() loses nothing. */
+/* Returns true if text_utf8() would leave the bytes unchanged. */
 bool text_is_whole(const char *bytes, size_t length);
 
-/* Lower-case hexadecimal. Allocated, or NULL. */
+/* Encodes as lower-case hexadecimal. */
 char *text_hex(const char *bytes, size_t length);
 
-/* Cuts `text`, which text_show() made, so that it takes at most `columns` of the terminal. */
+/* Truncates a result of text_escape() to at most `columns` terminal columns. */
 void text_fit(char *text, size_t columns);
 
 #endif

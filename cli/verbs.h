@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* The verbs of the command. Each gets its own name as argv[0] and returns the exit code. */
+/* The subcommands. Each receives its own name as argv[0] and returns the exit code. */
 #ifndef CLI_VERBS_H
 #define CLI_VERBS_H
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * Taking the lock. The wait is one loop in the main thread over the client's descriptor, our signals and the guardian,
- * so that a signal ends it at once and cleanly: nothing is left in the queue.
+ * Acquires the lock. The main thread polls the client, the signals and the guardian in one loop, so a signal cancels
+ * the wait at once and leaves no entry in the queue.
  */
 #include <inttypes.h>
 #include <poll.h>
@@ -35,8 +35,8 @@ static void answer_come(hf_lock *lock, int status, const hf_grant *grant, const 
         answer->err = *err;
 }
 
-/* Until the answer is there; `fd` is the client's. Returns the signal that ended the wait, SIGKILL where the guardian
- * is gone, or 0. */
+/* Waits for the result of the acquire. `fd` is the client's descriptor. Returns the signal that cancelled the wait,
+ * SIGKILL if the guardian died, or 0. */
 static int await(struct run *run, int fd, struct answer *answer, struct display *display)
 {
     struct pollfd fds[] = {{fd, POLLIN, 0}, {run->signals.fd, POLLIN, 0}, {run->guardian.socket, POLLIN, 0}};
@@ -103,7 +103,7 @@ int run_wait(struct run *run, struct outcome *outcome)
     int            fd = hf_fd(run->client);
     int            status = fd;
 
-    /* Without a descriptor the answer would never be heard. */
+    /* Without a descriptor the result could never be delivered. */
     if (fd >= 0)
         status = hf_acquire_start(run->lock, run->options.wait_ms, answer_come, &answer);
     if (status != HF_OK) {

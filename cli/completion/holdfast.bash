@@ -1,14 +1,14 @@
 # bash completion of holdfast(1)                                  -*- shell-script -*-
 # SPDX-License-Identifier: MIT
 
-# The names that are in use in the default store. A store that is slow must not hold up the shell.
+# Completes the names in use in the default store. The timeout keeps a slow store from blocking the shell.
 _holdfast_names()
 {
     local IFS=$'\n'
     COMPREPLY=($(compgen -W '$(timeout 1 holdfast ls --names 2>/dev/null)' -- "$cur"))
 }
 
-# How many words that are no option, nor the value of one, stand between the verb and the word that is completed.
+# Succeeds if there is no operand yet between the subcommand and the current word.
 _holdfast_operands()
 {
     local i count=0
@@ -22,7 +22,7 @@ _holdfast_operands()
             -*) ;;
             *)
                 ((count++))
-                # What follows NAME is the command.
+                # The command follows NAME.
                 [[ $verb == run ]] && break
                 ;;
         esac
@@ -47,7 +47,7 @@ _holdfast()
             [[ ${words[i]} == -- ]] && break
         done
         if ((i == cword)); then
-            # No "--": the command follows the first word that is no option.
+            # No "--": the command follows the first word that is not an option.
             for ((i = 2; i < cword; i++)); do
                 [[ ${words[i]} != -* && ${words[i - 1]} != -* ]] && break
             done

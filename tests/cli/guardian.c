@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* The guardian dies, or stands still, in a moment that no signal from outside hits: it is made to do so by its own call
- * of setpgid() or waitpid(). */
+/* The guardian dies or stalls in windows too short to hit with a signal. Wrappers of setpgid() and waitpid() inject
+ * the fault. */
 #include <errno.h>
 #include <poll.h>
 #include <setjmp.h>
@@ -17,7 +17,7 @@
 
 #include "guardian.h"
 
-/* By the linker (--wrap): calls of setpgid() come here, those of __real_setpgid() to the C library; waitpid() too. */
+/* The linker (--wrap) redirects calls to __wrap_*. The __real_* symbols are the C library's functions. */
 int   __real_setpgid(pid_t pid, pid_t group);
 int   __wrap_setpgid(pid_t pid, pid_t group);
 pid_t __real_waitpid(pid_t pid, int *status, int options);
@@ -32,7 +32,7 @@ static void await(const char *file)
         poll(NULL, 0, 5);
 }
 
-/* That of the guardian, for the command that it has just forked: this runs already, and has a child. */
+/* Kills the guardian right after its fork, once the command is running and has a child. */
 int __wrap_setpgid(pid_t pid, pid_t group)
 {
     if (pid == 0 || how != DIES)
@@ -42,7 +42,7 @@ int __wrap_setpgid(pid_t pid, pid_t group)
     return -1;
 }
 
-/* It has looked at the clock and at what it was told, and is about to see who has ended. */
+/* Stalls the guardian after it has checked the clock and its messages, and before it reaps children. */
 pid_t __wrap_waitpid(pid_t pid, int *status, int options)
 {
     if (how == STANDS_STILL && getpid() != test)
@@ -84,7 +84,7 @@ static void nothing_outlives_a_guardian_that_died_after_its_fork(void **state)
     guardian_finish(&guardian);
 }
 
-/* Run kills the group meanwhile. What has left the group is the guardian's, when it goes on. */
+/* `run` kills the group while the guardian is stalled. The guardian must kill the other descendants afterwards. */
 static void nothing_outlives_a_command_that_run_had_to_kill(void **state)
 {
     char                    sh[] = "sh", c[] = "-c";

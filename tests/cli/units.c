@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* The pure functions of the command: durations, foreign text, passwords in URLs. */
+/* The pure functions of the command: durations, escaping of untrusted text, passwords in URLs. */
 #include <locale.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -156,7 +156,7 @@ static void check_secret(const char *given, const char *left)
 
     assert_string_equal(copy, given);
     assert_string_equal(url, left);
-    /* Nothing of it behind the new end, either. */
+    /* No part of the password remains after the new terminator. */
     for (size_t i = strlen(left); i <= length; i++)
         assert_int_equal(url[i], '\0');
     secret_free(copy);

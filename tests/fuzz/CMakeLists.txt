@@ -1,8 +1,8 @@
-# Hostile input: each target is one function of bytes, used twice.
+# Fuzz targets. Each is one function that takes bytes, and is built into two programs:
 #
-#   fuzz_<target>     a plain program: replays corpus/<target>, each file as it is and some seeded mutations of it, and
-#                     random inputs. It is a test, with any compiler.
-#   libfuzz_<target>  the same under clang's libFuzzer, which looks for new paths (preset "fuzz"). Run it by hand or by
+#   fuzz_<target>     a regular test for any compiler. It replays each file of corpus/<target>, seeded mutations of
+#                     those files, and random inputs.
+#   libfuzz_<target>  a coverage-guided fuzzer (clang's libFuzzer, preset "fuzz"). Run it manually or through
 #                     .ci/run: libfuzz_url -max_total_time=20 NEW_CORPUS tests/fuzz/corpus/url
 string(FIND "${HF_SANITIZE}" "fuzzer-no-link" HF_FUZZER)
 
@@ -36,7 +36,7 @@ if(MARIADB_FOUND AND POSTGRES_FOUND)
   hf_fuzz(rows 2000 LIBS holdfast_objects)
 endif()
 
-# The command's own files that read words and show texts, without those that run anything.
+# The command's parsers and formatters, without the code that starts processes.
 set(HF_FUZZ_LINE duration.c help.c holder.c look.c options.c secret.c text.c)
 list(TRANSFORM HF_FUZZ_LINE PREPEND ${PROJECT_SOURCE_DIR}/cli/)
 hf_fuzz(line 2000 LIBS Holdfast::holdfast SOURCES ${HF_FUZZ_LINE})

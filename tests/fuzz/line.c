@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * Any words as the command line of the command's verbs, and any bytes as the durations, URLs and foreign texts that it
- * reads and shows. Either what was understood hangs together, or it is said what is wrong; nothing is started. What is
- * shown is fit for a terminal, and a password is nowhere but in the copy that is taken.
+ * Fuzzes the command line parsers, and the handling of durations, URLs and untrusted text. A parser must either
+ * return consistent options or log a usage error. Output must be safe for a terminal, and a password must remain
+ * only in the private copy. No command is started.
  *
- * The first byte chooses the verb, the rest is its words, one a line.
+ * The first byte selects the subcommand. The rest is its arguments, one per line.
  */
 #include <getopt.h>
 #include <locale.h>
@@ -27,7 +27,7 @@
 
 static FILE *nowhere;
 
-/* ---- What the parsers say, which nobody reads here -------------------------------------------------------------- */
+/* ---- Stubs for log.c ------------------------------------------------------------------------------------------- */
 
 static char     said[4096];
 static unsigned sayings;
@@ -70,7 +70,7 @@ int say_failure(const hf_error *err)
     return CODE_STORE;
 }
 
-/* Either it is understood, or one sentence says why not; getopt has one of its own for what is no option. */
+/* Only a usage error logs a message, and at most one. getopt prints its own for an unknown option. */
 static void check_code(int code)
 {
     NEED(code == -1 || code == CODE_OK || code == CODE_USAGE);
@@ -79,13 +79,13 @@ static void check_code(int code)
 
 /* ---- Words ------------------------------------------------------------------------------------------------------ */
 
-/* In memory of their own, as the parsers may write into them. */
+/* Each argument is allocated separately, because the parsers may modify it. */
 typedef struct words {
     char *argv[WORDS_MOST + 2];
     int   argc;
 } words;
 
-/* strndup() under a sanitizer wants its text to end. */
+/* Not strndup(): sanitizers require its input to be NUL-terminated. */
 static char *word_make(const char *from, size_t len)
 {
     char *word = malloc(len + 1);
@@ -113,14 +113,14 @@ static void words_make(words *w, const char *verb, const uint8_t *data, size_t s
         NEED(w->argv[i] != NULL);
 }
 
-/* `before`: as they were made, since getopt changes their order. */
+/* `before` is a copy from before parsing, because getopt reorders the arguments. */
 static void words_free(const words *before)
 {
     for (int i = 0; i < before->argc; i++)
         free(before->argv[i]);
 }
 
-/* ---- Verbs ------------------------------------------------------------------------------------------------------ */
+/* ---- Subcommands ----------------------------------------------------------------------------------------------- */
 
 static void check_durations(const struct run_options *o)
 {
@@ -139,7 +139,7 @@ static void check_run(words *w)
     check_code(code);
     if (code == -1) {
         NEED(o.name != NULL && o.argv != NULL && o.argv[0] != NULL);
-        NEED(options_code(&o, 0) == 0); /* the command did what it is for */
+        NEED(options_code(&o, 0) == 0); /* -E cannot replace success */
         NEED(o.policy >= LOSS_TERM && o.policy <= LOSS_IGNORE);
         NEED((o.kind == RUN_SEMAPHORE) == (o.permits > 0) && o.weight >= 0 && o.weight <= o.permits);
         check_durations(&o);
@@ -165,7 +165,7 @@ static void check_look(words *w, const char *allowed, void (*help)(void))
     secret_free(o.store);
 }
 
-/* The parsers tell people what is wrong; here nobody reads it. */
+/* Runs a parser with its output discarded. */
 static void check_verb(uint8_t choice, const uint8_t *data, size_t size)
 {
     static const struct {
@@ -180,7 +180,7 @@ static void check_verb(uint8_t choice, const uint8_t *data, size_t size)
 
     words_make(&w, which < count ? looks[which].verb : "run", data, size);
     before = w;
-    optind = 0; /* GNU's way to begin anew */
+    optind = 0; /* resets GNU getopt */
     sayings = 0;
     stdout = stderr = nowhere;
     if (which < count)
@@ -208,7 +208,7 @@ static void check_duration(const char *text)
     NEED(duration_parse(shown, &again) && again <= ms && ms - again < 10);
 }
 
-/* A password in its two places is in what is taken, and not in what is left for others to see. */
+/* Passwords in the userinfo and in a parameter are kept in the copy, and removed from the original. */
 static void check_secret(const char *text)
 {
     static const char secret[] = "s3cretS3cret";
@@ -247,7 +247,7 @@ static bool is_plain(const char *text)
 
 static size_t columns_of(const char *text)
 {
-    wchar_t wide[32 * 20]; /* what takes no column is kept as well */
+    wchar_t wide[32 * 20]; /* zero-width characters are kept as well */
     size_t  count = mbstowcs(wide, text, sizeof wide / sizeof wide[0]), columns = 0;
 
     NEED(count != (size_t)-1);
@@ -271,7 +271,7 @@ static void check_foreign(const char *bytes, size_t size)
     free(hex);
 }
 
-/* As a store's answer fills it: with or without an end. */
+/* The fields come from a store, and may lack their terminating NUL. */
 static void check_holder(const char *bytes, size_t size)
 {
     hf_holder holder;
