@@ -26,7 +26,7 @@ add_executable(holdfast_cli
   nested.c
   options.c
   run.c
-  say.c
+  log.c
   schema.c
   secret.c
   show.c

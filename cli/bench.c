@@ -19,8 +19,8 @@
 #include "exit.h"
 #include "help.h"
 #include "holder.h"
+#include "log.h"
 #include "look.h"
-#include "say.h"
 #include "secret.h"
 #include "table.h"
 #include "verbs.h"
@@ -63,7 +63,7 @@ static int read_duration(const char *option, int64_t least_ms, int64_t most_ms, 
 {
     if (duration_parse(optarg, ms) && *ms >= least_ms && *ms <= most_ms)
         return -1;
-    return say_usage("bench", "%s takes a duration from %s, not '%s'", option, range, optarg);
+    return log_usage("bench", "%s takes a duration from %s, not '%s'", option, range, optarg);
 }
 
 static int take_option(struct plan *plan, int option)
@@ -82,7 +82,7 @@ static int take_option(struct plan *plan, int option)
         help_bench();
         return CODE_OK;
     default:
-        return say_help("bench");
+        return log_help_hint("bench");
     }
 }
 
@@ -94,7 +94,7 @@ static int choose(struct plan *plan, const char *name)
             return -1;
         }
     }
-    return say_usage("bench", "there is no scenario '%s'", name);
+    return log_usage("bench", "there is no scenario '%s'", name);
 }
 
 static int parse(struct plan *plan, int argc, char **argv)
@@ -255,8 +255,9 @@ static void announce(const struct bench *bench, const struct plan *plan)
 {
     char *store = holder_store(bench->client);
 
-    say("this loads store %s for about %" PRId64 " s; the names, up to 1,000 at once, begin with '%s' and go again",
-        store != NULL ? store : "?", plan->seconds_ms / 1000, bench->prefix);
+    log_message("this loads store %s for about %" PRId64
+                " s; the names, up to 1,000 at once, begin with '%s' and go again",
+                store != NULL ? store : "?", plan->seconds_ms / 1000, bench->prefix);
     free(store);
 }
 
@@ -267,18 +268,18 @@ static int code_of_end(const struct bench *bench)
                         .text = "there was too little time for one figure; give more --seconds"};
 
     if (ended_by != 0) {
-        say("interrupted");
+        log_message("interrupted");
         return CODE_SIGNAL + ended_by;
     }
     if (!atomic_load(&bench->page->failed))
-        return say_failure(&unknown);
+        return log_error(&unknown);
     for (int i = 0; i < 1000 && !atomic_load(&bench->page->told); i++)
         bench_sleep_ns(1000000);
     if (bench->page->error.status > 0) {
-        say("a lock of the bench's own was not to be had or to be kept: %s", bench->page->error.text);
+        log_message("a lock of the bench's own was not to be had or to be kept: %s", bench->page->error.text);
         return CODE_STORE;
     }
-    return say_failure(&bench->page->error);
+    return log_error(&bench->page->error);
 }
 
 static int run_and_print(struct bench *bench, const struct plan *plan)
@@ -288,7 +289,7 @@ static int run_and_print(struct bench *bench, const struct plan *plan)
 
     if (!table_begin(&table, "bench", plan->json ? keys : columns, plan->json ? COUNT(keys) : COUNT(columns),
                      plan->json)) {
-        say("out of memory");
+        log_message("out of memory");
         return CODE_SYSTEM;
     }
     bool whole = run_all(bench, plan, &table) && ended_by == 0;
@@ -296,7 +297,7 @@ static int run_and_print(struct bench *bench, const struct plan *plan)
     if (!whole) {
         code = code_of_end(bench);
     } else if (!table_print(&table)) {
-        say("cannot print the figures");
+        log_message("cannot print the figures");
         code = CODE_SYSTEM;
     }
     table_end(&table);
@@ -312,12 +313,12 @@ static int bench_store(struct bench *bench, const struct plan *plan)
 
     secret_forget_environment();
     if (status != HF_OK)
-        return say_failure(&err);
+        return log_error(&err);
     bench->alone = strncmp(hf_client_url(bench->client), "memory:", 7) == 0;
     announce(bench, plan);
     int code = run_and_print(bench, plan);
     if (hf_close(bench->client, BENCH_WAIT_MS) != HF_OK)
-        say("a release was not delivered in time: its name is free after %d s", BENCH_WATCHDOG_MS / 1000);
+        log_message("a release was not delivered in time: its name is free after %d s", BENCH_WATCHDOG_MS / 1000);
     return code;
 }
 
@@ -342,7 +343,7 @@ int bench_main(int argc, char **argv)
     if (code < 0 && plan.url == NULL)
         plan.url = secret_take_environment();
     if (code < 0 && (!prepare(&bench) || !bench_partner_start(&bench, plan.url, plan.timeout_ms))) {
-        say("cannot start the other process: %s", strerror(errno));
+        log_message("cannot start the other process: %s", strerror(errno));
         code = CODE_SYSTEM;
     }
     if (code < 0) {

@@ -9,8 +9,8 @@
 #include "exit.h"
 #include "help.h"
 #include "holder.h"
+#include "log.h"
 #include "look.h"
-#include "say.h"
 #include "secret.h"
 #include "text.h"
 #include "verbs.h"
@@ -81,7 +81,7 @@ static int break_shown(hf_client *client, const char *name, const struct questio
     for (size_t i = 0; i < question->count; i++) {
         int64_t one = 0;
         if (hf_break(client, name, question->shown[i], &one, &err) != HF_OK)
-            return say_failure(&err);
+            return log_error(&err);
         *removed += one;
     }
     return -1;
@@ -95,9 +95,9 @@ static int ask_and_break(hf_client *client, const struct look_options *options, 
     int             code;
 
     if (hf_list(client, options->operand, print_victim, &question, &err) != HF_OK) {
-        code = say_failure(&err);
+        code = log_error(&err);
     } else if (question.failed) {
-        say("out of memory");
+        log_message("out of memory");
         code = CODE_SYSTEM;
     } else {
         code = ask(&question, shown, store);
@@ -118,7 +118,7 @@ static int break_named(hf_client *client, const struct look_options *options, co
         if (code >= 0)
             return code;
     } else if (hf_break(client, options->operand, options->claim, &removed, &err) != HF_OK) {
-        return say_failure(&err);
+        return log_error(&err);
     }
     printf("%s: %" PRId64 " claim%s %s in store %s\n", shown, removed, removed == 1 ? "" : "s",
            options->polite ? "asked" : "removed", store);
@@ -133,7 +133,7 @@ static int break_it(hf_client *client, const struct look_options *options)
     if (shown != NULL && store != NULL)
         code = break_named(client, options, shown, store);
     else
-        say("out of memory");
+        log_message("out of memory");
     free(shown);
     free(store);
     return code;
@@ -146,9 +146,9 @@ int break_main(int argc, char **argv)
     int                 code = look_parse(&options, argc, argv, "cyp", help_break);
 
     if (code < 0 && options.operand == NULL)
-        code = say_usage("break", "the NAME of the lock is missing");
+        code = log_usage("break", "the NAME of the lock is missing");
     if (code < 0 && !options.yes && !isatty(STDIN_FILENO))
-        code = say_usage("break", "without a terminal to ask on, --yes is needed");
+        code = log_usage("break", "without a terminal to ask on, --yes is needed");
     if (code < 0)
         code = look_open(&client, &options);
     secret_free(options.store);

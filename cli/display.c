@@ -15,7 +15,7 @@
 #include "duration.h"
 #include "guardian.h"
 #include "holder.h"
-#include "say.h"
+#include "log.h"
 #include "text.h"
 
 #define FIRST_US INT64_C(300000) /* short waits show nothing */
@@ -85,8 +85,8 @@ static void draw(struct display *display)
     if (ioctl(STDERR_FILENO, TIOCGWINSZ, &size) != 0 || size.ws_col < 2)
         size.ws_col = 80;
     text_fit(text, size.ws_col - 1u);
-    say_text("\r\033[K");
-    say_text(text);
+    log_raw("\r\033[K");
+    log_raw(text);
     free(text);
 }
 
@@ -115,10 +115,10 @@ static void look_at_store(struct display *display, int64_t now)
     if (told == (display->silent >= SILENT_LOOKS))
         return;
     if (display->drawn)
-        say_text("\r\033[K");
-    say(told ? "the store %s answers again; still waiting for %s"
-             : "the store %s does not answer; still waiting for %s",
-        display->store, display->shown);
+        log_raw("\r\033[K");
+    log_message(told ? "the store %s answers again; still waiting for %s"
+                     : "the store %s does not answer; still waiting for %s",
+                display->store, display->shown);
 }
 
 static void show(struct display *display)
@@ -128,13 +128,13 @@ static void show(struct display *display)
     if (display->once) {
         char *text = line(display);
         if (text != NULL)
-            say("%s", text + strlen("holdfast: "));
+            log_message("%s", text + strlen("holdfast: "));
         free(text);
         display->next_us = INT64_MAX;
         return;
     }
     /* Skip the redraw while the terminal is stopped (Ctrl-S), so that lines do not pile up. */
-    if (say_flush(0))
+    if (log_flush(0))
         draw(display);
     display->drawn = true;
     display->next_us = guardian_now_us() + LOOK_US;
@@ -156,7 +156,7 @@ int display_tick(struct display *display)
 void display_end(struct display *display)
 {
     if (display->drawn)
-        say_text("\r\033[K");
+        log_raw("\r\033[K");
     free(display->what);
     *display = (struct display){.next_us = INT64_MAX};
 }

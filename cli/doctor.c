@@ -7,8 +7,8 @@
 #include "exit.h"
 #include "help.h"
 #include "holder.h"
+#include "log.h"
 #include "look.h"
-#include "say.h"
 #include "secret.h"
 #include "table.h"
 #include "verbs.h"
@@ -56,16 +56,16 @@ static int examine(hf_client *client, struct examination *examination)
     int      status = hf_check(client, add, examination, &err);
 
     if ((status == HF_OK || examination->found > 0) && !table_print(&examination->table)) {
-        say("cannot print the findings");
+        log_message("cannot print the findings");
         return CODE_SYSTEM;
     }
     if (status != HF_OK)
-        return say_failure(&err);
+        return log_error(&err);
     if (examination->dangers == 0)
         return CODE_OK;
     char *store = holder_store(client);
-    say("%lld finding%s locks in store %s", (long long)examination->dangers,
-        examination->dangers == 1 ? " endangers" : "s endanger", store != NULL ? store : "?");
+    log_message("%lld finding%s locks in store %s", (long long)examination->dangers,
+                examination->dangers == 1 ? " endangers" : "s endanger", store != NULL ? store : "?");
     free(store);
     return CODE_DANGER;
 }
@@ -78,7 +78,7 @@ int doctor_main(int argc, char **argv)
     struct examination  examination = {.json = options.json};
 
     if (code < 0 && options.operand != NULL)
-        code = say_usage("doctor", "doctor takes no name: it examines the whole store");
+        code = log_usage("doctor", "doctor takes no name: it examines the whole store");
     if (code < 0)
         code = look_open(&client, &options);
     secret_free(options.store);
@@ -88,7 +88,7 @@ int doctor_main(int argc, char **argv)
         code = examine(client, &examination);
         table_end(&examination.table);
     } else {
-        say("out of memory");
+        log_message("out of memory");
         code = CODE_SYSTEM;
     }
     hf_close(client, 0);

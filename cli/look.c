@@ -10,7 +10,7 @@
 #include "duration.h"
 #include "exit.h"
 #include "holder.h"
-#include "say.h"
+#include "log.h"
 #include "secret.h"
 #include "text.h"
 
@@ -30,7 +30,7 @@ static int take_timeout(struct look_options *options)
     if (duration_parse(optarg, &options->timeout_ms) && options->timeout_ms >= TIMEOUT_MIN_MS &&
         options->timeout_ms <= TIMEOUT_MAX_MS)
         return -1;
-    return say_usage(options->verb, "--timeout takes a duration from 10ms to 10m, not '%s'", optarg);
+    return log_usage(options->verb, "--timeout takes a duration from 10ms to 10m, not '%s'", optarg);
 }
 
 /* An empty URL usually comes from an unset shell variable. The library would open the local default store, and
@@ -38,7 +38,7 @@ static int take_timeout(struct look_options *options)
 int look_store(const char *verb, char **store)
 {
     if (*optarg == '\0')
-        return say_usage(verb, "the URL after --store is empty");
+        return log_usage(verb, "the URL after --store is empty");
     secret_free(*store);
     *store = secret_take(optarg);
     return *store != NULL ? -1 : CODE_SYSTEM;
@@ -55,9 +55,9 @@ static int take_option(struct look_options *options, int option, const char *all
     if (option == 'T')
         return take_timeout(options);
     if (option == '?')
-        return say_help(options->verb);
+        return log_help_hint(options->verb);
     if (strchr(allowed, option) == NULL)
-        return say_usage(options->verb, "%s has no such option", options->verb);
+        return log_usage(options->verb, "%s has no such option", options->verb);
     options->json = options->json || option == 'j';
     options->names = options->names || option == 'n' || option == '0';
     options->null = options->null || option == '0';
@@ -79,17 +79,18 @@ int look_parse(struct look_options *options, int argc, char **argv, const char *
             return code;
     }
     if (argc - optind > 1)
-        return say_usage(argv[0], "%s takes one name at most", argv[0]);
+        return log_usage(argv[0], "%s takes one name at most", argv[0]);
     options->operand = argv[optind];
     return -1;
 }
 
 int look_refused(const hf_error *err, bool removed)
 {
-    int code = say_failure(err);
+    int code = log_error(err);
 
     if (removed && (err->status == HF_EREFUSED || err->status == HF_EINVALID))
-        say("the outer 'holdfast run' keeps the store's password from its command: for a holdfast in there, write the "
+        log_message(
+            "the outer 'holdfast run' keeps the store's password from its command: for a holdfast in there, write the "
             "password into a file and name the file in the URL (see the store's page)");
     return code;
 }
@@ -105,7 +106,7 @@ int look_open(hf_client **client, struct look_options *options)
         secret_free(inherited);
     options->store = NULL;
     if (options->polite && (url = secret_with(url, "break=polite")) == NULL) {
-        say("out of memory");
+        log_message("out of memory");
         return CODE_SYSTEM;
     }
     bool removed = secret_was_removed(url);

@@ -10,8 +10,8 @@
 #include "exit.h"
 #include "help.h"
 #include "holder.h"
+#include "log.h"
 #include "look.h"
-#include "say.h"
 #include "secret.h"
 #include "table.h"
 #include "text.h"
@@ -149,10 +149,10 @@ static int list(hf_client *client, struct listing *listing)
     hf_error err;
 
     if (hf_list(client, NULL, gather, listing, &err) != HF_OK)
-        return say_failure(&err);
+        return log_error(&err);
     flush_name(listing);
     if (!listing->options->names && !table_print(&listing->table)) {
-        say("cannot print the list");
+        log_message("cannot print the list");
         return CODE_SYSTEM;
     }
     return CODE_OK;
@@ -175,7 +175,7 @@ int ls_main(int argc, char **argv)
         code = list(client, &listing);
         table_end(&listing.table);
     } else {
-        say("out of memory");
+        log_message("out of memory");
         code = CODE_SYSTEM;
     }
     hf_close(client, 0);

@@ -11,7 +11,7 @@
 
 #include "exit.h"
 #include "help.h"
-#include "say.h"
+#include "log.h"
 #include "verbs.h"
 
 /* Opens /dev/null on closed standard descriptors. Otherwise a file of the store could become standard output. */
@@ -43,7 +43,7 @@ static int dispatch(int argc, char **argv)
                  {"doctor", doctor_main}, {"bench", bench_main}, {"schema", schema_main}};
 
     if (argc < 2)
-        return say_usage("", "a verb is missing: run, ls, show, break, doctor, bench or schema");
+        return log_usage("", "a verb is missing: run, ls, show, break, doctor, bench or schema");
     if (strcmp(argv[1], "--help") == 0 || strcmp(argv[1], "-h") == 0) {
         help_main();
         return CODE_OK;
@@ -55,7 +55,7 @@ static int dispatch(int argc, char **argv)
     for (size_t i = 0; i < sizeof(verbs) / sizeof(verbs[0]); i++)
         if (strcmp(argv[1], verbs[i].name) == 0)
             return verbs[i].main(argc - 1, argv + 1);
-    return say_usage("", "there is no verb '%s': run, ls, show, break, doctor, bench or schema", argv[1]);
+    return log_usage("", "there is no verb '%s': run, ls, show, break, doctor, bench or schema", argv[1]);
 }
 
 int main(int argc, char **argv)
@@ -65,7 +65,7 @@ int main(int argc, char **argv)
     setlocale(LC_CTYPE, "");
     int code = dispatch(argc, argv);
     if (fflush(stdout) != 0 && code == CODE_OK) {
-        say("cannot write: %s", strerror(errno));
+        log_message("cannot write: %s", strerror(errno));
         code = CODE_SYSTEM;
     }
     return code;

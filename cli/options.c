@@ -13,8 +13,8 @@
 #include "duration.h"
 #include "exit.h"
 #include "help.h"
+#include "log.h"
 #include "look.h"
-#include "say.h"
 
 #define WATCHDOG_MS 30000 /* the library's default for --watchdog */
 #define DEFAULT_GRACE_MS 5000
@@ -64,7 +64,7 @@ static const struct option longs[] = {
 
 static bool wrong(const char *option, const char *value, const char *wanted)
 {
-    say_usage("run", "%s takes %s, not '%s'", option, wanted, value);
+    log_usage("run", "%s takes %s, not '%s'", option, wanted, value);
     return false;
 }
 
@@ -135,7 +135,7 @@ static bool read_policy(struct run_options *options)
 static bool set_kind(struct run_options *options, enum run_kind kind)
 {
     if (options->kind != RUN_MUTEX && options->kind != kind) {
-        say_usage("run", "of -s, -x and --permits only one can be given");
+        log_usage("run", "of -s, -x and --permits only one can be given");
         return false;
     }
     options->kind = kind;
@@ -205,7 +205,7 @@ static bool take_option(struct run_options *options, int option)
         options->note = optarg;
         return true;
     default:
-        say_help("run");
+        log_help_hint("run");
         return false;
     }
 }
@@ -229,7 +229,7 @@ static int check_grace(struct run_options *options)
         options->grace_ms = most < DEFAULT_GRACE_MS ? most : DEFAULT_GRACE_MS;
     if (options->grace_ms <= most)
         return -1;
-    return say_usage("run",
+    return log_usage("run",
                      "a grace of %" PRId64 " ms is more than a third of the lease of %" PRId64
                      " ms; a longer lease can be had with --watchdog or --lease",
                      options->grace_ms, options_span_ms(options));
@@ -238,12 +238,12 @@ static int check_grace(struct run_options *options)
 static int check(struct run_options *options)
 {
     if (options->weight > 0 && options->kind != RUN_SEMAPHORE)
-        return say_usage("run", "--weight goes with --permits only");
+        return log_usage("run", "--weight goes with --permits only");
     if (options->weight > options->permits)
-        return say_usage("run", "--weight %" PRId64 " can never be had of %" PRId64 " permits", options->weight,
+        return log_usage("run", "--weight %" PRId64 " can never be had of %" PRId64 " permits", options->weight,
                          options->permits);
     if (options->lease_ms > 0 && options->watchdog_ms > 0)
-        return say_usage("run", "--lease is never renewed, --watchdog is: give one of them");
+        return log_usage("run", "--lease is never renewed, --watchdog is: give one of them");
     return check_grace(options);
 }
 
@@ -251,7 +251,7 @@ static int check(struct run_options *options)
 static int take_operands(struct run_options *options, char **operands)
 {
     if (*operands == NULL)
-        return say_usage("run", "the NAME of the lock is missing");
+        return log_usage("run", "the NAME of the lock is missing");
     options->name = *operands++;
     bool dashes = *operands != NULL && strcmp(*operands, "--") == 0;
     if (dashes)
@@ -259,14 +259,14 @@ static int take_operands(struct run_options *options, char **operands)
     if (!dashes && options->argv == NULL && *operands != NULL &&
         (strcmp(*operands, "-c") == 0 || strcmp(*operands, "--command") == 0)) {
         if (operands[1] == NULL || operands[2] != NULL)
-            return say_usage("run", "-c takes exactly one argument after the name");
+            return log_usage("run", "-c takes exactly one argument after the name");
         set_shell(options, operands[1]);
         return -1;
     }
     if (options->argv != NULL)
-        return *operands == NULL ? -1 : say_usage("run", "with -c there is no other command");
+        return *operands == NULL ? -1 : log_usage("run", "with -c there is no other command");
     if (*operands == NULL)
-        return say_usage("run", "the COMMAND is missing");
+        return log_usage("run", "the COMMAND is missing");
     options->argv = operands;
     return -1;
 }

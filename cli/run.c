@@ -14,9 +14,9 @@
 #include "command.h"
 #include "exit.h"
 #include "holder.h"
+#include "log.h"
 #include "look.h"
 #include "nested.h"
-#include "say.h"
 #include "secret.h"
 #include "text.h"
 #include "verbs.h"
@@ -32,9 +32,9 @@ static int64_t clamp(int64_t value, int64_t least, int64_t most)
     return value < least ? least : value > most ? most : value;
 }
 
-static int say_system(const char *what)
+static int log_errno(const char *what)
 {
-    say("%s: %s", what, strerror(errno));
+    log_message("%s: %s", what, strerror(errno));
     return CODE_SYSTEM;
 }
 
@@ -45,10 +45,10 @@ static int make_guardian(struct run *run)
     const struct run_options *options = &run->options;
 
     if (!guardian_map(&run->guardian))
-        return say_system("cannot map memory");
+        return log_errno("cannot map memory");
     char **envp = command_environment(options->name, run->guardian.page, options->lease_ms > 0);
     if (envp == NULL)
-        return say_system("cannot make the environment");
+        return log_errno("cannot make the environment");
     run->plan = (struct guardian_plan){
         .argv = options->argv,
         .envp = envp,
@@ -59,7 +59,7 @@ static int make_guardian(struct run *run)
         .margin_us = clamp(options_span_ms(options) * 1000 / 20, 20000, 500000),
     };
     if (!guardian_start(&run->guardian, &run->plan))
-        return say_system("cannot start the guardian process");
+        return log_errno("cannot start the guardian process");
     return -1;
 }
 
@@ -113,7 +113,7 @@ static int open_store(struct run *run, struct outcome *outcome)
     else
         secret_free(inherited);
     if (run->options.heed && (run->options.store = secret_with(run->options.store, "revoke=heed")) == NULL)
-        return say_system("cannot start");
+        return log_errno("cannot start");
     options.note = note_of(&run->options);
     options.watchdog_ms = run->options.watchdog_ms;
     bool removed = secret_was_removed(run->options.store);
@@ -126,7 +126,7 @@ static int open_store(struct run *run, struct outcome *outcome)
     if (status != HF_OK)
         return look_refused(&err, removed);
     run->store = holder_store(run->client);
-    return run->store != NULL ? -1 : say_system("cannot start");
+    return run->store != NULL ? -1 : log_errno("cannot start");
 }
 
 static int make_lock(struct run *run)
@@ -150,7 +150,7 @@ static int make_lock(struct run *run)
         status = hf_semaphore(&run->lock, run->client, options->name, options->permits, &lock_options, &err);
     else
         status = hf_mutex(&run->lock, run->client, options->name, &lock_options, &err);
-    return status == HF_OK ? -1 : say_failure(&err);
+    return status == HF_OK ? -1 : log_error(&err);
 }
 
 /* A nested run is a mistake and not a busy lock, so it is reported even with --quiet. */
@@ -160,9 +160,9 @@ static int check_nested(const struct run *run)
 
     if (holder == 0)
         return -1;
-    say("%s is held by the outer 'holdfast run' (pid %d), which waits for this one: neither would ever go on; "
-        "give this one another name, or leave it out",
-        run->shown, (int)holder);
+    log_message("%s is held by the outer 'holdfast run' (pid %d), which waits for this one: neither would ever go on; "
+                "give this one another name, or leave it out",
+                run->shown, (int)holder);
     return CODE_NESTED;
 }
 
@@ -171,10 +171,10 @@ static int prepare(struct run *run, struct outcome *outcome)
     int code;
 
     if (!signals_take(&run->signals))
-        return say_system("cannot take signals");
+        return log_errno("cannot take signals");
     run->shown = text_show(run->options.name, strlen(run->options.name));
     if (run->shown == NULL)
-        return say_system("cannot start");
+        return log_errno("cannot start");
     code = open_store(run, outcome);
     if (code < 0)
         code = check_nested(run);
@@ -182,8 +182,8 @@ static int prepare(struct run *run, struct outcome *outcome)
         code = make_lock(run);
     if (code < 0)
         code = make_guardian(run);
-    if (code < 0 && !say_begin())
-        code = say_system("cannot start a thread");
+    if (code < 0 && !log_start_thread())
+        code = log_errno("cannot start a thread");
     return code;
 }
 
@@ -193,7 +193,7 @@ static int code_of(const struct run *run, const struct outcome *outcome)
         return options_code(&run->options, CODE_LOST);
     if (outcome->start_errno != 0) {
         char *command = text_show(run->options.argv[0], strlen(run->options.argv[0]));
-        say("cannot run %s: %s", command != NULL ? command : "the command", strerror(outcome->start_errno));
+        log_message("cannot run %s: %s", command != NULL ? command : "the command", strerror(outcome->start_errno));
         free(command);
         return options_code(&run->options, WEXITSTATUS(outcome->status));
     }
@@ -218,13 +218,13 @@ static void give_back(struct run *run, struct outcome *outcome)
     int     status = hf_release(run->lock, &run->unreleased);
 
     if (status == HF_LOST && !outcome->lost) {
-        say("the lock %s was lost while the command ran", run->shown);
+        log_message("the lock %s was lost while the command ran", run->shown);
         outcome->lost = true;
     }
     if (status < 0)
         run->taken_until_ms = until_ms;
     else if (run->options.verbose)
-        say("released %s", run->shown);
+        log_message("released %s", run->shown);
 }
 
 /* Some stores honour --at-least only while the client is connected. Stays alive that long, or until a termination
@@ -244,7 +244,7 @@ static void linger(struct run *run, bool ended)
 /* The lock is no longer held, so this can wait for the reader indefinitely. A termination signal ends the wait. */
 static void flush(struct run *run, bool ended)
 {
-    while (!say_flush(ended ? HURRY_MS : FLUSH_STEP_MS) && !ended)
+    while (!log_flush(ended ? HURRY_MS : FLUSH_STEP_MS) && !ended)
         ended = signals_is_end(signals_next(&run->signals));
 }
 
@@ -255,8 +255,8 @@ static void finish(struct run *run, const struct outcome *outcome)
     hf_free(run->lock);
     /* hf_close() makes the last attempt to deliver a failed release. */
     if (hf_close(run->client, outcome->silent ? 0 : DRAIN_MS) != HF_OK && run->taken_until_ms > 0)
-        say("%s could not be released: %s; others may find it taken until %s, unless 'holdfast break' frees it",
-            run->shown, run->unreleased.text, holder_time(run->taken_until_ms, until, sizeof(until)));
+        log_message("%s could not be released: %s; others may find it taken until %s, unless 'holdfast break' frees it",
+                    run->shown, run->unreleased.text, holder_time(run->taken_until_ms, until, sizeof(until)));
     guardian_finish(&run->guardian);
     command_environment_free((char **)run->plan.envp);
     terminal_close(&run->terminal);
@@ -283,7 +283,7 @@ int run_main(int argc, char **argv)
         code = options_code(&run.options, code);
     } else {
         /* Flush first, so that these messages precede the command's output. */
-        say_flush(HURRY_MS);
+        log_flush(HURRY_MS);
         run_supervise(&run, &outcome);
         give_back(&run, &outcome);
         linger(&run, outcome.ended);

@@ -7,7 +7,7 @@
 
 #include "exit.h"
 #include "help.h"
-#include "say.h"
+#include "log.h"
 #include "verbs.h"
 
 int schema_main(int argc, char **argv)
@@ -19,10 +19,10 @@ int schema_main(int argc, char **argv)
         return CODE_OK;
     }
     if (argc != 2)
-        return say_usage("schema", "one store is named: mysql, postgresql or sqlite");
+        return log_usage("schema", "one store is named: mysql, postgresql or sqlite");
     schema = hf_schema(argv[1]);
     if (schema == NULL) {
-        say("this build has no tables for a store '%s'; it knows: %s", argv[1], hf_schemes());
+        log_message("this build has no tables for a store '%s'; it knows: %s", argv[1], hf_schemes());
         return CODE_STORE;
     }
     fputs(schema, stdout);

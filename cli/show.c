@@ -8,8 +8,8 @@
 #include "exit.h"
 #include "help.h"
 #include "holder.h"
+#include "log.h"
 #include "look.h"
-#include "say.h"
 #include "secret.h"
 #include "table.h"
 #include "text.h"
@@ -111,7 +111,7 @@ static int show(hf_client *client, const char *name, struct showing *showing)
     hf_error err;
 
     if (hf_list(client, name, add, showing, &err) != HF_OK)
-        return say_failure(&err);
+        return log_error(&err);
     if (showing->seen == 0 && !showing->json) {
         char *shown = text_show(name, strlen(name)), *store = holder_store(client);
         printf("%s is idle in store %s\n", shown != NULL ? shown : "it", store != NULL ? store : "?");
@@ -120,7 +120,7 @@ static int show(hf_client *client, const char *name, struct showing *showing)
         return CODE_OK;
     }
     if (!table_print(&showing->table)) {
-        say("cannot print the claims");
+        log_message("cannot print the claims");
         return CODE_SYSTEM;
     }
     return CODE_OK;
@@ -134,7 +134,7 @@ int show_main(int argc, char **argv)
     struct showing      showing = {.json = options.json};
 
     if (code < 0 && options.operand == NULL)
-        code = say_usage("show", "the NAME of the lock is missing");
+        code = log_usage("show", "the NAME of the lock is missing");
     if (code < 0)
         code = look_open(&client, &options);
     secret_free(options.store);
@@ -145,7 +145,7 @@ int show_main(int argc, char **argv)
         code = show(client, options.operand, &showing);
         table_end(&showing.table);
     } else {
-        say("out of memory");
+        log_message("out of memory");
         code = CODE_SYSTEM;
     }
     hf_close(client, 0);

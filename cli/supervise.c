@@ -12,8 +12,8 @@
 #include <sys/wait.h>
 
 #include "guardian.h"
+#include "log.h"
 #include "run.h"
-#include "say.h"
 
 #define LOOK_MOST_MS 5000
 #define RETRY_MS 10 /* retry interval while the guardian's socket is full */
@@ -58,7 +58,7 @@ static void write_environment(struct run *run)
              deadline_ms % 1000);
 }
 
-static void say_loss(struct watch *watch)
+static void log_loss(struct watch *watch)
 {
     static const char *const done[] = {"its processes are told to end", "its processes are killed",
                                        "its processes are stopped", "it runs on"};
@@ -66,8 +66,8 @@ static void say_loss(struct watch *watch)
     if (watch->outcome->lost)
         return;
     watch->outcome->lost = true;
-    say("the lock %s is lost or its time is over while the command runs: %s", watch->run->shown,
-        done[watch->run->options.policy]);
+    log_message("the lock %s is lost or its time is over while the command runs: %s", watch->run->shown,
+                done[watch->run->options.policy]);
 }
 
 /* Returns the latest time for `run` to act, shortly after the guardian's. */
@@ -117,7 +117,7 @@ static void look(struct watch *watch, bool lost)
     if (late)
         force(watch);
     if (watch->lost || (late && run->plan.policy != LOSS_IGNORE))
-        say_loss(watch);
+        log_loss(watch);
 }
 
 static void take_signals(struct watch *watch)
@@ -162,7 +162,7 @@ static void command_ended(struct watch *watch, int status)
     outcome->status = status;
     outcome->start_errno = atomic_load(&run->guardian.page->start_errno);
     if (atomic_load(&run->guardian.page->lost) || outcome->start_errno == ETIME)
-        say_loss(watch);
+        log_loss(watch);
     if (WIFSIGNALED(status) && WTERMSIG(status) == SIGINT && ours) {
         outcome->interrupted = true;
         outcome->group = run->terminal.given;
@@ -174,7 +174,7 @@ static void guardian_gone(struct watch *watch)
 {
     struct run *run = watch->run;
 
-    say("the guardian process was killed: the command ends");
+    log_message("the guardian process was killed: the command ends");
     int status = guardian_replace(&run->guardian, &run->plan);
     atomic_store(&run->guardian.page->lost, true);
     command_ended(watch, status);

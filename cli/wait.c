@@ -12,8 +12,8 @@
 #include "duration.h"
 #include "exit.h"
 #include "holder.h"
+#include "log.h"
 #include "run.h"
-#include "say.h"
 
 struct answer {
     bool     come;
@@ -58,13 +58,13 @@ static int await(struct run *run, int fd, struct answer *answer, struct display 
     return ended_by;
 }
 
-static int say_busy(const struct run *run, const hf_error *err)
+static int log_busy(const struct run *run, const hf_error *err)
 {
     char *holder = err->holder.pid != 0 || err->holder.host[0] != '\0' ? holder_show(&err->holder) : NULL;
 
     if (!run->options.quiet)
-        say("%s is held%s%s; not acquired in store %s", run->shown, holder != NULL ? " " : "",
-            holder != NULL ? holder : "", run->store);
+        log_message("%s is held%s%s; not acquired in store %s", run->shown, holder != NULL ? " " : "",
+                    holder != NULL ? holder : "", run->store);
     free(holder);
     return CODE_BUSY;
 }
@@ -82,18 +82,18 @@ static int stopped_waiting(struct run *run, struct outcome *outcome, const struc
         hf_release(run->lock, NULL);
     outcome->ended = true;
     if (ended_by == SIGKILL) {
-        say("the guardian process was killed");
+        log_message("the guardian process was killed");
         return CODE_SYSTEM;
     }
     return run_ended(run, outcome, ended_by);
 }
 
-static void say_acquired(const struct run *run)
+static void log_acquired(const struct run *run)
 {
     char waited[32];
 
-    say("acquired %s after %s, fence %" PRId64 ", store %s", run->shown,
-        duration_show(run->grant.waited_us / 1000, waited, sizeof(waited)), run->grant.fence, run->store);
+    log_message("acquired %s after %s, fence %" PRId64 ", store %s", run->shown,
+                duration_show(run->grant.waited_us / 1000, waited, sizeof(waited)), run->grant.fence, run->store);
 }
 
 int run_wait(struct run *run, struct outcome *outcome)
@@ -107,7 +107,7 @@ int run_wait(struct run *run, struct outcome *outcome)
     if (fd >= 0)
         status = hf_acquire_start(run->lock, run->options.wait_ms, answer_come, &answer);
     if (status != HF_OK) {
-        say("cannot ask for %s: %s", run->shown, hf_status_name(status));
+        log_message("cannot ask for %s: %s", run->shown, hf_status_name(status));
         return exit_code_of(status);
     }
     display_begin(&display, run->client, run->options.name, run->shown, run->store, run->options.verbose);
@@ -116,18 +116,18 @@ int run_wait(struct run *run, struct outcome *outcome)
     if (ended_by != 0)
         return stopped_waiting(run, outcome, &answer, ended_by);
     if (answer.status == HF_BUSY)
-        return say_busy(run, &answer.err);
+        return log_busy(run, &answer.err);
     if (answer.status == HF_CANCELLED) {
-        say("%s; store %s", answer.err.text, run->store);
+        log_message("%s; store %s", answer.err.text, run->store);
         return CODE_REMOVED;
     }
     if (answer.status != HF_OK) {
         outcome->silent = answer.status == HF_EUNREACHABLE || answer.status == HF_ENOQUORUM;
-        return say_failure(&answer.err);
+        return log_error(&answer.err);
     }
     run->grant = answer.grant;
     run->granted_us = guardian_now_us();
     if (run->options.verbose)
-        say_acquired(run);
+        log_acquired(run);
     return -1;
 }

@@ -17,9 +17,9 @@
 #include "fuzz/fuzz.h"
 #include "help.h"
 #include "holder.h"
+#include "log.h"
 #include "look.h"
 #include "options.h"
-#include "say.h"
 #include "secret.h"
 #include "text.h"
 
@@ -29,44 +29,44 @@ static FILE *nowhere;
 
 /* ---- Stubs for log.c ------------------------------------------------------------------------------------------- */
 
-static char     said[4096];
-static unsigned sayings;
+static char     last_message[4096];
+static unsigned message_count;
 
-static void hear(const char *format, va_list args)
+static void record_message(const char *format, va_list args)
 {
-    NEED(vsnprintf(said, sizeof said, format, args) > 0);
-    sayings++;
+    NEED(vsnprintf(last_message, sizeof last_message, format, args) > 0);
+    message_count++;
 }
 
-void say(const char *format, ...)
+void log_message(const char *format, ...)
 {
     va_list args;
 
     va_start(args, format);
-    hear(format, args);
+    record_message(format, args);
     va_end(args);
 }
 
-int say_help(const char *verb)
+int log_help_hint(const char *verb)
 {
     NEED(verb != NULL);
     return CODE_USAGE;
 }
 
-int say_usage(const char *verb, const char *format, ...)
+int log_usage(const char *verb, const char *format, ...)
 {
     va_list args;
 
     NEED(verb != NULL);
     va_start(args, format);
-    hear(format, args);
+    record_message(format, args);
     va_end(args);
     return CODE_USAGE;
 }
 
-int say_failure(const hf_error *err)
+int log_error(const hf_error *err)
 {
-    say("%s", err->text);
+    log_message("%s", err->text);
     return CODE_STORE;
 }
 
@@ -74,7 +74,7 @@ int say_failure(const hf_error *err)
 static void check_code(int code)
 {
     NEED(code == -1 || code == CODE_OK || code == CODE_USAGE);
-    NEED(sayings <= 1 && (code == CODE_USAGE || sayings == 0));
+    NEED(message_count <= 1 && (code == CODE_USAGE || message_count == 0));
 }
 
 /* ---- Words ------------------------------------------------------------------------------------------------------ */
@@ -181,7 +181,7 @@ static void check_verb(uint8_t choice, const uint8_t *data, size_t size)
     words_make(&w, which < count ? looks[which].verb : "run", data, size);
     before = w;
     optind = 0; /* resets GNU getopt */
-    sayings = 0;
+    message_count = 0;
     stdout = stderr = nowhere;
     if (which < count)
         check_look(&w, looks[which].allowed, looks[which].help);

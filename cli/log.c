@@ -3,7 +3,7 @@
  * Messages on standard error, and the exit code for an error. A write can block indefinitely (a full pipe, Ctrl-S),
  * so a background thread does the writing while a lock is waited for or held.
  */
-#include "say.h"
+#include "log.h"
 
 #include <errno.h>
 #include <poll.h>
@@ -43,7 +43,7 @@ static void write_all(const char *text, size_t length)
     }
 }
 
-static void *write_on(void *arg)
+static void *writer_main(void *arg)
 {
     static char text[sizeof(queue.text)];
 
@@ -64,7 +64,7 @@ static void *write_on(void *arg)
     return arg;
 }
 
-bool say_begin(void)
+bool log_start_thread(void)
 {
     pthread_condattr_t monotonic;
     pthread_t          thread;
@@ -77,7 +77,7 @@ bool say_begin(void)
     /* Only the main thread handles signals. */
     sigfillset(&all);
     pthread_sigmask(SIG_SETMASK, &all, &before);
-    int failed = pthread_create(&thread, NULL, write_on, NULL);
+    int failed = pthread_create(&thread, NULL, writer_main, NULL);
     pthread_sigmask(SIG_SETMASK, &before, NULL);
     if (failed == 0)
         pthread_detach(thread);
@@ -85,7 +85,7 @@ bool say_begin(void)
     return queue.threaded = failed == 0;
 }
 
-bool say_flush(int64_t most_ms)
+bool log_flush(int64_t most_ms)
 {
     struct timespec until;
     bool            written;
@@ -104,7 +104,7 @@ bool say_flush(int64_t most_ms)
     return written;
 }
 
-void say_text(const char *text)
+void log_raw(const char *text)
 {
     size_t length = strlen(text);
 
@@ -123,7 +123,7 @@ void say_text(const char *text)
 }
 
 /* One write per line, so that the lines of several runs do not mix. */
-static void say_line(const char *format, va_list args)
+static void log_line(const char *format, va_list args)
 {
     static const char begin[] = "holdfast: ";
     char              text[2048];
@@ -133,32 +133,32 @@ static void say_line(const char *format, va_list args)
     if (vsnprintf(text + used, room, format, args) < 0)
         return;
     strcat(text, "\n");
-    say_text(text);
+    log_raw(text);
 }
 
-void say(const char *format, ...)
+void log_message(const char *format, ...)
 {
     va_list args;
 
     va_start(args, format);
-    say_line(format, args);
+    log_line(format, args);
     va_end(args);
 }
 
-int say_help(const char *verb)
+int log_help_hint(const char *verb)
 {
     fprintf(stderr, "Try 'holdfast%s%s --help'.\n", *verb != '\0' ? " " : "", verb);
     return CODE_USAGE;
 }
 
-int say_usage(const char *verb, const char *format, ...)
+int log_usage(const char *verb, const char *format, ...)
 {
     va_list args;
 
     va_start(args, format);
-    say_line(format, args);
+    log_line(format, args);
     va_end(args);
-    return say_help(verb);
+    return log_help_hint(verb);
 }
 
 int exit_code_of(int status)
@@ -173,8 +173,8 @@ int exit_code_of(int status)
     }
 }
 
-int say_failure(const hf_error *err)
+int log_error(const hf_error *err)
 {
-    say("%s", err->text);
+    log_message("%s", err->text);
     return exit_code_of(err->status);
 }

@@ -1,31 +1,31 @@
 /* SPDX-License-Identifier: MIT */
 /* Messages to the user: one line each on standard error, prefixed with "holdfast: ". */
-#ifndef CLI_SAY_H
-#define CLI_SAY_H
+#ifndef CLI_LOG_H
+#define CLI_LOG_H
 
 #include <stdbool.h>
 #include <stdint.h>
 
 #include <holdfast.h>
 
-void say(const char *format, ...) __attribute__((format(printf, 1, 2)));
+void log_message(const char *format, ...) __attribute__((format(printf, 1, 2)));
 
 /* Writes text without prefix and newline. */
-void say_text(const char *text);
+void log_raw(const char *text);
 
 /* Starts the writer thread. From then on, logging never blocks. Returns false and sets errno on failure. */
-bool say_begin(void);
+bool log_start_thread(void);
 
 /* Waits until all queued text is written. Returns false on timeout. */
-bool say_flush(int64_t most_ms);
+bool log_flush(int64_t most_ms);
 
 /* Logs an error of the library and returns the exit code for it. */
-int say_failure(const hf_error *err);
+int log_error(const hf_error *err);
 
 /* Points to --help, after getopt has printed its own error. Returns CODE_USAGE. */
-int say_help(const char *verb);
+int log_help_hint(const char *verb);
 
 /* Logs a usage error and points to --help. Returns CODE_USAGE. */
-int say_usage(const char *verb, const char *format, ...) __attribute__((format(printf, 2, 3)));
+int log_usage(const char *verb, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
 #endif
