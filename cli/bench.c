@@ -22,8 +22,8 @@
 #include "log.h"
 #include "look.h"
 #include "secret.h"
+#include "subcommands.h"
 #include "table.h"
-#include "verbs.h"
 
 #define SECONDS_MS 15000
 #define SECONDS_MIN_MS 1000

@@ -12,8 +12,8 @@
 #include "log.h"
 #include "look.h"
 #include "secret.h"
+#include "subcommands.h"
 #include "text.h"
-#include "verbs.h"
 
 #define CLAIM_SIZE sizeof(((hf_entry *)0)->claim)
 

@@ -10,8 +10,8 @@
 #include "log.h"
 #include "look.h"
 #include "secret.h"
+#include "subcommands.h"
 #include "table.h"
-#include "verbs.h"
 
 static const struct table_column columns[] = {
     {"STATE", TABLE_TEXT}, {"TOPIC", TABLE_TEXT}, {"WHAT IT MEANS", TABLE_PROSE}};

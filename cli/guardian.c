@@ -67,9 +67,9 @@ void guardian_reap_others(const struct guardian *guardian)
         waitpid(info.si_pid, NULL, WNOHANG);
 }
 
-bool guardian_send(struct guardian *guardian, enum guardian_verb verb, int value)
+bool guardian_send(struct guardian *guardian, enum guardian_message_type type, int value)
 {
-    struct guardian_message message = {verb, value};
+    struct guardian_message message = {type, value};
 
     return send(guardian->socket, &message, sizeof(message), MSG_NOSIGNAL) == sizeof(message);
 }

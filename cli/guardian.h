@@ -51,7 +51,7 @@ struct guardian_plan {
     int64_t               margin_us; /* SIGKILL precedes the deadline by this much */
 };
 
-enum guardian_verb {
+enum guardian_message_type {
     /* To the guardian. */
     GUARDIAN_START = 1,
     GUARDIAN_SIGNAL, /* value: signal to forward. A termination signal kills a command that LOSS_STOP stopped. */
@@ -64,7 +64,7 @@ enum guardian_verb {
 };
 
 struct guardian_message {
-    int verb;
+    int type;
     int value;
 };
 
@@ -88,7 +88,7 @@ void guardian_begin(struct guardian *guardian);
 void guardian_reap_others(const struct guardian *guardian);
 
 /* Returns false if the guardian is dead or its socket is full. */
-bool guardian_send(struct guardian *guardian, enum guardian_verb verb, int value);
+bool guardian_send(struct guardian *guardian, enum guardian_message_type type, int value);
 
 /* Returns 1 for a message, 0 if none is pending, and -1 if the guardian is dead. */
 int guardian_receive(struct guardian *guardian, struct guardian_message *message);

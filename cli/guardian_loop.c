@@ -40,9 +40,9 @@ struct guard {
     int64_t                     kill_at_us;
 };
 
-static void report(struct guard *guard, enum guardian_verb verb, int value)
+static void report(struct guard *guard, enum guardian_message_type type, int value)
 {
-    struct guardian_message message = {verb, value};
+    struct guardian_message message = {type, value};
 
     if (!guard->orphan)
         send(guard->socket, &message, sizeof(message), MSG_NOSIGNAL | MSG_DONTWAIT);
@@ -157,11 +157,11 @@ static void obey(struct guard *guard)
     ssize_t                 length;
 
     while ((length = recv(guard->socket, &message, sizeof(message), MSG_DONTWAIT)) == sizeof(message)) {
-        if (message.verb == GUARDIAN_START && guard->state == IDLE)
+        if (message.type == GUARDIAN_START && guard->state == IDLE)
             start(guard);
-        else if (message.verb == GUARDIAN_SIGNAL)
+        else if (message.type == GUARDIAN_SIGNAL)
             pass_on(guard, message.value);
-        else if (message.verb == GUARDIAN_LOST)
+        else if (message.type == GUARDIAN_LOST)
             lose(guard);
     }
     if (length == 0 || (length < 0 && errno != EAGAIN && errno != EINTR))

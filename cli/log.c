@@ -145,20 +145,20 @@ void log_message(const char *format, ...)
     va_end(args);
 }
 
-int log_help_hint(const char *verb)
+int log_help_hint(const char *subcommand)
 {
-    fprintf(stderr, "Try 'holdfast%s%s --help'.\n", *verb != '\0' ? " " : "", verb);
+    fprintf(stderr, "Try 'holdfast%s%s --help'.\n", *subcommand != '\0' ? " " : "", subcommand);
     return CODE_USAGE;
 }
 
-int log_usage(const char *verb, const char *format, ...)
+int log_usage(const char *subcommand, const char *format, ...)
 {
     va_list args;
 
     va_start(args, format);
     log_line(format, args);
     va_end(args);
-    return log_help_hint(verb);
+    return log_help_hint(subcommand);
 }
 
 int exit_code_of(int status)

@@ -23,9 +23,9 @@ bool log_flush(int64_t most_ms);
 int log_error(const hf_error *err);
 
 /* Points to --help, after getopt has printed its own error. Returns CODE_USAGE. */
-int log_help_hint(const char *verb);
+int log_help_hint(const char *subcommand);
 
 /* Logs a usage error and points to --help. Returns CODE_USAGE. */
-int log_usage(const char *verb, const char *format, ...) __attribute__((format(printf, 2, 3)));
+int log_usage(const char *subcommand, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
 #endif

@@ -30,15 +30,15 @@ static int take_timeout(struct look_options *options)
     if (duration_parse(optarg, &options->timeout_ms) && options->timeout_ms >= TIMEOUT_MIN_MS &&
         options->timeout_ms <= TIMEOUT_MAX_MS)
         return -1;
-    return log_usage(options->verb, "--timeout takes a duration from 10ms to 10m, not '%s'", optarg);
+    return log_usage(options->subcommand, "--timeout takes a duration from 10ms to 10m, not '%s'", optarg);
 }
 
 /* An empty URL usually comes from an unset shell variable. The library would open the local default store, and
  * machines would not exclude each other. */
-int look_store(const char *verb, char **store)
+int look_store(const char *subcommand, char **store)
 {
     if (*optarg == '\0')
-        return log_usage(verb, "the URL after --store is empty");
+        return log_usage(subcommand, "the URL after --store is empty");
     secret_free(*store);
     *store = secret_take(optarg);
     return *store != NULL ? -1 : CODE_SYSTEM;
@@ -51,13 +51,13 @@ static int take_option(struct look_options *options, int option, const char *all
         return CODE_OK;
     }
     if (option == 'S')
-        return look_store(options->verb, &options->store);
+        return look_store(options->subcommand, &options->store);
     if (option == 'T')
         return take_timeout(options);
     if (option == '?')
-        return log_help_hint(options->verb);
+        return log_help_hint(options->subcommand);
     if (strchr(allowed, option) == NULL)
-        return log_usage(options->verb, "%s has no such option", options->verb);
+        return log_usage(options->subcommand, "%s has no such option", options->subcommand);
     options->json = options->json || option == 'j';
     options->names = options->names || option == 'n' || option == '0';
     options->null = options->null || option == '0';
@@ -72,7 +72,7 @@ int look_parse(struct look_options *options, int argc, char **argv, const char *
 {
     int option;
 
-    *options = (struct look_options){.verb = argv[0]};
+    *options = (struct look_options){.subcommand = argv[0]};
     while ((option = getopt_long(argc, argv, "h", longs, NULL)) != -1) {
         int code = take_option(options, option, allowed, help);
         if (code >= 0)

@@ -8,7 +8,7 @@
 #include <holdfast.h>
 
 struct look_options {
-    const char *verb;
+    const char *subcommand;
     const char *operand; /* NAME or PATTERN; NULL: none given */
     char       *store;
     int64_t     timeout_ms; /* --timeout; 0: the library's default */
@@ -25,7 +25,7 @@ struct look_options {
 int look_parse(struct look_options *options, int argc, char **argv, const char *allowed, void (*help)(void));
 
 /* Moves getopt's current argument, the value of --store, into *store. Returns -1 to continue, or an exit code. */
-int look_store(const char *verb, char **store);
+int look_store(const char *subcommand, char **store);
 
 /* Logs why the store could not be opened, and returns the exit code. `removed` is from secret_was_removed(). */
 int look_refused(const hf_error *err, bool removed);

@@ -13,9 +13,9 @@
 #include "log.h"
 #include "look.h"
 #include "secret.h"
+#include "subcommands.h"
 #include "table.h"
 #include "text.h"
-#include "verbs.h"
 
 static const struct table_column columns[] = {
     {"NAME", TABLE_TEXT},  {"KIND", TABLE_TEXT},   {"HELD", TABLE_NUMBER},  {"WAITING", TABLE_NUMBER},

@@ -12,7 +12,7 @@
 #include "exit.h"
 #include "help.h"
 #include "log.h"
-#include "verbs.h"
+#include "subcommands.h"
 
 /* Opens /dev/null on closed standard descriptors. Otherwise a file of the store could become standard output. */
 static void fill_standard_descriptors(void)
@@ -39,8 +39,8 @@ static int dispatch(int argc, char **argv)
     static const struct {
         const char *name;
         int (*main)(int, char **);
-    } verbs[] = {{"run", run_main},       {"ls", ls_main},       {"show", show_main},    {"break", break_main},
-                 {"doctor", doctor_main}, {"bench", bench_main}, {"schema", schema_main}};
+    } subcommands[] = {{"run", run_main},       {"ls", ls_main},       {"show", show_main},    {"break", break_main},
+                       {"doctor", doctor_main}, {"bench", bench_main}, {"schema", schema_main}};
 
     if (argc < 2)
         return log_usage("", "a verb is missing: run, ls, show, break, doctor, bench or schema");
@@ -52,9 +52,9 @@ static int dispatch(int argc, char **argv)
         print_version();
         return CODE_OK;
     }
-    for (size_t i = 0; i < sizeof(verbs) / sizeof(verbs[0]); i++)
-        if (strcmp(argv[1], verbs[i].name) == 0)
-            return verbs[i].main(argc - 1, argv + 1);
+    for (size_t i = 0; i < sizeof(subcommands) / sizeof(subcommands[0]); i++)
+        if (strcmp(argv[1], subcommands[i].name) == 0)
+            return subcommands[i].main(argc - 1, argv + 1);
     return log_usage("", "there is no verb '%s': run, ls, show, break, doctor, bench or schema", argv[1]);
 }
 

@@ -18,8 +18,8 @@
 #include "look.h"
 #include "nested.h"
 #include "secret.h"
+#include "subcommands.h"
 #include "text.h"
-#include "verbs.h"
 
 #define DRAIN_MS 1000     /* time to retry a release that the store did not answer */
 #define FLUSH_STEP_MS 100 /* interval of signal checks while flushing messages */

@@ -8,7 +8,7 @@
 #include "exit.h"
 #include "help.h"
 #include "log.h"
-#include "verbs.h"
+#include "subcommands.h"
 
 int schema_main(int argc, char **argv)
 {

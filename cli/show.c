@@ -11,9 +11,9 @@
 #include "log.h"
 #include "look.h"
 #include "secret.h"
+#include "subcommands.h"
 #include "table.h"
 #include "text.h"
-#include "verbs.h"
 
 static const struct table_column columns[] = {
     {"CLAIM", TABLE_TEXT},   {"STATE", TABLE_TEXT}, {"MODE", TABLE_TEXT},   {"WEIGHT", TABLE_NUMBER},

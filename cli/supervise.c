@@ -188,13 +188,13 @@ static void take_messages(struct watch *watch)
     while (!watch->ended && (got = guardian_receive(&watch->run->guardian, &message)) != 0) {
         if (got < 0)
             guardian_gone(watch);
-        else if (message.verb == GUARDIAN_STARTED)
+        else if (message.type == GUARDIAN_STARTED)
             watch->group = message.value;
-        else if (message.verb == GUARDIAN_STOPPED)
+        else if (message.type == GUARDIAN_STOPPED)
             command_stopped(watch, message.value);
-        else if (message.verb == GUARDIAN_FROZEN)
+        else if (message.type == GUARDIAN_FROZEN)
             watch->frozen = true;
-        else if (message.verb == GUARDIAN_ENDED)
+        else if (message.type == GUARDIAN_ENDED)
             command_ended(watch, message.value);
     }
 }

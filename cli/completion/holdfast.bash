@@ -23,7 +23,7 @@ _holdfast_operands()
             *)
                 ((count++))
                 # The command follows NAME.
-                [[ $verb == run ]] && break
+                [[ $subcommand == run ]] && break
                 ;;
         esac
     done
@@ -39,9 +39,9 @@ _holdfast()
         COMPREPLY=($(compgen -W 'run ls show break doctor bench schema --help --version' -- "$cur"))
         return
     fi
-    local verb=${words[1]}
+    local subcommand=${words[1]}
 
-    if [[ $verb == run ]] && ! _holdfast_operands; then
+    if [[ $subcommand == run ]] && ! _holdfast_operands; then
         local i
         for ((i = 2; i < cword; i++)); do
             [[ ${words[i]} == -- ]] && break
@@ -72,7 +72,7 @@ _holdfast()
     esac
 
     local options='--help --store'
-    case $verb in
+    case $subcommand in
         run)
             options+=' --nonblock --wait --conflict-exit-code --quiet --shared --exclusive --permits --weight --fair'
             options+=' --command --at-least --max-hold --lease --watchdog --on-loss --grace --heed --note --verbose'
@@ -85,9 +85,9 @@ _holdfast()
     esac
     if [[ $cur == -* ]]; then
         COMPREPLY=($(compgen -W "$options" -- "$cur"))
-    elif [[ $verb == bench ]]; then
+    elif [[ $subcommand == bench ]]; then
         COMPREPLY=($(compgen -W 'mutex fair reader semaphore reentry names renewal threads handoff herd waits' -- "$cur"))
-    elif [[ $verb != doctor ]] && _holdfast_operands; then
+    elif [[ $subcommand != doctor ]] && _holdfast_operands; then
         _holdfast_names
     fi
 } && complete -F _holdfast holdfast

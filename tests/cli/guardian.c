@@ -105,9 +105,9 @@ static void nothing_outlives_a_command_that_run_had_to_kill(void **state)
     await("up");
     guardian_force(&guardian, SIGKILL);
     fclose(fopen("forced", "we"));
-    while (message.verb != GUARDIAN_ENDED && guardian_receive(&guardian, &message) >= 0)
+    while (message.type != GUARDIAN_ENDED && guardian_receive(&guardian, &message) >= 0)
         poll(NULL, 0, 5);
-    assert_int_equal(message.verb, GUARDIAN_ENDED);
+    assert_int_equal(message.type, GUARDIAN_ENDED);
     assert_int_equal(WTERMSIG(message.value), SIGKILL);
     assert_true(atomic_load(&guardian.page->lost));
     assert_int_equal(kill(read_child(), SIGKILL), -1);

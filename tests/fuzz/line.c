@@ -47,17 +47,17 @@ void log_message(const char *format, ...)
     va_end(args);
 }
 
-int log_help_hint(const char *verb)
+int log_help_hint(const char *subcommand)
 {
-    NEED(verb != NULL);
+    NEED(subcommand != NULL);
     return CODE_USAGE;
 }
 
-int log_usage(const char *verb, const char *format, ...)
+int log_usage(const char *subcommand, const char *format, ...)
 {
     va_list args;
 
-    NEED(verb != NULL);
+    NEED(subcommand != NULL);
     va_start(args, format);
     record_message(format, args);
     va_end(args);
@@ -96,12 +96,12 @@ static char *word_make(const char *from, size_t len)
     return word;
 }
 
-static void words_make(words *w, const char *verb, const uint8_t *data, size_t size)
+static void words_make(words *w, const char *subcommand, const uint8_t *data, size_t size)
 {
     const char *at = (const char *)data, *end = at + size;
 
     w->argc = 0;
-    w->argv[w->argc++] = strdup(verb);
+    w->argv[w->argc++] = strdup(subcommand);
     while (at < end && w->argc <= WORDS_MOST) {
         const char *stop = memchr(at, '\n', (size_t)(end - at));
         stop = stop != NULL ? stop : end;
@@ -154,7 +154,7 @@ static void check_look(words *w, const char *allowed, void (*help)(void))
 
     check_code(code);
     if (code == -1) {
-        NEED(strcmp(o.verb, w->argv[0]) == 0 && o.timeout_ms >= 0 && o.timeout_ms <= 600000);
+        NEED(strcmp(o.subcommand, w->argv[0]) == 0 && o.timeout_ms >= 0 && o.timeout_ms <= 600000);
         NEED(strchr(allowed, 'j') != NULL || !o.json);
         NEED(strchr(allowed, 'n') != NULL || !o.names);
         NEED(!o.null || (strchr(allowed, '0') != NULL && o.names));
@@ -166,10 +166,10 @@ static void check_look(words *w, const char *allowed, void (*help)(void))
 }
 
 /* Runs a parser with its output discarded. */
-static void check_verb(uint8_t choice, const uint8_t *data, size_t size)
+static void check_subcommand(uint8_t choice, const uint8_t *data, size_t size)
 {
     static const struct {
-        const char *verb, *allowed;
+        const char *subcommand, *allowed;
         void (*help)(void);
     } looks[] = {
         {"ls", "jn0", help_ls}, {"show", "j", help_show}, {"break", "cyp", help_break}, {"doctor", "j", help_doctor}};
@@ -178,7 +178,7 @@ static void check_verb(uint8_t choice, const uint8_t *data, size_t size)
     size_t              which = choice % (count + 4);
     words               w, before;
 
-    words_make(&w, which < count ? looks[which].verb : "run", data, size);
+    words_make(&w, which < count ? looks[which].subcommand : "run", data, size);
     before = w;
     optind = 0; /* resets GNU getopt */
     message_count = 0;
@@ -294,7 +294,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     }
     if (size == 0)
         return 0;
-    check_verb(data[0], data + 1, size - 1);
+    check_subcommand(data[0], data + 1, size - 1);
     text = calloc(1, size);
     NEED(text != NULL);
     memcpy(text, data + 1, size - 1);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* The subcommands. Each receives its own name as argv[0] and returns the exit code. */
-#ifndef CLI_VERBS_H
-#define CLI_VERBS_H
+#ifndef CLI_SUBCOMMANDS_H
+#define CLI_SUBCOMMANDS_H
 
 int run_main(int argc, char **argv);
 int ls_main(int argc, char **argv);
