@@ -20,7 +20,7 @@ add_executable(holdfast_cli
   help.c
   holder.c
   job.c
-  look.c
+  admin.c
   ls.c
   main.c
   nested.c
@@ -30,7 +30,7 @@ add_executable(holdfast_cli
   schema.c
   secret.c
   show.c
-  signals.c
+  signals.c store.c
   supervise.c
   table.c
   terminal.c

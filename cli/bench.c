@@ -18,10 +18,9 @@
 #include "duration.h"
 #include "exit.h"
 #include "help.h"
-#include "holder.h"
 #include "log.h"
-#include "look.h"
 #include "secret.h"
+#include "store.h"
 #include "subcommands.h"
 #include "table.h"
 
@@ -70,7 +69,7 @@ static int take_option(struct plan *plan, int option)
 {
     switch (option) {
     case 'S':
-        return look_store("bench", &plan->url);
+        return store_parse_option("bench", &plan->url);
     case 's':
         return read_duration("--seconds", SECONDS_MIN_MS, SECONDS_MAX_MS, "1s to 1h", &plan->seconds_ms);
     case 'T':
@@ -165,8 +164,8 @@ static void row_for_people(struct table *table, const struct bench_row *row)
         span(row->median_ns),
         span(row->p99_ns),
         isnan(row->per_second) ? strdup(dash()) : decimal(row->per_second, row->per_second < 100 ? 1 : 0),
-        row->count < 0 ? strdup(dash()) : look_number(row->count),
-        look_text(row->remark, strlen(row->remark), false),
+        row->count < 0 ? strdup(dash()) : cell_number(row->count),
+        cell_text(row->remark, strlen(row->remark), false),
     };
 
     table_row(table, cells);
@@ -174,10 +173,10 @@ static void row_for_people(struct table *table, const struct bench_row *row)
 
 static void row_for_programs(struct table *table, const struct bench_row *row)
 {
-    char *remark = look_text(row->remark, strlen(row->remark), true);
+    char *remark = cell_text(row->remark, strlen(row->remark), true);
     char *cells[COUNT(keys)] = {
         strdup(row->scenario),
-        row->count < 0 ? NULL : look_number(row->count),
+        row->count < 0 ? NULL : cell_number(row->count),
         decimal(row->median_ns / 1000, 3),
         decimal(row->p99_ns / 1000, 3),
         decimal(row->per_second, 1),
@@ -253,7 +252,7 @@ static bool run_all(struct bench *bench, const struct plan *plan, struct table *
 
 static void announce(const struct bench *bench, const struct plan *plan)
 {
-    char *store = holder_store(bench->client);
+    char *store = store_describe(bench->client);
 
     log_message("this loads store %s for about %" PRId64
                 " s; the names, up to 1,000 at once, begin with '%s' and go again",

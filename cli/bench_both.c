@@ -21,7 +21,7 @@
 #include "secret.h"
 
 #define LONG_MS 600000 /* for waits that end by cancellation */
-#define LOOK_NS 200000
+#define POLL_NS 200000
 #define SETTLE_NS 2000000
 #define HERD 25 /* threads per process */
 #define WAITERS 20
@@ -43,7 +43,7 @@ static bool waits_for(const struct bench *bench, const atomic_uint_fast64_t *cou
     while (atomic_load(count) < least) {
         if (bench_is_ended(bench))
             return false;
-        bench_sleep_ns(LOOK_NS);
+        bench_sleep_ns(POLL_NS);
     }
     return true;
 }
@@ -53,7 +53,7 @@ static bool waits_for_turn(const struct bench *bench, int turn)
     while (atomic_load(&bench->page->turn) != turn) {
         if (bench_is_ended(bench))
             return false;
-        bench_sleep_ns(LOOK_NS);
+        bench_sleep_ns(POLL_NS);
     }
     return true;
 }

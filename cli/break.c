@@ -6,12 +6,13 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "admin.h"
 #include "exit.h"
 #include "help.h"
 #include "holder.h"
 #include "log.h"
-#include "look.h"
 #include "secret.h"
+#include "store.h"
 #include "subcommands.h"
 #include "text.h"
 
@@ -87,7 +88,7 @@ static int break_shown(hf_client *client, const char *name, const struct questio
     return -1;
 }
 
-static int ask_and_break(hf_client *client, const struct look_options *options, const char *shown, const char *store,
+static int ask_and_break(hf_client *client, const struct admin_options *options, const char *shown, const char *store,
                          int64_t *removed)
 {
     struct question question = {.claim = options->claim, .polite = options->polite};
@@ -108,7 +109,7 @@ static int ask_and_break(hf_client *client, const struct look_options *options, 
     return code;
 }
 
-static int break_named(hf_client *client, const struct look_options *options, const char *shown, const char *store)
+static int break_named(hf_client *client, const struct admin_options *options, const char *shown, const char *store)
 {
     hf_error err;
     int64_t  removed = 0;
@@ -125,9 +126,9 @@ static int break_named(hf_client *client, const struct look_options *options, co
     return CODE_OK;
 }
 
-static int break_it(hf_client *client, const struct look_options *options)
+static int break_it(hf_client *client, const struct admin_options *options)
 {
-    char *shown = text_show(options->operand, strlen(options->operand)), *store = holder_store(client);
+    char *shown = text_show(options->operand, strlen(options->operand)), *store = store_describe(client);
     int   code = CODE_SYSTEM;
 
     if (shown != NULL && store != NULL)
@@ -141,16 +142,16 @@ static int break_it(hf_client *client, const struct look_options *options)
 
 int break_main(int argc, char **argv)
 {
-    struct look_options options;
-    hf_client          *client = NULL;
-    int                 code = look_parse(&options, argc, argv, "cyp", help_break);
+    struct admin_options options;
+    hf_client           *client = NULL;
+    int                  code = admin_parse(&options, argc, argv, "cyp", help_break);
 
     if (code < 0 && options.operand == NULL)
         code = log_usage("break", "the NAME of the lock is missing");
     if (code < 0 && !options.yes && !isatty(STDIN_FILENO))
         code = log_usage("break", "without a terminal to ask on, --yes is needed");
     if (code < 0)
-        code = look_open(&client, &options);
+        code = admin_open(&client, &options);
     secret_free(options.store);
     if (code >= 0)
         return code;

@@ -19,9 +19,9 @@
 #include "text.h"
 
 #define FIRST_US INT64_C(300000) /* short waits show nothing */
-#define LOOK_US INT64_C(2000000)
+#define REDRAW_US INT64_C(2000000)
 #define STORE_US INT64_C(1000000)
-#define SILENT_LOOKS 2 /* failed checks before an outage is reported: a single reply may be lost */
+#define OUTAGE_CHECKS 2 /* failed checks before an outage is reported: a single reply may be lost */
 
 struct view {
     hf_holder holder;
@@ -42,7 +42,7 @@ static bool view_entry(const hf_entry *entry, void *arg)
     return true;
 }
 
-static void look(struct display *display)
+static void query_holder(struct display *display)
 {
     struct view view = {0};
     hf_error    err;
@@ -104,15 +104,15 @@ void display_begin(struct display *display, hf_client *client, const char *name,
 }
 
 /* Reports the start and end of an outage. Reads the client's statistics, and sends nothing to the store. */
-static void look_at_store(struct display *display, int64_t now)
+static void check_store(struct display *display, int64_t now)
 {
     hf_snapshot stats = {.size = sizeof(stats)};
-    bool        told = display->silent >= SILENT_LOOKS;
+    bool        told = display->silent >= OUTAGE_CHECKS;
 
     display->store_us = now + STORE_US;
     hf_stats(display->client, &stats);
     display->silent = stats.unanswered > 0 ? display->silent + 1 : 0;
-    if (told == (display->silent >= SILENT_LOOKS))
+    if (told == (display->silent >= OUTAGE_CHECKS))
         return;
     if (display->drawn)
         log_raw("\r\033[K");
@@ -124,7 +124,7 @@ static void look_at_store(struct display *display, int64_t now)
 static void show(struct display *display)
 {
     if (display->silent == 0)
-        look(display);
+        query_holder(display);
     if (display->once) {
         char *text = line(display);
         if (text != NULL)
@@ -137,7 +137,7 @@ static void show(struct display *display)
     if (log_flush(0))
         draw(display);
     display->drawn = true;
-    display->next_us = guardian_now_us() + LOOK_US;
+    display->next_us = guardian_now_us() + REDRAW_US;
 }
 
 int display_tick(struct display *display)
@@ -145,7 +145,7 @@ int display_tick(struct display *display)
     int64_t now = guardian_now_us();
 
     if (now >= display->store_us)
-        look_at_store(display, now);
+        check_store(display, now);
     if (now >= display->next_us)
         show(display);
     int64_t next = display->next_us < display->store_us ? display->next_us : display->store_us;

@@ -4,12 +4,12 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "admin.h"
 #include "exit.h"
 #include "help.h"
-#include "holder.h"
 #include "log.h"
-#include "look.h"
 #include "secret.h"
+#include "store.h"
 #include "subcommands.h"
 #include "table.h"
 
@@ -39,8 +39,8 @@ static bool add(const hf_finding *finding, void *arg)
     bool                json = examination->json;
     char               *cells[COUNT] = {
                       strdup(severity_name(finding->severity, json)),
-                      look_text(finding->topic, strnlen(finding->topic, sizeof(finding->topic)), json),
-                      look_text(finding->text, strnlen(finding->text, sizeof(finding->text)), json),
+                      cell_text(finding->topic, strnlen(finding->topic, sizeof(finding->topic)), json),
+                      cell_text(finding->text, strnlen(finding->text, sizeof(finding->text)), json),
     };
 
     examination->found++;
@@ -63,7 +63,7 @@ static int examine(hf_client *client, struct examination *examination)
         return log_error(&err);
     if (examination->dangers == 0)
         return CODE_OK;
-    char *store = holder_store(client);
+    char *store = store_describe(client);
     log_message("%lld finding%s locks in store %s", (long long)examination->dangers,
                 examination->dangers == 1 ? " endangers" : "s endanger", store != NULL ? store : "?");
     free(store);
@@ -72,15 +72,15 @@ static int examine(hf_client *client, struct examination *examination)
 
 int doctor_main(int argc, char **argv)
 {
-    struct look_options options;
-    hf_client          *client = NULL;
-    int                 code = look_parse(&options, argc, argv, "j", help_doctor);
-    struct examination  examination = {.json = options.json};
+    struct admin_options options;
+    hf_client           *client = NULL;
+    int                  code = admin_parse(&options, argc, argv, "j", help_doctor);
+    struct examination   examination = {.json = options.json};
 
     if (code < 0 && options.operand != NULL)
         code = log_usage("doctor", "doctor takes no name: it examines the whole store");
     if (code < 0)
-        code = look_open(&client, &options);
+        code = admin_open(&client, &options);
     secret_free(options.store);
     if (code >= 0)
         return code;

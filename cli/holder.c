@@ -24,13 +24,6 @@ const char *holder_time(int64_t since_ms, char *text, size_t size)
     return text;
 }
 
-char *holder_store(const hf_client *client)
-{
-    const char *url = hf_client_url(client);
-
-    return text_show(url, strlen(url));
-}
-
 static char *show_field(const char *field, size_t size)
 {
     return text_show(field, strnlen(field, size));

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* Formats holders, stores and times for messages. */
+/* Formats holders and times for messages. */
 #ifndef CLI_HOLDER_H
 #define CLI_HOLDER_H
 
@@ -8,10 +8,6 @@
 /* Returns "by host:1234 (program, note) since 16:07:11" without the unknown parts, or NULL if out of memory. The
  * caller frees it. */
 char *holder_show(const hf_holder *holder);
-
-/* Returns the escaped store URL, or NULL if out of memory. The caller frees it. Messages include the URL because
- * each user has a separate default store. */
-char *holder_store(const hf_client *client);
 
 /* Formats a wall-clock time in the local zone: "16:07:11" for today, otherwise "2026-11-30 16:07:11". */
 const char *holder_time(int64_t since_ms, char *text, size_t size);

@@ -6,12 +6,11 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "admin.h"
 #include "duration.h"
 #include "exit.h"
 #include "help.h"
-#include "holder.h"
 #include "log.h"
-#include "look.h"
 #include "secret.h"
 #include "subcommands.h"
 #include "table.h"
@@ -32,18 +31,18 @@ static const struct table_column keys[] = {
 #define COUNT(array) (sizeof(array) / sizeof((array)[0]))
 
 struct listing {
-    const struct look_options *options;
-    struct table               table;
-    char                       name[HF_NAME_MAX + 1]; /* the current name */
-    size_t                     name_len;              /* 0: none yet */
-    int                        kind;
-    int64_t                    limit, held, waiting;
-    hf_holder                  holder; /* the first holder */
+    const struct admin_options *options;
+    struct table                table;
+    char                        name[HF_NAME_MAX + 1]; /* the current name */
+    size_t                      name_len;              /* 0: none yet */
+    int                         kind;
+    int64_t                     limit, held, waiting;
+    hf_holder                   holder; /* the first holder */
 };
 
 static char *field(const struct listing *listing, const char *text, size_t size)
 {
-    return look_text(text, strnlen(text, size), listing->options->json);
+    return cell_text(text, strnlen(text, size), listing->options->json);
 }
 
 static void row_for_people(struct listing *listing)
@@ -52,15 +51,15 @@ static void row_for_people(struct listing *listing)
     bool             held = listing->held > 0;
     char             text[40];
     char            *cells[COUNT(columns)] = {
-                   look_text(listing->name, listing->name_len, false),
-                   strdup(look_kind(listing->kind)),
-                   look_number(listing->held),
-                   look_number(listing->waiting),
+                   cell_text(listing->name, listing->name_len, false),
+                   strdup(kind_name(listing->kind)),
+                   cell_number(listing->held),
+                   cell_number(listing->waiting),
         held ? field(listing, holder->host, sizeof(holder->host)) : NULL,
-        held ? look_known(holder->pid) : NULL,
+        held ? cell_positive(holder->pid) : NULL,
         held ? field(listing, holder->program, sizeof(holder->program)) : NULL,
         held ? field(listing, holder->note, sizeof(holder->note)) : NULL,
-        held ? look_since(holder->since_ms) : NULL,
+        held ? cell_time(holder->since_ms) : NULL,
         held ? strdup(duration_show(holder->left_ms, text, sizeof(text))) : NULL,
     };
 
@@ -72,18 +71,18 @@ static void row_for_programs(struct listing *listing)
     const hf_holder *holder = &listing->holder;
     bool             held = listing->held > 0;
     char            *cells[COUNT(keys)] = {
-                   look_text(listing->name, listing->name_len, true),
+                   cell_text(listing->name, listing->name_len, true),
         text_is_whole(listing->name, listing->name_len) ? NULL : text_hex(listing->name, listing->name_len),
-                   strdup(look_kind(listing->kind)),
-        listing->kind == HF_KIND_SEMAPHORE ? look_number(listing->limit) : NULL,
-                   look_number(listing->held),
-                   look_number(listing->waiting),
+                   strdup(kind_name(listing->kind)),
+        listing->kind == HF_KIND_SEMAPHORE ? cell_number(listing->limit) : NULL,
+                   cell_number(listing->held),
+                   cell_number(listing->waiting),
         held ? field(listing, holder->host, sizeof(holder->host)) : NULL,
-        held ? look_known(holder->pid) : NULL,
+        held ? cell_positive(holder->pid) : NULL,
         held ? field(listing, holder->program, sizeof(holder->program)) : NULL,
         held ? field(listing, holder->note, sizeof(holder->note)) : NULL,
-        held ? look_known(holder->since_ms) : NULL,
-        held ? look_number(holder->left_ms) : NULL,
+        held ? cell_positive(holder->since_ms) : NULL,
+        held ? cell_number(holder->left_ms) : NULL,
     };
 
     table_row(&listing->table, cells);
@@ -160,13 +159,13 @@ static int list(hf_client *client, struct listing *listing)
 
 int ls_main(int argc, char **argv)
 {
-    struct look_options options;
-    hf_client          *client = NULL;
-    int                 code = look_parse(&options, argc, argv, "jn0", help_ls);
-    struct listing      listing = {.options = &options};
+    struct admin_options options;
+    hf_client           *client = NULL;
+    int                  code = admin_parse(&options, argc, argv, "jn0", help_ls);
+    struct listing       listing = {.options = &options};
 
     if (code < 0)
-        code = look_open(&client, &options);
+        code = admin_open(&client, &options);
     secret_free(options.store);
     if (code >= 0)
         return code;

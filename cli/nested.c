@@ -127,7 +127,7 @@ static bool excludes_us(struct search *search, const hf_entry *entry)
     return search->taken + (options->weight > 0 ? options->weight : 1) > options->permits;
 }
 
-static bool look_at(const hf_entry *entry, void *arg)
+static bool check_entry(const hf_entry *entry, void *arg)
 {
     struct search *search = arg;
 
@@ -144,6 +144,6 @@ pid_t nested_holder(hf_client *client, const struct run_options *options)
     if (search.count == 0)
         return 0;
     gethostname(search.host, sizeof(search.host) - 1);
-    hf_list(client, options->name, look_at, &search, NULL); /* on failure, the acquire reports the error */
+    hf_list(client, options->name, check_entry, &search, NULL); /* on failure, the acquire reports the error */
     return search.holder;
 }

@@ -14,7 +14,7 @@
 #include "exit.h"
 #include "help.h"
 #include "log.h"
-#include "look.h"
+#include "store.h"
 
 #define WATCHDOG_MS 30000 /* the library's default for --watchdog */
 #define DEFAULT_GRACE_MS 5000
@@ -178,7 +178,7 @@ static bool take_option(struct run_options *options, int option)
         options->verbose = true;
         return true;
     case OPTION_STORE:
-        return look_store("run", &options->store) < 0;
+        return store_parse_option("run", &options->store) < 0;
     case OPTION_FAIR:
         options->fair = true;
         return true;

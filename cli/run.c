@@ -15,9 +15,9 @@
 #include "exit.h"
 #include "holder.h"
 #include "log.h"
-#include "look.h"
 #include "nested.h"
 #include "secret.h"
+#include "store.h"
 #include "subcommands.h"
 #include "text.h"
 
@@ -124,8 +124,8 @@ static int open_store(struct run *run, struct outcome *outcome)
     if (signals_is_end(ended_by))
         return run_ended(run, outcome, ended_by);
     if (status != HF_OK)
-        return look_refused(&err, removed);
-    run->store = holder_store(run->client);
+        return store_log_open_error(&err, removed);
+    run->store = store_describe(run->client);
     return run->store != NULL ? -1 : log_errno("cannot start");
 }
 

@@ -4,13 +4,13 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "admin.h"
 #include "duration.h"
 #include "exit.h"
 #include "help.h"
-#include "holder.h"
 #include "log.h"
-#include "look.h"
 #include "secret.h"
+#include "store.h"
 #include "subcommands.h"
 #include "table.h"
 #include "text.h"
@@ -38,7 +38,7 @@ struct showing {
 
 static char *field(const struct showing *showing, const char *text, size_t size)
 {
-    return look_text(text, strnlen(text, size), showing->json);
+    return cell_text(text, strnlen(text, size), showing->json);
 }
 
 static char *state(const hf_entry *entry)
@@ -57,14 +57,14 @@ static void row_for_people(struct showing *showing, const hf_entry *entry)
     char            *cells[COUNT(columns)] = {
                    field(showing, entry->claim, sizeof(entry->claim)),
                    state(entry),
-                   strdup(look_mode(entry->mode)),
-        entry->mode == HF_MODE_COUNTED ? look_number(entry->weight) : NULL,
-        entry->held && entry->fence > 0 ? look_number(entry->fence) : NULL,
+                   strdup(mode_name(entry->mode)),
+        entry->mode == HF_MODE_COUNTED ? cell_number(entry->weight) : NULL,
+        entry->held && entry->fence > 0 ? cell_number(entry->fence) : NULL,
                    field(showing, holder->host, sizeof(holder->host)),
-                   look_known(holder->pid),
+                   cell_positive(holder->pid),
                    field(showing, holder->program, sizeof(holder->program)),
                    field(showing, holder->note, sizeof(holder->note)),
-                   look_since(holder->since_ms),
+                   cell_time(holder->since_ms),
                    strdup(duration_show(holder->left_ms, text, sizeof(text))),
     };
 
@@ -77,18 +77,18 @@ static void row_for_programs(struct showing *showing, const hf_entry *entry)
     char            *cells[COUNT(keys)] = {
                    field(showing, entry->claim, sizeof(entry->claim)),
                    strdup(entry->held ? "held" : "waiting"),
-        entry->held ? NULL : look_number(entry->place),
-                   strdup(look_kind(entry->kind)),
-                   strdup(look_mode(entry->mode)),
-                   look_number(entry->weight),
-        entry->kind == HF_KIND_SEMAPHORE ? look_number(entry->limit) : NULL,
-        entry->held && entry->fence > 0 ? look_number(entry->fence) : NULL,
+        entry->held ? NULL : cell_number(entry->place),
+                   strdup(kind_name(entry->kind)),
+                   strdup(mode_name(entry->mode)),
+                   cell_number(entry->weight),
+        entry->kind == HF_KIND_SEMAPHORE ? cell_number(entry->limit) : NULL,
+        entry->held && entry->fence > 0 ? cell_number(entry->fence) : NULL,
                    field(showing, holder->host, sizeof(holder->host)),
-                   look_known(holder->pid),
+                   cell_positive(holder->pid),
                    field(showing, holder->program, sizeof(holder->program)),
                    field(showing, holder->note, sizeof(holder->note)),
-                   look_known(holder->since_ms),
-                   look_number(holder->left_ms),
+                   cell_positive(holder->since_ms),
+                   cell_number(holder->left_ms),
     };
 
     table_row(&showing->table, cells);
@@ -113,7 +113,7 @@ static int show(hf_client *client, const char *name, struct showing *showing)
     if (hf_list(client, name, add, showing, &err) != HF_OK)
         return log_error(&err);
     if (showing->seen == 0 && !showing->json) {
-        char *shown = text_show(name, strlen(name)), *store = holder_store(client);
+        char *shown = text_show(name, strlen(name)), *store = store_describe(client);
         printf("%s is idle in store %s\n", shown != NULL ? shown : "it", store != NULL ? store : "?");
         free(shown);
         free(store);
@@ -128,15 +128,15 @@ static int show(hf_client *client, const char *name, struct showing *showing)
 
 int show_main(int argc, char **argv)
 {
-    struct look_options options;
-    hf_client          *client = NULL;
-    int                 code = look_parse(&options, argc, argv, "j", help_show);
-    struct showing      showing = {.json = options.json};
+    struct admin_options options;
+    hf_client           *client = NULL;
+    int                  code = admin_parse(&options, argc, argv, "j", help_show);
+    struct showing       showing = {.json = options.json};
 
     if (code < 0 && options.operand == NULL)
         code = log_usage("show", "the NAME of the lock is missing");
     if (code < 0)
-        code = look_open(&client, &options);
+        code = admin_open(&client, &options);
     secret_free(options.store);
     if (code >= 0)
         return code;

@@ -15,7 +15,7 @@
 #include "log.h"
 #include "run.h"
 
-#define LOOK_MOST_MS 5000
+#define POLL_MAX_MS 5000
 #define RETRY_MS 10 /* retry interval while the guardian's socket is full */
 
 struct watch {
@@ -100,7 +100,7 @@ static void force(struct watch *watch)
 }
 
 /* Checks the lock and acts on a loss or expiry. The message comes last, so that it delays nothing. */
-static void look(struct watch *watch, bool lost)
+static void check_lock(struct watch *watch, bool lost)
 {
     struct run *run = watch->run;
     int64_t     left_ms = publish(run);
@@ -205,8 +205,8 @@ static int sleep_ms(const struct watch *watch)
     int64_t span = options_span_ms(&watch->run->options) / 8;
     int64_t forced = (watch->force_us - guardian_now_us()) / 1000 + 1;
 
-    if (span > LOOK_MOST_MS || watch->lost)
-        span = LOOK_MOST_MS;
+    if (span > POLL_MAX_MS || watch->lost)
+        span = POLL_MAX_MS;
     if (watch->lost && !watch->told)
         span = RETRY_MS;
     if (forced < 1)
@@ -228,7 +228,7 @@ void run_supervise(struct run *run, struct outcome *outcome)
     guardian_begin(&run->guardian);
     while (!watch.ended) {
         poll(fds, 3, sleep_ms(&watch));
-        look(&watch, fds[2].revents != 0);
+        check_lock(&watch, fds[2].revents != 0);
         guardian_reap_others(&run->guardian);
         if (watch.lost)
             fds[2].fd = -1;

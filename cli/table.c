@@ -2,11 +2,16 @@
 /* A thin layer over libsmartcols. Its escaping is turned off, because callers have already escaped the cells. */
 #include "table.h"
 
+#include <inttypes.h>
 #include <libsmartcols.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <unistd.h>
+
+#include "holder.h"
+#include "text.h"
 
 #define PROSE_MIN 30 /* minimum width in columns */
 
@@ -108,4 +113,30 @@ void table_end(struct table *table)
 {
     scols_unref_table(table->scols);
     table->scols = NULL;
+}
+
+char *cell_text(const char *bytes, size_t length, bool json)
+{
+    if (length == 0)
+        return NULL;
+    return json ? text_utf8(bytes, length) : text_show(bytes, length);
+}
+
+char *cell_number(int64_t number)
+{
+    char *text;
+
+    return asprintf(&text, "%" PRId64, number) < 0 ? NULL : text;
+}
+
+char *cell_positive(int64_t number)
+{
+    return number > 0 ? cell_number(number) : NULL;
+}
+
+char *cell_time(int64_t since_ms)
+{
+    char text[40];
+
+    return since_ms > 0 ? strdup(holder_time(since_ms, text, sizeof(text))) : NULL;
 }

@@ -5,6 +5,7 @@
 
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
 
 /* TABLE_PROSE is for the last column, and is word-wrapped on a terminal. */
 enum table_type { TABLE_TEXT, TABLE_NUMBER, TABLE_PROSE };
@@ -29,5 +30,11 @@ void table_row(struct table *table, char **cells);
 /* Prints to standard output. Returns false on failure. */
 bool table_print(struct table *table);
 void table_end(struct table *table);
+
+/* Each returns an allocated cell, or NULL for an empty one. Text is escaped for JSON or for a terminal. */
+char *cell_text(const char *bytes, size_t length, bool json);
+char *cell_number(int64_t number);
+char *cell_positive(int64_t number); /* empty for 0, which means unknown */
+char *cell_time(int64_t since_ms);
 
 #endif

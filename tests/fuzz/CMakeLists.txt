@@ -37,7 +37,7 @@ if(MARIADB_FOUND AND POSTGRES_FOUND)
 endif()
 
 # The command's parsers and formatters, without the code that starts processes.
-set(HF_FUZZ_LINE duration.c help.c holder.c look.c options.c secret.c text.c)
+set(HF_FUZZ_LINE duration.c help.c holder.c admin.c options.c secret.c store.c text.c)
 list(TRANSFORM HF_FUZZ_LINE PREPEND ${PROJECT_SOURCE_DIR}/cli/)
 hf_fuzz(line 2000 LIBS Holdfast::holdfast SOURCES ${HF_FUZZ_LINE})
 foreach(prefix fuzz libfuzz)

@@ -12,13 +12,13 @@
 #include <string.h>
 #include <wchar.h>
 
+#include "admin.h"
 #include "duration.h"
 #include "exit.h"
 #include "fuzz/fuzz.h"
 #include "help.h"
 #include "holder.h"
 #include "log.h"
-#include "look.h"
 #include "options.h"
 #include "secret.h"
 #include "text.h"
@@ -147,10 +147,10 @@ static void check_run(words *w)
     secret_free(o.store);
 }
 
-static void check_look(words *w, const char *allowed, void (*help)(void))
+static void check_admin(words *w, const char *allowed, void (*help)(void))
 {
-    struct look_options o;
-    int                 code = look_parse(&o, w->argc, w->argv, allowed, help);
+    struct admin_options o;
+    int                  code = admin_parse(&o, w->argc, w->argv, allowed, help);
 
     check_code(code);
     if (code == -1) {
@@ -171,20 +171,20 @@ static void check_subcommand(uint8_t choice, const uint8_t *data, size_t size)
     static const struct {
         const char *subcommand, *allowed;
         void (*help)(void);
-    } looks[] = {
+    } admin[] = {
         {"ls", "jn0", help_ls}, {"show", "j", help_show}, {"break", "cyp", help_break}, {"doctor", "j", help_doctor}};
-    static const size_t count = sizeof looks / sizeof looks[0];
+    static const size_t count = sizeof admin / sizeof admin[0];
     FILE               *out = stdout, *err = stderr;
     size_t              which = choice % (count + 4);
     words               w, before;
 
-    words_make(&w, which < count ? looks[which].subcommand : "run", data, size);
+    words_make(&w, which < count ? admin[which].subcommand : "run", data, size);
     before = w;
     optind = 0; /* resets GNU getopt */
     message_count = 0;
     stdout = stderr = nowhere;
     if (which < count)
-        check_look(&w, looks[which].allowed, looks[which].help);
+        check_admin(&w, admin[which].allowed, admin[which].help);
     else
         check_run(&w);
     stdout = out;

@@ -1,18 +1,15 @@
 /* SPDX-License-Identifier: MIT */
 /* Parses the options of the administrative subcommands, and opens their client. */
-#include "look.h"
+#include "admin.h"
 
 #include <getopt.h>
-#include <inttypes.h>
-#include <stdio.h>
 #include <string.h>
 
 #include "duration.h"
 #include "exit.h"
-#include "holder.h"
 #include "log.h"
 #include "secret.h"
-#include "text.h"
+#include "store.h"
 
 #define TIMEOUT_MIN_MS 10 /* the library's bounds */
 #define TIMEOUT_MAX_MS 600000
@@ -25,7 +22,7 @@ static const struct option longs[] = {
     {"help", no_argument, NULL, 'h'},          {NULL, 0, NULL, 0},
 };
 
-static int take_timeout(struct look_options *options)
+static int take_timeout(struct admin_options *options)
 {
     if (duration_parse(optarg, &options->timeout_ms) && options->timeout_ms >= TIMEOUT_MIN_MS &&
         options->timeout_ms <= TIMEOUT_MAX_MS)
@@ -33,25 +30,14 @@ static int take_timeout(struct look_options *options)
     return log_usage(options->subcommand, "--timeout takes a duration from 10ms to 10m, not '%s'", optarg);
 }
 
-/* An empty URL usually comes from an unset shell variable. The library would open the local default store, and
- * machines would not exclude each other. */
-int look_store(const char *subcommand, char **store)
-{
-    if (*optarg == '\0')
-        return log_usage(subcommand, "the URL after --store is empty");
-    secret_free(*store);
-    *store = secret_take(optarg);
-    return *store != NULL ? -1 : CODE_SYSTEM;
-}
-
-static int take_option(struct look_options *options, int option, const char *allowed, void (*help)(void))
+static int take_option(struct admin_options *options, int option, const char *allowed, void (*help)(void))
 {
     if (option == 'h') {
         help();
         return CODE_OK;
     }
     if (option == 'S')
-        return look_store(options->subcommand, &options->store);
+        return store_parse_option(options->subcommand, &options->store);
     if (option == 'T')
         return take_timeout(options);
     if (option == '?')
@@ -68,11 +54,11 @@ static int take_option(struct look_options *options, int option, const char *all
     return -1;
 }
 
-int look_parse(struct look_options *options, int argc, char **argv, const char *allowed, void (*help)(void))
+int admin_parse(struct admin_options *options, int argc, char **argv, const char *allowed, void (*help)(void))
 {
     int option;
 
-    *options = (struct look_options){.subcommand = argv[0]};
+    *options = (struct admin_options){.subcommand = argv[0]};
     while ((option = getopt_long(argc, argv, "h", longs, NULL)) != -1) {
         int code = take_option(options, option, allowed, help);
         if (code >= 0)
@@ -84,18 +70,7 @@ int look_parse(struct look_options *options, int argc, char **argv, const char *
     return -1;
 }
 
-int look_refused(const hf_error *err, bool removed)
-{
-    int code = log_error(err);
-
-    if (removed && (err->status == HF_EREFUSED || err->status == HF_EINVALID))
-        log_message(
-            "the outer 'holdfast run' keeps the store's password from its command: for a holdfast in there, write the "
-            "password into a file and name the file in the URL (see the store's page)");
-    return code;
-}
-
-int look_open(hf_client **client, struct look_options *options)
+int admin_open(hf_client **client, struct admin_options *options)
 {
     hf_error err;
     char    *inherited = secret_take_environment();
@@ -113,41 +88,15 @@ int look_open(hf_client **client, struct look_options *options)
     status = hf_open(client, url, HF_CLIENT_OPTIONS(.server_timeout_ms = options->timeout_ms), &err);
     secret_forget_environment();
     secret_free(url);
-    return status == HF_OK ? -1 : look_refused(&err, removed);
+    return status == HF_OK ? -1 : store_log_open_error(&err, removed);
 }
 
-char *look_text(const char *bytes, size_t length, bool json)
-{
-    if (length == 0)
-        return NULL;
-    return json ? text_utf8(bytes, length) : text_show(bytes, length);
-}
-
-char *look_number(int64_t number)
-{
-    char *text;
-
-    return asprintf(&text, "%" PRId64, number) < 0 ? NULL : text;
-}
-
-char *look_known(int64_t number)
-{
-    return number > 0 ? look_number(number) : NULL;
-}
-
-char *look_since(int64_t since_ms)
-{
-    char text[40];
-
-    return since_ms > 0 ? strdup(holder_time(since_ms, text, sizeof(text))) : NULL;
-}
-
-const char *look_kind(int kind)
+const char *kind_name(int kind)
 {
     return kind == HF_KIND_MUTEX ? "mutex" : kind == HF_KIND_RW ? "rw" : kind == HF_KIND_SEMAPHORE ? "semaphore" : "?";
 }
 
-const char *look_mode(int mode)
+const char *mode_name(int mode)
 {
     return mode == HF_MODE_EXCLUSIVE ? "exclusive"
            : mode == HF_MODE_SHARED  ? "shared"

@@ -1,0 +1,20 @@
+/* SPDX-License-Identifier: MIT */
+/* The store URL on the command line and in messages. */
+#ifndef CLI_STORE_H
+#define CLI_STORE_H
+
+#include <stdbool.h>
+
+#include <holdfast.h>
+
+/* Moves getopt's current argument, the value of --store, into *store. Returns -1 to continue, or an exit code. */
+int store_parse_option(const char *subcommand, char **store);
+
+/* Logs why the store could not be opened, and returns the exit code. `removed` is from secret_was_removed(). */
+int store_log_open_error(const hf_error *err, bool removed);
+
+/* Returns the escaped store URL, or NULL if out of memory. The caller frees it. Messages include the URL because
+ * each user has a separate default store. */
+char *store_describe(const hf_client *client);
+
+#endif
