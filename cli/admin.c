@@ -14,7 +14,7 @@
 #define TIMEOUT_MIN_MS 10 /* the library's bounds */
 #define TIMEOUT_MAX_MS 600000
 
-static const struct option longs[] = {
+static const struct option long_options[] = {
     {"json", no_argument, NULL, 'j'},          {"names", no_argument, NULL, 'n'},
     {"null", no_argument, NULL, '0'},          {"claim", required_argument, NULL, 'c'},
     {"yes", no_argument, NULL, 'y'},           {"store", required_argument, NULL, 'S'},
@@ -22,7 +22,7 @@ static const struct option longs[] = {
     {"help", no_argument, NULL, 'h'},          {NULL, 0, NULL, 0},
 };
 
-static int take_timeout(struct admin_options *options)
+static int parse_timeout(struct admin_options *options)
 {
     if (duration_parse(optarg, &options->timeout_ms) && options->timeout_ms >= TIMEOUT_MIN_MS &&
         options->timeout_ms <= TIMEOUT_MAX_MS)
@@ -30,7 +30,7 @@ static int take_timeout(struct admin_options *options)
     return log_usage(options->subcommand, "--timeout takes a duration from 10ms to 10m, not '%s'", optarg);
 }
 
-static int take_option(struct admin_options *options, int option, const char *allowed, void (*help)(void))
+static int parse_option(struct admin_options *options, int option, const char *allowed, void (*help)(void))
 {
     if (option == 'h') {
         help();
@@ -39,7 +39,7 @@ static int take_option(struct admin_options *options, int option, const char *al
     if (option == 'S')
         return store_parse_option(options->subcommand, &options->store);
     if (option == 'T')
-        return take_timeout(options);
+        return parse_timeout(options);
     if (option == '?')
         return log_help_hint(options->subcommand);
     if (strchr(allowed, option) == NULL)
@@ -59,8 +59,8 @@ int admin_parse(struct admin_options *options, int argc, char **argv, const char
     int option;
 
     *options = (struct admin_options){.subcommand = argv[0]};
-    while ((option = getopt_long(argc, argv, "h", longs, NULL)) != -1) {
-        int code = take_option(options, option, allowed, help);
+    while ((option = getopt_long(argc, argv, "h", long_options, NULL)) != -1) {
+        int code = parse_option(options, option, allowed, help);
         if (code >= 0)
             return code;
     }
@@ -80,13 +80,13 @@ int admin_open(hf_client **client, struct admin_options *options)
     if (url != inherited)
         secret_free(inherited);
     options->store = NULL;
-    if (options->polite && (url = secret_with(url, "break=polite")) == NULL) {
+    if (options->polite && (url = secret_append_parameter(url, "break=polite")) == NULL) {
         log_message("out of memory");
         return CODE_SYSTEM;
     }
     bool removed = secret_was_removed(url);
     status = hf_open(client, url, HF_CLIENT_OPTIONS(.server_timeout_ms = options->timeout_ms), &err);
-    secret_forget_environment();
+    secret_wipe_environment();
     secret_free(url);
     return status == HF_OK ? -1 : store_log_open_error(&err, removed);
 }

@@ -58,14 +58,14 @@ struct plan {
 
 /* ---- The command line ------------------------------------------------------------------------------------------- */
 
-static int read_duration(const char *option, int64_t least_ms, int64_t most_ms, const char *range, int64_t *ms)
+static int read_duration(const char *option, int64_t min_ms, int64_t max_ms, const char *range, int64_t *ms)
 {
-    if (duration_parse(optarg, ms) && *ms >= least_ms && *ms <= most_ms)
+    if (duration_parse(optarg, ms) && *ms >= min_ms && *ms <= max_ms)
         return -1;
     return log_usage("bench", "%s takes a duration from %s, not '%s'", option, range, optarg);
 }
 
-static int take_option(struct plan *plan, int option)
+static int parse_option(struct plan *plan, int option)
 {
     switch (option) {
     case 'S':
@@ -98,7 +98,7 @@ static int choose(struct plan *plan, const char *name)
 
 static int parse(struct plan *plan, int argc, char **argv)
 {
-    static const struct option longs[] = {
+    static const struct option long_options[] = {
         {"store", required_argument, NULL, 'S'},   {"seconds", required_argument, NULL, 's'},
         {"timeout", required_argument, NULL, 'T'}, {"json", no_argument, NULL, 'j'},
         {"help", no_argument, NULL, 'h'},          {NULL, 0, NULL, 0},
@@ -106,8 +106,8 @@ static int parse(struct plan *plan, int argc, char **argv)
     int option, code = -1;
 
     *plan = (struct plan){.seconds_ms = SECONDS_MS};
-    while (code < 0 && (option = getopt_long(argc, argv, "h", longs, NULL)) != -1)
-        code = take_option(plan, option);
+    while (code < 0 && (option = getopt_long(argc, argv, "h", long_options, NULL)) != -1)
+        code = parse_option(plan, option);
     for (int i = optind; code < 0 && i < argc; i++)
         code = choose(plan, argv[i]);
     for (size_t i = 0; i < SCENARIOS; i++) {
@@ -144,7 +144,7 @@ static const char *dash(void)
 }
 
 /* Formats a time with three significant digits and a suitable unit. */
-static char *span(double ns)
+static char *format_time(double ns)
 {
     static const char *const units[] = {"ns", "us", "ms", "s"};
     size_t                   unit = 0;
@@ -157,12 +157,12 @@ static char *span(double ns)
     return asprintf(&text, "%.*f %s", ns < 10 ? 2 : ns < 100 ? 1 : 0, ns, units[unit]) < 0 ? NULL : text;
 }
 
-static void row_for_people(struct table *table, const struct bench_row *row)
+static void add_text_row(struct table *table, const struct bench_row *row)
 {
     char *cells[COUNT(columns)] = {
         strdup(row->scenario),
-        span(row->median_ns),
-        span(row->p99_ns),
+        format_time(row->median_ns),
+        format_time(row->p99_ns),
         isnan(row->per_second) ? strdup(dash()) : decimal(row->per_second, row->per_second < 100 ? 1 : 0),
         row->count < 0 ? strdup(dash()) : cell_number(row->count),
         cell_text(row->remark, strlen(row->remark), false),
@@ -171,7 +171,7 @@ static void row_for_people(struct table *table, const struct bench_row *row)
     table_row(table, cells);
 }
 
-static void row_for_programs(struct table *table, const struct bench_row *row)
+static void add_json_row(struct table *table, const struct bench_row *row)
 {
     char *remark = cell_text(row->remark, strlen(row->remark), true);
     char *cells[COUNT(keys)] = {
@@ -183,8 +183,8 @@ static void row_for_programs(struct table *table, const struct bench_row *row)
         decimal(row->bytes, 0),
         decimal(row->attempts, 3),
         decimal(row->cpu_us, 1),
-        row->lacks ? NULL : remark,
-        row->lacks ? remark : NULL,
+        row->unsupported ? NULL : remark,
+        row->unsupported ? remark : NULL,
     };
 
     table_row(table, cells);
@@ -201,7 +201,7 @@ static void on_signal(int number)
     atomic_store(&page->stop, true);
 }
 
-static void heed_signals(void)
+static void install_signal_handlers(void)
 {
     static const int ours[] = {SIGINT, SIGTERM, SIGHUP, SIGQUIT};
     struct sigaction action = {.sa_handler = on_signal}, before;
@@ -214,7 +214,7 @@ static void heed_signals(void)
 static void show_progress(const struct bench_scenario *scenario, int number, int all)
 {
     if (isatty(STDERR_FILENO))
-        fprintf(stderr, "\r\033[K[%d/%d] %s: %s", number, all, scenario->name, scenario->what);
+        fprintf(stderr, "\r\033[K[%d/%d] %s: %s", number, all, scenario->name, scenario->label);
 }
 
 static void end_progress(void)
@@ -245,7 +245,7 @@ static bool run_all(struct bench *bench, const struct plan *plan, struct table *
         atomic_store(&bench->page->over, false);
         if (!scenarios[i].run(bench, &row))
             return false;
-        (plan->json ? row_for_programs : row_for_people)(table, &row);
+        (plan->json ? add_json_row : add_text_row)(table, &row);
     }
     return true;
 }
@@ -261,7 +261,7 @@ static void announce(const struct bench *bench, const struct plan *plan)
 }
 
 /* Logs why the benchmark ended early, and returns the exit code. */
-static int code_of_end(const struct bench *bench)
+static int report_early_end(const struct bench *bench)
 {
     hf_error unknown = {.status = HF_EEXHAUSTED,
                         .text = "there was too little time for one figure; give more --seconds"};
@@ -272,7 +272,7 @@ static int code_of_end(const struct bench *bench)
     }
     if (!atomic_load(&bench->page->failed))
         return log_error(&unknown);
-    for (int i = 0; i < 1000 && !atomic_load(&bench->page->told); i++)
+    for (int i = 0; i < 1000 && !atomic_load(&bench->page->error_ready); i++)
         bench_sleep_ns(1000000);
     if (bench->page->error.status > 0) {
         log_message("a lock of the bench's own was not to be had or to be kept: %s", bench->page->error.text);
@@ -291,10 +291,10 @@ static int run_and_print(struct bench *bench, const struct plan *plan)
         log_message("out of memory");
         return CODE_SYSTEM;
     }
-    bool whole = run_all(bench, plan, &table) && ended_by == 0;
+    bool ok = run_all(bench, plan, &table) && ended_by == 0;
     end_progress();
-    if (!whole) {
-        code = code_of_end(bench);
+    if (!ok) {
+        code = report_early_end(bench);
     } else if (!table_print(&table)) {
         log_message("cannot print the figures");
         code = CODE_SYSTEM;
@@ -310,10 +310,10 @@ static int bench_store(struct bench *bench, const struct plan *plan)
         hf_open(&bench->client, plan->url,
                 HF_CLIENT_OPTIONS(.watchdog_ms = BENCH_WATCHDOG_MS, .server_timeout_ms = plan->timeout_ms), &err);
 
-    secret_forget_environment();
+    secret_wipe_environment();
     if (status != HF_OK)
         return log_error(&err);
-    bench->alone = strncmp(hf_client_url(bench->client), "memory:", 7) == 0;
+    bench->in_process = strncmp(hf_client_url(bench->client), "memory:", 7) == 0;
     announce(bench, plan);
     int code = run_and_print(bench, plan);
     if (hf_close(bench->client, BENCH_WAIT_MS) != HF_OK)
@@ -346,7 +346,7 @@ int bench_main(int argc, char **argv)
         code = CODE_SYSTEM;
     }
     if (code < 0) {
-        heed_signals();
+        install_signal_handlers();
         code = bench_store(&bench, &plan);
         bench_partner_end(&bench);
     }

@@ -30,25 +30,25 @@ struct bench_side {
 struct bench_page {
     atomic_bool          stop;   /* a signal arrived */
     atomic_bool          failed; /* `error` has the reason once `error_ready` is set */
-    atomic_bool          told;
+    atomic_bool          error_ready;
     hf_error             error;
-    atomic_bool          over;        /* the current scenario has ended */
-    atomic_int           turn;        /* last holder: 0 the main process, 1 the partner, -1 none yet */
-    atomic_uint_fast64_t asks[2];     /* number of waits that each process has started */
-    atomic_int_fast64_t  released_ns; /* when the last release began */
-    int64_t              settle_ns;   /* time allowed for a new waiter to reach the store's queue */
+    atomic_bool          over;             /* the current scenario has ended */
+    atomic_int           turn;             /* last holder: 0 the main process, 1 the partner, -1 none yet */
+    atomic_uint_fast64_t waits_started[2]; /* number of waits that each process has started */
+    atomic_int_fast64_t  released_ns;      /* when the last release began */
+    int64_t              settle_ns;        /* time allowed for a new waiter to reach the store's queue */
     struct bench_side    sides[2];
 };
 
 struct bench {
     hf_client         *client;
-    int                me; /* 0, or 1 for the partner */
+    int                side; /* 0, or 1 for the partner */
     struct bench_page *page;
     char               prefix[40]; /* prefix of every lock name */
     int64_t            budget_ns;  /* duration of the current scenario */
     int                channel;    /* socket to the other process, or -1 */
     pid_t              partner;
-    bool               alone; /* the store is in-process, so the partner cannot share it */
+    bool               in_process; /* the store is in-process, so the partner cannot share it */
 };
 
 /* The result of a scenario. Unknown values are NAN or -1. */
@@ -56,10 +56,10 @@ struct bench_row {
     const char *scenario;
     int64_t     count;
     double      median_ns, p99_ns, per_second;
-    double      bytes;    /* memory per held lock */
-    double      attempts; /* per hand-over, or per waiter and second */
-    double      cpu_us;   /* processor time per waiter and second */
-    bool        lacks;    /* the store cannot run the scenario; `remark` has the reason */
+    double      bytes;       /* memory per held lock */
+    double      attempts;    /* per hand-over, or per waiter and second */
+    double      cpu_us;      /* processor time per waiter and second */
+    bool        unsupported; /* the store cannot run the scenario; `remark` has the reason */
     char        remark[400];
 };
 
@@ -69,7 +69,7 @@ typedef bool bench_fn(struct bench *bench, struct bench_row *row);
 struct bench_scenario {
     const char *name;
     int         share; /* relative share of the total time */
-    const char *what;
+    const char *label;
     bench_fn   *run;
 };
 
@@ -90,7 +90,7 @@ bool bench_is_ended(const struct bench *bench);
 bool bench_fail(struct bench *bench, const hf_error *err);
 
 /* Builds a lock name with the prefix of this run. */
-const char *bench_name(const struct bench *bench, const char *what, size_t number, char *name, size_t size);
+const char *bench_name(const struct bench *bench, const char *label, size_t number, char *name, size_t size);
 
 void bench_sample(struct bench *bench, int64_t ns);
 void bench_samples_clear(struct bench *bench);
@@ -113,7 +113,7 @@ struct bench_thread {
 };
 
 /* Returns false after calling bench_fail(). The caller must call bench_threads_end() in either case. */
-bool bench_threads_start(struct bench *bench, struct bench_thread *threads, size_t count, const char *what, bool own,
+bool bench_threads_start(struct bench *bench, struct bench_thread *threads, size_t count, const char *label, bool own,
                          void (*run)(struct bench_thread *));
 
 /* Cancels the threads' waits until all have exited, and frees their handles. Setting page->over ends their loops. */

@@ -9,14 +9,14 @@
 
 #define WARM_UP 3
 #define INNER 100 /* re-entries per sample: a single one takes about as long as reading the clock */
-#define NAMES_MOST 1000
-#define RENEWED_MOST 200
+#define NAMES_MAX 1000
+#define RENEWED_MAX 200
 #define THREADS 8
 
 /* ---- Acquire and release ---------------------------------------------------------------------------------------- */
 
 /* Times one acquire and release. */
-static bool take_once(struct bench *bench, hf_lock *lock, int64_t *ns)
+static bool time_cycle(struct bench *bench, hf_lock *lock, int64_t *ns)
 {
     hf_error err;
     int64_t  begin = bench_now_ns();
@@ -27,17 +27,17 @@ static bool take_once(struct bench *bench, hf_lock *lock, int64_t *ns)
     return true;
 }
 
-static bool take_often(struct bench *bench, hf_lock *lock, struct bench_row *row)
+static bool time_cycles(struct bench *bench, hf_lock *lock, struct bench_row *row)
 {
     int64_t begin, end, ns;
 
     for (int i = 0; i < WARM_UP; i++)
-        if (!take_once(bench, lock, &ns))
+        if (!time_cycle(bench, lock, &ns))
             return false;
     bench_samples_clear(bench);
     begin = bench_now_ns();
     do {
-        if (bench_is_ended(bench) || !take_once(bench, lock, &ns))
+        if (bench_is_ended(bench) || !time_cycle(bench, lock, &ns))
             return false;
         bench_sample(bench, ns);
         end = bench_now_ns();
@@ -47,22 +47,22 @@ static bool take_often(struct bench *bench, hf_lock *lock, struct bench_row *row
 }
 
 /* An unsupported lock kind yields a row without results. Any other error is a failure. */
-static bool lacks(struct bench *bench, struct bench_row *row, int status, const hf_error *err)
+static bool unsupported(struct bench *bench, struct bench_row *row, int status, const hf_error *err)
 {
     if (status != HF_EUNSUPPORTED)
         return bench_fail(bench, err);
-    row->lacks = true;
+    row->unsupported = true;
     snprintf(row->remark, sizeof(row->remark), "%s", err->text);
     return true;
 }
 
-static bool take_kind(struct bench *bench, struct bench_row *row, int status, hf_lock *lock, const hf_error *err)
+static bool time_lock_kind(struct bench *bench, struct bench_row *row, int status, hf_lock *lock, const hf_error *err)
 {
     if (status != HF_OK)
-        return lacks(bench, row, status, err);
-    bool whole = take_often(bench, lock, row);
+        return unsupported(bench, row, status, err);
+    bool ok = time_cycles(bench, lock, row);
     hf_free(lock);
-    return whole;
+    return ok;
 }
 
 bool bench_mutex(struct bench *bench, struct bench_row *row)
@@ -72,7 +72,7 @@ bool bench_mutex(struct bench *bench, struct bench_row *row)
     hf_error err;
     int      status = hf_mutex(&lock, bench->client, bench_name(bench, "mutex", 0, name, sizeof(name)), NULL, &err);
 
-    return take_kind(bench, row, status, lock, &err);
+    return time_lock_kind(bench, row, status, lock, &err);
 }
 
 bool bench_fair(struct bench *bench, struct bench_row *row)
@@ -83,7 +83,7 @@ bool bench_fair(struct bench *bench, struct bench_row *row)
     int      status = hf_mutex(&lock, bench->client, bench_name(bench, "fair", 0, name, sizeof(name)),
                                HF_OPTIONS(.fair = true), &err);
 
-    return take_kind(bench, row, status, lock, &err);
+    return time_lock_kind(bench, row, status, lock, &err);
 }
 
 bool bench_reader(struct bench *bench, struct bench_row *row)
@@ -93,7 +93,7 @@ bool bench_reader(struct bench *bench, struct bench_row *row)
     hf_error err;
     int      status = hf_reader(&lock, bench->client, bench_name(bench, "reader", 0, name, sizeof(name)), NULL, &err);
 
-    return take_kind(bench, row, status, lock, &err);
+    return time_lock_kind(bench, row, status, lock, &err);
 }
 
 bool bench_semaphore(struct bench *bench, struct bench_row *row)
@@ -103,7 +103,7 @@ bool bench_semaphore(struct bench *bench, struct bench_row *row)
     hf_error err;
     int status = hf_semaphore(&lock, bench->client, bench_name(bench, "pool", 0, name, sizeof(name)), 10, NULL, &err);
 
-    return take_kind(bench, row, status, lock, &err);
+    return time_lock_kind(bench, row, status, lock, &err);
 }
 
 /* ---- Re-entry --------------------------------------------------------------------------------------------------- */
@@ -136,21 +136,21 @@ bool bench_reentry(struct bench *bench, struct bench_row *row)
 
     if (hf_mutex(&lock, bench->client, bench_name(bench, "reentry", 0, name, sizeof(name)), NULL, &err) != HF_OK)
         return bench_fail(bench, &err);
-    bool whole =
+    bool ok =
         hf_acquire(lock, BENCH_WAIT_MS, NULL, &err) == HF_OK ? reenter(bench, lock, row) : bench_fail(bench, &err);
     hf_free(lock); /* also releases the lock */
-    return whole;
+    return ok;
 }
 
 /* ---- Many names ------------------------------------------------------------------------------------------------- */
 
 struct held {
-    hf_lock *locks[NAMES_MOST];
+    hf_lock *locks[NAMES_MAX];
     size_t   count;
 };
 
 /* Acquires up to `max` locks. Stops after half of the time, because releasing them takes as long. */
-static bool hold_many(struct bench *bench, struct held *held, const char *what, size_t most)
+static bool hold_many(struct bench *bench, struct held *held, const char *label, size_t max)
 {
     int64_t  begin = bench_now_ns(), before = begin, now;
     char     name[80];
@@ -158,7 +158,7 @@ static bool hold_many(struct bench *bench, struct held *held, const char *what, 
 
     do {
         hf_lock **lock = &held->locks[held->count];
-        if (hf_mutex(lock, bench->client, bench_name(bench, what, held->count, name, sizeof(name)), NULL, &err) !=
+        if (hf_mutex(lock, bench->client, bench_name(bench, label, held->count, name, sizeof(name)), NULL, &err) !=
             HF_OK)
             return bench_fail(bench, &err);
         held->count++;
@@ -167,22 +167,22 @@ static bool hold_many(struct bench *bench, struct held *held, const char *what, 
         now = bench_now_ns();
         bench_sample(bench, now - before);
         before = now;
-    } while (held->count < most && now - begin < bench->budget_ns / 2 && !bench_is_ended(bench));
+    } while (held->count < max && now - begin < bench->budget_ns / 2 && !bench_is_ended(bench));
     return !bench_is_ended(bench);
 }
 
-static bool let_all_go(struct bench *bench, struct held *held)
+static bool release_all(struct bench *bench, struct held *held)
 {
-    bool     whole = true;
+    bool     ok = true;
     hf_error err;
 
     for (size_t i = 0; i < held->count; i++) {
-        if (whole && hf_release(held->locks[i], &err) != HF_OK)
-            whole = bench_fail(bench, &err);
+        if (ok && hf_release(held->locks[i], &err) != HF_OK)
+            ok = bench_fail(bench, &err);
         hf_free(held->locks[i]);
     }
     held->count = 0;
-    return whole;
+    return ok;
 }
 
 bool bench_names(struct bench *bench, struct bench_row *row)
@@ -195,7 +195,7 @@ bool bench_names(struct bench *bench, struct bench_row *row)
     bench_samples_clear(bench);
     double  before = bench_heap_bytes();
     int64_t begin = bench_now_ns();
-    bool    whole = hold_many(bench, held, "name", NAMES_MOST);
+    bool    ok = hold_many(bench, held, "name", NAMES_MAX);
     bench_summarise(bench, row, bench_now_ns() - begin);
     row->bytes = held->count > 0 ? (bench_heap_bytes() - before) / (double)held->count : NAN;
     if (!(row->bytes > 0)) /* the C library does not report it, or another allocator is in use */
@@ -203,9 +203,9 @@ bool bench_names(struct bench *bench, struct bench_row *row)
     else
         snprintf(row->remark, sizeof(row->remark), "%zu names held at once, %.0f bytes of memory each", held->count,
                  row->bytes);
-    whole = let_all_go(bench, held) && whole;
+    ok = release_all(bench, held) && ok;
     free(held);
-    return whole;
+    return ok;
 }
 
 /* ---- Renewal ---------------------------------------------------------------------------------------------------- */
@@ -228,7 +228,7 @@ static bool watch_renewal(struct bench *bench, const struct held *held, struct b
     return !bench_is_ended(bench);
 }
 
-static bool renew_often(struct bench *bench, hf_lock *lock, struct bench_row *row)
+static bool time_renewals(struct bench *bench, hf_lock *lock, struct bench_row *row)
 {
     int64_t  begin = bench_now_ns(), before = begin, now;
     hf_error err;
@@ -252,20 +252,20 @@ bool bench_renewal(struct bench *bench, struct bench_row *row)
 
     if (held == NULL)
         return bench_fail(bench, &err);
-    bool whole = hold_many(bench, held, "renewed", RENEWED_MOST) && watch_renewal(bench, held, row) &&
-                 renew_often(bench, held->locks[0], row);
-    whole = let_all_go(bench, held) && whole;
+    bool ok = hold_many(bench, held, "renewed", RENEWED_MAX) && watch_renewal(bench, held, row) &&
+              time_renewals(bench, held->locks[0], row);
+    ok = release_all(bench, held) && ok;
     free(held);
-    return whole;
+    return ok;
 }
 
 /* ---- Threads ---------------------------------------------------------------------------------------------------- */
 
-static void thread_takes(struct bench_thread *thread)
+static void thread_cycles(struct bench_thread *thread)
 {
     int64_t ns;
 
-    while (!bench_is_ended(thread->bench) && take_once(thread->bench, thread->lock, &ns))
+    while (!bench_is_ended(thread->bench) && time_cycle(thread->bench, thread->lock, &ns))
         bench_sample(thread->bench, ns);
 }
 
@@ -275,15 +275,15 @@ bool bench_threads(struct bench *bench, struct bench_row *row)
     int64_t             begin = bench_now_ns(), end;
 
     bench_samples_clear(bench);
-    bool whole = bench_threads_start(bench, threads, THREADS, "thread", true, thread_takes);
+    bool ok = bench_threads_start(bench, threads, THREADS, "thread", true, thread_cycles);
     do {
         bench_sleep_ns(10000000);
         end = bench_now_ns();
-    } while (whole && end - begin < bench->budget_ns && !bench_is_ended(bench));
-    whole = whole && !bench_is_ended(bench);
+    } while (ok && end - begin < bench->budget_ns && !bench_is_ended(bench));
+    ok = ok && !bench_is_ended(bench);
     atomic_store(&bench->page->over, true);
     bench_threads_end(threads, THREADS);
     bench_summarise(bench, row, end - begin);
     snprintf(row->remark, sizeof(row->remark), "%d threads, each with a name of its own", THREADS);
-    return whole && !atomic_load(&bench->page->failed);
+    return ok && !atomic_load(&bench->page->failed);
 }

@@ -26,21 +26,21 @@
 #define HERD 25 /* threads per process */
 #define WAITERS 20
 #define WAITERS_SETTLE_NS 300000000
-#define PATIENCE_NS INT64_C(15000000000)
+#define TIMEOUT_NS INT64_C(15000000000)
 
-enum part { PART_HANDOFF, PART_HERD, PART_HOLDER, PARTS };
+enum role { ROLE_HANDOFF, ROLE_HERD, ROLE_HOLDER, ROLES };
 
 /* A request to the partner. */
-struct order {
-    enum part part;
+struct request {
+    enum role role;
     int64_t   budget_ns;
 };
 
 /* ---- Hand-off --------------------------------------------------------------------------------------------------- */
 
-static bool waits_for(const struct bench *bench, const atomic_uint_fast64_t *count, uint_fast64_t least)
+static bool wait_for_count(const struct bench *bench, const atomic_uint_fast64_t *count, uint_fast64_t min)
 {
-    while (atomic_load(count) < least) {
+    while (atomic_load(count) < min) {
         if (bench_is_ended(bench))
             return false;
         bench_sleep_ns(POLL_NS);
@@ -48,7 +48,7 @@ static bool waits_for(const struct bench *bench, const atomic_uint_fast64_t *cou
     return true;
 }
 
-static bool waits_for_turn(const struct bench *bench, int turn)
+static bool wait_for_turn(const struct bench *bench, int turn)
 {
     while (atomic_load(&bench->page->turn) != turn) {
         if (bench_is_ended(bench))
@@ -64,13 +64,13 @@ static bool take_turn(struct bench *bench, hf_lock *lock)
     struct bench_page *page = bench->page;
     hf_error           err;
 
-    atomic_fetch_add(&page->asks[bench->me], 1);
+    atomic_fetch_add(&page->waits_started[bench->side], 1);
     int     status = hf_acquire(lock, BENCH_WAIT_MS, NULL, &err);
     int64_t now = bench_now_ns();
     if (status != HF_OK)
         return bench_is_ended(bench) ? false : bench_fail(bench, &err);
     bench_sample(bench, now - atomic_load(&page->released_ns));
-    atomic_store(&page->turn, bench->me);
+    atomic_store(&page->turn, bench->side);
     return true;
 }
 
@@ -80,12 +80,12 @@ static bool give_turn(struct bench *bench, hf_lock *lock, uint_fast64_t round)
     struct bench_page *page = bench->page;
     hf_error           err;
 
-    if (waits_for(bench, &page->asks[1 - bench->me], round))
+    if (wait_for_count(bench, &page->waits_started[1 - bench->side], round))
         bench_sleep_ns(page->settle_ns);
     atomic_store(&page->released_ns, bench_now_ns());
     if (hf_release(lock, &err) != HF_OK)
         return bench_fail(bench, &err);
-    return waits_for_turn(bench, 1 - bench->me);
+    return wait_for_turn(bench, 1 - bench->side);
 }
 
 static void take_turns(struct bench *bench, hf_lock *lock, bool holds)
@@ -105,7 +105,7 @@ static void herd_member(struct bench_thread *thread)
     struct bench_page *page = bench->page;
     hf_error           err;
 
-    atomic_fetch_add(&page->asks[bench->me], 1);
+    atomic_fetch_add(&page->waits_started[bench->side], 1);
     while (!bench_is_ended(bench)) {
         if (hf_acquire(thread->lock, LONG_MS, NULL, &err) != HF_OK) {
             bench_fail(bench, &err);
@@ -133,13 +133,13 @@ static bool run_herd(struct bench *bench, bool (*go)(struct bench *, hf_lock *),
 {
     struct bench_thread threads[HERD];
     uint64_t            before = attempts_of(bench->client);
-    bool                whole = bench_threads_start(bench, threads, HERD, "herd", false, herd_member);
+    bool                ok = bench_threads_start(bench, threads, HERD, "herd", false, herd_member);
 
-    if (whole)
-        whole = go(bench, gate);
+    if (ok)
+        ok = go(bench, gate);
     bench_threads_end(threads, HERD);
-    atomic_store(&bench->page->sides[bench->me].attempts, attempts_of(bench->client) - before);
-    return whole && !atomic_load(&bench->page->failed);
+    atomic_store(&bench->page->sides[bench->side].attempts, attempts_of(bench->client) - before);
+    return ok && !atomic_load(&bench->page->failed);
 }
 
 static bool await_end(struct bench *bench, hf_lock *gate)
@@ -161,28 +161,28 @@ static void hold(struct bench *bench, hf_lock *lock)
         bench_fail(bench, &err);
         return;
     }
-    atomic_store(&bench->page->turn, bench->me);
+    atomic_store(&bench->page->turn, bench->side);
     await_end(bench, NULL);
     if (hf_release(lock, &err) != HF_OK)
         bench_fail(bench, &err);
 }
 
-static void play(struct bench *bench, enum part part)
+static void run_role(struct bench *bench, enum role role)
 {
-    static const char *const whats[PARTS] = {"handoff", "herd", "wait"};
+    static const char *const labels[ROLES] = {"handoff", "herd", "wait"};
     char                     name[80];
     hf_lock                 *lock;
     hf_error                 err;
 
-    if (part == PART_HERD) {
+    if (role == ROLE_HERD) {
         run_herd(bench, await_end, NULL);
         return;
     }
-    if (hf_mutex(&lock, bench->client, bench_name(bench, whats[part], 0, name, sizeof(name)), NULL, &err) != HF_OK) {
+    if (hf_mutex(&lock, bench->client, bench_name(bench, labels[role], 0, name, sizeof(name)), NULL, &err) != HF_OK) {
         bench_fail(bench, &err);
         return;
     }
-    if (part == PART_HANDOFF)
+    if (role == ROLE_HANDOFF)
         take_turns(bench, lock, false);
     else
         hold(bench, lock);
@@ -190,7 +190,7 @@ static void play(struct bench *bench, enum part part)
 }
 
 /* Thread of the partner: stops the current scenario if the main process dies. */
-static void *heed_end(void *arg)
+static void *watch_parent(void *arg)
 {
     struct bench *bench = arg;
 
@@ -202,22 +202,22 @@ static void *heed_end(void *arg)
 
 static _Noreturn void partner_run(struct bench *bench, const char *url, int64_t timeout_ms)
 {
-    pthread_t    heeder;
-    struct order order;
-    hf_error     err;
+    pthread_t      watcher;
+    struct request request;
+    hf_error       err;
 
-    while (recv(bench->channel, &order, sizeof(order), 0) == sizeof(order)) {
+    while (recv(bench->channel, &request, sizeof(request), 0) == sizeof(request)) {
         if (bench->client == NULL) {
-            if (pthread_create(&heeder, NULL, heed_end, bench) == 0)
-                pthread_detach(heeder);
+            if (pthread_create(&watcher, NULL, watch_parent, bench) == 0)
+                pthread_detach(watcher);
             if (hf_open(&bench->client, url,
                         HF_CLIENT_OPTIONS(.watchdog_ms = BENCH_WATCHDOG_MS, .server_timeout_ms = timeout_ms),
                         &err) != HF_OK)
                 bench_fail(bench, &err);
-            secret_forget_environment();
+            secret_wipe_environment();
         }
         if (bench->client != NULL)
-            play(bench, order.part);
+            run_role(bench, request.role);
         if (send(bench->channel, "", 1, MSG_NOSIGNAL) != 1)
             break;
     }
@@ -240,7 +240,7 @@ bool bench_partner_start(struct bench *bench, const char *url, int64_t timeout_m
         close(ends[0]);
         bench->partner = parent;
         bench->channel = ends[1];
-        bench->me = 1;
+        bench->side = 1;
         partner_run(bench, url, timeout_ms);
     }
     close(ends[1]);
@@ -251,7 +251,7 @@ bool bench_partner_start(struct bench *bench, const char *url, int64_t timeout_m
 /* The partner's calls all have timeouts. If it still hangs, it is killed, and its short leases expire. */
 void bench_partner_end(struct bench *bench)
 {
-    int64_t end = bench_now_ns() + PATIENCE_NS;
+    int64_t end = bench_now_ns() + TIMEOUT_NS;
 
     close(bench->channel);
     while (waitpid(bench->partner, NULL, WNOHANG) == 0) {
@@ -261,12 +261,12 @@ void bench_partner_end(struct bench *bench)
     }
 }
 
-static bool send_order(struct bench *bench, enum part part)
+static bool send_request(struct bench *bench, enum role role)
 {
-    struct order order = {part, bench->budget_ns};
-    hf_error     err = {.status = HF_EEXHAUSTED, .text = "the other process of the bench has ended"};
+    struct request request = {role, bench->budget_ns};
+    hf_error       err = {.status = HF_EEXHAUSTED, .text = "the other process of the bench has ended"};
 
-    if (send(bench->channel, &order, sizeof(order), MSG_NOSIGNAL) == sizeof(order))
+    if (send(bench->channel, &request, sizeof(request), MSG_NOSIGNAL) == sizeof(request))
         return true;
     return bench_fail(bench, &err);
 }
@@ -285,31 +285,31 @@ static bool await_partner(struct bench *bench)
 
 /* ---- The main process ------------------------------------------------------------------------------------------ */
 
-static bool is_alone(const struct bench *bench, struct bench_row *row)
+static bool skip_if_in_process(const struct bench *bench, struct bench_row *row)
 {
-    if (bench->alone) {
-        row->lacks = true;
+    if (bench->in_process) {
+        row->unsupported = true;
         snprintf(row->remark, sizeof(row->remark), "memory: is this process's own: nobody else could wait there");
     }
-    return bench->alone;
+    return bench->in_process;
 }
 
 static void begin(struct bench *bench)
 {
     bench_samples_clear(bench);
     atomic_store(&bench->page->turn, -1);
-    atomic_store(&bench->page->asks[0], 0);
-    atomic_store(&bench->page->asks[1], 0);
+    atomic_store(&bench->page->waits_started[0], 0);
+    atomic_store(&bench->page->waits_started[1], 0);
 }
 
 /* Creates and acquires the lock with this label. */
-static hf_lock *take(struct bench *bench, const char *what)
+static hf_lock *acquire_named(struct bench *bench, const char *label)
 {
     char     name[80];
     hf_lock *lock;
     hf_error err;
 
-    if (hf_mutex(&lock, bench->client, bench_name(bench, what, 0, name, sizeof(name)), NULL, &err) != HF_OK) {
+    if (hf_mutex(&lock, bench->client, bench_name(bench, label, 0, name, sizeof(name)), NULL, &err) != HF_OK) {
         bench_fail(bench, &err);
         return NULL;
     }
@@ -327,14 +327,14 @@ static bool has_samples(const struct bench *bench)
 
 /* Ends the scenario after its time budget, counted from the partner's first wait. If there is no sample by then,
  * waits up to TIMEOUT_NS for one. */
-static void *end_in_time(void *arg)
+static void *end_after_budget(void *arg)
 {
     struct bench *bench = arg;
     int64_t       end, now;
 
-    waits_for(bench, &bench->page->asks[1], 1);
+    wait_for_count(bench, &bench->page->waits_started[1], 1);
     end = bench_now_ns() + bench->budget_ns;
-    while (!bench_is_ended(bench) && ((now = bench_now_ns()) < end || (!has_samples(bench) && now < end + PATIENCE_NS)))
+    while (!bench_is_ended(bench) && ((now = bench_now_ns()) < end || (!has_samples(bench) && now < end + TIMEOUT_NS)))
         bench_sleep_ns(1000000);
     atomic_store(&bench->page->over, true);
     return NULL;
@@ -345,28 +345,28 @@ bool bench_handoff(struct bench *bench, struct bench_row *row)
     pthread_t clock;
     int64_t   started = bench_now_ns();
 
-    if (is_alone(bench, row))
+    if (skip_if_in_process(bench, row))
         return true;
     begin(bench);
-    hf_lock *lock = take(bench, "handoff");
+    hf_lock *lock = acquire_named(bench, "handoff");
     if (lock == NULL)
         return false;
     bench->page->settle_ns = SETTLE_NS + 2 * (bench_now_ns() - started);
     atomic_store(&bench->page->turn, 0);
-    bool whole = send_order(bench, PART_HANDOFF);
-    if (whole) {
-        bool timed = pthread_create(&clock, NULL, end_in_time, bench) == 0;
+    bool ok = send_request(bench, ROLE_HANDOFF);
+    if (ok) {
+        bool timed = pthread_create(&clock, NULL, end_after_budget, bench) == 0;
         atomic_store(&bench->page->over, !timed);
         take_turns(bench, lock, true);
         if (timed)
             pthread_join(clock, NULL);
-        whole = await_partner(bench);
+        ok = await_partner(bench);
     }
     hf_free(lock);
     bench_summarise(bench, row, 0);
     row->per_second = NAN;
     snprintf(row->remark, sizeof(row->remark), "from one process's release until the other, which waits, is in");
-    return whole && row->count > 0;
+    return ok && row->count > 0;
 }
 
 /* Releases the lock once all threads are waiting for it. */
@@ -375,29 +375,29 @@ static bool open_gate(struct bench *bench, hf_lock *gate)
     struct bench_page *page = bench->page;
     hf_error           err;
 
-    if (!waits_for(bench, &page->asks[0], HERD) || !waits_for(bench, &page->asks[1], HERD))
+    if (!wait_for_count(bench, &page->waits_started[0], HERD) || !wait_for_count(bench, &page->waits_started[1], HERD))
         return false;
     bench_sleep_ns(WAITERS_SETTLE_NS);
     atomic_store(&page->released_ns, bench_now_ns());
     if (hf_release(gate, &err) != HF_OK)
         return bench_fail(bench, &err);
     int64_t started = bench_now_ns();
-    end_in_time(bench);
+    end_after_budget(bench);
     bench->budget_ns = bench_now_ns() - started;
     return true;
 }
 
 bool bench_herd(struct bench *bench, struct bench_row *row)
 {
-    if (is_alone(bench, row))
+    if (skip_if_in_process(bench, row))
         return true;
     begin(bench);
-    hf_lock *gate = take(bench, "herd");
+    hf_lock *gate = acquire_named(bench, "herd");
     if (gate == NULL)
         return false;
-    bool whole = send_order(bench, PART_HERD) && run_herd(bench, open_gate, gate);
+    bool ok = send_request(bench, ROLE_HERD) && run_herd(bench, open_gate, gate);
     hf_free(gate);
-    whole = await_partner(bench) && whole;
+    ok = await_partner(bench) && ok;
     bench_summarise(bench, row, bench->budget_ns);
     if (row->count > 0)
         row->attempts =
@@ -405,7 +405,7 @@ bool bench_herd(struct bench *bench, struct bench_row *row)
             (double)row->count;
     snprintf(row->remark, sizeof(row->remark), "%d threads of two processes want one name; %.2f attempts a hand-over",
              2 * HERD, row->attempts);
-    return whole && row->count > 0;
+    return ok && row->count > 0;
 }
 
 /* ---- Idle waiters ---------------------------------------------------------------------------------------------- */
@@ -414,7 +414,7 @@ static void wait_on(struct bench_thread *thread)
 {
     hf_error err;
 
-    atomic_fetch_add(&thread->bench->page->asks[0], 1);
+    atomic_fetch_add(&thread->bench->page->waits_started[0], 1);
     if (hf_acquire(thread->lock, LONG_MS, NULL, &err) == HF_OK)
         hf_release(thread->lock, NULL);
     else
@@ -432,7 +432,7 @@ static bool watch_waiters(struct bench *bench, struct bench_row *row)
 {
     struct rusage before, after;
 
-    if (!waits_for(bench, &bench->page->asks[0], WAITERS))
+    if (!wait_for_count(bench, &bench->page->waits_started[0], WAITERS))
         return false;
     bench_sleep_ns(WAITERS_SETTLE_NS);
     uint64_t attempts = attempts_of(bench->client);
@@ -441,11 +441,11 @@ static bool watch_waiters(struct bench *bench, struct bench_row *row)
     for (int i = 0; i < 10 && !bench_is_ended(bench); i++)
         bench_sleep_ns(bench->budget_ns / 10);
     getrusage(RUSAGE_SELF, &after);
-    double parts = WAITERS * (double)(bench_now_ns() - started) / 1e9;
-    double wakes = (double)(after.ru_nvcsw - before.ru_nvcsw - 10) / parts;
+    double waiter_seconds = WAITERS * (double)(bench_now_ns() - started) / 1e9;
+    double wakes = (double)(after.ru_nvcsw - before.ru_nvcsw - 10) / waiter_seconds;
     row->count = WAITERS;
-    row->attempts = (double)(attempts_of(bench->client) - attempts) / parts;
-    row->cpu_us = (processor_us(&after) - processor_us(&before)) / parts;
+    row->attempts = (double)(attempts_of(bench->client) - attempts) / waiter_seconds;
+    row->cpu_us = (processor_us(&after) - processor_us(&before)) / waiter_seconds;
     snprintf(
         row->remark, sizeof(row->remark),
         "a waiter with a lease of %d s costs, each second, %.2f attempts, %.2f wake-ups and %.0f us of processor time",
@@ -457,15 +457,15 @@ bool bench_waits(struct bench *bench, struct bench_row *row)
 {
     struct bench_thread threads[WAITERS];
 
-    if (is_alone(bench, row))
+    if (skip_if_in_process(bench, row))
         return true;
     begin(bench);
-    if (!send_order(bench, PART_HOLDER))
+    if (!send_request(bench, ROLE_HOLDER))
         return false;
-    bool whole = waits_for_turn(bench, 1);
-    if (whole) {
-        whole = bench_threads_start(bench, threads, WAITERS, "wait", false, wait_on) && watch_waiters(bench, row);
+    bool ok = wait_for_turn(bench, 1);
+    if (ok) {
+        ok = bench_threads_start(bench, threads, WAITERS, "wait", false, wait_on) && watch_waiters(bench, row);
         bench_threads_end(threads, WAITERS);
     }
-    return await_partner(bench) && whole;
+    return await_partner(bench) && ok;
 }

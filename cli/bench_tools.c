@@ -34,20 +34,20 @@ bool bench_fail(struct bench *bench, const hf_error *err)
 {
     if (err->status != HF_CANCELLED && !atomic_exchange(&bench->page->failed, true)) {
         bench->page->error = *err;
-        atomic_store(&bench->page->told, true);
+        atomic_store(&bench->page->error_ready, true);
     }
     return false;
 }
 
-const char *bench_name(const struct bench *bench, const char *what, size_t number, char *name, size_t size)
+const char *bench_name(const struct bench *bench, const char *label, size_t number, char *name, size_t size)
 {
-    snprintf(name, size, "%s%s-%zu", bench->prefix, what, number);
+    snprintf(name, size, "%s%s-%zu", bench->prefix, label, number);
     return name;
 }
 
 void bench_sample(struct bench *bench, int64_t ns)
 {
-    struct bench_side *side = &bench->page->sides[bench->me];
+    struct bench_side *side = &bench->page->sides[bench->side];
     uint_fast64_t      at = atomic_fetch_add(&side->count, 1);
 
     if (at < BENCH_SAMPLES)
@@ -62,7 +62,7 @@ void bench_samples_clear(struct bench *bench)
     }
 }
 
-static int by_size(const void *a, const void *b)
+static int compare_samples(const void *a, const void *b)
 {
     int64_t x = *(const int64_t *)a, y = *(const int64_t *)b;
 
@@ -87,7 +87,7 @@ void bench_summarise(struct bench *bench, struct bench_row *row, int64_t elapsed
     if (all > 0 && ns != NULL) {
         memcpy(ns, sides[0].ns, first * sizeof(*ns));
         memcpy(ns + first, sides[1].ns, (all - first) * sizeof(*ns));
-        qsort(ns, all, sizeof(*ns), by_size);
+        qsort(ns, all, sizeof(*ns), compare_samples);
         row->median_ns = (double)ns[all / 2];
         row->p99_ns = (double)ns[all * 99 / 100];
     }
@@ -118,7 +118,7 @@ static bool thread_start(struct bench_thread *thread, const char *name)
     return bench_fail(thread->bench, &err);
 }
 
-bool bench_threads_start(struct bench *bench, struct bench_thread *threads, size_t count, const char *what, bool own,
+bool bench_threads_start(struct bench *bench, struct bench_thread *threads, size_t count, const char *label, bool own,
                          void (*run)(struct bench_thread *))
 {
     char name[80];
@@ -127,7 +127,7 @@ bool bench_threads_start(struct bench *bench, struct bench_thread *threads, size
     for (size_t i = 0; i < count; i++) {
         threads[i].bench = bench;
         threads[i].run = run;
-        if (!thread_start(&threads[i], bench_name(bench, what, own ? i : 0, name, sizeof(name))))
+        if (!thread_start(&threads[i], bench_name(bench, label, own ? i : 0, name, sizeof(name))))
             return false;
     }
     return true;

@@ -19,93 +19,93 @@
 #define CLAIM_SIZE sizeof(((hf_entry *)0)->claim)
 
 /* The claims shown to the user. Only these are broken, and not a claim that is granted while the prompt is open. */
-struct question {
+struct prompt {
     const char *claim; /* --claim */
     bool        polite;
     char (*shown)[CLAIM_SIZE];
-    size_t count, room;
+    size_t count, capacity;
     bool   failed;
 };
 
-static bool remember(struct question *question, const char *claim)
+static bool remember(struct prompt *prompt, const char *claim)
 {
-    if (question->count == question->room) {
-        size_t room = question->room * 2 + 8;
-        void  *more = reallocarray(question->shown, room, CLAIM_SIZE);
+    if (prompt->count == prompt->capacity) {
+        size_t capacity = prompt->capacity * 2 + 8;
+        void  *more = reallocarray(prompt->shown, capacity, CLAIM_SIZE);
         if (more == NULL)
             return false;
-        question->shown = more;
-        question->room = room;
+        prompt->shown = more;
+        prompt->capacity = capacity;
     }
-    memcpy(question->shown[question->count++], claim, CLAIM_SIZE);
+    memcpy(prompt->shown[prompt->count++], claim, CLAIM_SIZE);
     return true;
 }
 
-static bool print_victim(const hf_entry *entry, void *arg)
+static bool print_claim(const hf_entry *entry, void *arg)
 {
-    struct question *question = arg;
+    struct prompt *prompt = arg;
 
-    if (question->claim != NULL ? strcmp(question->claim, entry->claim) != 0 : !entry->held)
+    if (prompt->claim != NULL ? strcmp(prompt->claim, entry->claim) != 0 : !entry->held)
         return true;
-    if (!remember(question, entry->claim)) {
-        question->failed = true;
+    if (!remember(prompt, entry->claim)) {
+        prompt->failed = true;
         return false;
     }
-    char *holder = holder_show(&entry->holder);
+    char *holder = holder_format(&entry->holder);
     fprintf(stderr, "%s %s\n", entry->held ? "held" : "waited for", holder != NULL ? holder : "");
     free(holder);
     return true;
 }
 
 /* Returns -1 to continue, or CODE_OK if the user declines. */
-static int ask(const struct question *question, const char *shown, const char *store)
+static int confirm(const struct prompt *prompt, const char *shown, const char *store)
 {
     char answer[16];
 
-    if (question->count == 0)
+    if (prompt->count == 0)
         return -1;
-    if (question->polite)
+    if (prompt->polite)
         fprintf(stderr, "Who does not heed it goes on. Ask them to end %s in store %s? [y/N] ", shown, store);
     else
         fprintf(stderr, "They learn of it at their next renewal only. Break %s in store %s? [y/N] ", shown, store);
     if (fgets(answer, sizeof(answer), stdin) != NULL && (*answer == 'y' || *answer == 'Y'))
         return -1;
-    fprintf(stderr, "Nothing was %s.\n", question->polite ? "asked" : "broken");
+    fprintf(stderr, "Nothing was %s.\n", prompt->polite ? "asked" : "broken");
     return CODE_OK;
 }
 
 /* Breaks the shown claims that still exist. Returns -1 on success, or an exit code. */
-static int break_shown(hf_client *client, const char *name, const struct question *question, int64_t *removed)
+static int break_shown(hf_client *client, const char *name, const struct prompt *prompt, int64_t *removed)
 {
     hf_error err;
 
-    for (size_t i = 0; i < question->count; i++) {
+    for (size_t i = 0; i < prompt->count; i++) {
         int64_t one = 0;
-        if (hf_break(client, name, question->shown[i], &one, &err) != HF_OK)
+        if (hf_break(client, name, prompt->shown[i], &one, &err) != HF_OK)
             return log_error(&err);
         *removed += one;
     }
     return -1;
 }
 
-static int ask_and_break(hf_client *client, const struct admin_options *options, const char *shown, const char *store,
-                         int64_t *removed)
+static int confirm_and_break(hf_client *client, const struct admin_options *options, const char *shown,
+                             const char *store, int64_t *removed)
 {
-    struct question question = {.claim = options->claim, .polite = options->polite};
-    hf_error        err;
-    int             code;
+    struct prompt prompt = {.claim = options->claim, .polite = options->polite};
+    hf_error      err;
+    int           code;
 
-    if (hf_list(client, options->operand, print_victim, &question, &err) != HF_OK) {
+    if (hf_list(client, options->operand, print_claim, &prompt, &err) != HF_OK) {
         code = log_error(&err);
-    } else if (question.failed) {
+    } else if (prompt.failed) {
         log_message("out of memory");
         code = CODE_SYSTEM;
     } else {
-        code = ask(&question, shown, store);
+        code = confirm(&prompt, shown, store);
         if (code < 0)
-            code = break_shown(client, options->operand, &question, removed);
+            code = break_shown(client, options->operand, &prompt, removed);
     }
-    free(question.shown);
+    free(prompt.shown);
     return code;
 }
 
@@ -115,7 +115,7 @@ static int break_named(hf_client *client, const struct admin_options *options, c
     int64_t  removed = 0;
 
     if (!options->yes) {
-        int code = ask_and_break(client, options, shown, store, &removed);
+        int code = confirm_and_break(client, options, shown, store, &removed);
         if (code >= 0)
             return code;
     } else if (hf_break(client, options->operand, options->claim, &removed, &err) != HF_OK) {
@@ -126,9 +126,9 @@ static int break_named(hf_client *client, const struct admin_options *options, c
     return CODE_OK;
 }
 
-static int break_it(hf_client *client, const struct admin_options *options)
+static int break_lock(hf_client *client, const struct admin_options *options)
 {
-    char *shown = text_show(options->operand, strlen(options->operand)), *store = store_describe(client);
+    char *shown = text_escape(options->operand, strlen(options->operand)), *store = store_describe(client);
     int   code = CODE_SYSTEM;
 
     if (shown != NULL && store != NULL)
@@ -155,7 +155,7 @@ int break_main(int argc, char **argv)
     secret_free(options.store);
     if (code >= 0)
         return code;
-    code = break_it(client, &options);
+    code = break_lock(client, &options);
     hf_close(client, 0);
     return code;
 }

@@ -53,10 +53,10 @@ void command_environment_free(char **envp)
     free(envp);
 }
 
-static _Noreturn void give_up(struct guardian_page *page, int why)
+static _Noreturn void fail_start(struct guardian_page *page, int error)
 {
-    atomic_store(&page->start_errno, why);
-    _exit(why == ENOENT ? CODE_NOT_FOUND : CODE_CANNOT_RUN);
+    atomic_store(&page->start_errno, error);
+    _exit(error == ENOENT ? CODE_NOT_FOUND : CODE_CANNOT_RUN);
 }
 
 void command_exec(const struct guardian_plan *plan, struct guardian_page *page, pid_t guardian)
@@ -70,9 +70,9 @@ void command_exec(const struct guardian_plan *plan, struct guardian_page *page, 
         _exit(CODE_LOST);
     if (atomic_load(&page->foreground))
         tcsetpgrp(plan->terminal, getpid());
-    if (guardian_now_us() >= atomic_load(&page->deadline_us) - plan->margin_us && plan->policy != LOSS_IGNORE)
-        give_up(page, ETIME);
-    signals_give_back(plan->signals);
+    if (clock_now_us() >= atomic_load(&page->deadline_us) - plan->margin_us && plan->policy != LOSS_IGNORE)
+        fail_start(page, ETIME);
+    signals_restore(plan->signals);
     execvpe(plan->argv[0], plan->argv, plan->envp);
-    give_up(page, errno);
+    fail_start(page, errno);
 }

@@ -49,18 +49,18 @@ static void query_holder(struct display *display)
     char        place[48] = "", others[48] = "";
 
     gethostname(view.host, sizeof(view.host) - 1);
-    free(display->what);
-    display->what = NULL;
+    free(display->summary);
+    display->summary = NULL;
     if (hf_list(display->client, display->name, view_entry, &view, &err) != HF_OK)
         return;
     if (view.place > 0)
         snprintf(place, sizeof(place), ", place %" PRId64 " in the queue", view.place);
     if (view.holders > 1)
         snprintf(others, sizeof(others), " and %" PRId64 " more", view.holders - 1);
-    char *holder = view.holders > 0 ? holder_show(&view.holder) : NULL;
-    if (asprintf(&display->what, "%s%s%s%s", holder != NULL ? "held " : "not held any more",
+    char *holder = view.holders > 0 ? holder_format(&view.holder) : NULL;
+    if (asprintf(&display->summary, "%s%s%s%s", holder != NULL ? "held " : "not held any more",
                  holder != NULL ? holder : "", others, place) < 0)
-        display->what = NULL;
+        display->summary = NULL;
     free(holder);
 }
 
@@ -68,9 +68,9 @@ static char *line(const struct display *display)
 {
     char *text, waited[32];
 
-    duration_show((guardian_now_us() - display->began_us) / 1000, waited, sizeof(waited));
-    if (asprintf(&text, "holdfast: waiting for %s (%s), %s, store %s", display->shown, waited,
-                 display->what != NULL ? display->what : "holder unknown", display->store) < 0)
+    duration_format((clock_now_us() - display->began_us) / 1000, waited, sizeof(waited));
+    if (asprintf(&text, "holdfast: waiting for %s (%s), %s, store %s", display->escaped_name, waited,
+                 display->summary != NULL ? display->summary : "holder unknown", display->store) < 0)
         return NULL;
     return text;
 }
@@ -84,21 +84,21 @@ static void draw(struct display *display)
         return;
     if (ioctl(STDERR_FILENO, TIOCGWINSZ, &size) != 0 || size.ws_col < 2)
         size.ws_col = 80;
-    text_fit(text, size.ws_col - 1u);
+    text_truncate(text, size.ws_col - 1u);
     log_raw("\r\033[K");
     log_raw(text);
     free(text);
 }
 
-void display_begin(struct display *display, hf_client *client, const char *name, const char *shown, const char *store,
-                   bool verbose)
+void display_begin(struct display *display, hf_client *client, const char *name, const char *escaped_name,
+                   const char *store, bool verbose)
 {
     bool terminal = isatty(STDERR_FILENO);
 
-    *display = (struct display){.client = client, .name = name, .shown = shown, .store = store};
+    *display = (struct display){.client = client, .name = name, .escaped_name = escaped_name, .store = store};
     display->live = terminal;
     display->once = verbose && !terminal;
-    display->began_us = guardian_now_us();
+    display->began_us = clock_now_us();
     display->next_us = display->live || display->once ? display->began_us + FIRST_US : INT64_MAX;
     display->store_us = display->began_us + STORE_US;
 }
@@ -107,23 +107,23 @@ void display_begin(struct display *display, hf_client *client, const char *name,
 static void check_store(struct display *display, int64_t now)
 {
     hf_snapshot stats = {.size = sizeof(stats)};
-    bool        told = display->silent >= OUTAGE_CHECKS;
+    bool        reported = display->failed_checks >= OUTAGE_CHECKS;
 
     display->store_us = now + STORE_US;
     hf_stats(display->client, &stats);
-    display->silent = stats.unanswered > 0 ? display->silent + 1 : 0;
-    if (told == (display->silent >= OUTAGE_CHECKS))
+    display->failed_checks = stats.unanswered > 0 ? display->failed_checks + 1 : 0;
+    if (reported == (display->failed_checks >= OUTAGE_CHECKS))
         return;
     if (display->drawn)
         log_raw("\r\033[K");
-    log_message(told ? "the store %s answers again; still waiting for %s"
-                     : "the store %s does not answer; still waiting for %s",
-                display->store, display->shown);
+    log_message(reported ? "the store %s answers again; still waiting for %s"
+                         : "the store %s does not answer; still waiting for %s",
+                display->store, display->escaped_name);
 }
 
 static void show(struct display *display)
 {
-    if (display->silent == 0)
+    if (display->failed_checks == 0)
         query_holder(display);
     if (display->once) {
         char *text = line(display);
@@ -137,19 +137,19 @@ static void show(struct display *display)
     if (log_flush(0))
         draw(display);
     display->drawn = true;
-    display->next_us = guardian_now_us() + REDRAW_US;
+    display->next_us = clock_now_us() + REDRAW_US;
 }
 
 int display_tick(struct display *display)
 {
-    int64_t now = guardian_now_us();
+    int64_t now = clock_now_us();
 
     if (now >= display->store_us)
         check_store(display, now);
     if (now >= display->next_us)
         show(display);
     int64_t next = display->next_us < display->store_us ? display->next_us : display->store_us;
-    now = guardian_now_us();
+    now = clock_now_us();
     return next > now ? (int)((next - now) / 1000 + 1) : 0;
 }
 
@@ -157,6 +157,6 @@ void display_end(struct display *display)
 {
     if (display->drawn)
         log_raw("\r\033[K");
-    free(display->what);
+    free(display->summary);
     *display = (struct display){.next_us = INT64_MAX};
 }

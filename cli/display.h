@@ -11,20 +11,20 @@
 struct display {
     hf_client  *client;
     const char *name;
-    const char *shown; /* the name, escaped */
-    const char *store; /* the store URL, escaped */
-    bool        live;  /* redraw the line on a terminal */
-    bool        once;  /* print the line once: --verbose without a terminal */
+    const char *escaped_name; /* the name, escaped */
+    const char *store;        /* the store URL, escaped */
+    bool        live;         /* redraw the line on a terminal */
+    bool        once;         /* print the line once: --verbose without a terminal */
     bool        drawn;
     int64_t     began_us;
-    int64_t     next_us;  /* time of the next update; INT64_MAX: never */
-    int64_t     store_us; /* time of the next check whether the store responds */
-    int         silent;   /* consecutive checks that found it unresponsive */
-    char       *what;     /* result of the last query: holder and queue position */
+    int64_t     next_us;       /* time of the next update; INT64_MAX: never */
+    int64_t     store_us;      /* time of the next check whether the store responds */
+    int         failed_checks; /* consecutive checks that found it unresponsive */
+    char       *summary;       /* result of the last query: holder and queue position */
 };
 
-void display_begin(struct display *display, hf_client *client, const char *name, const char *shown, const char *store,
-                   bool verbose);
+void display_begin(struct display *display, hf_client *client, const char *name, const char *escaped_name,
+                   const char *store, bool verbose);
 
 /* Updates the line if it is due. Logs once when the store stops responding, and once when it recovers. Returns the
  * milliseconds until the next call. */

@@ -19,7 +19,7 @@ static const struct table_column keys[] = {{"severity", TABLE_TEXT}, {"topic", T
 
 #define COUNT 3
 
-struct examination {
+struct report {
     bool         json;
     int64_t      found;
     int64_t      dangers;
@@ -35,37 +35,37 @@ static const char *severity_name(int severity, bool json)
 
 static bool add(const hf_finding *finding, void *arg)
 {
-    struct examination *examination = arg;
-    bool                json = examination->json;
-    char               *cells[COUNT] = {
-                      strdup(severity_name(finding->severity, json)),
-                      cell_text(finding->topic, strnlen(finding->topic, sizeof(finding->topic)), json),
-                      cell_text(finding->text, strnlen(finding->text, sizeof(finding->text)), json),
+    struct report *report = arg;
+    bool           json = report->json;
+    char          *cells[COUNT] = {
+                 strdup(severity_name(finding->severity, json)),
+                 cell_text(finding->topic, strnlen(finding->topic, sizeof(finding->topic)), json),
+                 cell_text(finding->text, strnlen(finding->text, sizeof(finding->text)), json),
     };
 
-    examination->found++;
-    examination->dangers += finding->severity == HF_DANGER;
-    table_row(&examination->table, cells);
+    report->found++;
+    report->dangers += finding->severity == HF_DANGER;
+    table_row(&report->table, cells);
     return true;
 }
 
 /* If the check fails midway, the findings so far are still printed, because they may explain the failure. */
-static int examine(hf_client *client, struct examination *examination)
+static int check_store(hf_client *client, struct report *report)
 {
     hf_error err;
-    int      status = hf_check(client, add, examination, &err);
+    int      status = hf_check(client, add, report, &err);
 
-    if ((status == HF_OK || examination->found > 0) && !table_print(&examination->table)) {
+    if ((status == HF_OK || report->found > 0) && !table_print(&report->table)) {
         log_message("cannot print the findings");
         return CODE_SYSTEM;
     }
     if (status != HF_OK)
         return log_error(&err);
-    if (examination->dangers == 0)
+    if (report->dangers == 0)
         return CODE_OK;
     char *store = store_describe(client);
-    log_message("%lld finding%s locks in store %s", (long long)examination->dangers,
-                examination->dangers == 1 ? " endangers" : "s endanger", store != NULL ? store : "?");
+    log_message("%lld finding%s locks in store %s", (long long)report->dangers,
+                report->dangers == 1 ? " endangers" : "s endanger", store != NULL ? store : "?");
     free(store);
     return CODE_DANGER;
 }
@@ -75,7 +75,7 @@ int doctor_main(int argc, char **argv)
     struct admin_options options;
     hf_client           *client = NULL;
     int                  code = admin_parse(&options, argc, argv, "j", help_doctor);
-    struct examination   examination = {.json = options.json};
+    struct report        report = {.json = options.json};
 
     if (code < 0 && options.operand != NULL)
         code = log_usage("doctor", "doctor takes no name: it examines the whole store");
@@ -84,9 +84,9 @@ int doctor_main(int argc, char **argv)
     secret_free(options.store);
     if (code >= 0)
         return code;
-    if (table_begin(&examination.table, "findings", options.json ? keys : columns, COUNT, options.json)) {
-        code = examine(client, &examination);
-        table_end(&examination.table);
+    if (table_begin(&report.table, "findings", options.json ? keys : columns, COUNT, options.json)) {
+        code = check_store(client, &report);
+        table_end(&report.table);
     } else {
         log_message("out of memory");
         code = CODE_SYSTEM;

@@ -68,7 +68,7 @@ bool duration_parse(const char *text, int64_t *duration_ms)
     return true;
 }
 
-const char *duration_show(int64_t duration_ms, char *text, size_t size)
+const char *duration_format(int64_t duration_ms, char *text, size_t size)
 {
     int64_t seconds = duration_ms / 1000;
 

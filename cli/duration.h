@@ -12,6 +12,6 @@
 bool duration_parse(const char *text, int64_t *duration_ms);
 
 /* Formats a duration as "0.25s", "42s", "3m10s" or "2h05m". */
-const char *duration_show(int64_t duration_ms, char *text, size_t size);
+const char *duration_format(int64_t duration_ms, char *text, size_t size);
 
 #endif

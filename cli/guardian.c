@@ -14,7 +14,7 @@
 
 #include "job.h"
 
-int64_t guardian_now_us(void)
+int64_t clock_now_us(void)
 {
     struct timespec ts;
 
@@ -41,11 +41,11 @@ bool guardian_start(struct guardian *guardian, const struct guardian_plan *plan)
         close(sockets[0]);
         guardian_loop(plan, guardian->page, sockets[1]);
     }
-    int why = errno;
+    int error = errno;
     close(sockets[1]);
     if (guardian->pid < 0) {
         close(sockets[0]);
-        errno = why;
+        errno = error;
         return false;
     }
     guardian->socket = sockets[0];
@@ -109,37 +109,37 @@ void guardian_finish(struct guardian *guardian)
 }
 
 /* Returns when to kill the processes that the guardian left. There is no new grace period after a loss. */
-static int64_t replace_at(const struct guardian *guardian, const struct guardian_plan *plan)
+static int64_t takeover_kill_us(const struct guardian *guardian, const struct guardian_plan *plan)
 {
-    int64_t now = guardian_now_us(), kind = now + plan->grace_us;
+    int64_t now = clock_now_us(), grace_end_us = now + plan->grace_us;
     int64_t last = atomic_load(&guardian->page->deadline_us) - plan->margin_us;
 
     if (plan->policy == LOSS_KILL || atomic_load(&guardian->page->lost))
         return now;
-    return kind < last ? kind : last;
+    return grace_end_us < last ? grace_end_us : last;
 }
 
 /* Signals only the process group. This process may have unrelated children from before its exec, as in sh -c 'server
  * & exec holdfast run ...'. */
-int guardian_replace(struct guardian *guardian, const struct guardian_plan *plan)
+int guardian_take_over(struct guardian *guardian, const struct guardian_plan *plan)
 {
     struct job    job = {.group = atomic_load(&guardian->page->group)};
     struct pollfd signals = {plan->signals->fd, POLLIN, 0};
-    int64_t       kill_at = replace_at(guardian, plan);
+    int64_t       kill_at = takeover_kill_us(guardian, plan);
     int           status, number, end = SIGKILL;
 
-    if (guardian_now_us() < kill_at) {
+    if (clock_now_us() < kill_at) {
         job_signal(&job, SIGTERM);
         job_signal(&job, SIGCONT);
     }
     while (job.group > 0 && !job.empty) {
         while (waitpid(-job.group, &status, WNOHANG) > 0)
             end = status;
-        job_signal(&job, guardian_now_us() >= kill_at ? SIGKILL : 0);
+        job_signal(&job, clock_now_us() >= kill_at ? SIGKILL : 0);
         poll(&signals, 1, 10);
         while ((number = signals_next(plan->signals)) != 0)
-            if (signals_is_end(number))
-                kill_at = guardian_now_us(); /* the group has already received SIGTERM */
+            if (signals_is_termination(number))
+                kill_at = clock_now_us(); /* the group has already received SIGTERM */
             else
                 job_signal(&job, number);
     }

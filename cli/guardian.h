@@ -30,7 +30,7 @@ enum loss_policy { LOSS_TERM, LOSS_KILL, LOSS_STOP, LOSS_IGNORE };
 /* Shared memory. `run` writes the first group of fields. The second reports the state of the command. */
 struct guardian_page {
     _Atomic int64_t deadline_us;  /* the lock is guaranteed until then (CLOCK_BOOTTIME) */
-    _Atomic int64_t early_us;     /* SIGTERM precedes the deadline by this much: at most the grace */
+    _Atomic int64_t term_lead_us; /* SIGTERM precedes the deadline by this much: at most the grace */
     char            fence[40];    /* HOLDFAST_FENCE=..., written before the command starts */
     char            deadline[48]; /* HOLDFAST_DEADLINE=... */
     _Atomic bool    foreground;   /* the command makes itself the terminal's foreground group */
@@ -102,11 +102,11 @@ void guardian_finish(struct guardian *guardian);
 
 /* Takes over from a dead guardian: terminates the command's group and forwards signals until the group is empty. A
  * termination signal cuts the grace period short. Returns the command's wait status. */
-int guardian_replace(struct guardian *guardian, const struct guardian_plan *plan);
+int guardian_take_over(struct guardian *guardian, const struct guardian_plan *plan);
 
 /* The main loop of the guardian process. */
 _Noreturn void guardian_loop(const struct guardian_plan *plan, struct guardian_page *page, int socket);
 
-int64_t guardian_now_us(void);
+int64_t clock_now_us(void);
 
 #endif

@@ -55,8 +55,8 @@ static void done(struct guard *guard)
     guard->state = DONE;
     atomic_store(&guard->page->group, 0);
     /* This message must arrive. Wait for buffer space, because `run` may be stopped and the socket full. */
-    struct pollfd room = {guard->socket, POLLOUT, 0};
-    poll(&room, 1, -1);
+    struct pollfd writable = {guard->socket, POLLOUT, 0};
+    poll(&writable, 1, -1);
     report(guard, GUARDIAN_ENDED, guard->status);
 }
 
@@ -66,11 +66,11 @@ static int64_t last_us(const struct guard *guard)
     return atomic_load(&guard->page->deadline_us) - guard->plan->margin_us;
 }
 
-static void end_at(struct guard *guard, int64_t kill_at_us)
+static void terminate_by(struct guard *guard, int64_t kill_at_us)
 {
     guard->state = ENDING;
     guard->kill_at_us = kill_at_us;
-    if (guardian_now_us() >= kill_at_us)
+    if (clock_now_us() >= kill_at_us)
         return; /* SIGKILL also reaches stopped processes, and they must not run again before it */
     job_signal(&guard->job, SIGTERM);
     job_terminate_adopted(&guard->job);
@@ -80,19 +80,19 @@ static void end_at(struct guard *guard, int64_t kill_at_us)
 
 /* Terminates the command with as much grace as the deadline allows. After the deadline there is no grace: the
  * machine may have been suspended, and the next holder may already be running. */
-static void end_in_time(struct guard *guard)
+static void terminate_with_grace(struct guard *guard)
 {
-    int64_t now = guardian_now_us(), last = last_us(guard);
-    int64_t kind = now + guard->plan->grace_us;
+    int64_t now = clock_now_us(), last = last_us(guard);
+    int64_t grace_end_us = now + guard->plan->grace_us;
 
     if (guard->plan->policy == LOSS_KILL)
-        end_at(guard, now);
+        terminate_by(guard, now);
     else
-        end_at(guard, kind < last ? kind : last);
+        terminate_by(guard, grace_end_us < last ? grace_end_us : last);
 }
 
 /* Applies the loss policy: the lock is lost, or its deadline is near. */
-static void lose(struct guard *guard)
+static void handle_loss(struct guard *guard)
 {
     if (guard->plan->policy == LOSS_IGNORE || guard->state != RUNNING)
         return;
@@ -103,7 +103,7 @@ static void lose(struct guard *guard)
         report(guard, GUARDIAN_FROZEN, 0);
         return;
     }
-    end_in_time(guard);
+    terminate_with_grace(guard);
 }
 
 static void start(struct guard *guard)
@@ -129,29 +129,29 @@ static void start(struct guard *guard)
     close(null);
 }
 
-static void pass_on(struct guard *guard, int number)
+static void forward_signal(struct guard *guard, int number)
 {
     if (guard->state != RUNNING && guard->state != FROZEN && guard->state != ENDING)
         return;
     /* A stopped command cannot handle the signal, and must not be continued without the lock. */
-    if (guard->state == FROZEN && signals_is_end(number))
-        end_at(guard, guardian_now_us());
+    if (guard->state == FROZEN && signals_is_termination(number))
+        terminate_by(guard, clock_now_us());
     else
         job_signal(&guard->job, number);
 }
 
-static void run_is_gone(struct guard *guard)
+static void handle_run_death(struct guard *guard)
 {
     guard->orphan = true;
     if (guard->state == IDLE || guard->state == DONE)
         _exit(0);
     if (guard->state == RUNNING)
-        end_in_time(guard);
+        terminate_with_grace(guard);
     else if (guard->state == FROZEN)
-        end_at(guard, guardian_now_us());
+        terminate_by(guard, clock_now_us());
 }
 
-static void obey(struct guard *guard)
+static void handle_messages(struct guard *guard)
 {
     struct guardian_message message;
     ssize_t                 length;
@@ -160,15 +160,15 @@ static void obey(struct guard *guard)
         if (message.type == GUARDIAN_START && guard->state == IDLE)
             start(guard);
         else if (message.type == GUARDIAN_SIGNAL)
-            pass_on(guard, message.value);
+            forward_signal(guard, message.value);
         else if (message.type == GUARDIAN_LOST)
-            lose(guard);
+            handle_loss(guard);
     }
     if (length == 0 || (length < 0 && errno != EAGAIN && errno != EINTR))
-        run_is_gone(guard);
+        handle_run_death(guard);
 }
 
-static void collect(struct guard *guard)
+static void reap_children(struct guard *guard)
 {
     struct signalfd_siginfo info;
     int                     status;
@@ -176,7 +176,7 @@ static void collect(struct guard *guard)
 
     while (read(guard->signals, &info, sizeof(info)) == sizeof(info))
         ;
-    while ((pid = job_collect(&guard->job, &status)) > 0) {
+    while ((pid = job_reap(&guard->job, &status)) > 0) {
         if (WIFSTOPPED(status)) {
             if (guard->state == RUNNING)
                 report(guard, GUARDIAN_STOPPED, WSTOPSIG(status));
@@ -184,16 +184,16 @@ static void collect(struct guard *guard)
         }
         guard->status = status;
         if (atomic_load(&guard->page->forced))
-            lose(guard); /* `run` killed the command while this process was stalled: end its descendants too */
+            handle_loss(guard); /* `run` killed the command while this process was stalled: end its descendants too */
         /* After a normal exit, remaining descendants keep running without the lock. */
         if (guard->state == RUNNING)
             done(guard);
         else if (guard->state == FROZEN)
-            end_at(guard, guardian_now_us());
+            terminate_by(guard, clock_now_us());
     }
     if (pid < 0 && guard->state == ENDING)
         done(guard);
-    else if (guard->state == ENDING && guardian_now_us() < guard->kill_at_us)
+    else if (guard->state == ENDING && clock_now_us() < guard->kill_at_us)
         job_terminate_adopted(&guard->job);
 }
 
@@ -206,21 +206,21 @@ static int64_t next_us(const struct guard *guard)
         if (guard->plan->policy == LOSS_IGNORE)
             return NEVER_US;
         if (guard->plan->policy == LOSS_TERM)
-            return atomic_load(&guard->page->deadline_us) - atomic_load(&guard->page->early_us);
+            return atomic_load(&guard->page->deadline_us) - atomic_load(&guard->page->term_lead_us);
         return last_us(guard);
     case ENDING:
-        now = guardian_now_us();
+        now = clock_now_us();
         return guard->kill_at_us > now ? guard->kill_at_us : now + RETRY_US;
     default:
         return NEVER_US;
     }
 }
 
-static void act_on_time(struct guard *guard)
+static void check_deadline(struct guard *guard)
 {
-    if (guard->state == RUNNING && guardian_now_us() >= next_us(guard))
-        lose(guard);
-    if (guard->state == ENDING && guardian_now_us() >= guard->kill_at_us)
+    if (guard->state == RUNNING && clock_now_us() >= next_us(guard))
+        handle_loss(guard);
+    if (guard->state == ENDING && clock_now_us() >= guard->kill_at_us)
         job_signal_all(&guard->job, SIGKILL);
 }
 
@@ -268,10 +268,10 @@ void guardian_loop(const struct guardian_plan *plan, struct guardian_page *page,
         poll(fds, 3, -1);
         /* Check the clock first, because a queued message may predate the deadline. Dead children keep their pids
          * until they are reaped, so no signal reaches an unrelated process. */
-        act_on_time(&guard);
+        check_deadline(&guard);
         if (fds[0].revents != 0)
-            obey(&guard);
-        collect(&guard);
-        act_on_time(&guard);
+            handle_messages(&guard);
+        reap_children(&guard);
+        check_deadline(&guard);
     }
 }

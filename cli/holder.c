@@ -24,16 +24,16 @@ const char *holder_time(int64_t since_ms, char *text, size_t size)
     return text;
 }
 
-static char *show_field(const char *field, size_t size)
+static char *escape_field(const char *field, size_t size)
 {
-    return text_show(field, strnlen(field, size));
+    return text_escape(field, strnlen(field, size));
 }
 
-char *holder_show(const hf_holder *holder)
+char *holder_format(const hf_holder *holder)
 {
-    char *host = show_field(holder->host, sizeof(holder->host));
-    char *program = show_field(holder->program, sizeof(holder->program));
-    char *note = show_field(holder->note, sizeof(holder->note));
+    char *host = escape_field(holder->host, sizeof(holder->host));
+    char *program = escape_field(holder->program, sizeof(holder->program));
+    char *note = escape_field(holder->note, sizeof(holder->note));
     char *text = NULL, since[40] = "", at[32], pid[24] = "";
 
     if (holder->since_ms > 0)

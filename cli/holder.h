@@ -7,7 +7,7 @@
 
 /* Returns "by host:1234 (program, note) since 16:07:11" without the unknown parts, or NULL if out of memory. The
  * caller frees it. */
-char *holder_show(const hf_holder *holder);
+char *holder_format(const hf_holder *holder);
 
 /* Formats a wall-clock time in the local zone: "16:07:11" for today, otherwise "2026-11-30 16:07:11". */
 const char *holder_time(int64_t since_ms, char *text, size_t size);

@@ -44,11 +44,11 @@ static void terminate_once(struct job *job, pid_t pid, int number)
 {
     if (getpgid(pid) == job->group)
         return;
-    for (int i = 0; i < job->told_count; i++)
-        if (job->told[i] == pid)
+    for (int i = 0; i < job->terminated_count; i++)
+        if (job->terminated[i] == pid)
             return;
-    if (job->told_count < (int)(sizeof(job->told) / sizeof(job->told[0])))
-        job->told[job->told_count++] = pid;
+    if (job->terminated_count < (int)(sizeof(job->terminated) / sizeof(job->terminated[0])))
+        job->terminated[job->terminated_count++] = pid;
     else
         return;
     kill(pid, number);
@@ -72,7 +72,7 @@ void job_signal_all(struct job *job, int number)
     each_child(job, signal_child, number);
 }
 
-pid_t job_collect(struct job *job, int *status)
+pid_t job_reap(struct job *job, int *status)
 {
     pid_t pid;
 
@@ -80,9 +80,9 @@ pid_t job_collect(struct job *job, int *status)
         pid = waitpid(-1, status, WNOHANG | WUNTRACED);
     } while ((pid > 0 && pid != job->group) || (pid < 0 && errno == EINTR));
     if (pid > 0 && !WIFSTOPPED(*status))
-        job->headless = true;
+        job->leader_reaped = true;
     /* From now on, the group id can be reused as soon as the last member exits. */
-    if (job->headless)
+    if (job->leader_reaped)
         job_signal(job, 0);
     return pid;
 }

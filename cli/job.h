@@ -10,11 +10,11 @@
 #include <sys/types.h>
 
 struct job {
-    pid_t group;    /* pid and process group id of the command; 0: not started */
-    bool  headless; /* the command itself has been reaped */
-    bool  empty;    /* the group has no members, so its id may have been reused */
-    pid_t told[64]; /* adopted processes that have been sent SIGTERM */
-    int   told_count;
+    pid_t group;          /* pid and process group id of the command; 0: not started */
+    bool  leader_reaped;  /* the command itself has been reaped */
+    bool  empty;          /* the group has no members, so its id may have been reused */
+    pid_t terminated[64]; /* adopted processes that have been sent SIGTERM */
+    int   terminated_count;
 };
 
 /* Signals the process group. */
@@ -28,6 +28,6 @@ void job_signal_all(struct job *job, int number);
 
 /* Reaps children without blocking. Returns the command's pid and sets *status if the command exited or stopped.
  * Otherwise returns 0, or -1 if no child, and therefore no descendant, is left. */
-pid_t job_collect(struct job *job, int *status);
+pid_t job_reap(struct job *job, int *status);
 
 #endif

@@ -31,12 +31,12 @@ static void write_all(const char *text, size_t length)
 {
     while (length > 0) {
         ssize_t       written = write(STDERR_FILENO, text, length);
-        struct pollfd room = {STDERR_FILENO, POLLOUT, 0};
+        struct pollfd writable = {STDERR_FILENO, POLLOUT, 0};
         if (written >= 0) {
             text += written;
             length -= (size_t)written;
         } else if (errno == EAGAIN) {
-            poll(&room, 1, -1);
+            poll(&writable, 1, -1);
         } else if (errno != EINTR) {
             return;
         }
@@ -85,7 +85,7 @@ bool log_start_thread(void)
     return queue.threaded = failed == 0;
 }
 
-bool log_flush(int64_t most_ms)
+bool log_flush(int64_t max_ms)
 {
     struct timespec until;
     bool            written;
@@ -93,9 +93,9 @@ bool log_flush(int64_t most_ms)
     if (!queue.threaded)
         return true;
     clock_gettime(CLOCK_MONOTONIC, &until);
-    most_ms += until.tv_nsec / 1000000;
-    until.tv_sec += most_ms / 1000;
-    until.tv_nsec = most_ms % 1000 * 1000000 + until.tv_nsec % 1000000;
+    max_ms += until.tv_nsec / 1000000;
+    until.tv_sec += max_ms / 1000;
+    until.tv_nsec = max_ms % 1000 * 1000000 + until.tv_nsec % 1000000;
     pthread_mutex_lock(&queue.lock);
     while (!(written = queue.length == 0 && !queue.writing))
         if (pthread_cond_timedwait(&queue.changed, &queue.lock, &until) != 0)
@@ -127,10 +127,10 @@ static void log_line(const char *format, va_list args)
 {
     static const char begin[] = "holdfast: ";
     char              text[2048];
-    size_t            used = sizeof(begin) - 1, room = sizeof(text) - used - 1;
+    size_t            used = sizeof(begin) - 1, available = sizeof(text) - used - 1;
 
     memcpy(text, begin, used);
-    if (vsnprintf(text + used, room, format, args) < 0)
+    if (vsnprintf(text + used, available, format, args) < 0)
         return;
     strcat(text, "\n");
     log_raw(text);

@@ -17,7 +17,7 @@ void log_raw(const char *text);
 bool log_start_thread(void);
 
 /* Waits until all queued text is written. Returns false on timeout. */
-bool log_flush(int64_t most_ms);
+bool log_flush(int64_t max_ms);
 
 /* Logs an error of the library and returns the exit code for it. */
 int log_error(const hf_error *err);

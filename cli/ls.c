@@ -45,7 +45,7 @@ static char *field(const struct listing *listing, const char *text, size_t size)
     return cell_text(text, strnlen(text, size), listing->options->json);
 }
 
-static void row_for_people(struct listing *listing)
+static void add_text_row(struct listing *listing)
 {
     const hf_holder *holder = &listing->holder;
     bool             held = listing->held > 0;
@@ -60,19 +60,19 @@ static void row_for_people(struct listing *listing)
         held ? field(listing, holder->program, sizeof(holder->program)) : NULL,
         held ? field(listing, holder->note, sizeof(holder->note)) : NULL,
         held ? cell_time(holder->since_ms) : NULL,
-        held ? strdup(duration_show(holder->left_ms, text, sizeof(text))) : NULL,
+        held ? strdup(duration_format(holder->left_ms, text, sizeof(text))) : NULL,
     };
 
     table_row(&listing->table, cells);
 }
 
-static void row_for_programs(struct listing *listing)
+static void add_json_row(struct listing *listing)
 {
     const hf_holder *holder = &listing->holder;
     bool             held = listing->held > 0;
     char            *cells[COUNT(keys)] = {
                    cell_text(listing->name, listing->name_len, true),
-        text_is_whole(listing->name, listing->name_len) ? NULL : text_hex(listing->name, listing->name_len),
+        text_is_json_safe(listing->name, listing->name_len) ? NULL : text_hex(listing->name, listing->name_len),
                    strdup(kind_name(listing->kind)),
         listing->kind == HF_KIND_SEMAPHORE ? cell_number(listing->limit) : NULL,
                    cell_number(listing->held),
@@ -92,13 +92,13 @@ static void row_for_programs(struct listing *listing)
  * name with control characters is still escaped: it could break the lines, or a terminal at the end of the pipe. */
 static void print_name(const struct listing *listing)
 {
-    bool whole =
-        listing->options->null || (!isatty(STDOUT_FILENO) && text_is_harmless(listing->name, listing->name_len));
-    char *shown = whole ? NULL : text_show(listing->name, listing->name_len);
+    bool raw =
+        listing->options->null || (!isatty(STDOUT_FILENO) && text_is_printable(listing->name, listing->name_len));
+    char *escaped_name = raw ? NULL : text_escape(listing->name, listing->name_len);
 
-    fputs(shown != NULL ? shown : whole ? listing->name : "", stdout);
+    fputs(escaped_name != NULL ? escaped_name : raw ? listing->name : "", stdout);
     putchar(listing->options->null ? '\0' : '\n');
-    free(shown);
+    free(escaped_name);
 }
 
 static void flush_name(struct listing *listing)
@@ -108,9 +108,9 @@ static void flush_name(struct listing *listing)
     if (listing->options->names) {
         print_name(listing);
     } else if (listing->options->json) {
-        row_for_programs(listing);
+        add_json_row(listing);
     } else {
-        row_for_people(listing);
+        add_text_row(listing);
     }
     listing->name_len = 0;
 }
@@ -123,7 +123,7 @@ static void begin_name(struct listing *listing, const hf_entry *entry)
     listing->held = listing->waiting = 0;
 }
 
-static bool gather(const hf_entry *entry, void *arg)
+static bool add_entry(const hf_entry *entry, void *arg)
 {
     struct listing *listing = arg;
 
@@ -147,7 +147,7 @@ static int list(hf_client *client, struct listing *listing)
 {
     hf_error err;
 
-    if (hf_list(client, NULL, gather, listing, &err) != HF_OK)
+    if (hf_list(client, NULL, add_entry, listing, &err) != HF_OK)
         return log_error(&err);
     flush_name(listing);
     if (!listing->options->names && !table_print(&listing->table)) {

@@ -13,8 +13,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#define ANCESTORS_MOST 1000
-#define OUTER_MOST 16 /* outer runs with the same lock name */
+#define ANCESTORS_MAX 1000
+#define OUTER_MAX 16 /* outer runs with the same lock name */
 
 struct process {
     char     program[17]; /* the kernel's name of the process */
@@ -25,7 +25,7 @@ struct process {
 struct search {
     const struct run_options *options;
     char                      host[64];
-    pid_t                     outer[OUTER_MOST]; /* set to 0 once matched to a holder */
+    pid_t                     outer[OUTER_MAX]; /* set to 0 once matched to a holder */
     size_t                    count;
     int64_t                   taken; /* permits held by outer runs */
     pid_t                     holder;
@@ -55,7 +55,7 @@ static bool read_process(pid_t pid, struct process *process)
 }
 
 /* Returns an allocated copy of a process's $HOLDFAST_NAME, or NULL if it is unset or unreadable. */
-static char *name_around(pid_t pid)
+static char *inherited_lock_name(pid_t pid)
 {
     static const char variable[] = "HOLDFAST_NAME=";
     char             *entry = NULL, *name = NULL;
@@ -84,16 +84,16 @@ static bool is_in_background(const struct process *self, const struct process *o
 static void find_outer(struct search *search)
 {
     struct process self, at;
-    char          *name = name_around(getpid());
+    char          *name = inherited_lock_name(getpid());
     pid_t          pid = getppid();
     bool           known = name != NULL && read_process(getpid(), &self);
 
-    for (int i = 0; known && i < ANCESTORS_MOST && search->count < OUTER_MOST && read_process(pid, &at); i++) {
+    for (int i = 0; known && i < ANCESTORS_MAX && search->count < OUTER_MAX && read_process(pid, &at); i++) {
         if (strcmp(at.program, self.program) == 0) {
             if (strcmp(name, search->options->name) == 0 && !is_in_background(&self, &at))
                 search->outer[search->count++] = pid;
             free(name);
-            name = name_around(pid);
+            name = inherited_lock_name(pid);
             known = name != NULL;
         }
         pid = at.parent;

@@ -22,7 +22,7 @@
 enum {
     OPTION_STORE = 256,
     OPTION_FAIR,
-    OPTION_HEED,
+    OPTION_REVOCABLE,
     OPTION_AT_LEAST,
     OPTION_PERMITS,
     OPTION_WEIGHT,
@@ -35,7 +35,7 @@ enum {
     OPTION_VERBOSE,
 };
 
-static const struct option longs[] = {
+static const struct option long_options[] = {
     {"nonblock", no_argument, NULL, 'n'},
     {"nb", no_argument, NULL, 'n'},
     {"wait", required_argument, NULL, 'w'},
@@ -48,7 +48,7 @@ static const struct option longs[] = {
     {"verbose", no_argument, NULL, OPTION_VERBOSE},
     {"store", required_argument, NULL, OPTION_STORE},
     {"fair", no_argument, NULL, OPTION_FAIR},
-    {"heed", no_argument, NULL, OPTION_HEED},
+    {"heed", no_argument, NULL, OPTION_REVOCABLE},
     {"at-least", required_argument, NULL, OPTION_AT_LEAST},
     {"permits", required_argument, NULL, OPTION_PERMITS},
     {"weight", required_argument, NULL, OPTION_WEIGHT},
@@ -62,40 +62,40 @@ static const struct option longs[] = {
     {NULL, 0, NULL, 0},
 };
 
-static bool wrong(const char *option, const char *value, const char *wanted)
+static bool invalid_value(const char *option, const char *value, const char *expected)
 {
-    log_usage("run", "%s takes %s, not '%s'", option, wanted, value);
+    log_usage("run", "%s takes %s, not '%s'", option, expected, value);
     return false;
 }
 
-static bool read_duration(const char *option, int64_t least_ms, int64_t *duration_ms)
+static bool read_duration(const char *option, int64_t min_ms, int64_t *duration_ms)
 {
-    if (duration_parse(optarg, duration_ms) && *duration_ms >= least_ms)
+    if (duration_parse(optarg, duration_ms) && *duration_ms >= min_ms)
         return true;
-    return wrong(option, optarg, "a duration such as 10, 0.5, 250ms, 5m or 1h");
+    return invalid_value(option, optarg, "a duration such as 10, 0.5, 250ms, 5m or 1h");
 }
 
-static bool parse_number(const char *text, int64_t least, int64_t most, int64_t *number)
+static bool parse_number(const char *text, int64_t min, int64_t max, int64_t *number)
 {
     char *end;
 
     if (*text < '0' || *text > '9')
         return false;
     unsigned long long value = strtoull(text, &end, 10);
-    if (*end != '\0' || value < (unsigned long long)least || value > (unsigned long long)most)
+    if (*end != '\0' || value < (unsigned long long)min || value > (unsigned long long)max)
         return false;
     *number = (int64_t)value;
     return true;
 }
 
-static bool read_number(const char *option, int64_t least, int64_t most, int64_t *number)
+static bool read_number(const char *option, int64_t min, int64_t max, int64_t *number)
 {
-    char wanted[80];
+    char expected[80];
 
-    if (parse_number(optarg, least, most, number))
+    if (parse_number(optarg, min, max, number))
         return true;
-    snprintf(wanted, sizeof(wanted), "a whole number from %" PRId64 " to %" PRId64, least, most);
-    return wrong(option, optarg, wanted);
+    snprintf(expected, sizeof(expected), "a whole number from %" PRId64 " to %" PRId64, min, max);
+    return invalid_value(option, optarg, expected);
 }
 
 /* Parses the argument of -E: CODE or OWN=CODE. */
@@ -109,7 +109,7 @@ static bool read_code(struct run_options *options)
         snprintf(text, sizeof(text), "%.*s", (int)(equals - optarg), optarg);
     if ((equals != NULL && (equals - optarg > 3 || !parse_number(text, 1, 255, &own))) ||
         !parse_number(equals != NULL ? equals + 1 : optarg, 0, 255, &code))
-        return wrong("-E", optarg, "CODE, or OWN=CODE, each a whole number up to 255");
+        return invalid_value("-E", optarg, "CODE, or OWN=CODE, each a whole number up to 255");
     options->codes[own] = (uint8_t)code;
     return true;
 }
@@ -129,7 +129,7 @@ static bool read_policy(struct run_options *options)
             return true;
         }
     }
-    return wrong("--on-loss", optarg, "term, kill, stop or ignore");
+    return invalid_value("--on-loss", optarg, "term, kill, stop or ignore");
 }
 
 static bool set_kind(struct run_options *options, enum run_kind kind)
@@ -153,7 +153,7 @@ static void set_shell(struct run_options *options, char *script)
 }
 
 /* Returns false, after logging the reason, if the option is invalid. */
-static bool take_option(struct run_options *options, int option)
+static bool parse_option(struct run_options *options, int option)
 {
     switch (option) {
     case 'n':
@@ -182,8 +182,8 @@ static bool take_option(struct run_options *options, int option)
     case OPTION_FAIR:
         options->fair = true;
         return true;
-    case OPTION_HEED:
-        options->heed = true;
+    case OPTION_REVOCABLE:
+        options->revocable = true;
         return true;
     case OPTION_AT_LEAST:
         return read_duration("--at-least", 0, &options->min_hold_ms);
@@ -210,7 +210,7 @@ static bool take_option(struct run_options *options, int option)
     }
 }
 
-int64_t options_span_ms(const struct run_options *options)
+int64_t options_lease_ms(const struct run_options *options)
 {
     int64_t span = options->lease_ms > 0      ? options->lease_ms
                    : options->watchdog_ms > 0 ? options->watchdog_ms
@@ -223,16 +223,16 @@ int64_t options_span_ms(const struct run_options *options)
  * terminate the command. */
 static int check_grace(struct run_options *options)
 {
-    int64_t most = options_span_ms(options) / 3;
+    int64_t max = options_lease_ms(options) / 3;
 
     if (options->grace_ms < 0)
-        options->grace_ms = most < DEFAULT_GRACE_MS ? most : DEFAULT_GRACE_MS;
-    if (options->grace_ms <= most)
+        options->grace_ms = max < DEFAULT_GRACE_MS ? max : DEFAULT_GRACE_MS;
+    if (options->grace_ms <= max)
         return -1;
     return log_usage("run",
                      "a grace of %" PRId64 " ms is more than a third of the lease of %" PRId64
                      " ms; a longer lease can be had with --watchdog or --lease",
-                     options->grace_ms, options_span_ms(options));
+                     options->grace_ms, options_lease_ms(options));
 }
 
 static int check(struct run_options *options)
@@ -248,7 +248,7 @@ static int check(struct run_options *options)
 }
 
 /* Parses the operands: NAME [--] COMMAND..., or NAME [-c SCRIPT] as in flock(1). */
-static int take_operands(struct run_options *options, char **operands)
+static int parse_operands(struct run_options *options, char **operands)
 {
     if (*operands == NULL)
         return log_usage("run", "the NAME of the lock is missing");
@@ -278,14 +278,14 @@ int options_parse(struct run_options *options, int argc, char **argv)
     *options = (struct run_options){.wait_ms = HF_FOREVER, .grace_ms = -1};
     for (int i = 0; i < 256; i++)
         options->codes[i] = (uint8_t)i;
-    while ((option = getopt_long(argc, argv, "+nw:sxeE:c:qh", longs, NULL)) != -1) {
+    while ((option = getopt_long(argc, argv, "+nw:sxeE:c:qh", long_options, NULL)) != -1) {
         if (option == 'h') {
             help_run();
             return CODE_OK;
         }
-        if (!take_option(options, option))
+        if (!parse_option(options, option))
             return CODE_USAGE;
     }
-    code = take_operands(options, argv + optind);
+    code = parse_operands(options, argv + optind);
     return code >= 0 ? code : check(options);
 }

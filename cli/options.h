@@ -18,7 +18,7 @@ struct run_options {
     const char      *note;
     enum run_kind    kind;
     bool             fair;
-    bool             heed;
+    bool             revocable;
     bool             verbose;
     bool             quiet;
     int64_t          permits;
@@ -40,6 +40,6 @@ int options_parse(struct run_options *options, int argc, char **argv);
 int options_code(const struct run_options *options, int own);
 
 /* Returns how long a grant lasts without a renewal. The grace period is limited to a third of that. */
-int64_t options_span_ms(const struct run_options *options);
+int64_t options_lease_ms(const struct run_options *options);
 
 #endif

@@ -21,15 +21,15 @@
 #include "subcommands.h"
 #include "text.h"
 
-#define DRAIN_MS 1000     /* time to retry a release that the store did not answer */
-#define FLUSH_STEP_MS 100 /* interval of signal checks while flushing messages */
-#define OPEN_AGAIN_MS 250 /* pause between attempts to open the store */
-#define LINGER_MS 60000   /* longest sleep while staying alive for --at-least */
-#define HURRY_MS 500      /* flush timeout where a slow reader must not delay the next step */
+#define DRAIN_MS 1000      /* time to retry a release that the store did not answer */
+#define FLUSH_STEP_MS 100  /* interval of signal checks while flushing messages */
+#define OPEN_RETRY_MS 250  /* pause between attempts to open the store */
+#define LINGER_MS 60000    /* longest sleep while staying alive for --at-least */
+#define SHORT_FLUSH_MS 500 /* flush timeout where a slow reader must not delay the next step */
 
-static int64_t clamp(int64_t value, int64_t least, int64_t most)
+static int64_t clamp(int64_t value, int64_t min, int64_t max)
 {
-    return value < least ? least : value > most ? most : value;
+    return value < min ? min : value > max ? max : value;
 }
 
 static int log_errno(const char *what)
@@ -56,7 +56,7 @@ static int make_guardian(struct run *run)
         .terminal = run->terminal.fd,
         .policy = options->policy,
         .grace_us = options->grace_ms * 1000,
-        .margin_us = clamp(options_span_ms(options) * 1000 / 20, 20000, 500000),
+        .margin_us = clamp(options_lease_ms(options) * 1000 / 20, 20000, 500000),
     };
     if (!guardian_start(&run->guardian, &run->plan))
         return log_errno("cannot start the guardian process");
@@ -72,9 +72,9 @@ static const char *note_of(const struct run_options *options)
 }
 
 /* Subtracts the time elapsed since from_us from the remaining wait. */
-static void wait_less(struct run *run, int64_t from_us)
+static void deduct_wait(struct run *run, int64_t from_us)
 {
-    int64_t left_ms = run->options.wait_ms - (guardian_now_us() - from_us) / 1000;
+    int64_t left_ms = run->options.wait_ms - (clock_now_us() - from_us) / 1000;
 
     run->options.wait_ms = left_ms > 0 ? left_ms : HF_NOWAIT;
 }
@@ -86,19 +86,19 @@ static int open_client(struct run *run, const hf_client_options *options, int *e
     struct pollfd signal = {.fd = run->signals.fd, .events = POLLIN};
 
     for (;;) {
-        int64_t from_us = guardian_now_us();
+        int64_t from_us = clock_now_us();
         int     status = hf_open(&run->client, run->options.store, options, err);
         if (status != HF_EUNREACHABLE || run->options.wait_ms == HF_FOREVER)
             return status;
-        wait_less(run, from_us);
+        deduct_wait(run, from_us);
         if (run->options.wait_ms == HF_NOWAIT)
             return status;
-        from_us = guardian_now_us();
-        if (poll(&signal, 1, (int)clamp(run->options.wait_ms, 1, OPEN_AGAIN_MS)) > 0)
+        from_us = clock_now_us();
+        if (poll(&signal, 1, (int)clamp(run->options.wait_ms, 1, OPEN_RETRY_MS)) > 0)
             *ended_by = signals_next(&run->signals);
-        if (signals_is_end(*ended_by))
+        if (signals_is_termination(*ended_by))
             return status;
-        wait_less(run, from_us);
+        deduct_wait(run, from_us);
     }
 }
 
@@ -112,16 +112,17 @@ static int open_store(struct run *run, struct outcome *outcome)
         run->options.store = inherited;
     else
         secret_free(inherited);
-    if (run->options.heed && (run->options.store = secret_with(run->options.store, "revoke=heed")) == NULL)
+    if (run->options.revocable &&
+        (run->options.store = secret_append_parameter(run->options.store, "revoke=heed")) == NULL)
         return log_errno("cannot start");
     options.note = note_of(&run->options);
     options.watchdog_ms = run->options.watchdog_ms;
     bool removed = secret_was_removed(run->options.store);
     int  ended_by = 0, status = open_client(run, &options, &ended_by, &err);
-    secret_forget_environment();
+    secret_wipe_environment();
     secret_free(run->options.store);
     run->options.store = NULL;
-    if (signals_is_end(ended_by))
+    if (signals_is_termination(ended_by))
         return run_ended(run, outcome, ended_by);
     if (status != HF_OK)
         return store_log_open_error(&err, removed);
@@ -162,7 +163,7 @@ static int check_nested(const struct run *run)
         return -1;
     log_message("%s is held by the outer 'holdfast run' (pid %d), which waits for this one: neither would ever go on; "
                 "give this one another name, or leave it out",
-                run->shown, (int)holder);
+                run->escaped_name, (int)holder);
     return CODE_NESTED;
 }
 
@@ -170,10 +171,10 @@ static int prepare(struct run *run, struct outcome *outcome)
 {
     int code;
 
-    if (!signals_take(&run->signals))
+    if (!signals_capture(&run->signals))
         return log_errno("cannot take signals");
-    run->shown = text_show(run->options.name, strlen(run->options.name));
-    if (run->shown == NULL)
+    run->escaped_name = text_escape(run->options.name, strlen(run->options.name));
+    if (run->escaped_name == NULL)
         return log_errno("cannot start");
     code = open_store(run, outcome);
     if (code < 0)
@@ -192,7 +193,7 @@ static int code_of(const struct run *run, const struct outcome *outcome)
     if (outcome->lost)
         return options_code(&run->options, CODE_LOST);
     if (outcome->start_errno != 0) {
-        char *command = text_show(run->options.argv[0], strlen(run->options.argv[0]));
+        char *command = text_escape(run->options.argv[0], strlen(run->options.argv[0]));
         log_message("cannot run %s: %s", command != NULL ? command : "the command", strerror(outcome->start_errno));
         free(command);
         return options_code(&run->options, WEXITSTATUS(outcome->status));
@@ -206,25 +207,25 @@ static int code_of(const struct run *run, const struct outcome *outcome)
 static int64_t taken_until_ms(const struct run *run)
 {
     int64_t left_ms = hf_left(run->lock);
-    int64_t kept_ms = run->options.min_hold_ms - (guardian_now_us() - run->granted_us) / 1000;
+    int64_t kept_ms = run->options.min_hold_ms - (clock_now_us() - run->granted_us) / 1000;
 
     return (int64_t)time(NULL) * 1000 + (left_ms > kept_ms ? left_ms : kept_ms);
 }
 
 /* Releases the lock after the command has exited. The result affects the exit code only if the lock was lost. */
-static void give_back(struct run *run, struct outcome *outcome)
+static void release_lock(struct run *run, struct outcome *outcome)
 {
     int64_t until_ms = taken_until_ms(run);
-    int     status = hf_release(run->lock, &run->unreleased);
+    int     status = hf_release(run->lock, &run->release_error);
 
     if (status == HF_LOST && !outcome->lost) {
-        log_message("the lock %s was lost while the command ran", run->shown);
+        log_message("the lock %s was lost while the command ran", run->escaped_name);
         outcome->lost = true;
     }
     if (status < 0)
         run->taken_until_ms = until_ms;
     else if (run->options.verbose)
-        log_message("released %s", run->shown);
+        log_message("released %s", run->escaped_name);
 }
 
 /* Some stores honour --at-least only while the client is connected. Stays alive that long, or until a termination
@@ -237,15 +238,15 @@ static void linger(struct run *run, bool ended)
     while (!ended && hf_stats(run->client, &stats) == HF_OK && stats.lingers_ms > 0) {
         int wait_ms = stats.lingers_ms < LINGER_MS ? (int)stats.lingers_ms + 1 : LINGER_MS;
         if (poll(&signal, 1, wait_ms) > 0)
-            ended = signals_is_end(signals_next(&run->signals));
+            ended = signals_is_termination(signals_next(&run->signals));
     }
 }
 
 /* The lock is no longer held, so this can wait for the reader indefinitely. A termination signal ends the wait. */
 static void flush(struct run *run, bool ended)
 {
-    while (!log_flush(ended ? HURRY_MS : FLUSH_STEP_MS) && !ended)
-        ended = signals_is_end(signals_next(&run->signals));
+    while (!log_flush(ended ? SHORT_FLUSH_MS : FLUSH_STEP_MS) && !ended)
+        ended = signals_is_termination(signals_next(&run->signals));
 }
 
 static void finish(struct run *run, const struct outcome *outcome)
@@ -254,14 +255,14 @@ static void finish(struct run *run, const struct outcome *outcome)
 
     hf_free(run->lock);
     /* hf_close() makes the last attempt to deliver a failed release. */
-    if (hf_close(run->client, outcome->silent ? 0 : DRAIN_MS) != HF_OK && run->taken_until_ms > 0)
+    if (hf_close(run->client, outcome->unreachable ? 0 : DRAIN_MS) != HF_OK && run->taken_until_ms > 0)
         log_message("%s could not be released: %s; others may find it taken until %s, unless 'holdfast break' frees it",
-                    run->shown, run->unreleased.text, holder_time(run->taken_until_ms, until, sizeof(until)));
+                    run->escaped_name, run->release_error.text, holder_time(run->taken_until_ms, until, sizeof(until)));
     guardian_finish(&run->guardian);
     command_environment_free((char **)run->plan.envp);
     terminal_close(&run->terminal);
     secret_free(run->options.store);
-    free(run->shown);
+    free(run->escaped_name);
     free(run->store);
 }
 
@@ -283,9 +284,9 @@ int run_main(int argc, char **argv)
         code = options_code(&run.options, code);
     } else {
         /* Flush first, so that these messages precede the command's output. */
-        log_flush(HURRY_MS);
+        log_flush(SHORT_FLUSH_MS);
         run_supervise(&run, &outcome);
-        give_back(&run, &outcome);
+        release_lock(&run, &outcome);
         linger(&run, outcome.ended);
         code = code_of(&run, &outcome);
     }
@@ -293,6 +294,6 @@ int run_main(int argc, char **argv)
     flush(&run, outcome.ended);
     /* A shell aborts its script on Ctrl-C only if the shell received SIGINT too and its child died of it. */
     if (outcome.interrupted)
-        signals_end_self(&run.signals, SIGINT, outcome.group);
+        signals_kill_self(&run.signals, SIGINT, outcome.group);
     return code;
 }

@@ -21,8 +21,8 @@ struct run {
     hf_grant             grant;
     int64_t              granted_us;     /* time of the grant */
     int64_t              taken_until_ms; /* after a failed release: wall-clock expiry of the lock; otherwise 0 */
-    hf_error             unreleased;     /* why the release failed */
-    char                *shown;          /* the name, escaped */
+    hf_error             release_error;  /* why the release failed */
+    char                *escaped_name;   /* the name, escaped */
     char                *store;          /* the store URL, escaped */
 };
 
@@ -31,7 +31,7 @@ struct outcome {
     int  status; /* from waitpid() */
     int  start_errno;
     bool lost;
-    bool silent;      /* the store was unreachable when the wait ended: do not wait for it on close */
+    bool unreachable; /* the store was unreachable when the wait ended: do not wait for it on close */
     bool ended;       /* a signal or the guardian's death ended the wait */
     bool interrupted; /* ended by Ctrl-C on the controlling terminal */
     bool group;       /* only the command's process group received that Ctrl-C */

@@ -80,7 +80,7 @@ static const char *const variables[] = {"HOLDFAST_REDIS_PASSWORD", "HOLDFAST_SEN
 
 #define VARIABLES (sizeof(variables) / sizeof(variables[0]))
 
-void secret_forget_environment(void)
+void secret_wipe_environment(void)
 {
     for (size_t i = 0; i < VARIABLES; i++) {
         char *password = getenv(variables[i]);
@@ -106,7 +106,7 @@ bool secret_was_removed(char *url)
     return (find_userinfo(url, &colon) != NULL && colon == NULL) || (value != NULL && strcspn(value, "&#") == 0);
 }
 
-char *secret_with(char *url, const char *parameter)
+char *secret_append_parameter(char *url, const char *parameter)
 {
     const char *base = url != NULL && *url != '\0' ? url : "sqlite:";
     char       *with;

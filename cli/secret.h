@@ -12,7 +12,7 @@ char *secret_take(char *url);
 char *secret_take_environment(void);
 
 /* Wipes the password variables. Call it after the store has been opened. */
-void secret_forget_environment(void);
+void secret_wipe_environment(void);
 
 /* Returns true if an outer `holdfast run` appears to have removed the password from the URL (which may be NULL) or
  * from a password variable. */
@@ -20,7 +20,7 @@ bool secret_was_removed(char *url);
 
 /* Returns the URL with a parameter such as "break=polite" appended, or NULL if out of memory. Wipes and frees `url`,
  * which may be NULL for the default store. */
-char *secret_with(char *url, const char *parameter);
+char *secret_append_parameter(char *url, const char *parameter);
 
 /* Wipes and frees a URL that one of the functions above returned. Accepts NULL. */
 void secret_free(char *url);

@@ -30,15 +30,15 @@ static const struct table_column keys[] = {
 
 #define COUNT(array) (sizeof(array) / sizeof((array)[0]))
 
-struct showing {
+struct listing {
     bool         json;
     int64_t      seen;
     struct table table;
 };
 
-static char *field(const struct showing *showing, const char *text, size_t size)
+static char *field(const struct listing *listing, const char *text, size_t size)
 {
-    return cell_text(text, strnlen(text, size), showing->json);
+    return cell_text(text, strnlen(text, size), listing->json);
 }
 
 static char *state(const hf_entry *entry)
@@ -50,32 +50,32 @@ static char *state(const hf_entry *entry)
     return asprintf(&text, "waits (%lld)", (long long)entry->place) < 0 ? NULL : text;
 }
 
-static void row_for_people(struct showing *showing, const hf_entry *entry)
+static void add_text_row(struct listing *listing, const hf_entry *entry)
 {
     const hf_holder *holder = &entry->holder;
     char             text[40];
     char            *cells[COUNT(columns)] = {
-                   field(showing, entry->claim, sizeof(entry->claim)),
+                   field(listing, entry->claim, sizeof(entry->claim)),
                    state(entry),
                    strdup(mode_name(entry->mode)),
         entry->mode == HF_MODE_COUNTED ? cell_number(entry->weight) : NULL,
         entry->held && entry->fence > 0 ? cell_number(entry->fence) : NULL,
-                   field(showing, holder->host, sizeof(holder->host)),
+                   field(listing, holder->host, sizeof(holder->host)),
                    cell_positive(holder->pid),
-                   field(showing, holder->program, sizeof(holder->program)),
-                   field(showing, holder->note, sizeof(holder->note)),
+                   field(listing, holder->program, sizeof(holder->program)),
+                   field(listing, holder->note, sizeof(holder->note)),
                    cell_time(holder->since_ms),
-                   strdup(duration_show(holder->left_ms, text, sizeof(text))),
+                   strdup(duration_format(holder->left_ms, text, sizeof(text))),
     };
 
-    table_row(&showing->table, cells);
+    table_row(&listing->table, cells);
 }
 
-static void row_for_programs(struct showing *showing, const hf_entry *entry)
+static void add_json_row(struct listing *listing, const hf_entry *entry)
 {
     const hf_holder *holder = &entry->holder;
     char            *cells[COUNT(keys)] = {
-                   field(showing, entry->claim, sizeof(entry->claim)),
+                   field(listing, entry->claim, sizeof(entry->claim)),
                    strdup(entry->held ? "held" : "waiting"),
         entry->held ? NULL : cell_number(entry->place),
                    strdup(kind_name(entry->kind)),
@@ -83,43 +83,43 @@ static void row_for_programs(struct showing *showing, const hf_entry *entry)
                    cell_number(entry->weight),
         entry->kind == HF_KIND_SEMAPHORE ? cell_number(entry->limit) : NULL,
         entry->held && entry->fence > 0 ? cell_number(entry->fence) : NULL,
-                   field(showing, holder->host, sizeof(holder->host)),
+                   field(listing, holder->host, sizeof(holder->host)),
                    cell_positive(holder->pid),
-                   field(showing, holder->program, sizeof(holder->program)),
-                   field(showing, holder->note, sizeof(holder->note)),
+                   field(listing, holder->program, sizeof(holder->program)),
+                   field(listing, holder->note, sizeof(holder->note)),
                    cell_positive(holder->since_ms),
                    cell_number(holder->left_ms),
     };
 
-    table_row(&showing->table, cells);
+    table_row(&listing->table, cells);
 }
 
 static bool add(const hf_entry *entry, void *arg)
 {
-    struct showing *showing = arg;
+    struct listing *listing = arg;
 
-    showing->seen++;
-    if (showing->json)
-        row_for_programs(showing, entry);
+    listing->seen++;
+    if (listing->json)
+        add_json_row(listing, entry);
     else
-        row_for_people(showing, entry);
+        add_text_row(listing, entry);
     return true;
 }
 
-static int show(hf_client *client, const char *name, struct showing *showing)
+static int show(hf_client *client, const char *name, struct listing *listing)
 {
     hf_error err;
 
-    if (hf_list(client, name, add, showing, &err) != HF_OK)
+    if (hf_list(client, name, add, listing, &err) != HF_OK)
         return log_error(&err);
-    if (showing->seen == 0 && !showing->json) {
-        char *shown = text_show(name, strlen(name)), *store = store_describe(client);
-        printf("%s is idle in store %s\n", shown != NULL ? shown : "it", store != NULL ? store : "?");
-        free(shown);
+    if (listing->seen == 0 && !listing->json) {
+        char *escaped_name = text_escape(name, strlen(name)), *store = store_describe(client);
+        printf("%s is idle in store %s\n", escaped_name != NULL ? escaped_name : "it", store != NULL ? store : "?");
+        free(escaped_name);
         free(store);
         return CODE_OK;
     }
-    if (!table_print(&showing->table)) {
+    if (!table_print(&listing->table)) {
         log_message("cannot print the claims");
         return CODE_SYSTEM;
     }
@@ -131,7 +131,7 @@ int show_main(int argc, char **argv)
     struct admin_options options;
     hf_client           *client = NULL;
     int                  code = admin_parse(&options, argc, argv, "j", help_show);
-    struct showing       showing = {.json = options.json};
+    struct listing       listing = {.json = options.json};
 
     if (code < 0 && options.operand == NULL)
         code = log_usage("show", "the NAME of the lock is missing");
@@ -140,10 +140,10 @@ int show_main(int argc, char **argv)
     secret_free(options.store);
     if (code >= 0)
         return code;
-    if (table_begin(&showing.table, "claims", options.json ? keys : columns,
+    if (table_begin(&listing.table, "claims", options.json ? keys : columns,
                     options.json ? COUNT(keys) : COUNT(columns), options.json)) {
-        code = show(client, options.operand, &showing);
-        table_end(&showing.table);
+        code = show(client, options.operand, &listing);
+        table_end(&listing.table);
     } else {
         log_message("out of memory");
         code = CODE_SYSTEM;

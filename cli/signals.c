@@ -5,8 +5,8 @@
 #include <sys/signalfd.h>
 #include <unistd.h>
 
-static const int ending[] = {SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2};
-static const int steering[] = {SIGTSTP, SIGCONT, SIGWINCH};
+static const int terminating[] = {SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2};
+static const int job_control[] = {SIGTSTP, SIGCONT, SIGWINCH};
 
 /* Linux keeps a blocked signal pending even if it is ignored, so ignored signals must not be blocked. */
 static void add_unless_ignored(sigset_t *set, int number)
@@ -17,43 +17,43 @@ static void add_unless_ignored(sigset_t *set, int number)
         sigaddset(set, number);
 }
 
-static bool take(struct signals *signals)
+static bool capture(struct signals *signals)
 {
-    sigset_t block = signals->taken;
+    sigset_t block = signals->captured;
 
     /* Otherwise tcsetpgrp() from the background would stop this process. */
     sigaddset(&block, SIGTTOU);
     if (sigprocmask(SIG_BLOCK, &block, NULL) != 0)
         return false;
-    int fd = signalfd(signals->fd, &signals->taken, SFD_CLOEXEC | SFD_NONBLOCK);
+    int fd = signalfd(signals->fd, &signals->captured, SFD_CLOEXEC | SFD_NONBLOCK);
     if (fd < 0)
         return false;
     signals->fd = fd;
     return true;
 }
 
-bool signals_take(struct signals *signals)
+bool signals_capture(struct signals *signals)
 {
     struct sigaction action = {.sa_handler = SIG_IGN};
 
     signals->fd = -1;
-    sigemptyset(&signals->taken);
+    sigemptyset(&signals->captured);
     sigprocmask(SIG_SETMASK, NULL, &signals->mask);
     /* A closed standard error must not kill this process, and the command with it. */
     sigaction(SIGPIPE, &action, &signals->pipe);
     /* waitpid() does not work while SIGCHLD is ignored. */
     action.sa_handler = SIG_DFL;
     sigaction(SIGCHLD, &action, &signals->child);
-    for (size_t i = 0; i < sizeof(ending) / sizeof(ending[0]); i++)
-        add_unless_ignored(&signals->taken, ending[i]);
-    return take(signals);
+    for (size_t i = 0; i < sizeof(terminating) / sizeof(terminating[0]); i++)
+        add_unless_ignored(&signals->captured, terminating[i]);
+    return capture(signals);
 }
 
-bool signals_take_all(struct signals *signals)
+bool signals_capture_job_control(struct signals *signals)
 {
-    for (size_t i = 0; i < sizeof(steering) / sizeof(steering[0]); i++)
-        add_unless_ignored(&signals->taken, steering[i]);
-    return take(signals);
+    for (size_t i = 0; i < sizeof(job_control) / sizeof(job_control[0]); i++)
+        add_unless_ignored(&signals->captured, job_control[i]);
+    return capture(signals);
 }
 
 int signals_next(const struct signals *signals)
@@ -65,12 +65,12 @@ int signals_next(const struct signals *signals)
     return (int)info.ssi_signo;
 }
 
-bool signals_is_end(int number)
+bool signals_is_termination(int number)
 {
     return number == SIGINT || number == SIGTERM || number == SIGHUP || number == SIGQUIT;
 }
 
-void signals_give_back(const struct signals *signals)
+void signals_restore(const struct signals *signals)
 {
     sigaction(SIGPIPE, &signals->pipe, NULL);
     sigaction(SIGCHLD, &signals->child, NULL);
@@ -78,7 +78,7 @@ void signals_give_back(const struct signals *signals)
 }
 
 /* Unblocks one signal. All other threads block it, so this thread receives it before sigprocmask() returns. */
-static void let_through(int number, sigset_t *before)
+static void unblock(int number, sigset_t *before)
 {
     sigset_t set;
 
@@ -93,25 +93,25 @@ void signals_stop_self(struct signals *signals, int number)
     sigset_t              before, cont;
 
     kill(0, number);
-    let_through(number, &before);
+    unblock(number, &before);
     sigprocmask(SIG_SETMASK, &before, NULL);
 
     /* Consume the SIGCONT that resumed this process. The caller continues the command itself, exactly once. */
     sigemptyset(&cont);
     sigaddset(&cont, SIGCONT);
-    if (sigismember(&signals->taken, SIGCONT))
+    if (sigismember(&signals->captured, SIGCONT))
         sigtimedwait(&cont, NULL, &at_once);
 }
 
-void signals_end_self(struct signals *signals, int number, bool group)
+void signals_kill_self(struct signals *signals, int number, bool group)
 {
     sigset_t before;
 
-    if (!sigismember(&signals->taken, number))
+    if (!sigismember(&signals->captured, number))
         return;
     if (group)
         kill(0, number);
     else
         raise(number);
-    let_through(number, &before);
+    unblock(number, &before);
 }

@@ -11,33 +11,33 @@
 #include <stdbool.h>
 
 struct signals {
-    sigset_t         mask;  /* inherited signal mask */
-    struct sigaction pipe;  /* inherited action for SIGPIPE */
-    struct sigaction child; /* inherited action for SIGCHLD */
-    sigset_t         taken; /* blocked and read from fd */
+    sigset_t         mask;     /* inherited signal mask */
+    struct sigaction pipe;     /* inherited action for SIGPIPE */
+    struct sigaction child;    /* inherited action for SIGCHLD */
+    sigset_t         captured; /* blocked and read from fd */
     int              fd;
 };
 
 /* Captures the signals that terminate a process. Call it before starting threads. Fails if out of descriptors. */
-bool signals_take(struct signals *signals);
+bool signals_capture(struct signals *signals);
 
 /* Also captures job control signals and SIGWINCH, to forward them to the command. */
-bool signals_take_all(struct signals *signals);
+bool signals_capture_job_control(struct signals *signals);
 
 /* Returns the next pending signal, or 0. */
 int signals_next(const struct signals *signals);
 
 /* Returns true for SIGINT, SIGTERM, SIGHUP and SIGQUIT. Async-signal-safe. */
-bool signals_is_end(int number);
+bool signals_is_termination(int number);
 
 /* Restores the inherited mask and dispositions before exec. Async-signal-safe. */
-void signals_give_back(const struct signals *signals);
+void signals_restore(const struct signals *signals);
 
 /* Stops this process group with the signal, as the terminal would. Returns when the process is continued, or at once
  * if the group cannot be stopped. */
 void signals_stop_self(struct signals *signals, int number);
 
 /* Terminates this process, or its whole group, with the signal. Returns only if the signal is ignored. */
-void signals_end_self(struct signals *signals, int number, bool group);
+void signals_kill_self(struct signals *signals, int number, bool group);
 
 #endif

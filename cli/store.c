@@ -36,5 +36,5 @@ char *store_describe(const hf_client *client)
 {
     const char *url = hf_client_url(client);
 
-    return text_show(url, strlen(url));
+    return text_escape(url, strlen(url));
 }

@@ -18,21 +18,21 @@
 #define POLL_MAX_MS 5000
 #define RETRY_MS 10 /* retry interval while the guardian's socket is full */
 
-struct watch {
+struct supervisor {
     struct run     *run;
     struct outcome *outcome;
     pid_t           group;
-    bool            lost;   /* the lock is lost or expired */
-    bool            told;   /* GUARDIAN_LOST has been sent */
-    bool            frozen; /* LOSS_STOP has stopped the command */
+    bool            lost;              /* the lock is lost or expired */
+    bool            guardian_notified; /* GUARDIAN_LOST has been sent */
+    bool            frozen;            /* LOSS_STOP has stopped the command */
     bool            ended;
     int64_t         force_us; /* deadline for the guardian to act */
 };
 
 /* Reads the clock first, so that the published deadline is never later than the real one. */
-static int64_t publish(struct run *run)
+static int64_t publish_deadline(struct run *run)
 {
-    int64_t now_us = guardian_now_us(), left_ms = hf_left(run->lock);
+    int64_t now_us = clock_now_us(), left_ms = hf_left(run->lock);
 
     if (left_ms > 0)
         atomic_store(&run->guardian.page->deadline_us, now_us + left_ms * 1000);
@@ -41,11 +41,11 @@ static int64_t publish(struct run *run)
 
 /* Limits the grace to a third of the granted time. The store may grant less than the requested lease, and renewal
  * starts after a third of what it granted. */
-static void choose_early(struct run *run, int64_t left_ms)
+static void set_term_lead(struct run *run, int64_t left_ms)
 {
-    int64_t most_us = left_ms * 1000 / 3;
+    int64_t max_us = left_ms * 1000 / 3;
 
-    atomic_store(&run->guardian.page->early_us, run->plan.grace_us < most_us ? run->plan.grace_us : most_us);
+    atomic_store(&run->guardian.page->term_lead_us, run->plan.grace_us < max_us ? run->plan.grace_us : max_us);
 }
 
 static void write_environment(struct run *run)
@@ -58,16 +58,16 @@ static void write_environment(struct run *run)
              deadline_ms % 1000);
 }
 
-static void log_loss(struct watch *watch)
+static void log_loss(struct supervisor *supervisor)
 {
     static const char *const done[] = {"its processes are told to end", "its processes are killed",
                                        "its processes are stopped", "it runs on"};
 
-    if (watch->outcome->lost)
+    if (supervisor->outcome->lost)
         return;
-    watch->outcome->lost = true;
-    log_message("the lock %s is lost or its time is over while the command runs: %s", watch->run->shown,
-                done[watch->run->options.policy]);
+    supervisor->outcome->lost = true;
+    log_message("the lock %s is lost or its time is over while the command runs: %s", supervisor->run->escaped_name,
+                done[supervisor->run->options.policy]);
 }
 
 /* Returns the latest time for `run` to act, shortly after the guardian's. */
@@ -76,138 +76,139 @@ static int64_t last_us(const struct run *run)
     return atomic_load(&run->guardian.page->deadline_us) - run->plan.margin_us / 2;
 }
 
-static void lose(struct watch *watch)
+static void handle_loss(struct supervisor *supervisor)
 {
-    const struct guardian_plan *plan = &watch->run->plan;
-    int64_t                     last = last_us(watch->run);
-    int64_t grace = plan->policy == LOSS_TERM ? plan->grace_us : 0, kind = guardian_now_us() + grace + plan->margin_us;
+    const struct guardian_plan *plan = &supervisor->run->plan;
+    int64_t                     last = last_us(supervisor->run);
+    int64_t                     grace = plan->policy == LOSS_TERM ? plan->grace_us : 0,
+            grace_end_us = clock_now_us() + grace + plan->margin_us;
 
-    watch->lost = true;
-    watch->force_us = kind < last ? kind : last;
+    supervisor->lost = true;
+    supervisor->force_us = grace_end_us < last ? grace_end_us : last;
 }
 
 /* Applies the loss policy directly, because the guardian is overdue. */
-static void force(struct watch *watch)
+static void force(struct supervisor *supervisor)
 {
-    const struct guardian_plan *plan = &watch->run->plan;
+    const struct guardian_plan *plan = &supervisor->run->plan;
 
-    watch->force_us = guardian_now_us() + plan->margin_us;
-    if (plan->policy == LOSS_IGNORE || watch->frozen)
-        watch->force_us = INT64_MAX;
+    supervisor->force_us = clock_now_us() + plan->margin_us;
+    if (plan->policy == LOSS_IGNORE || supervisor->frozen)
+        supervisor->force_us = INT64_MAX;
     else
-        guardian_force(&watch->run->guardian, plan->policy == LOSS_STOP ? SIGSTOP : SIGKILL);
-    kill(watch->run->guardian.pid, SIGCONT);
+        guardian_force(&supervisor->run->guardian, plan->policy == LOSS_STOP ? SIGSTOP : SIGKILL);
+    kill(supervisor->run->guardian.pid, SIGCONT);
 }
 
 /* Checks the lock and acts on a loss or expiry. The message comes last, so that it delays nothing. */
-static void check_lock(struct watch *watch, bool lost)
+static void check_lock(struct supervisor *supervisor, bool lost)
 {
-    struct run *run = watch->run;
-    int64_t     left_ms = publish(run);
+    struct run *run = supervisor->run;
+    int64_t     left_ms = publish_deadline(run);
 
-    if (!watch->lost && (lost || left_ms == 0))
-        lose(watch);
-    if (!watch->lost)
-        watch->force_us = last_us(run);
-    if (watch->lost && !watch->told) {
+    if (!supervisor->lost && (lost || left_ms == 0))
+        handle_loss(supervisor);
+    if (!supervisor->lost)
+        supervisor->force_us = last_us(run);
+    if (supervisor->lost && !supervisor->guardian_notified) {
         kill(run->guardian.pid, SIGCONT);
-        watch->told = guardian_send(&run->guardian, GUARDIAN_LOST, 0);
+        supervisor->guardian_notified = guardian_send(&run->guardian, GUARDIAN_LOST, 0);
     }
-    bool late = guardian_now_us() >= watch->force_us;
+    bool late = clock_now_us() >= supervisor->force_us;
     if (late)
-        force(watch);
-    if (watch->lost || (late && run->plan.policy != LOSS_IGNORE))
-        log_loss(watch);
+        force(supervisor);
+    if (supervisor->lost || (late && run->plan.policy != LOSS_IGNORE))
+        log_loss(supervisor);
 }
 
-static void take_signals(struct watch *watch)
+static void forward_signals(struct supervisor *supervisor)
 {
-    struct terminal *terminal = &watch->run->terminal;
+    struct terminal *terminal = &supervisor->run->terminal;
     int              number;
 
-    while ((number = signals_next(&watch->run->signals)) != 0) {
+    while ((number = signals_next(&supervisor->run->signals)) != 0) {
         /* The shell took the terminal while this process was stopped, and has now resumed it with `fg`. */
-        if (number == SIGCONT && terminal->given && terminal_is_front(terminal))
-            terminal_give(terminal, watch->group);
-        guardian_send(&watch->run->guardian, GUARDIAN_SIGNAL, number);
+        if (number == SIGCONT && terminal->given && terminal_is_foreground(terminal))
+            terminal_give(terminal, supervisor->group);
+        guardian_send(&supervisor->run->guardian, GUARDIAN_SIGNAL, number);
     }
 }
 
 /* If the command stopped because it needs the terminal and `run` has it, the command gets it. For other job control
  * stops, `run` stops too, so that the shell notices. Both then continue together. */
-static void command_stopped(struct watch *watch, int number)
+static void command_stopped(struct supervisor *supervisor, int number)
 {
-    struct terminal *terminal = &watch->run->terminal;
+    struct terminal *terminal = &supervisor->run->terminal;
     bool             wants = number == SIGTTIN || number == SIGTTOU, had = terminal->given;
 
     if (terminal->fd < 0 || (!wants && number != SIGTSTP))
         return;
-    if (!wants || !terminal_is_front(terminal)) {
-        terminal_take(terminal, watch->group, false);
-        signals_stop_self(&watch->run->signals, wants ? SIGTTIN : SIGTSTP);
+    if (!wants || !terminal_is_foreground(terminal)) {
+        terminal_take(terminal, supervisor->group, false);
+        signals_stop_self(&supervisor->run->signals, wants ? SIGTTIN : SIGTSTP);
     }
-    if ((had || wants) && terminal_is_front(terminal))
-        terminal_give(terminal, watch->group);
-    publish(watch->run);
-    guardian_send(&watch->run->guardian, GUARDIAN_SIGNAL, SIGCONT);
+    if ((had || wants) && terminal_is_foreground(terminal))
+        terminal_give(terminal, supervisor->group);
+    publish_deadline(supervisor->run);
+    guardian_send(&supervisor->run->guardian, GUARDIAN_SIGNAL, SIGCONT);
 }
 
-static void command_ended(struct watch *watch, int status)
+static void command_ended(struct supervisor *supervisor, int status)
 {
-    struct run     *run = watch->run;
-    struct outcome *outcome = watch->outcome;
+    struct run     *run = supervisor->run;
+    struct outcome *outcome = supervisor->outcome;
     bool            ours = terminal_is_ours(&run->terminal);
 
-    watch->ended = true;
+    supervisor->ended = true;
     outcome->status = status;
     outcome->start_errno = atomic_load(&run->guardian.page->start_errno);
     if (atomic_load(&run->guardian.page->lost) || outcome->start_errno == ETIME)
-        log_loss(watch);
+        log_loss(supervisor);
     if (WIFSIGNALED(status) && WTERMSIG(status) == SIGINT && ours) {
         outcome->interrupted = true;
         outcome->group = run->terminal.given;
     }
-    terminal_take(&run->terminal, watch->group, outcome->lost || WIFSIGNALED(status));
+    terminal_take(&run->terminal, supervisor->group, outcome->lost || WIFSIGNALED(status));
 }
 
-static void guardian_gone(struct watch *watch)
+static void handle_guardian_death(struct supervisor *supervisor)
 {
-    struct run *run = watch->run;
+    struct run *run = supervisor->run;
 
     log_message("the guardian process was killed: the command ends");
-    int status = guardian_replace(&run->guardian, &run->plan);
+    int status = guardian_take_over(&run->guardian, &run->plan);
     atomic_store(&run->guardian.page->lost, true);
-    command_ended(watch, status);
+    command_ended(supervisor, status);
 }
 
-static void take_messages(struct watch *watch)
+static void handle_messages(struct supervisor *supervisor)
 {
     struct guardian_message message;
     int                     got;
 
-    while (!watch->ended && (got = guardian_receive(&watch->run->guardian, &message)) != 0) {
+    while (!supervisor->ended && (got = guardian_receive(&supervisor->run->guardian, &message)) != 0) {
         if (got < 0)
-            guardian_gone(watch);
+            handle_guardian_death(supervisor);
         else if (message.type == GUARDIAN_STARTED)
-            watch->group = message.value;
+            supervisor->group = message.value;
         else if (message.type == GUARDIAN_STOPPED)
-            command_stopped(watch, message.value);
+            command_stopped(supervisor, message.value);
         else if (message.type == GUARDIAN_FROZEN)
-            watch->frozen = true;
+            supervisor->frozen = true;
         else if (message.type == GUARDIAN_ENDED)
-            command_ended(watch, message.value);
+            command_ended(supervisor, message.value);
     }
 }
 
 /* Returns the poll timeout. The published deadline must be refreshed at least every eighth of the lease. */
-static int sleep_ms(const struct watch *watch)
+static int sleep_ms(const struct supervisor *supervisor)
 {
-    int64_t span = options_span_ms(&watch->run->options) / 8;
-    int64_t forced = (watch->force_us - guardian_now_us()) / 1000 + 1;
+    int64_t span = options_lease_ms(&supervisor->run->options) / 8;
+    int64_t forced = (supervisor->force_us - clock_now_us()) / 1000 + 1;
 
-    if (span > POLL_MAX_MS || watch->lost)
+    if (span > POLL_MAX_MS || supervisor->lost)
         span = POLL_MAX_MS;
-    if (watch->lost && !watch->told)
+    if (supervisor->lost && !supervisor->guardian_notified)
         span = RETRY_MS;
     if (forced < 1)
         forced = 1;
@@ -216,25 +217,25 @@ static int sleep_ms(const struct watch *watch)
 
 void run_supervise(struct run *run, struct outcome *outcome)
 {
-    struct watch  watch = {.run = run, .outcome = outcome};
-    struct pollfd fds[] = {
-        {run->guardian.socket, POLLIN, 0}, {run->signals.fd, POLLIN, 0}, {hf_lost_fd(run->lock), POLLIN, 0}};
+    struct supervisor supervisor = {.run = run, .outcome = outcome};
+    struct pollfd     fds[] = {
+            {run->guardian.socket, POLLIN, 0}, {run->signals.fd, POLLIN, 0}, {hf_lost_fd(run->lock), POLLIN, 0}};
 
-    signals_take_all(&run->signals);
-    choose_early(run, publish(run));
+    signals_capture_job_control(&run->signals);
+    set_term_lead(run, publish_deadline(run));
     write_environment(run);
-    watch.force_us = atomic_load(&run->guardian.page->deadline_us);
+    supervisor.force_us = atomic_load(&run->guardian.page->deadline_us);
     atomic_store(&run->guardian.page->foreground, terminal_prepare(&run->terminal));
     guardian_begin(&run->guardian);
-    while (!watch.ended) {
-        poll(fds, 3, sleep_ms(&watch));
-        check_lock(&watch, fds[2].revents != 0);
+    while (!supervisor.ended) {
+        poll(fds, 3, sleep_ms(&supervisor));
+        check_lock(&supervisor, fds[2].revents != 0);
         guardian_reap_others(&run->guardian);
-        if (watch.lost)
+        if (supervisor.lost)
             fds[2].fd = -1;
         if (fds[1].revents != 0)
-            take_signals(&watch);
+            forward_signals(&supervisor);
         if (fds[0].revents != 0)
-            take_messages(&watch);
+            handle_messages(&supervisor);
     }
 }

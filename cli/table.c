@@ -119,7 +119,7 @@ char *cell_text(const char *bytes, size_t length, bool json)
 {
     if (length == 0)
         return NULL;
-    return json ? text_utf8(bytes, length) : text_show(bytes, length);
+    return json ? text_utf8(bytes, length) : text_escape(bytes, length);
 }
 
 char *cell_number(int64_t number)

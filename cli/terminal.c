@@ -17,14 +17,14 @@ void terminal_close(struct terminal *terminal)
     terminal->fd = -1;
 }
 
-bool terminal_is_front(const struct terminal *terminal)
+bool terminal_is_foreground(const struct terminal *terminal)
 {
     return terminal->fd >= 0 && tcgetpgrp(terminal->fd) == getpgrp();
 }
 
 bool terminal_is_ours(const struct terminal *terminal)
 {
-    return terminal->given || terminal_is_front(terminal);
+    return terminal->given || terminal_is_foreground(terminal);
 }
 
 static void save_modes(struct terminal *terminal)
@@ -34,11 +34,11 @@ static void save_modes(struct terminal *terminal)
 
 bool terminal_prepare(struct terminal *terminal)
 {
-    terminal->eager = terminal_is_ours(terminal) && isatty(STDIN_FILENO) && isatty(STDOUT_FILENO);
-    if (terminal->eager)
+    terminal->foreground_at_start = terminal_is_ours(terminal) && isatty(STDIN_FILENO) && isatty(STDOUT_FILENO);
+    if (terminal->foreground_at_start)
         save_modes(terminal);
-    terminal->given = terminal->eager;
-    return terminal->eager;
+    terminal->given = terminal->foreground_at_start;
+    return terminal->foreground_at_start;
 }
 
 void terminal_give(struct terminal *terminal, pid_t group)

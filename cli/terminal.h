@@ -16,7 +16,7 @@
 struct terminal {
     int            fd; /* the controlling terminal, -1: none */
     bool           given;
-    bool           eager;
+    bool           foreground_at_start;
     bool           saved;
     struct termios modes; /* saved before the command got the terminal */
 };
@@ -25,7 +25,7 @@ void terminal_open(struct terminal *terminal);
 void terminal_close(struct terminal *terminal);
 
 /* Returns true if holdfast's process group is in the foreground. */
-bool terminal_is_front(const struct terminal *terminal);
+bool terminal_is_foreground(const struct terminal *terminal);
 
 /* Returns true if holdfast is in the foreground or has handed the terminal to the command. */
 bool terminal_is_ours(const struct terminal *terminal);

@@ -12,7 +12,7 @@
 /* Decodes one character. Returns its length in bytes, or 0 if it is invalid. */
 static size_t utf8_read(const char *bytes, size_t length, uint32_t *character)
 {
-    static const uint32_t least[] = {0, 0, 0x80, 0x800, 0x10000};
+    static const uint32_t min[] = {0, 0, 0x80, 0x800, 0x10000};
     unsigned char         first = (unsigned char)bytes[0];
     size_t                size = first < 0x80 ? 1 : first < 0xc0 ? 0 : first < 0xe0 ? 2 : first < 0xf0 ? 3 : 4;
     uint32_t              c = size == 1 ? first : first & (0xffu >> (size + 1));
@@ -24,7 +24,7 @@ static size_t utf8_read(const char *bytes, size_t length, uint32_t *character)
             return 0;
         c = c << 6 | ((unsigned char)bytes[i] & 0x3f);
     }
-    if (c < least[size] || c > 0x10ffff || (c >= 0xd800 && c <= 0xdfff))
+    if (c < min[size] || c > 0x10ffff || (c >= 0xd800 && c <= 0xdfff))
         return 0;
     *character = c;
     return size;
@@ -43,7 +43,7 @@ static bool locale_is_utf8(void)
     return strcmp(nl_langinfo(CODESET), "UTF-8") == 0;
 }
 
-char *text_show(const char *bytes, size_t length)
+char *text_escape(const char *bytes, size_t length)
 {
     bool  wide = locale_is_utf8();
     char *text = malloc(length * 4 + 1), *out = text;
@@ -64,7 +64,7 @@ char *text_show(const char *bytes, size_t length)
     return text;
 }
 
-bool text_is_harmless(const char *bytes, size_t length)
+bool text_is_printable(const char *bytes, size_t length)
 {
     for (size_t i = 0; i < length;) {
         uint32_t c = 0;
@@ -81,7 +81,7 @@ bool text_is_harmless(const char *bytes, size_t length)
 }
 
 /* The JSON writer escapes only ASCII controls. Other dangerous characters would reach a terminal unescaped. */
-static bool is_whole(uint32_t c)
+static bool is_json_safe(uint32_t c)
 {
     return c < 0x7f || !is_dangerous(c);
 }
@@ -93,8 +93,8 @@ char *text_utf8(const char *bytes, size_t length)
     for (size_t i = 0; text != NULL && i < length;) {
         uint32_t c;
         size_t   size = utf8_read(bytes + i, length - i, &c);
-        bool     whole = size > 0 && is_whole(c);
-        out = whole ? mempcpy(out, bytes + i, size) : mempcpy(out, "\xef\xbf\xbd", 3);
+        bool     safe = size > 0 && is_json_safe(c);
+        out = safe ? mempcpy(out, bytes + i, size) : mempcpy(out, "\xef\xbf\xbd", 3);
         i += size > 0 ? size : 1;
     }
     if (text != NULL)
@@ -102,13 +102,13 @@ char *text_utf8(const char *bytes, size_t length)
     return text;
 }
 
-bool text_is_whole(const char *bytes, size_t length)
+bool text_is_json_safe(const char *bytes, size_t length)
 {
     uint32_t c;
 
     for (size_t i = 0, size; i < length; i += size) {
         size = utf8_read(bytes + i, length - i, &c);
-        if (size == 0 || !is_whole(c))
+        if (size == 0 || !is_json_safe(c))
             return false;
     }
     return true;
@@ -125,7 +125,7 @@ char *text_hex(const char *bytes, size_t length)
     return text;
 }
 
-void text_fit(char *text, size_t columns)
+void text_truncate(char *text, size_t columns)
 {
     mbstate_t state = {0};
     size_t    used = 0;

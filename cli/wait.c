@@ -15,34 +15,34 @@
 #include "log.h"
 #include "run.h"
 
-struct answer {
-    bool     come;
+struct acquire_result {
+    bool     done;
     int      status;
     hf_grant grant;
     hf_error err;
 };
 
-static void answer_come(hf_lock *lock, int status, const hf_grant *grant, const hf_error *err, void *arg)
+static void on_acquire_done(hf_lock *lock, int status, const hf_grant *grant, const hf_error *err, void *arg)
 {
-    struct answer *answer = arg;
+    struct acquire_result *result = arg;
 
     (void)lock;
-    answer->come = true;
-    answer->status = status;
+    result->done = true;
+    result->status = status;
     if (status == HF_OK)
-        answer->grant = *grant;
+        result->grant = *grant;
     else if (err != NULL)
-        answer->err = *err;
+        result->err = *err;
 }
 
 /* Waits for the result of the acquire. `fd` is the client's descriptor. Returns the signal that cancelled the wait,
  * SIGKILL if the guardian died, or 0. */
-static int await(struct run *run, int fd, struct answer *answer, struct display *display)
+static int await(struct run *run, int fd, struct acquire_result *result, struct display *display)
 {
     struct pollfd fds[] = {{fd, POLLIN, 0}, {run->signals.fd, POLLIN, 0}, {run->guardian.socket, POLLIN, 0}};
     int           ended_by = 0;
 
-    while (!answer->come) {
+    while (!result->done) {
         poll(fds, 3, ended_by != 0 ? -1 : display_tick(display));
         int number = (fds[1].revents & POLLIN) ? signals_next(&run->signals) : 0;
         if (number == 0 && fds[2].revents != 0)
@@ -60,10 +60,10 @@ static int await(struct run *run, int fd, struct answer *answer, struct display 
 
 static int log_busy(const struct run *run, const hf_error *err)
 {
-    char *holder = err->holder.pid != 0 || err->holder.host[0] != '\0' ? holder_show(&err->holder) : NULL;
+    char *holder = err->holder.pid != 0 || err->holder.host[0] != '\0' ? holder_format(&err->holder) : NULL;
 
     if (!run->options.quiet)
-        log_message("%s is held%s%s; not acquired in store %s", run->shown, holder != NULL ? " " : "",
+        log_message("%s is held%s%s; not acquired in store %s", run->escaped_name, holder != NULL ? " " : "",
                     holder != NULL ? holder : "", run->store);
     free(holder);
     return CODE_BUSY;
@@ -76,9 +76,9 @@ int run_ended(const struct run *run, struct outcome *outcome, int ended_by)
     return CODE_SIGNAL + ended_by;
 }
 
-static int stopped_waiting(struct run *run, struct outcome *outcome, const struct answer *answer, int ended_by)
+static int stopped_waiting(struct run *run, struct outcome *outcome, const struct acquire_result *result, int ended_by)
 {
-    if (answer->status == HF_OK)
+    if (result->status == HF_OK)
         hf_release(run->lock, NULL);
     outcome->ended = true;
     if (ended_by == SIGKILL) {
@@ -92,41 +92,41 @@ static void log_acquired(const struct run *run)
 {
     char waited[32];
 
-    log_message("acquired %s after %s, fence %" PRId64 ", store %s", run->shown,
-                duration_show(run->grant.waited_us / 1000, waited, sizeof(waited)), run->grant.fence, run->store);
+    log_message("acquired %s after %s, fence %" PRId64 ", store %s", run->escaped_name,
+                duration_format(run->grant.waited_us / 1000, waited, sizeof(waited)), run->grant.fence, run->store);
 }
 
 int run_wait(struct run *run, struct outcome *outcome)
 {
-    struct answer  answer = {0};
-    struct display display;
-    int            fd = hf_fd(run->client);
-    int            status = fd;
+    struct acquire_result result = {0};
+    struct display        display;
+    int                   fd = hf_fd(run->client);
+    int                   status = fd;
 
     /* Without a descriptor the result could never be delivered. */
     if (fd >= 0)
-        status = hf_acquire_start(run->lock, run->options.wait_ms, answer_come, &answer);
+        status = hf_acquire_start(run->lock, run->options.wait_ms, on_acquire_done, &result);
     if (status != HF_OK) {
-        log_message("cannot ask for %s: %s", run->shown, hf_status_name(status));
+        log_message("cannot ask for %s: %s", run->escaped_name, hf_status_name(status));
         return exit_code_of(status);
     }
-    display_begin(&display, run->client, run->options.name, run->shown, run->store, run->options.verbose);
-    int ended_by = await(run, fd, &answer, &display);
+    display_begin(&display, run->client, run->options.name, run->escaped_name, run->store, run->options.verbose);
+    int ended_by = await(run, fd, &result, &display);
     display_end(&display);
     if (ended_by != 0)
-        return stopped_waiting(run, outcome, &answer, ended_by);
-    if (answer.status == HF_BUSY)
-        return log_busy(run, &answer.err);
-    if (answer.status == HF_CANCELLED) {
-        log_message("%s; store %s", answer.err.text, run->store);
+        return stopped_waiting(run, outcome, &result, ended_by);
+    if (result.status == HF_BUSY)
+        return log_busy(run, &result.err);
+    if (result.status == HF_CANCELLED) {
+        log_message("%s; store %s", result.err.text, run->store);
         return CODE_REMOVED;
     }
-    if (answer.status != HF_OK) {
-        outcome->silent = answer.status == HF_EUNREACHABLE || answer.status == HF_ENOQUORUM;
-        return log_error(&answer.err);
+    if (result.status != HF_OK) {
+        outcome->unreachable = result.status == HF_EUNREACHABLE || result.status == HF_ENOQUORUM;
+        return log_error(&result.err);
     }
-    run->grant = answer.grant;
-    run->granted_us = guardian_now_us();
+    run->grant = result.grant;
+    run->granted_us = clock_now_us();
     if (run->options.verbose)
         log_acquired(run);
     return -1;

@@ -23,7 +23,7 @@ int   __wrap_setpgid(pid_t pid, pid_t group);
 pid_t __real_waitpid(pid_t pid, int *status, int options);
 pid_t __wrap_waitpid(pid_t pid, int *status, int options);
 
-static enum { DIES, STANDS_STILL } how;
+static enum { DIES, STALLS } fault;
 static pid_t test;
 
 static void await(const char *file)
@@ -35,7 +35,7 @@ static void await(const char *file)
 /* Kills the guardian right after its fork, once the command is running and has a child. */
 int __wrap_setpgid(pid_t pid, pid_t group)
 {
-    if (pid == 0 || how != DIES)
+    if (pid == 0 || fault != DIES)
         return __real_setpgid(pid, group);
     await("up");
     kill(getpid(), SIGKILL);
@@ -45,7 +45,7 @@ int __wrap_setpgid(pid_t pid, pid_t group)
 /* Stalls the guardian after it has checked the clock and its messages, and before it reaps children. */
 pid_t __wrap_waitpid(pid_t pid, int *status, int options)
 {
-    if (how == STANDS_STILL && getpid() != test)
+    if (fault == STALLS && getpid() != test)
         await("forced");
     return __real_waitpid(pid, status, options);
 }
@@ -72,12 +72,12 @@ static void nothing_outlives_a_guardian_that_died_after_its_fork(void **state)
 
     (void)state;
     unlink("up");
-    assert_true(signals_take(&signals) && guardian_map(&guardian) && guardian_start(&guardian, &plan));
-    atomic_store(&guardian.page->deadline_us, guardian_now_us() + 60000000);
+    assert_true(signals_capture(&signals) && guardian_map(&guardian) && guardian_start(&guardian, &plan));
+    atomic_store(&guardian.page->deadline_us, clock_now_us() + 60000000);
     guardian_begin(&guardian);
     while (guardian_receive(&guardian, &message) >= 0)
         poll(NULL, 0, 5);
-    guardian_replace(&guardian, &plan);
+    guardian_take_over(&guardian, &plan);
     pid_t child = read_child();
     bool  gone = kill(child, SIGKILL) != 0 && errno == ESRCH;
     assert_true(gone);
@@ -98,9 +98,9 @@ static void nothing_outlives_a_command_that_run_had_to_kill(void **state)
     (void)state;
     unlink("up");
     unlink("forced");
-    how = STANDS_STILL;
-    assert_true(signals_take(&signals) && guardian_map(&guardian) && guardian_start(&guardian, &plan));
-    atomic_store(&guardian.page->deadline_us, guardian_now_us() + 60000000);
+    fault = STALLS;
+    assert_true(signals_capture(&signals) && guardian_map(&guardian) && guardian_start(&guardian, &plan));
+    atomic_store(&guardian.page->deadline_us, clock_now_us() + 60000000);
     guardian_begin(&guardian);
     await("up");
     guardian_force(&guardian, SIGKILL);

@@ -14,7 +14,7 @@
 #include "secret.h"
 #include "text.h"
 
-static void durations_are_read(void **state)
+static void durations_are_parsed(void **state)
 {
     static const struct {
         const char *text;
@@ -65,62 +65,62 @@ static void durations_are_read(void **state)
     }
 }
 
-static void durations_are_shown(void **state)
+static void durations_are_formatted(void **state)
 {
     char text[32];
 
     (void)state;
-    assert_string_equal(duration_show(0, text, sizeof(text)), "0.00s");
-    assert_string_equal(duration_show(1259, text, sizeof(text)), "1.25s");
-    assert_string_equal(duration_show(42999, text, sizeof(text)), "42s");
-    assert_string_equal(duration_show(190000, text, sizeof(text)), "3m10s");
-    assert_string_equal(duration_show(7500000, text, sizeof(text)), "2h05m");
-    assert_string_equal(duration_show(INT64_MAX, text, sizeof(text)), "2562047788015h12m");
+    assert_string_equal(duration_format(0, text, sizeof(text)), "0.00s");
+    assert_string_equal(duration_format(1259, text, sizeof(text)), "1.25s");
+    assert_string_equal(duration_format(42999, text, sizeof(text)), "42s");
+    assert_string_equal(duration_format(190000, text, sizeof(text)), "3m10s");
+    assert_string_equal(duration_format(7500000, text, sizeof(text)), "2h05m");
+    assert_string_equal(duration_format(INT64_MAX, text, sizeof(text)), "2562047788015h12m");
 }
 
-static void check_show(const char *bytes, const char *wanted)
+static void check_escape(const char *bytes, const char *expected)
 {
-    char *text = text_show(bytes, strlen(bytes));
+    char *text = text_escape(bytes, strlen(bytes));
 
-    assert_string_equal(text, wanted);
+    assert_string_equal(text, expected);
     free(text);
 }
 
-static void foreign_text_is_fit_for_a_terminal(void **state)
+static void untrusted_text_is_escaped_for_a_terminal(void **state)
 {
     (void)state;
     assert_non_null(setlocale(LC_CTYPE, "C.UTF-8"));
-    check_show("order:1001", "order:1001");
-    check_show("", "");
-    check_show("a\033[31mb\n\t\177", "a\\x1b[31mb\\x0a\\x09\\x7f");
-    check_show("back\\slash", "back\\x5cslash");
-    check_show("caf\303\251 \344\270\255", "caf\303\251 \344\270\255");
-    check_show("\377\376", "\\xff\\xfe");
-    check_show("cut \303", "cut \\xc3");
-    check_show("overlong \300\257", "overlong \\xc0\\xaf");
-    check_show("surrogate \355\240\200", "surrogate \\xed\\xa0\\x80");
-    check_show("too high \364\220\200\200", "too high \\xf4\\x90\\x80\\x80");
-    check_show("C1 \302\233", "C1 \\xc2\\x9b");
-    check_show("bidi \342\200\256x", "bidi \\xe2\\x80\\xaex");
-    check_show("no width \342\200\213x", "no width \\xe2\\x80\\x8bx");
+    check_escape("order:1001", "order:1001");
+    check_escape("", "");
+    check_escape("a\033[31mb\n\t\177", "a\\x1b[31mb\\x0a\\x09\\x7f");
+    check_escape("back\\slash", "back\\x5cslash");
+    check_escape("caf\303\251 \344\270\255", "caf\303\251 \344\270\255");
+    check_escape("\377\376", "\\xff\\xfe");
+    check_escape("cut \303", "cut \\xc3");
+    check_escape("overlong \300\257", "overlong \\xc0\\xaf");
+    check_escape("surrogate \355\240\200", "surrogate \\xed\\xa0\\x80");
+    check_escape("too high \364\220\200\200", "too high \\xf4\\x90\\x80\\x80");
+    check_escape("C1 \302\233", "C1 \\xc2\\x9b");
+    check_escape("bidi \342\200\256x", "bidi \\xe2\\x80\\xaex");
+    check_escape("no width \342\200\213x", "no width \\xe2\\x80\\x8bx");
     assert_non_null(setlocale(LC_CTYPE, "C"));
-    check_show("caf\303\251", "caf\\xc3\\xa9");
+    check_escape("caf\303\251", "caf\\xc3\\xa9");
     assert_non_null(setlocale(LC_CTYPE, "C.UTF-8"));
 }
 
-static void foreign_text_is_fit_for_json(void **state)
+static void untrusted_text_is_sanitized_for_json(void **state)
 {
     char *text = text_utf8("a\377\303\251\303", 5), *hex = text_hex("a\377\n", 3);
 
     (void)state;
     assert_string_equal(text, "a\357\277\275\303\251\357\277\275");
     assert_string_equal(hex, "61ff0a");
-    assert_true(text_is_whole("caf\303\251\n", 6));
-    assert_false(text_is_whole("caf\303", 4));
-    assert_true(text_is_whole("", 0));
-    assert_false(text_is_whole("\302\233", 2));
-    assert_false(text_is_whole("\177", 1));
-    assert_false(text_is_whole("\342\200\256", 3));
+    assert_true(text_is_json_safe("caf\303\251\n", 6));
+    assert_false(text_is_json_safe("caf\303", 4));
+    assert_true(text_is_json_safe("", 0));
+    assert_false(text_is_json_safe("\302\233", 2));
+    assert_false(text_is_json_safe("\177", 1));
+    assert_false(text_is_json_safe("\342\200\256", 3));
     free(text);
     free(hex);
     text = text_utf8("DEL\177 C1\302\233 bidi\342\200\256 esc\033\\", 23);
@@ -128,24 +128,24 @@ static void foreign_text_is_fit_for_json(void **state)
     free(text);
 }
 
-static void check_fit(const char *given, size_t columns, const char *wanted)
+static void check_truncate(const char *given, size_t columns, const char *expected)
 {
     char *text = strdup(given);
 
-    text_fit(text, columns);
-    assert_string_equal(text, wanted);
+    text_truncate(text, columns);
+    assert_string_equal(text, expected);
     free(text);
 }
 
-static void lines_are_cut_by_columns(void **state)
+static void lines_are_truncated_by_display_width(void **state)
 {
     (void)state;
     assert_non_null(setlocale(LC_CTYPE, "C.UTF-8"));
-    check_fit("abcdef", 10, "abcdef");
-    check_fit("abcdef", 3, "abc");
-    check_fit("caf\303\251s", 4, "caf\303\251");
-    check_fit("\344\270\255\346\226\207", 3, "\344\270\255"); /* two columns each */
-    check_fit("abc", 0, "");
+    check_truncate("abcdef", 10, "abcdef");
+    check_truncate("abcdef", 3, "abc");
+    check_truncate("caf\303\251s", 4, "caf\303\251");
+    check_truncate("\344\270\255\346\226\207", 3, "\344\270\255"); /* two columns each */
+    check_truncate("abc", 0, "");
 }
 
 static void check_secret(const char *given, const char *left)
@@ -163,7 +163,7 @@ static void check_secret(const char *given, const char *left)
     free(url);
 }
 
-static void passwords_are_cut_out(void **state)
+static void passwords_are_removed_from_urls(void **state)
 {
     (void)state;
     check_secret("redis://localhost", "redis://localhost");
@@ -186,12 +186,12 @@ static void passwords_are_cut_out(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(durations_are_read),
-        cmocka_unit_test(durations_are_shown),
-        cmocka_unit_test(foreign_text_is_fit_for_a_terminal),
-        cmocka_unit_test(foreign_text_is_fit_for_json),
-        cmocka_unit_test(lines_are_cut_by_columns),
-        cmocka_unit_test(passwords_are_cut_out),
+        cmocka_unit_test(durations_are_parsed),
+        cmocka_unit_test(durations_are_formatted),
+        cmocka_unit_test(untrusted_text_is_escaped_for_a_terminal),
+        cmocka_unit_test(untrusted_text_is_sanitized_for_json),
+        cmocka_unit_test(lines_are_truncated_by_display_width),
+        cmocka_unit_test(passwords_are_removed_from_urls),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -23,9 +23,9 @@
 #include "secret.h"
 #include "text.h"
 
-#define WORDS_MOST 40
+#define WORDS_MAX 40
 
-static FILE *nowhere;
+static FILE *dev_null;
 
 /* ---- Stubs for log.c ------------------------------------------------------------------------------------------- */
 
@@ -81,7 +81,7 @@ static void check_code(int code)
 
 /* Each argument is allocated separately, because the parsers may modify it. */
 typedef struct words {
-    char *argv[WORDS_MOST + 2];
+    char *argv[WORDS_MAX + 2];
     int   argc;
 } words;
 
@@ -102,7 +102,7 @@ static void words_make(words *w, const char *subcommand, const uint8_t *data, si
 
     w->argc = 0;
     w->argv[w->argc++] = strdup(subcommand);
-    while (at < end && w->argc <= WORDS_MOST) {
+    while (at < end && w->argc <= WORDS_MAX) {
         const char *stop = memchr(at, '\n', (size_t)(end - at));
         stop = stop != NULL ? stop : end;
         w->argv[w->argc++] = word_make(at, (size_t)(stop - at));
@@ -128,7 +128,7 @@ static void check_durations(const struct run_options *o)
     NEED(o->max_hold_ms == 0 || o->max_hold_ms >= HF_LEASE_MIN_MS);
     NEED(o->lease_ms == 0 || o->lease_ms >= HF_LEASE_MIN_MS);
     NEED(o->watchdog_ms == 0 || (o->watchdog_ms >= HF_LEASE_MIN_MS && o->lease_ms == 0));
-    NEED(options_span_ms(o) >= HF_LEASE_MIN_MS && o->grace_ms <= options_span_ms(o) / 3);
+    NEED(options_lease_ms(o) >= HF_LEASE_MIN_MS && o->grace_ms <= options_lease_ms(o) / 3);
 }
 
 static void check_run(words *w)
@@ -182,7 +182,7 @@ static void check_subcommand(uint8_t choice, const uint8_t *data, size_t size)
     before = w;
     optind = 0; /* resets GNU getopt */
     message_count = 0;
-    stdout = stderr = nowhere;
+    stdout = stderr = dev_null;
     if (which < count)
         check_admin(&w, admin[which].allowed, admin[which].help);
     else
@@ -202,7 +202,7 @@ static void check_duration(const char *text)
     if (!duration_parse(text, &ms))
         return;
     NEED(ms >= 0 && strspn(text, "0123456789.smhd") == strlen(text));
-    NEED(duration_show(ms, shown, sizeof shown) == shown && strlen(shown) < sizeof shown - 1);
+    NEED(duration_format(ms, shown, sizeof shown) == shown && strlen(shown) < sizeof shown - 1);
     if (ms >= 10000)
         return;
     NEED(duration_parse(shown, &again) && again <= ms && ms - again < 10);
@@ -220,7 +220,7 @@ static void check_secret(const char *text)
     taken = secret_take(url);
     NEED(taken != NULL && strstr(taken, secret) != NULL && strstr(url, secret) == NULL);
     NEED(strlen(taken) == strlen(url) + strlen(secret) + 1 + strlen(secret));
-    longer = secret_with(taken, "c=3");
+    longer = secret_append_parameter(taken, "c=3");
     NEED(longer != NULL && strstr(longer, "&c=3") != NULL);
     secret_free(longer);
     free(url);
@@ -233,7 +233,7 @@ static void check_any_secret(const char *text)
     NEED(url != NULL);
     taken = secret_take(url);
     NEED(taken != NULL && strcmp(taken, text) == 0 && strlen(url) <= strlen(text));
-    secret_free(secret_with(taken, "x=y"));
+    secret_free(secret_append_parameter(taken, "x=y"));
     free(url);
 }
 
@@ -256,15 +256,15 @@ static size_t columns_of(const char *text)
     return columns;
 }
 
-static void check_foreign(const char *bytes, size_t size)
+static void check_untrusted(const char *bytes, size_t size)
 {
-    char *shown = text_show(bytes, size), *json = text_utf8(bytes, size), *hex = text_hex(bytes, size);
+    char *shown = text_escape(bytes, size), *json = text_utf8(bytes, size), *hex = text_hex(bytes, size);
 
     NEED(shown != NULL && json != NULL && hex != NULL);
     NEED(is_plain(shown) && strlen(hex) == 2 * size && strlen(json) <= 3 * size);
-    NEED(!text_is_whole(bytes, size) || memchr(bytes, '\0', size) != NULL || strcmp(json, bytes) == 0);
-    NEED(text_is_whole(json, strlen(json)));
-    text_fit(shown, size % 20);
+    NEED(!text_is_json_safe(bytes, size) || memchr(bytes, '\0', size) != NULL || strcmp(json, bytes) == 0);
+    NEED(text_is_json_safe(json, strlen(json)));
+    text_truncate(shown, size % 20);
     NEED(columns_of(shown) <= size % 20);
     free(shown);
     free(json);
@@ -279,7 +279,7 @@ static void check_holder(const char *bytes, size_t size)
 
     memset(&holder, 0, sizeof holder);
     memcpy(&holder, bytes, size < sizeof holder ? size : sizeof holder);
-    shown = holder_show(&holder);
+    shown = holder_format(&holder);
     NEED(shown != NULL && is_plain(shown) && strncmp(shown, "by ", 3) == 0);
     free(shown);
 }
@@ -288,9 +288,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     char *text;
 
-    if (nowhere == NULL) {
-        nowhere = fopen("/dev/null", "w");
-        NEED(nowhere != NULL && setlocale(LC_CTYPE, "C.UTF-8") != NULL);
+    if (dev_null == NULL) {
+        dev_null = fopen("/dev/null", "w");
+        NEED(dev_null != NULL && setlocale(LC_CTYPE, "C.UTF-8") != NULL);
     }
     if (size == 0)
         return 0;
@@ -301,7 +301,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     check_duration(text);
     check_any_secret(text);
     check_secret(text);
-    check_foreign(text, size - 1);
+    check_untrusted(text, size - 1);
     check_holder(text, size - 1);
     free(text);
     return 0;
