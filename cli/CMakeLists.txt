@@ -1,43 +1,50 @@
 # The command. It is a user of the library like any other: it includes <holdfast.h> and nothing of src/.
+#
+#   run/     holdfast run
+#   admin/   ls, show, break, doctor and schema
+#   bench/   holdfast bench
+#   common/  code that those three share; they do not include each other
 hf_need_module(SMARTCOLS smartcols libsmartcols-dev)
 
 include(CheckSymbolExists)
 check_symbol_exists(mallinfo2 malloc.h HF_HAVE_MALLINFO2)
 
 add_executable(holdfast_cli
-  bench.c
-  bench_alone.c
-  bench_both.c
-  $<IF:$<BOOL:${HF_HAVE_MALLINFO2}>,bench_heap_glibc.c,bench_heap_unknown.c>
-  bench_tools.c
-  break.c
-  command.c
-  display.c
-  doctor.c
-  duration.c
-  guardian.c
-  guardian_loop.c
-  help.c
-  holder.c
-  job.c
-  admin.c
-  ls.c
   main.c
-  nested.c
-  options.c
-  run.c
-  log.c
-  schema.c
-  secret.c
-  show.c
-  signals.c store.c
-  supervise.c
-  table.c
-  terminal.c
-  text.c
-  wait.c)
+  admin/admin.c
+  admin/break.c
+  admin/doctor.c
+  admin/ls.c
+  admin/schema.c
+  admin/show.c
+  bench/bench.c
+  bench/contended.c
+  bench/support.c
+  bench/uncontended.c
+  common/duration.c
+  common/help.c
+  common/holder.c
+  common/log.c
+  common/secret.c
+  common/store.c
+  common/table.c
+  common/text.c
+  run/command.c
+  run/display.c
+  run/guardian.c
+  run/guardian_loop.c
+  run/job.c
+  run/nested.c
+  run/options.c
+  run/run.c
+  run/signals.c
+  run/supervise.c
+  run/terminal.c
+  run/wait.c
+  $<IF:$<BOOL:${HF_HAVE_MALLINFO2}>,bench/heap_glibc.c,bench/heap_unknown.c>)
+target_include_directories(holdfast_cli PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(holdfast_cli PRIVATE Holdfast::holdfast PkgConfig::SMARTCOLS)
-# Installed, it finds the library beside itself: the tree may be moved, and no ldconfig is needed.
+# A relative RPATH makes the installed tree relocatable, and ldconfig unnecessary.
 set_target_properties(holdfast_cli PROPERTIES OUTPUT_NAME holdfast
                                               INSTALL_RPATH "$ORIGIN/../${CMAKE_INSTALL_LIBDIR}")
 

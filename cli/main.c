@@ -9,10 +9,10 @@
 
 #include <holdfast.h>
 
-#include "exit.h"
-#include "help.h"
-#include "log.h"
-#include "subcommands.h"
+#include "common/exit.h"
+#include "common/help.h"
+#include "common/log.h"
+#include "common/subcommands.h"
 
 /* Opens /dev/null on closed standard descriptors. Otherwise a file of the store could become standard output. */
 static void fill_standard_descriptors(void)

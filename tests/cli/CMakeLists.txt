@@ -1,9 +1,10 @@
-# The command, by real processes on the embedded store. pytest is Debian's python3-pytest.
-hf_test(NAME cli-units SOURCES units.c ../../cli/duration.c ../../cli/text.c ../../cli/secret.c)
-target_include_directories(test_cli-units PRIVATE ${PROJECT_SOURCE_DIR}/cli)
-hf_test(NAME cli-guardian SOURCES guardian.c ../../cli/guardian.c ../../cli/guardian_loop.c ../../cli/command.c
-                                  ../../cli/job.c ../../cli/signals.c)
-target_include_directories(test_cli-guardian PRIVATE ${PROJECT_SOURCE_DIR}/cli)
+# Tests of the command. The pytest programs (Debian's python3-pytest) run it as real processes.
+set(cli ${PROJECT_SOURCE_DIR}/cli)
+hf_test(NAME cli-units SOURCES units.c ${cli}/common/duration.c ${cli}/common/text.c ${cli}/common/secret.c)
+target_include_directories(test_cli-units PRIVATE ${cli})
+hf_test(NAME cli-guardian SOURCES guardian.c ${cli}/run/guardian.c ${cli}/run/guardian_loop.c ${cli}/run/command.c
+                                  ${cli}/run/job.c ${cli}/run/signals.c)
+target_include_directories(test_cli-guardian PRIVATE ${cli})
 target_link_options(test_cli-guardian PRIVATE -Wl,--wrap=setpgid,--wrap=waitpid)
 
 if(HF_CLI)

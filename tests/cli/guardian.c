@@ -15,7 +15,8 @@
 
 #include <cmocka.h>
 
-#include "guardian.h"
+#include "run/clock.h"
+#include "run/guardian.h"
 
 /* The linker (--wrap) redirects calls to __wrap_*. The __real_* symbols are the C library's functions. */
 int   __real_setpgid(pid_t pid, pid_t group);

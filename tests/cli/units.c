@@ -10,9 +10,9 @@
 
 #include <cmocka.h>
 
-#include "duration.h"
-#include "secret.h"
-#include "text.h"
+#include "common/duration.h"
+#include "common/secret.h"
+#include "common/text.h"
 
 static void durations_are_parsed(void **state)
 {

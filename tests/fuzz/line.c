@@ -12,22 +12,22 @@
 #include <string.h>
 #include <wchar.h>
 
-#include "admin.h"
-#include "duration.h"
-#include "exit.h"
+#include "admin/admin.h"
+#include "common/duration.h"
+#include "common/exit.h"
+#include "common/help.h"
+#include "common/holder.h"
+#include "common/log.h"
+#include "common/secret.h"
+#include "common/text.h"
 #include "fuzz/fuzz.h"
-#include "help.h"
-#include "holder.h"
-#include "log.h"
-#include "options.h"
-#include "secret.h"
-#include "text.h"
+#include "run/options.h"
 
 #define WORDS_MAX 40
 
 static FILE *dev_null;
 
-/* ---- Stubs for log.c ------------------------------------------------------------------------------------------- */
+/* ---- Stubs for log.c --------------------------------------------------------------------------------------------- */
 
 static char     last_message[4096];
 static unsigned message_count;
@@ -77,7 +77,7 @@ static void check_code(int code)
     NEED(message_count <= 1 && (code == CODE_USAGE || message_count == 0));
 }
 
-/* ---- Words ------------------------------------------------------------------------------------------------------ */
+/* ---- Words ------------------------------------------------------------------------------------------------------- */
 
 /* Each argument is allocated separately, because the parsers may modify it. */
 typedef struct words {
@@ -120,7 +120,7 @@ static void words_free(const words *before)
         free(before->argv[i]);
 }
 
-/* ---- Subcommands ----------------------------------------------------------------------------------------------- */
+/* ---- Subcommands ------------------------------------------------------------------------------------------------- */
 
 static void check_durations(const struct run_options *o)
 {
@@ -192,7 +192,7 @@ static void check_subcommand(uint8_t choice, const uint8_t *data, size_t size)
     words_free(&before);
 }
 
-/* ---- Texts ------------------------------------------------------------------------------------------------------ */
+/* ---- Texts ------------------------------------------------------------------------------------------------------- */
 
 static void check_duration(const char *text)
 {

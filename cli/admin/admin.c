@@ -1,0 +1,105 @@
+/* SPDX-License-Identifier: MIT */
+/* Parses the options of the administrative subcommands, and opens their client. */
+#include "admin/admin.h"
+
+#include <getopt.h>
+#include <string.h>
+
+#include "common/duration.h"
+#include "common/exit.h"
+#include "common/log.h"
+#include "common/secret.h"
+#include "common/store.h"
+
+#define TIMEOUT_MIN_MS 10 /* the library's bounds */
+#define TIMEOUT_MAX_MS 600000
+
+static const struct option long_options[] = {
+    {"json", no_argument, NULL, 'j'},          {"names", no_argument, NULL, 'n'},
+    {"null", no_argument, NULL, '0'},          {"claim", required_argument, NULL, 'c'},
+    {"yes", no_argument, NULL, 'y'},           {"store", required_argument, NULL, 'S'},
+    {"timeout", required_argument, NULL, 'T'}, {"polite", no_argument, NULL, 'p'},
+    {"help", no_argument, NULL, 'h'},          {NULL, 0, NULL, 0},
+};
+
+static int parse_timeout(struct admin_options *options)
+{
+    if (duration_parse(optarg, &options->timeout_ms) && options->timeout_ms >= TIMEOUT_MIN_MS &&
+        options->timeout_ms <= TIMEOUT_MAX_MS)
+        return -1;
+    return log_usage(options->subcommand, "--timeout takes a duration from 10ms to 10m, not '%s'", optarg);
+}
+
+static int parse_option(struct admin_options *options, int option, const char *allowed, void (*help)(void))
+{
+    if (option == 'h') {
+        help();
+        return CODE_OK;
+    }
+    if (option == 'S')
+        return store_parse_option(options->subcommand, &options->store);
+    if (option == 'T')
+        return parse_timeout(options);
+    if (option == '?')
+        return log_help_hint(options->subcommand);
+    if (strchr(allowed, option) == NULL)
+        return log_usage(options->subcommand, "%s has no such option", options->subcommand);
+    options->json = options->json || option == 'j';
+    options->names = options->names || option == 'n' || option == '0';
+    options->null = options->null || option == '0';
+    options->yes = options->yes || option == 'y';
+    options->polite = options->polite || option == 'p';
+    if (option == 'c')
+        options->claim = optarg;
+    return -1;
+}
+
+int admin_parse(struct admin_options *options, int argc, char **argv, const char *allowed, void (*help)(void))
+{
+    int option;
+
+    *options = (struct admin_options){.subcommand = argv[0]};
+    while ((option = getopt_long(argc, argv, "h", long_options, NULL)) != -1) {
+        int code = parse_option(options, option, allowed, help);
+        if (code >= 0)
+            return code;
+    }
+    if (argc - optind > 1)
+        return log_usage(argv[0], "%s takes one name at most", argv[0]);
+    options->operand = argv[optind];
+    return -1;
+}
+
+int admin_open(hf_client **client, struct admin_options *options)
+{
+    hf_error err;
+    char    *inherited = secret_take_environment();
+    char    *url = options->store != NULL ? options->store : inherited;
+    int      status;
+
+    if (url != inherited)
+        secret_free(inherited);
+    options->store = NULL;
+    if (options->polite && (url = secret_append_parameter(url, "break=polite")) == NULL) {
+        log_message("out of memory");
+        return CODE_SYSTEM;
+    }
+    bool removed = secret_was_removed(url);
+    status = hf_open(client, url, HF_CLIENT_OPTIONS(.server_timeout_ms = options->timeout_ms), &err);
+    secret_wipe_environment();
+    secret_free(url);
+    return status == HF_OK ? -1 : store_log_open_error(&err, removed);
+}
+
+const char *kind_name(int kind)
+{
+    return kind == HF_KIND_MUTEX ? "mutex" : kind == HF_KIND_RW ? "rw" : kind == HF_KIND_SEMAPHORE ? "semaphore" : "?";
+}
+
+const char *mode_name(int mode)
+{
+    return mode == HF_MODE_EXCLUSIVE ? "exclusive"
+           : mode == HF_MODE_SHARED  ? "shared"
+           : mode == HF_MODE_COUNTED ? "counted"
+                                     : "?";
+}

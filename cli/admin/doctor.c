@@ -1,0 +1,96 @@
+/* SPDX-License-Identifier: MIT */
+/* `holdfast doctor`: one row per finding about the store; the exit code says whether one of them endangers locks. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "admin/admin.h"
+#include "common/exit.h"
+#include "common/help.h"
+#include "common/log.h"
+#include "common/secret.h"
+#include "common/store.h"
+#include "common/subcommands.h"
+#include "common/table.h"
+
+static const struct table_column columns[] = {
+    {"STATE", TABLE_TEXT}, {"TOPIC", TABLE_TEXT}, {"WHAT IT MEANS", TABLE_PROSE}};
+static const struct table_column keys[] = {{"severity", TABLE_TEXT}, {"topic", TABLE_TEXT}, {"text", TABLE_TEXT}};
+
+#define COUNT 3
+
+struct report {
+    bool         json;
+    int64_t      found;
+    int64_t      dangers;
+    struct table table;
+};
+
+static const char *severity_name(int severity, bool json)
+{
+    if (severity == HF_DANGER)
+        return json ? "danger" : "DANGER";
+    return severity == HF_NOTABLE ? "note" : "fine";
+}
+
+static bool add(const hf_finding *finding, void *arg)
+{
+    struct report *report = arg;
+    bool           json = report->json;
+    char          *cells[COUNT] = {
+                 strdup(severity_name(finding->severity, json)),
+                 cell_text(finding->topic, strnlen(finding->topic, sizeof(finding->topic)), json),
+                 cell_text(finding->text, strnlen(finding->text, sizeof(finding->text)), json),
+    };
+
+    report->found++;
+    report->dangers += finding->severity == HF_DANGER;
+    table_row(&report->table, cells);
+    return true;
+}
+
+/* If the check fails midway, the findings so far are still printed, because they may explain the failure. */
+static int check_store(hf_client *client, struct report *report)
+{
+    hf_error err;
+    int      status = hf_check(client, add, report, &err);
+
+    if ((status == HF_OK || report->found > 0) && !table_print(&report->table)) {
+        log_message("cannot print the findings");
+        return CODE_SYSTEM;
+    }
+    if (status != HF_OK)
+        return log_error(&err);
+    if (report->dangers == 0)
+        return CODE_OK;
+    char *store = store_describe(client);
+    log_message("%lld finding%s locks in store %s", (long long)report->dangers,
+                report->dangers == 1 ? " endangers" : "s endanger", store != NULL ? store : "?");
+    free(store);
+    return CODE_DANGER;
+}
+
+int doctor_main(int argc, char **argv)
+{
+    struct admin_options options;
+    hf_client           *client = NULL;
+    int                  code = admin_parse(&options, argc, argv, "j", help_doctor);
+    struct report        report = {.json = options.json};
+
+    if (code < 0 && options.operand != NULL)
+        code = log_usage("doctor", "doctor takes no name: it examines the whole store");
+    if (code < 0)
+        code = admin_open(&client, &options);
+    secret_free(options.store);
+    if (code >= 0)
+        return code;
+    if (table_begin(&report.table, "findings", options.json ? keys : columns, COUNT, options.json)) {
+        code = check_store(client, &report);
+        table_end(&report.table);
+    } else {
+        log_message("out of memory");
+        code = CODE_SYSTEM;
+    }
+    hf_close(client, 0);
+    return code;
+}

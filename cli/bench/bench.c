@@ -1,0 +1,355 @@
+/* SPDX-License-Identifier: MIT */
+/* `holdfast bench`: parses the options, runs the scenarios in turn and prints the results. */
+#include "bench/bench.h"
+
+#include <errno.h>
+#include <getopt.h>
+#include <inttypes.h>
+#include <langinfo.h>
+#include <math.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/random.h>
+#include <unistd.h>
+
+#include "common/duration.h"
+#include "common/exit.h"
+#include "common/help.h"
+#include "common/log.h"
+#include "common/secret.h"
+#include "common/store.h"
+#include "common/subcommands.h"
+#include "common/table.h"
+
+#define SECONDS_MS 15000
+#define SECONDS_MIN_MS 1000
+#define SECONDS_MAX_MS 3600000
+#define TIMEOUT_MIN_MS 10 /* the library's bounds */
+#define TIMEOUT_MAX_MS 600000
+#define COUNT(array) (sizeof(array) / sizeof((array)[0]))
+
+static const struct bench_scenario scenarios[] = {
+    {"mutex", 2, "acquire and release a name that nobody else wants", bench_mutex},
+    {"fair", 1, "the same, first come, first served", bench_fair},
+    {"reader", 1, "the same, as one of many readers", bench_reader},
+    {"semaphore", 1, "the same, as one of 10 permits", bench_semaphore},
+    {"reentry", 1, "take a name once more that the thread holds", bench_reentry},
+    {"names", 2, "hold up to 1,000 names at once", bench_names},
+    {"renewal", 2, "renew what is held", bench_renewal},
+    {"threads", 2, "8 threads, each with a name of its own", bench_threads},
+    {"handoff", 2, "hand a name over from process to process", bench_handoff},
+    {"herd", 2, "50 threads of two processes want one name", bench_herd},
+    {"waits", 2, "20 threads wait, and nothing happens", bench_waits},
+};
+
+#define SCENARIOS COUNT(scenarios)
+
+struct plan {
+    char   *url;
+    int64_t seconds_ms;
+    int64_t timeout_ms;
+    bool    json;
+    bool    chosen[SCENARIOS];
+    int     shares; /* sum over the chosen scenarios */
+};
+
+/* ---- The command line -------------------------------------------------------------------------------------------- */
+
+static int read_duration(const char *option, int64_t min_ms, int64_t max_ms, const char *range, int64_t *ms)
+{
+    if (duration_parse(optarg, ms) && *ms >= min_ms && *ms <= max_ms)
+        return -1;
+    return log_usage("bench", "%s takes a duration from %s, not '%s'", option, range, optarg);
+}
+
+static int parse_option(struct plan *plan, int option)
+{
+    switch (option) {
+    case 'S':
+        return store_parse_option("bench", &plan->url);
+    case 's':
+        return read_duration("--seconds", SECONDS_MIN_MS, SECONDS_MAX_MS, "1s to 1h", &plan->seconds_ms);
+    case 'T':
+        return read_duration("--timeout", TIMEOUT_MIN_MS, TIMEOUT_MAX_MS, "10ms to 10m", &plan->timeout_ms);
+    case 'j':
+        plan->json = true;
+        return -1;
+    case 'h':
+        help_bench();
+        return CODE_OK;
+    default:
+        return log_help_hint("bench");
+    }
+}
+
+static int choose(struct plan *plan, const char *name)
+{
+    for (size_t i = 0; i < SCENARIOS; i++) {
+        if (strcmp(scenarios[i].name, name) == 0) {
+            plan->chosen[i] = true;
+            return -1;
+        }
+    }
+    return log_usage("bench", "there is no scenario '%s'", name);
+}
+
+static int parse(struct plan *plan, int argc, char **argv)
+{
+    static const struct option long_options[] = {
+        {"store", required_argument, NULL, 'S'},   {"seconds", required_argument, NULL, 's'},
+        {"timeout", required_argument, NULL, 'T'}, {"json", no_argument, NULL, 'j'},
+        {"help", no_argument, NULL, 'h'},          {NULL, 0, NULL, 0},
+    };
+    int option, code = -1;
+
+    *plan = (struct plan){.seconds_ms = SECONDS_MS};
+    while (code < 0 && (option = getopt_long(argc, argv, "h", long_options, NULL)) != -1)
+        code = parse_option(plan, option);
+    for (int i = optind; code < 0 && i < argc; i++)
+        code = choose(plan, argv[i]);
+    for (size_t i = 0; i < SCENARIOS; i++) {
+        plan->chosen[i] = plan->chosen[i] || optind >= argc;
+        plan->shares += plan->chosen[i] ? scenarios[i].share : 0;
+    }
+    return code;
+}
+
+/* ---- The table --------------------------------------------------------------------------------------------------- */
+
+static const struct table_column columns[] = {
+    {"SCENARIO", TABLE_TEXT},     {"MEDIAN", TABLE_NUMBER}, {"P99", TABLE_NUMBER},
+    {"PER SECOND", TABLE_NUMBER}, {"COUNT", TABLE_NUMBER},  {"REMARK", TABLE_PROSE},
+};
+static const struct table_column keys[] = {
+    {"scenario", TABLE_TEXT},     {"count", TABLE_NUMBER}, {"median_us", TABLE_NUMBER}, {"p99_us", TABLE_NUMBER},
+    {"per_second", TABLE_NUMBER}, {"bytes", TABLE_NUMBER}, {"attempts", TABLE_NUMBER},  {"cpu_us", TABLE_NUMBER},
+    {"remark", TABLE_TEXT},       {"lacks", TABLE_TEXT},
+};
+
+static char *decimal(double number, int places)
+{
+    char *text;
+
+    if (isnan(number))
+        return NULL;
+    return asprintf(&text, "%.*f", places, number) < 0 ? NULL : text;
+}
+
+static const char *dash(void)
+{
+    return strcmp(nl_langinfo(CODESET), "UTF-8") == 0 ? "\xe2\x80\x93" : "-";
+}
+
+/* Formats a time with three significant digits and a suitable unit. */
+static char *format_time(double ns)
+{
+    static const char *const units[] = {"ns", "us", "ms", "s"};
+    size_t                   unit = 0;
+    char                    *text;
+
+    if (isnan(ns))
+        return strdup(dash());
+    for (; ns >= 1000 && unit + 1 < COUNT(units); unit++)
+        ns /= 1000;
+    return asprintf(&text, "%.*f %s", ns < 10 ? 2 : ns < 100 ? 1 : 0, ns, units[unit]) < 0 ? NULL : text;
+}
+
+static void add_text_row(struct table *table, const struct bench_row *row)
+{
+    char *cells[COUNT(columns)] = {
+        strdup(row->scenario),
+        format_time(row->median_ns),
+        format_time(row->p99_ns),
+        isnan(row->per_second) ? strdup(dash()) : decimal(row->per_second, row->per_second < 100 ? 1 : 0),
+        row->count < 0 ? strdup(dash()) : cell_number(row->count),
+        cell_text(row->remark, strlen(row->remark), false),
+    };
+
+    table_row(table, cells);
+}
+
+static void add_json_row(struct table *table, const struct bench_row *row)
+{
+    char *remark = cell_text(row->remark, strlen(row->remark), true);
+    char *cells[COUNT(keys)] = {
+        strdup(row->scenario),
+        row->count < 0 ? NULL : cell_number(row->count),
+        decimal(row->median_ns / 1000, 3),
+        decimal(row->p99_ns / 1000, 3),
+        decimal(row->per_second, 1),
+        decimal(row->bytes, 0),
+        decimal(row->attempts, 3),
+        decimal(row->cpu_us, 1),
+        row->unsupported ? NULL : remark,
+        row->unsupported ? remark : NULL,
+    };
+
+    table_row(table, cells);
+}
+
+/* ---- Running ----------------------------------------------------------------------------------------------------- */
+
+static struct bench_page    *page; /* for the signal handler */
+static volatile sig_atomic_t ended_by;
+
+static void on_signal(int number)
+{
+    ended_by = number;
+    atomic_store(&page->stop, true);
+}
+
+static void install_signal_handlers(void)
+{
+    static const int ours[] = {SIGINT, SIGTERM, SIGHUP, SIGQUIT};
+    struct sigaction action = {.sa_handler = on_signal}, before;
+
+    for (size_t i = 0; i < COUNT(ours); i++)
+        if (sigaction(ours[i], NULL, &before) == 0 && before.sa_handler != SIG_IGN)
+            sigaction(ours[i], &action, NULL);
+}
+
+static void show_progress(const struct bench_scenario *scenario, int number, int all)
+{
+    if (isatty(STDERR_FILENO))
+        fprintf(stderr, "\r\033[K[%d/%d] %s: %s", number, all, scenario->name, scenario->label);
+}
+
+static void end_progress(void)
+{
+    if (isatty(STDERR_FILENO))
+        fprintf(stderr, "\r\033[K");
+}
+
+static bool run_all(struct bench *bench, const struct plan *plan, struct table *table)
+{
+    int number = 0, all = 0;
+
+    for (size_t i = 0; i < SCENARIOS; i++)
+        all += plan->chosen[i];
+    for (size_t i = 0; i < SCENARIOS; i++) {
+        struct bench_row row = {.scenario = scenarios[i].name,
+                                .count = -1,
+                                .median_ns = NAN,
+                                .p99_ns = NAN,
+                                .per_second = NAN,
+                                .bytes = NAN,
+                                .attempts = NAN,
+                                .cpu_us = NAN};
+        if (!plan->chosen[i])
+            continue;
+        show_progress(&scenarios[i], ++number, all);
+        bench->budget_ns = plan->seconds_ms * 1000000 / plan->shares * scenarios[i].share;
+        atomic_store(&bench->page->over, false);
+        if (!scenarios[i].run(bench, &row))
+            return false;
+        (plan->json ? add_json_row : add_text_row)(table, &row);
+    }
+    return true;
+}
+
+static void announce(const struct bench *bench, const struct plan *plan)
+{
+    char *store = store_describe(bench->client);
+
+    log_message("this loads store %s for about %" PRId64
+                " s; the names, up to 1,000 at once, begin with '%s' and go again",
+                store != NULL ? store : "?", plan->seconds_ms / 1000, bench->prefix);
+    free(store);
+}
+
+/* Logs why the benchmark ended early, and returns the exit code. */
+static int report_early_end(const struct bench *bench)
+{
+    hf_error unknown = {.status = HF_EEXHAUSTED,
+                        .text = "there was too little time for one figure; give more --seconds"};
+
+    if (ended_by != 0) {
+        log_message("interrupted");
+        return CODE_SIGNAL + ended_by;
+    }
+    if (!atomic_load(&bench->page->failed))
+        return log_error(&unknown);
+    for (int i = 0; i < 1000 && !atomic_load(&bench->page->error_ready); i++)
+        bench_sleep_ns(1000000);
+    if (bench->page->error.status > 0) {
+        log_message("a lock of the bench's own was not to be had or to be kept: %s", bench->page->error.text);
+        return CODE_STORE;
+    }
+    return log_error(&bench->page->error);
+}
+
+static int run_and_print(struct bench *bench, const struct plan *plan)
+{
+    struct table table;
+    int          code = CODE_OK;
+
+    if (!table_begin(&table, "bench", plan->json ? keys : columns, plan->json ? COUNT(keys) : COUNT(columns),
+                     plan->json)) {
+        log_message("out of memory");
+        return CODE_SYSTEM;
+    }
+    bool ok = run_all(bench, plan, &table) && ended_by == 0;
+    end_progress();
+    if (!ok) {
+        code = report_early_end(bench);
+    } else if (!table_print(&table)) {
+        log_message("cannot print the figures");
+        code = CODE_SYSTEM;
+    }
+    table_end(&table);
+    return code;
+}
+
+static int bench_store(struct bench *bench, const struct plan *plan)
+{
+    hf_error err;
+    int      status =
+        hf_open(&bench->client, plan->url,
+                HF_CLIENT_OPTIONS(.watchdog_ms = BENCH_WATCHDOG_MS, .server_timeout_ms = plan->timeout_ms), &err);
+
+    secret_wipe_environment();
+    if (status != HF_OK)
+        return log_error(&err);
+    bench->in_process = strncmp(hf_client_url(bench->client), "memory:", 7) == 0;
+    announce(bench, plan);
+    int code = run_and_print(bench, plan);
+    if (hf_close(bench->client, BENCH_WAIT_MS) != HF_OK)
+        log_message("a release was not delivered in time: its name is free after %d s", BENCH_WATCHDOG_MS / 1000);
+    return code;
+}
+
+static bool prepare(struct bench *bench)
+{
+    uint32_t number;
+
+    page = mmap(NULL, sizeof(*page), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    if (page == MAP_FAILED || getrandom(&number, sizeof(number), 0) != sizeof(number))
+        return false;
+    bench->page = page;
+    snprintf(bench->prefix, sizeof(bench->prefix), "holdfast-bench-%08" PRIx32 "-", number);
+    return true;
+}
+
+int bench_main(int argc, char **argv)
+{
+    struct plan  plan;
+    struct bench bench = {.channel = -1};
+    int          code = parse(&plan, argc, argv);
+
+    if (code < 0 && plan.url == NULL)
+        plan.url = secret_take_environment();
+    if (code < 0 && (!prepare(&bench) || !bench_partner_start(&bench, plan.url, plan.timeout_ms))) {
+        log_message("cannot start the other process: %s", strerror(errno));
+        code = CODE_SYSTEM;
+    }
+    if (code < 0) {
+        install_signal_handlers();
+        code = bench_store(&bench, &plan);
+        bench_partner_end(&bench);
+    }
+    secret_free(plan.url);
+    return code;
+}

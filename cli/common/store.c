@@ -1,0 +1,40 @@
+/* SPDX-License-Identifier: MIT */
+/* Handling of the store URL that all subcommands share. */
+#include "common/store.h"
+
+#include <getopt.h>
+#include <string.h>
+
+#include "common/exit.h"
+#include "common/log.h"
+#include "common/secret.h"
+#include "common/text.h"
+
+/* An empty URL usually comes from an unset shell variable. The library would open the local default store, and
+ * machines would not exclude each other. */
+int store_parse_option(const char *subcommand, char **store)
+{
+    if (*optarg == '\0')
+        return log_usage(subcommand, "the URL after --store is empty");
+    secret_free(*store);
+    *store = secret_take(optarg);
+    return *store != NULL ? -1 : CODE_SYSTEM;
+}
+
+int store_log_open_error(const hf_error *err, bool removed)
+{
+    int code = log_error(err);
+
+    if (removed && (err->status == HF_EREFUSED || err->status == HF_EINVALID))
+        log_message(
+            "the outer 'holdfast run' keeps the store's password from its command: for a holdfast in there, write the "
+            "password into a file and name the file in the URL (see the store's page)");
+    return code;
+}
+
+char *store_describe(const hf_client *client)
+{
+    const char *url = hf_client_url(client);
+
+    return text_escape(url, strlen(url));
+}

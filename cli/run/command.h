@@ -1,0 +1,17 @@
+/* SPDX-License-Identifier: MIT */
+/* Executes the user's command. */
+#ifndef CLI_COMMAND_H
+#define CLI_COMMAND_H
+
+#include "run/guardian.h"
+
+/* Returns the current environment, whose passwords are already wiped, plus HOLDFAST_NAME, HOLDFAST_FENCE and, for a
+ * fixed lease, HOLDFAST_DEADLINE. The last two point into the shared page and are filled in after the acquire.
+ * Returns NULL if out of memory. */
+char **command_environment(const char *name, const struct guardian_page *page, bool fixed);
+void   command_environment_free(char **envp);
+
+/* Runs in the guardian's child: creates a process group, restores the signals and calls exec. Async-signal-safe. */
+_Noreturn void command_exec(const struct guardian_plan *plan, struct guardian_page *page, pid_t guardian);
+
+#endif

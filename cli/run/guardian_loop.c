@@ -1,0 +1,278 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * The guardian process. It polls the socket from `run`, SIGCHLD and a timer. The timer uses CLOCK_BOOTTIME, so it
+ * fires right after a suspend that outlasted the deadline. Use only async-signal-safe functions: see guardian.h.
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <sys/prctl.h>
+#include <sys/signalfd.h>
+#include <sys/socket.h>
+#include <sys/timerfd.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "common/exit.h"
+#include "run/clock.h"
+#include "run/command.h"
+#include "run/guardian.h"
+#include "run/job.h"
+
+#define NEVER_US INT64_MAX
+#define RETRY_US 10000 /* interval of SIGKILL while processes remain */
+
+enum state {
+    IDLE,    /* `run` waits for the lock */
+    RUNNING, /* the command runs */
+    FROZEN,  /* LOSS_STOP has stopped the command for inspection */
+    ENDING,  /* the command is terminating; SIGKILL follows at kill_at_us */
+    DONE     /* the command has exited and `run` was notified */
+};
+
+struct guard {
+    const struct guardian_plan *plan;
+    struct guardian_page       *page;
+    int                         socket, signals, timer;
+    enum state                  state;
+    struct job                  job;
+    int                         status; /* wait status of the command */
+    bool                        orphan; /* `run` has died */
+    int64_t                     kill_at_us;
+};
+
+static void report(struct guard *guard, enum guardian_message_type type, int value)
+{
+    struct guardian_message message = {type, value};
+
+    if (!guard->orphan)
+        send(guard->socket, &message, sizeof(message), MSG_NOSIGNAL | MSG_DONTWAIT);
+}
+
+static void done(struct guard *guard)
+{
+    if (guard->orphan)
+        _exit(0);
+    guard->state = DONE;
+    atomic_store(&guard->page->group, 0);
+    /* This message must arrive. Wait for buffer space, because `run` may be stopped and the socket full. */
+    struct pollfd writable = {guard->socket, POLLOUT, 0};
+    poll(&writable, 1, -1);
+    report(guard, GUARDIAN_ENDED, guard->status);
+}
+
+/* Returns the latest time for SIGKILL. */
+static int64_t last_us(const struct guard *guard)
+{
+    return atomic_load(&guard->page->deadline_us) - guard->plan->margin_us;
+}
+
+static void terminate_by(struct guard *guard, int64_t kill_at_us)
+{
+    guard->state = ENDING;
+    guard->kill_at_us = kill_at_us;
+    if (clock_now_us() >= kill_at_us)
+        return; /* SIGKILL also reaches stopped processes, and they must not run again before it */
+    job_signal(&guard->job, SIGTERM);
+    job_terminate_adopted(&guard->job);
+    /* A stopped process cannot handle SIGTERM. */
+    job_signal(&guard->job, SIGCONT);
+}
+
+/* Terminates the command with as much grace as the deadline allows. After the deadline there is no grace: the
+ * machine may have been suspended, and the next holder may already be running. */
+static void terminate_with_grace(struct guard *guard)
+{
+    int64_t now = clock_now_us(), last = last_us(guard);
+    int64_t grace_end_us = now + guard->plan->grace_us;
+
+    if (guard->plan->policy == LOSS_KILL)
+        terminate_by(guard, now);
+    else
+        terminate_by(guard, grace_end_us < last ? grace_end_us : last);
+}
+
+/* Applies the loss policy: the lock is lost, or its deadline is near. */
+static void handle_loss(struct guard *guard)
+{
+    if (guard->plan->policy == LOSS_IGNORE || guard->state != RUNNING)
+        return;
+    atomic_store(&guard->page->lost, true);
+    if (guard->plan->policy == LOSS_STOP) {
+        job_signal_all(&guard->job, SIGSTOP);
+        guard->state = FROZEN;
+        report(guard, GUARDIAN_FROZEN, 0);
+        return;
+    }
+    terminate_with_grace(guard);
+}
+
+static void start(struct guard *guard)
+{
+    int   null = open("/dev/null", O_RDWR | O_CLOEXEC);
+    pid_t self = getpid();
+
+    guard->job.group = _Fork();
+    if (guard->job.group == 0)
+        command_exec(guard->plan, guard->page, self);
+    if (guard->job.group < 0) {
+        atomic_store(&guard->page->start_errno, errno);
+        guard->status = CODE_CANNOT_RUN << 8;
+        done(guard);
+        return;
+    }
+    setpgid(guard->job.group, guard->job.group);
+    guard->state = RUNNING;
+    report(guard, GUARDIAN_STARTED, guard->job.group);
+    /* Give up the standard descriptors, so that a reader sees end of file when the command closes them. */
+    for (int fd = 0; null >= 0 && fd <= 2; fd++)
+        dup2(null, fd);
+    close(null);
+}
+
+static void forward_signal(struct guard *guard, int number)
+{
+    if (guard->state != RUNNING && guard->state != FROZEN && guard->state != ENDING)
+        return;
+    /* A stopped command cannot handle the signal, and must not be continued without the lock. */
+    if (guard->state == FROZEN && signals_is_termination(number))
+        terminate_by(guard, clock_now_us());
+    else
+        job_signal(&guard->job, number);
+}
+
+static void handle_run_death(struct guard *guard)
+{
+    guard->orphan = true;
+    if (guard->state == IDLE || guard->state == DONE)
+        _exit(0);
+    if (guard->state == RUNNING)
+        terminate_with_grace(guard);
+    else if (guard->state == FROZEN)
+        terminate_by(guard, clock_now_us());
+}
+
+static void handle_messages(struct guard *guard)
+{
+    struct guardian_message message;
+    ssize_t                 length;
+
+    while ((length = recv(guard->socket, &message, sizeof(message), MSG_DONTWAIT)) == sizeof(message)) {
+        if (message.type == GUARDIAN_START && guard->state == IDLE)
+            start(guard);
+        else if (message.type == GUARDIAN_SIGNAL)
+            forward_signal(guard, message.value);
+        else if (message.type == GUARDIAN_LOST)
+            handle_loss(guard);
+    }
+    if (length == 0 || (length < 0 && errno != EAGAIN && errno != EINTR))
+        handle_run_death(guard);
+}
+
+static void reap_children(struct guard *guard)
+{
+    struct signalfd_siginfo info;
+    int                     status;
+    pid_t                   pid;
+
+    while (read(guard->signals, &info, sizeof(info)) == sizeof(info))
+        ;
+    while ((pid = job_reap(&guard->job, &status)) > 0) {
+        if (WIFSTOPPED(status)) {
+            if (guard->state == RUNNING)
+                report(guard, GUARDIAN_STOPPED, WSTOPSIG(status));
+            continue;
+        }
+        guard->status = status;
+        if (atomic_load(&guard->page->forced))
+            handle_loss(guard); /* `run` killed the command while this process was stalled: end its descendants too */
+        /* After a normal exit, remaining descendants keep running without the lock. */
+        if (guard->state == RUNNING)
+            done(guard);
+        else if (guard->state == FROZEN)
+            terminate_by(guard, clock_now_us());
+    }
+    if (pid < 0 && guard->state == ENDING)
+        done(guard);
+    else if (guard->state == ENDING && clock_now_us() < guard->kill_at_us)
+        job_terminate_adopted(&guard->job);
+}
+
+static int64_t next_us(const struct guard *guard)
+{
+    int64_t now;
+
+    switch (guard->state) {
+    case RUNNING:
+        if (guard->plan->policy == LOSS_IGNORE)
+            return NEVER_US;
+        if (guard->plan->policy == LOSS_TERM)
+            return atomic_load(&guard->page->deadline_us) - atomic_load(&guard->page->term_lead_us);
+        return last_us(guard);
+    case ENDING:
+        now = clock_now_us();
+        return guard->kill_at_us > now ? guard->kill_at_us : now + RETRY_US;
+    default:
+        return NEVER_US;
+    }
+}
+
+static void check_deadline(struct guard *guard)
+{
+    if (guard->state == RUNNING && clock_now_us() >= next_us(guard))
+        handle_loss(guard);
+    if (guard->state == ENDING && clock_now_us() >= guard->kill_at_us)
+        job_signal_all(&guard->job, SIGKILL);
+}
+
+static void set_timer(struct guard *guard)
+{
+    int64_t           at = next_us(guard);
+    struct itimerspec when = {0};
+
+    if (at <= 0)
+        at = 1; /* 0 would disarm the timer */
+    if (at != NEVER_US) {
+        when.it_value.tv_sec = at / 1000000;
+        when.it_value.tv_nsec = at % 1000000 * 1000;
+    }
+    timerfd_settime(guard->timer, TFD_TIMER_ABSTIME, &when, NULL);
+}
+
+static void prepare(struct guard *guard)
+{
+    sigset_t all, child;
+
+    sigfillset(&all);
+    sigprocmask(SIG_SETMASK, &all, NULL);
+    setpgid(0, 0);
+    prctl(PR_SET_NAME, "holdfast-guard");
+    /* Adopt orphaned descendants, including those that left the group. */
+    prctl(PR_SET_CHILD_SUBREAPER, 1);
+    sigemptyset(&child);
+    sigaddset(&child, SIGCHLD);
+    guard->signals = signalfd(-1, &child, SFD_CLOEXEC | SFD_NONBLOCK);
+    guard->timer = timerfd_create(CLOCK_BOOTTIME, TFD_CLOEXEC | TFD_NONBLOCK);
+    if (guard->signals < 0 || guard->timer < 0)
+        _exit(CODE_SYSTEM);
+}
+
+void guardian_loop(const struct guardian_plan *plan, struct guardian_page *page, int socket)
+{
+    struct guard guard = {.plan = plan, .page = page, .socket = socket, .state = IDLE};
+
+    prepare(&guard);
+    for (;;) {
+        struct pollfd fds[] = {
+            {guard.orphan ? -1 : socket, POLLIN, 0}, {guard.signals, POLLIN, 0}, {guard.timer, POLLIN, 0}};
+        set_timer(&guard);
+        poll(fds, 3, -1);
+        /* Check the clock first, because a queued message may predate the deadline. Dead children keep their pids
+         * until they are reaped, so no signal reaches an unrelated process. */
+        check_deadline(&guard);
+        if (fds[0].revents != 0)
+            handle_messages(&guard);
+        reap_children(&guard);
+        check_deadline(&guard);
+    }
+}

@@ -1,0 +1,149 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * Outer runs are ancestors with the same program name. $HOLDFAST_NAME is the lock of the nearest one, and the
+ * variable in that ancestor's environment is the lock of the next. The list of holders shows whether an outer run
+ * uses the same store.
+ */
+#include "run/nested.h"
+
+#include <inttypes.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#define ANCESTORS_MAX 1000
+#define OUTER_MAX 16 /* outer runs with the same lock name */
+
+struct process {
+    char     program[17]; /* the kernel's name of the process */
+    int      parent;
+    uint64_t ignored; /* mask of ignored signals; bit 0 is signal 1 */
+};
+
+struct search {
+    const struct run_options *options;
+    char                      host[64];
+    pid_t                     outer[OUTER_MAX]; /* set to 0 once matched to a holder */
+    size_t                    count;
+    int64_t                   taken; /* permits held by outer runs */
+    pid_t                     holder;
+};
+
+static FILE *open_proc(pid_t pid, const char *what)
+{
+    char path[48];
+
+    snprintf(path, sizeof(path), "/proc/%d/%s", (int)pid, what);
+    return fopen(path, "re");
+}
+
+static bool read_process(pid_t pid, struct process *process)
+{
+    char  line[256];
+    int   found = 0;
+    FILE *file = open_proc(pid, "status");
+
+    if (file == NULL)
+        return false;
+    while (found < 3 && fgets(line, sizeof(line), file) != NULL)
+        found += sscanf(line, "Name: %16s", process->program) == 1 || sscanf(line, "PPid: %d", &process->parent) == 1 ||
+                 sscanf(line, "SigIgn: %" SCNx64, &process->ignored) == 1;
+    fclose(file);
+    return found == 3;
+}
+
+/* Returns an allocated copy of a process's $HOLDFAST_NAME, or NULL if it is unset or unreadable. */
+static char *inherited_lock_name(pid_t pid)
+{
+    static const char variable[] = "HOLDFAST_NAME=";
+    char             *entry = NULL, *name = NULL;
+    size_t            size = 0;
+    FILE             *file = open_proc(pid, "environ");
+
+    if (file == NULL)
+        return NULL;
+    while (name == NULL && getdelim(&entry, &size, '\0', file) > 0)
+        if (strncmp(entry, variable, sizeof(variable) - 1) == 0)
+            name = strdup(entry + sizeof(variable) - 1);
+    free(entry);
+    fclose(file);
+    return name;
+}
+
+/* A shell script starts background commands with SIGINT ignored. */
+static bool is_in_background(const struct process *self, const struct process *outer)
+{
+    const uint64_t interrupt = UINT64_C(1) << (SIGINT - 1);
+
+    return (self->ignored & interrupt) != 0 && (outer->ignored & interrupt) == 0;
+}
+
+/* Finds the outer runs that hold the requested name and wait for this process. */
+static void find_outer(struct search *search)
+{
+    struct process self, at;
+    char          *name = inherited_lock_name(getpid());
+    pid_t          pid = getppid();
+    bool           known = name != NULL && read_process(getpid(), &self);
+
+    for (int i = 0; known && i < ANCESTORS_MAX && search->count < OUTER_MAX && read_process(pid, &at); i++) {
+        if (strcmp(at.program, self.program) == 0) {
+            if (strcmp(name, search->options->name) == 0 && !is_in_background(&self, &at))
+                search->outer[search->count++] = pid;
+            free(name);
+            name = inherited_lock_name(pid);
+            known = name != NULL;
+        }
+        pid = at.parent;
+    }
+    free(name);
+}
+
+static bool is_outer(struct search *search, const hf_holder *holder)
+{
+    if (strncmp(holder->host, search->host, sizeof(search->host) - 1) != 0 || holder->pid <= 0)
+        return false;
+    for (size_t i = 0; i < search->count; i++) {
+        if (search->outer[i] == holder->pid) {
+            search->outer[i] = 0;
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Returns true if this claim of an outer run blocks the requested claim permanently. */
+static bool excludes_us(struct search *search, const hf_entry *entry)
+{
+    const struct run_options *options = search->options;
+
+    if ((entry->mode == HF_MODE_COUNTED) != (options->kind == RUN_SEMAPHORE))
+        return false; /* the acquire will report the conflict of kinds */
+    if (entry->mode != HF_MODE_COUNTED)
+        return entry->mode == HF_MODE_EXCLUSIVE || options->kind != RUN_READER;
+    search->taken += entry->weight;
+    return search->taken + (options->weight > 0 ? options->weight : 1) > options->permits;
+}
+
+static bool check_entry(const hf_entry *entry, void *arg)
+{
+    struct search *search = arg;
+
+    if (entry->held && is_outer(search, &entry->holder) && excludes_us(search, entry))
+        search->holder = (pid_t)entry->holder.pid;
+    return search->holder == 0;
+}
+
+pid_t nested_holder(hf_client *client, const struct run_options *options)
+{
+    struct search search = {.options = options};
+
+    find_outer(&search);
+    if (search.count == 0)
+        return 0;
+    gethostname(search.host, sizeof(search.host) - 1);
+    hf_list(client, options->name, check_entry, &search, NULL); /* on failure, the acquire reports the error */
+    return search.holder;
+}

@@ -1,0 +1,117 @@
+/* SPDX-License-Identifier: MIT */
+/* Blocks signals and reads them from a signalfd. */
+#include "run/signals.h"
+
+#include <sys/signalfd.h>
+#include <unistd.h>
+
+static const int terminating[] = {SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2};
+static const int job_control[] = {SIGTSTP, SIGCONT, SIGWINCH};
+
+/* Linux keeps a blocked signal pending even if it is ignored, so ignored signals must not be blocked. */
+static void add_unless_ignored(sigset_t *set, int number)
+{
+    struct sigaction action;
+
+    if (sigaction(number, NULL, &action) == 0 && action.sa_handler != SIG_IGN)
+        sigaddset(set, number);
+}
+
+static bool capture(struct signals *signals)
+{
+    sigset_t block = signals->captured;
+
+    /* Otherwise tcsetpgrp() from the background would stop this process. */
+    sigaddset(&block, SIGTTOU);
+    if (sigprocmask(SIG_BLOCK, &block, NULL) != 0)
+        return false;
+    int fd = signalfd(signals->fd, &signals->captured, SFD_CLOEXEC | SFD_NONBLOCK);
+    if (fd < 0)
+        return false;
+    signals->fd = fd;
+    return true;
+}
+
+bool signals_capture(struct signals *signals)
+{
+    struct sigaction action = {.sa_handler = SIG_IGN};
+
+    signals->fd = -1;
+    sigemptyset(&signals->captured);
+    sigprocmask(SIG_SETMASK, NULL, &signals->mask);
+    /* A closed standard error must not kill this process, and the command with it. */
+    sigaction(SIGPIPE, &action, &signals->pipe);
+    /* waitpid() does not work while SIGCHLD is ignored. */
+    action.sa_handler = SIG_DFL;
+    sigaction(SIGCHLD, &action, &signals->child);
+    for (size_t i = 0; i < sizeof(terminating) / sizeof(terminating[0]); i++)
+        add_unless_ignored(&signals->captured, terminating[i]);
+    return capture(signals);
+}
+
+bool signals_capture_job_control(struct signals *signals)
+{
+    for (size_t i = 0; i < sizeof(job_control) / sizeof(job_control[0]); i++)
+        add_unless_ignored(&signals->captured, job_control[i]);
+    return capture(signals);
+}
+
+int signals_next(const struct signals *signals)
+{
+    struct signalfd_siginfo info;
+
+    if (read(signals->fd, &info, sizeof(info)) != sizeof(info))
+        return 0;
+    return (int)info.ssi_signo;
+}
+
+bool signals_is_termination(int number)
+{
+    return number == SIGINT || number == SIGTERM || number == SIGHUP || number == SIGQUIT;
+}
+
+void signals_restore(const struct signals *signals)
+{
+    sigaction(SIGPIPE, &signals->pipe, NULL);
+    sigaction(SIGCHLD, &signals->child, NULL);
+    sigprocmask(SIG_SETMASK, &signals->mask, NULL);
+}
+
+/* Unblocks one signal. All other threads block it, so this thread receives it before sigprocmask() returns. */
+static void unblock(int number, sigset_t *before)
+{
+    sigset_t set;
+
+    sigemptyset(&set);
+    sigaddset(&set, number);
+    sigprocmask(SIG_UNBLOCK, &set, before);
+}
+
+void signals_stop_self(struct signals *signals, int number)
+{
+    const struct timespec at_once = {0};
+    sigset_t              before, cont;
+
+    kill(0, number);
+    unblock(number, &before);
+    sigprocmask(SIG_SETMASK, &before, NULL);
+
+    /* Consume the SIGCONT that resumed this process. The caller continues the command itself, exactly once. */
+    sigemptyset(&cont);
+    sigaddset(&cont, SIGCONT);
+    if (sigismember(&signals->captured, SIGCONT))
+        sigtimedwait(&cont, NULL, &at_once);
+}
+
+void signals_kill_self(struct signals *signals, int number, bool group)
+{
+    sigset_t before;
+
+    if (!sigismember(&signals->captured, number))
+        return;
+    if (group)
+        kill(0, number);
+    else
+        raise(number);
+    unblock(number, &before);
+}

@@ -1,0 +1,242 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * The loop of `run` while the command runs: publishes the deadline to the guardian, forwards signals, does job
+ * control, and waits for the loss of the lock or the exit of the command. The guardian normally terminates the
+ * command. This loop does so if the guardian is stopped or dead.
+ */
+#include <errno.h>
+#include <inttypes.h>
+#include <poll.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/wait.h>
+
+#include "common/log.h"
+#include "run/clock.h"
+#include "run/guardian.h"
+#include "run/run.h"
+
+#define POLL_MAX_MS 5000
+#define RETRY_MS 10 /* retry interval while the guardian's socket is full */
+
+struct supervisor {
+    struct run     *run;
+    struct outcome *outcome;
+    pid_t           group;
+    bool            lost;              /* the lock is lost or expired */
+    bool            guardian_notified; /* GUARDIAN_LOST has been sent */
+    bool            frozen;            /* LOSS_STOP has stopped the command */
+    bool            ended;
+    int64_t         force_us; /* deadline for the guardian to act */
+};
+
+/* Reads the clock first, so that the published deadline is never later than the real one. */
+static int64_t publish_deadline(struct run *run)
+{
+    int64_t now_us = clock_now_us(), left_ms = hf_left(run->lock);
+
+    if (left_ms > 0)
+        atomic_store(&run->guardian.page->deadline_us, now_us + left_ms * 1000);
+    return left_ms;
+}
+
+/* Limits the grace to a third of the granted time. The store may grant less than the requested lease, and renewal
+ * starts after a third of what it granted. */
+static void set_term_lead(struct run *run, int64_t left_ms)
+{
+    int64_t max_us = left_ms * 1000 / 3;
+
+    atomic_store(&run->guardian.page->term_lead_us, run->plan.grace_us < max_us ? run->plan.grace_us : max_us);
+}
+
+static void write_environment(struct run *run)
+{
+    struct guardian_page *page = run->guardian.page;
+    int64_t               deadline_ms = atomic_load(&page->deadline_us) / 1000;
+
+    snprintf(page->fence, sizeof(page->fence), "HOLDFAST_FENCE=%" PRId64, run->grant.fence);
+    snprintf(page->deadline, sizeof(page->deadline), "HOLDFAST_DEADLINE=%" PRId64 ".%03" PRId64, deadline_ms / 1000,
+             deadline_ms % 1000);
+}
+
+static void log_loss(struct supervisor *supervisor)
+{
+    static const char *const done[] = {"its processes are told to end", "its processes are killed",
+                                       "its processes are stopped", "it runs on"};
+
+    if (supervisor->outcome->lost)
+        return;
+    supervisor->outcome->lost = true;
+    log_message("the lock %s is lost or its time is over while the command runs: %s", supervisor->run->escaped_name,
+                done[supervisor->run->options.policy]);
+}
+
+/* Returns the latest time for `run` to act, shortly after the guardian's. */
+static int64_t last_us(const struct run *run)
+{
+    return atomic_load(&run->guardian.page->deadline_us) - run->plan.margin_us / 2;
+}
+
+static void handle_loss(struct supervisor *supervisor)
+{
+    const struct guardian_plan *plan = &supervisor->run->plan;
+    int64_t                     last = last_us(supervisor->run);
+    int64_t                     grace = plan->policy == LOSS_TERM ? plan->grace_us : 0,
+            grace_end_us = clock_now_us() + grace + plan->margin_us;
+
+    supervisor->lost = true;
+    supervisor->force_us = grace_end_us < last ? grace_end_us : last;
+}
+
+/* Applies the loss policy directly, because the guardian is overdue. */
+static void force(struct supervisor *supervisor)
+{
+    const struct guardian_plan *plan = &supervisor->run->plan;
+
+    supervisor->force_us = clock_now_us() + plan->margin_us;
+    if (plan->policy == LOSS_IGNORE || supervisor->frozen)
+        supervisor->force_us = INT64_MAX;
+    else
+        guardian_force(&supervisor->run->guardian, plan->policy == LOSS_STOP ? SIGSTOP : SIGKILL);
+    kill(supervisor->run->guardian.pid, SIGCONT);
+}
+
+/* Checks the lock and acts on a loss or expiry. The message comes last, so that it delays nothing. */
+static void check_lock(struct supervisor *supervisor, bool lost)
+{
+    struct run *run = supervisor->run;
+    int64_t     left_ms = publish_deadline(run);
+
+    if (!supervisor->lost && (lost || left_ms == 0))
+        handle_loss(supervisor);
+    if (!supervisor->lost)
+        supervisor->force_us = last_us(run);
+    if (supervisor->lost && !supervisor->guardian_notified) {
+        kill(run->guardian.pid, SIGCONT);
+        supervisor->guardian_notified = guardian_send(&run->guardian, GUARDIAN_LOST, 0);
+    }
+    bool late = clock_now_us() >= supervisor->force_us;
+    if (late)
+        force(supervisor);
+    if (supervisor->lost || (late && run->plan.policy != LOSS_IGNORE))
+        log_loss(supervisor);
+}
+
+static void forward_signals(struct supervisor *supervisor)
+{
+    struct terminal *terminal = &supervisor->run->terminal;
+    int              number;
+
+    while ((number = signals_next(&supervisor->run->signals)) != 0) {
+        /* The shell took the terminal while this process was stopped, and has now resumed it with `fg`. */
+        if (number == SIGCONT && terminal->given && terminal_is_foreground(terminal))
+            terminal_give(terminal, supervisor->group);
+        guardian_send(&supervisor->run->guardian, GUARDIAN_SIGNAL, number);
+    }
+}
+
+/* If the command stopped because it needs the terminal and `run` has it, the command gets it. For other job control
+ * stops, `run` stops too, so that the shell notices. Both then continue together. */
+static void command_stopped(struct supervisor *supervisor, int number)
+{
+    struct terminal *terminal = &supervisor->run->terminal;
+    bool             wants = number == SIGTTIN || number == SIGTTOU, had = terminal->given;
+
+    if (terminal->fd < 0 || (!wants && number != SIGTSTP))
+        return;
+    if (!wants || !terminal_is_foreground(terminal)) {
+        terminal_take(terminal, supervisor->group, false);
+        signals_stop_self(&supervisor->run->signals, wants ? SIGTTIN : SIGTSTP);
+    }
+    if ((had || wants) && terminal_is_foreground(terminal))
+        terminal_give(terminal, supervisor->group);
+    publish_deadline(supervisor->run);
+    guardian_send(&supervisor->run->guardian, GUARDIAN_SIGNAL, SIGCONT);
+}
+
+static void command_ended(struct supervisor *supervisor, int status)
+{
+    struct run     *run = supervisor->run;
+    struct outcome *outcome = supervisor->outcome;
+    bool            ours = terminal_is_ours(&run->terminal);
+
+    supervisor->ended = true;
+    outcome->status = status;
+    outcome->start_errno = atomic_load(&run->guardian.page->start_errno);
+    if (atomic_load(&run->guardian.page->lost) || outcome->start_errno == ETIME)
+        log_loss(supervisor);
+    if (WIFSIGNALED(status) && WTERMSIG(status) == SIGINT && ours) {
+        outcome->interrupted = true;
+        outcome->group = run->terminal.given;
+    }
+    terminal_take(&run->terminal, supervisor->group, outcome->lost || WIFSIGNALED(status));
+}
+
+static void handle_guardian_death(struct supervisor *supervisor)
+{
+    struct run *run = supervisor->run;
+
+    log_message("the guardian process was killed: the command ends");
+    int status = guardian_take_over(&run->guardian, &run->plan);
+    atomic_store(&run->guardian.page->lost, true);
+    command_ended(supervisor, status);
+}
+
+static void handle_messages(struct supervisor *supervisor)
+{
+    struct guardian_message message;
+    int                     got;
+
+    while (!supervisor->ended && (got = guardian_receive(&supervisor->run->guardian, &message)) != 0) {
+        if (got < 0)
+            handle_guardian_death(supervisor);
+        else if (message.type == GUARDIAN_STARTED)
+            supervisor->group = message.value;
+        else if (message.type == GUARDIAN_STOPPED)
+            command_stopped(supervisor, message.value);
+        else if (message.type == GUARDIAN_FROZEN)
+            supervisor->frozen = true;
+        else if (message.type == GUARDIAN_ENDED)
+            command_ended(supervisor, message.value);
+    }
+}
+
+/* Returns the poll timeout. The published deadline must be refreshed at least every eighth of the lease. */
+static int sleep_ms(const struct supervisor *supervisor)
+{
+    int64_t span = options_lease_ms(&supervisor->run->options) / 8;
+    int64_t forced = (supervisor->force_us - clock_now_us()) / 1000 + 1;
+
+    if (span > POLL_MAX_MS || supervisor->lost)
+        span = POLL_MAX_MS;
+    if (supervisor->lost && !supervisor->guardian_notified)
+        span = RETRY_MS;
+    if (forced < 1)
+        forced = 1;
+    return (int)(forced < span ? forced : span);
+}
+
+void run_supervise(struct run *run, struct outcome *outcome)
+{
+    struct supervisor supervisor = {.run = run, .outcome = outcome};
+    struct pollfd     fds[] = {
+            {run->guardian.socket, POLLIN, 0}, {run->signals.fd, POLLIN, 0}, {hf_lost_fd(run->lock), POLLIN, 0}};
+
+    signals_capture_job_control(&run->signals);
+    set_term_lead(run, publish_deadline(run));
+    write_environment(run);
+    supervisor.force_us = atomic_load(&run->guardian.page->deadline_us);
+    atomic_store(&run->guardian.page->foreground, terminal_prepare(&run->terminal));
+    guardian_begin(&run->guardian);
+    while (!supervisor.ended) {
+        poll(fds, 3, sleep_ms(&supervisor));
+        check_lock(&supervisor, fds[2].revents != 0);
+        guardian_reap_others(&run->guardian);
+        if (supervisor.lost)
+            fds[2].fd = -1;
+        if (fds[1].revents != 0)
+            forward_signals(&supervisor);
+        if (fds[0].revents != 0)
+            handle_messages(&supervisor);
+    }
+}
