@@ -1,4 +1,4 @@
-# Short whole programs. They use the library as any program does: Holdfast::holdfast and the installed headers.
+# Short, complete programs. They use the library as any program does: Holdfast::holdfast and the installed headers.
 function(hf_example name)
   add_executable(example_${name} ${name}.c)
   set_target_properties(example_${name} PROPERTIES OUTPUT_NAME ${name})

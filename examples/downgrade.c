@@ -1,18 +1,17 @@
 /* SPDX-License-Identifier: MIT */
 
 /*
- * Readers and a writer. The writer builds the price list, then goes on as a reader of what it built: it takes the
- * reader while it still is the writer, and gives the writer back first. No other writer can slip in between.
+ * Downgrading a read-write lock. The writer builds a price list and then continues as a reader. It acquires the read
+ * lock before it releases the write lock, so no other writer can get in between.
  *
- * The other way round there is no safe step: a reader that asks for the writer is told so at once. Two readers that
- * both waited to become the writer would wait for each other for ever.
+ * An upgrade fails at once with HF_WOULD_DEADLOCK, because two upgrading readers would wait for each other forever.
  */
 #include "example.h"
 
 int main(int argc, char *argv[])
 {
     hf_client *client = example_open(argc, argv);
-    hf_client *other_client = example_open(argc, argv); /* stands for another process */
+    hf_client *other_client = example_open(argc, argv); /* simulates another process */
     hf_lock   *reader, *writer, *other_reader, *other_writer;
     hf_error   err;
 

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 
 /*
- * Hundreds of waits on one thread, in an epoll loop. 300 jobs want one of 30 names, each waits without blocking, holds
- * the name until the loop has turned once, and gives it back without blocking. A descriptor of the
- * program's own, a timer, lives in the same loop.
+ * Hundreds of waits on one thread, in an epoll loop. 300 jobs compete for 30 locks. Each job acquires its lock
+ * asynchronously, holds it for one iteration of the loop, and releases it asynchronously. The same loop also serves
+ * a timer of the application.
  */
 #include "example.h"
 
@@ -21,8 +21,8 @@ struct job {
 };
 
 static struct job  jobs[JOBS];
-static int         holders[NAMES]; /* how many jobs are inside, per name */
-static struct job *inside;         /* those that are */
+static int         holders[NAMES]; /* number of holders per name */
+static struct job *inside;         /* the jobs that hold their lock */
 static int         ran, left = JOBS;
 
 static void on_released(hf_lock *lock, int status, const hf_grant *grant, const hf_error *err, void *arg)

@@ -2,9 +2,7 @@
 #ifndef EXAMPLE_H
 #define EXAMPLE_H
 
-/*
- * What the small examples share: they show the calls, so a call that fails ends the program with its sentence.
- */
+/* Helpers for the small examples. A failed call prints its error and ends the program. */
 #include <holdfast.h>
 
 #include <inttypes.h>
@@ -21,7 +19,7 @@ static inline void check(int status, const hf_error *err, const char *call)
     exit(1);
 }
 
-/* For what an example claims of itself: its tests run it. */
+/* An assertion. The test suite runs every example. */
 #define EXPECT(truth) expect((truth), #truth)
 
 static inline void expect(bool truth, const char *what)
@@ -32,7 +30,7 @@ static inline void expect(bool truth, const char *what)
     exit(1);
 }
 
-/* The store is the first argument; without one $HOLDFAST_STORE, else the embedded one. */
+/* Opens the store given by the first argument, or $HOLDFAST_STORE, or the embedded store. */
 static inline hf_client *example_open(int argc, char *argv[])
 {
     hf_client *client;

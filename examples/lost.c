@@ -1,13 +1,12 @@
 /* SPDX-License-Identifier: MIT */
 
 /*
- * A lock that is lost, and what to do about it. The lease here is fixed and short, and the work takes longer, as if the
- * process had been stopped meanwhile:
+ * Handling a lost lock. The lease is fixed and short, and the work outlasts it, as if the process had been stopped:
  *
- *   - the callback tells of the loss at the deadline, on the client's callback thread;
- *   - hf_left() is 0 from then on: look at it before each step that counts;
- *   - the fence makes the late write harmless: the next holder's is higher, and the guarded thing refuses a lower one;
- *   - hf_release() answers HF_LOST, and leaves the next holder's lock alone.
+ *   - the callback reports the loss at the deadline, on the client's callback thread;
+ *   - hf_left() returns 0 from then on, so check it before each critical step;
+ *   - the resource refuses the late write, because the next holder's fence is higher;
+ *   - hf_release() returns HF_LOST and does not affect the next holder.
  */
 #include "example.h"
 
@@ -23,7 +22,7 @@ static void on_lost(hf_lock *lock, void *arg)
     atomic_store(&told, true);
 }
 
-/* What the lock guards: a file that remembers the highest fence it was written with. */
+/* The protected resource: a file that remembers the highest fence it was written with. */
 struct file {
     int64_t     fence;
     const char *text;
@@ -50,7 +49,7 @@ int main(int argc, char *argv[])
     CHECK(hf_mutex(&other_lock, other_client, "config", NULL, &err));
 
     CHECK(hf_acquire(lock, 3000, &grant, &err));
-    CHECK(hf_acquire(other_lock, 10000, &other_grant, &err)); /* gets in when the lease of the first is over */
+    CHECK(hf_acquire(other_lock, 10000, &other_grant, &err)); /* succeeds when the first lease expires */
     EXPECT(hf_left(lock) == 0);
     EXPECT(other_grant.fence > grant.fence);
 

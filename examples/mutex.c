@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 
-/* The smallest whole program: take a name, do the work, give it back. Run it twice at the same time to see it wait.
- * The store is the first argument, else $HOLDFAST_STORE, else the embedded one. */
+/* The smallest complete program: acquire a lock, do the work, release it. A second instance waits for the first. The
+ * store is the first argument, or $HOLDFAST_STORE, or the embedded store. */
 #include <holdfast.h>
 #include <stdio.h>
 

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 
 /*
- * A semaphore: three downloads at a time, however many ask, on however many machines. A large download may count for
- * two. Each thread has a handle of its own, since a permit belongs to its handle.
+ * A semaphore limits downloads to three at a time across all machines. A large download takes two permits. Each
+ * thread has its own handle, because permits belong to a handle.
  */
 #include "example.h"
 

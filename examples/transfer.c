@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 
 /*
- * Two names at once: a transfer between two accounts needs both. With two nested locks, one thread that goes from A to
- * B and one that goes from B to A can wait for each other for ever. hf_all takes all of its members or none, and waits
- * only while it holds none, so the order in which they are named does not matter.
+ * A transfer needs the locks of two accounts. With nested acquires, a transfer from A to B can deadlock with one
+ * from B to A. hf_all() acquires all of its members or none, and waits only while it holds none, so their order does
+ * not matter.
  */
 #include "example.h"
 

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 
 /*
- * The same in a libuv loop: each job takes one of a few names, holds it for some milliseconds of the loop's own timer,
- * and gives it back. Nothing blocks, and everything happens on the loop's thread.
+ * Asynchronous locks in a libuv loop. Each job acquires one of a few locks, holds it until a timer fires, and
+ * releases it. No call blocks, and all callbacks run on the loop's thread.
  */
 #include "example.h"
 
@@ -19,7 +19,7 @@ struct job {
 };
 
 static struct job jobs[JOBS];
-static int        holders[NAMES]; /* how many jobs are inside, per name */
+static int        holders[NAMES]; /* number of holders per name */
 static int        done, left = JOBS;
 static hf_uv      glue;
 

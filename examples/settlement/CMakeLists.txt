@@ -1,4 +1,4 @@
-# Order settlement: a generator of requests, and the demo, which is also its own workers and sweepers.
+# Order settlement: a generator of requests, and the demo, which also runs as its workers and sweepers.
 if(NOT SQLITE_FOUND)
   hf_part("examples/settlement" "left out: it needs the store sqlite")
   return()
@@ -20,7 +20,7 @@ add_library(settlement_parts STATIC accident.c board.c db.c db_sqlite.c die.c fo
 target_include_directories(settlement_parts PUBLIC ${CMAKE_CURRENT_SOURCE_DIR} PRIVATE ${CSV_INCLUDE})
 target_link_libraries(settlement_parts PUBLIC Holdfast::holdfast PkgConfig::SQLITE ${CSV_LIBRARY})
 
-# The databases that orders can be in: what the build has, and files last.
+# Database drivers for the orders: those that are available, with SQLite last.
 pkg_check_modules(SETTLEMENT_MYSQL IMPORTED_TARGET libmariadb liburiparser)
 if(SETTLEMENT_MYSQL_FOUND)
   target_sources(settlement_parts PRIVATE db_mysql.c)

@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: MIT */
 
 /*
- * The accidents. A signal from outside would hit some instruction, mostly a harmless one; so the worker sends it to
- * itself where it hurts most. SIGKILL and SIGSTOP cannot be caught: to the rest of the process, its watchdog thread
- * included, it is as if the machine had failed or frozen there.
+ * Fault injection. A signal from outside would usually arrive at a harmless instruction, so each worker signals
+ * itself at a critical point. SIGKILL and SIGSTOP cannot be caught: the whole process, including its renewal thread,
+ * behaves as if the machine had crashed or frozen.
  *
- * The killed orders come once in the input, so that only the sweep can finish them. The others come five times, so that
- * there are duplicates that wait for them. Where the input has no such orders, others do.
+ * Workers are killed on orders with a single request, so that only the sweep can finish them. The other faults use
+ * orders with five requests, so that duplicates wait for them. If the input has no such order, any other is used.
  */
 #include "accident.h"
 
@@ -16,19 +16,19 @@
 #include <string.h>
 #include <unistd.h>
 
-#define SLOW_MS 5000 /* longer than the lease of the locks in this run: the watchdog has to renew it */
+#define SLOW_MS 5000 /* longer than the lease, so the watchdog has to renew it */
 
 static const struct {
     enum accident_kind kind;
     enum point         point;
-    int                copies;     /* how often the order comes */
-    int                thousandth; /* how far into the input */
+    int                copies;     /* number of requests for the order */
+    int                thousandth; /* position in the input */
 } plan[ACCIDENTS] = {
-    {ACCIDENT_STOP, POINT_CHARGE, 5, 200}, /* looked at its lease, then froze: the late charge must be refused */
+    {ACCIDENT_STOP, POINT_CHARGE, 5, 200}, /* freezes after checking its lease: the late charge must be refused */
     {ACCIDENT_KILL, POINT_FINISH, 1, 100}, /* charged, not committed */
     {ACCIDENT_KILL, POINT_CHARGE, 1, 300}, /* marked settling, not charged */
     {ACCIDENT_STOP, POINT_FINISH, 5, 400}, /* charged, not committed, then wakes up late */
-    {ACCIDENT_SLOW, POINT_CHARGE, 5, 500}, /* the gateway is slow: duplicates hear "processing" */
+    {ACCIDENT_SLOW, POINT_CHARGE, 5, 500}, /* the gateway is slow: duplicates get "processing" */
 };
 
 static bool accident_is_planned(const struct board *board, const char *order)
@@ -39,7 +39,7 @@ static bool accident_is_planned(const struct board *board, const char *order)
     return false;
 }
 
-/* The first order that came so often, at or after that line, and that has no accident yet. */
+/* Assigns the first order at or after `line` that has this many requests and no fault yet. */
 static void accident_place(struct board *board, struct accident *accident, struct orders *orders, int64_t line,
                            int copies)
 {
@@ -51,7 +51,7 @@ static void accident_place(struct board *board, struct accident *accident, struc
         }
 }
 
-/* A short input has fewer accidents, the first of the plan: each has an order of its own. */
+/* Each fault needs its own order, so a short input gets only the first faults of the plan. */
 void accidents_plan(struct board *board, struct orders *orders)
 {
     for (int i = 0; i < ACCIDENTS; i++) {

@@ -2,22 +2,22 @@
 #ifndef SETTLEMENT_ACCIDENT_H
 #define SETTLEMENT_ACCIDENT_H
 
-/* What befalls the workers of a run, and where: planned by the referee, carried out by the worker it happens to. */
+/* Fault injection. The supervisor plans the faults, and the affected worker triggers them. */
 #include "board.h"
 
-/* Writes the plan on the board. The same orders in each run of the same input. */
+/* Writes the plan to the shared state. The same input always selects the same orders. */
 void accidents_plan(struct board *board, struct orders *orders);
 
-/* A worker is at this point with this order: what is planned for it happens now, once. */
+/* Triggers the fault that is planned for this order and point, at most once. */
 void accidents_happen(struct board *board, enum point point, const char *order);
 
-/* The accident that this process met with and that is not over; NULL: none. */
+/* Returns the active fault of a process, or NULL. */
 struct accident *accident_of(struct board *board, pid_t pid);
 
-/* How many are planned and have not happened. */
+/* Counts the planned faults that were never triggered. */
 int accidents_missing(const struct board *board);
 
-/* How many accidents of this kind have happened. */
+/* Counts the triggered faults of one kind. */
 int accidents_count(const struct board *board, enum accident_kind kind);
 
 #endif

@@ -1,9 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 
-/*
- * The board: shared memory by a mapped file, with atomics only, so that a process may die at any instruction and leave
- * it in order.
- */
+/* The shared state is a mapped file. It is updated only with atomics, so it stays consistent when a process dies. */
 #include "board.h"
 
 #include "die.h"

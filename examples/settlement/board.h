@@ -3,8 +3,8 @@
 #define SETTLEMENT_BOARD_H
 
 /*
- * The board: a small file that all processes of a run have mapped. It stands for the queue that the requests come from
- * and go back to as answers, and it holds the plan of the accidents. No lock and no payment depends on it.
+ * State that all processes of a run share. It simulates the queue of requests and replies, and holds the fault plan.
+ * Neither locks nor payments depend on it.
  */
 #include "settle.h"
 
@@ -17,28 +17,28 @@ struct accident {
     enum accident_kind kind;
     enum point         point;
     char               order[24];
-    atomic_int         pid;  /* the worker that it happened to; 0: not yet */
-    atomic_bool        over; /* the referee has seen to it */
+    atomic_int         pid;  /* the affected worker; 0: not triggered yet */
+    atomic_bool        over; /* the fault has ended */
 };
 
 #define ACCIDENTS 5
 
 struct board {
     uint32_t              requests;
-    _Atomic int           closing; /* all workers are done: the sweepers finish and go */
-    atomic_uint           next;    /* the next request that nobody has taken */
+    _Atomic int           closing; /* all workers are done, so the sweepers finish and exit */
+    atomic_uint           next;    /* index of the next unassigned request */
     atomic_uint           answered;
     atomic_uint           swept; /* orders that a sweep finished */
-    atomic_uint           lost;  /* locks that were lost on the way */
+    atomic_uint           lost;  /* locks lost during a settlement */
     struct accident       accidents[ACCIDENTS];
-    _Atomic unsigned char answers[]; /* enum answer, one per request */
+    _Atomic unsigned char answers[]; /* enum reply, one per request */
 };
 
 struct board *board_create(const char *path, uint32_t requests);
 struct board *board_open(const char *path);
 void          board_close(struct board *board);
 
-/* The index of the next request, each to one worker only; -1: there are no more. */
+/* Assigns the next request to the caller. Returns its index, or -1 if none is left. */
 int64_t board_take(struct board *board);
 void    board_answer(struct board *board, int64_t index, enum answer answer);
 int64_t board_count(const struct board *board, enum answer answer);

@@ -2,7 +2,7 @@
 #ifndef SETTLEMENT_CLOCK_H
 #define SETTLEMENT_CLOCK_H
 
-/* The one clock of the example: it counts on while a process is stopped and the machine sleeps, and never jumps. */
+/* A monotonic clock that keeps counting while the machine is suspended. */
 #include <stdint.h>
 #include <time.h>
 

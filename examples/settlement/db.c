@@ -1,8 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 
-/*
- * A database, whichever it is: finds the driver by the place, gathers values, and keeps the rows of the last statement.
- */
+/* The engine-independent database layer: selects the driver, collects parameters and keeps the last result. */
 #include "db.h"
 
 #include "db_driver.h"
@@ -18,7 +16,7 @@ struct db {
     struct db_rows          rows;
 };
 
-/* The build says which it has; files come last. */
+/* The build defines the list. SQLite comes last, as the fallback. */
 static const struct db_driver *const drivers[] = {DB_DRIVERS};
 
 #define DRIVERS (sizeof drivers / sizeof *drivers)

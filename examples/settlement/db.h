@@ -3,15 +3,15 @@
 #define SETTLEMENT_DB_H
 
 /*
- * The few calls of a database that orders and ledger share, over SQLite, MySQL or MariaDB, and PostgreSQL. What fails
- * ends the program (die): these are the example's own tables, and no failure of theirs is part of the story.
+ * A minimal interface to SQLite, MySQL or MariaDB, and PostgreSQL, used by the orders and the ledger. Any error ends
+ * the program, because failures of these tables are not the subject of the example.
  */
 #include <stdbool.h>
 #include <stdint.h>
 
 struct db;
 
-/* A place is the path of an SQLite file, or the URL of a database server. */
+/* A location is the path of an SQLite file or the URL of a database server. */
 bool       db_is_server(const char *place);
 struct db *db_open(const char *place);
 void       db_close(struct db *db);
@@ -19,17 +19,17 @@ void       db_close(struct db *db);
 /* Runs the statements of a list that ends with NULL. */
 void db_script(struct db *db, const char *const statements[]);
 
-/* One transaction. With SQLite it begins as a writer: what is read in it is still so when it is written. */
+/* On SQLite a transaction takes the write lock at once, so the rows that it reads cannot change. */
 void db_begin(struct db *db);
 void db_commit(struct db *db);
 
-/* Runs a statement whose question marks stand for these values, one letter each: s text, i int64_t. Returns how many
- * rows it found or, where it writes, matched. The rows that it found are kept until the next statement. */
+/* Runs a statement. `types` has one letter for each ? placeholder: s for text, i for int64_t. Returns the number of
+ * rows selected or matched. Selected rows stay available until the next statement. */
 int         db_run(struct db *db, const char *sql, const char *types, ...);
 const char *db_text(const struct db *db, int row, int column);
 int64_t     db_int(const struct db *db, int row, int column);
 
-/* The first column of the first row, as a number; 0 where there is none. */
+/* Returns the first column of the first row as a number, or 0 if there is no row. */
 int64_t db_number(struct db *db, const char *sql, const char *types, ...);
 
 #endif

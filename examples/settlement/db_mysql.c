@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 
 /*
- * MySQL and MariaDB for the example, by libmariadb. UPDATE counts the rows that it matched, not those that it changed
- * (CLIENT_FOUND_ROWS). Statements are prepared once and found again by their text.
+ * The MySQL and MariaDB driver (libmariadb). With CLIENT_FOUND_ROWS, UPDATE counts matched rows instead of changed
+ * rows. Prepared statements are cached by their text.
  */
 #include "db_driver.h"
 #include "die.h"
@@ -28,7 +28,7 @@ static void my_fail(const char *words)
     die("the orders database: %s", words);
 }
 
-/* A part of the URL, decoded; NULL where it is empty. The caller frees it. */
+/* Returns a decoded part of the URL, or NULL if it is empty. The caller frees it. */
 static char *url_part(UriTextRangeA range)
 {
     size_t len = range.first != NULL ? (size_t)(range.afterLast - range.first) : 0;
@@ -38,7 +38,7 @@ static char *url_part(UriTextRangeA range)
     return text;
 }
 
-/* Of the parameters, those that are about the connection are not known here, and are not left out in silence. */
+/* This driver supports no connection parameters, and rejects them instead of ignoring them. */
 static void url_check_params(const UriTextRangeA *query)
 {
     const char *at = query->first, *end = query->afterLast;
@@ -58,7 +58,7 @@ static void my_connect(struct my *my, const UriUriA *uri)
     if (password != NULL)
         *password++ = '\0';
     unsigned tcp = MYSQL_PROTOCOL_TCP;
-    if (port != NULL) /* else "localhost" is the library's socket, whatever the port */
+    if (port != NULL) /* otherwise "localhost" means the Unix socket, whatever the port */
         mysql_options(&my->db, MYSQL_OPT_PROTOCOL, &tcp);
     if (mysql_real_connect(&my->db, host, user, password != NULL ? password : getenv("MYSQL_PWD"), database,
                            port != NULL ? (unsigned)atoi(port) : 0, NULL, CLIENT_FOUND_ROWS) == NULL)

@@ -1,8 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 
-/*
- * PostgreSQL for the example, by libpq, which reads the URL itself. What is Holdfast's own in it is taken out first.
- */
+/* The PostgreSQL driver. libpq parses the URL after Holdfast's own parameters have been removed. */
 #include "db_driver.h"
 #include "die.h"
 

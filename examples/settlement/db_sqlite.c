@@ -1,8 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 
-/*
- * SQLite for the example. A busy file is waited for; statements are prepared once and found again by their text.
- */
+/* The SQLite driver. It waits while the file is busy, and caches prepared statements by their text. */
 #include "clock.h"
 #include "db_driver.h"
 #include "die.h"
@@ -18,7 +16,7 @@ static void lite_check(sqlite3 *db, int code)
         die("%s: %s", sqlite3_db_filename(db, "main"), sqlite3_errmsg(db));
 }
 
-/* SQLite's own busy handler sleeps longer and longer, up to 100 ms; writes here take a tenth of a millisecond. */
+/* SQLite's default busy handler backs off up to 100 ms, but a write here takes about 0.1 ms. */
 static int lite_busy(void *arg, int times)
 {
     (void)arg;
@@ -49,7 +47,7 @@ static void lite_close(void *handle)
     sqlite3_close(handle);
 }
 
-/* The statement of this text that was prepared before, or a new one. There are about ten of them. */
+/* Returns the cached statement, or prepares it. A linear search is enough for about ten statements. */
 static sqlite3_stmt *lite_prepared(sqlite3 *db, const char *sql)
 {
     sqlite3_stmt *statement = NULL;

@@ -1,8 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 
-/*
- * The end of a program that cannot go on.
- */
+/* Fatal errors. */
 #include "die.h"
 
 #include <stdarg.h>

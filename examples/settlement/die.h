@@ -4,7 +4,7 @@
 
 #include <stdbool.h>
 
-/* Prints the sentence and ends the program with exit code 2. For what an example cannot go on without. */
+/* Prints the message and exits with code 2. */
 __attribute__((format(printf, 1, 2), noreturn)) void die(const char *format, ...);
 
 #endif

@@ -1,9 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 
-/*
- * Makes and removes the folder of a demonstration. It goes at exit; child processes come from an exec and
- * have no such duty.
- */
+/* Creates the temporary folder and removes it at exit. Children do not inherit the exit handler: they call exec. */
 #include "folder.h"
 
 #include "die.h"

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: MIT */
 
 /*
- * Makes the input of the settlement example: a CSV file of settlement requests, as they would come in from unattended
- * vending cabinets. The same seed gives the same file, on every machine.
+ * Generates the example's input: a CSV file of settlement requests from unattended vending cabinets. A seed gives
+ * the same file on every machine.
  *
- * Each order comes once to five times. Most repetitions come at the same moment as the first (a cabinet that sends on
- * two networks), others seconds later (a queue that delivers again). So orders are out of order as well.
+ * Each order has one to five requests. Most duplicates arrive together with the first (a cabinet sends on two
+ * networks), and others seconds later (a queue redelivers). Requests therefore also arrive out of order.
  */
 #include <inttypes.h>
 #include <stdint.h>
@@ -15,7 +15,7 @@
 
 #define ORDERS 2400
 #define REQUESTS_MAX (ORDERS * 5)
-#define SPACING_MS 250 /* between two doors that close */
+#define SPACING_MS 250 /* average time between two orders */
 #define DEFAULT_SEED 20240611
 
 struct request {
@@ -23,11 +23,11 @@ struct request {
     int     cabinet;
     int     amount_cents;
     int64_t closed_ms; /* when the door closed */
-    int64_t sent_ms;   /* when this request came in: the file is sorted by it */
-    int     number;    /* decides between equal times */
+    int64_t sent_ms;   /* arrival time, by which the file is sorted */
+    int     number;    /* tie-breaker for equal times */
 };
 
-/* splitmix64 (Steele, Lea, Flood 2014): small, and the same everywhere, which rand() is not. */
+/* splitmix64 (Steele, Lea, Flood 2014). Unlike rand(), it gives the same sequence on every platform. */
 static uint64_t random_next(uint64_t *state)
 {
     uint64_t z = (*state += UINT64_C(0x9e3779b97f4a7c15));
@@ -53,7 +53,7 @@ static int random_copies(uint64_t *state)
     return copies;
 }
 
-/* Three in a hundred are more than the payment ledger allows (4000 cents). */
+/* 3 % of the amounts exceed the ledger's limit of 4000 cents. */
 static int random_amount(uint64_t *state)
 {
     if (random_between(state, 1, 100) <= 3)

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 
 /*
- * The payment ledger, tables of its own. The time on the network is slept outside of the transaction: half of it before
- * the ledger has done its work, half of it after, when the answer is on its way back.
+ * The payment ledger. Network latency is simulated outside the transaction: one sleep for the request, and one for
+ * the reply.
  */
 #include "ledger.h"
 
@@ -65,7 +65,7 @@ void ledger_travel(const struct ledger *ledger)
     clock_sleep_us(ledger->delay_us / 2 + rand() % (ledger->delay_us / 2 + 1));
 }
 
-/* Raises the highest fence of the order, unless it is above this one. */
+/* Records the fence as the order's highest. Returns false if a higher fence is already recorded. */
 static bool ledger_let_in(struct ledger *ledger, const char *order, int64_t fence)
 {
     if (db_run(ledger->db, "UPDATE settlement_seen SET fence = ? WHERE id = ? AND fence <= ?", "isi", fence, order,

@@ -3,13 +3,13 @@
 #define SETTLEMENT_LEDGER_H
 
 /*
- * The payment ledger: stands for a payment gateway behind a network. Two calls, each of which takes some milliseconds.
+ * The payment ledger simulates a remote payment gateway. It has two calls, each of which takes a few milliseconds.
  *
- * Per order it keeps the highest fence that it has seen, in either call, and refuses a lower one. It does no more than
- * that: it charges as often as it is validly asked. So whoever calls it must see to it that an order is charged once.
+ * It keeps the highest fence that either call has presented for an order, and refuses lower ones. It does not
+ * deduplicate: every accepted call charges. The caller must ensure that an order is charged once.
  *
- * In the database of the orders it is a table like any other: then a charge is an entry that is made in the transaction
- * of the order's own row (orders_charge), and no fence is looked at.
+ * If the ledger shares a database with the orders, it is an ordinary table. orders_charge() then inserts the charge
+ * in the transaction that updates the order, and fences are not used.
  */
 #include <stdbool.h>
 #include <stdint.h>
@@ -20,30 +20,30 @@ struct orders;
 
 enum ledger_answer {
     LEDGER_NOTHING,  /* status: never charged, never declined */
-    LEDGER_CHARGED,  /* status: has been; charge: is now */
+    LEDGER_CHARGED,  /* charged, earlier (status) or by this call (charge) */
     LEDGER_DECLINED, /* no money moved */
-    LEDGER_REFUSED   /* a higher fence was here: nothing was done */
+    LEDGER_REFUSED   /* the fence is stale; nothing was done */
 };
 
-#define LEDGER_MOST_CENTS 4000 /* above it a charge is declined */
+#define LEDGER_MOST_CENTS 4000 /* larger charges are declined */
 
-/* The place: a file, or a database server (db.h). Creating it anew removes what was there. */
+/* `location` is a file or a database server (db.h). ledger_create() drops existing tables. */
 struct ledger *ledger_create(const char *place);
-struct ledger *ledger_open(const char *place, int64_t delay_us); /* the way there and back: this long, up to twice */
+struct ledger *ledger_open(const char *place, int64_t delay_us); /* a round trip takes 1 to 2 delays */
 void           ledger_close(struct ledger *ledger);
 void           ledger_remove(const char *place);
 
 enum ledger_answer ledger_status(struct ledger *ledger, const char *order, int64_t fence);
 enum ledger_answer ledger_charge(struct ledger *ledger, const char *order, int64_t amount_cents, int64_t fence);
 
-/* The time that one way takes. */
+/* Sleeps for the one-way network latency. */
 void ledger_travel(const struct ledger *ledger);
 
-/* Charged or declined; and its entry, in the caller's transaction. */
+/* Decide whether to charge or decline, and insert the entry within the caller's transaction. */
 enum ledger_answer ledger_decide(int64_t amount_cents);
 void ledger_enter(struct db *db, const char *order, enum ledger_answer answer, int64_t amount_cents, int64_t fence);
 
-/* For the auditor. */
+/* Counts for the final report. */
 int64_t ledger_charges(struct ledger *ledger, const char *order); /* how often this order was charged */
 int64_t ledger_count_charged(struct ledger *ledger);              /* orders charged at least once */
 int64_t ledger_count_double(struct ledger *ledger);               /* charges beyond the first of an order */
@@ -51,8 +51,8 @@ int64_t ledger_count_declined(struct ledger *ledger);             /* orders decl
 int64_t ledger_count_refused(struct ledger *ledger);              /* calls refused for their fence */
 int64_t ledger_cents_double(struct ledger *ledger);               /* money taken beyond the first charge of an order */
 
-/* Orders on which orders database and ledger disagree: settled but not charged, charged but not settled, another
- * amount. */
+/* Counts orders on which the orders database and the ledger disagree: settled but not charged, charged but not
+ * settled, or charged with a different amount. */
 int64_t ledger_count_disagreeing(struct ledger *ledger, struct orders *orders);
 
 #endif

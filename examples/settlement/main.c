@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: MIT */
 
 /*
- * The settlement example: replays the requests with the lock, then without it, and prints what came of both. Where the
- * locks are on a database server, the orders are in the same database, and there are three runs (see README.md).
+ * The settlement example replays the requests with and without the lock, and prints both results. If the locks are
+ * on a database server, the orders are in the same database and there are three runs (see README.md).
  *
- * This program is also its own workers and sweepers: `settlement worker FOLDER INPUT MODE`.
+ * The program executes itself to start workers and sweepers: `settlement worker FOLDER INPUT MODE`.
  */
 #include "die.h"
 #include "folder.h"
@@ -73,7 +73,7 @@ static bool options_read(struct options *options, int argc, char *argv[])
     return optind == argc && options->workers >= 2 && options->workers <= 32;
 }
 
-/* The children find the store in their environment, not in their arguments: a URL may hold a password. */
+/* Children get the store URL from the environment and not as an argument, because it may contain a password. */
 static void store_choose(const char *url, const char *folder)
 {
     char path[PATH_MAX], own[PATH_MAX + 16];
@@ -82,7 +82,7 @@ static void store_choose(const char *url, const char *folder)
     setenv("HOLDFAST_STORE", url != NULL && *url != '\0' ? url : own, 1);
 }
 
-/* Ask once before any process starts, so that a wrong URL is told once and not by ten processes. */
+/* Opens the store before any child starts, so that a wrong URL is reported once instead of ten times. */
 static void store_try(void)
 {
     hf_client *client;

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 
 /*
- * The orders database, which all workers open. The rule that it adds to a plain table is the fence: a row remembers the
- * highest one, so that a worker that slept past its lease cannot overwrite what its successor wrote. The version is the
- * same rule without a lock: whoever writes says what it has read.
+ * The orders database, shared by all workers. Each row keeps its highest fence, so a worker that outlived its lease
+ * cannot overwrite its successor's write. The version column gives the same protection without a lock: each write
+ * names the version that it read.
  */
 #include "orders.h"
 
@@ -30,8 +30,8 @@ static const char *const schema[] = {"CREATE TABLE settlement_orders("
                                      "  fence BIGINT NOT NULL DEFAULT 0,"
                                      "  version BIGINT NOT NULL DEFAULT 0,"
                                      "  since_ms BIGINT NOT NULL DEFAULT 0," /* settling since */
-                                     "  line INTEGER NOT NULL,"              /* where the input has it first */
-                                     "  copies INTEGER NOT NULL DEFAULT 1)", /* how often it comes */
+                                     "  line INTEGER NOT NULL,"              /* index of the first request */
+                                     "  copies INTEGER NOT NULL DEFAULT 1)", /* number of requests */
                                      "CREATE INDEX settlement_settling ON settlement_orders(status, since_ms)",
                                      "CREATE TABLE settlement_late(id VARCHAR(24) NOT NULL, fence BIGINT NOT NULL)",
                                      NULL};
@@ -78,7 +78,7 @@ static void orders_refuse(struct orders *orders, const char *order, int64_t fenc
     db_run(orders->db, "INSERT INTO settlement_late VALUES(?, ?)", "si", order, fence);
 }
 
-/* The row as it is now; ends the program where there is none. */
+/* Reads an order's row. Ends the program if the row is missing. */
 static enum order_status order_read(struct orders *orders, const char *order, int64_t *fence, int64_t *version)
 {
     if (db_run(orders->db, "SELECT status, fence, version FROM settlement_orders WHERE id = ?", "s", order) == 0)
@@ -125,8 +125,8 @@ bool orders_finish(struct orders *orders, const char *order, int64_t fence, enum
     return allowed;
 }
 
-/* The optimistic write: of two that have read the same version one matches no row. A server makes the second wait for
- * the first one's commit, and then looks at the version again. */
+/* Optimistic write. If two workers read the same version, one of them matches no row: the server makes the second
+ * wait for the first one's commit, and then checks the version again. */
 static bool order_write(struct orders *orders, const char *order, int64_t version, enum order_status status)
 {
     if (version == ANY_VERSION)
@@ -139,7 +139,7 @@ static bool order_write(struct orders *orders, const char *order, int64_t versio
                   "iisi", (int64_t)status, clock_ms(), order, version) > 0;
 }
 
-/* No transaction: between the reading and the writing anybody may come, and then the version says so. */
+/* Needs no transaction: the version check detects any write between the read and the update. */
 bool orders_begin_version(struct orders *orders, const char *order, bool any, int64_t *version, enum order_status *was)
 {
     int64_t fence, read;
@@ -167,7 +167,7 @@ bool orders_charge(struct orders *orders, const char *order, int64_t amount_cent
     return allowed;
 }
 
-/* Two passes, so that `each` may write. */
+/* Copies the rows first, so that the callback may run statements. */
 void orders_each_settling(struct orders *orders, int64_t for_ms, unfinished_fn *each, void *arg)
 {
     static const char sql[] =

@@ -3,13 +3,11 @@
 #define SETTLEMENT_ORDERS_H
 
 /*
- * The orders database: what the shop knows of each order.
+ * The shop's orders database. An order goes from open to settling, and then to settled or failed.
  *
- *      open -> settling -> settled | failed
- *
- * Each row keeps the highest fence that wrote it, and refuses a write with a lower one. It also has a version, which
- * rises with each write of the second kind below: a write names the version that it has read, and is refused where the
- * row has another one by now.
+ * Each row keeps the highest fence that wrote it, and refuses a write with a lower one. A row also has a version,
+ * which orders_begin_version() and orders_charge() increment. They refuse to write if the version has changed since
+ * it was read.
  */
 #include "ledger.h"
 #include "requests.h"
@@ -18,22 +16,22 @@ struct orders;
 
 enum order_status { ORDER_OPEN, ORDER_SETTLING, ORDER_SETTLED, ORDER_FAILED };
 
-/* The place: a file, or a database server (db.h). Creating them anew removes what was there. */
+/* `location` is a file or a database server (db.h). orders_create() drops existing tables. */
 struct orders *orders_create(const char *place, const struct requests *requests);
 struct orders *orders_open(const char *place);
 void           orders_close(struct orders *orders);
 void           orders_remove(const char *place);
 
-/* In one transaction: reads the status, and marks the order settling unless it is settled or failed. *was is the status
- * that it had. False: a higher fence was here, nothing is written. */
+/* In one transaction, reads the status into *was and marks the order as settling, unless it is settled or failed.
+ * Returns false and leaves the order unchanged if the fence is stale. */
 bool orders_begin(struct orders *orders, const char *order, int64_t fence, enum order_status *was);
 
-/* Marks it settled or failed. False: a higher fence was here, nothing is written. */
+/* Marks the order as settled or failed. Returns false and leaves it unchanged if the fence is stale. */
 bool orders_finish(struct orders *orders, const char *order, int64_t fence, enum order_status status);
 
-/* Where the charge is an entry in the same database: the same two steps, by the version instead of the fence. *version
- * is what the second one needs; `any`: no question asked, in either step (the control). The second writes the row and
- * the ledger's entry in one transaction. */
+/* The same two steps for a ledger in the same database, guarded by the version instead of the fence. Pass *version
+ * on to orders_charge(), which writes the order and the ledger entry in one transaction. `any` disables the check in
+ * both steps, for the control run. */
 bool orders_begin_version(struct orders *orders, const char *order, bool any, int64_t *version, enum order_status *was);
 bool orders_charge(struct orders *orders, const char *order, int64_t amount_cents, int64_t version,
                    enum ledger_answer *money);
@@ -50,14 +48,14 @@ void         orders_each_settling(struct orders *orders, int64_t for_ms, unfinis
 
 int64_t orders_count(struct orders *orders);
 int64_t orders_count_status(struct orders *orders, enum order_status status);
-int64_t orders_count_refused(struct orders *orders); /* writes with a lower fence, or another version */
+int64_t orders_count_refused(struct orders *orders); /* writes with a stale fence or version */
 
-/* For the auditor: every order. */
+/* Calls `each` for every order. */
 typedef void order_fn(const char *order, enum order_status status, int64_t amount_cents, void *arg);
 void         orders_each(struct orders *orders, order_fn *each, void *arg);
 
-/* The first order at or after that line of the input that came so often (0: however often) and costs no more than that.
- * `line` is then where it stands. */
+/* Finds the first order at or after *line with this many requests (0: any number) and an amount up to max_cents.
+ * Sets *line to its position in the input. */
 bool orders_find(struct orders *orders, int64_t *line, int copies, int64_t most_cents, char order[24]);
 
 #endif

@@ -1,8 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 
-/*
- * Child processes: fork, then exec of this same program, so that no child ever uses what its parent had open.
- */
+/* Child processes. Each child executes this program anew, so it never uses its parent's connections. */
 #include "process.h"
 
 #include "clock.h"
@@ -20,7 +18,7 @@
 __attribute__((noreturn)) static void process_become(pid_t parent, char *const argv[])
 {
     prctl(PR_SET_PDEATHSIG, SIGKILL);
-    if (getppid() != parent) /* it died before the line above */
+    if (getppid() != parent) /* the parent died before prctl() */
         _exit(127);
     execv("/proc/self/exe", argv);
     _exit(127);

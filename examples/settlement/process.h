@@ -2,7 +2,7 @@
 #ifndef SETTLEMENT_PROCESS_H
 #define SETTLEMENT_PROCESS_H
 
-/* A handful of child processes, each this same program with other arguments. */
+/* A set of child processes that run this program with other arguments. */
 #include <stdint.h>
 #include <sys/types.h>
 
@@ -13,8 +13,8 @@ enum process_state { PROCESS_RUNNING, PROCESS_STOPPED, PROCESS_ENDED };
 struct process {
     pid_t              pid;
     enum process_state state;
-    int                exit_code;  /* of an ended one: 128 + signal where a signal ended it */
-    int64_t            stopped_ms; /* since when it is stopped, by clock_ms() */
+    int                exit_code;  /* once ended: the exit code, or 128 + signal */
+    int64_t            stopped_ms; /* clock_ms() when it stopped */
 };
 
 struct processes {
@@ -25,13 +25,13 @@ struct processes {
 /* Forks and runs this program again with these arguments. The child dies with its parent. */
 void processes_start(struct processes *processes, const char *const arguments[]);
 
-/* Takes news of stops and ends. Returns a process that has ended, each once; NULL: no more news. Never blocks. */
+/* Updates the states without blocking. Returns each ended process once, or NULL if there is none. */
 struct process *processes_reap(struct processes *processes);
 
 int  processes_alive(const struct processes *processes);
 void process_continue(struct process *process);
 
-/* Kills and reaps those that are left. */
+/* Kills and reaps the remaining processes. */
 void processes_end(struct processes *processes);
 
 #endif

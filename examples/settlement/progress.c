@@ -1,8 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 
-/*
- * Progress on standard error, so that standard output holds the table alone.
- */
+/* Progress goes to standard error, so that standard output contains only the report. */
 #include "progress.h"
 
 #include "clock.h"

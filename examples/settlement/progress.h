@@ -2,7 +2,7 @@
 #ifndef SETTLEMENT_PROGRESS_H
 #define SETTLEMENT_PROGRESS_H
 
-/* Shows how far a run is: one line that moves on a terminal, a line for each quarter elsewhere, nothing when quiet. */
+/* Shows the progress of a run: one updating line on a terminal, otherwise a line per quarter. */
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -19,7 +19,7 @@ void progress_begin(struct progress *progress, const char *title, int64_t total,
 void progress_show(struct progress *progress, int64_t done);
 void progress_end(struct progress *progress, int64_t done);
 
-/* A line of its own. */
+/* Prints a message on a separate line. */
 __attribute__((format(printf, 2, 3))) void progress_note(struct progress *progress, const char *format, ...);
 
 #endif

@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: MIT */
 
 /*
- * The referee. It lays out the files of a run, starts workers and sweepers, starts a new worker for each that is killed
- * (as an init system would), continues stopped ones when it is too late for them, and waits for the end.
+ * The supervisor creates the files of a run, starts workers and sweepers, and waits for them. Like an init system,
+ * it replaces killed workers.
  *
- * A stopped worker is continued at the worst moment: its lease is over and its order was finished by somebody else.
+ * It resumes a stopped worker at the worst moment: after its lease has expired and another worker has finished its
+ * order.
  */
 #include "referee.h"
 
@@ -17,8 +18,8 @@
 #include <unistd.h>
 
 #define SWEEPERS 2
-#define LOOK_MS 20         /* how often the referee looks around */
-#define STOP_MOST_MS 20000 /* a stopped worker is continued after that in any case */
+#define LOOK_MS 20         /* polling interval */
+#define STOP_MOST_MS 20000 /* a stopped worker is resumed after this time at the latest */
 #define RUN_MOST_MS 180000 /* a run that takes longer has failed */
 
 struct referee {
@@ -70,7 +71,7 @@ static void referee_start(struct referee *referee, struct processes *processes, 
     processes_start(processes, arguments);
 }
 
-/* A process ended. Killed as planned: the next one takes its place. Anything else is a failure of the run. */
+/* Replaces a worker that was killed as planned. Any other abnormal exit fails the run. */
 static void referee_ended(struct referee *referee, struct process *process)
 {
     struct accident *accident = accident_of(referee->board, process->pid);
@@ -85,7 +86,7 @@ static void referee_ended(struct referee *referee, struct process *process)
     referee_start(referee, &referee->workers, "worker");
 }
 
-/* Continues a process that an accident stopped, once it is too late for it. Others (Ctrl-Z) are not ours. */
+/* Resumes a worker that a fault stopped, once it has been superseded. Ignores other stops, such as Ctrl-Z. */
 static void referee_stopped(struct referee *referee, struct process *process)
 {
     struct accident *accident = accident_of(referee->board, process->pid);
@@ -110,7 +111,7 @@ static void referee_look(struct referee *referee, struct processes *processes)
             referee_stopped(referee, &processes->list[i]);
 }
 
-/* Until none of them is left. False: interrupted, failed, or too late. */
+/* Waits until all these processes have exited. Returns false on a signal, a failure or a timeout. */
 static bool referee_wait(struct referee *referee, struct processes *processes)
 {
     while (processes_alive(processes) > 0) {

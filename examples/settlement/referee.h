@@ -2,32 +2,32 @@
 #ifndef SETTLEMENT_REFEREE_H
 #define SETTLEMENT_REFEREE_H
 
-/* Starts the processes of one run, sees to the accidents, and counts what came of it. */
+/* Starts and supervises the processes of one run, and collects the results. */
 #include "run.h"
 
 struct tally {
     int64_t            requests, orders;
-    int64_t            settled, declined, processing, already, unanswered, given_up; /* requests, by answer */
+    int64_t            settled, declined, processing, already, unanswered, given_up; /* requests, by reply */
     int64_t            charged, refused_by_cards;                                    /* orders, by the ledger */
     int64_t            swept, lost;
     int64_t            ledger_refusals, orders_refusals;
-    int64_t            killed, stopped, slow, missing; /* accidents; missing: planned, and did not happen */
+    int64_t            killed, stopped, slow, missing; /* faults; missing: planned but not triggered */
     int64_t            double_charges, double_cents, unsettled, disagreeing;
     int64_t            took_ms;
     const struct mode *mode;
-    bool               broken; /* a process failed, or the run took too long: the counts are not a whole run's */
+    bool               broken; /* a process failed or the run timed out, so the counts are incomplete */
 };
 
 struct referee_options {
     const char *input;
-    const char *folder; /* of the run; exists */
+    const char *folder; /* an existing folder for the run's files */
     int         workers;
     bool        quiet;
 
     const struct mode *mode;
 };
 
-/* False: interrupted by a signal; no process is left either way. */
+/* Returns false if a signal interrupted the run. No child process remains in either case. */
 bool referee_run(const struct referee_options *options, struct tally *tally);
 
 #endif

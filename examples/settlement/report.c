@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 
 /*
- * What came of the runs: the table, and whether it is what Holdfast promises. The control is judged too: a control
- * without double charges would mean that the input puts nothing to the test.
+ * Prints and verifies the results. The control run is verified too: without double charges in it, the input would
+ * prove nothing.
  */
 #include "report.h"
 
@@ -18,7 +18,7 @@
 
 static const struct {
     const char *what;
-    size_t      at; /* where in a tally the number is */
+    size_t      at; /* offset of the value in struct tally */
 } rows[] = {
     {"requests", HEADING},
     ROW(requests, "replayed"),

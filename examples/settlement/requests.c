@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 
 /*
- * From a table to settlement requests. The columns are found by their names, in any order and below any title. A value
- * that is not clear ends the program: a request that is left out or misread without a word would be an order that
- * nobody charges, or that is charged with a wrong amount.
+ * Converts a table into settlement requests. Columns are found by name, in any order and below any title. An
+ * ambiguous value ends the program: skipping or misreading a request would leave an order uncharged or charge a
+ * wrong amount.
  */
 #include "requests.h"
 
@@ -22,13 +22,13 @@ static const char *const names[COLUMNS] = {"request", "order", "cabinet", "amoun
 
 struct heading {
     size_t row;
-    size_t at[COLUMNS]; /* the cell of each column; NOWHERE: none */
+    size_t at[COLUMNS]; /* cell index of each column, or NO_COLUMN */
     int    found;
 };
 
 #define NOWHERE SIZE_MAX
 
-/* "Amount (cents)" and "AMOUNT-CENTS" are amount_cents. */
+/* Matches loosely: "Amount (cents)" and "AMOUNT-CENTS" both match amount_cents. */
 static bool name_is(const char *cell, const char *name)
 {
     for (;; cell++) {
@@ -61,7 +61,7 @@ static struct heading heading_of(const struct table *table, size_t row, const ch
     return heading;
 }
 
-/* The row that names the most of our columns. */
+/* Finds the row that contains the most column names. */
 static struct heading heading_find(const struct table *table, const char *path)
 {
     struct heading best = {.found = 0};
@@ -85,7 +85,7 @@ static void heading_refuse(const struct table *table, const struct heading *head
                 names[column]);
 }
 
-/* Where in the file a value is, for messages. */
+/* The position of a value in the file, for messages. */
 struct place {
     const char *path;
     int         line;
@@ -98,7 +98,7 @@ static void value_refuse(const struct place *place, const char *value, const cha
         advice);
 }
 
-/* 700001 as a spreadsheet may show and save it: 7.00E+05. Other numbers look the same then. */
+/* Detects scientific notation. A spreadsheet may save 700001 as 7.00E+05, which makes different orders equal. */
 static bool is_shortened(const char *value)
 {
     size_t digits = strspn(value, "0123456789.,");
@@ -117,7 +117,7 @@ static void text_take(const struct place *place, const char *value, char *to, si
     strcpy(to, value);
 }
 
-/* Numbers that are compared: two ways to write one order would be two orders, and two charges. */
+/* Ids are compared as text. Two spellings of one order would be two orders, and two charges. */
 static void number_take(const struct place *place, const char *value, char *to, size_t size)
 {
     text_take(place, value, to, size);

@@ -2,7 +2,7 @@
 #ifndef SETTLEMENT_REQUESTS_H
 #define SETTLEMENT_REQUESTS_H
 
-/* The settlement requests of a run, from a table with a line for each (see generate.c for what is in it). */
+/* The settlement requests of a run, one per line of the input. generate.c describes the data. */
 #include <stddef.h>
 #include <stdint.h>
 
@@ -19,7 +19,7 @@ struct requests {
     size_t          count;
 };
 
-/* Reads the whole file. A file that cannot be read ends the program, with its name, the line and what to do. */
+/* Reads the whole file. On an error, exits with a message that gives the file, the line and the remedy. */
 void requests_read(struct requests *requests, const char *path);
 void requests_free(struct requests *requests);
 

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 
 /*
- * What each process of a run opens: input, board, the two databases, and, with locks, a client of its own. The client
- * is made here, after the exec, since a client is never used across a fork.
+ * Each process of a run opens the input, the shared state, the two databases and its own lock client. The client is
+ * created after the exec, because a client cannot be used across a fork.
  */
 #include "run.h"
 

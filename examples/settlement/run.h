@@ -2,34 +2,34 @@
 #ifndef SETTLEMENT_RUN_H
 #define SETTLEMENT_RUN_H
 
-/* One run: its settings, its places, and the processes that take part in it. */
+/* The settings, files and processes of one run. */
 #include "accident.h"
 
 #include <limits.h>
 
 #define SETTLE_WAIT_MS 3000  /* how long a request waits for its order's lock */
-#define LEASE_MS 4000        /* of every lock, renewed at a third: short, so that the run is */
-#define LEDGER_DELAY_US 1500 /* one way, up to this */
+#define LEASE_MS 4000        /* renewed after a third; short, to keep the demo short */
+#define LEDGER_DELAY_US 1500 /* maximum one-way latency */
 #define SWEEP_EVERY_MS 400
-#define SWEEP_AFTER_MS 1000 /* how long an order must have been settling before a sweep looks at it */
+#define SWEEP_AFTER_MS 1000 /* the sweep skips orders that have been settling for less time */
 #define SHORT_LEASE_MS HF_LEASE_MIN_MS
-#define SHORT_SLOW_US 350000 /* what some charges take beside those leases */
+#define SHORT_SLOW_US 350000 /* duration of a slow charge in the runs with short leases */
 
-/* What a run is about. */
+/* The configuration of a run. */
 struct mode {
-    const char *word;  /* as an argument */
-    const char *title; /* of its column */
+    const char *word;  /* argument for child processes */
+    const char *title; /* column heading in the report */
     bool        locked;
-    bool        booked;      /* orders, charges and locks in one database, where the version is the last defence */
-    bool        any_version; /* without it */
-    bool        outstayed;   /* leases so short that there are often two in at once */
+    bool        booked;      /* orders, charges and locks share a database, and the version guards writes */
+    bool        any_version; /* skip the version check */
+    bool        outstayed;   /* leases are so short that two workers often overlap */
 };
 
-/* The last one of each list is the control, and the list ends with a word that is NULL. */
+/* The last mode of each list is the control. A NULL name ends the list. */
 extern const struct mode modes_fenced[], modes_booked[];
 const struct mode       *mode_find(const char *word);
 
-/* What a process of a run has open. */
+/* The resources of one process. */
 struct run {
     const struct mode *mode;
     struct requests    requests;
@@ -37,17 +37,17 @@ struct run {
     struct settlement  job;
 };
 
-/* The files of a run, in its folder. The store of the locks comes from $HOLDFAST_STORE. */
+/* Builds the path of a file in the run's folder. */
 void run_path(char path[PATH_MAX], const char *folder, const char *file);
 
-/* Where a database of the run is: in its folder, or, where the locks are on a database server, there. */
+/* Builds the location of a database: $HOLDFAST_STORE if that is a database server, otherwise a file of the run. */
 void run_place(char place[PATH_MAX], const char *folder, const char *file);
 bool run_is_booked(void);
 
 void run_open(struct run *run, const char *folder, const char *input, const struct mode *mode);
 void run_close(struct run *run);
 
-/* The two kinds of processes. They return when their work is done. */
+/* The main loops of the two kinds of child process. */
 void worker_run(struct run *run);
 void sweeper_run(struct run *run);
 

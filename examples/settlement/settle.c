@@ -5,20 +5,19 @@
  *
  *      take the lock settle:<order>, wait at most 3 s           busy: "processing"
  *      read the order again, and mark it settling               settled or failed: "already settled"
- *      was it settling? a predecessor died or sleeps in the
- *          middle: ask the ledger, with our fence               charged: do not charge again
+ *      if it was settling, a predecessor died or stalled:
+ *          query the ledger, with our fence                     charged: do not charge again
  *      charge, with our fence
  *      mark it settled or failed, with our fence
  *
- * Any of the writes may be refused because a higher fence was there. Then this worker has slept past its lease, another
- * has gone on in its place, and it begins again from the top, where it will find the order settled.
+ * Any write may be refused because of a higher fence. This worker has then outlived its lease and another has taken
+ * over. The worker starts again and finds the order settled.
  *
- * Where the charge is an entry beside the order's row, in one database, it is shorter, and the version of that row is
- * the last defence (settle_booked):
+ * If charges and orders share a database, the version of the order's row replaces the fence (settle_versioned):
  *
  *      take the lock
- *      read the order and its version, and mark it settling, if the version is still that
- *      the entry and "settled", in one transaction, if the version is still the one that the mark made
+ *      read the order and its version, and mark it settling, if the version is unchanged
+ *      insert the charge and mark the order settled in one transaction, if the version is unchanged since the mark
  */
 #include "settle.h"
 
@@ -29,7 +28,7 @@
 #include <stdlib.h>
 
 #define TRIES 25
-#define PAUSE_MS 500 /* before asking a store again that did not answer */
+#define PAUSE_MS 500 /* pause before retrying an unreachable store */
 
 static void settle_at(const struct settlement *job, enum point point, const char *order)
 {
@@ -40,7 +39,7 @@ static void settle_at(const struct settlement *job, enum point point, const char
 static enum ledger_answer settle_charge(const struct settlement *job, hf_lock *lock, const char *order,
                                         int64_t amount_cents, int64_t fence)
 {
-    /* Worth a look, but no proof: this process may stop right behind it. The fence is what refuses a late charge. */
+    /* This check only saves work: the process may stall right after it. The fence is what stops a late charge. */
     if (lock != NULL && hf_left(lock) == 0)
         return LEDGER_REFUSED;
     settle_at(job, POINT_CHARGE, order);
@@ -55,7 +54,7 @@ static enum answer settle_finish(const struct settlement *job, const char *order
     return charged ? ANSWER_SETTLED : ANSWER_DECLINED;
 }
 
-/* A predecessor that died has left nothing behind but "settling": its entry and its "settled" are one transaction. */
+/* A dead predecessor can leave only "settling" behind, because the charge and "settled" are one transaction. */
 static enum answer settle_booked(const struct settlement *job, hf_lock *lock, const char *order, int64_t amount_cents)
 {
     enum order_status  was;
@@ -72,7 +71,7 @@ static enum answer settle_booked(const struct settlement *job, hf_lock *lock, co
     if (job->slow_us > 0 && rand() % SLOW_ONE_IN == 0)
         clock_sleep_us(job->slow_us);
     if (lock != NULL && job->lease_ms == 0 && hf_left(lock) == 0)
-        return ANSWER_LOST; /* saves work; what it does not see, the version does */
+        return ANSWER_LOST; /* only saves work; the version check provides the safety */
     settle_at(job, POINT_FINISH, order);
     if (!orders_charge(job->orders, order, amount_cents, version, &money))
         return ANSWER_LOST;
@@ -119,7 +118,7 @@ static enum answer settle_locked(const struct settlement *job, hf_lock *lock, co
         die("%s gives no fences, and this example is about them", hf_client_url(job->client));
 
     enum answer answer = settle_fenced(job, lock, order, amount_cents, grant.fence);
-    hf_release(lock, NULL); /* late or not: the order's row has decided already what this worker's answer is */
+    hf_release(lock, NULL); /* a late release does not matter: the order's row has decided the reply */
     return answer;
 }
 

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: MIT */
 
 /*
- * The compensating sweep: finishes what a dead worker left in "settling", and what nobody asks for again.
+ * The compensating sweep finishes orders that a dead worker left in "settling" and that get no further request.
  *
- * Like a cron job, it runs on every server; the lock "settle-sweep" lets one of them work and the others skip. It does
- * not judge who is dead. It asks for the order's lock, without waiting: whoever lives has it, and is left alone. From
- * there on it is a settlement like any other.
+ * Like a cron job it starts on every server, and the lock "settle-sweep" lets only one instance work. The sweep does
+ * not guess whether a worker is dead. It tries the order's lock without waiting, which fails while a live worker
+ * holds it. The rest is an ordinary settlement.
  */
 #include "run.h"
 
@@ -30,14 +30,14 @@ static void sweep_locked(struct run *run, hf_lock *lock)
     hf_error err;
     int      status = hf_acquire(lock, HF_NOWAIT, NULL, &err);
     if (status == HF_BUSY || status == HF_EUNREACHABLE)
-        return; /* another one sweeps; or there is a next time */
+        return; /* another sweeper is active, or the next round will retry */
     if (status != HF_OK)
         die("%s", err.text);
     sweep(run);
     hf_release(lock, NULL);
 }
 
-/* The workers are done and nothing is left to do; or there is for so long that the report must tell. */
+/* After the workers are done, a sweeper exits when no order is settling, or gives up after 50 rounds. */
 static bool sweeper_done(struct run *run, int *last_rounds)
 {
     if (!atomic_load(&run->board->closing))

@@ -1,8 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 
-/*
- * Reads a table: the file's text in UTF-8, then libcsv's rows and cells.
- */
+/* Reads a CSV file: converts the text to UTF-8, then parses it with libcsv. */
 #include "table.h"
 
 #include "die.h"
@@ -44,7 +42,7 @@ static struct text text_load(const char *path)
     return text;
 }
 
-/* By its mark, or else by the half of the first character that is 0. NULL: not UTF-16. */
+/* Detects UTF-16 by its byte-order mark or by a zero byte in the first character. Returns NULL otherwise. */
 static const char *utf16_of(const struct text *text)
 {
     const unsigned char *bytes = (const unsigned char *)text->bytes;
@@ -85,10 +83,10 @@ static struct text text_read(const char *path)
     return text;
 }
 
-/* What libcsv's callbacks work on. */
+/* State for libcsv's callbacks. */
 struct parse {
     struct table    *table;
-    struct table_row row; /* the one that is being read */
+    struct table_row row; /* the current row */
     int              line;
 };
 
@@ -113,7 +111,7 @@ static void row_free(struct table_row *row)
     free(row->cells);
 }
 
-/* Also for each end of an empty line, and twice for CR LF: so a row's line is known. */
+/* libcsv also calls this for empty lines, and twice for CR LF. That keeps the line number of each row correct. */
 static void row_add(int end, void *arg)
 {
     struct parse *parse = arg;
@@ -130,7 +128,7 @@ static void row_add(int end, void *arg)
     parse->row = (struct table_row){0, 0, NULL};
 }
 
-/* As far as the next line's beginning. */
+/* Returns the length of the first line, including its line ending. */
 static size_t line_length(const char *bytes, size_t count)
 {
     size_t i = 0;
@@ -141,7 +139,7 @@ static size_t line_length(const char *bytes, size_t count)
     return i < count ? i + 1 : count;
 }
 
-/* Line by line, to know where a row begins. */
+/* Feeds the parser line by line, to record where each row begins. */
 void table_read(struct table *table, const char *path, char separator)
 {
     struct text       text = text_read(path);
@@ -159,7 +157,7 @@ void table_read(struct table *table, const char *path, char separator)
         if (csv_parse(&parser, text.bytes + at, length, cell_add, row_add, &parse) != length)
             die("out of memory");
     }
-    csv_set_opts(&parser, CSV_APPEND_NULL | CSV_STRICT | CSV_STRICT_FINI); /* the end alone is judged strictly */
+    csv_set_opts(&parser, CSV_APPEND_NULL | CSV_STRICT | CSV_STRICT_FINI); /* detects an unclosed quote */
     if (csv_fini(&parser, cell_add, row_add, &parse) != 0)
         table->open_quote = parse.row.line;
     row_free(&parse.row);

@@ -3,14 +3,14 @@
 #define SETTLEMENT_TABLE_H
 
 /*
- * A table that a person or a program has saved as text: UTF-8 or UTF-16, with or without a byte-order mark, with or
- * without quotes. Empty rows are left out, and so are the spaces around a cell and the empty cells at a row's end.
+ * A CSV table in UTF-8 or UTF-16, with optional byte-order mark and quotes. Empty rows, spaces around cells and
+ * trailing empty cells are dropped.
  */
 #include <stdbool.h>
 #include <stddef.h>
 
 struct table_row {
-    int    line; /* where it begins, from 1 */
+    int    line; /* first line of the row, from 1 */
     size_t count;
     char **cells;
 };
@@ -18,10 +18,10 @@ struct table_row {
 struct table {
     struct table_row *rows;
     size_t            count;
-    int               open_quote; /* the line where a quote begins that never ends; 0: none */
+    int               open_quote; /* line of an unclosed quote, or 0 */
 };
 
-/* A file that is no text ends the program. */
+/* Ends the program if the file is not text. */
 void table_read(struct table *table, const char *path, char separator);
 void table_free(struct table *table);
 

@@ -1,8 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 
-/*
- * A worker: one server that takes settlement requests, one after the other, and answers them.
- */
+/* A worker simulates one server: it takes requests one at a time, settles them and replies. */
 #include "run.h"
 
 static void worker_at(enum point point, const char *order, void *arg)

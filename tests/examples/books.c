@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: MIT */
 
 /*
- * The two books of the settlement example, each by itself: what the orders database and the ledger do with fences, and
- * with versions. The demo proves nothing if the ledger would not charge twice when asked twice.
+ * How the settlement example's orders database and ledger handle fences and versions. The demo would prove nothing
+ * if the ledger removed duplicate charges itself.
  *
- *   settlement-books [URL]     on a database server, else in SQLite files
+ * The optional argument is the URL of a database server. The default is an SQLite file.
  */
 #include "ledger.h"
 #include "orders.h"
@@ -165,7 +165,7 @@ static void orders_each_settling_finds_the_old(void **state)
     assert_int_equal(seen, 1);
 }
 
-/* Of two that have read the same version one writes; the other's charge is refused, and leaves no entry. */
+/* Only the worker with the current version can charge. A refused charge leaves no ledger entry. */
 static void orders_keep_the_version(void **state)
 {
     struct books      *books = *state;
@@ -192,7 +192,7 @@ static void orders_keep_the_version(void **state)
     assert_int_equal(ledger_count_disagreeing(books->ledger, books->orders), 0);
 }
 
-/* The control of the demo does charge twice. */
+/* The demo's control run relies on this double charge. */
 static void orders_without_the_version_refuse_nothing(void **state)
 {
     struct books      *books = *state;

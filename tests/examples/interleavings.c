@@ -1,15 +1,14 @@
 /* SPDX-License-Identifier: MIT */
 
 /*
- * The settlement protocol, in every order of steps. Three workers hold a fence of the same order each, as happens when
- * one sleeps past its lease and then its successor does too. Each step (begin, ask, charge, finish) of each is let go
- * by hand, and all schedules are gone through. The orders database and the ledger are the example's own, on files.
+ * Runs the settlement protocol in every interleaving. Three workers each hold a fence for the same order, as happens
+ * when a worker and then its successor outlive their leases. The test releases each step (begin, query, charge,
+ * finish) individually. It uses the example's own orders database and ledger, in files.
  *
- * A worker gets its fence, and so may begin, only after the one before it did or could have: W1 < W2 < W3. Apart from
- * that anything may follow anything. In each schedule the order must be charged exactly once and end settled, whoever
- * comes last. The control leaves the fences out, and must find double charges.
+ * The fences rise from worker to worker: W1 < W2 < W3. In every schedule the order must be charged exactly once and
+ * end up settled. The control omits the fences and must find double charges.
  *
- * The same for the protocol by versions, where there are three steps (begin, charge, finish), and nobody has a fence.
+ * The version protocol is tested in the same way. It has three steps (begin, charge, finish) and no fences.
  */
 #include "ledger.h"
 #include "orders.h"
@@ -30,9 +29,9 @@
 #include <unistd.h>
 
 #define WORKERS 3
-#define STEPS 4       /* at most, of one worker */
+#define STEPS 4       /* maximum per worker */
 #define SCHEDULES 337 /* with fences; a model of the protocol alone, without databases, gives the same number */
-#define ORDERS 2000   /* an order for each play: enough for all with fences; without, for the first of them */
+#define ORDERS 2000   /* one per schedule: enough for all fenced schedules, and for the first unfenced ones */
 
 struct worker {
     struct settlement job;
@@ -44,9 +43,9 @@ struct worker {
     pthread_t         thread;
 };
 
-static char folder[32]; /* of the test that runs */
+static char folder[32]; /* folder of the current case */
 
-/* The worker stands before a step: tell it, and wait to be let go. */
+/* Called before each step: notifies the scheduler and waits to be resumed. */
 static void worker_at(enum point point, const char *order, void *arg)
 {
     struct worker *worker = arg;
@@ -154,11 +153,11 @@ static void stage_enter(struct stage *stage, const char *order)
         worker->done = false;
         worker->answer = ANSWER_NONE;
         strcpy(worker->order, order);
-        worker_step(worker); /* to the door of begin */
+        worker_step(worker); /* runs up to POINT_BEGIN */
     }
 }
 
-/* The number-th of the workers that are not done yet; NULL: there are not so many. */
+/* Returns the unfinished worker with this index, or NULL if there are fewer. */
 static struct worker *stage_choose(struct stage *stage, int number)
 {
     for (int i = 0; i < WORKERS; i++)
@@ -167,8 +166,8 @@ static struct worker *stage_choose(struct stage *stage, int number)
     return NULL;
 }
 
-/* A schedule is a list of choices: which of those that are not done takes the next step. Beyond the list it is the
- * first of them. Plays it out, and writes down all choices made. Returns how many. */
+/* A schedule lists which unfinished worker takes each step. After the `given` choices, the first one always does.
+ * Runs the schedule, records all choices and returns their number. */
 static int stage_play(struct stage *stage, int choices[], int given)
 {
     int            length = 0;
@@ -183,9 +182,9 @@ static int stage_play(struct stage *stage, int choices[], int given)
     }
 }
 
-/* The next schedule: the last choice that can go up by one does, and those behind it are forgotten. What can be chosen
- * is found out by trying: a choice too many ends the play early (stage_finish), and is not counted. Returns its length;
- * 0: all were played. */
+/* Advances to the next schedule: increments the last choice that can be incremented, and drops those after it. An
+ * impossible choice ends its run early (stage_finish), and that run is not counted. Returns the new length, or 0
+ * after the last schedule. */
 static int choices_next(int choices[], int length)
 {
     while (length > 0 && choices[length - 1] == WORKERS - 1)
@@ -212,7 +211,7 @@ static void stage_check(struct stage *stage, const char *order, enum order_statu
         return;
     assert_int_equal(charges, end == ORDER_SETTLED ? 1 : 0);
     assert_int_equal(orders_status(stage->orders, order), end);
-    if (stage->fenced) /* nobody may refuse the highest one */
+    if (stage->fenced) /* the highest fence must never be refused */
         assert_int_not_equal(stage->workers[WORKERS - 1].answer, ANSWER_LOST);
 }
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* What the settlement example reads in a file: print_requests FILE. */
+/* print_requests FILE: prints the requests that the settlement example reads from a file. */
 #include <inttypes.h>
 #include <stdio.h>
 
