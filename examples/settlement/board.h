@@ -11,17 +11,17 @@
 #include <stdatomic.h>
 #include <sys/types.h>
 
-enum accident_kind { ACCIDENT_KILL, ACCIDENT_STOP, ACCIDENT_SLOW };
+enum fault_kind { FAULT_KILL, FAULT_STOP, FAULT_SLOW };
 
-struct accident {
-    enum accident_kind kind;
-    enum point         point;
-    char               order[24];
-    atomic_int         pid;  /* the affected worker; 0: not triggered yet */
-    atomic_bool        over; /* the fault has ended */
+struct fault {
+    enum fault_kind kind;
+    enum point      point;
+    char            order[24];
+    atomic_int      pid;  /* the affected worker; 0: not triggered yet */
+    atomic_bool     over; /* the fault has ended */
 };
 
-#define ACCIDENTS 5
+#define FAULTS 5
 
 struct board {
     uint32_t              requests;
@@ -30,7 +30,7 @@ struct board {
     atomic_uint           answered;
     atomic_uint           swept; /* orders that a sweep finished */
     atomic_uint           lost;  /* locks lost during a settlement */
-    struct accident       accidents[ACCIDENTS];
+    struct fault          faults[FAULTS];
     _Atomic unsigned char answers[]; /* enum reply, one per request */
 };
 

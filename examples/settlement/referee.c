@@ -60,7 +60,7 @@ static void referee_create(struct referee *referee, const struct referee_options
     ledger_close(ledger_create(path));
     run_path(path, options->folder, "board");
     referee->board = board_create(path, (uint32_t)referee->requests.count);
-    accidents_plan(referee->board, referee->orders);
+    faults_plan(referee->board, referee->orders);
     progress_begin(&referee->progress, options->mode->title, (int64_t)referee->requests.count, options->quiet);
 }
 
@@ -74,30 +74,30 @@ static void referee_start(struct referee *referee, struct processes *processes, 
 /* Replaces a worker that was killed as planned. Any other abnormal exit fails the run. */
 static void referee_ended(struct referee *referee, struct process *process)
 {
-    struct accident *accident = accident_of(referee->board, process->pid);
+    struct fault *fault = fault_of(referee->board, process->pid);
     if (process->exit_code == 0)
         return;
-    if (accident == NULL || accident->kind != ACCIDENT_KILL) {
+    if (fault == NULL || fault->kind != FAULT_KILL) {
         referee->broken = true;
         return;
     }
-    atomic_store(&accident->over, true);
-    progress_note(&referee->progress, "a worker was killed in the middle of order %s", accident->order);
+    atomic_store(&fault->over, true);
+    progress_note(&referee->progress, "a worker was killed in the middle of order %s", fault->order);
     referee_start(referee, &referee->workers, "worker");
 }
 
 /* Resumes a worker that a fault stopped, once it has been superseded. Ignores other stops, such as Ctrl-Z. */
 static void referee_stopped(struct referee *referee, struct process *process)
 {
-    struct accident *accident = accident_of(referee->board, process->pid);
-    int64_t          stopped_ms = clock_ms() - process->stopped_ms;
-    if (accident == NULL || accident->kind != ACCIDENT_STOP || stopped_ms < LEASE_MS + 500)
+    struct fault *fault = fault_of(referee->board, process->pid);
+    int64_t       stopped_ms = clock_ms() - process->stopped_ms;
+    if (fault == NULL || fault->kind != FAULT_STOP || stopped_ms < LEASE_MS + 500)
         return;
-    if (orders_status(referee->orders, accident->order) == ORDER_SETTLING && stopped_ms < STOP_MOST_MS)
+    if (orders_status(referee->orders, fault->order) == ORDER_SETTLING && stopped_ms < STOP_MOST_MS)
         return;
-    atomic_store(&accident->over, true);
-    progress_note(&referee->progress, "the worker stopped in the middle of order %s goes on after %.1f s",
-                  accident->order, (double)stopped_ms / 1000);
+    atomic_store(&fault->over, true);
+    progress_note(&referee->progress, "the worker stopped in the middle of order %s goes on after %.1f s", fault->order,
+                  (double)stopped_ms / 1000);
     process_continue(process);
 }
 
@@ -171,10 +171,10 @@ static void tally_board(struct tally *tally, const struct board *board)
     tally->unanswered = board_count(board, ANSWER_NONE);
     tally->swept = atomic_load(&board->swept);
     tally->lost = atomic_load(&board->lost);
-    tally->killed = accidents_count(board, ACCIDENT_KILL);
-    tally->stopped = accidents_count(board, ACCIDENT_STOP);
-    tally->slow = accidents_count(board, ACCIDENT_SLOW);
-    tally->missing = accidents_missing(board);
+    tally->killed = faults_count(board, FAULT_KILL);
+    tally->stopped = faults_count(board, FAULT_STOP);
+    tally->slow = faults_count(board, FAULT_SLOW);
+    tally->missing = faults_missing(board);
 }
 
 bool referee_run(const struct referee_options *options, struct tally *tally)

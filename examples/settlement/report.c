@@ -28,7 +28,7 @@ static const struct {
     ROW(processing, "duplicates answered \"processing\""),
     ROW(given_up, "given up: the store was out of reach"),
     ROW(unanswered, "not answered: the worker was killed"),
-    {"accidents", HEADING},
+    {"faults", HEADING},
     ROW(killed, "workers killed in the middle"),
     ROW(stopped, "workers stopped beyond their lease"),
     ROW(slow, "charges slower than the lease"),
@@ -101,7 +101,7 @@ bool report_verdict(const struct tally runs[], int count)
     bool                good = true;
     for (int i = 0; i < count; i++) {
         good &= expect(!runs[i].broken, &runs[i], "the run did not come to its end");
-        good &= expect(runs[i].missing == 0, &runs[i], "not all planned accidents happened");
+        good &= expect(runs[i].missing == 0, &runs[i], "not all planned faults happened");
         good &= i == count - 1 || run_verdict(&runs[i]);
     }
     good &= expect(control->double_charges > 0, control, "no double charges in the control: this input tests nothing");

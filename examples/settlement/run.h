@@ -3,7 +3,7 @@
 #define SETTLEMENT_RUN_H
 
 /* The settings, files and processes of one run. */
-#include "accident.h"
+#include "fault.h"
 
 #include <limits.h>
 

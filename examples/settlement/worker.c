@@ -6,7 +6,7 @@
 static void worker_at(enum point point, const char *order, void *arg)
 {
     struct run *run = arg;
-    accidents_happen(run->board, point, order);
+    faults_happen(run->board, point, order);
 }
 
 void worker_run(struct run *run)

@@ -1,0 +1,117 @@
+/* SPDX-License-Identifier: MIT */
+
+/*
+ * Fault injection. A signal from outside would usually arrive at a harmless instruction, so each worker signals
+ * itself at a critical point. SIGKILL and SIGSTOP cannot be caught: the whole process, including its renewal thread,
+ * behaves as if the machine had crashed or frozen.
+ *
+ * Workers are killed on orders with a single request, so that only the sweep can finish them. The other faults use
+ * orders with five requests, so that duplicates wait for them. If the input has no such order, any other is used.
+ */
+#include "fault.h"
+
+#include "clock.h"
+
+#include <signal.h>
+#include <string.h>
+#include <unistd.h>
+
+#define SLOW_MS 5000 /* longer than the lease, so the watchdog has to renew it */
+
+static const struct {
+    enum fault_kind kind;
+    enum point      point;
+    int             copies;     /* number of requests for the order */
+    int             thousandth; /* position in the input */
+} plan[FAULTS] = {
+    {FAULT_STOP, POINT_CHARGE, 5, 200}, /* freezes after checking its lease: the late charge must be refused */
+    {FAULT_KILL, POINT_FINISH, 1, 100}, /* charged, not committed */
+    {FAULT_KILL, POINT_CHARGE, 1, 300}, /* marked settling, not charged */
+    {FAULT_STOP, POINT_FINISH, 5, 400}, /* charged, not committed, then wakes up late */
+    {FAULT_SLOW, POINT_CHARGE, 5, 500}, /* the gateway is slow: duplicates get "processing" */
+};
+
+static bool fault_is_planned(const struct board *board, const char *order)
+{
+    for (int i = 0; i < FAULTS; i++)
+        if (strcmp(board->faults[i].order, order) == 0)
+            return true;
+    return false;
+}
+
+/* Assigns the first order at or after `line` that has this many requests and no fault yet. */
+static void fault_place(struct board *board, struct fault *fault, struct orders *orders, int64_t line, int copies)
+{
+    char order[sizeof fault->order];
+    for (; orders_find(orders, &line, copies, LEDGER_MOST_CENTS, order); line++)
+        if (!fault_is_planned(board, order)) {
+            strcpy(fault->order, order);
+            return;
+        }
+}
+
+/* Each fault needs its own order, so a short input gets only the first faults of the plan. */
+void faults_plan(struct board *board, struct orders *orders)
+{
+    for (int i = 0; i < FAULTS; i++) {
+        struct fault *fault = &board->faults[i];
+        fault->kind = plan[i].kind;
+        fault->point = plan[i].point;
+        fault_place(board, fault, orders, (int64_t)board->requests * plan[i].thousandth / 1000, plan[i].copies);
+        if (*fault->order == '\0')
+            fault_place(board, fault, orders, 0, 0);
+    }
+}
+
+static void fault_happen(struct fault *fault)
+{
+    switch (fault->kind) {
+    case FAULT_KILL:
+        kill(getpid(), SIGKILL);
+        break;
+    case FAULT_STOP:
+        kill(getpid(), SIGSTOP);
+        break;
+    case FAULT_SLOW:
+        clock_sleep_us(SLOW_MS * 1000);
+        atomic_store(&fault->over, true);
+        break;
+    }
+}
+
+void faults_happen(struct board *board, enum point point, const char *order)
+{
+    for (int i = 0; i < FAULTS; i++) {
+        struct fault *fault = &board->faults[i];
+        int           nobody = 0;
+        if (fault->point == point && strcmp(fault->order, order) == 0 &&
+            atomic_compare_exchange_strong(&fault->pid, &nobody, getpid()))
+            fault_happen(fault);
+    }
+}
+
+struct fault *fault_of(struct board *board, pid_t pid)
+{
+    for (int i = 0; i < FAULTS; i++) {
+        struct fault *fault = &board->faults[i];
+        if (atomic_load(&fault->pid) == pid && !atomic_load(&fault->over))
+            return fault;
+    }
+    return NULL;
+}
+
+int faults_missing(const struct board *board)
+{
+    int count = 0;
+    for (int i = 0; i < FAULTS; i++)
+        count += *board->faults[i].order != '\0' && atomic_load(&board->faults[i].pid) == 0;
+    return count;
+}
+
+int faults_count(const struct board *board, enum fault_kind kind)
+{
+    int count = 0;
+    for (int i = 0; i < FAULTS; i++)
+        count += board->faults[i].kind == kind && atomic_load(&board->faults[i].pid) != 0;
+    return count;
+}
