@@ -15,7 +15,7 @@ add_executable(settlement-generate generate.c)
 
 # Everything but main(), so that the tests can link it.
 add_library(settlement_parts STATIC fault.c board.c db.c db_sqlite.c die.c folder.c ledger.c orders.c process.c
-                                    progress.c referee.c report.c requests.c run.c settle.c
+                                    progress.c supervisor.c report.c requests.c run.c settle.c
                                     sweep.c table.c worker.c)
 target_include_directories(settlement_parts PUBLIC ${CMAKE_CURRENT_SOURCE_DIR} PRIVATE ${CSV_INCLUDE})
 target_link_libraries(settlement_parts PUBLIC Holdfast::holdfast PkgConfig::SQLITE ${CSV_LIBRARY})

@@ -96,12 +96,12 @@ static void store_try(void)
 
 static bool run_once(const struct options *options, const char *folder, const struct mode *mode, struct tally *tally)
 {
-    struct referee_options referee = {
+    struct supervisor_options supervisor = {
         .input = options->input, .workers = options->workers, .mode = mode, .quiet = options->quiet};
     char part[PATH_MAX];
     folder_make(part, folder, mode->word);
-    referee.folder = part;
-    return referee_run(&referee, tally);
+    supervisor.folder = part;
+    return supervisor_run(&supervisor, tally);
 }
 
 static int demo_runs(const struct options *options, const char *folder, const struct mode *modes)

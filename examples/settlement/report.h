@@ -3,7 +3,7 @@
 #define SETTLEMENT_REPORT_H
 
 /* The table of results and the verdict. The last run is the control. */
-#include "referee.h"
+#include "supervisor.h"
 
 #define RUNS_MOST 3
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef SETTLEMENT_REFEREE_H
-#define SETTLEMENT_REFEREE_H
+#ifndef SETTLEMENT_SUPERVISOR_H
+#define SETTLEMENT_SUPERVISOR_H
 
 /* Starts and supervises the processes of one run, and collects the results. */
 #include "run.h"
@@ -18,7 +18,7 @@ struct tally {
     bool               broken; /* a process failed or the run timed out, so the counts are incomplete */
 };
 
-struct referee_options {
+struct supervisor_options {
     const char *input;
     const char *folder; /* an existing folder for the run's files */
     int         workers;
@@ -28,6 +28,6 @@ struct referee_options {
 };
 
 /* Returns false if a signal interrupted the run. No child process remains in either case. */
-bool referee_run(const struct referee_options *options, struct tally *tally);
+bool supervisor_run(const struct supervisor_options *options, struct tally *tally);
 
 #endif

@@ -1,0 +1,196 @@
+/* SPDX-License-Identifier: MIT */
+
+/*
+ * The supervisor creates the files of a run, starts workers and sweepers, and waits for them. Like an init system,
+ * it replaces killed workers.
+ *
+ * It resumes a stopped worker at the worst moment: after its lease has expired and another worker has finished its
+ * order.
+ */
+#include "supervisor.h"
+
+#include "clock.h"
+#include "process.h"
+#include "progress.h"
+
+#include <signal.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#define SWEEPERS 2
+#define LOOK_MS 20         /* polling interval */
+#define STOP_MOST_MS 20000 /* a stopped worker is resumed after this time at the latest */
+#define RUN_MOST_MS 180000 /* a run that takes longer has failed */
+
+struct supervisor {
+    const struct supervisor_options *options;
+    struct requests                  requests;
+    struct orders                   *orders;
+    struct board                    *board;
+    struct processes                 workers, sweepers;
+    struct progress                  progress;
+    int64_t                          started_ms;
+    bool                             broken;
+};
+
+static volatile sig_atomic_t interrupted;
+
+static void supervisor_interrupt(int number)
+{
+    interrupted = number;
+}
+
+/* Signals only set a flag; the loop sees it within LOOK_MS. */
+static void supervisor_catch(void)
+{
+    struct sigaction action = {.sa_handler = supervisor_interrupt};
+    sigaction(SIGINT, &action, NULL);
+    sigaction(SIGTERM, &action, NULL);
+    sigaction(SIGHUP, &action, NULL);
+}
+
+static void supervisor_create(struct supervisor *supervisor, const struct supervisor_options *options)
+{
+    char path[PATH_MAX];
+    *supervisor = (struct supervisor){.options = options, .started_ms = clock_ms()};
+    requests_read(&supervisor->requests, options->input);
+    run_place(path, options->folder, "orders.db");
+    supervisor->orders = orders_create(path, &supervisor->requests);
+    run_place(path, options->folder, "ledger.db");
+    ledger_close(ledger_create(path));
+    run_path(path, options->folder, "board");
+    supervisor->board = board_create(path, (uint32_t)supervisor->requests.count);
+    faults_plan(supervisor->board, supervisor->orders);
+    progress_begin(&supervisor->progress, options->mode->title, (int64_t)supervisor->requests.count, options->quiet);
+}
+
+static void supervisor_start(struct supervisor *supervisor, struct processes *processes, const char *role)
+{
+    const char *const arguments[] = {role, supervisor->options->folder, supervisor->options->input,
+                                     supervisor->options->mode->word, NULL};
+    processes_start(processes, arguments);
+}
+
+/* Replaces a worker that was killed as planned. Any other abnormal exit fails the run. */
+static void supervisor_ended(struct supervisor *supervisor, struct process *process)
+{
+    struct fault *fault = fault_of(supervisor->board, process->pid);
+    if (process->exit_code == 0)
+        return;
+    if (fault == NULL || fault->kind != FAULT_KILL) {
+        supervisor->broken = true;
+        return;
+    }
+    atomic_store(&fault->over, true);
+    progress_note(&supervisor->progress, "a worker was killed in the middle of order %s", fault->order);
+    supervisor_start(supervisor, &supervisor->workers, "worker");
+}
+
+/* Resumes a worker that a fault stopped, once it has been superseded. Ignores other stops, such as Ctrl-Z. */
+static void supervisor_stopped(struct supervisor *supervisor, struct process *process)
+{
+    struct fault *fault = fault_of(supervisor->board, process->pid);
+    int64_t       stopped_ms = clock_ms() - process->stopped_ms;
+    if (fault == NULL || fault->kind != FAULT_STOP || stopped_ms < LEASE_MS + 500)
+        return;
+    if (orders_status(supervisor->orders, fault->order) == ORDER_SETTLING && stopped_ms < STOP_MOST_MS)
+        return;
+    atomic_store(&fault->over, true);
+    progress_note(&supervisor->progress, "the worker stopped in the middle of order %s goes on after %.1f s",
+                  fault->order, (double)stopped_ms / 1000);
+    process_continue(process);
+}
+
+static void supervisor_look(struct supervisor *supervisor, struct processes *processes)
+{
+    struct process *process;
+    while ((process = processes_reap(processes)) != NULL)
+        supervisor_ended(supervisor, process);
+    for (int i = 0; i < processes->count; i++)
+        if (processes->list[i].state == PROCESS_STOPPED)
+            supervisor_stopped(supervisor, &processes->list[i]);
+}
+
+/* Waits until all these processes have exited. Returns false on a signal, a failure or a timeout. */
+static bool supervisor_wait(struct supervisor *supervisor, struct processes *processes)
+{
+    while (processes_alive(processes) > 0) {
+        supervisor_look(supervisor, &supervisor->workers);
+        supervisor_look(supervisor, &supervisor->sweepers);
+        progress_show(&supervisor->progress, atomic_load(&supervisor->board->answered));
+        supervisor->broken |= clock_ms() - supervisor->started_ms > RUN_MOST_MS;
+        if (interrupted || supervisor->broken)
+            return false;
+        clock_sleep_us(LOOK_MS * 1000);
+    }
+    return true;
+}
+
+static void supervisor_work(struct supervisor *supervisor)
+{
+    for (int i = 0; i < supervisor->options->workers; i++)
+        supervisor_start(supervisor, &supervisor->workers, "worker");
+    for (int i = 0; i < SWEEPERS; i++)
+        supervisor_start(supervisor, &supervisor->sweepers, "sweep");
+    if (supervisor_wait(supervisor, &supervisor->workers)) {
+        atomic_store(&supervisor->board->closing, 1);
+        supervisor_wait(supervisor, &supervisor->sweepers);
+    }
+    processes_end(&supervisor->workers);
+    processes_end(&supervisor->sweepers);
+    progress_end(&supervisor->progress, atomic_load(&supervisor->board->answered));
+}
+
+static void tally_books(struct tally *tally, const struct supervisor *supervisor)
+{
+    char path[PATH_MAX];
+    run_place(path, supervisor->options->folder, "ledger.db");
+    struct ledger *ledger = ledger_open(path, 0);
+    tally->charged = ledger_count_charged(ledger);
+    tally->refused_by_cards = ledger_count_declined(ledger);
+    tally->ledger_refusals = ledger_count_refused(ledger);
+    tally->double_charges = ledger_count_double(ledger);
+    tally->double_cents = ledger_cents_double(ledger);
+    tally->disagreeing = ledger_count_disagreeing(ledger, supervisor->orders);
+    ledger_close(ledger);
+
+    tally->orders = orders_count(supervisor->orders);
+    tally->orders_refusals = orders_count_refused(supervisor->orders);
+    tally->unsettled =
+        orders_count_status(supervisor->orders, ORDER_OPEN) + orders_count_status(supervisor->orders, ORDER_SETTLING);
+}
+
+static void tally_board(struct tally *tally, const struct board *board)
+{
+    tally->requests = board->requests;
+    tally->settled = board_count(board, ANSWER_SETTLED);
+    tally->declined = board_count(board, ANSWER_DECLINED);
+    tally->processing = board_count(board, ANSWER_PROCESSING);
+    tally->already = board_count(board, ANSWER_ALREADY);
+    tally->given_up = board_count(board, ANSWER_GIVEN_UP);
+    tally->unanswered = board_count(board, ANSWER_NONE);
+    tally->swept = atomic_load(&board->swept);
+    tally->lost = atomic_load(&board->lost);
+    tally->killed = faults_count(board, FAULT_KILL);
+    tally->stopped = faults_count(board, FAULT_STOP);
+    tally->slow = faults_count(board, FAULT_SLOW);
+    tally->missing = faults_missing(board);
+}
+
+bool supervisor_run(const struct supervisor_options *options, struct tally *tally)
+{
+    struct supervisor supervisor;
+    supervisor_catch();
+    supervisor_create(&supervisor, options);
+    if (!interrupted)
+        supervisor_work(&supervisor);
+
+    *tally = (struct tally){
+        .took_ms = clock_ms() - supervisor.started_ms, .mode = options->mode, .broken = supervisor.broken};
+    tally_books(tally, &supervisor);
+    tally_board(tally, supervisor.board);
+    orders_close(supervisor.orders);
+    board_close(supervisor.board);
+    requests_free(&supervisor.requests);
+    return !interrupted;
+}
