@@ -14,7 +14,7 @@ endif()
 add_executable(settlement-generate generate.c)
 
 # Everything but main(), so that the tests can link it.
-add_library(settlement_parts STATIC fault.c board.c db.c db_sqlite.c die.c folder.c ledger.c orders.c process.c
+add_library(settlement_parts STATIC fault.c shared.c db.c db_sqlite.c die.c folder.c ledger.c orders.c process.c
                                     progress.c supervisor.c report.c requests.c run.c settle.c
                                     sweep.c table.c worker.c)
 target_include_directories(settlement_parts PUBLIC ${CMAKE_CURRENT_SOURCE_DIR} PRIVATE ${CSV_INCLUDE})

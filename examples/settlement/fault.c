@@ -31,35 +31,36 @@ static const struct {
     {FAULT_SLOW, POINT_CHARGE, 5, 500}, /* the gateway is slow: duplicates get "processing" */
 };
 
-static bool fault_is_planned(const struct board *board, const char *order)
+static bool fault_is_planned(const struct shared_state *shared, const char *order)
 {
     for (int i = 0; i < FAULTS; i++)
-        if (strcmp(board->faults[i].order, order) == 0)
+        if (strcmp(shared->faults[i].order, order) == 0)
             return true;
     return false;
 }
 
 /* Assigns the first order at or after `line` that has this many requests and no fault yet. */
-static void fault_place(struct board *board, struct fault *fault, struct orders *orders, int64_t line, int copies)
+static void fault_place(struct shared_state *shared, struct fault *fault, struct orders *orders, int64_t line,
+                        int copies)
 {
     char order[sizeof fault->order];
     for (; orders_find(orders, &line, copies, LEDGER_MOST_CENTS, order); line++)
-        if (!fault_is_planned(board, order)) {
+        if (!fault_is_planned(shared, order)) {
             strcpy(fault->order, order);
             return;
         }
 }
 
 /* Each fault needs its own order, so a short input gets only the first faults of the plan. */
-void faults_plan(struct board *board, struct orders *orders)
+void faults_plan(struct shared_state *shared, struct orders *orders)
 {
     for (int i = 0; i < FAULTS; i++) {
-        struct fault *fault = &board->faults[i];
+        struct fault *fault = &shared->faults[i];
         fault->kind = plan[i].kind;
         fault->point = plan[i].point;
-        fault_place(board, fault, orders, (int64_t)board->requests * plan[i].thousandth / 1000, plan[i].copies);
+        fault_place(shared, fault, orders, (int64_t)shared->requests * plan[i].thousandth / 1000, plan[i].copies);
         if (*fault->order == '\0')
-            fault_place(board, fault, orders, 0, 0);
+            fault_place(shared, fault, orders, 0, 0);
     }
 }
 
@@ -79,10 +80,10 @@ static void fault_happen(struct fault *fault)
     }
 }
 
-void faults_happen(struct board *board, enum point point, const char *order)
+void faults_happen(struct shared_state *shared, enum point point, const char *order)
 {
     for (int i = 0; i < FAULTS; i++) {
-        struct fault *fault = &board->faults[i];
+        struct fault *fault = &shared->faults[i];
         int           nobody = 0;
         if (fault->point == point && strcmp(fault->order, order) == 0 &&
             atomic_compare_exchange_strong(&fault->pid, &nobody, getpid()))
@@ -90,28 +91,28 @@ void faults_happen(struct board *board, enum point point, const char *order)
     }
 }
 
-struct fault *fault_of(struct board *board, pid_t pid)
+struct fault *fault_of(struct shared_state *shared, pid_t pid)
 {
     for (int i = 0; i < FAULTS; i++) {
-        struct fault *fault = &board->faults[i];
+        struct fault *fault = &shared->faults[i];
         if (atomic_load(&fault->pid) == pid && !atomic_load(&fault->over))
             return fault;
     }
     return NULL;
 }
 
-int faults_missing(const struct board *board)
+int faults_missing(const struct shared_state *shared)
 {
     int count = 0;
     for (int i = 0; i < FAULTS; i++)
-        count += *board->faults[i].order != '\0' && atomic_load(&board->faults[i].pid) == 0;
+        count += *shared->faults[i].order != '\0' && atomic_load(&shared->faults[i].pid) == 0;
     return count;
 }
 
-int faults_count(const struct board *board, enum fault_kind kind)
+int faults_count(const struct shared_state *shared, enum fault_kind kind)
 {
     int count = 0;
     for (int i = 0; i < FAULTS; i++)
-        count += board->faults[i].kind == kind && atomic_load(&board->faults[i].pid) != 0;
+        count += shared->faults[i].kind == kind && atomic_load(&shared->faults[i].pid) != 0;
     return count;
 }

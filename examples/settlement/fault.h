@@ -3,21 +3,21 @@
 #define SETTLEMENT_FAULT_H
 
 /* Fault injection. The supervisor plans the faults, and the affected worker triggers them. */
-#include "board.h"
+#include "shared.h"
 
 /* Writes the plan to the shared state. The same input always selects the same orders. */
-void faults_plan(struct board *board, struct orders *orders);
+void faults_plan(struct shared_state *shared, struct orders *orders);
 
 /* Triggers the fault that is planned for this order and point, at most once. */
-void faults_happen(struct board *board, enum point point, const char *order);
+void faults_happen(struct shared_state *shared, enum point point, const char *order);
 
 /* Returns the active fault of a process, or NULL. */
-struct fault *fault_of(struct board *board, pid_t pid);
+struct fault *fault_of(struct shared_state *shared, pid_t pid);
 
 /* Counts the planned faults that were never triggered. */
-int faults_missing(const struct board *board);
+int faults_missing(const struct shared_state *shared);
 
 /* Counts the triggered faults of one kind. */
-int faults_count(const struct board *board, enum fault_kind kind);
+int faults_count(const struct shared_state *shared, enum fault_kind kind);
 
 #endif

@@ -72,7 +72,7 @@ static hf_client *run_client(void)
 static void run_count_lost(void *arg)
 {
     struct run *run = arg;
-    atomic_fetch_add(&run->board->lost, 1);
+    atomic_fetch_add(&run->shared->lost, 1);
 }
 
 void run_open(struct run *run, const char *folder, const char *input, const struct mode *mode)
@@ -81,8 +81,8 @@ void run_open(struct run *run, const char *folder, const char *input, const stru
     *run = (struct run){.mode = mode};
     srand((unsigned)getpid());
     requests_read(&run->requests, input);
-    run_path(path, folder, "board");
-    run->board = board_open(path);
+    run_path(path, folder, "shared");
+    run->shared = shared_open(path);
     run_place(path, folder, "orders.db");
     run->job.orders = orders_open(path);
     run_place(path, folder, "ledger.db");
@@ -101,6 +101,6 @@ void run_close(struct run *run)
     hf_close(run->job.client, 1000);
     ledger_close(run->job.ledger);
     orders_close(run->job.orders);
-    board_close(run->board);
+    shared_close(run->shared);
     requests_free(&run->requests);
 }

@@ -31,10 +31,10 @@ const struct mode       *mode_find(const char *word);
 
 /* The resources of one process. */
 struct run {
-    const struct mode *mode;
-    struct requests    requests;
-    struct board      *board;
-    struct settlement  job;
+    const struct mode   *mode;
+    struct requests      requests;
+    struct shared_state *shared;
+    struct settlement    job;
 };
 
 /* Builds the path of a file in the run's folder. */

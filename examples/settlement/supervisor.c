@@ -26,7 +26,7 @@ struct supervisor {
     const struct supervisor_options *options;
     struct requests                  requests;
     struct orders                   *orders;
-    struct board                    *board;
+    struct shared_state             *shared;
     struct processes                 workers, sweepers;
     struct progress                  progress;
     int64_t                          started_ms;
@@ -58,9 +58,9 @@ static void supervisor_create(struct supervisor *supervisor, const struct superv
     supervisor->orders = orders_create(path, &supervisor->requests);
     run_place(path, options->folder, "ledger.db");
     ledger_close(ledger_create(path));
-    run_path(path, options->folder, "board");
-    supervisor->board = board_create(path, (uint32_t)supervisor->requests.count);
-    faults_plan(supervisor->board, supervisor->orders);
+    run_path(path, options->folder, "shared");
+    supervisor->shared = shared_create(path, (uint32_t)supervisor->requests.count);
+    faults_plan(supervisor->shared, supervisor->orders);
     progress_begin(&supervisor->progress, options->mode->title, (int64_t)supervisor->requests.count, options->quiet);
 }
 
@@ -74,7 +74,7 @@ static void supervisor_start(struct supervisor *supervisor, struct processes *pr
 /* Replaces a worker that was killed as planned. Any other abnormal exit fails the run. */
 static void supervisor_ended(struct supervisor *supervisor, struct process *process)
 {
-    struct fault *fault = fault_of(supervisor->board, process->pid);
+    struct fault *fault = fault_of(supervisor->shared, process->pid);
     if (process->exit_code == 0)
         return;
     if (fault == NULL || fault->kind != FAULT_KILL) {
@@ -89,7 +89,7 @@ static void supervisor_ended(struct supervisor *supervisor, struct process *proc
 /* Resumes a worker that a fault stopped, once it has been superseded. Ignores other stops, such as Ctrl-Z. */
 static void supervisor_stopped(struct supervisor *supervisor, struct process *process)
 {
-    struct fault *fault = fault_of(supervisor->board, process->pid);
+    struct fault *fault = fault_of(supervisor->shared, process->pid);
     int64_t       stopped_ms = clock_ms() - process->stopped_ms;
     if (fault == NULL || fault->kind != FAULT_STOP || stopped_ms < LEASE_MS + 500)
         return;
@@ -117,7 +117,7 @@ static bool supervisor_wait(struct supervisor *supervisor, struct processes *pro
     while (processes_alive(processes) > 0) {
         supervisor_look(supervisor, &supervisor->workers);
         supervisor_look(supervisor, &supervisor->sweepers);
-        progress_show(&supervisor->progress, atomic_load(&supervisor->board->answered));
+        progress_show(&supervisor->progress, atomic_load(&supervisor->shared->answered));
         supervisor->broken |= clock_ms() - supervisor->started_ms > RUN_MOST_MS;
         if (interrupted || supervisor->broken)
             return false;
@@ -133,12 +133,12 @@ static void supervisor_work(struct supervisor *supervisor)
     for (int i = 0; i < SWEEPERS; i++)
         supervisor_start(supervisor, &supervisor->sweepers, "sweep");
     if (supervisor_wait(supervisor, &supervisor->workers)) {
-        atomic_store(&supervisor->board->closing, 1);
+        atomic_store(&supervisor->shared->closing, 1);
         supervisor_wait(supervisor, &supervisor->sweepers);
     }
     processes_end(&supervisor->workers);
     processes_end(&supervisor->sweepers);
-    progress_end(&supervisor->progress, atomic_load(&supervisor->board->answered));
+    progress_end(&supervisor->progress, atomic_load(&supervisor->shared->answered));
 }
 
 static void tally_books(struct tally *tally, const struct supervisor *supervisor)
@@ -160,21 +160,21 @@ static void tally_books(struct tally *tally, const struct supervisor *supervisor
         orders_count_status(supervisor->orders, ORDER_OPEN) + orders_count_status(supervisor->orders, ORDER_SETTLING);
 }
 
-static void tally_board(struct tally *tally, const struct board *board)
+static void tally_shared(struct tally *tally, const struct shared_state *shared)
 {
-    tally->requests = board->requests;
-    tally->settled = board_count(board, ANSWER_SETTLED);
-    tally->declined = board_count(board, ANSWER_DECLINED);
-    tally->processing = board_count(board, ANSWER_PROCESSING);
-    tally->already = board_count(board, ANSWER_ALREADY);
-    tally->given_up = board_count(board, ANSWER_GIVEN_UP);
-    tally->unanswered = board_count(board, ANSWER_NONE);
-    tally->swept = atomic_load(&board->swept);
-    tally->lost = atomic_load(&board->lost);
-    tally->killed = faults_count(board, FAULT_KILL);
-    tally->stopped = faults_count(board, FAULT_STOP);
-    tally->slow = faults_count(board, FAULT_SLOW);
-    tally->missing = faults_missing(board);
+    tally->requests = shared->requests;
+    tally->settled = shared_count(shared, ANSWER_SETTLED);
+    tally->declined = shared_count(shared, ANSWER_DECLINED);
+    tally->processing = shared_count(shared, ANSWER_PROCESSING);
+    tally->already = shared_count(shared, ANSWER_ALREADY);
+    tally->given_up = shared_count(shared, ANSWER_GIVEN_UP);
+    tally->unanswered = shared_count(shared, ANSWER_NONE);
+    tally->swept = atomic_load(&shared->swept);
+    tally->lost = atomic_load(&shared->lost);
+    tally->killed = faults_count(shared, FAULT_KILL);
+    tally->stopped = faults_count(shared, FAULT_STOP);
+    tally->slow = faults_count(shared, FAULT_SLOW);
+    tally->missing = faults_missing(shared);
 }
 
 bool supervisor_run(const struct supervisor_options *options, struct tally *tally)
@@ -188,9 +188,9 @@ bool supervisor_run(const struct supervisor_options *options, struct tally *tall
     *tally = (struct tally){
         .took_ms = clock_ms() - supervisor.started_ms, .mode = options->mode, .broken = supervisor.broken};
     tally_books(tally, &supervisor);
-    tally_board(tally, supervisor.board);
+    tally_shared(tally, supervisor.shared);
     orders_close(supervisor.orders);
-    board_close(supervisor.board);
+    shared_close(supervisor.shared);
     requests_free(&supervisor.requests);
     return !interrupted;
 }

@@ -17,7 +17,7 @@ static void sweep_one(const struct unfinished *unfinished, void *arg)
     struct run *run = arg;
     enum answer answer = settle(&run->job, unfinished->order, unfinished->amount_cents, HF_NOWAIT);
     if (answer == ANSWER_SETTLED || answer == ANSWER_DECLINED)
-        atomic_fetch_add(&run->board->swept, 1);
+        atomic_fetch_add(&run->shared->swept, 1);
 }
 
 static void sweep(struct run *run)
@@ -40,7 +40,7 @@ static void sweep_locked(struct run *run, hf_lock *lock)
 /* After the workers are done, a sweeper exits when no order is settling, or gives up after 50 rounds. */
 static bool sweeper_done(struct run *run, int *last_rounds)
 {
-    if (!atomic_load(&run->board->closing))
+    if (!atomic_load(&run->shared->closing))
         return false;
     return orders_count_status(run->job.orders, ORDER_SETTLING) == 0 || ++*last_rounds > 50;
 }

@@ -6,15 +6,15 @@
 static void worker_at(enum point point, const char *order, void *arg)
 {
     struct run *run = arg;
-    faults_happen(run->board, point, order);
+    faults_happen(run->shared, point, order);
 }
 
 void worker_run(struct run *run)
 {
     int64_t index;
     run->job.at = worker_at;
-    while ((index = board_take(run->board)) >= 0) {
+    while ((index = shared_take(run->shared)) >= 0) {
         const struct request *request = &run->requests.list[index];
-        board_answer(run->board, index, settle(&run->job, request->order, request->amount_cents, SETTLE_WAIT_MS));
+        shared_answer(run->shared, index, settle(&run->job, request->order, request->amount_cents, SETTLE_WAIT_MS));
     }
 }

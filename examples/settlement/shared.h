@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef SETTLEMENT_BOARD_H
-#define SETTLEMENT_BOARD_H
+#ifndef SETTLEMENT_SHARED_H
+#define SETTLEMENT_SHARED_H
 
 /*
  * State that all processes of a run share. It simulates the queue of requests and replies, and holds the fault plan.
@@ -23,7 +23,7 @@ struct fault {
 
 #define FAULTS 5
 
-struct board {
+struct shared_state {
     uint32_t              requests;
     _Atomic int           closing; /* all workers are done, so the sweepers finish and exit */
     atomic_uint           next;    /* index of the next unassigned request */
@@ -34,13 +34,13 @@ struct board {
     _Atomic unsigned char answers[]; /* enum reply, one per request */
 };
 
-struct board *board_create(const char *path, uint32_t requests);
-struct board *board_open(const char *path);
-void          board_close(struct board *board);
+struct shared_state *shared_create(const char *path, uint32_t requests);
+struct shared_state *shared_open(const char *path);
+void                 shared_close(struct shared_state *shared);
 
 /* Assigns the next request to the caller. Returns its index, or -1 if none is left. */
-int64_t board_take(struct board *board);
-void    board_answer(struct board *board, int64_t index, enum answer answer);
-int64_t board_count(const struct board *board, enum answer answer);
+int64_t shared_take(struct shared_state *shared);
+void    shared_answer(struct shared_state *shared, int64_t index, enum answer answer);
+int64_t shared_count(const struct shared_state *shared, enum answer answer);
 
 #endif
