@@ -22,7 +22,7 @@ struct job {
 
 static struct job  jobs[JOBS];
 static int         holders[NAMES]; /* number of holders per name */
-static struct job *inside;         /* the jobs that hold their lock */
+static struct job *holding;        /* the jobs that hold their lock */
 static int         ran, left = JOBS;
 
 static void on_released(hf_lock *lock, int status, const hf_grant *grant, const hf_error *err, void *arg)
@@ -38,15 +38,15 @@ static void on_acquired(hf_lock *lock, int status, const hf_grant *grant, const 
     (void)lock, (void)grant;
     check(status, err, "acquire");
     EXPECT(++holders[job->name] == 1);
-    job->next = inside;
-    inside = job;
+    job->next = holding;
+    holding = job;
 }
 
 static void jobs_finish(void)
 {
-    while (inside != NULL) {
-        struct job *job = inside;
-        inside = job->next;
+    while (holding != NULL) {
+        struct job *job = holding;
+        holding = job->next;
         holders[job->name]--;
         ran++;
         EXPECT(hf_release_start(job->lock, on_released, job) == HF_OK);

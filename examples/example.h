@@ -20,11 +20,11 @@ static inline void check(int status, const hf_error *err, const char *call)
 }
 
 /* An assertion. The test suite runs every example. */
-#define EXPECT(truth) expect((truth), #truth)
+#define EXPECT(condition) expect((condition), #condition)
 
-static inline void expect(bool truth, const char *what)
+static inline void expect(bool condition, const char *what)
 {
-    if (truth)
+    if (condition)
         return;
     fprintf(stderr, "not true: %s\n", what);
     exit(1);

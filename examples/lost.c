@@ -13,13 +13,13 @@
 #include <stdatomic.h>
 #include <unistd.h>
 
-static atomic_bool told;
+static atomic_bool loss_reported;
 
 static void on_lost(hf_lock *lock, void *arg)
 {
     (void)lock;
     printf("%s: the lock is lost\n", (const char *)arg);
-    atomic_store(&told, true);
+    atomic_store(&loss_reported, true);
 }
 
 /* The protected resource: a file that remembers the highest fence it was written with. */
@@ -58,9 +58,9 @@ int main(int argc, char *argv[])
     printf("the late write was %s; the file was written %s\n", late ? "taken" : "refused", file.text);
     EXPECT(!late);
 
-    for (int i = 0; i < 500 && !atomic_load(&told); i++)
+    for (int i = 0; i < 500 && !atomic_load(&loss_reported); i++)
         usleep(10000);
-    EXPECT(atomic_load(&told));
+    EXPECT(atomic_load(&loss_reported));
     int status = hf_release(lock, &err);
     printf("first: release says %s\n", hf_status_name(status));
     EXPECT(status == HF_LOST);

@@ -14,13 +14,13 @@
 #define LIMIT 3
 
 static hf_client *client;
-static atomic_int running, most;
+static atomic_int running, peak;
 
 static void download(int weight)
 {
     int now = atomic_fetch_add(&running, weight) + weight;
-    int seen = atomic_load(&most);
-    while (now > seen && !atomic_compare_exchange_weak(&most, &seen, now))
+    int seen = atomic_load(&peak);
+    while (now > seen && !atomic_compare_exchange_weak(&peak, &seen, now))
         ;
     usleep(20000);
     atomic_fetch_sub(&running, weight);
@@ -53,7 +53,7 @@ int main(int argc, char *argv[])
         pthread_join(threads[i], NULL);
     hf_close(client, 1000);
 
-    printf("%d threads, %d permits: at most %d were in use at once\n", THREADS, LIMIT, atomic_load(&most));
-    EXPECT(atomic_load(&most) <= LIMIT);
+    printf("%d threads, %d permits: at most %d were in use at once\n", THREADS, LIMIT, atomic_load(&peak));
+    EXPECT(atomic_load(&peak) <= LIMIT);
     return 0;
 }

@@ -35,7 +35,7 @@ static void account_lock(hf_lock **lock, int account)
     CHECK(hf_mutex(lock, client, name, NULL, &err));
 }
 
-static void *clerk(void *arg)
+static void *transfer_thread(void *arg)
 {
     int      from = *(const int *)arg % ACCOUNTS;
     int      to = (from + 1) % ACCOUNTS;
@@ -59,7 +59,7 @@ int main(int argc, char *argv[])
 
     client = example_open(argc, argv);
     for (int i = 0; i < THREADS; i++)
-        EXPECT(pthread_create(&threads[i], NULL, clerk, (void *)&numbers[i]) == 0);
+        EXPECT(pthread_create(&threads[i], NULL, transfer_thread, (void *)&numbers[i]) == 0);
     for (int i = 0; i < THREADS; i++)
         pthread_join(threads[i], NULL);
     hf_close(client, 1000);

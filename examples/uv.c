@@ -21,7 +21,7 @@ struct job {
 static struct job jobs[JOBS];
 static int        holders[NAMES]; /* number of holders per name */
 static int        done, left = JOBS;
-static hf_uv      glue;
+static hf_uv      adapter;
 
 static void on_released(hf_lock *lock, int status, const hf_grant *grant, const hf_error *err, void *arg)
 {
@@ -31,7 +31,7 @@ static void on_released(hf_lock *lock, int status, const hf_grant *grant, const 
     done++;
     uv_close((uv_handle_t *)&job->timer, NULL);
     if (--left == 0)
-        hf_uv_stop(&glue, NULL); /* nothing is left in the loop: uv_run() returns */
+        hf_uv_stop(&adapter, NULL); /* nothing is left in the loop: uv_run() returns */
 }
 
 static void on_timer(uv_timer_t *timer)
@@ -67,12 +67,12 @@ int main(int argc, char *argv[])
     hf_client *client = example_open(argc, argv);
     uv_loop_t *loop = uv_default_loop();
 
-    EXPECT(hf_uv_start(&glue, loop, client) == HF_OK);
+    EXPECT(hf_uv_start(&adapter, loop, client) == HF_OK);
     for (int i = 0; i < JOBS; i++)
         job_start(&jobs[i], client, loop, i % NAMES);
     uv_run(loop, UV_RUN_DEFAULT);
     printf("%d jobs had their turn in one loop\n", done);
-    EXPECT(done == JOBS && glue.error == 0);
+    EXPECT(done == JOBS && adapter.error == 0);
 
     for (int i = 0; i < JOBS; i++)
         hf_free(jobs[i].lock);

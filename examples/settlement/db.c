@@ -21,26 +21,26 @@ static const struct db_driver *const drivers[] = {DB_DRIVERS};
 
 #define DRIVERS (sizeof drivers / sizeof *drivers)
 
-static const struct db_driver *driver_of(const char *place)
+static const struct db_driver *driver_of(const char *location)
 {
     for (size_t i = 0; i < DRIVERS; i++)
-        if (strncmp(place, drivers[i]->scheme, strlen(drivers[i]->scheme)) == 0)
+        if (strncmp(location, drivers[i]->scheme, strlen(drivers[i]->scheme)) == 0)
             return drivers[i];
     return drivers[DRIVERS - 1];
 }
 
-bool db_is_server(const char *place)
+bool db_is_server(const char *location)
 {
-    return driver_of(place)->scheme[0] != '\0';
+    return driver_of(location)->scheme[0] != '\0';
 }
 
-struct db *db_open(const char *place)
+struct db *db_open(const char *location)
 {
     struct db *db = calloc(1, sizeof *db);
     if (db == NULL)
         die("out of memory");
-    db->driver = driver_of(place);
-    db->handle = db->driver->open(place);
+    db->driver = driver_of(location);
+    db->handle = db->driver->open(location);
     return db;
 }
 
@@ -71,9 +71,9 @@ char (*db_rows_add(struct db_rows *rows, int columns))[DB_CELL]
 {
     size_t at = (size_t)rows->count * (size_t)columns;
     rows->columns = columns;
-    if (rows->count == rows->room) {
-        rows->room = rows->room * 2 + 16;
-        rows->cells = realloc(rows->cells, (size_t)rows->room * DB_COLUMNS_MOST * sizeof *rows->cells);
+    if (rows->count == rows->capacity) {
+        rows->capacity = rows->capacity * 2 + 16;
+        rows->cells = realloc(rows->cells, (size_t)rows->capacity * DB_COLUMNS_MAX * sizeof *rows->cells);
         if (rows->cells == NULL)
             die("out of memory");
     }
@@ -84,7 +84,7 @@ char (*db_rows_add(struct db_rows *rows, int columns))[DB_CELL]
 
 static int db_run_list(struct db *db, const char *sql, const char *types, va_list args)
 {
-    struct db_value values[DB_VALUES_MOST];
+    struct db_value values[DB_VALUES_MAX];
     int             count = 0;
     for (; types[count] != '\0'; count++) {
         if (types[count] == 's')

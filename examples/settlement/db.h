@@ -12,8 +12,8 @@
 struct db;
 
 /* A location is the path of an SQLite file or the URL of a database server. */
-bool       db_is_server(const char *place);
-struct db *db_open(const char *place);
+bool       db_is_server(const char *location);
+struct db *db_open(const char *location);
 void       db_close(struct db *db);
 
 /* Runs the statements of a list that ends with NULL. */

@@ -7,8 +7,8 @@
 
 #include <stddef.h>
 
-#define DB_VALUES_MOST 8
-#define DB_COLUMNS_MOST 4
+#define DB_VALUES_MAX 8
+#define DB_COLUMNS_MAX 4
 #define DB_CELL 32 /* enough for a number or an order id */
 
 struct db_value {
@@ -18,13 +18,13 @@ struct db_value {
 
 struct db_rows {
     char (*cells)[DB_CELL];
-    int columns, count, room;
+    int columns, count, capacity;
 };
 
 struct db_driver {
     const char *scheme; /* URL prefix such as "mysql:"; "" for files */
     const char *begin;
-    void *(*open)(const char *place);
+    void *(*open)(const char *location);
     void (*close)(void *handle);
     void (*execute)(void *handle, const char *sql);
     /* A write returns the number of matched rows. A query appends its result to `rows`. */

@@ -12,20 +12,20 @@
 #include <string.h>
 #include <uriparser/Uri.h>
 
-#define STATEMENTS_MOST 24
+#define STATEMENTS_MAX 24
 
 struct my {
     MYSQL db;
     struct {
         const char *sql;
         MYSQL_STMT *statement;
-    } prepared[STATEMENTS_MOST];
+    } prepared[STATEMENTS_MAX];
     int count;
 };
 
-static void my_fail(const char *words)
+static void my_fail(const char *message)
 {
-    die("the orders database: %s", words);
+    die("the orders database: %s", message);
 }
 
 /* Returns a decoded part of the URL, or NULL if it is empty. The caller frees it. */
@@ -76,14 +76,14 @@ static void my_execute(void *handle, const char *sql)
         my_fail(mysql_error(&my->db));
 }
 
-static void *my_open(const char *place)
+static void *my_open(const char *location)
 {
     struct my  *my = calloc(1, sizeof *my);
     UriUriA     uri;
     const char *wrong;
     if (my == NULL || mysql_init(&my->db) == NULL)
         die("out of memory");
-    if (uriParseSingleUriA(&uri, place, &wrong) != URI_SUCCESS)
+    if (uriParseSingleUriA(&uri, location, &wrong) != URI_SUCCESS)
         my_fail("its URL is malformed");
     url_check_params(&uri.query);
     my_connect(my, &uri);
@@ -106,7 +106,7 @@ static MYSQL_STMT *my_prepared(struct my *my, const char *sql)
     for (int i = 0; i < my->count; i++)
         if (strcmp(my->prepared[i].sql, sql) == 0)
             return my->prepared[i].statement;
-    MYSQL_STMT *statement = my->count < STATEMENTS_MOST ? mysql_stmt_init(&my->db) : NULL;
+    MYSQL_STMT *statement = my->count < STATEMENTS_MAX ? mysql_stmt_init(&my->db) : NULL;
     if (statement == NULL)
         die("out of memory, or of room for statements");
     if (mysql_stmt_prepare(statement, sql, strlen(sql)) != 0)
@@ -130,9 +130,9 @@ static void my_bind(MYSQL_STMT *statement, MYSQL_BIND *binds, const struct db_va
 
 static void my_fetch(MYSQL_STMT *statement, int columns, struct db_rows *rows)
 {
-    char       cells[DB_COLUMNS_MOST][DB_CELL];
-    MYSQL_BIND binds[DB_COLUMNS_MOST];
-    my_bool    nulls[DB_COLUMNS_MOST];
+    char       cells[DB_COLUMNS_MAX][DB_CELL];
+    MYSQL_BIND binds[DB_COLUMNS_MAX];
+    my_bool    nulls[DB_COLUMNS_MAX];
     for (int i = 0; i < columns; i++)
         binds[i] = (MYSQL_BIND){
             .buffer_type = MYSQL_TYPE_STRING, .buffer = cells[i], .buffer_length = DB_CELL - 1, .is_null = &nulls[i]};
@@ -152,7 +152,7 @@ static void my_fetch(MYSQL_STMT *statement, int columns, struct db_rows *rows)
 
 static int my_run(void *handle, const char *sql, const struct db_value *values, int count, struct db_rows *rows)
 {
-    MYSQL_BIND  binds[DB_VALUES_MOST];
+    MYSQL_BIND  binds[DB_VALUES_MAX];
     MYSQL_STMT *statement = my_prepared(handle, sql);
     int         columns = (int)mysql_stmt_field_count(statement);
     my_bind(statement, binds, values, count);

@@ -9,18 +9,18 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define SQL_MOST 1024
+#define SQL_MAX 1024
 
 /* Copies the URL without the parameters that only Holdfast knows. The caller frees it. */
-static char *url_for_libpq(const char *place)
+static char *url_for_libpq(const char *location)
 {
-    char *url = calloc(1, strlen(place) + 1);
+    char *url = calloc(1, strlen(location) + 1);
     if (url == NULL)
         die("out of memory");
-    size_t end = strcspn(place, "?");
-    memcpy(url, place, end);
+    size_t end = strcspn(location, "?");
+    memcpy(url, location, end);
     char mark = '?';
-    for (const char *at = place + end; *at != '\0';) {
+    for (const char *at = location + end; *at != '\0';) {
         size_t len = strcspn(++at, "&");
         if (strncmp(at, "create=", 7) != 0 && strncmp(at, "news=", 5) != 0) {
             strncat(url, &mark, 1);
@@ -44,9 +44,9 @@ static void pg_quiet(void *arg, const char *message)
     (void)arg, (void)message;
 }
 
-static void *pg_open(const char *place)
+static void *pg_open(const char *location)
 {
-    char   *url = url_for_libpq(place);
+    char   *url = url_for_libpq(location);
     PGconn *db = PQconnectdb(url);
     free(url);
     if (PQstatus(db) != CONNECTION_OK)
@@ -68,11 +68,11 @@ static void pg_execute(void *handle, const char *sql)
 }
 
 /* Each ? becomes $1, $2, ... */
-static void sql_number(char out[SQL_MOST], const char *sql)
+static void sql_number(char out[SQL_MAX], const char *sql)
 {
     size_t used = 0;
     int    number = 0;
-    for (; *sql != '\0' && used + 4 < SQL_MOST; sql++) {
+    for (; *sql != '\0' && used + 4 < SQL_MAX; sql++) {
         if (*sql == '?')
             used += (size_t)sprintf(out + used, "$%d", ++number);
         else
@@ -85,8 +85,8 @@ static void sql_number(char out[SQL_MOST], const char *sql)
 
 static int pg_run(void *handle, const char *sql, const struct db_value *values, int count, struct db_rows *rows)
 {
-    char        numbered[SQL_MOST], numbers[DB_VALUES_MOST][24];
-    const char *texts[DB_VALUES_MOST];
+    char        numbered[SQL_MAX], numbers[DB_VALUES_MAX][24];
+    const char *texts[DB_VALUES_MAX];
     sql_number(numbered, sql);
     for (int i = 0; i < count; i++) {
         snprintf(numbers[i], sizeof numbers[i], "%lld", (long long)values[i].number);

@@ -29,11 +29,11 @@ static void lite_execute(void *handle, const char *sql)
     lite_check(handle, sqlite3_exec(handle, sql, NULL, NULL, NULL));
 }
 
-static void *lite_open(const char *place)
+static void *lite_open(const char *location)
 {
     sqlite3 *db;
-    if (sqlite3_open_v2(place, &db, SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE, NULL) != SQLITE_OK)
-        die("cannot open %s: %s", place, sqlite3_errmsg(db));
+    if (sqlite3_open_v2(location, &db, SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE, NULL) != SQLITE_OK)
+        die("cannot open %s: %s", location, sqlite3_errmsg(db));
     sqlite3_busy_handler(db, lite_busy, NULL);
     lite_execute(db, "PRAGMA journal_mode=WAL; PRAGMA synchronous=NORMAL");
     return db;

@@ -40,11 +40,11 @@ static bool fault_is_planned(const struct shared_state *shared, const char *orde
 }
 
 /* Assigns the first order at or after `line` that has this many requests and no fault yet. */
-static void fault_place(struct shared_state *shared, struct fault *fault, struct orders *orders, int64_t line,
-                        int copies)
+static void fault_assign(struct shared_state *shared, struct fault *fault, struct orders *orders, int64_t line,
+                         int copies)
 {
     char order[sizeof fault->order];
-    for (; orders_find(orders, &line, copies, LEDGER_MOST_CENTS, order); line++)
+    for (; orders_find(orders, &line, copies, LEDGER_MAX_CENTS, order); line++)
         if (!fault_is_planned(shared, order)) {
             strcpy(fault->order, order);
             return;
@@ -58,13 +58,13 @@ void faults_plan(struct shared_state *shared, struct orders *orders)
         struct fault *fault = &shared->faults[i];
         fault->kind = plan[i].kind;
         fault->point = plan[i].point;
-        fault_place(shared, fault, orders, (int64_t)shared->requests * plan[i].thousandth / 1000, plan[i].copies);
+        fault_assign(shared, fault, orders, (int64_t)shared->requests * plan[i].thousandth / 1000, plan[i].copies);
         if (*fault->order == '\0')
-            fault_place(shared, fault, orders, 0, 0);
+            fault_assign(shared, fault, orders, 0, 0);
     }
 }
 
-static void fault_happen(struct fault *fault)
+static void fault_trigger(struct fault *fault)
 {
     switch (fault->kind) {
     case FAULT_KILL:
@@ -80,14 +80,14 @@ static void fault_happen(struct fault *fault)
     }
 }
 
-void faults_happen(struct shared_state *shared, enum point point, const char *order)
+void faults_inject(struct shared_state *shared, enum point point, const char *order)
 {
     for (int i = 0; i < FAULTS; i++) {
         struct fault *fault = &shared->faults[i];
-        int           nobody = 0;
+        int           no_pid = 0;
         if (fault->point == point && strcmp(fault->order, order) == 0 &&
-            atomic_compare_exchange_strong(&fault->pid, &nobody, getpid()))
-            fault_happen(fault);
+            atomic_compare_exchange_strong(&fault->pid, &no_pid, getpid()))
+            fault_trigger(fault);
     }
 }
 

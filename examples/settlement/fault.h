@@ -9,7 +9,7 @@
 void faults_plan(struct shared_state *shared, struct orders *orders);
 
 /* Triggers the fault that is planned for this order and point, at most once. */
-void faults_happen(struct shared_state *shared, enum point point, const char *order);
+void faults_inject(struct shared_state *shared, enum point point, const char *order);
 
 /* Returns the active fault of a process, or NULL. */
 struct fault *fault_of(struct shared_state *shared, pid_t pid);

@@ -35,11 +35,11 @@ static void folder_remove(void)
         fprintf(stderr, "settlement: cannot remove %s: %s\n", removed_at_exit, strerror(errno));
 }
 
-void folder_find(char folder[PATH_MAX], const char *wish, bool keep)
+void folder_create(char folder[PATH_MAX], const char *base, bool keep)
 {
-    if (wish != NULL && !folder_try(folder, wish))
-        die("cannot make a folder in %s: %s", wish, strerror(errno));
-    if (wish == NULL && !folder_try(folder, getenv("TMPDIR")) && !folder_try(folder, SETTLEMENT_BUILD) &&
+    if (base != NULL && !folder_try(folder, base))
+        die("cannot make a folder in %s: %s", base, strerror(errno));
+    if (base == NULL && !folder_try(folder, getenv("TMPDIR")) && !folder_try(folder, SETTLEMENT_BUILD) &&
         !folder_try(folder, "/tmp"))
         die("cannot make a folder in /tmp: %s", strerror(errno));
     strcpy(removed_at_exit, folder);
@@ -47,8 +47,8 @@ void folder_find(char folder[PATH_MAX], const char *wish, bool keep)
         fprintf(stderr, "settlement: the files stay in %s\n", folder);
 }
 
-void folder_make(char part[PATH_MAX], const char *folder, const char *name)
+void folder_create_child(char subfolder[PATH_MAX], const char *folder, const char *name)
 {
-    if (snprintf(part, PATH_MAX, "%s/%s", folder, name) >= PATH_MAX || mkdir(part, 0700) != 0)
+    if (snprintf(subfolder, PATH_MAX, "%s/%s", folder, name) >= PATH_MAX || mkdir(subfolder, 0700) != 0)
         die("cannot make %s in %s: %s", name, folder, strerror(errno));
 }

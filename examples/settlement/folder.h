@@ -8,9 +8,9 @@
 
 /* Creates a folder in `base`. If `base` is NULL, tries $TMPDIR, the build folder and /tmp. Unless `keep` is set, the
  * folder is removed at exit, also after die(). */
-void folder_find(char folder[PATH_MAX], const char *wish, bool keep);
+void folder_create(char folder[PATH_MAX], const char *base, bool keep);
 
 /* Creates the subfolder `name`, and writes its path to `subfolder`. */
-void folder_make(char part[PATH_MAX], const char *folder, const char *name);
+void folder_create_child(char subfolder[PATH_MAX], const char *folder, const char *name);
 
 #endif

@@ -28,18 +28,18 @@ static const char *const schema[] = {
     "CREATE INDEX settlement_entries_by_id ON settlement_entries(id)",
     "CREATE TABLE settlement_refused(id VARCHAR(24) NOT NULL, fence BIGINT NOT NULL)", NULL};
 
-struct ledger *ledger_open(const char *place, int64_t delay_us)
+struct ledger *ledger_open(const char *location, int64_t delay_us)
 {
     struct ledger *ledger = malloc(sizeof *ledger);
     if (ledger == NULL)
         die("out of memory");
-    *ledger = (struct ledger){db_open(place), delay_us};
+    *ledger = (struct ledger){db_open(location), delay_us};
     return ledger;
 }
 
-struct ledger *ledger_create(const char *place)
+struct ledger *ledger_create(const char *location)
 {
-    struct ledger *ledger = ledger_open(place, 0);
+    struct ledger *ledger = ledger_open(location, 0);
     db_script(ledger->db, drop);
     db_script(ledger->db, schema);
     return ledger;
@@ -51,14 +51,14 @@ void ledger_close(struct ledger *ledger)
     free(ledger);
 }
 
-void ledger_remove(const char *place)
+void ledger_remove(const char *location)
 {
-    struct ledger *ledger = ledger_open(place, 0);
+    struct ledger *ledger = ledger_open(location, 0);
     db_script(ledger->db, drop);
     ledger_close(ledger);
 }
 
-void ledger_travel(const struct ledger *ledger)
+void ledger_delay(const struct ledger *ledger)
 {
     if (ledger->delay_us == 0)
         return;
@@ -66,7 +66,7 @@ void ledger_travel(const struct ledger *ledger)
 }
 
 /* Records the fence as the order's highest. Returns false if a higher fence is already recorded. */
-static bool ledger_let_in(struct ledger *ledger, const char *order, int64_t fence)
+static bool ledger_accept_fence(struct ledger *ledger, const char *order, int64_t fence)
 {
     if (db_run(ledger->db, "UPDATE settlement_seen SET fence = ? WHERE id = ? AND fence <= ?", "isi", fence, order,
                fence) > 0)
@@ -78,45 +78,45 @@ static bool ledger_let_in(struct ledger *ledger, const char *order, int64_t fenc
     return is_new;
 }
 
-static enum ledger_answer ledger_look(struct ledger *ledger, const char *order)
+static enum ledger_reply ledger_lookup(struct ledger *ledger, const char *order)
 {
-    return (enum ledger_answer)db_number(
+    return (enum ledger_reply)db_number(
         ledger->db, "SELECT answer FROM settlement_entries WHERE id = ? ORDER BY answer LIMIT 1", "s", order);
 }
 
-enum ledger_answer ledger_decide(int64_t amount_cents)
+enum ledger_reply ledger_decide(int64_t amount_cents)
 {
-    return amount_cents > LEDGER_MOST_CENTS ? LEDGER_DECLINED : LEDGER_CHARGED;
+    return amount_cents > LEDGER_MAX_CENTS ? LEDGER_DECLINED : LEDGER_CHARGED;
 }
 
-void ledger_enter(struct db *db, const char *order, enum ledger_answer answer, int64_t amount_cents, int64_t fence)
+void ledger_insert(struct db *db, const char *order, enum ledger_reply reply, int64_t amount_cents, int64_t fence)
 {
     db_run(db, "INSERT INTO settlement_entries(id, answer, amount_cents, fence) VALUES(?, ?, ?, ?)", "siii", order,
-           (int64_t)answer, amount_cents, fence);
+           (int64_t)reply, amount_cents, fence);
 }
 
-enum ledger_answer ledger_status(struct ledger *ledger, const char *order, int64_t fence)
+enum ledger_reply ledger_status(struct ledger *ledger, const char *order, int64_t fence)
 {
-    ledger_travel(ledger);
+    ledger_delay(ledger);
     db_begin(ledger->db);
-    enum ledger_answer answer = ledger_let_in(ledger, order, fence) ? ledger_look(ledger, order) : LEDGER_REFUSED;
+    enum ledger_reply reply = ledger_accept_fence(ledger, order, fence) ? ledger_lookup(ledger, order) : LEDGER_REFUSED;
     db_commit(ledger->db);
-    ledger_travel(ledger);
-    return answer;
+    ledger_delay(ledger);
+    return reply;
 }
 
-enum ledger_answer ledger_charge(struct ledger *ledger, const char *order, int64_t amount_cents, int64_t fence)
+enum ledger_reply ledger_charge(struct ledger *ledger, const char *order, int64_t amount_cents, int64_t fence)
 {
-    ledger_travel(ledger);
+    ledger_delay(ledger);
     db_begin(ledger->db);
-    enum ledger_answer answer = LEDGER_REFUSED;
-    if (ledger_let_in(ledger, order, fence)) {
-        answer = ledger_decide(amount_cents);
-        ledger_enter(ledger->db, order, answer, amount_cents, fence);
+    enum ledger_reply reply = LEDGER_REFUSED;
+    if (ledger_accept_fence(ledger, order, fence)) {
+        reply = ledger_decide(amount_cents);
+        ledger_insert(ledger->db, order, reply, amount_cents, fence);
     }
     db_commit(ledger->db);
-    ledger_travel(ledger);
-    return answer;
+    ledger_delay(ledger);
+    return reply;
 }
 
 int64_t ledger_charges(struct ledger *ledger, const char *order)

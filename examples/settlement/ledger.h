@@ -18,30 +18,30 @@ struct db;
 struct ledger;
 struct orders;
 
-enum ledger_answer {
+enum ledger_reply {
     LEDGER_NOTHING,  /* status: never charged, never declined */
     LEDGER_CHARGED,  /* charged, earlier (status) or by this call (charge) */
     LEDGER_DECLINED, /* no money moved */
     LEDGER_REFUSED   /* the fence is stale; nothing was done */
 };
 
-#define LEDGER_MOST_CENTS 4000 /* larger charges are declined */
+#define LEDGER_MAX_CENTS 4000 /* larger charges are declined */
 
 /* `location` is a file or a database server (db.h). ledger_create() drops existing tables. */
-struct ledger *ledger_create(const char *place);
-struct ledger *ledger_open(const char *place, int64_t delay_us); /* a round trip takes 1 to 2 delays */
+struct ledger *ledger_create(const char *location);
+struct ledger *ledger_open(const char *location, int64_t delay_us); /* a round trip takes 1 to 2 delays */
 void           ledger_close(struct ledger *ledger);
-void           ledger_remove(const char *place);
+void           ledger_remove(const char *location);
 
-enum ledger_answer ledger_status(struct ledger *ledger, const char *order, int64_t fence);
-enum ledger_answer ledger_charge(struct ledger *ledger, const char *order, int64_t amount_cents, int64_t fence);
+enum ledger_reply ledger_status(struct ledger *ledger, const char *order, int64_t fence);
+enum ledger_reply ledger_charge(struct ledger *ledger, const char *order, int64_t amount_cents, int64_t fence);
 
 /* Sleeps for the one-way network latency. */
-void ledger_travel(const struct ledger *ledger);
+void ledger_delay(const struct ledger *ledger);
 
 /* Decide whether to charge or decline, and insert the entry within the caller's transaction. */
-enum ledger_answer ledger_decide(int64_t amount_cents);
-void ledger_enter(struct db *db, const char *order, enum ledger_answer answer, int64_t amount_cents, int64_t fence);
+enum ledger_reply ledger_decide(int64_t amount_cents);
+void ledger_insert(struct db *db, const char *order, enum ledger_reply reply, int64_t amount_cents, int64_t fence);
 
 /* Counts for the final report. */
 int64_t ledger_charges(struct ledger *ledger, const char *order); /* how often this order was charged */

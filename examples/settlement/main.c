@@ -98,17 +98,17 @@ static bool run_once(const struct options *options, const char *folder, const st
 {
     struct supervisor_options supervisor = {
         .input = options->input, .workers = options->workers, .mode = mode, .quiet = options->quiet};
-    char part[PATH_MAX];
-    folder_make(part, folder, mode->word);
-    supervisor.folder = part;
+    char subfolder[PATH_MAX];
+    folder_create_child(subfolder, folder, mode->name);
+    supervisor.folder = subfolder;
     return supervisor_run(&supervisor, tally);
 }
 
 static int demo_runs(const struct options *options, const char *folder, const struct mode *modes)
 {
-    struct tally runs[RUNS_MOST];
+    struct tally runs[RUNS_MAX];
     int          count = 0;
-    for (; modes[count].word != NULL; count++)
+    for (; modes[count].name != NULL; count++)
         if (!run_once(options, folder, &modes[count], &runs[count]))
             return EXIT_INTERRUPTED;
     report_table(runs, count);
@@ -119,9 +119,9 @@ static int demo(const struct options *options, const char *folder)
 {
     store_choose(options->store, folder);
     store_try();
-    if (!run_is_booked())
+    if (!run_is_single_db())
         return demo_runs(options, folder, modes_fenced);
-    int code = demo_runs(options, folder, modes_booked);
+    int code = demo_runs(options, folder, modes_versioned);
     if (!options->keep) {
         orders_remove(getenv("HOLDFAST_STORE"));
         ledger_remove(getenv("HOLDFAST_STORE"));
@@ -153,6 +153,6 @@ int main(int argc, char *argv[])
         fputs(usage, stderr);
         return 2;
     }
-    folder_find(folder, options.folder, options.keep);
+    folder_create(folder, options.folder, options.keep);
     return demo(&options, folder);
 }

@@ -36,18 +36,18 @@ static const char *const schema[] = {"CREATE TABLE settlement_orders("
                                      "CREATE TABLE settlement_late(id VARCHAR(24) NOT NULL, fence BIGINT NOT NULL)",
                                      NULL};
 
-struct orders *orders_open(const char *place)
+struct orders *orders_open(const char *location)
 {
     struct orders *orders = malloc(sizeof *orders);
     if (orders == NULL)
         die("out of memory");
-    orders->db = db_open(place);
+    orders->db = db_open(location);
     return orders;
 }
 
-struct orders *orders_create(const char *place, const struct requests *requests)
+struct orders *orders_create(const char *location, const struct requests *requests)
 {
-    struct orders *orders = orders_open(place);
+    struct orders *orders = orders_open(location);
     db_script(orders->db, drop);
     db_script(orders->db, schema);
     db_begin(orders->db);
@@ -66,9 +66,9 @@ void orders_close(struct orders *orders)
     free(orders);
 }
 
-void orders_remove(const char *place)
+void orders_remove(const char *location)
 {
-    struct orders *orders = orders_open(place);
+    struct orders *orders = orders_open(location);
     db_script(orders->db, drop);
     orders_close(orders);
 }
@@ -154,13 +154,13 @@ bool orders_begin_version(struct orders *orders, const char *order, bool any, in
 }
 
 bool orders_charge(struct orders *orders, const char *order, int64_t amount_cents, int64_t version,
-                   enum ledger_answer *money)
+                   enum ledger_reply *payment)
 {
-    *money = ledger_decide(amount_cents);
+    *payment = ledger_decide(amount_cents);
     db_begin(orders->db);
-    bool allowed = order_write(orders, order, version, *money == LEDGER_CHARGED ? ORDER_SETTLED : ORDER_FAILED);
+    bool allowed = order_write(orders, order, version, *payment == LEDGER_CHARGED ? ORDER_SETTLED : ORDER_FAILED);
     if (allowed)
-        ledger_enter(orders->db, order, *money, amount_cents, version);
+        ledger_insert(orders->db, order, *payment, amount_cents, version);
     else
         orders_refuse(orders, order, version);
     db_commit(orders->db);
@@ -207,12 +207,12 @@ int64_t orders_count_refused(struct orders *orders)
     return db_number(orders->db, "SELECT count(*) FROM settlement_late", "");
 }
 
-bool orders_find(struct orders *orders, int64_t *line, int copies, int64_t most_cents, char order[24])
+bool orders_find(struct orders *orders, int64_t *line, int copies, int64_t max_cents, char order[24])
 {
     bool found = db_run(orders->db,
                         "SELECT id, line FROM settlement_orders WHERE line >= ? AND copies >= ? AND copies <= ?"
                         " AND amount_cents <= ? ORDER BY line LIMIT 1",
-                        "iiii", *line, (int64_t)copies, copies > 0 ? (int64_t)copies : INT32_MAX, most_cents) > 0;
+                        "iiii", *line, (int64_t)copies, copies > 0 ? (int64_t)copies : INT32_MAX, max_cents) > 0;
     if (!found)
         return false;
     snprintf(order, 24, "%s", db_text(orders->db, 0, 0));

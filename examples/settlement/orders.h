@@ -17,10 +17,10 @@ struct orders;
 enum order_status { ORDER_OPEN, ORDER_SETTLING, ORDER_SETTLED, ORDER_FAILED };
 
 /* `location` is a file or a database server (db.h). orders_create() drops existing tables. */
-struct orders *orders_create(const char *place, const struct requests *requests);
-struct orders *orders_open(const char *place);
+struct orders *orders_create(const char *location, const struct requests *requests);
+struct orders *orders_open(const char *location);
 void           orders_close(struct orders *orders);
-void           orders_remove(const char *place);
+void           orders_remove(const char *location);
 
 /* In one transaction, reads the status into *was and marks the order as settling, unless it is settled or failed.
  * Returns false and leaves the order unchanged if the fence is stale. */
@@ -34,7 +34,7 @@ bool orders_finish(struct orders *orders, const char *order, int64_t fence, enum
  * both steps, for the control run. */
 bool orders_begin_version(struct orders *orders, const char *order, bool any, int64_t *version, enum order_status *was);
 bool orders_charge(struct orders *orders, const char *order, int64_t amount_cents, int64_t version,
-                   enum ledger_answer *money);
+                   enum ledger_reply *payment);
 
 enum order_status orders_status(struct orders *orders, const char *order);
 
@@ -56,6 +56,6 @@ void         orders_each(struct orders *orders, order_fn *each, void *arg);
 
 /* Finds the first order at or after *line with this many requests (0: any number) and an amount up to max_cents.
  * Sets *line to its position in the input. */
-bool orders_find(struct orders *orders, int64_t *line, int copies, int64_t most_cents, char order[24]);
+bool orders_find(struct orders *orders, int64_t *line, int copies, int64_t max_cents, char order[24]);
 
 #endif

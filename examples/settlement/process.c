@@ -13,9 +13,9 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#define ARGUMENTS_MOST 8
+#define ARGUMENTS_MAX 8
 
-__attribute__((noreturn)) static void process_become(pid_t parent, char *const argv[])
+__attribute__((noreturn)) static void process_exec(pid_t parent, char *const argv[])
 {
     prctl(PR_SET_PDEATHSIG, SIGKILL);
     if (getppid() != parent) /* the parent died before prctl() */
@@ -26,16 +26,16 @@ __attribute__((noreturn)) static void process_become(pid_t parent, char *const a
 
 void processes_start(struct processes *processes, const char *const arguments[])
 {
-    char *argv[ARGUMENTS_MOST] = {(char *)"settlement"};
-    for (int i = 0; arguments[i] != NULL && i + 2 < ARGUMENTS_MOST; i++)
+    char *argv[ARGUMENTS_MAX] = {(char *)"settlement"};
+    for (int i = 0; arguments[i] != NULL && i + 2 < ARGUMENTS_MAX; i++)
         argv[i + 1] = (char *)arguments[i];
-    if (processes->count == PROCESSES_MOST)
-        die("more than %d processes", PROCESSES_MOST);
+    if (processes->count == PROCESSES_MAX)
+        die("more than %d processes", PROCESSES_MAX);
 
     pid_t parent = getpid();
     pid_t pid = fork();
     if (pid == 0)
-        process_become(parent, argv);
+        process_exec(parent, argv);
     if (pid < 0)
         die("cannot fork: %s", strerror(errno));
     processes->list[processes->count++] = (struct process){.pid = pid};

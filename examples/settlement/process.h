@@ -6,7 +6,7 @@
 #include <stdint.h>
 #include <sys/types.h>
 
-#define PROCESSES_MOST 64
+#define PROCESSES_MAX 64
 
 enum process_state { PROCESS_RUNNING, PROCESS_STOPPED, PROCESS_ENDED };
 
@@ -18,7 +18,7 @@ struct process {
 };
 
 struct processes {
-    struct process list[PROCESSES_MOST];
+    struct process list[PROCESSES_MAX];
     int            count;
 };
 

@@ -11,13 +11,13 @@
 #include <stdio.h>
 
 #define HEADING SIZE_MAX
-#define ROW(field, what)                                                                                               \
+#define ROW(field, label)                                                                                              \
     {                                                                                                                  \
-        (what), offsetof(struct tally, field)                                                                          \
+        (label), offsetof(struct tally, field)                                                                         \
     }
 
 static const struct {
-    const char *what;
+    const char *label;
     size_t      at; /* offset of the value in struct tally */
 } rows[] = {
     {"requests", HEADING},
@@ -39,15 +39,15 @@ static const struct {
     {"orders", HEADING},
     ROW(orders, "orders"),
     ROW(charged, "charged"),
-    ROW(refused_by_cards, "declined"),
+    ROW(declined_orders, "declined"),
     ROW(unsettled, "left unsettled"),
     ROW(disagreeing, "on which shop and ledger disagree"),
     ROW(double_charges, "DOUBLE CHARGES"),
 };
 
-static void report_row(const struct tally runs[], int count, const char *what, size_t at)
+static void report_row(const struct tally runs[], int count, const char *label, size_t at)
 {
-    printf("  %-46s", what);
+    printf("  %-46s", label);
     for (int run = 0; run < count; run++)
         printf(" %14" PRId64, *(const int64_t *)(const void *)((const char *)&runs[run] + at));
     printf("\n");
@@ -61,9 +61,9 @@ void report_table(const struct tally runs[], int count)
     printf("\n");
     for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
         if (rows[i].at == HEADING)
-            printf("%s\n", rows[i].what);
+            printf("%s\n", rows[i].label);
         else
-            report_row(runs, count, rows[i].what, rows[i].at);
+            report_row(runs, count, rows[i].label, rows[i].at);
     }
     printf("  %-46s", "money taken twice");
     for (int run = 0; run < count; run++)
@@ -88,7 +88,7 @@ static bool run_verdict(const struct tally *run)
     good &= expect(run->unsettled == 0, run, "orders left unsettled");
     good &= expect(run->disagreeing == 0, run, "shop and ledger disagree");
     good &= expect(run->given_up == 0, run, "requests given up");
-    if (run->mode->booked) /* a short input stops no worker at that write */
+    if (run->mode->single_db) /* a short input stops no worker at that write */
         good &= expect(run->orders_refusals > 0 || run->stopped < 2, run, "no late write was put to the version");
     else
         good &= expect(run->ledger_refusals > 0, run, "the stopped worker's late charge was not put to the ledger");
@@ -107,7 +107,7 @@ bool report_verdict(const struct tally runs[], int count)
     good &= expect(control->double_charges > 0, control, "no double charges in the control: this input tests nothing");
     if (!good)
         return false;
-    if (control->mode->booked)
+    if (control->mode->single_db)
         printf("settlement: passed. Each order was charged once, with two in at once too; double charges without the "
                "version: %" PRId64 ".\n",
                control->double_charges);

@@ -5,7 +5,7 @@
 /* The table of results and the verdict. The last run is the control. */
 #include "supervisor.h"
 
-#define RUNS_MOST 3
+#define RUNS_MAX 3
 
 void report_table(const struct tally runs[], int count);
 

@@ -18,26 +18,26 @@ const struct mode modes_fenced[] = {{"locked", "with lock", true, false, false, 
                                     {"unlocked", "without", false, false, false, false},
                                     {NULL, NULL, false, false, false, false}};
 
-const struct mode modes_booked[] = {{"versioned", "with lock", true, true, false, false},
-                                    {"outstayed", "short leases", true, true, false, true},
-                                    {"blind", "and no version", true, true, true, true},
-                                    {NULL, NULL, false, false, false, false}};
+const struct mode modes_versioned[] = {{"versioned", "with lock", true, true, false, false},
+                                       {"outstayed", "short leases", true, true, false, true},
+                                       {"blind", "and no version", true, true, true, true},
+                                       {NULL, NULL, false, false, false, false}};
 
-static const struct mode *mode_look(const struct mode *list, const char *word)
+static const struct mode *mode_lookup(const struct mode *list, const char *name)
 {
-    for (; list->word != NULL; list++)
-        if (strcmp(list->word, word) == 0)
+    for (; list->name != NULL; list++)
+        if (strcmp(list->name, name) == 0)
             return list;
     return NULL;
 }
 
-const struct mode *mode_find(const char *word)
+const struct mode *mode_find(const char *name)
 {
-    const struct mode *mode = mode_look(modes_fenced, word);
+    const struct mode *mode = mode_lookup(modes_fenced, name);
     if (mode == NULL)
-        mode = mode_look(modes_booked, word);
+        mode = mode_lookup(modes_versioned, name);
     if (mode == NULL)
-        die("there is no mode '%s'", word);
+        die("there is no mode '%s'", name);
     return mode;
 }
 
@@ -47,16 +47,16 @@ void run_path(char path[PATH_MAX], const char *folder, const char *file)
         die("the name of the folder is too long: %s", folder);
 }
 
-bool run_is_booked(void)
+bool run_is_single_db(void)
 {
     return db_is_server(getenv("HOLDFAST_STORE"));
 }
 
-void run_place(char place[PATH_MAX], const char *folder, const char *file)
+void run_location(char location[PATH_MAX], const char *folder, const char *file)
 {
-    if (!run_is_booked())
-        run_path(place, folder, file);
-    else if (snprintf(place, PATH_MAX, "%s", getenv("HOLDFAST_STORE")) >= PATH_MAX)
+    if (!run_is_single_db())
+        run_path(location, folder, file);
+    else if (snprintf(location, PATH_MAX, "%s", getenv("HOLDFAST_STORE")) >= PATH_MAX)
         die("the store's URL is too long");
 }
 
@@ -83,15 +83,15 @@ void run_open(struct run *run, const char *folder, const char *input, const stru
     requests_read(&run->requests, input);
     run_path(path, folder, "shared");
     run->shared = shared_open(path);
-    run_place(path, folder, "orders.db");
+    run_location(path, folder, "orders.db");
     run->job.orders = orders_open(path);
-    run_place(path, folder, "ledger.db");
+    run_location(path, folder, "ledger.db");
     run->job.ledger = ledger_open(path, LEDGER_DELAY_US);
     run->job.client = mode->locked ? run_client() : NULL;
-    run->job.booked = mode->booked;
+    run->job.single_db = mode->single_db;
     run->job.any_version = mode->any_version;
-    run->job.lease_ms = mode->outstayed ? SHORT_LEASE_MS : 0;
-    run->job.slow_us = mode->outstayed ? SHORT_SLOW_US : 0;
+    run->job.lease_ms = mode->short_leases ? SHORT_LEASE_MS : 0;
+    run->job.slow_us = mode->short_leases ? SHORT_SLOW_US : 0;
     run->job.lost = run_count_lost;
     run->job.arg = run;
 }

@@ -17,17 +17,17 @@
 
 /* The configuration of a run. */
 struct mode {
-    const char *word;  /* argument for child processes */
+    const char *name;  /* argument for child processes */
     const char *title; /* column heading in the report */
     bool        locked;
-    bool        booked;      /* orders, charges and locks share a database, and the version guards writes */
-    bool        any_version; /* skip the version check */
-    bool        outstayed;   /* leases are so short that two workers often overlap */
+    bool        single_db;    /* orders, charges and locks share a database, and the version guards writes */
+    bool        any_version;  /* skip the version check */
+    bool        short_leases; /* leases are so short that two workers often overlap */
 };
 
 /* The last mode of each list is the control. A NULL name ends the list. */
-extern const struct mode modes_fenced[], modes_booked[];
-const struct mode       *mode_find(const char *word);
+extern const struct mode modes_fenced[], modes_versioned[];
+const struct mode       *mode_find(const char *name);
 
 /* The resources of one process. */
 struct run {
@@ -41,8 +41,8 @@ struct run {
 void run_path(char path[PATH_MAX], const char *folder, const char *file);
 
 /* Builds the location of a database: $HOLDFAST_STORE if that is a database server, otherwise a file of the run. */
-void run_place(char place[PATH_MAX], const char *folder, const char *file);
-bool run_is_booked(void);
+void run_location(char location[PATH_MAX], const char *folder, const char *file);
+bool run_is_single_db(void);
 
 void run_open(struct run *run, const char *folder, const char *input, const struct mode *mode);
 void run_close(struct run *run);

@@ -36,8 +36,8 @@ static void settle_at(const struct settlement *job, enum point point, const char
         job->at(point, order, job->arg);
 }
 
-static enum ledger_answer settle_charge(const struct settlement *job, hf_lock *lock, const char *order,
-                                        int64_t amount_cents, int64_t fence)
+static enum ledger_reply settle_charge(const struct settlement *job, hf_lock *lock, const char *order,
+                                       int64_t amount_cents, int64_t fence)
 {
     /* This check only saves work: the process may stall right after it. The fence is what stops a late charge. */
     if (lock != NULL && hf_left(lock) == 0)
@@ -46,83 +46,83 @@ static enum ledger_answer settle_charge(const struct settlement *job, hf_lock *l
     return ledger_charge(job->ledger, order, amount_cents, fence);
 }
 
-static enum answer settle_finish(const struct settlement *job, const char *order, int64_t fence, bool charged)
+static enum reply settle_finish(const struct settlement *job, const char *order, int64_t fence, bool charged)
 {
     settle_at(job, POINT_FINISH, order);
     if (!orders_finish(job->orders, order, fence, charged ? ORDER_SETTLED : ORDER_FAILED))
-        return ANSWER_LOST;
-    return charged ? ANSWER_SETTLED : ANSWER_DECLINED;
+        return REPLY_LOST;
+    return charged ? REPLY_SETTLED : REPLY_DECLINED;
 }
 
 /* A dead predecessor can leave only "settling" behind, because the charge and "settled" are one transaction. */
-static enum answer settle_booked(const struct settlement *job, hf_lock *lock, const char *order, int64_t amount_cents)
+static enum reply settle_versioned(const struct settlement *job, hf_lock *lock, const char *order, int64_t amount_cents)
 {
-    enum order_status  was;
-    enum ledger_answer money;
-    int64_t            version;
+    enum order_status was;
+    enum ledger_reply payment;
+    int64_t           version;
 
     settle_at(job, POINT_BEGIN, order);
     if (!orders_begin_version(job->orders, order, job->any_version, &version, &was))
-        return ANSWER_LOST;
+        return REPLY_LOST;
     if (was == ORDER_SETTLED || was == ORDER_FAILED)
-        return ANSWER_ALREADY;
+        return REPLY_ALREADY;
     settle_at(job, POINT_CHARGE, order);
-    ledger_travel(job->ledger);
+    ledger_delay(job->ledger);
     if (job->slow_us > 0 && rand() % SLOW_ONE_IN == 0)
         clock_sleep_us(job->slow_us);
     if (lock != NULL && job->lease_ms == 0 && hf_left(lock) == 0)
-        return ANSWER_LOST; /* only saves work; the version check provides the safety */
+        return REPLY_LOST; /* only saves work; the version check provides the safety */
     settle_at(job, POINT_FINISH, order);
-    if (!orders_charge(job->orders, order, amount_cents, version, &money))
-        return ANSWER_LOST;
-    return money == LEDGER_CHARGED ? ANSWER_SETTLED : ANSWER_DECLINED;
+    if (!orders_charge(job->orders, order, amount_cents, version, &payment))
+        return REPLY_LOST;
+    return payment == LEDGER_CHARGED ? REPLY_SETTLED : REPLY_DECLINED;
 }
 
-enum answer settle_fenced(const struct settlement *job, hf_lock *lock, const char *order, int64_t amount_cents,
-                          int64_t fence)
+enum reply settle_fenced(const struct settlement *job, hf_lock *lock, const char *order, int64_t amount_cents,
+                         int64_t fence)
 {
-    enum order_status  was;
-    enum ledger_answer money = LEDGER_NOTHING;
+    enum order_status was;
+    enum ledger_reply payment = LEDGER_NOTHING;
 
-    if (job->booked)
-        return settle_booked(job, lock, order, amount_cents);
+    if (job->single_db)
+        return settle_versioned(job, lock, order, amount_cents);
     settle_at(job, POINT_BEGIN, order);
     if (!orders_begin(job->orders, order, fence, &was))
-        return ANSWER_LOST;
+        return REPLY_LOST;
     if (was == ORDER_SETTLED || was == ORDER_FAILED)
-        return ANSWER_ALREADY;
+        return REPLY_ALREADY;
     if (was == ORDER_SETTLING) {
-        settle_at(job, POINT_ASK, order);
-        money = ledger_status(job->ledger, order, fence);
+        settle_at(job, POINT_QUERY, order);
+        payment = ledger_status(job->ledger, order, fence);
     }
-    if (money == LEDGER_NOTHING)
-        money = settle_charge(job, lock, order, amount_cents, fence);
-    if (money == LEDGER_REFUSED)
-        return ANSWER_LOST;
-    return settle_finish(job, order, fence, money == LEDGER_CHARGED);
+    if (payment == LEDGER_NOTHING)
+        payment = settle_charge(job, lock, order, amount_cents, fence);
+    if (payment == LEDGER_REFUSED)
+        return REPLY_LOST;
+    return settle_finish(job, order, fence, payment == LEDGER_CHARGED);
 }
 
-static enum answer settle_locked(const struct settlement *job, hf_lock *lock, const char *order, int64_t amount_cents,
-                                 int64_t wait_ms)
+static enum reply settle_locked(const struct settlement *job, hf_lock *lock, const char *order, int64_t amount_cents,
+                                int64_t wait_ms)
 {
     hf_grant grant;
     hf_error err;
     int      status = hf_acquire(lock, wait_ms, &grant, &err);
     if (status == HF_BUSY)
-        return ANSWER_PROCESSING;
+        return REPLY_PROCESSING;
     if (status == HF_EUNREACHABLE)
-        return ANSWER_UNREACHABLE;
+        return REPLY_UNREACHABLE;
     if (status != HF_OK)
         die("%s", err.text);
     if (grant.fence == 0)
         die("%s gives no fences, and this example is about them", hf_client_url(job->client));
 
-    enum answer answer = settle_fenced(job, lock, order, amount_cents, grant.fence);
+    enum reply reply = settle_fenced(job, lock, order, amount_cents, grant.fence);
     hf_release(lock, NULL); /* a late release does not matter: the order's row has decided the reply */
-    return answer;
+    return reply;
 }
 
-static enum answer settle_once(const struct settlement *job, const char *order, int64_t amount_cents, int64_t wait_ms)
+static enum reply settle_once(const struct settlement *job, const char *order, int64_t amount_cents, int64_t wait_ms)
 {
     if (job->client == NULL)
         return settle_fenced(job, NULL, order, amount_cents, 0);
@@ -133,21 +133,21 @@ static enum answer settle_once(const struct settlement *job, const char *order, 
     snprintf(name, sizeof name, "settle:%s", order);
     if (hf_mutex(&lock, job->client, name, HF_OPTIONS(.lease_ms = job->lease_ms), &err) != HF_OK)
         die("%s", err.text);
-    enum answer answer = settle_locked(job, lock, order, amount_cents, wait_ms);
+    enum reply reply = settle_locked(job, lock, order, amount_cents, wait_ms);
     hf_free(lock);
-    return answer;
+    return reply;
 }
 
-enum answer settle(const struct settlement *job, const char *order, int64_t amount_cents, int64_t wait_ms)
+enum reply settle(const struct settlement *job, const char *order, int64_t amount_cents, int64_t wait_ms)
 {
     for (int i = 0; i < TRIES; i++) {
-        enum answer answer = settle_once(job, order, amount_cents, wait_ms);
-        if (answer != ANSWER_LOST && answer != ANSWER_UNREACHABLE)
-            return answer;
-        if (answer == ANSWER_LOST && job->lost != NULL)
+        enum reply reply = settle_once(job, order, amount_cents, wait_ms);
+        if (reply != REPLY_LOST && reply != REPLY_UNREACHABLE)
+            return reply;
+        if (reply == REPLY_LOST && job->lost != NULL)
             job->lost(job->arg);
-        if (answer == ANSWER_UNREACHABLE)
+        if (reply == REPLY_UNREACHABLE)
             clock_sleep_us(PAUSE_MS * 1000);
     }
-    return ANSWER_GIVEN_UP;
+    return REPLY_GIVEN_UP;
 }

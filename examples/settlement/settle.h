@@ -8,21 +8,21 @@
 
 #include <holdfast.h>
 
-enum answer {
-    ANSWER_NONE,       /* no reply yet, or the worker died */
-    ANSWER_SETTLED,    /* settled by this request */
-    ANSWER_DECLINED,   /* the ledger declined this request's charge */
-    ANSWER_PROCESSING, /* another worker is settling the order */
-    ANSWER_ALREADY,    /* the order had already been settled or had failed */
-    ANSWER_GIVEN_UP,   /* the lock store was unreachable for a minute */
+enum reply {
+    REPLY_NONE,       /* no reply yet, or the worker died */
+    REPLY_SETTLED,    /* settled by this request */
+    REPLY_DECLINED,   /* the ledger declined this request's charge */
+    REPLY_PROCESSING, /* another worker is settling the order */
+    REPLY_ALREADY,    /* the order had already been settled or had failed */
+    REPLY_GIVEN_UP,   /* the lock store was unreachable for a minute */
 
     /* Internal results, after which settle() retries. */
-    ANSWER_LOST,       /* the lock was lost during the settlement */
-    ANSWER_UNREACHABLE /* the store did not answer */
+    REPLY_LOST,       /* the lock was lost during the settlement */
+    REPLY_UNREACHABLE /* the store did not answer */
 };
 
 /* The points before each step, at which a fault can be injected. */
-enum point { POINT_BEGIN, POINT_ASK, POINT_CHARGE, POINT_FINISH };
+enum point { POINT_BEGIN, POINT_QUERY, POINT_CHARGE, POINT_FINISH };
 
 struct settlement {
     hf_client     *client; /* NULL: no lock and no fence (the control run) */
@@ -33,7 +33,7 @@ struct settlement {
     void (*lost)(void *arg); /* called when a lock was lost; may be NULL */
 
     /* Orders and charges share a database, and the order's version replaces the fence. */
-    bool    booked;
+    bool    single_db;
     bool    any_version; /* skip the version check (the control run) */
     int64_t lease_ms;    /* a fixed lease that the worker never checks; 0: a renewed lease */
     int64_t slow_us;     /* extra duration of one charge in SLOW_ONE_IN */
@@ -42,10 +42,10 @@ struct settlement {
 #define SLOW_ONE_IN 12
 
 /* Settles an order, waiting at most wait_ms for its lock. Starts over if the lock is lost. */
-enum answer settle(const struct settlement *job, const char *order, int64_t amount_cents, int64_t wait_ms);
+enum reply settle(const struct settlement *job, const char *order, int64_t amount_cents, int64_t wait_ms);
 
 /* The steps under the lock, which the caller holds (NULL: no lock). Public for the interleaving test. */
-enum answer settle_fenced(const struct settlement *job, hf_lock *lock, const char *order, int64_t amount_cents,
-                          int64_t fence);
+enum reply settle_fenced(const struct settlement *job, hf_lock *lock, const char *order, int64_t amount_cents,
+                         int64_t fence);
 
 #endif

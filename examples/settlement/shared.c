@@ -56,16 +56,16 @@ int64_t shared_take(struct shared_state *shared)
     return index < shared->requests ? (int64_t)index : -1;
 }
 
-void shared_answer(struct shared_state *shared, int64_t index, enum answer answer)
+void shared_reply(struct shared_state *shared, int64_t index, enum reply reply)
 {
-    atomic_store(&shared->answers[index], (unsigned char)answer);
+    atomic_store(&shared->replies[index], (unsigned char)reply);
     atomic_fetch_add(&shared->answered, 1);
 }
 
-int64_t shared_count(const struct shared_state *shared, enum answer answer)
+int64_t shared_count(const struct shared_state *shared, enum reply reply)
 {
     int64_t count = 0;
     for (uint32_t i = 0; i < shared->requests; i++)
-        count += atomic_load(&shared->answers[i]) == answer;
+        count += atomic_load(&shared->replies[i]) == reply;
     return count;
 }

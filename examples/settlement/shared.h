@@ -31,7 +31,7 @@ struct shared_state {
     atomic_uint           swept; /* orders that a sweep finished */
     atomic_uint           lost;  /* locks lost during a settlement */
     struct fault          faults[FAULTS];
-    _Atomic unsigned char answers[]; /* enum reply, one per request */
+    _Atomic unsigned char replies[]; /* enum reply, one per request */
 };
 
 struct shared_state *shared_create(const char *path, uint32_t requests);
@@ -40,7 +40,7 @@ void                 shared_close(struct shared_state *shared);
 
 /* Assigns the next request to the caller. Returns its index, or -1 if none is left. */
 int64_t shared_take(struct shared_state *shared);
-void    shared_answer(struct shared_state *shared, int64_t index, enum answer answer);
-int64_t shared_count(const struct shared_state *shared, enum answer answer);
+void    shared_reply(struct shared_state *shared, int64_t index, enum reply reply);
+int64_t shared_count(const struct shared_state *shared, enum reply reply);
 
 #endif

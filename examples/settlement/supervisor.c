@@ -18,9 +18,9 @@
 #include <unistd.h>
 
 #define SWEEPERS 2
-#define LOOK_MS 20         /* polling interval */
-#define STOP_MOST_MS 20000 /* a stopped worker is resumed after this time at the latest */
-#define RUN_MOST_MS 180000 /* a run that takes longer has failed */
+#define POLL_MS 20        /* polling interval */
+#define STOP_MAX_MS 20000 /* a stopped worker is resumed after this time at the latest */
+#define RUN_MAX_MS 180000 /* a run that takes longer has failed */
 
 struct supervisor {
     const struct supervisor_options *options;
@@ -40,7 +40,7 @@ static void supervisor_interrupt(int number)
     interrupted = number;
 }
 
-/* Signals only set a flag; the loop sees it within LOOK_MS. */
+/* Signals only set a flag; the loop sees it within POLL_MS. */
 static void supervisor_catch(void)
 {
     struct sigaction action = {.sa_handler = supervisor_interrupt};
@@ -54,9 +54,9 @@ static void supervisor_create(struct supervisor *supervisor, const struct superv
     char path[PATH_MAX];
     *supervisor = (struct supervisor){.options = options, .started_ms = clock_ms()};
     requests_read(&supervisor->requests, options->input);
-    run_place(path, options->folder, "orders.db");
+    run_location(path, options->folder, "orders.db");
     supervisor->orders = orders_create(path, &supervisor->requests);
-    run_place(path, options->folder, "ledger.db");
+    run_location(path, options->folder, "ledger.db");
     ledger_close(ledger_create(path));
     run_path(path, options->folder, "shared");
     supervisor->shared = shared_create(path, (uint32_t)supervisor->requests.count);
@@ -67,7 +67,7 @@ static void supervisor_create(struct supervisor *supervisor, const struct superv
 static void supervisor_start(struct supervisor *supervisor, struct processes *processes, const char *role)
 {
     const char *const arguments[] = {role, supervisor->options->folder, supervisor->options->input,
-                                     supervisor->options->mode->word, NULL};
+                                     supervisor->options->mode->name, NULL};
     processes_start(processes, arguments);
 }
 
@@ -93,7 +93,7 @@ static void supervisor_stopped(struct supervisor *supervisor, struct process *pr
     int64_t       stopped_ms = clock_ms() - process->stopped_ms;
     if (fault == NULL || fault->kind != FAULT_STOP || stopped_ms < LEASE_MS + 500)
         return;
-    if (orders_status(supervisor->orders, fault->order) == ORDER_SETTLING && stopped_ms < STOP_MOST_MS)
+    if (orders_status(supervisor->orders, fault->order) == ORDER_SETTLING && stopped_ms < STOP_MAX_MS)
         return;
     atomic_store(&fault->over, true);
     progress_note(&supervisor->progress, "the worker stopped in the middle of order %s goes on after %.1f s",
@@ -101,7 +101,7 @@ static void supervisor_stopped(struct supervisor *supervisor, struct process *pr
     process_continue(process);
 }
 
-static void supervisor_look(struct supervisor *supervisor, struct processes *processes)
+static void supervisor_poll(struct supervisor *supervisor, struct processes *processes)
 {
     struct process *process;
     while ((process = processes_reap(processes)) != NULL)
@@ -115,13 +115,13 @@ static void supervisor_look(struct supervisor *supervisor, struct processes *pro
 static bool supervisor_wait(struct supervisor *supervisor, struct processes *processes)
 {
     while (processes_alive(processes) > 0) {
-        supervisor_look(supervisor, &supervisor->workers);
-        supervisor_look(supervisor, &supervisor->sweepers);
+        supervisor_poll(supervisor, &supervisor->workers);
+        supervisor_poll(supervisor, &supervisor->sweepers);
         progress_show(&supervisor->progress, atomic_load(&supervisor->shared->answered));
-        supervisor->broken |= clock_ms() - supervisor->started_ms > RUN_MOST_MS;
+        supervisor->broken |= clock_ms() - supervisor->started_ms > RUN_MAX_MS;
         if (interrupted || supervisor->broken)
             return false;
-        clock_sleep_us(LOOK_MS * 1000);
+        clock_sleep_us(POLL_MS * 1000);
     }
     return true;
 }
@@ -141,13 +141,13 @@ static void supervisor_work(struct supervisor *supervisor)
     progress_end(&supervisor->progress, atomic_load(&supervisor->shared->answered));
 }
 
-static void tally_books(struct tally *tally, const struct supervisor *supervisor)
+static void tally_databases(struct tally *tally, const struct supervisor *supervisor)
 {
     char path[PATH_MAX];
-    run_place(path, supervisor->options->folder, "ledger.db");
+    run_location(path, supervisor->options->folder, "ledger.db");
     struct ledger *ledger = ledger_open(path, 0);
     tally->charged = ledger_count_charged(ledger);
-    tally->refused_by_cards = ledger_count_declined(ledger);
+    tally->declined_orders = ledger_count_declined(ledger);
     tally->ledger_refusals = ledger_count_refused(ledger);
     tally->double_charges = ledger_count_double(ledger);
     tally->double_cents = ledger_cents_double(ledger);
@@ -163,12 +163,12 @@ static void tally_books(struct tally *tally, const struct supervisor *supervisor
 static void tally_shared(struct tally *tally, const struct shared_state *shared)
 {
     tally->requests = shared->requests;
-    tally->settled = shared_count(shared, ANSWER_SETTLED);
-    tally->declined = shared_count(shared, ANSWER_DECLINED);
-    tally->processing = shared_count(shared, ANSWER_PROCESSING);
-    tally->already = shared_count(shared, ANSWER_ALREADY);
-    tally->given_up = shared_count(shared, ANSWER_GIVEN_UP);
-    tally->unanswered = shared_count(shared, ANSWER_NONE);
+    tally->settled = shared_count(shared, REPLY_SETTLED);
+    tally->declined = shared_count(shared, REPLY_DECLINED);
+    tally->processing = shared_count(shared, REPLY_PROCESSING);
+    tally->already = shared_count(shared, REPLY_ALREADY);
+    tally->given_up = shared_count(shared, REPLY_GIVEN_UP);
+    tally->unanswered = shared_count(shared, REPLY_NONE);
     tally->swept = atomic_load(&shared->swept);
     tally->lost = atomic_load(&shared->lost);
     tally->killed = faults_count(shared, FAULT_KILL);
@@ -187,7 +187,7 @@ bool supervisor_run(const struct supervisor_options *options, struct tally *tall
 
     *tally = (struct tally){
         .took_ms = clock_ms() - supervisor.started_ms, .mode = options->mode, .broken = supervisor.broken};
-    tally_books(tally, &supervisor);
+    tally_databases(tally, &supervisor);
     tally_shared(tally, supervisor.shared);
     orders_close(supervisor.orders);
     shared_close(supervisor.shared);

@@ -15,8 +15,8 @@
 static void sweep_one(const struct unfinished *unfinished, void *arg)
 {
     struct run *run = arg;
-    enum answer answer = settle(&run->job, unfinished->order, unfinished->amount_cents, HF_NOWAIT);
-    if (answer == ANSWER_SETTLED || answer == ANSWER_DECLINED)
+    enum reply  reply = settle(&run->job, unfinished->order, unfinished->amount_cents, HF_NOWAIT);
+    if (reply == REPLY_SETTLED || reply == REPLY_DECLINED)
         atomic_fetch_add(&run->shared->swept, 1);
 }
 

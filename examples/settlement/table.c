@@ -15,7 +15,7 @@ struct text {
     size_t count;
 };
 
-static void *grown(void *list, size_t size)
+static void *xrealloc(void *list, size_t size)
 {
     list = realloc(list, size);
     if (list == NULL)
@@ -26,14 +26,14 @@ static void *grown(void *list, size_t size)
 static struct text text_load(const char *path)
 {
     struct text text = {NULL, 0};
-    size_t      room = 0, got;
+    size_t      capacity = 0, got;
     FILE       *file = fopen(path, "re");
     if (file == NULL)
         die("cannot read %s: %s", path, strerror(errno));
     do {
-        if (text.count == room)
-            text.bytes = grown(text.bytes, room = room * 2 + 4096);
-        got = fread(text.bytes + text.count, 1, room - text.count, file);
+        if (text.count == capacity)
+            text.bytes = xrealloc(text.bytes, capacity = capacity * 2 + 4096);
+        got = fread(text.bytes + text.count, 1, capacity - text.count, file);
         text.count += got;
     } while (got > 0);
     if (ferror(file))
@@ -57,14 +57,14 @@ static const char *utf16_of(const struct text *text)
 
 static void text_convert(struct text *text, const char *encoding, const char *path)
 {
-    size_t      room = text->count * 2, left = room, unread = text->count;
-    struct text utf8 = {grown(NULL, room), 0};
+    size_t      capacity = text->count * 2, left = capacity, unread = text->count;
+    struct text utf8 = {xrealloc(NULL, capacity), 0};
     char       *in = text->bytes, *out = utf8.bytes;
     iconv_t     converter = iconv_open("UTF-8", encoding);
     if (converter == (iconv_t)-1 || iconv(converter, &in, &unread, &out, &left) == (size_t)-1)
         die("%s: cannot be read as %s; save it as UTF-8", path, encoding);
     iconv_close(converter);
-    utf8.count = room - left;
+    utf8.count = capacity - left;
     free(text->bytes);
     *text = utf8;
 }
@@ -98,7 +98,7 @@ static void cell_add(void *bytes, size_t count, void *arg)
     size_t            before = strspn(cell, blanks);
     while (count > before && strchr(blanks, cell[count - 1]) != NULL)
         count--;
-    parse->row.cells = grown(parse->row.cells, (parse->row.count + 1) * sizeof *parse->row.cells);
+    parse->row.cells = xrealloc(parse->row.cells, (parse->row.count + 1) * sizeof *parse->row.cells);
     parse->row.cells[parse->row.count] = strndup(cell + before, count - before);
     if (parse->row.cells[parse->row.count++] == NULL)
         die("out of memory");
@@ -120,7 +120,7 @@ static void row_add(int end, void *arg)
     while (parse->row.count > 0 && *parse->row.cells[parse->row.count - 1] == '\0')
         free(parse->row.cells[--parse->row.count]);
     if (parse->row.count > 0) {
-        table->rows = grown(table->rows, (table->count + 1) * sizeof *table->rows);
+        table->rows = xrealloc(table->rows, (table->count + 1) * sizeof *table->rows);
         table->rows[table->count++] = parse->row;
     } else {
         row_free(&parse->row);

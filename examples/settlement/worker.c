@@ -6,7 +6,7 @@
 static void worker_at(enum point point, const char *order, void *arg)
 {
     struct run *run = arg;
-    faults_happen(run->shared, point, order);
+    faults_inject(run->shared, point, order);
 }
 
 void worker_run(struct run *run)
@@ -15,6 +15,6 @@ void worker_run(struct run *run)
     run->job.at = worker_at;
     while ((index = shared_take(run->shared)) >= 0) {
         const struct request *request = &run->requests.list[index];
-        shared_answer(run->shared, index, settle(&run->job, request->order, request->amount_cents, SETTLE_WAIT_MS));
+        shared_reply(run->shared, index, settle(&run->job, request->order, request->amount_cents, SETTLE_WAIT_MS));
     }
 }

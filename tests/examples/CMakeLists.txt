@@ -42,7 +42,7 @@ endif()
 
 # --- settlement ---
 if(TARGET settlement)
-  hf_test(NAME settlement-books SOURCES books.c LIBS settlement_parts)
+  hf_test(NAME settlement-databases SOURCES databases.c LIBS settlement_parts)
   hf_test(NAME settlement-interleavings SOURCES interleavings.c LIBS settlement_parts TIMEOUT 300)
   add_executable(print_requests print_requests.c)
   target_link_libraries(print_requests PRIVATE settlement_parts)
@@ -65,7 +65,7 @@ if(TARGET settlement)
     if(TARGET with_db AND ((db STREQUAL mysql AND MARIADB_FOUND) OR (db STREQUAL postgresql AND POSTGRES_FOUND)))
       hf_test_command(NAME settlement-demo-${db} TIMEOUT 180 ENV HF_REQUESTS=1500 HF_INPUT=${requests}
                       COMMAND with_db ${db} sh -c "\"$1\" \"$4\" && \"$2\" \"$3\" --store \"$4\"" sh
-                              $<TARGET_FILE:test_settlement-books> ${CMAKE_CURRENT_SOURCE_DIR}/run-demo
+                              $<TARGET_FILE:test_settlement-databases> ${CMAKE_CURRENT_SOURCE_DIR}/run-demo
                               $<TARGET_FILE:settlement> {})
     endif()
   endforeach()

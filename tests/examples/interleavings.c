@@ -37,7 +37,7 @@ struct worker {
     struct settlement job;
     int64_t           amount_cents, fence;
     char              order[24];
-    enum answer       answer;
+    enum reply        reply;
     bool              done;
     sem_t             go, stopped;
     pthread_t         thread;
@@ -61,7 +61,7 @@ static void *worker_main(void *arg)
         sem_wait(&worker->go);
         if (worker->order[0] == '\0')
             return NULL;
-        worker->answer = settle_fenced(&worker->job, NULL, worker->order, worker->amount_cents, worker->fence);
+        worker->reply = settle_fenced(&worker->job, NULL, worker->order, worker->amount_cents, worker->fence);
         worker->done = true;
         sem_post(&worker->stopped);
     }
@@ -73,13 +73,13 @@ static void worker_step(struct worker *worker)
     sem_wait(&worker->stopped);
 }
 
-struct stage {
+struct fixture {
     struct worker   workers[WORKERS];
     struct orders  *orders;
     struct ledger  *ledger;
     struct requests requests;
     int64_t         schedules, double_charges;
-    bool            fenced, booked, versioned;
+    bool            fenced, single_db, versioned;
 };
 
 static void path_of(char path[64], const char *file)
@@ -88,32 +88,32 @@ static void path_of(char path[64], const char *file)
 }
 
 /* One order per schedule, so that no schedule has to clean up after another. */
-static void stage_orders(struct stage *stage, size_t count, int64_t amount_cents)
+static void fixture_orders(struct fixture *fixture, size_t count, int64_t amount_cents)
 {
     char path[64];
     strcpy(folder, "interleavings-XXXXXX");
     assert_non_null(mkdtemp(folder));
-    stage->requests = (struct requests){calloc(count, sizeof(struct request)), count};
+    fixture->requests = (struct requests){calloc(count, sizeof(struct request)), count};
     for (size_t i = 0; i < count; i++) {
-        snprintf(stage->requests.list[i].order, sizeof stage->requests.list[i].order, "%zu", i);
-        stage->requests.list[i].amount_cents = amount_cents;
+        snprintf(fixture->requests.list[i].order, sizeof fixture->requests.list[i].order, "%zu", i);
+        fixture->requests.list[i].amount_cents = amount_cents;
     }
     path_of(path, "orders.db");
-    stage->orders = orders_create(path, &stage->requests);
-    path_of(path, stage->booked ? "orders.db" : "ledger.db");
-    stage->ledger = ledger_create(path);
+    fixture->orders = orders_create(path, &fixture->requests);
+    path_of(path, fixture->single_db ? "orders.db" : "ledger.db");
+    fixture->ledger = ledger_create(path);
 }
 
-static void stage_workers(struct stage *stage)
+static void fixture_workers(struct fixture *fixture)
 {
     char path[64];
     for (int i = 0; i < WORKERS; i++) {
-        struct worker *worker = &stage->workers[i];
+        struct worker *worker = &fixture->workers[i];
         path_of(path, "orders.db");
         worker->job = (struct settlement){.orders = orders_open(path), .at = worker_at, .arg = worker};
-        path_of(path, stage->booked ? "orders.db" : "ledger.db");
-        worker->job.booked = stage->booked;
-        worker->job.any_version = !stage->versioned;
+        path_of(path, fixture->single_db ? "orders.db" : "ledger.db");
+        worker->job.single_db = fixture->single_db;
+        worker->job.any_version = !fixture->versioned;
         worker->job.ledger = ledger_open(path, 0);
         sem_init(&worker->go, 0, 0);
         sem_init(&worker->stopped, 0, 0);
@@ -121,21 +121,21 @@ static void stage_workers(struct stage *stage)
     }
 }
 
-static void stage_strike(struct stage *stage)
+static void fixture_close(struct fixture *fixture)
 {
     static const char *files[] = {"orders.db",     "ledger.db",     "orders.db-wal",
                                   "orders.db-shm", "ledger.db-wal", "ledger.db-shm"};
     for (int i = 0; i < WORKERS; i++) {
-        struct worker *worker = &stage->workers[i];
+        struct worker *worker = &fixture->workers[i];
         worker->order[0] = '\0';
         sem_post(&worker->go);
         pthread_join(worker->thread, NULL);
         orders_close(worker->job.orders);
         ledger_close(worker->job.ledger);
     }
-    orders_close(stage->orders);
-    ledger_close(stage->ledger);
-    requests_free(&stage->requests);
+    orders_close(fixture->orders);
+    ledger_close(fixture->ledger);
+    requests_free(&fixture->requests);
     for (size_t i = 0; i < sizeof files / sizeof *files; i++) {
         char path[64];
         path_of(path, files[i]);
@@ -144,38 +144,38 @@ static void stage_strike(struct stage *stage)
     rmdir(folder);
 }
 
-static void stage_enter(struct stage *stage, const char *order)
+static void fixture_begin(struct fixture *fixture, const char *order)
 {
     for (int i = 0; i < WORKERS; i++) {
-        struct worker *worker = &stage->workers[i];
-        worker->fence = stage->fenced ? 1000 + i : 0;
-        worker->amount_cents = stage->requests.list[0].amount_cents;
+        struct worker *worker = &fixture->workers[i];
+        worker->fence = fixture->fenced ? 1000 + i : 0;
+        worker->amount_cents = fixture->requests.list[0].amount_cents;
         worker->done = false;
-        worker->answer = ANSWER_NONE;
+        worker->reply = REPLY_NONE;
         strcpy(worker->order, order);
         worker_step(worker); /* runs up to POINT_BEGIN */
     }
 }
 
 /* Returns the unfinished worker with this index, or NULL if there are fewer. */
-static struct worker *stage_choose(struct stage *stage, int number)
+static struct worker *fixture_choose(struct fixture *fixture, int number)
 {
     for (int i = 0; i < WORKERS; i++)
-        if (!stage->workers[i].done && number-- == 0)
-            return &stage->workers[i];
+        if (!fixture->workers[i].done && number-- == 0)
+            return &fixture->workers[i];
     return NULL;
 }
 
 /* A schedule lists which unfinished worker takes each step. After the `given` choices, the first one always does.
  * Runs the schedule, records all choices and returns their number. */
-static int stage_play(struct stage *stage, int choices[], int given)
+static int fixture_run_schedule(struct fixture *fixture, int choices[], int given)
 {
     int            length = 0;
     struct worker *worker;
     for (;; length++) {
         if (length >= given)
             choices[length] = 0;
-        worker = stage_choose(stage, choices[length]);
+        worker = fixture_choose(fixture, choices[length]);
         if (worker == NULL)
             return length;
         worker_step(worker);
@@ -183,7 +183,7 @@ static int stage_play(struct stage *stage, int choices[], int given)
 }
 
 /* Advances to the next schedule: increments the last choice that can be incremented, and drops those after it. An
- * impossible choice ends its run early (stage_finish), and that run is not counted. Returns the new length, or 0
+ * impossible choice ends its run early (fixture_finish), and that run is not counted. Returns the new length, or 0
  * after the last schedule. */
 static int choices_next(int choices[], int length)
 {
@@ -194,93 +194,93 @@ static int choices_next(int choices[], int length)
     return length;
 }
 
-static bool stage_finish(struct stage *stage)
+static bool fixture_finish(struct fixture *fixture)
 {
-    bool complete = stage_choose(stage, 0) == NULL;
-    for (struct worker *worker; (worker = stage_choose(stage, 0)) != NULL;)
+    bool complete = fixture_choose(fixture, 0) == NULL;
+    for (struct worker *worker; (worker = fixture_choose(fixture, 0)) != NULL;)
         worker_step(worker);
     return complete;
 }
 
-static void stage_check(struct stage *stage, const char *order, enum order_status end)
+static void fixture_check(struct fixture *fixture, const char *order, enum order_status end)
 {
-    int64_t charges = ledger_charges(stage->ledger, order);
-    stage->schedules++;
-    stage->double_charges += charges > 1;
-    if (!stage->fenced && !stage->versioned)
+    int64_t charges = ledger_charges(fixture->ledger, order);
+    fixture->schedules++;
+    fixture->double_charges += charges > 1;
+    if (!fixture->fenced && !fixture->versioned)
         return;
     assert_int_equal(charges, end == ORDER_SETTLED ? 1 : 0);
-    assert_int_equal(orders_status(stage->orders, order), end);
-    if (stage->fenced) /* the highest fence must never be refused */
-        assert_int_not_equal(stage->workers[WORKERS - 1].answer, ANSWER_LOST);
+    assert_int_equal(orders_status(fixture->orders, order), end);
+    if (fixture->fenced) /* the highest fence must never be refused */
+        assert_int_not_equal(fixture->workers[WORKERS - 1].reply, REPLY_LOST);
 }
 
-static void stage_run(struct stage *stage, int64_t amount_cents, enum order_status end)
+static void fixture_run(struct fixture *fixture, int64_t amount_cents, enum order_status end)
 {
     int choices[WORKERS * STEPS + 1], length = 0;
-    stage_orders(stage, ORDERS, amount_cents);
-    stage_workers(stage);
+    fixture_orders(fixture, ORDERS, amount_cents);
+    fixture_workers(fixture);
     for (size_t i = 0; i < ORDERS && (i == 0 || length > 0); i++) {
-        const char *order = stage->requests.list[i].order;
-        stage_enter(stage, order);
-        length = stage_play(stage, choices, length);
-        if (stage_finish(stage))
-            stage_check(stage, order, end);
+        const char *order = fixture->requests.list[i].order;
+        fixture_begin(fixture, order);
+        length = fixture_run_schedule(fixture, choices, length);
+        if (fixture_finish(fixture))
+            fixture_check(fixture, order, end);
         length = choices_next(choices, length);
     }
-    print_message("%lld orders of steps, %lld with a double charge\n", (long long)stage->schedules,
-                  (long long)stage->double_charges);
-    if (stage->fenced)
-        assert_int_equal(stage->schedules, SCHEDULES);
+    print_message("%lld interleavings, %lld with a double charge\n", (long long)fixture->schedules,
+                  (long long)fixture->double_charges);
+    if (fixture->fenced)
+        assert_int_equal(fixture->schedules, SCHEDULES);
 }
 
-static void charged_once_in_every_order_of_steps(void **state)
+static void charged_once_in_every_interleaving(void **state)
 {
-    struct stage stage = {.fenced = true};
+    struct fixture fixture = {.fenced = true};
     (void)state;
-    stage_run(&stage, 1000, ORDER_SETTLED);
-    stage_strike(&stage);
+    fixture_run(&fixture, 1000, ORDER_SETTLED);
+    fixture_close(&fixture);
 }
 
-static void declined_in_every_order_of_steps(void **state)
+static void declined_in_every_interleaving(void **state)
 {
-    struct stage stage = {.fenced = true};
+    struct fixture fixture = {.fenced = true};
     (void)state;
-    stage_run(&stage, LEDGER_MOST_CENTS + 1, ORDER_FAILED);
-    stage_strike(&stage);
+    fixture_run(&fixture, LEDGER_MAX_CENTS + 1, ORDER_FAILED);
+    fixture_close(&fixture);
 }
 
 static void charged_once_by_versions(void **state)
 {
-    struct stage stage = {.booked = true, .versioned = true};
+    struct fixture fixture = {.single_db = true, .versioned = true};
     (void)state;
-    stage_run(&stage, 1000, ORDER_SETTLED);
-    stage_strike(&stage);
+    fixture_run(&fixture, 1000, ORDER_SETTLED);
+    fixture_close(&fixture);
 }
 
 static void without_versions_it_charges_twice(void **state)
 {
-    struct stage stage = {.booked = true};
+    struct fixture fixture = {.single_db = true};
     (void)state;
-    stage_run(&stage, 1000, ORDER_SETTLED);
-    assert_true(stage.double_charges > 0);
-    stage_strike(&stage);
+    fixture_run(&fixture, 1000, ORDER_SETTLED);
+    assert_true(fixture.double_charges > 0);
+    fixture_close(&fixture);
 }
 
 static void without_fences_it_charges_twice(void **state)
 {
-    struct stage stage = {.fenced = false};
+    struct fixture fixture = {.fenced = false};
     (void)state;
-    stage_run(&stage, 1000, ORDER_SETTLED);
-    assert_true(stage.double_charges > 0);
-    stage_strike(&stage);
+    fixture_run(&fixture, 1000, ORDER_SETTLED);
+    assert_true(fixture.double_charges > 0);
+    fixture_close(&fixture);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(charged_once_in_every_order_of_steps), cmocka_unit_test(declined_in_every_order_of_steps),
-        cmocka_unit_test(without_fences_it_charges_twice),      cmocka_unit_test(charged_once_by_versions),
+        cmocka_unit_test(charged_once_in_every_interleaving), cmocka_unit_test(declined_in_every_interleaving),
+        cmocka_unit_test(without_fences_it_charges_twice),    cmocka_unit_test(charged_once_by_versions),
         cmocka_unit_test(without_versions_it_charges_twice),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -23,51 +23,51 @@
 
 static const char *server; /* NULL: files */
 
-struct books {
+struct fixture {
     char           folder[32], orders_path[256], ledger_path[256];
     struct orders *orders;
     struct ledger *ledger;
 };
 
-static int books_open(void **state)
+static int fixture_open(void **state)
 {
     struct request  list[] = {{.order = "1", .amount_cents = 500},
-                              {.order = "2", .amount_cents = LEDGER_MOST_CENTS + 1},
+                              {.order = "2", .amount_cents = LEDGER_MAX_CENTS + 1},
                               {.order = "1", .amount_cents = 500}};
     struct requests requests = {list, 3};
-    struct books   *books = calloc(1, sizeof *books);
-    strcpy(books->folder, "books-XXXXXX");
-    if (mkdtemp(books->folder) == NULL)
+    struct fixture *fixture = calloc(1, sizeof *fixture);
+    strcpy(fixture->folder, "databases-XXXXXX");
+    if (mkdtemp(fixture->folder) == NULL)
         return -1;
-    snprintf(books->orders_path, sizeof books->orders_path, "%s/both.db", books->folder);
+    snprintf(fixture->orders_path, sizeof fixture->orders_path, "%s/both.db", fixture->folder);
     if (server != NULL)
-        snprintf(books->orders_path, sizeof books->orders_path, "%s", server);
-    strcpy(books->ledger_path, books->orders_path);
-    books->orders = orders_create(books->orders_path, &requests);
-    books->ledger = ledger_create(books->ledger_path);
-    *state = books;
+        snprintf(fixture->orders_path, sizeof fixture->orders_path, "%s", server);
+    strcpy(fixture->ledger_path, fixture->orders_path);
+    fixture->orders = orders_create(fixture->orders_path, &requests);
+    fixture->ledger = ledger_create(fixture->ledger_path);
+    *state = fixture;
     return 0;
 }
 
-static int books_close(void **state)
+static int fixture_close(void **state)
 {
-    struct books *books = *state;
-    orders_close(books->orders);
-    ledger_close(books->ledger);
+    struct fixture *fixture = *state;
+    orders_close(fixture->orders);
+    ledger_close(fixture->ledger);
     if (server != NULL) {
         orders_remove(server);
         ledger_remove(server);
     } else {
-        unlink(books->orders_path);
+        unlink(fixture->orders_path);
     }
-    rmdir(books->folder);
-    free(books);
+    rmdir(fixture->folder);
+    free(fixture);
     return 0;
 }
 
-static void ledger_charges_as_often_as_asked(void **state)
+static void ledger_does_not_deduplicate_charges(void **state)
 {
-    struct ledger *ledger = ((struct books *)*state)->ledger;
+    struct ledger *ledger = ((struct fixture *)*state)->ledger;
     assert_int_equal(ledger_status(ledger, "1", 5), LEDGER_NOTHING);
     assert_int_equal(ledger_charge(ledger, "1", 500, 5), LEDGER_CHARGED);
     assert_int_equal(ledger_status(ledger, "1", 5), LEDGER_CHARGED);
@@ -82,7 +82,7 @@ static void ledger_charges_as_often_as_asked(void **state)
 
 static void ledger_refuses_a_lower_fence(void **state)
 {
-    struct ledger *ledger = ((struct books *)*state)->ledger;
+    struct ledger *ledger = ((struct fixture *)*state)->ledger;
     assert_int_equal(ledger_charge(ledger, "1", 500, 7), LEDGER_CHARGED);
     assert_int_equal(ledger_charge(ledger, "1", 500, 6), LEDGER_REFUSED);
     assert_int_equal(ledger_status(ledger, "1", 6), LEDGER_REFUSED);
@@ -93,33 +93,33 @@ static void ledger_refuses_a_lower_fence(void **state)
 
 static void ledger_status_raises_the_fence(void **state)
 {
-    struct ledger *ledger = ((struct books *)*state)->ledger;
+    struct ledger *ledger = ((struct fixture *)*state)->ledger;
     assert_int_equal(ledger_status(ledger, "1", 9), LEDGER_NOTHING);
     assert_int_equal(ledger_charge(ledger, "1", 500, 8), LEDGER_REFUSED);
     assert_int_equal(ledger_charges(ledger, "1"), 0);
 }
 
-static void ledger_declines(void **state)
+static void ledger_declines_amounts_above_its_limit(void **state)
 {
-    struct ledger *ledger = ((struct books *)*state)->ledger;
-    assert_int_equal(ledger_charge(ledger, "2", LEDGER_MOST_CENTS + 1, 1), LEDGER_DECLINED);
+    struct ledger *ledger = ((struct fixture *)*state)->ledger;
+    assert_int_equal(ledger_charge(ledger, "2", LEDGER_MAX_CENTS + 1, 1), LEDGER_DECLINED);
     assert_int_equal(ledger_status(ledger, "2", 1), LEDGER_DECLINED);
     assert_int_equal(ledger_charges(ledger, "2"), 0);
-    assert_int_equal(ledger_charge(ledger, "1", LEDGER_MOST_CENTS, 1), LEDGER_CHARGED);
+    assert_int_equal(ledger_charge(ledger, "1", LEDGER_MAX_CENTS, 1), LEDGER_CHARGED);
     assert_int_equal(ledger_count_declined(ledger), 1);
 }
 
 static void ledger_without_fences_refuses_nothing(void **state)
 {
-    struct ledger *ledger = ((struct books *)*state)->ledger;
+    struct ledger *ledger = ((struct fixture *)*state)->ledger;
     assert_int_equal(ledger_charge(ledger, "1", 500, 0), LEDGER_CHARGED);
     assert_int_equal(ledger_charge(ledger, "1", 500, 0), LEDGER_CHARGED);
     assert_int_equal(ledger_count_double(ledger), 1);
 }
 
-static void orders_keep_the_fence(void **state)
+static void orders_refuse_a_stale_fence(void **state)
 {
-    struct orders    *orders = ((struct books *)*state)->orders;
+    struct orders    *orders = ((struct fixture *)*state)->orders;
     enum order_status was;
     assert_true(orders_begin(orders, "1", 5, &was));
     assert_int_equal(was, ORDER_OPEN);
@@ -133,9 +133,9 @@ static void orders_keep_the_fence(void **state)
     assert_int_equal(orders_count_refused(orders), 2);
 }
 
-static void orders_begin_leaves_the_finished(void **state)
+static void begin_leaves_a_finished_order_unchanged(void **state)
 {
-    struct orders    *orders = ((struct books *)*state)->orders;
+    struct orders    *orders = ((struct fixture *)*state)->orders;
     enum order_status was;
     assert_true(orders_begin(orders, "1", 5, &was));
     assert_true(orders_finish(orders, "1", 5, ORDER_SETTLED));
@@ -149,13 +149,13 @@ static void orders_begin_leaves_the_finished(void **state)
 static void unfinished_note(const struct unfinished *unfinished, void *arg)
 {
     assert_string_equal(unfinished->order, "2");
-    assert_int_equal(unfinished->amount_cents, LEDGER_MOST_CENTS + 1);
+    assert_int_equal(unfinished->amount_cents, LEDGER_MAX_CENTS + 1);
     ++*(int *)arg;
 }
 
-static void orders_each_settling_finds_the_old(void **state)
+static void settling_orders_are_selected_by_age(void **state)
 {
-    struct orders    *orders = ((struct books *)*state)->orders;
+    struct orders    *orders = ((struct fixture *)*state)->orders;
     enum order_status was;
     int               seen = 0;
     assert_true(orders_begin(orders, "2", 5, &was));
@@ -166,74 +166,74 @@ static void orders_each_settling_finds_the_old(void **state)
 }
 
 /* Only the worker with the current version can charge. A refused charge leaves no ledger entry. */
-static void orders_keep_the_version(void **state)
+static void orders_refuse_a_stale_version(void **state)
 {
-    struct books      *books = *state;
-    enum order_status  was;
-    enum ledger_answer money;
-    int64_t            first, second;
-    assert_true(orders_begin_version(books->orders, "1", false, &first, &was));
+    struct fixture   *fixture = *state;
+    enum order_status was;
+    enum ledger_reply payment;
+    int64_t           first, second;
+    assert_true(orders_begin_version(fixture->orders, "1", false, &first, &was));
     assert_int_equal(was, ORDER_OPEN);
-    assert_int_equal(orders_status(books->orders, "1"), ORDER_SETTLING);
-    assert_true(orders_begin_version(books->orders, "1", false, &second, &was));
+    assert_int_equal(orders_status(fixture->orders, "1"), ORDER_SETTLING);
+    assert_true(orders_begin_version(fixture->orders, "1", false, &second, &was));
     assert_int_equal(was, ORDER_SETTLING);
     assert_true(second > first);
-    assert_false(orders_charge(books->orders, "1", 500, first, &money));
-    assert_int_equal(ledger_charges(books->ledger, "1"), 0);
-    assert_true(orders_charge(books->orders, "1", 500, second, &money));
-    assert_int_equal(money, LEDGER_CHARGED);
-    assert_false(orders_charge(books->orders, "1", 500, second, &money));
-    assert_false(orders_charge(books->orders, "1", 500, first, &money));
-    assert_int_equal(ledger_charges(books->ledger, "1"), 1);
-    assert_int_equal(orders_status(books->orders, "1"), ORDER_SETTLED);
-    assert_int_equal(orders_count_refused(books->orders), 3);
-    assert_true(orders_begin_version(books->orders, "1", false, &first, &was));
+    assert_false(orders_charge(fixture->orders, "1", 500, first, &payment));
+    assert_int_equal(ledger_charges(fixture->ledger, "1"), 0);
+    assert_true(orders_charge(fixture->orders, "1", 500, second, &payment));
+    assert_int_equal(payment, LEDGER_CHARGED);
+    assert_false(orders_charge(fixture->orders, "1", 500, second, &payment));
+    assert_false(orders_charge(fixture->orders, "1", 500, first, &payment));
+    assert_int_equal(ledger_charges(fixture->ledger, "1"), 1);
+    assert_int_equal(orders_status(fixture->orders, "1"), ORDER_SETTLED);
+    assert_int_equal(orders_count_refused(fixture->orders), 3);
+    assert_true(orders_begin_version(fixture->orders, "1", false, &first, &was));
     assert_int_equal(was, ORDER_SETTLED);
-    assert_int_equal(ledger_count_disagreeing(books->ledger, books->orders), 0);
+    assert_int_equal(ledger_count_disagreeing(fixture->ledger, fixture->orders), 0);
 }
 
 /* The demo's control run relies on this double charge. */
 static void orders_without_the_version_refuse_nothing(void **state)
 {
-    struct books      *books = *state;
-    enum order_status  was;
-    enum ledger_answer money;
-    int64_t            first, second;
-    assert_true(orders_begin_version(books->orders, "1", true, &first, &was));
-    assert_true(orders_begin_version(books->orders, "1", true, &second, &was));
-    assert_true(orders_charge(books->orders, "1", 500, first, &money));
-    assert_true(orders_charge(books->orders, "1", 500, second, &money));
-    assert_int_equal(ledger_count_double(books->ledger), 1);
-}
-
-static void auditor_finds_what_disagrees(void **state)
-{
-    struct books     *books = *state;
+    struct fixture   *fixture = *state;
     enum order_status was;
-    assert_true(orders_begin(books->orders, "1", 5, &was));
-    assert_int_equal(ledger_charge(books->ledger, "1", 500, 5), LEDGER_CHARGED);
-    assert_int_equal(ledger_count_disagreeing(books->ledger, books->orders), 1);
-    assert_true(orders_finish(books->orders, "1", 5, ORDER_SETTLED));
-    assert_int_equal(ledger_count_disagreeing(books->ledger, books->orders), 0);
-    assert_true(orders_finish(books->orders, "2", 5, ORDER_FAILED));
-    assert_int_equal(ledger_count_disagreeing(books->ledger, books->orders), 1);
+    enum ledger_reply payment;
+    int64_t           first, second;
+    assert_true(orders_begin_version(fixture->orders, "1", true, &first, &was));
+    assert_true(orders_begin_version(fixture->orders, "1", true, &second, &was));
+    assert_true(orders_charge(fixture->orders, "1", 500, first, &payment));
+    assert_true(orders_charge(fixture->orders, "1", 500, second, &payment));
+    assert_int_equal(ledger_count_double(fixture->ledger), 1);
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, books_open, books_close)
+static void audit_finds_mismatches_between_orders_and_ledger(void **state)
+{
+    struct fixture   *fixture = *state;
+    enum order_status was;
+    assert_true(orders_begin(fixture->orders, "1", 5, &was));
+    assert_int_equal(ledger_charge(fixture->ledger, "1", 500, 5), LEDGER_CHARGED);
+    assert_int_equal(ledger_count_disagreeing(fixture->ledger, fixture->orders), 1);
+    assert_true(orders_finish(fixture->orders, "1", 5, ORDER_SETTLED));
+    assert_int_equal(ledger_count_disagreeing(fixture->ledger, fixture->orders), 0);
+    assert_true(orders_finish(fixture->orders, "2", 5, ORDER_FAILED));
+    assert_int_equal(ledger_count_disagreeing(fixture->ledger, fixture->orders), 1);
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, fixture_open, fixture_close)
 
 int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
-        TEST(ledger_charges_as_often_as_asked),
+        TEST(ledger_does_not_deduplicate_charges),
         TEST(ledger_refuses_a_lower_fence),
         TEST(ledger_status_raises_the_fence),
-        TEST(ledger_declines),
+        TEST(ledger_declines_amounts_above_its_limit),
         TEST(ledger_without_fences_refuses_nothing),
-        TEST(orders_keep_the_fence),
-        TEST(orders_begin_leaves_the_finished),
-        TEST(orders_each_settling_finds_the_old),
-        TEST(auditor_finds_what_disagrees),
-        TEST(orders_keep_the_version),
+        TEST(orders_refuse_a_stale_fence),
+        TEST(begin_leaves_a_finished_order_unchanged),
+        TEST(settling_orders_are_selected_by_age),
+        TEST(audit_finds_mismatches_between_orders_and_ledger),
+        TEST(orders_refuse_a_stale_version),
         TEST(orders_without_the_version_refuse_nothing),
     };
     server = argc > 1 ? argv[1] : NULL;
