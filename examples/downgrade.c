@@ -21,13 +21,13 @@ int main(int argc, char *argv[])
     CHECK(hf_writer(&other_writer, other_client, "price-list", NULL, &err));
 
     CHECK(hf_acquire(writer, 3000, NULL, &err));
-    printf("we write; another reader: %s\n", hf_status_name(hf_acquire(other_reader, HF_NOWAIT, NULL, &err)));
+    printf("write lock held; another reader: %s\n", hf_status_name(hf_acquire(other_reader, HF_NOWAIT, NULL, &err)));
 
     CHECK(hf_acquire(reader, HF_NOWAIT, NULL, &err));
     CHECK(hf_release(writer, &err));
     EXPECT(hf_acquire(other_writer, HF_NOWAIT, NULL, &err) == HF_BUSY);
     CHECK(hf_acquire(other_reader, 3000, NULL, &err));
-    printf("downgraded: other readers are in, other writers are not\n");
+    printf("downgraded: other readers can acquire, other writers cannot\n");
 
     int status = hf_acquire(writer, HF_FOREVER, NULL, &err);
     EXPECT(status == HF_WOULD_DEADLOCK);
@@ -36,7 +36,7 @@ int main(int argc, char *argv[])
     CHECK(hf_release(reader, &err));
     CHECK(hf_release(other_reader, &err));
     CHECK(hf_acquire(other_writer, 3000, NULL, &err));
-    printf("both readers left: the other writer is in\n");
+    printf("both readers released: the other writer acquired\n");
     CHECK(hf_release(other_writer, &err));
 
     hf_free(reader);

@@ -92,7 +92,7 @@ int main(int argc, char *argv[])
                 ticks += more;
         jobs_finish();
     }
-    printf("%d jobs had their turn on one thread; the timer ticked %" PRIu64 " times meanwhile\n", ran, ticks);
+    printf("%d jobs ran on one thread; the timer ticked %" PRIu64 " times meanwhile\n", ran, ticks);
     EXPECT(ran == JOBS);
 
     EXPECT(hf_epoll_remove(epoll_fd, client) == HF_OK);

@@ -26,7 +26,7 @@ static inline void expect(bool condition, const char *what)
 {
     if (condition)
         return;
-    fprintf(stderr, "not true: %s\n", what);
+    fprintf(stderr, "assertion failed: %s\n", what);
     exit(1);
 }
 

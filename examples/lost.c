@@ -55,14 +55,14 @@ int main(int argc, char *argv[])
 
     EXPECT(file_write(&file, "by the second holder", other_grant.fence));
     bool late = file_write(&file, "by the first holder, too late", grant.fence);
-    printf("the late write was %s; the file was written %s\n", late ? "taken" : "refused", file.text);
+    printf("the late write was %s; the file was written %s\n", late ? "accepted" : "refused", file.text);
     EXPECT(!late);
 
     for (int i = 0; i < 500 && !atomic_load(&loss_reported); i++)
         usleep(10000);
     EXPECT(atomic_load(&loss_reported));
     int status = hf_release(lock, &err);
-    printf("first: release says %s\n", hf_status_name(status));
+    printf("first: release returned %s\n", hf_status_name(status));
     EXPECT(status == HF_LOST);
     EXPECT(hf_left(other_lock) > 0);
     CHECK(hf_release(other_lock, &err));

@@ -18,7 +18,7 @@ int main(int argc, char *argv[])
     if (status == HF_OK)
         status = hf_acquire(lock, 3000, &grant, &err);
     if (status == HF_OK) {
-        printf("nightly/report is ours, with fence %lld\n", (long long)grant.fence);
+        printf("acquired nightly/report with fence %lld\n", (long long)grant.fence);
         status = hf_release(lock, &err);
     }
     if (status != HF_OK)

@@ -71,7 +71,7 @@ int main(int argc, char *argv[])
     for (int i = 0; i < JOBS; i++)
         job_start(&jobs[i], client, loop, i % NAMES);
     uv_run(loop, UV_RUN_DEFAULT);
-    printf("%d jobs had their turn in one loop\n", done);
+    printf("%d jobs ran in one loop\n", done);
     EXPECT(done == JOBS && adapter.error == 0);
 
     for (int i = 0; i < JOBS; i++)

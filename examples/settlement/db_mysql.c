@@ -44,7 +44,7 @@ static void url_check_params(const UriTextRangeA *query)
     const char *at = query->first, *end = query->afterLast;
     while (at != NULL && at < end) {
         if (strncmp(at, "create=", 7) != 0 && strncmp(at, "news=", 5) != 0)
-            my_fail("of the URL's parameters only create and news are known to this example");
+            my_fail("this example supports only the URL parameters create and news");
         at = memchr(at, '&', (size_t)(end - at));
         at = at != NULL ? at + 1 : NULL;
     }
@@ -108,7 +108,7 @@ static MYSQL_STMT *my_prepared(struct my *my, const char *sql)
             return my->prepared[i].statement;
     MYSQL_STMT *statement = my->count < STATEMENTS_MAX ? mysql_stmt_init(&my->db) : NULL;
     if (statement == NULL)
-        die("out of memory, or of room for statements");
+        die("out of memory, or too many prepared statements");
     if (mysql_stmt_prepare(statement, sql, strlen(sql)) != 0)
         my_fail(mysql_stmt_error(statement));
     my->prepared[my->count].sql = sql;

@@ -38,10 +38,10 @@ static void folder_remove(void)
 void folder_create(char folder[PATH_MAX], const char *base, bool keep)
 {
     if (base != NULL && !folder_try(folder, base))
-        die("cannot make a folder in %s: %s", base, strerror(errno));
+        die("cannot create a folder in %s: %s", base, strerror(errno));
     if (base == NULL && !folder_try(folder, getenv("TMPDIR")) && !folder_try(folder, SETTLEMENT_BUILD) &&
         !folder_try(folder, "/tmp"))
-        die("cannot make a folder in /tmp: %s", strerror(errno));
+        die("cannot create a folder in /tmp: %s", strerror(errno));
     strcpy(removed_at_exit, folder);
     if (keep || atexit(folder_remove) != 0)
         fprintf(stderr, "settlement: the files stay in %s\n", folder);
@@ -50,5 +50,5 @@ void folder_create(char folder[PATH_MAX], const char *base, bool keep)
 void folder_create_child(char subfolder[PATH_MAX], const char *folder, const char *name)
 {
     if (snprintf(subfolder, PATH_MAX, "%s/%s", folder, name) >= PATH_MAX || mkdir(subfolder, 0700) != 0)
-        die("cannot make %s in %s: %s", name, folder, strerror(errno));
+        die("cannot create %s in %s: %s", name, folder, strerror(errno));
 }

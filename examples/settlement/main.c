@@ -18,15 +18,14 @@
 
 #define EXIT_INTERRUPTED 130
 
-static const char usage[] =
-    "usage: settlement [demo] [options]\n"
-    "  --store URL    where the locks live (default: $HOLDFAST_STORE, else a file of the run);\n"
-    "                 mysql: and postgresql: the orders too, in tables settlement_*\n"
-    "  --input FILE   the requests (default: requests.csv of the source tree)\n"
-    "  --workers N    processes that settle (default: 8)\n"
-    "  --folder DIR   where to make the run's folder (default: $TMPDIR, the build, /tmp)\n"
-    "  --keep         leave that folder there, and the tables\n"
-    "  --quiet        no progress, only the table\n";
+static const char usage[] = "usage: settlement [demo] [options]\n"
+                            "  --store URL    the lock store (default: $HOLDFAST_STORE, or a temporary file);\n"
+                            "                 mysql: and postgresql: also hold the orders, in tables settlement_*\n"
+                            "  --input FILE   the requests (default: requests.csv of the source tree)\n"
+                            "  --workers N    number of worker processes, 2 to 32 (default: 8)\n"
+                            "  --folder DIR   parent of the temporary folder (default: $TMPDIR, the build, /tmp)\n"
+                            "  --keep         keep the temporary folder and the tables\n"
+                            "  --quiet        print only the report\n";
 
 struct options {
     const char *store, *input, *folder;
@@ -90,7 +89,7 @@ static void store_try(void)
     if (hf_open(&client, NULL, NULL, &err) != HF_OK)
         die("%s", err.text);
     if (strncmp(hf_client_url(client), "memory:", 7) == 0)
-        die("memory: holds within one process, and this example has many");
+        die("memory: works within one process, but this example starts several; choose another store");
     hf_close(client, 0);
 }
 

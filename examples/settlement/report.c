@@ -26,22 +26,22 @@ static const struct {
     ROW(declined, "answered \"declined\""),
     ROW(already, "duplicates answered \"already settled\""),
     ROW(processing, "duplicates answered \"processing\""),
-    ROW(given_up, "given up: the store was out of reach"),
+    ROW(given_up, "given up: the store was unreachable"),
     ROW(unanswered, "not answered: the worker was killed"),
     {"faults", HEADING},
-    ROW(killed, "workers killed in the middle"),
-    ROW(stopped, "workers stopped beyond their lease"),
+    ROW(killed, "workers killed during an order"),
+    ROW(stopped, "workers frozen beyond their lease"),
     ROW(slow, "charges slower than the lease"),
-    ROW(lost, "locks lost on the way"),
+    ROW(lost, "locks lost during an order"),
     ROW(ledger_refusals, "late calls that the ledger refused"),
     ROW(orders_refusals, "late writes that the orders database refused"),
     ROW(swept, "orders finished by the sweep"),
     {"orders", HEADING},
-    ROW(orders, "orders"),
+    ROW(orders, "total"),
     ROW(charged, "charged"),
     ROW(declined_orders, "declined"),
     ROW(unsettled, "left unsettled"),
-    ROW(disagreeing, "on which shop and ledger disagree"),
+    ROW(disagreeing, "mismatches between shop and ledger"),
     ROW(double_charges, "DOUBLE CHARGES"),
 };
 
@@ -65,7 +65,7 @@ void report_table(const struct tally runs[], int count)
         else
             report_row(runs, count, rows[i].label, rows[i].at);
     }
-    printf("  %-46s", "money taken twice");
+    printf("  %-46s", "amount overcharged");
     for (int run = 0; run < count; run++)
         printf(" %14.2f", (double)runs[run].double_cents / 100);
     printf("\n  %-46s", "time");
@@ -89,9 +89,9 @@ static bool run_verdict(const struct tally *run)
     good &= expect(run->disagreeing == 0, run, "shop and ledger disagree");
     good &= expect(run->given_up == 0, run, "requests given up");
     if (run->mode->single_db) /* a short input stops no worker at that write */
-        good &= expect(run->orders_refusals > 0 || run->stopped < 2, run, "no late write was put to the version");
+        good &= expect(run->orders_refusals > 0 || run->stopped < 2, run, "the version check refused no late write");
     else
-        good &= expect(run->ledger_refusals > 0, run, "the stopped worker's late charge was not put to the ledger");
+        good &= expect(run->ledger_refusals > 0, run, "the ledger refused no late charge of a frozen worker");
     return good;
 }
 
@@ -100,7 +100,7 @@ bool report_verdict(const struct tally runs[], int count)
     const struct tally *control = &runs[count - 1];
     bool                good = true;
     for (int i = 0; i < count; i++) {
-        good &= expect(!runs[i].broken, &runs[i], "the run did not come to its end");
+        good &= expect(!runs[i].broken, &runs[i], "the run did not finish");
         good &= expect(runs[i].missing == 0, &runs[i], "not all planned faults happened");
         good &= i == count - 1 || run_verdict(&runs[i]);
     }
@@ -108,7 +108,8 @@ bool report_verdict(const struct tally runs[], int count)
     if (!good)
         return false;
     if (control->mode->single_db)
-        printf("settlement: passed. Each order was charged once, with two in at once too; double charges without the "
+        printf("settlement: passed. Each order was charged once, even with overlapping holders; double charges without "
+               "the "
                "version: %" PRId64 ".\n",
                control->double_charges);
     else

@@ -108,12 +108,12 @@ static bool is_scientific(const char *value)
 static void text_parse(const struct position *position, const char *value, char *to, size_t size)
 {
     if (*value == '\0')
-        value_reject(position, value, "write it, or remove the line");
+        value_reject(position, value, "fill it in, or remove the line");
     if (strpbrk(value, "\r\n") != NULL)
         value_reject(position, value,
-                     "that goes on in the next line: close the quote that begins there, or write one line");
+                     "the value continues on the next line: close the quote, or remove the line break");
     if (strlen(value) >= size)
-        value_reject(position, value, "that is too long");
+        value_reject(position, value, "the value is too long");
     strcpy(to, value);
 }
 
@@ -171,7 +171,7 @@ static void rows_parse(struct requests *requests, const struct table *table, con
         request_parse(&requests->list[requests->count++], header, row, path);
     }
     if (requests->count == 0)
-        die("%s: no requests in it", path);
+        die("%s: the file contains no requests", path);
 }
 
 void requests_read(struct requests *requests, const char *path)
@@ -194,7 +194,7 @@ void requests_read(struct requests *requests, const char *path)
     if (best.found < COLUMNS)
         header_reject(&table, &best, path);
     if (table.open_quote > 0)
-        die("%s:%d: a quote begins there and does not end; close or remove it", path, table.open_quote);
+        die("%s:%d: unclosed quote; close or remove it", path, table.open_quote);
     rows_parse(requests, &table, &best, path);
     table_free(&table);
 }

@@ -15,12 +15,12 @@
 #include <unistd.h>
 
 const struct mode modes_fenced[] = {{"locked", "with lock", true, false, false, false},
-                                    {"unlocked", "without", false, false, false, false},
+                                    {"unlocked", "without lock", false, false, false, false},
                                     {NULL, NULL, false, false, false, false}};
 
 const struct mode modes_versioned[] = {{"versioned", "with lock", true, true, false, false},
-                                       {"outstayed", "short leases", true, true, false, true},
-                                       {"blind", "and no version", true, true, true, true},
+                                       {"short-leases", "short leases", true, true, false, true},
+                                       {"unversioned", "no version", true, true, true, true},
                                        {NULL, NULL, false, false, false, false}};
 
 static const struct mode *mode_lookup(const struct mode *list, const char *name)
@@ -37,7 +37,7 @@ const struct mode *mode_find(const char *name)
     if (mode == NULL)
         mode = mode_lookup(modes_versioned, name);
     if (mode == NULL)
-        die("there is no mode '%s'", name);
+        die("unknown mode '%s'", name);
     return mode;
 }
 

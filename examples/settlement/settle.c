@@ -115,7 +115,7 @@ static enum reply settle_locked(const struct settlement *job, hf_lock *lock, con
     if (status != HF_OK)
         die("%s", err.text);
     if (grant.fence == 0)
-        die("%s gives no fences, and this example is about them", hf_client_url(job->client));
+        die("%s provides no fences, which this example needs", hf_client_url(job->client));
 
     enum reply reply = settle_fenced(job, lock, order, amount_cents, grant.fence);
     hf_release(lock, NULL); /* a late release does not matter: the order's row has decided the reply */

@@ -30,7 +30,7 @@ struct shared_state *shared_create(const char *path, uint32_t requests)
 {
     int fd = open(path, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     if (fd < 0 || ftruncate(fd, (off_t)shared_size(requests)) != 0)
-        die("cannot make %s: %s", path, strerror(errno));
+        die("cannot create %s: %s", path, strerror(errno));
     struct shared_state *shared = shared_map(fd, shared_size(requests), path);
     shared->requests = requests;
     return shared;

@@ -82,7 +82,7 @@ static void supervisor_ended(struct supervisor *supervisor, struct process *proc
         return;
     }
     atomic_store(&fault->over, true);
-    progress_note(&supervisor->progress, "a worker was killed in the middle of order %s", fault->order);
+    progress_note(&supervisor->progress, "a worker was killed during order %s", fault->order);
     supervisor_start(supervisor, &supervisor->workers, "worker");
 }
 
@@ -96,7 +96,7 @@ static void supervisor_stopped(struct supervisor *supervisor, struct process *pr
     if (orders_status(supervisor->orders, fault->order) == ORDER_SETTLING && stopped_ms < STOP_MAX_MS)
         return;
     atomic_store(&fault->over, true);
-    progress_note(&supervisor->progress, "the worker stopped in the middle of order %s goes on after %.1f s",
+    progress_note(&supervisor->progress, "the worker that was frozen during order %s resumes after %.1f s",
                   fault->order, (double)stopped_ms / 1000);
     process_continue(process);
 }

@@ -79,7 +79,7 @@ static struct text text_read(const char *path)
     if (text.count >= strlen(mark) && memcmp(text.bytes, mark, strlen(mark)) == 0)
         memset(text.bytes, ' ', strlen(mark));
     if (text.count > 0 && memchr(text.bytes, '\0', text.count) != NULL)
-        die("%s: is no text; save the table as CSV", path);
+        die("%s: not a text file; save the table as CSV", path);
     return text;
 }
 

@@ -1,5 +1,4 @@
-# The examples and what README.md shows, run as a user would run them; and the settlement protocol in every order of its
-# steps.
+# Runs the examples and the code in README.md as a user would, and tests the parts of the settlement example.
 set(examples ${PROJECT_BINARY_DIR}/examples)
 
 # --- the small programs, on each store that they can run on ---
@@ -7,7 +6,8 @@ foreach(name mutex downgrade semaphore transfer lost epoll uv)
   if(NOT TARGET example_${name})
     continue()
   endif()
-  hf_test_command(NAME example-${name} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run-example sqlite $<TARGET_FILE:example_${name}>)
+  hf_test_command(NAME example-${name}
+                  COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run-example sqlite $<TARGET_FILE:example_${name}>)
   if(NOT name MATCHES "^(downgrade|lost)$") # those open two clients, which share nothing in memory
     hf_test_command(NAME example-${name}-memory
                     COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run-example memory $<TARGET_FILE:example_${name}>)
