@@ -43,7 +43,7 @@ static int dispatch(int argc, char **argv)
                        {"doctor", doctor_main}, {"bench", bench_main}, {"schema", schema_main}};
 
     if (argc < 2)
-        return log_usage("", "a verb is missing: run, ls, show, break, doctor, bench or schema");
+        return log_usage("", "missing command; one of: run, ls, show, break, doctor, bench, schema");
     if (strcmp(argv[1], "--help") == 0 || strcmp(argv[1], "-h") == 0) {
         help_main();
         return CODE_OK;
@@ -55,7 +55,7 @@ static int dispatch(int argc, char **argv)
     for (size_t i = 0; i < sizeof(subcommands) / sizeof(subcommands[0]); i++)
         if (strcmp(argv[1], subcommands[i].name) == 0)
             return subcommands[i].main(argc - 1, argv + 1);
-    return log_usage("", "there is no verb '%s': run, ls, show, break, doctor, bench or schema", argv[1]);
+    return log_usage("", "unknown command '%s'; one of: run, ls, show, break, doctor, bench, schema", argv[1]);
 }
 
 int main(int argc, char **argv)
@@ -65,7 +65,7 @@ int main(int argc, char **argv)
     setlocale(LC_CTYPE, "");
     int code = dispatch(argc, argv);
     if (fflush(stdout) != 0 && code == CODE_OK) {
-        log_message("cannot write: %s", strerror(errno));
+        log_message("cannot write to standard output: %s", strerror(errno));
         code = CODE_SYSTEM;
     }
     return code;

@@ -65,12 +65,12 @@ static int confirm(const struct prompt *prompt, const char *shown, const char *s
     if (prompt->count == 0)
         return -1;
     if (prompt->polite)
-        fprintf(stderr, "Who does not heed it goes on. Ask them to end %s in store %s? [y/N] ", shown, store);
+        fprintf(stderr, "Holders may ignore the request. Ask them to release %s in store %s? [y/N] ", shown, store);
     else
-        fprintf(stderr, "They learn of it at their next renewal only. Break %s in store %s? [y/N] ", shown, store);
+        fprintf(stderr, "Holders will not notice until their next renewal. Break %s in store %s? [y/N] ", shown, store);
     if (fgets(answer, sizeof(answer), stdin) != NULL && (*answer == 'y' || *answer == 'Y'))
         return -1;
-    fprintf(stderr, "Nothing was %s.\n", prompt->polite ? "asked" : "broken");
+    fprintf(stderr, "Nothing was %s.\n", prompt->polite ? "requested" : "broken");
     return CODE_OK;
 }
 
@@ -147,9 +147,9 @@ int break_main(int argc, char **argv)
     int                  code = admin_parse(&options, argc, argv, "cyp", help_break);
 
     if (code < 0 && options.operand == NULL)
-        code = log_usage("break", "the NAME of the lock is missing");
+        code = log_usage("break", "missing lock NAME");
     if (code < 0 && !options.yes && !isatty(STDIN_FILENO))
-        code = log_usage("break", "without a terminal to ask on, --yes is needed");
+        code = log_usage("break", "standard input is not a terminal; confirm with --yes");
     if (code < 0)
         code = admin_open(&client, &options);
     secret_free(options.store);

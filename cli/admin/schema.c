@@ -19,10 +19,10 @@ int schema_main(int argc, char **argv)
         return CODE_OK;
     }
     if (argc != 2)
-        return log_usage("schema", "one store is named: mysql, postgresql or sqlite");
+        return log_usage("schema", "expected one store type: mysql, postgresql or sqlite");
     schema = hf_schema(argv[1]);
     if (schema == NULL) {
-        log_message("this build has no tables for a store '%s'; it knows: %s", argv[1], hf_schemes());
+        log_message("no schema for store '%s' in this build; stores: %s", argv[1], hf_schemes());
         return CODE_STORE;
     }
     fputs(schema, stdout);

@@ -134,7 +134,7 @@ int show_main(int argc, char **argv)
     struct listing       listing = {.json = options.json};
 
     if (code < 0 && options.operand == NULL)
-        code = log_usage("show", "the NAME of the lock is missing");
+        code = log_usage("show", "missing lock NAME");
     if (code < 0)
         code = admin_open(&client, &options);
     secret_free(options.store);

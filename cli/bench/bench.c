@@ -32,17 +32,17 @@
 #define COUNT(array) (sizeof(array) / sizeof((array)[0]))
 
 static const struct bench_scenario scenarios[] = {
-    {"mutex", 2, "acquire and release a name that nobody else wants", bench_mutex},
-    {"fair", 1, "the same, first come, first served", bench_fair},
-    {"reader", 1, "the same, as one of many readers", bench_reader},
-    {"semaphore", 1, "the same, as one of 10 permits", bench_semaphore},
-    {"reentry", 1, "take a name once more that the thread holds", bench_reentry},
-    {"names", 2, "hold up to 1,000 names at once", bench_names},
-    {"renewal", 2, "renew what is held", bench_renewal},
-    {"threads", 2, "8 threads, each with a name of its own", bench_threads},
-    {"handoff", 2, "hand a name over from process to process", bench_handoff},
-    {"herd", 2, "50 threads of two processes want one name", bench_herd},
-    {"waits", 2, "20 threads wait, and nothing happens", bench_waits},
+    {"mutex", 2, "acquire and release an uncontended mutex", bench_mutex},
+    {"fair", 1, "the same with a fair mutex", bench_fair},
+    {"reader", 1, "the same with a read lock", bench_reader},
+    {"semaphore", 1, "the same with one of 10 permits", bench_semaphore},
+    {"reentry", 1, "re-enter a lock that the thread holds", bench_reentry},
+    {"names", 2, "hold up to 1,000 locks at once", bench_names},
+    {"renewal", 2, "renew a held lock", bench_renewal},
+    {"threads", 2, "8 threads, each with its own lock", bench_threads},
+    {"handoff", 2, "hand a lock over between two processes", bench_handoff},
+    {"herd", 2, "50 threads in two processes contend for one lock", bench_herd},
+    {"waits", 2, "measure the cost of 20 idle waiters", bench_waits},
 };
 
 #define SCENARIOS COUNT(scenarios)
@@ -93,7 +93,7 @@ static int choose(struct plan *plan, const char *name)
             return -1;
         }
     }
-    return log_usage("bench", "there is no scenario '%s'", name);
+    return log_usage("bench", "unknown scenario '%s'", name);
 }
 
 static int parse(struct plan *plan, int argc, char **argv)
@@ -255,7 +255,7 @@ static void announce(const struct bench *bench, const struct plan *plan)
     char *store = store_describe(bench->client);
 
     log_message("this loads store %s for about %" PRId64
-                " s; the names, up to 1,000 at once, begin with '%s' and go again",
+                " s, with up to 1,000 temporary locks whose names begin with '%s'",
                 store != NULL ? store : "?", plan->seconds_ms / 1000, bench->prefix);
     free(store);
 }
@@ -263,8 +263,7 @@ static void announce(const struct bench *bench, const struct plan *plan)
 /* Logs why the benchmark ended early, and returns the exit code. */
 static int report_early_end(const struct bench *bench)
 {
-    hf_error unknown = {.status = HF_EEXHAUSTED,
-                        .text = "there was too little time for one figure; give more --seconds"};
+    hf_error unknown = {.status = HF_EEXHAUSTED, .text = "a scenario got no sample in its time; increase --seconds"};
 
     if (ended_by != 0) {
         log_message("interrupted");
@@ -275,7 +274,7 @@ static int report_early_end(const struct bench *bench)
     for (int i = 0; i < 1000 && !atomic_load(&bench->page->error_ready); i++)
         bench_sleep_ns(1000000);
     if (bench->page->error.status > 0) {
-        log_message("a lock of the bench's own was not to be had or to be kept: %s", bench->page->error.text);
+        log_message("cannot acquire or keep a benchmark lock: %s", bench->page->error.text);
         return CODE_STORE;
     }
     return log_error(&bench->page->error);
@@ -296,7 +295,7 @@ static int run_and_print(struct bench *bench, const struct plan *plan)
     if (!ok) {
         code = report_early_end(bench);
     } else if (!table_print(&table)) {
-        log_message("cannot print the figures");
+        log_message("cannot print the results");
         code = CODE_SYSTEM;
     }
     table_end(&table);
@@ -317,7 +316,7 @@ static int bench_store(struct bench *bench, const struct plan *plan)
     announce(bench, plan);
     int code = run_and_print(bench, plan);
     if (hf_close(bench->client, BENCH_WAIT_MS) != HF_OK)
-        log_message("a release was not delivered in time: its name is free after %d s", BENCH_WATCHDOG_MS / 1000);
+        log_message("a release was not delivered in time: the lock expires within %d s", BENCH_WATCHDOG_MS / 1000);
     return code;
 }
 
@@ -342,7 +341,7 @@ int bench_main(int argc, char **argv)
     if (code < 0 && plan.url == NULL)
         plan.url = secret_take_environment();
     if (code < 0 && (!prepare(&bench) || !bench_partner_start(&bench, plan.url, plan.timeout_ms))) {
-        log_message("cannot start the other process: %s", strerror(errno));
+        log_message("cannot start the second benchmark process: %s", strerror(errno));
         code = CODE_SYSTEM;
     }
     if (code < 0) {

@@ -264,7 +264,7 @@ void bench_partner_end(struct bench *bench)
 static bool send_request(struct bench *bench, enum role role)
 {
     struct request request = {role, bench->budget_ns};
-    hf_error       err = {.status = HF_EEXHAUSTED, .text = "the other process of the bench has ended"};
+    hf_error       err = {.status = HF_EEXHAUSTED, .text = "the second benchmark process exited unexpectedly"};
 
     if (send(bench->channel, &request, sizeof(request), MSG_NOSIGNAL) == sizeof(request))
         return true;
@@ -274,7 +274,7 @@ static bool send_request(struct bench *bench, enum role role)
 /* Ends the scenario on both sides. */
 static bool await_partner(struct bench *bench)
 {
-    hf_error err = {.status = HF_EEXHAUSTED, .text = "the other process of the bench has ended"};
+    hf_error err = {.status = HF_EEXHAUSTED, .text = "the second benchmark process exited unexpectedly"};
     char     end;
 
     atomic_store(&bench->page->over, true);
@@ -289,7 +289,7 @@ static bool skip_if_in_process(const struct bench *bench, struct bench_row *row)
 {
     if (bench->in_process) {
         row->unsupported = true;
-        snprintf(row->remark, sizeof(row->remark), "memory: is this process's own: nobody else could wait there");
+        snprintf(row->remark, sizeof(row->remark), "memory: cannot be shared with a second process");
     }
     return bench->in_process;
 }
@@ -365,7 +365,7 @@ bool bench_handoff(struct bench *bench, struct bench_row *row)
     hf_free(lock);
     bench_summarise(bench, row, 0);
     row->per_second = NAN;
-    snprintf(row->remark, sizeof(row->remark), "from one process's release until the other, which waits, is in");
+    snprintf(row->remark, sizeof(row->remark), "from the release in one process to the grant in the other");
     return ok && row->count > 0;
 }
 
@@ -403,8 +403,8 @@ bool bench_herd(struct bench *bench, struct bench_row *row)
         row->attempts =
             (double)(atomic_load(&bench->page->sides[0].attempts) + atomic_load(&bench->page->sides[1].attempts)) /
             (double)row->count;
-    snprintf(row->remark, sizeof(row->remark), "%d threads of two processes want one name; %.2f attempts a hand-over",
-             2 * HERD, row->attempts);
+    snprintf(row->remark, sizeof(row->remark),
+             "%d threads in two processes contend for one lock; %.2f attempts per hand-over", 2 * HERD, row->attempts);
     return ok && row->count > 0;
 }
 

@@ -107,7 +107,7 @@ static void *thread_run(void *arg)
 
 static bool thread_start(struct bench_thread *thread, const char *name)
 {
-    hf_error err = {.status = HF_EEXHAUSTED, .text = "no thread could be started"};
+    hf_error err = {.status = HF_EEXHAUSTED, .text = "cannot start a thread"};
 
     if (hf_mutex(&thread->lock, thread->bench->client, name, NULL, &err) != HF_OK)
         return bench_fail(thread->bench, &err);

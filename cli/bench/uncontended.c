@@ -222,9 +222,9 @@ static bool watch_renewal(struct bench *bench, const struct held *held, struct b
         hf_stats(bench->client, &now);
     } while (now.renewed - before.renewed < held->count && bench_now_ns() < end && !bench_is_ended(bench));
     if (now.renewed > before.renewed)
-        snprintf(
-            row->remark, sizeof(row->remark), "of one lock by hand; the watchdog's batches: %llu, for %llu renewals",
-            (unsigned long long)(now.renewals - before.renewals), (unsigned long long)(now.renewed - before.renewed));
+        snprintf(row->remark, sizeof(row->remark), "one explicit renewal; watchdog batches: %llu for %llu renewals",
+                 (unsigned long long)(now.renewals - before.renewals),
+                 (unsigned long long)(now.renewed - before.renewed));
     return !bench_is_ended(bench);
 }
 
@@ -284,6 +284,6 @@ bool bench_threads(struct bench *bench, struct bench_row *row)
     atomic_store(&bench->page->over, true);
     bench_threads_end(threads, THREADS);
     bench_summarise(bench, row, end - begin);
-    snprintf(row->remark, sizeof(row->remark), "%d threads, each with a name of its own", THREADS);
+    snprintf(row->remark, sizeof(row->remark), "%d threads, each with its own lock", THREADS);
     return ok && !atomic_load(&bench->page->failed);
 }

@@ -42,8 +42,8 @@ char *holder_format(const hf_holder *holder)
         snprintf(pid, sizeof(pid), ":%" PRId64, holder->pid);
     if (host != NULL && program != NULL && note != NULL) {
         bool both = *program != '\0' && *note != '\0', any = *program != '\0' || *note != '\0';
-        if (asprintf(&text, "by %s%s%s%s%s%s%s%s", *host != '\0' ? host : "somebody", pid, any ? " (" : "", program,
-                     both ? ", " : "", note, any ? ")" : "", since) < 0)
+        if (asprintf(&text, "by %s%s%s%s%s%s%s%s", *host != '\0' ? host : "an unknown host", pid, any ? " (" : "",
+                     program, both ? ", " : "", note, any ? ")" : "", since) < 0)
             text = NULL;
     }
     free(host);

@@ -26,9 +26,8 @@ int store_log_open_error(const hf_error *err, bool removed)
     int code = log_error(err);
 
     if (removed && (err->status == HF_EREFUSED || err->status == HF_EINVALID))
-        log_message(
-            "the outer 'holdfast run' keeps the store's password from its command: for a holdfast in there, write the "
-            "password into a file and name the file in the URL (see the store's page)");
+        log_message("the outer 'holdfast run' keeps the store's password from its command; to use holdfast inside it, "
+                    "put the password in a file and name that file in the URL (see the store's documentation)");
     return code;
 }
 

@@ -58,7 +58,7 @@ static void query_holder(struct display *display)
     if (view.holders > 1)
         snprintf(others, sizeof(others), " and %" PRId64 " more", view.holders - 1);
     char *holder = view.holders > 0 ? holder_format(&view.holder) : NULL;
-    if (asprintf(&display->summary, "%s%s%s%s", holder != NULL ? "held " : "not held any more",
+    if (asprintf(&display->summary, "%s%s%s%s", holder != NULL ? "held " : "no longer held",
                  holder != NULL ? holder : "", others, place) < 0)
         display->summary = NULL;
     free(holder);

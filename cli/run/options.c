@@ -135,7 +135,7 @@ static bool read_policy(struct run_options *options)
 static bool set_kind(struct run_options *options, enum run_kind kind)
 {
     if (options->kind != RUN_MUTEX && options->kind != kind) {
-        log_usage("run", "of -s, -x and --permits only one can be given");
+        log_usage("run", "-s, -x and --permits are mutually exclusive");
         return false;
     }
     options->kind = kind;
@@ -231,19 +231,18 @@ static int check_grace(struct run_options *options)
         return -1;
     return log_usage("run",
                      "a grace of %" PRId64 " ms is more than a third of the lease of %" PRId64
-                     " ms; a longer lease can be had with --watchdog or --lease",
+                     " ms; lower --grace, or raise --watchdog or --lease",
                      options->grace_ms, options_lease_ms(options));
 }
 
 static int check(struct run_options *options)
 {
     if (options->weight > 0 && options->kind != RUN_SEMAPHORE)
-        return log_usage("run", "--weight goes with --permits only");
+        return log_usage("run", "--weight requires --permits");
     if (options->weight > options->permits)
-        return log_usage("run", "--weight %" PRId64 " can never be had of %" PRId64 " permits", options->weight,
-                         options->permits);
+        return log_usage("run", "--weight %" PRId64 " exceeds --permits %" PRId64, options->weight, options->permits);
     if (options->lease_ms > 0 && options->watchdog_ms > 0)
-        return log_usage("run", "--lease is never renewed, --watchdog is: give one of them");
+        return log_usage("run", "--lease (fixed) and --watchdog (renewed) are mutually exclusive");
     return check_grace(options);
 }
 
@@ -251,7 +250,7 @@ static int check(struct run_options *options)
 static int parse_operands(struct run_options *options, char **operands)
 {
     if (*operands == NULL)
-        return log_usage("run", "the NAME of the lock is missing");
+        return log_usage("run", "missing lock NAME");
     options->name = *operands++;
     bool dashes = *operands != NULL && strcmp(*operands, "--") == 0;
     if (dashes)
@@ -264,9 +263,9 @@ static int parse_operands(struct run_options *options, char **operands)
         return -1;
     }
     if (options->argv != NULL)
-        return *operands == NULL ? -1 : log_usage("run", "with -c there is no other command");
+        return *operands == NULL ? -1 : log_usage("run", "give either -c or a COMMAND, not both");
     if (*operands == NULL)
-        return log_usage("run", "the COMMAND is missing");
+        return log_usage("run", "missing COMMAND");
     options->argv = operands;
     return -1;
 }

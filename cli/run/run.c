@@ -49,7 +49,7 @@ static int make_guardian(struct run *run)
         return log_errno("cannot map memory");
     char **envp = command_environment(options->name, run->guardian.page, options->lease_ms > 0);
     if (envp == NULL)
-        return log_errno("cannot make the environment");
+        return log_errno("cannot build the command's environment");
     run->plan = (struct guardian_plan){
         .argv = options->argv,
         .envp = envp,
@@ -162,8 +162,8 @@ static int check_nested(const struct run *run)
 
     if (holder == 0)
         return -1;
-    log_message("%s is held by the outer 'holdfast run' (pid %d), which waits for this one: neither would ever go on; "
-                "give this one another name, or leave it out",
+    log_message("%s is held by the outer 'holdfast run' (pid %d), so waiting would deadlock; use another name, or "
+                "remove the inner 'holdfast run'",
                 run->escaped_name, (int)holder);
     return CODE_NESTED;
 }
@@ -173,7 +173,7 @@ static int prepare(struct run *run, struct outcome *outcome)
     int code;
 
     if (!signals_capture(&run->signals))
-        return log_errno("cannot take signals");
+        return log_errno("cannot set up signal handling");
     run->escaped_name = text_escape(run->options.name, strlen(run->options.name));
     if (run->escaped_name == NULL)
         return log_errno("cannot start");
@@ -257,7 +257,7 @@ static void finish(struct run *run, const struct outcome *outcome)
     hf_free(run->lock);
     /* hf_close() makes the last attempt to deliver a failed release. */
     if (hf_close(run->client, outcome->unreachable ? 0 : DRAIN_MS) != HF_OK && run->taken_until_ms > 0)
-        log_message("%s could not be released: %s; others may find it taken until %s, unless 'holdfast break' frees it",
+        log_message("%s could not be released: %s; it may stay taken until %s, unless 'holdfast break' frees it",
                     run->escaped_name, run->release_error.text, holder_time(run->taken_until_ms, until, sizeof(until)));
     guardian_finish(&run->guardian);
     command_environment_free((char **)run->plan.envp);

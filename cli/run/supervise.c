@@ -176,7 +176,7 @@ static void handle_guardian_death(struct supervisor *supervisor)
 {
     struct run *run = supervisor->run;
 
-    log_message("the guardian process was killed: the command ends");
+    log_message("the guardian process was killed; terminating the command");
     int status = guardian_take_over(&run->guardian, &run->plan);
     atomic_store(&run->guardian.page->lost, true);
     command_ended(supervisor, status);

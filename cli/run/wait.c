@@ -108,7 +108,7 @@ int run_wait(struct run *run, struct outcome *outcome)
     if (fd >= 0)
         status = hf_acquire_start(run->lock, run->options.wait_ms, on_acquire_done, &result);
     if (status != HF_OK) {
-        log_message("cannot ask for %s: %s", run->escaped_name, hf_status_name(status));
+        log_message("cannot acquire %s: %s", run->escaped_name, hf_status_name(status));
         return exit_code_of(status);
     }
     display_begin(&display, run->client, run->options.name, run->escaped_name, run->store, run->options.verbose);

@@ -656,7 +656,7 @@ def odd_name(place):
 
 # ---------------------------------------------------------------- the line is wrong
 
-simple(64, "no verb", err="verb")
+simple(64, "no verb", err="missing command")
 simple(64, "unknown verb", "lock", "n", err="lock")
 simple(64, "unknown option", "run", "--no-such", "n", "true")
 simple(64, "no name", "run", err="NAME")
