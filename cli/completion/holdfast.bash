@@ -75,7 +75,8 @@ _holdfast()
     case $subcommand in
         run)
             options+=' --nonblock --wait --conflict-exit-code --quiet --shared --exclusive --permits --weight --fair'
-            options+=' --command --at-least --max-hold --lease --watchdog --on-loss --grace --heed --note --verbose'
+            options+=' --command --at-least --max-hold --lease --watchdog --on-loss --grace --note --verbose'
+            options+=' --revocable --heed'
             ;;
         ls) options+=' --json --names --null --timeout' ;;
         bench) options+=' --json --seconds --timeout' ;;

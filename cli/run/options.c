@@ -48,6 +48,7 @@ static const struct option long_options[] = {
     {"verbose", no_argument, NULL, OPTION_VERBOSE},
     {"store", required_argument, NULL, OPTION_STORE},
     {"fair", no_argument, NULL, OPTION_FAIR},
+    {"revocable", no_argument, NULL, OPTION_REVOCABLE},
     {"heed", no_argument, NULL, OPTION_REVOCABLE},
     {"at-least", required_argument, NULL, OPTION_AT_LEAST},
     {"permits", required_argument, NULL, OPTION_PERMITS},

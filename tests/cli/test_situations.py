@@ -682,6 +682,9 @@ simple(64, "--lease and --watchdog", "run", "--lease", "10", "--watchdog", "4", 
 # A variable that is not set must not become a store of this machine's own.
 simple(64, "an empty --store", "run", "--store", "", "n", "true", err="--store is empty")
 simple(64, "ls with an empty --store", "ls", "--store=", err="--store is empty")
+# Both spellings add revoke=heed to the URL, which only zookeeper: accepts.
+simple(64, "--heed on a store without revocation", "run", "--heed", "n", "true", err="revoke")
+simple(64, "--revocable is an alias of --heed", "run", "--revocable", "n", "true", err="revoke")
 simple(64, "unknown scheme", "run", "--store", "gopher://host", "n", "true", err="gopher")
 simple(64, "unknown option in the URL", "run", "--store", "sqlite:///tmp/x.db?colour=red", "n", "true", err="colour")
 
