@@ -8,7 +8,7 @@ target_include_directories(test_cli-guardian PRIVATE ${cli})
 target_link_options(test_cli-guardian PRIVATE -Wl,--wrap=setpgid,--wrap=waitpid)
 
 if(HF_CLI)
-  foreach(part situations kill loss terminal look bench)
+  foreach(part exit_codes kill loss terminal admin bench)
     hf_test_command(
       NAME cli-${part}
       COMMAND ${HF_PYTHON} -B -m pytest -q -rA -s -p no:cacheprovider ${CMAKE_CURRENT_SOURCE_DIR}/test_${part}.py

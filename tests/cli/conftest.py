@@ -1,8 +1,7 @@
 # SPDX-License-Identifier: MIT
-"""What the tests of the command share: a place with a store of its own, and processes that do not outlive it.
+"""Fixtures for the tests of the command: a sandbox with its own store, and processes that do not outlive it.
 
-Every process of a place carries a mark in its environment, by which those that a command left behind are found, in
-whatever group or session they are.
+Every process of a sandbox has a marker in its environment, so leftovers are found in any process group or session.
 """
 import json
 import os
@@ -18,25 +17,25 @@ import pytest
 HOLDFAST = os.environ["HOLDFAST"]
 PYTHON = os.environ.get("HF_TEST_PYTHON", "python3")
 HERE = os.path.dirname(os.path.abspath(__file__))
-PATIENCE = 20  # seconds; only for what should happen in milliseconds, on a machine that is busy
+TIMEOUT = 20  # seconds; generous, for events that take milliseconds on an idle machine
 
 
 def now():
     return time.clock_gettime(time.CLOCK_BOOTTIME)
 
 
-def until(condition, what, patience=PATIENCE):
-    """Waits for something that must happen."""
-    end = now() + patience
+def until(condition, what, timeout=TIMEOUT):
+    """Polls until the condition is true, and returns its value."""
+    end = now() + timeout
     while now() < end:
         value = condition()
         if value:
             return value
         time.sleep(0.01)
-    raise AssertionError(f"did not happen in {patience} s: {what}")
+    raise AssertionError(f"did not happen in {timeout} s: {what}")
 
 
-class Place:
+class Sandbox:
     def __init__(self, store=None):
         self.dir = tempfile.mkdtemp(prefix="cli-", dir=os.environ.get("HF_TEST_DIR", "."))
         self.store = store or f"sqlite://{self.dir}/locks.db"
@@ -45,8 +44,8 @@ class Place:
         self.env = {k: v for k, v in os.environ.items() if not k.startswith("HOLDFAST")}
         self.env["HOLDFAST_STORE"] = self.store
         self.env["HFTEST_MARK"] = self.mark
-        self.env["PATH"] = "/usr/local/bin:/usr/bin:/bin"  # in a folder that may not be searched, a command may be
-        self.env["SHELL"] = "/bin/sh"  # bash ignores SIGQUIT, whatever it was given
+        self.env["PATH"] = "/usr/local/bin:/usr/bin:/bin"  # an unsearchable folder would turn 127 into 126
+        self.env["SHELL"] = "/bin/sh"  # bash ignores SIGQUIT, whatever it inherited
 
     def path(self, name):
         return os.path.join(self.dir, name)
@@ -58,19 +57,19 @@ class Place:
         except FileNotFoundError:
             return ""
 
-    def make(self, name):
-        """An empty file, which a script may wait for."""
+    def touch(self, name):
+        """Creates an empty file, which a script may wait for."""
         open(self.path(name), "w").close()
 
     def lines(self, name):
         return self.read(name).split("\n")[:-1]
 
     def start(self, *args, **options):
-        """holdfast with these arguments."""
+        """Starts holdfast with these arguments."""
         return self.start_other(HOLDFAST, *args, **options)
 
     def start_other(self, *argv, **options):
-        """A program, in a session of its own: no terminal of who runs the tests plays a part."""
+        """Starts a program in a new session, detached from the terminal of the test run."""
         options.setdefault("stdin", subprocess.DEVNULL)
         options.setdefault("stdout", subprocess.PIPE)
         options.setdefault("stderr", subprocess.PIPE)
@@ -80,9 +79,9 @@ class Place:
         self.started.append(process)
         return process
 
-    def end(self, process, input=None, patience=PATIENCE):
-        """Waits for its end. The exit code as a shell shows it."""
-        process.out, process.err = process.communicate(input=input, timeout=patience)
+    def wait(self, process, input=None, timeout=TIMEOUT):
+        """Waits for the process, and returns its exit code as a shell shows it."""
+        process.out, process.err = process.communicate(input=input, timeout=timeout)
         code = process.returncode
         return 128 - code if code < 0 else code
 
@@ -90,14 +89,14 @@ class Place:
         if input is not None:
             options["stdin"] = subprocess.PIPE
         process = self.start(*args, **options)
-        process.code = self.end(process, input=input)
+        process.code = self.wait(process, input=input)
         return process
 
     def code(self, *args, **options):
         return self.run(*args, **options).code
 
     def hold(self, name="name", *options, script="sleep 60", **how):
-        """A run that holds the name; its command is running."""
+        """Starts a run, and returns it once it holds the lock and its command is running."""
         flag = uuid.uuid4().hex
         process = self.start("run", *options, name, "-c", f": >{flag}; {script}", **how)
         until(lambda: os.path.exists(self.path(flag)), f"{name} is held")
@@ -111,12 +110,12 @@ class Place:
     def await_waiter(self, name="name", count=1):
         until(lambda: sum(c["state"] == "waiting" for c in self.claims(name)) == count, f"{count} wait for {name}")
 
-    def free(self, name="name"):
-        """True where the name can be had at once."""
+    def is_free(self, name="name"):
+        """Returns whether the lock can be acquired without waiting."""
         return self.code("run", "-n", name, "true") == 0
 
-    def marked(self, extra=None):
-        """The living processes of this place, or those with `extra` in their environment: {pid: command line}."""
+    def processes(self, extra=None):
+        """The living processes of this sandbox, or those with `extra` in their environment: {pid: command line}."""
         found = {}
         wanted = (extra or f"HFTEST_MARK={self.mark}").encode()
         for pid in filter(str.isdigit, os.listdir("/proc")):
@@ -134,7 +133,7 @@ class Place:
         return found
 
     def guardian(self, process):
-        """The id of the guardian of a run."""
+        """Returns the pid of a run's guardian."""
         def find():
             for child in children(process.pid):
                 try:
@@ -147,13 +146,13 @@ class Place:
         return until(find, "the guardian")
 
     def close(self):
-        for pid in self.marked():
+        for pid in self.processes():
             try:
                 os.kill(pid, signal.SIGKILL)
             except ProcessLookupError:
                 pass
         for process in self.started:
-            process.wait(timeout=PATIENCE)
+            process.wait(timeout=TIMEOUT)
             for stream in (process.stdin, process.stdout, process.stderr):
                 if stream:
                     stream.close()
@@ -169,7 +168,7 @@ def children(pid):
 
 
 @pytest.fixture
-def place():
-    place = Place()
-    yield place
-    place.close()
+def sandbox():
+    sandbox = Sandbox()
+    yield sandbox
+    sandbox.close()

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""Losses at bad moments: everything was frozen, nobody reads what is said, the guardian is gone."""
+"""Losing the lock while all processes are frozen, standard error is blocked, or the guardian is dead."""
 import ctypes
 import fcntl
 import os
@@ -10,14 +10,14 @@ import pytest
 
 from conftest import HOLDFAST, PYTHON, children, until
 
-# One in the group and one that left group and session and lost its parent. They say when they get SIGTERM, and go on.
+# The command, and an orphan in a new session. Both log SIGTERM and keep running.
 MEMBERS = r"""
 import os, signal, time
-def work(who):
+def work(role):
     log = open("beat", "a", buffering=1)
-    signal.signal(signal.SIGTERM, lambda *_: log.write("term %s\n" % who))
+    signal.signal(signal.SIGTERM, lambda *_: log.write("term %s\n" % role))
     while True:
-        log.write("%s\n" % who)
+        log.write("%s\n" % role)
         time.sleep(0.005)
 if os.fork() == 0:
     os.setsid()
@@ -28,14 +28,14 @@ work("command")
 """
 
 
-def start_members(place, *options, **how):
-    old = place.start("run", *options, "n", "--", "env", f"HFTEST_OLD={place.mark}", PYTHON, "-ISc", MEMBERS, **how)
-    until(lambda: set(place.lines("beat")) == {"command", "orphan"}, "both are at work")
+def start_members(sandbox, *options, **how):
+    old = sandbox.start("run", *options, "n", "--", "env", f"HFTEST_OLD={sandbox.mark}", PYTHON, "-ISc", MEMBERS, **how)
+    until(lambda: set(sandbox.lines("beat")) == {"command", "orphan"}, "both are at work")
     return old
 
 
-def old_ones(place):
-    return place.marked(f"HFTEST_OLD={place.mark}")
+def old_processes(sandbox):
+    return sandbox.processes(f"HFTEST_OLD={sandbox.mark}")
 
 
 def state(pid):
@@ -45,7 +45,7 @@ def state(pid):
 
 @pytest.fixture
 def full_pipe():
-    """A pipe that nobody reads: (the full end to write to, a function that reads it empty)."""
+    """A full pipe: yields its write end and a function that drains it."""
     reader, writer = os.pipe()
     for end in (reader, writer):
         fcntl.fcntl(end, fcntl.F_SETFL, os.O_NONBLOCK)
@@ -90,39 +90,39 @@ class Frozen:
 
 
 @pytest.mark.parametrize("first", ["run", "guardian"])
-def test_all_frozen_beyond_the_lease_gives_no_grace(place, first):
-    """As after a suspend of the machine, or a container that was paused: whoever wakes first, the deadline is past, so
-    none of the old ones may run once more."""
-    old = start_members(place, "--watchdog", "2", "--grace", "0.6")
-    guardian = place.guardian(old)
-    for pid in (old.pid, *old_ones(place)):
+def test_all_frozen_beyond_the_lease_gives_no_grace(sandbox, first):
+    """Simulates a suspended machine or a paused container. The deadline has passed, so the command must not run again,
+    whether `run` or the guardian resumes first."""
+    old = start_members(sandbox, "--watchdog", "2", "--grace", "0.6")
+    guardian = sandbox.guardian(old)
+    for pid in (old.pid, *old_processes(sandbox)):
         os.kill(pid, signal.SIGSTOP)
     freezer = Frozen(guardian)
-    until(lambda: all(state(pid) == "T" for pid in old_ones(place)), "all stand")
-    frozen = place.lines("beat")
-    assert place.run("run", "n", "true").code == 0  # the next one is in
+    until(lambda: all(state(pid) == "T" for pid in old_processes(sandbox)), "all are stopped")
+    frozen = sandbox.lines("beat")
+    assert sandbox.run("run", "n", "true").code == 0  # the next one is in
     if first == "guardian":
         freezer.thaw()
-        until(lambda: old_ones(place) == {}, "the guardian kills them")
+        until(lambda: old_processes(sandbox) == {}, "the guardian kills them")
         old.send_signal(signal.SIGCONT)
     else:
         old.send_signal(signal.SIGCONT)
-        until(lambda: len(old_ones(place)) == 1, "run kills the group")
+        until(lambda: len(old_processes(sandbox)) == 1, "run kills the group")
         freezer.thaw()
-    assert place.end(old) == 79
-    assert place.lines("beat") == frozen and old_ones(place) == {}
+    assert sandbox.wait(old) == 79
+    assert sandbox.lines("beat") == frozen and old_processes(sandbox) == {}
 
 
-def test_a_loss_is_acted_on_while_nobody_reads_the_messages(place, full_pipe):
-    """The guardian is stopped besides, so that all depends on run."""
+def test_a_loss_is_handled_while_stderr_is_blocked(sandbox, full_pipe):
+    """The guardian is stopped too, so `run` has to act."""
     full, read = full_pipe
-    old = start_members(place, "--watchdog", "3", "--grace", "0.3", stderr=full)
-    os.kill(place.guardian(old), signal.SIGSTOP)
-    assert place.code("break", "--yes", "n") == 0
-    until(lambda: old_ones(place) == {}, "the command is gone")
-    until(lambda: place.free("n"), "the name is free")
-    assert {"term command", "term orphan"} <= set(place.lines("beat"))
-    assert old.poll() is None  # it still has something to say
+    old = start_members(sandbox, "--watchdog", "3", "--grace", "0.3", stderr=full)
+    os.kill(sandbox.guardian(old), signal.SIGSTOP)
+    assert sandbox.code("break", "--yes", "n") == 0
+    until(lambda: old_processes(sandbox) == {}, "the command is gone")
+    until(lambda: sandbox.is_free("n"), "the name is free")
+    assert {"term command", "term orphan"} <= set(sandbox.lines("beat"))
+    assert old.poll() is None  # its message is still queued
     text = b""
 
     def ended():
@@ -130,88 +130,88 @@ def test_a_loss_is_acted_on_while_nobody_reads_the_messages(place, full_pipe):
         text += read()
         return old.poll() is not None
     until(ended, "run ends when it was read")
-    assert place.end(old) == 79 and b"is lost or its time is over" in text + read()
+    assert sandbox.wait(old) == 79 and b"is lost or its time is over" in text + read()
 
 
-def test_a_dead_guardian_is_replaced_while_nobody_reads_the_messages(place, full_pipe):
-    old = place.hold("n", "--watchdog", "60", script="sleep 60 & wait", stderr=full_pipe[0])
-    os.kill(place.guardian(old), signal.SIGKILL)
-    until(lambda: place.free("n"), "the name is free")
-    assert [pid for pid in place.marked() if pid != old.pid] == [] and old.poll() is None
+def test_a_dead_guardian_is_replaced_while_stderr_is_blocked(sandbox, full_pipe):
+    old = sandbox.hold("n", "--watchdog", "60", script="sleep 60 & wait", stderr=full_pipe[0])
+    os.kill(sandbox.guardian(old), signal.SIGKILL)
+    until(lambda: sandbox.is_free("n"), "the name is free")
+    assert [pid for pid in sandbox.processes() if pid != old.pid] == [] and old.poll() is None
     old.send_signal(signal.SIGTERM)
-    assert place.end(old) == 79
+    assert sandbox.wait(old) == 79
 
 
-def test_the_command_starts_and_ends_while_nobody_reads_the_messages(place, full_pipe):
-    old = place.hold("n", "--verbose", script="while [ ! -e go ]; do sleep 0.02; done", stderr=full_pipe[0])
-    place.make("go")
-    until(lambda: place.free("n"), "the name is free")
+def test_the_command_runs_while_stderr_is_blocked(sandbox, full_pipe):
+    old = sandbox.hold("n", "--verbose", script="while [ ! -e go ]; do sleep 0.02; done", stderr=full_pipe[0])
+    sandbox.touch("go")
+    until(lambda: sandbox.is_free("n"), "the name is free")
     old.send_signal(signal.SIGTERM)
-    assert place.end(old) == 0
+    assert sandbox.wait(old) == 0
 
 
-def test_guardian_killed_with_on_loss_kill(place):
-    old = place.hold("n", "--watchdog", "90", "--on-loss=kill", script="trap '' TERM; sleep 60 & wait")
-    os.kill(place.guardian(old), signal.SIGKILL)
-    assert place.end(old) == 79
-    assert place.marked() == {} and place.free("n")
+def test_guardian_killed_with_on_loss_kill(sandbox):
+    old = sandbox.hold("n", "--watchdog", "90", "--on-loss=kill", script="trap '' TERM; sleep 60 & wait")
+    os.kill(sandbox.guardian(old), signal.SIGKILL)
+    assert sandbox.wait(old) == 79
+    assert sandbox.processes() == {} and sandbox.is_free("n")
 
 
-def test_signals_are_taken_after_the_death_of_the_guardian(place):
+def test_signals_are_forwarded_after_the_guardian_dies(sandbox):
     member = "trap '' TERM; trap 'echo usr1 >>got' USR1; : >member; while :; do sleep 0.02; done"
-    old = place.hold("n", "--watchdog", "180", "--grace", "60", script=f'sh -c "{member}" & wait')
-    until(lambda: os.path.exists(place.path("member")), "the member is at work")
-    guardian = place.guardian(old)
+    old = sandbox.hold("n", "--watchdog", "180", "--grace", "60", script=f'sh -c "{member}" & wait')
+    until(lambda: os.path.exists(sandbox.path("member")), "the member is at work")
+    guardian = sandbox.guardian(old)
     command = children(guardian)[0]
     os.kill(guardian, signal.SIGKILL)
-    until(lambda: command not in place.marked(), "the kernel ends the command")
+    until(lambda: command not in sandbox.processes(), "the kernel ends the command")
     old.send_signal(signal.SIGUSR1)
-    until(lambda: place.lines("got") == ["usr1"], "passed on")
+    until(lambda: sandbox.lines("got") == ["usr1"], "passed on")
     assert old.poll() is None
     old.send_signal(signal.SIGTERM)
-    assert place.end(old) == 79
-    assert place.marked() == {} and place.free("n")
+    assert sandbox.wait(old) == 79
+    assert sandbox.processes() == {} and sandbox.is_free("n")
 
 
-def test_what_the_policy_stopped_is_not_continued_when_the_guardian_dies(place):
+def test_a_stopped_command_is_not_resumed_when_the_guardian_dies(sandbox):
     member = "trap '' TERM; while :; do echo x >>beat; sleep 0.01; done"
-    old = place.hold("n", "--watchdog", "3", "--grace", "1", "--on-loss=stop", script=f'sh -c "{member}" & wait')
-    until(lambda: place.lines("beat"), "the member is at work")
-    guardian = place.guardian(old)
+    old = sandbox.hold("n", "--watchdog", "3", "--grace", "1", "--on-loss=stop", script=f'sh -c "{member}" & wait')
+    until(lambda: sandbox.lines("beat"), "the member is at work")
+    guardian = sandbox.guardian(old)
     command = children(guardian)[0]
-    assert place.code("break", "--yes", "n") == 0
+    assert sandbox.code("break", "--yes", "n") == 0
     until(lambda: state(command) == "T" and all(state(pid) == "T" for pid in children(command)), "stopped")
-    stopped = place.lines("beat")
+    stopped = sandbox.lines("beat")
     os.kill(guardian, signal.SIGKILL)
-    assert place.end(old) == 79
-    assert place.lines("beat") == stopped
+    assert sandbox.wait(old) == 79
+    assert sandbox.lines("beat") == stopped
 
 
-def test_the_end_is_heard_of_although_the_guardian_had_much_to_tell(place):
+def test_the_exit_is_reported_despite_a_full_guardian_socket(sandbox):
     """While run is stopped, the command stops so often that the socket between the two is full."""
-    old = place.hold("n", "--watchdog", "90", script="while [ ! -e go ]; do sleep 0.02; done; exit 3")
-    command = children(place.guardian(old))[0]
+    old = sandbox.hold("n", "--watchdog", "90", script="while [ ! -e go ]; do sleep 0.02; done; exit 3")
+    command = children(sandbox.guardian(old))[0]
     old.send_signal(signal.SIGSTOP)
     for _ in range(1000):
         os.kill(command, signal.SIGSTOP)
         time.sleep(0.001)
         os.kill(command, signal.SIGCONT)
         time.sleep(0.0005)
-    place.make("go")
-    until(lambda: command not in place.marked(), "the command ends")
+    sandbox.touch("go")
+    until(lambda: command not in sandbox.processes(), "the command ends")
     old.send_signal(signal.SIGCONT)
-    assert place.end(old) == 3
+    assert sandbox.wait(old) == 3
 
 
-def test_orphans_of_earlier_children_do_not_stay_zombies(place):
-    """Run adopts what its own children, from before it was holdfast, leave behind; so it has to collect it."""
+def test_orphans_of_earlier_children_do_not_stay_zombies(sandbox):
+    """`run` adopts the orphans of children from before its exec, so it has to reap them."""
     script = (f"sh -c 'sh -c \"until [ -e go ]; do sleep 0.02; done\" & until [ -e up ]; do sleep 0.02; done' & "
               f"exec {HOLDFAST} run --watchdog 2 n -- sh -c ': >up; sleep 60'")
-    old = place.start_other("/bin/sh", "-c", script)
-    guardian = place.guardian(old)
-    until(lambda: os.path.exists(place.path("up")), "start")
+    old = sandbox.start_other("/bin/sh", "-c", script)
+    guardian = sandbox.guardian(old)
+    until(lambda: os.path.exists(sandbox.path("up")), "start")
     until(lambda: len(children(old.pid)) >= 2, "the orphan is adopted")
-    place.make("go")
+    sandbox.touch("go")
     until(lambda: children(old.pid) == [guardian], "the orphan is collected")
     old.send_signal(signal.SIGTERM)
-    assert place.end(old) == 143
+    assert sandbox.wait(old) == 143

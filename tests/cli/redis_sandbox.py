@@ -1,13 +1,13 @@
 # SPDX-License-Identifier: MIT
-"""A Redis server of a test's own, ended with the test, whatever ends it: on a port for the command, and on a socket in
-the place's folder for looks beside it."""
+"""A Redis server for one test, which dies with the test process. The command connects by TCP, and the test inspects
+the server through a Unix socket."""
 import ctypes
 import os
 import signal
 import socket
 import subprocess
 
-from conftest import Place, until
+from conftest import Sandbox, until
 
 LIBC = ctypes.CDLL(None)
 PR_SET_PDEATHSIG = 1
@@ -48,24 +48,24 @@ class Server:
 
     def start(self):
         self.process = self.spawn(*self.args)
-        until(self.answers, "the server answers", 60)
+        until(self.responds, "the server answers", 60)
 
     def spawn(self, *args):
         parent = os.getpid()
 
-        def tie():
+        def die_with_parent():
             LIBC.prctl(PR_SET_PDEATHSIG, signal.SIGKILL)
             if os.getppid() != parent:
                 os._exit(1)
         return subprocess.Popen(
             ["redis-server", "--bind", "127.0.0.1", "--port", str(self.port), "--unixsocket", self.path, "--dir", self.dir,
              "--save", "", *args],
-            stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, preexec_fn=tie, cwd=self.dir)
+            stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, preexec_fn=die_with_parent, cwd=self.dir)
 
-    def answers(self):
+    def responds(self):
         assert self.process.poll() is None, "the server ended"
         try:
-            return self.ask("PING") == b"PONG"
+            return self.command("PING") == b"PONG"
         except (OSError, RedisError):
             return False
 
@@ -75,12 +75,12 @@ class Server:
         connection.connect(self.path)
         return connection
 
-    def ask(self, *words):
-        """One command over a connection of its own."""
+    def command(self, *words):
+        """Sends one command on a new connection."""
         with self.open() as connection:
-            return self.talk(connection, *words)
+            return self.command_on(connection, *words)
 
-    def talk(self, connection, *words):
+    def command_on(self, connection, *words):
         words = [to_bytes(word) for word in words]
         connection.sendall(b"*%d\r\n" % len(words) + b"".join(b"$%d\r\n%s\r\n" % (len(w), w) for w in words))
         with connection.makefile("rb") as file:
@@ -88,7 +88,7 @@ class Server:
 
     def calls(self, command):
         """How often this command was called since the last CONFIG RESETSTAT."""
-        for line in self.ask("INFO", "commandstats").decode().split("\r\n"):
+        for line in self.command("INFO", "commandstats").decode().split("\r\n"):
             if line.startswith(f"cmdstat_{command}:"):
                 return int(line.split("calls=")[1].split(",")[0])
         return 0
@@ -101,7 +101,7 @@ class Server:
         self.process.wait()
 
 
-class RedisPlace(Place):
+class RedisSandbox(Sandbox):
     def __init__(self, *args):
         super().__init__()
         self.server = Server(self.dir, *args)
