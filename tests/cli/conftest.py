@@ -18,6 +18,21 @@ HOLDFAST = os.environ["HOLDFAST"]
 PYTHON = os.environ.get("HF_TEST_PYTHON", "python3")
 HERE = os.path.dirname(os.path.abspath(__file__))
 TIMEOUT = 20  # seconds; generous, for events that take milliseconds on an idle machine
+CASE = os.environ.get("HF_CASE", "")
+
+
+def pytest_collection_modifyitems(config, items):
+    """HF_CASE=text selects the cases whose names contain the text. test_exit_codes filters its scenarios itself."""
+    deselected = [item for item in items if CASE not in item.name and item.name != "test_exit_codes"]
+    if deselected:
+        config.hook.pytest_deselected(items=deselected)
+        items[:] = [item for item in items if item not in deselected]
+
+
+def pytest_sessionfinish(session, exitstatus):
+    """As in the cmocka programs, it is not a failure if HF_CASE matches no case of this program."""
+    if CASE and exitstatus == pytest.ExitCode.NO_TESTS_COLLECTED:
+        session.exitstatus = pytest.ExitCode.OK
 
 
 def now():

@@ -12,7 +12,7 @@ import signal
 import subprocess
 import time
 
-from conftest import HOLDFAST, PYTHON, Sandbox, now, until
+from conftest import CASE, HOLDFAST, PYTHON, Sandbox, now, until
 
 SCENARIOS = []
 
@@ -752,10 +752,11 @@ def run_scenario(function):
 
 
 def test_exit_codes():
+    selected = [s for s in SCENARIOS if CASE in f"test_exit_codes {s[1]} {s[2].__name__}"]
     with concurrent.futures.ThreadPoolExecutor(8) as pool:
-        results = list(pool.map(lambda s: run_scenario(s[2]), SCENARIOS))
+        results = list(pool.map(lambda s: run_scenario(s[2]), selected))
     rows, wrong = [], 0
-    for (expected, text, _), (code, problem) in zip(SCENARIOS, results):
+    for (expected, text, _), (code, problem) in zip(selected, results):
         good = code == expected and not problem
         wrong += not good
         rows.append(f"{'ok   ' if good else 'WRONG'}  {expected:>8}  {code if code is not None else '-':>4}  {text}"
@@ -763,4 +764,4 @@ def test_exit_codes():
     print("\n       expected  seen  scenario")
     print("\n".join(rows))
     print(f"{len(rows)} scenarios, {wrong} wrong")
-    assert len(rows) >= 40 and wrong == 0
+    assert len(SCENARIOS) >= 40 and wrong == 0
