@@ -44,7 +44,7 @@ int main(int argc, char *argv[])
     hf_error    err;
     struct file file = {0, "empty"};
 
-    hf_options *options = HF_OPTIONS(.lease_ms = 300, .lost = on_lost, .lost_arg = (void *)"first");
+    hf_options *options = HF_OPTIONS(.lease_ms = 1500, .lost = on_lost, .lost_arg = (void *)"first");
     CHECK(hf_mutex(&lock, client, "config", options, &err));
     CHECK(hf_mutex(&other_lock, other_client, "config", NULL, &err));
 

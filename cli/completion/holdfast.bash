@@ -87,7 +87,8 @@ _holdfast()
     if [[ $cur == -* ]]; then
         COMPREPLY=($(compgen -W "$options" -- "$cur"))
     elif [[ $subcommand == bench ]]; then
-        COMPREPLY=($(compgen -W 'mutex fair reader semaphore reentry names renewal threads handoff herd waits' -- "$cur"))
+        local scenarios='mutex fair reader semaphore reentry names renewal threads handoff herd waits'
+        COMPREPLY=($(compgen -W "$scenarios" -- "$cur"))
     elif [[ $subcommand != doctor ]] && _holdfast_operands; then
         _holdfast_names
     fi

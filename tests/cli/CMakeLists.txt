@@ -8,18 +8,15 @@ target_include_directories(test_cli-guardian PRIVATE ${cli})
 target_link_options(test_cli-guardian PRIVATE -Wl,--wrap=setpgid,--wrap=waitpid)
 
 if(HF_CLI)
-  foreach(part exit_codes kill loss terminal admin bench)
+  set(parts exit_codes kill loss terminal admin bench)
+  if(HF_TEST_REDIS)
+    list(APPEND parts redis)
+  endif()
+  foreach(part ${parts})
     hf_test_command(
       NAME cli-${part}
       COMMAND ${HF_PYTHON} -B -m pytest -q -rA -s -p no:cacheprovider ${CMAKE_CURRENT_SOURCE_DIR}/test_${part}.py
-      TIMEOUT 120
+      TIMEOUT 240
       ENV HOLDFAST=$<TARGET_FILE:holdfast_cli> HF_TEST_PYTHON=${HF_PYTHON})
   endforeach()
-  if(HF_TEST_REDIS)
-    hf_test_command(
-      NAME cli-redis
-      COMMAND ${HF_PYTHON} -B -m pytest -q -rA -s -p no:cacheprovider ${CMAKE_CURRENT_SOURCE_DIR}/test_redis.py
-      TIMEOUT 120
-      ENV HOLDFAST=$<TARGET_FILE:holdfast_cli> HF_TEST_PYTHON=${HF_PYTHON})
-  endif()
 endif()

@@ -3,10 +3,13 @@
 
 Every process of a sandbox has a marker in its environment, so leftovers are found in any process group or session.
 """
+import contextlib
 import json
 import os
 import shutil
 import signal
+import socket
+import sqlite3
 import subprocess
 import tempfile
 import time
@@ -19,6 +22,14 @@ PYTHON = os.environ.get("HF_TEST_PYTHON", "python3")
 HERE = os.path.dirname(os.path.abspath(__file__))
 TIMEOUT = 20  # seconds; generous, for events that take milliseconds on an idle machine
 CASE = os.environ.get("HF_CASE", "")
+
+# A lease for tests that wait for a renewal or the expiry. The short grace lets a renewal be almost 2 s late.
+SHORT_LEASE = ("--watchdog", "4", "--grace", "0.3")
+
+# An address that refuses connections: the port is reserved, but the socket does not listen.
+RESERVED_SOCKET = socket.socket()
+RESERVED_SOCKET.bind(("127.0.0.1", 0))
+CLOSED_ADDRESS = "%s:%d" % RESERVED_SOCKET.getsockname()
 
 
 def pytest_collection_modifyitems(config, items):
@@ -117,6 +128,13 @@ class Sandbox:
         until(lambda: os.path.exists(self.path(flag)), f"{name} is held")
         return process
 
+    def suspend(self, process):
+        """Stops a run outside a write transaction. Inside one, it would block the whole SQLite store."""
+        with contextlib.closing(sqlite3.connect(self.path("locks.db"), timeout=TIMEOUT, isolation_level=None)) as db:
+            db.execute("BEGIN IMMEDIATE")
+            process.send_signal(signal.SIGSTOP)
+            os.waitid(os.P_PID, process.pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT)
+
     def claims(self, name="name"):
         shown = self.run("show", "--json", name)
         assert shown.code == 0, shown.err
@@ -172,6 +190,12 @@ class Sandbox:
                 if stream:
                     stream.close()
         shutil.rmtree(self.dir, ignore_errors=True)
+
+
+def state(pid):
+    """Returns the kernel's state letter of a process."""
+    with open(f"/proc/{pid}/stat") as file:
+        return file.read().rsplit(")", 1)[1].split()[0]
 
 
 def children(pid):

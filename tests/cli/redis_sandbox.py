@@ -41,9 +41,11 @@ class Server:
         self.dir = dir
         self.path = os.path.join(dir, "redis.sock")
         self.args = args
-        with socket.socket() as free:
-            free.bind(("127.0.0.1", 0))
-            self.port = free.getsockname()[1]
+        # The bound socket keeps other tests off the port, also across a restart. SO_REUSEADDR lets Redis listen on it.
+        self.reservation = socket.socket()
+        self.reservation.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+        self.reservation.bind(("127.0.0.1", 0))
+        self.port = self.reservation.getsockname()[1]
         self.start()
 
     def start(self):
@@ -58,9 +60,10 @@ class Server:
             if os.getppid() != parent:
                 os._exit(1)
         return subprocess.Popen(
-            ["redis-server", "--bind", "127.0.0.1", "--port", str(self.port), "--unixsocket", self.path, "--dir", self.dir,
-             "--save", "", *args],
-            stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, preexec_fn=die_with_parent, cwd=self.dir)
+            ["redis-server", "--bind", "127.0.0.1", "--port", str(self.port), "--unixsocket", self.path,
+             "--dir", self.dir, "--save", "", *args],
+            stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL,
+            preexec_fn=die_with_parent, cwd=self.dir)
 
     def responds(self):
         assert self.process.poll() is None, "the server ended"
@@ -112,4 +115,5 @@ class RedisSandbox(Sandbox):
 
     def close(self):
         self.server.stop()
+        self.server.reservation.close()
         super().close()

@@ -3,10 +3,9 @@
 import json
 import os
 import re
-import signal
 import subprocess
 
-from conftest import HERE, until
+from conftest import HERE, HOLDFAST, SHORT_LEASE
 
 CONTROL_NAME = b"a\xff\x1b[31m\n\"\\ \xc3\xa9"
 ROOT = os.path.dirname(os.path.dirname(HERE))
@@ -70,7 +69,8 @@ def test_control_bytes_in_names_are_escaped(sandbox):
     env = {**sandbox.env, "LC_ALL": "C.UTF-8"}
     for args in (["ls"], ["ls", "--names"], ["show", CONTROL_NAME]):
         shown = sandbox.run(*args, env=env)
-        assert shown.code == 0 and not re.search(rb"[\x00-\x09\x0b-\x1f\x7f-\x9f\xfe\xff](?<!\xc3\xa9)", shown.out.replace(b"\xc3\xa9", b"")), shown.out
+        assert shown.code == 0
+        assert not re.search(rb"[\x00-\x09\x0b-\x1f\x7f-\x9f\xfe\xff]", shown.out.replace(b"\xc3\xa9", b"")), shown.out
     assert b"a\\xff\\x1b[31m\\x0a\"\\x5c \xc3\xa9\n" == sandbox.run("ls", "--names", env=env).out
     assert b"\\xc3\\xa9" in sandbox.run("ls", "--names", env={**sandbox.env, "LC_ALL": "C"}).out
     lock = json.loads(sandbox.run("ls", "--json").out)["locks"][0]
@@ -114,8 +114,8 @@ def test_json_contains_no_terminal_controls(sandbox):
 
 
 def test_break_removes_one_claim_or_all(sandbox):
-    first = sandbox.hold("n", "--permits", "3", "--watchdog", "3")
-    second = sandbox.hold("n", "--permits", "3", "--watchdog", "3")
+    first = sandbox.hold("n", "--permits", "3", *SHORT_LEASE)
+    second = sandbox.hold("n", "--permits", "3", *SHORT_LEASE)
     claim = [c["claim"] for c in sandbox.claims("n") if c["pid"] == first.pid][0]
     broken = sandbox.run("break", "--claim", claim, "--yes", "n")
     assert broken.code == 0 and b"1 claim removed" in broken.out
@@ -177,7 +177,8 @@ def test_doctor_says_what_endangers_locks(sandbox):
     assert doctor.code == 78 and found["rights"]["severity"] == "danger"
     assert b"1 finding endangers locks in store " + sandbox.store.encode() in doctor.err
     doctor = sandbox.run("doctor")
-    assert doctor.code == 78 and [row.split()[1] for row in table(doctor.out)[1] if row.startswith("DANGER")] == ["rights"]
+    assert doctor.code == 78
+    assert [row.split()[1] for row in table(doctor.out)[1] if row.startswith("DANGER")] == ["rights"]
 
 
 def test_doctor_without_a_store_to_examine(sandbox):
@@ -240,10 +241,10 @@ def complete(sandbox, *typed):
         _holdfast "$1" "${COMP_WORDS[COMP_CWORD]}" "${COMP_WORDS[COMP_CWORD-1]}"
         printf '%s\\n' "${COMPREPLY[@]}"
     """
-    from conftest import HOLDFAST
     env = {**sandbox.env, "PATH": os.path.dirname(HOLDFAST) + ":" + sandbox.env["PATH"]}
-    done = subprocess.run(["bash", "--norc", "-c", script, "bash", os.path.join(ROOT, "cli", "completion", "holdfast.bash"),
-                           *typed], env=env, cwd=sandbox.dir, stdout=subprocess.PIPE, stdin=subprocess.DEVNULL, timeout=20)
+    completion = os.path.join(ROOT, "cli", "completion", "holdfast.bash")
+    done = subprocess.run(["bash", "--norc", "-c", script, "bash", completion, *typed], env=env, cwd=sandbox.dir,
+                          stdout=subprocess.PIPE, stdin=subprocess.DEVNULL, timeout=20)
     return done.stdout.decode().split()
 
 

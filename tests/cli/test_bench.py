@@ -9,7 +9,7 @@ import time
 
 import pytest
 
-from conftest import until
+from conftest import CLOSED_ADDRESS, until
 from redis_sandbox import RedisSandbox
 
 SCENARIOS = "mutex fair reader semaphore reentry names renewal threads handoff herd waits".split()
@@ -76,7 +76,7 @@ def test_a_wait_cancelled_at_the_end_is_not_a_failure(sandbox):
     with open(sandbox.path("messages"), "wb") as messages:
         bench = sandbox.start("bench", "--json", "--seconds", "2", "threads", stderr=messages)
     prefix = until(lambda: re.search("'(holdfast-bench-.*)'", sandbox.read("messages")), "bench prints its prefix")[1]
-    sandbox.hold(prefix + "thread-3", "--wait", "5s")
+    sandbox.hold(prefix + "thread-3", "--wait", "20s")
     assert sandbox.wait(bench) == 0, sandbox.read("messages")
     assert json.loads(bench.out)["bench"][0]["count"] > 0
 
@@ -135,7 +135,7 @@ def test_an_interrupt_for_the_whole_group(sandbox):
     (["--store"], 64, b"argument"),
     (["--store", ""], 64, b"--store is empty"),
     (["--store", "nowhere://x"], 64, b"nowhere"),
-    (["--store", "redis://127.0.0.1:1"], 69, b"127.0.0.1:1"),
+    (["--store", f"redis://{CLOSED_ADDRESS}"], 69, CLOSED_ADDRESS.encode()),
 ])
 def test_invalid_arguments_are_rejected(sandbox, args, code, messages):
     ran = sandbox.run("bench", *args)
@@ -144,5 +144,5 @@ def test_invalid_arguments_are_rejected(sandbox, args, code, messages):
 
 
 def test_a_password_is_not_shown(sandbox):
-    ran = sandbox.run("bench", "--store", "redis://user:s3cret@127.0.0.1:1")
+    ran = sandbox.run("bench", "--store", f"redis://user:s3cret@{CLOSED_ADDRESS}")
     assert ran.code == 69 and b"s3cret" not in ran.err

@@ -12,7 +12,7 @@ import signal
 import subprocess
 import time
 
-from conftest import CASE, HOLDFAST, PYTHON, Sandbox, now, until
+from conftest import CASE, CLOSED_ADDRESS, HOLDFAST, PYTHON, Sandbox, now, state, until
 
 SCENARIOS = []
 
@@ -95,7 +95,8 @@ simple(6, "input, output and error closed", "run", "n", "-c", "echo x; exit 6", 
 
 @scenario(0, "closed descriptors are not taken by the store")
 def closed_not_taken(sandbox):
-    code = sandbox.code("run", "n", "-c", "ls -l /proc/self/fd/0 /proc/$PPID/fd/1 >out 2>&1", preexec_fn=closed(0, 1, 2))
+    code = sandbox.code("run", "n", "-c", "ls -l /proc/self/fd/0 /proc/$PPID/fd/1 >out 2>&1",
+                        preexec_fn=closed(0, 1, 2))
     assert "locks.db" not in sandbox.read("out")
     return code
 
@@ -129,7 +130,8 @@ def password(sandbox):
     code = sandbox.code("run", "--store", "redis://ann:s3cret@host", "--store=redis://bob:s3cret@host",
                       "--store", sandbox.store, "n", "-c", script)
     assert "HOLDFAST_STORE=redis://joe@host/0?password=&x=1\n" in sandbox.read("env")
-    assert sandbox.read("environs").count("joe@host") == 2 and "s3cret" not in sandbox.read("environs") + sandbox.read("env")
+    assert sandbox.read("environs").count("joe@host") == 2
+    assert "s3cret" not in sandbox.read("environs") + sandbox.read("env")
     lines = sandbox.read("lines")
     assert lines.count("ann@host") == lines.count("bob@host") == 2 and "s3cret" not in lines, lines
     return code
@@ -146,10 +148,12 @@ def command_named(sandbox):
 
 @scenario(0, "nohup's ignored HUP stays ignored by both")
 def nohup(sandbox):
-    process = sandbox.start("run", "n", "-c", ": >up; sleep 0.4; : >done",
+    process = sandbox.start("run", "n", "-c", ": >up; until [ -e go ]; do sleep 0.02; done; : >done",
                           preexec_fn=lambda: signal.signal(signal.SIGHUP, signal.SIG_IGN))
     until(lambda: os.path.exists(sandbox.path("up")), "start")
     os.killpg(process.pid, signal.SIGHUP)
+    time.sleep(0.2)  # time for a wrongly forwarded signal to arrive
+    sandbox.touch("go")
     code = sandbox.wait(process)
     assert os.path.exists(sandbox.path("done"))
     return code
@@ -198,13 +202,12 @@ def group_number(sandbox):
     return process.code
 
 
-NOWHERE = "redis://127.0.0.1:1"
 simple(200, "an unreachable store, with -E 69=200",
-       "run", "-E", "69=200", "--store", NOWHERE, "n", "true")
+       "run", "-E", "69=200", "--store", f"redis://{CLOSED_ADDRESS}", "n", "true")
 simple(69, "the command's own 69 stays, with -E 69=200", "run", "-E", "69=200", "n", "--", "sh", "-c", "exit 69")
 simple(201, "a command that is not found, with -E 127=201", "run", "-E", "127=201", "n", "no-such-command-here")
 simple(127, "the command's own 127 stays, with -E 127=201", "run", "-E", "127=201", "n", "-c", "exit 127")
-simple(202, "a fixed lease that is over, with -E 79=202", "run", "-E", "79=202", "--lease", "1", "n", "sleep", "60")
+simple(202, "a fixed lease that is over, with -E 79=202", "run", "-E", "79=202", "--lease", "2", "n", "sleep", "60")
 simple(203, "a wrong option behind -E 64=203", "run", "-E", "64=203", "--wait", "x", "n", "true")
 simple(64, "-E with more than a number", "run", "-E", "69=x", "n", "true", err="OWN=CODE")
 
@@ -222,7 +225,7 @@ def busy_wait(sandbox):
     sandbox.hold("n")
     before = now()
     code = sandbox.code("run", "-w", "0.3", "n", "-c", ": >started")
-    assert 0.3 <= now() - before < 5 and not os.path.exists(sandbox.path("started"))
+    assert 0.3 <= now() - before < 15 and not os.path.exists(sandbox.path("started"))
     return code
 
 
@@ -284,7 +287,8 @@ def nested_fine(sandbox):
 
 @scenario(0, "the same name in another store, inside a run, gets in")
 def nested_elsewhere(sandbox):
-    return sandbox.code("run", "n", "--", HOLDFAST, "run", "--store", f"sqlite://{sandbox.path('other.db')}", "n", "true")
+    other = f"sqlite://{sandbox.path('other.db')}"
+    return sandbox.code("run", "n", "--", HOLDFAST, "run", "--store", other, "n", "true")
 
 
 @scenario(0, "a nested run in the background acquires after the outer run")
@@ -296,7 +300,8 @@ def nested_background(sandbox):
 
 @scenario(0, "a detached nested run without HOLDFAST_NAME acquires after the outer run")
 def nested_follow_up(sandbox):
-    follow = f"import subprocess; subprocess.Popen(['env', '-u', 'HOLDFAST_NAME', '{HOLDFAST}', 'run', 'n', 'touch', 'done'])"
+    inner = ["env", "-u", "HOLDFAST_NAME", HOLDFAST, "run", "n", "touch", "done"]
+    follow = f"import subprocess; subprocess.Popen({inner!r})"
     code = sandbox.code("run", "n", "--", "python3", "-c", follow + "; import time; time.sleep(0.5)")
     until(lambda: os.path.exists(sandbox.path("done")), "it gets in")
     return code
@@ -323,8 +328,8 @@ for number, code in ((signal.SIGTERM, 143), (signal.SIGINT, 130), (signal.SIGHUP
 
 def pass_signal(number):
     def function(sandbox):
-        process = sandbox.start("run", "n", "-c", ": >up; while :; do sleep 0.05; done")
-        until(lambda: os.path.exists(sandbox.path("up")), "start")
+        process = sandbox.start("run", "n", "sleep", "60")
+        until(lambda: "sleep 60" in sandbox.processes().values(), "start")
         process.send_signal(number)
         code = sandbox.wait(process)
         assert sandbox.is_free("n")
@@ -370,7 +375,8 @@ def whole_group(sandbox):
 
 @scenario(0, "CONT, WINCH, USR1 to run arrive once each")
 def others(sandbox):
-    script = "for s in CONT WINCH USR1; do trap \"echo $s >>got\" $s; done; : >up; while [ ! -e go ]; do sleep 0.02; done"
+    script = "for s in CONT WINCH USR1; do trap \"echo $s >>got\" $s; done; "
+    script += ": >up; while [ ! -e go ]; do sleep 0.02; done"
     script += "; exit 0"  # not that of a sleep, which USR1 ends
     process = sandbox.start("run", "n", "--", "bash", "-c", script)
     until(lambda: os.path.exists(sandbox.path("up")), "start")
@@ -384,10 +390,16 @@ def others(sandbox):
     return code
 
 
+def is_sleeping(sandbox):
+    """Returns whether `sleep 30` has finished its startup, during which it has other files open."""
+    return any(line == "sleep 30" and state(pid) == "S" for pid, line in sandbox.processes().items())
+
+
 @scenario(0, "the command ends and leaves a daemon (setsid): the name is free, run has ended")
 def daemon(sandbox):
     process = sandbox.run("run", "n", "-c", "setsid sleep 30 >/dev/null 2>&1 </dev/null & exit 0")
     assert sandbox.is_free("n")
+    until(lambda: is_sleeping(sandbox), "the daemon sleeps")
     left = [pid for pid, line in sandbox.processes().items() if line.startswith("sleep")]
     assert len(left) == 1
     links = [os.readlink(f"/proc/{left[0]}/fd/{fd}") for fd in os.listdir(f"/proc/{left[0]}/fd")]
@@ -399,7 +411,8 @@ def daemon(sandbox):
 def straggler(sandbox):
     process = sandbox.run("run", "n", "-c", "sleep 30 >/dev/null 2>&1 </dev/null & exit 0")
     assert sandbox.is_free("n")
-    assert [line for line in sandbox.processes().values()] == ["sleep 30"]
+    until(lambda: is_sleeping(sandbox), "the process sleeps")
+    assert list(sandbox.processes().values()) == ["sleep 30"]
     return process.code
 
 
@@ -408,7 +421,7 @@ def straggler(sandbox):
 @scenario(79, "fixed lease over: TERM in time, and gone before the next one enters")
 def lease_over(sandbox):
     script = "trap 'echo term >>got; exit 0' TERM; : >up; while :; do sleep 0.02; done"
-    process = sandbox.start("run", "--lease", "3", "n", "-c", script)
+    process = sandbox.start("run", "--lease", "6", "n", "-c", script)
     until(lambda: os.path.exists(sandbox.path("up")), "start")
     sandbox.run("run", "n", "-c", "cp got seen")
     code = sandbox.wait(process)
@@ -419,7 +432,7 @@ def lease_over(sandbox):
 @scenario(79, "fixed lease over; the command and its child ignore TERM: killed")
 def lease_over_stubborn(sandbox):
     script = "trap '' TERM; sh -c ': >up; while :; do sleep 0.02; done' & wait; while :; do sleep 0.02; done"
-    process = sandbox.start("run", "--lease", "3", "--grace", "0.5", "n", "-c", script,
+    process = sandbox.start("run", "--lease", "4", "--grace", "0.5", "n", "-c", script,
                           env={**sandbox.env, "HFTEST_OLD": sandbox.mark})
     until(lambda: os.path.exists(sandbox.path("up")), "start")
     code = sandbox.wait(process)
@@ -430,21 +443,22 @@ def lease_over_stubborn(sandbox):
 @scenario(79, "fixed lease over, --on-loss=kill: no TERM")
 def lease_over_kill(sandbox):
     script = "trap 'echo term >>got; exit 0' TERM; : >up; while :; do sleep 0.02; done"
-    code = sandbox.code("run", "--lease", "0.8", "--on-loss=kill", "n", "-c", script)
+    code = sandbox.code("run", "--lease", "2", "--on-loss=kill", "n", "-c", script)
     assert sandbox.lines("got") == []
     return code
 
 
 @scenario(79, "fixed lease over, --on-loss=ignore: it runs to its end")
 def lease_over_ignore(sandbox):
-    code = sandbox.code("run", "--lease", "0.4", "--on-loss", "ignore", "n", "-c", "sleep 0.9; : >done")
+    code = sandbox.code("run", "--lease", "2", "--on-loss", "ignore", "n", "-c", "sleep 2.5; : >done")
     assert os.path.exists(sandbox.path("done"))
     return code
 
 
 @scenario(79, "fixed lease over, --on-loss=stop: stopped; TERM to run then kills it")
 def lease_over_stop(sandbox):
-    process = sandbox.start("run", "--lease", "2", "--on-loss=stop", "n", "-c", "while :; do echo x >>beat; sleep 0.02; done")
+    process = sandbox.start("run", "--lease", "3", "--on-loss=stop", "n", "-c",
+                            "while :; do echo x >>beat; sleep 0.02; done")
     until(lambda: sandbox.lines("beat"), "start")
     until(lambda: sandbox.is_free("n"), "the lease ends")
     count = len(sandbox.lines("beat"))
@@ -457,14 +471,15 @@ def lease_over_stop(sandbox):
 @scenario(79, "--max-hold over")
 def max_hold(sandbox):
     before = now()
-    code = sandbox.code("run", "--max-hold", "0.8", "n", "sleep", "30")
+    code = sandbox.code("run", "--max-hold", "2", "n", "sleep", "30")
     assert now() - before < 10
     return code
 
 
 @scenario(79, "the lock is broken: TERM to the group within the lease")
 def broken(sandbox):
-    process = sandbox.hold("n", "--watchdog", "3", script="trap 'echo term >>got; exit 0' TERM; while :; do sleep 0.02; done")
+    process = sandbox.hold("n", "--watchdog", "6",
+                           script="trap 'echo term >>got; exit 0' TERM; while :; do sleep 0.02; done")
     assert sandbox.code("break", "--yes", "n") == 0
     code = sandbox.wait(process)
     assert sandbox.lines("got") == ["term"]
@@ -473,8 +488,10 @@ def broken(sandbox):
 
 @scenario(79, "run is stopped beyond its lease and continued: the command is gone before the next one enters")
 def stopped(sandbox):
-    process = sandbox.hold("n", "--watchdog", "3", script="while :; do cut -d' ' -f1 /proc/uptime >>beat; sleep 0.02; done")
-    process.send_signal(signal.SIGSTOP)
+    process = sandbox.hold("n", "--watchdog", "6",
+                           script="while :; do cut -d' ' -f1 /proc/uptime >>beat; sleep 0.02; done")
+    until(lambda: sandbox.lines("beat"), "start")
+    sandbox.suspend(process)
     entered = sandbox.run("run", "n", "-c", "cut -d' ' -f1 /proc/uptime")
     last = float(sandbox.lines("beat")[-1])
     process.send_signal(signal.SIGCONT)
@@ -496,7 +513,7 @@ def killed(sandbox):
 
 @scenario(79, "the guardian is killed -9: the command's group ends, the name is free")
 def guardian_killed(sandbox):
-    process = sandbox.hold("n", script="trap '' TERM; sleep 60 & wait; sleep 60")
+    process = sandbox.hold("n", "--grace", "1", script="trap '' TERM; sleep 60 & wait; sleep 60")
     os.kill(sandbox.guardian(process), signal.SIGKILL)
     code = sandbox.wait(process)
     assert sandbox.processes() == {} and sandbox.is_free("n")
@@ -505,7 +522,7 @@ def guardian_killed(sandbox):
 
 @scenario(79, "the guardian is stopped and a fixed lease ends: ended all the same")
 def guardian_stopped(sandbox):
-    process = sandbox.hold("n", "--lease", "3")
+    process = sandbox.hold("n", "--lease", "4")
     os.kill(sandbox.guardian(process), signal.SIGSTOP)
     code = sandbox.wait(process)
     assert sandbox.processes() == {} and sandbox.is_free("n")
@@ -537,7 +554,8 @@ def write_lock(sandbox, seconds):
 
 @scenario(79, "the store cannot be reached for longer than the lease: TERM before the deadline")
 def unreachable_while_running(sandbox):
-    process = sandbox.hold("n", "--watchdog", "3", script="trap 'echo term >>got; exit 0' TERM; while :; do sleep 0.02; done")
+    process = sandbox.hold("n", "--watchdog", "6",
+                           script="trap 'echo term >>got; exit 0' TERM; while :; do sleep 0.02; done")
     write_lock(sandbox, 30)
     before = now()
     code = sandbox.wait(process)

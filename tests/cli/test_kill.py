@@ -6,15 +6,16 @@ SIGTERM, and log the time on CLOCK_BOOTTIME as long as they live.
 """
 import os
 import signal
+import subprocess
 import time
 
 import pytest
 
-from conftest import PYTHON, children, until
+from conftest import PYTHON, SHORT_LEASE, children, until
 
 OLD = r"""
 import os, signal, sys, time
-signal.signal(signal.SIGTERM, signal.SIG_IGN)
+signal.signal(signal.SIGTERM, lambda *_: open("term", "w").close())
 def beat(role):
     with open("beat", "a", buffering=1) as log:
         while True:
@@ -57,10 +58,16 @@ def beats(sandbox):
     return last
 
 
-def start_old(sandbox, *options):
+def start_pair(sandbox, *options):
+    """Returns the old holder and its successor. Both queue first, so that their startup uses none of the lease."""
+    first = sandbox.hold("n", script="read line", stdin=subprocess.PIPE)
     old = sandbox.start("run", *options, "n", "--", "env", f"HFTEST_OLD={sandbox.mark}", PYTHON, "-ISc", OLD)
-    until(lambda: len(beats(sandbox)) == 4, "all four are at work")
-    return old
+    sandbox.await_waiter("n")
+    waiter = sandbox.start("run", "n", "--", PYTHON, "-ISc", NEXT.replace("MARK", sandbox.mark))
+    sandbox.await_waiter("n", 2)
+    sandbox.wait(first)
+    until(lambda: len(beats(sandbox)) == 4, "all four processes run")
+    return old, waiter
 
 
 def check(sandbox, successor, *, timeout=20):
@@ -75,33 +82,24 @@ def check(sandbox, successor, *, timeout=20):
     assert max(last.values()) < float(entered), (last, entered)
 
 
-def wait_next(sandbox):
-    waiter = sandbox.start("run", "n", "--", PYTHON, "-ISc", NEXT.replace("MARK", sandbox.mark))
-    sandbox.await_waiter("n")
-    return waiter
-
-
 @pytest.mark.parametrize("round", range(3))
 def test_the_command_dies_when_run_is_killed(sandbox, round):
-    old = start_old(sandbox, "--watchdog", "6", "--grace", "0.5")
-    waiter = wait_next(sandbox)
+    old, waiter = start_pair(sandbox, "--grace", "0.3")
     old.send_signal(signal.SIGKILL)
     check(sandbox, waiter)
     assert sandbox.wait(old) == 137
 
 
 def test_run_killed_with_on_loss_kill(sandbox):
-    old = start_old(sandbox, "--on-loss=kill")
-    waiter = wait_next(sandbox)
+    old, waiter = start_pair(sandbox, "--on-loss=kill")
     old.send_signal(signal.SIGKILL)
     check(sandbox, waiter, timeout=10)
 
 
 @pytest.mark.parametrize("policy", ["term", "kill"])
 def test_run_stopped_beyond_its_lease(sandbox, policy):
-    old = start_old(sandbox, "--watchdog", "3", "--on-loss", policy)
-    waiter = wait_next(sandbox)
-    old.send_signal(signal.SIGSTOP)
+    old, waiter = start_pair(sandbox, *SHORT_LEASE, "--on-loss", policy)
+    sandbox.suspend(old)
     check(sandbox, waiter)
     old.send_signal(signal.SIGCONT)
     assert sandbox.wait(old) == 79
@@ -111,8 +109,8 @@ def test_run_stopped_beyond_its_lease(sandbox, policy):
 
 def test_the_next_holder_is_not_disturbed(sandbox):
     """`run` resumes while the next holder is working. It reports the loss and leaves the new claim alone."""
-    old = sandbox.hold("n", "--watchdog", "2")
-    old.send_signal(signal.SIGSTOP)
+    old = sandbox.hold("n", *SHORT_LEASE)
+    sandbox.suspend(old)
     new = sandbox.hold("n", script="while [ ! -e go ]; do sleep 0.02; done")
     old.send_signal(signal.SIGCONT)
     assert sandbox.wait(old) == 79
@@ -123,18 +121,16 @@ def test_the_next_holder_is_not_disturbed(sandbox):
 
 
 def test_the_command_dies_before_a_fixed_lease_expires(sandbox):
-    old = start_old(sandbox, "--lease", "3", "--grace", "0.3")
-    waiter = wait_next(sandbox)
+    old, waiter = start_pair(sandbox, "--lease", "4", "--grace", "0.3")
     check(sandbox, waiter)
     assert sandbox.wait(old) == 79
 
 
 def test_the_command_dies_while_it_and_run_are_stopped(sandbox):
     """Both run and its command are stopped: the guardian continues and kills the group."""
-    old = start_old(sandbox, "--watchdog", "3")
-    waiter = wait_next(sandbox)
+    old, waiter = start_pair(sandbox, *SHORT_LEASE)
     group = children(sandbox.guardian(old))[0]
-    old.send_signal(signal.SIGSTOP)
+    sandbox.suspend(old)
     os.killpg(group, signal.SIGSTOP)
     check(sandbox, waiter)
     old.send_signal(signal.SIGCONT)
@@ -143,9 +139,8 @@ def test_the_command_dies_while_it_and_run_are_stopped(sandbox):
 
 def test_run_killed_during_the_grace_period(sandbox):
     """First the lease ends, then run is killed while the guardian still gives grace."""
-    old = start_old(sandbox, "--lease", "4", "--grace", "1")
-    waiter = wait_next(sandbox)
-    time.sleep(2.9)
+    old, waiter = start_pair(sandbox, "--lease", "5", "--grace", "1.6")
+    until(lambda: os.path.exists(sandbox.path("term")), "the grace period begins")
     old.send_signal(signal.SIGKILL)
     check(sandbox, waiter)
 
@@ -155,7 +150,7 @@ def test_run_and_guardian_killed_together(sandbox):
     old = sandbox.hold("n", script="exec sleep 60")
     guardian = sandbox.guardian(old)
     command = children(guardian)[0]
-    old.send_signal(signal.SIGSTOP)
+    sandbox.suspend(old)
     os.kill(guardian, signal.SIGKILL)
     old.send_signal(signal.SIGKILL)
     until(lambda: command not in sandbox.processes(), "the command is gone")
@@ -174,7 +169,7 @@ def test_many_generations_are_killed(sandbox):
         "    open('deep', 'w').close()\n"
         "time.sleep(60)\n"
     )
-    old = sandbox.start("run", "--lease", "3", "--on-loss=kill", "n", "--", PYTHON, "-c", script)
+    old = sandbox.start("run", "--lease", "4", "--on-loss=kill", "n", "--", PYTHON, "-ISc", script)
     until(lambda: os.path.exists(sandbox.path("deep")), "40 generations")
     assert sandbox.wait(old) == 79
     assert sandbox.processes() == {}

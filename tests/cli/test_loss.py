@@ -8,14 +8,14 @@ import time
 
 import pytest
 
-from conftest import HOLDFAST, PYTHON, children, until
+from conftest import HOLDFAST, PYTHON, children, state, until
 
 # The command, and an orphan in a new session. Both log SIGTERM and keep running.
 MEMBERS = r"""
 import os, signal, time
 def work(role):
     log = open("beat", "a", buffering=1)
-    signal.signal(signal.SIGTERM, lambda *_: log.write("term %s\n" % role))
+    signal.signal(signal.SIGTERM, lambda *_: os.write(log.fileno(), b"term %s\n" % role.encode()))
     while True:
         log.write("%s\n" % role)
         time.sleep(0.005)
@@ -36,11 +36,6 @@ def start_members(sandbox, *options, **how):
 
 def old_processes(sandbox):
     return sandbox.processes(f"HFTEST_OLD={sandbox.mark}")
-
-
-def state(pid):
-    with open(f"/proc/{pid}/stat") as file:
-        return file.read().rsplit(")", 1)[1].split()[0]
 
 
 @pytest.fixture
@@ -93,9 +88,10 @@ class Frozen:
 def test_all_frozen_beyond_the_lease_gives_no_grace(sandbox, first):
     """Simulates a suspended machine or a paused container. The deadline has passed, so the command must not run again,
     whether `run` or the guardian resumes first."""
-    old = start_members(sandbox, "--watchdog", "2", "--grace", "0.6")
+    old = start_members(sandbox, "--watchdog", "4", "--grace", "0.6")
     guardian = sandbox.guardian(old)
-    for pid in (old.pid, *old_processes(sandbox)):
+    sandbox.suspend(old)
+    for pid in old_processes(sandbox):
         os.kill(pid, signal.SIGSTOP)
     freezer = Frozen(guardian)
     until(lambda: all(state(pid) == "T" for pid in old_processes(sandbox)), "all are stopped")
@@ -116,7 +112,7 @@ def test_all_frozen_beyond_the_lease_gives_no_grace(sandbox, first):
 def test_a_loss_is_handled_while_stderr_is_blocked(sandbox, full_pipe):
     """The guardian is stopped too, so `run` has to act."""
     full, read = full_pipe
-    old = start_members(sandbox, "--watchdog", "3", "--grace", "0.3", stderr=full)
+    old = start_members(sandbox, "--watchdog", "6", "--grace", "2", stderr=full)
     os.kill(sandbox.guardian(old), signal.SIGSTOP)
     assert sandbox.code("break", "--yes", "n") == 0
     until(lambda: old_processes(sandbox) == {}, "the command is gone")
@@ -174,8 +170,9 @@ def test_signals_are_forwarded_after_the_guardian_dies(sandbox):
 
 
 def test_a_stopped_command_is_not_resumed_when_the_guardian_dies(sandbox):
+    # bash, because dash never shows as stopped while it waits in vfork for a stopped child.
     member = "trap '' TERM; while :; do echo x >>beat; sleep 0.01; done"
-    old = sandbox.hold("n", "--watchdog", "3", "--grace", "1", "--on-loss=stop", script=f'sh -c "{member}" & wait')
+    old = sandbox.hold("n", "--watchdog", "3", "--grace", "1", "--on-loss=stop", script=f'bash -c "{member}" & wait')
     until(lambda: sandbox.lines("beat"), "the member is at work")
     guardian = sandbox.guardian(old)
     command = children(guardian)[0]
@@ -206,7 +203,7 @@ def test_the_exit_is_reported_despite_a_full_guardian_socket(sandbox):
 def test_orphans_of_earlier_children_do_not_stay_zombies(sandbox):
     """`run` adopts the orphans of children from before its exec, so it has to reap them."""
     script = (f"sh -c 'sh -c \"until [ -e go ]; do sleep 0.02; done\" & until [ -e up ]; do sleep 0.02; done' & "
-              f"exec {HOLDFAST} run --watchdog 2 n -- sh -c ': >up; sleep 60'")
+              f"exec {HOLDFAST} run --watchdog 8 n -- sh -c ': >up; sleep 60'")
     old = sandbox.start_other("/bin/sh", "-c", script)
     guardian = sandbox.guardian(old)
     until(lambda: os.path.exists(sandbox.path("up")), "start")

@@ -4,13 +4,12 @@ import json
 import os
 import re
 import signal
-import socket
 import time
 
 import pytest
 
-from conftest import HERE, HOLDFAST, until
-from redis_sandbox import RedisSandbox, Server
+from conftest import HERE, HOLDFAST, SHORT_LEASE, until
+from redis_sandbox import RedisSandbox
 
 ROOT = os.path.dirname(os.path.dirname(HERE))
 LUA = os.path.join(ROOT, "src", "stores", "redis", "lua")
@@ -104,19 +103,20 @@ def test_ls_and_show_of_holdfast_locks(redis):
 def test_redissons_locks_are_shown(redis):
     command = redis.server.command
     command("HSET", "plain", f"{JAVA}:41", 1)
-    command("PEXPIRE", "plain", 25000)
+    command("PEXPIRE", "plain", 90000)
     command("HSET", "fair", f"{JAVA}:42", 2)
-    command("PEXPIRE", "fair", 25000)
+    command("PEXPIRE", "fair", 90000)
     for thread in (43, 44):
         command("RPUSH", "redisson_lock_queue:{fair}", f"{JAVA}:{thread}")
         command("ZADD", "redisson_lock_timeout:{fair}", int(time.time() * 1000) + 300000, f"{JAVA}:{thread}")
     command("HSET", "book", "mode", "read", f"{JAVA}:45", 1, f"{JAVA}:46", 1)
-    command("PEXPIRE", "book", 25000)
-    command("SET", f"{{book}}:{JAVA}:45:rwlock_timeout:1", 1, "PX", 20000)  # the other one has ended
+    command("PEXPIRE", "book", 90000)
+    command("SET", f"{{book}}:{JAVA}:45:rwlock_timeout:1", 1, "PX", 80000)  # the other one has ended
     command("HSET", "page", "mode", "write", f"{JAVA}:47:write", 1)
-    command("PEXPIRE", "page", 25000)
+    command("PEXPIRE", "page", 90000)
     command("SET", "pool", 1)
-    command("ZADD", "{pool}:timeout", int(time.time() * 1000) + 20000, b"\x00\xff0123456789abcd", 922337203685477, b"0" * 16)
+    command("ZADD", "{pool}:timeout", int(time.time() * 1000) + 80000, b"\x00\xff0123456789abcd",
+            922337203685477, b"0" * 16)
 
     found = locks(redis)
     assert {name: (lock["kind"], lock["held"], lock["waiting"]) for name, lock in found.items()} == {
@@ -145,11 +145,11 @@ def test_redissons_waiters_are_counted(redis):
 
 def test_plain_locks_are_shown_and_data_is_not(redis):
     command = redis.server.command
-    command("SET", "py", "9f86d081884c7d659a2feaa0c55ad015", "PX", 25000)          # redis-py, node-redlock
-    command("SET", "go", "3q2+7wAAAAAAAAAAAAAAAA==", "PX", 25000)                   # redsync
+    command("SET", "py", "9f86d081884c7d659a2feaa0c55ad015", "PX", 90000)          # redis-py, node-redlock
+    command("SET", "go", "3q2+7wAAAAAAAAAAAAAAAA==", "PX", 90000)                   # redsync
     for name, value in (("text", "hello"), ("token", "9f86d081884c7d659a2feaa0c55ad015"), ("number", "7")):
         command("SET", name, value)                                                # no TTL, so not a lock
-    command("SET", "cached", "x" * 4000, "PX", 25000)
+    command("SET", "cached", "x" * 4000, "PX", 90000)
     command("HSET", "hash", "field", "1")
     command("HSET", "almost", f"{JAVA}:1", "1", "field", "1")
     command("RPUSH", "list", "x")
@@ -157,7 +157,7 @@ def test_plain_locks_are_shown_and_data_is_not(redis):
     command("SADD", "set", "x")
     found = locks(redis)
     assert {name: lock["kind"] for name, lock in found.items()} == {"py": "mutex", "go": "mutex"}
-    assert found["py"]["host"] is None and 0 < found["py"]["left_ms"] <= 25000
+    assert found["py"]["host"] is None and 0 < found["py"]["left_ms"] <= 90000
     for name in ("text", "hash", "list", "almost"):
         assert redis.claims(name) == []
 
@@ -167,7 +167,7 @@ def test_holdfast_locks_in_the_plain_layout(redis):
     holder = redis.hold("n", "--note", "the note")
     claim, = redis.claims("n")
     assert (claim["pid"], claim["state"], claim["program"]) == (holder.pid, "held", "holdfast")
-    redis.server.command("SET", "own", "a token of somebody's", "PX", 25000)
+    redis.server.command("SET", "own", "a token of somebody's", "PX", 90000)
     assert len(redis.claims("own")) == 1 and set(locks(redis)) == {"n"}
 
 
@@ -196,7 +196,8 @@ def test_many_claims_on_many_names(redis):
     with redis.server.open() as connection:
         for name in range(4):
             fields = [f"{JAVA}:{i}" for i in range(4000)]
-            redis.server.command_on(connection, "HSET", f"n{name}", "mode", "read", *[word for f in fields for word in (f, 1)])
+            redis.server.command_on(connection, "HSET", f"n{name}", "mode", "read",
+                                    *[word for f in fields for word in (f, 1)])
             redis.server.command_on(connection, "PEXPIRE", f"n{name}", 120000)
             redis.server.command_on(connection, "MSET", *[
                 word for f in fields for word in (f"{{n{name}}}:{f}:rwlock_timeout:1", 1)])
@@ -210,7 +211,7 @@ def test_control_bytes_are_escaped(redis):
     name = b"a\xff\x1b[31m\n\"\\ {b} \xc3\xa9"
     redis.hold(os.fsdecode(name), "--note", "note \x1b[0m")
     redis.server.command("HSET", b"\x1b]0;x\x07", f"{JAVA}:1", 1)
-    redis.server.command("PEXPIRE", b"\x1b]0;x\x07", 20000)
+    redis.server.command("PEXPIRE", b"\x1b]0;x\x07", 80000)
     shown = redis.run("ls", env={**redis.env, "LC_ALL": "C.UTF-8"})
     assert shown.code == 0 and not re.search(rb"[\x00-\x09\x0b-\x1f\x7f]", shown.out), shown.out
     hexes = {lock["name_hex"] for lock in locks(redis).values()}
@@ -237,7 +238,7 @@ def test_a_prefix_is_no_part_of_the_name(redis):
 @pytest.mark.parametrize("ending", ["SIGINT", "SIGQUIT", "SIGTERM", "SIGHUP", "SIGKILL"])
 def test_no_fatal_signal_leaves_the_lock_held(redis, ending):
     """No process keeps renewing the lock. It is free at once, or after SIGKILL when the lease expires."""
-    holder = redis.hold("n", "--watchdog", "3", script="exec sleep 60")
+    holder = redis.hold("n", *SHORT_LEASE, script="exec sleep 60")
     until(lambda: "sleep 60" in redis.processes().values(), "the shell has run exec")  # a shell may miss a signal
     holder.send_signal(getattr(signal, ending))
     redis.wait(holder)
@@ -251,9 +252,8 @@ def test_no_fatal_signal_leaves_the_lock_held(redis, ending):
 
 
 def test_a_wait_retries_a_server_at_its_client_limit(redis):
-    redis.server.command("CONFIG", "SET", "maxclients", "1")
     with redis.server.open() as only:
-        redis.server.command_on(only, "PING")
+        redis.server.command_on(only, "CONFIG", "SET", "maxclients", "1")
         assert redis.code("run", "n", "true") == 69  # without -w it fails at once
         waits = redis.start("run", "-w", "20", "n", "echo", "in")
         ends = redis.start("run", "-w", "20", "n", "true")
@@ -278,9 +278,9 @@ def test_a_wait_includes_a_server_that_starts(redis):
 
 
 def test_break_of_one_grant_and_of_all(redis):
-    first = redis.hold("n", "--permits", "3", "--watchdog", "3")
-    second = redis.hold("n", "--permits", "3", "--watchdog", "3")
-    third = redis.hold("n", "--permits", "3", "--watchdog", "3")
+    first = redis.hold("n", "--permits", "3", *SHORT_LEASE)
+    second = redis.hold("n", "--permits", "3", *SHORT_LEASE)
+    third = redis.hold("n", "--permits", "3", *SHORT_LEASE)
     claims = redis.claims("n")
     assert len(claims) == 3
     broken = redis.run("break", "--yes", "--claim", claims[0]["claim"], "n")
@@ -352,7 +352,7 @@ def test_a_nested_run_without_the_password_suggests_a_file(redis):
 
 def test_a_wait_on_an_unresponsive_server_exits_with_69(redis):
     redis.hold("n")
-    waiter = redis.start("run", "-w", "3", "n", "true")
+    waiter = redis.start("run", "-w", "5", "n", "true")
     redis.await_waiter("n")
     redis.server.process.send_signal(signal.SIGSTOP)
     try:
@@ -369,13 +369,14 @@ def test_a_failed_release_names_the_lock_and_its_expiry(redis):
         assert redis.wait(holder) == 3
     finally:
         redis.server.process.send_signal(signal.SIGCONT)
-    assert re.search(rb"n could not be released: .*did not answer.* taken until .*\d\d:\d\d:\d\d", holder.err), holder.err
+    expected = rb"n could not be released: .*did not answer.* taken until .*\d\d:\d\d:\d\d"
+    assert re.search(expected, holder.err), holder.err
 
 
 def test_a_waiter_reports_an_outage_and_the_recovery(redis):
     redis.hold("n")
     with open(redis.path("messages"), "wb") as messages:
-        waiter = redis.start("run", "--watchdog", "3", "n", "true", stderr=messages)
+        waiter = redis.start("run", *SHORT_LEASE, "n", "true", stderr=messages)
     redis.await_waiter("n")
     redis.server.process.send_signal(signal.SIGSTOP)
     try:
@@ -390,14 +391,14 @@ def test_a_waiter_reports_an_outage_and_the_recovery(redis):
 def test_break_of_redissons_grants(redis):
     command = redis.server.command
     command("HSET", "n", f"{JAVA}:41", 3)
-    command("PEXPIRE", "n", 25000)
+    command("PEXPIRE", "n", 90000)
     command("HSET", "book", "mode", "read", f"{JAVA}:45", 1, f"{JAVA}:46", 1)
-    command("PEXPIRE", "book", 25000)
+    command("PEXPIRE", "book", 90000)
     for thread in (45, 46):
-        command("SET", f"{{book}}:{JAVA}:{thread}:rwlock_timeout:1", 1, "PX", 20000)
+        command("SET", f"{{book}}:{JAVA}:{thread}:rwlock_timeout:1", 1, "PX", 80000)
     command("SET", "pool", 1)
-    command("ZADD", "{pool}:timeout", int(time.time() * 1000) + 20000, b"\x00\xff0123456789abcd")
-    command("SET", "py", "9f86d081884c7d659a2feaa0c55ad015", "PX", 25000)
+    command("ZADD", "{pool}:timeout", int(time.time() * 1000) + 80000, b"\x00\xff0123456789abcd")
+    command("SET", "py", "9f86d081884c7d659a2feaa0c55ad015", "PX", 90000)
     with redis.server.open() as java:
         redis.server.command_on(java, "SUBSCRIBE", "redisson_lock__channel:{n}")
         assert redis.code("break", "--yes", "--claim", redis.claims("n")[0]["claim"], "n") == 0
@@ -505,7 +506,8 @@ def test_doctor_names_missing_rights(healthy):
 def test_doctor_accepts_the_documented_acl(healthy):
     with open(os.path.join(ROOT, "docs", "stores", "redis.md")) as file:
         rules = re.search(r"^ACL SETUSER \S+ (.*)$", file.read(), re.M).group(1).split()
-    healthy.server.command("ACL", "SETUSER", "worker", *[word for word in rules if not word.startswith(">")], ">secret", "+config|get")
+    healthy.server.command("ACL", "SETUSER", "worker", *[word for word in rules if not word.startswith(">")],
+                           ">secret", "+config|get")
     healthy.use(healthy.server.url(user="worker:secret@"))
     doctor, found = findings(healthy)
     assert doctor.code == 0, doctor.out

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: MIT
 """Job control on a real pseudo-terminal, with bash as the shell where a shell is needed."""
 import fcntl
+import json
 import os
 import pty
 import select
@@ -10,7 +11,7 @@ import termios
 
 import pytest
 
-from conftest import HOLDFAST, TIMEOUT, now, until
+from conftest import HOLDFAST, SHORT_LEASE, until
 
 
 class Terminal:
@@ -22,11 +23,11 @@ class Terminal:
         self.sandbox = sandbox
         self.pid, self.fd = pty.fork()
         if self.pid == 0:
+            fcntl.ioctl(0, termios.TIOCSWINSZ, struct.pack("HHHH", 24, 200, 0, 0))
             os.chdir(sandbox.dir)
             for number in (signal.SIGINT, signal.SIGQUIT, signal.SIGHUP, signal.SIGTSTP):
                 signal.signal(number, signal.SIG_DFL)
             os.execvpe(argv[0], argv, {**sandbox.env, "PS1": "$ ", "TERM": "xterm", "HOLDFAST": HOLDFAST})
-        fcntl.ioctl(self.fd, termios.TIOCSWINSZ, struct.pack("HHHH", 24, 200, 0, 0))
         self.status = None
 
     def drain(self, seconds=0.02):
@@ -177,7 +178,7 @@ def test_ctrl_c_stops_the_script_around_it(sandbox, shell):
 
 def test_the_wait_is_shown_and_erased(sandbox, terminal):
     holder = sandbox.hold("n", "--note", "the night job", script="while [ ! -e go ]; do sleep 0.02; done")
-    other = sandbox.start("run", "n", "sleep", "0.2")
+    other = sandbox.start("run", "n", "true")
     sandbox.await_waiter("n")
     tty = terminal(HOLDFAST, "run", "n", "echo", "it is mine")
     tty.expect("\r\x1b[Kholdfast: waiting for n (")
@@ -193,7 +194,7 @@ def test_the_wait_is_shown_and_erased(sandbox, terminal):
 
 def test_the_shown_line_fits_the_terminal(sandbox, terminal):
     sandbox.hold("n" * 300)
-    tty = terminal(HOLDFAST, "run", "-w", "1", "n" * 300, "true")
+    tty = terminal(HOLDFAST, "run", "-w", "2.5", "n" * 300, "true")
     tty.expect("waiting for n")
     assert os.waitstatus_to_exitcode(tty.wait()) == 75
     tty.drain()
@@ -208,9 +209,11 @@ def test_doctor_breaks_its_lines_between_words(sandbox, terminal):
     tty.drain()
     lines = tty.text.decode().split("\r\n")
     first = next(number for number, line in enumerate(lines) if "synchronous" in line)
-    told = lines[first:first + 3]
-    assert max(map(len, told)) < 55
-    assert " ".join(line[22:].strip() for line in told).endswith("newest grants, whose holders ran on this machine")
+    last = next(number for number in range(first + 1, len(lines)) if not lines[number].startswith(" "))
+    wrapped = lines[first:last]
+    assert len(wrapped) > 1 and max(map(len, wrapped)) < 55
+    texts = {item["topic"]: item["text"] for item in json.loads(sandbox.run("doctor", "--json").out)["findings"]}
+    assert " ".join(wrapped).split()[2:] == texts["synchronous"].split()
 
 
 def test_ctrl_z_stops_both_and_fg_continues_both(sandbox, shell):
@@ -270,7 +273,7 @@ def test_in_a_pipeline_the_command_gets_the_terminal_when_it_asks(sandbox, shell
 
 
 def test_ctrl_c_in_a_pipeline(sandbox, shell):
-    shell.type(f"\"$HOLDFAST\" run n -- sh -c 'echo up; trap \"echo x >>count; exit 3\" INT; {LOOP}' | cat\n")
+    shell.type(f"\"$HOLDFAST\" run n -- sh -c 'trap \"echo x >>count; exit 3\" INT; echo up; {LOOP}' | cat\n")
     shell.expect("up")
     shell.type("\x03")
     shell.expect("$ ")
@@ -299,9 +302,10 @@ def stopped_jobs(shell):
 
 
 def test_a_background_job_leaves_the_terminal_alone(sandbox, shell):
-    shell.type('"$HOLDFAST" run n -- sh -c ": >up; sleep 0.5; : >done" &\n')
+    shell.type('"$HOLDFAST" run n -- sh -c ": >up; until [ -e go ]; do sleep 0.02; done; : >done" &\n')
     until(lambda: os.path.exists(sandbox.path("up")), "start")
     assert shell.foreground() == shell.pid
+    sandbox.touch("go")
     until(lambda: os.path.exists(sandbox.path("done")), "end")
     shell.type("wait; echo code $?\n")
     shell.expect("code 0")
@@ -326,7 +330,7 @@ def test_run_stopped_from_elsewhere_and_continued_by_fg(sandbox, shell):
 
 
 def test_a_job_stopped_beyond_its_lease_is_ended(sandbox, shell):
-    shell.type(f'"$HOLDFAST" run --watchdog 3 n -- bash -c "echo up; {LOOP}"; echo code $?\n')
+    shell.type(f'"$HOLDFAST" run {" ".join(SHORT_LEASE)} n -- bash -c "echo up; {LOOP}"; echo code $?\n')
     shell.expect("up")
     shell.type("\x1a")
     shell.expect("Stopped")
@@ -355,7 +359,8 @@ def test_closing_the_terminal_of_a_shell(sandbox, shell):
 
 
 def test_modes_of_the_terminal_come_back_after_a_loss(sandbox, shell):
-    shell.type('stty -a | grep -o -e "-*icanon"; "$HOLDFAST" run --lease 3 n -- sh -c "stty raw; echo up; sleep 60"; '
+    shell.type('stty -a | grep -o -e "-*icanon"; '
+               '"$HOLDFAST" run --lease 3 --grace 0.2 n -- sh -c "stty raw; echo up; sleep 60"; '
                'echo code $?; stty -a | grep -o -e "-*icanon" | sed "s/^/again /"\n')
     shell.expect("icanon")
     shell.expect("up")
