@@ -149,7 +149,7 @@ struct held {
     size_t   count;
 };
 
-/* Acquires up to `max` locks. Stops after half of the time, because releasing them takes as long. */
+/* Acquires 2 to `max` locks. Stops after half of the time, because releasing them takes as long. */
 static bool hold_many(struct bench *bench, struct held *held, const char *label, size_t max)
 {
     int64_t  begin = bench_now_ns(), before = begin, now;
@@ -167,7 +167,7 @@ static bool hold_many(struct bench *bench, struct held *held, const char *label,
         now = bench_now_ns();
         bench_sample(bench, now - before);
         before = now;
-    } while (held->count < max && now - begin < bench->budget_ns / 2 && !bench_is_ended(bench));
+    } while (held->count < max && (held->count < 2 || now - begin < bench->budget_ns / 2) && !bench_is_ended(bench));
     return !bench_is_ended(bench);
 }
 
@@ -279,7 +279,8 @@ bool bench_threads(struct bench *bench, struct bench_row *row)
     do {
         bench_sleep_ns(10000000);
         end = bench_now_ns();
-    } while (ok && end - begin < bench->budget_ns && !bench_is_ended(bench));
+    } while (ok && (end - begin < bench->budget_ns || atomic_load(&bench->page->sides[0].count) == 0) &&
+             !bench_is_ended(bench));
     ok = ok && !bench_is_ended(bench);
     atomic_store(&bench->page->over, true);
     bench_threads_end(threads, THREADS);
