@@ -206,7 +206,8 @@ static int64_t next_us(const struct guard *guard)
     case RUNNING:
         if (guard->plan->policy == LOSS_IGNORE)
             return NEVER_US;
-        if (guard->plan->policy == LOSS_TERM)
+        /* A grace period shorter than the margin must not postpone SIGKILL. */
+        if (guard->plan->policy == LOSS_TERM && atomic_load(&guard->page->term_lead_us) > guard->plan->margin_us)
             return atomic_load(&guard->page->deadline_us) - atomic_load(&guard->page->term_lead_us);
         return last_us(guard);
     case ENDING:

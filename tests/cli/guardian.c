@@ -24,7 +24,7 @@ int   __wrap_setpgid(pid_t pid, pid_t group);
 pid_t __real_waitpid(pid_t pid, int *status, int options);
 pid_t __wrap_waitpid(pid_t pid, int *status, int options);
 
-static enum { DIES, STALLS } fault;
+static enum { NONE, DIES, STALLS } fault;
 static pid_t test;
 
 static void await(const char *file)
@@ -73,6 +73,7 @@ static void nothing_outlives_a_guardian_that_died_after_its_fork(void **state)
 
     (void)state;
     unlink("up");
+    fault = DIES;
     assert_true(signals_capture(&signals) && guardian_map(&guardian) && guardian_start(&guardian, &plan));
     atomic_store(&guardian.page->deadline_us, clock_now_us() + 60000000);
     guardian_begin(&guardian);
@@ -115,11 +116,35 @@ static void nothing_outlives_a_command_that_run_had_to_kill(void **state)
     guardian_finish(&guardian);
 }
 
+/* With --grace 0, the time for SIGTERM is the deadline itself. SIGKILL is still due one margin earlier. */
+static void a_short_grace_does_not_delay_the_kill(void **state)
+{
+    char                    program[] = "sleep", seconds[] = "20";
+    char                   *argv[] = {program, seconds, NULL};
+    struct signals          signals;
+    struct guardian         guardian;
+    struct guardian_message message = {0};
+    struct guardian_plan    plan = {.argv = argv, .envp = environ, .signals = &signals, .terminal = -1};
+
+    (void)state;
+    fault = NONE;
+    plan.margin_us = 58000000;
+    assert_true(signals_capture(&signals) && guardian_map(&guardian) && guardian_start(&guardian, &plan));
+    atomic_store(&guardian.page->deadline_us, clock_now_us() + 60000000);
+    guardian_begin(&guardian);
+    while (message.type != GUARDIAN_ENDED && guardian_receive(&guardian, &message) >= 0)
+        poll(NULL, 0, 5);
+    assert_int_equal(message.type, GUARDIAN_ENDED);
+    assert_true(atomic_load(&guardian.page->lost));
+    guardian_finish(&guardian);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(nothing_outlives_a_guardian_that_died_after_its_fork),
         cmocka_unit_test(nothing_outlives_a_command_that_run_had_to_kill),
+        cmocka_unit_test(a_short_grace_does_not_delay_the_kill),
     };
 
     test = getpid();
