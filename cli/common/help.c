@@ -84,7 +84,7 @@ void help_run(void)
         "      --lease TIME        use a fixed lease, never renewed; COMMAND gets SIGTERM at TIME minus the grace\n"
         "      --watchdog TIME     length of the automatically renewed lease (default: 30s)\n"
         "      --on-loss ACTION    what to do to COMMAND if the lock is lost: term (default), kill, stop or ignore\n"
-        "      --revocable, --heed treat 'holdfast break --polite' as a loss of the lock (zookeeper: only)\n"
+        "      --revocable, --heed treat a polite 'holdfast break' as a loss of the lock (zookeeper: only)\n"
         "      --grace TIME        time from SIGTERM to SIGKILL (default: 5s, at most a third of the lease)\n"
         "      --note TEXT         description shown to other clients (default: the name of COMMAND)\n"
         "      --store URL         where the lock is kept\n"

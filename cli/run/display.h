@@ -11,10 +11,10 @@
 struct display {
     hf_client  *client;
     const char *name;
-    const char *escaped_name; /* the name, escaped */
-    const char *store;        /* the store URL, escaped */
-    bool        live;         /* redraw the line on a terminal */
-    bool        once;         /* print the line once: --verbose without a terminal */
+    const char *escaped_name;
+    const char *store; /* the store URL, escaped */
+    bool        live;  /* redraw the line on a terminal */
+    bool        once;  /* print the line once: --verbose without a terminal */
     bool        drawn;
     int64_t     began_us;
     int64_t     next_us;       /* time of the next update; INT64_MAX: never */

@@ -22,8 +22,8 @@ struct run {
     int64_t              granted_us;     /* time of the grant */
     int64_t              taken_until_ms; /* after a failed release: wall-clock expiry of the lock; otherwise 0 */
     hf_error             release_error;  /* why the release failed */
-    char                *escaped_name;   /* the name, escaped */
-    char                *store;          /* the store URL, escaped */
+    char                *escaped_name;
+    char                *store; /* the store URL, escaped */
 };
 
 /* How the command, or the wait, ended. */

@@ -109,8 +109,7 @@ bool report_verdict(const struct tally runs[], int count)
         return false;
     if (control->mode->single_db)
         printf("settlement: passed. Each order was charged once, even with overlapping holders; double charges without "
-               "the "
-               "version: %" PRId64 ".\n",
+               "the version: %" PRId64 ".\n",
                control->double_charges);
     else
         printf("settlement: passed. With the lock each order was charged once; double charges without it: %" PRId64

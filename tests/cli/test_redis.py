@@ -167,7 +167,7 @@ def test_holdfast_locks_in_the_plain_layout(redis):
     holder = redis.hold("n", "--note", "the note")
     claim, = redis.claims("n")
     assert (claim["pid"], claim["state"], claim["program"]) == (holder.pid, "held", "holdfast")
-    redis.server.command("SET", "own", "a token of somebody's", "PX", 90000)
+    redis.server.command("SET", "own", "another client's token", "PX", 90000)
     assert len(redis.claims("own")) == 1 and set(locks(redis)) == {"n"}
 
 
