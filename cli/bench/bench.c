@@ -305,13 +305,14 @@ static int run_and_print(struct bench *bench, const struct plan *plan)
 static int bench_store(struct bench *bench, const struct plan *plan)
 {
     hf_error err;
+    bool     removed = secret_was_removed(plan->url);
     int      status =
         hf_open(&bench->client, plan->url,
                 HF_CLIENT_OPTIONS(.watchdog_ms = BENCH_WATCHDOG_MS, .server_timeout_ms = plan->timeout_ms), &err);
 
     secret_wipe_environment();
     if (status != HF_OK)
-        return log_error(&err);
+        return store_log_open_error(&err, removed);
     bench->in_process = strncmp(hf_client_url(bench->client), "memory:", 7) == 0;
     announce(bench, plan);
     int code = run_and_print(bench, plan);

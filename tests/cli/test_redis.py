@@ -340,8 +340,9 @@ def test_a_nested_run_without_the_password_suggests_a_file(redis):
     assert inner.code == 64 and b"the outer 'holdfast run' keeps" in inner.err and b"a file" in inner.err, inner.err
     redis.use(redis.server.url(user="joe@"))
     redis.env["HOLDFAST_REDIS_PASSWORD"] = "s3cret"
-    inner = redis.run("run", "a", "--", HOLDFAST, "ls")
-    assert inner.code == 64 and b"the outer 'holdfast run' keeps" in inner.err, inner.err
+    for subcommand in ("ls", "bench"):
+        inner = redis.run("run", "a", "--", HOLDFAST, subcommand)
+        assert inner.code == 64 and b"the outer 'holdfast run' keeps" in inner.err, inner.err
     del redis.env["HOLDFAST_REDIS_PASSWORD"]
     assert b"outer" not in redis.run("ls").err
     with open(redis.path("password"), "w") as file:
