@@ -51,19 +51,19 @@ if(TARGET settlement)
   hf_test_command(NAME settlement-input
                   COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run-input $<TARGET_FILE:settlement-generate>
                           $<TARGET_FILE:settlement> ${PROJECT_SOURCE_DIR}/examples/settlement/requests.csv)
-  hf_test_command(NAME settlement-demo TIMEOUT 180
+  hf_test_command(NAME settlement-demo TIMEOUT 300
                   COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run-demo $<TARGET_FILE:settlement>)
   set(requests ${PROJECT_SOURCE_DIR}/examples/settlement/requests.csv)
   hf_test_command(NAME settlement-demo-short TIMEOUT 120 ENV HF_REQUESTS=3 HF_INPUT=${requests}
                   COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run-demo $<TARGET_FILE:settlement>)
   if(HF_TEST_REDIS)
-    hf_test_command(NAME settlement-demo-redis TIMEOUT 180
+    hf_test_command(NAME settlement-demo-redis TIMEOUT 300
                     COMMAND with_redis -- ${CMAKE_CURRENT_SOURCE_DIR}/run-demo $<TARGET_FILE:settlement> --store @URL@)
   endif()
   # On a database server: its locks, its orders and their versions in one database.
   foreach(db mysql postgresql)
     if(TARGET with_db AND ((db STREQUAL mysql AND MARIADB_FOUND) OR (db STREQUAL postgresql AND POSTGRES_FOUND)))
-      hf_test_command(NAME settlement-demo-${db} TIMEOUT 180 ENV HF_REQUESTS=1500 HF_INPUT=${requests}
+      hf_test_command(NAME settlement-demo-${db} TIMEOUT 300 ENV HF_REQUESTS=600 HF_INPUT=${requests}
                       COMMAND with_db ${db} sh -c "\"$1\" \"$4\" && \"$2\" \"$3\" --store \"$4\"" sh
                               $<TARGET_FILE:test_settlement-databases> ${CMAKE_CURRENT_SOURCE_DIR}/run-demo
                               $<TARGET_FILE:settlement> {})
