@@ -33,7 +33,7 @@ void hf__zk_permits_seen(hf__zk_op *op)
     }
     for (size_t i = 0; i < claim->permit_count; i++)
         all = all && has_name(&op->calls[2], hf__zk_child_of(claim->permits[i]));
-    /* adopted, and it may have entered without a place */
+    /* A recovered claim may have created its permits after losing its queue node. */
     if (all && (int64_t)hf__zk_permits_count(op, &op->calls[2]) > op->wish.limit) {
         hf__zk_permits_leave(op);
         return;
@@ -43,11 +43,11 @@ void hf__zk_permits_seen(hf__zk_op *op)
         return;
     }
     hf__zk_claim_reset(claim);
-    claim->doubt = true; /* some of them may be left */
+    claim->doubt = true; /* some of its permits may remain */
     hf__zk_permit_look(op);
 }
 
-/* Takes the paths over. */
+/* Frees the paths. */
 static void remove_all(hf__zk_op *op, char **paths, size_t count)
 {
     hf__zk_claim_reset(op->claim);
@@ -87,8 +87,8 @@ void hf__zk_permits_leave(hf__zk_op *op)
     free(paths);
 }
 
-/* An answer was lost: each node that bears the claim's id is asked whose it is. Where permits stand in one folder with
- * mutexes, and there is one, it is not known who was the first to see the other: then the permits go. */
+/* After a lost reply, checks which session owns each node with the claim's id. If the permit folder also contains a
+ * mutex, it is unknown which of the two saw the other first, so the permits are removed. */
 void hf__zk_permits_in_doubt(hf__zk_op *op)
 {
     char  *paths[NODES_MOST];
@@ -128,7 +128,7 @@ static bool adopt_all(hf__zk_op *op)
     return true;
 }
 
-/* All permits, or a place in the queue and none: so it goes on from there. Anything else is cleared away. */
+/* The attempt continues with either all its permits, or a queue node and no permit. Any other remains are removed. */
 static void adopted(hf__zk_op *op)
 {
     hf__zk_claim *claim = op->claim;

@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * The attempt of mutexes, readers and writers, and the ends that all attempts share.
- * The first one creates the claim's node and lists the folder in one go: the server answers both in order, so the list
- * has the node and all that came before it. A later one lists after a sync, and finds the node by its path; where the
- * answer to the create was lost, by the claim's id in its name, and takes it only if it is of this very session.
+ * The attempt for mutexes, readers and writers.
+ *
+ * The first attempt creates the claim's node and lists the folder in one round trip. The server handles both in
+ * order, so the list has the node and all its predecessors. A later attempt lists after a sync and finds the node by
+ * its path. If the reply to the create was lost, it finds the node by the claim id in its name, and accepts it only
+ * if the current session owns it.
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -16,10 +18,10 @@
 #include "stores/zookeeper/path.h"
 #include "stores/zookeeper/store.h"
 
-#define ROUNDS_MAX 8    /* in one attempt: folders that vanish, predecessors that go */
-#define RENEWALS 3      /* of a place, in one lease */
-#define AGAIN_MIN_MS 50 /* whatever a holder's node says */
-#define BARE_MOST 64    /* children that are asked whether they are permits */
+#define ROUNDS_MAX 8    /* per attempt; a vanished folder or predecessor costs a round */
+#define RENEWALS 3      /* of a queued claim, per lease */
+#define AGAIN_MIN_MS 50 /* even if the holder's node states a shorter lease */
+#define BARE_MOST 64    /* children that are checked for being permits */
 
 static hf__zk_step judged, adopted, waits, withdrawn, semaphore_seen, look;
 
@@ -41,7 +43,7 @@ bool hf__zk_attempt_begin(hf__zk_op *op)
 {
     hf__zk_claim *claim;
 
-    if (op->request == NULL) { /* answered while it was parked */
+    if (op->request == NULL) { /* timed out while it was parked */
         hf__zk_op_done(op);
         return false;
     }
@@ -52,12 +54,12 @@ bool hf__zk_attempt_begin(hf__zk_op *op)
         hf__zk_op_fail(op, HF_EEXHAUSTED, "out of memory for a claim");
         return false;
     }
-    if (claim->dead) { /* its lease has run out, and its node is on the way to be removed */
+    if (claim->dead) { /* its lease has expired and its node is being removed */
         hf__zk_op_park(op, &claim->after);
         return false;
     }
     op->wish = *op->request->claim;
-    if (claim->kept) { /* released: this id gets no more */
+    if (claim->kept) { /* a released id is not granted again */
         hf__zk_refuse(op, 0);
         return false;
     }
@@ -83,7 +85,7 @@ static int role_of(const hf_claim *claim)
     return claim->mode == HF_MODE_SHARED ? HF__ZK_READER : HF__ZK_WRITER;
 }
 
-/* The folder is not there: it and all above it, and once more. */
+/* The folder is missing: creates it and its ancestors, and tries again. */
 static void create_with_parents(hf__zk_op *op)
 {
     const char *dir = op->claim->queue_dir;
@@ -128,7 +130,7 @@ void hf__zk_attempt_start(hf__zk_op *op)
         look(op);
 }
 
-/* ---- the ends ---- */
+/* ---- outcomes ---- */
 
 void hf__zk_grant(hf__zk_op *op)
 {
@@ -184,7 +186,7 @@ void hf__zk_withdraw(hf__zk_op *op, const char *look_at)
     hf__zk_claim *claim = op->claim;
     char         *node = claim->node;
 
-    claim->node = NULL; /* the batch frees the answers that `look_at` may point into: not before it was sent */
+    claim->node = NULL; /* restored once the calls are queued */
     if (!hf__zk_batch(op, claim->permit_count + 2, withdrawn))
         return;
     if (look_at != NULL)
@@ -208,7 +210,7 @@ static void withdrawn(hf__zk_op *op)
     for (size_t i = 0; i < op->count; i++)
         if (op->calls[i].data != NULL)
             hf__zk_note_read(op->calls[i].data, op->calls[i].data_len, &op->seen);
-    if (rc != ZOK) /* the server may have refused to remove it */
+    if (rc != ZOK) /* the server may have refused the delete */
         hf__zk_bury(op->zk, op->claim);
     else
         hf__zk_claim_drop(op->zk, op->claim);
@@ -262,8 +264,6 @@ void hf__zk_withdraw_exhausted(hf__zk_op *op)
     hf__zk_withdraw(op, NULL);
 }
 
-/* ---- the ways between ---- */
-
 static bool has_child(const hf__zk_call *children, const char *name)
 {
     for (size_t i = 0; i < children->count; i++)
@@ -272,7 +272,7 @@ static bool has_child(const hf__zk_call *children, const char *name)
     return false;
 }
 
-/* Kazoo's permits are ephemeral; a folder below the name may be called as one of them is. */
+/* A child that is named like a Kazoo permit may be a folder. Only permits are ephemeral. */
 static void look_for_bare_permits(hf__zk_op *op, const hf__zk_call *children)
 {
     char  *paths[BARE_MOST];
@@ -291,8 +291,8 @@ static void look_for_bare_permits(hf__zk_op *op, const hf__zk_call *children)
         free(paths[i]);
 }
 
-/* Curator keeps a semaphore in two folders below the name. Folders without contenders are what is left of one. The
- * queue is listed first: who leaves it before that has its permits already when they are listed. */
+/* Curator keeps a semaphore in two folders below the name. If they have no contenders, the semaphore is idle. The
+ * queue is listed first: a contender that has left it by then already has its permits when those are listed. */
 static void look_for_semaphore(hf__zk_op *op)
 {
     char *permits = hf__zk_join(op->claim->dir, "leases"), *queue = hf__zk_join(op->claim->dir, "locks");
@@ -329,7 +329,7 @@ static void semaphore_seen(hf__zk_op *op)
         hf__zk_grant(op);
 }
 
-/* The second trip of one that must wait: the one before it is watched, and who holds is asked for. */
+/* A waiter's second round trip: watches the predecessor and reads the holder's data. */
 static void wait_behind(hf__zk_op *op, const hf__zk_ruling *ruling)
 {
     hf__zk       *zk = op->zk;
@@ -360,7 +360,7 @@ static void waits(hf__zk_op *op)
         hf__zk_op_fail_rc(op, rc);
         return;
     }
-    if (op->calls[0].rc == ZNONODE) { /* it has gone since the list: look again, and keep the place */
+    if (op->calls[0].rc == ZNONODE) { /* the predecessor is gone since the list: list again */
         look(op);
         return;
     }
@@ -431,7 +431,7 @@ static void judge(hf__zk_op *op, hf__zk_call *children)
     hf__zk_line_finish(&line);
 }
 
-/* A create's answer was lost. After a sync in the same session its node is in the list, or was never made. */
+/* The reply to a create was lost. After a sync in the same session, the node is in the list or was never created. */
 static void resolve(hf__zk_op *op, const hf__zk_call *children)
 {
     char *path = NULL;
@@ -453,7 +453,7 @@ static void resolve(hf__zk_op *op, const hf__zk_call *children)
     }
 }
 
-/* Another session's node of this claim is about to vanish: never ours. */
+/* A node of this claim that another session owns is about to vanish, so it is not recovered. */
 static void adopted(hf__zk_op *op)
 {
     const hf__zk_call *call = &op->calls[0];

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * The break verb: the nodes of the claims that are meant go; or, where the URL says break=polite, the holder is asked
- * to end by itself, as Curator's revocable locks have it: by the word __REVOKE__ in its node.
+ * The break operation removes the nodes of the selected claims. With break=polite it writes __REVOKE__ into them
+ * instead, which asks the holder to give up, as in Curator's revocable locks.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -31,8 +31,8 @@ static bool is_meant(const hf__zk_op *op, const hf__zk_entry *e)
     return strcasecmp(op->request->claim_hex, e->entry.claim) == 0;
 }
 
-/* Whoever has permits may stand in the queue as well, for a moment; and what other libraries named alike may be several
- * entries. No node comes into the batch twice. */
+/* A claim with permits may briefly have a queue node too, and nodes of other libraries with one id may form several
+ * entries. Each node enters the batch only once. */
 static void break_nodes(hf__zk_op *op, hf__zk_walk *walk, const hf__zk_entry *e)
 {
     for (size_t n = 0; n < walk->found_count; n++) {
@@ -63,7 +63,7 @@ static void gathered(hf__zk_op *op)
         if (!is_meant(op, &walk->entries[i]))
             continue;
         break_nodes(op, walk, &walk->entries[i]);
-        walk->entries[i].first = before; /* from here on: its calls */
+        walk->entries[i].first = before; /* from here on, the range refers to op->calls */
         walk->entries[i].count = op->count - before;
         walk->entries[i].entry.held = true;
         walk->entries[i].entry.place = -1;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* Calls of the C client, and what they answer. Answers come to whoever does the I/O (io.h), under the mutex. */
+/* See call.h. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -8,7 +8,7 @@
 #include "stores/zookeeper/path.h"
 #include "stores/zookeeper/store.h"
 
-#define BYTES_MAX (16U * 1024 * 1024) /* of one answer; the C client has no bound of its own */
+#define BYTES_MAX (16U * 1024 * 1024) /* per reply; the C client has no limit of its own */
 
 void hf__zk_call_finish(hf__zk_call *call)
 {
@@ -33,7 +33,7 @@ static hf__zk_call *add(hf__zk_op *op)
     return call;
 }
 
-/* One that goes to the leader. */
+/* Adds a call that goes through the leader. */
 static hf__zk_call *add_led(hf__zk_op *op)
 {
     hf__zk_call *call = add(op);
@@ -42,13 +42,13 @@ static hf__zk_call *add_led(hf__zk_op *op)
     return call;
 }
 
-/* The C client takes no call while a handle is being closed, or opened. */
+/* No call can be made while the handle is being closed or opened. */
 static bool is_open(const hf__zk_call *call)
 {
     return call->op->zk->handle != NULL;
 }
 
-/* What could not even be queued is answered at once. */
+/* A call that could not be queued completes at once. */
 static hf__zk_call *sent(hf__zk_call *call, int rc)
 {
     if (rc == ZOK)
@@ -146,7 +146,7 @@ static void on_names(int rc, const struct String_vector *strings, const void *da
     leave(zk, call);
 }
 
-/* The C client has these two as variables of its own. */
+/* ZOO_OPEN_ACL_UNSAFE and ZOO_CREATOR_ALL_ACL, which the C client exports only as variables. */
 static char       world[] = "world", anyone[] = "anyone", auth[] = "auth", nobody[] = "";
 static struct ACL everybody[] = {{HF__ZK_ALL_RIGHTS, {world, anyone}}},
                   ourselves[] = {{HF__ZK_ALL_RIGHTS, {auth, nobody}}};
@@ -166,7 +166,7 @@ hf__zk_call *hf__zk_create(hf__zk_op *op, const char *path, const char *data, si
                                                              acl_of(op->zk), mode, on_created, call));
 }
 
-/* A node of the op's claim, with what the op has noted of it. */
+/* Creates a node of the operation's claim, with op->node_data. */
 static hf__zk_call *create_own(hf__zk_op *op, const char *dir, const char *child, int mode)
 {
     hf__zk_call *call = add_led(op);
@@ -193,7 +193,7 @@ hf__zk_call *hf__zk_create_claim(hf__zk_op *op, const char *dir, int role)
     return create_own(op, dir, child, HF__ZK_EPHEMERAL_SEQUENTIAL_NODE);
 }
 
-/* Kazoo's have no number from the server. */
+/* Kazoo's permits have no sequence number. */
 hf__zk_call *hf__zk_create_permit(hf__zk_op *op, int64_t index)
 {
     const hf__zk_claim *claim = op->claim;
@@ -265,7 +265,7 @@ hf__zk_call *hf__zk_sync(hf__zk_op *op, const char *path)
     return sent(call, !is_open(call) ? ZCLOSING : hf__zk_c.zoo_async(op->zk->handle, path, on_string, call));
 }
 
-/* Kazoo makes sure of a folder once for each of its objects, and then relies upon it. */
+/* In Kazoo's layout folders are persistent, because a Kazoo lock object creates its folder only once. */
 void hf__zk_create_folder(hf__zk_op *op, const char *path, const char *data)
 {
     int          mode = op->zk->config.rules.layout == HF__ZK_KAZOO ? HF__ZK_LASTING_NODE : HF__ZK_CONTAINER_NODE;

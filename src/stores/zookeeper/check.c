@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* The check verb: what an operator should know about these servers, as far as a client can tell. */
+/* The check operation: reports on the session, the permissions and the ensemble, as far as a client can see them. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -9,8 +9,8 @@
 
 typedef struct checked {
     int64_t session_ms;
-    size_t  servers;   /* of the ensemble's configuration; 0: not readable */
-    size_t  addresses; /* that the URL leads to */
+    size_t  servers;   /* in the ensemble's configuration; 0: unreadable */
+    size_t  addresses; /* that the URL resolves to */
     int     root_rc;
     int     made_rc, removed_rc;
 } checked;
@@ -40,7 +40,7 @@ void hf__zk_check_start(hf__zk_op *op)
     hf__zk_batch_sent(op);
 }
 
-/* A single server's configuration names none. */
+/* A standalone server's configuration lists no servers. */
 static size_t count_servers(const char *data, size_t len)
 {
     size_t count = 0;
@@ -50,7 +50,7 @@ static size_t count_servers(const char *data, size_t len)
     return count > 0 ? count : 1;
 }
 
-/* May we make a node, and remove it? Only where the folder of the locks is there. */
+/* If the root folder exists, tests whether this client may create and delete a node in it. */
 static void looked(hf__zk_op *op)
 {
     checked *c = op->state;

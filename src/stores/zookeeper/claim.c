@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* The table of claims: what this client has, or may have, in the server. All under the store's mutex. */
+/* See claim.h. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -36,8 +36,8 @@ hf__zk_claim *hf__zk_claim_find(hf__zk *zk, const hf_id *id)
     return claim;
 }
 
-/* Curator keeps the queue and the permits of a semaphore in two folders of the name; Kazoo the permits in its own, and
- * the queue beside it. */
+/* Curator keeps a semaphore's queue and permits in two subfolders of the name. Kazoo keeps the permits in the name's
+ * folder, and the queue in a sibling folder. */
 static bool make_dirs(hf__zk *zk, hf__zk_claim *claim, const hf_claim *from)
 {
     claim->dir = hf__zk_path(zk->config.root, from->name, from->name_len);

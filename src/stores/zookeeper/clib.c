@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* See clib.h. The library stays loaded: its threads' keys and the table that points into it last as long. */
+/* See clib.h. The library is never unloaded, because its thread-local keys and our table point into it. */
 #include "stores/zookeeper/clib.h"
 
 #include <dlfcn.h>

@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * The C client of ZooKeeper, as a table of functions.
+ * ZooKeeper's C client, as a table of functions.
  *
- * It is the client without threads (libzookeeper_st), so that whoever needs an answer does the I/O himself. It is
- * loaded and not linked, because its functions have the names of those of the client with threads, which a program may
- * have beside us: linked, each would call into the other. What it calls of itself and of the system is led as
- * libcalls.h says.
+ * The store uses the single-threaded client (libzookeeper_st), so that a thread that needs a reply can do the I/O
+ * itself. The library is loaded with dlopen() and not linked: its functions have the same names as those of the
+ * multi-threaded client, which the program may also use, and the two would call into each other. interpose.h
+ * describes how the library's own calls are redirected.
  *
- * It has no locks: a handle is used under the mutex of the store that it belongs to, or by the link's thread while
- * nobody else has it.
+ * The C client has no locks. A handle is used under its store's mutex, or by the session thread while no other
+ * thread can reach it.
  */
 #ifndef HF_ZOOKEEPER_CLIB_H
 #define HF_ZOOKEEPER_CLIB_H
@@ -41,16 +41,16 @@ typedef struct hf__zk_clib {
     HF__ZK_FUNCTION(zoo_aget_children);
     HF__ZK_FUNCTION(zoo_awget_children);
     HF__ZK_FUNCTION(zoo_async);
-    bool is_led; /* all that libcalls.h names */
+    bool is_led; /* all calls listed in interpose.h are redirected */
 } hf__zk_clib;
 
 /* Filled by the first hf__zk_clib_load() of the process. */
 extern hf__zk_clib hf__zk_c;
 
-/* False: there is no such library on this machine, or it lacks a function. */
+/* Returns false if the library is not installed or lacks a function. */
 bool hf__zk_clib_load(void);
 
-/* The client's constants are variables of its own: the values of the protocol, and of its interface. */
+/* Constants of the protocol and of the C client's interface. The library exports them only as variables. */
 enum {
     HF__ZK_PERSISTENT_NODE = 0,
     HF__ZK_LASTING_NODE = 0,

@@ -11,11 +11,11 @@
 #include "stores/zookeeper/path.h"
 
 #define DEFAULT_PORT ":2181"
-#define SESSION_MS 40000 /* the most that a server of the usual settings grants: leases of 30 s fit into it */
+#define SESSION_MS 40000 /* the maximum of a server with default settings; a 30 s lease fits */
 #define SESSION_MIN_MS 100
 #define SESSION_MAX_MS 86400000
 
-/* Each host with its port. */
+/* Adds the default port to each host that has none. */
 static char *make_hosts(const char *hosts, size_t *count)
 {
     size_t room = strlen(hosts) + 1;
@@ -69,7 +69,7 @@ static int take_session(hf__zk_config *config, const hf_url *url, hf_error *err)
     return status;
 }
 
-/* One of two words; absent is the first. */
+/* Parses a parameter with two possible values. The first is the default. */
 static int take_choice(const hf_url *url, const char *key, const char *first, const char *second, bool *is_second,
                        hf_error *err)
 {

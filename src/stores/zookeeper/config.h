@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* What the URL of a ZooKeeper store says. */
+/* The settings in a zookeeper: URL. */
 #ifndef HF_ZOOKEEPER_CONFIG_H
 #define HF_ZOOKEEPER_CONFIG_H
 
@@ -9,14 +9,14 @@
 
 typedef struct hf__zk_config {
     char        *hosts;      /* "h1:2181,h2:2181" */
-    char        *root;       /* "" or "/a/b": above all names */
+    char        *root;       /* "" or "/a/b": the prefix of every lock's path */
     char        *digest;     /* "user:password", or NULL */
-    int          session_ms; /* asked for; the server bounds it */
+    int          session_ms; /* requested timeout; the server clamps it */
     hf__zk_rules rules;
     char        *observe;
     size_t       host_count;
-    bool         ask_politely; /* break asks the holder, by Curator's __REVOKE__ */
-    bool         heed;         /* a holder that is asked so ends its grant */
+    bool         ask_politely; /* break=polite: break writes Curator's __REVOKE__ */
+    bool         heed;         /* revoke=heed: that word ends a holder's grant */
 } hf__zk_config;
 
 int  hf__zk_config_make(hf__zk_config *config, const hf_url *url, hf_error *err);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* What the C client tells of the session. Nothing here blocks. */
+/* See events.h. */
 #include <stdio.h>
 
 #include <utlist.h>
@@ -7,12 +7,12 @@
 #include "base/clock.h"
 #include "stores/zookeeper/store.h"
 
-/* After a reconnect the C client sends the paths of all its watches in one request, and a server closes the connection
- * of whoever sends more than its jute.maxbuffer (1 MiB by default). */
+/* After a reconnect the C client sends the paths of all its watches in one request. The server closes the connection
+ * if a request exceeds its jute.maxbuffer (1 MiB by default). */
 #define WATCHES_MOST 4096
 
-/* The servers may have moved. With many watches the session goes on in a handle that has none: whoever waits asks again
- * after the reconnect, and sets his anew. */
+/* Wakes the session thread, since the servers' addresses may have changed. A handle with many watches is replaced by
+ * a new one for the same session. Each waiter repeats its attempt after the reconnect, which sets its watch again. */
 static void parted(hf__zk *zk)
 {
     if (zk->connected) {
@@ -25,7 +25,7 @@ static void parted(hf__zk *zk)
     hf__loop_wake(&zk->link);
 }
 
-/* Parked ops begin; what was to be removed is removed; and whoever waits asks again, since an event may be lost. */
+/* Starts the parked operations, the pending cleanups and the revocation watches. */
 static void resume(hf__zk *zk)
 {
     hf__zk_op *op;
@@ -38,7 +38,7 @@ static void resume(hf__zk *zk)
     hf__zk_heed_all(zk);
 }
 
-/* To the C client whoever sends enough bytes is a server. */
+/* The C client takes any peer that sends enough bytes for a server. Only a reply to a request proves it. */
 static void answered(int rc, const struct Stat *stat, const void *data)
 {
     hf__zk *zk = (hf__zk *)(uintptr_t)data;
@@ -68,7 +68,7 @@ void hf__zk_session_begun(hf__zk *zk)
         hf__zk_post_all(zk);
 }
 
-/* The handle is closed by the link's thread; until then every call is answered by ZINVALIDSTATE. */
+/* The session thread closes the handle. Until then every call fails with ZINVALIDSTATE. */
 static void ended(hf__zk *zk)
 {
     zk->connected = false;
@@ -77,7 +77,6 @@ static void ended(hf__zk *zk)
     hf__loop_wake(&zk->link);
 }
 
-/* A server says so in an answer, before it closes the connection. */
 void hf__zk_session_refused(hf__zk *zk, int64_t session)
 {
     if (session == zk->session && !zk->expired && !zk->closing)
@@ -96,7 +95,7 @@ void hf__zk_session_event(zhandle_t *handle, int type, int state, const char *pa
     if (zk->closing) {
         zk->connected = false;
     } else if (zk->expired) {
-        zk->connected = false; /* its handle is about to be closed */
+        zk->connected = false; /* the handle is about to be closed */
     } else if (state == HF__ZK_CONNECTED_STATE) {
         hf__zk_session_begun(zk);
     } else if (state == HF__ZK_EXPIRED_STATE) {
@@ -111,7 +110,6 @@ void hf__zk_session_event(zhandle_t *handle, int type, int state, const char *pa
     hf__zk_leave(zk);
 }
 
-/* Of a session that is over the server has removed all nodes. Whoever held is to look, whoever waited to ask again. */
 void hf__zk_session_ended(hf__zk *zk)
 {
     hf__zk_claim *claim, *next;
@@ -129,5 +127,5 @@ void hf__zk_session_ended(hf__zk *zk)
             hf__zk_post_claim(zk, &claim->id);
     }
     if (!zk->closing)
-        zk->session = zk->session != 0 ? -1 : 0; /* there was one */
+        zk->session = zk->session != 0 ? -1 : 0;
 }

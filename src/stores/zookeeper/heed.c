@@ -1,9 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/*
- * Revocation, as Curator's revocable mutexes have it: somebody writes __REVOKE__ into the holder's node. With
- * revoke=heed in the URL a holder watches its own node, and ends its grant then: the core hears that it is gone, and
- * tells the user, who stops and releases. The same watch tells at once that the node was removed.
- */
+/* See revocation.h. */
 #include <string.h>
 
 #include "stores/zookeeper/store.h"

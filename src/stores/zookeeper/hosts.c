@@ -15,9 +15,9 @@
 #include "stores/zookeeper/libcalls.h"
 
 #define NAME_ROOM 300
-#define QUIET_MS 300 /* a server that closes a connection at once has done so by then */
+#define QUIET_MS 300 /* a server that rejects a connection has closed it by then */
 
-/* "[::1]:2181" or "host:2181", `len` bytes; the brackets go. */
+/* Splits the `len` bytes of "[::1]:2181" or "host:2181", and strips the brackets. */
 static bool split(const char *one, size_t len, char *name, char *port)
 {
     size_t      colon = len;

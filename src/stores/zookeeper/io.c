@@ -17,19 +17,19 @@
 #include "base/thread.h"
 
 #define SLICE_US (100 * HF_US_PER_MS)
-#define ALOOF_US (20 * HF_US_PER_MS) /* how long the clock's thread keeps away from callers who do it themselves */
-#define PROBE_S 1                    /* of silence, until the kernel asks whether the other end is there */
-#define LOST_MIN_MS 500              /* a packet that is merely lost is sent again by then */
-#define MOST 64                      /* answers in one go, while others wait for the mutex */
-#define LEFT_MOST 5                  /* rounds of all servers in which the patience doubles */
+#define ALOOF_US (20 * HF_US_PER_MS) /* how long the timer thread leaves the socket to drivers */
+#define PROBE_S 1                    /* idle time before a TCP keepalive probe */
+#define LOST_MIN_MS 500              /* long enough to retransmit a lost packet */
+#define MOST 64                      /* replies per turn, while other threads wait for the mutex */
+#define LEFT_MOST 5                  /* the failover timeout doubles for this many rounds of all servers */
 
 static int64_t earlier(int64_t a_us, int64_t b_us)
 {
     return a_us < b_us ? a_us : b_us;
 }
 
-/* When a server that says nothing is left for another one: what it was asked has failed by then. The C client would
- * stay with it for two thirds of a session. Each round of all servers is more patient than the last. */
+/* When to abandon a silent server for another one. Its requests have timed out by then, whereas the C client would
+ * wait for two thirds of the session timeout. The timeout doubles with each round of all servers. */
 static int64_t leave_at_us(const hf__zk *zk)
 {
     int64_t since_us = zk->heard_us, patience_ms = zk->base.env->server_timeout_ms;
@@ -41,7 +41,8 @@ static int64_t leave_at_us(const hf__zk *zk)
     return hf__after_ms(since_us, patience_ms << zk->left / zk->address_count);
 }
 
-/* The C client hears of it as of a connection that broke. Where this process slept, there may be something to read. */
+/* Shuts the socket down, which the C client sees as a broken connection. Checks for input first, because this
+ * process may have been suspended. */
 static int64_t leave_if_silent(hf__zk *zk, int fd, int64_t next_us)
 {
     struct pollfd said = {.fd = fd, .events = POLLIN};
@@ -68,9 +69,9 @@ static void set(int fd, int level, int option, int value)
     setsockopt(fd, level, option, &value, sizeof value);
 }
 
-/* A firewall may forget a connection, and then drops its packets without a word. The kernel tells of that in half of
- * the time that a request has, so that there is time to send it by another connection. A server that is there and says
- * nothing is another matter: its kernel answers. */
+/* A firewall may forget a connection and then drop its packets silently. With these options the kernel reports that
+ * within half of the server timeout, which leaves time to resend the request on a new connection. They do not detect
+ * a hung server, whose kernel still responds. */
 static void notice_death(hf__zk *zk, int fd)
 {
     int64_t patience_ms = zk->base.env->server_timeout_ms / 2;
@@ -84,8 +85,8 @@ static void notice_death(hf__zk *zk, int fd)
     set(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, (int)(patience_ms > LOST_MIN_MS ? patience_ms : LOST_MIN_MS));
 }
 
-/* What the C client waits for, and until when. It sends pings, gives a silent connection up and makes a new one here.
- * Its callbacks may run. */
+/* Asks the C client which events it needs, and returns when to ask again. In this call the C client sends pings,
+ * drops a silent connection and opens a new one. Its callbacks may run. */
 static int64_t ask(hf__zk *zk, struct pollfd *want)
 {
     struct timeval left = {0};
@@ -103,7 +104,7 @@ static int64_t ask(hf__zk *zk, struct pollfd *want)
         want->fd = -1;
         return HF_NEVER_US;
     }
-    if (rc != ZOK) { /* a connection was given up; the next time it is about another one */
+    if (rc != ZOK) { /* it dropped a connection; the next call opens another */
         hf__zk_apart(zk);
         want->fd = -1;
         return hf__now_us() + HF_US_PER_MS;
@@ -114,10 +115,10 @@ static int64_t ask(hf__zk *zk, struct pollfd *want)
     if ((interest & HF__ZK_WANTS_WRITE) != 0)
         want->events |= POLLOUT;
     next_us = hf__now_us() + (int64_t)left.tv_sec * HF_US_PER_S + left.tv_usec;
-    if (zk->connected && zk->ops == NULL) /* it will ping when it has been silent for a third of the session */
+    if (zk->connected && zk->ops == NULL) /* it pings after a third of the session timeout */
         hf__zk_heard(zk, next_us - zk->session_ms * HF_US_PER_MS / 3);
-    /* It wants a pause before it tries the servers again, and takes the next question for its end. One that was there a
-     * moment ago is tried without. */
+    /* The C client asks for a pause before it retries the servers, but takes the next call as the end of that pause.
+     * The pause is skipped right after a disconnect. */
     if (want->fd < 0 && zk->hurries)
         next_us = hf__now_us();
     zk->hurries = zk->hurries && want->fd >= 0;
@@ -126,7 +127,7 @@ static int64_t ask(hf__zk *zk, struct pollfd *want)
     return leave_if_silent(zk, want->fd, next_us);
 }
 
-/* The C client reads one answer at a time. */
+/* The C client reads one reply per call. */
 static void go_on(hf__zk *zk, short seen, const bool *enough)
 {
     zhandle_t *handle = zk->handle;
@@ -161,7 +162,7 @@ static void wait_for(struct pollfd *want, int64_t until_us)
         want->revents = 0;
 }
 
-/* One round. The handle stays open meanwhile, since who closes it waits for `leading` to end. */
+/* One round of I/O. The handle stays open meanwhile, because the closing thread waits while driver_polling is set. */
 static void lead(hf__zk *zk, const hf__zk_driver *driver, int64_t until_us)
 {
     struct pollfd want;
@@ -187,14 +188,14 @@ static void follow(hf__zk *zk, hf__zk_driver *driver, int64_t until_us)
         hf__cond_init(&driver->wake);
     driver->follows = true;
     DL_APPEND(zk->followers, driver);
-    hf__zk_unlock(zk); /* what is in the outbox may be what somebody waits for */
+    hf__zk_unlock(zk); /* another thread may be waiting for a deferred completion */
     hf__zk_lock(zk);
     if (!driver->finished && (zk->leading || zk->handle == NULL || hf__zk_is_done_with(zk)))
         hf__cond_wait_until(&driver->wake, &zk->mutex, until_us);
     DL_DELETE(zk->followers, driver);
 }
 
-/* Who leaves lets the next one lead, or the clock's thread. */
+/* A leaving driver hands the I/O to the next driver, or to the timer thread. */
 static void pass_on(hf__zk *zk)
 {
     if (zk->leading || zk->handle == NULL)
@@ -234,7 +235,7 @@ void hf__zk_io_expect(hf__zk *zk)
         hf__loop_wake(&zk->clock);
 }
 
-/* With nothing to come but answers to callers, who fetch them themselves, it stays away. */
+/* Leaves the socket alone while the only expected input is replies that drivers read themselves. */
 int64_t hf__zk_io_pump(hf__zk *zk)
 {
     struct pollfd want;
@@ -249,7 +250,7 @@ int64_t hf__zk_io_pump(hf__zk *zk)
         return hf__now_us() + ALOOF_US;
     next_us = ask(zk, &want);
     if (want.fd >= 0 && poll(&want, 1, 0) > 0) {
-        zk->pumping = true; /* what is begun in there needs no wake-up */
+        zk->pumping = true; /* operations begun by callbacks need not wake this thread */
         go_on(zk, want.revents, NULL);
         next_us = zk->handle != NULL ? ask(zk, &want) : HF_NEVER_US;
     }
@@ -259,7 +260,7 @@ int64_t hf__zk_io_pump(hf__zk *zk)
     return next_us;
 }
 
-/* The socket once more; -1: there is none. */
+/* Returns a duplicate of the handle's socket, or -1. */
 static int second_of_socket(zhandle_t *handle)
 {
     struct timeval left;
@@ -273,13 +274,13 @@ static int second_of_socket(zhandle_t *handle)
 zhandle_t *hf__zk_io_take_handle(hf__zk *zk, int *fd)
 {
     zhandle_t *handle = zk->handle;
-    bool       connected = zk->connected || !zk->answered; /* the C client may see a server where there is none */
+    bool       connected = zk->connected || !zk->answered; /* the C client may be connected to another service */
 
     zk->handle = NULL;
     zk->connected = false;
     while (zk->leading)
         hf__cond_wait_until(&zk->moved, &zk->mutex, hf__now_us() + SLICE_US);
-    zk->handle = handle; /* for what it may call back */
+    zk->handle = handle; /* for the C client's callbacks */
     *fd = handle != NULL && connected ? second_of_socket(handle) : -1;
     zk->handle = NULL;
     return handle;

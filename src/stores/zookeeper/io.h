@@ -1,51 +1,53 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * Who does the I/O of the session. The C client has no thread: somebody asks it what it waits for, waits for that, and
- * lets it go on. Whoever needs an answer does so himself, one at a time, and with what comes for the others completes
- * theirs; a thread that finds another one at it follows, and takes over when that one leaves. What nobody drives
- * (pings, watches, a new connection, requests that were begun without a driver) the clock's thread sees to.
+ * Decides which thread does the session's I/O.
  *
- * While callers are at it that thread keeps away from the socket, since it would wake up for each of their answers:
- * until nobody has been there for a while, or until the last one to leave calls it, because something is still to come.
+ * The C client has no thread of its own. One of our threads must ask it which events it needs, poll for them, and
+ * let it process them. A caller that needs a reply (a driver) does this itself, and also completes the replies for
+ * other callers. One driver polls at a time. The others sleep, and one of them takes over when it leaves. The timer
+ * thread does the I/O that has no driver: pings, watches, reconnects and non-blocking requests.
  *
- * All under the store's mutex, which nobody holds while he waits. A wait is cut in slices, so that who closes the
- * handle waits for no longer than one.
+ * While drivers are active the timer thread does not poll the socket, because each of their replies would wake it.
+ * It resumes when no driver has polled for a while, or when the last driver wakes it because more input is expected.
+ *
+ * All functions but hf__zk_io_drain() are called under the store's mutex and release it while they wait. Waits are
+ * cut into slices, so that closing the handle waits for one slice at most.
  */
 #ifndef HF_ZOOKEEPER_IO_H
 #define HF_ZOOKEEPER_IO_H
 
 #include "stores/zookeeper/store.h"
 
-/* A thread that drives; its own memory. */
+/* A caller that waits for a reply. Lives on that caller's stack. */
 struct hf__zk_driver {
-    bool           finished; /* its request is done, or ready to be told */
+    bool           finished; /* the request is complete, or its results are ready */
     bool           follows;
     pthread_cond_t wake;
     hf__zk_driver *prev, *next;
 };
 
-/* Returns when the driver is finished or the time is over. The mutex is let go on the way. */
+/* Does I/O, or waits for the thread that does, until the driver is finished or until_us. */
 void hf__zk_io_drive(hf__zk *zk, hf__zk_driver *driver, int64_t until_us);
 
-/* What the driver waits for is done. */
+/* Marks the driver as finished and wakes it. */
 void hf__zk_io_finish(hf__zk_driver *driver);
 
-/* An answer is to come that perhaps nobody drives. */
+/* Announces a reply that may have no driver. Wakes the timer thread if no thread polls. */
 void hf__zk_io_expect(hf__zk *zk);
 
-/* The part of the clock's thread; when it wants to come back. */
+/* The timer thread's share of the I/O. Returns the time at which to call it again. */
 int64_t hf__zk_io_pump(hf__zk *zk);
 
-/* Takes the handle away from those who do I/O; NULL: there is none. *fd: a second descriptor of its connection, for
- * hf__zk_io_hear_out() when the handle is closed; -1: it has none. */
+/* Takes the handle away from the I/O threads and returns it, or NULL if there is none. Sets *fd to a duplicate of
+ * its socket, or to -1. Pass that to hf__zk_io_drain() after closing the handle. */
 zhandle_t *hf__zk_io_take_handle(hf__zk *zk, int *fd);
 
-/* Reads until the server has closed the connection, and closes the descriptor. A socket that is closed before all was
- * read resets the connection: then the server may throw away the last request, which ends the session, and keep it and
- * its nodes for as long as a session lasts. */
+/* Reads until the server closes the connection, then closes fd. Closing a socket with unread data resets the
+ * connection. The server may then discard the close-session request, and keep the session's nodes until it times
+ * out. */
 void hf__zk_io_hear_out(int fd, int64_t until_us);
 
-/* No thread is inside any more. */
+/* Waits until all threads have left hf__zk_io_drive(). */
 void hf__zk_io_await_drivers(hf__zk *zk);
 
 #endif

@@ -41,7 +41,7 @@ void hf__zk_keep(hf__zk_op *op)
     hf__zk_batch_sent(op);
 }
 
-/* What was broken meanwhile is not kept. */
+/* A claim that was broken in the meantime is not kept. */
 static void kept(hf__zk_op *op)
 {
     int  rc = hf__zk_batch_rc(op);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* See libcalls.h. */
+/* See interpose.h. */
 #include "stores/zookeeper/libcalls.h"
 
 #include <dlfcn.h>
@@ -24,14 +24,14 @@ typedef struct library {
     const ElfW(Sym) * symbols;
     const char *strings;
     table       calls, addresses;
-    ElfW(Addr) sealed_from, sealed_to; /* read-only since the loader was done */
-    unsigned led;                      /* calls of the system */
+    ElfW(Addr) sealed_from, sealed_to; /* made read-only by the loader */
+    unsigned led;                      /* libc calls redirected */
     bool     failed;
 } library;
 
-#define FORK_WAITS_MS 2000 /* for a name that is being resolved */
+#define FORK_WAITS_MS 2000 /* for a name lookup in progress */
 
-static hf__fair_mutex resolving = {.mutex = PTHREAD_MUTEX_INITIALIZER}; /* had while the resolver runs, and by a fork */
+static hf__fair_mutex resolving = {.mutex = PTHREAD_MUTEX_INITIALIZER}; /* held by lookups and by fork() */
 static bool           fork_has_it, child_must_not;
 
 static int socket_cloexec(int domain, int type, int protocol)
@@ -39,13 +39,13 @@ static int socket_cloexec(int domain, int type, int protocol)
     return socket(domain, type | SOCK_CLOEXEC, protocol);
 }
 
-/* The length of a request goes alone, and the request follows at once. */
+/* The C client sends a request's 4-byte length separately, and the body right after it. */
 static ssize_t send_together(int fd, const void *data, size_t len, int flags)
 {
     return send(fd, data, len, flags | MSG_NOSIGNAL | (len == 4 ? MSG_MORE : 0));
 }
 
-/* In a child that was forked in the midst of it the resolver's locks may be taken for ever. */
+/* Fails in a child that was forked during a lookup, where the resolver's locks may be held for ever. */
 int hf__zk_resolve(const char *node, const char *service, const struct addrinfo *hints, struct addrinfo **res)
 {
     int result;
@@ -73,7 +73,7 @@ static void in_child(void)
     hf__fair_mutex_init(&resolving);
 }
 
-/* Some loaders leave the addresses of this section as they stand in the file. */
+/* Some loaders do not relocate the addresses in the dynamic section. */
 static const void *address(const library *lib, ElfW(Addr) value)
 {
     return (const void *)(value < lib->base ? value + lib->base : value);
@@ -134,7 +134,7 @@ static bool lead(const library *lib, ElfW(Addr) slot, void *to)
     return !sealed || mprotect(start, (size_t)page, PROT_READ) == 0;
 }
 
-/* NULL: it stays as it is. */
+/* Returns NULL for a symbol that has no replacement. */
 static void *replacement(const char *name)
 {
     int (*const on_socket)(int, int, int) = socket_cloexec;
@@ -151,14 +151,14 @@ static void *replacement(const char *name)
     return to;
 }
 
-/* What is at some distance of a symbol stays as it is. */
+/* A relocation with an addend points at an offset from its symbol, and is not patched. */
 static bool is_of(const table *t, const ElfW(Rel) * relocation)
 {
     return t->each != sizeof(ElfW(Rela)) || ((const ElfW(Rela) *)(const void *)relocation)->r_addend == 0;
 }
 
-/* The first two members of both kinds of relocation are alike. What has a symbol is the address of that symbol, be it
- * of a function or of a variable. */
+/* Rel and Rela start with the same two members. A relocation with a symbol holds that symbol's address, for
+ * functions and variables alike. */
 static void lead_all(library *lib, const table *t)
 {
     for (size_t at = 0; t->each > 0 && at + t->each <= t->size; at += t->each) {

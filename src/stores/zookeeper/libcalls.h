@@ -1,18 +1,20 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * What the C client calls, done in a way that a library may:
+ * Redirects calls that the C client makes, so that it is safe to use inside a library.
  *
- *  - It opens its sockets without close-on-exec, at any time, so that no scan of descriptors could be in time. Its
- *    calls of socket() are led to one that sets the flag.
- *  - It resolves names when it likes, and glibc's resolver has locks that a forked child would find as they were. Its
- *    calls of getaddrinfo() are led to one that a fork waits for.
- *  - It sends the length of a request by a call, and a packet, of its own. Its calls of send() are led to one that lets
- *    the kernel wait for the rest.
- *  - Functions and variables of its own may have been found in another library of the same names first. They are led
- *    home.
+ * socket(): the C client opens sockets at any time and without close-on-exec, so setting the flag afterwards would
+ * race with exec. The replacement sets the flag at creation.
  *
- * They are led in the tables of addresses that the dynamic loader made for that library; no other library's calls
- * change.
+ * getaddrinfo(): glibc's resolver has locks that a forked child could inherit in the locked state. The replacement
+ * makes fork() wait.
+ *
+ * send(): the C client sends a request's length in a separate call, and thus a separate packet. The replacement lets
+ * the kernel wait for the body.
+ *
+ * Its own functions and variables: the loader may have bound them to another library with the same symbols. They are
+ * bound back to the C client.
+ *
+ * Only the C client's own global offset table is patched. Other libraries are not affected.
  */
 #ifndef HF_ZOOKEEPER_LIBCALLS_H
 #define HF_ZOOKEEPER_LIBCALLS_H
@@ -20,10 +22,11 @@
 #include <netdb.h>
 #include <stdbool.h>
 
-/* Once for the process, before the first connection. `library` is dlopen()'s. False: not all of them were found. */
+/* Call once per process, before the first connection, with the handle from dlopen(). Returns false if some call
+ * could not be redirected. */
 bool hf__zk_libcalls_lead(void *library);
 
-/* getaddrinfo(), with the fork's consent. */
+/* getaddrinfo(), serialized with fork(). */
 int hf__zk_resolve(const char *node, const char *service, const struct addrinfo *hints, struct addrinfo **result);
 
 #endif

@@ -1,8 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/*
- * The session: handles of the C client are opened and closed on a thread of their own, since both may take long. Where
- * the server says that a session is over, the handle is closed and another one is opened.
- */
+/* See session.h. */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -16,11 +13,11 @@
 #include "stores/zookeeper/hosts.h"
 #include "stores/zookeeper/io.h"
 
-#define REFUSED_MS 2000 /* after the servers refused the credentials */
-#define RETRY_MS 200    /* between tries to make a handle (a name that does not resolve) */
-#define RESOLVE_MS 5000 /* between looks at what the names mean, while there is no connection */
-#define LOOK_MS 500     /* to find out who listens, at least */
-#define PARTED_PART 3   /* of a session: how long a handle looks for a connection after it has lost one */
+#define REFUSED_MS 2000 /* after the servers rejected the credentials */
+#define RETRY_MS 200    /* between tries to create a handle, as when no host resolves */
+#define RESOLVE_MS 5000 /* between name lookups while disconnected */
+#define LOOK_MS 500     /* minimum time for probing the ports */
+#define PARTED_PART 3   /* a handle tries to reconnect for a third of the session timeout */
 
 static bool is_traced(void)
 {
@@ -29,8 +26,8 @@ static bool is_traced(void)
     return trace != NULL && trace[0] != '\0' && strcmp(trace, "0") != 0;
 }
 
-/* The C client's own log: with the trace, or nowhere. Its level is the process's. A line that nobody sees would take
- * locks of the C library, and a forked child would find them taken. */
+/* The C client logs only with HOLDFAST_TRACE. Otherwise its process-wide log level is 0: even a discarded line takes
+ * libc locks, which a forked child could inherit in the locked state. */
 static void log_line(const char *message)
 {
     if (is_traced())
@@ -42,7 +39,7 @@ static void quiet(void)
     hf__zk_c.zoo_set_debug_level(is_traced() ? ZOO_LOG_LEVEL_INFO : (ZooLogLevel)0);
 }
 
-/* What the server makes of credentials shows itself by an event, or in the answers. */
+/* The server rejects credentials either here or by a session event. */
 static void authenticated(int rc, const void *data)
 {
     hf__zk *zk = (hf__zk *)(uintptr_t)data;
@@ -55,7 +52,7 @@ static void authenticated(int rc, const void *data)
     hf__zk_leave(zk);
 }
 
-/* A handle connects when somebody does its I/O. */
+/* The handle connects only when a thread does its I/O. */
 static zhandle_t *make_handle(hf__zk *zk, const char *addresses)
 {
     const clientid_t *session = zk->identity.client_id != 0 ? &zk->identity : NULL;
@@ -79,7 +76,7 @@ static size_t count_addresses(const char *addresses)
     return count;
 }
 
-/* A session that goes on does not wait for the resolver. */
+/* A resumed session reuses the addresses, so that it does not wait for the resolver. */
 static void open_handle(hf__zk *zk)
 {
     bool       goes_on = zk->identity.client_id != 0 && zk->addresses != NULL;
@@ -104,8 +101,8 @@ bool hf__zk_is_done_with(const hf__zk *zk)
     return zk->expired || zk->stale;
 }
 
-/* The handle's outstanding calls complete in here, with ZCLOSING. One without a connection tells no server that it is
- * closed: its session can go on. */
+/* The handle's outstanding calls complete in here with ZCLOSING. A disconnected handle sends no close-session
+ * request, so its session can be resumed. */
 static void close_handle(hf__zk *zk)
 {
     zhandle_t *handle;
@@ -118,7 +115,7 @@ static void close_handle(hf__zk *zk)
     handle = hf__zk_io_take_handle(zk, &fd);
     zk->identity = goes_on && handle != NULL ? *hf__zk_c.zoo_client_id(handle) : (clientid_t){0};
     hf__zk_unlock(zk);
-    if (fd >= 0 && !answered) { /* the C client would wait for an answer that does not come */
+    if (fd >= 0 && !answered) { /* the C client would wait in vain for a reply */
         shutdown(fd, SHUT_RDWR);
         close(fd);
         fd = -1;
@@ -137,7 +134,7 @@ static void close_handle(hf__zk *zk)
     hf__zk_unlock(zk);
 }
 
-/* Names may have come to mean other addresses since. The C client keeps its session when it is told new ones. */
+/* While disconnected, resolves the hosts again. The C client keeps its session when it gets new addresses. */
 static int64_t look_for_servers(hf__zk *zk)
 {
     char *addresses;
@@ -162,8 +159,8 @@ static int64_t look_for_servers(hf__zk *zk)
     return hf__after_ms(hf__now_us(), RESOLVE_MS);
 }
 
-/* Servers that came back with older data refuse whoever has seen newer data, without a word, and for ever. A new handle
- * has seen none: it is told whether the session is still there. */
+/* Servers that restarted with older data silently reject, for ever, a handle that has seen a newer zxid. A new
+ * handle has seen none, so the servers tell it whether the session still exists. */
 static int64_t give_up_handle(hf__zk *zk)
 {
     int64_t until_us = hf__after_ms(zk->parted_us, zk->session_ms / PARTED_PART);
@@ -187,7 +184,7 @@ static int64_t link_step(void *arg)
     if (done_with)
         close_handle(zk);
     hf__zk_lock(zk);
-    if (done_with && zk->refused) { /* not at once again */
+    if (done_with && zk->refused) { /* back off */
         zk->refused = false;
         hf__zk_unlock(zk);
         return hf__after_ms(hf__now_us(), REFUSED_MS);
@@ -205,7 +202,7 @@ static int64_t link_step(void *arg)
     return !done_with && give_up_us < look_us ? give_up_us : look_us;
 }
 
-/* What is due: ops whose time is over, leases that have run out, and what came that nobody fetches. */
+/* The timer thread: times operations out, cleans up expired claims, and does the I/O that has no driver. */
 static int64_t clock_step(void *arg)
 {
     hf__zk    *zk = arg;
@@ -238,7 +235,7 @@ static void await_answer(hf__zk *zk, int64_t until_us)
         hf__cond_wait_until(&zk->moved, &zk->mutex, until_us);
 }
 
-/* Half of the time is over, and there is no session: meanwhile, what is there? */
+/* Called when half of the timeout has passed without a session. Finds out what listens on the ports. */
 static void look_who_listens(hf__zk *zk, int64_t until_us)
 {
     int64_t least_us = hf__after_ms(hf__now_us(), LOOK_MS);
@@ -247,7 +244,7 @@ static void look_who_listens(hf__zk *zk, int64_t until_us)
 
     if (addresses == NULL)
         return;
-    if (until_us < least_us) /* a busy machine was late */
+    if (until_us < least_us) /* this thread ran late on a busy machine */
         until_us = least_us;
     hf__zk_unlock(zk);
     listener = hf__zk_hosts_try(addresses, until_us);
@@ -282,7 +279,7 @@ static int open_failure(const hf__zk *zk, hf_error *err)
                     (long long)zk->base.env->server_timeout_ms);
 }
 
-/* A server that has too many connections has room later: then the store is open, and who acquires waits for it. */
+/* A server at its connection limit will accept the client later. The store then counts as open, and acquires wait. */
 static bool is_opened(hf__zk *zk)
 {
     int64_t now_us = hf__now_us(), until_us = hf__after_ms(now_us, zk->base.env->server_timeout_ms);

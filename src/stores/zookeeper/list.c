@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * The list verb. The entries are gathered on the C client's thread, and told on the caller's, in drive(): there alone
- * the user's function may run.
+ * The list operation. The thread that does the I/O collects the entries. The caller reports them in drive(), the
+ * only place where the user's callback may run.
  */
 #include "base/clock.h"
 #include "base/error.h"
@@ -16,7 +16,6 @@ void hf__zk_list_start(hf__zk_op *op)
     hf__zk_walk_start(op, gathered);
 }
 
-/* The op waits for who drives it. */
 static void gathered(hf__zk_op *op)
 {
     ((hf__zk_walk *)op->state)->ready = true;

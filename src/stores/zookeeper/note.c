@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* See note.h. */
+/* See node_data.h. */
 #include "stores/zookeeper/note.h"
 
 #include <inttypes.h>
@@ -11,7 +11,7 @@
 
 static const char first_line[] = "holdfast 1\n";
 
-/* The value without bytes that would end the line. */
+/* Writes one line. Escapes control characters and '%' in the value. */
 static size_t put(char *to, size_t room, const char *key, const char *value)
 {
     size_t used = (size_t)snprintf(to, room, "%s=", key);
@@ -60,7 +60,7 @@ static void take_text(char *to, size_t size, const char *from, size_t len)
     to[used] = '\0';
 }
 
-/* Nodes are foreign: whatever stands in them, sums and differences must not overflow. */
+/* Any client can write node data. Clamping keeps later sums and differences from overflowing. */
 static int64_t take_number(const char *value, size_t len, int64_t most)
 {
     char    digits[24];
@@ -93,7 +93,7 @@ static void take_line(hf__zk_note *note, const char *key, size_t key_len, const 
         take_text(note->holder.note, sizeof note->holder.note, value, len);
 }
 
-/* Renewals write nothing: an age beyond the lease tells that there were some. */
+/* An estimate, because renewals write nothing. A node that is older than its lease must have been renewed. */
 static int64_t left_ms(const hf__zk_note *note)
 {
     int64_t age_ms = hf__wall_us() / HF_US_PER_MS - note->holder.since_ms;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * What a node says about its claim: lines of key=value, in the data of the node. Other libraries do not look at it;
- * theirs (Curator: an address; Kazoo: an identifier) is shown as it is. Pure functions.
+ * The data of a contender's node: key=value lines that describe its claim. Other libraries ignore it. Their own data
+ * (Curator: an address; Kazoo: an identifier) is shown unchanged. No I/O.
  */
 #ifndef HF_ZOOKEEPER_NOTE_H
 #define HF_ZOOKEEPER_NOTE_H
@@ -13,20 +13,21 @@
 
 typedef struct hf__zk_note {
     hf_holder holder;
-    int64_t   lease_ms; /* 0: not told */
+    int64_t   lease_ms; /* 0: unknown */
     int64_t   limit, weight;
 } hf__zk_note;
 
 #define HF__ZK_NOTE_MAX 2048
 
-/* The text; returns its length. */
+/* Formats the data for a claim's node and returns its length. */
 size_t hf__zk_note_write(const hf_store_env *env, const hf_claim *claim, char text[HF__ZK_NOTE_MAX]);
 
-/* What the data of a semaphore's folder says of its limit, as Kazoo keeps it there: the limit; 0: it is empty; -1: it
- * is about something else. */
+/* Parses the limit that Kazoo stores in a semaphore's folder. Returns 0 for empty data, and -1 for data that is not
+ * a limit. */
 int64_t hf__zk_limit_read(const char *text, size_t len);
 
-/* Understands foreign data too. Numbers are not below 0, and lease, limit and weight not above what a lock may have. */
+/* Also accepts other libraries' data. Clamps numbers: none is negative, and lease, limit and weight do not exceed
+ * the maximum for a lock. */
 void hf__zk_note_read(const char *text, size_t len, hf__zk_note *note);
 
 #endif

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* Ops: how a verb goes on from batch to batch, and its ends. All under the store's mutex. */
+/* See operation.h. */
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -34,7 +34,7 @@ static void mail_put(hf__zk *zk, hf__zk_mail *mail)
     zk->outbox_end = &mail->next;
 }
 
-/* With no memory for news the core's own time to ask again is what is left. */
+/* When out of memory the notification is dropped. The core still retries after again_ms. */
 static void post(hf__zk *zk, const hf_id *claim)
 {
     hf__zk_mail *mail = calloc(1, sizeof *mail);
@@ -169,7 +169,7 @@ void hf__zk_op_run(hf__zk_op *op)
         hf__zk_op_park(op, &op->zk->parked);
 }
 
-/* The answers of the last batch are gone with this: take what is needed of them first. */
+/* Frees the replies of the previous batch, so the caller must first copy what it needs of them. */
 bool hf__zk_batch(hf__zk_op *op, size_t count, hf__zk_step *step)
 {
     hf__zk_call *calls;
@@ -193,8 +193,8 @@ bool hf__zk_batch(hf__zk_op *op, size_t count, hf__zk_step *step)
     return true;
 }
 
-/* Its lease has run out on the way, and its nodes are on the way to be removed: whatever these answers say of them, and
- * whatever would be made now, would stand for nothing. */
+/* True if the claim's lease expired while the batch was in flight. Its nodes are being removed, so the replies are
+ * obsolete, and a node created now would belong to no claim. */
 static bool is_overtaken(const hf__zk_op *op)
 {
     if (op->request == NULL || op->claim == NULL || !op->claim->dead)
@@ -202,7 +202,7 @@ static bool is_overtaken(const hf__zk_op *op)
     return op->request->verb == HF_VERB_ATTEMPT || op->request->to_shared;
 }
 
-/* It begins anew, and what it was about to answer is no more. NULL: at once, if there is a session. */
+/* Discards the pending result and restarts the operation. Parks it on `list`, unless that is NULL. */
 static void begin_anew(hf__zk_op *op, hf__zk_op **list)
 {
     op->status = HF_OK;
@@ -236,7 +236,7 @@ void hf__zk_batch_sent(hf__zk_op *op)
         hf__zk_io_expect(zk);
 }
 
-/* Is it certain that this call was not, and will not be, carried out? */
+/* True if the server certainly did not execute the call, and never will. */
 static bool was_not_done(int rc)
 {
     return rc < ZAPIERROR && !hf__zk_is_lost(rc);
@@ -247,7 +247,7 @@ static bool is_answer(int rc)
     return rc == ZOK || was_not_done(rc);
 }
 
-/* What a create has made is known from here on, also where nobody waits for the answer any more. */
+/* Records a created node in its claim, even if the request has timed out. */
 static void take_created(hf__zk_call *call)
 {
     hf__zk_op    *op = call->op;
@@ -304,7 +304,7 @@ static void complete(hf__zk_op *op)
     if (request == NULL)
         return;
     if (request->driven)
-        request->store_data = NULL; /* for who is yet to drive */
+        request->store_data = NULL; /* tells a later drive() that it is done */
     if (op->driver != NULL)
         hf__zk_io_finish(op->driver);
     op->driver = NULL;
@@ -315,7 +315,7 @@ static void complete(hf__zk_op *op)
     hf__heap_remove(&op->zk->deadlines, &op->deadline);
 }
 
-/* Of a driven op the request is completed by who drives it. */
+/* The request of a driven operation is completed by its driver. */
 void hf__zk_op_done(hf__zk_op *op)
 {
     if (op->driven) {
@@ -373,7 +373,7 @@ bool hf__zk_is_lost(int rc)
     }
 }
 
-/* Who asks only once has no second attempt: while there is time it begins again in the next connection. */
+/* The core does not repeat a no-wait attempt. So the store restarts it on the next connection, while there is time. */
 static bool is_asked_again(const hf__zk_op *op, int rc)
 {
     const hf_request *request = op->request;

@@ -9,7 +9,7 @@
 
 #include "stores/zookeeper/queue.h"
 
-/* The code point of the UTF-8 sequence at `s` and its length; length 0: not valid UTF-8. */
+/* Decodes the UTF-8 sequence at `s`. Sets *used to its length, or to 0 if it is invalid. */
 static unsigned decode(const unsigned char *s, size_t len, size_t *used)
 {
     static const unsigned least[] = {0, 0, 0x80, 0x800, 0x10000};
@@ -31,8 +31,8 @@ static unsigned decode(const unsigned char *s, size_t len, size_t *used)
     return code;
 }
 
-/* As the server's own check has it, and beyond the basic plane nothing: Java holds that as surrogates, which the check
- * refuses. */
+/* Follows the server's path check. That check also rejects code points beyond the basic plane, because Java stores
+ * them as surrogates. */
 static bool is_allowed(unsigned code)
 {
     if (code < 0x20 || code == '%' || (code >= 0x7f && code <= 0x9f))
@@ -63,8 +63,9 @@ bool hf__zk_is_legal(const char *path)
     return *path == '\0';
 }
 
-/* Where a byte is escaped that could stand in a path: the first one of "." and "..", and of a reserved word; the last
- * one of what looks like a contender of a lock, since it does so by how it ends. `len`: nowhere. */
+/* The index of a byte that is legal in a path but must be escaped here, or `len` if there is none. It is the first
+ * byte of ".", ".." and the reserved "zookeeper". It is the last byte of a component that looks like a contender,
+ * since contenders are recognized by their ending. */
 static size_t special_at(const char *component, size_t len, bool first)
 {
     if ((len == 1 || len == 2) && component[0] == '.' && component[len - 1] == '.')
@@ -84,7 +85,7 @@ static char *put_escaped(char *to, unsigned char byte)
     return to;
 }
 
-/* One component; "" cannot stand in a path: its slash is escaped by the caller. */
+/* Writes one component. The caller escapes any slashes in it. */
 static char *put_component(char *to, const char *from, size_t len, bool first)
 {
     size_t special = special_at(from, len, first);
@@ -108,7 +109,7 @@ static bool separates(const char *name, size_t len, size_t at)
     return at < len && name[at] == '/' && at > 0 && at + 1 < len && name[at - 1] != '/';
 }
 
-/* A slash that would make an empty component is a byte of the component that follows it, or that it ends. */
+/* A slash that would produce an empty component belongs to the next component, or to the last one. */
 static size_t component_len(const char *name, size_t len, size_t from)
 {
     size_t at = from;
@@ -132,7 +133,7 @@ char *hf__zk_path(const char *root, const char *name, size_t name_len)
         char  *start = to + 1, *end;
         *to = '/';
         end = put_component(start, name + from, len, from == 0 && root_len == 0);
-        for (char *c = start; c < end; c++) { /* the escaped slashes */
+        for (char *c = start; c < end; c++) { /* escape the slashes inside the component */
             if (*c != '/')
                 continue;
             memmove(c + 3, c + 1, (size_t)(end - c - 1));
@@ -142,7 +143,7 @@ char *hf__zk_path(const char *root, const char *name, size_t name_len)
         to = end;
         from += len;
         if (from < name_len)
-            from++; /* the slash that separates */
+            from++; /* skip the separator */
     }
     *to = '\0';
     return path;

@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * Names of locks as paths of nodes. `/` in a name separates, so "jobs/nightly" is the node /jobs/nightly, where other
- * libraries find it. What ZooKeeper cannot keep in a path (control characters, bytes that are not UTF-8, empty and dot
- * components, the reserved /zookeeper), and '%' itself, is written as %HH, so that each name has one path and each path
- * one name. Pure functions.
+ * Maps lock names to node paths and back. Pure functions.
+ *
+ * A slash in a name separates components, so "jobs/nightly" is the node /jobs/nightly, where other libraries find
+ * it. This store calls such a parent node a folder. Anything that ZooKeeper forbids in a path is written as %HH:
+ * control characters, invalid UTF-8, empty and dot components, and the reserved /zookeeper. So is '%' itself, which
+ * makes the mapping one-to-one.
  */
 #ifndef HF_ZOOKEEPER_PATH_H
 #define HF_ZOOKEEPER_PATH_H
@@ -11,22 +13,22 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-/* Would the servers take this as a path, "" or "/a/b"? */
+/* True if `path` is "" or a path such as "/a/b" that the servers accept. */
 bool hf__zk_is_legal(const char *path);
 
-/* root: "" or "/a/b". The path is the caller's to free; NULL: no memory. */
+/* The path of a name below `root` ("" or "/a/b"). The caller frees it. NULL: out of memory. */
 char *hf__zk_path(const char *root, const char *name, size_t name_len);
 
-/* The name of a path below root, at most `size` bytes; its length, or 0 where this is no path of a name. */
+/* Writes the name for a path below `root`, at most `size` bytes. Returns its length, or 0 if the path has no name. */
 size_t hf__zk_name(const char *root, const char *path, char *name, size_t size);
 
-/* The queue of a semaphore of Kazoo's: "/dir-__lock__". The caller's to free; NULL: no memory. */
+/* The queue folder of a Kazoo semaphore: "/dir-__lock__". The caller frees it. NULL: out of memory. */
 char *hf__zk_guard_dir(const char *dir);
 
-/* Of such a path how much is the semaphore's own; 0: it is none. */
+/* The length of the semaphore's path within such a queue path; 0 for any other path. */
 size_t hf__zk_guarded_len(const char *dir);
 
-/* "a/b" joined, the caller's to free; NULL: no memory. */
+/* Returns "dir/child". The caller frees it. NULL: out of memory. */
 char *hf__zk_join(const char *dir, const char *child);
 
 #endif

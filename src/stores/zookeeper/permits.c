@@ -1,12 +1,15 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * The attempt of a semaphore, in the layout of Curator's InterProcessSemaphoreV2: who is first in the queue "locks" may
- * put permits into "leases", as many as fit, and leaves the queue then. Whoever is first and finds no room watches
- * "leases"; the others watch the one before them in the queue. Kazoo's Semaphore is the same with other names: the
- * permits stand in the name's own folder, and the queue beside it.
+ * The attempt for semaphores.
  *
- * Curator's clients agree on the limit by convention; our nodes tell theirs, so that another limit is seen. Kazoo
- * writes it into the folder, where it stays, and refuses another one: so do we.
+ * In the layout of Curator's InterProcessSemaphoreV2, the head of the queue "locks" creates its permits in "leases"
+ * if they fit, and then leaves the queue. If they do not fit, the head watches "leases". Every other waiter watches
+ * its predecessor. Kazoo's Semaphore works the same way, with the permits in the name's own folder and the queue in
+ * a sibling folder.
+ *
+ * Curator's clients agree on the limit by convention. Our nodes state their limit, so that a different one is
+ * detected. Kazoo stores the limit permanently in the folder and rejects any other, and so does this store in that
+ * layout.
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -36,7 +39,8 @@ size_t hf__zk_permits_count(const hf__zk_op *op, const hf__zk_call *folder)
     return count;
 }
 
-/* Beside both lists: Curator's folder shows who else uses the name; Kazoo's says the limit, and holds the permits. */
+/* In Curator's layout the children of the name's folder reveal other kinds of lock. In Kazoo's its data is the
+ * limit. */
 static void ask_folder(hf__zk_op *op)
 {
     if (is_kazoo(op))
@@ -85,7 +89,7 @@ static void list_both(hf__zk_op *op, hf__zk_step *step)
 void hf__zk_permit_look(hf__zk_op *op)
 {
     hf__zk_claim *claim = op->claim;
-    bool          unheard = !claim->held && claim->permit_count > 0; /* it entered after its request's time */
+    bool          unheard = !claim->held && claim->permit_count > 0; /* created after the request timed out */
 
     if (claim->doubt || unheard)
         list_both(op, hf__zk_permits_in_doubt);
@@ -110,7 +114,7 @@ void hf__zk_permit_start(hf__zk_op *op)
         hf__zk_permit_look(op);
 }
 
-/* ---- entering ---- */
+/* ---- creating the permits ---- */
 
 static void enter(hf__zk_op *op)
 {
@@ -144,8 +148,9 @@ static void withdraw_from(hf__zk_op *op, int role)
     hf__zk_withdraw_conflict(op, role == HF__ZK_READER || role == HF__ZK_WRITER ? HF_KIND_RW : HF_KIND_MUTEX, 0);
 }
 
-/* Of a mutex and a semaphore that come to Kazoo's folder at the same moment the second to make its node sees the other.
- * And a client of Kazoo's that has lost the guard without knowing may have passed us: then there are too many. */
+/* If a mutex and a semaphore reach a Kazoo folder at the same time, the second to create its node sees the first.
+ * Also, a Kazoo client that lost its queue node without noticing may have overtaken this one, leaving too many
+ * permits. */
 static void settle(hf__zk_op *op)
 {
     const hf__zk_call *folder = &op->calls[op->count - 1];
@@ -161,8 +166,8 @@ static void settle(hf__zk_op *op)
         hf__zk_grant(op);
 }
 
-/* Its place was removed meanwhile: then somebody else was first, and may have entered too. Its folder was not there for
- * each of its permits: then they are not whole. */
+/* If the queue node was removed in the meantime, another contender became the head and may have taken permits too.
+ * If the folder was missing for some of the creates, the grant is incomplete. */
 static void entered(hf__zk_op *op)
 {
     int  rc = hf__zk_batch_rc(op);
@@ -180,7 +185,7 @@ static void entered(hf__zk_op *op)
     } else if (folder_gone) {
         hf__zk_claim_reset(op->claim);
         create(op, true);
-    } else if (stands) { /* of an earlier session of ours, most likely */
+    } else if (stands) { /* most likely left by an earlier session of this client */
         op->claim->doubt = true;
         hf__zk_permit_look(op);
     } else if (op->claim->permit_count != (size_t)op->wish.weight) {
@@ -191,7 +196,7 @@ static void entered(hf__zk_op *op)
     }
 }
 
-/* ---- who is in the way ---- */
+/* ---- evaluating the queue ---- */
 
 static char *first_permit(const hf__zk_op *op, const hf__zk_call *permits)
 {
@@ -209,7 +214,7 @@ static char *first_permit(const hf__zk_op *op, const hf__zk_call *permits)
     return path;
 }
 
-/* calls[0]: the watched one, calls[1]: who holds a permit, calls[2]: the first in the queue. */
+/* calls[0] reads the watched node, calls[1] a permit, and calls[2] the head of the queue. */
 static void ask_who(hf__zk_op *op, const hf__zk_ruling *ruling, char *permit, hf__zk_step *step)
 {
     hf__zk_claim *claim = op->claim;
@@ -238,7 +243,7 @@ static void ask_who(hf__zk_op *op, const hf__zk_ruling *ruling, char *permit, hf
     free(whom);
 }
 
-/* The limit that the others go by is another one. */
+/* Withdraws the claim and returns true if the other contenders use a different limit. */
 static bool differs(hf__zk_op *op)
 {
     if (op->seen.limit == 0 || op->seen.limit == op->wish.limit)
@@ -254,7 +259,7 @@ static void read_seen(hf__zk_op *op, const hf__zk_call *call)
         op->seen.holder.since_ms = call->stat.ctime;
 }
 
-/* There is room; but by whose limit? */
+/* The permits fit this claim's limit. Takes them if the holders use the same limit. */
 static void checked(hf__zk_op *op)
 {
     int rc = hf__zk_batch_rc(op);
@@ -287,7 +292,7 @@ static void waits(hf__zk_op *op)
     if (first)
         op->used = hf__zk_permits_count(op, whom);
     if ((whom->rc == ZNONODE && !first) || (first && fits(op, op->wish.weight))) {
-        hf__zk_permit_look(op); /* it changed since the list */
+        hf__zk_permit_look(op); /* the nodes changed since the list */
         return;
     }
     if (op->count > 1)
@@ -311,7 +316,7 @@ static void check_limit(hf__zk_op *op, const char *permit)
     hf__zk_batch_sent(op);
 }
 
-/* The folder was there before, and says nothing: now it says our limit. Whoever wrote at the same time has said his. */
+/* Writes the limit into an existing folder without data. The version check lets only one concurrent writer win. */
 static void write_limit(hf__zk_op *op, int version)
 {
     char limit[24];
@@ -333,7 +338,7 @@ static void limit_written(hf__zk_op *op)
         hf__zk_permit_look(op);
 }
 
-/* `folder` (NULL: it never says anything) says a limit; -1: it says nothing of one. */
+/* As hf__zk_limit_read(). `folder` is NULL in Curator's layout, which stores no limit there. */
 static int64_t limit_of(const hf__zk_call *folder)
 {
     return folder == NULL || folder->rc != ZOK ? -1 : hf__zk_limit_read(folder->data, folder->data_len);
@@ -352,7 +357,7 @@ static void obey_first(hf__zk_op *op, const hf__zk_ruling *ruling, const hf__zk_
     else if (permit != NULL && limit <= 0)
         check_limit(op, permit);
     else
-        enter(op); /* also beside children that are no permits of any layout */
+        enter(op); /* children that are not permits are ignored */
     free(permit);
 }
 
@@ -377,7 +382,7 @@ static void obey(hf__zk_op *op, const hf__zk_ruling *ruling, const hf__zk_call *
     }
 }
 
-/* A mutex, a reader or a writer of the name stands in its own folder. */
+/* Withdraws the claim and returns true if a mutex, reader or writer uses the name. */
 static bool in_use_otherwise(hf__zk_op *op, const hf__zk_call *children)
 {
     int role;

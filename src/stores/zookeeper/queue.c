@@ -22,15 +22,14 @@ static const struct {
 const char *hf__zk_mark(int layout, int role)
 {
     if (layout == HF__ZK_KAZOO && role == HF__ZK_MUTEX)
-        role = HF__ZK_WRITER; /* Kazoo has one name for both */
+        role = HF__ZK_WRITER; /* Kazoo has one marker for both */
     for (size_t i = 0; i < MARKS; i++)
         if (marks[i].layout == layout && marks[i].role == role)
             return marks[i].mark;
     return "";
 }
 
-/* The trailing number, with a minus where the server's counter has wrapped, and the length of what stands before it.
- * A mark may end in a dash, so a dash before the digits is a minus only where the mark is whole without it. */
+/* Splits off the ten trailing digits. *head is the length of the rest. */
 static bool split_number(const char *name, size_t len, size_t *head, int64_t *number)
 {
     size_t at = len;
@@ -51,7 +50,8 @@ static bool ends_with(const char *name, size_t len, const char *mark, size_t mar
     return len >= mark_len && mark_len > 0 && memcmp(name + len - mark_len, mark, mark_len) == 0;
 }
 
-/* `head` bytes of the name end in the mark, or in the mark and a minus. */
+/* True if the first `head` bytes end in the marker, or in the marker and a minus sign (a wrapped counter). A marker
+ * may itself end in a dash, so a dash is a minus sign only if the marker is complete without it. */
 static bool has_mark(const char *name, size_t head, const char *mark, size_t mark_len, bool *minus)
 {
     *minus = head > 0 && name[head - 1] == '-' && ends_with(name, head - 1, mark, mark_len);
@@ -106,8 +106,7 @@ bool hf__zk_is_contender(const char *name, size_t len)
     return parse(NULL, name, len, &member);
 }
 
-/* At one number a reader stands behind the writer that it came from, so that who watches the last of them watches the
- * one that stays. */
+/* A downgraded reader has its writer's number and sorts after it. The next waiter thus watches the node that stays. */
 static int compare(const void *a, const void *b)
 {
     const hf__zk_member *x = a, *y = b;

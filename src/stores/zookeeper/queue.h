@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * The queue: who is in, and whom to watch. Pure functions over the names of a folder's children.
+ * The queue of a lock: which contenders hold it, and which node a waiter watches. Pure functions over the names of a
+ * folder's children.
  *
- * A contender's name ends in a mark, which tells what it is, and ten digits, which the server drew: "lock-" a mutex,
- * "__READ__" and "__WRIT__" readers and writers (Apache Curator), "lease-" a permit, "__lock__" and "__rlock__"
- * Kazoo's. Only the digits order: never the rest of the name. A child that is none of these is not a contender. Kazoo's
- * permits have neither mark nor number: they are in no queue.
+ * A contender's name ends in a marker and a ten-digit sequence number from the server. Apache Curator's markers are
+ * "lock-" (mutex), "__READ__", "__WRIT__" and "lease-" (permit). Kazoo's are "__lock__" and "__rlock__". Only the
+ * sequence number determines the order. Other children are not contenders. Kazoo's permits have neither marker nor
+ * number, and are in no queue.
  */
 #ifndef HF_ZOOKEEPER_QUEUE_H
 #define HF_ZOOKEEPER_QUEUE_H
@@ -24,74 +25,75 @@ enum hf__zk_role {
     HF__ZK_READER,
     HF__ZK_WRITER,
     HF__ZK_PERMIT,
-    HF__ZK_OBSERVED, /* another library's: waited for by all kinds, in conflict with none */
+    HF__ZK_OBSERVED, /* matches observe=: every kind waits for it, and none conflicts with it */
 };
 
-/* A number from here on is refused: a little later the server's counter sticks or turns negative, and order is lost. */
+/* Sequence numbers from here on are refused. Near 2^31 the server's counter sticks or turns negative, which breaks
+ * the order. */
 #define HF__ZK_NUMBER_MAX INT64_C(2000000000)
 
 typedef struct hf__zk_rules {
     int         layout;
-    const char *observe; /* further marks that are waited for, comma-separated; "" none */
+    const char *observe; /* more markers to wait for, comma-separated; may be "" */
 } hf__zk_rules;
 
 typedef struct hf__zk_member {
-    const char *name; /* the caller's memory */
+    const char *name; /* owned by the caller */
     int         role;
     int64_t     number;
 } hf__zk_member;
 
-/* The contenders of a folder, in their order. */
+/* The contenders of a folder, sorted by sequence number. */
 typedef struct hf__zk_line {
     hf__zk_member *members;
     size_t         count;
 } hf__zk_line;
 
 enum hf__zk_answer {
-    HF__ZK_IN,        /* it holds */
-    HF__ZK_WAIT,      /* behind `whom` */
-    HF__ZK_MISSING,   /* not in the line */
-    HF__ZK_CONFLICT,  /* `whom` is of another kind and came first */
-    HF__ZK_EXHAUSTED, /* the numbers are used up */
+    HF__ZK_IN,        /* holds the lock */
+    HF__ZK_WAIT,      /* waits for `blocker` */
+    HF__ZK_MISSING,   /* is not in the queue */
+    HF__ZK_CONFLICT,  /* `blocker` is of another kind and came first */
+    HF__ZK_EXHAUSTED, /* the sequence numbers are used up */
 };
 
 typedef struct hf__zk_ruling {
     int                  answer;
-    const hf__zk_member *whom; /* the one to watch */
-    const hf__zk_member *head; /* the first in line, which holds */
+    const hf__zk_member *whom; /* the contender to watch */
+    const hf__zk_member *head; /* the first contender, which holds the lock */
     int64_t              place;
 } hf__zk_ruling;
 
-/* What the name of a child says; false: no contender. */
+/* Parses a child's name. Returns false if the child is not a contender. */
 bool hf__zk_parse(const hf__zk_rules *rules, const char *name, hf__zk_member *member);
 
-/* Is this the name of a permit of Kazoo's: 32 hex digits, and for the second and further ones of a grant a dash and a
- * number? Its node is ephemeral; a folder may have such a name too. */
+/* True if `name` has the form of a Kazoo permit: 32 hex digits, followed by a dash and a number for all but the
+ * first permit of a grant. A folder may have such a name too, but only a permit is ephemeral. */
 bool hf__zk_is_bare_permit(const char *name);
 
-/* Would this be a contender in any layout? */
+/* True if `name` would be a contender in any layout. */
 bool hf__zk_is_contender(const char *name, size_t len);
 
-/* False: no memory. Free with hf__zk_line_finish(). */
+/* Returns false when out of memory. Free the queue with hf__zk_queue_finish(). */
 bool hf__zk_line_make(hf__zk_line *line, const hf__zk_rules *rules, char *const *names, size_t count);
 void hf__zk_line_finish(hf__zk_line *line);
 
 const hf__zk_member *hf__zk_line_find(const hf__zk_line *line, const char *name);
 
-/* May the contender `name` in? For mutexes, readers and writers; and for the queue before a semaphore's permits. */
+/* Decides whether the contender `name` holds the lock. Serves mutexes, readers, writers and a semaphore's queue. */
 hf__zk_ruling hf__zk_rule(const hf__zk_line *line, const char *name);
 
-/* Is the member at `index` in? */
+/* True if the contender at `index` holds the lock. */
 bool hf__zk_is_in(const hf__zk_line *line, size_t index);
 
-/* The mark of a role in a layout: "lock-". */
+/* The marker of a role in a layout, such as "lock-". */
 const char *hf__zk_mark(int layout, int role);
 
-/* The part of a contender's name before the mark: which claim it is. Curator: "_c_<uuid>-"; Kazoo: 32 hex digits. */
+/* The part of a name before the marker, which identifies the claim. Curator: "_c_<uuid>-"; Kazoo: 32 hex digits. */
 #define HF__ZK_PREFIX_SIZE 48
 void hf__zk_prefix(int layout, const hf_id *id, char prefix[HF__ZK_PREFIX_SIZE]);
 
-/* The claim's id that a contender's name carries; of a foreign form: made from the number. */
+/* The claim id in a contender's name. If the name has none, the id is derived from the sequence number. */
 void hf__zk_member_id(const hf__zk_member *member, hf_id *id);
 
 #endif

@@ -1,10 +1,13 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * Release, and the burial: nodes that are to go go, whatever happens on the way. What could not be removed because the
- * connection broke is removed after the reconnect; what is of a session that is over has gone with it.
+ * The release operation. It removes the claim's nodes (session/cleanup.h), with two exceptions.
  *
- * A writer turns reader as Curator has it since 5.5: first a reader's node with the writer's own number is made, then
- * the writer's is removed, so that whoever stands behind it stays behind it.
+ * A downgrade works as in Curator 5.5 and later. It creates a reader node with the writer's sequence number and then
+ * deletes the writer node, so that all waiters stay behind it.
+ *
+ * A release with keep_ms leaves the name taken for a while. A node cannot outlive its session, so the client must
+ * stay open. The claim remains in the table without renewals, and is cleaned up like any other when its lease
+ * expires. The new lease is written into the node, which fires the next waiter's watch.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -18,9 +21,7 @@
 
 static hf__zk_step found, removed, turning_seen, turned, writer_gone;
 
-/* ---- removing ---- */
-
-/* Where there is no memory, a while later. */
+/* When out of memory, schedules another try. */
 static bool removal_batch(hf__zk_op *op, size_t count, hf__zk_step *step)
 {
     hf__zk       *zk = op->zk;
@@ -35,7 +36,7 @@ static bool removal_batch(hf__zk_op *op, size_t count, hf__zk_step *step)
     return begun;
 }
 
-/* Where it failed, the store goes on by itself: after the reconnect, or a while later. */
+/* The store retries a failed removal by itself, after the reconnect or after a delay. */
 static void removal_failed(hf__zk_op *op, int rc)
 {
     op->claim->burying = false;
@@ -56,7 +57,7 @@ static void remove_known(hf__zk_op *op)
     hf__zk_batch_sent(op);
 }
 
-/* A create may have been carried out: its nodes bear the claim's id. */
+/* A create without a reply may have been executed. Its node has the claim's id in its name. */
 static void find_nodes(hf__zk_op *op)
 {
     hf__zk_claim *claim = op->claim;
@@ -139,8 +140,6 @@ static void removed(hf__zk_op *op)
     hf__zk_op_done(op);
 }
 
-/* ---- burial ---- */
-
 static void bury_start(hf__zk_op *op)
 {
     remove_nodes(op);
@@ -155,12 +154,12 @@ void hf__zk_bury(hf__zk *zk, hf__zk_claim *claim)
     hf__zk_watch_leave(claim);
     if (claim->burying)
         return;
-    if (claim->session != zk->session) { /* it went with its session */
+    if (claim->session != zk->session) { /* the nodes vanished with their session */
         hf__zk_claim_drop(zk, claim);
         return;
     }
     if (!zk->connected)
-        return; /* hf__zk_bury_all() */
+        return; /* left to hf__zk_cleanup_all() */
     op = hf__zk_op_new(zk, NULL, bury_start, false);
     if (op == NULL) {
         hf__zk_claim_extend(zk, claim, BURY_AGAIN_MS);
@@ -180,7 +179,7 @@ void hf__zk_bury_all(hf__zk *zk)
             hf__zk_bury(zk, claim);
 }
 
-/* ---- turning ---- */
+/* ---- downgrade ---- */
 
 static char *reader_path(int layout, const hf__zk_claim *claim)
 {
@@ -206,7 +205,7 @@ static void end_turn(hf__zk_op *op, bool was_there)
         hf__zk_claim_set_node(claim, op->state);
         claim->mode = HF_MODE_SHARED;
     } else {
-        claim->doubt = true; /* whatever is there is to go */
+        claim->doubt = true; /* search for both nodes and remove them */
         hf__zk_bury(op->zk, claim);
     }
     hf__zk_op_done(op);
@@ -258,7 +257,7 @@ static void create_reader(hf__zk_op *op)
     hf__zk_batch_sent(op);
 }
 
-/* An earlier turn was not answered: what has become of it shows the list. */
+/* An earlier downgrade got no reply. The list shows how far it came. */
 static void turning_seen(hf__zk_op *op)
 {
     const char *reader = hf__zk_child_of(op->state), *writer = hf__zk_child_of(op->claim->node);
@@ -287,7 +286,7 @@ static void turn(hf__zk_op *op)
 
     if (op->free_state != NULL)
         op->free_state(op->state);
-    op->claim->turning = true; /* until it is known what has become of it */
+    op->claim->turning = true; /* until the outcome is known */
     op->state = reader_path(op->zk->config.rules.layout, op->claim);
     op->free_state = free;
     if (op->state == NULL) {
@@ -303,7 +302,7 @@ static void turn(hf__zk_op *op)
     }
 }
 
-/* ---- the verb ---- */
+/* ---- the operation ---- */
 
 static void answer(hf__zk_op *op, bool was_there)
 {
@@ -329,13 +328,13 @@ void hf__zk_release_start(hf__zk_op *op)
         answer(op, false);
         return;
     }
-    if (claim->dead) { /* it had run out, or an earlier release was not answered */
+    if (claim->dead) { /* it has expired, or an earlier release got no reply */
         hf__zk_op_park(op, &claim->after);
         hf__zk_bury(op->zk, claim);
         return;
     }
     if (op->claim != NULL)
-        hf__zk_claim_unref(op->claim); /* it begins anew */
+        hf__zk_claim_unref(op->claim); /* the operation was restarted */
     op->claim = hf__zk_claim_ref(claim);
     if (op->request->to_shared) {
         if (claim->node == NULL)
@@ -352,6 +351,6 @@ void hf__zk_release_start(hf__zk_op *op)
     }
     claim->dead = claim->burying = true;
     hf__zk_claim_end(op->zk, claim);
-    op->own = true; /* it is carried through, whether or not somebody waits for the answer */
+    op->own = true; /* continues even if the request times out */
     remove_nodes(op);
 }

@@ -1,18 +1,18 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * Renewal. A session lives by itself; what a renewal asks is whether the node is still there, and of this session. It
- * does so behind a sync, which the leader answers: so that the answer tells that the ensemble, and not only a follower
- * that was left alone, knew of the session.
+ * The renew operation. The C client keeps the session alive, so a renewal only checks that the nodes still exist and
+ * belong to this session. The check follows a sync, which goes through the leader. The reply thus proves that the
+ * ensemble knows the session, and not just an isolated follower.
  */
 #include <stdlib.h>
 
 #include "base/clock.h"
 #include "stores/zookeeper/store.h"
 
-/* Which calls are about which renewal. */
+/* Maps the batch's calls to the request's renewals. */
 typedef struct batch {
-    hf__zk_claim **claims; /* references; NULL: answered already */
-    size_t        *sent;   /* how many calls each has */
+    hf__zk_claim **claims; /* references; NULL if the answer is known locally */
+    size_t        *sent;   /* the number of calls for each claim */
     size_t         count;
 } batch;
 
@@ -47,7 +47,7 @@ static batch *batch_new(size_t count)
     return NULL;
 }
 
-/* What this client knows without asking. */
+/* The answer if the client knows it without the server; else -1. */
 static int known_answer(hf__zk *zk, const hf__zk_claim *claim)
 {
     if (claim == NULL || claim->dead || claim->kept || claim->revoked)
@@ -135,8 +135,8 @@ static int judge(const hf__zk_op *op, const hf__zk_call *calls, size_t count)
     return HF_RENEWAL_RENEWED;
 }
 
-/* A grant is kept for no longer than the session may be relied upon: where that is less than what was asked for, or
- * than what is left of a lease that is only looked at, the answer says so. */
+/* A grant lasts no longer than the session's validity. The answer reports the validity if it is less than the
+ * requested lease, or less than the rest of a lease that is only checked. */
 static void answer_one(hf__zk_op *op, hf_renewal *renewal, hf__zk_claim *claim)
 {
     hf__zk *zk = op->zk;
@@ -161,7 +161,7 @@ static void answer_one(hf__zk_op *op, hf_renewal *renewal, hf__zk_claim *claim)
     }
 }
 
-/* The sync must have been answered: without it nothing is known. */
+/* The replies prove nothing unless the sync succeeded. */
 static void renewed(hf__zk_op *op)
 {
     batch             *b = op->state;

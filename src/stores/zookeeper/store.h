@@ -1,16 +1,14 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * The state of a ZooKeeper store, and how its parts meet.
+ * The shared state of a ZooKeeper store, and its mutex.
  *
- * Threads: callers begin verbs and fetch the answers (io.h); "hf-zk-clock" fetches what nobody else does, and ends
- * requests whose time is over and leases that have run out; "hf-zk-link" opens and closes handles of the C client,
- * which may take long. All share `mutex`, which is never held while done() or post() run: what is to be told is kept in
- * the outbox until hf__zk_unlock(). The C client is called under the mutex, and so calls back under it: none of its
- * calls waits.
+ * Three kinds of thread use it. Callers begin operations and read the replies (io.h). The timer thread does the
+ * remaining I/O, times requests out and ends expired leases. The session thread opens and closes handles of the C
+ * client, which can block.
  *
- * A *claim* is what this client has, or may have, in the server for one claim of the core's. An *op* is a verb on its
- * way: a chain of batches of calls to the server. An op whose request has been answered, because its time was over,
- * lives on until the server's answers are in, since they tell what has become of the claim.
+ * The mutex is never held while done() or post() runs: completions and notifications are deferred until
+ * hf__zk_unlock(). The C client is called under the mutex, and so it calls back under the mutex. None of these calls
+ * blocks.
  */
 #ifndef HF_ZOOKEEPER_STORE_H
 #define HF_ZOOKEEPER_STORE_H
@@ -36,88 +34,88 @@ typedef struct hf__zk_call   hf__zk_call;
 typedef struct hf__zk_watch  hf__zk_watch;
 typedef struct hf__zk_driver hf__zk_driver;
 
-/* The server has heard from this client in between. */
+/* An interval in which the server received something from this client. */
 typedef struct hf__zk_word {
     int64_t from_us, until_us;
 } hf__zk_word;
 
 #define HF__ZK_WORDS 16
 
-/* What may be told only without the mutex. */
+/* A completion or notification that is delivered after the mutex is released. */
 typedef struct hf__zk_mail {
     struct hf__zk_mail *next;
-    hf_request         *request; /* to be completed; NULL: news */
-    bool                of_all;  /* news of everything, else of the claim */
+    hf_request         *request; /* the request to complete; NULL for a notification */
+    bool                of_all;  /* notify all waiters, not only `claim` */
     hf_id               claim;
 } hf__zk_mail;
 
 struct hf__zk {
     hf_store        base;
     hf__zk_config   config;
-    pthread_mutex_t mutex; /* of all that follows */
-    pthread_cond_t  moved; /* the session's state */
+    pthread_mutex_t mutex; /* guards everything below */
+    pthread_cond_t  moved; /* signals changes of the session's state */
     zhandle_t      *handle;
     bool            connected, expired, refused, closing, opening;
-    bool            answered;  /* a server has answered a request: then it is one */
-    bool            barred;    /* the servers want credentials that they did not get */
-    int             listener;  /* enum hf__zk_listener, where open() got no session */
-    bool            tuned;     /* the connection's socket */
-    bool            hurries;   /* it was connected a moment ago */
-    bool            stale;     /* the handle is to be replaced by one that continues its session */
-    int64_t         parted_us; /* since when the handle is without the connection that it had; 0: it is not */
-    clientid_t      identity;  /* of the session that the next handle continues; all 0: it begins one */
-    unsigned        handles;   /* so far */
-    char           *addresses; /* that the handle's hosts were resolved to; the link's */
+    bool            answered;  /* the peer has replied to a request, so it is ZooKeeper */
+    bool            barred;    /* the servers demand credentials that were not given */
+    int             listener;  /* enum hf__zk_probe, if open() got no session */
+    bool            tuned;     /* on the current socket */
+    bool            hurries;   /* just disconnected: skip the C client's backoff */
+    bool            stale;     /* replace the handle, but keep its session */
+    int64_t         parted_us; /* when the handle lost its connection; else 0 */
+    clientid_t      identity;  /* the session for the next handle; all 0: a new one */
+    unsigned        handles;   /* counts the handles opened */
+    char           *addresses; /* the resolved hosts; owned by the session thread */
     size_t          address_count;
-    size_t          unanswered; /* calls */
-    int64_t         owed_us;    /* since when there has been at least one of them */
-    int64_t         heard_us;   /* something came from the server, or there was none; io.c */
-    unsigned        left;       /* silent servers, one after the other */
-    int64_t         session;    /* its id; 0: none yet */
-    int64_t         session_ms; /* negotiated */
-    int64_t         apart_us;   /* the connection was made later than then: the leader heard of the session then */
-    hf__zk_word     words[HF__ZK_WORDS]; /* on this connection; the oldest are overwritten */
+    size_t          unanswered;          /* calls without a reply */
+    int64_t         owed_us;             /* since when there has been such a call */
+    int64_t         heard_us;            /* last input, or last time without a socket */
+    unsigned        left;                /* consecutive servers abandoned for silence */
+    int64_t         session;             /* its id; 0: none yet; -1: ended */
+    int64_t         session_ms;          /* negotiated timeout */
+    int64_t         apart_us;            /* the leader saw the connection open after this time */
+    hf__zk_word     words[HF__ZK_WORDS]; /* ring buffer, for this connection */
     unsigned        word_count;
-    unsigned        sessions; /* had so far */
+    unsigned        sessions;
     hf__loop        clock, link;
-    int64_t         clock_us;  /* when the clock wants to run next; 0: it runs */
-    hf__heap        deadlines; /* of ops */
+    int64_t         clock_us;  /* the timer thread's next run; 0: running */
+    hf__heap        deadlines; /* of operations */
     hf__heap        leases;    /* of claims */
     hf__zk_claim   *claims;    /* by id */
-    hf__zk_watch   *watches;   /* by path; of this session */
+    hf__zk_watch   *watches;   /* by path; of the current handle */
     hf__zk_op      *ops, *parked;
-    bool            leading;        /* a thread waits for the socket, or handles what came */
-    bool            led;            /* by a caller, since the clock's thread looked last */
-    bool            pumping;        /* the clock's thread watches the socket */
-    unsigned        inside;         /* drivers */
-    int64_t         apart_until_us; /* no new connection before */
+    bool            leading;        /* a driver polls the socket or handles input */
+    bool            led;            /* a driver has polled since the timer thread's last run */
+    bool            pumping;        /* the timer thread polls the socket */
+    unsigned        inside;         /* threads in hf__zk_io_drive() */
+    int64_t         apart_until_us; /* no new connection before this time */
     hf__zk_driver  *followers;
     hf__zk_mail    *outbox, **outbox_end;
 };
 
 void hf__zk_lock(hf__zk *zk);
-void hf__zk_unlock(hf__zk *zk); /* and delivers the outbox */
+void hf__zk_unlock(hf__zk *zk); /* also delivers the deferred completions */
 
-/* Around what the C client calls back: only from zookeeper_close(), when there is no handle, it comes without the
- * mutex. */
+/* Bracket every callback from the C client. They lock the mutex only for callbacks from zookeeper_close(), which
+ * runs unlocked while zk->handle is NULL. */
 void hf__zk_enter(hf__zk *zk);
 void hf__zk_leave(hf__zk *zk);
 
-/* Under the mutex: news of one claim, or of everything. */
+/* Under the mutex: defers a notification for one claim, or for all. */
 void hf__zk_post_claim(hf__zk *zk, const hf_id *claim);
 void hf__zk_post_all(hf__zk *zk);
 
 /* ---- link.c: the session ---- */
 
-/* With the hosts. The servers answer so, and close the connection behind the answer. */
+/* The message for ZSESSIONCLOSEDREQUIRESASLAUTH, after which the server closes the connection. Takes the hosts. */
 #define HF__ZK_BARRED                                                                                                  \
     "ZooKeeper at %.150s serves only clients that authenticate: give a user and password, "                            \
     "zookeeper://user:password@host; where it wants SASL, this client cannot use it"
 
-/* Why there is no answer: the end of a sentence that begins with the servers. */
+/* Why a request got no reply. The text continues "ZooKeeper at HOSTS". */
 const char *hf__zk_silence(const hf__zk *zk);
 
-/* Nobody does the handle's I/O any more: the link's thread closes it. */
+/* True if no thread may do the handle's I/O any more. The session thread will close it. */
 bool hf__zk_is_done_with(const hf__zk *zk);
 
 int  hf__zk_link_open(hf__zk *zk, hf_error *err);
@@ -125,27 +123,26 @@ void hf__zk_link_close(hf__zk *zk);
 
 /* ---- trust.c: how long a grant may be relied upon ---- */
 
-/* The connection is gone: what was said is perhaps not heard, and the next one begins later. */
+/* Records a lost connection. Its heartbeats may not have reached the leader, so they are discarded. */
 void hf__zk_apart(hf__zk *zk);
 
-/* The server has heard from this client, at from_us or later. */
+/* Records that the server received something from this client at from_us or later. */
 void hf__zk_heard(hf__zk *zk, int64_t from_us);
 
-/* From now on, where the leader had a part in the answer to what was sent at asked_us; three quarters of a session at
- * most. */
+/* How long from now the session is certain to live, given that the leader took part in the reply to a request sent
+ * at sent_us. At most three quarters of the session timeout. */
 int64_t hf__zk_trust_ms(const hf__zk *zk, int64_t asked_us);
 
 /* ---- events.c: what the C client's watchers tell ---- */
 
 void hf__zk_session_event(zhandle_t *handle, int type, int state, const char *path, void *context);
 
-/* Under the mutex: there is a session, new or again. */
 void hf__zk_session_begun(hf__zk *zk);
 
-/* Under the mutex: an answer says that this session is over. */
+/* Expires `session` if it is still the current one. For replies with ZSESSIONEXPIRED. */
 void hf__zk_session_refused(hf__zk *zk, int64_t session);
 
-/* Under the mutex: the session is over; its claims are gone. */
+/* Resets the claims of the ended session, whose nodes the server has removed. Notifies their holders and waiters. */
 void hf__zk_session_ended(hf__zk *zk);
 
 /* ---- claim.c ---- */
@@ -153,64 +150,64 @@ void hf__zk_session_ended(hf__zk *zk);
 struct hf__zk_claim {
     UT_hash_handle hh;
     hf_id          id;
-    unsigned       refs;        /* the table, and ops */
-    bool           in_table;    /* its id is known */
-    hf__timer      lease;       /* when to look whether it is over */
-    int64_t        leased_us;   /* its lease ends; 0: it has none */
-    int64_t        relied_us;   /* a grant: until when the core was told that it may rely on it; 0: not yet */
-    int64_t        session;     /* that its nodes are of */
-    bool           doubt;       /* a create was sent and its answer was lost, or is still to come */
-    unsigned       creating;    /* creates on their way */
-    bool           lost_create; /* one of them was not answered */
+    unsigned       refs;        /* held by the table and by operations */
+    bool           in_table;    /* it can be found by its id */
+    hf__timer      lease;       /* when to check for expiry */
+    int64_t        leased_us;   /* 0: no lease */
+    int64_t        relied_us;   /* end of the grant as reported to the core; 0: none yet */
+    int64_t        session;     /* the session that owns its nodes */
+    bool           doubt;       /* the reply to a create is lost or still pending */
+    unsigned       creating;    /* creates in flight */
+    bool           lost_create; /* one of them got no reply */
     bool           held;        /* was granted */
-    bool           turning;     /* a turn to reader was not answered */
-    bool           short_kept;  /* the session is relied upon for less than its lease */
-    bool           revoked;     /* its end was asked for, and is granted */
-    bool           kept;        /* released, and to stay for a while: not renewed any more */
-    bool           dead;        /* released or run out: its nodes are to go */
-    bool           burying;     /* an op removes them */
+    bool           turning;     /* the outcome of a downgrade is still unknown */
+    bool           short_kept;  /* the session's validity is shorter than the lease */
+    bool           revoked;     /* its node contained __REVOKE__ */
+    bool           kept;        /* released with keep_ms; no longer renewed */
+    bool           dead;        /* released or expired: its nodes must be removed */
+    bool           burying;     /* an operation is removing them */
     int            kind, mode;
     int64_t        limit, weight, fence;
-    char          *dir;       /* of the name */
-    char          *queue_dir; /* where it stands in line */
+    char          *dir;       /* the lock's folder */
+    char          *queue_dir; /* the folder of its queue node */
     char          *permit_dir;
     char           prefix[HF__ZK_PREFIX_SIZE];
-    char          *node;    /* whole path of its place in line; NULL: none known */
-    unsigned       seen_by; /* zk->handles, when it was refused last, and so had its place */
-    char         **permits; /* whole paths */
+    char          *node;    /* full path of its queue node; NULL: none known */
+    unsigned       seen_by; /* zk->generation when it was last seen in the queue */
+    char         **permits; /* full paths */
     size_t         permit_count;
-    hf__zk_watch  *watch; /* what it waits for */
+    hf__zk_watch  *watch; /* the watch that it waits on */
     hf__zk_claim  *watch_prev, *watch_next;
-    bool           watching, pending; /* by the core; news since the last verdict */
-    hf__zk_op     *after;             /* ops that wait for the burial */
+    bool           watching, pending; /* watched by the core; notified since the last verdict */
+    hf__zk_op     *after;             /* operations that wait for the cleanup */
 };
 
 hf__zk_claim *hf__zk_claim_find(hf__zk *zk, const hf_id *id);
-hf__zk_claim *hf__zk_claim_make(hf__zk *zk, const hf_claim *claim); /* into the table; NULL: no memory */
+hf__zk_claim *hf__zk_claim_make(hf__zk *zk, const hf_claim *claim); /* adds it; NULL: out of memory */
 hf__zk_claim *hf__zk_claim_ref(hf__zk_claim *claim);
 void          hf__zk_claim_unref(hf__zk_claim *claim);
-void          hf__zk_claim_drop(hf__zk *zk, hf__zk_claim *claim); /* out of the table */
-void          hf__zk_claim_reset(hf__zk_claim *claim);            /* has no node */
+void          hf__zk_claim_drop(hf__zk *zk, hf__zk_claim *claim);
+void          hf__zk_claim_reset(hf__zk_claim *claim); /* forgets its nodes */
 
-/* The node of the attempt's claim is not there any more, and is forgotten. True: somebody removed it, which ends the
- * wait, and the attempt. False where the session has ended since, or goes on in a new handle: that one also connects to
- * servers that came back with older data, and have lost the node. */
+/* Forgets the claim's node, which has vanished. If another client removed it, fails the attempt with HF_CANCELLED
+ * and returns true. Returns false if the session has ended or moved to a new handle since: a new handle also
+ * connects to servers that restarted with older data and lost the node. */
 bool hf__zk_was_broken(hf__zk_op *op);
 
-/* Nodes of an earlier session are no more, or not ours. */
+/* Moves the claim to the current session, and forgets the nodes of an earlier one. */
 void hf__zk_claim_enter_session(hf__zk *zk, hf__zk_claim *claim);
 
-/* Its lease is lease_ms from now, if that is more than it has. */
+/* Extends the lease to lease_ms from now. Never shortens it. */
 void hf__zk_claim_extend(hf__zk *zk, hf__zk_claim *claim, int64_t lease_ms);
-/* Its lease ends then, be that earlier or later. */
+/* Sets the lease to end in left_ms, even if that shortens it. */
 void hf__zk_claim_end_in(hf__zk *zk, hf__zk_claim *claim, int64_t left_ms);
-void hf__zk_claim_end(hf__zk *zk, hf__zk_claim *claim); /* it has none any more */
+void hf__zk_claim_end(hf__zk *zk, hf__zk_claim *claim);
 
-/* The core is told that it may rely on the grant for so long. When that is over it has lost it, whatever is left of the
- * lease. */
+/* Records that the core was promised the grant for valid_ms. After that the core treats it as lost, even if the
+ * lease runs longer. */
 void hf__zk_claim_rely(hf__zk *zk, hf__zk_claim *claim, int64_t told_ms);
 
-/* Its timer has come: is it over? Else the timer is set anew. */
+/* Call when the claim's timer fires. Returns true if the claim has expired, and otherwise rearms the timer. */
 bool hf__zk_claim_is_over(hf__zk *zk, hf__zk_claim *claim, int64_t now_us);
 
 int64_t hf__zk_claim_left_ms(const hf__zk_claim *claim);
@@ -219,7 +216,7 @@ void hf__zk_claim_set_node(hf__zk_claim *claim, const char *path);
 bool hf__zk_claim_add_permit(hf__zk_claim *claim, const char *path);
 bool hf__zk_claim_has_prefix(const hf__zk_claim *claim, const char *child);
 
-/* Is this path in the folder of its permits? */
+/* True if `path` is in the claim's permit folder. */
 bool hf__zk_claim_is_permit(const hf__zk_claim *claim, const char *path);
 
 /* "/dir/child" -> "child" */
@@ -230,19 +227,19 @@ const char *hf__zk_child_of(const char *path);
 struct hf__zk_watch {
     UT_hash_handle hh;
     hf__zk        *zk;
-    bool           armed;   /* the server has it */
-    unsigned       setting; /* calls on their way that set it */
-    hf__zk_claim  *claims;  /* that wait for it */
+    bool           armed;   /* set on the server */
+    unsigned       setting; /* calls in flight that set it */
+    hf__zk_claim  *claims;  /* the claims that wait on it */
     char           path[];
 };
 
-hf__zk_watch *hf__zk_watch_get(hf__zk *zk, const char *path); /* NULL: no memory */
+hf__zk_watch *hf__zk_watch_get(hf__zk *zk, const char *path); /* finds or creates it; NULL: out of memory */
 void          hf__zk_watch_join(hf__zk_watch *watch, hf__zk_claim *claim);
 void          hf__zk_watch_leave(hf__zk_claim *claim);
-void          hf__zk_watch_set(hf__zk_watch *watch, bool armed); /* such a call was answered; the watch may be gone */
+void          hf__zk_watch_set(hf__zk_watch *watch, bool armed); /* ends a call that sets it; may free the watch */
 void          hf__zk_watch_fired(zhandle_t *handle, int type, int state, const char *path, void *context);
-void          hf__zk_watches_drop(hf__zk *zk);       /* of a closed handle */
-size_t        hf__zk_watches_size(const hf__zk *zk); /* bytes of all paths */
+void          hf__zk_watches_drop(hf__zk *zk);       /* after the handle was closed */
+size_t        hf__zk_watches_size(const hf__zk *zk); /* total length of the paths */
 
 /* ---- call.c: one call to the server ---- */
 
@@ -250,23 +247,23 @@ size_t        hf__zk_watches_size(const hf__zk *zk); /* bytes of all paths */
 
 struct hf__zk_call {
     hf__zk_op    *op;
-    int           rc;   /* ZOK or the C client's error; HF__ZK_UNANSWERED */
-    char         *path; /* of a create: what was made */
+    int           rc;   /* ZOK, an error of the C client, or HF__ZK_PENDING */
+    char         *path; /* create: the new node */
     struct Stat   stat;
-    char        **names; /* of children */
+    char        **names; /* children: their names */
     size_t        count;
-    char         *data; /* of get */
+    char         *data; /* get: the node's data */
     size_t        data_len;
-    bool          creates;  /* a node of the claim's */
-    bool          led;      /* the leader has a part in the answer */
-    bool          optional; /* a folder that may be there already, where one may not make it */
-    hf__zk_watch *watch;    /* set with it */
+    bool          creates;  /* creates a node of the claim */
+    bool          led;      /* the leader takes part in the reply */
+    bool          optional; /* creates a folder; if that is forbidden, the folder may still exist */
+    hf__zk_watch *watch;    /* the watch that the call sets */
 };
 
-/* Each adds one call to the op's batch, sends it, and returns it. */
+/* Each function adds one call to the operation's batch, sends it, and returns it. A claim's nodes get op->node_data. */
 hf__zk_call *hf__zk_create(hf__zk_op *op, const char *path, const char *data, size_t len, int mode);
-hf__zk_call *hf__zk_create_claim(hf__zk_op *op, const char *dir, int role); /* with op->note */
-hf__zk_call *hf__zk_create_permit(hf__zk_op *op, int64_t index);            /* the same; `index` of its grant */
+hf__zk_call *hf__zk_create_claim(hf__zk_op *op, const char *dir, int role);
+hf__zk_call *hf__zk_create_permit(hf__zk_op *op, int64_t index); /* `index` counts within the grant */
 hf__zk_call *hf__zk_delete(hf__zk_op *op, const char *path);
 hf__zk_call *hf__zk_exists(hf__zk_op *op, const char *path);
 hf__zk_call *hf__zk_get(hf__zk_op *op, const char *path, hf__zk_watch *watch);
@@ -275,10 +272,10 @@ hf__zk_call *hf__zk_children(hf__zk_op *op, const char *path, hf__zk_watch *watc
 hf__zk_call *hf__zk_sync(hf__zk_op *op, const char *path);
 void         hf__zk_call_finish(hf__zk_call *call);
 
-/* A folder as the layout has it. That it could not be made is no failure of the batch: it may be there. */
+/* Creates a folder of the layout's node type. A failure does not fail the batch, because the folder may exist. */
 void hf__zk_create_folder(hf__zk_op *op, const char *path, const char *data);
 
-/* The folders of `path`, and it itself, from the top. */
+/* Creates the folder `path` and all its ancestors, from the top. Takes hf__zk_depth(path) calls. */
 void   hf__zk_create_parents(hf__zk_op *op, const char *path);
 size_t hf__zk_depth(const char *path);
 
@@ -290,67 +287,67 @@ typedef void hf__zk_step(hf__zk_op *op);
 
 struct hf__zk_op {
     hf__zk        *zk;
-    hf__zk_op     *prev, *next;               /* all */
-    hf__zk_op     *parked_prev, *parked_next; /* until the session is there; or until a claim is buried */
-    hf__zk_op    **list;                      /* where it is parked; NULL: nowhere */
-    hf__zk_mail   *mail;                      /* made beforehand: completing a request must not need memory */
-    hf_request    *request;                   /* NULL: answered, or the store's own */
-    bool           own;                       /* the store's own: goes on without a request */
-    bool           driven, ready, failed;     /* a thread waits in drive() for it to be ready, or to have failed */
-    hf__zk_driver *driver;                    /* NULL: none yet, or none */
-    hf__zk_claim  *claim;                     /* a reference */
+    hf__zk_op     *prev, *next;               /* in zk->ops */
+    hf__zk_op     *parked_prev, *parked_next; /* waiting for a session or a cleanup */
+    hf__zk_op    **list;                      /* the list it is parked on, or NULL */
+    hf__zk_mail   *mail;                      /* preallocated, so completing needs no memory */
+    hf_request    *request;                   /* NULL: completed, or internal */
+    bool           own;                       /* continues without a request */
+    bool           driven, ready, failed;     /* list, check: drive() waits for ready or failed */
+    hf__zk_driver *driver;                    /* NULL: none at present */
+    hf__zk_claim  *claim;                     /* holds a reference */
     hf__zk_step   *start, *step;
     hf__timer      deadline;
-    int64_t        session; /* that the batch was sent in */
-    int64_t        sent_us; /* before the batch was */
-    int64_t        led_us;  /* sent_us of the last batch that the leader had a part in; 0: none yet */
+    int64_t        session; /* in which the batch was sent */
+    int64_t        sent_us; /* read before the batch was sent */
+    int64_t        led_us;  /* sent_us of the last batch via the leader, or 0 */
     hf__zk_call   *calls, few[HF__ZK_FEW];
     size_t         count, room, pending;
     bool           sending;
     unsigned       tries;
-    void          *state; /* the verb's own; freed with it */
+    void          *state; /* private to the operation; freed with it */
     void (*free_state)(void *state);
-    /* attempts */
+    /* For attempts. */
     hf_claim    wish;
     char       *note;
     size_t      note_len;
-    /* what is to be answered after the node is gone */
+    /* The result to report once the node is removed. */
     int64_t     place;
-    size_t      used; /* permits that are taken */
+    size_t      used; /* permits in use */
     int         status, answer;
     hf_error    err;
     hf__zk_note seen;
 };
 
-/* NULL: no memory, and the request has been failed. */
+/* Returns NULL when out of memory. `request` is NULL for an internal operation. */
 hf__zk_op *hf__zk_op_new(hf__zk *zk, hf_request *request, hf__zk_step *start, bool driven);
-void       hf__zk_op_let_go(hf__zk_op *op); /* by who drove it */
+void       hf__zk_op_let_go(hf__zk_op *op); /* the driver gives up a driven operation */
 
-/* Starts it, or parks it until there is a session. */
+/* Starts the operation, or parks it until there is a connection. */
 void hf__zk_op_run(hf__zk_op *op);
 void hf__zk_op_park(hf__zk_op *op, hf__zk_op **list);
 void hf__zk_op_unpark(hf__zk_op *op);
 
-/* A batch of up to `count` calls begins; false: no memory, and the op is failed. */
+/* Begins a batch of up to `count` calls. `step` runs when all have replies. When out of memory, fails the operation
+ * and returns false. */
 bool hf__zk_batch(hf__zk_op *op, size_t count, hf__zk_step *step);
-void hf__zk_batch_sent(hf__zk_op *op); /* the last use of op where nothing is on its way */
+void hf__zk_batch_sent(hf__zk_op *op); /* may run the step and free the operation */
 
-void hf__zk_op_answered(hf__zk_call *call); /* by call.c, under the mutex */
+void hf__zk_op_answered(hf__zk_call *call);
 
-/* The ends. The op may be gone afterwards. */
+/* These end the operation and may free it. */
 void hf__zk_op_done(hf__zk_op *op);
 void hf__zk_op_fail(hf__zk_op *op, int status, const char *format, ...) __attribute__((format(printf, 3, 4)));
 void hf__zk_op_fail_rc(hf__zk_op *op, int rc);
-void hf__zk_op_expire(hf__zk_op *op); /* its time is over */
+void hf__zk_op_expire(hf__zk_op *op); /* its deadline has passed */
 
-/* The worst of the batch's answers that tells of a connection or of rights; ZOK: none does. */
+/* The batch's worst error, ignoring missing and existing nodes. Connection errors come first. ZOK if there is none. */
 int hf__zk_batch_rc(const hf__zk_op *op);
 
-/* Where the claim's folder is not there: why it cannot be made (no right to, or it would be below an ephemeral node);
- * ZOK: it can. */
+/* Why the claim's missing folder cannot be created: no permission, or an ephemeral parent. ZOK if it can. */
 int hf__zk_batch_forbidden_rc(const hf__zk_op *op);
 
-/* Is this an answer at all? */
+/* True if `rc` means that the reply was lost, so that the call's outcome is unknown. */
 bool hf__zk_is_lost(int rc);
 
 /* ---- verbs ---- */
@@ -360,17 +357,18 @@ hf__zk_step hf__zk_attempt_start, hf__zk_permit_start, hf__zk_release_start, hf_
 
 /* attempt.c, shared with permits.c */
 
-/* Finds or makes the claim of the request; false: the op has ended, or goes on later. */
+/* Finds or creates the request's claim. Returns false if the operation has ended or was parked. */
 bool hf__zk_attempt_begin(hf__zk_op *op);
 
-/* One more round? False: the op has ended. */
+/* Counts one more round. After too many, fails the operation and returns false. */
 bool hf__zk_again(hf__zk_op *op);
 
-/* The ends of an attempt. */
+/* These complete an attempt. */
 void hf__zk_grant(hf__zk_op *op);
-void hf__zk_refuse(hf__zk_op *op, int64_t place); /* with op->seen: who is in the way */
+void hf__zk_refuse(hf__zk_op *op, int64_t place); /* reports op->blocker as the holder */
 
-/* The claim's nodes go, and then the op ends: with op->status where that is a failure, else with op->answer. */
+/* These remove the claim's nodes and then end the operation: with op->status if that is a failure, else with
+ * op->answer. The data of the node holder_path, if given, describes the holder. */
 void hf__zk_withdraw(hf__zk_op *op, const char *look_at);
 void hf__zk_withdraw_conflict(hf__zk_op *op, int kind, int64_t limit);
 void hf__zk_withdraw_exhausted(hf__zk_op *op);

@@ -1,18 +1,10 @@
 /* SPDX-License-Identifier: MIT */
-/*
- * How long a grant may be relied upon. The leader ends a session when it has not heard of it for the session's time,
- * and it hears directly only of a new connection. Of what a client says to a follower the leader is told each half
- * tick; and an answer that the leader had a part in tells that it heard what the follower had to tell before, not that
- * it counted this request. So the time runs from the last word that the follower had half a tick to pass on before the
- * request that was answered was sent. A session has two ticks at least: half a tick is a quarter of it at most.
- *
- * Words are requests that were answered, and pings, as far as the C client shows them (io.c).
- */
+/* See session_validity.h. */
 #include "base/clock.h"
 #include "stores/zookeeper/store.h"
 
-#define TOLD_PART 4   /* of a session: half a tick at most */
-#define SPACE_PART 32 /* words that are closer to each other are one */
+#define TOLD_PART 4   /* half a tick is at most this part of the session timeout */
+#define SPACE_PART 32 /* heartbeats closer than this part of it count as one */
 
 static int64_t part_us(const hf__zk *zk, int64_t part)
 {

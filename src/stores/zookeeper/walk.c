@@ -28,7 +28,7 @@ static void walk_free(void *state)
     free(walk);
 }
 
-/* Takes the path over. */
+/* Takes ownership of `path`. */
 static bool add_todo(hf__zk_walk *walk, char *path)
 {
     if (path == NULL)
@@ -134,7 +134,7 @@ static char *child_path(const char *dir, const char *child)
     return hf__zk_join(strcmp(dir, "/") == 0 ? "" : dir, child);
 }
 
-/* A queue's folder is one where the name's permits have one too; else "locks" is the end of a name. */
+/* "locks" is a semaphore's queue only if it has a sibling "leases". Otherwise it is the last component of a name. */
 static bool is_of_semaphore(const hf__zk_walk *walk, const char *dir)
 {
     char *beside;
@@ -173,7 +173,7 @@ static bool take_member(hf__zk_walk *walk, const char *dir, const hf__zk_member 
     return true;
 }
 
-/* A permit of Kazoo's, or a folder that is called like one: which it is, its data tells. */
+/* Adds a Kazoo permit, or a folder that is named like one. Its stat will tell which. */
 static bool take_bare(hf__zk_walk *walk, const char *dir, const char *child)
 {
     hf__zk_member member = {.name = child};
@@ -192,7 +192,7 @@ static bool take_bare(hf__zk_walk *walk, const char *dir, const char *child)
     return true;
 }
 
-/* Below a single name only the folders of its semaphore are its own; all others are other names. */
+/* A walk of one name enters only its semaphore's folders. All other subfolders are other names. */
 static bool is_to_visit(const hf__zk_op *op, const hf__zk_walk *walk, size_t depth, const char *dir, const char *child)
 {
     if (!walk->everything)
@@ -239,7 +239,7 @@ static void listed(hf__zk_op *op)
     int          rc = hf__zk_batch_rc(op);
     bool         whole = true;
 
-    /* Of all names those are left out that one may not read; but the first folder is all there is. */
+    /* A walk of all names skips unreadable folders, except for the root. */
     if (hf__zk_is_lost(rc) || (rc != ZOK && (!walk->everything || walk->next == 0))) {
         hf__zk_op_fail_rc(op, rc);
         return;
@@ -255,7 +255,7 @@ static void listed(hf__zk_op *op)
         fetch_more(op);
 }
 
-/* By name; then who holds permits; then the queue. */
+/* Sorts by name, with the permits before the queue. */
 static int compare(const void *a, const void *b)
 {
     const hf__zk_found *x = a, *y = b;
@@ -302,12 +302,12 @@ static void fill(hf__zk *zk, hf__zk_entry *e, const hf__zk_found *found)
     e->entry.limit = found->note.limit;
     e->entry.fence = found->czxid;
     e->entry.holder = found->note.holder;
-    if (own != NULL) /* what its node says is of the time when it was made */
+    if (own != NULL) /* the node's data dates from its creation */
         e->entry.holder.left_ms = hf__zk_claim_left_ms(own);
     hf__id_hex(&found->id, e->entry.claim);
 }
 
-/* The permits of one claim are one entry. */
+/* The permits of one claim form one entry. */
 static bool belongs(const hf__zk_entry *e, const hf__zk_found *first, const hf__zk_found *found)
 {
     return e != NULL && !found->queued && !first->queued && found->role == HF__ZK_PERMIT &&
@@ -325,7 +325,8 @@ static bool has_permits(const hf__zk_walk *walk, const hf__zk_found *queued)
     return false;
 }
 
-/* Who is in: all with permits, and of the queue those that fit; readers before a writer, or the first. */
+/* Marks the holders and numbers the waiters. A semaphore is held by claims with permits and by queued claims that
+ * fit. Other locks are held by the head, or by all readers before the first writer. */
 static void place_all(hf__zk_walk *walk)
 {
     int64_t used = 0, place = 0;

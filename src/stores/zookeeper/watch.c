@@ -1,10 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/*
- * Watches: one for each path that somebody waits for, however many do. The C client and the server keep one for a path
- * and a context, so that waits that were given up leave no trail; it goes with the node.
- *
- * A watch is freed when the server has it no longer and no call that sets it is on its way; and of a closed handle.
- */
+/* See watch.h. */
 #include <stdlib.h>
 #include <string.h>
 #include <utlist.h>
@@ -64,7 +59,7 @@ void hf__zk_watch_set(hf__zk_watch *watch, bool armed)
     drop_if_idle(watch);
 }
 
-/* Who waits for it is to look. */
+/* Notifies the claims that wait on the watch. A holder checks its node for a revocation. */
 static void tell(hf__zk_watch *watch)
 {
     hf__zk_claim *claim;
@@ -79,7 +74,7 @@ static void tell(hf__zk_watch *watch)
     }
 }
 
-/* Events of the session concern no node, and may come when the watch is no more. */
+/* Session events concern no node, and may arrive after the watch was freed. */
 void hf__zk_watch_fired(zhandle_t *handle, int type, int state, const char *path, void *context)
 {
     hf__zk_watch *watch = context;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* The store: its operations, and who drives what. */
+/* The hf_store_ops of the ZooKeeper store. */
 #include <stdlib.h>
 #include <string.h>
 #include <utlist.h>
@@ -32,7 +32,7 @@ static int zookeeper_open(hf_store *base, const hf_url *url, hf_error *err)
     return status;
 }
 
-/* The end of the session removes what is left in the server. */
+/* Closing the session removes all remaining nodes. */
 static void zookeeper_close_store(hf_store *base)
 {
     hf__zk       *zk = (hf__zk *)base;
@@ -78,7 +78,7 @@ static hf__zk_step *start_of(const hf_request *request)
     }
 }
 
-/* Verbs that tell the caller what they gathered. */
+/* True for operations that pass their results to a callback of the user. */
 static bool is_told(const hf_request *request)
 {
     return request->verb == HF_VERB_LIST || request->verb == HF_VERB_CHECK;
@@ -119,7 +119,7 @@ static void tell(hf__zk_op *op, const hf_request *request)
         hf__zk_check_tell(op, request);
 }
 
-/* A driven op belongs to its driver: once it is ready nobody else touches it, and it is freed when he lets it go. */
+/* A driven operation belongs to its driver. Once it is ready no other thread touches it, until the driver detaches. */
 static void drive_and_tell(hf__zk *zk, hf__zk_op *op, hf_request *request)
 {
     hf__zk_driver driver = {.finished = op->ready || op->failed};
@@ -149,7 +149,7 @@ void hf__zk_drive(hf_store *base, hf_request *request)
     hf__zk_op    *op;
 
     hf__zk_lock(zk);
-    op = request->store_data; /* NULL: it is done */
+    op = request->store_data; /* NULL: already complete */
     if (op != NULL && op->driven) {
         drive_and_tell(zk, op, request);
         return;
@@ -163,7 +163,7 @@ void hf__zk_drive(hf_store *base, hf_request *request)
     hf__zk_unlock(zk);
 }
 
-/* What changes is heard by the clock's thread, whoever dozes. */
+/* The timer thread receives the watch events, so `dozes` does not matter. */
 static void zookeeper_watch(hf_store *base, hf_claim *wish, bool dozes)
 {
     hf__zk       *zk = (hf__zk *)base;
@@ -193,7 +193,7 @@ static void zookeeper_unwatch(hf_store *base, hf_claim *wish)
     hf__zk_unlock(zk);
 }
 
-/* No message of this store can be late: the session orders them. */
+/* No request can arrive late, because the session orders them. The local clock is enough. */
 static int64_t zookeeper_clock_us(hf_store *base)
 {
     (void)base;
