@@ -141,7 +141,7 @@ void hf__zk_grant(hf__zk_op *op)
     if (!claim->held) {
         hf__zk_watch_leave(claim);
         claim->held = true;
-        hf__zk_heed(op->zk, claim);
+        hf__zk_revocation_watch(op->zk, claim);
     }
     hf__zk_claim_extend(op->zk, claim, op->wish.lease_ms);
     verdict->answer = HF_GRANTED;

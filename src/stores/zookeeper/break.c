@@ -10,7 +10,7 @@
 #include "base/id.h"
 #include "stores/zookeeper/walk.h"
 
-static const char asking[] = "__REVOKE__";
+static const char revoke_message[] = "__REVOKE__";
 
 static hf__zk_step gathered, broken;
 
@@ -45,8 +45,8 @@ static void break_nodes(hf__zk_op *op, hf__zk_walk *walk, const hf__zk_entry *e)
                      strcmp(found->dir, first->dir) != 0))
             continue;
         found->meant = true;
-        if (op->zk->config.ask_politely)
-            hf__zk_set(op, found->path, asking, sizeof asking - 1, -1);
+        if (op->zk->config.polite_break)
+            hf__zk_set(op, found->path, revoke_message, sizeof revoke_message - 1, -1);
         else
             hf__zk_delete(op, found->path);
     }

@@ -90,8 +90,8 @@ static int take_params(hf__zk_config *config, const hf_url *url, hf_error *err)
 
     if ((status = hf__url_only(url, known, err)) != HF_OK || (status = take_session(config, url, err)) != HF_OK ||
         (status = take_choice(url, "layout", "curator", "kazoo", &kazoo, err)) != HF_OK ||
-        (status = take_choice(url, "break", "force", "polite", &config->ask_politely, err)) != HF_OK ||
-        (status = take_choice(url, "revoke", "ignore", "heed", &config->heed, err)) != HF_OK ||
+        (status = take_choice(url, "break", "force", "polite", &config->polite_break, err)) != HF_OK ||
+        (status = take_choice(url, "revoke", "ignore", "heed", &config->revocable, err)) != HF_OK ||
         (status = take_choice(url, "tls", "no", "yes", &tls, err)) != HF_OK)
         return status;
     if (tls)

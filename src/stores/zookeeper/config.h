@@ -15,8 +15,8 @@ typedef struct hf__zk_config {
     hf__zk_rules rules;
     char        *observe;
     size_t       host_count;
-    bool         ask_politely; /* break=polite: break writes Curator's __REVOKE__ */
-    bool         heed;         /* revoke=heed: that word ends a holder's grant */
+    bool         polite_break; /* break=polite: break writes Curator's __REVOKE__ */
+    bool         revocable;    /* revoke=heed: that word ends a holder's grant */
 } hf__zk_config;
 
 int  hf__zk_config_make(hf__zk_config *config, const hf_url *url, hf_error *err);

@@ -35,7 +35,7 @@ static void resume(hf__zk *zk)
         op->start(op);
     }
     hf__zk_bury_all(zk);
-    hf__zk_heed_all(zk);
+    hf__zk_revocation_watch_all(zk);
 }
 
 /* The C client takes any peer that sends enough bytes for a server. Only a reply to a request proves it. */

@@ -4,15 +4,15 @@
 
 #include "stores/zookeeper/store.h"
 
-static const char asking[] = "__REVOKE__";
+static const char revoke_message[] = "__REVOKE__";
 
-static hf__zk_step start, seen;
+static hf__zk_step start, on_node_read;
 
-void hf__zk_heed(hf__zk *zk, hf__zk_claim *claim)
+void hf__zk_revocation_watch(hf__zk *zk, hf__zk_claim *claim)
 {
     hf__zk_op *op;
 
-    if (!zk->config.heed || !zk->connected || claim->kind != HF_KIND_MUTEX || claim->dead || claim->node == NULL)
+    if (!zk->config.revocable || !zk->connected || claim->kind != HF_KIND_MUTEX || claim->dead || claim->node == NULL)
         return;
     op = hf__zk_op_new(zk, NULL, start, false);
     if (op == NULL)
@@ -29,31 +29,32 @@ static void start(hf__zk_op *op)
         hf__zk_op_done(op);
         return;
     }
-    if (!hf__zk_batch(op, 2, seen))
+    if (!hf__zk_batch(op, 2, on_node_read))
         return;
     hf__zk_sync(op, op->claim->node); /* after a reconnect the server may not know of the node yet */
     hf__zk_get(op, op->claim->node, watch);
     hf__zk_batch_sent(op);
 }
 
-static void seen(hf__zk_op *op)
+static void on_node_read(hf__zk_op *op)
 {
     const hf__zk_call *call = &op->calls[1];
 
-    if (call->rc == ZOK && call->data_len == sizeof asking - 1 && memcmp(call->data, asking, call->data_len) == 0)
+    if (call->rc == ZOK && call->data_len == sizeof revoke_message - 1 &&
+        memcmp(call->data, revoke_message, call->data_len) == 0)
         op->claim->revoked = true;
     if (op->claim->revoked || call->rc == ZNONODE)
         hf__zk_post_claim(op->zk, &op->claim->id);
     hf__zk_op_done(op);
 }
 
-void hf__zk_heed_all(hf__zk *zk)
+void hf__zk_revocation_watch_all(hf__zk *zk)
 {
     hf__zk_claim *claim, *next;
 
-    if (!zk->config.heed)
+    if (!zk->config.revocable)
         return;
     HASH_ITER (hh, zk->claims, claim, next)
         if (claim->held && claim->watch == NULL)
-            hf__zk_heed(zk, claim);
+            hf__zk_revocation_watch(zk, claim);
 }

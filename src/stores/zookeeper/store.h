@@ -388,8 +388,8 @@ size_t hf__zk_permits_count(const hf__zk_op *op, const hf__zk_call *folder);
 bool hf__zk_permits_beside_others(const hf__zk_op *op, const hf__zk_call *folder, int *role);
 
 /* heed.c: a holder that ends its grant when it is asked to, where the URL says so; and after a reconnect. */
-void hf__zk_heed(hf__zk *zk, hf__zk_claim *claim);
-void hf__zk_heed_all(hf__zk *zk);
+void hf__zk_revocation_watch(hf__zk *zk, hf__zk_claim *claim);
+void hf__zk_revocation_watch_all(hf__zk *zk);
 
 /* keep.c: the rest of a release that leaves the name taken. */
 void hf__zk_keep(hf__zk_op *op);

@@ -68,7 +68,7 @@ static void tell(hf__zk_watch *watch)
         hf__zk_watch_leave(claim);
         claim->pending = true;
         if (claim->held)
-            hf__zk_heed(watch->zk, claim);
+            hf__zk_revocation_watch(watch->zk, claim);
         else if (claim->watching)
             hf__zk_post_claim(watch->zk, &claim->id);
     }
