@@ -136,7 +136,7 @@ void hf__zk_grant(hf__zk_op *op)
 {
     hf__zk_claim *claim = op->claim;
     hf_verdict   *verdict = &op->request->verdict;
-    int64_t       trust_ms = hf__zk_trust_ms(op->zk, op->led_us);
+    int64_t       validity_ms = hf__zk_session_validity_ms(op->zk, op->led_us);
 
     if (!claim->held) {
         hf__zk_watch_leave(claim);
@@ -147,10 +147,10 @@ void hf__zk_grant(hf__zk_op *op)
     verdict->answer = HF_GRANTED;
     verdict->fence = claim->fence;
     verdict->lease_ms = hf__zk_claim_left_ms(claim);
-    claim->short_kept = verdict->lease_ms > trust_ms;
-    if (claim->short_kept)
-        verdict->lease_ms = trust_ms;
-    hf__zk_claim_rely(op->zk, claim, verdict->lease_ms);
+    claim->lease_capped = verdict->lease_ms > validity_ms;
+    if (claim->lease_capped)
+        verdict->lease_ms = validity_ms;
+    hf__zk_claim_extend_validity(op->zk, claim, verdict->lease_ms);
     op->request->status = HF_OK;
     hf__zk_op_done(op);
 }

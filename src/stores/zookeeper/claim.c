@@ -106,7 +106,7 @@ void hf__zk_claim_reset(hf__zk_claim *claim)
     claim->node = NULL;
     hf__zk_watch_leave(claim);
     claim->held = false;
-    claim->relied_us = 0;
+    claim->valid_until_us = 0;
     claim->fence = 0;
 }
 
@@ -121,9 +121,9 @@ void hf__zk_claim_enter_session(hf__zk *zk, hf__zk_claim *claim)
 
 static int64_t over_at_us(const hf__zk_claim *claim)
 {
-    bool relied = claim->held && claim->relied_us != 0 && !claim->kept && !claim->dead;
+    bool has_validity = claim->held && claim->valid_until_us != 0 && !claim->kept && !claim->dead;
 
-    return relied && claim->relied_us < claim->leased_us ? claim->relied_us : claim->leased_us;
+    return has_validity && claim->valid_until_us < claim->leased_us ? claim->valid_until_us : claim->leased_us;
 }
 
 static void set_timer(hf__zk *zk, hf__zk_claim *claim)
@@ -157,12 +157,12 @@ void hf__zk_claim_end(hf__zk *zk, hf__zk_claim *claim)
     claim->leased_us = 0;
 }
 
-void hf__zk_claim_rely(hf__zk *zk, hf__zk_claim *claim, int64_t told_ms)
+void hf__zk_claim_extend_validity(hf__zk *zk, hf__zk_claim *claim, int64_t valid_ms)
 {
-    int64_t until_us = hf__after_ms(hf__now_us(), told_ms);
+    int64_t until_us = hf__after_ms(hf__now_us(), valid_ms);
 
-    if (until_us > claim->relied_us)
-        claim->relied_us = until_us;
+    if (until_us > claim->valid_until_us)
+        claim->valid_until_us = until_us;
     if (claim->lease.place != 0)
         set_timer(zk, claim);
 }

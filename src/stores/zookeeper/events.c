@@ -21,7 +21,7 @@ static void parted(hf__zk *zk)
         zk->stale = hf__zk_watches_size(zk) > WATCHES_MOST;
     }
     zk->connected = false;
-    zk->word_count = 0;
+    zk->heartbeat_count = 0;
     hf__loop_wake(&zk->link);
 }
 

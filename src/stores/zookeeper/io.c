@@ -32,7 +32,7 @@ static int64_t earlier(int64_t a_us, int64_t b_us)
  * wait for two thirds of the session timeout. The timeout doubles with each round of all servers. */
 static int64_t leave_at_us(const hf__zk *zk)
 {
-    int64_t since_us = zk->heard_us, patience_ms = zk->base.env->server_timeout_ms;
+    int64_t since_us = zk->last_input_us, patience_ms = zk->base.env->server_timeout_ms;
 
     if (zk->connected && zk->unanswered == 0)
         return HF_NEVER_US;
@@ -52,14 +52,14 @@ static int64_t leave_if_silent(hf__zk *zk, int fd, int64_t next_us)
         return next_us;
     now_us = hf__now_us();
     if (fd < 0)
-        zk->heard_us = now_us;
+        zk->last_input_us = now_us;
     leave_us = leave_at_us(zk);
     if (fd < 0 || leave_us > now_us)
         return earlier(next_us, leave_us);
     if (poll(&said, 1, 0) > 0)
         return now_us;
     zk->left += zk->left < LEFT_MOST * zk->address_count;
-    zk->heard_us = now_us;
+    zk->last_input_us = now_us;
     shutdown(fd, SHUT_RDWR);
     return now_us;
 }
@@ -116,7 +116,7 @@ static int64_t ask(hf__zk *zk, struct pollfd *want)
         want->events |= POLLOUT;
     next_us = hf__now_us() + (int64_t)left.tv_sec * HF_US_PER_S + left.tv_usec;
     if (zk->connected && zk->ops == NULL) /* it pings after a third of the session timeout */
-        hf__zk_heard(zk, next_us - zk->session_ms * HF_US_PER_MS / 3);
+        hf__zk_record_heartbeat(zk, next_us - zk->session_ms * HF_US_PER_MS / 3);
     /* The C client asks for a pause before it retries the servers, but takes the next call as the end of that pause.
      * The pause is skipped right after a disconnect. */
     if (want->fd < 0 && zk->hurries)
@@ -134,7 +134,7 @@ static void go_on(hf__zk *zk, short seen, const bool *enough)
     int        events = 0;
 
     if ((seen & POLLIN) != 0)
-        zk->heard_us = hf__now_us();
+        zk->last_input_us = hf__now_us();
     if ((seen & (POLLIN | POLLHUP | POLLERR)) != 0)
         events |= HF__ZK_WANTS_READ;
     if ((seen & (POLLOUT | POLLHUP | POLLERR)) != 0)

@@ -278,7 +278,7 @@ void hf__zk_op_answered(hf__zk_call *call)
     op->zk->unanswered--;
     if (is_answer(call->rc) && op->session == op->zk->session) {
         op->zk->left = 0;
-        hf__zk_heard(op->zk, op->sent_us);
+        hf__zk_record_heartbeat(op->zk, op->sent_us);
         if (call->led)
             op->led_us = op->sent_us;
     }

@@ -140,24 +140,24 @@ static int judge(const hf__zk_op *op, const hf__zk_call *calls, size_t count)
 static void answer_one(hf__zk_op *op, hf_renewal *renewal, hf__zk_claim *claim)
 {
     hf__zk *zk = op->zk;
-    int64_t trust_ms = hf__zk_trust_ms(zk, op->led_us);
+    int64_t validity_ms = hf__zk_session_validity_ms(zk, op->led_us);
     int64_t left_ms;
 
     if (renewal->lease_ms > 0) {
         hf__zk_claim_extend(zk, claim, renewal->lease_ms);
         renewal->answer = HF_RENEWAL_RENEWED;
-        claim->short_kept = claim->short_kept || renewal->lease_ms > trust_ms;
-        if (renewal->lease_ms > trust_ms)
-            renewal->lease_ms = trust_ms;
-        hf__zk_claim_rely(zk, claim, renewal->lease_ms);
+        claim->lease_capped = claim->lease_capped || renewal->lease_ms > validity_ms;
+        if (renewal->lease_ms > validity_ms)
+            renewal->lease_ms = validity_ms;
+        hf__zk_claim_extend_validity(zk, claim, renewal->lease_ms);
         return;
     }
     left_ms = hf__zk_claim_left_ms(claim);
     renewal->answer = HF_RENEWAL_HELD;
-    if (claim->short_kept) {
+    if (claim->lease_capped) {
         renewal->answer = HF_RENEWAL_RENEWED;
-        renewal->lease_ms = left_ms < trust_ms ? left_ms : trust_ms;
-        hf__zk_claim_rely(zk, claim, renewal->lease_ms);
+        renewal->lease_ms = left_ms < validity_ms ? left_ms : validity_ms;
+        hf__zk_claim_extend_validity(zk, claim, renewal->lease_ms);
     }
 }
 

@@ -35,11 +35,11 @@ typedef struct hf__zk_watch  hf__zk_watch;
 typedef struct hf__zk_driver hf__zk_driver;
 
 /* An interval in which the server received something from this client. */
-typedef struct hf__zk_word {
+typedef struct hf__zk_heartbeat {
     int64_t from_us, until_us;
-} hf__zk_word;
+} hf__zk_heartbeat;
 
-#define HF__ZK_WORDS 16
+#define HF__ZK_HEARTBEATS 16
 
 /* A completion or notification that is delivered after the mutex is released. */
 typedef struct hf__zk_mail {
@@ -50,47 +50,47 @@ typedef struct hf__zk_mail {
 } hf__zk_mail;
 
 struct hf__zk {
-    hf_store        base;
-    hf__zk_config   config;
-    pthread_mutex_t mutex; /* guards everything below */
-    pthread_cond_t  moved; /* signals changes of the session's state */
-    zhandle_t      *handle;
-    bool            connected, expired, refused, closing, opening;
-    bool            answered;  /* the peer has replied to a request, so it is ZooKeeper */
-    bool            barred;    /* the servers demand credentials that were not given */
-    int             listener;  /* enum hf__zk_probe, if open() got no session */
-    bool            tuned;     /* on the current socket */
-    bool            hurries;   /* just disconnected: skip the C client's backoff */
-    bool            stale;     /* replace the handle, but keep its session */
-    int64_t         parted_us; /* when the handle lost its connection; else 0 */
-    clientid_t      identity;  /* the session for the next handle; all 0: a new one */
-    unsigned        handles;   /* counts the handles opened */
-    char           *addresses; /* the resolved hosts; owned by the session thread */
-    size_t          address_count;
-    size_t          unanswered;          /* calls without a reply */
-    int64_t         owed_us;             /* since when there has been such a call */
-    int64_t         heard_us;            /* last input, or last time without a socket */
-    unsigned        left;                /* consecutive servers abandoned for silence */
-    int64_t         session;             /* its id; 0: none yet; -1: ended */
-    int64_t         session_ms;          /* negotiated timeout */
-    int64_t         apart_us;            /* the leader saw the connection open after this time */
-    hf__zk_word     words[HF__ZK_WORDS]; /* ring buffer, for this connection */
-    unsigned        word_count;
-    unsigned        sessions;
-    hf__loop        clock, link;
-    int64_t         clock_us;  /* the timer thread's next run; 0: running */
-    hf__heap        deadlines; /* of operations */
-    hf__heap        leases;    /* of claims */
-    hf__zk_claim   *claims;    /* by id */
-    hf__zk_watch   *watches;   /* by path; of the current handle */
-    hf__zk_op      *ops, *parked;
-    bool            leading;        /* a driver polls the socket or handles input */
-    bool            led;            /* a driver has polled since the timer thread's last run */
-    bool            pumping;        /* the timer thread polls the socket */
-    unsigned        inside;         /* threads in hf__zk_io_drive() */
-    int64_t         apart_until_us; /* no new connection before this time */
-    hf__zk_driver  *followers;
-    hf__zk_mail    *outbox, **outbox_end;
+    hf_store         base;
+    hf__zk_config    config;
+    pthread_mutex_t  mutex; /* guards everything below */
+    pthread_cond_t   moved; /* signals changes of the session's state */
+    zhandle_t       *handle;
+    bool             connected, expired, refused, closing, opening;
+    bool             answered;  /* the peer has replied to a request, so it is ZooKeeper */
+    bool             barred;    /* the servers demand credentials that were not given */
+    int              listener;  /* enum hf__zk_probe, if open() got no session */
+    bool             tuned;     /* on the current socket */
+    bool             hurries;   /* just disconnected: skip the C client's backoff */
+    bool             stale;     /* replace the handle, but keep its session */
+    int64_t          parted_us; /* when the handle lost its connection; else 0 */
+    clientid_t       identity;  /* the session for the next handle; all 0: a new one */
+    unsigned         handles;   /* counts the handles opened */
+    char            *addresses; /* the resolved hosts; owned by the session thread */
+    size_t           address_count;
+    size_t           unanswered;                    /* calls without a reply */
+    int64_t          owed_us;                       /* since when there has been such a call */
+    int64_t          last_input_us;                 /* last input, or last time without a socket */
+    unsigned         left;                          /* consecutive servers abandoned for silence */
+    int64_t          session;                       /* its id; 0: none yet; -1: ended */
+    int64_t          session_ms;                    /* negotiated timeout */
+    int64_t          apart_us;                      /* the leader saw the connection open after this time */
+    hf__zk_heartbeat heartbeats[HF__ZK_HEARTBEATS]; /* ring buffer, for this connection */
+    unsigned         heartbeat_count;
+    unsigned         sessions;
+    hf__loop         clock, link;
+    int64_t          clock_us;  /* the timer thread's next run; 0: running */
+    hf__heap         deadlines; /* of operations */
+    hf__heap         leases;    /* of claims */
+    hf__zk_claim    *claims;    /* by id */
+    hf__zk_watch    *watches;   /* by path; of the current handle */
+    hf__zk_op       *ops, *parked;
+    bool             leading;        /* a driver polls the socket or handles input */
+    bool             led;            /* a driver has polled since the timer thread's last run */
+    bool             pumping;        /* the timer thread polls the socket */
+    unsigned         inside;         /* threads in hf__zk_io_drive() */
+    int64_t          apart_until_us; /* no new connection before this time */
+    hf__zk_driver   *followers;
+    hf__zk_mail     *outbox, **outbox_end;
 };
 
 void hf__zk_lock(hf__zk *zk);
@@ -127,11 +127,11 @@ void hf__zk_link_close(hf__zk *zk);
 void hf__zk_apart(hf__zk *zk);
 
 /* Records that the server received something from this client at from_us or later. */
-void hf__zk_heard(hf__zk *zk, int64_t from_us);
+void hf__zk_record_heartbeat(hf__zk *zk, int64_t from_us);
 
 /* How long from now the session is certain to live, given that the leader took part in the reply to a request sent
  * at sent_us. At most three quarters of the session timeout. */
-int64_t hf__zk_trust_ms(const hf__zk *zk, int64_t asked_us);
+int64_t hf__zk_session_validity_ms(const hf__zk *zk, int64_t sent_us);
 
 /* ---- events.c: what the C client's watchers tell ---- */
 
@@ -150,22 +150,22 @@ void hf__zk_session_ended(hf__zk *zk);
 struct hf__zk_claim {
     UT_hash_handle hh;
     hf_id          id;
-    unsigned       refs;        /* held by the table and by operations */
-    bool           in_table;    /* it can be found by its id */
-    hf__timer      lease;       /* when to check for expiry */
-    int64_t        leased_us;   /* 0: no lease */
-    int64_t        relied_us;   /* end of the grant as reported to the core; 0: none yet */
-    int64_t        session;     /* the session that owns its nodes */
-    bool           doubt;       /* the reply to a create is lost or still pending */
-    unsigned       creating;    /* creates in flight */
-    bool           lost_create; /* one of them got no reply */
-    bool           held;        /* was granted */
-    bool           turning;     /* the outcome of a downgrade is still unknown */
-    bool           short_kept;  /* the session's validity is shorter than the lease */
-    bool           revoked;     /* its node contained __REVOKE__ */
-    bool           kept;        /* released with keep_ms; no longer renewed */
-    bool           dead;        /* released or expired: its nodes must be removed */
-    bool           burying;     /* an operation is removing them */
+    unsigned       refs;           /* held by the table and by operations */
+    bool           in_table;       /* it can be found by its id */
+    hf__timer      lease;          /* when to check for expiry */
+    int64_t        leased_us;      /* 0: no lease */
+    int64_t        valid_until_us; /* end of the grant as reported to the core; 0: none yet */
+    int64_t        session;        /* the session that owns its nodes */
+    bool           doubt;          /* the reply to a create is lost or still pending */
+    unsigned       creating;       /* creates in flight */
+    bool           lost_create;    /* one of them got no reply */
+    bool           held;           /* was granted */
+    bool           turning;        /* the outcome of a downgrade is still unknown */
+    bool           lease_capped;   /* the session's validity is shorter than the lease */
+    bool           revoked;        /* its node contained __REVOKE__ */
+    bool           kept;           /* released with keep_ms; no longer renewed */
+    bool           dead;           /* released or expired: its nodes must be removed */
+    bool           burying;        /* an operation is removing them */
     int            kind, mode;
     int64_t        limit, weight, fence;
     char          *dir;       /* the lock's folder */
@@ -205,7 +205,7 @@ void hf__zk_claim_end(hf__zk *zk, hf__zk_claim *claim);
 
 /* Records that the core was promised the grant for valid_ms. After that the core treats it as lost, even if the
  * lease runs longer. */
-void hf__zk_claim_rely(hf__zk *zk, hf__zk_claim *claim, int64_t told_ms);
+void hf__zk_claim_extend_validity(hf__zk *zk, hf__zk_claim *claim, int64_t valid_ms);
 
 /* Call when the claim's timer fires. Returns true if the claim has expired, and otherwise rearms the timer. */
 bool hf__zk_claim_is_over(hf__zk *zk, hf__zk_claim *claim, int64_t now_us);

@@ -3,44 +3,44 @@
 #include "base/clock.h"
 #include "stores/zookeeper/store.h"
 
-#define TOLD_PART 4   /* half a tick is at most this part of the session timeout */
-#define SPACE_PART 32 /* heartbeats closer than this part of it count as one */
+#define HALF_TICK_DIVISOR 4 /* half a tick is at most this part of the session timeout */
+#define SPACING_DIVISOR 32  /* heartbeats closer than this part of it count as one */
 
-static int64_t part_us(const hf__zk *zk, int64_t part)
+static int64_t session_fraction_us(const hf__zk *zk, int64_t divisor)
 {
-    return zk->session_ms * HF_US_PER_MS / part;
+    return zk->session_ms * HF_US_PER_MS / divisor;
 }
 
 void hf__zk_apart(hf__zk *zk)
 {
-    zk->apart_us = zk->heard_us = hf__now_us();
-    zk->word_count = 0;
+    zk->apart_us = zk->last_input_us = hf__now_us();
+    zk->heartbeat_count = 0;
     zk->tuned = false;
 }
 
-void hf__zk_heard(hf__zk *zk, int64_t from_us)
+void hf__zk_record_heartbeat(hf__zk *zk, int64_t from_us)
 {
-    hf__zk_word *word;
+    hf__zk_heartbeat *heartbeat;
 
-    if (zk->word_count > 0) {
-        word = &zk->words[(zk->word_count - 1) % HF__ZK_WORDS];
-        if (from_us < word->from_us + part_us(zk, SPACE_PART))
+    if (zk->heartbeat_count > 0) {
+        heartbeat = &zk->heartbeats[(zk->heartbeat_count - 1) % HF__ZK_HEARTBEATS];
+        if (from_us < heartbeat->from_us + session_fraction_us(zk, SPACING_DIVISOR))
             return;
     }
-    word = &zk->words[zk->word_count++ % HF__ZK_WORDS];
-    word->from_us = from_us;
-    word->until_us = hf__now_us();
+    heartbeat = &zk->heartbeats[zk->heartbeat_count++ % HF__ZK_HEARTBEATS];
+    heartbeat->from_us = from_us;
+    heartbeat->until_us = hf__now_us();
 }
 
-int64_t hf__zk_trust_ms(const hf__zk *zk, int64_t asked_us)
+int64_t hf__zk_session_validity_ms(const hf__zk *zk, int64_t sent_us)
 {
-    int64_t  told_us = asked_us - part_us(zk, TOLD_PART), heard_us = zk->apart_us;
-    int64_t  most_ms = zk->session_ms - zk->session_ms / TOLD_PART, left_ms;
-    unsigned count = zk->word_count < HF__ZK_WORDS ? zk->word_count : HF__ZK_WORDS;
+    int64_t  forwarded_us = sent_us - session_fraction_us(zk, HALF_TICK_DIVISOR), confirmed_us = zk->apart_us;
+    int64_t  max_ms = zk->session_ms - zk->session_ms / HALF_TICK_DIVISOR, left_ms;
+    unsigned count = zk->heartbeat_count < HF__ZK_HEARTBEATS ? zk->heartbeat_count : HF__ZK_HEARTBEATS;
 
     for (unsigned i = 0; i < count; i++)
-        if (zk->words[i].until_us <= told_us && zk->words[i].from_us > heard_us)
-            heard_us = zk->words[i].from_us;
-    left_ms = hf__ms_until(hf__after_ms(heard_us, zk->session_ms), hf__now_us());
-    return left_ms < most_ms ? left_ms : most_ms;
+        if (zk->heartbeats[i].until_us <= forwarded_us && zk->heartbeats[i].from_us > confirmed_us)
+            confirmed_us = zk->heartbeats[i].from_us;
+    left_ms = hf__ms_until(hf__after_ms(confirmed_us, zk->session_ms), hf__now_us());
+    return left_ms < max_ms ? left_ms : max_ms;
 }
