@@ -13,11 +13,11 @@
 
 /* Wakes the session thread, since the servers' addresses may have changed. A handle with many watches is replaced by
  * a new one for the same session. Each waiter repeats its attempt after the reconnect, which sets its watch again. */
-static void parted(hf__zk *zk)
+static void on_disconnected(hf__zk *zk)
 {
     if (zk->connected) {
-        zk->parted_us = hf__now_us();
-        zk->hurries = true;
+        zk->disconnected_us = hf__now_us();
+        zk->skip_backoff = true;
         zk->stale = hf__zk_watches_size(zk) > WATCHES_MOST;
     }
     zk->connected = false;
@@ -60,7 +60,7 @@ void hf__zk_session_begun(hf__zk *zk)
     zk->session = hf__zk_c.zoo_client_id(zk->handle)->client_id;
     zk->session_ms = hf__zk_c.zoo_recv_timeout(zk->handle);
     zk->connected = true;
-    zk->parted_us = 0;
+    zk->disconnected_us = 0;
     if (!zk->answered)
         hf__zk_c.zoo_aexists(zk->handle, "/", 0, answered, zk);
     resume(zk);
@@ -105,7 +105,7 @@ void hf__zk_session_event(zhandle_t *handle, int type, int state, const char *pa
         ended(zk);
         pthread_cond_broadcast(&zk->moved);
     } else {
-        parted(zk);
+        on_disconnected(zk);
     }
     hf__zk_leave(zk);
 }

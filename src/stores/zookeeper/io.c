@@ -97,15 +97,15 @@ static int64_t ask(hf__zk *zk, struct pollfd *want)
     want->events = want->revents = 0;
     if (hf__zk_is_done_with(zk))
         return HF_NEVER_US;
-    if (hf__now_us() < zk->apart_until_us)
-        return zk->apart_until_us;
+    if (hf__now_us() < zk->backoff_until_us)
+        return zk->backoff_until_us;
     rc = hf__zk_c.zookeeper_interest(zk->handle, &want->fd, &interest, &left);
     if (rc == ZINVALIDSTATE || hf__zk_is_done_with(zk)) {
         want->fd = -1;
         return HF_NEVER_US;
     }
     if (rc != ZOK) { /* it dropped a connection; the next call opens another */
-        hf__zk_apart(zk);
+        hf__zk_record_disconnect(zk);
         want->fd = -1;
         return hf__now_us() + HF_US_PER_MS;
     }
@@ -119,11 +119,11 @@ static int64_t ask(hf__zk *zk, struct pollfd *want)
         hf__zk_record_heartbeat(zk, next_us - zk->session_ms * HF_US_PER_MS / 3);
     /* The C client asks for a pause before it retries the servers, but takes the next call as the end of that pause.
      * The pause is skipped right after a disconnect. */
-    if (want->fd < 0 && zk->hurries)
+    if (want->fd < 0 && zk->skip_backoff)
         next_us = hf__now_us();
-    zk->hurries = zk->hurries && want->fd >= 0;
+    zk->skip_backoff = zk->skip_backoff && want->fd >= 0;
     if (want->fd < 0)
-        zk->apart_until_us = next_us;
+        zk->backoff_until_us = next_us;
     return leave_if_silent(zk, want->fd, next_us);
 }
 
@@ -142,7 +142,7 @@ static void go_on(hf__zk *zk, short seen, const bool *enough)
     for (int i = 0; i < MOST && events != 0; i++) {
         int rc = hf__zk_c.zookeeper_process(handle, events);
         if (hf__zk_is_lost(rc))
-            hf__zk_apart(zk);
+            hf__zk_record_disconnect(zk);
         if (rc != ZOK || (enough != NULL && *enough))
             return;
         events &= HF__ZK_WANTS_READ;

@@ -13,11 +13,11 @@
 #include "stores/zookeeper/hosts.h"
 #include "stores/zookeeper/io.h"
 
-#define REFUSED_MS 2000 /* after the servers rejected the credentials */
-#define RETRY_MS 200    /* between tries to create a handle, as when no host resolves */
-#define RESOLVE_MS 5000 /* between name lookups while disconnected */
-#define LOOK_MS 500     /* minimum time for probing the ports */
-#define PARTED_PART 3   /* a handle tries to reconnect for a third of the session timeout */
+#define REFUSED_MS 2000     /* after the servers rejected the credentials */
+#define RETRY_MS 200        /* between tries to create a handle, as when no host resolves */
+#define RESOLVE_MS 5000     /* between name lookups while disconnected */
+#define LOOK_MS 500         /* minimum time for probing the ports */
+#define RECONNECT_DIVISOR 3 /* a handle tries to reconnect for a third of the session timeout */
 
 static bool is_traced(void)
 {
@@ -86,11 +86,11 @@ static void open_handle(hf__zk *zk)
     hf__zk_lock(zk);
     free(zk->addresses);
     zk->addresses = addresses;
-    hf__zk_apart(zk);
+    hf__zk_record_disconnect(zk);
     zk->handle = handle;
     zk->handles += handle != NULL;
     zk->address_count = count_addresses(addresses);
-    zk->apart_until_us = 0;
+    zk->backoff_until_us = 0;
     zk->opening = handle == NULL;
     hf__zk_unlock(zk);
     hf__loop_wake(&zk->clock);
@@ -129,7 +129,7 @@ static void close_handle(hf__zk *zk)
         hf__zk_session_ended(zk);
     hf__zk_watches_drop(zk);
     zk->expired = zk->stale = false;
-    zk->parted_us = 0;
+    zk->disconnected_us = 0;
     zk->opening = true;
     hf__zk_unlock(zk);
 }
@@ -138,12 +138,12 @@ static void close_handle(hf__zk *zk)
 static int64_t look_for_servers(hf__zk *zk)
 {
     char *addresses;
-    bool  apart;
+    bool  disconnected;
 
     hf__zk_lock(zk);
-    apart = zk->handle != NULL && !zk->connected && !hf__zk_is_done_with(zk) && !zk->closing;
+    disconnected = zk->handle != NULL && !zk->connected && !hf__zk_is_done_with(zk) && !zk->closing;
     hf__zk_unlock(zk);
-    if (!apart)
+    if (!disconnected)
         return HF_NEVER_US;
     addresses = hf__zk_hosts_resolve(zk->config.hosts);
     if (addresses != NULL && strcmp(addresses, zk->addresses) != 0) {
@@ -163,9 +163,9 @@ static int64_t look_for_servers(hf__zk *zk)
  * handle has seen none, so the servers tell it whether the session still exists. */
 static int64_t give_up_handle(hf__zk *zk)
 {
-    int64_t until_us = hf__after_ms(zk->parted_us, zk->session_ms / PARTED_PART);
+    int64_t until_us = hf__after_ms(zk->disconnected_us, zk->session_ms / RECONNECT_DIVISOR);
 
-    if (zk->parted_us == 0 || zk->connected)
+    if (zk->disconnected_us == 0 || zk->connected)
         return HF_NEVER_US;
     zk->stale = zk->stale || hf__now_us() >= until_us;
     return until_us;

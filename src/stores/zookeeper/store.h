@@ -56,16 +56,16 @@ struct hf__zk {
     pthread_cond_t   moved; /* signals changes of the session's state */
     zhandle_t       *handle;
     bool             connected, expired, refused, closing, opening;
-    bool             answered;  /* the peer has replied to a request, so it is ZooKeeper */
-    bool             barred;    /* the servers demand credentials that were not given */
-    int              listener;  /* enum hf__zk_probe, if open() got no session */
-    bool             tuned;     /* on the current socket */
-    bool             hurries;   /* just disconnected: skip the C client's backoff */
-    bool             stale;     /* replace the handle, but keep its session */
-    int64_t          parted_us; /* when the handle lost its connection; else 0 */
-    clientid_t       identity;  /* the session for the next handle; all 0: a new one */
-    unsigned         handles;   /* counts the handles opened */
-    char            *addresses; /* the resolved hosts; owned by the session thread */
+    bool             answered;        /* the peer has replied to a request, so it is ZooKeeper */
+    bool             barred;          /* the servers demand credentials that were not given */
+    int              listener;        /* enum hf__zk_probe, if open() got no session */
+    bool             tuned;           /* on the current socket */
+    bool             skip_backoff;    /* just disconnected: skip the C client's backoff */
+    bool             stale;           /* replace the handle, but keep its session */
+    int64_t          disconnected_us; /* when the handle lost its connection; else 0 */
+    clientid_t       identity;        /* the session for the next handle; all 0: a new one */
+    unsigned         handles;         /* counts the handles opened */
+    char            *addresses;       /* the resolved hosts; owned by the session thread */
     size_t           address_count;
     size_t           unanswered;                    /* calls without a reply */
     int64_t          owed_us;                       /* since when there has been such a call */
@@ -73,7 +73,7 @@ struct hf__zk {
     unsigned         left;                          /* consecutive servers abandoned for silence */
     int64_t          session;                       /* its id; 0: none yet; -1: ended */
     int64_t          session_ms;                    /* negotiated timeout */
-    int64_t          apart_us;                      /* the leader saw the connection open after this time */
+    int64_t          connect_start_us;              /* the leader saw the connection open after this time */
     hf__zk_heartbeat heartbeats[HF__ZK_HEARTBEATS]; /* ring buffer, for this connection */
     unsigned         heartbeat_count;
     unsigned         sessions;
@@ -84,11 +84,11 @@ struct hf__zk {
     hf__zk_claim    *claims;    /* by id */
     hf__zk_watch    *watches;   /* by path; of the current handle */
     hf__zk_op       *ops, *parked;
-    bool             leading;        /* a driver polls the socket or handles input */
-    bool             led;            /* a driver has polled since the timer thread's last run */
-    bool             pumping;        /* the timer thread polls the socket */
-    unsigned         inside;         /* threads in hf__zk_io_drive() */
-    int64_t          apart_until_us; /* no new connection before this time */
+    bool             leading;          /* a driver polls the socket or handles input */
+    bool             led;              /* a driver has polled since the timer thread's last run */
+    bool             pumping;          /* the timer thread polls the socket */
+    unsigned         inside;           /* threads in hf__zk_io_drive() */
+    int64_t          backoff_until_us; /* no new connection before this time */
     hf__zk_driver   *followers;
     hf__zk_mail     *outbox, **outbox_end;
 };
@@ -124,7 +124,7 @@ void hf__zk_link_close(hf__zk *zk);
 /* ---- trust.c: how long a grant may be relied upon ---- */
 
 /* Records a lost connection. Its heartbeats may not have reached the leader, so they are discarded. */
-void hf__zk_apart(hf__zk *zk);
+void hf__zk_record_disconnect(hf__zk *zk);
 
 /* Records that the server received something from this client at from_us or later. */
 void hf__zk_record_heartbeat(hf__zk *zk, int64_t from_us);

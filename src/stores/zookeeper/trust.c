@@ -11,9 +11,9 @@ static int64_t session_fraction_us(const hf__zk *zk, int64_t divisor)
     return zk->session_ms * HF_US_PER_MS / divisor;
 }
 
-void hf__zk_apart(hf__zk *zk)
+void hf__zk_record_disconnect(hf__zk *zk)
 {
-    zk->apart_us = zk->last_input_us = hf__now_us();
+    zk->connect_start_us = zk->last_input_us = hf__now_us();
     zk->heartbeat_count = 0;
     zk->tuned = false;
 }
@@ -34,7 +34,7 @@ void hf__zk_record_heartbeat(hf__zk *zk, int64_t from_us)
 
 int64_t hf__zk_session_validity_ms(const hf__zk *zk, int64_t sent_us)
 {
-    int64_t  forwarded_us = sent_us - session_fraction_us(zk, HALF_TICK_DIVISOR), confirmed_us = zk->apart_us;
+    int64_t  forwarded_us = sent_us - session_fraction_us(zk, HALF_TICK_DIVISOR), confirmed_us = zk->connect_start_us;
     int64_t  max_ms = zk->session_ms - zk->session_ms / HALF_TICK_DIVISOR, left_ms;
     unsigned count = zk->heartbeat_count < HF__ZK_HEARTBEATS ? zk->heartbeat_count : HF__ZK_HEARTBEATS;
 
