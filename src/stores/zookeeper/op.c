@@ -27,24 +27,24 @@ void hf__zk_leave(hf__zk *zk)
         hf__zk_unlock(zk);
 }
 
-static void mail_put(hf__zk *zk, hf__zk_mail *mail)
+static void hf__zk_defer(hf__zk *zk, hf__zk_completion *completion)
 {
-    mail->next = NULL;
-    *zk->outbox_end = mail;
-    zk->outbox_end = &mail->next;
+    completion->next = NULL;
+    *zk->deferred_tail = completion;
+    zk->deferred_tail = &completion->next;
 }
 
 /* When out of memory the notification is dropped. The core still retries after again_ms. */
 static void post(hf__zk *zk, const hf_id *claim)
 {
-    hf__zk_mail *mail = calloc(1, sizeof *mail);
+    hf__zk_completion *completion = calloc(1, sizeof *completion);
 
-    if (mail == NULL)
+    if (completion == NULL)
         return;
-    mail->of_all = claim == NULL;
+    completion->notify_all = claim == NULL;
     if (claim != NULL)
-        mail->claim = *claim;
-    mail_put(zk, mail);
+        completion->claim = *claim;
+    hf__zk_defer(zk, completion);
 }
 
 void hf__zk_post_claim(hf__zk *zk, const hf_id *claim)
@@ -57,29 +57,29 @@ void hf__zk_post_all(hf__zk *zk)
     post(zk, NULL);
 }
 
-static void deliver(const hf_store_env *env, const hf__zk_mail *mail)
+static void deliver(const hf_store_env *env, const hf__zk_completion *completion)
 {
-    if (mail->request != NULL)
-        mail->request->done(mail->request);
-    else if (mail->of_all)
+    if (completion->request != NULL)
+        completion->request->done(completion->request);
+    else if (completion->notify_all)
         env->post(env->core, NULL, 0);
     else
-        env->post_claim(env->core, &mail->claim);
+        env->post_claim(env->core, &completion->claim);
 }
 
 void hf__zk_unlock(hf__zk *zk)
 {
     const hf_store_env *env = zk->base.env;
-    hf__zk_mail        *mail = zk->outbox;
+    hf__zk_completion  *completion = zk->deferred_completions;
 
-    zk->outbox = NULL;
-    zk->outbox_end = &zk->outbox;
+    zk->deferred_completions = NULL;
+    zk->deferred_tail = &zk->deferred_completions;
     pthread_mutex_unlock(&zk->mutex);
-    while (mail != NULL) {
-        hf__zk_mail *next = mail->next;
-        deliver(env, mail);
-        free(mail);
-        mail = next;
+    while (completion != NULL) {
+        hf__zk_completion *next = completion->next;
+        deliver(env, completion);
+        free(completion);
+        completion = next;
     }
 }
 
@@ -98,9 +98,9 @@ hf__zk_op *hf__zk_op_new(hf__zk *zk, hf_request *request, hf__zk_step *start, bo
 
     if (op == NULL)
         return NULL;
-    op->mail = calloc(1, sizeof *op->mail);
-    if ((request != NULL && op->mail == NULL) || !hf__heap_reserve(&zk->deadlines, zk->deadlines.count + 1)) {
-        free(op->mail);
+    op->completion = calloc(1, sizeof *op->completion);
+    if ((request != NULL && op->completion == NULL) || !hf__heap_reserve(&zk->deadlines, zk->deadlines.count + 1)) {
+        free(op->completion);
         free(op);
         return NULL;
     }
@@ -143,7 +143,7 @@ static void op_free(hf__zk_op *op)
     if (op->free_state != NULL)
         op->free_state(op->state);
     free(op->note);
-    free(op->mail);
+    free(op->completion);
     free(op);
 }
 
@@ -308,9 +308,9 @@ static void complete(hf__zk_op *op)
     if (op->driver != NULL)
         hf__zk_io_finish(op->driver);
     op->driver = NULL;
-    op->mail->request = request;
-    mail_put(op->zk, op->mail);
-    op->mail = NULL;
+    op->completion->request = request;
+    hf__zk_defer(op->zk, op->completion);
+    op->completion = NULL;
     op->request = NULL;
     hf__heap_remove(&op->zk->deadlines, &op->deadline);
 }

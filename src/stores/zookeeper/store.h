@@ -42,55 +42,55 @@ typedef struct hf__zk_heartbeat {
 #define HF__ZK_HEARTBEATS 16
 
 /* A completion or notification that is delivered after the mutex is released. */
-typedef struct hf__zk_mail {
-    struct hf__zk_mail *next;
-    hf_request         *request; /* the request to complete; NULL for a notification */
-    bool                of_all;  /* notify all waiters, not only `claim` */
-    hf_id               claim;
-} hf__zk_mail;
+typedef struct hf__zk_completion {
+    struct hf__zk_completion *next;
+    hf_request               *request;    /* the request to complete; NULL for a notification */
+    bool                      notify_all; /* notify all waiters, not only `claim` */
+    hf_id                     claim;
+} hf__zk_completion;
 
 struct hf__zk {
-    hf_store         base;
-    hf__zk_config    config;
-    pthread_mutex_t  mutex; /* guards everything below */
-    pthread_cond_t   moved; /* signals changes of the session's state */
-    zhandle_t       *handle;
-    bool             connected, expired, refused, closing, opening;
-    bool             answered;        /* the peer has replied to a request, so it is ZooKeeper */
-    bool             barred;          /* the servers demand credentials that were not given */
-    int              listener;        /* enum hf__zk_probe, if open() got no session */
-    bool             tuned;           /* on the current socket */
-    bool             skip_backoff;    /* just disconnected: skip the C client's backoff */
-    bool             stale;           /* replace the handle, but keep its session */
-    int64_t          disconnected_us; /* when the handle lost its connection; else 0 */
-    clientid_t       identity;        /* the session for the next handle; all 0: a new one */
-    unsigned         handles;         /* counts the handles opened */
-    char            *addresses;       /* the resolved hosts; owned by the session thread */
-    size_t           address_count;
-    size_t           unanswered;                    /* calls without a reply */
-    int64_t          owed_us;                       /* since when there has been such a call */
-    int64_t          last_input_us;                 /* last input, or last time without a socket */
-    unsigned         left;                          /* consecutive servers abandoned for silence */
-    int64_t          session;                       /* its id; 0: none yet; -1: ended */
-    int64_t          session_ms;                    /* negotiated timeout */
-    int64_t          connect_start_us;              /* the leader saw the connection open after this time */
-    hf__zk_heartbeat heartbeats[HF__ZK_HEARTBEATS]; /* ring buffer, for this connection */
-    unsigned         heartbeat_count;
-    unsigned         sessions;
-    hf__loop         clock, link;
-    int64_t          clock_us;  /* the timer thread's next run; 0: running */
-    hf__heap         deadlines; /* of operations */
-    hf__heap         leases;    /* of claims */
-    hf__zk_claim    *claims;    /* by id */
-    hf__zk_watch    *watches;   /* by path; of the current handle */
-    hf__zk_op       *ops, *parked;
-    bool             leading;          /* a driver polls the socket or handles input */
-    bool             led;              /* a driver has polled since the timer thread's last run */
-    bool             pumping;          /* the timer thread polls the socket */
-    unsigned         inside;           /* threads in hf__zk_io_drive() */
-    int64_t          backoff_until_us; /* no new connection before this time */
-    hf__zk_driver   *followers;
-    hf__zk_mail     *outbox, **outbox_end;
+    hf_store           base;
+    hf__zk_config      config;
+    pthread_mutex_t    mutex; /* guards everything below */
+    pthread_cond_t     moved; /* signals changes of the session's state */
+    zhandle_t         *handle;
+    bool               connected, expired, refused, closing, opening;
+    bool               answered;        /* the peer has replied to a request, so it is ZooKeeper */
+    bool               barred;          /* the servers demand credentials that were not given */
+    int                listener;        /* enum hf__zk_probe, if open() got no session */
+    bool               tuned;           /* on the current socket */
+    bool               skip_backoff;    /* just disconnected: skip the C client's backoff */
+    bool               stale;           /* replace the handle, but keep its session */
+    int64_t            disconnected_us; /* when the handle lost its connection; else 0 */
+    clientid_t         identity;        /* the session for the next handle; all 0: a new one */
+    unsigned           handles;         /* counts the handles opened */
+    char              *addresses;       /* the resolved hosts; owned by the session thread */
+    size_t             address_count;
+    size_t             unanswered;                    /* calls without a reply */
+    int64_t            owed_us;                       /* since when there has been such a call */
+    int64_t            last_input_us;                 /* last input, or last time without a socket */
+    unsigned           left;                          /* consecutive servers abandoned for silence */
+    int64_t            session;                       /* its id; 0: none yet; -1: ended */
+    int64_t            session_ms;                    /* negotiated timeout */
+    int64_t            connect_start_us;              /* the leader saw the connection open after this time */
+    hf__zk_heartbeat   heartbeats[HF__ZK_HEARTBEATS]; /* ring buffer, for this connection */
+    unsigned           heartbeat_count;
+    unsigned           sessions;
+    hf__loop           clock, link;
+    int64_t            clock_us;  /* the timer thread's next run; 0: running */
+    hf__heap           deadlines; /* of operations */
+    hf__heap           leases;    /* of claims */
+    hf__zk_claim      *claims;    /* by id */
+    hf__zk_watch      *watches;   /* by path; of the current handle */
+    hf__zk_op         *ops, *parked;
+    bool               leading;          /* a driver polls the socket or handles input */
+    bool               led;              /* a driver has polled since the timer thread's last run */
+    bool               pumping;          /* the timer thread polls the socket */
+    unsigned           inside;           /* threads in hf__zk_io_drive() */
+    int64_t            backoff_until_us; /* no new connection before this time */
+    hf__zk_driver     *followers;
+    hf__zk_completion *deferred_completions, **deferred_tail;
 };
 
 void hf__zk_lock(hf__zk *zk);
@@ -286,26 +286,26 @@ typedef void hf__zk_step(hf__zk_op *op);
 #define HF__ZK_FEW 8
 
 struct hf__zk_op {
-    hf__zk        *zk;
-    hf__zk_op     *prev, *next;               /* in zk->ops */
-    hf__zk_op     *parked_prev, *parked_next; /* waiting for a session or a cleanup */
-    hf__zk_op    **list;                      /* the list it is parked on, or NULL */
-    hf__zk_mail   *mail;                      /* preallocated, so completing needs no memory */
-    hf_request    *request;                   /* NULL: completed, or internal */
-    bool           own;                       /* continues without a request */
-    bool           driven, ready, failed;     /* list, check: drive() waits for ready or failed */
-    hf__zk_driver *driver;                    /* NULL: none at present */
-    hf__zk_claim  *claim;                     /* holds a reference */
-    hf__zk_step   *start, *step;
-    hf__timer      deadline;
-    int64_t        session; /* in which the batch was sent */
-    int64_t        sent_us; /* read before the batch was sent */
-    int64_t        led_us;  /* sent_us of the last batch via the leader, or 0 */
-    hf__zk_call   *calls, few[HF__ZK_FEW];
-    size_t         count, room, pending;
-    bool           sending;
-    unsigned       tries;
-    void          *state; /* private to the operation; freed with it */
+    hf__zk            *zk;
+    hf__zk_op         *prev, *next;               /* in zk->ops */
+    hf__zk_op         *parked_prev, *parked_next; /* waiting for a session or a cleanup */
+    hf__zk_op        **list;                      /* the list it is parked on, or NULL */
+    hf__zk_completion *completion;                /* preallocated, so completing needs no memory */
+    hf_request        *request;                   /* NULL: completed, or internal */
+    bool               own;                       /* continues without a request */
+    bool               driven, ready, failed;     /* list, check: drive() waits for ready or failed */
+    hf__zk_driver     *driver;                    /* NULL: none at present */
+    hf__zk_claim      *claim;                     /* holds a reference */
+    hf__zk_step       *start, *step;
+    hf__timer          deadline;
+    int64_t            session; /* in which the batch was sent */
+    int64_t            sent_us; /* read before the batch was sent */
+    int64_t            led_us;  /* sent_us of the last batch via the leader, or 0 */
+    hf__zk_call       *calls, few[HF__ZK_FEW];
+    size_t             count, room, pending;
+    bool               sending;
+    unsigned           tries;
+    void              *state; /* private to the operation; freed with it */
     void (*free_state)(void *state);
     /* For attempts. */
     hf_claim    wish;

@@ -19,7 +19,7 @@ static int zookeeper_open(hf_store *base, const hf_url *url, hf_error *err)
         return status;
     pthread_mutex_init(&zk->mutex, NULL);
     hf__cond_init(&zk->moved);
-    zk->outbox_end = &zk->outbox;
+    zk->deferred_tail = &zk->deferred_completions;
     status = hf__zk_link_open(zk, err);
     if (status == HF_OK)
         return HF_OK;
