@@ -55,7 +55,7 @@ bool hf__zk_attempt_begin(hf__zk_op *op)
         return false;
     }
     if (claim->dead) { /* its lease has expired and its node is being removed */
-        hf__zk_op_park(op, &claim->after);
+        hf__zk_op_park(op, &claim->after_cleanup);
         return false;
     }
     op->wish = *op->request->claim;
@@ -211,7 +211,7 @@ static void withdrawn(hf__zk_op *op)
         if (op->calls[i].data != NULL)
             hf__zk_note_read(op->calls[i].data, op->calls[i].data_len, &op->seen);
     if (rc != ZOK) /* the server may have refused the delete */
-        hf__zk_bury(op->zk, op->claim);
+        hf__zk_cleanup(op->zk, op->claim);
     else
         hf__zk_claim_drop(op->zk, op->claim);
     if (op->status != HF_OK) {

@@ -88,7 +88,7 @@ void hf__zk_claim_drop(hf__zk *zk, hf__zk_claim *claim)
     HASH_DEL(zk->claims, claim);
     claim->in_table = false;
     hf__zk_claim_end(zk, claim);
-    while ((op = claim->after) != NULL) {
+    while ((op = claim->after_cleanup) != NULL) {
         hf__zk_op_unpark(op);
         hf__zk_op_run(op);
     }

@@ -34,7 +34,7 @@ static void resume(hf__zk *zk)
         hf__zk_op_unpark(op);
         op->start(op);
     }
-    hf__zk_bury_all(zk);
+    hf__zk_cleanup_all(zk);
     hf__zk_revocation_watch_all(zk);
 }
 
@@ -121,7 +121,7 @@ void hf__zk_session_ended(hf__zk *zk)
         claim->session = 0;
         claim->doubt = false;
         claim->pending = true;
-        if (claim->dead && !claim->burying)
+        if (claim->dead && !claim->cleaning_up)
             hf__zk_claim_drop(zk, claim);
         else if (!zk->closing)
             hf__zk_post_claim(zk, &claim->id);

@@ -54,7 +54,7 @@ static void kept(hf__zk_op *op)
     for (size_t i = 0; i < op->count; i++)
         all = all && op->calls[i].rc == ZOK;
     if (!all)
-        hf__zk_bury(op->zk, op->claim);
+        hf__zk_cleanup(op->zk, op->claim);
     op->request->status = HF_OK;
     op->request->verdict.found = all;
     hf__zk_op_done(op);

@@ -217,7 +217,7 @@ static int64_t clock_step(void *arg)
     while ((top = hf__heap_top(&zk->leases)) != NULL && top->at_us <= now_us) {
         hf__zk_claim *claim = (hf__zk_claim *)((char *)top - offsetof(hf__zk_claim, lease));
         if (hf__zk_claim_is_over(zk, claim, now_us))
-            hf__zk_bury(zk, claim);
+            hf__zk_cleanup(zk, claim);
     }
     next_us = hf__zk_io_pump(zk);
     if ((top = hf__heap_top(&zk->deadlines)) != NULL && top->at_us < next_us)

@@ -221,7 +221,7 @@ static void go_on(hf__zk_op *op)
     else if (!is_overtaken(op))
         op->step(op);
     else
-        begin_anew(op, op->claim->in_table ? &op->claim->after : NULL);
+        begin_anew(op, op->claim->in_table ? &op->claim->after_cleanup : NULL);
 }
 
 void hf__zk_batch_sent(hf__zk_op *op)

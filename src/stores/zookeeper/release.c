@@ -17,7 +17,7 @@
 #include "stores/zookeeper/path.h"
 #include "stores/zookeeper/store.h"
 
-#define BURY_AGAIN_MS 1000
+#define RETRY_MS 1000
 
 static hf__zk_step found, removed, turning_seen, turned, writer_gone;
 
@@ -29,8 +29,8 @@ static bool removal_batch(hf__zk_op *op, size_t count, hf__zk_step *step)
     bool          begun = hf__zk_batch(op, count, step);
 
     if (!begun) {
-        claim->burying = false;
-        hf__zk_claim_extend(zk, claim, BURY_AGAIN_MS);
+        claim->cleaning_up = false;
+        hf__zk_claim_extend(zk, claim, RETRY_MS);
     }
     hf__zk_claim_unref(claim);
     return begun;
@@ -39,8 +39,8 @@ static bool removal_batch(hf__zk_op *op, size_t count, hf__zk_step *step)
 /* The store retries a failed removal by itself, after the reconnect or after a delay. */
 static void removal_failed(hf__zk_op *op, int rc)
 {
-    op->claim->burying = false;
-    hf__zk_claim_extend(op->zk, op->claim, BURY_AGAIN_MS);
+    op->claim->cleaning_up = false;
+    hf__zk_claim_extend(op->zk, op->claim, RETRY_MS);
     hf__zk_op_fail_rc(op, rc);
 }
 
@@ -135,24 +135,24 @@ static void removed(hf__zk_op *op)
         op->request->status = HF_OK;
         op->request->verdict.found = any;
     }
-    op->claim->burying = false;
+    op->claim->cleaning_up = false;
     hf__zk_claim_drop(op->zk, op->claim);
     hf__zk_op_done(op);
 }
 
-static void bury_start(hf__zk_op *op)
+static void cleanup_start(hf__zk_op *op)
 {
     remove_nodes(op);
 }
 
-void hf__zk_bury(hf__zk *zk, hf__zk_claim *claim)
+void hf__zk_cleanup(hf__zk *zk, hf__zk_claim *claim)
 {
     hf__zk_op *op;
 
     hf__zk_claim_end(zk, claim);
     claim->dead = true;
     hf__zk_watch_leave(claim);
-    if (claim->burying)
+    if (claim->cleaning_up)
         return;
     if (claim->session != zk->session) { /* the nodes vanished with their session */
         hf__zk_claim_drop(zk, claim);
@@ -160,23 +160,23 @@ void hf__zk_bury(hf__zk *zk, hf__zk_claim *claim)
     }
     if (!zk->connected)
         return; /* left to hf__zk_cleanup_all() */
-    op = hf__zk_op_new(zk, NULL, bury_start, false);
+    op = hf__zk_op_new(zk, NULL, cleanup_start, false);
     if (op == NULL) {
-        hf__zk_claim_extend(zk, claim, BURY_AGAIN_MS);
+        hf__zk_claim_extend(zk, claim, RETRY_MS);
         return;
     }
-    claim->burying = true;
+    claim->cleaning_up = true;
     op->claim = hf__zk_claim_ref(claim);
     op->start(op);
 }
 
-void hf__zk_bury_all(hf__zk *zk)
+void hf__zk_cleanup_all(hf__zk *zk)
 {
     hf__zk_claim *claim, *next;
 
     HASH_ITER (hh, zk->claims, claim, next)
-        if (claim->dead && !claim->burying)
-            hf__zk_bury(zk, claim);
+        if (claim->dead && !claim->cleaning_up)
+            hf__zk_cleanup(zk, claim);
 }
 
 /* ---- downgrade ---- */
@@ -206,7 +206,7 @@ static void end_turn(hf__zk_op *op, bool was_there)
         claim->mode = HF_MODE_SHARED;
     } else {
         claim->doubt = true; /* search for both nodes and remove them */
-        hf__zk_bury(op->zk, claim);
+        hf__zk_cleanup(op->zk, claim);
     }
     hf__zk_op_done(op);
 }
@@ -329,8 +329,8 @@ void hf__zk_release_start(hf__zk_op *op)
         return;
     }
     if (claim->dead) { /* it has expired, or an earlier release got no reply */
-        hf__zk_op_park(op, &claim->after);
-        hf__zk_bury(op->zk, claim);
+        hf__zk_op_park(op, &claim->after_cleanup);
+        hf__zk_cleanup(op->zk, claim);
         return;
     }
     if (op->claim != NULL)
@@ -349,7 +349,7 @@ void hf__zk_release_start(hf__zk_op *op)
         hf__zk_keep(op);
         return;
     }
-    claim->dead = claim->burying = true;
+    claim->dead = claim->cleaning_up = true;
     hf__zk_claim_end(op->zk, claim);
     op->own = true; /* continues even if the request times out */
     remove_nodes(op);

@@ -165,7 +165,7 @@ struct hf__zk_claim {
     bool           revoked;        /* its node contained __REVOKE__ */
     bool           kept;           /* released with keep_ms; no longer renewed */
     bool           dead;           /* released or expired: its nodes must be removed */
-    bool           burying;        /* an operation is removing them */
+    bool           cleaning_up;    /* an operation is removing them */
     int            kind, mode;
     int64_t        limit, weight, fence;
     char          *dir;       /* the lock's folder */
@@ -179,7 +179,7 @@ struct hf__zk_claim {
     hf__zk_watch  *watch; /* the watch that it waits on */
     hf__zk_claim  *watch_prev, *watch_next;
     bool           watching, pending; /* watched by the core; notified since the last verdict */
-    hf__zk_op     *after;             /* operations that wait for the cleanup */
+    hf__zk_op     *after_cleanup;     /* operations that wait for the cleanup */
 };
 
 hf__zk_claim *hf__zk_claim_find(hf__zk *zk, const hf_id *id);
@@ -395,7 +395,7 @@ void hf__zk_revocation_watch_all(hf__zk *zk);
 void hf__zk_keep(hf__zk_op *op);
 
 /* release.c: the claim's nodes are to go, whatever happens. */
-void hf__zk_bury(hf__zk *zk, hf__zk_claim *claim);
-void hf__zk_bury_all(hf__zk *zk); /* after a reconnect */
+void hf__zk_cleanup(hf__zk *zk, hf__zk_claim *claim);
+void hf__zk_cleanup_all(hf__zk *zk); /* after a reconnect */
 
 #endif
