@@ -19,7 +19,7 @@
 
 #define RETRY_MS 1000
 
-static hf__zk_step found, removed, turning_seen, turned, writer_gone;
+static hf__zk_step found, removed, on_downgrade_listed, on_reader_created, on_writer_deleted;
 
 /* When out of memory, schedules another try. */
 static bool removal_batch(hf__zk_op *op, size_t count, hf__zk_step *step)
@@ -114,7 +114,7 @@ static void found(hf__zk_op *op)
 
 static void remove_nodes(hf__zk_op *op)
 {
-    if (op->claim->doubt || op->claim->turning || op->claim->creating > 0)
+    if (op->claim->doubt || op->claim->downgrading || op->claim->creating > 0)
         find_nodes(op);
     else
         remove_known(op);
@@ -192,11 +192,11 @@ static char *reader_path(int layout, const hf__zk_claim *claim)
     return path;
 }
 
-static void end_turn(hf__zk_op *op, bool was_there)
+static void end_downgrade(hf__zk_op *op, bool was_there)
 {
     hf__zk_claim *claim = op->claim;
 
-    claim->turning = false;
+    claim->downgrading = false;
     if (op->request != NULL) {
         op->request->status = HF_OK;
         op->request->verdict.found = was_there;
@@ -213,30 +213,30 @@ static void end_turn(hf__zk_op *op, bool was_there)
 
 static void delete_writer(hf__zk_op *op)
 {
-    if (!hf__zk_batch(op, 1, writer_gone))
+    if (!hf__zk_batch(op, 1, on_writer_deleted))
         return;
     hf__zk_delete(op, op->claim->node);
     hf__zk_batch_sent(op);
 }
 
-static void writer_gone(hf__zk_op *op)
+static void on_writer_deleted(hf__zk_op *op)
 {
     int rc = hf__zk_batch_rc(op);
 
     if (rc != ZOK)
         hf__zk_op_fail_rc(op, rc);
     else
-        end_turn(op, op->calls[0].rc == ZOK);
+        end_downgrade(op, op->calls[0].rc == ZOK);
 }
 
-static void turned(hf__zk_op *op)
+static void on_reader_created(hf__zk_op *op)
 {
     int rc = hf__zk_batch_rc(op);
 
     if (rc != ZOK)
         hf__zk_op_fail_rc(op, rc);
     else if (op->calls[0].rc == ZNONODE)
-        end_turn(op, false);
+        end_downgrade(op, false);
     else
         delete_writer(op);
 }
@@ -251,14 +251,14 @@ static void create_reader(hf__zk_op *op)
         return;
     }
     op->note_len = hf__zk_note_write(op->zk->base.env, &as_reader, op->note);
-    if (!hf__zk_batch(op, 1, turned))
+    if (!hf__zk_batch(op, 1, on_reader_created))
         return;
     hf__zk_create(op, op->state, op->note, op->note_len, HF__ZK_EPHEMERAL_NODE);
     hf__zk_batch_sent(op);
 }
 
 /* An earlier downgrade got no reply. The list shows how far it came. */
-static void turning_seen(hf__zk_op *op)
+static void on_downgrade_listed(hf__zk_op *op)
 {
     const char *reader = hf__zk_child_of(op->state), *writer = hf__zk_child_of(op->claim->node);
     bool        has_reader = false, has_writer = false;
@@ -277,16 +277,16 @@ static void turning_seen(hf__zk_op *op)
     else if (has_writer)
         create_reader(op);
     else
-        end_turn(op, has_reader);
+        end_downgrade(op, has_reader);
 }
 
-static void turn(hf__zk_op *op)
+static void downgrade(hf__zk_op *op)
 {
-    bool again = op->claim->turning;
+    bool again = op->claim->downgrading;
 
     if (op->free_state != NULL)
         op->free_state(op->state);
-    op->claim->turning = true; /* until the outcome is known */
+    op->claim->downgrading = true; /* until the outcome is known */
     op->state = reader_path(op->zk->config.rules.layout, op->claim);
     op->free_state = free;
     if (op->state == NULL) {
@@ -295,7 +295,7 @@ static void turn(hf__zk_op *op)
     }
     if (!again) {
         create_reader(op);
-    } else if (hf__zk_batch(op, 2, turning_seen)) {
+    } else if (hf__zk_batch(op, 2, on_downgrade_listed)) {
         hf__zk_sync(op, op->claim->dir);
         hf__zk_children(op, op->claim->dir, NULL);
         hf__zk_batch_sent(op);
@@ -339,10 +339,10 @@ void hf__zk_release_start(hf__zk_op *op)
     if (op->request->to_shared) {
         if (claim->node == NULL)
             answer(op, false);
-        else if (claim->mode == HF_MODE_SHARED && !claim->turning)
+        else if (claim->mode == HF_MODE_SHARED && !claim->downgrading)
             answer(op, true);
         else
-            turn(op);
+            downgrade(op);
         return;
     }
     if (op->request->keep_ms > 0 && claim->held) {

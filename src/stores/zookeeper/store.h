@@ -160,7 +160,7 @@ struct hf__zk_claim {
     unsigned       creating;       /* creates in flight */
     bool           lost_create;    /* one of them got no reply */
     bool           held;           /* was granted */
-    bool           turning;        /* the outcome of a downgrade is still unknown */
+    bool           downgrading;    /* the outcome of a downgrade is still unknown */
     bool           lease_capped;   /* the session's validity is shorter than the lease */
     bool           revoked;        /* its node contained __REVOKE__ */
     bool           kept;           /* released with keep_ms; no longer renewed */
