@@ -9,9 +9,9 @@
 #include "stores/zookeeper/path.h"
 #include "stores/zookeeper/store.h"
 
-#define NODES_MOST (HF__ZK_WEIGHT_MAX + 2)
+#define NODES_MAX (HF__ZK_WEIGHT_MAX + 2)
 
-static hf__zk_step adopted, cleared;
+static hf__zk_step on_owners_checked, on_nodes_removed;
 
 static bool has_name(const hf__zk_call *call, const char *name)
 {
@@ -21,7 +21,7 @@ static bool has_name(const hf__zk_call *call, const char *name)
     return false;
 }
 
-void hf__zk_permits_seen(hf__zk_op *op)
+void hf__zk_on_held_permits_listed(hf__zk_op *op)
 {
     hf__zk_claim *claim = op->claim;
     int           rc = hf__zk_batch_rc(op);
@@ -43,7 +43,7 @@ void hf__zk_permits_seen(hf__zk_op *op)
         return;
     }
     hf__zk_claim_reset(claim);
-    claim->doubt = true; /* some of its permits may remain */
+    claim->in_doubt = true; /* some of its permits may remain */
     hf__zk_permit_look(op);
 }
 
@@ -51,8 +51,8 @@ void hf__zk_permits_seen(hf__zk_op *op)
 static void remove_all(hf__zk_op *op, char **paths, size_t count)
 {
     hf__zk_claim_reset(op->claim);
-    op->claim->doubt = true;
-    if (hf__zk_batch(op, count, cleared)) {
+    op->claim->in_doubt = true;
+    if (hf__zk_batch(op, count, on_nodes_removed)) {
         for (size_t i = 0; i < count; i++)
             if (paths[i] != NULL)
                 hf__zk_delete(op, paths[i]);
@@ -62,10 +62,10 @@ static void remove_all(hf__zk_op *op, char **paths, size_t count)
         free(paths[i]);
 }
 
-static void ask_all(hf__zk_op *op, char **paths, size_t count)
+static void check_owners(hf__zk_op *op, char **paths, size_t count)
 {
     hf__zk_claim_reset(op->claim);
-    if (hf__zk_batch(op, count, adopted)) {
+    if (hf__zk_batch(op, count, on_owners_checked)) {
         for (size_t i = 0; i < count; i++)
             if (paths[i] != NULL)
                 hf__zk_exists(op, paths[i])->path = strdup(paths[i]);
@@ -89,9 +89,9 @@ void hf__zk_permits_leave(hf__zk_op *op)
 
 /* After a lost reply, checks which session owns each node with the claim's id. If the permit folder also contains a
  * mutex, it is unknown which of the two saw the other first, so the permits are removed. */
-void hf__zk_permits_in_doubt(hf__zk_op *op)
+void hf__zk_on_recovery_listed(hf__zk_op *op)
 {
-    char  *paths[NODES_MOST];
+    char  *paths[NODES_MAX];
     size_t count = 0;
     int    rc = hf__zk_batch_rc(op), role;
 
@@ -100,17 +100,17 @@ void hf__zk_permits_in_doubt(hf__zk_op *op)
         return;
     }
     for (size_t i = 1; i < op->count; i++)
-        for (size_t n = 0; n < op->calls[i].count && count < NODES_MOST; n++)
+        for (size_t n = 0; n < op->calls[i].count && count < NODES_MAX; n++)
             if (hf__zk_claim_has_prefix(op->claim, op->calls[i].names[n]))
                 paths[count++] =
                     hf__zk_join(i == 1 ? op->claim->queue_dir : op->claim->permit_dir, op->calls[i].names[n]);
     if (hf__zk_permits_beside_others(op, &op->calls[2], &role))
         remove_all(op, paths, count);
     else
-        ask_all(op, paths, count);
+        check_owners(op, paths, count);
 }
 
-static bool adopt_all(hf__zk_op *op)
+static bool recover_permits(hf__zk_op *op)
 {
     hf__zk_claim *claim = op->claim;
 
@@ -129,21 +129,21 @@ static bool adopt_all(hf__zk_op *op)
 }
 
 /* The attempt continues with either all its permits, or a queue node and no permit. Any other remains are removed. */
-static void adopted(hf__zk_op *op)
+static void on_owners_checked(hf__zk_op *op)
 {
     hf__zk_claim *claim = op->claim;
     int           rc = hf__zk_batch_rc(op);
     size_t        count = 0;
-    char         *paths[NODES_MOST];
+    char         *paths[NODES_MAX];
 
     if (rc != ZOK) {
-        claim->doubt = true;
+        claim->in_doubt = true;
         hf__zk_op_fail_rc(op, rc);
         return;
     }
-    if (adopt_all(op) && (claim->permit_count == 0 || claim->permit_count == (size_t)op->wish.weight) &&
+    if (recover_permits(op) && (claim->permit_count == 0 || claim->permit_count == (size_t)op->wish.weight) &&
         (claim->permit_count == 0 || claim->node == NULL)) {
-        claim->doubt = false;
+        claim->in_doubt = false;
         claim->held = claim->permit_count > 0;
         hf__zk_permit_look(op);
         return;
@@ -154,7 +154,7 @@ static void adopted(hf__zk_op *op)
     remove_all(op, paths, count);
 }
 
-static void cleared(hf__zk_op *op)
+static void on_nodes_removed(hf__zk_op *op)
 {
     int rc = hf__zk_batch_rc(op);
 
@@ -162,6 +162,6 @@ static void cleared(hf__zk_op *op)
         hf__zk_op_fail_rc(op, rc);
         return;
     }
-    op->claim->doubt = false;
+    op->claim->in_doubt = false;
     hf__zk_permit_look(op);
 }

@@ -23,7 +23,7 @@
 #define AGAIN_MIN_MS 50 /* even if the holder's node states a shorter lease */
 #define BARE_MOST 64    /* children that are checked for being permits */
 
-static hf__zk_step judged, adopted, waits, withdrawn, semaphore_seen, look;
+static hf__zk_step judged, on_owner_checked, waits, withdrawn, semaphore_seen, look;
 
 static hf__zk_claim *current_claim(hf__zk_op *op)
 {
@@ -118,7 +118,7 @@ static void list_again(hf__zk_op *op)
 
 static void look(hf__zk_op *op)
 {
-    if (op->claim->node == NULL && !op->claim->doubt)
+    if (op->claim->node == NULL && !op->claim->in_doubt)
         create(op);
     else
         list_again(op);
@@ -432,7 +432,7 @@ static void judge(hf__zk_op *op, hf__zk_call *children)
 }
 
 /* The reply to a create was lost. After a sync in the same session, the node is in the list or was never created. */
-static void resolve(hf__zk_op *op, const hf__zk_call *children)
+static void recover_node(hf__zk_op *op, const hf__zk_call *children)
 {
     char *path = NULL;
 
@@ -441,11 +441,11 @@ static void resolve(hf__zk_op *op, const hf__zk_call *children)
             path = hf__zk_join(op->claim->queue_dir, children->names[i]);
     if (path == NULL) {
         hf__zk_claim_reset(op->claim);
-        op->claim->doubt = false;
+        op->claim->in_doubt = false;
         create(op);
         return;
     }
-    if (hf__zk_batch(op, 1, adopted)) {
+    if (hf__zk_batch(op, 1, on_owner_checked)) {
         hf__zk_exists(op, path)->path = path;
         hf__zk_batch_sent(op);
     } else {
@@ -454,7 +454,7 @@ static void resolve(hf__zk_op *op, const hf__zk_call *children)
 }
 
 /* A node of this claim that another session owns is about to vanish, so it is not recovered. */
-static void adopted(hf__zk_op *op)
+static void on_owner_checked(hf__zk_op *op)
 {
     const hf__zk_call *call = &op->calls[0];
     int                rc = hf__zk_batch_rc(op);
@@ -464,7 +464,7 @@ static void adopted(hf__zk_op *op)
         return;
     }
     hf__zk_claim_reset(op->claim);
-    op->claim->doubt = false;
+    op->claim->in_doubt = false;
     if (call->rc == ZOK && call->stat.ephemeralOwner == op->session) {
         hf__zk_claim_set_node(op->claim, call->path);
         op->claim->fence = call->stat.czxid;
@@ -485,11 +485,11 @@ static void judged(hf__zk_op *op)
     } else if (made != NULL && made->rc == ZNONODE) {
         create_with_parents(op);
     } else if (children->rc == ZNONODE) {
-        op->claim->doubt = false;
+        op->claim->in_doubt = false;
         if (!hf__zk_was_broken(op))
             create(op);
-    } else if (op->claim->doubt) {
-        resolve(op, children);
+    } else if (op->claim->in_doubt) {
+        recover_node(op, children);
     } else if (op->claim->node == NULL) {
         look(op);
     } else {

@@ -175,7 +175,7 @@ static hf__zk_call *create_own(hf__zk_op *op, const char *dir, const char *child
 
     call->creates = true;
     op->claim->creating++;
-    op->claim->doubt = true;
+    op->claim->in_doubt = true;
     if (!is_open(call))
         rc = ZCLOSING;
     else if (path != NULL)

@@ -115,7 +115,7 @@ void hf__zk_claim_enter_session(hf__zk *zk, hf__zk_claim *claim)
     if (claim->session == zk->session)
         return;
     hf__zk_claim_reset(claim);
-    claim->doubt = false;
+    claim->in_doubt = false;
     claim->session = zk->session;
 }
 
@@ -185,7 +185,7 @@ void hf__zk_claim_set_node(hf__zk_claim *claim, const char *path)
     free(claim->node);
     claim->node = strdup(path);
     if (claim->node == NULL)
-        claim->doubt = claim->lost_create = true;
+        claim->in_doubt = claim->lost_create = true;
 }
 
 bool hf__zk_claim_add_permit(hf__zk_claim *claim, const char *path)
@@ -197,7 +197,7 @@ bool hf__zk_claim_add_permit(hf__zk_claim *claim, const char *path)
         claim->permits = more;
     if (more == NULL || copy == NULL) {
         free(copy);
-        claim->doubt = claim->lost_create = true;
+        claim->in_doubt = claim->lost_create = true;
         return false;
     }
     claim->permits[claim->permit_count++] = copy;

@@ -119,7 +119,7 @@ void hf__zk_session_ended(hf__zk *zk)
             continue;
         hf__zk_claim_reset(claim);
         claim->session = 0;
-        claim->doubt = false;
+        claim->in_doubt = false;
         claim->pending = true;
         if (claim->dead && !claim->cleaning_up)
             hf__zk_claim_drop(zk, claim);

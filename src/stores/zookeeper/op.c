@@ -266,7 +266,7 @@ static void take_created(hf__zk_call *call)
         claim->lost_create = true;
     }
     if (claim->creating == 0 && current) {
-        claim->doubt = claim->lost_create;
+        claim->in_doubt = claim->lost_create;
         claim->lost_create = false;
     }
 }

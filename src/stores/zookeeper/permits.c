@@ -91,10 +91,10 @@ void hf__zk_permit_look(hf__zk_op *op)
     hf__zk_claim *claim = op->claim;
     bool          unheard = !claim->held && claim->permit_count > 0; /* created after the request timed out */
 
-    if (claim->doubt || unheard)
-        list_both(op, hf__zk_permits_in_doubt);
+    if (claim->in_doubt || unheard)
+        list_both(op, hf__zk_on_recovery_listed);
     else if (claim->held)
-        list_both(op, hf__zk_permits_seen);
+        list_both(op, hf__zk_on_held_permits_listed);
     else if (claim->node != NULL)
         list_both(op, judged);
     else
@@ -178,7 +178,7 @@ static void entered(hf__zk_op *op)
         stands = stands || (op->calls[i].creates && op->calls[i].rc == ZNODEEXISTS);
     }
     if (rc != ZOK) {
-        op->claim->doubt = true;
+        op->claim->in_doubt = true;
         hf__zk_op_fail_rc(op, rc);
     } else if (place_gone || (folder_gone && op->claim->permit_count > 0)) {
         hf__zk_permits_leave(op);
@@ -186,10 +186,10 @@ static void entered(hf__zk_op *op)
         hf__zk_claim_reset(op->claim);
         create(op, true);
     } else if (stands) { /* most likely left by an earlier session of this client */
-        op->claim->doubt = true;
+        op->claim->in_doubt = true;
         hf__zk_permit_look(op);
     } else if (op->claim->permit_count != (size_t)op->wish.weight) {
-        op->claim->doubt = true;
+        op->claim->in_doubt = true;
         hf__zk_op_fail_rc(op, ZSESSIONEXPIRED);
     } else {
         settle(op);
@@ -431,7 +431,7 @@ static void judged(hf__zk_op *op)
     } else if (op->calls[at + 1].rc == ZNONODE) {
         if (!hf__zk_was_broken(op))
             create(op, true);
-    } else if (op->claim->node == NULL || op->claim->doubt) {
+    } else if (op->claim->node == NULL || op->claim->in_doubt) {
         hf__zk_permit_look(op);
     } else if (first == NULL || !in_use_otherwise(op, &op->calls[is_kazoo(op) ? at + 2 : at + 3])) {
         judge(op, &op->calls[at + 1], &op->calls[at + 2], is_kazoo(op) ? &op->calls[at + 3] : NULL);

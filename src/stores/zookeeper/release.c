@@ -114,7 +114,7 @@ static void found(hf__zk_op *op)
 
 static void remove_nodes(hf__zk_op *op)
 {
-    if (op->claim->doubt || op->claim->downgrading || op->claim->creating > 0)
+    if (op->claim->in_doubt || op->claim->downgrading || op->claim->creating > 0)
         find_nodes(op);
     else
         remove_known(op);
@@ -205,7 +205,7 @@ static void end_downgrade(hf__zk_op *op, bool was_there)
         hf__zk_claim_set_node(claim, op->state);
         claim->mode = HF_MODE_SHARED;
     } else {
-        claim->doubt = true; /* search for both nodes and remove them */
+        claim->in_doubt = true; /* search for both nodes and remove them */
         hf__zk_cleanup(op->zk, claim);
     }
     hf__zk_op_done(op);

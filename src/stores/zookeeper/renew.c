@@ -52,7 +52,7 @@ static int known_answer(hf__zk *zk, const hf__zk_claim *claim)
 {
     if (claim == NULL || claim->dead || claim->kept || claim->revoked)
         return HF_RENEWAL_GONE;
-    if (claim->downgrading || claim->doubt || claim->creating > 0)
+    if (claim->downgrading || claim->in_doubt || claim->creating > 0)
         return HF_RENEWAL_UNKNOWN;
     if (claim->session != zk->session || (claim->node == NULL && claim->permit_count == 0))
         return HF_RENEWAL_GONE;

@@ -156,7 +156,7 @@ struct hf__zk_claim {
     int64_t        leased_us;      /* 0: no lease */
     int64_t        valid_until_us; /* end of the grant as reported to the core; 0: none yet */
     int64_t        session;        /* the session that owns its nodes */
-    bool           doubt;          /* the reply to a create is lost or still pending */
+    bool           in_doubt;       /* the reply to a create is lost or still pending */
     unsigned       creating;       /* creates in flight */
     bool           lost_create;    /* one of them got no reply */
     bool           held;           /* was granted */
@@ -377,9 +377,9 @@ void hf__zk_withdraw_exhausted(hf__zk_op *op);
 
 #define HF__ZK_WEIGHT_MAX 1000 /* nodes of one grant, made in one go */
 
-void        hf__zk_permit_look(hf__zk_op *op);            /* begins again, from what is known */
-hf__zk_step hf__zk_permits_seen, hf__zk_permits_in_doubt; /* calls: a sync, the queue, the permits */
-void        hf__zk_permits_leave(hf__zk_op *op);          /* its permits go, and it begins again */
+void        hf__zk_permit_look(hf__zk_op *op);                        /* begins again, from what is known */
+hf__zk_step hf__zk_on_held_permits_listed, hf__zk_on_recovery_listed; /* calls: a sync, the queue, the permits */
+void        hf__zk_permits_leave(hf__zk_op *op);                      /* its permits go, and it begins again */
 
 /* How many permits are taken in this folder. A name below the semaphore has its folder there too, which is none. */
 size_t hf__zk_permits_count(const hf__zk_op *op, const hf__zk_call *folder);
