@@ -40,71 +40,72 @@ static void children_make(children *all, const uint8_t *data, size_t size)
     }
 }
 
-static bool is_reader(const hf__zk_line *line, size_t index)
+static bool is_reader(const hf__zk_queue *queue, size_t index)
 {
-    return line->members[index].role == HF__ZK_READER;
+    return queue->contenders[index].role == HF__ZK_READER;
 }
 
-static void check_order(const hf__zk_line *line)
+static void check_order(const hf__zk_queue *queue)
 {
-    for (size_t i = 0; i < line->count; i++) {
+    for (size_t i = 0; i < queue->count; i++) {
         hf_id id;
-        NEED(line->members[i].role > HF__ZK_OTHER && line->members[i].role <= HF__ZK_OBSERVED);
-        NEED(i == 0 || line->members[i - 1].number <= line->members[i].number);
-        NEED(hf__zk_line_find(line, line->members[i].name) != NULL);
-        hf__zk_member_id(&line->members[i], &id);
+        NEED(queue->contenders[i].role > HF__ZK_OTHER && queue->contenders[i].role <= HF__ZK_OBSERVED);
+        NEED(i == 0 || queue->contenders[i - 1].number <= queue->contenders[i].number);
+        NEED(hf__zk_queue_find(queue, queue->contenders[i].name) != NULL);
+        hf__zk_contender_id(&queue->contenders[i], &id);
     }
 }
 
 /* Readers share, and nobody else does; in is a prefix of the line. */
-static void check_who_is_in(const hf__zk_line *line)
+static void check_who_is_in(const hf__zk_queue *queue)
 {
-    NEED(line->count == 0 || hf__zk_is_in(line, 0));
-    for (size_t i = 1; i < line->count; i++) {
-        NEED(!hf__zk_is_in(line, i) || hf__zk_is_in(line, i - 1));
-        NEED(!hf__zk_is_in(line, i) || (is_reader(line, i) && is_reader(line, i - 1)));
+    NEED(queue->count == 0 || hf__zk_is_holder(queue, 0));
+    for (size_t i = 1; i < queue->count; i++) {
+        NEED(!hf__zk_is_holder(queue, i) || hf__zk_is_holder(queue, i - 1));
+        NEED(!hf__zk_is_holder(queue, i) || (is_reader(queue, i) && is_reader(queue, i - 1)));
     }
 }
 
-static void check_waiter(const hf__zk_line *line, const hf__zk_ruling *ruling, size_t index)
+static void check_waiter(const hf__zk_queue *queue, const hf__zk_decision *decision, size_t index)
 {
-    NEED(ruling->place >= 1 && (size_t)ruling->place <= index);
-    NEED(ruling->whom >= line->members && ruling->whom < line->members + index);
-    NEED(!hf__zk_is_in(line, index));
+    NEED(decision->place >= 1 && (size_t)decision->place <= index);
+    NEED(decision->blocker >= queue->contenders && decision->blocker < queue->contenders + index);
+    NEED(!hf__zk_is_holder(queue, index));
 }
 
-static void check_ruling(const hf__zk_line *line, const char *name)
+static void check_ruling(const hf__zk_queue *queue, const char *name)
 {
-    hf__zk_ruling        ruling = hf__zk_rule(line, name);
-    const hf__zk_member *mine = hf__zk_line_find(line, name);
-    size_t               index = mine != NULL ? (size_t)(mine - line->members) : 0;
+    hf__zk_decision         decision = hf__zk_decide(queue, name);
+    const hf__zk_contender *mine = hf__zk_queue_find(queue, name);
+    size_t                  index = mine != NULL ? (size_t)(mine - queue->contenders) : 0;
 
-    NEED((ruling.answer == HF__ZK_MISSING) == (mine == NULL));
-    NEED(ruling.head == (line->count > 0 ? line->members : NULL));
-    if (ruling.answer == HF__ZK_IN)
-        NEED(hf__zk_is_in(line, index) && mine->number >= 0 && mine->number < HF__ZK_NUMBER_MAX);
-    if (ruling.answer == HF__ZK_WAIT)
-        check_waiter(line, &ruling, index);
-    if (ruling.answer == HF__ZK_CONFLICT)
-        NEED(ruling.whom >= line->members && ruling.whom < line->members + index);
+    NEED((decision.answer == HF__ZK_MISSING) == (mine == NULL));
+    NEED(decision.head == (queue->count > 0 ? queue->contenders : NULL));
+    if (decision.answer == HF__ZK_HOLDS)
+        NEED(hf__zk_is_holder(queue, index) && mine->number >= 0 && mine->number < HF__ZK_NUMBER_MAX);
+    if (decision.answer == HF__ZK_WAIT)
+        check_waiter(queue, &decision, index);
+    if (decision.answer == HF__ZK_CONFLICT)
+        NEED(decision.blocker >= queue->contenders && decision.blocker < queue->contenders + index);
 }
 
 static void check_children(const hf__zk_rules *rules, const uint8_t *data, size_t size)
 {
-    children    all;
-    hf__zk_line line;
+    children     all;
+    hf__zk_queue queue;
 
     children_make(&all, data, size);
-    NEED(hf__zk_line_make(&line, rules, all.names, all.count));
-    NEED(line.count <= all.count);
-    check_order(&line);
-    check_who_is_in(&line);
+    NEED(hf__zk_queue_make(&queue, rules, all.names, all.count));
+    NEED(queue.count <= all.count);
+    check_order(&queue);
+    check_who_is_in(&queue);
     for (size_t i = 0; i < all.count; i++) {
-        hf__zk_member member;
-        NEED(hf__zk_parse(rules, all.names[i], &member) == (hf__zk_line_find(&line, all.names[i]) != NULL));
-        check_ruling(&line, all.names[i]);
+        hf__zk_contender contender;
+        NEED(hf__zk_contender_parse(rules, all.names[i], &contender) ==
+             (hf__zk_queue_find(&queue, all.names[i]) != NULL));
+        check_ruling(&queue, all.names[i]);
     }
-    hf__zk_line_finish(&line);
+    hf__zk_queue_finish(&queue);
     free(all.text);
 }
 
@@ -114,17 +115,17 @@ static void check_own_name(const hf__zk_rules *rules, const uint8_t *data, size_
     static const int roles[] = {HF__ZK_MUTEX, HF__ZK_READER, HF__ZK_WRITER, HF__ZK_PERMIT};
     char             prefix[HF__ZK_PREFIX_SIZE], name[128];
     int              role = roles[size % 4];
-    hf__zk_member    member;
+    hf__zk_contender contender;
     hf_id            id = {{0}}, read;
 
     if (rules->layout == HF__ZK_KAZOO && role == HF__ZK_PERMIT)
         return;
     memcpy(id.bytes, data, size < sizeof id.bytes ? size : sizeof id.bytes);
     hf__zk_prefix(rules->layout, &id, prefix);
-    snprintf(name, sizeof name, "%s%s%010u", prefix, hf__zk_mark(rules->layout, role), id.bytes[0] * 7u);
-    NEED(hf__zk_parse(rules, name, &member) && member.number == id.bytes[0] * 7);
-    NEED(member.role == (rules->layout == HF__ZK_KAZOO && role == HF__ZK_MUTEX ? HF__ZK_WRITER : role));
-    hf__zk_member_id(&member, &read);
+    snprintf(name, sizeof name, "%s%s%010u", prefix, hf__zk_marker(rules->layout, role), id.bytes[0] * 7u);
+    NEED(hf__zk_contender_parse(rules, name, &contender) && contender.number == id.bytes[0] * 7);
+    NEED(contender.role == (rules->layout == HF__ZK_KAZOO && role == HF__ZK_MUTEX ? HF__ZK_WRITER : role));
+    hf__zk_contender_id(&contender, &read);
     NEED(memcmp(&read, &id, sizeof id) == 0);
     NEED(hf__zk_is_contender(name, strlen(name)));
 }
@@ -198,8 +199,8 @@ static void check_name(const char *root, const uint8_t *data, size_t size)
     NEED(path != NULL);
     check_path(path, root);
     NEED(hf__zk_name(root, path, back, sizeof back) == len && memcmp(back, data, len) == 0);
-    guard = hf__zk_guard_dir(path);
-    NEED(guard != NULL && hf__zk_guarded_len(guard) == strlen(path));
+    guard = hf__zk_kazoo_queue_dir(path);
+    NEED(guard != NULL && hf__zk_kazoo_semaphore_len(guard) == strlen(path));
     free(guard);
     free(path);
 }

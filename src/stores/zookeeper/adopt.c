@@ -32,7 +32,7 @@ void hf__zk_on_held_permits_listed(hf__zk_op *op)
         return;
     }
     for (size_t i = 0; i < claim->permit_count; i++)
-        all = all && has_name(&op->calls[2], hf__zk_child_of(claim->permits[i]));
+        all = all && has_name(&op->calls[2], hf__zk_basename(claim->permits[i]));
     /* A recovered claim may have created its permits after losing its queue node. */
     if (all && (int64_t)hf__zk_permits_count(op, &op->calls[2]) > op->wish.limit) {
         hf__zk_permits_leave(op);

@@ -279,7 +279,7 @@ static void look_for_bare_permits(hf__zk_op *op, const hf__zk_call *children)
     size_t count = 0;
 
     for (size_t i = 0; i < children->count && count < BARE_MOST; i++)
-        if (hf__zk_is_bare_permit(children->names[i]))
+        if (hf__zk_is_kazoo_permit(children->names[i]))
             paths[count++] = hf__zk_join(op->claim->dir, children->names[i]);
     if (hf__zk_batch(op, count, semaphore_seen)) {
         for (size_t i = 0; i < count; i++)
@@ -310,9 +310,9 @@ static void look_for_semaphore(hf__zk_op *op)
 
 static void semaphore_seen(hf__zk_op *op)
 {
-    int           rc = hf__zk_batch_rc(op);
-    hf__zk_member member;
-    bool          used = false;
+    int              rc = hf__zk_batch_rc(op);
+    hf__zk_contender contender;
+    bool             used = false;
 
     if (rc != ZOK) {
         hf__zk_op_fail_rc(op, rc);
@@ -321,7 +321,7 @@ static void semaphore_seen(hf__zk_op *op)
     for (size_t i = 0; i < op->count; i++) {
         used = used || op->calls[i].stat.ephemeralOwner != 0;
         for (size_t n = 0; n < op->calls[i].count; n++)
-            used = used || hf__zk_parse(&op->zk->config.rules, op->calls[i].names[n], &member);
+            used = used || hf__zk_contender_parse(&op->zk->config.rules, op->calls[i].names[n], &contender);
     }
     if (used)
         hf__zk_withdraw_conflict(op, HF_KIND_SEMAPHORE, 0);
@@ -330,24 +330,24 @@ static void semaphore_seen(hf__zk_op *op)
 }
 
 /* A waiter's second round trip: watches the predecessor and reads the holder's data. */
-static void wait_behind(hf__zk_op *op, const hf__zk_ruling *ruling)
+static void wait_behind(hf__zk_op *op, const hf__zk_decision *decision)
 {
-    hf__zk       *zk = op->zk;
-    char         *whom = hf__zk_join(op->claim->queue_dir, ruling->whom->name);
-    char         *head = ruling->head != ruling->whom ? hf__zk_join(op->claim->queue_dir, ruling->head->name) : NULL;
-    hf__zk_watch *watch = whom != NULL ? hf__zk_watch_get(zk, whom) : NULL;
+    hf__zk *zk = op->zk;
+    char   *blocker = hf__zk_join(op->claim->queue_dir, decision->blocker->name);
+    char   *head = decision->head != decision->blocker ? hf__zk_join(op->claim->queue_dir, decision->head->name) : NULL;
+    hf__zk_watch *watch = blocker != NULL ? hf__zk_watch_get(zk, blocker) : NULL;
     bool          kept = watch != NULL && op->claim->watch == watch;
 
-    op->place = ruling->place;
-    if (watch == NULL || (ruling->head != ruling->whom && head == NULL)) {
+    op->place = decision->place;
+    if (watch == NULL || (decision->head != decision->blocker && head == NULL)) {
         hf__zk_op_fail(op, HF_EEXHAUSTED, "out of memory for a watch");
     } else if (hf__zk_batch(op, 2, waits)) {
-        hf__zk_get(op, whom, kept ? NULL : watch);
+        hf__zk_get(op, blocker, kept ? NULL : watch);
         if (head != NULL)
             hf__zk_get(op, head, NULL);
         hf__zk_batch_sent(op);
     }
-    free(whom);
+    free(blocker);
     free(head);
 }
 
@@ -376,7 +376,7 @@ static void grant_unless_semaphore(hf__zk_op *op, const hf__zk_call *children)
     bool kazoo = op->zk->config.rules.layout == HF__ZK_KAZOO, bare = false;
 
     for (size_t i = 0; kazoo && i < children->count; i++)
-        bare = bare || hf__zk_is_bare_permit(children->names[i]);
+        bare = bare || hf__zk_is_kazoo_permit(children->names[i]);
     if (!op->claim->held && bare)
         look_for_bare_permits(op, children);
     else if (!op->claim->held && !kazoo && (has_child(children, "leases") || has_child(children, "locks")))
@@ -385,16 +385,16 @@ static void grant_unless_semaphore(hf__zk_op *op, const hf__zk_call *children)
         hf__zk_grant(op);
 }
 
-static void obey(hf__zk_op *op, const hf__zk_call *children, const hf__zk_ruling *ruling)
+static void obey(hf__zk_op *op, const hf__zk_call *children, const hf__zk_decision *decision)
 {
     char *head;
 
-    switch (ruling->answer) {
-    case HF__ZK_IN:
+    switch (decision->answer) {
+    case HF__ZK_HOLDS:
         grant_unless_semaphore(op, children);
         return;
     case HF__ZK_CONFLICT:
-        hf__zk_withdraw_conflict(op, ruling->whom->role == HF__ZK_MUTEX ? HF_KIND_MUTEX : HF_KIND_RW, 0);
+        hf__zk_withdraw_conflict(op, decision->blocker->role == HF__ZK_MUTEX ? HF_KIND_MUTEX : HF_KIND_RW, 0);
         return;
     case HF__ZK_EXHAUSTED:
         hf__zk_withdraw_exhausted(op);
@@ -403,10 +403,10 @@ static void obey(hf__zk_op *op, const hf__zk_call *children, const hf__zk_ruling
         break;
     }
     if (op->request->queue) {
-        wait_behind(op, ruling);
+        wait_behind(op, decision);
         return;
     }
-    head = hf__zk_join(op->claim->queue_dir, ruling->head->name);
+    head = hf__zk_join(op->claim->queue_dir, decision->head->name);
     op->answer = HF_REFUSED;
     hf__zk_withdraw(op, head);
     free(head);
@@ -414,21 +414,21 @@ static void obey(hf__zk_op *op, const hf__zk_call *children, const hf__zk_ruling
 
 static void judge(hf__zk_op *op, hf__zk_call *children)
 {
-    hf__zk_ruling ruling;
-    hf__zk_line   line;
+    hf__zk_decision decision;
+    hf__zk_queue    queue;
 
-    if (!hf__zk_line_make(&line, &op->zk->config.rules, children->names, children->count)) {
+    if (!hf__zk_queue_make(&queue, &op->zk->config.rules, children->names, children->count)) {
         hf__zk_op_fail(op, HF_EEXHAUSTED, "out of memory for a list of nodes");
         return;
     }
-    ruling = hf__zk_rule(&line, hf__zk_child_of(op->claim->node));
-    if (ruling.answer == HF__ZK_MISSING) { /* removed by an operator, or with its folder */
+    decision = hf__zk_decide(&queue, hf__zk_basename(op->claim->node));
+    if (decision.answer == HF__ZK_MISSING) { /* removed by an operator, or with its folder */
         if (!hf__zk_was_broken(op))
             create(op);
     } else {
-        obey(op, children, &ruling);
+        obey(op, children, &decision);
     }
-    hf__zk_line_finish(&line);
+    hf__zk_queue_finish(&queue);
 }
 
 /* The reply to a create was lost. After a sync in the same session, the node is in the list or was never created. */

@@ -189,7 +189,7 @@ hf__zk_call *hf__zk_create_claim(hf__zk_op *op, const char *dir, int role)
 {
     char child[HF__ZK_PREFIX_SIZE + 16];
 
-    snprintf(child, sizeof child, "%s%s", op->claim->prefix, hf__zk_mark(op->zk->config.rules.layout, role));
+    snprintf(child, sizeof child, "%s%s", op->claim->prefix, hf__zk_marker(op->zk->config.rules.layout, role));
     return create_own(op, dir, child, HF__ZK_EPHEMERAL_SEQUENTIAL_NODE);
 }
 

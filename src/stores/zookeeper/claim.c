@@ -48,7 +48,7 @@ static bool make_dirs(hf__zk *zk, hf__zk_claim *claim, const hf_claim *from)
         return claim->queue_dir != NULL;
     }
     if (zk->config.rules.layout == HF__ZK_KAZOO) {
-        claim->queue_dir = hf__zk_guard_dir(claim->dir);
+        claim->queue_dir = hf__zk_kazoo_queue_dir(claim->dir);
         claim->permit_dir = strdup(claim->dir);
     } else {
         claim->queue_dir = hf__zk_join(claim->dir, "locks");
@@ -216,7 +216,7 @@ bool hf__zk_claim_is_permit(const hf__zk_claim *claim, const char *path)
     return len > 0 && strncmp(path, claim->permit_dir, len) == 0 && path[len] == '/';
 }
 
-const char *hf__zk_child_of(const char *path)
+const char *hf__zk_basename(const char *path)
 {
     const char *slash = path != NULL ? strrchr(path, '/') : NULL;
 

@@ -123,7 +123,7 @@ int hf__zk_config_make(hf__zk_config *config, const hf_url *url, hf_error *err)
     if (config->hosts == NULL || config->root == NULL || config->observe == NULL ||
         (url->password != NULL && config->digest == NULL))
         status = hf__fail(err, HF_EEXHAUSTED, "out of memory for a store");
-    else if (!hf__zk_is_legal(config->root))
+    else if (!hf__zk_path_is_valid(config->root))
         status = hf__fail(err, HF_EINVALID, "\"%.100s\" is no path of a ZooKeeper node", config->root);
     if (status != HF_OK)
         hf__zk_config_finish(config);

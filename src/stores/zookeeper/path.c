@@ -12,7 +12,7 @@
 /* Decodes the UTF-8 sequence at `s`. Sets *used to its length, or to 0 if it is invalid. */
 static unsigned decode(const unsigned char *s, size_t len, size_t *used)
 {
-    static const unsigned least[] = {0, 0, 0x80, 0x800, 0x10000};
+    static const unsigned min_code[] = {0, 0, 0x80, 0x800, 0x10000};
     size_t                n = s[0] < 0x80 ? 1 : s[0] >> 5 == 6 ? 2 : s[0] >> 4 == 14 ? 3 : s[0] >> 3 == 30 ? 4 : 0;
     unsigned              code;
 
@@ -25,7 +25,7 @@ static unsigned decode(const unsigned char *s, size_t len, size_t *used)
             return 0;
         code = code << 6 | (s[i] & 0x3fU);
     }
-    if (code < least[n] || code > 0x10ffff)
+    if (code < min_code[n] || code > 0x10ffff)
         return 0;
     *used = n;
     return code;
@@ -40,7 +40,7 @@ static bool is_allowed(unsigned code)
     return code < 0xd800 || (code > 0xf8ff && code < 0xfff0);
 }
 
-static bool is_legal_component(const char *component, size_t len)
+static bool is_valid_component(const char *component, size_t len)
 {
     if (len == 0 || (len <= 2 && strspn(component, ".") >= len))
         return false;
@@ -52,11 +52,11 @@ static bool is_legal_component(const char *component, size_t len)
     return true;
 }
 
-bool hf__zk_is_legal(const char *path)
+bool hf__zk_path_is_valid(const char *path)
 {
     while (*path == '/') {
         size_t len = strcspn(path + 1, "/");
-        if (!is_legal_component(path + 1, len))
+        if (!is_valid_component(path + 1, len))
             return false;
         path += 1 + len;
     }
@@ -175,23 +175,25 @@ size_t hf__zk_name(const char *root, const char *path, char *name, size_t size)
     return len;
 }
 
-static const char guard[] = "-__lock__";
+static const char kazoo_queue_suffix[] = "-__lock__";
 
-char *hf__zk_guard_dir(const char *dir)
+char *hf__zk_kazoo_queue_dir(const char *dir)
 {
-    size_t len = strlen(dir) + sizeof guard;
+    size_t len = strlen(dir) + sizeof kazoo_queue_suffix;
     char  *path = malloc(len);
 
     if (path != NULL)
-        snprintf(path, len, "%s%s", dir, guard);
+        snprintf(path, len, "%s%s", dir, kazoo_queue_suffix);
     return path;
 }
 
-size_t hf__zk_guarded_len(const char *dir)
+size_t hf__zk_kazoo_semaphore_len(const char *dir)
 {
-    size_t len = strlen(dir), tail = sizeof guard - 1;
+    size_t len = strlen(dir), tail = sizeof kazoo_queue_suffix - 1;
 
-    return len > tail + 1 && strcmp(dir + len - tail, guard) == 0 && dir[len - tail - 1] != '/' ? len - tail : 0;
+    return len > tail + 1 && strcmp(dir + len - tail, kazoo_queue_suffix) == 0 && dir[len - tail - 1] != '/'
+               ? len - tail
+               : 0;
 }
 
 char *hf__zk_join(const char *dir, const char *child)

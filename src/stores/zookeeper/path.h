@@ -14,7 +14,7 @@
 #include <stddef.h>
 
 /* True if `path` is "" or a path such as "/a/b" that the servers accept. */
-bool hf__zk_is_legal(const char *path);
+bool hf__zk_path_is_valid(const char *path);
 
 /* The path of a name below `root` ("" or "/a/b"). The caller frees it. NULL: out of memory. */
 char *hf__zk_path(const char *root, const char *name, size_t name_len);
@@ -23,10 +23,10 @@ char *hf__zk_path(const char *root, const char *name, size_t name_len);
 size_t hf__zk_name(const char *root, const char *path, char *name, size_t size);
 
 /* The queue folder of a Kazoo semaphore: "/dir-__lock__". The caller frees it. NULL: out of memory. */
-char *hf__zk_guard_dir(const char *dir);
+char *hf__zk_kazoo_queue_dir(const char *dir);
 
 /* The length of the semaphore's path within such a queue path; 0 for any other path. */
-size_t hf__zk_guarded_len(const char *dir);
+size_t hf__zk_kazoo_semaphore_len(const char *dir);
 
 /* Returns "dir/child". The caller frees it. NULL: out of memory. */
 char *hf__zk_join(const char *dir, const char *child);

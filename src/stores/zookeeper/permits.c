@@ -30,12 +30,12 @@ static bool is_kazoo(const hf__zk_op *op)
 
 size_t hf__zk_permits_count(const hf__zk_op *op, const hf__zk_call *folder)
 {
-    hf__zk_member member;
-    size_t        count = 0;
+    hf__zk_contender contender;
+    size_t           count = 0;
 
     for (size_t i = 0; i < folder->count; i++)
-        count += is_kazoo(op) ? hf__zk_is_bare_permit(folder->names[i])
-                              : hf__zk_parse(&op->zk->config.rules, folder->names[i], &member);
+        count += is_kazoo(op) ? hf__zk_is_kazoo_permit(folder->names[i])
+                              : hf__zk_contender_parse(&op->zk->config.rules, folder->names[i], &contender);
     return count;
 }
 
@@ -132,12 +132,12 @@ static void enter(hf__zk_op *op)
 
 bool hf__zk_permits_beside_others(const hf__zk_op *op, const hf__zk_call *folder, int *role)
 {
-    hf__zk_member member;
+    hf__zk_contender contender;
 
     for (size_t i = 0; i < folder->count; i++) {
-        if (!hf__zk_parse(&op->zk->config.rules, folder->names[i], &member))
+        if (!hf__zk_contender_parse(&op->zk->config.rules, folder->names[i], &contender))
             continue;
-        *role = member.role;
+        *role = contender.role;
         return true;
     }
     return false;
@@ -200,39 +200,39 @@ static void entered(hf__zk_op *op)
 
 static char *first_permit(const hf__zk_op *op, const hf__zk_call *permits)
 {
-    hf__zk_line line;
-    char       *path = NULL;
+    hf__zk_queue queue;
+    char        *path = NULL;
 
     for (size_t i = 0; is_kazoo(op) && i < permits->count; i++)
-        if (hf__zk_is_bare_permit(permits->names[i]))
+        if (hf__zk_is_kazoo_permit(permits->names[i]))
             return hf__zk_join(op->claim->permit_dir, permits->names[i]);
-    if (is_kazoo(op) || !hf__zk_line_make(&line, &op->zk->config.rules, permits->names, permits->count))
+    if (is_kazoo(op) || !hf__zk_queue_make(&queue, &op->zk->config.rules, permits->names, permits->count))
         return NULL;
-    if (line.count > 0)
-        path = hf__zk_join(op->claim->permit_dir, line.members[0].name);
-    hf__zk_line_finish(&line);
+    if (queue.count > 0)
+        path = hf__zk_join(op->claim->permit_dir, queue.contenders[0].name);
+    hf__zk_queue_finish(&queue);
     return path;
 }
 
 /* calls[0] reads the watched node, calls[1] a permit, and calls[2] the head of the queue. */
-static void ask_who(hf__zk_op *op, const hf__zk_ruling *ruling, char *permit, hf__zk_step *step)
+static void ask_who(hf__zk_op *op, const hf__zk_decision *decision, char *permit, hf__zk_step *step)
 {
     hf__zk_claim *claim = op->claim;
-    bool          first = ruling->answer == HF__ZK_IN;
-    char         *head = first ? NULL : hf__zk_join(claim->queue_dir, ruling->head->name);
-    char         *whom = first ? strdup(claim->permit_dir) : hf__zk_join(claim->queue_dir, ruling->whom->name);
-    hf__zk_watch *watch = whom != NULL && op->request->queue ? hf__zk_watch_get(op->zk, whom) : NULL;
+    bool          first = decision->answer == HF__ZK_HOLDS;
+    char         *head = first ? NULL : hf__zk_join(claim->queue_dir, decision->head->name);
+    char         *blocker = first ? strdup(claim->permit_dir) : hf__zk_join(claim->queue_dir, decision->blocker->name);
+    hf__zk_watch *watch = blocker != NULL && op->request->queue ? hf__zk_watch_get(op->zk, blocker) : NULL;
 
-    op->place = first ? 0 : ruling->place;
-    if (whom == NULL || (!first && head == NULL) || (op->request->queue && watch == NULL)) {
+    op->place = first ? 0 : decision->place;
+    if (blocker == NULL || (!first && head == NULL) || (op->request->queue && watch == NULL)) {
         hf__zk_op_fail(op, HF_EEXHAUSTED, "out of memory for a watch");
     } else if (hf__zk_batch(op, 3, step)) {
         if (claim->watch == watch)
             watch = NULL;
         if (first)
-            hf__zk_children(op, whom, watch);
+            hf__zk_children(op, blocker, watch);
         else
-            hf__zk_get(op, whom, watch);
+            hf__zk_get(op, blocker, watch);
         if (permit != NULL || head != NULL)
             hf__zk_get(op, permit != NULL ? permit : head, NULL);
         if (permit != NULL && head != NULL)
@@ -240,7 +240,7 @@ static void ask_who(hf__zk_op *op, const hf__zk_ruling *ruling, char *permit, hf
         hf__zk_batch_sent(op);
     }
     free(head);
-    free(whom);
+    free(blocker);
 }
 
 /* Withdraws the claim and returns true if the other contenders use a different limit. */
@@ -280,7 +280,7 @@ static bool fits(const hf__zk_op *op, int64_t weight)
 
 static void waits(hf__zk_op *op)
 {
-    const hf__zk_call *whom = &op->calls[0];
+    const hf__zk_call *blocker = &op->calls[0];
     int                rc = hf__zk_batch_rc(op);
     bool               first = op->place == 0, head_in;
     hf__zk_note        head = {.weight = 1};
@@ -290,8 +290,8 @@ static void waits(hf__zk_op *op)
         return;
     }
     if (first)
-        op->used = hf__zk_permits_count(op, whom);
-    if ((whom->rc == ZNONODE && !first) || (first && fits(op, op->wish.weight))) {
+        op->used = hf__zk_permits_count(op, blocker);
+    if ((blocker->rc == ZNONODE && !first) || (first && fits(op, op->wish.weight))) {
         hf__zk_permit_look(op); /* the nodes changed since the list */
         return;
     }
@@ -344,14 +344,14 @@ static int64_t limit_of(const hf__zk_call *folder)
     return folder == NULL || folder->rc != ZOK ? -1 : hf__zk_limit_read(folder->data, folder->data_len);
 }
 
-static void obey_first(hf__zk_op *op, const hf__zk_ruling *ruling, const hf__zk_call *permits,
+static void obey_first(hf__zk_op *op, const hf__zk_decision *decision, const hf__zk_call *permits,
                        const hf__zk_call *folder)
 {
     int64_t limit = limit_of(folder);
     char   *permit = first_permit(op, permits);
 
     if (!fits(op, op->wish.weight))
-        ask_who(op, ruling, permit, waits);
+        ask_who(op, decision, permit, waits);
     else if (op->used == 0 && limit == 0)
         write_limit(op, folder->stat.version);
     else if (permit != NULL && limit <= 0)
@@ -361,23 +361,23 @@ static void obey_first(hf__zk_op *op, const hf__zk_ruling *ruling, const hf__zk_
     free(permit);
 }
 
-static void obey(hf__zk_op *op, const hf__zk_ruling *ruling, const hf__zk_call *permits, const hf__zk_call *folder)
+static void obey(hf__zk_op *op, const hf__zk_decision *decision, const hf__zk_call *permits, const hf__zk_call *folder)
 {
     int64_t limit = limit_of(folder);
     char   *permit;
 
     op->used = hf__zk_permits_count(op, permits);
-    if (ruling->answer == HF__ZK_EXHAUSTED) {
+    if (decision->answer == HF__ZK_EXHAUSTED) {
         hf__zk_withdraw_exhausted(op);
-    } else if (ruling->answer == HF__ZK_CONFLICT) {
+    } else if (decision->answer == HF__ZK_CONFLICT) {
         hf__zk_withdraw_conflict(op, HF_KIND_RW, 0);
     } else if (limit > 0 && limit != op->wish.limit) {
         hf__zk_withdraw_conflict(op, HF_KIND_SEMAPHORE, limit);
-    } else if (ruling->answer == HF__ZK_IN) {
-        obey_first(op, ruling, permits, folder);
+    } else if (decision->answer == HF__ZK_HOLDS) {
+        obey_first(op, decision, permits, folder);
     } else {
         permit = first_permit(op, permits);
-        ask_who(op, ruling, permit, waits);
+        ask_who(op, decision, permit, waits);
         free(permit);
     }
 }
@@ -393,23 +393,23 @@ static bool in_use_otherwise(hf__zk_op *op, const hf__zk_call *children)
     return true;
 }
 
-static void judge(hf__zk_op *op, const hf__zk_call *queue, const hf__zk_call *permits, const hf__zk_call *folder)
+static void judge(hf__zk_op *op, const hf__zk_call *children, const hf__zk_call *permits, const hf__zk_call *folder)
 {
-    hf__zk_ruling ruling;
-    hf__zk_line   line;
+    hf__zk_decision decision;
+    hf__zk_queue    queue;
 
-    if (!hf__zk_line_make(&line, &op->zk->config.rules, queue->names, queue->count)) {
+    if (!hf__zk_queue_make(&queue, &op->zk->config.rules, children->names, children->count)) {
         hf__zk_op_fail(op, HF_EEXHAUSTED, "out of memory for a list of nodes");
         return;
     }
-    ruling = hf__zk_rule(&line, hf__zk_child_of(op->claim->node));
-    if (ruling.answer == HF__ZK_MISSING) {
+    decision = hf__zk_decide(&queue, hf__zk_basename(op->claim->node));
+    if (decision.answer == HF__ZK_MISSING) {
         if (!hf__zk_was_broken(op))
             create(op, false);
     } else {
-        obey(op, &ruling, permits, folder);
+        obey(op, &decision, permits, folder);
     }
-    hf__zk_line_finish(&line);
+    hf__zk_queue_finish(&queue);
 }
 
 static void judged(hf__zk_op *op)

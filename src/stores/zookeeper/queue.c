@@ -11,21 +11,21 @@
 
 static const struct {
     int         layout, role;
-    const char *mark;
-} marks[] = {
+    const char *marker;
+} markers[] = {
     {HF__ZK_CURATOR, HF__ZK_READER, "__READ__"}, {HF__ZK_CURATOR, HF__ZK_WRITER, "__WRIT__"},
     {HF__ZK_CURATOR, HF__ZK_PERMIT, "lease-"},   {HF__ZK_CURATOR, HF__ZK_MUTEX, "lock-"},
     {HF__ZK_KAZOO, HF__ZK_READER, "__rlock__"},  {HF__ZK_KAZOO, HF__ZK_WRITER, "__lock__"},
 };
-#define MARKS (sizeof marks / sizeof marks[0])
+#define MARKERS (sizeof markers / sizeof markers[0])
 
-const char *hf__zk_mark(int layout, int role)
+const char *hf__zk_marker(int layout, int role)
 {
     if (layout == HF__ZK_KAZOO && role == HF__ZK_MUTEX)
         role = HF__ZK_WRITER; /* Kazoo has one marker for both */
-    for (size_t i = 0; i < MARKS; i++)
-        if (marks[i].layout == layout && marks[i].role == role)
-            return marks[i].mark;
+    for (size_t i = 0; i < MARKERS; i++)
+        if (markers[i].layout == layout && markers[i].role == role)
+            return markers[i].marker;
     return "";
 }
 
@@ -45,24 +45,24 @@ static bool split_number(const char *name, size_t len, size_t *head, int64_t *nu
     return true;
 }
 
-static bool ends_with(const char *name, size_t len, const char *mark, size_t mark_len)
+static bool ends_with(const char *name, size_t len, const char *marker, size_t marker_len)
 {
-    return len >= mark_len && mark_len > 0 && memcmp(name + len - mark_len, mark, mark_len) == 0;
+    return len >= marker_len && marker_len > 0 && memcmp(name + len - marker_len, marker, marker_len) == 0;
 }
 
 /* True if the first `head` bytes end in the marker, or in the marker and a minus sign (a wrapped counter). A marker
  * may itself end in a dash, so a dash is a minus sign only if the marker is complete without it. */
-static bool has_mark(const char *name, size_t head, const char *mark, size_t mark_len, bool *minus)
+static bool has_marker(const char *name, size_t head, const char *marker, size_t marker_len, bool *minus)
 {
-    *minus = head > 0 && name[head - 1] == '-' && ends_with(name, head - 1, mark, mark_len);
-    return *minus || ends_with(name, head, mark, mark_len);
+    *minus = head > 0 && name[head - 1] == '-' && ends_with(name, head - 1, marker, marker_len);
+    return *minus || ends_with(name, head, marker, marker_len);
 }
 
 static bool is_observed(const char *observe, const char *name, size_t head, bool *minus)
 {
     while (observe != NULL && *observe != '\0') {
         size_t len = strcspn(observe, ",");
-        if (has_mark(name, head, observe, len, minus))
+        if (has_marker(name, head, observe, len, minus))
             return true;
         observe += len + (observe[len] == ',');
     }
@@ -71,45 +71,45 @@ static bool is_observed(const char *observe, const char *name, size_t head, bool
 
 static int role_of(const hf__zk_rules *rules, const char *name, size_t head, bool *minus)
 {
-    for (size_t i = 0; i < MARKS; i++)
-        if ((rules == NULL || marks[i].layout == rules->layout) &&
-            has_mark(name, head, marks[i].mark, strlen(marks[i].mark), minus))
-            return marks[i].role;
+    for (size_t i = 0; i < MARKERS; i++)
+        if ((rules == NULL || markers[i].layout == rules->layout) &&
+            has_marker(name, head, markers[i].marker, strlen(markers[i].marker), minus))
+            return markers[i].role;
     if (rules != NULL && is_observed(rules->observe, name, head, minus))
         return HF__ZK_OBSERVED;
     return HF__ZK_OTHER;
 }
 
-static bool parse(const hf__zk_rules *rules, const char *name, size_t len, hf__zk_member *member)
+static bool parse(const hf__zk_rules *rules, const char *name, size_t len, hf__zk_contender *contender)
 {
     size_t head;
     bool   minus = false;
 
-    if (!split_number(name, len, &head, &member->number))
+    if (!split_number(name, len, &head, &contender->number))
         return false;
-    member->name = name;
-    member->role = role_of(rules, name, head, &minus);
+    contender->name = name;
+    contender->role = role_of(rules, name, head, &minus);
     if (minus)
-        member->number = -member->number;
-    return member->role != HF__ZK_OTHER;
+        contender->number = -contender->number;
+    return contender->role != HF__ZK_OTHER;
 }
 
-bool hf__zk_parse(const hf__zk_rules *rules, const char *name, hf__zk_member *member)
+bool hf__zk_contender_parse(const hf__zk_rules *rules, const char *name, hf__zk_contender *contender)
 {
-    return parse(rules, name, strlen(name), member);
+    return parse(rules, name, strlen(name), contender);
 }
 
 bool hf__zk_is_contender(const char *name, size_t len)
 {
-    hf__zk_member member;
+    hf__zk_contender contender;
 
-    return parse(NULL, name, len, &member);
+    return parse(NULL, name, len, &contender);
 }
 
 /* A downgraded reader has its writer's number and sorts after it. The next waiter thus watches the node that stays. */
 static int compare(const void *a, const void *b)
 {
-    const hf__zk_member *x = a, *y = b;
+    const hf__zk_contender *x = a, *y = b;
 
     if (x->number != y->number)
         return x->number < y->number ? -1 : 1;
@@ -118,37 +118,37 @@ static int compare(const void *a, const void *b)
     return strcmp(x->name, y->name);
 }
 
-bool hf__zk_line_make(hf__zk_line *line, const hf__zk_rules *rules, char *const *names, size_t count)
+bool hf__zk_queue_make(hf__zk_queue *queue, const hf__zk_rules *rules, char *const *names, size_t count)
 {
-    line->count = 0;
-    line->members = calloc(count + 1, sizeof *line->members);
-    if (line->members == NULL)
+    queue->count = 0;
+    queue->contenders = calloc(count + 1, sizeof *queue->contenders);
+    if (queue->contenders == NULL)
         return false;
     for (size_t i = 0; i < count; i++)
-        line->count += hf__zk_parse(rules, names[i], &line->members[line->count]);
-    qsort(line->members, line->count, sizeof *line->members, compare);
+        queue->count += hf__zk_contender_parse(rules, names[i], &queue->contenders[queue->count]);
+    qsort(queue->contenders, queue->count, sizeof *queue->contenders, compare);
     return true;
 }
 
-void hf__zk_line_finish(hf__zk_line *line)
+void hf__zk_queue_finish(hf__zk_queue *queue)
 {
-    free(line->members);
-    line->members = NULL;
-    line->count = 0;
+    free(queue->contenders);
+    queue->contenders = NULL;
+    queue->count = 0;
 }
 
-const hf__zk_member *hf__zk_line_find(const hf__zk_line *line, const char *name)
+const hf__zk_contender *hf__zk_queue_find(const hf__zk_queue *queue, const char *name)
 {
-    for (size_t i = 0; name != NULL && i < line->count; i++)
-        if (strcmp(line->members[i].name, name) == 0)
-            return &line->members[i];
+    for (size_t i = 0; name != NULL && i < queue->count; i++)
+        if (strcmp(queue->contenders[i].name, name) == 0)
+            return &queue->contenders[i];
     return NULL;
 }
 
-static bool is_exhausted(const hf__zk_line *line)
+static bool is_exhausted(const hf__zk_queue *queue)
 {
-    for (size_t i = 0; i < line->count; i++)
-        if (line->members[i].number < 0 || line->members[i].number >= HF__ZK_NUMBER_MAX)
+    for (size_t i = 0; i < queue->count; i++)
+        if (queue->contenders[i].number < 0 || queue->contenders[i].number >= HF__ZK_NUMBER_MAX)
             return true;
     return false;
 }
@@ -164,58 +164,58 @@ static bool conflict(int a, int b)
 }
 
 /* The first writer before `index`, or NULL. */
-static const hf__zk_member *first_writer(const hf__zk_line *line, size_t index)
+static const hf__zk_contender *first_writer(const hf__zk_queue *queue, size_t index)
 {
     for (size_t i = 0; i < index; i++)
-        if (line->members[i].role != HF__ZK_READER)
-            return &line->members[i];
+        if (queue->contenders[i].role != HF__ZK_READER)
+            return &queue->contenders[i];
     return NULL;
 }
 
-bool hf__zk_is_in(const hf__zk_line *line, size_t index)
+bool hf__zk_is_holder(const hf__zk_queue *queue, size_t index)
 {
-    if (line->members[index].role == HF__ZK_READER)
-        return first_writer(line, index) == NULL;
+    if (queue->contenders[index].role == HF__ZK_READER)
+        return first_writer(queue, index) == NULL;
     return index == 0;
 }
 
-static int64_t place_of(const hf__zk_line *line, size_t index)
+static int64_t place_of(const hf__zk_queue *queue, size_t index)
 {
     int64_t place = 1;
 
     for (size_t i = 0; i < index; i++)
-        place += !hf__zk_is_in(line, i);
+        place += !hf__zk_is_holder(queue, i);
     return place;
 }
 
-hf__zk_ruling hf__zk_rule(const hf__zk_line *line, const char *name)
+hf__zk_decision hf__zk_decide(const hf__zk_queue *queue, const char *name)
 {
-    const hf__zk_member *mine = hf__zk_line_find(line, name);
-    hf__zk_ruling        ruling = {.answer = HF__ZK_MISSING, .head = line->count > 0 ? line->members : NULL};
-    size_t               index;
+    const hf__zk_contender *mine = hf__zk_queue_find(queue, name);
+    hf__zk_decision         decision = {.answer = HF__ZK_MISSING, .head = queue->count > 0 ? queue->contenders : NULL};
+    size_t                  index;
 
     if (mine == NULL)
-        return ruling;
-    index = (size_t)(mine - line->members);
-    if (is_exhausted(line)) {
-        ruling.answer = HF__ZK_EXHAUSTED;
-        return ruling;
+        return decision;
+    index = (size_t)(mine - queue->contenders);
+    if (is_exhausted(queue)) {
+        decision.answer = HF__ZK_EXHAUSTED;
+        return decision;
     }
     for (size_t i = 0; i < index; i++) {
-        if (!conflict(line->members[i].role, mine->role))
+        if (!conflict(queue->contenders[i].role, mine->role))
             continue;
-        ruling.answer = HF__ZK_CONFLICT;
-        ruling.whom = &line->members[i];
-        return ruling;
+        decision.answer = HF__ZK_CONFLICT;
+        decision.blocker = &queue->contenders[i];
+        return decision;
     }
-    if (hf__zk_is_in(line, index)) {
-        ruling.answer = HF__ZK_IN;
-        return ruling;
+    if (hf__zk_is_holder(queue, index)) {
+        decision.answer = HF__ZK_HOLDS;
+        return decision;
     }
-    ruling.answer = HF__ZK_WAIT;
-    ruling.whom = mine->role == HF__ZK_READER ? first_writer(line, index) : mine - 1;
-    ruling.place = place_of(line, index);
-    return ruling;
+    decision.answer = HF__ZK_WAIT;
+    decision.blocker = mine->role == HF__ZK_READER ? first_writer(queue, index) : mine - 1;
+    decision.place = place_of(queue, index);
+    return decision;
 }
 
 void hf__zk_prefix(int layout, const hf_id *id, char prefix[HF__ZK_PREFIX_SIZE])
@@ -241,7 +241,7 @@ static int hex(char c)
     return c >= '0' && c <= '9' ? c - '0' : c >= 'a' && c <= 'f' ? c - 'a' + 10 : -1;
 }
 
-bool hf__zk_is_bare_permit(const char *name)
+bool hf__zk_is_kazoo_permit(const char *name)
 {
     size_t len = 0;
 
@@ -255,10 +255,10 @@ bool hf__zk_is_bare_permit(const char *name)
     return *name != '\0' && name[strspn(name, "0123456789")] == '\0';
 }
 
-void hf__zk_member_id(const hf__zk_member *member, hf_id *id)
+void hf__zk_contender_id(const hf__zk_contender *contender, hf_id *id)
 {
-    const char *c = strncmp(member->name, "_c_", 3) == 0 ? member->name + 3 : member->name;
-    uint64_t    number = (uint64_t)member->number;
+    const char *c = strncmp(contender->name, "_c_", 3) == 0 ? contender->name + 3 : contender->name;
+    uint64_t    number = (uint64_t)contender->number;
     size_t      i;
 
     memset(id, 0, sizeof *id);

@@ -183,12 +183,12 @@ void hf__zk_cleanup_all(hf__zk *zk)
 
 static char *reader_path(int layout, const hf__zk_claim *claim)
 {
-    const char *mark = hf__zk_mark(layout, HF__ZK_READER), *node = claim->node;
-    size_t      len = strlen(claim->dir) + strlen(claim->prefix) + strlen(mark) + 16;
+    const char *marker = hf__zk_marker(layout, HF__ZK_READER), *node = claim->node;
+    size_t      len = strlen(claim->dir) + strlen(claim->prefix) + strlen(marker) + 16;
     char       *path = malloc(len);
 
     if (path != NULL)
-        snprintf(path, len, "%s/%s%s%s", claim->dir, claim->prefix, mark, node + strlen(node) - 10);
+        snprintf(path, len, "%s/%s%s%s", claim->dir, claim->prefix, marker, node + strlen(node) - 10);
     return path;
 }
 
@@ -260,7 +260,7 @@ static void create_reader(hf__zk_op *op)
 /* An earlier downgrade got no reply. The list shows how far it came. */
 static void on_downgrade_listed(hf__zk_op *op)
 {
-    const char *reader = hf__zk_child_of(op->state), *writer = hf__zk_child_of(op->claim->node);
+    const char *reader = hf__zk_basename(op->state), *writer = hf__zk_basename(op->claim->node);
     bool        has_reader = false, has_writer = false;
     int         rc = hf__zk_batch_rc(op);
 

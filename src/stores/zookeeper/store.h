@@ -220,7 +220,7 @@ bool hf__zk_claim_has_prefix(const hf__zk_claim *claim, const char *child);
 bool hf__zk_claim_is_permit(const hf__zk_claim *claim, const char *path);
 
 /* "/dir/child" -> "child" */
-const char *hf__zk_child_of(const char *path);
+const char *hf__zk_basename(const char *path);
 
 /* ---- watch.c: at most one watch a path ---- */
 

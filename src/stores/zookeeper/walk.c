@@ -88,7 +88,7 @@ static void start_at(hf__zk_op *op, hf__zk_walk *walk)
         path = hf__zk_path(root, op->request->name, op->request->name_len);
     whole = add_todo(walk, path);
     if (whole && walk->kazoo && !walk->everything)
-        whole = add_todo(walk, hf__zk_guard_dir(path));
+        whole = add_todo(walk, hf__zk_kazoo_queue_dir(path));
     if (!whole)
         hf__zk_op_fail(op, HF_EEXHAUSTED, "out of memory for a listing");
     else
@@ -116,13 +116,13 @@ void hf__zk_walk_start(hf__zk_op *op, hf__zk_step *then)
 
 static bool ends_in(const char *dir, const char *child)
 {
-    return strcmp(hf__zk_child_of(dir), child) == 0;
+    return strcmp(hf__zk_basename(dir), child) == 0;
 }
 
 /* "/name/leases" -> "/name"; "/name-__lock__" -> "/name" */
 static char *without_last(const char *dir)
 {
-    size_t guarded = hf__zk_guarded_len(dir);
+    size_t guarded = hf__zk_kazoo_semaphore_len(dir);
 
     if (guarded > 0)
         return strndup(dir, guarded);
@@ -141,7 +141,7 @@ static bool is_of_semaphore(const hf__zk_walk *walk, const char *dir)
     bool  is = false;
 
     if (walk->kazoo)
-        return hf__zk_guarded_len(dir) > 0;
+        return hf__zk_kazoo_semaphore_len(dir) > 0;
     if (ends_in(dir, "leases"))
         return true;
     if (!ends_in(dir, "locks"))
@@ -154,30 +154,30 @@ static bool is_of_semaphore(const hf__zk_walk *walk, const char *dir)
     return is;
 }
 
-static bool take_member(hf__zk_walk *walk, const char *dir, const hf__zk_member *member)
+static bool take_member(hf__zk_walk *walk, const char *dir, const hf__zk_contender *contender)
 {
     bool          semaphore = is_of_semaphore(walk, dir);
     hf__zk_found *found = add_found(walk);
 
     if (found == NULL)
         return false;
-    found->path = child_path(dir, member->name);
+    found->path = child_path(dir, contender->name);
     found->dir = semaphore ? without_last(dir) : strdup(dir);
-    found->role = semaphore ? HF__ZK_PERMIT : member->role;
+    found->role = semaphore ? HF__ZK_PERMIT : contender->role;
     found->queued = semaphore && (walk->kazoo || ends_in(dir, "locks"));
-    found->number = member->number;
-    hf__zk_member_id(member, &found->id);
+    found->number = contender->number;
+    hf__zk_contender_id(contender, &found->id);
     if (found->path == NULL || found->dir == NULL)
         return false;
-    found->child = hf__zk_child_of(found->path);
+    found->child = hf__zk_basename(found->path);
     return true;
 }
 
 /* Adds a Kazoo permit, or a folder that is named like one. Its stat will tell which. */
 static bool take_bare(hf__zk_walk *walk, const char *dir, const char *child)
 {
-    hf__zk_member member = {.name = child};
-    hf__zk_found *found = add_found(walk);
+    hf__zk_contender contender = {.name = child};
+    hf__zk_found    *found = add_found(walk);
 
     if (found == NULL)
         return false;
@@ -185,10 +185,10 @@ static bool take_bare(hf__zk_walk *walk, const char *dir, const char *child)
     found->dir = strdup(dir);
     found->role = HF__ZK_PERMIT;
     found->bare = true;
-    hf__zk_member_id(&member, &found->id);
+    hf__zk_contender_id(&contender, &found->id);
     if (found->path == NULL || found->dir == NULL)
         return false;
-    found->child = hf__zk_child_of(found->path);
+    found->child = hf__zk_basename(found->path);
     return true;
 }
 
@@ -202,17 +202,17 @@ static bool is_to_visit(const hf__zk_op *op, const hf__zk_walk *walk, size_t dep
 
 static bool take_children(hf__zk_op *op, hf__zk_walk *walk, size_t at, const hf__zk_call *call)
 {
-    const char   *dir = walk->todo[at];
-    hf__zk_member member;
-    bool          whole = true;
+    const char      *dir = walk->todo[at];
+    hf__zk_contender contender;
+    bool             whole = true;
 
     for (size_t i = 0; whole && i < call->count; i++) {
-        if (walk->kazoo && hf__zk_is_bare_permit(call->names[i]))
+        if (walk->kazoo && hf__zk_is_kazoo_permit(call->names[i]))
             whole = take_bare(walk, dir, call->names[i]);
         if (!whole)
             break;
-        if (hf__zk_parse(&op->zk->config.rules, call->names[i], &member))
-            whole = take_member(walk, dir, &member);
+        if (hf__zk_contender_parse(&op->zk->config.rules, call->names[i], &contender))
+            whole = take_member(walk, dir, &contender);
         else if (is_to_visit(op, walk, at, dir, call->names[i]))
             whole = add_todo(walk, child_path(dir, call->names[i]));
         dir = walk->todo[at];

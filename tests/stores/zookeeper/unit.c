@@ -34,23 +34,23 @@ static unsigned below(unsigned bound)
 
 typedef struct ruled {
     int     answer;
-    char    whom[100];
+    char    blocker[100];
     int64_t place;
 } ruled;
 
 static ruled rule(const hf__zk_rules *rules, const char *const names[], size_t count, const char *mine)
 {
-    hf__zk_line   line;
-    hf__zk_ruling ruling;
-    ruled         r = {0};
+    hf__zk_queue    queue;
+    hf__zk_decision decision;
+    ruled           r = {0};
 
-    assert_true(hf__zk_line_make(&line, rules, (char *const *)names, count));
-    ruling = hf__zk_rule(&line, mine);
-    r.answer = ruling.answer;
-    r.place = ruling.place;
-    if (ruling.whom != NULL)
-        snprintf(r.whom, sizeof r.whom, "%s", ruling.whom->name);
-    hf__zk_line_finish(&line);
+    assert_true(hf__zk_queue_make(&queue, rules, (char *const *)names, count));
+    decision = hf__zk_decide(&queue, mine);
+    r.answer = decision.answer;
+    r.place = decision.place;
+    if (decision.blocker != NULL)
+        snprintf(r.blocker, sizeof r.blocker, "%s", decision.blocker->name);
+    hf__zk_queue_finish(&queue);
     return r;
 }
 
@@ -63,10 +63,10 @@ static void the_first_mutex_holds_and_the_others_watch_the_one_before(void **sta
     (void)state;
     ruled r = RULE(U1 "lock-0000000003", U2 "lock-0000000007", U1 "lock-0000000003");
 
-    assert_int_equal(r.answer, HF__ZK_IN);
+    assert_int_equal(r.answer, HF__ZK_HOLDS);
     r = RULE(U9 "lock-0000000009", U9 "lock-0000000009", U2 "lock-0000000007", U1 "lock-0000000003");
     assert_int_equal(r.answer, HF__ZK_WAIT);
-    assert_string_equal(r.whom, U2 "lock-0000000007");
+    assert_string_equal(r.blocker, U2 "lock-0000000007");
     assert_int_equal(r.place, 2);
 }
 
@@ -74,7 +74,7 @@ static void the_first_mutex_holds_and_the_others_watch_the_one_before(void **sta
 static void z26_only_the_number_orders(void **state)
 {
     (void)state;
-    assert_int_equal(RULE(U9 "lock-0000000001", U1 "lock-0000000002", U9 "lock-0000000001").answer, HF__ZK_IN);
+    assert_int_equal(RULE(U9 "lock-0000000001", U1 "lock-0000000002", U9 "lock-0000000001").answer, HF__ZK_HOLDS);
     assert_int_equal(RULE(U1 "lock-0000000002", U1 "lock-0000000002", U9 "lock-0000000001").answer, HF__ZK_WAIT);
     assert_int_equal(RULE(U1 "lock-0000000010", "_c_0123-lock-0000000009", U1 "lock-0000000010").answer, HF__ZK_WAIT);
 }
@@ -86,7 +86,7 @@ static void z14_z25_foreign_children_are_ignored(void **state)
     ruled r = RULE(U1 "lock-0000000005", "0000", "-x", "foo", "0000000001", "lock-1", "a-b-c", "locks",
                    U1 "lock-0000000005", "lock-00000000001", "", "\xff");
 
-    assert_int_equal(r.answer, HF__ZK_IN);
+    assert_int_equal(r.answer, HF__ZK_HOLDS);
 }
 
 static void readers_wait_for_the_first_writer_and_writers_for_the_one_before(void **state)
@@ -96,13 +96,13 @@ static void readers_wait_for_the_first_writer_and_writers_for_the_one_before(voi
                                U2 "__WRIT__0000000004", U1 "__READ__0000000005"};
     ruled             r = rule(&curator, all, 5, all[1]);
 
-    assert_int_equal(r.answer, HF__ZK_IN);
+    assert_int_equal(r.answer, HF__ZK_HOLDS);
     r = rule(&curator, all, 5, all[2]);
     assert_int_equal(r.answer, HF__ZK_WAIT);
-    assert_string_equal(r.whom, all[1]);
+    assert_string_equal(r.blocker, all[1]);
     assert_int_equal(r.place, 1);
     r = rule(&curator, all, 5, all[4]);
-    assert_string_equal(r.whom, all[2]);
+    assert_string_equal(r.blocker, all[2]);
     assert_int_equal(r.place, 3);
 }
 
@@ -113,10 +113,11 @@ static void z7_a_turned_reader_stands_where_its_writer_stood(void **state)
     ruled r = RULE(U2 "__WRIT__0000000004", U1 "__WRIT__0000000003", U1 "__READ__0000000003", U2 "__WRIT__0000000004");
 
     assert_int_equal(r.answer, HF__ZK_WAIT);
-    assert_string_equal(r.whom, U1 "__READ__0000000003"); /* the one that stays */
+    assert_string_equal(r.blocker, U1 "__READ__0000000003"); /* the one that stays */
     r = RULE(U2 "__WRIT__0000000004", U1 "__READ__0000000003", U2 "__WRIT__0000000004");
     assert_int_equal(r.answer, HF__ZK_WAIT);
-    assert_int_equal(RULE(U1 "__READ__0000000003", U1 "__READ__0000000003", U2 "__WRIT__0000000004").answer, HF__ZK_IN);
+    assert_int_equal(RULE(U1 "__READ__0000000003", U1 "__READ__0000000003", U2 "__WRIT__0000000004").answer,
+                     HF__ZK_HOLDS);
 }
 
 static void mutexes_beside_readers_conflict_for_who_came_later(void **state)
@@ -125,8 +126,8 @@ static void mutexes_beside_readers_conflict_for_who_came_later(void **state)
     ruled r = RULE(U2 "__READ__0000000004", U1 "lock-0000000003", U2 "__READ__0000000004");
 
     assert_int_equal(r.answer, HF__ZK_CONFLICT);
-    assert_string_equal(r.whom, U1 "lock-0000000003");
-    assert_int_equal(RULE(U1 "lock-0000000003", U1 "lock-0000000003", U2 "__READ__0000000004").answer, HF__ZK_IN);
+    assert_string_equal(r.blocker, U1 "lock-0000000003");
+    assert_int_equal(RULE(U1 "lock-0000000003", U1 "lock-0000000003", U2 "__READ__0000000004").answer, HF__ZK_HOLDS);
 }
 
 /* Z19: near the end of 31 bits, and beyond it, nothing is granted. */
@@ -138,7 +139,7 @@ static void z19_numbers_that_are_used_up_are_refused(void **state)
 
     for (size_t i = 0; i < 4; i++)
         assert_int_equal(RULE(U1 "lock-0000000003", U1 "lock-0000000003", bad[i]).answer, HF__ZK_EXHAUSTED);
-    assert_int_equal(RULE(U1 "lock-1999999999", U1 "lock-1999999999").answer, HF__ZK_IN);
+    assert_int_equal(RULE(U1 "lock-1999999999", U1 "lock-1999999999").answer, HF__ZK_HOLDS);
 }
 
 /* Z8: an empty list is a node that is missing. */
@@ -168,13 +169,13 @@ static void the_names_of_other_libraries(void **state)
     };
 
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
-        hf__zk_member m = {.role = 77};
-        assert_int_equal(hf__zk_parse(&curator, cases[i].name, &m), cases[i].curator != HF__ZK_OTHER);
+        hf__zk_contender m = {.role = 77};
+        assert_int_equal(hf__zk_contender_parse(&curator, cases[i].name, &m), cases[i].curator != HF__ZK_OTHER);
         if (cases[i].curator != HF__ZK_OTHER) {
             assert_int_equal(m.role, cases[i].curator);
             assert_int_equal(m.number, cases[i].number);
         }
-        assert_int_equal(hf__zk_parse(&kazoo, cases[i].name, &m), cases[i].kazoo != HF__ZK_OTHER);
+        assert_int_equal(hf__zk_contender_parse(&kazoo, cases[i].name, &m), cases[i].kazoo != HF__ZK_OTHER);
         if (cases[i].kazoo != HF__ZK_OTHER)
             assert_int_equal(m.role, cases[i].kazoo);
     }
@@ -187,11 +188,11 @@ static void observed_marks_are_waited_for(void **state)
     const char *const names[] = {"0123__lock__0000000001", "x-0000000002", U1 "__WRIT__0000000003"};
 
     assert_int_equal(rule(&rules, names, 3, names[2]).answer, HF__ZK_WAIT);
-    assert_int_equal(rule(&curator, names, 3, names[2]).answer, HF__ZK_IN);
+    assert_int_equal(rule(&curator, names, 3, names[2]).answer, HF__ZK_HOLDS);
     const char *const mutex[] = {"0123__lock__0000000001", U1 "lock-0000000003"};
     ruled             r = rule(&rules, mutex, 2, mutex[1]);
     assert_int_equal(r.answer, HF__ZK_WAIT);
-    assert_string_equal(r.whom, mutex[0]);
+    assert_string_equal(r.blocker, mutex[0]);
     const char *const reader[] = {"0123__lock__0000000001", U1 "__READ__0000000003"};
     assert_int_equal(rule(&rules, reader, 2, reader[1]).answer, HF__ZK_WAIT);
 }
@@ -208,14 +209,14 @@ typedef struct crowd {
 
 static void make_crowd(crowd *c, bool rw)
 {
-    static const char *const marks[] = {"lock-", "__READ__", "__WRIT__"};
+    static const char *const markers[] = {"lock-", "__READ__", "__WRIT__"};
     unsigned                 number = below(1000);
 
     c->count = 1 + below(MOST - 1);
     for (size_t i = 0; i < c->count; i++) {
         number += 1 + below(3);
         snprintf(c->text[i], sizeof c->text[i], "_c_%08x-0000-4000-8000-%012x-%s%010u", below(1U << 30),
-                 below(1U << 30), rw ? marks[1 + below(2)] : marks[0], number);
+                 below(1U << 30), rw ? markers[1 + below(2)] : markers[0], number);
         c->names[i] = c->text[i];
     }
     for (size_t i = c->count - 1; i > 0; i--) { /* the server's order is none */
@@ -248,19 +249,19 @@ static void properties_of_random_lists(void **state)
         make_crowd(&c, round % 3 != 0);
         for (size_t i = 0; i < c.count; i++) {
             ruled r = rule(&curator, c.names, c.count, c.names[i]);
-            if (r.answer == HF__ZK_IN) {
+            if (r.answer == HF__ZK_HOLDS) {
                 *(reads(c.names[i]) ? &readers : &writers) += 1;
                 continue;
             }
             assert_int_equal(r.answer, HF__ZK_WAIT);
-            assert_true(number_of(r.whom) < number_of(c.names[i]));
+            assert_true(number_of(r.blocker) < number_of(c.names[i]));
             assert_true(r.place >= 1 && r.place < (int64_t)c.count);
-            assert_true(!reads(c.names[i]) || !reads(r.whom));
+            assert_true(!reads(c.names[i]) || !reads(r.blocker));
             for (size_t k = 0; k < c.count; k++) {
                 bool between =
-                    number_of(c.names[k]) > number_of(r.whom) && number_of(c.names[k]) < number_of(c.names[i]);
+                    number_of(c.names[k]) > number_of(r.blocker) && number_of(c.names[k]) < number_of(c.names[i]);
                 assert_false(between && !reads(c.names[i]));
-                if (!reads(c.names[i]) && strcmp(c.names[k], r.whom) == 0)
+                if (!reads(c.names[i]) && strcmp(c.names[k], r.blocker) == 0)
                     assert_int_equal(++watched[k], 1);
             }
         }
@@ -277,14 +278,14 @@ static void who_is_in_stays_in(void **state)
     for (int round = 0; round < 3000; round++) {
         make_crowd(&c, round % 2 == 0);
         const char *mine = c.names[below((unsigned)c.count)];
-        if (rule(&curator, c.names, c.count, mine).answer != HF__ZK_IN)
+        if (rule(&curator, c.names, c.count, mine).answer != HF__ZK_HOLDS)
             continue;
         while (c.count > 1) {
             size_t gone = below((unsigned)c.count);
             if (c.names[gone] == mine)
                 continue;
             c.names[gone] = c.names[--c.count];
-            assert_int_equal(rule(&curator, c.names, c.count, mine).answer, HF__ZK_IN);
+            assert_int_equal(rule(&curator, c.names, c.count, mine).answer, HF__ZK_HOLDS);
         }
     }
 }
@@ -340,9 +341,9 @@ static void folders_that_are_no_paths(void **state)
                                       "/a/../b", "/a\nb", "/a\x7f", "/\xff", "/\xf0\x9f\x94\x92"};
 
     for (size_t i = 0; i < sizeof good / sizeof good[0]; i++)
-        assert_true(hf__zk_is_legal(good[i]));
+        assert_true(hf__zk_path_is_valid(good[i]));
     for (size_t i = 0; i < sizeof bad / sizeof bad[0]; i++)
-        assert_false(hf__zk_is_legal(bad[i]));
+        assert_false(hf__zk_path_is_valid(bad[i]));
 }
 
 /* Each name has one path, and the path leads back; no path has what the server refuses. */
@@ -429,16 +430,16 @@ static void permits_without_numbers(void **state)
                                           "0123456789abcdef0123456789abcdef-1x",
                                           "0123456789ABCDEF0123456789abcdef",
                                           "0123456789abcdef0123456789abcdef__lock__0000000001"};
-    char                    *guard = hf__zk_guard_dir("/a/pool");
+    char                    *guard = hf__zk_kazoo_queue_dir("/a/pool");
 
     for (size_t i = 0; i < sizeof are / sizeof are[0]; i++)
-        assert_true(hf__zk_is_bare_permit(are[i]));
+        assert_true(hf__zk_is_kazoo_permit(are[i]));
     for (size_t i = 0; i < sizeof are_not / sizeof are_not[0]; i++)
-        assert_false(hf__zk_is_bare_permit(are_not[i]));
+        assert_false(hf__zk_is_kazoo_permit(are_not[i]));
     assert_string_equal(guard, "/a/pool-__lock__");
-    assert_int_equal(hf__zk_guarded_len(guard), strlen("/a/pool"));
-    assert_int_equal(hf__zk_guarded_len("/a/pool"), 0);
-    assert_int_equal(hf__zk_guarded_len("/a/-__lock__"), 0);
+    assert_int_equal(hf__zk_kazoo_semaphore_len(guard), strlen("/a/pool"));
+    assert_int_equal(hf__zk_kazoo_semaphore_len("/a/pool"), 0);
+    assert_int_equal(hf__zk_kazoo_semaphore_len("/a/-__lock__"), 0);
     free(guard);
 }
 
@@ -462,20 +463,20 @@ static void any_bytes_are_read_without_harm(void **state)
 static void ids_of_names(void **state)
 {
     (void)state;
-    hf_id         id, back;
-    char          prefix[HF__ZK_PREFIX_SIZE], name[100];
-    hf__zk_member member;
+    hf_id            id, back;
+    char             prefix[HF__ZK_PREFIX_SIZE], name[100];
+    hf__zk_contender contender;
 
     for (int layout = HF__ZK_CURATOR; layout <= HF__ZK_KAZOO; layout++) {
         assert_true(hf__id_random(&id));
         hf__zk_prefix(layout, &id, prefix);
-        snprintf(name, sizeof name, "%s%s0000000007", prefix, hf__zk_mark(layout, HF__ZK_WRITER));
-        assert_true(hf__zk_parse(layout == HF__ZK_CURATOR ? &curator : &kazoo, name, &member));
-        hf__zk_member_id(&member, &back);
+        snprintf(name, sizeof name, "%s%s0000000007", prefix, hf__zk_marker(layout, HF__ZK_WRITER));
+        assert_true(hf__zk_contender_parse(layout == HF__ZK_CURATOR ? &curator : &kazoo, name, &contender));
+        hf__zk_contender_id(&contender, &back);
         assert_true(hf__id_equal(&id, &back));
     }
-    assert_true(hf__zk_parse(&curator, "odd-lock-0000000007", &member));
-    hf__zk_member_id(&member, &back);
+    assert_true(hf__zk_contender_parse(&curator, "odd-lock-0000000007", &contender));
+    hf__zk_contender_id(&contender, &back);
     assert_int_equal(back.bytes[15], 7);
 }
 
