@@ -132,7 +132,7 @@ static void check_own_name(const hf__zk_rules *rules, const uint8_t *data, size_
 
 /* ---- Data of nodes ---------------------------------------------------------------------------------------------- */
 
-static void check_note(const hf__zk_note *note)
+static void check_note(const hf__zk_node_data *note)
 {
     NEED(memchr(note->holder.host, '\0', sizeof note->holder.host) != NULL);
     NEED(memchr(note->holder.program, '\0', sizeof note->holder.program) != NULL);
@@ -144,9 +144,9 @@ static void check_note(const hf__zk_note *note)
 
 static void check_data(const uint8_t *data, size_t size)
 {
-    hf__zk_note note;
+    hf__zk_node_data note;
 
-    hf__zk_note_read((const char *)data, size, &note);
+    hf__zk_node_data_read((const char *)data, size, &note);
     check_note(&note);
     NEED(hf__zk_limit_read((const char *)data, size) >= -1);
     NEED(size > 0 || hf__zk_limit_read((const char *)data, size) == 0);
@@ -155,13 +155,13 @@ static void check_data(const uint8_t *data, size_t size)
 /* Of what a client wrote nothing is lost, as far as there is room for it. */
 static void check_own_note(const uint8_t *data, size_t size)
 {
-    char         text[HF__ZK_NOTE_MAX], words[96] = "";
+    char         text[HF__ZK_NODE_DATA_MAX], words[96] = "";
     hf_store_env env = {.host = "host", .program = "program", .note = "", .pid = INT_MAX};
     hf_claim     claim = {.note = words, .lease_ms = HF_LEASE_MAX_MS, .limit = HF_LIMIT_MAX, .weight = HF_LIMIT_MAX};
-    hf__zk_note  note;
+    hf__zk_node_data note;
 
     memcpy(words, data, size < sizeof words - 1 ? size : sizeof words - 1);
-    hf__zk_note_read(text, hf__zk_note_write(&env, &claim, text), &note);
+    hf__zk_node_data_read(text, hf__zk_node_data_write(&env, &claim, text), &note);
     check_note(&note);
     NEED(strcmp(note.holder.host, "host") == 0 && strcmp(note.holder.program, "program") == 0);
     NEED(strcmp(note.holder.note, words) == 0);

@@ -48,9 +48,9 @@ bool hf__zk_attempt_begin(hf__zk_op *op)
         return false;
     }
     claim = current_claim(op);
-    if (op->note == NULL)
-        op->note = malloc(HF__ZK_NOTE_MAX);
-    if (claim == NULL || op->note == NULL) {
+    if (op->node_data == NULL)
+        op->node_data = malloc(HF__ZK_NODE_DATA_MAX);
+    if (claim == NULL || op->node_data == NULL) {
         hf__zk_op_fail(op, HF_EEXHAUSTED, "out of memory for a claim");
         return false;
     }
@@ -63,7 +63,7 @@ bool hf__zk_attempt_begin(hf__zk_op *op)
         hf__zk_refuse(op, 0);
         return false;
     }
-    op->note_len = hf__zk_note_write(op->zk->base.env, &op->wish, op->note);
+    op->node_data_len = hf__zk_node_data_write(op->zk->base.env, &op->wish, op->node_data);
     hf__zk_claim_enter_session(op->zk, claim);
     hf__zk_claim_extend(op->zk, claim, op->wish.lease_ms);
     claim->pending = false;
@@ -209,7 +209,7 @@ static void withdrawn(hf__zk_op *op)
     }
     for (size_t i = 0; i < op->count; i++)
         if (op->calls[i].data != NULL)
-            hf__zk_note_read(op->calls[i].data, op->calls[i].data_len, &op->seen);
+            hf__zk_node_data_read(op->calls[i].data, op->calls[i].data_len, &op->seen);
     if (rc != ZOK) /* the server may have refused the delete */
         hf__zk_cleanup(op->zk, op->claim);
     else
@@ -365,7 +365,7 @@ static void waits(hf__zk_op *op)
         return;
     }
     seen = op->count > 1 && op->calls[1].rc == ZOK ? &op->calls[1] : &op->calls[0];
-    hf__zk_note_read(seen->data, seen->data_len, &op->seen);
+    hf__zk_node_data_read(seen->data, seen->data_len, &op->seen);
     if (seen->rc == ZOK && op->seen.holder.since_ms == 0)
         op->seen.holder.since_ms = seen->stat.ctime;
     hf__zk_refuse(op, op->place);

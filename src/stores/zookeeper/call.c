@@ -179,8 +179,8 @@ static hf__zk_call *create_own(hf__zk_op *op, const char *dir, const char *child
     if (!is_open(call))
         rc = ZCLOSING;
     else if (path != NULL)
-        rc = hf__zk_c.zoo_acreate2(op->zk->handle, path, op->note, (int)op->note_len, acl_of(op->zk), mode, on_created,
-                                   call);
+        rc = hf__zk_c.zoo_acreate2(op->zk->handle, path, op->node_data, (int)op->node_data_len, acl_of(op->zk), mode,
+                                   on_created, call);
     free(path);
     return sent(call, rc);
 }

@@ -10,15 +10,15 @@
 
 static hf__zk_step kept;
 
-static bool write_note(hf__zk_op *op)
+static bool format_kept_data(hf__zk_op *op)
 {
     hf_claim claim = *op->request->claim;
 
-    op->note = op->note != NULL ? op->note : malloc(HF__ZK_NOTE_MAX);
-    if (op->note == NULL)
+    op->node_data = op->node_data != NULL ? op->node_data : malloc(HF__ZK_NODE_DATA_MAX);
+    if (op->node_data == NULL)
         return false;
     claim.lease_ms = op->request->keep_ms;
-    op->note_len = hf__zk_note_write(op->zk->base.env, &claim, op->note);
+    op->node_data_len = hf__zk_node_data_write(op->zk->base.env, &claim, op->node_data);
     return true;
 }
 
@@ -26,7 +26,7 @@ void hf__zk_keep(hf__zk_op *op)
 {
     hf__zk_claim *claim = op->claim;
 
-    if (!write_note(op)) {
+    if (!format_kept_data(op)) {
         hf__zk_op_fail(op, HF_EEXHAUSTED, "out of memory for a node");
         return;
     }
@@ -35,9 +35,9 @@ void hf__zk_keep(hf__zk_op *op)
     if (!hf__zk_batch(op, claim->permit_count > 0 ? claim->permit_count : 1, kept))
         return;
     if (claim->permit_count == 0)
-        hf__zk_set(op, claim->node, op->note, op->note_len, -1);
+        hf__zk_set(op, claim->node, op->node_data, op->node_data_len, -1);
     for (size_t i = 0; i < claim->permit_count; i++)
-        hf__zk_set(op, claim->permits[i], op->note, op->note_len, -1);
+        hf__zk_set(op, claim->permits[i], op->node_data, op->node_data_len, -1);
     hf__zk_batch_sent(op);
 }
 

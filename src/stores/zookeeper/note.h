@@ -11,16 +11,16 @@
 
 #include <holdfast/store.h>
 
-typedef struct hf__zk_note {
+typedef struct hf__zk_node_data {
     hf_holder holder;
     int64_t   lease_ms; /* 0: unknown */
     int64_t   limit, weight;
-} hf__zk_note;
+} hf__zk_node_data;
 
-#define HF__ZK_NOTE_MAX 2048
+#define HF__ZK_NODE_DATA_MAX 2048
 
 /* Formats the data for a claim's node and returns its length. */
-size_t hf__zk_note_write(const hf_store_env *env, const hf_claim *claim, char text[HF__ZK_NOTE_MAX]);
+size_t hf__zk_node_data_write(const hf_store_env *env, const hf_claim *claim, char text[HF__ZK_NODE_DATA_MAX]);
 
 /* Parses the limit that Kazoo stores in a semaphore's folder. Returns 0 for empty data, and -1 for data that is not
  * a limit. */
@@ -28,6 +28,6 @@ int64_t hf__zk_limit_read(const char *text, size_t len);
 
 /* Also accepts other libraries' data. Clamps numbers: none is negative, and lease, limit and weight do not exceed
  * the maximum for a lock. */
-void hf__zk_note_read(const char *text, size_t len, hf__zk_note *note);
+void hf__zk_node_data_read(const char *text, size_t len, hf__zk_node_data *note);
 
 #endif

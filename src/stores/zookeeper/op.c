@@ -142,7 +142,7 @@ static void op_free(hf__zk_op *op)
         hf__zk_claim_unref(op->claim);
     if (op->free_state != NULL)
         op->free_state(op->state);
-    free(op->note);
+    free(op->node_data);
     free(op->completion);
     free(op);
 }

@@ -254,7 +254,7 @@ static bool differs(hf__zk_op *op)
 
 static void read_seen(hf__zk_op *op, const hf__zk_call *call)
 {
-    hf__zk_note_read(call->data, call->data_len, &op->seen);
+    hf__zk_node_data_read(call->data, call->data_len, &op->seen);
     if (call->rc == ZOK && op->seen.holder.since_ms == 0)
         op->seen.holder.since_ms = call->stat.ctime;
 }
@@ -283,7 +283,7 @@ static void waits(hf__zk_op *op)
     const hf__zk_call *blocker = &op->calls[0];
     int                rc = hf__zk_batch_rc(op);
     bool               first = op->place == 0, head_in;
-    hf__zk_note        head = {.weight = 1};
+    hf__zk_node_data   head = {.weight = 1};
 
     if (rc != ZOK) {
         hf__zk_op_fail_rc(op, rc);
@@ -298,7 +298,7 @@ static void waits(hf__zk_op *op)
     if (op->count > 1)
         read_seen(op, &op->calls[1]);
     if (!first)
-        hf__zk_note_read(op->calls[op->count - 1].data, op->calls[op->count - 1].data_len, &head);
+        hf__zk_node_data_read(op->calls[op->count - 1].data, op->calls[op->count - 1].data_len, &head);
     if (differs(op))
         return;
     head_in = !first && head.weight > 0 && fits(op, head.weight);

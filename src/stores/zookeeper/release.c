@@ -245,15 +245,15 @@ static void create_reader(hf__zk_op *op)
 {
     hf_claim as_reader = *op->request->claim;
 
-    op->note = op->note != NULL ? op->note : malloc(HF__ZK_NOTE_MAX);
-    if (op->note == NULL) {
+    op->node_data = op->node_data != NULL ? op->node_data : malloc(HF__ZK_NODE_DATA_MAX);
+    if (op->node_data == NULL) {
         hf__zk_op_fail(op, HF_EEXHAUSTED, "out of memory for a node");
         return;
     }
-    op->note_len = hf__zk_note_write(op->zk->base.env, &as_reader, op->note);
+    op->node_data_len = hf__zk_node_data_write(op->zk->base.env, &as_reader, op->node_data);
     if (!hf__zk_batch(op, 1, on_reader_created))
         return;
-    hf__zk_create(op, op->state, op->note, op->note_len, HF__ZK_EPHEMERAL_NODE);
+    hf__zk_create(op, op->state, op->node_data, op->node_data_len, HF__ZK_EPHEMERAL_NODE);
     hf__zk_batch_sent(op);
 }
 

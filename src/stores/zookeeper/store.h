@@ -308,15 +308,15 @@ struct hf__zk_op {
     void              *state; /* private to the operation; freed with it */
     void (*free_state)(void *state);
     /* For attempts. */
-    hf_claim    wish;
-    char       *note;
-    size_t      note_len;
+    hf_claim         wish;
+    char            *node_data;
+    size_t           node_data_len;
     /* The result to report once the node is removed. */
-    int64_t     place;
-    size_t      used; /* permits in use */
-    int         status, answer;
-    hf_error    err;
-    hf__zk_note seen;
+    int64_t          place;
+    size_t           used; /* permits in use */
+    int              status, answer;
+    hf_error         err;
+    hf__zk_node_data seen;
 };
 
 /* Returns NULL when out of memory. `request` is NULL for an internal operation. */

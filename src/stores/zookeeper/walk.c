@@ -298,10 +298,10 @@ static void fill(hf__zk *zk, hf__zk_entry *e, const hf__zk_found *found)
     e->entry.mode = found->role == HF__ZK_PERMIT   ? HF_MODE_COUNTED
                     : found->role == HF__ZK_READER ? HF_MODE_SHARED
                                                    : HF_MODE_EXCLUSIVE;
-    e->entry.weight = found->queued && found->note.weight > 0 ? found->note.weight : 1;
-    e->entry.limit = found->note.limit;
+    e->entry.weight = found->queued && found->data.weight > 0 ? found->data.weight : 1;
+    e->entry.limit = found->data.limit;
     e->entry.fence = found->czxid;
-    e->entry.holder = found->note.holder;
+    e->entry.holder = found->data.holder;
     if (own != NULL) /* the node's data dates from its creation */
         e->entry.holder.left_ms = hf__zk_claim_left_ms(own);
     hf__id_hex(&found->id, e->entry.claim);
@@ -396,9 +396,9 @@ static void fetched(hf__zk_op *op)
             found->there = call->rc == ZOK && call->stat.ephemeralOwner != 0;
             found->number = call->stat.czxid;
         }
-        hf__zk_note_read(call->data, call->data_len, &found->note);
-        if (found->note.holder.since_ms == 0)
-            found->note.holder.since_ms = call->stat.ctime;
+        hf__zk_node_data_read(call->data, call->data_len, &found->data);
+        if (found->data.holder.since_ms == 0)
+            found->data.holder.since_ms = call->stat.ctime;
     }
     walk->fetched += walk->asked;
     if (walk->fetched < walk->found_count) {

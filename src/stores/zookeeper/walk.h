@@ -10,17 +10,17 @@
 
 /* A contender's node. */
 typedef struct hf__zk_found {
-    char       *path; /* full path */
-    const char *child;
-    char       *dir; /* the lock's folder */
-    int         role;
-    bool        queued; /* semaphore: a queue node, not a permit */
-    bool        bare;   /* named like a Kazoo permit; may also be a folder */
-    int64_t     number, czxid;
-    hf_id       id;
-    hf__zk_note note;
-    bool        there; /* it still existed when its data was fetched */
-    bool        meant; /* break has added it to the batch */
+    char            *path; /* full path */
+    const char      *child;
+    char            *dir; /* the lock's folder */
+    int              role;
+    bool             queued; /* semaphore: a queue node, not a permit */
+    bool             bare;   /* named like a Kazoo permit; may also be a folder */
+    int64_t          number, czxid;
+    hf_id            id;
+    hf__zk_node_data data;
+    bool             there; /* it still existed when its data was fetched */
+    bool             meant; /* break has added it to the batch */
 } hf__zk_found;
 
 typedef struct hf__zk_entry {

@@ -373,13 +373,13 @@ static void properties_of_random_names(void **state)
 static void what_a_node_says_comes_back(void **state)
 {
     (void)state;
-    hf_store_env env = {.host = "h\n%\x01", .program = "p=q", .note = "the client's", .pid = 77};
-    hf_claim     claim = {.note = "two\nlines", .lease_ms = 30000, .limit = 3, .weight = 2};
-    char         text[HF__ZK_NOTE_MAX];
-    hf__zk_note  note;
-    size_t       len = hf__zk_note_write(&env, &claim, text);
+    hf_store_env     env = {.host = "h\n%\x01", .program = "p=q", .note = "the client's", .pid = 77};
+    hf_claim         claim = {.note = "two\nlines", .lease_ms = 30000, .limit = 3, .weight = 2};
+    char             text[HF__ZK_NODE_DATA_MAX];
+    hf__zk_node_data note;
+    size_t           len = hf__zk_node_data_write(&env, &claim, text);
 
-    hf__zk_note_read(text, len, &note);
+    hf__zk_node_data_read(text, len, &note);
     assert_string_equal(note.holder.host, env.host);
     assert_string_equal(note.holder.program, "p=q");
     assert_string_equal(note.holder.note, "two\nlines");
@@ -387,10 +387,10 @@ static void what_a_node_says_comes_back(void **state)
     assert_int_equal(note.limit, 3);
     assert_int_equal(note.weight, 2);
     assert_in_range(note.holder.left_ms, 29000, 30000);
-    hf__zk_note_read("127.0.0.1", 9, &note); /* Curator's */
+    hf__zk_node_data_read("127.0.0.1", 9, &note); /* Curator's */
     assert_string_equal(note.holder.host, "127.0.0.1");
     assert_int_equal(note.lease_ms, 0);
-    hf__zk_note_read(NULL, 0, &note);
+    hf__zk_node_data_read(NULL, 0, &note);
     assert_string_equal(note.holder.host, "");
 }
 
@@ -446,8 +446,8 @@ static void permits_without_numbers(void **state)
 static void any_bytes_are_read_without_harm(void **state)
 {
     (void)state;
-    char        text[300];
-    hf__zk_note note;
+    char             text[300];
+    hf__zk_node_data note;
 
     for (int round = 0; round < 20000; round++) {
         size_t len = below(sizeof text);
@@ -455,7 +455,7 @@ static void any_bytes_are_read_without_harm(void **state)
             text[i] = (char)below(256);
         if (round % 2 == 0 && len > 60)
             memcpy(text, "holdfast 1\npid=99999999999999999999999999999\nhost=%", 50);
-        hf__zk_note_read(text, len, &note);
+        hf__zk_node_data_read(text, len, &note);
         assert_non_null(memchr(note.holder.host, '\0', sizeof note.holder.host));
     }
 }
