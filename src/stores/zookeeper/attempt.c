@@ -136,7 +136,7 @@ void hf__zk_grant(hf__zk_op *op)
 {
     hf__zk_claim *claim = op->claim;
     hf_verdict   *verdict = &op->request->verdict;
-    int64_t       validity_ms = hf__zk_session_validity_ms(op->zk, op->led_us);
+    int64_t       validity_ms = hf__zk_session_validity_ms(op->zk, op->leader_sent_us);
 
     if (!claim->held) {
         hf__zk_watch_leave(claim);

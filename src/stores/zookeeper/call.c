@@ -34,11 +34,11 @@ static hf__zk_call *add(hf__zk_op *op)
 }
 
 /* Adds a call that goes through the leader. */
-static hf__zk_call *add_led(hf__zk_op *op)
+static hf__zk_call *add_via_leader(hf__zk_op *op)
 {
     hf__zk_call *call = add(op);
 
-    call->led = true;
+    call->via_leader = true;
     return call;
 }
 
@@ -159,7 +159,7 @@ static struct ACL_vector *acl_of(const hf__zk *zk)
 
 hf__zk_call *hf__zk_create(hf__zk_op *op, const char *path, const char *data, size_t len, int mode)
 {
-    hf__zk_call *call = add_led(op);
+    hf__zk_call *call = add_via_leader(op);
 
     return sent(call, !is_open(call) ? ZCLOSING
                                      : hf__zk_c.zoo_acreate2(op->zk->handle, path, data != NULL ? data : "", (int)len,
@@ -169,7 +169,7 @@ hf__zk_call *hf__zk_create(hf__zk_op *op, const char *path, const char *data, si
 /* Creates a node of the operation's claim, with op->node_data. */
 static hf__zk_call *create_own(hf__zk_op *op, const char *dir, const char *child, int mode)
 {
-    hf__zk_call *call = add_led(op);
+    hf__zk_call *call = add_via_leader(op);
     char        *path = hf__zk_join(dir, child);
     int          rc = ZSYSTEMERROR;
 
@@ -207,7 +207,7 @@ hf__zk_call *hf__zk_create_permit(hf__zk_op *op, int64_t index)
 
 hf__zk_call *hf__zk_delete(hf__zk_op *op, const char *path)
 {
-    hf__zk_call *call = add_led(op);
+    hf__zk_call *call = add_via_leader(op);
 
     return sent(call, !is_open(call) ? ZCLOSING : hf__zk_c.zoo_adelete(op->zk->handle, path, -1, on_void, call));
 }
@@ -239,7 +239,7 @@ hf__zk_call *hf__zk_get(hf__zk_op *op, const char *path, hf__zk_watch *watch)
 
 hf__zk_call *hf__zk_set(hf__zk_op *op, const char *path, const char *data, size_t len, int version)
 {
-    hf__zk_call *call = add_led(op);
+    hf__zk_call *call = add_via_leader(op);
 
     return sent(call, !is_open(call) ? ZCLOSING
                                      : hf__zk_c.zoo_aset(op->zk->handle, path, data, (int)len, version, on_stat, call));
@@ -260,7 +260,7 @@ hf__zk_call *hf__zk_children(hf__zk_op *op, const char *path, hf__zk_watch *watc
 
 hf__zk_call *hf__zk_sync(hf__zk_op *op, const char *path)
 {
-    hf__zk_call *call = add_led(op);
+    hf__zk_call *call = add_via_leader(op);
 
     return sent(call, !is_open(call) ? ZCLOSING : hf__zk_c.zoo_async(op->zk->handle, path, on_string, call));
 }
@@ -269,7 +269,7 @@ hf__zk_call *hf__zk_sync(hf__zk_op *op, const char *path)
 void hf__zk_create_folder(hf__zk_op *op, const char *path, const char *data)
 {
     int          mode = op->zk->config.rules.layout == HF__ZK_KAZOO ? HF__ZK_LASTING_NODE : HF__ZK_CONTAINER_NODE;
-    hf__zk_call *call = add_led(op);
+    hf__zk_call *call = add_via_leader(op);
 
     call->optional = true;
     sent(call, !is_open(call) ? ZCLOSING

@@ -132,7 +132,7 @@ void hf__zk_check_tell(hf__zk_op *op, const hf_request *request)
     if (op->zk->config.digest == NULL &&
         !tell(request, 1, "access", "no user and password: nodes are open to everybody who can reach the servers"))
         return;
-    if (!hf__zk_c.is_led)
+    if (!hf__zk_c.is_interposed)
         tell(
             request, 1, "descriptors",
             "the client library is not a shared one, so its sockets cannot be kept from programs that this one starts");

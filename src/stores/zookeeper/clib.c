@@ -45,7 +45,7 @@ static void load(void)
             return;
         memcpy((char *)&hf__zk_c + functions[i].offset, &function, sizeof function);
     }
-    hf__zk_c.is_led = hf__zk_libcalls_lead(library);
+    hf__zk_c.is_interposed = hf__zk_interpose(library);
     is_loaded = true;
 }
 

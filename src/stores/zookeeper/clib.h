@@ -41,7 +41,7 @@ typedef struct hf__zk_clib {
     HF__ZK_FUNCTION(zoo_aget_children);
     HF__ZK_FUNCTION(zoo_awget_children);
     HF__ZK_FUNCTION(zoo_async);
-    bool is_led; /* all calls listed in interpose.h are redirected */
+    bool is_interposed; /* all calls listed in interpose.h are redirected */
 } hf__zk_clib;
 
 /* Filled by the first hf__zk_clib_load() of the process. */

@@ -21,7 +21,7 @@
 /* A caller that waits for a reply. Lives on that caller's stack. */
 struct hf__zk_driver {
     bool           finished; /* the request is complete, or its results are ready */
-    bool           follows;
+    bool           has_waited;
     pthread_cond_t wake;
     hf__zk_driver *prev, *next;
 };
@@ -36,7 +36,7 @@ void hf__zk_io_finish(hf__zk_driver *driver);
 void hf__zk_io_expect(hf__zk *zk);
 
 /* The timer thread's share of the I/O. Returns the time at which to call it again. */
-int64_t hf__zk_io_pump(hf__zk *zk);
+int64_t hf__zk_io_background_step(hf__zk *zk);
 
 /* Takes the handle away from the I/O threads and returns it, or NULL if there is none. Sets *fd to a duplicate of
  * its socket, or to -1. Pass that to hf__zk_io_drain() after closing the handle. */
@@ -45,7 +45,7 @@ zhandle_t *hf__zk_io_take_handle(hf__zk *zk, int *fd);
 /* Reads until the server closes the connection, then closes fd. Closing a socket with unread data resets the
  * connection. The server may then discard the close-session request, and keep the session's nodes until it times
  * out. */
-void hf__zk_io_hear_out(int fd, int64_t until_us);
+void hf__zk_io_drain(int fd, int64_t until_us);
 
 /* Waits until all threads have left hf__zk_io_drive(). */
 void hf__zk_io_await_drivers(hf__zk *zk);

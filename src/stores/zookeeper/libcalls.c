@@ -16,7 +16,7 @@
 
 typedef struct table {
     const char *relocations; /* ElfW(Rela)s or ElfW(Rel)s */
-    size_t      size, each;
+    size_t      size, entry_size;
 } table;
 
 typedef struct library {
@@ -24,15 +24,15 @@ typedef struct library {
     const ElfW(Sym) * symbols;
     const char *strings;
     table       calls, addresses;
-    ElfW(Addr) sealed_from, sealed_to; /* made read-only by the loader */
-    unsigned led;                      /* libc calls redirected */
+    ElfW(Addr) relro_start, relro_end; /* made read-only by the loader */
+    unsigned redirected;               /* libc calls redirected */
     bool     failed;
 } library;
 
-#define FORK_WAITS_MS 2000 /* for a name lookup in progress */
+#define FORK_TIMEOUT_MS 2000 /* for a name lookup in progress */
 
-static hf__fair_mutex resolving = {.mutex = PTHREAD_MUTEX_INITIALIZER}; /* held by lookups and by fork() */
-static bool           fork_has_it, child_must_not;
+static hf__fair_mutex resolver_mutex = {.mutex = PTHREAD_MUTEX_INITIALIZER}; /* held by lookups and by fork() */
+static bool           locked_for_fork, resolver_unsafe;
 
 static int socket_cloexec(int domain, int type, int protocol)
 {
@@ -40,7 +40,7 @@ static int socket_cloexec(int domain, int type, int protocol)
 }
 
 /* The C client sends a request's 4-byte length separately, and the body right after it. */
-static ssize_t send_together(int fd, const void *data, size_t len, int flags)
+static ssize_t send_coalesced(int fd, const void *data, size_t len, int flags)
 {
     return send(fd, data, len, flags | MSG_NOSIGNAL | (len == 4 ? MSG_MORE : 0));
 }
@@ -50,27 +50,27 @@ int hf__zk_resolve(const char *node, const char *service, const struct addrinfo 
 {
     int result;
 
-    hf__fair_mutex_lock(&resolving, HF_NEVER_US);
-    result = child_must_not ? EAI_AGAIN : getaddrinfo(node, service, hints, res);
-    hf__fair_mutex_unlock(&resolving);
+    hf__fair_mutex_lock(&resolver_mutex, HF_NEVER_US);
+    result = resolver_unsafe ? EAI_AGAIN : getaddrinfo(node, service, hints, res);
+    hf__fair_mutex_unlock(&resolver_mutex);
     return result;
 }
 
 static void before_fork(void)
 {
-    fork_has_it = hf__fair_mutex_lock(&resolving, hf__after_ms(hf__now_us(), FORK_WAITS_MS));
+    locked_for_fork = hf__fair_mutex_lock(&resolver_mutex, hf__after_ms(hf__now_us(), FORK_TIMEOUT_MS));
 }
 
 static void after_fork(void)
 {
-    if (fork_has_it)
-        hf__fair_mutex_unlock(&resolving);
+    if (locked_for_fork)
+        hf__fair_mutex_unlock(&resolver_mutex);
 }
 
 static void in_child(void)
 {
-    child_must_not = child_must_not || !fork_has_it;
-    hf__fair_mutex_init(&resolving);
+    resolver_unsafe = resolver_unsafe || !locked_for_fork;
+    hf__fair_mutex_init(&resolver_mutex);
 }
 
 /* Some loaders do not relocate the addresses in the dynamic section. */
@@ -97,7 +97,7 @@ static void read_dynamic(library *lib, const ElfW(Dyn) * dynamic)
             lib->calls.size = value;
             break;
         case DT_PLTREL:
-            lib->calls.each = value == DT_RELA ? sizeof(ElfW(Rela)) : sizeof(ElfW(Rel));
+            lib->calls.entry_size = value == DT_RELA ? sizeof(ElfW(Rela)) : sizeof(ElfW(Rel));
             break;
         case DT_RELA:
         case DT_REL:
@@ -109,7 +109,7 @@ static void read_dynamic(library *lib, const ElfW(Dyn) * dynamic)
             break;
         case DT_RELAENT:
         case DT_RELENT:
-            lib->addresses.each = value;
+            lib->addresses.entry_size = value;
             break;
         default:
             break;
@@ -122,23 +122,23 @@ static size_t symbol_of(ElfW(Xword) info)
     return sizeof(ElfW(Addr)) == 8 ? (size_t)(info >> 32) : (size_t)(info >> 8);
 }
 
-static bool lead(const library *lib, ElfW(Addr) slot, void *to)
+static bool patch_slot(const library *lib, ElfW(Addr) slot, void *to)
 {
     long  page = sysconf(_SC_PAGESIZE);
     void *start = (void *)(slot & ~((ElfW(Addr))page - 1));
-    bool  sealed = slot >= lib->sealed_from && slot < lib->sealed_to;
+    bool  is_relro = slot >= lib->relro_start && slot < lib->relro_end;
 
-    if (sealed && mprotect(start, (size_t)page, PROT_READ | PROT_WRITE) != 0)
+    if (is_relro && mprotect(start, (size_t)page, PROT_READ | PROT_WRITE) != 0)
         return false;
     __atomic_store_n((void **)slot, to, __ATOMIC_RELAXED);
-    return !sealed || mprotect(start, (size_t)page, PROT_READ) == 0;
+    return !is_relro || mprotect(start, (size_t)page, PROT_READ) == 0;
 }
 
 /* Returns NULL for a symbol that has no replacement. */
 static void *replacement(const char *name)
 {
     int (*const on_socket)(int, int, int) = socket_cloexec;
-    ssize_t (*const on_send)(int, const void *, size_t, int) = send_together;
+    ssize_t (*const on_send)(int, const void *, size_t, int) = send_coalesced;
     int (*const on_resolve)(const char *, const char *, const struct addrinfo *, struct addrinfo **) = hf__zk_resolve;
     void *to = NULL;
 
@@ -152,29 +152,29 @@ static void *replacement(const char *name)
 }
 
 /* A relocation with an addend points at an offset from its symbol, and is not patched. */
-static bool is_of(const table *t, const ElfW(Rel) * relocation)
+static bool has_no_addend(const table *t, const ElfW(Rel) * relocation)
 {
-    return t->each != sizeof(ElfW(Rela)) || ((const ElfW(Rela) *)(const void *)relocation)->r_addend == 0;
+    return t->entry_size != sizeof(ElfW(Rela)) || ((const ElfW(Rela) *)(const void *)relocation)->r_addend == 0;
 }
 
 /* Rel and Rela start with the same two members. A relocation with a symbol holds that symbol's address, for
  * functions and variables alike. */
-static void lead_all(library *lib, const table *t)
+static void patch_table(library *lib, const table *t)
 {
-    for (size_t at = 0; t->each > 0 && at + t->each <= t->size; at += t->each) {
+    for (size_t at = 0; t->entry_size > 0 && at + t->entry_size <= t->size; at += t->entry_size) {
         const ElfW(Rel) *relocation = (const void *)(t->relocations + at);
         const ElfW(Sym) *symbol = &lib->symbols[symbol_of(relocation->r_info)];
         void *to = replacement(lib->strings + symbol->st_name);
         if (to != NULL)
-            lib->led++;
-        else if (symbol->st_shndx != SHN_UNDEF && symbol->st_value != 0 && is_of(t, relocation))
+            lib->redirected++;
+        else if (symbol->st_shndx != SHN_UNDEF && symbol->st_value != 0 && has_no_addend(t, relocation))
             to = (void *)(lib->base + symbol->st_value);
-        if (to != NULL && !lead(lib, lib->base + relocation->r_offset, to))
+        if (to != NULL && !patch_slot(lib, lib->base + relocation->r_offset, to))
             lib->failed = true;
     }
 }
 
-static int look_at(struct dl_phdr_info *info, size_t size, void *arg)
+static int find_relro(struct dl_phdr_info *info, size_t size, void *arg)
 {
     library *lib = arg;
 
@@ -185,13 +185,13 @@ static int look_at(struct dl_phdr_info *info, size_t size, void *arg)
         const ElfW(Phdr) *header = &info->dlpi_phdr[i];
         if (header->p_type != PT_GNU_RELRO)
             continue;
-        lib->sealed_from = lib->base + header->p_vaddr;
-        lib->sealed_to = lib->sealed_from + header->p_memsz;
+        lib->relro_start = lib->base + header->p_vaddr;
+        lib->relro_end = lib->relro_start + header->p_memsz;
     }
     return 1;
 }
 
-bool hf__zk_libcalls_lead(void *handle)
+bool hf__zk_interpose(void *handle)
 {
     library          lib = {0};
     struct link_map *map = NULL;
@@ -203,8 +203,8 @@ bool hf__zk_libcalls_lead(void *handle)
     read_dynamic(&lib, map->l_ld);
     if (lib.symbols == NULL || lib.strings == NULL)
         return false;
-    dl_iterate_phdr(look_at, &lib);
-    lead_all(&lib, &lib.calls);
-    lead_all(&lib, &lib.addresses);
-    return lib.led == 3 && !lib.failed;
+    dl_iterate_phdr(find_relro, &lib);
+    patch_table(&lib, &lib.calls);
+    patch_table(&lib, &lib.addresses);
+    return lib.redirected == 3 && !lib.failed;
 }

@@ -24,7 +24,7 @@
 
 /* Call once per process, before the first connection, with the handle from dlopen(). Returns false if some call
  * could not be redirected. */
-bool hf__zk_libcalls_lead(void *library);
+bool hf__zk_interpose(void *library);
 
 /* getaddrinfo(), serialized with fork(). */
 int hf__zk_resolve(const char *node, const char *service, const struct addrinfo *hints, struct addrinfo **result);

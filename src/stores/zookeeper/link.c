@@ -123,7 +123,7 @@ static void close_handle(hf__zk *zk)
     if (handle != NULL)
         hf__zk_c.zookeeper_close(handle);
     if (fd >= 0)
-        hf__zk_io_hear_out(fd, hf__after_ms(hf__now_us(), zk->base.env->server_timeout_ms / 2));
+        hf__zk_io_drain(fd, hf__after_ms(hf__now_us(), zk->base.env->server_timeout_ms / 2));
     hf__zk_lock(zk);
     if (!goes_on)
         hf__zk_session_ended(zk);
@@ -219,7 +219,7 @@ static int64_t clock_step(void *arg)
         if (hf__zk_claim_is_over(zk, claim, now_us))
             hf__zk_cleanup(zk, claim);
     }
-    next_us = hf__zk_io_pump(zk);
+    next_us = hf__zk_io_background_step(zk);
     if ((top = hf__heap_top(&zk->deadlines)) != NULL && top->at_us < next_us)
         next_us = top->at_us;
     if ((top = hf__heap_top(&zk->leases)) != NULL && top->at_us < next_us)

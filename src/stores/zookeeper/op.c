@@ -279,8 +279,8 @@ void hf__zk_op_answered(hf__zk_call *call)
     if (is_answer(call->rc) && op->session == op->zk->session) {
         op->zk->left = 0;
         hf__zk_record_heartbeat(op->zk, op->sent_us);
-        if (call->led)
-            op->led_us = op->sent_us;
+        if (call->via_leader)
+            op->leader_sent_us = op->sent_us;
     }
     if (call->creates)
         take_created(call);

@@ -140,7 +140,7 @@ static int judge(const hf__zk_op *op, const hf__zk_call *calls, size_t count)
 static void answer_one(hf__zk_op *op, hf_renewal *renewal, hf__zk_claim *claim)
 {
     hf__zk *zk = op->zk;
-    int64_t validity_ms = hf__zk_session_validity_ms(zk, op->led_us);
+    int64_t validity_ms = hf__zk_session_validity_ms(zk, op->leader_sent_us);
     int64_t left_ms;
 
     if (renewal->lease_ms > 0) {

@@ -84,12 +84,12 @@ struct hf__zk {
     hf__zk_claim      *claims;    /* by id */
     hf__zk_watch      *watches;   /* by path; of the current handle */
     hf__zk_op         *ops, *parked;
-    bool               leading;          /* a driver polls the socket or handles input */
-    bool               led;              /* a driver has polled since the timer thread's last run */
-    bool               pumping;          /* the timer thread polls the socket */
-    unsigned           inside;           /* threads in hf__zk_io_drive() */
+    bool               driver_polling;   /* a driver polls the socket or handles input */
+    bool               via_leader;       /* a driver has polled since the timer thread's last run */
+    bool               timer_polling;    /* the timer thread polls the socket */
+    unsigned           driver_count;     /* threads in hf__zk_io_drive() */
     int64_t            backoff_until_us; /* no new connection before this time */
-    hf__zk_driver     *followers;
+    hf__zk_driver     *waiting_drivers;
     hf__zk_completion *deferred_completions, **deferred_tail;
 };
 
@@ -254,10 +254,10 @@ struct hf__zk_call {
     size_t        count;
     char         *data; /* get: the node's data */
     size_t        data_len;
-    bool          creates;  /* creates a node of the claim */
-    bool          led;      /* the leader takes part in the reply */
-    bool          optional; /* creates a folder; if that is forbidden, the folder may still exist */
-    hf__zk_watch *watch;    /* the watch that the call sets */
+    bool          creates;    /* creates a node of the claim */
+    bool          via_leader; /* the leader takes part in the reply */
+    bool          optional;   /* creates a folder; if that is forbidden, the folder may still exist */
+    hf__zk_watch *watch;      /* the watch that the call sets */
 };
 
 /* Each function adds one call to the operation's batch, sends it, and returns it. A claim's nodes get op->node_data. */
@@ -298,9 +298,9 @@ struct hf__zk_op {
     hf__zk_claim      *claim;                     /* holds a reference */
     hf__zk_step       *start, *step;
     hf__timer          deadline;
-    int64_t            session; /* in which the batch was sent */
-    int64_t            sent_us; /* read before the batch was sent */
-    int64_t            led_us;  /* sent_us of the last batch via the leader, or 0 */
+    int64_t            session;        /* in which the batch was sent */
+    int64_t            sent_us;        /* read before the batch was sent */
+    int64_t            leader_sent_us; /* sent_us of the last batch via the leader, or 0 */
     hf__zk_call       *calls, few[HF__ZK_FEW];
     size_t             count, room, pending;
     bool               sending;
