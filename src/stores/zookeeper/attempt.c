@@ -172,7 +172,7 @@ void hf__zk_refuse(hf__zk_op *op, int64_t place)
 {
     int64_t renew_ms = op->wish.lease_ms / RENEWALS;
 
-    op->claim->seen_by = op->zk->handles;
+    op->claim->queued_generation = op->zk->generation;
     hf__zk_claim_extend(op->zk, op->claim, op->wish.lease_ms);
     fill_refusal(op, place);
     op->request->verdict.lease_ms = hf__zk_claim_left_ms(op->claim);

@@ -28,8 +28,8 @@ static hf__zk_call *add(hf__zk_op *op)
     call->op = op;
     call->rc = HF__ZK_UNANSWERED;
     op->pending++;
-    if (op->zk->unanswered++ == 0)
-        op->zk->owed_us = op->sent_us;
+    if (op->zk->pending_calls++ == 0)
+        op->zk->pending_since_us = op->sent_us;
     return call;
 }
 
@@ -62,7 +62,7 @@ static hf__zk *enter(hf__zk_call *call, int rc, const struct Stat *stat)
 {
     hf__zk *zk = call->op->zk;
 
-    hf__zk_enter(zk);
+    hf__zk_callback_enter(zk);
     call->rc = rc;
     if (rc == ZOK && stat != NULL)
         call->stat = *stat;
@@ -72,7 +72,7 @@ static hf__zk *enter(hf__zk_call *call, int rc, const struct Stat *stat)
 static void leave(hf__zk *zk, hf__zk_call *call)
 {
     hf__zk_op_answered(call);
-    hf__zk_leave(zk);
+    hf__zk_callback_leave(zk);
 }
 
 static void on_void(int rc, const void *data)

@@ -131,10 +131,10 @@ static void set_timer(hf__zk *zk, hf__zk_claim *claim)
     int64_t at_us = over_at_us(claim);
 
     hf__heap_set(&zk->leases, &claim->lease, at_us);
-    if (at_us >= zk->clock_us)
+    if (at_us >= zk->timer_next_us)
         return;
-    zk->clock_us = at_us;
-    hf__loop_wake(&zk->clock);
+    zk->timer_next_us = at_us;
+    hf__loop_wake(&zk->timer_loop);
 }
 
 void hf__zk_claim_extend(hf__zk *zk, hf__zk_claim *claim, int64_t lease_ms)
@@ -225,8 +225,8 @@ const char *hf__zk_basename(const char *path)
 
 bool hf__zk_was_broken(hf__zk_op *op)
 {
-    bool broken =
-        op->claim->node != NULL && op->claim->seen_by == op->zk->handles && op->request->place_until_us > hf__now_us();
+    bool broken = op->claim->node != NULL && op->claim->queued_generation == op->zk->generation &&
+                  op->request->place_until_us > hf__now_us();
 
     hf__zk_claim_reset(op->claim);
     if (broken)

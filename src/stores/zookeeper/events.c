@@ -9,7 +9,7 @@
 
 /* After a reconnect the C client sends the paths of all its watches in one request. The server closes the connection
  * if a request exceeds its jute.maxbuffer (1 MiB by default). */
-#define WATCHES_MOST 4096
+#define WATCH_BYTES_MAX 4096
 
 /* Wakes the session thread, since the servers' addresses may have changed. A handle with many watches is replaced by
  * a new one for the same session. Each waiter repeats its attempt after the reconnect, which sets its watch again. */
@@ -18,11 +18,11 @@ static void on_disconnected(hf__zk *zk)
     if (zk->connected) {
         zk->disconnected_us = hf__now_us();
         zk->skip_backoff = true;
-        zk->stale = hf__zk_watches_size(zk) > WATCHES_MOST;
+        zk->stale = hf__zk_watches_size(zk) > WATCH_BYTES_MAX;
     }
     zk->connected = false;
     zk->heartbeat_count = 0;
-    hf__loop_wake(&zk->link);
+    hf__loop_wake(&zk->session_loop);
 }
 
 /* Starts the parked operations, the pending cleanups and the revocation watches. */
@@ -39,48 +39,48 @@ static void resume(hf__zk *zk)
 }
 
 /* The C client takes any peer that sends enough bytes for a server. Only a reply to a request proves it. */
-static void answered(int rc, const struct Stat *stat, const void *data)
+static void on_first_reply(int rc, const struct Stat *stat, const void *data)
 {
     hf__zk *zk = (hf__zk *)(uintptr_t)data;
 
     (void)stat;
     if (hf__zk_is_lost(rc))
         return;
-    hf__zk_enter(zk);
-    zk->barred = rc == ZSESSIONCLOSEDREQUIRESASLAUTH;
-    zk->answered = !zk->barred;
-    pthread_cond_broadcast(&zk->moved);
-    hf__zk_leave(zk);
+    hf__zk_callback_enter(zk);
+    zk->auth_required = rc == ZSESSIONCLOSEDREQUIRESASLAUTH;
+    zk->verified = !zk->auth_required;
+    pthread_cond_broadcast(&zk->changed);
+    hf__zk_callback_leave(zk);
 }
 
 void hf__zk_session_begun(hf__zk *zk)
 {
-    bool again = zk->session != 0;
+    bool is_reconnect = zk->session != 0;
 
     zk->session = hf__zk_c.zoo_client_id(zk->handle)->client_id;
     zk->session_ms = hf__zk_c.zoo_recv_timeout(zk->handle);
     zk->connected = true;
     zk->disconnected_us = 0;
-    if (!zk->answered)
-        hf__zk_c.zoo_aexists(zk->handle, "/", 0, answered, zk);
+    if (!zk->verified)
+        hf__zk_c.zoo_aexists(zk->handle, "/", 0, on_first_reply, zk);
     resume(zk);
-    if (again)
+    if (is_reconnect)
         hf__zk_post_all(zk);
 }
 
 /* The session thread closes the handle. Until then every call fails with ZINVALIDSTATE. */
-static void ended(hf__zk *zk)
+static void hf__zk_session_expire(hf__zk *zk)
 {
     zk->connected = false;
     zk->expired = true;
     hf__zk_session_ended(zk);
-    hf__loop_wake(&zk->link);
+    hf__loop_wake(&zk->session_loop);
 }
 
-void hf__zk_session_refused(hf__zk *zk, int64_t session)
+void hf__zk_session_expire_if_current(hf__zk *zk, int64_t session)
 {
     if (session == zk->session && !zk->expired && !zk->closing)
-        ended(zk);
+        hf__zk_session_expire(zk);
 }
 
 void hf__zk_session_event(zhandle_t *handle, int type, int state, const char *path, void *context)
@@ -91,7 +91,7 @@ void hf__zk_session_event(zhandle_t *handle, int type, int state, const char *pa
     (void)handle;
     if (type != HF__ZK_SESSION_EVENT)
         return;
-    hf__zk_enter(zk);
+    hf__zk_callback_enter(zk);
     if (zk->closing) {
         zk->connected = false;
     } else if (zk->expired) {
@@ -99,15 +99,15 @@ void hf__zk_session_event(zhandle_t *handle, int type, int state, const char *pa
     } else if (state == HF__ZK_CONNECTED_STATE) {
         hf__zk_session_begun(zk);
     } else if (state == HF__ZK_EXPIRED_STATE) {
-        ended(zk);
+        hf__zk_session_expire(zk);
     } else if (state == HF__ZK_AUTH_FAILED_STATE) {
-        zk->refused = true;
-        ended(zk);
-        pthread_cond_broadcast(&zk->moved);
+        zk->auth_failed = true;
+        hf__zk_session_expire(zk);
+        pthread_cond_broadcast(&zk->changed);
     } else {
         on_disconnected(zk);
     }
-    hf__zk_leave(zk);
+    hf__zk_callback_leave(zk);
 }
 
 void hf__zk_session_ended(hf__zk *zk)

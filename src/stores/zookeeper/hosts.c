@@ -14,17 +14,17 @@
 #include "base/clock.h"
 #include "stores/zookeeper/libcalls.h"
 
-#define NAME_ROOM 300
+#define NAME_SIZE 300
 #define QUIET_MS 300 /* a server that rejects a connection has closed it by then */
 
 /* Splits the `len` bytes of "[::1]:2181" or "host:2181", and strips the brackets. */
-static bool split(const char *one, size_t len, char *name, char *port)
+static bool split(const char *host, size_t len, char *name, char *port)
 {
     size_t      colon = len;
-    const char *from = one;
+    const char *from = host;
     size_t      name_len;
 
-    while (colon > 0 && one[colon - 1] != ':')
+    while (colon > 0 && host[colon - 1] != ':')
         colon--;
     if (colon == 0)
         return false;
@@ -33,24 +33,24 @@ static bool split(const char *one, size_t len, char *name, char *port)
         from++;
         name_len -= 2;
     }
-    if (name_len == 0 || name_len >= NAME_ROOM || len - colon >= NI_MAXSERV)
+    if (name_len == 0 || name_len >= NAME_SIZE || len - colon >= NI_MAXSERV)
         return false;
-    snprintf(name, NAME_ROOM, "%.*s", (int)name_len, from);
-    snprintf(port, NI_MAXSERV, "%.*s", (int)(len - colon), one + colon);
+    snprintf(name, NAME_SIZE, "%.*s", (int)name_len, from);
+    snprintf(port, NI_MAXSERV, "%.*s", (int)(len - colon), host + colon);
     return true;
 }
 
-static void add(FILE *all, const char *one, size_t len)
+static void append_addresses(FILE *out, const char *host, size_t len)
 {
     struct addrinfo  hints = {.ai_family = AF_UNSPEC, .ai_socktype = SOCK_STREAM, .ai_flags = AI_ADDRCONFIG};
     struct addrinfo *found = NULL;
-    char             name[NAME_ROOM], port[NI_MAXSERV], number[NI_MAXHOST];
+    char             name[NAME_SIZE], port[NI_MAXSERV], number[NI_MAXHOST];
 
-    if (!split(one, len, name, port) || hf__zk_resolve(name, port, &hints, &found) != 0)
+    if (!split(host, len, name, port) || hf__zk_resolve(name, port, &hints, &found) != 0)
         return;
     for (const struct addrinfo *a = found; a != NULL; a = a->ai_next)
         if (getnameinfo(a->ai_addr, a->ai_addrlen, number, sizeof number, NULL, 0, NI_NUMERICHOST) == 0)
-            fprintf(all, "%s%s:%s", ftell(all) > 0 ? "," : "", number, port);
+            fprintf(out, "%s%s:%s", ftell(out) > 0 ? "," : "", number, port);
     freeaddrinfo(found);
 }
 
@@ -58,15 +58,15 @@ char *hf__zk_hosts_resolve(const char *hosts)
 {
     char  *text = NULL;
     size_t size = 0;
-    FILE  *all = open_memstream(&text, &size);
+    FILE  *out = open_memstream(&text, &size);
 
-    if (all == NULL)
+    if (out == NULL)
         return NULL;
     for (size_t len; *hosts != '\0'; hosts += len + (hosts[len] == ',')) {
         len = strcspn(hosts, ",");
-        add(all, hosts, len);
+        append_addresses(out, hosts, len);
     }
-    if (fclose(all) == 0 && size > 0)
+    if (fclose(out) == 0 && size > 0)
         return text;
     free(text);
     return NULL;
@@ -79,7 +79,7 @@ static bool await(int fd, short events, int64_t until_us)
     return poll(&p, 1, (int)hf__ms_until(until_us, hf__now_us())) > 0;
 }
 
-static int listen_to(int fd, const struct addrinfo *to, int64_t until_us)
+static int probe_socket(int fd, const struct addrinfo *to, int64_t until_us)
 {
     int64_t   quiet_us;
     int       error = 0;
@@ -87,40 +87,40 @@ static int listen_to(int fd, const struct addrinfo *to, int64_t until_us)
     char      byte;
 
     if (connect(fd, to->ai_addr, to->ai_addrlen) != 0 && errno != EINPROGRESS)
-        return HF__ZK_NOBODY;
+        return HF__ZK_PORT_CLOSED;
     if (!await(fd, POLLOUT, until_us) || getsockopt(fd, SOL_SOCKET, SO_ERROR, &error, &len) != 0 || error != 0)
-        return HF__ZK_NOBODY;
+        return HF__ZK_PORT_CLOSED;
     quiet_us = hf__after_ms(hf__now_us(), QUIET_MS);
     if (!await(fd, POLLIN, quiet_us < until_us ? quiet_us : until_us))
-        return HF__ZK_LISTENER;
-    return recv(fd, &byte, 1, MSG_DONTWAIT) > 0 ? HF__ZK_TALKER : HF__ZK_CROWDED;
+        return HF__ZK_PORT_ACCEPTS;
+    return recv(fd, &byte, 1, MSG_DONTWAIT) > 0 ? HF__ZK_PORT_GREETS : HF__ZK_PORT_REJECTS;
 }
 
-static int try_one(const char *one, size_t len, int64_t until_us)
+static int probe_address(const char *host, size_t len, int64_t until_us)
 {
     struct addrinfo  hints = {.ai_socktype = SOCK_STREAM, .ai_flags = AI_NUMERICHOST | AI_NUMERICSERV};
     struct addrinfo *to = NULL;
-    char             name[NAME_ROOM], port[NI_MAXSERV];
-    int              fd, shown = HF__ZK_NOBODY;
+    char             name[NAME_SIZE], port[NI_MAXSERV];
+    int              fd, result = HF__ZK_PORT_CLOSED;
 
-    if (!split(one, len, name, port) || hf__zk_resolve(name, port, &hints, &to) != 0)
-        return HF__ZK_NOBODY;
+    if (!split(host, len, name, port) || hf__zk_resolve(name, port, &hints, &to) != 0)
+        return HF__ZK_PORT_CLOSED;
     fd = socket(to->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     if (fd >= 0) {
-        shown = listen_to(fd, to, until_us);
+        result = probe_socket(fd, to, until_us);
         close(fd);
     }
     freeaddrinfo(to);
-    return shown;
+    return result;
 }
 
-int hf__zk_hosts_try(const char *addresses, int64_t until_us)
+int hf__zk_hosts_probe(const char *addresses, int64_t until_us)
 {
-    int most = HF__ZK_NOBODY;
+    int highest = HF__ZK_PORT_CLOSED;
 
     for (size_t len; *addresses != '\0' && hf__now_us() < until_us; addresses += len + (addresses[len] == ',')) {
-        int shown = try_one(addresses, len = strcspn(addresses, ","), until_us);
-        most = shown > most ? shown : most;
+        int result = probe_address(addresses, len = strcspn(addresses, ","), until_us);
+        highest = result > highest ? result : highest;
     }
-    return most;
+    return highest;
 }

@@ -16,14 +16,14 @@
 char *hf__zk_hosts_resolve(const char *hosts);
 
 /* How a port treats a connection on which the client sends nothing. */
-enum hf__zk_listener {
-    HF__ZK_NOBODY,
-    HF__ZK_CROWDED, /* closes it at once, as a server at its maxClientCnxns does */
-    HF__ZK_TALKER,  /* sends data first, which ZooKeeper never does */
-    HF__ZK_LISTENER,
+enum hf__zk_probe {
+    HF__ZK_PORT_CLOSED,
+    HF__ZK_PORT_REJECTS, /* closes it at once, as a server at its maxClientCnxns does */
+    HF__ZK_PORT_GREETS,  /* sends data first, which ZooKeeper never does */
+    HF__ZK_PORT_ACCEPTS,
 };
 
 /* Probes the addresses from hf__zk_hosts_resolve(). Returns the highest enum hf__zk_probe among them. */
-int hf__zk_hosts_try(const char *addresses, int64_t until_us);
+int hf__zk_hosts_probe(const char *addresses, int64_t until_us);
 
 #endif

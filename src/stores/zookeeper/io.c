@@ -34,11 +34,11 @@ static int64_t failover_at_us(const hf__zk *zk)
 {
     int64_t since_us = zk->last_input_us, timeout_ms = zk->base.env->server_timeout_ms;
 
-    if (zk->connected && zk->unanswered == 0)
+    if (zk->connected && zk->pending_calls == 0)
         return HF_NEVER_US;
-    if (zk->connected && zk->owed_us > since_us)
-        since_us = zk->owed_us;
-    return hf__after_ms(since_us, timeout_ms << zk->left / zk->address_count);
+    if (zk->connected && zk->pending_since_us > since_us)
+        since_us = zk->pending_since_us;
+    return hf__after_ms(since_us, timeout_ms << zk->failovers / zk->address_count);
 }
 
 /* Shuts the socket down, which the C client sees as a broken connection. Checks for input first, because this
@@ -58,7 +58,7 @@ static int64_t fail_over_if_silent(hf__zk *zk, int fd, int64_t next_us)
         return earlier(next_us, failover_us);
     if (poll(&input, 1, 0) > 0)
         return now_us;
-    zk->left += zk->left < DOUBLINGS_MAX * zk->address_count;
+    zk->failovers += zk->failovers < DOUBLINGS_MAX * zk->address_count;
     zk->last_input_us = now_us;
     shutdown(fd, SHUT_RDWR);
     return now_us;
@@ -76,9 +76,9 @@ static void enable_keepalive(hf__zk *zk, int fd)
 {
     int64_t timeout_ms = zk->base.env->server_timeout_ms / 2;
 
-    if (zk->tuned || fd < 0)
+    if (zk->keepalive_set || fd < 0)
         return;
-    zk->tuned = true;
+    zk->keepalive_set = true;
     set_option(fd, SOL_SOCKET, SO_KEEPALIVE, 1);
     set_option(fd, IPPROTO_TCP, TCP_KEEPIDLE, KEEPALIVE_S);
     set_option(fd, IPPROTO_TCP, TCP_KEEPINTVL, KEEPALIVE_S);
@@ -96,12 +96,12 @@ static int64_t query_interest(hf__zk *zk, struct pollfd *want)
 
     want->fd = -1;
     want->events = want->revents = 0;
-    if (hf__zk_is_done_with(zk))
+    if (hf__zk_handle_is_retired(zk))
         return HF_NEVER_US;
     if (hf__now_us() < zk->backoff_until_us)
         return zk->backoff_until_us;
     rc = hf__zk_c.zookeeper_interest(zk->handle, &want->fd, &interest, &left);
-    if (rc == ZINVALIDSTATE || hf__zk_is_done_with(zk)) {
+    if (rc == ZINVALIDSTATE || hf__zk_handle_is_retired(zk)) {
         want->fd = -1;
         return HF_NEVER_US;
     }
@@ -175,12 +175,12 @@ static void poll_once(hf__zk *zk, const hf__zk_driver *driver, int64_t until_us)
         hf__zk_unlock(zk);
         poll_until(&want, next_us);
         hf__zk_lock(zk);
-        if (want.revents != 0 && zk->handle != NULL && !hf__zk_is_done_with(zk))
+        if (want.revents != 0 && zk->handle != NULL && !hf__zk_handle_is_retired(zk))
             process_events(zk, want.revents, &driver->finished);
     }
     zk->driver_polling = false;
     if (zk->handle == NULL)
-        pthread_cond_broadcast(&zk->moved);
+        pthread_cond_broadcast(&zk->changed);
 }
 
 static void wait_for_poller(hf__zk *zk, hf__zk_driver *driver, int64_t until_us)
@@ -191,7 +191,7 @@ static void wait_for_poller(hf__zk *zk, hf__zk_driver *driver, int64_t until_us)
     DL_APPEND(zk->waiting_drivers, driver);
     hf__zk_unlock(zk); /* another thread may be waiting for a deferred completion */
     hf__zk_lock(zk);
-    if (!driver->finished && (zk->driver_polling || zk->handle == NULL || hf__zk_is_done_with(zk)))
+    if (!driver->finished && (zk->driver_polling || zk->handle == NULL || hf__zk_handle_is_retired(zk)))
         hf__cond_wait_until(&driver->wake, &zk->mutex, until_us);
     DL_DELETE(zk->waiting_drivers, driver);
 }
@@ -204,14 +204,14 @@ static void hand_over_io(hf__zk *zk)
     if (zk->waiting_drivers != NULL)
         pthread_cond_signal(&zk->waiting_drivers->wake);
     else if (!zk->timer_polling && (zk->ops != NULL || zk->watches != NULL))
-        hf__loop_wake(&zk->clock);
+        hf__loop_wake(&zk->timer_loop);
 }
 
 void hf__zk_io_drive(hf__zk *zk, hf__zk_driver *driver, int64_t until_us)
 {
     zk->driver_count++;
     while (!driver->finished && hf__now_us() < until_us) {
-        if (zk->driver_polling || zk->handle == NULL || hf__zk_is_done_with(zk))
+        if (zk->driver_polling || zk->handle == NULL || hf__zk_handle_is_retired(zk))
             wait_for_poller(zk, driver, earlier(until_us, hf__now_us() + SLICE_US));
         else
             poll_once(zk, driver, until_us);
@@ -220,7 +220,7 @@ void hf__zk_io_drive(hf__zk *zk, hf__zk_driver *driver, int64_t until_us)
     if (driver->has_waited)
         pthread_cond_destroy(&driver->wake);
     if (--zk->driver_count == 0 && zk->closing)
-        pthread_cond_broadcast(&zk->moved);
+        pthread_cond_broadcast(&zk->changed);
 }
 
 void hf__zk_io_finish(hf__zk_driver *driver)
@@ -233,7 +233,7 @@ void hf__zk_io_finish(hf__zk_driver *driver)
 void hf__zk_io_expect(hf__zk *zk)
 {
     if (!zk->driver_polling && !zk->timer_polling)
-        hf__loop_wake(&zk->clock);
+        hf__loop_wake(&zk->timer_loop);
 }
 
 /* Leaves the socket alone while the only expected input is replies that drivers read themselves. */
@@ -244,8 +244,8 @@ int64_t hf__zk_io_background_step(hf__zk *zk)
     int64_t       next_us;
 
     zk->via_leader = zk->timer_polling = false;
-    zk->clock.fd = -1;
-    if (zk->handle == NULL || hf__zk_is_done_with(zk))
+    zk->timer_loop.fd = -1;
+    if (zk->handle == NULL || hf__zk_handle_is_retired(zk))
         return HF_NEVER_US;
     if (zk->driver_polling || (driver_polled && zk->ops == NULL && zk->watches == NULL))
         return hf__now_us() + STANDBY_US;
@@ -256,8 +256,8 @@ int64_t hf__zk_io_background_step(hf__zk *zk)
         next_us = zk->handle != NULL ? query_interest(zk, &want) : HF_NEVER_US;
     }
     zk->timer_polling = want.fd >= 0;
-    zk->clock.fd = want.fd;
-    zk->clock.events = want.events;
+    zk->timer_loop.fd = want.fd;
+    zk->timer_loop.events = want.events;
     return next_us;
 }
 
@@ -275,12 +275,12 @@ static int dup_socket(zhandle_t *handle)
 zhandle_t *hf__zk_io_take_handle(hf__zk *zk, int *fd)
 {
     zhandle_t *handle = zk->handle;
-    bool       connected = zk->connected || !zk->answered; /* the C client may be connected to another service */
+    bool       connected = zk->connected || !zk->verified; /* the C client may be connected to another service */
 
     zk->handle = NULL;
     zk->connected = false;
     while (zk->driver_polling)
-        hf__cond_wait_until(&zk->moved, &zk->mutex, hf__now_us() + SLICE_US);
+        hf__cond_wait_until(&zk->changed, &zk->mutex, hf__now_us() + SLICE_US);
     zk->handle = handle; /* for the C client's callbacks */
     *fd = handle != NULL && connected ? dup_socket(handle) : -1;
     zk->handle = NULL;
@@ -301,5 +301,5 @@ void hf__zk_io_drain(int fd, int64_t until_us)
 void hf__zk_io_await_drivers(hf__zk *zk)
 {
     while (zk->driver_count > 0)
-        hf__cond_wait_until(&zk->moved, &zk->mutex, hf__now_us() + SLICE_US);
+        hf__cond_wait_until(&zk->changed, &zk->mutex, hf__now_us() + SLICE_US);
 }

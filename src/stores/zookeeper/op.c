@@ -15,13 +15,13 @@ void hf__zk_lock(hf__zk *zk)
     pthread_mutex_lock(&zk->mutex);
 }
 
-void hf__zk_enter(hf__zk *zk)
+void hf__zk_callback_enter(hf__zk *zk)
 {
     if (zk->handle == NULL)
         hf__zk_lock(zk);
 }
 
-void hf__zk_leave(hf__zk *zk)
+void hf__zk_callback_leave(hf__zk *zk)
 {
     if (zk->handle == NULL)
         hf__zk_unlock(zk);
@@ -86,10 +86,10 @@ void hf__zk_unlock(hf__zk *zk)
 static void set_deadline(hf__zk *zk, hf__zk_op *op, int64_t at_us)
 {
     hf__heap_set(&zk->deadlines, &op->deadline, at_us);
-    if (at_us >= zk->clock_us)
+    if (at_us >= zk->timer_next_us)
         return;
-    zk->clock_us = at_us;
-    hf__loop_wake(&zk->clock);
+    zk->timer_next_us = at_us;
+    hf__loop_wake(&zk->timer_loop);
 }
 
 hf__zk_op *hf__zk_op_new(hf__zk *zk, hf_request *request, hf__zk_step *start, bool driven)
@@ -275,9 +275,9 @@ void hf__zk_op_answered(hf__zk_call *call)
 {
     hf__zk_op *op = call->op;
 
-    op->zk->unanswered--;
+    op->zk->pending_calls--;
     if (is_answer(call->rc) && op->session == op->zk->session) {
-        op->zk->left = 0;
+        op->zk->failovers = 0;
         hf__zk_record_heartbeat(op->zk, op->sent_us);
         if (call->via_leader)
             op->leader_sent_us = op->sent_us;
@@ -292,7 +292,7 @@ void hf__zk_op_answered(hf__zk_call *call)
         call->watch = NULL;
     }
     if (call->rc == ZSESSIONEXPIRED)
-        hf__zk_session_refused(op->zk, op->session);
+        hf__zk_session_expire_if_current(op->zk, op->session);
     if (--op->pending == 0 && !op->sending)
         go_on(op);
 }
@@ -391,7 +391,7 @@ void hf__zk_op_fail_rc(hf__zk_op *op, int rc)
     if (is_asked_again(op, rc))
         begin_anew(op, &op->zk->parked);
     else if (rc == ZSESSIONCLOSEDREQUIRESASLAUTH)
-        hf__zk_op_fail(op, HF_EREFUSED, HF__ZK_BARRED, hosts);
+        hf__zk_op_fail(op, HF_EREFUSED, HF__ZK_AUTH_REQUIRED, hosts);
     else if (hf__zk_is_lost(rc))
         hf__zk_op_fail(op, HF_EUNREACHABLE, "the connection to ZooKeeper at %.150s broke: %s", hosts,
                        hf__zk_c.zerror(rc));
@@ -432,7 +432,7 @@ void hf__zk_op_expire(hf__zk_op *op)
 
     if (request != NULL)
         request->status = hf__fail(&request->err, HF_EUNREACHABLE, "ZooKeeper at %.150s %s", op->zk->config.hosts,
-                                   hf__zk_silence(op->zk));
+                                   hf__zk_timeout_reason(op->zk));
     complete(op);
     if (op->pending == 0)
         op_free(op);

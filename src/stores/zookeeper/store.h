@@ -52,37 +52,37 @@ typedef struct hf__zk_completion {
 struct hf__zk {
     hf_store           base;
     hf__zk_config      config;
-    pthread_mutex_t    mutex; /* guards everything below */
-    pthread_cond_t     moved; /* signals changes of the session's state */
+    pthread_mutex_t    mutex;   /* guards everything below */
+    pthread_cond_t     changed; /* signals changes of the session's state */
     zhandle_t         *handle;
-    bool               connected, expired, refused, closing, opening;
-    bool               answered;        /* the peer has replied to a request, so it is ZooKeeper */
-    bool               barred;          /* the servers demand credentials that were not given */
-    int                listener;        /* enum hf__zk_probe, if open() got no session */
-    bool               tuned;           /* on the current socket */
+    bool               connected, expired, auth_failed, closing, opening;
+    bool               verified;        /* the peer has replied to a request, so it is ZooKeeper */
+    bool               auth_required;   /* the servers demand credentials that were not given */
+    int                probe;           /* enum hf__zk_probe, if open() got no session */
+    bool               keepalive_set;   /* on the current socket */
     bool               skip_backoff;    /* just disconnected: skip the C client's backoff */
     bool               stale;           /* replace the handle, but keep its session */
     int64_t            disconnected_us; /* when the handle lost its connection; else 0 */
-    clientid_t         identity;        /* the session for the next handle; all 0: a new one */
-    unsigned           handles;         /* counts the handles opened */
+    clientid_t         resume_id;       /* the session for the next handle; all 0: a new one */
+    unsigned           generation;      /* counts the handles opened */
     char              *addresses;       /* the resolved hosts; owned by the session thread */
     size_t             address_count;
-    size_t             unanswered;                    /* calls without a reply */
-    int64_t            owed_us;                       /* since when there has been such a call */
+    size_t             pending_calls;                 /* calls without a reply */
+    int64_t            pending_since_us;              /* since when there has been such a call */
     int64_t            last_input_us;                 /* last input, or last time without a socket */
-    unsigned           left;                          /* consecutive servers abandoned for silence */
+    unsigned           failovers;                     /* consecutive servers abandoned for silence */
     int64_t            session;                       /* its id; 0: none yet; -1: ended */
     int64_t            session_ms;                    /* negotiated timeout */
     int64_t            connect_start_us;              /* the leader saw the connection open after this time */
     hf__zk_heartbeat   heartbeats[HF__ZK_HEARTBEATS]; /* ring buffer, for this connection */
     unsigned           heartbeat_count;
     unsigned           sessions;
-    hf__loop           clock, link;
-    int64_t            clock_us;  /* the timer thread's next run; 0: running */
-    hf__heap           deadlines; /* of operations */
-    hf__heap           leases;    /* of claims */
-    hf__zk_claim      *claims;    /* by id */
-    hf__zk_watch      *watches;   /* by path; of the current handle */
+    hf__loop           timer_loop, session_loop;
+    int64_t            timer_next_us; /* the timer thread's next run; 0: running */
+    hf__heap           deadlines;     /* of operations */
+    hf__heap           leases;        /* of claims */
+    hf__zk_claim      *claims;        /* by id */
+    hf__zk_watch      *watches;       /* by path; of the current handle */
     hf__zk_op         *ops, *parked;
     bool               driver_polling;   /* a driver polls the socket or handles input */
     bool               via_leader;       /* a driver has polled since the timer thread's last run */
@@ -98,8 +98,8 @@ void hf__zk_unlock(hf__zk *zk); /* also delivers the deferred completions */
 
 /* Bracket every callback from the C client. They lock the mutex only for callbacks from zookeeper_close(), which
  * runs unlocked while zk->handle is NULL. */
-void hf__zk_enter(hf__zk *zk);
-void hf__zk_leave(hf__zk *zk);
+void hf__zk_callback_enter(hf__zk *zk);
+void hf__zk_callback_leave(hf__zk *zk);
 
 /* Under the mutex: defers a notification for one claim, or for all. */
 void hf__zk_post_claim(hf__zk *zk, const hf_id *claim);
@@ -108,18 +108,18 @@ void hf__zk_post_all(hf__zk *zk);
 /* ---- link.c: the session ---- */
 
 /* The message for ZSESSIONCLOSEDREQUIRESASLAUTH, after which the server closes the connection. Takes the hosts. */
-#define HF__ZK_BARRED                                                                                                  \
+#define HF__ZK_AUTH_REQUIRED                                                                                           \
     "ZooKeeper at %.150s serves only clients that authenticate: give a user and password, "                            \
     "zookeeper://user:password@host; where it wants SASL, this client cannot use it"
 
 /* Why a request got no reply. The text continues "ZooKeeper at HOSTS". */
-const char *hf__zk_silence(const hf__zk *zk);
+const char *hf__zk_timeout_reason(const hf__zk *zk);
 
 /* True if no thread may do the handle's I/O any more. The session thread will close it. */
-bool hf__zk_is_done_with(const hf__zk *zk);
+bool hf__zk_handle_is_retired(const hf__zk *zk);
 
-int  hf__zk_link_open(hf__zk *zk, hf_error *err);
-void hf__zk_link_close(hf__zk *zk);
+int  hf__zk_session_open(hf__zk *zk, hf_error *err);
+void hf__zk_session_close(hf__zk *zk);
 
 /* ---- trust.c: how long a grant may be relied upon ---- */
 
@@ -140,7 +140,7 @@ void hf__zk_session_event(zhandle_t *handle, int type, int state, const char *pa
 void hf__zk_session_begun(hf__zk *zk);
 
 /* Expires `session` if it is still the current one. For replies with ZSESSIONEXPIRED. */
-void hf__zk_session_refused(hf__zk *zk, int64_t session);
+void hf__zk_session_expire_if_current(hf__zk *zk, int64_t session);
 
 /* Resets the claims of the ended session, whose nodes the server has removed. Notifies their holders and waiters. */
 void hf__zk_session_ended(hf__zk *zk);
@@ -172,9 +172,9 @@ struct hf__zk_claim {
     char          *queue_dir; /* the folder of its queue node */
     char          *permit_dir;
     char           prefix[HF__ZK_PREFIX_SIZE];
-    char          *node;    /* full path of its queue node; NULL: none known */
-    unsigned       seen_by; /* zk->generation when it was last seen in the queue */
-    char         **permits; /* full paths */
+    char          *node;              /* full path of its queue node; NULL: none known */
+    unsigned       queued_generation; /* zk->generation when it was last seen in the queue */
+    char         **permits;           /* full paths */
     size_t         permit_count;
     hf__zk_watch  *watch; /* the watch that it waits on */
     hf__zk_claim  *watch_prev, *watch_next;

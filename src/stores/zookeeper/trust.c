@@ -15,7 +15,7 @@ void hf__zk_record_disconnect(hf__zk *zk)
 {
     zk->connect_start_us = zk->last_input_us = hf__now_us();
     zk->heartbeat_count = 0;
-    zk->tuned = false;
+    zk->keepalive_set = false;
 }
 
 void hf__zk_record_heartbeat(hf__zk *zk, int64_t from_us)

@@ -86,11 +86,11 @@ void hf__zk_watch_fired(zhandle_t *handle, int type, int state, const char *path
     if (type == HF__ZK_SESSION_EVENT)
         return;
     zk = watch->zk;
-    hf__zk_enter(zk);
+    hf__zk_callback_enter(zk);
     watch->armed = false;
     tell(watch);
     drop_if_idle(watch);
-    hf__zk_leave(zk);
+    hf__zk_callback_leave(zk);
 }
 
 void hf__zk_watches_drop(hf__zk *zk)

@@ -18,14 +18,14 @@ static int zookeeper_open(hf_store *base, const hf_url *url, hf_error *err)
     if (status != HF_OK)
         return status;
     pthread_mutex_init(&zk->mutex, NULL);
-    hf__cond_init(&zk->moved);
+    hf__cond_init(&zk->changed);
     zk->deferred_tail = &zk->deferred_completions;
-    status = hf__zk_link_open(zk, err);
+    status = hf__zk_session_open(zk, err);
     if (status == HF_OK)
         return HF_OK;
     hf__heap_finish(&zk->deadlines);
     hf__heap_finish(&zk->leases);
-    pthread_cond_destroy(&zk->moved);
+    pthread_cond_destroy(&zk->changed);
     pthread_mutex_destroy(&zk->mutex);
     free(zk->addresses);
     hf__zk_config_finish(&zk->config);
@@ -39,7 +39,7 @@ static void zookeeper_close_store(hf_store *base)
     hf__zk_claim *claim, *next;
     hf__zk_op    *op, *following;
 
-    hf__zk_link_close(zk);
+    hf__zk_session_close(zk);
     hf__zk_lock(zk);
     DL_FOREACH_SAFE (zk->ops, op, following)
         if (op->driven)
@@ -54,7 +54,7 @@ static void zookeeper_close_store(hf_store *base)
     hf__zk_unlock(zk);
     hf__heap_finish(&zk->deadlines);
     hf__heap_finish(&zk->leases);
-    pthread_cond_destroy(&zk->moved);
+    pthread_cond_destroy(&zk->changed);
     pthread_mutex_destroy(&zk->mutex);
     free(zk->addresses);
     hf__zk_config_finish(&zk->config);
@@ -130,8 +130,8 @@ static void drive_and_tell(hf__zk *zk, hf__zk_op *op, hf_request *request)
     op->driver = NULL;
     ready = op->ready;
     if (!ready && !op->failed)
-        request->status =
-            hf__fail(&request->err, HF_EUNREACHABLE, "ZooKeeper at %.150s %s", zk->config.hosts, hf__zk_silence(zk));
+        request->status = hf__fail(&request->err, HF_EUNREACHABLE, "ZooKeeper at %.150s %s", zk->config.hosts,
+                                   hf__zk_timeout_reason(zk));
     if (ready) {
         hf__zk_unlock(zk);
         tell(op, request);
