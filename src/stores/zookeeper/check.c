@@ -68,7 +68,7 @@ static void looked(hf__zk_op *op)
     c->made_rc = c->removed_rc = ZOK;
     if (c->root_rc != ZOK || !hf__zk_batch(op, 2, probed)) {
         if (c->root_rc != ZOK)
-            hf__zk_drive_ready(op);
+            hf__zk_op_ready(op);
         return;
     }
     snprintf(path, sizeof path, "%.1000s/holdfast-check-%016" PRIx64, op->zk->config.root, op->zk->session);
@@ -88,10 +88,10 @@ static void probed(hf__zk_op *op)
     }
     c->made_rc = op->calls[0].rc;
     c->removed_rc = op->calls[1].rc;
-    hf__zk_drive_ready(op);
+    hf__zk_op_ready(op);
 }
 
-static bool tell(const hf_request *request, int severity, const char *topic, const char *text)
+static bool report(const hf_request *request, int severity, const char *topic, const char *text)
 {
     hf_finding finding = {.severity = severity};
 
@@ -100,18 +100,19 @@ static bool tell(const hf_request *request, int severity, const char *topic, con
     return request->finding(&finding, request->each_arg);
 }
 
-static bool tell_rights(const checked *c, const hf_request *request)
+static bool report_permissions(const checked *c, const hf_request *request)
 {
     if (c->root_rc == ZNONODE)
-        return tell(request, 0, "rights", "the folder of the locks is not there yet; the first lock makes it");
+        return report(request, 0, "rights", "the folder of the locks is not there yet; the first lock makes it");
     if (c->made_rc != ZOK || c->removed_rc != ZOK)
-        return tell(request, 2, "rights",
-                    "no node can be made or removed in the folder of the locks: nothing can be locked; give this user "
-                    "create, delete, read and write there");
-    return tell(request, 0, "rights", "nodes can be made and removed in the folder of the locks");
+        return report(
+            request, 2, "rights",
+            "no node can be made or removed in the folder of the locks: nothing can be locked; give this user "
+            "create, delete, read and write there");
+    return report(request, 0, "rights", "nodes can be made and removed in the folder of the locks");
 }
 
-void hf__zk_check_tell(hf__zk_op *op, const hf_request *request)
+void hf__zk_check_report(hf__zk_op *op, const hf_request *request)
 {
     const checked *c = op->state;
     char           text[sizeof((hf_finding *)0)->text];
@@ -120,20 +121,20 @@ void hf__zk_check_tell(hf__zk_op *op, const hf_request *request)
              "the session ends %" PRId64 " ms after the last word from this client; a grant is relied upon for at most "
              "%" PRId64 " ms, and a dead holder's name is free after at most that session",
              c->session_ms, c->session_ms - c->session_ms / 4);
-    if (!tell(request, 0, "session", text) || !tell_rights(c, request))
+    if (!report(request, 0, "session", text) || !report_permissions(c, request))
         return;
-    if (c->servers == 1 && !tell(request, 1, "ensemble",
-                                 "one server: while it is down nothing is granted, and what its disk loses is lost"))
+    if (c->servers == 1 && !report(request, 1, "ensemble",
+                                   "one server: while it is down nothing is granted, and what its disk loses is lost"))
         return;
     if (c->servers > 1 && op->zk->config.host_count == 1 && c->addresses < c->servers &&
-        !tell(request, 1, "hosts",
-              "the URL leads to fewer servers than the ensemble has: name all, and one may be down"))
+        !report(request, 1, "hosts",
+                "the URL leads to fewer servers than the ensemble has: name all, and one may be down"))
         return;
     if (op->zk->config.digest == NULL &&
-        !tell(request, 1, "access", "no user and password: nodes are open to everybody who can reach the servers"))
+        !report(request, 1, "access", "no user and password: nodes are open to everybody who can reach the servers"))
         return;
     if (!hf__zk_c.is_interposed)
-        tell(
+        report(
             request, 1, "descriptors",
             "the client library is not a shared one, so its sockets cannot be kept from programs that this one starts");
 }

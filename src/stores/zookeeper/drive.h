@@ -6,11 +6,11 @@
 #include "stores/zookeeper/store.h"
 
 /* Under the mutex: what the op gathered is complete. */
-void hf__zk_drive_ready(hf__zk_op *op);
+void hf__zk_op_ready(hf__zk_op *op);
 
 /* Without the mutex. */
-void hf__zk_list_tell(hf__zk_op *op, const hf_request *request);
-void hf__zk_check_tell(hf__zk_op *op, const hf_request *request);
+void hf__zk_list_report(hf__zk_op *op, const hf_request *request);
+void hf__zk_check_report(hf__zk_op *op, const hf_request *request);
 
 /* The store's drive(). */
 void hf__zk_drive(hf_store *store, hf_request *request);

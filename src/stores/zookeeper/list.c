@@ -19,10 +19,10 @@ void hf__zk_list_start(hf__zk_op *op)
 static void gathered(hf__zk_op *op)
 {
     ((hf__zk_walk *)op->state)->ready = true;
-    hf__zk_drive_ready(op);
+    hf__zk_op_ready(op);
 }
 
-void hf__zk_list_tell(hf__zk_op *op, const hf_request *request)
+void hf__zk_list_report(hf__zk_op *op, const hf_request *request)
 {
     const hf__zk_walk *walk = op->state;
 

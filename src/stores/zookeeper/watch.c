@@ -60,7 +60,7 @@ void hf__zk_watch_set(hf__zk_watch *watch, bool armed)
 }
 
 /* Notifies the claims that wait on the watch. A holder checks its node for a revocation. */
-static void tell(hf__zk_watch *watch)
+static void notify_claims(hf__zk_watch *watch)
 {
     hf__zk_claim *claim;
 
@@ -88,7 +88,7 @@ void hf__zk_watch_fired(zhandle_t *handle, int type, int state, const char *path
     zk = watch->zk;
     hf__zk_callback_enter(zk);
     watch->armed = false;
-    tell(watch);
+    notify_claims(watch);
     drop_if_idle(watch);
     hf__zk_callback_leave(zk);
 }

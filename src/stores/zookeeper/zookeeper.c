@@ -79,7 +79,7 @@ static hf__zk_step *start_of(const hf_request *request)
 }
 
 /* True for operations that pass their results to a callback of the user. */
-static bool is_told(const hf_request *request)
+static bool reports_results(const hf_request *request)
 {
     return request->verb == HF_VERB_LIST || request->verb == HF_VERB_CHECK;
 }
@@ -93,7 +93,7 @@ static void zookeeper_begin(hf_store *base, hf_request *request)
     request->status = HF_OK;
     request->store_data = NULL;
     hf__zk_lock(zk);
-    op = hf__zk_op_new(zk, request, start_of(request), is_told(request));
+    op = hf__zk_op_new(zk, request, start_of(request), reports_results(request));
     begun = op != NULL;
     if (begun)
         hf__zk_op_run(op);
@@ -104,23 +104,23 @@ static void zookeeper_begin(hf_store *base, hf_request *request)
     request->done(request);
 }
 
-void hf__zk_drive_ready(hf__zk_op *op)
+void hf__zk_op_ready(hf__zk_op *op)
 {
     op->ready = true;
     if (op->driver != NULL)
         hf__zk_io_finish(op->driver);
 }
 
-static void tell(hf__zk_op *op, const hf_request *request)
+static void report(hf__zk_op *op, const hf_request *request)
 {
     if (request->verb == HF_VERB_LIST)
-        hf__zk_list_tell(op, request);
+        hf__zk_list_report(op, request);
     else
-        hf__zk_check_tell(op, request);
+        hf__zk_check_report(op, request);
 }
 
 /* A driven operation belongs to its driver. Once it is ready no other thread touches it, until the driver detaches. */
-static void drive_and_tell(hf__zk *zk, hf__zk_op *op, hf_request *request)
+static void drive_and_report(hf__zk *zk, hf__zk_op *op, hf_request *request)
 {
     hf__zk_driver driver = {.finished = op->ready || op->failed};
     bool          ready;
@@ -134,7 +134,7 @@ static void drive_and_tell(hf__zk *zk, hf__zk_op *op, hf_request *request)
                                    hf__zk_timeout_reason(zk));
     if (ready) {
         hf__zk_unlock(zk);
-        tell(op, request);
+        report(op, request);
         hf__zk_lock(zk);
     }
     hf__zk_op_let_go(op);
@@ -151,7 +151,7 @@ void hf__zk_drive(hf_store *base, hf_request *request)
     hf__zk_lock(zk);
     op = request->store_data; /* NULL: already complete */
     if (op != NULL && op->driven) {
-        drive_and_tell(zk, op, request);
+        drive_and_report(zk, op, request);
         return;
     }
     if (op != NULL) {
