@@ -34,7 +34,7 @@ void hf__zk_on_held_permits_listed(hf__zk_op *op)
     for (size_t i = 0; i < claim->permit_count; i++)
         all = all && has_name(&op->calls[2], hf__zk_basename(claim->permits[i]));
     /* A recovered claim may have created its permits after losing its queue node. */
-    if (all && (int64_t)hf__zk_permits_count(op, &op->calls[2]) > op->wish.limit) {
+    if (all && (int64_t)hf__zk_permits_count(op, &op->calls[2]) > op->requested.limit) {
         hf__zk_permits_leave(op);
         return;
     }
@@ -141,7 +141,7 @@ static void on_owners_checked(hf__zk_op *op)
         hf__zk_op_fail_rc(op, rc);
         return;
     }
-    if (recover_permits(op) && (claim->permit_count == 0 || claim->permit_count == (size_t)op->wish.weight) &&
+    if (recover_permits(op) && (claim->permit_count == 0 || claim->permit_count == (size_t)op->requested.weight) &&
         (claim->permit_count == 0 || claim->node == NULL)) {
         claim->in_doubt = false;
         claim->held = claim->permit_count > 0;

@@ -18,12 +18,12 @@
 #include "stores/zookeeper/path.h"
 #include "stores/zookeeper/store.h"
 
-#define ROUNDS_MAX 8    /* per attempt; a vanished folder or predecessor costs a round */
-#define RENEWALS 3      /* of a queued claim, per lease */
-#define AGAIN_MIN_MS 50 /* even if the holder's node states a shorter lease */
-#define BARE_MOST 64    /* children that are checked for being permits */
+#define ROUNDS_MAX 8         /* per attempt; a vanished folder or predecessor costs a round */
+#define RENEWALS 3           /* of a queued claim, per lease */
+#define AGAIN_MIN_MS 50      /* even if the holder's node states a shorter lease */
+#define PERMIT_CHECKS_MAX 64 /* children that are checked for being permits */
 
-static hf__zk_step judged, on_owner_checked, waits, withdrawn, semaphore_seen, look;
+static hf__zk_step on_listed, on_owner_checked, on_blocker_read, on_withdrawn, on_semaphore_checked, continue_attempt;
 
 static hf__zk_claim *current_claim(hf__zk_op *op)
 {
@@ -58,19 +58,19 @@ bool hf__zk_attempt_begin(hf__zk_op *op)
         hf__zk_op_park(op, &claim->after_cleanup);
         return false;
     }
-    op->wish = *op->request->claim;
+    op->requested = *op->request->claim;
     if (claim->kept) { /* a released id is not granted again */
         hf__zk_refuse(op, 0);
         return false;
     }
-    op->node_data_len = hf__zk_node_data_write(op->zk->base.env, &op->wish, op->node_data);
+    op->node_data_len = hf__zk_node_data_write(op->zk->base.env, &op->requested, op->node_data);
     hf__zk_claim_enter_session(op->zk, claim);
-    hf__zk_claim_extend(op->zk, claim, op->wish.lease_ms);
+    hf__zk_claim_extend(op->zk, claim, op->requested.lease_ms);
     claim->pending = false;
     return true;
 }
 
-bool hf__zk_again(hf__zk_op *op)
+bool hf__zk_next_round(hf__zk_op *op)
 {
     if (++op->tries < ROUNDS_MAX)
         return true;
@@ -90,33 +90,33 @@ static void create_with_parents(hf__zk_op *op)
 {
     const char *dir = op->claim->queue_dir;
 
-    if (!hf__zk_again(op) || !hf__zk_batch(op, hf__zk_depth(dir) + 2, judged))
+    if (!hf__zk_next_round(op) || !hf__zk_batch(op, hf__zk_depth(dir) + 2, on_listed))
         return;
     hf__zk_create_parents(op, dir);
-    hf__zk_create_claim(op, dir, role_of(&op->wish));
+    hf__zk_create_claim(op, dir, role_of(&op->requested));
     hf__zk_children(op, dir, NULL);
     hf__zk_batch_sent(op);
 }
 
 static void create(hf__zk_op *op)
 {
-    if (!hf__zk_again(op) || !hf__zk_batch(op, 2, judged))
+    if (!hf__zk_next_round(op) || !hf__zk_batch(op, 2, on_listed))
         return;
-    hf__zk_create_claim(op, op->claim->queue_dir, role_of(&op->wish));
+    hf__zk_create_claim(op, op->claim->queue_dir, role_of(&op->requested));
     hf__zk_children(op, op->claim->queue_dir, NULL);
     hf__zk_batch_sent(op);
 }
 
 static void list_again(hf__zk_op *op)
 {
-    if (!hf__zk_again(op) || !hf__zk_batch(op, 2, judged))
+    if (!hf__zk_next_round(op) || !hf__zk_batch(op, 2, on_listed))
         return;
     hf__zk_sync(op, op->claim->queue_dir);
     hf__zk_children(op, op->claim->queue_dir, NULL);
     hf__zk_batch_sent(op);
 }
 
-static void look(hf__zk_op *op)
+static void continue_attempt(hf__zk_op *op)
 {
     if (op->claim->node == NULL && !op->claim->in_doubt)
         create(op);
@@ -124,10 +124,10 @@ static void look(hf__zk_op *op)
         list_again(op);
 }
 
-void hf__zk_attempt_start(hf__zk_op *op)
+void hf__zk_mutex_start(hf__zk_op *op)
 {
     if (hf__zk_attempt_begin(op))
-        look(op);
+        continue_attempt(op);
 }
 
 /* ---- outcomes ---- */
@@ -143,7 +143,7 @@ void hf__zk_grant(hf__zk_op *op)
         claim->held = true;
         hf__zk_revocation_watch(op->zk, claim);
     }
-    hf__zk_claim_extend(op->zk, claim, op->wish.lease_ms);
+    hf__zk_claim_extend(op->zk, claim, op->requested.lease_ms);
     verdict->answer = HF_GRANTED;
     verdict->fence = claim->fence;
     verdict->lease_ms = hf__zk_claim_left_ms(claim);
@@ -161,8 +161,8 @@ static void fill_refusal(hf__zk_op *op, int64_t place)
 
     verdict->answer = HF_REFUSED;
     verdict->place = place;
-    verdict->holder = op->seen.holder;
-    verdict->again_ms = op->seen.holder.left_ms > 0 ? op->seen.holder.left_ms + 1 : op->zk->session_ms;
+    verdict->holder = op->blocker.holder;
+    verdict->again_ms = op->blocker.holder.left_ms > 0 ? op->blocker.holder.left_ms + 1 : op->zk->session_ms;
     if (verdict->again_ms < AGAIN_MIN_MS)
         verdict->again_ms = AGAIN_MIN_MS;
     op->request->status = HF_OK;
@@ -170,10 +170,10 @@ static void fill_refusal(hf__zk_op *op, int64_t place)
 
 void hf__zk_refuse(hf__zk_op *op, int64_t place)
 {
-    int64_t renew_ms = op->wish.lease_ms / RENEWALS;
+    int64_t renew_ms = op->requested.lease_ms / RENEWALS;
 
     op->claim->queued_generation = op->zk->generation;
-    hf__zk_claim_extend(op->zk, op->claim, op->wish.lease_ms);
+    hf__zk_claim_extend(op->zk, op->claim, op->requested.lease_ms);
     fill_refusal(op, place);
     op->request->verdict.lease_ms = hf__zk_claim_left_ms(op->claim);
     if (renew_ms < op->request->verdict.again_ms)
@@ -181,16 +181,16 @@ void hf__zk_refuse(hf__zk_op *op, int64_t place)
     hf__zk_op_done(op);
 }
 
-void hf__zk_withdraw(hf__zk_op *op, const char *look_at)
+void hf__zk_withdraw(hf__zk_op *op, const char *holder_path)
 {
     hf__zk_claim *claim = op->claim;
     char         *node = claim->node;
 
     claim->node = NULL; /* restored once the calls are queued */
-    if (!hf__zk_batch(op, claim->permit_count + 2, withdrawn))
+    if (!hf__zk_batch(op, claim->permit_count + 2, on_withdrawn))
         return;
-    if (look_at != NULL)
-        hf__zk_get(op, look_at, NULL);
+    if (holder_path != NULL)
+        hf__zk_get(op, holder_path, NULL);
     if (node != NULL)
         hf__zk_delete(op, node);
     for (size_t i = 0; i < claim->permit_count; i++)
@@ -199,7 +199,7 @@ void hf__zk_withdraw(hf__zk_op *op, const char *look_at)
     hf__zk_batch_sent(op);
 }
 
-static void withdrawn(hf__zk_op *op)
+static void on_withdrawn(hf__zk_op *op)
 {
     int rc = hf__zk_batch_rc(op);
 
@@ -209,7 +209,7 @@ static void withdrawn(hf__zk_op *op)
     }
     for (size_t i = 0; i < op->count; i++)
         if (op->calls[i].data != NULL)
-            hf__zk_node_data_read(op->calls[i].data, op->calls[i].data_len, &op->seen);
+            hf__zk_node_data_read(op->calls[i].data, op->calls[i].data_len, &op->blocker);
     if (rc != ZOK) /* the server may have refused the delete */
         hf__zk_cleanup(op->zk, op->claim);
     else
@@ -233,34 +233,34 @@ static const char *kind_text(int kind)
 void hf__zk_withdraw_conflict(hf__zk_op *op, int kind, int64_t limit)
 {
     const char *dir = op->claim->dir;
-    char        shown[250];
+    char        printable[250];
 
-    hf__name_show(dir, strlen(dir), shown, sizeof shown);
+    hf__name_show(dir, strlen(dir), printable, sizeof printable);
     op->answer = HF_CONFLICTED;
     if (kind == HF_KIND_SEMAPHORE && limit > 0 && op->zk->config.rules.layout == HF__ZK_KAZOO)
         hf__fail(&op->err, HF_ECONFLICT,
                  "the node \"%s\" is a semaphore of limit %" PRId64 ", not of %" PRId64
                  "; in Kazoo's layout it stays one until the node is removed",
-                 shown, limit, op->wish.limit);
+                 printable, limit, op->requested.limit);
     else if (kind == HF_KIND_SEMAPHORE && limit > 0)
         hf__fail(&op->err, HF_ECONFLICT,
-                 "the node \"%s\" is in use as a semaphore of limit %" PRId64 ", not of %" PRId64, shown, limit,
-                 op->wish.limit);
+                 "the node \"%s\" is in use as a semaphore of limit %" PRId64 ", not of %" PRId64, printable, limit,
+                 op->requested.limit);
     else
-        hf__fail(&op->err, HF_ECONFLICT, "the node \"%s\" is in use as a %s", shown, kind_text(kind));
+        hf__fail(&op->err, HF_ECONFLICT, "the node \"%s\" is in use as a %s", printable, kind_text(kind));
     hf__zk_withdraw(op, NULL);
 }
 
 void hf__zk_withdraw_exhausted(hf__zk_op *op)
 {
     const char *dir = op->claim->queue_dir;
-    char        shown[200];
+    char        printable[200];
 
-    hf__name_show(dir, strlen(dir), shown, sizeof shown);
+    hf__name_show(dir, strlen(dir), printable, sizeof printable);
     op->status = hf__fail(&op->err, HF_EEXHAUSTED,
                           "the sequence numbers of the node \"%s\" are nearly used up; remove the node while "
                           "nobody uses the lock, and they begin anew",
-                          shown);
+                          printable);
     hf__zk_withdraw(op, NULL);
 }
 
@@ -273,15 +273,15 @@ static bool has_child(const hf__zk_call *children, const char *name)
 }
 
 /* A child that is named like a Kazoo permit may be a folder. Only permits are ephemeral. */
-static void look_for_bare_permits(hf__zk_op *op, const hf__zk_call *children)
+static void check_kazoo_semaphore(hf__zk_op *op, const hf__zk_call *children)
 {
-    char  *paths[BARE_MOST];
+    char  *paths[PERMIT_CHECKS_MAX];
     size_t count = 0;
 
-    for (size_t i = 0; i < children->count && count < BARE_MOST; i++)
+    for (size_t i = 0; i < children->count && count < PERMIT_CHECKS_MAX; i++)
         if (hf__zk_is_kazoo_permit(children->names[i]))
             paths[count++] = hf__zk_join(op->claim->dir, children->names[i]);
-    if (hf__zk_batch(op, count, semaphore_seen)) {
+    if (hf__zk_batch(op, count, on_semaphore_checked)) {
         for (size_t i = 0; i < count; i++)
             if (paths[i] != NULL)
                 hf__zk_exists(op, paths[i]);
@@ -293,13 +293,13 @@ static void look_for_bare_permits(hf__zk_op *op, const hf__zk_call *children)
 
 /* Curator keeps a semaphore in two folders below the name. If they have no contenders, the semaphore is idle. The
  * queue is listed first: a contender that has left it by then already has its permits when those are listed. */
-static void look_for_semaphore(hf__zk_op *op)
+static void check_curator_semaphore(hf__zk_op *op)
 {
     char *permits = hf__zk_join(op->claim->dir, "leases"), *queue = hf__zk_join(op->claim->dir, "locks");
 
     if (permits == NULL || queue == NULL) {
         hf__zk_op_fail(op, HF_EEXHAUSTED, "out of memory for a path");
-    } else if (hf__zk_batch(op, 2, semaphore_seen)) {
+    } else if (hf__zk_batch(op, 2, on_semaphore_checked)) {
         hf__zk_children(op, queue, NULL);
         hf__zk_children(op, permits, NULL);
         hf__zk_batch_sent(op);
@@ -308,7 +308,7 @@ static void look_for_semaphore(hf__zk_op *op)
     free(queue);
 }
 
-static void semaphore_seen(hf__zk_op *op)
+static void on_semaphore_checked(hf__zk_op *op)
 {
     int              rc = hf__zk_batch_rc(op);
     hf__zk_contender contender;
@@ -336,13 +336,13 @@ static void wait_behind(hf__zk_op *op, const hf__zk_decision *decision)
     char   *blocker = hf__zk_join(op->claim->queue_dir, decision->blocker->name);
     char   *head = decision->head != decision->blocker ? hf__zk_join(op->claim->queue_dir, decision->head->name) : NULL;
     hf__zk_watch *watch = blocker != NULL ? hf__zk_watch_get(zk, blocker) : NULL;
-    bool          kept = watch != NULL && op->claim->watch == watch;
+    bool          already_watched = watch != NULL && op->claim->watch == watch;
 
     op->place = decision->place;
     if (watch == NULL || (decision->head != decision->blocker && head == NULL)) {
         hf__zk_op_fail(op, HF_EEXHAUSTED, "out of memory for a watch");
-    } else if (hf__zk_batch(op, 2, waits)) {
-        hf__zk_get(op, blocker, kept ? NULL : watch);
+    } else if (hf__zk_batch(op, 2, on_blocker_read)) {
+        hf__zk_get(op, blocker, already_watched ? NULL : watch);
         if (head != NULL)
             hf__zk_get(op, head, NULL);
         hf__zk_batch_sent(op);
@@ -351,41 +351,41 @@ static void wait_behind(hf__zk_op *op, const hf__zk_decision *decision)
     free(head);
 }
 
-static void waits(hf__zk_op *op)
+static void on_blocker_read(hf__zk_op *op)
 {
     int                rc = hf__zk_batch_rc(op);
-    const hf__zk_call *seen;
+    const hf__zk_call *holder;
 
     if (rc != ZOK) {
         hf__zk_op_fail_rc(op, rc);
         return;
     }
     if (op->calls[0].rc == ZNONODE) { /* the predecessor is gone since the list: list again */
-        look(op);
+        continue_attempt(op);
         return;
     }
-    seen = op->count > 1 && op->calls[1].rc == ZOK ? &op->calls[1] : &op->calls[0];
-    hf__zk_node_data_read(seen->data, seen->data_len, &op->seen);
-    if (seen->rc == ZOK && op->seen.holder.since_ms == 0)
-        op->seen.holder.since_ms = seen->stat.ctime;
+    holder = op->count > 1 && op->calls[1].rc == ZOK ? &op->calls[1] : &op->calls[0];
+    hf__zk_node_data_read(holder->data, holder->data_len, &op->blocker);
+    if (holder->rc == ZOK && op->blocker.holder.since_ms == 0)
+        op->blocker.holder.since_ms = holder->stat.ctime;
     hf__zk_refuse(op, op->place);
 }
 
 static void grant_unless_semaphore(hf__zk_op *op, const hf__zk_call *children)
 {
-    bool kazoo = op->zk->config.rules.layout == HF__ZK_KAZOO, bare = false;
+    bool kazoo = op->zk->config.rules.layout == HF__ZK_KAZOO, maybe_permits = false;
 
     for (size_t i = 0; kazoo && i < children->count; i++)
-        bare = bare || hf__zk_is_kazoo_permit(children->names[i]);
-    if (!op->claim->held && bare)
-        look_for_bare_permits(op, children);
+        maybe_permits = maybe_permits || hf__zk_is_kazoo_permit(children->names[i]);
+    if (!op->claim->held && maybe_permits)
+        check_kazoo_semaphore(op, children);
     else if (!op->claim->held && !kazoo && (has_child(children, "leases") || has_child(children, "locks")))
-        look_for_semaphore(op);
+        check_curator_semaphore(op);
     else
         hf__zk_grant(op);
 }
 
-static void obey(hf__zk_op *op, const hf__zk_call *children, const hf__zk_decision *decision)
+static void apply_decision(hf__zk_op *op, const hf__zk_call *children, const hf__zk_decision *decision)
 {
     char *head;
 
@@ -412,7 +412,7 @@ static void obey(hf__zk_op *op, const hf__zk_call *children, const hf__zk_decisi
     free(head);
 }
 
-static void judge(hf__zk_op *op, hf__zk_call *children)
+static void evaluate_queue(hf__zk_op *op, hf__zk_call *children)
 {
     hf__zk_decision decision;
     hf__zk_queue    queue;
@@ -423,10 +423,10 @@ static void judge(hf__zk_op *op, hf__zk_call *children)
     }
     decision = hf__zk_decide(&queue, hf__zk_basename(op->claim->node));
     if (decision.answer == HF__ZK_MISSING) { /* removed by an operator, or with its folder */
-        if (!hf__zk_was_broken(op))
+        if (!hf__zk_fail_if_broken(op))
             create(op);
     } else {
-        obey(op, children, &decision);
+        apply_decision(op, children, &decision);
     }
     hf__zk_queue_finish(&queue);
 }
@@ -469,30 +469,30 @@ static void on_owner_checked(hf__zk_op *op)
         hf__zk_claim_set_node(op->claim, call->path);
         op->claim->fence = call->stat.czxid;
     }
-    look(op);
+    continue_attempt(op);
 }
 
-static void judged(hf__zk_op *op)
+static void on_listed(hf__zk_op *op)
 {
     hf__zk_call       *children = &op->calls[op->count - 1];
-    const hf__zk_call *made = op->count > 1 && op->calls[op->count - 2].creates ? &op->calls[op->count - 2] : NULL;
+    const hf__zk_call *created = op->count > 1 && op->calls[op->count - 2].creates ? &op->calls[op->count - 2] : NULL;
     int                rc = hf__zk_batch_rc(op);
 
     if (rc != ZOK || op->claim->session != op->zk->session) {
         hf__zk_op_fail_rc(op, rc != ZOK ? rc : ZSESSIONEXPIRED);
-    } else if (made != NULL && made->rc == ZNONODE && hf__zk_batch_forbidden_rc(op) != ZOK) {
+    } else if (created != NULL && created->rc == ZNONODE && hf__zk_batch_forbidden_rc(op) != ZOK) {
         hf__zk_op_fail_rc(op, hf__zk_batch_forbidden_rc(op));
-    } else if (made != NULL && made->rc == ZNONODE) {
+    } else if (created != NULL && created->rc == ZNONODE) {
         create_with_parents(op);
     } else if (children->rc == ZNONODE) {
         op->claim->in_doubt = false;
-        if (!hf__zk_was_broken(op))
+        if (!hf__zk_fail_if_broken(op))
             create(op);
     } else if (op->claim->in_doubt) {
         recover_node(op, children);
     } else if (op->claim->node == NULL) {
-        look(op);
+        continue_attempt(op);
     } else {
-        judge(op, children);
+        evaluate_queue(op, children);
     }
 }

@@ -12,7 +12,7 @@
 
 static const char revoke_message[] = "__REVOKE__";
 
-static hf__zk_step gathered, broken;
+static hf__zk_step on_walked, on_broken;
 
 void hf__zk_break_start(hf__zk_op *op)
 {
@@ -21,10 +21,10 @@ void hf__zk_break_start(hf__zk_op *op)
     if (op->request != NULL && op->request->claim_hex != NULL && !hf__id_parse(&id, op->request->claim_hex))
         hf__zk_op_fail(op, HF_EINVALID, "this is not a claim's id");
     else
-        hf__zk_walk_start(op, gathered);
+        hf__zk_walk_start(op, on_walked);
 }
 
-static bool is_meant(const hf__zk_op *op, const hf__zk_entry *e)
+static bool is_selected(const hf__zk_op *op, const hf__zk_entry *e)
 {
     if (op->request->claim_hex == NULL)
         return e->entry.held;
@@ -35,32 +35,32 @@ static bool is_meant(const hf__zk_op *op, const hf__zk_entry *e)
  * entries. Each node enters the batch only once. */
 static void break_nodes(hf__zk_op *op, hf__zk_walk *walk, const hf__zk_entry *e)
 {
-    for (size_t n = 0; n < walk->found_count; n++) {
-        hf__zk_found       *found = &walk->found[n];
-        const hf__zk_found *first = &walk->found[e->first];
-        bool                own = n >= e->first && n < e->first + e->count;
-        if (found->meant)
+    for (size_t n = 0; n < walk->node_count; n++) {
+        hf__zk_walk_node       *node = &walk->nodes[n];
+        const hf__zk_walk_node *first = &walk->nodes[e->first];
+        bool                    own = n >= e->first && n < e->first + e->count;
+        if (node->selected)
             continue;
-        if (!own && (first->role != HF__ZK_PERMIT || !hf__id_equal(&found->id, &first->id) ||
-                     strcmp(found->dir, first->dir) != 0))
+        if (!own && (first->role != HF__ZK_PERMIT || !hf__id_equal(&node->id, &first->id) ||
+                     strcmp(node->dir, first->dir) != 0))
             continue;
-        found->meant = true;
+        node->selected = true;
         if (op->zk->config.polite_break)
-            hf__zk_set(op, found->path, revoke_message, sizeof revoke_message - 1, -1);
+            hf__zk_set(op, node->path, revoke_message, sizeof revoke_message - 1, -1);
         else
-            hf__zk_delete(op, found->path);
+            hf__zk_delete(op, node->path);
     }
 }
 
-static void gathered(hf__zk_op *op)
+static void on_walked(hf__zk_op *op)
 {
     hf__zk_walk *walk = op->state;
 
-    if (!hf__zk_batch(op, walk->found_count, broken))
+    if (!hf__zk_batch(op, walk->node_count, on_broken))
         return;
     for (size_t i = 0; i < walk->entry_count; i++) {
         size_t before = op->count;
-        if (!is_meant(op, &walk->entries[i]))
+        if (!is_selected(op, &walk->entries[i]))
             continue;
         break_nodes(op, walk, &walk->entries[i]);
         walk->entries[i].first = before; /* from here on, the range refers to op->calls */
@@ -71,7 +71,7 @@ static void gathered(hf__zk_op *op)
     hf__zk_batch_sent(op);
 }
 
-static void broken(hf__zk_op *op)
+static void on_broken(hf__zk_op *op)
 {
     const hf__zk_walk *walk = op->state;
     int                rc = hf__zk_batch_rc(op);

@@ -26,7 +26,7 @@ static hf__zk_call *add(hf__zk_op *op)
 
     memset(call, 0, sizeof *call);
     call->op = op;
-    call->rc = HF__ZK_UNANSWERED;
+    call->rc = HF__ZK_PENDING;
     op->pending++;
     if (op->zk->pending_calls++ == 0)
         op->zk->pending_since_us = op->sent_us;
@@ -49,7 +49,7 @@ static bool is_open(const hf__zk_call *call)
 }
 
 /* A call that could not be queued completes at once. */
-static hf__zk_call *sent(hf__zk_call *call, int rc)
+static hf__zk_call *check_queued(hf__zk_call *call, int rc)
 {
     if (rc == ZOK)
         return call;
@@ -58,7 +58,7 @@ static hf__zk_call *sent(hf__zk_call *call, int rc)
     return call;
 }
 
-static hf__zk *enter(hf__zk_call *call, int rc, const struct Stat *stat)
+static hf__zk *reply_begin(hf__zk_call *call, int rc, const struct Stat *stat)
 {
     hf__zk *zk = call->op->zk;
 
@@ -69,7 +69,7 @@ static hf__zk *enter(hf__zk_call *call, int rc, const struct Stat *stat)
     return zk;
 }
 
-static void leave(hf__zk *zk, hf__zk_call *call)
+static void reply_end(hf__zk *zk, hf__zk_call *call)
 {
     hf__zk_op_answered(call);
     hf__zk_callback_leave(zk);
@@ -79,14 +79,14 @@ static void on_void(int rc, const void *data)
 {
     hf__zk_call *call = (hf__zk_call *)(uintptr_t)data;
 
-    leave(enter(call, rc, NULL), call);
+    reply_end(reply_begin(call, rc, NULL), call);
 }
 
 static void on_stat(int rc, const struct Stat *stat, const void *data)
 {
     hf__zk_call *call = (hf__zk_call *)(uintptr_t)data;
 
-    leave(enter(call, rc, stat), call);
+    reply_end(reply_begin(call, rc, stat), call);
 }
 
 static void on_string(int rc, const char *value, const void *data)
@@ -94,25 +94,25 @@ static void on_string(int rc, const char *value, const void *data)
     hf__zk_call *call = (hf__zk_call *)(uintptr_t)data;
 
     (void)value;
-    leave(enter(call, rc, NULL), call);
+    reply_end(reply_begin(call, rc, NULL), call);
 }
 
 static void on_created(int rc, const char *path, const struct Stat *stat, const void *data)
 {
     hf__zk_call *call = (hf__zk_call *)(uintptr_t)data;
-    hf__zk      *zk = enter(call, rc, stat);
+    hf__zk      *zk = reply_begin(call, rc, stat);
 
     if (rc == ZOK)
         call->path = path != NULL ? strdup(path) : NULL;
     if (rc == ZOK && call->path == NULL)
         call->rc = ZSYSTEMERROR;
-    leave(zk, call);
+    reply_end(zk, call);
 }
 
 static void on_data(int rc, const char *value, int len, const struct Stat *stat, const void *data)
 {
     hf__zk_call *call = (hf__zk_call *)(uintptr_t)data;
-    hf__zk      *zk = enter(call, rc, stat);
+    hf__zk      *zk = reply_begin(call, rc, stat);
 
     if (rc == ZOK && value != NULL && len > 0 && (unsigned)len < BYTES_MAX) {
         call->data = malloc((size_t)len);
@@ -120,7 +120,7 @@ static void on_data(int rc, const char *value, int len, const struct Stat *stat,
         if (call->data != NULL)
             memcpy(call->data, value, (size_t)len);
     }
-    leave(zk, call);
+    reply_end(zk, call);
 }
 
 static bool copy_names(hf__zk_call *call, const struct String_vector *strings)
@@ -139,35 +139,35 @@ static bool copy_names(hf__zk_call *call, const struct String_vector *strings)
 static void on_names(int rc, const struct String_vector *strings, const void *data)
 {
     hf__zk_call *call = (hf__zk_call *)(uintptr_t)data;
-    hf__zk      *zk = enter(call, rc, NULL);
+    hf__zk      *zk = reply_begin(call, rc, NULL);
 
     if (rc == ZOK && strings != NULL && !copy_names(call, strings))
         call->rc = ZSYSTEMERROR;
-    leave(zk, call);
+    reply_end(zk, call);
 }
 
 /* ZOO_OPEN_ACL_UNSAFE and ZOO_CREATOR_ALL_ACL, which the C client exports only as variables. */
-static char       world[] = "world", anyone[] = "anyone", auth[] = "auth", nobody[] = "";
-static struct ACL everybody[] = {{HF__ZK_ALL_RIGHTS, {world, anyone}}},
-                  ourselves[] = {{HF__ZK_ALL_RIGHTS, {auth, nobody}}};
-static struct ACL_vector open_to_all = {1, everybody}, open_to_us = {1, ourselves};
+static char       world[] = "world", anyone[] = "anyone", auth[] = "auth", no_id[] = "";
+static struct ACL world_acl[] = {{HF__ZK_ALL_RIGHTS, {world, anyone}}},
+                  creator_acl[] = {{HF__ZK_ALL_RIGHTS, {auth, no_id}}};
+static struct ACL_vector open_to_all = {1, world_acl}, creator_only = {1, creator_acl};
 
 static struct ACL_vector *acl_of(const hf__zk *zk)
 {
-    return zk->config.digest != NULL ? &open_to_us : &open_to_all;
+    return zk->config.digest != NULL ? &creator_only : &open_to_all;
 }
 
 hf__zk_call *hf__zk_create(hf__zk_op *op, const char *path, const char *data, size_t len, int mode)
 {
     hf__zk_call *call = add_via_leader(op);
 
-    return sent(call, !is_open(call) ? ZCLOSING
-                                     : hf__zk_c.zoo_acreate2(op->zk->handle, path, data != NULL ? data : "", (int)len,
-                                                             acl_of(op->zk), mode, on_created, call));
+    return check_queued(call, !is_open(call) ? ZCLOSING
+                                             : hf__zk_c.zoo_acreate2(op->zk->handle, path, data != NULL ? data : "",
+                                                                     (int)len, acl_of(op->zk), mode, on_created, call));
 }
 
 /* Creates a node of the operation's claim, with op->node_data. */
-static hf__zk_call *create_own(hf__zk_op *op, const char *dir, const char *child, int mode)
+static hf__zk_call *create_claim_node(hf__zk_op *op, const char *dir, const char *child, int mode)
 {
     hf__zk_call *call = add_via_leader(op);
     char        *path = hf__zk_join(dir, child);
@@ -182,7 +182,7 @@ static hf__zk_call *create_own(hf__zk_op *op, const char *dir, const char *child
         rc = hf__zk_c.zoo_acreate2(op->zk->handle, path, op->node_data, (int)op->node_data_len, acl_of(op->zk), mode,
                                    on_created, call);
     free(path);
-    return sent(call, rc);
+    return check_queued(call, rc);
 }
 
 hf__zk_call *hf__zk_create_claim(hf__zk_op *op, const char *dir, int role)
@@ -190,7 +190,7 @@ hf__zk_call *hf__zk_create_claim(hf__zk_op *op, const char *dir, int role)
     char child[HF__ZK_PREFIX_SIZE + 16];
 
     snprintf(child, sizeof child, "%s%s", op->claim->prefix, hf__zk_marker(op->zk->config.rules.layout, role));
-    return create_own(op, dir, child, HF__ZK_EPHEMERAL_SEQUENTIAL_NODE);
+    return create_claim_node(op, dir, child, HF__ZK_EPHEMERAL_SEQUENTIAL_NODE);
 }
 
 /* Kazoo's permits have no sequence number. */
@@ -202,21 +202,22 @@ hf__zk_call *hf__zk_create_permit(hf__zk_op *op, int64_t index)
     if (op->zk->config.rules.layout != HF__ZK_KAZOO)
         return hf__zk_create_claim(op, claim->permit_dir, HF__ZK_PERMIT);
     snprintf(child, sizeof child, index == 0 ? "%s" : "%s-%" PRId64, claim->prefix, index);
-    return create_own(op, claim->permit_dir, child, HF__ZK_EPHEMERAL_NODE);
+    return create_claim_node(op, claim->permit_dir, child, HF__ZK_EPHEMERAL_NODE);
 }
 
 hf__zk_call *hf__zk_delete(hf__zk_op *op, const char *path)
 {
     hf__zk_call *call = add_via_leader(op);
 
-    return sent(call, !is_open(call) ? ZCLOSING : hf__zk_c.zoo_adelete(op->zk->handle, path, -1, on_void, call));
+    return check_queued(call,
+                        !is_open(call) ? ZCLOSING : hf__zk_c.zoo_adelete(op->zk->handle, path, -1, on_void, call));
 }
 
 hf__zk_call *hf__zk_exists(hf__zk_op *op, const char *path)
 {
     hf__zk_call *call = add(op);
 
-    return sent(call, !is_open(call) ? ZCLOSING : hf__zk_c.zoo_aexists(op->zk->handle, path, 0, on_stat, call));
+    return check_queued(call, !is_open(call) ? ZCLOSING : hf__zk_c.zoo_aexists(op->zk->handle, path, 0, on_stat, call));
 }
 
 static void set_watch(hf__zk_call *call, hf__zk_watch *watch)
@@ -230,19 +231,21 @@ hf__zk_call *hf__zk_get(hf__zk_op *op, const char *path, hf__zk_watch *watch)
     hf__zk_call *call = add(op);
 
     if (watch == NULL)
-        return sent(call, !is_open(call) ? ZCLOSING : hf__zk_c.zoo_aget(op->zk->handle, path, 0, on_data, call));
+        return check_queued(call,
+                            !is_open(call) ? ZCLOSING : hf__zk_c.zoo_aget(op->zk->handle, path, 0, on_data, call));
     set_watch(call, watch);
-    return sent(call, !is_open(call)
-                          ? ZCLOSING
-                          : hf__zk_c.zoo_awget(op->zk->handle, path, hf__zk_watch_fired, watch, on_data, call));
+    return check_queued(call, !is_open(call)
+                                  ? ZCLOSING
+                                  : hf__zk_c.zoo_awget(op->zk->handle, path, hf__zk_watch_fired, watch, on_data, call));
 }
 
 hf__zk_call *hf__zk_set(hf__zk_op *op, const char *path, const char *data, size_t len, int version)
 {
     hf__zk_call *call = add_via_leader(op);
 
-    return sent(call, !is_open(call) ? ZCLOSING
-                                     : hf__zk_c.zoo_aset(op->zk->handle, path, data, (int)len, version, on_stat, call));
+    return check_queued(call, !is_open(call)
+                                  ? ZCLOSING
+                                  : hf__zk_c.zoo_aset(op->zk->handle, path, data, (int)len, version, on_stat, call));
 }
 
 hf__zk_call *hf__zk_children(hf__zk_op *op, const char *path, hf__zk_watch *watch)
@@ -250,19 +253,19 @@ hf__zk_call *hf__zk_children(hf__zk_op *op, const char *path, hf__zk_watch *watc
     hf__zk_call *call = add(op);
 
     if (watch == NULL)
-        return sent(call,
-                    !is_open(call) ? ZCLOSING : hf__zk_c.zoo_aget_children(op->zk->handle, path, 0, on_names, call));
+        return check_queued(call, !is_open(call) ? ZCLOSING
+                                                 : hf__zk_c.zoo_aget_children(op->zk->handle, path, 0, on_names, call));
     set_watch(call, watch);
-    return sent(call, !is_open(call) ? ZCLOSING
-                                     : hf__zk_c.zoo_awget_children(op->zk->handle, path, hf__zk_watch_fired, watch,
-                                                                   on_names, call));
+    return check_queued(call, !is_open(call) ? ZCLOSING
+                                             : hf__zk_c.zoo_awget_children(op->zk->handle, path, hf__zk_watch_fired,
+                                                                           watch, on_names, call));
 }
 
 hf__zk_call *hf__zk_sync(hf__zk_op *op, const char *path)
 {
     hf__zk_call *call = add_via_leader(op);
 
-    return sent(call, !is_open(call) ? ZCLOSING : hf__zk_c.zoo_async(op->zk->handle, path, on_string, call));
+    return check_queued(call, !is_open(call) ? ZCLOSING : hf__zk_c.zoo_async(op->zk->handle, path, on_string, call));
 }
 
 /* In Kazoo's layout folders are persistent, because a Kazoo lock object creates its folder only once. */
@@ -272,9 +275,9 @@ void hf__zk_create_folder(hf__zk_op *op, const char *path, const char *data)
     hf__zk_call *call = add_via_leader(op);
 
     call->optional = true;
-    sent(call, !is_open(call) ? ZCLOSING
-                              : hf__zk_c.zoo_acreate2(op->zk->handle, path, data, (int)strlen(data), acl_of(op->zk),
-                                                      mode, on_created, call));
+    check_queued(call, !is_open(call) ? ZCLOSING
+                                      : hf__zk_c.zoo_acreate2(op->zk->handle, path, data, (int)strlen(data),
+                                                              acl_of(op->zk), mode, on_created, call));
 }
 
 size_t hf__zk_depth(const char *path)

@@ -7,15 +7,15 @@
 
 #include "stores/zookeeper/drive.h"
 
-typedef struct checked {
+typedef struct check_result {
     int64_t session_ms;
     size_t  servers;   /* in the ensemble's configuration; 0: unreadable */
     size_t  addresses; /* that the URL resolves to */
     int     root_rc;
-    int     made_rc, removed_rc;
-} checked;
+    int     create_rc, delete_rc;
+} check_result;
 
-static hf__zk_step looked, probed;
+static hf__zk_step on_config_read, on_probed;
 
 static const char ensemble_node[] = "/zookeeper/config";
 
@@ -27,13 +27,13 @@ void hf__zk_check_start(hf__zk_op *op)
         hf__zk_op_done(op);
         return;
     }
-    op->state = calloc(1, sizeof(checked));
+    op->state = calloc(1, sizeof(check_result));
     op->free_state = free;
     if (op->state == NULL) {
         hf__zk_op_fail(op, HF_EEXHAUSTED, "out of memory for a check");
         return;
     }
-    if (!hf__zk_batch(op, 2, looked))
+    if (!hf__zk_batch(op, 2, on_config_read))
         return;
     hf__zk_get(op, ensemble_node, NULL);
     hf__zk_exists(op, root);
@@ -51,23 +51,23 @@ static size_t count_servers(const char *data, size_t len)
 }
 
 /* If the root folder exists, tests whether this client may create and delete a node in it. */
-static void looked(hf__zk_op *op)
+static void on_config_read(hf__zk_op *op)
 {
-    checked *c = op->state;
-    char     path[1200];
-    int      rc = hf__zk_batch_rc(op);
+    check_result *result = op->state;
+    char          path[1200];
+    int           rc = hf__zk_batch_rc(op);
 
     if (hf__zk_is_lost(rc)) {
         hf__zk_op_fail_rc(op, rc);
         return;
     }
-    c->session_ms = op->zk->session_ms;
-    c->servers = op->calls[0].rc == ZOK ? count_servers(op->calls[0].data, op->calls[0].data_len) : 0;
-    c->addresses = op->zk->address_count;
-    c->root_rc = op->calls[1].rc;
-    c->made_rc = c->removed_rc = ZOK;
-    if (c->root_rc != ZOK || !hf__zk_batch(op, 2, probed)) {
-        if (c->root_rc != ZOK)
+    result->session_ms = op->zk->session_ms;
+    result->servers = op->calls[0].rc == ZOK ? count_servers(op->calls[0].data, op->calls[0].data_len) : 0;
+    result->addresses = op->zk->address_count;
+    result->root_rc = op->calls[1].rc;
+    result->create_rc = result->delete_rc = ZOK;
+    if (result->root_rc != ZOK || !hf__zk_batch(op, 2, on_probed)) {
+        if (result->root_rc != ZOK)
             hf__zk_op_ready(op);
         return;
     }
@@ -77,17 +77,17 @@ static void looked(hf__zk_op *op)
     hf__zk_batch_sent(op);
 }
 
-static void probed(hf__zk_op *op)
+static void on_probed(hf__zk_op *op)
 {
-    checked *c = op->state;
-    int      rc = hf__zk_batch_rc(op);
+    check_result *result = op->state;
+    int           rc = hf__zk_batch_rc(op);
 
     if (hf__zk_is_lost(rc)) {
         hf__zk_op_fail_rc(op, rc);
         return;
     }
-    c->made_rc = op->calls[0].rc;
-    c->removed_rc = op->calls[1].rc;
+    result->create_rc = op->calls[0].rc;
+    result->delete_rc = op->calls[1].rc;
     hf__zk_op_ready(op);
 }
 
@@ -100,11 +100,11 @@ static bool report(const hf_request *request, int severity, const char *topic, c
     return request->finding(&finding, request->each_arg);
 }
 
-static bool report_permissions(const checked *c, const hf_request *request)
+static bool report_permissions(const check_result *result, const hf_request *request)
 {
-    if (c->root_rc == ZNONODE)
+    if (result->root_rc == ZNONODE)
         return report(request, 0, "rights", "the folder of the locks is not there yet; the first lock makes it");
-    if (c->made_rc != ZOK || c->removed_rc != ZOK)
+    if (result->create_rc != ZOK || result->delete_rc != ZOK)
         return report(
             request, 2, "rights",
             "no node can be made or removed in the folder of the locks: nothing can be locked; give this user "
@@ -114,19 +114,20 @@ static bool report_permissions(const checked *c, const hf_request *request)
 
 void hf__zk_check_report(hf__zk_op *op, const hf_request *request)
 {
-    const checked *c = op->state;
-    char           text[sizeof((hf_finding *)0)->text];
+    const check_result *result = op->state;
+    char                text[sizeof((hf_finding *)0)->text];
 
     snprintf(text, sizeof text,
              "the session ends %" PRId64 " ms after the last word from this client; a grant is relied upon for at most "
              "%" PRId64 " ms, and a dead holder's name is free after at most that session",
-             c->session_ms, c->session_ms - c->session_ms / 4);
-    if (!report(request, 0, "session", text) || !report_permissions(c, request))
+             result->session_ms, result->session_ms - result->session_ms / 4);
+    if (!report(request, 0, "session", text) || !report_permissions(result, request))
         return;
-    if (c->servers == 1 && !report(request, 1, "ensemble",
-                                   "one server: while it is down nothing is granted, and what its disk loses is lost"))
+    if (result->servers == 1 &&
+        !report(request, 1, "ensemble",
+                "one server: while it is down nothing is granted, and what its disk loses is lost"))
         return;
-    if (c->servers > 1 && op->zk->config.host_count == 1 && c->addresses < c->servers &&
+    if (result->servers > 1 && op->zk->config.host_count == 1 && result->addresses < result->servers &&
         !report(request, 1, "hosts",
                 "the URL leads to fewer servers than the ensemble has: name all, and one may be down"))
         return;

@@ -87,7 +87,7 @@ void hf__zk_claim_drop(hf__zk *zk, hf__zk_claim *claim)
         return;
     HASH_DEL(zk->claims, claim);
     claim->in_table = false;
-    hf__zk_claim_end(zk, claim);
+    hf__zk_claim_clear_lease(zk, claim);
     while ((op = claim->after_cleanup) != NULL) {
         hf__zk_op_unpark(op);
         hf__zk_op_run(op);
@@ -119,16 +119,16 @@ void hf__zk_claim_enter_session(hf__zk *zk, hf__zk_claim *claim)
     claim->session = zk->session;
 }
 
-static int64_t over_at_us(const hf__zk_claim *claim)
+static int64_t expiry_us(const hf__zk_claim *claim)
 {
     bool has_validity = claim->held && claim->valid_until_us != 0 && !claim->kept && !claim->dead;
 
-    return has_validity && claim->valid_until_us < claim->leased_us ? claim->valid_until_us : claim->leased_us;
+    return has_validity && claim->valid_until_us < claim->lease_end_us ? claim->valid_until_us : claim->lease_end_us;
 }
 
 static void set_timer(hf__zk *zk, hf__zk_claim *claim)
 {
-    int64_t at_us = over_at_us(claim);
+    int64_t at_us = expiry_us(claim);
 
     hf__heap_set(&zk->leases, &claim->lease, at_us);
     if (at_us >= zk->timer_next_us)
@@ -139,22 +139,22 @@ static void set_timer(hf__zk *zk, hf__zk_claim *claim)
 
 void hf__zk_claim_extend(hf__zk *zk, hf__zk_claim *claim, int64_t lease_ms)
 {
-    if ((!claim->kept || claim->dead) && claim->leased_us < hf__after_ms(hf__now_us(), lease_ms))
-        hf__zk_claim_end_in(zk, claim, lease_ms);
+    if ((!claim->kept || claim->dead) && claim->lease_end_us < hf__after_ms(hf__now_us(), lease_ms))
+        hf__zk_claim_set_lease(zk, claim, lease_ms);
 }
 
-void hf__zk_claim_end_in(hf__zk *zk, hf__zk_claim *claim, int64_t left_ms)
+void hf__zk_claim_set_lease(hf__zk *zk, hf__zk_claim *claim, int64_t left_ms)
 {
     if (!claim->in_table)
         return;
-    claim->leased_us = hf__after_ms(hf__now_us(), left_ms);
+    claim->lease_end_us = hf__after_ms(hf__now_us(), left_ms);
     set_timer(zk, claim);
 }
 
-void hf__zk_claim_end(hf__zk *zk, hf__zk_claim *claim)
+void hf__zk_claim_clear_lease(hf__zk *zk, hf__zk_claim *claim)
 {
     hf__heap_remove(&zk->leases, &claim->lease);
-    claim->leased_us = 0;
+    claim->lease_end_us = 0;
 }
 
 void hf__zk_claim_extend_validity(hf__zk *zk, hf__zk_claim *claim, int64_t valid_ms)
@@ -167,9 +167,9 @@ void hf__zk_claim_extend_validity(hf__zk *zk, hf__zk_claim *claim, int64_t valid
         set_timer(zk, claim);
 }
 
-bool hf__zk_claim_is_over(hf__zk *zk, hf__zk_claim *claim, int64_t now_us)
+bool hf__zk_claim_check_expiry(hf__zk *zk, hf__zk_claim *claim, int64_t now_us)
 {
-    if (over_at_us(claim) <= now_us)
+    if (expiry_us(claim) <= now_us)
         return true;
     set_timer(zk, claim);
     return false;
@@ -177,7 +177,7 @@ bool hf__zk_claim_is_over(hf__zk *zk, hf__zk_claim *claim, int64_t now_us)
 
 int64_t hf__zk_claim_left_ms(const hf__zk_claim *claim)
 {
-    return claim->leased_us != 0 ? hf__ms_until(claim->leased_us, hf__now_us()) : 0;
+    return claim->lease_end_us != 0 ? hf__ms_until(claim->lease_end_us, hf__now_us()) : 0;
 }
 
 void hf__zk_claim_set_node(hf__zk_claim *claim, const char *path)
@@ -223,7 +223,7 @@ const char *hf__zk_basename(const char *path)
     return slash != NULL ? slash + 1 : path;
 }
 
-bool hf__zk_was_broken(hf__zk_op *op)
+bool hf__zk_fail_if_broken(hf__zk_op *op)
 {
     bool broken = op->claim->node != NULL && op->claim->queued_generation == op->zk->generation &&
                   op->request->place_until_us > hf__now_us();

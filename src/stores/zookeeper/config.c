@@ -18,12 +18,12 @@
 /* Adds the default port to each host that has none. */
 static char *make_hosts(const char *hosts, size_t *count)
 {
-    size_t room = strlen(hosts) + 1;
+    size_t capacity = strlen(hosts) + 1;
     char  *all, *to;
 
     for (const char *c = hosts; *c != '\0'; c++)
-        room += *c == ',' ? sizeof DEFAULT_PORT : 0;
-    all = to = malloc(room + sizeof DEFAULT_PORT);
+        capacity += *c == ',' ? sizeof DEFAULT_PORT : 0;
+    all = to = malloc(capacity + sizeof DEFAULT_PORT);
     if (all == NULL)
         return NULL;
     for (*count = 0; *hosts != '\0'; ++*count) {
@@ -60,7 +60,7 @@ static char *make_digest(const char *user, const char *password)
     return digest;
 }
 
-static int take_session(hf__zk_config *config, const hf_url *url, hf_error *err)
+static int parse_session(hf__zk_config *config, const hf_url *url, hf_error *err)
 {
     int64_t ms = SESSION_MS;
     int     status = hf__url_time(&ms, url, "session", SESSION_MIN_MS, SESSION_MAX_MS, err);
@@ -70,8 +70,8 @@ static int take_session(hf__zk_config *config, const hf_url *url, hf_error *err)
 }
 
 /* Parses a parameter with two possible values. The first is the default. */
-static int take_choice(const hf_url *url, const char *key, const char *first, const char *second, bool *is_second,
-                       hf_error *err)
+static int parse_choice(const hf_url *url, const char *key, const char *first, const char *second, bool *is_second,
+                        hf_error *err)
 {
     const char *value = hf__url_param(url, key);
 
@@ -82,17 +82,17 @@ static int take_choice(const hf_url *url, const char *key, const char *first, co
                     key, second);
 }
 
-static int take_params(hf__zk_config *config, const hf_url *url, hf_error *err)
+static int parse_params(hf__zk_config *config, const hf_url *url, hf_error *err)
 {
     static const char *const known[] = {"session", "layout", "observe", "tls", "break", "revoke", NULL};
     bool                     kazoo, tls;
     int                      status;
 
-    if ((status = hf__url_only(url, known, err)) != HF_OK || (status = take_session(config, url, err)) != HF_OK ||
-        (status = take_choice(url, "layout", "curator", "kazoo", &kazoo, err)) != HF_OK ||
-        (status = take_choice(url, "break", "force", "polite", &config->polite_break, err)) != HF_OK ||
-        (status = take_choice(url, "revoke", "ignore", "heed", &config->revocable, err)) != HF_OK ||
-        (status = take_choice(url, "tls", "no", "yes", &tls, err)) != HF_OK)
+    if ((status = hf__url_only(url, known, err)) != HF_OK || (status = parse_session(config, url, err)) != HF_OK ||
+        (status = parse_choice(url, "layout", "curator", "kazoo", &kazoo, err)) != HF_OK ||
+        (status = parse_choice(url, "break", "force", "polite", &config->polite_break, err)) != HF_OK ||
+        (status = parse_choice(url, "revoke", "ignore", "heed", &config->revocable, err)) != HF_OK ||
+        (status = parse_choice(url, "tls", "no", "yes", &tls, err)) != HF_OK)
         return status;
     if (tls)
         return hf__fail(err, HF_EUNSUPPORTED,
@@ -112,7 +112,7 @@ int hf__zk_config_make(hf__zk_config *config, const hf_url *url, hf_error *err)
         return hf__fail(err, HF_EINVALID, "a zookeeper: store needs a host: zookeeper://h1,h2,h3/path");
     if ((url->user == NULL || url->user[0] == '\0') != (url->password == NULL))
         return hf__fail(err, HF_EINVALID, "digest authentication needs both: zookeeper://user:password@host");
-    if ((status = take_params(config, url, err)) != HF_OK)
+    if ((status = parse_params(config, url, err)) != HF_OK)
         return status;
     config->hosts = make_hosts(url->host, &config->host_count);
     config->root = make_root(url->path);

@@ -8,7 +8,7 @@
 
 #include "stores/zookeeper/store.h"
 
-static hf__zk_step kept;
+static hf__zk_step on_kept;
 
 static bool format_kept_data(hf__zk_op *op)
 {
@@ -31,8 +31,8 @@ void hf__zk_keep(hf__zk_op *op)
         return;
     }
     claim->kept = true;
-    hf__zk_claim_end_in(op->zk, claim, op->request->keep_ms);
-    if (!hf__zk_batch(op, claim->permit_count > 0 ? claim->permit_count : 1, kept))
+    hf__zk_claim_set_lease(op->zk, claim, op->request->keep_ms);
+    if (!hf__zk_batch(op, claim->permit_count > 0 ? claim->permit_count : 1, on_kept))
         return;
     if (claim->permit_count == 0)
         hf__zk_set(op, claim->node, op->node_data, op->node_data_len, -1);
@@ -42,7 +42,7 @@ void hf__zk_keep(hf__zk_op *op)
 }
 
 /* A claim that was broken in the meantime is not kept. */
-static void kept(hf__zk_op *op)
+static void on_kept(hf__zk_op *op)
 {
     int  rc = hf__zk_batch_rc(op);
     bool all = true;

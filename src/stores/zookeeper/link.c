@@ -216,7 +216,7 @@ static int64_t timer_step(void *arg)
         hf__zk_op_expire((hf__zk_op *)((char *)top - offsetof(hf__zk_op, deadline)));
     while ((top = hf__heap_top(&zk->leases)) != NULL && top->at_us <= now_us) {
         hf__zk_claim *claim = (hf__zk_claim *)((char *)top - offsetof(hf__zk_claim, lease));
-        if (hf__zk_claim_is_over(zk, claim, now_us))
+        if (hf__zk_claim_check_expiry(zk, claim, now_us))
             hf__zk_cleanup(zk, claim);
     }
     next_us = hf__zk_io_background_step(zk);

@@ -9,14 +9,14 @@
 #include "stores/zookeeper/drive.h"
 #include "stores/zookeeper/walk.h"
 
-static hf__zk_step gathered;
+static hf__zk_step on_walked;
 
 void hf__zk_list_start(hf__zk_op *op)
 {
-    hf__zk_walk_start(op, gathered);
+    hf__zk_walk_start(op, on_walked);
 }
 
-static void gathered(hf__zk_op *op)
+static void on_walked(hf__zk_op *op)
 {
     ((hf__zk_walk *)op->state)->ready = true;
     hf__zk_op_ready(op);

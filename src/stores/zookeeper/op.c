@@ -106,10 +106,10 @@ hf__zk_op *hf__zk_op_new(hf__zk *zk, hf_request *request, hf__zk_step *start, bo
     }
     op->zk = zk;
     op->request = request;
-    op->own = request == NULL;
+    op->internal = request == NULL;
     op->start = start;
-    op->calls = op->few;
-    op->room = HF__ZK_FEW;
+    op->calls = op->inline_calls;
+    op->capacity = HF__ZK_INLINE_CALLS;
     DL_APPEND(zk->ops, op);
     op->driven = driven;
     if (request != NULL)
@@ -123,10 +123,10 @@ static void calls_finish(hf__zk_op *op)
 {
     for (size_t i = 0; i < op->count; i++)
         hf__zk_call_finish(&op->calls[i]);
-    if (op->calls != op->few)
+    if (op->calls != op->inline_calls)
         free(op->calls);
-    op->calls = op->few;
-    op->room = HF__ZK_FEW;
+    op->calls = op->inline_calls;
+    op->capacity = HF__ZK_INLINE_CALLS;
     op->count = 0;
 }
 
@@ -180,7 +180,7 @@ bool hf__zk_batch(hf__zk_op *op, size_t count, hf__zk_step *step)
     op->sending = true;
     op->session = op->zk->session;
     op->sent_us = hf__now_us();
-    if (count <= HF__ZK_FEW)
+    if (count <= HF__ZK_INLINE_CALLS)
         return true;
     calls = calloc(count, sizeof *calls);
     if (calls == NULL) {
@@ -189,13 +189,13 @@ bool hf__zk_batch(hf__zk_op *op, size_t count, hf__zk_step *step)
         return false;
     }
     op->calls = calls;
-    op->room = count;
+    op->capacity = count;
     return true;
 }
 
 /* True if the claim's lease expired while the batch was in flight. Its nodes are being removed, so the replies are
  * obsolete, and a node created now would belong to no claim. */
-static bool is_overtaken(const hf__zk_op *op)
+static bool claim_expired_in_flight(const hf__zk_op *op)
 {
     if (op->request == NULL || op->claim == NULL || !op->claim->dead)
         return false;
@@ -203,52 +203,52 @@ static bool is_overtaken(const hf__zk_op *op)
 }
 
 /* Discards the pending result and restarts the operation. Parks it on `list`, unless that is NULL. */
-static void begin_anew(hf__zk_op *op, hf__zk_op **list)
+static void restart(hf__zk_op *op, hf__zk_op **list)
 {
     op->status = HF_OK;
     op->answer = HF_REFUSED;
-    memset(&op->seen, 0, sizeof op->seen);
+    memset(&op->blocker, 0, sizeof op->blocker);
     if (list != NULL)
         hf__zk_op_park(op, list);
     else
         hf__zk_op_run(op);
 }
 
-static void go_on(hf__zk_op *op)
+static void hf__zk_op_continue(hf__zk_op *op)
 {
-    if (op->request == NULL && !op->own)
+    if (op->request == NULL && !op->internal)
         op_free(op);
-    else if (!is_overtaken(op))
+    else if (!claim_expired_in_flight(op))
         op->step(op);
     else
-        begin_anew(op, op->claim->in_table ? &op->claim->after_cleanup : NULL);
+        restart(op, op->claim->in_table ? &op->claim->after_cleanup : NULL);
 }
 
 void hf__zk_batch_sent(hf__zk_op *op)
 {
     hf__zk *zk = op->zk;
-    bool    fetched = op->request != NULL && (op->driven || op->request->driven);
+    bool    has_driver = op->request != NULL && (op->driven || op->request->driven);
 
     op->sending = false;
     if (op->pending == 0)
-        go_on(op);
-    else if (!fetched)
+        hf__zk_op_continue(op);
+    else if (!has_driver)
         hf__zk_io_expect(zk);
 }
 
 /* True if the server certainly did not execute the call, and never will. */
-static bool was_not_done(int rc)
+static bool was_rejected(int rc)
 {
     return rc < ZAPIERROR && !hf__zk_is_lost(rc);
 }
 
-static bool is_answer(int rc)
+static bool is_reply(int rc)
 {
-    return rc == ZOK || was_not_done(rc);
+    return rc == ZOK || was_rejected(rc);
 }
 
 /* Records a created node in its claim, even if the request has timed out. */
-static void take_created(hf__zk_call *call)
+static void record_created(hf__zk_call *call)
 {
     hf__zk_op    *op = call->op;
     hf__zk_claim *claim = op->claim;
@@ -262,7 +262,7 @@ static void take_created(hf__zk_call *call)
             hf__zk_claim_set_node(claim, call->path);
         if (claim->fence == 0 || claim->permit_count == 1)
             claim->fence = call->stat.czxid;
-    } else if (current && !was_not_done(call->rc)) {
+    } else if (current && !was_rejected(call->rc)) {
         claim->lost_create = true;
     }
     if (claim->creating == 0 && current) {
@@ -276,25 +276,25 @@ void hf__zk_op_answered(hf__zk_call *call)
     hf__zk_op *op = call->op;
 
     op->zk->pending_calls--;
-    if (is_answer(call->rc) && op->session == op->zk->session) {
+    if (is_reply(call->rc) && op->session == op->zk->session) {
         op->zk->failovers = 0;
         hf__zk_record_heartbeat(op->zk, op->sent_us);
         if (call->via_leader)
             op->leader_sent_us = op->sent_us;
     }
     if (call->creates)
-        take_created(call);
+        record_created(call);
     if (call->watch != NULL) {
         bool armed = call->rc == ZOK;
-        if (armed && op->claim != NULL && (op->request != NULL || op->own) && op->session == op->zk->session)
+        if (armed && op->claim != NULL && (op->request != NULL || op->internal) && op->session == op->zk->session)
             hf__zk_watch_join(call->watch, op->claim);
-        hf__zk_watch_set(call->watch, armed);
+        hf__zk_watch_call_done(call->watch, armed);
         call->watch = NULL;
     }
     if (call->rc == ZSESSIONEXPIRED)
         hf__zk_session_expire_if_current(op->zk, op->session);
     if (--op->pending == 0 && !op->sending)
-        go_on(op);
+        hf__zk_op_continue(op);
 }
 
 static void complete(hf__zk_op *op)
@@ -325,7 +325,7 @@ void hf__zk_op_done(hf__zk_op *op)
         return;
     }
     complete(op);
-    op->own = false;
+    op->internal = false;
     if (op->pending == 0)
         op_free(op);
 }
@@ -344,7 +344,7 @@ void hf__zk_op_fail(hf__zk_op *op, int status, const char *format, ...)
     hf__zk_op_done(op);
 }
 
-void hf__zk_op_let_go(hf__zk_op *op)
+void hf__zk_op_detach(hf__zk_op *op)
 {
     op->driven = false;
     op->driver = NULL;
@@ -374,7 +374,7 @@ bool hf__zk_is_lost(int rc)
 }
 
 /* The core does not repeat a no-wait attempt. So the store restarts it on the next connection, while there is time. */
-static bool is_asked_again(const hf__zk_op *op, int rc)
+static bool should_retry(const hf__zk_op *op, int rc)
 {
     const hf_request *request = op->request;
 
@@ -388,8 +388,8 @@ void hf__zk_op_fail_rc(hf__zk_op *op, int rc)
 {
     const char *hosts = op->zk->config.hosts;
 
-    if (is_asked_again(op, rc))
-        begin_anew(op, &op->zk->parked);
+    if (should_retry(op, rc))
+        restart(op, &op->zk->parked);
     else if (rc == ZSESSIONCLOSEDREQUIRESASLAUTH)
         hf__zk_op_fail(op, HF_EREFUSED, HF__ZK_AUTH_REQUIRED, hosts);
     else if (hf__zk_is_lost(rc))

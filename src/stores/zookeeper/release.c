@@ -19,7 +19,7 @@
 
 #define RETRY_MS 1000
 
-static hf__zk_step found, removed, on_downgrade_listed, on_reader_created, on_writer_deleted;
+static hf__zk_step on_listed, on_removed, on_downgrade_listed, on_reader_created, on_writer_deleted;
 
 /* When out of memory, schedules another try. */
 static bool removal_batch(hf__zk_op *op, size_t count, hf__zk_step *step)
@@ -48,7 +48,7 @@ static void remove_known(hf__zk_op *op)
 {
     hf__zk_claim *claim = op->claim;
 
-    if (!removal_batch(op, claim->permit_count + 1, removed))
+    if (!removal_batch(op, claim->permit_count + 1, on_removed))
         return;
     if (claim->node != NULL)
         hf__zk_delete(op, claim->node);
@@ -62,7 +62,7 @@ static void find_nodes(hf__zk_op *op)
 {
     hf__zk_claim *claim = op->claim;
 
-    if (!removal_batch(op, 3, found))
+    if (!removal_batch(op, 3, on_listed))
         return;
     hf__zk_sync(op, claim->queue_dir);
     hf__zk_children(op, claim->queue_dir, NULL);
@@ -86,33 +86,33 @@ static size_t count_own(const hf__zk_op *op)
     return count;
 }
 
-static void found(hf__zk_op *op)
+static void on_listed(hf__zk_op *op)
 {
     hf__zk_claim *claim = op->claim;
-    size_t        count = count_own(op), made = 0;
+    size_t        count = count_own(op), path_count = 0;
     int           rc = hf__zk_batch_rc(op);
     char        **paths = calloc(count + 1, sizeof *paths);
 
     for (size_t i = 1; paths != NULL && rc == ZOK && i < op->count; i++) {
         const char *dir = i == 1 ? claim->queue_dir : claim->permit_dir;
         for (size_t n = 0; n < op->calls[i].count; n++) {
-            paths[made] = own_path(claim, dir, op->calls[i].names[n]);
-            made += paths[made] != NULL;
+            paths[path_count] = own_path(claim, dir, op->calls[i].names[n]);
+            path_count += paths[path_count] != NULL;
         }
     }
     if (paths == NULL || rc != ZOK) {
         removal_failed(op, rc != ZOK ? rc : ZSYSTEMERROR);
-    } else if (removal_batch(op, made, removed)) {
-        for (size_t i = 0; i < made; i++)
+    } else if (removal_batch(op, path_count, on_removed)) {
+        for (size_t i = 0; i < path_count; i++)
             hf__zk_delete(op, paths[i]);
         hf__zk_batch_sent(op);
     }
-    for (size_t i = 0; i < made; i++)
+    for (size_t i = 0; i < path_count; i++)
         free(paths[i]);
     free(paths);
 }
 
-static void remove_nodes(hf__zk_op *op)
+static void hf__zk_remove_nodes(hf__zk_op *op)
 {
     if (op->claim->in_doubt || op->claim->downgrading || op->claim->creating > 0)
         find_nodes(op);
@@ -120,7 +120,7 @@ static void remove_nodes(hf__zk_op *op)
         remove_known(op);
 }
 
-static void removed(hf__zk_op *op)
+static void on_removed(hf__zk_op *op)
 {
     int  rc = hf__zk_batch_rc(op);
     bool any = false;
@@ -142,14 +142,14 @@ static void removed(hf__zk_op *op)
 
 static void cleanup_start(hf__zk_op *op)
 {
-    remove_nodes(op);
+    hf__zk_remove_nodes(op);
 }
 
 void hf__zk_cleanup(hf__zk *zk, hf__zk_claim *claim)
 {
     hf__zk_op *op;
 
-    hf__zk_claim_end(zk, claim);
+    hf__zk_claim_clear_lease(zk, claim);
     claim->dead = true;
     hf__zk_watch_leave(claim);
     if (claim->cleaning_up)
@@ -192,16 +192,16 @@ static char *reader_path(int layout, const hf__zk_claim *claim)
     return path;
 }
 
-static void end_downgrade(hf__zk_op *op, bool was_there)
+static void end_downgrade(hf__zk_op *op, bool found)
 {
     hf__zk_claim *claim = op->claim;
 
     claim->downgrading = false;
     if (op->request != NULL) {
         op->request->status = HF_OK;
-        op->request->verdict.found = was_there;
+        op->request->verdict.found = found;
     }
-    if (was_there) {
+    if (found) {
         hf__zk_claim_set_node(claim, op->state);
         claim->mode = HF_MODE_SHARED;
     } else {
@@ -282,7 +282,7 @@ static void on_downgrade_listed(hf__zk_op *op)
 
 static void downgrade(hf__zk_op *op)
 {
-    bool again = op->claim->downgrading;
+    bool is_retry = op->claim->downgrading;
 
     if (op->free_state != NULL)
         op->free_state(op->state);
@@ -293,7 +293,7 @@ static void downgrade(hf__zk_op *op)
         hf__zk_op_fail(op, HF_EEXHAUSTED, "out of memory for a path");
         return;
     }
-    if (!again) {
+    if (!is_retry) {
         create_reader(op);
     } else if (hf__zk_batch(op, 2, on_downgrade_listed)) {
         hf__zk_sync(op, op->claim->dir);
@@ -304,10 +304,10 @@ static void downgrade(hf__zk_op *op)
 
 /* ---- the operation ---- */
 
-static void answer(hf__zk_op *op, bool was_there)
+static void complete(hf__zk_op *op, bool found)
 {
     op->request->status = HF_OK;
-    op->request->verdict.found = was_there;
+    op->request->verdict.found = found;
     hf__zk_op_done(op);
 }
 
@@ -325,7 +325,7 @@ void hf__zk_release_start(hf__zk_op *op)
         claim = NULL;
     }
     if (claim == NULL) {
-        answer(op, false);
+        complete(op, false);
         return;
     }
     if (claim->dead) { /* it has expired, or an earlier release got no reply */
@@ -338,9 +338,9 @@ void hf__zk_release_start(hf__zk_op *op)
     op->claim = hf__zk_claim_ref(claim);
     if (op->request->to_shared) {
         if (claim->node == NULL)
-            answer(op, false);
+            complete(op, false);
         else if (claim->mode == HF_MODE_SHARED && !claim->downgrading)
-            answer(op, true);
+            complete(op, true);
         else
             downgrade(op);
         return;
@@ -350,7 +350,7 @@ void hf__zk_release_start(hf__zk_op *op)
         return;
     }
     claim->dead = claim->cleaning_up = true;
-    hf__zk_claim_end(op->zk, claim);
-    op->own = true; /* continues even if the request times out */
-    remove_nodes(op);
+    hf__zk_claim_clear_lease(op->zk, claim);
+    op->internal = true; /* continues even if the request times out */
+    hf__zk_remove_nodes(op);
 }

@@ -11,12 +11,12 @@
 
 /* Maps the batch's calls to the request's renewals. */
 typedef struct batch {
-    hf__zk_claim **claims; /* references; NULL if the answer is known locally */
-    size_t        *sent;   /* the number of calls for each claim */
+    hf__zk_claim **claims;      /* references; NULL if the answer is known locally */
+    size_t        *call_counts; /* the number of calls for each claim */
     size_t         count;
 } batch;
 
-static hf__zk_step renewed;
+static hf__zk_step on_checked;
 
 static void batch_free(void *state)
 {
@@ -26,7 +26,7 @@ static void batch_free(void *state)
         if (b->claims[i] != NULL)
             hf__zk_claim_unref(b->claims[i]);
     free(b->claims);
-    free(b->sent);
+    free(b->call_counts);
     free(b);
 }
 
@@ -38,17 +38,17 @@ static batch *batch_new(size_t count)
         return NULL;
     b->count = count;
     b->claims = calloc(count + 1, sizeof(hf__zk_claim *));
-    b->sent = calloc(count + 1, sizeof *b->sent);
-    if (b->claims != NULL && b->sent != NULL)
+    b->call_counts = calloc(count + 1, sizeof *b->call_counts);
+    if (b->claims != NULL && b->call_counts != NULL)
         return b;
     free(b->claims);
-    free(b->sent);
+    free(b->call_counts);
     free(b);
     return NULL;
 }
 
 /* The answer if the client knows it without the server; else -1. */
-static int known_answer(hf__zk *zk, const hf__zk_claim *claim)
+static int local_answer(hf__zk *zk, const hf__zk_claim *claim)
 {
     if (claim == NULL || claim->dead || claim->kept || claim->revoked)
         return HF_RENEWAL_GONE;
@@ -59,25 +59,25 @@ static int known_answer(hf__zk *zk, const hf__zk_claim *claim)
     return -1;
 }
 
-static size_t nodes_of(const hf__zk_claim *claim)
+static size_t node_count(const hf__zk_claim *claim)
 {
     return claim->permit_count > 0 ? claim->permit_count : 1;
 }
 
-static size_t choose(hf__zk_op *op, batch *b)
+static size_t select_claims(hf__zk_op *op, batch *b)
 {
     size_t calls = 0;
 
     for (size_t i = 0; i < b->count; i++) {
         hf_renewal   *renewal = &op->request->renewals[i];
         hf__zk_claim *claim = hf__zk_claim_find(op->zk, &renewal->claim->id);
-        int           answer = known_answer(op->zk, claim);
+        int           answer = local_answer(op->zk, claim);
         renewal->answer = answer >= 0 ? answer : HF_RENEWAL_UNKNOWN;
         if (answer >= 0)
             continue;
         b->claims[i] = hf__zk_claim_ref(claim);
-        b->sent[i] = nodes_of(claim);
-        calls += b->sent[i];
+        b->call_counts[i] = node_count(claim);
+        calls += b->call_counts[i];
     }
     return calls;
 }
@@ -104,12 +104,12 @@ void hf__zk_renew_start(hf__zk_op *op)
     }
     op->state = b;
     op->free_state = batch_free;
-    calls = choose(op, b);
+    calls = select_claims(op, b);
     if (calls == 0) {
         finish(op);
         return;
     }
-    if (!hf__zk_batch(op, calls + 1, renewed))
+    if (!hf__zk_batch(op, calls + 1, on_checked))
         return;
     hf__zk_sync(op, op->zk->config.root[0] != '\0' ? op->zk->config.root : "/");
     for (size_t i = 0; i < b->count; i++) {
@@ -122,7 +122,7 @@ void hf__zk_renew_start(hf__zk_op *op)
     hf__zk_batch_sent(op);
 }
 
-static int judge(const hf__zk_op *op, const hf__zk_call *calls, size_t count)
+static int evaluate_nodes(const hf__zk_op *op, const hf__zk_call *calls, size_t count)
 {
     for (size_t i = 0; i < count; i++) {
         if (calls[i].rc == ZNONODE)
@@ -137,7 +137,7 @@ static int judge(const hf__zk_op *op, const hf__zk_call *calls, size_t count)
 
 /* A grant lasts no longer than the session's validity. The answer reports the validity if it is less than the
  * requested lease, or less than the rest of a lease that is only checked. */
-static void answer_one(hf__zk_op *op, hf_renewal *renewal, hf__zk_claim *claim)
+static void extend_grant(hf__zk_op *op, hf_renewal *renewal, hf__zk_claim *claim)
 {
     hf__zk *zk = op->zk;
     int64_t validity_ms = hf__zk_session_validity_ms(zk, op->leader_sent_us);
@@ -162,7 +162,7 @@ static void answer_one(hf__zk_op *op, hf_renewal *renewal, hf__zk_claim *claim)
 }
 
 /* The replies prove nothing unless the sync succeeded. */
-static void renewed(hf__zk_op *op)
+static void on_checked(hf__zk_op *op)
 {
     batch             *b = op->state;
     const hf__zk_call *calls = op->calls + 1;
@@ -176,10 +176,10 @@ static void renewed(hf__zk_op *op)
         hf__zk_claim *claim = b->claims[i];
         if (claim == NULL)
             continue;
-        renewal->answer = claim->dead ? HF_RENEWAL_GONE : judge(op, calls, b->sent[i]);
-        calls += b->sent[i];
+        renewal->answer = claim->dead ? HF_RENEWAL_GONE : evaluate_nodes(op, calls, b->call_counts[i]);
+        calls += b->call_counts[i];
         if (renewal->answer == HF_RENEWAL_RENEWED)
-            answer_one(op, renewal, claim);
+            extend_grant(op, renewal, claim);
     }
     finish(op);
 }

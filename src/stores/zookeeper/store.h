@@ -153,7 +153,7 @@ struct hf__zk_claim {
     unsigned       refs;           /* held by the table and by operations */
     bool           in_table;       /* it can be found by its id */
     hf__timer      lease;          /* when to check for expiry */
-    int64_t        leased_us;      /* 0: no lease */
+    int64_t        lease_end_us;   /* 0: no lease */
     int64_t        valid_until_us; /* end of the grant as reported to the core; 0: none yet */
     int64_t        session;        /* the session that owns its nodes */
     bool           in_doubt;       /* the reply to a create is lost or still pending */
@@ -192,7 +192,7 @@ void          hf__zk_claim_reset(hf__zk_claim *claim); /* forgets its nodes */
 /* Forgets the claim's node, which has vanished. If another client removed it, fails the attempt with HF_CANCELLED
  * and returns true. Returns false if the session has ended or moved to a new handle since: a new handle also
  * connects to servers that restarted with older data and lost the node. */
-bool hf__zk_was_broken(hf__zk_op *op);
+bool hf__zk_fail_if_broken(hf__zk_op *op);
 
 /* Moves the claim to the current session, and forgets the nodes of an earlier one. */
 void hf__zk_claim_enter_session(hf__zk *zk, hf__zk_claim *claim);
@@ -200,15 +200,15 @@ void hf__zk_claim_enter_session(hf__zk *zk, hf__zk_claim *claim);
 /* Extends the lease to lease_ms from now. Never shortens it. */
 void hf__zk_claim_extend(hf__zk *zk, hf__zk_claim *claim, int64_t lease_ms);
 /* Sets the lease to end in left_ms, even if that shortens it. */
-void hf__zk_claim_end_in(hf__zk *zk, hf__zk_claim *claim, int64_t left_ms);
-void hf__zk_claim_end(hf__zk *zk, hf__zk_claim *claim);
+void hf__zk_claim_set_lease(hf__zk *zk, hf__zk_claim *claim, int64_t left_ms);
+void hf__zk_claim_clear_lease(hf__zk *zk, hf__zk_claim *claim);
 
 /* Records that the core was promised the grant for valid_ms. After that the core treats it as lost, even if the
  * lease runs longer. */
 void hf__zk_claim_extend_validity(hf__zk *zk, hf__zk_claim *claim, int64_t valid_ms);
 
 /* Call when the claim's timer fires. Returns true if the claim has expired, and otherwise rearms the timer. */
-bool hf__zk_claim_is_over(hf__zk *zk, hf__zk_claim *claim, int64_t now_us);
+bool hf__zk_claim_check_expiry(hf__zk *zk, hf__zk_claim *claim, int64_t now_us);
 
 int64_t hf__zk_claim_left_ms(const hf__zk_claim *claim);
 
@@ -236,14 +236,14 @@ struct hf__zk_watch {
 hf__zk_watch *hf__zk_watch_get(hf__zk *zk, const char *path); /* finds or creates it; NULL: out of memory */
 void          hf__zk_watch_join(hf__zk_watch *watch, hf__zk_claim *claim);
 void          hf__zk_watch_leave(hf__zk_claim *claim);
-void          hf__zk_watch_set(hf__zk_watch *watch, bool armed); /* ends a call that sets it; may free the watch */
-void          hf__zk_watch_fired(zhandle_t *handle, int type, int state, const char *path, void *context);
-void          hf__zk_watches_drop(hf__zk *zk);       /* after the handle was closed */
-size_t        hf__zk_watches_size(const hf__zk *zk); /* total length of the paths */
+void   hf__zk_watch_call_done(hf__zk_watch *watch, bool armed); /* ends a call that sets it; may free the watch */
+void   hf__zk_watch_fired(zhandle_t *handle, int type, int state, const char *path, void *context);
+void   hf__zk_watches_drop(hf__zk *zk);       /* after the handle was closed */
+size_t hf__zk_watches_size(const hf__zk *zk); /* total length of the paths */
 
 /* ---- call.c: one call to the server ---- */
 
-#define HF__ZK_UNANSWERED 1
+#define HF__ZK_PENDING 1
 
 struct hf__zk_call {
     hf__zk_op    *op;
@@ -283,7 +283,7 @@ size_t hf__zk_depth(const char *path);
 
 typedef void hf__zk_step(hf__zk_op *op);
 
-#define HF__ZK_FEW 8
+#define HF__ZK_INLINE_CALLS 8
 
 struct hf__zk_op {
     hf__zk            *zk;
@@ -292,7 +292,7 @@ struct hf__zk_op {
     hf__zk_op        **list;                      /* the list it is parked on, or NULL */
     hf__zk_completion *completion;                /* preallocated, so completing needs no memory */
     hf_request        *request;                   /* NULL: completed, or internal */
-    bool               own;                       /* continues without a request */
+    bool               internal;                  /* continues without a request */
     bool               driven, ready, failed;     /* list, check: drive() waits for ready or failed */
     hf__zk_driver     *driver;                    /* NULL: none at present */
     hf__zk_claim      *claim;                     /* holds a reference */
@@ -301,14 +301,14 @@ struct hf__zk_op {
     int64_t            session;        /* in which the batch was sent */
     int64_t            sent_us;        /* read before the batch was sent */
     int64_t            leader_sent_us; /* sent_us of the last batch via the leader, or 0 */
-    hf__zk_call       *calls, few[HF__ZK_FEW];
-    size_t             count, room, pending;
+    hf__zk_call       *calls, inline_calls[HF__ZK_INLINE_CALLS];
+    size_t             count, capacity, pending;
     bool               sending;
     unsigned           tries;
     void              *state; /* private to the operation; freed with it */
     void (*free_state)(void *state);
     /* For attempts. */
-    hf_claim         wish;
+    hf_claim         requested;
     char            *node_data;
     size_t           node_data_len;
     /* The result to report once the node is removed. */
@@ -316,12 +316,12 @@ struct hf__zk_op {
     size_t           used; /* permits in use */
     int              status, answer;
     hf_error         err;
-    hf__zk_node_data seen;
+    hf__zk_node_data blocker;
 };
 
 /* Returns NULL when out of memory. `request` is NULL for an internal operation. */
 hf__zk_op *hf__zk_op_new(hf__zk *zk, hf_request *request, hf__zk_step *start, bool driven);
-void       hf__zk_op_let_go(hf__zk_op *op); /* the driver gives up a driven operation */
+void       hf__zk_op_detach(hf__zk_op *op); /* the driver gives up a driven operation */
 
 /* Starts the operation, or parks it until there is a connection. */
 void hf__zk_op_run(hf__zk_op *op);
@@ -352,7 +352,7 @@ bool hf__zk_is_lost(int rc);
 
 /* ---- verbs ---- */
 
-hf__zk_step hf__zk_attempt_start, hf__zk_permit_start, hf__zk_release_start, hf__zk_renew_start, hf__zk_list_start,
+hf__zk_step hf__zk_mutex_start, hf__zk_semaphore_start, hf__zk_release_start, hf__zk_renew_start, hf__zk_list_start,
     hf__zk_break_start, hf__zk_check_start;
 
 /* attempt.c, shared with permits.c */
@@ -361,7 +361,7 @@ hf__zk_step hf__zk_attempt_start, hf__zk_permit_start, hf__zk_release_start, hf_
 bool hf__zk_attempt_begin(hf__zk_op *op);
 
 /* Counts one more round. After too many, fails the operation and returns false. */
-bool hf__zk_again(hf__zk_op *op);
+bool hf__zk_next_round(hf__zk_op *op);
 
 /* These complete an attempt. */
 void hf__zk_grant(hf__zk_op *op);
@@ -369,7 +369,7 @@ void hf__zk_refuse(hf__zk_op *op, int64_t place); /* reports op->blocker as the 
 
 /* These remove the claim's nodes and then end the operation: with op->status if that is a failure, else with
  * op->answer. The data of the node holder_path, if given, describes the holder. */
-void hf__zk_withdraw(hf__zk_op *op, const char *look_at);
+void hf__zk_withdraw(hf__zk_op *op, const char *holder_path);
 void hf__zk_withdraw_conflict(hf__zk_op *op, int kind, int64_t limit);
 void hf__zk_withdraw_exhausted(hf__zk_op *op);
 

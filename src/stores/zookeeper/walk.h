@@ -9,19 +9,19 @@
 #include "stores/zookeeper/store.h"
 
 /* A contender's node. */
-typedef struct hf__zk_found {
+typedef struct hf__zk_walk_node {
     char            *path; /* full path */
     const char      *child;
     char            *dir; /* the lock's folder */
     int              role;
-    bool             queued; /* semaphore: a queue node, not a permit */
-    bool             bare;   /* named like a Kazoo permit; may also be a folder */
+    bool             queued;       /* semaphore: a queue node, not a permit */
+    bool             kazoo_permit; /* named like a Kazoo permit; may also be a folder */
     int64_t          number, czxid;
     hf_id            id;
     hf__zk_node_data data;
-    bool             there; /* it still existed when its data was fetched */
-    bool             meant; /* break has added it to the batch */
-} hf__zk_found;
+    bool             exists;   /* it still existed when its data was fetched */
+    bool             selected; /* break has added it to the batch */
+} hf__zk_walk_node;
 
 typedef struct hf__zk_entry {
     hf_entry entry;        /* entry.name points to `name` */
@@ -30,19 +30,19 @@ typedef struct hf__zk_entry {
 } hf__zk_entry;
 
 typedef struct hf__zk_walk {
-    char        **todo; /* folders to list */
-    size_t        todo_count, todo_room, next;
-    size_t        asked; /* calls in the current batch */
-    hf__zk_found *found;
-    size_t        found_count, found_room, fetched;
-    hf__zk_entry *entries;
-    size_t        entry_count;
-    bool          everything, kazoo, ready;
-    int           rc;
-    hf__zk_step  *then; /* runs when the walk is complete */
+    char            **todo; /* folders to list */
+    size_t            todo_count, todo_capacity, next;
+    size_t            batch_size; /* calls in the current batch */
+    hf__zk_walk_node *nodes;
+    size_t            node_count, node_capacity, fetched;
+    hf__zk_entry     *entries;
+    size_t            entry_count;
+    bool              all_names, kazoo, ready;
+    int               rc;
+    hf__zk_step      *on_complete; /* runs when the walk is complete */
 } hf__zk_walk;
 
 /* Starts a walk. When `on_complete` runs, op->state is the hf__zk_walk. */
-void hf__zk_walk_start(hf__zk_op *op, hf__zk_step *then);
+void hf__zk_walk_start(hf__zk_op *op, hf__zk_step *on_complete);
 
 #endif

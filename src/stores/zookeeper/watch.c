@@ -52,7 +52,7 @@ static void drop_if_idle(hf__zk_watch *watch)
     free(watch);
 }
 
-void hf__zk_watch_set(hf__zk_watch *watch, bool armed)
+void hf__zk_watch_call_done(hf__zk_watch *watch, bool armed)
 {
     watch->setting--;
     watch->armed = watch->armed || armed;

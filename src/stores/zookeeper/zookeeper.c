@@ -64,7 +64,7 @@ static hf__zk_step *start_of(const hf_request *request)
 {
     switch (request->verb) {
     case HF_VERB_ATTEMPT:
-        return request->claim->kind == HF_KIND_SEMAPHORE ? hf__zk_permit_start : hf__zk_attempt_start;
+        return request->claim->kind == HF_KIND_SEMAPHORE ? hf__zk_semaphore_start : hf__zk_mutex_start;
     case HF_VERB_RELEASE:
         return hf__zk_release_start;
     case HF_VERB_RENEW:
@@ -137,7 +137,7 @@ static void drive_and_report(hf__zk *zk, hf__zk_op *op, hf_request *request)
         report(op, request);
         hf__zk_lock(zk);
     }
-    hf__zk_op_let_go(op);
+    hf__zk_op_detach(op);
     hf__zk_unlock(zk);
     request->done(request);
 }
@@ -164,16 +164,16 @@ void hf__zk_drive(hf_store *base, hf_request *request)
 }
 
 /* The timer thread receives the watch events, so `dozes` does not matter. */
-static void zookeeper_watch(hf_store *base, hf_claim *wish, bool dozes)
+static void zookeeper_watch(hf_store *base, hf_claim *requested, bool dozes)
 {
     hf__zk       *zk = (hf__zk *)base;
     hf__zk_claim *claim;
 
     (void)dozes;
     hf__zk_lock(zk);
-    claim = hf__zk_claim_find(zk, &wish->id);
+    claim = hf__zk_claim_find(zk, &requested->id);
     if (claim == NULL || claim->pending || claim->watch == NULL)
-        hf__zk_post_claim(zk, &wish->id);
+        hf__zk_post_claim(zk, &requested->id);
     if (claim != NULL) {
         claim->watching = true;
         claim->pending = false;
@@ -181,13 +181,13 @@ static void zookeeper_watch(hf_store *base, hf_claim *wish, bool dozes)
     hf__zk_unlock(zk);
 }
 
-static void zookeeper_unwatch(hf_store *base, hf_claim *wish)
+static void zookeeper_unwatch(hf_store *base, hf_claim *requested)
 {
     hf__zk       *zk = (hf__zk *)base;
     hf__zk_claim *claim;
 
     hf__zk_lock(zk);
-    claim = hf__zk_claim_find(zk, &wish->id);
+    claim = hf__zk_claim_find(zk, &requested->id);
     if (claim != NULL)
         claim->watching = false;
     hf__zk_unlock(zk);
