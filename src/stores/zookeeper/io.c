@@ -169,7 +169,7 @@ static void poll_once(hf__zk *zk, const hf__zk_driver *driver, int64_t until_us)
     struct pollfd want;
     int64_t       next_us;
 
-    zk->driver_polling = zk->via_leader = true;
+    zk->driver_polling = zk->driver_polled = true;
     next_us = earlier(query_interest(zk, &want), earlier(until_us, hf__now_us() + SLICE_US));
     if (!driver->finished) {
         hf__zk_unlock(zk);
@@ -240,10 +240,10 @@ void hf__zk_io_expect(hf__zk *zk)
 int64_t hf__zk_io_background_step(hf__zk *zk)
 {
     struct pollfd want;
-    bool          driver_polled = zk->via_leader;
+    bool          driver_polled = zk->driver_polled;
     int64_t       next_us;
 
-    zk->via_leader = zk->timer_polling = false;
+    zk->driver_polled = zk->timer_polling = false;
     zk->timer_loop.fd = -1;
     if (zk->handle == NULL || hf__zk_handle_is_retired(zk))
         return HF_NEVER_US;

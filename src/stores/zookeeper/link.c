@@ -307,8 +307,8 @@ int hf__zk_session_open(hf__zk *zk, hf_error *err)
     zk->opening = true;
     hf__loop_init(&zk->timer_loop, timer_step, zk);
     hf__loop_init(&zk->session_loop, session_step, zk);
-    if ((result = hf__loop_start(&zk->timer_loop, "hf-zk-clock")) != 0 ||
-        (result = hf__loop_start(&zk->session_loop, "hf-zk-link")) != 0) {
+    if ((result = hf__loop_start(&zk->timer_loop, "hf-zk-timer")) != 0 ||
+        (result = hf__loop_start(&zk->session_loop, "hf-zk-session")) != 0) {
         hf__zk_session_close(zk);
         return hf__fail_sys(err, HF_EEXHAUSTED, result, "cannot start a thread of the store");
     }

@@ -85,7 +85,7 @@ struct hf__zk {
     hf__zk_watch      *watches;       /* by path; of the current handle */
     hf__zk_op         *ops, *parked;
     bool               driver_polling;   /* a driver polls the socket or handles input */
-    bool               via_leader;       /* a driver has polled since the timer thread's last run */
+    bool               driver_polled;    /* a driver has polled since the timer thread's last run */
     bool               timer_polling;    /* the timer thread polls the socket */
     unsigned           driver_count;     /* threads in hf__zk_io_drive() */
     int64_t            backoff_until_us; /* no new connection before this time */
