@@ -10,9 +10,9 @@
 #include <string.h>
 
 #include "fuzz/fuzz.h"
-#include "stores/zookeeper/note.h"
-#include "stores/zookeeper/path.h"
-#include "stores/zookeeper/queue.h"
+#include "stores/zookeeper/protocol/node_data.h"
+#include "stores/zookeeper/protocol/path.h"
+#include "stores/zookeeper/protocol/queue.h"
 
 #define CHILDREN_MOST 64
 

@@ -1,14 +1,18 @@
 /* SPDX-License-Identifier: MIT */
 /* The hf_store_ops of the ZooKeeper store. */
 #include <stdlib.h>
-#include <string.h>
+
 #include <utlist.h>
 
 #include "base/clock.h"
 #include "base/error.h"
 #include "base/thread.h"
-#include "stores/zookeeper/drive.h"
-#include "stores/zookeeper/io.h"
+#include "stores/zookeeper/admin/admin.h"
+#include "stores/zookeeper/locks/locks.h"
+#include "stores/zookeeper/session/claim.h"
+#include "stores/zookeeper/session/io.h"
+#include "stores/zookeeper/session/operation.h"
+#include "stores/zookeeper/session/session.h"
 
 static int zookeeper_open(hf_store *base, const hf_url *url, hf_error *err)
 {
@@ -104,13 +108,6 @@ static void zookeeper_begin(hf_store *base, hf_request *request)
     request->done(request);
 }
 
-void hf__zk_op_ready(hf__zk_op *op)
-{
-    op->ready = true;
-    if (op->driver != NULL)
-        hf__zk_io_finish(op->driver);
-}
-
 static void report(hf__zk_op *op, const hf_request *request)
 {
     if (request->verb == HF_VERB_LIST)
@@ -142,7 +139,7 @@ static void drive_and_report(hf__zk *zk, hf__zk_op *op, hf_request *request)
     request->done(request);
 }
 
-void hf__zk_drive(hf_store *base, hf_request *request)
+static void zookeeper_drive(hf_store *base, hf_request *request)
 {
     hf__zk       *zk = (hf__zk *)base;
     hf__zk_driver driver = {0};
@@ -173,7 +170,7 @@ static void zookeeper_watch(hf_store *base, hf_claim *requested, bool dozes)
     hf__zk_lock(zk);
     claim = hf__zk_claim_find(zk, &requested->id);
     if (claim == NULL || claim->pending || claim->watch == NULL)
-        hf__zk_post_claim(zk, &requested->id);
+        hf__zk_notify(zk, &requested->id);
     if (claim != NULL) {
         claim->watching = true;
         claim->pending = false;
@@ -210,7 +207,7 @@ const hf_store_ops hf__zookeeper_ops = {
     .open = zookeeper_open,
     .close = zookeeper_close_store,
     .begin = zookeeper_begin,
-    .drive = hf__zk_drive,
+    .drive = zookeeper_drive,
     .watch = zookeeper_watch,
     .unwatch = zookeeper_unwatch,
     .clock_us = zookeeper_clock_us,

@@ -12,7 +12,7 @@
 
 #include "main.h"
 
-#include "stores/zookeeper/clib.h"
+#include "stores/zookeeper/net/c_client.h"
 
 /* Descriptors from 3 on that a program which is started would inherit. */
 static int inherited(void)
@@ -59,7 +59,7 @@ static void nothing_is_written_to_stderr(void **state)
     hf_lock    *lock;
     struct stat st;
 
-    assert_true(hf__zk_clib_load());
+    assert_true(hf__zk_c_client_load());
     hf__zk_c.zoo_set_debug_level(ZOO_LOG_LEVEL_INFO);
     dup2(file, 2);
     client = open_through("session=20000");

@@ -3,7 +3,7 @@
 #include "session.h"
 #include "core/client.h"
 #include "lib/zkraw.h"
-#include "stores/zookeeper/store.h"
+#include "stores/zookeeper/session/state.h"
 
 static clientid_t id_of(hf_client *client)
 {

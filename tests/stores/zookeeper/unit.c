@@ -12,9 +12,9 @@
 #include <cmocka.h>
 
 #include "base/id.h"
-#include "stores/zookeeper/note.h"
-#include "stores/zookeeper/path.h"
-#include "stores/zookeeper/queue.h"
+#include "stores/zookeeper/protocol/node_data.h"
+#include "stores/zookeeper/protocol/path.h"
+#include "stores/zookeeper/protocol/queue.h"
 
 #define U1 "_c_11111111-1111-4111-8111-111111111111-"
 #define U2 "_c_22222222-2222-4222-8222-222222222222-"

@@ -1,0 +1,143 @@
+/* SPDX-License-Identifier: MIT */
+/* The check operation: reports on the session, the permissions and the ensemble, as far as a client can see them. */
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "stores/zookeeper/admin/admin.h"
+#include "stores/zookeeper/session/call.h"
+#include "stores/zookeeper/session/operation.h"
+
+typedef struct check_result {
+    int64_t session_ms;
+    size_t  servers;   /* in the ensemble's configuration; 0: unreadable */
+    size_t  addresses; /* that the URL resolves to */
+    int     root_rc;
+    int     create_rc, delete_rc;
+} check_result;
+
+static hf__zk_step on_config_read, on_probed;
+
+static const char ensemble_node[] = "/zookeeper/config";
+
+void hf__zk_check_start(hf__zk_op *op)
+{
+    const char *root = op->zk->config.root[0] != '\0' ? op->zk->config.root : "/";
+
+    if (op->request == NULL) {
+        hf__zk_op_done(op);
+        return;
+    }
+    op->state = calloc(1, sizeof(check_result));
+    op->free_state = free;
+    if (op->state == NULL) {
+        hf__zk_op_fail(op, HF_EEXHAUSTED, "out of memory for a check");
+        return;
+    }
+    if (!hf__zk_batch(op, 2, on_config_read))
+        return;
+    hf__zk_get(op, ensemble_node, NULL);
+    hf__zk_exists(op, root);
+    hf__zk_batch_sent(op);
+}
+
+/* A standalone server's configuration lists no servers. */
+static size_t count_servers(const char *data, size_t len)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i + 7 < len; i++)
+        count += memcmp(data + i, "server.", 7) == 0;
+    return count > 0 ? count : 1;
+}
+
+/* If the root folder exists, tests whether this client may create and delete a node in it. */
+static void on_config_read(hf__zk_op *op)
+{
+    check_result *result = op->state;
+    char          path[1200];
+    int           rc = hf__zk_batch_rc(op);
+
+    if (hf__zk_is_lost(rc)) {
+        hf__zk_op_fail_rc(op, rc);
+        return;
+    }
+    result->session_ms = op->zk->session_ms;
+    result->servers = op->calls[0].rc == ZOK ? count_servers(op->calls[0].data, op->calls[0].data_len) : 0;
+    result->addresses = op->zk->address_count;
+    result->root_rc = op->calls[1].rc;
+    result->create_rc = result->delete_rc = ZOK;
+    if (result->root_rc != ZOK || !hf__zk_batch(op, 2, on_probed)) {
+        if (result->root_rc != ZOK)
+            hf__zk_op_ready(op);
+        return;
+    }
+    snprintf(path, sizeof path, "%.1000s/holdfast-check-%016" PRIx64, op->zk->config.root, op->zk->session);
+    hf__zk_create(op, path, NULL, 0, HF__ZK_EPHEMERAL_NODE);
+    hf__zk_delete(op, path);
+    hf__zk_batch_sent(op);
+}
+
+static void on_probed(hf__zk_op *op)
+{
+    check_result *result = op->state;
+    int           rc = hf__zk_batch_rc(op);
+
+    if (hf__zk_is_lost(rc)) {
+        hf__zk_op_fail_rc(op, rc);
+        return;
+    }
+    result->create_rc = op->calls[0].rc;
+    result->delete_rc = op->calls[1].rc;
+    hf__zk_op_ready(op);
+}
+
+static bool report(const hf_request *request, int severity, const char *topic, const char *text)
+{
+    hf_finding finding = {.severity = severity};
+
+    snprintf(finding.topic, sizeof finding.topic, "%s", topic);
+    snprintf(finding.text, sizeof finding.text, "%s", text);
+    return request->finding(&finding, request->each_arg);
+}
+
+static bool report_permissions(const check_result *result, const hf_request *request)
+{
+    if (result->root_rc == ZNONODE)
+        return report(request, 0, "rights", "the folder of the locks is not there yet; the first lock makes it");
+    if (result->create_rc != ZOK || result->delete_rc != ZOK)
+        return report(
+            request, 2, "rights",
+            "no node can be made or removed in the folder of the locks: nothing can be locked; give this user "
+            "create, delete, read and write there");
+    return report(request, 0, "rights", "nodes can be made and removed in the folder of the locks");
+}
+
+void hf__zk_check_report(hf__zk_op *op, const hf_request *request)
+{
+    const check_result *result = op->state;
+    char                text[sizeof((hf_finding *)0)->text];
+
+    snprintf(text, sizeof text,
+             "the session ends %" PRId64 " ms after the last word from this client; a grant is relied upon for at most "
+             "%" PRId64 " ms, and a dead holder's name is free after at most that session",
+             result->session_ms, result->session_ms - result->session_ms / 4);
+    if (!report(request, 0, "session", text) || !report_permissions(result, request))
+        return;
+    if (result->servers == 1 &&
+        !report(request, 1, "ensemble",
+                "one server: while it is down nothing is granted, and what its disk loses is lost"))
+        return;
+    if (result->servers > 1 && op->zk->config.host_count == 1 && result->addresses < result->servers &&
+        !report(request, 1, "hosts",
+                "the URL leads to fewer servers than the ensemble has: name all, and one may be down"))
+        return;
+    if (op->zk->config.digest == NULL &&
+        !report(request, 1, "access", "no user and password: nodes are open to everybody who can reach the servers"))
+        return;
+    if (!hf__zk_c.is_interposed)
+        report(
+            request, 1, "descriptors",
+            "the client library is not a shared one, so its sockets cannot be kept from programs that this one starts");
+}

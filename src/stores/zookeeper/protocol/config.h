@@ -1,0 +1,25 @@
+/* SPDX-License-Identifier: MIT */
+/* The settings in a zookeeper: URL. */
+#ifndef HF_ZOOKEEPER_PROTOCOL_CONFIG_H
+#define HF_ZOOKEEPER_PROTOCOL_CONFIG_H
+
+#include <holdfast/store.h>
+
+#include "stores/zookeeper/protocol/queue.h"
+
+typedef struct hf__zk_config {
+    char        *hosts;      /* "h1:2181,h2:2181" */
+    char        *root;       /* "" or "/a/b": the prefix of every lock's path */
+    char        *digest;     /* "user:password", or NULL */
+    int          session_ms; /* requested timeout; the server clamps it */
+    hf__zk_rules rules;
+    char        *observe;
+    size_t       host_count;
+    bool         polite_break; /* break=polite: break writes Curator's __REVOKE__ */
+    bool         revocable;    /* revoke=heed: that word ends a holder's grant */
+} hf__zk_config;
+
+int  hf__zk_config_make(hf__zk_config *config, const hf_url *url, hf_error *err);
+void hf__zk_config_finish(hf__zk_config *config);
+
+#endif

@@ -1,0 +1,31 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * Calls to the server. Call under the mutex. Replies and watch events arrive under the mutex too, on the thread that
+ * does the I/O (io.h).
+ */
+#ifndef HF_ZOOKEEPER_SESSION_CALL_H
+#define HF_ZOOKEEPER_SESSION_CALL_H
+
+#include "stores/zookeeper/session/state.h"
+
+/* Each function adds one call to the operation's batch, sends it, and returns it. A claim's nodes get op->node_data. */
+hf__zk_call *hf__zk_create(hf__zk_op *op, const char *path, const char *data, size_t len, int mode);
+hf__zk_call *hf__zk_create_claim(hf__zk_op *op, const char *dir, int role);
+hf__zk_call *hf__zk_create_permit(hf__zk_op *op, int64_t index); /* `index` counts within the grant */
+hf__zk_call *hf__zk_delete(hf__zk_op *op, const char *path);
+hf__zk_call *hf__zk_exists(hf__zk_op *op, const char *path);
+hf__zk_call *hf__zk_get(hf__zk_op *op, const char *path, hf__zk_watch *watch);
+hf__zk_call *hf__zk_set(hf__zk_op *op, const char *path, const char *data, size_t len, int version); /* -1: any */
+hf__zk_call *hf__zk_children(hf__zk_op *op, const char *path, hf__zk_watch *watch);
+hf__zk_call *hf__zk_sync(hf__zk_op *op, const char *path);
+
+/* Creates a folder of the layout's node type. A failure does not fail the batch, because the folder may exist. */
+void hf__zk_create_folder(hf__zk_op *op, const char *path, const char *data);
+
+/* Creates the folder `path` and all its ancestors, from the top. Takes hf__zk_depth(path) calls. */
+void hf__zk_create_parents(hf__zk_op *op, const char *path);
+
+/* True if the reply to hf__zk_children() contains `name`. */
+bool hf__zk_has_child(const hf__zk_call *children, const char *name);
+
+#endif

@@ -1,0 +1,19 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * Opens and closes the session, and runs the store's two threads.
+ *
+ * The session thread opens and closes handles of the C client, because both can block. When the server expires the
+ * session, that thread replaces the handle. The timer thread enforces deadlines and leases.
+ */
+#ifndef HF_ZOOKEEPER_SESSION_SESSION_H
+#define HF_ZOOKEEPER_SESSION_SESSION_H
+
+#include "stores/zookeeper/session/state.h"
+
+/* Starts the threads, and waits up to one server timeout for a session. Call without the mutex. */
+int hf__zk_session_open(hf__zk *zk, hf_error *err);
+
+/* Closes the session and stops the threads. Call without the mutex. */
+void hf__zk_session_close(hf__zk *zk);
+
+#endif
