@@ -432,7 +432,7 @@ static void kazoo_s_limit_stays_with_its_folder(void **state)
     must_acquire(three, HF_NOWAIT);
     for (int i = 0; i < 2; i++) {
         assert_status(HF_ECONFLICT, hf_acquire(four, HF_NOWAIT, NULL, &err));
-        assert_non_null(strstr(err.text, "limit 3, not of 4"));
+        assert_non_null(strstr(err.text, "limit 3, not 4"));
         assert_int_equal(raw_count(raw, "/faults/limit-__lock__", NULL, 0), 0);
         if (i == 0)
             must_release(three);

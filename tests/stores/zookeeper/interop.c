@@ -331,7 +331,7 @@ static void kazoo_permits_that_hold(void **state)
     four = must_semaphore(client, "theirs", 4, NULL);
     theirs = must_semaphore(client, "theirs", 2, NULL);
     assert_status(HF_ECONFLICT, hf_acquire(four, HF_NOWAIT, NULL, &err));
-    assert_non_null(strstr(err.text, "limit 2, not of 4"));
+    assert_non_null(strstr(err.text, "limit 2, not 4"));
     must_acquire(theirs, HF_NOWAIT);
     expect(&python, "permit /interop/theirs 2", "busy");
     must_release(theirs);

@@ -20,7 +20,7 @@ void hf__zk_break_start(hf__zk_op *op)
     hf_id id;
 
     if (op->request != NULL && op->request->claim_hex != NULL && !hf__id_parse(&id, op->request->claim_hex))
-        hf__zk_op_fail(op, HF_EINVALID, "this is not a claim's id");
+        hf__zk_op_fail(op, HF_EINVALID, "invalid claim id");
     else
         hf__zk_walk_start(op, on_walked);
 }

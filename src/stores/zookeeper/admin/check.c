@@ -105,13 +105,13 @@ static bool report(const hf_request *request, int severity, const char *topic, c
 static bool report_permissions(const check_result *result, const hf_request *request)
 {
     if (result->root_rc == ZNONODE)
-        return report(request, 0, "rights", "the folder of the locks is not there yet; the first lock makes it");
+        return report(request, 0, "rights",
+                      "the root folder of the locks does not exist yet; the first lock creates it");
     if (result->create_rc != ZOK || result->delete_rc != ZOK)
-        return report(
-            request, 2, "rights",
-            "no node can be made or removed in the folder of the locks: nothing can be locked; give this user "
-            "create, delete, read and write there");
-    return report(request, 0, "rights", "nodes can be made and removed in the folder of the locks");
+        return report(request, 2, "rights",
+                      "this user cannot create or delete nodes in the root folder, so locks cannot work; grant create, "
+                      "delete, read and write there");
+    return report(request, 0, "rights", "this user can create and delete nodes in the root folder");
 }
 
 void hf__zk_check_report(hf__zk_op *op, const hf_request *request)
@@ -120,24 +120,26 @@ void hf__zk_check_report(hf__zk_op *op, const hf_request *request)
     char                text[sizeof((hf_finding *)0)->text];
 
     snprintf(text, sizeof text,
-             "the session ends %" PRId64 " ms after the last word from this client; a grant is relied upon for at most "
-             "%" PRId64 " ms, and a dead holder's name is free after at most that session",
+             "the session timeout is %" PRId64 " ms; a grant is valid for at most %" PRId64
+             " ms without a renewal, and a dead holder's locks are freed when its session times out",
              result->session_ms, result->session_ms - result->session_ms / 4);
     if (!report(request, 0, "session", text) || !report_permissions(result, request))
         return;
     if (result->servers == 1 &&
         !report(request, 1, "ensemble",
-                "one server: while it is down nothing is granted, and what its disk loses is lost"))
+                "only one server: no lock is granted while it is down, and its data has no replica"))
         return;
     if (result->servers > 1 && op->zk->config.host_count == 1 && result->addresses < result->servers &&
         !report(request, 1, "hosts",
-                "the URL leads to fewer servers than the ensemble has: name all, and one may be down"))
+                "the URL resolves to fewer servers than the ensemble has; list all of them, so that the client can "
+                "fail over"))
         return;
     if (op->zk->config.digest == NULL &&
-        !report(request, 1, "access", "no user and password: nodes are open to everybody who can reach the servers"))
+        !report(request, 1, "access",
+                "the URL has no user and password: any client that reaches the servers can change the nodes"))
         return;
     if (!hf__zk_c.is_interposed)
-        report(
-            request, 1, "descriptors",
-            "the client library is not a shared one, so its sockets cannot be kept from programs that this one starts");
+        report(request, 1, "descriptors",
+               "the client library's calls could not be redirected, so programs started by this process inherit its "
+               "sockets");
 }

@@ -74,7 +74,7 @@ bool hf__zk_next_round(hf__zk_op *op)
 {
     if (++op->tries < ROUNDS_MAX)
         return true;
-    hf__zk_op_fail(op, HF_EUNREACHABLE, "the nodes of this name changed too often to tell who is next");
+    hf__zk_op_fail(op, HF_EUNREACHABLE, "the lock's nodes kept changing during the attempt; try again");
     return false;
 }
 
@@ -198,13 +198,12 @@ void hf__zk_withdraw_conflict(hf__zk_op *op, int kind, int64_t limit)
     op->answer = HF_CONFLICTED;
     if (kind == HF_KIND_SEMAPHORE && limit > 0 && op->zk->config.rules.layout == HF__ZK_KAZOO)
         hf__fail(&op->err, HF_ECONFLICT,
-                 "the node \"%s\" is a semaphore of limit %" PRId64 ", not of %" PRId64
-                 "; in Kazoo's layout it stays one until the node is removed",
+                 "the node \"%s\" is a semaphore of limit %" PRId64 ", not %" PRId64
+                 "; to change the limit in Kazoo's layout, remove the node while it is unused",
                  printable, limit, op->requested.limit);
     else if (kind == HF_KIND_SEMAPHORE && limit > 0)
-        hf__fail(&op->err, HF_ECONFLICT,
-                 "the node \"%s\" is in use as a semaphore of limit %" PRId64 ", not of %" PRId64, printable, limit,
-                 op->requested.limit);
+        hf__fail(&op->err, HF_ECONFLICT, "the node \"%s\" is in use as a semaphore of limit %" PRId64 ", not %" PRId64,
+                 printable, limit, op->requested.limit);
     else
         hf__fail(&op->err, HF_ECONFLICT, "the node \"%s\" is in use as a %s", printable, kind_text(kind));
     hf__zk_withdraw(op, NULL);
@@ -217,8 +216,8 @@ void hf__zk_withdraw_exhausted(hf__zk_op *op)
 
     hf__name_show(dir, strlen(dir), printable, sizeof printable);
     op->status = hf__fail(&op->err, HF_EEXHAUSTED,
-                          "the sequence numbers of the node \"%s\" are nearly used up; remove the node while "
-                          "nobody uses the lock, and they begin anew",
+                          "the sequence numbers of the node \"%s\" are nearly used up; to reset them, remove the node "
+                          "while the lock is unused",
                           printable);
     hf__zk_withdraw(op, NULL);
 }

@@ -120,10 +120,10 @@ void hf__zk_semaphore_start(hf__zk_op *op)
     if (!hf__zk_attempt_begin(op))
         return;
     if (op->requested.weight < 1 || op->requested.weight > op->requested.limit)
-        hf__zk_op_fail(op, HF_EINVALID, "a claim above the limit can never be granted");
+        hf__zk_op_fail(op, HF_EINVALID, "the claim's weight must be between 1 and the semaphore's limit");
     else if (op->requested.weight > WEIGHT_MAX)
-        hf__zk_op_fail(op, HF_EUNSUPPORTED, "in ZooKeeper each permit is a node, and a grant has at most %d",
-                       WEIGHT_MAX);
+        hf__zk_op_fail(op, HF_EUNSUPPORTED,
+                       "a grant on ZooKeeper has at most %d permits, because each permit is a node", WEIGHT_MAX);
     else
         continue_attempt(op);
 }

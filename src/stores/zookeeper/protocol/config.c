@@ -79,7 +79,7 @@ static int parse_choice(const hf_url *url, const char *key, const char *first, c
     *is_second = value != NULL && strcmp(value, second) == 0;
     if (value == NULL || *is_second || strcmp(value, first) == 0)
         return HF_OK;
-    return hf__fail(err, HF_EINVALID, "%s=%.20s: the store zookeeper: knows %s=%s and %s=%s", key, value, key, first,
+    return hf__fail(err, HF_EINVALID, "invalid %s=%.20s in the store URL; use %s=%s or %s=%s", key, value, key, first,
                     key, second);
 }
 
@@ -97,8 +97,7 @@ static int parse_params(hf__zk_config *config, const hf_url *url, hf_error *err)
         return status;
     if (tls)
         return hf__fail(err, HF_EUNSUPPORTED,
-                        "the ZooKeeper client library of this build has no TLS; use a tunnel, or a network that is "
-                        "trusted, and tls=no");
+                        "the ZooKeeper client library has no TLS; use tls=no with a tunnel or a trusted network");
     config->rules.layout = kazoo ? HF__ZK_KAZOO : HF__ZK_CURATOR;
     return HF_OK;
 }
@@ -112,7 +111,8 @@ int hf__zk_config_make(hf__zk_config *config, const hf_url *url, hf_error *err)
     if (url->host == NULL || url->host[0] == '\0')
         return hf__fail(err, HF_EINVALID, "a zookeeper: store needs a host: zookeeper://h1,h2,h3/path");
     if ((url->user == NULL || url->user[0] == '\0') != (url->password == NULL))
-        return hf__fail(err, HF_EINVALID, "digest authentication needs both: zookeeper://user:password@host");
+        return hf__fail(err, HF_EINVALID,
+                        "digest authentication needs both user and password: zookeeper://user:password@host");
     if ((status = parse_params(config, url, err)) != HF_OK)
         return status;
     config->hosts = make_hosts(url->host, &config->host_count);
@@ -125,7 +125,7 @@ int hf__zk_config_make(hf__zk_config *config, const hf_url *url, hf_error *err)
         (url->password != NULL && config->digest == NULL))
         status = hf__fail(err, HF_EEXHAUSTED, "out of memory for a store");
     else if (!hf__zk_path_is_valid(config->root))
-        status = hf__fail(err, HF_EINVALID, "\"%.100s\" is no path of a ZooKeeper node", config->root);
+        status = hf__fail(err, HF_EINVALID, "\"%.100s\" in the store URL is not a valid ZooKeeper path", config->root);
     if (status != HF_OK)
         hf__zk_config_finish(config);
     return status;

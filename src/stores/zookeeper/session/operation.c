@@ -281,8 +281,8 @@ void hf__zk_op_fail_rc(hf__zk_op *op, int rc)
                        hf__zk_c.zerror(rc));
     else if (rc == ZNOAUTH || rc == ZAUTHFAILED || rc == ZINVALIDACL)
         hf__zk_op_fail(op, HF_EREFUSED,
-                       "ZooKeeper at %.150s: the node's access list does not allow this (%s); give the user and "
-                       "password that own it: zookeeper://user:password@host",
+                       "ZooKeeper at %.150s: the node's access list does not allow this (%s); put its owner's user and "
+                       "password in the URL: zookeeper://user:password@host",
                        hosts, hf__zk_c.zerror(rc));
     else
         hf__zk_op_fail(op, HF_EREFUSED, "ZooKeeper at %.150s refused: %s", hosts, hf__zk_c.zerror(rc));

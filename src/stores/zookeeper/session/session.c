@@ -266,7 +266,7 @@ static int open_failure(const hf__zk *zk, hf_error *err)
         return hf__fail(err, HF_EREFUSED, HF__ZK_AUTH_REQUIRED, hosts);
     if (zk->probe != HF__ZK_PORT_CLOSED)
         return hf__fail(err, HF_EUNREACHABLE, "ZooKeeper at %.150s %s", hosts, hf__zk_timeout_reason(zk));
-    return hf__fail(err, HF_EUNREACHABLE, "no ZooKeeper server at %.200s gave a session within %lld ms", hosts,
+    return hf__fail(err, HF_EUNREACHABLE, "no ZooKeeper server at %.200s opened a session within %lld ms", hosts,
                     (long long)zk->base.env->server_timeout_ms);
 }
 
@@ -292,8 +292,7 @@ int hf__zk_session_open(hf__zk *zk, hf_error *err)
 
     if (!hf__zk_c_client_load())
         return hf__fail(err, HF_EUNSUPPORTED,
-                        "the library libzookeeper_st.so.2 is not there; Debian has it in the package "
-                        "libzookeeper-st2");
+                        "cannot load libzookeeper_st.so.2; on Debian, install the package libzookeeper-st2");
     set_log_level();
     zk->opening = true;
     hf__loop_init(&zk->timer_loop, timer_step, zk);

@@ -79,9 +79,9 @@ const char *hf__zk_timeout_reason(const hf__zk *zk)
     if (zk->verified || zk->probe == HF__ZK_PORT_CLOSED)
         return "did not answer in time";
     if (zk->probe == HF__ZK_PORT_REJECTS)
-        return "closes each new connection: it has as many from this address as its maxClientCnxns allows";
+        return "closes each new connection: this client's address has reached the server's maxClientCnxns";
     if (zk->probe == HF__ZK_PORT_GREETS)
-        return "is not there: what listens there speaks first, as another service does";
-    return "takes connections, but gives no session: either the ensemble has no majority, or the port wants TLS, which "
-           "this client does not have, or it is another service's";
+        return "was not found: the port sends a greeting, so it belongs to another service";
+    return "accepts connections but opens no session: the ensemble has no majority, the port requires TLS (not "
+           "supported), or it belongs to another service";
 }

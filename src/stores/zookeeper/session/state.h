@@ -105,8 +105,8 @@ void hf__zk_notify(hf__zk *zk, const hf_id *claim);
 
 /* The message for ZSESSIONCLOSEDREQUIRESASLAUTH, after which the server closes the connection. Takes the hosts. */
 #define HF__ZK_AUTH_REQUIRED                                                                                           \
-    "ZooKeeper at %.150s serves only clients that authenticate: give a user and password, "                            \
-    "zookeeper://user:password@host; where it wants SASL, this client cannot use it"
+    "ZooKeeper at %.150s requires authentication: put a user and password in the URL "                                 \
+    "(zookeeper://user:password@host); SASL is not supported"
 
 /* Why a request got no reply. The text continues "ZooKeeper at HOSTS". */
 const char *hf__zk_timeout_reason(const hf__zk *zk);
