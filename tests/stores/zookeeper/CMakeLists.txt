@@ -1,5 +1,5 @@
-# What only ZooKeeper has to show: sessions, lost answers, nodes that vanish; other libraries on the same names. Each
-# program starts one server of its own.
+# Tests that are specific to ZooKeeper: sessions, lost replies, vanishing nodes, and other libraries on the same names.
+# Each program starts its own server or ensemble.
 add_library(test_zookeeper_fixture STATIC main.c session.c ../../lib/zkraw.c)
 target_include_directories(test_zookeeper_fixture PRIVATE ${PROJECT_SOURCE_DIR}/src)
 target_link_libraries(test_zookeeper_fixture PUBLIC test_support ${ZOOKEEPER_LIB})
@@ -19,13 +19,13 @@ hf_test(NAME zookeeper-recovery SOURCES recovery.c INTERNAL LIBS test_zookeeper_
 hf_test(NAME zookeeper-refusals SOURCES refusals.c INTERNAL LIBS test_zookeeper_fixture TIMEOUT 120)
 hf_test(NAME zookeeper-forgotten SOURCES forgotten.c INTERNAL LIBS test_zookeeper_fixture TIMEOUT 120)
 
-# Live Curator and Kazoo, of Debian's packages.
+# Live Curator and Kazoo, from Debian's packages.
 hf_test(NAME zookeeper-interop SOURCES interop.c INTERNAL LIBS test_zookeeper_fixture TIMEOUT 180)
 target_compile_definitions(test_zookeeper-interop PRIVATE HF_TEST_SOURCE="${CMAKE_CURRENT_SOURCE_DIR}")
 
 hf_test(NAME zookeeper-client SOURCES client.c INTERNAL LIBS test_zookeeper_fixture TIMEOUT 120)
 
-# The long form, for the figures: test_zookeeper-ensemble 600 8
+# The long run: test_zookeeper-ensemble 600 8
 hf_test(NAME zookeeper-ensemble SOURCES ensemble.c INTERNAL LIBS test_zookeeper_fixture TIMEOUT 180)
 
 add_executable(with_server with_server.c)

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: MIT
 //
-// Apache Curator on the names that Holdfast uses. Reads lines "KIND PATH ROUNDS THREADS FOLDER" and answers each with
-// "done" or "broken: ...". What goes on inside a lock is written down in FOLDER, for all languages alike: one file for
-// each that is inside, and a counter that only exclusive holders raise.
+// An Apache Curator client that competes with Holdfast. It reads lines "KIND PATH ROUNDS THREADS FOLDER" and replies
+// "done" or "broken: ...". The clients of all languages record their critical sections in FOLDER: one file per current
+// holder, and a counter that only exclusive holders increment.
 import java.io.BufferedReader;
 import java.io.File;
 import java.io.InputStreamReader;
@@ -22,16 +22,16 @@ import org.apache.curator.retry.ExponentialBackoffRetry;
 public class Peer {
     static final int LIMIT = 3;
 
-    static void inside(Path folder, String name, boolean exclusive, int limit) throws Exception {
+    static void criticalSection(Path folder, String name, boolean exclusive, int limit) throws Exception {
         Path mine = folder.resolve("in").resolve((exclusive ? "w-" : "r-") + name);
         Files.createFile(mine);
         String[] others = folder.resolve("in").toFile().list();
         if (others.length > limit)
-            throw new Exception("beside others: " + String.join(" ", others));
+            throw new Exception("too many holders: " + String.join(" ", others));
         if (!exclusive)
             for (String other : others)
                 if (other.startsWith("w-"))
-                    throw new Exception("beside a writer");
+                    throw new Exception("a writer holds too");
         if (exclusive) {
             Path counter = folder.resolve("counter");
             long value = Long.parseLong(Files.readString(counter).trim());
@@ -45,18 +45,18 @@ public class Peer {
         if (kind.equals("mutex")) {
             InterProcessMutex mutex = (InterProcessMutex) lock;
             mutex.acquire();
-            inside(folder, name, true, 1);
+            criticalSection(folder, name, true, 1);
             mutex.release();
         } else if (kind.equals("rw")) {
             InterProcessReadWriteLock rw = (InterProcessReadWriteLock) lock;
             boolean write = i % 3 == 0;
             InterProcessMutex side = write ? rw.writeLock() : rw.readLock();
             side.acquire();
-            inside(folder, name, write, write ? 1 : 1000);
+            criticalSection(folder, name, write, write ? 1 : 1000);
             side.release();
         } else {
             Lease lease = ((InterProcessSemaphoreV2) lock).acquire();
-            inside(folder, name, false, LIMIT);
+            criticalSection(folder, name, false, LIMIT);
             ((InterProcessSemaphoreV2) lock).returnLease(lease);
         }
     }
@@ -67,7 +67,7 @@ public class Peer {
                                     : new InterProcessSemaphoreV2(client, path, LIMIT);
     }
 
-    static String play(CuratorFramework client, String[] word) throws Exception {
+    static String compete(CuratorFramework client, String[] word) throws Exception {
         int rounds = Integer.parseInt(word[2]), threads = Integer.parseInt(word[3]);
         Path folder = new File(word[4]).toPath();
         AtomicReference<String> broken = new AtomicReference<>();
@@ -91,7 +91,7 @@ public class Peer {
         return broken.get() != null ? broken.get() : "done";
     }
 
-    // Acquire and release alone, for the benchmark: "bench PATH SECONDS" is answered with the rate.
+    // For the benchmark: "bench PATH SECONDS" replies with the rate of uncontended acquire/release pairs.
     static String bench(CuratorFramework client, String[] word) throws Exception {
         InterProcessMutex mutex = new InterProcessMutex(client, word[1]);
         long from = System.nanoTime(), until = from + (long) (Double.parseDouble(word[2]) * 1e9), count = 0;
@@ -115,7 +115,7 @@ public class Peer {
         System.out.println("ready");
         for (String line = in.readLine(); line != null; line = in.readLine()) {
             String[] word = line.split(" ");
-            System.out.println(word[0].equals("bench") ? bench(client, word) : play(client, word));
+            System.out.println(word[0].equals("bench") ? bench(client, word) : compete(client, word));
         }
         System.exit(0);
     }

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* What a program sees of the store beside locking: descriptors, output, credentials, looking, breaking, and what a
- * hand-over costs at the server. */
+/* The client apart from plain locking: descriptors, log output, URLs, permissions, revocation, Kazoo's semaphore,
+ * and the server's load per hand-over. */
 #include <fcntl.h>
 #include <sched.h>
 #include <stdatomic.h>
@@ -14,7 +14,7 @@
 
 #include "stores/zookeeper/net/c_client.h"
 
-/* Descriptors from 3 on that a program which is started would inherit. */
+/* Counts the descriptors from 3 on that would survive an exec. */
 static int inherited(void)
 {
     int count = 0;
@@ -26,7 +26,7 @@ static int inherited(void)
     return count;
 }
 
-/* The bare client of this test shares the library's calls, so the count before is that of the test alone. */
+/* The baseline includes the descriptors of the test's own raw client. */
 static void no_descriptor_reaches_a_child(void **state)
 {
     (void)state;
@@ -49,7 +49,7 @@ static void no_descriptor_reaches_a_child(void **state)
     must_close(client);
 }
 
-/* Servers that are not there, connections that break: the C client would have much to say. */
+/* By default the C client logs unreachable servers and broken connections. */
 static void nothing_is_written_to_stderr(void **state)
 {
     (void)state;
@@ -116,7 +116,7 @@ static void urls(void **state)
     assert_status(HF_OK, open_status(url, ""));
 }
 
-/* Nodes that were made with a user and password are that user's: others cannot queue, look inside, or break. */
+/* Other users can neither queue on the lock nor break it. */
 static void credentials(void **state)
 {
     (void)state;
@@ -146,15 +146,15 @@ static void credentials(void **state)
     hf_close(wrong, 0);
 }
 
-/* ---- least rights ---- */
+/* ---- minimal permissions ---- */
 
 #define ALICE "alice:uLxpHc/uhT86OXPoSjJTp1M8CJY=" /* digest of alice:s3cret */
-#define ADMIN "admin:x1nq8J5GOJVPY6zgzhtTtA9izLc=" /* and of admin:admin */
+#define ADMIN "admin:x1nq8J5GOJVPY6zgzhtTtA9izLc=" /* digest of admin:admin */
 #define LEAST (ZOO_PERM_CREATE | ZOO_PERM_DELETE | ZOO_PERM_READ)
 
 static char digest[] = "digest", alice[] = ALICE, admin[] = ADMIN;
 
-/* "/walled" is the administrator's alone; in the folder below it alice has `rights`. */
+/* Only the administrator can access "/walled". Alice has `rights` in the folder below it. */
 static void make_folder(const char *folder, int32_t rights)
 {
     struct ACL        wall[] = {{ZOO_PERM_ALL, {digest, admin}}}, inner[] = {wall[0], {rights, {digest, alice}}};
@@ -192,7 +192,7 @@ static bool any_entry(const hf_entry *entry, void *arg)
     return true;
 }
 
-/* Exactly the rights that docs/safety.md names are enough for everything, and the look from outside sees none. */
+/* The permissions listed in docs/safety.md suffice for every operation, and the check reports no danger. */
 static void least_rights_are_enough(void **state)
 {
     (void)state;
@@ -229,7 +229,6 @@ static void least_rights_are_enough(void **state)
     must_close(other);
 }
 
-/* And each of them is needed. */
 static void less_than_the_least_rights_is_not_enough(void **state)
 {
     (void)state;
@@ -258,7 +257,7 @@ static void less_than_the_least_rights_is_not_enough(void **state)
 typedef struct shared {
     hf_lock    *lock;
     atomic_int  inside, failed, rounds;
-    atomic_bool full; /* the grant is handed to whoever takes it out of here, and he releases it */
+    atomic_bool full; /* a grant waits for the releasing thread */
 } shared;
 
 static void *take_turns(void *arg)
@@ -290,8 +289,7 @@ static void *give_back(void *arg)
     return NULL;
 }
 
-/* Z32: one thread releases a semaphore of one permit while others acquire it through the same handle: whatever was
- * acquired can be released. */
+/* All threads share one handle of a semaphore with one permit. Every grant must be releasable. */
 static void z32_released_by_one_thread_while_others_acquire(void **state)
 {
     (void)state;
@@ -320,7 +318,7 @@ static void lost_note(hf_lock *lock, void *arg)
     __atomic_store_n((int *)arg, 1, __ATOMIC_RELEASE);
 }
 
-/* A holder that heeds is asked by Curator's word, told as of a loss, and keeps the name until it releases. */
+/* With revoke=heed the holder sees a polite break as a loss, but keeps its node until it releases. */
 static void asked_politely(void **state)
 {
     (void)state;
@@ -339,12 +337,12 @@ static void asked_politely(void **state)
         sleep_ms(5);
     assert_int_equal(told, 1);
     assert_int_equal(hf_left(lock), 0);
-    must_hold(deaf, "polite", 1, 0); /* it was asked, not removed */
+    must_hold(deaf, "polite", 1, 0); /* its node still exists */
     assert_status(HF_LOST, hf_release(lock, NULL));
     must_hold(deaf, "polite", 0, 0);
     assert_int_equal(__atomic_load_n(&told_deaf, __ATOMIC_ACQUIRE), 0);
     must_release(other);
-    must_acquire(lock, HF_NOWAIT); /* and a removal by force is told at once, long before the next renewal */
+    must_acquire(lock, HF_NOWAIT); /* a forced break is reported long before the next renewal */
     told = 0;
     sleep_ms(200);
     assert_status(HF_OK, hf_break(deaf, "polite", NULL, &removed, NULL));
@@ -376,7 +374,7 @@ static void make_node(const char *path, const char *data, int mode)
     assert_int_equal(zoo_create(raw, path, data, (int)strlen(data), &ZOO_OPEN_ACL_UNSAFE, mode, NULL, 0), ZOK);
 }
 
-/* The folder says the limit, the permits stand in it without numbers, and the queue is beside it. */
+/* The folder's data is the limit, its children are the permits, and the queue is a sibling folder. */
 static void kazoo_permits_stand_in_the_name_s_folder(void **state)
 {
     (void)state;
@@ -396,7 +394,7 @@ static void kazoo_permits_stand_in_the_name_s_folder(void **state)
     assert_int_equal(raw_count(raw, folder_of("pool"), NULL, 0), 3);
     acquirer_start(&a, late, 20000, 0);
     assert_true(raw_comes_to(raw, "/faults/pool-__lock__", 1));
-    seen = must_list(client, NULL); /* all names, and the same as of this one */
+    seen = must_list(client, NULL); /* the list of all names agrees with that of this name */
     assert_int_equal(seen->total, 3);
     must_hold(client, "pool", 2, 1);
     seen = must_list(other, "pool");
@@ -418,8 +416,8 @@ static void kazoo_permits_stand_in_the_name_s_folder(void **state)
     must_close(other);
 }
 
-/* Another limit is refused, used or not, until the folder is removed; one that says nothing is told ours, and one that
- * is about something else is left as it is. */
+/* A different limit is refused until the folder is removed, even while the semaphore is idle. A folder without data
+ * gets the limit. A folder with unrelated data is left unchanged. */
 static void kazoo_s_limit_stays_with_its_folder(void **state)
 {
     (void)state;
@@ -456,7 +454,7 @@ static void kazoo_s_limit_stays_with_its_folder(void **state)
     must_close(client);
 }
 
-/* Contract 13 in Kazoo's layout; and a folder that only looks like a permit. */
+/* Rule 13 of <holdfast/store.h> in Kazoo's layout. A folder that is named like a permit causes no conflict. */
 static void kazoo_s_kinds_see_each_other(void **state)
 {
     (void)state;
@@ -484,10 +482,10 @@ static void kazoo_s_kinds_see_each_other(void **state)
     must_close(client);
 }
 
-/* ---- what a hand-over costs ---- */
+/* ---- the cost of a hand-over ---- */
 
 #define CROWD_MOST 200
-#define CROWD_LEASE_MS 600000 /* waiters ask again each third of it: not while they are counted, however slow it goes */
+#define CROWD_LEASE_MS 600000 /* so long that no waiter renews while requests are counted */
 
 typedef struct crowd {
     hf_lock *locks[CROWD_MOST];
@@ -556,7 +554,7 @@ static double requests_per_hand_over(int waiters)
     return (double)(after - before) / waiters;
 }
 
-/* One watch fires, one list behind a sync, one delete: whatever the number of those who wait. */
+/* A hand-over is one watch event, a sync, a list and a delete, however many waiters there are. */
 static void a_hand_over_costs_the_same_for_few_and_many(void **state)
 {
     (void)state;
@@ -571,7 +569,6 @@ static void a_hand_over_costs_the_same_for_few_and_many(void **state)
     assert_true(seen[2] <= seen[1] + 1);
 }
 
-/* An argument names one test. */
 int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * The contract, on a ZooKeeper server of the test's own.
+ * Runs the conformance suite on a private ZooKeeper server.
  *
- *   test_conformance-zookeeper [OPTIONS [PATTERN]]      of the URL; names of tests, with *
+ * Usage: test_conformance-zookeeper [URL-PARAMETERS]
  */
 #include <stdio.h>
 #include <unistd.h>

@@ -1,18 +1,17 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * Exclusion on an ensemble of three under faults: the leader is killed and comes back, a server is frozen, clients are
- * cut off for shorter and longer than their session, stopped, and their sessions ended from outside. Client processes
- * take turns on one name, and write down, on one clock, from when until when each could rely on its grant, and when a
- * loss was told. None of these may overlap, fences must rise, and in the end no node may be left.
+ * Mutual exclusion on an ensemble of three under faults. The test kills and restarts the leader and freezes servers.
+ * It partitions clients for less and for more than their session timeout, suspends them, and closes their sessions
+ * from outside. The client processes compete for one name. On a common clock they log when each grant was valid and
+ * when a loss was reported. Grants must not overlap, fences must rise, and no node may remain.
  *
- * A session that is ended from outside, by a second client that closes it, is like a lock that is broken: no server
- * waits for its time to be over. Its holder must hear of it soon; the next one may be in before.
+ * Closing a session from outside is like breaking a lock: the server does not wait for a timeout. The holder must
+ * learn of it soon, but the next holder may enter first.
  *
- * The torture does the same with all kinds and draws of everything, and so nearly all its grants are short. Here one in
- * eight is held for longer than its session is relied upon: cuts end grants, not only waits, and a loss that is told
- * when the next one is in already is seen without any slack.
+ * The torture suite covers all kinds of lock, but nearly all its grants are short. Here one grant in eight outlasts
+ * the session's validity. So partitions end grants as well as waits, and a loss that is reported late is detected.
  *
- *   test_zookeeper-ensemble [SECONDS [PROCESSES]]       600 8 for the long form
+ * Usage: test_zookeeper-ensemble [SECONDS [PROCESSES]]. The long run is "600 8".
  */
 #include <fcntl.h>
 #include <signal.h>
@@ -72,9 +71,8 @@ static void *keep_expiring(void *arg)
     return NULL;
 }
 
-/* A process that was stopped cannot be told meanwhile; it finds hf_left() at 0 when it goes on.
- *
- * The last moment at which the grant could be relied upon: the clock is read before hf_left() is. */
+/* Holds the lock, and returns the last time at which the grant was valid. The clock is read before hf_left(). Sets
+ * *stalled if the process was suspended: it could not be notified then, but finds hf_left() at 0 afterwards. */
 static int64_t hold(hf_lock *lock, int64_t for_ms, bool *slept)
 {
     int64_t last_us = now_us(), until_us = last_us + for_ms * 1000;
@@ -106,7 +104,7 @@ static void one_turn(hf_lock *lock, uint64_t *rng)
         return;
     entered_us = now_us();
     atomic_store(&told_us, 0);
-    if (pwrite(holder_fd, &number_text, 1, 0) != 1) /* so that faults find who holds */
+    if (pwrite(holder_fd, &number_text, 1, 0) != 1) /* lets faults target the holder */
         _exit(3);
     last_us = hold(lock, rng_below(rng, 8) == 0 ? 2500 : rng_below(rng, 30), &slept);
     status = hf_release(lock, NULL);
@@ -193,7 +191,7 @@ static void cut_off(worker *w, bool off)
         (off ? way_hold : way_free)(w->ways[i]);
 }
 
-/* Every other time the one that holds. */
+/* Chooses the holder half of the time. */
 static worker *choose(void)
 {
     char number = '0';

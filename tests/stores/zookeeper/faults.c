@@ -1,8 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/*
- * Connections, sessions and nodes that go at the wrong moment. Names of tests begin with the fault of other libraries
- * that must be impossible here.
- */
+/* Connections, sessions and nodes that are lost at the worst moment. Most cases are known bugs of other libraries. */
 #include <dlfcn.h>
 #include <stdatomic.h>
 #include <stdio.h>
@@ -12,7 +9,7 @@
 
 #include "main.h"
 
-#define SHORT "session=2000" /* relied upon for 1.5 s */
+#define SHORT "session=2000" /* a grant is valid for 3 s at most */
 
 static void lost_note(hf_lock *lock, void *arg)
 {
@@ -30,7 +27,7 @@ static int64_t must_be_told(int64_t *at_us, int64_t within_ms)
     return told;
 }
 
-/* Z1, Z29, Z23: the answer to the create is lost, the session goes on: the node is found by its id, and adopted. */
+/* The session survives, so the client finds the node by its claim id. */
 static void z23_a_create_without_an_answer_is_adopted(void **state)
 {
     (void)state;
@@ -40,7 +37,7 @@ static void z23_a_create_without_an_answer_is_adopted(void **state)
     char       first[300];
     int64_t    czxid;
 
-    must_acquire(lock, HF_NOWAIT); /* the folders are there */
+    must_acquire(lock, HF_NOWAIT); /* creates the folders */
     must_release(lock);
     way_swallow(between);
     acquirer_start(&a, lock, 20000, -1);
@@ -50,14 +47,14 @@ static void z23_a_create_without_an_answer_is_adopted(void **state)
     way_cut_and_heal(between);
     acquirer_join(&a);
     assert_int_equal(a.status, HF_OK);
-    assert_int_equal(a.grant.fence, czxid); /* the very node */
+    assert_int_equal(a.grant.fence, czxid); /* the same node */
     assert_int_equal(raw_count(raw, folder_of("adopted"), NULL, 0), 1);
     hf_free(lock);
     must_close(client);
     assert_true(raw_comes_to(raw, folder_of("adopted"), 0));
 }
 
-/* Z4, Z16, Z28: the answer is lost and the caller has given up: the node goes, although the session lives. */
+/* The reply is lost and the caller gives up. The client removes the node, although the session survives. */
 static void z4_what_nobody_waits_for_is_removed(void **state)
 {
     (void)state;
@@ -75,7 +72,7 @@ static void z4_what_nobody_waits_for_is_removed(void **state)
         way_cut_and_heal(between);
         assert_true(raw_comes_to(raw, folder_of("orphan"), 0));
         assert_true(raw_comes_to(raw, folder_of("orphan-permits/locks"), 0));
-        assert_true(raw_comes_to(raw, folder_of("orphan-permits/leases"), 0)); /* Z5 */
+        assert_true(raw_comes_to(raw, folder_of("orphan-permits/leases"), 0));
     }
     must_acquire(second, 5000);
     must_release(second);
@@ -86,7 +83,7 @@ static void z4_what_nobody_waits_for_is_removed(void **state)
     must_close(other);
 }
 
-/* Z1, Z2: the answer is lost, and the session with it: the new session makes a node of its own. */
+/* The reply and the session are both lost. The new session creates its own node. */
 static void z1_a_node_of_an_earlier_session_is_not_adopted(void **state)
 {
     (void)state;
@@ -113,7 +110,6 @@ static void z1_a_node_of_an_earlier_session_is_not_adopted(void **state)
     must_close(client);
 }
 
-/* A session that ends takes its grants with it, and that is told; waiters queue again in the next one. */
 static void the_end_of_a_session_is_told_and_waiters_queue_again(void **state)
 {
     (void)state;
@@ -131,7 +127,7 @@ static void the_end_of_a_session_is_told_and_waiters_queue_again(void **state)
     must_be_told(&told, 10000);
     assert_int_equal(hf_left(lock), 0);
     assert_status(HF_LOST, hf_release(lock, NULL));
-    assert_true(raw_comes_to(raw, folder_of("expired-rw"), 2)); /* Z8: it stands in line again */
+    assert_true(raw_comes_to(raw, folder_of("expired-rw"), 2)); /* the waiter has queued again */
     must_acquire(lock, 10000);
     must_release(lock);
     must_release(holds);
@@ -145,7 +141,7 @@ static void the_end_of_a_session_is_told_and_waiters_queue_again(void **state)
     must_close(other);
 }
 
-/* Cut off for longer than its session: the holder knows before the next one is let in. */
+/* The partition lasts longer than the session timeout. */
 static void a_partition_is_told_before_the_next_one_enters(void **state)
 {
     (void)state;
@@ -156,9 +152,9 @@ static void a_partition_is_told_before_the_next_one_enters(void **state)
     acquirer   a = {0};
 
     must_acquire(lock, HF_NOWAIT);
-    assert_in_range(hf_left(lock), 1, 1500); /* not the 30 s of the watchdog */
+    assert_in_range(hf_left(lock), 1, 1500); /* not the default lease of 30 s */
     sleep_ms(2500);
-    for (int i = 0; i < 4 && hf_left(lock) == 0; i++) { /* a machine that is busy may have been late */
+    for (int i = 0; i < 4 && hf_left(lock) == 0; i++) {
         hf_release(lock, NULL);
         __atomic_store_n(&told, 0, __ATOMIC_RELEASE);
         must_acquire(lock, 5000);
@@ -182,7 +178,7 @@ static void a_partition_is_told_before_the_next_one_enters(void **state)
     must_close(other);
 }
 
-/* Frozen servers keep a session for as long as they sleep. What was lost meanwhile is removed all the same. */
+/* A frozen server expires no sessions. The client must remove the node of a grant that it lost in the meantime. */
 static void a_lost_claim_of_a_session_that_lives_is_removed(void **state)
 {
     (void)state;
@@ -194,14 +190,14 @@ static void a_lost_claim_of_a_session_that_lives_is_removed(void **state)
     zk_server_freeze(&server);
     must_be_told(&told, 5000);
     zk_server_thaw(&server);
-    assert_true(raw_comes_to(raw, folder_of("frozen"), 0)); /* nobody has released it yet */
+    assert_true(raw_comes_to(raw, folder_of("frozen"), 0)); /* without a release */
     assert_status(HF_LOST, hf_release(lock, NULL));
     hf_free(lock);
     must_close(client);
 }
 
-/* No renewal comes through, and yet the session lives: what was lost goes at once, and not when its lease of 30 s would
- * be over, though nobody releases it. */
+/* Renewals fail while the session survives. The node is removed without a release, and long before its 30 s lease
+ * ends. */
 static void what_is_relied_upon_no_more_is_removed(void **state)
 {
     (void)state;
@@ -221,7 +217,7 @@ static void what_is_relied_upon_no_more_is_removed(void **state)
     must_close(client);
 }
 
-/* The C client asks the servers in the order of the URL, and not in one that it draws. */
+/* Makes the C client try the servers in the URL's order instead of a random one. */
 static void ask_in_order(int in_order)
 {
     void *library = dlopen("libzookeeper_st.so.2", RTLD_NOW | RTLD_LOCAL);
@@ -232,8 +228,7 @@ static void ask_in_order(int in_order)
     set(in_order);
 }
 
-/* A server that says nothing any more is left for another one. The C client would stay with it for two thirds of a
- * session: 40 s here. */
+/* The C client alone would stay with the silent server for two thirds of the session timeout, which is 40 s here. */
 static void a_silent_server_is_left_for_another(void **state)
 {
     (void)state;
@@ -262,8 +257,8 @@ static void a_silent_server_is_left_for_another(void **state)
     proxy_end(second);
 }
 
-/* A client closes while answers are on their way to it. Its session ends all the same, and takes what is left along:
- * here places of threads that have ended, which are being removed. */
+/* The client closes while it is removing the nodes of threads that have exited. Its session must still end, which
+ * removes the remaining nodes. */
 static void a_close_in_the_midst_of_answers(void **state)
 {
     (void)state;
@@ -285,11 +280,10 @@ static void a_close_in_the_midst_of_answers(void **state)
         } while ((stats.lost < 10 || stats.holds > 0) && now_ms() < until_ms);
         hf_free(lock);
         must_close(client);
-        assert_true(raw_comes_to(raw, folder_of("left"), 0)); /* long before a session would be over */
+        assert_true(raw_comes_to(raw, folder_of("left"), 0)); /* long before the session would time out */
     }
 }
 
-/* Z17, Z10: the server goes and comes while two play ping-pong. */
 static void z17_a_restart_in_the_midst_of_waiting(void **state)
 {
     (void)state;
@@ -303,7 +297,7 @@ static void z17_a_restart_in_the_midst_of_waiting(void **state)
     assert_true(raw_comes_to(raw, folder_of("restart"), 2));
     zk_server_kill(&server);
     assert_true(zk_server_restart(&server));
-    assert_true(hf_left(first) > 0); /* the session has outlived it */
+    assert_true(hf_left(first) > 0); /* the session has survived */
     hf_release(first, NULL);
     acquirer_join(&a);
     assert_int_equal(a.status, HF_OK);
@@ -344,13 +338,12 @@ static void *keep_locking(void *arg)
             return thread_error(strdup(err.text));
         if (hf_release(lock, &err) != HF_OK)
             return thread_error("lost");
-        sleep_us(3000); /* now and then nobody is in line, and the folder can go */
+        sleep_us(3000); /* leaves the folder empty now and then, so that it can be deleted */
     }
     hf_free(lock);
     return NULL;
 }
 
-/* Z13: the folders are removed all the time. */
 static void z13_parents_that_vanish(void **state)
 {
     (void)state;
@@ -375,7 +368,7 @@ static void z13_parents_that_vanish(void **state)
     must_close(other);
 }
 
-/* Z19: a counter near its end. The claim is refused, says what to do, and leaves nothing. */
+/* The error says what to do, and the attempt leaves no node behind. */
 static void z19_used_up_numbers_are_refused(void **state)
 {
     (void)state;
@@ -397,7 +390,6 @@ static void z19_used_up_numbers_are_refused(void **state)
     must_close(client);
 }
 
-/* Z14, Z25: children of other forms are not contenders. */
 static void z14_foreign_children(void **state)
 {
     (void)state;
@@ -428,7 +420,6 @@ static void never_done(hf_lock *lock, int status, const hf_grant *grant, const h
     (void)arg;
 }
 
-/* Z11, Z22: closed with calls in flight: nothing is left; and a closed client answers. */
 static void z11_a_close_in_the_midst_of_a_create(void **state)
 {
     (void)state;
@@ -444,7 +435,7 @@ static void z11_a_close_in_the_midst_of_a_create(void **state)
     assert_true(raw_comes_to(raw, folder_of("closing"), 0));
 }
 
-/* Z34: closed while it is cut off: in bounded time, and the name is free when the session has ended. */
+/* The close takes bounded time, and the name is free once the session has expired. */
 static void z34_a_close_during_a_partition(void **state)
 {
     (void)state;
@@ -463,7 +454,7 @@ static void z34_a_close_during_a_partition(void **state)
     hf_free(lock);
 }
 
-/* Z7: a writer turns reader while another writer waits; an answer is lost on the way. */
+/* In the second round a reply is lost during the downgrade. */
 static void z7_a_downgrade_keeps_the_next_writer_out(void **state)
 {
     (void)state;
@@ -499,7 +490,7 @@ static void z7_a_downgrade_keeps_the_next_writer_out(void **state)
     must_close(other);
 }
 
-/* A place in the queue whose lease runs out while it is asked for again: no node is left that nobody knows of. */
+/* A waiter's lease expires while its repeated attempt is in flight. */
 static void a_lease_that_runs_out_on_the_way(void **state)
 {
     (void)state;
@@ -527,7 +518,7 @@ static void a_lease_that_runs_out_on_the_way(void **state)
     must_close(other);
 }
 
-/* Z20: taken twice, given back once: nobody else is in. Z31: an operator may remove anybody's node. */
+/* A lock that was acquired twice and released once is still held. Another client can break it. */
 static void z20_z31_levels_and_operators(void **state)
 {
     (void)state;
@@ -539,7 +530,7 @@ static void z20_z31_levels_and_operators(void **state)
     must_acquire(lock, HF_NOWAIT);
     must_release(lock);
     assert_status(HF_BUSY, hf_acquire(second, HF_NOWAIT, NULL, NULL));
-    assert_true(raw_comes_to(raw, folder_of("levels"), 1)); /* the one that was busy has left nothing */
+    assert_true(raw_comes_to(raw, folder_of("levels"), 1)); /* the refused attempt left no node */
     assert_status(HF_OK, hf_break(other, "levels", NULL, &removed, NULL));
     assert_int_equal(removed, 1);
     must_acquire(second, 5000);
@@ -555,7 +546,7 @@ static void z20_z31_levels_and_operators(void **state)
 
 #define KAZOO "layout=kazoo&session=20000"
 
-/* What the server says of the making of a permit, and what it is told of it; the queue is beside the folder. */
+/* A text that occurs only in the requests and replies that create a permit. The queue's path does not contain it. */
 static const char *permit_of(const char *name)
 {
     static char path[200];
@@ -570,7 +561,7 @@ static void must_be_used_before(hf_lock *lock)
     must_release(lock);
 }
 
-/* Z23, Z29: the answer to the permit is lost, the session goes on: it is adopted. Z4, Z5: or it goes. */
+/* The session survives. A caller that still waits recovers the permit. Otherwise the client removes it. */
 static void z23_z5_a_kazoo_permit_without_an_answer(void **state)
 {
     (void)state;
@@ -607,7 +598,7 @@ static void z23_z5_a_kazoo_permit_without_an_answer(void **state)
     must_close(client);
 }
 
-/* Z1, Z2: a node of this very claim that is of another session is not adopted, but removed and made anew. */
+/* The node has this claim's id but another owner. The client removes it and creates its own. */
 static void z1_a_kazoo_permit_of_another_session_is_not_adopted(void **state)
 {
     (void)state;
@@ -637,7 +628,7 @@ static void z1_a_kazoo_permit_of_another_session_is_not_adopted(void **state)
     must_close(other);
 }
 
-/* It has given up its place in the queue, which was `earlier`, and stands there anew. */
+/* Waits until the queue has a single node other than `earlier`. */
 static bool queues_again(const char *queue, const char *earlier)
 {
     char now[300] = "";
@@ -648,8 +639,8 @@ static bool queues_again(const char *queue, const char *earlier)
     return false;
 }
 
-/* The request for a permit is under way while somebody else comes who knows nothing of the guard: another permit, or a
- * mutex. Whoever sees the other, goes. */
+/* While the create of a permit is in flight, another client bypasses the queue and adds a permit or a mutex. The
+ * client sees that node and withdraws its own. */
 static void who_passes_the_guard_is_seen(void **state)
 {
     (void)state;
@@ -682,7 +673,7 @@ static void who_passes_the_guard_is_seen(void **state)
         if (i == 0)
             must_release(lock);
     }
-    assert_true(raw_comes_to(raw, folder_of("k-passed"), 1)); /* the mutex alone */
+    assert_true(raw_comes_to(raw, folder_of("k-passed"), 1)); /* only the mutex */
     assert_true(raw_comes_to(raw, "/faults/k-passed-__lock__", 0));
     assert_int_equal(zoo_delete(raw, path, -1), ZOK);
     hf_free(lock);

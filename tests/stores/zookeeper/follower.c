@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * A client whose server is cut off from the others right after it has passed an answer on. The leader knows of a
- * session only what the followers tell it each half tick, so it may have heard of this one for the last time when the
- * client pinged, well before that answer. What the client relies upon must end before the leader ends the session.
+ * Clients that are connected to a follower of an ensemble.
+ *
+ * The leader knows of a session only what the followers report every half tick. If a follower is cut off right after
+ * a reply, the leader's last heartbeat may be a much older ping. The grant must still end before the leader expires
+ * the session.
  */
 #include <dlfcn.h>
 #include <netdb.h>
@@ -43,11 +45,11 @@ static void a_follower_is_cut_off_after_its_answer(void **state)
         sleep_ms(100);
     other = open_at(servers[leader].port, SESSION, 0, 5000);
     second = must_mutex(other, "cut-off", NULL);
-    must_acquire(second, 5000); /* the folders are there */
+    must_acquire(second, 5000); /* creates the folders */
     must_release(second);
     client = open_at(servers[follower].port, SESSION, 0, 500);
     lock = must_mutex(client, "cut-off", NULL);
-    sleep_ms(PING_MS - 70); /* it says nothing meanwhile */
+    sleep_ms(PING_MS - 70); /* stay idle until just before the first ping */
     must_acquire(lock, HF_NOWAIT);
     zk_server_freeze(&servers[follower]);
     acquirer_start(&a, second, 20000, 0);
@@ -66,8 +68,8 @@ static void a_follower_is_cut_off_after_its_answer(void **state)
     must_close(other);
 }
 
-/* Z2, B75a: its session is ended by force while it holds, and it takes the name again at once, by a follower that may
- * be late to hear of that. What it has then is a node of the session that it has now, and the only one. */
+/* The holder's session is closed from outside, and it acquires again at once through a follower that may lag. It
+ * must then hold the only node, and that node must belong to its new session. */
 static void b75a_a_new_session_holds_by_its_own_node(void **state)
 {
     (void)state;
@@ -81,7 +83,7 @@ static void b75a_a_new_session_holds_by_its_own_node(void **state)
     assert_non_null(looks);
     for (int i = 0; i < 20; i++) {
         hf_grant grant = must_acquire(lock, 20000);
-        assert_true(raw_comes_to(looks, folder_of("again"), 1)); /* the leader may see it a moment later than we */
+        assert_true(raw_comes_to(looks, folder_of("again"), 1)); /* the leader may apply it a moment later */
         assert_int_equal(raw_count(looks, folder_of("again"), node, sizeof node), 1);
         assert_int_equal(raw_owner(looks, node, &czxid), raw_session_of(client));
         assert_int_equal(czxid, grant.fence);
@@ -95,7 +97,7 @@ static void b75a_a_new_session_holds_by_its_own_node(void **state)
     must_close(client);
 }
 
-/* The resolver of this test: "ensemble.test" has the addresses of three servers. */
+/* Replaces the resolver: "ensemble.test" has three addresses. */
 __attribute__((visibility("default"))) int getaddrinfo(const char *node, const char *service,
                                                        const struct addrinfo *hints, struct addrinfo **found)
 {

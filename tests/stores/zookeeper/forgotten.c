@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * A firewall forgets connections: their packets vanish, and nobody is told; new connections pass. Here the routes of
- * this test's own network namespace are the firewall.
+ * A firewall forgets connections: it drops their packets silently, but lets new connections pass. Routing rules in
+ * the test's own network namespace act as the firewall.
  */
 #include <arpa/inet.h>
 #include <stdio.h>
@@ -31,7 +31,7 @@ static void ip(const char *format, int from, int to)
     assert_int_equal(system(command), 0);
 }
 
-/* All connections of this process to the server. */
+/* Drops the packets of all current connections from this process to the server. */
 static void forget(void)
 {
     int count = 0;
@@ -47,7 +47,6 @@ static void forget(void)
     assert_true(count > 0);
 }
 
-/* The first to use the connection after that was told that the store cannot be reached. */
 static void who_asks_once_gets_in_by_another_connection(void **state)
 {
     (void)state;
@@ -78,7 +77,7 @@ static void a_waiter_hears_of_the_release_by_another_connection(void **state)
     acquirer_start(&a, lock, 60000, 0);
     must_come_to(holder, "waits", 1, 1);
     forget();
-    hf_release(held, NULL); /* by a connection that is forgotten as well: perhaps it is delivered later */
+    hf_release(held, NULL); /* may be delivered later, since this connection is dead too */
     acquirer_join(&a);
     assert_status(HF_OK, a.status);
     hf_free(held);
@@ -90,7 +89,7 @@ static void a_waiter_hears_of_the_release_by_another_connection(void **state)
 static int begin(void **state)
 {
     (void)state;
-    ip("ip rule add pref 100 lookup local && ip rule del pref 0", 0, 0); /* ours come before it */
+    ip("ip rule add pref 100 lookup local && ip rule del pref 0", 0, 0); /* lets our rules come first */
     return zk_server_start(&server, "server", 0) ? 0 : -1;
 }
 

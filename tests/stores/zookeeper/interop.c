@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * Live Curator and Kazoo on the same names, in both directions: all take turns, each looks at who else is inside, and
- * none may lose an update of a counter that only exclusive holders raise.
+ * Live Curator and Kazoo clients compete with Holdfast for the same names. Each holder checks who else is in the
+ * critical section. Exclusive holders increment a counter, and no increment may be lost.
  *
- * HF_ROUNDS=10000 for the long form; an argument names one test.
+ * Set HF_ROUNDS=10000 for the long run.
  */
 #include <dirent.h>
 #include <fcntl.h>
@@ -88,7 +88,7 @@ static void peer_stop(peer *p)
     waitpid(p->pid, NULL, 0);
 }
 
-/* ---- what goes on inside ---- */
+/* ---- the critical section ---- */
 
 static const char *in_folder(const char *file, char *path)
 {
@@ -117,7 +117,7 @@ static long read_counter(void)
     return value;
 }
 
-/* How many are inside, and whether one of them is a writer beside me. */
+/* Counts the holders. Sets *writer if one of them, other than `mine`, is exclusive. */
 static int look_inside(const char *mine, bool *writer)
 {
     char           path[3400];
@@ -157,7 +157,7 @@ static const char *go_inside(const char *who, bool exclusive, int limit)
     return NULL;
 }
 
-/* ---- our side ---- */
+/* ---- Holdfast's side ---- */
 
 typedef struct player {
     const char *kind, *name, *options;
@@ -240,7 +240,7 @@ static void play_with(peer *p, const char *theirs, const char *kind, const char 
     assert_string_equal(line, "done");
     if (strcmp(theirs, "writer") == 0)
         assert_int_equal(read_counter(), exclusive + (long)rounds * THREADS);
-    else if (strcmp(kind, "semaphore") != 0) /* the others did as many */
+    else if (strcmp(kind, "semaphore") != 0) /* the peer made as many increments */
         assert_int_equal(read_counter(), 2 * exclusive);
     assert_int_equal(look_inside("", &(bool){false}), 0);
 }
@@ -303,7 +303,8 @@ static void tell(peer *p, const char *what)
     expect(p, what, "done");
 }
 
-/* Who comes first says the limit, in either direction; the other one counts the permits, and sees no other limit. */
+/* The first user sets the limit, be it Kazoo or Holdfast. The other counts its permits and rejects a different
+ * limit. */
 static void kazoo_permits_that_hold(void **state)
 {
     (void)state;
@@ -344,8 +345,8 @@ static void kazoo_permits_that_hold(void **state)
     must_close(client);
 }
 
-/* Kazoo 2.8's readers wait for writers that came later, so that they and waiting writers stop each other; those that
- * are in keep writers out, and not readers. */
+/* Kazoo 2.8's readers wait for later writers too, and deadlock with them. So this case covers only readers that
+ * already hold. */
 static void kazoo_readers_that_hold(void **state)
 {
     (void)state;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* See main.h. */
+/* See fixture.h. */
 #include "main.h"
 
 #include <stdio.h>
@@ -37,7 +37,7 @@ void way_swallow(proxy *way)
 
 void way_cut_and_heal(proxy *way)
 {
-    way_free(way); /* first: a new connection whose first answer is lost would be waited for, for most of a session */
+    way_free(way); /* first, or a new connection could lose its handshake and hang for most of a session */
     proxy_drop(way, PROXY_RST);
 }
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* What the tests of faults on ZooKeeper share: one server, a proxy before it, and a bare client. */
+/* The fixture of the ZooKeeper tests: one server, a proxy in front of it, and a raw client. */
 #ifndef HF_TESTS_STORES_ZOOKEEPER_MAIN_H
 #define HF_TESTS_STORES_ZOOKEEPER_MAIN_H
 
@@ -13,22 +13,22 @@ extern zk_server  server;
 extern proxy     *between;
 extern zhandle_t *raw;
 
-/* A way to a server. On one that is held nothing passes, and nothing is closed; on one that swallows, what the server
- * answers is lost. A free one lets all pass, and what was held first. */
+/* Faults on a proxy. A partition holds all data back without closing a connection. Healing removes all rules and
+ * delivers the held data. */
 proxy *way_to(int port);
 void   way_hold(proxy *way);
 void   way_swallow(proxy *way);
 void   way_free(proxy *way);
 void   way_cut_and_heal(proxy *way);
 
-/* A client with these options of its URL, through the proxy or to the server itself. */
+/* Opens a client with these URL parameters, through the proxy or directly. */
 hf_client *open_through(const char *options);
 hf_client *open_directly(const char *options);
 
-/* With a watchdog's lease and a server timeout of its own. */
+/* The same on any port. A watchdog_ms of 0 is the default lease, and a timeout_ms of 0 is SERVER_TIMEOUT_MS. */
 hf_client *open_at(int port, const char *options, int64_t watchdog_ms, int64_t timeout_ms);
 
-/* The folder of a name. */
+/* The path of a name's folder. Valid until the next call. */
 const char *folder_of(const char *name);
 
 int zk_begin(void **state);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * Nodes as others leave them: removed, unremovable, with any text, in folders that vanish, of another kind of lock.
- * What this client makes must go, and nobody may be in beside another one.
+ * Other clients interfere with the nodes: they delete them, protect them, write arbitrary data, remove folders, or
+ * use another kind of lock. Exclusion must hold, and the client must leave no node behind.
  */
 #include <stdatomic.h>
 #include <stdio.h>
@@ -11,7 +11,7 @@
 
 #include "main.h"
 
-#define BY_HANDLE HF_OPTIONS(.owner = HF_OWNER_HANDLE) /* taken on one thread, released on another */
+#define BY_HANDLE HF_OPTIONS(.owner = HF_OWNER_HANDLE) /* acquired on one thread, released on another */
 
 static int set_rights(const char *path, int rights)
 {
@@ -22,8 +22,7 @@ static int set_rights(const char *path, int rights)
     return zoo_set_acl(raw, path, -1, &acl);
 }
 
-/* Z5: whoever is first in the queue is removed from it while its list is on the way: it must not enter beside the one
- * that is first now. */
+/* The head of the queue is deleted while its list is in flight. It must not take a permit beside the new head. */
 static void a_removed_place_lets_nobody_into_a_semaphore(void **state)
 {
     (void)state;
@@ -55,7 +54,8 @@ static void a_removed_place_lets_nobody_into_a_semaphore(void **state)
     must_close(other);
 }
 
-/* The waiter has made its permit and left the queue, and hears of it after the request's time, before it asks again. */
+/* The waiter creates its permit and leaves the queue. The reply arrives after the timeout, but before the next
+ * attempt. */
 static void a_waiter_that_came_in_without_hearing_of_it(void **state)
 {
     (void)state;
@@ -83,7 +83,7 @@ static void a_waiter_that_came_in_without_hearing_of_it(void **state)
     must_close(other);
 }
 
-/* Nodes of one id that stand apart: each goes once. */
+/* The nodes of one id are not adjacent in the queue. */
 static void a_break_of_nodes_of_one_id(void **state)
 {
     (void)state;
@@ -105,7 +105,6 @@ static void a_break_of_nodes_of_one_id(void **state)
     must_close(client);
 }
 
-/* What a node says about itself is anybody's: no number of it makes a waiter ask without a pause. */
 static void numbers_beyond_all_bounds(void **state)
 {
     (void)state;
@@ -140,7 +139,7 @@ static void numbers_beyond_all_bounds(void **state)
         assert_status(HF_BUSY, hf_acquire(lock, 300, NULL, NULL));
         assert_status(HF_BUSY, hf_acquire(permits, 300, NULL, NULL));
         assert_status(HF_OK, hf_stats(client, &after));
-        if (after.attempts - before.attempts > 8 + (uint64_t)(now_ms() - from_ms) / 25) /* of 50 ms at least */
+        if (after.attempts - before.attempts > 8 + (uint64_t)(now_ms() - from_ms) / 25) /* pauses of 50 ms or more */
             fail_msg("%d attempts in %d ms", (int)(after.attempts - before.attempts), (int)(now_ms() - from_ms));
         must_list(client, "numbers-permits");
         assert_int_equal(zoo_delete(raw, mutex, -1), ZOK);
@@ -152,7 +151,7 @@ static void numbers_beyond_all_bounds(void **state)
     must_close(client);
 }
 
-/* Z4, Z16: the server refuses to remove a node for a while. It goes all the same, be it kept or given up. */
+/* The server refuses deletes for a while. This affects a kept grant and a refused attempt. */
 static void what_may_not_be_removed_goes_later(void **state)
 {
     (void)state;
@@ -212,7 +211,6 @@ static void *keep_counting(void *arg)
     return NULL;
 }
 
-/* Z5, Z13: the folders of a semaphore go all the time: no permit stays that nobody knows of. */
 static void z13_folders_of_a_semaphore_that_vanish(void **state)
 {
     (void)state;
@@ -262,7 +260,7 @@ static void *keep_trying(void *arg)
     return NULL;
 }
 
-/* Contract 13: while one moves from its queue to its permits it is still seen. */
+/* A semaphore's claim must stay visible while it moves from the queue to its permits. */
 static void a_mutex_never_beside_a_semaphore(void **state)
 {
     (void)state;
@@ -283,8 +281,7 @@ static void a_mutex_never_beside_a_semaphore(void **state)
     must_close(other);
 }
 
-/* Z10: connections that break again and again, of one that holds and of one that waits: each keeps the node that it
- * has, and makes no other. */
+/* The holder and the waiter each keep their node, and create no other. */
 static void z10_connections_that_flap(void **state)
 {
     (void)state;
@@ -302,7 +299,7 @@ static void z10_connections_that_flap(void **state)
         proxy_drop(between, PROXY_RST);
         for (int k = 0; k < 2000 && proxy_look(between).accepted < connections + 2; k++)
             sleep_ms(5);
-        sleep_ms(i % 3 * 5); /* and perhaps in the midst of its looking again */
+        sleep_ms(i % 3 * 5); /* sometimes hits the repeated attempt */
         assert_int_equal(raw_count(raw, folder_of("flaps"), NULL, 0), 2);
     }
     assert_true(hf_left(holds) > 0);
@@ -319,7 +316,7 @@ static void z10_connections_that_flap(void **state)
     must_close(other);
 }
 
-/* The one before it goes when it has been listed and is not watched yet: it looks again, and keeps its place. */
+/* The waiter lists again and keeps its place. */
 static void who_is_before_goes_between_list_and_watch(void **state)
 {
     (void)state;
@@ -335,7 +332,7 @@ static void who_is_before_goes_between_list_and_watch(void **state)
         assert_int_equal(raw_count(raw, folder_of("between"), before, sizeof before), 1);
         int rule = proxy_add(between, &(proxy_rule){.way = PROXY_UP, .what = PROXY_HOLD, .match = before});
         acquirer_start(&a, waits[i], 20000, -1);
-        assert_true(proxy_await(between, rule, 1, 10000)); /* it asks for that node, to watch it */
+        assert_true(proxy_await(between, rule, 1, 10000)); /* the request that sets the watch */
         must_release(holds);
         assert_int_equal(raw_count(raw, folder_of("between"), mine, sizeof mine), 1);
         raw_owner(raw, mine, &czxid);
@@ -360,8 +357,7 @@ static uint64_t attempts_of(hf_client *client)
     return now.attempts;
 }
 
-/* B75b, Z26: contenders whose names would sort the other way round. It stands behind both, watches the last one alone,
- * and is woken once. */
+/* The two contenders' names sort opposite to their numbers. The waiter watches only the last one, and wakes once. */
 static void b75b_the_one_before_by_number_is_watched(void **state)
 {
     (void)state;
@@ -397,7 +393,7 @@ static void b75b_the_one_before_by_number_is_watched(void **state)
     must_close(client);
 }
 
-/* An ephemeral node, be it another lock's, can have none below it: that is said at once, for each kind. */
+/* An ephemeral node cannot have children. Each kind of lock reports that at once. */
 static void a_name_below_an_ephemeral_node_is_refused(void **state)
 {
     (void)state;
@@ -419,7 +415,7 @@ static void a_name_below_an_ephemeral_node_is_refused(void **state)
     must_close(client);
 }
 
-/* ?observe= names what else is waited for, by each kind, beside the library's own nodes. */
+/* Each kind of lock waits for nodes with a marker from ?observe=. */
 static void observed_nodes_are_waited_for(void **state)
 {
     (void)state;
@@ -436,7 +432,7 @@ static void observed_nodes_are_waited_for(void **state)
         const char *name = i == 1 ? "/faults/observed/x-" : "/faults/observed/0123456789abcdef0123456789abcdef__lock__";
         assert_int_equal(
             zoo_create(raw, name, "", 0, &ZOO_OPEN_ACL_UNSAFE, ZOO_EPHEMERAL_SEQUENTIAL, path, sizeof path), ZOK);
-        must_acquire(other, HF_NOWAIT); /* who was not told of them does not see them */
+        must_acquire(other, HF_NOWAIT); /* a client without observe= ignores the node */
         must_release(other);
         assert_status(HF_BUSY, hf_acquire(locks[i], HF_NOWAIT, NULL, NULL));
         acquirer_start(&a, locks[i], 20000, 0);
@@ -451,7 +447,7 @@ static void observed_nodes_are_waited_for(void **state)
     must_close(blind);
 }
 
-/* "jobs/nightly" was locked once, and its folder stays. It is no permit of the semaphore "jobs". */
+/* The folder of the idle mutex "jobs/nightly" must not count as a permit of the semaphore "jobs". */
 static void a_folder_below_a_semaphore_takes_no_permit(void **state)
 {
     (void)state;

@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * Memory that runs out in a client of a ZooKeeper server: shortage_zookeeper [STRIDE]. Only what the library itself
- * asks for fails: libzookeeper does not look at what its own malloc answers.
+ * Failing allocations in a ZooKeeper client. Only Holdfast's own allocations fail, because libzookeeper does not
+ * check the result of malloc().
+ *
+ * Usage: test_faults-zookeeper-out-of-memory [STRIDE]
  */
 #include "lib/out_of_memory.h"
 

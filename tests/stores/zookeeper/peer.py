@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""Kazoo on the names that Holdfast uses; the same lines and answers as Peer.java."""
+"""A Kazoo client that competes with Holdfast. It speaks the same line protocol as Peer.java."""
 import logging
 import os
 import sys
@@ -13,7 +13,7 @@ logging.disable(logging.CRITICAL)
 
 
 class CuratorLock(Lock):
-    """Kazoo's lock by the name that Curator honours."""
+    """Kazoo's lock with the node name that Curator recognizes."""
 
     _NODE_NAME = "-lock-"
     _EXCLUDE_NAMES = ["-lock-"]
@@ -22,12 +22,12 @@ class CuratorLock(Lock):
 LIMIT = 3
 
 
-def inside(folder, name, limit):
+def critical_section(folder, name, limit):
     mine = os.path.join(folder, "in", ("w-" if limit == 1 else "r-") + name)
     open(mine, "x").close()
     others = os.listdir(os.path.join(folder, "in"))
     if len(others) > limit:
-        raise RuntimeError("beside others: " + " ".join(others))
+        raise RuntimeError("too many holders: " + " ".join(others))
     if limit == 1:
         count(folder)
     os.unlink(mine)
@@ -41,7 +41,7 @@ def count(folder):
         f.write("%d\n" % (value + 1))
 
 
-def play_one(client, kind, path, rounds, folder, name, broken):
+def run_rounds(client, kind, path, rounds, folder, name, broken):
     try:
         done = 0
         while done < rounds:
@@ -58,19 +58,19 @@ def play_one(client, kind, path, rounds, folder, name, broken):
             except NoNodeError:
                 if kind != "curator":
                     raise
-                continue  # the folder is a container there, and may go before the node is made
-            inside(folder, name, LIMIT if kind == "semaphore" else 1)
+                continue  # the server may remove the empty container before the create
+            critical_section(folder, name, LIMIT if kind == "semaphore" else 1)
             lock.release()
             done += 1
-    except Exception as e:  # told to the test
+    except Exception as e:  # reported to the test
         broken.append(repr(e))
 
 
-def play(client, kind, path, rounds, threads, folder):
+def compete(client, kind, path, rounds, threads, folder):
     broken = []
     all_threads = [
         threading.Thread(
-            target=play_one,
+            target=run_rounds,
             args=(client, kind, path, int(rounds), folder, "python-%d" % t, broken),
         )
         for t in range(int(threads))
@@ -104,7 +104,7 @@ def main():
     print("ready", flush=True)
     for line in sys.stdin:
         words = line.split()
-        if words[0] == "read":  # Kazoo 2.8's readers wait for later writers too: they only hold here
+        if words[0] == "read":  # Kazoo 2.8's readers deadlock with later writers, so they do not compete
             held = ReadLock(client, words[1], "python")
             answer = "done" if held.acquire(timeout=20) else "broken: no read lock"
         elif words[0] == "permit":
@@ -113,7 +113,7 @@ def main():
             held.release()
             answer = "done"
         else:
-            answer = play(client, *words)
+            answer = compete(client, *words)
         print(answer, flush=True)
 
 

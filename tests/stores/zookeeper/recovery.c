@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* Servers that come back otherwise than they went, and connections that die: the client finds its way by itself. */
+/* The client recovers by itself from servers that restart with older data, and from a reconnect with many watches. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -24,9 +24,9 @@ static void shell(const char *command)
     assert_int_equal(system(command), 0);
 }
 
-/* `copied`: a copy of the servers' data is made while both clients have their sessions, and restored later; else the
- * data is lost. In either case the servers refuse whoever has seen newer data, and never say that a session is over.
- * The copy knows the waiter's session, and not its place: it takes a new one. */
+/* With `copied`, the server's data is restored from a copy that was made while both sessions existed. Otherwise the
+ * data is lost. Either way the server rejects handles that have seen a newer zxid, and never reports an expired
+ * session. The copy has the waiter's session but not its node, so the waiter queues again. */
 static void outlives_older_data(const char *name, bool copied)
 {
     int        told = 0;
@@ -61,7 +61,7 @@ static void outlives_older_data(const char *name, bool copied)
     hf_free(second);
     must_close(client);
     must_close(other);
-    zookeeper_close(raw); /* it has seen newer data, too */
+    zookeeper_close(raw); /* the raw client has seen a newer zxid too */
     raw = raw_open(server.port, 60000, NULL);
     assert_non_null(raw);
 }
@@ -100,8 +100,8 @@ static void dispatch_until(hf_client *client, const int *count, int wanted)
     assert_int_equal(*count, wanted);
 }
 
-/* The C client sends all its watches in one request after a reconnect. That was longer than the server takes: it closed
- * the connection, again and again, and what the client held stayed taken. */
+/* After a reconnect the C client sends all its watches in one request. If that exceeded jute.maxbuffer, the server
+ * would close every new connection, and the client's locks would stay taken. */
 static void a_client_with_many_waits_comes_back(void **state)
 {
     (void)state;

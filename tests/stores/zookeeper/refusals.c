@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* Servers that refuse, and ports of other services: the user is told which it is, and waits where waiting helps. */
+/* Servers that refuse a client, and ports of other services. The error names the cause, and an acquire waits where
+ * waiting helps. */
 #include <arpa/inet.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -10,7 +11,7 @@
 #include "main.h"
 
 #define CONNECTIONS 2
-#define CLIENTS 100 /* of another service */
+#define CLIENTS 100 /* connections that the mock service accepts */
 
 static int open_at_port(hf_client **client, const char *user, int port, hf_error *err)
 {
@@ -20,7 +21,7 @@ static int open_at_port(hf_client **client, const char *user, int port, hf_error
     return hf_open(client, url, NULL, err);
 }
 
-/* The server takes the connection, and refuses the first request of whoever has not authenticated. */
+/* The server accepts the connection, and rejects the first request of an unauthenticated client. */
 static void a_server_that_wants_credentials_says_so(void **state)
 {
     (void)state;
@@ -57,8 +58,7 @@ static void allow_connections(int count)
     assert_true(zk_server_restart(&server));
 }
 
-/* Each client has one connection, and behind one address there may be many. Who comes when the server takes no more
- * waits, and does not fail. */
+/* Each client has one connection, and many clients may share one address. */
 static void who_comes_to_a_server_that_is_full_waits(void **state)
 {
     (void)state;
@@ -99,7 +99,7 @@ typedef struct service {
     pthread_t   thread;
 } service;
 
-/* Greets each client and leaves it alone; or, without a greeting, closes when it is spoken to. */
+/* Sends the greeting and keeps the connection open. Without a greeting, closes it on the first input. */
 static void *serve(void *arg)
 {
     service *s = arg;
@@ -137,7 +137,7 @@ static void service_stop(service *s)
     close(s->fd);
 }
 
-/* The greeting of a MariaDB server reads as a session of ZooKeeper's: the client was opened, and waited for ever. */
+/* The C client mistakes a MariaDB server's greeting for a ZooKeeper handshake. */
 static void the_port_of_another_service_is_no_store(void **state)
 {
     (void)state;

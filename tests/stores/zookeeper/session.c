@@ -21,7 +21,8 @@ int64_t raw_session_of(hf_client *client)
     return id_of(client).client_id;
 }
 
-/* A second client of the session closes it; unless the first one has it back before that, which the next try shows. */
+/* A second handle takes the session over and closes it. The client may take it back first, so this repeats until the
+ * session is gone. */
 bool raw_expire(hf_client *client, int port)
 {
     clientid_t id = id_of(client);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* The ways to a Holdfast client's session. */
+/* Access to the session of a Holdfast client. */
 #ifndef HF_TESTS_STORES_ZOOKEEPER_SESSION_H
 #define HF_TESTS_STORES_ZOOKEEPER_SESSION_H
 
@@ -8,7 +8,7 @@
 
 #include <holdfast.h>
 
-/* Ends the session of a client from outside, as the servers would. */
+/* Ends the client's session from outside, like an expiry. */
 bool raw_expire(hf_client *client, int port);
 
 int64_t raw_session_of(hf_client *client);

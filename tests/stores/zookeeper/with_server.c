@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* with_server COMMAND...: runs a command beside a ZooKeeper server of its own; @URL@ in an argument becomes its URL. */
+/* with_server COMMAND...: runs a command with a private ZooKeeper server. @URL@ in an argument becomes its URL. */
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
