@@ -14,13 +14,13 @@
 #include "stores/zookeeper/protocol/path.h"
 #include "stores/zookeeper/protocol/queue.h"
 
-#define CHILDREN_MOST 64
+#define CHILDREN_MAX 64
 
 /* ---- Names of children ------------------------------------------------------------------------------------------ */
 
 typedef struct children {
     char  *text; /* of all names, one after the other */
-    char  *names[CHILDREN_MOST];
+    char  *names[CHILDREN_MAX];
     size_t count;
 } children;
 
@@ -33,7 +33,7 @@ static void children_make(children *all, const uint8_t *data, size_t size)
     NEED(all->text != NULL);
     memcpy(all->text, data, size);
     all->text[size] = '\0';
-    for (at = all->text; all->count < CHILDREN_MOST && at <= all->text + size; at = end + 1) {
+    for (at = all->text; all->count < CHILDREN_MAX && at <= all->text + size; at = end + 1) {
         end = at + strcspn(at, "\n");
         *end = '\0';
         all->names[all->count++] = at;
@@ -57,7 +57,7 @@ static void check_order(const hf__zk_queue *queue)
 }
 
 /* Readers share, and nobody else does; in is a prefix of the line. */
-static void check_who_is_in(const hf__zk_queue *queue)
+static void check_holders(const hf__zk_queue *queue)
 {
     NEED(queue->count == 0 || hf__zk_is_holder(queue, 0));
     for (size_t i = 1; i < queue->count; i++) {
@@ -73,7 +73,7 @@ static void check_waiter(const hf__zk_queue *queue, const hf__zk_decision *decis
     NEED(!hf__zk_is_holder(queue, index));
 }
 
-static void check_ruling(const hf__zk_queue *queue, const char *name)
+static void check_decision(const hf__zk_queue *queue, const char *name)
 {
     hf__zk_decision         decision = hf__zk_decide(queue, name);
     const hf__zk_contender *mine = hf__zk_queue_find(queue, name);
@@ -98,12 +98,12 @@ static void check_children(const hf__zk_rules *rules, const uint8_t *data, size_
     NEED(hf__zk_queue_make(&queue, rules, all.names, all.count));
     NEED(queue.count <= all.count);
     check_order(&queue);
-    check_who_is_in(&queue);
+    check_holders(&queue);
     for (size_t i = 0; i < all.count; i++) {
         hf__zk_contender contender;
         NEED(hf__zk_contender_parse(rules, all.names[i], &contender) ==
              (hf__zk_queue_find(&queue, all.names[i]) != NULL));
-        check_ruling(&queue, all.names[i]);
+        check_decision(&queue, all.names[i]);
     }
     hf__zk_queue_finish(&queue);
     free(all.text);
@@ -132,7 +132,7 @@ static void check_own_name(const hf__zk_rules *rules, const uint8_t *data, size_
 
 /* ---- Data of nodes ---------------------------------------------------------------------------------------------- */
 
-static void check_note(const hf__zk_node_data *note)
+static void check_bounds(const hf__zk_node_data *note)
 {
     NEED(memchr(note->holder.host, '\0', sizeof note->holder.host) != NULL);
     NEED(memchr(note->holder.program, '\0', sizeof note->holder.program) != NULL);
@@ -147,13 +147,13 @@ static void check_data(const uint8_t *data, size_t size)
     hf__zk_node_data note;
 
     hf__zk_node_data_read((const char *)data, size, &note);
-    check_note(&note);
+    check_bounds(&note);
     NEED(hf__zk_limit_read((const char *)data, size) >= -1);
     NEED(size > 0 || hf__zk_limit_read((const char *)data, size) == 0);
 }
 
 /* Of what a client wrote nothing is lost, as far as there is room for it. */
-static void check_own_note(const uint8_t *data, size_t size)
+static void check_own_data(const uint8_t *data, size_t size)
 {
     char         text[HF__ZK_NODE_DATA_MAX], words[96] = "";
     hf_store_env env = {.host = "host", .program = "program", .note = "", .pid = INT_MAX};
@@ -162,7 +162,7 @@ static void check_own_note(const uint8_t *data, size_t size)
 
     memcpy(words, data, size < sizeof words - 1 ? size : sizeof words - 1);
     hf__zk_node_data_read(text, hf__zk_node_data_write(&env, &claim, text), &note);
-    check_note(&note);
+    check_bounds(&note);
     NEED(strcmp(note.holder.host, "host") == 0 && strcmp(note.holder.program, "program") == 0);
     NEED(strcmp(note.holder.note, words) == 0);
     NEED(note.holder.pid == INT_MAX && note.lease_ms == HF_LEASE_MAX_MS);
@@ -191,7 +191,7 @@ static void check_name(const char *root, const uint8_t *data, size_t size)
 {
     char   back[HF_NAME_MAX];
     size_t len = size < HF_NAME_MAX ? size : HF_NAME_MAX;
-    char  *path, *guard;
+    char  *path, *queue_dir;
 
     if (len == 0 || memchr(data, '\0', len) != NULL)
         return;
@@ -199,9 +199,9 @@ static void check_name(const char *root, const uint8_t *data, size_t size)
     NEED(path != NULL);
     check_path(path, root);
     NEED(hf__zk_name(root, path, back, sizeof back) == len && memcmp(back, data, len) == 0);
-    guard = hf__zk_kazoo_queue_dir(path);
-    NEED(guard != NULL && hf__zk_kazoo_semaphore_len(guard) == strlen(path));
-    free(guard);
+    queue_dir = hf__zk_kazoo_queue_dir(path);
+    NEED(queue_dir != NULL && hf__zk_kazoo_semaphore_len(queue_dir) == strlen(path));
+    free(queue_dir);
     free(path);
 }
 
@@ -243,7 +243,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         break;
     case 2:
         check_data(data, size);
-        check_own_note(data, size);
+        check_own_data(data, size);
         break;
     case 3:
         check_name(root, data, size);

@@ -1,10 +1,10 @@
 # Tests that are specific to ZooKeeper: sessions, lost replies, vanishing nodes, and other libraries on the same names.
 # Each program starts its own server or ensemble.
-add_library(test_zookeeper_fixture STATIC main.c session.c ../../lib/zkraw.c)
+add_library(test_zookeeper_fixture STATIC fixture.c session.c ../../lib/zkraw.c)
 target_include_directories(test_zookeeper_fixture PRIVATE ${PROJECT_SOURCE_DIR}/src)
 target_link_libraries(test_zookeeper_fixture PUBLIC test_support ${ZOOKEEPER_LIB})
 
-hf_test(NAME unit-zookeeper SOURCES unit.c INTERNAL)
+hf_test(NAME unit-zookeeper SOURCES protocol.c INTERNAL GUARDS zookeeper/protocol)
 hf_test(NAME conformance-zookeeper SOURCES contract.c INTERNAL LIBS test_conformance TIMEOUT 180)
 hf_test_command(NAME conformance-zookeeper-kazoo COMMAND test_conformance-zookeeper layout=kazoo ENV HF_CASE=semaphore
                 TIMEOUT 120)
@@ -17,7 +17,7 @@ hf_test(NAME zookeeper-follower SOURCES follower.c INTERNAL LIBS test_zookeeper_
 hf_test(NAME zookeeper-nodes SOURCES nodes.c INTERNAL LIBS test_zookeeper_fixture TIMEOUT 120)
 hf_test(NAME zookeeper-recovery SOURCES recovery.c INTERNAL LIBS test_zookeeper_fixture TIMEOUT 180)
 hf_test(NAME zookeeper-refusals SOURCES refusals.c INTERNAL LIBS test_zookeeper_fixture TIMEOUT 120)
-hf_test(NAME zookeeper-forgotten SOURCES forgotten.c INTERNAL LIBS test_zookeeper_fixture TIMEOUT 120)
+hf_test(NAME zookeeper-firewall SOURCES firewall.c INTERNAL LIBS test_zookeeper_fixture TIMEOUT 120)
 
 # Live Curator and Kazoo, from Debian's packages.
 hf_test(NAME zookeeper-interop SOURCES interop.c INTERNAL LIBS test_zookeeper_fixture TIMEOUT 180)

@@ -10,7 +10,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "main.h"
+#include "fixture.h"
 
 #include "stores/zookeeper/net/c_client.h"
 
@@ -31,18 +31,18 @@ static void no_descriptor_reaches_a_child(void **state)
 {
     (void)state;
     int        before = inherited();
-    hf_client *client = open_through("session=20000");
+    hf_client *client = open_via_proxy("session=20000");
     hf_lock   *lock = must_mutex(client, "descriptors", NULL);
 
     for (int i = 0; i < 5; i++) {
-        int64_t connections = proxy_look(between).accepted;
+        int64_t connections = proxy_look(server_proxy).accepted;
         must_acquire(lock, 5000);
         assert_int_equal(inherited(), before);
         must_release(lock);
-        proxy_drop(between, PROXY_RST);
-        for (int k = 0; k < 1000 && proxy_look(between).accepted == connections; k++)
+        proxy_drop(server_proxy, PROXY_RST);
+        for (int k = 0; k < 1000 && proxy_look(server_proxy).accepted == connections; k++)
             sleep_ms(5);
-        assert_true(proxy_look(between).accepted > connections);
+        assert_true(proxy_look(server_proxy).accepted > connections);
         assert_int_equal(inherited(), before);
     }
     hf_free(lock);
@@ -54,7 +54,7 @@ static void nothing_is_written_to_stderr(void **state)
 {
     (void)state;
     char        path[] = "stderr.XXXXXX", bytes[200] = "";
-    int         file = mkstemp(path), kept = dup(2);
+    int         file = mkstemp(path), saved_stderr = dup(2);
     hf_client  *client, *none = NULL;
     hf_lock    *lock;
     struct stat st;
@@ -62,16 +62,16 @@ static void nothing_is_written_to_stderr(void **state)
     assert_true(hf__zk_c_client_load());
     hf__zk_c.zoo_set_debug_level(ZOO_LOG_LEVEL_INFO);
     dup2(file, 2);
-    client = open_through("session=20000");
+    client = open_via_proxy("session=20000");
     lock = must_mutex(client, "quiet", NULL);
     must_acquire(lock, 5000);
-    proxy_drop(between, PROXY_RST);
+    proxy_drop(server_proxy, PROXY_RST);
     hf_release(lock, NULL);
     hf_open(&none, "zookeeper://127.0.0.1:1/", HF_CLIENT_OPTIONS(.server_timeout_ms = 300), NULL);
     hf_free(lock);
     hf_close(client, 1000);
-    dup2(kept, 2);
-    close(kept);
+    dup2(saved_stderr, 2);
+    close(saved_stderr);
     assert_null(none);
     assert_int_equal(fstat(file, &st), 0);
     assert_true(pread(file, bytes, sizeof bytes - 1, 0) >= 0);
@@ -81,7 +81,7 @@ static void nothing_is_written_to_stderr(void **state)
     unlink(path);
 }
 
-static int open_status(const char *url, const char *word)
+static int open_status(const char *url, const char *fragment)
 {
     hf_client *client;
     hf_error   err;
@@ -89,8 +89,8 @@ static int open_status(const char *url, const char *word)
 
     if (status == HF_OK)
         hf_close(client, 0);
-    else if (strstr(err.text, word) == NULL)
-        fail_msg("%s: '%s' does not say '%s'", url, err.text, word);
+    else if (strstr(err.text, fragment) == NULL)
+        fail_msg("%s: '%s' does not say '%s'", url, err.text, fragment);
     return status;
 }
 
@@ -150,7 +150,7 @@ static void credentials(void **state)
 
 #define ALICE "alice:uLxpHc/uhT86OXPoSjJTp1M8CJY=" /* digest of alice:s3cret */
 #define ADMIN "admin:x1nq8J5GOJVPY6zgzhtTtA9izLc=" /* digest of admin:admin */
-#define LEAST (ZOO_PERM_CREATE | ZOO_PERM_DELETE | ZOO_PERM_READ)
+#define MINIMAL (ZOO_PERM_CREATE | ZOO_PERM_DELETE | ZOO_PERM_READ)
 
 static char digest[] = "digest", alice[] = ALICE, admin[] = ADMIN;
 
@@ -196,7 +196,7 @@ static bool any_entry(const hf_entry *entry, void *arg)
 static void least_rights_are_enough(void **state)
 {
     (void)state;
-    make_folder("/walled/least", LEAST);
+    make_folder("/walled/least", MINIMAL);
     hf_client *client = open_as_alice("/walled/least"), *other = open_as_alice("/walled/least");
     hf_lock   *locks[] = {must_mutex(client, "a/job", NULL), must_reader(client, "b/rw", NULL),
                           must_writer(client, "b/rw2", NULL), must_semaphore(client, "c/permits", 2, NULL)};
@@ -232,9 +232,9 @@ static void least_rights_are_enough(void **state)
 static void less_than_the_least_rights_is_not_enough(void **state)
 {
     (void)state;
-    make_folder("/walled/no-create", LEAST & ~ZOO_PERM_CREATE);
-    make_folder("/walled/no-read", LEAST & ~ZOO_PERM_READ);
-    make_folder("/walled/no-delete", LEAST & ~ZOO_PERM_DELETE);
+    make_folder("/walled/no-create", MINIMAL & ~ZOO_PERM_CREATE);
+    make_folder("/walled/no-read", MINIMAL & ~ZOO_PERM_READ);
+    make_folder("/walled/no-delete", MINIMAL & ~ZOO_PERM_DELETE);
     hf_client *no_create = open_as_alice("/walled/no-create"), *no_read = open_as_alice("/walled/no-read");
     hf_client *no_delete = open_as_alice("/walled/no-delete");
     hf_lock   *lock = must_mutex(no_create, "job", NULL);
@@ -257,10 +257,10 @@ static void less_than_the_least_rights_is_not_enough(void **state)
 typedef struct shared {
     hf_lock    *lock;
     atomic_int  inside, failed, rounds;
-    atomic_bool full; /* a grant waits for the releasing thread */
+    atomic_bool to_release; /* a grant waits for the releasing thread */
 } shared;
 
-static void *take_turns(void *arg)
+static void *acquire_loop(void *arg)
 {
     shared *s = arg;
 
@@ -269,17 +269,17 @@ static void *take_turns(void *arg)
             atomic_fetch_add(&s->failed, 1);
         atomic_fetch_sub(&s->inside, 1);
         atomic_fetch_add(&s->rounds, 1);
-        atomic_store(&s->full, true);
+        atomic_store(&s->to_release, true);
     }
     return NULL;
 }
 
-static void *give_back(void *arg)
+static void *release_loop(void *arg)
 {
     shared *s = arg;
 
-    while (atomic_load(&s->rounds) < 180 || atomic_load(&s->full)) {
-        if (!atomic_exchange(&s->full, false)) {
+    while (atomic_load(&s->rounds) < 180 || atomic_load(&s->to_release)) {
+        if (!atomic_exchange(&s->to_release, false)) {
             sched_yield();
             continue;
         }
@@ -295,14 +295,14 @@ static void z32_released_by_one_thread_while_others_acquire(void **state)
     (void)state;
     hf_client *client = open_directly("session=60000");
     shared     s = {.lock = must_semaphore(client, "z32", 1, NULL)};
-    pthread_t  takers[3], giver;
+    pthread_t  acquirers[3], releaser;
 
     for (int i = 0; i < 3; i++)
-        assert_int_equal(pthread_create(&takers[i], NULL, take_turns, &s), 0);
-    assert_int_equal(pthread_create(&giver, NULL, give_back, &s), 0);
+        assert_int_equal(pthread_create(&acquirers[i], NULL, acquire_loop, &s), 0);
+    assert_int_equal(pthread_create(&releaser, NULL, release_loop, &s), 0);
     for (int i = 0; i < 3; i++)
-        pthread_join(takers[i], NULL);
-    pthread_join(giver, NULL);
+        pthread_join(acquirers[i], NULL);
+    pthread_join(releaser, NULL);
     assert_int_equal(atomic_load(&s.failed), 0);
     assert_int_equal(atomic_load(&s.rounds), 180);
     must_hold(client, "z32", 0, 0);
@@ -312,7 +312,7 @@ static void z32_released_by_one_thread_while_others_acquire(void **state)
     must_close(client);
 }
 
-static void lost_note(hf_lock *lock, void *arg)
+static void on_lost(hf_lock *lock, void *arg)
 {
     (void)lock;
     __atomic_store_n((int *)arg, 1, __ATOMIC_RELEASE);
@@ -322,38 +322,39 @@ static void lost_note(hf_lock *lock, void *arg)
 static void asked_politely(void **state)
 {
     (void)state;
-    hf_client *client = open_directly("revoke=heed"), *deaf = open_directly(""), *boss = open_directly("break=polite");
-    int        told = 0, told_deaf = 0;
-    hf_lock   *lock = must_mutex(client, "polite", HF_OPTIONS(.lost = lost_note, .lost_arg = &told));
-    hf_lock   *other = must_mutex(deaf, "polite-deaf", HF_OPTIONS(.lost = lost_note, .lost_arg = &told_deaf));
-    int64_t    removed = 0;
+    hf_client *client = open_directly("revoke=heed"), *ignoring = open_directly(""),
+              *breaker = open_directly("break=polite");
+    int      lost = 0, other_lost = 0;
+    hf_lock *lock = must_mutex(client, "polite", HF_OPTIONS(.lost = on_lost, .lost_arg = &lost));
+    hf_lock *other = must_mutex(ignoring, "polite-deaf", HF_OPTIONS(.lost = on_lost, .lost_arg = &other_lost));
+    int64_t  removed = 0;
 
     must_acquire(lock, HF_NOWAIT);
     must_acquire(other, HF_NOWAIT);
-    assert_status(HF_OK, hf_break(boss, "polite", NULL, &removed, NULL));
+    assert_status(HF_OK, hf_break(breaker, "polite", NULL, &removed, NULL));
     assert_int_equal(removed, 1);
-    assert_status(HF_OK, hf_break(boss, "polite-deaf", NULL, &removed, NULL));
-    for (int i = 0; i < 2000 && !__atomic_load_n(&told, __ATOMIC_ACQUIRE); i++)
+    assert_status(HF_OK, hf_break(breaker, "polite-deaf", NULL, &removed, NULL));
+    for (int i = 0; i < 2000 && !__atomic_load_n(&lost, __ATOMIC_ACQUIRE); i++)
         sleep_ms(5);
-    assert_int_equal(told, 1);
+    assert_int_equal(lost, 1);
     assert_int_equal(hf_left(lock), 0);
-    must_hold(deaf, "polite", 1, 0); /* its node still exists */
+    must_hold(ignoring, "polite", 1, 0); /* its node still exists */
     assert_status(HF_LOST, hf_release(lock, NULL));
-    must_hold(deaf, "polite", 0, 0);
-    assert_int_equal(__atomic_load_n(&told_deaf, __ATOMIC_ACQUIRE), 0);
+    must_hold(ignoring, "polite", 0, 0);
+    assert_int_equal(__atomic_load_n(&other_lost, __ATOMIC_ACQUIRE), 0);
     must_release(other);
     must_acquire(lock, HF_NOWAIT); /* a forced break is reported long before the next renewal */
-    told = 0;
+    lost = 0;
     sleep_ms(200);
-    assert_status(HF_OK, hf_break(deaf, "polite", NULL, &removed, NULL));
-    for (int i = 0; i < 1000 && !__atomic_load_n(&told, __ATOMIC_ACQUIRE); i++)
+    assert_status(HF_OK, hf_break(ignoring, "polite", NULL, &removed, NULL));
+    for (int i = 0; i < 1000 && !__atomic_load_n(&lost, __ATOMIC_ACQUIRE); i++)
         sleep_ms(5);
-    assert_int_equal(told, 1);
+    assert_int_equal(lost, 1);
     hf_free(lock);
     hf_free(other);
     must_close(client);
-    must_close(deaf);
-    must_close(boss);
+    must_close(ignoring);
+    must_close(breaker);
 }
 
 /* ---- Kazoo's semaphore ---- */
@@ -484,21 +485,21 @@ static void kazoo_s_kinds_see_each_other(void **state)
 
 /* ---- the cost of a hand-over ---- */
 
-#define CROWD_MOST 200
-#define CROWD_LEASE_MS 600000 /* so long that no waiter renews while requests are counted */
+#define WAITERS_MAX 200
+#define LONG_LEASE_MS 600000 /* so long that no waiter renews while requests are counted */
 
-typedef struct crowd {
-    hf_lock *locks[CROWD_MOST];
-    int      order[CROWD_MOST];
+typedef struct waiter_group {
+    hf_lock *locks[WAITERS_MAX];
+    int      order[WAITERS_MAX];
     int      entered;
-} crowd;
+} waiter_group;
 
-typedef struct seat {
-    crowd *all;
-    int    number;
-} seat;
+typedef struct waiter {
+    waiter_group *all;
+    int           number;
+} waiter;
 
-static void never_told(hf_lock *lock, int status, const hf_grant *grant, const hf_error *err, void *arg)
+static void on_released(hf_lock *lock, int status, const hf_grant *grant, const hf_error *err, void *arg)
 {
     (void)lock;
     (void)grant;
@@ -507,32 +508,32 @@ static void never_told(hf_lock *lock, int status, const hf_grant *grant, const h
     assert_int_equal(status, HF_OK);
 }
 
-static void entered(hf_lock *lock, int status, const hf_grant *grant, const hf_error *err, void *arg)
+static void on_acquired(hf_lock *lock, int status, const hf_grant *grant, const hf_error *err, void *arg)
 {
-    seat *s = arg;
+    waiter *s = arg;
 
     (void)grant;
     if (status != HF_OK)
         fail_msg("%s", err->text);
     s->all->order[s->all->entered++] = s->number;
-    assert_int_equal(hf_release_start(lock, never_told, NULL), HF_OK);
+    assert_int_equal(hf_release_start(lock, on_released, NULL), HF_OK);
 }
 
 static double requests_per_hand_over(int waiters)
 {
-    static crowd all;
-    static seat  seats[CROWD_MOST];
-    hf_client   *client = open_at(server.port, "session=60000", CROWD_LEASE_MS, 20000);
-    hf_client   *holder = open_at(server.port, "session=60000", CROWD_LEASE_MS, 20000);
-    hf_lock     *held = must_mutex(holder, "crowd", NULL);
-    long long    before, after;
+    static waiter_group all;
+    static waiter       group[WAITERS_MAX];
+    hf_client          *client = open_at(server.port, "session=60000", LONG_LEASE_MS, 20000);
+    hf_client          *holder = open_at(server.port, "session=60000", LONG_LEASE_MS, 20000);
+    hf_lock            *held = must_mutex(holder, "crowd", NULL);
+    long long           before, after;
 
     memset(&all, 0, sizeof all);
     must_acquire(held, HF_NOWAIT);
     for (int i = 0; i < waiters; i++) {
-        seats[i] = (seat){&all, i};
+        group[i] = (waiter){&all, i};
         all.locks[i] = must_mutex(client, "crowd", NULL);
-        assert_int_equal(hf_acquire_start(all.locks[i], 60000, entered, &seats[i]), HF_OK);
+        assert_int_equal(hf_acquire_start(all.locks[i], 60000, on_acquired, &group[i]), HF_OK);
         assert_true(raw_comes_to(raw, folder_of("crowd"), i + 2));
     }
     sleep_ms(300);
@@ -588,5 +589,5 @@ int main(int argc, char **argv)
 
     if (argc > 1)
         cmocka_set_test_filter(argv[1]);
-    return cmocka_run_group_tests(tests, zk_begin, zk_end);
+    return cmocka_run_group_tests(tests, fixture_setup, fixture_teardown);
 }

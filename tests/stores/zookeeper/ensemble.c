@@ -24,9 +24,9 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "main.h"
+#include "fixture.h"
 
-#define WORKERS_MOST 8
+#define WORKERS_MAX 8
 #define SESSION_MS 3000
 #define NAME "turns"
 
@@ -35,7 +35,7 @@
 static int          log_fd = -1, holder_fd = -1;
 static char         number_text;
 static atomic_bool  expire_wanted, expiring, forced;
-static atomic_llong told_us;
+static atomic_llong lost_us;
 
 static void on_signal(int signal)
 {
@@ -43,11 +43,11 @@ static void on_signal(int signal)
         atomic_store(&expire_wanted, true);
 }
 
-static void lost_note(hf_lock *lock, void *arg)
+static void on_lost(hf_lock *lock, void *arg)
 {
     (void)lock;
     (void)arg;
-    atomic_store(&told_us, now_us());
+    atomic_store(&lost_us, now_us());
 }
 
 typedef struct expirer {
@@ -73,14 +73,14 @@ static void *keep_expiring(void *arg)
 
 /* Holds the lock, and returns the last time at which the grant was valid. The clock is read before hf_left(). Sets
  * *stalled if the process was suspended: it could not be notified then, but finds hf_left() at 0 afterwards. */
-static int64_t hold(hf_lock *lock, int64_t for_ms, bool *slept)
+static int64_t hold(hf_lock *lock, int64_t for_ms, bool *stalled)
 {
     int64_t last_us = now_us(), until_us = last_us + for_ms * 1000;
 
-    *slept = false;
+    *stalled = false;
     for (;;) {
         int64_t at_us = now_us();
-        *slept = *slept || at_us - last_us > 200000;
+        *stalled = *stalled || at_us - last_us > 200000;
         if (hf_left(lock) <= 0)
             return last_us;
         last_us = at_us;
@@ -90,27 +90,27 @@ static int64_t hold(hf_lock *lock, int64_t for_ms, bool *slept)
     }
 }
 
-static void one_turn(hf_lock *lock, uint64_t *rng)
+static void run_round(hf_lock *lock, uint64_t *rng)
 {
     hf_grant grant;
     char     line[160];
     int64_t  entered_us, last_us;
     int      len, status;
-    bool     slept;
+    bool     stalled;
 
     if (!atomic_load(&expiring))
         atomic_store(&forced, false);
     if (hf_acquire(lock, 2000, &grant, NULL) != HF_OK)
         return;
     entered_us = now_us();
-    atomic_store(&told_us, 0);
+    atomic_store(&lost_us, 0);
     if (pwrite(holder_fd, &number_text, 1, 0) != 1) /* lets faults target the holder */
         _exit(3);
-    last_us = hold(lock, rng_below(rng, 8) == 0 ? 2500 : rng_below(rng, 30), &slept);
+    last_us = hold(lock, rng_below(rng, 8) == 0 ? 2500 : rng_below(rng, 30), &stalled);
     status = hf_release(lock, NULL);
-    len =
-        snprintf(line, sizeof line, "%lld %lld %lld %lld %d %d\n", (long long)entered_us, (long long)last_us,
-                 (long long)grant.fence, (long long)(slept ? 0 : atomic_load(&told_us)), status, atomic_load(&forced));
+    len = snprintf(line, sizeof line, "%lld %lld %lld %lld %d %d\n", (long long)entered_us, (long long)last_us,
+                   (long long)grant.fence, (long long)(stalled ? 0 : atomic_load(&lost_us)), status,
+                   atomic_load(&forced));
     if (write(log_fd, line, (size_t)len) != len)
         _exit(3);
 }
@@ -127,7 +127,7 @@ static int run_worker(const char *url, const char *log, int port)
     signal(SIGUSR1, on_signal);
     zoo_set_debug_level(0);
     if (f == NULL || hf_open(&client, url, HF_CLIENT_OPTIONS(.server_timeout_ms = 4000), NULL) != HF_OK ||
-        hf_mutex(&lock, client, NAME, HF_OPTIONS(.lost = lost_note), NULL) != HF_OK)
+        hf_mutex(&lock, client, NAME, HF_OPTIONS(.lost = on_lost), NULL) != HF_OK)
         return 3;
     log_fd = fileno(f);
     number_text = log[strlen(log) - 1];
@@ -135,7 +135,7 @@ static int run_worker(const char *url, const char *log, int port)
     e = (expirer){client, port};
     pthread_create(&thread, NULL, keep_expiring, &e);
     while (getppid() != 1 && access(log, F_OK) == 0 && access("stop", F_OK) != 0)
-        one_turn(lock, &rng);
+        run_round(lock, &rng);
     hf_free(lock);
     return hf_close(client, 8000) == HF_OK ? 0 : 4;
 }
@@ -144,12 +144,12 @@ static int run_worker(const char *url, const char *log, int port)
 
 typedef struct worker {
     pid_t  pid;
-    proxy *ways[ZK_ENSEMBLE_MOST];
+    proxy *proxies[ZK_ENSEMBLE_MOST];
     char   log[40];
 } worker;
 
 static zk_server servers[ZK_ENSEMBLE_MOST];
-static worker    workers[WORKERS_MOST];
+static worker    workers[WORKERS_MAX];
 static int       worker_count = 4, seconds = 15, faults;
 static uint64_t  rng = 42;
 
@@ -161,9 +161,9 @@ static void worker_start(worker *w, int number, const char *self)
     snprintf(w->log, sizeof w->log, "log-%d", number);
     unlink(w->log);
     for (int i = 0; i < ZK_ENSEMBLE_MOST; i++)
-        w->ways[i] = way_to(servers[i].port);
+        w->proxies[i] = start_proxy(servers[i].port);
     snprintf(url, sizeof url, "zookeeper://127.0.0.1:%d,127.0.0.1:%d,127.0.0.1:%d/faults?session=%d",
-             proxy_port(w->ways[0]), proxy_port(w->ways[1]), proxy_port(w->ways[2]), SESSION_MS);
+             proxy_port(w->proxies[0]), proxy_port(w->proxies[1]), proxy_port(w->proxies[2]), SESSION_MS);
     snprintf(port, sizeof port, "%d", servers[number % ZK_ENSEMBLE_MOST].port);
     w->pid = fork();
     if (w->pid != 0)
@@ -188,7 +188,7 @@ static int find_leader(void)
 static void cut_off(worker *w, bool off)
 {
     for (int i = 0; i < ZK_ENSEMBLE_MOST; i++)
-        (off ? way_hold : way_free)(w->ways[i]);
+        (off ? net_partition : net_heal)(w->proxies[i]);
 }
 
 /* Chooses the holder half of the time. */
@@ -204,7 +204,7 @@ static worker *choose(void)
     return &workers[rng_below(&rng, 2) == 0 ? number - '0' : rng_below(&rng, worker_count)];
 }
 
-static void one_fault(void)
+static void inject_fault(void)
 {
     worker *w = choose();
     int     which = (int)rng_below(&rng, 6), s;
@@ -245,59 +245,59 @@ static void one_fault(void)
     sleep_ms(rng_below(&rng, 1500));
 }
 
-typedef struct turn {
-    long long entered_us, last_us, fence, told_us;
+typedef struct grant_record {
+    long long entered_us, last_us, fence, lost_us;
     int       status, forced, worker;
-} turn;
+} grant_record;
 
-static turn  *turns;
-static size_t turn_count;
+static grant_record *grants;
+static size_t        grant_count;
 
 static void read_log(int number)
 {
-    FILE *f = fopen(workers[number].log, "re");
-    turn  t = {.worker = number};
+    FILE        *f = fopen(workers[number].log, "re");
+    grant_record t = {.worker = number};
 
     assert_non_null(f);
-    while (fscanf(f, "%lld %lld %lld %lld %d %d", &t.entered_us, &t.last_us, &t.fence, &t.told_us, &t.status,
+    while (fscanf(f, "%lld %lld %lld %lld %d %d", &t.entered_us, &t.last_us, &t.fence, &t.lost_us, &t.status,
                   &t.forced) == 6) {
-        turns = realloc(turns, (turn_count + 1) * sizeof *turns);
-        turns[turn_count++] = t;
+        grants = realloc(grants, (grant_count + 1) * sizeof *grants);
+        grants[grant_count++] = t;
     }
     fclose(f);
 }
 
 static int by_entry(const void *a, const void *b)
 {
-    const turn *x = a, *y = b;
+    const grant_record *x = a, *y = b;
 
     return x->entered_us < y->entered_us ? -1 : x->entered_us > y->entered_us;
 }
 
-static void judge(void)
+static void verify_grants(void)
 {
-    int       overlaps = 0, late = 0, unordered = 0, lost = 0, by_force = 0, entries[WORKERS_MOST] = {0};
+    int       overlaps = 0, late = 0, unordered = 0, lost = 0, by_force = 0, entries[WORKERS_MAX] = {0};
     long long slowest_us = 0;
 
-    qsort(turns, turn_count, sizeof *turns, by_entry);
-    for (size_t i = 0; i < turn_count; i++) {
-        entries[turns[i].worker]++;
-        lost += turns[i].status == HF_LOST;
+    qsort(grants, grant_count, sizeof *grants, by_entry);
+    for (size_t i = 0; i < grant_count; i++) {
+        entries[grants[i].worker]++;
+        lost += grants[i].status == HF_LOST;
         if (i == 0)
             continue;
-        if (turns[i - 1].forced && turns[i - 1].status == HF_LOST) {
+        if (grants[i - 1].forced && grants[i - 1].status == HF_LOST) {
             by_force++;
-            if (turns[i - 1].last_us - turns[i].entered_us > slowest_us)
-                slowest_us = turns[i - 1].last_us - turns[i].entered_us;
+            if (grants[i - 1].last_us - grants[i].entered_us > slowest_us)
+                slowest_us = grants[i - 1].last_us - grants[i].entered_us;
             continue;
         }
-        overlaps += turns[i].entered_us < turns[i - 1].last_us;
-        unordered += turns[i].fence <= turns[i - 1].fence;
-        late += turns[i - 1].told_us > turns[i].entered_us;
+        overlaps += grants[i].entered_us < grants[i - 1].last_us;
+        unordered += grants[i].fence <= grants[i - 1].fence;
+        late += grants[i - 1].lost_us > grants[i].entered_us;
     }
-    printf("%d faults, %zu grants, %d lost, %d overlaps, %d fences out of order, %d told late\n", faults, turn_count,
+    printf("%d faults, %zu grants, %d lost, %d overlaps, %d fences out of order, %d losses reported late\n", faults, grant_count,
            lost, overlaps, unordered, late);
-    printf("%d of the lost were ended from outside; the slowest knew %lld ms after the next one was in\n", by_force,
+    printf("%d losses were forced; the slowest was noticed %lld ms after the next grant\n", by_force,
            slowest_us / 1000);
     for (int i = 0; i < worker_count; i++)
         assert_true(entries[i] > 0);
@@ -313,8 +313,8 @@ static void exclusion_under_faults(void **state)
 {
     (void)state;
     char       here[3000], dir[3100];
-    zhandle_t *looks;
-    int        how;
+    zhandle_t *inspector;
+    int        wait_status;
 
     assert_non_null(getcwd(here, sizeof here));
     snprintf(dir, sizeof dir, "%s/ensemble", here);
@@ -323,22 +323,22 @@ static void exclusion_under_faults(void **state)
     for (int i = 0; i < worker_count; i++)
         worker_start(&workers[i], i, self);
     for (int64_t until = now_ms() + seconds * 1000; now_ms() < until;)
-        one_fault();
+        inject_fault();
     fclose(fopen("stop", "we"));
     for (int i = 0; i < worker_count; i++) {
-        waitpid(workers[i].pid, &how, 0);
-        assert_true(WIFEXITED(how));
-        assert_in_range(WEXITSTATUS(how), 0, 4);
+        waitpid(workers[i].pid, &wait_status, 0);
+        assert_true(WIFEXITED(wait_status));
+        assert_in_range(WEXITSTATUS(wait_status), 0, 4);
         read_log(i);
     }
-    judge();
-    looks = raw_open(servers[find_leader()].port, 20000, NULL);
-    assert_non_null(looks);
-    assert_true(raw_comes_to(looks, "/faults/" NAME, 0));
-    zookeeper_close(looks);
+    verify_grants();
+    inspector = raw_open(servers[find_leader()].port, 20000, NULL);
+    assert_non_null(inspector);
+    assert_true(raw_comes_to(inspector, "/faults/" NAME, 0));
+    zookeeper_close(inspector);
     for (int i = 0; i < worker_count; i++)
         for (int k = 0; k < ZK_ENSEMBLE_MOST; k++)
-            proxy_end(workers[i].ways[k]);
+            proxy_end(workers[i].proxies[k]);
     for (int i = 0; i < ZK_ENSEMBLE_MOST; i++)
         zk_server_stop(&servers[i]);
 }
@@ -353,7 +353,7 @@ int main(int argc, char **argv)
     zoo_set_debug_level(0);
     if (argc > 1)
         seconds = atoi(argv[1]);
-    if (argc > 2 && atoi(argv[2]) <= WORKERS_MOST)
+    if (argc > 2 && atoi(argv[2]) <= WORKERS_MAX)
         worker_count = atoi(argv[2]);
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

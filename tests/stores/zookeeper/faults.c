@@ -7,31 +7,31 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "main.h"
+#include "fixture.h"
 
 #define SHORT "session=2000" /* a grant is valid for 3 s at most */
 
-static void lost_note(hf_lock *lock, void *arg)
+static void on_lost(hf_lock *lock, void *arg)
 {
     (void)lock;
     __atomic_store_n((int64_t *)arg, now_us(), __ATOMIC_RELEASE);
 }
 
-static int64_t must_be_told(int64_t *at_us, int64_t within_ms)
+static int64_t must_report_loss(int64_t *at_us, int64_t within_ms)
 {
-    int64_t until = now_ms() + within_ms, told;
+    int64_t until = now_ms() + within_ms, lost_us;
 
-    while ((told = __atomic_load_n(at_us, __ATOMIC_ACQUIRE)) == 0 && now_ms() < until)
+    while ((lost_us = __atomic_load_n(at_us, __ATOMIC_ACQUIRE)) == 0 && now_ms() < until)
         sleep_ms(2);
-    assert_true(told != 0);
-    return told;
+    assert_true(lost_us != 0);
+    return lost_us;
 }
 
 /* The session survives, so the client finds the node by its claim id. */
 static void z23_a_create_without_an_answer_is_adopted(void **state)
 {
     (void)state;
-    hf_client *client = open_at(proxy_port(between), "session=20000", 0, 1000);
+    hf_client *client = open_at(proxy_port(server_proxy), "session=20000", 0, 1000);
     hf_lock   *lock = must_mutex(client, "adopted", NULL);
     acquirer   a = {0};
     char       first[300];
@@ -39,12 +39,12 @@ static void z23_a_create_without_an_answer_is_adopted(void **state)
 
     must_acquire(lock, HF_NOWAIT); /* creates the folders */
     must_release(lock);
-    way_swallow(between);
+    net_drop_replies(server_proxy);
     acquirer_start(&a, lock, 20000, -1);
     assert_true(raw_comes_to(raw, folder_of("adopted"), 1));
     raw_count(raw, folder_of("adopted"), first, sizeof first);
     assert_int_equal(raw_owner(raw, first, &czxid), raw_session_of(client));
-    way_cut_and_heal(between);
+    net_heal_and_reset(server_proxy);
     acquirer_join(&a);
     assert_int_equal(a.status, HF_OK);
     assert_int_equal(a.grant.fence, czxid); /* the same node */
@@ -58,7 +58,7 @@ static void z23_a_create_without_an_answer_is_adopted(void **state)
 static void z4_what_nobody_waits_for_is_removed(void **state)
 {
     (void)state;
-    hf_client *client = open_at(proxy_port(between), "session=60000", 0, 700), *other = open_directly("");
+    hf_client *client = open_at(proxy_port(server_proxy), "session=60000", 0, 700), *other = open_directly("");
     hf_lock   *lock = must_mutex(client, "orphan", NULL), *second = must_mutex(other, "orphan", NULL);
     hf_lock   *permits = must_semaphore(client, "orphan-permits", 2, NULL);
 
@@ -67,9 +67,9 @@ static void z4_what_nobody_waits_for_is_removed(void **state)
     must_acquire(permits, HF_NOWAIT);
     must_release(permits);
     for (int i = 0; i < 2; i++) {
-        way_swallow(between);
+        net_drop_replies(server_proxy);
         assert_status(HF_EUNREACHABLE, hf_acquire(i == 0 ? lock : permits, HF_NOWAIT, NULL, NULL));
-        way_cut_and_heal(between);
+        net_heal_and_reset(server_proxy);
         assert_true(raw_comes_to(raw, folder_of("orphan"), 0));
         assert_true(raw_comes_to(raw, folder_of("orphan-permits/locks"), 0));
         assert_true(raw_comes_to(raw, folder_of("orphan-permits/leases"), 0));
@@ -87,7 +87,7 @@ static void z4_what_nobody_waits_for_is_removed(void **state)
 static void z1_a_node_of_an_earlier_session_is_not_adopted(void **state)
 {
     (void)state;
-    hf_client *client = open_at(proxy_port(between), "session=20000", 0, 1000);
+    hf_client *client = open_at(proxy_port(server_proxy), "session=20000", 0, 1000);
     hf_lock   *lock = must_mutex(client, "foreign", NULL);
     acquirer   a = {0};
     char       first[300];
@@ -95,11 +95,11 @@ static void z1_a_node_of_an_earlier_session_is_not_adopted(void **state)
 
     must_acquire(lock, HF_NOWAIT);
     must_release(lock);
-    way_swallow(between);
+    net_drop_replies(server_proxy);
     acquirer_start(&a, lock, 20000, -1);
     assert_true(raw_comes_to(raw, folder_of("foreign"), 1));
     assert_true(raw_expire(client, server.port));
-    way_cut_and_heal(between);
+    net_heal_and_reset(server_proxy);
     acquirer_join(&a);
     assert_int_equal(a.status, HF_OK);
     assert_int_equal(raw_count(raw, folder_of("foreign"), first, sizeof first), 1);
@@ -113,9 +113,9 @@ static void z1_a_node_of_an_earlier_session_is_not_adopted(void **state)
 static void the_end_of_a_session_is_told_and_waiters_queue_again(void **state)
 {
     (void)state;
-    int64_t    told = 0;
+    int64_t    lost_us = 0;
     hf_client *client = open_directly("session=9000"), *other = open_directly("");
-    hf_lock   *lock = must_mutex(client, "expired", HF_OPTIONS(.lost = lost_note, .lost_arg = &told));
+    hf_lock   *lock = must_mutex(client, "expired", HF_OPTIONS(.lost = on_lost, .lost_arg = &lost_us));
     hf_lock   *waits = must_writer(client, "expired-rw", NULL), *holds = must_reader(other, "expired-rw", NULL);
     acquirer   a = {0};
 
@@ -124,7 +124,7 @@ static void the_end_of_a_session_is_told_and_waiters_queue_again(void **state)
     acquirer_start(&a, waits, 20000, 0);
     assert_true(raw_comes_to(raw, folder_of("expired-rw"), 2));
     assert_true(raw_expire(client, server.port));
-    must_be_told(&told, 10000);
+    must_report_loss(&lost_us, 10000);
     assert_int_equal(hf_left(lock), 0);
     assert_status(HF_LOST, hf_release(lock, NULL));
     assert_true(raw_comes_to(raw, folder_of("expired-rw"), 2)); /* the waiter has queued again */
@@ -145,9 +145,9 @@ static void the_end_of_a_session_is_told_and_waiters_queue_again(void **state)
 static void a_partition_is_told_before_the_next_one_enters(void **state)
 {
     (void)state;
-    int64_t    told = 0, until;
-    hf_client *client = open_at(proxy_port(between), SHORT, 0, 500), *other = open_directly("");
-    hf_lock   *lock = must_mutex(client, "partition", HF_OPTIONS(.lost = lost_note, .lost_arg = &told));
+    int64_t    lost_us = 0, until;
+    hf_client *client = open_at(proxy_port(server_proxy), SHORT, 0, 500), *other = open_directly("");
+    hf_lock   *lock = must_mutex(client, "partition", HF_OPTIONS(.lost = on_lost, .lost_arg = &lost_us));
     hf_lock   *second = must_mutex(other, "partition", NULL);
     acquirer   a = {0};
 
@@ -156,7 +156,7 @@ static void a_partition_is_told_before_the_next_one_enters(void **state)
     sleep_ms(2500);
     for (int i = 0; i < 4 && hf_left(lock) == 0; i++) {
         hf_release(lock, NULL);
-        __atomic_store_n(&told, 0, __ATOMIC_RELEASE);
+        __atomic_store_n(&lost_us, 0, __ATOMIC_RELEASE);
         must_acquire(lock, 5000);
         sleep_ms(2500);
     }
@@ -164,12 +164,12 @@ static void a_partition_is_told_before_the_next_one_enters(void **state)
     acquirer_start(&a, second, 20000, 0);
     sleep_ms(100);
     until = now_us();
-    way_hold(between);
+    net_partition(server_proxy);
     acquirer_join(&a);
     assert_int_equal(a.status, HF_OK);
-    assert_in_range(must_be_told(&told, 0), until, a.entered_us);
+    assert_in_range(must_report_loss(&lost_us, 0), until, a.entered_us);
     assert_int_equal(hf_left(lock), 0);
-    way_free(between);
+    net_heal(server_proxy);
     assert_status(HF_LOST, hf_release(lock, NULL));
     assert_true(raw_comes_to(raw, folder_of("partition"), 0));
     hf_free(lock);
@@ -182,13 +182,13 @@ static void a_partition_is_told_before_the_next_one_enters(void **state)
 static void a_lost_claim_of_a_session_that_lives_is_removed(void **state)
 {
     (void)state;
-    int64_t    told = 0;
+    int64_t    lost_us = 0;
     hf_client *client = open_at(server.port, SHORT, 0, 500);
-    hf_lock   *lock = must_mutex(client, "frozen", HF_OPTIONS(.lost = lost_note, .lost_arg = &told, .lease_ms = 1000));
+    hf_lock   *lock = must_mutex(client, "frozen", HF_OPTIONS(.lost = on_lost, .lost_arg = &lost_us, .lease_ms = 1000));
 
     must_acquire(lock, HF_NOWAIT);
     zk_server_freeze(&server);
-    must_be_told(&told, 5000);
+    must_report_loss(&lost_us, 5000);
     zk_server_thaw(&server);
     assert_true(raw_comes_to(raw, folder_of("frozen"), 0)); /* without a release */
     assert_status(HF_LOST, hf_release(lock, NULL));
@@ -201,16 +201,16 @@ static void a_lost_claim_of_a_session_that_lives_is_removed(void **state)
 static void what_is_relied_upon_no_more_is_removed(void **state)
 {
     (void)state;
-    int64_t    told = 0;
-    hf_client *client = open_at(proxy_port(between), "session=3000", 0, 500);
-    hf_lock   *lock = must_mutex(client, "unrenewed", HF_OPTIONS(.lost = lost_note, .lost_arg = &told));
+    int64_t    lost_us = 0;
+    hf_client *client = open_at(proxy_port(server_proxy), "session=3000", 0, 500);
+    hf_lock   *lock = must_mutex(client, "unrenewed", HF_OPTIONS(.lost = on_lost, .lost_arg = &lost_us));
     char       node[300];
 
     must_acquire(lock, HF_NOWAIT);
     assert_int_equal(raw_count(raw, folder_of("unrenewed"), node, sizeof node), 1);
-    proxy_add(between, &(proxy_rule){.way = PROXY_UP, .what = PROXY_CUT, .match = node});
-    must_be_told(&told, 10000);
-    way_free(between);
+    proxy_add(server_proxy, &(proxy_rule){.way = PROXY_UP, .what = PROXY_CUT, .match = node});
+    must_report_loss(&lost_us, 10000);
+    net_heal(server_proxy);
     assert_true(raw_comes_to(raw, folder_of("unrenewed"), 0));
     assert_status(HF_LOST, hf_release(lock, NULL));
     hf_free(lock);
@@ -218,7 +218,7 @@ static void what_is_relied_upon_no_more_is_removed(void **state)
 }
 
 /* Makes the C client try the servers in the URL's order instead of a random one. */
-static void ask_in_order(int in_order)
+static void connect_in_order(int in_order)
 {
     void *library = dlopen("libzookeeper_st.so.2", RTLD_NOW | RTLD_LOCAL);
     void (*set)(int);
@@ -232,7 +232,7 @@ static void ask_in_order(int in_order)
 static void a_silent_server_is_left_for_another(void **state)
 {
     (void)state;
-    proxy     *first = way_to(server.port), *second = way_to(server.port);
+    proxy     *first = start_proxy(server.port), *second = start_proxy(server.port);
     hf_client *client;
     hf_lock   *lock;
     hf_error   err;
@@ -240,17 +240,17 @@ static void a_silent_server_is_left_for_another(void **state)
 
     snprintf(url, sizeof url, "zookeeper://127.0.0.1:%d,127.0.0.1:%d/faults?session=60000", proxy_port(first),
              proxy_port(second));
-    ask_in_order(1);
+    connect_in_order(1);
     if (hf_open(&client, url, HF_CLIENT_OPTIONS(.server_timeout_ms = 3000), &err) != HF_OK)
         fail_msg("%s", err.text);
     lock = must_mutex(client, "silent", NULL);
     must_acquire(lock, 5000);
     must_release(lock);
-    way_hold(first);
+    net_partition(first);
     must_acquire(lock, 25000);
     must_release(lock);
-    way_free(first);
-    ask_in_order(0);
+    net_heal(first);
+    connect_in_order(0);
     hf_free(lock);
     must_close(client);
     proxy_end(first);
@@ -350,16 +350,16 @@ static void z13_parents_that_vanish(void **state)
     hf_client *client = open_directly(""), *other = open_directly("");
     remover    r = {.raw = raw};
     pthread_t  removing, locking[2];
-    void      *what;
+    void      *error;
 
     assert_int_equal(pthread_create(&removing, NULL, keep_removing, &r), 0);
     for (int i = 0; i < 2; i++)
         assert_int_equal(pthread_create(&locking[i], NULL, keep_locking, i % 2 == 0 ? client : other), 0);
     for (int i = 0; i < 2; i++) {
-        pthread_join(locking[i], &what);
-        if (what != NULL)
-            print_error("%s\n", (char *)what);
-        assert_null(what);
+        pthread_join(locking[i], &error);
+        if (error != NULL)
+            print_error("%s\n", (char *)error);
+        assert_null(error);
     }
     atomic_store(&r.stop, true);
     pthread_join(removing, NULL);
@@ -411,7 +411,7 @@ static void z14_foreign_children(void **state)
     must_close(client);
 }
 
-static void never_done(hf_lock *lock, int status, const hf_grant *grant, const hf_error *err, void *arg)
+static void ignore_result(hf_lock *lock, int status, const hf_grant *grant, const hf_error *err, void *arg)
 {
     (void)lock;
     (void)status;
@@ -426,7 +426,7 @@ static void z11_a_close_in_the_midst_of_a_create(void **state)
     for (int i = 0; i < 40; i++) {
         hf_client *client = open_directly("session=60000");
         hf_lock   *lock = must_mutex(client, "closing", NULL);
-        assert_status(HF_OK, hf_acquire_start(lock, 1000, never_done, NULL));
+        assert_status(HF_OK, hf_acquire_start(lock, 1000, ignore_result, NULL));
         sleep_us(i * 50);
         hf_close(client, 1000);
         assert_status(HF_ECLOSED, hf_acquire(lock, HF_NOWAIT, NULL, NULL));
@@ -439,17 +439,17 @@ static void z11_a_close_in_the_midst_of_a_create(void **state)
 static void z34_a_close_during_a_partition(void **state)
 {
     (void)state;
-    hf_client *client = open_at(proxy_port(between), SHORT, 0, 500);
+    hf_client *client = open_at(proxy_port(server_proxy), SHORT, 0, 500);
     hf_lock   *lock = must_mutex(client, "cut-off", NULL);
     int64_t    from_ms;
 
     must_acquire(lock, HF_NOWAIT);
-    way_hold(between);
+    net_partition(server_proxy);
     from_ms = now_ms();
     assert_status(HF_EUNREACHABLE, hf_close(client, 100));
     assert_true(now_ms() - from_ms < 20000);
-    proxy_drop(between, PROXY_RST);
-    way_free(between);
+    proxy_drop(server_proxy, PROXY_RST);
+    net_heal(server_proxy);
     assert_true(raw_comes_to(raw, folder_of("cut-off"), 0));
     hf_free(lock);
 }
@@ -458,7 +458,7 @@ static void z34_a_close_during_a_partition(void **state)
 static void z7_a_downgrade_keeps_the_next_writer_out(void **state)
 {
     (void)state;
-    hf_client *client = open_at(proxy_port(between), "session=20000", 0, 800), *other = open_directly("");
+    hf_client *client = open_at(proxy_port(server_proxy), "session=20000", 0, 800), *other = open_directly("");
     hf_lock   *writer = must_writer(client, "downgrade", NULL), *reader = must_reader(client, "downgrade", NULL);
     hf_lock   *next = must_writer(other, "downgrade", NULL);
     acquirer   a = {0};
@@ -469,10 +469,10 @@ static void z7_a_downgrade_keeps_the_next_writer_out(void **state)
         acquirer_start(&a, next, 30000, 0);
         assert_true(raw_comes_to(raw, folder_of("downgrade"), 2));
         if (lossy == 1)
-            way_swallow(between);
+            net_drop_replies(server_proxy);
         assert_status(lossy ? HF_EUNREACHABLE : HF_OK, hf_release(writer, NULL));
         if (lossy) {
-            way_cut_and_heal(between);
+            net_heal_and_reset(server_proxy);
         }
         sleep_ms(1500);
         assert_true(hf_left(reader) > 0);
@@ -494,7 +494,7 @@ static void z7_a_downgrade_keeps_the_next_writer_out(void **state)
 static void a_lease_that_runs_out_on_the_way(void **state)
 {
     (void)state;
-    hf_client *client = open_at(proxy_port(between), "session=60000", 0, 3000), *other = open_directly("");
+    hf_client *client = open_at(proxy_port(server_proxy), "session=60000", 0, 3000), *other = open_directly("");
     hf_lock   *lock = must_mutex(client, "overtaken", HF_OPTIONS(.lease_ms = 300));
     hf_lock   *second = must_mutex(other, "overtaken", NULL);
     acquirer   a = {0};
@@ -503,9 +503,9 @@ static void a_lease_that_runs_out_on_the_way(void **state)
     acquirer_start(&a, lock, 60000, 0);
     assert_true(raw_comes_to(raw, folder_of("overtaken"), 2));
     for (int i = 0; i < 8; i++) {
-        way_hold(between);
+        net_partition(server_proxy);
         sleep_ms(320 + 20 * i);
-        way_free(between);
+        net_heal(server_proxy);
         sleep_ms(100);
     }
     must_release(second);
@@ -555,7 +555,7 @@ static const char *permit_of(const char *name)
     return path;
 }
 
-static void must_be_used_before(hf_lock *lock)
+static void create_folders(hf_lock *lock)
 {
     must_acquire(lock, HF_NOWAIT);
     must_release(lock);
@@ -565,24 +565,24 @@ static void must_be_used_before(hf_lock *lock)
 static void z23_z5_a_kazoo_permit_without_an_answer(void **state)
 {
     (void)state;
-    hf_client *client = open_at(proxy_port(between), KAZOO, 0, 1000);
+    hf_client *client = open_at(proxy_port(server_proxy), KAZOO, 0, 1000);
     hf_lock   *lock = must_semaphore(client, "k-adopted", 2, NULL);
     acquirer   a = {0};
     char       child[300];
     int64_t    czxid;
     int        rule;
 
-    must_be_used_before(lock);
+    create_folders(lock);
     for (int i = 0; i < 2; i++) {
-        rule = proxy_add(between,
+        rule = proxy_add(server_proxy,
                          &(proxy_rule){.way = PROXY_DOWN, .what = PROXY_SWALLOW, .match = permit_of("k-adopted")});
         acquirer_start(&a, lock, i == 0 ? 20000 : HF_NOWAIT, -1);
-        assert_true(proxy_await(between, rule, 1, 10000));
+        assert_true(proxy_await(server_proxy, rule, 1, 10000));
         raw_count(raw, folder_of("k-adopted"), child, sizeof child);
         assert_int_equal(raw_owner(raw, child, &czxid), raw_session_of(client));
         if (i == 1)
             acquirer_join(&a);
-        way_cut_and_heal(between);
+        net_heal_and_reset(server_proxy);
         if (i == 1)
             break;
         acquirer_join(&a);
@@ -644,17 +644,17 @@ static bool queues_again(const char *queue, const char *earlier)
 static void who_passes_the_guard_is_seen(void **state)
 {
     (void)state;
-    hf_client *client = open_at(proxy_port(between), KAZOO, 0, 10000);
+    hf_client *client = open_at(proxy_port(server_proxy), KAZOO, 0, 10000);
     hf_lock   *lock = must_semaphore(client, "k-passed", 1, NULL);
     acquirer   a = {0};
     char       path[200], place[300];
 
-    must_be_used_before(lock);
+    create_folders(lock);
     for (int i = 0; i < 2; i++) {
         int rule =
-            proxy_add(between, &(proxy_rule){.way = PROXY_UP, .what = PROXY_HOLD, .match = permit_of("k-passed")});
+            proxy_add(server_proxy, &(proxy_rule){.way = PROXY_UP, .what = PROXY_HOLD, .match = permit_of("k-passed")});
         acquirer_start(&a, lock, 20000, -1);
-        assert_true(proxy_await(between, rule, 1, 10000));
+        assert_true(proxy_await(server_proxy, rule, 1, 10000));
         assert_int_equal(zoo_create(raw,
                                     i == 0 ? "/faults/k-passed/0123456789abcdef0123456789abcdef"
                                            : "/faults/k-passed/0123456789abcdef0123456789abcdef__lock__",
@@ -662,7 +662,7 @@ static void who_passes_the_guard_is_seen(void **state)
                                     path, sizeof path),
                          ZOK);
         assert_int_equal(raw_count(raw, "/faults/k-passed-__lock__", place, sizeof place), 1);
-        way_free(between);
+        net_heal(server_proxy);
         if (i == 0) {
             assert_true(queues_again("/faults/k-passed-__lock__", place));
             assert_int_equal(raw_count(raw, folder_of("k-passed"), NULL, 0), 1);
@@ -706,5 +706,5 @@ int main(void)
         cmocka_unit_test(who_passes_the_guard_is_seen),
     };
 
-    return cmocka_run_group_tests(tests, zk_begin, zk_end);
+    return cmocka_run_group_tests(tests, fixture_setup, fixture_teardown);
 }

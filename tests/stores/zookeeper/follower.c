@@ -13,7 +13,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "main.h"
+#include "fixture.h"
 
 #define TICK_MS 100
 #define SESSION "session=5000"
@@ -21,7 +21,7 @@
 
 static zk_server servers[ZK_ENSEMBLE_MOST];
 
-static int find(const char *mode)
+static int find_server(const char *mode)
 {
     char answer[2048];
 
@@ -34,11 +34,11 @@ static int find(const char *mode)
 static void a_follower_is_cut_off_after_its_answer(void **state)
 {
     (void)state;
-    int        leader = find("Mode: leader"), follower = find("Mode: follower");
+    int        leader = find_server("Mode: leader"), follower = find_server("Mode: follower");
     hf_client *other, *client;
     hf_lock   *lock, *second;
     acquirer   a = {0};
-    int64_t    relied_us = 0, at_us;
+    int64_t    valid_us = 0, at_us;
 
     assert_true(leader >= 0 && follower >= 0);
     for (int i = 0; i < 100 && zk_server_figure(&servers[leader], "zk_synced_followers") != 2; i++)
@@ -54,13 +54,13 @@ static void a_follower_is_cut_off_after_its_answer(void **state)
     zk_server_freeze(&servers[follower]);
     acquirer_start(&a, second, 20000, 0);
     for (at_us = now_us(); hf_left(lock) > 0; at_us = now_us()) {
-        relied_us = at_us;
+        valid_us = at_us;
         sleep_us(500);
     }
     acquirer_join(&a);
     zk_server_thaw(&servers[follower]);
     assert_int_equal(a.status, HF_OK);
-    assert_true(a.entered_us > relied_us);
+    assert_true(a.entered_us > valid_us);
     hf_release(lock, NULL);
     hf_free(lock);
     hf_free(second);
@@ -73,26 +73,26 @@ static void a_follower_is_cut_off_after_its_answer(void **state)
 static void b75a_a_new_session_holds_by_its_own_node(void **state)
 {
     (void)state;
-    int        leader = find("Mode: leader"), follower = find("Mode: follower");
+    int        leader = find_server("Mode: leader"), follower = find_server("Mode: follower");
     hf_client *client = open_at(servers[follower].port, "session=20000", 0, 10000);
     hf_lock   *lock = must_mutex(client, "again", NULL);
-    zhandle_t *looks = raw_open(servers[leader].port, 20000, NULL);
+    zhandle_t *inspector = raw_open(servers[leader].port, 20000, NULL);
     char       node[300];
     int64_t    czxid, earlier = 0;
 
-    assert_non_null(looks);
+    assert_non_null(inspector);
     for (int i = 0; i < 20; i++) {
         hf_grant grant = must_acquire(lock, 20000);
-        assert_true(raw_comes_to(looks, folder_of("again"), 1)); /* the leader may apply it a moment later */
-        assert_int_equal(raw_count(looks, folder_of("again"), node, sizeof node), 1);
-        assert_int_equal(raw_owner(looks, node, &czxid), raw_session_of(client));
+        assert_true(raw_comes_to(inspector, folder_of("again"), 1)); /* the leader may apply it a moment later */
+        assert_int_equal(raw_count(inspector, folder_of("again"), node, sizeof node), 1);
+        assert_int_equal(raw_owner(inspector, node, &czxid), raw_session_of(client));
         assert_int_equal(czxid, grant.fence);
         assert_true(raw_session_of(client) != earlier);
         earlier = raw_session_of(client);
         assert_true(raw_expire(client, servers[leader].port));
         hf_release(lock, NULL);
     }
-    zookeeper_close(looks);
+    zookeeper_close(inspector);
     hf_free(lock);
     must_close(client);
 }
@@ -122,28 +122,28 @@ static bool find_hosts(const hf_finding *finding, void *arg)
     return true;
 }
 
-static bool is_told_to_name_all(const char *host)
+static bool check_warns_of_hosts(const char *host)
 {
     hf_client *client;
     hf_error   err;
     char       url[200];
-    bool       told = false;
+    bool       warned = false;
 
     snprintf(url, sizeof url, "zookeeper://%s:%d/", host, servers[0].port);
     assert_status_err(HF_OK, hf_open(&client, url, HF_CLIENT_OPTIONS(.server_timeout_ms = 10000), &err), &err);
-    assert_status(HF_OK, hf_check(client, find_hosts, &told, NULL));
+    assert_status(HF_OK, hf_check(client, find_hosts, &warned, NULL));
     must_close(client);
-    return told;
+    return warned;
 }
 
 static void one_name_may_lead_to_all_servers(void **state)
 {
     (void)state;
-    assert_true(is_told_to_name_all("127.0.0.1"));
-    assert_false(is_told_to_name_all("ensemble.test"));
+    assert_true(check_warns_of_hosts("127.0.0.1"));
+    assert_false(check_warns_of_hosts("ensemble.test"));
 }
 
-static int begin(void **state)
+static int setup(void **state)
 {
     char here[3000], dir[3100];
 
@@ -155,7 +155,7 @@ static int begin(void **state)
     return zk_ensemble_start(servers, dir, TICK_MS) ? 0 : -1;
 }
 
-static int end(void **state)
+static int teardown(void **state)
 {
     (void)state;
     for (int i = 0; i < ZK_ENSEMBLE_MOST; i++)
@@ -171,5 +171,5 @@ int main(void)
         cmocka_unit_test(a_follower_is_cut_off_after_its_answer),
     };
 
-    return cmocka_run_group_tests(tests, begin, end);
+    return cmocka_run_group_tests(tests, setup, teardown);
 }

@@ -17,7 +17,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "main.h"
+#include "fixture.h"
 
 #define JARS                                                                                                           \
     "/usr/share/java/curator-recipes.jar:/usr/share/java/curator-framework.jar:/usr/share/java/curator-client.jar:"    \
@@ -25,7 +25,7 @@
     "/usr/share/java/slf4j-api.jar"
 #define LIMIT 3
 #define THREADS 2
-#define ANSWER_S 150
+#define REPLY_TIMEOUT_S 150
 
 typedef struct peer {
     pid_t pid;
@@ -50,9 +50,9 @@ static void run_peer(const char *const argv[], const int in[2], const int out[2]
 static bool read_line(const peer *p, char *line, int size)
 {
     struct pollfd polled = {.fd = fileno(p->out), .events = POLLIN};
-    int           patience = rounds > 1000 ? 10 * ANSWER_S : ANSWER_S;
+    int           timeout_s = rounds > 1000 ? 10 * REPLY_TIMEOUT_S : REPLY_TIMEOUT_S;
 
-    if (poll(&polled, 1, patience * 1000) != 1 || fgets(line, size, p->out) == NULL)
+    if (poll(&polled, 1, timeout_s * 1000) != 1 || fgets(line, size, p->out) == NULL)
         return false;
     line[strcspn(line, "\n")] = '\0';
     return true;
@@ -118,7 +118,7 @@ static long read_counter(void)
 }
 
 /* Counts the holders. Sets *writer if one of them, other than `mine`, is exclusive. */
-static int look_inside(const char *mine, bool *writer)
+static int count_holders(const char *mine, bool *writer)
 {
     char           path[3400];
     DIR           *dir = opendir(in_folder("in", path));
@@ -136,21 +136,21 @@ static int look_inside(const char *mine, bool *writer)
     return count;
 }
 
-static const char *go_inside(const char *who, bool exclusive, int limit)
+static const char *critical_section(const char *holder, bool exclusive, int limit)
 {
     char path[3500], file[100], mine[60];
     bool writer;
     int  count, fd;
 
-    snprintf(mine, sizeof mine, "%c-%s", exclusive ? 'w' : 'r', who);
+    snprintf(mine, sizeof mine, "%c-%s", exclusive ? 'w' : 'r', holder);
     snprintf(file, sizeof file, "in/%s", mine);
     fd = open(in_folder(file, path), O_CREAT | O_EXCL | O_WRONLY | O_CLOEXEC, 0600);
     if (fd < 0)
-        return "twice inside";
+        return "entered twice";
     close(fd);
-    count = look_inside(mine, &writer);
+    count = count_holders(mine, &writer);
     if (count > limit || writer)
-        return "beside others";
+        return "too many holders";
     if (exclusive)
         write_counter(read_counter() + 1);
     unlink(in_folder(file, path));
@@ -159,42 +159,42 @@ static const char *go_inside(const char *who, bool exclusive, int limit)
 
 /* ---- Holdfast's side ---- */
 
-typedef struct player {
+typedef struct competitor {
     const char *kind, *name, *options;
     int         number;
     long        exclusive;
     pthread_t   thread;
-} player;
+} competitor;
 
-static const char *play_rounds(player *p, hf_lock *first, hf_lock *second)
+static const char *run_rounds(competitor *p, hf_lock *first, hf_lock *second)
 {
-    char who[20];
+    char holder[20];
 
-    snprintf(who, sizeof who, "c-%d", p->number);
+    snprintf(holder, sizeof holder, "c-%d", p->number);
     for (int i = 0; i < rounds; i++) {
         bool        rw = strcmp(p->kind, "rw") == 0, permits = strcmp(p->kind, "semaphore") == 0;
         bool        exclusive = !permits && (!rw || i % 3 == 0);
         hf_lock    *lock = rw && !exclusive ? second : first;
-        const char *wrong;
+        const char *error;
         hf_error    err;
         if (hf_acquire(lock, 60000, NULL, &err) != HF_OK)
             return strdup(err.text);
-        wrong = go_inside(who, exclusive, permits ? LIMIT : exclusive ? 1 : 1000);
+        error = critical_section(holder, exclusive, permits ? LIMIT : exclusive ? 1 : 1000);
         p->exclusive += exclusive;
         if (hf_release(lock, NULL) != HF_OK)
             return "lost";
-        if (wrong != NULL)
-            return wrong;
+        if (error != NULL)
+            return error;
     }
     return NULL;
 }
 
-static void *play(void *arg)
+static void *competitor_main(void *arg)
 {
-    player     *p = arg;
+    competitor *p = arg;
     hf_lock    *first = NULL, *second = NULL;
     hf_client  *client;
-    const char *wrong;
+    const char *error;
     char        url[200];
 
     snprintf(url, sizeof url, "zookeeper://127.0.0.1:%d/interop?%s", server.port, p->options);
@@ -207,34 +207,34 @@ static void *play(void *arg)
     else
         hf_mutex(&first, client, p->name, NULL, NULL);
     hf_reader(&second, client, p->name, NULL, NULL);
-    wrong = play_rounds(p, first, second);
+    error = run_rounds(p, first, second);
     hf_free(first);
     hf_free(second);
     hf_close(client, 1000);
-    return wrong != NULL ? thread_error(wrong) : NULL;
+    return error != NULL ? thread_error(error) : NULL;
 }
 
-static void play_with(peer *p, const char *theirs, const char *kind, const char *name, const char *options)
+static void compete_with(peer *p, const char *theirs, const char *kind, const char *name, const char *options)
 {
-    player players[THREADS];
-    char   line[300], path[3400];
-    long   exclusive = 0;
-    void  *wrong;
+    competitor competitors[THREADS];
+    char       line[300], path[3400];
+    long       exclusive = 0;
+    void      *error;
 
     mkdir(in_folder("in", path), 0700);
     write_counter(0);
     fprintf(p->in, "%s /interop/%s %d %d %s\n", theirs, name, rounds, THREADS, folder);
     fflush(p->in);
     for (int i = 0; i < THREADS; i++) {
-        players[i] = (player){.kind = kind, .name = name, .options = options, .number = i};
-        assert_int_equal(pthread_create(&players[i].thread, NULL, play, &players[i]), 0);
+        competitors[i] = (competitor){.kind = kind, .name = name, .options = options, .number = i};
+        assert_int_equal(pthread_create(&competitors[i].thread, NULL, competitor_main, &competitors[i]), 0);
     }
     for (int i = 0; i < THREADS; i++) {
-        pthread_join(players[i].thread, &wrong);
-        if (wrong != NULL)
-            print_error("%s: %s\n", name, (char *)wrong);
-        assert_null(wrong);
-        exclusive += players[i].exclusive;
+        pthread_join(competitors[i].thread, &error);
+        if (error != NULL)
+            print_error("%s: %s\n", name, (char *)error);
+        assert_null(error);
+        exclusive += competitors[i].exclusive;
     }
     assert_true(read_line(p, line, sizeof line));
     assert_string_equal(line, "done");
@@ -242,65 +242,65 @@ static void play_with(peer *p, const char *theirs, const char *kind, const char 
         assert_int_equal(read_counter(), exclusive + (long)rounds * THREADS);
     else if (strcmp(kind, "semaphore") != 0) /* the peer made as many increments */
         assert_int_equal(read_counter(), 2 * exclusive);
-    assert_int_equal(look_inside("", &(bool){false}), 0);
+    assert_int_equal(count_holders("", &(bool){false}), 0);
 }
 
 static void curator_mutex(void **state)
 {
     (void)state;
-    play_with(&java, "mutex", "mutex", "curator-mutex", "");
+    compete_with(&java, "mutex", "mutex", "curator-mutex", "");
 }
 
 static void curator_readers_and_writers(void **state)
 {
     (void)state;
-    play_with(&java, "rw", "rw", "curator-rw", "");
+    compete_with(&java, "rw", "rw", "curator-rw", "");
 }
 
 static void curator_semaphore(void **state)
 {
     (void)state;
-    play_with(&java, "semaphore", "semaphore", "curator-semaphore", "");
+    compete_with(&java, "semaphore", "semaphore", "curator-semaphore", "");
 }
 
 static void kazoo_mutex_by_curator_s_name(void **state)
 {
     (void)state;
-    play_with(&python, "curator", "mutex", "kazoo-curator", "");
+    compete_with(&python, "curator", "mutex", "kazoo-curator", "");
 }
 
 static void kazoo_mutex(void **state)
 {
     (void)state;
-    play_with(&python, "lock", "mutex", "kazoo-mutex", "layout=kazoo");
+    compete_with(&python, "lock", "mutex", "kazoo-mutex", "layout=kazoo");
 }
 
 static void kazoo_writers_beside_readers_and_writers(void **state)
 {
     (void)state;
-    play_with(&python, "writer", "rw", "kazoo-rw", "layout=kazoo");
+    compete_with(&python, "writer", "rw", "kazoo-rw", "layout=kazoo");
 }
 
 static void kazoo_semaphore(void **state)
 {
     (void)state;
-    play_with(&python, "semaphore", "semaphore", "kazoo-semaphore", "layout=kazoo");
+    compete_with(&python, "semaphore", "semaphore", "kazoo-semaphore", "layout=kazoo");
 }
 
-static void expect(peer *p, const char *what, const char *answer)
+static void peer_expect(peer *p, const char *request, const char *reply)
 {
     char line[300];
 
-    fprintf(p->in, "%s\n", what);
+    fprintf(p->in, "%s\n", request);
     fflush(p->in);
     assert_true(read_line(p, line, sizeof line));
-    if (strncmp(line, answer, strlen(answer)) != 0)
-        fail_msg("%s: '%s', not '%s'", what, line, answer);
+    if (strncmp(line, reply, strlen(reply)) != 0)
+        fail_msg("%s: '%s', not '%s'", request, line, reply);
 }
 
-static void tell(peer *p, const char *what)
+static void peer_do(peer *p, const char *request)
 {
-    expect(p, what, "done");
+    peer_expect(p, request, "done");
 }
 
 /* The first user sets the limit, be it Kazoo or Holdfast. The other counts its permits and rejects a different
@@ -318,25 +318,25 @@ static void kazoo_permits_that_hold(void **state)
     two = must_semaphore(client, "ours", 3, HF_OPTIONS(.weight = 2));
     one = must_semaphore(client, "ours", 3, NULL);
     must_acquire(two, HF_NOWAIT);
-    expect(&python, "permit /interop/ours 4", "refused: Inconsistent max leases: 3");
-    tell(&python, "permit /interop/ours 3");
-    expect(&python, "permit /interop/ours 3", "busy");
+    peer_expect(&python, "permit /interop/ours 4", "refused: Inconsistent max leases: 3");
+    peer_do(&python, "permit /interop/ours 3");
+    peer_expect(&python, "permit /interop/ours 3", "busy");
     assert_status(HF_BUSY, hf_acquire(one, HF_NOWAIT, NULL, &err));
     assert_true(strcmp(err.holder.host, "python") == 0 || err.holder.pid == getpid());
     must_hold(client, "ours", 2, 0);
-    tell(&python, "unpermit");
+    peer_do(&python, "unpermit");
     must_acquire(one, 5000);
     must_release(one);
     must_release(two);
-    tell(&python, "permit /interop/theirs 2");
+    peer_do(&python, "permit /interop/theirs 2");
     four = must_semaphore(client, "theirs", 4, NULL);
     theirs = must_semaphore(client, "theirs", 2, NULL);
     assert_status(HF_ECONFLICT, hf_acquire(four, HF_NOWAIT, NULL, &err));
     assert_non_null(strstr(err.text, "limit 2, not 4"));
     must_acquire(theirs, HF_NOWAIT);
-    expect(&python, "permit /interop/theirs 2", "busy");
+    peer_expect(&python, "permit /interop/theirs 2", "busy");
     must_release(theirs);
-    tell(&python, "unpermit");
+    peer_do(&python, "unpermit");
     must_hold(client, NULL, 0, 0);
     hf_free(two);
     hf_free(one);
@@ -358,11 +358,11 @@ static void kazoo_readers_that_hold(void **state)
     assert_int_equal(hf_open(&client, url, NULL, NULL), HF_OK);
     reader = must_reader(client, "kazoo-read", NULL);
     writer = must_writer(client, "kazoo-read", NULL);
-    tell(&python, "read /interop/kazoo-read");
+    peer_do(&python, "read /interop/kazoo-read");
     assert_status(HF_BUSY, hf_acquire(writer, HF_NOWAIT, NULL, NULL));
     must_acquire(reader, HF_NOWAIT);
     must_release(reader);
-    tell(&python, "unread");
+    peer_do(&python, "unread");
     must_acquire(writer, 5000);
     must_release(writer);
     hf_free(reader);
@@ -370,7 +370,7 @@ static void kazoo_readers_that_hold(void **state)
     must_close(client);
 }
 
-static int begin(void **state)
+static int setup(void **state)
 {
     char              port[16], here[3000];
     const char *const java_argv[] = {"java", "-Xmx96m", "-XX:+UseSerialGC",          "-XX:TieredStopAtLevel=1",
@@ -380,7 +380,7 @@ static int begin(void **state)
 
     if (getenv("HF_ROUNDS") != NULL)
         rounds = atoi(getenv("HF_ROUNDS"));
-    if (zk_begin(state) != 0 || getcwd(here, sizeof here) == NULL)
+    if (fixture_setup(state) != 0 || getcwd(here, sizeof here) == NULL)
         return -1;
     snprintf(folder, sizeof folder, "%s/inside-%d", here, (int)getpid());
     mkdir(folder, 0700);
@@ -390,11 +390,11 @@ static int begin(void **state)
     return 0;
 }
 
-static int end(void **state)
+static int teardown(void **state)
 {
     peer_stop(&java);
     peer_stop(&python);
-    return zk_end(state);
+    return fixture_teardown(state);
 }
 
 int main(int argc, char **argv)
@@ -413,5 +413,5 @@ int main(int argc, char **argv)
 
     if (argc > 1)
         cmocka_set_test_filter(argv[1]);
-    return cmocka_run_group_tests(tests, begin, end);
+    return cmocka_run_group_tests(tests, setup, teardown);
 }

@@ -9,7 +9,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "main.h"
+#include "fixture.h"
 
 #define BY_HANDLE HF_OPTIONS(.owner = HF_OWNER_HANDLE) /* acquired on one thread, released on another */
 
@@ -26,7 +26,7 @@ static int set_rights(const char *path, int rights)
 static void a_removed_place_lets_nobody_into_a_semaphore(void **state)
 {
     (void)state;
-    hf_client *client = open_at(proxy_port(between), "session=20000", 0, 5000), *other = open_directly("");
+    hf_client *client = open_at(proxy_port(server_proxy), "session=20000", 0, 5000), *other = open_directly("");
     hf_lock   *lock = must_semaphore(client, "removed-place", 1, NULL);
     hf_lock   *second = must_semaphore(other, "removed-place", 1, NULL);
     acquirer   a = {0};
@@ -34,13 +34,13 @@ static void a_removed_place_lets_nobody_into_a_semaphore(void **state)
 
     must_acquire(lock, HF_NOWAIT);
     must_release(lock);
-    proxy_add(between, &(proxy_rule){.way = PROXY_DOWN, .what = PROXY_HOLD});
+    proxy_add(server_proxy, &(proxy_rule){.way = PROXY_DOWN, .what = PROXY_HOLD});
     acquirer_start(&a, lock, 1500, -1);
     assert_true(raw_comes_to(raw, folder_of("removed-place/locks"), 1));
     raw_count(raw, folder_of("removed-place/locks"), first, sizeof first);
     assert_int_equal(zoo_delete(raw, first, -1), ZOK);
     must_acquire(second, HF_NOWAIT);
-    way_free(between);
+    net_heal(server_proxy);
     acquirer_join(&a);
     assert_status(HF_BUSY, a.status);
     assert_int_equal(raw_count(raw, folder_of("removed-place/leases"), NULL, 0), 1);
@@ -59,7 +59,7 @@ static void a_removed_place_lets_nobody_into_a_semaphore(void **state)
 static void a_waiter_that_came_in_without_hearing_of_it(void **state)
 {
     (void)state;
-    hf_client *client = open_at(proxy_port(between), "session=20000", 0, 500), *other = open_directly("");
+    hf_client *client = open_at(proxy_port(server_proxy), "session=20000", 0, 500), *other = open_directly("");
     hf_lock   *lock = must_semaphore(client, "unheard", 1, NULL), *second = must_semaphore(other, "unheard", 1, NULL);
     proxy_rule late = {.way = PROXY_DOWN, .what = PROXY_DELAY, .match = "unheard/leases/", .times = 1};
 
@@ -70,10 +70,10 @@ static void a_waiter_that_came_in_without_hearing_of_it(void **state)
         assert_true(raw_comes_to(raw, folder_of("unheard/locks"), 1));
         sleep_ms(200);
         late.delay_ms = late_ms;
-        proxy_add(between, &late);
+        proxy_add(server_proxy, &late);
         must_release(second);
         acquirer_join(&a);
-        proxy_clear(between);
+        proxy_clear(server_proxy);
         assert_status_err(HF_OK, a.status, &a.err);
         assert_true(raw_comes_to(raw, folder_of("unheard/leases"), 0));
     }
@@ -218,16 +218,16 @@ static void z13_folders_of_a_semaphore_that_vanish(void **state)
                              open_directly("session=60000")};
     remover    r = {.raw = raw};
     pthread_t  removing, locking[3];
-    void      *what;
+    void      *error;
 
     assert_int_equal(pthread_create(&removing, NULL, keep_removing_folders, &r), 0);
     for (int i = 0; i < 3; i++)
         assert_int_equal(pthread_create(&locking[i], NULL, keep_counting, clients[i]), 0);
     for (int i = 0; i < 3; i++) {
-        pthread_join(locking[i], &what);
-        if (what != NULL)
-            print_error("%s\n", (char *)what);
-        assert_null(what);
+        pthread_join(locking[i], &error);
+        if (error != NULL)
+            print_error("%s\n", (char *)error);
+        assert_null(error);
     }
     atomic_store(&r.stop, true);
     pthread_join(removing, NULL);
@@ -236,23 +236,23 @@ static void z13_folders_of_a_semaphore_that_vanish(void **state)
         must_close(clients[i]);
 }
 
-typedef struct rival {
+typedef struct competitor {
     hf_lock    *lock;
     atomic_int *inside;
-    int         both, got;
-} rival;
+    int         overlaps, grants;
+} competitor;
 
 static void *keep_trying(void *arg)
 {
-    rival *r = arg;
+    competitor *r = arg;
 
     for (int i = 0; i < 1500; i++) {
         int status = hf_acquire(r->lock, HF_NOWAIT, NULL, NULL);
         if (status != HF_OK)
             continue;
-        r->got++;
+        r->grants++;
         if (atomic_fetch_add(r->inside, 1) > 0)
-            r->both++;
+            r->overlaps++;
         sleep_us(300);
         atomic_fetch_sub(r->inside, 1);
         hf_release(r->lock, NULL);
@@ -266,15 +266,15 @@ static void a_mutex_never_beside_a_semaphore(void **state)
     (void)state;
     hf_client *client = open_directly(""), *other = open_directly("");
     atomic_int inside = 0;
-    rival      one = {must_mutex(client, "kinds", NULL), &inside, 0, 0},
-          two = {must_semaphore(other, "kinds", 1, NULL), &inside, 0, 0};
+    competitor one = {must_mutex(client, "kinds", NULL), &inside, 0, 0},
+               two = {must_semaphore(other, "kinds", 1, NULL), &inside, 0, 0};
     pthread_t a, b;
 
     pthread_create(&a, NULL, keep_trying, &one);
     pthread_create(&b, NULL, keep_trying, &two);
     pthread_join(a, NULL);
     pthread_join(b, NULL);
-    assert_int_equal(one.both + two.both, 0);
+    assert_int_equal(one.overlaps + two.overlaps, 0);
     hf_free(one.lock);
     hf_free(two.lock);
     must_close(client);
@@ -285,7 +285,7 @@ static void a_mutex_never_beside_a_semaphore(void **state)
 static void z10_connections_that_flap(void **state)
 {
     (void)state;
-    hf_client *client = open_through("session=12000"), *other = open_through("session=12000");
+    hf_client *client = open_via_proxy("session=12000"), *other = open_via_proxy("session=12000");
     hf_lock   *holds = must_mutex(client, "flaps", NULL), *waits = must_mutex(other, "flaps", BY_HANDLE);
     acquirer   a = {0};
     char       second[300];
@@ -295,9 +295,9 @@ static void z10_connections_that_flap(void **state)
     acquirer_start(&a, waits, 60000, -1);
     assert_true(raw_comes_to(raw, folder_of("flaps"), 2));
     for (int i = 0; i < 15; i++) {
-        int64_t connections = proxy_look(between).accepted;
-        proxy_drop(between, PROXY_RST);
-        for (int k = 0; k < 2000 && proxy_look(between).accepted < connections + 2; k++)
+        int64_t connections = proxy_look(server_proxy).accepted;
+        proxy_drop(server_proxy, PROXY_RST);
+        for (int k = 0; k < 2000 && proxy_look(server_proxy).accepted < connections + 2; k++)
             sleep_ms(5);
         sleep_ms(i % 3 * 5); /* sometimes hits the repeated attempt */
         assert_int_equal(raw_count(raw, folder_of("flaps"), NULL, 0), 2);
@@ -320,7 +320,7 @@ static void z10_connections_that_flap(void **state)
 static void who_is_before_goes_between_list_and_watch(void **state)
 {
     (void)state;
-    hf_client *client = open_at(proxy_port(between), "session=20000", 0, 10000), *other = open_directly("");
+    hf_client *client = open_at(proxy_port(server_proxy), "session=20000", 0, 10000), *other = open_directly("");
     hf_lock   *holds = must_writer(other, "between", NULL);
     hf_lock   *waits[] = {must_writer(client, "between", BY_HANDLE), must_reader(client, "between", BY_HANDLE)};
     acquirer   a = {0};
@@ -330,13 +330,13 @@ static void who_is_before_goes_between_list_and_watch(void **state)
     for (int i = 0; i < 2; i++) {
         must_acquire(holds, 5000);
         assert_int_equal(raw_count(raw, folder_of("between"), before, sizeof before), 1);
-        int rule = proxy_add(between, &(proxy_rule){.way = PROXY_UP, .what = PROXY_HOLD, .match = before});
+        int rule = proxy_add(server_proxy, &(proxy_rule){.way = PROXY_UP, .what = PROXY_HOLD, .match = before});
         acquirer_start(&a, waits[i], 20000, -1);
-        assert_true(proxy_await(between, rule, 1, 10000)); /* the request that sets the watch */
+        assert_true(proxy_await(server_proxy, rule, 1, 10000)); /* the request that sets the watch */
         must_release(holds);
         assert_int_equal(raw_count(raw, folder_of("between"), mine, sizeof mine), 1);
         raw_owner(raw, mine, &czxid);
-        way_free(between);
+        net_heal(server_proxy);
         acquirer_join(&a);
         assert_status(HF_OK, a.status);
         assert_int_equal(a.grant.fence, czxid);
@@ -419,10 +419,10 @@ static void a_name_below_an_ephemeral_node_is_refused(void **state)
 static void observed_nodes_are_waited_for(void **state)
 {
     (void)state;
-    hf_client *client = open_directly("observe=__lock__,x-"), *blind = open_directly("");
+    hf_client *client = open_directly("observe=__lock__,x-"), *unaware = open_directly("");
     hf_lock   *locks[] = {must_mutex(client, "observed", NULL), must_writer(client, "observed", NULL),
                           must_reader(client, "observed", NULL)};
-    hf_lock   *other = must_mutex(blind, "observed", NULL);
+    hf_lock   *other = must_mutex(unaware, "observed", NULL);
     acquirer   a = {0};
     char       path[300];
 
@@ -444,7 +444,7 @@ static void observed_nodes_are_waited_for(void **state)
     }
     hf_free(other);
     must_close(client);
-    must_close(blind);
+    must_close(unaware);
 }
 
 /* The folder of the idle mutex "jobs/nightly" must not count as a permit of the semaphore "jobs". */
@@ -492,5 +492,5 @@ int main(void)
         cmocka_unit_test(a_folder_below_a_semaphore_takes_no_permit),
     };
 
-    return cmocka_run_group_tests(tests, zk_begin, zk_end);
+    return cmocka_run_group_tests(tests, fixture_setup, fixture_teardown);
 }

@@ -4,19 +4,19 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "main.h"
+#include "fixture.h"
 
-static void lost_note(hf_lock *lock, void *arg)
+static void on_lost(hf_lock *lock, void *arg)
 {
     (void)lock;
     __atomic_store_n((int *)arg, 1, __ATOMIC_RELEASE);
 }
 
-static void must_be_told(int *told)
+static void must_report_loss(int *lost)
 {
-    for (int i = 0; i < 4000 && !__atomic_load_n(told, __ATOMIC_ACQUIRE); i++)
+    for (int i = 0; i < 4000 && !__atomic_load_n(lost, __ATOMIC_ACQUIRE); i++)
         sleep_ms(5);
-    assert_int_equal(*told, 1);
+    assert_int_equal(*lost, 1);
 }
 
 static void shell(const char *command)
@@ -27,11 +27,11 @@ static void shell(const char *command)
 /* With `copied`, the server's data is restored from a copy that was made while both sessions existed. Otherwise the
  * data is lost. Either way the server rejects handles that have seen a newer zxid, and never reports an expired
  * session. The copy has the waiter's session but not its node, so the waiter queues again. */
-static void outlives_older_data(const char *name, bool copied)
+static void check_recovery_from_older_data(const char *name, bool copied)
 {
-    int        told = 0;
+    int        lost = 0;
     hf_client *client = open_directly("session=6000"), *other = open_directly("session=20000");
-    hf_lock   *lock = must_mutex(client, name, HF_OPTIONS(.lost = lost_note, .lost_arg = &told));
+    hf_lock   *lock = must_mutex(client, name, HF_OPTIONS(.lost = on_lost, .lost_arg = &lost));
     hf_lock   *second = must_mutex(other, name, NULL);
     acquirer   a = {0};
 
@@ -51,7 +51,7 @@ static void outlives_older_data(const char *name, bool copied)
     if (copied)
         shell("rm -rf server/version-2 && mv copy server/version-2");
     assert_true(copied ? zk_server_restart(&server) : zk_server_restart_empty(&server));
-    must_be_told(&told);
+    must_report_loss(&lost);
     acquirer_join(&a);
     assert_status(HF_OK, a.status);
     assert_status(HF_LOST, hf_release(lock, NULL));
@@ -69,18 +69,18 @@ static void outlives_older_data(const char *name, bool copied)
 static void a_client_outlives_servers_that_were_built_anew(void **state)
 {
     (void)state;
-    outlives_older_data("rebuilt", false);
+    check_recovery_from_older_data("rebuilt", false);
 }
 
 static void a_client_outlives_servers_that_were_restored(void **state)
 {
     (void)state;
-    outlives_older_data("restored", true);
+    check_recovery_from_older_data("restored", true);
 }
 
 #define WAITS 400
 
-static void count_answer(hf_lock *lock, int status, const hf_grant *grant, const hf_error *err, void *arg)
+static void on_acquired(hf_lock *lock, int status, const hf_grant *grant, const hf_error *err, void *arg)
 {
     (void)grant;
     (void)err;
@@ -106,7 +106,7 @@ static void a_client_with_many_waits_comes_back(void **state)
 {
     (void)state;
     hf_client *holder = open_directly("session=60000"),
-              *client = open_at(proxy_port(between), "session=60000", 0, 5000);
+              *client = open_at(proxy_port(server_proxy), "session=60000", 0, 5000);
     hf_lock *held[WAITS], *waits[WAITS], *own = must_mutex(client, "many/own", NULL);
     char     name[100];
     int      count = 0;
@@ -117,10 +117,10 @@ static void a_client_with_many_waits_comes_back(void **state)
         held[i] = must_mutex(holder, name, HF_OPTIONS(.owner = HF_OWNER_HANDLE));
         waits[i] = must_mutex(client, name, HF_OPTIONS(.owner = HF_OWNER_HANDLE));
         must_acquire(held[i], 5000);
-        assert_status(HF_OK, hf_acquire_start(waits[i], 120000, count_answer, &count));
+        assert_status(HF_OK, hf_acquire_start(waits[i], 120000, on_acquired, &count));
         assert_true(raw_comes_to(raw, folder_of(name), 2));
     }
-    proxy_drop(between, PROXY_RST);
+    proxy_drop(server_proxy, PROXY_RST);
     for (int i = 0; i < 200 && hf_renew(own, 0, NULL) != HF_OK; i++)
         sleep_ms(50);
     assert_status(HF_OK, hf_renew(own, 0, NULL));
@@ -137,10 +137,10 @@ static void a_client_with_many_waits_comes_back(void **state)
     must_close(holder);
 }
 
-static int begin(void **state)
+static int setup(void **state)
 {
     setenv("JAVA_TOOL_OPTIONS", "-Djute.maxbuffer=20000", 1);
-    return zk_begin(state);
+    return fixture_setup(state);
 }
 
 int main(void)
@@ -151,5 +151,5 @@ int main(void)
         cmocka_unit_test(a_client_outlives_servers_that_were_restored),
     };
 
-    return cmocka_run_group_tests(tests, begin, zk_end);
+    return cmocka_run_group_tests(tests, setup, fixture_teardown);
 }

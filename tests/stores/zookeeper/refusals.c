@@ -8,7 +8,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "main.h"
+#include "fixture.h"
 
 #define CONNECTIONS 2
 #define CLIENTS 100 /* connections that the mock service accepts */
@@ -167,5 +167,5 @@ int main(void)
         cmocka_unit_test(the_port_of_another_service_is_no_store),
     };
 
-    return cmocka_run_group_tests(tests, zk_begin, zk_end);
+    return cmocka_run_group_tests(tests, fixture_setup, fixture_teardown);
 }

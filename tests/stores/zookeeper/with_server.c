@@ -27,7 +27,7 @@ int main(int argc, char **argv)
     static zk_server server;
     pid_t            parent = getpid(), pid;
     char             here[3000], dir[3100], url[100];
-    int              how = 0;
+    int              wait_status = 0;
 
     if (argc < 2 || getcwd(here, sizeof here) == NULL)
         return 2;
@@ -46,8 +46,8 @@ int main(int argc, char **argv)
         execvp(argv[0], argv);
         _exit(127);
     }
-    while (pid > 0 && waitpid(pid, &how, 0) != pid)
+    while (pid > 0 && waitpid(pid, &wait_status, 0) != pid)
         continue;
     zk_server_stop(&server);
-    return WIFEXITED(how) ? WEXITSTATUS(how) : 1;
+    return WIFEXITED(wait_status) ? WEXITSTATUS(wait_status) : 1;
 }

@@ -1,16 +1,16 @@
 /* SPDX-License-Identifier: MIT */
 /* See fixture.h. */
-#include "main.h"
+#include "fixture.h"
 
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
 zk_server  server;
-proxy     *between;
+proxy     *server_proxy;
 zhandle_t *raw;
 
-proxy *way_to(int port)
+proxy *start_proxy(int port)
 {
     char upstream[40];
 
@@ -18,27 +18,27 @@ proxy *way_to(int port)
     return proxy_start(upstream);
 }
 
-void way_hold(proxy *way)
+void net_partition(proxy *p)
 {
-    proxy_add(way, &(proxy_rule){.way = PROXY_UP, .what = PROXY_HOLD});
-    proxy_add(way, &(proxy_rule){.way = PROXY_DOWN, .what = PROXY_HOLD});
+    proxy_add(p, &(proxy_rule){.way = PROXY_UP, .what = PROXY_HOLD});
+    proxy_add(p, &(proxy_rule){.way = PROXY_DOWN, .what = PROXY_HOLD});
 }
 
-void way_free(proxy *way)
+void net_heal(proxy *p)
 {
-    proxy_clear(way);
-    proxy_let_go(way);
+    proxy_clear(p);
+    proxy_let_go(p);
 }
 
-void way_swallow(proxy *way)
+void net_drop_replies(proxy *p)
 {
-    proxy_add(way, &(proxy_rule){.way = PROXY_DOWN, .what = PROXY_SWALLOW});
+    proxy_add(p, &(proxy_rule){.way = PROXY_DOWN, .what = PROXY_SWALLOW});
 }
 
-void way_cut_and_heal(proxy *way)
+void net_heal_and_reset(proxy *p)
 {
-    way_free(way); /* first, or a new connection could lose its handshake and hang for most of a session */
-    proxy_drop(way, PROXY_RST);
+    net_heal(p); /* first, or a new connection could lose its handshake and hang for most of a session */
+    proxy_drop(p, PROXY_RST);
 }
 
 hf_client *open_at(int port, const char *options, int64_t watchdog_ms, int64_t timeout_ms)
@@ -54,9 +54,9 @@ hf_client *open_at(int port, const char *options, int64_t watchdog_ms, int64_t t
     return client;
 }
 
-hf_client *open_through(const char *options)
+hf_client *open_via_proxy(const char *options)
 {
-    return open_at(proxy_port(between), options, 0, 0);
+    return open_at(proxy_port(server_proxy), options, 0, 0);
 }
 
 hf_client *open_directly(const char *options)
@@ -72,7 +72,7 @@ const char *folder_of(const char *name)
     return path;
 }
 
-int zk_begin(void **state)
+int fixture_setup(void **state)
 {
     char here[3000], dir[3100];
 
@@ -83,16 +83,16 @@ int zk_begin(void **state)
     snprintf(dir, sizeof dir, "%s/server", here);
     if (!zk_server_start(&server, dir, 0))
         return -1;
-    between = way_to(server.port);
+    server_proxy = start_proxy(server.port);
     raw = raw_open(server.port, 60000, NULL);
     return raw != NULL ? 0 : -1;
 }
 
-int zk_end(void **state)
+int fixture_teardown(void **state)
 {
     (void)state;
     zookeeper_close(raw);
-    proxy_end(between);
+    proxy_end(server_proxy);
     zk_server_stop(&server);
     return 0;
 }

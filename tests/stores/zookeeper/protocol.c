@@ -32,17 +32,17 @@ static unsigned below(unsigned bound)
     return (unsigned)(rng % bound);
 }
 
-typedef struct ruled {
+typedef struct outcome {
     int     answer;
     char    blocker[100];
     int64_t place;
-} ruled;
+} outcome;
 
-static ruled rule(const hf__zk_rules *rules, const char *const names[], size_t count, const char *mine)
+static outcome decide(const hf__zk_rules *rules, const char *const names[], size_t count, const char *mine)
 {
     hf__zk_queue    queue;
     hf__zk_decision decision;
-    ruled           r = {0};
+    outcome         r = {0};
 
     assert_true(hf__zk_queue_make(&queue, rules, (char *const *)names, count));
     decision = hf__zk_decide(&queue, mine);
@@ -54,17 +54,17 @@ static ruled rule(const hf__zk_rules *rules, const char *const names[], size_t c
     return r;
 }
 
-#define RULE(mine, ...)                                                                                                \
-    rule(&curator, (const char *const[]){__VA_ARGS__}, sizeof((const char *const[]){__VA_ARGS__}) / sizeof(char *),    \
-         mine)
+#define DECIDE(mine, ...)                                                                                              \
+    decide(&curator, (const char *const[]){__VA_ARGS__}, sizeof((const char *const[]){__VA_ARGS__}) / sizeof(char *),  \
+           mine)
 
 static void the_first_mutex_holds_and_the_others_watch_the_one_before(void **state)
 {
     (void)state;
-    ruled r = RULE(U1 "lock-0000000003", U2 "lock-0000000007", U1 "lock-0000000003");
+    outcome r = DECIDE(U1 "lock-0000000003", U2 "lock-0000000007", U1 "lock-0000000003");
 
     assert_int_equal(r.answer, HF__ZK_HOLDS);
-    r = RULE(U9 "lock-0000000009", U9 "lock-0000000009", U2 "lock-0000000007", U1 "lock-0000000003");
+    r = DECIDE(U9 "lock-0000000009", U9 "lock-0000000009", U2 "lock-0000000007", U1 "lock-0000000003");
     assert_int_equal(r.answer, HF__ZK_WAIT);
     assert_string_equal(r.blocker, U2 "lock-0000000007");
     assert_int_equal(r.place, 2);
@@ -74,17 +74,17 @@ static void the_first_mutex_holds_and_the_others_watch_the_one_before(void **sta
 static void z26_only_the_number_orders(void **state)
 {
     (void)state;
-    assert_int_equal(RULE(U9 "lock-0000000001", U1 "lock-0000000002", U9 "lock-0000000001").answer, HF__ZK_HOLDS);
-    assert_int_equal(RULE(U1 "lock-0000000002", U1 "lock-0000000002", U9 "lock-0000000001").answer, HF__ZK_WAIT);
-    assert_int_equal(RULE(U1 "lock-0000000010", "_c_0123-lock-0000000009", U1 "lock-0000000010").answer, HF__ZK_WAIT);
+    assert_int_equal(DECIDE(U9 "lock-0000000001", U1 "lock-0000000002", U9 "lock-0000000001").answer, HF__ZK_HOLDS);
+    assert_int_equal(DECIDE(U1 "lock-0000000002", U1 "lock-0000000002", U9 "lock-0000000001").answer, HF__ZK_WAIT);
+    assert_int_equal(DECIDE(U1 "lock-0000000010", "_c_0123-lock-0000000009", U1 "lock-0000000010").answer, HF__ZK_WAIT);
 }
 
 /* Z14, Z25: children of another form are nobody's contenders. */
 static void z14_z25_foreign_children_are_ignored(void **state)
 {
     (void)state;
-    ruled r = RULE(U1 "lock-0000000005", "0000", "-x", "foo", "0000000001", "lock-1", "a-b-c", "locks",
-                   U1 "lock-0000000005", "lock-00000000001", "", "\xff");
+    outcome r = DECIDE(U1 "lock-0000000005", "0000", "-x", "foo", "0000000001", "lock-1", "a-b-c", "locks",
+                       U1 "lock-0000000005", "lock-00000000001", "", "\xff");
 
     assert_int_equal(r.answer, HF__ZK_HOLDS);
 }
@@ -94,14 +94,14 @@ static void readers_wait_for_the_first_writer_and_writers_for_the_one_before(voi
     (void)state;
     const char *const all[] = {U1 "__READ__0000000001", U2 "__READ__0000000002", U1 "__WRIT__0000000003",
                                U2 "__WRIT__0000000004", U1 "__READ__0000000005"};
-    ruled             r = rule(&curator, all, 5, all[1]);
+    outcome           r = decide(&curator, all, 5, all[1]);
 
     assert_int_equal(r.answer, HF__ZK_HOLDS);
-    r = rule(&curator, all, 5, all[2]);
+    r = decide(&curator, all, 5, all[2]);
     assert_int_equal(r.answer, HF__ZK_WAIT);
     assert_string_equal(r.blocker, all[1]);
     assert_int_equal(r.place, 1);
-    r = rule(&curator, all, 5, all[4]);
+    r = decide(&curator, all, 5, all[4]);
     assert_string_equal(r.blocker, all[2]);
     assert_int_equal(r.place, 3);
 }
@@ -110,24 +110,25 @@ static void readers_wait_for_the_first_writer_and_writers_for_the_one_before(voi
 static void z7_a_turned_reader_stands_where_its_writer_stood(void **state)
 {
     (void)state;
-    ruled r = RULE(U2 "__WRIT__0000000004", U1 "__WRIT__0000000003", U1 "__READ__0000000003", U2 "__WRIT__0000000004");
+    outcome r =
+        DECIDE(U2 "__WRIT__0000000004", U1 "__WRIT__0000000003", U1 "__READ__0000000003", U2 "__WRIT__0000000004");
 
     assert_int_equal(r.answer, HF__ZK_WAIT);
     assert_string_equal(r.blocker, U1 "__READ__0000000003"); /* the one that stays */
-    r = RULE(U2 "__WRIT__0000000004", U1 "__READ__0000000003", U2 "__WRIT__0000000004");
+    r = DECIDE(U2 "__WRIT__0000000004", U1 "__READ__0000000003", U2 "__WRIT__0000000004");
     assert_int_equal(r.answer, HF__ZK_WAIT);
-    assert_int_equal(RULE(U1 "__READ__0000000003", U1 "__READ__0000000003", U2 "__WRIT__0000000004").answer,
+    assert_int_equal(DECIDE(U1 "__READ__0000000003", U1 "__READ__0000000003", U2 "__WRIT__0000000004").answer,
                      HF__ZK_HOLDS);
 }
 
 static void mutexes_beside_readers_conflict_for_who_came_later(void **state)
 {
     (void)state;
-    ruled r = RULE(U2 "__READ__0000000004", U1 "lock-0000000003", U2 "__READ__0000000004");
+    outcome r = DECIDE(U2 "__READ__0000000004", U1 "lock-0000000003", U2 "__READ__0000000004");
 
     assert_int_equal(r.answer, HF__ZK_CONFLICT);
     assert_string_equal(r.blocker, U1 "lock-0000000003");
-    assert_int_equal(RULE(U1 "lock-0000000003", U1 "lock-0000000003", U2 "__READ__0000000004").answer, HF__ZK_HOLDS);
+    assert_int_equal(DECIDE(U1 "lock-0000000003", U1 "lock-0000000003", U2 "__READ__0000000004").answer, HF__ZK_HOLDS);
 }
 
 /* Z19: near the end of 31 bits, and beyond it, nothing is granted. */
@@ -138,17 +139,17 @@ static void z19_numbers_that_are_used_up_are_refused(void **state)
                                       U2 "lock--2147483640"};
 
     for (size_t i = 0; i < 4; i++)
-        assert_int_equal(RULE(U1 "lock-0000000003", U1 "lock-0000000003", bad[i]).answer, HF__ZK_EXHAUSTED);
-    assert_int_equal(RULE(U1 "lock-1999999999", U1 "lock-1999999999").answer, HF__ZK_HOLDS);
+        assert_int_equal(DECIDE(U1 "lock-0000000003", U1 "lock-0000000003", bad[i]).answer, HF__ZK_EXHAUSTED);
+    assert_int_equal(DECIDE(U1 "lock-1999999999", U1 "lock-1999999999").answer, HF__ZK_HOLDS);
 }
 
 /* Z8: an empty list is a node that is missing. */
 static void z8_a_missing_node_is_missing(void **state)
 {
     (void)state;
-    assert_int_equal(rule(&curator, NULL, 0, U1 "lock-0000000003").answer, HF__ZK_MISSING);
-    assert_int_equal(rule(&curator, NULL, 0, NULL).answer, HF__ZK_MISSING);
-    assert_int_equal(RULE(U1 "lock-0000000003", U2 "lock-0000000003").answer, HF__ZK_MISSING);
+    assert_int_equal(decide(&curator, NULL, 0, U1 "lock-0000000003").answer, HF__ZK_MISSING);
+    assert_int_equal(decide(&curator, NULL, 0, NULL).answer, HF__ZK_MISSING);
+    assert_int_equal(DECIDE(U1 "lock-0000000003", U2 "lock-0000000003").answer, HF__ZK_MISSING);
 }
 
 static void the_names_of_other_libraries(void **state)
@@ -187,32 +188,32 @@ static void observed_marks_are_waited_for(void **state)
     hf__zk_rules      rules = {HF__ZK_CURATOR, "__lock__,x-"};
     const char *const names[] = {"0123__lock__0000000001", "x-0000000002", U1 "__WRIT__0000000003"};
 
-    assert_int_equal(rule(&rules, names, 3, names[2]).answer, HF__ZK_WAIT);
-    assert_int_equal(rule(&curator, names, 3, names[2]).answer, HF__ZK_HOLDS);
+    assert_int_equal(decide(&rules, names, 3, names[2]).answer, HF__ZK_WAIT);
+    assert_int_equal(decide(&curator, names, 3, names[2]).answer, HF__ZK_HOLDS);
     const char *const mutex[] = {"0123__lock__0000000001", U1 "lock-0000000003"};
-    ruled             r = rule(&rules, mutex, 2, mutex[1]);
+    outcome           r = decide(&rules, mutex, 2, mutex[1]);
     assert_int_equal(r.answer, HF__ZK_WAIT);
     assert_string_equal(r.blocker, mutex[0]);
     const char *const reader[] = {"0123__lock__0000000001", U1 "__READ__0000000003"};
-    assert_int_equal(rule(&rules, reader, 2, reader[1]).answer, HF__ZK_WAIT);
+    assert_int_equal(decide(&rules, reader, 2, reader[1]).answer, HF__ZK_WAIT);
 }
 
 /* ---- properties ---- */
 
-#define MOST 40
+#define CHILDREN_MAX 40
 
-typedef struct crowd {
-    char        text[MOST][100];
-    const char *names[MOST];
+typedef struct children {
+    char        text[CHILDREN_MAX][100];
+    const char *names[CHILDREN_MAX];
     size_t      count;
-} crowd;
+} children;
 
-static void make_crowd(crowd *c, bool rw)
+static void make_children(children *c, bool rw)
 {
     static const char *const markers[] = {"lock-", "__READ__", "__WRIT__"};
     unsigned                 number = below(1000);
 
-    c->count = 1 + below(MOST - 1);
+    c->count = 1 + below(CHILDREN_MAX - 1);
     for (size_t i = 0; i < c->count; i++) {
         number += 1 + below(3);
         snprintf(c->text[i], sizeof c->text[i], "_c_%08x-0000-4000-8000-%012x-%s%010u", below(1U << 30),
@@ -242,13 +243,13 @@ static unsigned number_of(const char *name)
 static void properties_of_random_lists(void **state)
 {
     (void)state;
-    static crowd c;
+    static children c;
 
     for (int round = 0; round < 3000; round++) {
-        unsigned readers = 0, writers = 0, watched[MOST] = {0};
-        make_crowd(&c, round % 3 != 0);
+        unsigned readers = 0, writers = 0, watched[CHILDREN_MAX] = {0};
+        make_children(&c, round % 3 != 0);
         for (size_t i = 0; i < c.count; i++) {
-            ruled r = rule(&curator, c.names, c.count, c.names[i]);
+            outcome r = decide(&curator, c.names, c.count, c.names[i]);
             if (r.answer == HF__ZK_HOLDS) {
                 *(reads(c.names[i]) ? &readers : &writers) += 1;
                 continue;
@@ -273,19 +274,19 @@ static void properties_of_random_lists(void **state)
 static void who_is_in_stays_in(void **state)
 {
     (void)state;
-    static crowd c;
+    static children c;
 
     for (int round = 0; round < 3000; round++) {
-        make_crowd(&c, round % 2 == 0);
+        make_children(&c, round % 2 == 0);
         const char *mine = c.names[below((unsigned)c.count)];
-        if (rule(&curator, c.names, c.count, mine).answer != HF__ZK_HOLDS)
+        if (decide(&curator, c.names, c.count, mine).answer != HF__ZK_HOLDS)
             continue;
         while (c.count > 1) {
             size_t gone = below((unsigned)c.count);
             if (c.names[gone] == mine)
                 continue;
             c.names[gone] = c.names[--c.count];
-            assert_int_equal(rule(&curator, c.names, c.count, mine).answer, HF__ZK_HOLDS);
+            assert_int_equal(decide(&curator, c.names, c.count, mine).answer, HF__ZK_HOLDS);
         }
     }
 }

@@ -8,8 +8,8 @@
 #include <stdlib.h>
 #include <sys/socket.h>
 
+#include "fixture.h"
 #include "lib/netbox.h"
-#include "main.h"
 
 #define FDS 1024
 
@@ -86,14 +86,14 @@ static void a_waiter_hears_of_the_release_by_another_connection(void **state)
     must_close(holder);
 }
 
-static int begin(void **state)
+static int setup(void **state)
 {
     (void)state;
     ip("ip rule add pref 100 lookup local && ip rule del pref 0", 0, 0); /* lets our rules come first */
     return zk_server_start(&server, "server", 0) ? 0 : -1;
 }
 
-static int end(void **state)
+static int teardown(void **state)
 {
     (void)state;
     zk_server_stop(&server);
@@ -111,7 +111,7 @@ int main(void)
 
     if (box == NULL)
         return 1;
-    failed = cmocka_run_group_tests(tests, begin, end);
+    failed = cmocka_run_group_tests(tests, setup, teardown);
     netbox_end(box);
     return failed;
 }
