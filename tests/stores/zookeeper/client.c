@@ -94,7 +94,7 @@ static int open_status(const char *url, const char *fragment)
     return status;
 }
 
-static void urls(void **state)
+static void urls_are_validated(void **state)
 {
     (void)state;
     int64_t from_ms = now_ms();
@@ -117,7 +117,7 @@ static void urls(void **state)
 }
 
 /* Other users can neither queue on the lock nor break it. */
-static void credentials(void **state)
+static void nodes_belong_to_the_user_that_created_them(void **state)
 {
     (void)state;
     hf_client *mine, *wrong;
@@ -193,7 +193,7 @@ static bool any_entry(const hf_entry *entry, void *arg)
 }
 
 /* The permissions listed in docs/safety.md suffice for every operation, and the check reports no danger. */
-static void least_rights_are_enough(void **state)
+static void the_minimal_permissions_are_enough(void **state)
 {
     (void)state;
     make_folder("/walled/least", MINIMAL);
@@ -229,7 +229,7 @@ static void least_rights_are_enough(void **state)
     must_close(other);
 }
 
-static void less_than_the_least_rights_is_not_enough(void **state)
+static void each_minimal_permission_is_needed(void **state)
 {
     (void)state;
     make_folder("/walled/no-create", MINIMAL & ~ZOO_PERM_CREATE);
@@ -290,7 +290,7 @@ static void *release_loop(void *arg)
 }
 
 /* All threads share one handle of a semaphore with one permit. Every grant must be releasable. */
-static void z32_released_by_one_thread_while_others_acquire(void **state)
+static void one_thread_releases_while_others_acquire(void **state)
 {
     (void)state;
     hf_client *client = open_directly("session=60000");
@@ -319,7 +319,7 @@ static void on_lost(hf_lock *lock, void *arg)
 }
 
 /* With revoke=heed the holder sees a polite break as a loss, but keeps its node until it releases. */
-static void asked_politely(void **state)
+static void a_polite_break_ends_only_revocable_grants(void **state)
 {
     (void)state;
     hf_client *client = open_directly("revoke=heed"), *ignoring = open_directly(""),
@@ -376,7 +376,7 @@ static void make_node(const char *path, const char *data, int mode)
 }
 
 /* The folder's data is the limit, its children are the permits, and the queue is a sibling folder. */
-static void kazoo_permits_stand_in_the_name_s_folder(void **state)
+static void kazoo_permits_are_children_of_the_name(void **state)
 {
     (void)state;
     hf_client         *client = open_directly("layout=kazoo"), *other = open_directly("layout=kazoo");
@@ -419,7 +419,7 @@ static void kazoo_permits_stand_in_the_name_s_folder(void **state)
 
 /* A different limit is refused until the folder is removed, even while the semaphore is idle. A folder without data
  * gets the limit. A folder with unrelated data is left unchanged. */
-static void kazoo_s_limit_stays_with_its_folder(void **state)
+static void a_kazoo_limit_lasts_as_long_as_its_folder(void **state)
 {
     (void)state;
     hf_client *client = open_directly("layout=kazoo");
@@ -456,7 +456,7 @@ static void kazoo_s_limit_stays_with_its_folder(void **state)
 }
 
 /* Rule 13 of <holdfast/store.h> in Kazoo's layout. A folder that is named like a permit causes no conflict. */
-static void kazoo_s_kinds_see_each_other(void **state)
+static void different_kinds_conflict_in_the_kazoo_layout(void **state)
 {
     (void)state;
     hf_client *client = open_directly("layout=kazoo");
@@ -575,15 +575,15 @@ int main(int argc, char **argv)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(no_descriptor_reaches_a_child),
         cmocka_unit_test(nothing_is_written_to_stderr),
-        cmocka_unit_test(urls),
-        cmocka_unit_test(credentials),
-        cmocka_unit_test(least_rights_are_enough),
-        cmocka_unit_test(less_than_the_least_rights_is_not_enough),
-        cmocka_unit_test(z32_released_by_one_thread_while_others_acquire),
-        cmocka_unit_test(asked_politely),
-        cmocka_unit_test(kazoo_permits_stand_in_the_name_s_folder),
-        cmocka_unit_test(kazoo_s_limit_stays_with_its_folder),
-        cmocka_unit_test(kazoo_s_kinds_see_each_other),
+        cmocka_unit_test(urls_are_validated),
+        cmocka_unit_test(nodes_belong_to_the_user_that_created_them),
+        cmocka_unit_test(the_minimal_permissions_are_enough),
+        cmocka_unit_test(each_minimal_permission_is_needed),
+        cmocka_unit_test(one_thread_releases_while_others_acquire),
+        cmocka_unit_test(a_polite_break_ends_only_revocable_grants),
+        cmocka_unit_test(kazoo_permits_are_children_of_the_name),
+        cmocka_unit_test(a_kazoo_limit_lasts_as_long_as_its_folder),
+        cmocka_unit_test(different_kinds_conflict_in_the_kazoo_layout),
         cmocka_unit_test(a_hand_over_costs_the_same_for_few_and_many),
     };
 

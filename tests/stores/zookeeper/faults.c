@@ -28,7 +28,7 @@ static int64_t must_report_loss(int64_t *at_us, int64_t within_ms)
 }
 
 /* The session survives, so the client finds the node by its claim id. */
-static void z23_a_create_without_an_answer_is_adopted(void **state)
+static void a_node_is_recovered_after_a_lost_reply(void **state)
 {
     (void)state;
     hf_client *client = open_at(proxy_port(server_proxy), "session=20000", 0, 1000);
@@ -55,7 +55,7 @@ static void z23_a_create_without_an_answer_is_adopted(void **state)
 }
 
 /* The reply is lost and the caller gives up. The client removes the node, although the session survives. */
-static void z4_what_nobody_waits_for_is_removed(void **state)
+static void the_node_of_an_abandoned_attempt_is_removed(void **state)
 {
     (void)state;
     hf_client *client = open_at(proxy_port(server_proxy), "session=60000", 0, 700), *other = open_directly("");
@@ -84,7 +84,7 @@ static void z4_what_nobody_waits_for_is_removed(void **state)
 }
 
 /* The reply and the session are both lost. The new session creates its own node. */
-static void z1_a_node_of_an_earlier_session_is_not_adopted(void **state)
+static void a_node_of_an_earlier_session_is_not_recovered(void **state)
 {
     (void)state;
     hf_client *client = open_at(proxy_port(server_proxy), "session=20000", 0, 1000);
@@ -110,7 +110,7 @@ static void z1_a_node_of_an_earlier_session_is_not_adopted(void **state)
     must_close(client);
 }
 
-static void the_end_of_a_session_is_told_and_waiters_queue_again(void **state)
+static void session_expiry_ends_grants_and_requeues_waiters(void **state)
 {
     (void)state;
     int64_t    lost_us = 0;
@@ -142,7 +142,7 @@ static void the_end_of_a_session_is_told_and_waiters_queue_again(void **state)
 }
 
 /* The partition lasts longer than the session timeout. */
-static void a_partition_is_told_before_the_next_one_enters(void **state)
+static void a_partitioned_holder_is_notified_before_the_next_grant(void **state)
 {
     (void)state;
     int64_t    lost_us = 0, until;
@@ -179,7 +179,7 @@ static void a_partition_is_told_before_the_next_one_enters(void **state)
 }
 
 /* A frozen server expires no sessions. The client must remove the node of a grant that it lost in the meantime. */
-static void a_lost_claim_of_a_session_that_lives_is_removed(void **state)
+static void a_grant_lost_on_a_frozen_server_is_removed(void **state)
 {
     (void)state;
     int64_t    lost_us = 0;
@@ -198,7 +198,7 @@ static void a_lost_claim_of_a_session_that_lives_is_removed(void **state)
 
 /* Renewals fail while the session survives. The node is removed without a release, and long before its 30 s lease
  * ends. */
-static void what_is_relied_upon_no_more_is_removed(void **state)
+static void a_grant_that_cannot_be_renewed_is_removed(void **state)
 {
     (void)state;
     int64_t    lost_us = 0;
@@ -229,7 +229,7 @@ static void connect_in_order(int in_order)
 }
 
 /* The C client alone would stay with the silent server for two thirds of the session timeout, which is 40 s here. */
-static void a_silent_server_is_left_for_another(void **state)
+static void the_client_fails_over_from_a_silent_server(void **state)
 {
     (void)state;
     proxy     *first = start_proxy(server.port), *second = start_proxy(server.port);
@@ -259,7 +259,7 @@ static void a_silent_server_is_left_for_another(void **state)
 
 /* The client closes while it is removing the nodes of threads that have exited. Its session must still end, which
  * removes the remaining nodes. */
-static void a_close_in_the_midst_of_answers(void **state)
+static void a_close_with_replies_in_flight_ends_the_session(void **state)
 {
     (void)state;
     for (int round = 0; round < 40; round++) {
@@ -284,7 +284,7 @@ static void a_close_in_the_midst_of_answers(void **state)
     }
 }
 
-static void z17_a_restart_in_the_midst_of_waiting(void **state)
+static void holder_and_waiter_survive_a_server_restart(void **state)
 {
     (void)state;
     hf_client *one = open_at(server.port, "session=20000", 0, 5000),
@@ -344,7 +344,7 @@ static void *keep_locking(void *arg)
     return NULL;
 }
 
-static void z13_parents_that_vanish(void **state)
+static void a_mutex_works_while_its_folders_are_deleted(void **state)
 {
     (void)state;
     hf_client *client = open_directly(""), *other = open_directly("");
@@ -369,7 +369,7 @@ static void z13_parents_that_vanish(void **state)
 }
 
 /* The error says what to do, and the attempt leaves no node behind. */
-static void z19_used_up_numbers_are_refused(void **state)
+static void exhausted_sequence_numbers_are_refused(void **state)
 {
     (void)state;
     hf_client *client = open_directly("");
@@ -390,7 +390,7 @@ static void z19_used_up_numbers_are_refused(void **state)
     must_close(client);
 }
 
-static void z14_foreign_children(void **state)
+static void foreign_children_do_not_block_a_mutex(void **state)
 {
     (void)state;
     static const char *const children[] = {"0000", "-x", "foo", "a-b-c", "0000000001", "lock-1"};
@@ -420,7 +420,7 @@ static void ignore_result(hf_lock *lock, int status, const hf_grant *grant, cons
     (void)arg;
 }
 
-static void z11_a_close_in_the_midst_of_a_create(void **state)
+static void a_close_during_a_create_leaves_no_node(void **state)
 {
     (void)state;
     for (int i = 0; i < 40; i++) {
@@ -436,7 +436,7 @@ static void z11_a_close_in_the_midst_of_a_create(void **state)
 }
 
 /* The close takes bounded time, and the name is free once the session has expired. */
-static void z34_a_close_during_a_partition(void **state)
+static void a_close_during_a_partition_returns(void **state)
 {
     (void)state;
     hf_client *client = open_at(proxy_port(server_proxy), SHORT, 0, 500);
@@ -455,7 +455,7 @@ static void z34_a_close_during_a_partition(void **state)
 }
 
 /* In the second round a reply is lost during the downgrade. */
-static void z7_a_downgrade_keeps_the_next_writer_out(void **state)
+static void a_downgrade_keeps_the_next_writer_out(void **state)
 {
     (void)state;
     hf_client *client = open_at(proxy_port(server_proxy), "session=20000", 0, 800), *other = open_directly("");
@@ -491,7 +491,7 @@ static void z7_a_downgrade_keeps_the_next_writer_out(void **state)
 }
 
 /* A waiter's lease expires while its repeated attempt is in flight. */
-static void a_lease_that_runs_out_on_the_way(void **state)
+static void a_lease_that_expires_in_flight_leaves_no_node(void **state)
 {
     (void)state;
     hf_client *client = open_at(proxy_port(server_proxy), "session=60000", 0, 3000), *other = open_directly("");
@@ -519,7 +519,7 @@ static void a_lease_that_runs_out_on_the_way(void **state)
 }
 
 /* A lock that was acquired twice and released once is still held. Another client can break it. */
-static void z20_z31_levels_and_operators(void **state)
+static void a_reentered_lock_stays_held_until_it_is_broken(void **state)
 {
     (void)state;
     hf_client *client = open_directly(""), *other = open_directly("");
@@ -562,7 +562,7 @@ static void create_folders(hf_lock *lock)
 }
 
 /* The session survives. A caller that still waits recovers the permit. Otherwise the client removes it. */
-static void z23_z5_a_kazoo_permit_without_an_answer(void **state)
+static void a_kazoo_permit_is_recovered_or_removed_after_a_lost_reply(void **state)
 {
     (void)state;
     hf_client *client = open_at(proxy_port(server_proxy), KAZOO, 0, 1000);
@@ -599,7 +599,7 @@ static void z23_z5_a_kazoo_permit_without_an_answer(void **state)
 }
 
 /* The node has this claim's id but another owner. The client removes it and creates its own. */
-static void z1_a_kazoo_permit_of_another_session_is_not_adopted(void **state)
+static void a_kazoo_permit_of_another_session_is_not_recovered(void **state)
 {
     (void)state;
     hf_client *client = open_at(server.port, KAZOO, 0, 0), *other = open_directly(KAZOO);
@@ -641,7 +641,7 @@ static bool queues_again(const char *queue, const char *earlier)
 
 /* While the create of a permit is in flight, another client bypasses the queue and adds a permit or a mutex. The
  * client sees that node and withdraws its own. */
-static void who_passes_the_guard_is_seen(void **state)
+static void a_client_that_bypasses_the_kazoo_queue_is_detected(void **state)
 {
     (void)state;
     hf_client *client = open_at(proxy_port(server_proxy), KAZOO, 0, 10000);
@@ -683,27 +683,27 @@ static void who_passes_the_guard_is_seen(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(z23_a_create_without_an_answer_is_adopted),
-        cmocka_unit_test(z4_what_nobody_waits_for_is_removed),
-        cmocka_unit_test(z1_a_node_of_an_earlier_session_is_not_adopted),
-        cmocka_unit_test(the_end_of_a_session_is_told_and_waiters_queue_again),
-        cmocka_unit_test(a_partition_is_told_before_the_next_one_enters),
-        cmocka_unit_test(a_lost_claim_of_a_session_that_lives_is_removed),
-        cmocka_unit_test(what_is_relied_upon_no_more_is_removed),
-        cmocka_unit_test(a_silent_server_is_left_for_another),
-        cmocka_unit_test(a_close_in_the_midst_of_answers),
-        cmocka_unit_test(z17_a_restart_in_the_midst_of_waiting),
-        cmocka_unit_test(z13_parents_that_vanish),
-        cmocka_unit_test(z19_used_up_numbers_are_refused),
-        cmocka_unit_test(z14_foreign_children),
-        cmocka_unit_test(z11_a_close_in_the_midst_of_a_create),
-        cmocka_unit_test(z34_a_close_during_a_partition),
-        cmocka_unit_test(z7_a_downgrade_keeps_the_next_writer_out),
-        cmocka_unit_test(a_lease_that_runs_out_on_the_way),
-        cmocka_unit_test(z20_z31_levels_and_operators),
-        cmocka_unit_test(z23_z5_a_kazoo_permit_without_an_answer),
-        cmocka_unit_test(z1_a_kazoo_permit_of_another_session_is_not_adopted),
-        cmocka_unit_test(who_passes_the_guard_is_seen),
+        cmocka_unit_test(a_node_is_recovered_after_a_lost_reply),
+        cmocka_unit_test(the_node_of_an_abandoned_attempt_is_removed),
+        cmocka_unit_test(a_node_of_an_earlier_session_is_not_recovered),
+        cmocka_unit_test(session_expiry_ends_grants_and_requeues_waiters),
+        cmocka_unit_test(a_partitioned_holder_is_notified_before_the_next_grant),
+        cmocka_unit_test(a_grant_lost_on_a_frozen_server_is_removed),
+        cmocka_unit_test(a_grant_that_cannot_be_renewed_is_removed),
+        cmocka_unit_test(the_client_fails_over_from_a_silent_server),
+        cmocka_unit_test(a_close_with_replies_in_flight_ends_the_session),
+        cmocka_unit_test(holder_and_waiter_survive_a_server_restart),
+        cmocka_unit_test(a_mutex_works_while_its_folders_are_deleted),
+        cmocka_unit_test(exhausted_sequence_numbers_are_refused),
+        cmocka_unit_test(foreign_children_do_not_block_a_mutex),
+        cmocka_unit_test(a_close_during_a_create_leaves_no_node),
+        cmocka_unit_test(a_close_during_a_partition_returns),
+        cmocka_unit_test(a_downgrade_keeps_the_next_writer_out),
+        cmocka_unit_test(a_lease_that_expires_in_flight_leaves_no_node),
+        cmocka_unit_test(a_reentered_lock_stays_held_until_it_is_broken),
+        cmocka_unit_test(a_kazoo_permit_is_recovered_or_removed_after_a_lost_reply),
+        cmocka_unit_test(a_kazoo_permit_of_another_session_is_not_recovered),
+        cmocka_unit_test(a_client_that_bypasses_the_kazoo_queue_is_detected),
     };
 
     return cmocka_run_group_tests(tests, fixture_setup, fixture_teardown);

@@ -47,7 +47,7 @@ static void forget(void)
     assert_true(count > 0);
 }
 
-static void who_asks_once_gets_in_by_another_connection(void **state)
+static void a_no_wait_acquire_succeeds_on_a_new_connection(void **state)
 {
     (void)state;
     hf_client *client = open_at(server.port, "", 0, 6000);
@@ -64,7 +64,7 @@ static void who_asks_once_gets_in_by_another_connection(void **state)
     must_close(client);
 }
 
-static void a_waiter_hears_of_the_release_by_another_connection(void **state)
+static void a_waiter_sees_the_release_on_a_new_connection(void **state)
 {
     (void)state;
     hf_client *holder = open_at(server.port, "", 0, 0), *client;
@@ -103,8 +103,8 @@ static int teardown(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(who_asks_once_gets_in_by_another_connection),
-        cmocka_unit_test(a_waiter_hears_of_the_release_by_another_connection),
+        cmocka_unit_test(a_no_wait_acquire_succeeds_on_a_new_connection),
+        cmocka_unit_test(a_waiter_sees_the_release_on_a_new_connection),
     };
     netbox *box = netbox_start(0);
     int     failed;

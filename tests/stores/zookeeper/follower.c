@@ -31,7 +31,7 @@ static int find_server(const char *mode)
     return -1;
 }
 
-static void a_follower_is_cut_off_after_its_answer(void **state)
+static void a_grant_ends_in_time_when_its_follower_is_cut_off(void **state)
 {
     (void)state;
     int        leader = find_server("Mode: leader"), follower = find_server("Mode: follower");
@@ -70,7 +70,7 @@ static void a_follower_is_cut_off_after_its_answer(void **state)
 
 /* The holder's session is closed from outside, and it acquires again at once through a follower that may lag. It
  * must then hold the only node, and that node must belong to its new session. */
-static void b75a_a_new_session_holds_by_its_own_node(void **state)
+static void a_new_session_creates_its_own_node(void **state)
 {
     (void)state;
     int        leader = find_server("Mode: leader"), follower = find_server("Mode: follower");
@@ -136,7 +136,7 @@ static bool check_warns_of_hosts(const char *host)
     return warned;
 }
 
-static void one_name_may_lead_to_all_servers(void **state)
+static void check_accepts_one_host_name_for_all_servers(void **state)
 {
     (void)state;
     assert_true(check_warns_of_hosts("127.0.0.1"));
@@ -166,9 +166,9 @@ static int teardown(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(one_name_may_lead_to_all_servers),
-        cmocka_unit_test(b75a_a_new_session_holds_by_its_own_node),
-        cmocka_unit_test(a_follower_is_cut_off_after_its_answer),
+        cmocka_unit_test(check_accepts_one_host_name_for_all_servers),
+        cmocka_unit_test(a_new_session_creates_its_own_node),
+        cmocka_unit_test(a_grant_ends_in_time_when_its_follower_is_cut_off),
     };
 
     return cmocka_run_group_tests(tests, setup, teardown);

@@ -245,43 +245,43 @@ static void compete_with(peer *p, const char *theirs, const char *kind, const ch
     assert_int_equal(count_holders("", &(bool){false}), 0);
 }
 
-static void curator_mutex(void **state)
+static void a_mutex_is_shared_with_curator(void **state)
 {
     (void)state;
     compete_with(&java, "mutex", "mutex", "curator-mutex", "");
 }
 
-static void curator_readers_and_writers(void **state)
+static void a_read_write_lock_is_shared_with_curator(void **state)
 {
     (void)state;
     compete_with(&java, "rw", "rw", "curator-rw", "");
 }
 
-static void curator_semaphore(void **state)
+static void a_semaphore_is_shared_with_curator(void **state)
 {
     (void)state;
     compete_with(&java, "semaphore", "semaphore", "curator-semaphore", "");
 }
 
-static void kazoo_mutex_by_curator_s_name(void **state)
+static void a_mutex_is_shared_with_kazoo_in_the_curator_layout(void **state)
 {
     (void)state;
     compete_with(&python, "curator", "mutex", "kazoo-curator", "");
 }
 
-static void kazoo_mutex(void **state)
+static void a_mutex_is_shared_with_kazoo(void **state)
 {
     (void)state;
     compete_with(&python, "lock", "mutex", "kazoo-mutex", "layout=kazoo");
 }
 
-static void kazoo_writers_beside_readers_and_writers(void **state)
+static void kazoo_writers_exclude_readers_and_writers(void **state)
 {
     (void)state;
     compete_with(&python, "writer", "rw", "kazoo-rw", "layout=kazoo");
 }
 
-static void kazoo_semaphore(void **state)
+static void a_semaphore_is_shared_with_kazoo(void **state)
 {
     (void)state;
     compete_with(&python, "semaphore", "semaphore", "kazoo-semaphore", "layout=kazoo");
@@ -305,7 +305,7 @@ static void peer_do(peer *p, const char *request)
 
 /* The first user sets the limit, be it Kazoo or Holdfast. The other counts its permits and rejects a different
  * limit. */
-static void kazoo_permits_that_hold(void **state)
+static void kazoo_and_holdfast_agree_on_permits_and_limit(void **state)
 {
     (void)state;
     hf_client *client;
@@ -347,7 +347,7 @@ static void kazoo_permits_that_hold(void **state)
 
 /* Kazoo 2.8's readers wait for later writers too, and deadlock with them. So this case covers only readers that
  * already hold. */
-static void kazoo_readers_that_hold(void **state)
+static void a_kazoo_reader_excludes_only_writers(void **state)
 {
     (void)state;
     hf_client *client;
@@ -400,15 +400,15 @@ static int teardown(void **state)
 int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(curator_mutex),
-        cmocka_unit_test(curator_readers_and_writers),
-        cmocka_unit_test(curator_semaphore),
-        cmocka_unit_test(kazoo_mutex_by_curator_s_name),
-        cmocka_unit_test(kazoo_mutex),
-        cmocka_unit_test(kazoo_writers_beside_readers_and_writers),
-        cmocka_unit_test(kazoo_readers_that_hold),
-        cmocka_unit_test(kazoo_semaphore),
-        cmocka_unit_test(kazoo_permits_that_hold),
+        cmocka_unit_test(a_mutex_is_shared_with_curator),
+        cmocka_unit_test(a_read_write_lock_is_shared_with_curator),
+        cmocka_unit_test(a_semaphore_is_shared_with_curator),
+        cmocka_unit_test(a_mutex_is_shared_with_kazoo_in_the_curator_layout),
+        cmocka_unit_test(a_mutex_is_shared_with_kazoo),
+        cmocka_unit_test(kazoo_writers_exclude_readers_and_writers),
+        cmocka_unit_test(a_kazoo_reader_excludes_only_writers),
+        cmocka_unit_test(a_semaphore_is_shared_with_kazoo),
+        cmocka_unit_test(kazoo_and_holdfast_agree_on_permits_and_limit),
     };
 
     if (argc > 1)

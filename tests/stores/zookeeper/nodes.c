@@ -23,7 +23,7 @@ static int set_rights(const char *path, int rights)
 }
 
 /* The head of the queue is deleted while its list is in flight. It must not take a permit beside the new head. */
-static void a_removed_place_lets_nobody_into_a_semaphore(void **state)
+static void a_deleted_queue_node_gets_no_permit(void **state)
 {
     (void)state;
     hf_client *client = open_at(proxy_port(server_proxy), "session=20000", 0, 5000), *other = open_directly("");
@@ -56,7 +56,7 @@ static void a_removed_place_lets_nobody_into_a_semaphore(void **state)
 
 /* The waiter creates its permit and leaves the queue. The reply arrives after the timeout, but before the next
  * attempt. */
-static void a_waiter_that_came_in_without_hearing_of_it(void **state)
+static void a_permit_is_recovered_after_a_late_reply(void **state)
 {
     (void)state;
     hf_client *client = open_at(proxy_port(server_proxy), "session=20000", 0, 500), *other = open_directly("");
@@ -84,7 +84,7 @@ static void a_waiter_that_came_in_without_hearing_of_it(void **state)
 }
 
 /* The nodes of one id are not adjacent in the queue. */
-static void a_break_of_nodes_of_one_id(void **state)
+static void break_removes_all_nodes_of_one_id(void **state)
 {
     (void)state;
     hf_client *client = open_directly("");
@@ -105,7 +105,7 @@ static void a_break_of_nodes_of_one_id(void **state)
     must_close(client);
 }
 
-static void numbers_beyond_all_bounds(void **state)
+static void extreme_node_data_causes_no_busy_loop(void **state)
 {
     (void)state;
     static const char *const texts[] = {
@@ -152,7 +152,7 @@ static void numbers_beyond_all_bounds(void **state)
 }
 
 /* The server refuses deletes for a while. This affects a kept grant and a refused attempt. */
-static void what_may_not_be_removed_goes_later(void **state)
+static void a_refused_delete_is_retried(void **state)
 {
     (void)state;
     hf_client *client = open_directly("session=60000"), *other = open_directly("session=60000");
@@ -211,7 +211,7 @@ static void *keep_counting(void *arg)
     return NULL;
 }
 
-static void z13_folders_of_a_semaphore_that_vanish(void **state)
+static void no_permit_leaks_while_folders_are_deleted(void **state)
 {
     (void)state;
     hf_client *clients[3] = {open_directly("session=60000"), open_directly("session=60000"),
@@ -261,7 +261,7 @@ static void *keep_trying(void *arg)
 }
 
 /* A semaphore's claim must stay visible while it moves from the queue to its permits. */
-static void a_mutex_never_beside_a_semaphore(void **state)
+static void a_mutex_and_a_semaphore_never_hold_together(void **state)
 {
     (void)state;
     hf_client *client = open_directly(""), *other = open_directly("");
@@ -282,7 +282,7 @@ static void a_mutex_never_beside_a_semaphore(void **state)
 }
 
 /* The holder and the waiter each keep their node, and create no other. */
-static void z10_connections_that_flap(void **state)
+static void nodes_survive_flapping_connections(void **state)
 {
     (void)state;
     hf_client *client = open_via_proxy("session=12000"), *other = open_via_proxy("session=12000");
@@ -317,7 +317,7 @@ static void z10_connections_that_flap(void **state)
 }
 
 /* The waiter lists again and keeps its place. */
-static void who_is_before_goes_between_list_and_watch(void **state)
+static void a_predecessor_may_leave_between_list_and_watch(void **state)
 {
     (void)state;
     hf_client *client = open_at(proxy_port(server_proxy), "session=20000", 0, 10000), *other = open_directly("");
@@ -358,7 +358,7 @@ static uint64_t attempts_of(hf_client *client)
 }
 
 /* The two contenders' names sort opposite to their numbers. The waiter watches only the last one, and wakes once. */
-static void b75b_the_one_before_by_number_is_watched(void **state)
+static void a_waiter_watches_its_predecessor_by_number(void **state)
 {
     (void)state;
     hf_client *client = open_directly("");
@@ -477,16 +477,16 @@ static void a_folder_below_a_semaphore_takes_no_permit(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_removed_place_lets_nobody_into_a_semaphore),
-        cmocka_unit_test(a_waiter_that_came_in_without_hearing_of_it),
-        cmocka_unit_test(a_break_of_nodes_of_one_id),
-        cmocka_unit_test(numbers_beyond_all_bounds),
-        cmocka_unit_test(what_may_not_be_removed_goes_later),
-        cmocka_unit_test(z13_folders_of_a_semaphore_that_vanish),
-        cmocka_unit_test(a_mutex_never_beside_a_semaphore),
-        cmocka_unit_test(z10_connections_that_flap),
-        cmocka_unit_test(who_is_before_goes_between_list_and_watch),
-        cmocka_unit_test(b75b_the_one_before_by_number_is_watched),
+        cmocka_unit_test(a_deleted_queue_node_gets_no_permit),
+        cmocka_unit_test(a_permit_is_recovered_after_a_late_reply),
+        cmocka_unit_test(break_removes_all_nodes_of_one_id),
+        cmocka_unit_test(extreme_node_data_causes_no_busy_loop),
+        cmocka_unit_test(a_refused_delete_is_retried),
+        cmocka_unit_test(no_permit_leaks_while_folders_are_deleted),
+        cmocka_unit_test(a_mutex_and_a_semaphore_never_hold_together),
+        cmocka_unit_test(nodes_survive_flapping_connections),
+        cmocka_unit_test(a_predecessor_may_leave_between_list_and_watch),
+        cmocka_unit_test(a_waiter_watches_its_predecessor_by_number),
         cmocka_unit_test(a_name_below_an_ephemeral_node_is_refused),
         cmocka_unit_test(observed_nodes_are_waited_for),
         cmocka_unit_test(a_folder_below_a_semaphore_takes_no_permit),

@@ -16,7 +16,7 @@
 static char url[100];
 static long stride = 1;
 
-static void c11_one_allocation_fails_on_zookeeper(void **state)
+static void any_single_allocation_may_fail(void **state)
 {
     (void)state;
     shortage_sweep(url, &(struct shortage){.row = 1, .stride = stride, .ours = true});
@@ -25,7 +25,7 @@ static void c11_one_allocation_fails_on_zookeeper(void **state)
 int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(c11_one_allocation_fails_on_zookeeper),
+        cmocka_unit_test(any_single_allocation_may_fail),
     };
     static zk_server server;
     int              failed;

@@ -58,7 +58,7 @@ static outcome decide(const hf__zk_rules *rules, const char *const names[], size
     decide(&curator, (const char *const[]){__VA_ARGS__}, sizeof((const char *const[]){__VA_ARGS__}) / sizeof(char *),  \
            mine)
 
-static void the_first_mutex_holds_and_the_others_watch_the_one_before(void **state)
+static void the_first_mutex_holds_and_the_others_watch_their_predecessor(void **state)
 {
     (void)state;
     outcome r = DECIDE(U1 "lock-0000000003", U2 "lock-0000000007", U1 "lock-0000000003");
@@ -71,7 +71,7 @@ static void the_first_mutex_holds_and_the_others_watch_the_one_before(void **sta
 }
 
 /* Z26: the number orders, never what stands before it. */
-static void z26_only_the_number_orders(void **state)
+static void only_the_sequence_number_sets_the_order(void **state)
 {
     (void)state;
     assert_int_equal(DECIDE(U9 "lock-0000000001", U1 "lock-0000000002", U9 "lock-0000000001").answer, HF__ZK_HOLDS);
@@ -80,7 +80,7 @@ static void z26_only_the_number_orders(void **state)
 }
 
 /* Z14, Z25: children of another form are nobody's contenders. */
-static void z14_z25_foreign_children_are_ignored(void **state)
+static void foreign_children_are_ignored(void **state)
 {
     (void)state;
     outcome r = DECIDE(U1 "lock-0000000005", "0000", "-x", "foo", "0000000001", "lock-1", "a-b-c", "locks",
@@ -89,7 +89,7 @@ static void z14_z25_foreign_children_are_ignored(void **state)
     assert_int_equal(r.answer, HF__ZK_HOLDS);
 }
 
-static void readers_wait_for_the_first_writer_and_writers_for_the_one_before(void **state)
+static void readers_watch_the_first_writer_and_writers_their_predecessor(void **state)
 {
     (void)state;
     const char *const all[] = {U1 "__READ__0000000001", U2 "__READ__0000000002", U1 "__WRIT__0000000003",
@@ -107,7 +107,7 @@ static void readers_wait_for_the_first_writer_and_writers_for_the_one_before(voi
 }
 
 /* Z7: a reader that a writer turned into has the writer's number, and keeps the next writer out. */
-static void z7_a_turned_reader_stands_where_its_writer_stood(void **state)
+static void a_downgraded_writer_keeps_its_place(void **state)
 {
     (void)state;
     outcome r =
@@ -121,7 +121,7 @@ static void z7_a_turned_reader_stands_where_its_writer_stood(void **state)
                      HF__ZK_HOLDS);
 }
 
-static void mutexes_beside_readers_conflict_for_who_came_later(void **state)
+static void the_later_of_two_kinds_gets_the_conflict(void **state)
 {
     (void)state;
     outcome r = DECIDE(U2 "__READ__0000000004", U1 "lock-0000000003", U2 "__READ__0000000004");
@@ -132,7 +132,7 @@ static void mutexes_beside_readers_conflict_for_who_came_later(void **state)
 }
 
 /* Z19: near the end of 31 bits, and beyond it, nothing is granted. */
-static void z19_numbers_that_are_used_up_are_refused(void **state)
+static void exhausted_sequence_numbers_are_refused(void **state)
 {
     (void)state;
     static const char *const bad[] = {U2 "lock-2000000000", U2 "lock-2147483647", U2 "lock--2147483648",
@@ -144,7 +144,7 @@ static void z19_numbers_that_are_used_up_are_refused(void **state)
 }
 
 /* Z8: an empty list is a node that is missing. */
-static void z8_a_missing_node_is_missing(void **state)
+static void a_missing_node_is_reported(void **state)
 {
     (void)state;
     assert_int_equal(decide(&curator, NULL, 0, U1 "lock-0000000003").answer, HF__ZK_MISSING);
@@ -152,7 +152,7 @@ static void z8_a_missing_node_is_missing(void **state)
     assert_int_equal(DECIDE(U1 "lock-0000000003", U2 "lock-0000000003").answer, HF__ZK_MISSING);
 }
 
-static void the_names_of_other_libraries(void **state)
+static void node_names_of_other_libraries_are_parsed(void **state)
 {
     (void)state;
     static const struct {
@@ -182,7 +182,7 @@ static void the_names_of_other_libraries(void **state)
     }
 }
 
-static void observed_marks_are_waited_for(void **state)
+static void observed_markers_are_waited_for(void **state)
 {
     (void)state;
     hf__zk_rules      rules = {HF__ZK_CURATOR, "__lock__,x-"};
@@ -240,7 +240,7 @@ static unsigned number_of(const char *name)
 
 /* Who is in are readers alone, or one writer alone; whom one waits for came earlier; a writer's and a mutex's is the
  * very one before it, so that each is watched by at most one of them; a reader's is a writer; somebody is in. */
-static void properties_of_random_lists(void **state)
+static void random_queues_follow_the_rules(void **state)
 {
     (void)state;
     static children c;
@@ -271,7 +271,7 @@ static void properties_of_random_lists(void **state)
 }
 
 /* Whatever leaves, those who were in stay in. */
-static void who_is_in_stays_in(void **state)
+static void a_holder_keeps_holding_when_others_leave(void **state)
 {
     (void)state;
     static children c;
@@ -304,7 +304,7 @@ static void expect_path(const char *root, const char *name, const char *wanted)
     free(path);
 }
 
-static void names_that_others_find(void **state)
+static void ordinary_names_are_not_escaped(void **state)
 {
     (void)state;
     expect_path("", "job", "/job");
@@ -315,7 +315,7 @@ static void names_that_others_find(void **state)
     expect_path("", " job ", "/ job ");
 }
 
-static void names_that_no_path_can_hold(void **state)
+static void names_that_are_invalid_paths_are_escaped(void **state)
 {
     (void)state;
     expect_path("", "/", "/%2F");
@@ -334,7 +334,7 @@ static void names_that_no_path_can_hold(void **state)
 }
 
 /* The folder of a URL stands as it is written, so what the servers would not take is refused at once. */
-static void folders_that_are_no_paths(void **state)
+static void invalid_root_paths_are_rejected(void **state)
 {
     (void)state;
     static const char *const good[] = {"", "/a", "/a/b c/100%", "/.a/...", "/gr\xc3\xbc\xc3\x9f"};
@@ -348,7 +348,7 @@ static void folders_that_are_no_paths(void **state)
 }
 
 /* Each name has one path, and the path leads back; no path has what the server refuses. */
-static void properties_of_random_names(void **state)
+static void random_names_round_trip(void **state)
 {
     (void)state;
     static const char bytes[] = "//..a%\x01\x7f\xc3\xbc\xff-zl0";
@@ -371,7 +371,7 @@ static void properties_of_random_names(void **state)
 
 /* ---- what a node says ---- */
 
-static void what_a_node_says_comes_back(void **state)
+static void node_data_round_trips(void **state)
 {
     (void)state;
     hf_store_env     env = {.host = "h\n%\x01", .program = "p=q", .note = "the client's", .pid = 77};
@@ -396,7 +396,7 @@ static void what_a_node_says_comes_back(void **state)
 }
 
 /* As Python's int() reads it, which Kazoo asks; what is about something else is none. */
-static void what_a_folder_says_of_its_limit(void **state)
+static void a_kazoo_limit_is_parsed(void **state)
 {
     (void)state;
     static const struct {
@@ -419,7 +419,7 @@ static void what_a_folder_says_of_its_limit(void **state)
     assert_int_equal(hf__zk_limit_read("3\0", 2), -1);
 }
 
-static void permits_without_numbers(void **state)
+static void kazoo_permits_and_queues_are_recognized(void **state)
 {
     (void)state;
     static const char *const are[] = {"0123456789abcdef0123456789abcdef", "0123456789abcdef0123456789abcdef-1",
@@ -444,7 +444,7 @@ static void permits_without_numbers(void **state)
     free(guard);
 }
 
-static void any_bytes_are_read_without_harm(void **state)
+static void random_node_data_is_parsed_safely(void **state)
 {
     (void)state;
     char             text[300];
@@ -461,7 +461,7 @@ static void any_bytes_are_read_without_harm(void **state)
     }
 }
 
-static void ids_of_names(void **state)
+static void a_node_name_carries_its_claim_id(void **state)
 {
     (void)state;
     hf_id            id, back;
@@ -484,27 +484,27 @@ static void ids_of_names(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_first_mutex_holds_and_the_others_watch_the_one_before),
-        cmocka_unit_test(z26_only_the_number_orders),
-        cmocka_unit_test(z14_z25_foreign_children_are_ignored),
-        cmocka_unit_test(readers_wait_for_the_first_writer_and_writers_for_the_one_before),
-        cmocka_unit_test(z7_a_turned_reader_stands_where_its_writer_stood),
-        cmocka_unit_test(mutexes_beside_readers_conflict_for_who_came_later),
-        cmocka_unit_test(z19_numbers_that_are_used_up_are_refused),
-        cmocka_unit_test(z8_a_missing_node_is_missing),
-        cmocka_unit_test(the_names_of_other_libraries),
-        cmocka_unit_test(observed_marks_are_waited_for),
-        cmocka_unit_test(properties_of_random_lists),
-        cmocka_unit_test(who_is_in_stays_in),
-        cmocka_unit_test(names_that_others_find),
-        cmocka_unit_test(names_that_no_path_can_hold),
-        cmocka_unit_test(folders_that_are_no_paths),
-        cmocka_unit_test(properties_of_random_names),
-        cmocka_unit_test(what_a_node_says_comes_back),
-        cmocka_unit_test(what_a_folder_says_of_its_limit),
-        cmocka_unit_test(permits_without_numbers),
-        cmocka_unit_test(any_bytes_are_read_without_harm),
-        cmocka_unit_test(ids_of_names),
+        cmocka_unit_test(the_first_mutex_holds_and_the_others_watch_their_predecessor),
+        cmocka_unit_test(only_the_sequence_number_sets_the_order),
+        cmocka_unit_test(foreign_children_are_ignored),
+        cmocka_unit_test(readers_watch_the_first_writer_and_writers_their_predecessor),
+        cmocka_unit_test(a_downgraded_writer_keeps_its_place),
+        cmocka_unit_test(the_later_of_two_kinds_gets_the_conflict),
+        cmocka_unit_test(exhausted_sequence_numbers_are_refused),
+        cmocka_unit_test(a_missing_node_is_reported),
+        cmocka_unit_test(node_names_of_other_libraries_are_parsed),
+        cmocka_unit_test(observed_markers_are_waited_for),
+        cmocka_unit_test(random_queues_follow_the_rules),
+        cmocka_unit_test(a_holder_keeps_holding_when_others_leave),
+        cmocka_unit_test(ordinary_names_are_not_escaped),
+        cmocka_unit_test(names_that_are_invalid_paths_are_escaped),
+        cmocka_unit_test(invalid_root_paths_are_rejected),
+        cmocka_unit_test(random_names_round_trip),
+        cmocka_unit_test(node_data_round_trips),
+        cmocka_unit_test(a_kazoo_limit_is_parsed),
+        cmocka_unit_test(kazoo_permits_and_queues_are_recognized),
+        cmocka_unit_test(random_node_data_is_parsed_safely),
+        cmocka_unit_test(a_node_name_carries_its_claim_id),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -66,13 +66,13 @@ static void check_recovery_from_older_data(const char *name, bool copied)
     assert_non_null(raw);
 }
 
-static void a_client_outlives_servers_that_were_built_anew(void **state)
+static void a_client_recovers_from_a_rebuilt_server(void **state)
 {
     (void)state;
     check_recovery_from_older_data("rebuilt", false);
 }
 
-static void a_client_outlives_servers_that_were_restored(void **state)
+static void a_client_recovers_from_a_restored_server(void **state)
 {
     (void)state;
     check_recovery_from_older_data("restored", true);
@@ -102,7 +102,7 @@ static void dispatch_until(hf_client *client, const int *count, int wanted)
 
 /* After a reconnect the C client sends all its watches in one request. If that exceeded jute.maxbuffer, the server
  * would close every new connection, and the client's locks would stay taken. */
-static void a_client_with_many_waits_comes_back(void **state)
+static void a_client_with_many_watches_reconnects(void **state)
 {
     (void)state;
     hf_client *holder = open_directly("session=60000"),
@@ -146,9 +146,9 @@ static int setup(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_client_with_many_waits_comes_back),
-        cmocka_unit_test(a_client_outlives_servers_that_were_built_anew),
-        cmocka_unit_test(a_client_outlives_servers_that_were_restored),
+        cmocka_unit_test(a_client_with_many_watches_reconnects),
+        cmocka_unit_test(a_client_recovers_from_a_rebuilt_server),
+        cmocka_unit_test(a_client_recovers_from_a_restored_server),
     };
 
     return cmocka_run_group_tests(tests, setup, fixture_teardown);

@@ -22,7 +22,7 @@ static int open_at_port(hf_client **client, const char *user, int port, hf_error
 }
 
 /* The server accepts the connection, and rejects the first request of an unauthenticated client. */
-static void a_server_that_wants_credentials_says_so(void **state)
+static void missing_credentials_are_reported(void **state)
 {
     (void)state;
     zk_server  strict;
@@ -59,7 +59,7 @@ static void allow_connections(int count)
 }
 
 /* Each client has one connection, and many clients may share one address. */
-static void who_comes_to_a_server_that_is_full_waits(void **state)
+static void an_acquire_waits_at_the_connection_limit(void **state)
 {
     (void)state;
     zhandle_t *others[CONNECTIONS];
@@ -138,7 +138,7 @@ static void service_stop(service *s)
 }
 
 /* The C client mistakes a MariaDB server's greeting for a ZooKeeper handshake. */
-static void the_port_of_another_service_is_no_store(void **state)
+static void open_fails_on_the_port_of_another_service(void **state)
 {
     (void)state;
     static const char greeting[] = "Z\0\0\0\n5.5.5-10.11.6-MariaDB-0+deb12u1\0\x1f\0\0\0QW>x_a)r\0\xfe\xf7-\2\0\xff\x81"
@@ -162,9 +162,9 @@ static void the_port_of_another_service_is_no_store(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_server_that_wants_credentials_says_so),
-        cmocka_unit_test(who_comes_to_a_server_that_is_full_waits),
-        cmocka_unit_test(the_port_of_another_service_is_no_store),
+        cmocka_unit_test(missing_credentials_are_reported),
+        cmocka_unit_test(an_acquire_waits_at_the_connection_limit),
+        cmocka_unit_test(open_fails_on_the_port_of_another_service),
     };
 
     return cmocka_run_group_tests(tests, fixture_setup, fixture_teardown);
