@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * Any bytes as what a ZooKeeper tree holds: names of children, data of nodes, paths. Who wrote them may be another
- * library, another program, or nobody who meant a lock. The order is that of the numbers, somebody is in wherever
- * somebody may be, nobody beside a writer; each name has one path and back; and no text or number is out of bounds.
+ * Fuzzes the contents of a ZooKeeper tree, which any program may have written: children's names, node data and
+ * paths. The queue must be sorted by sequence number, its head must hold, and a writer must hold alone. Names must
+ * round-trip through paths, and no text or number may be out of bounds.
  *
- * The first byte of the input chooses the layout and what the rest is: names of children, one a line; data; or a name.
+ * The first input byte selects the layout and the meaning of the rest: children's names (one per line), node data,
+ * or a lock name.
  */
 #include <limits.h>
 #include <string.h>
@@ -19,7 +20,7 @@
 /* ---- Names of children ------------------------------------------------------------------------------------------ */
 
 typedef struct children {
-    char  *text; /* of all names, one after the other */
+    char  *text; /* all names, one after the other */
     char  *names[CHILDREN_MAX];
     size_t count;
 } children;
@@ -56,7 +57,7 @@ static void check_order(const hf__zk_queue *queue)
     }
 }
 
-/* Readers share, and nobody else does; in is a prefix of the line. */
+/* The holders are a prefix of the queue, and only readers share. */
 static void check_holders(const hf__zk_queue *queue)
 {
     NEED(queue->count == 0 || hf__zk_is_holder(queue, 0));
@@ -109,7 +110,7 @@ static void check_children(const hf__zk_rules *rules, const uint8_t *data, size_
     free(all.text);
 }
 
-/* What we name ourselves is found again, with its id, whatever the id is and whichever number the server draws. */
+/* A node name of this store parses back to its id, role and sequence number. */
 static void check_own_name(const hf__zk_rules *rules, const uint8_t *data, size_t size)
 {
     static const int roles[] = {HF__ZK_MUTEX, HF__ZK_READER, HF__ZK_WRITER, HF__ZK_PERMIT};
@@ -152,7 +153,7 @@ static void check_data(const uint8_t *data, size_t size)
     NEED(size > 0 || hf__zk_limit_read((const char *)data, size) == 0);
 }
 
-/* Of what a client wrote nothing is lost, as far as there is room for it. */
+/* Node data of this store round-trips, as far as it fits. */
 static void check_own_data(const uint8_t *data, size_t size)
 {
     char         text[HF__ZK_NODE_DATA_MAX], words[96] = "";
@@ -171,7 +172,7 @@ static void check_own_data(const uint8_t *data, size_t size)
 
 /* ---- Paths ------------------------------------------------------------------------------------------------------ */
 
-/* As the server wants it: from the root, with no empty component, "." or "..", and no control character. */
+/* The server's rules: the path is absolute, with no empty, "." or ".." component and no control character. */
 static void check_path(const char *path, const char *root)
 {
     const char *at = path + strlen(root);
@@ -205,7 +206,7 @@ static void check_name(const char *root, const uint8_t *data, size_t size)
     free(path);
 }
 
-/* A path that somebody else made: it is no name, or one that is not too long. */
+/* A foreign path maps to no name, or to one that fits the buffer. */
 static void check_foreign_path(const char *root, const uint8_t *data, size_t size)
 {
     char  *path = malloc(strlen(root) + size + 2), *name = malloc(size + 1), *joined;

@@ -295,8 +295,8 @@ static void verify_grants(void)
         unordered += grants[i].fence <= grants[i - 1].fence;
         late += grants[i - 1].lost_us > grants[i].entered_us;
     }
-    printf("%d faults, %zu grants, %d lost, %d overlaps, %d fences out of order, %d losses reported late\n", faults, grant_count,
-           lost, overlaps, unordered, late);
+    printf("%d faults, %zu grants, %d lost, %d overlaps, %d fences out of order, %d losses reported late\n", faults,
+           grant_count, lost, overlaps, unordered, late);
     printf("%d losses were forced; the slowest was noticed %lld ms after the next grant\n", by_force,
            slowest_us / 1000);
     for (int i = 0; i < worker_count; i++)

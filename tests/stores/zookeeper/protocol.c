@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* The pure functions of the ZooKeeper store: the queue's rules, by examples and by properties over random lists; names
- * as paths; what a node says. */
+/* Unit tests of src/stores/zookeeper/protocol: the queue's rules (examples and random lists), paths, and node data. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -70,7 +69,6 @@ static void the_first_mutex_holds_and_the_others_watch_their_predecessor(void **
     assert_int_equal(r.place, 2);
 }
 
-/* Z26: the number orders, never what stands before it. */
 static void only_the_sequence_number_sets_the_order(void **state)
 {
     (void)state;
@@ -79,7 +77,6 @@ static void only_the_sequence_number_sets_the_order(void **state)
     assert_int_equal(DECIDE(U1 "lock-0000000010", "_c_0123-lock-0000000009", U1 "lock-0000000010").answer, HF__ZK_WAIT);
 }
 
-/* Z14, Z25: children of another form are nobody's contenders. */
 static void foreign_children_are_ignored(void **state)
 {
     (void)state;
@@ -106,7 +103,7 @@ static void readers_watch_the_first_writer_and_writers_their_predecessor(void **
     assert_int_equal(r.place, 3);
 }
 
-/* Z7: a reader that a writer turned into has the writer's number, and keeps the next writer out. */
+/* The reader has the writer's sequence number, and keeps the next writer out. */
 static void a_downgraded_writer_keeps_its_place(void **state)
 {
     (void)state;
@@ -114,7 +111,7 @@ static void a_downgraded_writer_keeps_its_place(void **state)
         DECIDE(U2 "__WRIT__0000000004", U1 "__WRIT__0000000003", U1 "__READ__0000000003", U2 "__WRIT__0000000004");
 
     assert_int_equal(r.answer, HF__ZK_WAIT);
-    assert_string_equal(r.blocker, U1 "__READ__0000000003"); /* the one that stays */
+    assert_string_equal(r.blocker, U1 "__READ__0000000003"); /* the node that stays */
     r = DECIDE(U2 "__WRIT__0000000004", U1 "__READ__0000000003", U2 "__WRIT__0000000004");
     assert_int_equal(r.answer, HF__ZK_WAIT);
     assert_int_equal(DECIDE(U1 "__READ__0000000003", U1 "__READ__0000000003", U2 "__WRIT__0000000004").answer,
@@ -131,7 +128,7 @@ static void the_later_of_two_kinds_gets_the_conflict(void **state)
     assert_int_equal(DECIDE(U1 "lock-0000000003", U1 "lock-0000000003", U2 "__READ__0000000004").answer, HF__ZK_HOLDS);
 }
 
-/* Z19: near the end of 31 bits, and beyond it, nothing is granted. */
+/* Nothing is granted near 2^31, or after the counter has wrapped. */
 static void exhausted_sequence_numbers_are_refused(void **state)
 {
     (void)state;
@@ -143,7 +140,6 @@ static void exhausted_sequence_numbers_are_refused(void **state)
     assert_int_equal(DECIDE(U1 "lock-1999999999", U1 "lock-1999999999").answer, HF__ZK_HOLDS);
 }
 
-/* Z8: an empty list is a node that is missing. */
 static void a_missing_node_is_reported(void **state)
 {
     (void)state;
@@ -220,7 +216,7 @@ static void make_children(children *c, bool rw)
                  below(1U << 30), rw ? markers[1 + below(2)] : markers[0], number);
         c->names[i] = c->text[i];
     }
-    for (size_t i = c->count - 1; i > 0; i--) { /* the server's order is none */
+    for (size_t i = c->count - 1; i > 0; i--) { /* the server lists children in any order */
         size_t      other = below((unsigned)i + 1);
         const char *kept = c->names[i];
         c->names[i] = c->names[other];
@@ -238,8 +234,8 @@ static unsigned number_of(const char *name)
     return (unsigned)strtoul(name + strlen(name) - 10, NULL, 10);
 }
 
-/* Who is in are readers alone, or one writer alone; whom one waits for came earlier; a writer's and a mutex's is the
- * very one before it, so that each is watched by at most one of them; a reader's is a writer; somebody is in. */
+/* The holders are one or more readers, or exactly one writer. A waiter's blocker came earlier. A reader's blocker is
+ * a writer. A writer or mutex watches its direct predecessor, so at most one of them watches each node. */
 static void random_queues_follow_the_rules(void **state)
 {
     (void)state;
@@ -270,7 +266,6 @@ static void random_queues_follow_the_rules(void **state)
     }
 }
 
-/* Whatever leaves, those who were in stay in. */
 static void a_holder_keeps_holding_when_others_leave(void **state)
 {
     (void)state;
@@ -333,7 +328,7 @@ static void names_that_are_invalid_paths_are_escaped(void **state)
     expect_path("", U1 "lock-0000000001", "/" U1 "lock-000000000%31");
 }
 
-/* The folder of a URL stands as it is written, so what the servers would not take is refused at once. */
+/* The URL's path is not escaped, so the store rejects a path that the servers would reject. */
 static void invalid_root_paths_are_rejected(void **state)
 {
     (void)state;
@@ -347,7 +342,7 @@ static void invalid_root_paths_are_rejected(void **state)
         assert_false(hf__zk_path_is_valid(bad[i]));
 }
 
-/* Each name has one path, and the path leads back; no path has what the server refuses. */
+/* Each path maps back to its name, and contains nothing that the server rejects. */
 static void random_names_round_trip(void **state)
 {
     (void)state;
@@ -369,7 +364,7 @@ static void random_names_round_trip(void **state)
     }
 }
 
-/* ---- what a node says ---- */
+/* ---- node data ---- */
 
 static void node_data_round_trips(void **state)
 {
@@ -395,7 +390,7 @@ static void node_data_round_trips(void **state)
     assert_string_equal(note.holder.host, "");
 }
 
-/* As Python's int() reads it, which Kazoo asks; what is about something else is none. */
+/* Kazoo parses the limit with Python's int(). */
 static void a_kazoo_limit_is_parsed(void **state)
 {
     (void)state;
