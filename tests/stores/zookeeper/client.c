@@ -570,7 +570,7 @@ static void a_hand_over_costs_the_same_for_few_and_many(void **state)
     assert_true(seen[2] <= seen[1] + 1);
 }
 
-int main(int argc, char **argv)
+int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(no_descriptor_reaches_a_child),
@@ -587,7 +587,5 @@ int main(int argc, char **argv)
         cmocka_unit_test(a_hand_over_costs_the_same_for_few_and_many),
     };
 
-    if (argc > 1)
-        cmocka_set_test_filter(argv[1]);
     return cmocka_run_group_tests(tests, fixture_setup, fixture_teardown);
 }

@@ -27,8 +27,6 @@ int main(int argc, char **argv)
     snprintf(url, sizeof url, "zookeeper://127.0.0.1:%d/conformance?session=60000&%s", server.port,
              argc > 1 ? argv[1] : "layout=curator");
     spec.url = url;
-    if (argc > 2)
-        cmocka_set_test_filter(argv[2]);
     failed = suite_run(&spec);
     zk_server_stop(&server);
     return failed;

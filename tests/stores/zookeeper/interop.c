@@ -397,7 +397,7 @@ static int teardown(void **state)
     return fixture_teardown(state);
 }
 
-int main(int argc, char **argv)
+int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_mutex_is_shared_with_curator),
@@ -411,7 +411,5 @@ int main(int argc, char **argv)
         cmocka_unit_test(kazoo_and_holdfast_agree_on_permits_and_limit),
     };
 
-    if (argc > 1)
-        cmocka_set_test_filter(argv[1]);
     return cmocka_run_group_tests(tests, setup, teardown);
 }

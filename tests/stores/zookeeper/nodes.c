@@ -401,6 +401,7 @@ static void a_name_below_an_ephemeral_node_is_refused(void **state)
     hf_lock   *locks[] = {must_mutex(client, "leaf/below", NULL), must_semaphore(client, "leaf/below", 1, NULL)};
     hf_error   err;
 
+    zoo_create(raw, "/faults", "", 0, &ZOO_OPEN_ACL_UNSAFE, 0, NULL, 0); /* missing if this case runs alone */
     assert_int_equal(zoo_create(raw, "/faults/leaf", "", 0, &ZOO_OPEN_ACL_UNSAFE, ZOO_EPHEMERAL, NULL, 0), ZOK);
     for (int i = 0; i < 2; i++) {
         assert_status(HF_EREFUSED, hf_acquire(locks[i], 5000, NULL, &err));
