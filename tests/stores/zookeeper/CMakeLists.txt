@@ -5,37 +5,37 @@ target_include_directories(test_zookeeper_fixture PRIVATE ${PROJECT_SOURCE_DIR}/
 target_link_libraries(test_zookeeper_fixture PUBLIC test_support ${ZOOKEEPER_LIB})
 
 hf_test(NAME unit-zookeeper SOURCES protocol.c INTERNAL GUARDS zookeeper/protocol)
-hf_test(NAME conformance-zookeeper SOURCES contract.c INTERNAL LIBS test_conformance TIMEOUT 180)
+hf_test(NAME conformance-zookeeper SOURCES contract.c INTERNAL LIBS test_conformance TIMEOUT 360)
 hf_test_command(NAME conformance-zookeeper-kazoo COMMAND test_conformance-zookeeper layout=kazoo ENV HF_CASE=semaphore
-                TIMEOUT 120)
+                TIMEOUT 240)
 if(TARGET test_out_of_memory)
-  hf_test(NAME faults-zookeeper-out-of-memory SOURCES out_of_memory.c LIBS test_out_of_memory TIMEOUT 120 ARGS 3)
+  hf_test(NAME faults-zookeeper-out-of-memory SOURCES out_of_memory.c LIBS test_out_of_memory TIMEOUT 240 ARGS 3)
 endif()
 
-hf_test(NAME zookeeper-faults SOURCES faults.c INTERNAL LIBS test_zookeeper_fixture TIMEOUT 180)
-hf_test(NAME zookeeper-follower SOURCES follower.c INTERNAL LIBS test_zookeeper_fixture TIMEOUT 120)
-hf_test(NAME zookeeper-nodes SOURCES nodes.c INTERNAL LIBS test_zookeeper_fixture TIMEOUT 120)
-hf_test(NAME zookeeper-recovery SOURCES recovery.c INTERNAL LIBS test_zookeeper_fixture TIMEOUT 180)
-hf_test(NAME zookeeper-refusals SOURCES refusals.c INTERNAL LIBS test_zookeeper_fixture TIMEOUT 120)
-hf_test(NAME zookeeper-firewall SOURCES firewall.c INTERNAL LIBS test_zookeeper_fixture TIMEOUT 120)
+hf_test(NAME zookeeper-faults SOURCES faults.c INTERNAL LIBS test_zookeeper_fixture TIMEOUT 360)
+hf_test(NAME zookeeper-follower SOURCES follower.c INTERNAL LIBS test_zookeeper_fixture TIMEOUT 240)
+hf_test(NAME zookeeper-nodes SOURCES nodes.c INTERNAL LIBS test_zookeeper_fixture TIMEOUT 240)
+hf_test(NAME zookeeper-recovery SOURCES recovery.c INTERNAL LIBS test_zookeeper_fixture TIMEOUT 360)
+hf_test(NAME zookeeper-refusals SOURCES refusals.c INTERNAL LIBS test_zookeeper_fixture TIMEOUT 240)
+hf_test(NAME zookeeper-firewall SOURCES firewall.c INTERNAL LIBS test_zookeeper_fixture TIMEOUT 240)
 
 # Live Curator and Kazoo, from Debian's packages.
-hf_test(NAME zookeeper-interop SOURCES interop.c INTERNAL LIBS test_zookeeper_fixture TIMEOUT 180)
+hf_test(NAME zookeeper-interop SOURCES interop.c INTERNAL LIBS test_zookeeper_fixture TIMEOUT 360)
 target_compile_definitions(test_zookeeper-interop PRIVATE HF_TEST_SOURCE="${CMAKE_CURRENT_SOURCE_DIR}")
 
-hf_test(NAME zookeeper-client SOURCES client.c INTERNAL LIBS test_zookeeper_fixture TIMEOUT 120)
+hf_test(NAME zookeeper-client SOURCES client.c INTERNAL LIBS test_zookeeper_fixture TIMEOUT 240)
 
 # The long run: test_zookeeper-ensemble 600 8
-hf_test(NAME zookeeper-ensemble SOURCES ensemble.c INTERNAL LIBS test_zookeeper_fixture TIMEOUT 180)
+hf_test(NAME zookeeper-ensemble SOURCES ensemble.c INTERNAL LIBS test_zookeeper_fixture TIMEOUT 360)
 
 add_executable(with_server with_server.c)
 target_link_libraries(with_server PRIVATE test_support)
 if(TARGET holdfast_cli)
-  hf_test_command(NAME zookeeper-command TIMEOUT 120
+  hf_test_command(NAME zookeeper-command TIMEOUT 240
                   COMMAND with_server ${CMAKE_CURRENT_SOURCE_DIR}/command $<TARGET_FILE:holdfast_cli> @URL@)
 endif()
 if(TARGET settlement)
-  hf_test_command(NAME zookeeper-settlement TIMEOUT 180
+  hf_test_command(NAME zookeeper-settlement TIMEOUT 360
                   COMMAND with_server ${CMAKE_CURRENT_SOURCE_DIR}/settle $<TARGET_FILE:settlement>
-                          @URL@?session=3000)
+                          @URL@?session=4000)
 endif()

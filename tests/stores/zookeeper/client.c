@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 /* The client apart from plain locking: descriptors, log output, URLs, permissions, revocation, Kazoo's semaphore,
  * and the server's load per hand-over. */
+#include <dlfcn.h>
 #include <fcntl.h>
-#include <sched.h>
+#include <netdb.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -36,38 +37,37 @@ static void no_descriptor_reaches_a_child(void **state)
 
     for (int i = 0; i < 5; i++) {
         int64_t connections = proxy_look(server_proxy).accepted;
-        must_acquire(lock, 5000);
+        must_acquire(lock, 20000);
         assert_int_equal(inherited(), before);
         must_release(lock);
         proxy_drop(server_proxy, PROXY_RST);
-        for (int k = 0; k < 1000 && proxy_look(server_proxy).accepted == connections; k++)
-            sleep_ms(5);
-        assert_true(proxy_look(server_proxy).accepted > connections);
+        assert_eventually(proxy_look(server_proxy).accepted > connections);
         assert_int_equal(inherited(), before);
     }
     hf_free(lock);
-    must_close(client);
+    close_client(client);
 }
 
 /* By default the C client logs unreachable servers and broken connections. */
 static void nothing_is_written_to_stderr(void **state)
 {
     (void)state;
-    char        path[] = "stderr.XXXXXX", bytes[200] = "";
+    char        path[] = "stderr.XXXXXX", bytes[200] = "", url[100];
     int         file = mkstemp(path), saved_stderr = dup(2);
     hf_client  *client, *none = NULL;
     hf_lock    *lock;
     struct stat st;
 
+    snprintf(url, sizeof url, "zookeeper://127.0.0.1:%d/", closed_port("127.0.0.1", 0));
     assert_true(hf__zk_c_client_load());
     hf__zk_c.zoo_set_debug_level(ZOO_LOG_LEVEL_INFO);
     dup2(file, 2);
     client = open_via_proxy("session=20000");
     lock = must_mutex(client, "quiet", NULL);
-    must_acquire(lock, 5000);
+    must_acquire(lock, 20000);
     proxy_drop(server_proxy, PROXY_RST);
     hf_release(lock, NULL);
-    hf_open(&none, "zookeeper://127.0.0.1:1/", HF_CLIENT_OPTIONS(.server_timeout_ms = 300), NULL);
+    hf_open(&none, url, HF_CLIENT_OPTIONS(.server_timeout_ms = 300), NULL);
     hf_free(lock);
     hf_close(client, 1000);
     dup2(saved_stderr, 2);
@@ -81,11 +81,25 @@ static void nothing_is_written_to_stderr(void **state)
     unlink(path);
 }
 
+/* Replaces the resolver, so that the unknown host fails at once and without a name server. */
+__attribute__((visibility("default"))) int getaddrinfo(const char *node, const char *service,
+                                                       const struct addrinfo *hints, struct addrinfo **found)
+{
+    int (*real)(const char *, const char *, const struct addrinfo *, struct addrinfo **);
+
+    if (node != NULL && strcmp(node, "no-such-host.invalid") == 0)
+        return EAI_NONAME;
+    *(void **)&real = dlsym(RTLD_NEXT, "getaddrinfo");
+    return real(node, service, hints, found);
+}
+
+/* An error's text must contain `fragment`. An empty fragment means that the open should succeed. */
 static int open_status(const char *url, const char *fragment)
 {
     hf_client *client;
     hf_error   err;
-    int        status = hf_open(&client, url, HF_CLIENT_OPTIONS(.server_timeout_ms = 500), &err);
+    int64_t    timeout_ms = fragment[0] != '\0' ? 500 : SERVER_TIMEOUT_MS;
+    int        status = hf_open(&client, url, HF_CLIENT_OPTIONS(.server_timeout_ms = timeout_ms), &err);
 
     if (status == HF_OK)
         hf_close(client, 0);
@@ -98,7 +112,7 @@ static void urls_are_validated(void **state)
 {
     (void)state;
     int64_t from_ms = now_ms();
-    char    url[200];
+    char    url[200], closed[40];
 
     assert_status(HF_EINVALID, open_status("zookeeper:", "host"));
     assert_status(HF_EINVALID, open_status("zookeeper://h/?session=0", "session"));
@@ -107,10 +121,12 @@ static void urls_are_validated(void **state)
     assert_status(HF_EINVALID, open_status("zookeeper://user@h/", "both"));
     assert_status(HF_EINVALID, open_status("zookeeper://h/a%0Ab", "path"));
     assert_status(HF_EUNSUPPORTED, open_status("zookeeper://h/?tls=yes", "TLS"));
-    assert_status(HF_EUNREACHABLE, open_status("zookeeper://127.0.0.1:1/", "127.0.0.1:1"));
+    snprintf(closed, sizeof closed, "127.0.0.1:%d", closed_port("127.0.0.1", 0));
+    snprintf(url, sizeof url, "zookeeper://%s/", closed);
+    assert_status(HF_EUNREACHABLE, open_status(url, closed));
     assert_status(HF_EUNREACHABLE, open_status("zookeeper://no-such-host.invalid/", "no-such-host.invalid"));
     assert_true(now_ms() - from_ms < 20000);
-    snprintf(url, sizeof url, "zookeeper://127.0.0.1:1,127.0.0.1:%d/deep/down/", server.port);
+    snprintf(url, sizeof url, "zookeeper://%s,127.0.0.1:%d/deep/down/", closed, server.port);
     assert_status(HF_OK, open_status(url, ""));
     snprintf(url, sizeof url, "zookeeper://127.0.0.1:%d/?session=10s", server.port);
     assert_status(HF_OK, open_status(url, ""));
@@ -127,10 +143,10 @@ static void nodes_belong_to_the_user_that_created_them(void **state)
     int64_t    removed = 0;
 
     snprintf(url, sizeof url, "zookeeper://alice:s3cret@127.0.0.1:%d/private", server.port);
-    assert_int_equal(hf_open(&mine, url, NULL, &err), HF_OK);
+    assert_int_equal(hf_open(&mine, url, PATIENT_CLIENT, &err), HF_OK);
     assert_null(strstr(hf_client_url(mine), "s3cret"));
     snprintf(url, sizeof url, "zookeeper://alice:guess@127.0.0.1:%d/private", server.port);
-    assert_int_equal(hf_open(&wrong, url, NULL, &err), HF_OK);
+    assert_int_equal(hf_open(&wrong, url, PATIENT_CLIENT, &err), HF_OK);
     lock = must_mutex(mine, "job", NULL);
     second = must_mutex(wrong, "job", NULL);
     must_acquire(lock, HF_NOWAIT);
@@ -142,7 +158,7 @@ static void nodes_belong_to_the_user_that_created_them(void **state)
     must_hold(mine, "job", 0, 0);
     hf_free(lock);
     hf_free(second);
-    must_close(mine);
+    close_client(mine);
     hf_close(wrong, 0);
 }
 
@@ -174,7 +190,7 @@ static hf_client *open_as_alice(const char *folder)
     char       url[200];
 
     snprintf(url, sizeof url, "zookeeper://alice:s3cret@127.0.0.1:%d%s", server.port, folder);
-    if (hf_open(&client, url, NULL, &err) != HF_OK)
+    if (hf_open(&client, url, PATIENT_CLIENT, &err) != HF_OK)
         fail_msg("%s", err.text);
     return client;
 }
@@ -225,8 +241,8 @@ static void the_minimal_permissions_are_enough(void **state)
     for (int i = 0; i < 4; i++)
         hf_free(locks[i]);
     hf_free(waits);
-    must_close(client);
-    must_close(other);
+    close_client(client);
+    close_client(other);
 }
 
 static void each_minimal_permission_is_needed(void **state)
@@ -247,9 +263,9 @@ static void each_minimal_permission_is_needed(void **state)
     assert_status(HF_OK, hf_check(no_delete, find_danger, &danger, NULL));
     assert_true(danger);
     hf_free(lock);
-    must_close(no_create);
-    must_close(no_read);
-    must_close(no_delete);
+    close_client(no_create);
+    close_client(no_read);
+    close_client(no_delete);
 }
 
 /* ---- one handle, many threads ---- */
@@ -280,7 +296,7 @@ static void *release_loop(void *arg)
 
     while (atomic_load(&s->rounds) < 180 || atomic_load(&s->to_release)) {
         if (!atomic_exchange(&s->to_release, false)) {
-            sched_yield();
+            sleep_us(200);
             continue;
         }
         if (hf_release(s->lock, NULL) != HF_OK)
@@ -294,7 +310,7 @@ static void one_thread_releases_while_others_acquire(void **state)
 {
     (void)state;
     hf_client *client = open_directly("session=60000");
-    shared     s = {.lock = must_semaphore(client, "z32", 1, NULL)};
+    shared     s = {.lock = must_semaphore(client, "shared-handle", 1, NULL)};
     pthread_t  acquirers[3], releaser;
 
     for (int i = 0; i < 3; i++)
@@ -305,11 +321,11 @@ static void one_thread_releases_while_others_acquire(void **state)
     pthread_join(releaser, NULL);
     assert_int_equal(atomic_load(&s.failed), 0);
     assert_int_equal(atomic_load(&s.rounds), 180);
-    must_hold(client, "z32", 0, 0);
+    must_hold(client, "shared-handle", 0, 0);
     must_acquire(s.lock, HF_NOWAIT);
     must_release(s.lock);
     hf_free(s.lock);
-    must_close(client);
+    close_client(client);
 }
 
 static void on_lost(hf_lock *lock, void *arg)
@@ -322,21 +338,19 @@ static void on_lost(hf_lock *lock, void *arg)
 static void a_polite_break_ends_only_revocable_grants(void **state)
 {
     (void)state;
-    hf_client *client = open_directly("revoke=heed"), *ignoring = open_directly(""),
-              *breaker = open_directly("break=polite");
-    int      lost = 0, other_lost = 0;
-    hf_lock *lock = must_mutex(client, "polite", HF_OPTIONS(.lost = on_lost, .lost_arg = &lost));
-    hf_lock *other = must_mutex(ignoring, "polite-deaf", HF_OPTIONS(.lost = on_lost, .lost_arg = &other_lost));
-    int64_t  removed = 0;
+    hf_client *client = open_at(server.port, "revoke=heed&session=120000", 120000, 0); /* renews after 30 s */
+    hf_client *ignoring = open_directly(""), *breaker = open_directly("break=polite");
+    int        lost = 0, other_lost = 0;
+    hf_lock   *lock = must_mutex(client, "polite", HF_OPTIONS(.lost = on_lost, .lost_arg = &lost));
+    hf_lock   *other = must_mutex(ignoring, "polite-ignored", HF_OPTIONS(.lost = on_lost, .lost_arg = &other_lost));
+    int64_t    removed = 0;
 
     must_acquire(lock, HF_NOWAIT);
     must_acquire(other, HF_NOWAIT);
     assert_status(HF_OK, hf_break(breaker, "polite", NULL, &removed, NULL));
     assert_int_equal(removed, 1);
-    assert_status(HF_OK, hf_break(breaker, "polite-deaf", NULL, &removed, NULL));
-    for (int i = 0; i < 2000 && !__atomic_load_n(&lost, __ATOMIC_ACQUIRE); i++)
-        sleep_ms(5);
-    assert_int_equal(lost, 1);
+    assert_status(HF_OK, hf_break(breaker, "polite-ignored", NULL, &removed, NULL));
+    assert_eventually(__atomic_load_n(&lost, __ATOMIC_ACQUIRE) == 1);
     assert_int_equal(hf_left(lock), 0);
     must_hold(ignoring, "polite", 1, 0); /* its node still exists */
     assert_status(HF_LOST, hf_release(lock, NULL));
@@ -347,14 +361,12 @@ static void a_polite_break_ends_only_revocable_grants(void **state)
     lost = 0;
     sleep_ms(200);
     assert_status(HF_OK, hf_break(ignoring, "polite", NULL, &removed, NULL));
-    for (int i = 0; i < 1000 && !__atomic_load_n(&lost, __ATOMIC_ACQUIRE); i++)
-        sleep_ms(5);
-    assert_int_equal(lost, 1);
+    assert_eventually(__atomic_load_n(&lost, __ATOMIC_ACQUIRE) == 1);
     hf_free(lock);
     hf_free(other);
-    must_close(client);
-    must_close(ignoring);
-    must_close(breaker);
+    close_client(client);
+    close_client(ignoring);
+    close_client(breaker);
 }
 
 /* ---- Kazoo's semaphore ---- */
@@ -413,8 +425,8 @@ static void kazoo_permits_are_children_of_the_name(void **state)
     hf_free(two);
     hf_free(one);
     hf_free(late);
-    must_close(client);
-    must_close(other);
+    close_client(client);
+    close_client(other);
 }
 
 /* A different limit is refused until the folder is removed, even while the semaphore is idle. A folder without data
@@ -441,18 +453,18 @@ static void a_kazoo_limit_lasts_as_long_as_its_folder(void **state)
     assert_string_equal(data_of("/faults/limit"), "4");
     must_release(four);
     make_node("/faults/limit-empty", "", 0);
-    make_node("/faults/limit-text", "who knows", 0);
+    make_node("/faults/limit-text", "unrelated", 0);
     must_acquire(empty, HF_NOWAIT);
     must_acquire(text, HF_NOWAIT);
     assert_string_equal(data_of("/faults/limit-empty"), "2");
-    assert_string_equal(data_of("/faults/limit-text"), "who knows");
+    assert_string_equal(data_of("/faults/limit-text"), "unrelated");
     must_release(empty);
     must_release(text);
     hf_free(three);
     hf_free(four);
     hf_free(empty);
     hf_free(text);
-    must_close(client);
+    close_client(client);
 }
 
 /* Rule 13 of <holdfast/store.h> in Kazoo's layout. A folder that is named like a permit causes no conflict. */
@@ -480,7 +492,7 @@ static void different_kinds_conflict_in_the_kazoo_layout(void **state)
     hf_free(mutex);
     hf_free(permits);
     hf_free(reader);
-    must_close(client);
+    close_client(client);
 }
 
 /* ---- the cost of a hand-over ---- */
@@ -523,26 +535,26 @@ static double requests_per_hand_over(int waiters)
 {
     static waiter_group all;
     static waiter       group[WAITERS_MAX];
-    hf_client          *client = open_at(server.port, "session=60000", LONG_LEASE_MS, 20000);
-    hf_client          *holder = open_at(server.port, "session=60000", LONG_LEASE_MS, 20000);
-    hf_lock            *held = must_mutex(holder, "crowd", NULL);
+    hf_client          *client = open_at(server.port, "session=60000", LONG_LEASE_MS, 0);
+    hf_client          *holder = open_at(server.port, "session=60000", LONG_LEASE_MS, 0);
+    hf_lock            *held = must_mutex(holder, "hand-over", NULL);
     long long           before, after;
 
     memset(&all, 0, sizeof all);
     must_acquire(held, HF_NOWAIT);
     for (int i = 0; i < waiters; i++) {
         group[i] = (waiter){&all, i};
-        all.locks[i] = must_mutex(client, "crowd", NULL);
+        all.locks[i] = must_mutex(client, "hand-over", NULL);
         assert_int_equal(hf_acquire_start(all.locks[i], 60000, on_acquired, &group[i]), HF_OK);
-        assert_true(raw_comes_to(raw, folder_of("crowd"), i + 2));
+        assert_eventually(raw_count(raw, folder_of("hand-over"), NULL, 0) == i + 2);
     }
     sleep_ms(300);
-    before = zk_server_figure(&server, "zk_packets_received");
+    assert_eventually((before = zk_server_figure(&server, "zk_packets_received")) >= 0);
     must_release(held);
     for (int64_t until = now_ms() + 60000; all.entered < waiters && now_ms() < until; sleep_us(200))
         hf_dispatch(client);
-    assert_true(raw_comes_to(raw, folder_of("crowd"), 0));
-    after = zk_server_figure(&server, "zk_packets_received");
+    assert_true(raw_comes_to(raw, folder_of("hand-over"), 0));
+    assert_eventually((after = zk_server_figure(&server, "zk_packets_received")) >= 0);
     assert_int_equal(all.entered, waiters);
     for (int i = 0; i < waiters; i++) {
         assert_int_equal(all.order[i], i); /* first come, first served */
@@ -550,8 +562,8 @@ static double requests_per_hand_over(int waiters)
         hf_free(all.locks[i]);
     }
     hf_free(held);
-    must_close(client);
-    must_close(holder);
+    close_client(client);
+    close_client(holder);
     return (double)(after - before) / waiters;
 }
 

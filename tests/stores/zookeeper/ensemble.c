@@ -20,6 +20,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
+#include <sys/stat.h>
 #include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
@@ -28,13 +29,14 @@
 
 #define WORKERS_MAX 8
 #define SESSION_MS 3000
+#define STALL_US 200000 /* a longer gap means that the process did not run */
 #define NAME "turns"
 
 /* ---- a client process ---- */
 
 static int          log_fd = -1, holder_fd = -1;
 static char         number_text;
-static atomic_bool  expire_wanted, expiring, forced;
+static atomic_bool  expire_wanted, expiring, forced, stopping;
 static atomic_llong lost_us;
 
 static void on_signal(int signal)
@@ -59,7 +61,7 @@ static void *keep_expiring(void *arg)
 {
     expirer *e = arg;
 
-    for (;;) {
+    while (!atomic_load(&stopping)) {
         sleep_ms(20);
         if (!atomic_exchange(&expire_wanted, false))
             continue;
@@ -80,7 +82,7 @@ static int64_t hold(hf_lock *lock, int64_t for_ms, bool *stalled)
     *stalled = false;
     for (;;) {
         int64_t at_us = now_us();
-        *stalled = *stalled || at_us - last_us > 200000;
+        *stalled = *stalled || at_us - last_us > STALL_US;
         if (hf_left(lock) <= 0)
             return last_us;
         last_us = at_us;
@@ -94,7 +96,7 @@ static void run_round(hf_lock *lock, uint64_t *rng)
 {
     hf_grant grant;
     char     line[160];
-    int64_t  entered_us, last_us;
+    int64_t  entered_us, last_us, ended_us;
     int      len, status;
     bool     stalled;
 
@@ -103,11 +105,18 @@ static void run_round(hf_lock *lock, uint64_t *rng)
     if (hf_acquire(lock, 2000, &grant, NULL) != HF_OK)
         return;
     entered_us = now_us();
+    if (hf_left(lock) == 0) { /* stalled since the grant, so entered_us lies outside of it */
+        hf_release(lock, NULL);
+        return;
+    }
     atomic_store(&lost_us, 0);
     if (pwrite(holder_fd, &number_text, 1, 0) != 1) /* lets faults target the holder */
         _exit(3);
     last_us = hold(lock, rng_below(rng, 8) == 0 ? 2500 : rng_below(rng, 30), &stalled);
+    ended_us = now_us();
     status = hf_release(lock, NULL);
+    /* The release cancels the callback, so only a stall lets it run that much later. */
+    stalled = stalled || ended_us - last_us > STALL_US || atomic_load(&lost_us) - ended_us > STALL_US;
     len = snprintf(line, sizeof line, "%lld %lld %lld %lld %d %d\n", (long long)entered_us, (long long)last_us,
                    (long long)grant.fence, (long long)(stalled ? 0 : atomic_load(&lost_us)), status,
                    atomic_load(&forced));
@@ -122,20 +131,21 @@ static int run_worker(const char *url, const char *log, int port)
     hf_lock   *lock;
     expirer    e;
     pthread_t  thread;
-    FILE      *f = fopen(log, "ae");
 
     signal(SIGUSR1, on_signal);
     zoo_set_debug_level(0);
-    if (f == NULL || hf_open(&client, url, HF_CLIENT_OPTIONS(.server_timeout_ms = 4000), NULL) != HF_OK ||
+    if (hf_open(&client, url, HF_CLIENT_OPTIONS(.server_timeout_ms = 4000), NULL) != HF_OK ||
         hf_mutex(&lock, client, NAME, HF_OPTIONS(.lost = on_lost), NULL) != HF_OK)
         return 3;
-    log_fd = fileno(f);
+    log_fd = open(log, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600); /* shows the test that the client is open */
     number_text = log[strlen(log) - 1];
     holder_fd = open("holder", O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
     e = (expirer){client, port};
     pthread_create(&thread, NULL, keep_expiring, &e);
     while (getppid() != 1 && access(log, F_OK) == 0 && access("stop", F_OK) != 0)
         run_round(lock, &rng);
+    atomic_store(&stopping, true);
+    pthread_join(thread, NULL);
     hf_free(lock);
     return hf_close(client, 8000) == HF_OK ? 0 : 4;
 }
@@ -285,7 +295,7 @@ static void verify_grants(void)
         lost += grants[i].status == HF_LOST;
         if (i == 0)
             continue;
-        if (grants[i - 1].forced && grants[i - 1].status == HF_LOST) {
+        if (grants[i - 1].forced && grants[i - 1].status != HF_OK) {
             by_force++;
             if (grants[i - 1].last_us - grants[i].entered_us > slowest_us)
                 slowest_us = grants[i - 1].last_us - grants[i].entered_us;
@@ -312,9 +322,10 @@ static const char *self;
 static void exclusion_under_faults(void **state)
 {
     (void)state;
-    char       here[3000], dir[3100];
-    zhandle_t *inspector;
-    int        wait_status;
+    char        here[3000], dir[3100];
+    zhandle_t  *inspector;
+    struct stat log;
+    int         wait_status;
 
     assert_non_null(getcwd(here, sizeof here));
     snprintf(dir, sizeof dir, "%s/ensemble", here);
@@ -322,8 +333,12 @@ static void exclusion_under_faults(void **state)
     assert_true(zk_ensemble_start(servers, dir, 200));
     for (int i = 0; i < worker_count; i++)
         worker_start(&workers[i], i, self);
+    for (int i = 0; i < worker_count; i++)
+        assert_eventually(stat(workers[i].log, &log) == 0);
     for (int64_t until = now_ms() + seconds * 1000; now_ms() < until;)
         inject_fault();
+    for (int i = 0; i < worker_count; i++)
+        assert_eventually(stat(workers[i].log, &log) == 0 && log.st_size > 0);
     fclose(fopen("stop", "we"));
     for (int i = 0; i < worker_count; i++) {
         waitpid(workers[i].pid, &wait_status, 0);

@@ -9,7 +9,7 @@
 
 #include "fixture.h"
 
-#define SHORT "session=2000" /* a grant is valid for 3 s at most */
+#define SHORT "session=4000" /* a grant is valid for 3 s at most */
 
 static void on_lost(hf_lock *lock, void *arg)
 {
@@ -31,8 +31,8 @@ static int64_t must_report_loss(int64_t *at_us, int64_t within_ms)
 static void a_node_is_recovered_after_a_lost_reply(void **state)
 {
     (void)state;
-    hf_client *client = open_at(proxy_port(server_proxy), "session=20000", 0, 1000);
-    hf_lock   *lock = must_mutex(client, "adopted", NULL);
+    hf_client *client = open_via_proxy("session=20000");
+    hf_lock   *lock = must_mutex(client, "recovered", NULL);
     acquirer   a = {0};
     char       first[300];
     int64_t    czxid;
@@ -41,26 +41,27 @@ static void a_node_is_recovered_after_a_lost_reply(void **state)
     must_release(lock);
     net_drop_replies(server_proxy);
     acquirer_start(&a, lock, 20000, -1);
-    assert_true(raw_comes_to(raw, folder_of("adopted"), 1));
-    raw_count(raw, folder_of("adopted"), first, sizeof first);
+    assert_true(raw_comes_to(raw, folder_of("recovered"), 1));
+    raw_count(raw, folder_of("recovered"), first, sizeof first);
     assert_int_equal(raw_owner(raw, first, &czxid), raw_session_of(client));
     net_heal_and_reset(server_proxy);
     acquirer_join(&a);
     assert_int_equal(a.status, HF_OK);
     assert_int_equal(a.grant.fence, czxid); /* the same node */
-    assert_int_equal(raw_count(raw, folder_of("adopted"), NULL, 0), 1);
+    assert_int_equal(raw_count(raw, folder_of("recovered"), NULL, 0), 1);
     hf_free(lock);
-    must_close(client);
-    assert_true(raw_comes_to(raw, folder_of("adopted"), 0));
+    close_client(client);
+    assert_true(raw_comes_to(raw, folder_of("recovered"), 0));
 }
 
 /* The reply is lost and the caller gives up. The client removes the node, although the session survives. */
 static void the_node_of_an_abandoned_attempt_is_removed(void **state)
 {
     (void)state;
-    hf_client *client = open_at(proxy_port(server_proxy), "session=60000", 0, 700), *other = open_directly("");
-    hf_lock   *lock = must_mutex(client, "orphan", NULL), *second = must_mutex(other, "orphan", NULL);
-    hf_lock   *permits = must_semaphore(client, "orphan-permits", 2, NULL);
+    hf_client *client = open_at(proxy_port(server_proxy), "session=60000", 0, SHORT_TIMEOUT_MS),
+              *other = open_directly("");
+    hf_lock *lock = must_mutex(client, "orphan", NULL), *second = must_mutex(other, "orphan", NULL);
+    hf_lock *permits = must_semaphore(client, "orphan-permits", 2, NULL);
 
     must_acquire(lock, HF_NOWAIT);
     must_release(lock);
@@ -74,20 +75,20 @@ static void the_node_of_an_abandoned_attempt_is_removed(void **state)
         assert_true(raw_comes_to(raw, folder_of("orphan-permits/locks"), 0));
         assert_true(raw_comes_to(raw, folder_of("orphan-permits/leases"), 0));
     }
-    must_acquire(second, 5000);
+    must_acquire(second, 20000);
     must_release(second);
     hf_free(lock);
     hf_free(second);
     hf_free(permits);
-    must_close(client);
-    must_close(other);
+    close_client(client);
+    close_client(other);
 }
 
 /* The reply and the session are both lost. The new session creates its own node. */
 static void a_node_of_an_earlier_session_is_not_recovered(void **state)
 {
     (void)state;
-    hf_client *client = open_at(proxy_port(server_proxy), "session=20000", 0, 1000);
+    hf_client *client = open_via_proxy("session=20000");
     hf_lock   *lock = must_mutex(client, "foreign", NULL);
     acquirer   a = {0};
     char       first[300];
@@ -107,7 +108,7 @@ static void a_node_of_an_earlier_session_is_not_recovered(void **state)
     assert_true(raw_session_of(client) != earlier);
     assert_int_equal(a.grant.fence, czxid);
     hf_free(lock);
-    must_close(client);
+    close_client(client);
 }
 
 static void session_expiry_ends_grants_and_requeues_waiters(void **state)
@@ -124,11 +125,11 @@ static void session_expiry_ends_grants_and_requeues_waiters(void **state)
     acquirer_start(&a, waits, 20000, 0);
     assert_true(raw_comes_to(raw, folder_of("expired-rw"), 2));
     assert_true(raw_expire(client, server.port));
-    must_report_loss(&lost_us, 10000);
+    must_report_loss(&lost_us, 20000);
     assert_int_equal(hf_left(lock), 0);
     assert_status(HF_LOST, hf_release(lock, NULL));
     assert_true(raw_comes_to(raw, folder_of("expired-rw"), 2)); /* the waiter has queued again */
-    must_acquire(lock, 10000);
+    must_acquire(lock, 20000);
     must_release(lock);
     must_release(holds);
     acquirer_join(&a);
@@ -137,45 +138,41 @@ static void session_expiry_ends_grants_and_requeues_waiters(void **state)
     hf_free(lock);
     hf_free(waits);
     hf_free(holds);
-    must_close(client);
-    must_close(other);
+    close_client(client);
+    close_client(other);
 }
 
 /* The partition lasts longer than the session timeout. */
 static void a_partitioned_holder_is_notified_before_the_next_grant(void **state)
 {
     (void)state;
-    int64_t    lost_us = 0, until;
-    hf_client *client = open_at(proxy_port(server_proxy), SHORT, 0, 500), *other = open_directly("");
+    int64_t    lost_us = 0, acquired_ms, cut_us;
+    hf_client *client = open_via_proxy("session=6000"), *other = open_directly("");
     hf_lock   *lock = must_mutex(client, "partition", HF_OPTIONS(.lost = on_lost, .lost_arg = &lost_us));
     hf_lock   *second = must_mutex(other, "partition", NULL);
     acquirer   a = {0};
 
     must_acquire(lock, HF_NOWAIT);
-    assert_in_range(hf_left(lock), 1, 1500); /* not the default lease of 30 s */
-    sleep_ms(2500);
-    for (int i = 0; i < 4 && hf_left(lock) == 0; i++) {
-        hf_release(lock, NULL);
-        __atomic_store_n(&lost_us, 0, __ATOMIC_RELEASE);
-        must_acquire(lock, 5000);
-        sleep_ms(2500);
-    }
-    assert_true(hf_left(lock) > 0); /* it was renewed */
-    acquirer_start(&a, second, 20000, 0);
-    sleep_ms(100);
-    until = now_us();
+    acquired_ms = now_ms();
+    assert_in_range(hf_left(lock), 1, 4500); /* not the default lease of 30 s */
+    /* Renewals extend the grant beyond one session timeout. */
+    assert_eventually(now_ms() + hf_left(lock) > acquired_ms + 6000);
+    assert_true(hf_left(lock) > 0);
+    acquirer_start(&a, second, 40000, 0);
+    assert_true(raw_comes_to(raw, folder_of("partition"), 2));
+    cut_us = now_us();
     net_partition(server_proxy);
     acquirer_join(&a);
     assert_int_equal(a.status, HF_OK);
-    assert_in_range(must_report_loss(&lost_us, 0), until, a.entered_us);
+    assert_in_range(must_report_loss(&lost_us, 0), cut_us, a.entered_us);
     assert_int_equal(hf_left(lock), 0);
     net_heal(server_proxy);
     assert_status(HF_LOST, hf_release(lock, NULL));
     assert_true(raw_comes_to(raw, folder_of("partition"), 0));
     hf_free(lock);
     hf_free(second);
-    must_close(client);
-    must_close(other);
+    close_client(client);
+    close_client(other);
 }
 
 /* A frozen server expires no sessions. The client must remove the node of a grant that it lost in the meantime. */
@@ -183,38 +180,38 @@ static void a_grant_lost_on_a_frozen_server_is_removed(void **state)
 {
     (void)state;
     int64_t    lost_us = 0;
-    hf_client *client = open_at(server.port, SHORT, 0, 500);
-    hf_lock   *lock = must_mutex(client, "frozen", HF_OPTIONS(.lost = on_lost, .lost_arg = &lost_us, .lease_ms = 1000));
+    hf_client *client = open_directly("session=60000");
+    hf_lock   *lock = must_mutex(client, "frozen", HF_OPTIONS(.lost = on_lost, .lost_arg = &lost_us, .lease_ms = 2000));
 
-    must_acquire(lock, HF_NOWAIT);
+    must_acquire(lock, 20000);
     zk_server_freeze(&server);
-    must_report_loss(&lost_us, 5000);
+    must_report_loss(&lost_us, 20000);
     zk_server_thaw(&server);
     assert_true(raw_comes_to(raw, folder_of("frozen"), 0)); /* without a release */
     assert_status(HF_LOST, hf_release(lock, NULL));
     hf_free(lock);
-    must_close(client);
+    close_client(client);
 }
 
-/* Renewals fail while the session survives. The node is removed without a release, and long before its 30 s lease
+/* Renewals fail while the session survives. The node is removed without a release, and long before its lease
  * ends. */
 static void a_grant_that_cannot_be_renewed_is_removed(void **state)
 {
     (void)state;
     int64_t    lost_us = 0;
-    hf_client *client = open_at(proxy_port(server_proxy), "session=3000", 0, 500);
+    hf_client *client = open_at(proxy_port(server_proxy), SHORT, 120000, 0);
     hf_lock   *lock = must_mutex(client, "unrenewed", HF_OPTIONS(.lost = on_lost, .lost_arg = &lost_us));
     char       node[300];
 
     must_acquire(lock, HF_NOWAIT);
     assert_int_equal(raw_count(raw, folder_of("unrenewed"), node, sizeof node), 1);
     proxy_add(server_proxy, &(proxy_rule){.way = PROXY_UP, .what = PROXY_CUT, .match = node});
-    must_report_loss(&lost_us, 10000);
+    must_report_loss(&lost_us, 20000);
     net_heal(server_proxy);
     assert_true(raw_comes_to(raw, folder_of("unrenewed"), 0));
     assert_status(HF_LOST, hf_release(lock, NULL));
     hf_free(lock);
-    must_close(client);
+    close_client(client);
 }
 
 /* Makes the C client try the servers in the URL's order instead of a random one. */
@@ -244,7 +241,7 @@ static void the_client_fails_over_from_a_silent_server(void **state)
     if (hf_open(&client, url, HF_CLIENT_OPTIONS(.server_timeout_ms = 3000), &err) != HF_OK)
         fail_msg("%s", err.text);
     lock = must_mutex(client, "silent", NULL);
-    must_acquire(lock, 5000);
+    must_acquire(lock, 20000);
     must_release(lock);
     net_partition(first);
     must_acquire(lock, 25000);
@@ -252,7 +249,7 @@ static void the_client_fails_over_from_a_silent_server(void **state)
     net_heal(first);
     connect_in_order(0);
     hf_free(lock);
-    must_close(client);
+    close_client(client);
     proxy_end(first);
     proxy_end(second);
 }
@@ -269,7 +266,7 @@ static void a_close_with_replies_in_flight_ends_the_session(void **state)
         int64_t     until_ms;
         for (int i = 0; i < 10; i++) {
             acquirer a = {0};
-            acquirer_start(&a, lock, HF_NOWAIT, -1);
+            acquirer_start(&a, lock, 20000, -1);
             acquirer_join(&a);
             assert_status(HF_OK, a.status);
         }
@@ -279,7 +276,7 @@ static void a_close_with_replies_in_flight_ends_the_session(void **state)
             hf_stats(client, &stats);
         } while ((stats.lost < 10 || stats.holds > 0) && now_ms() < until_ms);
         hf_free(lock);
-        must_close(client);
+        close_client(client);
         assert_true(raw_comes_to(raw, folder_of("left"), 0)); /* long before the session would time out */
     }
 }
@@ -287,13 +284,13 @@ static void a_close_with_replies_in_flight_ends_the_session(void **state)
 static void holder_and_waiter_survive_a_server_restart(void **state)
 {
     (void)state;
-    hf_client *one = open_at(server.port, "session=20000", 0, 5000),
-              *two = open_at(server.port, "session=20000", 0, 5000);
+    hf_client *one = open_at(server.port, "session=60000", 60000, 0),
+              *two = open_at(server.port, "session=60000", 60000, 0);
     hf_lock *first = must_mutex(one, "restart", NULL), *second = must_mutex(two, "restart", NULL);
     acquirer a = {0};
 
     must_acquire(first, HF_NOWAIT);
-    acquirer_start(&a, second, 40000, 0);
+    acquirer_start(&a, second, 90000, 0);
     assert_true(raw_comes_to(raw, folder_of("restart"), 2));
     zk_server_kill(&server);
     assert_true(zk_server_restart(&server));
@@ -304,15 +301,16 @@ static void holder_and_waiter_survive_a_server_restart(void **state)
     assert_true(raw_comes_to(raw, folder_of("restart"), 0));
     hf_free(first);
     hf_free(second);
-    must_close(one);
-    must_close(two);
+    close_client(one);
+    close_client(two);
 }
 
 typedef struct remover {
     atomic_bool stop;
     zhandle_t  *raw;
-    atomic_int  removed;
 } remover;
+
+static atomic_int folders_removed;
 
 static void *keep_removing(void *arg)
 {
@@ -320,7 +318,7 @@ static void *keep_removing(void *arg)
 
     while (!atomic_load(&r->stop)) {
         if (zoo_delete(r->raw, "/faults/parents/deep", -1) == ZOK)
-            atomic_fetch_add(&r->removed, 1);
+            atomic_fetch_add(&folders_removed, 1);
         zoo_delete(r->raw, "/faults/parents", -1);
     }
     return NULL;
@@ -333,7 +331,7 @@ static void *keep_locking(void *arg)
 
     if (hf_mutex(&lock, arg, "parents/deep", NULL, NULL) != HF_OK)
         return thread_error("no handle");
-    for (int i = 0; i < 60; i++) {
+    for (int i = 0; i < 60 || (atomic_load(&folders_removed) == 0 && i < 6000); i++) {
         if (hf_acquire(lock, 20000, NULL, &err) != HF_OK)
             return thread_error(strdup(err.text));
         if (hf_release(lock, &err) != HF_OK)
@@ -363,9 +361,9 @@ static void a_mutex_works_while_its_folders_are_deleted(void **state)
     }
     atomic_store(&r.stop, true);
     pthread_join(removing, NULL);
-    assert_true(atomic_load(&r.removed) > 0);
-    must_close(client);
-    must_close(other);
+    assert_true(atomic_load(&folders_removed) > 0);
+    close_client(client);
+    close_client(other);
 }
 
 /* The error says what to do, and the attempt leaves no node behind. */
@@ -387,7 +385,7 @@ static void exhausted_sequence_numbers_are_refused(void **state)
     must_acquire(lock, HF_NOWAIT);
     must_release(lock);
     hf_free(lock);
-    must_close(client);
+    close_client(client);
 }
 
 static void foreign_children_do_not_block_a_mutex(void **state)
@@ -408,7 +406,7 @@ static void foreign_children_do_not_block_a_mutex(void **state)
     must_release(lock);
     assert_true(raw_comes_to(raw, folder_of("foreign-children"), 6));
     hf_free(lock);
-    must_close(client);
+    close_client(client);
 }
 
 static void ignore_result(hf_lock *lock, int status, const hf_grant *grant, const hf_error *err, void *arg)
@@ -439,7 +437,7 @@ static void a_close_during_a_create_leaves_no_node(void **state)
 static void a_close_during_a_partition_returns(void **state)
 {
     (void)state;
-    hf_client *client = open_at(proxy_port(server_proxy), SHORT, 0, 500);
+    hf_client *client = open_at(proxy_port(server_proxy), SHORT, 0, SHORT_TIMEOUT_MS);
     hf_lock   *lock = must_mutex(client, "cut-off", NULL);
     int64_t    from_ms;
 
@@ -458,10 +456,13 @@ static void a_close_during_a_partition_returns(void **state)
 static void a_downgrade_keeps_the_next_writer_out(void **state)
 {
     (void)state;
-    hf_client *client = open_at(proxy_port(server_proxy), "session=20000", 0, 800), *other = open_directly("");
-    hf_lock   *writer = must_writer(client, "downgrade", NULL), *reader = must_reader(client, "downgrade", NULL);
-    hf_lock   *next = must_writer(other, "downgrade", NULL);
-    acquirer   a = {0};
+    hf_client *client = open_at(proxy_port(server_proxy), "session=20000", 0, SHORT_TIMEOUT_MS),
+              *other = open_directly("");
+    hf_lock *writer = must_writer(client, "downgrade", NULL), *reader = must_reader(client, "downgrade", NULL);
+    hf_lock *next = must_writer(other, "downgrade", NULL);
+    acquirer a = {0};
+    char     head[300];
+    int64_t  released_us;
 
     for (int lossy = 0; lossy < 2; lossy++) {
         must_acquire(writer, HF_NOWAIT);
@@ -471,30 +472,33 @@ static void a_downgrade_keeps_the_next_writer_out(void **state)
         if (lossy == 1)
             net_drop_replies(server_proxy);
         assert_status(lossy ? HF_EUNREACHABLE : HF_OK, hf_release(writer, NULL));
-        if (lossy) {
+        if (lossy)
             net_heal_and_reset(server_proxy);
-        }
-        sleep_ms(1500);
+        assert_eventually(raw_count(raw, folder_of("downgrade"), head, sizeof head) == 2 &&
+                          strstr(head, "__READ__") != NULL);
+        sleep_ms(300); /* time for the next writer to enter wrongly */
         assert_true(hf_left(reader) > 0);
         must_come_to(other, "downgrade", 1, 1); /* the writer still waits */
         assert_true(raw_comes_to(raw, folder_of("downgrade"), 2));
+        released_us = now_us();
         must_release(reader);
         acquirer_join(&a);
         assert_int_equal(a.status, HF_OK);
+        assert_true(a.entered_us > released_us);
         assert_true(raw_comes_to(raw, folder_of("downgrade"), 0));
     }
     hf_free(writer);
     hf_free(reader);
     hf_free(next);
-    must_close(client);
-    must_close(other);
+    close_client(client);
+    close_client(other);
 }
 
 /* A waiter's lease expires while its repeated attempt is in flight. */
 static void a_lease_that_expires_in_flight_leaves_no_node(void **state)
 {
     (void)state;
-    hf_client *client = open_at(proxy_port(server_proxy), "session=60000", 0, 3000), *other = open_directly("");
+    hf_client *client = open_via_proxy("session=60000"), *other = open_directly("");
     hf_lock   *lock = must_mutex(client, "overtaken", HF_OPTIONS(.lease_ms = 300));
     hf_lock   *second = must_mutex(other, "overtaken", NULL);
     acquirer   a = {0};
@@ -514,8 +518,8 @@ static void a_lease_that_expires_in_flight_leaves_no_node(void **state)
     assert_true(raw_comes_to(raw, folder_of("overtaken"), 0));
     hf_free(lock);
     hf_free(second);
-    must_close(client);
-    must_close(other);
+    close_client(client);
+    close_client(other);
 }
 
 /* A lock that was acquired twice and released once is still held. Another client can break it. */
@@ -533,13 +537,13 @@ static void a_reentered_lock_stays_held_until_it_is_broken(void **state)
     assert_true(raw_comes_to(raw, folder_of("levels"), 1)); /* the refused attempt left no node */
     assert_status(HF_OK, hf_break(other, "levels", NULL, &removed, NULL));
     assert_int_equal(removed, 1);
-    must_acquire(second, 5000);
+    must_acquire(second, 20000);
     must_release(second);
     assert_status(HF_LOST, hf_release(lock, NULL));
     hf_free(lock);
     hf_free(second);
-    must_close(client);
-    must_close(other);
+    close_client(client);
+    close_client(other);
 }
 
 /* ---- Kazoo's semaphore: permits without numbers ---- */
@@ -565,8 +569,8 @@ static void create_folders(hf_lock *lock)
 static void a_kazoo_permit_is_recovered_or_removed_after_a_lost_reply(void **state)
 {
     (void)state;
-    hf_client *client = open_at(proxy_port(server_proxy), KAZOO, 0, 1000);
-    hf_lock   *lock = must_semaphore(client, "k-adopted", 2, NULL);
+    hf_client *client = open_at(proxy_port(server_proxy), KAZOO, 0, SHORT_TIMEOUT_MS);
+    hf_lock   *lock = must_semaphore(client, "k-recovered", 2, NULL);
     acquirer   a = {0};
     char       child[300];
     int64_t    czxid;
@@ -575,10 +579,10 @@ static void a_kazoo_permit_is_recovered_or_removed_after_a_lost_reply(void **sta
     create_folders(lock);
     for (int i = 0; i < 2; i++) {
         rule = proxy_add(server_proxy,
-                         &(proxy_rule){.way = PROXY_DOWN, .what = PROXY_SWALLOW, .match = permit_of("k-adopted")});
+                         &(proxy_rule){.way = PROXY_DOWN, .what = PROXY_SWALLOW, .match = permit_of("k-recovered")});
         acquirer_start(&a, lock, i == 0 ? 20000 : HF_NOWAIT, -1);
         assert_true(proxy_await(server_proxy, rule, 1, 10000));
-        raw_count(raw, folder_of("k-adopted"), child, sizeof child);
+        raw_count(raw, folder_of("k-recovered"), child, sizeof child);
         assert_int_equal(raw_owner(raw, child, &czxid), raw_session_of(client));
         if (i == 1)
             acquirer_join(&a);
@@ -588,14 +592,14 @@ static void a_kazoo_permit_is_recovered_or_removed_after_a_lost_reply(void **sta
         acquirer_join(&a);
         assert_status(HF_OK, a.status);
         assert_int_equal(a.grant.fence, czxid);
-        assert_int_equal(raw_count(raw, folder_of("k-adopted"), NULL, 0), 1);
+        assert_int_equal(raw_count(raw, folder_of("k-recovered"), NULL, 0), 1);
         must_release(lock);
     }
     assert_status(HF_EUNREACHABLE, a.status);
-    assert_true(raw_comes_to(raw, folder_of("k-adopted"), 0));
-    assert_true(raw_comes_to(raw, "/faults/k-adopted-__lock__", 0));
+    assert_true(raw_comes_to(raw, folder_of("k-recovered"), 0));
+    assert_true(raw_comes_to(raw, "/faults/k-recovered-__lock__", 0));
     hf_free(lock);
-    must_close(client);
+    close_client(client);
 }
 
 /* The node has this claim's id but another owner. The client removes it and creates its own. */
@@ -624,8 +628,8 @@ static void a_kazoo_permit_of_another_session_is_not_recovered(void **state)
     assert_true(raw_comes_to(raw, folder_of("k-foreign"), 0));
     hf_free(waits);
     hf_free(holds);
-    must_close(client);
-    must_close(other);
+    close_client(client);
+    close_client(other);
 }
 
 /* Waits until the queue has a single node other than `earlier`. */
@@ -644,7 +648,7 @@ static bool queues_again(const char *queue, const char *earlier)
 static void a_client_that_bypasses_the_kazoo_queue_is_detected(void **state)
 {
     (void)state;
-    hf_client *client = open_at(proxy_port(server_proxy), KAZOO, 0, 10000);
+    hf_client *client = open_via_proxy(KAZOO);
     hf_lock   *lock = must_semaphore(client, "k-passed", 1, NULL);
     acquirer   a = {0};
     char       path[200], place[300];
@@ -677,7 +681,7 @@ static void a_client_that_bypasses_the_kazoo_queue_is_detected(void **state)
     assert_true(raw_comes_to(raw, "/faults/k-passed-__lock__", 0));
     assert_int_equal(zoo_delete(raw, path, -1), ZOK);
     hf_free(lock);
-    must_close(client);
+    close_client(client);
 }
 
 int main(void)

@@ -61,20 +61,20 @@ static void a_no_wait_acquire_succeeds_on_a_new_connection(void **state)
         must_release(locks[i]);
         hf_free(locks[i]);
     }
-    must_close(client);
+    close_client(client);
 }
 
 static void a_waiter_sees_the_release_on_a_new_connection(void **state)
 {
     (void)state;
-    hf_client *holder = open_at(server.port, "", 0, 0), *client;
+    hf_client *holder = open_at(server.port, "session=120000", 0, 4000), *client;
     hf_lock   *held = must_mutex(holder, "waits", NULL), *lock;
     acquirer   a = {0};
 
     must_acquire(held, HF_NOWAIT);
-    client = open_at(server.port, "", 0, 0);
+    client = open_at(server.port, "session=120000", 0, 4000);
     lock = must_mutex(client, "waits", NULL);
-    acquirer_start(&a, lock, 60000, 0);
+    acquirer_start(&a, lock, 30000, 0); /* the C client alone would notice after 80 s */
     must_come_to(holder, "waits", 1, 1);
     forget();
     hf_release(held, NULL); /* may be delivered later, since this connection is dead too */
@@ -82,8 +82,8 @@ static void a_waiter_sees_the_release_on_a_new_connection(void **state)
     assert_status(HF_OK, a.status);
     hf_free(held);
     hf_free(lock);
-    must_close(client);
-    must_close(holder);
+    close_client(client);
+    close_client(holder);
 }
 
 static int setup(void **state)

@@ -2,8 +2,10 @@
 /* See fixture.h. */
 #include "fixture.h"
 
+#include <arpa/inet.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/socket.h>
 #include <unistd.h>
 
 zk_server  server;
@@ -47,6 +49,8 @@ hf_client *open_at(int port, const char *options, int64_t watchdog_ms, int64_t t
     hf_error   err;
     char       url[200];
 
+    if (timeout_ms == 0)
+        timeout_ms = SERVER_TIMEOUT_MS;
     snprintf(url, sizeof url, "zookeeper://127.0.0.1:%d/faults?%s", port, options);
     if (hf_open(&client, url, HF_CLIENT_OPTIONS(.watchdog_ms = watchdog_ms, .server_timeout_ms = timeout_ms), &err) !=
         HF_OK)
@@ -62,6 +66,32 @@ hf_client *open_via_proxy(const char *options)
 hf_client *open_directly(const char *options)
 {
     return open_at(server.port, options, 0, 0);
+}
+
+void close_client(hf_client *client)
+{
+    assert_status(HF_OK, hf_close(client, 30000));
+}
+
+hf_snapshot stats_of(hf_client *client)
+{
+    hf_snapshot stats = {.size = sizeof stats};
+
+    assert_status(HF_OK, hf_stats(client, &stats));
+    return stats;
+}
+
+/* The socket stays open until the program exits. */
+int closed_port(const char *address, int port)
+{
+    struct sockaddr_in bound = {.sin_family = AF_INET, .sin_port = htons((uint16_t)port)};
+    socklen_t          len = sizeof bound;
+    int                fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+
+    assert_int_equal(inet_pton(AF_INET, address, &bound.sin_addr), 1);
+    assert_int_equal(bind(fd, (struct sockaddr *)&bound, len), 0);
+    assert_int_equal(getsockname(fd, (struct sockaddr *)&bound, &len), 0);
+    return ntohs(bound.sin_port);
 }
 
 const char *folder_of(const char *name)

@@ -9,6 +9,17 @@
 #include "lib/zkserver.h"
 #include "session.h"
 
+#define SERVER_TIMEOUT_MS 20000 /* a JVM on a busy machine can take seconds to reply */
+#define SHORT_TIMEOUT_MS 2500   /* for cases that wait for a request to time out */
+#define PATIENT_CLIENT HF_CLIENT_OPTIONS(.server_timeout_ms = SERVER_TIMEOUT_MS)
+
+/* Polls until the condition is true. Fails the test after 20 s. */
+#define assert_eventually(condition)                                                                                   \
+    for (int64_t give_up_ms = now_ms() + 20000; !(condition); sleep_ms(2)) {                                           \
+        if (now_ms() > give_up_ms)                                                                                     \
+            fail_msg("timed out waiting for %s", #condition);                                                          \
+    }
+
 extern zk_server  server;
 extern proxy     *server_proxy;
 extern zhandle_t *raw;
@@ -27,6 +38,14 @@ hf_client *open_directly(const char *options);
 
 /* The same on any port. A watchdog_ms of 0 is the default lease, and a timeout_ms of 0 is SERVER_TIMEOUT_MS. */
 hf_client *open_at(int port, const char *options, int64_t watchdog_ms, int64_t timeout_ms);
+
+/* As must_close(), with time for a reconnect. */
+void close_client(hf_client *client);
+
+hf_snapshot stats_of(hf_client *client);
+
+/* Binds a port (0: any) of a loopback address without listening, so that it refuses connections. Returns the port. */
+int closed_port(const char *address, int port);
 
 /* The path of a name's folder. Valid until the next call. */
 const char *folder_of(const char *name);

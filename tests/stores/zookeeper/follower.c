@@ -15,20 +15,26 @@
 
 #include "fixture.h"
 
-#define TICK_MS 100
-#define SESSION "session=5000"
-#define PING_MS (5000 / 3)
+#define TICK_MS 300 /* the leader drops a follower that is silent for ten ticks */
+#define SESSION "session=7000"
+#define PING_MS (7000 / 3)
 
 static zk_server servers[ZK_ENSEMBLE_MOST];
 
+static bool has_mode(int index, const char *mode)
+{
+    char reply[2048];
+
+    return zk_server_ask(&servers[index], "srvr", reply, sizeof reply) && strstr(reply, mode) != NULL;
+}
+
+/* Waits for the end of an election, if there is one. */
 static int find_server(const char *mode)
 {
-    char answer[2048];
+    int i = 0;
 
-    for (int i = 0; i < ZK_ENSEMBLE_MOST; i++)
-        if (zk_server_ask(&servers[i], "srvr", answer, sizeof answer) && strstr(answer, mode) != NULL)
-            return i;
-    return -1;
+    assert_eventually(has_mode(++i % ZK_ENSEMBLE_MOST, mode));
+    return i % ZK_ENSEMBLE_MOST;
 }
 
 static void a_grant_ends_in_time_when_its_follower_is_cut_off(void **state)
@@ -40,19 +46,17 @@ static void a_grant_ends_in_time_when_its_follower_is_cut_off(void **state)
     acquirer   a = {0};
     int64_t    valid_us = 0, at_us;
 
-    assert_true(leader >= 0 && follower >= 0);
-    for (int i = 0; i < 100 && zk_server_figure(&servers[leader], "zk_synced_followers") != 2; i++)
-        sleep_ms(100);
-    other = open_at(servers[leader].port, SESSION, 0, 5000);
+    assert_eventually(zk_server_figure(&servers[leader], "zk_synced_followers") == 2);
+    other = open_at(servers[leader].port, "", 0, 0);
     second = must_mutex(other, "cut-off", NULL);
-    must_acquire(second, 5000); /* creates the folders */
+    must_acquire(second, 20000); /* creates the folders */
     must_release(second);
-    client = open_at(servers[follower].port, SESSION, 0, 500);
+    client = open_at(servers[follower].port, SESSION, 0, 0);
     lock = must_mutex(client, "cut-off", NULL);
     sleep_ms(PING_MS - 70); /* stay idle until just before the first ping */
     must_acquire(lock, HF_NOWAIT);
     zk_server_freeze(&servers[follower]);
-    acquirer_start(&a, second, 20000, 0);
+    acquirer_start(&a, second, 60000, 0);
     for (at_us = now_us(); hf_left(lock) > 0; at_us = now_us()) {
         valid_us = at_us;
         sleep_us(500);
@@ -64,8 +68,8 @@ static void a_grant_ends_in_time_when_its_follower_is_cut_off(void **state)
     hf_release(lock, NULL);
     hf_free(lock);
     hf_free(second);
-    must_close(client);
-    must_close(other);
+    close_client(client);
+    close_client(other);
 }
 
 /* The holder's session is closed from outside, and it acquires again at once through a follower that may lag. It
@@ -74,7 +78,7 @@ static void a_new_session_creates_its_own_node(void **state)
 {
     (void)state;
     int        leader = find_server("Mode: leader"), follower = find_server("Mode: follower");
-    hf_client *client = open_at(servers[follower].port, "session=20000", 0, 10000);
+    hf_client *client = open_at(servers[follower].port, "session=20000", 0, 0);
     hf_lock   *lock = must_mutex(client, "again", NULL);
     zhandle_t *inspector = raw_open(servers[leader].port, 20000, NULL);
     char       node[300];
@@ -83,8 +87,8 @@ static void a_new_session_creates_its_own_node(void **state)
     assert_non_null(inspector);
     for (int i = 0; i < 20; i++) {
         hf_grant grant = must_acquire(lock, 20000);
-        assert_true(raw_comes_to(inspector, folder_of("again"), 1)); /* the leader may apply it a moment later */
-        assert_int_equal(raw_count(inspector, folder_of("again"), node, sizeof node), 1);
+        /* The leader may apply the create a moment later than the follower. */
+        assert_eventually(raw_count(inspector, folder_of("again"), node, sizeof node) == 1);
         assert_int_equal(raw_owner(inspector, node, &czxid), raw_session_of(client));
         assert_int_equal(czxid, grant.fence);
         assert_true(raw_session_of(client) != earlier);
@@ -94,7 +98,7 @@ static void a_new_session_creates_its_own_node(void **state)
     }
     zookeeper_close(inspector);
     hf_free(lock);
-    must_close(client);
+    close_client(client);
 }
 
 /* Replaces the resolver: "ensemble.test" has three addresses. */
@@ -130,15 +134,17 @@ static bool check_warns_of_hosts(const char *host)
     bool       warned = false;
 
     snprintf(url, sizeof url, "zookeeper://%s:%d/", host, servers[0].port);
-    assert_status_err(HF_OK, hf_open(&client, url, HF_CLIENT_OPTIONS(.server_timeout_ms = 10000), &err), &err);
+    assert_status_err(HF_OK, hf_open(&client, url, PATIENT_CLIENT, &err), &err);
     assert_status(HF_OK, hf_check(client, find_hosts, &warned, NULL));
-    must_close(client);
+    close_client(client);
     return warned;
 }
 
 static void check_accepts_one_host_name_for_all_servers(void **state)
 {
     (void)state;
+    closed_port("127.0.0.2", servers[0].port);
+    closed_port("127.0.0.3", servers[0].port);
     assert_true(check_warns_of_hosts("127.0.0.1"));
     assert_false(check_warns_of_hosts("ensemble.test"));
 }

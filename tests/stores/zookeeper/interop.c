@@ -198,7 +198,7 @@ static void *competitor_main(void *arg)
     char        url[200];
 
     snprintf(url, sizeof url, "zookeeper://127.0.0.1:%d/interop?%s", server.port, p->options);
-    if (hf_open(&client, url, NULL, NULL) != HF_OK)
+    if (hf_open(&client, url, PATIENT_CLIENT, NULL) != HF_OK)
         return thread_error("cannot open");
     if (strcmp(p->kind, "semaphore") == 0)
         hf_semaphore(&first, client, p->name, LIMIT, NULL, NULL);
@@ -314,7 +314,7 @@ static void kazoo_and_holdfast_agree_on_permits_and_limit(void **state)
     char       url[200];
 
     snprintf(url, sizeof url, "zookeeper://127.0.0.1:%d/interop?layout=kazoo", server.port);
-    assert_int_equal(hf_open(&client, url, NULL, NULL), HF_OK);
+    assert_int_equal(hf_open(&client, url, PATIENT_CLIENT, NULL), HF_OK);
     two = must_semaphore(client, "ours", 3, HF_OPTIONS(.weight = 2));
     one = must_semaphore(client, "ours", 3, NULL);
     must_acquire(two, HF_NOWAIT);
@@ -325,7 +325,7 @@ static void kazoo_and_holdfast_agree_on_permits_and_limit(void **state)
     assert_true(strcmp(err.holder.host, "python") == 0 || err.holder.pid == getpid());
     must_hold(client, "ours", 2, 0);
     peer_do(&python, "unpermit");
-    must_acquire(one, 5000);
+    must_acquire(one, 20000);
     must_release(one);
     must_release(two);
     peer_do(&python, "permit /interop/theirs 2");
@@ -342,7 +342,7 @@ static void kazoo_and_holdfast_agree_on_permits_and_limit(void **state)
     hf_free(one);
     hf_free(four);
     hf_free(theirs);
-    must_close(client);
+    close_client(client);
 }
 
 /* Kazoo 2.8's readers wait for later writers too, and deadlock with them. So this case covers only readers that
@@ -355,7 +355,7 @@ static void a_kazoo_reader_excludes_only_writers(void **state)
     char       url[200];
 
     snprintf(url, sizeof url, "zookeeper://127.0.0.1:%d/interop?layout=kazoo", server.port);
-    assert_int_equal(hf_open(&client, url, NULL, NULL), HF_OK);
+    assert_int_equal(hf_open(&client, url, PATIENT_CLIENT, NULL), HF_OK);
     reader = must_reader(client, "kazoo-read", NULL);
     writer = must_writer(client, "kazoo-read", NULL);
     peer_do(&python, "read /interop/kazoo-read");
@@ -363,11 +363,11 @@ static void a_kazoo_reader_excludes_only_writers(void **state)
     must_acquire(reader, HF_NOWAIT);
     must_release(reader);
     peer_do(&python, "unread");
-    must_acquire(writer, 5000);
+    must_acquire(writer, 20000);
     must_release(writer);
     hf_free(reader);
     hf_free(writer);
-    must_close(client);
+    close_client(client);
 }
 
 static int setup(void **state)

@@ -26,7 +26,7 @@ static int set_rights(const char *path, int rights)
 static void a_deleted_queue_node_gets_no_permit(void **state)
 {
     (void)state;
-    hf_client *client = open_at(proxy_port(server_proxy), "session=20000", 0, 5000), *other = open_directly("");
+    hf_client *client = open_via_proxy("session=20000"), *other = open_directly("");
     hf_lock   *lock = must_semaphore(client, "removed-place", 1, NULL);
     hf_lock   *second = must_semaphore(other, "removed-place", 1, NULL);
     acquirer   a = {0};
@@ -45,13 +45,13 @@ static void a_deleted_queue_node_gets_no_permit(void **state)
     assert_status(HF_BUSY, a.status);
     assert_int_equal(raw_count(raw, folder_of("removed-place/leases"), NULL, 0), 1);
     must_release(second);
-    must_acquire(lock, 5000);
+    must_acquire(lock, 20000);
     must_release(lock);
     assert_true(raw_comes_to(raw, folder_of("removed-place/leases"), 0));
     hf_free(lock);
     hf_free(second);
-    must_close(client);
-    must_close(other);
+    close_client(client);
+    close_client(other);
 }
 
 /* The waiter creates its permit and leaves the queue. The reply arrives after the timeout, but before the next
@@ -59,28 +59,40 @@ static void a_deleted_queue_node_gets_no_permit(void **state)
 static void a_permit_is_recovered_after_a_late_reply(void **state)
 {
     (void)state;
-    hf_client *client = open_at(proxy_port(server_proxy), "session=20000", 0, 500), *other = open_directly("");
-    hf_lock   *lock = must_semaphore(client, "unheard", 1, NULL), *second = must_semaphore(other, "unheard", 1, NULL);
-    proxy_rule late = {.way = PROXY_DOWN, .what = PROXY_DELAY, .match = "unheard/leases/", .times = 1};
+    enum { DELAYS = 5 }; /* tried side by side, so that some reply falls between the timeout and the retry */
+    hf_client *other = open_directly(""), *clients[DELAYS];
+    hf_lock   *held[DELAYS], *locks[DELAYS];
+    proxy     *proxies[DELAYS];
+    acquirer   waiters[DELAYS] = {0};
+    char       name[40];
 
-    for (int late_ms = 510; late_ms < 600; late_ms += 20) {
-        acquirer a = {0};
-        must_acquire(second, 5000);
-        acquirer_start(&a, lock, 20000, 0);
-        assert_true(raw_comes_to(raw, folder_of("unheard/locks"), 1));
-        sleep_ms(200);
-        late.delay_ms = late_ms;
-        proxy_add(server_proxy, &late);
-        must_release(second);
-        acquirer_join(&a);
-        proxy_clear(server_proxy);
-        assert_status_err(HF_OK, a.status, &a.err);
-        assert_true(raw_comes_to(raw, folder_of("unheard/leases"), 0));
+    for (int i = 0; i < DELAYS; i++) {
+        proxy_rule late = {.way = PROXY_DOWN, .what = PROXY_DELAY, .match = "/leases/", .times = 1};
+
+        late.delay_ms = SHORT_TIMEOUT_MS + 10 + 20 * i;
+        proxies[i] = start_proxy(server.port);
+        proxy_add(proxies[i], &late);
+        clients[i] = open_at(proxy_port(proxies[i]), "session=20000", 0, SHORT_TIMEOUT_MS);
+        snprintf(name, sizeof name, "late-%d", i);
+        held[i] = must_semaphore(other, name, 1, NULL);
+        locks[i] = must_semaphore(clients[i], name, 1, NULL);
+        must_acquire(held[i], HF_NOWAIT);
+        acquirer_start(&waiters[i], locks[i], 60000, 0);
     }
-    hf_free(lock);
-    hf_free(second);
-    must_close(client);
-    must_close(other);
+    assert_eventually(zk_server_figure(&server, "zk_watch_count") >= DELAYS);
+    for (int i = 0; i < DELAYS; i++)
+        must_release(held[i]);
+    for (int i = 0; i < DELAYS; i++) {
+        acquirer_join(&waiters[i]);
+        assert_status_err(HF_OK, waiters[i].status, &waiters[i].err);
+        snprintf(name, sizeof name, "late-%d/leases", i);
+        assert_true(raw_comes_to(raw, folder_of(name), 0));
+        hf_free(held[i]);
+        hf_free(locks[i]);
+        close_client(clients[i]);
+        proxy_end(proxies[i]);
+    }
+    close_client(other);
 }
 
 /* The nodes of one id are not adjacent in the queue. */
@@ -102,7 +114,7 @@ static void break_removes_all_nodes_of_one_id(void **state)
     assert_status(HF_OK, hf_break(client, "one-id", NULL, &removed, NULL));
     assert_true(raw_comes_to(raw, folder_of("one-id/leases"), 0));
     hf_free(lock);
-    must_close(client);
+    close_client(client);
 }
 
 static void extreme_node_data_causes_no_busy_loop(void **state)
@@ -148,7 +160,7 @@ static void extreme_node_data_causes_no_busy_loop(void **state)
     }
     hf_free(lock);
     hf_free(permits);
-    must_close(client);
+    close_client(client);
 }
 
 /* The server refuses deletes for a while. This affects a kept grant and a refused attempt. */
@@ -156,21 +168,23 @@ static void a_refused_delete_is_retried(void **state)
 {
     (void)state;
     hf_client *client = open_directly("session=60000"), *other = open_directly("session=60000");
-    hf_lock   *kept = must_mutex(client, "no-right", HF_OPTIONS(.min_hold_ms = 600));
+    hf_lock   *kept = must_mutex(client, "no-right", HF_OPTIONS(.min_hold_ms = 2000));
     hf_lock   *refused = must_mutex(other, "no-right", NULL);
 
+    must_acquire(refused, HF_NOWAIT); /* creates the folder */
+    must_release(refused);
+    assert_int_equal(set_rights("/faults/no-right", ZOO_PERM_ALL & ~ZOO_PERM_DELETE), ZOK);
     must_acquire(kept, HF_NOWAIT);
     must_release(kept);
-    assert_int_equal(set_rights("/faults/no-right", ZOO_PERM_ALL & ~ZOO_PERM_DELETE), ZOK);
     assert_status(HF_BUSY, hf_acquire(refused, HF_NOWAIT, NULL, NULL));
-    sleep_ms(1200);
+    sleep_ms(2300); /* until the client has tried to delete the kept node */
     assert_int_equal(raw_count(raw, folder_of("no-right"), NULL, 0), 2);
     assert_int_equal(set_rights("/faults/no-right", ZOO_PERM_ALL), ZOK);
     assert_true(raw_comes_to(raw, folder_of("no-right"), 0));
     hf_free(kept);
     hf_free(refused);
-    must_close(client);
-    must_close(other);
+    close_client(client);
+    close_client(other);
 }
 
 typedef struct remover {
@@ -233,7 +247,7 @@ static void no_permit_leaks_while_folders_are_deleted(void **state)
     pthread_join(removing, NULL);
     assert_true(raw_comes_to(raw, folder_of("folders/leases"), 0));
     for (int i = 0; i < 3; i++)
-        must_close(clients[i]);
+        close_client(clients[i]);
 }
 
 typedef struct competitor {
@@ -277,8 +291,8 @@ static void a_mutex_and_a_semaphore_never_hold_together(void **state)
     assert_int_equal(one.overlaps + two.overlaps, 0);
     hf_free(one.lock);
     hf_free(two.lock);
-    must_close(client);
-    must_close(other);
+    close_client(client);
+    close_client(other);
 }
 
 /* The holder and the waiter each keep their node, and create no other. */
@@ -297,8 +311,7 @@ static void nodes_survive_flapping_connections(void **state)
     for (int i = 0; i < 15; i++) {
         int64_t connections = proxy_look(server_proxy).accepted;
         proxy_drop(server_proxy, PROXY_RST);
-        for (int k = 0; k < 2000 && proxy_look(server_proxy).accepted < connections + 2; k++)
-            sleep_ms(5);
+        assert_eventually(proxy_look(server_proxy).accepted >= connections + 2);
         sleep_ms(i % 3 * 5); /* sometimes hits the repeated attempt */
         assert_int_equal(raw_count(raw, folder_of("flaps"), NULL, 0), 2);
     }
@@ -312,15 +325,15 @@ static void nodes_survive_flapping_connections(void **state)
     must_release(waits);
     hf_free(holds);
     hf_free(waits);
-    must_close(client);
-    must_close(other);
+    close_client(client);
+    close_client(other);
 }
 
 /* The waiter lists again and keeps its place. */
 static void a_predecessor_may_leave_between_list_and_watch(void **state)
 {
     (void)state;
-    hf_client *client = open_at(proxy_port(server_proxy), "session=20000", 0, 10000), *other = open_directly("");
+    hf_client *client = open_via_proxy("session=20000"), *other = open_directly("");
     hf_lock   *holds = must_writer(other, "between", NULL);
     hf_lock   *waits[] = {must_writer(client, "between", BY_HANDLE), must_reader(client, "between", BY_HANDLE)};
     acquirer   a = {0};
@@ -328,7 +341,7 @@ static void a_predecessor_may_leave_between_list_and_watch(void **state)
     int64_t    czxid;
 
     for (int i = 0; i < 2; i++) {
-        must_acquire(holds, 5000);
+        must_acquire(holds, 20000);
         assert_int_equal(raw_count(raw, folder_of("between"), before, sizeof before), 1);
         int rule = proxy_add(server_proxy, &(proxy_rule){.way = PROXY_UP, .what = PROXY_HOLD, .match = before});
         acquirer_start(&a, waits[i], 20000, -1);
@@ -345,23 +358,15 @@ static void a_predecessor_may_leave_between_list_and_watch(void **state)
     hf_free(holds);
     hf_free(waits[0]);
     hf_free(waits[1]);
-    must_close(client);
-    must_close(other);
-}
-
-static uint64_t attempts_of(hf_client *client)
-{
-    hf_snapshot now = {.size = sizeof now};
-
-    assert_status(HF_OK, hf_stats(client, &now));
-    return now.attempts;
+    close_client(client);
+    close_client(other);
 }
 
 /* The two contenders' names sort opposite to their numbers. The waiter watches only the last one, and wakes once. */
 static void a_waiter_watches_its_predecessor_by_number(void **state)
 {
     (void)state;
-    hf_client *client = open_directly("");
+    hf_client *client = open_at(server.port, "session=120000", 600000, 0); /* no periodic attempts */
     hf_lock   *lock = must_mutex(client, "by-hand", BY_HANDLE);
     acquirer   a = {0};
     uint64_t   attempts;
@@ -376,21 +381,19 @@ static void a_waiter_watches_its_predecessor_by_number(void **state)
                                 ZOO_EPHEMERAL_SEQUENTIAL, last, sizeof last),
                      ZOK);
     acquirer_start(&a, lock, 20000, -1);
-    for (int i = 0; i < 1000 && zk_server_figure(&server, "zk_watch_count") < 1; i++)
-        sleep_ms(10);
-    assert_int_equal(zk_server_figure(&server, "zk_watch_count"), 1);
-    attempts = attempts_of(client);
+    assert_eventually(zk_server_figure(&server, "zk_watch_count") == 1);
+    attempts = stats_of(client).attempts;
     assert_int_equal(zoo_delete(raw, first, -1), ZOK);
     sleep_ms(300);
-    assert_int_equal(attempts_of(client), attempts);
+    assert_int_equal(stats_of(client).attempts, attempts);
     assert_int_equal(raw_count(raw, folder_of("by-hand"), NULL, 0), 2);
     assert_int_equal(zoo_delete(raw, last, -1), ZOK);
     acquirer_join(&a);
     assert_status(HF_OK, a.status);
-    assert_int_equal(attempts_of(client), attempts + 1);
+    assert_int_equal(stats_of(client).attempts, attempts + 1);
     must_release(lock);
     hf_free(lock);
-    must_close(client);
+    close_client(client);
 }
 
 /* An ephemeral node cannot have children. Each kind of lock reports that at once. */
@@ -409,11 +412,11 @@ static void a_name_below_an_ephemeral_node_is_refused(void **state)
     }
     assert_int_equal(zoo_delete(raw, "/faults/leaf", -1), ZOK);
     for (int i = 0; i < 2; i++) {
-        must_acquire(locks[i], 5000);
+        must_acquire(locks[i], 20000);
         must_release(locks[i]);
         hf_free(locks[i]);
     }
-    must_close(client);
+    close_client(client);
 }
 
 /* Each kind of lock waits for nodes with a marker from ?observe=. */
@@ -444,8 +447,8 @@ static void observed_nodes_are_waited_for(void **state)
         hf_free(locks[i]);
     }
     hf_free(other);
-    must_close(client);
-    must_close(unaware);
+    close_client(client);
+    close_client(unaware);
 }
 
 /* The folder of the idle mutex "jobs/nightly" must not count as a permit of the semaphore "jobs". */
@@ -465,13 +468,13 @@ static void a_folder_below_a_semaphore_takes_no_permit(void **state)
         must_acquire(lock, HF_NOWAIT);
         assert_status(HF_BUSY, hf_acquire(second, HF_NOWAIT, NULL, NULL));
         must_release(lock);
-        must_acquire(second, 5000);
+        must_acquire(second, 20000);
         must_release(second);
         hf_free(mutex);
         hf_free(lock);
         hf_free(second);
-        must_close(client);
-        must_close(other);
+        close_client(client);
+        close_client(other);
     }
 }
 

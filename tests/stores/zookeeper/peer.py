@@ -100,7 +100,7 @@ def take_permit(client, path, limit):
 def main():
     global held
     client = KazooClient(hosts="127.0.0.1:" + sys.argv[1], timeout=20)
-    client.start()
+    client.start(timeout=60)
     print("ready", flush=True)
     for line in sys.stdin:
         words = line.split()

@@ -10,6 +10,7 @@
 
 #include <cmocka.h>
 
+#include "base/clock.h"
 #include "base/id.h"
 #include "stores/zookeeper/protocol/node_data.h"
 #include "stores/zookeeper/protocol/path.h"
@@ -373,6 +374,7 @@ static void node_data_round_trips(void **state)
     hf_claim         claim = {.note = "two\nlines", .lease_ms = 30000, .limit = 3, .weight = 2};
     char             text[HF__ZK_NODE_DATA_MAX];
     hf__zk_node_data note;
+    int64_t          from_us = hf__now_us();
     size_t           len = hf__zk_node_data_write(&env, &claim, text);
 
     hf__zk_node_data_read(text, len, &note);
@@ -382,7 +384,7 @@ static void node_data_round_trips(void **state)
     assert_int_equal(note.holder.pid, 77);
     assert_int_equal(note.limit, 3);
     assert_int_equal(note.weight, 2);
-    assert_in_range(note.holder.left_ms, 29000, 30000);
+    assert_in_range(note.holder.left_ms, 29000 - (hf__now_us() - from_us) / HF_US_PER_MS, 30000);
     hf__zk_node_data_read("127.0.0.1", 9, &note); /* Curator's */
     assert_string_equal(note.holder.host, "127.0.0.1");
     assert_int_equal(note.lease_ms, 0);

@@ -12,13 +12,6 @@ static void on_lost(hf_lock *lock, void *arg)
     __atomic_store_n((int *)arg, 1, __ATOMIC_RELEASE);
 }
 
-static void must_report_loss(int *lost)
-{
-    for (int i = 0; i < 4000 && !__atomic_load_n(lost, __ATOMIC_ACQUIRE); i++)
-        sleep_ms(5);
-    assert_int_equal(*lost, 1);
-}
-
 static void shell(const char *command)
 {
     assert_int_equal(system(command), 0);
@@ -44,14 +37,14 @@ static void check_recovery_from_older_data(const char *name, bool copied)
         must_acquire(lock, 20000);
         must_release(lock);
     }
-    must_acquire(lock, 5000);
-    acquirer_start(&a, second, 60000, 0);
+    must_acquire(lock, 20000);
+    acquirer_start(&a, second, 120000, 0);
     assert_true(raw_comes_to(raw, folder_of(name), 2));
     zk_server_kill(&server);
     if (copied)
         shell("rm -rf server/version-2 && mv copy server/version-2");
     assert_true(copied ? zk_server_restart(&server) : zk_server_restart_empty(&server));
-    must_report_loss(&lost);
+    assert_eventually(__atomic_load_n(&lost, __ATOMIC_ACQUIRE) == 1);
     acquirer_join(&a);
     assert_status(HF_OK, a.status);
     assert_status(HF_LOST, hf_release(lock, NULL));
@@ -59,8 +52,8 @@ static void check_recovery_from_older_data(const char *name, bool copied)
     must_release(lock);
     hf_free(lock);
     hf_free(second);
-    must_close(client);
-    must_close(other);
+    close_client(client);
+    close_client(other);
     zookeeper_close(raw); /* the raw client has seen a newer zxid too */
     raw = raw_open(server.port, 60000, NULL);
     assert_non_null(raw);
@@ -105,25 +98,22 @@ static void dispatch_until(hf_client *client, const int *count, int wanted)
 static void a_client_with_many_watches_reconnects(void **state)
 {
     (void)state;
-    hf_client *holder = open_directly("session=60000"),
-              *client = open_at(proxy_port(server_proxy), "session=60000", 0, 5000);
-    hf_lock *held[WAITS], *waits[WAITS], *own = must_mutex(client, "many/own", NULL);
-    char     name[100];
-    int      count = 0;
+    hf_client *holder = open_directly("session=60000"), *client = open_via_proxy("session=60000");
+    hf_lock   *held[WAITS], *waits[WAITS], *own = must_mutex(client, "many/own", NULL);
+    char       name[100];
+    int        count = 0;
 
-    must_acquire(own, 5000);
+    must_acquire(own, 20000);
     for (int i = 0; i < WAITS; i++) {
         snprintf(name, sizeof name, "many/a-name-that-is-not-a-short-one-%d", i);
         held[i] = must_mutex(holder, name, HF_OPTIONS(.owner = HF_OWNER_HANDLE));
         waits[i] = must_mutex(client, name, HF_OPTIONS(.owner = HF_OWNER_HANDLE));
-        must_acquire(held[i], 5000);
+        must_acquire(held[i], 20000);
         assert_status(HF_OK, hf_acquire_start(waits[i], 120000, on_acquired, &count));
-        assert_true(raw_comes_to(raw, folder_of(name), 2));
     }
+    assert_eventually(zk_server_figure(&server, "zk_watch_count") == WAITS);
     proxy_drop(server_proxy, PROXY_RST);
-    for (int i = 0; i < 200 && hf_renew(own, 0, NULL) != HF_OK; i++)
-        sleep_ms(50);
-    assert_status(HF_OK, hf_renew(own, 0, NULL));
+    assert_eventually(hf_renew(own, 0, NULL) == HF_OK);
     must_release(own);
     for (int i = 0; i < WAITS; i++)
         must_release(held[i]);
@@ -133,8 +123,8 @@ static void a_client_with_many_watches_reconnects(void **state)
         hf_free(waits[i]);
     }
     hf_free(own);
-    must_close(client);
-    must_close(holder);
+    close_client(client);
+    close_client(holder);
 }
 
 static int setup(void **state)

@@ -13,12 +13,12 @@
 #define CONNECTIONS 2
 #define CLIENTS 100 /* connections that the mock service accepts */
 
-static int open_at_port(hf_client **client, const char *user, int port, hf_error *err)
+static int open_at_port(hf_client **client, const char *user, int port, int64_t timeout_ms, hf_error *err)
 {
     char url[200];
 
     snprintf(url, sizeof url, "zookeeper://%s127.0.0.1:%d/refusals", user, port);
-    return hf_open(client, url, NULL, err);
+    return hf_open(client, url, HF_CLIENT_OPTIONS(.server_timeout_ms = timeout_ms), err);
 }
 
 /* The server accepts the connection, and rejects the first request of an unauthenticated client. */
@@ -33,14 +33,14 @@ static void missing_credentials_are_reported(void **state)
     setenv("JAVA_TOOL_OPTIONS", "-Dzookeeper.enforce.auth.enabled=true -Dzookeeper.enforce.auth.schemes=digest", 1);
     assert_true(zk_server_start(&strict, "strict", 0));
     unsetenv("JAVA_TOOL_OPTIONS");
-    assert_status(HF_EREFUSED, open_at_port(&client, "", strict.port, &err));
+    assert_status(HF_EREFUSED, open_at_port(&client, "", strict.port, SERVER_TIMEOUT_MS, &err));
     assert_non_null(strstr(err.text, "user and password"));
-    assert_status_err(HF_OK, open_at_port(&client, "alice:s3cret@", strict.port, &err), &err);
+    assert_status_err(HF_OK, open_at_port(&client, "alice:s3cret@", strict.port, SERVER_TIMEOUT_MS, &err), &err);
     lock = must_mutex(client, "job", NULL);
-    must_acquire(lock, 5000);
+    must_acquire(lock, 20000);
     must_release(lock);
     hf_free(lock);
-    must_close(client);
+    close_client(client);
     zk_server_stop(&strict);
 }
 
@@ -72,7 +72,7 @@ static void an_acquire_waits_at_the_connection_limit(void **state)
     zookeeper_close(raw);
     for (int i = 0; i < CONNECTIONS; i++)
         assert_non_null(others[i] = raw_open(server.port, 60000, NULL));
-    assert_status_err(HF_OK, open_at_port(&client, "", server.port, &err), &err);
+    assert_status_err(HF_OK, open_at_port(&client, "", server.port, 4000, &err), &err);
     lock = must_mutex(client, "job", NULL);
     second = must_mutex(client, "other", NULL);
     assert_status(HF_EUNREACHABLE, hf_acquire(second, HF_NOWAIT, NULL, &err));
@@ -83,7 +83,7 @@ static void an_acquire_waits_at_the_connection_limit(void **state)
     assert_status(HF_OK, a.status);
     hf_free(lock);
     hf_free(second);
-    must_close(client);
+    close_client(client);
     zookeeper_close(others[1]);
     allow_connections(0);
     raw = raw_open(server.port, 60000, NULL);
@@ -148,12 +148,12 @@ static void open_fails_on_the_port_of_another_service(void **state)
     hf_error          err;
 
     service_start(&speaks);
-    assert_status(HF_EUNREACHABLE, open_at_port(&client, "", speaks.port, &err));
+    assert_status(HF_EUNREACHABLE, open_at_port(&client, "", speaks.port, SHORT_TIMEOUT_MS, &err));
     if (strstr(err.text, "another service") == NULL)
         fail_msg("%s", err.text);
     service_stop(&speaks);
     service_start(&closes);
-    assert_status(HF_EUNREACHABLE, open_at_port(&client, "", closes.port, &err));
+    assert_status(HF_EUNREACHABLE, open_at_port(&client, "", closes.port, SHORT_TIMEOUT_MS, &err));
     if (strstr(err.text, "TLS") == NULL)
         fail_msg("%s", err.text);
     service_stop(&closes);

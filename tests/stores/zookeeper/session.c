@@ -2,6 +2,7 @@
 /* See session.h. */
 #include "session.h"
 #include "core/client.h"
+#include "lib/apitest.h"
 #include "lib/zkraw.h"
 #include "stores/zookeeper/session/state.h"
 
@@ -11,6 +12,11 @@ static clientid_t id_of(hf_client *client)
     clientid_t id;
 
     pthread_mutex_lock(&zk->mutex);
+    while (zk->handle == NULL) { /* the session thread is replacing it */
+        pthread_mutex_unlock(&zk->mutex);
+        sleep_ms(1);
+        pthread_mutex_lock(&zk->mutex);
+    }
     id = *hf__zk_c.zoo_client_id(zk->handle);
     pthread_mutex_unlock(&zk->mutex);
     return id;
