@@ -478,6 +478,25 @@ static void a_folder_below_a_semaphore_takes_no_permit(void **state)
     }
 }
 
+static void kazoo_semaphores_may_have_reserved_names(void **state)
+{
+    (void)state;
+    static const char *const names[] = {"../below", "..", "zookeeper/below", "zookeeper"};
+    hf_client               *client;
+    char                     url[100];
+
+    snprintf(url, sizeof url, "zookeeper://127.0.0.1:%d/?layout=kazoo", server.port);
+    assert_status(HF_OK, hf_open(&client, url, PATIENT_CLIENT, NULL));
+    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
+        hf_lock *lock = must_semaphore(client, names[i], 1, NULL);
+
+        must_acquire(lock, HF_NOWAIT);
+        must_release(lock);
+        hf_free(lock);
+    }
+    close_client(client);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -494,6 +513,7 @@ int main(void)
         cmocka_unit_test(a_name_below_an_ephemeral_node_is_refused),
         cmocka_unit_test(observed_nodes_are_waited_for),
         cmocka_unit_test(a_folder_below_a_semaphore_takes_no_permit),
+        cmocka_unit_test(kazoo_semaphores_may_have_reserved_names),
     };
 
     return cmocka_run_group_tests(tests, fixture_setup, fixture_teardown);
