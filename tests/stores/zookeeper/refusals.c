@@ -2,6 +2,7 @@
 /* Servers that refuse a client, and ports of other services. The error names the cause, and an acquire waits where
  * waiting helps. */
 #include <arpa/inet.h>
+#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -118,7 +119,7 @@ static void *serve(void *arg)
     return NULL;
 }
 
-static void service_start(service *s)
+static void service_start(service *s, void *(*run)(void *))
 {
     struct sockaddr_in address = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
 
@@ -127,7 +128,7 @@ static void service_start(service *s)
     s->fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
     assert_int_equal(bind(s->fd, (struct sockaddr *)&address, sizeof address), 0);
     assert_int_equal(listen(s->fd, 10), 0);
-    assert_int_equal(pthread_create(&s->thread, NULL, serve, s), 0);
+    assert_int_equal(pthread_create(&s->thread, NULL, run, s), 0);
 }
 
 static void service_stop(service *s)
@@ -147,16 +148,46 @@ static void open_fails_on_the_port_of_another_service(void **state)
     hf_client        *client = NULL;
     hf_error          err;
 
-    service_start(&speaks);
+    service_start(&speaks, serve);
     assert_status(HF_EUNREACHABLE, open_at_port(&client, "", speaks.port, SHORT_TIMEOUT_MS, &err));
     if (strstr(err.text, "another service") == NULL)
         fail_msg("%s", err.text);
     service_stop(&speaks);
-    service_start(&closes);
+    service_start(&closes, serve);
     assert_status(HF_EUNREACHABLE, open_at_port(&client, "", closes.port, SHORT_TIMEOUT_MS, &err));
     if (strstr(err.text, "TLS") == NULL)
         fail_msg("%s", err.text);
     service_stop(&closes);
+}
+
+/* A busy server at its connection limit: it closes every connection except the first silent one, which is a probe. */
+static void *reject_late(void *arg)
+{
+    service *s = arg;
+    int      fd, probe = -1;
+
+    while ((fd = accept(s->fd, NULL, NULL)) >= 0) {
+        if (probe < 0 && poll(&(struct pollfd){.fd = fd, .events = POLLIN}, 1, 100) == 0)
+            probe = fd;
+        else
+            close(fd);
+    }
+    if (probe >= 0)
+        close(probe);
+    return NULL;
+}
+
+static void a_slow_server_at_its_connection_limit_is_recognized(void **state)
+{
+    (void)state;
+    service    slow = {0};
+    hf_client *client;
+    hf_error   err;
+
+    service_start(&slow, reject_late);
+    assert_status_err(HF_OK, open_at_port(&client, "", slow.port, 5000, &err), &err);
+    close_client(client);
+    service_stop(&slow);
 }
 
 int main(void)
@@ -165,6 +196,7 @@ int main(void)
         cmocka_unit_test(missing_credentials_are_reported),
         cmocka_unit_test(an_acquire_waits_at_the_connection_limit),
         cmocka_unit_test(open_fails_on_the_port_of_another_service),
+        cmocka_unit_test(a_slow_server_at_its_connection_limit_is_recognized),
     };
 
     return cmocka_run_group_tests(tests, fixture_setup, fixture_teardown);

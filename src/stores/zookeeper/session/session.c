@@ -232,9 +232,14 @@ static int64_t timer_step(void *arg)
     return next_us;
 }
 
+static bool has_reply(const hf__zk *zk)
+{
+    return zk->verified || zk->auth_failed || zk->auth_required;
+}
+
 static void await_reply(hf__zk *zk, int64_t until_us)
 {
-    while (!zk->verified && !zk->auth_failed && !zk->auth_required && hf__now_us() < until_us)
+    while (!has_reply(zk) && hf__now_us() < until_us)
         hf__cond_wait_until(&zk->changed, &zk->mutex, until_us);
 }
 
@@ -278,7 +283,10 @@ static bool await_open(hf__zk *zk)
 
     hf__zk_lock(zk);
     await_reply(zk, now_us + (until_us - now_us) / 2);
-    if (!zk->verified && !zk->auth_failed && !zk->auth_required)
+    if (!has_reply(zk))
+        probe_ports(zk, until_us);
+    /* A busy server may have been too slow to reject the probe. */
+    while (!has_reply(zk) && zk->probe == HF__ZK_PORT_ACCEPTS && hf__ms_until(until_us, hf__now_us()) > PROBE_MIN_MS)
         probe_ports(zk, until_us);
     await_reply(zk, until_us);
     opened = !zk->auth_failed && !zk->auth_required && (zk->verified || zk->probe == HF__ZK_PORT_REJECTS);
