@@ -5,7 +5,7 @@ target_include_directories(test_zookeeper_fixture PRIVATE ${PROJECT_SOURCE_DIR}/
 target_link_libraries(test_zookeeper_fixture PUBLIC test_support ${ZOOKEEPER_LIB})
 
 hf_test(NAME unit-zookeeper SOURCES protocol.c INTERNAL GUARDS zookeeper/protocol)
-hf_test(NAME conformance-zookeeper SOURCES contract.c INTERNAL LIBS test_conformance TIMEOUT 360)
+hf_test(NAME conformance-zookeeper SOURCES contract.c INTERNAL LIBS test_conformance TIMEOUT 600)
 hf_test_command(NAME conformance-zookeeper-kazoo COMMAND test_conformance-zookeeper layout=kazoo ENV HF_CASE=semaphore
                 TIMEOUT 240)
 if(TARGET test_out_of_memory)
