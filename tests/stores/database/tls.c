@@ -199,7 +199,7 @@ static void clients_show_their_own(void **state)
 }
 
 /* The same URL by way of the proxy. */
-static const char *by_way_of(const proxy *way, const char *direct)
+static const char *by_way_of(const proxy *server_proxy, const char *direct)
 {
     static char url[5000];
     char        port[16];
@@ -208,7 +208,7 @@ static const char *by_way_of(const proxy *way, const char *direct)
     snprintf(port, sizeof port, ":%d/", server.port);
     at = strstr(direct, port);
     assert_non_null(at);
-    snprintf(url, sizeof url, "%.*s:%d/%s", (int)(at - direct), direct, proxy_port(way), at + strlen(port));
+    snprintf(url, sizeof url, "%.*s:%d/%s", (int)(at - direct), direct, proxy_port(server_proxy), at + strlen(port));
     return url;
 }
 
@@ -236,12 +236,12 @@ static void a_ca_that_nobody_named_is_not_trusted(void **state)
 /* Whether a batch can be read on its way. */
 static bool is_plain(const char *url)
 {
-    proxy *way = proxy_before_server();
-    int    rule = proxy_add(way, &(proxy_rule){.way = PROXY_UP, .what = PROXY_DELAY, .match = "holdfast_"});
+    proxy *server_proxy = proxy_before_server();
+    int    rule = proxy_add(server_proxy, &(proxy_rule){.way = PROXY_UP, .what = PROXY_DELAY, .match = "holdfast_"});
 
-    db_must_work(by_way_of(way, url), "tls");
-    bool plain = proxy_hits(way, rule) > 0;
-    proxy_end(way);
+    db_must_work(by_way_of(server_proxy, url), "tls");
+    bool plain = proxy_hits(server_proxy, rule) > 0;
+    proxy_end(server_proxy);
     return plain;
 }
 
@@ -261,8 +261,8 @@ static void a_url_says_whether_there_is_tls(void **state)
 /* A connection that ends while it is being made secure: a server that is out of reach, and not one that refuses. */
 static void an_end_in_the_middle_is_an_end(void **state)
 {
-    proxy      *way = proxy_before_server();
-    const char *url = by_way_of(way, tls_url("secure", "ca.pem", ""));
+    proxy      *server_proxy = proxy_before_server();
+    const char *url = by_way_of(server_proxy, tls_url("secure", "ca.pem", ""));
     hf_client  *client;
     hf_error    err;
 
@@ -270,13 +270,13 @@ static void an_end_in_the_middle_is_an_end(void **state)
     server_cert(&server, "good");
     for (int bytes = 0; bytes <= 1000; bytes += 125) {
         proxy_rule cut = {.way = PROXY_DOWN, .what = PROXY_CUT, .bytes = bytes, .end = bytes % 2};
-        int        rule = proxy_add(way, &cut);
+        int        rule = proxy_add(server_proxy, &cut);
         int        status = hf_open(&client, url, HF_CLIENT_OPTIONS(.server_timeout_ms = 1000), &err);
-        proxy_remove(way, rule);
+        proxy_remove(server_proxy, rule);
         assert_status_err(HF_EUNREACHABLE, status, &err);
     }
     db_must_work(url, "tls"); /* the control: without cuts it works */
-    proxy_end(way);
+    proxy_end(server_proxy);
 }
 
 /* Plain to who wants TLS, and TLS to a server that has none. */

@@ -7,28 +7,28 @@
 #include <string.h>
 
 redis_server      *server;
-proxy             *way;
+proxy             *server_proxy;
 const char *const *bed_args;
 
-const char *const bed_kind_names[BED_KINDS] = {"mutex", "fair mutex", "writer", "reader", "semaphore"};
+const char *const kind_names[KIND_COUNT] = {"mutex", "fair mutex", "writer", "reader", "semaphore"};
 
-static char url_thru[64];
+static char url_via_proxy[64];
 
-int bed_begin(void **state)
+int fixture_start(void **state)
 {
     (void)state;
     server = redis_start(&(redis_setup){.args = bed_args});
-    way = proxy_start(redis_upstream(server));
+    server_proxy = proxy_start(redis_upstream(server));
     store_begin(redis_url(server));
-    snprintf(url_thru, sizeof(url_thru), "redis://127.0.0.1:%d", proxy_port(way));
+    snprintf(url_via_proxy, sizeof(url_via_proxy), "redis://127.0.0.1:%d", proxy_port(server_proxy));
     return 0;
 }
 
-int bed_end(void **state)
+int fixture_stop(void **state)
 {
     (void)state;
     store_end();
-    proxy_end(way);
+    proxy_end(server_proxy);
     redis_end(server);
     return 0;
 }
@@ -40,19 +40,19 @@ static bool server_is_fine(void)
         return false;
     redis_cont(server);
     redisReply *reply = redis_ask(server, "CONFIG GET maxmemory");
-    bool        fine =
+    bool        ok =
         reply && reply->type == REDIS_REPLY_ARRAY && reply->elements == 2 && strcmp(reply->element[1]->str, "0") == 0;
     if (reply)
         freeReplyObject(reply);
-    return fine && strstr(redis_text(server, "INFO replication"), "role:master") != NULL;
+    return ok && strstr(redis_text(server, "INFO replication"), "role:master") != NULL;
 }
 
-int bed_make(void **state)
+int fixture_reset(void **state)
 {
     (void)state;
-    proxy_refuse(way, false);
-    proxy_clear(way);
-    proxy_drop(way, PROXY_RST);
+    proxy_refuse(server_proxy, false);
+    proxy_clear(server_proxy);
+    proxy_drop(server_proxy, PROXY_RST);
     if (!server_is_fine()) {
         redis_change(server, bed_args);
         redis_again(server);
@@ -67,42 +67,42 @@ int bed_make(void **state)
 
 /* ------------------------------------------------------------------ clients ----------------------------------- */
 
-const char *thru_url(void)
+const char *proxied_url(void)
 {
-    return url_thru;
+    return url_via_proxy;
 }
 
-hf_client *thru_open_with(int64_t watchdog_ms)
+hf_client *open_proxied_with(int64_t watchdog_ms)
 {
     hf_client *client;
     hf_error   err;
-    int        status = hf_open(&client, url_thru,
+    int        status = hf_open(&client, url_via_proxy,
                                 HF_CLIENT_OPTIONS(.server_timeout_ms = TIMEOUT_MS, .watchdog_ms = watchdog_ms), &err);
 
     assert_status_err(HF_OK, status, &err);
     return client;
 }
 
-hf_client *thru_open(void)
+hf_client *open_proxied(void)
 {
-    return thru_open_with(0);
+    return open_proxied_with(0);
 }
 
 int thru_rule(int way_of, int what, int times)
 {
-    return proxy_add(way, &(proxy_rule){.way = way_of, .what = what, .times = times});
+    return proxy_add(server_proxy, &(proxy_rule){.way = way_of, .what = what, .times = times});
 }
 
-hf_lock *bed_lock(hf_client *client, int kind, const char *name, int64_t lease_ms)
+hf_lock *lock_of_kind(hf_client *client, int kind, const char *name, int64_t lease_ms)
 {
-    const hf_options *o = HF_OPTIONS(.lease_ms = lease_ms, .fair = kind == BED_FAIR);
+    const hf_options *o = HF_OPTIONS(.lease_ms = lease_ms, .fair = kind == KIND_FAIR);
 
     switch (kind) {
-    case BED_WRITER:
+    case KIND_WRITER:
         return must_writer(client, name, o);
-    case BED_READER:
+    case KIND_READER:
         return must_reader(client, name, o);
-    case BED_SEMAPHORE:
+    case KIND_SEMAPHORE:
         return must_semaphore(client, name, 1, o);
     default:
         return must_mutex(client, name, o);
@@ -134,7 +134,7 @@ void must_be_free_within(const char *name, int64_t wait_ms)
 void must_be_had_within(int kind, const char *name, int64_t wait_ms)
 {
     hf_client *client = must_open();
-    hf_lock   *lock = bed_lock(client, kind == BED_READER ? BED_WRITER : kind, name, 0);
+    hf_lock   *lock = lock_of_kind(client, kind == KIND_READER ? KIND_WRITER : kind, name, 0);
 
     must_acquire(lock, wait_ms);
     must_release(lock);
@@ -142,7 +142,7 @@ void must_be_had_within(int kind, const char *name, int64_t wait_ms)
     must_close(client);
 }
 
-void must_come_back_to(int fds, int threads)
+void must_not_leak(int fds, int threads)
 {
     for (int i = 0; i < 400 && (fds_open() > fds || threads_running() > threads); i++)
         sleep_ms(5);

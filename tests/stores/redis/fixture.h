@@ -16,29 +16,29 @@
 #include "lib/ttl_watch.h"
 
 extern redis_server *server;
-extern proxy        *way;
+extern proxy        *server_proxy;
 
 /* The server timeout of thru clients: what is not answered by then is taken for lost. */
 #define TIMEOUT_MS 300
 
 /* For cmocka's group. The server's arguments (ended by NULL) may be set before bed_begin(). */
 extern const char *const *bed_args;
-int                       bed_begin(void **state);
-int                       bed_end(void **state);
+int                       fixture_start(void **state);
+int                       fixture_stop(void **state);
 /* For each test. */
-int                       bed_make(void **state);
+int                       fixture_reset(void **state);
 
-#define bed_test(f) cmocka_unit_test_setup(f, bed_make)
+#define fixture_test(f) cmocka_unit_test_setup(f, fixture_reset)
 
-const char *thru_url(void);
-hf_client  *thru_open(void);                            /* server timeout TIMEOUT_MS, watchdog as by default */
-hf_client  *thru_open_with(int64_t watchdog_ms);        /* the same with a watchdog of its own; 0: by default */
+const char *proxied_url(void);
+hf_client  *open_proxied(void);                         /* server timeout TIMEOUT_MS, watchdog as by default */
+hf_client  *open_proxied_with(int64_t watchdog_ms);     /* the same with a watchdog of its own; 0: by default */
 int         thru_rule(int way_of, int what, int times); /* for everything that goes that way */
 
 /* One claim of each kind, as handles of a client. */
-enum bed_kind { BED_MUTEX, BED_FAIR, BED_WRITER, BED_READER, BED_SEMAPHORE, BED_KINDS };
-extern const char *const bed_kind_names[BED_KINDS];
-hf_lock                 *bed_lock(hf_client *client, int kind, const char *name, int64_t lease_ms);
+enum lock_kind { KIND_MUTEX, KIND_FAIR, KIND_WRITER, KIND_READER, KIND_SEMAPHORE, KIND_COUNT };
+extern const char *const kind_names[KIND_COUNT];
+hf_lock                 *lock_of_kind(hf_client *client, int kind, const char *name, int64_t lease_ms);
 
 /* Nobody holds the name or waits for it, within wait_ms; asked of the server itself and of the store. */
 void must_be_free_within(const char *name, int64_t wait_ms);
@@ -47,6 +47,6 @@ void must_be_free_within(const char *name, int64_t wait_ms);
 void must_be_had_within(int kind, const char *name, int64_t wait_ms);
 
 /* The state of the process may not grow: descriptors and threads as they were, within two seconds. */
-void must_come_back_to(int fds, int threads);
+void must_not_leak(int fds, int threads);
 
 #endif

@@ -444,24 +444,24 @@ static void a_waiter_is_let_in_by_the_release(void **state)
 static void what_was_taken_back_late_takes_no_vote(void **state)
 {
     (void)state;
-    proxy     *way = proxy_start(redis_upstream(redis_set_of(set, 0)));
+    proxy     *server_proxy = proxy_start(redis_upstream(redis_set_of(set, 0)));
     char       url[300];
     hf_client *holder = open_durable(), *client;
     hf_lock   *held = must_mutex(holder, "taken back", NULL), *lock;
     acquirer   waiter;
 
-    snprintf(url, sizeof url, "redlock://127.0.0.1:%d,%s,%s?durable=yes", proxy_port(way),
+    snprintf(url, sizeof url, "redlock://127.0.0.1:%d,%s,%s?durable=yes", proxy_port(server_proxy),
              redis_upstream(redis_set_of(set, 1)), redis_upstream(redis_set_of(set, 2)));
     client = open_url(url);
     lock = must_mutex(client, "taken back", HF_OPTIONS(.lease_ms = LEASE_MS));
     must_acquire(held, HF_NOWAIT);
-    int lost = proxy_add(way, &(proxy_rule){.way = PROXY_DOWN, .what = PROXY_SWALLOW});
+    int lost = proxy_add(server_proxy, &(proxy_rule){.way = PROXY_DOWN, .what = PROXY_SWALLOW});
     acquirer_start(&waiter, lock, HF_FOREVER, -1);
     sleep_ms(2 * TIMEOUT_MS); /* the first connection is silent by now */
-    int late = proxy_add(way, &(proxy_rule){.way = PROXY_UP, .what = PROXY_HOLD, .match = "taken back"});
+    int late = proxy_add(server_proxy, &(proxy_rule){.way = PROXY_UP, .what = PROXY_HOLD, .match = "taken back"});
     sleep_ms(3 * TIMEOUT_MS);
-    proxy_remove(way, late);
-    proxy_remove(way, lost);
+    proxy_remove(server_proxy, late);
+    proxy_remove(server_proxy, lost);
     sleep_ms(2 * TIMEOUT_MS);
     must_release(held);
     acquirer_join(&waiter);
@@ -469,14 +469,14 @@ static void what_was_taken_back_late_takes_no_vote(void **state)
     for (int64_t until_ms = now_ms() + 5000; holds(0, "taken back") != 1 && now_ms() < until_ms;)
         sleep_ms(10);
     assert_int_equal(holds(0, "taken back"), 1);
-    proxy_let_go(way);
+    proxy_let_go(server_proxy);
     sleep_ms(50);
     assert_int_equal(holds(0, "taken back"), 1);
     hf_free(lock);
     must_close(client);
     hf_free(held);
     must_close(holder);
-    proxy_end(way);
+    proxy_end(server_proxy);
 }
 
 /* Four clients at once: parts of the votes are given back, and each gets in. */

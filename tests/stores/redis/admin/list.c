@@ -45,8 +45,8 @@ static void a_semaphore_in_braces_is_listed_by_its_own_name(void **state)
 
     (void)state;
     for (int i = 0; i < 2; i++) {
-        for (int kind = 0; kind < BED_KINDS; kind++) {
-            hf_lock           *lock = bed_lock(client, kind, names[i], 0);
+        for (int kind = 0; kind < KIND_COUNT; kind++) {
+            hf_lock           *lock = lock_of_kind(client, kind, names[i], 0);
             const seen_claims *seen;
             must_acquire(lock, 1000);
             seen = must_list(client, NULL);
@@ -97,9 +97,9 @@ static void a_waiter_is_listed_with_the_time_that_its_place_has_left(void **stat
     hf_client *client = must_open(), *other = must_open();
 
     (void)state;
-    for (int kind = 0; kind < BED_KINDS; kind++) {
-        hf_lock *held = bed_lock(client, kind == BED_READER ? BED_WRITER : kind, "left", 20000);
-        hf_lock *wanted = bed_lock(other, kind, "left", 20000);
+    for (int kind = 0; kind < KIND_COUNT; kind++) {
+        hf_lock *held = lock_of_kind(client, kind == KIND_READER ? KIND_WRITER : kind, "left", 20000);
+        hf_lock *wanted = lock_of_kind(other, kind, "left", 20000);
         acquirer a;
         int64_t  left_ms = -1;
         must_acquire(held, 1000);
@@ -120,11 +120,11 @@ static void a_waiter_is_listed_with_the_time_that_its_place_has_left(void **stat
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        bed_test(a_fence_is_no_lock_of_the_plain_layout),
-        bed_test(a_semaphore_in_braces_is_listed_by_its_own_name),
-        bed_test(a_used_semaphore_leaves_nothing_for_longer_than_fence_keep),
-        bed_test(a_waiter_is_listed_with_the_time_that_its_place_has_left),
+        fixture_test(a_fence_is_no_lock_of_the_plain_layout),
+        fixture_test(a_semaphore_in_braces_is_listed_by_its_own_name),
+        fixture_test(a_used_semaphore_leaves_nothing_for_longer_than_fence_keep),
+        fixture_test(a_waiter_is_listed_with_the_time_that_its_place_has_left),
     };
 
-    return cmocka_run_group_tests(tests, bed_begin, bed_end);
+    return cmocka_run_group_tests(tests, fixture_start, fixture_stop);
 }

@@ -24,11 +24,11 @@ static int64_t hold_count(const char *name)
 static void r01_one_acquire_is_one_hold(void **state)
 {
     (void)state;
-    static const int kinds[] = {BED_MUTEX, BED_FAIR, BED_WRITER, BED_READER};
-    hf_client       *client = thru_open();
+    static const int kinds[] = {KIND_MUTEX, KIND_FAIR, KIND_WRITER, KIND_READER};
+    hf_client       *client = open_proxied();
 
     for (size_t i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++) {
-        hf_lock *lock = bed_lock(client, kinds[i], "r01", 0);
+        hf_lock *lock = lock_of_kind(client, kinds[i], "r01", 0);
         must_acquire(lock, 2000);
         must_release(lock);
         redis_do(server, "CLIENT PAUSE %d ALL", TIMEOUT_MS + 250);
@@ -45,19 +45,19 @@ static void r01_one_acquire_is_one_hold(void **state)
 static void r01_an_acquire_carried_out_three_times_is_one_hold(void **state)
 {
     (void)state;
-    hf_client *client = thru_open();
+    hf_client *client = open_proxied();
 
-    for (int kind = 0; kind < BED_KINDS; kind++) {
-        hf_lock *lock = bed_lock(client, kind, "r01", 0);
+    for (int kind = 0; kind < KIND_COUNT; kind++) {
+        hf_lock *lock = lock_of_kind(client, kind, "r01", 0);
         must_acquire(lock, 2000);
         must_release(lock);
-        int      rule = proxy_add(way, &(proxy_rule){.way = PROXY_DOWN, .what = PROXY_CUT, .times = 3});
+        int      rule = proxy_add(server_proxy, &(proxy_rule){.way = PROXY_DOWN, .what = PROXY_CUT, .times = 3});
         hf_grant grant = must_acquire(lock, 10000);
-        assert_true(proxy_hits(way, rule) >= 1);
+        assert_true(proxy_hits(server_proxy, rule) >= 1);
         assert_in_range(grant.left_ms, 1, grant.lease_ms);
-        if (kind != BED_SEMAPHORE)
+        if (kind != KIND_SEMAPHORE)
             assert_int_equal(hold_count("r01"), 1);
-        proxy_remove(way, rule);
+        proxy_remove(server_proxy, rule);
         must_release(lock);
         must_be_free_within("r01", 2000);
         hf_free(lock);
@@ -77,11 +77,11 @@ static void *acquire_at_once(void *arg)
 static void r02_a_lost_release_is_not_re_entered(void **state)
 {
     (void)state;
-    hf_client *client = thru_open();
+    hf_client *client = open_proxied();
     hf_lock   *lock = must_mutex(client, "r02", NULL);
 
     must_acquire(lock, 2000);
-    int rule = proxy_add(way, &(proxy_rule){.way = PROXY_UP, .what = PROXY_SWALLOW});
+    int rule = proxy_add(server_proxy, &(proxy_rule){.way = PROXY_UP, .what = PROXY_SWALLOW});
     int status = hf_release(lock, NULL);
     assert_status(HF_EUNREACHABLE, status);
     acquirer a = {.lock = lock};
@@ -89,9 +89,9 @@ static void r02_a_lost_release_is_not_re_entered(void **state)
     acquirer_join(&a);
     assert_true(a.status != HF_OK);
     assert_status(HF_NOT_OWNER, hf_release(lock, NULL));
-    proxy_remove(way, rule);
-    proxy_drop(way, PROXY_RST);
-    must_be_had_within(BED_MUTEX, "r02", 5000); /* the lease is 30 s */
+    proxy_remove(server_proxy, rule);
+    proxy_drop(server_proxy, PROXY_RST);
+    must_be_had_within(KIND_MUTEX, "r02", 5000); /* the lease is 30 s */
     hf_free(lock);
     must_close(client);
 }
@@ -101,18 +101,18 @@ static void r02_a_lost_release_is_not_re_entered(void **state)
 static void r04_a_release_carried_out_twice_is_one(void **state)
 {
     (void)state;
-    hf_client *client = thru_open();
+    hf_client *client = open_proxied();
 
-    for (int kind = 0; kind < BED_KINDS; kind++) {
-        hf_lock *lock = bed_lock(client, kind, "r04", 0);
+    for (int kind = 0; kind < KIND_COUNT; kind++) {
+        hf_lock *lock = lock_of_kind(client, kind, "r04", 0);
         for (int times = 1; times <= 2; times++) {
             must_acquire(lock, 2000);
-            int      rule = proxy_add(way, &(proxy_rule){.way = PROXY_DOWN, .what = PROXY_CUT, .times = times});
+            int rule = proxy_add(server_proxy, &(proxy_rule){.way = PROXY_DOWN, .what = PROXY_CUT, .times = times});
             hf_error err;
             int      status = hf_release(lock, &err);
             if (status != HF_EUNREACHABLE)
                 assert_status_err(HF_OK, status, &err);
-            proxy_remove(way, rule);
+            proxy_remove(server_proxy, rule);
             must_be_free_within("r04", 2000);
             assert_status(HF_NOT_OWNER, hf_release(lock, NULL));
         }
@@ -125,19 +125,19 @@ static void r04_a_release_carried_out_twice_is_one(void **state)
 static void b14_what_a_failed_acquire_got_is_given_back(void **state)
 {
     (void)state;
-    hf_client *client = thru_open();
+    hf_client *client = open_proxied();
 
-    for (int kind = 0; kind < BED_KINDS; kind++) {
-        hf_lock *lock = bed_lock(client, kind, "b14", 0);
+    for (int kind = 0; kind < KIND_COUNT; kind++) {
+        hf_lock *lock = lock_of_kind(client, kind, "b14", 0);
         must_acquire(lock, 2000);
         must_release(lock);
-        int     rule = proxy_add(way, &(proxy_rule){.way = PROXY_DOWN, .what = PROXY_SWALLOW});
+        int     rule = proxy_add(server_proxy, &(proxy_rule){.way = PROXY_DOWN, .what = PROXY_SWALLOW});
         int64_t from = now_ms();
         int     status = hf_acquire(lock, HF_NOWAIT, NULL, NULL);
         int64_t took = now_ms() - from;
         assert_status(HF_EUNREACHABLE, status);
         assert_true(took < 10 * TIMEOUT_MS);
-        proxy_remove(way, rule);
+        proxy_remove(server_proxy, rule);
         must_be_free_within("b14", 5000);
         must_be_had_within(kind, "b14", 1000);
         hf_free(lock);
@@ -150,17 +150,17 @@ static void b14_what_a_failed_acquire_got_is_given_back(void **state)
 static void an_acquire_without_an_answer_leaves_the_name_free_though_nobody_can_connect(void **state)
 {
     (void)state;
-    for (int kind = 0; kind < BED_KINDS; kind++) {
-        hf_client *client = thru_open();
-        hf_lock   *lock = bed_lock(client, kind, "unheard", 30000);
+    for (int kind = 0; kind < KIND_COUNT; kind++) {
+        hf_client *client = open_proxied();
+        hf_lock   *lock = lock_of_kind(client, kind, "unheard", 30000);
         must_acquire(lock, 2000);
         must_release(lock);
-        int rule = proxy_add(way, &(proxy_rule){.way = PROXY_DOWN, .what = PROXY_SWALLOW});
+        int rule = proxy_add(server_proxy, &(proxy_rule){.way = PROXY_DOWN, .what = PROXY_SWALLOW});
         assert_status(HF_EUNREACHABLE, hf_acquire(lock, HF_NOWAIT, NULL, NULL));
         must_be_free_within("unheard", 1000);
         hf_free(lock);
         hf_close(client, 0);
-        proxy_remove(way, rule);
+        proxy_remove(server_proxy, rule);
     }
 }
 
@@ -168,7 +168,7 @@ static void an_acquire_without_an_answer_leaves_the_name_free_though_nobody_can_
 static void r10_a_cancel_on_the_way_leaves_nothing(void **state)
 {
     (void)state;
-    hf_client *client = thru_open();
+    hf_client *client = open_proxied();
     hf_lock   *lock = must_mutex(client, "r10", NULL);
     uint64_t   rng = 10;
 
@@ -176,8 +176,8 @@ static void r10_a_cancel_on_the_way_leaves_nothing(void **state)
     must_release(lock);
     for (int i = 0; i < 20; i++) {
         acquirer a;
-        int      rule =
-            proxy_add(way, &(proxy_rule){.way = i % 2 ? PROXY_UP : PROXY_DOWN, .what = PROXY_DELAY, .delay_ms = 60});
+        int      rule = proxy_add(server_proxy,
+                                  &(proxy_rule){.way = i % 2 ? PROXY_UP : PROXY_DOWN, .what = PROXY_DELAY, .delay_ms = 60});
         acquirer_start(&a, lock, 5000, 0);
         sleep_us(rng_below(&rng, 80000));
         hf_cancel(lock);
@@ -186,7 +186,7 @@ static void r10_a_cancel_on_the_way_leaves_nothing(void **state)
         if (a.status == HF_OK) /* the cancel is for the next one then */
             hf_acquire(lock, HF_NOWAIT, NULL, NULL);
         hf_release(lock, NULL);
-        proxy_remove(way, rule);
+        proxy_remove(server_proxy, rule);
         must_be_free_within("r10", 5000);
     }
     hf_free(lock);
@@ -201,9 +201,10 @@ static void r10_a_cancel_on_the_way_leaves_nothing(void **state)
  */
 static bool life_with_a_cut(hf_client *client, int kind, int side, int64_t bytes, int end)
 {
-    hf_lock *lock = bed_lock(client, kind, "cut", 2000);
+    hf_lock *lock = lock_of_kind(client, kind, "cut", 2000);
     hf_error err;
-    int rule = proxy_add(way, &(proxy_rule){.way = side, .what = PROXY_CUT, .bytes = bytes, .end = end, .times = 1});
+    int      rule =
+        proxy_add(server_proxy, &(proxy_rule){.way = side, .what = PROXY_CUT, .bytes = bytes, .end = end, .times = 1});
     int status = hf_acquire(lock, 1500, NULL, &err);
 
     if (status == HF_OK) {
@@ -216,8 +217,8 @@ static bool life_with_a_cut(hf_client *client, int kind, int side, int64_t bytes
     } else {
         assert_status_err(HF_EUNREACHABLE, status, &err);
     }
-    bool struck = proxy_hits(way, rule) > 0;
-    proxy_remove(way, rule);
+    bool struck = proxy_hits(server_proxy, rule) > 0;
+    proxy_remove(server_proxy, rule);
     must_be_free_within("cut", 2500);
     hf_free(lock);
     return struck;
@@ -229,18 +230,18 @@ static void cut_at_bytes(int side, int64_t step, int64_t most, int end)
 {
     if (getenv("HF_LONG") != NULL)
         step = 1;
-    hf_client *client = thru_open();
+    hf_client *client = open_proxied();
     ttl_watch *w = ttl_watch_begin(server);
     char       first[256];
-    int64_t    looks;
+    int64_t    samples;
 
     for (int64_t bytes = 0; bytes < most; bytes += step)
-        life_with_a_cut(client, (int)(bytes / step % BED_KINDS), side, bytes, end);
-    int64_t endless = ttl_watch_end(w, &looks, first, sizeof(first));
+        life_with_a_cut(client, (int)(bytes / step % KIND_COUNT), side, bytes, end);
+    int64_t endless = ttl_watch_end(w, &samples, first, sizeof(first));
     if (endless)
-        print_error("%lld looks, %lld saw a key without an end: %s\n", (long long)looks, (long long)endless, first);
+        print_error("%lld looks, %lld saw a key without an end: %s\n", (long long)samples, (long long)endless, first);
     assert_int_equal(endless, 0);
-    assert_true(looks > 5);
+    assert_true(samples > 5);
     must_close(client);
 }
 
@@ -271,42 +272,42 @@ static bool look_at(const hf_entry *entry, void *arg)
 static void every_verb_survives_the_loss_of_its_reply(void **state)
 {
     (void)state;
-    hf_client       *client = thru_open(), *other = must_open();
+    hf_client       *client = open_proxied(), *other = must_open();
     const proxy_rule lost = {.way = PROXY_DOWN, .what = PROXY_CUT, .times = 1};
 
     hf_break(client, "verb", NULL, NULL, NULL); /* so that no reply is a NOSCRIPT, which would be lost in its place */
-    for (int kind = 0; kind < BED_KINDS; kind++) {
-        hf_lock *lock = bed_lock(client, kind, "verb", 0), *late = bed_lock(other, kind, "verb", 0);
-        int      rule = proxy_add(way, &lost), seen = 0;
+    for (int kind = 0; kind < KIND_COUNT; kind++) {
+        hf_lock *lock = lock_of_kind(client, kind, "verb", 0), *late = lock_of_kind(other, kind, "verb", 0);
+        int      rule = proxy_add(server_proxy, &lost), seen = 0;
         int64_t  removed = 0;
 
         hf_grant grant = must_acquire(lock, 5000);
-        assert_int_equal(proxy_hits(way, rule), 1);
+        assert_int_equal(proxy_hits(server_proxy, rule), 1);
         must_hold(other, "verb", 1, 0);
-        proxy_remove(way, rule);
+        proxy_remove(server_proxy, rule);
 
-        rule = proxy_add(way, &lost);
+        rule = proxy_add(server_proxy, &lost);
         int status = hf_renew(lock, 60000, NULL);
         assert_true(status == HF_OK || status == HF_EUNREACHABLE);
         assert_int_equal(hf_fence(lock), grant.fence);
-        proxy_remove(way, rule);
+        proxy_remove(server_proxy, rule);
 
-        rule = proxy_add(way, &lost);
+        rule = proxy_add(server_proxy, &lost);
         status = hf_list(client, "verb", look_at, &seen, NULL);
         assert_true(status == HF_EUNREACHABLE || (status == HF_OK && seen == 1));
-        proxy_remove(way, rule);
+        proxy_remove(server_proxy, rule);
 
-        rule = proxy_add(way, &lost);
+        rule = proxy_add(server_proxy, &lost);
         status = hf_release(lock, NULL);
         assert_true(status == HF_OK || status == HF_EUNREACHABLE);
-        proxy_remove(way, rule);
+        proxy_remove(server_proxy, rule);
         must_be_free_within("verb", 3000);
 
         must_acquire(late, 2000);
-        rule = proxy_add(way, &lost);
+        rule = proxy_add(server_proxy, &lost);
         status = hf_break(client, "verb", NULL, &removed, NULL);
         assert_true(status == HF_OK || status == HF_EUNREACHABLE);
-        proxy_remove(way, rule);
+        proxy_remove(server_proxy, rule);
         must_be_free_within("verb", 3000);
         hf_release(late, NULL);
         hf_free(lock);
@@ -320,7 +321,7 @@ static void every_verb_survives_the_loss_of_its_reply(void **state)
 static void a_downgrade_and_a_kept_name_survive_it_too(void **state)
 {
     (void)state;
-    hf_client *client = thru_open(), *other = must_open();
+    hf_client *client = open_proxied(), *other = must_open();
     hf_lock   *writer = must_writer(client, "down", NULL), *reader = must_reader(client, "down", NULL);
     hf_lock   *next = must_writer(other, "down", NULL), *also = must_reader(other, "down", NULL);
     hf_lock   *kept = must_mutex(client, "keep", HF_OPTIONS(.min_hold_ms = 700));
@@ -328,11 +329,11 @@ static void a_downgrade_and_a_kept_name_survive_it_too(void **state)
 
     must_acquire(writer, 2000);
     must_acquire(reader, 2000);
-    int rule = proxy_add(way, &(proxy_rule){.way = PROXY_DOWN, .what = PROXY_CUT, .times = 1});
+    int rule = proxy_add(server_proxy, &(proxy_rule){.way = PROXY_DOWN, .what = PROXY_CUT, .times = 1});
     int status = hf_release(writer, NULL);
     assert_true(status == HF_OK || status == HF_EUNREACHABLE);
-    assert_int_equal(proxy_hits(way, rule), 1);
-    proxy_remove(way, rule);
+    assert_int_equal(proxy_hits(server_proxy, rule), 1);
+    proxy_remove(server_proxy, rule);
     assert_true(hf_left(reader) > 0);
     assert_status(HF_BUSY, hf_acquire(next, HF_NOWAIT, NULL, NULL));
     must_acquire(also, 3000);
@@ -341,10 +342,10 @@ static void a_downgrade_and_a_kept_name_survive_it_too(void **state)
     must_be_free_within("down", 3000);
 
     must_acquire(kept, 2000);
-    rule = proxy_add(way, &(proxy_rule){.way = PROXY_DOWN, .what = PROXY_CUT, .times = 1});
+    rule = proxy_add(server_proxy, &(proxy_rule){.way = PROXY_DOWN, .what = PROXY_CUT, .times = 1});
     status = hf_release(kept, NULL);
     assert_true(status == HF_OK || status == HF_EUNREACHABLE);
-    proxy_remove(way, rule);
+    proxy_remove(server_proxy, rule);
     assert_status(HF_BUSY, hf_acquire(after, HF_NOWAIT, NULL, NULL));
     must_acquire(after, 3000);
     must_release(after);
@@ -370,14 +371,14 @@ static void b58_a_late_reply_is_nobody_else_s(void **state)
     enum { ROUNDS = 150 };
     hf_client *client;
     hf_error   err;
-    int        status = hf_open(&client, thru_url(), HF_CLIENT_OPTIONS(.server_timeout_ms = 60), &err);
+    int        status = hf_open(&client, proxied_url(), HF_CLIENT_OPTIONS(.server_timeout_ms = 60), &err);
     uint64_t   rng = 58;
     int        unknown = 0;
 
     assert_status_err(HF_OK, status, &err);
     hf_lock   *locks[2] = {must_mutex(client, "b58/0", NULL), must_mutex(client, "b58/1", NULL)};
     proxy_rule late = {.way = PROXY_DOWN, .what = PROXY_DELAY, .delay_ms = 55, .jitter_ms = 40, .per_mille = 120};
-    int        rule = proxy_add(way, &late);
+    int        rule = proxy_add(server_proxy, &late);
     for (int i = 0; i < ROUNDS; i++) {
         int         which = (int)rng_below(&rng, 2);
         const char *name = which ? "b58/1" : "b58/0";
@@ -403,8 +404,8 @@ static void b58_a_late_reply_is_nobody_else_s(void **state)
         if (status == HF_OK)
             assert_int_equal(hold_count(name), -1);
     }
-    assert_true(proxy_hits(way, rule) > 0);
-    proxy_remove(way, rule);
+    assert_true(proxy_hits(server_proxy, rule) > 0);
+    proxy_remove(server_proxy, rule);
     print_message("%d of %d acquires had no answer in time\n", unknown, ROUNDS);
     must_be_free_within("b58/0", 3000);
     must_be_free_within("b58/1", 3000);
@@ -419,17 +420,17 @@ static void b58_a_late_reply_is_nobody_else_s(void **state)
 static void b03_every_key_has_an_end_at_every_instant(void **state)
 {
     (void)state;
-    hf_client *client = thru_open_with(300);
+    hf_client *client = open_proxied_with(300);
     ttl_watch *w = ttl_watch_begin(server);
     uint64_t   rng = 3;
     char       first[256];
-    int64_t    looks, until = now_ms() + 3000;
+    int64_t    samples, until = now_ms() + 3000;
     int        lives = 0;
 
-    proxy_add(way, &(proxy_rule){.way = PROXY_DOWN, .what = PROXY_CUT, .bytes = 2, .per_mille = 20});
-    proxy_add(way, &(proxy_rule){.way = PROXY_UP, .what = PROXY_CUT, .bytes = 150, .per_mille = 20});
+    proxy_add(server_proxy, &(proxy_rule){.way = PROXY_DOWN, .what = PROXY_CUT, .bytes = 2, .per_mille = 20});
+    proxy_add(server_proxy, &(proxy_rule){.way = PROXY_UP, .what = PROXY_CUT, .bytes = 150, .per_mille = 20});
     while (now_ms() < until) {
-        hf_lock *lock = bed_lock(client, (int)rng_below(&rng, BED_KINDS), "b03", rng_below(&rng, 2) ? 300 : 0);
+        hf_lock *lock = lock_of_kind(client, (int)rng_below(&rng, KIND_COUNT), "b03", rng_below(&rng, 2) ? 300 : 0);
         if (hf_acquire(lock, 500, NULL, NULL) == HF_OK) {
             if (rng_below(&rng, 8) == 0)
                 sleep_ms(rng_below(&rng, 250)); /* some renewals */
@@ -438,13 +439,13 @@ static void b03_every_key_has_an_end_at_every_instant(void **state)
         }
         hf_free(lock);
     }
-    int64_t endless = ttl_watch_end(w, &looks, first, sizeof(first));
-    print_message("%d lives, %lld looks\n", lives, (long long)looks);
+    int64_t endless = ttl_watch_end(w, &samples, first, sizeof(first));
+    print_message("%d lives, %lld looks\n", lives, (long long)samples);
     if (endless)
         print_error("a key without an end: %s\n", first);
     assert_int_equal(endless, 0);
-    assert_true(lives > 20 && looks > 50);
-    proxy_clear(way);
+    assert_true(lives > 20 && samples > 50);
+    proxy_clear(server_proxy);
     must_be_free_within("b03", 3000);
     must_close(client);
 }
@@ -452,19 +453,19 @@ static void b03_every_key_has_an_end_at_every_instant(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        bed_test(r01_one_acquire_is_one_hold),
-        bed_test(r01_an_acquire_carried_out_three_times_is_one_hold),
-        bed_test(r02_a_lost_release_is_not_re_entered),
-        bed_test(r04_a_release_carried_out_twice_is_one),
-        bed_test(b14_what_a_failed_acquire_got_is_given_back),
-        bed_test(an_acquire_without_an_answer_leaves_the_name_free_though_nobody_can_connect),
-        bed_test(r10_a_cancel_on_the_way_leaves_nothing),
-        bed_test(b21_b33_a_reply_cut_at_any_byte),
-        bed_test(b21_b33_a_request_cut_at_any_byte),
-        bed_test(every_verb_survives_the_loss_of_its_reply),
-        bed_test(a_downgrade_and_a_kept_name_survive_it_too),
-        bed_test(b58_a_late_reply_is_nobody_else_s),
-        bed_test(b03_every_key_has_an_end_at_every_instant),
+        fixture_test(r01_one_acquire_is_one_hold),
+        fixture_test(r01_an_acquire_carried_out_three_times_is_one_hold),
+        fixture_test(r02_a_lost_release_is_not_re_entered),
+        fixture_test(r04_a_release_carried_out_twice_is_one),
+        fixture_test(b14_what_a_failed_acquire_got_is_given_back),
+        fixture_test(an_acquire_without_an_answer_leaves_the_name_free_though_nobody_can_connect),
+        fixture_test(r10_a_cancel_on_the_way_leaves_nothing),
+        fixture_test(b21_b33_a_reply_cut_at_any_byte),
+        fixture_test(b21_b33_a_request_cut_at_any_byte),
+        fixture_test(every_verb_survives_the_loss_of_its_reply),
+        fixture_test(a_downgrade_and_a_kept_name_survive_it_too),
+        fixture_test(b58_a_late_reply_is_nobody_else_s),
+        fixture_test(b03_every_key_has_an_end_at_every_instant),
     };
-    return cmocka_run_group_tests_name("redis, lost replies", tests, bed_begin, bed_end);
+    return cmocka_run_group_tests_name("redis, lost replies", tests, fixture_start, fixture_stop);
 }

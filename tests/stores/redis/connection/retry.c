@@ -12,17 +12,17 @@
 /* The next reply is lost, with its connection. */
 static void lose_next(void)
 {
-    proxy_add(way, &(proxy_rule){.way = PROXY_DOWN, .what = PROXY_CUT, .times = 1, .end = PROXY_RST});
+    proxy_add(server_proxy, &(proxy_rule){.way = PROXY_DOWN, .what = PROXY_CUT, .times = 1, .end = PROXY_RST});
 }
 
 static void a_connection_lost_during_a_call_fails_no_call(void **state)
 {
-    hf_client *client = thru_open();
+    hf_client *client = open_proxied();
     hf_error   err;
 
     (void)state;
-    for (int kind = 0; kind < BED_KINDS; kind++) {
-        hf_lock *lock = bed_lock(client, kind, "again", 5000);
+    for (int kind = 0; kind < KIND_COUNT; kind++) {
+        hf_lock *lock = lock_of_kind(client, kind, "again", 5000);
         must_acquire(lock, 2000);
         must_release(lock);
         lose_next();
@@ -40,8 +40,8 @@ static void a_connection_lost_during_a_call_fails_no_call(void **state)
 
 static void a_connection_lost_while_locks_are_listed_fails_no_list(void **state)
 {
-    hf_client *client = thru_open();
-    hf_lock   *lock = bed_lock(client, BED_MUTEX, "listed", 5000);
+    hf_client *client = open_proxied();
+    hf_lock   *lock = lock_of_kind(client, KIND_MUTEX, "listed", 5000);
 
     (void)state;
     must_acquire(lock, 2000);
@@ -58,13 +58,13 @@ static void a_connection_lost_while_locks_are_listed_fails_no_list(void **state)
 /* Faster than the client makes new connections. */
 static void connections_that_break_often_fail_no_call(void **state)
 {
-    hf_client *client = thru_open();
-    hf_lock   *lock = bed_lock(client, BED_MUTEX, "often", 5000);
+    hf_client *client = open_proxied();
+    hf_lock   *lock = lock_of_kind(client, KIND_MUTEX, "often", 5000);
     hf_error   err;
 
     (void)state;
     for (int i = 0; i < 12; i++) {
-        proxy_drop(way, PROXY_RST);
+        proxy_drop(server_proxy, PROXY_RST);
         assert_status_err(HF_OK, hf_acquire(lock, HF_NOWAIT, NULL, &err), &err);
         lose_next();
         assert_status_err(HF_OK, hf_release(lock, &err), &err);
@@ -76,26 +76,27 @@ static void connections_that_break_often_fail_no_call(void **state)
 /* The first copy of an attempt is still on its way when the second one was granted and the lock was released. */
 static void an_attempt_that_was_sent_twice_leaves_no_lock_behind(void **state)
 {
-    hf_client *client = thru_open_with(0);
+    hf_client *client = open_proxied_with(0);
 
     (void)state;
-    for (int kind = 0; kind < BED_KINDS; kind++) {
-        hf_lock *lock = bed_lock(client, kind, "twice", 5000);
+    for (int kind = 0; kind < KIND_COUNT; kind++) {
+        hf_lock *lock = lock_of_kind(client, kind, "twice", 5000);
         acquirer a;
         must_acquire(lock, 2000);
         must_release(lock);
-        int rule = proxy_add(way, &(proxy_rule){.way = PROXY_UP, .what = PROXY_HOLD, .match = "twice", .times = 1});
+        int rule =
+            proxy_add(server_proxy, &(proxy_rule){.way = PROXY_UP, .what = PROXY_HOLD, .match = "twice", .times = 1});
         acquirer_start(&a, lock, HF_NOWAIT, 0);
-        assert_true(proxy_await(way, rule, 1, 2000));
-        proxy_drop_clients(way, PROXY_RST);
+        assert_true(proxy_await(server_proxy, rule, 1, 2000));
+        proxy_drop_clients(server_proxy, PROXY_RST);
         acquirer_join(&a);
         assert_status_err(HF_OK, a.status, &a.err);
         assert_int_equal(a.released, HF_OK);
         must_be_free_within("twice", 0);
-        proxy_let_go(way);
+        proxy_let_go(server_proxy);
         sleep_ms(50);
         must_be_free_within("twice", 0);
-        proxy_remove(way, rule);
+        proxy_remove(server_proxy, rule);
         hf_free(lock);
         sleep_ms(300);
     }
@@ -105,25 +106,26 @@ static void an_attempt_that_was_sent_twice_leaves_no_lock_behind(void **state)
 /* The same where the second copy was refused, and the name is free when the first one arrives. */
 static void an_attempt_that_was_refused_by_its_second_copy_is_not_granted_later(void **state)
 {
-    hf_client *client = thru_open(), *other = must_open();
+    hf_client *client = open_proxied(), *other = must_open();
 
     (void)state;
-    for (int kind = 0; kind < BED_KINDS; kind++) {
-        hf_lock *lock = bed_lock(client, kind, "later", 5000);
-        hf_lock *holder = bed_lock(other, kind == BED_READER ? BED_WRITER : kind, "later", 5000);
+    for (int kind = 0; kind < KIND_COUNT; kind++) {
+        hf_lock *lock = lock_of_kind(client, kind, "later", 5000);
+        hf_lock *holder = lock_of_kind(other, kind == KIND_READER ? KIND_WRITER : kind, "later", 5000);
         acquirer a;
         must_acquire(holder, 2000);
-        int rule = proxy_add(way, &(proxy_rule){.way = PROXY_UP, .what = PROXY_HOLD, .match = "later", .times = 1});
+        int rule =
+            proxy_add(server_proxy, &(proxy_rule){.way = PROXY_UP, .what = PROXY_HOLD, .match = "later", .times = 1});
         acquirer_start(&a, lock, HF_NOWAIT, 0);
-        assert_true(proxy_await(way, rule, 1, 2000));
-        proxy_drop_clients(way, PROXY_RST);
+        assert_true(proxy_await(server_proxy, rule, 1, 2000));
+        proxy_drop_clients(server_proxy, PROXY_RST);
         acquirer_join(&a);
         assert_true(a.status == HF_BUSY || a.status == HF_EUNREACHABLE);
         must_release(holder);
-        proxy_let_go(way);
+        proxy_let_go(server_proxy);
         sleep_ms(50);
         must_be_free_within("later", 0);
-        proxy_remove(way, rule);
+        proxy_remove(server_proxy, rule);
         hf_free(lock);
         hf_free(holder);
         sleep_ms(300);
@@ -135,12 +137,12 @@ static void an_attempt_that_was_refused_by_its_second_copy_is_not_granted_later(
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        bed_test(a_connection_lost_during_a_call_fails_no_call),
-        bed_test(a_connection_lost_while_locks_are_listed_fails_no_list),
-        bed_test(connections_that_break_often_fail_no_call),
-        bed_test(an_attempt_that_was_sent_twice_leaves_no_lock_behind),
-        bed_test(an_attempt_that_was_refused_by_its_second_copy_is_not_granted_later),
+        fixture_test(a_connection_lost_during_a_call_fails_no_call),
+        fixture_test(a_connection_lost_while_locks_are_listed_fails_no_list),
+        fixture_test(connections_that_break_often_fail_no_call),
+        fixture_test(an_attempt_that_was_sent_twice_leaves_no_lock_behind),
+        fixture_test(an_attempt_that_was_refused_by_its_second_copy_is_not_granted_later),
     };
 
-    return cmocka_run_group_tests(tests, bed_begin, bed_end);
+    return cmocka_run_group_tests(tests, fixture_start, fixture_stop);
 }

@@ -30,7 +30,7 @@ static void must_fail(hf_lock *lock, int64_t wait_ms, int expected, const char *
 /* A retryable state: told as unreachable where there is no time to wait, waited out where there is. */
 static void must_be_waited_out(const char *word, void (*enter)(void), void (*leave)(void))
 {
-    hf_client *client = thru_open();
+    hf_client *client = open_proxied();
     hf_lock   *lock = must_mutex(client, "state", NULL), *held = must_mutex(client, "held", NULL);
     hf_grant   grant = must_acquire(held, 2000);
     acquirer   a;
@@ -175,7 +175,7 @@ static void misconf_leave(void)
 static void f17_b41_a_server_that_cannot_save(void **state)
 {
     (void)state;
-    hf_client *client = thru_open();
+    hf_client *client = open_proxied();
     hf_lock   *lock = must_mutex(client, "misconf", NULL), *other = must_mutex(client, "other", NULL);
     hf_error   err = {0};
 
@@ -201,10 +201,10 @@ static void f17_b41_a_server_that_cannot_save(void **state)
 static void f10_b55_no_memory(void **state)
 {
     (void)state;
-    hf_client *client = thru_open();
+    hf_client *client = open_proxied();
 
-    for (int kind = 0; kind < BED_KINDS; kind++) {
-        hf_lock *lock = bed_lock(client, kind, "oom", 0), *held = bed_lock(client, kind, "oom/held", 0);
+    for (int kind = 0; kind < KIND_COUNT; kind++) {
+        hf_lock *lock = lock_of_kind(client, kind, "oom", 0), *held = lock_of_kind(client, kind, "oom/held", 0);
         must_acquire(held, 2000);
         redis_do(server, "CONFIG SET maxmemory 1");
         int status = hf_acquire(lock, HF_NOWAIT, NULL, NULL);
@@ -212,7 +212,7 @@ static void f10_b55_no_memory(void **state)
             must_release(lock);
         else
             must_fail(lock, HF_NOWAIT, HF_EEXHAUSTED, "OOM");
-        assert_true(status == HF_EEXHAUSTED || kind == BED_SEMAPHORE);
+        assert_true(status == HF_EEXHAUSTED || kind == KIND_SEMAPHORE);
         assert_status(HF_OK, hf_renew(held, 60000, NULL));
         assert_status(HF_OK, hf_release(held, NULL));
         redis_do(server, "CONFIG SET maxmemory 0");
@@ -228,7 +228,7 @@ static void f10_b55_no_memory(void **state)
 static void f10_b55_a_downgrade_without_memory(void **state)
 {
     (void)state;
-    hf_client *client = thru_open();
+    hf_client *client = open_proxied();
     hf_lock   *writer = must_writer(client, "oom", NULL), *reader = must_reader(client, "oom", NULL);
     hf_lock   *kept = must_semaphore(client, "oom/kept", 1, HF_OPTIONS(.min_hold_ms = 400));
 
@@ -252,7 +252,7 @@ static void f10_b55_a_downgrade_without_memory(void **state)
 static void f11_an_evicted_lock_is_told_as_lost(void **state)
 {
     (void)state;
-    hf_client *client = thru_open_with(600);
+    hf_client *client = open_proxied_with(600);
     hf_lock   *lock = must_mutex(client, "evicted", NULL);
     char       value[1024];
 
@@ -283,7 +283,7 @@ static void f11_an_evicted_lock_is_told_as_lost(void **state)
 static void f01_b20_b29_b63_a_killed_server(void **state)
 {
     (void)state;
-    hf_client       *client = thru_open_with(1200);
+    hf_client       *client = open_proxied_with(1200);
     hf_lock         *lock = must_mutex(client, "killed", NULL), *held = must_mutex(client, "killed/held", NULL);
     struct sigaction before, after;
 
@@ -316,7 +316,7 @@ static void f01_b20_b29_b63_a_killed_server(void **state)
 static void f02_a_restart_without_its_data(void **state)
 {
     (void)state;
-    hf_client *client = thru_open_with(1200);
+    hf_client *client = open_proxied_with(1200);
     hf_lock   *lock = must_mutex(client, "restart", NULL);
 
     hf_grant grant = must_acquire(lock, 2000);
@@ -327,7 +327,7 @@ static void f02_a_restart_without_its_data(void **state)
         sleep_ms(10);
     }
     assert_int_equal(hf_left(lock), 0);
-    must_be_had_within(BED_MUTEX, "restart", 1000);
+    must_be_had_within(KIND_MUTEX, "restart", 1000);
     assert_status(HF_LOST, hf_release(lock, NULL));
     assert_true(must_acquire(lock, 2000).fence > grant.fence); /* though the server forgot the last one */
     must_release(lock);
@@ -343,13 +343,13 @@ static void f03_a_restart_with_its_data(void **state)
     (void)state;
     redis_change(server, args);
     redis_again(server);
-    hf_client *client = thru_open_with(3000);
-    hf_lock   *locks[BED_KINDS];
-    hf_grant   grants[BED_KINDS];
+    hf_client *client = open_proxied_with(3000);
+    hf_lock   *locks[KIND_COUNT];
+    hf_grant   grants[KIND_COUNT];
     char       name[32];
-    for (int kind = 0; kind < BED_KINDS; kind++) {
+    for (int kind = 0; kind < KIND_COUNT; kind++) {
         snprintf(name, sizeof(name), "aof/%d", kind);
-        locks[kind] = bed_lock(client, kind, name, 0);
+        locks[kind] = lock_of_kind(client, kind, name, 0);
         grants[kind] = must_acquire(locks[kind], 2000);
     }
     for (int i = 0; i < 2; i++) {
@@ -357,7 +357,7 @@ static void f03_a_restart_with_its_data(void **state)
         sleep_ms(600);
     }
     sleep_ms(2200); /* beyond the first lease: it was renewed after the restarts */
-    for (int kind = 0; kind < BED_KINDS; kind++) {
+    for (int kind = 0; kind < KIND_COUNT; kind++) {
         assert_true(hf_left(locks[kind]) > 0);
         assert_int_equal(hf_fence(locks[kind]), grants[kind].fence);
         must_release(locks[kind]);
@@ -373,7 +373,7 @@ static void f03_a_restart_with_its_data(void **state)
 static void f05_b20_b30_a_stopped_server(void **state)
 {
     (void)state;
-    hf_client *client = thru_open_with(3000);
+    hf_client *client = open_proxied_with(3000);
     hf_lock   *lock = must_mutex(client, "stopped", NULL), *held = must_mutex(client, "stopped/held", NULL);
 
     hf_grant grant = must_acquire(held, 2000);
@@ -399,7 +399,7 @@ static void f05_b20_b30_a_stopped_server(void **state)
 static void f05_b29_a_server_stopped_beyond_the_lease(void **state)
 {
     (void)state;
-    hf_client *client = thru_open_with(900);
+    hf_client *client = open_proxied_with(900);
     hf_lock   *lock = must_mutex(client, "silent", NULL);
 
     must_acquire(lock, 2000);
@@ -442,7 +442,7 @@ static void f13_a_loading_server(void **state)
         "--appendonly", "no", "--key-load-delay", "300", "--loading-process-events-interval-bytes", "1024", NULL};
 
     (void)state;
-    hf_client *client = thru_open();
+    hf_client *client = open_proxied();
     hf_lock   *lock = must_mutex(client, "loading", NULL);
 
     must_acquire(lock, 2000);
@@ -455,7 +455,7 @@ static void f13_a_loading_server(void **state)
     must_fail(lock, HF_NOWAIT, HF_EUNREACHABLE, "");
     hf_client *late; /* one that comes now waits, or is told why not */
     hf_error   err;
-    int        status = hf_open(&late, thru_url(), HF_CLIENT_OPTIONS(.server_timeout_ms = 100), &err);
+    int        status = hf_open(&late, proxied_url(), HF_CLIENT_OPTIONS(.server_timeout_ms = 100), &err);
     if (status == HF_OK)
         must_close(late);
     else
@@ -478,13 +478,13 @@ static void f07_b25_b28_flushed(void **state)
     static const char *const ways[] = {"FLUSHALL", "FLUSHDB", "DEL flushed"};
 
     (void)state;
-    hf_client *client = thru_open_with(600);
-    for (int kind = 0; kind < BED_KINDS; kind++) {
-        hf_lock *lock = bed_lock(client, kind, "flushed", 0);
-        for (size_t i = 0; i < 3 - (kind == BED_SEMAPHORE); i++) {
+    hf_client *client = open_proxied_with(600);
+    for (int kind = 0; kind < KIND_COUNT; kind++) {
+        hf_lock *lock = lock_of_kind(client, kind, "flushed", 0);
+        for (size_t i = 0; i < 3 - (kind == KIND_SEMAPHORE); i++) {
             must_acquire(lock, 2000);
             redis_do(server, ways[i]);
-            if (kind == BED_READER && i == 2)
+            if (kind == KIND_READER && i == 2)
                 redis_do(server, "FLUSHALL");
             for (int k = 0; k < 400 && hf_left(lock) > 0; k++)
                 sleep_ms(5);
@@ -507,16 +507,16 @@ static void f08_b16_a_key_of_another_type(void **state)
     enum { MAKES = sizeof(make) / sizeof(make[0]) };
 
     (void)state;
-    hf_client *client = thru_open();
+    hf_client *client = open_proxied();
     for (size_t i = 0; i < MAKES; i++) {
-        for (int kind = 0; kind < BED_KINDS; kind++) {
-            hf_lock *lock = bed_lock(client, kind, "data", 0);
+        for (int kind = 0; kind < KIND_COUNT; kind++) {
+            hf_lock *lock = lock_of_kind(client, kind, "data", 0);
             hf_error err = {0};
             redis_do(server, "DEL data");
             redis_do(server, make[i]);
             int status = hf_acquire(lock, 300, NULL, &err);
             if (status != HF_ECONFLICT && status != HF_EREFUSED)
-                fail_msg("%s, %s: %s: %s", make[i], bed_kind_names[kind], hf_status_name(status), err.text);
+                fail_msg("%s, %s: %s: %s", make[i], kind_names[kind], hf_status_name(status), err.text);
             assert_int_equal(redis_pttl(server, "data"), -1);
             if (i != MAKES - 1)
                 hf_break(client, "data", NULL, NULL, NULL);
@@ -533,7 +533,7 @@ static void f08_b16_a_key_of_another_type(void **state)
 static void f08_b33_a_persisted_key(void **state)
 {
     (void)state;
-    hf_client *client = thru_open_with(600);
+    hf_client *client = open_proxied_with(600);
     hf_lock   *lock = must_mutex(client, "persisted", NULL);
 
     must_acquire(lock, 2000);
@@ -551,11 +551,12 @@ static void f08_b33_a_persisted_key(void **state)
 static void b54_noscript_in_every_verb(void **state)
 {
     (void)state;
-    hf_client *client = thru_open();
+    hf_client *client = open_proxied();
 
-    for (int kind = 0; kind < BED_KINDS; kind++) {
-        hf_lock *lock = bed_lock(client, kind, "noscript", 0), *second = bed_lock(client, kind, "noscript/2", 0);
-        int64_t  removed = 0;
+    for (int kind = 0; kind < KIND_COUNT; kind++) {
+        hf_lock *lock = lock_of_kind(client, kind, "noscript", 0),
+                *second = lock_of_kind(client, kind, "noscript/2", 0);
+        int64_t removed = 0;
         redis_do(server, "SCRIPT FLUSH");
         must_acquire(lock, 2000);
         redis_do(server, "SCRIPT FLUSH");
@@ -594,21 +595,21 @@ static void f19_too_many_clients(void **state)
 
     redis_do(server, "CONFIG SET maxclients 1");
     int64_t from = now_ms();
-    int     status = hf_open(&client, thru_url(), HF_CLIENT_OPTIONS(.server_timeout_ms = TIMEOUT_MS), &err);
+    int     status = hf_open(&client, proxied_url(), HF_CLIENT_OPTIONS(.server_timeout_ms = TIMEOUT_MS), &err);
     assert_true(status == HF_EUNREACHABLE || status == HF_EEXHAUSTED);
     assert_true(now_ms() - from < 10 * TIMEOUT_MS);
     assert_non_null(strcasestr(err.text, "clients"));
     redis_do(server, "CONFIG SET maxclients 10000");
 
-    client = thru_open();
+    client = open_proxied();
     hf_lock *lock = must_mutex(client, "crowded", NULL);
     must_acquire(lock, 2000);
     must_release(lock);
     redis_do(server, "CONFIG SET maxclients 1");
     redis_do(server, "CLIENT KILL TYPE normal SKIPME yes");
-    int64_t before = proxy_look(way).accepted;
+    int64_t before = proxy_look(server_proxy).accepted;
     must_fail(lock, 1000, HF_EUNREACHABLE, "");
-    assert_true(proxy_look(way).accepted - before < 40); /* no storm of connects */
+    assert_true(proxy_look(server_proxy).accepted - before < 40); /* no storm of connects */
     redis_do(server, "CONFIG SET maxclients 10000");
     must_acquire(lock, 5000);
     must_release(lock);
@@ -620,7 +621,7 @@ static void f19_too_many_clients(void **state)
 static void f20_r13_killed_connections(void **state)
 {
     (void)state;
-    hf_client *client = thru_open_with(900);
+    hf_client *client = open_proxied_with(900);
     hf_lock   *lock = must_mutex(client, "killed-link", NULL), *held = must_mutex(client, "killed-link/held", NULL);
 
     hf_grant grant = must_acquire(held, 2000);
@@ -647,7 +648,7 @@ static void f20_r13_killed_connections(void **state)
 static void r13_taken_again_after_a_loss_it_is_renewed(void **state)
 {
     (void)state;
-    hf_client *client = thru_open_with(600);
+    hf_client *client = open_proxied_with(600);
     hf_lock   *lock = must_mutex(client, "r13", NULL);
 
     must_acquire(lock, 2000);
@@ -674,12 +675,12 @@ static void r13_taken_again_after_a_loss_it_is_renewed(void **state)
 static void f21_b31_paused(void **state)
 {
     (void)state;
-    hf_client *client = thru_open_with(300);
+    hf_client *client = open_proxied_with(300);
     uint64_t   rng = 31;
     int64_t    until = now_ms() + 2500, pause_at = 0;
 
     while (now_ms() < until) {
-        hf_lock *lock = bed_lock(client, (int)rng_below(&rng, BED_KINDS), "b31", 0);
+        hf_lock *lock = lock_of_kind(client, (int)rng_below(&rng, KIND_COUNT), "b31", 0);
         if (now_ms() >= pause_at) {
             redis_do(server, "CLIENT PAUSE 150 %s", rng_below(&rng, 2) ? "ALL" : "WRITE");
             pause_at = now_ms() + 500;
@@ -702,16 +703,16 @@ static void f21_b31_paused(void **state)
 static void b20_a_silent_link(void **state)
 {
     (void)state;
-    hf_client *client = thru_open();
+    hf_client *client = open_proxied();
     hf_lock   *lock = must_mutex(client, "silent-link", NULL);
 
     must_acquire(lock, 2000);
     must_release(lock);
-    proxy_add(way, &(proxy_rule){.way = PROXY_UP, .what = PROXY_STALL});
+    proxy_add(server_proxy, &(proxy_rule){.way = PROXY_UP, .what = PROXY_STALL});
     thru_rule(PROXY_DOWN, PROXY_SWALLOW, 0);
     must_fail(lock, HF_NOWAIT, HF_EUNREACHABLE, "");
     must_fail(lock, 700, HF_EUNREACHABLE, "");
-    proxy_clear(way);
+    proxy_clear(server_proxy);
     must_acquire(lock, 5000);
     must_release(lock);
     must_be_free_within("silent-link", 3000);
@@ -726,18 +727,18 @@ static void b20_a_silent_link(void **state)
 static void b20_b18_a_refusing_host(void **state)
 {
     (void)state;
-    hf_client *client = thru_open();
+    hf_client *client = open_proxied();
     hf_lock   *lock = must_mutex(client, "refusing", NULL);
     acquirer   a;
 
-    proxy_refuse(way, true);
-    proxy_drop(way, PROXY_RST);
+    proxy_refuse(server_proxy, true);
+    proxy_drop(server_proxy, PROXY_RST);
     must_fail(lock, HF_NOWAIT, HF_EUNREACHABLE, "");
     acquirer_start(&a, lock, 20000, 0);
     int64_t cpu = cpu_us();
     sleep_ms(1000);
     assert_true(cpu_us() - cpu < 300000);
-    proxy_refuse(way, false);
+    proxy_refuse(server_proxy, false);
     acquirer_join(&a);
     assert_status_err(HF_OK, a.status, &a.err);
     hf_free(lock);
@@ -747,30 +748,30 @@ static void b20_b18_a_refusing_host(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        bed_test(f12_b35_a_busy_script),
-        bed_test(f14_b35_a_replica),
-        bed_test(f15_b35_a_replica_without_its_master),
-        bed_test(f16_b35_too_few_replicas),
-        bed_test(f17_b41_a_server_that_cannot_save),
-        bed_test(f10_b55_no_memory),
-        bed_test(f10_b55_a_downgrade_without_memory),
-        bed_test(f11_an_evicted_lock_is_told_as_lost),
-        bed_test(f01_b20_b29_b63_a_killed_server),
-        bed_test(f02_a_restart_without_its_data),
-        bed_test(f03_a_restart_with_its_data),
-        bed_test(f05_b20_b30_a_stopped_server),
-        bed_test(f05_b29_a_server_stopped_beyond_the_lease),
-        bed_test(f13_a_loading_server),
-        bed_test(f07_b25_b28_flushed),
-        bed_test(f08_b16_a_key_of_another_type),
-        bed_test(f08_b33_a_persisted_key),
-        bed_test(b54_noscript_in_every_verb),
-        bed_test(f19_too_many_clients),
-        bed_test(f20_r13_killed_connections),
-        bed_test(r13_taken_again_after_a_loss_it_is_renewed),
-        bed_test(f21_b31_paused),
-        bed_test(b20_a_silent_link),
-        bed_test(b20_b18_a_refusing_host),
+        fixture_test(f12_b35_a_busy_script),
+        fixture_test(f14_b35_a_replica),
+        fixture_test(f15_b35_a_replica_without_its_master),
+        fixture_test(f16_b35_too_few_replicas),
+        fixture_test(f17_b41_a_server_that_cannot_save),
+        fixture_test(f10_b55_no_memory),
+        fixture_test(f10_b55_a_downgrade_without_memory),
+        fixture_test(f11_an_evicted_lock_is_told_as_lost),
+        fixture_test(f01_b20_b29_b63_a_killed_server),
+        fixture_test(f02_a_restart_without_its_data),
+        fixture_test(f03_a_restart_with_its_data),
+        fixture_test(f05_b20_b30_a_stopped_server),
+        fixture_test(f05_b29_a_server_stopped_beyond_the_lease),
+        fixture_test(f13_a_loading_server),
+        fixture_test(f07_b25_b28_flushed),
+        fixture_test(f08_b16_a_key_of_another_type),
+        fixture_test(f08_b33_a_persisted_key),
+        fixture_test(b54_noscript_in_every_verb),
+        fixture_test(f19_too_many_clients),
+        fixture_test(f20_r13_killed_connections),
+        fixture_test(r13_taken_again_after_a_loss_it_is_renewed),
+        fixture_test(f21_b31_paused),
+        fixture_test(b20_a_silent_link),
+        fixture_test(b20_b18_a_refusing_host),
     };
-    return cmocka_run_group_tests_name("redis, states of the server", tests, bed_begin, bed_end);
+    return cmocka_run_group_tests_name("redis, states of the server", tests, fixture_start, fixture_stop);
 }

@@ -23,7 +23,7 @@ static void once(churn *c, hf_lock *lock)
         return;
     c->failed++;
     c->late += mark_us && now_us() > mark_us + c->grace_us;
-    snprintf(c->said, sizeof(c->said), "%s: %.160s", hf_status_name(status), err.text);
+    snprintf(c->message, sizeof(c->message), "%s: %.160s", hf_status_name(status), err.text);
     sleep_ms(5);
 }
 

@@ -20,8 +20,8 @@ typedef struct churn {
     pthread_t       thread;
     atomic_bool     ending;
     int64_t         grants, failed, late;
-    _Atomic int64_t first_us;  /* the first grant after the mark */
-    char            said[200]; /* with the last failure */
+    _Atomic int64_t first_us;     /* the first grant after the mark */
+    char            message[200]; /* with the last failure */
 } churn;
 
 void churn_start(churn *c);

@@ -24,7 +24,7 @@
 #define CHURNS 2
 
 typedef struct moves {
-    switch_bed  bed;
+    topology    bed;
     int         count, moves;
     int64_t     pause_ms, lease_ms;
     hf_client  *holder, *waiter;
@@ -46,7 +46,7 @@ static void lost(hf_lock *lock, void *arg)
 
 static void name_of(char *name, size_t size, int i)
 {
-    snprintf(name, size, SWITCH_TAG "lock/%d", i);
+    snprintf(name, size, TAG "lock/%d", i);
 }
 
 static void must_be(int status, const hf_error *err, const char *what)
@@ -117,7 +117,7 @@ static void all_take(moves *m)
     for (int i = 0; i < CHURNS; i++) {
         churn *u = &m->churns[i];
         *u = (churn){.url = m->bed.url, .lease_ms = m->lease_ms};
-        snprintf(u->name, sizeof(u->name), SWITCH_TAG "churn/%d", i);
+        snprintf(u->name, sizeof(u->name), TAG "churn/%d", i);
         churn_start(u);
     }
 }
@@ -184,7 +184,7 @@ static bool tell(moves *m, int held)
         grants += m->churns[i].grants;
         failed += m->churns[i].failed;
         if (m->churns[i].failed)
-            fprintf(stderr, "churn: %s\n", m->churns[i].said);
+            fprintf(stderr, "churn: %s\n", m->churns[i].message);
     }
     hf_stats(m->holder, &of);
     printf("cluster: a slot with %d locks held, renewed and waited for was moved %d times\n", m->count, m->moves);
@@ -197,10 +197,10 @@ static bool tell(moves *m, int held)
     row("all let in and given back after the holders' releases, ms", m->slowest_ms, "");
     row("grants of others meanwhile", grants, "");
     row("  failures told to them", failed, "must be 0");
-    bool fine = held == m->count && atomic_load(&m->lost) == 0 && m->not_released == 0 && m->granted == m->count &&
-                m->failed == 0 && failed == 0 && grants > 0 && of.renewed >= (uint64_t)m->count;
-    printf("%s\n", fine ? "  all checks pass" : "  FAILED");
-    return fine;
+    bool ok = held == m->count && atomic_load(&m->lost) == 0 && m->not_released == 0 && m->granted == m->count &&
+              m->failed == 0 && failed == 0 && grants > 0 && of.renewed >= (uint64_t)m->count;
+    printf("%s\n", ok ? "  all checks pass" : "  FAILED");
+    return ok;
 }
 
 static void usage(void)
@@ -237,25 +237,25 @@ int main(int argc, char **argv)
     const char  *query = "";
 
     call_read(&m, argc, argv, &query);
-    if (!switch_bed_begin(&m.bed, "cluster"))
+    if (!topology_start(&m.bed, "cluster"))
         return 3;
     strncat(m.bed.url, query, sizeof(m.bed.url) - strlen(m.bed.url) - 1);
     all_take(&m);
     for (int i = 0; i < m.moves; i++) {
-        int from = switch_bed_master(&m.bed);
+        int from = topology_master(&m.bed);
         move_slowly(&m, from, (from + 1) % 3);
         if (redis_cluster_await(m.bed.cluster, m.bed.slot, from, 0, 10000) < 0)
             fprintf(stderr, "moves: the servers do not agree on the slot\n");
     }
     int held = holders_left(&m);
     all_give_back(&m);
-    bool fine = tell(&m, held);
+    bool ok = tell(&m, held);
     for (int i = 0; i < m.count; i++) {
         hf_free(m.held[i]);
         hf_free(m.waited[i]);
     }
     hf_close(m.holder, 1000);
     hf_close(m.waiter, 1000);
-    switch_bed_end(&m.bed);
-    return fine ? 0 : 1;
+    topology_stop(&m.bed);
+    return ok ? 0 : 1;
 }

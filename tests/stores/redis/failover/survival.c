@@ -121,9 +121,9 @@ int main(int argc, char **argv)
         series_run(s, &without, rounds + more);
     if (rounds > 1)
         series_run(s, &plain, rounds);
-    bool fine = with.granted == rounds && with.survived == rounds && without.granted == without.rounds &&
-                without.survived < without.rounds && plain.granted == plain.rounds;
-    printf("%s\n", fine ? "  all checks pass" : "  FAILED");
+    bool ok = with.granted == rounds && with.survived == rounds && without.granted == without.rounds &&
+              without.survived < without.rounds && plain.granted == plain.rounds;
+    printf("%s\n", ok ? "  all checks pass" : "  FAILED");
     redis_sentinels_end(s);
-    return fine ? 0 : 1;
+    return ok ? 0 : 1;
 }

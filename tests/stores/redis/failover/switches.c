@@ -61,7 +61,7 @@ typedef struct waiter {
 typedef struct figures {
     int     rounds, kept, told, unready;
     int64_t told_late_ms; /* the worst: after the deadline that the holder had seen */
-    char    said[200];    /* with a late failure */
+    char    message[200]; /* with a late failure */
     int64_t overlaps, old_calls, old_drained, churned, churn_failed, churn_late, hung, not_back;
     int64_t promoted_ms[64], waited_ms[64 * PAIRS], churned_ms[64 * CHURNS];
     int     promoted, waited, churn_firsts;
@@ -77,7 +77,7 @@ static void holder_told(hf_lock *lock, void *arg)
 
 static void name_of(char *name, size_t size, const char *what, int number)
 {
-    snprintf(name, size, SWITCH_TAG "%s/%d", what, number);
+    snprintf(name, size, TAG "%s/%d", what, number);
 }
 
 /* Odd ones release while there is no master, the others once there is one. */
@@ -195,13 +195,13 @@ static bool await_moment(_Atomic int64_t *at_us, int64_t until_ms)
 static bool crowd_await(crowd *c)
 {
     int64_t until_ms = now_ms() + 20000;
-    bool    fine = true;
+    bool    ok = true;
 
     for (int i = 0; i < PAIRS; i++)
-        fine = fine && await_moment(&c->waiters[i].granted_us, until_ms);
+        ok = ok && await_moment(&c->waiters[i].granted_us, until_ms);
     for (int i = 0; i < CHURNS; i++)
-        fine = fine && await_moment(&c->churns[i].first_us, until_ms);
-    return fine;
+        ok = ok && await_moment(&c->churns[i].first_us, until_ms);
+    return ok;
 }
 
 static void crowd_end(crowd *c)
@@ -237,7 +237,7 @@ static void crowd_judge(const crowd *c, figures *f)
         f->churn_failed += u->failed;
         f->churn_late += u->late;
         if (u->late)
-            snprintf(f->said, sizeof(f->said), "%s", u->said);
+            snprintf(f->message, sizeof(f->message), "%s", u->message);
         if (first_us)
             f->churned_ms[f->churn_firsts++] = (first_us - c->round.promoted_us) / 1000;
     }
@@ -249,9 +249,9 @@ static int64_t scripts_run(redis_server *s)
 }
 
 /* The old master believes in itself until it is told: seconds, where Sentinels watch. */
-static void old_watch(switch_bed *b, int old, bool killed, figures *f)
+static void old_watch(topology *b, int old, bool killed, figures *f)
 {
-    redis_server *s = switch_bed_server(b, old);
+    redis_server *s = topology_server(b, old);
 
     if (killed)
         redis_again(s);
@@ -265,18 +265,18 @@ static void old_watch(switch_bed *b, int old, bool killed, figures *f)
     f->old_calls += scripts_run(s) - drained;
 }
 
-static void round_run(switch_bed *b, bool kills, int64_t lease_ms, figures *f)
+static void round_run(topology *b, bool kills, int64_t lease_ms, figures *f)
 {
     static crowd c;
-    int          old = switch_bed_master(b);
+    int          old = topology_master(b);
 
     crowd_start(&c, b->url, lease_ms);
     atomic_store(&c.round.struck_us, now_us());
     if (kills)
-        redis_kill(switch_bed_server(b, old));
+        redis_kill(topology_server(b, old));
     else
-        redis_stop(switch_bed_server(b, old));
-    int master = switch_bed_await(b, old, PROMOTED_WITHIN_MS);
+        redis_stop(topology_server(b, old));
+    int master = topology_await_promotion(b, old, PROMOTED_WITHIN_MS);
     atomic_store(&c.round.promoted_us, now_us());
     f->rounds++;
     f->promoted_ms[f->promoted++] = (c.round.promoted_us - c.round.struck_us) / 1000;
@@ -284,7 +284,7 @@ static void round_run(switch_bed *b, bool kills, int64_t lease_ms, figures *f)
     old_watch(b, old, kills, f);
     crowd_end(&c);
     crowd_judge(&c, f);
-    f->not_back += !switch_bed_mend(b, PROMOTED_WITHIN_MS);
+    f->not_back += !topology_repair(b, PROMOTED_WITHIN_MS);
 }
 
 /* ------------------------------------------------------------------ telling ----------------------------------- */
@@ -322,18 +322,18 @@ static bool tell(const char *bed, const char *how, figures *f, int64_t within_ms
     row("  failures told to them", f->churn_failed, "");
     row("  of these later than 5 s after the promotion", f->churn_late, "must be 0");
     if (f->churn_late)
-        printf("    %s\n", f->said);
+        printf("    %s\n", f->message);
     row("waiter let in while the holder was valid", f->overlaps, "must be 0");
     row("holders or waiters that could not begin, or hang", f->unready + f->hung, "must be 0");
     row("rounds after which the servers did not come back", f->not_back, "must be 0");
     row("scripts run by the old master, from its socket buffers", f->old_drained, "");
     row("scripts run by the old master after that", f->old_calls, "must be 0");
     int64_t worst = f->waited ? f->waited_ms[f->waited - 1] : 0;
-    bool    fine = f->overlaps + f->unready + f->hung + f->not_back + f->old_calls + f->churn_late == 0 &&
-                f->told_late_ms < 1000 && f->waited == f->rounds * PAIRS && worst <= within_ms &&
-                f->churn_firsts == f->rounds * CHURNS;
-    printf("%s\n", fine ? "  all checks pass" : "  FAILED");
-    return fine;
+    bool    ok = f->overlaps + f->unready + f->hung + f->not_back + f->old_calls + f->churn_late == 0 &&
+              f->told_late_ms < 1000 && f->waited == f->rounds * PAIRS && worst <= within_ms &&
+              f->churn_firsts == f->rounds * CHURNS;
+    printf("%s\n", ok ? "  all checks pass" : "  FAILED");
+    return ok;
 }
 
 static void usage(void)
@@ -346,7 +346,7 @@ static void usage(void)
 int main(int argc, char **argv)
 {
     static figures killed, stopped;
-    switch_bed     b;
+    topology       b;
     int            kills = 10, stops = 10;
     int64_t        within_ms = 2000, lease_ms = LEASE_MS;
     const char    *query = "";
@@ -367,7 +367,7 @@ int main(int argc, char **argv)
         else
             usage();
     }
-    if (argc < 2 || kills > 64 || stops > 64 || !switch_bed_begin(&b, argv[1]))
+    if (argc < 2 || kills > 64 || stops > 64 || !topology_start(&b, argv[1]))
         usage();
     strncat(b.url, query, sizeof(b.url) - strlen(b.url) - 1);
     for (int i = 0; i < kills || i < stops; i++) {
@@ -377,8 +377,8 @@ int main(int argc, char **argv)
             round_run(&b, false, lease_ms, &stopped);
         fprintf(stderr, "switches: round %d\n", i + 1);
     }
-    bool fine = kills == 0 || tell(argv[1], "killed", &killed, within_ms);
-    fine &= stops == 0 || tell(argv[1], "stopped, continued after the switch", &stopped, within_ms);
-    switch_bed_end(&b);
-    return fine ? 0 : 1;
+    bool ok = kills == 0 || tell(argv[1], "killed", &killed, within_ms);
+    ok &= stops == 0 || tell(argv[1], "stopped, continued after the switch", &stopped, within_ms);
+    topology_stop(&b);
+    return ok ? 0 : 1;
 }

@@ -81,9 +81,9 @@ static void the_server_s_clock_can_be_set(void **state)
 static void b53_f22_a_step_forward(void **state)
 {
     (void)state;
-    for (int kind = 0; kind < BED_KINDS; kind++) {
+    for (int kind = 0; kind < KIND_COUNT; kind++) {
         hf_client *a = must_open_with(HF_CLIENT_OPTIONS(.watchdog_ms = 1500)), *b = must_open();
-        hf_lock   *lock = bed_lock(a, kind, "forward", 0), *other = bed_lock(b, kind, "forward", 0);
+        hf_lock   *lock = lock_of_kind(a, kind, "forward", 0), *other = lock_of_kind(b, kind, "forward", 0);
         hf_grant   first = must_acquire(lock, 1000), second;
         int64_t    deadline = now_ms() + hf_left(lock);
 
@@ -109,10 +109,10 @@ static void b53_f22_a_step_forward(void **state)
 static void b53_f22_a_step_back(void **state)
 {
     (void)state;
-    for (int kind = 0; kind < BED_KINDS; kind++) {
+    for (int kind = 0; kind < KIND_COUNT; kind++) {
         hf_client *a = must_open_with(HF_CLIENT_OPTIONS(.watchdog_ms = 900)), *b = must_open();
-        hf_lock   *lock = bed_lock(a, kind, "back", 0);
-        hf_lock   *other = bed_lock(b, kind == BED_READER ? BED_WRITER : kind, "back", 0);
+        hf_lock   *lock = lock_of_kind(a, kind, "back", 0);
+        hf_lock   *other = lock_of_kind(b, kind == KIND_READER ? KIND_WRITER : kind, "back", 0);
         hf_grant   first = must_acquire(lock, 1000), second;
 
         step_s(-HOUR_S);
@@ -121,7 +121,7 @@ static void b53_f22_a_step_back(void **state)
         assert_status(HF_BUSY, hf_acquire(other, 200, NULL, NULL));
         must_release(lock);
         second = must_acquire(other, 4000);
-        if (kind != BED_READER)
+        if (kind != KIND_READER)
             assert_true(second.fence > first.fence); /* though the clock of the server is behind */
         must_release(other);
         must_hold(b, "back", 0, 0);
@@ -136,9 +136,9 @@ static void b53_f22_a_step_back(void **state)
 static void b53_who_does_not_wait_gets_in_after_a_step(void **state)
 {
     (void)state;
-    for (int kind = 0; kind < BED_KINDS; kind++) {
+    for (int kind = 0; kind < KIND_COUNT; kind++) {
         hf_client *client = must_open();
-        hf_lock   *lock = bed_lock(client, kind, "once", 0);
+        hf_lock   *lock = lock_of_kind(client, kind, "once", 0);
 
         for (int i = 0; i < 4; i++) {
             must_acquire(lock, HF_NOWAIT);
@@ -184,7 +184,7 @@ static void f22_waiters_outlast_the_steps(void **state)
     for (int kind = 0; kind < 2; kind++) {
         hf_client *a = must_open_with(HF_CLIENT_OPTIONS(.watchdog_ms = 1500));
         hf_client *b = must_open_with(HF_CLIENT_OPTIONS(.watchdog_ms = 1500));
-        hf_lock   *holder = bed_lock(a, kind, "steps", 0), *waiter = bed_lock(b, kind, "steps", 0);
+        hf_lock   *holder = lock_of_kind(a, kind, "steps", 0), *waiter = lock_of_kind(b, kind, "steps", 0);
         acquirer   w[WAITERS];
 
         must_acquire(holder, 1000);

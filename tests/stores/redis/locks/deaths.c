@@ -25,7 +25,7 @@ static int take_and_sleep(child *self, const void *arg)
 {
     const wish *w = arg;
     hf_client  *client = child_open(HF_CLIENT_OPTIONS(.watchdog_ms = LEASE_MS));
-    hf_lock    *lock = bed_lock(client, w->kind, w->name, 0);
+    hf_lock    *lock = lock_of_kind(client, w->kind, w->name, 0);
     int         status = hf_acquire(lock, 5000, NULL, NULL);
     pid_t       left = 0;
 
@@ -42,13 +42,13 @@ static int take_and_sleep(child *self, const void *arg)
 static void b50_the_next_enters_when_the_lease_of_the_dead_ends(void **state)
 {
     (void)state;
-    for (int kind = 0; kind < BED_KINDS; kind++) {
+    for (int kind = 0; kind < KIND_COUNT; kind++) {
         wish     w = {.name = "dead", .kind = kind};
         child    holder = child_start(take_and_sleep, &w);
         acquirer a;
         assert_int_equal(child_hear(&holder), HF_OK);
         hf_client *client = must_open();
-        hf_lock   *lock = bed_lock(client, kind == BED_READER ? BED_WRITER : kind, "dead", 0);
+        hf_lock   *lock = lock_of_kind(client, kind == KIND_READER ? KIND_WRITER : kind, "dead", 0);
         assert_status(HF_BUSY, hf_acquire(lock, HF_NOWAIT, NULL, NULL));
         acquirer_start(&a, lock, HF_FOREVER, 0);
         must_wait_for_waiters(client, "dead", 1);
@@ -69,7 +69,7 @@ static void b50_the_next_enters_when_the_lease_of_the_dead_ends(void **state)
 static void r34_a_live_reader_keeps_no_dead_one(void **state)
 {
     (void)state;
-    wish  w = {.name = "r34", .kind = BED_READER};
+    wish  w = {.name = "r34", .kind = KIND_READER};
     child dead = child_start(take_and_sleep, &w);
 
     assert_int_equal(child_hear(&dead), HF_OK);
@@ -146,7 +146,7 @@ static int sockets_of(pid_t pid)
 static void b65_a_child_that_execs_keeps_nothing(void **state)
 {
     (void)state;
-    wish  w = {.name = "b65", .kind = BED_MUTEX, .exec = true};
+    wish  w = {.name = "b65", .kind = KIND_MUTEX, .exec = true};
     child holder = child_start(take_and_sleep, &w);
     pid_t left = (pid_t)child_hear(&holder);
 
@@ -157,7 +157,7 @@ static void b65_a_child_that_execs_keeps_nothing(void **state)
         sleep_ms(5);
     assert_int_equal(redis_clients(server), 0);
     assert_int_equal(sockets_of(left), 0);
-    must_be_had_within(BED_MUTEX, "b65", LEASE_MS + 1500);
+    must_be_had_within(KIND_MUTEX, "b65", LEASE_MS + 1500);
     assert_int_equal(kill(left, 0), 0);
     kill(left, SIGKILL);
 }
@@ -169,7 +169,7 @@ static int churn(child *self, const void *arg)
 
     child_tell(self, 0);
     while (getppid() > 0) { /* for ever */
-        hf_lock *lock = bed_lock(client, (int)rng_below(&rng, BED_KINDS), "churn", 0);
+        hf_lock *lock = lock_of_kind(client, (int)rng_below(&rng, KIND_COUNT), "churn", 0);
         if (hf_acquire(lock, 5000, NULL, NULL) == HF_OK)
             hf_release(lock, NULL);
         hf_free(lock);
@@ -183,7 +183,7 @@ static void b03_killed_at_any_moment(void **state)
 {
     enum { KILLS = 60 };
     uint64_t   rng = 33;
-    int64_t    looks;
+    int64_t    samples;
     char       first[256];
     ttl_watch *w = ttl_watch_begin(server);
 
@@ -198,14 +198,14 @@ static void b03_killed_at_any_moment(void **state)
     for (int i = 0; i < 600 && must_list(client, "churn")->held != 0; i++)
         sleep_ms(5);
     assert_int_equal(must_list(client, "churn")->held, 0);
-    must_be_had_within(BED_FAIR, "churn", 6000); /* past those that died in the queue */
-    for (int kind = 0; kind < BED_KINDS; kind++)
+    must_be_had_within(KIND_FAIR, "churn", 6000); /* past those that died in the queue */
+    for (int kind = 0; kind < KIND_COUNT; kind++)
         must_be_had_within(kind, "churn", 1000);
     must_come_to(client, "churn", 0, 0);
     must_close(client);
-    int64_t endless = ttl_watch_end(w, &looks, first, sizeof(first));
+    int64_t endless = ttl_watch_end(w, &samples, first, sizeof(first));
     if (endless)
-        print_error("%lld of %lld looks saw a key without an end: %s\n", (long long)endless, (long long)looks, first);
+        print_error("%lld of %lld looks saw a key without an end: %s\n", (long long)endless, (long long)samples, first);
     assert_int_equal(endless, 0);
     /* Whatever is left has an end, but for what Redisson's layout gives none and what is empty soon. */
     assert_int_equal(redis_int(server, "EVAL %s 0",
@@ -253,12 +253,12 @@ static void b13_process_1_of_two_containers_are_two_owners(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        bed_test(b03_killed_at_any_moment),
-        bed_test(b50_the_next_enters_when_the_lease_of_the_dead_ends),
-        bed_test(r34_a_live_reader_keeps_no_dead_one),
-        bed_test(r46_permits_of_the_dead_come_back),
-        bed_test(b65_a_child_that_execs_keeps_nothing),
-        bed_test(b13_process_1_of_two_containers_are_two_owners),
+        fixture_test(b03_killed_at_any_moment),
+        fixture_test(b50_the_next_enters_when_the_lease_of_the_dead_ends),
+        fixture_test(r34_a_live_reader_keeps_no_dead_one),
+        fixture_test(r46_permits_of_the_dead_come_back),
+        fixture_test(b65_a_child_that_execs_keeps_nothing),
+        fixture_test(b13_process_1_of_two_containers_are_two_owners),
     };
-    return cmocka_run_group_tests_name("redis, deaths", tests, bed_begin, bed_end);
+    return cmocka_run_group_tests_name("redis, deaths", tests, fixture_start, fixture_stop);
 }

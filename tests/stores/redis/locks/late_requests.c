@@ -17,7 +17,7 @@
 extern const hf_store_ops hf__redis_ops;
 
 static redis_server *server;
-static proxy        *way; /* to it, of the party under test */
+static proxy        *server_proxy; /* to it, of the party under test */
 static suite_spec    through, direct;
 
 static int begin(void **state)
@@ -26,8 +26,8 @@ static int begin(void **state)
 
     (void)state;
     server = redis_start(NULL);
-    way = proxy_start(redis_upstream(server));
-    snprintf(url, sizeof url, "redis://127.0.0.1:%d", proxy_port(way));
+    server_proxy = proxy_start(redis_upstream(server));
+    snprintf(url, sizeof url, "redis://127.0.0.1:%d", proxy_port(server_proxy));
     through = (suite_spec){"redis", &hf__redis_ops, url};
     direct = (suite_spec){"redis", &hf__redis_ops, redis_url(server)};
     return 0;
@@ -36,7 +36,7 @@ static int begin(void **state)
 static int end(void **state)
 {
     (void)state;
-    proxy_end(way);
+    proxy_end(server_proxy);
     redis_end(server);
     return 0;
 }
@@ -69,14 +69,14 @@ static void *send_it(void *arg)
 static void lose(party *p, const hf_request *request)
 {
     sent s = {.p = p, .request = *request};
-    int  rule = proxy_add(way, &(proxy_rule){.way = PROXY_UP, .what = PROXY_HOLD, .match = "the-late-name"});
+    int  rule = proxy_add(server_proxy, &(proxy_rule){.way = PROXY_UP, .what = PROXY_HOLD, .match = "the-late-name"});
 
     s.request.deadline_us = hf__after_ms(hf__now_us(), 20000);
     assert_int_equal(pthread_create(&s.thread, NULL, send_it, &s), 0);
     for (copies = 0; !atomic_load(&s.over);) {
-        if (!proxy_await(way, rule, copies + 1, 20))
+        if (!proxy_await(server_proxy, rule, copies + 1, 20))
             continue;
-        proxy_drop_clients(way, PROXY_RST);
+        proxy_drop_clients(server_proxy, PROXY_RST);
         copies++;
     }
     assert_true(copies > 0);
@@ -87,7 +87,7 @@ static void lose(party *p, const hf_request *request)
         assert_int_equal(s.request.status, HF_EUNREACHABLE);
         assert_true(s.request.err.text[0] != '\0');
     }
-    proxy_remove(way, rule);
+    proxy_remove(server_proxy, rule);
 }
 
 /* Delivers what was held, and waits until the server has carried all of it out. */
@@ -95,7 +95,7 @@ static void deliver(void)
 {
     int64_t before = redis_calls(server, "evalsha") + redis_calls(server, "eval");
 
-    proxy_let_go(way);
+    proxy_let_go(server_proxy);
     for (int i = 0; i < 1000 && redis_calls(server, "evalsha") + redis_calls(server, "eval") < before + copies; i++)
         sleep_ms(5);
     assert_int_equal(redis_calls(server, "evalsha") + redis_calls(server, "eval"), before + copies);
@@ -132,8 +132,8 @@ static scene scene_begin(const suite_kind *kind)
 
 static void scene_end(scene *s)
 {
-    proxy_clear(way);
-    proxy_drop(way, PROXY_FIN);
+    proxy_clear(server_proxy);
+    proxy_drop(server_proxy, PROXY_FIN);
     party_close(s->a);
     party_close(s->b);
 }
@@ -215,12 +215,13 @@ static void attempt_after_its_time(const suite_kind *kind)
 {
     scene      s = scene_begin(kind);
     hf_request late = {.verb = HF_VERB_ATTEMPT, .claim = &s.one, .queue = true};
-    int rule = proxy_add(way, &(proxy_rule){.way = PROXY_UP, .what = PROXY_HOLD, .match = "the-late-name", .times = 1});
+    int        rule = proxy_add(server_proxy,
+                                &(proxy_rule){.way = PROXY_UP, .what = PROXY_HOLD, .match = "the-late-name", .times = 1});
 
     late.deadline_us = hf__after_ms(hf__now_us(), 250);
     verb(s.a, &late);
     assert_int_equal(late.status, HF_EUNREACHABLE);
-    copies = proxy_hits(way, rule);
+    copies = proxy_hits(server_proxy, rule);
     assert_int_equal(copies, 1);
     sleep_ms(100); /* the store's idea of the server's clock may be off by a little */
     deliver();

@@ -235,13 +235,14 @@ static void a_connection_that_breaks_meanwhile_leaves_nothing(void **state)
  * next attempt has been granted. */
 static void a_late_undo_takes_no_lock_away(void **state)
 {
-    proxy     *way = proxy_start(redis_upstream(master));
+    proxy     *server_proxy = proxy_start(redis_upstream(master));
     char       url[200];
     hf_client *client;
     acquirer   a;
 
     (void)state;
-    snprintf(url, sizeof(url), "redis://127.0.0.1:%d?replicas=1&replicas-timeout=%dms", proxy_port(way), CONFIRM_MS);
+    snprintf(url, sizeof(url), "redis://127.0.0.1:%d?replicas=1&replicas-timeout=%dms", proxy_port(server_proxy),
+             CONFIRM_MS);
     assert_status(HF_OK, hf_open(&client, url, NULL, NULL));
     hf_lock *lock = must_mutex(client, "late-undo", NULL);
     must_acquire(lock, 5000);
@@ -250,19 +251,20 @@ static void a_late_undo_takes_no_lock_away(void **state)
     acquirer_start(&a, lock, 30000, -1);
     for (int i = 0; i < 400 && redis_int(master, "EXISTS late-undo") == 0; i++)
         sleep_us(500);
-    int rule = proxy_add(way, &(proxy_rule){.way = PROXY_UP, .what = PROXY_HOLD, .match = "late-undo", .times = 1});
-    assert_true(proxy_await(way, rule, 1, 5000));
+    int rule =
+        proxy_add(server_proxy, &(proxy_rule){.way = PROXY_UP, .what = PROXY_HOLD, .match = "late-undo", .times = 1});
+    assert_true(proxy_await(server_proxy, rule, 1, 5000));
     redis_cont(replica);
-    proxy_drop_clients(way, PROXY_RST);
+    proxy_drop_clients(server_proxy, PROXY_RST);
     acquirer_join(&a);
     assert_status_err(HF_OK, a.status, &a.err);
     assert_int_equal(redis_int(master, "EXISTS late-undo"), 1);
-    proxy_let_go(way);
+    proxy_let_go(server_proxy);
     sleep_ms(50);
     assert_int_equal(redis_int(master, "EXISTS late-undo"), 1);
     hf_free(lock);
     must_close(client);
-    proxy_end(way);
+    proxy_end(server_proxy);
 }
 
 /* R53: where WAIT is denied, the answer says so. */

@@ -98,16 +98,16 @@ static bool take_finding(const hf_finding *finding, void *arg)
         memset(&err, 0, sizeof(err));                                                                                  \
         status = (call);                                                                                               \
         if (status != HF_OK) {                                                                                         \
-            snprintf(said, size, "%s: %s: %s", #call, hf_status_name(status), err.text);                               \
+            snprintf(message, size, "%s: %s: %s", #call, hf_status_name(status), err.text);                            \
             goto out;                                                                                                  \
         }                                                                                                              \
     } while (0)
 
 /* One kind: taken, waited for by another client, renewed, listed, released, broken. True where all of it works. */
-static bool kind_works(hf_client *a, hf_client *b, int kind, char *said, size_t size)
+static bool kind_works(hf_client *a, hf_client *b, int kind, char *message, size_t size)
 {
-    hf_lock *holder = bed_lock(a, kind, "rights", 0);
-    hf_lock *waiter = bed_lock(b, kind == BED_READER ? BED_WRITER : kind, "rights", 0);
+    hf_lock *holder = lock_of_kind(a, kind, "rights", 0);
+    hf_lock *waiter = lock_of_kind(b, kind == KIND_READER ? KIND_WRITER : kind, "rights", 0);
     hf_error err;
     int      status, seen = 0;
     acquirer w = {.status = HF_OK};
@@ -123,8 +123,8 @@ static bool kind_works(hf_client *a, hf_client *b, int kind, char *said, size_t 
     acquirer_join(&w);
     err = w.err;
     if (w.status != HF_OK || now_ms() - from > 1500) {
-        snprintf(said, size, "the waiter: %s after %lld ms: %s", hf_status_name(w.status), (long long)(now_ms() - from),
-                 err.text);
+        snprintf(message, size, "the waiter: %s after %lld ms: %s", hf_status_name(w.status),
+                 (long long)(now_ms() - from), err.text);
         status = 1;
         w.lock = NULL;
         goto out;
@@ -145,37 +145,37 @@ out:
     return status == HF_OK;
 }
 
-static bool all_works(const char *options, int kinds, char *said, size_t size)
+static bool all_works(const char *options, int kinds, char *message, size_t size)
 {
     hf_client *a = NULL, *b = NULL;
     hf_error   err;
     int        status;
-    bool       fine = true;
+    bool       ok = true;
 
-    said[0] = '\0';
+    message[0] = '\0';
     DO(open_user(&a, options, &err));
     DO(open_user(&b, options, &err));
-    for (int kind = 0; kind < kinds && fine; kind++)
-        fine = kind_works(a, b, kind, said, size);
-    if (fine)
-        DO(hf_check(a, take_finding, said, &err));
-    fine = fine && said[0] == '\0';
+    for (int kind = 0; kind < kinds && ok; kind++)
+        ok = kind_works(a, b, kind, message, size);
+    if (ok)
+        DO(hf_check(a, take_finding, message, &err));
+    ok = ok && message[0] == '\0';
 out:
     hf_close(a, 1000);
     hf_close(b, 1000);
-    return fine && status == HF_OK;
+    return ok && status == HF_OK;
 }
 
 static void the_documented_rights_are_enough(void **state)
 {
-    char said[800];
+    char message[800];
 
     (void)state;
     user_set(least, "");
-    if (!all_works("", BED_KINDS, said, sizeof(said)))
-        fail_msg("%s", said);
-    if (!all_works("?layout=plain", 1, said, sizeof(said)))
-        fail_msg("plain: %s", said);
+    if (!all_works("", KIND_COUNT, message, sizeof(message)))
+        fail_msg("%s", message);
+    if (!all_works("?layout=plain", 1, message, sizeof(message)))
+        fail_msg("plain: %s", message);
     assert_int_equal(redis_int(server, "EXISTS rights"), 0);
 }
 
@@ -193,7 +193,7 @@ static bool is_a_nicety(const char *command)
 
 static void each_documented_right_is_needed(void **state)
 {
-    char  all[2048], said[800], less[64];
+    char  all[2048], message[800], less[64];
     char *save = NULL;
     int   needless = 0;
 
@@ -205,12 +205,13 @@ static void each_documented_right_is_needed(void **state)
         snprintf(less, sizeof(less), "-%s", word + 1);
         user_set(least, less);
         redis_do(server, "FLUSHALL");
-        bool fine = all_works("", BED_KINDS, said, sizeof(said)) && all_works("?layout=plain", 1, said, sizeof(said));
-        if (fine && !is_a_nicety(word + 1)) {
+        bool ok = all_works("", KIND_COUNT, message, sizeof(message)) &&
+                  all_works("?layout=plain", 1, message, sizeof(message));
+        if (ok && !is_a_nicety(word + 1)) {
             print_error("everything works without %s\n", word);
             needless++;
-        } else if (!fine && is_a_nicety(word + 1)) {
-            print_error("without %s: %s\n", word, said);
+        } else if (!ok && is_a_nicety(word + 1)) {
+            print_error("without %s: %s\n", word, message);
             needless++;
         }
     }
@@ -230,18 +231,18 @@ static void f18_a_right_denied_in_the_middle_of_a_script(void **state)
     for (size_t i = 0; i < sizeof(denied) / sizeof(denied[0]); i++) {
         snprintf(less, sizeof(less), "-%s", denied[i]);
         user_set("~* &* +@all", less);
-        for (int kind = 0; kind < BED_KINDS; kind++) {
+        for (int kind = 0; kind < KIND_COUNT; kind++) {
             hf_client *client;
             hf_error   err;
             if (open_user(&client, "", &err) != HF_OK)
                 continue; /* told at once */
-            hf_lock *lock = bed_lock(client, kind, "denied", 400);
+            hf_lock *lock = lock_of_kind(client, kind, "denied", 400);
             redis_do(server, "FLUSHALL");
             redis_forget(server);
             int status = hf_acquire(lock, 200, NULL, &err);
             if (status < 0 && strcasestr(err.text, denied[i]) == NULL && strcasestr(err.text, "right") == NULL &&
                 strcasestr(err.text, "ACL") == NULL)
-                fail_msg("-%s, %s: '%s' does not name what is missing", denied[i], bed_kind_names[kind], err.text);
+                fail_msg("-%s, %s: '%s' does not name what is missing", denied[i], kind_names[kind], err.text);
             if (status < 0)
                 assert_status_err(HF_EREFUSED, status, &err);
             ttl_watch *w = ttl_watch_begin(server);
@@ -250,7 +251,7 @@ static void f18_a_right_denied_in_the_middle_of_a_script(void **state)
                 hf_release(lock, NULL);
             sleep_ms(15);
             if (ttl_watch_end(w, NULL, first, sizeof(first)) != 0)
-                fail_msg("-%s, %s: %s has no end", denied[i], bed_kind_names[kind], first);
+                fail_msg("-%s, %s: %s has no end", denied[i], kind_names[kind], first);
             assert_true(redis_calls(server, "evalsha") < 60);
             hf_free(lock);
             hf_close(client, 100);
@@ -258,7 +259,7 @@ static void f18_a_right_denied_in_the_middle_of_a_script(void **state)
     }
     user_set("~* &* +@all", "");
     redis_text(server, "ACL DELUSER locker");
-    must_be_had_within(BED_MUTEX, "denied", 3000);
+    must_be_had_within(KIND_MUTEX, "denied", 3000);
 }
 
 /* ------------------------------------------------------------------ who are you ------------------------------- */
@@ -336,7 +337,7 @@ static void f18_noperm_for_a_key(void **state)
 
 static int begin(void **state)
 {
-    int status = bed_begin(state);
+    int status = fixture_start(state);
 
     least_read();
     return status;
@@ -345,16 +346,16 @@ static int begin(void **state)
 int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
-        bed_test(the_documented_rights_are_enough),
-        bed_test(each_documented_right_is_needed),
-        bed_test(f18_a_right_denied_in_the_middle_of_a_script),
-        bed_test(f18_noauth_and_wrongpass),
-        bed_test(f18_noperm_for_a_key),
+        fixture_test(the_documented_rights_are_enough),
+        fixture_test(each_documented_right_is_needed),
+        fixture_test(f18_a_right_denied_in_the_middle_of_a_script),
+        fixture_test(f18_noauth_and_wrongpass),
+        fixture_test(f18_noperm_for_a_key),
     };
     if (argc != 2) {
         fprintf(stderr, "usage: redis_rights PAGE\n");
         return 2;
     }
     page = argv[1];
-    return cmocka_run_group_tests_name("redis, rights", tests, begin, bed_end);
+    return cmocka_run_group_tests_name("redis, rights", tests, begin, fixture_stop);
 }

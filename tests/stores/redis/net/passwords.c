@@ -135,10 +135,10 @@ static void a_refused_password_says_what_an_editor_left_in_its_file(void **state
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        bed_test(a_changed_password_in_the_file_loses_no_lock),
-        bed_test(a_password_file_that_was_deleted_or_emptied_loses_no_lock),
-        bed_test(a_refused_password_says_what_an_editor_left_in_its_file),
+        fixture_test(a_changed_password_in_the_file_loses_no_lock),
+        fixture_test(a_password_file_that_was_deleted_or_emptied_loses_no_lock),
+        fixture_test(a_refused_password_says_what_an_editor_left_in_its_file),
     };
 
-    return cmocka_run_group_tests(tests, bed_begin, bed_end);
+    return cmocka_run_group_tests(tests, fixture_start, fixture_stop);
 }

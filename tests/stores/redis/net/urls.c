@@ -36,9 +36,9 @@ static void must_exclude(const char *url, bool same)
 {
     hf_client *a = open_url(url), *b = must_open();
 
-    for (int kind = 0; kind < BED_KINDS; kind++) {
-        hf_lock *lock = bed_lock(a, kind, "ways", 0),
-                *other = bed_lock(b, kind == BED_READER ? BED_WRITER : kind, "ways", 0);
+    for (int kind = 0; kind < KIND_COUNT; kind++) {
+        hf_lock *lock = lock_of_kind(a, kind, "ways", 0),
+                *other = lock_of_kind(b, kind == KIND_READER ? KIND_WRITER : kind, "ways", 0);
         must_acquire(lock, 1000);
         int status = hf_acquire(other, HF_NOWAIT, NULL, NULL);
         assert_status(same ? HF_BUSY : HF_OK, status);
@@ -292,9 +292,9 @@ static void b15_all_keys_of_a_lock_lie_in_one_slot(void **state)
         sleep_ms(5);
     hf_client *client = open_url(redis_url(s)), *other = open_url(redis_url(s));
     for (size_t i = 0; i < sizeof(odd) / sizeof(odd[0]); i++) {
-        for (int kind = 0; kind < BED_KINDS; kind++) {
-            hf_lock *lock = bed_lock(client, kind, odd[i], 0);
-            hf_lock *also = bed_lock(other, kind == BED_READER ? BED_WRITER : kind, odd[i], 0);
+        for (int kind = 0; kind < KIND_COUNT; kind++) {
+            hf_lock *lock = lock_of_kind(client, kind, odd[i], 0);
+            hf_lock *also = lock_of_kind(other, kind == KIND_READER ? KIND_WRITER : kind, odd[i], 0);
             hf_error err = {0};
             int      status = hf_acquire(lock, 1000, NULL, &err);
             if (i < 4 || status == HF_OK) {
@@ -306,7 +306,7 @@ static void b15_all_keys_of_a_lock_lie_in_one_slot(void **state)
                 must_release(also);
             } else { /* a name whose keys cannot lie together is refused, and said to be */
                 if (status != HF_EINVALID && status != HF_EUNSUPPORTED && status != HF_EREFUSED)
-                    fail_msg("%s, %s: %s: %s", odd[i], bed_kind_names[kind], hf_status_name(status), err.text);
+                    fail_msg("%s, %s: %s: %s", odd[i], kind_names[kind], hf_status_name(status), err.text);
                 unsupported++;
             }
             hf_free(lock);
@@ -322,15 +322,15 @@ static void b15_all_keys_of_a_lock_lie_in_one_slot(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        bed_test(a_unix_socket),
-        bed_test(a_database_and_a_prefix),
-        bed_test(a_name_for_the_client),
-        bed_test(f14_b56_a_demoted_server),
-        bed_test(the_first_hosts_are_dead),
-        bed_test(f04_power_is_lost),
-        bed_test(b60_n02_signals_while_connecting),
-        bed_test(n14_no_descriptor_left),
-        bed_test(b15_all_keys_of_a_lock_lie_in_one_slot),
+        fixture_test(a_unix_socket),
+        fixture_test(a_database_and_a_prefix),
+        fixture_test(a_name_for_the_client),
+        fixture_test(f14_b56_a_demoted_server),
+        fixture_test(the_first_hosts_are_dead),
+        fixture_test(f04_power_is_lost),
+        fixture_test(b60_n02_signals_while_connecting),
+        fixture_test(n14_no_descriptor_left),
+        fixture_test(b15_all_keys_of_a_lock_lie_in_one_slot),
     };
-    return cmocka_run_group_tests_name("redis, ways", tests, bed_begin, bed_end);
+    return cmocka_run_group_tests_name("redis, ways", tests, fixture_start, fixture_stop);
 }

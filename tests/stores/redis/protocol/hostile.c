@@ -75,11 +75,11 @@ static long resident_kb(void)
 
 static int replace(const answer *a, int times)
 {
-    return proxy_add(way, &(proxy_rule){.way = PROXY_DOWN,
-                                        .what = PROXY_REPLACE,
-                                        .with = a->bytes,
-                                        .with_len = a->len ? a->len : strlen(a->bytes),
-                                        .times = times});
+    return proxy_add(server_proxy, &(proxy_rule){.way = PROXY_DOWN,
+                                                 .what = PROXY_REPLACE,
+                                                 .with = a->bytes,
+                                                 .with_len = a->len ? a->len : strlen(a->bytes),
+                                                 .times = times});
 }
 
 /* The error's text is fit to print: what a server wrote is foreign text. */
@@ -97,8 +97,8 @@ static void answers_to_an_acquire_and_a_release(void **state)
     long before_kb = resident_kb();
 
     for (size_t i = 0; i < ANSWERS; i++) {
-        hf_client *client = thru_open();
-        hf_lock   *lock = bed_lock(client, (int)(i % BED_KINDS), "hostile", 2000);
+        hf_client *client = open_proxied();
+        hf_lock   *lock = lock_of_kind(client, (int)(i % KIND_COUNT), "hostile", 2000);
         hf_error   err = {0};
         must_acquire(lock, 2000);
         must_release(lock);
@@ -107,7 +107,7 @@ static void answers_to_an_acquire_and_a_release(void **state)
         int64_t from = now_ms();
         int     status = hf_acquire(lock, HF_NOWAIT, NULL, &err);
         assert_true(now_ms() - from < 10 * TIMEOUT_MS);
-        proxy_remove(way, rule);
+        proxy_remove(server_proxy, rule);
         if (status == HF_OK)
             fail_msg("%s: taken for a grant", answers[i].what);
         must_be_printable(&err);
@@ -118,7 +118,7 @@ static void answers_to_an_acquire_and_a_release(void **state)
         rule = replace(&answers[i], 1);
         status = hf_release(lock, &err);
         assert_true(status <= HF_LOST && status != HF_BUSY);
-        proxy_remove(way, rule);
+        proxy_remove(server_proxy, rule);
         must_be_free_within("hostile", 5000);
         hf_free(lock);
         hf_close(client, 1000);
@@ -146,7 +146,7 @@ static void answers_to_looking(void **state)
     long before_kb = resident_kb();
 
     for (size_t i = 0; i < ANSWERS; i++) {
-        hf_client *client = thru_open();
+        hf_client *client = open_proxied();
         hf_error   err = {0};
         int        seen = 0, rule;
         int64_t    from = now_ms(), removed;
@@ -161,7 +161,7 @@ static void answers_to_looking(void **state)
         if (hf_check(client, count_finding, &seen, &err) != HF_OK)
             must_be_printable(&err);
         assert_true(now_ms() - from < 40 * TIMEOUT_MS);
-        proxy_remove(way, rule);
+        proxy_remove(server_proxy, rule);
         hf_close(client, 500);
     }
     assert_true(resident_kb() - before_kb < 65536);
@@ -175,9 +175,9 @@ static void answers_to_the_hello(void **state)
         hf_error   err = {0};
         int        rule = replace(&answers[i], 0);
         int64_t    from = now_ms();
-        int        status = hf_open(&client, thru_url(), HF_CLIENT_OPTIONS(.server_timeout_ms = TIMEOUT_MS), &err);
+        int        status = hf_open(&client, proxied_url(), HF_CLIENT_OPTIONS(.server_timeout_ms = TIMEOUT_MS), &err);
         assert_true(now_ms() - from < 10 * TIMEOUT_MS);
-        proxy_remove(way, rule);
+        proxy_remove(server_proxy, rule);
         if (status == HF_OK) { /* what a hello does not need to know it may do without */
             hf_close(client, 300);
         } else {
@@ -193,7 +193,7 @@ static void an_answer_without_an_end(void **state)
     static char much[60000];
 
     (void)state;
-    hf_client *client = thru_open();
+    hf_client *client = open_proxied();
     hf_lock   *lock = must_mutex(client, "endless", NULL);
     long       before_kb = resident_kb();
 
@@ -204,7 +204,7 @@ static void an_answer_without_an_end(void **state)
     const answer endless = {"endless", much, sizeof(much)};
     int          rule = replace(&endless, 0);
     assert_true(hf_acquire(lock, HF_NOWAIT, NULL, NULL) < 0);
-    proxy_remove(way, rule);
+    proxy_remove(server_proxy, rule);
     assert_true(resident_kb() - before_kb < 65536);
     must_acquire(lock, 5000);
     must_release(lock);
@@ -217,7 +217,7 @@ static void random_bytes(void **state)
 {
     (void)state;
     enum { ROUNDS = 60 };
-    hf_client *client = thru_open();
+    hf_client *client = open_proxied();
     hf_lock   *lock = must_mutex(client, "random", NULL);
     uint64_t   rng = 99;
     char       bytes[64];
@@ -233,7 +233,7 @@ static void random_bytes(void **state)
         const answer a = {"random", bytes, len};
         int          rule = replace(&a, 1);
         int          status = hf_acquire(lock, HF_NOWAIT, NULL, NULL);
-        proxy_remove(way, rule);
+        proxy_remove(server_proxy, rule);
         if (status == HF_OK) {
             assert_int_equal(redis_int(server, "EXISTS random"), 1); /* asked again, and truly had */
             status = hf_release(lock, NULL);
@@ -253,7 +253,7 @@ static void hostile_news(void **state)
     static char big[200000];
 
     (void)state;
-    hf_client  *a = must_open(), *b = thru_open();
+    hf_client  *a = must_open(), *b = open_proxied();
     hf_lock    *holder = must_mutex(a, "news", NULL), *waiter = must_mutex(b, "news", NULL);
     acquirer    w;
     const char *payloads[] = {"",          "n", "c", "cx", "c-1", "c99999999999999999999999999999999999999999",
@@ -296,9 +296,9 @@ static void hostile_keys(void **state)
     static const char *const values[] = {"1", "-1", "", "write", "99999999999999999999", "nan", "\x1b"};
 
     (void)state;
-    hf_client *client = thru_open();
-    for (int kind = 0; kind < BED_KINDS; kind++) {
-        hf_lock *lock = bed_lock(client, kind, "keys", 0);
+    hf_client *client = open_proxied();
+    for (int kind = 0; kind < KIND_COUNT; kind++) {
+        hf_lock *lock = lock_of_kind(client, kind, "keys", 0);
         for (size_t f = 0; f < sizeof(fields) / sizeof(fields[0]); f++) {
             hf_error err = {0};
             int      seen = 0;
@@ -327,13 +327,13 @@ static void hostile_keys(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        bed_test(answers_to_an_acquire_and_a_release),
-        bed_test(answers_to_looking),
-        bed_test(answers_to_the_hello),
-        bed_test(an_answer_without_an_end),
-        bed_test(random_bytes),
-        bed_test(hostile_news),
-        bed_test(hostile_keys),
+        fixture_test(answers_to_an_acquire_and_a_release),
+        fixture_test(answers_to_looking),
+        fixture_test(answers_to_the_hello),
+        fixture_test(an_answer_without_an_end),
+        fixture_test(random_bytes),
+        fixture_test(hostile_news),
+        fixture_test(hostile_keys),
     };
-    return cmocka_run_group_tests_name("redis, hostile", tests, bed_begin, bed_end);
+    return cmocka_run_group_tests_name("redis, hostile", tests, fixture_start, fixture_stop);
 }

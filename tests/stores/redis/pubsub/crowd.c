@@ -161,14 +161,14 @@ static void r20_5000_waiters_on_5000_names(void **state)
     for (int i = 0; i < 400 && redis_clients(server) > 0; i++)
         sleep_ms(5);
     assert_int_equal(redis_clients(server), 0);
-    must_come_back_to(fds, threads);
+    must_not_leak(fds, threads);
 }
 
 int main(int argc, char **argv)
 {
-    const struct CMUnitTest tests[] = {bed_test(r20_5000_waiters_on_5000_names)};
+    const struct CMUnitTest tests[] = {fixture_test(r20_5000_waiters_on_5000_names)};
 
     if (argc > 1)
         waiters = atoi(argv[1]);
-    return cmocka_run_group_tests_name("redis, crowd", tests, bed_begin, bed_end);
+    return cmocka_run_group_tests_name("redis, crowd", tests, fixture_start, fixture_stop);
 }

@@ -38,7 +38,7 @@ static hf_client *open_player(void)
     hf_client *client;
     hf_error   err;
     int        status =
-        hf_open(&client, thru_url(), HF_CLIENT_OPTIONS(.server_timeout_ms = 3000, .watchdog_ms = LEASE_MS), &err);
+        hf_open(&client, proxied_url(), HF_CLIENT_OPTIONS(.server_timeout_ms = 3000, .watchdog_ms = LEASE_MS), &err);
 
     assert_status_err(HF_OK, status, &err);
     return client;
@@ -50,7 +50,7 @@ static void hand_over(int kind, int64_t *longest_us)
 
     for (int i = 0; i < PLAYERS; i++) {
         players[i].client = open_player();
-        players[i].lock = bed_lock(players[i].client, kind, "dropped", 0);
+        players[i].lock = lock_of_kind(players[i].client, kind, "dropped", 0);
     }
     for (int i = 0; i < PLAYERS; i++)
         assert_int_equal(pthread_create(&players[i].thread, NULL, play, &players[i]), 0);
@@ -67,18 +67,19 @@ static void hand_over(int kind, int64_t *longest_us)
 
 static void b48_r19_some_news_is_lost(void **state)
 {
-    static const int kinds[] = {BED_MUTEX, BED_FAIR, BED_WRITER, BED_SEMAPHORE};
+    static const int kinds[] = {KIND_MUTEX, KIND_FAIR, KIND_WRITER, KIND_SEMAPHORE};
     int64_t          longest_us;
 
     (void)state;
     for (size_t k = 0; k < sizeof kinds / sizeof kinds[0]; k++) {
         int rule = proxy_add(
-            way, &(proxy_rule){.way = PROXY_DOWN, .what = PROXY_SWALLOW, .match = "\r\nmessage\r\n", .per_mille = 100});
+            server_proxy,
+            &(proxy_rule){.way = PROXY_DOWN, .what = PROXY_SWALLOW, .match = "\r\nmessage\r\n", .per_mille = 100});
         hand_over(kinds[k], &longest_us);
-        print_message("%-10s %d hand-overs, %d losses, the longest wait %.0f ms\n", bed_kind_names[kinds[k]],
-                      PLAYERS * ROUNDS, proxy_hits(way, rule), (double)longest_us / 1000);
+        print_message("%-10s %d hand-overs, %d losses, the longest wait %.0f ms\n", kind_names[kinds[k]],
+                      PLAYERS * ROUNDS, proxy_hits(server_proxy, rule), (double)longest_us / 1000);
         assert_true(longest_us < 10000000);
-        proxy_clear(way);
+        proxy_clear(server_proxy);
     }
 }
 
@@ -97,7 +98,7 @@ static void *kill_news(void *arg)
 
 static void b18_news_is_killed_again_and_again(void **state)
 {
-    static const int kinds[] = {BED_MUTEX, BED_FAIR, BED_WRITER, BED_SEMAPHORE};
+    static const int kinds[] = {KIND_MUTEX, KIND_FAIR, KIND_WRITER, KIND_SEMAPHORE};
     int64_t          longest_us;
     pthread_t        killer;
 
@@ -106,7 +107,7 @@ static void b18_news_is_killed_again_and_again(void **state)
     assert_int_equal(pthread_create(&killer, NULL, kill_news, NULL), 0);
     for (size_t k = 0; k < sizeof kinds / sizeof kinds[0]; k++) {
         hand_over(kinds[k], &longest_us);
-        print_message("%-10s %d hand-overs, the longest wait %.0f ms\n", bed_kind_names[kinds[k]], PLAYERS * ROUNDS,
+        print_message("%-10s %d hand-overs, the longest wait %.0f ms\n", kind_names[kinds[k]], PLAYERS * ROUNDS,
                       (double)longest_us / 1000);
         assert_true(longest_us < 10000000);
     }
@@ -116,8 +117,8 @@ static void b18_news_is_killed_again_and_again(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {bed_test(b48_r19_some_news_is_lost),
-                                       bed_test(b18_news_is_killed_again_and_again)};
+    const struct CMUnitTest tests[] = {fixture_test(b48_r19_some_news_is_lost),
+                                       fixture_test(b18_news_is_killed_again_and_again)};
 
-    return cmocka_run_group_tests(tests, bed_begin, bed_end);
+    return cmocka_run_group_tests(tests, fixture_start, fixture_stop);
 }

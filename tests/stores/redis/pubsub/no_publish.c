@@ -55,14 +55,14 @@ static void waiters_come_in_soon_where_scripts_may_not_publish(void **state)
     int64_t    waits[ROUNDS];
 
     (void)state;
-    for (int kind = 0; kind < BED_KINDS; kind++) {
-        hf_lock *holder = bed_lock(first, kind == BED_READER ? BED_WRITER : kind, "mute", LEASE_MS);
-        hf_lock *waiter = bed_lock(second, kind, "mute", LEASE_MS);
-        int      rounds = kind == BED_MUTEX ? ROUNDS : 3;
+    for (int kind = 0; kind < KIND_COUNT; kind++) {
+        hf_lock *holder = lock_of_kind(first, kind == KIND_READER ? KIND_WRITER : kind, "mute", LEASE_MS);
+        hf_lock *waiter = lock_of_kind(second, kind, "mute", LEASE_MS);
+        int      rounds = kind == KIND_MUTEX ? ROUNDS : 3;
         for (int i = 0; i < rounds; i++)
             waits[i] = hand_over_ms(holder, waiter);
         qsort(waits, (size_t)rounds, sizeof(waits[0]), compare);
-        print_message("%s: %d hand-overs, median %lld ms, longest %lld ms\n", bed_kind_names[kind], rounds,
+        print_message("%s: %d hand-overs, median %lld ms, longest %lld ms\n", kind_names[kind], rounds,
                       (long long)waits[rounds / 2], (long long)waits[rounds - 1]);
         assert_true(waits[rounds / 2] < LEASE_MS / 6);
         hf_free(holder);
@@ -96,9 +96,9 @@ static void doctor_says_that_scripts_may_not_publish(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        bed_test(waiters_come_in_soon_where_scripts_may_not_publish),
-        bed_test(doctor_says_that_scripts_may_not_publish),
+        fixture_test(waiters_come_in_soon_where_scripts_may_not_publish),
+        fixture_test(doctor_says_that_scripts_may_not_publish),
     };
 
-    return cmocka_run_group_tests(tests, bed_begin, bed_end);
+    return cmocka_run_group_tests(tests, fixture_start, fixture_stop);
 }

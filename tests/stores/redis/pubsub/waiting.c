@@ -15,23 +15,23 @@
 static void b48_r19_no_lost_wakeup_between_try_and_subscribe(void **state)
 {
     (void)state;
-    for (int kind = 0; kind < BED_KINDS; kind++) {
-        hf_client *a = must_open(), *b = thru_open();
-        hf_lock   *holder = bed_lock(a, kind == BED_READER ? BED_WRITER : kind, "gap", 0);
-        hf_lock   *waiter = bed_lock(b, kind, "gap", 0);
+    for (int kind = 0; kind < KIND_COUNT; kind++) {
+        hf_client *a = must_open(), *b = open_proxied();
+        hf_lock   *holder = lock_of_kind(a, kind == KIND_READER ? KIND_WRITER : kind, "gap", 0);
+        hf_lock   *waiter = lock_of_kind(b, kind, "gap", 0);
         acquirer   w;
 
         must_acquire(holder, 2000);
-        int rule =
-            proxy_add(way, &(proxy_rule){.way = PROXY_UP, .what = PROXY_DELAY, .delay_ms = 150, .match = "SUBSCRIBE"});
+        int rule = proxy_add(
+            server_proxy, &(proxy_rule){.way = PROXY_UP, .what = PROXY_DELAY, .delay_ms = 150, .match = "SUBSCRIBE"});
         acquirer_start(&w, waiter, 20000, 0);
-        assert_true(proxy_await(way, rule, 1, 5000));
+        assert_true(proxy_await(server_proxy, rule, 1, 5000));
         int64_t from = now_us();
         must_release(holder);
         acquirer_join(&w);
         assert_status_err(HF_OK, w.status, &w.err);
         assert_true(w.entered_us - from < 3000000); /* not the 30 s of the lease, nor a third of it */
-        proxy_clear(way);
+        proxy_clear(server_proxy);
         hf_free(holder);
         hf_free(waiter);
         must_close(a);
@@ -56,11 +56,11 @@ static void *play(void *arg)
 
     if (hf_open(&client, p->url, NULL, NULL) != HF_OK)
         return NULL;
-    if (p->kind == BED_FAIR)
+    if (p->kind == KIND_FAIR)
         hf_mutex(&lock, client, "pingpong", HF_OPTIONS(.fair = true), NULL);
-    else if (p->kind == BED_WRITER)
+    else if (p->kind == KIND_WRITER)
         hf_writer(&lock, client, "pingpong", NULL, NULL);
-    else if (p->kind == BED_SEMAPHORE)
+    else if (p->kind == KIND_SEMAPHORE)
         hf_semaphore(&lock, client, "pingpong", 1, NULL, NULL);
     else
         hf_mutex(&lock, client, "pingpong", NULL, NULL);
@@ -84,7 +84,7 @@ static void *play(void *arg)
 static void r19_many_hand_overs(void **state)
 {
     (void)state;
-    static const int kinds[] = {BED_MUTEX, BED_FAIR, BED_WRITER, BED_SEMAPHORE};
+    static const int kinds[] = {KIND_MUTEX, KIND_FAIR, KIND_WRITER, KIND_SEMAPHORE};
 
     for (size_t k = 0; k < 4; k++) {
         player p[3];
@@ -96,11 +96,10 @@ static void r19_many_hand_overs(void **state)
         for (int i = 0; i < 3; i++) {
             pthread_join(p[i].thread, NULL);
             if (p[i].failed)
-                fail_msg("%s: %s failed", bed_kind_names[kinds[k]], p[i].failed);
+                fail_msg("%s: %s failed", kind_names[kinds[k]], p[i].failed);
             longest = p[i].longest_us > longest ? p[i].longest_us : longest;
         }
-        print_message("%-10s 900 hand-overs, the longest wait %.1f ms\n", bed_kind_names[kinds[k]],
-                      (double)longest / 1000);
+        print_message("%-10s 900 hand-overs, the longest wait %.1f ms\n", kind_names[kinds[k]], (double)longest / 1000);
         assert_true(longest < 2000000);
     }
 }
@@ -109,10 +108,10 @@ static void r19_many_hand_overs(void **state)
 static void b48_r19_all_news_is_lost(void **state)
 {
     (void)state;
-    for (int kind = 0; kind < BED_KINDS; kind++) {
-        hf_client *a = must_open(), *b = thru_open();
-        hf_lock   *holder = bed_lock(a, kind == BED_READER ? BED_WRITER : kind, "lost-news", 1200);
-        hf_lock   *waiter = bed_lock(b, kind, "lost-news", 0);
+    for (int kind = 0; kind < KIND_COUNT; kind++) {
+        hf_client *a = must_open(), *b = open_proxied();
+        hf_lock   *holder = lock_of_kind(a, kind == KIND_READER ? KIND_WRITER : kind, "lost-news", 1200);
+        hf_lock   *waiter = lock_of_kind(b, kind, "lost-news", 0);
         acquirer   w;
 
         must_acquire(holder, 2000);
@@ -120,12 +119,12 @@ static void b48_r19_all_news_is_lost(void **state)
         acquirer_start(&w, waiter, 20000, 0);
         must_wait_for_waiters(b, "lost-news", 1);
         sleep_ms(100);
-        proxy_add(way, &(proxy_rule){.way = PROXY_DOWN, .what = PROXY_SWALLOW, .match = "\r\nmessage\r\n"});
+        proxy_add(server_proxy, &(proxy_rule){.way = PROXY_DOWN, .what = PROXY_SWALLOW, .match = "\r\nmessage\r\n"});
         must_release(holder);
         acquirer_join(&w);
         assert_status_err(HF_OK, w.status, &w.err);
         assert_true(w.entered_us - from < 5000000);
-        proxy_clear(way);
+        proxy_clear(server_proxy);
         hf_free(holder);
         hf_free(waiter);
         must_close(a);
@@ -137,7 +136,7 @@ static void b48_r19_all_news_is_lost(void **state)
 static void r19_a_release_while_the_news_are_cut(void **state)
 {
     (void)state;
-    hf_client *a = must_open(), *b = thru_open();
+    hf_client *a = must_open(), *b = open_proxied();
     hf_lock   *holder = must_mutex(a, "cut-news", NULL), *waiter = must_mutex(b, "cut-news", NULL);
     acquirer   w;
 
@@ -145,13 +144,13 @@ static void r19_a_release_while_the_news_are_cut(void **state)
     acquirer_start(&w, waiter, 25000, 0);
     must_wait_for_waiters(b, "cut-news", 1);
     sleep_ms(100);
-    proxy_refuse(way, true);
+    proxy_refuse(server_proxy, true);
     redis_do(server, "CLIENT KILL TYPE pubsub");
     sleep_ms(100);
     int64_t from = now_us();
     must_release(holder);
     sleep_ms(200);
-    proxy_refuse(way, false);
+    proxy_refuse(server_proxy, false);
     acquirer_join(&w);
     assert_status_err(HF_OK, w.status, &w.err);
     assert_true(w.entered_us - from < 5000000); /* the lease is 30 s, a third of it 10 */
@@ -165,7 +164,7 @@ static void r19_a_release_while_the_news_are_cut(void **state)
 static void b18_r55_a_waiter_costs_next_to_nothing(void **state)
 {
     (void)state;
-    hf_client *a = must_open(), *b = thru_open();
+    hf_client *a = must_open(), *b = open_proxied();
     hf_lock   *holder = must_mutex(a, "cheap", NULL), *waiter = must_mutex(b, "cheap", NULL);
     acquirer   w[4];
 
@@ -175,18 +174,18 @@ static void b18_r55_a_waiter_costs_next_to_nothing(void **state)
     must_wait_for_waiters(b, "cheap", 4);
     sleep_ms(300);
     redis_forget(server);
-    int64_t cpu = cpu_us(), up = proxy_look(way).bytes[PROXY_UP];
+    int64_t cpu = cpu_us(), up = proxy_look(server_proxy).bytes[PROXY_UP];
     sleep_ms(2000);
     assert_true(cpu_us() - cpu < 100000);
     assert_true(redis_calls(server, "evalsha") <= 4);
-    assert_true(proxy_look(way).bytes[PROXY_UP] - up < 20000);
+    assert_true(proxy_look(server_proxy).bytes[PROXY_UP] - up < 20000);
 
-    int64_t accepted = proxy_look(way).accepted;
+    int64_t accepted = proxy_look(server_proxy).accepted;
     for (int i = 0; i < 4; i++) {
         redis_do(server, "CLIENT KILL TYPE pubsub");
         sleep_ms(400);
     }
-    assert_true(proxy_look(way).accepted - accepted <= 12);
+    assert_true(proxy_look(server_proxy).accepted - accepted <= 12);
     assert_true(redis_calls(server, "evalsha") < 60);
     must_release(holder);
     for (int i = 0; i < 4; i++) {
@@ -204,7 +203,7 @@ static void b51_r20_waits_leave_nothing_behind(void **state)
 {
     (void)state;
     enum { WAITS = 120 };
-    hf_client *a = must_open(), *b = thru_open();
+    hf_client *a = must_open(), *b = open_proxied();
     hf_lock   *holder = must_mutex(a, "waits", NULL);
     char       name[32];
 
@@ -214,7 +213,7 @@ static void b51_r20_waits_leave_nothing_behind(void **state)
         hf_lock *lock;
         acquirer w;
         snprintf(name, sizeof(name), i % 3 ? "waits" : "waits/%d", i);
-        lock = bed_lock(b, i % 3 ? BED_MUTEX : BED_FAIR, name, 0);
+        lock = lock_of_kind(b, i % 3 ? KIND_MUTEX : KIND_FAIR, name, 0);
         hf_lock *other = i % 3 ? NULL : must_mutex(a, name, HF_OPTIONS(.fair = true));
         if (other)
             must_acquire(other, 2000);
@@ -238,7 +237,7 @@ static void b51_r20_waits_leave_nothing_behind(void **state)
         print_error("%s\n", redis_text(server, "CLIENT LIST TYPE pubsub"));
     }
     assert_int_equal(redis_channels(server), 0);
-    must_come_back_to(fds + 2, threads + 1); /* a news connection and a pump may have come to stay for a while */
+    must_not_leak(fds + 2, threads + 1); /* a news connection and a pump may have come to stay for a while */
     hf_free(holder);
     must_close(a);
     must_close(b);
@@ -252,12 +251,12 @@ static void b51_r20_waits_leave_nothing_behind(void **state)
 static void r23_a_key_deleted_by_hand(void **state)
 {
     (void)state;
-    for (int kind = 0; kind < BED_SEMAPHORE; kind++) {
-        hf_client *b = thru_open_with(1500);
-        hf_lock   *waiter = bed_lock(b, kind, "deleted", 0);
+    for (int kind = 0; kind < KIND_SEMAPHORE; kind++) {
+        hf_client *b = open_proxied_with(1500);
+        hf_lock   *waiter = lock_of_kind(b, kind, "deleted", 0);
         acquirer   w;
 
-        if (kind == BED_WRITER || kind == BED_READER) {
+        if (kind == KIND_WRITER || kind == KIND_READER) {
             redis_do(server, "HSET deleted mode write %s:write 1", FOREIGN);
         } else {
             redis_do(server, "HSET deleted %s 1", FOREIGN);
@@ -270,7 +269,7 @@ static void r23_a_key_deleted_by_hand(void **state)
         acquirer_join(&w);
         assert_status_err(HF_OK, w.status, &w.err);
         if (w.entered_us - from >= 5000000)
-            print_error("%s: %.1f s\n", bed_kind_names[kind], (double)(w.entered_us - from) / 1e6);
+            print_error("%s: %.1f s\n", kind_names[kind], (double)(w.entered_us - from) / 1e6);
         assert_true(w.entered_us - from < 5000000);
         hf_free(waiter);
         must_close(b);
@@ -284,9 +283,9 @@ static void a_foreign_release_wakes_at_once(void **state)
                                           "redisson_rwlock:{foreign}"};
 
     (void)state;
-    for (int kind = 0; kind < BED_SEMAPHORE; kind++) {
-        hf_client *b = thru_open();
-        hf_lock   *waiter = bed_lock(b, kind, "foreign", 0);
+    for (int kind = 0; kind < KIND_SEMAPHORE; kind++) {
+        hf_client *b = open_proxied();
+        hf_lock   *waiter = lock_of_kind(b, kind, "foreign", 0);
         acquirer   w;
 
         if (!channel[kind]) { /* of a fair lock each waiter has a channel of its own: see interop */
@@ -294,7 +293,7 @@ static void a_foreign_release_wakes_at_once(void **state)
             must_close(b);
             continue;
         }
-        if (kind >= BED_WRITER)
+        if (kind >= KIND_WRITER)
             redis_do(server, "HSET foreign mode write %s:write 1", FOREIGN);
         else
             redis_do(server, "HSET foreign %s 1", FOREIGN);
@@ -307,7 +306,7 @@ static void a_foreign_release_wakes_at_once(void **state)
         int64_t from = now_us();
         redis_do(server, "EVAL %s 1 foreign %s %s",
                  "redis.call('del', KEYS[1]) redis.call('publish', ARGV[1], ARGV[2])", channel[kind],
-                 kind >= BED_WRITER ? "1" : "0");
+                 kind >= KIND_WRITER ? "1" : "0");
         acquirer_join(&w);
         assert_status_err(HF_OK, w.status, &w.err);
         assert_true(w.entered_us - from < 2000000);
@@ -321,7 +320,7 @@ static void a_foreign_release_wakes_at_once(void **state)
 static void r41_added_permits_are_heard(void **state)
 {
     (void)state;
-    hf_client *b = thru_open();
+    hf_client *b = open_proxied();
     hf_lock   *waiter = must_semaphore(b, "added", 2, NULL), *next = must_semaphore(b, "added", 3, NULL);
     acquirer   w;
 
@@ -525,9 +524,9 @@ static void wait_by_polling(const char *url)
 {
     hf_client *a = must_open(), *b = open_url(url);
 
-    for (int kind = 0; kind < BED_KINDS; kind += kind == BED_FAIR ? 2 : 1) { /* a writer polls as a reader does */
-        hf_lock *holder = bed_lock(a, kind == BED_READER ? BED_WRITER : kind, "polled", 0);
-        hf_lock *waiter = bed_lock(b, kind, "polled", 0);
+    for (int kind = 0; kind < KIND_COUNT; kind += kind == KIND_FAIR ? 2 : 1) { /* a writer polls as a reader does */
+        hf_lock *holder = lock_of_kind(a, kind == KIND_READER ? KIND_WRITER : kind, "polled", 0);
+        hf_lock *waiter = lock_of_kind(b, kind, "polled", 0);
         acquirer w;
         must_acquire(holder, 2000);
         acquirer_start(&w, waiter, 20000, 0);
@@ -588,7 +587,7 @@ static void r53_no_evalsha(void **state)
     redis_again(server);
     hf_client *client;
     hf_error   err = {0};
-    int        status = hf_open(&client, thru_url(), HF_CLIENT_OPTIONS(.server_timeout_ms = TIMEOUT_MS), &err);
+    int        status = hf_open(&client, proxied_url(), HF_CLIENT_OPTIONS(.server_timeout_ms = TIMEOUT_MS), &err);
     if (status == HF_OK) {
         hf_lock *lock = must_mutex(client, "LOADING", NULL);
         int64_t  from = now_ms();
@@ -611,22 +610,22 @@ static void r53_no_evalsha(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        bed_test(r28_b23_killed_waiters_at_the_head), /* first: it forks, and the fewer threads the better */
-        bed_test(b48_r19_no_lost_wakeup_between_try_and_subscribe),
-        bed_test(r19_many_hand_overs),
-        bed_test(b48_r19_all_news_is_lost),
-        bed_test(r19_a_release_while_the_news_are_cut),
-        bed_test(b18_r55_a_waiter_costs_next_to_nothing),
-        bed_test(b51_r20_waits_leave_nothing_behind),
-        bed_test(r23_a_key_deleted_by_hand),
-        bed_test(a_foreign_release_wakes_at_once),
-        bed_test(r41_added_permits_are_heard),
-        bed_test(r25_live_waiters_outlast_a_long_hold),
-        bed_test(r29_places_do_not_depend_on_the_wait),
-        bed_test(r28_a_dead_foreign_waiter_at_the_head),
-        bed_test(r53_b48_news_switched_off),
-        bed_test(r53_no_subscribe),
-        bed_test(r53_no_evalsha),
+        fixture_test(r28_b23_killed_waiters_at_the_head), /* first: it forks, and the fewer threads the better */
+        fixture_test(b48_r19_no_lost_wakeup_between_try_and_subscribe),
+        fixture_test(r19_many_hand_overs),
+        fixture_test(b48_r19_all_news_is_lost),
+        fixture_test(r19_a_release_while_the_news_are_cut),
+        fixture_test(b18_r55_a_waiter_costs_next_to_nothing),
+        fixture_test(b51_r20_waits_leave_nothing_behind),
+        fixture_test(r23_a_key_deleted_by_hand),
+        fixture_test(a_foreign_release_wakes_at_once),
+        fixture_test(r41_added_permits_are_heard),
+        fixture_test(r25_live_waiters_outlast_a_long_hold),
+        fixture_test(r29_places_do_not_depend_on_the_wait),
+        fixture_test(r28_a_dead_foreign_waiter_at_the_head),
+        fixture_test(r53_b48_news_switched_off),
+        fixture_test(r53_no_subscribe),
+        fixture_test(r53_no_evalsha),
     };
-    return cmocka_run_group_tests_name("redis, waiting", tests, bed_begin, bed_end);
+    return cmocka_run_group_tests_name("redis, waiting", tests, fixture_start, fixture_stop);
 }

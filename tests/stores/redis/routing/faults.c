@@ -286,7 +286,7 @@ static void a_slot_that_stays_on_its_way_holds_nobody_up_for_ever(void **state)
 
 /* ------------------------------------------------------------------ a master goes away ------------------------- */
 
-enum way { SWITCHED, KILLED, STOPPED };
+enum server_proxy { SWITCHED, KILLED, STOPPED };
 
 static int replica_of(int master)
 {
@@ -304,10 +304,10 @@ static int replica_of(int master)
 
 /* Two names of one node are held: one by a holder that goes on, one by a holder that lets go after the switch. Someone
  * waits for the second; and someone for a third, whose holder is of a fixed lease. */
-static void go_through(enum way way)
+static void go_through(enum server_proxy server_proxy)
 {
     int        slot, old = owner_of(TAG, &slot);
-    unsigned   silent = way == STOPPED ? 1u << old : 0;
+    unsigned   silent = server_proxy == STOPPED ? 1u << old : 0;
     hf_client *a = must_open_at(url, 4000), *b = must_open_at(url, 4000);
     hf_lock   *kept = must_mutex(a, TAG "kept", NULL), *passed = must_mutex(a, TAG "passed", NULL);
     hf_lock   *waits = must_mutex(b, TAG "passed", NULL);
@@ -319,9 +319,9 @@ static void go_through(enum way way)
     must_wait_for_waiters(b, TAG "passed", 1);
     must_come_to(a, TAG "passed", 1, 1);
     redis_int(redis_cluster_node(cluster, old), "WAIT 1 3000"); /* what is not replicated yet is another matter */
-    if (way == SWITCHED)
+    if (server_proxy == SWITCHED)
         assert_true(redis_cluster_switch(cluster, replica_of(old)));
-    else if (way == KILLED)
+    else if (server_proxy == KILLED)
         redis_kill(redis_cluster_node(cluster, old));
     else
         redis_stop(redis_cluster_node(cluster, old));
@@ -335,7 +335,7 @@ static void go_through(enum way way)
                   (long long)(waiter.entered_us - promoted_us) / 1000);
     assert_in_range(waiter.entered_us - promoted_us, 0, 10 * 1000000);
     sleep_ms(LEASE_MS); /* renewals went on */
-    if (way == SWITCHED || hf_left(kept) > 0)
+    if (server_proxy == SWITCHED || hf_left(kept) > 0)
         must_release(kept);
     else
         hf_release(kept, NULL); /* told before its deadline: an election may take longer than a lease */

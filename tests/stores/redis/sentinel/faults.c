@@ -112,11 +112,11 @@ static int64_t scripts_on(int i)
 
 /* ------------------------------------------------------------------ the master goes away --------------------- */
 
-enum way { SWITCHED, KILLED, STOPPED };
+enum server_proxy { SWITCHED, KILLED, STOPPED };
 
 /* Two names are held: one by a holder that goes on, one by a holder that lets go after the switch. Someone waits for
  * the second. */
-static void go_through(enum way way)
+static void go_through(enum server_proxy server_proxy)
 {
     int           old = redis_sentinels_master(set);
     redis_server *old_server = redis_sentinels_data(set, old);
@@ -131,9 +131,9 @@ static void go_through(enum way way)
     must_wait_for_waiters(b, "passed", 1);
     redis_int(old_server, "WAIT 2 2000"); /* nothing is on its way: what would be lost is another test's */
     sleep_ms(50);
-    if (way == SWITCHED)
+    if (server_proxy == SWITCHED)
         assert_true(redis_sentinels_switch(set));
-    else if (way == KILLED)
+    else if (server_proxy == KILLED)
         redis_kill(old_server);
     else
         redis_stop(old_server);
