@@ -16,7 +16,7 @@
 static char folder[2048];
 
 /* The server has another certificate from its next connection on. */
-static void server_cert(const dbserver *of, const char *name)
+static void use_certificate(const dbserver *of, const char *name)
 {
     char  path[2200];
     uid_t user;
@@ -45,8 +45,8 @@ static const char *in_folder(const char *prefix, const char *name)
 void db_tls_make(const char *kind)
 {
     static const char *more[16];
-    dbserver           coming = {.postgres = strcmp(kind, "postgresql") == 0};
-    const char        *place = dbserver_place(coming.postgres);
+    dbserver           planned = {.postgres = strcmp(kind, "postgresql") == 0};
+    const char        *place = dbserver_place(planned.postgres);
 
     if (place == NULL)
         exit(3);
@@ -61,7 +61,7 @@ void db_tls_make(const char *kind)
     certs_sign("foreign", "other", "IP:127.0.0.1,DNS:localhost", 2);
     certs_sign("client", "ca", "DNS:a-client", 2);
     certs_sign("stranger", "other", "DNS:a-client", 2);
-    server_cert(&coming, "good");
+    use_certificate(&planned, "good");
     const char *const postgres[] = {"-c", "ssl=on",
                                     "-c", in_folder("ssl_cert_file=", "server.pem"),
                                     "-c", in_folder("ssl_key_file=", "server.key"),
@@ -70,7 +70,7 @@ void db_tls_make(const char *kind)
     const char *const mysql[] = {in_folder("--ssl-cert=", "server.pem"), in_folder("--ssl-key=", "server.key"),
                                  in_folder("--ssl-ca=", "ca.pem"), NULL};
     for (int i = 0; i < 9; i++) {
-        more[i] = coming.postgres ? postgres[i] : i < 4 ? mysql[i] : NULL;
+        more[i] = planned.postgres ? postgres[i] : i < 4 ? mysql[i] : NULL;
         if (more[i] == NULL)
             break;
     }
@@ -78,7 +78,7 @@ void db_tls_make(const char *kind)
 }
 
 /* The user "secure" comes by TLS only, "strict" with a certificate of his own. */
-static int users(void **state)
+static int create_users(void **state)
 {
     char path[PATH_MAX + 32];
 
@@ -138,7 +138,7 @@ static const char *client_cert(const char *cert, const char *key)
 
 /* `late_word`: TLS 1.3 lets a client believe that it is in before the server has looked at its certificate; what comes
  * then may be no more than the end of the connection. */
-static void must_not_open(const char *url, const char *word, bool late_word)
+static void must_not_open(const char *url, const char *word, bool may_only_disconnect)
 {
     hf_client *client;
     hf_error   err = {0};
@@ -149,7 +149,7 @@ static void must_not_open(const char *url, const char *word, bool late_word)
         hf_close(client, 0);
         fail_msg("%s was taken for good", url);
     }
-    if (status == HF_EUNREACHABLE && late_word)
+    if (status == HF_EUNREACHABLE && may_only_disconnect)
         return;
     assert_status_err(HF_EREFUSED, status, &err);
     assert_true(now_ms() - from < 6000);
@@ -162,36 +162,36 @@ static void must_be_refused(const char *url, const char *word)
     must_not_open(url, word, false);
 }
 
-static void a_good_certificate_is_taken(void **state)
+static void a_valid_certificate_is_accepted(void **state)
 {
     (void)state;
-    server_cert(&server, "good");
+    use_certificate(&server, "good");
     db_must_work(tls_url("secure", "ca.pem", ""), "tls");
 }
 
-static void what_is_wrong_is_refused(void **state)
+static void invalid_certificates_are_rejected(void **state)
 {
     (void)state;
     must_be_refused(tls_url("secure", "other.pem", ""), "certificate");
     must_be_refused(tls_url("secure", "nothing.pem", ""), "");
-    server_cert(&server, "expired");
+    use_certificate(&server, "expired");
     must_be_refused(tls_url("secure", "ca.pem", ""), server.postgres ? "certificate" : "expired");
-    server_cert(&server, "foreign");
+    use_certificate(&server, "foreign");
     must_be_refused(tls_url("secure", "ca.pem", ""), "certificate");
-    server_cert(&server, "wronghost");
+    use_certificate(&server, "wronghost");
     must_be_refused(by_name(tls_url("secure", "ca.pem", "")), "");
     if (server.postgres) /* MariaDB's library does not look for 127.0.0.1 from version 3.4 on: the docs say so */
         must_be_refused(tls_url("secure", "ca.pem", ""), "");
-    server_cert(&server, "named");
+    use_certificate(&server, "named");
     db_must_work(by_name(tls_url("secure", "ca.pem", "")), "tls");
-    server_cert(&server, "good");
+    use_certificate(&server, "good");
     db_must_work(tls_url("secure", "ca.pem", ""), "tls");
 }
 
-static void clients_show_their_own(void **state)
+static void client_certificates_are_presented(void **state)
 {
     (void)state;
-    server_cert(&server, "good");
+    use_certificate(&server, "good");
     must_be_refused(tls_url("strict", "ca.pem", ""), "");
     must_not_open(tls_url("strict", "ca.pem", client_cert("stranger.pem", "stranger.key")), "", true);
     must_be_refused(tls_url("strict", "ca.pem", client_cert("client.pem", "stranger.key")), "");
@@ -199,7 +199,7 @@ static void clients_show_their_own(void **state)
 }
 
 /* The same URL by way of the proxy. */
-static const char *by_way_of(const proxy *server_proxy, const char *direct)
+static const char *through_proxy(const proxy *server_proxy, const char *direct)
 {
     static char url[5000];
     char        port[16];
@@ -212,7 +212,7 @@ static const char *by_way_of(const proxy *server_proxy, const char *direct)
     return url;
 }
 
-static proxy *proxy_before_server(void)
+static proxy *start_proxy(void)
 {
     char upstream[32];
 
@@ -221,10 +221,10 @@ static proxy *proxy_before_server(void)
 }
 
 /* Without a CA of the URL's own it is the system's that count, whatever the client library takes for good by itself. */
-static void a_ca_that_nobody_named_is_not_trusted(void **state)
+static void without_a_ca_only_the_system_store_is_trusted(void **state)
 {
     (void)state;
-    server_cert(&server, "good");
+    use_certificate(&server, "good");
     must_be_refused(tls_url("secure", "", ""), "certificate");
     if (!server.postgres) { /* the library trusts a server that knows the password */
         db_do("CREATE USER known@'%' IDENTIFIED BY 'secret'; GRANT ALL ON locks.* TO known@'%'");
@@ -236,38 +236,38 @@ static void a_ca_that_nobody_named_is_not_trusted(void **state)
 /* Whether a batch can be read on its way. */
 static bool is_plain(const char *url)
 {
-    proxy *server_proxy = proxy_before_server();
+    proxy *server_proxy = start_proxy();
     int    rule = proxy_add(server_proxy, &(proxy_rule){.way = PROXY_UP, .what = PROXY_DELAY, .match = "holdfast_"});
 
-    db_must_work(by_way_of(server_proxy, url), "tls");
+    db_must_work(through_proxy(server_proxy, url), "tls");
     bool plain = proxy_hits(server_proxy, rule) > 0;
     proxy_end(server_proxy);
     return plain;
 }
 
 /* With every version of the client library, on a server whose certificate nobody knows. */
-static void a_url_says_whether_there_is_tls(void **state)
+static void the_url_decides_whether_tls_is_used(void **state)
 {
     (void)state;
-    server_cert(&server, "foreign");
+    use_certificate(&server, "foreign");
     assert_true(
         is_plain(db_url("app", server.postgres ? "postgres" : "locks", server.postgres ? "?sslmode=disable" : "")));
     if (!server.postgres)
         assert_true(is_plain(db_url("app", "locks", "?tls=no")));
-    server_cert(&server, "good");
+    use_certificate(&server, "good");
     assert_false(is_plain(tls_url("app", "ca.pem", "")));
 }
 
 /* A connection that ends while it is being made secure: a server that is out of reach, and not one that refuses. */
-static void an_end_in_the_middle_is_an_end(void **state)
+static void a_cut_handshake_is_unreachable_not_refused(void **state)
 {
-    proxy      *server_proxy = proxy_before_server();
-    const char *url = by_way_of(server_proxy, tls_url("secure", "ca.pem", ""));
+    proxy      *server_proxy = start_proxy();
+    const char *url = through_proxy(server_proxy, tls_url("secure", "ca.pem", ""));
     hf_client  *client;
     hf_error    err;
 
     (void)state;
-    server_cert(&server, "good");
+    use_certificate(&server, "good");
     for (int bytes = 0; bytes <= 1000; bytes += 125) {
         proxy_rule cut = {.way = PROXY_DOWN, .what = PROXY_CUT, .bytes = bytes, .end = bytes % 2};
         int        rule = proxy_add(server_proxy, &cut);
@@ -280,7 +280,7 @@ static void an_end_in_the_middle_is_an_end(void **state)
 }
 
 /* Plain to who wants TLS, and TLS to a server that has none. */
-static void nothing_falls_back(void **state)
+static void there_is_no_fallback_between_tls_and_plain_text(void **state)
 {
     const char *database = server.postgres ? "postgres" : "locks";
 
@@ -296,14 +296,14 @@ static void nothing_falls_back(void **state)
 int db_tls_group(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_good_certificate_is_taken),
-        cmocka_unit_test(what_is_wrong_is_refused),
-        cmocka_unit_test(a_ca_that_nobody_named_is_not_trusted),
-        cmocka_unit_test(a_url_says_whether_there_is_tls),
-        cmocka_unit_test(clients_show_their_own),
-        cmocka_unit_test(an_end_in_the_middle_is_an_end),
-        cmocka_unit_test(nothing_falls_back),
+        cmocka_unit_test(a_valid_certificate_is_accepted),
+        cmocka_unit_test(invalid_certificates_are_rejected),
+        cmocka_unit_test(without_a_ca_only_the_system_store_is_trusted),
+        cmocka_unit_test(the_url_decides_whether_tls_is_used),
+        cmocka_unit_test(client_certificates_are_presented),
+        cmocka_unit_test(a_cut_handshake_is_unreachable_not_refused),
+        cmocka_unit_test(there_is_no_fallback_between_tls_and_plain_text),
     };
 
-    return cmocka_run_group_tests_name("TLS", tests, users, NULL);
+    return cmocka_run_group_tests_name("TLS", tests, create_users, NULL);
 }

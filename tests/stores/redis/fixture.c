@@ -34,7 +34,7 @@ int fixture_stop(void **state)
 }
 
 /* A test that failed may have left anything behind, so that the server is started anew unless it is as it was. */
-static bool server_is_fine(void)
+static bool server_is_usable(void)
 {
     if (redis_gone(server))
         return false;
@@ -53,7 +53,7 @@ int fixture_reset(void **state)
     proxy_refuse(server_proxy, false);
     proxy_clear(server_proxy);
     proxy_drop(server_proxy, PROXY_RST);
-    if (!server_is_fine()) {
+    if (!server_is_usable()) {
         redis_change(server, bed_args);
         redis_again(server);
     }

@@ -26,13 +26,13 @@ static void clear(void)
         redis_do(servers[i], "FLUSHALL");
 }
 
-static void c11_one_allocation_fails_on_redis(void **state)
+static void one_allocation_fails_on_redis(void **state)
 {
     (void)state;
     shortage_sweep(redis_url(servers[0]), &(struct shortage){.row = 1, .stride = stride, .clear = clear});
 }
 
-static void c11_several_allocations_fail_on_redis(void **state)
+static void several_allocations_fail_on_redis(void **state)
 {
     (void)state;
     shortage_sweep(redis_url(servers[0]), &(struct shortage){.row = 8, .stride = stride + 2, .clear = clear});
@@ -45,7 +45,7 @@ static void clear_master(void)
     redis_do(redis_sentinels_data(sentinels, 0), "FLUSHALL");
 }
 
-static void c11_one_allocation_fails_beside_sentinels(void **state)
+static void one_allocation_fails_with_sentinels(void **state)
 {
     char url[200];
 
@@ -66,7 +66,7 @@ static void clear_cluster(void)
         redis_do(redis_cluster_node(cluster, i), "FLUSHALL");
 }
 
-static void c11_one_allocation_fails_in_a_cluster(void **state)
+static void one_allocation_fails_in_a_cluster(void **state)
 {
     char url[200];
 
@@ -77,7 +77,7 @@ static void c11_one_allocation_fails_in_a_cluster(void **state)
     redis_cluster_end(cluster);
 }
 
-static void c11_one_allocation_fails_on_redlock(void **state)
+static void one_allocation_fails_on_redlock(void **state)
 {
     (void)state;
     shortage_sweep(majority, &(struct shortage){.row = 1, .stride = stride, .majority = true, .clear = clear});
@@ -86,11 +86,9 @@ static void c11_one_allocation_fails_on_redlock(void **state)
 int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(c11_one_allocation_fails_on_redis),
-        cmocka_unit_test(c11_several_allocations_fail_on_redis),
-        cmocka_unit_test(c11_one_allocation_fails_beside_sentinels),
-        cmocka_unit_test(c11_one_allocation_fails_in_a_cluster),
-        cmocka_unit_test(c11_one_allocation_fails_on_redlock),
+        cmocka_unit_test(one_allocation_fails_on_redis),       cmocka_unit_test(several_allocations_fail_on_redis),
+        cmocka_unit_test(one_allocation_fails_with_sentinels), cmocka_unit_test(one_allocation_fails_in_a_cluster),
+        cmocka_unit_test(one_allocation_fails_on_redlock),
     };
     int failed;
 

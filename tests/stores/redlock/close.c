@@ -11,7 +11,7 @@ static redis_set *set;
 static char       url[320];
 
 /* So many of the five are stopped when the renewal is due; the others answer it. */
-static void close_beside(int silent)
+static void close_with_stopped_servers(int stopped)
 {
     hf_client *client;
     hf_error   err;
@@ -20,25 +20,25 @@ static void close_beside(int silent)
     assert_status_err(HF_OK, status, &err);
     hf_lock *lock = must_mutex(client, "closed", NULL);
     must_acquire(lock, 2000);
-    for (int i = 5 - silent; i < 5; i++)
+    for (int i = 5 - stopped; i < 5; i++)
         redis_stop(redis_set_of(set, i));
     sleep_ms(LEASE_MS / 3 + 100);
     hf_close(client, 0);
     hf_free(lock);
-    for (int i = 5 - silent; i < 5; i++)
+    for (int i = 5 - stopped; i < 5; i++)
         redis_cont(redis_set_of(set, i));
     for (int i = 0; i < 5; i++)
         redis_do(redis_set_of(set, i), "FLUSHALL");
 }
 
-static void renewal_is_half_answered(void **state)
+static void close_is_safe_during_a_partly_answered_renewal(void **state)
 {
     (void)state;
-    for (int silent = 1; silent <= 5; silent++)
-        close_beside(silent);
+    for (int stopped = 1; stopped <= 5; stopped++)
+        close_with_stopped_servers(stopped);
 }
 
-static int begin(void **state)
+static int start_servers(void **state)
 {
     (void)state;
     set = redis_set_start(NULL);
@@ -46,7 +46,7 @@ static int begin(void **state)
     return 0;
 }
 
-static int end(void **state)
+static int stop_servers(void **state)
 {
     (void)state;
     redis_set_end(set);
@@ -55,7 +55,7 @@ static int end(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(renewal_is_half_answered)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(close_is_safe_during_a_partly_answered_renewal)};
 
-    return cmocka_run_group_tests_name("redlock-close", tests, begin, end);
+    return cmocka_run_group_tests_name("redlock-close", tests, start_servers, stop_servers);
 }

@@ -67,7 +67,7 @@ static void stop(int from, int to)
         redis_stop(redis_set_of(set, i));
 }
 
-static void go_on(int from, int to)
+static void resume(int from, int to)
 {
     for (int i = from; i <= to; i++)
         redis_cont(redis_set_of(set, i));
@@ -92,7 +92,7 @@ static void a_stopped_minority_is_not_waited_for(void **state)
     }
     assert_true(now_ms() - begun_ms < TIMEOUT_MS);
     assert_int_equal(holds(0, "stopped") + holds(1, "stopped") + holds(2, "stopped"), 0);
-    go_on(3, 4);
+    resume(3, 4);
     await_holding("stopped", 0, 5000);
     hf_free(lock);
     must_close(client);
@@ -112,7 +112,7 @@ static void without_a_majority_nothing_is_granted(void **state)
     assert_true(now_ms() - begun_ms < 100 + TIMEOUT_MS + 1000);
     for (int i = 0; i < SERVERS; i++) /* each is named, with what it said */
         assert_non_null(strstr(err.text, redis_upstream(redis_set_of(set, i))));
-    go_on(2, 4);
+    resume(2, 4);
     await_holding("short", 0, 5000);
     must_acquire(lock, 5000);
     must_release(lock);
@@ -123,7 +123,7 @@ static void without_a_majority_nothing_is_granted(void **state)
 /* A round that was refused takes back what silent servers may yet grant, by a release right behind the attempt. The
  * next attempt of the claim may follow at once, and that release must not come behind it: not even where a server has
  * lost its scripts. So it brings its own. */
-static void what_is_taken_back_keeps_its_order(void **state)
+static void an_undo_carries_its_script_to_stay_in_order(void **state)
 {
     (void)state;
     hf_client *holder = open_durable(), *client = open_durable();
@@ -138,7 +138,7 @@ static void what_is_taken_back_keeps_its_order(void **state)
     must_acquire(other, HF_NOWAIT); /* it is known to be silent, and asked now and then */
     sleep_ms(TIMEOUT_MS / 2);
     assert_status(HF_BUSY, hf_acquire(lock, 300, NULL, NULL));
-    go_on(4, 4);
+    resume(4, 4);
     must_release(held);
     must_release(other);
     await_holding("order", 0, 5000);
@@ -151,21 +151,21 @@ static void what_is_taken_back_keeps_its_order(void **state)
 }
 
 /* It answers at once, and always with an error: it is asked again now and then, and not each millisecond. */
-static void a_server_that_refuses_releases_is_not_stormed(void **state)
+static void a_refused_release_is_retried_with_backoff(void **state)
 {
     (void)state;
-    redis_server *refuses = redis_set_of(set, 4);
+    redis_server *refusing = redis_set_of(set, 4);
     hf_client    *client = open_durable();
     hf_lock      *lock = must_mutex(client, "refused", NULL);
 
     must_acquire(lock, HF_NOWAIT);
     await_holding("refused", SERVERS, 3000);
-    redis_do(refuses, "ACL SETUSER default -evalsha -eval");
-    redis_forget(refuses);
+    redis_do(refusing, "ACL SETUSER default -evalsha -eval");
+    redis_forget(refusing);
     must_release(lock);
     sleep_ms(1500);
-    assert_in_range(redis_errors(refuses, "NOPERM"), 2, 60);
-    redis_do(refuses, "ACL SETUSER default +evalsha +eval");
+    assert_in_range(redis_errors(refusing, "NOPERM"), 2, 60);
+    redis_do(refusing, "ACL SETUSER default +evalsha +eval");
     await_holding("refused", 0, 5000);
     hf_free(lock);
     must_close(client);
@@ -175,7 +175,7 @@ static void a_server_that_refuses_releases_is_not_stormed(void **state)
 
 /* B08: three votes, and one of the three forgets: were the other two not asked again, a second majority would be
  * free. */
-static void the_missing_servers_come_to_know(void **state)
+static void a_grant_is_extended_to_the_servers_that_refused_it(void **state)
 {
     (void)state;
     hf_client *a = open_durable(), *b = open_durable();
@@ -210,7 +210,7 @@ static void the_missing_servers_come_to_know(void **state)
 }
 
 /* Servers that were silent, and not asked, when it was acquired: a renewal brings it to them, and the release knows. */
-static void what_a_renewal_brought_is_released(void **state)
+static void a_release_reaches_servers_that_a_renewal_added(void **state)
 {
     (void)state;
     static const char *const names[] = {"brought", "brought-2", "brought-3"};
@@ -225,7 +225,7 @@ static void what_a_renewal_brought_is_released(void **state)
     sleep_ms(150); /* they owe an answer, and have been silent for long enough not to be asked */
     for (int i = 0; i < 3; i++)
         must_acquire(locks[i], HF_NOWAIT);
-    go_on(3, 4);
+    resume(3, 4);
     for (int i = 0; i < 3; i++)
         await_holding(names[i], 5, 5000);
     for (int i = 0; i < 3; i++)
@@ -245,7 +245,7 @@ static void await_lost(hf_lock *lock, int64_t wait_ms)
     assert_int_equal(hf_left(lock), 0);
 }
 
-static void a_lost_minority_is_regained_and_a_lost_majority_is_told(void **state)
+static void a_lost_minority_is_regained_and_a_lost_majority_is_reported(void **state)
 {
     (void)state;
     hf_client *client;
@@ -272,7 +272,7 @@ static void a_lost_minority_is_regained_and_a_lost_majority_is_told(void **state
 
 /* ---- killed, young ---- */
 
-static void a_young_server_does_not_vote(void **state)
+static void a_restarted_server_does_not_vote_for_max_lease(void **state)
 {
     (void)state;
     hf_client *client;
@@ -288,16 +288,16 @@ static void a_young_server_does_not_vote(void **state)
     must_release(lock);
     stop(3, 4);
     redis_set_again(set, 0, false);
-    int64_t born_ms = now_ms();
+    int64_t restarted_ms = now_ms();
     assert_status(HF_ENOQUORUM, hf_acquire(lock, HF_NOWAIT, NULL, NULL)); /* the connection is made */
     assert_status_err(HF_ENOQUORUM, hf_acquire(lock, 200, NULL, &err), &err);
     assert_non_null(strstr(err.text, "restarted"));
     for (until_ms = now_ms() + 6000; hf_acquire(lock, HF_NOWAIT, NULL, NULL) != HF_OK && now_ms() < until_ms;)
         sleep_ms(50);
     assert_true(hf_left(lock) > 0);
-    assert_true(now_ms() - born_ms >= 1900);
+    assert_true(now_ms() - restarted_ms >= 1900);
     must_release(lock);
-    go_on(3, 4);
+    resume(3, 4);
     longer = must_mutex(client, "long", HF_OPTIONS(.lease_ms = 2100));
     assert_status(HF_EINVALID, hf_acquire(longer, HF_NOWAIT, NULL, &err));
     hf_free(longer);
@@ -306,7 +306,7 @@ static void a_young_server_does_not_vote(void **state)
     must_close(client);
 }
 
-static void a_killed_minority_is_joined_when_it_is_back(void **state)
+static void killed_servers_vote_again_after_their_restart(void **state)
 {
     (void)state;
     hf_client *client;
@@ -334,7 +334,7 @@ static void a_killed_minority_is_joined_when_it_is_back(void **state)
 
 /* ---- opening ---- */
 
-static void opening_is_refused_with_reasons(void **state)
+static void invalid_server_lists_and_options_are_refused(void **state)
 {
     (void)state;
     hf_client *client;
@@ -377,11 +377,11 @@ static void other_kinds_are_refused_with_the_reason(void **state)
 /* ---- lost answers ---- */
 
 /* Two servers behind proxies that lose each answer to an attempt, and the connection with it. */
-static void lost_answers_leave_nothing(void **state)
+static void lost_replies_leave_no_keys(void **state)
 {
     (void)state;
-    proxy     *ways[2] = {proxy_start(redis_upstream(redis_set_of(set, 3))),
-                          proxy_start(redis_upstream(redis_set_of(set, 4)))};
+    proxy     *proxies[2] = {proxy_start(redis_upstream(redis_set_of(set, 3))),
+                             proxy_start(redis_upstream(redis_set_of(set, 4)))};
     char       url[400];
     hf_client *client;
     hf_lock   *lock;
@@ -391,30 +391,30 @@ static void lost_answers_leave_nothing(void **state)
              "redlock://"
              "%s,%s,%s?durable=yes&server=redis%%3A%%2F%%2F127.0.0.1%%3A%d&server=redis%%3A%%2F%%2F127.0.0.1%%3A%d",
              redis_upstream(redis_set_of(set, 0)), redis_upstream(redis_set_of(set, 1)),
-             redis_upstream(redis_set_of(set, 2)), proxy_port(ways[0]), proxy_port(ways[1]));
+             redis_upstream(redis_set_of(set, 2)), proxy_port(proxies[0]), proxy_port(proxies[1]));
     client = open_url(url);
     lock = must_mutex(client, "answers", HF_OPTIONS(.lease_ms = LEASE_MS));
     must_acquire(lock, HF_NOWAIT);
     must_release(lock);
     for (int i = 0; i < 2; i++)
-        proxy_add(ways[i], &lose);
+        proxy_add(proxies[i], &lose);
     for (int i = 0; i < 5; i++) {
         hf_grant grant = must_acquire(lock, 2000);
         assert_in_range(grant.votes, 3, 5);
         must_release(lock);
     }
     for (int i = 0; i < 2; i++)
-        proxy_clear(ways[i]);
+        proxy_clear(proxies[i]);
     await_holding("answers", 0, 5000); /* long before the lease would end */
     hf_free(lock);
     must_close(client);
-    proxy_end(ways[0]);
-    proxy_end(ways[1]);
+    proxy_end(proxies[0]);
+    proxy_end(proxies[1]);
 }
 
 /* ---- waiting ---- */
 
-static void a_waiter_is_let_in_by_the_release(void **state)
+static void a_release_wakes_a_waiter(void **state)
 {
     (void)state;
     hf_client *a = open_durable(), *b = open_durable();
@@ -441,7 +441,7 @@ static void a_waiter_is_let_in_by_the_release(void **state)
 
 /* One server's answers are lost for a while. What a round takes back there must not arrive behind a later attempt of
  * the same claim, by way of the connection that was given up. */
-static void what_was_taken_back_late_takes_no_vote(void **state)
+static void a_late_undo_removes_no_vote(void **state)
 {
     (void)state;
     proxy     *server_proxy = proxy_start(redis_upstream(redis_set_of(set, 0)));
@@ -480,7 +480,7 @@ static void what_was_taken_back_late_takes_no_vote(void **state)
 }
 
 /* Four clients at once: parts of the votes are given back, and each gets in. */
-static void many_who_want_it_all_get_in(void **state)
+static void contending_clients_acquire_one_after_another(void **state)
 {
     (void)state;
     hf_client *clients[4];
@@ -522,15 +522,15 @@ static void the_fence_of_a_majority_rises(void **state)
     redis_do(redis_set_of(set, 0), "SET redisson_lock_token:{fence} 3000000000000000");
     redis_do(redis_set_of(set, 4), "SET redisson_lock_token:{fence} 2500000000000000");
     for (int i = 0; i < 6; i++) {
-        int away = i % SERVERS, also = (i + 2) % SERVERS;
-        stop(away, away);
-        stop(also, also);
+        int first = i % SERVERS, second = (i + 2) % SERVERS;
+        stop(first, first);
+        stop(second, second);
         hf_grant grant = must_acquire(lock, 5000);
         assert_true(grant.fence > last);
         last = grant.fence;
         must_release(lock);
-        go_on(away, away);
-        go_on(also, also);
+        resume(first, first);
+        resume(second, second);
     }
     assert_true(last > 2500000000000000);
     hf_free(lock);
@@ -544,14 +544,14 @@ static void the_fence_of_a_majority_rises(void **state)
     must_close(client);
 }
 
-static int begin(void **state)
+static int start_servers(void **state)
 {
     (void)state;
     set = redis_set_start(NULL);
     return 0;
 }
 
-static int end(void **state)
+static int stop_servers(void **state)
 {
     (void)state;
     redis_set_end(set);
@@ -559,7 +559,7 @@ static int end(void **state)
 }
 
 /* Whatever a test before it left. */
-static int clean(void **state)
+static int reset(void **state)
 {
     (void)state;
     for (int i = 0; i < SERVERS; i++) {
@@ -569,27 +569,27 @@ static int clean(void **state)
     return 0;
 }
 
-#define TEST(f) cmocka_unit_test_setup(f, clean)
+#define TEST(f) cmocka_unit_test_setup(f, reset)
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(a_stopped_minority_is_not_waited_for),
         TEST(without_a_majority_nothing_is_granted),
-        TEST(what_is_taken_back_keeps_its_order),
-        TEST(a_server_that_refuses_releases_is_not_stormed),
-        TEST(the_missing_servers_come_to_know),
-        TEST(a_lost_minority_is_regained_and_a_lost_majority_is_told),
-        TEST(what_a_renewal_brought_is_released),
-        TEST(opening_is_refused_with_reasons),
+        TEST(an_undo_carries_its_script_to_stay_in_order),
+        TEST(a_refused_release_is_retried_with_backoff),
+        TEST(a_grant_is_extended_to_the_servers_that_refused_it),
+        TEST(a_lost_minority_is_regained_and_a_lost_majority_is_reported),
+        TEST(a_release_reaches_servers_that_a_renewal_added),
+        TEST(invalid_server_lists_and_options_are_refused),
         TEST(other_kinds_are_refused_with_the_reason),
-        TEST(lost_answers_leave_nothing),
-        TEST(a_waiter_is_let_in_by_the_release),
-        TEST(what_was_taken_back_late_takes_no_vote),
-        TEST(many_who_want_it_all_get_in),
+        TEST(lost_replies_leave_no_keys),
+        TEST(a_release_wakes_a_waiter),
+        TEST(a_late_undo_removes_no_vote),
+        TEST(contending_clients_acquire_one_after_another),
         TEST(the_fence_of_a_majority_rises),
-        TEST(a_young_server_does_not_vote),
-        TEST(a_killed_minority_is_joined_when_it_is_back),
+        TEST(a_restarted_server_does_not_vote_for_max_lease),
+        TEST(killed_servers_vote_again_after_their_restart),
     };
-    return cmocka_run_group_tests_name("redlock", tests, begin, end);
+    return cmocka_run_group_tests_name("redlock", tests, start_servers, stop_servers);
 }

@@ -6,7 +6,7 @@
 
 #include "stores/redis/fixture.h"
 
-static hf_client *must_open_by(const char *options)
+static hf_client *open_with_query(const char *options)
 {
     char       url[128];
     hf_client *client;
@@ -18,9 +18,9 @@ static hf_client *must_open_by(const char *options)
 }
 
 /* The fence that an idle lock leaves behind is a text of 16 digits, as a random token of another library may be. */
-static void a_fence_is_no_lock_of_the_plain_layout(void **state)
+static void the_plain_layout_does_not_mistake_a_fence_for_a_lock(void **state)
 {
-    hf_client *client = must_open(), *plain = must_open_by("?layout=plain");
+    hf_client *client = must_open(), *plain = open_with_query("?layout=plain");
     hf_lock   *lock = must_mutex(client, "job", NULL);
     int64_t    removed = 0, fence;
 
@@ -64,9 +64,9 @@ static void a_semaphore_in_braces_is_listed_by_its_own_name(void **state)
     must_close(client);
 }
 
-static void a_used_semaphore_leaves_nothing_for_longer_than_fence_keep(void **state)
+static void semaphore_keys_expire_within_fence_keep(void **state)
 {
-    hf_client  *client = must_open_by("?fence-keep=5s");
+    hf_client  *client = open_with_query("?fence-keep=5s");
     hf_lock    *lock = must_semaphore(client, "kept", 3, HF_OPTIONS(.lease_ms = 1000));
     redisReply *keys;
 
@@ -84,7 +84,7 @@ static void a_used_semaphore_leaves_nothing_for_longer_than_fence_keep(void **st
     must_close(client);
 }
 
-static bool take_left(const hf_entry *entry, void *arg)
+static bool note_time_left(const hf_entry *entry, void *arg)
 {
     if (!entry->held)
         *(int64_t *)arg = entry->holder.left_ms;
@@ -92,7 +92,7 @@ static bool take_left(const hf_entry *entry, void *arg)
 }
 
 /* `holdfast ls` shows it as LEFT. */
-static void a_waiter_is_listed_with_the_time_that_its_place_has_left(void **state)
+static void a_waiter_is_listed_with_its_remaining_time(void **state)
 {
     hf_client *client = must_open(), *other = must_open();
 
@@ -105,7 +105,7 @@ static void a_waiter_is_listed_with_the_time_that_its_place_has_left(void **stat
         must_acquire(held, 1000);
         acquirer_start(&a, wanted, 20000, 0);
         must_come_to(client, "left", 1, 1);
-        assert_status(HF_OK, hf_list(client, "left", take_left, &left_ms, NULL));
+        assert_status(HF_OK, hf_list(client, "left", note_time_left, &left_ms, NULL));
         assert_in_range(left_ms, 1, 20000);
         must_release(held);
         acquirer_join(&a);
@@ -120,10 +120,10 @@ static void a_waiter_is_listed_with_the_time_that_its_place_has_left(void **stat
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        fixture_test(a_fence_is_no_lock_of_the_plain_layout),
+        fixture_test(the_plain_layout_does_not_mistake_a_fence_for_a_lock),
         fixture_test(a_semaphore_in_braces_is_listed_by_its_own_name),
-        fixture_test(a_used_semaphore_leaves_nothing_for_longer_than_fence_keep),
-        fixture_test(a_waiter_is_listed_with_the_time_that_its_place_has_left),
+        fixture_test(semaphore_keys_expire_within_fence_keep),
+        fixture_test(a_waiter_is_listed_with_its_remaining_time),
     };
 
     return cmocka_run_group_tests(tests, fixture_start, fixture_stop);

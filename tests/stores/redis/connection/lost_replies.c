@@ -21,7 +21,7 @@ static int64_t hold_count(const char *name)
 }
 
 /* R1: the answer comes after the client's patience; asked again, the script finds its own grant. */
-static void r01_one_acquire_is_one_hold(void **state)
+static void an_acquire_repeated_after_a_timeout_holds_once(void **state)
 {
     (void)state;
     static const int kinds[] = {KIND_MUTEX, KIND_FAIR, KIND_WRITER, KIND_READER};
@@ -42,7 +42,7 @@ static void r01_one_acquire_is_one_hold(void **state)
 }
 
 /* The same by the proxy: every reply to the first attempts is lost after the server has carried them out. */
-static void r01_an_acquire_carried_out_three_times_is_one_hold(void **state)
+static void an_acquire_repeated_after_lost_replies_holds_once(void **state)
 {
     (void)state;
     hf_client *client = open_proxied();
@@ -65,7 +65,7 @@ static void r01_an_acquire_carried_out_three_times_is_one_hold(void **state)
     must_close(client);
 }
 
-static void *acquire_at_once(void *arg)
+static void *acquire_nowait(void *arg)
 {
     acquirer *a = arg;
 
@@ -74,7 +74,7 @@ static void *acquire_at_once(void *arg)
 }
 
 /* R2: what a lost release leaves is nobody's to re-enter, and is gone soon. */
-static void r02_a_lost_release_is_not_re_entered(void **state)
+static void a_grant_whose_release_was_lost_is_not_reentered(void **state)
 {
     (void)state;
     hf_client *client = open_proxied();
@@ -85,7 +85,7 @@ static void r02_a_lost_release_is_not_re_entered(void **state)
     int status = hf_release(lock, NULL);
     assert_status(HF_EUNREACHABLE, status);
     acquirer a = {.lock = lock};
-    assert_int_equal(pthread_create(&a.thread, NULL, acquire_at_once, &a), 0);
+    assert_int_equal(pthread_create(&a.thread, NULL, acquire_nowait, &a), 0);
     acquirer_join(&a);
     assert_true(a.status != HF_OK);
     assert_status(HF_NOT_OWNER, hf_release(lock, NULL));
@@ -98,7 +98,7 @@ static void r02_a_lost_release_is_not_re_entered(void **state)
 
 /* R4, B41: the server has carried the release out, and the reply is lost: asked again it finds nothing, and that is no
  * "not owner" and no loss. */
-static void r04_a_release_carried_out_twice_is_one(void **state)
+static void a_repeated_release_reports_no_loss(void **state)
 {
     (void)state;
     hf_client *client = open_proxied();
@@ -122,7 +122,7 @@ static void r04_a_release_carried_out_twice_is_one(void **state)
 }
 
 /* B14: the caller gave up, the server granted: the keeper gives it back, long before the lease is over. */
-static void b14_what_a_failed_acquire_got_is_given_back(void **state)
+static void the_grant_of_a_failed_acquire_is_released(void **state)
 {
     (void)state;
     hf_client *client = open_proxied();
@@ -147,7 +147,7 @@ static void b14_what_a_failed_acquire_got_is_given_back(void **state)
 
 /* Requests arrive, and no answer comes back, on no connection: so no new one can be opened. The undo goes over the old
  * one, behind the attempt. */
-static void an_acquire_without_an_answer_leaves_the_name_free_though_nobody_can_connect(void **state)
+static void an_unanswered_acquire_is_undone_on_the_old_connection(void **state)
 {
     (void)state;
     for (int kind = 0; kind < KIND_COUNT; kind++) {
@@ -165,7 +165,7 @@ static void an_acquire_without_an_answer_leaves_the_name_free_though_nobody_can_
 }
 
 /* R10: cancelled while the attempt is on its way. */
-static void r10_a_cancel_on_the_way_leaves_nothing(void **state)
+static void cancelling_an_attempt_in_flight_leaves_no_claim(void **state)
 {
     (void)state;
     hf_client *client = open_proxied();
@@ -199,13 +199,13 @@ static void r10_a_cancel_on_the_way_leaves_nothing(void **state)
  * One life of a lock while the way is cut after `bytes` of what goes `side`. Whatever happens, each call answers in
  * time, and the name is free afterwards. Returns whether the cut has struck.
  */
-static bool life_with_a_cut(hf_client *client, int kind, int side, int64_t bytes, int end)
+static bool cycle_with_a_cut(hf_client *client, int kind, int direction, int64_t bytes, int end)
 {
     hf_lock *lock = lock_of_kind(client, kind, "cut", 2000);
     hf_error err;
-    int      rule =
-        proxy_add(server_proxy, &(proxy_rule){.way = side, .what = PROXY_CUT, .bytes = bytes, .end = end, .times = 1});
-    int status = hf_acquire(lock, 1500, NULL, &err);
+    int      rule = proxy_add(server_proxy,
+                              &(proxy_rule){.way = direction, .what = PROXY_CUT, .bytes = bytes, .end = end, .times = 1});
+    int      status = hf_acquire(lock, 1500, NULL, &err);
 
     if (status == HF_OK) {
         int renewed = hf_renew(lock, 0, NULL);
@@ -226,7 +226,7 @@ static bool life_with_a_cut(hf_client *client, int kind, int side, int64_t bytes
 
 /* B21, B33, N05: what the client sends ends at any byte, and what the server answers. Beside it ORACLE-T. With HF_LONG
  * in the environment really at any byte: each cut takes a tenth of a second, since the client connects no faster. */
-static void cut_at_bytes(int side, int64_t step, int64_t most, int end)
+static void cut_at_bytes(int direction, int64_t step, int64_t limit, int end)
 {
     if (getenv("HF_LONG") != NULL)
         step = 1;
@@ -235,24 +235,25 @@ static void cut_at_bytes(int side, int64_t step, int64_t most, int end)
     char       first[256];
     int64_t    samples;
 
-    for (int64_t bytes = 0; bytes < most; bytes += step)
-        life_with_a_cut(client, (int)(bytes / step % KIND_COUNT), side, bytes, end);
-    int64_t endless = ttl_watch_end(w, &samples, first, sizeof(first));
-    if (endless)
-        print_error("%lld looks, %lld saw a key without an end: %s\n", (long long)samples, (long long)endless, first);
-    assert_int_equal(endless, 0);
+    for (int64_t bytes = 0; bytes < limit; bytes += step)
+        cycle_with_a_cut(client, (int)(bytes / step % KIND_COUNT), direction, bytes, end);
+    int64_t without_ttl = ttl_watch_end(w, &samples, first, sizeof(first));
+    if (without_ttl)
+        print_error("%lld looks, %lld saw a key without an end: %s\n", (long long)samples, (long long)without_ttl,
+                    first);
+    assert_int_equal(without_ttl, 0);
     assert_true(samples > 5);
     must_close(client);
 }
 
-static void b21_b33_a_reply_cut_at_any_byte(void **state)
+static void locks_survive_a_reply_cut_at_any_byte(void **state)
 {
     (void)state;
     cut_at_bytes(PROXY_DOWN, 3, 110, PROXY_FIN);
     cut_at_bytes(PROXY_DOWN, 7, 60, PROXY_RST);
 }
 
-static void b21_b33_a_request_cut_at_any_byte(void **state)
+static void locks_survive_a_request_cut_at_any_byte(void **state)
 {
     (void)state;
     cut_at_bytes(PROXY_UP, 47, 1200, PROXY_FIN);
@@ -261,7 +262,7 @@ static void b21_b33_a_request_cut_at_any_byte(void **state)
 
 /* ------------------------------------------------------------------ carried out, and the reply is lost -------- */
 
-static bool look_at(const hf_entry *entry, void *arg)
+static bool count_entry(const hf_entry *entry, void *arg)
 {
     (void)entry;
     ++*(int *)arg;
@@ -269,7 +270,7 @@ static bool look_at(const hf_entry *entry, void *arg)
 }
 
 /* Each verb's first reply is lost after the server has done its work. */
-static void every_verb_survives_the_loss_of_its_reply(void **state)
+static void every_operation_survives_a_lost_reply(void **state)
 {
     (void)state;
     hf_client       *client = open_proxied(), *other = must_open();
@@ -293,7 +294,7 @@ static void every_verb_survives_the_loss_of_its_reply(void **state)
         proxy_remove(server_proxy, rule);
 
         rule = proxy_add(server_proxy, &lost);
-        status = hf_list(client, "verb", look_at, &seen, NULL);
+        status = hf_list(client, "verb", count_entry, &seen, NULL);
         assert_true(status == HF_EUNREACHABLE || (status == HF_OK && seen == 1));
         proxy_remove(server_proxy, rule);
 
@@ -318,12 +319,12 @@ static void every_verb_survives_the_loss_of_its_reply(void **state)
 }
 
 /* A downgrade and a kept release, whose replies are lost: the reader stays, the name stays, and no longer. */
-static void a_downgrade_and_a_kept_name_survive_it_too(void **state)
+static void downgrade_and_min_hold_survive_a_lost_reply(void **state)
 {
     (void)state;
     hf_client *client = open_proxied(), *other = must_open();
     hf_lock   *writer = must_writer(client, "down", NULL), *reader = must_reader(client, "down", NULL);
-    hf_lock   *next = must_writer(other, "down", NULL), *also = must_reader(other, "down", NULL);
+    hf_lock   *next = must_writer(other, "down", NULL), *second_reader = must_reader(other, "down", NULL);
     hf_lock   *kept = must_mutex(client, "keep", HF_OPTIONS(.min_hold_ms = 700));
     hf_lock   *after = must_mutex(other, "keep", NULL);
 
@@ -336,8 +337,8 @@ static void a_downgrade_and_a_kept_name_survive_it_too(void **state)
     proxy_remove(server_proxy, rule);
     assert_true(hf_left(reader) > 0);
     assert_status(HF_BUSY, hf_acquire(next, HF_NOWAIT, NULL, NULL));
-    must_acquire(also, 3000);
-    must_release(also);
+    must_acquire(second_reader, 3000);
+    must_release(second_reader);
     must_release(reader);
     must_be_free_within("down", 3000);
 
@@ -352,7 +353,7 @@ static void a_downgrade_and_a_kept_name_survive_it_too(void **state)
     hf_free(writer);
     hf_free(reader);
     hf_free(next);
-    hf_free(also);
+    hf_free(second_reader);
     hf_free(kept);
     hf_free(after);
     must_close(other);
@@ -365,7 +366,7 @@ static void a_downgrade_and_a_kept_name_survive_it_too(void **state)
  * B58: some replies come after their callers have given up. What a later call is told must be about its own request:
  * each answer is held against what the server has.
  */
-static void b58_a_late_reply_is_nobody_else_s(void **state)
+static void a_late_reply_is_not_matched_to_another_request(void **state)
 {
     (void)state;
     enum { ROUNDS = 150 };
@@ -417,7 +418,7 @@ static void b58_a_late_reply_is_nobody_else_s(void **state)
 /* ------------------------------------------------------------------ no key without an end --------------------- */
 
 /* B03, ORACLE-T: through many lives of all kinds, renewed and not, no lock key is ever without an end. */
-static void b03_every_key_has_an_end_at_every_instant(void **state)
+static void every_lock_key_always_has_a_ttl(void **state)
 {
     (void)state;
     hf_client *client = open_proxied_with(300);
@@ -425,7 +426,7 @@ static void b03_every_key_has_an_end_at_every_instant(void **state)
     uint64_t   rng = 3;
     char       first[256];
     int64_t    samples, until = now_ms() + 3000;
-    int        lives = 0;
+    int        cycles = 0;
 
     proxy_add(server_proxy, &(proxy_rule){.way = PROXY_DOWN, .what = PROXY_CUT, .bytes = 2, .per_mille = 20});
     proxy_add(server_proxy, &(proxy_rule){.way = PROXY_UP, .what = PROXY_CUT, .bytes = 150, .per_mille = 20});
@@ -435,16 +436,16 @@ static void b03_every_key_has_an_end_at_every_instant(void **state)
             if (rng_below(&rng, 8) == 0)
                 sleep_ms(rng_below(&rng, 250)); /* some renewals */
             hf_release(lock, NULL);
-            lives++;
+            cycles++;
         }
         hf_free(lock);
     }
-    int64_t endless = ttl_watch_end(w, &samples, first, sizeof(first));
-    print_message("%d lives, %lld looks\n", lives, (long long)samples);
-    if (endless)
+    int64_t without_ttl = ttl_watch_end(w, &samples, first, sizeof(first));
+    print_message("%d lives, %lld looks\n", cycles, (long long)samples);
+    if (without_ttl)
         print_error("a key without an end: %s\n", first);
-    assert_int_equal(endless, 0);
-    assert_true(lives > 20 && samples > 50);
+    assert_int_equal(without_ttl, 0);
+    assert_true(cycles > 20 && samples > 50);
     proxy_clear(server_proxy);
     must_be_free_within("b03", 3000);
     must_close(client);
@@ -453,19 +454,19 @@ static void b03_every_key_has_an_end_at_every_instant(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        fixture_test(r01_one_acquire_is_one_hold),
-        fixture_test(r01_an_acquire_carried_out_three_times_is_one_hold),
-        fixture_test(r02_a_lost_release_is_not_re_entered),
-        fixture_test(r04_a_release_carried_out_twice_is_one),
-        fixture_test(b14_what_a_failed_acquire_got_is_given_back),
-        fixture_test(an_acquire_without_an_answer_leaves_the_name_free_though_nobody_can_connect),
-        fixture_test(r10_a_cancel_on_the_way_leaves_nothing),
-        fixture_test(b21_b33_a_reply_cut_at_any_byte),
-        fixture_test(b21_b33_a_request_cut_at_any_byte),
-        fixture_test(every_verb_survives_the_loss_of_its_reply),
-        fixture_test(a_downgrade_and_a_kept_name_survive_it_too),
-        fixture_test(b58_a_late_reply_is_nobody_else_s),
-        fixture_test(b03_every_key_has_an_end_at_every_instant),
+        fixture_test(an_acquire_repeated_after_a_timeout_holds_once),
+        fixture_test(an_acquire_repeated_after_lost_replies_holds_once),
+        fixture_test(a_grant_whose_release_was_lost_is_not_reentered),
+        fixture_test(a_repeated_release_reports_no_loss),
+        fixture_test(the_grant_of_a_failed_acquire_is_released),
+        fixture_test(an_unanswered_acquire_is_undone_on_the_old_connection),
+        fixture_test(cancelling_an_attempt_in_flight_leaves_no_claim),
+        fixture_test(locks_survive_a_reply_cut_at_any_byte),
+        fixture_test(locks_survive_a_request_cut_at_any_byte),
+        fixture_test(every_operation_survives_a_lost_reply),
+        fixture_test(downgrade_and_min_hold_survive_a_lost_reply),
+        fixture_test(a_late_reply_is_not_matched_to_another_request),
+        fixture_test(every_lock_key_always_has_a_ttl),
     };
     return cmocka_run_group_tests_name("redis, lost replies", tests, fixture_start, fixture_stop);
 }

@@ -10,7 +10,7 @@
 #include "stores/redis/fixture.h"
 
 /* The next reply is lost, with its connection. */
-static void lose_next(void)
+static void lose_next_reply(void)
 {
     proxy_add(server_proxy, &(proxy_rule){.way = PROXY_DOWN, .what = PROXY_CUT, .times = 1, .end = PROXY_RST});
 }
@@ -25,11 +25,11 @@ static void a_connection_lost_during_a_call_fails_no_call(void **state)
         hf_lock *lock = lock_of_kind(client, kind, "again", 5000);
         must_acquire(lock, 2000);
         must_release(lock);
-        lose_next();
+        lose_next_reply();
         assert_status_err(HF_OK, hf_acquire(lock, HF_NOWAIT, NULL, &err), &err);
-        lose_next();
+        lose_next_reply();
         assert_status_err(HF_OK, hf_renew(lock, 5000, &err), &err);
-        lose_next();
+        lose_next_reply();
         assert_status_err(HF_OK, hf_release(lock, &err), &err);
         must_be_free_within("again", 0);
         hf_free(lock);
@@ -46,7 +46,7 @@ static void a_connection_lost_while_locks_are_listed_fails_no_list(void **state)
     (void)state;
     must_acquire(lock, 2000);
     for (int i = 0; i < 4; i++) {
-        lose_next();
+        lose_next_reply();
         assert_int_equal(must_list(client, i % 2 == 0 ? "listed" : NULL)->held, 1);
         sleep_ms(200);
     }
@@ -66,7 +66,7 @@ static void connections_that_break_often_fail_no_call(void **state)
     for (int i = 0; i < 12; i++) {
         proxy_drop(server_proxy, PROXY_RST);
         assert_status_err(HF_OK, hf_acquire(lock, HF_NOWAIT, NULL, &err), &err);
-        lose_next();
+        lose_next_reply();
         assert_status_err(HF_OK, hf_release(lock, &err), &err);
     }
     hf_free(lock);

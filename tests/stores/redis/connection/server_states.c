@@ -57,7 +57,7 @@ static void must_be_waited_out(const char *word, void (*enter)(void), void (*lea
 
 /* ------------------------------------------------------------------ F12 to F17: it answers, and will not ----- */
 
-static pid_t looper;
+static pid_t script_client;
 
 /* A script that ends by being killed; told from another connection, since ours waits for it. */
 static void busy_enter(void)
@@ -66,8 +66,8 @@ static void busy_enter(void)
 
     redis_do(server, "CONFIG SET busy-reply-threshold 20");
     snprintf(port, sizeof(port), "%d", redis_port(server));
-    looper = fork();
-    if (looper == 0) {
+    script_client = fork();
+    if (script_client == 0) {
         execlp("redis-cli", "redis-cli", "-p", port, "EVAL", "while true do end", "0", (char *)NULL);
         _exit(127);
     }
@@ -78,14 +78,14 @@ static void busy_enter(void)
 static void busy_leave(void)
 {
     redis_do(server, "SCRIPT KILL");
-    kill(looper, SIGKILL);
-    waitpid(looper, NULL, 0);
+    kill(script_client, SIGKILL);
+    waitpid(script_client, NULL, 0);
     for (int i = 0; i < 400 && strncmp(redis_text(server, "PING"), "BUSY", 4) == 0; i++)
         sleep_ms(5);
     redis_do(server, "CONFIG SET busy-reply-threshold 5000");
 }
 
-static void f12_b35_a_busy_script(void **state)
+static void a_busy_script_is_waited_out(void **state)
 {
     (void)state;
     must_be_waited_out("BUSY", busy_enter, busy_leave);
@@ -101,7 +101,7 @@ static void replica_leave(void)
     redis_do(server, "REPLICAOF NO ONE");
 }
 
-static void f14_b35_a_replica(void **state)
+static void a_demotion_to_replica_is_waited_out(void **state)
 {
     (void)state;
     must_be_waited_out("replica", replica_enter, replica_leave);
@@ -119,7 +119,7 @@ static void masterdown_leave(void)
     redis_do(server, "CONFIG SET replica-serve-stale-data yes");
 }
 
-static void f15_b35_a_replica_without_its_master(void **state)
+static void a_replica_without_its_master_is_waited_out(void **state)
 {
     (void)state;
     must_be_waited_out("replica", masterdown_enter, masterdown_leave);
@@ -135,7 +135,7 @@ static void noreplicas_leave(void)
     redis_do(server, "CONFIG SET min-replicas-to-write 0");
 }
 
-static void f16_b35_too_few_replicas(void **state)
+static void a_shortage_of_replicas_is_waited_out(void **state)
 {
     (void)state;
     must_be_waited_out("NOREPLICAS", noreplicas_enter, noreplicas_leave);
@@ -172,7 +172,7 @@ static void misconf_leave(void)
 }
 
 /* F17, B41: an acquire fails; a release fails and is delivered when the server takes writes again. */
-static void f17_b41_a_server_that_cannot_save(void **state)
+static void a_release_is_delivered_after_a_failed_snapshot(void **state)
 {
     (void)state;
     hf_client *client = open_proxied();
@@ -198,7 +198,7 @@ static void f17_b41_a_server_that_cannot_save(void **state)
 
 /* F10, B55: no memory: an acquire says so, or is let in whole (once a script has written, the server lets it go on);
  * what is held is renewed and released. */
-static void f10_b55_no_memory(void **state)
+static void renew_and_release_work_when_the_server_is_out_of_memory(void **state)
 {
     (void)state;
     hf_client *client = open_proxied();
@@ -225,7 +225,7 @@ static void f10_b55_no_memory(void **state)
 }
 
 /* F10: a downgrade and a kept name need no memory either. */
-static void f10_b55_a_downgrade_without_memory(void **state)
+static void downgrade_and_min_hold_work_when_the_server_is_out_of_memory(void **state)
 {
     (void)state;
     hf_client *client = open_proxied();
@@ -249,7 +249,7 @@ static void f10_b55_a_downgrade_without_memory(void **state)
 }
 
 /* F11: the server threw the lock out; that is found out at the next renewal. */
-static void f11_an_evicted_lock_is_told_as_lost(void **state)
+static void an_evicted_lock_is_reported_as_lost(void **state)
 {
     (void)state;
     hf_client *client = open_proxied_with(600);
@@ -280,7 +280,7 @@ static void f11_an_evicted_lock_is_told_as_lost(void **state)
 
 /* F01, B20a, B29, B63: killed. Each call comes back in time; the held lock is lost at its deadline; when the server is
  * there again, the same handles work. */
-static void f01_b20_b29_b63_a_killed_server(void **state)
+static void calls_fail_in_time_while_the_server_is_dead(void **state)
 {
     (void)state;
     hf_client       *client = open_proxied_with(1200);
@@ -313,7 +313,7 @@ static void f01_b20_b29_b63_a_killed_server(void **state)
 }
 
 /* F02: it comes back with nothing: the loss is told, nothing is made anew, and another may have it. */
-static void f02_a_restart_without_its_data(void **state)
+static void a_restart_without_data_is_reported_as_a_loss(void **state)
 {
     (void)state;
     hf_client *client = open_proxied_with(1200);
@@ -336,7 +336,7 @@ static void f02_a_restart_without_its_data(void **state)
 }
 
 /* F03: it comes back with all it had: nothing is lost, and the end of the lease went on. */
-static void f03_a_restart_with_its_data(void **state)
+static void locks_survive_a_restart_with_data(void **state)
 {
     static const char *const args[] = {"--appendonly", "yes", "--appendfsync", "everysec", NULL};
 
@@ -370,7 +370,7 @@ static void f03_a_restart_with_its_data(void **state)
 }
 
 /* F05, B20b, B30: stopped for less than a lease. Calls come back in time; the lock is renewed afterwards. */
-static void f05_b20_b30_a_stopped_server(void **state)
+static void locks_survive_a_stop_shorter_than_the_lease(void **state)
 {
     (void)state;
     hf_client *client = open_proxied_with(3000);
@@ -396,7 +396,7 @@ static void f05_b20_b30_a_stopped_server(void **state)
 }
 
 /* F05, B29, C02's twin: stopped for longer: lost at the deadline, though nobody answers. */
-static void f05_b29_a_server_stopped_beyond_the_lease(void **state)
+static void a_lock_is_lost_at_its_deadline_while_the_server_is_stopped(void **state)
 {
     (void)state;
     hf_client *client = open_proxied_with(900);
@@ -436,7 +436,7 @@ static bool is_loading(void)
 }
 
 /* F13: loading its data from disk. */
-static void f13_a_loading_server(void **state)
+static void a_loading_server_is_waited_out(void **state)
 {
     static const char *const loading[] = {
         "--appendonly", "no", "--key-load-delay", "300", "--loading-process-events-interval-bytes", "1024", NULL};
@@ -473,9 +473,9 @@ static void f13_a_loading_server(void **state)
 /* ------------------------------------------------------------------ F07 to F09: what it keeps ---------------- */
 
 /* F07, B25, B28: everything is gone, or this key: told as lost, and nothing is made anew. */
-static void f07_b25_b28_flushed(void **state)
+static void a_flushed_or_deleted_lock_is_reported_as_lost(void **state)
 {
-    static const char *const ways[] = {"FLUSHALL", "FLUSHDB", "DEL flushed"};
+    static const char *const commands[] = {"FLUSHALL", "FLUSHDB", "DEL flushed"};
 
     (void)state;
     hf_client *client = open_proxied_with(600);
@@ -483,7 +483,7 @@ static void f07_b25_b28_flushed(void **state)
         hf_lock *lock = lock_of_kind(client, kind, "flushed", 0);
         for (size_t i = 0; i < 3 - (kind == KIND_SEMAPHORE); i++) {
             must_acquire(lock, 2000);
-            redis_do(server, ways[i]);
+            redis_do(server, commands[i]);
             if (kind == KIND_READER && i == 2)
                 redis_do(server, "FLUSHALL");
             for (int k = 0; k < 400 && hf_left(lock) > 0; k++)
@@ -500,25 +500,25 @@ static void f07_b25_b28_flushed(void **state)
 
 /* F08, B16: the name is somebody's data: it says so, and nothing touches it. (A text may be another client's plain
  * lock, which an operator may break.) */
-static void f08_b16_a_key_of_another_type(void **state)
+static void a_key_of_another_type_is_left_untouched(void **state)
 {
-    static const char *const make[] = {"RPUSH data x",    "SADD data x",           "ZADD data 1 x",
-                                       "XADD data * a b", "HSET data field value", "SET data text"};
-    enum { MAKES = sizeof(make) / sizeof(make[0]) };
+    static const char *const create[] = {"RPUSH data x",    "SADD data x",           "ZADD data 1 x",
+                                         "XADD data * a b", "HSET data field value", "SET data text"};
+    enum { TYPES = sizeof(create) / sizeof(create[0]) };
 
     (void)state;
     hf_client *client = open_proxied();
-    for (size_t i = 0; i < MAKES; i++) {
+    for (size_t i = 0; i < TYPES; i++) {
         for (int kind = 0; kind < KIND_COUNT; kind++) {
             hf_lock *lock = lock_of_kind(client, kind, "data", 0);
             hf_error err = {0};
             redis_do(server, "DEL data");
-            redis_do(server, make[i]);
+            redis_do(server, create[i]);
             int status = hf_acquire(lock, 300, NULL, &err);
             if (status != HF_ECONFLICT && status != HF_EREFUSED)
-                fail_msg("%s, %s: %s: %s", make[i], kind_names[kind], hf_status_name(status), err.text);
+                fail_msg("%s, %s: %s: %s", create[i], kind_names[kind], hf_status_name(status), err.text);
             assert_int_equal(redis_pttl(server, "data"), -1);
-            if (i != MAKES - 1)
+            if (i != TYPES - 1)
                 hf_break(client, "data", NULL, NULL, NULL);
             assert_int_equal(redis_int(server, "EXISTS data"), 1);
             assert_int_equal(redis_pttl(server, "data"), -1);
@@ -530,7 +530,7 @@ static void f08_b16_a_key_of_another_type(void **state)
 }
 
 /* F08: somebody took the end off our key: the renewal puts one back, and the release works. */
-static void f08_b33_a_persisted_key(void **state)
+static void a_renewal_restores_a_removed_ttl(void **state)
 {
     (void)state;
     hf_client *client = open_proxied_with(600);
@@ -548,7 +548,7 @@ static void f08_b33_a_persisted_key(void **state)
 }
 
 /* F09, B54: no verb relies on the server's still knowing its script. */
-static void b54_noscript_in_every_verb(void **state)
+static void every_operation_survives_a_flushed_script_cache(void **state)
 {
     (void)state;
     hf_client *client = open_proxied();
@@ -587,7 +587,7 @@ static void b54_noscript_in_every_verb(void **state)
 /* ------------------------------------------------------------------ F19 to F21: connections ------------------ */
 
 /* F19: no room for us: retried, and had when there is. */
-static void f19_too_many_clients(void **state)
+static void a_server_at_maxclients_is_retried(void **state)
 {
     (void)state;
     hf_client *client;
@@ -618,7 +618,7 @@ static void f19_too_many_clients(void **state)
 }
 
 /* F20, R13: our connections are killed: nobody notices, and everything that belongs to them is back. */
-static void f20_r13_killed_connections(void **state)
+static void locks_survive_killed_connections(void **state)
 {
     (void)state;
     hf_client *client = open_proxied_with(900);
@@ -645,7 +645,7 @@ static void f20_r13_killed_connections(void **state)
 }
 
 /* R13: lost on purpose, taken again by the same handle, held for three leases. And after the release no renewal. */
-static void r13_taken_again_after_a_loss_it_is_renewed(void **state)
+static void a_lock_acquired_again_after_a_loss_is_renewed(void **state)
 {
     (void)state;
     hf_client *client = open_proxied_with(600);
@@ -672,7 +672,7 @@ static void r13_taken_again_after_a_loss_it_is_renewed(void **state)
 }
 
 /* F21, B31: paused: as a slow server. Renewals that were on their way while a lock was released revive nothing. */
-static void f21_b31_paused(void **state)
+static void a_delayed_renewal_revives_no_released_lock(void **state)
 {
     (void)state;
     hf_client *client = open_proxied_with(300);
@@ -700,7 +700,7 @@ static void f21_b31_paused(void **state)
 }
 
 /* B20d, N03: the link holds everything back: as a server that is silent. */
-static void b20_a_silent_link(void **state)
+static void calls_fail_in_time_on_a_silent_connection(void **state)
 {
     (void)state;
     hf_client *client = open_proxied();
@@ -724,7 +724,7 @@ static void b20_a_silent_link(void **state)
 }
 
 /* B20: refused, and then there again; no storm of connects meanwhile. */
-static void b20_b18_a_refusing_host(void **state)
+static void refused_connections_are_retried_without_spinning(void **state)
 {
     (void)state;
     hf_client *client = open_proxied();
@@ -748,30 +748,30 @@ static void b20_b18_a_refusing_host(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        fixture_test(f12_b35_a_busy_script),
-        fixture_test(f14_b35_a_replica),
-        fixture_test(f15_b35_a_replica_without_its_master),
-        fixture_test(f16_b35_too_few_replicas),
-        fixture_test(f17_b41_a_server_that_cannot_save),
-        fixture_test(f10_b55_no_memory),
-        fixture_test(f10_b55_a_downgrade_without_memory),
-        fixture_test(f11_an_evicted_lock_is_told_as_lost),
-        fixture_test(f01_b20_b29_b63_a_killed_server),
-        fixture_test(f02_a_restart_without_its_data),
-        fixture_test(f03_a_restart_with_its_data),
-        fixture_test(f05_b20_b30_a_stopped_server),
-        fixture_test(f05_b29_a_server_stopped_beyond_the_lease),
-        fixture_test(f13_a_loading_server),
-        fixture_test(f07_b25_b28_flushed),
-        fixture_test(f08_b16_a_key_of_another_type),
-        fixture_test(f08_b33_a_persisted_key),
-        fixture_test(b54_noscript_in_every_verb),
-        fixture_test(f19_too_many_clients),
-        fixture_test(f20_r13_killed_connections),
-        fixture_test(r13_taken_again_after_a_loss_it_is_renewed),
-        fixture_test(f21_b31_paused),
-        fixture_test(b20_a_silent_link),
-        fixture_test(b20_b18_a_refusing_host),
+        fixture_test(a_busy_script_is_waited_out),
+        fixture_test(a_demotion_to_replica_is_waited_out),
+        fixture_test(a_replica_without_its_master_is_waited_out),
+        fixture_test(a_shortage_of_replicas_is_waited_out),
+        fixture_test(a_release_is_delivered_after_a_failed_snapshot),
+        fixture_test(renew_and_release_work_when_the_server_is_out_of_memory),
+        fixture_test(downgrade_and_min_hold_work_when_the_server_is_out_of_memory),
+        fixture_test(an_evicted_lock_is_reported_as_lost),
+        fixture_test(calls_fail_in_time_while_the_server_is_dead),
+        fixture_test(a_restart_without_data_is_reported_as_a_loss),
+        fixture_test(locks_survive_a_restart_with_data),
+        fixture_test(locks_survive_a_stop_shorter_than_the_lease),
+        fixture_test(a_lock_is_lost_at_its_deadline_while_the_server_is_stopped),
+        fixture_test(a_loading_server_is_waited_out),
+        fixture_test(a_flushed_or_deleted_lock_is_reported_as_lost),
+        fixture_test(a_key_of_another_type_is_left_untouched),
+        fixture_test(a_renewal_restores_a_removed_ttl),
+        fixture_test(every_operation_survives_a_flushed_script_cache),
+        fixture_test(a_server_at_maxclients_is_retried),
+        fixture_test(locks_survive_killed_connections),
+        fixture_test(a_lock_acquired_again_after_a_loss_is_renewed),
+        fixture_test(a_delayed_renewal_revives_no_released_lock),
+        fixture_test(calls_fail_in_time_on_a_silent_connection),
+        fixture_test(refused_connections_are_retried_without_spinning),
     };
     return cmocka_run_group_tests_name("redis, states of the server", tests, fixture_start, fixture_stop);
 }

@@ -7,7 +7,7 @@
 
 #include "lib/apitest.h"
 
-static void once(churn *c, hf_lock *lock)
+static void acquire_and_release(churn *c, hf_lock *lock)
 {
     hf_error err;
     int      status = hf_acquire(lock, 500, NULL, &err);
@@ -38,8 +38,8 @@ static void *run(void *arg)
         hf_mutex(&lock, client, c->name, NULL, &err) != HF_OK)
         fprintf(stderr, "%s: %s: %s\n", c->name, hf_status_name(err.status), err.text);
     else
-        while (!atomic_load(&c->ending)) {
-            once(c, lock);
+        while (!atomic_load(&c->stopping)) {
+            acquire_and_release(c, lock);
             sleep_ms(2);
         }
     hf_close(client, 1000);
@@ -53,8 +53,8 @@ void churn_start(churn *c)
         exit(3);
 }
 
-void churn_end(churn *c)
+void churn_stop(churn *c)
 {
-    atomic_store(&c->ending, true);
+    atomic_store(&c->stopping, true);
     pthread_join(c->thread, NULL);
 }

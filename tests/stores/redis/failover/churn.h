@@ -18,13 +18,13 @@ typedef struct churn {
     int64_t                grace_us; /* a failure later than so long after the mark is late */
 
     pthread_t       thread;
-    atomic_bool     ending;
+    atomic_bool     stopping;
     int64_t         grants, failed, late;
     _Atomic int64_t first_us;     /* the first grant after the mark */
     char            message[200]; /* with the last failure */
 } churn;
 
 void churn_start(churn *c);
-void churn_end(churn *c);
+void churn_stop(churn *c);
 
 #endif

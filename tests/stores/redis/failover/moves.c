@@ -20,20 +20,20 @@
 #include "lib/apitest.h"
 #include "topology.h"
 
-#define LOCKS_MOST 500
+#define LOCKS_MAX 500
 #define CHURNS 2
 
 typedef struct moves {
-    topology    bed;
+    topology    servers;
     int         count, moves;
     int64_t     pause_ms, lease_ms;
     hf_client  *holder, *waiter;
-    hf_lock    *held[LOCKS_MOST], *waited[LOCKS_MOST];
+    hf_lock    *held[LOCKS_MAX], *waited[LOCKS_MAX];
     churn       churns[CHURNS];
     atomic_int  lost;
-    atomic_bool ending;
-    int         granted, failed, given_back; /* waits */
-    int         not_released;                /* holders' releases that did not answer HF_OK */
+    atomic_bool stopping;
+    int         granted, failed, released_count; /* waits */
+    int         not_released;                    /* holders' releases that did not answer HF_OK */
     int64_t     keys_moved, slowest_ms;
     pthread_t   thread; /* the waiters' event loop */
 } moves;
@@ -49,7 +49,7 @@ static void name_of(char *name, size_t size, int i)
     snprintf(name, size, TAG "lock/%d", i);
 }
 
-static void must_be(int status, const hf_error *err, const char *what)
+static void check(int status, const hf_error *err, const char *what)
 {
     if (status == HF_OK)
         return;
@@ -67,7 +67,7 @@ static void released(hf_lock *lock, int status, const hf_grant *grant, const hf_
     (void)grant;
     if (status != HF_OK)
         fprintf(stderr, "a waiter's release: %s: %s\n", hf_status_name(status), err->text);
-    m->given_back++;
+    m->released_count++;
 }
 
 static void acquired(hf_lock *lock, int status, const hf_grant *grant, const hf_error *err, void *arg)
@@ -88,7 +88,7 @@ static void *loop_run(void *arg)
 {
     moves *m = arg;
 
-    while (!atomic_load(&m->ending) && m->given_back + m->failed < m->count) {
+    while (!atomic_load(&m->stopping) && m->released_count + m->failed < m->count) {
         poll(&(struct pollfd){.fd = hf_fd(m->waiter), .events = POLLIN}, 1, 50);
         hf_dispatch(m->waiter);
     }
@@ -97,26 +97,25 @@ static void *loop_run(void *arg)
 
 /* ------------------------------------------------------------------ the run ----------------------------------- */
 
-static void all_take(moves *m)
+static void acquire_all(moves *m)
 {
     hf_error err;
     char     name[64];
 
-    must_be(hf_open(&m->holder, m->bed.url, HF_CLIENT_OPTIONS(.watchdog_ms = m->lease_ms), &err), &err, "holder");
-    must_be(hf_open(&m->waiter, m->bed.url, HF_CLIENT_OPTIONS(.watchdog_ms = m->lease_ms), &err), &err, "waiter");
+    check(hf_open(&m->holder, m->servers.url, HF_CLIENT_OPTIONS(.watchdog_ms = m->lease_ms), &err), &err, "holder");
+    check(hf_open(&m->waiter, m->servers.url, HF_CLIENT_OPTIONS(.watchdog_ms = m->lease_ms), &err), &err, "waiter");
     for (int i = 0; i < m->count; i++) {
         name_of(name, sizeof(name), i);
-        must_be(hf_mutex(&m->held[i], m->holder, name, HF_OPTIONS(.lost = lost, .lost_arg = &m->lost), &err), &err,
-                name);
-        must_be(hf_mutex(&m->waited[i], m->waiter, name, NULL, &err), &err, name);
-        must_be(hf_acquire(m->held[i], 5000, NULL, &err), &err, name);
-        must_be(hf_acquire_start(m->waited[i], HF_FOREVER, acquired, m), &(hf_error){.text = ""}, name);
+        check(hf_mutex(&m->held[i], m->holder, name, HF_OPTIONS(.lost = lost, .lost_arg = &m->lost), &err), &err, name);
+        check(hf_mutex(&m->waited[i], m->waiter, name, NULL, &err), &err, name);
+        check(hf_acquire(m->held[i], 5000, NULL, &err), &err, name);
+        check(hf_acquire_start(m->waited[i], HF_FOREVER, acquired, m), &(hf_error){.text = ""}, name);
     }
     if (pthread_create(&m->thread, NULL, loop_run, m) != 0)
         exit(3);
     for (int i = 0; i < CHURNS; i++) {
         churn *u = &m->churns[i];
-        *u = (churn){.url = m->bed.url, .lease_ms = m->lease_ms};
+        *u = (churn){.url = m->servers.url, .lease_ms = m->lease_ms};
         snprintf(u->name, sizeof(u->name), TAG "churn/%d", i);
         churn_start(u);
     }
@@ -125,19 +124,19 @@ static void all_take(moves *m)
 /* Keys that are made meanwhile at the old master's are moved with the last ones. */
 static void move_slowly(moves *m, int from, int to)
 {
-    redis_cluster *c = m->bed.cluster;
-    int64_t        quarter = redis_int(redis_cluster_node(c, from), "CLUSTER COUNTKEYSINSLOT %d", m->bed.slot) / 4;
+    redis_cluster *c = m->servers.cluster;
+    int64_t        quarter = redis_int(redis_cluster_node(c, from), "CLUSTER COUNTKEYSINSLOT %d", m->servers.slot) / 4;
 
-    redis_cluster_move_begin(c, m->bed.slot, from, to);
+    redis_cluster_move_begin(c, m->servers.slot, from, to);
     sleep_ms(m->pause_ms);
     for (int i = 0; i < 3; i++) {
-        m->keys_moved += redis_cluster_move_keys(c, m->bed.slot, from, to, quarter);
+        m->keys_moved += redis_cluster_move_keys(c, m->servers.slot, from, to, quarter);
         sleep_ms(m->pause_ms);
     }
-    m->keys_moved += redis_cluster_move_keys(c, m->bed.slot, from, to, -1);
+    m->keys_moved += redis_cluster_move_keys(c, m->servers.slot, from, to, -1);
     sleep_ms(m->pause_ms);
-    m->keys_moved += redis_cluster_move_keys(c, m->bed.slot, from, to, -1);
-    redis_cluster_move_end(c, m->bed.slot, from, to);
+    m->keys_moved += redis_cluster_move_keys(c, m->servers.slot, from, to, -1);
+    redis_cluster_move_end(c, m->servers.slot, from, to);
     sleep_ms(m->pause_ms);
 }
 
@@ -150,7 +149,7 @@ static int holders_left(moves *m)
     return held;
 }
 
-static void all_give_back(moves *m)
+static void release_all(moves *m)
 {
     hf_error err;
     int64_t  until = now_ms() + 20000, began = now_ms();
@@ -161,23 +160,23 @@ static void all_give_back(moves *m)
         if (status != HF_OK)
             fprintf(stderr, "a holder's release: %s: %s\n", hf_status_name(status), err.text);
     }
-    while (m->given_back + m->failed < m->count && now_ms() < until)
+    while (m->released_count + m->failed < m->count && now_ms() < until)
         sleep_ms(5);
     m->slowest_ms = now_ms() - began;
-    atomic_store(&m->ending, true);
+    atomic_store(&m->stopping, true);
     pthread_join(m->thread, NULL);
     for (int i = 0; i < CHURNS; i++)
-        churn_end(&m->churns[i]);
+        churn_stop(&m->churns[i]);
 }
 
-static void row(const char *what, int64_t value, const char *wanted)
+static void print_count(const char *what, int64_t value, const char *wanted)
 {
     printf("  %-62s %6lld   %s\n", what, (long long)value, wanted);
 }
 
-static bool tell(moves *m, int held)
+static bool report(moves *m, int held)
 {
-    hf_snapshot of = {.size = sizeof(of)};
+    hf_snapshot stats = {.size = sizeof(stats)};
     int64_t     grants = 0, failed = 0;
 
     for (int i = 0; i < CHURNS; i++) {
@@ -186,19 +185,19 @@ static bool tell(moves *m, int held)
         if (m->churns[i].failed)
             fprintf(stderr, "churn: %s\n", m->churns[i].message);
     }
-    hf_stats(m->holder, &of);
+    hf_stats(m->holder, &stats);
     printf("cluster: a slot with %d locks held, renewed and waited for was moved %d times\n", m->count, m->moves);
-    row("keys moved", m->keys_moved, "");
-    row("renewals of a lock by its holder", (int64_t)of.renewed, "");
-    row("locks lost", m->count - held + atomic_load(&m->lost), "must be 0");
-    row("releases by holders that did not answer HF_OK", m->not_released, "must be 0");
-    row("waiters let in", m->granted, "must be all");
-    row("waits that failed", m->failed, "must be 0");
-    row("all let in and given back after the holders' releases, ms", m->slowest_ms, "");
-    row("grants of others meanwhile", grants, "");
-    row("  failures told to them", failed, "must be 0");
+    print_count("keys moved", m->keys_moved, "");
+    print_count("renewals of a lock by its holder", (int64_t)stats.renewed, "");
+    print_count("locks lost", m->count - held + atomic_load(&m->lost), "must be 0");
+    print_count("releases by holders that did not answer HF_OK", m->not_released, "must be 0");
+    print_count("waiters let in", m->granted, "must be all");
+    print_count("waits that failed", m->failed, "must be 0");
+    print_count("all let in and given back after the holders' releases, ms", m->slowest_ms, "");
+    print_count("grants of others meanwhile", grants, "");
+    print_count("  failures told to them", failed, "must be 0");
     bool ok = held == m->count && atomic_load(&m->lost) == 0 && m->not_released == 0 && m->granted == m->count &&
-              m->failed == 0 && failed == 0 && grants > 0 && of.renewed >= (uint64_t)m->count;
+              m->failed == 0 && failed == 0 && grants > 0 && stats.renewed >= (uint64_t)m->count;
     printf("%s\n", ok ? "  all checks pass" : "  FAILED");
     return ok;
 }
@@ -209,7 +208,7 @@ static void usage(void)
     exit(2);
 }
 
-static void call_read(moves *m, int argc, char **argv, const char **query)
+static void parse_arguments(moves *m, int argc, char **argv, const char **query)
 {
     for (int i = 1; i < argc; i += 2) {
         if (i + 1 == argc)
@@ -227,7 +226,7 @@ static void call_read(moves *m, int argc, char **argv, const char **query)
         else
             usage();
     }
-    if (m->count < 1 || m->count > LOCKS_MOST || m->moves < 1 || m->lease_ms < 300)
+    if (m->count < 1 || m->count > LOCKS_MAX || m->moves < 1 || m->lease_ms < 300)
         usage();
 }
 
@@ -236,26 +235,26 @@ int main(int argc, char **argv)
     static moves m = {.count = 100, .moves = 8, .pause_ms = 100, .lease_ms = 1500};
     const char  *query = "";
 
-    call_read(&m, argc, argv, &query);
-    if (!topology_start(&m.bed, "cluster"))
+    parse_arguments(&m, argc, argv, &query);
+    if (!topology_start(&m.servers, "cluster"))
         return 3;
-    strncat(m.bed.url, query, sizeof(m.bed.url) - strlen(m.bed.url) - 1);
-    all_take(&m);
+    strncat(m.servers.url, query, sizeof(m.servers.url) - strlen(m.servers.url) - 1);
+    acquire_all(&m);
     for (int i = 0; i < m.moves; i++) {
-        int from = topology_master(&m.bed);
+        int from = topology_master(&m.servers);
         move_slowly(&m, from, (from + 1) % 3);
-        if (redis_cluster_await(m.bed.cluster, m.bed.slot, from, 0, 10000) < 0)
+        if (redis_cluster_await(m.servers.cluster, m.servers.slot, from, 0, 10000) < 0)
             fprintf(stderr, "moves: the servers do not agree on the slot\n");
     }
     int held = holders_left(&m);
-    all_give_back(&m);
-    bool ok = tell(&m, held);
+    release_all(&m);
+    bool ok = report(&m, held);
     for (int i = 0; i < m.count; i++) {
         hf_free(m.held[i]);
         hf_free(m.waited[i]);
     }
     hf_close(m.holder, 1000);
     hf_close(m.waiter, 1000);
-    topology_stop(&m.bed);
+    topology_stop(&m.servers);
     return ok ? 0 : 1;
 }

@@ -30,7 +30,7 @@ typedef struct series {
 
 /* All replicas copy through the proxy. Sentinels see to it that they copy from the master itself again, but not within
  * a failover-timeout. */
-static bool replicas_go_through(redis_sentinels *s, int master, proxy *p)
+static bool replicate_through(redis_sentinels *s, int master, proxy *p)
 {
     int64_t until = now_ms() + WITHIN_MS;
 
@@ -48,7 +48,7 @@ static bool replicas_go_through(redis_sentinels *s, int master, proxy *p)
 }
 
 /* Killed in the moment after the grant. 1: the lock is there in the end, 0: it is not, -1: there was no grant. */
-static int round_run(redis_sentinels *s, const series *of)
+static int round_run(redis_sentinels *s, const series *run)
 {
     hf_client *client = NULL;
     hf_lock   *lock = NULL;
@@ -57,9 +57,9 @@ static int round_run(redis_sentinels *s, const series *of)
     int        master = redis_sentinels_master(s), survived = -1;
     proxy     *p = proxy_start(redis_upstream(redis_sentinels_data(s, master)));
 
-    proxy_add(p, &(proxy_rule){.way = PROXY_DOWN, .what = PROXY_DELAY, .delay_ms = of->delay_ms});
-    snprintf(url, sizeof(url), "redis-sentinel://%s/%s%s", redis_sentinels_hosts(s), REDIS_SENTINELS_NAME, of->query);
-    int status = replicas_go_through(s, master, p) ? hf_open(&client, url, NULL, &err) : HF_EUNREACHABLE;
+    proxy_add(p, &(proxy_rule){.way = PROXY_DOWN, .what = PROXY_DELAY, .delay_ms = run->delay_ms});
+    snprintf(url, sizeof(url), "redis-sentinel://%s/%s%s", redis_sentinels_hosts(s), REDIS_SENTINELS_NAME, run->query);
+    int status = replicate_through(s, master, p) ? hf_open(&client, url, NULL, &err) : HF_EUNREACHABLE;
     if (status == HF_OK)
         status = hf_mutex(&lock, client, NAME, HF_OPTIONS(.lease_ms = 60000), &err);
     if (status == HF_OK)
@@ -67,30 +67,30 @@ static int round_run(redis_sentinels *s, const series *of)
     redis_kill(redis_sentinels_data(s, master));
     proxy_drop(p, PROXY_RST);
     proxy_end(p);
-    int now = redis_sentinels_await(s, master, WITHIN_MS);
-    if (status == HF_OK && now >= 0)
-        survived = redis_int(redis_sentinels_data(s, now), "EXISTS %s", NAME) == 1;
+    int promoted = redis_sentinels_await(s, master, WITHIN_MS);
+    if (status == HF_OK && promoted >= 0)
+        survived = redis_int(redis_sentinels_data(s, promoted), "EXISTS %s", NAME) == 1;
     else
         fprintf(stderr, "survival: %s: %s\n", hf_status_name(status),
                 status == HF_OK ? "no replica was promoted in time" : err.text);
     hf_free(lock);
     hf_close(client, 2000);
     redis_sentinels_mend(s, WITHIN_MS);
-    now = redis_sentinels_master(s);
-    if (now >= 0)
-        redis_do(redis_sentinels_data(s, now), "FLUSHALL");
+    promoted = redis_sentinels_master(s);
+    if (promoted >= 0)
+        redis_do(redis_sentinels_data(s, promoted), "FLUSHALL");
     return survived;
 }
 
-static void series_run(redis_sentinels *s, series *of, int rounds)
+static void series_run(redis_sentinels *s, series *run, int rounds)
 {
-    for (; of->rounds < rounds; of->rounds++) {
-        int survived = round_run(s, of);
-        of->granted += survived >= 0;
-        of->survived += survived == 1;
+    for (; run->rounds < rounds; run->rounds++) {
+        int survived = round_run(s, run);
+        run->granted += survived >= 0;
+        run->survived += survived == 1;
     }
-    printf("  %-46s granted %2d of %2d, survived %2d of %2d\n", of->what, of->granted, of->rounds, of->survived,
-           of->granted);
+    printf("  %-46s granted %2d of %2d, survived %2d of %2d\n", run->what, run->granted, run->rounds, run->survived,
+           run->granted);
     fflush(stdout);
 }
 

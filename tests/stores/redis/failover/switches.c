@@ -35,8 +35,8 @@
 typedef struct round_state {
     const char     *url;
     int64_t         lease_ms;
-    _Atomic int64_t struck_us, promoted_us;
-    atomic_bool     ending;
+    _Atomic int64_t fault_us, promoted_us;
+    atomic_bool     stopping;
 } round_state;
 
 typedef struct holder {
@@ -46,7 +46,7 @@ typedef struct holder {
     atomic_int      ready;
     int             status, released;
     int64_t         deadline_us, end_us;
-    _Atomic int64_t told_us; /* by the callback */
+    _Atomic int64_t notified_us; /* by the callback */
 } holder;
 
 typedef struct waiter {
@@ -58,21 +58,21 @@ typedef struct waiter {
     _Atomic int64_t granted_us;
 } waiter;
 
-typedef struct figures {
-    int     rounds, kept, told, unready;
-    int64_t told_late_ms; /* the worst: after the deadline that the holder had seen */
-    char    message[200]; /* with a late failure */
-    int64_t overlaps, old_calls, old_drained, churned, churn_failed, churn_late, hung, not_back;
+typedef struct stats {
+    int     rounds, kept, lost, not_started;
+    int64_t notified_late_ms; /* the worst: after the deadline that the holder had seen */
+    char    message[200];     /* with a late failure */
+    int64_t overlaps, old_calls, old_drained, churned, churn_failed, churn_late, hung, not_repaired;
     int64_t promoted_ms[64], waited_ms[64 * PAIRS], churned_ms[64 * CHURNS];
     int     promoted, waited, churn_firsts;
-} figures;
+} stats;
 
 /* ------------------------------------------------------------------ who holds --------------------------------- */
 
-static void holder_told(hf_lock *lock, void *arg)
+static void on_lost(hf_lock *lock, void *arg)
 {
     (void)lock;
-    atomic_store(&((holder *)arg)->told_us, now_us());
+    atomic_store(&((holder *)arg)->notified_us, now_us());
 }
 
 static void name_of(char *name, size_t size, const char *what, int number)
@@ -81,13 +81,13 @@ static void name_of(char *name, size_t size, const char *what, int number)
 }
 
 /* Odd ones release while there is no master, the others once there is one. */
-static bool holder_is_through(const holder *h)
+static bool holder_should_release(const holder *h)
 {
     const round_state *r = h->round;
-    int64_t            struck_us = atomic_load(&r->struck_us), promoted_us = atomic_load(&r->promoted_us);
+    int64_t            fault_us = atomic_load(&r->fault_us), promoted_us = atomic_load(&r->promoted_us);
 
-    return (h->number % 2 && struck_us && now_us() > struck_us + 300000) ||
-           (promoted_us && now_us() > promoted_us + 50000) || atomic_load(&r->ending);
+    return (h->number % 2 && fault_us && now_us() > fault_us + 300000) ||
+           (promoted_us && now_us() > promoted_us + 50000) || atomic_load(&r->stopping);
 }
 
 static void *holder_run(void *arg)
@@ -100,11 +100,11 @@ static void *holder_run(void *arg)
     name_of(name, sizeof(name), "held", h->number);
     h->status = hf_open(&client, h->round->url, HF_CLIENT_OPTIONS(.watchdog_ms = h->round->lease_ms), NULL);
     if (h->status == HF_OK)
-        h->status = hf_mutex(&lock, client, name, HF_OPTIONS(.lost = holder_told, .lost_arg = h), NULL);
+        h->status = hf_mutex(&lock, client, name, HF_OPTIONS(.lost = on_lost, .lost_arg = h), NULL);
     if (h->status == HF_OK)
         h->status = hf_acquire(lock, 10000, NULL, NULL);
     atomic_store(&h->ready, 1);
-    while (h->status == HF_OK && !holder_is_through(h)) {
+    while (h->status == HF_OK && !holder_should_release(h)) {
         int64_t before_us = now_us(), left_ms = hf_left(lock);
         if (left_ms == 0)
             break;
@@ -113,7 +113,7 @@ static void *holder_run(void *arg)
     }
     h->end_us = now_us() < h->deadline_us ? now_us() : h->deadline_us;
     h->released = h->status == HF_OK ? hf_release(lock, NULL) : h->status;
-    while (!atomic_load(&h->round->ending)) /* what is owed to the store is delivered meanwhile */
+    while (!atomic_load(&h->round->stopping)) /* what is owed to the store is delivered meanwhile */
         sleep_ms(10);
     hf_close(client, 1000);
     hf_free(lock);
@@ -150,16 +150,16 @@ static void *waiter_run(void *arg)
 
 /* ------------------------------------------------------------------ a round ----------------------------------- */
 
-typedef struct crowd {
+typedef struct workload {
     round_state round;
     holder      holders[PAIRS];
     waiter      waiters[PAIRS];
     churn       churns[CHURNS];
-} crowd;
+} workload;
 
-static void crowd_start(crowd *c, const char *url, int64_t lease_ms)
+static void workload_start(workload *c, const char *url, int64_t lease_ms)
 {
-    *c = (crowd){.round = {.url = url, .lease_ms = lease_ms}};
+    *c = (workload){.round = {.url = url, .lease_ms = lease_ms}};
     for (int i = 0; i < PAIRS; i++) {
         c->holders[i].round = c->waiters[i].round = &c->round;
         c->holders[i].number = c->waiters[i].number = i;
@@ -180,7 +180,7 @@ static void crowd_start(crowd *c, const char *url, int64_t lease_ms)
     sleep_ms(300); /* waiters are asleep, replicas have what was written */
 }
 
-static bool await_moment(_Atomic int64_t *at_us, int64_t until_ms)
+static bool await_event(_Atomic int64_t *at_us, int64_t until_ms)
 {
     while (!atomic_load(at_us)) {
         if (now_ms() > until_ms)
@@ -192,40 +192,40 @@ static bool await_moment(_Atomic int64_t *at_us, int64_t until_ms)
 
 /* All waiters are in, and who comes and goes is again; false: some are not within a lease and much more. That lease may
  * be needed: where the last release was confirmed, but died with the old master. */
-static bool crowd_await(crowd *c)
+static bool workload_await(workload *c)
 {
     int64_t until_ms = now_ms() + 20000;
     bool    ok = true;
 
     for (int i = 0; i < PAIRS; i++)
-        ok = ok && await_moment(&c->waiters[i].granted_us, until_ms);
+        ok = ok && await_event(&c->waiters[i].granted_us, until_ms);
     for (int i = 0; i < CHURNS; i++)
-        ok = ok && await_moment(&c->churns[i].first_us, until_ms);
+        ok = ok && await_event(&c->churns[i].first_us, until_ms);
     return ok;
 }
 
-static void crowd_end(crowd *c)
+static void workload_stop(workload *c)
 {
-    atomic_store(&c->round.ending, true);
+    atomic_store(&c->round.stopping, true);
     for (int i = 0; i < PAIRS; i++) {
         pthread_join(c->holders[i].thread, NULL);
         pthread_join(c->waiters[i].thread, NULL);
     }
     for (int i = 0; i < CHURNS; i++)
-        churn_end(&c->churns[i]);
+        churn_stop(&c->churns[i]);
 }
 
-static void crowd_judge(const crowd *c, figures *f)
+static void workload_evaluate(const workload *c, stats *f)
 {
     for (int i = 0; i < PAIRS; i++) {
         const holder *h = &c->holders[i];
-        int64_t       told_us = atomic_load(&h->told_us), granted_us = atomic_load(&c->waiters[i].granted_us);
+        int64_t       notified_us = atomic_load(&h->notified_us), granted_us = atomic_load(&c->waiters[i].granted_us);
         int64_t       from_us = h->end_us > c->round.promoted_us ? h->end_us : c->round.promoted_us;
-        f->unready += h->status != HF_OK;
-        f->told += told_us != 0 || h->released == HF_LOST;
-        f->kept += told_us == 0 && h->released != HF_LOST;
-        if (told_us && (told_us - h->deadline_us) / 1000 > f->told_late_ms)
-            f->told_late_ms = (told_us - h->deadline_us) / 1000;
+        f->not_started += h->status != HF_OK;
+        f->lost += notified_us != 0 || h->released == HF_LOST;
+        f->kept += notified_us == 0 && h->released != HF_LOST;
+        if (notified_us && (notified_us - h->deadline_us) / 1000 > f->notified_late_ms)
+            f->notified_late_ms = (notified_us - h->deadline_us) / 1000;
         f->overlaps += granted_us && granted_us < h->end_us;
         if (granted_us)
             f->waited_ms[f->waited++] = granted_us > from_us ? (granted_us - from_us) / 1000 : 0;
@@ -249,7 +249,7 @@ static int64_t scripts_run(redis_server *s)
 }
 
 /* The old master believes in itself until it is told: seconds, where Sentinels watch. */
-static void old_watch(topology *b, int old, bool killed, figures *f)
+static void watch_old_master(topology *b, int old, bool killed, stats *f)
 {
     redis_server *s = topology_server(b, old);
 
@@ -265,13 +265,13 @@ static void old_watch(topology *b, int old, bool killed, figures *f)
     f->old_calls += scripts_run(s) - drained;
 }
 
-static void round_run(topology *b, bool kills, int64_t lease_ms, figures *f)
+static void round_run(topology *b, bool kills, int64_t lease_ms, stats *f)
 {
-    static crowd c;
-    int          old = topology_master(b);
+    static workload c;
+    int             old = topology_master(b);
 
-    crowd_start(&c, b->url, lease_ms);
-    atomic_store(&c.round.struck_us, now_us());
+    workload_start(&c, b->url, lease_ms);
+    atomic_store(&c.round.fault_us, now_us());
     if (kills)
         redis_kill(topology_server(b, old));
     else
@@ -279,12 +279,12 @@ static void round_run(topology *b, bool kills, int64_t lease_ms, figures *f)
     int master = topology_await_promotion(b, old, PROMOTED_WITHIN_MS);
     atomic_store(&c.round.promoted_us, now_us());
     f->rounds++;
-    f->promoted_ms[f->promoted++] = (c.round.promoted_us - c.round.struck_us) / 1000;
-    f->hung += master < 0 || !crowd_await(&c);
-    old_watch(b, old, kills, f);
-    crowd_end(&c);
-    crowd_judge(&c, f);
-    f->not_back += !topology_repair(b, PROMOTED_WITHIN_MS);
+    f->promoted_ms[f->promoted++] = (c.round.promoted_us - c.round.fault_us) / 1000;
+    f->hung += master < 0 || !workload_await(&c);
+    watch_old_master(b, old, kills, f);
+    workload_stop(&c);
+    workload_evaluate(&c, f);
+    f->not_repaired += !topology_repair(b, PROMOTED_WITHIN_MS);
 }
 
 /* ------------------------------------------------------------------ telling ----------------------------------- */
@@ -296,41 +296,41 @@ static int compare(const void *a, const void *b)
     return x < y ? -1 : x > y;
 }
 
-static void row_of(const char *what, int64_t *of, int count)
+static void print_times(const char *what, int64_t *times, int count)
 {
-    qsort(of, (size_t)count, sizeof(*of), compare);
+    qsort(times, (size_t)count, sizeof(*times), compare);
     if (count > 0)
-        printf("  %-62s %6lld / %6lld ms\n", what, (long long)of[count / 2], (long long)of[count - 1]);
+        printf("  %-62s %6lld / %6lld ms\n", what, (long long)times[count / 2], (long long)times[count - 1]);
 }
 
-static void row(const char *what, int64_t value, const char *wanted)
+static void print_count(const char *what, int64_t value, const char *wanted)
 {
     printf("  %-62s %6lld   %s\n", what, (long long)value, wanted);
 }
 
-static bool tell(const char *bed, const char *how, figures *f, int64_t within_ms)
+static bool report(const char *kind, const char *how, stats *f, int64_t within_ms)
 {
-    printf("%s: master %s, %d rounds, %d names held and waited for in each\n", bed, how, f->rounds, PAIRS);
-    row_of("promotion after the fault (median / worst)", f->promoted_ms, f->promoted);
-    row("holders that kept their lock, until they released it", f->kept, "");
-    row("holders that were told of a loss", f->told, "");
-    if (f->told)
-        row("  the latest, after its deadline, ms", f->told_late_ms, "must be < 1000");
-    row_of("waiters in, after promotion and release (median / worst)", f->waited_ms, f->waited);
-    row_of("others going on, after promotion (median / worst)", f->churned_ms, f->churn_firsts);
-    row("grants of others", f->churned, "");
-    row("  failures told to them", f->churn_failed, "");
-    row("  of these later than 5 s after the promotion", f->churn_late, "must be 0");
+    printf("%s: master %s, %d rounds, %d names held and waited for in each\n", kind, how, f->rounds, PAIRS);
+    print_times("promotion after the fault (median / worst)", f->promoted_ms, f->promoted);
+    print_count("holders that kept their lock, until they released it", f->kept, "");
+    print_count("holders that were told of a loss", f->lost, "");
+    if (f->lost)
+        print_count("  the latest, after its deadline, ms", f->notified_late_ms, "must be < 1000");
+    print_times("waiters in, after promotion and release (median / worst)", f->waited_ms, f->waited);
+    print_times("others going on, after promotion (median / worst)", f->churned_ms, f->churn_firsts);
+    print_count("grants of others", f->churned, "");
+    print_count("  failures told to them", f->churn_failed, "");
+    print_count("  of these later than 5 s after the promotion", f->churn_late, "must be 0");
     if (f->churn_late)
         printf("    %s\n", f->message);
-    row("waiter let in while the holder was valid", f->overlaps, "must be 0");
-    row("holders or waiters that could not begin, or hang", f->unready + f->hung, "must be 0");
-    row("rounds after which the servers did not come back", f->not_back, "must be 0");
-    row("scripts run by the old master, from its socket buffers", f->old_drained, "");
-    row("scripts run by the old master after that", f->old_calls, "must be 0");
+    print_count("waiter let in while the holder was valid", f->overlaps, "must be 0");
+    print_count("holders or waiters that could not begin, or hang", f->not_started + f->hung, "must be 0");
+    print_count("rounds after which the servers did not come back", f->not_repaired, "must be 0");
+    print_count("scripts run by the old master, from its socket buffers", f->old_drained, "");
+    print_count("scripts run by the old master after that", f->old_calls, "must be 0");
     int64_t worst = f->waited ? f->waited_ms[f->waited - 1] : 0;
-    bool    ok = f->overlaps + f->unready + f->hung + f->not_back + f->old_calls + f->churn_late == 0 &&
-              f->told_late_ms < 1000 && f->waited == f->rounds * PAIRS && worst <= within_ms &&
+    bool    ok = f->overlaps + f->not_started + f->hung + f->not_repaired + f->old_calls + f->churn_late == 0 &&
+              f->notified_late_ms < 1000 && f->waited == f->rounds * PAIRS && worst <= within_ms &&
               f->churn_firsts == f->rounds * CHURNS;
     printf("%s\n", ok ? "  all checks pass" : "  FAILED");
     return ok;
@@ -345,11 +345,11 @@ static void usage(void)
 
 int main(int argc, char **argv)
 {
-    static figures killed, stopped;
-    topology       b;
-    int            kills = 10, stops = 10;
-    int64_t        within_ms = 2000, lease_ms = LEASE_MS;
-    const char    *query = "";
+    static stats killed, stopped;
+    topology     b;
+    int          kills = 10, stops = 10;
+    int64_t      within_ms = 2000, lease_ms = LEASE_MS;
+    const char  *query = "";
 
     for (int i = 2; i < argc; i += 2) {
         if (i + 1 == argc)
@@ -377,8 +377,8 @@ int main(int argc, char **argv)
             round_run(&b, false, lease_ms, &stopped);
         fprintf(stderr, "switches: round %d\n", i + 1);
     }
-    bool ok = kills == 0 || tell(argv[1], "killed", &killed, within_ms);
-    ok &= stops == 0 || tell(argv[1], "stopped, continued after the switch", &stopped, within_ms);
+    bool ok = kills == 0 || report(argv[1], "killed", &killed, within_ms);
+    ok &= stops == 0 || report(argv[1], "stopped, continued after the switch", &stopped, within_ms);
     topology_stop(&b);
     return ok ? 0 : 1;
 }

@@ -26,7 +26,7 @@ static void step_s(int64_t seconds)
     *offset_us += seconds * 1000000;
 }
 
-static int begin(void **state)
+static int start_server(void **state)
 {
     static char path[4096];
     char        here[3000];
@@ -46,7 +46,7 @@ static int begin(void **state)
     return 0;
 }
 
-static int end(void **state)
+static int stop_server(void **state)
 {
     (void)state;
     store_end();
@@ -54,7 +54,7 @@ static int end(void **state)
     return 0;
 }
 
-static int make(void **state)
+static int flush(void **state)
 {
     (void)state;
     redis_do(server, "FLUSHALL");
@@ -67,7 +67,7 @@ static int64_t server_s(void)
 }
 
 /* The control: the server's clock is what we say. */
-static void the_server_s_clock_can_be_set(void **state)
+static void the_server_clock_can_be_stepped(void **state)
 {
     (void)state;
     int64_t before = server_s();
@@ -78,7 +78,7 @@ static void the_server_s_clock_can_be_set(void **state)
     assert_in_range(server_s() - before, 0, 20);
 }
 
-static void b53_f22_a_step_forward(void **state)
+static void a_step_forward_is_reported_as_a_loss(void **state)
 {
     (void)state;
     for (int kind = 0; kind < KIND_COUNT; kind++) {
@@ -106,7 +106,7 @@ static void b53_f22_a_step_forward(void **state)
     }
 }
 
-static void b53_f22_a_step_back(void **state)
+static void locks_survive_a_step_back(void **state)
 {
     (void)state;
     for (int kind = 0; kind < KIND_COUNT; kind++) {
@@ -133,7 +133,7 @@ static void b53_f22_a_step_back(void **state)
 }
 
 /* What the client knows of the server's clock is an hour old: that is no failure of who asks only once. */
-static void b53_who_does_not_wait_gets_in_after_a_step(void **state)
+static void a_nowait_acquire_succeeds_after_a_step(void **state)
 {
     (void)state;
     for (int kind = 0; kind < KIND_COUNT; kind++) {
@@ -151,7 +151,7 @@ static void b53_who_does_not_wait_gets_in_after_a_step(void **state)
 }
 
 /* The same where a majority decides, and all of it has one clock. */
-static void b53_who_does_not_wait_gets_in_after_a_step_of_a_majority(void **state)
+static void a_nowait_acquire_succeeds_after_a_step_on_redlock(void **state)
 {
     redis_set *set = redis_set_start(&(redis_set_setup){.count = 3, .clock = library});
     hf_client *client;
@@ -176,7 +176,7 @@ static void b53_who_does_not_wait_gets_in_after_a_step_of_a_majority(void **stat
 }
 
 /* Waiters while the clock jumps: all get in, no one spins. */
-static void f22_waiters_outlast_the_steps(void **state)
+static void waiters_survive_steps_without_spinning(void **state)
 {
     enum { WAITERS = 4 };
 
@@ -216,7 +216,7 @@ static bool note_clock(const hf_finding *finding, void *arg)
     return true;
 }
 
-static void check_tells_of_the_offset(void **state)
+static void doctor_reports_the_clock_offset(void **state)
 {
     hf_error err;
     int      seen = 0;
@@ -232,13 +232,13 @@ static void check_tells_of_the_offset(void **state)
 int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup(the_server_s_clock_can_be_set, make),
-        cmocka_unit_test_setup(b53_f22_a_step_forward, make),
-        cmocka_unit_test_setup(b53_f22_a_step_back, make),
-        cmocka_unit_test_setup(b53_who_does_not_wait_gets_in_after_a_step, make),
-        cmocka_unit_test_setup(b53_who_does_not_wait_gets_in_after_a_step_of_a_majority, make),
-        cmocka_unit_test_setup(f22_waiters_outlast_the_steps, make),
-        cmocka_unit_test_setup(check_tells_of_the_offset, make),
+        cmocka_unit_test_setup(the_server_clock_can_be_stepped, flush),
+        cmocka_unit_test_setup(a_step_forward_is_reported_as_a_loss, flush),
+        cmocka_unit_test_setup(locks_survive_a_step_back, flush),
+        cmocka_unit_test_setup(a_nowait_acquire_succeeds_after_a_step, flush),
+        cmocka_unit_test_setup(a_nowait_acquire_succeeds_after_a_step_on_redlock, flush),
+        cmocka_unit_test_setup(waiters_survive_steps_without_spinning, flush),
+        cmocka_unit_test_setup(doctor_reports_the_clock_offset, flush),
     };
 
     if (argc != 2) {
@@ -246,5 +246,5 @@ int main(int argc, char **argv)
         return 2;
     }
     library = argv[1];
-    return cmocka_run_group_tests_name("redis, clock", tests, begin, end);
+    return cmocka_run_group_tests_name("redis, clock", tests, start_server, stop_server);
 }

@@ -15,37 +15,37 @@
 
 #define LEASE_MS 700
 
-typedef struct wish {
+typedef struct holder_spec {
     const char *name;
     int         kind;
     bool        exec; /* a program that it started lives on */
-} wish;
+} holder_spec;
 
-static int take_and_sleep(child *self, const void *arg)
+static int acquire_and_pause(child *self, const void *arg)
 {
-    const wish *w = arg;
-    hf_client  *client = child_open(HF_CLIENT_OPTIONS(.watchdog_ms = LEASE_MS));
-    hf_lock    *lock = lock_of_kind(client, w->kind, w->name, 0);
-    int         status = hf_acquire(lock, 5000, NULL, NULL);
-    pid_t       left = 0;
+    const holder_spec *w = arg;
+    hf_client         *client = child_open(HF_CLIENT_OPTIONS(.watchdog_ms = LEASE_MS));
+    hf_lock           *lock = lock_of_kind(client, w->kind, w->name, 0);
+    int                status = hf_acquire(lock, 5000, NULL, NULL);
+    pid_t              grandchild = 0;
 
-    if (w->exec && (left = fork()) == 0) {
+    if (w->exec && (grandchild = fork()) == 0) {
         execlp("sleep", "sleep", "20", (char *)NULL);
         _exit(127);
     }
-    child_tell(self, w->exec ? left : status);
+    child_tell(self, w->exec ? grandchild : status);
     pause();
     return 0;
 }
 
 /* R46, R34, B50: the dead holder's lease ends, and the one that waits gets in. */
-static void b50_the_next_enters_when_the_lease_of_the_dead_ends(void **state)
+static void a_waiter_acquires_when_the_lease_of_a_dead_holder_ends(void **state)
 {
     (void)state;
     for (int kind = 0; kind < KIND_COUNT; kind++) {
-        wish     w = {.name = "dead", .kind = kind};
-        child    holder = child_start(take_and_sleep, &w);
-        acquirer a;
+        holder_spec w = {.name = "dead", .kind = kind};
+        child       holder = child_start(acquire_and_pause, &w);
+        acquirer    a;
         assert_int_equal(child_hear(&holder), HF_OK);
         hf_client *client = must_open();
         hf_lock   *lock = lock_of_kind(client, kind == KIND_READER ? KIND_WRITER : kind, "dead", 0);
@@ -66,11 +66,11 @@ static void b50_the_next_enters_when_the_lease_of_the_dead_ends(void **state)
 }
 
 /* R34: a live reader's renewals keep no dead one. */
-static void r34_a_live_reader_keeps_no_dead_one(void **state)
+static void a_live_reader_does_not_keep_a_dead_one_alive(void **state)
 {
     (void)state;
-    wish  w = {.name = "r34", .kind = KIND_READER};
-    child dead = child_start(take_and_sleep, &w);
+    holder_spec w = {.name = "r34", .kind = KIND_READER};
+    child       dead = child_start(acquire_and_pause, &w);
 
     assert_int_equal(child_hear(&dead), HF_OK);
     hf_client *live_client = must_open(), *client = must_open(); /* with leases of 30 s, which the dead one has not */
@@ -92,7 +92,7 @@ static void r34_a_live_reader_keeps_no_dead_one(void **state)
 }
 
 /* R46: permits of the dead come back, all of them and no more. */
-static void r46_permits_of_the_dead_come_back(void **state)
+static void expired_permits_return_exactly_once(void **state)
 {
     (void)state;
     hf_client *client = must_open();
@@ -143,23 +143,23 @@ static int sockets_of(pid_t pid)
 }
 
 /* B65: a program that the holder had started lives on; it has none of our sockets, and keeps nothing. */
-static void b65_a_child_that_execs_keeps_nothing(void **state)
+static void a_spawned_program_inherits_no_socket_and_no_lock(void **state)
 {
     (void)state;
-    wish  w = {.name = "b65", .kind = KIND_MUTEX, .exec = true};
-    child holder = child_start(take_and_sleep, &w);
-    pid_t left = (pid_t)child_hear(&holder);
+    holder_spec w = {.name = "b65", .kind = KIND_MUTEX, .exec = true};
+    child       holder = child_start(acquire_and_pause, &w);
+    pid_t       grandchild = (pid_t)child_hear(&holder);
 
-    assert_true(left > 0);
+    assert_true(grandchild > 0);
     sleep_ms(100);
     assert_int_equal(child_kill(&holder), -SIGKILL);
     for (int i = 0; i < 400 && redis_clients(server) > 0; i++)
         sleep_ms(5);
     assert_int_equal(redis_clients(server), 0);
-    assert_int_equal(sockets_of(left), 0);
+    assert_int_equal(sockets_of(grandchild), 0);
     must_be_had_within(KIND_MUTEX, "b65", LEASE_MS + 1500);
-    assert_int_equal(kill(left, 0), 0);
-    kill(left, SIGKILL);
+    assert_int_equal(kill(grandchild, 0), 0);
+    kill(grandchild, SIGKILL);
 }
 
 static int churn(child *self, const void *arg)
@@ -179,7 +179,7 @@ static int churn(child *self, const void *arg)
 
 /* B03: killed at any moment of an acquire or a release, of any kind: no key without an end at any instant, the name is
  * free within a lease, and after some time nothing of the dead is left but what ends by itself. */
-static void b03_killed_at_any_moment(void **state)
+static void a_kill_at_any_moment_leaves_no_permanent_key(void **state)
 {
     enum { KILLS = 60 };
     uint64_t   rng = 33;
@@ -203,10 +203,11 @@ static void b03_killed_at_any_moment(void **state)
         must_be_had_within(kind, "churn", 1000);
     must_come_to(client, "churn", 0, 0);
     must_close(client);
-    int64_t endless = ttl_watch_end(w, &samples, first, sizeof(first));
-    if (endless)
-        print_error("%lld of %lld looks saw a key without an end: %s\n", (long long)endless, (long long)samples, first);
-    assert_int_equal(endless, 0);
+    int64_t without_ttl = ttl_watch_end(w, &samples, first, sizeof(first));
+    if (without_ttl)
+        print_error("%lld of %lld looks saw a key without an end: %s\n", (long long)without_ttl, (long long)samples,
+                    first);
+    assert_int_equal(without_ttl, 0);
     /* Whatever is left has an end, but for what Redisson's layout gives none and what is empty soon. */
     assert_int_equal(redis_int(server, "EVAL %s 0",
                                "local n = 0\n"
@@ -217,7 +218,7 @@ static void b03_killed_at_any_moment(void **state)
                      0);
 }
 
-static int hold_beside(child *self, const void *arg)
+static int acquire_and_report(child *self, const void *arg)
 {
     hf_client *client = child_open(NULL);
     hf_lock   *lock = child_mutex(client, arg, NULL);
@@ -230,16 +231,16 @@ static int hold_beside(child *self, const void *arg)
 }
 
 /* B13: same host name, same process number, in two containers: two owners all the same. */
-static void b13_process_1_of_two_containers_are_two_owners(void **state)
+static void pid_1_in_two_containers_makes_two_owners(void **state)
 {
     (void)state;
-    child first = child_start_as_first(hold_beside, "b13");
+    child first = child_start_as_first(acquire_and_report, "b13");
 
     if (first.pid == 0)
         skip();
     assert_int_equal(child_hear(&first), 1);
     assert_int_equal(child_hear(&first), HF_OK);
-    child second = child_start_as_first(hold_beside, "b13");
+    child second = child_start_as_first(acquire_and_report, "b13");
     assert_int_equal(child_hear(&second), 1);
     assert_int_equal(child_hear(&second), HF_BUSY);
     child_tell(&second, 0);
@@ -253,12 +254,12 @@ static void b13_process_1_of_two_containers_are_two_owners(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        fixture_test(b03_killed_at_any_moment),
-        fixture_test(b50_the_next_enters_when_the_lease_of_the_dead_ends),
-        fixture_test(r34_a_live_reader_keeps_no_dead_one),
-        fixture_test(r46_permits_of_the_dead_come_back),
-        fixture_test(b65_a_child_that_execs_keeps_nothing),
-        fixture_test(b13_process_1_of_two_containers_are_two_owners),
+        fixture_test(a_kill_at_any_moment_leaves_no_permanent_key),
+        fixture_test(a_waiter_acquires_when_the_lease_of_a_dead_holder_ends),
+        fixture_test(a_live_reader_does_not_keep_a_dead_one_alive),
+        fixture_test(expired_permits_return_exactly_once),
+        fixture_test(a_spawned_program_inherits_no_socket_and_no_lock),
+        fixture_test(pid_1_in_two_containers_makes_two_owners),
     };
     return cmocka_run_group_tests_name("redis, deaths", tests, fixture_start, fixture_stop);
 }

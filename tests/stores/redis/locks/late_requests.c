@@ -18,9 +18,9 @@ extern const hf_store_ops hf__redis_ops;
 
 static redis_server *server;
 static proxy        *server_proxy; /* to it, of the party under test */
-static suite_spec    through, direct;
+static suite_spec    proxied, direct;
 
-static int begin(void **state)
+static int start_server(void **state)
 {
     static char url[64];
 
@@ -28,12 +28,12 @@ static int begin(void **state)
     server = redis_start(NULL);
     server_proxy = proxy_start(redis_upstream(server));
     snprintf(url, sizeof url, "redis://127.0.0.1:%d", proxy_port(server_proxy));
-    through = (suite_spec){"redis", &hf__redis_ops, url};
+    proxied = (suite_spec){"redis", &hf__redis_ops, url};
     direct = (suite_spec){"redis", &hf__redis_ops, redis_url(server)};
     return 0;
 }
 
-static int end(void **state)
+static int stop_server(void **state)
 {
     (void)state;
     proxy_end(server_proxy);
@@ -43,21 +43,21 @@ static int end(void **state)
 
 /* ---- a request on a thread of its own, so that the test may let the world go on meanwhile ---- */
 
-typedef struct sent {
+typedef struct background_request {
     party      *p;
     hf_request  request;
     pthread_t   thread;
-    atomic_bool over;
-} sent;
+    atomic_bool done;
+} background_request;
 
 static int copies; /* of the last lost request, which the proxy holds */
 
-static void *send_it(void *arg)
+static void *send_request(void *arg)
 {
-    sent *s = arg;
+    background_request *s = arg;
 
     verb(s->p, &s->request);
-    atomic_store(&s->over, true);
+    atomic_store(&s->done, true);
     return NULL;
 }
 
@@ -66,14 +66,14 @@ static void *send_it(void *arg)
  * sends it again. It must be told as open, and its not-after is still to come: only what is done about the claim can
  * keep it from being carried out later.
  */
-static void lose(party *p, const hf_request *request)
+static void hold_back(party *p, const hf_request *request)
 {
-    sent s = {.p = p, .request = *request};
-    int  rule = proxy_add(server_proxy, &(proxy_rule){.way = PROXY_UP, .what = PROXY_HOLD, .match = "the-late-name"});
+    background_request s = {.p = p, .request = *request};
+    int rule = proxy_add(server_proxy, &(proxy_rule){.way = PROXY_UP, .what = PROXY_HOLD, .match = "the-late-name"});
 
     s.request.deadline_us = hf__after_ms(hf__now_us(), 20000);
-    assert_int_equal(pthread_create(&s.thread, NULL, send_it, &s), 0);
-    for (copies = 0; !atomic_load(&s.over);) {
+    assert_int_equal(pthread_create(&s.thread, NULL, send_request, &s), 0);
+    for (copies = 0; !atomic_load(&s.done);) {
         if (!proxy_await(server_proxy, rule, copies + 1, 20))
             continue;
         proxy_drop_clients(server_proxy, PROXY_RST);
@@ -113,14 +113,14 @@ static void assert_free(party *p, const suite_kind *kind)
     assert_holds(p, "the-late-name", 0, 0);
 }
 
-typedef struct scene {
+typedef struct scenario {
     party   *a, *b;
     hf_claim one;
-} scene;
+} scenario;
 
-static scene scene_begin(const suite_kind *kind)
+static scenario scenario_begin(const suite_kind *kind)
 {
-    scene    s = {party_open(&through, "a"), party_open(&direct, "b"), claim_first(kind, "the-late-name")};
+    scenario s = {party_open(&proxied, "a"), party_open(&direct, "b"), claim_first(kind, "the-late-name")};
     hf_claim warm = claim_first(kind, "warm");
 
     redis_do(server, "FLUSHALL");
@@ -130,7 +130,7 @@ static scene scene_begin(const suite_kind *kind)
     return s;
 }
 
-static void scene_end(scene *s)
+static void scenario_end(scenario *s)
 {
     proxy_clear(server_proxy);
     proxy_drop(server_proxy, PROXY_FIN);
@@ -152,68 +152,68 @@ static bool release_unanswered(party *p, hf_claim *claim)
 
 static void attempt_after_its_release(const suite_kind *kind)
 {
-    scene      s = scene_begin(kind);
-    hf_request attempt_it = {.verb = HF_VERB_ATTEMPT, .claim = &s.one, .queue = true};
+    scenario   s = scenario_begin(kind);
+    hf_request request = {.verb = HF_VERB_ATTEMPT, .claim = &s.one, .queue = true};
 
-    lose(s.a, &attempt_it);
+    hold_back(s.a, &request);
     assert_holds(s.b, "the-late-name", 0, 0);
     must_grant(s.a, &s.one); /* repeated */
     assert_true(release_unanswered(s.a, &s.one));
     deliver();
     assert_free(s.b, kind);
-    scene_end(&s);
+    scenario_end(&s);
 }
 
 static void attempt_after_a_release_that_found_nothing(const suite_kind *kind)
 {
-    scene      s = scene_begin(kind);
-    hf_request attempt_it = {.verb = HF_VERB_ATTEMPT, .claim = &s.one, .queue = true};
+    scenario   s = scenario_begin(kind);
+    hf_request request = {.verb = HF_VERB_ATTEMPT, .claim = &s.one, .queue = true};
 
-    lose(s.a, &attempt_it);
+    hold_back(s.a, &request);
     assert_false(release_unanswered(s.a, &s.one));
     deliver();
     assert_free(s.b, kind);
-    scene_end(&s);
+    scenario_end(&s);
 }
 
 /* The claim is still wanted: the one that comes late finds its grant, and there is one, with one fence. */
 static void attempt_beside_its_grant(const suite_kind *kind)
 {
-    scene      s = scene_begin(kind);
-    hf_request attempt_it = {.verb = HF_VERB_ATTEMPT, .claim = &s.one, .queue = true};
+    scenario   s = scenario_begin(kind);
+    hf_request request = {.verb = HF_VERB_ATTEMPT, .claim = &s.one, .queue = true};
 
-    lose(s.a, &attempt_it);
+    hold_back(s.a, &request);
     int64_t fence = must_grant(s.a, &s.one);
     deliver();
     assert_holds(s.b, "the-late-name", 1, 0);
     assert_int_equal(must_grant(s.a, &s.one), fence);
     assert_true(release(s.a, &s.one).found);
     assert_free(s.b, kind);
-    scene_end(&s);
+    scenario_end(&s);
 }
 
 /* A waiter's: no place must be left by it. */
 static void attempt_of_a_waiter_that_gave_up(const suite_kind *kind)
 {
-    scene      s = scene_begin(kind);
+    scenario   s = scenario_begin(kind);
     hf_claim   holder = claim_first(kind, "the-late-name");
-    hf_request attempt_it = {.verb = HF_VERB_ATTEMPT, .claim = &s.one, .queue = true};
+    hf_request request = {.verb = HF_VERB_ATTEMPT, .claim = &s.one, .queue = true};
 
     s.one.mode = kind->second_mode;
     must_grant(s.b, &holder);
-    lose(s.a, &attempt_it);
+    hold_back(s.a, &request);
     assert_false(release_unanswered(s.a, &s.one));
     deliver();
     assert_holds(s.b, "the-late-name", 1, 0);
     assert_true(release(s.b, &holder).found);
     assert_free(s.b, kind);
-    scene_end(&s);
+    scenario_end(&s);
 }
 
 /* Its time is over: nothing else has to be done about it. */
 static void attempt_after_its_time(const suite_kind *kind)
 {
-    scene      s = scene_begin(kind);
+    scenario   s = scenario_begin(kind);
     hf_request late = {.verb = HF_VERB_ATTEMPT, .claim = &s.one, .queue = true};
     int        rule = proxy_add(server_proxy,
                                 &(proxy_rule){.way = PROXY_UP, .what = PROXY_HOLD, .match = "the-late-name", .times = 1});
@@ -226,33 +226,33 @@ static void attempt_after_its_time(const suite_kind *kind)
     sleep_ms(100); /* the store's idea of the server's clock may be off by a little */
     deliver();
     assert_free(s.b, kind);
-    scene_end(&s);
+    scenario_end(&s);
 }
 
 /* ---- renewals and releases ---- */
 
 static void renewal_after_the_release(const suite_kind *kind)
 {
-    scene      s = scene_begin(kind);
+    scenario   s = scenario_begin(kind);
     hf_renewal renewal = {.claim = &s.one, .lease_ms = LONG_MS, .answer = 77};
-    hf_request renew_it = {.verb = HF_VERB_RENEW, .renewals = &renewal, .count = 1};
+    hf_request request = {.verb = HF_VERB_RENEW, .renewals = &renewal, .count = 1};
 
     must_grant(s.a, &s.one);
-    lose(s.a, &renew_it);
+    hold_back(s.a, &request);
     assert_true(release(s.a, &s.one).found);
     deliver();
     assert_free(s.b, kind);
-    scene_end(&s);
+    scenario_end(&s);
 }
 
 static void release_beside_the_next(const suite_kind *kind)
 {
-    scene      s = scene_begin(kind);
+    scenario   s = scenario_begin(kind);
     hf_claim   next = claim_first(kind, "the-late-name");
-    hf_request release_it = {.verb = HF_VERB_RELEASE, .claim = &s.one};
+    hf_request request = {.verb = HF_VERB_RELEASE, .claim = &s.one};
 
     must_grant(s.a, &s.one);
-    lose(s.a, &release_it);
+    hold_back(s.a, &request);
     assert_true(release(s.a, &s.one).found);
     must_grant(s.b, &next);
     int64_t pttl = redis_pttl(server, "the-late-name");
@@ -261,7 +261,7 @@ static void release_beside_the_next(const suite_kind *kind)
     assert_true(redis_pttl(server, "the-late-name") > pttl - 5000);
     assert_true(release(s.b, &next).found);
     assert_free(s.b, kind);
-    scene_end(&s);
+    scenario_end(&s);
 }
 
 /* ---- each of them for each kind ---- */
@@ -300,5 +300,5 @@ int main(void)
         cmocka_unit_test(c3_late_renewal_after_the_release),
         cmocka_unit_test(c3_late_release_beside_the_next),
     };
-    return cmocka_run_group_tests_name("redis, late", tests, begin, end);
+    return cmocka_run_group_tests_name("redis, late", tests, start_server, stop_server);
 }

@@ -16,12 +16,12 @@
 static redis_server *master, *replica;
 static char          confirmed_url[200];
 
-static bool in_step(void)
+static bool in_sync(void)
 {
     return redis_int(master, "WAIT 1 100") == 1;
 }
 
-static int set_begin(void **state)
+static int start_servers(void **state)
 {
     const char *args[] = {"--repl-diskless-sync-delay", "0", NULL};
     char        port[16];
@@ -37,7 +37,7 @@ static int set_begin(void **state)
     return 0;
 }
 
-static int set_end(void **state)
+static int stop_servers(void **state)
 {
     (void)state;
     store_end();
@@ -46,18 +46,18 @@ static int set_end(void **state)
     return 0;
 }
 
-static int set_make(void **state)
+static int reset(void **state)
 {
     (void)state;
     redis_cont(replica);
     redis_do(master, "FLUSHALL");
-    for (int i = 0; i < 400 && !in_step(); i++)
+    for (int i = 0; i < 400 && !in_sync(); i++)
         sleep_ms(25);
-    assert_true(in_step());
+    assert_true(in_sync());
     return 0;
 }
 
-#define set_test(f) cmocka_unit_test_setup(f, set_make)
+#define replica_test(f) cmocka_unit_test_setup(f, reset)
 
 static hf_client *must_open_confirmed(int64_t watchdog_ms)
 {
@@ -70,7 +70,7 @@ static hf_client *must_open_confirmed(int64_t watchdog_ms)
 }
 
 /* R52: when a grant is told the replica has it. */
-static void a_grant_is_on_the_replica_when_it_is_told(void **state)
+static void a_reported_grant_is_already_on_the_replica(void **state)
 {
     hf_client *client = must_open_confirmed(0);
     char       name[32];
@@ -89,7 +89,7 @@ static void a_grant_is_on_the_replica_when_it_is_told(void **state)
 }
 
 /* R52: with the replica cut off nothing is granted. */
-static void what_is_not_confirmed_is_undone_and_told(void **state)
+static void an_unconfirmed_grant_is_undone_and_reported(void **state)
 {
     hf_client *client = must_open_confirmed(0), *other = must_open();
     hf_lock   *lock = must_mutex(client, "undone", NULL), *same = must_mutex(other, "undone", NULL);
@@ -115,7 +115,7 @@ static void what_is_not_confirmed_is_undone_and_told(void **state)
 }
 
 /* Who waits goes on asking, and gets in when the replica is back. */
-static void a_wait_outlasts_a_replica_that_was_away(void **state)
+static void a_waiter_acquires_when_the_replica_returns(void **state)
 {
     hf_client *client = must_open_confirmed(0);
     hf_lock   *lock = must_mutex(client, "outlasts", NULL);
@@ -137,7 +137,7 @@ static void a_wait_outlasts_a_replica_that_was_away(void **state)
 #define STALLED 3
 
 /* While attempts wait for a replica that sleeps, releases and renewals of the same client pass by them. */
-static void nobody_else_feels_the_stall(void **state)
+static void waiting_for_a_replica_delays_no_other_call(void **state)
 {
     enum { WATCHDOG_MS = 1500 };
     hf_client *client = must_open_confirmed(WATCHDOG_MS);
@@ -181,7 +181,7 @@ static void nobody_else_feels_the_stall(void **state)
 }
 
 /* More callers than there may be connections for them, of all kinds. */
-static void many_at_once(void **state)
+static void concurrent_acquires_are_all_confirmed(void **state)
 {
     enum { CALLERS = 24 };
     hf_client *client = must_open_confirmed(0);
@@ -208,7 +208,7 @@ static void many_at_once(void **state)
 }
 
 /* The connection breaks between the grant and its confirmation: the outcome is open, and nothing is left behind. */
-static void a_connection_that_breaks_meanwhile_leaves_nothing(void **state)
+static void a_connection_lost_before_the_confirmation_leaves_no_claim(void **state)
 {
     hf_client *client = must_open_confirmed(0), *other = must_open();
     hf_lock   *lock = must_mutex(client, "breaks", NULL);
@@ -233,7 +233,7 @@ static void a_connection_that_breaks_meanwhile_leaves_nothing(void **state)
 
 /* The release of what was not confirmed is sent twice, since its connection breaks, and the first copy arrives when the
  * next attempt has been granted. */
-static void a_late_undo_takes_no_lock_away(void **state)
+static void a_late_undo_does_not_remove_a_later_grant(void **state)
 {
     proxy     *server_proxy = proxy_start(redis_upstream(master));
     char       url[200];
@@ -268,7 +268,7 @@ static void a_late_undo_takes_no_lock_away(void **state)
 }
 
 /* R53: where WAIT is denied, the answer says so. */
-static void without_the_right_to_wait_it_is_said(void **state)
+static void a_denied_wait_command_is_reported(void **state)
 {
     char       url[300];
     hf_client *client, *other = must_open();
@@ -291,15 +291,15 @@ static void without_the_right_to_wait_it_is_said(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        set_test(a_grant_is_on_the_replica_when_it_is_told),
-        set_test(what_is_not_confirmed_is_undone_and_told),
-        set_test(a_wait_outlasts_a_replica_that_was_away),
-        set_test(nobody_else_feels_the_stall),
-        set_test(many_at_once),
-        set_test(a_connection_that_breaks_meanwhile_leaves_nothing),
-        set_test(without_the_right_to_wait_it_is_said),
-        set_test(a_late_undo_takes_no_lock_away),
+        replica_test(a_reported_grant_is_already_on_the_replica),
+        replica_test(an_unconfirmed_grant_is_undone_and_reported),
+        replica_test(a_waiter_acquires_when_the_replica_returns),
+        replica_test(waiting_for_a_replica_delays_no_other_call),
+        replica_test(concurrent_acquires_are_all_confirmed),
+        replica_test(a_connection_lost_before_the_confirmation_leaves_no_claim),
+        replica_test(a_denied_wait_command_is_reported),
+        replica_test(a_late_undo_does_not_remove_a_later_grant),
     };
 
-    return cmocka_run_group_tests_name("redis-replicas", tests, set_begin, set_end);
+    return cmocka_run_group_tests_name("redis-replicas", tests, start_servers, stop_servers);
 }

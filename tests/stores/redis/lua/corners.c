@@ -17,7 +17,7 @@ extern const hf_store_ops hf__redis_ops;
 static redis_server *server;
 static suite_spec    spec;
 
-static int begin(void **state)
+static int start_server(void **state)
 {
     (void)state;
     server = redis_start(NULL);
@@ -25,14 +25,14 @@ static int begin(void **state)
     return 0;
 }
 
-static int end(void **state)
+static int stop_server(void **state)
 {
     (void)state;
     redis_end(server);
     return 0;
 }
 
-static suite_state *scene_begin(void)
+static suite_state *scenario_begin(void)
 {
     static suite_state s;
 
@@ -41,7 +41,7 @@ static suite_state *scene_begin(void)
     return &s;
 }
 
-static void scene_end(suite_state *s)
+static void scenario_end(suite_state *s)
 {
     party_close(s->a);
     party_close(s->b);
@@ -56,7 +56,7 @@ static hf_claim claim_rw(const char *name, int mode)
 }
 
 /* An attempt that may fail. */
-static hf_request ask(party *p, hf_claim *claim)
+static hf_request try_attempt(party *p, hf_claim *claim)
 {
     hf_request request = {.verb = HF_VERB_ATTEMPT, .claim = claim, .queue = true};
 
@@ -65,9 +65,9 @@ static hf_request ask(party *p, hf_claim *claim)
 }
 
 /* A message that was sent twice: the writer has become a reader before the second one came. */
-static void c3_late_attempt_of_a_writer_that_became_a_reader(void **state)
+static void a_late_write_attempt_after_a_downgrade_is_rejected(void **state)
 {
-    suite_state *s = scene_begin();
+    suite_state *s = scenario_begin();
     hf_claim     one = claim_rw("turned", HF_MODE_EXCLUSIVE), late, reader = claim_rw("turned", HF_MODE_SHARED);
     hf_claim     holder = claim_first(&kind_mutex, "other"), waiter = claim_first(&kind_mutex, "other");
 
@@ -82,7 +82,7 @@ static void c3_late_attempt_of_a_writer_that_became_a_reader(void **state)
     late = one;
     assert_true(release_shared(s->a, &one).found);
     one.mode = HF_MODE_SHARED;
-    assert_int_equal(ask(s->a, &late).status, HF_EUNREACHABLE);
+    assert_int_equal(try_attempt(s->a, &late).status, HF_EUNREACHABLE);
     assert_int_equal(redis_int(server, "EXISTS holdfast_wake:{turned}"), 0);
     must_grant(s->b, &reader);
     release(s->b, &reader);
@@ -90,13 +90,13 @@ static void c3_late_attempt_of_a_writer_that_became_a_reader(void **state)
     reader = claim_new_id(reader);
     must_grant(s->b, &reader);
     unwatch(s->a, &waiter);
-    scene_end(s);
+    scenario_end(s);
 }
 
 /* Somebody took the lock's end away; the reader must be there as long as the writer would have been. */
-static void c12_turned_where_the_lock_has_no_end(void **state)
+static void a_downgrade_restores_a_removed_ttl(void **state)
 {
-    suite_state *s = scene_begin();
+    suite_state *s = scenario_begin();
     hf_claim     one = claim_rw("endless", HF_MODE_EXCLUSIVE), other = claim_rw("endless", HF_MODE_EXCLUSIVE);
 
     (void)state;
@@ -110,13 +110,13 @@ static void c12_turned_where_the_lock_has_no_end(void **state)
     assert_int_equal(renew(s->a, &one, LONG_MS), HF_RENEWAL_RENEWED);
     assert_true(release(s->a, &one).found);
     must_grant(s->b, &other);
-    scene_end(s);
+    scenario_end(s);
 }
 
 /* A Redisson reader's watchdog has cut the shared key: what is answered is what is kept. */
-static void c1_repeated_reader_beside_a_cut_key(void **state)
+static void a_repeated_read_attempt_reports_no_more_than_the_ttl(void **state)
 {
-    suite_state *s = scene_begin();
+    suite_state *s = scenario_begin();
     hf_claim     one = claim_rw("cut", HF_MODE_SHARED);
 
     (void)state;
@@ -128,14 +128,14 @@ static void c1_repeated_reader_beside_a_cut_key(void **state)
     assert_int_equal(verdict.answer, HF_GRANTED);
     assert_true(verdict.lease_ms >= 10000);
     assert_true(redis_pttl(server, "cut") > verdict.lease_ms - 5000);
-    scene_end(s);
+    scenario_end(s);
 }
 
 /* Waiters that died behind a long holder: they go when as many more have come. */
-static void dead_waiters_of_readers_and_writers_go(void **state)
+static void dead_waiters_of_a_read_write_lock_are_pruned(void **state)
 {
     enum { DEAD = 150, MORE = 64 };
-    suite_state *s = scene_begin();
+    suite_state *s = scenario_begin();
     hf_claim     holder = claim_rw("crowd", HF_MODE_EXCLUSIVE);
 
     (void)state;
@@ -147,13 +147,13 @@ static void dead_waiters_of_readers_and_writers_go(void **state)
             sleep_ms(1200); /* who has just come may not be heard yet */
     }
     assert_true(redis_int(server, "ZCARD holdfast_wake:{crowd}") <= MORE);
-    scene_end(s);
+    scenario_end(s);
 }
 
 /* The count was evicted, or somebody deleted it. */
-static void broken_permits_without_their_count(void **state)
+static void permits_can_be_broken_without_their_counter(void **state)
 {
-    suite_state *s = scene_begin();
+    suite_state *s = scenario_begin();
     hf_claim     one = claim_counted("counted", 3, 2), all = claim_counted("counted", 5, 5);
 
     (void)state;
@@ -162,13 +162,13 @@ static void broken_permits_without_their_count(void **state)
     assert_int_equal(break_claims(s->b, "counted", NULL), 1);
     assert_int_not_equal(redis_pttl(server, "counted"), -1);
     must_grant(s->b, &all);
-    scene_end(s);
+    scenario_end(s);
 }
 
 /* Redisson's addPermits takes the end of the count away, and leaves that of the permits. */
-static void c1_permits_end_no_earlier_than_is_said(void **state)
+static void permits_last_as_long_as_their_reported_lease(void **state)
 {
-    suite_state *s = scene_begin();
+    suite_state *s = scenario_begin();
     hf_claim     one = claim_counted("added", 3, 1), two = claim_counted("added", 3, 1);
 
     (void)state;
@@ -184,14 +184,14 @@ static void c1_permits_end_no_earlier_than_is_said(void **state)
     assert_int_equal(renew(s->b, &two, LONG_MS + 5000), HF_RENEWAL_RENEWED);
     assert_true(redis_pttl(server, "{added}:timeout") > LONG_MS - 5000);
     assert_int_equal(redis_pttl(server, "added"), -1);
-    scene_end(s);
+    scenario_end(s);
 }
 
 /* Beside a claim with a long lease, one with a short lease shortens nothing. */
-static void c11_permits_with_leases_of_days_and_seconds(void **state)
+static void a_short_lease_does_not_shorten_other_permits(void **state)
 {
     enum { DAY_MS = 86400000 };
-    suite_state *s = scene_begin();
+    suite_state *s = scenario_begin();
     hf_claim     days = claim_counted("days", 3, 1), seconds = claim_counted("days", 3, 1);
 
     (void)state;
@@ -204,13 +204,13 @@ static void c11_permits_with_leases_of_days_and_seconds(void **state)
         assert_true(redis_pttl(server, "days") > INT64_C(9) * DAY_MS);
         assert_true(redis_pttl(server, "holdfast_holders:{days}") > INT64_C(9) * DAY_MS);
     }
-    scene_end(s);
+    scenario_end(s);
 }
 
 /* Contract 14: a waiter with a long lease asks seldom, and its id is still dead by then. */
-static void c14_a_break_is_remembered_as_long_as_the_place(void **state)
+static void the_tombstone_of_a_broken_waiter_lasts_for_its_lease(void **state)
 {
-    suite_state *s = scene_begin();
+    suite_state *s = scenario_begin();
     hf_claim     one = claim_first(&kind_mutex, "long"), two = claim_second(&kind_mutex, "long");
     char         hex[HF_ID_HEX];
 
@@ -222,14 +222,14 @@ static void c14_a_break_is_remembered_as_long_as_the_place(void **state)
     assert_int_equal(break_claims(s->a, "long", hex), 1);
     assert_true(redis_int(server, "PTTL holdfast_dead:{long}:%s", hex) > 590000);
     assert_true(release(s->a, &one).found);
-    scene_end(s);
+    scenario_end(s);
 }
 
 /* A fence that cannot rise is told, and nothing is granted. */
-static void fences_that_are_none(void **state)
+static void an_invalid_fence_prevents_a_grant(void **state)
 {
     static const char *const values[] = {"abc", "99999999999999999999", "9007199254740993", "1e300", "inf"};
-    suite_state             *s = scene_begin();
+    suite_state             *s = scenario_begin();
     const suite_kind *const  kinds[] = {&kind_mutex, &kind_rw, &kind_semaphore};
 
     (void)state;
@@ -237,28 +237,28 @@ static void fences_that_are_none(void **state)
         for (size_t k = 0; k < 3; k++) {
             hf_claim one = claim_first(kinds[k], "fenced");
             redis_do(server, "SET redisson_lock_token:{fenced} %s", values[i]);
-            hf_request request = ask(s->a, &one);
+            hf_request request = try_attempt(s->a, &one);
             assert_int_equal(request.status, HF_EREFUSED);
             assert_non_null(strstr(request.err.text, "holds something else"));
             assert_int_equal(redis_int(server, "EXISTS fenced"), 0);
             redis_do(server, "FLUSHALL");
         }
     }
-    scene_end(s);
+    scenario_end(s);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(c3_late_attempt_of_a_writer_that_became_a_reader),
-        cmocka_unit_test(c12_turned_where_the_lock_has_no_end),
-        cmocka_unit_test(c1_repeated_reader_beside_a_cut_key),
-        cmocka_unit_test(dead_waiters_of_readers_and_writers_go),
-        cmocka_unit_test(broken_permits_without_their_count),
-        cmocka_unit_test(c1_permits_end_no_earlier_than_is_said),
-        cmocka_unit_test(c11_permits_with_leases_of_days_and_seconds),
-        cmocka_unit_test(c14_a_break_is_remembered_as_long_as_the_place),
-        cmocka_unit_test(fences_that_are_none),
+        cmocka_unit_test(a_late_write_attempt_after_a_downgrade_is_rejected),
+        cmocka_unit_test(a_downgrade_restores_a_removed_ttl),
+        cmocka_unit_test(a_repeated_read_attempt_reports_no_more_than_the_ttl),
+        cmocka_unit_test(dead_waiters_of_a_read_write_lock_are_pruned),
+        cmocka_unit_test(permits_can_be_broken_without_their_counter),
+        cmocka_unit_test(permits_last_as_long_as_their_reported_lease),
+        cmocka_unit_test(a_short_lease_does_not_shorten_other_permits),
+        cmocka_unit_test(the_tombstone_of_a_broken_waiter_lasts_for_its_lease),
+        cmocka_unit_test(an_invalid_fence_prevents_a_grant),
     };
-    return cmocka_run_group_tests_name("redis, corners", tests, begin, end);
+    return cmocka_run_group_tests_name("redis, corners", tests, start_server, stop_server);
 }

@@ -14,10 +14,10 @@
 #include "stores/redis/fixture.h"
 
 static const char *page;
-static char        least[2048]; /* the rules of the page's ACL line, without user and password */
+static char        documented_rules[2048]; /* the rules of the page's ACL line, without user and password */
 
 /* The first line of the page that begins with "ACL SETUSER", less its user and its password. */
-static void least_read(void)
+static void read_documented_rules(void)
 {
     char  line[2048];
     FILE *f = fopen(page, "r");
@@ -32,17 +32,17 @@ static void least_read(void)
         for (char *word; (word = strtok(NULL, " \n`")) != NULL;) {
             if (word[0] == '>' || word[0] == '<' || strcmp(word, "on") == 0)
                 continue;
-            strcat(least, least[0] ? " " : "");
-            strcat(least, word);
+            strcat(documented_rules, documented_rules[0] ? " " : "");
+            strcat(documented_rules, word);
         }
         break;
     }
     fclose(f);
-    if (least[0] == '\0')
+    if (documented_rules[0] == '\0')
         fail_msg("%s has no line with ACL SETUSER", page);
 }
 
-static void user_set(const char *rules, const char *more)
+static void set_user(const char *rules, const char *more)
 {
     const char *words[128] = {"ACL", "SETUSER", "locker", "reset", "on", ">pw"};
     char        all[4096];
@@ -77,14 +77,14 @@ static int open_user(hf_client **client, const char *options, hf_error *err)
 
 /* ------------------------------------------------------------------ everything that a client does ------------- */
 
-static bool take_entry(const hf_entry *entry, void *arg)
+static bool count_entry(const hf_entry *entry, void *arg)
 {
     (void)entry;
     ++*(int *)arg;
     return true;
 }
 
-static bool take_finding(const hf_finding *finding, void *arg)
+static bool note_acl_finding(const hf_finding *finding, void *arg)
 {
     char *worst = arg;
 
@@ -93,7 +93,7 @@ static bool take_finding(const hf_finding *finding, void *arg)
     return true;
 }
 
-#define DO(call)                                                                                                       \
+#define TRY(call)                                                                                                      \
     do {                                                                                                               \
         memset(&err, 0, sizeof(err));                                                                                  \
         status = (call);                                                                                               \
@@ -113,13 +113,13 @@ static bool kind_works(hf_client *a, hf_client *b, int kind, char *message, size
     acquirer w = {.status = HF_OK};
     int64_t  removed = 0;
 
-    DO(hf_acquire(holder, 0, NULL, &err));
+    TRY(hf_acquire(holder, 0, NULL, &err));
     acquirer_start(&w, waiter, 8000, 0);
     sleep_ms(60);
-    DO(hf_renew(holder, 2000, &err));
-    DO(hf_list(a, "rights", take_entry, &seen, &err));
+    TRY(hf_renew(holder, 2000, &err));
+    TRY(hf_list(a, "rights", count_entry, &seen, &err));
     int64_t from = now_ms();
-    DO(hf_release(holder, &err));
+    TRY(hf_release(holder, &err));
     acquirer_join(&w);
     err = w.err;
     if (w.status != HF_OK || now_ms() - from > 1500) {
@@ -130,10 +130,10 @@ static bool kind_works(hf_client *a, hf_client *b, int kind, char *message, size
         goto out;
     }
     w.lock = NULL;
-    DO(hf_acquire(holder, 1000, NULL, &err));
-    DO(hf_break(b, "rights", NULL, &removed, &err));
+    TRY(hf_acquire(holder, 1000, NULL, &err));
+    TRY(hf_break(b, "rights", NULL, &removed, &err));
     hf_release(holder, NULL);
-    DO(hf_list(a, NULL, take_entry, &seen, &err));
+    TRY(hf_list(a, NULL, count_entry, &seen, &err));
 out:
     if (w.lock) {
         hf_cancel(waiter);
@@ -153,12 +153,12 @@ static bool all_works(const char *options, int kinds, char *message, size_t size
     bool       ok = true;
 
     message[0] = '\0';
-    DO(open_user(&a, options, &err));
-    DO(open_user(&b, options, &err));
+    TRY(open_user(&a, options, &err));
+    TRY(open_user(&b, options, &err));
     for (int kind = 0; kind < kinds && ok; kind++)
         ok = kind_works(a, b, kind, message, size);
     if (ok)
-        DO(hf_check(a, take_finding, message, &err));
+        TRY(hf_check(a, note_acl_finding, message, &err));
     ok = ok && message[0] == '\0';
 out:
     hf_close(a, 1000);
@@ -166,12 +166,12 @@ out:
     return ok && status == HF_OK;
 }
 
-static void the_documented_rights_are_enough(void **state)
+static void the_documented_acl_is_sufficient(void **state)
 {
     char message[800];
 
     (void)state;
-    user_set(least, "");
+    set_user(documented_rules, "");
     if (!all_works("", KIND_COUNT, message, sizeof(message)))
         fail_msg("%s", message);
     if (!all_works("?layout=plain", 1, message, sizeof(message)))
@@ -180,57 +180,57 @@ static void the_documented_rights_are_enough(void **state)
 }
 
 /* Without these everything works, but waiters poll, the dead in a fair queue are known later, and less is shown. */
-static bool is_a_nicety(const char *command)
+static bool is_optional(const char *command)
 {
-    static const char *const niceties[] = {"subscribe",     "unsubscribe",    "publish",
+    static const char *const optional[] = {"subscribe",     "unsubscribe",    "publish",
                                            "pubsub|numsub", "client|setname", "hstrlen"};
 
-    for (size_t i = 0; i < sizeof(niceties) / sizeof(niceties[0]); i++)
-        if (strcmp(niceties[i], command) == 0)
+    for (size_t i = 0; i < sizeof(optional) / sizeof(optional[0]); i++)
+        if (strcmp(optional[i], command) == 0)
             return true;
     return false;
 }
 
-static void each_documented_right_is_needed(void **state)
+static void each_documented_permission_is_necessary(void **state)
 {
-    char  all[2048], message[800], less[64];
+    char  all[2048], message[800], denial[64];
     char *save = NULL;
-    int   needless = 0;
+    int   mismatches = 0;
 
     (void)state;
-    snprintf(all, sizeof(all), "%s", least);
+    snprintf(all, sizeof(all), "%s", documented_rules);
     for (char *word = strtok_r(all, " ", &save); word; word = strtok_r(NULL, " ", &save)) {
         if (word[0] != '+' || word[1] == '@')
             continue;
-        snprintf(less, sizeof(less), "-%s", word + 1);
-        user_set(least, less);
+        snprintf(denial, sizeof(denial), "-%s", word + 1);
+        set_user(documented_rules, denial);
         redis_do(server, "FLUSHALL");
         bool ok = all_works("", KIND_COUNT, message, sizeof(message)) &&
                   all_works("?layout=plain", 1, message, sizeof(message));
-        if (ok && !is_a_nicety(word + 1)) {
+        if (ok && !is_optional(word + 1)) {
             print_error("everything works without %s\n", word);
-            needless++;
-        } else if (!ok && is_a_nicety(word + 1)) {
+            mismatches++;
+        } else if (!ok && is_optional(word + 1)) {
             print_error("without %s: %s\n", word, message);
-            needless++;
+            mismatches++;
         }
     }
-    assert_int_equal(needless, 0);
+    assert_int_equal(mismatches, 0);
 }
 
 /* F18: whatever is denied in the middle of a script: the answer names it, no key is left without an end, the name comes
  * free within a lease, and the server is not stormed. */
-static void f18_a_right_denied_in_the_middle_of_a_script(void **state)
+static void a_denial_in_the_middle_of_a_script_leaves_no_permanent_key(void **state)
 {
     static const char *const denied[] = {"hset",   "hincrby", "pexpire", "del",    "publish", "zadd", "zrem",
                                          "rpush",  "lpop",    "lrem",    "set",    "get",     "hdel", "hget",
                                          "zscore", "zincrby", "decrby",  "incrby", "time",    "pttl", "exists"};
-    char                     less[64], first[256];
+    char                     denial[64], first[256];
 
     (void)state;
     for (size_t i = 0; i < sizeof(denied) / sizeof(denied[0]); i++) {
-        snprintf(less, sizeof(less), "-%s", denied[i]);
-        user_set("~* &* +@all", less);
+        snprintf(denial, sizeof(denial), "-%s", denied[i]);
+        set_user("~* &* +@all", denial);
         for (int kind = 0; kind < KIND_COUNT; kind++) {
             hf_client *client;
             hf_error   err;
@@ -257,7 +257,7 @@ static void f18_a_right_denied_in_the_middle_of_a_script(void **state)
             hf_close(client, 100);
         }
     }
-    user_set("~* &* +@all", "");
+    set_user("~* &* +@all", "");
     redis_text(server, "ACL DELUSER locker");
     must_be_had_within(KIND_MUTEX, "denied", 3000);
 }
@@ -280,7 +280,7 @@ static void must_be_refused(const char *url, const char *word, const char *secre
     assert_null(strstr(err.text, secret));
 }
 
-static void f18_noauth_and_wrongpass(void **state)
+static void missing_and_wrong_passwords_are_refused(void **state)
 {
     char url[128];
 
@@ -318,13 +318,13 @@ static void f18_noauth_and_wrongpass(void **state)
 }
 
 /* NOPERM for a whole key: the name is outside of what the user may touch. */
-static void f18_noperm_for_a_key(void **state)
+static void a_name_outside_the_allowed_keys_is_refused(void **state)
 {
     hf_client *client;
     hf_error   err;
 
     (void)state;
-    user_set("~lock:* ~*{lock:* &* +@all", "");
+    set_user("~lock:* ~*{lock:* &* +@all", "");
     assert_status_err(HF_OK, open_user(&client, "", &err), &err);
     hf_lock *lock = must_mutex(client, "outside", NULL);
     int      status = hf_acquire(lock, 500, NULL, &err);
@@ -335,27 +335,27 @@ static void f18_noperm_for_a_key(void **state)
     redis_text(server, "ACL DELUSER locker");
 }
 
-static int begin(void **state)
+static int start(void **state)
 {
     int status = fixture_start(state);
 
-    least_read();
+    read_documented_rules();
     return status;
 }
 
 int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
-        fixture_test(the_documented_rights_are_enough),
-        fixture_test(each_documented_right_is_needed),
-        fixture_test(f18_a_right_denied_in_the_middle_of_a_script),
-        fixture_test(f18_noauth_and_wrongpass),
-        fixture_test(f18_noperm_for_a_key),
+        fixture_test(the_documented_acl_is_sufficient),
+        fixture_test(each_documented_permission_is_necessary),
+        fixture_test(a_denial_in_the_middle_of_a_script_leaves_no_permanent_key),
+        fixture_test(missing_and_wrong_passwords_are_refused),
+        fixture_test(a_name_outside_the_allowed_keys_is_refused),
     };
     if (argc != 2) {
         fprintf(stderr, "usage: redis_rights PAGE\n");
         return 2;
     }
     page = argv[1];
-    return cmocka_run_group_tests_name("redis, rights", tests, begin, fixture_stop);
+    return cmocka_run_group_tests_name("redis, rights", tests, start, fixture_stop);
 }

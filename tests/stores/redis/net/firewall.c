@@ -38,7 +38,7 @@ static void forget_connections(void)
     assert_true(forgotten > 0);
 }
 
-static void a_call_gets_through_after_a_firewall_forgot_the_connection(void **state)
+static void calls_succeed_after_a_firewall_forgot_the_connection(void **state)
 {
     hf_client *client = must_open();
     hf_lock   *lock = must_mutex(client, "forgotten", NULL);
@@ -60,7 +60,7 @@ static void a_call_gets_through_after_a_firewall_forgot_the_connection(void **st
 }
 
 /* The client that releases has connected anew; what it says to the waiter is lost with the old connection. */
-static void a_waiter_comes_in_after_a_firewall_forgot_the_connection(void **state)
+static void a_waiter_resubscribes_after_a_firewall_forgot_the_connection(void **state)
 {
     hf_client *client = must_open(), *other;
     hf_lock   *waiting = must_mutex(client, "missed", NULL), *held;
@@ -87,7 +87,7 @@ static void a_waiter_comes_in_after_a_firewall_forgot_the_connection(void **stat
     must_close(other);
 }
 
-static int end(void **state)
+static int stop_server(void **state)
 {
     (void)state;
     store_end();
@@ -99,8 +99,8 @@ static int end(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_call_gets_through_after_a_firewall_forgot_the_connection),
-        cmocka_unit_test(a_waiter_comes_in_after_a_firewall_forgot_the_connection),
+        cmocka_unit_test(calls_succeed_after_a_firewall_forgot_the_connection),
+        cmocka_unit_test(a_waiter_resubscribes_after_a_firewall_forgot_the_connection),
     };
 
     box = netbox_start(1);
@@ -108,5 +108,5 @@ int main(void)
         return 1;
     server = redis_start(&(redis_setup){.host = netbox_address(box, 0), .netns = netbox_fd(box, 0)});
     store_begin(redis_url(server));
-    return cmocka_run_group_tests(tests, NULL, end);
+    return cmocka_run_group_tests(tests, NULL, stop_server);
 }

@@ -14,7 +14,7 @@
 #define TOKEN_LEN 1500
 
 /* Replaced in one step, as tools do it that renew passwords. */
-static void file_set(const char *password)
+static void write_password_file(const char *password)
 {
     FILE *f = fopen(FILE_NAME ".new", "w");
 
@@ -24,12 +24,12 @@ static void file_set(const char *password)
     assert_int_equal(rename(FILE_NAME ".new", FILE_NAME), 0);
 }
 
-static void user_set(const char *password)
+static void set_server_password(const char *password)
 {
     redis_do(server, "ACL SETUSER locker on resetpass >%s ~* &* +@all", password);
 }
 
-static void connections_end(void)
+static void kill_connections(void)
 {
     redis_text(server, "CLIENT KILL USER locker");
 }
@@ -59,8 +59,8 @@ static void a_changed_password_in_the_file_loses_no_lock(void **state)
     acquirer   waiter;
 
     (void)state;
-    file_set("first");
-    user_set("first");
+    write_password_file("first");
+    set_server_password("first");
     must_open_by_file(&a);
     must_open_by_file(&b);
     hf_lock *held = must_mutex(a, "rotation", HF_OPTIONS(0));
@@ -70,9 +70,9 @@ static void a_changed_password_in_the_file_loses_no_lock(void **state)
     for (int i = 0; i < 3; i++) {
         memset(token, 'a' + i, TOKEN_LEN);
         token[TOKEN_LEN] = '\0';
-        file_set(token);
-        user_set(token);
-        connections_end();
+        write_password_file(token);
+        set_server_password(token);
+        kill_connections();
         sleep_ms(1000); /* longer than the lease */
         assert_true(hf_left(held) > 0);
     }
@@ -91,17 +91,17 @@ static void a_password_file_that_was_deleted_or_emptied_loses_no_lock(void **sta
     hf_client *client;
 
     (void)state;
-    file_set("first");
-    user_set("first");
+    write_password_file("first");
+    set_server_password("first");
     must_open_by_file(&client);
     hf_lock *held = must_mutex(client, "deleted", HF_OPTIONS(0));
     must_acquire(held, 1000);
-    file_set("");
-    connections_end();
+    write_password_file("");
+    kill_connections();
     sleep_ms(1000);
     assert_true(hf_left(held) > 0);
     unlink(FILE_NAME);
-    connections_end();
+    kill_connections();
     sleep_ms(1000);
     assert_true(hf_left(held) > 0);
     must_release(held);
@@ -109,7 +109,7 @@ static void a_password_file_that_was_deleted_or_emptied_loses_no_lock(void **sta
     must_close(client);
 }
 
-static void a_refused_password_says_what_an_editor_left_in_its_file(void **state)
+static void a_refusal_points_out_stray_bytes_in_the_password_file(void **state)
 {
     static const char *const files[][2] = {{"\xef\xbb\xbf"
                                             "secret",
@@ -119,15 +119,15 @@ static void a_refused_password_says_what_an_editor_left_in_its_file(void **state
     hf_error                 err;
 
     (void)state;
-    user_set("secret");
+    set_server_password("secret");
     for (size_t i = 0; i < 2; i++) {
-        file_set(files[i][0]);
+        write_password_file(files[i][0]);
         assert_int_equal(open_by_file(&client, &err), HF_EREFUSED);
         if (strstr(err.text, files[i][1]) == NULL)
             fail_msg("%s", err.text);
         assert_null(strstr(err.text, "secret"));
     }
-    file_set("secret");
+    write_password_file("secret");
     must_open_by_file(&client);
     must_close(client);
 }
@@ -137,7 +137,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         fixture_test(a_changed_password_in_the_file_loses_no_lock),
         fixture_test(a_password_file_that_was_deleted_or_emptied_loses_no_lock),
-        fixture_test(a_refused_password_says_what_an_editor_left_in_its_file),
+        fixture_test(a_refusal_points_out_stray_bytes_in_the_password_file),
     };
 
     return cmocka_run_group_tests(tests, fixture_start, fixture_stop);

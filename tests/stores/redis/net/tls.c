@@ -15,7 +15,7 @@
 
 static char folder[2048];
 
-static const char *in_folder(const char *name)
+static const char *certs_path(const char *name)
 {
     static char paths[16][2200];
     static int  next;
@@ -25,7 +25,7 @@ static const char *in_folder(const char *name)
     return path;
 }
 
-static int begin(void **state)
+static int create_certificates(void **state)
 {
     char here[1024];
 
@@ -46,7 +46,7 @@ static int begin(void **state)
     return 0;
 }
 
-static int end(void **state)
+static int remove_certificates(void **state)
 {
     (void)state;
     certs_run("rm -f *.pem *.key *.csr *.ext *.conf *.index*", "");
@@ -63,11 +63,11 @@ static redis_server *tls_server(const char *cert, const char *auth_clients)
     snprintf(pem, sizeof(pem), "%s.pem", cert);
     snprintf(key, sizeof(key), "%s.key", cert);
     args[n++] = "--tls-cert-file";
-    args[n++] = in_folder(pem);
+    args[n++] = certs_path(pem);
     args[n++] = "--tls-key-file";
-    args[n++] = in_folder(key);
+    args[n++] = certs_path(key);
     args[n++] = "--tls-ca-cert-file";
-    args[n++] = in_folder("ca.pem");
+    args[n++] = certs_path("ca.pem");
     args[n++] = "--tls-auth-clients";
     args[n++] = auth_clients;
     args[n] = NULL;
@@ -78,7 +78,7 @@ static const char *tls_url(const redis_server *s, const char *options)
 {
     static char url[8192];
 
-    snprintf(url, sizeof(url), "rediss://127.0.0.1:%d?ca=%s%s", redis_tls_port(s), in_folder("ca.pem"), options);
+    snprintf(url, sizeof(url), "rediss://127.0.0.1:%d?ca=%s%s", redis_tls_port(s), certs_path("ca.pem"), options);
     return url;
 }
 
@@ -129,7 +129,7 @@ static void must_work(const char *url)
     must_close(b);
 }
 
-static void a_good_certificate_is_taken(void **state)
+static void a_valid_certificate_is_accepted(void **state)
 {
     redis_server *s = tls_server("good", "no");
     char          url[256];
@@ -138,12 +138,12 @@ static void a_good_certificate_is_taken(void **state)
     must_work(tls_url(s, ""));
     snprintf(url, sizeof(url), "rediss://localhost:%d?ca=", redis_tls_port(s));
     char all[4096];
-    snprintf(all, sizeof(all), "%s%s", url, in_folder("ca.pem"));
+    snprintf(all, sizeof(all), "%s%s", url, certs_path("ca.pem"));
     must_work(all);
     redis_end(s);
 }
 
-static void an_expired_one_is_refused(void **state)
+static void an_expired_certificate_is_rejected(void **state)
 {
     redis_server *s = tls_server("expired", "no");
 
@@ -152,7 +152,7 @@ static void an_expired_one_is_refused(void **state)
     redis_end(s);
 }
 
-static void a_foreign_one_is_refused(void **state)
+static void a_certificate_from_an_unknown_ca_is_rejected(void **state)
 {
     redis_server *s = tls_server("foreign", "no");
     char          url[256];
@@ -165,7 +165,7 @@ static void a_foreign_one_is_refused(void **state)
     redis_end(s);
 }
 
-static void one_of_another_host_is_refused(void **state)
+static void a_certificate_for_another_host_is_rejected(void **state)
 {
     redis_server *s = tls_server("wronghost", "no");
 
@@ -176,23 +176,23 @@ static void one_of_another_host_is_refused(void **state)
     redis_end(s);
 }
 
-static void clients_show_their_own(void **state)
+static void client_certificates_are_presented(void **state)
 {
     redis_server *s = tls_server("good", "yes");
-    char          mine[8192];
+    char          query[8192];
 
     (void)state;
     must_be_refused(tls_url(s, ""), HF_EREFUSED, "certificate");
-    snprintf(mine, sizeof(mine), "&cert=%s&key=%s", in_folder("client.pem"), in_folder("client.key"));
-    must_work(tls_url(s, mine));
-    snprintf(mine, sizeof(mine), "&cert=%s&key=%s", in_folder("stranger.pem"), in_folder("stranger.key"));
-    must_be_refused(tls_url(s, mine), HF_EREFUSED, "");
-    snprintf(mine, sizeof(mine), "&cert=%s&key=%s", in_folder("oldclient.pem"), in_folder("oldclient.key"));
-    must_be_refused(tls_url(s, mine), HF_EREFUSED, "");
-    snprintf(mine, sizeof(mine), "&cert=%s&key=%s", in_folder("client.pem"), in_folder("stranger.key"));
-    must_be_refused(tls_url(s, mine), HF_EINVALID, "key");
-    snprintf(mine, sizeof(mine), "&cert=%s&key=%s", in_folder("client.pem"), in_folder("nothing.key"));
-    must_be_refused(tls_url(s, mine), HF_EINVALID, "nothing.key");
+    snprintf(query, sizeof(query), "&cert=%s&key=%s", certs_path("client.pem"), certs_path("client.key"));
+    must_work(tls_url(s, query));
+    snprintf(query, sizeof(query), "&cert=%s&key=%s", certs_path("stranger.pem"), certs_path("stranger.key"));
+    must_be_refused(tls_url(s, query), HF_EREFUSED, "");
+    snprintf(query, sizeof(query), "&cert=%s&key=%s", certs_path("oldclient.pem"), certs_path("oldclient.key"));
+    must_be_refused(tls_url(s, query), HF_EREFUSED, "");
+    snprintf(query, sizeof(query), "&cert=%s&key=%s", certs_path("client.pem"), certs_path("stranger.key"));
+    must_be_refused(tls_url(s, query), HF_EINVALID, "key");
+    snprintf(query, sizeof(query), "&cert=%s&key=%s", certs_path("client.pem"), certs_path("nothing.key"));
+    must_be_refused(tls_url(s, query), HF_EINVALID, "nothing.key");
     redis_end(s);
 }
 
@@ -205,7 +205,7 @@ static void tls_and_plain_do_not_mix(void **state)
     char          url[4096];
 
     (void)state;
-    snprintf(url, sizeof(url), "rediss://127.0.0.1:%d?ca=%s", redis_port(s), in_folder("ca.pem"));
+    snprintf(url, sizeof(url), "rediss://127.0.0.1:%d?ca=%s", redis_port(s), certs_path("ca.pem"));
     int64_t from = now_ms();
     int     status = try_open(&client, url, &err);
     assert_true(status == HF_EUNREACHABLE || status == HF_EREFUSED);
@@ -221,7 +221,7 @@ static void tls_and_plain_do_not_mix(void **state)
 
 /* N12: the server gets a bad certificate while we are connected: the link that stands goes on; the next one is refused
  * with its reason, and the loss of what was held is told at its deadline. */
-static void a_certificate_that_goes_bad(void **state)
+static void a_certificate_that_expires_fails_the_next_connection(void **state)
 {
     redis_server *s = tls_server("good", "no");
     hf_client    *client;
@@ -233,7 +233,7 @@ static void a_certificate_that_goes_bad(void **state)
     assert_status_err(HF_OK, status, &err);
     hf_lock *lock = must_mutex(client, "bad", NULL);
     must_acquire(lock, 2000);
-    redis_do(s, "CONFIG SET tls-cert-file %s tls-key-file %s", in_folder("expired.pem"), in_folder("expired.key"));
+    redis_do(s, "CONFIG SET tls-cert-file %s tls-key-file %s", certs_path("expired.pem"), certs_path("expired.key"));
     sleep_ms(1200);
     assert_true(hf_left(lock) > 0);
     redis_do(s, "CLIENT KILL TYPE normal SKIPME yes");
@@ -246,7 +246,7 @@ static void a_certificate_that_goes_bad(void **state)
     status = hf_acquire(lock, 500, NULL, &err);
     assert_true(status == HF_EREFUSED || status == HF_EUNREACHABLE);
     assert_non_null(strcasestr(err.text, "expired"));
-    redis_do(s, "CONFIG SET tls-cert-file %s tls-key-file %s", in_folder("good.pem"), in_folder("good.key"));
+    redis_do(s, "CONFIG SET tls-cert-file %s tls-key-file %s", certs_path("good.pem"), certs_path("good.key"));
     sleep_ms(300); /* a refusal is not asked for again at once */
     must_acquire(lock, 10000);
     must_release(lock);
@@ -256,7 +256,7 @@ static void a_certificate_that_goes_bad(void **state)
 }
 
 /* Replies cut at many bytes of the encrypted stream, on their way through the proxy. */
-static void a_tls_link_cut_at_many_bytes(void **state)
+static void locks_survive_cuts_in_the_tls_stream(void **state)
 {
     redis_server *s = tls_server("good", "no");
     char          upstream[32], url[4096];
@@ -266,7 +266,7 @@ static void a_tls_link_cut_at_many_bytes(void **state)
     (void)state;
     snprintf(upstream, sizeof(upstream), "127.0.0.1:%d", redis_tls_port(s));
     proxy *p = proxy_start(upstream);
-    snprintf(url, sizeof(url), "rediss://127.0.0.1:%d?ca=%s", proxy_port(p), in_folder("ca.pem"));
+    snprintf(url, sizeof(url), "rediss://127.0.0.1:%d?ca=%s", proxy_port(p), certs_path("ca.pem"));
     int status = hf_open(&client, url, HF_CLIENT_OPTIONS(.server_timeout_ms = TIMEOUT_MS), &err);
     assert_status_err(HF_OK, status, &err);
     hf_lock *lock = must_mutex(client, "tls-cut", NULL);
@@ -294,9 +294,9 @@ static redis_server *tls_sentinel(const redis_server *of)
 {
     static char key[1100], pem[1100], ca[1100], config[128];
 
-    snprintf(key, sizeof(key), "%s", in_folder("foreign.key"));
-    snprintf(pem, sizeof(pem), "%s", in_folder("foreign.pem"));
-    snprintf(ca, sizeof(ca), "%s", in_folder("other.pem"));
+    snprintf(key, sizeof(key), "%s", certs_path("foreign.key"));
+    snprintf(pem, sizeof(pem), "%s", certs_path("foreign.pem"));
+    snprintf(ca, sizeof(ca), "%s", certs_path("other.pem"));
     snprintf(config, sizeof(config), "sentinel monitor tls 127.0.0.1 %d 1\n", redis_tls_port(of));
     const char *args[] = {"--sentinel", "--tls-cert-file",
                           pem,          "--tls-key-file",
@@ -307,15 +307,15 @@ static redis_server *tls_sentinel(const redis_server *of)
 }
 
 /* Each side has its own authority, and TLS or not. */
-static void sentinels_have_tls_of_their_own(void **state)
+static void sentinels_have_separate_tls_settings(void **state)
 {
     redis_server *s = tls_server("good", "no"), *sentinel = tls_sentinel(s);
     char          url[8192], ca[1100], other[1100];
     int           port = redis_port(sentinel), tls_port = redis_tls_port(sentinel);
 
     (void)state;
-    snprintf(ca, sizeof(ca), "%s", in_folder("ca.pem"));
-    snprintf(other, sizeof(other), "%s", in_folder("other.pem"));
+    snprintf(ca, sizeof(ca), "%s", certs_path("ca.pem"));
+    snprintf(other, sizeof(other), "%s", certs_path("other.pem"));
     snprintf(url, sizeof(url), "rediss-sentinel://127.0.0.1:%d/tls?ca=%s&sentinel-ca=%s", tls_port, ca, other);
     must_work(url);
     snprintf(url, sizeof(url), "rediss-sentinel://127.0.0.1:%d/tls?ca=%s&sentinel-tls=no", port, ca);
@@ -333,11 +333,15 @@ static void sentinels_have_tls_of_their_own(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_good_certificate_is_taken),     cmocka_unit_test(an_expired_one_is_refused),
-        cmocka_unit_test(a_foreign_one_is_refused),        cmocka_unit_test(one_of_another_host_is_refused),
-        cmocka_unit_test(clients_show_their_own),          cmocka_unit_test(tls_and_plain_do_not_mix),
-        cmocka_unit_test(a_certificate_that_goes_bad),     cmocka_unit_test(a_tls_link_cut_at_many_bytes),
-        cmocka_unit_test(sentinels_have_tls_of_their_own),
+        cmocka_unit_test(a_valid_certificate_is_accepted),
+        cmocka_unit_test(an_expired_certificate_is_rejected),
+        cmocka_unit_test(a_certificate_from_an_unknown_ca_is_rejected),
+        cmocka_unit_test(a_certificate_for_another_host_is_rejected),
+        cmocka_unit_test(client_certificates_are_presented),
+        cmocka_unit_test(tls_and_plain_do_not_mix),
+        cmocka_unit_test(a_certificate_that_expires_fails_the_next_connection),
+        cmocka_unit_test(locks_survive_cuts_in_the_tls_stream),
+        cmocka_unit_test(sentinels_have_separate_tls_settings),
     };
-    return cmocka_run_group_tests_name("redis, TLS", tests, begin, end);
+    return cmocka_run_group_tests_name("redis, TLS", tests, create_certificates, remove_certificates);
 }

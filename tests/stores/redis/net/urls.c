@@ -54,7 +54,7 @@ static void must_exclude(const char *url, bool same)
     must_close(b);
 }
 
-static void a_unix_socket(void **state)
+static void a_unix_socket_reaches_the_same_locks(void **state)
 {
     char url[5000];
 
@@ -65,7 +65,7 @@ static void a_unix_socket(void **state)
     must_exclude(url, false);
 }
 
-static void a_database_and_a_prefix(void **state)
+static void databases_and_prefixes_separate_locks(void **state)
 {
     char url[200];
 
@@ -100,7 +100,7 @@ static void a_database_and_a_prefix(void **state)
     must_close(client);
 }
 
-static void a_name_for_the_client(void **state)
+static void client_name_appears_in_the_client_list(void **state)
 {
     char url[200];
 
@@ -112,7 +112,7 @@ static void a_name_for_the_client(void **state)
 }
 
 /* F14, B56: demoted under us: the connection is given up and the other host is taken, without a loop on the old one. */
-static void f14_b56_a_demoted_server(void **state)
+static void a_demoted_server_is_left_for_the_next_host(void **state)
 {
     redis_server *other = redis_start(NULL);
     char          url[200];
@@ -141,7 +141,7 @@ static void f14_b56_a_demoted_server(void **state)
 }
 
 /* Several hosts, the first ones dead in each way; all inside one budget. */
-static void the_first_hosts_are_dead(void **state)
+static void dead_hosts_are_skipped(void **state)
 {
     redis_server *dead = redis_start(NULL);
     char          url[200];
@@ -160,7 +160,7 @@ static void the_first_hosts_are_dead(void **state)
 }
 
 /* F04: power is lost, and with it what was written last: told as lost, and another may have it. */
-static void f04_power_is_lost(void **state)
+static void a_power_loss_is_reported_as_a_lost_lock(void **state)
 {
     static const char *const args[] = {"--appendonly", "yes", "--appendfsync", "no", NULL};
     redis_server            *s = redis_start(&(redis_setup){.args = args});
@@ -195,7 +195,7 @@ static void f04_power_is_lost(void **state)
 /* ------------------------------------------------------------------ connecting -------------------------------- */
 
 /* A port whose queue of connections is full: a SYN to it has no answer. */
-static int deaf_port(int fds[16])
+static int unresponsive_port(int fds[16])
 {
     struct sockaddr_in a = {.sin_family = AF_INET};
     socklen_t          len = sizeof(a);
@@ -220,11 +220,11 @@ static void on_alarm(int sig)
 }
 
 /* N02, B60: connects under a storm of signals: a good host is always had, a deaf one takes its time and no more. */
-static void b60_n02_signals_while_connecting(void **state)
+static void signals_do_not_disturb_connecting(void **state)
 {
     struct sigaction storm = {.sa_handler = on_alarm}, before;
     struct itimerval each = {{0, 10000}, {0, 10000}}, none = {{0, 0}, {0, 0}};
-    int              fds[16], port = deaf_port(fds);
+    int              fds[16], port = unresponsive_port(fds);
     hf_client       *client;
     hf_error         err;
     char             url[64];
@@ -254,7 +254,7 @@ static void b60_n02_signals_while_connecting(void **state)
 }
 
 /* N14, B20: no descriptor left: a clear error, no spin, and it works when there is one again. */
-static void n14_no_descriptor_left(void **state)
+static void open_fails_cleanly_without_descriptors(void **state)
 {
     hf_client *client;
     hf_error   err;
@@ -278,11 +278,11 @@ static void n14_no_descriptor_left(void **state)
 /* ------------------------------------------------------------------ a cluster's slots ------------------------- */
 
 /* B15: one server that has all slots of a cluster refuses a script whose keys lie in two of them. */
-static void b15_all_keys_of_a_lock_lie_in_one_slot(void **state)
+static void all_keys_of_a_lock_are_in_one_slot(void **state)
 {
     static const char *const args[] = {"--cluster-enabled", "yes", NULL};
-    static const char *const odd[] = {"a",   "a{b}c", "{a}{b}", "a b", "}{",     "{}x",
-                                      "a{b", "{",     "}",      "{}",  "x{}{y}", "{{a}}"};
+    static const char *const names[] = {"a",   "a{b}c", "{a}{b}", "a b", "}{",     "{}x",
+                                        "a{b", "{",     "}",      "{}",  "x{}{y}", "{{a}}"};
     redis_server            *s = redis_start(&(redis_setup){.args = args});
     int                      unsupported = 0;
 
@@ -291,26 +291,26 @@ static void b15_all_keys_of_a_lock_lie_in_one_slot(void **state)
     for (int i = 0; i < 1000 && strstr(redis_text(s, "CLUSTER INFO"), "cluster_state:ok") == NULL; i++)
         sleep_ms(5);
     hf_client *client = open_url(redis_url(s)), *other = open_url(redis_url(s));
-    for (size_t i = 0; i < sizeof(odd) / sizeof(odd[0]); i++) {
+    for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
         for (int kind = 0; kind < KIND_COUNT; kind++) {
-            hf_lock *lock = lock_of_kind(client, kind, odd[i], 0);
-            hf_lock *also = lock_of_kind(other, kind == KIND_READER ? KIND_WRITER : kind, odd[i], 0);
+            hf_lock *lock = lock_of_kind(client, kind, names[i], 0);
+            hf_lock *rival = lock_of_kind(other, kind == KIND_READER ? KIND_WRITER : kind, names[i], 0);
             hf_error err = {0};
             int      status = hf_acquire(lock, 1000, NULL, &err);
             if (i < 4 || status == HF_OK) {
                 assert_status_err(HF_OK, status, &err);
-                assert_status(HF_BUSY, hf_acquire(also, 30, NULL, NULL));
+                assert_status(HF_BUSY, hf_acquire(rival, 30, NULL, NULL));
                 assert_status(HF_OK, hf_renew(lock, 60000, NULL));
                 must_release(lock);
-                must_acquire(also, 1000);
-                must_release(also);
+                must_acquire(rival, 1000);
+                must_release(rival);
             } else { /* a name whose keys cannot lie together is refused, and said to be */
                 if (status != HF_EINVALID && status != HF_EUNSUPPORTED && status != HF_EREFUSED)
-                    fail_msg("%s, %s: %s: %s", odd[i], kind_names[kind], hf_status_name(status), err.text);
+                    fail_msg("%s, %s: %s: %s", names[i], kind_names[kind], hf_status_name(status), err.text);
                 unsupported++;
             }
             hf_free(lock);
-            hf_free(also);
+            hf_free(rival);
         }
     }
     print_message("%d names and kinds refused in a cluster\n", unsupported);
@@ -322,15 +322,15 @@ static void b15_all_keys_of_a_lock_lie_in_one_slot(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        fixture_test(a_unix_socket),
-        fixture_test(a_database_and_a_prefix),
-        fixture_test(a_name_for_the_client),
-        fixture_test(f14_b56_a_demoted_server),
-        fixture_test(the_first_hosts_are_dead),
-        fixture_test(f04_power_is_lost),
-        fixture_test(b60_n02_signals_while_connecting),
-        fixture_test(n14_no_descriptor_left),
-        fixture_test(b15_all_keys_of_a_lock_lie_in_one_slot),
+        fixture_test(a_unix_socket_reaches_the_same_locks),
+        fixture_test(databases_and_prefixes_separate_locks),
+        fixture_test(client_name_appears_in_the_client_list),
+        fixture_test(a_demoted_server_is_left_for_the_next_host),
+        fixture_test(dead_hosts_are_skipped),
+        fixture_test(a_power_loss_is_reported_as_a_lost_lock),
+        fixture_test(signals_do_not_disturb_connecting),
+        fixture_test(open_fails_cleanly_without_descriptors),
+        fixture_test(all_keys_of_a_lock_are_in_one_slot),
     };
     return cmocka_run_group_tests_name("redis, ways", tests, fixture_start, fixture_stop);
 }

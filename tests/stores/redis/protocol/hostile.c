@@ -11,15 +11,15 @@
 
 #include "stores/redis/fixture.h"
 
-typedef struct answer {
+typedef struct bad_reply {
     const char *what;
     const char *bytes;
     size_t      len; /* 0: strlen */
-} answer;
+} bad_reply;
 
 #define NUL_INSIDE "$7\r\nab\0cd\0e\r\n"
 
-static const answer answers[] = {
+static const bad_reply replies[] = {
     {"no RESP at all", "HTTP/1.1 400 Bad Request\r\nContent-Length: 0\r\n\r\n", 0},
     {"an empty line", "\r\n", 0},
     {"a nil", "$-1\r\n", 0},
@@ -59,7 +59,7 @@ static const answer answers[] = {
     {"high bytes", "\xff\xfe\xfd\xfc\r\n", 0},
 };
 
-#define ANSWERS (sizeof(answers) / sizeof(answers[0]))
+#define REPLIES (sizeof(replies) / sizeof(replies[0]))
 
 static long resident_kb(void)
 {
@@ -73,7 +73,7 @@ static long resident_kb(void)
     return pages * (sysconf(_SC_PAGESIZE) / 1024);
 }
 
-static int replace(const answer *a, int times)
+static int replace(const bad_reply *a, int times)
 {
     return proxy_add(server_proxy, &(proxy_rule){.way = PROXY_DOWN,
                                                  .what = PROXY_REPLACE,
@@ -91,31 +91,31 @@ static void must_be_printable(const hf_error *err)
     assert_true(strlen(err->text) < sizeof(err->text));
 }
 
-static void answers_to_an_acquire_and_a_release(void **state)
+static void bad_replies_to_acquire_and_release_grant_nothing(void **state)
 {
     (void)state;
     long before_kb = resident_kb();
 
-    for (size_t i = 0; i < ANSWERS; i++) {
+    for (size_t i = 0; i < REPLIES; i++) {
         hf_client *client = open_proxied();
         hf_lock   *lock = lock_of_kind(client, (int)(i % KIND_COUNT), "hostile", 2000);
         hf_error   err = {0};
         must_acquire(lock, 2000);
         must_release(lock);
 
-        int     rule = replace(&answers[i], 0);
+        int     rule = replace(&replies[i], 0);
         int64_t from = now_ms();
         int     status = hf_acquire(lock, HF_NOWAIT, NULL, &err);
         assert_true(now_ms() - from < 10 * TIMEOUT_MS);
         proxy_remove(server_proxy, rule);
         if (status == HF_OK)
-            fail_msg("%s: taken for a grant", answers[i].what);
+            fail_msg("%s: taken for a grant", replies[i].what);
         must_be_printable(&err);
         assert_int_equal(hf_left(lock), 0);
         must_be_free_within("hostile", 5000);
 
         must_acquire(lock, 5000);
-        rule = replace(&answers[i], 1);
+        rule = replace(&replies[i], 1);
         status = hf_release(lock, &err);
         assert_true(status <= HF_LOST && status != HF_BUSY);
         proxy_remove(server_proxy, rule);
@@ -140,18 +140,18 @@ static bool count_finding(const hf_finding *finding, void *arg)
     return true;
 }
 
-static void answers_to_looking(void **state)
+static void bad_replies_to_list_break_and_check_are_harmless(void **state)
 {
     (void)state;
     long before_kb = resident_kb();
 
-    for (size_t i = 0; i < ANSWERS; i++) {
+    for (size_t i = 0; i < REPLIES; i++) {
         hf_client *client = open_proxied();
         hf_error   err = {0};
         int        seen = 0, rule;
         int64_t    from = now_ms(), removed;
 
-        rule = replace(&answers[i], 0);
+        rule = replace(&replies[i], 0);
         if (hf_list(client, NULL, count_entry, &seen, &err) != HF_OK)
             must_be_printable(&err);
         if (hf_list(client, "hostile", count_entry, &seen, &err) != HF_OK)
@@ -167,13 +167,13 @@ static void answers_to_looking(void **state)
     assert_true(resident_kb() - before_kb < 65536);
 }
 
-static void answers_to_the_hello(void **state)
+static void bad_replies_to_the_handshake_are_harmless(void **state)
 {
     (void)state;
-    for (size_t i = 0; i < ANSWERS; i++) {
+    for (size_t i = 0; i < REPLIES; i++) {
         hf_client *client;
         hf_error   err = {0};
-        int        rule = replace(&answers[i], 0);
+        int        rule = replace(&replies[i], 0);
         int64_t    from = now_ms();
         int        status = hf_open(&client, proxied_url(), HF_CLIENT_OPTIONS(.server_timeout_ms = TIMEOUT_MS), &err);
         assert_true(now_ms() - from < 10 * TIMEOUT_MS);
@@ -188,9 +188,9 @@ static void answers_to_the_hello(void **state)
 }
 
 /* A stream without an end, in place of an answer: bounded, and closed. */
-static void an_answer_without_an_end(void **state)
+static void a_huge_reply_uses_bounded_memory(void **state)
 {
-    static char much[60000];
+    static char huge[60000];
 
     (void)state;
     hf_client *client = open_proxied();
@@ -199,10 +199,10 @@ static void an_answer_without_an_end(void **state)
 
     must_acquire(lock, 2000);
     must_release(lock);
-    memset(much, 'x', sizeof(much));
-    memcpy(much, "$500000000\r\n", 12);
-    const answer endless = {"endless", much, sizeof(much)};
-    int          rule = replace(&endless, 0);
+    memset(huge, 'x', sizeof(huge));
+    memcpy(huge, "$500000000\r\n", 12);
+    const bad_reply endless = {"endless", huge, sizeof(huge)};
+    int             rule = replace(&endless, 0);
     assert_true(hf_acquire(lock, HF_NOWAIT, NULL, NULL) < 0);
     proxy_remove(server_proxy, rule);
     assert_true(resident_kb() - before_kb < 65536);
@@ -213,7 +213,7 @@ static void an_answer_without_an_end(void **state)
 }
 
 /* Random bytes in place of answers, and answers with some bytes changed. */
-static void random_bytes(void **state)
+static void random_replies_cause_no_false_grant(void **state)
 {
     (void)state;
     enum { ROUNDS = 60 };
@@ -230,9 +230,9 @@ static void random_bytes(void **state)
         for (size_t k = 0; k < len; k++)
             bytes[k] = (char)(rng_below(&rng, 3) ? "0123456789\r\n:$*-+"[rng_below(&rng, 17)] : rng_below(&rng, 256));
         bytes[0] = start[rng_below(&rng, 5)];
-        const answer a = {"random", bytes, len};
-        int          rule = replace(&a, 1);
-        int          status = hf_acquire(lock, HF_NOWAIT, NULL, NULL);
+        const bad_reply a = {"random", bytes, len};
+        int             rule = replace(&a, 1);
+        int             status = hf_acquire(lock, HF_NOWAIT, NULL, NULL);
         proxy_remove(server_proxy, rule);
         if (status == HF_OK) {
             assert_int_equal(redis_int(server, "EXISTS random"), 1); /* asked again, and truly had */
@@ -248,7 +248,7 @@ static void random_bytes(void **state)
 }
 
 /* News that nobody of us sends: anybody may publish into our channels. */
-static void hostile_news(void **state)
+static void malformed_notifications_do_not_disturb_a_waiter(void **state)
 {
     static char big[200000];
 
@@ -288,7 +288,7 @@ static void hostile_news(void **state)
 }
 
 /* What stands in the keys is foreign text, too: fields and values of no shape that we know. */
-static void hostile_keys(void **state)
+static void malformed_keys_are_harmless(void **state)
 {
     static const char *const fields[] = {
         "x",    "mode",         "",           ":",
@@ -327,13 +327,13 @@ static void hostile_keys(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        fixture_test(answers_to_an_acquire_and_a_release),
-        fixture_test(answers_to_looking),
-        fixture_test(answers_to_the_hello),
-        fixture_test(an_answer_without_an_end),
-        fixture_test(random_bytes),
-        fixture_test(hostile_news),
-        fixture_test(hostile_keys),
+        fixture_test(bad_replies_to_acquire_and_release_grant_nothing),
+        fixture_test(bad_replies_to_list_break_and_check_are_harmless),
+        fixture_test(bad_replies_to_the_handshake_are_harmless),
+        fixture_test(a_huge_reply_uses_bounded_memory),
+        fixture_test(random_replies_cause_no_false_grant),
+        fixture_test(malformed_notifications_do_not_disturb_a_waiter),
+        fixture_test(malformed_keys_are_harmless),
     };
     return cmocka_run_group_tests_name("redis, hostile", tests, fixture_start, fixture_stop);
 }

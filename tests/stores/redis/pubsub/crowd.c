@@ -15,15 +15,15 @@
 
 static int waiters = 5000;
 
-typedef struct crowd {
+typedef struct workload {
     hf_client *holder, *waiter;
     hf_lock  **held, **wanted;
     int        served, failed, released;
-} crowd;
+} workload;
 
 static void note_grant(hf_lock *lock, int status, const hf_grant *grant, const hf_error *err, void *arg)
 {
-    crowd *c = arg;
+    workload *c = arg;
 
     (void)lock;
     (void)grant;
@@ -37,7 +37,7 @@ static void note_grant(hf_lock *lock, int status, const hf_grant *grant, const h
 
 static void note_release(hf_lock *lock, int status, const hf_grant *grant, const hf_error *err, void *arg)
 {
-    crowd *c = arg;
+    workload *c = arg;
 
     (void)lock;
     (void)grant;
@@ -70,7 +70,7 @@ static long resident_kb(void)
     return pages * 4;
 }
 
-static void crowd_make(crowd *c)
+static void workload_open(workload *c)
 {
     char name[32];
 
@@ -85,7 +85,7 @@ static void crowd_make(crowd *c)
     }
 }
 
-static void crowd_free(crowd *c)
+static void workload_close(workload *c)
 {
     for (int i = 0; i < waiters; i++) {
         hf_free(c->held[i]);
@@ -106,7 +106,7 @@ static int64_t waiting_now(hf_client *client)
 }
 
 /* One round: all are held, all are waited for, all are handed over. Returns how long the hand-overs took. */
-static int64_t crowd_round(crowd *c)
+static int64_t run_round(workload *c)
 {
     c->served = c->failed = c->released = 0;
     for (int i = 0; i < waiters; i++)
@@ -136,18 +136,18 @@ static int64_t crowd_round(crowd *c)
     return took;
 }
 
-static void r20_5000_waiters_on_5000_names(void **state)
+static void thousands_of_waiters_are_served_without_leaks(void **state)
 {
-    crowd c = {0};
+    workload c = {0};
 
     (void)state;
     int fds = fds_open(), threads = threads_running();
-    crowd_make(&c);
-    crowd_round(&c);
+    workload_open(&c);
+    run_round(&c);
     malloc_trim(0);
     long   kb = resident_kb();
     size_t used = heap_bytes();
-    crowd_round(&c);
+    run_round(&c);
     /* Beside the main thread and the proxy's: keeper, worker, and one of the store, each of two clients. */
     assert_true(threads_running() <= threads + 8);
     malloc_trim(0);
@@ -157,7 +157,7 @@ static void r20_5000_waiters_on_5000_names(void **state)
         sleep_ms(10);
     assert_int_equal(redis_channels(server), 0);
     assert_int_equal(must_list(c.holder, NULL)->total, 0);
-    crowd_free(&c);
+    workload_close(&c);
     for (int i = 0; i < 400 && redis_clients(server) > 0; i++)
         sleep_ms(5);
     assert_int_equal(redis_clients(server), 0);
@@ -166,7 +166,7 @@ static void r20_5000_waiters_on_5000_names(void **state)
 
 int main(int argc, char **argv)
 {
-    const struct CMUnitTest tests[] = {fixture_test(r20_5000_waiters_on_5000_names)};
+    const struct CMUnitTest tests[] = {fixture_test(thousands_of_waiters_are_served_without_leaks)};
 
     if (argc > 1)
         waiters = atoi(argv[1]);

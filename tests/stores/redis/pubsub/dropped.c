@@ -6,19 +6,19 @@
 
 #include "stores/redis/fixture.h"
 
-enum { PLAYERS = 3, ROUNDS = 25, LEASE_MS = 900 };
+enum { CONTENDERS = 3, ROUNDS = 25, LEASE_MS = 900 };
 
-typedef struct player {
+typedef struct contender {
     hf_client *client;
     hf_lock   *lock;
     int        status;
     int64_t    longest_us;
     pthread_t  thread;
-} player;
+} contender;
 
-static void *play(void *arg)
+static void *contend(void *arg)
 {
-    player *p = arg;
+    contender *p = arg;
 
     for (int i = 0; i < ROUNDS && p->status == HF_OK; i++) {
         int64_t from = now_us(), took;
@@ -46,26 +46,26 @@ static hf_client *open_player(void)
 
 static void hand_over(int kind, int64_t *longest_us)
 {
-    player players[PLAYERS] = {0};
+    contender contenders[CONTENDERS] = {0};
 
-    for (int i = 0; i < PLAYERS; i++) {
-        players[i].client = open_player();
-        players[i].lock = lock_of_kind(players[i].client, kind, "dropped", 0);
+    for (int i = 0; i < CONTENDERS; i++) {
+        contenders[i].client = open_player();
+        contenders[i].lock = lock_of_kind(contenders[i].client, kind, "dropped", 0);
     }
-    for (int i = 0; i < PLAYERS; i++)
-        assert_int_equal(pthread_create(&players[i].thread, NULL, play, &players[i]), 0);
+    for (int i = 0; i < CONTENDERS; i++)
+        assert_int_equal(pthread_create(&contenders[i].thread, NULL, contend, &contenders[i]), 0);
     *longest_us = 0;
-    for (int i = 0; i < PLAYERS; i++) {
-        pthread_join(players[i].thread, NULL);
-        assert_int_equal(players[i].status, HF_OK);
-        if (players[i].longest_us > *longest_us)
-            *longest_us = players[i].longest_us;
-        hf_free(players[i].lock);
-        must_close(players[i].client);
+    for (int i = 0; i < CONTENDERS; i++) {
+        pthread_join(contenders[i].thread, NULL);
+        assert_int_equal(contenders[i].status, HF_OK);
+        if (contenders[i].longest_us > *longest_us)
+            *longest_us = contenders[i].longest_us;
+        hf_free(contenders[i].lock);
+        must_close(contenders[i].client);
     }
 }
 
-static void b48_r19_some_news_is_lost(void **state)
+static void handovers_survive_dropped_notifications(void **state)
 {
     static const int kinds[] = {KIND_MUTEX, KIND_FAIR, KIND_WRITER, KIND_SEMAPHORE};
     int64_t          longest_us;
@@ -77,7 +77,7 @@ static void b48_r19_some_news_is_lost(void **state)
             &(proxy_rule){.way = PROXY_DOWN, .what = PROXY_SWALLOW, .match = "\r\nmessage\r\n", .per_mille = 100});
         hand_over(kinds[k], &longest_us);
         print_message("%-10s %d hand-overs, %d losses, the longest wait %.0f ms\n", kind_names[kinds[k]],
-                      PLAYERS * ROUNDS, proxy_hits(server_proxy, rule), (double)longest_us / 1000);
+                      CONTENDERS * ROUNDS, proxy_hits(server_proxy, rule), (double)longest_us / 1000);
         assert_true(longest_us < 10000000);
         proxy_clear(server_proxy);
     }
@@ -86,7 +86,7 @@ static void b48_r19_some_news_is_lost(void **state)
 /* The connection of news is killed every few moments, while locks are handed over. */
 static atomic_bool done;
 
-static void *kill_news(void *arg)
+static void *kill_subscribers(void *arg)
 {
     (void)arg;
     while (!done) {
@@ -96,7 +96,7 @@ static void *kill_news(void *arg)
     return NULL;
 }
 
-static void b18_news_is_killed_again_and_again(void **state)
+static void handovers_survive_killed_pubsub_connections(void **state)
 {
     static const int kinds[] = {KIND_MUTEX, KIND_FAIR, KIND_WRITER, KIND_SEMAPHORE};
     int64_t          longest_us;
@@ -104,10 +104,10 @@ static void b18_news_is_killed_again_and_again(void **state)
 
     (void)state;
     done = false;
-    assert_int_equal(pthread_create(&killer, NULL, kill_news, NULL), 0);
+    assert_int_equal(pthread_create(&killer, NULL, kill_subscribers, NULL), 0);
     for (size_t k = 0; k < sizeof kinds / sizeof kinds[0]; k++) {
         hand_over(kinds[k], &longest_us);
-        print_message("%-10s %d hand-overs, the longest wait %.0f ms\n", kind_names[kinds[k]], PLAYERS * ROUNDS,
+        print_message("%-10s %d hand-overs, the longest wait %.0f ms\n", kind_names[kinds[k]], CONTENDERS * ROUNDS,
                       (double)longest_us / 1000);
         assert_true(longest_us < 10000000);
     }
@@ -117,8 +117,8 @@ static void b18_news_is_killed_again_and_again(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {fixture_test(b48_r19_some_news_is_lost),
-                                       fixture_test(b18_news_is_killed_again_and_again)};
+    const struct CMUnitTest tests[] = {fixture_test(handovers_survive_dropped_notifications),
+                                       fixture_test(handovers_survive_killed_pubsub_connections)};
 
     return cmocka_run_group_tests(tests, fixture_start, fixture_stop);
 }

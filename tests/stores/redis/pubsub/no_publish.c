@@ -14,7 +14,7 @@
 #define ROUNDS 30
 #define LEASE_MS 6000 /* who relies on news asks again after a third of it */
 
-static hf_client *must_open_mute(void)
+static hf_client *open_without_publish(void)
 {
     char       url[128];
     hf_client *client;
@@ -49,9 +49,9 @@ static int64_t hand_over_ms(hf_lock *holder, hf_lock *waiter)
     return (a.entered_us - released_us) / 1000;
 }
 
-static void waiters_come_in_soon_where_scripts_may_not_publish(void **state)
+static void waiters_poll_when_scripts_may_not_publish(void **state)
 {
-    hf_client *first = must_open_mute(), *second = must_open_mute();
+    hf_client *first = open_without_publish(), *second = open_without_publish();
     int64_t    waits[ROUNDS];
 
     (void)state;
@@ -72,32 +72,32 @@ static void waiters_come_in_soon_where_scripts_may_not_publish(void **state)
     must_close(second);
 }
 
-static bool take_finding(const hf_finding *finding, void *arg)
+static bool note_publish_finding(const hf_finding *finding, void *arg)
 {
-    bool *told = arg;
+    bool *reported = arg;
 
     if (strcmp(finding->topic, "news") == 0 && finding->severity > 0 && strstr(finding->text, "PUBLISH") != NULL)
-        *told = true;
+        *reported = true;
     return true;
 }
 
-static void doctor_says_that_scripts_may_not_publish(void **state)
+static void doctor_reports_that_scripts_may_not_publish(void **state)
 {
-    hf_client *client = must_open_mute();
+    hf_client *client = open_without_publish();
     hf_error   err;
-    bool       told = false;
+    bool       reported = false;
 
     (void)state;
-    assert_status_err(HF_OK, hf_check(client, take_finding, &told, &err), &err);
-    assert_true(told);
+    assert_status_err(HF_OK, hf_check(client, note_publish_finding, &reported, &err), &err);
+    assert_true(reported);
     must_close(client);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        fixture_test(waiters_come_in_soon_where_scripts_may_not_publish),
-        fixture_test(doctor_says_that_scripts_may_not_publish),
+        fixture_test(waiters_poll_when_scripts_may_not_publish),
+        fixture_test(doctor_reports_that_scripts_may_not_publish),
     };
 
     return cmocka_run_group_tests(tests, fixture_start, fixture_stop);

@@ -12,7 +12,7 @@
 #define FOREIGN "5d3f2a10-7c1b-4e6f-9a57-0d1c2b3a4f5e:17" /* an owner as Redisson has them */
 
 /* B48, R19: the release comes after the waiter was refused and before it is subscribed. */
-static void b48_r19_no_lost_wakeup_between_try_and_subscribe(void **state)
+static void a_release_between_attempt_and_subscribe_is_not_missed(void **state)
 {
     (void)state;
     for (int kind = 0; kind < KIND_COUNT; kind++) {
@@ -39,18 +39,18 @@ static void b48_r19_no_lost_wakeup_between_try_and_subscribe(void **state)
     }
 }
 
-typedef struct player {
+typedef struct contender {
     const char *url;
     int         kind;
     int         rounds;
     int64_t     longest_us;
     const char *failed;
     pthread_t   thread;
-} player;
+} contender;
 
-static void *play(void *arg)
+static void *contend(void *arg)
 {
-    player    *p = arg;
+    contender *p = arg;
     hf_client *client = NULL;
     hf_lock   *lock = NULL;
 
@@ -81,16 +81,16 @@ static void *play(void *arg)
 }
 
 /* R19: three clients hand a lock over and over: none of the hand-overs waits for a lease. */
-static void r19_many_hand_overs(void **state)
+static void no_handover_waits_for_a_retry(void **state)
 {
     (void)state;
     static const int kinds[] = {KIND_MUTEX, KIND_FAIR, KIND_WRITER, KIND_SEMAPHORE};
 
     for (size_t k = 0; k < 4; k++) {
-        player p[3];
+        contender p[3];
         for (int i = 0; i < 3; i++) {
-            p[i] = (player){.url = redis_url(server), .kind = kinds[k], .rounds = 300};
-            assert_int_equal(pthread_create(&p[i].thread, NULL, play, &p[i]), 0);
+            p[i] = (contender){.url = redis_url(server), .kind = kinds[k], .rounds = 300};
+            assert_int_equal(pthread_create(&p[i].thread, NULL, contend, &p[i]), 0);
         }
         int64_t longest = 0;
         for (int i = 0; i < 3; i++) {
@@ -105,7 +105,7 @@ static void r19_many_hand_overs(void **state)
 }
 
 /* B48, R19: all news is lost on its way: the holder's time bounds the wait. */
-static void b48_r19_all_news_is_lost(void **state)
+static void without_notifications_a_waiter_retries_when_the_lease_ends(void **state)
 {
     (void)state;
     for (int kind = 0; kind < KIND_COUNT; kind++) {
@@ -133,7 +133,7 @@ static void b48_r19_all_news_is_lost(void **state)
 }
 
 /* The news connection is cut and refused while the lock is released: who is back looks again. */
-static void r19_a_release_while_the_news_are_cut(void **state)
+static void a_release_while_pubsub_is_disconnected_is_not_missed(void **state)
 {
     (void)state;
     hf_client *a = must_open(), *b = open_proxied();
@@ -161,7 +161,7 @@ static void r19_a_release_while_the_news_are_cut(void **state)
 }
 
 /* B18, R55: a waiter on a held lock sends next to nothing and uses next to no time, also while its news are cut. */
-static void b18_r55_a_waiter_costs_next_to_nothing(void **state)
+static void idle_waiters_use_little_traffic_and_cpu(void **state)
 {
     (void)state;
     hf_client *a = must_open(), *b = open_proxied();
@@ -199,7 +199,7 @@ static void b18_r55_a_waiter_costs_next_to_nothing(void **state)
 }
 
 /* B51, R20: waits that end in each way leave no subscription, connection, thread or descriptor behind. */
-static void b51_r20_waits_leave_nothing_behind(void **state)
+static void finished_waits_leak_nothing(void **state)
 {
     (void)state;
     enum { WAITS = 120 };
@@ -248,7 +248,7 @@ static void b51_r20_waits_leave_nothing_behind(void **state)
 }
 
 /* R23: the key is deleted by hand; no message tells of it. A waiter looks again within a third of its lease. */
-static void r23_a_key_deleted_by_hand(void **state)
+static void a_waiter_notices_a_deleted_key(void **state)
 {
     (void)state;
     for (int kind = 0; kind < KIND_SEMAPHORE; kind++) {
@@ -277,7 +277,7 @@ static void r23_a_key_deleted_by_hand(void **state)
 }
 
 /* A Redisson client's release wakes us by its own channel and payload. */
-static void a_foreign_release_wakes_at_once(void **state)
+static void a_redisson_release_wakes_a_waiter(void **state)
 {
     static const char *const channel[] = {"redisson_lock__channel:{foreign}", NULL, "redisson_rwlock:{foreign}",
                                           "redisson_rwlock:{foreign}"};
@@ -317,7 +317,7 @@ static void a_foreign_release_wakes_at_once(void **state)
 
 /* R41: Redisson adds a permit, and tells so: who waits does not sleep on, but is told that the limit is another one by
  * now; with that one he gets in. */
-static void r41_added_permits_are_heard(void **state)
+static void a_permit_added_by_redisson_wakes_a_waiter(void **state)
 {
     (void)state;
     hf_client *b = open_proxied();
@@ -364,7 +364,7 @@ static hf_client *open_url(const char *url)
 }
 
 /* R25: a holder that keeps the lock for far longer than a place lasts unrefreshed: live waiters are served in order. */
-static void r25_live_waiters_outlast_a_long_hold(void **state)
+static void fair_waiters_keep_their_order_during_a_long_hold(void **state)
 {
     (void)state;
     enum { WAITERS = 5 };
@@ -397,7 +397,7 @@ static void r25_live_waiters_outlast_a_long_hold(void **state)
 }
 
 /* R29: how long somebody is ready to wait has no say in how long his place lives. */
-static void r29_places_do_not_depend_on_the_wait(void **state)
+static void a_queue_entry_expires_independently_of_the_wait_time(void **state)
 {
     static const int64_t waits[] = {1500, 30000, HF_FOREVER};
     hf_client           *a = open_url(short_fair_url()), *b = open_url(short_fair_url());
@@ -449,7 +449,7 @@ static int wait_and_die(child *self, const void *arg)
 
 /* R28, B23: three killed waiters at the head: the next one gets in after the time of one place each at most, and the
  * server is not asked all the time. */
-static void r28_b23_killed_waiters_at_the_head(void **state)
+static void killed_waiters_at_the_head_of_the_queue_are_skipped(void **state)
 {
     (void)state;
     enum { DEAD = 3 };
@@ -484,7 +484,7 @@ static void r28_b23_killed_waiters_at_the_head(void **state)
 }
 
 /* R28: a dead Java client at the head, the lock free: by its own time, and without a spin. */
-static void r28_a_dead_foreign_waiter_at_the_head(void **state)
+static void a_dead_redisson_waiter_is_skipped_when_its_entry_expires(void **state)
 {
     (void)state;
     hf_client *b = open_url(short_fair_url());
@@ -543,15 +543,15 @@ static void wait_by_polling(const char *url)
         hf_free(holder);
         hf_free(waiter);
     }
-    int      told = 0;
+    int      warnings = 0;
     hf_error err;
-    assert_status_err(HF_OK, hf_check(b, note_finding, &told, &err), &err);
-    assert_true(told > 0);
+    assert_status_err(HF_OK, hf_check(b, note_finding, &warnings, &err), &err);
+    assert_true(warnings > 0);
     must_close(a);
     must_close(b);
 }
 
-static void r53_b48_news_switched_off(void **state)
+static void waiters_poll_when_notifications_are_switched_off(void **state)
 {
     char url[96];
 
@@ -563,7 +563,7 @@ static void r53_b48_news_switched_off(void **state)
 #define WITHOUT(command) "--rename-command", command, ""
 
 /* R53: nor WAIT, which nobody needs who did not ask for ?replicas=. */
-static void r53_no_subscribe(void **state)
+static void waiters_poll_when_the_server_lacks_subscribe(void **state)
 {
     static const char *const args[] = {WITHOUT("SUBSCRIBE"), WITHOUT("SSUBSCRIBE"), WITHOUT("PSUBSCRIBE"),
                                        WITHOUT("WAIT"), NULL};
@@ -578,7 +578,7 @@ static void r53_no_subscribe(void **state)
 
 /* A server without EVALSHA: it works by EVAL, or says what is missing; at once, and without a storm. Its error has the
  * lock's name in it, which means nothing. */
-static void r53_no_evalsha(void **state)
+static void a_missing_evalsha_is_not_retried(void **state)
 {
     static const char *const args[] = {WITHOUT("EVALSHA"), NULL};
 
@@ -610,22 +610,23 @@ static void r53_no_evalsha(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        fixture_test(r28_b23_killed_waiters_at_the_head), /* first: it forks, and the fewer threads the better */
-        fixture_test(b48_r19_no_lost_wakeup_between_try_and_subscribe),
-        fixture_test(r19_many_hand_overs),
-        fixture_test(b48_r19_all_news_is_lost),
-        fixture_test(r19_a_release_while_the_news_are_cut),
-        fixture_test(b18_r55_a_waiter_costs_next_to_nothing),
-        fixture_test(b51_r20_waits_leave_nothing_behind),
-        fixture_test(r23_a_key_deleted_by_hand),
-        fixture_test(a_foreign_release_wakes_at_once),
-        fixture_test(r41_added_permits_are_heard),
-        fixture_test(r25_live_waiters_outlast_a_long_hold),
-        fixture_test(r29_places_do_not_depend_on_the_wait),
-        fixture_test(r28_a_dead_foreign_waiter_at_the_head),
-        fixture_test(r53_b48_news_switched_off),
-        fixture_test(r53_no_subscribe),
-        fixture_test(r53_no_evalsha),
+        fixture_test(
+            killed_waiters_at_the_head_of_the_queue_are_skipped), /* first: it forks, and the fewer threads the better */
+        fixture_test(a_release_between_attempt_and_subscribe_is_not_missed),
+        fixture_test(no_handover_waits_for_a_retry),
+        fixture_test(without_notifications_a_waiter_retries_when_the_lease_ends),
+        fixture_test(a_release_while_pubsub_is_disconnected_is_not_missed),
+        fixture_test(idle_waiters_use_little_traffic_and_cpu),
+        fixture_test(finished_waits_leak_nothing),
+        fixture_test(a_waiter_notices_a_deleted_key),
+        fixture_test(a_redisson_release_wakes_a_waiter),
+        fixture_test(a_permit_added_by_redisson_wakes_a_waiter),
+        fixture_test(fair_waiters_keep_their_order_during_a_long_hold),
+        fixture_test(a_queue_entry_expires_independently_of_the_wait_time),
+        fixture_test(a_dead_redisson_waiter_is_skipped_when_its_entry_expires),
+        fixture_test(waiters_poll_when_notifications_are_switched_off),
+        fixture_test(waiters_poll_when_the_server_lacks_subscribe),
+        fixture_test(a_missing_evalsha_is_not_retried),
     };
     return cmocka_run_group_tests_name("redis, waiting", tests, fixture_start, fixture_stop);
 }

@@ -13,13 +13,13 @@
 
 #define LEASE_MS 3000
 #define SETTLE_MS 40000
-#define MANY 100
+#define LOCKS 100
 #define TAG "{moving}"
 
 static redis_cluster *cluster;
 static char           url[512];
 
-static int cluster_begin(void **state)
+static int start_cluster(void **state)
 {
     (void)state;
     cluster = redis_cluster_start(NULL);
@@ -28,7 +28,7 @@ static int cluster_begin(void **state)
     return 0;
 }
 
-static int cluster_end(void **state)
+static int stop_cluster(void **state)
 {
     (void)state;
     store_end();
@@ -37,7 +37,7 @@ static int cluster_end(void **state)
 }
 
 /* All run, and agree. */
-static int cluster_make(void **state)
+static int settle(void **state)
 {
     (void)state;
     for (int i = 0; i < redis_cluster_count(cluster); i++) {
@@ -51,7 +51,7 @@ static int cluster_make(void **state)
     return 0;
 }
 
-#define cluster_test(f) cmocka_unit_test_setup(f, cluster_make)
+#define cluster_test(f) cmocka_unit_test_setup(f, settle)
 
 static hf_client *must_open_at(const char *where, int64_t timeout_ms)
 {
@@ -91,16 +91,16 @@ static int another(int owner)
 
 /* ------------------------------------------------------------------ a slot moves ------------------------------- */
 
-typedef struct crowd {
+typedef struct batch {
     hf_client *client;
-    hf_lock   *locks[MANY];
+    hf_lock   *locks[LOCKS];
     int        done, failed;
-    char       why[512];
-} crowd;
+    char       last_error[512];
+} batch;
 
-static void crowd_done(hf_lock *lock, int status, const hf_grant *grant, const hf_error *err, void *arg)
+static void batch_done(hf_lock *lock, int status, const hf_grant *grant, const hf_error *err, void *arg)
 {
-    crowd *c = arg;
+    batch *c = arg;
 
     (void)lock;
     (void)grant;
@@ -108,17 +108,17 @@ static void crowd_done(hf_lock *lock, int status, const hf_grant *grant, const h
     if (status == HF_OK)
         return;
     c->failed++;
-    snprintf(c->why, sizeof(c->why), "%d: %s", status, err->text);
+    snprintf(c->last_error, sizeof(c->last_error), "%d: %s", status, err->text);
 }
 
 /* One lock of each kind in turn, of names in one slot. */
-static void crowd_make(crowd *c, const char *word)
+static void batch_open(batch *c, const char *prefix)
 {
     char name[64];
 
-    *c = (crowd){.client = must_open_at(url, 5000)};
-    for (int i = 0; i < MANY; i++) {
-        snprintf(name, sizeof(name), TAG "%s%d", word, i);
+    *c = (batch){.client = must_open_at(url, 5000)};
+    for (int i = 0; i < LOCKS; i++) {
+        snprintf(name, sizeof(name), TAG "%s%d", prefix, i);
         c->locks[i] = i % 4 == 0   ? must_mutex(c->client, name, NULL)
                       : i % 4 == 1 ? must_mutex(c->client, name, HF_OPTIONS(.fair = true))
                       : i % 4 == 2 ? must_writer(c->client, name, NULL)
@@ -126,59 +126,59 @@ static void crowd_make(crowd *c, const char *word)
     }
 }
 
-static void crowd_acquire(crowd *c, int64_t wait_ms)
+static void batch_acquire(batch *c, int64_t wait_ms)
 {
     c->done = 0;
-    for (int i = 0; i < MANY; i++)
-        assert_int_equal(hf_acquire_start(c->locks[i], wait_ms, crowd_done, c), HF_OK);
+    for (int i = 0; i < LOCKS; i++)
+        assert_int_equal(hf_acquire_start(c->locks[i], wait_ms, batch_done, c), HF_OK);
 }
 
-static void crowd_await(crowd *c)
+static void batch_await(batch *c)
 {
     struct pollfd fd = {.fd = hf_fd(c->client), .events = POLLIN};
     int64_t       until_us = now_us() + 30 * 1000000;
 
-    while (c->done < MANY && now_us() < until_us) {
+    while (c->done < LOCKS && now_us() < until_us) {
         poll(&fd, 1, 100);
         hf_dispatch(c->client);
     }
-    if (c->done < MANY || c->failed > 0)
-        fail_msg("%d of %d done, %d failed: %s", c->done, MANY, c->failed, c->why);
+    if (c->done < LOCKS || c->failed > 0)
+        fail_msg("%d of %d done, %d failed: %s", c->done, LOCKS, c->failed, c->last_error);
 }
 
-static void crowd_release(crowd *c)
+static void batch_release(batch *c)
 {
     c->done = 0;
-    for (int i = 0; i < MANY; i++)
-        assert_int_equal(hf_release_start(c->locks[i], crowd_done, c), HF_OK);
-    crowd_await(c);
+    for (int i = 0; i < LOCKS; i++)
+        assert_int_equal(hf_release_start(c->locks[i], batch_done, c), HF_OK);
+    batch_await(c);
 }
 
-static void crowd_end(crowd *c)
+static void batch_close(batch *c)
 {
-    for (int i = 0; i < MANY; i++)
+    for (int i = 0; i < LOCKS; i++)
         hf_free(c->locks[i]);
     must_close(c->client);
 }
 
 /* F25: 100 locks of a slot are held, renewed and waited for while it moves, twice; then they change hands. */
-static void f25_a_slot_moves_under_locks_that_are_held_and_waited_for(void **state)
+static void holders_and_waiters_follow_a_migrating_slot(void **state)
 {
-    crowd       holders, waiters;
+    batch       holders, waiters;
     hf_snapshot before = {.size = sizeof(before)}, after = {.size = sizeof(after)};
     int         slot, from = owner_of(TAG, &slot), to = another(from);
 
     (void)state;
-    crowd_make(&holders, "n");
-    crowd_make(&waiters, "n");
-    crowd_acquire(&holders, 5000);
-    crowd_await(&holders);
-    crowd_acquire(&waiters, HF_FOREVER);
+    batch_open(&holders, "n");
+    batch_open(&waiters, "n");
+    batch_acquire(&holders, 5000);
+    batch_await(&holders);
+    batch_acquire(&waiters, HF_FOREVER);
     sleep_ms(300);
     hf_stats(holders.client, &before);
     redis_cluster_move(cluster, slot, from, to);
     sleep_ms(LEASE_MS + 500); /* each lease would have ended, were it not renewed at the other node */
-    for (int i = 0; i < MANY; i++)
+    for (int i = 0; i < LOCKS; i++)
         assert_true(hf_left(holders.locks[i]) > 0);
     redis_cluster_move(cluster, slot, to, from);
     sleep_ms(LEASE_MS / 2);
@@ -187,25 +187,25 @@ static void f25_a_slot_moves_under_locks_that_are_held_and_waited_for(void **sta
     assert_int_equal(after.lost, before.lost);
     assert_true(after.renewed > before.renewed);
     int64_t released_us = now_us();
-    crowd_release(&holders); /* each is found, and its waiter told */
-    crowd_await(&waiters);
-    print_message("%d locks have changed hands in %lld ms\n", MANY, (long long)(now_us() - released_us) / 1000);
+    batch_release(&holders); /* each is found, and its waiter told */
+    batch_await(&waiters);
+    print_message("%d locks have changed hands in %lld ms\n", LOCKS, (long long)(now_us() - released_us) / 1000);
     assert_in_range(now_us() - released_us, 0, 10 * 1000000);
-    crowd_release(&waiters);
+    batch_release(&waiters);
     must_hold(waiters.client, NULL, 0, 0);
-    crowd_end(&holders);
-    crowd_end(&waiters);
+    batch_close(&holders);
+    batch_close(&waiters);
     redis_cluster_move(cluster, slot, to, from);
 }
 
-typedef struct mover {
+typedef struct migration {
     int       slot, from, to;
     pthread_t thread;
-} mover;
+} migration;
 
-static void *finish_move(void *arg)
+static void *finish_migration(void *arg)
 {
-    mover *m = arg;
+    migration *m = arg;
 
     sleep_ms(700);
     redis_cluster_move_keys(cluster, m->slot, m->from, m->to, -1);
@@ -215,12 +215,12 @@ static void *finish_move(void *arg)
 }
 
 /* The source says ASK and the target TRYAGAIN until all keys are there: what is asked meanwhile waits for that. */
-static void each_verb_waits_for_a_slot_that_is_on_its_way(void **state)
+static void every_operation_waits_for_a_migration_to_finish(void **state)
 {
     hf_client *a = must_open_at(url, 5000), *b = must_open_at(url, 5000);
-    hf_lock   *held = must_mutex(a, TAG "held", NULL), *beside = must_mutex(b, TAG "held", NULL);
+    hf_lock   *held = must_mutex(a, TAG "held", NULL), *rival = must_mutex(b, TAG "held", NULL);
     hf_lock   *lock = must_mutex(a, TAG "new", NULL), *permits = must_semaphore(a, TAG "permits", 3, NULL);
-    mover      m;
+    migration  m;
 
     (void)state;
     m.from = owner_of(TAG, &m.slot);
@@ -229,10 +229,10 @@ static void each_verb_waits_for_a_slot_that_is_on_its_way(void **state)
         must_acquire(held, 5000);
         redis_cluster_move_begin(cluster, m.slot, m.from, m.to);
         redis_cluster_move_keys(cluster, m.slot, m.from, m.to, 1); /* some are here, some are there */
-        assert_int_equal(pthread_create(&m.thread, NULL, finish_move, &m), 0);
+        assert_int_equal(pthread_create(&m.thread, NULL, finish_migration, &m), 0);
         int64_t begun_us = now_us();
         if (round == 0) {
-            assert_status(HF_BUSY, hf_acquire(beside, HF_NOWAIT, NULL, NULL));
+            assert_status(HF_BUSY, hf_acquire(rival, HF_NOWAIT, NULL, NULL));
         } else if (round == 1) {
             must_acquire(lock, 4000);
             must_release(lock);
@@ -253,7 +253,7 @@ static void each_verb_waits_for_a_slot_that_is_on_its_way(void **state)
     }
     must_hold(a, TAG "held", 0, 0);
     hf_free(held);
-    hf_free(beside);
+    hf_free(rival);
     hf_free(lock);
     hf_free(permits);
     must_close(a);
@@ -261,7 +261,7 @@ static void each_verb_waits_for_a_slot_that_is_on_its_way(void **state)
 }
 
 /* A slot that stays on its way: every verb ends at its deadline, and nothing is left behind. */
-static void a_slot_that_stays_on_its_way_holds_nobody_up_for_ever(void **state)
+static void an_acquire_times_out_in_a_stuck_migration(void **state)
 {
     hf_client *client = must_open_at(url, 1000);
     hf_lock   *lock = must_mutex(client, TAG "stuck", NULL);
@@ -390,7 +390,7 @@ static void a_call_under_way_to_a_stopped_master_goes_to_the_next_one(void **sta
 
 /* ------------------------------------------------------------------ opening ------------------------------------ */
 
-static void must_refuse(const char *where, int status, const char *words)
+static void must_not_connect(const char *where, int status, const char *words)
 {
     hf_client *client;
     hf_error   err;
@@ -402,9 +402,9 @@ static void must_refuse(const char *where, int status, const char *words)
 }
 
 /* One node of the URL that lives is enough, a replica too. */
-static void seeds_that_are_away_are_passed_by(void **state)
+static void unreachable_seed_nodes_are_skipped(void **state)
 {
-    redis_server *alone = redis_start(NULL), *dead = redis_start(NULL);
+    redis_server *standalone = redis_start(NULL), *dead = redis_start(NULL);
     int           slot, replica = replica_of(owner_of(TAG, &slot));
     char          where[512];
 
@@ -418,18 +418,18 @@ static void seeds_that_are_away_are_passed_by(void **state)
     must_release(lock);
     hf_free(lock);
     must_close(client);
-    snprintf(where, sizeof(where), "redis-cluster://%s", redis_upstream(alone));
-    must_refuse(where, HF_EREFUSED, "write redis://");
+    snprintf(where, sizeof(where), "redis-cluster://%s", redis_upstream(standalone));
+    must_not_connect(where, HF_EREFUSED, "write redis://");
     snprintf(where, sizeof(where), "redis-cluster://%s", redis_upstream(dead));
-    must_refuse(where, HF_EUNREACHABLE, "cannot connect");
+    must_not_connect(where, HF_EUNREACHABLE, "cannot connect");
     snprintf(where, sizeof(where), "redis-cluster://%s/1", redis_cluster_hosts(cluster));
-    must_refuse(where, HF_EINVALID, "one database");
-    redis_end(alone);
+    must_not_connect(where, HF_EINVALID, "one database");
+    redis_end(standalone);
     redis_end(dead);
 }
 
 /* B15: all keys of a lock are in one slot, also where braces stand as no hash tag has them. */
-static void b15_names_with_braces_work_for_every_kind(void **state)
+static void names_with_braces_work_for_every_kind(void **state)
 {
     static const char *const names[] = {"a",    "a{b}c", "{}x", "}{", "{a}{b}", "a{b",
                                         "a}b{", "{",     "}",   "%",  "{}",     "holdfast_name:a"};
@@ -484,7 +484,7 @@ static void foreign_release_wakes(const char *publish, int from)
     must_close(client);
 }
 
-static void redisson_wakes_us_by_either_way(void **state)
+static void redisson_wakes_a_waiter_by_publish_and_spublish(void **state)
 {
     int slot;
 
@@ -501,9 +501,9 @@ static redisReply *next_message(redisContext *c)
     return redisGetReply(c, &reply) == REDIS_OK ? reply : NULL;
 }
 
-static void our_release_is_told_either_way(void **state)
+static void a_release_reaches_plain_and_sharded_subscribers(void **state)
 {
-    static const char *const ways[] = {"SSUBSCRIBE", "SUBSCRIBE"};
+    static const char *const commands[] = {"SSUBSCRIBE", "SUBSCRIBE"};
     int                      slot, owner = owner_of(TAG, &slot);
     hf_client               *client = must_open_at(url, 5000);
     hf_lock                 *lock = must_mutex(client, TAG "shared", NULL);
@@ -516,12 +516,12 @@ static void our_release_is_told_either_way(void **state)
         redisContext *c = redisConnectWithTimeout(host, atoi(port), (struct timeval){.tv_sec = 5});
         assert_int_equal(c->err, 0);
         redisSetTimeout(c, (struct timeval){.tv_sec = 5});
-        freeReplyObject(redisCommand(c, "%s %s", ways[i], CHANNEL));
+        freeReplyObject(redisCommand(c, "%s %s", commands[i], CHANNEL));
         must_acquire(lock, 5000);
         must_release(lock);
         redisReply *reply = next_message(c);
         if (reply == NULL)
-            fail_msg("%s hears nothing", ways[i]);
+            fail_msg("%s hears nothing", commands[i]);
         assert_string_equal(reply->element[2]->str, "0");
         freeReplyObject(reply);
         redisFree(c);
@@ -542,9 +542,9 @@ static void set_user(redis_server *server, char *line)
     int         count = 0;
     redisReply *reply;
 
-    for (char *word = strtok(line, " \n"); word && count < 100; word = strtok(NULL, " \n"), count++) {
-        words[count] = word;
-        lens[count] = strlen(word);
+    for (char *prefix = strtok(line, " \n"); prefix && count < 100; prefix = strtok(NULL, " \n"), count++) {
+        words[count] = prefix;
+        lens[count] = strlen(prefix);
     }
     reply = redis_ask_words(server, count, words, lens);
     assert_non_null(reply);
@@ -553,7 +553,7 @@ static void set_user(redis_server *server, char *line)
 }
 
 /* The user that the documentation has a line for may do all that is asked of a node. */
-static void the_rights_that_are_told_suffice(void **state)
+static void the_documented_acl_is_sufficient(void **state)
 {
     char  line[2000] = "", copy[2000], where[600];
     FILE *page = fopen(page_path, "r");
@@ -607,18 +607,18 @@ int main(int argc, char **argv)
 {
     page_path = argc > 1 ? argv[1] : "docs/stores/redis-cluster.md";
     const struct CMUnitTest tests[] = {
-        cluster_test(b15_names_with_braces_work_for_every_kind),
-        cluster_test(seeds_that_are_away_are_passed_by),
-        cluster_test(f25_a_slot_moves_under_locks_that_are_held_and_waited_for),
-        cluster_test(each_verb_waits_for_a_slot_that_is_on_its_way),
-        cluster_test(a_slot_that_stays_on_its_way_holds_nobody_up_for_ever),
-        cluster_test(redisson_wakes_us_by_either_way),
-        cluster_test(our_release_is_told_either_way),
-        cluster_test(the_rights_that_are_told_suffice),
+        cluster_test(names_with_braces_work_for_every_kind),
+        cluster_test(unreachable_seed_nodes_are_skipped),
+        cluster_test(holders_and_waiters_follow_a_migrating_slot),
+        cluster_test(every_operation_waits_for_a_migration_to_finish),
+        cluster_test(an_acquire_times_out_in_a_stuck_migration),
+        cluster_test(redisson_wakes_a_waiter_by_publish_and_spublish),
+        cluster_test(a_release_reaches_plain_and_sharded_subscribers),
+        cluster_test(the_documented_acl_is_sufficient),
         cluster_test(a_switch_by_hand_costs_nobody_his_lock),
         cluster_test(a_master_is_killed),
         cluster_test(f24_a_master_is_stopped),
         cluster_test(a_call_under_way_to_a_stopped_master_goes_to_the_next_one),
     };
-    return cmocka_run_group_tests(tests, cluster_begin, cluster_end);
+    return cmocka_run_group_tests(tests, start_cluster, stop_cluster);
 }

@@ -14,24 +14,24 @@
 #define LEASE_MS 3000
 #define SETTLE_MS 30000
 
-static redis_sentinels *set;
+static redis_sentinels *sentinels;
 static char             url[512];
 static const char      *page_path;
 
-static int set_begin(void **state)
+static int start_servers(void **state)
 {
     (void)state;
-    set = redis_sentinels_start(&(redis_sentinels_setup){.failover_timeout_ms = 1000, .hasty = true});
-    snprintf(url, sizeof(url), "redis-sentinel://%s/%s", redis_sentinels_hosts(set), REDIS_SENTINELS_NAME);
+    sentinels = redis_sentinels_start(&(redis_sentinels_setup){.failover_timeout_ms = 1000, .hasty = true});
+    snprintf(url, sizeof(url), "redis-sentinel://%s/%s", redis_sentinels_hosts(sentinels), REDIS_SENTINELS_NAME);
     store_begin(url);
     return 0;
 }
 
-static int set_end(void **state)
+static int stop_servers(void **state)
 {
     (void)state;
     store_end();
-    redis_sentinels_end(set);
+    redis_sentinels_end(sentinels);
     return 0;
 }
 
@@ -47,11 +47,11 @@ static void must_answer(redis_server *of)
 }
 
 /* All run and follow one master. A Sentinel that was started again is hasty again. */
-static int set_make(void **state)
+static int repair(void **state)
 {
     (void)state;
     for (int i = 0; i < 3; i++) {
-        redis_server *data = redis_sentinels_data(set, i), *sentinel = redis_sentinels_of(set, i);
+        redis_server *data = redis_sentinels_data(sentinels, i), *sentinel = redis_sentinels_of(sentinels, i);
         redis_cont(data);
         if (redis_gone(data))
             redis_again(data);
@@ -60,13 +60,13 @@ static int set_make(void **state)
         must_answer(sentinel);
         redis_do(sentinel, "SENTINEL DEBUG PUBLISH-PERIOD 200 INFO-PERIOD 500");
     }
-    if (!redis_sentinels_settle(set, SETTLE_MS))
+    if (!redis_sentinels_settle(sentinels, SETTLE_MS))
         fail_msg("the set is not whole again");
-    redis_do(redis_sentinels_data(set, redis_sentinels_master(set)), "FLUSHALL");
+    redis_do(redis_sentinels_data(sentinels, redis_sentinels_master(sentinels)), "FLUSHALL");
     return 0;
 }
 
-#define set_test(f) cmocka_unit_test_setup(f, set_make)
+#define sentinel_test(f) cmocka_unit_test_setup(f, repair)
 
 static hf_client *must_open_at(const char *where, int64_t timeout_ms)
 {
@@ -79,13 +79,13 @@ static hf_client *must_open_at(const char *where, int64_t timeout_ms)
     return client;
 }
 
-static hf_client *must_open_set(void)
+static hf_client *open_client(void)
 {
     return must_open_at(url, 2000);
 }
 
 /* It is refused with this status and these words. */
-static void must_refuse(const char *where, int status, const char *words)
+static void must_not_connect(const char *where, int status, const char *words)
 {
     hf_client *client;
     hf_error   err;
@@ -98,7 +98,7 @@ static void must_refuse(const char *where, int status, const char *words)
 
 static int must_be_switched(int old)
 {
-    int master = redis_sentinels_await(set, old, 15000);
+    int master = redis_sentinels_await(sentinels, old, 15000);
 
     if (master < 0)
         fail_msg("the Sentinels did not switch");
@@ -107,7 +107,8 @@ static int must_be_switched(int old)
 
 static int64_t scripts_on(int i)
 {
-    return redis_calls(redis_sentinels_data(set, i), "evalsha") + redis_calls(redis_sentinels_data(set, i), "eval");
+    return redis_calls(redis_sentinels_data(sentinels, i), "evalsha") +
+           redis_calls(redis_sentinels_data(sentinels, i), "eval");
 }
 
 /* ------------------------------------------------------------------ the master goes away --------------------- */
@@ -118,9 +119,9 @@ enum server_proxy { SWITCHED, KILLED, STOPPED };
  * the second. */
 static void go_through(enum server_proxy server_proxy)
 {
-    int           old = redis_sentinels_master(set);
-    redis_server *old_server = redis_sentinels_data(set, old);
-    hf_client    *a = must_open_set(), *b = must_open_set();
+    int           old = redis_sentinels_master(sentinels);
+    redis_server *old_server = redis_sentinels_data(sentinels, old);
+    hf_client    *a = open_client(), *b = open_client();
     hf_lock      *kept = must_mutex(a, "kept", NULL), *passed = must_mutex(a, "passed", NULL);
     hf_lock      *waits = must_mutex(b, "passed", NULL);
     acquirer      waiter;
@@ -132,7 +133,7 @@ static void go_through(enum server_proxy server_proxy)
     redis_int(old_server, "WAIT 2 2000"); /* nothing is on its way: what would be lost is another test's */
     sleep_ms(50);
     if (server_proxy == SWITCHED)
-        assert_true(redis_sentinels_switch(set));
+        assert_true(redis_sentinels_switch(sentinels));
     else if (server_proxy == KILLED)
         redis_kill(old_server);
     else
@@ -147,7 +148,7 @@ static void go_through(enum server_proxy server_proxy)
     assert_in_range(waiter.entered_us - promoted_us, 0, 10 * 1000000);
     sleep_ms(LEASE_MS); /* renewals went on */
     assert_true(hf_left(kept) > 0);
-    assert_int_equal(redis_int(redis_sentinels_data(set, now), "EXISTS kept"), 1);
+    assert_int_equal(redis_int(redis_sentinels_data(sentinels, now), "EXISTS kept"), 1);
     must_release(kept);
     must_hold(a, NULL, 0, 0);
     hf_free(kept);
@@ -173,8 +174,8 @@ static void a_master_is_killed(void **state)
  * and when the old one is back, as a master for a while, nobody goes to it. */
 static void f24_a_stopped_master_is_left_and_stays_left(void **state)
 {
-    int           old = redis_sentinels_master(set);
-    redis_server *old_server = redis_sentinels_data(set, old);
+    int           old = redis_sentinels_master(sentinels);
+    redis_server *old_server = redis_sentinels_data(sentinels, old);
     hf_client    *client = must_open_at(url, 20000);
     hf_lock      *lock = must_mutex(client, "f24", NULL);
     acquirer      under_way;
@@ -193,10 +194,10 @@ static void f24_a_stopped_master_is_left_and_stays_left(void **state)
     must_acquire(lock, 5000);
     redis_cont(old_server);
     int64_t    before = scripts_on(old);
-    hf_client *late = must_open_set(); /* and who comes now goes to the new one at once */
-    hf_lock   *other = must_mutex(late, "f24", NULL);
+    hf_client *newcomer = open_client(); /* and who comes now goes to the new one at once */
+    hf_lock   *other = must_mutex(newcomer, "f24", NULL);
     assert_status(HF_BUSY, hf_acquire(other, HF_NOWAIT, NULL, NULL));
-    assert_int_equal(redis_int(redis_sentinels_data(set, now), "EXISTS f24"), 1);
+    assert_int_equal(redis_int(redis_sentinels_data(sentinels, now), "EXISTS f24"), 1);
     for (int i = 0; i < 20; i++) {
         must_release(lock);
         must_acquire(lock, 1000);
@@ -206,15 +207,15 @@ static void f24_a_stopped_master_is_left_and_stays_left(void **state)
     assert_int_equal(scripts_on(old), before);
     hf_free(lock);
     hf_free(other);
-    must_close(late);
+    must_close(newcomer);
     must_close(client);
 }
 
 /* Who waits in the store for what nobody will release: the lease of the dead ends on the new master as well. */
 static void a_waiter_behind_a_dead_holder_goes_on(void **state)
 {
-    int        old = redis_sentinels_master(set);
-    hf_client *a = must_open_set(), *b = must_open_set();
+    int        old = redis_sentinels_master(sentinels);
+    hf_client *a = open_client(), *b = open_client();
     hf_lock   *fixed = must_mutex(a, "dead", HF_OPTIONS(.lease_ms = LEASE_MS)), *waits = must_mutex(b, "dead", NULL);
     acquirer   waiter;
 
@@ -222,7 +223,7 @@ static void a_waiter_behind_a_dead_holder_goes_on(void **state)
     must_acquire(fixed, 1000);
     acquirer_start(&waiter, waits, HF_FOREVER, 0);
     must_wait_for_waiters(b, "dead", 1);
-    redis_kill(redis_sentinels_data(set, old));
+    redis_kill(redis_sentinels_data(sentinels, old));
     must_be_switched(old);
     int64_t promoted_us = now_us();
     acquirer_join(&waiter);
@@ -237,21 +238,23 @@ static void a_waiter_behind_a_dead_holder_goes_on(void **state)
 
 /* ------------------------------------------------------------------ Sentinels --------------------------------- */
 
-static void locks_go_on_while_all_sentinels_are_away(void **state)
+static void locks_work_while_all_sentinels_are_down(void **state)
 {
-    hf_client *client = must_open_set();
+    hf_client *client = open_client();
     hf_lock   *held = must_mutex(client, "held", NULL), *lock = must_mutex(client, "goes-on", NULL);
 
     (void)state;
     must_acquire(held, 1000);
     for (int i = 0; i < 3; i++)
-        redis_kill(redis_sentinels_of(set, i));
+        redis_kill(redis_sentinels_of(sentinels, i));
     sleep_ms(LEASE_MS + 500);
     assert_true(hf_left(held) > 0);
     must_acquire(lock, 1000);
     must_release(lock);
-    redis_do(redis_sentinels_data(set, redis_sentinels_master(set) < 0 ? 0 : redis_sentinels_master(set)), "PING");
-    must_refuse(url, HF_EUNREACHABLE, "name no master for holdfast");
+    redis_do(
+        redis_sentinels_data(sentinels, redis_sentinels_master(sentinels) < 0 ? 0 : redis_sentinels_master(sentinels)),
+        "PING");
+    must_not_connect(url, HF_EUNREACHABLE, "name no master for holdfast");
     must_release(held);
     hf_free(held);
     hf_free(lock);
@@ -259,27 +262,28 @@ static void locks_go_on_while_all_sentinels_are_away(void **state)
 }
 
 /* N07: one Sentinel misses the switch; it comes back with what it knew before, and is the first in the URL. */
-static void a_sentinel_that_is_behind_misleads_nobody(void **state)
+static void a_stale_sentinel_misleads_no_client(void **state)
 {
-    int           old = redis_sentinels_master(set);
-    redis_server *behind = redis_sentinels_of(set, 0);
-    hf_client    *client = must_open_set();
+    int           old = redis_sentinels_master(sentinels);
+    redis_server *stale = redis_sentinels_of(sentinels, 0);
+    hf_client    *client = open_client();
 
     (void)state;
-    redis_kill(behind);
-    assert_string_equal(redis_text(redis_sentinels_of(set, 1), "SENTINEL FAILOVER %s", REDIS_SENTINELS_NAME), "OK");
+    redis_kill(stale);
+    assert_string_equal(redis_text(redis_sentinels_of(sentinels, 1), "SENTINEL FAILOVER %s", REDIS_SENTINELS_NAME),
+                        "OK");
     must_be_switched(old);
     sleep_ms(500); /* who was there has heard of it */
-    redis_again_at_once(behind);
-    hf_client *late = must_open_set();
-    hf_lock   *a = must_mutex(client, "behind", NULL), *b = must_mutex(late, "behind", NULL);
+    redis_again_at_once(stale);
+    hf_client *newcomer = open_client();
+    hf_lock   *a = must_mutex(client, "behind", NULL), *b = must_mutex(newcomer, "behind", NULL);
     must_acquire(a, 5000);
     assert_status(HF_BUSY, hf_acquire(b, HF_NOWAIT, NULL, NULL));
     must_release(a);
     hf_free(a);
     hf_free(b);
     must_close(client);
-    must_close(late);
+    must_close(newcomer);
 }
 
 /* One of three that watches over another server by the same name, and stands first in the URL. */
@@ -290,12 +294,13 @@ static void a_sentinel_that_is_wrong_is_outvoted(void **state)
 
     (void)state;
     snprintf(where, sizeof(where), "redis-sentinel://%s,%s,%s/%s", redis_sentinels_hosts(others),
-             redis_upstream(redis_sentinels_of(set, 0)), redis_upstream(redis_sentinels_of(set, 1)),
+             redis_upstream(redis_sentinels_of(sentinels, 0)), redis_upstream(redis_sentinels_of(sentinels, 1)),
              REDIS_SENTINELS_NAME);
     hf_client *client = must_open_at(where, 2000);
     hf_lock   *lock = must_mutex(client, "outvoted", NULL);
     must_acquire(lock, 1000);
-    assert_int_equal(redis_int(redis_sentinels_data(set, redis_sentinels_master(set)), "EXISTS outvoted"), 1);
+    assert_int_equal(redis_int(redis_sentinels_data(sentinels, redis_sentinels_master(sentinels)), "EXISTS outvoted"),
+                     1);
     must_release(lock);
     hf_free(lock);
     must_close(client);
@@ -303,7 +308,7 @@ static void a_sentinel_that_is_wrong_is_outvoted(void **state)
 }
 
 /* What is wrong with the URL is said, each with what to do. */
-static void a_wrong_url_says_what_is_wrong(void **state)
+static void each_mistake_in_the_url_is_explained(void **state)
 {
     redis_sentinels *secret = redis_sentinels_start(
         &(redis_sentinels_setup){.data = 1, .sentinels = 1, .password = "data", .sentinel_password = "watch"});
@@ -312,20 +317,20 @@ static void a_wrong_url_says_what_is_wrong(void **state)
 
     (void)state;
     snprintf(where, sizeof(where), "redis-sentinel://:data@%s/%s", hosts, REDIS_SENTINELS_NAME);
-    must_refuse(where, HF_EREFUSED, "sentinel-password=");
+    must_not_connect(where, HF_EREFUSED, "sentinel-password=");
     snprintf(where, sizeof(where), "redis-sentinel://:data@%s/%s?sentinel-password=no", hosts, REDIS_SENTINELS_NAME);
-    must_refuse(where, HF_EREFUSED, "refuses the password");
+    must_not_connect(where, HF_EREFUSED, "refuses the password");
     snprintf(where, sizeof(where), "redis-sentinel://:no@%s/%s?sentinel-password=watch", hosts, REDIS_SENTINELS_NAME);
-    must_refuse(where, HF_EREFUSED, "refuses the password");
+    must_not_connect(where, HF_EREFUSED, "refuses the password");
     snprintf(where, sizeof(where), "redis-sentinel://%s/%s?sentinel-password=watch", hosts, REDIS_SENTINELS_NAME);
-    must_refuse(where, HF_EREFUSED, "wants a password");
+    must_not_connect(where, HF_EREFUSED, "wants a password");
     snprintf(where, sizeof(where), "redis-sentinel://:data@%s/nobody?sentinel-password=watch", hosts);
-    must_refuse(where, HF_EREFUSED, "name no master for nobody");
+    must_not_connect(where, HF_EREFUSED, "name no master for nobody");
     snprintf(where, sizeof(where), "redis-sentinel://:data@%s/%s?sentinel-password=data",
              redis_upstream(redis_sentinels_data(secret, 0)), REDIS_SENTINELS_NAME);
-    must_refuse(where, HF_EREFUSED, "is no Sentinel");
+    must_not_connect(where, HF_EREFUSED, "is no Sentinel");
     snprintf(where, sizeof(where), "redis://:watch@%s", hosts);
-    must_refuse(where, HF_EREFUSED, "is a Sentinel");
+    must_not_connect(where, HF_EREFUSED, "is a Sentinel");
     snprintf(where, sizeof(where), "redis-sentinel://:data@%s/%s?sentinel-password=watch", hosts, REDIS_SENTINELS_NAME);
     hf_client *client = must_open_at(where, 2000);
     must_close(client);
@@ -333,7 +338,7 @@ static void a_wrong_url_says_what_is_wrong(void **state)
 }
 
 /* What doctor says. */
-static bool note_topic(const hf_finding *finding, void *arg)
+static bool append_topic(const hf_finding *finding, void *arg)
 {
     char *topics = arg;
 
@@ -343,12 +348,12 @@ static bool note_topic(const hf_finding *finding, void *arg)
 }
 
 /* The first that is not said; NULL: all are. */
-static const char *not_found(hf_client *client, const char *const findings[], char *topics)
+static const char *first_missing(hf_client *client, const char *const findings[], char *topics)
 {
     hf_error err;
 
     topics[0] = '\0';
-    assert_status_err(HF_OK, hf_check(client, note_topic, topics, &err), &err);
+    assert_status_err(HF_OK, hf_check(client, append_topic, topics, &err), &err);
     for (size_t i = 0; findings[i]; i++)
         if (strstr(topics, findings[i]) == NULL)
             return findings[i];
@@ -359,41 +364,41 @@ static const char *not_found(hf_client *client, const char *const findings[], ch
 static void must_find(hf_client *client, const char *const findings[])
 {
     char        topics[1000];
-    const char *missing = not_found(client, findings, topics);
+    const char *missing = first_missing(client, findings, topics);
 
     for (int i = 0; missing != NULL && i < 100; i++) {
         sleep_ms(100);
-        missing = not_found(client, findings, topics);
+        missing = first_missing(client, findings, topics);
     }
     if (missing != NULL)
         fail_msg("no %s in %s", missing, topics);
 }
 
-static void doctor_knows_the_sentinels(void **state)
+static void doctor_reports_on_the_sentinels(void **state)
 {
-    int        other = redis_sentinels_master(set) == 1 ? 2 : 1;
-    hf_client *client = must_open_set();
+    int        other = redis_sentinels_master(sentinels) == 1 ? 2 : 1;
+    hf_client *client = open_client();
 
     (void)state;
     must_find(client, (const char *const[]){"sentinels:0;", "quorum:0;", "down-after:0;", "replicas:0;",
                                             "min-replicas:1;", NULL});
-    redis_kill(redis_sentinels_of(set, 2));
-    redis_kill(redis_sentinels_data(set, other));
+    redis_kill(redis_sentinels_of(sentinels, 2));
+    redis_kill(redis_sentinels_data(sentinels, other));
     sleep_ms(100); /* a line learns of it at once */
     must_find(client, (const char *const[]){"sentinels:1;", "replicas:2;", NULL});
-    redis_kill(redis_sentinels_of(set, 1));
+    redis_kill(redis_sentinels_of(sentinels, 1));
     sleep_ms(100);
     must_find(client, (const char *const[]){"sentinels:2;", NULL});
     must_close(client);
 }
 
 /* The user that the documentation has a line for may do all that is asked of a Sentinel, and hears it. */
-static void the_rights_that_are_told_suffice(void **state)
+static void the_documented_acl_is_sufficient(void **state)
 {
     char        line[1000] = "", where[600];
     const char *words[64];
     size_t      lens[64];
-    int         count = 0, old = redis_sentinels_master(set);
+    int         count = 0, old = redis_sentinels_master(sentinels);
     FILE       *page = fopen(page_path, "r");
 
     (void)state;
@@ -406,44 +411,44 @@ static void the_rights_that_are_told_suffice(void **state)
         lens[count] = strlen(word);
     }
     for (int i = 0; i < 3; i++) {
-        redisReply *reply = redis_ask_words(redis_sentinels_of(set, i), count, words, lens);
+        redisReply *reply = redis_ask_words(redis_sentinels_of(sentinels, i), count, words, lens);
         assert_non_null(reply);
         assert_string_equal(reply->str, "OK");
         freeReplyObject(reply);
-        redis_do(redis_sentinels_of(set, i), "ACL LOG RESET");
+        redis_do(redis_sentinels_of(sentinels, i), "ACL LOG RESET");
     }
     snprintf(where, sizeof(where), "%s?sentinel-user=locker&sentinel-password=secret", url);
     hf_client *client = must_open_at(where, 2000);
     hf_lock   *lock = must_mutex(client, "rights", NULL);
     must_find(client, (const char *const[]){"sentinels:0;", "replicas:0;", NULL});
-    assert_true(redis_sentinels_switch(set));
+    assert_true(redis_sentinels_switch(sentinels));
     int now = must_be_switched(old);
     sleep_ms(500);
     must_acquire(lock, 5000);
-    assert_int_equal(redis_int(redis_sentinels_data(set, now), "EXISTS rights"), 1);
+    assert_int_equal(redis_int(redis_sentinels_data(sentinels, now), "EXISTS rights"), 1);
     must_release(lock);
     for (int i = 0; i < 3; i++) {
-        redisReply *reply = redis_ask(redis_sentinels_of(set, i), "ACL LOG");
+        redisReply *reply = redis_ask(redis_sentinels_of(sentinels, i), "ACL LOG");
         assert_int_equal(reply->elements, 0);
         freeReplyObject(reply);
-        redis_do(redis_sentinels_of(set, i), "ACL DELUSER locker");
+        redis_do(redis_sentinels_of(sentinels, i), "ACL DELUSER locker");
     }
     hf_free(lock);
     must_close(client);
 }
 
 /* Where they do not let us listen they are asked each second. */
-static void sentinels_that_tell_nothing_are_asked(void **state)
+static void sentinels_that_deny_subscribe_are_polled(void **state)
 {
     char where[600];
 
     (void)state;
     for (int i = 0; i < 3; i++)
-        redis_do(redis_sentinels_of(set, i), "ACL SETUSER deaf on >secret &* +@all -subscribe");
+        redis_do(redis_sentinels_of(sentinels, i), "ACL SETUSER deaf on >secret &* +@all -subscribe");
     snprintf(where, sizeof(where), "%s?sentinel-user=deaf&sentinel-password=secret", url);
     hf_client *client = must_open_at(where, 2000);
     sleep_ms(4000); /* nothing was said on it for so long, if it were not for that */
-    redisReply *list = redis_ask(redis_sentinels_of(set, 0), "CLIENT LIST");
+    redisReply *list = redis_ask(redis_sentinels_of(sentinels, 0), "CLIENT LIST");
     char       *line = strtok(list->str, "\n");
     while (line && strstr(line, " user=deaf ") == NULL)
         line = strtok(NULL, "\n");
@@ -453,21 +458,21 @@ static void sentinels_that_tell_nothing_are_asked(void **state)
     must_find(client, (const char *const[]){"sentinels:0;", NULL});
     must_close(client);
     for (int i = 0; i < 3; i++)
-        redis_do(redis_sentinels_of(set, i), "ACL DELUSER deaf");
+        redis_do(redis_sentinels_of(sentinels, i), "ACL DELUSER deaf");
 }
 
 /* The master is gone and nobody can make another: what is asked fails in time, and says what the Sentinels say. */
-static void without_a_master_it_is_said_who_says_what(void **state)
+static void without_a_master_the_error_quotes_the_sentinels(void **state)
 {
-    int        old = redis_sentinels_master(set);
+    int        old = redis_sentinels_master(sentinels);
     hf_client *client = must_open_at(url, 800);
     hf_lock   *lock = must_mutex(client, "nobody", NULL);
     hf_error   err;
 
     (void)state;
     for (int i = 1; i < 3; i++)
-        redis_kill(redis_sentinels_of(set, i));
-    redis_kill(redis_sentinels_data(set, old));
+        redis_kill(redis_sentinels_of(sentinels, i));
+    redis_kill(redis_sentinels_data(sentinels, old));
     int64_t begun_us = now_us();
     assert_status(HF_EUNREACHABLE, hf_acquire(lock, 1500, NULL, &err));
     assert_in_range(now_us() - begun_us, 1000000, 8000000);
@@ -481,20 +486,20 @@ int main(int argc, char **argv)
 {
     page_path = argc > 1 ? argv[1] : "docs/stores/redis-sentinel.md";
     const struct CMUnitTest tests[] = {
-        set_test(a_switch_by_hand_costs_nobody_his_lock),
-        set_test(a_master_is_killed),
-        set_test(f24_a_stopped_master_is_left_and_stays_left),
-        set_test(a_waiter_behind_a_dead_holder_goes_on),
-        set_test(locks_go_on_while_all_sentinels_are_away),
-        set_test(a_sentinel_that_is_behind_misleads_nobody),
-        set_test(a_sentinel_that_is_wrong_is_outvoted),
-        set_test(a_wrong_url_says_what_is_wrong),
-        set_test(the_rights_that_are_told_suffice),
-        set_test(sentinels_that_tell_nothing_are_asked),
-        set_test(doctor_knows_the_sentinels),
+        sentinel_test(a_switch_by_hand_costs_nobody_his_lock),
+        sentinel_test(a_master_is_killed),
+        sentinel_test(f24_a_stopped_master_is_left_and_stays_left),
+        sentinel_test(a_waiter_behind_a_dead_holder_goes_on),
+        sentinel_test(locks_work_while_all_sentinels_are_down),
+        sentinel_test(a_stale_sentinel_misleads_no_client),
+        sentinel_test(a_sentinel_that_is_wrong_is_outvoted),
+        sentinel_test(each_mistake_in_the_url_is_explained),
+        sentinel_test(the_documented_acl_is_sufficient),
+        sentinel_test(sentinels_that_deny_subscribe_are_polled),
+        sentinel_test(doctor_reports_on_the_sentinels),
         cmocka_unit_test(
-            without_a_master_it_is_said_who_says_what), /* the last one: the set stays as the one before left it */
+            without_a_master_the_error_quotes_the_sentinels), /* the last one: the set stays as the one before left it */
     };
 
-    return cmocka_run_group_tests_name("redis-sentinel", tests, set_begin, set_end);
+    return cmocka_run_group_tests_name("redis-sentinel", tests, start_servers, stop_servers);
 }
