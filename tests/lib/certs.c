@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* See certs.h. `openssl x509` of 3.5 and later makes no certificate that has expired; `openssl ca` takes dates. */
+/* The certificates of all TLS tests. See certs.h. */
 #include "lib/certs.h"
 
 #include <stdarg.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * TLS to a database server, by each client library, with certificates of a CA of the test's own: what is good is taken;
- * what is expired, foreign or for another host is refused with its reason and in time; nothing falls back to plain.
+ * TLS connections to MySQL and PostgreSQL. A valid certificate is accepted. An expired, untrusted or mismatched
+ * certificate is rejected in time and with the reason. The client never falls back to plain text.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -15,7 +15,7 @@
 
 static char folder[2048];
 
-/* The server has another certificate from its next connection on. */
+/* The server presents this certificate from its next connection on. */
 static void use_certificate(const dbserver *of, const char *name)
 {
     char  path[2200];
@@ -77,7 +77,7 @@ void db_tls_make(const char *kind)
     dbserver_more = more;
 }
 
-/* The user "secure" comes by TLS only, "strict" with a certificate of his own. */
+/* The user "secure" must use TLS. The user "strict" must also present a client certificate. */
 static int create_users(void **state)
 {
     char path[PATH_MAX + 32];
@@ -102,7 +102,7 @@ static int create_users(void **state)
     return 0;
 }
 
-/* A URL that verifies by this CA; "": by the system's. */
+/* Returns a URL that verifies the server against this CA file, or against the system's trust store if `ca` is "". */
 static const char *tls_url(const char *user, const char *ca, const char *more)
 {
     char options[4096];
@@ -116,7 +116,7 @@ static const char *tls_url(const char *user, const char *ca, const char *more)
     return db_url(user, server.postgres ? "postgres" : "locks", options);
 }
 
-/* The same URL with this machine's name in place of its address. */
+/* Replaces 127.0.0.1 with localhost in the URL. */
 static const char *by_name(const char *url)
 {
     static char text[5000];
@@ -136,8 +136,8 @@ static const char *client_cert(const char *cert, const char *key)
     return text;
 }
 
-/* `late_word`: TLS 1.3 lets a client believe that it is in before the server has looked at its certificate; what comes
- * then may be no more than the end of the connection. */
+/* With TLS 1.3 the client finishes its handshake before the server checks the client certificate. A rejection may
+ * then look like a closed connection, which may_only_disconnect allows. */
 static void must_not_open(const char *url, const char *word, bool may_only_disconnect)
 {
     hf_client *client;
@@ -180,7 +180,7 @@ static void invalid_certificates_are_rejected(void **state)
     must_be_refused(tls_url("secure", "ca.pem", ""), "certificate");
     use_certificate(&server, "wronghost");
     must_be_refused(by_name(tls_url("secure", "ca.pem", "")), "");
-    if (server.postgres) /* MariaDB's library does not look for 127.0.0.1 from version 3.4 on: the docs say so */
+    if (server.postgres) /* as documented, MariaDB's library 3.4 and later skips this check for 127.0.0.1 */
         must_be_refused(tls_url("secure", "ca.pem", ""), "");
     use_certificate(&server, "named");
     db_must_work(by_name(tls_url("secure", "ca.pem", "")), "tls");
@@ -198,7 +198,7 @@ static void client_certificates_are_presented(void **state)
     db_must_work(tls_url("strict", "ca.pem", client_cert("client.pem", "client.key")), "tls");
 }
 
-/* The same URL by way of the proxy. */
+/* Replaces the server's port with the proxy's in the URL. */
 static const char *through_proxy(const proxy *server_proxy, const char *direct)
 {
     static char url[5000];
@@ -220,7 +220,7 @@ static proxy *start_proxy(void)
     return proxy_start(upstream);
 }
 
-/* Without a CA of the URL's own it is the system's that count, whatever the client library takes for good by itself. */
+/* If the URL names no CA, only the system's trust store counts, whatever the client library accepts by default. */
 static void without_a_ca_only_the_system_store_is_trusted(void **state)
 {
     (void)state;
@@ -233,7 +233,7 @@ static void without_a_ca_only_the_system_store_is_trusted(void **state)
     }
 }
 
-/* Whether a batch can be read on its way. */
+/* Whether the proxy can read the SQL that the client sends. */
 static bool is_plain(const char *url)
 {
     proxy *server_proxy = start_proxy();
@@ -245,7 +245,7 @@ static bool is_plain(const char *url)
     return plain;
 }
 
-/* With every version of the client library, on a server whose certificate nobody knows. */
+/* The result must not depend on the client library's default, even if the server's certificate is untrusted. */
 static void the_url_decides_whether_tls_is_used(void **state)
 {
     (void)state;
@@ -258,7 +258,6 @@ static void the_url_decides_whether_tls_is_used(void **state)
     assert_false(is_plain(tls_url("app", "ca.pem", "")));
 }
 
-/* A connection that ends while it is being made secure: a server that is out of reach, and not one that refuses. */
 static void a_cut_handshake_is_unreachable_not_refused(void **state)
 {
     proxy      *server_proxy = start_proxy();
@@ -279,7 +278,7 @@ static void a_cut_handshake_is_unreachable_not_refused(void **state)
     proxy_end(server_proxy);
 }
 
-/* Plain to who wants TLS, and TLS to a server that has none. */
+/* Tries plain text as a user who requires TLS, and TLS to a server without it. */
 static void there_is_no_fallback_between_tls_and_plain_text(void **state)
 {
     const char *database = server.postgres ? "postgres" : "locks";
@@ -290,7 +289,7 @@ static void there_is_no_fallback_between_tls_and_plain_text(void **state)
     dbserver_more = NULL;
     assert_true(dbserver_again(&server));
     must_be_refused(tls_url("app", "ca.pem", ""), "");
-    db_must_work(db_url("app", database, ""), "plain"); /* the control: it is there */
+    db_must_work(db_url("app", database, ""), "plain"); /* the control: the server is up */
 }
 
 int db_tls_group(void)

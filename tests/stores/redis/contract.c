@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* The contract, on a Redis server of the test's own; with "plain" on the layout that has mutexes only. */
+/* Runs the store contract on one Redis server. The argument "plain" selects the layout that has only mutexes. */
 #include <stdio.h>
 #include <string.h>
 

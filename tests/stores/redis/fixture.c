@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* The bed of the tests of the Redis store's faults; see the header. */
+/* One Redis server behind one proxy. See fixture.h. */
 #include "fixture.h"
 
 #include <stdio.h>
@@ -33,7 +33,7 @@ int fixture_stop(void **state)
     return 0;
 }
 
-/* A test that failed may have left anything behind, so that the server is started anew unless it is as it was. */
+/* A failed test can leave the server in any state. */
 static bool server_is_usable(void)
 {
     if (redis_gone(server))
@@ -65,7 +65,7 @@ int fixture_reset(void **state)
     return 0;
 }
 
-/* ------------------------------------------------------------------ clients ----------------------------------- */
+/* ---- clients ---- */
 
 const char *proxied_url(void)
 {
@@ -109,7 +109,7 @@ hf_lock *lock_of_kind(hf_client *client, int kind, const char *name, int64_t lea
     }
 }
 
-/* ------------------------------------------------------------------ looking ----------------------------------- */
+/* ---- assertions ---- */
 
 static int count_on(hf_client *client, const char *name)
 {

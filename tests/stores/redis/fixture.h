@@ -1,11 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * The bed of the tests of the Redis store's faults: one server, one proxy before it, and two ways to it. A client of
- * the test under the proxy's hand is opened by thru_*(); one that must see the truth by the plain must_*() of
- * apitest.h, which goes straight to the server.
+ * The fixture of the single-server tests: one Redis server behind one proxy. open_proxied() connects through the
+ * proxy, which injects the faults. must_open() connects directly.
  *
- * Before each test the bed is made: no rules in the proxy, a running server, nothing in it, its configuration as at the
- * start.
+ * Each test starts with a running, empty server in its initial configuration, and with a proxy without rules.
  */
 #ifndef HF_TESTS_STORES_REDIS_FIXTURE_H
 #define HF_TESTS_STORES_REDIS_FIXTURE_H

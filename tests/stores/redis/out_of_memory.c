@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * Memory that runs out in a client of a Redis server, of one that Sentinels name, of a cluster, of three that know
- * nothing of each other: shortage_redis [STRIDE [TESTS]]. With stride 1, the default, it is the whole sweep.
+ * Makes allocations fail in a client of one Redis server, of Sentinels, of a cluster and of Redlock. The argument N
+ * tries every Nth allocation. The default is 1.
  */
 #include "lib/out_of_memory.h"
 
@@ -19,7 +19,7 @@ static redis_server *servers[SERVERS];
 static char          majority[200];
 static long          stride = 1;
 
-/* What ends by itself would make each list longer than the one before, and so the sequence. */
+/* Keys that have not expired yet would make each listing, and so each sequence of allocations, longer. */
 static void clear(void)
 {
     for (int i = 0; i < SERVERS; i++)
@@ -53,7 +53,7 @@ static void one_allocation_fails_with_sentinels(void **state)
     sentinels = redis_sentinels_start(&(redis_sentinels_setup){.data = 2});
     snprintf(url, sizeof url, "redis-sentinel://%s/%s?replicas=1", redis_sentinels_hosts(sentinels),
              REDIS_SENTINELS_NAME);
-    /* Hearing the Sentinels takes most of them, and each hears the same: a sparser sweep, where it is not whole. */
+    /* Most allocations parse Sentinel replies, which are all alike. So a partial sweep can be sparser here. */
     shortage_sweep(url, &(struct shortage){.row = 1, .stride = stride == 1 ? 1 : 4 * stride, .clear = clear_master});
     redis_sentinels_end(sentinels);
 }

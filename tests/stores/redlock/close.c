@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* A client of a majority is closed while its servers owe it answers: what some have said is looked at no more. */
+/* A Redlock client is closed while some servers have not replied. It must not touch the replies that it has freed. */
 #include <stdio.h>
 
 #include "lib/apitest.h"
@@ -10,7 +10,7 @@
 static redis_set *set;
 static char       url[320];
 
-/* So many of the five are stopped when the renewal is due; the others answer it. */
+/* Stops this many of the five servers before the renewal is due. The others reply to it. */
 static void close_with_stopped_servers(int stopped)
 {
     hf_client *client;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* The contract, on a majority of five Redis servers of the test's own; with "plain" on the layout of plain locks. */
+/* Runs the store contract on Redlock with five servers. The argument "plain" selects the plain layout. */
 #include <stdio.h>
 #include <string.h>
 
@@ -8,7 +8,7 @@
 
 extern const hf_store_ops hf__redlock_ops;
 
-/* The servers are young, and lose nothing while they run. */
+/* durable=yes lets the servers vote although they have just started. They never restart, so they lose no data. */
 int main(int argc, char **argv)
 {
     bool       plain = argc > 1 && strcmp(argv[1], "plain") == 0;

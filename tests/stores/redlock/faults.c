@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * What a majority of servers is for: servers that are stopped, killed, young, that lose a lock or their answers. Each
- * test asserts what the servers hold, and none waits for a silent server as long as a server timeout.
+ * Redlock with servers that are stopped, killed or recently restarted, or that lose a lock or a reply. The tests
+ * inspect the keys on each server. A silent minority must never cost a server timeout.
  */
 #include <stdio.h>
 #include <string.h>
@@ -73,7 +73,7 @@ static void resume(int from, int to)
         redis_cont(redis_set_of(set, i));
 }
 
-/* ---- stopped ---- */
+/* ---- stopped servers ---- */
 
 static void a_stopped_minority_is_not_waited_for(void **state)
 {
@@ -81,7 +81,7 @@ static void a_stopped_minority_is_not_waited_for(void **state)
     hf_client *client = open_durable();
     hf_lock   *lock = must_mutex(client, "stopped", NULL);
 
-    must_acquire(lock, HF_NOWAIT); /* they know it, and are not asked to forget it before they go on */
+    must_acquire(lock, HF_NOWAIT); /* the stopped servers keep this grant until they resume */
     stop(3, 4);
     int64_t begun_ms = now_ms();
     must_release(lock);
@@ -110,7 +110,7 @@ static void without_a_majority_nothing_is_granted(void **state)
     int     status = hf_acquire(lock, 100, NULL, &err);
     assert_status_err(HF_ENOQUORUM, status, &err);
     assert_true(now_ms() - begun_ms < 100 + TIMEOUT_MS + 1000);
-    for (int i = 0; i < SERVERS; i++) /* each is named, with what it said */
+    for (int i = 0; i < SERVERS; i++) /* the message names every server */
         assert_non_null(strstr(err.text, redis_upstream(redis_set_of(set, i))));
     resume(2, 4);
     await_holding("short", 0, 5000);
@@ -120,9 +120,11 @@ static void without_a_majority_nothing_is_granted(void **state)
     must_close(client);
 }
 
-/* A round that was refused takes back what silent servers may yet grant, by a release right behind the attempt. The
- * next attempt of the claim may follow at once, and that release must not come behind it: not even where a server has
- * lost its scripts. So it brings its own. */
+/*
+ * After a refusal the client sends an undo to each silent server, which may still grant the attempt. The claim's
+ * next attempt can follow at once, and must not overtake the undo. A NOSCRIPT retry would allow that, so the undo
+ * uses EVAL.
+ */
 static void an_undo_carries_its_script_to_stay_in_order(void **state)
 {
     (void)state;
@@ -130,12 +132,12 @@ static void an_undo_carries_its_script_to_stay_in_order(void **state)
     hf_lock   *held = must_mutex(holder, "order", NULL), *lock = must_mutex(client, "order", NULL);
     hf_lock   *other = must_mutex(client, "order-other", NULL);
 
-    must_acquire(lock, HF_NOWAIT); /* all have all scripts */
+    must_acquire(lock, HF_NOWAIT); /* caches the scripts on all servers */
     must_release(lock);
     must_acquire(held, HF_NOWAIT);
     redis_forget(redis_set_of(set, 4));
     stop(4, 4);
-    must_acquire(other, HF_NOWAIT); /* it is known to be silent, and asked now and then */
+    must_acquire(other, HF_NOWAIT); /* the client now treats server 4 as silent and only probes it */
     sleep_ms(TIMEOUT_MS / 2);
     assert_status(HF_BUSY, hf_acquire(lock, 300, NULL, NULL));
     resume(4, 4);
@@ -150,7 +152,6 @@ static void an_undo_carries_its_script_to_stay_in_order(void **state)
     must_close(client);
 }
 
-/* It answers at once, and always with an error: it is asked again now and then, and not each millisecond. */
 static void a_refused_release_is_retried_with_backoff(void **state)
 {
     (void)state;
@@ -171,10 +172,10 @@ static void a_refused_release_is_retried_with_backoff(void **state)
     must_close(client);
 }
 
-/* ---- what is missing is asked for ---- */
+/* ---- servers that lack a grant ---- */
 
-/* B08: three votes, and one of the three forgets: were the other two not asked again, a second majority would be
- * free. */
+/* The grant has three votes, and then one of those servers loses it. Unless the client has extended the grant to the
+ * other two servers, another client can win a majority. */
 static void a_grant_is_extended_to_the_servers_that_refused_it(void **state)
 {
     (void)state;
@@ -195,7 +196,7 @@ static void a_grant_is_extended_to_the_servers_that_refused_it(void **state)
             holding("missing") == 5)
             break;
     assert_int_equal(holding("missing"), 5);
-    for (int i = 3; i <= 4; i++) { /* with what is left of the lease, and no more */
+    for (int i = 3; i <= 4; i++) { /* they get only the rest of the lease */
         assert_in_range(redis_pttl(redis_set_of(set, i), "missing"), 1000, LEASE_MS);
         assert_int_equal(redis_int(redis_set_of(set, i), "HLEN missing"), 1);
     }
@@ -209,7 +210,7 @@ static void a_grant_is_extended_to_the_servers_that_refused_it(void **state)
     must_close(b);
 }
 
-/* Servers that were silent, and not asked, when it was acquired: a renewal brings it to them, and the release knows. */
+/* The acquire skips two silent servers, and a renewal extends the grant to them later. */
 static void a_release_reaches_servers_that_a_renewal_added(void **state)
 {
     (void)state;
@@ -222,7 +223,7 @@ static void a_release_reaches_servers_that_a_renewal_added(void **state)
     stop(3, 4);
     must_acquire(first, HF_NOWAIT);
     must_release(first);
-    sleep_ms(150); /* they owe an answer, and have been silent for long enough not to be asked */
+    sleep_ms(150); /* after this much silence the client skips them */
     for (int i = 0; i < 3; i++)
         must_acquire(locks[i], HF_NOWAIT);
     resume(3, 4);
@@ -270,7 +271,7 @@ static void a_lost_minority_is_regained_and_a_lost_majority_is_reported(void **s
     must_close(client);
 }
 
-/* ---- killed, young ---- */
+/* ---- killed and restarted servers ---- */
 
 static void a_restarted_server_does_not_vote_for_max_lease(void **state)
 {
@@ -289,7 +290,7 @@ static void a_restarted_server_does_not_vote_for_max_lease(void **state)
     stop(3, 4);
     redis_set_again(set, 0, false);
     int64_t restarted_ms = now_ms();
-    assert_status(HF_ENOQUORUM, hf_acquire(lock, HF_NOWAIT, NULL, NULL)); /* the connection is made */
+    assert_status(HF_ENOQUORUM, hf_acquire(lock, HF_NOWAIT, NULL, NULL)); /* reconnects */
     assert_status_err(HF_ENOQUORUM, hf_acquire(lock, 200, NULL, &err), &err);
     assert_non_null(strstr(err.text, "restarted"));
     for (until_ms = now_ms() + 6000; hf_acquire(lock, HF_NOWAIT, NULL, NULL) != HF_OK && now_ms() < until_ms;)
@@ -315,7 +316,7 @@ static void killed_servers_vote_again_after_their_restart(void **state)
 
     redis_kill(redis_set_of(set, 3));
     redis_kill(redis_set_of(set, 4));
-    client = open_durable(); /* and a minority may be down at the start */
+    client = open_durable(); /* hf_open() tolerates a minority that is down */
     lock = must_mutex(client, "killed", NULL);
     grant = must_acquire(lock, HF_NOWAIT);
     assert_int_equal(grant.votes, 3);
@@ -374,9 +375,9 @@ static void other_kinds_are_refused_with_the_reason(void **state)
     must_close(client);
 }
 
-/* ---- lost answers ---- */
+/* ---- lost replies ---- */
 
-/* Two servers behind proxies that lose each answer to an attempt, and the connection with it. */
+/* Two servers are behind proxies that reset the connection in place of each reply. */
 static void lost_replies_leave_no_keys(void **state)
 {
     (void)state;
@@ -439,8 +440,8 @@ static void a_release_wakes_a_waiter(void **state)
     must_close(b);
 }
 
-/* One server's answers are lost for a while. What a round takes back there must not arrive behind a later attempt of
- * the same claim, by way of the connection that was given up. */
+/* One server's replies are lost for a while. An undo on the abandoned connection must not remove the grant of a
+ * later attempt of the same claim. */
 static void a_late_undo_removes_no_vote(void **state)
 {
     (void)state;
@@ -479,7 +480,7 @@ static void a_late_undo_removes_no_vote(void **state)
     proxy_end(server_proxy);
 }
 
-/* Four clients at once: parts of the votes are given back, and each gets in. */
+/* Four clients split the votes, so they must undo their partial grants. */
 static void contending_clients_acquire_one_after_another(void **state)
 {
     (void)state;
@@ -497,7 +498,7 @@ static void contending_clients_acquire_one_after_another(void **state)
         for (int i = 0; i < 4; i++) {
             acquirer_join(&all[i]);
             assert_status_err(HF_OK, all[i].status, &all[i].err);
-            for (int j = 0; j < i; j++) /* one at a time */
+            for (int j = 0; j < i; j++) /* no two grants overlap */
                 assert_true(all[i].entered_us >= all[j].left_us || all[j].entered_us >= all[i].left_us);
         }
     }
@@ -510,8 +511,8 @@ static void contending_clients_acquire_one_after_another(void **state)
 
 /* ---- fence ---- */
 
-/* Another two servers are stopped each time, so that each majority has few servers in common with the one before; and
- * their clocks differ by hours. */
+/* Each round stops two other servers, so consecutive majorities share few servers. The servers start with very
+ * different fences, as they would with skewed clocks. */
 static void the_fence_of_a_majority_rises(void **state)
 {
     (void)state;
@@ -558,7 +559,6 @@ static int stop_servers(void **state)
     return 0;
 }
 
-/* Whatever a test before it left. */
 static int reset(void **state)
 {
     (void)state;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* What list and break say of keys that are no locks, or are locks by another name. */
+/* hf_list() and hf_break() on keys that only resemble locks, and the times that keys and waiters have left. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -17,7 +17,7 @@ static hf_client *open_with_query(const char *options)
     return client;
 }
 
-/* The fence that an idle lock leaves behind is a text of 16 digits, as a random token of another library may be. */
+/* An idle lock leaves its fence behind: a string of 16 digits, which resembles another library's random token. */
 static void the_plain_layout_does_not_mistake_a_fence_for_a_lock(void **state)
 {
     hf_client *client = must_open(), *plain = open_with_query("?layout=plain");
@@ -37,7 +37,7 @@ static void the_plain_layout_does_not_mistake_a_fence_for_a_lock(void **state)
     must_close(plain);
 }
 
-/* All keys of {q} but the first are those of q. */
+/* The names {q} and q share all keys except the main one. */
 static void a_semaphore_in_braces_is_listed_by_its_own_name(void **state)
 {
     static const char *const names[] = {"{q}", "q"};

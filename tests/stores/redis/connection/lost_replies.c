@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: MIT */
-/* Replies of a Redis server that are lost, cut, late, or come twice: nobody holds what he does not know of. */
+/* Replies that are lost, truncated or late. The server must never keep a grant that the client does not know about. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "stores/redis/fixture.h"
 
-/* The field of a Redisson hash that counts holds: the only one but `mode`. -1: there is no such key. */
+/* Sums the hold counts in a Redisson hash, which are all fields except `mode`. Returns -1 if the key does not exist. */
 static int64_t hold_count(const char *name)
 {
     redisReply *reply = redis_ask(server, "HGETALL %s", name);
@@ -20,7 +20,7 @@ static int64_t hold_count(const char *name)
     return count;
 }
 
-/* R1: the answer comes after the client's patience; asked again, the script finds its own grant. */
+/* The reply comes after the server timeout. The repeated attempt finds its own grant. */
 static void an_acquire_repeated_after_a_timeout_holds_once(void **state)
 {
     (void)state;
@@ -41,7 +41,7 @@ static void an_acquire_repeated_after_a_timeout_holds_once(void **state)
     must_close(client);
 }
 
-/* The same by the proxy: every reply to the first attempts is lost after the server has carried them out. */
+/* The server runs the first attempts, but the proxy drops their replies. */
 static void an_acquire_repeated_after_lost_replies_holds_once(void **state)
 {
     (void)state;
@@ -73,7 +73,7 @@ static void *acquire_nowait(void *arg)
     return NULL;
 }
 
-/* R2: what a lost release leaves is nobody's to re-enter, and is gone soon. */
+/* The grant that remains on the server cannot be re-entered, and the client removes it soon. */
 static void a_grant_whose_release_was_lost_is_not_reentered(void **state)
 {
     (void)state;
@@ -96,8 +96,7 @@ static void a_grant_whose_release_was_lost_is_not_reentered(void **state)
     must_close(client);
 }
 
-/* R4, B41: the server has carried the release out, and the reply is lost: asked again it finds nothing, and that is no
- * "not owner" and no loss. */
+/* The reply to a release is lost. The repeated release finds nothing, which must not become HF_NOT_OWNER or HF_LOST. */
 static void a_repeated_release_reports_no_loss(void **state)
 {
     (void)state;
@@ -121,7 +120,7 @@ static void a_repeated_release_reports_no_loss(void **state)
     assert_status(HF_OK, hf_close(client, 2000));
 }
 
-/* B14: the caller gave up, the server granted: the keeper gives it back, long before the lease is over. */
+/* The server granted the lock, but the caller gave up. The client releases it long before the lease ends. */
 static void the_grant_of_a_failed_acquire_is_released(void **state)
 {
     (void)state;
@@ -145,8 +144,8 @@ static void the_grant_of_a_failed_acquire_is_released(void **state)
     must_close(client);
 }
 
-/* Requests arrive, and no answer comes back, on no connection: so no new one can be opened. The undo goes over the old
- * one, behind the attempt. */
+/* Requests arrive but all replies are lost, so no new connection completes its handshake. The client must send the
+ * undo on the old connection, after the attempt. */
 static void an_unanswered_acquire_is_undone_on_the_old_connection(void **state)
 {
     (void)state;
@@ -164,7 +163,6 @@ static void an_unanswered_acquire_is_undone_on_the_old_connection(void **state)
     }
 }
 
-/* R10: cancelled while the attempt is on its way. */
 static void cancelling_an_attempt_in_flight_leaves_no_claim(void **state)
 {
     (void)state;
@@ -183,7 +181,7 @@ static void cancelling_an_attempt_in_flight_leaves_no_claim(void **state)
         hf_cancel(lock);
         acquirer_join(&a);
         assert_true(a.status == HF_OK || a.status == HF_CANCELLED);
-        if (a.status == HF_OK) /* the cancel is for the next one then */
+        if (a.status == HF_OK) /* the cancel came too late and applies to the next acquire */
             hf_acquire(lock, HF_NOWAIT, NULL, NULL);
         hf_release(lock, NULL);
         proxy_remove(server_proxy, rule);
@@ -193,11 +191,11 @@ static void cancelling_an_attempt_in_flight_leaves_no_claim(void **state)
     must_close(client);
 }
 
-/* ------------------------------------------------------------------ cut at any byte --------------------------- */
+/* ---- connections that are cut at any byte ---- */
 
 /*
- * One life of a lock while the way is cut after `bytes` of what goes `side`. Whatever happens, each call answers in
- * time, and the name is free afterwards. Returns whether the cut has struck.
+ * Acquires, renews and releases a lock while the proxy cuts the connection after `bytes` in one direction. Each call
+ * must succeed or report an unreachable server, and the name must become free.
  */
 static bool cycle_with_a_cut(hf_client *client, int kind, int direction, int64_t bytes, int end)
 {
@@ -224,8 +222,8 @@ static bool cycle_with_a_cut(hf_client *client, int kind, int direction, int64_t
     return struck;
 }
 
-/* B21, B33, N05: what the client sends ends at any byte, and what the server answers. Beside it ORACLE-T. With HF_LONG
- * in the environment really at any byte: each cut takes a tenth of a second, since the client connects no faster. */
+/* Tries a cut at every step-th byte, and checks that every key always has a TTL. With HF_LONG in the environment it
+ * tries every byte. That is slow, because the client reconnects at most ten times a second. */
 static void cut_at_bytes(int direction, int64_t step, int64_t limit, int end)
 {
     if (getenv("HF_LONG") != NULL)
@@ -260,7 +258,7 @@ static void locks_survive_a_request_cut_at_any_byte(void **state)
     cut_at_bytes(PROXY_UP, 101, 1200, PROXY_RST);
 }
 
-/* ------------------------------------------------------------------ carried out, and the reply is lost -------- */
+/* ---- operations whose reply is lost ---- */
 
 static bool count_entry(const hf_entry *entry, void *arg)
 {
@@ -269,14 +267,14 @@ static bool count_entry(const hf_entry *entry, void *arg)
     return true;
 }
 
-/* Each verb's first reply is lost after the server has done its work. */
+/* The server runs each operation, and its first reply is lost. */
 static void every_operation_survives_a_lost_reply(void **state)
 {
     (void)state;
     hf_client       *client = open_proxied(), *other = must_open();
     const proxy_rule lost = {.way = PROXY_DOWN, .what = PROXY_CUT, .times = 1};
 
-    hf_break(client, "verb", NULL, NULL, NULL); /* so that no reply is a NOSCRIPT, which would be lost in its place */
+    hf_break(client, "verb", NULL, NULL, NULL); /* caches the script, so that the lost reply is not NOSCRIPT */
     for (int kind = 0; kind < KIND_COUNT; kind++) {
         hf_lock *lock = lock_of_kind(client, kind, "verb", 0), *late = lock_of_kind(other, kind, "verb", 0);
         int      rule = proxy_add(server_proxy, &lost), seen = 0;
@@ -318,7 +316,7 @@ static void every_operation_survives_a_lost_reply(void **state)
     must_close(client);
 }
 
-/* A downgrade and a kept release, whose replies are lost: the reader stays, the name stays, and no longer. */
+/* After the downgrade the reader remains. After the release the name stays taken for min_hold_ms, and no longer. */
 static void downgrade_and_min_hold_survive_a_lost_reply(void **state)
 {
     (void)state;
@@ -360,12 +358,9 @@ static void downgrade_and_min_hold_survive_a_lost_reply(void **state)
     must_close(client);
 }
 
-/* ------------------------------------------------------------------ late replies ------------------------------ */
+/* ---- late replies ---- */
 
-/*
- * B58: some replies come after their callers have given up. What a later call is told must be about its own request:
- * each answer is held against what the server has.
- */
+/* Some replies arrive after their callers have given up. Each result is compared with the server's keys. */
 static void a_late_reply_is_not_matched_to_another_request(void **state)
 {
     (void)state;
@@ -384,7 +379,7 @@ static void a_late_reply_is_not_matched_to_another_request(void **state)
         int         which = (int)rng_below(&rng, 2);
         const char *name = which ? "b58/1" : "b58/0";
         hf_grant    grant;
-        if (rng_below(&rng, 4) == 0) { /* somebody else has it: the answer must be busy, whatever other replies say */
+        if (rng_below(&rng, 4) == 0) { /* another owner holds the name, so no reply may become a grant */
             redis_do(server, "HSET %s 00000000-0000-4000-8000-000000000000:1 1", name);
             redis_do(server, "PEXPIRE %s 60000", name);
             status = hf_acquire(locks[which], HF_NOWAIT, NULL, NULL);
@@ -395,7 +390,7 @@ static void a_late_reply_is_not_matched_to_another_request(void **state)
         status = hf_acquire(locks[which], 60, &grant, NULL);
         unknown += status == HF_EUNREACHABLE;
         if (status != HF_OK) {
-            assert_true(status == HF_EUNREACHABLE || status == HF_BUSY); /* busy: what we still owe to give back */
+            assert_true(status == HF_EUNREACHABLE || status == HF_BUSY); /* busy while a release is pending */
             continue;
         }
         assert_int_equal(hold_count(name), 1);
@@ -415,9 +410,9 @@ static void a_late_reply_is_not_matched_to_another_request(void **state)
     must_close(client);
 }
 
-/* ------------------------------------------------------------------ no key without an end --------------------- */
+/* ---- keys without a TTL ---- */
 
-/* B03, ORACLE-T: through many lives of all kinds, renewed and not, no lock key is ever without an end. */
+/* Uses locks of all kinds, with fixed and renewed leases, while connections are cut at random. */
 static void every_lock_key_always_has_a_ttl(void **state)
 {
     (void)state;
@@ -434,7 +429,7 @@ static void every_lock_key_always_has_a_ttl(void **state)
         hf_lock *lock = lock_of_kind(client, (int)rng_below(&rng, KIND_COUNT), "b03", rng_below(&rng, 2) ? 300 : 0);
         if (hf_acquire(lock, 500, NULL, NULL) == HF_OK) {
             if (rng_below(&rng, 8) == 0)
-                sleep_ms(rng_below(&rng, 250)); /* some renewals */
+                sleep_ms(rng_below(&rng, 250)); /* long enough for a renewal */
             hf_release(lock, NULL);
             cycles++;
         }

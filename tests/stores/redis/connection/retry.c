@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * A connection is lost during a call, and the server is up: the call asks again in its time, and its user hears nothing
- * of it. What was sent first may still arrive, much later: it changes nothing any more.
+ * A connection breaks during a call while the server is up. The client resends the request within the call's
+ * timeout, and the caller sees no error. If the first copy arrives later, it has no effect.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -9,7 +9,7 @@
 
 #include "stores/redis/fixture.h"
 
-/* The next reply is lost, with its connection. */
+/* Resets the connection in place of the next reply. */
 static void lose_next_reply(void)
 {
     proxy_add(server_proxy, &(proxy_rule){.way = PROXY_DOWN, .what = PROXY_CUT, .times = 1, .end = PROXY_RST});
@@ -55,7 +55,7 @@ static void a_connection_lost_while_locks_are_listed_fails_no_list(void **state)
     must_close(client);
 }
 
-/* Faster than the client makes new connections. */
+/* The connections break faster than the client's rate limit allows it to reconnect. */
 static void connections_that_break_often_fail_no_call(void **state)
 {
     hf_client *client = open_proxied();
@@ -73,7 +73,7 @@ static void connections_that_break_often_fail_no_call(void **state)
     must_close(client);
 }
 
-/* The first copy of an attempt is still on its way when the second one was granted and the lock was released. */
+/* The first copy of the attempt arrives after the second was granted and released. */
 static void an_attempt_that_was_sent_twice_leaves_no_lock_behind(void **state)
 {
     hf_client *client = open_proxied_with(0);
@@ -103,7 +103,7 @@ static void an_attempt_that_was_sent_twice_leaves_no_lock_behind(void **state)
     must_close(client);
 }
 
-/* The same where the second copy was refused, and the name is free when the first one arrives. */
+/* The second copy of the attempt is refused, and the name is free when the first copy arrives. */
 static void an_attempt_that_was_refused_by_its_second_copy_is_not_granted_later(void **state)
 {
     hf_client *client = open_proxied(), *other = must_open();

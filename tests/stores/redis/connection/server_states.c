@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* Every state that a Redis server can be in: what is retried, what is told, and that a held lock outlasts it. */
+/* The states that a Redis server can be in: which ones the client retries, what it reports, and whether locks
+ * survive. */
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -10,7 +11,7 @@
 
 #include "stores/redis/fixture.h"
 
-/* An acquire that must not succeed: it comes back in time, with this status, and a text that names the cause. */
+/* The acquire must fail in time with this status, and its message must contain `word`. */
 static void must_fail(hf_lock *lock, int64_t wait_ms, int expected, const char *word)
 {
     hf_error err = {0};
@@ -27,7 +28,7 @@ static void must_fail(hf_lock *lock, int64_t wait_ms, int expected, const char *
         fail_msg("'%s' does not say '%s'", err.text, word);
 }
 
-/* A retryable state: told as unreachable where there is no time to wait, waited out where there is. */
+/* Checks a transient state. A short acquire fails as unreachable, and a long one succeeds when the state ends. */
 static void must_be_waited_out(const char *word, void (*enter)(void), void (*leave)(void))
 {
     hf_client *client = open_proxied();
@@ -40,7 +41,7 @@ static void must_be_waited_out(const char *word, void (*enter)(void), void (*lea
     must_fail(lock, 400, HF_EUNREACHABLE, word);
     acquirer_start(&a, lock, 20000, 0);
     sleep_ms(700);
-    assert_true(hf_left(held) > 0); /* B35: a server that is busy with itself ends no lock */
+    assert_true(hf_left(held) > 0); /* a transient state ends no grant */
     leave();
     acquirer_join(&a);
     assert_status_err(HF_OK, a.status, &a.err);
@@ -55,11 +56,11 @@ static void must_be_waited_out(const char *word, void (*enter)(void), void (*lea
     must_close(client);
 }
 
-/* ------------------------------------------------------------------ F12 to F17: it answers, and will not ----- */
+/* ---- the server replies with errors ---- */
 
 static pid_t script_client;
 
-/* A script that ends by being killed; told from another connection, since ours waits for it. */
+/* Starts an endless script. It comes from another process, because its connection blocks. */
 static void busy_enter(void)
 {
     char port[16];
@@ -141,7 +142,7 @@ static void a_shortage_of_replicas_is_waited_out(void **state)
     must_be_waited_out("NOREPLICAS", noreplicas_enter, noreplicas_leave);
 }
 
-/* A snapshot that cannot be written makes the server refuse writes: where its folder should be, there is a file. */
+/* The server refuses writes after a failed snapshot. A directory in place of dump.rdb makes the snapshot fail. */
 static void misconf_enter(void)
 {
     char path[4200];
@@ -171,7 +172,7 @@ static void misconf_leave(void)
     redis_text(server, "DEL probe dirty");
 }
 
-/* F17, B41: an acquire fails; a release fails and is delivered when the server takes writes again. */
+/* Acquires and releases fail. The client delivers the release when the server accepts writes again. */
 static void a_release_is_delivered_after_a_failed_snapshot(void **state)
 {
     (void)state;
@@ -185,9 +186,9 @@ static void a_release_is_delivered_after_a_failed_snapshot(void **state)
     assert_true(acquired < 0);
     assert_non_null(strcasestr(err.text, "MISCONF"));
     int released = hf_release(lock, &err);
-    assert_true(released < 0); /* neither done nor "not owner" */
+    assert_true(released < 0); /* neither HF_OK nor HF_NOT_OWNER */
     assert_non_null(strcasestr(err.text, "MISCONF"));
-    assert_status(HF_NOT_OWNER, hf_release(lock, NULL)); /* B43: clean here, owed there */
+    assert_status(HF_NOT_OWNER, hf_release(lock, NULL)); /* the release is only pending on the server */
     misconf_leave();
     must_be_free_within("misconf", 6000); /* the lease is 30 s */
     must_be_free_within("other", 1000);
@@ -196,8 +197,7 @@ static void a_release_is_delivered_after_a_failed_snapshot(void **state)
     must_close(client);
 }
 
-/* F10, B55: no memory: an acquire says so, or is let in whole (once a script has written, the server lets it go on);
- * what is held is renewed and released. */
+/* An acquire reports OOM or succeeds completely: the server lets a script finish once it has written something. */
 static void renew_and_release_work_when_the_server_is_out_of_memory(void **state)
 {
     (void)state;
@@ -224,7 +224,6 @@ static void renew_and_release_work_when_the_server_is_out_of_memory(void **state
     must_close(client);
 }
 
-/* F10: a downgrade and a kept name need no memory either. */
 static void downgrade_and_min_hold_work_when_the_server_is_out_of_memory(void **state)
 {
     (void)state;
@@ -248,7 +247,7 @@ static void downgrade_and_min_hold_work_when_the_server_is_out_of_memory(void **
     must_close(client);
 }
 
-/* F11: the server threw the lock out; that is found out at the next renewal. */
+/* The next renewal detects the eviction. */
 static void an_evicted_lock_is_reported_as_lost(void **state)
 {
     (void)state;
@@ -276,10 +275,9 @@ static void an_evicted_lock_is_reported_as_lost(void **state)
     must_close(client);
 }
 
-/* ------------------------------------------------------------------ F01 to F06, F13: it is away --------------- */
+/* ---- the server is down ---- */
 
-/* F01, B20a, B29, B63: killed. Each call comes back in time; the held lock is lost at its deadline; when the server is
- * there again, the same handles work. */
+/* Every call returns in time, and the held lock is lost at its deadline. The same handles work after a restart. */
 static void calls_fail_in_time_while_the_server_is_dead(void **state)
 {
     (void)state;
@@ -312,7 +310,7 @@ static void calls_fail_in_time_while_the_server_is_dead(void **state)
     must_close(client);
 }
 
-/* F02: it comes back with nothing: the loss is told, nothing is made anew, and another may have it. */
+/* A renewal does not recreate the key, and another client can acquire the name. */
 static void a_restart_without_data_is_reported_as_a_loss(void **state)
 {
     (void)state;
@@ -329,13 +327,12 @@ static void a_restart_without_data_is_reported_as_a_loss(void **state)
     assert_int_equal(hf_left(lock), 0);
     must_be_had_within(KIND_MUTEX, "restart", 1000);
     assert_status(HF_LOST, hf_release(lock, NULL));
-    assert_true(must_acquire(lock, 2000).fence > grant.fence); /* though the server forgot the last one */
+    assert_true(must_acquire(lock, 2000).fence > grant.fence); /* although the server forgot the last fence */
     must_release(lock);
     hf_free(lock);
     must_close(client);
 }
 
-/* F03: it comes back with all it had: nothing is lost, and the end of the lease went on. */
 static void locks_survive_a_restart_with_data(void **state)
 {
     static const char *const args[] = {"--appendonly", "yes", "--appendfsync", "everysec", NULL};
@@ -369,7 +366,7 @@ static void locks_survive_a_restart_with_data(void **state)
     redis_again(server);
 }
 
-/* F05, B20b, B30: stopped for less than a lease. Calls come back in time; the lock is renewed afterwards. */
+/* Calls return in time, and the lock is renewed when the server resumes. */
 static void locks_survive_a_stop_shorter_than_the_lease(void **state)
 {
     (void)state;
@@ -386,7 +383,7 @@ static void locks_survive_a_stop_shorter_than_the_lease(void **state)
         assert_true(hf_left(held) > 1000);
     }
     assert_int_equal(hf_fence(held), grant.fence);
-    must_be_free_within("stopped", 3000); /* what was asked during the stop was carried out, and given back */
+    must_be_free_within("stopped", 3000); /* the client undoes the attempts that it sent during the stop */
     must_acquire(lock, 2000);
     must_release(lock);
     must_release(held);
@@ -395,7 +392,6 @@ static void locks_survive_a_stop_shorter_than_the_lease(void **state)
     must_close(client);
 }
 
-/* F05, B29, C02's twin: stopped for longer: lost at the deadline, though nobody answers. */
 static void a_lock_is_lost_at_its_deadline_while_the_server_is_stopped(void **state)
 {
     (void)state;
@@ -420,7 +416,7 @@ static void a_lock_is_lost_at_its_deadline_while_the_server_is_stopped(void **st
     must_close(client);
 }
 
-/* It has come so far as to answer, and says so. */
+/* Waits until the server replies LOADING. */
 static bool is_loading(void)
 {
     for (int i = 0; i < 1000; i++) {
@@ -435,7 +431,7 @@ static bool is_loading(void)
     return false;
 }
 
-/* F13: loading its data from disk. */
+/* The server loads its snapshot slowly until the test removes the delay. */
 static void a_loading_server_is_waited_out(void **state)
 {
     static const char *const loading[] = {
@@ -453,7 +449,7 @@ static void a_loading_server_is_waited_out(void **state)
     redis_again_at_once(server);
     assert_true(is_loading());
     must_fail(lock, HF_NOWAIT, HF_EUNREACHABLE, "");
-    hf_client *late; /* one that comes now waits, or is told why not */
+    hf_client *late; /* a new client opens, or fails as unreachable */
     hf_error   err;
     int        status = hf_open(&late, proxied_url(), HF_CLIENT_OPTIONS(.server_timeout_ms = 100), &err);
     if (status == HF_OK)
@@ -470,9 +466,9 @@ static void a_loading_server_is_waited_out(void **state)
     redis_again(server);
 }
 
-/* ------------------------------------------------------------------ F07 to F09: what it keeps ---------------- */
+/* ---- keys and scripts are changed on the server ---- */
 
-/* F07, B25, B28: everything is gone, or this key: told as lost, and nothing is made anew. */
+/* A renewal does not recreate the key. */
 static void a_flushed_or_deleted_lock_is_reported_as_lost(void **state)
 {
     static const char *const commands[] = {"FLUSHALL", "FLUSHDB", "DEL flushed"};
@@ -498,8 +494,8 @@ static void a_flushed_or_deleted_lock_is_reported_as_lost(void **state)
     must_close(client);
 }
 
-/* F08, B16: the name is somebody's data: it says so, and nothing touches it. (A text may be another client's plain
- * lock, which an operator may break.) */
+/* The key holds application data, so the acquire fails. hf_break() is not tried on the string: it could be a lock of
+ * the plain layout, which an operator may break. */
 static void a_key_of_another_type_is_left_untouched(void **state)
 {
     static const char *const create[] = {"RPUSH data x",    "SADD data x",           "ZADD data 1 x",
@@ -529,7 +525,6 @@ static void a_key_of_another_type_is_left_untouched(void **state)
     must_close(client);
 }
 
-/* F08: somebody took the end off our key: the renewal puts one back, and the release works. */
 static void a_renewal_restores_a_removed_ttl(void **state)
 {
     (void)state;
@@ -547,7 +542,6 @@ static void a_renewal_restores_a_removed_ttl(void **state)
     must_close(client);
 }
 
-/* F09, B54: no verb relies on the server's still knowing its script. */
 static void every_operation_survives_a_flushed_script_cache(void **state)
 {
     (void)state;
@@ -584,9 +578,8 @@ static void every_operation_survives_a_flushed_script_cache(void **state)
     must_close(client);
 }
 
-/* ------------------------------------------------------------------ F19 to F21: connections ------------------ */
+/* ---- connections ---- */
 
-/* F19: no room for us: retried, and had when there is. */
 static void a_server_at_maxclients_is_retried(void **state)
 {
     (void)state;
@@ -609,7 +602,7 @@ static void a_server_at_maxclients_is_retried(void **state)
     redis_do(server, "CLIENT KILL TYPE normal SKIPME yes");
     int64_t before = proxy_look(server_proxy).accepted;
     must_fail(lock, 1000, HF_EUNREACHABLE, "");
-    assert_true(proxy_look(server_proxy).accepted - before < 40); /* no storm of connects */
+    assert_true(proxy_look(server_proxy).accepted - before < 40); /* reconnects are rate-limited */
     redis_do(server, "CONFIG SET maxclients 10000");
     must_acquire(lock, 5000);
     must_release(lock);
@@ -617,7 +610,6 @@ static void a_server_at_maxclients_is_retried(void **state)
     must_close(client);
 }
 
-/* F20, R13: our connections are killed: nobody notices, and everything that belongs to them is back. */
 static void locks_survive_killed_connections(void **state)
 {
     (void)state;
@@ -644,7 +636,7 @@ static void locks_survive_killed_connections(void **state)
     must_close(client);
 }
 
-/* R13: lost on purpose, taken again by the same handle, held for three leases. And after the release no renewal. */
+/* The same handle acquires again and holds beyond one lease. The renewals stop after the release. */
 static void a_lock_acquired_again_after_a_loss_is_renewed(void **state)
 {
     (void)state;
@@ -671,7 +663,7 @@ static void a_lock_acquired_again_after_a_loss_is_renewed(void **state)
     must_close(client);
 }
 
-/* F21, B31: paused: as a slow server. Renewals that were on their way while a lock was released revive nothing. */
+/* CLIENT PAUSE delays renewals, so that some are still in flight when their lock is released. */
 static void a_delayed_renewal_revives_no_released_lock(void **state)
 {
     (void)state;
@@ -689,7 +681,7 @@ static void a_delayed_renewal_revives_no_released_lock(void **state)
             sleep_us(rng_below(&rng, 150000));
             hf_release(lock, NULL);
         }
-        hf_free(lock); /* some of them held, or owed */
+        hf_free(lock); /* it may still have a pending release */
     }
     sleep_ms(600);
     must_be_free_within("b31", 1000);
@@ -699,7 +691,6 @@ static void a_delayed_renewal_revives_no_released_lock(void **state)
     must_close(client);
 }
 
-/* B20d, N03: the link holds everything back: as a server that is silent. */
 static void calls_fail_in_time_on_a_silent_connection(void **state)
 {
     (void)state;
@@ -723,7 +714,6 @@ static void calls_fail_in_time_on_a_silent_connection(void **state)
     assert_true(now_ms() - from < 10 * TIMEOUT_MS);
 }
 
-/* B20: refused, and then there again; no storm of connects meanwhile. */
 static void refused_connections_are_retried_without_spinning(void **state)
 {
     (void)state;

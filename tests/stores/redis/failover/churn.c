@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* Takes and gives back one name all the time; see churn.h. */
+/* Acquires and releases one name in a loop. See churn.h. */
 #include "churn.h"
 
 #include <stdio.h>

@@ -1,8 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/*
- * Somebody who takes and gives back one name all the time, on a thread and a client of his own, and counts what he is
- * told.
- */
+/* Background load: a thread with its own client acquires and releases one name in a loop, and counts the results. */
 #ifndef HF_TESTS_STORES_REDIS_FAILOVER_CHURN_H
 #define HF_TESTS_STORES_REDIS_FAILOVER_CHURN_H
 
@@ -14,14 +11,14 @@ typedef struct churn {
     const char            *url;
     char                   name[64];
     int64_t                lease_ms;
-    const _Atomic int64_t *mark_us;  /* a moment that is still to come: 0 until then; NULL: none */
-    int64_t                grace_us; /* a failure later than so long after the mark is late */
+    const _Atomic int64_t *mark_us;  /* time of an event, 0 until it happens; may be NULL */
+    int64_t                grace_us; /* a failure counts as late if it comes this long after the mark */
 
     pthread_t       thread;
     atomic_bool     stopping;
     int64_t         grants, failed, late;
     _Atomic int64_t first_us;     /* the first grant after the mark */
-    char            message[200]; /* with the last failure */
+    char            message[200]; /* of the last failure */
 } churn;
 
 void churn_start(churn *c);

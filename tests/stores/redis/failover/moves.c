@@ -1,15 +1,15 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * A slot of a cluster goes to another master, key by key, while locks of it are held, renewed, waited for, taken and
- * given back: none is lost, no caller sees an error, and every waiter is let in.
+ * Migrates a cluster slot key by key while its locks are held, renewed, waited for, acquired and released. No lock
+ * may be lost, no call may fail, and every waiter must acquire.
  *
- *   moves [--locks N] [--moves N] [--pause MS] [--lease MS] [--query TEXT]
+ *     moves [--locks N] [--moves N] [--pause MS] [--lease MS] [--query TEXT]
  *
- * One client holds all names, another waits for each. A move pauses between its steps, and when a quarter, a half and
- * three quarters of the keys have gone, so that renewals and attempts meet each state of it. Then all are given back,
- * and the waiters must be let in.
+ * One client holds all names, and another waits for each of them. A migration pauses between its steps and after
+ * each quarter of the keys, so that renewals and attempts meet all of its states. At the end the holder releases all
+ * names.
  *
- * Exit: 0 all checks pass; 1 a check failed; 2 usage.
+ * Exit status: 0 if all checks pass, 1 if a check fails, 2 for wrong usage.
  */
 #include <poll.h>
 #include <stdio.h>
@@ -33,7 +33,7 @@ typedef struct moves {
     atomic_int  lost;
     atomic_bool stopping;
     int         granted, failed, released_count; /* waits */
-    int         not_released;                    /* holders' releases that did not answer HF_OK */
+    int         not_released;                    /* releases by the holder that did not return HF_OK */
     int64_t     keys_moved, slowest_ms;
     pthread_t   thread; /* the waiters' event loop */
 } moves;
@@ -57,7 +57,7 @@ static void check(int status, const hf_error *err, const char *what)
     exit(1);
 }
 
-/* ------------------------------------------------------------------ who waits --------------------------------- */
+/* ---- waiters ---- */
 
 static void released(hf_lock *lock, int status, const hf_grant *grant, const hf_error *err, void *arg)
 {
@@ -95,7 +95,7 @@ static void *loop_run(void *arg)
     return NULL;
 }
 
-/* ------------------------------------------------------------------ the run ----------------------------------- */
+/* ---- migration ---- */
 
 static void acquire_all(moves *m)
 {
@@ -121,7 +121,7 @@ static void acquire_all(moves *m)
     }
 }
 
-/* Keys that are made meanwhile at the old master's are moved with the last ones. */
+/* Keys that are created on the source during the migration move with the last batch. */
 static void move_slowly(moves *m, int from, int to)
 {
     redis_cluster *c = m->servers.cluster;

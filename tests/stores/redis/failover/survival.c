@@ -1,14 +1,15 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * How often a lock outlives its master, which is killed at once after the grant: with and without ?replicas=1.
+ * Measures how often a lock survives when its master is killed right after the grant, with and without ?replicas=1.
  *
- *   survival [--rounds N] [--delay MS]
+ *     survival [--rounds N] [--delay MS]
  *
- * The replicas copy through a proxy that is late by --delay (100), as a line to another site is, and what is on its way
- * dies with the master. A round takes a lock, kills the master in the same moment, waits for the promotion, and looks
- * into the new master. With more than one round a third series is made without a delay: what the loopback alone gives.
+ * Replication passes through a proxy that delays it by --delay (default 100), like a link to another site. Data in
+ * flight is lost with the master. Each round acquires a lock, kills the master, waits for the promotion and inspects
+ * the new master. With more than one round, a third series runs without a delay.
  *
- * Exit: 0 all checks pass; 1 a lock was lost that a replica had confirmed, or none was lost without; 2 usage.
+ * Exit status: 0 if all checks pass, 2 for wrong usage. It is 1 if a confirmed lock was lost, or if no unconfirmed
+ * lock was lost.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -28,8 +29,7 @@ typedef struct series {
     int         rounds, granted, survived;
 } series;
 
-/* All replicas copy through the proxy. Sentinels see to it that they copy from the master itself again, but not within
- * a failover-timeout. */
+/* Points all replicas at the proxy. The Sentinels undo that, but only after their failover-timeout. */
 static bool replicate_through(redis_sentinels *s, int master, proxy *p)
 {
     int64_t until = now_ms() + WITHIN_MS;
@@ -47,7 +47,7 @@ static bool replicate_through(redis_sentinels *s, int master, proxy *p)
     return redis_int(redis_sentinels_data(s, master), "WAIT 2 5000") == 2;
 }
 
-/* Killed in the moment after the grant. 1: the lock is there in the end, 0: it is not, -1: there was no grant. */
+/* Returns 1 if the lock survived, 0 if it did not, and -1 if there was no grant or no promotion. */
 static int round_run(redis_sentinels *s, const series *run)
 {
     hf_client *client = NULL;

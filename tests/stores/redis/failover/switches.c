@@ -1,19 +1,19 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * A master is killed, or stopped and continued later, while locks are held, renewed, waited for, taken and given back:
- * who holds keeps the lock or is told before the deadline, who waits goes on by itself, and nothing is asked of the old
- * master any more.
+ * Measures failovers under load. The master is killed, or stopped and resumed later. Each holder must keep its lock
+ * or be notified by its deadline, each waiter must acquire, and no client may use the old master again.
  *
- *   switches sentinel|cluster [--kills N] [--stops N] [--lease MS] [--within MS] [--query TEXT]
+ *     switches sentinel|cluster [--kills N] [--stops N] [--lease MS] [--within MS] [--query TEXT]
  *
- * In each round four names are held and waited for, by clients of their own. Two holders release while there is no
- * master, two right after the promotion. Two more clients take and give back names all the time. When the others are
- * through, the old master comes back as it was, a master in its own eyes, and the scripts that it runs are counted, but
- * for those of the first 300 ms: they stood in its socket buffers. --within: how long after the promotion (or their
- * name's release, where that is later) the waiters may need at most. --lease: one that is shorter than a promotion
- * takes (5 s is not) ends meanwhile, and its holder must be told.
+ * In each round four names have a holder and a waiter, each with its own client. Two holders release while there is
+ * no master, and two right after the promotion. Two more clients acquire and release in a loop. At the end the old
+ * master returns, still considering itself the master, and the scripts that it runs are counted. Those of the first
+ * 300 ms are counted separately, because they were already in its socket buffers.
  *
- * Exit: 0 all checks pass; 1 a check failed; 2 usage.
+ * --within bounds the time from the promotion or the release, whichever is later, to the waiter's grant.
+ * --lease sets the lease. If it is shorter than a promotion, it expires and the holder must be notified.
+ *
+ * Exit status: 0 if all checks pass, 1 if a check fails, 2 for wrong usage.
  */
 #include <stdatomic.h>
 #include <stdio.h>
@@ -26,12 +26,12 @@
 
 #define PAIRS 4
 #define CHURNS 2
-#define LEASE_MS 5000 /* by default: longer than a promotion takes */
+#define LEASE_MS 5000 /* the default; longer than a promotion takes */
 #define PROMOTED_WITHIN_MS 30000
 #define DRAINED_MS 300
 #define WATCHED_MS 1500
 
-/* What all threads of a round look at; times are of now_us(), 0: not yet. */
+/* Shared by all threads of a round. Times come from now_us(), and are 0 until the event happens. */
 typedef struct round_state {
     const char     *url;
     int64_t         lease_ms;
@@ -46,7 +46,7 @@ typedef struct holder {
     atomic_int      ready;
     int             status, released;
     int64_t         deadline_us, end_us;
-    _Atomic int64_t notified_us; /* by the callback */
+    _Atomic int64_t notified_us; /* when the lost callback ran */
 } holder;
 
 typedef struct waiter {
@@ -60,14 +60,14 @@ typedef struct waiter {
 
 typedef struct stats {
     int     rounds, kept, lost, not_started;
-    int64_t notified_late_ms; /* the worst: after the deadline that the holder had seen */
-    char    message[200];     /* with a late failure */
+    int64_t notified_late_ms; /* longest delay of a lost callback after the holder's deadline */
+    char    message[200];     /* of a late failure */
     int64_t overlaps, old_calls, old_drained, churned, churn_failed, churn_late, hung, not_repaired;
     int64_t promoted_ms[64], waited_ms[64 * PAIRS], churned_ms[64 * CHURNS];
     int     promoted, waited, churn_firsts;
 } stats;
 
-/* ------------------------------------------------------------------ who holds --------------------------------- */
+/* ---- holders ---- */
 
 static void on_lost(hf_lock *lock, void *arg)
 {
@@ -80,7 +80,7 @@ static void name_of(char *name, size_t size, const char *what, int number)
     snprintf(name, size, TAG "%s/%d", what, number);
 }
 
-/* Odd ones release while there is no master, the others once there is one. */
+/* Odd-numbered holders release while there is no master. The others release after the promotion. */
 static bool holder_should_release(const holder *h)
 {
     const round_state *r = h->round;
@@ -113,14 +113,14 @@ static void *holder_run(void *arg)
     }
     h->end_us = now_us() < h->deadline_us ? now_us() : h->deadline_us;
     h->released = h->status == HF_OK ? hf_release(lock, NULL) : h->status;
-    while (!atomic_load(&h->round->stopping)) /* what is owed to the store is delivered meanwhile */
+    while (!atomic_load(&h->round->stopping)) /* meanwhile the client delivers a pending release */
         sleep_ms(10);
     hf_close(client, 1000);
     hf_free(lock);
     return NULL;
 }
 
-/* ------------------------------------------------------------------ who waits --------------------------------- */
+/* ---- waiters ---- */
 
 static void *waiter_run(void *arg)
 {
@@ -148,7 +148,7 @@ static void *waiter_run(void *arg)
     return NULL;
 }
 
-/* ------------------------------------------------------------------ a round ----------------------------------- */
+/* ---- one round ---- */
 
 typedef struct workload {
     round_state round;
@@ -177,7 +177,7 @@ static void workload_start(workload *c, const char *url, int64_t lease_ms)
     for (int i = 0; i < PAIRS; i++)
         while (!atomic_load(&c->waiters[i].ready))
             sleep_ms(2);
-    sleep_ms(300); /* waiters are asleep, replicas have what was written */
+    sleep_ms(300); /* lets the waiters subscribe */
 }
 
 static bool await_event(_Atomic int64_t *at_us, int64_t until_ms)
@@ -190,8 +190,8 @@ static bool await_event(_Atomic int64_t *at_us, int64_t until_ms)
     return true;
 }
 
-/* All waiters are in, and who comes and goes is again; false: some are not within a lease and much more. That lease may
- * be needed: where the last release was confirmed, but died with the old master. */
+/* Waits until all waiters and background clients have acquired. This can take a whole lease, if the old master
+ * confirmed a release but did not replicate it. Returns false on timeout. */
 static bool workload_await(workload *c)
 {
     int64_t until_ms = now_ms() + 20000;
@@ -248,7 +248,7 @@ static int64_t scripts_run(redis_server *s)
     return redis_calls(s, "evalsha") + redis_calls(s, "eval") + redis_calls(s, "fcall");
 }
 
-/* The old master believes in itself until it is told: seconds, where Sentinels watch. */
+/* With Sentinels, the old master goes on accepting writes for several seconds. */
 static void watch_old_master(topology *b, int old, bool killed, stats *f)
 {
     redis_server *s = topology_server(b, old);
@@ -287,7 +287,7 @@ static void round_run(topology *b, bool kills, int64_t lease_ms, stats *f)
     f->not_repaired += !topology_repair(b, PROMOTED_WITHIN_MS);
 }
 
-/* ------------------------------------------------------------------ telling ----------------------------------- */
+/* ---- report ---- */
 
 static int compare(const void *a, const void *b)
 {

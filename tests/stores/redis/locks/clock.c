@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * The wall clock of a Redis server is set forward and back under us (a library preloaded into it: lib/skew.c). By that
- * clock its keys expire, so no client can save exclusion then; but a loss is told, nothing is stuck, fences rise, and
- * the client learns the new time by itself. (B53, F22)
+ * Steps the wall clock of a Redis server forward and back. Keys expire by that clock, so no client can guarantee
+ * exclusion then. But losses must be reported, fences must rise, no call may hang, and the client must adapt to the
+ * new time.
  *
- *   redis_clock SKEW_LIBRARY
+ * The argument is the library built from lib/skew.c, which is preloaded into the server.
  */
 #include <fcntl.h>
 #include <stdio.h>
@@ -66,7 +66,7 @@ static int64_t server_s(void)
     return atoll(redis_text(server, "EVAL %s 0", "return redis.call('time')[1]"));
 }
 
-/* The control: the server's clock is what we say. */
+/* The control for the other tests. */
 static void the_server_clock_can_be_stepped(void **state)
 {
     (void)state;
@@ -122,7 +122,7 @@ static void locks_survive_a_step_back(void **state)
         must_release(lock);
         second = must_acquire(other, 4000);
         if (kind != KIND_READER)
-            assert_true(second.fence > first.fence); /* though the clock of the server is behind */
+            assert_true(second.fence > first.fence); /* although the server's clock went back */
         must_release(other);
         must_hold(b, "back", 0, 0);
         hf_free(lock);
@@ -132,7 +132,7 @@ static void locks_survive_a_step_back(void **state)
     }
 }
 
-/* What the client knows of the server's clock is an hour old: that is no failure of who asks only once. */
+/* The client's estimate of the server's clock is off by an hour. */
 static void a_nowait_acquire_succeeds_after_a_step(void **state)
 {
     (void)state;
@@ -150,7 +150,7 @@ static void a_nowait_acquire_succeeds_after_a_step(void **state)
     }
 }
 
-/* The same where a majority decides, and all of it has one clock. */
+/* All Redlock servers step together. */
 static void a_nowait_acquire_succeeds_after_a_step_on_redlock(void **state)
 {
     redis_set *set = redis_set_start(&(redis_set_setup){.count = 3, .clock = library});
@@ -175,7 +175,6 @@ static void a_nowait_acquire_succeeds_after_a_step_on_redlock(void **state)
     redis_set_end(set);
 }
 
-/* Waiters while the clock jumps: all get in, no one spins. */
 static void waiters_survive_steps_without_spinning(void **state)
 {
     enum { WAITERS = 4 };
@@ -197,7 +196,7 @@ static void waiters_survive_steps_without_spinning(void **state)
             sleep_ms(200);
         }
         assert_true(redis_calls(server, "evalsha") < 400);
-        hf_release(holder, NULL); /* lost by a step, or not */
+        hf_release(holder, NULL); /* a step may have expired the lock */
         for (int i = 0; i < WAITERS; i++) {
             acquirer_join(&w[i]);
             assert_status_err(HF_OK, w[i].status, &w[i].err);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * Processes that die with locks on Redis: a name is free when the lease is over, at the latest, of whatever kind it
- * was; what the living hold is not touched; nothing that the dead wrote stays for ever.
+ * Processes die while they hold locks on Redis. Each kind of lock becomes free when its lease ends at the latest.
+ * Other holders are not affected, and every key that a dead process wrote expires.
  */
 #include <signal.h>
 #include <stdio.h>
@@ -18,7 +18,7 @@
 typedef struct holder_spec {
     const char *name;
     int         kind;
-    bool        exec; /* a program that it started lives on */
+    bool        exec; /* the holder starts a program that outlives it */
 } holder_spec;
 
 static int acquire_and_pause(child *self, const void *arg)
@@ -38,7 +38,6 @@ static int acquire_and_pause(child *self, const void *arg)
     return 0;
 }
 
-/* R46, R34, B50: the dead holder's lease ends, and the one that waits gets in. */
 static void a_waiter_acquires_when_the_lease_of_a_dead_holder_ends(void **state)
 {
     (void)state;
@@ -65,7 +64,6 @@ static void a_waiter_acquires_when_the_lease_of_a_dead_holder_ends(void **state)
     }
 }
 
-/* R34: a live reader's renewals keep no dead one. */
 static void a_live_reader_does_not_keep_a_dead_one_alive(void **state)
 {
     (void)state;
@@ -73,7 +71,7 @@ static void a_live_reader_does_not_keep_a_dead_one_alive(void **state)
     child       dead = child_start(acquire_and_pause, &w);
 
     assert_int_equal(child_hear(&dead), HF_OK);
-    hf_client *live_client = must_open(), *client = must_open(); /* with leases of 30 s, which the dead one has not */
+    hf_client *live_client = must_open(), *client = must_open(); /* their leases last 30 s */
     hf_lock   *live = must_reader(live_client, "r34", NULL), *writer = must_writer(client, "r34", NULL);
     must_acquire(live, 1000);
     must_hold(client, "r34", 2, 0);
@@ -91,7 +89,6 @@ static void a_live_reader_does_not_keep_a_dead_one_alive(void **state)
     must_close(client);
 }
 
-/* R46: permits of the dead come back, all of them and no more. */
 static void expired_permits_return_exactly_once(void **state)
 {
     (void)state;
@@ -113,7 +110,7 @@ static void expired_permits_return_exactly_once(void **state)
         assert_status(HF_BUSY, hf_acquire(one, HF_NOWAIT, NULL, NULL));
         must_release(all);
         for (int i = 0; i < 3; i++) {
-            assert_status(HF_LOST, hf_release(more[i], NULL)); /* R43: adds nothing */
+            assert_status(HF_LOST, hf_release(more[i], NULL)); /* must not add a permit */
             hf_free(more[i]);
         }
         must_acquire(all, 1000);
@@ -127,7 +124,7 @@ static void expired_permits_return_exactly_once(void **state)
     must_close(client);
 }
 
-/* Beyond the three that whoever runs the tests may have made sockets. */
+/* Skips the standard descriptors, which the test runner may have made sockets. */
 static int sockets_of(pid_t pid)
 {
     int count = 0;
@@ -142,7 +139,7 @@ static int sockets_of(pid_t pid)
     return count;
 }
 
-/* B65: a program that the holder had started lives on; it has none of our sockets, and keeps nothing. */
+/* The program outlives the holder that started it. */
 static void a_spawned_program_inherits_no_socket_and_no_lock(void **state)
 {
     (void)state;
@@ -168,7 +165,7 @@ static int churn(child *self, const void *arg)
     uint64_t   rng = *(const uint64_t *)arg;
 
     child_tell(self, 0);
-    while (getppid() > 0) { /* for ever */
+    while (getppid() > 0) { /* always true */
         hf_lock *lock = lock_of_kind(client, (int)rng_below(&rng, KIND_COUNT), "churn", 0);
         if (hf_acquire(lock, 5000, NULL, NULL) == HF_OK)
             hf_release(lock, NULL);
@@ -177,8 +174,8 @@ static int churn(child *self, const void *arg)
     return 0;
 }
 
-/* B03: killed at any moment of an acquire or a release, of any kind: no key without an end at any instant, the name is
- * free within a lease, and after some time nothing of the dead is left but what ends by itself. */
+/* Kills a process at random points of its acquires and releases. Every lock key must have a TTL at all times, and
+ * the name must become free within a lease. */
 static void a_kill_at_any_moment_leaves_no_permanent_key(void **state)
 {
     enum { KILLS = 60 };
@@ -198,7 +195,7 @@ static void a_kill_at_any_moment_leaves_no_permanent_key(void **state)
     for (int i = 0; i < 600 && must_list(client, "churn")->held != 0; i++)
         sleep_ms(5);
     assert_int_equal(must_list(client, "churn")->held, 0);
-    must_be_had_within(KIND_FAIR, "churn", 6000); /* past those that died in the queue */
+    must_be_had_within(KIND_FAIR, "churn", 6000); /* skips the waiters that died in the queue */
     for (int kind = 0; kind < KIND_COUNT; kind++)
         must_be_had_within(kind, "churn", 1000);
     must_come_to(client, "churn", 0, 0);
@@ -208,7 +205,7 @@ static void a_kill_at_any_moment_leaves_no_permanent_key(void **state)
         print_error("%lld of %lld looks saw a key without an end: %s\n", (long long)without_ttl, (long long)samples,
                     first);
     assert_int_equal(without_ttl, 0);
-    /* Whatever is left has an end, but for what Redisson's layout gives none and what is empty soon. */
+    /* Every remaining key has a TTL. */
     assert_int_equal(redis_int(server, "EVAL %s 0",
                                "local n = 0\n"
                                "for _, key in ipairs(redis.call('keys', '*')) do\n"
@@ -230,7 +227,7 @@ static int acquire_and_report(child *self, const void *arg)
     return 0;
 }
 
-/* B13: same host name, same process number, in two containers: two owners all the same. */
+/* Both processes have the same host name and the same pid. */
 static void pid_1_in_two_containers_makes_two_owners(void **state)
 {
     (void)state;

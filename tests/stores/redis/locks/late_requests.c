@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * Contract 3 at the wire. A request is held back on its way, and its connection fails; it is asked again over another
- * one, and the claim goes its way; then the network delivers the first request after all. An attempt must find its id
- * dead, a renewal must revive nothing, and a release must not touch the next holder.
+ * Rule 3 of the store contract, tested on the wire. The proxy holds a request back and resets its connection. The
+ * claim carries on over another connection, and then the proxy delivers the old request. A late attempt must find
+ * its id dead, a late renewal must revive nothing, and a late release must not affect the next holder.
  */
 #include <pthread.h>
 #include <stdatomic.h>
@@ -17,7 +17,7 @@
 extern const hf_store_ops hf__redis_ops;
 
 static redis_server *server;
-static proxy        *server_proxy; /* to it, of the party under test */
+static proxy        *server_proxy; /* between the client under test and the server */
 static suite_spec    proxied, direct;
 
 static int start_server(void **state)
@@ -41,7 +41,7 @@ static int stop_server(void **state)
     return 0;
 }
 
-/* ---- a request on a thread of its own, so that the test may let the world go on meanwhile ---- */
+/* ---- requests that the proxy holds back ---- */
 
 typedef struct background_request {
     party      *p;
@@ -50,7 +50,7 @@ typedef struct background_request {
     atomic_bool done;
 } background_request;
 
-static int copies; /* of the last lost request, which the proxy holds */
+static int copies; /* how many copies of the last request the proxy holds */
 
 static void *send_request(void *arg)
 {
@@ -62,9 +62,9 @@ static void *send_request(void *arg)
 }
 
 /*
- * Sends the request, which goes no further than the proxy, and lets its connection fail; so each time that the store
- * sends it again. It must be told as open, and its not-after is still to come: only what is done about the claim can
- * keep it from being carried out later.
+ * Sends the request on another thread. The proxy holds back each copy and resets its connection, so the store must
+ * report an unknown outcome. The request's deadline is far away: only later operations on the claim can stop the
+ * server from running it.
  */
 static void hold_back(party *p, const hf_request *request)
 {
@@ -90,7 +90,7 @@ static void hold_back(party *p, const hf_request *request)
     proxy_remove(server_proxy, rule);
 }
 
-/* Delivers what was held, and waits until the server has carried all of it out. */
+/* Delivers the held copies, and waits until the server has run all of them. */
 static void deliver(void)
 {
     int64_t before = redis_calls(server, "evalsha") + redis_calls(server, "eval");
@@ -124,7 +124,7 @@ static scenario scenario_begin(const suite_kind *kind)
     hf_claim warm = claim_first(kind, "warm");
 
     redis_do(server, "FLUSHALL");
-    must_grant(s.a, &warm); /* so that the scripts are known, and one request is one command */
+    must_grant(s.a, &warm); /* caches the scripts, so that each request is one command */
     assert_int_equal(renew(s.a, &warm, LONG_MS), HF_RENEWAL_RENEWED);
     release(s.a, &warm);
     return s;
@@ -142,7 +142,7 @@ static bool release_unanswered(party *p, hf_claim *claim)
 {
     hf_request request = {.verb = HF_VERB_RELEASE, .claim = claim, .unanswered = true};
 
-    request.deadline_us = hf__after_ms(hf__now_us(), 20000); /* its not-after is that of the attempt, or later */
+    request.deadline_us = hf__after_ms(hf__now_us(), 20000); /* no earlier than the attempt's deadline */
     verb(p, &request);
     assert_int_equal(request.status, HF_OK);
     return request.verdict.found;
@@ -176,7 +176,7 @@ static void attempt_after_a_release_that_found_nothing(const suite_kind *kind)
     scenario_end(&s);
 }
 
-/* The claim is still wanted: the one that comes late finds its grant, and there is one, with one fence. */
+/* The claim is still in use. The late attempt finds its grant, and creates no second grant or fence. */
 static void attempt_beside_its_grant(const suite_kind *kind)
 {
     scenario   s = scenario_begin(kind);
@@ -192,7 +192,7 @@ static void attempt_beside_its_grant(const suite_kind *kind)
     scenario_end(&s);
 }
 
-/* A waiter's: no place must be left by it. */
+/* The late attempt must leave no queue entry. */
 static void attempt_of_a_waiter_that_gave_up(const suite_kind *kind)
 {
     scenario   s = scenario_begin(kind);
@@ -210,7 +210,7 @@ static void attempt_of_a_waiter_that_gave_up(const suite_kind *kind)
     scenario_end(&s);
 }
 
-/* Its time is over: nothing else has to be done about it. */
+/* The server rejects the attempt by its deadline alone. No release is needed. */
 static void attempt_after_its_time(const suite_kind *kind)
 {
     scenario   s = scenario_begin(kind);
@@ -264,7 +264,7 @@ static void release_beside_the_next(const suite_kind *kind)
     scenario_end(&s);
 }
 
-/* ---- each of them for each kind ---- */
+/* ---- every scenario with every kind of lock ---- */
 
 static void each_kind(void (*run)(const suite_kind *))
 {

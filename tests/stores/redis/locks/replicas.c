@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * ?replicas=n: what a grant is worth, what is told and undone when replicas do not confirm it, and that nobody else on
- * the client feels how long that takes. A master and one replica.
+ * ?replicas=N with a master and one replica. A grant is reported only after the replica has it, and is undone
+ * otherwise. Waiting for the confirmation does not delay the client's other calls.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -33,7 +33,7 @@ static int start_servers(void **state)
     redis_do(replica, "REPLICAOF 127.0.0.1 %s", port);
     snprintf(confirmed_url, sizeof(confirmed_url), "%s?replicas=1&replicas-timeout=%dms", redis_url(master),
              CONFIRM_MS);
-    store_begin(redis_url(master)); /* who sees the truth waits for nobody */
+    store_begin(redis_url(master)); /* must_open() needs no confirmation */
     return 0;
 }
 
@@ -69,14 +69,13 @@ static hf_client *must_open_confirmed(int64_t watchdog_ms)
     return client;
 }
 
-/* R52: when a grant is told the replica has it. */
 static void a_reported_grant_is_already_on_the_replica(void **state)
 {
     hf_client *client = must_open_confirmed(0);
     char       name[32];
 
     (void)state;
-    redis_do(master, "SCRIPT FLUSH"); /* the first one is sent twice, and confirmed the second time */
+    redis_do(master, "SCRIPT FLUSH"); /* the first attempt gets NOSCRIPT, and its repeat must be confirmed */
     for (int i = 0; i < 100; i++) {
         snprintf(name, sizeof(name), "told-%d", i);
         hf_lock *lock = must_mutex(client, name, NULL);
@@ -88,7 +87,6 @@ static void a_reported_grant_is_already_on_the_replica(void **state)
     must_close(client);
 }
 
-/* R52: with the replica cut off nothing is granted. */
 static void an_unconfirmed_grant_is_undone_and_reported(void **state)
 {
     hf_client *client = must_open_confirmed(0), *other = must_open();
@@ -114,7 +112,6 @@ static void an_unconfirmed_grant_is_undone_and_reported(void **state)
     must_close(other);
 }
 
-/* Who waits goes on asking, and gets in when the replica is back. */
 static void a_waiter_acquires_when_the_replica_returns(void **state)
 {
     hf_client *client = must_open_confirmed(0);
@@ -136,7 +133,7 @@ static void a_waiter_acquires_when_the_replica_returns(void **state)
 #define HELD 20
 #define STALLED 3
 
-/* While attempts wait for a replica that sleeps, releases and renewals of the same client pass by them. */
+/* The attempts wait for a stopped replica. Renewals and releases of the same client must not queue behind them. */
 static void waiting_for_a_replica_delays_no_other_call(void **state)
 {
     enum { WATCHDOG_MS = 1500 };
@@ -180,7 +177,7 @@ static void waiting_for_a_replica_delays_no_other_call(void **state)
     must_close(client);
 }
 
-/* More callers than there may be connections for them, of all kinds. */
+/* There are more callers than connections in the WAIT pool. */
 static void concurrent_acquires_are_all_confirmed(void **state)
 {
     enum { CALLERS = 24 };
@@ -207,7 +204,7 @@ static void concurrent_acquires_are_all_confirmed(void **state)
     must_close(client);
 }
 
-/* The connection breaks between the grant and its confirmation: the outcome is open, and nothing is left behind. */
+/* The connection breaks between the grant and its confirmation, so the outcome is unknown. */
 static void a_connection_lost_before_the_confirmation_leaves_no_claim(void **state)
 {
     hf_client *client = must_open_confirmed(0), *other = must_open();
@@ -231,8 +228,8 @@ static void a_connection_lost_before_the_confirmation_leaves_no_claim(void **sta
     must_close(other);
 }
 
-/* The release of what was not confirmed is sent twice, since its connection breaks, and the first copy arrives when the
- * next attempt has been granted. */
+/* The proxy holds back the request that follows an unconfirmed grant, and delivers it after a later attempt has
+ * succeeded. If that request were an undo, it would remove the new grant. */
 static void a_late_undo_does_not_remove_a_later_grant(void **state)
 {
     proxy     *server_proxy = proxy_start(redis_upstream(master));
@@ -267,7 +264,6 @@ static void a_late_undo_does_not_remove_a_later_grant(void **state)
     proxy_end(server_proxy);
 }
 
-/* R53: where WAIT is denied, the answer says so. */
 static void a_denied_wait_command_is_reported(void **state)
 {
     char       url[300];

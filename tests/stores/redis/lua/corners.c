@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * Corners of the Redis scripts: what others, or late messages, have made of the keys of a lock. Each test brings a
- * name into such a state by hand, and looks that nobody is let in beside a holder, nothing stays for ever, and no
- * waiter is held up by what is dead.
+ * Corner cases of the Lua scripts: keys that another client or a late request has changed. Each test creates such a
+ * state directly. Exclusion must hold, every key must expire, and no dead claim may block a waiter.
  */
 #include <stdio.h>
 #include <string.h>
@@ -64,7 +63,7 @@ static hf_request try_attempt(party *p, hf_claim *claim)
     return request;
 }
 
-/* A message that was sent twice: the writer has become a reader before the second one came. */
+/* The attempt was sent twice, and its second copy arrives after the downgrade. */
 static void a_late_write_attempt_after_a_downgrade_is_rejected(void **state)
 {
     suite_state *s = scenario_begin();
@@ -73,7 +72,7 @@ static void a_late_write_attempt_after_a_downgrade_is_rejected(void **state)
 
     (void)state;
     must_grant(s->b, &holder);
-    must_wait(s->a, &waiter); /* so that a's news is heard */
+    must_wait(s->a, &waiter); /* makes client a subscribe */
     watch(s->a, &waiter);
     for (int i = 0; i < 400 && redis_channels(server) == 0; i++)
         sleep_ms(5);
@@ -93,7 +92,7 @@ static void a_late_write_attempt_after_a_downgrade_is_rejected(void **state)
     scenario_end(s);
 }
 
-/* Somebody took the lock's end away; the reader must be there as long as the writer would have been. */
+/* The lock's TTL was removed. The reader must last as long as the writer would have. */
 static void a_downgrade_restores_a_removed_ttl(void **state)
 {
     suite_state *s = scenario_begin();
@@ -113,7 +112,7 @@ static void a_downgrade_restores_a_removed_ttl(void **state)
     scenario_end(s);
 }
 
-/* A Redisson reader's watchdog has cut the shared key: what is answered is what is kept. */
+/* A Redisson reader's watchdog has shortened the shared TTL. The key must last as long as the reported lease. */
 static void a_repeated_read_attempt_reports_no_more_than_the_ttl(void **state)
 {
     suite_state *s = scenario_begin();
@@ -131,7 +130,7 @@ static void a_repeated_read_attempt_reports_no_more_than_the_ttl(void **state)
     scenario_end(s);
 }
 
-/* Waiters that died behind a long holder: they go when as many more have come. */
+/* Waiters die while the lock stays held. New waiters remove their entries. */
 static void dead_waiters_of_a_read_write_lock_are_pruned(void **state)
 {
     enum { DEAD = 150, MORE = 64 };
@@ -144,13 +143,13 @@ static void dead_waiters_of_a_read_write_lock_are_pruned(void **state)
         hf_claim dead = claim_rw("crowd", i % 2 ? HF_MODE_EXCLUSIVE : HF_MODE_SHARED);
         must_wait(s->a, &dead);
         if (i + 1 == DEAD)
-            sleep_ms(1200); /* who has just come may not be heard yet */
+            sleep_ms(1200); /* recent entries are kept, because their client may still be subscribing */
     }
     assert_true(redis_int(server, "ZCARD holdfast_wake:{crowd}") <= MORE);
     scenario_end(s);
 }
 
-/* The count was evicted, or somebody deleted it. */
+/* The key with the permit count was evicted or deleted. */
 static void permits_can_be_broken_without_their_counter(void **state)
 {
     suite_state *s = scenario_begin();
@@ -165,7 +164,7 @@ static void permits_can_be_broken_without_their_counter(void **state)
     scenario_end(s);
 }
 
-/* Redisson's addPermits takes the end of the count away, and leaves that of the permits. */
+/* Redisson's addPermits removes the TTL of the counter, but not the TTL of the permits. */
 static void permits_last_as_long_as_their_reported_lease(void **state)
 {
     suite_state *s = scenario_begin();
@@ -187,7 +186,6 @@ static void permits_last_as_long_as_their_reported_lease(void **state)
     scenario_end(s);
 }
 
-/* Beside a claim with a long lease, one with a short lease shortens nothing. */
 static void a_short_lease_does_not_shorten_other_permits(void **state)
 {
     enum { DAY_MS = 86400000 };
@@ -197,7 +195,7 @@ static void a_short_lease_does_not_shorten_other_permits(void **state)
     (void)state;
     days.lease_ms = INT64_C(10) * DAY_MS;
     must_grant(s->a, &days);
-    for (int i = 0; i < 2; i++) { /* the second time it is repeated */
+    for (int i = 0; i < 2; i++) { /* the second round repeats the attempt */
         must_grant(s->b, &seconds);
         assert_int_equal(renew(s->b, &seconds, LONG_MS), HF_RENEWAL_RENEWED);
         assert_true(redis_pttl(server, "{days}:timeout") > INT64_C(9) * DAY_MS);
@@ -207,7 +205,7 @@ static void a_short_lease_does_not_shorten_other_permits(void **state)
     scenario_end(s);
 }
 
-/* Contract 14: a waiter with a long lease asks seldom, and its id is still dead by then. */
+/* Rule 14 of the store contract. A waiter with a long lease retries rarely, and its id must still be dead then. */
 static void the_tombstone_of_a_broken_waiter_lasts_for_its_lease(void **state)
 {
     suite_state *s = scenario_begin();
@@ -225,7 +223,7 @@ static void the_tombstone_of_a_broken_waiter_lasts_for_its_lease(void **state)
     scenario_end(s);
 }
 
-/* A fence that cannot rise is told, and nothing is granted. */
+/* The stored fence cannot be incremented. */
 static void an_invalid_fence_prevents_a_grant(void **state)
 {
     static const char *const values[] = {"abc", "99999999999999999999", "9007199254740993", "1e300", "inf"};

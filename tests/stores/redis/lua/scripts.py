@@ -1,9 +1,10 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: MIT
-"""The Redis store's scripts alone: each of them in each state of a lock, with each command denied in turn, and with full
-memory. Whatever is denied, no key is left without an end, and the answer is the script's own or the server's refusal.
+"""Runs each Lua script directly in each state of a lock: normally, with each command denied, and out of memory.
 
-    redis_scripts.py redis://HOST:PORT FOLDER-OF-SCRIPTS
+Every key must keep a TTL, and the only error allowed is the server's refusal.
+
+    scripts.py redis://HOST:PORT FOLDER-OF-SCRIPTS
 """
 import functools
 import re
@@ -16,17 +17,17 @@ FAR_US = 10**17
 DAY_MS = 86400000
 NAME = "n"
 KINDS = ("mutex", "fair", "reader", "writer", "permits", "plain")
-DENIED = ("set get del hset hget hmget hgetall hkeys hlen hexists hdel exists type pttl pexpire persist incr incrby decrby "
-          "zadd zrem zrange zscore zcard zcount zrangebyscore zremrangebyscore lindex lrange lrem rpush publish pubsub time "
-          "getrange").split()
+DENIED = ("set get del hset hget hmget hgetall hkeys hlen hexists hdel exists type pttl pexpire persist incr "
+          "incrby decrby zadd zrem zrange zscore zcard zcount zrangebyscore zremrangebyscore lindex lrange lrem "
+          "rpush publish pubsub time getrange").split()
 
 
 class Refused(Exception):
     pass
 
 
-class Link:
-    """A connection; what the server refuses is returned, not raised."""
+class Connection:
+    """Returns the server's errors instead of raising them."""
 
     def __init__(self, host, port):
         self.socket = socket.create_connection((host, port), timeout=10)
@@ -69,7 +70,7 @@ TOKEN, WAKE, QUEUE, SCORES, HOLDERS = map(key, ("redisson_lock_token", "holdfast
 PERMITS = f"{{{NAME}}}:timeout"
 
 
-def tomb(owner):
+def tombstone(owner):
     return f"{key('holdfast_dead')}:{owner[-1]}"
 
 
@@ -77,55 +78,56 @@ def reader(owner):
     return f"{{{NAME}}}:{owner}:rwlock_timeout:1"
 
 
-def run(link, name, keys, args):
-    return link("EVAL", script(name), len(keys), *keys, *args)
+def run(conn, name, keys, args):
+    return conn("EVAL", script(name), len(keys), *keys, *args)
 
 
-def attempt(link, kind, owner, lease_ms=30000, note="a note"):
+def attempt(conn, kind, owner, lease_ms=30000, note="a note"):
     terms = [lease_ms, FAR_US, 1, DAY_MS, note]
     if kind in ("mutex", "fair"):
-        keys = [NAME, TOKEN, tomb(owner), WAKE, QUEUE, SCORES, PERMITS, HOLDERS]
-        return run(link, "attempt_" + kind, keys, [owner, *terms, 5000])
+        keys = [NAME, TOKEN, tombstone(owner), WAKE, QUEUE, SCORES, PERMITS, HOLDERS]
+        return run(conn, "attempt_" + kind, keys, [owner, *terms, 5000])
     if kind in ("reader", "writer"):
-        keys = [NAME, TOKEN, tomb(owner), WAKE, reader(owner), PERMITS, HOLDERS, QUEUE, SCORES]
-        return run(link, "attempt_rw", keys, [owner, *terms, int(kind == "writer")])
+        keys = [NAME, TOKEN, tombstone(owner), WAKE, reader(owner), PERMITS, HOLDERS, QUEUE, SCORES]
+        return run(conn, "attempt_rw", keys, [owner, *terms, int(kind == "writer")])
     if kind == "permits":
-        keys = [NAME, PERMITS, TOKEN, tomb(owner), WAKE, HOLDERS, QUEUE, SCORES]
-        return run(link, "attempt_permits", keys, [owner, *terms, 2, 3, key("redisson_sc"), owner[-1] * 16])
-    keys = [NAME, key("holdfast_fence"), tomb(owner), WAKE, HOLDERS, PERMITS]
-    return run(link, "attempt_plain", keys, ["holdfast:" + owner, *terms, owner])
+        keys = [NAME, PERMITS, TOKEN, tombstone(owner), WAKE, HOLDERS, QUEUE, SCORES]
+        return run(conn, "attempt_permits", keys, [owner, *terms, 2, 3, key("redisson_sc"), owner[-1] * 16])
+    keys = [NAME, key("holdfast_fence"), tombstone(owner), WAKE, HOLDERS, PERMITS]
+    return run(conn, "attempt_plain", keys, ["holdfast:" + owner, *terms, owner])
 
 
-def release(link, kind, owner, keep_ms=0, until_us=0, to_shared=0):
+def release(conn, kind, owner, keep_ms=0, until_us=0, to_shared=0):
     if kind in ("mutex", "fair"):
-        keys = [NAME, WAKE, QUEUE, SCORES, tomb(owner)]
-        return run(link, "release_mutex", keys, [owner, key("redisson_lock__channel"), 5000, until_us, keep_ms])
+        keys = [NAME, WAKE, QUEUE, SCORES, tombstone(owner)]
+        return run(conn, "release_mutex", keys, [owner, key("redisson_lock__channel"), 5000, until_us, keep_ms])
     if kind in ("reader", "writer"):
-        keys = [NAME, WAKE, reader(owner), tomb(owner), TOKEN]
-        return run(link, "release_rw", keys,
+        keys = [NAME, WAKE, reader(owner), tombstone(owner), TOKEN]
+        return run(conn, "release_rw", keys,
                    [owner, key("redisson_rwlock"), int(kind == "writer"), until_us, keep_ms, to_shared, 30000])
     if kind == "permits":
-        keys = [NAME, PERMITS, WAKE, HOLDERS, tomb(owner)]
-        return run(link, "release_permits", keys, [owner, key("redisson_sc"), 2, until_us, keep_ms, owner[-1] * 16])
-    return run(link, "release_plain", [NAME, WAKE, tomb(owner)], ["holdfast:" + owner, owner, until_us, keep_ms])
+        keys = [NAME, PERMITS, WAKE, HOLDERS, tombstone(owner)]
+        return run(conn, "release_permits", keys, [owner, key("redisson_sc"), 2, until_us, keep_ms, owner[-1] * 16])
+    return run(conn, "release_plain", [NAME, WAKE, tombstone(owner)], ["holdfast:" + owner, owner, until_us, keep_ms])
 
 
-def renew(link, kind, owner, lease_ms=60000):
+def renew(conn, kind, owner, lease_ms=60000):
     if kind in ("mutex", "fair"):
-        return run(link, "renew_mutex", [NAME, tomb(owner), HOLDERS], [owner, lease_ms])
+        return run(conn, "renew_mutex", [NAME, tombstone(owner), HOLDERS], [owner, lease_ms])
     if kind in ("reader", "writer"):
-        return run(link, "renew_rw", [NAME, tomb(owner), reader(owner), HOLDERS], [owner, lease_ms])
+        return run(conn, "renew_rw", [NAME, tombstone(owner), reader(owner), HOLDERS], [owner, lease_ms])
     if kind == "permits":
-        return run(link, "renew_permits", [NAME, PERMITS, tomb(owner), HOLDERS], [lease_ms, 2, owner[-1] * 16, 86400000])
-    return run(link, "renew_plain", [NAME, tomb(owner), HOLDERS], ["holdfast:" + owner, lease_ms])
+        return run(conn, "renew_permits", [NAME, PERMITS, tombstone(owner), HOLDERS],
+                   [lease_ms, 2, owner[-1] * 16, DAY_MS])
+    return run(conn, "renew_plain", [NAME, tombstone(owner), HOLDERS], ["holdfast:" + owner, lease_ms])
 
 
-def places(link, kind, owner):
+def refresh_entries(conn, kind, owner):
     del kind
-    return run(link, "places", [QUEUE, SCORES, NAME], [5000, owner])
+    return run(conn, "places", [QUEUE, SCORES, NAME], [5000, owner])
 
 
-# What is there before, by whom, and then the step that is watched. A step that only some kinds have names them.
+# Each step: the calls that prepare the state, the call under test, and its options. ONLY limits steps to some kinds.
 STEPS = {
     "granted": ([], attempt, {}),
     "granted again": ([(attempt, ONE, {"lease_ms": 1000})], attempt, {}),
@@ -138,41 +140,42 @@ STEPS = {
     "gives up": ([(attempt, TWO, {}), (attempt, ONE, {}), (attempt, THREE, {})], release, {"until_us": 10**16}),
     "released, unknown": ([], release, {"until_us": 10**16}),
     "kept": ([(attempt, ONE, {}), (attempt, TWO, {})], release, {"keep_ms": 5000}),
-    "writer turns reader": ([(attempt, ONE, {})], release, {"to_shared": 1}),
-    "places": ([(attempt, TWO, {}), (attempt, ONE, {})], places, {}),
+    "downgraded": ([(attempt, ONE, {})], release, {"to_shared": 1}),
+    "entries refreshed": ([(attempt, TWO, {}), (attempt, ONE, {})], refresh_entries, {}),
 }
-ONLY = {"writer turns reader": ("writer",), "places": ("fair",)}
-DENIALS = "can't run this command|ACL failure|NOPERM"  # as versions say it
-NEEDS_MEMORY = {"granted", "granted after waiting"}  # the others must get through where memory is full
+ONLY = {"downgraded": ("writer",), "entries refreshed": ("fair",)}
+DENIALS = "can't run this command|ACL failure|NOPERM"  # the wording depends on the version
+NEEDS_MEMORY = {"granted", "granted after waiting"}  # all other steps must succeed without memory
 
 
-class Bench:
+class Runner:
     def __init__(self, host, port):
-        self.boss, self.user = Link(host, port), Link(host, port)
-        self.runs, self.faults = 0, []
+        self.admin, self.user = Connection(host, port), Connection(host, port)
+        self.runs, self.failures = 0, []
 
     def allow(self, denied):
-        self.boss("ACL", "SETUSER", "tried", "reset", "on", ">pw", "~*", "&*", "+@all", *[f"-{word}" for word in denied])
+        rules = [f"-{word}" for word in denied]
+        self.admin("ACL", "SETUSER", "tried", "reset", "on", ">pw", "~*", "&*", "+@all", *rules)
         self.user("AUTH", "tried", "pw")
 
     def step(self, kind, name, denied=(), full=False):
         before, do, options = STEPS[name]
-        self.boss("FLUSHALL")
+        self.admin("FLUSHALL")
         self.allow(denied)
-        for first, owner, its in before:
-            first(self.boss, "writer" if kind == "reader" and owner != ONE else kind, owner, **its)
-        self.boss("CONFIG", "SET", "maxmemory", int(full))
-        answer = do(self.user, kind, ONE, **options)
-        self.boss("CONFIG", "SET", "maxmemory", 0)
+        for first, owner, arguments in before:
+            first(self.admin, "writer" if kind == "reader" and owner != ONE else kind, owner, **arguments)
+        self.admin("CONFIG", "SET", "maxmemory", int(full))
+        reply = do(self.user, kind, ONE, **options)
+        self.admin("CONFIG", "SET", "maxmemory", 0)
         self.runs += 1
-        endless = [k for k in self.boss("KEYS", "*") if self.boss("PTTL", k) == -1]
+        permanent = [k for k in self.admin("KEYS", "*") if self.admin("PTTL", k) == -1]
         what = f"{kind}, {name}, without {' '.join(denied) or 'memory' if full or denied else 'nothing'}"
-        if endless:
-            self.faults.append(f"{what}: no end: {endless}")
-        if isinstance(answer, Refused):
+        if permanent:
+            self.failures.append(f"{what}: no TTL: {permanent}")
+        if isinstance(reply, Refused):
             expected = DENIALS if denied else "OOM" if full and name in NEEDS_MEMORY else "^$"
-            if not re.search(expected, str(answer)):
-                self.faults.append(f"{what}: {answer}")
+            if not re.search(expected, str(reply)):
+                self.failures.append(f"{what}: {reply}")
 
     def all(self):
         for kind in KINDS:
@@ -187,12 +190,12 @@ class Bench:
 
 def main():
     host, port = re.match(r"redis://([^:/]+):(\d+)", sys.argv[1]).groups()
-    bench = Bench(host, int(port))
-    bench.all()
-    for fault in bench.faults:
-        print(fault)
-    print(f"{bench.runs} steps, {len(bench.faults)} faults")
-    return 1 if bench.faults or bench.runs < 1000 else 0
+    runner = Runner(host, int(port))
+    runner.all()
+    for failure in runner.failures:
+        print(failure)
+    print(f"{runner.runs} steps, {len(runner.failures)} failures")
+    return 1 if runner.failures or runner.runs < 1000 else 0
 
 
 if __name__ == "__main__":

@@ -1,10 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * Rights on a Redis server: passwords, users, and the least rights of docs/stores/redis.md, which are read from there:
- * with exactly these everything works, and each of them is needed. What is denied in the middle of a script leaves
- * nothing behind that has no end.
- *
- *   redis_rights PAGE        the page of the store
+ * Authentication and ACLs. The minimal ACL is read from docs/stores/redis.md, whose path is the argument. It must be
+ * sufficient, and each of its commands must be necessary. A command that is denied in the middle of a script must
+ * leave no key without a TTL.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -16,7 +14,7 @@
 static const char *page;
 static char        documented_rules[2048]; /* the rules of the page's ACL line, without user and password */
 
-/* The first line of the page that begins with "ACL SETUSER", less its user and its password. */
+/* Reads the rules from the page's first "ACL SETUSER" line. */
 static void read_documented_rules(void)
 {
     char  line[2048];
@@ -75,7 +73,7 @@ static int open_user(hf_client **client, const char *options, hf_error *err)
     return hf_open(client, user_url(options), HF_CLIENT_OPTIONS(.watchdog_ms = 600, .server_timeout_ms = 1000), err);
 }
 
-/* ------------------------------------------------------------------ everything that a client does ------------- */
+/* ---- permissions ---- */
 
 static bool count_entry(const hf_entry *entry, void *arg)
 {
@@ -103,7 +101,7 @@ static bool note_acl_finding(const hf_finding *finding, void *arg)
         }                                                                                                              \
     } while (0)
 
-/* One kind: taken, waited for by another client, renewed, listed, released, broken. True where all of it works. */
+/* Acquires, waits for, renews, lists, releases and breaks a lock of one kind. Returns whether all steps succeed. */
 static bool kind_works(hf_client *a, hf_client *b, int kind, char *message, size_t size)
 {
     hf_lock *holder = lock_of_kind(a, kind, "rights", 0);
@@ -179,7 +177,8 @@ static void the_documented_acl_is_sufficient(void **state)
     assert_int_equal(redis_int(server, "EXISTS rights"), 0);
 }
 
-/* Without these everything works, but waiters poll, the dead in a fair queue are known later, and less is shown. */
+/* Locks work without these commands. But waiters poll, a fair queue detects dead waiters later, and listings show
+ * less. */
 static bool is_optional(const char *command)
 {
     static const char *const optional[] = {"subscribe",     "unsubscribe",    "publish",
@@ -218,8 +217,8 @@ static void each_documented_permission_is_necessary(void **state)
     assert_int_equal(mismatches, 0);
 }
 
-/* F18: whatever is denied in the middle of a script: the answer names it, no key is left without an end, the name comes
- * free within a lease, and the server is not stormed. */
+/* The error names the denial, every key keeps a TTL, the name becomes free within a lease, and the client does not
+ * flood the server with retries. */
 static void a_denial_in_the_middle_of_a_script_leaves_no_permanent_key(void **state)
 {
     static const char *const denied[] = {"hset",   "hincrby", "pexpire", "del",    "publish", "zadd", "zrem",
@@ -235,7 +234,7 @@ static void a_denial_in_the_middle_of_a_script_leaves_no_permanent_key(void **st
             hf_client *client;
             hf_error   err;
             if (open_user(&client, "", &err) != HF_OK)
-                continue; /* told at once */
+                continue; /* hf_open() has already reported the denial */
             hf_lock *lock = lock_of_kind(client, kind, "denied", 400);
             redis_do(server, "FLUSHALL");
             redis_forget(server);
@@ -262,7 +261,7 @@ static void a_denial_in_the_middle_of_a_script_leaves_no_permanent_key(void **st
     must_be_had_within(KIND_MUTEX, "denied", 3000);
 }
 
-/* ------------------------------------------------------------------ who are you ------------------------------- */
+/* ---- authentication ---- */
 
 static void must_be_refused(const char *url, const char *word, const char *secret)
 {
@@ -302,7 +301,7 @@ static void missing_and_wrong_passwords_are_refused(void **state)
     must_acquire(lock, 1000);
     must_release(lock);
 
-    /* A password that is changed meanwhile: the link that stands goes on, the next one is told why it may not. */
+    /* After a password change the next connection fails, and the error gives the reason. */
     redis_text(server, "AUTH sesame");
     redis_do(server, "CONFIG SET requirepass changed");
     redis_text(server, "AUTH changed");
@@ -317,7 +316,7 @@ static void missing_and_wrong_passwords_are_refused(void **state)
     hf_close(client, 500);
 }
 
-/* NOPERM for a whole key: the name is outside of what the user may touch. */
+/* The server replies NOPERM. */
 static void a_name_outside_the_allowed_keys_is_refused(void **state)
 {
     hf_client *client;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * A firewall between client and server forgets their connections: what goes over them vanishes without a word, while
- * new connections are let through. Calls must get through within their time, and waiters must not miss their turn.
+ * A firewall forgets established connections: it drops their packets silently, but admits new connections. Calls
+ * must still succeed within their timeout, and waiters must not miss a release.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -14,7 +14,7 @@
 static netbox       *box;
 static redis_server *server;
 
-/* Whatever the server sends to the connections that Holdfast has now is gone. */
+/* Drops all packets that the server sends on Holdfast's current connections. */
 static void forget_connections(void)
 {
     char *save = NULL, *list = strdup(redis_text(server, "CLIENT LIST TYPE normal")), command[400];
@@ -59,7 +59,7 @@ static void calls_succeed_after_a_firewall_forgot_the_connection(void **state)
     must_close(client);
 }
 
-/* The client that releases has connected anew; what it says to the waiter is lost with the old connection. */
+/* The waiter sends nothing, so only TCP keepalives can reveal that its subscription is dead. */
 static void a_waiter_resubscribes_after_a_firewall_forgot_the_connection(void **state)
 {
     hf_client *client = must_open(), *other;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * Passwords that change while locks are held: the server takes the new one only, the file has it, and connections end,
- * as they do where tokens expire. Every connection of the client must be made with what the file says then.
+ * Password rotation while locks are held. The server accepts only the new password and closes its connections, as it
+ * does when a token expires. The client must read the password file again for each new connection.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -13,7 +13,7 @@
 #define FILE_NAME "password"
 #define TOKEN_LEN 1500
 
-/* Replaced in one step, as tools do it that renew passwords. */
+/* Replaces the file atomically, as rotation tools do. */
 static void write_password_file(const char *password)
 {
     FILE *f = fopen(FILE_NAME ".new", "w");
@@ -51,7 +51,7 @@ static void must_open_by_file(hf_client **client)
     assert_status_err(HF_OK, status, &err);
 }
 
-/* Held while everything is renewed three times, waited for by another client, and given to it. */
+/* The password changes three times while one client holds the lock and another waits for it. */
 static void a_changed_password_in_the_file_loses_no_lock(void **state)
 {
     char       token[TOKEN_LEN + 1];
@@ -85,7 +85,7 @@ static void a_changed_password_in_the_file_loses_no_lock(void **state)
     must_close(b);
 }
 
-/* A password that was read stays good where its file does not. */
+/* The client keeps the last password that it could read. */
 static void a_password_file_that_was_deleted_or_emptied_loses_no_lock(void **state)
 {
     hf_client *client;

@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * TLS to a Redis server, by certificates of a CA of the test's own: what is good is taken, what is expired, foreign or
- * for another host is refused with its reason, nothing falls back to plain, and a lock works over it like over any
- * link.
+ * TLS connections to Redis. A valid certificate is accepted, and locks work over the connection. An expired,
+ * untrusted or mismatched certificate is rejected with the reason. The client never falls back to plain text.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -53,7 +52,7 @@ static int remove_certificates(void **state)
     return 0;
 }
 
-/* A server with this certificate; "yes": clients must show one. */
+/* Starts a server with this certificate. If auth_clients is "yes", it requires client certificates. */
 static redis_server *tls_server(const char *cert, const char *auth_clients)
 {
     char        key[64], pem[64];
@@ -159,7 +158,7 @@ static void a_certificate_from_an_unknown_ca_is_rejected(void **state)
 
     (void)state;
     must_be_refused(tls_url(s, ""), HF_EREFUSED, "certificate");
-    /* The system's CAs do not know it either. */
+    /* The system's trust store rejects it too. */
     snprintf(url, sizeof(url), "rediss://127.0.0.1:%d", redis_tls_port(s));
     must_be_refused(url, HF_EREFUSED, "certificate");
     redis_end(s);
@@ -172,7 +171,7 @@ static void a_certificate_for_another_host_is_rejected(void **state)
     (void)state;
     must_be_refused(tls_url(s, ""), HF_EREFUSED, "127.0.0.1");
     must_be_refused(tls_url(s, "&tls-name=nowhere.example"), HF_EREFUSED, "nowhere.example");
-    must_work(tls_url(s, "&tls-name=elsewhere.example")); /* the name that it must have is the user's to say */
+    must_work(tls_url(s, "&tls-name=elsewhere.example")); /* tls-name overrides the expected host name */
     redis_end(s);
 }
 
@@ -196,7 +195,7 @@ static void client_certificates_are_presented(void **state)
     redis_end(s);
 }
 
-/* N13: TLS to a plain port, plain to a TLS port: refused in time, and nothing falls back. */
+/* TLS to a plain port and plain text to a TLS port both fail in time. */
 static void tls_and_plain_do_not_mix(void **state)
 {
     redis_server *s = tls_server("good", "no");
@@ -219,8 +218,8 @@ static void tls_and_plain_do_not_mix(void **state)
     redis_end(s);
 }
 
-/* N12: the server gets a bad certificate while we are connected: the link that stands goes on; the next one is refused
- * with its reason, and the loss of what was held is told at its deadline. */
+/* The established connection keeps working. The next one is rejected with the reason, so the lock is lost at its
+ * deadline. */
 static void a_certificate_that_expires_fails_the_next_connection(void **state)
 {
     redis_server *s = tls_server("good", "no");
@@ -247,7 +246,7 @@ static void a_certificate_that_expires_fails_the_next_connection(void **state)
     assert_true(status == HF_EREFUSED || status == HF_EUNREACHABLE);
     assert_non_null(strcasestr(err.text, "expired"));
     redis_do(s, "CONFIG SET tls-cert-file %s tls-key-file %s", certs_path("good.pem"), certs_path("good.key"));
-    sleep_ms(300); /* a refusal is not asked for again at once */
+    sleep_ms(300); /* the client remembers a rejection for a moment */
     must_acquire(lock, 10000);
     must_release(lock);
     hf_free(lock);
@@ -255,7 +254,7 @@ static void a_certificate_that_expires_fails_the_next_connection(void **state)
     redis_end(s);
 }
 
-/* Replies cut at many bytes of the encrypted stream, on their way through the proxy. */
+/* The proxy cuts the encrypted stream at many offsets, in both directions. */
 static void locks_survive_cuts_in_the_tls_stream(void **state)
 {
     redis_server *s = tls_server("good", "no");
@@ -289,7 +288,7 @@ static void locks_survive_cuts_in_the_tls_stream(void **state)
     redis_end(s);
 }
 
-/* A Sentinel whose certificate is of another authority than the server's; it announces the server's port with TLS. */
+/* Starts a Sentinel that announces the server's TLS port. Its certificate comes from another CA than the server's. */
 static redis_server *tls_sentinel(const redis_server *of)
 {
     static char key[1100], pem[1100], ca[1100], config[128];
@@ -306,7 +305,6 @@ static redis_server *tls_sentinel(const redis_server *of)
     return redis_start(&(redis_setup){.tls = true, .args = args, .config = config});
 }
 
-/* Each side has its own authority, and TLS or not. */
 static void sentinels_have_separate_tls_settings(void **state)
 {
     redis_server *s = tls_server("good", "no"), *sentinel = tls_sentinel(s);

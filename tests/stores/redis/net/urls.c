@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * The ways to a Redis server, and from one to another: socket, database, prefix, names of clients, several hosts, a
- * server that was demoted, one that lost power, hosts that do not answer a SYN, signals in the middle of a connect; and
- * where the keys of a lock lie in a cluster.
+ * Connecting to a Redis server: Unix sockets, databases, prefixes, client names and host lists. Also covers a
+ * demoted server, a power loss, unanswered SYNs, signals during connect(), and a server in cluster mode.
  */
 #include <arpa/inet.h>
 #include <errno.h>
@@ -31,7 +30,7 @@ static hf_client *open_url(const char *url)
     return client;
 }
 
-/* Taken through one way, the name is busy through the plain one exactly where both mean the same keys. */
+/* A lock acquired through `url` must exclude a default client exactly if both use the `same` keys. */
 static void must_exclude(const char *url, bool same)
 {
     hf_client *a = open_url(url), *b = must_open();
@@ -76,7 +75,7 @@ static void databases_and_prefixes_separate_locks(void **state)
     hf_lock   *lock = must_mutex(client, "in-three", NULL);
     must_acquire(lock, 1000);
     assert_int_equal(redis_int(server, "EXISTS in-three"), 0);
-    redis_do(server, "CLIENT KILL TYPE normal SKIPME yes"); /* the next connection goes there, too */
+    redis_do(server, "CLIENT KILL TYPE normal SKIPME yes"); /* the next connection must select database 3 too */
     int status = HF_EUNREACHABLE;
     for (int i = 0; i < 50 && status == HF_EUNREACHABLE; i++)
         status = hf_renew(lock, 60000, NULL);
@@ -111,7 +110,7 @@ static void client_name_appears_in_the_client_list(void **state)
     must_close(client);
 }
 
-/* F14, B56: demoted under us: the connection is given up and the other host is taken, without a loop on the old one. */
+/* The client drops its connection to the demoted server instead of retrying there. */
 static void a_demoted_server_is_left_for_the_next_host(void **state)
 {
     redis_server *other = redis_start(NULL);
@@ -140,7 +139,7 @@ static void a_demoted_server_is_left_for_the_next_host(void **state)
     redis_end(other);
 }
 
-/* Several hosts, the first ones dead in each way; all inside one budget. */
+/* The first host refuses connections or is silent. The hosts share one server timeout. */
 static void dead_hosts_are_skipped(void **state)
 {
     redis_server *dead = redis_start(NULL);
@@ -159,7 +158,7 @@ static void dead_hosts_are_skipped(void **state)
     redis_end(dead);
 }
 
-/* F04: power is lost, and with it what was written last: told as lost, and another may have it. */
+/* The server loses its last writes, including the lock. */
 static void a_power_loss_is_reported_as_a_lost_lock(void **state)
 {
     static const char *const args[] = {"--appendonly", "yes", "--appendfsync", "no", NULL};
@@ -192,9 +191,9 @@ static void a_power_loss_is_reported_as_a_lost_lock(void **state)
     redis_end(s);
 }
 
-/* ------------------------------------------------------------------ connecting -------------------------------- */
+/* ---- connecting ---- */
 
-/* A port whose queue of connections is full: a SYN to it has no answer. */
+/* Returns a port whose accept queue is full, so that a SYN gets no reply. */
 static int unresponsive_port(int fds[16])
 {
     struct sockaddr_in a = {.sin_family = AF_INET};
@@ -219,7 +218,7 @@ static void on_alarm(int sig)
     (void)sig;
 }
 
-/* N02, B60: connects under a storm of signals: a good host is always had, a deaf one takes its time and no more. */
+/* Under a stream of signals, a healthy host always connects and an unresponsive one times out on schedule. */
 static void signals_do_not_disturb_connecting(void **state)
 {
     struct sigaction storm = {.sa_handler = on_alarm}, before;
@@ -253,7 +252,7 @@ static void signals_do_not_disturb_connecting(void **state)
     assert_in_range(took, 400, 4000);
 }
 
-/* N14, B20: no descriptor left: a clear error, no spin, and it works when there is one again. */
+/* hf_open() fails with a clear status, and succeeds once descriptors are available again. */
 static void open_fails_cleanly_without_descriptors(void **state)
 {
     hf_client *client;
@@ -266,7 +265,7 @@ static void open_fails_cleanly_without_descriptors(void **state)
     int status = hf_open(&client, redis_url(server), HF_CLIENT_OPTIONS(.server_timeout_ms = 300), &err);
     while (n > 0)
         close(taken[--n]);
-    if (status == HF_OK) { /* more descriptors than we could take */
+    if (status == HF_OK) { /* the descriptor limit is above 2000 */
         must_close(client);
         return;
     }
@@ -275,9 +274,9 @@ static void open_fails_cleanly_without_descriptors(void **state)
     must_close(client);
 }
 
-/* ------------------------------------------------------------------ a cluster's slots ------------------------- */
+/* ---- cluster mode ---- */
 
-/* B15: one server that has all slots of a cluster refuses a script whose keys lie in two of them. */
+/* A server in cluster mode rejects a script whose keys span two slots, even if it serves all slots. */
 static void all_keys_of_a_lock_are_in_one_slot(void **state)
 {
     static const char *const args[] = {"--cluster-enabled", "yes", NULL};
@@ -304,7 +303,7 @@ static void all_keys_of_a_lock_are_in_one_slot(void **state)
                 must_release(lock);
                 must_acquire(rival, 1000);
                 must_release(rival);
-            } else { /* a name whose keys cannot lie together is refused, and said to be */
+            } else { /* the keys of this name cannot share a slot */
                 if (status != HF_EINVALID && status != HF_EUNSUPPORTED && status != HF_EREFUSED)
                     fail_msg("%s, %s: %s: %s", names[i], kind_names[kind], hf_status_name(status), err.text);
                 unsupported++;
@@ -314,7 +313,7 @@ static void all_keys_of_a_lock_are_in_one_slot(void **state)
         }
     }
     print_message("%d names and kinds refused in a cluster\n", unsupported);
-    hf_close(client, 100); /* what was refused is owed, since an attempt's failure leaves its outcome open */
+    hf_close(client, 100); /* a failed attempt has an unknown outcome, so it leaves a pending release */
     hf_close(other, 100);
     redis_end(s);
 }

@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * A server, or something in its place, that answers anything: nonsense, far too much, other shapes than were asked for.
- * Each call comes back in time with an error, the process stays small, nothing is believed to be held, and as soon as
- * the true server answers again, everything works.
+ * The server sends malformed, oversized or unexpected replies. Each call must fail in time, memory use must stay
+ * bounded, and the client must not report a grant. It must work again as soon as the replies are valid.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -82,7 +81,7 @@ static int replace(const bad_reply *a, int times)
                                                  .times = times});
 }
 
-/* The error's text is fit to print: what a server wrote is foreign text. */
+/* The message may quote the server, so the client must have removed control characters. */
 static void must_be_printable(const hf_error *err)
 {
     for (const unsigned char *c = (const unsigned char *)err->text; *c; c++)
@@ -187,7 +186,6 @@ static void bad_replies_to_the_handshake_are_harmless(void **state)
     }
 }
 
-/* A stream without an end, in place of an answer: bounded, and closed. */
 static void a_huge_reply_uses_bounded_memory(void **state)
 {
     static char huge[60000];
@@ -247,7 +245,7 @@ static void random_replies_cause_no_false_grant(void **state)
     must_close(client);
 }
 
-/* News that nobody of us sends: anybody may publish into our channels. */
+/* Any client of the server can publish on Holdfast's channels. */
 static void malformed_notifications_do_not_disturb_a_waiter(void **state)
 {
     static char big[200000];
@@ -275,7 +273,7 @@ static void malformed_notifications_do_not_disturb_a_waiter(void **state)
             redis_do(server, "PUBLISH %b %s", channels->element[c]->str, channels->element[c]->len, payloads[i]);
     freeReplyObject(channels);
     sleep_ms(200);
-    assert_true(redis_calls(server, "evalsha") < 80); /* each may be a reason to look once */
+    assert_true(redis_calls(server, "evalsha") < 80); /* each message may cause one attempt */
     int64_t from = now_us();
     must_release(holder);
     acquirer_join(&w);
@@ -287,7 +285,7 @@ static void malformed_notifications_do_not_disturb_a_waiter(void **state)
     must_close(b);
 }
 
-/* What stands in the keys is foreign text, too: fields and values of no shape that we know. */
+/* The contents of the keys are untrusted input too. */
 static void malformed_keys_are_harmless(void **state)
 {
     static const char *const fields[] = {

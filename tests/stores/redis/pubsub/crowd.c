@@ -1,9 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * Five thousand waiters on five thousand names, by the non-blocking calls, in one process with few threads: all are
- * served, and afterwards everything is as before: channels, clients, descriptors, threads, memory. (R20)
- *
- *   redis_crowd [WAITERS]
+ * 5,000 non-blocking acquires wait for 5,000 names in one process with few threads. All of them must succeed, and
+ * must leak no channels, connections, descriptors, threads or memory. An argument changes the number of waiters.
  */
 #include <poll.h>
 #include <stdio.h>
@@ -46,7 +44,7 @@ static void note_release(hf_lock *lock, int status, const hf_grant *grant, const
     c->failed += status != HF_OK;
 }
 
-/* Until *count reaches `wanted`, or for wait_ms. */
+/* Dispatches completions until *count reaches `wanted`, for at most wait_ms. */
 static void dispatch_until(hf_client *client, const int *count, int wanted, int64_t wait_ms)
 {
     struct pollfd p = {.fd = hf_fd(client), .events = POLLIN};
@@ -105,7 +103,7 @@ static int64_t waiting_now(hf_client *client)
     return stats.waiting;
 }
 
-/* One round: all are held, all are waited for, all are handed over. Returns how long the hand-overs took. */
+/* Acquires all names, starts a waiter for each, and hands all of them over. Returns how long the handovers took. */
 static int64_t run_round(workload *c)
 {
     c->served = c->failed = c->released = 0;
@@ -116,7 +114,7 @@ static int64_t run_round(workload *c)
     int none = 0;
     for (int i = 0; i < 300 && waiting_now(c->waiter) < waiters; i++)
         dispatch_until(c->waiter, &none, 1, 20);
-    dispatch_until(c->waiter, &none, 1, 1500); /* they come to sleep */
+    dispatch_until(c->waiter, &none, 1, 1500); /* lets the first attempts finish */
     assert_int_equal(c->served, 0);
     redis_forget(server);
     int64_t from = now_us();
@@ -148,7 +146,7 @@ static void thousands_of_waiters_are_served_without_leaks(void **state)
     long   kb = resident_kb();
     size_t used = heap_bytes();
     run_round(&c);
-    /* Beside the main thread and the proxy's: keeper, worker, and one of the store, each of two clients. */
+    /* Each of the two clients has a renewer, a worker and an event loop. */
     assert_true(threads_running() <= threads + 8);
     malloc_trim(0);
     print_message("memory after the first round %ld kB, after the second %ld kB\n", kb, resident_kb());

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* B48, R19: some of the news never arrives. Every hand-over comes about all the same, bounded by the holder's lease. */
+/* Some notifications never arrive. Every handover still happens, at the latest after the holder's lease. */
 #include <stdatomic.h>
 #include <stdio.h>
 #include <string.h>
@@ -83,7 +83,6 @@ static void handovers_survive_dropped_notifications(void **state)
     }
 }
 
-/* The connection of news is killed every few moments, while locks are handed over. */
 static atomic_bool done;
 
 static void *kill_subscribers(void *arg)

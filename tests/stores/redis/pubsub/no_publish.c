@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * Scripts may not publish: an ACL denies it, or the service that runs the server does. Nobody can tell waiters that a
- * lock is free, so they ask by themselves, and doctor says so.
+ * Scripts may not publish, because an ACL or a managed service denies it. No notification reaches the waiters, so
+ * they must poll, and hf_check() must report it.
  *
- *   test_faults-redis-mute        prints how long a released lock waits for its next holder
+ * This prints the median and the longest time from a release to the next grant, over 30 rounds:
+ *
+ *     ctest --test-dir build -V -R faults-redis-no-publish
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -33,7 +35,7 @@ static int compare(const void *a, const void *b)
     return (x > y) - (x < y);
 }
 
-/* How long it takes from one client's release to the other's grant. */
+/* Returns the time from one client's release to the other client's grant. */
 static int64_t hand_over_ms(hf_lock *holder, hf_lock *waiter)
 {
     acquirer a;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* Waiting for a lock on Redis: no wake-up is lost, whatever happens to the news, and a waiter costs next to nothing. */
+/* Waiting for a lock on Redis. No fault of pub/sub makes a waiter miss a release, and an idle waiter is cheap. */
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -9,9 +9,8 @@
 #include "lib/child.h"
 #include "stores/redis/fixture.h"
 
-#define FOREIGN "5d3f2a10-7c1b-4e6f-9a57-0d1c2b3a4f5e:17" /* an owner as Redisson has them */
+#define FOREIGN "5d3f2a10-7c1b-4e6f-9a57-0d1c2b3a4f5e:17" /* an owner in Redisson's format */
 
-/* B48, R19: the release comes after the waiter was refused and before it is subscribed. */
 static void a_release_between_attempt_and_subscribe_is_not_missed(void **state)
 {
     (void)state;
@@ -71,7 +70,7 @@ static void *contend(void *arg)
         int64_t took = now_us() - from;
         if (took > p->longest_us)
             p->longest_us = took;
-        sleep_us(200); /* so that the other one comes to wait */
+        sleep_us(200); /* lets the other clients start waiting */
         if (!p->failed && hf_release(lock, NULL) != HF_OK)
             p->failed = "release";
     }
@@ -80,7 +79,7 @@ static void *contend(void *arg)
     return NULL;
 }
 
-/* R19: three clients hand a lock over and over: none of the hand-overs waits for a lease. */
+/* Three clients contend for one lock. */
 static void no_handover_waits_for_a_retry(void **state)
 {
     (void)state;
@@ -104,7 +103,6 @@ static void no_handover_waits_for_a_retry(void **state)
     }
 }
 
-/* B48, R19: all news is lost on its way: the holder's time bounds the wait. */
 static void without_notifications_a_waiter_retries_when_the_lease_ends(void **state)
 {
     (void)state;
@@ -132,7 +130,7 @@ static void without_notifications_a_waiter_retries_when_the_lease_ends(void **st
     }
 }
 
-/* The news connection is cut and refused while the lock is released: who is back looks again. */
+/* The waiter makes a new attempt when it has subscribed again. */
 static void a_release_while_pubsub_is_disconnected_is_not_missed(void **state)
 {
     (void)state;
@@ -160,7 +158,7 @@ static void a_release_while_pubsub_is_disconnected_is_not_missed(void **state)
     must_close(b);
 }
 
-/* B18, R55: a waiter on a held lock sends next to nothing and uses next to no time, also while its news are cut. */
+/* The traffic stays low even if the pub/sub connection is killed repeatedly. */
 static void idle_waiters_use_little_traffic_and_cpu(void **state)
 {
     (void)state;
@@ -198,7 +196,7 @@ static void idle_waiters_use_little_traffic_and_cpu(void **state)
     must_close(b);
 }
 
-/* B51, R20: waits that end in each way leave no subscription, connection, thread or descriptor behind. */
+/* The waits end by a grant, a timeout or a cancel. None leaks a subscription, connection, thread or descriptor. */
 static void finished_waits_leak_nothing(void **state)
 {
     (void)state;
@@ -237,7 +235,7 @@ static void finished_waits_leak_nothing(void **state)
         print_error("%s\n", redis_text(server, "CLIENT LIST TYPE pubsub"));
     }
     assert_int_equal(redis_channels(server), 0);
-    must_not_leak(fds + 2, threads + 1); /* a news connection and a pump may have come to stay for a while */
+    must_not_leak(fds + 2, threads + 1); /* the listener's connection and the event loop may remain */
     hf_free(holder);
     must_close(a);
     must_close(b);
@@ -247,7 +245,7 @@ static void finished_waits_leak_nothing(void **state)
     must_be_free_within("waits", 1000);
 }
 
-/* R23: the key is deleted by hand; no message tells of it. A waiter looks again within a third of its lease. */
+/* DEL publishes nothing. The waiter retries within a third of its own lease. */
 static void a_waiter_notices_a_deleted_key(void **state)
 {
     (void)state;
@@ -276,7 +274,7 @@ static void a_waiter_notices_a_deleted_key(void **state)
     }
 }
 
-/* A Redisson client's release wakes us by its own channel and payload. */
+/* Redisson publishes on its own channels, with its own payloads. */
 static void a_redisson_release_wakes_a_waiter(void **state)
 {
     static const char *const channel[] = {"redisson_lock__channel:{foreign}", NULL, "redisson_rwlock:{foreign}",
@@ -288,7 +286,7 @@ static void a_redisson_release_wakes_a_waiter(void **state)
         hf_lock   *waiter = lock_of_kind(b, kind, "foreign", 0);
         acquirer   w;
 
-        if (!channel[kind]) { /* of a fair lock each waiter has a channel of its own: see interop */
+        if (!channel[kind]) { /* a fair lock has a channel per waiter; tests/interop covers that */
             hf_free(waiter);
             must_close(b);
             continue;
@@ -315,8 +313,8 @@ static void a_redisson_release_wakes_a_waiter(void **state)
     }
 }
 
-/* R41: Redisson adds a permit, and tells so: who waits does not sleep on, but is told that the limit is another one by
- * now; with that one he gets in. */
+/* Redisson adds a permit and publishes that. The waiter wakes and fails, because the limit has changed. An acquire
+ * with the new limit succeeds. */
 static void a_permit_added_by_redisson_wakes_a_waiter(void **state)
 {
     (void)state;
@@ -334,7 +332,7 @@ static void a_permit_added_by_redisson_wakes_a_waiter(void **state)
     acquirer_join(&w);
     assert_status_err(HF_ECONFLICT, w.status, &w.err);
     assert_non_null(strstr(w.err.text, "limit of 3"));
-    assert_true(now_us() - from < 4000000); /* without news it would ask again after 5 s */
+    assert_true(now_us() - from < 4000000); /* without the notification it would retry after 5 s */
     must_acquire(next, HF_NOWAIT);
     must_release(next);
     assert_int_equal(redis_int(server, "GET added"), 1);
@@ -343,7 +341,7 @@ static void a_permit_added_by_redisson_wakes_a_waiter(void **state)
     must_close(b);
 }
 
-/* ------------------------------------------------------------------ fair queues ------------------------------- */
+/* ---- fair queues ---- */
 
 static const char *short_fair_url(void)
 {
@@ -363,7 +361,7 @@ static hf_client *open_url(const char *url)
     return client;
 }
 
-/* R25: a holder that keeps the lock for far longer than a place lasts unrefreshed: live waiters are served in order. */
+/* The lock is held for much longer than fair-wait, so the waiters must refresh their entries. */
 static void fair_waiters_keep_their_order_during_a_long_hold(void **state)
 {
     (void)state;
@@ -396,7 +394,6 @@ static void fair_waiters_keep_their_order_during_a_long_hold(void **state)
     must_close(clients[1]);
 }
 
-/* R29: how long somebody is ready to wait has no say in how long his place lives. */
 static void a_queue_entry_expires_independently_of_the_wait_time(void **state)
 {
     static const int64_t waits[] = {1500, 30000, HF_FOREVER};
@@ -447,8 +444,7 @@ static int wait_and_die(child *self, const void *arg)
     return 0;
 }
 
-/* R28, B23: three killed waiters at the head: the next one gets in after the time of one place each at most, and the
- * server is not asked all the time. */
+/* Each dead waiter delays the next acquire by at most fair-wait, and that acquire does not spin. */
 static void killed_waiters_at_the_head_of_the_queue_are_skipped(void **state)
 {
     (void)state;
@@ -483,7 +479,7 @@ static void killed_waiters_at_the_head_of_the_queue_are_skipped(void **state)
     must_close(a);
 }
 
-/* R28: a dead Java client at the head, the lock free: by its own time, and without a spin. */
+/* The lock is free, but a dead Redisson client heads the queue. The acquire waits for that entry without spinning. */
 static void a_dead_redisson_waiter_is_skipped_when_its_entry_expires(void **state)
 {
     (void)state;
@@ -510,7 +506,7 @@ static void a_dead_redisson_waiter_is_skipped_when_its_entry_expires(void **stat
     must_close(b);
 }
 
-/* ------------------------------------------------------------------ without SUBSCRIBE ------------------------- */
+/* ---- servers without SUBSCRIBE or EVALSHA ---- */
 
 static bool note_finding(const hf_finding *finding, void *arg)
 {
@@ -519,12 +515,12 @@ static bool note_finding(const hf_finding *finding, void *arg)
     return true;
 }
 
-/* Waits in a bounded poll; does not spin; and check says so. */
+/* Waiters must poll at a bounded rate, and hf_check() must warn about it. */
 static void wait_by_polling(const char *url)
 {
     hf_client *a = must_open(), *b = open_url(url);
 
-    for (int kind = 0; kind < KIND_COUNT; kind += kind == KIND_FAIR ? 2 : 1) { /* a writer polls as a reader does */
+    for (int kind = 0; kind < KIND_COUNT; kind += kind == KIND_FAIR ? 2 : 1) { /* writers poll like readers */
         hf_lock *holder = lock_of_kind(a, kind == KIND_READER ? KIND_WRITER : kind, "polled", 0);
         hf_lock *waiter = lock_of_kind(b, kind, "polled", 0);
         acquirer w;
@@ -562,7 +558,7 @@ static void waiters_poll_when_notifications_are_switched_off(void **state)
 
 #define WITHOUT(command) "--rename-command", command, ""
 
-/* R53: nor WAIT, which nobody needs who did not ask for ?replicas=. */
+/* The server lacks WAIT too, which only ?replicas= needs. */
 static void waiters_poll_when_the_server_lacks_subscribe(void **state)
 {
     static const char *const args[] = {WITHOUT("SUBSCRIBE"), WITHOUT("SSUBSCRIBE"), WITHOUT("PSUBSCRIBE"),
@@ -576,8 +572,8 @@ static void waiters_poll_when_the_server_lacks_subscribe(void **state)
     redis_again(server);
 }
 
-/* A server without EVALSHA: it works by EVAL, or says what is missing; at once, and without a storm. Its error has the
- * lock's name in it, which means nothing. */
+/* The client must use EVAL or name the missing command, without retrying. The server's error quotes the lock's name,
+ * "LOADING", which the client must not mistake for an error code. */
 static void a_missing_evalsha_is_not_retried(void **state)
 {
     static const char *const args[] = {WITHOUT("EVALSHA"), NULL};
@@ -610,8 +606,7 @@ static void a_missing_evalsha_is_not_retried(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        fixture_test(
-            killed_waiters_at_the_head_of_the_queue_are_skipped), /* first: it forks, and the fewer threads the better */
+        fixture_test(killed_waiters_at_the_head_of_the_queue_are_skipped),
         fixture_test(a_release_between_attempt_and_subscribe_is_not_missed),
         fixture_test(no_handover_waits_for_a_retry),
         fixture_test(without_notifications_a_waiter_retries_when_the_lease_ends),

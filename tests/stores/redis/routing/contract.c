@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* The contract, in a Redis cluster of the test's own. */
+/* Runs the store contract on a Redis cluster. */
 #include <stdio.h>
 
 #include "conformance/suite.h"

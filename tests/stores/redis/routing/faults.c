@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * A cluster whose slots move and whose masters are switched, killed and stopped. Who holds keeps his lock; who waits
- * goes on by himself; no caller hears of a slot that moves. One cluster for all; each test leaves it whole.
+ * A Redis cluster: slot migration, seed nodes, hash tags, Redisson's channels and ACLs. failover/ covers masters
+ * that fail. All tests share one cluster.
  */
 #include <poll.h>
 #include <stdio.h>
@@ -89,7 +89,7 @@ static int another(int owner)
     return -1;
 }
 
-/* ------------------------------------------------------------------ a slot moves ------------------------------- */
+/* ---- slot migration ---- */
 
 typedef struct batch {
     hf_client *client;
@@ -111,7 +111,7 @@ static void batch_done(hf_lock *lock, int status, const hf_grant *grant, const h
     snprintf(c->last_error, sizeof(c->last_error), "%d: %s", status, err->text);
 }
 
-/* One lock of each kind in turn, of names in one slot. */
+/* Creates locks of alternating kinds, all in one slot. */
 static void batch_open(batch *c, const char *prefix)
 {
     char name[64];
@@ -161,7 +161,7 @@ static void batch_close(batch *c)
     must_close(c->client);
 }
 
-/* F25: 100 locks of a slot are held, renewed and waited for while it moves, twice; then they change hands. */
+/* The slot migrates three times while its locks are held, renewed and waited for. Then they are handed over. */
 static void holders_and_waiters_follow_a_migrating_slot(void **state)
 {
     batch       holders, waiters;
@@ -187,7 +187,7 @@ static void holders_and_waiters_follow_a_migrating_slot(void **state)
     assert_int_equal(after.lost, before.lost);
     assert_true(after.renewed > before.renewed);
     int64_t released_us = now_us();
-    batch_release(&holders); /* each is found, and its waiter told */
+    batch_release(&holders);
     batch_await(&waiters);
     print_message("%d locks have changed hands in %lld ms\n", LOCKS, (long long)(now_us() - released_us) / 1000);
     assert_in_range(now_us() - released_us, 0, 10 * 1000000);
@@ -214,7 +214,7 @@ static void *finish_migration(void *arg)
     return NULL;
 }
 
-/* The source says ASK and the target TRYAGAIN until all keys are there: what is asked meanwhile waits for that. */
+/* The source replies ASK and the target replies TRYAGAIN until all keys have migrated. */
 static void every_operation_waits_for_a_migration_to_finish(void **state)
 {
     hf_client *a = must_open_at(url, 5000), *b = must_open_at(url, 5000);
@@ -228,7 +228,7 @@ static void every_operation_waits_for_a_migration_to_finish(void **state)
     for (int round = 0; round < 5; round++) {
         must_acquire(held, 5000);
         redis_cluster_move_begin(cluster, m.slot, m.from, m.to);
-        redis_cluster_move_keys(cluster, m.slot, m.from, m.to, 1); /* some are here, some are there */
+        redis_cluster_move_keys(cluster, m.slot, m.from, m.to, 1); /* splits the keys between the nodes */
         assert_int_equal(pthread_create(&m.thread, NULL, finish_migration, &m), 0);
         int64_t begun_us = now_us();
         if (round == 0) {
@@ -260,7 +260,7 @@ static void every_operation_waits_for_a_migration_to_finish(void **state)
     must_close(b);
 }
 
-/* A slot that stays on its way: every verb ends at its deadline, and nothing is left behind. */
+/* The acquire fails at its deadline and leaves no claim behind. */
 static void an_acquire_times_out_in_a_stuck_migration(void **state)
 {
     hf_client *client = must_open_at(url, 1000);
@@ -401,7 +401,7 @@ static void must_not_connect(const char *where, int status, const char *words)
         fail_msg("%s: %s", where, err.text);
 }
 
-/* One node of the URL that lives is enough, a replica too. */
+/* One reachable node in the URL is enough, even a replica. */
 static void unreachable_seed_nodes_are_skipped(void **state)
 {
     redis_server *standalone = redis_start(NULL), *dead = redis_start(NULL);
@@ -428,7 +428,7 @@ static void unreachable_seed_nodes_are_skipped(void **state)
     redis_end(dead);
 }
 
-/* B15: all keys of a lock are in one slot, also where braces stand as no hash tag has them. */
+/* All keys of a lock are in one slot, even if the braces in its name form no valid hash tag. */
 static void names_with_braces_work_for_every_kind(void **state)
 {
     static const char *const names[] = {"a",    "a{b}c", "{}x", "}{", "{a}{b}", "a{b",
@@ -445,7 +445,7 @@ static void names_with_braces_work_for_every_kind(void **state)
                                         : must_semaphore(client, names[i], 2, NULL);
             must_acquire(lock, 1000);
             assert_status(HF_OK, hf_renew(lock, LEASE_MS, NULL));
-            const seen_claims *seen = must_list(client, NULL); /* by its own name, among all */
+            const seen_claims *seen = must_list(client, NULL);
             assert_int_equal(seen->held, 1);
             assert_string_equal(seen->of[0].name, names[i]);
             must_release(lock);
@@ -455,12 +455,13 @@ static void names_with_braces_work_for_every_kind(void **state)
     must_close(client);
 }
 
-/* ------------------------------------------------------------------ beside Redisson ---------------------------- */
+/* ---- Redisson's channels ---- */
 
 #define FOREIGN "11111111-2222-4333-8444-555555555555:1"
 #define CHANNEL "redisson_lock__channel:" TAG "shared"
 
-/* As its clients do it, set either way: a lock of theirs ends, and they say so by `publish`. */
+/* Releases a lock as Redisson does, which uses PUBLISH or SPUBLISH depending on its configuration. `from` is the
+ * node to publish on, or -1 for the slot's owner. */
 static void foreign_release_wakes(const char *publish, int from)
 {
     int           slot;
@@ -479,7 +480,7 @@ static void foreign_release_wakes(const char *publish, int from)
     redis_do(from < 0 ? owner : redis_cluster_node(cluster, from), "%s %s 0", publish, CHANNEL);
     acquirer_join(&waiter);
     assert_status_err(HF_OK, waiter.status, &waiter.err);
-    assert_true(waiter.grant.waited_us < 10 * 1000000); /* and not at the end of its TTL */
+    assert_true(waiter.grant.waited_us < 10 * 1000000); /* long before the key would have expired */
     hf_free(lock);
     must_close(client);
 }
@@ -490,10 +491,10 @@ static void redisson_wakes_a_waiter_by_publish_and_spublish(void **state)
 
     (void)state;
     foreign_release_wakes("SPUBLISH", -1);
-    foreign_release_wakes("PUBLISH", another(owner_of(TAG, &slot))); /* that goes round the cluster */
+    foreign_release_wakes("PUBLISH", another(owner_of(TAG, &slot))); /* the cluster broadcasts it */
 }
 
-/* The next message on a connection that has subscribed; NULL: none came. */
+/* Returns the next message on a subscribed connection, or NULL after a timeout. */
 static redisReply *next_message(redisContext *c)
 {
     void *reply = NULL;
@@ -531,7 +532,7 @@ static void a_release_reaches_plain_and_sharded_subscribers(void **state)
     must_close(client);
 }
 
-/* ------------------------------------------------------------------ rights ------------------------------------- */
+/* ---- ACL ---- */
 
 static const char *page_path;
 
@@ -552,7 +553,7 @@ static void set_user(redis_server *server, char *line)
     freeReplyObject(reply);
 }
 
-/* The user that the documentation has a line for may do all that is asked of a node. */
+/* The documented user may run every command that the client sends to a node. */
 static void the_documented_acl_is_sufficient(void **state)
 {
     char  line[2000] = "", copy[2000], where[600];
@@ -574,7 +575,7 @@ static void the_documented_acl_is_sufficient(void **state)
     hf_lock   *lock = must_mutex(a, TAG "shared", NULL), *other = must_mutex(b, TAG "shared", NULL);
     hf_lock   *writer = must_writer(a, TAG "rw", NULL), *permits = must_semaphore(a, TAG "permits", 2, NULL);
     acquirer   waiter;
-    redis_do(redis_cluster_node(cluster, from), "HSET %s %s 1", TAG "shared", FOREIGN); /* both ways are heard */
+    redis_do(redis_cluster_node(cluster, from), "HSET %s %s 1", TAG "shared", FOREIGN);
     redis_do(redis_cluster_node(cluster, from), "PEXPIRE %s 500", TAG "shared");
     acquirer_start(&waiter, other, 20000, 0);
     acquirer_join(&waiter);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* The contract, on the master that Sentinels name; with arguments: with these options, "replicas=2". */
+/* Runs the store contract on a master found through Sentinels. An argument adds URL parameters: "replicas=2". */
 #include <stdio.h>
 
 #include "conformance/suite.h"

@@ -1,9 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/*
- * A master that is switched, killed, stopped and comes back, and Sentinels that are away, behind, or wrong. Who holds
- * keeps his lock or is told in time; who waits goes on by himself; nobody goes back to the old master. One set of
- * servers for all; each test leaves it whole.
- */
+/* Sentinels that are down, stale, wrong or protected by an ACL. failover/ covers the failover itself. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -261,7 +257,7 @@ static void locks_work_while_all_sentinels_are_down(void **state)
     must_close(client);
 }
 
-/* N07: one Sentinel misses the switch; it comes back with what it knew before, and is the first in the URL. */
+/* The first Sentinel in the URL misses a failover, and restarts with its old configuration. */
 static void a_stale_sentinel_misleads_no_client(void **state)
 {
     int           old = redis_sentinels_master(sentinels);
@@ -286,7 +282,7 @@ static void a_stale_sentinel_misleads_no_client(void **state)
     must_close(newcomer);
 }
 
-/* One of three that watches over another server by the same name, and stands first in the URL. */
+/* The first of three Sentinels in the URL monitors another server under the same master name. */
 static void a_sentinel_that_is_wrong_is_outvoted(void **state)
 {
     redis_sentinels *others = redis_sentinels_start(&(redis_sentinels_setup){.data = 1, .sentinels = 1});
@@ -307,7 +303,6 @@ static void a_sentinel_that_is_wrong_is_outvoted(void **state)
     redis_sentinels_end(others);
 }
 
-/* What is wrong with the URL is said, each with what to do. */
 static void each_mistake_in_the_url_is_explained(void **state)
 {
     redis_sentinels *secret = redis_sentinels_start(
@@ -337,7 +332,7 @@ static void each_mistake_in_the_url_is_explained(void **state)
     redis_sentinels_end(secret);
 }
 
-/* What doctor says. */
+/* Collects the findings of hf_check() as "topic:severity;". */
 static bool append_topic(const hf_finding *finding, void *arg)
 {
     char *topics = arg;
@@ -347,7 +342,7 @@ static bool append_topic(const hf_finding *finding, void *arg)
     return true;
 }
 
-/* The first that is not said; NULL: all are. */
+/* Returns the first expected finding that hf_check() does not report, or NULL. */
 static const char *first_missing(hf_client *client, const char *const findings[], char *topics)
 {
     hf_error err;
@@ -360,7 +355,7 @@ static const char *first_missing(hf_client *client, const char *const findings[]
     return NULL;
 }
 
-/* A client is open when a majority of the Sentinels has answered: the others may take a little longer. */
+/* Polls, because hf_open() returns once a majority of the Sentinels has replied, and the others may lag. */
 static void must_find(hf_client *client, const char *const findings[])
 {
     char        topics[1000];
@@ -392,7 +387,7 @@ static void doctor_reports_on_the_sentinels(void **state)
     must_close(client);
 }
 
-/* The user that the documentation has a line for may do all that is asked of a Sentinel, and hears it. */
+/* The documented user may run every command that the client sends to a Sentinel, including SUBSCRIBE. */
 static void the_documented_acl_is_sufficient(void **state)
 {
     char        line[1000] = "", where[600];
@@ -461,7 +456,7 @@ static void sentinels_that_deny_subscribe_are_polled(void **state)
         redis_do(redis_sentinels_of(sentinels, i), "ACL DELUSER deaf");
 }
 
-/* The master is gone and nobody can make another: what is asked fails in time, and says what the Sentinels say. */
+/* The master is down, and the one remaining Sentinel cannot elect another. An acquire fails in time. */
 static void without_a_master_the_error_quotes_the_sentinels(void **state)
 {
     int        old = redis_sentinels_master(sentinels);
@@ -479,7 +474,7 @@ static void without_a_master_the_error_quotes_the_sentinels(void **state)
     if (strstr(err.text, "the Sentinels (") == NULL)
         fail_msg("%s", err.text);
     hf_free(lock);
-    assert_status(HF_EUNREACHABLE, hf_close(client, 0)); /* what it may have left cannot be taken back now */
+    assert_status(HF_EUNREACHABLE, hf_close(client, 0)); /* the pending release cannot be delivered */
 }
 
 int main(int argc, char **argv)
