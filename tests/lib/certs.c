@@ -28,21 +28,7 @@ __attribute__((format(printf, 1, 2))) static void run(const char *format, ...)
     exit(3);
 }
 
-void certs_begin(const char *path)
-{
-    snprintf(folder, sizeof folder, "%s", path);
-    mkdir(folder, 0755);
-}
-
-void certs_run(const char *format, const char *name)
-{
-#pragma GCC diagnostic push
-#pragma GCC diagnostic ignored "-Wformat-nonliteral"
-    run(format, name, name, name, name);
-#pragma GCC diagnostic pop
-}
-
-void certs_ca(const char *name)
+static void create_ca(const char *name)
 {
     run("openssl req -x509 " KEY " -keyout %s.key -out %s.pem -subj '/CN=a CA of the tests' -days 2", name, name);
     run("printf "
@@ -61,7 +47,9 @@ static const char *date(char text[32], int days)
     return text;
 }
 
-void certs_sign(const char *name, const char *ca, const char *host, int days)
+/* The certificate expires in `days`, which may be negative. Uses `openssl ca`, because `openssl x509` cannot create an
+ * expired certificate in version 3.5 and later. */
+static void sign(const char *name, const char *ca, const char *host, int days)
 {
     char from[32], to[32];
 
@@ -71,4 +59,45 @@ void certs_sign(const char *name, const char *ca, const char *host, int days)
         " -startdate %s -enddate %s -extfile %s.ext -in %s.csr -out %s.pem",
         ca, ca, ca, date(from, days - 3), date(to, days), name, name, name);
     run("chmod 600 %s.key; chmod 644 %s.pem", name, name);
+}
+
+void certs_create(const char *parent)
+{
+    snprintf(folder, sizeof folder, "%s/certificates", parent);
+    mkdir(folder, 0755);
+    create_ca("ca");
+    create_ca("other");
+    sign("good", "ca", "IP:127.0.0.1,DNS:localhost", 2);
+    sign("expired", "ca", "IP:127.0.0.1,DNS:localhost", -1);
+    sign("foreign", "other", "IP:127.0.0.1,DNS:localhost", 2);
+    sign("named", "ca", "DNS:localhost", 2);
+    sign("wronghost", "ca", "DNS:elsewhere.example", 2);
+    sign("client", "ca", "DNS:a-client", 2);
+    sign("oldclient", "ca", "DNS:a-client", -1);
+    sign("stranger", "other", "DNS:a-client", 2);
+}
+
+void certs_remove(void)
+{
+    run("rm -f *.pem *.key *.csr *.ext *.conf *.index*");
+}
+
+const char *certs_option(const char *prefix, const char *file)
+{
+    static char     results[16][2200];
+    static unsigned next;
+    char           *result = results[next++ % 16];
+
+    snprintf(result, sizeof results[0], "%s%s/%s", prefix, folder, file);
+    return result;
+}
+
+const char *certs_path(const char *file)
+{
+    return certs_option("", file);
+}
+
+void certs_install(const char *name)
+{
+    run("cp %s.pem server.pem; cp %s.key server.key; chmod 600 server.key", name, name);
 }

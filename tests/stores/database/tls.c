@@ -13,33 +13,32 @@
 #include "lib/certs.h"
 #include "lib/proxy.h"
 
-static char folder[2048];
+/* PostgreSQL reloads asynchronously. A new session inherits the time of the last reload from the postmaster. */
+static void reload(const dbserver *of)
+{
+    char    before[128] = "", after[128] = "";
+    int64_t until_ms = now_ms() + 20000;
+
+    if (of->postgres)
+        assert_true(dbserver_sql(of, "SELECT pg_conf_load_time()", before, sizeof before));
+    assert_true(dbserver_reload(of));
+    while (of->postgres && (after[0] == '\0' || strcmp(before, after) == 0)) {
+        assert_true(now_ms() < until_ms);
+        assert_true(dbserver_sql(of, "SELECT pg_conf_load_time()", after, sizeof after));
+    }
+}
 
 /* The server presents this certificate from its next connection on. */
 static void use_certificate(const dbserver *of, const char *name)
 {
-    char  path[2200];
     uid_t user;
     gid_t group;
 
-    certs_run("cp %s.pem server.pem; cp %s.key server.key; chmod 600 server.key", name);
-    snprintf(path, sizeof path, "%s/server.key", folder);
-    if (dbserver_owner(of, &user, &group) && chown(path, user, group) != 0)
+    certs_install(name);
+    if (dbserver_owner(of, &user, &group) && chown(certs_path("server.key"), user, group) != 0)
         exit(3);
-    if (of->pid > 0) {
-        assert_true(dbserver_reload(of));
-        sleep_ms(300);
-    }
-}
-
-static const char *in_folder(const char *prefix, const char *name)
-{
-    static char paths[16][2200];
-    static int  next;
-    char       *path = paths[next++ % 16];
-
-    snprintf(path, sizeof paths[0], "%s%s/%s", prefix, folder, name);
-    return path;
+    if (of->pid > 0)
+        reload(of);
 }
 
 void db_tls_make(const char *kind)
@@ -50,25 +49,15 @@ void db_tls_make(const char *kind)
 
     if (place == NULL)
         exit(3);
-    snprintf(folder, sizeof folder, "%s/certificates", place);
-    certs_begin(folder);
-    certs_ca("ca");
-    certs_ca("other");
-    certs_sign("good", "ca", "IP:127.0.0.1,DNS:localhost", 2);
-    certs_sign("expired", "ca", "IP:127.0.0.1,DNS:localhost", -1);
-    certs_sign("wronghost", "ca", "DNS:elsewhere.example", 2);
-    certs_sign("named", "ca", "DNS:localhost", 2);
-    certs_sign("foreign", "other", "IP:127.0.0.1,DNS:localhost", 2);
-    certs_sign("client", "ca", "DNS:a-client", 2);
-    certs_sign("stranger", "other", "DNS:a-client", 2);
+    certs_create(place);
     use_certificate(&planned, "good");
     const char *const postgres[] = {"-c", "ssl=on",
-                                    "-c", in_folder("ssl_cert_file=", "server.pem"),
-                                    "-c", in_folder("ssl_key_file=", "server.key"),
-                                    "-c", in_folder("ssl_ca_file=", "ca.pem"),
+                                    "-c", certs_option("ssl_cert_file=", "server.pem"),
+                                    "-c", certs_option("ssl_key_file=", "server.key"),
+                                    "-c", certs_option("ssl_ca_file=", "ca.pem"),
                                     NULL};
-    const char *const mysql[] = {in_folder("--ssl-cert=", "server.pem"), in_folder("--ssl-key=", "server.key"),
-                                 in_folder("--ssl-ca=", "ca.pem"), NULL};
+    const char *const mysql[] = {certs_option("--ssl-cert=", "server.pem"), certs_option("--ssl-key=", "server.key"),
+                                 certs_option("--ssl-ca=", "ca.pem"), NULL};
     for (int i = 0; i < 9; i++) {
         more[i] = planned.postgres ? postgres[i] : i < 4 ? mysql[i] : NULL;
         if (more[i] == NULL)
@@ -97,8 +86,7 @@ static int create_users(void **state)
           "host all all all trust\n",
           file);
     fclose(file);
-    assert_true(dbserver_reload(&server));
-    sleep_ms(300);
+    reload(&server);
     return 0;
 }
 
@@ -109,10 +97,9 @@ static const char *tls_url(const char *user, const char *ca, const char *more)
 
     if (server.postgres)
         snprintf(options, sizeof options, "?sslmode=verify-full%s%s%s", ca[0] ? "&sslrootcert=" : "",
-                 ca[0] ? in_folder("", ca) : "", more);
+                 ca[0] ? certs_path(ca) : "", more);
     else
-        snprintf(options, sizeof options, "?tls=yes%s%s%s", ca[0] ? "&tls_ca=" : "", ca[0] ? in_folder("", ca) : "",
-                 more);
+        snprintf(options, sizeof options, "?tls=yes%s%s%s", ca[0] ? "&tls_ca=" : "", ca[0] ? certs_path(ca) : "", more);
     return db_url(user, server.postgres ? "postgres" : "locks", options);
 }
 
@@ -131,8 +118,8 @@ static const char *client_cert(const char *cert, const char *key)
 {
     static char text[6000];
 
-    snprintf(text, sizeof text, server.postgres ? "&sslcert=%s&sslkey=%s" : "&tls_cert=%s&tls_key=%s",
-             in_folder("", cert), in_folder("", key));
+    snprintf(text, sizeof text, server.postgres ? "&sslcert=%s&sslkey=%s" : "&tls_cert=%s&tls_key=%s", certs_path(cert),
+             certs_path(key));
     return text;
 }
 
@@ -147,7 +134,7 @@ static void must_not_open(const char *url, const char *word, bool may_only_disco
 
     if (status == HF_OK) {
         hf_close(client, 0);
-        fail_msg("%s was taken for good", url);
+        fail_msg("%s was accepted", url);
     }
     if (status == HF_EUNREACHABLE && may_only_disconnect)
         return;

@@ -1,5 +1,6 @@
-# Each program starts its own servers. fixture.c serves tests through the public API, unit_fixture.c tests of internals.
-add_library(test_redis_fixture STATIC fixture.c)
+# Each program starts its own servers. test_redis_fixture serves tests of the public API, and test_redis_unit_fixture
+# serves tests of internals.
+add_library(test_redis_fixture STATIC fixture.c helpers.c topology.c)
 target_link_libraries(test_redis_fixture PUBLIC test_redis_server)
 add_library(test_redis_unit_fixture STATIC unit_fixture.c)
 target_include_directories(test_redis_unit_fixture PRIVATE ${PROJECT_SOURCE_DIR}/src)

@@ -50,7 +50,7 @@ static void one_allocation_fails_with_sentinels(void **state)
     char url[200];
 
     (void)state;
-    sentinels = redis_sentinels_start(&(redis_sentinels_setup){.data = 2});
+    sentinels = redis_sentinels_start(&(redis_sentinels_setup){.data = 2, .down_after_ms = 30000});
     snprintf(url, sizeof url, "redis-sentinel://%s/%s?replicas=1", redis_sentinels_hosts(sentinels),
              REDIS_SENTINELS_NAME);
     /* Most allocations parse Sentinel replies, which are all alike. So a partial sweep can be sparser here. */
@@ -71,7 +71,7 @@ static void one_allocation_fails_in_a_cluster(void **state)
     char url[200];
 
     (void)state;
-    cluster = redis_cluster_start(&(redis_cluster_setup){.replicas = -1});
+    cluster = redis_cluster_start(&(redis_cluster_setup){.replicas = -1, .node_timeout_ms = 5000});
     snprintf(url, sizeof url, "redis-cluster://%s", redis_cluster_hosts(cluster));
     shortage_sweep(url, &(struct shortage){.row = 1, .stride = stride == 1 ? 1 : 2 * stride, .clear = clear_cluster});
     redis_cluster_end(cluster);
@@ -94,13 +94,11 @@ int main(int argc, char **argv)
 
     if (argc > 1)
         stride = strtol(argv[1], NULL, 10);
-    if (argc > 2)
-        cmocka_set_test_filter(argv[2]);
     for (int i = 0; i < SERVERS; i++)
         servers[i] = redis_start(NULL);
     snprintf(majority, sizeof majority, "redlock://%s,%s,%s?durable=yes", redis_upstream(servers[0]),
              redis_upstream(servers[1]), redis_upstream(servers[2]));
-    failed = cmocka_run_group_tests_name("shortage", tests, NULL, NULL);
+    failed = cmocka_run_group_tests_name("redis, out of memory", tests, NULL, NULL);
     for (int i = 0; i < SERVERS; i++)
         redis_end(servers[i]);
     return failed;

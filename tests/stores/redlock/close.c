@@ -19,7 +19,7 @@ static void close_with_stopped_servers(int stopped)
 
     assert_status_err(HF_OK, status, &err);
     hf_lock *lock = must_mutex(client, "closed", NULL);
-    must_acquire(lock, 2000);
+    must_acquire(lock, 10000);
     for (int i = 5 - stopped; i < 5; i++)
         redis_stop(redis_set_of(set, i));
     sleep_ms(LEASE_MS / 3 + 100);

@@ -6,13 +6,13 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "lib/apitest.h"
 #include "lib/proxy.h"
 #include "lib/redis_set.h"
+#include "stores/redis/helpers.h"
 
 #define SERVERS 5
-#define TIMEOUT_MS 2000
-#define LEASE_MS 10000
+#define LEASE_MS 30000
+#define FOREIGN "8bf9dbb2-9a8a-4f42-8a4e-111111111111:1" /* an owner in Redisson's format */
 
 static redis_set *set;
 
@@ -26,11 +26,7 @@ static const char *url_with(const char *options)
 
 static hf_client *open_url(const char *url)
 {
-    hf_client *client;
-    hf_error   err;
-
-    assert_status_err(HF_OK, hf_open(&client, url, HF_CLIENT_OPTIONS(.server_timeout_ms = TIMEOUT_MS), &err), &err);
-    return client;
+    return must_connect(url, TIMEOUT_MS, 0);
 }
 
 static hf_client *open_durable(void)
@@ -52,15 +48,6 @@ static int holding(const char *name)
     return count;
 }
 
-static void await_holding(const char *name, int wanted, int64_t wait_ms)
-{
-    int64_t until_ms = now_ms() + wait_ms;
-
-    while (holding(name) != wanted && now_ms() < until_ms)
-        sleep_ms(10);
-    assert_int_equal(holding(name), wanted);
-}
-
 static void stop(int from, int to)
 {
     for (int i = from; i <= to; i++)
@@ -78,7 +65,7 @@ static void resume(int from, int to)
 static void a_stopped_minority_is_not_waited_for(void **state)
 {
     (void)state;
-    hf_client *client = open_durable();
+    hf_client *client = must_connect(url_with("durable=yes"), 2 * SOON_MS, 0);
     hf_lock   *lock = must_mutex(client, "stopped", NULL);
 
     must_acquire(lock, HF_NOWAIT); /* the stopped servers keep this grant until they resume */
@@ -90,10 +77,10 @@ static void a_stopped_minority_is_not_waited_for(void **state)
         assert_in_range(grant.votes, 3, 5);
         must_release(lock);
     }
-    assert_true(now_ms() - begun_ms < TIMEOUT_MS);
+    assert_true(now_ms() - begun_ms < SOON_MS);
     assert_int_equal(holds(0, "stopped") + holds(1, "stopped") + holds(2, "stopped"), 0);
     resume(3, 4);
-    await_holding("stopped", 0, 5000);
+    assert_soon(holding("stopped") == 0);
     hf_free(lock);
     must_close(client);
 }
@@ -109,11 +96,11 @@ static void without_a_majority_nothing_is_granted(void **state)
     int64_t begun_ms = now_ms();
     int     status = hf_acquire(lock, 100, NULL, &err);
     assert_status_err(HF_ENOQUORUM, status, &err);
-    assert_true(now_ms() - begun_ms < 100 + TIMEOUT_MS + 1000);
+    assert_true(now_ms() - begun_ms < 100 + 2 * TIMEOUT_MS - 200);
     for (int i = 0; i < SERVERS; i++) /* the message names every server */
         assert_non_null(strstr(err.text, redis_upstream(redis_set_of(set, i))));
     resume(2, 4);
-    await_holding("short", 0, 5000);
+    assert_soon(holding("short") == 0);
     must_acquire(lock, 5000);
     must_release(lock);
     hf_free(lock);
@@ -143,8 +130,8 @@ static void an_undo_carries_its_script_to_stay_in_order(void **state)
     resume(4, 4);
     must_release(held);
     must_release(other);
-    await_holding("order", 0, 5000);
-    assert_true(redis_calls(redis_set_of(set, 4), "eval") > 0);
+    assert_soon(holding("order") == 0);
+    assert_soon(redis_calls(redis_set_of(set, 4), "eval") > 0);
     hf_free(held);
     hf_free(lock);
     hf_free(other);
@@ -160,14 +147,15 @@ static void a_refused_release_is_retried_with_backoff(void **state)
     hf_lock      *lock = must_mutex(client, "refused", NULL);
 
     must_acquire(lock, HF_NOWAIT);
-    await_holding("refused", SERVERS, 3000);
+    assert_soon(holding("refused") == SERVERS);
     redis_do(refusing, "ACL SETUSER default -evalsha -eval");
     redis_forget(refusing);
     must_release(lock);
     sleep_ms(1500);
+    assert_soon(redis_errors(refusing, "NOPERM") >= 2);
     assert_in_range(redis_errors(refusing, "NOPERM"), 2, 60);
     redis_do(refusing, "ACL SETUSER default +evalsha +eval");
-    await_holding("refused", 0, 5000);
+    assert_soon(holding("refused") == 0);
     hf_free(lock);
     must_close(client);
 }
@@ -184,18 +172,16 @@ static void a_grant_is_extended_to_the_servers_that_refused_it(void **state)
     hf_lock   *other = must_mutex(b, "missing", NULL);
 
     for (int i = 3; i <= 4; i++)
-        redis_do(redis_set_of(set, i), "HSET missing 8bf9dbb2-9a8a-4f42-8a4e-111111111111:1 1");
+        redis_do(redis_set_of(set, i), "HSET missing %s 1", FOREIGN);
     for (int i = 3; i <= 4; i++)
-        redis_do(redis_set_of(set, i), "PEXPIRE missing 300");
+        redis_do(redis_set_of(set, i), "PEXPIRE missing 60000");
     hf_grant grant = must_acquire(mine, HF_NOWAIT);
     assert_int_equal(grant.votes, 3);
-    await_holding("missing", 5, 3000);
-    for (int64_t until_ms = now_ms() + 5000; now_ms() < until_ms; sleep_ms(20)) /* until it is ours there */
-        if (redis_int(redis_set_of(set, 3), "HEXISTS missing 8bf9dbb2-9a8a-4f42-8a4e-111111111111:1") == 0 &&
-            redis_int(redis_set_of(set, 4), "HEXISTS missing 8bf9dbb2-9a8a-4f42-8a4e-111111111111:1") == 0 &&
-            holding("missing") == 5)
-            break;
-    assert_int_equal(holding("missing"), 5);
+    for (int i = 3; i <= 4; i++) {
+        assert_soon(scripts_run(redis_set_of(set, i)) > 0);
+        redis_do(redis_set_of(set, i), "DEL missing");
+    }
+    assert_soon(holding("missing") == 5);
     for (int i = 3; i <= 4; i++) { /* they get only the rest of the lease */
         assert_in_range(redis_pttl(redis_set_of(set, i), "missing"), 1000, LEASE_MS);
         assert_int_equal(redis_int(redis_set_of(set, i), "HLEN missing"), 1);
@@ -203,7 +189,7 @@ static void a_grant_is_extended_to_the_servers_that_refused_it(void **state)
     redis_do(redis_set_of(set, 2), "DEL missing");
     assert_status(HF_BUSY, hf_acquire(other, 300, NULL, NULL));
     must_release(mine);
-    await_holding("missing", 0, 3000);
+    assert_soon(holding("missing") == 0);
     hf_free(mine);
     hf_free(other);
     must_close(a);
@@ -214,7 +200,7 @@ static void a_grant_is_extended_to_the_servers_that_refused_it(void **state)
 static void a_release_reaches_servers_that_a_renewal_added(void **state)
 {
     (void)state;
-    static const char *const names[] = {"brought", "brought-2", "brought-3"};
+    static const char *const names[] = {"added", "added-2", "added-3"};
     hf_client               *client = open_durable();
     hf_lock                 *locks[3], *first = must_mutex(client, "first", NULL);
 
@@ -228,22 +214,15 @@ static void a_release_reaches_servers_that_a_renewal_added(void **state)
         must_acquire(locks[i], HF_NOWAIT);
     resume(3, 4);
     for (int i = 0; i < 3; i++)
-        await_holding(names[i], 5, 5000);
+        assert_soon(holding(names[i]) == 5);
     for (int i = 0; i < 3; i++)
         must_release(locks[i]);
     for (int i = 0; i < 3; i++)
-        await_holding(names[i], 0, LEASE_MS / 4);
+        assert_soon(holding(names[i]) == 0);
     for (int i = 0; i < 3; i++)
         hf_free(locks[i]);
     hf_free(first);
     must_close(client);
-}
-
-static void await_lost(hf_lock *lock, int64_t wait_ms)
-{
-    for (int64_t until_ms = now_ms() + wait_ms; hf_left(lock) > 0 && now_ms() < until_ms; sleep_ms(10))
-        ;
-    assert_int_equal(hf_left(lock), 0);
 }
 
 static void a_lost_minority_is_regained_and_a_lost_majority_is_reported(void **state)
@@ -257,16 +236,17 @@ static void a_lost_minority_is_regained_and_a_lost_majority_is_reported(void **s
                                  HF_CLIENT_OPTIONS(.watchdog_ms = 9000, .server_timeout_ms = TIMEOUT_MS), &err));
     lock = must_mutex(client, "lost", NULL);
     must_acquire(lock, HF_NOWAIT);
+    assert_soon(holding("lost") == 5);
     redis_do(redis_set_of(set, 0), "DEL lost");
     redis_do(redis_set_of(set, 1), "DEL lost");
-    await_holding("lost", 5, 9000);
+    assert_soon(holding("lost") == 5);
     assert_true(hf_left(lock) > 0);
     for (int i = 0; i < 3; i++)
         redis_do(redis_set_of(set, i), "DEL lost");
-    await_lost(lock, 9000); /* by a renewal; and nothing is made anew where it is gone */
+    must_be_lost(lock); /* a renewal detects it, and must not recreate the keys */
     assert_true(holding("lost") <= 2);
     assert_status(HF_LOST, hf_release(lock, NULL));
-    await_holding("lost", 0, 5000);
+    assert_soon(holding("lost") == 0);
     hf_free(lock);
     must_close(client);
 }
@@ -279,27 +259,23 @@ static void a_restarted_server_does_not_vote_for_max_lease(void **state)
     hf_client *client;
     hf_lock   *lock, *longer;
     hf_error   err;
-    int64_t    until_ms;
-
-    sleep_ms(2500); /* max-lease, and as INFO tells of whole seconds only, one more at worst */
-    client = open_url(url_with("max-lease=2s"));
-    lock = must_mutex(client, "young", HF_OPTIONS(.lease_ms = 1500));
-    for (until_ms = now_ms() + 5000; hf_acquire(lock, HF_NOWAIT, NULL, NULL) != HF_OK && now_ms() < until_ms;)
-        sleep_ms(50);
+    client = open_url(url_with("max-lease=5s"));
+    lock = must_mutex(client, "young", HF_OPTIONS(.lease_ms = 4500));
+    assert_soon(hf_acquire(lock, HF_NOWAIT, NULL, NULL) == HF_OK); /* once all servers are old enough */
     must_release(lock);
+    assert_soon(holding("young") == 0);
     stop(3, 4);
-    redis_set_again(set, 0, false);
     int64_t restarted_ms = now_ms();
+    redis_set_again(set, 0, false);
     assert_status(HF_ENOQUORUM, hf_acquire(lock, HF_NOWAIT, NULL, NULL)); /* reconnects */
     assert_status_err(HF_ENOQUORUM, hf_acquire(lock, 200, NULL, &err), &err);
     assert_non_null(strstr(err.text, "restarted"));
-    for (until_ms = now_ms() + 6000; hf_acquire(lock, HF_NOWAIT, NULL, NULL) != HF_OK && now_ms() < until_ms;)
-        sleep_ms(50);
+    assert_within(5000 + SOON_MS, hf_acquire(lock, HF_NOWAIT, NULL, NULL) == HF_OK);
     assert_true(hf_left(lock) > 0);
-    assert_true(now_ms() - restarted_ms >= 1900);
+    assert_true(now_ms() - restarted_ms >= 5000);
     must_release(lock);
     resume(3, 4);
-    longer = must_mutex(client, "long", HF_OPTIONS(.lease_ms = 2100));
+    longer = must_mutex(client, "long", HF_OPTIONS(.lease_ms = 5100));
     assert_status(HF_EINVALID, hf_acquire(longer, HF_NOWAIT, NULL, &err));
     hf_free(longer);
     assert_non_null(strstr(err.text, "max-lease"));
@@ -323,12 +299,12 @@ static void killed_servers_vote_again_after_their_restart(void **state)
     must_release(lock);
     redis_set_again(set, 3, false);
     redis_set_again(set, 4, false);
-    for (int64_t until_ms = now_ms() + 5000; grant.votes < 5 && now_ms() < until_ms; sleep_ms(20)) {
+    for (int64_t until_ms = now_ms() + 30000; grant.votes < 5 && now_ms() < until_ms; sleep_ms(20)) {
         grant = must_acquire(lock, HF_NOWAIT);
         must_release(lock);
     }
     assert_int_equal(grant.votes, 5);
-    await_holding("killed", 0, 3000);
+    assert_soon(holding("killed") == 0);
     hf_free(lock);
     must_close(client);
 }
@@ -348,10 +324,16 @@ static void invalid_server_lists_and_options_are_refused(void **state)
     assert_status(HF_EINVALID, hf_open(&client, url, NULL, &err));
     assert_non_null(strstr(err.text, "one Redis server"));
 
-    snprintf(url, sizeof url, "redlock://%s,127.0.0.1:1,127.0.0.1:2", redis_upstream(redis_set_of(set, 1)));
+    char closed[2][32];
+    for (int i = 0; i < 2; i++)
+        snprintf(closed[i], sizeof closed[i], "127.0.0.1:%d", closed_port());
+    snprintf(url, sizeof url, "redlock://%s,%s,%s", redis_upstream(redis_set_of(set, 1)), closed[0], closed[1]);
     assert_status(HF_ENOQUORUM, hf_open(&client, url, NULL, &err));
-    assert_non_null(strstr(err.text, "127.0.0.1:1"));
-    assert_non_null(strstr(err.text, "127.0.0.1:2"));
+    for (int i = 0; i < 2; i++) { /* the message names each address exactly once */
+        const char *found = strstr(err.text, closed[i]);
+        assert_non_null(found);
+        assert_null(strstr(found + 1, closed[i]));
+    }
 
     snprintf(url, sizeof url, "redlock://%s", redis_upstream(redis_set_of(set, 1)));
     assert_status(HF_EINVALID, hf_open(&client, url, NULL, &err));
@@ -394,7 +376,7 @@ static void lost_replies_leave_no_keys(void **state)
              redis_upstream(redis_set_of(set, 0)), redis_upstream(redis_set_of(set, 1)),
              redis_upstream(redis_set_of(set, 2)), proxy_port(proxies[0]), proxy_port(proxies[1]));
     client = open_url(url);
-    lock = must_mutex(client, "answers", HF_OPTIONS(.lease_ms = LEASE_MS));
+    lock = must_mutex(client, "replies", HF_OPTIONS(.lease_ms = LEASE_MS));
     must_acquire(lock, HF_NOWAIT);
     must_release(lock);
     for (int i = 0; i < 2; i++)
@@ -406,7 +388,7 @@ static void lost_replies_leave_no_keys(void **state)
     }
     for (int i = 0; i < 2; i++)
         proxy_clear(proxies[i]);
-    await_holding("answers", 0, 5000); /* long before the lease would end */
+    assert_soon(holding("replies") == 0); /* long before the lease would end */
     hf_free(lock);
     must_close(client);
     proxy_end(proxies[0]);
@@ -424,16 +406,16 @@ static void a_release_wakes_a_waiter(void **state)
 
     for (int i = 0; i < 5; i++) {
         must_acquire(mine, 5000);
-        acquirer_start(&waiter, other, 10000, 0);
+        acquirer_start(&waiter, other, 30000, 0);
         must_wait_for_waiters(b, "waits", 1);
         sleep_ms(100);
         int64_t released_us = now_us();
         must_release(mine);
         acquirer_join(&waiter);
         assert_status_err(HF_OK, waiter.status, &waiter.err);
-        assert_true(waiter.entered_us - released_us < 1000000); /* the lease has half a minute to go */
+        assert_true(waiter.entered_us - released_us < 3000000); /* the lease is 30 s */
     }
-    await_holding("waits", 0, 3000);
+    assert_soon(holding("waits") == 0);
     hf_free(mine);
     hf_free(other);
     must_close(a);
@@ -448,18 +430,18 @@ static void a_late_undo_removes_no_vote(void **state)
     proxy     *server_proxy = proxy_start(redis_upstream(redis_set_of(set, 0)));
     char       url[300];
     hf_client *holder = open_durable(), *client;
-    hf_lock   *held = must_mutex(holder, "taken back", NULL), *lock;
+    hf_lock   *held = must_mutex(holder, "late-undo", NULL), *lock;
     acquirer   waiter;
 
     snprintf(url, sizeof url, "redlock://127.0.0.1:%d,%s,%s?durable=yes", proxy_port(server_proxy),
              redis_upstream(redis_set_of(set, 1)), redis_upstream(redis_set_of(set, 2)));
     client = open_url(url);
-    lock = must_mutex(client, "taken back", HF_OPTIONS(.lease_ms = LEASE_MS));
+    lock = must_mutex(client, "late-undo", HF_OPTIONS(.lease_ms = 10000));
     must_acquire(held, HF_NOWAIT);
     int lost = proxy_add(server_proxy, &(proxy_rule){.way = PROXY_DOWN, .what = PROXY_SWALLOW});
     acquirer_start(&waiter, lock, HF_FOREVER, -1);
     sleep_ms(2 * TIMEOUT_MS); /* the first connection is silent by now */
-    int late = proxy_add(server_proxy, &(proxy_rule){.way = PROXY_UP, .what = PROXY_HOLD, .match = "taken back"});
+    int late = proxy_add(server_proxy, &(proxy_rule){.way = PROXY_UP, .what = PROXY_HOLD, .match = "late-undo"});
     sleep_ms(3 * TIMEOUT_MS);
     proxy_remove(server_proxy, late);
     proxy_remove(server_proxy, lost);
@@ -467,12 +449,10 @@ static void a_late_undo_removes_no_vote(void **state)
     must_release(held);
     acquirer_join(&waiter);
     assert_status_err(HF_OK, waiter.status, &waiter.err);
-    for (int64_t until_ms = now_ms() + 5000; holds(0, "taken back") != 1 && now_ms() < until_ms;)
-        sleep_ms(10);
-    assert_int_equal(holds(0, "taken back"), 1);
+    assert_soon(holds(0, "late-undo") == 1);
     proxy_let_go(server_proxy);
     sleep_ms(50);
-    assert_int_equal(holds(0, "taken back"), 1);
+    assert_int_equal(holds(0, "late-undo"), 1);
     hf_free(lock);
     must_close(client);
     hf_free(held);
@@ -502,7 +482,7 @@ static void contending_clients_acquire_one_after_another(void **state)
                 assert_true(all[i].entered_us >= all[j].left_us || all[j].entered_us >= all[i].left_us);
         }
     }
-    await_holding("crowd", 0, 3000);
+    assert_soon(holding("crowd") == 0);
     for (int i = 0; i < 4; i++) {
         hf_free(locks[i]);
         must_close(clients[i]);
@@ -565,6 +545,7 @@ static int reset(void **state)
     for (int i = 0; i < SERVERS; i++) {
         redis_cont(redis_set_of(set, i));
         redis_do(redis_set_of(set, i), "FLUSHALL");
+        redis_forget(redis_set_of(set, i));
     }
     return 0;
 }

@@ -8,13 +8,10 @@
 
 static hf_client *open_with_query(const char *options)
 {
-    char       url[128];
-    hf_client *client;
-    hf_error   err;
+    char url[128];
 
     snprintf(url, sizeof(url), "%s%s", redis_url(server), options);
-    assert_status_err(HF_OK, hf_open(&client, url, HF_CLIENT_OPTIONS(0), &err), &err);
-    return client;
+    return must_connect(url, TIMEOUT_MS, 0);
 }
 
 /* An idle lock leaves its fence behind: a string of 16 digits, which resembles another library's random token. */
@@ -66,19 +63,19 @@ static void a_semaphore_in_braces_is_listed_by_its_own_name(void **state)
 
 static void semaphore_keys_expire_within_fence_keep(void **state)
 {
-    hf_client  *client = open_with_query("?fence-keep=5s");
-    hf_lock    *lock = must_semaphore(client, "kept", 3, HF_OPTIONS(.lease_ms = 1000));
+    hf_client  *client = open_with_query("?fence-keep=50s");
+    hf_lock    *lock = must_semaphore(client, "kept", 3, HF_OPTIONS(.lease_ms = 10000));
     redisReply *keys;
 
     (void)state;
     must_acquire(lock, 1000);
-    assert_status(HF_OK, hf_renew(lock, 2000, NULL));
+    assert_status(HF_OK, hf_renew(lock, 20000, NULL));
     must_release(lock);
     keys = redis_ask(server, "KEYS *kept*");
     assert_non_null(keys);
     assert_true(keys->elements > 0);
     for (size_t i = 0; i < keys->elements; i++)
-        assert_in_range(redis_pttl(server, keys->element[i]->str), 1, 5000);
+        assert_in_range(redis_pttl(server, keys->element[i]->str), 1, 50000);
     freeReplyObject(keys);
     hf_free(lock);
     must_close(client);
@@ -98,7 +95,7 @@ static void a_waiter_is_listed_with_its_remaining_time(void **state)
 
     (void)state;
     for (int kind = 0; kind < KIND_COUNT; kind++) {
-        hf_lock *held = lock_of_kind(client, kind == KIND_READER ? KIND_WRITER : kind, "left", 20000);
+        hf_lock *held = lock_of_kind(client, conflicting(kind), "left", 20000);
         hf_lock *wanted = lock_of_kind(other, kind, "left", 20000);
         acquirer a;
         int64_t  left_ms = -1;

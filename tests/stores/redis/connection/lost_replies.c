@@ -20,25 +20,29 @@ static int64_t hold_count(const char *name)
     return count;
 }
 
+/* Uses each lock once, so that the server has cached the scripts and the next reply is not NOSCRIPT. */
+static void open_and_warm_up(all_kinds *all)
+{
+    all_kinds_open(all, proxied_url(), 0);
+    all_kinds_acquire(all, 2000, HF_OK);
+    all_kinds_release(all);
+}
+
 /* The reply comes after the server timeout. The repeated attempt finds its own grant. */
 static void an_acquire_repeated_after_a_timeout_holds_once(void **state)
 {
-    (void)state;
-    static const int kinds[] = {KIND_MUTEX, KIND_FAIR, KIND_WRITER, KIND_READER};
-    hf_client       *client = open_proxied();
+    all_kinds all;
 
-    for (size_t i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++) {
-        hf_lock *lock = lock_of_kind(client, kinds[i], "r01", 0);
-        must_acquire(lock, 2000);
-        must_release(lock);
-        redis_do(server, "CLIENT PAUSE %d ALL", TIMEOUT_MS + 250);
-        must_acquire(lock, 5000);
-        assert_int_equal(hold_count("r01"), 1);
-        must_release(lock);
-        must_be_free_within("r01", 2000);
-        hf_free(lock);
-    }
-    must_close(client);
+    (void)state;
+    open_and_warm_up(&all);
+    redis_do(server, "CLIENT PAUSE %d ALL", TIMEOUT_MS + 250);
+    all_kinds_acquire(&all, SOON_MS, HF_OK);
+    for (int kind = 0; kind < KIND_SEMAPHORE; kind++)
+        assert_int_equal(hold_count(kind_names[kind]), 1);
+    all_kinds_release(&all);
+    for (int kind = 0; kind < KIND_COUNT; kind++)
+        must_become_free(kind_names[kind]);
+    all_kinds_close(&all);
 }
 
 /* The server runs the first attempts, but the proxy drops their replies. */
@@ -48,7 +52,7 @@ static void an_acquire_repeated_after_lost_replies_holds_once(void **state)
     hf_client *client = open_proxied();
 
     for (int kind = 0; kind < KIND_COUNT; kind++) {
-        hf_lock *lock = lock_of_kind(client, kind, "r01", 0);
+        hf_lock *lock = lock_of_kind(client, kind, "job", 0);
         must_acquire(lock, 2000);
         must_release(lock);
         int      rule = proxy_add(server_proxy, &(proxy_rule){.way = PROXY_DOWN, .what = PROXY_CUT, .times = 3});
@@ -56,10 +60,10 @@ static void an_acquire_repeated_after_lost_replies_holds_once(void **state)
         assert_true(proxy_hits(server_proxy, rule) >= 1);
         assert_in_range(grant.left_ms, 1, grant.lease_ms);
         if (kind != KIND_SEMAPHORE)
-            assert_int_equal(hold_count("r01"), 1);
+            assert_int_equal(hold_count("job"), 1);
         proxy_remove(server_proxy, rule);
         must_release(lock);
-        must_be_free_within("r01", 2000);
+        must_become_free("job");
         hf_free(lock);
     }
     must_close(client);
@@ -78,7 +82,7 @@ static void a_grant_whose_release_was_lost_is_not_reentered(void **state)
 {
     (void)state;
     hf_client *client = open_proxied();
-    hf_lock   *lock = must_mutex(client, "r02", NULL);
+    hf_lock   *lock = must_mutex(client, "job", NULL);
 
     must_acquire(lock, 2000);
     int rule = proxy_add(server_proxy, &(proxy_rule){.way = PROXY_UP, .what = PROXY_SWALLOW});
@@ -91,7 +95,7 @@ static void a_grant_whose_release_was_lost_is_not_reentered(void **state)
     assert_status(HF_NOT_OWNER, hf_release(lock, NULL));
     proxy_remove(server_proxy, rule);
     proxy_drop(server_proxy, PROXY_RST);
-    must_be_had_within(KIND_MUTEX, "r02", 5000); /* the lease is 30 s */
+    must_be_acquirable(KIND_MUTEX, "job"); /* the lease is 30 s */
     hf_free(lock);
     must_close(client);
 }
@@ -103,7 +107,7 @@ static void a_repeated_release_reports_no_loss(void **state)
     hf_client *client = open_proxied();
 
     for (int kind = 0; kind < KIND_COUNT; kind++) {
-        hf_lock *lock = lock_of_kind(client, kind, "r04", 0);
+        hf_lock *lock = lock_of_kind(client, kind, "job", 0);
         for (int times = 1; times <= 2; times++) {
             must_acquire(lock, 2000);
             int rule = proxy_add(server_proxy, &(proxy_rule){.way = PROXY_DOWN, .what = PROXY_CUT, .times = times});
@@ -112,7 +116,7 @@ static void a_repeated_release_reports_no_loss(void **state)
             if (status != HF_EUNREACHABLE)
                 assert_status_err(HF_OK, status, &err);
             proxy_remove(server_proxy, rule);
-            must_be_free_within("r04", 2000);
+            must_become_free("job");
             assert_status(HF_NOT_OWNER, hf_release(lock, NULL));
         }
         hf_free(lock);
@@ -123,51 +127,44 @@ static void a_repeated_release_reports_no_loss(void **state)
 /* The server granted the lock, but the caller gave up. The client releases it long before the lease ends. */
 static void the_grant_of_a_failed_acquire_is_released(void **state)
 {
-    (void)state;
-    hf_client *client = open_proxied();
+    all_kinds all;
 
+    (void)state;
+    open_and_warm_up(&all);
+    int     rule = proxy_add(server_proxy, &(proxy_rule){.way = PROXY_DOWN, .what = PROXY_SWALLOW});
+    int64_t from = now_ms();
+    all_kinds_acquire(&all, HF_NOWAIT, HF_EUNREACHABLE);
+    assert_true(now_ms() - from < IN_TIME_MS);
+    proxy_remove(server_proxy, rule);
     for (int kind = 0; kind < KIND_COUNT; kind++) {
-        hf_lock *lock = lock_of_kind(client, kind, "b14", 0);
-        must_acquire(lock, 2000);
-        must_release(lock);
-        int     rule = proxy_add(server_proxy, &(proxy_rule){.way = PROXY_DOWN, .what = PROXY_SWALLOW});
-        int64_t from = now_ms();
-        int     status = hf_acquire(lock, HF_NOWAIT, NULL, NULL);
-        int64_t took = now_ms() - from;
-        assert_status(HF_EUNREACHABLE, status);
-        assert_true(took < 10 * TIMEOUT_MS);
-        proxy_remove(server_proxy, rule);
-        must_be_free_within("b14", 5000);
-        must_be_had_within(kind, "b14", 1000);
-        hf_free(lock);
+        must_become_free(kind_names[kind]);
+        must_be_acquirable(kind, kind_names[kind]);
     }
-    must_close(client);
+    all_kinds_close(&all);
 }
 
 /* Requests arrive but all replies are lost, so no new connection completes its handshake. The client must send the
  * undo on the old connection, after the attempt. */
 static void an_unanswered_acquire_is_undone_on_the_old_connection(void **state)
 {
+    all_kinds all;
+
     (void)state;
-    for (int kind = 0; kind < KIND_COUNT; kind++) {
-        hf_client *client = open_proxied();
-        hf_lock   *lock = lock_of_kind(client, kind, "unheard", 30000);
-        must_acquire(lock, 2000);
-        must_release(lock);
-        int rule = proxy_add(server_proxy, &(proxy_rule){.way = PROXY_DOWN, .what = PROXY_SWALLOW});
-        assert_status(HF_EUNREACHABLE, hf_acquire(lock, HF_NOWAIT, NULL, NULL));
-        must_be_free_within("unheard", 1000);
-        hf_free(lock);
-        hf_close(client, 0);
-        proxy_remove(server_proxy, rule);
-    }
+    open_and_warm_up(&all);
+    proxy_add(server_proxy, &(proxy_rule){.way = PROXY_DOWN, .what = PROXY_SWALLOW});
+    all_kinds_acquire(&all, HF_NOWAIT, HF_EUNREACHABLE);
+    for (int kind = 0; kind < KIND_COUNT; kind++)
+        must_become_free(kind_names[kind]);
+    proxy_clear(server_proxy);
+    proxy_drop(server_proxy, PROXY_RST);
+    all_kinds_close(&all);
 }
 
 static void cancelling_an_attempt_in_flight_leaves_no_claim(void **state)
 {
     (void)state;
     hf_client *client = open_proxied();
-    hf_lock   *lock = must_mutex(client, "r10", NULL);
+    hf_lock   *lock = must_mutex(client, "job", NULL);
     uint64_t   rng = 10;
 
     must_acquire(lock, 2000);
@@ -185,7 +182,7 @@ static void cancelling_an_attempt_in_flight_leaves_no_claim(void **state)
             hf_acquire(lock, HF_NOWAIT, NULL, NULL);
         hf_release(lock, NULL);
         proxy_remove(server_proxy, rule);
-        must_be_free_within("r10", 5000);
+        must_become_free("job");
     }
     hf_free(lock);
     must_close(client);
@@ -197,9 +194,9 @@ static void cancelling_an_attempt_in_flight_leaves_no_claim(void **state)
  * Acquires, renews and releases a lock while the proxy cuts the connection after `bytes` in one direction. Each call
  * must succeed or report an unreachable server, and the name must become free.
  */
-static bool cycle_with_a_cut(hf_client *client, int kind, int direction, int64_t bytes, int end)
+static void cycle_with_a_cut(hf_client *client, int kind, int direction, int64_t bytes, int end)
 {
-    hf_lock *lock = lock_of_kind(client, kind, "cut", 2000);
+    hf_lock *lock = lock_of_kind(client, kind, "cut", 5000);
     hf_error err;
     int      rule = proxy_add(server_proxy,
                               &(proxy_rule){.way = direction, .what = PROXY_CUT, .bytes = bytes, .end = end, .times = 1});
@@ -215,11 +212,9 @@ static bool cycle_with_a_cut(hf_client *client, int kind, int direction, int64_t
     } else {
         assert_status_err(HF_EUNREACHABLE, status, &err);
     }
-    bool struck = proxy_hits(server_proxy, rule) > 0;
     proxy_remove(server_proxy, rule);
-    must_be_free_within("cut", 2500);
+    must_become_free("cut");
     hf_free(lock);
-    return struck;
 }
 
 /* Tries a cut at every step-th byte, and checks that every key always has a TTL. With HF_LONG in the environment it
@@ -237,7 +232,7 @@ static void cut_at_bytes(int direction, int64_t step, int64_t limit, int end)
         cycle_with_a_cut(client, (int)(bytes / step % KIND_COUNT), direction, bytes, end);
     int64_t without_ttl = ttl_watch_end(w, &samples, first, sizeof(first));
     if (without_ttl)
-        print_error("%lld looks, %lld saw a key without an end: %s\n", (long long)samples, (long long)without_ttl,
+        print_error("%lld samples, %lld with a key without a TTL: %s\n", (long long)samples, (long long)without_ttl,
                     first);
     assert_int_equal(without_ttl, 0);
     assert_true(samples > 5);
@@ -274,15 +269,15 @@ static void every_operation_survives_a_lost_reply(void **state)
     hf_client       *client = open_proxied(), *other = must_open();
     const proxy_rule lost = {.way = PROXY_DOWN, .what = PROXY_CUT, .times = 1};
 
-    hf_break(client, "verb", NULL, NULL, NULL); /* caches the script, so that the lost reply is not NOSCRIPT */
+    hf_break(client, "job", NULL, NULL, NULL); /* caches the script, so that the lost reply is not NOSCRIPT */
     for (int kind = 0; kind < KIND_COUNT; kind++) {
-        hf_lock *lock = lock_of_kind(client, kind, "verb", 0), *late = lock_of_kind(other, kind, "verb", 0);
+        hf_lock *lock = lock_of_kind(client, kind, "job", 0), *late = lock_of_kind(other, kind, "job", 0);
         int      rule = proxy_add(server_proxy, &lost), seen = 0;
         int64_t  removed = 0;
 
         hf_grant grant = must_acquire(lock, 5000);
         assert_int_equal(proxy_hits(server_proxy, rule), 1);
-        must_hold(other, "verb", 1, 0);
+        must_hold(other, "job", 1, 0);
         proxy_remove(server_proxy, rule);
 
         rule = proxy_add(server_proxy, &lost);
@@ -292,7 +287,7 @@ static void every_operation_survives_a_lost_reply(void **state)
         proxy_remove(server_proxy, rule);
 
         rule = proxy_add(server_proxy, &lost);
-        status = hf_list(client, "verb", count_entry, &seen, NULL);
+        status = hf_list(client, "job", count_entry, &seen, NULL);
         assert_true(status == HF_EUNREACHABLE || (status == HF_OK && seen == 1));
         proxy_remove(server_proxy, rule);
 
@@ -300,14 +295,14 @@ static void every_operation_survives_a_lost_reply(void **state)
         status = hf_release(lock, NULL);
         assert_true(status == HF_OK || status == HF_EUNREACHABLE);
         proxy_remove(server_proxy, rule);
-        must_be_free_within("verb", 3000);
+        must_become_free("job");
 
         must_acquire(late, 2000);
         rule = proxy_add(server_proxy, &lost);
-        status = hf_break(client, "verb", NULL, &removed, NULL);
+        status = hf_break(client, "job", NULL, &removed, NULL);
         assert_true(status == HF_OK || status == HF_EUNREACHABLE);
         proxy_remove(server_proxy, rule);
-        must_be_free_within("verb", 3000);
+        must_become_free("job");
         hf_release(late, NULL);
         hf_free(lock);
         hf_free(late);
@@ -323,7 +318,7 @@ static void downgrade_and_min_hold_survive_a_lost_reply(void **state)
     hf_client *client = open_proxied(), *other = must_open();
     hf_lock   *writer = must_writer(client, "down", NULL), *reader = must_reader(client, "down", NULL);
     hf_lock   *next = must_writer(other, "down", NULL), *second_reader = must_reader(other, "down", NULL);
-    hf_lock   *kept = must_mutex(client, "keep", HF_OPTIONS(.min_hold_ms = 700));
+    hf_lock   *kept = must_mutex(client, "keep", HF_OPTIONS(.min_hold_ms = 2500));
     hf_lock   *after = must_mutex(other, "keep", NULL);
 
     must_acquire(writer, 2000);
@@ -338,7 +333,7 @@ static void downgrade_and_min_hold_survive_a_lost_reply(void **state)
     must_acquire(second_reader, 3000);
     must_release(second_reader);
     must_release(reader);
-    must_be_free_within("down", 3000);
+    must_become_free("down");
 
     must_acquire(kept, 2000);
     rule = proxy_add(server_proxy, &(proxy_rule){.way = PROXY_DOWN, .what = PROXY_CUT, .times = 1});
@@ -346,7 +341,7 @@ static void downgrade_and_min_hold_survive_a_lost_reply(void **state)
     assert_true(status == HF_OK || status == HF_EUNREACHABLE);
     proxy_remove(server_proxy, rule);
     assert_status(HF_BUSY, hf_acquire(after, HF_NOWAIT, NULL, NULL));
-    must_acquire(after, 3000);
+    must_acquire(after, SOON_MS);
     must_release(after);
     hf_free(writer);
     hf_free(reader);
@@ -366,18 +361,18 @@ static void a_late_reply_is_not_matched_to_another_request(void **state)
     (void)state;
     enum { ROUNDS = 150 };
     hf_client *client;
-    hf_error   err;
-    int        status = hf_open(&client, proxied_url(), HF_CLIENT_OPTIONS(.server_timeout_ms = 60), &err);
+    int        status;
     uint64_t   rng = 58;
     int        unknown = 0;
 
-    assert_status_err(HF_OK, status, &err);
-    hf_lock   *locks[2] = {must_mutex(client, "b58/0", NULL), must_mutex(client, "b58/1", NULL)};
+    /* With this timeout any call may fail on a busy machine, including hf_open(). */
+    assert_soon(hf_open(&client, proxied_url(), HF_CLIENT_OPTIONS(.server_timeout_ms = 60), NULL) == HF_OK);
+    hf_lock   *locks[2] = {must_mutex(client, "late/0", NULL), must_mutex(client, "late/1", NULL)};
     proxy_rule late = {.way = PROXY_DOWN, .what = PROXY_DELAY, .delay_ms = 55, .jitter_ms = 40, .per_mille = 120};
     int        rule = proxy_add(server_proxy, &late);
     for (int i = 0; i < ROUNDS; i++) {
         int         which = (int)rng_below(&rng, 2);
-        const char *name = which ? "b58/1" : "b58/0";
+        const char *name = which ? "late/1" : "late/0";
         hf_grant    grant;
         if (rng_below(&rng, 4) == 0) { /* another owner holds the name, so no reply may become a grant */
             redis_do(server, "HSET %s 00000000-0000-4000-8000-000000000000:1 1", name);
@@ -402,9 +397,9 @@ static void a_late_reply_is_not_matched_to_another_request(void **state)
     }
     assert_true(proxy_hits(server_proxy, rule) > 0);
     proxy_remove(server_proxy, rule);
-    print_message("%d of %d acquires had no answer in time\n", unknown, ROUNDS);
-    must_be_free_within("b58/0", 3000);
-    must_be_free_within("b58/1", 3000);
+    print_message("%d of %d acquires had no reply in time\n", unknown, ROUNDS);
+    must_become_free("late/0");
+    must_become_free("late/1");
     hf_free(locks[0]);
     hf_free(locks[1]);
     must_close(client);
@@ -425,8 +420,8 @@ static void every_lock_key_always_has_a_ttl(void **state)
 
     proxy_add(server_proxy, &(proxy_rule){.way = PROXY_DOWN, .what = PROXY_CUT, .bytes = 2, .per_mille = 20});
     proxy_add(server_proxy, &(proxy_rule){.way = PROXY_UP, .what = PROXY_CUT, .bytes = 150, .per_mille = 20});
-    while (now_ms() < until) {
-        hf_lock *lock = lock_of_kind(client, (int)rng_below(&rng, KIND_COUNT), "b03", rng_below(&rng, 2) ? 300 : 0);
+    while (now_ms() < until || (cycles <= 20 && now_ms() < until + 30000)) {
+        hf_lock *lock = lock_of_kind(client, (int)rng_below(&rng, KIND_COUNT), "job", rng_below(&rng, 2) ? 300 : 0);
         if (hf_acquire(lock, 500, NULL, NULL) == HF_OK) {
             if (rng_below(&rng, 8) == 0)
                 sleep_ms(rng_below(&rng, 250)); /* long enough for a renewal */
@@ -436,13 +431,13 @@ static void every_lock_key_always_has_a_ttl(void **state)
         hf_free(lock);
     }
     int64_t without_ttl = ttl_watch_end(w, &samples, first, sizeof(first));
-    print_message("%d lives, %lld looks\n", cycles, (long long)samples);
+    print_message("%d cycles, %lld samples\n", cycles, (long long)samples);
     if (without_ttl)
-        print_error("a key without an end: %s\n", first);
+        print_error("a key without a TTL: %s\n", first);
     assert_int_equal(without_ttl, 0);
     assert_true(cycles > 20 && samples > 50);
     proxy_clear(server_proxy);
-    must_be_free_within("b03", 3000);
+    must_become_free("job");
     must_close(client);
 }
 

@@ -18,7 +18,7 @@ static void must_fail(hf_lock *lock, int64_t wait_ms, int expected, const char *
     int64_t  from = now_ms();
     int      status = hf_acquire(lock, wait_ms, NULL, &err);
 
-    assert_true(now_ms() - from < wait_ms + 10 * TIMEOUT_MS);
+    assert_true(now_ms() - from < wait_ms + IN_TIME_MS);
     if (status == HF_OK) {
         hf_release(lock, NULL);
         fail_msg("granted, and it should have failed: %s", word);
@@ -49,8 +49,8 @@ static void must_be_waited_out(const char *word, void (*enter)(void), void (*lea
     assert_true(hf_left(held) > 0);
     assert_int_equal(hf_fence(held), grant.fence);
     must_release(held);
-    must_be_free_within("state", 3000);
-    must_be_free_within("held", 3000);
+    must_become_free("state");
+    must_become_free("held");
     hf_free(lock);
     hf_free(held);
     must_close(client);
@@ -72,8 +72,7 @@ static void busy_enter(void)
         execlp("redis-cli", "redis-cli", "-p", port, "EVAL", "while true do end", "0", (char *)NULL);
         _exit(127);
     }
-    for (int i = 0; i < 400 && strncmp(redis_text(server, "PING"), "BUSY", 4) != 0; i++)
-        sleep_ms(5);
+    assert_soon(strncmp(redis_text(server, "PING"), "BUSY", 4) == 0);
 }
 
 static void busy_leave(void)
@@ -81,8 +80,7 @@ static void busy_leave(void)
     redis_do(server, "SCRIPT KILL");
     kill(script_client, SIGKILL);
     waitpid(script_client, NULL, 0);
-    for (int i = 0; i < 400 && strncmp(redis_text(server, "PING"), "BUSY", 4) == 0; i++)
-        sleep_ms(5);
+    assert_soon(strncmp(redis_text(server, "PING"), "BUSY", 4) != 0);
     redis_do(server, "CONFIG SET busy-reply-threshold 5000");
 }
 
@@ -94,7 +92,7 @@ static void a_busy_script_is_waited_out(void **state)
 
 static void replica_enter(void)
 {
-    redis_do(server, "REPLICAOF 127.0.0.1 1");
+    redis_do(server, "REPLICAOF 127.0.0.1 %d", closed_port());
 }
 
 static void replica_leave(void)
@@ -111,7 +109,7 @@ static void a_demotion_to_replica_is_waited_out(void **state)
 static void masterdown_enter(void)
 {
     redis_do(server, "CONFIG SET replica-serve-stale-data no");
-    redis_do(server, "REPLICAOF 127.0.0.1 1");
+    redis_do(server, "REPLICAOF 127.0.0.1 %d", closed_port());
 }
 
 static void masterdown_leave(void)
@@ -153,9 +151,7 @@ static void misconf_enter(void)
     redis_do(server, "CONFIG SET save %s", "3600 1");
     redis_do(server, "SET dirty 1");
     redis_text(server, "BGSAVE");
-    for (int i = 0; i < 1000 && strncmp(redis_text(server, "SET probe 1"), "MISCONF", 7) != 0; i++)
-        sleep_ms(5);
-    assert_int_equal(strncmp(redis_text(server, "SET probe 1"), "MISCONF", 7), 0);
+    assert_soon(strncmp(redis_text(server, "SET probe 1"), "MISCONF", 7) == 0);
 }
 
 static void misconf_leave(void)
@@ -190,8 +186,8 @@ static void a_release_is_delivered_after_a_failed_snapshot(void **state)
     assert_non_null(strcasestr(err.text, "MISCONF"));
     assert_status(HF_NOT_OWNER, hf_release(lock, NULL)); /* the release is only pending on the server */
     misconf_leave();
-    must_be_free_within("misconf", 6000); /* the lease is 30 s */
-    must_be_free_within("other", 1000);
+    must_become_free("misconf"); /* the lease is 30 s */
+    must_become_free("other");
     hf_free(lock);
     hf_free(other);
     must_close(client);
@@ -216,8 +212,8 @@ static void renew_and_release_work_when_the_server_is_out_of_memory(void **state
         assert_status(HF_OK, hf_renew(held, 60000, NULL));
         assert_status(HF_OK, hf_release(held, NULL));
         redis_do(server, "CONFIG SET maxmemory 0");
-        must_be_free_within("oom", 1000);
-        must_be_free_within("oom/held", 1000);
+        must_become_free("oom");
+        must_become_free("oom/held");
         hf_free(lock);
         hf_free(held);
     }
@@ -239,8 +235,8 @@ static void downgrade_and_min_hold_work_when_the_server_is_out_of_memory(void **
     must_release(reader);
     must_release(kept);
     redis_do(server, "CONFIG SET maxmemory 0");
-    must_be_free_within("oom", 1000);
-    must_be_free_within("oom/kept", 2000);
+    must_become_free("oom");
+    must_become_free("oom/kept");
     hf_free(writer);
     hf_free(reader);
     hf_free(kept);
@@ -251,7 +247,7 @@ static void downgrade_and_min_hold_work_when_the_server_is_out_of_memory(void **
 static void an_evicted_lock_is_reported_as_lost(void **state)
 {
     (void)state;
-    hf_client *client = open_proxied_with(600);
+    hf_client *client = open_proxied_with(SHORT_LEASE_MS);
     hf_lock   *lock = must_mutex(client, "evicted", NULL);
     char       value[1024];
 
@@ -264,10 +260,7 @@ static void an_evicted_lock_is_reported_as_lost(void **state)
     redis_do(server, "CONFIG SET maxmemory 0");
     redis_do(server, "CONFIG SET maxmemory-policy noeviction");
     assert_int_equal(redis_int(server, "EXISTS evicted"), 0);
-    for (int i = 0; i < 400 && hf_left(lock) > 0; i++)
-        sleep_ms(5);
-    assert_int_equal(hf_left(lock), 0);
-    sleep_ms(5); /* the last millisecond counts as none */
+    must_be_lost(lock);
     assert_status(HF_LOST, hf_release(lock, NULL));
     must_acquire(lock, 1000);
     must_release(lock);
@@ -281,18 +274,18 @@ static void an_evicted_lock_is_reported_as_lost(void **state)
 static void calls_fail_in_time_while_the_server_is_dead(void **state)
 {
     (void)state;
-    hf_client       *client = open_proxied_with(1200);
+    hf_client       *client = open_proxied_with(5000);
     hf_lock         *lock = must_mutex(client, "killed", NULL), *held = must_mutex(client, "killed/held", NULL);
     struct sigaction before, after;
 
     sigaction(SIGPIPE, NULL, &before);
     must_acquire(held, 2000);
-    int64_t deadline = now_ms() + hf_left(held);
     redis_kill(server);
+    assert_status(HF_EUNREACHABLE, hf_renew(held, 0, NULL));
+    int64_t left_ms = hf_left(held), deadline = now_ms() + left_ms;
+    assert_status(HF_EUNREACHABLE, hf_renew(held, 0, NULL)); /* a second write would raise SIGPIPE */
     must_fail(lock, HF_NOWAIT, HF_EUNREACHABLE, "");
     must_fail(lock, 300, HF_EUNREACHABLE, "");
-    assert_status(HF_EUNREACHABLE, hf_renew(held, 0, NULL));
-    assert_status(HF_EUNREACHABLE, hf_renew(held, 0, NULL)); /* the second write is what raises SIGPIPE */
     assert_true(hf_left(held) > 0);
     while (now_ms() < deadline + 5)
         sleep_ms(5);
@@ -314,7 +307,7 @@ static void calls_fail_in_time_while_the_server_is_dead(void **state)
 static void a_restart_without_data_is_reported_as_a_loss(void **state)
 {
     (void)state;
-    hf_client *client = open_proxied_with(1200);
+    hf_client *client = open_proxied_with(SHORT_LEASE_MS);
     hf_lock   *lock = must_mutex(client, "restart", NULL);
 
     hf_grant grant = must_acquire(lock, 2000);
@@ -324,8 +317,8 @@ static void a_restart_without_data_is_reported_as_a_loss(void **state)
         assert_int_equal(redis_int(server, "EXISTS restart"), 0);
         sleep_ms(10);
     }
-    assert_int_equal(hf_left(lock), 0);
-    must_be_had_within(KIND_MUTEX, "restart", 1000);
+    must_be_lost(lock);
+    must_be_acquirable(KIND_MUTEX, "restart");
     assert_status(HF_LOST, hf_release(lock, NULL));
     assert_true(must_acquire(lock, 2000).fence > grant.fence); /* although the server forgot the last fence */
     must_release(lock);
@@ -335,12 +328,12 @@ static void a_restart_without_data_is_reported_as_a_loss(void **state)
 
 static void locks_survive_a_restart_with_data(void **state)
 {
-    static const char *const args[] = {"--appendonly", "yes", "--appendfsync", "everysec", NULL};
+    static const char *const args[] = {"--appendonly", "yes", "--appendfsync", "no", NULL};
 
     (void)state;
     redis_change(server, args);
     redis_again(server);
-    hf_client *client = open_proxied_with(3000);
+    hf_client *client = open_proxied_with(9000);
     hf_lock   *locks[KIND_COUNT];
     hf_grant   grants[KIND_COUNT];
     char       name[32];
@@ -353,16 +346,16 @@ static void locks_survive_a_restart_with_data(void **state)
         redis_again(server);
         sleep_ms(600);
     }
-    sleep_ms(2200); /* beyond the first lease: it was renewed after the restarts */
+    must_be_renewed(locks[0]);
     for (int kind = 0; kind < KIND_COUNT; kind++) {
-        assert_true(hf_left(locks[kind]) > 0);
+        assert_soon(hf_left(locks[kind]) > 8000); /* only a renewal after the restarts leaves so much */
         assert_int_equal(hf_fence(locks[kind]), grants[kind].fence);
         must_release(locks[kind]);
         hf_free(locks[kind]);
     }
     assert_int_equal(must_list(client, NULL)->total, 0);
     must_close(client);
-    redis_change(server, bed_args);
+    redis_change(server, NULL);
     redis_again(server);
 }
 
@@ -370,20 +363,18 @@ static void locks_survive_a_restart_with_data(void **state)
 static void locks_survive_a_stop_shorter_than_the_lease(void **state)
 {
     (void)state;
-    hf_client *client = open_proxied_with(3000);
+    hf_client *client = open_proxied_with(7500);
     hf_lock   *lock = must_mutex(client, "stopped", NULL), *held = must_mutex(client, "stopped/held", NULL);
 
     hf_grant grant = must_acquire(held, 2000);
     for (int i = 0; i < 2; i++) {
         redis_stop(server);
-        must_fail(lock, HF_NOWAIT, HF_EUNREACHABLE, "");
-        must_fail(lock, 500, HF_EUNREACHABLE, "");
+        must_fail(lock, i == 0 ? HF_NOWAIT : 500, HF_EUNREACHABLE, "");
         redis_cont(server);
-        sleep_ms(1200);
-        assert_true(hf_left(held) > 1000);
+        must_be_renewed(held);
     }
     assert_int_equal(hf_fence(held), grant.fence);
-    must_be_free_within("stopped", 3000); /* the client undoes the attempts that it sent during the stop */
+    must_become_free("stopped"); /* the client undoes the attempts that it sent during the stop */
     must_acquire(lock, 2000);
     must_release(lock);
     must_release(held);
@@ -395,20 +386,19 @@ static void locks_survive_a_stop_shorter_than_the_lease(void **state)
 static void a_lock_is_lost_at_its_deadline_while_the_server_is_stopped(void **state)
 {
     (void)state;
-    hf_client *client = open_proxied_with(900);
+    hf_client *client = open_proxied_with(SHORT_LEASE_MS);
     hf_lock   *lock = must_mutex(client, "silent", NULL);
 
     must_acquire(lock, 2000);
     redis_stop(server);
-    int64_t from = now_ms(), left = hf_left(lock);
-    while (hf_left(lock) > 0 && now_ms() < from + 5000)
-        sleep_ms(2);
-    assert_true(now_ms() - from <= left + 1000); /* and not when TCP notices; on a busy machine */
-    sleep_ms(5);                                 /* hf_left() rounds down */
-    from = now_ms();
-    int status = hf_release(lock, NULL);
+    sleep_ms(100); /* the reply to a renewal may still be in flight */
+    sleep_ms(hf_left(lock) + 1);
+    assert_within(1000, hf_left(lock) == 0); /* long before TCP would notice */
+    sleep_ms(5);                             /* hf_left() rounds down */
+    int64_t from = now_ms();
+    int     status = hf_release(lock, NULL);
     assert_status(HF_LOST, status);
-    assert_true(now_ms() - from < 10 * TIMEOUT_MS);
+    assert_true(now_ms() - from < IN_TIME_MS);
     redis_cont(server);
     must_acquire(lock, 5000);
     must_release(lock);
@@ -419,7 +409,7 @@ static void a_lock_is_lost_at_its_deadline_while_the_server_is_stopped(void **st
 /* Waits until the server replies LOADING. */
 static bool is_loading(void)
 {
-    for (int i = 0; i < 1000; i++) {
+    for (int i = 0; i < 5000; i++) {
         redisReply *reply = redis_ask(server, "GET x");
         bool        loading = reply && reply->type == REDIS_REPLY_ERROR && strncmp(reply->str, "LOADING", 7) == 0;
         if (reply)
@@ -435,7 +425,7 @@ static bool is_loading(void)
 static void a_loading_server_is_waited_out(void **state)
 {
     static const char *const loading[] = {
-        "--appendonly", "no", "--key-load-delay", "300", "--loading-process-events-interval-bytes", "1024", NULL};
+        "--appendonly", "no", "--key-load-delay", "1000", "--loading-process-events-interval-bytes", "1024", NULL};
 
     (void)state;
     hf_client *client = open_proxied();
@@ -443,7 +433,7 @@ static void a_loading_server_is_waited_out(void **state)
 
     must_acquire(lock, 2000);
     must_release(lock);
-    redis_do(server, "DEBUG POPULATE 6000");
+    redis_do(server, "DEBUG POPULATE 30000");
     redis_do(server, "SAVE");
     redis_change(server, loading);
     redis_again_at_once(server);
@@ -456,13 +446,14 @@ static void a_loading_server_is_waited_out(void **state)
         must_close(late);
     else
         assert_status_err(HF_EUNREACHABLE, status, &err);
+    redis_do(server, "CONFIG SET key-load-delay 0");
     must_acquire(lock, 20000);
     must_release(lock);
     hf_free(lock);
     must_close(client);
     redis_do(server, "FLUSHALL");
     redis_do(server, "SAVE");
-    redis_change(server, bed_args);
+    redis_change(server, NULL);
     redis_again(server);
 }
 
@@ -471,27 +462,30 @@ static void a_loading_server_is_waited_out(void **state)
 /* A renewal does not recreate the key. */
 static void a_flushed_or_deleted_lock_is_reported_as_lost(void **state)
 {
-    static const char *const commands[] = {"FLUSHALL", "FLUSHDB", "DEL flushed"};
+    /* Deleting the main key does not remove a semaphore's permits, so the last command leaves that kind out. */
+    static const char *const commands[] = {"FLUSHALL", "FLUSHDB", "DEL"};
+    all_kinds                all;
 
     (void)state;
-    hf_client *client = open_proxied_with(600);
-    for (int kind = 0; kind < KIND_COUNT; kind++) {
-        hf_lock *lock = lock_of_kind(client, kind, "flushed", 0);
-        for (size_t i = 0; i < 3 - (kind == KIND_SEMAPHORE); i++) {
-            must_acquire(lock, 2000);
+    all_kinds_open(&all, proxied_url(), SHORT_LEASE_MS);
+    for (size_t i = 0; i < 3; i++) {
+        bool by_key = strcmp(commands[i], "DEL") == 0;
+        int  kinds = by_key ? KIND_SEMAPHORE : KIND_COUNT;
+
+        all_kinds_acquire(&all, 2000, HF_OK);
+        if (!by_key)
             redis_do(server, commands[i]);
-            if (kind == KIND_READER && i == 2)
-                redis_do(server, "FLUSHALL");
-            for (int k = 0; k < 400 && hf_left(lock) > 0; k++)
-                sleep_ms(5);
-            assert_int_equal(hf_left(lock), 0);
-            assert_int_equal(redis_int(server, "EXISTS flushed"), 0);
-            assert_status(HF_LOST, hf_release(lock, NULL));
-            assert_status(HF_NOT_OWNER, hf_release(lock, NULL));
+        for (int kind = 0; by_key && kind < kinds; kind++)
+            redis_do(server, "DEL %s", kind_names[kind]);
+        for (int kind = 0; kind < kinds; kind++) {
+            must_be_lost(all.locks[kind]);
+            assert_int_equal(redis_int(server, "EXISTS %s", kind_names[kind]), 0);
+            assert_status(HF_LOST, hf_release(all.locks[kind], NULL));
+            assert_status(HF_NOT_OWNER, hf_release(all.locks[kind], NULL));
         }
-        hf_free(lock);
     }
-    must_close(client);
+    must_release(all.locks[KIND_SEMAPHORE]);
+    all_kinds_close(&all);
 }
 
 /* The key holds application data, so the acquire fails. hf_break() is not tried on the string: it could be a lock of
@@ -528,16 +522,15 @@ static void a_key_of_another_type_is_left_untouched(void **state)
 static void a_renewal_restores_a_removed_ttl(void **state)
 {
     (void)state;
-    hf_client *client = open_proxied_with(600);
+    hf_client *client = open_proxied_with(SHORT_LEASE_MS);
     hf_lock   *lock = must_mutex(client, "persisted", NULL);
 
     must_acquire(lock, 2000);
     redis_do(server, "PERSIST persisted");
-    for (int i = 0; i < 400 && redis_pttl(server, "persisted") == -1; i++)
-        sleep_ms(5);
-    assert_in_range(redis_pttl(server, "persisted"), 1, 600);
+    assert_soon(redis_pttl(server, "persisted") != -1);
+    assert_in_range(redis_pttl(server, "persisted"), 1, SHORT_LEASE_MS);
     must_release(lock);
-    must_be_free_within("persisted", 1000);
+    must_become_free("persisted");
     hf_free(lock);
     must_close(client);
 }
@@ -590,7 +583,7 @@ static void a_server_at_maxclients_is_retried(void **state)
     int64_t from = now_ms();
     int     status = hf_open(&client, proxied_url(), HF_CLIENT_OPTIONS(.server_timeout_ms = TIMEOUT_MS), &err);
     assert_true(status == HF_EUNREACHABLE || status == HF_EEXHAUSTED);
-    assert_true(now_ms() - from < 10 * TIMEOUT_MS);
+    assert_true(now_ms() - from < IN_TIME_MS);
     assert_non_null(strcasestr(err.text, "clients"));
     redis_do(server, "CONFIG SET maxclients 10000");
 
@@ -613,7 +606,7 @@ static void a_server_at_maxclients_is_retried(void **state)
 static void locks_survive_killed_connections(void **state)
 {
     (void)state;
-    hf_client *client = open_proxied_with(900);
+    hf_client *client = open_proxied_with(4500);
     hf_lock   *lock = must_mutex(client, "killed-link", NULL), *held = must_mutex(client, "killed-link/held", NULL);
 
     hf_grant grant = must_acquire(held, 2000);
@@ -625,12 +618,12 @@ static void locks_survive_killed_connections(void **state)
         assert_true(status == HF_OK || status == HF_EUNREACHABLE);
         sleep_ms(90);
     }
-    assert_true(hf_left(held) > 0);
+    must_be_renewed(held);
     assert_int_equal(hf_fence(held), grant.fence);
     int status = hf_release(held, NULL); /* the last kill may be noticed only now */
     assert_true(status == HF_OK || status == HF_EUNREACHABLE);
-    must_be_free_within("killed-link/held", 3000);
-    must_be_free_within("killed-link", 3000);
+    must_become_free("killed-link/held");
+    must_become_free("killed-link");
     hf_free(lock);
     hf_free(held);
     must_close(client);
@@ -640,25 +633,23 @@ static void locks_survive_killed_connections(void **state)
 static void a_lock_acquired_again_after_a_loss_is_renewed(void **state)
 {
     (void)state;
-    hf_client *client = open_proxied_with(600);
-    hf_lock   *lock = must_mutex(client, "r13", NULL);
+    hf_client *client = open_proxied_with(SHORT_LEASE_MS);
+    hf_lock   *lock = must_mutex(client, "again", NULL);
 
     must_acquire(lock, 2000);
     redis_do(server, "CLIENT KILL TYPE normal SKIPME yes");
-    redis_do(server, "DEL r13");
-    for (int i = 0; i < 400 && hf_left(lock) > 0; i++)
-        sleep_ms(5);
-    sleep_ms(5); /* the last millisecond counts as none */
+    redis_do(server, "DEL again");
+    must_be_lost(lock);
     assert_status(HF_LOST, hf_release(lock, NULL));
     hf_grant grant = must_acquire(lock, 2000);
-    sleep_ms(1900);
+    sleep_ms(SHORT_LEASE_MS + 200);
     assert_true(hf_left(lock) > 0);
     assert_int_equal(hf_fence(lock), grant.fence);
-    assert_int_equal(redis_int(server, "EXISTS r13"), 1);
+    assert_int_equal(redis_int(server, "EXISTS again"), 1);
     must_release(lock);
     redis_forget(server);
-    sleep_ms(700);
-    assert_int_equal(redis_calls(server, "evalsha") + redis_calls(server, "eval"), 0);
+    sleep_ms(SHORT_LEASE_MS / 2);
+    assert_int_equal(scripts_run(server), 0);
     hf_free(lock);
     must_close(client);
 }
@@ -672,7 +663,7 @@ static void a_delayed_renewal_revives_no_released_lock(void **state)
     int64_t    until = now_ms() + 2500, pause_at = 0;
 
     while (now_ms() < until) {
-        hf_lock *lock = lock_of_kind(client, (int)rng_below(&rng, KIND_COUNT), "b31", 0);
+        hf_lock *lock = lock_of_kind(client, (int)rng_below(&rng, KIND_COUNT), "paused", 0);
         if (now_ms() >= pause_at) {
             redis_do(server, "CLIENT PAUSE 150 %s", rng_below(&rng, 2) ? "ALL" : "WRITE");
             pause_at = now_ms() + 500;
@@ -684,10 +675,10 @@ static void a_delayed_renewal_revives_no_released_lock(void **state)
         hf_free(lock); /* it may still have a pending release */
     }
     sleep_ms(600);
-    must_be_free_within("b31", 1000);
+    must_become_free("paused");
     redis_forget(server);
     sleep_ms(500);
-    assert_int_equal(redis_calls(server, "evalsha") + redis_calls(server, "eval"), 0);
+    assert_int_equal(scripts_run(server), 0);
     must_close(client);
 }
 
@@ -700,18 +691,18 @@ static void calls_fail_in_time_on_a_silent_connection(void **state)
     must_acquire(lock, 2000);
     must_release(lock);
     proxy_add(server_proxy, &(proxy_rule){.way = PROXY_UP, .what = PROXY_STALL});
-    thru_rule(PROXY_DOWN, PROXY_SWALLOW, 0);
+    proxy_add(server_proxy, &(proxy_rule){.way = PROXY_DOWN, .what = PROXY_SWALLOW});
     must_fail(lock, HF_NOWAIT, HF_EUNREACHABLE, "");
     must_fail(lock, 700, HF_EUNREACHABLE, "");
     proxy_clear(server_proxy);
     must_acquire(lock, 5000);
     must_release(lock);
-    must_be_free_within("silent-link", 3000);
+    must_become_free("silent-link");
     hf_free(lock);
     int64_t from = now_ms();
-    thru_rule(PROXY_DOWN, PROXY_SWALLOW, 0);
+    proxy_add(server_proxy, &(proxy_rule){.way = PROXY_DOWN, .what = PROXY_SWALLOW});
     hf_close(client, 300);
-    assert_true(now_ms() - from < 10 * TIMEOUT_MS);
+    assert_true(now_ms() - from < IN_TIME_MS);
 }
 
 static void refused_connections_are_retried_without_spinning(void **state)

@@ -34,7 +34,8 @@ static void *run(void *arg)
     hf_lock   *lock = NULL;
     hf_error   err;
 
-    if (hf_open(&client, c->url, HF_CLIENT_OPTIONS(.watchdog_ms = c->lease_ms), &err) != HF_OK ||
+    if (hf_open(&client, c->url, HF_CLIENT_OPTIONS(.watchdog_ms = c->lease_ms, .server_timeout_ms = c->timeout_ms),
+                &err) != HF_OK ||
         hf_mutex(&lock, client, c->name, NULL, &err) != HF_OK)
         fprintf(stderr, "%s: %s: %s\n", c->name, hf_status_name(err.status), err.text);
     else

@@ -11,8 +11,9 @@ typedef struct churn {
     const char            *url;
     char                   name[64];
     int64_t                lease_ms;
-    const _Atomic int64_t *mark_us;  /* time of an event, 0 until it happens; may be NULL */
-    int64_t                grace_us; /* a failure counts as late if it comes this long after the mark */
+    int64_t                timeout_ms; /* server timeout; 0: the default */
+    const _Atomic int64_t *mark_us;    /* time of an event, 0 until it happens; may be NULL */
+    int64_t                grace_us;   /* a failure counts as late if it comes this long after the mark */
 
     pthread_t       thread;
     atomic_bool     stopping;

@@ -17,8 +17,8 @@
 #include <string.h>
 
 #include "churn.h"
-#include "lib/apitest.h"
-#include "topology.h"
+#include "stores/redis/helpers.h"
+#include "stores/redis/topology.h"
 
 #define LOCKS_MAX 500
 #define CHURNS 2
@@ -32,7 +32,7 @@ typedef struct moves {
     churn       churns[CHURNS];
     atomic_int  lost;
     atomic_bool stopping;
-    int         granted, failed, released_count; /* waits */
+    atomic_int  granted, failed, released_count; /* of the waiters */
     int         not_released;                    /* releases by the holder that did not return HF_OK */
     int64_t     keys_moved, slowest_ms;
     pthread_t   thread; /* the waiters' event loop */
@@ -115,7 +115,7 @@ static void acquire_all(moves *m)
         exit(3);
     for (int i = 0; i < CHURNS; i++) {
         churn *u = &m->churns[i];
-        *u = (churn){.url = m->servers.url, .lease_ms = m->lease_ms};
+        *u = (churn){.url = m->servers.url, .lease_ms = m->lease_ms, .timeout_ms = 20000};
         snprintf(u->name, sizeof(u->name), TAG "churn/%d", i);
         churn_start(u);
     }
@@ -138,6 +138,14 @@ static void move_slowly(moves *m, int from, int to)
     m->keys_moved += redis_cluster_move_keys(c, m->servers.slot, from, to, -1);
     redis_cluster_move_end(c, m->servers.slot, from, to);
     sleep_ms(m->pause_ms);
+}
+
+static bool all_were_renewed(const moves *m)
+{
+    hf_snapshot stats = {.size = sizeof(stats)};
+
+    hf_stats(m->holder, &stats);
+    return stats.renewed >= (uint64_t)m->count;
 }
 
 static int holders_left(moves *m)
@@ -190,12 +198,12 @@ static bool report(moves *m, int held)
     print_count("keys moved", m->keys_moved, "");
     print_count("renewals of a lock by its holder", (int64_t)stats.renewed, "");
     print_count("locks lost", m->count - held + atomic_load(&m->lost), "must be 0");
-    print_count("releases by holders that did not answer HF_OK", m->not_released, "must be 0");
-    print_count("waiters let in", m->granted, "must be all");
+    print_count("releases by holders that did not return HF_OK", m->not_released, "must be 0");
+    print_count("waiters that acquired", m->granted, "must be all");
     print_count("waits that failed", m->failed, "must be 0");
-    print_count("all let in and given back after the holders' releases, ms", m->slowest_ms, "");
-    print_count("grants of others meanwhile", grants, "");
-    print_count("  failures told to them", failed, "must be 0");
+    print_count("time until all waiters had acquired and released, ms", m->slowest_ms, "");
+    print_count("background grants", grants, "");
+    print_count("  background failures", failed, "must be 0");
     bool ok = held == m->count && atomic_load(&m->lost) == 0 && m->not_released == 0 && m->granted == m->count &&
               m->failed == 0 && failed == 0 && grants > 0 && stats.renewed >= (uint64_t)m->count;
     printf("%s\n", ok ? "  all checks pass" : "  FAILED");
@@ -242,10 +250,12 @@ int main(int argc, char **argv)
     acquire_all(&m);
     for (int i = 0; i < m.moves; i++) {
         int from = topology_master(&m.servers);
-        move_slowly(&m, from, (from + 1) % 3);
+        move_slowly(&m, from, topology_other_master(&m.servers, from));
         if (redis_cluster_await(m.servers.cluster, m.servers.slot, from, 0, 10000) < 0)
             fprintf(stderr, "moves: the servers do not agree on the slot\n");
     }
+    for (int64_t until_ms = now_ms() + m.lease_ms; !all_were_renewed(&m) && now_ms() < until_ms;)
+        sleep_ms(5);
     int held = holders_left(&m);
     release_all(&m);
     bool ok = report(&m, held);

@@ -17,10 +17,9 @@
 
 #include "lib/apitest.h"
 #include "lib/proxy.h"
-#include "lib/redis_sentinels.h"
+#include "stores/redis/topology.h"
 
-#define FAILOVER_TIMEOUT_MS 20000
-#define WITHIN_MS (4 * FAILOVER_TIMEOUT_MS) /* Sentinels whose first election failed try again after twice that time */
+#define WITHIN_MS 20000
 #define NAME "survives"
 
 typedef struct series {
@@ -48,18 +47,21 @@ static bool replicate_through(redis_sentinels *s, int master, proxy *p)
 }
 
 /* Returns 1 if the lock survived, 0 if it did not, and -1 if there was no grant or no promotion. */
-static int round_run(redis_sentinels *s, const series *run)
+static int round_run(topology *servers, const series *run)
 {
-    hf_client *client = NULL;
-    hf_lock   *lock = NULL;
-    hf_error   err = {.text = ""};
-    char       url[256];
-    int        master = redis_sentinels_master(s), survived = -1;
-    proxy     *p = proxy_start(redis_upstream(redis_sentinels_data(s, master)));
+    redis_sentinels *s = servers->sentinels;
+    hf_client       *client = NULL;
+    hf_lock         *lock = NULL;
+    hf_error         err = {.text = ""};
+    char             url[512];
+    int              master = redis_sentinels_master(s), survived = -1;
+    proxy           *p = proxy_start(redis_upstream(redis_sentinels_data(s, master)));
 
+    snprintf(url, sizeof(url), "%s%s", servers->url, run->query);
+    int status = replicate_through(s, master, p)
+                     ? hf_open(&client, url, HF_CLIENT_OPTIONS(.server_timeout_ms = WITHIN_MS), &err)
+                     : HF_EUNREACHABLE;
     proxy_add(p, &(proxy_rule){.way = PROXY_DOWN, .what = PROXY_DELAY, .delay_ms = run->delay_ms});
-    snprintf(url, sizeof(url), "redis-sentinel://%s/%s%s", redis_sentinels_hosts(s), REDIS_SENTINELS_NAME, run->query);
-    int status = replicate_through(s, master, p) ? hf_open(&client, url, NULL, &err) : HF_EUNREACHABLE;
     if (status == HF_OK)
         status = hf_mutex(&lock, client, NAME, HF_OPTIONS(.lease_ms = 60000), &err);
     if (status == HF_OK)
@@ -67,7 +69,7 @@ static int round_run(redis_sentinels *s, const series *run)
     redis_kill(redis_sentinels_data(s, master));
     proxy_drop(p, PROXY_RST);
     proxy_end(p);
-    int promoted = redis_sentinels_await(s, master, WITHIN_MS);
+    int promoted = topology_await_promotion(servers, master);
     if (status == HF_OK && promoted >= 0)
         survived = redis_int(redis_sentinels_data(s, promoted), "EXISTS %s", NAME) == 1;
     else
@@ -75,17 +77,17 @@ static int round_run(redis_sentinels *s, const series *run)
                 status == HF_OK ? "no replica was promoted in time" : err.text);
     hf_free(lock);
     hf_close(client, 2000);
-    redis_sentinels_mend(s, WITHIN_MS);
+    topology_repair(servers);
     promoted = redis_sentinels_master(s);
     if (promoted >= 0)
         redis_do(redis_sentinels_data(s, promoted), "FLUSHALL");
     return survived;
 }
 
-static void series_run(redis_sentinels *s, series *run, int rounds)
+static void series_run(topology *servers, series *run, int rounds)
 {
     for (; run->rounds < rounds; run->rounds++) {
-        int survived = round_run(s, run);
+        int survived = round_run(servers, run);
         run->granted += survived >= 0;
         run->survived += survived == 1;
     }
@@ -110,20 +112,20 @@ int main(int argc, char **argv)
         fprintf(stderr, "usage: survival [--rounds N] [--delay MS]\n");
         return 2;
     }
-    redis_sentinels *s = redis_sentinels_start(&(redis_sentinels_setup){.failover_timeout_ms = FAILOVER_TIMEOUT_MS});
-    series           with = {.what = "replicas=1, replicas late", .query = "?replicas=1", .delay_ms = delay_ms};
-    series           without = {.what = "nothing asked of replicas, replicas late", .query = "", .delay_ms = delay_ms};
-    series           plain = {.what = "nothing asked of replicas, loopback alone", .query = ""};
+    topology servers;
+    topology_start(&servers, "sentinel");
+    series with = {
+        .what = "replicas=1, replicas late", .query = "?replicas=1&replicas-timeout=10s", .delay_ms = delay_ms};
+    series without = {.what = "no confirmation, replicas late", .query = "", .delay_ms = delay_ms};
+    series plain = {.what = "no confirmation, loopback alone", .query = ""};
     printf("a master killed at once after the grant; replicas late by %lld ms\n", (long long)delay_ms);
-    series_run(s, &with, rounds);
-    series_run(s, &without, rounds);
-    for (int more = 1; more <= 3 && without.survived == without.granted; more++) /* the kill came late */
-        series_run(s, &without, rounds + more);
+    series_run(&servers, &with, rounds);
+    series_run(&servers, &without, rounds);
     if (rounds > 1)
-        series_run(s, &plain, rounds);
+        series_run(&servers, &plain, rounds);
     bool ok = with.granted == rounds && with.survived == rounds && without.granted == without.rounds &&
               without.survived < without.rounds && plain.granted == plain.rounds;
     printf("%s\n", ok ? "  all checks pass" : "  FAILED");
-    redis_sentinels_end(s);
+    topology_stop(&servers);
     return ok ? 0 : 1;
 }

@@ -21,13 +21,12 @@
 #include <string.h>
 
 #include "churn.h"
-#include "lib/apitest.h"
-#include "topology.h"
+#include "stores/redis/helpers.h"
+#include "stores/redis/topology.h"
 
 #define PAIRS 4
 #define CHURNS 2
 #define LEASE_MS 5000 /* the default; longer than a promotion takes */
-#define PROMOTED_WITHIN_MS 30000
 #define DRAINED_MS 300
 #define WATCHED_MS 1500
 
@@ -243,15 +242,10 @@ static void workload_evaluate(const workload *c, stats *f)
     }
 }
 
-static int64_t scripts_run(redis_server *s)
-{
-    return redis_calls(s, "evalsha") + redis_calls(s, "eval") + redis_calls(s, "fcall");
-}
-
 /* With Sentinels, the old master goes on accepting writes for several seconds. */
-static void watch_old_master(topology *b, int old, bool killed, stats *f)
+static void watch_old_master(topology *servers, int old, bool killed, stats *f)
 {
-    redis_server *s = topology_server(b, old);
+    redis_server *s = topology_server(servers, old);
 
     if (killed)
         redis_again(s);
@@ -265,26 +259,27 @@ static void watch_old_master(topology *b, int old, bool killed, stats *f)
     f->old_calls += scripts_run(s) - drained;
 }
 
-static void round_run(topology *b, bool kills, int64_t lease_ms, stats *f)
+static void round_run(topology *servers, bool kills, int64_t lease_ms, stats *f)
 {
     static workload c;
-    int             old = topology_master(b);
+    int             old = topology_master(servers);
 
-    workload_start(&c, b->url, lease_ms);
+    workload_start(&c, servers->url, lease_ms);
+    assert_soon(redis_reaches_replicas(topology_server(servers, old)));
     atomic_store(&c.round.fault_us, now_us());
     if (kills)
-        redis_kill(topology_server(b, old));
+        redis_kill(topology_server(servers, old));
     else
-        redis_stop(topology_server(b, old));
-    int master = topology_await_promotion(b, old, PROMOTED_WITHIN_MS);
+        redis_stop(topology_server(servers, old));
+    int master = topology_await_promotion(servers, old);
     atomic_store(&c.round.promoted_us, now_us());
     f->rounds++;
     f->promoted_ms[f->promoted++] = (c.round.promoted_us - c.round.fault_us) / 1000;
     f->hung += master < 0 || !workload_await(&c);
-    watch_old_master(b, old, kills, f);
+    watch_old_master(servers, old, kills, f);
     workload_stop(&c);
     workload_evaluate(&c, f);
-    f->not_repaired += !topology_repair(b, PROMOTED_WITHIN_MS);
+    f->not_repaired += !topology_repair(servers);
 }
 
 /* ---- report ---- */
@@ -313,17 +308,17 @@ static bool report(const char *kind, const char *how, stats *f, int64_t within_m
     printf("%s: master %s, %d rounds, %d names held and waited for in each\n", kind, how, f->rounds, PAIRS);
     print_times("promotion after the fault (median / worst)", f->promoted_ms, f->promoted);
     print_count("holders that kept their lock, until they released it", f->kept, "");
-    print_count("holders that were told of a loss", f->lost, "");
+    print_count("holders that were notified of a loss", f->lost, "");
     if (f->lost)
         print_count("  the latest, after its deadline, ms", f->notified_late_ms, "must be < 1000");
-    print_times("waiters in, after promotion and release (median / worst)", f->waited_ms, f->waited);
-    print_times("others going on, after promotion (median / worst)", f->churned_ms, f->churn_firsts);
-    print_count("grants of others", f->churned, "");
-    print_count("  failures told to them", f->churn_failed, "");
+    print_times("waiter's grant after promotion and release (median / worst)", f->waited_ms, f->waited);
+    print_times("first background grant after promotion (median / worst)", f->churned_ms, f->churn_firsts);
+    print_count("background grants", f->churned, "");
+    print_count("  background failures", f->churn_failed, "");
     print_count("  of these later than 5 s after the promotion", f->churn_late, "must be 0");
     if (f->churn_late)
         printf("    %s\n", f->message);
-    print_count("waiter let in while the holder was valid", f->overlaps, "must be 0");
+    print_count("grants to a waiter while the holder's was valid", f->overlaps, "must be 0");
     print_count("holders or waiters that could not begin, or hang", f->not_started + f->hung, "must be 0");
     print_count("rounds after which the servers did not come back", f->not_repaired, "must be 0");
     print_count("scripts run by the old master, from its socket buffers", f->old_drained, "");
@@ -346,7 +341,7 @@ static void usage(void)
 int main(int argc, char **argv)
 {
     static stats killed, stopped;
-    topology     b;
+    topology     servers;
     int          kills = 10, stops = 10;
     int64_t      within_ms = 2000, lease_ms = LEASE_MS;
     const char  *query = "";
@@ -367,18 +362,18 @@ int main(int argc, char **argv)
         else
             usage();
     }
-    if (argc < 2 || kills > 64 || stops > 64 || !topology_start(&b, argv[1]))
+    if (argc < 2 || kills > 64 || stops > 64 || !topology_start(&servers, argv[1]))
         usage();
-    strncat(b.url, query, sizeof(b.url) - strlen(b.url) - 1);
+    strncat(servers.url, query, sizeof(servers.url) - strlen(servers.url) - 1);
     for (int i = 0; i < kills || i < stops; i++) {
         if (i < kills)
-            round_run(&b, true, lease_ms, &killed);
+            round_run(&servers, true, lease_ms, &killed);
         if (i < stops)
-            round_run(&b, false, lease_ms, &stopped);
+            round_run(&servers, false, lease_ms, &stopped);
         fprintf(stderr, "switches: round %d\n", i + 1);
     }
     bool ok = kills == 0 || report(argv[1], "killed", &killed, within_ms);
     ok &= stops == 0 || report(argv[1], "stopped, continued after the switch", &stopped, within_ms);
-    topology_stop(&b);
+    topology_stop(&servers);
     return ok ? 0 : 1;
 }

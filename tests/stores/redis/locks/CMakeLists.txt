@@ -1,4 +1,5 @@
-hf_test(NAME conformance-redis-late SOURCES late_requests.c INTERNAL LIBS test_conformance test_redis_server TIMEOUT 120)
+hf_test(NAME conformance-redis-late SOURCES late_requests.c INTERNAL LIBS test_conformance test_redis_server
+        TIMEOUT 120)
 hf_test(NAME faults-redis-deaths SOURCES deaths.c LIBS test_redis_fixture TIMEOUT 120)
 hf_test(NAME faults-redis-replicas SOURCES replicas.c LIBS test_redis_fixture TIMEOUT 120)
 if(NOT HF_SANITIZE) # no other library may be preloaded beside a sanitizer

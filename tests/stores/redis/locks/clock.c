@@ -80,43 +80,48 @@ static void the_server_clock_can_be_stepped(void **state)
 
 static void a_step_forward_is_reported_as_a_loss(void **state)
 {
-    (void)state;
-    for (int kind = 0; kind < KIND_COUNT; kind++) {
-        hf_client *a = must_open_with(HF_CLIENT_OPTIONS(.watchdog_ms = 1500)), *b = must_open();
-        hf_lock   *lock = lock_of_kind(a, kind, "forward", 0), *other = lock_of_kind(b, kind, "forward", 0);
-        hf_grant   first = must_acquire(lock, 1000), second;
-        int64_t    deadline = now_ms() + hf_left(lock);
+    all_kinds holders, others;
 
-        step_s(60);
-        while (hf_left(lock) > 0 && now_ms() < deadline + 3000)
-            sleep_ms(5);
-        assert_int_equal(hf_left(lock), 0);
-        assert_true(now_ms() < deadline + 1000); /* at the next renewal, or at the deadline */
-        second = must_acquire(other, 4000);
-        assert_true(second.fence > first.fence);
+    (void)state;
+    all_kinds_open(&holders, test_url, SHORT_LEASE_MS);
+    all_kinds_open(&others, test_url, 0);
+    all_kinds_acquire(&holders, 1000, HF_OK);
+    step_s(60);
+    int64_t deadline = now_ms() + SHORT_LEASE_MS;
+    for (int kind = 0; kind < KIND_COUNT; kind++)
+        must_be_lost(holders.locks[kind]);
+    assert_true(now_ms() < deadline + 1000); /* at the next renewal, or at the deadline */
+    for (int kind = 0; kind < KIND_COUNT; kind++) {
+        hf_lock *lock = holders.locks[kind], *other = others.locks[kind];
+
+        assert_true(must_acquire(other, 4000).fence > holders.acquirers[kind].grant.fence);
         assert_status(HF_LOST, hf_release(lock, NULL));
         must_release(other);
-        must_acquire(lock, 4000); /* the client has learnt the new time */
+        must_acquire(lock, 4000); /* the client has adapted to the new time */
         must_release(lock);
-        must_hold(b, "forward", 0, 0);
-        hf_free(lock);
-        hf_free(other);
-        must_close(a);
-        must_close(b);
+        must_hold(others.clients[kind], kind_names[kind], 0, 0);
     }
+    all_kinds_close(&holders);
+    all_kinds_close(&others);
 }
 
 static void locks_survive_a_step_back(void **state)
 {
-    (void)state;
-    for (int kind = 0; kind < KIND_COUNT; kind++) {
-        hf_client *a = must_open_with(HF_CLIENT_OPTIONS(.watchdog_ms = 900)), *b = must_open();
-        hf_lock   *lock = lock_of_kind(a, kind, "back", 0);
-        hf_lock   *other = lock_of_kind(b, kind == KIND_READER ? KIND_WRITER : kind, "back", 0);
-        hf_grant   first = must_acquire(lock, 1000), second;
+    hf_client *clients[KIND_COUNT];
+    all_kinds  holders;
 
-        step_s(-HOUR_S);
-        sleep_ms(1300); /* beyond the lease: renewals work by the new time */
+    (void)state;
+    for (int kind = 0; kind < KIND_COUNT; kind++)
+        clients[kind] = must_open();
+    all_kinds_open(&holders, test_url, SHORT_LEASE_MS);
+    all_kinds_acquire(&holders, 1000, HF_OK);
+    step_s(-HOUR_S);
+    sleep_ms(SHORT_LEASE_MS + 200); /* only renewals after the step can keep the locks so long */
+    for (int kind = 0; kind < KIND_COUNT; kind++) {
+        hf_lock *lock = holders.locks[kind],
+                *other = lock_of_kind(clients[kind], conflicting(kind), kind_names[kind], 0);
+        hf_grant first = holders.acquirers[kind].grant, second;
+
         assert_true(hf_left(lock) > 0);
         assert_status(HF_BUSY, hf_acquire(other, 200, NULL, NULL));
         must_release(lock);
@@ -124,12 +129,11 @@ static void locks_survive_a_step_back(void **state)
         if (kind != KIND_READER)
             assert_true(second.fence > first.fence); /* although the server's clock went back */
         must_release(other);
-        must_hold(b, "back", 0, 0);
-        hf_free(lock);
+        must_hold(clients[kind], kind_names[kind], 0, 0);
         hf_free(other);
-        must_close(a);
-        must_close(b);
+        must_close(clients[kind]);
     }
+    all_kinds_close(&holders);
 }
 
 /* The client's estimate of the server's clock is off by an hour. */
@@ -181,8 +185,8 @@ static void waiters_survive_steps_without_spinning(void **state)
 
     (void)state;
     for (int kind = 0; kind < 2; kind++) {
-        hf_client *a = must_open_with(HF_CLIENT_OPTIONS(.watchdog_ms = 1500));
-        hf_client *b = must_open_with(HF_CLIENT_OPTIONS(.watchdog_ms = 1500));
+        hf_client *a = must_open_with(HF_CLIENT_OPTIONS(.watchdog_ms = SHORT_LEASE_MS));
+        hf_client *b = must_open_with(HF_CLIENT_OPTIONS(.watchdog_ms = SHORT_LEASE_MS));
         hf_lock   *holder = lock_of_kind(a, kind, "steps", 0), *waiter = lock_of_kind(b, kind, "steps", 0);
         acquirer   w[WAITERS];
 
@@ -241,7 +245,7 @@ int main(int argc, char **argv)
     };
 
     if (argc != 2) {
-        fprintf(stderr, "usage: redis_clock SKEW_LIBRARY\n");
+        fprintf(stderr, "usage: %s SKEW_LIBRARY\n", argv[0]);
         return 2;
     }
     library = argv[1];

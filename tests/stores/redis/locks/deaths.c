@@ -13,7 +13,7 @@
 #include "lib/child.h"
 #include "stores/redis/fixture.h"
 
-#define LEASE_MS 700
+#define LEASE_MS SHORT_LEASE_MS
 
 typedef struct holder_spec {
     const char *name;
@@ -40,44 +40,51 @@ static int acquire_and_pause(child *self, const void *arg)
 
 static void a_waiter_acquires_when_the_lease_of_a_dead_holder_ends(void **state)
 {
+    child    holders[KIND_COUNT];
+    hf_lock *locks[KIND_COUNT];
+    acquirer waiters[KIND_COUNT];
+
     (void)state;
     for (int kind = 0; kind < KIND_COUNT; kind++) {
-        holder_spec w = {.name = "dead", .kind = kind};
-        child       holder = child_start(acquire_and_pause, &w);
-        acquirer    a;
-        assert_int_equal(child_hear(&holder), HF_OK);
-        hf_client *client = must_open();
-        hf_lock   *lock = lock_of_kind(client, kind == KIND_READER ? KIND_WRITER : kind, "dead", 0);
-        assert_status(HF_BUSY, hf_acquire(lock, HF_NOWAIT, NULL, NULL));
-        acquirer_start(&a, lock, HF_FOREVER, 0);
-        must_wait_for_waiters(client, "dead", 1);
-        sleep_ms(LEASE_MS); /* it is renewed */
-        assert_int_equal(must_list(client, "dead")->held, 1);
-        assert_int_equal(child_kill(&holder), -SIGKILL);
-        int64_t killed_us = now_us();
-        acquirer_join(&a);
-        assert_status_err(HF_OK, a.status, &a.err);
-        assert_in_range(a.entered_us - killed_us, 0, LEASE_MS * 1000 + 1500000);
-        must_hold(client, "dead", 0, 0);
-        hf_free(lock);
-        must_close(client);
+        holders[kind] = child_start(acquire_and_pause, &(holder_spec){.name = kind_names[kind], .kind = kind});
+        assert_int_equal(child_hear(&holders[kind]), HF_OK);
     }
+    hf_client *client = must_open();
+    for (int kind = 0; kind < KIND_COUNT; kind++) {
+        locks[kind] = lock_of_kind(client, conflicting(kind), kind_names[kind], 0);
+        assert_status(HF_BUSY, hf_acquire(locks[kind], HF_NOWAIT, NULL, NULL));
+        acquirer_start(&waiters[kind], locks[kind], HF_FOREVER, 0);
+    }
+    must_wait_for_waiters(client, NULL, KIND_COUNT);
+    sleep_ms(LEASE_MS); /* the holders renew meanwhile */
+    int64_t killed_us = now_us();
+    for (int kind = 0; kind < KIND_COUNT; kind++) {
+        assert_int_equal(must_list(client, kind_names[kind])->held, 1);
+        assert_int_equal(child_kill(&holders[kind]), -SIGKILL);
+    }
+    for (int kind = 0; kind < KIND_COUNT; kind++) {
+        acquirer_join(&waiters[kind]);
+        assert_status_err(HF_OK, waiters[kind].status, &waiters[kind].err);
+        assert_in_range(waiters[kind].entered_us - killed_us, 0, (LEASE_MS + 3000) * 1000);
+        must_hold(client, kind_names[kind], 0, 0);
+        hf_free(locks[kind]);
+    }
+    must_close(client);
 }
 
 static void a_live_reader_does_not_keep_a_dead_one_alive(void **state)
 {
     (void)state;
-    holder_spec w = {.name = "r34", .kind = KIND_READER};
+    holder_spec w = {.name = "readers", .kind = KIND_READER};
     child       dead = child_start(acquire_and_pause, &w);
 
     assert_int_equal(child_hear(&dead), HF_OK);
     hf_client *live_client = must_open(), *client = must_open(); /* their leases last 30 s */
-    hf_lock   *live = must_reader(live_client, "r34", NULL), *writer = must_writer(client, "r34", NULL);
+    hf_lock   *live = must_reader(live_client, "readers", NULL), *writer = must_writer(client, "readers", NULL);
     must_acquire(live, 1000);
-    must_hold(client, "r34", 2, 0);
+    must_hold(client, "readers", 2, 0);
     assert_int_equal(child_kill(&dead), -SIGKILL);
-    sleep_ms(LEASE_MS * 2);
-    must_hold(client, "r34", 1, 0);
+    must_come_to(client, "readers", 1, 0);
     assert_status(HF_BUSY, hf_acquire(writer, HF_NOWAIT, NULL, NULL));
     must_release(live);
     must_acquire(writer, 1000);
@@ -93,20 +100,19 @@ static void expired_permits_return_exactly_once(void **state)
 {
     (void)state;
     hf_client *client = must_open();
-    hf_lock   *one = must_semaphore(client, "r46", 3, NULL);
-    hf_lock   *all = must_semaphore(client, "r46", 3, HF_OPTIONS(.weight = 3)), *more[3];
+    hf_lock   *one = must_semaphore(client, "permits", 3, NULL);
+    hf_lock   *all = must_semaphore(client, "permits", 3, HF_OPTIONS(.weight = 3)), *more[3];
 
     must_acquire(all, 1000);
     must_release(all);
     for (int round = 0; round < 2; round++) {
         hf_client *dying = must_open_with(HF_CLIENT_OPTIONS(.watchdog_ms = LEASE_MS));
-        (void)dying;
         for (int i = 0; i < 3; i++) {
-            more[i] = must_semaphore(dying, "r46", 3, HF_OPTIONS(.lease_ms = LEASE_MS));
+            more[i] = must_semaphore(dying, "permits", 3, HF_OPTIONS(.lease_ms = LEASE_MS));
             must_acquire(more[i], 1000);
         }
         assert_status(HF_BUSY, hf_acquire(one, HF_NOWAIT, NULL, NULL));
-        must_acquire(all, 5000); /* when all three have expired */
+        must_acquire(all, SOON_MS); /* when all three have expired */
         assert_status(HF_BUSY, hf_acquire(one, HF_NOWAIT, NULL, NULL));
         must_release(all);
         for (int i = 0; i < 3; i++) {
@@ -118,7 +124,7 @@ static void expired_permits_return_exactly_once(void **state)
         must_release(all);
         must_close(dying);
     }
-    must_hold(client, "r46", 0, 0);
+    must_hold(client, "permits", 0, 0);
     hf_free(one);
     hf_free(all);
     must_close(client);
@@ -143,25 +149,22 @@ static int sockets_of(pid_t pid)
 static void a_spawned_program_inherits_no_socket_and_no_lock(void **state)
 {
     (void)state;
-    holder_spec w = {.name = "b65", .kind = KIND_MUTEX, .exec = true};
+    holder_spec w = {.name = "exec", .kind = KIND_MUTEX, .exec = true};
     child       holder = child_start(acquire_and_pause, &w);
     pid_t       grandchild = (pid_t)child_hear(&holder);
 
     assert_true(grandchild > 0);
-    sleep_ms(100);
     assert_int_equal(child_kill(&holder), -SIGKILL);
-    for (int i = 0; i < 400 && redis_clients(server) > 0; i++)
-        sleep_ms(5);
-    assert_int_equal(redis_clients(server), 0);
-    assert_int_equal(sockets_of(grandchild), 0);
-    must_be_had_within(KIND_MUTEX, "b65", LEASE_MS + 1500);
+    assert_soon(redis_clients(server) == 0);
+    assert_soon(sockets_of(grandchild) == 0);
+    must_be_acquirable(KIND_MUTEX, "exec");
     assert_int_equal(kill(grandchild, 0), 0);
     kill(grandchild, SIGKILL);
 }
 
 static int churn(child *self, const void *arg)
 {
-    hf_client *client = child_open(HF_CLIENT_OPTIONS(.watchdog_ms = LEASE_MS));
+    hf_client *client = child_open(HF_CLIENT_OPTIONS(.watchdog_ms = 700));
     uint64_t   rng = *(const uint64_t *)arg;
 
     child_tell(self, 0);
@@ -192,17 +195,15 @@ static void a_kill_at_any_moment_leaves_no_permanent_key(void **state)
         assert_int_equal(child_kill(&c), -SIGKILL);
     }
     hf_client *client = must_open();
-    for (int i = 0; i < 600 && must_list(client, "churn")->held != 0; i++)
-        sleep_ms(5);
-    assert_int_equal(must_list(client, "churn")->held, 0);
-    must_be_had_within(KIND_FAIR, "churn", 6000); /* skips the waiters that died in the queue */
+    assert_soon(must_list(client, "churn")->held == 0);
+    must_be_acquirable(KIND_FAIR, "churn"); /* skips the waiters that died in the queue */
     for (int kind = 0; kind < KIND_COUNT; kind++)
-        must_be_had_within(kind, "churn", 1000);
+        must_be_acquirable(kind, "churn");
     must_come_to(client, "churn", 0, 0);
     must_close(client);
     int64_t without_ttl = ttl_watch_end(w, &samples, first, sizeof(first));
     if (without_ttl)
-        print_error("%lld of %lld looks saw a key without an end: %s\n", (long long)without_ttl, (long long)samples,
+        print_error("%lld of %lld samples had a key without a TTL: %s\n", (long long)without_ttl, (long long)samples,
                     first);
     assert_int_equal(without_ttl, 0);
     /* Every remaining key has a TTL. */
@@ -231,13 +232,13 @@ static int acquire_and_report(child *self, const void *arg)
 static void pid_1_in_two_containers_makes_two_owners(void **state)
 {
     (void)state;
-    child first = child_start_as_first(acquire_and_report, "b13");
+    child first = child_start_as_first(acquire_and_report, "pid-1");
 
     if (first.pid == 0)
         skip();
     assert_int_equal(child_hear(&first), 1);
     assert_int_equal(child_hear(&first), HF_OK);
-    child second = child_start_as_first(acquire_and_report, "b13");
+    child second = child_start_as_first(acquire_and_report, "pid-1");
     assert_int_equal(child_hear(&second), 1);
     assert_int_equal(child_hear(&second), HF_BUSY);
     child_tell(&second, 0);

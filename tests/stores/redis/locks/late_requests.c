@@ -177,7 +177,7 @@ static void attempt_after_a_release_that_found_nothing(const suite_kind *kind)
 }
 
 /* The claim is still in use. The late attempt finds its grant, and creates no second grant or fence. */
-static void attempt_beside_its_grant(const suite_kind *kind)
+static void attempt_during_its_grant(const suite_kind *kind)
 {
     scenario   s = scenario_begin(kind);
     hf_request request = {.verb = HF_VERB_ATTEMPT, .claim = &s.one, .queue = true};
@@ -211,19 +211,20 @@ static void attempt_of_a_waiter_that_gave_up(const suite_kind *kind)
 }
 
 /* The server rejects the attempt by its deadline alone. No release is needed. */
-static void attempt_after_its_time(const suite_kind *kind)
+static void attempt_after_its_deadline(const suite_kind *kind)
 {
     scenario   s = scenario_begin(kind);
     hf_request late = {.verb = HF_VERB_ATTEMPT, .claim = &s.one, .queue = true};
     int        rule = proxy_add(server_proxy,
                                 &(proxy_rule){.way = PROXY_UP, .what = PROXY_HOLD, .match = "the-late-name", .times = 1});
 
-    late.deadline_us = hf__after_ms(hf__now_us(), 250);
+    late.deadline_us = hf__after_ms(hf__now_us(), 1200);
     verb(s.a, &late);
     assert_int_equal(late.status, HF_EUNREACHABLE);
+    assert_true(proxy_await(server_proxy, rule, 1, 10000));
     copies = proxy_hits(server_proxy, rule);
     assert_int_equal(copies, 1);
-    sleep_ms(100); /* the store's idea of the server's clock may be off by a little */
+    sleep_ms(200); /* the store's estimate of the server's clock is not exact */
     deliver();
     assert_free(s.b, kind);
     scenario_end(&s);
@@ -245,7 +246,7 @@ static void renewal_after_the_release(const suite_kind *kind)
     scenario_end(&s);
 }
 
-static void release_beside_the_next(const suite_kind *kind)
+static void release_during_the_next_grant(const suite_kind *kind)
 {
     scenario   s = scenario_begin(kind);
     hf_claim   next = claim_first(kind, "the-late-name");
@@ -275,7 +276,7 @@ static void each_kind(void (*run)(const suite_kind *))
 }
 
 #define EACH_KIND(what)                                                                                                \
-    static void c3_late_##what(void **state)                                                                           \
+    static void harmless_late_##what(void **state)                                                                     \
     {                                                                                                                  \
         (void)state;                                                                                                   \
         each_kind(what);                                                                                               \
@@ -283,22 +284,22 @@ static void each_kind(void (*run)(const suite_kind *))
 
 EACH_KIND(attempt_after_its_release)
 EACH_KIND(attempt_after_a_release_that_found_nothing)
-EACH_KIND(attempt_beside_its_grant)
+EACH_KIND(attempt_during_its_grant)
 EACH_KIND(attempt_of_a_waiter_that_gave_up)
-EACH_KIND(attempt_after_its_time)
+EACH_KIND(attempt_after_its_deadline)
 EACH_KIND(renewal_after_the_release)
-EACH_KIND(release_beside_the_next)
+EACH_KIND(release_during_the_next_grant)
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(c3_late_attempt_after_its_release),
-        cmocka_unit_test(c3_late_attempt_after_a_release_that_found_nothing),
-        cmocka_unit_test(c3_late_attempt_beside_its_grant),
-        cmocka_unit_test(c3_late_attempt_of_a_waiter_that_gave_up),
-        cmocka_unit_test(c3_late_attempt_after_its_time),
-        cmocka_unit_test(c3_late_renewal_after_the_release),
-        cmocka_unit_test(c3_late_release_beside_the_next),
+        cmocka_unit_test(harmless_late_attempt_after_its_release),
+        cmocka_unit_test(harmless_late_attempt_after_a_release_that_found_nothing),
+        cmocka_unit_test(harmless_late_attempt_during_its_grant),
+        cmocka_unit_test(harmless_late_attempt_of_a_waiter_that_gave_up),
+        cmocka_unit_test(harmless_late_attempt_after_its_deadline),
+        cmocka_unit_test(harmless_late_renewal_after_the_release),
+        cmocka_unit_test(harmless_late_release_during_the_next_grant),
     };
     return cmocka_run_group_tests_name("redis, late", tests, start_server, stop_server);
 }

@@ -7,14 +7,14 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/apitest.h"
 #include "lib/proxy.h"
-#include "lib/redis_server.h"
+#include "stores/redis/helpers.h"
 
+/* Values of replicas-timeout, for tests that let it expire and for tests that do not. */
 #define CONFIRM_MS 500
+#define LONG_CONFIRM_MS 20000
 
 static redis_server *master, *replica;
-static char          confirmed_url[200];
 
 static bool in_sync(void)
 {
@@ -31,8 +31,6 @@ static int start_servers(void **state)
     replica = redis_start(&(redis_setup){.args = args});
     snprintf(port, sizeof(port), "%d", redis_port(master));
     redis_do(replica, "REPLICAOF 127.0.0.1 %s", port);
-    snprintf(confirmed_url, sizeof(confirmed_url), "%s?replicas=1&replicas-timeout=%dms", redis_url(master),
-             CONFIRM_MS);
     store_begin(redis_url(master)); /* must_open() needs no confirmation */
     return 0;
 }
@@ -51,33 +49,29 @@ static int reset(void **state)
     (void)state;
     redis_cont(replica);
     redis_do(master, "FLUSHALL");
-    for (int i = 0; i < 400 && !in_sync(); i++)
-        sleep_ms(25);
-    assert_true(in_sync());
+    assert_within(30000, in_sync());
     return 0;
 }
 
 #define replica_test(f) cmocka_unit_test_setup(f, reset)
 
-static hf_client *must_open_confirmed(int64_t watchdog_ms)
+static hf_client *must_open_confirmed(int confirm_ms, int64_t watchdog_ms)
 {
-    hf_client *client;
-    hf_error   err;
-    int        status = hf_open(&client, confirmed_url, HF_CLIENT_OPTIONS(.watchdog_ms = watchdog_ms), &err);
+    char url[200];
 
-    assert_status_err(HF_OK, status, &err);
-    return client;
+    snprintf(url, sizeof(url), "%s?replicas=1&replicas-timeout=%dms", redis_url(master), confirm_ms);
+    return must_connect(url, confirm_ms + TIMEOUT_MS, watchdog_ms);
 }
 
 static void a_reported_grant_is_already_on_the_replica(void **state)
 {
-    hf_client *client = must_open_confirmed(0);
+    hf_client *client = must_open_confirmed(LONG_CONFIRM_MS, 0);
     char       name[32];
 
     (void)state;
     redis_do(master, "SCRIPT FLUSH"); /* the first attempt gets NOSCRIPT, and its repeat must be confirmed */
     for (int i = 0; i < 100; i++) {
-        snprintf(name, sizeof(name), "told-%d", i);
+        snprintf(name, sizeof(name), "name-%d", i);
         hf_lock *lock = must_mutex(client, name, NULL);
         must_acquire(lock, HF_NOWAIT);
         assert_int_equal(redis_int(replica, "EXISTS %s", name), 1);
@@ -89,7 +83,7 @@ static void a_reported_grant_is_already_on_the_replica(void **state)
 
 static void an_unconfirmed_grant_is_undone_and_reported(void **state)
 {
-    hf_client *client = must_open_confirmed(0), *other = must_open();
+    hf_client *client = must_open_confirmed(CONFIRM_MS, 0), *other = must_open();
     hf_lock   *lock = must_mutex(client, "undone", NULL), *same = must_mutex(other, "undone", NULL);
     hf_error   err;
 
@@ -102,9 +96,14 @@ static void an_unconfirmed_grant_is_undone_and_reported(void **state)
         fail_msg("%s", err.text);
     must_hold(other, "undone", 0, 0);
     must_acquire(same, HF_NOWAIT);
+    hf_free(lock);
+    must_close(client);
+
+    client = must_open_confirmed(LONG_CONFIRM_MS, 0);
+    lock = must_mutex(client, "undone", NULL);
     begun_us = now_us(); /* a refusal needs no confirmation */
     assert_status(HF_BUSY, hf_acquire(lock, HF_NOWAIT, NULL, NULL));
-    assert_in_range(now_us() - begun_us, 0, CONFIRM_MS * 800);
+    assert_in_range(now_us() - begun_us, 0, SOON_US);
     must_release(same);
     hf_free(lock);
     hf_free(same);
@@ -114,7 +113,7 @@ static void an_unconfirmed_grant_is_undone_and_reported(void **state)
 
 static void a_waiter_acquires_when_the_replica_returns(void **state)
 {
-    hf_client *client = must_open_confirmed(0);
+    hf_client *client = must_open_confirmed(CONFIRM_MS, 0);
     hf_lock   *lock = must_mutex(client, "outlasts", NULL);
     acquirer   a;
 
@@ -136,8 +135,8 @@ static void a_waiter_acquires_when_the_replica_returns(void **state)
 /* The attempts wait for a stopped replica. Renewals and releases of the same client must not queue behind them. */
 static void waiting_for_a_replica_delays_no_other_call(void **state)
 {
-    enum { WATCHDOG_MS = 1500 };
-    hf_client *client = must_open_confirmed(WATCHDOG_MS);
+    enum { WATCHDOG_MS = SHORT_LEASE_MS, STALL_MS = 2 * WATCHDOG_MS + 1000 };
+    hf_client *client = must_open_confirmed(STALL_MS, WATCHDOG_MS);
     hf_lock   *held[HELD], *stalled[STALLED];
     acquirer   a[STALLED];
     char       name[32];
@@ -153,9 +152,9 @@ static void waiting_for_a_replica_delays_no_other_call(void **state)
     for (int i = 0; i < STALLED; i++) {
         snprintf(name, sizeof(name), "stalled-%d", i);
         stalled[i] = must_mutex(client, name, NULL);
-        acquirer_start(&a[i], stalled[i], 2 * WATCHDOG_MS, -1);
+        acquirer_start(&a[i], stalled[i], WATCHDOG_MS, -1);
     }
-    sleep_ms(WATCHDOG_MS * 3 / 2);
+    sleep_ms(WATCHDOG_MS + 100);
     for (int i = 0; i < HELD; i++) {
         assert_true(hf_left(held[i]) > 0); /* it was renewed */
         int64_t begun_us = now_us();
@@ -165,7 +164,7 @@ static void waiting_for_a_replica_delays_no_other_call(void **state)
         sleep_ms(5);
     }
     print_message("the slowest of %d releases beside stalled attempts: %lld us\n", HELD, (long long)worst_us);
-    assert_in_range(worst_us, 0, CONFIRM_MS * 1000 / 2);
+    assert_in_range(worst_us, 0, (STALL_MS - WATCHDOG_MS) * 1000 / 2);
     for (int i = 0; i < STALLED; i++) {
         acquirer_join(&a[i]);
         assert_status(HF_ENOQUORUM, a[i].status);
@@ -181,12 +180,13 @@ static void waiting_for_a_replica_delays_no_other_call(void **state)
 static void concurrent_acquires_are_all_confirmed(void **state)
 {
     enum { CALLERS = 24 };
-    hf_client *client = must_open_confirmed(0);
+    hf_client *client = must_open_confirmed(LONG_CONFIRM_MS, 0);
     hf_lock   *locks[CALLERS];
     acquirer   a[CALLERS];
     char       name[32];
 
     (void)state;
+    int64_t begun_ms = now_ms();
     for (int i = 0; i < CALLERS; i++) {
         snprintf(name, sizeof(name), "many-%d", i);
         locks[i] = i % 3 == 0   ? must_mutex(client, name, HF_OPTIONS(.fair = i % 2 == 0))
@@ -200,6 +200,7 @@ static void concurrent_acquires_are_all_confirmed(void **state)
         assert_status(HF_OK, a[i].released);
         hf_free(locks[i]);
     }
+    assert_true(now_ms() - begun_ms < SOON_MS);
     must_hold(client, NULL, 0, 0);
     must_close(client);
 }
@@ -207,15 +208,15 @@ static void concurrent_acquires_are_all_confirmed(void **state)
 /* The connection breaks between the grant and its confirmation, so the outcome is unknown. */
 static void a_connection_lost_before_the_confirmation_leaves_no_claim(void **state)
 {
-    hf_client *client = must_open_confirmed(0), *other = must_open();
+    hf_client *client = must_open_confirmed(LONG_CONFIRM_MS, 0), *other = must_open();
     hf_lock   *lock = must_mutex(client, "breaks", NULL);
     acquirer   a;
 
     (void)state;
     redis_stop(replica);
     acquirer_start(&a, lock, HF_NOWAIT, 0);
-    for (int i = 0; i < 400 && redis_int(master, "EXISTS breaks") == 0; i++)
-        sleep_us(500);
+    assert_soon(redis_says(master, "INFO clients", "blocked_clients:1\r"));
+    assert_int_equal(redis_int(master, "EXISTS breaks"), 1);
     redis_do(master, "CLIENT KILL TYPE normal SKIPME yes");
     acquirer_join(&a);
     assert_status(HF_EUNREACHABLE, a.status);
@@ -246,8 +247,7 @@ static void a_late_undo_does_not_remove_a_later_grant(void **state)
     must_release(lock);
     redis_stop(replica);
     acquirer_start(&a, lock, 30000, -1);
-    for (int i = 0; i < 400 && redis_int(master, "EXISTS late-undo") == 0; i++)
-        sleep_us(500);
+    assert_soon(redis_int(master, "EXISTS late-undo") == 1);
     int rule =
         proxy_add(server_proxy, &(proxy_rule){.way = PROXY_UP, .what = PROXY_HOLD, .match = "late-undo", .times = 1});
     assert_true(proxy_await(server_proxy, rule, 1, 5000));

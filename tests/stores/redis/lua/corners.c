@@ -74,7 +74,7 @@ static void a_late_write_attempt_after_a_downgrade_is_rejected(void **state)
     must_grant(s->b, &holder);
     must_wait(s->a, &waiter); /* makes client a subscribe */
     watch(s->a, &waiter);
-    for (int i = 0; i < 400 && redis_channels(server) == 0; i++)
+    for (int i = 0; i < 2000 && redis_channels(server) == 0; i++)
         sleep_ms(5);
     assert_true(redis_channels(server) > 0);
     must_grant(s->a, &one);

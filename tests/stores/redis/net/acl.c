@@ -70,7 +70,7 @@ static const char *user_url(const char *options)
 static int open_user(hf_client **client, const char *options, hf_error *err)
 {
     memset(err, 0, sizeof(*err));
-    return hf_open(client, user_url(options), HF_CLIENT_OPTIONS(.watchdog_ms = 600, .server_timeout_ms = 1000), err);
+    return hf_open(client, user_url(options), HF_CLIENT_OPTIONS(.watchdog_ms = SHORT_LEASE_MS), err);
 }
 
 /* ---- permissions ---- */
@@ -105,22 +105,24 @@ static bool note_acl_finding(const hf_finding *finding, void *arg)
 static bool kind_works(hf_client *a, hf_client *b, int kind, char *message, size_t size)
 {
     hf_lock *holder = lock_of_kind(a, kind, "rights", 0);
-    hf_lock *waiter = lock_of_kind(b, kind == KIND_READER ? KIND_WRITER : kind, "rights", 0);
+    hf_lock *waiter = lock_of_kind(b, conflicting(kind), "rights", 0);
     hf_error err;
     int      status, seen = 0;
     acquirer w = {.status = HF_OK};
     int64_t  removed = 0;
 
     TRY(hf_acquire(holder, 0, NULL, &err));
-    acquirer_start(&w, waiter, 8000, 0);
-    sleep_ms(60);
-    TRY(hf_renew(holder, 2000, &err));
+    redis_forget(server);
+    acquirer_start(&w, waiter, SOON_MS, 0);
+    assert_soon(scripts_run(server) > 0);
+    sleep_ms(60); /* lets the waiter subscribe */
+    TRY(hf_renew(holder, 30000, &err));
     TRY(hf_list(a, "rights", count_entry, &seen, &err));
     int64_t from = now_ms();
     TRY(hf_release(holder, &err));
     acquirer_join(&w);
     err = w.err;
-    if (w.status != HF_OK || now_ms() - from > 1500) {
+    if (w.status != HF_OK || now_ms() - from > IN_TIME_MS) {
         snprintf(message, size, "the waiter: %s after %lld ms: %s", hf_status_name(w.status),
                  (long long)(now_ms() - from), err.text);
         status = 1;
@@ -235,7 +237,7 @@ static void a_denial_in_the_middle_of_a_script_leaves_no_permanent_key(void **st
             hf_error   err;
             if (open_user(&client, "", &err) != HF_OK)
                 continue; /* hf_open() has already reported the denial */
-            hf_lock *lock = lock_of_kind(client, kind, "denied", 400);
+            hf_lock *lock = lock_of_kind(client, kind, "denied", SHORT_LEASE_MS);
             redis_do(server, "FLUSHALL");
             redis_forget(server);
             int status = hf_acquire(lock, 200, NULL, &err);
@@ -250,7 +252,7 @@ static void a_denial_in_the_middle_of_a_script_leaves_no_permanent_key(void **st
                 hf_release(lock, NULL);
             sleep_ms(15);
             if (ttl_watch_end(w, NULL, first, sizeof(first)) != 0)
-                fail_msg("-%s, %s: %s has no end", denied[i], kind_names[kind], first);
+                fail_msg("-%s, %s: %s has no TTL", denied[i], kind_names[kind], first);
             assert_true(redis_calls(server, "evalsha") < 60);
             hf_free(lock);
             hf_close(client, 100);
@@ -258,7 +260,7 @@ static void a_denial_in_the_middle_of_a_script_leaves_no_permanent_key(void **st
     }
     set_user("~* &* +@all", "");
     redis_text(server, "ACL DELUSER locker");
-    must_be_had_within(KIND_MUTEX, "denied", 3000);
+    must_be_acquirable(KIND_MUTEX, "denied");
 }
 
 /* ---- authentication ---- */
@@ -268,7 +270,7 @@ static void must_be_refused(const char *url, const char *word, const char *secre
     hf_client *client;
     hf_error   err = {0};
     int64_t    from = now_ms();
-    int        status = hf_open(&client, url, HF_CLIENT_OPTIONS(.server_timeout_ms = 1000), &err);
+    int        status = hf_open(&client, url, HF_CLIENT_OPTIONS(.server_timeout_ms = TIMEOUT_MS), &err);
 
     if (status == HF_OK)
         hf_close(client, 0);
@@ -352,9 +354,9 @@ int main(int argc, char **argv)
         fixture_test(a_name_outside_the_allowed_keys_is_refused),
     };
     if (argc != 2) {
-        fprintf(stderr, "usage: redis_rights PAGE\n");
+        fprintf(stderr, "usage: %s PAGE\n", argv[0]);
         return 2;
     }
     page = argv[1];
-    return cmocka_run_group_tests_name("redis, rights", tests, start, fixture_stop);
+    return cmocka_run_group_tests_name("redis, ACL", tests, start, fixture_stop);
 }

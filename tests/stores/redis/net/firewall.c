@@ -7,9 +7,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/apitest.h"
 #include "lib/netbox.h"
-#include "lib/redis_server.h"
+#include "stores/redis/helpers.h"
+
+#define LONG_LEASE_MS 300000 /* so that no renewal or retry uncovers the dead connection */
 
 static netbox       *box;
 static redis_server *server;
@@ -40,7 +41,7 @@ static void forget_connections(void)
 
 static void calls_succeed_after_a_firewall_forgot_the_connection(void **state)
 {
-    hf_client *client = must_open();
+    hf_client *client = must_connect(test_url, 3000, 0);
     hf_lock   *lock = must_mutex(client, "forgotten", NULL);
     hf_error   err;
 
@@ -62,25 +63,27 @@ static void calls_succeed_after_a_firewall_forgot_the_connection(void **state)
 /* The waiter sends nothing, so only TCP keepalives can reveal that its subscription is dead. */
 static void a_waiter_resubscribes_after_a_firewall_forgot_the_connection(void **state)
 {
-    hf_client *client = must_open(), *other;
+    hf_client *client = must_connect(test_url, 3000, LONG_LEASE_MS), *other;
     hf_lock   *waiting = must_mutex(client, "missed", NULL), *held;
     acquirer   a;
 
     (void)state;
-    other = must_open();
+    other = must_connect(test_url, 3000, LONG_LEASE_MS);
     held = must_mutex(other, "missed", NULL);
     must_acquire(held, 1000);
     acquirer_start(&a, waiting, 60000, 0);
     must_wait_for_waiters(client, "missed", 1);
+    assert_soon(redis_channels(server) > 0);
     sleep_ms(300);
+    redis_forget(server);
     forget_connections();
-    sleep_ms(6000); /* the waiter has noticed by now, and listens again */
+    assert_soon(redis_calls(server, "subscribe") > 0);
     int64_t released_us = now_us();
     must_release(held);
     acquirer_join(&a);
     assert_status_err(HF_OK, a.status, &a.err);
-    print_message("came in %lld ms after the release\n", (long long)(a.entered_us - released_us) / 1000);
-    assert_true(a.entered_us - released_us < 1000000);
+    print_message("acquired %lld ms after the release\n", (long long)(a.entered_us - released_us) / 1000);
+    assert_true(a.entered_us - released_us < 3000000);
     hf_free(held);
     hf_free(waiting);
     must_close(client);

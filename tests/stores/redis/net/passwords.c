@@ -40,7 +40,7 @@ static int open_by_file(hf_client **client, hf_error *err)
 
     memset(err, 0, sizeof(*err));
     snprintf(url, sizeof(url), "redis://locker@127.0.0.1:%d?password-file=" FILE_NAME, redis_port(server));
-    return hf_open(client, url, HF_CLIENT_OPTIONS(.server_timeout_ms = 1000, .watchdog_ms = 900), err);
+    return hf_open(client, url, HF_CLIENT_OPTIONS(.watchdog_ms = 3000), err);
 }
 
 static void must_open_by_file(hf_client **client)
@@ -70,11 +70,11 @@ static void a_changed_password_in_the_file_loses_no_lock(void **state)
     for (int i = 0; i < 3; i++) {
         memset(token, 'a' + i, TOKEN_LEN);
         token[TOKEN_LEN] = '\0';
+        redis_do(server, "ACL SETUSER locker >%s", token); /* both are valid while the file changes */
         write_password_file(token);
         set_server_password(token);
         kill_connections();
-        sleep_ms(1000); /* longer than the lease */
-        assert_true(hf_left(held) > 0);
+        must_be_renewed(held);
     }
     must_release(held);
     acquirer_join(&waiter);
@@ -98,12 +98,10 @@ static void a_password_file_that_was_deleted_or_emptied_loses_no_lock(void **sta
     must_acquire(held, 1000);
     write_password_file("");
     kill_connections();
-    sleep_ms(1000);
-    assert_true(hf_left(held) > 0);
+    must_be_renewed(held);
     unlink(FILE_NAME);
     kill_connections();
-    sleep_ms(1000);
-    assert_true(hf_left(held) > 0);
+    must_be_renewed(held);
     must_release(held);
     hf_free(held);
     must_close(client);

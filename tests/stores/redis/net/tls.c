@@ -12,18 +12,6 @@
 #include "lib/certs.h"
 #include "stores/redis/fixture.h"
 
-static char folder[2048];
-
-static const char *certs_path(const char *name)
-{
-    static char paths[16][2200];
-    static int  next;
-    char       *path = paths[next++ % 16];
-
-    snprintf(path, sizeof(paths[0]), "%s/%s", folder, name);
-    return path;
-}
-
 static int create_certificates(void **state)
 {
     char here[1024];
@@ -31,24 +19,14 @@ static int create_certificates(void **state)
     (void)state;
     if (!getcwd(here, sizeof(here)))
         return -1;
-    snprintf(folder, sizeof(folder), "%s/certificates", here);
-    certs_begin(folder);
-    certs_ca("ca");
-    certs_ca("other");
-    certs_sign("good", "ca", "IP:127.0.0.1,DNS:localhost", 2);
-    certs_sign("expired", "ca", "IP:127.0.0.1,DNS:localhost", -1);
-    certs_sign("wronghost", "ca", "DNS:elsewhere.example", 2);
-    certs_sign("foreign", "other", "IP:127.0.0.1,DNS:localhost", 2);
-    certs_sign("client", "ca", "DNS:a-client", 2);
-    certs_sign("oldclient", "ca", "DNS:a-client", -1);
-    certs_sign("stranger", "other", "DNS:a-client", 2);
+    certs_create(here);
     return 0;
 }
 
 static int remove_certificates(void **state)
 {
     (void)state;
-    certs_run("rm -f *.pem *.key *.csr *.ext *.conf *.index*", "");
+    certs_remove();
     return 0;
 }
 
@@ -120,7 +98,7 @@ static void must_work(const char *url)
         must_release(holder);
         acquirer_join(&w);
         assert_status_err(HF_OK, w.status, &w.err);
-        assert_true(w.entered_us - from < 3000000);
+        assert_true(w.entered_us - from < SOON_US);
     }
     hf_free(holder);
     hf_free(waiter);
@@ -227,19 +205,14 @@ static void a_certificate_that_expires_fails_the_next_connection(void **state)
     hf_error      err;
 
     (void)state;
-    int status =
-        hf_open(&client, tls_url(s, ""), HF_CLIENT_OPTIONS(.watchdog_ms = 900, .server_timeout_ms = 400), &err);
+    int status = hf_open(&client, tls_url(s, ""), HF_CLIENT_OPTIONS(.watchdog_ms = SHORT_LEASE_MS), &err);
     assert_status_err(HF_OK, status, &err);
     hf_lock *lock = must_mutex(client, "bad", NULL);
     must_acquire(lock, 2000);
     redis_do(s, "CONFIG SET tls-cert-file %s tls-key-file %s", certs_path("expired.pem"), certs_path("expired.key"));
-    sleep_ms(1200);
-    assert_true(hf_left(lock) > 0);
+    must_be_renewed(lock);
     redis_do(s, "CLIENT KILL TYPE normal SKIPME yes");
-    for (int i = 0; i < 600 && hf_left(lock) > 0; i++)
-        sleep_ms(5);
-    assert_int_equal(hf_left(lock), 0);
-    sleep_ms(5); /* the last millisecond counts as none */
+    must_be_lost(lock);
     assert_status(HF_LOST, hf_release(lock, NULL));
     memset(&err, 0, sizeof(err));
     status = hf_acquire(lock, 500, NULL, &err);
@@ -275,7 +248,7 @@ static void locks_survive_cuts_in_the_tls_stream(void **state)
                                               .bytes = bytes,
                                               .end = bytes % 4 == 0 ? PROXY_RST : PROXY_FIN,
                                               .times = 1});
-        status = hf_acquire(lock, 3000, NULL, &err);
+        status = hf_acquire(lock, SOON_MS, NULL, &err);
         assert_status_err(HF_OK, status, &err);
         status = hf_release(lock, NULL);
         assert_true(status == HF_OK || status == HF_EUNREACHABLE);

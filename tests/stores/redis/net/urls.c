@@ -20,14 +20,7 @@
 
 static hf_client *open_url(const char *url)
 {
-    hf_client *client;
-    hf_error   err;
-    int        status = hf_open(&client, url, HF_CLIENT_OPTIONS(.server_timeout_ms = 1000), &err);
-
-    if (status != HF_OK)
-        print_error("%s\n", url);
-    assert_status_err(HF_OK, status, &err);
-    return client;
+    return must_connect(url, TIMEOUT_MS, 0);
 }
 
 /* A lock acquired through `url` must exclude a default client exactly if both use the `same` keys. */
@@ -36,8 +29,7 @@ static void must_exclude(const char *url, bool same)
     hf_client *a = open_url(url), *b = must_open();
 
     for (int kind = 0; kind < KIND_COUNT; kind++) {
-        hf_lock *lock = lock_of_kind(a, kind, "ways", 0),
-                *other = lock_of_kind(b, kind == KIND_READER ? KIND_WRITER : kind, "ways", 0);
+        hf_lock *lock = lock_of_kind(a, kind, "shared", 0), *other = lock_of_kind(b, conflicting(kind), "shared", 0);
         must_acquire(lock, 1000);
         int status = hf_acquire(other, HF_NOWAIT, NULL, NULL);
         assert_status(same ? HF_BUSY : HF_OK, status);
@@ -118,11 +110,11 @@ static void a_demoted_server_is_left_for_the_next_host(void **state)
 
     (void)state;
     snprintf(url, sizeof(url), "redis://%s,%s", redis_upstream(server), redis_upstream(other));
-    hf_client *client = open_url(url);
+    hf_client *client = must_connect(url, 2 * TIMEOUT_MS, 0);
     hf_lock   *lock = must_mutex(client, "failover", NULL);
     must_acquire(lock, 1000);
     must_release(lock);
-    assert_int_equal(redis_calls(other, "evalsha") + redis_calls(other, "eval"), 0);
+    assert_int_equal(scripts_run(other), 0);
     redis_do(server, "REPLICAOF 127.0.0.1 %d", redis_port(other));
     int64_t from = now_ms();
     must_acquire(lock, 5000);
@@ -146,13 +138,13 @@ static void dead_hosts_are_skipped(void **state)
     char          url[200];
 
     (void)state;
-    snprintf(url, sizeof(url), "redis://127.0.0.1:1,%s", redis_upstream(server));
+    snprintf(url, sizeof(url), "redis://127.0.0.1:%d,%s", closed_port(), redis_upstream(server));
     must_exclude(url, true);
     redis_stop(dead);
     snprintf(url, sizeof(url), "redis://%s,%s", redis_upstream(dead), redis_upstream(server));
     int64_t    from = now_ms();
-    hf_client *client = open_url(url);
-    assert_true(now_ms() - from < 5000);
+    hf_client *client = must_connect(url, 2 * TIMEOUT_MS, 0);
+    assert_true(now_ms() - from < SOON_MS);
     must_close(client);
     redis_cont(dead);
     redis_end(dead);
@@ -171,7 +163,7 @@ static void a_power_loss_is_reported_as_a_lost_lock(void **state)
     redis_do(s, "SET older 1");
     snprintf(path, sizeof(path), "%s/appendonlydir/appendonly.aof.1.incr.aof", redis_folder(s));
     assert_int_equal(stat(path, &st), 0);
-    assert_status(HF_OK, hf_open(&client, redis_url(s), HF_CLIENT_OPTIONS(.watchdog_ms = 1500), NULL));
+    assert_status(HF_OK, hf_open(&client, redis_url(s), HF_CLIENT_OPTIONS(.watchdog_ms = SHORT_LEASE_MS), NULL));
     hf_lock *lock = must_mutex(client, "power", NULL);
     must_acquire(lock, 1000);
     redis_kill(s);
@@ -179,10 +171,7 @@ static void a_power_loss_is_reported_as_a_lost_lock(void **state)
     redis_again(s);
     assert_int_equal(redis_int(s, "EXISTS older"), 1);
     assert_int_equal(redis_int(s, "EXISTS power"), 0);
-    for (int i = 0; i < 600 && hf_left(lock) > 0; i++)
-        sleep_ms(5);
-    assert_int_equal(hf_left(lock), 0);
-    sleep_ms(5); /* the last millisecond counts as none */
+    must_be_lost(lock);
     assert_status(HF_LOST, hf_release(lock, NULL));
     must_acquire(lock, 2000);
     must_release(lock);
@@ -235,7 +224,7 @@ static void signals_do_not_disturb_connecting(void **state)
     for (int i = 0; i < 20; i++) {
         int status = hf_open(&client, redis_url(server), NULL, &err);
         assert_status_err(HF_OK, status, &err);
-        hf_lock *lock = must_mutex(client, "b60", NULL);
+        hf_lock *lock = must_mutex(client, "signals", NULL);
         must_acquire(lock, 1000);
         must_release(lock);
         hf_free(lock);
@@ -282,18 +271,17 @@ static void all_keys_of_a_lock_are_in_one_slot(void **state)
     static const char *const args[] = {"--cluster-enabled", "yes", NULL};
     static const char *const names[] = {"a",   "a{b}c", "{a}{b}", "a b", "}{",     "{}x",
                                         "a{b", "{",     "}",      "{}",  "x{}{y}", "{{a}}"};
-    redis_server            *s = redis_start(&(redis_setup){.args = args});
+    redis_server            *s = redis_start(&(redis_setup){.args = args, .bus = true});
     int                      unsupported = 0;
 
     (void)state;
     redis_do(s, "CLUSTER ADDSLOTSRANGE 0 16383");
-    for (int i = 0; i < 1000 && strstr(redis_text(s, "CLUSTER INFO"), "cluster_state:ok") == NULL; i++)
-        sleep_ms(5);
+    assert_soon(redis_says(s, "CLUSTER INFO", "cluster_state:ok"));
     hf_client *client = open_url(redis_url(s)), *other = open_url(redis_url(s));
     for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
         for (int kind = 0; kind < KIND_COUNT; kind++) {
             hf_lock *lock = lock_of_kind(client, kind, names[i], 0);
-            hf_lock *rival = lock_of_kind(other, kind == KIND_READER ? KIND_WRITER : kind, names[i], 0);
+            hf_lock *rival = lock_of_kind(other, conflicting(kind), names[i], 0);
             hf_error err = {0};
             int      status = hf_acquire(lock, 1000, NULL, &err);
             if (i < 4 || status == HF_OK) {
@@ -331,5 +319,5 @@ int main(void)
         fixture_test(open_fails_cleanly_without_descriptors),
         fixture_test(all_keys_of_a_lock_are_in_one_slot),
     };
-    return cmocka_run_group_tests_name("redis, ways", tests, fixture_start, fixture_stop);
+    return cmocka_run_group_tests_name("redis, URLs", tests, fixture_start, fixture_stop);
 }

@@ -26,15 +26,15 @@ static const bad_reply replies[] = {
     {"an empty array", "*0\r\n", 0},
     {"an integer", ":1\r\n", 0},
     {"a negative integer", ":-1\r\n", 0},
-    {"an integer beyond all bounds", ":99999999999999999999999999\r\n", 0},
+    {"an integer that overflows", ":99999999999999999999999999\r\n", 0},
     {"OK", "+OK\r\n", 0},
     {"an empty error", "-\r\n", 0},
-    {"an unknown error", "-WHATEVER nobody knows this\r\n", 0},
+    {"an unknown error", "-WHATEVER unknown code\r\n", 0},
     {"an error with control characters", "-ERR \x1b[31mred\x07\x01\r\n", 0},
-    {"a bulk beyond all bounds", "$9223372036854775807\r\nx", 0},
+    {"a bulk that overflows", "$9223372036854775807\r\nx", 0},
     {"a bulk of a negative length", "$-7\r\n", 0},
     {"a bulk of four gigabytes", "$4294967296\r\nxxxx", 0},
-    {"an array beyond all bounds", "*9223372036854775807\r\n", 0},
+    {"an array that overflows", "*9223372036854775807\r\n", 0},
     {"an array of 2^31 - 1", "*2147483647\r\n:1\r\n", 0},
     {"an array of 2^32 + 1", "*4294967297\r\n:1\r\n", 0},
     {"arrays in arrays",
@@ -45,16 +45,16 @@ static const bad_reply replies[] = {
     {"nils", "*8\r\n$-1\r\n$-1\r\n$-1\r\n$-1\r\n$-1\r\n$-1\r\n$-1\r\n$-1\r\n", 0},
     {"extremes", "*6\r\n:9223372036854775807\r\n:-9223372036854775808\r\n:9223372036854775807\r\n:0\r\n:-1\r\n:1\r\n",
      0},
-    {"granted for less than no time", "*3\r\n:1\r\n:-9223372036854775808\r\n:1\r\n", 0},
-    {"refused until the end of time",
+    {"granted with a negative lease", "*3\r\n:1\r\n:-9223372036854775808\r\n:1\r\n", 0},
+    {"refused with extreme times",
      "*8\r\n:0\r\n:9223372036854775807\r\n$1\r\nx\r\n$0\r\n\r\n:9223372036854775807\r\n:3\r\n$0\r\n\r\n"
      "$20\r\n-9223372036854775808\r\n",
      0},
     {"a text with NUL inside", NUL_INSIDE, sizeof(NUL_INSIDE) - 1},
     {"a map of RESP3", "%1\r\n+a\r\n+b\r\n", 0},
     {"a push of RESP3", ">2\r\n+message\r\n+x\r\n", 0},
-    {"two answers for one", ":0\r\n:0\r\n", 0},
-    {"half an answer, and no more", "*3\r\n:1\r\n", 0},
+    {"two replies to one request", ":0\r\n:0\r\n", 0},
+    {"half a reply", "*3\r\n:1\r\n", 0},
     {"high bytes", "\xff\xfe\xfd\xfc\r\n", 0},
 };
 
@@ -72,13 +72,13 @@ static long resident_kb(void)
     return pages * (sysconf(_SC_PAGESIZE) / 1024);
 }
 
-static int replace(const bad_reply *a, int times)
+static int replace(proxy *through, const bad_reply *a, int times)
 {
-    return proxy_add(server_proxy, &(proxy_rule){.way = PROXY_DOWN,
-                                                 .what = PROXY_REPLACE,
-                                                 .with = a->bytes,
-                                                 .with_len = a->len ? a->len : strlen(a->bytes),
-                                                 .times = times});
+    return proxy_add(through, &(proxy_rule){.way = PROXY_DOWN,
+                                            .what = PROXY_REPLACE,
+                                            .with = a->bytes,
+                                            .with_len = a->len ? a->len : strlen(a->bytes),
+                                            .times = times});
 }
 
 /* The message may quote the server, so the client must have removed control characters. */
@@ -90,38 +90,113 @@ static void must_be_printable(const hf_error *err)
     assert_true(strlen(err->text) < sizeof(err->text));
 }
 
+/* One call that gets a bad reply. An incomplete reply costs a server timeout, so the trials of a test run in parallel,
+ * each with its own proxy, client and name. */
+typedef struct trial {
+    const bad_reply *reply;
+    proxy           *proxy;
+    char             url[64], name[32];
+    hf_client       *client;
+    hf_lock         *lock;
+    int (*call)(struct trial *t);
+    pthread_t thread;
+    int       status;
+    hf_error  err;
+    int64_t   took_ms;
+} trial;
+
+static trial *trials_open(const bad_reply *bad, size_t count)
+{
+    trial *trials = calloc(count, sizeof(*trials));
+
+    assert_non_null(trials);
+    for (size_t i = 0; i < count; i++) {
+        trial *t = &trials[i];
+
+        t->reply = &bad[i];
+        t->proxy = proxy_start(redis_upstream(server));
+        snprintf(t->url, sizeof(t->url), "redis://127.0.0.1:%d", proxy_port(t->proxy));
+        snprintf(t->name, sizeof(t->name), "hostile/%zu", i);
+        t->client = must_connect(t->url, TIMEOUT_MS, 0);
+    }
+    return trials;
+}
+
+static void trials_close(trial *trials, size_t count)
+{
+    for (trial *t = trials; t < trials + count; t++) {
+        hf_free(t->lock);
+        hf_close(t->client, 1000);
+        proxy_end(t->proxy);
+    }
+    free(trials);
+}
+
+static void *trial_run(void *arg)
+{
+    trial  *t = arg;
+    int64_t from = now_ms();
+
+    t->status = t->call(t);
+    t->took_ms = now_ms() - from;
+    proxy_clear(t->proxy);
+    return NULL;
+}
+
+/* Makes the call in every trial, replacing the next `times` replies (0: all of them). */
+static void trials_run(trial *trials, size_t count, int (*call)(trial *), int times)
+{
+    for (trial *t = trials; t < trials + count; t++) {
+        t->call = call;
+        memset(&t->err, 0, sizeof(t->err));
+        replace(t->proxy, t->reply, times);
+        assert_int_equal(pthread_create(&t->thread, NULL, trial_run, t), 0);
+    }
+    for (trial *t = trials; t < trials + count; t++)
+        pthread_join(t->thread, NULL);
+    for (trial *t = trials; t < trials + count; t++) {
+        if (t->took_ms >= IN_TIME_MS)
+            fail_msg("%s: the call took %lld ms", t->reply->what, (long long)t->took_ms);
+        must_be_printable(&t->err);
+    }
+}
+
+static int call_acquire(trial *t)
+{
+    return hf_acquire(t->lock, HF_NOWAIT, NULL, &t->err);
+}
+
+static int call_release(trial *t)
+{
+    return hf_release(t->lock, &t->err);
+}
+
 static void bad_replies_to_acquire_and_release_grant_nothing(void **state)
 {
+    trial *trials = trials_open(replies, REPLIES);
+    long   before_kb = resident_kb();
+
     (void)state;
-    long before_kb = resident_kb();
-
     for (size_t i = 0; i < REPLIES; i++) {
-        hf_client *client = open_proxied();
-        hf_lock   *lock = lock_of_kind(client, (int)(i % KIND_COUNT), "hostile", 2000);
-        hf_error   err = {0};
-        must_acquire(lock, 2000);
-        must_release(lock);
-
-        int     rule = replace(&replies[i], 0);
-        int64_t from = now_ms();
-        int     status = hf_acquire(lock, HF_NOWAIT, NULL, &err);
-        assert_true(now_ms() - from < 10 * TIMEOUT_MS);
-        proxy_remove(server_proxy, rule);
-        if (status == HF_OK)
-            fail_msg("%s: taken for a grant", replies[i].what);
-        must_be_printable(&err);
-        assert_int_equal(hf_left(lock), 0);
-        must_be_free_within("hostile", 5000);
-
-        must_acquire(lock, 5000);
-        rule = replace(&replies[i], 1);
-        status = hf_release(lock, &err);
-        assert_true(status <= HF_LOST && status != HF_BUSY);
-        proxy_remove(server_proxy, rule);
-        must_be_free_within("hostile", 5000);
-        hf_free(lock);
-        hf_close(client, 1000);
+        trials[i].lock = handle_owned_lock(trials[i].client, (int)(i % KIND_COUNT), trials[i].name, 4000);
+        must_acquire(trials[i].lock, 2000);
+        must_release(trials[i].lock);
     }
+    trials_run(trials, REPLIES, call_acquire, 0);
+    for (trial *t = trials; t < trials + REPLIES; t++) {
+        if (t->status == HF_OK)
+            fail_msg("%s: mistaken for a grant", t->reply->what);
+        assert_int_equal(hf_left(t->lock), 0);
+        must_become_free(t->name);
+    }
+    for (trial *t = trials; t < trials + REPLIES; t++)
+        must_acquire(t->lock, SOON_MS);
+    trials_run(trials, REPLIES, call_release, 1);
+    for (trial *t = trials; t < trials + REPLIES; t++) {
+        assert_true(t->status <= HF_LOST && t->status != HF_BUSY);
+        must_become_free(t->name);
+    }
+    trials_close(trials, REPLIES);
     assert_true(resident_kb() - before_kb < 65536);
 }
 
@@ -139,51 +214,57 @@ static bool count_finding(const hf_finding *finding, void *arg)
     return true;
 }
 
+static int call_list_all(trial *t)
+{
+    return hf_list(t->client, NULL, count_entry, &(int){0}, &t->err);
+}
+
+static int call_list_name(trial *t)
+{
+    return hf_list(t->client, t->name, count_entry, &(int){0}, &t->err);
+}
+
+static int call_break(trial *t)
+{
+    return hf_break(t->client, t->name, NULL, &(int64_t){0}, &t->err);
+}
+
+static int call_check(trial *t)
+{
+    return hf_check(t->client, count_finding, &(int){0}, &t->err);
+}
+
 static void bad_replies_to_list_break_and_check_are_harmless(void **state)
 {
+    trial *trials = trials_open(replies, REPLIES);
+    long   before_kb = resident_kb();
+
     (void)state;
-    long before_kb = resident_kb();
-
-    for (size_t i = 0; i < REPLIES; i++) {
-        hf_client *client = open_proxied();
-        hf_error   err = {0};
-        int        seen = 0, rule;
-        int64_t    from = now_ms(), removed;
-
-        rule = replace(&replies[i], 0);
-        if (hf_list(client, NULL, count_entry, &seen, &err) != HF_OK)
-            must_be_printable(&err);
-        if (hf_list(client, "hostile", count_entry, &seen, &err) != HF_OK)
-            must_be_printable(&err);
-        if (hf_break(client, "hostile", NULL, &removed, &err) != HF_OK)
-            must_be_printable(&err);
-        if (hf_check(client, count_finding, &seen, &err) != HF_OK)
-            must_be_printable(&err);
-        assert_true(now_ms() - from < 40 * TIMEOUT_MS);
-        proxy_remove(server_proxy, rule);
-        hf_close(client, 500);
-    }
+    trials_run(trials, REPLIES, call_list_all, 0);
+    trials_run(trials, REPLIES, call_list_name, 0);
+    trials_run(trials, REPLIES, call_break, 0);
+    trials_run(trials, REPLIES, call_check, 0);
+    trials_close(trials, REPLIES);
     assert_true(resident_kb() - before_kb < 65536);
 }
 
+static int call_reopen(trial *t)
+{
+    hf_close(t->client, 0);
+    return hf_open(&t->client, t->url, HF_CLIENT_OPTIONS(.server_timeout_ms = TIMEOUT_MS), &t->err);
+}
+
+/* hf_open() may succeed, because some parts of the handshake are optional. */
 static void bad_replies_to_the_handshake_are_harmless(void **state)
 {
+    trial *trials = trials_open(replies, REPLIES);
+
     (void)state;
-    for (size_t i = 0; i < REPLIES; i++) {
-        hf_client *client;
-        hf_error   err = {0};
-        int        rule = replace(&replies[i], 0);
-        int64_t    from = now_ms();
-        int        status = hf_open(&client, proxied_url(), HF_CLIENT_OPTIONS(.server_timeout_ms = TIMEOUT_MS), &err);
-        assert_true(now_ms() - from < 10 * TIMEOUT_MS);
-        proxy_remove(server_proxy, rule);
-        if (status == HF_OK) { /* what a hello does not need to know it may do without */
-            hf_close(client, 300);
-        } else {
-            assert_null(client);
-            must_be_printable(&err);
-        }
-    }
+    trials_run(trials, REPLIES, call_reopen, 0);
+    for (trial *t = trials; t < trials + REPLIES; t++)
+        if (t->status != HF_OK)
+            assert_null(t->client);
+    trials_close(trials, REPLIES);
 }
 
 static void a_huge_reply_uses_bounded_memory(void **state)
@@ -200,7 +281,7 @@ static void a_huge_reply_uses_bounded_memory(void **state)
     memset(huge, 'x', sizeof(huge));
     memcpy(huge, "$500000000\r\n", 12);
     const bad_reply endless = {"endless", huge, sizeof(huge)};
-    int             rule = replace(&endless, 0);
+    int             rule = replace(server_proxy, &endless, 0);
     assert_true(hf_acquire(lock, HF_NOWAIT, NULL, NULL) < 0);
     proxy_remove(server_proxy, rule);
     assert_true(resident_kb() - before_kb < 65536);
@@ -210,39 +291,47 @@ static void a_huge_reply_uses_bounded_memory(void **state)
     must_close(client);
 }
 
-/* Random bytes in place of answers, and answers with some bytes changed. */
+/* Mostly characters of RESP, so that the parser gets beyond the first byte. */
+static bad_reply random_reply(char bytes[64], uint64_t *rng)
+{
+    size_t len = 1 + (size_t)rng_below(rng, 60);
+
+    for (size_t k = 0; k < len; k++)
+        bytes[k] = (char)(rng_below(rng, 3) ? "0123456789\r\n:$*-+"[rng_below(rng, 17)] : rng_below(rng, 256));
+    bytes[0] = "*$:+-"[rng_below(rng, 5)];
+    return (bad_reply){"random bytes", bytes, len};
+}
+
 static void random_replies_cause_no_false_grant(void **state)
 {
-    (void)state;
-    enum { ROUNDS = 60 };
-    hf_client *client = open_proxied();
-    hf_lock   *lock = must_mutex(client, "random", NULL);
-    uint64_t   rng = 99;
-    char       bytes[64];
+    enum { TRIALS = 30, ROUNDS = 2 };
+    char      bytes[TRIALS][64];
+    bad_reply bad[TRIALS] = {0};
+    trial    *trials = trials_open(bad, TRIALS);
+    uint64_t  rng = 99;
 
-    must_acquire(lock, 2000);
-    must_release(lock);
-    for (int i = 0; i < ROUNDS; i++) {
-        static const char start[] = "*$:+-";
-        size_t            len = 1 + (size_t)rng_below(&rng, 60);
-        for (size_t k = 0; k < len; k++)
-            bytes[k] = (char)(rng_below(&rng, 3) ? "0123456789\r\n:$*-+"[rng_below(&rng, 17)] : rng_below(&rng, 256));
-        bytes[0] = start[rng_below(&rng, 5)];
-        const bad_reply a = {"random", bytes, len};
-        int             rule = replace(&a, 1);
-        int             status = hf_acquire(lock, HF_NOWAIT, NULL, NULL);
-        proxy_remove(server_proxy, rule);
-        if (status == HF_OK) {
-            assert_int_equal(redis_int(server, "EXISTS random"), 1); /* asked again, and truly had */
-            status = hf_release(lock, NULL);
-            assert_true(status == HF_OK || status == HF_EUNREACHABLE);
+    (void)state;
+    for (trial *t = trials; t < trials + TRIALS; t++) {
+        t->lock = handle_owned_lock(t->client, KIND_MUTEX, t->name, 0);
+        must_acquire(t->lock, 2000);
+        must_release(t->lock);
+    }
+    for (int round = 0; round < ROUNDS; round++) {
+        for (int i = 0; i < TRIALS; i++)
+            bad[i] = random_reply(bytes[i], &rng);
+        trials_run(trials, TRIALS, call_acquire, 1);
+        for (trial *t = trials; t < trials + TRIALS; t++) {
+            if (t->status == HF_OK) { /* the client repeated the attempt */
+                assert_int_equal(redis_int(server, "EXISTS %s", t->name), 1);
+                int status = hf_release(t->lock, NULL);
+                assert_true(status == HF_OK || status == HF_EUNREACHABLE);
+            }
+            must_become_free(t->name);
+            must_acquire(t->lock, SOON_MS);
+            must_release(t->lock);
         }
     }
-    must_be_free_within("random", 5000);
-    must_acquire(lock, 2000);
-    must_release(lock);
-    hf_free(lock);
-    must_close(client);
+    trials_close(trials, TRIALS);
 }
 
 /* Any client of the server can publish on Holdfast's channels. */
@@ -252,7 +341,7 @@ static void malformed_notifications_do_not_disturb_a_waiter(void **state)
 
     (void)state;
     hf_client  *a = must_open(), *b = open_proxied();
-    hf_lock    *holder = must_mutex(a, "news", NULL), *waiter = must_mutex(b, "news", NULL);
+    hf_lock    *holder = must_mutex(a, "job", NULL), *waiter = must_mutex(b, "job", NULL);
     acquirer    w;
     const char *payloads[] = {"",          "n", "c", "cx", "c-1", "c99999999999999999999999999999999999999999",
                               "nn",        "0", "1", "17", "-5",  "\x1b[2J",
@@ -261,9 +350,8 @@ static void malformed_notifications_do_not_disturb_a_waiter(void **state)
     memset(big, 'n', sizeof(big) - 1);
     must_acquire(holder, 2000);
     acquirer_start(&w, waiter, 30000, 0);
-    must_wait_for_waiters(b, "news", 1);
-    for (int i = 0; i < 400 && redis_channels(server) == 0; i++)
-        sleep_ms(5);
+    must_wait_for_waiters(b, "job", 1);
+    assert_soon(redis_channels(server) > 0);
     redisReply *channels = redis_ask(server, "PUBSUB CHANNELS");
     assert_non_null(channels);
     assert_true(channels->elements > 0);
@@ -278,7 +366,7 @@ static void malformed_notifications_do_not_disturb_a_waiter(void **state)
     must_release(holder);
     acquirer_join(&w);
     assert_status_err(HF_OK, w.status, &w.err);
-    assert_true(now_us() - from < 3000000);
+    assert_true(now_us() - from < SOON_US);
     hf_free(holder);
     hf_free(waiter);
     must_close(a);

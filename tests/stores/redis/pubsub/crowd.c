@@ -74,8 +74,8 @@ static void workload_open(workload *c)
 
     c->held = calloc((size_t)waiters, sizeof(hf_lock *));
     c->wanted = calloc((size_t)waiters, sizeof(hf_lock *));
-    c->holder = must_open();
-    c->waiter = must_open();
+    c->holder = must_connect(test_url, 20000, 0);
+    c->waiter = must_connect(test_url, 20000, 0);
     for (int i = 0; i < waiters; i++) {
         snprintf(name, sizeof(name), "crowd/%d", i);
         c->held[i] = must_mutex(c->holder, name, HF_OPTIONS(.owner = HF_OWNER_HANDLE));
@@ -151,14 +151,10 @@ static void thousands_of_waiters_are_served_without_leaks(void **state)
     malloc_trim(0);
     print_message("memory after the first round %ld kB, after the second %ld kB\n", kb, resident_kb());
     assert_true(heap_bytes() < used + (1 << 20));
-    for (int i = 0; i < 1000 && redis_channels(server) > 0; i++)
-        sleep_ms(10);
-    assert_int_equal(redis_channels(server), 0);
+    assert_within(10000, redis_channels(server) == 0);
     assert_int_equal(must_list(c.holder, NULL)->total, 0);
     workload_close(&c);
-    for (int i = 0; i < 400 && redis_clients(server) > 0; i++)
-        sleep_ms(5);
-    assert_int_equal(redis_clients(server), 0);
+    assert_soon(redis_clients(server) == 0);
     must_not_leak(fds, threads);
 }
 
@@ -168,5 +164,5 @@ int main(int argc, char **argv)
 
     if (argc > 1)
         waiters = atoi(argv[1]);
-    return cmocka_run_group_tests_name("redis, crowd", tests, fixture_start, fixture_stop);
+    return cmocka_run_group_tests_name("redis, many waiters", tests, fixture_start, fixture_stop);
 }

@@ -6,7 +6,7 @@
 
 #include "stores/redis/fixture.h"
 
-enum { CONTENDERS = 3, ROUNDS = 25, LEASE_MS = 900 };
+enum { CONTENDERS = 3, ROUNDS = 25 };
 
 typedef struct contender {
     hf_client *client;
@@ -33,23 +33,12 @@ static void *contend(void *arg)
     return NULL;
 }
 
-static hf_client *open_player(void)
-{
-    hf_client *client;
-    hf_error   err;
-    int        status =
-        hf_open(&client, proxied_url(), HF_CLIENT_OPTIONS(.server_timeout_ms = 3000, .watchdog_ms = LEASE_MS), &err);
-
-    assert_status_err(HF_OK, status, &err);
-    return client;
-}
-
 static void hand_over(int kind, int64_t *longest_us)
 {
     contender contenders[CONTENDERS] = {0};
 
     for (int i = 0; i < CONTENDERS; i++) {
-        contenders[i].client = open_player();
+        contenders[i].client = open_proxied_with(SHORT_LEASE_MS);
         contenders[i].lock = lock_of_kind(contenders[i].client, kind, "dropped", 0);
     }
     for (int i = 0; i < CONTENDERS; i++)

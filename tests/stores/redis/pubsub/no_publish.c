@@ -14,18 +14,15 @@
 #include "stores/redis/fixture.h"
 
 #define ROUNDS 30
-#define LEASE_MS 6000 /* who relies on news asks again after a third of it */
+#define LEASE_MS 30000 /* a waiter that relies on notifications retries only after a third of it */
 
 static hf_client *open_without_publish(void)
 {
-    char       url[128];
-    hf_client *client;
-    hf_error   err;
+    char url[128];
 
-    redis_do(server, "ACL SETUSER mute on >pw ~* &* +@all -publish -spublish");
-    snprintf(url, sizeof(url), "redis://mute:pw@127.0.0.1:%d", redis_port(server));
-    assert_status_err(HF_OK, hf_open(&client, url, HF_CLIENT_OPTIONS(0), &err), &err);
-    return client;
+    redis_do(server, "ACL SETUSER nopub on >pw ~* &* +@all -publish -spublish");
+    snprintf(url, sizeof(url), "redis://nopub:pw@127.0.0.1:%d", redis_port(server));
+    return must_connect(url, TIMEOUT_MS, 0);
 }
 
 static int compare(const void *a, const void *b)
@@ -58,15 +55,15 @@ static void waiters_poll_when_scripts_may_not_publish(void **state)
 
     (void)state;
     for (int kind = 0; kind < KIND_COUNT; kind++) {
-        hf_lock *holder = lock_of_kind(first, kind == KIND_READER ? KIND_WRITER : kind, "mute", LEASE_MS);
-        hf_lock *waiter = lock_of_kind(second, kind, "mute", LEASE_MS);
+        hf_lock *holder = lock_of_kind(first, conflicting(kind), "polled", LEASE_MS);
+        hf_lock *waiter = lock_of_kind(second, kind, "polled", LEASE_MS);
         int      rounds = kind == KIND_MUTEX ? ROUNDS : 3;
         for (int i = 0; i < rounds; i++)
             waits[i] = hand_over_ms(holder, waiter);
         qsort(waits, (size_t)rounds, sizeof(waits[0]), compare);
         print_message("%s: %d hand-overs, median %lld ms, longest %lld ms\n", kind_names[kind], rounds,
                       (long long)waits[rounds / 2], (long long)waits[rounds - 1]);
-        assert_true(waits[rounds / 2] < LEASE_MS / 6);
+        assert_true(waits[rounds / 2] < 1000);
         hf_free(holder);
         hf_free(waiter);
     }

@@ -10,26 +10,35 @@
 #include "stores/redis/fixture.h"
 
 #define FOREIGN "5d3f2a10-7c1b-4e6f-9a57-0d1c2b3a4f5e:17" /* an owner in Redisson's format */
+#define FAIR_WAIT_MS 2000 /* how long an entry in a fair queue lives without a refresh */
+
+static void await_subscribed_waiters(hf_client *client, const char *name, int count)
+{
+    must_wait_for_waiters(client, name, count);
+    assert_soon(redis_channels(server) > 0);
+    sleep_ms(100); /* a waiter makes one more attempt after it has subscribed */
+}
 
 static void a_release_between_attempt_and_subscribe_is_not_missed(void **state)
 {
     (void)state;
     for (int kind = 0; kind < KIND_COUNT; kind++) {
         hf_client *a = must_open(), *b = open_proxied();
-        hf_lock   *holder = lock_of_kind(a, kind == KIND_READER ? KIND_WRITER : kind, "gap", 0);
+        hf_lock   *holder = lock_of_kind(a, conflicting(kind), "gap", 0);
         hf_lock   *waiter = lock_of_kind(b, kind, "gap", 0);
         acquirer   w;
 
         must_acquire(holder, 2000);
-        int rule = proxy_add(
-            server_proxy, &(proxy_rule){.way = PROXY_UP, .what = PROXY_DELAY, .delay_ms = 150, .match = "SUBSCRIBE"});
+        int rule = proxy_add(server_proxy, &(proxy_rule){.way = PROXY_UP, .what = PROXY_HOLD, .match = "SUBSCRIBE"});
         acquirer_start(&w, waiter, 20000, 0);
         assert_true(proxy_await(server_proxy, rule, 1, 5000));
         int64_t from = now_us();
         must_release(holder);
+        proxy_remove(server_proxy, rule);
+        proxy_let_go(server_proxy);
         acquirer_join(&w);
         assert_status_err(HF_OK, w.status, &w.err);
-        assert_true(w.entered_us - from < 3000000); /* not the 30 s of the lease, nor a third of it */
+        assert_true(w.entered_us - from < SOON_US);
         proxy_clear(server_proxy);
         hf_free(holder);
         hf_free(waiter);
@@ -53,8 +62,10 @@ static void *contend(void *arg)
     hf_client *client = NULL;
     hf_lock   *lock = NULL;
 
-    if (hf_open(&client, p->url, NULL, NULL) != HF_OK)
+    if (hf_open(&client, p->url, NULL, NULL) != HF_OK) {
+        p->failed = "open";
         return NULL;
+    }
     if (p->kind == KIND_FAIR)
         hf_mutex(&lock, client, "pingpong", HF_OPTIONS(.fair = true), NULL);
     else if (p->kind == KIND_WRITER)
@@ -99,35 +110,38 @@ static void no_handover_waits_for_a_retry(void **state)
             longest = p[i].longest_us > longest ? p[i].longest_us : longest;
         }
         print_message("%-10s 900 hand-overs, the longest wait %.1f ms\n", kind_names[kinds[k]], (double)longest / 1000);
-        assert_true(longest < 2000000);
+        assert_true(longest < SOON_US);
     }
 }
 
 static void without_notifications_a_waiter_retries_when_the_lease_ends(void **state)
 {
-    (void)state;
-    for (int kind = 0; kind < KIND_COUNT; kind++) {
-        hf_client *a = must_open(), *b = open_proxied();
-        hf_lock   *holder = lock_of_kind(a, kind == KIND_READER ? KIND_WRITER : kind, "lost-news", 1200);
-        hf_lock   *waiter = lock_of_kind(b, kind, "lost-news", 0);
-        acquirer   w;
+    hf_client *client = must_open();
+    hf_lock   *holders[KIND_COUNT];
+    all_kinds  waiters;
 
-        must_acquire(holder, 2000);
-        int64_t from = now_us();
-        acquirer_start(&w, waiter, 20000, 0);
-        must_wait_for_waiters(b, "lost-news", 1);
-        sleep_ms(100);
-        proxy_add(server_proxy, &(proxy_rule){.way = PROXY_DOWN, .what = PROXY_SWALLOW, .match = "\r\nmessage\r\n"});
-        must_release(holder);
-        acquirer_join(&w);
-        assert_status_err(HF_OK, w.status, &w.err);
-        assert_true(w.entered_us - from < 5000000);
-        proxy_clear(server_proxy);
-        hf_free(holder);
-        hf_free(waiter);
-        must_close(a);
-        must_close(b);
+    (void)state;
+    all_kinds_open(&waiters, proxied_url(), 0);
+    int64_t from = now_us();
+    for (int kind = 0; kind < KIND_COUNT; kind++) {
+        holders[kind] = lock_of_kind(client, conflicting(kind), kind_names[kind], 4000);
+        must_acquire(holders[kind], 2000);
+        acquirer_start(&waiters.acquirers[kind], waiters.locks[kind], 20000, 0);
     }
+    for (int kind = 0; kind < KIND_COUNT; kind++)
+        await_subscribed_waiters(waiters.clients[kind], kind_names[kind], 1);
+    proxy_add(server_proxy, &(proxy_rule){.way = PROXY_DOWN, .what = PROXY_SWALLOW, .match = "\r\nmessage\r\n"});
+    for (int kind = 0; kind < KIND_COUNT; kind++)
+        must_release(holders[kind]);
+    for (int kind = 0; kind < KIND_COUNT; kind++) {
+        acquirer *w = &waiters.acquirers[kind];
+        acquirer_join(w);
+        assert_status_err(HF_OK, w->status, &w->err);
+        assert_true(w->entered_us - from < SOON_US);
+        hf_free(holders[kind]);
+    }
+    all_kinds_close(&waiters);
+    must_close(client);
 }
 
 /* The waiter makes a new attempt when it has subscribed again. */
@@ -135,13 +149,12 @@ static void a_release_while_pubsub_is_disconnected_is_not_missed(void **state)
 {
     (void)state;
     hf_client *a = must_open(), *b = open_proxied();
-    hf_lock   *holder = must_mutex(a, "cut-news", NULL), *waiter = must_mutex(b, "cut-news", NULL);
+    hf_lock   *holder = must_mutex(a, "cut", NULL), *waiter = must_mutex(b, "cut", NULL);
     acquirer   w;
 
     must_acquire(holder, 2000);
     acquirer_start(&w, waiter, 25000, 0);
-    must_wait_for_waiters(b, "cut-news", 1);
-    sleep_ms(100);
+    await_subscribed_waiters(b, "cut", 1);
     proxy_refuse(server_proxy, true);
     redis_do(server, "CLIENT KILL TYPE pubsub");
     sleep_ms(100);
@@ -151,7 +164,7 @@ static void a_release_while_pubsub_is_disconnected_is_not_missed(void **state)
     proxy_refuse(server_proxy, false);
     acquirer_join(&w);
     assert_status_err(HF_OK, w.status, &w.err);
-    assert_true(w.entered_us - from < 5000000); /* the lease is 30 s, a third of it 10 */
+    assert_true(w.entered_us - from < SOON_US);
     hf_free(holder);
     hf_free(waiter);
     must_close(a);
@@ -169,8 +182,8 @@ static void idle_waiters_use_little_traffic_and_cpu(void **state)
     must_acquire(holder, 2000);
     for (int i = 0; i < 4; i++)
         acquirer_start(&w[i], waiter, 60000, 0);
-    must_wait_for_waiters(b, "cheap", 4);
-    sleep_ms(300);
+    await_subscribed_waiters(b, "cheap", 4);
+    sleep_ms(200);
     redis_forget(server);
     int64_t cpu = cpu_us(), up = proxy_look(server_proxy).bytes[PROXY_UP];
     sleep_ms(2000);
@@ -239,10 +252,8 @@ static void finished_waits_leak_nothing(void **state)
     hf_free(holder);
     must_close(a);
     must_close(b);
-    for (int i = 0; i < 400 && redis_clients(server) > 0; i++)
-        sleep_ms(5);
-    assert_int_equal(redis_clients(server), 0);
-    must_be_free_within("waits", 1000);
+    assert_soon(redis_clients(server) == 0);
+    must_become_free("waits");
 }
 
 /* DEL publishes nothing. The waiter retries within a third of its own lease. */
@@ -250,7 +261,7 @@ static void a_waiter_notices_a_deleted_key(void **state)
 {
     (void)state;
     for (int kind = 0; kind < KIND_SEMAPHORE; kind++) {
-        hf_client *b = open_proxied_with(1500);
+        hf_client *b = open_proxied_with(SHORT_LEASE_MS);
         hf_lock   *waiter = lock_of_kind(b, kind, "deleted", 0);
         acquirer   w;
 
@@ -297,17 +308,14 @@ static void a_redisson_release_wakes_a_waiter(void **state)
             redis_do(server, "HSET foreign %s 1", FOREIGN);
         redis_do(server, "PEXPIRE foreign 60000");
         acquirer_start(&w, waiter, 30000, 0);
-        must_wait_for_waiters(b, "foreign", 1);
-        for (int i = 0; i < 400 && redis_int(server, "PUBSUB NUMPAT") == 0 && redis_channels(server) < 1; i++)
-            sleep_ms(5);
-        sleep_ms(100);
+        await_subscribed_waiters(b, "foreign", 1);
         int64_t from = now_us();
         redis_do(server, "EVAL %s 1 foreign %s %s",
                  "redis.call('del', KEYS[1]) redis.call('publish', ARGV[1], ARGV[2])", channel[kind],
                  kind >= KIND_WRITER ? "1" : "0");
         acquirer_join(&w);
         assert_status_err(HF_OK, w.status, &w.err);
-        assert_true(w.entered_us - from < 2000000);
+        assert_true(w.entered_us - from < SOON_US);
         hf_free(waiter);
         must_close(b);
     }
@@ -347,18 +355,13 @@ static const char *short_fair_url(void)
 {
     static char url[96];
 
-    snprintf(url, sizeof(url), "%s?fair-wait=1s", redis_url(server));
+    snprintf(url, sizeof(url), "%s?fair-wait=%dms", redis_url(server), FAIR_WAIT_MS);
     return url;
 }
 
 static hf_client *open_url(const char *url)
 {
-    hf_client *client;
-    hf_error   err;
-    int        status = hf_open(&client, url, HF_CLIENT_OPTIONS(.server_timeout_ms = 1000), &err);
-
-    assert_status_err(HF_OK, status, &err);
-    return client;
+    return must_connect(url, TIMEOUT_MS, 0);
 }
 
 /* The lock is held for much longer than fair-wait, so the waiters must refresh their entries. */
@@ -368,17 +371,17 @@ static void fair_waiters_keep_their_order_during_a_long_hold(void **state)
     enum { WAITERS = 5 };
     hf_client *clients[2] = {open_url(short_fair_url()), open_url(short_fair_url())};
     hf_client *a = open_url(short_fair_url());
-    hf_lock   *holder = must_mutex(a, "r25", HF_OPTIONS(.fair = true)), *locks[WAITERS];
+    hf_lock   *holder = must_mutex(a, "order", HF_OPTIONS(.fair = true)), *locks[WAITERS];
     acquirer   w[WAITERS];
 
     must_acquire(holder, 2000);
     for (int i = 0; i < WAITERS; i++) {
-        locks[i] = must_mutex(clients[i % 2], "r25", HF_OPTIONS(.fair = true, .owner = HF_OWNER_HANDLE));
+        locks[i] = must_mutex(clients[i % 2], "order", HF_OPTIONS(.fair = true, .owner = HF_OWNER_HANDLE));
         acquirer_start(&w[i], locks[i], 30000, 30);
-        must_come_to(a, "r25", 1, i + 1);
+        must_come_to(a, "order", 1, i + 1);
     }
-    sleep_ms(3500);
-    must_hold(a, "r25", 1, WAITERS);
+    sleep_ms(FAIR_WAIT_MS * 5 / 2);
+    must_hold(a, "order", 1, WAITERS);
     must_release(holder);
     for (int i = 0; i < WAITERS; i++) {
         acquirer_join(&w[i]);
@@ -387,7 +390,7 @@ static void fair_waiters_keep_their_order_during_a_long_hold(void **state)
             assert_true(w[i].entered_us > w[i - 1].entered_us);
         hf_free(locks[i]);
     }
-    must_be_free_within("r25", 1000);
+    must_become_free("order");
     hf_free(holder);
     must_close(a);
     must_close(clients[0]);
@@ -396,19 +399,19 @@ static void fair_waiters_keep_their_order_during_a_long_hold(void **state)
 
 static void a_queue_entry_expires_independently_of_the_wait_time(void **state)
 {
-    static const int64_t waits[] = {1500, 30000, HF_FOREVER};
+    static const int64_t waits[] = {10000, 30000, HF_FOREVER};
     hf_client           *a = open_url(short_fair_url()), *b = open_url(short_fair_url());
-    hf_lock             *holder = must_mutex(a, "r29", HF_OPTIONS(.fair = true)), *locks[3];
+    hf_lock             *holder = must_mutex(a, "entries", HF_OPTIONS(.fair = true)), *locks[3];
     acquirer             w[3];
 
     (void)state;
     must_acquire(holder, 1000);
     for (int i = 0; i < 3; i++) {
-        locks[i] = must_mutex(b, "r29", HF_OPTIONS(.fair = true, .owner = HF_OWNER_HANDLE));
+        locks[i] = must_mutex(b, "entries", HF_OPTIONS(.fair = true, .owner = HF_OWNER_HANDLE));
         acquirer_start(&w[i], locks[i], waits[i], 0);
-        must_come_to(a, "r29", 1, i + 1);
+        must_come_to(a, "entries", 1, i + 1);
     }
-    redisReply *scores = redis_ask(server, "ZRANGE redisson_lock_timeout:{r29} 0 -1 WITHSCORES");
+    redisReply *scores = redis_ask(server, "ZRANGE redisson_lock_timeout:{entries} 0 -1 WITHSCORES");
     int64_t     last = 0;
     int64_t     now = atoll(redis_text(server, "EVAL %s 0",
                                        "local t = redis.call('time') return t[1] .. "
@@ -417,7 +420,7 @@ static void a_queue_entry_expires_independently_of_the_wait_time(void **state)
     assert_int_equal(scores->elements, 6);
     for (size_t i = 1; i < 6; i += 2) {
         int64_t score = atoll(scores->element[i]->str);
-        assert_in_range(score - now, 1, 1000 * (int64_t)(i / 2 + 1) + 1500);
+        assert_in_range(score - now, 1, FAIR_WAIT_MS * (int64_t)(i / 2 + 1) + 1500);
         assert_true(score >= last);
         last = score;
     }
@@ -436,9 +439,9 @@ static void a_queue_entry_expires_independently_of_the_wait_time(void **state)
 static int wait_and_die(child *self, const void *arg)
 {
     hf_client *client = open_url(arg);
-    hf_lock   *lock = child_mutex(client, "r28", HF_OPTIONS(.fair = true));
+    hf_lock   *lock = child_mutex(client, "killed", HF_OPTIONS(.fair = true));
 
-    child_tell(self, 0);
+    child_hear(self);
     hf_acquire(lock, HF_FOREVER, NULL, NULL);
     pause();
     return 0;
@@ -456,25 +459,23 @@ static void killed_waiters_at_the_head_of_the_queue_are_skipped(void **state)
     for (int i = 0; i < DEAD; i++)
         dead[i] = child_start(wait_and_die, short_fair_url());
     a = open_url(short_fair_url());
-    holder = must_mutex(a, "r28", HF_OPTIONS(.fair = true));
-    /* The children may have been quicker: whoever has it is killed with the others, and the lease is short. */
+    holder = must_mutex(a, "killed", HF_OPTIONS(.fair = true));
+    must_acquire(holder, 2000);
     for (int i = 0; i < DEAD; i++)
-        child_hear(&dead[i]);
-    for (int i = 0; i < 1000 && must_list(a, "r28")->total < DEAD; i++)
-        sleep_ms(5);
-    hf_break(a, "r28", NULL, NULL, NULL);
+        child_tell(&dead[i], 0);
+    must_come_to(a, "killed", 1, DEAD);
     for (int i = 0; i < DEAD; i++)
         assert_int_equal(child_kill(&dead[i]), -SIGKILL);
-    hf_break(a, "r28", NULL, NULL, NULL);
+    must_release(holder);
     redis_forget(server);
     int64_t from = now_ms();
     must_acquire(holder, 20000);
     int64_t took = now_ms() - from, calls = redis_calls(server, "evalsha");
     print_message("%d dead at the head: %.1f s, %lld scripts\n", DEAD, (double)took / 1000, (long long)calls);
-    assert_true(took < (DEAD + 1) * 1000 + 2000);
+    assert_true(took < (DEAD + 1) * FAIR_WAIT_MS + 2000);
     assert_true(calls < 60);
     must_release(holder);
-    must_be_free_within("r28", 1000);
+    must_become_free("killed");
     hf_free(holder);
     must_close(a);
 }
@@ -485,6 +486,7 @@ static void a_dead_redisson_waiter_is_skipped_when_its_entry_expires(void **stat
     (void)state;
     hf_client *b = open_url(short_fair_url());
     hf_lock   *lock = must_mutex(b, "java", HF_OPTIONS(.fair = true));
+    int64_t    from = now_ms();
     int64_t    now = atoll(redis_text(server, "EVAL %s 0",
                                       "local t = redis.call('time') return t[1] .. "
                                          "string.format('%03d', math.floor(t[2] / 1000))"));
@@ -494,7 +496,6 @@ static void a_dead_redisson_waiter_is_skipped_when_its_entry_expires(void **stat
     redis_do(server, "RPUSH redisson_lock_queue:{java} %s", FOREIGN);
     redis_do(server, "ZADD redisson_lock_timeout:{java} %s %s", score, FOREIGN);
     redis_forget(server);
-    int64_t from = now_ms();
     must_acquire(lock, 20000);
     int64_t took = now_ms() - from, calls = redis_calls(server, "evalsha");
     print_message("a dead Java client at the head: %.1f s, %lld scripts\n", (double)took / 1000, (long long)calls);
@@ -510,7 +511,7 @@ static void a_dead_redisson_waiter_is_skipped_when_its_entry_expires(void **stat
 
 static bool note_finding(const hf_finding *finding, void *arg)
 {
-    if (strcasestr(finding->text, "subscri") != NULL || strcasestr(finding->text, "news") != NULL)
+    if (strcasestr(finding->text, "subscri") != NULL || strcmp(finding->topic, "news") == 0)
         *(int *)arg += finding->severity > 0;
     return true;
 }
@@ -521,7 +522,7 @@ static void wait_by_polling(const char *url)
     hf_client *a = must_open(), *b = open_url(url);
 
     for (int kind = 0; kind < KIND_COUNT; kind += kind == KIND_FAIR ? 2 : 1) { /* writers poll like readers */
-        hf_lock *holder = lock_of_kind(a, kind == KIND_READER ? KIND_WRITER : kind, "polled", 0);
+        hf_lock *holder = lock_of_kind(a, conflicting(kind), "polled", 0);
         hf_lock *waiter = lock_of_kind(b, kind, "polled", 0);
         acquirer w;
         must_acquire(holder, 2000);
@@ -529,7 +530,8 @@ static void wait_by_polling(const char *url)
         must_wait_for_waiters(b, "polled", 1);
         redis_forget(server);
         sleep_ms(700);
-        int64_t calls = redis_calls(server, "evalsha") + redis_calls(server, "eval");
+        assert_soon(scripts_run(server) > 0);
+        int64_t calls = scripts_run(server);
         assert_in_range(calls, 1, 30);
         int64_t from = now_us();
         must_release(holder);
@@ -568,7 +570,7 @@ static void waiters_poll_when_the_server_lacks_subscribe(void **state)
     redis_change(server, args);
     redis_again(server);
     wait_by_polling(redis_url(server));
-    redis_change(server, bed_args);
+    redis_change(server, NULL);
     redis_again(server);
 }
 
@@ -587,11 +589,11 @@ static void a_missing_evalsha_is_not_retried(void **state)
     if (status == HF_OK) {
         hf_lock *lock = must_mutex(client, "LOADING", NULL);
         int64_t  from = now_ms();
-        status = hf_acquire(lock, 2000, NULL, &err);
+        status = hf_acquire(lock, 30000, NULL, &err);
         if (status == HF_OK)
             must_release(lock);
         else
-            assert_true(now_ms() - from < 1500);
+            assert_true(now_ms() - from < SOON_MS);
         hf_free(lock);
         hf_close(client, 500);
     }
@@ -599,13 +601,14 @@ static void a_missing_evalsha_is_not_retried(void **state)
         assert_status_err(HF_EREFUSED, status, &err);
         assert_non_null(strcasestr(err.text, "EVALSHA"));
     }
-    redis_change(server, bed_args);
+    redis_change(server, NULL);
     redis_again(server);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        /* This test comes first because it forks, which is safest with few threads. */
         fixture_test(killed_waiters_at_the_head_of_the_queue_are_skipped),
         fixture_test(a_release_between_attempt_and_subscribe_is_not_missed),
         fixture_test(no_handover_waits_for_a_retry),

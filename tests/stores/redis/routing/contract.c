@@ -3,18 +3,17 @@
 #include <stdio.h>
 
 #include "conformance/suite.h"
-#include "lib/redis_cluster.h"
+#include "stores/redis/topology.h"
 
 extern const hf_store_ops hf__redis_cluster_ops;
 
 int main(void)
 {
-    redis_cluster *cluster = redis_cluster_start(NULL);
-    char           url[512];
-    suite_spec     spec = {"redis, cluster", &hf__redis_cluster_ops, url};
+    topology   servers;
+    suite_spec spec = {"redis, cluster", &hf__redis_cluster_ops, servers.url};
 
-    snprintf(url, sizeof url, "redis-cluster://%s", redis_cluster_hosts(cluster));
+    topology_start(&servers, "cluster");
     int failed = suite_run(&spec);
-    redis_cluster_end(cluster);
+    topology_stop(&servers);
     return failed;
 }

@@ -8,60 +8,42 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/apitest.h"
-#include "lib/redis_cluster.h"
+#include "stores/redis/helpers.h"
+#include "stores/redis/topology.h"
 
-#define LEASE_MS 3000
-#define SETTLE_MS 40000
+#define LEASE_MS 9000 /* renewals wait while a slot migrates */
 #define LOCKS 100
-#define TAG "{moving}"
 
+static topology       servers;
 static redis_cluster *cluster;
-static char           url[512];
 
 static int start_cluster(void **state)
 {
     (void)state;
-    cluster = redis_cluster_start(NULL);
-    snprintf(url, sizeof(url), "redis-cluster://%s", redis_cluster_hosts(cluster));
-    store_begin(url);
+    topology_start(&servers, "cluster");
+    cluster = servers.cluster;
     return 0;
 }
 
 static int stop_cluster(void **state)
 {
     (void)state;
-    store_end();
-    redis_cluster_end(cluster);
+    topology_stop(&servers);
     return 0;
 }
 
-/* All run, and agree. */
 static int settle(void **state)
 {
     (void)state;
-    for (int i = 0; i < redis_cluster_count(cluster); i++) {
-        if (redis_gone(redis_cluster_node(cluster, i)))
-            redis_again(redis_cluster_node(cluster, i));
-        else
-            redis_cont(redis_cluster_node(cluster, i));
-    }
-    if (!redis_cluster_settle(cluster, SETTLE_MS))
-        fail_msg("the cluster is not whole again");
+    assert_true(redis_cluster_settle(cluster, ELECTION_MS));
     return 0;
 }
 
 #define cluster_test(f) cmocka_unit_test_setup(f, settle)
 
-static hf_client *must_open_at(const char *where, int64_t timeout_ms)
+static hf_client *open_client(const char *url)
 {
-    hf_client *client;
-    hf_error   err;
-    int        status =
-        hf_open(&client, where, HF_CLIENT_OPTIONS(.server_timeout_ms = timeout_ms, .watchdog_ms = LEASE_MS), &err);
-
-    assert_status_err(HF_OK, status, &err);
-    return client;
+    return must_connect(url, 20000, LEASE_MS);
 }
 
 /* The nodes may take a moment to agree after a move. */
@@ -75,18 +57,6 @@ static int owner_of(const char *name, int *slot)
     if (owner < 0)
         fail_msg("the nodes do not agree on slot %d", *slot);
     return owner;
-}
-
-/* Another node that serves slots. */
-static int another(int owner)
-{
-    for (int slot = 0; slot < REDIS_CLUSTER_SLOTS; slot += REDIS_CLUSTER_SLOTS / 16) {
-        int other = redis_cluster_owner(cluster, slot, 0);
-        if (other >= 0 && other != owner)
-            return other;
-    }
-    fail_msg("one node serves all");
-    return -1;
 }
 
 /* ---- slot migration ---- */
@@ -116,7 +86,7 @@ static void batch_open(batch *c, const char *prefix)
 {
     char name[64];
 
-    *c = (batch){.client = must_open_at(url, 5000)};
+    *c = (batch){.client = open_client(servers.url)};
     for (int i = 0; i < LOCKS; i++) {
         snprintf(name, sizeof(name), TAG "%s%d", prefix, i);
         c->locks[i] = i % 4 == 0   ? must_mutex(c->client, name, NULL)
@@ -161,12 +131,29 @@ static void batch_close(batch *c)
     must_close(c->client);
 }
 
+static uint64_t renewals(const batch *c)
+{
+    hf_snapshot stats = {.size = sizeof(stats)};
+
+    hf_stats(c->client, &stats);
+    return stats.renewed;
+}
+
+static void batch_await_renewal(const batch *c)
+{
+    uint64_t before = renewals(c);
+
+    assert_soon(renewals(c) >= before + LOCKS);
+    for (int i = 0; i < LOCKS; i++)
+        assert_true(hf_left(c->locks[i]) > 0);
+}
+
 /* The slot migrates three times while its locks are held, renewed and waited for. Then they are handed over. */
 static void holders_and_waiters_follow_a_migrating_slot(void **state)
 {
     batch       holders, waiters;
     hf_snapshot before = {.size = sizeof(before)}, after = {.size = sizeof(after)};
-    int         slot, from = owner_of(TAG, &slot), to = another(from);
+    int         slot, from = owner_of(TAG, &slot), to = topology_other_master(&servers, from);
 
     (void)state;
     batch_open(&holders, "n");
@@ -174,14 +161,12 @@ static void holders_and_waiters_follow_a_migrating_slot(void **state)
     batch_acquire(&holders, 5000);
     batch_await(&holders);
     batch_acquire(&waiters, HF_FOREVER);
-    sleep_ms(300);
+    must_come_to(holders.client, NULL, LOCKS, LOCKS);
     hf_stats(holders.client, &before);
     redis_cluster_move(cluster, slot, from, to);
-    sleep_ms(LEASE_MS + 500); /* each lease would have ended, were it not renewed at the other node */
-    for (int i = 0; i < LOCKS; i++)
-        assert_true(hf_left(holders.locks[i]) > 0);
+    batch_await_renewal(&holders);
     redis_cluster_move(cluster, slot, to, from);
-    sleep_ms(LEASE_MS / 2);
+    batch_await_renewal(&holders);
     redis_cluster_move(cluster, slot, from, to);
     hf_stats(holders.client, &after);
     assert_int_equal(after.lost, before.lost);
@@ -189,7 +174,7 @@ static void holders_and_waiters_follow_a_migrating_slot(void **state)
     int64_t released_us = now_us();
     batch_release(&holders);
     batch_await(&waiters);
-    print_message("%d locks have changed hands in %lld ms\n", LOCKS, (long long)(now_us() - released_us) / 1000);
+    print_message("%d locks were handed over in %lld ms\n", LOCKS, (long long)(now_us() - released_us) / 1000);
     assert_in_range(now_us() - released_us, 0, 10 * 1000000);
     batch_release(&waiters);
     must_hold(waiters.client, NULL, 0, 0);
@@ -217,20 +202,20 @@ static void *finish_migration(void *arg)
 /* The source replies ASK and the target replies TRYAGAIN until all keys have migrated. */
 static void every_operation_waits_for_a_migration_to_finish(void **state)
 {
-    hf_client *a = must_open_at(url, 5000), *b = must_open_at(url, 5000);
+    hf_client *a = open_client(servers.url), *b = open_client(servers.url);
     hf_lock   *held = must_mutex(a, TAG "held", NULL), *rival = must_mutex(b, TAG "held", NULL);
     hf_lock   *lock = must_mutex(a, TAG "new", NULL), *permits = must_semaphore(a, TAG "permits", 3, NULL);
     migration  m;
 
     (void)state;
     m.from = owner_of(TAG, &m.slot);
-    m.to = another(m.from);
+    m.to = topology_other_master(&servers, m.from);
     for (int round = 0; round < 5; round++) {
         must_acquire(held, 5000);
         redis_cluster_move_begin(cluster, m.slot, m.from, m.to);
         redis_cluster_move_keys(cluster, m.slot, m.from, m.to, 1); /* splits the keys between the nodes */
-        assert_int_equal(pthread_create(&m.thread, NULL, finish_migration, &m), 0);
         int64_t begun_us = now_us();
+        assert_int_equal(pthread_create(&m.thread, NULL, finish_migration, &m), 0);
         if (round == 0) {
             assert_status(HF_BUSY, hf_acquire(rival, HF_NOWAIT, NULL, NULL));
         } else if (round == 1) {
@@ -244,7 +229,7 @@ static void every_operation_waits_for_a_migration_to_finish(void **state)
             must_acquire(permits, 4000);
             must_release(permits);
         }
-        assert_in_range(now_us() - begun_us, 300 * 1000, 4000 * 1000);
+        assert_in_range(now_us() - begun_us, 300 * 1000, SOON_US);
         pthread_join(m.thread, NULL);
         must_release(held);
         int from = m.from;
@@ -263,9 +248,9 @@ static void every_operation_waits_for_a_migration_to_finish(void **state)
 /* The acquire fails at its deadline and leaves no claim behind. */
 static void an_acquire_times_out_in_a_stuck_migration(void **state)
 {
-    hf_client *client = must_open_at(url, 1000);
+    hf_client *client = must_connect(servers.url, TIMEOUT_MS, 0);
     hf_lock   *lock = must_mutex(client, TAG "stuck", NULL);
-    int        slot, from = owner_of(TAG, &slot), to = another(from);
+    int        slot, from = owner_of(TAG, &slot), to = topology_other_master(&servers, from);
     hf_error   err;
 
     (void)state;
@@ -284,148 +269,56 @@ static void an_acquire_times_out_in_a_stuck_migration(void **state)
     redis_cluster_move(cluster, slot, to, from);
 }
 
-/* ------------------------------------------------------------------ a master goes away ------------------------- */
-
-enum server_proxy { SWITCHED, KILLED, STOPPED };
-
-static int replica_of(int master)
-{
-    for (int i = 0; i < redis_cluster_count(cluster); i++) {
-        const char *text = redis_text(redis_cluster_node(cluster, i), "INFO replication");
-        char        port[32];
-        snprintf(port, sizeof(port), "master_port:%s\r",
-                 strrchr(redis_upstream(redis_cluster_node(cluster, master)), ':') + 1);
-        if (i != master && strstr(text, "role:slave") && strstr(text, port))
-            return i;
-    }
-    fail_msg("node %d has no replica", master);
-    return -1;
-}
-
-/* Two names of one node are held: one by a holder that goes on, one by a holder that lets go after the switch. Someone
- * waits for the second; and someone for a third, whose holder is of a fixed lease. */
-static void go_through(enum server_proxy server_proxy)
-{
-    int        slot, old = owner_of(TAG, &slot);
-    unsigned   silent = server_proxy == STOPPED ? 1u << old : 0;
-    hf_client *a = must_open_at(url, 4000), *b = must_open_at(url, 4000);
-    hf_lock   *kept = must_mutex(a, TAG "kept", NULL), *passed = must_mutex(a, TAG "passed", NULL);
-    hf_lock   *waits = must_mutex(b, TAG "passed", NULL);
-    acquirer   waiter;
-
-    must_acquire(kept, 5000);
-    must_acquire(passed, 5000);
-    acquirer_start(&waiter, waits, HF_FOREVER, 0);
-    must_wait_for_waiters(b, TAG "passed", 1);
-    must_come_to(a, TAG "passed", 1, 1);
-    redis_int(redis_cluster_node(cluster, old), "WAIT 1 3000"); /* what is not replicated yet is another matter */
-    if (server_proxy == SWITCHED)
-        assert_true(redis_cluster_switch(cluster, replica_of(old)));
-    else if (server_proxy == KILLED)
-        redis_kill(redis_cluster_node(cluster, old));
-    else
-        redis_stop(redis_cluster_node(cluster, old));
-    if (redis_cluster_await(cluster, slot, old, silent, 30000) < 0)
-        fail_msg("nobody has taken the slot over");
-    int64_t promoted_us = now_us();
-    hf_release(passed, NULL); /* its answer may be lost with the old one; it is delivered all the same */
-    acquirer_join(&waiter);
-    assert_status_err(HF_OK, waiter.status, &waiter.err);
-    print_message("%lld ms after the promotion the waiter is in\n",
-                  (long long)(waiter.entered_us - promoted_us) / 1000);
-    assert_in_range(waiter.entered_us - promoted_us, 0, 10 * 1000000);
-    sleep_ms(LEASE_MS); /* renewals went on */
-    if (server_proxy == SWITCHED || hf_left(kept) > 0)
-        must_release(kept);
-    else
-        hf_release(kept, NULL); /* told before its deadline: an election may take longer than a lease */
-    must_come_to(a, TAG "passed", 0, 0);
-    hf_free(kept);
-    hf_free(passed);
-    hf_free(waits);
-    must_close(a);
-    must_close(b);
-}
-
-static void a_switch_by_hand_costs_nobody_his_lock(void **state)
-{
-    (void)state;
-    go_through(SWITCHED);
-}
-
-static void a_master_is_killed(void **state)
-{
-    (void)state;
-    go_through(KILLED);
-}
-
-static void f24_a_master_is_stopped(void **state)
-{
-    (void)state;
-    go_through(STOPPED);
-}
-
-/* The first copy of the question lies with the old master, which may never answer. */
-static void a_call_under_way_to_a_stopped_master_goes_to_the_next_one(void **state)
-{
-    int        slot, old = owner_of(TAG, &slot);
-    hf_client *client = must_open_at(url, 20000);
-    hf_lock   *lock = must_mutex(client, TAG "asked", NULL);
-    acquirer   a;
-
-    (void)state;
-    must_acquire(lock, 5000);
-    must_release(lock);
-    redis_stop(redis_cluster_node(cluster, old));
-    acquirer_start(&a, lock, HF_NOWAIT, 0);
-    if (redis_cluster_await(cluster, slot, old, 1u << old, 30000) < 0)
-        fail_msg("nobody has taken the slot over");
-    int64_t promoted_us = now_us();
-    acquirer_join(&a);
-    assert_status_err(HF_OK, a.status, &a.err);
-    assert_in_range(a.entered_us - promoted_us, 0, 5 * 1000000);
-    hf_free(lock);
-    must_close(client);
-}
-
-/* ------------------------------------------------------------------ opening ------------------------------------ */
-
-static void must_not_connect(const char *where, int status, const char *words)
-{
-    hf_client *client;
-    hf_error   err;
-    int        seen = hf_open(&client, where, HF_CLIENT_OPTIONS(.server_timeout_ms = 1500), &err);
-
-    assert_status_err(status, seen, &err);
-    if (strstr(err.text, words) == NULL)
-        fail_msg("%s: %s", where, err.text);
-}
+/* ---- seed nodes and hash tags ---- */
 
 /* One reachable node in the URL is enough, even a replica. */
 static void unreachable_seed_nodes_are_skipped(void **state)
 {
-    redis_server *standalone = redis_start(NULL), *dead = redis_start(NULL);
-    int           slot, replica = replica_of(owner_of(TAG, &slot));
-    char          where[512];
+    redis_server *standalone = redis_start(NULL);
+    int           dead_port = closed_port(), replica = topology_replica_of(&servers, topology_master(&servers));
+    char          url[512];
 
     (void)state;
-    snprintf(where, sizeof(where), "redis-cluster://%s,%s", redis_upstream(dead),
+    assert_true(replica >= 0);
+    snprintf(url, sizeof(url), "redis-cluster://127.0.0.1:%d,%s", dead_port,
              redis_upstream(redis_cluster_node(cluster, replica)));
-    redis_kill(dead);
-    hf_client *client = must_open_at(where, 5000);
+    hf_client *client = open_client(url);
     hf_lock   *lock = must_mutex(client, TAG "seeds", NULL);
     must_acquire(lock, 1000);
     must_release(lock);
     hf_free(lock);
     must_close(client);
-    snprintf(where, sizeof(where), "redis-cluster://%s", redis_upstream(standalone));
-    must_not_connect(where, HF_EREFUSED, "write redis://");
-    snprintf(where, sizeof(where), "redis-cluster://%s", redis_upstream(dead));
-    must_not_connect(where, HF_EUNREACHABLE, "cannot connect");
-    snprintf(where, sizeof(where), "redis-cluster://%s/1", redis_cluster_hosts(cluster));
-    must_not_connect(where, HF_EINVALID, "one database");
+    snprintf(url, sizeof(url), "redis-cluster://%s", redis_upstream(standalone));
+    must_not_connect(url, HF_EREFUSED, "write redis://");
+    snprintf(url, sizeof(url), "redis-cluster://127.0.0.1:%d", dead_port);
+    must_not_connect(url, HF_EUNREACHABLE, "cannot connect");
+    snprintf(url, sizeof(url), "redis-cluster://%s/1", redis_cluster_hosts(cluster));
+    must_not_connect(url, HF_EINVALID, "one database");
     redis_end(standalone);
-    redis_end(dead);
+}
+
+static void set_endpoint_type(const char *type)
+{
+    for (int i = 0; i < redis_cluster_count(cluster); i++)
+        redis_do(redis_cluster_node(cluster, i), "CONFIG SET cluster-preferred-endpoint-type %s", type);
+}
+
+/* A node that should announce a host name but has none is listed with the endpoint "?". */
+static void nodes_with_an_unknown_endpoint_are_reached_by_address(void **state)
+{
+    static const char *const names[] = {"a", "b", "c"}; /* one on each master */
+
+    (void)state;
+    set_endpoint_type("hostname");
+    hf_client *client = must_connect(servers.url, TIMEOUT_MS, 0);
+    for (int i = 0; i < 3; i++) {
+        hf_lock *lock = must_mutex(client, names[i], NULL);
+        must_acquire(lock, HF_NOWAIT);
+        must_release(lock);
+        hf_free(lock);
+    }
+    must_close(client);
+    set_endpoint_type("ip");
 }
 
 /* All keys of a lock are in one slot, even if the braces in its name form no valid hash tag. */
@@ -433,7 +326,7 @@ static void names_with_braces_work_for_every_kind(void **state)
 {
     static const char *const names[] = {"a",    "a{b}c", "{}x", "}{", "{a}{b}", "a{b",
                                         "a}b{", "{",     "}",   "%",  "{}",     "holdfast_name:a"};
-    hf_client               *client = must_open_at(url, 5000);
+    hf_client               *client = open_client(servers.url);
 
     (void)state;
     for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
@@ -466,15 +359,14 @@ static void foreign_release_wakes(const char *publish, int from)
 {
     int           slot;
     redis_server *owner = redis_cluster_node(cluster, owner_of(TAG, &slot));
-    hf_client    *client = must_open_at(url, 5000);
+    hf_client    *client = must_connect(servers.url, 5000, 120000);
     hf_lock      *lock = must_mutex(client, TAG "shared", NULL);
     acquirer      waiter;
 
     redis_do(owner, "HSET %s %s 1", TAG "shared", FOREIGN);
-    redis_do(owner, "PEXPIRE %s 30000", TAG "shared");
+    redis_do(owner, "PEXPIRE %s 120000", TAG "shared");
     acquirer_start(&waiter, lock, 20000, 0);
-    for (int i = 0; i < 500 && redis_int(owner, "EXISTS holdfast_wake:" TAG "shared") == 0; i++)
-        sleep_ms(10);
+    assert_soon(redis_int(owner, "EXISTS holdfast_wake:" TAG "shared") == 1);
     sleep_ms(300);
     redis_do(owner, "DEL %s", TAG "shared");
     redis_do(from < 0 ? owner : redis_cluster_node(cluster, from), "%s %s 0", publish, CHANNEL);
@@ -491,7 +383,8 @@ static void redisson_wakes_a_waiter_by_publish_and_spublish(void **state)
 
     (void)state;
     foreign_release_wakes("SPUBLISH", -1);
-    foreign_release_wakes("PUBLISH", another(owner_of(TAG, &slot))); /* the cluster broadcasts it */
+    foreign_release_wakes("PUBLISH",
+                          topology_other_master(&servers, owner_of(TAG, &slot))); /* the cluster broadcasts it */
 }
 
 /* Returns the next message on a subscribed connection, or NULL after a timeout. */
@@ -506,12 +399,13 @@ static void a_release_reaches_plain_and_sharded_subscribers(void **state)
 {
     static const char *const commands[] = {"SSUBSCRIBE", "SUBSCRIBE"};
     int                      slot, owner = owner_of(TAG, &slot);
-    hf_client               *client = must_open_at(url, 5000);
+    hf_client               *client = open_client(servers.url);
     hf_lock                 *lock = must_mutex(client, TAG "shared", NULL);
 
     (void)state;
     for (int i = 0; i < 2; i++) {
-        char *host = strdup(redis_upstream(redis_cluster_node(cluster, i == 0 ? owner : another(owner))));
+        char *host = strdup(
+            redis_upstream(redis_cluster_node(cluster, i == 0 ? owner : topology_other_master(&servers, owner))));
         char *port = strchr(host, ':');
         *port++ = '\0';
         redisContext *c = redisConnectWithTimeout(host, atoi(port), (struct timeval){.tv_sec = 5});
@@ -522,7 +416,7 @@ static void a_release_reaches_plain_and_sharded_subscribers(void **state)
         must_release(lock);
         redisReply *reply = next_message(c);
         if (reply == NULL)
-            fail_msg("%s hears nothing", commands[i]);
+            fail_msg("%s received no message", commands[i]);
         assert_string_equal(reply->element[2]->str, "0");
         freeReplyObject(reply);
         redisFree(c);
@@ -536,45 +430,21 @@ static void a_release_reaches_plain_and_sharded_subscribers(void **state)
 
 static const char *page_path;
 
-static void set_user(redis_server *server, char *line)
-{
-    const char *words[100];
-    size_t      lens[100];
-    int         count = 0;
-    redisReply *reply;
-
-    for (char *prefix = strtok(line, " \n"); prefix && count < 100; prefix = strtok(NULL, " \n"), count++) {
-        words[count] = prefix;
-        lens[count] = strlen(prefix);
-    }
-    reply = redis_ask_words(server, count, words, lens);
-    assert_non_null(reply);
-    assert_string_equal(reply->str, "OK");
-    freeReplyObject(reply);
-}
-
 /* The documented user may run every command that the client sends to a node. */
 static void the_documented_acl_is_sufficient(void **state)
 {
-    char  line[2000] = "", copy[2000], where[600];
-    FILE *page = fopen(page_path, "r");
-    int   slot, from = owner_of(TAG, &slot), to = another(from);
+    char url[600];
+    int  slot, from = owner_of(TAG, &slot), to = topology_other_master(&servers, from);
 
     (void)state;
-    assert_non_null(page);
-    while (fgets(line, sizeof(line), page) && strncmp(line, "ACL SETUSER", 11) != 0)
-        continue;
-    fclose(page);
-    for (int i = 0; i < redis_cluster_count(cluster); i++) {
-        strcpy(copy, line);
-        set_user(redis_cluster_node(cluster, i), copy);
-        redis_do(redis_cluster_node(cluster, i), "ACL LOG RESET");
-    }
-    snprintf(where, sizeof(where), "redis-cluster://locker:secret@%s", redis_cluster_hosts(cluster));
-    hf_client *a = must_open_at(where, 5000), *b = must_open_at(where, 5000);
+    for (int i = 0; i < redis_cluster_count(cluster); i++)
+        create_documented_user(redis_cluster_node(cluster, i), page_path);
+    snprintf(url, sizeof(url), "redis-cluster://locker:secret@%s", redis_cluster_hosts(cluster));
+    hf_client *a = open_client(url), *b = open_client(url);
     hf_lock   *lock = must_mutex(a, TAG "shared", NULL), *other = must_mutex(b, TAG "shared", NULL);
     hf_lock   *writer = must_writer(a, TAG "rw", NULL), *permits = must_semaphore(a, TAG "permits", 2, NULL);
     acquirer   waiter;
+    /* A Redisson holder makes the waiter use both SUBSCRIBE and SSUBSCRIBE. */
     redis_do(redis_cluster_node(cluster, from), "HSET %s %s 1", TAG "shared", FOREIGN);
     redis_do(redis_cluster_node(cluster, from), "PEXPIRE %s 500", TAG "shared");
     acquirer_start(&waiter, other, 20000, 0);
@@ -610,16 +480,13 @@ int main(int argc, char **argv)
     const struct CMUnitTest tests[] = {
         cluster_test(names_with_braces_work_for_every_kind),
         cluster_test(unreachable_seed_nodes_are_skipped),
+        cluster_test(nodes_with_an_unknown_endpoint_are_reached_by_address),
         cluster_test(holders_and_waiters_follow_a_migrating_slot),
         cluster_test(every_operation_waits_for_a_migration_to_finish),
         cluster_test(an_acquire_times_out_in_a_stuck_migration),
         cluster_test(redisson_wakes_a_waiter_by_publish_and_spublish),
         cluster_test(a_release_reaches_plain_and_sharded_subscribers),
         cluster_test(the_documented_acl_is_sufficient),
-        cluster_test(a_switch_by_hand_costs_nobody_his_lock),
-        cluster_test(a_master_is_killed),
-        cluster_test(f24_a_master_is_stopped),
-        cluster_test(a_call_under_way_to_a_stopped_master_goes_to_the_next_one),
     };
     return cmocka_run_group_tests(tests, start_cluster, stop_cluster);
 }

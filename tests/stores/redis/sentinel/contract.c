@@ -9,7 +9,7 @@ extern const hf_store_ops hf__redis_sentinel_ops;
 
 int main(int argc, char **argv)
 {
-    redis_sentinels *sentinels = redis_sentinels_start(NULL);
+    redis_sentinels *sentinels = redis_sentinels_start(&(redis_sentinels_setup){.down_after_ms = 30000});
     char             url[256];
     suite_spec       spec = {"redis-sentinel", &hf__redis_sentinel_ops, url};
 
