@@ -66,7 +66,7 @@ int64_t scripts_run(redis_server *server); /* calls of EVAL and EVALSHA */
 /* Runs the first line of a documentation page that begins with "ACL SETUSER", and clears the ACL log. */
 void create_documented_user(redis_server *server, const char *page_path);
 
-/* A loopback port that refuses connections. It stays bound until the program ends, so no other test can listen on it. */
+/* A loopback port that refuses connections. It stays bound until the program ends, so no other test can use it. */
 int closed_port(void);
 
 #endif

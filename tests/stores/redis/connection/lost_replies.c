@@ -170,9 +170,9 @@ static void cancelling_an_attempt_in_flight_leaves_no_claim(void **state)
     must_acquire(lock, 2000);
     must_release(lock);
     for (int i = 0; i < 20; i++) {
-        acquirer a;
-        int      rule = proxy_add(server_proxy,
-                                  &(proxy_rule){.way = i % 2 ? PROXY_UP : PROXY_DOWN, .what = PROXY_DELAY, .delay_ms = 60});
+        acquirer   a;
+        proxy_rule fault = {.way = i % 2 ? PROXY_UP : PROXY_DOWN, .what = PROXY_DELAY, .delay_ms = 60};
+        int        rule = proxy_add(server_proxy, &fault);
         acquirer_start(&a, lock, 5000, 0);
         sleep_us(rng_below(&rng, 80000));
         hf_cancel(lock);
@@ -196,11 +196,11 @@ static void cancelling_an_attempt_in_flight_leaves_no_claim(void **state)
  */
 static void cycle_with_a_cut(hf_client *client, int kind, int direction, int64_t bytes, int end)
 {
-    hf_lock *lock = lock_of_kind(client, kind, "cut", 5000);
-    hf_error err;
-    int      rule = proxy_add(server_proxy,
-                              &(proxy_rule){.way = direction, .what = PROXY_CUT, .bytes = bytes, .end = end, .times = 1});
-    int      status = hf_acquire(lock, 1500, NULL, &err);
+    hf_lock   *lock = lock_of_kind(client, kind, "cut", 5000);
+    hf_error   err;
+    proxy_rule fault = {.way = direction, .what = PROXY_CUT, .bytes = bytes, .end = end, .times = 1};
+    int        rule = proxy_add(server_proxy, &fault);
+    int        status = hf_acquire(lock, 1500, NULL, &err);
 
     if (status == HF_OK) {
         int renewed = hf_renew(lock, 0, NULL);

@@ -143,12 +143,11 @@ static void a_non_local_key_error_is_retried(void **state)
     static const char error[] = "-ERR Script attempted to access a non local key in a cluster node\r\n";
     hf_client        *client = open_proxied();
     hf_lock          *lock = must_mutex(client, "moving", NULL);
-    int               rule = proxy_add(
-                      server_proxy,
-                      &(proxy_rule){
-                          .way = PROXY_DOWN, .what = PROXY_REPLACE, .with = error, .with_len = sizeof(error) - 1, .times = 1});
+    proxy_rule        inject = {
+               .way = PROXY_DOWN, .what = PROXY_REPLACE, .with = error, .with_len = sizeof(error) - 1, .times = 1};
 
     (void)state;
+    int rule = proxy_add(server_proxy, &inject);
     must_acquire(lock, SOON_MS);
     assert_int_equal(proxy_hits(server_proxy, rule), 1);
     must_release(lock);

@@ -215,8 +215,8 @@ static void attempt_after_its_deadline(const suite_kind *kind)
 {
     scenario   s = scenario_begin(kind);
     hf_request late = {.verb = HF_VERB_ATTEMPT, .claim = &s.one, .queue = true};
-    int        rule = proxy_add(server_proxy,
-                                &(proxy_rule){.way = PROXY_UP, .what = PROXY_HOLD, .match = "the-late-name", .times = 1});
+    proxy_rule fault = {.way = PROXY_UP, .what = PROXY_HOLD, .match = "the-late-name", .times = 1};
+    int        rule = proxy_add(server_proxy, &fault);
 
     late.deadline_us = hf__after_ms(hf__now_us(), 1200);
     verb(s.a, &late);

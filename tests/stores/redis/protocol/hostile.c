@@ -327,7 +327,8 @@ static void random_replies_cause_no_false_grant(void **state)
                 assert_true(status == HF_OK || status == HF_EUNREACHABLE);
             }
             must_become_free(t->name);
-            must_acquire(t->lock, SOON_MS);
+            /* Random bytes that remain in the parser can corrupt the next reply too. */
+            assert_soon(call_acquire(t) == HF_OK);
             must_release(t->lock);
         }
     }
