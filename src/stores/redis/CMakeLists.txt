@@ -2,7 +2,7 @@
 
 # The transport: one connection for the commands of all threads, and one thread for what no caller sees to.
 target_sources(
-  holdfast_objects PRIVATE config.c reason.c at.c socket.c tls.c reader.c format.c hello.c link.c opening.c park.c pump.c
+  holdfast_objects PRIVATE config.c buffer.c reason.c at.c socket.c tls.c reader.c hello.c link.c opening.c park.c pump.c
                            pipeline.c traffic.c conn.c)
 
 target_link_libraries(holdfast_objects PUBLIC PkgConfig::HIREDIS PkgConfig::OPENSSL)
@@ -38,7 +38,7 @@ set_source_files_properties(${CMAKE_CURRENT_BINARY_DIR}/scripts.c TARGET_DIRECTO
 # The verbs on claims.
 target_sources(
   holdfast_objects PRIVATE redis.c node.c slots.c scout.c cluster.c cluster_view.c trip.c verb.c attempt.c release.c renew.c places.c
-                           self.c answer.c lanes.c confirm.c script.c
+                           self.c answer.c lanes.c confirm.c resp.c
                            ${CMAKE_CURRENT_BINARY_DIR}/scripts.c)
 
 # What people ask of a server.

@@ -38,20 +38,6 @@ void hf__check_find(hf__check *check, int severity, const char *topic, const cha
         *check->look->enough = true;
 }
 
-/* Asks in words; the last is NULL. An error of the server is a reply; NULL: no answer. */
-static redisReply *ask(const hf__check *check, int *status, const char *const words[])
-{
-    hf__text text = {.bytes = NULL};
-    size_t   count = 0;
-
-    while (words[count] != NULL)
-        count++;
-    hf__resp_begin(&text, count);
-    for (size_t i = 0; i < count; i++)
-        hf__resp_text(&text, words[i]);
-    return hf__look_reply(check->look, NULL, &text, status);
-}
-
 /* The server answered, and will not: that is a finding, and the check goes on. */
 void hf__check_refused(hf__check *check, int severity, const char *topic, const redisReply *reply)
 {
@@ -88,7 +74,7 @@ static int measure(hf__check *check, round_trips *trips, bool *told)
     *told = true;
     for (int i = 0; i < TRIPS && *told; i++) {
         int64_t     server_us, sent_us = hf__now_us();
-        redisReply *reply = ask(check, &status, (const char *const[]){"TIME", NULL});
+        redisReply *reply = hf__look_command(check->look, HF__WORDS("TIME"), &status);
         int64_t     took_us = hf__now_us() - sent_us;
         if (reply == NULL)
             return status;
@@ -129,7 +115,7 @@ static void find_trips(hf__check *check, const round_trips *trips)
 static bool config_get(hf__check *check, const char *setting, char *text, size_t size)
 {
     int         status;
-    redisReply *reply = ask(check, &status, (const char *const[]){"CONFIG", "GET", setting, NULL});
+    redisReply *reply = hf__look_command(check->look, HF__WORDS("CONFIG", "GET", setting), &status);
     bool        told = reply != NULL && reply->type == REDIS_REPLY_ARRAY && reply->elements == 2 &&
                 reply->element[1]->type == REDIS_REPLY_STRING;
 
@@ -143,7 +129,7 @@ static int find_info(hf__check *check)
 {
     char        save[256];
     int         status;
-    redisReply *reply = ask(check, &status, (const char *const[]){"INFO", NULL});
+    redisReply *reply = hf__look_command(check->look, HF__WORDS("INFO"), &status);
 
     if (reply == NULL)
         return status;

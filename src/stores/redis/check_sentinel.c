@@ -127,19 +127,20 @@ static redisReply *ask_replicas(const hf__check *check, size_t which)
     int64_t                 deadline_us = check->look->request->deadline_us;
     redisReply             *reply = NULL;
     hf__link               *link;
-    size_t                  len;
-    char                   *text = hf__redis_words(&len, "SENTINEL", "REPLICAS", config->master_name, NULL);
-    bool                    fine =
-        text != NULL && hf__link_open(&link, config->sentinels, hf__sentinel_place(check->look->sentinel, which),
-                                      deadline_us, NULL) == HF_OK;
+    hf__text                text = {.bytes = NULL};
+    bool                    fine;
+
+    hf__resp_command(&text, HF__WORDS("SENTINEL", "REPLICAS", config->master_name));
+    fine = !text.failed && hf__link_open(&link, config->sentinels, hf__sentinel_place(check->look->sentinel, which),
+                                         deadline_us, NULL) == HF_OK;
 
     if (fine) {
-        fine = hf__link_queue(link, text, len) && hf__link_flush(link, NULL) == HF_OK;
+        fine = hf__link_queue(link, text.bytes, text.len) && hf__link_flush(link, NULL) == HF_OK;
         while (fine && reply == NULL && hf__now_us() < deadline_us)
             fine = hf__link_fill(link, deadline_us, NULL) >= 0 && hf__link_next(link, &reply, NULL) == HF_OK;
         hf__link_close(link);
     }
-    free(text);
+    hf__text_finish(&text);
     return reply;
 }
 

@@ -162,8 +162,7 @@ static void greeted(hf__command *command, redisReply *reply, const hf_error *err
 /* So that a node is connected, and its clock known, before it is needed. */
 static void greet(hf__cluster *cluster)
 {
-    static const char text[] = "*1\r\n$4\r\nPING\r\n";
-    hf__peer         *m;
+    hf__peer *m;
 
     do {
         pthread_mutex_lock(&cluster->mutex);
@@ -176,8 +175,8 @@ static void greet(hf__cluster *cluster)
         pthread_mutex_unlock(&cluster->mutex);
         if (m == NULL)
             break;
-        m->greeting = (hf__command){.text = text,
-                                    .len = sizeof text - 1,
+        m->greeting = (hf__command){.text = m->ping_text,
+                                    .len = hf__resp_short(m->ping_text, HF__WORDS("PING")),
                                     .deadline_us = hf__after_ms(hf__now_us(), cluster->config->server_timeout_ms),
                                     .done = greeted,
                                     .owner = m};

@@ -8,6 +8,7 @@
 
 #include "base/table.h"
 #include "stores/redis/cluster.h"
+#include "stores/redis/resp.h"
 #include "stores/redis/scout.h"
 
 #define HF__PEER_KEY 272 /* "host:port" */
@@ -20,6 +21,7 @@ typedef struct hf__peer {
     bool           greeted;
     int64_t        idle_us; /* since when it has none */
     hf__command    greeting;
+    char           ping_text[HF__RESP_SHORT];
     char           key[HF__PEER_KEY];
 } hf__peer;
 

@@ -19,7 +19,7 @@ struct hf__confirm {
     hf__command wait;
     hf__redis  *store;
     hf__node   *node; /* its lane lives as long */
-    char        text[80];
+    char        text[HF__RESP_SHORT];
     int64_t     wait_ms;
     atomic_int  left;       /* answers to come */
     uint64_t    generation; /* of the connection that brought the attempt's answer */
@@ -199,9 +199,7 @@ void hf__confirm_submit(hf__confirm *confirm, hf__command *before, bool driven)
                                   .done = wait_done,
                                   .owner = confirm,
                                   .blocks = true};
-    confirm->wait.len =
-        (size_t)snprintf(confirm->text, sizeof confirm->text, "*3\r\n$4\r\nWAIT\r\n$%zu\r\n%s\r\n$%zu\r\n%s\r\n",
-                         strlen(count), count, strlen(ms), ms);
+    confirm->wait.len = hf__resp_short(confirm->text, HF__WORDS("WAIT", count, ms));
     confirm->told = false;
     confirm->confirmed = -1;
     atomic_store(&confirm->left, 2);

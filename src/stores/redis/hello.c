@@ -10,7 +10,9 @@
 #include "base/error.h"
 #include "base/name.h"
 #include "base/password.h"
+#include "stores/redis/resp.h"
 
+#define FIXED_BYTES 400  /* upper bound of the handshake without user, password and client name */
 #define SECRET_LEAST 3   /* a shorter password would be found in any text */
 #define SECRET_PREFIX 16 /* of a longer one the server may show the beginning */
 
@@ -18,87 +20,55 @@ enum step { AUTH = 1, SELECT, SETNAME, TIME, INFO_SERVER, INFO_REPLICATION };
 
 /* ---- asking ---- */
 
-static bool say(hf__hello *hello, char **all, size_t *all_len, int step, char *text, size_t len)
+static void add_step(hf__hello *hello, hf__text *text, int step, const char *const words[])
 {
-    char *longer = text != NULL ? realloc(*all, *all_len + len) : NULL;
-
-    if (longer != NULL) {
-        memcpy(longer + *all_len, text, len);
-        *all = longer;
-        *all_len += len;
-        hello->steps[hello->asked++] = step;
-    }
-    if (text != NULL)
-        explicit_bzero(text, len);
-    free(text);
-    return longer != NULL;
+    hf__resp_command(text, words);
+    hello->steps[hello->asked++] = step;
 }
 
-static bool say_auth(hf__hello *hello, const hf__redis_config *config, char **all, size_t *all_len)
+static void add_auth(hf__hello *hello, const hf__redis_config *config, hf__text *text)
 {
-    size_t len;
-    char  *text;
+    size_t user_len = config->user != NULL ? strlen(config->user) : 0;
 
-    if (config->password == NULL)
-        return true;
     hello->password =
         config->password_file != NULL ? hf__password_now(config->password_file) : strdup(config->password);
-    if (hello->password == NULL)
-        return false;
+    if (hello->password == NULL) {
+        text->failed = true;
+        return;
+    }
+    /* Reserve space for the whole handshake, so that realloc() leaves no copy of the password behind. */
+    hf__text_reserve(text, FIXED_BYTES + user_len + strlen(hello->password) + strlen(config->client_name));
     if (config->user != NULL)
-        text = hf__redis_words(&len, "AUTH", config->user, hello->password, NULL);
+        add_step(hello, text, AUTH, HF__WORDS("AUTH", config->user, hello->password));
     else
-        text = hf__redis_words(&len, "AUTH", hello->password, NULL);
-    return say(hello, all, all_len, AUTH, text, len);
-}
-
-static bool say_select(hf__hello *hello, const hf__redis_config *config, char **all, size_t *all_len)
-{
-    char   number[16];
-    size_t len;
-    char  *text;
-
-    if (config->db == 0)
-        return true;
-    snprintf(number, sizeof number, "%d", config->db);
-    text = hf__redis_words(&len, "SELECT", number, NULL);
-    return say(hello, all, all_len, SELECT, text, len);
-}
-
-/* A Sentinel has no clock and no role that would matter here. */
-static bool say_rest(hf__hello *hello, const hf__redis_config *config, char **all, size_t *all_len)
-{
-    size_t len;
-    char  *text = hf__redis_words(&len, "CLIENT", "SETNAME", config->client_name, NULL);
-
-    if (!say(hello, all, all_len, SETNAME, text, len))
-        return false;
-    text = hf__redis_words(&len, "INFO", "server", NULL);
-    if (!say(hello, all, all_len, INFO_SERVER, text, len))
-        return false;
-    if (config->is_sentinel)
-        return true;
-    text = hf__redis_words(&len, "TIME", NULL);
-    if (!say(hello, all, all_len, TIME, text, len))
-        return false;
-    text = hf__redis_words(&len, "INFO", "replication", NULL);
-    return say(hello, all, all_len, INFO_REPLICATION, text, len);
+        add_step(hello, text, AUTH, HF__WORDS("AUTH", hello->password));
 }
 
 char *hf__hello_begin(hf__hello *hello, const hf__redis_config *config, hf__redis_facts *facts, size_t *len)
 {
-    char *all = NULL;
+    hf__text text = {.bytes = NULL};
+    char     db[16];
 
     memset(hello, 0, sizeof *hello);
     memset(facts, 0, sizeof *facts);
     hello->facts = facts;
-    *len = 0;
-    if (say_auth(hello, config, &all, len) && say_select(hello, config, &all, len) &&
-        say_rest(hello, config, &all, len))
-        return all;
-    if (all != NULL)
-        explicit_bzero(all, *len);
-    free(all);
+    snprintf(db, sizeof db, "%d", config->db);
+    if (config->password != NULL)
+        add_auth(hello, config, &text);
+    if (config->db != 0)
+        add_step(hello, &text, SELECT, HF__WORDS("SELECT", db));
+    add_step(hello, &text, SETNAME, HF__WORDS("CLIENT", "SETNAME", config->client_name));
+    add_step(hello, &text, INFO_SERVER, HF__WORDS("INFO", "server"));
+    if (!config->is_sentinel) { /* a Sentinel's clock and role do not matter */
+        add_step(hello, &text, TIME, HF__WORDS("TIME"));
+        add_step(hello, &text, INFO_REPLICATION, HF__WORDS("INFO", "replication"));
+    }
+    *len = text.len;
+    if (!text.failed)
+        return text.bytes;
+    if (text.bytes != NULL)
+        explicit_bzero(text.bytes, text.len);
+    hf__text_finish(&text);
     hf__hello_finish(hello);
     return NULL;
 }

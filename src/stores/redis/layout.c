@@ -8,54 +8,12 @@
 #include <string.h>
 
 #define HALF_DIGITS (HF__DECIMAL_DIGITS / 2)
-#define ROOM_MIN 256
 #define UUID_LEN (HF__UUID_TEXT - 1)
 
 const char hf__layout_pairs[] = "00010203040506070809101112131415161718192021222324"
                                 "25262728293031323334353637383940414243444546474849"
                                 "50515253545556575859606162636465666768697071727374"
                                 "75767778798081828384858687888990919293949596979899";
-
-void hf__text_finish(hf__text *text)
-{
-    if (!text->borrowed)
-        free(text->bytes);
-    *text = (hf__text){.bytes = NULL};
-}
-
-bool hf__text_reserve(hf__text *text, size_t more)
-{
-    size_t room = text->room > 0 ? text->room : ROOM_MIN;
-    char  *bytes;
-
-    if (text->failed)
-        return false;
-    if (text->room > text->len + more)
-        return true;
-    while (room <= text->len + more)
-        room *= 2;
-    bytes = text->borrowed ? malloc(room) : realloc(text->bytes, room);
-    if (bytes == NULL) {
-        text->failed = true;
-        return false;
-    }
-    if (text->borrowed)
-        memcpy(bytes, text->bytes, text->len);
-    text->bytes = bytes;
-    text->room = room;
-    text->borrowed = false;
-    return true;
-}
-
-bool hf__layout_add(hf__text *text, const void *bytes, size_t len)
-{
-    if (!hf__text_has_room(text, len) && !hf__text_reserve(text, len))
-        return false;
-    memcpy(text->bytes + text->len, bytes, len);
-    text->len += len;
-    text->bytes[text->len] = '\0';
-    return true;
-}
 
 static bool add_text(hf__text *text, const char *string)
 {

@@ -46,6 +46,8 @@
 
 #include <holdfast/store.h>
 
+#include "stores/redis/buffer.h"
+
 #define HF__CHANNEL_MUTEX "redisson_lock__channel"
 #define HF__CHANNEL_RW "redisson_rwlock"
 #define HF__CHANNEL_PERMITS "redisson_sc"
@@ -114,26 +116,7 @@ static inline void hf__mark_write(hf_claim *claim, int64_t mark)
     __atomic_store_n(&claim->mark, mark, __ATOMIC_RELAXED);
 }
 
-/* A growing piece of text for keys and commands; starts zeroed, or with `borrowed` room of the caller's, which it
- * leaves when it outgrows it. */
-typedef struct hf__text {
-    char  *bytes; /* ended by a NUL that does not count */
-    size_t len, room;
-    bool   borrowed;
-    bool   failed; /* there was no memory; what was added since is missing */
-} hf__text;
-
-void hf__text_finish(hf__text *text);
-
 extern const char hf__layout_pairs[]; /* "00" to "99" */
-
-static inline bool hf__text_has_room(const hf__text *text, size_t more)
-{
-    return !text->failed && text->room > text->len + more;
-}
-
-/* Room for `more` bytes and the NUL. False: no memory, now or before. */
-bool hf__text_reserve(hf__text *text, size_t more);
 
 void hf__layout_uuid(const hf_id *client, char uuid[HF__UUID_TEXT]);
 void hf__layout_owner(const hf_id *client, const hf_claim *claim, char owner[HF__OWNER_TEXT]);
@@ -170,8 +153,6 @@ bool hf__layout_suffix(hf__text *text, const char *name, size_t len, const char 
 
 /* How many bytes of braces the two add to the name: 2 or 0. */
 size_t hf__layout_brackets(const char *name, size_t len);
-
-bool hf__layout_add(hf__text *text, const void *bytes, size_t len);
 
 /* "holdfast_news:<uuid>". Payloads: "n" and a lock's name (without the URL's prefix): look again at this name; "c" and
  * the 40 digits of a claim's id (hf__layout_digits): this one may get in. Whoever hears them posts at once, whether the

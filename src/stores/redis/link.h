@@ -108,12 +108,4 @@ int hf__link_next(hf__link *link, redisReply **reply, hf_error *err);
 /* Without waiting: whether the server has closed an idle link. */
 bool hf__link_is_dead(const hf__link *link);
 
-/* ---- RESP of commands ---- */
-
-/* A command of `count` words; malloc'ed, to be freed by free(). NULL: no memory. */
-char *hf__redis_format(size_t *len, size_t count, const char *const words[], const size_t lens[]);
-
-/* The same of words that end with NUL; the last argument is NULL. */
-char *hf__redis_words(size_t *len, ...);
-
 #endif

@@ -84,3 +84,11 @@ redisReply *hf__look_ask(const hf__look *look, const hf__script *script, hf__tex
     }
     return reply;
 }
+
+redisReply *hf__look_command(const hf__look *look, const char *const words[], int *status)
+{
+    hf__text text = {.bytes = NULL};
+
+    hf__resp_command(&text, words);
+    return hf__look_reply(look, NULL, &text, status);
+}

@@ -13,7 +13,7 @@
 
 #include "stores/redis/config.h"
 #include "stores/redis/node.h"
-#include "stores/redis/script.h"
+#include "stores/redis/resp.h"
 #include "stores/redis/slots.h"
 
 typedef struct hf__look {
@@ -58,6 +58,9 @@ redisReply *hf__look_ask(const hf__look *look, const hf__script *script, hf__tex
 
 /* The same, but an error of the server is a reply like others: NULL is no answer at all. */
 redisReply *hf__look_reply(const hf__look *look, const hf__script *script, hf__text *text, int *status);
+
+/* Like hf__admin_call_raw(), for a command that consists of C strings. */
+redisReply *hf__look_command(const hf__look *look, const char *const words[], int *status);
 
 /* ---- list: what one answer of list.lua says (list_entry.c) */
 

@@ -182,21 +182,11 @@ int hf__look_around(hf__look *look, hf__cluster *cluster)
 
 /* ---- the cluster as a whole ---- */
 
-static redisReply *ask(const hf__look *look, int *status, const char *const words[], size_t count)
-{
-    hf__text text = {.bytes = NULL};
-
-    hf__resp_begin(&text, count);
-    for (size_t i = 0; i < count; i++)
-        hf__resp_text(&text, words[i]);
-    return hf__look_reply(look, NULL, &text, status);
-}
-
 /* A setting, or "". */
 static void setting(const hf__look *look, const char *name, char *text, size_t size)
 {
     int         status;
-    redisReply *reply = ask(look, &status, (const char *const[]){"CONFIG", "GET", name}, 3);
+    redisReply *reply = hf__look_command(look, HF__WORDS("CONFIG", "GET", name), &status);
 
     text[0] = '\0';
     if (reply != NULL && reply->type == REDIS_REPLY_ARRAY && reply->elements == 2 &&
@@ -245,7 +235,7 @@ int hf__check_cluster(const hf__look *look, size_t masters, size_t uncovered)
 {
     hf__check   check = {.look = look};
     int         status;
-    redisReply *reply = ask(look, &status, (const char *const[]){"CLUSTER", "INFO"}, 2);
+    redisReply *reply = hf__look_command(look, HF__WORDS("CLUSTER", "INFO"), &status);
 
     if (reply == NULL)
         return status;

@@ -14,6 +14,7 @@
 
 #include "stores/redis/conn.h"
 #include "stores/redis/pump.h"
+#include "stores/redis/resp.h"
 
 /* The most servers that one group may have. */
 #define HF__MEMBERS_MAX (HF__GROUP_MAX - 1)

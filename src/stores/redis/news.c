@@ -15,7 +15,7 @@
 #include "base/thread.h"
 #include "stores/redis/layout.h"
 #include "stores/redis/newsline.h"
-#include "stores/redis/script.h"
+#include "stores/redis/resp.h"
 #include "stores/redis/slots.h"
 
 /* ------------------------------------------------------------------ what comes --------------------------------- */

@@ -11,6 +11,7 @@
 #include "base/clock.h"
 #include "base/error.h"
 #include "base/id.h"
+#include "stores/redis/resp.h"
 
 #define SILENT_MS 1000   /* SUBSCRIBE without an answer, or no connection, for so long: who waits must poll */
 #define GAP_MS 250       /* between two connections, doubled with each failure */
@@ -122,11 +123,12 @@ static void give_back(hf__news *news, int64_t now_us)
 static bool queue_one(hf__news *news, hf__ear *ear, bool sharded, int64_t now_us)
 {
     hf__asked asked = {.ear = ear, .subscribe = ear != NULL && ear->wished, .sharded = sharded, .sent_us = now_us};
-    size_t    len;
-    char     *text = hf__asked_text(&asked, &len);
-    bool      queued = text != NULL && hf__link_queue(news->link, text, len);
+    hf__text  text = {.bytes = NULL};
+    bool      queued;
 
-    free(text);
+    hf__asked_write(&asked, &text);
+    queued = !text.failed && hf__link_queue(news->link, text.bytes, text.len);
+    hf__text_finish(&text);
     if (queued)
         hf__asking_add(&news->asking, &asked);
     return queued;

@@ -214,12 +214,12 @@ static void moved(void *arg, const hf_error *why)
 /* The connection is made where the master is by then; that it can be is tried now. */
 static int follow_master(hf__redis *store, int64_t deadline_us, hf_error *err)
 {
-    static const char ping[] = "*1\r\n$4\r\nPING\r\n";
-    redisReply       *reply;
-    hf_error          why;
+    char        ping[HF__RESP_SHORT];
+    redisReply *reply;
+    hf_error    why;
 
     hf__sentinel_follow(store->sentinel, moved, store);
-    reply = hf__conn_talk(store->node.conn, ping, sizeof ping - 1, deadline_us, &why);
+    reply = hf__conn_talk(store->node.conn, ping, hf__resp_short(ping, HF__WORDS("PING")), deadline_us, &why);
     freeReplyObject(reply);
     if (reply != NULL)
         return HF_OK;

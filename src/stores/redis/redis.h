@@ -19,7 +19,7 @@
 #include "stores/redis/node.h"
 #include "stores/redis/places.h"
 #include "stores/redis/pump.h"
-#include "stores/redis/script.h"
+#include "stores/redis/resp.h"
 #include "stores/redis/self.h"
 #include "stores/redis/sentinel.h"
 #include "stores/redis/trip.h"
@@ -110,10 +110,6 @@ void hf__verb_channel(hf__verb *verb, const char *word);
 void hf__verb_suffix(hf__verb *verb, const char *suffix);
 void hf__verb_dead(hf__verb *verb);
 void hf__verb_reader(hf__verb *verb);
-
-/* The same of a command that is no verb's: where many are put together at once. */
-void hf__resp_dead(hf__text *text, const char *name, size_t name_len, const hf_id *claim);
-void hf__resp_reader(hf__text *text, const char *name, size_t name_len, const char *owner);
 
 /* "holdfast:<uuid>:<claim>" */
 #define HF__TOKEN_TEXT 79

@@ -22,8 +22,6 @@ static int64_t patience_ms(const hf__scout *scout)
     return PATIENCE_MS >> (scout->failures < 2 ? 2 - scout->failures : 0);
 }
 
-static const char question[] = "*2\r\n$7\r\nCLUSTER\r\n$5\r\nSLOTS\r\n";
-
 /* ---- where to ask ---- */
 
 /* From all that are known some, beginning with another one each time: those of the view, then those of the URL. */
@@ -105,8 +103,8 @@ int hf__scout_ask_now(hf__scout *scout, int64_t deadline_us, hf_error *err)
         err = &why;
     while (status == HF_EUNREACHABLE) {
         int64_t     until_us = hf__after_ms(hf__now_us(), 2 * PATIENCE_MS);
-        redisReply *reply = hf__conn_talk(scout->conn, question, sizeof question - 1,
-                                          until_us < deadline_us ? until_us : deadline_us, err);
+        redisReply *reply =
+            hf__conn_talk(scout->conn, scout->text, scout->len, until_us < deadline_us ? until_us : deadline_us, err);
         status = reply != NULL ? take_view(scout, reply, err) : err->status;
         freeReplyObject(reply);
         if (status != HF_EUNREACHABLE || hf__after_ms(hf__now_us(), PAUSE_MS) >= deadline_us)
@@ -130,8 +128,8 @@ static void question_done(hf__command *command, redisReply *reply, const hf_erro
 void hf__scout_ask(hf__scout *scout)
 {
     scout->asking = true;
-    scout->question = (hf__command){.text = question,
-                                    .len = sizeof question - 1,
+    scout->question = (hf__command){.text = scout->text,
+                                    .len = scout->len,
                                     .deadline_us = hf__after_ms(hf__now_us(), patience_ms(scout)),
                                     .done = question_done,
                                     .owner = scout};
@@ -166,6 +164,7 @@ int hf__scout_open(hf__scout *scout, const hf__redis_config *config, const hf_st
     if (scout->config.server_timeout_ms > PATIENCE_MS)
         scout->config.server_timeout_ms = PATIENCE_MS;
     scout->seeds = config;
+    scout->len = hf__resp_short(scout->text, HF__WORDS("CLUSTER", "SLOTS"));
     scout->pump = pump;
     scout->listener = listener;
     if (!hf__at_init(&scout->at, config->hosts, config->host_count))

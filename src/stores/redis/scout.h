@@ -13,6 +13,7 @@
 #include <stdint.h>
 
 #include "stores/redis/conn.h"
+#include "stores/redis/resp.h"
 #include "stores/redis/slots.h"
 
 typedef struct hf__scout {
@@ -26,6 +27,8 @@ typedef struct hf__scout {
     size_t                  turn;     /* who is asked first */
     unsigned                failures; /* in a row */
     hf__command             question;
+    char                    text[HF__RESP_SHORT]; /* CLUSTER SLOTS */
+    size_t                  len;
     bool                    asking;
     atomic_bool             answered;
     redisReply             *reply;

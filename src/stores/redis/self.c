@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "base/clock.h"
-#include "stores/redis/script.h"
+#include "stores/redis/resp.h"
 
 #define LIFE_MS 90000
 #define RETRY_MS 10000

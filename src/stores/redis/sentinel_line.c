@@ -12,6 +12,7 @@
 #include "base/id.h"
 #include "base/name.h"
 #include "stores/redis/answer.h"
+#include "stores/redis/resp.h"
 #include "stores/redis/sentinel.h"
 
 #define ASK_NEWS_MS 50 /* between two questions, however many want to know */
@@ -69,13 +70,14 @@ static void await(hf__sentinel_line *line, enum await what)
     line->awaits[(line->await_from + line->await_count++) % HF__SENTINEL_AWAITS] = (unsigned char)what;
 }
 
-static bool say(hf__sentinel_line *line, enum await what, const char *one, const char *two, const char *three)
+static bool say(hf__sentinel_line *line, enum await what, const char *const words[])
 {
-    size_t len;
-    char  *text = hf__redis_words(&len, one, two, three, NULL);
-    bool   queued = text != NULL && hf__link_queue(line->link, text, len);
+    hf__text text = {.bytes = NULL};
+    bool     queued;
 
-    free(text);
+    hf__resp_command(&text, words);
+    queued = !text.failed && hf__link_queue(line->link, text.bytes, text.len);
+    hf__text_finish(&text);
     if (queued)
         await(line, what);
     return queued;
@@ -87,12 +89,12 @@ static bool say_all(hf__sentinel_line *line, bool subscribed)
     bool        said = true;
 
     for (size_t i = 0; i < CHANNELS && subscribed; i++)
-        said = said && say(line, AWAIT_OFF, "UNSUBSCRIBE", channels[i], NULL);
-    said = said && say(line, AWAIT_ADDRESS, "SENTINEL", "GET-MASTER-ADDR-BY-NAME", name);
-    said = said && say(line, AWAIT_MASTER, "SENTINEL", "MASTER", name);
-    said = said && say(line, AWAIT_OTHERS, "SENTINEL", "SENTINELS", name);
+        said = said && say(line, AWAIT_OFF, HF__WORDS("UNSUBSCRIBE", channels[i]));
+    said = said && say(line, AWAIT_ADDRESS, HF__WORDS("SENTINEL", "GET-MASTER-ADDR-BY-NAME", name));
+    said = said && say(line, AWAIT_MASTER, HF__WORDS("SENTINEL", "MASTER", name));
+    said = said && say(line, AWAIT_OTHERS, HF__WORDS("SENTINEL", "SENTINELS", name));
     for (size_t i = 0; i < CHANNELS && !line->deaf; i++)
-        said = said && say(line, AWAIT_ON, "SUBSCRIBE", channels[i], NULL);
+        said = said && say(line, AWAIT_ON, HF__WORDS("SUBSCRIBE", channels[i]));
     return said;
 }
 

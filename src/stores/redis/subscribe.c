@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "stores/redis/link.h"
+#include "stores/redis/resp.h"
 
 #define ROOM_AT_FIRST 16
 #define DIGITS_MOST 6 /* of a message's length */
@@ -60,16 +60,18 @@ void hf__asking_finish(hf__asking *asking)
     memset(asking, 0, sizeof *asking);
 }
 
-char *hf__asked_text(const hf__asked *asked, size_t *len)
+void hf__asked_write(const hf__asked *asked, hf__text *text)
 {
     const char *plain = asked->subscribe ? "SUBSCRIBE" : "UNSUBSCRIBE";
     const char *sharded = asked->subscribe ? "SSUBSCRIBE" : "SUNSUBSCRIBE";
-    const char *words[] = {asked->sharded ? sharded : plain, asked->ear != NULL ? asked->ear->text : ""};
-    size_t      lens[] = {strlen(words[0]), asked->ear != NULL ? asked->ear->len : 0};
 
-    if (asked->ear == NULL)
-        return hf__redis_words(len, "PING", NULL);
-    return hf__redis_format(len, 2, words, lens);
+    if (asked->ear == NULL) {
+        hf__resp_command(text, HF__WORDS("PING"));
+        return;
+    }
+    hf__resp_begin(text, 2);
+    hf__resp_text(text, asked->sharded ? sharded : plain);
+    hf__resp_bytes(text, asked->ear->text, asked->ear->len);
 }
 
 static bool is_text(const redisReply *reply)

@@ -13,6 +13,7 @@
 
 #include <hiredis/hiredis.h>
 
+#include "stores/redis/buffer.h"
 #include "stores/redis/ears.h"
 
 typedef struct hf__asked {
@@ -37,7 +38,7 @@ void             hf__asking_clear(hf__asking *asking); /* keeps its room */
 void             hf__asking_finish(hf__asking *asking);
 
 /* The command in RESP, to be freed; NULL: no memory. */
-char *hf__asked_text(const hf__asked *asked, size_t *len);
+void hf__asked_write(const hf__asked *asked, hf__text *text);
 
 enum hf__heard_what {
     HF__HEARD_NONSENSE = 0,

@@ -11,6 +11,7 @@
 #include "stores/redis/answer.h"
 #include "stores/redis/cluster.h"
 #include "stores/redis/redis.h"
+#include "stores/redis/resp.h"
 #include "stores/redis/slots.h"
 #include "stores/redis/socket.h"
 
@@ -33,12 +34,18 @@ static void asking_done(hf__command *command, redisReply *reply, const hf_error 
 /* Without memory for it the node answers MOVED, and it is tried again. */
 static hf__command *asking_new(int64_t deadline_us)
 {
-    static const char text[] = "*1\r\n$6\r\nASKING\r\n";
-    hf__command      *command = malloc(sizeof *command);
+    struct {
+        hf__command command;
+        char        text[HF__RESP_SHORT];
+    } *asking = malloc(sizeof *asking);
 
-    if (command != NULL)
-        *command = (hf__command){.text = text, .len = sizeof text - 1, .deadline_us = deadline_us, .done = asking_done};
-    return command;
+    if (asking == NULL)
+        return NULL;
+    asking->command = (hf__command){.text = asking->text,
+                                    .len = hf__resp_short(asking->text, HF__WORDS("ASKING")),
+                                    .deadline_us = deadline_us,
+                                    .done = asking_done};
+    return &asking->command;
 }
 
 static void submit(hf__trip *trip, hf__command *before, bool driven)

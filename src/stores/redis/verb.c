@@ -203,25 +203,9 @@ void hf__verb_suffix(hf__verb *verb, const char *suffix)
     hf__resp_suffix(&verb->text, verb->name, verb->name_len, suffix);
 }
 
-void hf__resp_dead(hf__text *text, const char *name, size_t name_len, const hf_id *claim)
-{
-    char hex[1 + HF_ID_HEX] = ":";
-
-    hf__id_hex(claim, hex + 1);
-    hf__resp_prefix_and(text, HF__DEAD, name, name_len, hex, sizeof hex - 1);
-}
-
 void hf__verb_dead(hf__verb *verb)
 {
     hf__resp_dead(&verb->text, verb->name, verb->name_len, &verb->request->claim->id);
-}
-
-void hf__resp_reader(hf__text *text, const char *name, size_t name_len, const char *owner)
-{
-    char suffix[HF__OWNER_TEXT + sizeof HF__READER_END];
-
-    snprintf(suffix, sizeof suffix, "%s%s", owner, HF__READER_END);
-    hf__resp_suffix(text, name, name_len, suffix);
 }
 
 void hf__verb_reader(hf__verb *verb)

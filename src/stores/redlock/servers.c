@@ -195,6 +195,7 @@ typedef struct meeting meeting;
 
 typedef struct guest {
     hf__command command;
+    char        ping_text[HF__RESP_SHORT];
     meeting    *meeting;
     bool        came, ended;
     hf_error    err;
@@ -274,10 +275,9 @@ static void await(hf__redlock *store, meeting *m, int64_t deadline_us)
 
 int hf__servers_meet(hf__redlock *store, hf_error *err)
 {
-    static const char text[] = "*1\r\n$4\r\nPING\r\n";
-    int64_t           deadline_us = hf__after_ms(hf__now_us(), store->base.env->server_timeout_ms);
-    meeting          *m = calloc(1, sizeof *m);
-    int               status;
+    int64_t  deadline_us = hf__after_ms(hf__now_us(), store->base.env->server_timeout_ms);
+    meeting *m = calloc(1, sizeof *m);
+    int      status;
 
     if (m == NULL)
         return hf__fail(err, HF_EEXHAUSTED, "out of memory for a store of several servers");
@@ -286,8 +286,10 @@ int hf__servers_meet(hf__redlock *store, hf_error *err)
     for (size_t i = 0; i < store->count; i++) {
         guest *g = &m->guests[i];
         g->meeting = m;
-        g->command =
-            (hf__command){.text = text, .len = sizeof text - 1, .deadline_us = deadline_us, .done = guest_done};
+        g->command = (hf__command){.text = g->ping_text,
+                                   .len = hf__resp_short(g->ping_text, HF__WORDS("PING")),
+                                   .deadline_us = deadline_us,
+                                   .done = guest_done};
         g->command.owner = g;
         hf__fail(&g->err, HF_EUNREACHABLE, "%s did not answer in time", store->servers[i].label);
         hf__conn_submit(hf__member_conn(store->servers[i].member), &g->command, false);

@@ -52,10 +52,20 @@ void hf__bed_open_proxy(bed *b, proxy *p)
     hf__bed_open(b, url);
 }
 
+char *format_command(size_t *len, const char *command, const char *argument)
+{
+    hf__text text = {.bytes = NULL};
+
+    hf__resp_command(&text, HF__WORDS(command, argument));
+    assert_false(text.failed);
+    *len = text.len;
+    return text.bytes;
+}
+
 redisReply *hf__bed_say(bed *b, int64_t ms, const char *command, const char *argument)
 {
     size_t      len;
-    char       *text = hf__redis_words(&len, command, argument, NULL);
+    char       *text = format_command(&len, command, argument);
     redisReply *reply;
 
     assert_non_null(text);
@@ -118,7 +128,7 @@ void hf__note_prepare(note *n, int64_t ms)
     memset(n, 0, sizeof *n);
     assert_true(hf__id_random(&id));
     hf__id_hex(&id, n->expected);
-    n->text = hf__redis_words(&n->command.len, "ECHO", n->expected, NULL);
+    n->text = format_command(&n->command.len, "ECHO", n->expected);
     assert_non_null(n->text);
     n->command.text = n->text;
     n->command.deadline_us = hf__after_ms(hf__now_us(), ms);

@@ -18,6 +18,7 @@
 #include "lib/proxy.h"
 #include "lib/redis_server.h"
 #include "stores/redis/conn.h"
+#include "stores/redis/resp.h"
 
 #define TIMEOUT_MS 400
 #define PATIENCE_MS 20000 /* the machine may be busy */
@@ -61,5 +62,8 @@ void hf__note_await(const note *n);
 
 int hf__bed_start_server(void **state);
 int hf__bed_end_server(void **state);
+
+/* Returns a command in RESP. The caller frees it. */
+char *format_command(size_t *len, const char *command, const char *argument);
 
 #endif

@@ -402,7 +402,7 @@ static void what_cannot_be_sent_at_once_is_sent_later(void **state)
         for (size_t i = 0; i < 6; i++) {
             hf__note_prepare(&n[i], PATIENCE_MS);
             free(n[i].text);
-            n[i].text = hf__redis_words(&n[i].command.len, "ECHO", i % 2 == 0 ? big : n[i].expected, NULL);
+            n[i].text = format_command(&n[i].command.len, "ECHO", i % 2 == 0 ? big : n[i].expected);
             assert_non_null(n[i].text);
             n[i].command.text = n[i].text;
             hf__conn_submit(b.conn, &n[i].command, false);

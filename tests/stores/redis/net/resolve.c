@@ -16,13 +16,7 @@
 
 #include <cmocka.h>
 
-#include "base/clock.h"
-#include "base/url.h"
-#include "lib/redis_server.h"
-#include "stores/redis/conn.h"
-
-#define TIMEOUT_MS 400
-#define PATIENCE_MS 20000
+#include "stores/redis/unit_fixture.h"
 
 static redis_server *one, *two;
 
@@ -78,49 +72,11 @@ __attribute__((visibility("hidden"))) void freeaddrinfo(struct addrinfo *list)
 
 /* ---- a client ---- */
 
-typedef struct bed {
-    hf_store_env     env;
-    hf_url           url;
-    hf__redis_config config;
-    hf__at           at;
-    hf__pump        *pump;
-    hf__conn        *conn;
-    hf_error         err;
-} bed;
-
-static int bed_try(bed *b, const char *url)
-{
-    memset(b, 0, sizeof *b);
-    b->env.server_timeout_ms = TIMEOUT_MS;
-    assert_int_equal(hf__url_parse(&b->url, url, &b->err), HF_OK);
-    assert_int_equal(hf__redis_config_read(&b->config, &b->url, &b->env, &b->err), HF_OK);
-    assert_true(hf__at_init(&b->at, b->config.hosts, b->config.host_count));
-    assert_int_equal(hf__pump_open(&b->pump, &b->err), HF_OK);
-    return hf__conn_new(&b->conn, &b->config, &b->at, &b->env, b->pump, hf__after_ms(hf__now_us(), TIMEOUT_MS),
-                        &b->err);
-}
-
-static void bed_close(bed *b)
-{
-    hf__conn_free(b->conn);
-    hf__pump_close(b->pump);
-    hf__at_finish(&b->at);
-    hf__redis_config_finish(&b->config);
-    hf__url_finish(&b->url);
-}
-
-static void bed_open(bed *b, const char *url)
-{
-    for (int64_t until_us = hf__after_ms(hf__now_us(), PATIENCE_MS); bed_try(b, url) != HF_OK; bed_close(b))
-        if (hf__now_us() > until_us)
-            fail_msg("%s", b->err.text);
-}
-
 /* Which of the two servers answers? 0: none. */
 static int who(bed *b)
 {
     size_t      len;
-    char       *text = hf__redis_words(&len, "GET", "who", NULL);
+    char       *text = format_command(&len, "GET", "who");
     redisReply *reply = hf__conn_talk(b->conn, text, len, hf__after_ms(hf__now_us(), TIMEOUT_MS), &b->err);
     int         number = 0;
 
@@ -149,7 +105,7 @@ static void a_silent_name_service_is_left_behind(void **state)
 
     (void)state;
     atomic_store(&slow_ms, 3000);
-    assert_int_equal(bed_try(&b, "redis://slow.test"), HF_EUNREACHABLE);
+    assert_int_equal(hf__bed_try(&b, "redis://slow.test"), HF_EUNREACHABLE);
     assert_non_null(strstr(b.err.text, "slow.test"));
     assert_non_null(strstr(b.err.text, "resolved in time"));
     assert_true(hf__now_us() - begin_us < 2900 * HF_US_PER_MS);
@@ -163,11 +119,11 @@ static void a_silent_name_service_is_left_behind(void **state)
         assert_true(refused >= 40 - 16);
         assert_true(atomic_load(&asked) <= 16);
     }
-    bed_close(&b);
+    hf__bed_close(&b);
     atomic_store(&slow_ms, 0);
-    bed_open(&b, "redis://slow.test");
+    hf__bed_open(&b, "redis://slow.test");
     assert_int_equal(who(&b), 1);
-    bed_close(&b);
+    hf__bed_close(&b);
 }
 
 /* B56: the name leads elsewhere now, and the old server is no master any more. */
@@ -176,7 +132,7 @@ static void a_name_that_moved_is_followed(void **state)
     bed b;
 
     (void)state;
-    bed_open(&b, "redis://moving.test");
+    hf__bed_open(&b, "redis://moving.test");
     assert_int_equal(who(&b), 1);
     redis_do(one, "REPLICAOF 127.0.0.1 %d", redis_port(two));
     atomic_store(&moving_port, redis_port(two));
@@ -188,7 +144,7 @@ static void a_name_that_moved_is_followed(void **state)
     atomic_store(&moving_port, redis_port(one));
     redis_do(two, "CLIENT KILL TYPE normal SKIPME yes");
     await_who(&b, 1);
-    bed_close(&b);
+    hf__bed_close(&b);
 }
 
 /* N11: several addresses, the first ones dead. */
@@ -198,13 +154,13 @@ static void every_address_is_tried(void **state)
     char where[400];
 
     (void)state;
-    bed_open(&b, "redis://gone.test,several.test");
+    hf__bed_open(&b, "redis://gone.test,several.test");
     assert_int_equal(who(&b), 1);
     assert_string_equal(hf__conn_where(b.conn, where, sizeof where), "several.test:6379 (127.0.0.1)");
-    bed_close(&b);
-    assert_int_equal(bed_try(&b, "redis://gone.test"), HF_EUNREACHABLE);
+    hf__bed_close(&b);
+    assert_int_equal(hf__bed_try(&b, "redis://gone.test"), HF_EUNREACHABLE);
     assert_non_null(strstr(b.err.text, "cannot resolve"));
-    bed_close(&b);
+    hf__bed_close(&b);
 }
 
 static int start_servers(void **state)

@@ -11,7 +11,7 @@
 #include <cmocka.h>
 
 #include "stores/redis/layout.h"
-#include "stores/redis/script.h"
+#include "stores/redis/resp.h"
 #include "stores/redis/slots.h"
 
 static int slot(const char *key)

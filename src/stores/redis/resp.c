@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: MIT */
 /* RESP, as much as a client writes of it: arrays of bulk strings. Replies are read by hiredis. */
-#include "stores/redis/script.h"
+#include "stores/redis/resp.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/error.h"
+#include "base/id.h"
 
 #define NUMBER_ROOM 24
 #define HEAD_ROOM (NUMBER_ROOM + 3)
@@ -96,6 +97,28 @@ void hf__resp_number(hf__text *text, int64_t number)
     hf__resp_bytes(text, at, (size_t)(digits + NUMBER_ROOM - at));
 }
 
+void hf__resp_command(hf__text *text, const char *const words[])
+{
+    size_t count = 0;
+
+    while (words[count] != NULL)
+        count++;
+    hf__resp_begin(text, count);
+    for (size_t i = 0; i < count; i++)
+        hf__resp_text(text, words[i]);
+}
+
+size_t hf__resp_short(char out[HF__RESP_SHORT], const char *const words[])
+{
+    hf__text text = {.bytes = out, .room = HF__RESP_SHORT, .borrowed = true};
+    size_t   len;
+
+    hf__resp_command(&text, words);
+    len = text.borrowed && !text.failed ? text.len : 0;
+    hf__text_finish(&text);
+    return len;
+}
+
 void hf__resp_prefix(hf__text *text, const char *prefix, const char *name, size_t len)
 {
     hf__resp_prefix_and(text, prefix, name, len, NULL, 0);
@@ -171,30 +194,18 @@ bool hf__reply_is_noscript(const redisReply *reply)
     return reply != NULL && reply->type == REDIS_REPLY_ERROR && strncmp(reply->str, "NOSCRIPT", 8) == 0;
 }
 
-static redisReply *no_memory(hf_error *err)
+void hf__resp_dead(hf__text *text, const char *name, size_t name_len, const hf_id *claim)
 {
-    hf__fail(err, HF_EEXHAUSTED, "out of memory for a command");
-    return NULL;
+    char hex[1 + HF_ID_HEX] = ":";
+
+    hf__id_hex(claim, hex + 1);
+    hf__resp_prefix_and(text, HF__DEAD, name, name_len, hex, sizeof hex - 1);
 }
 
-redisReply *hf__script_ask(hf__conn *conn, const hf__script *script, const hf__bytes *keys, size_t key_count,
-                           const hf__bytes *args, size_t arg_count, int64_t deadline_us, hf_error *err)
+void hf__resp_reader(hf__text *text, const char *name, size_t name_len, const char *owner)
 {
-    hf__text    text = {.bytes = NULL}, whole = {.bytes = NULL};
-    redisReply *reply = NULL;
+    char suffix[HF__OWNER_TEXT + sizeof HF__READER_END];
 
-    hf__resp_script(&text, script, key_count, arg_count);
-    for (size_t i = 0; i < key_count; i++)
-        hf__resp_bytes(&text, keys[i].bytes, keys[i].len);
-    for (size_t i = 0; i < arg_count; i++)
-        hf__resp_bytes(&text, args[i].bytes, args[i].len);
-    reply = text.failed ? no_memory(err) : hf__conn_talk(conn, text.bytes, text.len, deadline_us, err);
-    if (hf__reply_is_noscript(reply)) {
-        freeReplyObject(reply);
-        hf__resp_whole(&whole, &text, script);
-        reply = whole.failed ? no_memory(err) : hf__conn_talk(conn, whole.bytes, whole.len, deadline_us, err);
-    }
-    hf__text_finish(&text);
-    hf__text_finish(&whole);
-    return reply;
+    snprintf(suffix, sizeof suffix, "%s%s", owner, HF__READER_END);
+    hf__resp_suffix(text, name, name_len, suffix);
 }
