@@ -2,18 +2,18 @@
 
 # The transport: one connection for the commands of all threads, and one thread for what no caller sees to.
 target_sources(
-  holdfast_objects PRIVATE config.c buffer.c reason.c at.c socket.c tls.c reader.c hello.c link.c opening.c park.c pump.c
-                           pipeline.c traffic.c conn.c)
+  holdfast_objects PRIVATE config.c buffer.c reason.c at.c socket.c tls.c reader.c hello.c link.c park.c pump.c
+                           pipeline.c conn.c)
 
 target_link_libraries(holdfast_objects PUBLIC PkgConfig::HIREDIS PkgConfig::OPENSSL)
 target_compile_definitions(holdfast_objects PRIVATE HF_STORE_REDIS)
 set_property(GLOBAL APPEND PROPERTY HF_PC_REQUIRES hiredis openssl)
 
 # Sentinels: who tells where the master is.
-target_sources(holdfast_objects PRIVATE sentinel.c sentinel_line.c sentinel_vote.c)
+target_sources(holdfast_objects PRIVATE sentinel.c sentinel_vote.c)
 
 # News: a second connection, on which waiters hear of what may let them in.
-target_sources(holdfast_objects PRIVATE ears.c subscribe.c newsline.c news.c layout.c)
+target_sources(holdfast_objects PRIVATE ears.c subscribe.c news.c layout.c)
 
 # The scripts, as C: each hf__script_<name> is lua/<name>.lua with its inclusions.
 set(scripts
@@ -37,7 +37,7 @@ set_source_files_properties(${CMAKE_CURRENT_BINARY_DIR}/scripts.c TARGET_DIRECTO
 
 # The verbs on claims.
 target_sources(
-  holdfast_objects PRIVATE redis.c node.c slots.c scout.c cluster.c cluster_view.c trip.c verb.c attempt.c release.c renew.c places.c
+  holdfast_objects PRIVATE redis.c node.c slots.c scout.c cluster.c trip.c verb.c attempt.c release.c renew.c places.c
                            self.c answer.c lanes.c confirm.c resp.c
                            ${CMAKE_CURRENT_BINARY_DIR}/scripts.c)
 

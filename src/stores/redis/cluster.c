@@ -2,6 +2,8 @@
 /* The nodes of a cluster, and who has which slot. See cluster.h. */
 #include "stores/redis/cluster.h"
 
+#include <pthread.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -10,13 +12,47 @@
 
 #include "base/clock.h"
 #include "base/error.h"
-#include "stores/redis/cluster_parts.h"
+#include "base/table.h"
 #include "stores/redis/lanes.h"
+#include "stores/redis/resp.h"
+#include "stores/redis/scout.h"
 #include "stores/redis/socket.h"
+
+#define HF__PEER_KEY 272 /* "host:port" */
 
 #define ASK_MS 200        /* between an answer and the next question */
 #define LINGER_MS 5000    /* a node without slots that nobody has is kept for so long */
 #define NEWS_STEP_BITS 32 /* events of the news of one node are numbered below those of the next */
+
+typedef struct hf__peer {
+    hf__node       node;
+    UT_hash_handle hh;
+    atomic_uint    users;
+    bool           serves; /* it has slots */
+    bool           greeted;
+    int64_t        idle_us; /* since when it has none */
+    hf__command    greeting;
+    char           ping_text[HF__RESP_SHORT];
+    char           key[HF__PEER_KEY];
+} hf__peer;
+
+struct hf__cluster {
+    const hf__redis_config *config;
+    const hf_store_env     *env;
+    hf__pump               *pump;
+    hf__pump_part           part;
+    hf__scout               scout;  /* the step's own */
+    int64_t                 ask_us; /* no question before this time; the step's own */
+    size_t                  tries;  /* questions without an answer in a row; the step's own */
+    atomic_bool             closing, doubted;
+    atomic_int              inside;
+
+    pthread_mutex_t mutex; /* of the rest */
+    hf__peer       *members;
+    hf__peer       *owner[HF__SLOTS]; /* NULL: nobody */
+    hf__trip       *later;
+    int64_t         count; /* of members that there ever were */
+};
 
 /* ---- members ---- */
 
@@ -57,7 +93,7 @@ static hf__peer *member_new(hf__cluster *cluster, const char *key, const hf__red
 }
 
 /* Under the mutex: the one at this place, made where there is none. NULL: no memory, or the end has begun. */
-hf__peer *hf__peer_at(hf__cluster *cluster, const char *host, const char *port)
+static hf__peer *find_or_add_peer(hf__cluster *cluster, const char *host, const char *port)
 {
     hf__redis_host place = {(char *)(uintptr_t)host, (char *)(uintptr_t)port};
     char           key[HF__PEER_KEY];
@@ -68,7 +104,8 @@ hf__peer *hf__peer_at(hf__cluster *cluster, const char *host, const char *port)
     return m != NULL || atomic_load(&cluster->closing) ? m : member_new(cluster, key, &place);
 }
 
-hf__node *hf__peer_take(hf__peer *m)
+/* One more has it. */
+static hf__node *peer_ref(hf__peer *m)
 {
     atomic_fetch_add(&m->users, 1);
     return &m->node;
@@ -77,7 +114,7 @@ hf__node *hf__peer_take(hf__peer *m)
 void hf__cluster_share(hf__cluster *cluster, hf__node *node)
 {
     (void)cluster;
-    hf__peer_take((hf__peer *)node);
+    peer_ref((hf__peer *)node);
 }
 
 void hf__cluster_leave(hf__cluster *cluster, hf__node *node)
@@ -95,7 +132,7 @@ hf__node *hf__cluster_node(hf__cluster *cluster, int slot)
     m = cluster->owner[slot];
     for (hf__peer *any = cluster->members; m == NULL && any != NULL; any = any->hh.next)
         m = any->serves ? any : NULL;
-    node = hf__peer_take(m != NULL ? m : cluster->members); /* there is one at least, from the beginning */
+    node = peer_ref(m != NULL ? m : cluster->members); /* there is one at least, from the beginning */
     pthread_mutex_unlock(&cluster->mutex);
     return node;
 }
@@ -108,7 +145,7 @@ size_t hf__cluster_masters(hf__cluster *cluster, hf__node **nodes, size_t most, 
     pthread_mutex_lock(&cluster->mutex);
     for (hf__peer *m = cluster->members; m != NULL && count < most; m = m->hh.next)
         if (m->serves)
-            nodes[count++] = hf__peer_take(m);
+            nodes[count++] = peer_ref(m);
     for (int slot = 0; slot < HF__SLOTS; slot++)
         *uncovered += cluster->owner[slot] == NULL;
     pthread_mutex_unlock(&cluster->mutex);
@@ -121,6 +158,14 @@ void hf__cluster_doubt(hf__cluster *cluster)
         hf__pump_wake(cluster->pump, &cluster->part);
 }
 
+static void slot_moved(hf__news *news, int slot)
+{
+    uint8_t slots[HF__SLOTS / 8] = {0};
+
+    slots[slot / 8] = (uint8_t)(1u << slot % 8);
+    hf__news_slots_left(news, slots);
+}
+
 hf__node *hf__cluster_follow(hf__cluster *cluster, const hf__redirect *redirect, const hf__node *from)
 {
     hf__hosts *hosts = hf__at_take((hf__at *)(uintptr_t)&from->at);
@@ -128,25 +173,125 @@ hf__node *hf__cluster_follow(hf__cluster *cluster, const hf__redirect *redirect,
     hf__node  *node = NULL;
 
     pthread_mutex_lock(&cluster->mutex);
-    m = hf__peer_at(cluster, redirect->host[0] != '\0' ? redirect->host : hosts->list[0].name, redirect->port);
+    m = find_or_add_peer(cluster, redirect->host[0] != '\0' ? redirect->host : hosts->list[0].name, redirect->port);
     if (m != NULL && redirect->what == HF__REDIRECT_MOVED && cluster->owner[redirect->slot] != m) {
         before = cluster->owner[redirect->slot];
         cluster->owner[redirect->slot] = m;
         m->serves = true;
         if (before != NULL)
-            hf__peer_take(before);
+            peer_ref(before);
     }
     if (m != NULL)
-        node = hf__peer_take(m);
+        node = peer_ref(m);
     pthread_mutex_unlock(&cluster->mutex);
     hf__hosts_leave(hosts);
     if (redirect->what == HF__REDIRECT_MOVED)
         hf__cluster_doubt(cluster);
     if (before != NULL) {
-        hf__news_slot_left(before->node.news, redirect->slot);
+        slot_moved(before->node.news, redirect->slot);
         hf__cluster_leave(cluster, &before->node);
     }
     return node;
+}
+
+/* ---- applying a new topology ---- */
+
+/* A node that has lost slots. */
+typedef struct loser {
+    hf__peer *member;
+    bool      serves;
+    uint8_t   lost[HF__SLOTS / 8];
+} loser;
+
+typedef struct change {
+    loser *losers;
+    size_t count, room;
+    bool   any; /* something is not as before */
+} change;
+
+/* Under the mutex. Without memory its waiters ask again by themselves, later. */
+static void note_loss(change *c, hf__peer *m, int slot)
+{
+    loser *l = NULL;
+
+    for (size_t i = 0; i < c->count && l == NULL; i++)
+        l = c->losers[i].member == m ? &c->losers[i] : NULL;
+    if (l == NULL && c->count == c->room) {
+        size_t room = c->room > 0 ? c->room * 2 : 4;
+        loser *more = realloc(c->losers, room * sizeof *more);
+        if (more == NULL)
+            return;
+        c->losers = more;
+        c->room = room;
+    }
+    if (l == NULL) {
+        l = &c->losers[c->count++];
+        *l = (loser){.member = m};
+        peer_ref(m);
+    }
+    l->lost[slot / 8] |= (uint8_t)(1u << slot % 8);
+}
+
+/* Under the mutex. */
+static void set_owners(hf__cluster *cluster, const hf__slots *view, hf__peer *const *masters, change *c)
+{
+    int64_t now_us = hf__now_us();
+
+    for (hf__peer *m = cluster->members; m != NULL; m = m->hh.next) {
+        m->idle_us = m->serves ? now_us : m->idle_us;
+        m->serves = false;
+    }
+    for (int slot = 0; slot < HF__SLOTS; slot++) {
+        hf__peer *old = cluster->owner[slot], *now = view->master[slot] > 0 ? masters[view->master[slot] - 1] : NULL;
+        if (now != NULL)
+            now->serves = true;
+        if (old == now)
+            continue;
+        c->any = true;
+        cluster->owner[slot] = now;
+        if (old != NULL)
+            note_loss(c, old, slot);
+    }
+    for (size_t i = 0; i < c->count; i++)
+        c->losers[i].serves = c->losers[i].member->serves;
+}
+
+/* Who waits at a node for what is not there any more looks again, elsewhere. What is under way to a node that has no
+ * slots left is in doubt: it may be one that hangs, in whose place another one has come. */
+static void tell_loser(hf__cluster *cluster, loser *l)
+{
+    hf_error why;
+    char     where[300];
+
+    hf__news_slots_left(l->member->node.news, l->lost);
+    if (!l->serves) {
+        hf__fail(&why, HF_EUNREACHABLE, "the node %s of the Redis cluster has no slots any more",
+                 hf__conn_where(l->member->node.conn, where, sizeof where));
+        hf__conn_abandon(l->member->node.conn, &why);
+        hf__lanes_leave(l->member->node.lanes, &why);
+    }
+    hf__cluster_leave(cluster, &l->member->node);
+}
+
+/* From now on the slots are where the view says. True: something has changed. Not under the mutex. */
+static bool apply_topology(hf__cluster *cluster, const hf__slots *view)
+{
+    hf__peer **masters = calloc(view->masters, sizeof *masters);
+    change     c = {.any = false};
+    size_t     made = 0;
+
+    pthread_mutex_lock(&cluster->mutex);
+    while (masters != NULL && made < view->masters &&
+           (masters[made] = find_or_add_peer(cluster, view->hosts[made].name, view->hosts[made].port)) != NULL)
+        made++;
+    if (masters != NULL && made == view->masters)
+        set_owners(cluster, view, masters, &c);
+    pthread_mutex_unlock(&cluster->mutex);
+    free(masters);
+    for (size_t i = 0; i < c.count; i++)
+        tell_loser(cluster, &c.losers[i]);
+    free(c.losers);
+    return c.any;
 }
 
 /* ---- nodes that come and go ---- */
@@ -170,7 +315,7 @@ static void greet(hf__cluster *cluster)
             ;
         if (m != NULL) {
             m->greeted = true;
-            hf__peer_take(m);
+            peer_ref(m);
         }
         pthread_mutex_unlock(&cluster->mutex);
         if (m == NULL)
@@ -255,7 +400,7 @@ static void take_view(hf__cluster *cluster, int64_t now_us)
 
     if (word == HF__SCOUT_NOTHING)
         return;
-    changed = word == HF__SCOUT_VIEW && hf__cluster_apply(cluster, &scout->view);
+    changed = word == HF__SCOUT_VIEW && apply_topology(cluster, &scout->view);
     cluster->ask_us = hf__after_ms(now_us, ASK_MS);
     cluster->tries = word == HF__SCOUT_FAILED ? cluster->tries + 1 : 0;
     if (!changed)
@@ -296,12 +441,12 @@ void hf__cluster_watch(hf__cluster *cluster, int slot, const hf_claim *claim)
         if (&m->node != node && hf__news_is_watched(m->node.news))
             hf__news_unwatch(m->node.news, claim);
     pthread_mutex_unlock(&cluster->mutex);
-    hf__news_watch_slot(node->news, claim, slot);
+    hf__news_watch(node->news, claim, false, slot);
     pthread_mutex_lock(&cluster->mutex);
     moved = cluster->owner[slot] != (hf__peer *)node;
     pthread_mutex_unlock(&cluster->mutex);
     if (moved) /* meanwhile: who lost the slot was told before the claim was there to be told */
-        hf__news_slot_left(node->news, slot);
+        slot_moved(node->news, slot);
     hf__cluster_leave(cluster, node);
 }
 
@@ -336,7 +481,7 @@ int hf__cluster_open(hf__cluster **result, const hf__redis_config *config, const
     }
     pthread_mutex_init(&cluster->mutex, NULL);
     status = hf__scout_ask_now(&cluster->scout, deadline_us, err);
-    if (status == HF_OK && !hf__cluster_apply(cluster, &cluster->scout.view))
+    if (status == HF_OK && !apply_topology(cluster, &cluster->scout.view))
         status = hf__fail(err, HF_EEXHAUSTED, "out of memory for the nodes of a cluster");
     hf__pump_add(pump, &cluster->part);
     if (status == HF_OK) {

@@ -24,30 +24,12 @@
 #include <hiredis/hiredis.h>
 #include <holdfast/store.h>
 
+#include "stores/redis/command.h"
 #include "stores/redis/config.h"
 #include "stores/redis/link.h"
 #include "stores/redis/pump.h"
 
 typedef struct hf__conn hf__conn;
-
-/* One command; the submitter's memory until done() is called. */
-typedef struct hf__command hf__command;
-struct hf__command {
-    const char *text; /* in RESP, `len` bytes; the submitter's until done() */
-    size_t      len;
-    int64_t     deadline_us;
-
-    /* Called once, on whichever thread drives, with no lock held. `reply` is the callee's to free (freeReplyObject);
-     * NULL: no answer came, and err says why. `maybe_sent` then says whether the server may have run it. An error of
-     * the server is a reply. */
-    void (*done)(hf__command *command, redisReply *reply, const hf_error *err);
-    void *owner;
-    bool  blocks; /* WAIT: nothing is sent behind it before its answer; Valkey 9 may leave that unread */
-    bool  undoes; /* a release: sent over a connection that fell silent as well, while there is no new one */
-    bool  maybe_sent;
-
-    hf__command *next; /* the connection's own */
-};
 
 /* Connects and says hello; blocks until deadline_us at most. What is given must outlive it. */
 int  hf__conn_new(hf__conn **conn, const hf__redis_config *config, hf__at *at, const hf_store_env *env, hf__pump *pump,
@@ -73,26 +55,6 @@ void hf__conn_submit_all(hf__conn *conn, hf__command *const *commands, size_t co
  * until_us on, what has not been answered is completed without an answer; so what sets it must have deadlines of
  * until_us or earlier, and *finished is true when this returns. Hands the driving over before it returns. */
 void hf__conn_drive(hf__conn *conn, const atomic_bool *finished, int64_t until_us);
-
-#define HF__GROUP_MAX 16
-
-/* What is driven over several connections at once; see hf__conns_drive(). */
-typedef struct hf__group {
-    hf__conn          *conns[HF__GROUP_MAX];
-    size_t             count;
-    const atomic_bool *finished; /* as in hf__conn_drive() */
-    const atomic_bool *ready;    /* it may be finished any time: by decide(), or by what is still to come */
-    void (*decide)(void *arg);   /* finishes what is ready */
-    void   *arg;
-    int64_t until_us;
-    int64_t begun_us;
-    int64_t linger_us; /* what is ready is left for as long again as it took, and so long at most, for what comes */
-    int     wake_fd;   /* an eventfd that no other driver has meanwhile */
-} hf__group;
-
-/* Drives commands that were submitted to several connections, until they are finished: leads each connection that
- * nobody leads, with one poll() for all of them, and is told by eventfd of what other threads complete. */
-void hf__conns_drive(const hf__group *group);
 
 /* Whether there is a connection that works, as far as is known. */
 bool hf__conn_is_open(hf__conn *conn);

@@ -4,6 +4,8 @@
  * and waits in one poll(). Of a connection that another thread leads it is a follower, which is told by an eventfd,
  * since it sleeps in a poll() and not in its park. See conn.h and conn_parts.h.
  */
+#include "stores/redis/conn_group.h"
+
 #include <errno.h>
 #include <poll.h>
 #include <time.h>
@@ -80,7 +82,7 @@ static void step_seat(drive *d, seat *s)
     if (conn->queue.due_us <= hf__now_us())
         hf__conn_expire(conn);
     if (s->leads)
-        hf__conn_step_some(conn, s->want.revents != 0);
+        hf__conn_step(conn, 0, s->want.revents != 0);
     else
         hf__conn_flush(conn);
     set_wants(s);

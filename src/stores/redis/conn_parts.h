@@ -74,48 +74,14 @@ struct hf__conn {
 
 /* One step of whoever leads: connects, or sends and receives and completes; waits until until_us at most, and looks up
  * every 100 ms. 0: does not wait. */
-void hf__conn_step(hf__conn *conn, int64_t until_us);
-
-/* The same without waiting; receives only what is `readable`. */
-void hf__conn_step_some(hf__conn *conn, bool readable);
+void hf__conn_step(hf__conn *conn, int64_t until_us, bool readable);
 
 /* Sends what is unsent, unless another thread does. */
 void hf__conn_flush(hf__conn *conn);
 
-/* The same for one who does not lead: looks first whether an idle link is still there. */
-void hf__conn_send_now(hf__conn *conn);
-
-/* A link was opened. */
-void hf__conn_opened(hf__conn *conn);
-
-/* The link is of no use any more; torn down now, or by whoever has a role. */
-void hf__conn_break(hf__conn *conn, const hf_error *why);
-
-/* Sends what undoes an attempt over the silent link, if there is one. No answer is awaited there. */
-void hf__conn_undo_blindly(hf__conn *conn, hf__command *const *commands, size_t count);
-
-/* Completes without an answer, and wakes who waited for it. */
-void hf__conn_complete(hf__conn *conn, hf__command *list, const hf_error *why);
 void hf__conn_expire(hf__conn *conn);
 
-/* When the silence of a server that owes an answer, or a connection, makes its place doubtful; HF_NEVER_US: it does
- * not. */
-int64_t hf__conn_doubt_us(const hf__conn *conn);
-
-/* Tells those followers whose commands are done. */
-void hf__conn_wake_finished(hf__conn *conn);
-
 void hf__conn_unlist(hf__conn *conn, hf__follower *follower);
-
-/* Ends the sleep of a follower that is off the list and was told its word. In two steps: how, and then, perhaps without
- * the mutex and when the follower is gone already, the act. */
-typedef struct hf__waking {
-    const hf__park *park;
-    int             fd; /* -1: the park */
-} hf__waking;
-
-hf__waking hf__waking_of(const hf__follower *follower);
-void       hf__waking_do(hf__waking waking);
 
 /* Nobody leads any more: whoever is next, a follower or the pump, is told. */
 void hf__conn_hand_over(hf__conn *conn);

@@ -11,9 +11,23 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "stores/redis/link.h"
+#include <hiredis/hiredis.h>
+
+#include "stores/redis/config.h"
 
 #define HF__HELLO_MAX 6
+
+/* What a server said of itself in the hello. What it would not say is empty or 0. */
+typedef struct hf__redis_facts {
+    char    run_id[48];
+    char    version[32]; /* redis_version */
+    char    valkey[32];  /* valkey_version: empty on Redis */
+    bool    replica;
+    int64_t uptime_s;
+    bool    has_time;
+    int64_t offset_us;     /* its clock minus ours (hf__now_us) */
+    int64_t round_trip_us; /* of the hello */
+} hf__redis_facts;
 
 typedef struct hf__hello {
     int              steps[HF__HELLO_MAX]; /* what was asked, in this order */

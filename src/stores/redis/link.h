@@ -23,22 +23,11 @@
 
 #include "stores/redis/at.h"
 #include "stores/redis/config.h"
+#include "stores/redis/hello.h"
 
 struct pollfd;
 
 typedef struct hf__link hf__link;
-
-/* What a server said of itself in the hello. What it would not say is empty or 0. */
-typedef struct hf__redis_facts {
-    char    run_id[48];
-    char    version[32]; /* redis_version */
-    char    valkey[32];  /* valkey_version: empty on Redis */
-    bool    replica;
-    int64_t uptime_s;
-    bool    has_time;
-    int64_t offset_us;     /* its clock minus ours (hf__now_us) */
-    int64_t round_trip_us; /* of the hello */
-} hf__redis_facts;
 
 enum hf__link_state {
     HF__LINK_OPENING = 0,

@@ -13,6 +13,7 @@
 #include <holdfast/store.h>
 
 #include "stores/redis/conn.h"
+#include "stores/redis/conn_group.h"
 #include "stores/redis/pump.h"
 #include "stores/redis/resp.h"
 

@@ -46,19 +46,16 @@ void hf__news_close(hf__news *news); /* no post after it returns. NULL is allowe
 /* Its events are numbered from here on, so that what was seen at another node is told from them. At first. */
 void hf__news_number(hf__news *news, int64_t base);
 
-/* watch() for a name of this slot; nobody dozes. */
-void hf__news_watch_slot(hf__news *news, const hf_claim *claim, int slot);
 bool hf__news_is_watched(const hf__news *news);
 
 /* The slot, or those of which the bit is set, are at another node now: who waits for them here must look again. */
-void hf__news_slot_left(hf__news *news, int slot);
 void hf__news_slots_left(hf__news *news, const uint8_t *slots);
 
 /* The server is elsewhere by now (hf__at_set() was called): goes there at once. From any thread. */
 void hf__news_leave(hf__news *news);
 
 /* The seam's watch, unwatch, doze and rouse. Which channels a claim needs is in claim->mark (layout.h). */
-void hf__news_watch(hf__news *news, const hf_claim *claim, bool dozes);
+void hf__news_watch(hf__news *news, const hf_claim *claim, bool dozes, int slot);
 void hf__news_unwatch(hf__news *news, const hf_claim *claim);
 void hf__news_doze(hf__news *news, int64_t until_us);
 void hf__news_rouse(hf__news *news);

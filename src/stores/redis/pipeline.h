@@ -11,7 +11,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "stores/redis/conn.h"
+#include "stores/redis/command.h"
 
 typedef struct hf__pipeline {
     hf__command **slots; /* a ring of `room` (a power of two) */

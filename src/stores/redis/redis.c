@@ -100,7 +100,7 @@ static void redis_watch(hf_store *base, hf_claim *claim, bool dozes)
     if (store->cluster != NULL)
         hf__cluster_watch(store->cluster, slot_of(store, claim), claim);
     else
-        hf__news_watch(store->node.news, claim, dozes);
+        hf__news_watch(store->node.news, claim, dozes, 0);
 }
 
 static void redis_unwatch(hf_store *base, hf_claim *claim)

@@ -19,28 +19,18 @@
 #include "stores/redis/at.h"
 #include "stores/redis/config.h"
 #include "stores/redis/pump.h"
-#include "stores/redis/sentinel_line.h"
+#include "stores/redis/sentinel_vote.h"
 
 #define HF__SENTINELS_MAX 24
 
-typedef struct hf__sentinel {
-    const hf__redis_config *config; /* of the servers; config->sentinels is the lines' */
-    hf__pump               *pump;
-    hf__at                 *at;
+typedef struct hf__sentinel hf__sentinel;
 
-    /* The master is another one from now on: at was set. On the pump's thread, with no lock held. */
-    void (*moved)(void *arg, const hf_error *why);
-    void *arg;
-
-    pthread_mutex_t   mutex; /* of the rest, and of parts of the lines */
-    pthread_cond_t    answered;
-    hf__sentinel_line lines[HF__SENTINELS_MAX];
-    size_t            count, regular; /* all; those of the URL, which come first */
-    bool              spares;         /* the others are to be asked, too */
-    bool              stopped;
-    hf__sentinel_word now;          /* what was taken */
-    int64_t           undecided_us; /* since when they do not agree; 0: they do */
-} hf__sentinel;
+/* What one Sentinel says of the master, beside where it is. */
+typedef struct hf__sentinel_facts {
+    int64_t quorum, replicas, others; /* others: Sentinels that it knows of */
+    int64_t down_after_ms, failover_timeout_ms;
+    char    flags[64]; /* "master", "master,s_down,o_down" */
+} hf__sentinel_facts;
 
 /* Asks, and waits until deadline_us at most that a master is named. What is given must outlive it; at is told by it
  * from now on. On failure nothing is left. */
@@ -66,23 +56,5 @@ void hf__sentinel_look(hf__sentinel *sentinel, hf__sentinel_report *report);
 
 /* Where the Sentinel is that has this place in the report. */
 hf__at *hf__sentinel_place(hf__sentinel *sentinel, size_t which);
-
-/* ---- for the lines, on the pump's thread. */
-
-/* The line has an answer; or it has none, and says why (refused: it will not have us). */
-void hf__sentinel_heard(hf__sentinel *sentinel, hf__sentinel_line *line);
-void hf__sentinel_unheard(hf__sentinel *sentinel, hf__sentinel_line *line, const char *why, bool refused);
-
-/* It names another Sentinel. */
-void hf__sentinel_learn(hf__sentinel *sentinel, const char *host, const char *port);
-
-/* Whether a line to one that is not of the URL should be there. */
-bool hf__sentinel_wants_spares(hf__sentinel *sentinel);
-
-/* It told that something happens to the master: all are asked. */
-void hf__sentinel_stir(hf__sentinel *sentinel);
-
-/* Nothing agrees: asks again soon, and takes what there is when that has lasted. Returns when to look again. */
-int64_t hf__sentinel_tend(hf__sentinel *sentinel, int64_t now_us);
 
 #endif

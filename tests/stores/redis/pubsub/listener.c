@@ -44,12 +44,12 @@ static void a_watch_is_news_once_it_is_confirmed(void **state)
     room_open(&r, server, "", true);
     a = claim_refused(&r, "a", HF__EAR_OWN);
     b = claim_refused(&r, "b", HF__EAR_OWN); /* refused before anything was confirmed, watched later */
-    hf__news_watch(r.news, &a, false);
+    hf__news_watch(r.news, &a, false, 0);
     assert_true(room_await(&r, 1));
     assert_memory_equal(&r.last_claim, &a.id, sizeof a.id);
     assert_int_equal(redis_channels(server), 1);
     room_forget(&r);
-    hf__news_watch(r.news, &b, false);
+    hf__news_watch(r.news, &b, false, 0);
     assert_int_equal(room_posts(&r), 1);
     assert_memory_equal(&r.last_claim, &b.id, sizeof b.id);
     room_close(&r);
@@ -64,13 +64,13 @@ static void who_heard_all_along_is_left_in_peace(void **state)
     (void)state;
     room_open(&r, server, "", true);
     a = claim_refused(&r, "a", HF__EAR_OWN);
-    hf__news_watch(r.news, &a, false);
+    hf__news_watch(r.news, &a, false, 0);
     room_must_hear(&r);
     redis_forget(server);
     for (int i = 0; i < 100; i++) {
         a = claim_refused(&r, "a", HF__EAR_OWN);
-        hf__news_watch(r.news, &a, false);
-        hf__news_watch(r.news, &a, true);
+        hf__news_watch(r.news, &a, false, 0);
+        hf__news_watch(r.news, &a, true, 0);
         hf__news_unwatch(r.news, &a);
         hf__news_unwatch(r.news, &a);
     }
@@ -88,7 +88,7 @@ static void messages_reach_whom_they_are_for(void **state)
     (void)state;
     room_open(&r, server, "prefix=p:", true);
     a = claim_refused(&r, "a", HF__EAR_OWN);
-    hf__news_watch(r.news, &a, false);
+    hf__news_watch(r.news, &a, false, 0);
     room_must_hear(&r);
     publish(&r, "n", "some name");
     assert_true(room_await(&r, 1));
@@ -125,10 +125,10 @@ static void redissons_channels_are_heard(void **state)
     sem.mode = HF_MODE_COUNTED;
     same = sem;
     assert_true(hf__id_random(&same.id));
-    hf__news_watch(r.news, &mutex, false);
-    hf__news_watch(r.news, &fair, false);
-    hf__news_watch(r.news, &sem, false);
-    hf__news_watch(r.news, &same, false);
+    hf__news_watch(r.news, &mutex, false, 0);
+    hf__news_watch(r.news, &fair, false, 0);
+    hf__news_watch(r.news, &sem, false, 0);
+    hf__news_watch(r.news, &same, false, 0);
     assert_true(room_await_channels(&r, 4, 5000));
     room_must_hear(&r);
     assert_int_equal(redis_int(server, "PUBLISH redisson_lock__channel:{p:m} 0"), 1);
@@ -165,8 +165,8 @@ static void subscriptions_are_given_back(void **state)
     room_open(&r, server, "", true);
     a = claim_refused(&r, "a", HF__EAR_SHARED);
     b = claim_refused(&r, "b", HF__EAR_OWN);
-    hf__news_watch(r.news, &a, true); /* nobody dozes, though: the pump must see to it all the same */
-    hf__news_watch(r.news, &b, false);
+    hf__news_watch(r.news, &a, true, 0); /* nobody dozes, though: the pump must see to it all the same */
+    hf__news_watch(r.news, &b, false, 0);
     assert_true(room_await_channels(&r, 2, 5000));
     assert_int_equal(redis_clients(server), 1);
     hf__news_unwatch(r.news, &a);
@@ -194,7 +194,7 @@ static void five_thousand_waiters(void **state)
         for (int i = 0; i < MANY; i++) {
             snprintf(names[i], sizeof names[i], "name:%d", i);
             claims[i] = claim_refused(&r, names[i], (enum hf__redis_ear)ear);
-            hf__news_watch(r.news, &claims[i], false);
+            hf__news_watch(r.news, &claims[i], false, 0);
         }
         assert_true(room_await_channels(&r, ear == HF__EAR_OWN ? 1 : 1 + MANY, 20000));
         for (int i = 0; i < MANY; i++)
@@ -237,7 +237,7 @@ static void a_dozer_hears_by_itself(void **state)
     (void)state;
     room_open(&r, server, "", true);
     a = claim_refused(&r, "a", HF__EAR_OWN);
-    hf__news_watch(r.news, &a, true);
+    hf__news_watch(r.news, &a, true, 0);
     for (int round = 0; round < 50; round++) {
         assert_int_equal(pthread_create(&d.thread, NULL, doze_run, &d), 0);
         if (round > 0) { /* the first is woken by the confirmation */
@@ -315,7 +315,7 @@ static void *crowd_run(void *arg)
     while (!b->stop) {
         bool     dozes = rand_r(&dice) % 4 != 0, mine = false;
         hf_claim claim = claim_refused(r, "crowd", rand_r(&dice) % 3 == 0 ? HF__EAR_SHARED : HF__EAR_OWN);
-        hf__news_watch(r->news, &claim, dozes);
+        hf__news_watch(r->news, &claim, dozes, 0);
         pthread_mutex_lock(&b->mutex);
         if (dozes && !b->taken)
             b->taken = mine = true;
@@ -380,8 +380,8 @@ static void a_killed_connection_comes_back(void **state)
     room_open(&r, server, "", false);
     a = claim_refused(&r, "a", HF__EAR_SHARED);
     b = claim_refused(&r, "b", HF__EAR_OWN);
-    hf__news_watch(r.news, &a, false);
-    hf__news_watch(r.news, &b, false);
+    hf__news_watch(r.news, &a, false, 0);
+    hf__news_watch(r.news, &b, false, 0);
     assert_true(room_await_channels(&r, 2, 5000));
     rest_ms(100);
     redis_forget(server);
@@ -414,7 +414,7 @@ static void a_server_that_is_away(void **state)
     (void)state;
     room_open(&r, server, "", false);
     a = claim_refused(&r, "a", HF__EAR_OWN);
-    hf__news_watch(r.news, &a, false);
+    hf__news_watch(r.news, &a, false, 0);
     room_must_hear(&r);
     proxy_add(r.proxy, &(proxy_rule){.way = PROXY_UP, .what = PROXY_CUT, .end = PROXY_RST});
     before = proxy_look(r.proxy).accepted;
@@ -444,7 +444,7 @@ static void a_late_subscription(void **state)
     room_open(&r, server, "", false);
     proxy_add(r.proxy, &(proxy_rule){.way = PROXY_UP, .what = PROXY_DELAY, .match = "SUBSCRIBE", .delay_ms = 300});
     a = claim_refused(&r, "a", HF__EAR_OWN);
-    hf__news_watch(r.news, &a, false);
+    hf__news_watch(r.news, &a, false, 0);
     assert_int_equal(redis_int(server, "PUBLISH %s na", r.channel), 0); /* lost */
     assert_true(room_await(&r, 1));
     assert_in_range(since_ms() - began_ms, 250, 5000);
@@ -464,7 +464,7 @@ static void a_server_that_says_nothing(void **state)
     room_open(&r, server, "", false);
     proxy_add(r.proxy, &(proxy_rule){.way = PROXY_UP, .what = PROXY_SWALLOW, .match = "SUBSCRIBE"});
     a = claim_refused(&r, "a", HF__EAR_OWN);
-    hf__news_watch(r.news, &a, false);
+    hf__news_watch(r.news, &a, false, 0);
     assert_true(room_await(&r, 1));
     assert_int_equal(r.every, 1);
     assert_true(hf__news_why(r.news, why, sizeof why));
@@ -472,10 +472,10 @@ static void a_server_that_says_nothing(void **state)
     assert_non_null(strstr(why, "SUBSCRIBE"));
     /* Who was refused before that became known must look again; who knew it need not. */
     room_forget(&r);
-    hf__news_watch(r.news, &a, false);
+    hf__news_watch(r.news, &a, false, 0);
     assert_int_equal(room_posts(&r), 1);
     a.mark = hf__mark_make(HF__EAR_OWN, hf__news_seen(r.news));
-    hf__news_watch(r.news, &a, false);
+    hf__news_watch(r.news, &a, false, 0);
     assert_int_equal(room_posts(&r), 1);
     proxy_clear(r.proxy);
     assert_true(room_await(&r, 2)); /* by another connection, after a server timeout */
@@ -494,7 +494,7 @@ static void a_server_that_does_not_allow_it(void **state)
     redis_do(server, "ACL SETUSER default resetchannels");
     room_open(&r, server, "", false);
     a = claim_refused(&r, "a", HF__EAR_SHARED);
-    hf__news_watch(r.news, &a, false);
+    hf__news_watch(r.news, &a, false, 0);
     assert_true(room_await(&r, 1));
     assert_true(hf__news_why(r.news, why, sizeof why));
     print_message("not allowed: %s\n", why);
@@ -503,7 +503,7 @@ static void a_server_that_does_not_allow_it(void **state)
     redis_forget(server);
     for (int i = 0; i < 10; i++) {
         b = claim_refused(&r, "b", HF__EAR_SHARED);
-        hf__news_watch(r.news, &b, false);
+        hf__news_watch(r.news, &b, false, 0);
         rest_ms(20);
         hf__news_unwatch(r.news, &b);
     }
@@ -512,7 +512,7 @@ static void a_server_that_does_not_allow_it(void **state)
     redis_do(server, "ACL SETUSER default allchannels");
     clock_jump_ms(31000);
     b = claim_refused(&r, "b", HF__EAR_OWN);
-    hf__news_watch(r.news, &b, false);
+    hf__news_watch(r.news, &b, false, 0);
     assert_true(room_await(&r, 1));
     assert_true(room_await_channels(&r, 2, 5000));
     rest_ms(50);
@@ -531,7 +531,7 @@ static void no_news_by_the_url(void **state)
     assert_true(hf__news_refused(r.news));
     assert_true(hf__news_why(r.news, why, sizeof why));
     a = claim_refused(&r, "a", HF__EAR_SHARED);
-    hf__news_watch(r.news, &a, true);
+    hf__news_watch(r.news, &a, true, 0);
     hf__news_doze(r.news, hf__after_ms(hf__now_us(), 50));
     hf__news_unwatch(r.news, &a);
     assert_int_equal(proxy_look(r.proxy).accepted, 0);
@@ -543,7 +543,7 @@ static void no_news_by_the_url(void **state)
 static void look_at_the_clock(room *r, const hf_claim *claim)
 {
     hf__news_unwatch(r->news, claim);
-    hf__news_watch(r->news, claim, false);
+    hf__news_watch(r->news, claim, false, 0);
 }
 
 /* A link whose other end is gone without a word: asked after, and replaced. */
@@ -556,7 +556,7 @@ static void a_half_open_connection(void **state)
     (void)state;
     room_open(&r, server, "", false);
     a = claim_refused(&r, "a", HF__EAR_OWN);
-    hf__news_watch(r.news, &a, false);
+    hf__news_watch(r.news, &a, false, 0);
     room_must_hear(&r);
     pings = proxy_add(r.proxy, &(proxy_rule){.way = PROXY_UP, .what = PROXY_DELAY, .match = "PING"});
     clock_jump_ms(76000);
@@ -594,7 +594,7 @@ static void a_server_that_talks_nonsense(void **state)
                                          .with = nonsense[i],
                                          .with_len = strlen(nonsense[i])});
         a = claim_refused(&r, "a", HF__EAR_OWN);
-        hf__news_watch(r.news, &a, false);
+        hf__news_watch(r.news, &a, false, 0);
         assert_true(room_await(&r, 1));
         assert_int_equal(r.claims, 1);
         assert_int_equal(proxy_look(r.proxy).accepted, 2);
@@ -612,7 +612,7 @@ static void closing_in_any_state(void **state)
     for (int i = 0; i < 30; i++) {
         room_open(&r, server, "", i % 2 == 0);
         a = claim_refused(&r, "a", HF__EAR_SHARED);
-        hf__news_watch(r.news, &a, i % 3 == 0);
+        hf__news_watch(r.news, &a, i % 3 == 0, 0);
         rest_ms(i % 5);
         if (i % 4 == 0)
             hf__news_unwatch(r.news, &a);
