@@ -2,7 +2,7 @@
 
 # The transport: one connection for the commands of all threads, and one thread for what no caller sees to.
 target_sources(
-  holdfast_objects PRIVATE config.c buffer.c reason.c at.c socket.c tls.c reader.c hello.c link.c park.c pump.c
+  holdfast_objects PRIVATE config.c findings.c check_cluster.c single.c buffer.c reason.c at.c socket.c tls.c reader.c hello.c link.c park.c pump.c
                            pipeline.c conn.c)
 
 target_link_libraries(holdfast_objects PUBLIC PkgConfig::HIREDIS PkgConfig::OPENSSL)

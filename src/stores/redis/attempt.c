@@ -12,7 +12,7 @@
 #include "base/id.h"
 #include "base/name.h"
 #include "stores/redis/answer.h"
-#include "stores/redis/redis.h"
+#include "stores/redis/verb.h"
 
 #define NEVER_MS 5000 /* to ask again, where what is in the way has no end */
 #define POLL_MIN_MS 50
@@ -215,7 +215,7 @@ static void add_note(hf__verb *verb)
     const hf__text   *who = &verb->store->self.who;
     hf__text          all = {.bytes = NULL};
 
-    if (verb->store->cluster == NULL) {
+    if (!verb->store->config.cluster) {
         hf__resp_text(&verb->text, note != NULL ? note : "");
         return;
     }

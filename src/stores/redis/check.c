@@ -7,7 +7,6 @@
 #include "stores/redis/check.h"
 
 #include <inttypes.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -18,37 +17,6 @@
 #define TRIPS 7
 #define SLOW_US INT64_C(100000)
 #define CLOCKS_APART_US INT64_C(1000000)
-
-void hf__check_find(hf__check *check, int severity, const char *topic, const char *format, ...)
-{
-    const hf_request *request = check->look->request;
-    hf_finding        finding = {.severity = severity};
-    va_list           args;
-    int               used;
-
-    if (check->stopped || (check->look->brief && severity == HF_FINE))
-        return;
-    snprintf(finding.topic, sizeof finding.topic, "%s", topic);
-    va_start(args, format);
-    used = check->look->at != NULL ? snprintf(finding.text, sizeof finding.text, "%.80s: ", check->look->at) : 0;
-    vsnprintf(finding.text + used, sizeof finding.text - (size_t)used, format, args);
-    va_end(args);
-    check->stopped = !request->finding(&finding, request->each_arg);
-    if (check->stopped && check->look->enough != NULL)
-        *check->look->enough = true;
-}
-
-/* The server answered, and will not: that is a finding, and the check goes on. */
-void hf__check_refused(hf__check *check, int severity, const char *topic, const redisReply *reply)
-{
-    hf_error err;
-
-    if (reply->type == REDIS_REPLY_ERROR)
-        hf__answer_error(check->look->node->conn, reply, &err);
-    else
-        hf__answer_odd(check->look->node->conn, &err);
-    hf__check_find(check, severity, topic, "%.299s", err.text);
-}
 
 typedef struct round_trips {
     int64_t best_us;

@@ -12,14 +12,22 @@
 
 #include "base/clock.h"
 #include "base/error.h"
+#include "base/id.h"
+#include "base/name.h"
 #include "base/table.h"
+#include "stores/redis/answer.h"
 #include "stores/redis/lanes.h"
 #include "stores/redis/resp.h"
 #include "stores/redis/scout.h"
 #include "stores/redis/socket.h"
+#include "stores/redis/trip.h"
 
 #define HF__PEER_KEY 272 /* "host:port" */
 
+#define STEPS_AT_ONCE 4 /* redirections that are followed without a pause: more are two nodes that disagree */
+#define STEPS_MOST 250
+#define PAUSE_MS 15
+#define DOWN_PAUSE_MS 50
 #define ASK_MS 200        /* between an answer and the next question */
 #define LINGER_MS 5000    /* a node without slots that nobody has is kept for so long */
 #define NEWS_STEP_BITS 32 /* events of the news of one node are numbered below those of the next */
@@ -37,15 +45,14 @@ typedef struct hf__peer {
 } hf__peer;
 
 struct hf__cluster {
-    const hf__redis_config *config;
-    const hf_store_env     *env;
-    hf__pump               *pump;
-    hf__pump_part           part;
-    hf__scout               scout;  /* the step's own */
-    int64_t                 ask_us; /* no question before this time; the step's own */
-    size_t                  tries;  /* questions without an answer in a row; the step's own */
-    atomic_bool             closing, doubted;
-    atomic_int              inside;
+    hf__router    base;
+    hf__pump     *pump;
+    hf__pump_part part;
+    hf__scout     scout;  /* the step's own */
+    int64_t       ask_us; /* no question before this time; the step's own */
+    size_t        tries;  /* questions without an answer in a row; the step's own */
+    atomic_bool   closing, doubted;
+    atomic_int    inside;
 
     pthread_mutex_t mutex; /* of the rest */
     hf__peer       *members;
@@ -56,10 +63,17 @@ struct hf__cluster {
 
 /* ---- members ---- */
 
+/* What is known may be out of date. From any thread, with any lock held but ours. */
+static void mark_stale(hf__cluster *cluster)
+{
+    if (!atomic_exchange(&cluster->doubted, true))
+        hf__pump_wake(cluster->pump, &cluster->part);
+}
+
 static void doubted(void *arg, const hf__hosts *hosts)
 {
     (void)hosts;
-    hf__cluster_doubt(arg);
+    mark_stale(arg);
 }
 
 /* Under the mutex. */
@@ -77,7 +91,7 @@ static hf__peer *member_new(hf__cluster *cluster, const char *key, const hf__red
     }
     m->node.at.doubted = doubted;
     m->node.at.arg = cluster;
-    if (hf__node_open(&m->node, cluster->config, cluster->env, cluster->pump, 0, &err) != HF_OK) {
+    if (hf__node_open(&m->node, cluster->base.config, cluster->base.env, cluster->pump, 0, &err) != HF_OK) {
         free(m);
         return NULL;
     }
@@ -111,15 +125,13 @@ static hf__node *peer_ref(hf__peer *m)
     return &m->node;
 }
 
-void hf__cluster_share(hf__cluster *cluster, hf__node *node)
+static void cluster_ref(hf__node *node)
 {
-    (void)cluster;
     peer_ref((hf__peer *)node);
 }
 
-void hf__cluster_leave(hf__cluster *cluster, hf__node *node)
+void hf__cluster_leave(hf__node *node)
 {
-    (void)cluster;
     atomic_fetch_sub(&((hf__peer *)node)->users, 1);
 }
 
@@ -152,12 +164,6 @@ size_t hf__cluster_masters(hf__cluster *cluster, hf__node **nodes, size_t most, 
     return count;
 }
 
-void hf__cluster_doubt(hf__cluster *cluster)
-{
-    if (!atomic_exchange(&cluster->doubted, true))
-        hf__pump_wake(cluster->pump, &cluster->part);
-}
-
 static void slot_moved(hf__news *news, int slot)
 {
     uint8_t slots[HF__SLOTS / 8] = {0};
@@ -186,10 +192,10 @@ hf__node *hf__cluster_follow(hf__cluster *cluster, const hf__redirect *redirect,
     pthread_mutex_unlock(&cluster->mutex);
     hf__hosts_leave(hosts);
     if (redirect->what == HF__REDIRECT_MOVED)
-        hf__cluster_doubt(cluster);
+        mark_stale(cluster);
     if (before != NULL) {
         slot_moved(before->node.news, redirect->slot);
-        hf__cluster_leave(cluster, &before->node);
+        hf__cluster_leave(&before->node);
     }
     return node;
 }
@@ -258,7 +264,7 @@ static void set_owners(hf__cluster *cluster, const hf__slots *view, hf__peer *co
 
 /* Who waits at a node for what is not there any more looks again, elsewhere. What is under way to a node that has no
  * slots left is in doubt: it may be one that hangs, in whose place another one has come. */
-static void tell_loser(hf__cluster *cluster, loser *l)
+static void tell_loser(loser *l)
 {
     hf_error why;
     char     where[300];
@@ -270,7 +276,7 @@ static void tell_loser(hf__cluster *cluster, loser *l)
         hf__conn_abandon(l->member->node.conn, &why);
         hf__lanes_leave(l->member->node.lanes, &why);
     }
-    hf__cluster_leave(cluster, &l->member->node);
+    hf__cluster_leave(&l->member->node);
 }
 
 /* From now on the slots are where the view says. True: something has changed. Not under the mutex. */
@@ -289,7 +295,7 @@ static bool apply_topology(hf__cluster *cluster, const hf__slots *view)
     pthread_mutex_unlock(&cluster->mutex);
     free(masters);
     for (size_t i = 0; i < c.count; i++)
-        tell_loser(cluster, &c.losers[i]);
+        tell_loser(&c.losers[i]);
     free(c.losers);
     return c.any;
 }
@@ -322,7 +328,7 @@ static void greet(hf__cluster *cluster)
             break;
         m->greeting = (hf__command){.text = m->ping_text,
                                     .len = hf__resp_short(m->ping_text, HF__WORDS("PING")),
-                                    .deadline_us = hf__after_ms(hf__now_us(), cluster->config->server_timeout_ms),
+                                    .deadline_us = hf__after_ms(hf__now_us(), cluster->base.config->server_timeout_ms),
                                     .done = greeted,
                                     .owner = m};
         hf__conn_submit(m->node.conn, &m->greeting, false);
@@ -360,12 +366,138 @@ static int64_t sweep(hf__cluster *cluster, int64_t now_us)
 
 /* ---- trips that wait ---- */
 
-void hf__cluster_later(hf__cluster *cluster, hf__trip *trip)
+/* Sends the trip again at trip->again_us. */
+static void delay(hf__cluster *cluster, hf__trip *trip)
 {
     pthread_mutex_lock(&cluster->mutex);
     LL_PREPEND(cluster->later, trip);
     pthread_mutex_unlock(&cluster->mutex);
     hf__pump_wake(cluster->pump, &cluster->part);
+}
+
+static void cluster_route(hf__trip *trip, const char *key, size_t key_len)
+{
+    trip->slot = (uint16_t)hf__slot_of(key, key_len);
+    trip->node = hf__cluster_node(hf__cluster_of(trip->router), trip->slot);
+}
+
+static void end(hf__trip *trip)
+{
+    hf_error err;
+
+    hf__fail(&err, HF_EUNREACHABLE, "the Redis cluster did not serve the lock's slot in time");
+    trip->steps = STEPS_MOST;
+    trip->command.maybe_sent = false;
+    trip->command.done(&trip->command, NULL, &err);
+}
+
+/* Takes its next node. */
+static void turn(hf__trip *trip)
+{
+    hf__node *to = trip->to != NULL ? trip->to : hf__cluster_node(hf__cluster_of(trip->router), trip->slot);
+    bool      other = to != trip->node;
+
+    trip->to = NULL;
+    hf__cluster_leave(trip->node);
+    trip->node = to;
+    if (other && trip->compose != NULL)
+        trip->compose(trip);
+}
+
+static void send_again(hf__trip *trip)
+{
+    if (hf__now_us() >= trip->command.deadline_us || atomic_load(&hf__cluster_of(trip->router)->closing)) {
+        end(trip);
+        return;
+    }
+    turn(trip);
+    if (trip->command.len == 0) /* no memory for its text */
+        end(trip);
+    else
+        hf__trip_send(trip, NULL, trip->driven);
+}
+
+/* How long to wait before it is sent again; < 0: it is over. */
+static int64_t judge(hf__trip *trip, const redisReply *reply, const hf_error *err)
+{
+    hf__cluster *cluster = hf__cluster_of(trip->router);
+    hf__redirect redirect = hf__redirect_read(reply);
+    int64_t      pause_ms = PAUSE_MS + hf__random_below(PAUSE_MS);
+
+    if (reply == NULL && (trip->command.maybe_sent || err->status != HF_EUNREACHABLE))
+        return -1;
+    if (reply != NULL && redirect.what == HF__REDIRECT_NONE)
+        return -1;
+    trip->asking = redirect.what == HF__REDIRECT_ASK;
+    if (redirect.what == HF__REDIRECT_MOVED || redirect.what == HF__REDIRECT_ASK) {
+        trip->to = hf__cluster_follow(cluster, &redirect, trip->node);
+        return trip->steps < STEPS_AT_ONCE ? 0 : pause_ms;
+    }
+    if (redirect.what == HF__REDIRECT_AGAIN)
+        return pause_ms;
+    mark_stale(cluster);
+    return DOWN_PAUSE_MS + pause_ms;
+}
+
+static void cluster_learn(hf__trip *trip, const redisReply *reply)
+{
+    hf__cluster *cluster = hf__cluster_of(trip->router);
+    hf__redirect redirect = hf__redirect_read(reply);
+    hf__node    *node = redirect.what == HF__REDIRECT_MOVED ? hf__cluster_follow(cluster, &redirect, trip->node) : NULL;
+
+    if (node != NULL)
+        hf__cluster_leave(node);
+    if (redirect.what == HF__REDIRECT_DOWN)
+        mark_stale(cluster);
+}
+
+static bool cluster_retry(hf__trip *trip, redisReply *reply, const hf_error *err, bool lost)
+{
+    hf__cluster *cluster = hf__cluster_of(trip->router);
+    int64_t      pause_ms, now_us;
+
+    if (trip->steps == STEPS_MOST || atomic_load(&cluster->closing))
+        return false;
+    pause_ms = lost ? 0 : judge(trip, reply, err); /* to whoever has the slot by now */
+    now_us = hf__now_us();
+    trip->again_us = pause_ms > 0 ? hf__after_ms(now_us, pause_ms) : now_us;
+    if (pause_ms < 0 || trip->again_us >= trip->command.deadline_us)
+        return false;
+    if (reply != NULL)
+        freeReplyObject(reply);
+    trip->steps++;
+    if (trip->driven) {
+        trip->turned = true;
+        atomic_store(&trip->landed, true);
+    } else if (pause_ms > 0) {
+        delay(cluster, trip);
+    } else {
+        send_again(trip);
+    }
+    return true;
+}
+
+static int cluster_error(hf__conn *conn, const redisReply *reply, hf_error *err)
+{
+    char said[160];
+
+    if (hf__redirect_read(reply).what == HF__REDIRECT_NONE)
+        return hf__answer_error(conn, reply, err);
+    hf__name_show(reply->str, reply->len, said, sizeof said); /* foreign text */
+    return hf__fail(err, HF_EUNREACHABLE, "the Redis cluster did not serve the lock's slot in time (it says: %s)",
+                    said);
+}
+
+static bool cluster_resume(hf__trip *trip)
+{
+    if (!trip->turned)
+        return false;
+    trip->turned = false;
+    atomic_store(&trip->landed, false);
+    if (trip->again_us > hf__now_us())
+        hf__socket_wait(-1, 0, trip->again_us);
+    send_again(trip);
+    return true;
 }
 
 /* Sends those whose time has come; when the next one's does. */
@@ -385,7 +517,7 @@ static int64_t send_due(hf__cluster *cluster, int64_t now_us)
     }
     pthread_mutex_unlock(&cluster->mutex);
     LL_FOREACH_SAFE (due, trip, next)
-        hf__trip_continue(trip);
+        send_again(trip);
     return due_us;
 }
 
@@ -431,11 +563,27 @@ static int64_t cluster_step(void *arg, struct pollfd *poll)
 
 /* ---- who waits ---- */
 
-void hf__cluster_watch(hf__cluster *cluster, int slot, const hf_claim *claim)
+/* Of the lock's name, where there is a cluster; without memory any, where its waiter is told less. */
+static int slot_of(const hf__redis_config *config, const hf_claim *claim)
 {
-    hf__node *node = hf__cluster_node(cluster, slot);
-    bool      moved;
+    char     room[HF_NAME_MAX + 256];
+    hf__text key = {.bytes = room, .room = sizeof room, .borrowed = true};
+    int      slot = 0;
 
+    if (hf__layout_key(&key, config->prefix, strlen(config->prefix), claim->name, claim->name_len, true))
+        slot = hf__slot_of(key.bytes, key.len);
+    hf__text_finish(&key);
+    return slot;
+}
+
+static void cluster_watch(hf__router *router, const hf_claim *claim, bool dozes)
+{
+    hf__cluster *cluster = hf__cluster_of(router);
+    int          slot = slot_of(router->config, claim);
+    hf__node    *node = hf__cluster_node(cluster, slot);
+    bool         moved;
+
+    (void)dozes;
     pthread_mutex_lock(&cluster->mutex);
     for (hf__peer *m = cluster->members; m != NULL; m = m->hh.next)
         if (&m->node != node && hf__news_is_watched(m->node.news))
@@ -447,11 +595,13 @@ void hf__cluster_watch(hf__cluster *cluster, int slot, const hf_claim *claim)
     pthread_mutex_unlock(&cluster->mutex);
     if (moved) /* meanwhile: who lost the slot was told before the claim was there to be told */
         slot_moved(node->news, slot);
-    hf__cluster_leave(cluster, node);
+    hf__cluster_leave(node);
 }
 
-void hf__cluster_unwatch(hf__cluster *cluster, const hf_claim *claim)
+static void cluster_unwatch(hf__router *router, const hf_claim *claim)
 {
+    hf__cluster *cluster = hf__cluster_of(router);
+
     pthread_mutex_lock(&cluster->mutex);
     for (hf__peer *m = cluster->members; m != NULL; m = m->hh.next)
         if (hf__news_is_watched(m->node.news))
@@ -461,62 +611,23 @@ void hf__cluster_unwatch(hf__cluster *cluster, const hf_claim *claim)
 
 /* ---- life ---- */
 
-int hf__cluster_open(hf__cluster **result, const hf__redis_config *config, const hf_store_env *env, hf__pump *pump,
-                     int64_t deadline_us, hf_error *err)
+static void cluster_enter(hf__router *router)
 {
-    hf__cluster *cluster = calloc(1, sizeof *cluster);
-    int          status;
-
-    *result = NULL;
-    if (cluster == NULL)
-        return hf__fail(err, HF_EEXHAUSTED, "out of memory for a client");
-    cluster->config = config;
-    cluster->env = env;
-    cluster->pump = pump;
-    cluster->part = (hf__pump_part){.step = cluster_step, .arg = cluster};
-    status = hf__scout_open(&cluster->scout, config, env, pump, &cluster->part, err);
-    if (status != HF_OK) {
-        free(cluster);
-        return status;
-    }
-    pthread_mutex_init(&cluster->mutex, NULL);
-    status = hf__scout_ask_now(&cluster->scout, deadline_us, err);
-    if (status == HF_OK && !apply_topology(cluster, &cluster->scout.view))
-        status = hf__fail(err, HF_EEXHAUSTED, "out of memory for the nodes of a cluster");
-    hf__pump_add(pump, &cluster->part);
-    if (status == HF_OK) {
-        greet(cluster);
-        *result = cluster;
-        return HF_OK;
-    }
-    hf__cluster_end(cluster);
-    hf__cluster_free(cluster);
-    return status;
+    atomic_fetch_add(&hf__cluster_of(router)->inside, 1);
 }
 
-bool hf__cluster_is_closing(const hf__cluster *cluster)
+static void cluster_exit(hf__router *router)
 {
-    return atomic_load(&cluster->closing);
-}
-
-void hf__cluster_enter(hf__cluster *cluster)
-{
-    atomic_fetch_add(&cluster->inside, 1);
-}
-
-void hf__cluster_exit(hf__cluster *cluster)
-{
-    atomic_fetch_sub(&cluster->inside, 1);
+    atomic_fetch_sub(&hf__cluster_of(router)->inside, 1);
 }
 
 /* No trip goes on from now on; what is under way is completed, and who drives leaves. */
-void hf__cluster_end(hf__cluster *cluster)
+static void cluster_shutdown(hf__router *router)
 {
-    hf_error  err;
-    hf__peer *m;
+    hf__cluster *cluster = hf__cluster_of(router);
+    hf_error     err;
+    hf__peer    *m;
 
-    if (cluster == NULL)
-        return;
     pthread_mutex_lock(&cluster->mutex); /* from here on no node is added: what follows walks over them */
     atomic_store(&cluster->closing, true);
     pthread_mutex_unlock(&cluster->mutex);
@@ -537,16 +648,77 @@ void hf__cluster_end(hf__cluster *cluster)
     hf__scout_close(&cluster->scout);
 }
 
-void hf__cluster_free(hf__cluster *cluster)
+static void cluster_destroy(hf__router *router)
 {
-    hf__peer *m, *next;
+    hf__cluster *cluster = hf__cluster_of(router);
+    hf__peer    *m, *next;
 
-    if (cluster == NULL)
-        return;
     HASH_ITER (hh, cluster->members, m, next) {
         HASH_DEL(cluster->members, m);
         free(m);
     }
     pthread_mutex_destroy(&cluster->mutex);
     free(cluster);
+}
+
+/* Each node has its own clock. The store uses the local one and converts a time when it sends it to a node. */
+static int64_t cluster_clock_us(hf__router *router)
+{
+    (void)router;
+    return hf__now_us();
+}
+
+static int64_t cluster_offset_us(const hf__node *node)
+{
+    return hf__conn_offset_us(node->conn);
+}
+
+static const hf__router_ops cluster_ops = {
+    .route = cluster_route,
+    .ref = cluster_ref,
+    .unref = hf__cluster_leave,
+    .enter = cluster_enter,
+    .exit = cluster_exit,
+    .retry = cluster_retry,
+    .resume = cluster_resume,
+    .learn = cluster_learn,
+    .error = cluster_error,
+    .watch = cluster_watch,
+    .unwatch = cluster_unwatch,
+    .clock_us = cluster_clock_us,
+    .offset_us = cluster_offset_us,
+    .shutdown = cluster_shutdown,
+    .destroy = cluster_destroy,
+};
+
+int hf__cluster_open(hf__router **result, const hf__redis_config *config, const hf_store_env *env, hf__pump *pump,
+                     int64_t deadline_us, hf_error *err)
+{
+    hf__cluster *cluster = calloc(1, sizeof *cluster);
+    int          status;
+
+    *result = NULL;
+    if (cluster == NULL)
+        return hf__fail(err, HF_EEXHAUSTED, "out of memory for a client");
+    cluster->base = (hf__router){&cluster_ops, config, env};
+    cluster->pump = pump;
+    cluster->part = (hf__pump_part){.step = cluster_step, .arg = cluster};
+    status = hf__scout_open(&cluster->scout, config, env, pump, &cluster->part, err);
+    if (status != HF_OK) {
+        free(cluster);
+        return status;
+    }
+    pthread_mutex_init(&cluster->mutex, NULL);
+    status = hf__scout_ask_now(&cluster->scout, deadline_us, err);
+    if (status == HF_OK && !apply_topology(cluster, &cluster->scout.view))
+        status = hf__fail(err, HF_EEXHAUSTED, "out of memory for the nodes of a cluster");
+    hf__pump_add(pump, &cluster->part);
+    if (status == HF_OK) {
+        greet(cluster);
+        *result = &cluster->base;
+        return HF_OK;
+    }
+    cluster_shutdown(&cluster->base);
+    cluster_destroy(&cluster->base);
+    return status;
 }

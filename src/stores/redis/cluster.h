@@ -19,42 +19,28 @@
 #include <stdint.h>
 
 #include "stores/redis/node.h"
+#include "stores/redis/router.h"
 #include "stores/redis/slots.h"
-#include "stores/redis/trip.h"
 
 typedef struct hf__cluster hf__cluster;
 
+/* `router` must come from hf__cluster_open(). */
+static inline hf__cluster *hf__cluster_of(hf__router *router)
+{
+    return (hf__cluster *)router;
+}
+
 /* Learns the cluster from any of config->hosts; blocks until deadline_us at most. What is given must outlive it. HF_OK,
  * HF_EUNREACHABLE, HF_EREFUSED (password, rights; that is no cluster), HF_EEXHAUSTED. */
-int hf__cluster_open(hf__cluster **cluster, const hf__redis_config *config, const hf_store_env *env, hf__pump *pump,
+int hf__cluster_open(hf__router **router, const hf__redis_config *config, const hf_store_env *env, hf__pump *pump,
                      int64_t deadline_us, hf_error *err);
-
-/* In two steps: ended, all that is begun is completed and nothing is posted any more; freed, when nobody has a node. */
-void hf__cluster_end(hf__cluster *cluster);
-void hf__cluster_free(hf__cluster *cluster);
-bool hf__cluster_is_closing(const hf__cluster *cluster);
-
-/* A thread that drives a trip; the end waits for it. */
-void hf__cluster_enter(hf__cluster *cluster);
-void hf__cluster_exit(hf__cluster *cluster);
 
 /* Who has the slot, as far as we know: to be left. Where nobody has it, any node, which says so. */
 hf__node *hf__cluster_node(hf__cluster *cluster, int slot);
-void      hf__cluster_share(hf__cluster *cluster, hf__node *node); /* one more for who has it */
-void      hf__cluster_leave(hf__cluster *cluster, hf__node *node);
+void      hf__cluster_leave(hf__node *node);
 
 /* The node that another one, `from`, named; to be left. By MOVED it has the slot from now on. */
 hf__node *hf__cluster_follow(hf__cluster *cluster, const hf__redirect *redirect, const hf__node *from);
-
-/* What is known may be out of date. From any thread, with any lock held but ours. */
-void hf__cluster_doubt(hf__cluster *cluster);
-
-/* Sends the trip again at trip->again_us. */
-void hf__cluster_later(hf__cluster *cluster, hf__trip *trip);
-
-/* A claim waits for a slot's name, or no longer. */
-void hf__cluster_watch(hf__cluster *cluster, int slot, const hf_claim *claim);
-void hf__cluster_unwatch(hf__cluster *cluster, const hf_claim *claim);
 
 /* The masters that have slots, each to be left: how many. *uncovered: how many slots nobody has. */
 size_t hf__cluster_masters(hf__cluster *cluster, hf__node **nodes, size_t most, size_t *uncovered);

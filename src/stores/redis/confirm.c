@@ -45,7 +45,7 @@ bool hf__confirm_begin(hf__verb *verb)
         free(confirm);
         return false;
     }
-    hf__redis_node_share(confirm->store, confirm->node);
+    confirm->store->router->ops->ref(confirm->node);
     verb->confirm = confirm;
     verb->lane = confirm->conn;
     return true;
@@ -54,7 +54,7 @@ bool hf__confirm_begin(hf__verb *verb)
 static void confirm_free(hf__confirm *confirm)
 {
     hf__lanes_give(confirm->lanes, confirm->conn);
-    hf__redis_node_leave(confirm->store, confirm->node);
+    confirm->store->router->ops->unref(confirm->node);
     free(confirm);
 }
 

@@ -13,7 +13,7 @@
 
 #include <stdbool.h>
 
-#include "stores/redis/redis.h"
+#include "stores/redis/verb.h"
 
 typedef struct hf__confirm hf__confirm;
 

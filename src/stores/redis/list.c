@@ -257,7 +257,8 @@ static int name_order(const void *a, const void *b)
     return order != 0 ? order : (one->len > two->len) - (one->len < two->len);
 }
 
-redisReply *hf__list_ask(const hf__look *look, const hf__listed_name *names, size_t count, int *status)
+/* One trip with list.lua's question for these names; the answer, or NULL. */
+static redisReply *fetch_names(const hf__look *look, const hf__listed_name *names, size_t count, int *status)
 {
     bool        plain = look->config->layout == HF__LAYOUT_PLAIN;
     const char *how = !plain ? "" : look->request->name != NULL ? "any" : "plain";
@@ -270,6 +271,55 @@ redisReply *hf__list_ask(const hf__look *look, const hf__listed_name *names, siz
     return hf__look_ask(look, &hf__script_list, &text, status);
 }
 
+/* What each node says of its names among these, in their order. */
+static int ask_across(const hf__look *look, const hf__listed_name *names, size_t count, redisReply **replies)
+{
+    hf__listed_name *some = calloc(count, sizeof *some);
+    hf__look         one = *look;
+    int              status = HF_OK;
+
+    if (some == NULL)
+        return hf__fail(&look->request->err, HF_EEXHAUSTED, "out of memory for %zu names", count);
+    for (size_t n = 0; n < look->node_count && status == HF_OK; n++) {
+        size_t used = 0;
+        for (size_t i = 0; i < count; i++)
+            if (names[i].node == n)
+                some[used++] = names[i];
+        one.node = look->nodes[n];
+        if (used > 0)
+            replies[n] = fetch_names(&one, some, used, &status);
+    }
+    free(some);
+    return status;
+}
+
+/* For some names of several nodes, in order (look_cluster.c). *told as for hf__list_tell(). */
+static int show_across(const hf__look *look, const hf__listed_name *names, size_t count, size_t *told)
+{
+    redisReply **replies = calloc(look->node_count, sizeof(redisReply *));
+    size_t      *used = calloc(look->node_count, sizeof *used);
+    bool         enough = false, answered = true;
+    hf__look     one = *look;
+    int          status = HF_EEXHAUSTED;
+
+    one.enough = &enough;
+    if (replies != NULL && used != NULL)
+        status = ask_across(look, names, count, replies);
+    else
+        hf__fail(&look->request->err, HF_EEXHAUSTED, "out of memory for %zu names", count);
+    for (*told = 0; status == HF_OK && *told < count && answered && !enough; *told += answered) {
+        size_t n = names[*told].node;
+        one.node = look->nodes[n];
+        status = hf__list_tell_one(&one, replies[n], used[n]++, &names[*told], &answered);
+    }
+    for (size_t n = 0; replies != NULL && n < look->node_count; n++)
+        freeReplyObject(replies[n]);
+    free(replies);
+    free(used);
+    *told = enough ? SIZE_MAX : *told;
+    return status;
+}
+
 /* *told becomes how many of the names were told of, or SIZE_MAX where the caller has enough. */
 static int show(const hf__look *look, const hf__listed_name *names, size_t count, size_t *told)
 {
@@ -277,8 +327,8 @@ static int show(const hf__look *look, const hf__listed_name *names, size_t count
     int         status;
 
     if (look->nodes != NULL)
-        return hf__list_show_across(look, names, count, told);
-    reply = hf__list_ask(look, names, count, &status);
+        return show_across(look, names, count, told);
+    reply = fetch_names(look, names, count, &status);
     if (reply != NULL)
         status = hf__list_tell(look, reply, names, count, told);
     freeReplyObject(reply);

@@ -14,6 +14,7 @@
 #include "stores/redis/config.h"
 #include "stores/redis/node.h"
 #include "stores/redis/resp.h"
+#include "stores/redis/router.h"
 #include "stores/redis/slots.h"
 
 typedef struct hf__look {
@@ -39,8 +40,8 @@ int hf__redis_break(const hf__look *look);
 int hf__redis_check(const hf__look *look);
 
 /* Each of them over the nodes of a cluster that it concerns (look_cluster.c). */
-struct hf__cluster;
-int hf__look_around(hf__look *look, struct hf__cluster *cluster);
+int hf__look_run_single(hf__router *router, hf_request *request);
+int hf__look_run_cluster(hf__router *router, hf_request *request);
 
 /* check: what concerns the cluster and not one node of it. The status of asking. */
 int hf__check_cluster(const hf__look *look, size_t masters, size_t uncovered);
@@ -78,11 +79,5 @@ int hf__list_tell(const hf__look *look, const redisReply *reply, const hf__liste
 /* The same of one name whose answer is the one at `place` (from 0), if there is one: else *told is false. */
 int hf__list_tell_one(const hf__look *look, const redisReply *reply, size_t place, const hf__listed_name *name,
                       bool *told);
-
-/* One trip with list.lua's question for these names; the answer, or NULL. */
-redisReply *hf__list_ask(const hf__look *look, const hf__listed_name *names, size_t count, int *status);
-
-/* For some names of several nodes, in order (look_cluster.c). *told as for hf__list_tell(). */
-int hf__list_show_across(const hf__look *look, const hf__listed_name *names, size_t count, size_t *told);
 
 #endif

@@ -14,6 +14,7 @@
 
 #include "stores/redis/conn.h"
 #include "stores/redis/conn_group.h"
+#include "stores/redis/locks.h"
 #include "stores/redis/pump.h"
 #include "stores/redis/resp.h"
 
@@ -36,16 +37,5 @@ const char *hf__member_name(const hf_store *store, char *text, size_t size);
 /* " h1:6379: cannot connect to it", of the server with this name, for a message about several. What is too long ends at
  * a word. Returns the length. */
 size_t hf__member_reason(char *text, size_t size, const char *name, const char *reason);
-
-/* Begins a request for its claim (attempt's fields): the last fence of the name is at least `fence`, where the claim
- * holds it. verdict.found: so it is. */
-void hf__member_raise(hf_store *store, hf_request *request, int64_t fence);
-
-/* Begins a release that must not come behind what is begun after it. So its script goes along: a server that does not
- * have it (it was restarted, or its scripts were flushed) would have to be asked again. */
-void hf__member_release_in_order(hf_store *store, hf_request *request);
-
-/* Whether it hears news. */
-bool hf__member_hears(const hf_store *store);
 
 #endif

@@ -5,11 +5,14 @@
 #include <poll.h>
 #include <stdlib.h>
 #include <string.h>
+
 #include <utlist.h>
 
 #include "base/clock.h"
 #include "base/id.h"
-#include "stores/redis/redis.h"
+#include "stores/redis/locks.h"
+#include "stores/redis/resp.h"
+#include "stores/redis/trip.h"
 
 #define CHUNK 128
 #define PERIODS 3 /* in the life of a place */
@@ -137,7 +140,7 @@ static bool errand_again(errand *e)
     if (e->whole.failed)
         return false;
     errand_command(e, e->whole.bytes, e->whole.len);
-    hf__trip_resend(&e->trip);
+    hf__trip_send(&e->trip, NULL, false);
     return true;
 }
 
@@ -182,7 +185,7 @@ static void add_errand(hf__refresh *refresh, hf__place *place, size_t count)
     char       owner[HF__OWNER_TEXT];
 
     e->refresh = refresh;
-    hf__trip_begin(&e->trip, store, place->name, place->name_len);
+    hf__trip_begin(&e->trip, store->router, place->name, place->name_len);
     e->from = refresh->text.len;
     hf__resp_script(&refresh->text, &hf__script_places, 3, 2 + count);
     hf__resp_prefix(&refresh->text, HF__QUEUE, place->name, place->name_len);

@@ -4,8 +4,7 @@
 #include <string.h>
 
 #include "stores/redis/answer.h"
-#include "stores/redis/member.h"
-#include "stores/redis/redis.h"
+#include "stores/redis/verb.h"
 
 static void take_answer(hf__verb *verb, const redisReply *reply)
 {
@@ -18,7 +17,7 @@ static void take_answer(hf__verb *verb, const redisReply *reply)
     request->verdict.found = raised == 1;
 }
 
-void hf__member_raise(hf_store *base, hf_request *request, int64_t fence)
+void hf__redis_raise(hf_store *base, hf_request *request, int64_t fence)
 {
     hf__redis      *store = (hf__redis *)base;
     const hf_claim *claim = request->claim;

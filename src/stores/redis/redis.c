@@ -9,8 +9,9 @@
 
 #include "base/clock.h"
 #include "base/error.h"
-#include "stores/redis/lanes.h"
+#include "stores/redis/cluster.h"
 #include "stores/redis/look.h"
+#include "stores/redis/verb.h"
 
 extern const hf_store_ops hf__redis_ops, hf__rediss_ops, hf__redis_unix_ops;
 extern const hf_store_ops hf__redis_sentinel_ops, hf__rediss_sentinel_ops;
@@ -20,25 +21,12 @@ static bool is_conversation(int verb)
     return verb == HF_VERB_LIST || verb == HF_VERB_BREAK || verb == HF_VERB_CHECK;
 }
 
-static int look(hf__redis *store, hf__look *look)
+static void run_admin(hf_store *base, hf_request *request)
 {
-    if (store->cluster != NULL)
-        return hf__look_around(look, store->cluster);
-    return look->request->verb == HF_VERB_LIST    ? hf__redis_list(look)
-           : look->request->verb == HF_VERB_BREAK ? hf__redis_break(look)
-                                                  : hf__redis_check(look);
-}
-
-static void converse(hf__redis *store, hf_request *request)
-{
-    hf__look all = {.node = &store->node,
-                    .sentinel = store->sentinel,
-                    .config = &store->config,
-                    .env = store->base.env,
-                    .request = request};
+    hf__redis_store *store = (hf__redis_store *)base;
 
     memset(&request->verdict, 0, sizeof request->verdict);
-    request->status = look(store, &all);
+    request->status = store->run_admin(store->redis.router, request);
     request->done(request);
 }
 
@@ -61,7 +49,7 @@ static void redis_begin(hf_store *base, hf_request *request)
     case HF_VERB_BREAK:
     case HF_VERB_CHECK:
         if (!request->driven)
-            converse(store, request);
+            run_admin(base, request);
         break;
     default:
         request->store_data = NULL;
@@ -73,232 +61,118 @@ static void redis_begin(hf_store *base, hf_request *request)
 static void redis_drive(hf_store *base, hf_request *request)
 {
     if (is_conversation(request->verb))
-        converse((hf__redis *)base, request);
+        run_admin(base, request);
     else if (request->verb == HF_VERB_RENEW)
         hf__redis_renew_drive(request);
     else
         hf__verb_drive(request);
 }
 
-/* Of the lock's name, where there is a cluster; without memory any, where its waiter is told less. */
-static int slot_of(const hf__redis *store, const hf_claim *claim)
-{
-    char     room[HF_NAME_MAX + 256];
-    hf__text key = {.bytes = room, .room = sizeof room, .borrowed = true};
-    int      slot = 0;
-
-    if (hf__layout_key(&key, store->config.prefix, store->prefix_len, claim->name, claim->name_len, true))
-        slot = hf__slot_of(key.bytes, key.len);
-    hf__text_finish(&key);
-    return slot;
-}
-
 static void redis_watch(hf_store *base, hf_claim *claim, bool dozes)
 {
-    hf__redis *store = (hf__redis *)base;
+    hf__router *router = ((hf__redis *)base)->router;
 
-    if (store->cluster != NULL)
-        hf__cluster_watch(store->cluster, slot_of(store, claim), claim);
-    else
-        hf__news_watch(store->node.news, claim, dozes, 0);
+    router->ops->watch(router, claim, dozes);
 }
 
 static void redis_unwatch(hf_store *base, hf_claim *claim)
 {
-    hf__redis *store = (hf__redis *)base;
+    hf__router *router = ((hf__redis *)base)->router;
 
-    if (store->cluster != NULL)
-        hf__cluster_unwatch(store->cluster, claim);
-    else
-        hf__news_unwatch(store->node.news, claim);
+    router->ops->unwatch(router, claim);
 }
 
 static void redis_doze(hf_store *base, int64_t until_us)
 {
-    hf__news_doze(((hf__redis *)base)->node.news, until_us);
+    hf__news_doze(((hf__redis_store *)base)->single.node.news, until_us);
 }
 
 static void redis_rouse(hf_store *base)
 {
-    hf__news_rouse(((hf__redis *)base)->node.news);
+    hf__news_rouse(((hf__redis_store *)base)->single.node.news);
 }
 
 static int64_t redis_clock_us(hf_store *base)
 {
-    hf__redis *store = (hf__redis *)base;
+    hf__router *router = ((hf__redis *)base)->router;
 
-    /* The nodes of a cluster have a clock each: ours is put in terms of theirs when it is sent. */
-    return store->cluster != NULL ? hf__now_us() : hf__now_us() + hf__conn_offset_us(store->node.conn);
+    return router->ops->clock_us(router);
 }
 
-/* First what begins commands; then the node, which completes what is under way; then what that used. */
-static void close_parts(hf__redis *store)
+static int open_router(hf__redis_store *store, int64_t deadline_us, hf_error *err)
 {
-    hf__places_stop(&store->places);
-    hf__sentinel_stop(store->sentinel);
-    hf__cluster_end(store->cluster);
-    if (store->cluster == NULL)
-        hf__node_finish(&store->node);
-    hf__places_close(&store->places);
-    hf__self_finish(&store->self);
-    hf__sentinel_free(store->sentinel);
-    hf__cluster_free(store->cluster);
-    hf__pump_close(store->pump);
-    hf__redis_config_finish(&store->config);
-}
+    hf__redis *redis = &store->redis;
 
-static void redis_close(hf_store *base)
-{
-    close_parts((hf__redis *)base);
-}
-
-hf__node *hf__redis_node(hf__redis *store, const char *name, size_t name_len)
-{
-    if (store->cluster != NULL)
-        return hf__cluster_node(store->cluster, hf__slot_of(name, name_len));
-    return &store->node;
-}
-
-hf__node *hf__redis_node_share(hf__redis *store, hf__node *node)
-{
-    if (store->cluster != NULL)
-        hf__cluster_share(store->cluster, node);
-    return node;
-}
-
-void hf__redis_node_leave(hf__redis *store, hf__node *node)
-{
-    if (store->cluster != NULL)
-        hf__cluster_leave(store->cluster, node);
-}
-
-void hf__redis_drive(hf__redis *store, hf__conn *conn, const atomic_bool *finished, int64_t until_us)
-{
-    if (store->cluster != NULL)
-        hf__cluster_enter(store->cluster);
-    hf__conn_drive(conn, finished, until_us);
-    if (store->cluster != NULL)
-        hf__cluster_exit(store->cluster);
-}
-
-int64_t hf__redis_offset_us(const hf__redis *store, const hf__node *node)
-{
-    return store->cluster != NULL ? hf__conn_offset_us(node->conn) : 0;
-}
-
-/* In a cluster that key would be in a slot of its own: there a claim says itself who has it. */
-hf__command *hf__redis_self_due(hf__redis *store, int64_t now_us, int64_t deadline_us)
-{
-    return store->cluster != NULL ? NULL : hf__self_due(&store->self, now_us, deadline_us);
-}
-
-static int open_self(hf__redis *store, hf_error *err)
-{
-    if (hf__self_init(&store->self, store->base.env))
-        return HF_OK;
-    return hf__fail(err, HF_EEXHAUSTED, "out of memory for a client");
-}
-
-/* There is another master: what is under way to the old one is in doubt, and who waits must look again. It does not
- * know of us yet. */
-static void moved(void *arg, const hf_error *why)
-{
-    hf__redis *store = arg;
-
-    hf__conn_leave(store->node.conn, why);
-    hf__lanes_leave(store->node.lanes, why);
-    hf__news_leave(store->node.news);
-    hf__self_forgotten(&store->self);
-}
-
-/* The connection is made where the master is by then; that it can be is tried now. */
-static int follow_master(hf__redis *store, int64_t deadline_us, hf_error *err)
-{
-    char        ping[HF__RESP_SHORT];
-    redisReply *reply;
-    hf_error    why;
-
-    hf__sentinel_follow(store->sentinel, moved, store);
-    reply = hf__conn_talk(store->node.conn, ping, hf__resp_short(ping, HF__WORDS("PING")), deadline_us, &why);
-    freeReplyObject(reply);
-    if (reply != NULL)
-        return HF_OK;
-    hf__sentinel_stop(store->sentinel);
-    hf__node_finish(&store->node);
-    return hf__fail(err, why.status, "%s", why.text);
-}
-
-/* What it takes to know of a server, which is then connected to. */
-static int open_node(hf__redis *store, hf_error *err)
-{
-    const hf_store_env *env = store->base.env;
-    int64_t             deadline_us = hf__after_ms(hf__now_us(), env->server_timeout_ms);
-    int                 status;
-
-    if (store->config.cluster)
-        return hf__cluster_open(&store->cluster, &store->config, env, store->pump, deadline_us, err);
-    status = hf__node_make(&store->node, store->config.hosts, store->config.host_count, err);
-    if (status != HF_OK)
-        return status;
-    if (store->config.sentinels != NULL)
-        status = hf__sentinel_open(&store->sentinel, &store->config, store->pump, &store->node.at, deadline_us, err);
-    if (status != HF_OK) {
-        hf__node_finish(&store->node);
-        return status;
+    if (redis->config.cluster) {
+        store->run_admin = hf__look_run_cluster;
+        return hf__cluster_open(&redis->router, &redis->config, redis->base.env, redis->pump, deadline_us, err);
     }
-    status = hf__node_open(&store->node, &store->config, env, store->pump, deadline_us, err);
-    if (status == HF_OK && store->sentinel != NULL)
-        status = follow_master(store, deadline_us, err);
-    if (status != HF_OK) {
-        hf__sentinel_stop(store->sentinel);
-        hf__sentinel_free(store->sentinel);
-        store->sentinel = NULL;
-    }
+    store->run_admin = hf__look_run_single;
+    redis->router = &store->single.base;
+    return hf__single_open(&store->single, &redis->config, redis->base.env, redis->pump, &redis->self, deadline_us,
+                           err);
+}
+
+int hf__redis_start(hf__redis_store *store, int64_t deadline_us, hf_error *err)
+{
+    hf__redis *redis = &store->redis;
+    int        status;
+
+    redis->prefix_len = strlen(redis->config.prefix);
+    if (redis->config.layout == HF__LAYOUT_PLAIN)
+        redis->base.caps &= ~(unsigned)(HF_CAP_RW | HF_CAP_SEMAPHORE | HF_CAP_FAIR);
+    if (!hf__self_init(&redis->self, redis->base.env))
+        return hf__fail(err, HF_EEXHAUSTED, "out of memory for a client");
+    status = open_router(store, deadline_us, err);
+    if (status == HF_OK)
+        hf__places_open(&redis->places, redis);
+    else
+        hf__self_finish(&redis->self);
     return status;
 }
 
-static int open_parts(hf__redis *store, hf_error *err)
+/* The order matters: stop issuing commands, complete those in flight, then free the memory that they used. */
+void hf__redis_stop(hf__redis_store *store)
 {
-    int status = open_self(store, err);
+    hf__redis *redis = &store->redis;
 
-    if (status != HF_OK)
-        return status;
-    status = hf__pump_open(&store->pump, err);
-    if (status != HF_OK)
-        goto finish_self;
-    status = open_node(store, err);
-    if (status != HF_OK)
-        goto close_pump;
-    hf__places_open(&store->places, store);
-    return HF_OK;
-
-close_pump:
-    hf__pump_close(store->pump);
-finish_self:
-    hf__self_finish(&store->self);
-    return status;
+    hf__places_stop(&redis->places);
+    redis->router->ops->shutdown(redis->router);
+    hf__places_close(&redis->places);
+    hf__self_finish(&redis->self);
+    redis->router->ops->destroy(redis->router);
 }
 
 static int redis_open(hf_store *base, const hf_url *url, hf_error *err)
 {
-    hf__redis *store = (hf__redis *)base;
-    int        status = hf__redis_config_read(&store->config, url, base->env, err);
+    hf__redis_store *store = (hf__redis_store *)base;
+    int              status = hf__redis_config_read(&store->redis.config, url, base->env, err);
 
     if (status != HF_OK)
         return status;
-    store->prefix_len = strlen(store->config.prefix);
-    if (store->config.layout == HF__LAYOUT_PLAIN)
-        base->caps &= ~(unsigned)(HF_CAP_RW | HF_CAP_SEMAPHORE | HF_CAP_FAIR);
-    status = open_parts(store, err);
-    if (status != HF_OK)
-        hf__redis_config_finish(&store->config);
+    status = hf__pump_open(&store->redis.pump, err);
+    if (status == HF_OK)
+        status = hf__redis_start(store, hf__after_ms(hf__now_us(), base->env->server_timeout_ms), err);
+    if (status != HF_OK) {
+        hf__pump_close(store->redis.pump);
+        hf__redis_config_finish(&store->redis.config);
+    }
     return status;
+}
+
+static void redis_close(hf_store *base)
+{
+    hf__redis_store *store = (hf__redis_store *)base;
+
+    hf__redis_stop(store);
+    hf__pump_close(store->redis.pump);
+    hf__redis_config_finish(&store->redis.config);
 }
 
 /* Waiters of a cluster hear several nodes: the pump does, so that nobody dozes. */
 #define CLUSTER_OPS(name)                                                                                              \
     {                                                                                                                  \
-        .abi = HF_STORE_ABI, .scheme = name, .size = sizeof(hf__redis),                                                \
+        .abi = HF_STORE_ABI, .scheme = name, .size = sizeof(hf__redis_store),                                          \
         .caps = HF_CAP_LATE | HF_CAP_FENCE | HF_CAP_KEEP | HF_CAP_SEMAPHORE | HF_CAP_RW | HF_CAP_FAIR,                 \
         .open = redis_open, .close = redis_close, .begin = redis_begin, .drive = redis_drive, .watch = redis_watch,    \
         .unwatch = redis_unwatch, .clock_us = redis_clock_us                                                           \
@@ -306,7 +180,7 @@ static int redis_open(hf_store *base, const hf_url *url, hf_error *err)
 
 #define REDIS_OPS(name)                                                                                                \
     {                                                                                                                  \
-        .abi = HF_STORE_ABI, .scheme = name, .size = sizeof(hf__redis),                                                \
+        .abi = HF_STORE_ABI, .scheme = name, .size = sizeof(hf__redis_store),                                          \
         .caps = HF_CAP_LATE | HF_CAP_FENCE | HF_CAP_KEEP | HF_CAP_SEMAPHORE | HF_CAP_RW | HF_CAP_FAIR,                 \
         .open = redis_open, .close = redis_close, .begin = redis_begin, .drive = redis_drive, .watch = redis_watch,    \
         .unwatch = redis_unwatch, .doze = redis_doze, .rouse = redis_rouse, .clock_us = redis_clock_us                 \

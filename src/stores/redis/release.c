@@ -4,8 +4,7 @@
 
 #include "base/clock.h"
 #include "stores/redis/answer.h"
-#include "stores/redis/member.h"
-#include "stores/redis/redis.h"
+#include "stores/redis/verb.h"
 
 static void take_answer(hf__verb *verb, const redisReply *reply)
 {
@@ -149,7 +148,7 @@ void hf__redis_release(hf__redis *store, hf_request *request)
     release(store, request, false);
 }
 
-void hf__member_release_in_order(hf_store *store, hf_request *request)
+void hf__redis_release_in_order(hf_store *store, hf_request *request)
 {
     release((hf__redis *)store, request, true);
 }

@@ -12,7 +12,7 @@
 #include "base/clock.h"
 #include "base/error.h"
 #include "stores/redis/answer.h"
-#include "stores/redis/redis.h"
+#include "stores/redis/verb.h"
 
 #define CHUNK 128
 
@@ -45,7 +45,7 @@ struct batch {
 static void batch_free(batch *b)
 {
     if (b->node != NULL)
-        hf__redis_node_leave(b->store, b->node);
+        b->store->router->ops->unref(b->node);
     for (size_t i = 0; i < b->request->count; i++) {
         hf__trip_finish(&b->items[i].trip);
         hf__text_finish(&b->items[i].whole);
@@ -94,7 +94,7 @@ static bool item_again(item *it)
             return false;
         item_command(it, it->whole.bytes, it->whole.len);
     }
-    hf__trip_resend(&it->trip);
+    hf__trip_send(&it->trip, NULL, false);
     return true;
 }
 
@@ -108,7 +108,7 @@ static void item_fail(item *it, const redisReply *reply, const hf_error *err)
     if (err != NULL)
         b->request->err = *err;
     else if (reply->type == REDIS_REPLY_ERROR)
-        hf__trip_error(&it->trip, NULL, reply, &b->request->err);
+        b->store->router->ops->error(it->trip.node->conn, reply, &b->request->err);
     else
         hf__answer_odd(it->trip.node->conn, &b->request->err);
 }
@@ -202,7 +202,7 @@ static void add_item(batch *b, item *it)
     hf__layout_key(&name, b->store->config.prefix, b->store->prefix_len, claim->name, claim->name_len,
                    b->store->config.cluster);
     hf__layout_owner(&b->store->base.env->client, claim, owner);
-    hf__trip_begin(&it->trip, b->store, name.bytes, name.len);
+    hf__trip_begin(&it->trip, b->store->router, name.bytes, name.len);
     it->from = b->text.len;
     it->script = script_of(b->store, claim);
     if (it->script == &hf__script_renew_plain) {
@@ -228,7 +228,7 @@ static batch *batch_new(hf__redis *store, hf_request *request)
         return NULL;
     b->store = store;
     b->request = request;
-    b->driven = request->driven && !store->grouped;
+    b->driven = request->driven && !store->config.is_member;
     atomic_store(&b->left, request->count);
     for (size_t i = 0; i < request->count; i++) {
         item *it = &b->items[i];
@@ -238,7 +238,8 @@ static batch *batch_new(hf__redis *store, hf_request *request)
         add_item(b, it);
     }
     if (!b->text.failed) {
-        b->node = hf__redis_node_share(store, b->items[0].trip.node);
+        b->node = b->items[0].trip.node;
+        store->router->ops->ref(b->node);
         return b;
     }
     batch_free(b);
@@ -309,6 +310,8 @@ void hf__redis_renew_drive(hf_request *request)
 
     if (b == NULL)
         return;
-    hf__redis_drive(b->store, b->node->conn, &b->finished, request->deadline_us);
+    b->store->router->ops->enter(b->store->router);
+    hf__conn_drive(b->node->conn, &b->finished, request->deadline_us);
+    b->store->router->ops->exit(b->store->router);
     batch_free(b);
 }

@@ -19,14 +19,12 @@
 
 #include "stores/redis/conn.h"
 #include "stores/redis/node.h"
+#include "stores/redis/router.h"
 
-struct hf__redis;
-
-typedef struct hf__trip hf__trip;
 struct hf__trip {
-    hf__command       command; /* its done() asks hf__trip_goes_on() first */
-    struct hf__redis *store;
-    hf__node         *node; /* where it is, or was last */
+    hf__command command; /* its done() asks hf__trip_goes_on() first */
+    hf__router *router;
+    hf__node   *node; /* where it is, or was last */
 
     /* It goes to another node than before: writes the command's text anew. NULL: that is the same everywhere. */
     void (*compose)(hf__trip *trip);
@@ -46,28 +44,13 @@ struct hf__trip {
 
 /* Looks up the node that has this lock's name (behind the URL's prefix); a reference until hf__trip_finish(). `trip` is
  * zeroed, but for its command. */
-void hf__trip_begin(hf__trip *trip, struct hf__redis *store, const char *name, size_t name_len);
+void hf__trip_begin(hf__trip *trip, hf__router *router, const char *name, size_t name_len);
 void hf__trip_finish(hf__trip *trip);
 
 /* Sends it, after `before` (NULL: nothing). From then on it belongs to its done(). */
 void hf__trip_send(hf__trip *trip, hf__command *before, bool driven);
 
-/* Again from within done(): the same to the same node, with another text. */
-void hf__trip_resend(hf__trip *trip);
-
-/* Until its owner's done() has set `landed`. */
-void hf__trip_drive(hf__trip *trip, int64_t until_us);
-
-/* For a done() whose trip cannot go on: takes in what the node says of where the slot is. */
-void hf__trip_learn(hf__trip *trip, const redisReply *reply);
-
 /* For a done(), with what came: true: the trip is not over; `reply` was taken. */
 bool hf__trip_goes_on(hf__trip *trip, redisReply *reply, const hf_error *err);
-
-/* What an error of the server means, as hf__answer_error(). `lane`: where it came from; NULL: the node's connection. */
-int hf__trip_error(const hf__trip *trip, hf__conn *lane, const redisReply *reply, hf_error *err);
-
-/* The time of a trip that waited has come: sends it, or ends it where its time is over. */
-void hf__trip_continue(hf__trip *trip);
 
 #endif

@@ -13,12 +13,17 @@
 #include "base/id.h"
 #include "stores/redis/answer.h"
 #include "stores/redis/confirm.h"
-#include "stores/redis/redis.h"
+#include "stores/redis/verb.h"
 
 /* Mostly enough; the text takes more when it must. With a name of 20 bytes a verb is then below 1,032 bytes, the most
  * that malloc() keeps lists by size for: above that each one is a search through the heap. */
 #define ROOM_FIXED 160 /* the head, owner, numbers */
 #define ROOM_KEY 37    /* of a key, beside the name */
+
+static hf__conn *mux_of(const hf__verb *verb)
+{
+    return verb->lane != NULL ? verb->lane : verb->trip.node->conn;
+}
 
 void hf__verb_drop(hf__verb *verb)
 {
@@ -86,7 +91,7 @@ void hf__verb_resend(hf__verb *verb)
     if (verb->confirm != NULL)
         hf__confirm_submit(verb->confirm, NULL, false);
     else
-        hf__trip_resend(&verb->trip);
+        hf__trip_send(&verb->trip, NULL, false);
 }
 
 static void verb_done(hf__command *command, redisReply *reply, const hf_error *err)
@@ -99,14 +104,14 @@ static void verb_done(hf__command *command, redisReply *reply, const hf_error *e
         return;
     }
     if (verb->confirm != NULL)
-        hf__trip_learn(&verb->trip, reply); /* WAIT is on the same connection: it stays there */
+        verb->trip.router->ops->learn(&verb->trip, reply); /* WAIT is on the same connection: it stays there */
     else if (hf__trip_goes_on(&verb->trip, reply, err))
         return;
     if (reply == NULL) {
         request->err = *err;
         request->status = err->status;
     } else if (reply->type == REDIS_REPLY_ERROR) {
-        request->status = hf__trip_error(&verb->trip, verb->lane, reply, &request->err);
+        request->status = verb->trip.router->ops->error(mux_of(verb), reply, &request->err);
     } else {
         request->status = HF_OK;
         verb->answer(verb, reply);
@@ -127,7 +132,7 @@ static void fail_request(hf_request *request)
 /* Whether the lock's key is not just its name. */
 static bool has_key(const hf__redis *store, const hf_claim *claim)
 {
-    return store->prefix_len > 0 || (store->cluster != NULL && hf__layout_is_odd("", 0, claim->name, claim->name_len));
+    return store->prefix_len > 0 || (store->config.cluster && hf__layout_is_odd("", 0, claim->name, claim->name_len));
 }
 
 static bool key_of(const hf__redis *store, const hf_claim *claim, hf__text *key)
@@ -156,7 +161,8 @@ hf__verb *hf__verb_new(hf__redis *store, hf_request *request, hf__verb_answer *a
     verb->answer = answer;
     verb->compose = compose;
     verb->trip.compose = compose != NULL ? compose_again : NULL;
-    verb->driven = request->driven && !store->grouped;
+    verb->driven = request->driven && !store->config.is_member;
+    verb->trip.driven = request->driven;
     verb->name = claim->name;
     verb->name_len = claim->name_len;
     if (key.len > 0) {
@@ -164,7 +170,7 @@ hf__verb *hf__verb_new(hf__redis *store, hf_request *request, hf__verb_answer *a
         verb->name = verb->room;
         verb->name_len = key.len;
     }
-    hf__trip_begin(&verb->trip, store, verb->name, verb->name_len);
+    hf__trip_begin(&verb->trip, store->router, verb->name, verb->name_len);
     verb->text = (hf__text){.bytes = verb->room + key.len, .room = room, .borrowed = true};
     hf__text_finish(&key);
     memcpy(verb->owner, store->self.uuid, HF__UUID_TEXT - 1);
@@ -195,7 +201,7 @@ void hf__verb_channel(hf__verb *verb, const char *word)
     char marked[48];
 
     snprintf(marked, sizeof marked, "+%s", word);
-    hf__verb_key(verb, verb->store->cluster != NULL ? marked : word);
+    hf__verb_key(verb, verb->store->config.cluster ? marked : word);
 }
 
 void hf__verb_suffix(hf__verb *verb, const char *suffix)
@@ -231,6 +237,12 @@ int64_t hf__redis_place_ms(const hf__redis *store, const hf_claim *claim)
     return claim->lease_ms < store->config.fair_wait_ms ? claim->lease_ms : store->config.fair_wait_ms;
 }
 
+/* In a cluster that key would be in a slot of its own: there a claim says itself who has it. */
+hf__command *hf__redis_self_due(hf__redis *store, int64_t now_us, int64_t deadline_us)
+{
+    return store->config.cluster ? NULL : hf__self_due(&store->self, now_us, deadline_us);
+}
+
 void hf__verb_send(hf__verb *verb)
 {
     hf__command *before;
@@ -257,19 +269,22 @@ void hf__verb_send(hf__verb *verb)
 
 int64_t hf__verb_not_after(const hf__verb *verb)
 {
-    return verb->request->not_after_us + hf__redis_offset_us(verb->store, verb->trip.node);
+    return verb->request->not_after_us + verb->trip.router->ops->offset_us(verb->trip.node);
 }
 
 /* A verb that was completed in begin() for want of memory has left nothing to drive. */
 void hf__verb_drive(hf_request *request)
 {
-    hf__verb *verb = request->store_data;
+    hf__verb   *verb = request->store_data;
+    hf__router *router;
 
     if (verb == NULL)
         return;
-    if (verb->lane == NULL)
-        hf__trip_drive(&verb->trip, request->deadline_us);
-    else
-        hf__redis_drive(verb->store, verb->lane, &verb->trip.landed, request->deadline_us);
+    router = verb->trip.router;
+    router->ops->enter(router);
+    do
+        hf__conn_drive(mux_of(verb), &verb->trip.landed, request->deadline_us);
+    while (router->ops->resume(&verb->trip));
+    router->ops->exit(router);
     hf__verb_drop(verb);
 }

@@ -86,7 +86,7 @@ static void begin_ask(raising *r, size_t i, int64_t fence)
     ask->request.owner = ask;
     ask->request.done = raise_done;
     hf__server_asked(ask->server, now_us);
-    hf__member_raise(ask->server->member, &ask->request, fence);
+    hf__redis_raise(ask->server->member, &ask->request, fence);
 }
 
 void hf__fence_raise(hf__round *round, uint16_t servers, int64_t fence)

@@ -125,7 +125,7 @@ static void send(hf__debt *debt)
     request->owner = debt;
     hf__server_asked(debt->server, now_us);
     if (debt->round == NULL && !debt->insists) /* the claim may ask again before this is answered */
-        hf__member_release_in_order(debt->server->member, request);
+        hf__redis_release_in_order(debt->server->member, request);
     else
         hf__redis_ops.begin(debt->server->member, request);
 }
