@@ -333,30 +333,18 @@ static void begin_plain(hf__verb *verb)
     hf__resp_bytes(&verb->text, verb->owner, HF__OWNER_TEXT - 1);
 }
 
-static bool refuse_at_once(hf_request *request, int status)
-{
-    request->store_data = NULL;
-    request->status = status;
-    request->done(request);
-    return true;
-}
-
 /* A claim that can never be granted; false where it can. */
-static bool is_impossible(hf_request *request)
+static int check_weight(const hf_claim *claim, hf_error *err)
 {
-    const hf_claim *claim = request->claim;
-
     if (claim->kind != HF_KIND_SEMAPHORE)
-        return false;
+        return HF_OK;
     if (claim->weight < 1 || claim->weight > claim->limit)
-        return refuse_at_once(request, hf__fail(&request->err, HF_EINVALID,
-                                                "a claim for %" PRId64 " of %" PRId64 " can never be granted",
-                                                claim->weight, claim->limit));
+        return hf__fail(err, HF_EINVALID, "a claim for %" PRId64 " of %" PRId64 " can never be granted", claim->weight,
+                        claim->limit);
     if (claim->weight > HF__WEIGHT_MAX)
-        return refuse_at_once(request, hf__fail(&request->err, HF_EUNSUPPORTED,
-                                                "on Redis one claim takes %d permits at most, and not %" PRId64,
-                                                HF__WEIGHT_MAX, claim->weight));
-    return false;
+        return hf__fail(err, HF_EUNSUPPORTED, "on Redis one claim takes %d permits at most, and not %" PRId64,
+                        HF__WEIGHT_MAX, claim->weight);
+    return HF_OK;
 }
 
 /* Where no news is heard nobody can be seen to wait, but for permits: who is to give way leaves the lock alone for a
@@ -369,7 +357,8 @@ static bool gives_way_unseen(hf__verb *verb)
         return false;
     request->verdict = (hf_verdict){.answer = HF_REFUSED, .again_ms = poll_ms(0)};
     hf__verb_drop(verb);
-    return refuse_at_once(request, HF_OK);
+    hf__redis_complete(request, HF_OK, NULL);
+    return true;
 }
 
 static void compose(hf__verb *verb)
@@ -389,10 +378,13 @@ static void compose(hf__verb *verb)
 
 void hf__redis_attempt(hf__redis *store, hf_request *request)
 {
+    int       status = check_weight(request->claim, &request->err);
     hf__verb *verb;
 
-    if (is_impossible(request))
+    if (status != HF_OK) {
+        hf__redis_complete(request, status, NULL);
         return;
+    }
     verb = hf__verb_new(store, request, take_answer, compose, 9);
     if (verb != NULL && !gives_way_unseen(verb))
         hf__verb_send(verb);

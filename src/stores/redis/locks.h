@@ -40,4 +40,20 @@ void hf__redis_raise(hf_store *store, hf_request *request, int64_t fence);
  * have it (it was restarted, or its scripts were flushed) would have to be asked again. */
 void hf__redis_release_in_order(hf_store *store, hf_request *request);
 
+/*
+ * Completes a request. The request may be gone when this returns.
+ *
+ * `finished` is the flag that drive() waits for. drive() then frees the state in request->store_data. Pass NULL if that
+ * state is already freed or never existed.
+ */
+static inline void hf__redis_complete(hf_request *request, int status, atomic_bool *finished)
+{
+    request->status = status;
+    if (finished == NULL)
+        request->store_data = NULL;
+    request->done(request);
+    if (finished != NULL)
+        atomic_store(finished, true);
+}
+
 #endif

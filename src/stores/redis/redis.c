@@ -26,8 +26,7 @@ static void run_admin(hf_store *base, hf_request *request)
     hf__redis_store *store = (hf__redis_store *)base;
 
     memset(&request->verdict, 0, sizeof request->verdict);
-    request->status = store->run_admin(store->redis.router, request);
-    request->done(request);
+    hf__redis_complete(request, store->run_admin(store->redis.router, request), NULL);
 }
 
 static void redis_begin(hf_store *base, hf_request *request)
@@ -52,9 +51,8 @@ static void redis_begin(hf_store *base, hf_request *request)
             run_admin(base, request);
         break;
     default:
-        request->store_data = NULL;
         request->status = hf__fail(&request->err, HF_EUNSUPPORTED, "a Redis store has no verb %d", request->verb);
-        request->done(request);
+        hf__redis_complete(request, request->status, NULL);
     }
 }
 

@@ -103,17 +103,6 @@ static void begin_plain(hf__verb *verb)
     add_terms(verb);
 }
 
-/* What no attempt can have asked the server for. */
-static bool is_nothing(hf_request *request)
-{
-    if (request->claim->kind != HF_KIND_SEMAPHORE || request->claim->weight <= HF__WEIGHT_MAX)
-        return false;
-    request->store_data = NULL;
-    request->status = HF_OK;
-    request->done(request);
-    return true;
-}
-
 static void compose(hf__verb *verb)
 {
     const hf_claim *claim = verb->request->claim;
@@ -132,8 +121,11 @@ static void release(hf__redis *store, hf_request *request, bool whole)
 {
     hf__verb *verb;
 
-    if (is_nothing(request))
+    /* An attempt for so many permits is never sent, so there is nothing to release. */
+    if (request->claim->kind == HF_KIND_SEMAPHORE && request->claim->weight > HF__WEIGHT_MAX) {
+        hf__redis_complete(request, HF_OK, NULL);
         return;
+    }
     verb = hf__verb_new(store, request, take_answer, compose, 6);
     if (verb == NULL)
         return;

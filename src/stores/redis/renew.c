@@ -56,18 +56,13 @@ static void batch_free(batch *b)
 
 static void batch_complete(batch *b)
 {
-    hf_request *request = b->request;
-    bool        driven = b->driven;
+    hf_request  *request = b->request;
+    atomic_bool *finished = b->driven ? &b->finished : NULL;
+    int          status = atomic_load(&b->answered) ? HF_OK : request->err.status;
 
-    if (atomic_load(&b->answered) || request->count == 0)
-        request->status = HF_OK;
-    else
-        request->status = request->err.status;
-    if (!driven)
+    if (finished == NULL)
         batch_free(b);
-    request->done(request);
-    if (driven)
-        atomic_store(&b->finished, true);
+    hf__redis_complete(request, status, finished);
 }
 
 static void item_done(hf__command *command, redisReply *reply, const hf_error *err);
@@ -299,9 +294,8 @@ void hf__redis_renew(hf__redis *store, hf_request *request)
         return;
     if (b != NULL)
         batch_free(b);
-    request->store_data = NULL;
     request->status = request->count > 0 ? hf__fail(&request->err, HF_EEXHAUSTED, "out of memory for renewals") : HF_OK;
-    request->done(request);
+    hf__redis_complete(request, request->status, NULL);
 }
 
 void hf__redis_renew_drive(hf_request *request)

@@ -36,14 +36,12 @@ void hf__verb_drop(hf__verb *verb)
 /* The request is its owner's again; he may free it, and a driver the verb, as soon as he sees it. */
 void hf__verb_complete(hf__verb *verb)
 {
-    hf_request *request = verb->request;
-    bool        driven = verb->driven;
+    hf_request  *request = verb->request;
+    atomic_bool *finished = verb->driven ? &verb->trip.landed : NULL;
 
-    if (!driven)
+    if (finished == NULL)
         hf__verb_drop(verb);
-    request->done(request);
-    if (driven)
-        atomic_store(&verb->trip.landed, true);
+    hf__redis_complete(request, request->status, finished);
 }
 
 static void verb_done(hf__command *command, redisReply *reply, const hf_error *err);
@@ -124,9 +122,7 @@ static void verb_done(hf__command *command, redisReply *reply, const hf_error *e
 
 static void fail_request(hf_request *request)
 {
-    request->status = hf__fail(&request->err, HF_EEXHAUSTED, "out of memory for a command");
-    request->store_data = NULL;
-    request->done(request);
+    hf__redis_complete(request, hf__fail(&request->err, HF_EEXHAUSTED, "out of memory for a command"), NULL);
 }
 
 /* Whether the lock's key is not just its name. */

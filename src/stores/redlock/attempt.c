@@ -423,13 +423,12 @@ static bool is_too_long(hf__redlock *store, hf_request *request)
 {
     if (store->durable || request->claim->lease_ms <= store->max_lease_ms)
         return false;
-    request->store_data = NULL;
     request->status =
         hf__fail(&request->err, HF_EINVALID,
                  "a lease of %lld ms is longer than max-lease (%lld ms): a server that restarts would vote "
                  "before the lease has ended; raise ?max-lease=, or say durable=yes if none forgets",
                  (long long)request->claim->lease_ms, (long long)store->max_lease_ms);
-    request->done(request);
+    hf__redis_complete(request, request->status, NULL);
     return true;
 }
 

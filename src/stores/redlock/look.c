@@ -356,5 +356,5 @@ void hf__redlock_look(hf__redlock *store, hf_request *request)
     request->status = request->verb == HF_VERB_LIST    ? list(&l)
                       : request->verb == HF_VERB_BREAK ? break_all(&l)
                                                        : check(&l);
-    request->done(request);
+    hf__redis_complete(request, request->status, NULL);
 }

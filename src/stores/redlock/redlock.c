@@ -143,7 +143,7 @@ static void redlock_begin(hf_store *base, hf_request *request)
         hf__redlock_renew(store, request);
     else if (!is_look(request->verb)) {
         request->status = hf__fail(&request->err, HF_EUNSUPPORTED, "a redlock store has no verb %d", request->verb);
-        request->done(request);
+        hf__redis_complete(request, request->status, NULL);
     } else if (!request->driven) {
         hf__redlock_look(store, request);
     }

@@ -408,8 +408,7 @@ void hf__redlock_renew(hf__redlock *store, hf_request *request)
     else if ((r = renewing_new(store, request)) == NULL)
         request->status = hf__fail(&request->err, HF_EEXHAUSTED, "out of memory for renewals");
     if (r == NULL) {
-        request->store_data = NULL;
-        request->done(request);
+        hf__redis_complete(request, request->status, NULL);
         return;
     }
     begin_all(r, request->driven);

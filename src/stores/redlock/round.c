@@ -25,9 +25,8 @@ hf__round *hf__round_new(hf__redlock *store, hf_request *request, void (*judge)(
     hf__round      *round = malloc(size + claim->name_len + 1);
 
     if (round == NULL) {
-        request->store_data = NULL;
         request->status = hf__fail(&request->err, HF_EEXHAUSTED, "out of memory for a round of servers");
-        request->done(request);
+        hf__redis_complete(request, request->status, NULL);
         return NULL;
     }
     memset(round, 0, sizeof *round);
