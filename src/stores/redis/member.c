@@ -10,8 +10,6 @@
 #include "stores/redis/reason.h"
 #include "stores/redis/redis.h"
 
-extern const hf_store_ops hf__redis_ops;
-
 int hf__member_open(hf_store **opened, const hf_url *url, const hf_store_env *env, hf__pump *pump, hf_error *err)
 {
     hf__redis_store *store = calloc(1, sizeof *store);

@@ -38,4 +38,7 @@ const char *hf__member_name(const hf_store *store, char *text, size_t size);
  * a word. Returns the length. */
 size_t hf__member_reason(char *text, size_t size, const char *name, const char *reason);
 
+/* Redlock sends its requests to a server through these operations. */
+extern const hf_store_ops hf__redis_ops;
+
 #endif

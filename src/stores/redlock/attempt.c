@@ -253,7 +253,7 @@ static void tell(hf__round *round, enum hf__ruling ruling)
     hf__flight_complete(&round->flight);
 }
 
-void hf__round_undone(hf__round *round)
+static void on_undone(hf__round *round)
 {
     bool last;
 
@@ -303,7 +303,7 @@ static void end_round(hf__round *round, enum hf__ruling ruling)
         return;
     }
     undo(round, servers, awaited);
-    hf__round_undone(round);
+    on_undone(round);
 }
 
 static int64_t highest_fence(const hf__round *round)
@@ -316,7 +316,7 @@ static int64_t highest_fence(const hf__round *round)
     return fence;
 }
 
-void hf__round_raised(hf__round *round, bool raised)
+static void on_raised(hf__round *round, bool raised)
 {
     end_round(round, raised ? HF__RULING_GRANTED : HF__RULING_SHORT);
 }
@@ -439,6 +439,8 @@ void hf__redlock_attempt(hf__redlock *store, hf_request *request)
 
     if (round == NULL)
         return;
+    round->on_raised = on_raised;
+    round->on_undone = on_undone;
     now_us = round->flight.begun_us;
     if (request->queue && !hf__waits_begin(store, request->claim))
         round->verb.queue = false; /* no memory: it polls */

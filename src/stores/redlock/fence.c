@@ -52,7 +52,7 @@ static void judge(raising *r)
     r->told = r->told || done;
     pthread_mutex_unlock(&r->mutex);
     if (done)
-        hf__round_raised(r->round, !fails);
+        r->round->on_raised(r->round, !fails);
 }
 
 static void raise_done(hf_request *request)
@@ -95,7 +95,7 @@ void hf__fence_raise(hf__round *round, uint16_t servers, int64_t fence)
     raising *r = calloc(1, sizeof *r + count * sizeof r->asks[0]);
 
     if (r == NULL) {
-        hf__round_raised(round, false);
+        round->on_raised(round, false);
         return;
     }
     pthread_mutex_init(&r->mutex, NULL);

@@ -16,8 +16,6 @@
 #define SKEW_US INT64_C(1000000)
 #define LISTED_MAX (1u << 20)
 
-extern const hf_store_ops hf__redis_ops;
-
 typedef struct listed {
     UT_hash_handle hh;
     hf_entry       entry; /* its name is `name` below */

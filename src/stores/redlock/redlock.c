@@ -42,14 +42,6 @@ static int take_options(hf__redlock *store, const hf_url *url, hf_error *err)
 
 /* ---- opening and closing ---- */
 
-void hf__redlock_want(hf__redlock *store, int64_t at_us)
-{
-    if (at_us >= store->due_us)
-        return;
-    store->due_us = at_us;
-    hf__pump_wake(store->pump, &store->part);
-}
-
 /* The pump's part. */
 static int64_t look_after(void *arg, struct pollfd *poll)
 {

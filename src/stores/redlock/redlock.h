@@ -207,7 +207,12 @@ struct hf__round {
     hf_claim   claim;
     uint8_t    votes[HF__MEMBERS_MAX];
     char      *name;
-    hf__ask    asks[]; /* then the name */
+
+    /* Attempt: called when the fence has been written back, and when an awaited undo has ended. */
+    void (*on_raised)(hf__round *round, bool raised);
+    void (*on_undone)(hf__round *round);
+
+    hf__ask asks[]; /* then the name */
 };
 
 /* A round for the request's claim; `judge` is called without the mutex when its answers are to be looked at. NULL: no
@@ -233,7 +238,6 @@ void hf__redlock_renew(hf__redlock *store, hf_request *request);
 
 /* ---- fence.c: writes a fence back to these servers, and then says whether a majority has it */
 void hf__fence_raise(hf__round *round, uint16_t servers, int64_t fence);
-void hf__round_raised(hf__round *round, bool raised);
 
 /* The claim is being released: what a renewal still asks for it is taken back. */
 void hf__redlock_renewed_end(hf__redlock *store, const hf_id *claim);
@@ -250,7 +254,6 @@ typedef struct hf__undo {
 /* Begins a release at one server. `round`: told when it has ended (hf__round_undone); NULL: nobody. `insists`: what is
  * not answered becomes a debt. */
 void hf__undo_begin(hf__server *server, const hf_claim *claim, const hf__undo *undo, hf__round *round, bool insists);
-void hf__round_undone(hf__round *round);
 
 void    hf__debts_add(hf__server *server, const hf_claim *claim, const hf__undo *undo);
 int64_t hf__redlock_debts_step(hf__redlock *store, int64_t now_us);
@@ -277,7 +280,13 @@ int64_t hf__waits_step(hf__redlock *store, int64_t now_us);
 void    hf__waits_drop(hf__redlock *store);
 
 /* The part is to step by then at the latest. Under the mutex. */
-void hf__redlock_want(hf__redlock *store, int64_t at_us);
+static inline void hf__redlock_want(hf__redlock *store, int64_t at_us)
+{
+    if (at_us >= store->due_us)
+        return;
+    store->due_us = at_us;
+    hf__pump_wake(store->pump, &store->part);
+}
 
 /* ---- look.c: list, break, check; inside drive(), or begin() */
 void hf__redlock_look(hf__redlock *store, hf_request *request);

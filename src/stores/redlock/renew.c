@@ -18,8 +18,6 @@
 #define AGAIN_MAX_MS 3000
 #define AGAIN_PART 10 /* of the lease */
 
-extern const hf_store_ops hf__redis_ops;
-
 struct hf__renewed {
     UT_hash_handle hh; /* by claim */
     hf_id          id;

@@ -11,8 +11,6 @@
 #include "base/error.h"
 #include "stores/redlock/redlock.h"
 
-extern const hf_store_ops hf__redis_ops;
-
 static void round_end(hf__flight *flight)
 {
     free(flight);

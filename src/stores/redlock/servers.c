@@ -21,8 +21,6 @@
 #define GRACE_MIN_US 20000
 #define GRACE_MAX_US 300000
 
-extern const hf_store_ops hf__redis_ops;
-
 /* ---- silence ---- */
 
 bool hf__server_is_silent(const hf__server *server, int64_t now_us)

@@ -20,8 +20,6 @@
 #define REFUSED_PAUSE_MS 16
 #define SURELY_MS 1000 /* beyond the end of a lease, for what clocks differ */
 
-extern const hf_store_ops hf__redis_ops;
-
 /* One release on its way, and a debt before and after that. */
 struct hf__debt {
     hf__debt   *prev, *next;
@@ -101,7 +99,7 @@ static void debt_done(hf_request *request)
         owe(debt);
     if (round == NULL)
         return;
-    hf__round_undone(round);
+    round->on_undone(round);
     hf__flight_unref(&round->flight);
 }
 
@@ -136,7 +134,7 @@ void hf__undo_begin(hf__server *server, const hf_claim *claim, const hf__undo *u
 
     if (debt == NULL) {
         if (round != NULL)
-            hf__round_undone(round);
+            round->on_undone(round);
         return;
     }
     debt->insists = insists;

@@ -14,9 +14,7 @@
 
 #define MOMENT_MIN_US 2000
 #define MOMENT_MAX_US 10000
-#define TELL_MAX 32
-
-extern const hf_store_ops hf__redis_ops;
+#define STEP_MAX 64
 
 struct hf__wait {
     UT_hash_handle hh; /* by claim */
@@ -176,8 +174,6 @@ void hf__waits_refused(hf__round *round, uint16_t refusers, uint16_t open)
     if (tells)
         store->base.env->post_claim(store->base.env->core, &round->claim.id);
 }
-
-#define STEP_MAX 64
 
 int64_t hf__waits_step(hf__redlock *store, int64_t now_us)
 {
