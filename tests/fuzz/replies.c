@@ -5,13 +5,13 @@
  *
  * The first byte of the input says in which pieces the rest arrives.
  */
-#include "stores/redis/reader.h"
+#include "stores/redis/protocol/reader.h"
 
 #include <string.h>
 
 #include "fuzz/fuzz.h"
-#include "stores/redis/hello.h"
-#include "stores/redis/slots.h"
+#include "stores/redis/net/handshake.h"
+#include "stores/redis/routing/slots.h"
 
 typedef struct sum {
     size_t bytes, elements;

@@ -1,21 +1,27 @@
-# One Redis or Valkey server: redis:, rediss: and redis+unix:. The wire format is hiredis's; TLS is OpenSSL's.
-
-# The transport: one connection for the commands of all threads, and one thread for what no caller sees to.
-target_sources(
-  holdfast_objects PRIVATE config.c findings.c check_cluster.c single.c buffer.c reason.c at.c socket.c tls.c reader.c hello.c link.c park.c pump.c
-                           pipeline.c conn.c)
+# The Redis and Valkey store: one server, a master behind Sentinels, or a cluster. hiredis parses the replies, and
+# OpenSSL provides TLS. Each folder uses only the folders listed before it.
+target_sources(holdfast_objects PRIVATE protocol/buffer.c protocol/config.c protocol/layout.c protocol/reader.c
+                                        protocol/reason.c protocol/reply.c protocol/resp.c)
+target_sources(holdfast_objects PRIVATE net/connection.c net/endpoint.c net/handshake.c net/socket.c net/tls.c)
+target_sources(holdfast_objects PRIVATE connection/client_info.c connection/errors.c connection/event_loop.c
+                                        connection/group.c connection/multiplexer.c connection/park.c
+                                        connection/pipeline.c connection/wait_pool.c)
+target_sources(holdfast_objects PRIVATE pubsub/listener.c pubsub/messages.c pubsub/subscriptions.c)
+target_sources(holdfast_objects PRIVATE sentinel/sentinel.c sentinel/vote.c)
+target_sources(holdfast_objects PRIVATE routing/cluster.c routing/node.c routing/routed_command.c routing/single.c
+                                        routing/slots.c routing/topology_refresh.c)
+target_sources(holdfast_objects PRIVATE locks/attempt.c locks/confirm.c locks/fair_entries.c locks/operation.c
+                                        locks/raise_fence.c locks/release.c locks/renew.c)
+target_sources(holdfast_objects PRIVATE admin/admin.c admin/break.c admin/check.c admin/check_cluster.c
+                                        admin/check_info.c admin/check_permissions.c admin/check_sentinel.c
+                                        admin/dispatch.c admin/findings.c admin/list.c admin/list_entry.c)
+target_sources(holdfast_objects PRIVATE redis.c redlock_server.c)
 
 target_link_libraries(holdfast_objects PUBLIC PkgConfig::HIREDIS PkgConfig::OPENSSL)
 target_compile_definitions(holdfast_objects PRIVATE HF_STORE_REDIS)
 set_property(GLOBAL APPEND PROPERTY HF_PC_REQUIRES hiredis openssl)
 
-# Sentinels: who tells where the master is.
-target_sources(holdfast_objects PRIVATE sentinel.c sentinel_vote.c)
-
-# News: a second connection, on which waiters hear of what may let them in.
-target_sources(holdfast_objects PRIVATE ears.c subscribe.c news.c layout.c)
-
-# The scripts, as C: each hf__script_<name> is lua/<name>.lua with its inclusions.
+# The Lua scripts are compiled in: hf__script_<name> is lua/<name>.lua with its includes expanded.
 set(scripts
     attempt_mutex attempt_fair attempt_rw attempt_permits attempt_plain
     release_mutex release_rw release_permits release_plain
@@ -29,22 +35,9 @@ add_custom_command(
           -DSCRIPTS=${scripts_joined} -P ${CMAKE_CURRENT_SOURCE_DIR}/lua/embed.cmake
   DEPENDS ${lua} lua/embed.cmake
   VERBATIM)
-# A rule is known in its own folder only; the library's target is another's.
+# A custom command is visible only in its own directory, and the library target is defined in another one.
 add_custom_target(holdfast_redis_scripts DEPENDS ${CMAKE_CURRENT_BINARY_DIR}/scripts.c)
 add_dependencies(holdfast_objects holdfast_redis_scripts)
 set_source_files_properties(${CMAKE_CURRENT_BINARY_DIR}/scripts.c TARGET_DIRECTORY holdfast_objects
                             PROPERTIES GENERATED TRUE)
-
-# The verbs on claims.
-target_sources(
-  holdfast_objects PRIVATE redis.c node.c slots.c scout.c cluster.c trip.c verb.c attempt.c release.c renew.c places.c
-                           self.c answer.c lanes.c confirm.c resp.c
-                           ${CMAKE_CURRENT_BINARY_DIR}/scripts.c)
-
-# What people ask of a server.
-target_sources(
-  holdfast_objects PRIVATE look.c look_cluster.c list.c list_entry.c break.c check.c check_info.c check_rights.c
-                           check_sentinel.c)
-
-# As one of several servers that are asked together: redlock.
-target_sources(holdfast_objects PRIVATE member.c raise.c conn_group.c)
+target_sources(holdfast_objects PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/scripts.c)

@@ -9,9 +9,9 @@
 
 #include "base/clock.h"
 #include "base/error.h"
-#include "stores/redis/cluster.h"
-#include "stores/redis/look.h"
-#include "stores/redis/verb.h"
+#include "stores/redis/admin/admin.h"
+#include "stores/redis/locks/operation.h"
+#include "stores/redis/routing/cluster.h"
 
 extern const hf_store_ops hf__redis_ops, hf__rediss_ops, hf__redis_unix_ops;
 extern const hf_store_ops hf__redis_sentinel_ops, hf__rediss_sentinel_ops;

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: MIT */
 /* The state of a Redis store, shared by redis.c and redlock_server.c. */
-#ifndef HF_REDIS_REDIS_H
-#define HF_REDIS_REDIS_H
+#ifndef HF_REDIS_STORE_H
+#define HF_REDIS_STORE_H
 
-#include "stores/redis/locks.h"
-#include "stores/redis/single.h"
+#include "stores/redis/locks/locks.h"
+#include "stores/redis/routing/single.h"
 
 typedef struct hf__redis_store {
     hf__redis  redis;

@@ -1,5 +1,4 @@
-# A majority of independent Redis servers: redlock:. Each of them is a store of the redis folder.
-target_sources(
-  holdfast_objects PRIVATE redlock.c urls.c servers.c votes.c flight.c round.c attempt.c fence.c release.c renew.c undo.c waits.c
-                           look.c)
+# The redlock: store: a majority of independent Redis servers, each of them a store of src/stores/redis.
+target_sources(holdfast_objects PRIVATE admin.c attempt.c fence.c quorum_request.c redlock.c release.c renew.c round.c
+                                        servers.c undo.c urls.c votes.c waiters.c)
 target_compile_definitions(holdfast_objects PRIVATE HF_STORE_REDLOCK)

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
  * The Redlock store between its files: one claim on several Redis servers that know nothing of each other. Each server
- * is a Redis store of its own (stores/redis/member.h), asked through the same verbs; all share one pump. A verb is a
+ * is a Redis store of its own (stores/redis/redlock_server.h), asked through the same verbs; all share one pump. A verb is a
  * round: it asks all servers at once, and ends when their answers decide it, whoever is silent.
  *
  *
@@ -38,7 +38,7 @@
 #include <holdfast/store.h>
 
 #include "base/table.h"
-#include "stores/redis/member.h"
+#include "stores/redis/redlock_server.h"
 #include "stores/redlock/votes.h"
 
 typedef struct hf__redlock hf__redlock;

@@ -16,7 +16,7 @@
 
 #include <holdfast/store.h>
 
-#include "stores/redis/member.h"
+#include "stores/redis/redlock_server.h"
 
 typedef struct hf__urls {
     size_t count;

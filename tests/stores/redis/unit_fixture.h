@@ -3,8 +3,8 @@
  * What the tests of the Redis store's connection share: a server, a client of the transport, commands with a known
  * answer, and a check that each is completed once and with its own. Failures are cmocka's.
  */
-#ifndef HF_TESTS_STORES_REDIS_UNIT_FIXTURE_H
-#define HF_TESTS_STORES_REDIS_UNIT_FIXTURE_H
+#ifndef HF_TESTS_REDIS_UNIT_FIXTURE_H
+#define HF_TESTS_REDIS_UNIT_FIXTURE_H
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -17,8 +17,8 @@
 #include "base/id.h"
 #include "lib/proxy.h"
 #include "lib/redis_server.h"
-#include "stores/redis/conn.h"
-#include "stores/redis/resp.h"
+#include "stores/redis/connection/multiplexer.h"
+#include "stores/redis/protocol/resp.h"
 
 #define TIMEOUT_MS 400
 #define PATIENCE_MS 20000 /* the machine may be busy */

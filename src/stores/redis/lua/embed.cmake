@@ -4,7 +4,7 @@
 # `--#include part.lua` is replaced by that file. The SHA1 is that of the result.
 cmake_minimum_required(VERSION 3.25)
 string(REPLACE "," ";" names "${SCRIPTS}")
-set(code "/* Made by lua/embed.cmake from the scripts beside it. */\n#include \"stores/redis/script.h\"\n")
+set(code "/* Made by lua/embed.cmake from the scripts beside it. */\n#include \"stores/redis/protocol/script.h\"\n")
 
 function(read_script file out)
   file(READ "${FOLDER}/${file}" text)
@@ -19,7 +19,7 @@ endfunction()
 
 foreach(name IN LISTS names)
   read_script("${name}.lua" text)
-  # What is not read by the server: indents, lines that are comments only, empty lines.
+  # Drop indents, comment lines and empty lines.
   string(REGEX REPLACE "(^|\n)([ \t]*--[^\n]*\n)+" "\\1" text "${text}")
   string(REGEX REPLACE "\n[ \t\n]+" "\n" text "${text}")
   string(SHA1 sha "${text}")

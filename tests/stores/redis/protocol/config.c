@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* What a redis URL is taken for, and what is refused with which words. */
-#include "stores/redis/config.h"
+#include "stores/redis/protocol/config.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

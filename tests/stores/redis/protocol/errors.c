@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "stores/redis/answer.h"
-#include "stores/redis/hello.h"
+#include "stores/redis/connection/errors.h"
+#include "stores/redis/net/handshake.h"
 #include "stores/redis/unit_fixture.h"
 
 #define ACL_LINE "docs/stores/redis.md has the ACL line"

@@ -9,7 +9,7 @@
 
 #include <cmocka.h>
 
-#include "stores/redis/reader.h"
+#include "stores/redis/protocol/reader.h"
 
 /* Feeds `text`, `times` times. False: the reader refused, and *why says so. */
 static bool feed(hf__reader *reader, const char *text, size_t times, redisReply **reply, const char **why)

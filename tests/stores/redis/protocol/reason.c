@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-#include "stores/redis/reason.h"
+#include "stores/redis/protocol/reason.h"
 
 static void the_server_is_named_once(void **state)
 {

@@ -3,8 +3,8 @@
  * The news of the Redis store by itself: a server of our own behind a proxy, the store's pump, and in place of the core
  * a book in which every post is noted.
  */
-#ifndef HF_TESTS_STORES_REDIS_PUBSUB_LISTENER_FIXTURE_H
-#define HF_TESTS_STORES_REDIS_PUBSUB_LISTENER_FIXTURE_H
+#ifndef HF_TESTS_REDIS_LISTENER_FIXTURE_H
+#define HF_TESTS_REDIS_LISTENER_FIXTURE_H
 
 #include <pthread.h>
 #include <stdbool.h>
@@ -12,10 +12,10 @@
 
 #include "lib/proxy.h"
 #include "lib/redis_server.h"
-#include "stores/redis/config.h"
-#include "stores/redis/layout.h"
-#include "stores/redis/news.h"
-#include "stores/redis/pump.h"
+#include "stores/redis/connection/event_loop.h"
+#include "stores/redis/protocol/config.h"
+#include "stores/redis/protocol/layout.h"
+#include "stores/redis/pubsub/listener.h"
 
 typedef struct room {
     redis_server    *server;

@@ -12,8 +12,8 @@
 
 #include "base/clock.h"
 #include "base/id.h"
-#include "stores/redis/ears.h"
-#include "stores/redis/subscribe.h"
+#include "stores/redis/pubsub/messages.h"
+#include "stores/redis/pubsub/subscriptions.h"
 
 #define OWN "holdfast_news:me"
 #define LINGER_US (HF__LINGER_MS * HF_US_PER_MS)

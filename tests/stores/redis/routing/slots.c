@@ -10,9 +10,9 @@
 
 #include <cmocka.h>
 
-#include "stores/redis/layout.h"
-#include "stores/redis/resp.h"
-#include "stores/redis/slots.h"
+#include "stores/redis/protocol/layout.h"
+#include "stores/redis/protocol/resp.h"
+#include "stores/redis/routing/slots.h"
 
 static int slot(const char *key)
 {

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* Whose word is taken, of several Sentinels. In the tables "a7" is: it names server a, made the master by switch 7. */
-#include "stores/redis/sentinel_vote.h"
+#include "stores/redis/sentinel/vote.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,0 +1,97 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * The errors of Redis and Valkey. An error inside a script comes as it is from newer servers, and from older ones
+ * behind "ERR Error running script"; so their words are looked for anywhere in the text.
+ */
+#include "stores/redis/connection/errors.h"
+
+#include <string.h>
+
+#include "base/error.h"
+#include "base/name.h"
+
+#define SHOWN 160 /* bytes of the server's own text */
+
+typedef struct cause {
+    const char *word;
+    int         status;
+    bool        distrust; /* another server may have its place by now */
+    const char *text;
+} cause;
+
+#define ACL_LINE "; docs/stores/redis.md has the ACL line that suffices"
+
+/* The first one that is found counts. An unknown command's error repeats the words behind it, and one about rights the
+ * user's name; either may look like any other. */
+static const cause causes[] = {
+    {"unknown command", HF_EREFUSED, false,
+     "it does not know a command that locks need (renamed, switched off, or not a Redis server)"},
+    {"permissions to access a", HF_EREFUSED, false,
+     "the user may not use a key or channel that the lock needs" ACL_LINE},
+    {"permissions to run", HF_EREFUSED, false, "the user may not run a command that locks need" ACL_LINE},
+    {"can't run this command", HF_EREFUSED, false, "the user may not run a command that the script needs" ACL_LINE},
+    {"can't access", HF_EREFUSED, false, "the user may not use a key or channel that the script needs" ACL_LINE},
+    {"can't publish", HF_EREFUSED, false, "the user may not use a channel that the script needs" ACL_LINE},
+    {"ACL failure", HF_EREFUSED, false, "the user's rights do not suffice" ACL_LINE},
+    {"NOPERM", HF_EREFUSED, false, "the user's rights do not suffice" ACL_LINE},
+    {"LOADING", HF_EUNREACHABLE, false, "it is loading its data after a start; it will answer when it is done"},
+    {"BUSY ", HF_EUNREACHABLE, false,
+     "a script of somebody's runs on it and lets nothing else through; SCRIPT KILL ends one that has written nothing"},
+    {"READONLY", HF_EUNREACHABLE, true, "it is a replica and takes no locks; the URL must lead to the primary"},
+    {"MASTERDOWN", HF_EUNREACHABLE, true, "it is a replica that has lost its primary"},
+    {"NOREPLICAS", HF_EUNREACHABLE, false,
+     "it has fewer replicas than its min-replicas-to-write asks for; it takes writes again when they are back"},
+    {"CLUSTERDOWN", HF_EUNREACHABLE, false, "its cluster is down"},
+    {"TRYAGAIN", HF_EUNREACHABLE, false, "its cluster is moving the name's slot"},
+    {"access a non local key", HF_EUNREACHABLE, false, "its cluster is moving the name's slot"},
+    {"UNBLOCKED", HF_EUNREACHABLE, true, "it is no longer the primary"},
+    {"killed by user", HF_EUNREACHABLE, false, "somebody ended the script by SCRIPT KILL"},
+    {"max number of clients", HF_EUNREACHABLE, false, "it has as many clients as its maxclients allows"},
+    {"MOVED ", HF_EREFUSED, false,
+     "it is one node of a cluster, and the name belongs to another one; write redis-cluster:// in the URL"},
+    {"ASK ", HF_EREFUSED, false,
+     "it is one node of a cluster, and the name belongs to another one; write redis-cluster:// in the URL"},
+    {"CROSSSLOT", HF_EREFUSED, false,
+     "it is one node of a cluster, and the name's keys fall into several slots; redis-cluster:// in the URL takes any "
+     "name"},
+    {"OOM ", HF_EEXHAUSTED, false,
+     "its memory is full (maxmemory), and it evicts nothing; make room or raise maxmemory"},
+    {"MISCONF", HF_EREFUSED, false,
+     "it cannot write its data to disk and refuses changes until it can; look at its log and its disk"},
+    {"NOAUTH", HF_EREFUSED, false, "it asks for a password; give one in the URL, or by a file"},
+    {"WRONGPASS", HF_EREFUSED, false, "it does not take the user and password"},
+    {"wrong kind of value", HF_EREFUSED, false,
+     "a key that belongs to the lock holds something else; choose another name, or keep keys apart with ?prefix="},
+    {"NOSCRIPT", HF_EUNREACHABLE, false, "it forgot the script right after it was sent"},
+};
+
+static const cause *find(const char *text)
+{
+    for (size_t i = 0; i < sizeof causes / sizeof causes[0]; i++)
+        if (strstr(text, causes[i].word) != NULL)
+            return &causes[i];
+    return NULL;
+}
+
+int hf__answer_error(hf__conn *conn, const redisReply *reply, hf_error *err)
+{
+    const cause *found = find(reply->str);
+    char         where[160], said[SHOWN];
+
+    hf__conn_where(conn, where, sizeof where);
+    hf__name_show(reply->str, reply->len, said, sizeof said); /* foreign text */
+    if (found == NULL)
+        return hf__fail(err, HF_EREFUSED, "the Redis server %s refused: %s", where, said);
+    if (found->distrust)
+        hf__conn_distrust(conn);
+    return hf__fail(err, found->status, "the Redis server %s refused: %s (it says: %.*s)", where, found->text,
+                    SHOWN / 2, said);
+}
+
+int hf__answer_odd(hf__conn *conn, hf_error *err)
+{
+    char where[160];
+
+    return hf__fail(err, HF_EREFUSED, "the server %s gave an answer that no Redis server gives to this script",
+                    hf__conn_where(conn, where, sizeof where));
+}

@@ -1,0 +1,59 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * The lock operations: attempt, release and renew. Each is one Lua script per claim. begin() builds the command, the
+ * router sends it, and the reply completes the request on whichever thread reads it.
+ */
+#ifndef HF_REDIS_LOCKS_H
+#define HF_REDIS_LOCKS_H
+
+#include "stores/redis/connection/client_info.h"
+#include "stores/redis/locks/fair_entries.h"
+#include "stores/redis/routing/router.h"
+
+/* The part of the store's state that the lock operations use. */
+typedef struct hf__redis {
+    hf_store         base;
+    hf__redis_config config;
+    hf__router      *router;
+    hf__pump        *pump;
+    hf__places       places;
+    hf__self         self;
+    size_t           prefix_len; /* length of config.prefix */
+} hf__redis;
+
+/* ---- attempt.c, release.c, renew.c: begin a request. */
+void hf__redis_attempt(hf__redis *store, hf_request *request);
+void hf__redis_release(hf__redis *store, hf_request *request);
+void hf__redis_renew(hf__redis *store, hf_request *request);
+
+/* drive() of a renewal that was begun. */
+void hf__redis_renew_drive(hf_request *request);
+
+/* Each permit is an entry of its own in the server: a claim for more than these would hold it up. */
+#define HF__WEIGHT_MAX 10000
+
+/* Begins a request for its claim (attempt's fields): the last fence of the name is at least `fence`, where the claim
+ * holds it. verdict.found: so it is. */
+void hf__redis_raise(hf_store *store, hf_request *request, int64_t fence);
+
+/* Begins a release that must not come behind what is begun after it. So its script goes along: a server that does not
+ * have it (it was restarted, or its scripts were flushed) would have to be asked again. */
+void hf__redis_release_in_order(hf_store *store, hf_request *request);
+
+/*
+ * Completes a request. The request may be gone when this returns.
+ *
+ * `finished` is the flag that drive() waits for. drive() then frees the state in request->store_data. Pass NULL if that
+ * state is already freed or never existed.
+ */
+static inline void hf__redis_complete(hf_request *request, int status, atomic_bool *finished)
+{
+    request->status = status;
+    if (finished == NULL)
+        request->store_data = NULL;
+    request->done(request);
+    if (finished != NULL)
+        atomic_store(finished, true);
+}
+
+#endif

@@ -1,0 +1,130 @@
+/* SPDX-License-Identifier: MIT */
+/* See socket.h. */
+#include "stores/redis/net/socket.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <poll.h>
+#include <stdbool.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "base/clock.h"
+
+/* A firewall may forget a connection without a word. So one that is silent is probed after 2 s, and given up after two
+ * probes without an answer: a waiter that only listens learns of it in 4 s. */
+#define KEEP_IDLE_S 2
+#define KEEP_INTERVAL_S 1
+#define KEEP_COUNT 2
+
+#define UNCONFIRMED_MS 300 /* the peer's system confirms what it got within 200 ms and a round trip */
+
+int hf__socket_connect(const struct sockaddr *address, socklen_t len)
+{
+    int fd = socket(address->sa_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+    int result;
+
+    if (fd < 0)
+        return -errno;
+    /* After a signal the connection goes on being made: connect() must not be called again. */
+    if (connect(fd, address, len) == 0 || errno == EINPROGRESS || errno == EINTR)
+        return fd;
+    result = errno;
+    close(fd);
+    return -result;
+}
+
+static void set(int fd, int level, int option, int value)
+{
+    setsockopt(fd, level, option, &value, sizeof value);
+}
+
+/* What fails here is a comfort of TCP that a Unix socket does not have. */
+static void make_ready(int fd)
+{
+    const struct timeval slice = {.tv_usec = HF__SOCKET_SLICE_MS * 1000};
+    int                  flags = fcntl(fd, F_GETFL);
+
+    setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &slice, sizeof slice);
+    fcntl(fd, F_SETFL, flags & ~O_NONBLOCK);
+    set(fd, IPPROTO_TCP, TCP_NODELAY, 1);
+    set(fd, SOL_SOCKET, SO_KEEPALIVE, 1);
+    set(fd, IPPROTO_TCP, TCP_KEEPIDLE, KEEP_IDLE_S);
+    set(fd, IPPROTO_TCP, TCP_KEEPINTVL, KEEP_INTERVAL_S);
+    set(fd, IPPROTO_TCP, TCP_KEEPCNT, KEEP_COUNT);
+}
+
+void hf__socket_hurry(int fd, int64_t server_timeout_ms)
+{
+    struct tcp_info info = {.tcpi_rtt = 0};
+    socklen_t       len = sizeof info;
+    int64_t         ms = server_timeout_ms / 3, least_ms = UNCONFIRMED_MS;
+
+    if (getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &len) == 0)
+        least_ms += 3 * (int64_t)info.tcpi_rtt / 1000;
+    set(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, (int)(ms > least_ms ? ms : least_ms));
+}
+
+int hf__socket_connected(int fd)
+{
+    int       error = 0;
+    socklen_t len = sizeof error;
+
+    if (hf__socket_wait(fd, POLLOUT, 0) == 0)
+        return EINPROGRESS;
+    if (getsockopt(fd, SOL_SOCKET, SO_ERROR, &error, &len) != 0)
+        return errno;
+    if (error == 0)
+        make_ready(fd);
+    return error;
+}
+
+int64_t hf__socket_send(int fd, const void *bytes, size_t len)
+{
+    ssize_t sent;
+
+    do
+        sent = send(fd, bytes, len, MSG_NOSIGNAL | MSG_DONTWAIT);
+    while (sent < 0 && errno == EINTR);
+    if (sent >= 0)
+        return sent;
+    return errno == EAGAIN || errno == EWOULDBLOCK ? 0 : -errno;
+}
+
+short hf__socket_wait(int fd, short events, int64_t until_us)
+{
+    struct pollfd   one = {.fd = fd, .events = events};
+    int64_t         left_us = until_us > 0 ? until_us - hf__now_us() : 0;
+    struct timespec left;
+
+    if (left_us < 0)
+        left_us = 0;
+    if (left_us > HF__SOCKET_SLICE_MS * HF_US_PER_MS)
+        left_us = HF__SOCKET_SLICE_MS * HF_US_PER_MS;
+    left = (struct timespec){.tv_sec = 0, .tv_nsec = (long)left_us * 1000};
+    return ppoll(&one, 1, &left, NULL) > 0 ? one.revents : 0;
+}
+
+int64_t hf__socket_receive(int fd, void *bytes, size_t size, int64_t until_us)
+{
+    bool    far = until_us > 0 && until_us - hf__now_us() > HF__SOCKET_SLICE_MS * HF_US_PER_MS;
+    ssize_t got;
+
+    if (!far && until_us > 0 && hf__socket_wait(fd, POLLIN, until_us) == 0)
+        return HF__SOCKET_NOTHING;
+    got = recv(fd, bytes, size, far ? 0 : MSG_DONTWAIT);
+    if (got > 0)
+        return got;
+    if (got == 0)
+        return HF__SOCKET_END;
+    return errno == EAGAIN || errno == EWOULDBLOCK || errno == EINTR ? HF__SOCKET_NOTHING : -errno;
+}
+
+void hf__socket_harden(int fd)
+{
+    const struct linger none = {.l_onoff = 1, .l_linger = 0};
+
+    setsockopt(fd, SOL_SOCKET, SO_LINGER, &none, sizeof none);
+}

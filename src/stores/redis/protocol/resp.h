@@ -1,0 +1,46 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * Writes commands in RESP. Every command that the store sends is built by these functions.
+ *
+ * They append to a buffer. If memory runs out, buffer->failed stays set and later calls do nothing.
+ */
+#ifndef HF_REDIS_RESP_H
+#define HF_REDIS_RESP_H
+
+#include "stores/redis/protocol/layout.h"
+#include "stores/redis/protocol/script.h"
+
+/* A NULL-terminated list of C strings. */
+#define HF__WORDS(...) ((const char *const[]){__VA_ARGS__, NULL})
+
+/* Appends a complete command: hf__resp_command(&text, HF__WORDS("INFO", "server")). */
+void hf__resp_command(hf__text *text, const char *const words[]);
+
+#define HF__RESP_SHORT 96
+
+/* Writes a command of at most 64 bytes, such as PING, without allocating. Returns its length. */
+size_t hf__resp_short(char out[HF__RESP_SHORT], const char *const words[]);
+
+/* "*<args>": how many bulk strings follow. */
+void hf__resp_begin(hf__text *text, size_t args);
+void hf__resp_bytes(hf__text *text, const void *bytes, size_t len);
+void hf__resp_text(hf__text *text, const char *string);
+void hf__resp_number(hf__text *text, int64_t number);
+
+/* A key made from the lock's name by Redisson's rules; `name` has the URL's prefix in it. */
+void hf__resp_prefix(hf__text *text, const char *prefix, const char *name, size_t len);
+void hf__resp_prefix_and(hf__text *text, const char *prefix, const char *name, size_t len, const char *end,
+                         size_t end_len);
+void hf__resp_suffix(hf__text *text, const char *name, size_t len, const char *suffix);
+
+/* EVALSHA <sha> <keys>; what follows is keys and then args, each by one of the above. */
+void hf__resp_script(hf__text *text, const hf__script *script, size_t keys, size_t args);
+
+/* The same command with the script's text: a new text, from one that began with hf__resp_script(). */
+void hf__resp_whole(hf__text *whole, const hf__text *text, const hf__script *script);
+
+/* The same of a command that is no verb's: where many are put together at once. */
+void hf__resp_dead(hf__text *text, const char *name, size_t name_len, const hf_id *claim);
+void hf__resp_reader(hf__text *text, const char *name, size_t name_len, const char *owner);
+
+#endif

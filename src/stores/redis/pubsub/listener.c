@@ -1,0 +1,954 @@
+/* SPDX-License-Identifier: MIT */
+/* News: who waits, and what is done with what comes. See news.h; the connection's life is in newsline.h. */
+#include "stores/redis/pubsub/listener.h"
+
+#include <errno.h>
+#include <poll.h>
+#include <pthread.h>
+#include <stdarg.h>
+#include <stdatomic.h>
+#include <stdbool.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/eventfd.h>
+#include <unistd.h>
+
+#include <holdfast.h>
+
+#include "base/clock.h"
+#include "base/error.h"
+#include "base/id.h"
+#include "base/thread.h"
+#include "stores/redis/net/connection.h"
+#include "stores/redis/protocol/layout.h"
+#include "stores/redis/protocol/resp.h"
+#include "stores/redis/pubsub/messages.h"
+#include "stores/redis/pubsub/subscriptions.h"
+
+#define SILENT_MS 1000   /* SUBSCRIBE without an answer, or no connection, for so long: who waits must poll */
+#define GAP_MS 250       /* between two connections, doubled with each failure */
+#define GAP_MOST_MS 5000 /* up to this */
+#define DENIED_MS 30000  /* until what the server denied is asked again */
+
+/* Nothing came for so long while somebody waits: does anybody hear us? The system looks after the peer itself sooner
+ * (socket.c), and costs the server nothing; this is for what stands between. Who waits asks again by himself anyway. */
+#define PING_MS 75000
+#define FAILURES_MOST 16
+
+/* A node of a cluster may hang, and another one take its place, while we hear neither. */
+#define CLUSTER_PING_MS 1500
+#define DOUBT_MS 500       /* without an answer */
+#define DOUBT_AGAIN_MS 250 /* as long as it lasts */
+
+struct hf__news {
+    const hf__redis_config *config;
+    hf__at                 *at;
+    const hf_store_env     *env;
+    hf__pump               *pump;
+    hf__conn               *conn; /* may be NULL */
+    hf__pump_part           part;
+    int                     rouse_fd;
+    hf__text                head;   /* of a message in our own channel, hf__heard_message() */
+    atomic_bool             dozing; /* a thread is in doze() */
+    atomic_bool             roused; /* it is to leave, or the next one */
+
+    /* Copies of what the table says, for those who only look. */
+    _Atomic int64_t seen;
+    atomic_bool     refused;
+
+    hf__link *opening; /* the pump's alone */
+
+    pthread_mutex_t mutex; /* of the rest */
+    hf__ears        ears;
+    hf__asking      asking;
+    hf__link       *link; /* open; NULL: there is none */
+    bool            reading;
+    int64_t         opened_us;
+    int64_t         heard_us;     /* when something came last */
+    int64_t         unheard_us;   /* since when somebody waits for a new link to hear; 0: not so */
+    bool            proven;       /* the link has brought an answer */
+    bool            left;         /* the server is elsewhere by now: the link, open or not, is to be given up */
+    int64_t         connect_us;   /* no connection before this time */
+    int64_t         subscribe_us; /* no SUBSCRIBE before this time: it was denied; 0: it was not */
+    int64_t         pump_due_us;  /* when the pump steps by itself */
+    short           pump_events;  /* what it polls the link for */
+    unsigned        failures;     /* in a row */
+    int64_t         doubted_us;   /* no doubt about its silence before this time */
+    atomic_size_t   watched;      /* how many wait: a copy */
+    uint64_t        generation;   /* of the connection of commands, when the link was last held against it */
+    char            why[256];     /* refused: the reason */
+};
+
+static int64_t ping_ms(const hf__news *news)
+{
+    return news->config->cluster ? CLUSTER_PING_MS : PING_MS;
+}
+
+/* ------------------------------------------------------------------ verdicts ---------------------------------- */
+
+static void publish(hf__news *news)
+{
+    atomic_store(&news->seen, news->ears.events);
+}
+
+/* First the flag, then the number: who reads the number first and the flag then misses neither. */
+__attribute__((format(printf, 2, 3))) static bool set_unavailable(hf__news *news, const char *format, ...)
+{
+    bool    was = atomic_load(&news->refused);
+    va_list args;
+
+    va_start(args, format);
+    vsnprintf(news->why, sizeof news->why, format, args);
+    va_end(args);
+    if (was)
+        return false;
+    atomic_store(&news->refused, true);
+    hf__ears_refused(&news->ears);
+    publish(news);
+    return true;
+}
+
+/* After the table has changed its mind on what is confirmed. Under the mutex. */
+static void on_confirmed(hf__news *news)
+{
+    publish(news);
+    news->failures = 0;
+    news->unheard_us = 0;
+    news->proven = true;
+    if (hf__ears_all_heard(&news->ears)) {
+        atomic_store(&news->refused, false);
+        news->subscribe_us = 0;
+    }
+}
+
+/* The server will not have us hear this channel, with these words. True as for refuse. Under the mutex. */
+static bool on_denied(hf__news *news, hf__ear *ear, const char *text, size_t len)
+{
+    hf__ears_denied(&news->ears, ear);
+    news->subscribe_us = hf__after_ms(hf__now_us(), DENIED_MS);
+    return set_unavailable(news, "SUBSCRIBE is refused: %.*s", (int)(len < 200 ? len : 200), text);
+}
+
+/* ------------------------------------------------------------------ the link ---------------------------------- */
+
+/* What comes next is not before this; longer with each failure, and not for all clients at one moment. */
+static void fail_once(hf__news *news, int64_t now_us)
+{
+    int64_t gap_ms = GAP_MS << (news->failures < 5 ? news->failures : 5);
+
+    if (gap_ms > GAP_MOST_MS)
+        gap_ms = GAP_MOST_MS;
+    if (news->failures < FAILURES_MOST)
+        news->failures++;
+    news->connect_us = hf__after_ms(now_us, gap_ms / 2 + hf__random_below(gap_ms / 2 + 1));
+}
+
+static void forget_subscriptions(hf__news *news, int64_t now_us)
+{
+    hf__asking_clear(&news->asking);
+    hf__ears_lost(&news->ears);
+    news->unheard_us = news->ears.watchers != NULL ? now_us : 0;
+    news->pump_events = 0;
+}
+
+/* One that did its work is replaced at once, within bounds. */
+static void on_connection_lost(hf__news *news, int64_t now_us)
+{
+    hf__link_doubt(news->link);
+    hf__link_reset(news->link);
+    news->link = NULL;
+    forget_subscriptions(news, now_us);
+    if (news->left)
+        news->left = false;
+    else if (news->proven)
+        news->connect_us = hf__after_ms(news->opened_us, GAP_MS);
+    else
+        fail_once(news, now_us);
+}
+
+static void give_back(hf__news *news, int64_t now_us)
+{
+    hf__link_close(news->link);
+    news->link = NULL;
+    forget_subscriptions(news, now_us);
+}
+
+static bool queue_one(hf__news *news, hf__ear *ear, bool sharded, int64_t now_us)
+{
+    hf__asked asked = {.ear = ear, .subscribe = ear != NULL && ear->wished, .sharded = sharded, .sent_us = now_us};
+    hf__text  text = {.bytes = NULL};
+    bool      queued;
+
+    hf__asked_write(&asked, &text);
+    queued = !text.failed && hf__link_queue(news->link, text.bytes, text.len);
+    hf__text_finish(&text);
+    if (queued)
+        hf__asking_add(&news->asking, &asked);
+    return queued;
+}
+
+static bool queue_all(hf__news *news, int64_t now_us)
+{
+    bool     denied = news->subscribe_us > now_us;
+    hf__ear *ear;
+
+    while (hf__asking_reserve(&news->asking)) {
+        ear = hf__ears_take(&news->ears, now_us, denied);
+        if (ear == NULL)
+            break;
+        if (!queue_one(news, ear, false, now_us))
+            return false;
+        if (ear->sharded && hf__asking_reserve(&news->asking)) {
+            hf__ears_also(&news->ears, ear);
+            if (!queue_one(news, ear, true, now_us))
+                return false;
+        }
+    }
+    if (news->asking.count == 0 && news->ears.watchers != NULL && hf__after_ms(news->heard_us, ping_ms(news)) <= now_us)
+        return !hf__asking_reserve(&news->asking) || queue_one(news, NULL, false, now_us);
+    return true;
+}
+
+/* Whoever reads gives the link up, when he finds it at its end. */
+static void send_commands(hf__news *news, int64_t now_us)
+{
+    bool     fine;
+    hf_error err;
+
+    if (news->link == NULL) {
+        if (news->unheard_us == 0 && news->ears.watchers != NULL)
+            news->unheard_us = now_us;
+        return;
+    }
+    fine = queue_all(news, now_us);
+    if (fine && hf__link_unsent(news->link))
+        fine = hf__link_flush(news->link, &err) == HF_OK;
+    if (!fine)
+        hf__link_interrupt(news->link);
+}
+
+/* Commands go to another server than news comes from: a name leads to a new master, say. There our messages would find
+ * nobody. */
+static bool is_strange(const hf__news *news, const hf__link *link)
+{
+    const hf__redis_facts *ours = hf__link_facts(link);
+    hf__redis_facts        theirs;
+
+    hf__conn_facts(news->conn, &theirs);
+    return theirs.run_id[0] != '\0' && ours->run_id[0] != '\0' && strcmp(theirs.run_id, ours->run_id) != 0;
+}
+
+static void follow(hf__news *news, int64_t now_us)
+{
+    uint64_t generation;
+
+    if (news->conn == NULL || news->link == NULL || news->reading)
+        return;
+    generation = hf__conn_generation(news->conn);
+    if (generation != news->generation && is_strange(news, news->link))
+        on_connection_lost(news, now_us);
+    news->generation = generation;
+}
+
+/* ------------------------------------------------------------------ tending ----------------------------------- */
+
+static bool is_over(int64_t since_us, int64_t ms, int64_t now_us)
+{
+    return hf__after_ms(since_us, ms) <= now_us;
+}
+
+/* Who waits hears nothing for too long: there is no link, or SUBSCRIBE is not answered. */
+static bool is_silent(const hf__news *news, int64_t now_us)
+{
+    const hf__asked *oldest = hf__asking_oldest(&news->asking);
+
+    if (oldest != NULL && oldest->ear != NULL && is_over(oldest->sent_us, SILENT_MS, now_us))
+        return true;
+    return news->unheard_us != 0 && is_over(news->unheard_us, SILENT_MS, now_us);
+}
+
+static bool refuse_silence(hf__news *news)
+{
+    if (news->link == NULL)
+        return set_unavailable(news, "there is no second connection to the server, on which to hear of locks");
+    return set_unavailable(news, "%.200s does not answer SUBSCRIBE", hf__link_where(news->link));
+}
+
+static bool is_broken(const hf__news *news, int64_t now_us)
+{
+    const hf__asked *oldest = hf__asking_oldest(&news->asking);
+
+    return oldest != NULL && is_over(oldest->sent_us, news->config->server_timeout_ms, now_us);
+}
+
+static void retry(hf__news *news, int64_t now_us)
+{
+    if (news->subscribe_us == 0 || now_us < news->subscribe_us)
+        return;
+    news->subscribe_us = 0;
+    hf__ears_retry(&news->ears);
+}
+
+/* When its silence makes the node's place doubtful. */
+static int64_t doubt_us(const hf__news *news)
+{
+    const hf__asked *oldest = news->config->cluster ? hf__asking_oldest(&news->asking) : NULL;
+    int64_t          from_us = oldest != NULL ? hf__after_ms(oldest->sent_us, DOUBT_MS) : HF_NEVER_US;
+
+    if (news->config->cluster && news->link == NULL && news->unheard_us != 0) /* it does not even connect */
+        from_us = hf__after_ms(news->unheard_us, DOUBT_MS);
+    return from_us > news->doubted_us ? from_us : news->doubted_us;
+}
+
+static void doubt_silence(hf__news *news, int64_t now_us)
+{
+    hf__hosts *hosts;
+
+    if (now_us < doubt_us(news))
+        return;
+    news->doubted_us = hf__after_ms(now_us, DOUBT_AGAIN_MS);
+    hosts = hf__at_take(news->at);
+    hf__at_doubt(news->at, hosts);
+    hf__hosts_leave(hosts);
+}
+
+/* Does what is due: sends, gives up, gives back. True: everybody must look again, by a post when the mutex is free.
+ * Under the mutex. */
+static bool maintain(hf__news *news, int64_t now_us)
+{
+    bool refused = false;
+
+    doubt_silence(news, now_us);
+
+    if (news->link != NULL && !news->reading) {
+        if (hf__ears_quiet(&news->ears, now_us))
+            give_back(news, now_us);
+        else if (is_broken(news, now_us))
+            on_connection_lost(news, now_us);
+    }
+    follow(news, now_us);
+    retry(news, now_us);
+    send_commands(news, now_us);
+    if (is_silent(news, now_us) && !atomic_load(&news->refused))
+        refused = refuse_silence(news);
+    return refused;
+}
+
+static int64_t sooner(int64_t a_us, int64_t b_us)
+{
+    return a_us < b_us ? a_us : b_us;
+}
+
+static int64_t link_due_us(const hf__news *news)
+{
+    const hf__asked *oldest = hf__asking_oldest(&news->asking);
+    int64_t          due_us = hf__ears_due_us(&news->ears);
+
+    if (oldest == NULL)
+        return news->ears.watchers == NULL ? due_us : sooner(due_us, hf__after_ms(news->heard_us, ping_ms(news)));
+    if (oldest->ear != NULL && !atomic_load(&news->refused))
+        due_us = sooner(due_us, hf__after_ms(oldest->sent_us, SILENT_MS));
+    due_us = sooner(due_us, doubt_us(news));
+    return sooner(due_us, hf__after_ms(oldest->sent_us, news->config->server_timeout_ms));
+}
+
+static int64_t maintenance_due_us(const hf__news *news)
+{
+    int64_t due_us = HF_NEVER_US;
+
+    if (news->link != NULL)
+        due_us = link_due_us(news);
+    if (news->unheard_us != 0 && !atomic_load(&news->refused))
+        due_us = sooner(due_us, hf__after_ms(news->unheard_us, SILENT_MS));
+    due_us = sooner(due_us, doubt_us(news));
+    if (news->subscribe_us != 0 && news->ears.watchers != NULL)
+        due_us = sooner(due_us, news->subscribe_us);
+    return due_us;
+}
+
+/* ------------------------------------------------------------------ what comes --------------------------------- */
+
+static void post_every(const hf__news *news)
+{
+    news->env->post(news->env->core, NULL, 0);
+}
+
+/* Takes the array. */
+static void post_claims(const hf__news *news, hf_id *claims, size_t count)
+{
+    if (claims == NULL && count > 0)
+        post_every(news);
+    for (size_t i = 0; claims != NULL && i < count; i++)
+        news->env->post_claim(news->env->core, &claims[i]);
+    free(claims);
+}
+
+/* In our own channel the message says whom it is for. */
+static void hear_own(const hf__news *news, const char *text, size_t len)
+{
+    hf_id claim;
+
+    if (len > 1 && len <= HF_NAME_MAX + 1 && text[0] == 'n')
+        news->env->post(news->env->core, text + 1, len - 1);
+    if (len > 1 && text[0] == 'c' && hf__layout_digits(&claim, text + 1, len - 1))
+        news->env->post_claim(news->env->core, &claim);
+}
+
+/* In Redisson's channels only the channel counts. */
+static void hear_message(hf__news *news, const hf__heard *heard)
+{
+    char     name[HF_NAME_MAX];
+    size_t   len = 0, count = 0;
+    hf_id   *claims = NULL;
+    hf__ear *ear;
+
+    if (heard->channel_len == news->ears.own.len &&
+        memcmp(heard->channel, news->ears.own.text, heard->channel_len) == 0) {
+        hear_own(news, heard->text, heard->len);
+        return;
+    }
+    pthread_mutex_lock(&news->mutex);
+    ear = hf__ears_find(&news->ears, heard->channel, heard->channel_len);
+    if (ear != NULL && (ear->fair || ear->many)) {
+        claims = hf__ears_hearers(&news->ears, ear, &count);
+    } else if (ear != NULL) {
+        len = ear->name_len;
+        memcpy(name, ear->name, len);
+    }
+    pthread_mutex_unlock(&news->mutex);
+    post_claims(news, claims, count);
+    if (len > 0)
+        news->env->post(news->env->core, name, len);
+}
+
+/* A server before 7.0 knows no sharded channels, and there are none to be heard then; or the slot is not here any more,
+ * of which the next attempt will learn. Either way there is no more to come. */
+static bool refused_shard(hf__news *news, const hf__asked *asked, hf_id **claims, size_t *count)
+{
+    if (hf__ears_answered(&news->ears, asked->ear)) {
+        on_confirmed(news);
+        *claims = hf__ears_hearers(&news->ears, asked->ear, count);
+    }
+    hf__link_doubt(news->link);
+    return true;
+}
+
+/* The server has ended a sharded subscription unasked: the slot is leaving. False: it was asked for that. */
+static bool hear_end(hf__news *news, const hf__heard *heard)
+{
+    const hf__asked *oldest;
+    hf_id           *claims = NULL;
+    size_t           count = 0;
+    hf__ear         *ear;
+    bool             unasked;
+
+    if (heard->what != HF__HEARD_ANSWER || !heard->sharded || heard->subscribe)
+        return false;
+    pthread_mutex_lock(&news->mutex);
+    oldest = hf__asking_oldest(&news->asking);
+    unasked = oldest == NULL || !hf__heard_fits(heard, oldest);
+    ear = unasked ? hf__ears_find(&news->ears, heard->channel, heard->channel_len) : NULL;
+    if (ear != NULL) {
+        claims = hf__ears_hearers(&news->ears, ear, &count);
+        hf__ears_ended(&news->ears, ear);
+        send_commands(news, hf__now_us());
+    }
+    if (unasked)
+        hf__link_doubt(news->link);
+    pthread_mutex_unlock(&news->mutex);
+    post_claims(news, claims, count);
+    return unasked;
+}
+
+/* False: that was no answer to anything that was asked. */
+static bool hear_answer(hf__news *news, const hf__heard *heard)
+{
+    hf_id    *claims = NULL;
+    size_t    count = 0;
+    bool      fits, again = false;
+    hf__asked asked;
+
+    pthread_mutex_lock(&news->mutex);
+    fits = hf__asking_take(&news->asking, &asked);
+    if (fits && asked.sharded && heard->what == HF__HEARD_REFUSAL)
+        fits = refused_shard(news, &asked, &claims, &count);
+    else if (fits && heard->what == HF__HEARD_REFUSAL) {
+        fits = asked.subscribe || asked.ear == NULL;
+        if (asked.subscribe)
+            again = on_denied(news, asked.ear, heard->text, heard->len);
+    } else if (fits) {
+        fits = hf__heard_fits(heard, &asked);
+        if (fits && asked.ear != NULL && hf__ears_answered(&news->ears, asked.ear)) {
+            on_confirmed(news);
+            claims = hf__ears_hearers(&news->ears, asked.ear, &count);
+        }
+    }
+    pthread_mutex_unlock(&news->mutex);
+    post_claims(news, claims, count);
+    if (again)
+        post_every(news);
+    return fits;
+}
+
+static int hear_reply(hf__news *news, const redisReply *reply, hf_error *err)
+{
+    hf__heard heard = hf__heard_read(reply);
+
+    if (heard.what == HF__HEARD_MESSAGE)
+        hear_message(news, &heard);
+    else if (hear_end(news, &heard))
+        return HF_OK;
+    else if (heard.what == HF__HEARD_NONSENSE || !hear_answer(news, &heard))
+        return hf__fail(err, HF_EUNREACHABLE, "the server's answer is none to SUBSCRIBE");
+    return HF_OK;
+}
+
+/* In our own channel, which is on the way of each hand-over: without a reply of many pieces. */
+static size_t hear_at_sight(void *arg, const char *bytes, size_t len)
+{
+    hf__news *news = arg;
+    hf__heard heard;
+    size_t    used = 0, more;
+
+    while ((more = hf__heard_message(&heard, news->head.bytes, news->head.len, bytes + used, len - used)) > 0) {
+        hear_own(news, heard.text, heard.len);
+        used += more;
+    }
+    return used;
+}
+
+/* One receive, and all that came with it; posts. < 0: broken. Without the mutex, by him who reads. */
+static int receive(hf__news *news, hf__link *link, hf_error *err)
+{
+    redisReply *reply;
+    int         filled = hf__link_fill_but(link, 0, hear_at_sight, news, err), status = HF_OK;
+
+    if (filled <= 0)
+        return filled;
+    while (status == HF_OK) {
+        status = hf__link_next(link, &reply, err);
+        if (status != HF_OK || reply == NULL)
+            break;
+        status = hear_reply(news, reply, err);
+        freeReplyObject(reply);
+    }
+    return status == HF_OK ? 1 : status;
+}
+
+/* ------------------------------------------------------------------ the pump's step ---------------------------- */
+
+/* When the pump is to connect; 0: at once. */
+static int64_t connect_due_us(const hf__news *news)
+{
+    if (news->link != NULL || news->opening != NULL || news->ears.watchers == NULL)
+        return HF_NEVER_US;
+    return news->connect_us > news->subscribe_us ? news->connect_us : news->subscribe_us;
+}
+
+/* The pump hears where nobody else does, for those who wait without a thread. */
+static bool pump_may_hear(const hf__news *news)
+{
+    return news->link != NULL && !news->reading && !atomic_load(&news->dozing) && news->ears.undozed > 0;
+}
+
+static short pump_events(const hf__news *news)
+{
+    short events = pump_may_hear(news) ? POLLIN : 0;
+
+    if (news->link != NULL && hf__link_unsent(news->link))
+        events |= POLLOUT;
+    return events;
+}
+
+/* Wakes the pump where it would come too late by itself. Under the mutex. */
+static void schedule_step(hf__news *news)
+{
+    int64_t due_us = sooner(maintenance_due_us(news), connect_due_us(news));
+
+    if (due_us >= news->pump_due_us && (pump_events(news) & ~news->pump_events) == 0)
+        return;
+    news->pump_due_us = sooner(due_us, news->pump_due_us);
+    hf__pump_wake(news->pump, &news->part);
+}
+
+static bool open_failed(hf__news *news, const hf_error *err, int64_t now_us)
+{
+    hf__link_doubt(news->opening);
+    hf__link_close(news->opening);
+    news->opening = NULL;
+    fail_once(news, now_us);
+    if (err->status == HF_EREFUSED)
+        news->connect_us = hf__after_ms(now_us, DENIED_MS);
+    return set_unavailable(news, "%s", err->text);
+}
+
+static bool opened(hf__news *news, int64_t now_us)
+{
+    hf_error err = {.status = HF_EUNREACHABLE};
+
+    if (news->conn != NULL) {
+        news->generation = hf__conn_generation(news->conn);
+        if (is_strange(news, news->opening)) {
+            snprintf(err.text, sizeof err.text, "%s is another server than the one that has the locks",
+                     hf__link_where(news->opening));
+            return open_failed(news, &err, now_us);
+        }
+    }
+    news->link = news->opening;
+    news->opening = NULL;
+    news->opened_us = news->heard_us = now_us;
+    news->proven = false;
+    return false;
+}
+
+/* Under the mutex, which it lets go of while the link moves on. True: everybody must look again. */
+static bool go_on_opening(hf__news *news, int64_t now_us)
+{
+    hf_error err = {0};
+    int      state;
+
+    if (news->opening == NULL && connect_due_us(news) <= now_us) {
+        news->opening = hf__link_new(news->config, news->at, hf__after_ms(now_us, news->config->server_timeout_ms));
+        if (news->opening == NULL)
+            fail_once(news, now_us);
+    }
+    if (news->opening == NULL)
+        return false;
+    pthread_mutex_unlock(&news->mutex);
+    state = hf__link_advance(news->opening, &err);
+    pthread_mutex_lock(&news->mutex);
+    if (news->left) {
+        news->left = false;
+        hf__link_reset(news->opening);
+        news->opening = NULL;
+        return false;
+    }
+    if (state < 0)
+        return open_failed(news, &err, now_us);
+    return state == HF__LINK_OPEN && opened(news, now_us);
+}
+
+/* Under the mutex, which it lets go of meanwhile. */
+static void hear(hf__news *news, int64_t now_us)
+{
+    hf_error err = {0};
+    int      heard;
+
+    news->reading = true;
+    pthread_mutex_unlock(&news->mutex);
+    heard = receive(news, news->link, &err);
+    pthread_mutex_lock(&news->mutex);
+    news->reading = false;
+    if (heard < 0)
+        on_connection_lost(news, now_us);
+    else if (heard > 0)
+        news->heard_us = now_us;
+}
+
+/* What the pump polls for, and until when. */
+static int64_t wants(hf__news *news, struct pollfd *want, int64_t now_us)
+{
+    int64_t due_us = sooner(maintenance_due_us(news), connect_due_us(news));
+
+    want->fd = -1;
+    want->events = news->pump_events = pump_events(news);
+    if (want->events != 0)
+        want->fd = hf__link_fd(news->link);
+    if (news->opening != NULL)
+        due_us = sooner(due_us, hf__link_wants(news->opening, want));
+    news->pump_due_us = due_us > now_us ? due_us : hf__after_ms(now_us, 1); /* it did what it could */
+    return news->pump_due_us;
+}
+
+/* The pump's step. */
+static int64_t listener_step(void *arg, struct pollfd *want)
+{
+    hf__news *news = arg;
+    int64_t   now_us = hf__now_us(), due_us;
+    bool      again;
+
+    pthread_mutex_lock(&news->mutex);
+    again = go_on_opening(news, now_us);
+    if (pump_may_hear(news))
+        hear(news, now_us);
+    again |= maintain(news, now_us);
+    if (news->link != NULL && !news->reading &&
+        atomic_load(&news->dozing)) /* it does not know the link, or found it in our hands */
+        hf__news_rouse(news);
+    due_us = wants(news, want, now_us);
+    pthread_mutex_unlock(&news->mutex);
+    if (again)
+        news->env->post(news->env->core, NULL, 0);
+    return due_us;
+}
+
+/* ------------------------------------------------------------------ who waits ---------------------------------- */
+
+static bool wish_for(const hf__news *news, const hf_claim *claim, int slot, hf__text *text, hf__ear_wish *wish)
+{
+    bool needed = false;
+
+    *wish = (hf__ear_wish){
+        .fair = hf__mark_ear(hf__mark_read(claim)) == HF__EAR_FAIR, .sharded = news->config->cluster, .slot = slot};
+    if (hf__mark_ear(hf__mark_read(claim)) == HF__EAR_OWN)
+        return true;
+    if (!hf__layout_ear(text, news->config->prefix, news->config->cluster, &news->env->client, claim, &needed))
+        return false;
+    if (needed) {
+        wish->text = text->bytes;
+        wish->len = text->len;
+    }
+    return true;
+}
+
+void hf__news_watch(hf__news *news, const hf_claim *claim, bool dozes, int slot)
+{
+    hf__text     text = {0};
+    hf__ear_wish wish;
+    bool         missed = false;
+
+    if (!news->config->news || !wish_for(news, claim, slot, &text, &wish)) {
+        hf__text_finish(&text);
+        return;
+    }
+    pthread_mutex_lock(&news->mutex);
+    missed = hf__ears_watch(&news->ears, claim, hf__mark_seen(hf__mark_read(claim)), dozes, &wish);
+    if (news->ears.todo != NULL)
+        send_commands(news, hf__now_us());
+    schedule_step(news);
+    atomic_store(&news->watched, HASH_COUNT(news->ears.watchers));
+    pthread_mutex_unlock(&news->mutex);
+    hf__text_finish(&text);
+    if (missed)
+        news->env->post_claim(news->env->core, &claim->id);
+}
+
+bool hf__news_is_watched(const hf__news *news)
+{
+    return atomic_load(&news->watched) > 0;
+}
+
+void hf__news_slots_left(hf__news *news, const uint8_t *slots)
+{
+    hf_id *claims;
+    size_t count;
+
+    pthread_mutex_lock(&news->mutex);
+    claims = hf__ears_of_slots(&news->ears, slots, &count);
+    pthread_mutex_unlock(&news->mutex);
+    post_claims(news, claims, count);
+}
+
+void hf__news_number(hf__news *news, int64_t base)
+{
+    pthread_mutex_lock(&news->mutex); /* the pump steps it already */
+    news->ears.base = news->ears.events = base;
+    if (news->ears.refused_at > 0)
+        news->ears.refused_at = base;
+    atomic_store(&news->seen, base);
+    pthread_mutex_unlock(&news->mutex);
+}
+
+void hf__news_unwatch(hf__news *news, const hf_claim *claim)
+{
+    if (!news->config->news)
+        return;
+    pthread_mutex_lock(&news->mutex);
+    hf__ears_unwatch(&news->ears, &claim->id, hf__now_us());
+    if (news->ears.watchers == NULL)
+        news->unheard_us = 0;
+    atomic_store(&news->watched, HASH_COUNT(news->ears.watchers));
+    schedule_step(news);
+    pthread_mutex_unlock(&news->mutex);
+}
+
+/* ------------------------------------------------------------------ dozing ------------------------------------- */
+
+/* First the flag, then the look at who sleeps; in doze() the other way round: one of the two sees the other. */
+void hf__news_rouse(hf__news *news)
+{
+    uint64_t one = 1;
+
+    if (atomic_exchange(&news->roused, true) || !atomic_load(&news->dozing))
+        return;
+    while (write(news->rouse_fd, &one, sizeof one) < 0 && errno == EINTR)
+        continue;
+}
+
+/* True: something came over the link. */
+static bool sleep_until(hf__news *news, int link_fd, int64_t until_us)
+{
+    struct pollfd   fds[2] = {{.fd = news->rouse_fd, .events = POLLIN}, {.fd = link_fd, .events = POLLIN}};
+    int64_t         left_us = until_us - hf__now_us();
+    struct timespec time;
+    uint64_t        count;
+
+    if (left_us > HF_WAIT_SLICE_MS * HF_US_PER_MS) /* poll's clock does not count suspend */
+        left_us = HF_WAIT_SLICE_MS * HF_US_PER_MS;
+    if (left_us < 0)
+        left_us = 0;
+    time.tv_sec = left_us / HF_US_PER_S;
+    time.tv_nsec = left_us % HF_US_PER_S * 1000;
+    if (ppoll(fds, 2, &time, NULL) <= 0)
+        return false;
+    if (fds[0].revents != 0 && read(news->rouse_fd, &count, sizeof count) < 0)
+        return false;
+    return fds[1].revents != 0;
+}
+
+/* The mutex is had at the beginning and the end. */
+static void doze_once(hf__news *news, int64_t until_us)
+{
+    bool      mine = news->link != NULL && !news->reading;
+    hf__link *link = mine ? news->link : NULL;
+    int64_t   due_us = maintenance_due_us(news);
+    int       heard = 0;
+    hf_error  err = {0};
+
+    news->reading |= mine;
+    pthread_mutex_unlock(&news->mutex);
+    if (due_us < until_us)
+        until_us = due_us;
+    if (sleep_until(news, mine ? hf__link_fd(link) : -1, until_us))
+        heard = receive(news, link, &err);
+    pthread_mutex_lock(&news->mutex);
+    if (heard != 0)
+        news->heard_us = hf__now_us();
+    if (heard < 0)
+        on_connection_lost(news, news->heard_us);
+    news->reading &= !mine;
+}
+
+void hf__news_doze(hf__news *news, int64_t until_us)
+{
+    bool again = false;
+
+    atomic_store(&news->dozing, true);
+    pthread_mutex_lock(&news->mutex);
+    if (!atomic_load(&news->roused)) {
+        again = maintain(news, hf__now_us());
+        if (!again)
+            doze_once(news, until_us);
+    }
+    atomic_store(&news->roused, false); /* before the other: who rouses now writes, which ends the next doze */
+    atomic_store(&news->dozing, false);
+    schedule_step(news);
+    pthread_mutex_unlock(&news->mutex);
+    if (again)
+        post_every(news);
+}
+
+/* The one who reads finds the link at its end; where nobody does, we are he. */
+void hf__news_leave(hf__news *news)
+{
+    pthread_mutex_lock(&news->mutex);
+    news->left = news->link != NULL || news->opening != NULL;
+    news->failures = 0;
+    news->connect_us = 0;
+    if (news->link != NULL && news->reading)
+        hf__link_interrupt(news->link);
+    else if (news->link != NULL)
+        on_connection_lost(news, hf__now_us());
+    hf__pump_wake(news->pump, &news->part);
+    pthread_mutex_unlock(&news->mutex);
+}
+
+/* ------------------------------------------------------------------ looking, and life ---------------------------- */
+
+int64_t hf__news_seen(const hf__news *news)
+{
+    return atomic_load(&news->seen);
+}
+
+bool hf__news_refused(const hf__news *news)
+{
+    return atomic_load(&news->refused);
+}
+
+bool hf__news_why(hf__news *news, char *why, size_t size)
+{
+    bool refused;
+
+    pthread_mutex_lock(&news->mutex);
+    refused = atomic_load(&news->refused);
+    snprintf(why, size, "%s", refused ? news->why : "");
+    pthread_mutex_unlock(&news->mutex);
+    return refused;
+}
+
+/* Our own channel, in the table and as the server writes it. False: no memory. */
+static bool name_own_channel(hf__news *news)
+{
+    hf__text own = {0};
+    bool     fine = hf__layout_own_channel(&own, &news->env->client) && hf__ears_init(&news->ears, own.bytes, own.len);
+
+    if (fine) {
+        hf__resp_begin(&news->head, 3);
+        hf__resp_text(&news->head, "message");
+        hf__resp_bytes(&news->head, own.bytes, own.len);
+        hf__layout_add(&news->head, "$", 1);
+    }
+    hf__text_finish(&own);
+    return fine && !news->head.failed;
+}
+
+static int init(hf__news *news, hf_error *err)
+{
+    bool fine = name_own_channel(news);
+    int  status = HF_OK;
+
+    news->rouse_fd = fine ? eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK) : -1;
+    if (!fine)
+        status = hf__fail(err, HF_EEXHAUSTED, "out of memory for news");
+    else if (news->rouse_fd < 0)
+        status = hf__fail_sys(err, HF_EEXHAUSTED, errno, "no descriptor left for waiting");
+    if (status != HF_OK) {
+        hf__ears_finish(&news->ears);
+        hf__text_finish(&news->head);
+    }
+    return status;
+}
+
+int hf__news_open(hf__news **made, const hf__redis_config *config, hf__at *at, const hf_store_env *env, hf__pump *pump,
+                  hf__conn *conn, hf_error *err)
+{
+    hf__news *news = calloc(1, sizeof *news);
+
+    *made = NULL;
+    if (news == NULL)
+        return hf__fail(err, HF_EEXHAUSTED, "out of memory for news");
+    news->config = config;
+    news->at = at;
+    news->env = env;
+    news->pump = pump;
+    news->conn = conn;
+    news->part = (hf__pump_part){.step = listener_step, .arg = news};
+    news->pump_due_us = HF_NEVER_US;
+    if (init(news, err) != HF_OK) {
+        free(news);
+        return HF_EEXHAUSTED;
+    }
+    pthread_mutex_init(&news->mutex, NULL);
+    if (!config->news)
+        set_unavailable(news, "the URL says news=off");
+    hf__pump_add(pump, &news->part);
+    *made = news;
+    return HF_OK;
+}
+
+void hf__news_close(hf__news *news)
+{
+    if (news == NULL)
+        return;
+    hf__pump_remove(news->pump, &news->part);
+    hf__link_close(news->opening);
+    hf__link_close(news->link);
+    hf__asking_finish(&news->asking);
+    hf__ears_finish(&news->ears);
+    hf__text_finish(&news->head);
+    close(news->rouse_fd);
+    pthread_mutex_destroy(&news->mutex);
+    free(news);
+}

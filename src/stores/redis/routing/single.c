@@ -1,0 +1,158 @@
+/* SPDX-License-Identifier: MIT */
+/* The router for one server. See single.h. */
+#include "stores/redis/routing/single.h"
+
+#include "base/clock.h"
+#include "base/error.h"
+#include "stores/redis/connection/errors.h"
+#include "stores/redis/connection/wait_pool.h"
+#include "stores/redis/protocol/resp.h"
+#include "stores/redis/routing/routed_command.h"
+
+static hf__node *node_of(hf__router *router)
+{
+    return &((hf__single *)router)->node;
+}
+
+static void single_route(hf__trip *trip, const char *key, size_t key_len)
+{
+    (void)key, (void)key_len;
+    trip->node = node_of(trip->router);
+}
+
+/* The node lives as long as the router, so references are not counted. */
+static void ignore_node(hf__node *node)
+{
+    (void)node;
+}
+
+/* The multiplexer itself waits for its drivers when it shuts down. */
+static void ignore_driver(hf__router *router)
+{
+    (void)router;
+}
+
+static bool single_retry(hf__trip *trip, redisReply *reply, const hf_error *err, bool lost)
+{
+    (void)reply, (void)err;
+    if (lost)
+        hf__trip_send(trip, NULL, false);
+    return lost;
+}
+
+static bool single_resume(hf__trip *trip)
+{
+    (void)trip;
+    return false;
+}
+
+static void single_learn(hf__trip *trip, const redisReply *reply)
+{
+    (void)trip, (void)reply;
+}
+
+static void single_watch(hf__router *router, const hf_claim *claim, bool dozes)
+{
+    hf__news_watch(node_of(router)->news, claim, dozes, 0);
+}
+
+static void single_unwatch(hf__router *router, const hf_claim *claim)
+{
+    hf__news_unwatch(node_of(router)->news, claim);
+}
+
+static int64_t single_clock_us(hf__router *router)
+{
+    return hf__now_us() + hf__conn_offset_us(node_of(router)->conn);
+}
+
+static int64_t single_offset_us(const hf__node *node)
+{
+    (void)node;
+    return 0;
+}
+
+static void single_shutdown(hf__router *router)
+{
+    hf__sentinel_stop(((hf__single *)router)->sentinel);
+    hf__node_finish(node_of(router));
+}
+
+static void single_destroy(hf__router *router)
+{
+    hf__sentinel_free(((hf__single *)router)->sentinel);
+}
+
+static const hf__router_ops single_ops = {
+    .route = single_route,
+    .ref = ignore_node,
+    .unref = ignore_node,
+    .enter = ignore_driver,
+    .exit = ignore_driver,
+    .retry = single_retry,
+    .resume = single_resume,
+    .learn = single_learn,
+    .error = hf__answer_error,
+    .watch = single_watch,
+    .unwatch = single_unwatch,
+    .clock_us = single_clock_us,
+    .offset_us = single_offset_us,
+    .shutdown = single_shutdown,
+    .destroy = single_destroy,
+};
+
+/* There is another master: what is under way to the old one is in doubt, and who waits must look again. It does not
+ * know of us yet. */
+static void moved(void *arg, const hf_error *why)
+{
+    hf__single *single = arg;
+
+    hf__conn_leave(single->node.conn, why);
+    hf__lanes_leave(single->node.lanes, why);
+    hf__news_leave(single->node.news);
+    hf__self_forgotten(single->self);
+}
+
+/* The connection is made where the master is by then; that it can be is tried now. */
+static int follow_master(hf__single *single, int64_t deadline_us, hf_error *err)
+{
+    char        ping[HF__RESP_SHORT];
+    redisReply *reply;
+    hf_error    why;
+
+    hf__sentinel_follow(single->sentinel, moved, single);
+    reply = hf__conn_talk(single->node.conn, ping, hf__resp_short(ping, HF__WORDS("PING")), deadline_us, &why);
+    freeReplyObject(reply);
+    if (reply != NULL)
+        return HF_OK;
+    hf__sentinel_stop(single->sentinel);
+    hf__node_finish(&single->node);
+    return hf__fail(err, why.status, "%s", why.text);
+}
+
+int hf__single_open(hf__single *single, const hf__redis_config *config, const hf_store_env *env, hf__pump *pump,
+                    hf__self *self, int64_t deadline_us, hf_error *err)
+{
+    int status;
+
+    single->base = (hf__router){&single_ops, config, env};
+    single->self = self;
+    status = hf__node_make(&single->node, config->hosts, config->host_count, err);
+    if (status != HF_OK)
+        return status;
+    if (config->sentinels != NULL)
+        status = hf__sentinel_open(&single->sentinel, config, pump, &single->node.at, deadline_us, err);
+    if (status != HF_OK) {
+        hf__node_finish(&single->node);
+        return status;
+    }
+    status = hf__node_open(&single->node, config, env, pump, deadline_us, err);
+    if (status == HF_OK && single->sentinel != NULL)
+        status = follow_master(single, deadline_us, err);
+    if (status != HF_OK) {
+        hf__sentinel_stop(single->sentinel);
+        hf__sentinel_free(single->sentinel);
+        single->sentinel = NULL;
+    }
+    return status;
+}
