@@ -38,7 +38,7 @@ int hf__member_open(hf_store **opened, const hf_url *url, const hf_store_env *en
 
 void hf__member_end(hf_store *base)
 {
-    hf__conn_end(((hf__redis_store *)base)->single.node.conn);
+    hf__multiplexer_shutdown(((hf__redis_store *)base)->single.node.mux);
 }
 
 void hf__member_close(hf_store *base)
@@ -52,9 +52,9 @@ void hf__member_close(hf_store *base)
     free(store);
 }
 
-hf__conn *hf__member_conn(hf_store *base)
+hf__multiplexer *hf__member_mux(hf_store *base)
 {
-    return ((hf__redis_store *)base)->single.node.conn;
+    return ((hf__redis_store *)base)->single.node.mux;
 }
 
 const char *hf__member_name(const hf_store *base, char *text, size_t size)

@@ -29,7 +29,7 @@ int  hf__member_open(hf_store **store, const hf_url *url, const hf_store_env *en
 void hf__member_end(hf_store *store);
 void hf__member_close(hf_store *store); /* NULL is allowed */
 
-hf__conn *hf__member_conn(hf_store *store);
+hf__multiplexer *hf__member_mux(hf_store *store);
 
 /* "host:port" or the socket's path, as the URL has it. */
 const char *hf__member_name(const hf_store *store, char *text, size_t size);

@@ -302,7 +302,7 @@ static void find_skew(look *l, uint16_t answered)
     const char *ahead = "", *behind = "";
 
     for (size_t i = 0; i < l->store->count; i++) {
-        int64_t offset_us = hf__conn_offset_us(hf__member_conn(l->store->servers[i].member));
+        int64_t offset_us = hf__multiplexer_offset_us(hf__member_mux(l->store->servers[i].member));
         if ((answered & 1u << i) == 0)
             continue;
         if (offset_us < least) {

@@ -154,8 +154,8 @@ void hf__flight_drive(hf__flight *flight, int64_t until_us)
     asked = set_driver(flight, group.wake_fd, true); /* without a bell it looks up often enough */
     for (size_t i = 0; i < store->count; i++)
         if (asked & 1u << i)
-            group.conns[group.count++] = hf__member_conn(store->servers[i].member);
-    hf__conns_drive(&group);
+            group.muxes[group.count++] = hf__member_mux(store->servers[i].member);
+    hf__group_drive(&group);
     set_driver(flight, -1, false);
     bell_give(store, group.wake_fd);
     if (!atomic_load(&flight->finished) && flight->decide != NULL)

@@ -62,7 +62,7 @@ void hf__server_ended(hf__server *server, int status, int64_t deadline_us)
 {
     int64_t now_us = hf__now_us();
     bool    spoke = status == HF_OK ||
-                 (status != HF_ECLOSED && now_us < deadline_us && hf__conn_is_open(hf__member_conn(server->member)));
+                 (status != HF_ECLOSED && now_us < deadline_us && hf__multiplexer_is_open(hf__member_mux(server->member)));
 
     atomic_fetch_sub(&server->pending, 1);
     if (spoke) {
@@ -97,7 +97,7 @@ static void judge(hf__server *server, uint64_t generation)
     int64_t         now_us = hf__now_us();
     hf__redis_facts facts;
 
-    hf__conn_facts(hf__member_conn(server->member), &facts);
+    hf__multiplexer_facts(hf__member_mux(server->member), &facts);
     server->generation = generation;
     server->judged = true;
     snprintf(server->run_id, sizeof server->run_id, "%s", facts.run_id);
@@ -128,7 +128,7 @@ static void say_why(const hf__server *server, int64_t now_us, char *why, size_t 
 
 bool hf__server_votes(hf__server *server, char *why, size_t size)
 {
-    uint64_t generation = hf__conn_generation(hf__member_conn(server->member));
+    uint64_t generation = hf__multiplexer_generation(hf__member_mux(server->member));
     int64_t  now_us = hf__now_us();
     bool     votes;
 
@@ -290,7 +290,7 @@ int hf__servers_meet(hf__redlock *store, hf_error *err)
                                    .done = guest_done};
         g->command.owner = g;
         hf__fail(&g->err, HF_EUNREACHABLE, "%s did not answer in time", store->servers[i].label);
-        hf__conn_submit(hf__member_conn(store->servers[i].member), &g->command, false);
+        hf__multiplexer_submit(hf__member_mux(store->servers[i].member), &g->command, false);
     }
     pthread_mutex_lock(&m->mutex);
     await(store, m, deadline_us);

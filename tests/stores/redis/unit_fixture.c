@@ -24,13 +24,13 @@ int hf__bed_try(bed *b, const char *url)
         fail_msg("%s", b->err.text);
     assert_true(hf__at_init(&b->at, b->config.hosts, b->config.host_count));
     assert_int_equal(hf__pump_open(&b->pump, &b->err), HF_OK);
-    return hf__conn_new(&b->conn, &b->config, &b->at, &b->env, b->pump, hf__after_ms(hf__now_us(), 2 * TIMEOUT_MS),
+    return hf__multiplexer_new(&b->mux, &b->config, &b->at, &b->env, b->pump, hf__after_ms(hf__now_us(), 2 * TIMEOUT_MS),
                         &b->err);
 }
 
 void hf__bed_close(bed *b)
 {
-    hf__conn_free(b->conn);
+    hf__multiplexer_free(b->mux);
     hf__pump_close(b->pump);
     hf__at_finish(&b->at);
     hf__redis_config_finish(&b->config);
@@ -70,7 +70,7 @@ redisReply *hf__bed_say(bed *b, int64_t ms, const char *command, const char *arg
 
     assert_non_null(text);
     memset(&b->err, 0, sizeof b->err);
-    reply = hf__conn_talk(b->conn, text, len, hf__after_ms(hf__now_us(), ms), &b->err);
+    reply = hf__multiplexer_call(b->mux, text, len, hf__after_ms(hf__now_us(), ms), &b->err);
     free(text);
     return reply;
 }

@@ -32,7 +32,7 @@ typedef struct bed {
     hf__redis_config config;
     hf__at           at;
     hf__pump        *pump;
-    hf__conn        *conn;
+    hf__multiplexer        *mux;
     hf_error         err;
 } bed;
 

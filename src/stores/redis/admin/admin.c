@@ -50,7 +50,7 @@ static redisReply *send_text(const hf__look *look, const hf__text *text, int *st
         return NULL;
     }
     do
-        reply = hf__conn_talk(look->node->conn, text->bytes, text->len, request->deadline_us, &request->err);
+        reply = hf__multiplexer_call(look->node->mux, text->bytes, text->len, request->deadline_us, &request->err);
     while (reply == NULL && request->err.status == HF_EUNREACHABLE && --tries > 0 &&
            hf__now_us() < request->deadline_us);
     *status = reply != NULL ? HF_OK : request->err.status;
@@ -77,7 +77,7 @@ redisReply *hf__look_ask(const hf__look *look, const hf__script *script, hf__tex
     redisReply *reply = hf__look_reply(look, script, text, status);
 
     if (reply != NULL && reply->type == REDIS_REPLY_ERROR) {
-        *status = hf__answer_error(look->node->conn, reply, &look->request->err);
+        *status = hf__answer_error(look->node->mux, reply, &look->request->err);
         if (look->redirect != NULL)
             *look->redirect = hf__redirect_read(reply);
         freeReplyObject(reply);

@@ -137,7 +137,7 @@ static void find_access(hf__check *check)
     const hf__redis_config *config = check->look->config;
     char                    where[300];
 
-    hf__conn_where(check->look->node->conn, where, sizeof where);
+    hf__multiplexer_where(check->look->node->mux, where, sizeof where);
     if (config->path != NULL || config->password != NULL)
         hf__check_find(check, HF_FINE, "access", "%.200s, %s", where,
                        config->password != NULL ? "with a password" : "by a socket of this machine");

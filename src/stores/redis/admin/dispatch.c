@@ -92,7 +92,7 @@ static int check_masters(hf__look *look, hf__cluster *cluster, size_t uncovered)
     status = hf__check_cluster(look, look->node_count, uncovered);
     for (size_t i = 0; i < look->node_count && status == HF_OK && !enough; i++) {
         look->node = look->nodes[i];
-        look->at = hf__conn_where(look->node->conn, where, sizeof where);
+        look->at = hf__multiplexer_where(look->node->mux, where, sizeof where);
         look->brief = i > 0;
         find_trial(cluster, look->node, trial, sizeof trial);
         status = hf__redis_check(look);

@@ -31,8 +31,8 @@ void hf__check_refused(hf__check *check, int severity, const char *topic, const 
     hf_error err;
 
     if (reply->type == REDIS_REPLY_ERROR)
-        hf__answer_error(check->look->node->conn, reply, &err);
+        hf__answer_error(check->look->node->mux, reply, &err);
     else
-        hf__answer_odd(check->look->node->conn, &err);
+        hf__answer_odd(check->look->node->mux, &err);
     hf__check_find(check, severity, topic, "%.299s", err.text);
 }

@@ -292,7 +292,7 @@ int hf__list_tell_one(const hf__look *look, const redisReply *reply, size_t plac
     telling t = {.look = look, .more = true};
 
     if (reply->type != REDIS_REPLY_ARRAY || reply->elements < 2)
-        return hf__answer_odd(look->node->conn, &look->request->err);
+        return hf__answer_odd(look->node->mux, &look->request->err);
     *told = place + 1 < reply->elements;
     if (!*told)
         return HF_OK;
@@ -312,7 +312,7 @@ int hf__list_tell(const hf__look *look, const redisReply *reply, const hf__liste
     telling t = {.look = look, .more = true};
 
     if (reply->type != REDIS_REPLY_ARRAY || reply->elements < 2)
-        return hf__answer_odd(look->node->conn, &look->request->err);
+        return hf__answer_odd(look->node->mux, &look->request->err);
     clients_read(&t, list_at(reply, 0));
     for (*told = 0; *told < count && *told + 1 < reply->elements && t.more; ++*told) {
         t.name = list_at(reply, *told + 1);

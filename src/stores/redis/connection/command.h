@@ -23,7 +23,7 @@ struct hf__command {
     void (*done)(hf__command *command, redisReply *reply, const hf_error *err);
     void *owner;
     bool  blocks; /* WAIT: nothing is sent behind it before its answer; Valkey 9 may leave that unread */
-    bool  undoes; /* a release: sent over a connection that fell silent as well, while there is no new one */
+    bool  is_release; /* a release: sent over a connection that fell silent as well, while there is no new one */
     bool  maybe_sent;
 
     hf__command *next; /* the connection's own */

@@ -73,25 +73,25 @@ static const cause *find(const char *text)
     return NULL;
 }
 
-int hf__answer_error(hf__conn *conn, const redisReply *reply, hf_error *err)
+int hf__answer_error(hf__multiplexer *mux, const redisReply *reply, hf_error *err)
 {
     const cause *found = find(reply->str);
     char         where[160], said[SHOWN];
 
-    hf__conn_where(conn, where, sizeof where);
+    hf__multiplexer_where(mux, where, sizeof where);
     hf__name_show(reply->str, reply->len, said, sizeof said); /* foreign text */
     if (found == NULL)
         return hf__fail(err, HF_EREFUSED, "the Redis server %s refused: %s", where, said);
     if (found->distrust)
-        hf__conn_distrust(conn);
+        hf__multiplexer_reconnect(mux);
     return hf__fail(err, found->status, "the Redis server %s refused: %s (it says: %.*s)", where, found->text,
                     SHOWN / 2, said);
 }
 
-int hf__answer_odd(hf__conn *conn, hf_error *err)
+int hf__answer_odd(hf__multiplexer *mux, hf_error *err)
 {
     char where[160];
 
     return hf__fail(err, HF_EREFUSED, "the server %s gave an answer that no Redis server gives to this script",
-                    hf__conn_where(conn, where, sizeof where));
+                    hf__multiplexer_where(mux, where, sizeof where));
 }

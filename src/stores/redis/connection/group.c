@@ -14,96 +14,96 @@
 #include "base/clock.h"
 #include "stores/redis/connection/multiplexer_state.h"
 
-#define REST_US (5 * HF_US_PER_MS)
+#define DEFER_US (5 * HF_US_PER_MS)
 #define SLICE_US (100 * HF_US_PER_MS) /* poll()'s clock does not count suspend, and a connection may be closing */
 
-typedef struct seat {
-    hf__conn     *conn;
+typedef struct member {
+    hf__multiplexer     *mux;
     hf__follower  follower;
     struct pollfd want;
     int64_t       due_us; /* of its commands, or of its opening */
     bool          leads;
-} seat;
+} member;
 
-typedef struct drive {
+typedef struct driver {
     const hf__group *group;
-    seat             seats[HF__GROUP_MAX];
+    member             members[HF__GROUP_MAX];
     int64_t          decide_us; /* HF_NEVER_US: it is not ready */
     bool             follows;   /* it does not lead all of them */
-} drive;
+} driver;
 
 /* What is to be polled for one that is led. */
-static void set_wants(seat *s)
+static void update_poll(member *m)
 {
-    hf__conn *conn = s->conn;
+    hf__multiplexer *mux = m->mux;
 
-    s->want = (struct pollfd){.fd = -1};
-    s->due_us = conn->queue.due_us;
-    if (s->leads && conn->link == NULL && conn->queue.head < conn->queue.tail && conn->pause_us < s->due_us)
-        s->due_us = conn->pause_us; /* then a link is made */
-    if (!s->leads || conn->link == NULL)
+    m->want = (struct pollfd){.fd = -1};
+    m->due_us = mux->queue.due_us;
+    if (m->leads && mux->link == NULL && mux->queue.head < mux->queue.tail && mux->pause_us < m->due_us)
+        m->due_us = mux->pause_us; /* then a link is made */
+    if (!m->leads || mux->link == NULL)
         return;
-    if (conn->opening) {
-        int64_t next_us = hf__link_wants(conn->link, &s->want);
-        s->due_us = next_us < s->due_us ? next_us : s->due_us;
+    if (mux->opening) {
+        int64_t next_us = hf__link_wants(mux->link, &m->want);
+        m->due_us = next_us < m->due_us ? next_us : m->due_us;
         return;
     }
-    if (conn->queue.head < conn->queue.tail)
-        s->want.events = POLLIN;
-    if (conn->unsent)
-        s->want.events |= POLLOUT;
-    if (s->want.events != 0)
-        s->want.fd = hf__link_fd(conn->link);
+    if (mux->queue.head < mux->queue.tail)
+        m->want.events = POLLIN;
+    if (mux->unsent)
+        m->want.events |= POLLOUT;
+    if (m->want.events != 0)
+        m->want.fd = hf__link_fd(mux->link);
 }
 
 /* Under the mutex: a free lead is taken; of another's it is told. */
-static void sit(drive *d, seat *s)
+static void lead_or_follow(driver *d, member *m)
 {
-    hf__conn *conn = s->conn;
+    hf__multiplexer *mux = m->mux;
 
-    if (!s->leads && !conn->leading) {
-        if (s->follower.listed)
-            hf__conn_unlist(conn, &s->follower);
-        conn->leading = s->leads = true;
+    if (!m->leads && !mux->leading) {
+        if (m->follower.listed)
+            hf__multiplexer_remove_follower(mux, &m->follower);
+        mux->leading = m->leads = true;
     }
-    d->follows = d->follows || !s->leads;
-    if (s->leads || s->follower.listed)
+    d->follows = d->follows || !m->leads;
+    if (m->leads || m->follower.listed)
         return;
-    s->follower.listed = true;
-    DL_APPEND(conn->followers, &s->follower);
+    m->follower.listed = true;
+    DL_APPEND(mux->followers, &m->follower);
 }
 
-static void step_seat(drive *d, seat *s)
+static void step_member(driver *d, member *m)
 {
-    hf__conn *conn = s->conn;
+    hf__multiplexer *mux = m->mux;
 
-    pthread_mutex_lock(&conn->mutex);
-    sit(d, s);
-    if (conn->queue.due_us <= hf__now_us())
-        hf__conn_expire(conn);
-    if (s->leads)
-        hf__conn_step(conn, 0, s->want.revents != 0);
+    pthread_mutex_lock(&mux->mutex);
+    lead_or_follow(d, m);
+    if (mux->queue.due_us <= hf__now_us())
+        hf__multiplexer_expire(mux);
+    if (m->leads)
+        hf__multiplexer_step(mux, 0, m->want.revents != 0);
     else
-        hf__conn_flush(conn);
-    set_wants(s);
-    pthread_mutex_unlock(&conn->mutex);
+        hf__multiplexer_flush(mux);
+    update_poll(m);
+    pthread_mutex_unlock(&mux->mutex);
 }
 
 /* What was submitted by the completions of this round goes out before the wait. */
-static void send_rest(const drive *d)
+static void flush_all(const driver *d)
 {
     for (size_t i = 0; i < d->group->count; i++) {
-        hf__conn *conn = d->seats[i].conn;
-        if (!d->seats[i].leads)
+        hf__multiplexer *mux = d->members[i].mux;
+        if (!d->members[i].leads)
             continue;
-        pthread_mutex_lock(&conn->mutex);
-        hf__conn_flush(conn);
-        pthread_mutex_unlock(&conn->mutex);
+        pthread_mutex_lock(&mux->mutex);
+        hf__multiplexer_flush(mux);
+        pthread_mutex_unlock(&mux->mutex);
     }
 }
 
 /* What is ready is decided when its time is over; or at once where another thread reads a part of what is to come. */
-static void decide_in_time(drive *d)
+static void decide_in_time(driver *d)
 {
     const hf__group *group = d->group;
     int64_t          now_us = hf__now_us(), linger_us = (now_us - group->begun_us) / 2;
@@ -114,7 +114,7 @@ static void decide_in_time(drive *d)
         group->decide(group->arg);
 }
 
-static bool is_over(drive *d)
+static bool is_over(driver *d)
 {
     if (!atomic_load(d->group->finished) && atomic_load(d->group->ready))
         decide_in_time(d);
@@ -129,89 +129,89 @@ static void hear_bell(int fd)
         ;
 }
 
-static void wait_for_any(drive *d)
+static void wait_for_any(driver *d)
 {
     const hf__group *group = d->group;
     struct pollfd    fds[HF__GROUP_MAX + 1];
     int64_t          left_us, until_us = group->until_us < d->decide_us ? group->until_us : d->decide_us;
-    struct timespec  left;
+    struct timespec  timeout;
 
     for (size_t i = 0; i < group->count; i++) {
-        d->seats[i].want.revents = 0;
-        fds[i] = d->seats[i].want;
-        if (d->seats[i].due_us < until_us)
-            until_us = d->seats[i].due_us;
+        d->members[i].want.revents = 0;
+        fds[i] = d->members[i].want;
+        if (d->members[i].due_us < until_us)
+            until_us = d->members[i].due_us;
     }
     fds[group->count] = (struct pollfd){.fd = d->follows ? group->wake_fd : -1, .events = POLLIN};
     left_us = until_us - hf__now_us();
     left_us = left_us < 0 ? 0 : left_us > SLICE_US ? SLICE_US : left_us;
-    left = (struct timespec){.tv_nsec = left_us * 1000};
-    if (ppoll(fds, group->count + 1, &left, NULL) <= 0)
+    timeout = (struct timespec){.tv_nsec = left_us * 1000};
+    if (ppoll(fds, group->count + 1, &timeout, NULL) <= 0)
         return;
     for (size_t i = 0; i < group->count; i++)
-        d->seats[i].want.revents = fds[i].revents;
+        d->members[i].want.revents = fds[i].revents;
     if (fds[group->count].revents != 0)
         hear_bell(group->wake_fd);
 }
 
 /* Under the mutex: what is pending is of commands that were driven, and are done for him who drove. The pump comes to
  * it a little later, if nobody else does: so it is woken a few times a second, and not after each round. */
-static bool leave_to_rest(hf__conn *conn)
+static bool defer_reading(hf__multiplexer *mux)
 {
-    const hf__pipeline *queue = &conn->queue;
+    const hf__pipeline *queue = &mux->queue;
 
-    if (conn->followers != NULL || conn->link == NULL || conn->opening || conn->broken || conn->unsent)
+    if (mux->followers != NULL || mux->link == NULL || mux->opening || mux->broken || mux->unsent)
         return false;
-    if (queue->head == queue->tail || queue->sent < queue->tail || conn->undriven > queue->head)
+    if (queue->head == queue->tail || queue->sent < queue->tail || mux->undriven > queue->head)
         return false;
-    conn->rest_us = hf__now_us() + REST_US;
-    if (conn->pump_due_us > conn->rest_us)
-        hf__pump_wake(conn->pump, &conn->part);
+    mux->defer_until_us = hf__now_us() + DEFER_US;
+    if (mux->pump_due_us > mux->defer_until_us)
+        hf__pump_wake(mux->pump, &mux->part);
     return true;
 }
 
-static void leave_seat(seat *s, bool finished)
+static void leave_member(member *m, bool finished)
 {
-    hf__conn *conn = s->conn;
+    hf__multiplexer *mux = m->mux;
 
-    pthread_mutex_lock(&conn->mutex);
-    if (s->follower.listed)
-        hf__conn_unlist(conn, &s->follower);
-    if (s->leads)
-        conn->leading = false;
-    if (!s->leads || !finished || !leave_to_rest(conn))
-        hf__conn_hand_over(conn);
-    pthread_mutex_unlock(&conn->mutex);
-    atomic_fetch_sub(&conn->inside, 1);
+    pthread_mutex_lock(&mux->mutex);
+    if (m->follower.listed)
+        hf__multiplexer_remove_follower(mux, &m->follower);
+    if (m->leads)
+        mux->leading = false;
+    if (!m->leads || !finished || !defer_reading(mux))
+        hf__multiplexer_hand_over(mux);
+    pthread_mutex_unlock(&mux->mutex);
+    atomic_fetch_sub(&mux->drivers, 1);
 }
 
-static void run(drive *d)
+static void run(driver *d)
 {
     size_t count = d->group->count;
 
     while (!is_over(d)) {
         d->follows = false;
         for (size_t i = 0; i < count; i++)
-            step_seat(d, &d->seats[i]);
+            step_member(d, &d->members[i]);
         if (is_over(d))
             return;
-        send_rest(d);
+        flush_all(d);
         wait_for_any(d);
     }
 }
 
-void hf__conns_drive(const hf__group *group)
+void hf__group_drive(const hf__group *group)
 {
-    drive d = {.group = group, .decide_us = HF_NEVER_US};
+    driver d = {.group = group, .decide_us = HF_NEVER_US};
 
     for (size_t i = 0; i < group->count; i++) {
-        d.seats[i] = (seat){.conn = group->conns[i],
+        d.members[i] = (member){.mux = group->muxes[i],
                             .follower = {.finished = group->finished, .wake_fd = &group->wake_fd},
                             .want = {.fd = -1},
                             .due_us = HF_NEVER_US};
-        atomic_fetch_add(&group->conns[i]->inside, 1);
+        atomic_fetch_add(&group->muxes[i]->drivers, 1);
     }
     run(&d);
     for (size_t i = 0; i < group->count; i++)
-        leave_seat(&d.seats[i], atomic_load(group->finished));
+        leave_member(&d.members[i], atomic_load(group->finished));
 }

@@ -9,7 +9,7 @@
 
 /* What is driven over several connections at once; see hf__conns_drive(). */
 typedef struct hf__group {
-    hf__conn          *conns[HF__GROUP_MAX];
+    hf__multiplexer          *muxes[HF__GROUP_MAX];
     size_t             count;
     const atomic_bool *finished; /* as in hf__conn_drive() */
     const atomic_bool *ready;    /* it may be finished any time: by decide(), or by what is still to come */
@@ -23,6 +23,6 @@ typedef struct hf__group {
 
 /* Drives commands that were submitted to several connections, until they are finished: leads each connection that
  * nobody leads, with one poll() for all of them, and is told by eventfd of what other threads complete. */
-void hf__conns_drive(const hf__group *group);
+void hf__group_drive(const hf__group *group);
 
 #endif

@@ -24,19 +24,19 @@
 #define IDLE_US 500           /* a link that was silent for so long is looked at before it is used */
 
 /* Ten new connections a second while nothing works, and three at once before that. */
-#define GATE_MS 100
-#define GATE_BURST 3
+#define CONNECT_INTERVAL_MS 100
+#define CONNECT_BURST 3
 
 #define PAUSE_MS 50 /* between two tries, where commands wait for the place to be told */
-#define LOOK_MS 10  /* and so often is looked whether it was */
+#define PAUSE_POLL_MS 10  /* and so often is looked whether it was */
 
-#define MOMENT_US (2 * HF_US_PER_MS)
+#define RECHECK_US (2 * HF_US_PER_MS)
 
 /* ---- completing ---- */
 
-void hf__conn_unlist(hf__conn *conn, hf__follower *follower)
+void hf__multiplexer_remove_follower(hf__multiplexer *mux, hf__follower *follower)
 {
-    DL_DELETE(conn->followers, follower);
+    DL_DELETE(mux->followers, follower);
     follower->listed = false;
 }
 
@@ -63,7 +63,7 @@ static void wake(hf__waking waking)
 }
 
 /* Tells those followers whose commands are done. */
-static void wake_finished(hf__conn *conn)
+static void wake_finished(hf__multiplexer *mux)
 {
     hf__waking    wakes[WAKES];
     hf__follower *follower, *next;
@@ -71,10 +71,10 @@ static void wake_finished(hf__conn *conn)
 
     do {
         count = 0;
-        DL_FOREACH_SAFE (conn->followers, follower, next) {
+        DL_FOREACH_SAFE (mux->followers, follower, next) {
             if (count == WAKES || !atomic_load(follower->finished))
                 continue;
-            hf__conn_unlist(conn, follower);
+            hf__multiplexer_remove_follower(mux, follower);
             wakes[count] = wake_target_of(follower);
             if (wakes[count].fd >= 0) /* at once: when the mutex is free the descriptor may be closed, and another's */
                 wake(wakes[count]);
@@ -84,245 +84,245 @@ static void wake_finished(hf__conn *conn)
         }
         if (count == 0)
             return;
-        pthread_mutex_unlock(&conn->mutex);
+        pthread_mutex_unlock(&mux->mutex);
         for (size_t i = 0; i < count; i++)
             wake(wakes[i]);
-        pthread_mutex_lock(&conn->mutex);
+        pthread_mutex_lock(&mux->mutex);
     } while (count == WAKES);
 }
 
 /* Completes without an answer, and wakes who waited for it. */
-static void fail_commands(hf__conn *conn, hf__command *list, const hf_error *why)
+static void fail_commands(hf__multiplexer *mux, hf__command *list, const hf_error *why)
 {
     hf_error copy = *why;
 
     if (list == NULL)
         return;
-    pthread_mutex_unlock(&conn->mutex);
+    pthread_mutex_unlock(&mux->mutex);
     while (list != NULL) {
         hf__command *command = list;
         list = command->next;
         command->done(command, NULL, &copy);
     }
-    pthread_mutex_lock(&conn->mutex);
-    wake_finished(conn);
+    pthread_mutex_lock(&mux->mutex);
+    wake_finished(mux);
 }
 
-static void tell_absence(hf__conn *conn, hf_error *err)
+static void describe_no_connection(hf__multiplexer *mux, hf_error *err)
 {
     char text[sizeof err->text];
 
-    hf__fail(err, HF_EUNREACHABLE, "no connection to the Redis server %s in time", conn->where);
-    if (conn->at->explain == NULL)
+    hf__fail(err, HF_EUNREACHABLE, "no connection to the Redis server %s in time", mux->where);
+    if (mux->at->explain == NULL)
         return;
-    conn->at->explain(conn->at->arg, conn->why.status != HF_OK ? conn->why.text : "", text, sizeof text);
+    mux->at->explain(mux->at->arg, mux->why.status != HF_OK ? mux->why.text : "", text, sizeof text);
     hf__fail(err, HF_EUNREACHABLE, "%s", text);
 }
 
-void hf__conn_expire(hf__conn *conn)
+void hf__multiplexer_expire(hf__multiplexer *mux)
 {
-    hf__command *list = hf__pipeline_take_due(&conn->queue, hf__now_us());
+    hf__command *list = hf__pipeline_take_due(&mux->queue, hf__now_us());
     hf_error     err;
 
     if (list == NULL)
         return;
-    hf__fail(&err, HF_EUNREACHABLE, "the Redis server %s did not answer in time", conn->where);
-    if (conn->link == NULL || conn->opening)
-        tell_absence(conn, &err);
-    fail_commands(conn, list, &err);
+    hf__fail(&err, HF_EUNREACHABLE, "the Redis server %s did not answer in time", mux->where);
+    if (mux->link == NULL || mux->opening)
+        describe_no_connection(mux, &err);
+    fail_commands(mux, list, &err);
 }
 
 /* ---- the end of a link ---- */
 
 /* The link is of no use any more; torn down now, or by whoever has a role. */
-static void mark_broken(hf__conn *conn, const hf_error *why)
+static void mark_broken(hf__multiplexer *mux, const hf_error *why)
 {
-    if (conn->link == NULL || conn->broken)
+    if (mux->link == NULL || mux->broken)
         return;
-    conn->broken = true;
-    conn->why = *why;
-    if (!conn->opening && !conn->silent)
-        hf__link_interrupt(conn->link);
+    mux->broken = true;
+    mux->why = *why;
+    if (!mux->opening && !mux->silent)
+        hf__link_interrupt(mux->link);
 }
 
-static void forget_link(hf__conn *conn)
+static void forget_link(hf__multiplexer *mux)
 {
-    conn->link = NULL;
-    conn->opening = conn->broken = conn->silent = conn->left = conn->unsent = false;
+    mux->link = NULL;
+    mux->opening = mux->broken = mux->silent = mux->server_moved = mux->unsent = false;
 }
 
-static void forget_last(hf__conn *conn)
+static void drop_previous(hf__multiplexer *mux)
 {
-    hf__link_reset(conn->last);
-    conn->last = NULL;
-    conn->undone = false;
+    hf__link_reset(mux->previous);
+    mux->previous = NULL;
+    mux->release_sent = false;
 }
 
 /* Sends what undoes an attempt over the silent link, if there is one. No answer is awaited there. */
-static void send_releases_on_previous(hf__conn *conn, hf__command *const *commands, size_t count)
+static void send_releases_on_previous(hf__multiplexer *mux, hf__command *const *commands, size_t count)
 {
-    for (size_t i = 0; conn->last != NULL && i < count; i++) {
-        if (!commands[i]->undoes)
+    for (size_t i = 0; mux->previous != NULL && i < count; i++) {
+        if (!commands[i]->is_release)
             continue;
-        conn->undone = hf__link_queue(conn->last, commands[i]->text, commands[i]->len) &&
-                       hf__link_flush(conn->last, NULL) == HF_OK && !hf__link_unsent(conn->last);
-        if (!conn->undone) /* it has ended, or takes no more: what it cannot send would only pile up */
-            forget_last(conn);
+        mux->release_sent = hf__link_queue(mux->previous, commands[i]->text, commands[i]->len) &&
+                       hf__link_flush(mux->previous, NULL) == HF_OK && !hf__link_unsent(mux->previous);
+        if (!mux->release_sent) /* it has ended, or takes no more: what it cannot send would only pile up */
+            drop_previous(mux);
     }
 }
 
 /* Whether releases may be sent over the link after it was given up. They may arrive late, so not for a majority: there
  * a claim asks again after a round that took its votes back. */
-static bool is_kept(const hf__conn *conn)
+static bool keeps_for_releases(const hf__multiplexer *mux)
 {
-    return conn->silent && !conn->left && !conn->config->is_member;
+    return mux->silent && !mux->server_moved && !mux->config->is_member;
 }
 
 /* Of a broken link, by whoever leads. What was sent is in doubt; what was not goes over the next one. The reset is made
  * first: what the server has not read by then it will not run. A silent link is kept, to undo what was run. */
-static void settle(hf__conn *conn)
+static void tear_down(hf__multiplexer *mux)
 {
-    hf__link    *link = conn->link, *over = link;
+    hf__link    *link = mux->link, *to_reset = link;
     hf__command *list;
-    hf_error     why = conn->why;
+    hf_error     why = mux->why;
 
-    if (link == NULL || !conn->broken)
+    if (link == NULL || !mux->broken)
         return;
-    if (conn->sending) { /* for a moment: sending does not wait */
-        pthread_mutex_unlock(&conn->mutex);
+    if (mux->sending) { /* for a moment: sending does not wait */
+        pthread_mutex_unlock(&mux->mutex);
         sched_yield();
-        pthread_mutex_lock(&conn->mutex);
+        pthread_mutex_lock(&mux->mutex);
         return;
     }
-    if (is_kept(conn)) {
-        over = conn->last;
-        conn->last = link;
-        conn->undone = false;
+    if (keeps_for_releases(mux)) {
+        to_reset = mux->previous;
+        mux->previous = link;
+        mux->release_sent = false;
     }
-    forget_link(conn);
-    list = hf__pipeline_take_sent(&conn->queue);
+    forget_link(mux);
+    list = hf__pipeline_take_sent(&mux->queue);
     hf__link_doubt(link); /* it may be gone without the mutex */
-    pthread_mutex_unlock(&conn->mutex);
-    hf__link_reset(over);
-    pthread_mutex_lock(&conn->mutex);
-    fail_commands(conn, list, &why);
+    pthread_mutex_unlock(&mux->mutex);
+    hf__link_reset(to_reset);
+    pthread_mutex_lock(&mux->mutex);
+    fail_commands(mux, list, &why);
 }
 
 /* ---- a new link ---- */
 
 /* When a new link may be made. */
-static int64_t gate_opens_us(const hf__conn *conn)
+static int64_t next_connect_us(const hf__multiplexer *mux)
 {
-    return conn->gate_us - (GATE_BURST - 1) * GATE_MS * HF_US_PER_MS;
+    return mux->rate_limit_us - (CONNECT_BURST - 1) * CONNECT_INTERVAL_MS * HF_US_PER_MS;
 }
 
 /* There is no connection. Where the place may be told anew, what is to be sent waits for that. */
-static void go_without(hf__conn *conn)
+static void pause_or_fail(hf__multiplexer *mux)
 {
-    hf_error why = conn->why;
+    hf_error why = mux->why;
 
-    if (conn->at->explain != NULL && why.status == HF_EUNREACHABLE)
-        conn->pause_us = hf__after_ms(hf__now_us(), PAUSE_MS);
+    if (mux->at->explain != NULL && why.status == HF_EUNREACHABLE)
+        mux->pause_us = hf__after_ms(hf__now_us(), PAUSE_MS);
     else
-        fail_commands(conn, hf__pipeline_take_all(&conn->queue), &why);
+        fail_commands(mux, hf__pipeline_take_all(&mux->queue), &why);
 }
 
 /* Of whoever leads. */
-static void sit_out(hf__conn *conn, int64_t now_us, int64_t until_us)
+static void sleep_in_pause(hf__multiplexer *mux, int64_t now_us, int64_t until_us)
 {
-    int64_t look_us = hf__after_ms(now_us, LOOK_MS);
+    int64_t poll_us = hf__after_ms(now_us, PAUSE_POLL_MS);
 
     if (until_us == 0)
         return;
-    pthread_mutex_unlock(&conn->mutex);
-    hf__socket_wait(-1, 0, look_us < until_us ? look_us : until_us);
-    pthread_mutex_lock(&conn->mutex);
-    hf__conn_expire(conn);
+    pthread_mutex_unlock(&mux->mutex);
+    hf__socket_wait(-1, 0, poll_us < until_us ? poll_us : until_us);
+    pthread_mutex_lock(&mux->mutex);
+    hf__multiplexer_expire(mux);
 }
 
 /* New connections have a pace. A server that was there is waited for so long; one that was not is still away. */
-static void wait_for_gate(hf__conn *conn)
+static void throttle_connect(hf__multiplexer *mux)
 {
-    if (conn->absent)
-        go_without(conn);
+    if (mux->connect_failed)
+        pause_or_fail(mux);
     else
-        conn->pause_us = gate_opens_us(conn);
+        mux->pause_us = next_connect_us(mux);
 }
 
-static void begin_link(hf__conn *conn, int64_t until_us)
+static void start_connect(hf__multiplexer *mux, int64_t until_us)
 {
     int64_t now_us = hf__now_us();
 
-    if (conn->queue.head == conn->queue.tail)
+    if (mux->queue.head == mux->queue.tail)
         return;
-    if (now_us < conn->pause_us) {
-        sit_out(conn, now_us, until_us);
-        return;
-    }
-    if (gate_opens_us(conn) > now_us) {
-        wait_for_gate(conn);
+    if (now_us < mux->pause_us) {
+        sleep_in_pause(mux, now_us, until_us);
         return;
     }
-    conn->gate_us = (conn->gate_us > now_us ? conn->gate_us : now_us) + GATE_MS * HF_US_PER_MS;
-    conn->link = hf__link_new(conn->config, conn->at, hf__after_ms(now_us, conn->config->server_timeout_ms));
-    conn->opening = conn->link != NULL;
-    conn->begun_us = now_us;
-    if (conn->link != NULL)
+    if (next_connect_us(mux) > now_us) {
+        throttle_connect(mux);
         return;
-    hf__fail(&conn->why, HF_EEXHAUSTED, "out of memory for a connection to Redis");
-    go_without(conn);
+    }
+    mux->rate_limit_us = (mux->rate_limit_us > now_us ? mux->rate_limit_us : now_us) + CONNECT_INTERVAL_MS * HF_US_PER_MS;
+    mux->link = hf__link_new(mux->config, mux->at, hf__after_ms(now_us, mux->config->server_timeout_ms));
+    mux->opening = mux->link != NULL;
+    mux->begun_us = now_us;
+    if (mux->link != NULL)
+        return;
+    hf__fail(&mux->why, HF_EEXHAUSTED, "out of memory for a connection to Redis");
+    pause_or_fail(mux);
 }
 
 /* A link was opened. */
-static void on_connected(hf__conn *conn)
+static void on_connected(hf__multiplexer *mux)
 {
-    conn->opening = conn->absent = false;
-    forget_last(conn);
-    if (!conn->config->is_member)
-        hf__link_hurry(conn->link);
-    conn->facts = *hf__link_facts(conn->link);
-    if (conn->facts.has_time)
-        atomic_store(&conn->offset_us, conn->facts.offset_us);
-    snprintf(conn->where, sizeof conn->where, "%s", hf__link_where(conn->link));
-    conn->heard_us = hf__now_us();
-    atomic_fetch_add(&conn->generation, 1);
+    mux->opening = mux->connect_failed = false;
+    drop_previous(mux);
+    if (!mux->config->is_member)
+        hf__link_hurry(mux->link);
+    mux->facts = *hf__link_facts(mux->link);
+    if (mux->facts.has_time)
+        atomic_store(&mux->offset_us, mux->facts.offset_us);
+    snprintf(mux->where, sizeof mux->where, "%s", hf__link_where(mux->link));
+    mux->heard_us = hf__now_us();
+    atomic_fetch_add(&mux->generation, 1);
 }
 
 /* When the silence of a server that owes an answer, or a connection, makes its place doubtful; HF_NEVER_US: it does
  * not. */
-static int64_t stale_due_us(const hf__conn *conn)
+static int64_t stale_due_us(const hf__multiplexer *mux)
 {
-    int64_t doubt_us = hf__after_ms(conn->opening ? conn->begun_us : conn->heard_us, DOUBT_MS);
+    int64_t doubt_us = hf__after_ms(mux->opening ? mux->begun_us : mux->heard_us, DOUBT_MS);
 
-    if (conn->at->doubted == NULL || (conn->queue.head == conn->queue.sent && !conn->opening))
+    if (mux->at->doubted == NULL || (mux->queue.head == mux->queue.sent && !mux->opening))
         return HF_NEVER_US;
-    return doubt_us > conn->doubted_us ? doubt_us : conn->doubted_us;
+    return doubt_us > mux->doubted_us ? doubt_us : mux->doubted_us;
 }
 
-static void doubt_silence(hf__conn *conn)
+static void doubt_silence(hf__multiplexer *mux)
 {
     int64_t now_us = hf__now_us();
 
-    if (now_us < stale_due_us(conn))
+    if (now_us < stale_due_us(mux))
         return;
-    conn->doubted_us = hf__after_ms(now_us, DOUBT_AGAIN_MS);
-    hf__link_doubt(conn->link);
+    mux->doubted_us = hf__after_ms(now_us, DOUBT_AGAIN_MS);
+    hf__link_doubt(mux->link);
 }
 
-static void open_link(hf__conn *conn, int64_t until_us)
+static void continue_connect(hf__multiplexer *mux, int64_t until_us)
 {
-    hf__link     *link = conn->link;
+    hf__link     *link = mux->link;
     struct pollfd want;
-    bool          moves = conn->at->doubted != NULL; /* it may be left meanwhile */
+    bool          may_move = mux->at->doubted != NULL; /* it may be left meanwhile */
     int64_t       due_us, slice_us = hf__after_ms(hf__now_us(), HF__SOCKET_SLICE_MS);
     hf_error      err;
     int           state;
 
-    pthread_mutex_unlock(&conn->mutex);
+    pthread_mutex_unlock(&mux->mutex);
     state = hf__link_advance(link, &err);
     if (state == HF__LINK_OPENING && until_us > 0) {
         due_us = hf__link_wants(link, &want);
-        if (moves && slice_us < due_us)
+        if (may_move && slice_us < due_us)
             due_us = slice_us;
         hf__socket_wait(want.fd, want.events, due_us < until_us ? due_us : until_us);
     }
@@ -330,378 +330,378 @@ static void open_link(hf__conn *conn, int64_t until_us)
         hf__link_doubt(link);
         hf__link_reset(link);
     }
-    pthread_mutex_lock(&conn->mutex);
-    if (state == HF__LINK_OPEN && !conn->broken)
-        on_connected(conn);
+    pthread_mutex_lock(&mux->mutex);
+    if (state == HF__LINK_OPEN && !mux->broken)
+        on_connected(mux);
     else if (state == HF__LINK_OPENING)
-        doubt_silence(conn);
+        doubt_silence(mux);
     if (state >= 0)
         return;
-    forget_link(conn);
-    conn->absent = true;
-    conn->why = err;
-    go_without(conn);
+    forget_link(mux);
+    mux->connect_failed = true;
+    mux->why = err;
+    pause_or_fail(mux);
 }
 
 /* ---- sending ---- */
 
 /* Moves unsent commands into the link's buffer. False: there was none. */
-static bool gather(hf__conn *conn)
+static bool buffer_commands(hf__multiplexer *mux)
 {
     hf__command *command;
     size_t       bytes = 0;
 
-    if (conn->queue.head == conn->queue.sent) /* the server owed us nothing so far */
-        conn->heard_us = hf__now_us();
-    while (bytes < UNSENT_MAX && conn->queue.head >= conn->blocked &&
-           (command = hf__pipeline_unsent(&conn->queue)) != NULL) {
-        if (!hf__link_queue(conn->link, command->text, command->len))
+    if (mux->queue.head == mux->queue.sent) /* the server owed us nothing so far */
+        mux->heard_us = hf__now_us();
+    while (bytes < UNSENT_MAX && mux->queue.head >= mux->blocked &&
+           (command = hf__pipeline_unsent(&mux->queue)) != NULL) {
+        if (!hf__link_queue(mux->link, command->text, command->len))
             break; /* no memory: when there is some again, or its deadline passes */
         bytes += command->len;
-        hf__pipeline_sent(&conn->queue);
+        hf__pipeline_sent(&mux->queue);
         if (command->blocks)
-            conn->blocked = conn->queue.sent;
+            mux->blocked = mux->queue.sent;
     }
     return bytes > 0;
 }
 
-void hf__conn_flush(hf__conn *conn)
+void hf__multiplexer_flush(hf__multiplexer *mux)
 {
-    hf__link *link = conn->link;
+    hf__link *link = mux->link;
     hf_error  err;
     int       status = HF_OK;
 
-    if (conn->sending || link == NULL || conn->opening || conn->broken)
+    if (mux->sending || link == NULL || mux->opening || mux->broken)
         return;
-    if (!conn->unsent && hf__pipeline_unsent(&conn->queue) == NULL)
+    if (!mux->unsent && hf__pipeline_unsent(&mux->queue) == NULL)
         return;
-    conn->sending = true;
-    while ((!conn->unsent && gather(conn)) || conn->unsent) {
-        pthread_mutex_unlock(&conn->mutex);
+    mux->sending = true;
+    while ((!mux->unsent && buffer_commands(mux)) || mux->unsent) {
+        pthread_mutex_unlock(&mux->mutex);
         status = hf__link_flush(link, &err);
-        pthread_mutex_lock(&conn->mutex);
-        conn->unsent = status == HF_OK && hf__link_unsent(link);
-        if (status < 0 || conn->unsent || conn->broken)
+        pthread_mutex_lock(&mux->mutex);
+        mux->unsent = status == HF_OK && hf__link_unsent(link);
+        if (status < 0 || mux->unsent || mux->broken)
             break;
     }
-    conn->sending = false;
+    mux->sending = false;
     if (status < 0)
-        mark_broken(conn, &err);
-    if (conn->unsent || conn->broken)
-        hf__pump_wake(conn->pump, &conn->part);
+        mark_broken(mux, &err);
+    if (mux->unsent || mux->broken)
+        hf__pump_wake(mux->pump, &mux->part);
 }
 
 /* What a server that went away leaves behind: a link that looks open, and would swallow a command. Only where nobody
  * has a role but the caller. */
-static void check_idle(hf__conn *conn)
+static void check_idle(hf__multiplexer *mux)
 {
-    hf__link *link = conn->link;
+    hf__link *link = mux->link;
 
-    if (link == NULL || conn->opening || conn->sending || conn->queue.head < conn->queue.sent ||
-        hf__now_us() - conn->heard_us < IDLE_US || !hf__link_is_dead(link))
+    if (link == NULL || mux->opening || mux->sending || mux->queue.head < mux->queue.sent ||
+        hf__now_us() - mux->heard_us < IDLE_US || !hf__link_is_dead(link))
         return;
-    hf__fail(&conn->why, HF_EUNREACHABLE, "the Redis server %s closed the connection", conn->where);
-    forget_link(conn);
+    hf__fail(&mux->why, HF_EUNREACHABLE, "the Redis server %s closed the connection", mux->where);
+    forget_link(mux);
     hf__link_reset(link);
 }
 
 /* ---- receiving ---- */
 
 /* Hands up to BATCH answers to their commands. False: there are no more, or what came is no answer. */
-static bool take_answers(hf__conn *conn)
+static bool dispatch_replies(hf__multiplexer *mux)
 {
     redisReply  *replies[BATCH];
     hf__command *commands[BATCH];
-    hf__link    *link = conn->link;
+    hf__link    *link = mux->link;
     size_t       count = 0, known = 0;
     hf_error     err;
     int          status = HF_OK;
 
-    pthread_mutex_unlock(&conn->mutex);
+    pthread_mutex_unlock(&mux->mutex);
     while (count < BATCH && (status = hf__link_next(link, &replies[count], &err)) == HF_OK && replies[count] != NULL)
         count++;
-    pthread_mutex_lock(&conn->mutex);
-    conn->heard_us = hf__now_us();
-    if (conn->left) { /* meanwhile: they stay in doubt */
+    pthread_mutex_lock(&mux->mutex);
+    mux->heard_us = hf__now_us();
+    if (mux->server_moved) { /* meanwhile: they stay in doubt */
         for (size_t i = 0; i < count; i++)
             freeReplyObject(replies[i]);
         return false;
     }
-    while (known < count && hf__pipeline_answered(&conn->queue, &commands[known]))
+    while (known < count && hf__pipeline_answered(&mux->queue, &commands[known]))
         known++;
-    pthread_mutex_unlock(&conn->mutex);
+    pthread_mutex_unlock(&mux->mutex);
     for (size_t i = 0; i < count; i++) {
         if (i < known && commands[i] != NULL)
             commands[i]->done(commands[i], replies[i], NULL);
         else
             freeReplyObject(replies[i]);
     }
-    pthread_mutex_lock(&conn->mutex);
+    pthread_mutex_lock(&mux->mutex);
     if (known < count)
         status =
-            hf__fail(&err, HF_EUNREACHABLE, "the Redis server %s sent an answer that nobody asked for", conn->where);
+            hf__fail(&err, HF_EUNREACHABLE, "the Redis server %s sent an answer that nobody asked for", mux->where);
     if (status < 0)
-        mark_broken(conn, &err);
-    wake_finished(conn);
+        mark_broken(mux, &err);
+    wake_finished(mux);
     return status == HF_OK && count == BATCH;
 }
 
-static void receive(hf__conn *conn, int64_t until_us)
+static void receive(hf__multiplexer *mux, int64_t until_us)
 {
-    hf__link *link = conn->link;
-    bool      waits = conn->queue.head < conn->queue.sent;
-    int64_t   stall_us = hf__after_ms(conn->heard_us, conn->config->server_timeout_ms);
+    hf__link *link = mux->link;
+    bool      waits = mux->queue.head < mux->queue.sent;
+    int64_t   stall_us = hf__after_ms(mux->heard_us, mux->config->server_timeout_ms);
     hf_error  err;
     int       filled;
 
     if (waits && stall_us < until_us)
         until_us = stall_us;
-    pthread_mutex_unlock(&conn->mutex);
+    pthread_mutex_unlock(&mux->mutex);
     filled = hf__link_fill(link, until_us, &err);
-    pthread_mutex_lock(&conn->mutex);
-    if (conn->left)
+    pthread_mutex_lock(&mux->mutex);
+    if (mux->server_moved)
         return;
     if (filled > 0) {
-        while (take_answers(conn) && !conn->broken)
+        while (dispatch_replies(mux) && !mux->broken)
             ;
         return;
     }
     if (filled == 0)
-        doubt_silence(conn);
-    conn->silent = filled == 0 && conn->queue.head < conn->queue.sent && hf__now_us() >= stall_us;
-    if (conn->silent)
-        filled = hf__fail(&err, HF_EUNREACHABLE, "the Redis server %s did not answer for %lld ms", conn->where,
-                          (long long)conn->config->server_timeout_ms);
+        doubt_silence(mux);
+    mux->silent = filled == 0 && mux->queue.head < mux->queue.sent && hf__now_us() >= stall_us;
+    if (mux->silent)
+        filled = hf__fail(&err, HF_EUNREACHABLE, "the Redis server %s did not answer for %lld ms", mux->where,
+                          (long long)mux->config->server_timeout_ms);
     if (filled < 0)
-        mark_broken(conn, &err);
+        mark_broken(mux, &err);
 }
 
-void hf__conn_step(hf__conn *conn, int64_t until_us, bool readable)
+void hf__multiplexer_step(hf__multiplexer *mux, int64_t until_us, bool readable)
 {
     bool blocked;
 
-    check_idle(conn);
-    if (conn->link == NULL)
-        begin_link(conn, until_us);
-    if (conn->opening && !conn->broken)
-        open_link(conn, until_us);
-    if (conn->link == NULL || (conn->opening && !conn->broken))
+    check_idle(mux);
+    if (mux->link == NULL)
+        start_connect(mux, until_us);
+    if (mux->opening && !mux->broken)
+        continue_connect(mux, until_us);
+    if (mux->link == NULL || (mux->opening && !mux->broken))
         return;
-    hf__conn_flush(conn);
-    blocked = conn->queue.head < conn->blocked;
-    if (!conn->broken && readable)
-        receive(conn, until_us);
+    hf__multiplexer_flush(mux);
+    blocked = mux->queue.head < mux->blocked;
+    if (!mux->broken && readable)
+        receive(mux, until_us);
     if (blocked)
-        hf__conn_flush(conn);
-    settle(conn);
+        hf__multiplexer_flush(mux);
+    tear_down(mux);
 }
 
 /* ---- the pump's part ---- */
 
 /* What the pump waits for: answers and the end of opening where nobody leads, room for what is unsent in any case. */
-static int64_t pump_wants(hf__conn *conn, struct pollfd *want)
+static int64_t pump_wants(hf__multiplexer *mux, struct pollfd *want)
 {
-    int64_t due_us = conn->queue.due_us, stall_us;
+    int64_t due_us = mux->queue.due_us, stall_us;
 
     want->fd = -1;
-    if (conn->link == NULL || (conn->leading && !conn->unsent))
+    if (mux->link == NULL || (mux->leading && !mux->unsent))
         return due_us;
-    if (conn->opening) {
-        int64_t next_us = hf__link_wants(conn->link, want), doubt_us = stale_due_us(conn);
+    if (mux->opening) {
+        int64_t next_us = hf__link_wants(mux->link, want), doubt_us = stale_due_us(mux);
         due_us = next_us < due_us ? next_us : due_us;
         return doubt_us < due_us ? doubt_us : due_us;
     }
     want->events = 0;
-    if (conn->unsent)
+    if (mux->unsent)
         want->events |= POLLOUT;
-    if (!conn->leading && conn->queue.head < conn->queue.tail)
+    if (!mux->leading && mux->queue.head < mux->queue.tail)
         want->events |= POLLIN;
     if (want->events != 0)
-        want->fd = hf__link_fd(conn->link);
-    stall_us = hf__after_ms(conn->heard_us, conn->config->server_timeout_ms);
-    if (!conn->leading && conn->queue.head < conn->queue.sent && stall_us < due_us)
+        want->fd = hf__link_fd(mux->link);
+    stall_us = hf__after_ms(mux->heard_us, mux->config->server_timeout_ms);
+    if (!mux->leading && mux->queue.head < mux->queue.sent && stall_us < due_us)
         due_us = stall_us;
-    if (!conn->leading && stale_due_us(conn) < due_us)
-        due_us = stale_due_us(conn);
+    if (!mux->leading && stale_due_us(mux) < due_us)
+        due_us = stale_due_us(mux);
     return due_us;
 }
 
 /* Who drove has left, and nobody waits for what is pending: the next one who drives may read it on his way. */
-static bool pump_rests(const hf__conn *conn)
+static bool reading_is_deferred(const hf__multiplexer *mux)
 {
-    return !conn->leading && !conn->opening && !conn->broken && !conn->unsent && conn->link != NULL &&
-           conn->rest_us > hf__now_us();
+    return !mux->leading && !mux->opening && !mux->broken && !mux->unsent && mux->link != NULL &&
+           mux->defer_until_us > hf__now_us();
 }
 
 static int64_t pump_step(void *arg, struct pollfd *poll)
 {
-    hf__conn *conn = arg;
+    hf__multiplexer *mux = arg;
 
-    pthread_mutex_lock(&conn->mutex);
-    hf__conn_expire(conn);
-    if (pump_rests(conn)) {
+    pthread_mutex_lock(&mux->mutex);
+    hf__multiplexer_expire(mux);
+    if (reading_is_deferred(mux)) {
         poll->fd = -1;
-        conn->pump_due_us = conn->rest_us < conn->queue.due_us ? conn->rest_us : conn->queue.due_us;
-        pthread_mutex_unlock(&conn->mutex);
-        return conn->pump_due_us;
+        mux->pump_due_us = mux->defer_until_us < mux->queue.due_us ? mux->defer_until_us : mux->queue.due_us;
+        pthread_mutex_unlock(&mux->mutex);
+        return mux->pump_due_us;
     }
-    if (conn->leading) {
-        hf__conn_flush(conn);
-    } else if (conn->queue.head < conn->queue.tail || conn->opening || conn->broken) {
-        conn->leading = true;
-        hf__conn_step(conn, 0, true);
-        conn->leading = false;
-        if (conn->followers != NULL)
-            hf__conn_hand_over(conn);
+    if (mux->leading) {
+        hf__multiplexer_flush(mux);
+    } else if (mux->queue.head < mux->queue.tail || mux->opening || mux->broken) {
+        mux->leading = true;
+        hf__multiplexer_step(mux, 0, true);
+        mux->leading = false;
+        if (mux->followers != NULL)
+            hf__multiplexer_hand_over(mux);
     }
-    conn->pump_due_us = pump_wants(conn, poll);
+    mux->pump_due_us = pump_wants(mux, poll);
     /* Nothing to poll and something to do: a link is to be made, or a broken one to be cleared away. */
-    if (!conn->leading && (conn->broken || (conn->link == NULL && conn->queue.head < conn->queue.tail)))
-        conn->pump_due_us = conn->broken || conn->pause_us < conn->pump_due_us ? conn->pause_us : conn->pump_due_us;
-    pthread_mutex_unlock(&conn->mutex);
-    return conn->pump_due_us;
+    if (!mux->leading && (mux->broken || (mux->link == NULL && mux->queue.head < mux->queue.tail)))
+        mux->pump_due_us = mux->broken || mux->pause_us < mux->pump_due_us ? mux->pause_us : mux->pump_due_us;
+    pthread_mutex_unlock(&mux->mutex);
+    return mux->pump_due_us;
 }
 
 /* ---- opening and closing ---- */
 
-static hf__conn *make(const hf__redis_config *config, hf__at *at, const hf_store_env *env, hf__pump *pump)
+static hf__multiplexer *mux_new(const hf__redis_config *config, hf__at *at, const hf_store_env *env, hf__pump *pump)
 {
-    hf__conn *conn = calloc(1, sizeof *conn);
+    hf__multiplexer *mux = calloc(1, sizeof *mux);
 
-    if (conn == NULL)
+    if (mux == NULL)
         return NULL;
-    conn->config = config;
-    conn->at = at;
-    conn->env = env;
-    conn->pump = pump;
-    conn->part.step = pump_step;
-    conn->part.arg = conn;
-    conn->pump_due_us = HF_NEVER_US;
-    pthread_mutex_init(&conn->mutex, NULL);
-    hf__pipeline_init(&conn->queue);
+    mux->config = config;
+    mux->at = at;
+    mux->env = env;
+    mux->pump = pump;
+    mux->part.step = pump_step;
+    mux->part.arg = mux;
+    mux->pump_due_us = HF_NEVER_US;
+    pthread_mutex_init(&mux->mutex, NULL);
+    hf__pipeline_init(&mux->queue);
     /* Until a server has told its time: one that has the same wall clock. */
-    atomic_init(&conn->offset_us, hf__wall_us() - hf__now_us());
-    return conn;
+    atomic_init(&mux->offset_us, hf__wall_us() - hf__now_us());
+    return mux;
 }
 
-static void free_conn(hf__conn *conn)
+static void free_mux(hf__multiplexer *mux)
 {
-    hf__pipeline_finish(&conn->queue);
-    pthread_mutex_destroy(&conn->mutex);
-    free(conn);
+    hf__pipeline_finish(&mux->queue);
+    pthread_mutex_destroy(&mux->mutex);
+    free(mux);
 }
 
-int hf__conn_new(hf__conn **result, const hf__redis_config *config, hf__at *at, const hf_store_env *env, hf__pump *pump,
+int hf__multiplexer_new(hf__multiplexer **result, const hf__redis_config *config, hf__at *at, const hf_store_env *env, hf__pump *pump,
                  int64_t deadline_us, hf_error *err)
 {
-    hf__conn *conn = make(config, at, env, pump);
+    hf__multiplexer *mux = mux_new(config, at, env, pump);
     int       status;
 
     *result = NULL;
-    if (conn == NULL)
+    if (mux == NULL)
         return hf__fail(err, HF_EEXHAUSTED, "out of memory for a connection to Redis");
-    status = hf__link_open(&conn->link, config, at, deadline_us, err);
+    status = hf__link_open(&mux->link, config, at, deadline_us, err);
     if (status != HF_OK) {
-        free_conn(conn);
+        free_mux(mux);
         return status;
     }
-    on_connected(conn);
-    atomic_store(&conn->generation, 0);
-    hf__pump_add(pump, &conn->part);
-    *result = conn;
+    on_connected(mux);
+    atomic_store(&mux->generation, 0);
+    hf__pump_add(pump, &mux->part);
+    *result = mux;
     return HF_OK;
 }
 
-int hf__conn_new_idle(hf__conn **result, const hf__redis_config *config, hf__at *at, const hf_store_env *env,
+int hf__multiplexer_new_lazy(hf__multiplexer **result, const hf__redis_config *config, hf__at *at, const hf_store_env *env,
                       hf__pump *pump, hf_error *err)
 {
-    hf__conn *conn = make(config, at, env, pump);
+    hf__multiplexer *mux = mux_new(config, at, env, pump);
 
-    *result = conn;
-    if (conn == NULL)
+    *result = mux;
+    if (mux == NULL)
         return hf__fail(err, HF_EEXHAUSTED, "out of memory for a connection to Redis");
     if (config->path != NULL || config->host_count > 0)
-        snprintf(conn->where, sizeof conn->where, "%s", config->path != NULL ? config->path : config->hosts[0].name);
-    hf__pump_add(pump, &conn->part);
+        snprintf(mux->where, sizeof mux->where, "%s", config->path != NULL ? config->path : config->hosts[0].name);
+    hf__pump_add(pump, &mux->part);
     return HF_OK;
 }
 
 /* Completes what there is, until no thread is inside any more. */
-static void empty(hf__conn *conn)
+static void drain(hf__multiplexer *mux)
 {
     const struct timespec moment = {.tv_nsec = 1000000};
     hf_error              err;
 
     hf__fail(&err, HF_ECLOSED, "the client was closed");
     do {
-        pthread_mutex_lock(&conn->mutex);
-        fail_commands(conn, hf__pipeline_take_all(&conn->queue), &err);
-        pthread_mutex_unlock(&conn->mutex);
-    } while (atomic_load(&conn->inside) > 0 && nanosleep(&moment, NULL) <= 0);
+        pthread_mutex_lock(&mux->mutex);
+        fail_commands(mux, hf__pipeline_take_all(&mux->queue), &err);
+        pthread_mutex_unlock(&mux->mutex);
+    } while (atomic_load(&mux->drivers) > 0 && nanosleep(&moment, NULL) <= 0);
 }
 
-void hf__conn_end(hf__conn *conn)
+void hf__multiplexer_shutdown(hf__multiplexer *mux)
 {
-    if (conn == NULL || conn->closing)
+    if (mux == NULL || mux->closing)
         return;
-    hf__pump_remove(conn->pump, &conn->part);
-    pthread_mutex_lock(&conn->mutex);
-    conn->closing = true;
-    if (conn->link != NULL && !conn->opening && conn->leading)
-        hf__link_interrupt(conn->link);
-    pthread_mutex_unlock(&conn->mutex);
-    empty(conn);
+    hf__pump_remove(mux->pump, &mux->part);
+    pthread_mutex_lock(&mux->mutex);
+    mux->closing = true;
+    if (mux->link != NULL && !mux->opening && mux->leading)
+        hf__link_interrupt(mux->link);
+    pthread_mutex_unlock(&mux->mutex);
+    drain(mux);
 }
 
-void hf__conn_free(hf__conn *conn)
+void hf__multiplexer_free(hf__multiplexer *mux)
 {
-    if (conn == NULL)
+    if (mux == NULL)
         return;
-    hf__conn_end(conn);
-    if (conn->queue.head < conn->queue.sent)
-        hf__link_reset(conn->link);
+    hf__multiplexer_shutdown(mux);
+    if (mux->queue.head < mux->queue.sent)
+        hf__link_reset(mux->link);
     else
-        hf__link_close(conn->link);
-    if (conn->undone) /* that may be on its way */
-        hf__link_close(conn->last);
+        hf__link_close(mux->link);
+    if (mux->release_sent) /* that may be on its way */
+        hf__link_close(mux->previous);
     else
-        hf__link_reset(conn->last);
-    free_conn(conn);
+        hf__link_reset(mux->previous);
+    free_mux(mux);
 }
 
 /* ---- submitting ---- */
 
-static bool enqueue(hf__conn *conn, hf__command *const *commands, size_t count)
+static bool enqueue(hf__multiplexer *mux, hf__command *const *commands, size_t count)
 {
-    if (conn->closing || !hf__pipeline_reserve(&conn->queue, count))
+    if (mux->closing || !hf__pipeline_reserve(&mux->queue, count))
         return false;
     for (size_t i = 0; i < count; i++) {
         commands[i]->maybe_sent = false;
-        hf__pipeline_add(&conn->queue, commands[i]);
+        hf__pipeline_add(&mux->queue, commands[i]);
     }
     return true;
 }
 
-void hf__conn_submit_all(hf__conn *conn, hf__command *const *commands, size_t count, bool driven)
+void hf__multiplexer_submit_all(hf__multiplexer *mux, hf__command *const *commands, size_t count, bool driven)
 {
     hf_error err;
     bool     taken;
 
     if (count == 0)
         return;
-    pthread_mutex_lock(&conn->mutex);
-    taken = enqueue(conn, commands, count);
-    send_releases_on_previous(conn, commands, count);
+    pthread_mutex_lock(&mux->mutex);
+    taken = enqueue(mux, commands, count);
+    send_releases_on_previous(mux, commands, count);
     if (taken && !driven) {
-        conn->undriven = conn->queue.tail;
-        conn->rest_us = 0;
-        if (!conn->leading)
-            check_idle(conn);
-        hf__conn_flush(conn);
-        if (!conn->leading || conn->queue.due_us < conn->pump_due_us)
-            hf__pump_wake(conn->pump, &conn->part);
+        mux->undriven = mux->queue.tail;
+        mux->defer_until_us = 0;
+        if (!mux->leading)
+            check_idle(mux);
+        hf__multiplexer_flush(mux);
+        if (!mux->leading || mux->queue.due_us < mux->pump_due_us)
+            hf__pump_wake(mux->pump, &mux->part);
     }
-    pthread_mutex_unlock(&conn->mutex);
+    pthread_mutex_unlock(&mux->mutex);
     if (taken)
         return;
     hf__fail(&err, HF_EEXHAUSTED, "no memory for a command, or the client is being closed");
@@ -711,188 +711,188 @@ void hf__conn_submit_all(hf__conn *conn, hf__command *const *commands, size_t co
     }
 }
 
-void hf__conn_submit(hf__conn *conn, hf__command *command, bool driven)
+void hf__multiplexer_submit(hf__multiplexer *mux, hf__command *command, bool driven)
 {
-    hf__conn_submit_all(conn, &command, 1, driven);
+    hf__multiplexer_submit_all(mux, &command, 1, driven);
 }
 
 /* ---- driving ---- */
 
-void hf__conn_hand_over(hf__conn *conn)
+void hf__multiplexer_hand_over(hf__multiplexer *mux)
 {
-    hf__follower *next = conn->followers;
+    hf__follower *next = mux->followers;
     hf__waking    waking;
 
-    if (conn->leading)
+    if (mux->leading)
         return;
     if (next == NULL) {
-        if (conn->queue.head < conn->queue.tail || conn->opening || conn->broken)
-            hf__pump_wake(conn->pump, &conn->part);
+        if (mux->queue.head < mux->queue.tail || mux->opening || mux->broken)
+            hf__pump_wake(mux->pump, &mux->part);
         return;
     }
-    hf__conn_unlist(conn, next);
+    hf__multiplexer_remove_follower(mux, next);
     waking = wake_target_of(next);
     hf__park_tell(&next->park, HF__FOLLOWER_LEADS);
     wake(waking);
 }
 
 /* Sleeps while another thread leads. True: finished, and the mutex is not held any more. */
-static bool follow(hf__conn *conn, const atomic_bool *finished, int64_t until_us)
+static bool follow(hf__multiplexer *mux, const atomic_bool *finished, int64_t until_us)
 {
     hf__follower me = {.finished = finished, .listed = true};
-    int          word;
+    int          state;
 
-    DL_APPEND(conn->followers, &me);
-    pthread_mutex_unlock(&conn->mutex);
-    word = hf__park_sleep(&me.park, until_us);
-    if (word == HF__FOLLOWER_FINISHED)
+    DL_APPEND(mux->followers, &me);
+    pthread_mutex_unlock(&mux->mutex);
+    state = hf__park_sleep(&me.park, until_us);
+    if (state == HF__FOLLOWER_FINISHED)
         return true;
-    pthread_mutex_lock(&conn->mutex);
+    pthread_mutex_lock(&mux->mutex);
     if (me.listed)
-        hf__conn_unlist(conn, &me);
+        hf__multiplexer_remove_follower(mux, &me);
     return false;
 }
 
-void hf__conn_drive(hf__conn *conn, const atomic_bool *finished, int64_t until_us)
+void hf__multiplexer_drive(hf__multiplexer *mux, const atomic_bool *finished, int64_t until_us)
 {
     bool unlocked = false;
 
-    atomic_fetch_add(&conn->inside, 1);
-    pthread_mutex_lock(&conn->mutex);
+    atomic_fetch_add(&mux->drivers, 1);
+    pthread_mutex_lock(&mux->mutex);
     while (!unlocked && !atomic_load(finished)) {
         int64_t now_us = hf__now_us();
         bool    late = now_us >= until_us;
 
         if (late)
-            hf__conn_expire(conn);
-        else if (conn->leading)
-            hf__conn_flush(conn);
+            hf__multiplexer_expire(mux);
+        else if (mux->leading)
+            hf__multiplexer_flush(mux);
         if (atomic_load(finished))
             break;
 
-        if (late || conn->closing || conn->queue.head == conn->queue.tail) {
+        if (late || mux->closing || mux->queue.head == mux->queue.tail) {
             /* Another thread is about to call the command's done(). */
-            unlocked = follow(conn, finished, now_us + MOMENT_US);
-        } else if (conn->leading) {
-            unlocked = follow(conn, finished, until_us);
+            unlocked = follow(mux, finished, now_us + RECHECK_US);
+        } else if (mux->leading) {
+            unlocked = follow(mux, finished, until_us);
         } else {
-            conn->leading = true;
+            mux->leading = true;
             do
-                hf__conn_step(conn, until_us, true);
-            while (!atomic_load(finished) && conn->queue.head < conn->queue.tail && !conn->closing &&
+                hf__multiplexer_step(mux, until_us, true);
+            while (!atomic_load(finished) && mux->queue.head < mux->queue.tail && !mux->closing &&
                    hf__now_us() < until_us);
-            conn->leading = false;
+            mux->leading = false;
         }
     }
     if (!unlocked) {
-        hf__conn_hand_over(conn);
-        pthread_mutex_unlock(&conn->mutex);
+        hf__multiplexer_hand_over(mux);
+        pthread_mutex_unlock(&mux->mutex);
     }
-    atomic_fetch_sub(&conn->inside, 1);
+    atomic_fetch_sub(&mux->drivers, 1);
 }
 
-typedef struct ask {
+typedef struct blocking_call {
     hf__command command;
     redisReply *reply;
     hf_error   *err;
     atomic_bool finished;
-} ask;
+} blocking_call;
 
-static void ask_done(hf__command *command, redisReply *reply, const hf_error *err)
+static void call_done(hf__command *command, redisReply *reply, const hf_error *err)
 {
-    ask *a = command->owner;
+    blocking_call *call = command->owner;
 
-    a->reply = reply;
-    if (reply == NULL && a->err != NULL)
-        *a->err = *err;
-    atomic_store(&a->finished, true);
+    call->reply = reply;
+    if (reply == NULL && call->err != NULL)
+        *call->err = *err;
+    atomic_store(&call->finished, true);
 }
 
-redisReply *hf__conn_talk(hf__conn *conn, const char *text, size_t len, int64_t deadline_us, hf_error *err)
+redisReply *hf__multiplexer_call(hf__multiplexer *mux, const char *text, size_t len, int64_t deadline_us, hf_error *err)
 {
-    ask a = {.command = {.text = text, .len = len, .deadline_us = deadline_us, .done = ask_done}, .err = err};
+    blocking_call call = {.command = {.text = text, .len = len, .deadline_us = deadline_us, .done = call_done}, .err = err};
 
-    a.command.owner = &a;
-    hf__conn_submit(conn, &a.command, true);
-    hf__conn_drive(conn, &a.finished, deadline_us);
-    return a.reply;
+    call.command.owner = &call;
+    hf__multiplexer_submit(mux, &call.command, true);
+    hf__multiplexer_drive(mux, &call.finished, deadline_us);
+    return call.reply;
 }
 
 /* ---- what is known of the server ---- */
 
-bool hf__conn_is_open(hf__conn *conn)
+bool hf__multiplexer_is_open(hf__multiplexer *mux)
 {
     bool open;
 
-    pthread_mutex_lock(&conn->mutex);
-    open = conn->link != NULL && !conn->opening && !conn->broken;
-    pthread_mutex_unlock(&conn->mutex);
+    pthread_mutex_lock(&mux->mutex);
+    open = mux->link != NULL && !mux->opening && !mux->broken;
+    pthread_mutex_unlock(&mux->mutex);
     return open;
 }
 
-void hf__conn_distrust(hf__conn *conn)
+void hf__multiplexer_reconnect(hf__multiplexer *mux)
 {
     hf_error err;
 
-    pthread_mutex_lock(&conn->mutex);
-    hf__fail(&err, HF_EUNREACHABLE, "the Redis server %s takes no writes (READONLY)", conn->where);
-    if (!conn->opening)
-        mark_broken(conn, &err);
-    if (!conn->leading)
-        hf__pump_wake(conn->pump, &conn->part);
-    pthread_mutex_unlock(&conn->mutex);
+    pthread_mutex_lock(&mux->mutex);
+    hf__fail(&err, HF_EUNREACHABLE, "the Redis server %s takes no writes (READONLY)", mux->where);
+    if (!mux->opening)
+        mark_broken(mux, &err);
+    if (!mux->leading)
+        hf__pump_wake(mux->pump, &mux->part);
+    pthread_mutex_unlock(&mux->mutex);
 }
 
-void hf__conn_leave(hf__conn *conn, const hf_error *why)
+void hf__multiplexer_switch_server(hf__multiplexer *mux, const hf_error *why)
 {
-    pthread_mutex_lock(&conn->mutex);
-    mark_broken(conn, why);
-    conn->left = conn->link != NULL;
-    conn->gate_us = conn->pause_us = 0;
-    conn->facts.run_id[0] = '\0'; /* news may be the first to be there */
-    if (!conn->leading)
-        hf__pump_wake(conn->pump, &conn->part);
-    pthread_mutex_unlock(&conn->mutex);
+    pthread_mutex_lock(&mux->mutex);
+    mark_broken(mux, why);
+    mux->server_moved = mux->link != NULL;
+    mux->rate_limit_us = mux->pause_us = 0;
+    mux->facts.run_id[0] = '\0'; /* news may be the first to be there */
+    if (!mux->leading)
+        hf__pump_wake(mux->pump, &mux->part);
+    pthread_mutex_unlock(&mux->mutex);
 }
 
-void hf__conn_abandon(hf__conn *conn, const hf_error *why)
+void hf__multiplexer_abandon(hf__multiplexer *mux, const hf_error *why)
 {
-    hf__conn_leave(conn, why);
-    pthread_mutex_lock(&conn->mutex);
-    fail_commands(conn, hf__pipeline_take_all(&conn->queue), why);
-    pthread_mutex_unlock(&conn->mutex);
+    hf__multiplexer_switch_server(mux, why);
+    pthread_mutex_lock(&mux->mutex);
+    fail_commands(mux, hf__pipeline_take_all(&mux->queue), why);
+    pthread_mutex_unlock(&mux->mutex);
 }
 
-void hf__conn_facts(hf__conn *conn, hf__redis_facts *facts)
+void hf__multiplexer_facts(hf__multiplexer *mux, hf__redis_facts *facts)
 {
-    pthread_mutex_lock(&conn->mutex);
-    *facts = conn->facts;
-    pthread_mutex_unlock(&conn->mutex);
+    pthread_mutex_lock(&mux->mutex);
+    *facts = mux->facts;
+    pthread_mutex_unlock(&mux->mutex);
 }
 
-uint64_t hf__conn_generation(const hf__conn *conn)
+uint64_t hf__multiplexer_generation(const hf__multiplexer *mux)
 {
-    return atomic_load(&conn->generation);
+    return atomic_load(&mux->generation);
 }
 
-int64_t hf__conn_offset_us(const hf__conn *conn)
+int64_t hf__multiplexer_offset_us(const hf__multiplexer *mux)
 {
-    return atomic_load(&conn->offset_us);
+    return atomic_load(&mux->offset_us);
 }
 
 /* The server read its clock between sent_us and now. An estimate that agrees with that is as good as a new one. */
-void hf__conn_saw_time(hf__conn *conn, int64_t server_us, int64_t sent_us)
+void hf__multiplexer_update_clock(hf__multiplexer *mux, int64_t server_us, int64_t sent_us)
 {
-    int64_t now_us = hf__now_us(), offset_us = atomic_load(&conn->offset_us);
+    int64_t now_us = hf__now_us(), offset_us = atomic_load(&mux->offset_us);
 
     if (offset_us > server_us - sent_us || offset_us < server_us - now_us)
-        atomic_store(&conn->offset_us, server_us - (sent_us + (now_us - sent_us) / 2));
+        atomic_store(&mux->offset_us, server_us - (sent_us + (now_us - sent_us) / 2));
 }
 
-const char *hf__conn_where(hf__conn *conn, char *text, size_t size)
+const char *hf__multiplexer_where(hf__multiplexer *mux, char *text, size_t size)
 {
-    pthread_mutex_lock(&conn->mutex);
-    snprintf(text, size, "%s", conn->where);
-    pthread_mutex_unlock(&conn->mutex);
+    pthread_mutex_lock(&mux->mutex);
+    snprintf(text, size, "%s", mux->where);
+    pthread_mutex_unlock(&mux->mutex);
     return text;
 }

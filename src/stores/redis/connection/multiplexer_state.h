@@ -26,18 +26,18 @@ struct hf__follower {
     bool               listed;
 };
 
-enum hf__follower_word {
+enum hf__follower_state {
     HF__FOLLOWER_FINISHED = 1, /* it is off the list, and needs the connection no more */
     HF__FOLLOWER_LEADS = 2,    /* it is off the list, and should look whether it leads */
 };
 
-struct hf__conn {
+struct hf__multiplexer {
     const hf__redis_config *config;
     hf__at                 *at;
     const hf_store_env     *env;
     hf__pump               *pump;
     hf__pump_part           part;
-    atomic_int              inside; /* threads in hf__conn_drive() */
+    atomic_int              drivers; /* threads in hf__conn_drive() */
     atomic_int_least64_t    offset_us;
     atomic_uint_least64_t   generation;
 
@@ -46,23 +46,23 @@ struct hf__conn {
     hf__follower   *followers;
     bool            leading, sending, closing;
     int64_t         pump_due_us; /* when the pump looks by itself */
-    int64_t         rest_us;     /* before that the pump leaves alone what is pending: nobody waits for it */
+    int64_t         defer_until_us;     /* before that the pump leaves alone what is pending: nobody waits for it */
     uint64_t        undriven;    /* the place behind the last command that nobody drives */
 
     hf__link *link;       /* NULL: none */
     bool      opening;    /* the link is not open yet */
     bool      broken;     /* the link is to be torn down, `why` says why */
     bool      silent;     /* beside that: requests may still arrive there, though no answer comes back */
-    bool      left;       /* beside that: the server is elsewhere by now, and what it still says is void */
+    bool      server_moved;       /* beside that: the server is elsewhere by now, and what it still says is void */
     bool      unsent;     /* the link could not send all of it */
-    bool      absent;     /* the last link could not be opened */
+    bool      connect_failed;     /* the last link could not be opened */
     uint64_t  blocked;    /* nothing is sent until the queue's head is at this place */
-    hf__link *last;       /* the one before, which fell silent; until there is a new one */
-    bool      undone;     /* a release was sent there */
+    hf__link *previous;       /* the one before, which fell silent; until there is a new one */
+    bool      release_sent;     /* a release was sent there */
     int64_t   heard_us;   /* when something came, or the first command went out after silence */
     int64_t   begun_us;   /* when the link began to open */
     int64_t   doubted_us; /* its silence makes the place doubtful again at this time */
-    int64_t   gate_us;    /* when another connection would be due at a steady pace */
+    int64_t   rate_limit_us;    /* when another connection would be due at a steady pace */
     int64_t   pause_us;   /* no connection before this time, and what is to be sent waits (at->explain) */
     hf_error  why;        /* why there is no link */
 
@@ -74,16 +74,16 @@ struct hf__conn {
 
 /* One step of whoever leads: connects, or sends and receives and completes; waits until until_us at most, and looks up
  * every 100 ms. 0: does not wait. */
-void hf__conn_step(hf__conn *conn, int64_t until_us, bool readable);
+void hf__multiplexer_step(hf__multiplexer *mux, int64_t until_us, bool readable);
 
 /* Sends what is unsent, unless another thread does. */
-void hf__conn_flush(hf__conn *conn);
+void hf__multiplexer_flush(hf__multiplexer *mux);
 
-void hf__conn_expire(hf__conn *conn);
+void hf__multiplexer_expire(hf__multiplexer *mux);
 
-void hf__conn_unlist(hf__conn *conn, hf__follower *follower);
+void hf__multiplexer_remove_follower(hf__multiplexer *mux, hf__follower *follower);
 
 /* Nobody leads any more: whoever is next, a follower or the pump, is told. */
-void hf__conn_hand_over(hf__conn *conn);
+void hf__multiplexer_hand_over(hf__multiplexer *mux);
 
 #endif

@@ -21,9 +21,9 @@ void hf__pipeline_finish(hf__pipeline *queue)
     queue->slots = NULL;
 }
 
-static hf__command **slot(const hf__pipeline *queue, uint64_t place)
+static hf__command **slot(const hf__pipeline *queue, uint64_t position)
 {
-    return &queue->slots[place & (queue->room - 1)];
+    return &queue->slots[position & (queue->room - 1)];
 }
 
 bool hf__pipeline_reserve(hf__pipeline *queue, size_t count)
@@ -38,8 +38,8 @@ bool hf__pipeline_reserve(hf__pipeline *queue, size_t count)
     slots = calloc(room, sizeof *slots);
     if (slots == NULL)
         return false;
-    for (uint64_t place = queue->head; place < queue->tail; place++)
-        slots[place & (room - 1)] = *slot(queue, place);
+    for (uint64_t position = queue->head; position < queue->tail; position++)
+        slots[position & (room - 1)] = *slot(queue, position);
     free(queue->slots);
     queue->slots = slots;
     queue->room = room;
@@ -91,9 +91,9 @@ hf__command *hf__pipeline_take_due(hf__pipeline *queue, int64_t now_us)
     if (now_us < queue->due_us)
         return NULL;
     queue->due_us = HF_NEVER_US;
-    for (uint64_t place = queue->head; place < queue->tail; place++) {
-        hf__command *command = *slot(queue, place);
-        bool         was_sent = place < queue->sent;
+    for (uint64_t position = queue->head; position < queue->tail; position++) {
+        hf__command *command = *slot(queue, position);
+        bool         was_sent = position < queue->sent;
 
         if (command != NULL && command->deadline_us <= now_us) {
             append(&taken, command, was_sent);
@@ -102,7 +102,7 @@ hf__command *hf__pipeline_take_due(hf__pipeline *queue, int64_t now_us)
         if (command != NULL && command->deadline_us < queue->due_us)
             queue->due_us = command->deadline_us;
         if (was_sent)
-            *slot(queue, place) = command;
+            *slot(queue, position) = command;
         else if (command != NULL)
             *slot(queue, kept++) = command;
     }

@@ -10,7 +10,7 @@
 #define LANES_MAX 8
 
 typedef struct lane {
-    hf__conn *conn;
+    hf__multiplexer *mux;
     unsigned  busy;
 } lane;
 
@@ -46,7 +46,7 @@ void hf__lanes_end(hf__lanes *lanes)
     if (lanes == NULL)
         return;
     for (size_t i = 0; i < lanes->count; i++)
-        hf__conn_end(lanes->of[i].conn);
+        hf__multiplexer_shutdown(lanes->of[i].mux);
 }
 
 void hf__lanes_close(hf__lanes *lanes)
@@ -54,7 +54,7 @@ void hf__lanes_close(hf__lanes *lanes)
     if (lanes == NULL)
         return;
     for (size_t i = 0; i < lanes->count; i++)
-        hf__conn_free(lanes->of[i].conn);
+        hf__multiplexer_free(lanes->of[i].mux);
     pthread_mutex_destroy(&lanes->mutex);
     free(lanes);
 }
@@ -70,29 +70,29 @@ static lane *least_busy(hf__lanes *lanes)
     return best;
 }
 
-hf__conn *hf__lanes_take(hf__lanes *lanes)
+hf__multiplexer *hf__lanes_take(hf__lanes *lanes)
 {
     lane     *one;
-    hf__conn *conn = NULL;
+    hf__multiplexer *mux = NULL;
 
     pthread_mutex_lock(&lanes->mutex);
     one = least_busy(lanes);
     if ((one == NULL || one->busy > 0) && lanes->count < LANES_MAX &&
-        hf__conn_new_idle(&conn, lanes->config, lanes->at, lanes->env, lanes->pump, NULL) == HF_OK) {
+        hf__multiplexer_new_lazy(&mux, lanes->config, lanes->at, lanes->env, lanes->pump, NULL) == HF_OK) {
         one = &lanes->of[lanes->count++];
-        one->conn = conn;
+        one->mux = mux;
     }
     if (one != NULL)
         one->busy++;
     pthread_mutex_unlock(&lanes->mutex);
-    return one != NULL ? one->conn : NULL;
+    return one != NULL ? one->mux : NULL;
 }
 
-void hf__lanes_give(hf__lanes *lanes, const hf__conn *conn)
+void hf__lanes_give(hf__lanes *lanes, const hf__multiplexer *mux)
 {
     pthread_mutex_lock(&lanes->mutex);
     for (size_t i = 0; i < lanes->count; i++)
-        lanes->of[i].busy -= lanes->of[i].conn == conn;
+        lanes->of[i].busy -= lanes->of[i].mux == mux;
     pthread_mutex_unlock(&lanes->mutex);
 }
 
@@ -102,6 +102,6 @@ void hf__lanes_leave(hf__lanes *lanes, const hf_error *why)
         return;
     pthread_mutex_lock(&lanes->mutex);
     for (size_t i = 0; i < lanes->count; i++)
-        hf__conn_leave(lanes->of[i].conn, why);
+        hf__multiplexer_switch_server(lanes->of[i].mux, why);
     pthread_mutex_unlock(&lanes->mutex);
 }

@@ -27,8 +27,8 @@ void hf__lanes_close(hf__lanes *lanes);
 
 /* One to be used, and to be given back when nothing that was sent on it stalls any more. NULL: no memory. It lives as
  * long as the lanes do. Does not block. */
-hf__conn *hf__lanes_take(hf__lanes *lanes);
-void      hf__lanes_give(hf__lanes *lanes, const hf__conn *conn);
+hf__multiplexer *hf__lanes_take(hf__lanes *lanes);
+void      hf__lanes_give(hf__lanes *lanes, const hf__multiplexer *mux);
 
 /* As hf__conn_leave(), for each. NULL is allowed */
 void hf__lanes_leave(hf__lanes *lanes, const hf_error *why);

@@ -42,7 +42,7 @@ static void take_grant(hf__verb *verb, const redisReply *reply)
     int64_t     lease_ms = hf__answer_number(reply->element[1], 0);
 
     if (lease_ms <= 0) {
-        request->status = hf__answer_odd(verb->trip.node->conn, &request->err);
+        request->status = hf__answer_odd(verb->trip.node->mux, &request->err);
         return;
     }
     request->verdict.answer = HF_GRANTED;
@@ -120,7 +120,7 @@ static void take_refusal(hf__verb *verb, const redisReply *reply)
     hf_verdict *verdict = &request->verdict;
 
     if (reply->elements < REFUSED) {
-        request->status = hf__answer_odd(verb->trip.node->conn, &request->err);
+        request->status = hf__answer_odd(verb->trip.node->mux, &request->err);
         return;
     }
     verdict->answer = HF_REFUSED;
@@ -174,7 +174,7 @@ static void remember_doubt(hf__verb *verb)
         return;
     request->status = hf__fail(&request->err, HF_EUNREACHABLE,
                                "the connection to the Redis server %s was lost, and the attempt may still arrive there",
-                               hf__conn_where(verb->trip.node->conn, where, sizeof where));
+                               hf__multiplexer_where(verb->trip.node->mux, where, sizeof where));
 }
 
 static void take_answer(hf__verb *verb, const redisReply *reply)
@@ -191,7 +191,7 @@ static void take_answer(hf__verb *verb, const redisReply *reply)
     } else if (answer == ANSWER_CONFLICT && reply->elements >= 3 && reply->element[1]->type == REDIS_REPLY_STRING) {
         take_conflict(verb, reply->element[1]->str, reply->element[2]);
     } else if (answer == ANSWER_LATE && reply->elements >= 2) {
-        hf__conn_saw_time(verb->trip.node->conn, hf__answer_number(reply->element[1], 0), verb->sent_us);
+        hf__multiplexer_update_clock(verb->trip.node->mux, hf__answer_number(reply->element[1], 0), verb->sent_us);
         request->late = true;
         request->status = hf__fail(&request->err, HF_EUNREACHABLE,
                                    "the attempt came too late by the server's clock (slow, or set meanwhile)");
@@ -200,7 +200,7 @@ static void take_answer(hf__verb *verb, const redisReply *reply)
     } else if (answer == ANSWER_DEAD) {
         request->status = hf__fail(&request->err, HF_EUNREACHABLE, "the claim was released");
     } else {
-        request->status = hf__answer_odd(verb->trip.node->conn, &request->err);
+        request->status = hf__answer_odd(verb->trip.node->mux, &request->err);
     }
     remember_doubt(verb);
 }

@@ -15,7 +15,7 @@
 struct hf__confirm {
     hf__verb   *verb; /* NULL: it is over, and only WAIT is still out */
     hf__lanes  *lanes;
-    hf__conn   *conn;
+    hf__multiplexer   *mux;
     hf__command wait;
     hf__redis  *store;
     hf__node   *node; /* its lane lives as long */
@@ -40,20 +40,20 @@ bool hf__confirm_begin(hf__verb *verb)
     confirm->store = verb->store;
     confirm->node = verb->trip.node;
     confirm->lanes = confirm->node->lanes;
-    confirm->conn = hf__lanes_take(confirm->lanes);
-    if (confirm->conn == NULL) {
+    confirm->mux = hf__lanes_take(confirm->lanes);
+    if (confirm->mux == NULL) {
         free(confirm);
         return false;
     }
     confirm->store->router->ops->ref(confirm->node);
     verb->confirm = confirm;
-    verb->lane = confirm->conn;
+    verb->lane = confirm->mux;
     return true;
 }
 
 static void confirm_free(hf__confirm *confirm)
 {
-    hf__lanes_give(confirm->lanes, confirm->conn);
+    hf__lanes_give(confirm->lanes, confirm->mux);
     confirm->store->router->ops->unref(confirm->node);
     free(confirm);
 }
@@ -69,7 +69,7 @@ static void fail(hf__confirm *confirm, const char *what)
     char        where[160];
 
     memset(&request->verdict, 0, sizeof request->verdict);
-    hf__conn_where(confirm->conn, where, sizeof where);
+    hf__multiplexer_where(confirm->mux, where, sizeof where);
     if (confirm->confirmed < 0)
         request->status =
             hf__fail(&request->err, why.status, "granted by %s, but not confirmed by replicas: %s", where, why.text);
@@ -138,7 +138,7 @@ static void wait_done(hf__command *command, redisReply *reply, const hf_error *e
     hf__confirm *confirm = command->owner;
 
     /* On another connection it has counted no write of ours. */
-    confirm->told = reply != NULL && confirm->generation == hf__conn_generation(confirm->conn);
+    confirm->told = reply != NULL && confirm->generation == hf__multiplexer_generation(confirm->mux);
     if (reply == NULL)
         confirm->err = *err;
     else if (!confirm->told)
@@ -146,9 +146,9 @@ static void wait_done(hf__command *command, redisReply *reply, const hf_error *e
     else if (reply->type == REDIS_REPLY_INTEGER)
         confirm->confirmed = reply->integer;
     else if (reply->type == REDIS_REPLY_ERROR)
-        hf__answer_error(confirm->conn, reply, &confirm->err);
+        hf__answer_error(confirm->mux, reply, &confirm->err);
     else
-        hf__answer_odd(confirm->conn, &confirm->err);
+        hf__answer_odd(confirm->mux, &confirm->err);
     if (reply != NULL)
         freeReplyObject(reply);
     one_less(confirm);
@@ -159,7 +159,7 @@ bool hf__confirm_answered(hf__confirm *confirm)
     const hf_request *request = confirm->verb->request;
     bool              goes_on = request->status == HF_OK && request->verdict.answer == HF_GRANTED;
 
-    confirm->generation = hf__conn_generation(confirm->conn);
+    confirm->generation = hf__multiplexer_generation(confirm->mux);
     if (!goes_on)
         confirm->verb = NULL;
     one_less(confirm);
@@ -168,7 +168,7 @@ bool hf__confirm_answered(hf__confirm *confirm)
 
 void hf__confirm_again(hf__confirm *confirm)
 {
-    confirm->generation = hf__conn_generation(confirm->conn);
+    confirm->generation = hf__multiplexer_generation(confirm->mux);
     confirm->again = true;
     one_less(confirm);
 }
@@ -203,5 +203,5 @@ void hf__confirm_submit(hf__confirm *confirm, hf__command *before, bool driven)
     confirm->told = false;
     confirm->confirmed = -1;
     atomic_store(&confirm->left, 2);
-    hf__conn_submit_all(confirm->conn, before != NULL ? all : all + 1, before != NULL ? 3 : 2, driven);
+    hf__multiplexer_submit_all(confirm->mux, before != NULL ? all : all + 1, before != NULL ? 3 : 2, driven);
 }

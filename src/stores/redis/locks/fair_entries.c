@@ -250,7 +250,7 @@ static void send_refresh(hf__refresh *refresh)
         chunk[used++] = &refresh->errands[i].trip.command;
         if (used < CHUNK && i + 1 < count && refresh->errands[i + 1].trip.node == node)
             continue;
-        hf__conn_submit_all(node->conn, chunk, used, false);
+        hf__multiplexer_submit_all(node->mux, chunk, used, false);
         used = 0;
     }
 }

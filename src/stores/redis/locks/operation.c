@@ -21,9 +21,9 @@
 #define ROOM_FIXED 160 /* the head, owner, numbers */
 #define ROOM_KEY 37    /* of a key, beside the name */
 
-static hf__conn *mux_of(const hf__verb *verb)
+static hf__multiplexer *mux_of(const hf__verb *verb)
 {
-    return verb->lane != NULL ? verb->lane : verb->trip.node->conn;
+    return verb->lane != NULL ? verb->lane : verb->trip.node->mux;
 }
 
 void hf__verb_drop(hf__verb *verb)
@@ -54,7 +54,7 @@ static void set_command(hf__verb *verb, const hf__text *text)
                                        .deadline_us = verb->request->deadline_us,
                                        .done = verb_done,
                                        .owner = verb,
-                                       .undoes = verb->request->verb == HF_VERB_RELEASE};
+                                       .is_release = verb->request->verb == HF_VERB_RELEASE};
 }
 
 /* For another node: its clock is another one. */
@@ -280,7 +280,7 @@ void hf__verb_drive(hf_request *request)
     router = verb->trip.router;
     router->ops->enter(router);
     do
-        hf__conn_drive(mux_of(verb), &verb->trip.landed, request->deadline_us);
+        hf__multiplexer_drive(mux_of(verb), &verb->trip.landed, request->deadline_us);
     while (router->ops->resume(&verb->trip));
     router->ops->exit(router);
     hf__verb_drop(verb);

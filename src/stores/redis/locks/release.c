@@ -14,7 +14,7 @@ static void take_answer(hf__verb *verb, const redisReply *reply)
 
     memset(&request->verdict, 0, sizeof request->verdict);
     if (found < 0)
-        request->status = hf__answer_odd(verb->trip.node->conn, &request->err);
+        request->status = hf__answer_odd(verb->trip.node->mux, &request->err);
     request->verdict.found = found == 1 || (found == 0 && verb->trip.repeats > 0); /* the first one removed it */
 }
 
@@ -28,7 +28,7 @@ static int64_t late_until_us(const hf__verb *verb)
     if ((hf__mark_read(request->claim) & HF__MARK_DOUBT) == 0)
         return until_us;
     ours_us =
-        hf__after_ms(hf__now_us() + hf__conn_offset_us(verb->trip.node->conn), verb->store->config.server_timeout_ms);
+        hf__after_ms(hf__now_us() + hf__multiplexer_offset_us(verb->trip.node->mux), verb->store->config.server_timeout_ms);
     return ours_us > until_us ? ours_us : until_us;
 }
 

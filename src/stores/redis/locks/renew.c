@@ -104,9 +104,9 @@ static void item_fail(item *it, const redisReply *reply, const hf_error *err)
     if (err != NULL)
         b->request->err = *err;
     else if (reply->type == REDIS_REPLY_ERROR)
-        b->store->router->ops->error(it->trip.node->conn, reply, &b->request->err);
+        b->store->router->ops->error(it->trip.node->mux, reply, &b->request->err);
     else
-        hf__answer_odd(it->trip.node->conn, &b->request->err);
+        hf__answer_odd(it->trip.node->mux, &b->request->err);
 }
 
 static void item_done(hf__command *command, redisReply *reply, const hf_error *err)
@@ -257,7 +257,7 @@ static size_t send_chunk(item **left, size_t count, hf__command *before, bool dr
         else
             left[kept++] = left[i];
     }
-    hf__conn_submit_all(node->conn, chunk, used, driven);
+    hf__multiplexer_submit_all(node->mux, chunk, used, driven);
     return kept;
 }
 
@@ -306,7 +306,7 @@ void hf__redis_renew_drive(hf_request *request)
     if (b == NULL)
         return;
     b->store->router->ops->enter(b->store->router);
-    hf__conn_drive(b->node->conn, &b->finished, request->deadline_us);
+    hf__multiplexer_drive(b->node->mux, &b->finished, request->deadline_us);
     b->store->router->ops->exit(b->store->router);
     batch_free(b);
 }

@@ -47,7 +47,7 @@ struct hf__news {
     hf__at                 *at;
     const hf_store_env     *env;
     hf__pump               *pump;
-    hf__conn               *conn; /* may be NULL */
+    hf__multiplexer               *mux; /* may be NULL */
     hf__pump_part           part;
     int                     rouse_fd;
     hf__text                head;   /* of a message in our own channel, hf__heard_message() */
@@ -236,7 +236,7 @@ static bool is_strange(const hf__news *news, const hf__link *link)
     const hf__redis_facts *ours = hf__link_facts(link);
     hf__redis_facts        theirs;
 
-    hf__conn_facts(news->conn, &theirs);
+    hf__multiplexer_facts(news->mux, &theirs);
     return theirs.run_id[0] != '\0' && ours->run_id[0] != '\0' && strcmp(theirs.run_id, ours->run_id) != 0;
 }
 
@@ -244,9 +244,9 @@ static void follow(hf__news *news, int64_t now_us)
 {
     uint64_t generation;
 
-    if (news->conn == NULL || news->link == NULL || news->reading)
+    if (news->mux == NULL || news->link == NULL || news->reading)
         return;
-    generation = hf__conn_generation(news->conn);
+    generation = hf__multiplexer_generation(news->mux);
     if (generation != news->generation && is_strange(news, news->link))
         on_connection_lost(news, now_us);
     news->generation = generation;
@@ -588,8 +588,8 @@ static bool opened(hf__news *news, int64_t now_us)
 {
     hf_error err = {.status = HF_EUNREACHABLE};
 
-    if (news->conn != NULL) {
-        news->generation = hf__conn_generation(news->conn);
+    if (news->mux != NULL) {
+        news->generation = hf__multiplexer_generation(news->mux);
         if (is_strange(news, news->opening)) {
             snprintf(err.text, sizeof err.text, "%s is another server than the one that has the locks",
                      hf__link_where(news->opening));
@@ -912,7 +912,7 @@ static int init(hf__news *news, hf_error *err)
 }
 
 int hf__news_open(hf__news **made, const hf__redis_config *config, hf__at *at, const hf_store_env *env, hf__pump *pump,
-                  hf__conn *conn, hf_error *err)
+                  hf__multiplexer *mux, hf_error *err)
 {
     hf__news *news = calloc(1, sizeof *news);
 
@@ -923,7 +923,7 @@ int hf__news_open(hf__news **made, const hf__redis_config *config, hf__at *at, c
     news->at = at;
     news->env = env;
     news->pump = pump;
-    news->conn = conn;
+    news->mux = mux;
     news->part = (hf__pump_part){.step = listener_step, .arg = news};
     news->pump_due_us = HF_NEVER_US;
     if (init(news, err) != HF_OK) {

@@ -272,8 +272,8 @@ static void tell_loser(loser *l)
     hf__news_slots_left(l->member->node.news, l->lost);
     if (!l->serves) {
         hf__fail(&why, HF_EUNREACHABLE, "the node %s of the Redis cluster has no slots any more",
-                 hf__conn_where(l->member->node.conn, where, sizeof where));
-        hf__conn_abandon(l->member->node.conn, &why);
+                 hf__multiplexer_where(l->member->node.mux, where, sizeof where));
+        hf__multiplexer_abandon(l->member->node.mux, &why);
         hf__lanes_leave(l->member->node.lanes, &why);
     }
     hf__cluster_leave(&l->member->node);
@@ -331,7 +331,7 @@ static void greet(hf__cluster *cluster)
                                     .deadline_us = hf__after_ms(hf__now_us(), cluster->base.config->server_timeout_ms),
                                     .done = greeted,
                                     .owner = m};
-        hf__conn_submit(m->node.conn, &m->greeting, false);
+        hf__multiplexer_submit(m->node.mux, &m->greeting, false);
     } while (true);
 }
 
@@ -477,12 +477,12 @@ static bool cluster_retry(hf__trip *trip, redisReply *reply, const hf_error *err
     return true;
 }
 
-static int cluster_error(hf__conn *conn, const redisReply *reply, hf_error *err)
+static int cluster_error(hf__multiplexer *mux, const redisReply *reply, hf_error *err)
 {
     char said[160];
 
     if (hf__redirect_read(reply).what == HF__REDIRECT_NONE)
-        return hf__answer_error(conn, reply, err);
+        return hf__answer_error(mux, reply, err);
     hf__name_show(reply->str, reply->len, said, sizeof said); /* foreign text */
     return hf__fail(err, HF_EUNREACHABLE, "the Redis cluster did not serve the lock's slot in time (it says: %s)",
                     said);
@@ -634,7 +634,7 @@ static void cluster_shutdown(hf__router *router)
     hf__pump_remove(cluster->pump, &cluster->part);
     hf__fail(&err, HF_ECLOSED, "the client was closed");
     for (m = cluster->members; m != NULL; m = m->hh.next) {
-        hf__conn_abandon(m->node.conn, &err);
+        hf__multiplexer_abandon(m->node.mux, &err);
         hf__lanes_leave(m->node.lanes, &err);
     }
     while (atomic_load(&cluster->inside) > 0)
@@ -670,7 +670,7 @@ static int64_t cluster_clock_us(hf__router *router)
 
 static int64_t cluster_offset_us(const hf__node *node)
 {
-    return hf__conn_offset_us(node->conn);
+    return hf__multiplexer_offset_us(node->mux);
 }
 
 static const hf__router_ops cluster_ops = {

@@ -7,7 +7,7 @@
 
 int hf__node_make(hf__node *node, const hf__redis_host *hosts, size_t count, hf_error *err)
 {
-    *node = (hf__node){.conn = NULL};
+    *node = (hf__node){.mux = NULL};
     if (hf__at_init(&node->at, hosts, count))
         return HF_OK;
     return hf__fail(err, HF_EEXHAUSTED, "out of memory for a client");
@@ -20,11 +20,11 @@ int hf__node_open(hf__node *node, const hf__redis_config *config, const hf_store
     int  status;
 
     if (idle)
-        status = hf__conn_new_idle(&node->conn, config, &node->at, env, pump, err);
+        status = hf__multiplexer_new_lazy(&node->mux, config, &node->at, env, pump, err);
     else
-        status = hf__conn_new(&node->conn, config, &node->at, env, pump, deadline_us, err);
+        status = hf__multiplexer_new(&node->mux, config, &node->at, env, pump, deadline_us, err);
     if (status == HF_OK)
-        status = hf__news_open(&node->news, config, &node->at, env, pump, node->conn, err);
+        status = hf__news_open(&node->news, config, &node->at, env, pump, node->mux, err);
     if (status == HF_OK && config->replicas > 0)
         status = hf__lanes_open(&node->lanes, config, &node->at, env, pump, err);
     if (status != HF_OK)
@@ -37,7 +37,7 @@ int hf__node_open(hf__node *node, const hf__redis_config *config, const hf_store
 void hf__node_end(hf__node *node)
 {
     hf__lanes_end(node->lanes);
-    hf__conn_end(node->conn);
+    hf__multiplexer_shutdown(node->mux);
 }
 
 /* The last answers to attempts look at the news, and news at the connection. */
@@ -46,7 +46,7 @@ void hf__node_finish(hf__node *node)
     hf__node_end(node);
     hf__news_close(node->news);
     hf__lanes_close(node->lanes);
-    hf__conn_free(node->conn);
+    hf__multiplexer_free(node->mux);
     hf__at_finish(&node->at);
-    *node = (hf__node){.conn = NULL};
+    *node = (hf__node){.mux = NULL};
 }

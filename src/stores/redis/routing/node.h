@@ -20,7 +20,7 @@
 
 typedef struct hf__node {
     hf__at    at;
-    hf__conn *conn;
+    hf__multiplexer *mux;
     hf__news *news;
 
     struct hf__lanes *lanes; /* NULL: ?replicas= is not said */

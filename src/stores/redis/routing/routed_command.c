@@ -49,7 +49,7 @@ void hf__trip_send(hf__trip *trip, hf__command *before, bool driven)
     if (asking != NULL)
         list[count++] = asking;
     list[count++] = &trip->command;
-    hf__conn_submit_all(node->conn, list, count, driven); /* the trip, and what it had, may be gone then */
+    hf__multiplexer_submit_all(node->mux, list, count, driven); /* the trip, and what it had, may be gone then */
     ops->unref(node);
 }
 

@@ -33,7 +33,7 @@ typedef struct hf__router_ops {
     void (*learn)(hf__trip *trip, const redisReply *reply);
 
     /* Translates an error reply that arrived on `mux` into a status and a message. */
-    int (*error)(hf__conn *conn, const redisReply *reply, hf_error *err);
+    int (*error)(hf__multiplexer *mux, const redisReply *reply, hf_error *err);
 
     /* These implement the store operations of the same names. */
     void (*watch)(hf__router *router, const hf_claim *claim, bool dozes);

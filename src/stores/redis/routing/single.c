@@ -63,7 +63,7 @@ static void single_unwatch(hf__router *router, const hf_claim *claim)
 
 static int64_t single_clock_us(hf__router *router)
 {
-    return hf__now_us() + hf__conn_offset_us(node_of(router)->conn);
+    return hf__now_us() + hf__multiplexer_offset_us(node_of(router)->mux);
 }
 
 static int64_t single_offset_us(const hf__node *node)
@@ -107,7 +107,7 @@ static void moved(void *arg, const hf_error *why)
 {
     hf__single *single = arg;
 
-    hf__conn_leave(single->node.conn, why);
+    hf__multiplexer_switch_server(single->node.mux, why);
     hf__lanes_leave(single->node.lanes, why);
     hf__news_leave(single->node.news);
     hf__self_forgotten(single->self);
@@ -121,7 +121,7 @@ static int follow_master(hf__single *single, int64_t deadline_us, hf_error *err)
     hf_error    why;
 
     hf__sentinel_follow(single->sentinel, moved, single);
-    reply = hf__conn_talk(single->node.conn, ping, hf__resp_short(ping, HF__WORDS("PING")), deadline_us, &why);
+    reply = hf__multiplexer_call(single->node.mux, ping, hf__resp_short(ping, HF__WORDS("PING")), deadline_us, &why);
     freeReplyObject(reply);
     if (reply != NULL)
         return HF_OK;

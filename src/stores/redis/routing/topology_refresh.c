@@ -47,7 +47,7 @@ void hf__scout_turn(hf__scout *scout)
     scout->turn++;
     set_places(scout);
     hf__fail(&why, HF_EUNREACHABLE, "another node of the cluster is asked");
-    hf__conn_leave(scout->conn, &why);
+    hf__multiplexer_switch_server(scout->mux, &why);
 }
 
 /* The host that the connection leads to, from "host:port" or "[host]:port (address)". */
@@ -56,7 +56,7 @@ static void asked_host(hf__scout *scout, char *host, size_t size)
     char  where[400];
     char *from = where, *end;
 
-    hf__conn_where(scout->conn, where, sizeof where);
+    hf__multiplexer_where(scout->mux, where, sizeof where);
     where[strcspn(where, " ")] = '\0';
     end = strrchr(where, ':');
     if (end != NULL)
@@ -77,16 +77,16 @@ static int take_view(hf__scout *scout, const redisReply *reply, hf_error *err)
 
     if (reply->type == REDIS_REPLY_ERROR && strstr(reply->str, "cluster support disabled") != NULL)
         return hf__fail(err, HF_EREFUSED, "%s is no node of a cluster but a server by itself: write redis://%s",
-                        hf__conn_where(scout->conn, where, sizeof where), where);
+                        hf__multiplexer_where(scout->mux, where, sizeof where), where);
     if (reply->type == REDIS_REPLY_ERROR)
-        return hf__answer_error(scout->conn, reply, err);
+        return hf__answer_error(scout->mux, reply, err);
     asked_host(scout, host, sizeof host);
     if (!hf__slots_read(&view, reply, host))
-        return hf__answer_odd(scout->conn, err);
+        return hf__answer_odd(scout->mux, err);
     if (view.masters == 0) {
         hf__slots_finish(&view);
         return hf__fail(err, HF_EUNREACHABLE, "the cluster of %s has no slots: nobody has set it up",
-                        hf__conn_where(scout->conn, where, sizeof where));
+                        hf__multiplexer_where(scout->mux, where, sizeof where));
     }
     hf__slots_finish(&scout->view);
     scout->view = view;
@@ -104,7 +104,7 @@ int hf__scout_ask_now(hf__scout *scout, int64_t deadline_us, hf_error *err)
     while (status == HF_EUNREACHABLE) {
         int64_t     until_us = hf__after_ms(hf__now_us(), 2 * PATIENCE_MS);
         redisReply *reply =
-            hf__conn_talk(scout->conn, scout->text, scout->len, until_us < deadline_us ? until_us : deadline_us, err);
+            hf__multiplexer_call(scout->mux, scout->text, scout->len, until_us < deadline_us ? until_us : deadline_us, err);
         status = reply != NULL ? take_view(scout, reply, err) : err->status;
         freeReplyObject(reply);
         if (status != HF_EUNREACHABLE || hf__after_ms(hf__now_us(), PAUSE_MS) >= deadline_us)
@@ -133,7 +133,7 @@ void hf__scout_ask(hf__scout *scout)
                                     .deadline_us = hf__after_ms(hf__now_us(), patience_ms(scout)),
                                     .done = question_done,
                                     .owner = scout};
-    hf__conn_submit(scout->conn, &scout->question, false);
+    hf__multiplexer_submit(scout->mux, &scout->question, false);
 }
 
 int hf__scout_take(hf__scout *scout)
@@ -169,7 +169,7 @@ int hf__scout_open(hf__scout *scout, const hf__redis_config *config, const hf_st
     scout->listener = listener;
     if (!hf__at_init(&scout->at, config->hosts, config->host_count))
         return hf__fail(err, HF_EEXHAUSTED, "out of memory for a client");
-    status = hf__conn_new_idle(&scout->conn, &scout->config, &scout->at, env, pump, err);
+    status = hf__multiplexer_new_lazy(&scout->mux, &scout->config, &scout->at, env, pump, err);
     if (status != HF_OK)
         hf__at_finish(&scout->at);
     return status;
@@ -177,7 +177,7 @@ int hf__scout_open(hf__scout *scout, const hf__redis_config *config, const hf_st
 
 void hf__scout_close(hf__scout *scout)
 {
-    hf__conn_free(scout->conn);
+    hf__multiplexer_free(scout->mux);
     hf__at_finish(&scout->at);
     hf__slots_finish(&scout->view);
     freeReplyObject(scout->reply);

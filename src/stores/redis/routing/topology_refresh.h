@@ -19,7 +19,7 @@
 typedef struct hf__scout {
     hf__redis_config        config; /* the store's, but for what it expects of a server */
     hf__at                  at;
-    hf__conn               *conn;
+    hf__multiplexer               *mux;
     hf__pump               *pump;
     hf__pump_part          *listener; /* woken by an answer */
     hf__slots               view;     /* the last one */

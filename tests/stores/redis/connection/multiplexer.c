@@ -33,7 +33,7 @@ static void an_answer_is_an_answer(void **state)
     freeReplyObject(reply);
     free(big);
     assert_true(hf__bed_echo(&b, PATIENCE_MS));
-    assert_int_equal(hf__conn_generation(b.conn), 0);
+    assert_int_equal(hf__multiplexer_generation(b.mux), 0);
     hf__bed_close(&b);
 }
 
@@ -46,22 +46,22 @@ static void the_server_is_known(void **state)
 
     (void)state;
     hf__bed_open(&b, redis_url(hf__bed_server));
-    hf__conn_facts(b.conn, &facts);
+    hf__multiplexer_facts(b.mux, &facts);
     snprintf(run_id, sizeof run_id, "run_id:%s\r\n", facts.run_id);
     assert_int_equal(strlen(facts.run_id), 40);
     assert_non_null(strstr(redis_text(hf__bed_server, "INFO server"), run_id));
     assert_true(facts.version[0] >= '3' && facts.version[0] <= '9');
     assert_true(facts.has_time && !facts.replica);
-    off_us = hf__now_us() + hf__conn_offset_us(b.conn) - hf__wall_us();
+    off_us = hf__now_us() + hf__multiplexer_offset_us(b.mux) - hf__wall_us();
     assert_true(off_us > -2 * HF_US_PER_S && off_us < 2 * HF_US_PER_S);
-    assert_int_equal(strncmp(hf__conn_where(b.conn, where, sizeof where), "127.0.0.1:", 10), 0);
+    assert_int_equal(strncmp(hf__multiplexer_where(b.mux, where, sizeof where), "127.0.0.1:", 10), 0);
     assert_non_null(strstr(redis_text(hf__bed_server, "CLIENT LIST"), "name=holdfast:conn-test:"));
     /* A server that tells another time is believed; one that tells the same is not followed back and forth. */
-    off_us = hf__conn_offset_us(b.conn);
-    hf__conn_saw_time(b.conn, hf__now_us() + off_us, hf__now_us() - 1000);
-    assert_int_equal(hf__conn_offset_us(b.conn), off_us);
-    hf__conn_saw_time(b.conn, hf__now_us() + off_us + 60 * HF_US_PER_S, hf__now_us() - 1000);
-    assert_true(hf__conn_offset_us(b.conn) > off_us + 59 * HF_US_PER_S);
+    off_us = hf__multiplexer_offset_us(b.mux);
+    hf__multiplexer_update_clock(b.mux, hf__now_us() + off_us, hf__now_us() - 1000);
+    assert_int_equal(hf__multiplexer_offset_us(b.mux), off_us);
+    hf__multiplexer_update_clock(b.mux, hf__now_us() + off_us + 60 * HF_US_PER_S, hf__now_us() - 1000);
+    assert_true(hf__multiplexer_offset_us(b.mux) > off_us + 59 * HF_US_PER_S);
     hf__bed_close(&b);
 }
 
@@ -80,7 +80,7 @@ static void a_late_answer_reaches_nobody(void **state)
         assert_false(hf__bed_echo(&b, 20));
         assert_int_equal(b.err.status, HF_EUNREACHABLE);
         hf__note_prepare(&n, 20);
-        hf__conn_submit(b.conn, &n.command, false);
+        hf__multiplexer_submit(b.mux, &n.command, false);
         hf__note_await(&n);
         assert_false(n.answered || n.wrong);
         assert_true(n.command.maybe_sent);
@@ -88,7 +88,7 @@ static void a_late_answer_reaches_nobody(void **state)
     }
     proxy_remove(p, rule);
     assert_true(hf__bed_echo(&b, PATIENCE_MS));
-    assert_int_equal(hf__conn_generation(b.conn), 0);
+    assert_int_equal(hf__multiplexer_generation(b.mux), 0);
     hf__bed_close(&b);
     proxy_end(p);
 }
@@ -105,20 +105,20 @@ static void a_stopped_server_is_given_up(void **state)
     redis_stop(hf__bed_server);
     begin_us = hf__now_us();
     hf__note_prepare(&n, PATIENCE_MS);
-    hf__conn_submit(b.conn, &n.command, true);
-    hf__conn_drive(b.conn, &n.finished, n.command.deadline_us);
+    hf__multiplexer_submit(b.mux, &n.command, true);
+    hf__multiplexer_drive(b.mux, &n.finished, n.command.deadline_us);
     assert_false(n.answered || n.wrong);
     assert_true(n.command.maybe_sent);
     assert_true(hf__now_us() - begin_us >= (TIMEOUT_MS - 10) * HF_US_PER_MS);
     free(n.text);
     hf__note_prepare(&n, PATIENCE_MS); /* the same without a driver */
-    hf__conn_submit(b.conn, &n.command, false);
+    hf__multiplexer_submit(b.mux, &n.command, false);
     hf__note_await(&n);
     assert_false(n.answered || n.wrong);
     free(n.text);
     redis_cont(hf__bed_server);
     hf__bed_echo_at_last(&b);
-    assert_true(hf__conn_generation(b.conn) >= 1);
+    assert_true(hf__multiplexer_generation(b.mux) >= 1);
     hf__bed_close(&b);
 }
 
@@ -154,12 +154,12 @@ static void an_idle_link_that_was_killed_is_replaced(void **state)
         redis_do(hf__bed_server, "CLIENT KILL TYPE normal SKIPME yes");
         usleep(50000);
         hf__note_prepare(&n, PATIENCE_MS);
-        hf__conn_submit(b.conn, &n.command, i % 2 == 0);
+        hf__multiplexer_submit(b.mux, &n.command, i % 2 == 0);
         if (i % 2 == 0)
-            hf__conn_drive(b.conn, &n.finished, n.command.deadline_us);
+            hf__multiplexer_drive(b.mux, &n.finished, n.command.deadline_us);
         hf__note_await(&n);
         assert_true(n.answered && !n.wrong);
-        assert_int_equal(hf__conn_generation(b.conn), i);
+        assert_int_equal(hf__multiplexer_generation(b.mux), i);
         free(n.text);
     }
     assert_true(hf__now_us() - begin_us < PATIENCE_MS / 2 * HF_US_PER_MS); /* nothing waits for a deadline */
@@ -183,8 +183,8 @@ static void an_answer_may_be_cut_anywhere(void **state)
                                               .bytes = bytes,
                                               .end = bytes % 4 == 0 ? PROXY_RST : PROXY_FIN});
         hf__note_prepare(&n, PATIENCE_MS);
-        hf__conn_submit(b.conn, &n.command, true);
-        hf__conn_drive(b.conn, &n.finished, n.command.deadline_us);
+        hf__multiplexer_submit(b.mux, &n.command, true);
+        hf__multiplexer_drive(b.mux, &n.finished, n.command.deadline_us);
         assert_int_equal(n.calls, 1);
         assert_false(n.answered || n.wrong);
         assert_true(n.command.maybe_sent);
@@ -231,19 +231,19 @@ static void a_distrusted_server_is_left(void **state)
 
     (void)state;
     hf__bed_open(&b, redis_url(hf__bed_server));
-    hf__conn_distrust(b.conn);
+    hf__multiplexer_reconnect(b.mux);
     hf__bed_echo_at_last(&b);
-    assert_int_equal(hf__conn_generation(b.conn), 1);
+    assert_int_equal(hf__multiplexer_generation(b.mux), 1);
     hf__note_prepare(&n, PATIENCE_MS);
-    hf__conn_submit(b.conn, &n.command, false);
-    hf__conn_distrust(b.conn);
+    hf__multiplexer_submit(b.mux, &n.command, false);
+    hf__multiplexer_reconnect(b.mux);
     hf__note_await(&n);
     assert_false(n.wrong);
     free(n.text);
     hf__bed_echo_at_last(&b);
     /* A replica is not talked to at all. */
     redis_do(hf__bed_server, "REPLICAOF 127.0.0.1 1");
-    hf__conn_distrust(b.conn);
+    hf__multiplexer_reconnect(b.mux);
     usleep(150000);
     assert_false(hf__bed_echo(&b, TIMEOUT_MS));
     assert_non_null(strstr(b.err.text, "replica"));
@@ -371,8 +371,8 @@ static void without_descriptors_it_is_told(void **state)
     few = before;
     few.rlim_cur = 3;
     setrlimit(RLIMIT_NOFILE, &few);
-    hf__conn_distrust(b.conn);
-    while (hf__conn_generation(b.conn) == 0 && hf__bed_echo(&b, TIMEOUT_MS))
+    hf__multiplexer_reconnect(b.mux);
+    while (hf__multiplexer_generation(b.mux) == 0 && hf__bed_echo(&b, TIMEOUT_MS))
         usleep(1000);
     assert_false(hf__bed_echo(&b, TIMEOUT_MS));
     assert_int_equal(b.err.status, HF_EEXHAUSTED);
@@ -405,7 +405,7 @@ static void what_cannot_be_sent_at_once_is_sent_later(void **state)
             n[i].text = format_command(&n[i].command.len, "ECHO", i % 2 == 0 ? big : n[i].expected);
             assert_non_null(n[i].text);
             n[i].command.text = n[i].text;
-            hf__conn_submit(b.conn, &n[i].command, false);
+            hf__multiplexer_submit(b.mux, &n[i].command, false);
         }
         usleep(100000);
         assert_false(atomic_load(&n[0].finished));
@@ -419,7 +419,7 @@ static void what_cannot_be_sent_at_once_is_sent_later(void **state)
             free(n[i].text);
         }
     }
-    assert_int_equal(hf__conn_generation(b.conn), 0);
+    assert_int_equal(hf__multiplexer_generation(b.mux), 0);
     free(big);
     hf__bed_close(&b);
     proxy_end(p);
@@ -456,8 +456,8 @@ static void nothing_is_sent_behind_wait_before_its_answer(void **state)
     wait.command.text = "*3\r\n$4\r\nWAIT\r\n$1\r\n1\r\n$3\r\n200\r\n";
     wait.command.len = strlen(wait.command.text);
     wait.command.blocks = true;
-    hf__conn_submit(b.conn, &wait.command, false);
-    hf__conn_submit(b.conn, &after.command, false);
+    hf__multiplexer_submit(b.mux, &wait.command, false);
+    hf__multiplexer_submit(b.mux, &after.command, false);
     hf__note_await(&wait);
     hf__note_await(&after);
     assert_true(after.answered && !after.wrong);
@@ -494,7 +494,7 @@ static void a_silent_link_that_ended_is_let_go(void **state)
     rest = descriptors() - 4;
     proxy_add(p, &(proxy_rule){.way = PROXY_DOWN, .what = PROXY_SWALLOW});
     hf__note_prepare(&n, PATIENCE_MS);
-    hf__conn_submit(b.conn, &n.command, false);
+    hf__multiplexer_submit(b.mux, &n.command, false);
     hf__note_await(&n);
     assert_true(n.command.maybe_sent);
     free(n.text);
@@ -503,8 +503,8 @@ static void a_silent_link_that_ended_is_let_go(void **state)
     until_us = hf__after_ms(hf__now_us(), PATIENCE_MS);
     do {
         hf__note_prepare(&n, TIMEOUT_MS);
-        n.command.undoes = true;
-        hf__conn_submit(b.conn, &n.command, false);
+        n.command.is_release = true;
+        hf__multiplexer_submit(b.mux, &n.command, false);
         hf__note_await(&n);
         free(n.text);
     } while (descriptors() > rest && hf__now_us() < until_us);

@@ -24,8 +24,8 @@ static void drive_one(crowd *c, int64_t ms)
     note n;
 
     hf__note_prepare(&n, ms);
-    hf__conn_submit(c->b->conn, &n.command, true);
-    hf__conn_drive(c->b->conn, &n.finished, n.command.deadline_us);
+    hf__multiplexer_submit(c->b->mux, &n.command, true);
+    hf__multiplexer_drive(c->b->mux, &n.finished, n.command.deadline_us);
     if (n.calls != 1 || n.wrong)
         atomic_store(&c->wrong, true);
     atomic_fetch_add(n.answered ? &c->answered : &c->unanswered, 1);
@@ -41,10 +41,10 @@ static void many_undriven(crowd *c, size_t count, bool together)
         hf__note_prepare(&notes[i], TIMEOUT_MS);
         commands[i] = &notes[i].command;
         if (!together)
-            hf__conn_submit(c->b->conn, commands[i], false);
+            hf__multiplexer_submit(c->b->mux, commands[i], false);
     }
     if (together)
-        hf__conn_submit_all(c->b->conn, commands, count, false);
+        hf__multiplexer_submit_all(c->b->mux, commands, count, false);
     for (size_t i = 0; i < count; i++) {
         hf__note_await(&notes[i]);
         if (notes[i].calls != 1 || notes[i].wrong)
@@ -99,7 +99,7 @@ static void each_thread_gets_its_own_answers(void **state)
     hf__bed_open(&b, redis_url(hf__bed_server));
     run_crowd(&c, &b, 1500, NULL, NULL);
     assert_true(c.unanswered < c.answered);
-    assert_int_equal(hf__conn_generation(b.conn), 0);
+    assert_int_equal(hf__multiplexer_generation(b.mux), 0);
     hf__bed_close(&b);
 }
 
@@ -112,7 +112,7 @@ static void make_trouble(crowd *c, void *arg)
         proxy_drop(p, hf__random_below(2) == 0 ? PROXY_RST : PROXY_FIN);
         break;
     case 1:
-        hf__conn_distrust(c->b->conn);
+        hf__multiplexer_reconnect(c->b->mux);
         break;
     case 2:
         redis_do(hf__bed_server, "CLIENT KILL TYPE normal SKIPME yes");
@@ -137,7 +137,7 @@ static void each_thread_gets_its_own_answers_in_trouble(void **state)
               &(proxy_rule){.way = PROXY_DOWN, .what = PROXY_DELAY, .delay_ms = 1, .jitter_ms = 8, .per_mille = 300});
     run_crowd(&c, &b, 3000, make_trouble, p);
     hf__bed_echo_at_last(&b);
-    assert_true(hf__conn_generation(b.conn) > 1);
+    assert_true(hf__multiplexer_generation(b.mux) > 1);
     hf__bed_close(&b);
     proxy_end(p);
 }
@@ -163,9 +163,9 @@ static void signals_disturb_nobody(void **state)
     hf__bed_open(&b, redis_url(hf__bed_server));
     run_crowd(&c, &b, 500, NULL, NULL);
     for (unsigned i = 1; i <= 3; i++) {
-        hf__conn_distrust(b.conn);
+        hf__multiplexer_reconnect(b.mux);
         assert_true(hf__bed_echo(&b, PATIENCE_MS));
-        assert_int_equal(hf__conn_generation(b.conn), i);
+        assert_int_equal(hf__multiplexer_generation(b.mux), i);
     }
     redis_stop(hf__bed_server);
     begin_us = hf__now_us();
@@ -180,7 +180,7 @@ static void signals_disturb_nobody(void **state)
 
 /* Closing answers to everybody, with a driver inside and without. */
 typedef struct driver {
-    hf__conn *conn;
+    hf__multiplexer *mux;
     note      note;
 } driver;
 
@@ -188,7 +188,7 @@ static void *drive_until_closed(void *arg)
 {
     driver *d = arg;
 
-    hf__conn_drive(d->conn, &d->note.finished, d->note.command.deadline_us);
+    hf__multiplexer_drive(d->mux, &d->note.finished, d->note.command.deadline_us);
     return NULL;
 }
 
@@ -204,12 +204,12 @@ static void closing_answers_everybody(void **state)
     redis_stop(hf__bed_server);
     for (size_t i = 0; i < 20; i++) {
         hf__note_prepare(&n[i], PATIENCE_MS);
-        hf__conn_submit(b.conn, &n[i].command, false);
+        hf__multiplexer_submit(b.mux, &n[i].command, false);
     }
     for (size_t i = 0; i < 3; i++) {
-        drivers[i].conn = b.conn;
+        drivers[i].mux = b.mux;
         hf__note_prepare(&drivers[i].note, PATIENCE_MS);
-        hf__conn_submit(b.conn, &drivers[i].note.command, true);
+        hf__multiplexer_submit(b.mux, &drivers[i].note.command, true);
         assert_int_equal(pthread_create(&threads[i], NULL, drive_until_closed, &drivers[i]), 0);
     }
     usleep(50000);

@@ -77,7 +77,7 @@ static int who(bed *b)
 {
     size_t      len;
     char       *text = format_command(&len, "GET", "who");
-    redisReply *reply = hf__conn_talk(b->conn, text, len, hf__after_ms(hf__now_us(), TIMEOUT_MS), &b->err);
+    redisReply *reply = hf__multiplexer_call(b->mux, text, len, hf__after_ms(hf__now_us(), TIMEOUT_MS), &b->err);
     int         number = 0;
 
     free(text);
@@ -136,9 +136,9 @@ static void a_name_that_moved_is_followed(void **state)
     assert_int_equal(who(&b), 1);
     redis_do(one, "REPLICAOF 127.0.0.1 %d", redis_port(two));
     atomic_store(&moving_port, redis_port(two));
-    hf__conn_distrust(b.conn);
+    hf__multiplexer_reconnect(b.mux);
     await_who(&b, 2);
-    assert_int_equal(hf__conn_generation(b.conn), 1);
+    assert_int_equal(hf__multiplexer_generation(b.mux), 1);
     redis_do(one, "REPLICAOF NO ONE");
     redis_do(one, "SET who 1");
     atomic_store(&moving_port, redis_port(one));
@@ -156,7 +156,7 @@ static void every_address_is_tried(void **state)
     (void)state;
     hf__bed_open(&b, "redis://gone.test,several.test");
     assert_int_equal(who(&b), 1);
-    assert_string_equal(hf__conn_where(b.conn, where, sizeof where), "several.test:6379 (127.0.0.1)");
+    assert_string_equal(hf__multiplexer_where(b.mux, where, sizeof where), "several.test:6379 (127.0.0.1)");
     hf__bed_close(&b);
     assert_int_equal(hf__bed_try(&b, "redis://gone.test"), HF_EUNREACHABLE);
     assert_non_null(strstr(b.err.text, "cannot resolve"));

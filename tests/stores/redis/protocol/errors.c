@@ -47,22 +47,22 @@ static void what_a_user_may_not_do_is_told_with_the_acl_line(void **state)
     hf__redis_host   host = {.name = name, .port = port};
     hf__at           at;
     hf__pump        *pump;
-    hf__conn        *conn; /* never connected */
+    hf__multiplexer        *mux; /* never connected */
     hf_error         err;
 
     (void)state;
     assert_true(hf__at_init(&at, &host, 1));
     assert_int_equal(hf__pump_open(&pump, &err), HF_OK);
-    assert_int_equal(hf__conn_new_idle(&conn, &config, &at, &env, pump, &err), HF_OK);
+    assert_int_equal(hf__multiplexer_new_lazy(&mux, &config, &at, &env, pump, &err), HF_OK);
     for (size_t i = 0; i < sizeof errors / sizeof errors[0]; i++) {
         char      *text = strdup(errors[i].says);
         redisReply reply = {.type = REDIS_REPLY_ERROR, .str = text, .len = strlen(text)};
 
-        if (hf__answer_error(conn, &reply, &err) != errors[i].status || strstr(err.text, errors[i].remedy) == NULL)
+        if (hf__answer_error(mux, &reply, &err) != errors[i].status || strstr(err.text, errors[i].remedy) == NULL)
             fail_msg("%s: \"%s\" became %d: %s", errors[i].server, text, err.status, err.text);
         free(text);
     }
-    hf__conn_free(conn);
+    hf__multiplexer_free(mux);
     hf__pump_close(pump);
     hf__at_finish(&at);
 }
