@@ -92,21 +92,21 @@ static bool is_reachable(const hf__check *check, const char *host, const char *p
 {
     const hf__redis_host place = {.name = (char *)host, .port = (char *)port};
     hf__at               at;
-    hf__link            *link;
+    hf__connection            *conn;
     struct pollfd        want;
     int                  state = HF_EUNREACHABLE;
     bool                 reached = false;
 
     if (!hf__at_init(&at, &place, 1))
         return false;
-    link = hf__link_new(check->look->config, &at, hf__after_ms(hf__now_us(), TRY_MS));
-    while (link != NULL && (state = hf__link_advance(link, NULL)) == HF__LINK_OPENING) {
-        int64_t until_us = hf__link_wants(link, &want);
+    conn = hf__connection_new(check->look->config, &at, hf__after_ms(hf__now_us(), TRY_MS));
+    while (conn != NULL && (state = hf__connection_advance(conn, NULL)) == HF__CONNECTION_OPENING) {
+        int64_t until_us = hf__connection_poll_for(conn, &want);
         hf__socket_wait(want.fd, want.events, until_us);
     }
-    if (link != NULL)
-        reached = state == HF__LINK_OPEN || hf__link_facts(link)->replica; /* it says no because of what it is */
-    hf__link_reset(link);
+    if (conn != NULL)
+        reached = state == HF__CONNECTION_OPEN || hf__connection_facts(conn)->replica; /* it says no because of what it is */
+    hf__connection_reset(conn);
     hf__at_finish(&at);
     return reached;
 }
@@ -126,19 +126,19 @@ static redisReply *ask_replicas(const hf__check *check, size_t which)
     const hf__redis_config *config = check->look->config;
     int64_t                 deadline_us = check->look->request->deadline_us;
     redisReply             *reply = NULL;
-    hf__link               *link;
+    hf__connection               *conn;
     hf__text                text = {.bytes = NULL};
     bool                    fine;
 
     hf__resp_command(&text, HF__WORDS("SENTINEL", "REPLICAS", config->master_name));
-    fine = !text.failed && hf__link_open(&link, config->sentinels, hf__sentinel_place(check->look->sentinel, which),
+    fine = !text.failed && hf__connection_open(&conn, config->sentinels, hf__sentinel_place(check->look->sentinel, which),
                                          deadline_us, NULL) == HF_OK;
 
     if (fine) {
-        fine = hf__link_queue(link, text.bytes, text.len) && hf__link_flush(link, NULL) == HF_OK;
+        fine = hf__connection_queue(conn, text.bytes, text.len) && hf__connection_flush(conn, NULL) == HF_OK;
         while (fine && reply == NULL && hf__now_us() < deadline_us)
-            fine = hf__link_fill(link, deadline_us, NULL) >= 0 && hf__link_next(link, &reply, NULL) == HF_OK;
-        hf__link_close(link);
+            fine = hf__connection_fill(conn, deadline_us, NULL) >= 0 && hf__connection_next(conn, &reply, NULL) == HF_OK;
+        hf__connection_close(conn);
     }
     hf__text_finish(&text);
     return reply;

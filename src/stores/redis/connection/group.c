@@ -39,12 +39,12 @@ static void update_poll(member *m)
 
     m->want = (struct pollfd){.fd = -1};
     m->due_us = mux->queue.due_us;
-    if (m->leads && mux->link == NULL && mux->queue.head < mux->queue.tail && mux->pause_us < m->due_us)
+    if (m->leads && mux->conn == NULL && mux->queue.head < mux->queue.tail && mux->pause_us < m->due_us)
         m->due_us = mux->pause_us; /* then a link is made */
-    if (!m->leads || mux->link == NULL)
+    if (!m->leads || mux->conn == NULL)
         return;
     if (mux->opening) {
-        int64_t next_us = hf__link_wants(mux->link, &m->want);
+        int64_t next_us = hf__connection_poll_for(mux->conn, &m->want);
         m->due_us = next_us < m->due_us ? next_us : m->due_us;
         return;
     }
@@ -53,7 +53,7 @@ static void update_poll(member *m)
     if (mux->unsent)
         m->want.events |= POLLOUT;
     if (m->want.events != 0)
-        m->want.fd = hf__link_fd(mux->link);
+        m->want.fd = hf__connection_fd(mux->conn);
 }
 
 /* Under the mutex: a free lead is taken; of another's it is told. */
@@ -160,7 +160,7 @@ static bool defer_reading(hf__multiplexer *mux)
 {
     const hf__pipeline *queue = &mux->queue;
 
-    if (mux->followers != NULL || mux->link == NULL || mux->opening || mux->broken || mux->unsent)
+    if (mux->followers != NULL || mux->conn == NULL || mux->opening || mux->broken || mux->unsent)
         return false;
     if (queue->head == queue->tail || queue->sent < queue->tail || mux->undriven > queue->head)
         return false;

@@ -127,7 +127,7 @@ void hf__multiplexer_expire(hf__multiplexer *mux)
     if (list == NULL)
         return;
     hf__fail(&err, HF_EUNREACHABLE, "the Redis server %s did not answer in time", mux->where);
-    if (mux->link == NULL || mux->opening)
+    if (mux->conn == NULL || mux->opening)
         describe_no_connection(mux, &err);
     fail_commands(mux, list, &err);
 }
@@ -137,23 +137,23 @@ void hf__multiplexer_expire(hf__multiplexer *mux)
 /* The link is of no use any more; torn down now, or by whoever has a role. */
 static void mark_broken(hf__multiplexer *mux, const hf_error *why)
 {
-    if (mux->link == NULL || mux->broken)
+    if (mux->conn == NULL || mux->broken)
         return;
     mux->broken = true;
     mux->why = *why;
     if (!mux->opening && !mux->silent)
-        hf__link_interrupt(mux->link);
+        hf__connection_interrupt(mux->conn);
 }
 
-static void forget_link(hf__multiplexer *mux)
+static void forget_conn(hf__multiplexer *mux)
 {
-    mux->link = NULL;
+    mux->conn = NULL;
     mux->opening = mux->broken = mux->silent = mux->server_moved = mux->unsent = false;
 }
 
 static void drop_previous(hf__multiplexer *mux)
 {
-    hf__link_reset(mux->previous);
+    hf__connection_reset(mux->previous);
     mux->previous = NULL;
     mux->release_sent = false;
 }
@@ -164,8 +164,8 @@ static void send_releases_on_previous(hf__multiplexer *mux, hf__command *const *
     for (size_t i = 0; mux->previous != NULL && i < count; i++) {
         if (!commands[i]->is_release)
             continue;
-        mux->release_sent = hf__link_queue(mux->previous, commands[i]->text, commands[i]->len) &&
-                       hf__link_flush(mux->previous, NULL) == HF_OK && !hf__link_unsent(mux->previous);
+        mux->release_sent = hf__connection_queue(mux->previous, commands[i]->text, commands[i]->len) &&
+                       hf__connection_flush(mux->previous, NULL) == HF_OK && !hf__connection_has_unsent(mux->previous);
         if (!mux->release_sent) /* it has ended, or takes no more: what it cannot send would only pile up */
             drop_previous(mux);
     }
@@ -182,11 +182,11 @@ static bool keeps_for_releases(const hf__multiplexer *mux)
  * first: what the server has not read by then it will not run. A silent link is kept, to undo what was run. */
 static void tear_down(hf__multiplexer *mux)
 {
-    hf__link    *link = mux->link, *to_reset = link;
+    hf__connection    *conn = mux->conn, *to_reset = conn;
     hf__command *list;
     hf_error     why = mux->why;
 
-    if (link == NULL || !mux->broken)
+    if (conn == NULL || !mux->broken)
         return;
     if (mux->sending) { /* for a moment: sending does not wait */
         pthread_mutex_unlock(&mux->mutex);
@@ -196,14 +196,14 @@ static void tear_down(hf__multiplexer *mux)
     }
     if (keeps_for_releases(mux)) {
         to_reset = mux->previous;
-        mux->previous = link;
+        mux->previous = conn;
         mux->release_sent = false;
     }
-    forget_link(mux);
+    forget_conn(mux);
     list = hf__pipeline_take_sent(&mux->queue);
-    hf__link_doubt(link); /* it may be gone without the mutex */
+    hf__connection_doubt(conn); /* it may be gone without the mutex */
     pthread_mutex_unlock(&mux->mutex);
-    hf__link_reset(to_reset);
+    hf__connection_reset(to_reset);
     pthread_mutex_lock(&mux->mutex);
     fail_commands(mux, list, &why);
 }
@@ -264,10 +264,10 @@ static void start_connect(hf__multiplexer *mux, int64_t until_us)
         return;
     }
     mux->rate_limit_us = (mux->rate_limit_us > now_us ? mux->rate_limit_us : now_us) + CONNECT_INTERVAL_MS * HF_US_PER_MS;
-    mux->link = hf__link_new(mux->config, mux->at, hf__after_ms(now_us, mux->config->server_timeout_ms));
-    mux->opening = mux->link != NULL;
+    mux->conn = hf__connection_new(mux->config, mux->at, hf__after_ms(now_us, mux->config->server_timeout_ms));
+    mux->opening = mux->conn != NULL;
     mux->begun_us = now_us;
-    if (mux->link != NULL)
+    if (mux->conn != NULL)
         return;
     hf__fail(&mux->why, HF_EEXHAUSTED, "out of memory for a connection to Redis");
     pause_or_fail(mux);
@@ -279,11 +279,11 @@ static void on_connected(hf__multiplexer *mux)
     mux->opening = mux->connect_failed = false;
     drop_previous(mux);
     if (!mux->config->is_member)
-        hf__link_hurry(mux->link);
-    mux->facts = *hf__link_facts(mux->link);
+        hf__connection_set_ack_timeout(mux->conn);
+    mux->facts = *hf__connection_facts(mux->conn);
     if (mux->facts.has_time)
         atomic_store(&mux->offset_us, mux->facts.offset_us);
-    snprintf(mux->where, sizeof mux->where, "%s", hf__link_where(mux->link));
+    snprintf(mux->where, sizeof mux->where, "%s", hf__connection_where(mux->conn));
     mux->heard_us = hf__now_us();
     atomic_fetch_add(&mux->generation, 1);
 }
@@ -306,12 +306,12 @@ static void doubt_silence(hf__multiplexer *mux)
     if (now_us < stale_due_us(mux))
         return;
     mux->doubted_us = hf__after_ms(now_us, DOUBT_AGAIN_MS);
-    hf__link_doubt(mux->link);
+    hf__connection_doubt(mux->conn);
 }
 
 static void continue_connect(hf__multiplexer *mux, int64_t until_us)
 {
-    hf__link     *link = mux->link;
+    hf__connection     *conn = mux->conn;
     struct pollfd want;
     bool          may_move = mux->at->doubted != NULL; /* it may be left meanwhile */
     int64_t       due_us, slice_us = hf__after_ms(hf__now_us(), HF__SOCKET_SLICE_MS);
@@ -319,25 +319,25 @@ static void continue_connect(hf__multiplexer *mux, int64_t until_us)
     int           state;
 
     pthread_mutex_unlock(&mux->mutex);
-    state = hf__link_advance(link, &err);
-    if (state == HF__LINK_OPENING && until_us > 0) {
-        due_us = hf__link_wants(link, &want);
+    state = hf__connection_advance(conn, &err);
+    if (state == HF__CONNECTION_OPENING && until_us > 0) {
+        due_us = hf__connection_poll_for(conn, &want);
         if (may_move && slice_us < due_us)
             due_us = slice_us;
         hf__socket_wait(want.fd, want.events, due_us < until_us ? due_us : until_us);
     }
     if (state < 0) {
-        hf__link_doubt(link);
-        hf__link_reset(link);
+        hf__connection_doubt(conn);
+        hf__connection_reset(conn);
     }
     pthread_mutex_lock(&mux->mutex);
-    if (state == HF__LINK_OPEN && !mux->broken)
+    if (state == HF__CONNECTION_OPEN && !mux->broken)
         on_connected(mux);
-    else if (state == HF__LINK_OPENING)
+    else if (state == HF__CONNECTION_OPENING)
         doubt_silence(mux);
     if (state >= 0)
         return;
-    forget_link(mux);
+    forget_conn(mux);
     mux->connect_failed = true;
     mux->why = err;
     pause_or_fail(mux);
@@ -355,7 +355,7 @@ static bool buffer_commands(hf__multiplexer *mux)
         mux->heard_us = hf__now_us();
     while (bytes < UNSENT_MAX && mux->queue.head >= mux->blocked &&
            (command = hf__pipeline_unsent(&mux->queue)) != NULL) {
-        if (!hf__link_queue(mux->link, command->text, command->len))
+        if (!hf__connection_queue(mux->conn, command->text, command->len))
             break; /* no memory: when there is some again, or its deadline passes */
         bytes += command->len;
         hf__pipeline_sent(&mux->queue);
@@ -367,20 +367,20 @@ static bool buffer_commands(hf__multiplexer *mux)
 
 void hf__multiplexer_flush(hf__multiplexer *mux)
 {
-    hf__link *link = mux->link;
+    hf__connection *conn = mux->conn;
     hf_error  err;
     int       status = HF_OK;
 
-    if (mux->sending || link == NULL || mux->opening || mux->broken)
+    if (mux->sending || conn == NULL || mux->opening || mux->broken)
         return;
     if (!mux->unsent && hf__pipeline_unsent(&mux->queue) == NULL)
         return;
     mux->sending = true;
     while ((!mux->unsent && buffer_commands(mux)) || mux->unsent) {
         pthread_mutex_unlock(&mux->mutex);
-        status = hf__link_flush(link, &err);
+        status = hf__connection_flush(conn, &err);
         pthread_mutex_lock(&mux->mutex);
-        mux->unsent = status == HF_OK && hf__link_unsent(link);
+        mux->unsent = status == HF_OK && hf__connection_has_unsent(conn);
         if (status < 0 || mux->unsent || mux->broken)
             break;
     }
@@ -395,14 +395,14 @@ void hf__multiplexer_flush(hf__multiplexer *mux)
  * has a role but the caller. */
 static void check_idle(hf__multiplexer *mux)
 {
-    hf__link *link = mux->link;
+    hf__connection *conn = mux->conn;
 
-    if (link == NULL || mux->opening || mux->sending || mux->queue.head < mux->queue.sent ||
-        hf__now_us() - mux->heard_us < IDLE_US || !hf__link_is_dead(link))
+    if (conn == NULL || mux->opening || mux->sending || mux->queue.head < mux->queue.sent ||
+        hf__now_us() - mux->heard_us < IDLE_US || !hf__connection_is_dead(conn))
         return;
     hf__fail(&mux->why, HF_EUNREACHABLE, "the Redis server %s closed the connection", mux->where);
-    forget_link(mux);
-    hf__link_reset(link);
+    forget_conn(mux);
+    hf__connection_reset(conn);
 }
 
 /* ---- receiving ---- */
@@ -412,13 +412,13 @@ static bool dispatch_replies(hf__multiplexer *mux)
 {
     redisReply  *replies[BATCH];
     hf__command *commands[BATCH];
-    hf__link    *link = mux->link;
+    hf__connection    *conn = mux->conn;
     size_t       count = 0, known = 0;
     hf_error     err;
     int          status = HF_OK;
 
     pthread_mutex_unlock(&mux->mutex);
-    while (count < BATCH && (status = hf__link_next(link, &replies[count], &err)) == HF_OK && replies[count] != NULL)
+    while (count < BATCH && (status = hf__connection_next(conn, &replies[count], &err)) == HF_OK && replies[count] != NULL)
         count++;
     pthread_mutex_lock(&mux->mutex);
     mux->heard_us = hf__now_us();
@@ -448,7 +448,7 @@ static bool dispatch_replies(hf__multiplexer *mux)
 
 static void receive(hf__multiplexer *mux, int64_t until_us)
 {
-    hf__link *link = mux->link;
+    hf__connection *conn = mux->conn;
     bool      waits = mux->queue.head < mux->queue.sent;
     int64_t   stall_us = hf__after_ms(mux->heard_us, mux->config->server_timeout_ms);
     hf_error  err;
@@ -457,7 +457,7 @@ static void receive(hf__multiplexer *mux, int64_t until_us)
     if (waits && stall_us < until_us)
         until_us = stall_us;
     pthread_mutex_unlock(&mux->mutex);
-    filled = hf__link_fill(link, until_us, &err);
+    filled = hf__connection_fill(conn, until_us, &err);
     pthread_mutex_lock(&mux->mutex);
     if (mux->server_moved)
         return;
@@ -481,11 +481,11 @@ void hf__multiplexer_step(hf__multiplexer *mux, int64_t until_us, bool readable)
     bool blocked;
 
     check_idle(mux);
-    if (mux->link == NULL)
+    if (mux->conn == NULL)
         start_connect(mux, until_us);
     if (mux->opening && !mux->broken)
         continue_connect(mux, until_us);
-    if (mux->link == NULL || (mux->opening && !mux->broken))
+    if (mux->conn == NULL || (mux->opening && !mux->broken))
         return;
     hf__multiplexer_flush(mux);
     blocked = mux->queue.head < mux->blocked;
@@ -504,10 +504,10 @@ static int64_t pump_wants(hf__multiplexer *mux, struct pollfd *want)
     int64_t due_us = mux->queue.due_us, stall_us;
 
     want->fd = -1;
-    if (mux->link == NULL || (mux->leading && !mux->unsent))
+    if (mux->conn == NULL || (mux->leading && !mux->unsent))
         return due_us;
     if (mux->opening) {
-        int64_t next_us = hf__link_wants(mux->link, want), doubt_us = stale_due_us(mux);
+        int64_t next_us = hf__connection_poll_for(mux->conn, want), doubt_us = stale_due_us(mux);
         due_us = next_us < due_us ? next_us : due_us;
         return doubt_us < due_us ? doubt_us : due_us;
     }
@@ -517,7 +517,7 @@ static int64_t pump_wants(hf__multiplexer *mux, struct pollfd *want)
     if (!mux->leading && mux->queue.head < mux->queue.tail)
         want->events |= POLLIN;
     if (want->events != 0)
-        want->fd = hf__link_fd(mux->link);
+        want->fd = hf__connection_fd(mux->conn);
     stall_us = hf__after_ms(mux->heard_us, mux->config->server_timeout_ms);
     if (!mux->leading && mux->queue.head < mux->queue.sent && stall_us < due_us)
         due_us = stall_us;
@@ -529,7 +529,7 @@ static int64_t pump_wants(hf__multiplexer *mux, struct pollfd *want)
 /* Who drove has left, and nobody waits for what is pending: the next one who drives may read it on his way. */
 static bool reading_is_deferred(const hf__multiplexer *mux)
 {
-    return !mux->leading && !mux->opening && !mux->broken && !mux->unsent && mux->link != NULL &&
+    return !mux->leading && !mux->opening && !mux->broken && !mux->unsent && mux->conn != NULL &&
            mux->defer_until_us > hf__now_us();
 }
 
@@ -556,7 +556,7 @@ static int64_t pump_step(void *arg, struct pollfd *poll)
     }
     mux->pump_due_us = pump_wants(mux, poll);
     /* Nothing to poll and something to do: a link is to be made, or a broken one to be cleared away. */
-    if (!mux->leading && (mux->broken || (mux->link == NULL && mux->queue.head < mux->queue.tail)))
+    if (!mux->leading && (mux->broken || (mux->conn == NULL && mux->queue.head < mux->queue.tail)))
         mux->pump_due_us = mux->broken || mux->pause_us < mux->pump_due_us ? mux->pause_us : mux->pump_due_us;
     pthread_mutex_unlock(&mux->mutex);
     return mux->pump_due_us;
@@ -600,7 +600,7 @@ int hf__multiplexer_new(hf__multiplexer **result, const hf__redis_config *config
     *result = NULL;
     if (mux == NULL)
         return hf__fail(err, HF_EEXHAUSTED, "out of memory for a connection to Redis");
-    status = hf__link_open(&mux->link, config, at, deadline_us, err);
+    status = hf__connection_open(&mux->conn, config, at, deadline_us, err);
     if (status != HF_OK) {
         free_mux(mux);
         return status;
@@ -647,8 +647,8 @@ void hf__multiplexer_shutdown(hf__multiplexer *mux)
     hf__pump_remove(mux->pump, &mux->part);
     pthread_mutex_lock(&mux->mutex);
     mux->closing = true;
-    if (mux->link != NULL && !mux->opening && mux->leading)
-        hf__link_interrupt(mux->link);
+    if (mux->conn != NULL && !mux->opening && mux->leading)
+        hf__connection_interrupt(mux->conn);
     pthread_mutex_unlock(&mux->mutex);
     drain(mux);
 }
@@ -659,13 +659,13 @@ void hf__multiplexer_free(hf__multiplexer *mux)
         return;
     hf__multiplexer_shutdown(mux);
     if (mux->queue.head < mux->queue.sent)
-        hf__link_reset(mux->link);
+        hf__connection_reset(mux->conn);
     else
-        hf__link_close(mux->link);
+        hf__connection_close(mux->conn);
     if (mux->release_sent) /* that may be on its way */
-        hf__link_close(mux->previous);
+        hf__connection_close(mux->previous);
     else
-        hf__link_reset(mux->previous);
+        hf__connection_reset(mux->previous);
     free_mux(mux);
 }
 
@@ -825,7 +825,7 @@ bool hf__multiplexer_is_open(hf__multiplexer *mux)
     bool open;
 
     pthread_mutex_lock(&mux->mutex);
-    open = mux->link != NULL && !mux->opening && !mux->broken;
+    open = mux->conn != NULL && !mux->opening && !mux->broken;
     pthread_mutex_unlock(&mux->mutex);
     return open;
 }
@@ -847,7 +847,7 @@ void hf__multiplexer_switch_server(hf__multiplexer *mux, const hf_error *why)
 {
     pthread_mutex_lock(&mux->mutex);
     mark_broken(mux, why);
-    mux->server_moved = mux->link != NULL;
+    mux->server_moved = mux->conn != NULL;
     mux->rate_limit_us = mux->pause_us = 0;
     mux->facts.run_id[0] = '\0'; /* news may be the first to be there */
     if (!mux->leading)

@@ -49,7 +49,7 @@ struct hf__multiplexer {
     int64_t         defer_until_us;     /* before that the pump leaves alone what is pending: nobody waits for it */
     uint64_t        undriven;    /* the place behind the last command that nobody drives */
 
-    hf__link *link;       /* NULL: none */
+    hf__connection *conn;       /* NULL: none */
     bool      opening;    /* the link is not open yet */
     bool      broken;     /* the link is to be torn down, `why` says why */
     bool      silent;     /* beside that: requests may still arrive there, though no answer comes back */
@@ -57,7 +57,7 @@ struct hf__multiplexer {
     bool      unsent;     /* the link could not send all of it */
     bool      connect_failed;     /* the last link could not be opened */
     uint64_t  blocked;    /* nothing is sent until the queue's head is at this place */
-    hf__link *previous;       /* the one before, which fell silent; until there is a new one */
+    hf__connection *previous;       /* the one before, which fell silent; until there is a new one */
     bool      release_sent;     /* a release was sent there */
     int64_t   heard_us;   /* when something came, or the first command went out after silence */
     int64_t   begun_us;   /* when the link began to open */

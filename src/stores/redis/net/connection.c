@@ -23,15 +23,15 @@
 #include "stores/redis/net/tls.h"
 #include "stores/redis/protocol/reader.h"
 
-#define LINK_IN 16384
-#define LINK_WHERE 400
+#define READ_BUFFER_SIZE 16384
+#define ADDRESS_SIZE 400
 
 #define DRAIN_STEP 16384
 #define OUT_KEEP (256u << 10) /* a buffer that had to be larger than this is given back when it is empty */
 
-#define AGAIN_MS 10 /* a Unix socket with a full queue */
+#define BACKLOG_RETRY_MS 10 /* a Unix socket with a full queue */
 
-enum hf__link_stage {
+enum hf__connection_stage {
     HF__STAGE_HOST = 0, /* the next host's name */
     HF__STAGE_RESOLVE,
     HF__STAGE_ADDRESS, /* the next address of this host */
@@ -42,14 +42,14 @@ enum hf__link_stage {
     HF__STAGE_FAILED,
 };
 
-struct hf__link {
+struct hf__connection {
     const hf__redis_config *config;
     hf__at                 *at;
     hf__hosts              *hosts; /* the place when opening began */
     int                     fd;    /* -1: none */
     hf__tls                *tls;
     hf__redis_facts         facts;
-    char                    where[LINK_WHERE];
+    char                    where[ADDRESS_SIZE];
 
     /* Opening. */
     int              stage;
@@ -58,7 +58,7 @@ struct hf__link {
     size_t           host;        /* the one after the one being tried */
     hf__resolve     *resolve;
     struct addrinfo *list, *next; /* addresses of this host; the next to try */
-    bool             again;       /* this address asks to be tried again soon (until_us says when) */
+    bool             backlog_full;       /* this address asks to be tried again soon (until_us says when) */
     hf__hello        hello;
     hf_error         why; /* the failure worth telling so far */
 
@@ -68,175 +68,175 @@ struct hf__link {
 
     /* The reading half. */
     hf__reader reader;
-    char       in[LINK_IN];
+    char       in[READ_BUFFER_SIZE];
 };
 
-void hf__link_doubt(const hf__link *link)
+void hf__connection_doubt(const hf__connection *conn)
 {
-    hf__at_doubt(link->at, link->hosts);
+    hf__at_doubt(conn->at, conn->hosts);
 }
 
 /* For errors: what it leads to. */
-static const char *peer_kind(const hf__link *link)
+static const char *peer_kind(const hf__connection *conn)
 {
-    return link->config->is_sentinel ? "Sentinel" : "Redis server";
+    return conn->config->is_sentinel ? "Sentinel" : "Redis server";
 }
 
-int hf__link_fd(const hf__link *link)
+int hf__connection_fd(const hf__connection *conn)
 {
-    return link->fd;
+    return conn->fd;
 }
 
-const hf__redis_facts *hf__link_facts(const hf__link *link)
+const hf__redis_facts *hf__connection_facts(const hf__connection *conn)
 {
-    return &link->facts;
+    return &conn->facts;
 }
 
-const char *hf__link_where(const hf__link *link)
+const char *hf__connection_where(const hf__connection *conn)
 {
-    return link->where;
+    return conn->where;
 }
 
-void hf__link_interrupt(hf__link *link)
+void hf__connection_interrupt(hf__connection *conn)
 {
-    if (link->fd >= 0)
-        shutdown(link->fd, SHUT_RDWR);
+    if (conn->fd >= 0)
+        shutdown(conn->fd, SHUT_RDWR);
 }
 
-void hf__link_hurry(hf__link *link)
+void hf__connection_set_ack_timeout(hf__connection *conn)
 {
-    hf__socket_hurry(link->fd, link->config->server_timeout_ms);
+    hf__socket_set_ack_timeout(conn->fd, conn->config->server_timeout_ms);
 }
 
 /* ---- writing ---- */
 
-static bool make_room(hf__link *link, size_t more)
+static bool reserve_output(hf__connection *conn, size_t more)
 {
-    size_t room = link->out_room > 0 ? link->out_room : 4096;
+    size_t room = conn->out_room > 0 ? conn->out_room : 4096;
     char  *longer;
 
-    if (link->out_from > 0 && link->out_from + link->out_len + more > link->out_room) {
-        memmove(link->out, link->out + link->out_from, link->out_len);
-        link->out_from = 0;
+    if (conn->out_from > 0 && conn->out_from + conn->out_len + more > conn->out_room) {
+        memmove(conn->out, conn->out + conn->out_from, conn->out_len);
+        conn->out_from = 0;
     }
-    if (link->out_len + more <= link->out_room)
+    if (conn->out_len + more <= conn->out_room)
         return true;
-    while (room < link->out_len + more)
+    while (room < conn->out_len + more)
         room *= 2;
-    longer = realloc(link->out, room);
+    longer = realloc(conn->out, room);
     if (longer == NULL)
         return false;
-    link->out = longer;
-    link->out_room = room;
+    conn->out = longer;
+    conn->out_room = room;
     return true;
 }
 
-bool hf__link_queue(hf__link *link, const void *text, size_t len)
+bool hf__connection_queue(hf__connection *conn, const void *text, size_t len)
 {
-    if (link->tls != NULL)
-        return hf__tls_write(link->tls, text, len);
-    if (!make_room(link, len))
+    if (conn->tls != NULL)
+        return hf__tls_write(conn->tls, text, len);
+    if (!reserve_output(conn, len))
         return false;
-    memcpy(link->out + link->out_from + link->out_len, text, len);
-    link->out_len += len;
+    memcpy(conn->out + conn->out_from + conn->out_len, text, len);
+    conn->out_len += len;
     return true;
 }
 
 /* Moves what TLS has ready into the buffer. Without memory it stays where it is. */
-static void drain_tls(hf__link *link)
+static void drain_tls(hf__connection *conn)
 {
     size_t got;
 
-    while (link->tls != NULL && make_room(link, DRAIN_STEP)) {
-        got = hf__tls_drain(link->tls, link->out + link->out_from + link->out_len, DRAIN_STEP);
-        link->out_len += got;
+    while (conn->tls != NULL && reserve_output(conn, DRAIN_STEP)) {
+        got = hf__tls_drain(conn->tls, conn->out + conn->out_from + conn->out_len, DRAIN_STEP);
+        conn->out_len += got;
         if (got == 0)
             return;
     }
 }
 
-int hf__link_flush(hf__link *link, hf_error *err)
+int hf__connection_flush(hf__connection *conn, hf_error *err)
 {
-    drain_tls(link);
-    while (link->out_len > 0) {
-        int64_t sent = hf__socket_send(link->fd, link->out + link->out_from, link->out_len);
+    drain_tls(conn);
+    while (conn->out_len > 0) {
+        int64_t sent = hf__socket_send(conn->fd, conn->out + conn->out_from, conn->out_len);
 
         if (sent < 0)
-            return hf__fail_sys(err, HF_EUNREACHABLE, (int)-sent, "lost the connection to the %s %s", peer_kind(link),
-                                link->where);
+            return hf__fail_sys(err, HF_EUNREACHABLE, (int)-sent, "lost the connection to the %s %s", peer_kind(conn),
+                                conn->where);
         if (sent == 0)
             return HF_OK;
-        link->out_from += (size_t)sent;
-        link->out_len -= (size_t)sent;
+        conn->out_from += (size_t)sent;
+        conn->out_len -= (size_t)sent;
     }
-    link->out_from = 0;
-    if (link->out_room > OUT_KEEP) {
-        free(link->out);
-        link->out = NULL;
-        link->out_room = 0;
+    conn->out_from = 0;
+    if (conn->out_room > OUT_KEEP) {
+        free(conn->out);
+        conn->out = NULL;
+        conn->out_room = 0;
     }
     return HF_OK;
 }
 
-bool hf__link_unsent(const hf__link *link)
+bool hf__connection_has_unsent(const hf__connection *conn)
 {
-    return link->out_len > 0 || (link->tls != NULL && hf__tls_to_drain(link->tls) > 0);
+    return conn->out_len > 0 || (conn->tls != NULL && hf__tls_to_drain(conn->tls) > 0);
 }
 
 /* ---- reading ---- */
 
-static int tell_end(const hf__link *link, hf_error *err)
+static int fail_closed(const hf__connection *conn, hf_error *err)
 {
-    return hf__fail(err, HF_EUNREACHABLE, "the %s %s closed the connection", peer_kind(link), link->where);
+    return hf__fail(err, HF_EUNREACHABLE, "the %s %s closed the connection", peer_kind(conn), conn->where);
 }
 
-static int feed(hf__link *link, const void *bytes, size_t len, hf_error *err)
+static int feed(hf__connection *conn, const void *bytes, size_t len, hf_error *err)
 {
-    if (hf__reader_feed(&link->reader, bytes, len))
+    if (hf__reader_feed(&conn->reader, bytes, len))
         return HF_OK;
-    return hf__fail(err, HF_EEXHAUSTED, "out of memory for what the %s %s sends", peer_kind(link), link->where);
+    return hf__fail(err, HF_EEXHAUSTED, "out of memory for what the %s %s sends", peer_kind(conn), conn->where);
 }
 
-static int feed_plain(hf__link *link, const void *bytes, size_t len, hf_error *err)
+static int decrypt_and_feed(hf__connection *conn, const void *bytes, size_t len, hf_error *err)
 {
-    char    plain[LINK_IN];
+    char    plain[READ_BUFFER_SIZE];
     int64_t got;
 
-    if (!hf__tls_feed(link->tls, bytes, len))
-        return hf__fail(err, HF_EEXHAUSTED, "out of memory for what the %s %s sends", peer_kind(link), link->where);
-    while ((got = hf__tls_read(link->tls, plain, sizeof plain, link->where, err)) > 0)
-        if (feed(link, plain, (size_t)got, err) != HF_OK)
+    if (!hf__tls_feed(conn->tls, bytes, len))
+        return hf__fail(err, HF_EEXHAUSTED, "out of memory for what the %s %s sends", peer_kind(conn), conn->where);
+    while ((got = hf__tls_read(conn->tls, plain, sizeof plain, conn->where, err)) > 0)
+        if (feed(conn, plain, (size_t)got, err) != HF_OK)
             return HF_EEXHAUSTED;
     if (got == HF__TLS_END)
-        return tell_end(link, err);
+        return fail_closed(conn, err);
     return (int)got;
 }
 
-int hf__link_fill(hf__link *link, int64_t until_us, hf_error *err)
+int hf__connection_fill(hf__connection *conn, int64_t until_us, hf_error *err)
 {
-    return hf__link_fill_but(link, until_us, NULL, NULL, err);
+    return hf__connection_fill_with(conn, until_us, NULL, NULL, err);
 }
 
-int hf__link_fill_but(hf__link *link, int64_t until_us, hf__link_take *take, void *arg, hf_error *err)
+int hf__connection_fill_with(hf__connection *conn, int64_t until_us, hf__fast_parser *parse, void *arg, hf_error *err)
 {
-    int64_t got = hf__socket_receive(link->fd, link->in, sizeof link->in, until_us);
+    int64_t got = hf__socket_receive(conn->fd, conn->in, sizeof conn->in, until_us);
     size_t  taken = 0;
     int     status;
 
     if (got == HF__SOCKET_NOTHING)
         return 0;
     if (got == HF__SOCKET_END)
-        return tell_end(link, err);
+        return fail_closed(conn, err);
     if (got < 0)
-        return hf__fail_sys(err, HF_EUNREACHABLE, (int)-got, "lost the connection to the %s %s", peer_kind(link),
-                            link->where);
-    if (take != NULL && link->tls == NULL && hf__reader_is_between(&link->reader))
-        taken = take(arg, link->in, (size_t)got);
+        return hf__fail_sys(err, HF_EUNREACHABLE, (int)-got, "lost the connection to the %s %s", peer_kind(conn),
+                            conn->where);
+    if (parse != NULL && conn->tls == NULL && hf__reader_is_between(&conn->reader))
+        taken = parse(arg, conn->in, (size_t)got);
     if (taken == (size_t)got)
         return 1;
-    status = link->tls != NULL ? feed_plain(link, link->in, (size_t)got, err)
-                               : feed(link, link->in + taken, (size_t)got - taken, err);
-    if (status < 0 && link->stage == HF__STAGE_OPEN) {
+    status = conn->tls != NULL ? decrypt_and_feed(conn, conn->in, (size_t)got, err)
+                               : feed(conn, conn->in + taken, (size_t)got - taken, err);
+    if (status < 0 && conn->stage == HF__STAGE_OPEN) {
         status = HF_EUNREACHABLE; /* it was good before: the next connection will tell */
         if (err != NULL)
             err->status = status;
@@ -244,448 +244,448 @@ int hf__link_fill_but(hf__link *link, int64_t until_us, hf__link_take *take, voi
     return status < 0 ? status : 1;
 }
 
-int hf__link_next(hf__link *link, redisReply **reply, hf_error *err)
+int hf__connection_next(hf__connection *conn, redisReply **reply, hf_error *err)
 {
     const char *why = NULL;
 
-    if (hf__reader_next(&link->reader, reply, &why))
+    if (hf__reader_next(&conn->reader, reply, &why))
         return HF_OK;
-    return hf__fail(err, HF_EUNREACHABLE, "%s does not answer like a %s: %s", link->where, peer_kind(link), why);
+    return hf__fail(err, HF_EUNREACHABLE, "%s does not answer like a %s: %s", conn->where, peer_kind(conn), why);
 }
 
 /* The cheap look first. What has come may stand before the end, with TLS for one. */
-bool hf__link_is_dead(const hf__link *link)
+bool hf__connection_is_dead(const hf__connection *conn)
 {
     char byte;
 
-    if (recv(link->fd, &byte, 1, MSG_PEEK | MSG_DONTWAIT) < 0 && (errno == EAGAIN || errno == EWOULDBLOCK))
+    if (recv(conn->fd, &byte, 1, MSG_PEEK | MSG_DONTWAIT) < 0 && (errno == EAGAIN || errno == EWOULDBLOCK))
         return false;
-    return (hf__socket_wait(link->fd, POLLRDHUP, 0) & (POLLRDHUP | POLLHUP | POLLERR)) != 0;
+    return (hf__socket_wait(conn->fd, POLLRDHUP, 0) & (POLLRDHUP | POLLHUP | POLLERR)) != 0;
 }
 
 /* ---- the end ---- */
 
 /* Ends the connection, if there is one, and what belongs to it; the link may try another address. */
-static void disconnect(hf__link *link)
+static void disconnect(hf__connection *conn)
 {
-    if (link->fd >= 0)
-        close(link->fd);
-    link->fd = -1;
-    hf__tls_free(link->tls);
-    link->tls = NULL;
-    hf__reader_finish(&link->reader);
-    hf__hello_finish(&link->hello);
-    link->out_from = link->out_len = 0;
+    if (conn->fd >= 0)
+        close(conn->fd);
+    conn->fd = -1;
+    hf__tls_free(conn->tls);
+    conn->tls = NULL;
+    hf__reader_finish(&conn->reader);
+    hf__hello_finish(&conn->hello);
+    conn->out_from = conn->out_len = 0;
 }
 
-void hf__link_close(hf__link *link)
+void hf__connection_close(hf__connection *conn)
 {
-    if (link == NULL)
+    if (conn == NULL)
         return;
-    disconnect(link);
-    hf__resolve_leave(link->resolve);
-    if (link->list != NULL)
-        freeaddrinfo(link->list);
-    if (link->out != NULL)
-        explicit_bzero(link->out, link->out_room);
-    free(link->out);
-    hf__hosts_leave(link->hosts);
-    free(link);
+    disconnect(conn);
+    hf__resolve_leave(conn->resolve);
+    if (conn->list != NULL)
+        freeaddrinfo(conn->list);
+    if (conn->out != NULL)
+        explicit_bzero(conn->out, conn->out_room);
+    free(conn->out);
+    hf__hosts_leave(conn->hosts);
+    free(conn);
 }
 
-void hf__link_reset(hf__link *link)
+void hf__connection_reset(hf__connection *conn)
 {
-    if (link != NULL && link->fd >= 0)
-        hf__socket_harden(link->fd);
-    hf__link_close(link);
+    if (conn != NULL && conn->fd >= 0)
+        hf__socket_reset_on_close(conn->fd);
+    hf__connection_close(conn);
 }
 
 /* ---- opening ---- */
 
 /* What a stage says: it is done and another stage is set, or it waits for hf__link_wants(), or this address (or name)
  * failed with link->why set. */
-enum outcome { ONWARD, WAITS, FAILS };
+enum outcome { STAGE_DONE, STAGE_BLOCKED, STAGE_FAILED };
 
-hf__link *hf__link_new(const hf__redis_config *config, hf__at *at, int64_t deadline_us)
+hf__connection *hf__connection_new(const hf__redis_config *config, hf__at *at, int64_t deadline_us)
 {
-    hf__link *link = calloc(1, sizeof *link);
+    hf__connection *conn = calloc(1, sizeof *conn);
 
-    if (link == NULL)
+    if (conn == NULL)
         return NULL;
-    link->config = config;
-    link->at = at;
-    link->hosts = hf__at_take(at);
-    link->fd = -1;
-    link->deadline_us = deadline_us;
-    link->until_us = deadline_us;
-    link->why.status = HF_OK;
-    snprintf(link->where, sizeof link->where, "%s", config->path != NULL ? config->path : link->hosts->list[0].name);
-    return link;
+    conn->config = config;
+    conn->at = at;
+    conn->hosts = hf__at_take(at);
+    conn->fd = -1;
+    conn->deadline_us = deadline_us;
+    conn->until_us = deadline_us;
+    conn->why.status = HF_OK;
+    snprintf(conn->where, sizeof conn->where, "%s", config->path != NULL ? config->path : conn->hosts->list[0].name);
+    return conn;
 }
 
 /* A server that refuses us is more worth telling than the one after it that cannot be reached. */
-static void note(hf__link *link, const hf_error *err)
+static void record_error(hf__connection *conn, const hf_error *err)
 {
-    if (link->why.status != HF_EREFUSED)
-        link->why = *err;
+    if (conn->why.status != HF_EREFUSED)
+        conn->why = *err;
 }
 
-static enum outcome fail(hf__link *link, const hf_error *err)
+static enum outcome fail(hf__connection *conn, const hf_error *err)
 {
-    note(link, err);
-    return FAILS;
+    record_error(conn, err);
+    return STAGE_FAILED;
 }
 
-static enum outcome fail_sys(hf__link *link, int sys, const char *what)
+static enum outcome fail_sys(hf__connection *conn, int sys, const char *what)
 {
     hf_error err;
-    bool     ours = sys == EMFILE || sys == ENFILE || sys == ENOMEM || sys == ENOBUFS;
+    bool     local = sys == EMFILE || sys == ENFILE || sys == ENOMEM || sys == ENOBUFS;
 
-    hf__fail_sys(&err, ours ? HF_EEXHAUSTED : HF_EUNREACHABLE, sys, "%s the %s %s", what, peer_kind(link), link->where);
-    return fail(link, &err);
+    hf__fail_sys(&err, local ? HF_EEXHAUSTED : HF_EUNREACHABLE, sys, "%s the %s %s", what, peer_kind(conn), conn->where);
+    return fail(conn, &err);
 }
 
 /* This address's share of the time. */
-static void share_time(hf__link *link)
+static void set_address_deadline(hf__connection *conn)
 {
     int64_t now_us = hf__now_us();
-    size_t  others = link->hosts->count - link->host;
+    size_t  others = conn->hosts->count - conn->host;
 
-    for (struct addrinfo *a = link->next; a != NULL; a = a->ai_next)
+    for (struct addrinfo *a = conn->next; a != NULL; a = a->ai_next)
         others++;
-    if (link->config->path != NULL)
+    if (conn->config->path != NULL)
         others = 0;
-    link->until_us = link->deadline_us;
-    if (others > 0 && link->deadline_us > now_us && link->deadline_us != HF_NEVER_US)
-        link->until_us = now_us + (link->deadline_us - now_us) / (int64_t)(others + 1);
+    conn->until_us = conn->deadline_us;
+    if (others > 0 && conn->deadline_us > now_us && conn->deadline_us != HF_NEVER_US)
+        conn->until_us = now_us + (conn->deadline_us - now_us) / (int64_t)(others + 1);
 }
 
 /* ---- names and addresses ---- */
 
-static void name_address(hf__link *link, const struct addrinfo *address)
+static void format_address(hf__connection *conn, const struct addrinfo *addr)
 {
-    const hf__redis_host *host = &link->hosts->list[link->host - 1];
+    const hf__redis_host *host = &conn->hosts->list[conn->host - 1];
     char                  text[64] = "";
 
-    if (address != NULL &&
-        getnameinfo(address->ai_addr, address->ai_addrlen, text, sizeof text, NULL, 0, NI_NUMERICHOST) != 0)
+    if (addr != NULL &&
+        getnameinfo(addr->ai_addr, addr->ai_addrlen, text, sizeof text, NULL, 0, NI_NUMERICHOST) != 0)
         text[0] = '\0';
     if (strchr(host->name, ':') != NULL)
-        snprintf(link->where, sizeof link->where, "[%.255s]:%s", host->name, host->port);
+        snprintf(conn->where, sizeof conn->where, "[%.255s]:%s", host->name, host->port);
     else if (text[0] == '\0' || strcmp(text, host->name) == 0)
-        snprintf(link->where, sizeof link->where, "%.255s:%s", host->name, host->port);
+        snprintf(conn->where, sizeof conn->where, "%.255s:%s", host->name, host->port);
     else
-        snprintf(link->where, sizeof link->where, "%.255s:%s (%s)", host->name, host->port, text);
+        snprintf(conn->where, sizeof conn->where, "%.255s:%s (%s)", host->name, host->port, text);
 }
 
-static enum outcome try_host(hf__link *link)
+static enum outcome try_host(hf__connection *conn)
 {
     const hf__redis_host *host;
 
-    if (link->list != NULL)
-        freeaddrinfo(link->list);
-    link->list = link->next = NULL;
-    if (link->config->path != NULL) {
-        link->stage = link->host++ == 0 ? HF__STAGE_ADDRESS : HF__STAGE_FAILED;
-        return ONWARD;
+    if (conn->list != NULL)
+        freeaddrinfo(conn->list);
+    conn->list = conn->next = NULL;
+    if (conn->config->path != NULL) {
+        conn->stage = conn->host++ == 0 ? HF__STAGE_ADDRESS : HF__STAGE_FAILED;
+        return STAGE_DONE;
     }
-    if (link->host == link->hosts->count) {
-        link->stage = HF__STAGE_FAILED;
-        return ONWARD;
+    if (conn->host == conn->hosts->count) {
+        conn->stage = HF__STAGE_FAILED;
+        return STAGE_DONE;
     }
-    host = &link->hosts->list[link->host++];
-    name_address(link, NULL);
-    link->list = link->next = hf__resolve_numeric(host->name, host->port);
-    if (link->list != NULL) {
-        link->stage = HF__STAGE_ADDRESS;
-        return ONWARD;
+    host = &conn->hosts->list[conn->host++];
+    format_address(conn, NULL);
+    conn->list = conn->next = hf__resolve_numeric(host->name, host->port);
+    if (conn->list != NULL) {
+        conn->stage = HF__STAGE_ADDRESS;
+        return STAGE_DONE;
     }
-    link->resolve = hf__resolve_start(host->name, host->port);
-    if (link->resolve == NULL)
-        return fail_sys(link, errno, "cannot resolve the name of");
-    link->stage = HF__STAGE_RESOLVE;
-    share_time(link);
-    return ONWARD;
+    conn->resolve = hf__resolve_start(host->name, host->port);
+    if (conn->resolve == NULL)
+        return fail_sys(conn, errno, "cannot resolve the name of");
+    conn->stage = HF__STAGE_RESOLVE;
+    set_address_deadline(conn);
+    return STAGE_DONE;
 }
 
-static enum outcome await_name(hf__link *link)
+static enum outcome await_name(hf__connection *conn)
 {
     hf_error err;
     int      error = 0;
 
-    if (!hf__resolve_take(link->resolve, &link->list, &error)) {
-        if (hf__now_us() < link->until_us)
-            return WAITS;
-        hf__fail(&err, HF_EUNREACHABLE, "the name of the %s %s was not resolved in time", peer_kind(link), link->where);
+    if (!hf__resolve_take(conn->resolve, &conn->list, &error)) {
+        if (hf__now_us() < conn->until_us)
+            return STAGE_BLOCKED;
+        hf__fail(&err, HF_EUNREACHABLE, "the name of the %s %s was not resolved in time", peer_kind(conn), conn->where);
         error = EAI_AGAIN;
     } else if (error != 0) {
-        hf__fail(&err, HF_EUNREACHABLE, "cannot resolve the name of the %s %s: %s", peer_kind(link), link->where,
+        hf__fail(&err, HF_EUNREACHABLE, "cannot resolve the name of the %s %s: %s", peer_kind(conn), conn->where,
                  error == EAI_SYSTEM ? "system error" : gai_strerror(error));
     }
-    hf__resolve_leave(link->resolve);
-    link->resolve = NULL;
-    link->next = link->list;
-    link->stage = HF__STAGE_ADDRESS;
-    return error != 0 ? fail(link, &err) : ONWARD;
+    hf__resolve_leave(conn->resolve);
+    conn->resolve = NULL;
+    conn->next = conn->list;
+    conn->stage = HF__STAGE_ADDRESS;
+    return error != 0 ? fail(conn, &err) : STAGE_DONE;
 }
 
 /* ---- connect ---- */
 
-static enum outcome begin_connect(hf__link *link, const struct sockaddr *address, socklen_t len)
+static enum outcome begin_connect(hf__connection *conn, const struct sockaddr *addr, socklen_t len)
 {
-    int fd = hf__socket_connect(address, len);
+    int fd = hf__socket_connect(addr, len);
 
-    link->again = fd == -EAGAIN && address->sa_family == AF_UNIX;
-    if (link->again) {
-        link->stage = HF__STAGE_CONNECT;
-        return ONWARD;
+    conn->backlog_full = fd == -EAGAIN && addr->sa_family == AF_UNIX;
+    if (conn->backlog_full) {
+        conn->stage = HF__STAGE_CONNECT;
+        return STAGE_DONE;
     }
     if (fd < 0)
-        return fail_sys(link, -fd, "cannot connect to");
-    link->fd = fd;
-    link->stage = HF__STAGE_CONNECT;
-    return ONWARD;
+        return fail_sys(conn, -fd, "cannot connect to");
+    conn->fd = fd;
+    conn->stage = HF__STAGE_CONNECT;
+    return STAGE_DONE;
 }
 
-static enum outcome connect_socket(hf__link *link)
+static enum outcome connect_socket(hf__connection *conn)
 {
-    struct sockaddr_un address = {.sun_family = AF_UNIX};
+    struct sockaddr_un addr = {.sun_family = AF_UNIX};
 
-    memcpy(address.sun_path, link->config->path, strlen(link->config->path) + 1); /* its length was checked */
-    return begin_connect(link, (const struct sockaddr *)&address, sizeof address);
+    memcpy(addr.sun_path, conn->config->path, strlen(conn->config->path) + 1); /* its length was checked */
+    return begin_connect(conn, (const struct sockaddr *)&addr, sizeof addr);
 }
 
-static enum outcome try_address(hf__link *link)
+static enum outcome try_address(hf__connection *conn)
 {
-    struct addrinfo *address = link->next;
+    struct addrinfo *addr = conn->next;
 
-    if (link->config->path != NULL) {
-        if (link->why.status != HF_OK) { /* there is but one */
-            link->stage = HF__STAGE_FAILED;
-            return ONWARD;
+    if (conn->config->path != NULL) {
+        if (conn->why.status != HF_OK) { /* there is but one */
+            conn->stage = HF__STAGE_FAILED;
+            return STAGE_DONE;
         }
-        share_time(link);
-        return connect_socket(link);
+        set_address_deadline(conn);
+        return connect_socket(conn);
     }
-    if (address == NULL) {
-        link->stage = HF__STAGE_HOST;
-        return ONWARD;
+    if (addr == NULL) {
+        conn->stage = HF__STAGE_HOST;
+        return STAGE_DONE;
     }
-    link->next = address->ai_next;
-    share_time(link);
-    name_address(link, address);
-    return begin_connect(link, address->ai_addr, address->ai_addrlen);
+    conn->next = addr->ai_next;
+    set_address_deadline(conn);
+    format_address(conn, addr);
+    return begin_connect(conn, addr->ai_addr, addr->ai_addrlen);
 }
 
-static enum outcome tell_timeout(hf__link *link, const char *hint)
+static enum outcome fail_timeout(hf__connection *conn, const char *hint)
 {
     hf_error err;
 
-    hf__fail(&err, HF_EUNREACHABLE, "the %s %s did not answer in time%s", peer_kind(link), link->where, hint);
-    return fail(link, &err);
+    hf__fail(&err, HF_EUNREACHABLE, "the %s %s did not answer in time%s", peer_kind(conn), conn->where, hint);
+    return fail(conn, &err);
 }
 
-static enum outcome await_connect(hf__link *link)
+static enum outcome await_connect(hf__connection *conn)
 {
-    bool     late = hf__now_us() >= link->until_us;
+    bool     late = hf__now_us() >= conn->until_us;
     hf_error err;
     int      result;
 
-    if (link->again && !late)
-        return connect_socket(link);
-    result = link->again ? EAGAIN : hf__socket_connected(link->fd);
+    if (conn->backlog_full && !late)
+        return connect_socket(conn);
+    result = conn->backlog_full ? EAGAIN : hf__socket_connected(conn->fd);
     if (result == EINPROGRESS)
-        return late ? tell_timeout(link, " (no connection)") : WAITS;
+        return late ? fail_timeout(conn, " (no connection)") : STAGE_BLOCKED;
     if (result != 0)
-        return fail_sys(link, result, "cannot connect to");
-    if (!hf__reader_init(&link->reader))
-        return fail_sys(link, ENOMEM, "no connection to");
-    link->stage = HF__STAGE_HELLO;
-    link->hello.asked = 0;
-    if (!link->config->tls)
-        return ONWARD;
-    link->stage = HF__STAGE_SHAKE;
-    if (hf__tls_new(&link->tls, link->config, link->hosts->list[link->host - 1].name, &err) != HF_OK)
-        return fail(link, &err);
-    return ONWARD;
+        return fail_sys(conn, result, "cannot connect to");
+    if (!hf__reader_init(&conn->reader))
+        return fail_sys(conn, ENOMEM, "no connection to");
+    conn->stage = HF__STAGE_HELLO;
+    conn->hello.asked = 0;
+    if (!conn->config->tls)
+        return STAGE_DONE;
+    conn->stage = HF__STAGE_SHAKE;
+    if (hf__tls_new(&conn->tls, conn->config, conn->hosts->list[conn->host - 1].name, &err) != HF_OK)
+        return fail(conn, &err);
+    return STAGE_DONE;
 }
 
 /* ---- TLS ---- */
 
 /* What came goes to TLS; WAITS: nothing did. */
-static enum outcome receive_for_tls(hf__link *link)
+static enum outcome receive_for_tls(hf__connection *conn)
 {
-    int64_t got = hf__socket_receive(link->fd, link->in, sizeof link->in, 0);
+    int64_t got = hf__socket_receive(conn->fd, conn->in, sizeof conn->in, 0);
 
     if (got == HF__SOCKET_NOTHING)
-        return WAITS;
+        return STAGE_BLOCKED;
     if (got == HF__SOCKET_END)
-        return fail_sys(link, ECONNRESET, "no TLS: the connection was closed by");
+        return fail_sys(conn, ECONNRESET, "no TLS: the connection was closed by");
     if (got < 0)
-        return fail_sys(link, (int)-got, "no TLS with");
-    if (!hf__tls_feed(link->tls, link->in, (size_t)got))
-        return fail_sys(link, ENOMEM, "no TLS with");
-    return ONWARD;
+        return fail_sys(conn, (int)-got, "no TLS with");
+    if (!hf__tls_feed(conn->tls, conn->in, (size_t)got))
+        return fail_sys(conn, ENOMEM, "no TLS with");
+    return STAGE_DONE;
 }
 
-static enum outcome shake(hf__link *link)
+static enum outcome shake(hf__connection *conn)
 {
     hf_error     err;
     enum outcome outcome;
-    int          done = hf__tls_shake(link->tls, link->where, &err);
+    int          done = hf__tls_shake(conn->tls, conn->where, &err);
 
-    if (hf__link_flush(link, done < 0 ? NULL : &err) < 0 && done >= 0) /* a refusal wants to be sent, too */
-        return fail(link, &err);
+    if (hf__connection_flush(conn, done < 0 ? NULL : &err) < 0 && done >= 0) /* a refusal wants to be sent, too */
+        return fail(conn, &err);
     if (done < 0)
-        return fail(link, &err);
+        return fail(conn, &err);
     if (done == 1) {
-        link->stage = HF__STAGE_HELLO;
-        return ONWARD;
+        conn->stage = HF__STAGE_HELLO;
+        return STAGE_DONE;
     }
-    outcome = receive_for_tls(link);
-    if (outcome == WAITS && hf__now_us() >= link->until_us)
-        return tell_timeout(link, " (no answer to TLS: is it a port without TLS?)");
+    outcome = receive_for_tls(conn);
+    if (outcome == STAGE_BLOCKED && hf__now_us() >= conn->until_us)
+        return fail_timeout(conn, " (no answer to TLS: is it a port without TLS?)");
     return outcome;
 }
 
 /* ---- hello ---- */
 
-static enum outcome say_hello(hf__link *link)
+static enum outcome say_hello(hf__connection *conn)
 {
     size_t len;
-    char  *text = hf__hello_begin(&link->hello, link->config, &link->facts, &len);
-    bool   queued = text != NULL && hf__link_queue(link, text, len);
+    char  *text = hf__hello_begin(&conn->hello, conn->config, &conn->facts, &len);
+    bool   queued = text != NULL && hf__connection_queue(conn, text, len);
 
     if (text != NULL)
         explicit_bzero(text, len);
     free(text);
     if (!queued)
-        return fail_sys(link, ENOMEM, "no connection to");
-    link->hello.sent_us = hf__now_us();
-    return ONWARD;
+        return fail_sys(conn, ENOMEM, "no connection to");
+    conn->hello.sent_us = hf__now_us();
+    return STAGE_DONE;
 }
 
-static enum outcome hear_answers(hf__link *link)
+static enum outcome hear_answers(hf__connection *conn)
 {
     redisReply *reply;
     hf_error    err;
     int         status = HF_OK;
 
-    while (!hf__hello_is_over(&link->hello)) {
-        if (hf__link_next(link, &reply, &err) != HF_OK)
-            return fail(link, &err);
+    while (!hf__hello_is_over(&conn->hello)) {
+        if (hf__connection_next(conn, &reply, &err) != HF_OK)
+            return fail(conn, &err);
         if (reply == NULL)
-            return WAITS;
-        status = hf__hello_answer(&link->hello, link->config, reply, link->where, &err);
+            return STAGE_BLOCKED;
+        status = hf__hello_answer(&conn->hello, conn->config, reply, conn->where, &err);
         freeReplyObject(reply);
         if (status != HF_OK)
-            return fail(link, &err);
+            return fail(conn, &err);
     }
-    hf__hello_finish(&link->hello);
-    link->stage = HF__STAGE_OPEN;
-    return ONWARD;
+    hf__hello_finish(&conn->hello);
+    conn->stage = HF__STAGE_OPEN;
+    return STAGE_DONE;
 }
 
-static enum outcome hello(hf__link *link)
+static enum outcome hello(hf__connection *conn)
 {
     hf_error     err, unsent;
     enum outcome outcome;
     int          sent, filled;
 
-    if (link->hello.asked == 0 && (outcome = say_hello(link)) != ONWARD)
+    if (conn->hello.asked == 0 && (outcome = say_hello(conn)) != STAGE_DONE)
         return outcome;
-    sent = hf__link_flush(link, &unsent);
-    filled = hf__link_fill(link, 0, &err);
-    outcome = hear_answers(link); /* also what came before the end: it may say why */
-    if (outcome != WAITS)
+    sent = hf__connection_flush(conn, &unsent);
+    filled = hf__connection_fill(conn, 0, &err);
+    outcome = hear_answers(conn); /* also what came before the end: it may say why */
+    if (outcome != STAGE_BLOCKED)
         return outcome;
     if (sent < 0 && (filled >= 0 || err.status == HF_EUNREACHABLE))
-        return fail(link, &unsent);
-    if (filled < 0 && link->hello.answered == 0 && !link->config->tls && link->config->path == NULL)
+        return fail(conn, &unsent);
+    if (filled < 0 && conn->hello.answered == 0 && !conn->config->tls && conn->config->path == NULL)
         hf__fail(&err, HF_EUNREACHABLE,
-                 "the %s %s closed the connection unasked (a port with TLS? then write rediss%s://)", peer_kind(link),
-                 link->where, link->config->is_sentinel ? "-sentinel" : "");
+                 "the %s %s closed the connection unasked (a port with TLS? then write rediss%s://)", peer_kind(conn),
+                 conn->where, conn->config->is_sentinel ? "-sentinel" : "");
     if (filled < 0)
-        return fail(link, &err);
-    if (filled == 0 && hf__now_us() >= link->until_us)
-        return tell_timeout(link, "");
-    return filled > 0 ? ONWARD : WAITS;
+        return fail(conn, &err);
+    if (filled == 0 && hf__now_us() >= conn->until_us)
+        return fail_timeout(conn, "");
+    return filled > 0 ? STAGE_DONE : STAGE_BLOCKED;
 }
 
 /* ---- all of it ---- */
 
-static enum outcome run_stage(hf__link *link)
+static enum outcome run_stage(hf__connection *conn)
 {
-    switch (link->stage) {
+    switch (conn->stage) {
     case HF__STAGE_HOST:
-        return try_host(link);
+        return try_host(conn);
     case HF__STAGE_RESOLVE:
-        return await_name(link);
+        return await_name(conn);
     case HF__STAGE_ADDRESS:
-        return try_address(link);
+        return try_address(conn);
     case HF__STAGE_CONNECT:
-        return await_connect(link);
+        return await_connect(conn);
     case HF__STAGE_SHAKE:
-        return shake(link);
+        return shake(conn);
     default:
-        return hello(link);
+        return hello(conn);
     }
 }
 
-int hf__link_advance(hf__link *link, hf_error *err)
+int hf__connection_advance(hf__connection *conn, hf_error *err)
 {
-    while (link->stage < HF__STAGE_OPEN) {
-        switch (run_stage(link)) {
-        case ONWARD:
+    while (conn->stage < HF__STAGE_OPEN) {
+        switch (run_stage(conn)) {
+        case STAGE_DONE:
             break;
-        case WAITS:
-            return HF__LINK_OPENING;
-        case FAILS:
-            disconnect(link);
-            link->stage = hf__now_us() >= link->deadline_us ? HF__STAGE_FAILED : HF__STAGE_ADDRESS;
+        case STAGE_BLOCKED:
+            return HF__CONNECTION_OPENING;
+        case STAGE_FAILED:
+            disconnect(conn);
+            conn->stage = hf__now_us() >= conn->deadline_us ? HF__STAGE_FAILED : HF__STAGE_ADDRESS;
         }
     }
-    if (link->stage == HF__STAGE_OPEN)
-        return HF__LINK_OPEN;
-    if (link->why.status == HF_OK)
-        hf__fail(&link->why, HF_EUNREACHABLE, "the %s %s has no address", peer_kind(link), link->where);
+    if (conn->stage == HF__STAGE_OPEN)
+        return HF__CONNECTION_OPEN;
+    if (conn->why.status == HF_OK)
+        hf__fail(&conn->why, HF_EUNREACHABLE, "the %s %s has no address", peer_kind(conn), conn->where);
     if (err != NULL)
-        *err = link->why;
-    return link->why.status;
+        *err = conn->why;
+    return conn->why.status;
 }
 
-int64_t hf__link_wants(const hf__link *link, struct pollfd *want)
+int64_t hf__connection_poll_for(const hf__connection *conn, struct pollfd *want)
 {
-    want->fd = link->stage == HF__STAGE_RESOLVE ? hf__resolve_fd(link->resolve) : link->fd;
+    want->fd = conn->stage == HF__STAGE_RESOLVE ? hf__resolve_fd(conn->resolve) : conn->fd;
     want->events = POLLIN;
-    if (link->stage == HF__STAGE_CONNECT)
+    if (conn->stage == HF__STAGE_CONNECT)
         want->events = POLLOUT;
-    else if (link->stage > HF__STAGE_CONNECT && hf__link_unsent(link))
+    else if (conn->stage > HF__STAGE_CONNECT && hf__connection_has_unsent(conn))
         want->events |= POLLOUT;
-    if (link->stage >= HF__STAGE_OPEN)
+    if (conn->stage >= HF__STAGE_OPEN)
         return HF_NEVER_US;
-    if (link->again && link->stage == HF__STAGE_CONNECT)
-        return hf__now_us() + AGAIN_MS * HF_US_PER_MS;
-    return link->until_us;
+    if (conn->backlog_full && conn->stage == HF__STAGE_CONNECT)
+        return hf__now_us() + BACKLOG_RETRY_MS * HF_US_PER_MS;
+    return conn->until_us;
 }
 
-int hf__link_open(hf__link **result, const hf__redis_config *config, hf__at *at, int64_t deadline_us, hf_error *err)
+int hf__connection_open(hf__connection **result, const hf__redis_config *config, hf__at *at, int64_t deadline_us, hf_error *err)
 {
-    hf__link     *link = hf__link_new(config, at, deadline_us);
+    hf__connection     *conn = hf__connection_new(config, at, deadline_us);
     struct pollfd want;
     int64_t       until_us;
     int           state;
 
     *result = NULL;
-    if (link == NULL)
+    if (conn == NULL)
         return hf__fail(err, HF_EEXHAUSTED, "out of memory for a connection to Redis");
-    while ((state = hf__link_advance(link, err)) == HF__LINK_OPENING) {
-        until_us = hf__link_wants(link, &want);
+    while ((state = hf__connection_advance(conn, err)) == HF__CONNECTION_OPENING) {
+        until_us = hf__connection_poll_for(conn, &want);
         hf__socket_wait(want.fd, want.events, until_us);
     }
-    if (state == HF__LINK_OPEN)
-        *result = link;
+    if (state == HF__CONNECTION_OPEN)
+        *result = conn;
     else
-        hf__link_reset(link);
-    return state == HF__LINK_OPEN ? HF_OK : state;
+        hf__connection_reset(conn);
+    return state == HF__CONNECTION_OPEN ? HF_OK : state;
 }

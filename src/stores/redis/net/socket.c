@@ -19,7 +19,7 @@
 #define KEEP_INTERVAL_S 1
 #define KEEP_COUNT 2
 
-#define UNCONFIRMED_MS 300 /* the peer's system confirms what it got within 200 ms and a round trip */
+#define ACK_TIMEOUT_MIN_MS 300 /* the peer's system confirms what it got within 200 ms and a round trip */
 
 int hf__socket_connect(const struct sockaddr *address, socklen_t len)
 {
@@ -36,35 +36,35 @@ int hf__socket_connect(const struct sockaddr *address, socklen_t len)
     return -result;
 }
 
-static void set(int fd, int level, int option, int value)
+static void set_option(int fd, int level, int option, int value)
 {
     setsockopt(fd, level, option, &value, sizeof value);
 }
 
 /* What fails here is a comfort of TCP that a Unix socket does not have. */
-static void make_ready(int fd)
+static void configure(int fd)
 {
     const struct timeval slice = {.tv_usec = HF__SOCKET_SLICE_MS * 1000};
     int                  flags = fcntl(fd, F_GETFL);
 
     setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &slice, sizeof slice);
     fcntl(fd, F_SETFL, flags & ~O_NONBLOCK);
-    set(fd, IPPROTO_TCP, TCP_NODELAY, 1);
-    set(fd, SOL_SOCKET, SO_KEEPALIVE, 1);
-    set(fd, IPPROTO_TCP, TCP_KEEPIDLE, KEEP_IDLE_S);
-    set(fd, IPPROTO_TCP, TCP_KEEPINTVL, KEEP_INTERVAL_S);
-    set(fd, IPPROTO_TCP, TCP_KEEPCNT, KEEP_COUNT);
+    set_option(fd, IPPROTO_TCP, TCP_NODELAY, 1);
+    set_option(fd, SOL_SOCKET, SO_KEEPALIVE, 1);
+    set_option(fd, IPPROTO_TCP, TCP_KEEPIDLE, KEEP_IDLE_S);
+    set_option(fd, IPPROTO_TCP, TCP_KEEPINTVL, KEEP_INTERVAL_S);
+    set_option(fd, IPPROTO_TCP, TCP_KEEPCNT, KEEP_COUNT);
 }
 
-void hf__socket_hurry(int fd, int64_t server_timeout_ms)
+void hf__socket_set_ack_timeout(int fd, int64_t server_timeout_ms)
 {
     struct tcp_info info = {.tcpi_rtt = 0};
     socklen_t       len = sizeof info;
-    int64_t         ms = server_timeout_ms / 3, least_ms = UNCONFIRMED_MS;
+    int64_t         ms = server_timeout_ms / 3, least_ms = ACK_TIMEOUT_MIN_MS;
 
     if (getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &len) == 0)
         least_ms += 3 * (int64_t)info.tcpi_rtt / 1000;
-    set(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, (int)(ms > least_ms ? ms : least_ms));
+    set_option(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, (int)(ms > least_ms ? ms : least_ms));
 }
 
 int hf__socket_connected(int fd)
@@ -77,7 +77,7 @@ int hf__socket_connected(int fd)
     if (getsockopt(fd, SOL_SOCKET, SO_ERROR, &error, &len) != 0)
         return errno;
     if (error == 0)
-        make_ready(fd);
+        configure(fd);
     return error;
 }
 
@@ -122,7 +122,7 @@ int64_t hf__socket_receive(int fd, void *bytes, size_t size, int64_t until_us)
     return errno == EAGAIN || errno == EWOULDBLOCK || errno == EINTR ? HF__SOCKET_NOTHING : -errno;
 }
 
-void hf__socket_harden(int fd)
+void hf__socket_reset_on_close(int fd)
 {
     const struct linger none = {.l_onoff = 1, .l_linger = 0};
 

@@ -23,7 +23,7 @@ int hf__socket_connected(int fd);
 
 /* From now on the connection fails when the peer's system confirms nothing of what was sent for a third of a server
  * timeout; on a slow line later. */
-void hf__socket_hurry(int fd, int64_t server_timeout_ms);
+void hf__socket_set_ack_timeout(int fd, int64_t server_timeout_ms);
 
 /* How much went without waiting, perhaps 0; or minus an errno. */
 int64_t hf__socket_send(int fd, const void *bytes, size_t len);
@@ -39,6 +39,6 @@ int64_t hf__socket_receive(int fd, void *bytes, size_t size, int64_t until_us);
 short hf__socket_wait(int fd, short events, int64_t until_us);
 
 /* SO_LINGER of zero: close() will reset the connection. */
-void hf__socket_harden(int fd);
+void hf__socket_reset_on_close(int fd);
 
 #endif

@@ -58,12 +58,12 @@ struct hf__news {
     _Atomic int64_t seen;
     atomic_bool     refused;
 
-    hf__link *opening; /* the pump's alone */
+    hf__connection *opening; /* the pump's alone */
 
     pthread_mutex_t mutex; /* of the rest */
     hf__ears        ears;
     hf__asking      asking;
-    hf__link       *link; /* open; NULL: there is none */
+    hf__connection       *conn; /* open; NULL: there is none */
     bool            reading;
     int64_t         opened_us;
     int64_t         heard_us;     /* when something came last */
@@ -156,9 +156,9 @@ static void forget_subscriptions(hf__news *news, int64_t now_us)
 /* One that did its work is replaced at once, within bounds. */
 static void on_connection_lost(hf__news *news, int64_t now_us)
 {
-    hf__link_doubt(news->link);
-    hf__link_reset(news->link);
-    news->link = NULL;
+    hf__connection_doubt(news->conn);
+    hf__connection_reset(news->conn);
+    news->conn = NULL;
     forget_subscriptions(news, now_us);
     if (news->left)
         news->left = false;
@@ -170,8 +170,8 @@ static void on_connection_lost(hf__news *news, int64_t now_us)
 
 static void give_back(hf__news *news, int64_t now_us)
 {
-    hf__link_close(news->link);
-    news->link = NULL;
+    hf__connection_close(news->conn);
+    news->conn = NULL;
     forget_subscriptions(news, now_us);
 }
 
@@ -182,7 +182,7 @@ static bool queue_one(hf__news *news, hf__ear *ear, bool sharded, int64_t now_us
     bool      queued;
 
     hf__asked_write(&asked, &text);
-    queued = !text.failed && hf__link_queue(news->link, text.bytes, text.len);
+    queued = !text.failed && hf__connection_queue(news->conn, text.bytes, text.len);
     hf__text_finish(&text);
     if (queued)
         hf__asking_add(&news->asking, &asked);
@@ -217,23 +217,23 @@ static void send_commands(hf__news *news, int64_t now_us)
     bool     fine;
     hf_error err;
 
-    if (news->link == NULL) {
+    if (news->conn == NULL) {
         if (news->unheard_us == 0 && news->ears.watchers != NULL)
             news->unheard_us = now_us;
         return;
     }
     fine = queue_all(news, now_us);
-    if (fine && hf__link_unsent(news->link))
-        fine = hf__link_flush(news->link, &err) == HF_OK;
+    if (fine && hf__connection_has_unsent(news->conn))
+        fine = hf__connection_flush(news->conn, &err) == HF_OK;
     if (!fine)
-        hf__link_interrupt(news->link);
+        hf__connection_interrupt(news->conn);
 }
 
 /* Commands go to another server than news comes from: a name leads to a new master, say. There our messages would find
  * nobody. */
-static bool is_strange(const hf__news *news, const hf__link *link)
+static bool is_strange(const hf__news *news, const hf__connection *conn)
 {
-    const hf__redis_facts *ours = hf__link_facts(link);
+    const hf__redis_facts *ours = hf__connection_facts(conn);
     hf__redis_facts        theirs;
 
     hf__multiplexer_facts(news->mux, &theirs);
@@ -244,10 +244,10 @@ static void follow(hf__news *news, int64_t now_us)
 {
     uint64_t generation;
 
-    if (news->mux == NULL || news->link == NULL || news->reading)
+    if (news->mux == NULL || news->conn == NULL || news->reading)
         return;
     generation = hf__multiplexer_generation(news->mux);
-    if (generation != news->generation && is_strange(news, news->link))
+    if (generation != news->generation && is_strange(news, news->conn))
         on_connection_lost(news, now_us);
     news->generation = generation;
 }
@@ -271,9 +271,9 @@ static bool is_silent(const hf__news *news, int64_t now_us)
 
 static bool refuse_silence(hf__news *news)
 {
-    if (news->link == NULL)
+    if (news->conn == NULL)
         return set_unavailable(news, "there is no second connection to the server, on which to hear of locks");
-    return set_unavailable(news, "%.200s does not answer SUBSCRIBE", hf__link_where(news->link));
+    return set_unavailable(news, "%.200s does not answer SUBSCRIBE", hf__connection_where(news->conn));
 }
 
 static bool is_broken(const hf__news *news, int64_t now_us)
@@ -297,7 +297,7 @@ static int64_t doubt_us(const hf__news *news)
     const hf__asked *oldest = news->config->cluster ? hf__asking_oldest(&news->asking) : NULL;
     int64_t          from_us = oldest != NULL ? hf__after_ms(oldest->sent_us, DOUBT_MS) : HF_NEVER_US;
 
-    if (news->config->cluster && news->link == NULL && news->unheard_us != 0) /* it does not even connect */
+    if (news->config->cluster && news->conn == NULL && news->unheard_us != 0) /* it does not even connect */
         from_us = hf__after_ms(news->unheard_us, DOUBT_MS);
     return from_us > news->doubted_us ? from_us : news->doubted_us;
 }
@@ -322,7 +322,7 @@ static bool maintain(hf__news *news, int64_t now_us)
 
     doubt_silence(news, now_us);
 
-    if (news->link != NULL && !news->reading) {
+    if (news->conn != NULL && !news->reading) {
         if (hf__ears_quiet(&news->ears, now_us))
             give_back(news, now_us);
         else if (is_broken(news, now_us))
@@ -341,7 +341,7 @@ static int64_t sooner(int64_t a_us, int64_t b_us)
     return a_us < b_us ? a_us : b_us;
 }
 
-static int64_t link_due_us(const hf__news *news)
+static int64_t conn_due_us(const hf__news *news)
 {
     const hf__asked *oldest = hf__asking_oldest(&news->asking);
     int64_t          due_us = hf__ears_due_us(&news->ears);
@@ -358,8 +358,8 @@ static int64_t maintenance_due_us(const hf__news *news)
 {
     int64_t due_us = HF_NEVER_US;
 
-    if (news->link != NULL)
-        due_us = link_due_us(news);
+    if (news->conn != NULL)
+        due_us = conn_due_us(news);
     if (news->unheard_us != 0 && !atomic_load(&news->refused))
         due_us = sooner(due_us, hf__after_ms(news->unheard_us, SILENT_MS));
     due_us = sooner(due_us, doubt_us(news));
@@ -431,7 +431,7 @@ static bool refused_shard(hf__news *news, const hf__asked *asked, hf_id **claims
         on_confirmed(news);
         *claims = hf__ears_hearers(&news->ears, asked->ear, count);
     }
-    hf__link_doubt(news->link);
+    hf__connection_doubt(news->conn);
     return true;
 }
 
@@ -456,7 +456,7 @@ static bool hear_end(hf__news *news, const hf__heard *heard)
         send_commands(news, hf__now_us());
     }
     if (unasked)
-        hf__link_doubt(news->link);
+        hf__connection_doubt(news->conn);
     pthread_mutex_unlock(&news->mutex);
     post_claims(news, claims, count);
     return unasked;
@@ -520,15 +520,15 @@ static size_t hear_at_sight(void *arg, const char *bytes, size_t len)
 }
 
 /* One receive, and all that came with it; posts. < 0: broken. Without the mutex, by him who reads. */
-static int receive(hf__news *news, hf__link *link, hf_error *err)
+static int receive(hf__news *news, hf__connection *conn, hf_error *err)
 {
     redisReply *reply;
-    int         filled = hf__link_fill_but(link, 0, hear_at_sight, news, err), status = HF_OK;
+    int         filled = hf__connection_fill_with(conn, 0, hear_at_sight, news, err), status = HF_OK;
 
     if (filled <= 0)
         return filled;
     while (status == HF_OK) {
-        status = hf__link_next(link, &reply, err);
+        status = hf__connection_next(conn, &reply, err);
         if (status != HF_OK || reply == NULL)
             break;
         status = hear_reply(news, reply, err);
@@ -542,7 +542,7 @@ static int receive(hf__news *news, hf__link *link, hf_error *err)
 /* When the pump is to connect; 0: at once. */
 static int64_t connect_due_us(const hf__news *news)
 {
-    if (news->link != NULL || news->opening != NULL || news->ears.watchers == NULL)
+    if (news->conn != NULL || news->opening != NULL || news->ears.watchers == NULL)
         return HF_NEVER_US;
     return news->connect_us > news->subscribe_us ? news->connect_us : news->subscribe_us;
 }
@@ -550,14 +550,14 @@ static int64_t connect_due_us(const hf__news *news)
 /* The pump hears where nobody else does, for those who wait without a thread. */
 static bool pump_may_hear(const hf__news *news)
 {
-    return news->link != NULL && !news->reading && !atomic_load(&news->dozing) && news->ears.undozed > 0;
+    return news->conn != NULL && !news->reading && !atomic_load(&news->dozing) && news->ears.undozed > 0;
 }
 
 static short pump_events(const hf__news *news)
 {
     short events = pump_may_hear(news) ? POLLIN : 0;
 
-    if (news->link != NULL && hf__link_unsent(news->link))
+    if (news->conn != NULL && hf__connection_has_unsent(news->conn))
         events |= POLLOUT;
     return events;
 }
@@ -575,8 +575,8 @@ static void schedule_step(hf__news *news)
 
 static bool open_failed(hf__news *news, const hf_error *err, int64_t now_us)
 {
-    hf__link_doubt(news->opening);
-    hf__link_close(news->opening);
+    hf__connection_doubt(news->opening);
+    hf__connection_close(news->opening);
     news->opening = NULL;
     fail_once(news, now_us);
     if (err->status == HF_EREFUSED)
@@ -592,11 +592,11 @@ static bool opened(hf__news *news, int64_t now_us)
         news->generation = hf__multiplexer_generation(news->mux);
         if (is_strange(news, news->opening)) {
             snprintf(err.text, sizeof err.text, "%s is another server than the one that has the locks",
-                     hf__link_where(news->opening));
+                     hf__connection_where(news->opening));
             return open_failed(news, &err, now_us);
         }
     }
-    news->link = news->opening;
+    news->conn = news->opening;
     news->opening = NULL;
     news->opened_us = news->heard_us = now_us;
     news->proven = false;
@@ -610,24 +610,24 @@ static bool go_on_opening(hf__news *news, int64_t now_us)
     int      state;
 
     if (news->opening == NULL && connect_due_us(news) <= now_us) {
-        news->opening = hf__link_new(news->config, news->at, hf__after_ms(now_us, news->config->server_timeout_ms));
+        news->opening = hf__connection_new(news->config, news->at, hf__after_ms(now_us, news->config->server_timeout_ms));
         if (news->opening == NULL)
             fail_once(news, now_us);
     }
     if (news->opening == NULL)
         return false;
     pthread_mutex_unlock(&news->mutex);
-    state = hf__link_advance(news->opening, &err);
+    state = hf__connection_advance(news->opening, &err);
     pthread_mutex_lock(&news->mutex);
     if (news->left) {
         news->left = false;
-        hf__link_reset(news->opening);
+        hf__connection_reset(news->opening);
         news->opening = NULL;
         return false;
     }
     if (state < 0)
         return open_failed(news, &err, now_us);
-    return state == HF__LINK_OPEN && opened(news, now_us);
+    return state == HF__CONNECTION_OPEN && opened(news, now_us);
 }
 
 /* Under the mutex, which it lets go of meanwhile. */
@@ -638,7 +638,7 @@ static void hear(hf__news *news, int64_t now_us)
 
     news->reading = true;
     pthread_mutex_unlock(&news->mutex);
-    heard = receive(news, news->link, &err);
+    heard = receive(news, news->conn, &err);
     pthread_mutex_lock(&news->mutex);
     news->reading = false;
     if (heard < 0)
@@ -655,9 +655,9 @@ static int64_t wants(hf__news *news, struct pollfd *want, int64_t now_us)
     want->fd = -1;
     want->events = news->pump_events = pump_events(news);
     if (want->events != 0)
-        want->fd = hf__link_fd(news->link);
+        want->fd = hf__connection_fd(news->conn);
     if (news->opening != NULL)
-        due_us = sooner(due_us, hf__link_wants(news->opening, want));
+        due_us = sooner(due_us, hf__connection_poll_for(news->opening, want));
     news->pump_due_us = due_us > now_us ? due_us : hf__after_ms(now_us, 1); /* it did what it could */
     return news->pump_due_us;
 }
@@ -674,7 +674,7 @@ static int64_t listener_step(void *arg, struct pollfd *want)
     if (pump_may_hear(news))
         hear(news, now_us);
     again |= maintain(news, now_us);
-    if (news->link != NULL && !news->reading &&
+    if (news->conn != NULL && !news->reading &&
         atomic_load(&news->dozing)) /* it does not know the link, or found it in our hands */
         hf__news_rouse(news);
     due_us = wants(news, want, now_us);
@@ -778,9 +778,9 @@ void hf__news_rouse(hf__news *news)
 }
 
 /* True: something came over the link. */
-static bool sleep_until(hf__news *news, int link_fd, int64_t until_us)
+static bool sleep_until(hf__news *news, int conn_fd, int64_t until_us)
 {
-    struct pollfd   fds[2] = {{.fd = news->rouse_fd, .events = POLLIN}, {.fd = link_fd, .events = POLLIN}};
+    struct pollfd   fds[2] = {{.fd = news->rouse_fd, .events = POLLIN}, {.fd = conn_fd, .events = POLLIN}};
     int64_t         left_us = until_us - hf__now_us();
     struct timespec time;
     uint64_t        count;
@@ -801,8 +801,8 @@ static bool sleep_until(hf__news *news, int link_fd, int64_t until_us)
 /* The mutex is had at the beginning and the end. */
 static void doze_once(hf__news *news, int64_t until_us)
 {
-    bool      mine = news->link != NULL && !news->reading;
-    hf__link *link = mine ? news->link : NULL;
+    bool      mine = news->conn != NULL && !news->reading;
+    hf__connection *conn = mine ? news->conn : NULL;
     int64_t   due_us = maintenance_due_us(news);
     int       heard = 0;
     hf_error  err = {0};
@@ -811,8 +811,8 @@ static void doze_once(hf__news *news, int64_t until_us)
     pthread_mutex_unlock(&news->mutex);
     if (due_us < until_us)
         until_us = due_us;
-    if (sleep_until(news, mine ? hf__link_fd(link) : -1, until_us))
-        heard = receive(news, link, &err);
+    if (sleep_until(news, mine ? hf__connection_fd(conn) : -1, until_us))
+        heard = receive(news, conn, &err);
     pthread_mutex_lock(&news->mutex);
     if (heard != 0)
         news->heard_us = hf__now_us();
@@ -844,12 +844,12 @@ void hf__news_doze(hf__news *news, int64_t until_us)
 void hf__news_leave(hf__news *news)
 {
     pthread_mutex_lock(&news->mutex);
-    news->left = news->link != NULL || news->opening != NULL;
+    news->left = news->conn != NULL || news->opening != NULL;
     news->failures = 0;
     news->connect_us = 0;
-    if (news->link != NULL && news->reading)
-        hf__link_interrupt(news->link);
-    else if (news->link != NULL)
+    if (news->conn != NULL && news->reading)
+        hf__connection_interrupt(news->conn);
+    else if (news->conn != NULL)
         on_connection_lost(news, hf__now_us());
     hf__pump_wake(news->pump, &news->part);
     pthread_mutex_unlock(&news->mutex);
@@ -943,8 +943,8 @@ void hf__news_close(hf__news *news)
     if (news == NULL)
         return;
     hf__pump_remove(news->pump, &news->part);
-    hf__link_close(news->opening);
-    hf__link_close(news->link);
+    hf__connection_close(news->opening);
+    hf__connection_close(news->conn);
     hf__asking_finish(&news->asking);
     hf__ears_finish(&news->ears);
     hf__text_finish(&news->head);

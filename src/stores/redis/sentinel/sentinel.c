@@ -45,7 +45,7 @@ typedef struct hf__sentinel_line {
     atomic_int           ask; /* enum hf__sentinel_ask: somebody wants to know */
 
     /* The pump's. */
-    hf__link          *link;
+    hf__connection          *conn;
     bool               open;
     bool               deaf; /* it will not let us subscribe */
     unsigned char      awaits[HF__SENTINEL_AWAITS];
@@ -276,8 +276,8 @@ static const char *const channels[] = {"+switch-master", "+promoted-slave"};
 
 static void drop(hf__sentinel_line *line)
 {
-    hf__link_reset(line->link);
-    line->link = NULL;
+    hf__connection_reset(line->conn);
+    line->conn = NULL;
     line->open = line->deaf = false;
     line->await_count = 0;
 }
@@ -299,8 +299,8 @@ static void begin(hf__sentinel_line *line, int64_t now_us)
     const hf__redis_config *config = line->sentinel->config->sentinels;
     hf_error                err;
 
-    line->link = hf__link_new(config, &line->at, hf__after_ms(now_us, config->server_timeout_ms));
-    if (line->link != NULL)
+    line->conn = hf__connection_new(config, &line->at, hf__after_ms(now_us, config->server_timeout_ms));
+    if (line->conn != NULL)
         return;
     hf__fail(&err, HF_EEXHAUSTED, "out of memory for a connection to a Sentinel");
     fail(line, &err, now_us);
@@ -319,7 +319,7 @@ static bool say(hf__sentinel_line *line, enum await what, const char *const word
     bool     queued;
 
     hf__resp_command(&text, words);
-    queued = !text.failed && hf__link_queue(line->link, text.bytes, text.len);
+    queued = !text.failed && hf__connection_queue(line->conn, text.bytes, text.len);
     hf__text_finish(&text);
     if (queued)
         await(line, what);
@@ -352,7 +352,7 @@ static void ask(hf__sentinel_line *line, bool subscribed, int64_t now_us)
     line->refusal[0] = '\0';
     line->asked_us = now_us;
     hf__fail(&err, HF_EEXHAUSTED, "out of memory for a question to a Sentinel");
-    if (!say_all(line, subscribed) || hf__link_flush(line->link, &err) != HF_OK)
+    if (!say_all(line, subscribed) || hf__connection_flush(line->conn, &err) != HF_OK)
         fail(line, &err, now_us);
 }
 
@@ -501,16 +501,16 @@ static void hear(hf__sentinel_line *line, int64_t now_us)
 {
     redisReply *reply = NULL;
     hf_error    err;
-    int         status = hf__link_unsent(line->link) ? hf__link_flush(line->link, &err) : HF_OK;
+    int         status = hf__connection_has_unsent(line->conn) ? hf__connection_flush(line->conn, &err) : HF_OK;
 
-    if (status == HF_OK && hf__link_fill(line->link, 0, &err) < 0)
+    if (status == HF_OK && hf__connection_fill(line->conn, 0, &err) < 0)
         status = HF_EUNREACHABLE;
-    while (status == HF_OK && line->link != NULL && (status = hf__link_next(line->link, &reply, &err)) == HF_OK &&
+    while (status == HF_OK && line->conn != NULL && (status = hf__connection_next(line->conn, &reply, &err)) == HF_OK &&
            reply != NULL) {
         take_reply(line, reply, now_us);
         freeReplyObject(reply);
     }
-    if (status < 0 && line->link != NULL)
+    if (status < 0 && line->conn != NULL)
         fail(line, &err, now_us);
 }
 
@@ -519,11 +519,11 @@ static void hear(hf__sentinel_line *line, int64_t now_us)
 static void open_on(hf__sentinel_line *line, int64_t now_us)
 {
     hf_error err;
-    int      state = hf__link_advance(line->link, &err);
+    int      state = hf__connection_advance(line->conn, &err);
 
     if (state < 0) {
         fail(line, &err, now_us);
-    } else if (state == HF__LINK_OPEN) {
+    } else if (state == HF__CONNECTION_OPEN) {
         line->open = true;
         ask(line, false, now_us);
     }
@@ -535,7 +535,7 @@ static void work(hf__sentinel_line *line, int64_t now_us)
     hf_error err;
 
     hear(line, now_us);
-    if (line->link == NULL)
+    if (line->conn == NULL)
         return;
     if (line->await_count == 0) {
         if (ask_due_us(line) <= now_us)
@@ -548,12 +548,12 @@ static void work(hf__sentinel_line *line, int64_t now_us)
 
 static int64_t wants(const hf__sentinel_line *line, struct pollfd *want)
 {
-    if (line->link == NULL)
+    if (line->conn == NULL)
         return line->connect_us;
     if (!line->open)
-        return hf__link_wants(line->link, want);
-    want->fd = hf__link_fd(line->link);
-    want->events = hf__link_unsent(line->link) ? POLLIN | POLLOUT : POLLIN;
+        return hf__connection_poll_for(line->conn, want);
+    want->fd = hf__connection_fd(line->conn);
+    want->events = hf__connection_has_unsent(line->conn) ? POLLIN | POLLOUT : POLLIN;
     if (line->await_count > 0)
         return hf__after_ms(line->asked_us, line->sentinel->config->sentinels->server_timeout_ms);
     return ask_due_us(line);
@@ -569,11 +569,11 @@ static int64_t step(void *arg, struct pollfd *want)
         drop(line);
         return HF_NEVER_US;
     }
-    if (line->link == NULL && line->connect_us <= now_us)
+    if (line->conn == NULL && line->connect_us <= now_us)
         begin(line, now_us);
-    if (line->link != NULL && !line->open)
+    if (line->conn != NULL && !line->open)
         open_on(line, now_us);
-    if (line->link != NULL && line->open)
+    if (line->conn != NULL && line->open)
         work(line, now_us);
     tend_us = resolve_disagreement(line->sentinel, now_us);
     due_us = wants(line, want);

@@ -141,7 +141,7 @@ static void a_killed_server_comes_back(void **state)
 }
 
 /* F20: a link that the server ended while nobody used it costs nobody a command. */
-static void an_idle_link_that_was_killed_is_replaced(void **state)
+static void an_idle_conn_that_was_killed_is_replaced(void **state)
 {
     int64_t begin_us = hf__now_us();
     bed     b;
@@ -335,7 +335,7 @@ static void replace_answer(proxy *p, bed *b, const char *with, size_t len)
     hf__bed_echo_at_last(b);
 }
 
-static void nonsense_ends_the_link_only(void **state)
+static void nonsense_ends_the_conn_only(void **state)
 {
     static const char *const answers[] = {
         "HTTP/1.1 400 Bad Request\r\n\r\n",
@@ -481,7 +481,7 @@ static int descriptors(void)
 }
 
 /* A connection that fell silent is kept for releases, but not when it has ended as well: it would gather them. */
-static void a_silent_link_that_ended_is_let_go(void **state)
+static void a_silent_conn_that_ended_is_let_go(void **state)
 {
     proxy  *p = proxy_start(redis_upstream(hf__bed_server));
     bed     b;
@@ -521,18 +521,18 @@ int main(void)
         cmocka_unit_test(a_late_answer_reaches_nobody),
         cmocka_unit_test(a_stopped_server_is_given_up),
         cmocka_unit_test(a_killed_server_comes_back),
-        cmocka_unit_test(an_idle_link_that_was_killed_is_replaced),
+        cmocka_unit_test(an_idle_conn_that_was_killed_is_replaced),
         cmocka_unit_test(an_answer_may_be_cut_anywhere),
         cmocka_unit_test(tries_are_paced),
         cmocka_unit_test(a_distrusted_server_is_left),
         cmocka_unit_test(dead_hosts_are_passed_over),
         cmocka_unit_test(a_name_that_does_not_exist_is_told),
         cmocka_unit_test(who_may_not_is_told),
-        cmocka_unit_test(nonsense_ends_the_link_only),
+        cmocka_unit_test(nonsense_ends_the_conn_only),
         cmocka_unit_test(without_descriptors_it_is_told),
         cmocka_unit_test(what_cannot_be_sent_at_once_is_sent_later),
         cmocka_unit_test(nothing_is_sent_behind_wait_before_its_answer),
-        cmocka_unit_test(a_silent_link_that_ended_is_let_go),
+        cmocka_unit_test(a_silent_conn_that_ended_is_let_go),
     };
 
     return cmocka_run_group_tests_name("redis-conn", tests, hf__bed_start_server, hf__bed_end_server);

@@ -100,7 +100,7 @@ static void a_silent_name_service_is_left_behind(void **state)
 {
     int64_t   begin_us = hf__now_us();
     bed       b;
-    hf__link *links[40];
+    hf__connection *links[40];
     int       refused = 0;
 
     (void)state;
@@ -110,11 +110,11 @@ static void a_silent_name_service_is_left_behind(void **state)
     assert_non_null(strstr(b.err.text, "resolved in time"));
     assert_true(hf__now_us() - begin_us < 2900 * HF_US_PER_MS);
     for (size_t i = 0; i < 40; i++) {
-        links[i] = hf__link_new(&b.config, &b.at, hf__after_ms(hf__now_us(), TIMEOUT_MS));
-        refused += hf__link_advance(links[i], &b.err) < 0;
+        links[i] = hf__connection_new(&b.config, &b.at, hf__after_ms(hf__now_us(), TIMEOUT_MS));
+        refused += hf__connection_advance(links[i], &b.err) < 0;
     }
     for (size_t i = 0; i < 40; i++)
-        hf__link_close(links[i]);
+        hf__connection_close(links[i]);
     if (hf__now_us() - begin_us < 2900 * HF_US_PER_MS) { /* else some may have ended meanwhile */
         assert_true(refused >= 40 - 16);
         assert_true(atomic_load(&asked) <= 16);
