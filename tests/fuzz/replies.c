@@ -47,13 +47,13 @@ static void check_reply(const hf__reader *reader, const redisReply *reply)
     NEED(reader->bytes == 0 && reader->elements == 0);
 }
 
-static void greet(hf__hello *hello, const hf__redis_config *config, const redisReply *reply, bool *refused)
+static void greet(hf__handshake *handshake, const hf__redis_config *config, const redisReply *reply, bool *refused)
 {
     hf_error err = {0};
 
-    if (*refused || hf__hello_is_over(hello))
+    if (*refused || hf__handshake_is_done(handshake))
         return;
-    if (hf__hello_answer(hello, config, reply, "server:1", &err) == HF_OK)
+    if (hf__handshake_on_reply(handshake, config, reply, "server:1", &err) == HF_OK)
         return;
     NEED(err.status < 0 && err.text[0] != '\0' && memchr(err.text, '\0', sizeof err.text) != NULL);
     for (const char *p = err.text; *p != '\0'; p++)
@@ -62,11 +62,11 @@ static void greet(hf__hello *hello, const hf__redis_config *config, const redisR
     *refused = true;
 }
 
-static void check_facts(const hf__redis_facts *facts)
+static void check_info(const hf__server_info *info)
 {
-    NEED(memchr(facts->run_id, '\0', sizeof facts->run_id) != NULL);
-    NEED(memchr(facts->version, '\0', sizeof facts->version) != NULL);
-    NEED(memchr(facts->valkey, '\0', sizeof facts->valkey) != NULL);
+    NEED(memchr(info->run_id, '\0', sizeof info->run_id) != NULL);
+    NEED(memchr(info->version, '\0', sizeof info->version) != NULL);
+    NEED(memchr(info->valkey, '\0', sizeof info->valkey) != NULL);
 }
 
 /* As a view of a cluster, and as a redirection. */
@@ -86,7 +86,7 @@ static void check_cluster(const redisReply *reply)
 }
 
 /* False: the end. */
-static bool drain(hf__reader *reader, hf__hello *hello, const hf__redis_config *config, bool *refused)
+static bool drain(hf__reader *reader, hf__handshake *handshake, const hf__redis_config *config, bool *refused)
 {
     redisReply *reply;
     const char *why = NULL;
@@ -100,7 +100,7 @@ static bool drain(hf__reader *reader, hf__hello *hello, const hf__redis_config *
             return true;
         check_reply(reader, reply);
         check_cluster(reply);
-        greet(hello, config, reply, refused);
+        greet(handshake, config, reply, refused);
         freeReplyObject(reply);
     }
 }
@@ -109,22 +109,22 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     char             password[] = "s3cret", name[] = "fuzz";
     hf__redis_config config = {.password = password, .client_name = name, .db = 1};
-    hf__redis_facts  facts;
-    hf__hello        hello;
+    hf__server_info  info;
+    hf__handshake        handshake;
     hf__reader       reader;
     bool             refused = false;
     size_t           len, piece = size > 0 ? 1 + data[0] % 64 : 1;
-    char            *text = hf__hello_begin(&hello, &config, &facts, &len);
+    char            *text = hf__handshake_begin(&handshake, &config, &info, &len);
 
     NEED(text != NULL && hf__reader_init(&reader));
     free(text);
     for (size_t at = 1; at < size; at += piece) {
         size_t some = size - at < piece ? size - at : piece;
-        if (!hf__reader_feed(&reader, data + at, some) || !drain(&reader, &hello, &config, &refused))
+        if (!hf__reader_feed(&reader, data + at, some) || !drain(&reader, &handshake, &config, &refused))
             break;
     }
-    hf__hello_finish(&hello);
-    check_facts(&facts);
+    hf__handshake_finish(&handshake);
+    check_info(&info);
     hf__reader_finish(&reader);
     return 0;
 }

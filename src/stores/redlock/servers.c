@@ -95,13 +95,13 @@ static void judge(hf__server *server, uint64_t generation)
 {
     hf__redlock    *store = server->store;
     int64_t         now_us = hf__now_us();
-    hf__redis_facts facts;
+    hf__server_info info;
 
-    hf__multiplexer_facts(hf__member_mux(server->member), &facts);
+    hf__multiplexer_server_info(hf__member_mux(server->member), &info);
     server->generation = generation;
     server->judged = true;
-    snprintf(server->run_id, sizeof server->run_id, "%s", facts.run_id);
-    server->begun_us = facts.run_id[0] != '\0' ? now_us - facts.uptime_s * HF_US_PER_S : HF_NEVER_US;
+    snprintf(server->run_id, sizeof server->run_id, "%s", info.run_id);
+    server->begun_us = info.run_id[0] != '\0' ? now_us - info.uptime_s * HF_US_PER_S : HF_NEVER_US;
     if (store->durable)
         atomic_store(&server->votes_from_us, 0);
     else if (server->begun_us == HF_NEVER_US)

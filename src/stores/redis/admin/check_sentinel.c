@@ -49,40 +49,40 @@ static void find_sentinels(hf__check *check, const hf__sentinel_report *report)
 }
 
 /* What they say of themselves; the first that answers speaks for all. */
-static const hf__sentinel_facts *first_facts(const hf__sentinel_report *report)
+static const hf__sentinel_info *first_info(const hf__sentinel_report *report)
 {
     for (size_t i = 0; i < report->count; i++)
         if (report->words[i].said)
-            return &report->facts[i];
+            return &report->info[i];
     return NULL;
 }
 
-static void find_quorum(hf__check *check, const hf__sentinel_report *report, const hf__sentinel_facts *facts)
+static void find_quorum(hf__check *check, const hf__sentinel_report *report, const hf__sentinel_info *info)
 {
-    int64_t sentinels = facts->others + 1;
+    int64_t sentinels = info->others + 1;
 
-    if (facts->quorum > sentinels)
+    if (info->quorum > sentinels)
         hf__check_find(check, HF_DANGER, "quorum",
                        "%" PRId64 " must agree, and there are %" PRId64 ": they can never switch to another master",
-                       facts->quorum, sentinels);
+                       info->quorum, sentinels);
     else if (sentinels < 3)
         hf__check_find(check, HF_NOTABLE, "quorum",
                        "%" PRId64 " of %" PRId64 ": when one is away there is no majority to switch; run three or more",
-                       facts->quorum, sentinels);
+                       info->quorum, sentinels);
     else
-        hf__check_find(check, HF_FINE, "quorum", "%" PRId64 " of %" PRId64, facts->quorum, sentinels);
+        hf__check_find(check, HF_FINE, "quorum", "%" PRId64 " of %" PRId64, info->quorum, sentinels);
     if (sentinels > (int64_t)report->regular)
         hf__check_find(check, HF_NOTABLE, "url",
                        "it names %zu of %" PRId64 " Sentinels: name all of them, so that their majority is asked",
                        report->regular, sentinels);
 }
 
-static void find_times(hf__check *check, const hf__sentinel_facts *facts)
+static void find_times(hf__check *check, const hf__sentinel_info *info)
 {
-    hf__check_find(check, facts->down_after_ms > SLOW_DOWN_MS ? HF_NOTABLE : HF_FINE, "down-after",
+    hf__check_find(check, info->down_after_ms > SLOW_DOWN_MS ? HF_NOTABLE : HF_FINE, "down-after",
                    "%" PRId64 " ms until a silent master counts as down, and some seconds more until another is there: "
                    "locks with leases not longer than that end when it fails",
-                   facts->down_after_ms);
+                   info->down_after_ms);
 }
 
 /* ---- the replicas ---- */
@@ -105,7 +105,7 @@ static bool is_reachable(const hf__check *check, const char *host, const char *p
         hf__socket_wait(want.fd, want.events, until_us);
     }
     if (conn != NULL)
-        reached = state == HF__CONNECTION_OPEN || hf__connection_facts(conn)->replica; /* it says no because of what it is */
+        reached = state == HF__CONNECTION_OPEN || hf__connection_server_info(conn)->replica; /* it says no because of what it is */
     hf__connection_reset(conn);
     hf__at_finish(&at);
     return reached;
@@ -179,16 +179,16 @@ static void find_replicas(hf__check *check, const hf__sentinel_report *report)
 void hf__check_sentinels(hf__check *check)
 {
     hf__sentinel_report      *report = malloc(sizeof *report);
-    const hf__sentinel_facts *facts;
+    const hf__sentinel_info *info;
 
     if (report == NULL)
         return;
     hf__sentinel_look(check->look->sentinel, report);
     find_sentinels(check, report);
-    facts = first_facts(report);
-    if (facts != NULL) {
-        find_quorum(check, report, facts);
-        find_times(check, facts);
+    info = first_info(report);
+    if (info != NULL) {
+        find_quorum(check, report, info);
+        find_times(check, info);
     }
     find_replicas(check, report);
     free(report);

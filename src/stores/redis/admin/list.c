@@ -221,10 +221,10 @@ static int scan_page(search *s, const char *type, char cursor[32])
 /* SCAN has TYPE since 6.0. Without it each round sees all keys, and finds the same. */
 static bool scans_types(const hf__look *look)
 {
-    hf__redis_facts facts;
+    hf__server_info info;
 
-    hf__multiplexer_facts(look->node->mux, &facts);
-    return facts.version[0] == '\0' || strtol(facts.version, NULL, 10) >= 6;
+    hf__multiplexer_server_info(look->node->mux, &info);
+    return info.version[0] == '\0' || strtol(info.version, NULL, 10) >= 6;
 }
 
 /* A scan visits every key, and there may be many: then the time does not suffice, which is no fault of the server. */

@@ -280,9 +280,9 @@ static void on_connected(hf__multiplexer *mux)
     drop_previous(mux);
     if (!mux->config->is_member)
         hf__connection_set_ack_timeout(mux->conn);
-    mux->facts = *hf__connection_facts(mux->conn);
-    if (mux->facts.has_time)
-        atomic_store(&mux->offset_us, mux->facts.offset_us);
+    mux->info = *hf__connection_server_info(mux->conn);
+    if (mux->info.has_time)
+        atomic_store(&mux->offset_us, mux->info.offset_us);
     snprintf(mux->where, sizeof mux->where, "%s", hf__connection_where(mux->conn));
     mux->heard_us = hf__now_us();
     atomic_fetch_add(&mux->generation, 1);
@@ -849,7 +849,7 @@ void hf__multiplexer_switch_server(hf__multiplexer *mux, const hf_error *why)
     mark_broken(mux, why);
     mux->server_moved = mux->conn != NULL;
     mux->rate_limit_us = mux->pause_us = 0;
-    mux->facts.run_id[0] = '\0'; /* news may be the first to be there */
+    mux->info.run_id[0] = '\0'; /* news may be the first to be there */
     if (!mux->leading)
         hf__pump_wake(mux->pump, &mux->part);
     pthread_mutex_unlock(&mux->mutex);
@@ -863,10 +863,10 @@ void hf__multiplexer_abandon(hf__multiplexer *mux, const hf_error *why)
     pthread_mutex_unlock(&mux->mutex);
 }
 
-void hf__multiplexer_facts(hf__multiplexer *mux, hf__redis_facts *facts)
+void hf__multiplexer_server_info(hf__multiplexer *mux, hf__server_info *info)
 {
     pthread_mutex_lock(&mux->mutex);
-    *facts = mux->facts;
+    *info = mux->info;
     pthread_mutex_unlock(&mux->mutex);
 }
 

@@ -76,7 +76,7 @@ void hf__multiplexer_switch_server(hf__multiplexer *mux, const hf_error *why);
 void hf__multiplexer_abandon(hf__multiplexer *mux, const hf_error *why);
 
 /* What the server last connected to said of itself. */
-void hf__multiplexer_facts(hf__multiplexer *mux, hf__redis_facts *facts);
+void hf__multiplexer_server_info(hf__multiplexer *mux, hf__server_info *info);
 
 /* How often a new connection was made since the first. */
 uint64_t hf__multiplexer_generation(const hf__multiplexer *mux);

@@ -66,7 +66,7 @@ struct hf__multiplexer {
     int64_t   pause_us;   /* no connection before this time, and what is to be sent waits (at->explain) */
     hf_error  why;        /* why there is no link */
 
-    hf__redis_facts facts;
+    hf__server_info info;
     char            where[400];
 };
 

@@ -36,8 +36,8 @@ enum hf__connection_stage {
     HF__STAGE_RESOLVE,
     HF__STAGE_ADDRESS, /* the next address of this host */
     HF__STAGE_CONNECT,
-    HF__STAGE_SHAKE,
-    HF__STAGE_HELLO,
+    HF__STAGE_TLS,
+    HF__STAGE_HANDSHAKE,
     HF__STAGE_OPEN,
     HF__STAGE_FAILED,
 };
@@ -48,7 +48,7 @@ struct hf__connection {
     hf__hosts              *hosts; /* the place when opening began */
     int                     fd;    /* -1: none */
     hf__tls                *tls;
-    hf__redis_facts         facts;
+    hf__server_info         info;
     char                    where[ADDRESS_SIZE];
 
     /* Opening. */
@@ -59,7 +59,7 @@ struct hf__connection {
     hf__resolve     *resolve;
     struct addrinfo *list, *next; /* addresses of this host; the next to try */
     bool             backlog_full;       /* this address asks to be tried again soon (until_us says when) */
-    hf__hello        hello;
+    hf__handshake        handshake;
     hf_error         why; /* the failure worth telling so far */
 
     /* The writing half. */
@@ -87,9 +87,9 @@ int hf__connection_fd(const hf__connection *conn)
     return conn->fd;
 }
 
-const hf__redis_facts *hf__connection_facts(const hf__connection *conn)
+const hf__server_info *hf__connection_server_info(const hf__connection *conn)
 {
-    return &conn->facts;
+    return &conn->info;
 }
 
 const char *hf__connection_where(const hf__connection *conn)
@@ -274,7 +274,7 @@ static void disconnect(hf__connection *conn)
     hf__tls_free(conn->tls);
     conn->tls = NULL;
     hf__reader_finish(&conn->reader);
-    hf__hello_finish(&conn->hello);
+    hf__handshake_finish(&conn->handshake);
     conn->out_from = conn->out_len = 0;
 }
 
@@ -500,11 +500,11 @@ static enum outcome await_connect(hf__connection *conn)
         return fail_sys(conn, result, "cannot connect to");
     if (!hf__reader_init(&conn->reader))
         return fail_sys(conn, ENOMEM, "no connection to");
-    conn->stage = HF__STAGE_HELLO;
-    conn->hello.asked = 0;
+    conn->stage = HF__STAGE_HANDSHAKE;
+    conn->handshake.sent = 0;
     if (!conn->config->tls)
         return STAGE_DONE;
-    conn->stage = HF__STAGE_SHAKE;
+    conn->stage = HF__STAGE_TLS;
     if (hf__tls_new(&conn->tls, conn->config, conn->hosts->list[conn->host - 1].name, &err) != HF_OK)
         return fail(conn, &err);
     return STAGE_DONE;
@@ -528,18 +528,18 @@ static enum outcome receive_for_tls(hf__connection *conn)
     return STAGE_DONE;
 }
 
-static enum outcome shake(hf__connection *conn)
+static enum outcome run_tls_handshake(hf__connection *conn)
 {
     hf_error     err;
     enum outcome outcome;
-    int          done = hf__tls_shake(conn->tls, conn->where, &err);
+    int          done = hf__tls_handshake(conn->tls, conn->where, &err);
 
     if (hf__connection_flush(conn, done < 0 ? NULL : &err) < 0 && done >= 0) /* a refusal wants to be sent, too */
         return fail(conn, &err);
     if (done < 0)
         return fail(conn, &err);
     if (done == 1) {
-        conn->stage = HF__STAGE_HELLO;
+        conn->stage = HF__STAGE_HANDSHAKE;
         return STAGE_DONE;
     }
     outcome = receive_for_tls(conn);
@@ -550,10 +550,10 @@ static enum outcome shake(hf__connection *conn)
 
 /* ---- hello ---- */
 
-static enum outcome say_hello(hf__connection *conn)
+static enum outcome send_handshake(hf__connection *conn)
 {
     size_t len;
-    char  *text = hf__hello_begin(&conn->hello, conn->config, &conn->facts, &len);
+    char  *text = hf__handshake_begin(&conn->handshake, conn->config, &conn->info, &len);
     bool   queued = text != NULL && hf__connection_queue(conn, text, len);
 
     if (text != NULL)
@@ -561,47 +561,47 @@ static enum outcome say_hello(hf__connection *conn)
     free(text);
     if (!queued)
         return fail_sys(conn, ENOMEM, "no connection to");
-    conn->hello.sent_us = hf__now_us();
+    conn->handshake.sent_us = hf__now_us();
     return STAGE_DONE;
 }
 
-static enum outcome hear_answers(hf__connection *conn)
+static enum outcome read_handshake(hf__connection *conn)
 {
     redisReply *reply;
     hf_error    err;
     int         status = HF_OK;
 
-    while (!hf__hello_is_over(&conn->hello)) {
+    while (!hf__handshake_is_done(&conn->handshake)) {
         if (hf__connection_next(conn, &reply, &err) != HF_OK)
             return fail(conn, &err);
         if (reply == NULL)
             return STAGE_BLOCKED;
-        status = hf__hello_answer(&conn->hello, conn->config, reply, conn->where, &err);
+        status = hf__handshake_on_reply(&conn->handshake, conn->config, reply, conn->where, &err);
         freeReplyObject(reply);
         if (status != HF_OK)
             return fail(conn, &err);
     }
-    hf__hello_finish(&conn->hello);
+    hf__handshake_finish(&conn->handshake);
     conn->stage = HF__STAGE_OPEN;
     return STAGE_DONE;
 }
 
-static enum outcome hello(hf__connection *conn)
+static enum outcome run_handshake(hf__connection *conn)
 {
     hf_error     err, unsent;
     enum outcome outcome;
     int          sent, filled;
 
-    if (conn->hello.asked == 0 && (outcome = say_hello(conn)) != STAGE_DONE)
+    if (conn->handshake.sent == 0 && (outcome = send_handshake(conn)) != STAGE_DONE)
         return outcome;
     sent = hf__connection_flush(conn, &unsent);
     filled = hf__connection_fill(conn, 0, &err);
-    outcome = hear_answers(conn); /* also what came before the end: it may say why */
+    outcome = read_handshake(conn); /* also what came before the end: it may say why */
     if (outcome != STAGE_BLOCKED)
         return outcome;
     if (sent < 0 && (filled >= 0 || err.status == HF_EUNREACHABLE))
         return fail(conn, &unsent);
-    if (filled < 0 && conn->hello.answered == 0 && !conn->config->tls && conn->config->path == NULL)
+    if (filled < 0 && conn->handshake.received == 0 && !conn->config->tls && conn->config->path == NULL)
         hf__fail(&err, HF_EUNREACHABLE,
                  "the %s %s closed the connection unasked (a port with TLS? then write rediss%s://)", peer_kind(conn),
                  conn->where, conn->config->is_sentinel ? "-sentinel" : "");
@@ -625,10 +625,10 @@ static enum outcome run_stage(hf__connection *conn)
         return try_address(conn);
     case HF__STAGE_CONNECT:
         return await_connect(conn);
-    case HF__STAGE_SHAKE:
-        return shake(conn);
+    case HF__STAGE_TLS:
+        return run_tls_handshake(conn);
     default:
-        return hello(conn);
+        return run_handshake(conn);
     }
 }
 

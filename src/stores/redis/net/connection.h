@@ -58,7 +58,7 @@ void hf__connection_reset(hf__connection *conn); /* the same, with RST: what the
 void hf__connection_doubt(const hf__connection *conn);
 
 int                    hf__connection_fd(const hf__connection *conn);
-const hf__redis_facts *hf__connection_facts(const hf__connection *conn);
+const hf__server_info *hf__connection_server_info(const hf__connection *conn);
 /* "host:port" or the socket's path; while opening that of the address being tried. */
 const char            *hf__connection_where(const hf__connection *conn);
 

@@ -20,48 +20,48 @@ enum step { AUTH = 1, SELECT, SETNAME, TIME, INFO_SERVER, INFO_REPLICATION };
 
 /* ---- asking ---- */
 
-static void add_step(hf__hello *hello, hf__text *text, int step, const char *const words[])
+static void add_step(hf__handshake *handshake, hf__text *text, int step, const char *const words[])
 {
     hf__resp_command(text, words);
-    hello->steps[hello->asked++] = step;
+    handshake->steps[handshake->sent++] = step;
 }
 
-static void add_auth(hf__hello *hello, const hf__redis_config *config, hf__text *text)
+static void add_auth(hf__handshake *handshake, const hf__redis_config *config, hf__text *text)
 {
     size_t user_len = config->user != NULL ? strlen(config->user) : 0;
 
-    hello->password =
+    handshake->password =
         config->password_file != NULL ? hf__password_now(config->password_file) : strdup(config->password);
-    if (hello->password == NULL) {
+    if (handshake->password == NULL) {
         text->failed = true;
         return;
     }
     /* Reserve space for the whole handshake, so that realloc() leaves no copy of the password behind. */
-    hf__text_reserve(text, FIXED_BYTES + user_len + strlen(hello->password) + strlen(config->client_name));
+    hf__text_reserve(text, FIXED_BYTES + user_len + strlen(handshake->password) + strlen(config->client_name));
     if (config->user != NULL)
-        add_step(hello, text, AUTH, HF__WORDS("AUTH", config->user, hello->password));
+        add_step(handshake, text, AUTH, HF__WORDS("AUTH", config->user, handshake->password));
     else
-        add_step(hello, text, AUTH, HF__WORDS("AUTH", hello->password));
+        add_step(handshake, text, AUTH, HF__WORDS("AUTH", handshake->password));
 }
 
-char *hf__hello_begin(hf__hello *hello, const hf__redis_config *config, hf__redis_facts *facts, size_t *len)
+char *hf__handshake_begin(hf__handshake *handshake, const hf__redis_config *config, hf__server_info *info, size_t *len)
 {
     hf__text text = {.bytes = NULL};
     char     db[16];
 
-    memset(hello, 0, sizeof *hello);
-    memset(facts, 0, sizeof *facts);
-    hello->facts = facts;
+    memset(handshake, 0, sizeof *handshake);
+    memset(info, 0, sizeof *info);
+    handshake->info = info;
     snprintf(db, sizeof db, "%d", config->db);
     if (config->password != NULL)
-        add_auth(hello, config, &text);
+        add_auth(handshake, config, &text);
     if (config->db != 0)
-        add_step(hello, &text, SELECT, HF__WORDS("SELECT", db));
-    add_step(hello, &text, SETNAME, HF__WORDS("CLIENT", "SETNAME", config->client_name));
-    add_step(hello, &text, INFO_SERVER, HF__WORDS("INFO", "server"));
+        add_step(handshake, &text, SELECT, HF__WORDS("SELECT", db));
+    add_step(handshake, &text, SETNAME, HF__WORDS("CLIENT", "SETNAME", config->client_name));
+    add_step(handshake, &text, INFO_SERVER, HF__WORDS("INFO", "server"));
     if (!config->is_sentinel) { /* a Sentinel's clock and role do not matter */
-        add_step(hello, &text, TIME, HF__WORDS("TIME"));
-        add_step(hello, &text, INFO_REPLICATION, HF__WORDS("INFO", "replication"));
+        add_step(handshake, &text, TIME, HF__WORDS("TIME"));
+        add_step(handshake, &text, INFO_REPLICATION, HF__WORDS("INFO", "replication"));
     }
     *len = text.len;
     if (!text.failed)
@@ -69,20 +69,20 @@ char *hf__hello_begin(hf__hello *hello, const hf__redis_config *config, hf__redi
     if (text.bytes != NULL)
         explicit_bzero(text.bytes, text.len);
     hf__text_finish(&text);
-    hf__hello_finish(hello);
+    hf__handshake_finish(handshake);
     return NULL;
 }
 
-void hf__hello_finish(hf__hello *hello)
+void hf__handshake_finish(hf__handshake *handshake)
 {
-    hf__password_wipe(hello->password);
-    hello->password = NULL;
+    hf__password_wipe(handshake->password);
+    handshake->password = NULL;
 }
 
 /* ---- what the server says of itself ---- */
 
 /* The value of "key:" in the text of INFO. */
-static void find(const redisReply *reply, const char *key, char *value, size_t size)
+static void info_field(const redisReply *reply, const char *key, char *value, size_t size)
 {
     size_t      key_len = strlen(key);
     const char *line = reply->str, *end = reply->str + reply->len;
@@ -104,20 +104,20 @@ static void find(const redisReply *reply, const char *key, char *value, size_t s
     }
 }
 
-static int take_server(hf__redis_facts *facts, const hf__redis_config *config, const redisReply *reply,
+static int parse_server(hf__server_info *info, const hf__redis_config *config, const redisReply *reply,
                        const char *where, hf_error *err)
 {
     char uptime[24], mode[16];
     bool is_sentinel;
 
-    find(reply, "run_id", facts->run_id, sizeof facts->run_id);
-    find(reply, "redis_version", facts->version, sizeof facts->version);
-    find(reply, "valkey_version", facts->valkey, sizeof facts->valkey);
-    find(reply, "uptime_in_seconds", uptime, sizeof uptime);
-    facts->uptime_s = strtoll(uptime, NULL, 10);
-    find(reply, "redis_mode", mode, sizeof mode);
+    info_field(reply, "run_id", info->run_id, sizeof info->run_id);
+    info_field(reply, "redis_version", info->version, sizeof info->version);
+    info_field(reply, "valkey_version", info->valkey, sizeof info->valkey);
+    info_field(reply, "uptime_in_seconds", uptime, sizeof uptime);
+    info->uptime_s = strtoll(uptime, NULL, 10);
+    info_field(reply, "redis_mode", mode, sizeof mode);
     if (mode[0] == '\0')
-        find(reply, "server_mode", mode, sizeof mode); /* Valkey */
+        info_field(reply, "server_mode", mode, sizeof mode); /* Valkey */
     is_sentinel = strcmp(mode, "sentinel") == 0;
     if (config->is_sentinel && !is_sentinel && mode[0] != '\0')
         return hf__fail(err, HF_EREFUSED, "%s is no Sentinel but a Redis server (mode: %s)", where, mode);
@@ -127,26 +127,26 @@ static int take_server(hf__redis_facts *facts, const hf__redis_config *config, c
     return HF_OK;
 }
 
-static int take_role(hf__redis_facts *facts, const hf__redis_config *config, const redisReply *reply, const char *where,
+static int parse_role(hf__server_info *info, const hf__redis_config *config, const redisReply *reply, const char *where,
                      hf_error *err)
 {
     char role[16], host[128], port[16];
 
-    find(reply, "role", role, sizeof role);
-    facts->replica = strcmp(role, "slave") == 0 || strcmp(role, "replica") == 0;
-    if (!facts->replica || config->any_role)
+    info_field(reply, "role", role, sizeof role);
+    info->replica = strcmp(role, "slave") == 0 || strcmp(role, "replica") == 0;
+    if (!info->replica || config->any_role)
         return HF_OK;
-    find(reply, "master_host", host, sizeof host);
-    find(reply, "master_port", port, sizeof port);
+    info_field(reply, "master_host", host, sizeof host);
+    info_field(reply, "master_port", port, sizeof port);
     return hf__fail(err, HF_EUNREACHABLE,
                     "the Redis server %s is a replica of %s:%s and takes no locks (READONLY); the URL must lead to its "
                     "master",
                     where, host, port);
 }
 
-static void take_time(const hf__hello *hello, const redisReply *reply)
+static void parse_time(const hf__handshake *handshake, const redisReply *reply)
 {
-    hf__redis_facts *facts = hello->facts;
+    hf__server_info *info = handshake->info;
     int64_t          now_us = hf__now_us(), s, us;
 
     if (reply->type != REDIS_REPLY_ARRAY || reply->elements != 2 || reply->element[0]->type != REDIS_REPLY_STRING ||
@@ -156,67 +156,67 @@ static void take_time(const hf__hello *hello, const redisReply *reply)
     us = strtoll(reply->element[1]->str, NULL, 10);
     if (s < 0 || s > INT64_MAX / HF_US_PER_S / 2 || us < 0 || us >= HF_US_PER_S)
         return;
-    facts->has_time = true;
-    facts->round_trip_us = now_us - hello->sent_us;
-    facts->offset_us = s * HF_US_PER_S + us - (hello->sent_us + facts->round_trip_us / 2);
+    info->has_time = true;
+    info->round_trip_us = now_us - handshake->sent_us;
+    info->offset_us = s * HF_US_PER_S + us - (handshake->sent_us + info->round_trip_us / 2);
 }
 
 /* ---- refusals ---- */
 
-static bool begins(const redisReply *reply, const char *prefix)
+static bool starts_with(const redisReply *reply, const char *prefix)
 {
     return strncasecmp(reply->str, prefix, strlen(prefix)) == 0;
 }
 
 /* States of the server that pass, whatever was asked. */
-static bool is_passing(const redisReply *reply)
+static bool is_transient(const redisReply *reply)
 {
     static const char *const prefixes[] = {"LOADING",     "BUSY ",    "MASTERDOWN",
                                            "CLUSTERDOWN", "TRYAGAIN", "ERR max number of clients"};
 
     for (size_t i = 0; i < sizeof prefixes / sizeof prefixes[0]; i++)
-        if (begins(reply, prefixes[i]))
+        if (starts_with(reply, prefixes[i]))
             return true;
     return false;
 }
 
-static const char *kind(const hf__redis_config *config)
+static const char *peer_kind(const hf__redis_config *config)
 {
     return config->is_sentinel ? "Sentinel" : "Redis server";
 }
 
-static int refuse_auth(const hf__hello *hello, const hf__redis_config *config, const redisReply *reply,
-                       const char *where, const char *told, hf_error *err)
+static int auth_error(const hf__handshake *handshake, const hf__redis_config *config, const redisReply *reply,
+                       const char *where, const char *message, hf_error *err)
 {
-    const char *flaw = config->password_file != NULL ? hf__password_flaw(hello->password) : NULL;
+    const char *flaw = config->password_file != NULL ? hf__password_flaw(handshake->password) : NULL;
 
-    if (begins(reply, "WRONGPASS") || begins(reply, "ERR invalid password"))
-        return hf__fail(err, HF_EREFUSED, "the %s %s refuses the %s: %s%s%s", kind(config), where,
-                        config->user != NULL ? "user or the password" : "password", told, flaw != NULL ? "; " : "",
+    if (starts_with(reply, "WRONGPASS") || starts_with(reply, "ERR invalid password"))
+        return hf__fail(err, HF_EREFUSED, "the %s %s refuses the %s: %s%s%s", peer_kind(config), where,
+                        config->user != NULL ? "user or the password" : "password", message, flaw != NULL ? "; " : "",
                         flaw != NULL ? flaw : "");
-    if (begins(reply, "ERR wrong number of arguments") && config->user != NULL)
-        return hf__fail(err, HF_EREFUSED, "the %s %s knows no users (Redis before 6): leave the user out", kind(config),
+    if (starts_with(reply, "ERR wrong number of arguments") && config->user != NULL)
+        return hf__fail(err, HF_EREFUSED, "the %s %s knows no users (Redis before 6): leave the user out", peer_kind(config),
                         where);
-    if (begins(reply, "ERR AUTH <password> called without") || begins(reply, "ERR Client sent AUTH"))
+    if (starts_with(reply, "ERR AUTH <password> called without") || starts_with(reply, "ERR Client sent AUTH"))
         return hf__fail(err, HF_EREFUSED, "the %s %s has no password set: leave it out of the URL, or set one",
-                        kind(config), where);
-    return hf__fail(err, HF_EREFUSED, "the %s %s refuses AUTH: %s", kind(config), where, told);
+                        peer_kind(config), where);
+    return hf__fail(err, HF_EREFUSED, "the %s %s refuses AUTH: %s", peer_kind(config), where, message);
 }
 
 /* What the server says, to be shown. Some repeat what they did not understand: not our password. */
-static void show(const hf__hello *hello, const redisReply *reply, char *told, size_t size)
+static void redact_error(const hf__handshake *handshake, const redisReply *reply, char *message, size_t size)
 {
-    size_t len = hello->password != NULL ? strlen(hello->password) : 0;
+    size_t len = handshake->password != NULL ? strlen(handshake->password) : 0;
 
     if (len > SECRET_PREFIX)
         len = SECRET_PREFIX;
-    if (len >= SECRET_LEAST && memmem(reply->str, reply->len, hello->password, len) != NULL)
-        snprintf(told, size, "an error that is not shown, since the password is in it");
+    if (len >= SECRET_LEAST && memmem(reply->str, reply->len, handshake->password, len) != NULL)
+        snprintf(message, size, "an error that is not shown, since the password is in it");
     else
-        hf__name_show(reply->str, reply->len, told, size);
+        hf__name_show(reply->str, reply->len, message, size);
 }
 
-static int ask_for_password(const hf__redis_config *config, const char *where, hf_error *err)
+static int password_required(const hf__redis_config *config, const char *where, hf_error *err)
 {
     if (config->is_sentinel)
         return hf__fail(err, HF_EREFUSED,
@@ -229,45 +229,45 @@ static int ask_for_password(const hf__redis_config *config, const char *where, h
                     where);
 }
 
-static int judge_error(const hf__hello *hello, const hf__redis_config *config, int step, const redisReply *reply,
+static int classify_error(const hf__handshake *handshake, const hf__redis_config *config, int step, const redisReply *reply,
                        const char *where, hf_error *err)
 {
-    char told[160];
+    char message[160];
 
-    show(hello, reply, told, sizeof told);
-    if (is_passing(reply))
-        return hf__fail(err, HF_EUNREACHABLE, "the Redis server %s is not ready: %s", where, told);
+    redact_error(handshake, reply, message, sizeof message);
+    if (is_transient(reply))
+        return hf__fail(err, HF_EUNREACHABLE, "the Redis server %s is not ready: %s", where, message);
     if (step == AUTH)
-        return refuse_auth(hello, config, reply, where, told, err);
-    if (begins(reply, "NOAUTH") || begins(reply, "ERR operation not permitted"))
-        return ask_for_password(config, where, err);
-    if (begins(reply, "DENIED"))
+        return auth_error(handshake, config, reply, where, message, err);
+    if (starts_with(reply, "NOAUTH") || starts_with(reply, "ERR operation not permitted"))
+        return password_required(config, where, err);
+    if (starts_with(reply, "DENIED"))
         return hf__fail(err, HF_EREFUSED,
                         "the Redis server %s is in protected mode: set a password or bind address there", where);
     if (step == SELECT)
-        return hf__fail(err, HF_EREFUSED, "the Redis server %s refuses database %d: %s", where, config->db, told);
+        return hf__fail(err, HF_EREFUSED, "the Redis server %s refuses database %d: %s", where, config->db, message);
     return HF_OK; /* a name, the time, INFO: good to have */
 }
 
-int hf__hello_answer(hf__hello *hello, const hf__redis_config *config, const redisReply *reply, const char *where,
+int hf__handshake_on_reply(hf__handshake *handshake, const hf__redis_config *config, const redisReply *reply, const char *where,
                      hf_error *err)
 {
-    int step = hello->steps[hello->answered++];
+    int step = handshake->steps[handshake->received++];
 
     if (reply->type == REDIS_REPLY_ERROR)
-        return judge_error(hello, config, step, reply, where, err);
+        return classify_error(handshake, config, step, reply, where, err);
     if ((step == AUTH || step == SELECT) && (reply->type != REDIS_REPLY_STATUS || strcmp(reply->str, "OK") != 0))
         return hf__fail(err, HF_EREFUSED, "%s does not answer like a Redis server", where);
     if (step == TIME)
-        take_time(hello, reply);
+        parse_time(handshake, reply);
     if (step == INFO_SERVER && reply->type == REDIS_REPLY_STRING)
-        return take_server(hello->facts, config, reply, where, err);
+        return parse_server(handshake->info, config, reply, where, err);
     if (step == INFO_REPLICATION && reply->type == REDIS_REPLY_STRING)
-        return take_role(hello->facts, config, reply, where, err);
+        return parse_role(handshake->info, config, reply, where, err);
     return HF_OK;
 }
 
-bool hf__hello_is_over(const hf__hello *hello)
+bool hf__handshake_is_done(const hf__handshake *handshake)
 {
-    return hello->answered == hello->asked;
+    return handshake->received == handshake->sent;
 }

@@ -15,10 +15,10 @@
 
 #include "stores/redis/protocol/config.h"
 
-#define HF__HELLO_MAX 6
+#define HF__HANDSHAKE_MAX 6
 
 /* What a server said of itself in the hello. What it would not say is empty or 0. */
-typedef struct hf__redis_facts {
+typedef struct hf__server_info {
     char    run_id[48];
     char    version[32]; /* redis_version */
     char    valkey[32];  /* valkey_version: empty on Redis */
@@ -27,25 +27,25 @@ typedef struct hf__redis_facts {
     bool    has_time;
     int64_t offset_us;     /* its clock minus ours (hf__now_us) */
     int64_t round_trip_us; /* of the hello */
-} hf__redis_facts;
+} hf__server_info;
 
-typedef struct hf__hello {
-    int              steps[HF__HELLO_MAX]; /* what was asked, in this order */
-    size_t           asked, answered;
+typedef struct hf__handshake {
+    int              steps[HF__HANDSHAKE_MAX]; /* what was asked, in this order */
+    size_t           sent, received;
     int64_t          sent_us;  /* set by the sender */
     char            *password; /* that was sent; NULL: none */
-    hf__redis_facts *facts;
-} hf__hello;
+    hf__server_info *info;
+} hf__handshake;
 
 /* The commands in RESP: malloc'ed, with the password in them, to be wiped. NULL: no memory. Else hf__hello_finish()
  * follows, which may be called again. */
-char *hf__hello_begin(hf__hello *hello, const hf__redis_config *config, hf__redis_facts *facts, size_t *len);
-void  hf__hello_finish(hf__hello *hello);
+char *hf__handshake_begin(hf__handshake *handshake, const hf__redis_config *config, hf__server_info *info, size_t *len);
+void  hf__handshake_finish(hf__handshake *handshake);
 
 /* Judges the next answer. HF_OK; < 0: this server will not do, and err says why. */
-int hf__hello_answer(hf__hello *hello, const hf__redis_config *config, const redisReply *reply, const char *where,
+int hf__handshake_on_reply(hf__handshake *handshake, const hf__redis_config *config, const redisReply *reply, const char *where,
                      hf_error *err);
 
-bool hf__hello_is_over(const hf__hello *hello);
+bool hf__handshake_is_done(const hf__handshake *handshake);
 
 #endif

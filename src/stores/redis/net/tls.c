@@ -23,12 +23,12 @@ struct hf__tls {
 static pthread_once_t once = PTHREAD_ONCE_INIT;
 
 /* Our threads may still be at work while the process exits: OpenSSL must not be taken apart under them. */
-static void begin_openssl(void)
+static void init_openssl(void)
 {
     OPENSSL_init_ssl(OPENSSL_INIT_NO_ATEXIT, NULL);
 }
 
-static const char *reason(void)
+static const char *openssl_error(void)
 {
     unsigned long code = ERR_peek_last_error();
     const char   *text = code != 0 ? ERR_reason_error_string(code) : NULL;
@@ -39,15 +39,15 @@ static const char *reason(void)
 static int load_files(SSL_CTX *context, const hf__redis_config *config, hf_error *err)
 {
     if (config->ca_file == NULL && SSL_CTX_set_default_verify_paths(context) != 1)
-        return hf__fail(err, HF_EINVALID, "cannot load the system's CA certificates: %s", reason());
+        return hf__fail(err, HF_EINVALID, "cannot load the system's CA certificates: %s", openssl_error());
     if (config->ca_file != NULL && SSL_CTX_load_verify_file(context, config->ca_file) != 1)
-        return hf__fail(err, HF_EINVALID, "cannot load the CA certificates of %s: %s", config->ca_file, reason());
+        return hf__fail(err, HF_EINVALID, "cannot load the CA certificates of %s: %s", config->ca_file, openssl_error());
     if (config->cert_file == NULL)
         return HF_OK;
     if (SSL_CTX_use_certificate_chain_file(context, config->cert_file) != 1)
-        return hf__fail(err, HF_EINVALID, "cannot load the client certificate %s: %s", config->cert_file, reason());
+        return hf__fail(err, HF_EINVALID, "cannot load the client certificate %s: %s", config->cert_file, openssl_error());
     if (SSL_CTX_use_PrivateKey_file(context, config->key_file, SSL_FILETYPE_PEM) != 1)
-        return hf__fail(err, HF_EINVALID, "cannot load the client key %s: %s", config->key_file, reason());
+        return hf__fail(err, HF_EINVALID, "cannot load the client key %s: %s", config->key_file, openssl_error());
     return HF_OK;
 }
 
@@ -92,7 +92,7 @@ int hf__tls_new(hf__tls **result, const hf__redis_config *config, const char *ho
     int      status = HF_OK;
 
     *result = NULL;
-    pthread_once(&once, begin_openssl);
+    pthread_once(&once, init_openssl);
     if (tls == NULL)
         return hf__fail(err, HF_EEXHAUSTED, "out of memory for TLS");
     pthread_mutex_init(&tls->mutex, NULL);
@@ -109,7 +109,7 @@ int hf__tls_new(hf__tls **result, const hf__redis_config *config, const char *ho
         status = load_files(tls->context, config, err);
     }
     if (status == HF_OK && !make_ssl(tls))
-        status = hf__fail(err, HF_EEXHAUSTED, "cannot begin TLS: %s", reason());
+        status = hf__fail(err, HF_EEXHAUSTED, "cannot begin TLS: %s", openssl_error());
     if (status == HF_OK)
         *result = tls;
     else
@@ -129,13 +129,13 @@ void hf__tls_free(hf__tls *tls)
 }
 
 /* Why the handshake failed, in words for whoever set it up. */
-static int tell_refusal(const hf__tls *tls, const char *where, hf_error *err)
+static int describe_failure(const hf__tls *tls, const char *where, hf_error *err)
 {
     long result = SSL_get_verify_result(tls->ssl);
 
     switch (result) {
     case X509_V_OK:
-        return hf__fail(err, HF_EREFUSED, "TLS with %s failed: %s", where, reason());
+        return hf__fail(err, HF_EREFUSED, "TLS with %s failed: %s", where, openssl_error());
     case X509_V_ERR_HOSTNAME_MISMATCH:
     case X509_V_ERR_IP_ADDRESS_MISMATCH:
         return hf__fail(
@@ -154,7 +154,7 @@ static int tell_refusal(const hf__tls *tls, const char *where, hf_error *err)
     }
 }
 
-int hf__tls_shake(hf__tls *tls, const char *where, hf_error *err)
+int hf__tls_handshake(hf__tls *tls, const char *where, hf_error *err)
 {
     int done, status = 0;
 
@@ -164,7 +164,7 @@ int hf__tls_shake(hf__tls *tls, const char *where, hf_error *err)
     if (done == 1)
         status = 1;
     else if (SSL_get_error(tls->ssl, done) != SSL_ERROR_WANT_READ)
-        status = tell_refusal(tls, where, err);
+        status = describe_failure(tls, where, err);
     ERR_clear_error();
     pthread_mutex_unlock(&tls->mutex);
     return status;
@@ -197,7 +197,7 @@ int64_t hf__tls_read(hf__tls *tls, void *bytes, size_t size, const char *where, 
             break;
         default:
             /* With TLS 1.3 the refusal of a client's certificate comes here, after the handshake. */
-            got = hf__fail(err, HF_EREFUSED, "TLS with %s broke: %s", where, reason());
+            got = hf__fail(err, HF_EREFUSED, "TLS with %s broke: %s", where, openssl_error());
         }
     }
     ERR_clear_error();

@@ -21,7 +21,7 @@ int  hf__tls_new(hf__tls **tls, const hf__redis_config *config, const char *host
 void hf__tls_free(hf__tls *tls); /* NULL is allowed */
 
 /* One step of the handshake: 1: done, 0: the other side's turn, < 0: HF_EREFUSED with the reason. */
-int hf__tls_shake(hf__tls *tls, const char *where, hf_error *err);
+int hf__tls_handshake(hf__tls *tls, const char *where, hf_error *err);
 
 /* What came from the socket. False: no memory. */
 bool hf__tls_feed(hf__tls *tls, const void *bytes, size_t len);

@@ -233,10 +233,10 @@ static void send_commands(hf__news *news, int64_t now_us)
  * nobody. */
 static bool is_strange(const hf__news *news, const hf__connection *conn)
 {
-    const hf__redis_facts *ours = hf__connection_facts(conn);
-    hf__redis_facts        theirs;
+    const hf__server_info *ours = hf__connection_server_info(conn);
+    hf__server_info        theirs;
 
-    hf__multiplexer_facts(news->mux, &theirs);
+    hf__multiplexer_server_info(news->mux, &theirs);
     return theirs.run_id[0] != '\0' && ours->run_id[0] != '\0' && strcmp(theirs.run_id, ours->run_id) != 0;
 }
 

@@ -51,14 +51,14 @@ typedef struct hf__sentinel_line {
     unsigned char      awaits[HF__SENTINEL_AWAITS];
     size_t             await_from, await_count;
     hf__sentinel_word  asked; /* what it has answered so far */
-    hf__sentinel_facts asked_facts;
+    hf__sentinel_info asked_info;
     char               refusal[160];
     int64_t            asked_us, connect_us;
     unsigned           failures;
 
     /* Under sentinel->mutex. */
     hf__sentinel_word  word;
-    hf__sentinel_facts facts;
+    hf__sentinel_info info;
     bool               pending;  /* it may answer soon */
     bool               refused;  /* it answered, and will not: a password, say */
     char               why[200]; /* it said nothing: the reason */
@@ -192,7 +192,7 @@ static void on_master_reported(hf__sentinel *sentinel, hf__sentinel_line *line)
     line->asked.spare = line->word.spare;
     news = line->asked.epoch > line->word.epoch || !hf__sentinel_same(&line->asked, &line->word);
     line->word = line->asked;
-    line->facts = line->asked_facts;
+    line->info = line->asked_info;
     line->pending = line->refused = false;
     line->why[0] = '\0';
     if (news && !hf__sentinel_same(&line->word, &sentinel->now))
@@ -348,7 +348,7 @@ static void ask(hf__sentinel_line *line, bool subscribed, int64_t now_us)
 
     atomic_store(&line->ask, HF__ASK_NOT);
     memset(&line->asked, 0, sizeof line->asked);
-    memset(&line->asked_facts, 0, sizeof line->asked_facts);
+    memset(&line->asked_info, 0, sizeof line->asked_info);
     line->refusal[0] = '\0';
     line->asked_us = now_us;
     hf__fail(&err, HF_EEXHAUSTED, "out of memory for a question to a Sentinel");
@@ -424,13 +424,13 @@ static void take_master(hf__sentinel_line *line, const redisReply *reply)
     if (reply->type == REDIS_REPLY_ERROR)
         note_refusal(line, reply);
     line->asked.epoch = number(reply, "config-epoch");
-    line->asked_facts = (hf__sentinel_facts){.quorum = number(reply, "quorum"),
+    line->asked_info = (hf__sentinel_info){.quorum = number(reply, "quorum"),
                                              .replicas = number(reply, "num-slaves"),
                                              .others = number(reply, "num-other-sentinels"),
                                              .down_after_ms = number(reply, "down-after-milliseconds"),
                                              .failover_timeout_ms = number(reply, "failover-timeout")};
     if (flags != NULL && is_text(flags))
-        hf__name_show(flags->str, flags->len, line->asked_facts.flags, sizeof line->asked_facts.flags);
+        hf__name_show(flags->str, flags->len, line->asked_info.flags, sizeof line->asked_info.flags);
 }
 
 static void take_others(hf__sentinel_line *line, const redisReply *reply)
@@ -629,7 +629,7 @@ static void tell_lines(const hf__sentinel *sentinel, char *text, size_t size)
             continue;
         if (line->word.said) {
             snprintf(master, sizeof master, "%.60s:%s%s", line->word.host, line->word.port,
-                     strstr(line->facts.flags, "down") != NULL ? ", down" : "");
+                     strstr(line->info.flags, "down") != NULL ? ", down" : "");
             why = master;
         }
         used += hf__reason_add(text + used, room, used > 0 ? ", " : "", line->where, why);
@@ -667,7 +667,7 @@ void hf__sentinel_look(hf__sentinel *sentinel, hf__sentinel_report *report)
     report->now = sentinel->now;
     for (size_t i = 0; i < sentinel->count; i++) {
         report->words[i] = sentinel->lines[i].word;
-        report->facts[i] = sentinel->lines[i].facts;
+        report->info[i] = sentinel->lines[i].info;
         memcpy(report->where[i], sentinel->lines[i].where, sizeof report->where[i]);
         memcpy(report->why[i], sentinel->lines[i].why, sizeof report->why[i]);
     }

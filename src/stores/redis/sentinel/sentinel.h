@@ -26,11 +26,11 @@
 typedef struct hf__sentinel hf__sentinel;
 
 /* What one Sentinel says of the master, beside where it is. */
-typedef struct hf__sentinel_facts {
+typedef struct hf__sentinel_info {
     int64_t quorum, replicas, others; /* others: Sentinels that it knows of */
     int64_t down_after_ms, failover_timeout_ms;
     char    flags[64]; /* "master", "master,s_down,o_down" */
-} hf__sentinel_facts;
+} hf__sentinel_info;
 
 /* Asks, and waits until deadline_us at most that a master is named. What is given must outlive it; at is told by it
  * from now on. On failure nothing is left. */
@@ -47,7 +47,7 @@ typedef struct hf__sentinel_report {
     size_t             count, regular;
     hf__sentinel_word  now;
     hf__sentinel_word  words[HF__SENTINELS_MAX];
-    hf__sentinel_facts facts[HF__SENTINELS_MAX];
+    hf__sentinel_info info[HF__SENTINELS_MAX];
     char               where[HF__SENTINELS_MAX][300];
     char               why[HF__SENTINELS_MAX][200];
 } hf__sentinel_report;

@@ -40,18 +40,18 @@ static void an_answer_is_an_answer(void **state)
 static void the_server_is_known(void **state)
 {
     bed             b;
-    hf__redis_facts facts;
+    hf__server_info info;
     char            where[400], run_id[64];
     int64_t         off_us;
 
     (void)state;
     hf__bed_open(&b, redis_url(hf__bed_server));
-    hf__multiplexer_facts(b.mux, &facts);
-    snprintf(run_id, sizeof run_id, "run_id:%s\r\n", facts.run_id);
-    assert_int_equal(strlen(facts.run_id), 40);
+    hf__multiplexer_server_info(b.mux, &info);
+    snprintf(run_id, sizeof run_id, "run_id:%s\r\n", info.run_id);
+    assert_int_equal(strlen(info.run_id), 40);
     assert_non_null(strstr(redis_text(hf__bed_server, "INFO server"), run_id));
-    assert_true(facts.version[0] >= '3' && facts.version[0] <= '9');
-    assert_true(facts.has_time && !facts.replica);
+    assert_true(info.version[0] >= '3' && info.version[0] <= '9');
+    assert_true(info.has_time && !info.replica);
     off_us = hf__now_us() + hf__multiplexer_offset_us(b.mux) - hf__wall_us();
     assert_true(off_us > -2 * HF_US_PER_S && off_us < 2 * HF_US_PER_S);
     assert_int_equal(strncmp(hf__multiplexer_where(b.mux, where, sizeof where), "127.0.0.1:", 10), 0);

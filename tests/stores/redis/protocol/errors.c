@@ -68,22 +68,22 @@ static void what_a_user_may_not_do_is_told_with_the_acl_line(void **state)
 }
 
 /* The answer to INFO in the hello of a connection that wants a server, or a Sentinel. */
-static int greeted(bool wants_sentinel, const char *info, char *said, size_t size)
+static int greeted(bool wants_sentinel, const char *info_text, char *said, size_t size)
 {
     char             client_name[] = "test";
     hf__redis_config config = {.is_sentinel = wants_sentinel, .client_name = client_name};
-    hf__redis_facts  facts;
-    hf__hello        hello;
+    hf__server_info  info;
+    hf__handshake        handshake;
     hf_error         err = {.text = ""};
     size_t           len;
-    char            *text = strdup(info), *hail = hf__hello_begin(&hello, &config, &facts, &len);
+    char            *text = strdup(info_text), *hail = hf__handshake_begin(&handshake, &config, &info, &len);
     redisReply       ok = {.type = REDIS_REPLY_STATUS, .str = (char[]){"OK"}, .len = 2};
     redisReply       reply = {.type = REDIS_REPLY_STRING, .str = text, .len = strlen(text)};
     int              status;
 
     assert_non_null(hail);
-    assert_int_equal(hf__hello_answer(&hello, &config, &ok, "there", &err), HF_OK); /* CLIENT SETNAME */
-    status = hf__hello_answer(&hello, &config, &reply, "there", &err);
+    assert_int_equal(hf__handshake_on_reply(&handshake, &config, &ok, "there", &err), HF_OK); /* CLIENT SETNAME */
+    status = hf__handshake_on_reply(&handshake, &config, &reply, "there", &err);
     snprintf(said, size, "%s", err.text);
     free(hail);
     free(text);
