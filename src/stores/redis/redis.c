@@ -103,11 +103,11 @@ static int open_router(hf__redis_store *store, int64_t deadline_us, hf_error *er
 
     if (redis->config.cluster) {
         store->run_admin = hf__look_run_cluster;
-        return hf__cluster_open(&redis->router, &redis->config, redis->base.env, redis->pump, deadline_us, err);
+        return hf__cluster_open(&redis->router, &redis->config, redis->base.env, redis->loop, deadline_us, err);
     }
     store->run_admin = hf__look_run_single;
     redis->router = &store->single.base;
-    return hf__single_open(&store->single, &redis->config, redis->base.env, redis->pump, &redis->self, deadline_us,
+    return hf__single_open(&store->single, &redis->config, redis->base.env, redis->loop, &redis->self, deadline_us,
                            err);
 }
 
@@ -148,11 +148,11 @@ static int redis_open(hf_store *base, const hf_url *url, hf_error *err)
 
     if (status != HF_OK)
         return status;
-    status = hf__pump_open(&store->redis.pump, err);
+    status = hf__event_loop_open(&store->redis.loop, err);
     if (status == HF_OK)
         status = hf__redis_start(store, hf__after_ms(hf__now_us(), base->env->server_timeout_ms), err);
     if (status != HF_OK) {
-        hf__pump_close(store->redis.pump);
+        hf__event_loop_close(store->redis.loop);
         hf__redis_config_finish(&store->redis.config);
     }
     return status;
@@ -163,7 +163,7 @@ static void redis_close(hf_store *base)
     hf__redis_store *store = (hf__redis_store *)base;
 
     hf__redis_stop(store);
-    hf__pump_close(store->redis.pump);
+    hf__event_loop_close(store->redis.loop);
     hf__redis_config_finish(&store->redis.config);
 }
 

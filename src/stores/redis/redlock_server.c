@@ -10,7 +10,7 @@
 #include "stores/redis/protocol/reason.h"
 #include "stores/redis/redis.h"
 
-int hf__member_open(hf_store **opened, const hf_url *url, const hf_store_env *env, hf__pump *pump, hf_error *err)
+int hf__member_open(hf_store **opened, const hf_url *url, const hf_store_env *env, hf__event_loop *loop, hf_error *err)
 {
     hf__redis_store *store = calloc(1, sizeof *store);
     int              status;
@@ -19,7 +19,7 @@ int hf__member_open(hf_store **opened, const hf_url *url, const hf_store_env *en
     if (store == NULL)
         return hf__fail(err, HF_EEXHAUSTED, "out of memory for a Redis client");
     store->redis.base = (hf_store){.ops = &hf__redis_ops, .env = env, .caps = hf__redis_ops.caps};
-    store->redis.pump = pump;
+    store->redis.loop = loop;
     status = hf__redis_config_read(&store->redis.config, url, env, err);
     store->redis.config.is_member = true;
     if (status == HF_OK && store->redis.config.replicas > 0)

@@ -12,7 +12,7 @@
 #include "base/url.h"
 
 #define MAX_LEASE_MS 60000
-#define PATIENCE_PART 4 /* of the server timeout */
+#define TIMEOUT_DIVISOR 4 /* of the server timeout */
 
 /* ---- the URL's own options ---- */
 
@@ -67,13 +67,13 @@ static int64_t look_after(void *arg, struct pollfd *poll)
 static void close_all(hf__redlock *store)
 {
     atomic_store(&store->closing, true);
-    if (store->part.step != NULL)
-        hf__pump_remove(store->pump, &store->part);
+    if (store->source.step != NULL)
+        hf__event_loop_remove(store->loop, &store->source);
     hf__servers_close(store);
     hf__servers_forget_meeting(store);
     hf__redlock_debts_drop(store);
     hf__waits_drop(store);
-    hf__pump_close(store->pump);
+    hf__event_loop_close(store->loop);
     while (store->bell_count > 0)
         close(store->bells[--store->bell_count]);
     pthread_mutex_destroy(&store->mutex);
@@ -86,9 +86,9 @@ static int redlock_open(hf_store *base, const hf_url *url, hf_error *err)
 
     if (status != HF_OK)
         return status;
-    store->patience_ms = base->env->server_timeout_ms / PATIENCE_PART + 1;
+    store->patience_ms = base->env->server_timeout_ms / TIMEOUT_DIVISOR + 1;
     store->due_us = HF_NEVER_US;
-    status = hf__pump_open(&store->pump, err);
+    status = hf__event_loop_open(&store->loop, err);
     if (status != HF_OK)
         return status;
     pthread_mutex_init(&store->mutex, NULL);
@@ -104,8 +104,8 @@ static int redlock_open(hf_store *base, const hf_url *url, hf_error *err)
     if (!store->fenced)
         base->caps &= ~(unsigned)HF_CAP_FENCE;
     base->caps &= store->servers[0].member->caps | (unsigned)HF_CAP_FENCE;
-    store->part = (hf__pump_part){.step = look_after, .arg = store};
-    hf__pump_add(store->pump, &store->part);
+    store->source = (hf__event_source){.step = look_after, .arg = store};
+    hf__event_loop_add(store->loop, &store->source);
     return HF_OK;
 }
 

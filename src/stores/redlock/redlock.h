@@ -82,8 +82,8 @@ struct hf__redlock {
     bool            durable, fenced;
     int64_t         max_lease_ms;
     int64_t         patience_ms; /* how long a server that was not silent is waited for */
-    hf__pump       *pump;
-    hf__pump_part   part; /* looks after waits and debts */
+    hf__event_loop       *loop;
+    hf__event_source   source; /* looks after waits and debts */
     hf__server      servers[HF__MEMBERS_MAX];
     pthread_mutex_t mutex;
     hf__wait       *waits;
@@ -285,7 +285,7 @@ static inline void hf__redlock_want(hf__redlock *store, int64_t at_us)
     if (at_us >= store->due_us)
         return;
     store->due_us = at_us;
-    hf__pump_wake(store->pump, &store->part);
+    hf__event_loop_wake(store->loop, &store->source);
 }
 
 /* ---- look.c: list, break, check; inside drive(), or begin() */

@@ -167,7 +167,7 @@ int hf__servers_make(hf__redlock *store, const hf_url *url, hf_error *err)
         server->env.post_claim = hf__waits_post_claim;
         atomic_init(&server->votes_from_us, HF_NEVER_US);
         atomic_init(&server->seen_generation, UINT64_MAX);
-        status = hf__member_open(&server->member, &urls.list[i], &server->env, store->pump, err);
+        status = hf__member_open(&server->member, &urls.list[i], &server->env, store->loop, err);
         if (status == HF_OK) {
             hf__member_name(server->member, server->label, sizeof server->label);
             store->count++;

@@ -31,7 +31,7 @@ typedef struct bed {
     hf_url           url;
     hf__redis_config config;
     hf__at           at;
-    hf__pump        *pump;
+    hf__event_loop        *loop;
     hf__multiplexer        *mux;
     hf_error         err;
 } bed;

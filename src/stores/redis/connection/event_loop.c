@@ -18,17 +18,17 @@
 #include "base/thread.h"
 
 #define FDS_FIRST 8
-#define CROWDED_MS 100 /* no memory to poll all: the rest is looked at so often */
+#define FALLBACK_POLL_MS 100 /* no memory to poll all: the rest is looked at so often */
 
-struct hf__pump {
+struct hf__event_loop {
     pthread_t       thread;
     int             fd;   /* rung to end the poll */
     atomic_bool     rung; /* since the poll before */
     atomic_bool     stop;
     pthread_mutex_t mutex;
     pthread_cond_t  stepped;
-    hf__pump_part  *parts;
-    hf__pump_part  *stepping;
+    hf__event_source  *sources;
+    hf__event_source  *stepping;
 
     /* The thread's own. */
     uint64_t       round;
@@ -36,116 +36,116 @@ struct hf__pump {
     size_t         room;
 };
 
-static void ring(hf__pump *pump)
+static void ring(hf__event_loop *loop)
 {
     const uint64_t one = 1;
 
-    if (atomic_exchange(&pump->rung, true))
+    if (atomic_exchange(&loop->rung, true))
         return;
-    while (write(pump->fd, &one, sizeof one) < 0 && errno == EINTR)
+    while (write(loop->fd, &one, sizeof one) < 0 && errno == EINTR)
         ;
 }
 
 /* First the bell, then the flag: who rings between the two is heard by the steps that follow. */
-static void hear(hf__pump *pump)
+static void hear(hf__event_loop *loop)
 {
     uint64_t value;
 
-    while (read(pump->fd, &value, sizeof value) < 0 && errno == EINTR)
+    while (read(loop->fd, &value, sizeof value) < 0 && errno == EINTR)
         ;
-    atomic_store(&pump->rung, false);
+    atomic_store(&loop->rung, false);
 }
 
 /* The next part of this round that has something to do; under the mutex. */
-static hf__pump_part *next_part(hf__pump *pump, int64_t now_us)
+static hf__event_source *next_source(hf__event_loop *loop, int64_t now_us)
 {
-    hf__pump_part *part;
+    hf__event_source *source;
 
-    DL_FOREACH (pump->parts, part) {
-        if (part->round == pump->round)
+    DL_FOREACH (loop->sources, source) {
+        if (source->round == loop->round)
             continue;
-        part->round = pump->round;
-        if (atomic_exchange(&part->woken, false) || part->poll.revents != 0 || part->due_us <= now_us)
-            return part;
+        source->round = loop->round;
+        if (atomic_exchange(&source->woken, false) || source->poll.revents != 0 || source->due_us <= now_us)
+            return source;
     }
     return NULL;
 }
 
-static void step_parts(hf__pump *pump)
+static void step_sources(hf__event_loop *loop)
 {
     int64_t now_us = hf__now_us();
 
-    pthread_mutex_lock(&pump->mutex);
-    pump->round++;
-    while ((pump->stepping = next_part(pump, now_us)) != NULL) {
-        hf__pump_part *part = pump->stepping;
-        pthread_mutex_unlock(&pump->mutex);
-        part->due_us = part->step(part->arg, &part->poll);
-        pthread_mutex_lock(&pump->mutex);
-        pump->stepping = NULL;
-        pthread_cond_broadcast(&pump->stepped);
+    pthread_mutex_lock(&loop->mutex);
+    loop->round++;
+    while ((loop->stepping = next_source(loop, now_us)) != NULL) {
+        hf__event_source *source = loop->stepping;
+        pthread_mutex_unlock(&loop->mutex);
+        source->due_us = source->step(source->arg, &source->poll);
+        pthread_mutex_lock(&loop->mutex);
+        loop->stepping = NULL;
+        pthread_cond_broadcast(&loop->stepped);
     }
-    pthread_mutex_unlock(&pump->mutex);
+    pthread_mutex_unlock(&loop->mutex);
 }
 
 /* Room for one more than `count`. */
-static bool reserve(hf__pump *pump, size_t count)
+static bool reserve(hf__event_loop *loop, size_t count)
 {
-    size_t         room = pump->room * 2;
+    size_t         room = loop->room * 2;
     struct pollfd *more;
 
-    if (count < pump->room)
+    if (count < loop->room)
         return true;
-    more = realloc(pump->fds, room * sizeof *more);
+    more = realloc(loop->fds, room * sizeof *more);
     if (more == NULL)
         return false;
-    pump->fds = more;
-    pump->room = room;
+    loop->fds = more;
+    loop->room = room;
     return true;
 }
 
 /* What to poll, how many, and until when. A part that was removed is polled no more. */
-static size_t gather(hf__pump *pump, int64_t *due_us)
+static size_t build_poll_set(hf__event_loop *loop, int64_t *due_us)
 {
-    hf__pump_part *part;
+    hf__event_source *source;
     size_t         count = 1;
 
     *due_us = HF_NEVER_US;
-    pump->fds[0] = (struct pollfd){.fd = pump->fd, .events = POLLIN};
-    pthread_mutex_lock(&pump->mutex);
-    DL_FOREACH (pump->parts, part) {
-        if (part->due_us < *due_us)
-            *due_us = part->due_us;
-        part->poll.revents = 0;
-        if (part->poll.fd < 0)
+    loop->fds[0] = (struct pollfd){.fd = loop->fd, .events = POLLIN};
+    pthread_mutex_lock(&loop->mutex);
+    DL_FOREACH (loop->sources, source) {
+        if (source->due_us < *due_us)
+            *due_us = source->due_us;
+        source->poll.revents = 0;
+        if (source->poll.fd < 0)
             continue;
-        if (reserve(pump, count))
-            pump->fds[count++] = part->poll;
-        else if (*due_us > hf__after_ms(hf__now_us(), CROWDED_MS))
-            *due_us = hf__after_ms(hf__now_us(), CROWDED_MS);
+        if (reserve(loop, count))
+            loop->fds[count++] = source->poll;
+        else if (*due_us > hf__after_ms(hf__now_us(), FALLBACK_POLL_MS))
+            *due_us = hf__after_ms(hf__now_us(), FALLBACK_POLL_MS);
     }
-    pthread_mutex_unlock(&pump->mutex);
+    pthread_mutex_unlock(&loop->mutex);
     return count;
 }
 
 /* By descriptor: parts may have come and gone meanwhile, and what they are told is a hint. */
-static void tell_parts(hf__pump *pump, size_t count)
+static void distribute_events(hf__event_loop *loop, size_t count)
 {
-    hf__pump_part *part;
+    hf__event_source *source;
 
-    pthread_mutex_lock(&pump->mutex);
+    pthread_mutex_lock(&loop->mutex);
     for (size_t i = 1; i < count; i++)
-        DL_FOREACH (pump->parts, part)
-            if (pump->fds[i].revents != 0 && part->poll.fd == pump->fds[i].fd)
-                part->poll.revents = pump->fds[i].revents;
-    pthread_mutex_unlock(&pump->mutex);
+        DL_FOREACH (loop->sources, source)
+            if (loop->fds[i].revents != 0 && source->poll.fd == loop->fds[i].fd)
+                source->poll.revents = loop->fds[i].revents;
+    pthread_mutex_unlock(&loop->mutex);
 }
 
 /* poll()'s clock stops during suspend, so long waits are cut in slices; an idle pump sleeps without an end. */
-static void wait_for(hf__pump *pump)
+static void poll_sources(hf__event_loop *loop)
 {
     int64_t         due_us, left_us;
-    size_t          count = gather(pump, &due_us);
+    size_t          count = build_poll_set(loop, &due_us);
     struct timespec left;
 
     left_us = due_us == HF_NEVER_US ? 0 : due_us - hf__now_us();
@@ -155,90 +155,90 @@ static void wait_for(hf__pump *pump)
         left_us = HF_WAIT_SLICE_MS * HF_US_PER_MS;
     left.tv_sec = (time_t)(left_us / HF_US_PER_S);
     left.tv_nsec = (long)(left_us % HF_US_PER_S) * 1000;
-    if (ppoll(pump->fds, count, due_us == HF_NEVER_US ? NULL : &left, NULL) <= 0)
+    if (ppoll(loop->fds, count, due_us == HF_NEVER_US ? NULL : &left, NULL) <= 0)
         return;
-    tell_parts(pump, count);
-    if (pump->fds[0].revents != 0)
-        hear(pump);
+    distribute_events(loop, count);
+    if (loop->fds[0].revents != 0)
+        hear(loop);
 }
 
 static void *run(void *arg)
 {
-    hf__pump *pump = arg;
+    hf__event_loop *loop = arg;
 
-    while (!atomic_load(&pump->stop)) {
-        step_parts(pump);
-        wait_for(pump);
+    while (!atomic_load(&loop->stop)) {
+        step_sources(loop);
+        poll_sources(loop);
     }
     return NULL;
 }
 
-int hf__pump_open(hf__pump **result, hf_error *err)
+int hf__event_loop_open(hf__event_loop **result, hf_error *err)
 {
-    hf__pump *pump = calloc(1, sizeof *pump);
+    hf__event_loop *loop = calloc(1, sizeof *loop);
     int       sys;
 
     *result = NULL;
-    if (pump == NULL)
+    if (loop == NULL)
         return hf__fail(err, HF_EEXHAUSTED, "out of memory for a Redis client");
-    pthread_mutex_init(&pump->mutex, NULL);
-    pthread_cond_init(&pump->stepped, NULL);
-    pump->room = FDS_FIRST;
-    pump->fds = calloc(pump->room, sizeof *pump->fds);
-    pump->fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-    if (pump->fds == NULL || pump->fd < 0)
-        sys = pump->fds == NULL ? ENOMEM : errno;
+    pthread_mutex_init(&loop->mutex, NULL);
+    pthread_cond_init(&loop->stepped, NULL);
+    loop->room = FDS_FIRST;
+    loop->fds = calloc(loop->room, sizeof *loop->fds);
+    loop->fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+    if (loop->fds == NULL || loop->fd < 0)
+        sys = loop->fds == NULL ? ENOMEM : errno;
     else
-        sys = hf__thread_start(&pump->thread, run, pump, "hf-redis");
+        sys = hf__thread_start(&loop->thread, run, loop, "hf-redis");
     if (sys == 0) {
-        *result = pump;
+        *result = loop;
         return HF_OK;
     }
-    if (pump->fd >= 0)
-        close(pump->fd);
-    pthread_cond_destroy(&pump->stepped);
-    pthread_mutex_destroy(&pump->mutex);
-    free(pump->fds);
-    free(pump);
+    if (loop->fd >= 0)
+        close(loop->fd);
+    pthread_cond_destroy(&loop->stepped);
+    pthread_mutex_destroy(&loop->mutex);
+    free(loop->fds);
+    free(loop);
     return hf__fail_sys(err, HF_EEXHAUSTED, sys, "cannot start the thread of a Redis client");
 }
 
-void hf__pump_close(hf__pump *pump)
+void hf__event_loop_close(hf__event_loop *loop)
 {
-    if (pump == NULL)
+    if (loop == NULL)
         return;
-    atomic_store(&pump->stop, true);
-    ring(pump);
-    pthread_join(pump->thread, NULL);
-    close(pump->fd);
-    pthread_cond_destroy(&pump->stepped);
-    pthread_mutex_destroy(&pump->mutex);
-    free(pump->fds);
-    free(pump);
+    atomic_store(&loop->stop, true);
+    ring(loop);
+    pthread_join(loop->thread, NULL);
+    close(loop->fd);
+    pthread_cond_destroy(&loop->stepped);
+    pthread_mutex_destroy(&loop->mutex);
+    free(loop->fds);
+    free(loop);
 }
 
-void hf__pump_add(hf__pump *pump, hf__pump_part *part)
+void hf__event_loop_add(hf__event_loop *loop, hf__event_source *source)
 {
-    part->due_us = 0;
-    part->round = 0;
-    part->poll = (struct pollfd){.fd = -1};
-    pthread_mutex_lock(&pump->mutex);
-    DL_APPEND(pump->parts, part);
-    pthread_mutex_unlock(&pump->mutex);
-    ring(pump);
+    source->due_us = 0;
+    source->round = 0;
+    source->poll = (struct pollfd){.fd = -1};
+    pthread_mutex_lock(&loop->mutex);
+    DL_APPEND(loop->sources, source);
+    pthread_mutex_unlock(&loop->mutex);
+    ring(loop);
 }
 
-void hf__pump_remove(hf__pump *pump, hf__pump_part *part)
+void hf__event_loop_remove(hf__event_loop *loop, hf__event_source *source)
 {
-    pthread_mutex_lock(&pump->mutex);
-    DL_DELETE(pump->parts, part);
-    while (pump->stepping == part)
-        pthread_cond_wait(&pump->stepped, &pump->mutex);
-    pthread_mutex_unlock(&pump->mutex);
+    pthread_mutex_lock(&loop->mutex);
+    DL_DELETE(loop->sources, source);
+    while (loop->stepping == source)
+        pthread_cond_wait(&loop->stepped, &loop->mutex);
+    pthread_mutex_unlock(&loop->mutex);
 }
 
-void hf__pump_wake(hf__pump *pump, hf__pump_part *part)
+void hf__event_loop_wake(hf__event_loop *loop, hf__event_source *source)
 {
-    if (!atomic_exchange(&part->woken, true))
-        ring(pump);
+    if (!atomic_exchange(&source->woken, true))
+        ring(loop);
 }

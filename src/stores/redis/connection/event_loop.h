@@ -21,10 +21,10 @@
 
 #include <holdfast.h>
 
-typedef struct hf__pump hf__pump;
+typedef struct hf__event_loop hf__event_loop;
 
-typedef struct hf__pump_part hf__pump_part;
-struct hf__pump_part {
+typedef struct hf__event_source hf__event_source;
+struct hf__event_source {
     /* Set by the owner. `poll`: in: revents of what the last step asked for, 0 where nothing came; out: fd (-1: none)
      * and events. Returns when to step again at the latest (hf__now_us), HF_NEVER_US: when woken. Runs on the pump's
      * thread, with no lock held, and may take any of its owner's. */
@@ -36,22 +36,22 @@ struct hf__pump_part {
     atomic_bool    woken;
     struct pollfd  poll;
     uint64_t       round; /* in which it was looked at */
-    hf__pump_part *prev, *next;
+    hf__event_source *prev, *next;
 };
 
 /* Starts the thread. HF_OK, HF_EEXHAUSTED. */
-int hf__pump_open(hf__pump **pump, hf_error *err);
+int hf__event_loop_open(hf__event_loop **loop, hf_error *err);
 
 /* After all parts were removed. NULL is allowed. */
-void hf__pump_close(hf__pump *pump);
+void hf__event_loop_close(hf__event_loop *loop);
 
 /* The part is the owner's memory until it was removed. */
-void hf__pump_add(hf__pump *pump, hf__pump_part *part);
+void hf__event_loop_add(hf__event_loop *loop, hf__event_source *source);
 
 /* When it returns the part does not step and will not. Not from a step, nor with a lock held that a step takes. */
-void hf__pump_remove(hf__pump *pump, hf__pump_part *part);
+void hf__event_loop_remove(hf__event_loop *loop, hf__event_source *source);
 
 /* The part steps soon. From any thread, with any lock held; cheap when it was woken already. */
-void hf__pump_wake(hf__pump *pump, hf__pump_part *part);
+void hf__event_loop_wake(hf__event_loop *loop, hf__event_source *source);
 
 #endif

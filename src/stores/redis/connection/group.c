@@ -165,8 +165,8 @@ static bool defer_reading(hf__multiplexer *mux)
     if (queue->head == queue->tail || queue->sent < queue->tail || mux->undriven > queue->head)
         return false;
     mux->defer_until_us = hf__now_us() + DEFER_US;
-    if (mux->pump_due_us > mux->defer_until_us)
-        hf__pump_wake(mux->pump, &mux->part);
+    if (mux->loop_due_us > mux->defer_until_us)
+        hf__event_loop_wake(mux->loop, &mux->source);
     return true;
 }
 

@@ -388,7 +388,7 @@ void hf__multiplexer_flush(hf__multiplexer *mux)
     if (status < 0)
         mark_broken(mux, &err);
     if (mux->unsent || mux->broken)
-        hf__pump_wake(mux->pump, &mux->part);
+        hf__event_loop_wake(mux->loop, &mux->source);
 }
 
 /* What a server that went away leaves behind: a link that looks open, and would swallow a command. Only where nobody
@@ -499,7 +499,7 @@ void hf__multiplexer_step(hf__multiplexer *mux, int64_t until_us, bool readable)
 /* ---- the pump's part ---- */
 
 /* What the pump waits for: answers and the end of opening where nobody leads, room for what is unsent in any case. */
-static int64_t pump_wants(hf__multiplexer *mux, struct pollfd *want)
+static int64_t loop_poll_for(hf__multiplexer *mux, struct pollfd *want)
 {
     int64_t due_us = mux->queue.due_us, stall_us;
 
@@ -533,7 +533,7 @@ static bool reading_is_deferred(const hf__multiplexer *mux)
            mux->defer_until_us > hf__now_us();
 }
 
-static int64_t pump_step(void *arg, struct pollfd *poll)
+static int64_t loop_step(void *arg, struct pollfd *poll)
 {
     hf__multiplexer *mux = arg;
 
@@ -541,9 +541,9 @@ static int64_t pump_step(void *arg, struct pollfd *poll)
     hf__multiplexer_expire(mux);
     if (reading_is_deferred(mux)) {
         poll->fd = -1;
-        mux->pump_due_us = mux->defer_until_us < mux->queue.due_us ? mux->defer_until_us : mux->queue.due_us;
+        mux->loop_due_us = mux->defer_until_us < mux->queue.due_us ? mux->defer_until_us : mux->queue.due_us;
         pthread_mutex_unlock(&mux->mutex);
-        return mux->pump_due_us;
+        return mux->loop_due_us;
     }
     if (mux->leading) {
         hf__multiplexer_flush(mux);
@@ -554,17 +554,17 @@ static int64_t pump_step(void *arg, struct pollfd *poll)
         if (mux->followers != NULL)
             hf__multiplexer_hand_over(mux);
     }
-    mux->pump_due_us = pump_wants(mux, poll);
+    mux->loop_due_us = loop_poll_for(mux, poll);
     /* Nothing to poll and something to do: a link is to be made, or a broken one to be cleared away. */
     if (!mux->leading && (mux->broken || (mux->conn == NULL && mux->queue.head < mux->queue.tail)))
-        mux->pump_due_us = mux->broken || mux->pause_us < mux->pump_due_us ? mux->pause_us : mux->pump_due_us;
+        mux->loop_due_us = mux->broken || mux->pause_us < mux->loop_due_us ? mux->pause_us : mux->loop_due_us;
     pthread_mutex_unlock(&mux->mutex);
-    return mux->pump_due_us;
+    return mux->loop_due_us;
 }
 
 /* ---- opening and closing ---- */
 
-static hf__multiplexer *mux_new(const hf__redis_config *config, hf__at *at, const hf_store_env *env, hf__pump *pump)
+static hf__multiplexer *mux_new(const hf__redis_config *config, hf__at *at, const hf_store_env *env, hf__event_loop *loop)
 {
     hf__multiplexer *mux = calloc(1, sizeof *mux);
 
@@ -573,10 +573,10 @@ static hf__multiplexer *mux_new(const hf__redis_config *config, hf__at *at, cons
     mux->config = config;
     mux->at = at;
     mux->env = env;
-    mux->pump = pump;
-    mux->part.step = pump_step;
-    mux->part.arg = mux;
-    mux->pump_due_us = HF_NEVER_US;
+    mux->loop = loop;
+    mux->source.step = loop_step;
+    mux->source.arg = mux;
+    mux->loop_due_us = HF_NEVER_US;
     pthread_mutex_init(&mux->mutex, NULL);
     hf__pipeline_init(&mux->queue);
     /* Until a server has told its time: one that has the same wall clock. */
@@ -591,10 +591,10 @@ static void free_mux(hf__multiplexer *mux)
     free(mux);
 }
 
-int hf__multiplexer_new(hf__multiplexer **result, const hf__redis_config *config, hf__at *at, const hf_store_env *env, hf__pump *pump,
+int hf__multiplexer_new(hf__multiplexer **result, const hf__redis_config *config, hf__at *at, const hf_store_env *env, hf__event_loop *loop,
                  int64_t deadline_us, hf_error *err)
 {
-    hf__multiplexer *mux = mux_new(config, at, env, pump);
+    hf__multiplexer *mux = mux_new(config, at, env, loop);
     int       status;
 
     *result = NULL;
@@ -607,22 +607,22 @@ int hf__multiplexer_new(hf__multiplexer **result, const hf__redis_config *config
     }
     on_connected(mux);
     atomic_store(&mux->generation, 0);
-    hf__pump_add(pump, &mux->part);
+    hf__event_loop_add(loop, &mux->source);
     *result = mux;
     return HF_OK;
 }
 
 int hf__multiplexer_new_lazy(hf__multiplexer **result, const hf__redis_config *config, hf__at *at, const hf_store_env *env,
-                      hf__pump *pump, hf_error *err)
+                      hf__event_loop *loop, hf_error *err)
 {
-    hf__multiplexer *mux = mux_new(config, at, env, pump);
+    hf__multiplexer *mux = mux_new(config, at, env, loop);
 
     *result = mux;
     if (mux == NULL)
         return hf__fail(err, HF_EEXHAUSTED, "out of memory for a connection to Redis");
     if (config->path != NULL || config->host_count > 0)
         snprintf(mux->where, sizeof mux->where, "%s", config->path != NULL ? config->path : config->hosts[0].name);
-    hf__pump_add(pump, &mux->part);
+    hf__event_loop_add(loop, &mux->source);
     return HF_OK;
 }
 
@@ -644,7 +644,7 @@ void hf__multiplexer_shutdown(hf__multiplexer *mux)
 {
     if (mux == NULL || mux->closing)
         return;
-    hf__pump_remove(mux->pump, &mux->part);
+    hf__event_loop_remove(mux->loop, &mux->source);
     pthread_mutex_lock(&mux->mutex);
     mux->closing = true;
     if (mux->conn != NULL && !mux->opening && mux->leading)
@@ -698,8 +698,8 @@ void hf__multiplexer_submit_all(hf__multiplexer *mux, hf__command *const *comman
         if (!mux->leading)
             check_idle(mux);
         hf__multiplexer_flush(mux);
-        if (!mux->leading || mux->queue.due_us < mux->pump_due_us)
-            hf__pump_wake(mux->pump, &mux->part);
+        if (!mux->leading || mux->queue.due_us < mux->loop_due_us)
+            hf__event_loop_wake(mux->loop, &mux->source);
     }
     pthread_mutex_unlock(&mux->mutex);
     if (taken)
@@ -727,7 +727,7 @@ void hf__multiplexer_hand_over(hf__multiplexer *mux)
         return;
     if (next == NULL) {
         if (mux->queue.head < mux->queue.tail || mux->opening || mux->broken)
-            hf__pump_wake(mux->pump, &mux->part);
+            hf__event_loop_wake(mux->loop, &mux->source);
         return;
     }
     hf__multiplexer_remove_follower(mux, next);
@@ -839,7 +839,7 @@ void hf__multiplexer_reconnect(hf__multiplexer *mux)
     if (!mux->opening)
         mark_broken(mux, &err);
     if (!mux->leading)
-        hf__pump_wake(mux->pump, &mux->part);
+        hf__event_loop_wake(mux->loop, &mux->source);
     pthread_mutex_unlock(&mux->mutex);
 }
 
@@ -851,7 +851,7 @@ void hf__multiplexer_switch_server(hf__multiplexer *mux, const hf_error *why)
     mux->rate_limit_us = mux->pause_us = 0;
     mux->info.run_id[0] = '\0'; /* news may be the first to be there */
     if (!mux->leading)
-        hf__pump_wake(mux->pump, &mux->part);
+        hf__event_loop_wake(mux->loop, &mux->source);
     pthread_mutex_unlock(&mux->mutex);
 }
 

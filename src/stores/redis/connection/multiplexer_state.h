@@ -35,8 +35,8 @@ struct hf__multiplexer {
     const hf__redis_config *config;
     hf__at                 *at;
     const hf_store_env     *env;
-    hf__pump               *pump;
-    hf__pump_part           part;
+    hf__event_loop               *loop;
+    hf__event_source           source;
     atomic_int              drivers; /* threads in hf__conn_drive() */
     atomic_int_least64_t    offset_us;
     atomic_uint_least64_t   generation;
@@ -45,7 +45,7 @@ struct hf__multiplexer {
     hf__pipeline    queue;
     hf__follower   *followers;
     bool            leading, sending, closing;
-    int64_t         pump_due_us; /* when the pump looks by itself */
+    int64_t         loop_due_us; /* when the pump looks by itself */
     int64_t         defer_until_us;     /* before that the pump leaves alone what is pending: nobody waits for it */
     uint64_t        undriven;    /* the place behind the last command that nobody drives */
 

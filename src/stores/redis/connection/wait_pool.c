@@ -18,14 +18,14 @@ struct hf__lanes {
     const hf__redis_config *config;
     hf__at                 *at;
     const hf_store_env     *env;
-    hf__pump               *pump;
+    hf__event_loop               *loop;
     pthread_mutex_t         mutex; /* of the rest */
     size_t                  count;
     lane                    of[LANES_MAX];
 };
 
 int hf__lanes_open(hf__lanes **made, const hf__redis_config *config, hf__at *at, const hf_store_env *env,
-                   hf__pump *pump, hf_error *err)
+                   hf__event_loop *loop, hf_error *err)
 {
     hf__lanes *lanes = calloc(1, sizeof *lanes);
 
@@ -35,7 +35,7 @@ int hf__lanes_open(hf__lanes **made, const hf__redis_config *config, hf__at *at,
     lanes->config = config;
     lanes->at = at;
     lanes->env = env;
-    lanes->pump = pump;
+    lanes->loop = loop;
     pthread_mutex_init(&lanes->mutex, NULL);
     return HF_OK;
 }
@@ -78,7 +78,7 @@ hf__multiplexer *hf__lanes_take(hf__lanes *lanes)
     pthread_mutex_lock(&lanes->mutex);
     one = least_busy(lanes);
     if ((one == NULL || one->busy > 0) && lanes->count < LANES_MAX &&
-        hf__multiplexer_new_lazy(&mux, lanes->config, lanes->at, lanes->env, lanes->pump, NULL) == HF_OK) {
+        hf__multiplexer_new_lazy(&mux, lanes->config, lanes->at, lanes->env, lanes->loop, NULL) == HF_OK) {
         one = &lanes->of[lanes->count++];
         one->mux = mux;
     }

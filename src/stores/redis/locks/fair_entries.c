@@ -89,7 +89,7 @@ void hf__places_note(hf__places *places, const hf_claim *claim)
         places->due_us = now_us + period_us(places);
     pthread_mutex_unlock(&places->mutex);
     if (first)
-        hf__pump_wake(store->pump, &places->part);
+        hf__event_loop_wake(store->loop, &places->source);
 }
 
 void hf__places_forget(hf__places *places, const hf_id *claim)
@@ -281,13 +281,13 @@ void hf__places_open(hf__places *places, hf__redis *store)
     pthread_mutex_init(&places->mutex, NULL);
     places->store = store;
     places->due_us = HF_NEVER_US;
-    places->part = (hf__pump_part){.step = places_step, .arg = places};
-    hf__pump_add(store->pump, &places->part);
+    places->source = (hf__event_source){.step = places_step, .arg = places};
+    hf__event_loop_add(store->loop, &places->source);
 }
 
 void hf__places_stop(hf__places *places)
 {
-    hf__pump_remove(places->store->pump, &places->part);
+    hf__event_loop_remove(places->store->loop, &places->source);
 }
 
 void hf__places_close(hf__places *places)

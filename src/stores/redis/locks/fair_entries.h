@@ -28,7 +28,7 @@ typedef struct hf__places {
     hf__place        *places; /* by claim */
     hf__refresh      *out;    /* on its way; one at a time */
     int64_t           due_us; /* of the next refresh; HF_NEVER_US: there are no places */
-    hf__pump_part     part;
+    hf__event_source     source;
 } hf__places;
 
 void hf__places_open(hf__places *places, struct hf__redis *store);

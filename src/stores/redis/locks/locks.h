@@ -15,7 +15,7 @@ typedef struct hf__redis {
     hf_store         base;
     hf__redis_config config;
     hf__router      *router;
-    hf__pump        *pump;
+    hf__event_loop        *loop;
     hf__places       places;
     hf__self         self;
     size_t           prefix_len; /* length of config.prefix */

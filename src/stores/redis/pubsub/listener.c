@@ -46,9 +46,9 @@ struct hf__news {
     const hf__redis_config *config;
     hf__at                 *at;
     const hf_store_env     *env;
-    hf__pump               *pump;
+    hf__event_loop               *loop;
     hf__multiplexer               *mux; /* may be NULL */
-    hf__pump_part           part;
+    hf__event_source           source;
     int                     rouse_fd;
     hf__text                head;   /* of a message in our own channel, hf__heard_message() */
     atomic_bool             dozing; /* a thread is in doze() */
@@ -72,8 +72,8 @@ struct hf__news {
     bool            left;         /* the server is elsewhere by now: the link, open or not, is to be given up */
     int64_t         connect_us;   /* no connection before this time */
     int64_t         subscribe_us; /* no SUBSCRIBE before this time: it was denied; 0: it was not */
-    int64_t         pump_due_us;  /* when the pump steps by itself */
-    short           pump_events;  /* what it polls the link for */
+    int64_t         loop_due_us;  /* when the pump steps by itself */
+    short           loop_events;  /* what it polls the link for */
     unsigned        failures;     /* in a row */
     int64_t         doubted_us;   /* no doubt about its silence before this time */
     atomic_size_t   watched;      /* how many wait: a copy */
@@ -150,7 +150,7 @@ static void forget_subscriptions(hf__news *news, int64_t now_us)
     hf__asking_clear(&news->asking);
     hf__ears_lost(&news->ears);
     news->unheard_us = news->ears.watchers != NULL ? now_us : 0;
-    news->pump_events = 0;
+    news->loop_events = 0;
 }
 
 /* One that did its work is replaced at once, within bounds. */
@@ -548,14 +548,14 @@ static int64_t connect_due_us(const hf__news *news)
 }
 
 /* The pump hears where nobody else does, for those who wait without a thread. */
-static bool pump_may_hear(const hf__news *news)
+static bool loop_may_hear(const hf__news *news)
 {
     return news->conn != NULL && !news->reading && !atomic_load(&news->dozing) && news->ears.undozed > 0;
 }
 
-static short pump_events(const hf__news *news)
+static short loop_events(const hf__news *news)
 {
-    short events = pump_may_hear(news) ? POLLIN : 0;
+    short events = loop_may_hear(news) ? POLLIN : 0;
 
     if (news->conn != NULL && hf__connection_has_unsent(news->conn))
         events |= POLLOUT;
@@ -567,10 +567,10 @@ static void schedule_step(hf__news *news)
 {
     int64_t due_us = sooner(maintenance_due_us(news), connect_due_us(news));
 
-    if (due_us >= news->pump_due_us && (pump_events(news) & ~news->pump_events) == 0)
+    if (due_us >= news->loop_due_us && (loop_events(news) & ~news->loop_events) == 0)
         return;
-    news->pump_due_us = sooner(due_us, news->pump_due_us);
-    hf__pump_wake(news->pump, &news->part);
+    news->loop_due_us = sooner(due_us, news->loop_due_us);
+    hf__event_loop_wake(news->loop, &news->source);
 }
 
 static bool open_failed(hf__news *news, const hf_error *err, int64_t now_us)
@@ -653,13 +653,13 @@ static int64_t wants(hf__news *news, struct pollfd *want, int64_t now_us)
     int64_t due_us = sooner(maintenance_due_us(news), connect_due_us(news));
 
     want->fd = -1;
-    want->events = news->pump_events = pump_events(news);
+    want->events = news->loop_events = loop_events(news);
     if (want->events != 0)
         want->fd = hf__connection_fd(news->conn);
     if (news->opening != NULL)
         due_us = sooner(due_us, hf__connection_poll_for(news->opening, want));
-    news->pump_due_us = due_us > now_us ? due_us : hf__after_ms(now_us, 1); /* it did what it could */
-    return news->pump_due_us;
+    news->loop_due_us = due_us > now_us ? due_us : hf__after_ms(now_us, 1); /* it did what it could */
+    return news->loop_due_us;
 }
 
 /* The pump's step. */
@@ -671,7 +671,7 @@ static int64_t listener_step(void *arg, struct pollfd *want)
 
     pthread_mutex_lock(&news->mutex);
     again = go_on_opening(news, now_us);
-    if (pump_may_hear(news))
+    if (loop_may_hear(news))
         hear(news, now_us);
     again |= maintain(news, now_us);
     if (news->conn != NULL && !news->reading &&
@@ -851,7 +851,7 @@ void hf__news_leave(hf__news *news)
         hf__connection_interrupt(news->conn);
     else if (news->conn != NULL)
         on_connection_lost(news, hf__now_us());
-    hf__pump_wake(news->pump, &news->part);
+    hf__event_loop_wake(news->loop, &news->source);
     pthread_mutex_unlock(&news->mutex);
 }
 
@@ -911,7 +911,7 @@ static int init(hf__news *news, hf_error *err)
     return status;
 }
 
-int hf__news_open(hf__news **made, const hf__redis_config *config, hf__at *at, const hf_store_env *env, hf__pump *pump,
+int hf__news_open(hf__news **made, const hf__redis_config *config, hf__at *at, const hf_store_env *env, hf__event_loop *loop,
                   hf__multiplexer *mux, hf_error *err)
 {
     hf__news *news = calloc(1, sizeof *news);
@@ -922,10 +922,10 @@ int hf__news_open(hf__news **made, const hf__redis_config *config, hf__at *at, c
     news->config = config;
     news->at = at;
     news->env = env;
-    news->pump = pump;
+    news->loop = loop;
     news->mux = mux;
-    news->part = (hf__pump_part){.step = listener_step, .arg = news};
-    news->pump_due_us = HF_NEVER_US;
+    news->source = (hf__event_source){.step = listener_step, .arg = news};
+    news->loop_due_us = HF_NEVER_US;
     if (init(news, err) != HF_OK) {
         free(news);
         return HF_EEXHAUSTED;
@@ -933,7 +933,7 @@ int hf__news_open(hf__news **made, const hf__redis_config *config, hf__at *at, c
     pthread_mutex_init(&news->mutex, NULL);
     if (!config->news)
         set_unavailable(news, "the URL says news=off");
-    hf__pump_add(pump, &news->part);
+    hf__event_loop_add(loop, &news->source);
     *made = news;
     return HF_OK;
 }
@@ -942,7 +942,7 @@ void hf__news_close(hf__news *news)
 {
     if (news == NULL)
         return;
-    hf__pump_remove(news->pump, &news->part);
+    hf__event_loop_remove(news->loop, &news->source);
     hf__connection_close(news->opening);
     hf__connection_close(news->conn);
     hf__asking_finish(&news->asking);

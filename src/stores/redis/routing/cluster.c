@@ -46,8 +46,8 @@ typedef struct hf__peer {
 
 struct hf__cluster {
     hf__router    base;
-    hf__pump     *pump;
-    hf__pump_part part;
+    hf__event_loop     *loop;
+    hf__event_source source;
     hf__scout     scout;  /* the step's own */
     int64_t       ask_us; /* no question before this time; the step's own */
     size_t        tries;  /* questions without an answer in a row; the step's own */
@@ -67,7 +67,7 @@ struct hf__cluster {
 static void mark_stale(hf__cluster *cluster)
 {
     if (!atomic_exchange(&cluster->doubted, true))
-        hf__pump_wake(cluster->pump, &cluster->part);
+        hf__event_loop_wake(cluster->loop, &cluster->source);
 }
 
 static void doubted(void *arg, const hf__hosts *hosts)
@@ -91,7 +91,7 @@ static hf__peer *member_new(hf__cluster *cluster, const char *key, const hf__red
     }
     m->node.at.doubted = doubted;
     m->node.at.arg = cluster;
-    if (hf__node_open(&m->node, cluster->base.config, cluster->base.env, cluster->pump, 0, &err) != HF_OK) {
+    if (hf__node_open(&m->node, cluster->base.config, cluster->base.env, cluster->loop, 0, &err) != HF_OK) {
         free(m);
         return NULL;
     }
@@ -372,7 +372,7 @@ static void delay(hf__cluster *cluster, hf__trip *trip)
     pthread_mutex_lock(&cluster->mutex);
     LL_PREPEND(cluster->later, trip);
     pthread_mutex_unlock(&cluster->mutex);
-    hf__pump_wake(cluster->pump, &cluster->part);
+    hf__event_loop_wake(cluster->loop, &cluster->source);
 }
 
 static void cluster_route(hf__trip *trip, const char *key, size_t key_len)
@@ -631,7 +631,7 @@ static void cluster_shutdown(hf__router *router)
     pthread_mutex_lock(&cluster->mutex); /* from here on no node is added: what follows walks over them */
     atomic_store(&cluster->closing, true);
     pthread_mutex_unlock(&cluster->mutex);
-    hf__pump_remove(cluster->pump, &cluster->part);
+    hf__event_loop_remove(cluster->loop, &cluster->source);
     hf__fail(&err, HF_ECLOSED, "the client was closed");
     for (m = cluster->members; m != NULL; m = m->hh.next) {
         hf__multiplexer_abandon(m->node.mux, &err);
@@ -691,7 +691,7 @@ static const hf__router_ops cluster_ops = {
     .destroy = cluster_destroy,
 };
 
-int hf__cluster_open(hf__router **result, const hf__redis_config *config, const hf_store_env *env, hf__pump *pump,
+int hf__cluster_open(hf__router **result, const hf__redis_config *config, const hf_store_env *env, hf__event_loop *loop,
                      int64_t deadline_us, hf_error *err)
 {
     hf__cluster *cluster = calloc(1, sizeof *cluster);
@@ -701,9 +701,9 @@ int hf__cluster_open(hf__router **result, const hf__redis_config *config, const 
     if (cluster == NULL)
         return hf__fail(err, HF_EEXHAUSTED, "out of memory for a client");
     cluster->base = (hf__router){&cluster_ops, config, env};
-    cluster->pump = pump;
-    cluster->part = (hf__pump_part){.step = cluster_step, .arg = cluster};
-    status = hf__scout_open(&cluster->scout, config, env, pump, &cluster->part, err);
+    cluster->loop = loop;
+    cluster->source = (hf__event_source){.step = cluster_step, .arg = cluster};
+    status = hf__scout_open(&cluster->scout, config, env, loop, &cluster->source, err);
     if (status != HF_OK) {
         free(cluster);
         return status;
@@ -712,7 +712,7 @@ int hf__cluster_open(hf__router **result, const hf__redis_config *config, const 
     status = hf__scout_ask_now(&cluster->scout, deadline_us, err);
     if (status == HF_OK && !apply_topology(cluster, &cluster->scout.view))
         status = hf__fail(err, HF_EEXHAUSTED, "out of memory for the nodes of a cluster");
-    hf__pump_add(pump, &cluster->part);
+    hf__event_loop_add(loop, &cluster->source);
     if (status == HF_OK) {
         greet(cluster);
         *result = &cluster->base;

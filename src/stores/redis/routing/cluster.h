@@ -32,7 +32,7 @@ static inline hf__cluster *hf__cluster_of(hf__router *router)
 
 /* Learns the cluster from any of config->hosts; blocks until deadline_us at most. What is given must outlive it. HF_OK,
  * HF_EUNREACHABLE, HF_EREFUSED (password, rights; that is no cluster), HF_EEXHAUSTED. */
-int hf__cluster_open(hf__router **router, const hf__redis_config *config, const hf_store_env *env, hf__pump *pump,
+int hf__cluster_open(hf__router **router, const hf__redis_config *config, const hf_store_env *env, hf__event_loop *loop,
                      int64_t deadline_us, hf_error *err);
 
 /* Who has the slot, as far as we know: to be left. Where nobody has it, any node, which says so. */

@@ -13,20 +13,20 @@ int hf__node_make(hf__node *node, const hf__redis_host *hosts, size_t count, hf_
     return hf__fail(err, HF_EEXHAUSTED, "out of memory for a client");
 }
 
-int hf__node_open(hf__node *node, const hf__redis_config *config, const hf_store_env *env, hf__pump *pump,
+int hf__node_open(hf__node *node, const hf__redis_config *config, const hf_store_env *env, hf__event_loop *loop,
                   int64_t deadline_us, hf_error *err)
 {
     bool idle = deadline_us == 0 || node->at.explain != NULL;
     int  status;
 
     if (idle)
-        status = hf__multiplexer_new_lazy(&node->mux, config, &node->at, env, pump, err);
+        status = hf__multiplexer_new_lazy(&node->mux, config, &node->at, env, loop, err);
     else
-        status = hf__multiplexer_new(&node->mux, config, &node->at, env, pump, deadline_us, err);
+        status = hf__multiplexer_new(&node->mux, config, &node->at, env, loop, deadline_us, err);
     if (status == HF_OK)
-        status = hf__news_open(&node->news, config, &node->at, env, pump, node->mux, err);
+        status = hf__news_open(&node->news, config, &node->at, env, loop, node->mux, err);
     if (status == HF_OK && config->replicas > 0)
-        status = hf__lanes_open(&node->lanes, config, &node->at, env, pump, err);
+        status = hf__lanes_open(&node->lanes, config, &node->at, env, loop, err);
     if (status != HF_OK)
         hf__node_finish(node);
     return status;

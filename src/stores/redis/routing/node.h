@@ -31,7 +31,7 @@ typedef struct hf__node {
  * command, which waits for it; so is any where deadline_us is 0. What is given must outlive it. On failure nothing is
  * left. */
 int hf__node_make(hf__node *node, const hf__redis_host *hosts, size_t count, hf_error *err);
-int hf__node_open(hf__node *node, const hf__redis_config *config, const hf_store_env *env, hf__pump *pump,
+int hf__node_open(hf__node *node, const hf__redis_config *config, const hf_store_env *env, hf__event_loop *loop,
                   int64_t deadline_us, hf_error *err);
 
 /* In two steps, of one that was made, or opened. Ended, all that is pending is completed, and what comes then fails at

@@ -130,7 +130,7 @@ static int follow_master(hf__single *single, int64_t deadline_us, hf_error *err)
     return hf__fail(err, why.status, "%s", why.text);
 }
 
-int hf__single_open(hf__single *single, const hf__redis_config *config, const hf_store_env *env, hf__pump *pump,
+int hf__single_open(hf__single *single, const hf__redis_config *config, const hf_store_env *env, hf__event_loop *loop,
                     hf__self *self, int64_t deadline_us, hf_error *err)
 {
     int status;
@@ -141,12 +141,12 @@ int hf__single_open(hf__single *single, const hf__redis_config *config, const hf
     if (status != HF_OK)
         return status;
     if (config->sentinels != NULL)
-        status = hf__sentinel_open(&single->sentinel, config, pump, &single->node.at, deadline_us, err);
+        status = hf__sentinel_open(&single->sentinel, config, loop, &single->node.at, deadline_us, err);
     if (status != HF_OK) {
         hf__node_finish(&single->node);
         return status;
     }
-    status = hf__node_open(&single->node, config, env, pump, deadline_us, err);
+    status = hf__node_open(&single->node, config, env, loop, deadline_us, err);
     if (status == HF_OK && single->sentinel != NULL)
         status = follow_master(single, deadline_us, err);
     if (status != HF_OK) {

@@ -122,7 +122,7 @@ static void question_done(hf__command *command, redisReply *reply, const hf_erro
     (void)err;
     scout->reply = reply;
     atomic_store(&scout->answered, true);
-    hf__pump_wake(scout->pump, scout->listener);
+    hf__event_loop_wake(scout->loop, scout->listener);
 }
 
 void hf__scout_ask(hf__scout *scout)
@@ -154,8 +154,8 @@ int hf__scout_take(hf__scout *scout)
 
 /* ---- life ---- */
 
-int hf__scout_open(hf__scout *scout, const hf__redis_config *config, const hf_store_env *env, hf__pump *pump,
-                   hf__pump_part *listener, hf_error *err)
+int hf__scout_open(hf__scout *scout, const hf__redis_config *config, const hf_store_env *env, hf__event_loop *loop,
+                   hf__event_source *listener, hf_error *err)
 {
     int status;
 
@@ -165,11 +165,11 @@ int hf__scout_open(hf__scout *scout, const hf__redis_config *config, const hf_st
         scout->config.server_timeout_ms = PATIENCE_MS;
     scout->seeds = config;
     scout->len = hf__resp_short(scout->text, HF__WORDS("CLUSTER", "SLOTS"));
-    scout->pump = pump;
+    scout->loop = loop;
     scout->listener = listener;
     if (!hf__at_init(&scout->at, config->hosts, config->host_count))
         return hf__fail(err, HF_EEXHAUSTED, "out of memory for a client");
-    status = hf__multiplexer_new_lazy(&scout->mux, &scout->config, &scout->at, env, pump, err);
+    status = hf__multiplexer_new_lazy(&scout->mux, &scout->config, &scout->at, env, loop, err);
     if (status != HF_OK)
         hf__at_finish(&scout->at);
     return status;

@@ -20,8 +20,8 @@ typedef struct hf__scout {
     hf__redis_config        config; /* the store's, but for what it expects of a server */
     hf__at                  at;
     hf__multiplexer               *mux;
-    hf__pump               *pump;
-    hf__pump_part          *listener; /* woken by an answer */
+    hf__event_loop               *loop;
+    hf__event_source          *listener; /* woken by an answer */
     hf__slots               view;     /* the last one */
     const hf__redis_config *seeds;
     size_t                  turn;     /* who is asked first */
@@ -35,8 +35,8 @@ typedef struct hf__scout {
 } hf__scout;
 
 /* On failure nothing is left. */
-int  hf__scout_open(hf__scout *scout, const hf__redis_config *config, const hf_store_env *env, hf__pump *pump,
-                    hf__pump_part *listener, hf_error *err);
+int  hf__scout_open(hf__scout *scout, const hf__redis_config *config, const hf_store_env *env, hf__event_loop *loop,
+                    hf__event_source *listener, hf_error *err);
 void hf__scout_close(hf__scout *scout);
 
 /* The first question: blocks until deadline_us at most; the view stands then. */

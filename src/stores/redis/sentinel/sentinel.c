@@ -39,7 +39,7 @@
 
 typedef struct hf__sentinel_line {
     struct hf__sentinel *sentinel;
-    hf__pump_part        part;
+    hf__event_source        source;
     hf__at               at; /* this one Sentinel */
     char                 where[300];
     atomic_int           ask; /* enum hf__sentinel_ask: somebody wants to know */
@@ -70,7 +70,7 @@ enum hf__sentinel_ask { HF__ASK_NOT = 0, HF__ASK_DOUBT, HF__ASK_NEWS };
 
 struct hf__sentinel {
     const hf__redis_config *config; /* of the servers; config->sentinels is the lines' */
-    hf__pump               *pump;
+    hf__event_loop               *loop;
     hf__at                 *at;
 
     /* The master is another one from now on: at was set. On the pump's thread, with no lock held. */
@@ -94,7 +94,7 @@ static void request_query(hf__sentinel_line *line, enum hf__sentinel_ask why)
 
     while (before < (int)why)
         if (atomic_compare_exchange_weak(&line->ask, &before, (int)why)) {
-            hf__pump_wake(line->sentinel->pump, &line->part);
+            hf__event_loop_wake(line->sentinel->loop, &line->source);
             return;
         }
 }
@@ -152,7 +152,7 @@ static bool decide(hf__sentinel *sentinel, int64_t now_us)
     majority = hf__sentinel_majority(words, sentinel->count);
     sentinel->spares = voices < majority && !any_pending(sentinel, 0, sentinel->regular);
     for (size_t i = sentinel->regular; sentinel->spares && i < sentinel->count; i++)
-        hf__pump_wake(sentinel->pump, &sentinel->lines[i].part);
+        hf__event_loop_wake(sentinel->loop, &sentinel->lines[i].source);
     if (sentinel->undecided_us == 0)
         sentinel->undecided_us = now_us;
     patient = (voices >= majority || any_pending(sentinel, 0, sentinel->regular)) &&
@@ -225,7 +225,7 @@ static void add_discovered_peer(hf__sentinel *sentinel, const char *host, const 
             goto known;
     if (sentinel->count < HF__SENTINELS_MAX && !sentinel->stopped &&
         peer_init(&sentinel->lines[sentinel->count], sentinel, &place, true))
-        hf__pump_add(sentinel->pump, &sentinel->lines[sentinel->count++].part);
+        hf__event_loop_add(sentinel->loop, &sentinel->lines[sentinel->count++].source);
 known:
     pthread_mutex_unlock(&sentinel->mutex);
 }
@@ -585,7 +585,7 @@ static bool peer_init(hf__sentinel_line *line, struct hf__sentinel *sentinel, co
 {
     memset(line, 0, sizeof *line);
     line->sentinel = sentinel;
-    line->part = (hf__pump_part){.step = step, .arg = line};
+    line->source = (hf__event_source){.step = step, .arg = line};
     line->word.spare = spare;
     line->pending = true;
     snprintf(line->where, sizeof line->where, strchr(host->name, ':') != NULL ? "[%.255s]:%s" : "%.255s:%s", host->name,
@@ -719,14 +719,14 @@ static bool is_named_before(const hf__redis_config *config, size_t which)
     return false;
 }
 
-static hf__sentinel *make(const hf__redis_config *config, hf__pump *pump, hf__at *at)
+static hf__sentinel *make(const hf__redis_config *config, hf__event_loop *loop, hf__at *at)
 {
     hf__sentinel *sentinel = calloc(1, sizeof *sentinel);
 
     if (sentinel == NULL)
         return NULL;
     sentinel->config = config;
-    sentinel->pump = pump;
+    sentinel->loop = loop;
     sentinel->at = at;
     pthread_mutex_init(&sentinel->mutex, NULL);
     hf__cond_init(&sentinel->answered);
@@ -743,10 +743,10 @@ static hf__sentinel *make(const hf__redis_config *config, hf__pump *pump, hf__at
     return sentinel;
 }
 
-int hf__sentinel_open(hf__sentinel **made, const hf__redis_config *config, hf__pump *pump, hf__at *at,
+int hf__sentinel_open(hf__sentinel **made, const hf__redis_config *config, hf__event_loop *loop, hf__at *at,
                       int64_t deadline_us, hf_error *err)
 {
-    hf__sentinel *sentinel = make(config, pump, at);
+    hf__sentinel *sentinel = make(config, loop, at);
     int           status;
 
     *made = NULL;
@@ -756,7 +756,7 @@ int hf__sentinel_open(hf__sentinel **made, const hf__redis_config *config, hf__p
     at->explain = explain;
     at->arg = sentinel;
     for (size_t i = 0; i < sentinel->regular; i++)
-        hf__pump_add(sentinel->pump, &sentinel->lines[i].part);
+        hf__event_loop_add(sentinel->loop, &sentinel->lines[i].source);
     status = await_first(sentinel, deadline_us, err);
     if (status == HF_OK) {
         *made = sentinel;
@@ -786,7 +786,7 @@ void hf__sentinel_stop(hf__sentinel *sentinel)
     sentinel->stopped = true;
     pthread_mutex_unlock(&sentinel->mutex);
     for (size_t i = 0; i < count; i++)
-        hf__pump_remove(sentinel->pump, &sentinel->lines[i].part);
+        hf__event_loop_remove(sentinel->loop, &sentinel->lines[i].source);
 }
 
 void hf__sentinel_free(hf__sentinel *sentinel)

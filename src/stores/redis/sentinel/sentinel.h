@@ -34,7 +34,7 @@ typedef struct hf__sentinel_info {
 
 /* Asks, and waits until deadline_us at most that a master is named. What is given must outlive it; at is told by it
  * from now on. On failure nothing is left. */
-int hf__sentinel_open(hf__sentinel **made, const hf__redis_config *config, hf__pump *pump, hf__at *at,
+int hf__sentinel_open(hf__sentinel **made, const hf__redis_config *config, hf__event_loop *loop, hf__at *at,
                       int64_t deadline_us, hf_error *err);
 
 /* moved() is called for each other master from now on. */

@@ -23,7 +23,7 @@ typedef struct room {
     hf__redis_config config;
     hf__at           at;
     hf_store_env     env;
-    hf__pump        *pump;
+    hf__event_loop        *loop;
     hf__news        *news;
     char             channel[80]; /* our own */
 
