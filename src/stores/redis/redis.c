@@ -85,9 +85,9 @@ static void redis_doze(hf_store *base, int64_t until_us)
     hf__news_doze(((hf__redis_store *)base)->single.node.news, until_us);
 }
 
-static void redis_rouse(hf_store *base)
+static void redis_wake(hf_store *base)
 {
-    hf__news_rouse(((hf__redis_store *)base)->single.node.news);
+    hf__news_wake(((hf__redis_store *)base)->single.node.news);
 }
 
 static int64_t redis_clock_us(hf_store *base)
@@ -181,7 +181,7 @@ static void redis_close(hf_store *base)
         .abi = HF_STORE_ABI, .scheme = name, .size = sizeof(hf__redis_store),                                          \
         .caps = HF_CAP_LATE | HF_CAP_FENCE | HF_CAP_KEEP | HF_CAP_SEMAPHORE | HF_CAP_RW | HF_CAP_FAIR,                 \
         .open = redis_open, .close = redis_close, .begin = redis_begin, .drive = redis_drive, .watch = redis_watch,    \
-        .unwatch = redis_unwatch, .doze = redis_doze, .rouse = redis_rouse, .clock_us = redis_clock_us                 \
+        .unwatch = redis_unwatch, .doze = redis_doze, .rouse = redis_wake, .clock_us = redis_clock_us                 \
     }
 
 const hf_store_ops hf__redis_ops = REDIS_OPS("redis");

@@ -23,7 +23,7 @@ void hf__flight_init(hf__flight *flight, hf__redlock *store, hf_request *request
     flight->request = request;
     flight->end = end;
     flight->begun_us = hf__now_us();
-    flight->bell = -1;
+    flight->wake_fd = -1;
     flight->asked = 0;
     atomic_init(&flight->refs, request->driven ? 2 : 1);
     atomic_init(&flight->finished, false);
@@ -59,13 +59,13 @@ int64_t hf__flight_patience_us(const hf__flight *flight, int64_t now_us, bool la
 }
 
 /* Under the mutex. */
-static void ring(const hf__flight *flight)
+static void wake(const hf__flight *flight)
 {
     const uint64_t one = 1;
 
-    if (flight->bell < 0 || pthread_equal(flight->driver, pthread_self()))
+    if (flight->wake_fd < 0 || pthread_equal(flight->driver, pthread_self()))
         return;
-    while (write(flight->bell, &one, sizeof one) < 0 && errno == EINTR)
+    while (write(flight->wake_fd, &one, sizeof one) < 0 && errno == EINTR)
         ;
 }
 
@@ -74,7 +74,7 @@ bool hf__flight_may_linger(hf__flight *flight)
     if (!flight->driven || flight->hurry)
         return false;
     if (!atomic_exchange(&flight->ready, true))
-        ring(flight);
+        wake(flight);
     return true;
 }
 
@@ -86,28 +86,28 @@ void hf__flight_complete(hf__flight *flight)
     request->done(request);
     pthread_mutex_lock(&flight->mutex);
     atomic_store(&flight->finished, true);
-    ring(flight);
+    wake(flight);
     pthread_mutex_unlock(&flight->mutex);
 }
 
 /* ---- driving ---- */
 
-static int bell_take(hf__redlock *store)
+static int wake_fd_take(hf__redlock *store)
 {
     int fd = -1;
 
     pthread_mutex_lock(&store->mutex);
-    if (store->bell_count > 0)
-        fd = store->bells[--store->bell_count];
+    if (store->wake_fd_count > 0)
+        fd = store->wake_fds[--store->wake_fd_count];
     pthread_mutex_unlock(&store->mutex);
     return fd >= 0 ? fd : eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
 }
 
-static void bell_give(hf__redlock *store, int fd)
+static void wake_fd_give(hf__redlock *store, int fd)
 {
     pthread_mutex_lock(&store->mutex);
-    if (fd >= 0 && store->bell_count < sizeof store->bells / sizeof store->bells[0]) {
-        store->bells[store->bell_count++] = fd;
+    if (fd >= 0 && store->wake_fd_count < sizeof store->wake_fds / sizeof store->wake_fds[0]) {
+        store->wake_fds[store->wake_fd_count++] = fd;
         fd = -1;
     }
     pthread_mutex_unlock(&store->mutex);
@@ -127,13 +127,13 @@ static void decide(void *arg)
 
 /* The one who drives comes, with his bell, and is told whom he drives; or leaves: then what is ready is done by nobody
  * but himself. */
-static uint16_t set_driver(hf__flight *flight, int bell, bool comes)
+static uint16_t set_driver(hf__flight *flight, int wake_fd, bool comes)
 {
     uint16_t asked;
 
     pthread_mutex_lock(&flight->mutex);
     asked = flight->asked;
-    flight->bell = bell;
+    flight->wake_fd = wake_fd;
     flight->driver = pthread_self();
     flight->driven = comes;
     pthread_mutex_unlock(&flight->mutex);
@@ -150,14 +150,14 @@ void hf__flight_drive(hf__flight *flight, int64_t until_us)
     group.arg = flight;
     group.begun_us = flight->begun_us;
     group.linger_us = LINGER_MAX_US;
-    group.wake_fd = bell_take(store);
+    group.wake_fd = wake_fd_take(store);
     asked = set_driver(flight, group.wake_fd, true); /* without a bell it looks up often enough */
     for (size_t i = 0; i < store->count; i++)
         if (asked & 1u << i)
             group.muxes[group.count++] = hf__member_mux(store->servers[i].member);
     hf__group_drive(&group);
     set_driver(flight, -1, false);
-    bell_give(store, group.wake_fd);
+    wake_fd_give(store, group.wake_fd);
     if (!atomic_load(&flight->finished) && flight->decide != NULL)
         decide(flight);
     hf__flight_unref(flight);

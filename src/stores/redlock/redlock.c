@@ -74,8 +74,8 @@ static void close_all(hf__redlock *store)
     hf__redlock_debts_drop(store);
     hf__waits_drop(store);
     hf__event_loop_close(store->loop);
-    while (store->bell_count > 0)
-        close(store->bells[--store->bell_count]);
+    while (store->wake_fd_count > 0)
+        close(store->wake_fds[--store->wake_fd_count]);
     pthread_mutex_destroy(&store->mutex);
 }
 

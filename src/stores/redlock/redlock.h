@@ -90,8 +90,8 @@ struct hf__redlock {
     hf__renewed    *renewed;
     atomic_uint     wait_count, renewed_count;
     atomic_bool     closing;  /* nothing is begun by itself any more */
-    int             bells[8]; /* eventfds for drivers */
-    size_t          bell_count;
+    int             wake_fds[8]; /* eventfds for drivers */
+    size_t          wake_fd_count;
     int64_t         due_us; /* of waits and debts */
     struct meeting *meeting;
 };
@@ -158,7 +158,7 @@ struct hf__flight {
     atomic_bool     ready;    /* it is decided, and could be done */
     int64_t         begun_us;
     pthread_mutex_t mutex;  /* of the rest, and of what it is a part of */
-    int             bell;   /* of the thread that drives; -1: none does */
+    int             wake_fd;   /* of the thread that drives; -1: none does */
     pthread_t       driver; /* that one */
     bool            driven; /* it comes, or is there, and has not left */
     bool            hurry;  /* what is ready is to be done now */
@@ -280,7 +280,7 @@ int64_t hf__waits_step(hf__redlock *store, int64_t now_us);
 void    hf__waits_drop(hf__redlock *store);
 
 /* The part is to step by then at the latest. Under the mutex. */
-static inline void hf__redlock_want(hf__redlock *store, int64_t at_us)
+static inline void hf__redlock_wake_at(hf__redlock *store, int64_t at_us)
 {
     if (at_us >= store->due_us)
         return;

@@ -70,7 +70,7 @@ void hf__server_ended(hf__server *server, int status, int64_t deadline_us)
         if (atomic_exchange(&server->silent, false)) {
             pthread_mutex_lock(&server->store->mutex);
             if (server->debts != NULL)
-                hf__redlock_want(server->store, 0);
+                hf__redlock_wake_at(server->store, 0);
             pthread_mutex_unlock(&server->store->mutex);
         }
     } else if (!atomic_exchange(&server->silent, true)) {

@@ -60,7 +60,7 @@ static void owe(hf__debt *debt)
     if (server->debt_count < DEBTS_MAX && hf__now_us() < hf__after_ms(debt->undo.lasts_us, SURELY_MS)) {
         DL_APPEND(server->debts, debt);
         server->debt_count++;
-        hf__redlock_want(store, hf__after_ms(hf__now_us(), DEBT_PAUSE_MS));
+        hf__redlock_wake_at(store, hf__after_ms(hf__now_us(), DEBT_PAUSE_MS));
         debt = NULL;
     }
     pthread_mutex_unlock(&store->mutex);

@@ -113,7 +113,7 @@ static bool count(hf__redlock *store, hf__wait *wait, uint16_t server)
     if (wait->due_us == HF_NEVER_US) {
         now_us = hf__now_us();
         wait->due_us = now_us + MOMENT_MIN_US + hf__random_below(MOMENT_MAX_US - MOMENT_MIN_US);
-        hf__redlock_want(store, wait->due_us);
+        hf__redlock_wake_at(store, wait->due_us);
     }
     return false;
 }

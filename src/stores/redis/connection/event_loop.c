@@ -23,7 +23,7 @@
 struct hf__event_loop {
     pthread_t       thread;
     int             fd;   /* rung to end the poll */
-    atomic_bool     rung; /* since the poll before */
+    atomic_bool     wake_pending; /* since the poll before */
     atomic_bool     stop;
     pthread_mutex_t mutex;
     pthread_cond_t  stepped;
@@ -36,24 +36,24 @@ struct hf__event_loop {
     size_t         room;
 };
 
-static void ring(hf__event_loop *loop)
+static void wake(hf__event_loop *loop)
 {
     const uint64_t one = 1;
 
-    if (atomic_exchange(&loop->rung, true))
+    if (atomic_exchange(&loop->wake_pending, true))
         return;
     while (write(loop->fd, &one, sizeof one) < 0 && errno == EINTR)
         ;
 }
 
 /* First the bell, then the flag: who rings between the two is heard by the steps that follow. */
-static void hear(hf__event_loop *loop)
+static void clear_wake(hf__event_loop *loop)
 {
     uint64_t value;
 
     while (read(loop->fd, &value, sizeof value) < 0 && errno == EINTR)
         ;
-    atomic_store(&loop->rung, false);
+    atomic_store(&loop->wake_pending, false);
 }
 
 /* The next part of this round that has something to do; under the mutex. */
@@ -159,7 +159,7 @@ static void poll_sources(hf__event_loop *loop)
         return;
     distribute_events(loop, count);
     if (loop->fds[0].revents != 0)
-        hear(loop);
+        clear_wake(loop);
 }
 
 static void *run(void *arg)
@@ -208,7 +208,7 @@ void hf__event_loop_close(hf__event_loop *loop)
     if (loop == NULL)
         return;
     atomic_store(&loop->stop, true);
-    ring(loop);
+    wake(loop);
     pthread_join(loop->thread, NULL);
     close(loop->fd);
     pthread_cond_destroy(&loop->stepped);
@@ -225,7 +225,7 @@ void hf__event_loop_add(hf__event_loop *loop, hf__event_source *source)
     pthread_mutex_lock(&loop->mutex);
     DL_APPEND(loop->sources, source);
     pthread_mutex_unlock(&loop->mutex);
-    ring(loop);
+    wake(loop);
 }
 
 void hf__event_loop_remove(hf__event_loop *loop, hf__event_source *source)
@@ -240,5 +240,5 @@ void hf__event_loop_remove(hf__event_loop *loop, hf__event_source *source)
 void hf__event_loop_wake(hf__event_loop *loop, hf__event_source *source)
 {
     if (!atomic_exchange(&source->woken, true))
-        ring(loop);
+        wake(loop);
 }

@@ -121,7 +121,7 @@ static bool is_over(driver *d)
     return atomic_load(d->group->finished) || hf__now_us() >= d->group->until_us;
 }
 
-static void hear_bell(int fd)
+static void clear_wake(int fd)
 {
     uint64_t count;
 
@@ -151,7 +151,7 @@ static void wait_for_any(driver *d)
     for (size_t i = 0; i < group->count; i++)
         d->members[i].want.revents = fds[i].revents;
     if (fds[group->count].revents != 0)
-        hear_bell(group->wake_fd);
+        clear_wake(group->wake_fd);
 }
 
 /* Under the mutex: what is pending is of commands that were driven, and are done for him who drove. The pump comes to

@@ -42,30 +42,30 @@ void hf__multiplexer_remove_follower(hf__multiplexer *mux, hf__follower *followe
 
 /* Ends the sleep of a follower that is off the list and was told its word. In two steps: how, and then, perhaps without
  * the mutex and when the follower is gone already, the act. */
-typedef struct hf__waking {
+typedef struct wake_target {
     const hf__park *park;
     int             fd; /* -1: the park */
-} hf__waking;
+} wake_target;
 
-static hf__waking wake_target_of(const hf__follower *follower)
+static wake_target wake_target_of(const hf__follower *follower)
 {
-    return (hf__waking){&follower->park, follower->wake_fd != NULL ? *follower->wake_fd : -1};
+    return (wake_target){&follower->park, follower->wake_fd != NULL ? *follower->wake_fd : -1};
 }
 
-static void wake(hf__waking waking)
+static void wake(wake_target target)
 {
     const uint64_t one = 1;
 
-    if (waking.fd < 0)
-        hf__park_wake(waking.park);
-    while (waking.fd >= 0 && write(waking.fd, &one, sizeof one) < 0 && errno == EINTR)
+    if (target.fd < 0)
+        hf__park_wake(target.park);
+    while (target.fd >= 0 && write(target.fd, &one, sizeof one) < 0 && errno == EINTR)
         ;
 }
 
 /* Tells those followers whose commands are done. */
 static void wake_finished(hf__multiplexer *mux)
 {
-    hf__waking    wakes[WAKES];
+    wake_target    wakes[WAKES];
     hf__follower *follower, *next;
     size_t        count;
 
@@ -80,7 +80,7 @@ static void wake_finished(hf__multiplexer *mux)
                 wake(wakes[count]);
             else
                 count++;
-            hf__park_tell(&follower->park, HF__FOLLOWER_FINISHED);
+            hf__park_set(&follower->park, HF__FOLLOWER_FINISHED);
         }
         if (count == 0)
             return;
@@ -721,7 +721,7 @@ void hf__multiplexer_submit(hf__multiplexer *mux, hf__command *command, bool dri
 void hf__multiplexer_hand_over(hf__multiplexer *mux)
 {
     hf__follower *next = mux->followers;
-    hf__waking    waking;
+    wake_target    target;
 
     if (mux->leading)
         return;
@@ -731,9 +731,9 @@ void hf__multiplexer_hand_over(hf__multiplexer *mux)
         return;
     }
     hf__multiplexer_remove_follower(mux, next);
-    waking = wake_target_of(next);
-    hf__park_tell(&next->park, HF__FOLLOWER_LEADS);
-    wake(waking);
+    target = wake_target_of(next);
+    hf__park_set(&next->park, HF__FOLLOWER_LEADS);
+    wake(target);
 }
 
 /* Sleeps while another thread leads. True: finished, and the mutex is not held any more. */

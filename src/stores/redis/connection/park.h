@@ -10,7 +10,7 @@
 #include <stdint.h>
 
 typedef struct hf__park {
-    atomic_int word; /* 0: sleep */
+    atomic_int value; /* 0: sleep */
 } hf__park;
 
 /* Sleeps until the word is not 0, and returns it; or until until_us (or earlier, HF_WAIT_SLICE_MS), and returns 0. */
@@ -18,7 +18,7 @@ int hf__park_sleep(hf__park *park, int64_t until_us);
 
 /* In two steps, so that the second can be made when all locks are gone; it takes the address only as a number, so what
  * was there may be gone, too. */
-void hf__park_tell(hf__park *park, int word);
+void hf__park_set(hf__park *park, int value);
 void hf__park_wake(const hf__park *park);
 
 #endif

@@ -49,10 +49,10 @@ struct hf__news {
     hf__event_loop               *loop;
     hf__multiplexer               *mux; /* may be NULL */
     hf__event_source           source;
-    int                     rouse_fd;
+    int                     wake_fd;
     hf__text                head;   /* of a message in our own channel, hf__heard_message() */
     atomic_bool             dozing; /* a thread is in doze() */
-    atomic_bool             roused; /* it is to leave, or the next one */
+    atomic_bool             wake_pending; /* it is to leave, or the next one */
 
     /* Copies of what the table says, for those who only look. */
     _Atomic int64_t seen;
@@ -676,7 +676,7 @@ static int64_t listener_step(void *arg, struct pollfd *want)
     again |= maintain(news, now_us);
     if (news->conn != NULL && !news->reading &&
         atomic_load(&news->dozing)) /* it does not know the link, or found it in our hands */
-        hf__news_rouse(news);
+        hf__news_wake(news);
     due_us = wants(news, want, now_us);
     pthread_mutex_unlock(&news->mutex);
     if (again)
@@ -767,20 +767,20 @@ void hf__news_unwatch(hf__news *news, const hf_claim *claim)
 /* ------------------------------------------------------------------ dozing ------------------------------------- */
 
 /* First the flag, then the look at who sleeps; in doze() the other way round: one of the two sees the other. */
-void hf__news_rouse(hf__news *news)
+void hf__news_wake(hf__news *news)
 {
     uint64_t one = 1;
 
-    if (atomic_exchange(&news->roused, true) || !atomic_load(&news->dozing))
+    if (atomic_exchange(&news->wake_pending, true) || !atomic_load(&news->dozing))
         return;
-    while (write(news->rouse_fd, &one, sizeof one) < 0 && errno == EINTR)
+    while (write(news->wake_fd, &one, sizeof one) < 0 && errno == EINTR)
         continue;
 }
 
 /* True: something came over the link. */
 static bool sleep_until(hf__news *news, int conn_fd, int64_t until_us)
 {
-    struct pollfd   fds[2] = {{.fd = news->rouse_fd, .events = POLLIN}, {.fd = conn_fd, .events = POLLIN}};
+    struct pollfd   fds[2] = {{.fd = news->wake_fd, .events = POLLIN}, {.fd = conn_fd, .events = POLLIN}};
     int64_t         left_us = until_us - hf__now_us();
     struct timespec time;
     uint64_t        count;
@@ -793,7 +793,7 @@ static bool sleep_until(hf__news *news, int conn_fd, int64_t until_us)
     time.tv_nsec = left_us % HF_US_PER_S * 1000;
     if (ppoll(fds, 2, &time, NULL) <= 0)
         return false;
-    if (fds[0].revents != 0 && read(news->rouse_fd, &count, sizeof count) < 0)
+    if (fds[0].revents != 0 && read(news->wake_fd, &count, sizeof count) < 0)
         return false;
     return fds[1].revents != 0;
 }
@@ -827,12 +827,12 @@ void hf__news_doze(hf__news *news, int64_t until_us)
 
     atomic_store(&news->dozing, true);
     pthread_mutex_lock(&news->mutex);
-    if (!atomic_load(&news->roused)) {
+    if (!atomic_load(&news->wake_pending)) {
         again = maintain(news, hf__now_us());
         if (!again)
             doze_once(news, until_us);
     }
-    atomic_store(&news->roused, false); /* before the other: who rouses now writes, which ends the next doze */
+    atomic_store(&news->wake_pending, false); /* before the other: who rouses now writes, which ends the next doze */
     atomic_store(&news->dozing, false);
     schedule_step(news);
     pthread_mutex_unlock(&news->mutex);
@@ -899,10 +899,10 @@ static int init(hf__news *news, hf_error *err)
     bool fine = name_own_channel(news);
     int  status = HF_OK;
 
-    news->rouse_fd = fine ? eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK) : -1;
+    news->wake_fd = fine ? eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK) : -1;
     if (!fine)
         status = hf__fail(err, HF_EEXHAUSTED, "out of memory for news");
-    else if (news->rouse_fd < 0)
+    else if (news->wake_fd < 0)
         status = hf__fail_sys(err, HF_EEXHAUSTED, errno, "no descriptor left for waiting");
     if (status != HF_OK) {
         hf__ears_finish(&news->ears);
@@ -948,7 +948,7 @@ void hf__news_close(hf__news *news)
     hf__asking_finish(&news->asking);
     hf__ears_finish(&news->ears);
     hf__text_finish(&news->head);
-    close(news->rouse_fd);
+    close(news->wake_fd);
     pthread_mutex_destroy(&news->mutex);
     free(news);
 }

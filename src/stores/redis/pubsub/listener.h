@@ -58,7 +58,7 @@ void hf__news_leave(hf__news *news);
 void hf__news_watch(hf__news *news, const hf_claim *claim, bool dozes, int slot);
 void hf__news_unwatch(hf__news *news, const hf_claim *claim);
 void hf__news_doze(hf__news *news, int64_t until_us);
-void hf__news_rouse(hf__news *news);
+void hf__news_wake(hf__news *news);
 
 /* To be read before an attempt is sent; hf__mark_make() puts it into claim->mark when the verdict comes. */
 int64_t hf__news_seen(const hf__news *news);

@@ -263,7 +263,7 @@ static void a_doze_ends_in_time(void **state)
     doze_run(&d);
     assert_in_range(d.took_ms, 300, 3000);
     began_ms = since_ms();
-    hf__news_rouse(r.news); /* before the doze */
+    hf__news_wake(r.news); /* before the doze */
     hf__news_doze(r.news, hf__after_ms(hf__now_us(), 10000));
     assert_true(since_ms() - began_ms < 5000);
     room_close(&r);
@@ -289,7 +289,7 @@ static void a_rouse_ends_a_doze(void **state)
         assert_int_equal(pthread_create(&thread, NULL, one_doze, &r), 0);
         if (i % 2 == 0)
             rest_ms(1);
-        hf__news_rouse(r.news);
+        hf__news_wake(r.news);
         pthread_join(thread, NULL);
     }
     assert_true(since_ms() - began_ms < 15000);
@@ -328,7 +328,7 @@ static void *crowd_run(void *arg)
         if (mine)
             b->taken = false;
         else if (b->taken && rand_r(&dice) % 4 == 0)
-            hf__news_rouse(r->news);
+            hf__news_wake(r->news);
         pthread_mutex_unlock(&b->mutex);
         hf__news_unwatch(r->news, &claim);
         b->waits++;
