@@ -21,7 +21,7 @@
 struct hf__renewed {
     UT_hash_handle hh; /* by claim */
     hf_id          id;
-    unsigned       takers;
+    unsigned       refs;
     bool           released;
 };
 
@@ -72,14 +72,14 @@ static hf__renewed *take_entry(hf__redlock *store, const hf_id *id)
         atomic_fetch_add(&store->renewed_count, 1);
     }
     if (entry != NULL)
-        entry->takers++;
+        entry->refs++;
     return entry;
 }
 
 /* Under the mutex. */
 static void leave_entry(hf__redlock *store, hf__renewed *entry)
 {
-    if (entry == NULL || --entry->takers > 0)
+    if (entry == NULL || --entry->refs > 0)
         return;
     HASH_DEL(store->renewed, entry);
     atomic_fetch_sub(&store->renewed_count, 1);
@@ -130,7 +130,7 @@ static void begin_join(hf__server *server, const hf_claim *claim, hf__renewed *e
     pthread_mutex_lock(&store->mutex);
     if (j != NULL && !entry->released && !atomic_load(&store->closing)) {
         released = false;
-        entry->takers++;
+        entry->refs++;
     }
     pthread_mutex_unlock(&store->mutex);
     if (released) {

@@ -22,9 +22,9 @@ int hf__bed_try(bed *b, const char *url)
     assert_int_equal(hf__url_parse(&b->url, url, &b->err), HF_OK);
     if (hf__redis_config_read(&b->config, &b->url, &b->env, &b->err) != HF_OK)
         fail_msg("%s", b->err.text);
-    assert_true(hf__at_init(&b->at, b->config.hosts, b->config.host_count));
+    assert_true(hf__endpoint_init(&b->endpoint, b->config.hosts, b->config.host_count));
     assert_int_equal(hf__event_loop_open(&b->loop, &b->err), HF_OK);
-    return hf__multiplexer_new(&b->mux, &b->config, &b->at, &b->env, b->loop, hf__after_ms(hf__now_us(), 2 * TIMEOUT_MS),
+    return hf__multiplexer_new(&b->mux, &b->config, &b->endpoint, &b->env, b->loop, hf__after_ms(hf__now_us(), 2 * TIMEOUT_MS),
                         &b->err);
 }
 
@@ -32,7 +32,7 @@ void hf__bed_close(bed *b)
 {
     hf__multiplexer_free(b->mux);
     hf__event_loop_close(b->loop);
-    hf__at_finish(&b->at);
+    hf__endpoint_finish(&b->endpoint);
     hf__redis_config_finish(&b->config);
     hf__url_finish(&b->url);
 }

@@ -30,7 +30,7 @@ typedef struct bed {
     hf_store_env     env;
     hf_url           url;
     hf__redis_config config;
-    hf__at           at;
+    hf__endpoint           endpoint;
     hf__event_loop        *loop;
     hf__multiplexer        *mux;
     hf_error         err;

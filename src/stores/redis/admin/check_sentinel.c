@@ -91,15 +91,15 @@ static void find_times(hf__check *check, const hf__sentinel_info *info)
 static bool is_reachable(const hf__check *check, const char *host, const char *port)
 {
     const hf__redis_host place = {.name = (char *)host, .port = (char *)port};
-    hf__at               at;
+    hf__endpoint               endpoint;
     hf__connection            *conn;
     struct pollfd        want;
     int                  state = HF_EUNREACHABLE;
     bool                 reached = false;
 
-    if (!hf__at_init(&at, &place, 1))
+    if (!hf__endpoint_init(&endpoint, &place, 1))
         return false;
-    conn = hf__connection_new(check->look->config, &at, hf__after_ms(hf__now_us(), TRY_MS));
+    conn = hf__connection_new(check->look->config, &endpoint, hf__after_ms(hf__now_us(), TRY_MS));
     while (conn != NULL && (state = hf__connection_advance(conn, NULL)) == HF__CONNECTION_OPENING) {
         int64_t until_us = hf__connection_poll_for(conn, &want);
         hf__socket_wait(want.fd, want.events, until_us);
@@ -107,7 +107,7 @@ static bool is_reachable(const hf__check *check, const char *host, const char *p
     if (conn != NULL)
         reached = state == HF__CONNECTION_OPEN || hf__connection_server_info(conn)->replica; /* it says no because of what it is */
     hf__connection_reset(conn);
-    hf__at_finish(&at);
+    hf__endpoint_finish(&endpoint);
     return reached;
 }
 
@@ -131,7 +131,7 @@ static redisReply *ask_replicas(const hf__check *check, size_t which)
     bool                    fine;
 
     hf__resp_command(&text, HF__WORDS("SENTINEL", "REPLICAS", config->master_name));
-    fine = !text.failed && hf__connection_open(&conn, config->sentinels, hf__sentinel_place(check->look->sentinel, which),
+    fine = !text.failed && hf__connection_open(&conn, config->sentinels, hf__sentinel_endpoint(check->look->sentinel, which),
                                          deadline_us, NULL) == HF_OK;
 
     if (fine) {

@@ -19,8 +19,8 @@
 #define BATCH 64
 #define WAKES 64
 #define UNSENT_MAX (1u << 20) /* what is in the link's buffer cannot be taken back when its deadline has passed */
-#define DOUBT_MS 500          /* a place that moves is doubted when an answer takes so long */
-#define DOUBT_AGAIN_MS 250    /* as long as it lasts */
+#define STALE_MS 500          /* a place that moves is doubted when an answer takes so long */
+#define STALE_REPEAT_MS 250    /* as long as it lasts */
 #define IDLE_US 500           /* a link that was silent for so long is looked at before it is used */
 
 /* Ten new connections a second while nothing works, and three at once before that. */
@@ -113,9 +113,9 @@ static void describe_no_connection(hf__multiplexer *mux, hf_error *err)
     char text[sizeof err->text];
 
     hf__fail(err, HF_EUNREACHABLE, "no connection to the Redis server %s in time", mux->where);
-    if (mux->at->explain == NULL)
+    if (mux->endpoint->describe_outage == NULL)
         return;
-    mux->at->explain(mux->at->arg, mux->why.status != HF_OK ? mux->why.text : "", text, sizeof text);
+    mux->endpoint->describe_outage(mux->endpoint->arg, mux->why.status != HF_OK ? mux->why.text : "", text, sizeof text);
     hf__fail(err, HF_EUNREACHABLE, "%s", text);
 }
 
@@ -201,7 +201,7 @@ static void tear_down(hf__multiplexer *mux)
     }
     forget_conn(mux);
     list = hf__pipeline_take_sent(&mux->queue);
-    hf__connection_doubt(conn); /* it may be gone without the mutex */
+    hf__connection_mark_stale(conn); /* it may be gone without the mutex */
     pthread_mutex_unlock(&mux->mutex);
     hf__connection_reset(to_reset);
     pthread_mutex_lock(&mux->mutex);
@@ -221,7 +221,7 @@ static void pause_or_fail(hf__multiplexer *mux)
 {
     hf_error why = mux->why;
 
-    if (mux->at->explain != NULL && why.status == HF_EUNREACHABLE)
+    if (mux->endpoint->describe_outage != NULL && why.status == HF_EUNREACHABLE)
         mux->pause_us = hf__after_ms(hf__now_us(), PAUSE_MS);
     else
         fail_commands(mux, hf__pipeline_take_all(&mux->queue), &why);
@@ -264,7 +264,7 @@ static void start_connect(hf__multiplexer *mux, int64_t until_us)
         return;
     }
     mux->rate_limit_us = (mux->rate_limit_us > now_us ? mux->rate_limit_us : now_us) + CONNECT_INTERVAL_MS * HF_US_PER_MS;
-    mux->conn = hf__connection_new(mux->config, mux->at, hf__after_ms(now_us, mux->config->server_timeout_ms));
+    mux->conn = hf__connection_new(mux->config, mux->endpoint, hf__after_ms(now_us, mux->config->server_timeout_ms));
     mux->opening = mux->conn != NULL;
     mux->begun_us = now_us;
     if (mux->conn != NULL)
@@ -292,28 +292,28 @@ static void on_connected(hf__multiplexer *mux)
  * not. */
 static int64_t stale_due_us(const hf__multiplexer *mux)
 {
-    int64_t doubt_us = hf__after_ms(mux->opening ? mux->begun_us : mux->heard_us, DOUBT_MS);
+    int64_t stale_us = hf__after_ms(mux->opening ? mux->begun_us : mux->heard_us, STALE_MS);
 
-    if (mux->at->doubted == NULL || (mux->queue.head == mux->queue.sent && !mux->opening))
+    if (mux->endpoint->on_stale == NULL || (mux->queue.head == mux->queue.sent && !mux->opening))
         return HF_NEVER_US;
-    return doubt_us > mux->doubted_us ? doubt_us : mux->doubted_us;
+    return stale_us > mux->next_stale_us ? stale_us : mux->next_stale_us;
 }
 
-static void doubt_silence(hf__multiplexer *mux)
+static void mark_stale_if_silent(hf__multiplexer *mux)
 {
     int64_t now_us = hf__now_us();
 
     if (now_us < stale_due_us(mux))
         return;
-    mux->doubted_us = hf__after_ms(now_us, DOUBT_AGAIN_MS);
-    hf__connection_doubt(mux->conn);
+    mux->next_stale_us = hf__after_ms(now_us, STALE_REPEAT_MS);
+    hf__connection_mark_stale(mux->conn);
 }
 
 static void continue_connect(hf__multiplexer *mux, int64_t until_us)
 {
     hf__connection     *conn = mux->conn;
     struct pollfd want;
-    bool          may_move = mux->at->doubted != NULL; /* it may be left meanwhile */
+    bool          may_move = mux->endpoint->on_stale != NULL; /* it may be left meanwhile */
     int64_t       due_us, slice_us = hf__after_ms(hf__now_us(), HF__SOCKET_SLICE_MS);
     hf_error      err;
     int           state;
@@ -327,14 +327,14 @@ static void continue_connect(hf__multiplexer *mux, int64_t until_us)
         hf__socket_wait(want.fd, want.events, due_us < until_us ? due_us : until_us);
     }
     if (state < 0) {
-        hf__connection_doubt(conn);
+        hf__connection_mark_stale(conn);
         hf__connection_reset(conn);
     }
     pthread_mutex_lock(&mux->mutex);
     if (state == HF__CONNECTION_OPEN && !mux->broken)
         on_connected(mux);
     else if (state == HF__CONNECTION_OPENING)
-        doubt_silence(mux);
+        mark_stale_if_silent(mux);
     if (state >= 0)
         return;
     forget_conn(mux);
@@ -467,7 +467,7 @@ static void receive(hf__multiplexer *mux, int64_t until_us)
         return;
     }
     if (filled == 0)
-        doubt_silence(mux);
+        mark_stale_if_silent(mux);
     mux->silent = filled == 0 && mux->queue.head < mux->queue.sent && hf__now_us() >= stall_us;
     if (mux->silent)
         filled = hf__fail(&err, HF_EUNREACHABLE, "the Redis server %s did not answer for %lld ms", mux->where,
@@ -507,9 +507,9 @@ static int64_t loop_poll_for(hf__multiplexer *mux, struct pollfd *want)
     if (mux->conn == NULL || (mux->leading && !mux->unsent))
         return due_us;
     if (mux->opening) {
-        int64_t next_us = hf__connection_poll_for(mux->conn, want), doubt_us = stale_due_us(mux);
+        int64_t next_us = hf__connection_poll_for(mux->conn, want), stale_us = stale_due_us(mux);
         due_us = next_us < due_us ? next_us : due_us;
-        return doubt_us < due_us ? doubt_us : due_us;
+        return stale_us < due_us ? stale_us : due_us;
     }
     want->events = 0;
     if (mux->unsent)
@@ -564,14 +564,14 @@ static int64_t loop_step(void *arg, struct pollfd *poll)
 
 /* ---- opening and closing ---- */
 
-static hf__multiplexer *mux_new(const hf__redis_config *config, hf__at *at, const hf_store_env *env, hf__event_loop *loop)
+static hf__multiplexer *mux_new(const hf__redis_config *config, hf__endpoint *endpoint, const hf_store_env *env, hf__event_loop *loop)
 {
     hf__multiplexer *mux = calloc(1, sizeof *mux);
 
     if (mux == NULL)
         return NULL;
     mux->config = config;
-    mux->at = at;
+    mux->endpoint = endpoint;
     mux->env = env;
     mux->loop = loop;
     mux->source.step = loop_step;
@@ -591,16 +591,16 @@ static void free_mux(hf__multiplexer *mux)
     free(mux);
 }
 
-int hf__multiplexer_new(hf__multiplexer **result, const hf__redis_config *config, hf__at *at, const hf_store_env *env, hf__event_loop *loop,
+int hf__multiplexer_new(hf__multiplexer **result, const hf__redis_config *config, hf__endpoint *endpoint, const hf_store_env *env, hf__event_loop *loop,
                  int64_t deadline_us, hf_error *err)
 {
-    hf__multiplexer *mux = mux_new(config, at, env, loop);
+    hf__multiplexer *mux = mux_new(config, endpoint, env, loop);
     int       status;
 
     *result = NULL;
     if (mux == NULL)
         return hf__fail(err, HF_EEXHAUSTED, "out of memory for a connection to Redis");
-    status = hf__connection_open(&mux->conn, config, at, deadline_us, err);
+    status = hf__connection_open(&mux->conn, config, endpoint, deadline_us, err);
     if (status != HF_OK) {
         free_mux(mux);
         return status;
@@ -612,10 +612,10 @@ int hf__multiplexer_new(hf__multiplexer **result, const hf__redis_config *config
     return HF_OK;
 }
 
-int hf__multiplexer_new_lazy(hf__multiplexer **result, const hf__redis_config *config, hf__at *at, const hf_store_env *env,
+int hf__multiplexer_new_lazy(hf__multiplexer **result, const hf__redis_config *config, hf__endpoint *endpoint, const hf_store_env *env,
                       hf__event_loop *loop, hf_error *err)
 {
-    hf__multiplexer *mux = mux_new(config, at, env, loop);
+    hf__multiplexer *mux = mux_new(config, endpoint, env, loop);
 
     *result = mux;
     if (mux == NULL)

@@ -32,10 +32,10 @@
 typedef struct hf__multiplexer hf__multiplexer;
 
 /* Connects and says hello; blocks until deadline_us at most. What is given must outlive it. */
-int  hf__multiplexer_new(hf__multiplexer **mux, const hf__redis_config *config, hf__at *at, const hf_store_env *env, hf__event_loop *loop,
+int  hf__multiplexer_new(hf__multiplexer **mux, const hf__redis_config *config, hf__endpoint *endpoint, const hf_store_env *env, hf__event_loop *loop,
                   int64_t deadline_us, hf_error *err);
 /* The same without connecting, so that it does not block: the first command does. */
-int  hf__multiplexer_new_lazy(hf__multiplexer **mux, const hf__redis_config *config, hf__at *at, const hf_store_env *env,
+int  hf__multiplexer_new_lazy(hf__multiplexer **mux, const hf__redis_config *config, hf__endpoint *endpoint, const hf_store_env *env,
                        hf__event_loop *loop, hf_error *err);
 /* In two steps: ended, all that is pending is completed without an answer, and nothing is taken any more; freed. The
  * second makes the first where that was not. NULL is allowed. */

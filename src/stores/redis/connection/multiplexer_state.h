@@ -33,7 +33,7 @@ enum hf__follower_state {
 
 struct hf__multiplexer {
     const hf__redis_config *config;
-    hf__at                 *at;
+    hf__endpoint                 *endpoint;
     const hf_store_env     *env;
     hf__event_loop               *loop;
     hf__event_source           source;
@@ -61,7 +61,7 @@ struct hf__multiplexer {
     bool      release_sent;     /* a release was sent there */
     int64_t   heard_us;   /* when something came, or the first command went out after silence */
     int64_t   begun_us;   /* when the link began to open */
-    int64_t   doubted_us; /* its silence makes the place doubtful again at this time */
+    int64_t   next_stale_us; /* its silence makes the place doubtful again at this time */
     int64_t   rate_limit_us;    /* when another connection would be due at a steady pace */
     int64_t   pause_us;   /* no connection before this time, and what is to be sent waits (at->explain) */
     hf_error  why;        /* why there is no link */

@@ -16,7 +16,7 @@ typedef struct lane {
 
 struct hf__lanes {
     const hf__redis_config *config;
-    hf__at                 *at;
+    hf__endpoint                 *endpoint;
     const hf_store_env     *env;
     hf__event_loop               *loop;
     pthread_mutex_t         mutex; /* of the rest */
@@ -24,7 +24,7 @@ struct hf__lanes {
     lane                    of[LANES_MAX];
 };
 
-int hf__lanes_open(hf__lanes **made, const hf__redis_config *config, hf__at *at, const hf_store_env *env,
+int hf__lanes_open(hf__lanes **made, const hf__redis_config *config, hf__endpoint *endpoint, const hf_store_env *env,
                    hf__event_loop *loop, hf_error *err)
 {
     hf__lanes *lanes = calloc(1, sizeof *lanes);
@@ -33,7 +33,7 @@ int hf__lanes_open(hf__lanes **made, const hf__redis_config *config, hf__at *at,
     if (lanes == NULL)
         return hf__fail(err, HF_EEXHAUSTED, "out of memory for connections");
     lanes->config = config;
-    lanes->at = at;
+    lanes->endpoint = endpoint;
     lanes->env = env;
     lanes->loop = loop;
     pthread_mutex_init(&lanes->mutex, NULL);
@@ -78,7 +78,7 @@ hf__multiplexer *hf__lanes_take(hf__lanes *lanes)
     pthread_mutex_lock(&lanes->mutex);
     one = least_busy(lanes);
     if ((one == NULL || one->busy > 0) && lanes->count < LANES_MAX &&
-        hf__multiplexer_new_lazy(&mux, lanes->config, lanes->at, lanes->env, lanes->loop, NULL) == HF_OK) {
+        hf__multiplexer_new_lazy(&mux, lanes->config, lanes->endpoint, lanes->env, lanes->loop, NULL) == HF_OK) {
         one = &lanes->of[lanes->count++];
         one->mux = mux;
     }

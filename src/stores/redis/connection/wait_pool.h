@@ -18,7 +18,7 @@
 typedef struct hf__lanes hf__lanes;
 
 /* Connects to nothing yet. All that is given must outlive it. HF_OK, HF_EEXHAUSTED. */
-int  hf__lanes_open(hf__lanes **lanes, const hf__redis_config *config, hf__at *at, const hf_store_env *env,
+int  hf__lanes_open(hf__lanes **lanes, const hf__redis_config *config, hf__endpoint *endpoint, const hf_store_env *env,
                     hf__event_loop *loop, hf_error *err);
 /* In two steps, as hf__conn_end() and hf__conn_free() of each: who is completed by the first may still give back. NULL
  * is allowed. */

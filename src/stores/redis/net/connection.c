@@ -44,7 +44,7 @@ enum hf__connection_stage {
 
 struct hf__connection {
     const hf__redis_config *config;
-    hf__at                 *at;
+    hf__endpoint                 *endpoint;
     hf__hosts              *hosts; /* the place when opening began */
     int                     fd;    /* -1: none */
     hf__tls                *tls;
@@ -71,9 +71,9 @@ struct hf__connection {
     char       in[READ_BUFFER_SIZE];
 };
 
-void hf__connection_doubt(const hf__connection *conn)
+void hf__connection_mark_stale(const hf__connection *conn)
 {
-    hf__at_doubt(conn->at, conn->hosts);
+    hf__endpoint_mark_stale(conn->endpoint, conn->hosts);
 }
 
 /* For errors: what it leads to. */
@@ -289,7 +289,7 @@ void hf__connection_close(hf__connection *conn)
     if (conn->out != NULL)
         explicit_bzero(conn->out, conn->out_room);
     free(conn->out);
-    hf__hosts_leave(conn->hosts);
+    hf__hosts_unref(conn->hosts);
     free(conn);
 }
 
@@ -306,15 +306,15 @@ void hf__connection_reset(hf__connection *conn)
  * failed with link->why set. */
 enum outcome { STAGE_DONE, STAGE_BLOCKED, STAGE_FAILED };
 
-hf__connection *hf__connection_new(const hf__redis_config *config, hf__at *at, int64_t deadline_us)
+hf__connection *hf__connection_new(const hf__redis_config *config, hf__endpoint *endpoint, int64_t deadline_us)
 {
     hf__connection *conn = calloc(1, sizeof *conn);
 
     if (conn == NULL)
         return NULL;
     conn->config = config;
-    conn->at = at;
-    conn->hosts = hf__at_take(at);
+    conn->endpoint = endpoint;
+    conn->hosts = hf__endpoint_hosts(endpoint);
     conn->fd = -1;
     conn->deadline_us = deadline_us;
     conn->until_us = deadline_us;
@@ -669,9 +669,9 @@ int64_t hf__connection_poll_for(const hf__connection *conn, struct pollfd *want)
     return conn->until_us;
 }
 
-int hf__connection_open(hf__connection **result, const hf__redis_config *config, hf__at *at, int64_t deadline_us, hf_error *err)
+int hf__connection_open(hf__connection **result, const hf__redis_config *config, hf__endpoint *endpoint, int64_t deadline_us, hf_error *err)
 {
-    hf__connection     *conn = hf__connection_new(config, at, deadline_us);
+    hf__connection     *conn = hf__connection_new(config, endpoint, deadline_us);
     struct pollfd want;
     int64_t       until_us;
     int           state;

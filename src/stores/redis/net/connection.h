@@ -37,7 +37,7 @@ enum hf__connection_state {
 
 /* Begins to open, to one of the hosts where the server is now; `config` and `at` must outlive the link. NULL: no
  * memory. */
-hf__connection *hf__connection_new(const hf__redis_config *config, hf__at *at, int64_t deadline_us);
+hf__connection *hf__connection_new(const hf__redis_config *config, hf__endpoint *endpoint, int64_t deadline_us);
 
 /* Moves an opening link on as far as it goes without blocking: HF__LINK_OPENING, HF__LINK_OPEN or a status < 0:
  * HF_EUNREACHABLE (also: it loads, it is full, it is a replica), HF_EREFUSED (password, certificate, rights),
@@ -49,13 +49,13 @@ int hf__connection_advance(hf__connection *conn, hf_error *err);
 int64_t hf__connection_poll_for(const hf__connection *conn, struct pollfd *want);
 
 /* Both, blocking until deadline_us at most. Status; *link is NULL unless HF_OK. */
-int hf__connection_open(hf__connection **conn, const hf__redis_config *config, hf__at *at, int64_t deadline_us, hf_error *err);
+int hf__connection_open(hf__connection **conn, const hf__redis_config *config, hf__endpoint *endpoint, int64_t deadline_us, hf_error *err);
 
 void hf__connection_close(hf__connection *conn); /* NULL is allowed */
 void hf__connection_reset(hf__connection *conn); /* the same, with RST: what the server has not read is gone. NULL is allowed */
 
 /* It failed, or the server is not the one it should be: tells the place that it is in doubt. */
-void hf__connection_doubt(const hf__connection *conn);
+void hf__connection_mark_stale(const hf__connection *conn);
 
 int                    hf__connection_fd(const hf__connection *conn);
 const hf__server_info *hf__connection_server_info(const hf__connection *conn);

@@ -11,22 +11,22 @@ hf__hosts *hf__hosts_new(const hf__redis_host *list, size_t count)
 
     if (hosts == NULL)
         return NULL;
-    atomic_init(&hosts->takers, 1);
+    atomic_init(&hosts->refs, 1);
     hosts->count = count;
     for (size_t i = 0; i < count; i++) {
         hosts->list[i].name = strdup(list[i].name);
         hosts->list[i].port = strdup(list[i].port);
         if (hosts->list[i].name == NULL || hosts->list[i].port == NULL) {
-            hf__hosts_leave(hosts);
+            hf__hosts_unref(hosts);
             return NULL;
         }
     }
     return hosts;
 }
 
-void hf__hosts_leave(hf__hosts *hosts)
+void hf__hosts_unref(hf__hosts *hosts)
 {
-    if (hosts == NULL || atomic_fetch_sub(&hosts->takers, 1) > 1)
+    if (hosts == NULL || atomic_fetch_sub(&hosts->refs, 1) > 1)
         return;
     for (size_t i = 0; i < hosts->count; i++) {
         free(hosts->list[i].name);
@@ -35,47 +35,47 @@ void hf__hosts_leave(hf__hosts *hosts)
     free(hosts);
 }
 
-bool hf__at_init(hf__at *at, const hf__redis_host *list, size_t count)
+bool hf__endpoint_init(hf__endpoint *endpoint, const hf__redis_host *list, size_t count)
 {
-    memset(at, 0, sizeof *at);
-    at->hosts = hf__hosts_new(list, count);
-    if (at->hosts == NULL)
+    memset(endpoint, 0, sizeof *endpoint);
+    endpoint->hosts = hf__hosts_new(list, count);
+    if (endpoint->hosts == NULL)
         return false;
-    pthread_mutex_init(&at->mutex, NULL);
+    pthread_mutex_init(&endpoint->mutex, NULL);
     return true;
 }
 
-void hf__at_finish(hf__at *at)
+void hf__endpoint_finish(hf__endpoint *endpoint)
 {
-    hf__hosts_leave(at->hosts);
-    at->hosts = NULL;
-    pthread_mutex_destroy(&at->mutex);
+    hf__hosts_unref(endpoint->hosts);
+    endpoint->hosts = NULL;
+    pthread_mutex_destroy(&endpoint->mutex);
 }
 
-hf__hosts *hf__at_take(hf__at *at)
+hf__hosts *hf__endpoint_hosts(hf__endpoint *endpoint)
 {
     hf__hosts *hosts;
 
-    pthread_mutex_lock(&at->mutex);
-    hosts = at->hosts;
-    atomic_fetch_add(&hosts->takers, 1);
-    pthread_mutex_unlock(&at->mutex);
+    pthread_mutex_lock(&endpoint->mutex);
+    hosts = endpoint->hosts;
+    atomic_fetch_add(&hosts->refs, 1);
+    pthread_mutex_unlock(&endpoint->mutex);
     return hosts;
 }
 
-void hf__at_set(hf__at *at, hf__hosts *hosts)
+void hf__endpoint_set(hf__endpoint *endpoint, hf__hosts *hosts)
 {
     hf__hosts *before;
 
-    pthread_mutex_lock(&at->mutex);
-    before = at->hosts;
-    at->hosts = hosts;
-    pthread_mutex_unlock(&at->mutex);
-    hf__hosts_leave(before);
+    pthread_mutex_lock(&endpoint->mutex);
+    before = endpoint->hosts;
+    endpoint->hosts = hosts;
+    pthread_mutex_unlock(&endpoint->mutex);
+    hf__hosts_unref(before);
 }
 
-void hf__at_doubt(hf__at *at, const hf__hosts *hosts)
+void hf__endpoint_mark_stale(hf__endpoint *endpoint, const hf__hosts *hosts)
 {
-    if (at->doubted != NULL)
-        at->doubted(at->arg, hosts);
+    if (endpoint->on_stale != NULL)
+        endpoint->on_stale(endpoint->arg, hosts);
 }

@@ -19,42 +19,42 @@
 /* A list that does not change; it lives as long as somebody has it. Empty: a socket's path, which stands in the
  * config. */
 typedef struct hf__hosts {
-    atomic_uint    takers;
+    atomic_uint    refs;
     size_t         count;
     hf__redis_host list[];
 } hf__hosts;
 
 /* Copies; to be left. NULL: no memory. */
 hf__hosts *hf__hosts_new(const hf__redis_host *list, size_t count);
-void       hf__hosts_leave(hf__hosts *hosts); /* NULL is allowed */
+void       hf__hosts_unref(hf__hosts *hosts); /* NULL is allowed */
 
-typedef struct hf__at {
+typedef struct hf__endpoint {
     pthread_mutex_t mutex;
     hf__hosts      *hosts;
 
     /* Somebody could not connect to these hosts, lost the connection to them, or was told there that it is not the
      * place. From any thread, perhaps with locks of a connection held, so that it may only note and wake. May be NULL.
      * Set before the first connection is made. */
-    void (*doubted)(void *arg, const hf__hosts *hosts);
+    void (*on_stale)(void *arg, const hf__hosts *hosts);
 
     /* Others tell where it is, so it may be told anew while nobody can connect: commands then wait for that until their
      * deadlines. `why`: the failure of the last connection, or "". Writes what to say of a command whose time is over
      * meanwhile. As doubted(), and with what it needs of memory on the stack. NULL: a place that stays, where nobody
      * waits. */
-    void (*explain)(void *arg, const char *why, char *text, size_t size);
+    void (*describe_outage)(void *arg, const char *why, char *text, size_t size);
     void *arg;
-} hf__at;
+} hf__endpoint;
 
 /* False: no memory, and nothing to finish. */
-bool hf__at_init(hf__at *at, const hf__redis_host *list, size_t count);
-void hf__at_finish(hf__at *at);
+bool hf__endpoint_init(hf__endpoint *endpoint, const hf__redis_host *list, size_t count);
+void hf__endpoint_finish(hf__endpoint *endpoint);
 
 /* As it is known now; to be left. */
-hf__hosts *hf__at_take(hf__at *at);
+hf__hosts *hf__endpoint_hosts(hf__endpoint *endpoint);
 
 /* From now on it is here. Takes `hosts` over. */
-void hf__at_set(hf__at *at, hf__hosts *hosts);
+void hf__endpoint_set(hf__endpoint *endpoint, hf__hosts *hosts);
 
-void hf__at_doubt(hf__at *at, const hf__hosts *hosts);
+void hf__endpoint_mark_stale(hf__endpoint *endpoint, const hf__hosts *hosts);
 
 #endif

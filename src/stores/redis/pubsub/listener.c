@@ -39,12 +39,12 @@
 
 /* A node of a cluster may hang, and another one take its place, while we hear neither. */
 #define CLUSTER_PING_MS 1500
-#define DOUBT_MS 500       /* without an answer */
-#define DOUBT_AGAIN_MS 250 /* as long as it lasts */
+#define STALE_MS 500       /* without an answer */
+#define STALE_REPEAT_MS 250 /* as long as it lasts */
 
 struct hf__news {
     const hf__redis_config *config;
-    hf__at                 *at;
+    hf__endpoint                 *endpoint;
     const hf_store_env     *env;
     hf__event_loop               *loop;
     hf__multiplexer               *mux; /* may be NULL */
@@ -75,7 +75,7 @@ struct hf__news {
     int64_t         loop_due_us;  /* when the pump steps by itself */
     short           loop_events;  /* what it polls the link for */
     unsigned        failures;     /* in a row */
-    int64_t         doubted_us;   /* no doubt about its silence before this time */
+    int64_t         next_stale_us;   /* no doubt about its silence before this time */
     atomic_size_t   watched;      /* how many wait: a copy */
     uint64_t        generation;   /* of the connection of commands, when the link was last held against it */
     char            why[256];     /* refused: the reason */
@@ -156,7 +156,7 @@ static void forget_subscriptions(hf__news *news, int64_t now_us)
 /* One that did its work is replaced at once, within bounds. */
 static void on_connection_lost(hf__news *news, int64_t now_us)
 {
-    hf__connection_doubt(news->conn);
+    hf__connection_mark_stale(news->conn);
     hf__connection_reset(news->conn);
     news->conn = NULL;
     forget_subscriptions(news, now_us);
@@ -292,26 +292,26 @@ static void retry(hf__news *news, int64_t now_us)
 }
 
 /* When its silence makes the node's place doubtful. */
-static int64_t doubt_us(const hf__news *news)
+static int64_t stale_us(const hf__news *news)
 {
     const hf__asked *oldest = news->config->cluster ? hf__asking_oldest(&news->asking) : NULL;
-    int64_t          from_us = oldest != NULL ? hf__after_ms(oldest->sent_us, DOUBT_MS) : HF_NEVER_US;
+    int64_t          from_us = oldest != NULL ? hf__after_ms(oldest->sent_us, STALE_MS) : HF_NEVER_US;
 
     if (news->config->cluster && news->conn == NULL && news->unheard_us != 0) /* it does not even connect */
-        from_us = hf__after_ms(news->unheard_us, DOUBT_MS);
-    return from_us > news->doubted_us ? from_us : news->doubted_us;
+        from_us = hf__after_ms(news->unheard_us, STALE_MS);
+    return from_us > news->next_stale_us ? from_us : news->next_stale_us;
 }
 
-static void doubt_silence(hf__news *news, int64_t now_us)
+static void mark_stale_if_silent(hf__news *news, int64_t now_us)
 {
     hf__hosts *hosts;
 
-    if (now_us < doubt_us(news))
+    if (now_us < stale_us(news))
         return;
-    news->doubted_us = hf__after_ms(now_us, DOUBT_AGAIN_MS);
-    hosts = hf__at_take(news->at);
-    hf__at_doubt(news->at, hosts);
-    hf__hosts_leave(hosts);
+    news->next_stale_us = hf__after_ms(now_us, STALE_REPEAT_MS);
+    hosts = hf__endpoint_hosts(news->endpoint);
+    hf__endpoint_mark_stale(news->endpoint, hosts);
+    hf__hosts_unref(hosts);
 }
 
 /* Does what is due: sends, gives up, gives back. True: everybody must look again, by a post when the mutex is free.
@@ -320,7 +320,7 @@ static bool maintain(hf__news *news, int64_t now_us)
 {
     bool refused = false;
 
-    doubt_silence(news, now_us);
+    mark_stale_if_silent(news, now_us);
 
     if (news->conn != NULL && !news->reading) {
         if (hf__ears_quiet(&news->ears, now_us))
@@ -350,7 +350,7 @@ static int64_t conn_due_us(const hf__news *news)
         return news->ears.watchers == NULL ? due_us : sooner(due_us, hf__after_ms(news->heard_us, ping_ms(news)));
     if (oldest->ear != NULL && !atomic_load(&news->refused))
         due_us = sooner(due_us, hf__after_ms(oldest->sent_us, SILENT_MS));
-    due_us = sooner(due_us, doubt_us(news));
+    due_us = sooner(due_us, stale_us(news));
     return sooner(due_us, hf__after_ms(oldest->sent_us, news->config->server_timeout_ms));
 }
 
@@ -362,7 +362,7 @@ static int64_t maintenance_due_us(const hf__news *news)
         due_us = conn_due_us(news);
     if (news->unheard_us != 0 && !atomic_load(&news->refused))
         due_us = sooner(due_us, hf__after_ms(news->unheard_us, SILENT_MS));
-    due_us = sooner(due_us, doubt_us(news));
+    due_us = sooner(due_us, stale_us(news));
     if (news->subscribe_us != 0 && news->ears.watchers != NULL)
         due_us = sooner(due_us, news->subscribe_us);
     return due_us;
@@ -431,7 +431,7 @@ static bool refused_shard(hf__news *news, const hf__asked *asked, hf_id **claims
         on_confirmed(news);
         *claims = hf__ears_hearers(&news->ears, asked->ear, count);
     }
-    hf__connection_doubt(news->conn);
+    hf__connection_mark_stale(news->conn);
     return true;
 }
 
@@ -456,7 +456,7 @@ static bool hear_end(hf__news *news, const hf__heard *heard)
         send_commands(news, hf__now_us());
     }
     if (unasked)
-        hf__connection_doubt(news->conn);
+        hf__connection_mark_stale(news->conn);
     pthread_mutex_unlock(&news->mutex);
     post_claims(news, claims, count);
     return unasked;
@@ -575,7 +575,7 @@ static void schedule_step(hf__news *news)
 
 static bool open_failed(hf__news *news, const hf_error *err, int64_t now_us)
 {
-    hf__connection_doubt(news->opening);
+    hf__connection_mark_stale(news->opening);
     hf__connection_close(news->opening);
     news->opening = NULL;
     fail_once(news, now_us);
@@ -610,7 +610,7 @@ static bool go_on_opening(hf__news *news, int64_t now_us)
     int      state;
 
     if (news->opening == NULL && connect_due_us(news) <= now_us) {
-        news->opening = hf__connection_new(news->config, news->at, hf__after_ms(now_us, news->config->server_timeout_ms));
+        news->opening = hf__connection_new(news->config, news->endpoint, hf__after_ms(now_us, news->config->server_timeout_ms));
         if (news->opening == NULL)
             fail_once(news, now_us);
     }
@@ -911,7 +911,7 @@ static int init(hf__news *news, hf_error *err)
     return status;
 }
 
-int hf__news_open(hf__news **made, const hf__redis_config *config, hf__at *at, const hf_store_env *env, hf__event_loop *loop,
+int hf__news_open(hf__news **made, const hf__redis_config *config, hf__endpoint *endpoint, const hf_store_env *env, hf__event_loop *loop,
                   hf__multiplexer *mux, hf_error *err)
 {
     hf__news *news = calloc(1, sizeof *news);
@@ -920,7 +920,7 @@ int hf__news_open(hf__news **made, const hf__redis_config *config, hf__at *at, c
     if (news == NULL)
         return hf__fail(err, HF_EEXHAUSTED, "out of memory for news");
     news->config = config;
-    news->at = at;
+    news->endpoint = endpoint;
     news->env = env;
     news->loop = loop;
     news->mux = mux;

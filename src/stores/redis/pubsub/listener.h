@@ -37,7 +37,7 @@ typedef struct hf__news hf__news;
 
 /* Connects to nothing yet. All that is given must outlive it. `conn`: commands go there, so news must come from the
  * same server; NULL: from any. HF_OK, HF_EEXHAUSTED. */
-int  hf__news_open(hf__news **news, const hf__redis_config *config, hf__at *at, const hf_store_env *env, hf__event_loop *loop,
+int  hf__news_open(hf__news **news, const hf__redis_config *config, hf__endpoint *endpoint, const hf_store_env *env, hf__event_loop *loop,
                    hf__multiplexer *mux, hf_error *err);
 void hf__news_close(hf__news *news); /* no post after it returns. NULL is allowed */
 

@@ -51,7 +51,7 @@ struct hf__cluster {
     hf__scout     scout;  /* the step's own */
     int64_t       ask_us; /* no question before this time; the step's own */
     size_t        tries;  /* questions without an answer in a row; the step's own */
-    atomic_bool   closing, doubted;
+    atomic_bool   closing, stale;
     atomic_int    inside;
 
     pthread_mutex_t mutex; /* of the rest */
@@ -66,11 +66,11 @@ struct hf__cluster {
 /* What is known may be out of date. From any thread, with any lock held but ours. */
 static void mark_stale(hf__cluster *cluster)
 {
-    if (!atomic_exchange(&cluster->doubted, true))
+    if (!atomic_exchange(&cluster->stale, true))
         hf__event_loop_wake(cluster->loop, &cluster->source);
 }
 
-static void doubted(void *arg, const hf__hosts *hosts)
+static void on_stale(void *arg, const hf__hosts *hosts)
 {
     (void)hosts;
     mark_stale(arg);
@@ -89,8 +89,8 @@ static hf__peer *member_new(hf__cluster *cluster, const char *key, const hf__red
         free(m);
         return NULL;
     }
-    m->node.at.doubted = doubted;
-    m->node.at.arg = cluster;
+    m->node.endpoint.on_stale = on_stale;
+    m->node.endpoint.arg = cluster;
     if (hf__node_open(&m->node, cluster->base.config, cluster->base.env, cluster->loop, 0, &err) != HF_OK) {
         free(m);
         return NULL;
@@ -174,7 +174,7 @@ static void slot_moved(hf__news *news, int slot)
 
 hf__node *hf__cluster_follow(hf__cluster *cluster, const hf__redirect *redirect, const hf__node *from)
 {
-    hf__hosts *hosts = hf__at_take((hf__at *)(uintptr_t)&from->at);
+    hf__hosts *hosts = hf__endpoint_hosts((hf__endpoint *)(uintptr_t)&from->endpoint);
     hf__peer  *m, *before = NULL;
     hf__node  *node = NULL;
 
@@ -190,7 +190,7 @@ hf__node *hf__cluster_follow(hf__cluster *cluster, const hf__redirect *redirect,
     if (m != NULL)
         node = peer_ref(m);
     pthread_mutex_unlock(&cluster->mutex);
-    hf__hosts_leave(hosts);
+    hf__hosts_unref(hosts);
     if (redirect->what == HF__REDIRECT_MOVED)
         mark_stale(cluster);
     if (before != NULL) {
@@ -538,7 +538,7 @@ static void take_view(hf__cluster *cluster, int64_t now_us)
     if (!changed)
         hf__scout_turn(scout);
     if (word == HF__SCOUT_FAILED && cluster->tries <= scout->view.count)
-        atomic_store(&cluster->doubted, true);
+        atomic_store(&cluster->stale, true);
     if (changed)
         greet(cluster);
 }
@@ -550,13 +550,13 @@ static int64_t cluster_step(void *arg, struct pollfd *poll)
 
     poll->fd = -1;
     take_view(cluster, now_us);
-    if (!cluster->scout.asking && cluster->ask_us <= now_us && atomic_exchange(&cluster->doubted, false))
+    if (!cluster->scout.asking && cluster->ask_us <= now_us && atomic_exchange(&cluster->stale, false))
         hf__scout_ask(&cluster->scout);
     due_us = send_due(cluster, now_us);
     swept_us = sweep(cluster, now_us);
     if (swept_us < due_us)
         due_us = swept_us;
-    if (!cluster->scout.asking && atomic_load(&cluster->doubted) && cluster->ask_us < due_us)
+    if (!cluster->scout.asking && atomic_load(&cluster->stale) && cluster->ask_us < due_us)
         due_us = cluster->ask_us;
     return due_us;
 }

@@ -8,7 +8,7 @@
 int hf__node_make(hf__node *node, const hf__redis_host *hosts, size_t count, hf_error *err)
 {
     *node = (hf__node){.mux = NULL};
-    if (hf__at_init(&node->at, hosts, count))
+    if (hf__endpoint_init(&node->endpoint, hosts, count))
         return HF_OK;
     return hf__fail(err, HF_EEXHAUSTED, "out of memory for a client");
 }
@@ -16,17 +16,17 @@ int hf__node_make(hf__node *node, const hf__redis_host *hosts, size_t count, hf_
 int hf__node_open(hf__node *node, const hf__redis_config *config, const hf_store_env *env, hf__event_loop *loop,
                   int64_t deadline_us, hf_error *err)
 {
-    bool idle = deadline_us == 0 || node->at.explain != NULL;
+    bool idle = deadline_us == 0 || node->endpoint.describe_outage != NULL;
     int  status;
 
     if (idle)
-        status = hf__multiplexer_new_lazy(&node->mux, config, &node->at, env, loop, err);
+        status = hf__multiplexer_new_lazy(&node->mux, config, &node->endpoint, env, loop, err);
     else
-        status = hf__multiplexer_new(&node->mux, config, &node->at, env, loop, deadline_us, err);
+        status = hf__multiplexer_new(&node->mux, config, &node->endpoint, env, loop, deadline_us, err);
     if (status == HF_OK)
-        status = hf__news_open(&node->news, config, &node->at, env, loop, node->mux, err);
+        status = hf__news_open(&node->news, config, &node->endpoint, env, loop, node->mux, err);
     if (status == HF_OK && config->replicas > 0)
-        status = hf__lanes_open(&node->lanes, config, &node->at, env, loop, err);
+        status = hf__lanes_open(&node->lanes, config, &node->endpoint, env, loop, err);
     if (status != HF_OK)
         hf__node_finish(node);
     return status;
@@ -47,6 +47,6 @@ void hf__node_finish(hf__node *node)
     hf__news_close(node->news);
     hf__lanes_close(node->lanes);
     hf__multiplexer_free(node->mux);
-    hf__at_finish(&node->at);
+    hf__endpoint_finish(&node->endpoint);
     *node = (hf__node){.mux = NULL};
 }

@@ -19,7 +19,7 @@
 #include "stores/redis/pubsub/listener.h"
 
 typedef struct hf__node {
-    hf__at    at;
+    hf__endpoint    endpoint;
     hf__multiplexer *mux;
     hf__news *news;
 

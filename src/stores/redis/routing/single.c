@@ -141,7 +141,7 @@ int hf__single_open(hf__single *single, const hf__redis_config *config, const hf
     if (status != HF_OK)
         return status;
     if (config->sentinels != NULL)
-        status = hf__sentinel_open(&single->sentinel, config, loop, &single->node.at, deadline_us, err);
+        status = hf__sentinel_open(&single->sentinel, config, loop, &single->node.endpoint, deadline_us, err);
     if (status != HF_OK) {
         hf__node_finish(&single->node);
         return status;

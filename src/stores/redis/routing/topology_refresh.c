@@ -32,12 +32,12 @@ static void set_places(hf__scout *scout)
     hf__hosts     *hosts;
 
     for (size_t i = 0; i < known && count < PLACES_MAX; i++) {
-        size_t at = (scout->turn + i) % known;
-        list[count++] = at < scout->view.count ? scout->view.hosts[at] : scout->seeds->hosts[at - scout->view.count];
+        size_t k = (scout->turn + i) % known;
+        list[count++] = k < scout->view.count ? scout->view.hosts[k] : scout->seeds->hosts[k - scout->view.count];
     }
     hosts = hf__hosts_new(list, count);
     if (hosts != NULL)
-        hf__at_set(&scout->at, hosts);
+        hf__endpoint_set(&scout->endpoint, hosts);
 }
 
 void hf__scout_turn(hf__scout *scout)
@@ -167,18 +167,18 @@ int hf__scout_open(hf__scout *scout, const hf__redis_config *config, const hf_st
     scout->len = hf__resp_short(scout->text, HF__WORDS("CLUSTER", "SLOTS"));
     scout->loop = loop;
     scout->listener = listener;
-    if (!hf__at_init(&scout->at, config->hosts, config->host_count))
+    if (!hf__endpoint_init(&scout->endpoint, config->hosts, config->host_count))
         return hf__fail(err, HF_EEXHAUSTED, "out of memory for a client");
-    status = hf__multiplexer_new_lazy(&scout->mux, &scout->config, &scout->at, env, loop, err);
+    status = hf__multiplexer_new_lazy(&scout->mux, &scout->config, &scout->endpoint, env, loop, err);
     if (status != HF_OK)
-        hf__at_finish(&scout->at);
+        hf__endpoint_finish(&scout->endpoint);
     return status;
 }
 
 void hf__scout_close(hf__scout *scout)
 {
     hf__multiplexer_free(scout->mux);
-    hf__at_finish(&scout->at);
+    hf__endpoint_finish(&scout->endpoint);
     hf__slots_finish(&scout->view);
     freeReplyObject(scout->reply);
 }

@@ -18,7 +18,7 @@
 
 typedef struct hf__scout {
     hf__redis_config        config; /* the store's, but for what it expects of a server */
-    hf__at                  at;
+    hf__endpoint                  endpoint;
     hf__multiplexer               *mux;
     hf__event_loop               *loop;
     hf__event_source          *listener; /* woken by an answer */

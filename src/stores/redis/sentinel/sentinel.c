@@ -40,7 +40,7 @@
 typedef struct hf__sentinel_line {
     struct hf__sentinel *sentinel;
     hf__event_source        source;
-    hf__at               at; /* this one Sentinel */
+    hf__endpoint               endpoint; /* this one Sentinel */
     char                 where[300];
     atomic_int           ask; /* enum hf__sentinel_ask: somebody wants to know */
 
@@ -71,7 +71,7 @@ enum hf__sentinel_ask { HF__ASK_NOT = 0, HF__ASK_DOUBT, HF__ASK_NEWS };
 struct hf__sentinel {
     const hf__redis_config *config; /* of the servers; config->sentinels is the lines' */
     hf__event_loop               *loop;
-    hf__at                 *at;
+    hf__endpoint                 *endpoint;
 
     /* The master is another one from now on: at was set. On the pump's thread, with no lock held. */
     void (*moved)(void *arg, const hf_error *why);
@@ -135,7 +135,7 @@ static bool adopt(hf__sentinel *sentinel, const hf__sentinel_word *word)
     if (hosts == NULL) /* the next answer tries again */
         return false;
     sentinel->now = *word;
-    hf__at_set(sentinel->at, hosts);
+    hf__endpoint_set(sentinel->endpoint, hosts);
     return true;
 }
 
@@ -299,7 +299,7 @@ static void begin(hf__sentinel_line *line, int64_t now_us)
     const hf__redis_config *config = line->sentinel->config->sentinels;
     hf_error                err;
 
-    line->conn = hf__connection_new(config, &line->at, hf__after_ms(now_us, config->server_timeout_ms));
+    line->conn = hf__connection_new(config, &line->endpoint, hf__after_ms(now_us, config->server_timeout_ms));
     if (line->conn != NULL)
         return;
     hf__fail(&err, HF_EEXHAUSTED, "out of memory for a connection to a Sentinel");
@@ -590,18 +590,18 @@ static bool peer_init(hf__sentinel_line *line, struct hf__sentinel *sentinel, co
     line->pending = true;
     snprintf(line->where, sizeof line->where, strchr(host->name, ':') != NULL ? "[%.255s]:%s" : "%.255s:%s", host->name,
              host->port);
-    return hf__at_init(&line->at, host, 1);
+    return hf__endpoint_init(&line->endpoint, host, 1);
 }
 
 static void peer_finish(hf__sentinel_line *line)
 {
     drop(line);
-    hf__at_finish(&line->at);
+    hf__endpoint_finish(&line->endpoint);
 }
 
 /* ------------------------------------------------------------------ what the place asks ------------------------ */
 
-static void doubted(void *arg, const hf__hosts *hosts)
+static void on_stale(void *arg, const hf__hosts *hosts)
 {
     hf__sentinel *sentinel = arg;
     bool          ours;
@@ -636,7 +636,7 @@ static void tell_lines(const hf__sentinel *sentinel, char *text, size_t size)
     }
 }
 
-static void explain(void *arg, const char *why, char *text, size_t size)
+static void describe_outage(void *arg, const char *why, char *text, size_t size)
 {
     hf__sentinel *sentinel = arg;
     const char   *name = sentinel->config->master_name;
@@ -674,9 +674,9 @@ void hf__sentinel_look(hf__sentinel *sentinel, hf__sentinel_report *report)
     pthread_mutex_unlock(&sentinel->mutex);
 }
 
-hf__at *hf__sentinel_place(hf__sentinel *sentinel, size_t which)
+hf__endpoint *hf__sentinel_endpoint(hf__sentinel *sentinel, size_t which)
 {
-    return &sentinel->lines[which].at; /* lines come, and do not go */
+    return &sentinel->lines[which].endpoint; /* lines come, and do not go */
 }
 
 /* ------------------------------------------------------------------ life -------------------------------------- */
@@ -704,7 +704,7 @@ static int await_first(hf__sentinel *sentinel, int64_t deadline_us, hf_error *er
     pthread_mutex_unlock(&sentinel->mutex);
     if (named)
         return HF_OK;
-    explain(sentinel, "", text, sizeof text);
+    describe_outage(sentinel, "", text, sizeof text);
     return hf__fail(err, refused ? HF_EREFUSED : HF_EUNREACHABLE, "%s", text);
 }
 
@@ -719,7 +719,7 @@ static bool is_named_before(const hf__redis_config *config, size_t which)
     return false;
 }
 
-static hf__sentinel *make(const hf__redis_config *config, hf__event_loop *loop, hf__at *at)
+static hf__sentinel *make(const hf__redis_config *config, hf__event_loop *loop, hf__endpoint *endpoint)
 {
     hf__sentinel *sentinel = calloc(1, sizeof *sentinel);
 
@@ -727,7 +727,7 @@ static hf__sentinel *make(const hf__redis_config *config, hf__event_loop *loop, 
         return NULL;
     sentinel->config = config;
     sentinel->loop = loop;
-    sentinel->at = at;
+    sentinel->endpoint = endpoint;
     pthread_mutex_init(&sentinel->mutex, NULL);
     hf__cond_init(&sentinel->answered);
     for (size_t i = 0; i < config->sentinels->host_count; i++) {
@@ -743,18 +743,18 @@ static hf__sentinel *make(const hf__redis_config *config, hf__event_loop *loop, 
     return sentinel;
 }
 
-int hf__sentinel_open(hf__sentinel **made, const hf__redis_config *config, hf__event_loop *loop, hf__at *at,
+int hf__sentinel_open(hf__sentinel **made, const hf__redis_config *config, hf__event_loop *loop, hf__endpoint *endpoint,
                       int64_t deadline_us, hf_error *err)
 {
-    hf__sentinel *sentinel = make(config, loop, at);
+    hf__sentinel *sentinel = make(config, loop, endpoint);
     int           status;
 
     *made = NULL;
     if (sentinel == NULL)
         return hf__fail(err, HF_EEXHAUSTED, "out of memory for Sentinels");
-    at->doubted = doubted;
-    at->explain = explain;
-    at->arg = sentinel;
+    endpoint->on_stale = on_stale;
+    endpoint->describe_outage = describe_outage;
+    endpoint->arg = sentinel;
     for (size_t i = 0; i < sentinel->regular; i++)
         hf__event_loop_add(sentinel->loop, &sentinel->lines[i].source);
     status = await_first(sentinel, deadline_us, err);

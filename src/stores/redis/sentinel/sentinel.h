@@ -34,7 +34,7 @@ typedef struct hf__sentinel_info {
 
 /* Asks, and waits until deadline_us at most that a master is named. What is given must outlive it; at is told by it
  * from now on. On failure nothing is left. */
-int hf__sentinel_open(hf__sentinel **made, const hf__redis_config *config, hf__event_loop *loop, hf__at *at,
+int hf__sentinel_open(hf__sentinel **made, const hf__redis_config *config, hf__event_loop *loop, hf__endpoint *endpoint,
                       int64_t deadline_us, hf_error *err);
 
 /* moved() is called for each other master from now on. */
@@ -55,6 +55,6 @@ typedef struct hf__sentinel_report {
 void hf__sentinel_look(hf__sentinel *sentinel, hf__sentinel_report *report);
 
 /* Where the Sentinel is that has this place in the report. */
-hf__at *hf__sentinel_place(hf__sentinel *sentinel, size_t which);
+hf__endpoint *hf__sentinel_endpoint(hf__sentinel *sentinel, size_t which);
 
 #endif

@@ -110,7 +110,7 @@ static void a_silent_name_service_is_left_behind(void **state)
     assert_non_null(strstr(b.err.text, "resolved in time"));
     assert_true(hf__now_us() - begin_us < 2900 * HF_US_PER_MS);
     for (size_t i = 0; i < 40; i++) {
-        links[i] = hf__connection_new(&b.config, &b.at, hf__after_ms(hf__now_us(), TIMEOUT_MS));
+        links[i] = hf__connection_new(&b.config, &b.endpoint, hf__after_ms(hf__now_us(), TIMEOUT_MS));
         refused += hf__connection_advance(links[i], &b.err) < 0;
     }
     for (size_t i = 0; i < 40; i++)

@@ -45,15 +45,15 @@ static void what_a_user_may_not_do_is_told_with_the_acl_line(void **state)
     hf__redis_config config = {.server_timeout_ms = TIMEOUT_MS};
     char             name[] = "127.0.0.1", port[] = "1";
     hf__redis_host   host = {.name = name, .port = port};
-    hf__at           at;
+    hf__endpoint           endpoint;
     hf__event_loop        *loop;
     hf__multiplexer        *mux; /* never connected */
     hf_error         err;
 
     (void)state;
-    assert_true(hf__at_init(&at, &host, 1));
+    assert_true(hf__endpoint_init(&endpoint, &host, 1));
     assert_int_equal(hf__event_loop_open(&loop, &err), HF_OK);
-    assert_int_equal(hf__multiplexer_new_lazy(&mux, &config, &at, &env, loop, &err), HF_OK);
+    assert_int_equal(hf__multiplexer_new_lazy(&mux, &config, &endpoint, &env, loop, &err), HF_OK);
     for (size_t i = 0; i < sizeof errors / sizeof errors[0]; i++) {
         char      *text = strdup(errors[i].says);
         redisReply reply = {.type = REDIS_REPLY_ERROR, .str = text, .len = strlen(text)};
@@ -64,7 +64,7 @@ static void what_a_user_may_not_do_is_told_with_the_acl_line(void **state)
     }
     hf__multiplexer_free(mux);
     hf__event_loop_close(loop);
-    hf__at_finish(&at);
+    hf__endpoint_finish(&endpoint);
 }
 
 /* The answer to INFO in the hello of a connection that wants a server, or a Sentinel. */

@@ -21,7 +21,7 @@ typedef struct room {
     redis_server    *server;
     proxy           *proxy;
     hf__redis_config config;
-    hf__at           at;
+    hf__endpoint           endpoint;
     hf_store_env     env;
     hf__event_loop        *loop;
     hf__news        *news;
