@@ -7,101 +7,101 @@
 
 #include "base/error.h"
 
-#define LANES_MAX 8
+#define POOL_MAX 8
 
-typedef struct lane {
+typedef struct pool_entry {
     hf__multiplexer *mux;
     unsigned  busy;
-} lane;
+} pool_entry;
 
-struct hf__lanes {
+struct hf__wait_pool {
     const hf__redis_config *config;
     hf__endpoint                 *endpoint;
     const hf_store_env     *env;
     hf__event_loop               *loop;
     pthread_mutex_t         mutex; /* of the rest */
     size_t                  count;
-    lane                    of[LANES_MAX];
+    pool_entry                    entries[POOL_MAX];
 };
 
-int hf__lanes_open(hf__lanes **made, const hf__redis_config *config, hf__endpoint *endpoint, const hf_store_env *env,
+int hf__wait_pool_open(hf__wait_pool **made, const hf__redis_config *config, hf__endpoint *endpoint, const hf_store_env *env,
                    hf__event_loop *loop, hf_error *err)
 {
-    hf__lanes *lanes = calloc(1, sizeof *lanes);
+    hf__wait_pool *pool = calloc(1, sizeof *pool);
 
-    *made = lanes;
-    if (lanes == NULL)
+    *made = pool;
+    if (pool == NULL)
         return hf__fail(err, HF_EEXHAUSTED, "out of memory for connections");
-    lanes->config = config;
-    lanes->endpoint = endpoint;
-    lanes->env = env;
-    lanes->loop = loop;
-    pthread_mutex_init(&lanes->mutex, NULL);
+    pool->config = config;
+    pool->endpoint = endpoint;
+    pool->env = env;
+    pool->loop = loop;
+    pthread_mutex_init(&pool->mutex, NULL);
     return HF_OK;
 }
 
 /* Without the mutex: completions give lanes back. Nobody takes one any more. */
-void hf__lanes_end(hf__lanes *lanes)
+void hf__wait_pool_shutdown(hf__wait_pool *pool)
 {
-    if (lanes == NULL)
+    if (pool == NULL)
         return;
-    for (size_t i = 0; i < lanes->count; i++)
-        hf__multiplexer_shutdown(lanes->of[i].mux);
+    for (size_t i = 0; i < pool->count; i++)
+        hf__multiplexer_shutdown(pool->entries[i].mux);
 }
 
-void hf__lanes_close(hf__lanes *lanes)
+void hf__wait_pool_close(hf__wait_pool *pool)
 {
-    if (lanes == NULL)
+    if (pool == NULL)
         return;
-    for (size_t i = 0; i < lanes->count; i++)
-        hf__multiplexer_free(lanes->of[i].mux);
-    pthread_mutex_destroy(&lanes->mutex);
-    free(lanes);
+    for (size_t i = 0; i < pool->count; i++)
+        hf__multiplexer_free(pool->entries[i].mux);
+    pthread_mutex_destroy(&pool->mutex);
+    free(pool);
 }
 
 /* Under the mutex. */
-static lane *least_busy(hf__lanes *lanes)
+static pool_entry *least_busy(hf__wait_pool *pool)
 {
-    lane *best = NULL;
+    pool_entry *best = NULL;
 
-    for (size_t i = 0; i < lanes->count; i++)
-        if (best == NULL || lanes->of[i].busy < best->busy)
-            best = &lanes->of[i];
+    for (size_t i = 0; i < pool->count; i++)
+        if (best == NULL || pool->entries[i].busy < best->busy)
+            best = &pool->entries[i];
     return best;
 }
 
-hf__multiplexer *hf__lanes_take(hf__lanes *lanes)
+hf__multiplexer *hf__wait_pool_get(hf__wait_pool *pool)
 {
-    lane     *one;
+    pool_entry     *entry;
     hf__multiplexer *mux = NULL;
 
-    pthread_mutex_lock(&lanes->mutex);
-    one = least_busy(lanes);
-    if ((one == NULL || one->busy > 0) && lanes->count < LANES_MAX &&
-        hf__multiplexer_new_lazy(&mux, lanes->config, lanes->endpoint, lanes->env, lanes->loop, NULL) == HF_OK) {
-        one = &lanes->of[lanes->count++];
-        one->mux = mux;
+    pthread_mutex_lock(&pool->mutex);
+    entry = least_busy(pool);
+    if ((entry == NULL || entry->busy > 0) && pool->count < POOL_MAX &&
+        hf__multiplexer_new_lazy(&mux, pool->config, pool->endpoint, pool->env, pool->loop, NULL) == HF_OK) {
+        entry = &pool->entries[pool->count++];
+        entry->mux = mux;
     }
-    if (one != NULL)
-        one->busy++;
-    pthread_mutex_unlock(&lanes->mutex);
-    return one != NULL ? one->mux : NULL;
+    if (entry != NULL)
+        entry->busy++;
+    pthread_mutex_unlock(&pool->mutex);
+    return entry != NULL ? entry->mux : NULL;
 }
 
-void hf__lanes_give(hf__lanes *lanes, const hf__multiplexer *mux)
+void hf__wait_pool_put(hf__wait_pool *pool, const hf__multiplexer *mux)
 {
-    pthread_mutex_lock(&lanes->mutex);
-    for (size_t i = 0; i < lanes->count; i++)
-        lanes->of[i].busy -= lanes->of[i].mux == mux;
-    pthread_mutex_unlock(&lanes->mutex);
+    pthread_mutex_lock(&pool->mutex);
+    for (size_t i = 0; i < pool->count; i++)
+        pool->entries[i].busy -= pool->entries[i].mux == mux;
+    pthread_mutex_unlock(&pool->mutex);
 }
 
-void hf__lanes_leave(hf__lanes *lanes, const hf_error *why)
+void hf__wait_pool_switch_server(hf__wait_pool *pool, const hf_error *why)
 {
-    if (lanes == NULL)
+    if (pool == NULL)
         return;
-    pthread_mutex_lock(&lanes->mutex);
-    for (size_t i = 0; i < lanes->count; i++)
-        hf__multiplexer_switch_server(lanes->of[i].mux, why);
-    pthread_mutex_unlock(&lanes->mutex);
+    pthread_mutex_lock(&pool->mutex);
+    for (size_t i = 0; i < pool->count; i++)
+        hf__multiplexer_switch_server(pool->entries[i].mux, why);
+    pthread_mutex_unlock(&pool->mutex);
 }

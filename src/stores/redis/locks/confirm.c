@@ -14,7 +14,7 @@
 
 struct hf__confirm {
     hf__verb   *verb; /* NULL: it is over, and only WAIT is still out */
-    hf__lanes  *lanes;
+    hf__wait_pool  *wait_pool;
     hf__multiplexer   *mux;
     hf__command wait;
     hf__redis  *store;
@@ -39,21 +39,21 @@ bool hf__confirm_begin(hf__verb *verb)
     confirm->verb = verb;
     confirm->store = verb->store;
     confirm->node = verb->trip.node;
-    confirm->lanes = confirm->node->lanes;
-    confirm->mux = hf__lanes_take(confirm->lanes);
+    confirm->wait_pool = confirm->node->wait_pool;
+    confirm->mux = hf__wait_pool_get(confirm->wait_pool);
     if (confirm->mux == NULL) {
         free(confirm);
         return false;
     }
     confirm->store->router->ops->ref(confirm->node);
     verb->confirm = confirm;
-    verb->lane = confirm->mux;
+    verb->wait_mux = confirm->mux;
     return true;
 }
 
 static void confirm_free(hf__confirm *confirm)
 {
-    hf__lanes_give(confirm->lanes, confirm->mux);
+    hf__wait_pool_put(confirm->wait_pool, confirm->mux);
     confirm->store->router->ops->unref(confirm->node);
     free(confirm);
 }

@@ -23,7 +23,7 @@
 
 static hf__multiplexer *mux_of(const hf__verb *verb)
 {
-    return verb->lane != NULL ? verb->lane : verb->trip.node->mux;
+    return verb->wait_mux != NULL ? verb->wait_mux : verb->trip.node->mux;
 }
 
 void hf__verb_drop(hf__verb *verb)
@@ -243,7 +243,7 @@ hf__command *hf__redis_self_due(hf__redis *store, int64_t now_us, int64_t deadli
 void hf__verb_send(hf__verb *verb)
 {
     hf__command *before;
-    bool         confirmed = verb->request->verb == HF_VERB_ATTEMPT && verb->trip.node->lanes != NULL;
+    bool         confirmed = verb->request->verb == HF_VERB_ATTEMPT && verb->trip.node->wait_pool != NULL;
 
     if (verb->compose != NULL)
         verb->compose(verb);

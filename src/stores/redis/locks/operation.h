@@ -27,7 +27,7 @@ struct hf__verb {
     hf__redis  *store;
     hf_request *request;
 
-    hf__multiplexer           *lane;    /* NULL: it goes over the node's connection */
+    hf__multiplexer           *wait_mux;    /* NULL: it goes over the node's connection */
     struct hf__confirm *confirm; /* NULL: the attempt need not be confirmed, or it is none */
 
     const hf__script *script;

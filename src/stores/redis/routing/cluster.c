@@ -274,7 +274,7 @@ static void tell_loser(loser *l)
         hf__fail(&why, HF_EUNREACHABLE, "the node %s of the Redis cluster has no slots any more",
                  hf__multiplexer_where(l->member->node.mux, where, sizeof where));
         hf__multiplexer_abandon(l->member->node.mux, &why);
-        hf__lanes_leave(l->member->node.lanes, &why);
+        hf__wait_pool_switch_server(l->member->node.wait_pool, &why);
     }
     hf__cluster_leave(&l->member->node);
 }
@@ -635,7 +635,7 @@ static void cluster_shutdown(hf__router *router)
     hf__fail(&err, HF_ECLOSED, "the client was closed");
     for (m = cluster->members; m != NULL; m = m->hh.next) {
         hf__multiplexer_abandon(m->node.mux, &err);
-        hf__lanes_leave(m->node.lanes, &err);
+        hf__wait_pool_switch_server(m->node.wait_pool, &err);
     }
     while (atomic_load(&cluster->inside) > 0)
         hf__socket_wait(-1, 0, hf__after_ms(hf__now_us(), 1));

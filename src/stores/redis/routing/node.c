@@ -26,7 +26,7 @@ int hf__node_open(hf__node *node, const hf__redis_config *config, const hf_store
     if (status == HF_OK)
         status = hf__news_open(&node->news, config, &node->endpoint, env, loop, node->mux, err);
     if (status == HF_OK && config->replicas > 0)
-        status = hf__lanes_open(&node->lanes, config, &node->endpoint, env, loop, err);
+        status = hf__wait_pool_open(&node->wait_pool, config, &node->endpoint, env, loop, err);
     if (status != HF_OK)
         hf__node_finish(node);
     return status;
@@ -36,7 +36,7 @@ int hf__node_open(hf__node *node, const hf__redis_config *config, const hf_store
  * end before it, and are closed after. */
 void hf__node_end(hf__node *node)
 {
-    hf__lanes_end(node->lanes);
+    hf__wait_pool_shutdown(node->wait_pool);
     hf__multiplexer_shutdown(node->mux);
 }
 
@@ -45,7 +45,7 @@ void hf__node_finish(hf__node *node)
 {
     hf__node_end(node);
     hf__news_close(node->news);
-    hf__lanes_close(node->lanes);
+    hf__wait_pool_close(node->wait_pool);
     hf__multiplexer_free(node->mux);
     hf__endpoint_finish(&node->endpoint);
     *node = (hf__node){.mux = NULL};

@@ -23,7 +23,7 @@ typedef struct hf__node {
     hf__multiplexer *mux;
     hf__news *news;
 
-    struct hf__lanes *lanes; /* NULL: ?replicas= is not said */
+    struct hf__wait_pool *wait_pool; /* NULL: ?replicas= is not said */
 } hf__node;
 
 /* In two steps: made it knows where it is, and what doubts about that are told to (node->at) may be set; opened it is

@@ -108,7 +108,7 @@ static void moved(void *arg, const hf_error *why)
     hf__single *single = arg;
 
     hf__multiplexer_switch_server(single->node.mux, why);
-    hf__lanes_leave(single->node.lanes, why);
+    hf__wait_pool_switch_server(single->node.wait_pool, why);
     hf__news_leave(single->node.news);
     hf__self_forgotten(single->self);
 }
