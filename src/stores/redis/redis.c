@@ -107,7 +107,7 @@ static int open_router(hf__redis_store *store, int64_t deadline_us, hf_error *er
     }
     store->run_admin = hf__look_run_single;
     redis->router = &store->single.base;
-    return hf__single_open(&store->single, &redis->config, redis->base.env, redis->loop, &redis->self, deadline_us,
+    return hf__single_open(&store->single, &redis->config, redis->base.env, redis->loop, &redis->client_info, deadline_us,
                            err);
 }
 
@@ -119,13 +119,13 @@ int hf__redis_start(hf__redis_store *store, int64_t deadline_us, hf_error *err)
     redis->prefix_len = strlen(redis->config.prefix);
     if (redis->config.layout == HF__LAYOUT_PLAIN)
         redis->base.caps &= ~(unsigned)(HF_CAP_RW | HF_CAP_SEMAPHORE | HF_CAP_FAIR);
-    if (!hf__self_init(&redis->self, redis->base.env))
+    if (!hf__client_info_init(&redis->client_info, redis->base.env))
         return hf__fail(err, HF_EEXHAUSTED, "out of memory for a client");
     status = open_router(store, deadline_us, err);
     if (status == HF_OK)
         hf__places_open(&redis->places, redis);
     else
-        hf__self_finish(&redis->self);
+        hf__client_info_finish(&redis->client_info);
     return status;
 }
 
@@ -137,7 +137,7 @@ void hf__redis_stop(hf__redis_store *store)
     hf__places_stop(&redis->places);
     redis->router->ops->shutdown(redis->router);
     hf__places_close(&redis->places);
-    hf__self_finish(&redis->self);
+    hf__client_info_finish(&redis->client_info);
     redis->router->ops->destroy(redis->router);
 }
 

@@ -22,16 +22,16 @@
 enum { SHAPE, LEFT, FENCE, TOTAL, GRANTS, QUEUE, WAKE, STRANGERS, PLACES };
 
 /* What a client tells of itself. */
-typedef struct who {
+typedef struct client_info {
     UT_hash_handle hh;
     hf_holder      holder;
     const char    *uuid; /* in the reply */
-} who;
+} client_info;
 
 typedef struct telling {
     const hf__look   *look;
     const redisReply *name; /* the answer */
-    who              *clients;
+    client_info              *clients;
     hf_entry          entry; /* what all of this name have in common */
     const char       *shape;
     bool              more;
@@ -65,7 +65,7 @@ static void clients_read(telling *t, const redisReply *list)
     for (size_t i = 0; i + 1 < list->elements; i += 2) {
         size_t      len, told_len;
         const char *uuid = text_at(list, i, &len), *told = text_at(list, i + 1, &told_len);
-        who        *client = len == UUID_LEN ? calloc(1, sizeof *client) : NULL;
+        client_info        *client = len == UUID_LEN ? calloc(1, sizeof *client) : NULL;
         if (client == NULL)
             continue; /* its claims are shown without it */
         client->uuid = uuid;
@@ -78,7 +78,7 @@ static void clients_read(telling *t, const redisReply *list)
 
 static void clients_free(telling *t)
 {
-    who *client, *next;
+    client_info *client, *next;
 
     HASH_ITER (hh, t->clients, client, next) {
         HASH_DEL(t->clients, client);
@@ -89,7 +89,7 @@ static void clients_free(telling *t)
 /* Who an owner is. Of a client that tells nothing the owner itself is shown: in other clients' logs it can be found. */
 static void owner_describe(const telling *t, hf_holder *holder, const char *owner, size_t len)
 {
-    who *client = NULL;
+    client_info *client = NULL;
 
     if (len >= UUID_LEN)
         HASH_FIND(hh, t->clients, owner, UUID_LEN, client);

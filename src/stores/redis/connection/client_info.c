@@ -9,20 +9,20 @@
 #include "base/clock.h"
 #include "stores/redis/protocol/resp.h"
 
-#define LIFE_MS 90000
+#define TTL_MS 90000
 #define RETRY_MS 10000
 
 /* Refused or lost: somebody sees less for a while. */
-static void self_done(hf__command *command, redisReply *reply, const hf_error *err)
+static void write_done(hf__command *command, redisReply *reply, const hf_error *err)
 {
-    hf__self *self = command->owner;
+    hf__client_info *info = command->owner;
 
     (void)err;
     if (reply == NULL || reply->type == REDIS_REPLY_ERROR)
-        atomic_store(&self->due_us, hf__after_ms(hf__now_us(), RETRY_MS));
+        atomic_store(&info->due_us, hf__after_ms(hf__now_us(), RETRY_MS));
     if (reply != NULL)
         freeReplyObject(reply);
-    atomic_store(&self->on_its_way, false);
+    atomic_store(&info->in_flight, false);
 }
 
 /* A line may not end early. */
@@ -36,61 +36,61 @@ static void add_line(hf__text *text, const char *line, bool last)
         hf__layout_add(text, "\n", 1);
 }
 
-void hf__self_finish(hf__self *self)
+void hf__client_info_finish(hf__client_info *info)
 {
-    hf__text_finish(&self->text);
-    hf__text_finish(&self->who);
+    hf__text_finish(&info->text);
+    hf__text_finish(&info->value);
 }
 
-bool hf__self_init(hf__self *self, const hf_store_env *env)
+bool hf__client_info_init(hf__client_info *info, const hf_store_env *env)
 {
     hf__text key = {.bytes = NULL}, value = {.bytes = NULL};
     char     pid[24];
     bool     whole;
 
-    hf__layout_uuid(&env->client, self->uuid);
+    hf__layout_uuid(&env->client, info->uuid);
     snprintf(pid, sizeof pid, "%" PRId64, env->pid);
     hf__layout_add(&key, HF__CLIENT_PREFIX, strlen(HF__CLIENT_PREFIX));
-    hf__layout_add(&key, self->uuid, strlen(self->uuid));
+    hf__layout_add(&key, info->uuid, strlen(info->uuid));
     add_line(&value, env->host, false);
     add_line(&value, pid, false);
     add_line(&value, env->program, false);
     add_line(&value, env->note, true);
-    hf__resp_begin(&self->text, 5);
-    hf__resp_text(&self->text, "SET");
-    hf__resp_bytes(&self->text, key.bytes, key.len);
-    hf__resp_bytes(&self->text, value.bytes, value.len);
-    hf__resp_text(&self->text, "PX");
-    hf__resp_number(&self->text, LIFE_MS);
-    whole = !key.failed && !value.failed && !self->text.failed;
+    hf__resp_begin(&info->text, 5);
+    hf__resp_text(&info->text, "SET");
+    hf__resp_bytes(&info->text, key.bytes, key.len);
+    hf__resp_bytes(&info->text, value.bytes, value.len);
+    hf__resp_text(&info->text, "PX");
+    hf__resp_number(&info->text, TTL_MS);
+    whole = !key.failed && !value.failed && !info->text.failed;
     hf__text_finish(&key);
-    self->who = value;
+    info->value = value;
     if (!whole)
-        hf__self_finish(self);
+        hf__client_info_finish(info);
     return whole;
 }
 
-void hf__self_forgotten(hf__self *self)
+void hf__client_info_invalidate(hf__client_info *info)
 {
-    atomic_store(&self->due_us, 0);
+    atomic_store(&info->due_us, 0);
 }
 
-hf__command *hf__self_due(hf__self *self, int64_t now_us, int64_t deadline_us)
+hf__command *hf__client_info_due(hf__client_info *info, int64_t now_us, int64_t deadline_us)
 {
-    bool free = false;
+    bool expected = false;
 
-    if (now_us < atomic_load_explicit(&self->due_us, memory_order_relaxed) ||
-        !atomic_compare_exchange_strong(&self->on_its_way, &free, true))
+    if (now_us < atomic_load_explicit(&info->due_us, memory_order_relaxed) ||
+        !atomic_compare_exchange_strong(&info->in_flight, &expected, true))
         return NULL;
-    atomic_store(&self->due_us, hf__after_ms(now_us, LIFE_MS / 3));
-    self->command = (hf__command){
-        .text = self->text.bytes, .len = self->text.len, .deadline_us = deadline_us, .done = self_done, .owner = self};
-    return &self->command;
+    atomic_store(&info->due_us, hf__after_ms(now_us, TTL_MS / 3));
+    info->command = (hf__command){
+        .text = info->text.bytes, .len = info->text.len, .deadline_us = deadline_us, .done = write_done, .owner = info};
+    return &info->command;
 }
 
-size_t hf__self_head(const hf__self *self)
+size_t hf__client_info_note_offset(const hf__client_info *info)
 {
-    const char *last = memrchr(self->who.bytes, '\n', self->who.len);
+    const char *last = memrchr(info->value.bytes, '\n', info->value.len);
 
-    return last != NULL ? (size_t)(last - self->who.bytes) + 1 : 0;
+    return last != NULL ? (size_t)(last - info->value.bytes) + 1 : 0;
 }

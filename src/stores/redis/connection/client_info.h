@@ -14,28 +14,28 @@
 #include "stores/redis/connection/multiplexer.h"
 #include "stores/redis/protocol/layout.h"
 
-typedef struct hf__self {
+typedef struct hf__client_info {
     char                 uuid[HF__UUID_TEXT];
     hf__text             text; /* the command */
-    hf__text             who;  /* what it writes */
+    hf__text             value;  /* what it writes */
     hf__command          command;
-    atomic_bool          on_its_way; /* `command` is the connection's */
+    atomic_bool          in_flight; /* `command` is the connection's */
     atomic_int_least64_t due_us;
-} hf__self;
+} hf__client_info;
 
 /* False: no memory. */
-bool hf__self_init(hf__self *self, const hf_store_env *env);
+bool hf__client_info_init(hf__client_info *info, const hf_store_env *env);
 
 /* After the connection was closed. */
-void hf__self_finish(hf__self *self);
+void hf__client_info_finish(hf__client_info *info);
 
 /* The server may be another one, which does not know of us: it is told with the next verb. */
-void hf__self_forgotten(hf__self *self);
+void hf__client_info_invalidate(hf__client_info *info);
 
 /* How much of `who` there is before the client's note. */
-size_t hf__self_head(const hf__self *self);
+size_t hf__client_info_note_offset(const hf__client_info *info);
 
 /* The command to be sent before a verb's own, which is then sent; NULL: the key is young enough. From any thread. */
-hf__command *hf__self_due(hf__self *self, int64_t now_us, int64_t deadline_us);
+hf__command *hf__client_info_due(hf__client_info *info, int64_t now_us, int64_t deadline_us);
 
 #endif

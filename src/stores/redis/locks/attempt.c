@@ -26,7 +26,7 @@
 enum { ANSWER_REFUSED, ANSWER_GRANTED, ANSWER_CONFLICT, ANSWER_LATE, ANSWER_DEAD };
 
 /* What a refusal says, by its place in the answer. */
-enum { REFUSED_LEFT = 1, REFUSED_OWNER, REFUSED_WHO, REFUSED_PLACE, REFUSED_EAR, REFUSED_NOTE, REFUSED_FENCE, REFUSED };
+enum { REFUSED_LEFT = 1, REFUSED_OWNER, REFUSED_CLIENT_INFO, REFUSED_PLACE, REFUSED_EAR, REFUSED_NOTE, REFUSED_FENCE, REFUSED };
 
 static void write_mark(const hf__verb *verb, int64_t mark)
 {
@@ -66,17 +66,17 @@ static void cut_copy(char *to, size_t size, const redisReply *from)
 
 static void take_holder(hf_holder *holder, const redisReply *reply)
 {
-    const redisReply *who = reply->element[REFUSED_WHO], *note = reply->element[REFUSED_NOTE];
+    const redisReply *client_info = reply->element[REFUSED_CLIENT_INFO], *note = reply->element[REFUSED_NOTE];
     int64_t           fence = hf__answer_number(reply->element[REFUSED_FENCE], 0);
     int64_t           left_ms = hf__answer_number(reply->element[REFUSED_LEFT], -1);
 
-    if (who->type == REDIS_REPLY_STRING && who->len > 0)
-        hf__answer_holder(holder, who->str, who->len);
+    if (client_info->type == REDIS_REPLY_STRING && client_info->len > 0)
+        hf__answer_holder(holder, client_info->str, client_info->len);
     else
         cut_copy(holder->note, sizeof holder->note, reply->element[REFUSED_OWNER]); /* a foreign client's: its owner */
     if (note->type == REDIS_REPLY_STRING)
         hf__answer_note(holder, note->str, (size_t)note->len);
-    if ((who->len > 0 || note->len > 0) && fence > SERVER_TIME_US * HF_US_PER_MS)
+    if ((client_info->len > 0 || note->len > 0) && fence > SERVER_TIME_US * HF_US_PER_MS)
         holder->since_ms = fence / HF_US_PER_MS;
     holder->left_ms = left_ms >= 0 && left_ms < HF_LEASE_MAX_MS ? left_ms : HF_LEASE_MAX_MS;
 }
@@ -211,9 +211,9 @@ enum stand { STAND_NOT, STAND, STAND_YIELDING, STAND_AGAIN };
 /* The claim's note; in a cluster all that its client says of itself as well, with this note for the client's. */
 static void add_note(hf__verb *verb)
 {
-    static const char mark = HF__NOTE_WHO;
+    static const char mark = HF__NOTE_CLIENT_INFO;
     const char       *note = verb->request->claim->note;
-    const hf__text   *who = &verb->store->self.who;
+    const hf__text   *client_info = &verb->store->client_info.value;
     hf__text          all = {.bytes = NULL};
 
     if (!verb->store->config.cluster) {
@@ -221,7 +221,7 @@ static void add_note(hf__verb *verb)
         return;
     }
     hf__layout_add(&all, &mark, 1);
-    hf__layout_add(&all, who->bytes, note != NULL ? hf__self_head(&verb->store->self) : who->len);
+    hf__layout_add(&all, client_info->bytes, note != NULL ? hf__client_info_note_offset(&verb->store->client_info) : client_info->len);
     if (note != NULL)
         hf__layout_add(&all, note, strcspn(note, "\r\n"));
     hf__resp_bytes(&verb->text, all.bytes, all.len);

@@ -17,7 +17,7 @@ typedef struct hf__redis {
     hf__router      *router;
     hf__event_loop        *loop;
     hf__places       places;
-    hf__self         self;
+    hf__client_info         client_info;
     size_t           prefix_len; /* length of config.prefix */
 } hf__redis;
 

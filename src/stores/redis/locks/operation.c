@@ -170,7 +170,7 @@ hf__verb *hf__verb_new(hf__redis *store, hf_request *request, hf__verb_answer *a
     hf__trip_begin(&verb->trip, store->router, verb->name, verb->name_len);
     verb->text = (hf__text){.bytes = verb->room + key.len, .room = room, .borrowed = true};
     hf__text_finish(&key);
-    memcpy(verb->owner, store->self.uuid, HF__UUID_TEXT - 1);
+    memcpy(verb->owner, store->client_info.uuid, HF__UUID_TEXT - 1);
     hf__layout_owner_end(claim, verb->owner);
     request->store_data = verb;
     return verb;
@@ -221,7 +221,7 @@ void hf__plain_token(const hf__redis *store, const hf_claim *claim, char token[H
     char hex[HF_ID_HEX];
 
     hf__id_hex(&claim->id, hex);
-    snprintf(token, HF__TOKEN_TEXT, "holdfast:%s:%s", store->self.uuid, hex);
+    snprintf(token, HF__TOKEN_TEXT, "holdfast:%s:%s", store->client_info.uuid, hex);
 }
 
 int64_t hf__redis_keep_ms(const hf__redis *store)
@@ -235,9 +235,9 @@ int64_t hf__redis_place_ms(const hf__redis *store, const hf_claim *claim)
 }
 
 /* In a cluster that key would be in a slot of its own: there a claim says itself who has it. */
-hf__command *hf__redis_self_due(hf__redis *store, int64_t now_us, int64_t deadline_us)
+hf__command *hf__redis_client_info_due(hf__redis *store, int64_t now_us, int64_t deadline_us)
 {
-    return store->config.cluster ? NULL : hf__self_due(&store->self, now_us, deadline_us);
+    return store->config.cluster ? NULL : hf__client_info_due(&store->client_info, now_us, deadline_us);
 }
 
 void hf__verb_send(hf__verb *verb)
@@ -256,7 +256,7 @@ void hf__verb_send(hf__verb *verb)
         return;
     }
     verb->sent_us = hf__now_us();
-    before = hf__redis_self_due(verb->store, verb->sent_us, verb->request->deadline_us);
+    before = hf__redis_client_info_due(verb->store, verb->sent_us, verb->request->deadline_us);
     set_command(verb, verb->is_whole ? &verb->whole : &verb->text);
     if (verb->confirm != NULL)
         hf__confirm_submit(verb->confirm, before, verb->driven);

@@ -90,6 +90,6 @@ int64_t hf__redis_keep_ms(const hf__redis *store);
 int64_t hf__redis_place_ms(const hf__redis *store, const hf_claim *claim);
 
 /* hf__self_due(), where a client has such a key. */
-hf__command *hf__redis_self_due(hf__redis *store, int64_t now_us, int64_t deadline_us);
+hf__command *hf__redis_client_info_due(hf__redis *store, int64_t now_us, int64_t deadline_us);
 
 #endif

@@ -268,7 +268,7 @@ static bool send_all(batch *b)
     size_t       count = request->count;
     bool         driven = request->driven;
     hf__node    *node = b->items[0].trip.node;
-    hf__command *self = hf__redis_self_due(b->store, hf__now_us(), request->deadline_us);
+    hf__command *client_info = hf__redis_client_info_due(b->store, hf__now_us(), request->deadline_us);
     item       **left = malloc(count * sizeof(item *));
 
     if (left == NULL)
@@ -279,8 +279,8 @@ static bool send_all(batch *b)
     }
     /* Who drives does so on one connection; the pump sees to the others. */
     while (count > 0) {
-        count = send_chunk(left, count, self, driven && left[0]->trip.node == node);
-        self = NULL;
+        count = send_chunk(left, count, client_info, driven && left[0]->trip.node == node);
+        client_info = NULL;
     }
     free(left);
     return true;

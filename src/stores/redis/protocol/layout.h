@@ -60,7 +60,7 @@
 #define HF__WAKE "holdfast_wake"
 #define HF__DEAD "holdfast_dead"
 #define HF__HOLDERS "holdfast_holders"
-#define HF__NOTE_WHO '\x01'
+#define HF__NOTE_CLIENT_INFO '\x01'
 #define HF__PERMITS "timeout"
 #define HF__READER_END ":rwlock_timeout:1"
 

@@ -35,7 +35,7 @@ void hf__answer_holder(hf_holder *holder, const char *text, size_t len)
 
 void hf__answer_note(hf_holder *holder, const char *text, size_t len)
 {
-    if (len > 0 && text[0] == HF__NOTE_WHO) {
+    if (len > 0 && text[0] == HF__NOTE_CLIENT_INFO) {
         hf__answer_holder(holder, text + 1, len - 1);
         return;
     }

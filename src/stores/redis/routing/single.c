@@ -110,7 +110,7 @@ static void moved(void *arg, const hf_error *why)
     hf__multiplexer_switch_server(single->node.mux, why);
     hf__wait_pool_switch_server(single->node.wait_pool, why);
     hf__news_leave(single->node.news);
-    hf__self_forgotten(single->self);
+    hf__client_info_invalidate(single->client_info);
 }
 
 /* The connection is made where the master is by then; that it can be is tried now. */
@@ -131,12 +131,12 @@ static int follow_master(hf__single *single, int64_t deadline_us, hf_error *err)
 }
 
 int hf__single_open(hf__single *single, const hf__redis_config *config, const hf_store_env *env, hf__event_loop *loop,
-                    hf__self *self, int64_t deadline_us, hf_error *err)
+                    hf__client_info *client_info, int64_t deadline_us, hf_error *err)
 {
     int status;
 
     single->base = (hf__router){&single_ops, config, env};
-    single->self = self;
+    single->client_info = client_info;
     status = hf__node_make(&single->node, config->hosts, config->host_count, err);
     if (status != HF_OK)
         return status;
