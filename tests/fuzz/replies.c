@@ -73,16 +73,16 @@ static void check_info(const hf__server_info *info)
 static void check_cluster(const redisReply *reply)
 {
     hf__redirect redirect = hf__redirect_read(reply);
-    hf__slots    view;
+    hf__slots    topology;
 
     NEED(redirect.slot >= 0 && redirect.slot < HF__SLOTS);
     NEED(memchr(redirect.host, '\0', sizeof redirect.host) && memchr(redirect.port, '\0', sizeof redirect.port));
-    if (!hf__slots_read(&view, reply, "asked"))
+    if (!hf__slots_read(&topology, reply, "asked"))
         return;
-    NEED(view.masters <= view.count);
+    NEED(topology.masters <= topology.count);
     for (int slot = 0; slot < HF__SLOTS; slot++)
-        NEED(view.master[slot] <= view.masters);
-    hf__slots_finish(&view);
+        NEED(topology.master[slot] <= topology.masters);
+    hf__slots_finish(&topology);
 }
 
 /* False: the end. */

@@ -56,12 +56,12 @@ static int look_at_name(hf__look *look, hf__cluster *cluster)
             break;
         }
         look->node = redirect.what == HF__REDIRECT_MOVED ? hf__cluster_follow(cluster, &redirect, before) : NULL;
-        hf__cluster_leave(before);
+        hf__cluster_unref(before);
         hf__socket_wait(-1, 0, hf__after_ms(hf__now_us(), 1 + hf__random_below(PAUSE_MS)));
         if (look->node == NULL)
             look->node = hf__cluster_node(cluster, slot);
     }
-    hf__cluster_leave(look->node);
+    hf__cluster_unref(look->node);
     return status;
 }
 
@@ -75,7 +75,7 @@ static void find_trial(hf__cluster *cluster, const hf__node *node, char *text, s
         snprintf(text, size, ":check{%d}", i);
         owner = hf__cluster_node(cluster, hf__slot_of(text, strlen(text)));
         here = owner == node;
-        hf__cluster_leave(owner);
+        hf__cluster_unref(owner);
     }
 }
 
@@ -114,7 +114,7 @@ static int look_at_masters(hf__look *look, hf__cluster *cluster)
     else
         status = look->request->verb == HF_VERB_CHECK ? check_masters(look, cluster, uncovered) : hf__redis_list(look);
     for (size_t i = 0; i < look->node_count; i++)
-        hf__cluster_leave(look->nodes[i]);
+        hf__cluster_unref(look->nodes[i]);
     free(look->nodes);
     return status;
 }

@@ -28,18 +28,18 @@
 #define STEPS_MOST 250
 #define PAUSE_MS 15
 #define DOWN_PAUSE_MS 50
-#define ASK_MS 200        /* between an answer and the next question */
+#define REFRESH_INTERVAL_MS 200        /* between an answer and the next question */
 #define LINGER_MS 5000    /* a node without slots that nobody has is kept for so long */
-#define NEWS_STEP_BITS 32 /* events of the news of one node are numbered below those of the next */
+#define EVENT_RANGE_BITS 32 /* events of the news of one node are numbered below those of the next */
 
 typedef struct hf__peer {
     hf__node       node;
     UT_hash_handle hh;
-    atomic_uint    users;
-    bool           serves; /* it has slots */
-    bool           greeted;
+    atomic_uint    refs;
+    bool           has_slots; /* it has slots */
+    bool           pinged;
     int64_t        idle_us; /* since when it has none */
-    hf__command    greeting;
+    hf__command    ping;
     char           ping_text[HF__RESP_SHORT];
     char           key[HF__PEER_KEY];
 } hf__peer;
@@ -48,16 +48,16 @@ struct hf__cluster {
     hf__router    base;
     hf__event_loop     *loop;
     hf__event_source source;
-    hf__scout     scout;  /* the step's own */
-    int64_t       ask_us; /* no question before this time; the step's own */
-    size_t        tries;  /* questions without an answer in a row; the step's own */
+    hf__topology_refresh     refresh;  /* the step's own */
+    int64_t       next_refresh_us; /* no question before this time; the step's own */
+    size_t        failures;  /* questions without an answer in a row; the step's own */
     atomic_bool   closing, stale;
-    atomic_int    inside;
+    atomic_int    drivers;
 
     pthread_mutex_t mutex; /* of the rest */
-    hf__peer       *members;
+    hf__peer       *peers;
     hf__peer       *owner[HF__SLOTS]; /* NULL: nobody */
-    hf__trip       *later;
+    hf__trip       *delayed;
     int64_t         count; /* of members that there ever were */
 };
 
@@ -77,52 +77,52 @@ static void on_stale(void *arg, const hf__hosts *hosts)
 }
 
 /* Under the mutex. */
-static hf__peer *member_new(hf__cluster *cluster, const char *key, const hf__redis_host *host)
+static hf__peer *peer_new(hf__cluster *cluster, const char *key, const hf__redis_host *host)
 {
-    hf__peer *m = calloc(1, sizeof *m);
+    hf__peer *peer = calloc(1, sizeof *peer);
     hf_error  err;
 
-    if (m == NULL)
+    if (peer == NULL)
         return NULL;
-    snprintf(m->key, sizeof m->key, "%s", key);
-    if (hf__node_make(&m->node, host, 1, &err) != HF_OK) {
-        free(m);
-        return NULL;
-    }
-    m->node.endpoint.on_stale = on_stale;
-    m->node.endpoint.arg = cluster;
-    if (hf__node_open(&m->node, cluster->base.config, cluster->base.env, cluster->loop, 0, &err) != HF_OK) {
-        free(m);
+    snprintf(peer->key, sizeof peer->key, "%s", key);
+    if (hf__node_init(&peer->node, host, 1, &err) != HF_OK) {
+        free(peer);
         return NULL;
     }
-    HASH_ADD_STR(cluster->members, key, m);
-    if (m->hh.tbl == NULL) {
-        hf__node_finish(&m->node);
-        free(m);
+    peer->node.endpoint.on_stale = on_stale;
+    peer->node.endpoint.arg = cluster;
+    if (hf__node_open(&peer->node, cluster->base.config, cluster->base.env, cluster->loop, 0, &err) != HF_OK) {
+        free(peer);
         return NULL;
     }
-    hf__news_number(m->node.news, cluster->count++ << NEWS_STEP_BITS);
-    m->idle_us = hf__now_us();
-    return m;
+    HASH_ADD_STR(cluster->peers, key, peer);
+    if (peer->hh.tbl == NULL) {
+        hf__node_finish(&peer->node);
+        free(peer);
+        return NULL;
+    }
+    hf__news_number(peer->node.news, cluster->count++ << EVENT_RANGE_BITS);
+    peer->idle_us = hf__now_us();
+    return peer;
 }
 
 /* Under the mutex: the one at this place, made where there is none. NULL: no memory, or the end has begun. */
 static hf__peer *find_or_add_peer(hf__cluster *cluster, const char *host, const char *port)
 {
-    hf__redis_host place = {(char *)(uintptr_t)host, (char *)(uintptr_t)port};
+    hf__redis_host target = {(char *)(uintptr_t)host, (char *)(uintptr_t)port};
     char           key[HF__PEER_KEY];
-    hf__peer      *m;
+    hf__peer      *peer;
 
     snprintf(key, sizeof key, "%.255s:%.8s", host, port);
-    HASH_FIND_STR(cluster->members, key, m);
-    return m != NULL || atomic_load(&cluster->closing) ? m : member_new(cluster, key, &place);
+    HASH_FIND_STR(cluster->peers, key, peer);
+    return peer != NULL || atomic_load(&cluster->closing) ? peer : peer_new(cluster, key, &target);
 }
 
 /* One more has it. */
-static hf__node *peer_ref(hf__peer *m)
+static hf__node *peer_ref(hf__peer *peer)
 {
-    atomic_fetch_add(&m->users, 1);
-    return &m->node;
+    atomic_fetch_add(&peer->refs, 1);
+    return &peer->node;
 }
 
 static void cluster_ref(hf__node *node)
@@ -130,21 +130,21 @@ static void cluster_ref(hf__node *node)
     peer_ref((hf__peer *)node);
 }
 
-void hf__cluster_leave(hf__node *node)
+void hf__cluster_unref(hf__node *node)
 {
-    atomic_fetch_sub(&((hf__peer *)node)->users, 1);
+    atomic_fetch_sub(&((hf__peer *)node)->refs, 1);
 }
 
 hf__node *hf__cluster_node(hf__cluster *cluster, int slot)
 {
-    hf__peer *m;
+    hf__peer *peer;
     hf__node *node;
 
     pthread_mutex_lock(&cluster->mutex);
-    m = cluster->owner[slot];
-    for (hf__peer *any = cluster->members; m == NULL && any != NULL; any = any->hh.next)
-        m = any->serves ? any : NULL;
-    node = peer_ref(m != NULL ? m : cluster->members); /* there is one at least, from the beginning */
+    peer = cluster->owner[slot];
+    for (hf__peer *any = cluster->peers; peer == NULL && any != NULL; any = any->hh.next)
+        peer = any->has_slots ? any : NULL;
+    node = peer_ref(peer != NULL ? peer : cluster->peers); /* there is one at least, from the beginning */
     pthread_mutex_unlock(&cluster->mutex);
     return node;
 }
@@ -155,9 +155,9 @@ size_t hf__cluster_masters(hf__cluster *cluster, hf__node **nodes, size_t most, 
 
     *uncovered = 0;
     pthread_mutex_lock(&cluster->mutex);
-    for (hf__peer *m = cluster->members; m != NULL && count < most; m = m->hh.next)
-        if (m->serves)
-            nodes[count++] = peer_ref(m);
+    for (hf__peer *peer = cluster->peers; peer != NULL && count < most; peer = peer->hh.next)
+        if (peer->has_slots)
+            nodes[count++] = peer_ref(peer);
     for (int slot = 0; slot < HF__SLOTS; slot++)
         *uncovered += cluster->owner[slot] == NULL;
     pthread_mutex_unlock(&cluster->mutex);
@@ -175,27 +175,27 @@ static void slot_moved(hf__news *news, int slot)
 hf__node *hf__cluster_follow(hf__cluster *cluster, const hf__redirect *redirect, const hf__node *from)
 {
     hf__hosts *hosts = hf__endpoint_hosts((hf__endpoint *)(uintptr_t)&from->endpoint);
-    hf__peer  *m, *before = NULL;
+    hf__peer  *peer, *before = NULL;
     hf__node  *node = NULL;
 
     pthread_mutex_lock(&cluster->mutex);
-    m = find_or_add_peer(cluster, redirect->host[0] != '\0' ? redirect->host : hosts->list[0].name, redirect->port);
-    if (m != NULL && redirect->what == HF__REDIRECT_MOVED && cluster->owner[redirect->slot] != m) {
+    peer = find_or_add_peer(cluster, redirect->host[0] != '\0' ? redirect->host : hosts->list[0].name, redirect->port);
+    if (peer != NULL && redirect->what == HF__REDIRECT_MOVED && cluster->owner[redirect->slot] != peer) {
         before = cluster->owner[redirect->slot];
-        cluster->owner[redirect->slot] = m;
-        m->serves = true;
+        cluster->owner[redirect->slot] = peer;
+        peer->has_slots = true;
         if (before != NULL)
             peer_ref(before);
     }
-    if (m != NULL)
-        node = peer_ref(m);
+    if (peer != NULL)
+        node = peer_ref(peer);
     pthread_mutex_unlock(&cluster->mutex);
     hf__hosts_unref(hosts);
     if (redirect->what == HF__REDIRECT_MOVED)
         mark_stale(cluster);
     if (before != NULL) {
         slot_moved(before->node.news, redirect->slot);
-        hf__cluster_leave(&before->node);
+        hf__cluster_unref(&before->node);
     }
     return node;
 }
@@ -203,164 +203,164 @@ hf__node *hf__cluster_follow(hf__cluster *cluster, const hf__redirect *redirect,
 /* ---- applying a new topology ---- */
 
 /* A node that has lost slots. */
-typedef struct loser {
-    hf__peer *member;
-    bool      serves;
+typedef struct slot_loss {
+    hf__peer *peer;
+    bool      has_slots;
     uint8_t   lost[HF__SLOTS / 8];
-} loser;
+} slot_loss;
 
 typedef struct change {
-    loser *losers;
+    slot_loss *losses;
     size_t count, room;
     bool   any; /* something is not as before */
 } change;
 
 /* Under the mutex. Without memory its waiters ask again by themselves, later. */
-static void note_loss(change *c, hf__peer *m, int slot)
+static void record_loss(change *c, hf__peer *peer, int slot)
 {
-    loser *l = NULL;
+    slot_loss *loss = NULL;
 
-    for (size_t i = 0; i < c->count && l == NULL; i++)
-        l = c->losers[i].member == m ? &c->losers[i] : NULL;
-    if (l == NULL && c->count == c->room) {
+    for (size_t i = 0; i < c->count && loss == NULL; i++)
+        loss = c->losses[i].peer == peer ? &c->losses[i] : NULL;
+    if (loss == NULL && c->count == c->room) {
         size_t room = c->room > 0 ? c->room * 2 : 4;
-        loser *more = realloc(c->losers, room * sizeof *more);
+        slot_loss *more = realloc(c->losses, room * sizeof *more);
         if (more == NULL)
             return;
-        c->losers = more;
+        c->losses = more;
         c->room = room;
     }
-    if (l == NULL) {
-        l = &c->losers[c->count++];
-        *l = (loser){.member = m};
-        peer_ref(m);
+    if (loss == NULL) {
+        loss = &c->losses[c->count++];
+        *loss = (slot_loss){.peer = peer};
+        peer_ref(peer);
     }
-    l->lost[slot / 8] |= (uint8_t)(1u << slot % 8);
+    loss->lost[slot / 8] |= (uint8_t)(1u << slot % 8);
 }
 
 /* Under the mutex. */
-static void set_owners(hf__cluster *cluster, const hf__slots *view, hf__peer *const *masters, change *c)
+static void set_owners(hf__cluster *cluster, const hf__slots *topology, hf__peer *const *masters, change *c)
 {
     int64_t now_us = hf__now_us();
 
-    for (hf__peer *m = cluster->members; m != NULL; m = m->hh.next) {
-        m->idle_us = m->serves ? now_us : m->idle_us;
-        m->serves = false;
+    for (hf__peer *peer = cluster->peers; peer != NULL; peer = peer->hh.next) {
+        peer->idle_us = peer->has_slots ? now_us : peer->idle_us;
+        peer->has_slots = false;
     }
     for (int slot = 0; slot < HF__SLOTS; slot++) {
-        hf__peer *old = cluster->owner[slot], *now = view->master[slot] > 0 ? masters[view->master[slot] - 1] : NULL;
+        hf__peer *old = cluster->owner[slot], *now = topology->master[slot] > 0 ? masters[topology->master[slot] - 1] : NULL;
         if (now != NULL)
-            now->serves = true;
+            now->has_slots = true;
         if (old == now)
             continue;
         c->any = true;
         cluster->owner[slot] = now;
         if (old != NULL)
-            note_loss(c, old, slot);
+            record_loss(c, old, slot);
     }
     for (size_t i = 0; i < c->count; i++)
-        c->losers[i].serves = c->losers[i].member->serves;
+        c->losses[i].has_slots = c->losses[i].peer->has_slots;
 }
 
 /* Who waits at a node for what is not there any more looks again, elsewhere. What is under way to a node that has no
  * slots left is in doubt: it may be one that hangs, in whose place another one has come. */
-static void tell_loser(loser *l)
+static void notify_loss(slot_loss *loss)
 {
     hf_error why;
     char     where[300];
 
-    hf__news_slots_left(l->member->node.news, l->lost);
-    if (!l->serves) {
+    hf__news_slots_left(loss->peer->node.news, loss->lost);
+    if (!loss->has_slots) {
         hf__fail(&why, HF_EUNREACHABLE, "the node %s of the Redis cluster has no slots any more",
-                 hf__multiplexer_where(l->member->node.mux, where, sizeof where));
-        hf__multiplexer_abandon(l->member->node.mux, &why);
-        hf__wait_pool_switch_server(l->member->node.wait_pool, &why);
+                 hf__multiplexer_where(loss->peer->node.mux, where, sizeof where));
+        hf__multiplexer_abandon(loss->peer->node.mux, &why);
+        hf__wait_pool_switch_server(loss->peer->node.wait_pool, &why);
     }
-    hf__cluster_leave(&l->member->node);
+    hf__cluster_unref(&loss->peer->node);
 }
 
 /* From now on the slots are where the view says. True: something has changed. Not under the mutex. */
-static bool apply_topology(hf__cluster *cluster, const hf__slots *view)
+static bool apply_topology(hf__cluster *cluster, const hf__slots *topology)
 {
-    hf__peer **masters = calloc(view->masters, sizeof *masters);
+    hf__peer **masters = calloc(topology->masters, sizeof *masters);
     change     c = {.any = false};
     size_t     made = 0;
 
     pthread_mutex_lock(&cluster->mutex);
-    while (masters != NULL && made < view->masters &&
-           (masters[made] = find_or_add_peer(cluster, view->hosts[made].name, view->hosts[made].port)) != NULL)
+    while (masters != NULL && made < topology->masters &&
+           (masters[made] = find_or_add_peer(cluster, topology->hosts[made].name, topology->hosts[made].port)) != NULL)
         made++;
-    if (masters != NULL && made == view->masters)
-        set_owners(cluster, view, masters, &c);
+    if (masters != NULL && made == topology->masters)
+        set_owners(cluster, topology, masters, &c);
     pthread_mutex_unlock(&cluster->mutex);
     free(masters);
     for (size_t i = 0; i < c.count; i++)
-        tell_loser(&c.losers[i]);
-    free(c.losers);
+        notify_loss(&c.losses[i]);
+    free(c.losses);
     return c.any;
 }
 
 /* ---- nodes that come and go ---- */
 
-static void greeted(hf__command *command, redisReply *reply, const hf_error *err)
+static void ping_done(hf__command *command, redisReply *reply, const hf_error *err)
 {
     (void)err;
     if (reply != NULL)
         freeReplyObject(reply);
-    atomic_fetch_sub(&((hf__peer *)command->owner)->users, 1);
+    atomic_fetch_sub(&((hf__peer *)command->owner)->refs, 1);
 }
 
 /* So that a node is connected, and its clock known, before it is needed. */
-static void greet(hf__cluster *cluster)
+static void ping_new_peers(hf__cluster *cluster)
 {
-    hf__peer *m;
+    hf__peer *peer;
 
     do {
         pthread_mutex_lock(&cluster->mutex);
-        for (m = cluster->members; m != NULL && (m->greeted || !m->serves); m = m->hh.next)
+        for (peer = cluster->peers; peer != NULL && (peer->pinged || !peer->has_slots); peer = peer->hh.next)
             ;
-        if (m != NULL) {
-            m->greeted = true;
-            peer_ref(m);
+        if (peer != NULL) {
+            peer->pinged = true;
+            peer_ref(peer);
         }
         pthread_mutex_unlock(&cluster->mutex);
-        if (m == NULL)
+        if (peer == NULL)
             break;
-        m->greeting = (hf__command){.text = m->ping_text,
-                                    .len = hf__resp_short(m->ping_text, HF__WORDS("PING")),
+        peer->ping = (hf__command){.text = peer->ping_text,
+                                    .len = hf__resp_short(peer->ping_text, HF__WORDS("PING")),
                                     .deadline_us = hf__after_ms(hf__now_us(), cluster->base.config->server_timeout_ms),
-                                    .done = greeted,
-                                    .owner = m};
-        hf__multiplexer_submit(m->node.mux, &m->greeting, false);
+                                    .done = ping_done,
+                                    .owner = peer};
+        hf__multiplexer_submit(peer->node.mux, &peer->ping, false);
     } while (true);
 }
 
-static bool is_spent(const hf__peer *m, int64_t now_us)
+static bool is_unused(const hf__peer *peer, int64_t now_us)
 {
-    return !m->serves && hf__after_ms(m->idle_us, LINGER_MS) <= now_us && atomic_load(&m->users) == 0 &&
-           !hf__news_is_watched(m->node.news);
+    return !peer->has_slots && hf__after_ms(peer->idle_us, LINGER_MS) <= now_us && atomic_load(&peer->refs) == 0 &&
+           !hf__news_is_watched(peer->node.news);
 }
 
 /* When to look again. */
 static int64_t sweep(hf__cluster *cluster, int64_t now_us)
 {
-    hf__peer *m, *next, *spent = NULL;
+    hf__peer *peer, *next, *unused = NULL;
     int64_t   due_us = HF_NEVER_US;
 
     pthread_mutex_lock(&cluster->mutex);
-    HASH_ITER (hh, cluster->members, m, next) {
-        if (spent == NULL && is_spent(m, now_us)) {
-            HASH_DEL(cluster->members, m);
-            spent = m;
-        } else if (!m->serves) {
+    HASH_ITER (hh, cluster->peers, peer, next) {
+        if (unused == NULL && is_unused(peer, now_us)) {
+            HASH_DEL(cluster->peers, peer);
+            unused = peer;
+        } else if (!peer->has_slots) {
             due_us = hf__after_ms(now_us, LINGER_MS);
         }
     }
     pthread_mutex_unlock(&cluster->mutex);
-    if (spent == NULL)
+    if (unused == NULL)
         return due_us;
-    hf__node_finish(&spent->node);
-    free(spent);
+    hf__node_finish(&unused->node);
+    free(unused);
     return now_us; /* there may be more */
 }
 
@@ -370,7 +370,7 @@ static int64_t sweep(hf__cluster *cluster, int64_t now_us)
 static void delay(hf__cluster *cluster, hf__trip *trip)
 {
     pthread_mutex_lock(&cluster->mutex);
-    LL_PREPEND(cluster->later, trip);
+    LL_PREPEND(cluster->delayed, trip);
     pthread_mutex_unlock(&cluster->mutex);
     hf__event_loop_wake(cluster->loop, &cluster->source);
 }
@@ -381,7 +381,7 @@ static void cluster_route(hf__trip *trip, const char *key, size_t key_len)
     trip->node = hf__cluster_node(hf__cluster_of(trip->router), trip->slot);
 }
 
-static void end(hf__trip *trip)
+static void give_up(hf__trip *trip)
 {
     hf_error err;
 
@@ -392,13 +392,13 @@ static void end(hf__trip *trip)
 }
 
 /* Takes its next node. */
-static void turn(hf__trip *trip)
+static void switch_node(hf__trip *trip)
 {
     hf__node *to = trip->to != NULL ? trip->to : hf__cluster_node(hf__cluster_of(trip->router), trip->slot);
     bool      other = to != trip->node;
 
     trip->to = NULL;
-    hf__cluster_leave(trip->node);
+    hf__cluster_unref(trip->node);
     trip->node = to;
     if (other && trip->compose != NULL)
         trip->compose(trip);
@@ -407,18 +407,18 @@ static void turn(hf__trip *trip)
 static void send_again(hf__trip *trip)
 {
     if (hf__now_us() >= trip->command.deadline_us || atomic_load(&hf__cluster_of(trip->router)->closing)) {
-        end(trip);
+        give_up(trip);
         return;
     }
-    turn(trip);
+    switch_node(trip);
     if (trip->command.len == 0) /* no memory for its text */
-        end(trip);
+        give_up(trip);
     else
         hf__trip_send(trip, NULL, trip->driven);
 }
 
 /* How long to wait before it is sent again; < 0: it is over. */
-static int64_t judge(hf__trip *trip, const redisReply *reply, const hf_error *err)
+static int64_t retry_delay_ms(hf__trip *trip, const redisReply *reply, const hf_error *err)
 {
     hf__cluster *cluster = hf__cluster_of(trip->router);
     hf__redirect redirect = hf__redirect_read(reply);
@@ -446,7 +446,7 @@ static void cluster_learn(hf__trip *trip, const redisReply *reply)
     hf__node    *node = redirect.what == HF__REDIRECT_MOVED ? hf__cluster_follow(cluster, &redirect, trip->node) : NULL;
 
     if (node != NULL)
-        hf__cluster_leave(node);
+        hf__cluster_unref(node);
     if (redirect.what == HF__REDIRECT_DOWN)
         mark_stale(cluster);
 }
@@ -458,7 +458,7 @@ static bool cluster_retry(hf__trip *trip, redisReply *reply, const hf_error *err
 
     if (trip->steps == STEPS_MOST || atomic_load(&cluster->closing))
         return false;
-    pause_ms = lost ? 0 : judge(trip, reply, err); /* to whoever has the slot by now */
+    pause_ms = lost ? 0 : retry_delay_ms(trip, reply, err); /* to whoever has the slot by now */
     now_us = hf__now_us();
     trip->again_us = pause_ms > 0 ? hf__after_ms(now_us, pause_ms) : now_us;
     if (pause_ms < 0 || trip->again_us >= trip->command.deadline_us)
@@ -507,9 +507,9 @@ static int64_t send_due(hf__cluster *cluster, int64_t now_us)
     int64_t   due_us = HF_NEVER_US;
 
     pthread_mutex_lock(&cluster->mutex);
-    LL_FOREACH_SAFE (cluster->later, trip, next) {
+    LL_FOREACH_SAFE (cluster->delayed, trip, next) {
         if (trip->again_us <= now_us) {
-            LL_DELETE(cluster->later, trip);
+            LL_DELETE(cluster->delayed, trip);
             LL_PREPEND(due, trip);
         } else if (trip->again_us < due_us) {
             due_us = trip->again_us;
@@ -524,23 +524,23 @@ static int64_t send_due(hf__cluster *cluster, int64_t now_us)
 /* ---- the pump's part ---- */
 
 /* What came from the scout. One that knows nothing new, or does not answer, is not asked twice in a row. */
-static void take_view(hf__cluster *cluster, int64_t now_us)
+static void poll_refresh(hf__cluster *cluster, int64_t now_us)
 {
-    hf__scout *scout = &cluster->scout;
-    int        word = hf__scout_take(scout);
+    hf__topology_refresh *refresh = &cluster->refresh;
+    int        result = hf__topology_refresh_poll(refresh);
     bool       changed;
 
-    if (word == HF__SCOUT_NOTHING)
+    if (result == HF__TOPOLOGY_PENDING)
         return;
-    changed = word == HF__SCOUT_VIEW && apply_topology(cluster, &scout->view);
-    cluster->ask_us = hf__after_ms(now_us, ASK_MS);
-    cluster->tries = word == HF__SCOUT_FAILED ? cluster->tries + 1 : 0;
+    changed = result == HF__TOPOLOGY_UPDATED && apply_topology(cluster, &refresh->topology);
+    cluster->next_refresh_us = hf__after_ms(now_us, REFRESH_INTERVAL_MS);
+    cluster->failures = result == HF__TOPOLOGY_FAILED ? cluster->failures + 1 : 0;
     if (!changed)
-        hf__scout_turn(scout);
-    if (word == HF__SCOUT_FAILED && cluster->tries <= scout->view.count)
+        hf__topology_refresh_rotate(refresh);
+    if (result == HF__TOPOLOGY_FAILED && cluster->failures <= refresh->topology.count)
         atomic_store(&cluster->stale, true);
     if (changed)
-        greet(cluster);
+        ping_new_peers(cluster);
 }
 
 static int64_t cluster_step(void *arg, struct pollfd *poll)
@@ -549,15 +549,15 @@ static int64_t cluster_step(void *arg, struct pollfd *poll)
     int64_t      now_us = hf__now_us(), due_us, swept_us;
 
     poll->fd = -1;
-    take_view(cluster, now_us);
-    if (!cluster->scout.asking && cluster->ask_us <= now_us && atomic_exchange(&cluster->stale, false))
-        hf__scout_ask(&cluster->scout);
+    poll_refresh(cluster, now_us);
+    if (!cluster->refresh.in_flight && cluster->next_refresh_us <= now_us && atomic_exchange(&cluster->stale, false))
+        hf__topology_refresh_start(&cluster->refresh);
     due_us = send_due(cluster, now_us);
     swept_us = sweep(cluster, now_us);
     if (swept_us < due_us)
         due_us = swept_us;
-    if (!cluster->scout.asking && atomic_load(&cluster->stale) && cluster->ask_us < due_us)
-        due_us = cluster->ask_us;
+    if (!cluster->refresh.in_flight && atomic_load(&cluster->stale) && cluster->next_refresh_us < due_us)
+        due_us = cluster->next_refresh_us;
     return due_us;
 }
 
@@ -585,9 +585,9 @@ static void cluster_watch(hf__router *router, const hf_claim *claim, bool dozes)
 
     (void)dozes;
     pthread_mutex_lock(&cluster->mutex);
-    for (hf__peer *m = cluster->members; m != NULL; m = m->hh.next)
-        if (&m->node != node && hf__news_is_watched(m->node.news))
-            hf__news_unwatch(m->node.news, claim);
+    for (hf__peer *peer = cluster->peers; peer != NULL; peer = peer->hh.next)
+        if (&peer->node != node && hf__news_is_watched(peer->node.news))
+            hf__news_unwatch(peer->node.news, claim);
     pthread_mutex_unlock(&cluster->mutex);
     hf__news_watch(node->news, claim, false, slot);
     pthread_mutex_lock(&cluster->mutex);
@@ -595,7 +595,7 @@ static void cluster_watch(hf__router *router, const hf_claim *claim, bool dozes)
     pthread_mutex_unlock(&cluster->mutex);
     if (moved) /* meanwhile: who lost the slot was told before the claim was there to be told */
         slot_moved(node->news, slot);
-    hf__cluster_leave(node);
+    hf__cluster_unref(node);
 }
 
 static void cluster_unwatch(hf__router *router, const hf_claim *claim)
@@ -603,9 +603,9 @@ static void cluster_unwatch(hf__router *router, const hf_claim *claim)
     hf__cluster *cluster = hf__cluster_of(router);
 
     pthread_mutex_lock(&cluster->mutex);
-    for (hf__peer *m = cluster->members; m != NULL; m = m->hh.next)
-        if (hf__news_is_watched(m->node.news))
-            hf__news_unwatch(m->node.news, claim);
+    for (hf__peer *peer = cluster->peers; peer != NULL; peer = peer->hh.next)
+        if (hf__news_is_watched(peer->node.news))
+            hf__news_unwatch(peer->node.news, claim);
     pthread_mutex_unlock(&cluster->mutex);
 }
 
@@ -613,12 +613,12 @@ static void cluster_unwatch(hf__router *router, const hf_claim *claim)
 
 static void cluster_enter(hf__router *router)
 {
-    atomic_fetch_add(&hf__cluster_of(router)->inside, 1);
+    atomic_fetch_add(&hf__cluster_of(router)->drivers, 1);
 }
 
 static void cluster_exit(hf__router *router)
 {
-    atomic_fetch_sub(&hf__cluster_of(router)->inside, 1);
+    atomic_fetch_sub(&hf__cluster_of(router)->drivers, 1);
 }
 
 /* No trip goes on from now on; what is under way is completed, and who drives leaves. */
@@ -626,36 +626,36 @@ static void cluster_shutdown(hf__router *router)
 {
     hf__cluster *cluster = hf__cluster_of(router);
     hf_error     err;
-    hf__peer    *m;
+    hf__peer    *peer;
 
     pthread_mutex_lock(&cluster->mutex); /* from here on no node is added: what follows walks over them */
     atomic_store(&cluster->closing, true);
     pthread_mutex_unlock(&cluster->mutex);
     hf__event_loop_remove(cluster->loop, &cluster->source);
     hf__fail(&err, HF_ECLOSED, "the client was closed");
-    for (m = cluster->members; m != NULL; m = m->hh.next) {
-        hf__multiplexer_abandon(m->node.mux, &err);
-        hf__wait_pool_switch_server(m->node.wait_pool, &err);
+    for (peer = cluster->peers; peer != NULL; peer = peer->hh.next) {
+        hf__multiplexer_abandon(peer->node.mux, &err);
+        hf__wait_pool_switch_server(peer->node.wait_pool, &err);
     }
-    while (atomic_load(&cluster->inside) > 0)
+    while (atomic_load(&cluster->drivers) > 0)
         hf__socket_wait(-1, 0, hf__after_ms(hf__now_us(), 1));
     send_due(cluster, HF_NEVER_US);
-    for (m = cluster->members; m != NULL; m = m->hh.next)
-        hf__node_end(&m->node);
+    for (peer = cluster->peers; peer != NULL; peer = peer->hh.next)
+        hf__node_shutdown(&peer->node);
     send_due(cluster, HF_NEVER_US); /* of those who looked before we closed, and were late to say so */
-    for (m = cluster->members; m != NULL; m = m->hh.next)
-        hf__node_finish(&m->node);
-    hf__scout_close(&cluster->scout);
+    for (peer = cluster->peers; peer != NULL; peer = peer->hh.next)
+        hf__node_finish(&peer->node);
+    hf__topology_refresh_close(&cluster->refresh);
 }
 
 static void cluster_destroy(hf__router *router)
 {
     hf__cluster *cluster = hf__cluster_of(router);
-    hf__peer    *m, *next;
+    hf__peer    *peer, *next;
 
-    HASH_ITER (hh, cluster->members, m, next) {
-        HASH_DEL(cluster->members, m);
-        free(m);
+    HASH_ITER (hh, cluster->peers, peer, next) {
+        HASH_DEL(cluster->peers, peer);
+        free(peer);
     }
     pthread_mutex_destroy(&cluster->mutex);
     free(cluster);
@@ -676,7 +676,7 @@ static int64_t cluster_offset_us(const hf__node *node)
 static const hf__router_ops cluster_ops = {
     .route = cluster_route,
     .ref = cluster_ref,
-    .unref = hf__cluster_leave,
+    .unref = hf__cluster_unref,
     .enter = cluster_enter,
     .exit = cluster_exit,
     .retry = cluster_retry,
@@ -703,18 +703,18 @@ int hf__cluster_open(hf__router **result, const hf__redis_config *config, const 
     cluster->base = (hf__router){&cluster_ops, config, env};
     cluster->loop = loop;
     cluster->source = (hf__event_source){.step = cluster_step, .arg = cluster};
-    status = hf__scout_open(&cluster->scout, config, env, loop, &cluster->source, err);
+    status = hf__topology_refresh_open(&cluster->refresh, config, env, loop, &cluster->source, err);
     if (status != HF_OK) {
         free(cluster);
         return status;
     }
     pthread_mutex_init(&cluster->mutex, NULL);
-    status = hf__scout_ask_now(&cluster->scout, deadline_us, err);
-    if (status == HF_OK && !apply_topology(cluster, &cluster->scout.view))
+    status = hf__topology_refresh_now(&cluster->refresh, deadline_us, err);
+    if (status == HF_OK && !apply_topology(cluster, &cluster->refresh.topology))
         status = hf__fail(err, HF_EEXHAUSTED, "out of memory for the nodes of a cluster");
     hf__event_loop_add(loop, &cluster->source);
     if (status == HF_OK) {
-        greet(cluster);
+        ping_new_peers(cluster);
         *result = &cluster->base;
         return HF_OK;
     }

@@ -37,7 +37,7 @@ int hf__cluster_open(hf__router **router, const hf__redis_config *config, const 
 
 /* Who has the slot, as far as we know: to be left. Where nobody has it, any node, which says so. */
 hf__node *hf__cluster_node(hf__cluster *cluster, int slot);
-void      hf__cluster_leave(hf__node *node);
+void      hf__cluster_unref(hf__node *node);
 
 /* The node that another one, `from`, named; to be left. By MOVED it has the slot from now on. */
 hf__node *hf__cluster_follow(hf__cluster *cluster, const hf__redirect *redirect, const hf__node *from);

@@ -5,7 +5,7 @@
 #include "base/error.h"
 #include "stores/redis/connection/wait_pool.h"
 
-int hf__node_make(hf__node *node, const hf__redis_host *hosts, size_t count, hf_error *err)
+int hf__node_init(hf__node *node, const hf__redis_host *hosts, size_t count, hf_error *err)
 {
     *node = (hf__node){.mux = NULL};
     if (hf__endpoint_init(&node->endpoint, hosts, count))
@@ -34,7 +34,7 @@ int hf__node_open(hf__node *node, const hf__redis_config *config, const hf_store
 
 /* A grant that is not confirmed is released over the connection, and its lane given back when that has ended: so lanes
  * end before it, and are closed after. */
-void hf__node_end(hf__node *node)
+void hf__node_shutdown(hf__node *node)
 {
     hf__wait_pool_shutdown(node->wait_pool);
     hf__multiplexer_shutdown(node->mux);
@@ -43,7 +43,7 @@ void hf__node_end(hf__node *node)
 /* The last answers to attempts look at the news, and news at the connection. */
 void hf__node_finish(hf__node *node)
 {
-    hf__node_end(node);
+    hf__node_shutdown(node);
     hf__news_close(node->news);
     hf__wait_pool_close(node->wait_pool);
     hf__multiplexer_free(node->mux);

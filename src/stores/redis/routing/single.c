@@ -103,7 +103,7 @@ static const hf__router_ops single_ops = {
 
 /* There is another master: what is under way to the old one is in doubt, and who waits must look again. It does not
  * know of us yet. */
-static void moved(void *arg, const hf_error *why)
+static void on_failover(void *arg, const hf_error *why)
 {
     hf__single *single = arg;
 
@@ -120,7 +120,7 @@ static int follow_master(hf__single *single, int64_t deadline_us, hf_error *err)
     redisReply *reply;
     hf_error    why;
 
-    hf__sentinel_follow(single->sentinel, moved, single);
+    hf__sentinel_follow(single->sentinel, on_failover, single);
     reply = hf__multiplexer_call(single->node.mux, ping, hf__resp_short(ping, HF__WORDS("PING")), deadline_us, &why);
     freeReplyObject(reply);
     if (reply != NULL)
@@ -137,7 +137,7 @@ int hf__single_open(hf__single *single, const hf__redis_config *config, const hf
 
     single->base = (hf__router){&single_ops, config, env};
     single->client_info = client_info;
-    status = hf__node_make(&single->node, config->hosts, config->host_count, err);
+    status = hf__node_init(&single->node, config->hosts, config->host_count, err);
     if (status != HF_OK)
         return status;
     if (config->sentinels != NULL)

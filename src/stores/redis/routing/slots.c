@@ -27,14 +27,14 @@ const char *hf__slot_tag(const char *key, size_t len, size_t *tag_len)
 /* CRC-16/XMODEM (polynomial 0x1021), four bits at a time: what each half byte adds. */
 static unsigned crc_of(const char *bytes, size_t len)
 {
-    static const unsigned part[16] = {0x0000, 0x1021, 0x2042, 0x3063, 0x4084, 0x50a5, 0x60c6, 0x70e7,
+    static const unsigned table[16] = {0x0000, 0x1021, 0x2042, 0x3063, 0x4084, 0x50a5, 0x60c6, 0x70e7,
                                       0x8108, 0x9129, 0xa14a, 0xb16b, 0xc18c, 0xd1ad, 0xe1ce, 0xf1ef};
     unsigned              crc = 0;
 
     for (size_t i = 0; i < len; i++) {
         unsigned byte = (unsigned char)bytes[i];
-        crc = (crc << 4 ^ part[(crc >> 12 ^ byte >> 4) & 15]) & 0xffff;
-        crc = (crc << 4 ^ part[(crc >> 12 ^ byte) & 15]) & 0xffff;
+        crc = (crc << 4 ^ table[(crc >> 12 ^ byte >> 4) & 15]) & 0xffff;
+        crc = (crc << 4 ^ table[(crc >> 12 ^ byte) & 15]) & 0xffff;
     }
     return crc;
 }
@@ -93,12 +93,12 @@ static const redisReply *endpoint_of(const redisReply *node)
 }
 
 /* A node without an endpoint is where it was asked. NULL: that is no host. */
-static const char *host_of(const redisReply *node, const char *asked)
+static const char *host_of(const redisReply *node, const char *default_host)
 {
     const redisReply *host = endpoint_of(node);
 
     if (host->type != REDIS_REPLY_STRING || host->len == 0 || is_text(host, UNKNOWN))
-        return asked;
+        return default_host;
     return is_host(host->str, (size_t)host->len) ? host->str : NULL;
 }
 
@@ -124,9 +124,9 @@ static int host_add(hf__slots *slots, const char *name, const char *port)
     return -1;
 }
 
-static int node_add(hf__slots *slots, const redisReply *node, const char *asked)
+static int node_add(hf__slots *slots, const redisReply *node, const char *default_host)
 {
-    const char *name = is_node(node) ? host_of(node, asked) : NULL;
+    const char *name = is_node(node) ? host_of(node, default_host) : NULL;
     char        port[8];
 
     if (name == NULL)
@@ -136,15 +136,15 @@ static int node_add(hf__slots *slots, const redisReply *node, const char *asked)
 }
 
 /* No slot is told of twice: so an answer has a bound, whoever gives it. */
-static bool take_masters(hf__slots *slots, const redisReply *reply, const char *asked)
+static bool parse_masters(hf__slots *slots, const redisReply *reply, const char *default_host)
 {
-    long long told = 0;
+    long long covered = 0;
 
     for (size_t i = 0; i < reply->elements; i++) {
         const redisReply *range = reply->element[i];
-        int               master = is_range(range) ? node_add(slots, range->element[2], asked) : -1;
-        told += master < 0 ? 0 : range->element[1]->integer - range->element[0]->integer + 1;
-        if (master < 0 || told > HF__SLOTS)
+        int               master = is_range(range) ? node_add(slots, range->element[2], default_host) : -1;
+        covered += master < 0 ? 0 : range->element[1]->integer - range->element[0]->integer + 1;
+        if (master < 0 || covered > HF__SLOTS)
             return false;
         for (long long slot = range->element[0]->integer; slot <= range->element[1]->integer; slot++)
             slots->master[slot] = (uint16_t)(master + 1);
@@ -154,21 +154,21 @@ static bool take_masters(hf__slots *slots, const redisReply *reply, const char *
 }
 
 /* They are but more places at which to ask: one that makes no sense is left out. */
-static void take_replicas(hf__slots *slots, const redisReply *reply, const char *asked)
+static void parse_replicas(hf__slots *slots, const redisReply *reply, const char *default_host)
 {
     for (size_t i = 0; i < reply->elements; i++)
         for (size_t k = 3; k < reply->element[i]->elements && k < REPLICAS_MOST; k++)
-            node_add(slots, reply->element[i]->element[k], asked);
+            node_add(slots, reply->element[i]->element[k], default_host);
 }
 
-bool hf__slots_read(hf__slots *slots, const redisReply *reply, const char *asked)
+bool hf__slots_read(hf__slots *slots, const redisReply *reply, const char *default_host)
 {
     memset(slots, 0, sizeof *slots);
-    if (reply->type != REDIS_REPLY_ARRAY || !take_masters(slots, reply, asked)) {
+    if (reply->type != REDIS_REPLY_ARRAY || !parse_masters(slots, reply, default_host)) {
         hf__slots_finish(slots);
         return false;
     }
-    take_replicas(slots, reply, asked);
+    parse_replicas(slots, reply, default_host);
     return true;
 }
 
@@ -184,13 +184,13 @@ void hf__slots_finish(hf__slots *slots)
 
 /* ---- redirections ---- */
 
-static bool begins(const redisReply *reply, const char *word)
+static bool starts_with(const redisReply *reply, const char *word)
 {
     return strncmp(reply->str, word, strlen(word)) == 0;
 }
 
 /* "3999 127.0.0.1:7001"; the host may be an IPv6 address, with or without brackets. False: it is not so. */
-static bool read_place(hf__redirect *redirect, const char *text)
+static bool parse_target(hf__redirect *redirect, const char *text)
 {
     char       *end;
     long        slot = strtol(text, &end, 10);
@@ -214,7 +214,7 @@ static bool read_place(hf__redirect *redirect, const char *text)
 }
 
 /* The slot began to leave, or left, while a script ran. */
-#define LEFT_MEANWHILE "attempted to access a non local key in a cluster node"
+#define SLOT_MOVED_ERROR "attempted to access a non local key in a cluster node"
 
 hf__redirect hf__redirect_read(const redisReply *reply)
 {
@@ -223,16 +223,16 @@ hf__redirect hf__redirect_read(const redisReply *reply)
 
     if (reply == NULL || reply->type != REDIS_REPLY_ERROR)
         return redirect;
-    if (begins(reply, "MOVED ") && read_place(&redirect, reply->str + 6))
+    if (starts_with(reply, "MOVED ") && parse_target(&redirect, reply->str + 6))
         redirect.what = HF__REDIRECT_MOVED;
-    else if (begins(reply, "ASK ") && read_place(&redirect, reply->str + 4))
+    else if (starts_with(reply, "ASK ") && parse_target(&redirect, reply->str + 4))
         redirect.what = HF__REDIRECT_ASK;
-    else if (begins(reply, "TRYAGAIN") || (begins(reply, "ERR ") && strstr(reply->str, LEFT_MEANWHILE) != NULL))
+    else if (starts_with(reply, "TRYAGAIN") || (starts_with(reply, "ERR ") && strstr(reply->str, SLOT_MOVED_ERROR) != NULL))
         redirect.what = HF__REDIRECT_AGAIN;
     if (strcmp(redirect.host, UNKNOWN) == 0)
         redirect.what = HF__REDIRECT_DOWN; /* the next view says where that node is */
     for (size_t i = 0; i < sizeof down / sizeof down[0]; i++)
-        if (begins(reply, down[i]))
+        if (starts_with(reply, down[i]))
             redirect.what = HF__REDIRECT_DOWN;
     return redirect;
 }

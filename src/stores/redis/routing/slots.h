@@ -31,12 +31,12 @@ typedef struct hf__slots {
 
 /* Reads the answer to CLUSTER SLOTS. A node that tells neither name nor address is where it was asked: at `asked`.
  * False: that is no such answer, or no memory. */
-bool hf__slots_read(hf__slots *slots, const redisReply *reply, const char *asked);
+bool hf__slots_read(hf__slots *slots, const redisReply *reply, const char *default_host);
 void hf__slots_finish(hf__slots *slots);
 
 /* ---- what a node says of one command that went to it: "MOVED 3999 127.0.0.1:7001" */
 
-enum hf__redirect_what {
+enum hf__redirect_type {
     HF__REDIRECT_NONE = 0,
     HF__REDIRECT_MOVED, /* the slot is there now */
     HF__REDIRECT_ASK,   /* this one command may be run there, after ASKING */

@@ -11,52 +11,52 @@
 #include "stores/redis/connection/errors.h"
 #include "stores/redis/net/socket.h"
 
-#define PATIENCE_MS 1000 /* a node that does not answer by then is left for another one */
-#define PLACES_MAX 32    /* that are tried in turn */
+#define TIMEOUT_MS 1000 /* a node that does not answer by then is left for another one */
+#define HOSTS_MAX 32    /* that are tried in turn */
 #define PAUSE_MS 50
 
 /* Among nodes one may hang while the others know who has come in its place: the first that does not answer is left
  * soon, later ones are given more time, since all may be far. */
-static int64_t patience_ms(const hf__scout *scout)
+static int64_t timeout_ms(const hf__topology_refresh *refresh)
 {
-    return PATIENCE_MS >> (scout->failures < 2 ? 2 - scout->failures : 0);
+    return TIMEOUT_MS >> (refresh->failures < 2 ? 2 - refresh->failures : 0);
 }
 
 /* ---- where to ask ---- */
 
 /* From all that are known some, beginning with another one each time: those of the view, then those of the URL. */
-static void set_places(hf__scout *scout)
+static void update_hosts(hf__topology_refresh *refresh)
 {
-    hf__redis_host list[PLACES_MAX];
-    size_t         known = scout->view.count + scout->seeds->host_count, count = 0;
+    hf__redis_host list[HOSTS_MAX];
+    size_t         known = refresh->topology.count + refresh->seeds->host_count, count = 0;
     hf__hosts     *hosts;
 
-    for (size_t i = 0; i < known && count < PLACES_MAX; i++) {
-        size_t k = (scout->turn + i) % known;
-        list[count++] = k < scout->view.count ? scout->view.hosts[k] : scout->seeds->hosts[k - scout->view.count];
+    for (size_t i = 0; i < known && count < HOSTS_MAX; i++) {
+        size_t k = (refresh->first_host + i) % known;
+        list[count++] = k < refresh->topology.count ? refresh->topology.hosts[k] : refresh->seeds->hosts[k - refresh->topology.count];
     }
     hosts = hf__hosts_new(list, count);
     if (hosts != NULL)
-        hf__endpoint_set(&scout->endpoint, hosts);
+        hf__endpoint_set(&refresh->endpoint, hosts);
 }
 
-void hf__scout_turn(hf__scout *scout)
+void hf__topology_refresh_rotate(hf__topology_refresh *refresh)
 {
     hf_error why;
 
-    scout->turn++;
-    set_places(scout);
+    refresh->first_host++;
+    update_hosts(refresh);
     hf__fail(&why, HF_EUNREACHABLE, "another node of the cluster is asked");
-    hf__multiplexer_switch_server(scout->mux, &why);
+    hf__multiplexer_switch_server(refresh->mux, &why);
 }
 
 /* The host that the connection leads to, from "host:port" or "[host]:port (address)". */
-static void asked_host(hf__scout *scout, char *host, size_t size)
+static void connected_host(hf__topology_refresh *refresh, char *host, size_t size)
 {
     char  where[400];
     char *from = where, *end;
 
-    hf__multiplexer_where(scout->mux, where, sizeof where);
+    hf__multiplexer_where(refresh->mux, where, sizeof where);
     where[strcspn(where, " ")] = '\0';
     end = strrchr(where, ':');
     if (end != NULL)
@@ -70,31 +70,31 @@ static void asked_host(hf__scout *scout, char *host, size_t size)
 
 /* ---- what came ---- */
 
-static int take_view(hf__scout *scout, const redisReply *reply, hf_error *err)
+static int parse_topology(hf__topology_refresh *refresh, const redisReply *reply, hf_error *err)
 {
-    hf__slots view;
+    hf__slots topology;
     char      host[300], where[300];
 
     if (reply->type == REDIS_REPLY_ERROR && strstr(reply->str, "cluster support disabled") != NULL)
         return hf__fail(err, HF_EREFUSED, "%s is no node of a cluster but a server by itself: write redis://%s",
-                        hf__multiplexer_where(scout->mux, where, sizeof where), where);
+                        hf__multiplexer_where(refresh->mux, where, sizeof where), where);
     if (reply->type == REDIS_REPLY_ERROR)
-        return hf__answer_error(scout->mux, reply, err);
-    asked_host(scout, host, sizeof host);
-    if (!hf__slots_read(&view, reply, host))
-        return hf__answer_odd(scout->mux, err);
-    if (view.masters == 0) {
-        hf__slots_finish(&view);
+        return hf__answer_error(refresh->mux, reply, err);
+    connected_host(refresh, host, sizeof host);
+    if (!hf__slots_read(&topology, reply, host))
+        return hf__answer_odd(refresh->mux, err);
+    if (topology.masters == 0) {
+        hf__slots_finish(&topology);
         return hf__fail(err, HF_EUNREACHABLE, "the cluster of %s has no slots: nobody has set it up",
-                        hf__multiplexer_where(scout->mux, where, sizeof where));
+                        hf__multiplexer_where(refresh->mux, where, sizeof where));
     }
-    hf__slots_finish(&scout->view);
-    scout->view = view;
-    set_places(scout);
+    hf__slots_finish(&refresh->topology);
+    refresh->topology = topology;
+    update_hosts(refresh);
     return HF_OK;
 }
 
-int hf__scout_ask_now(hf__scout *scout, int64_t deadline_us, hf_error *err)
+int hf__topology_refresh_now(hf__topology_refresh *refresh, int64_t deadline_us, hf_error *err)
 {
     hf_error why; /* the caller's may be NULL */
     int      status = HF_EUNREACHABLE;
@@ -102,83 +102,83 @@ int hf__scout_ask_now(hf__scout *scout, int64_t deadline_us, hf_error *err)
     if (err == NULL)
         err = &why;
     while (status == HF_EUNREACHABLE) {
-        int64_t     until_us = hf__after_ms(hf__now_us(), 2 * PATIENCE_MS);
+        int64_t     until_us = hf__after_ms(hf__now_us(), 2 * TIMEOUT_MS);
         redisReply *reply =
-            hf__multiplexer_call(scout->mux, scout->text, scout->len, until_us < deadline_us ? until_us : deadline_us, err);
-        status = reply != NULL ? take_view(scout, reply, err) : err->status;
+            hf__multiplexer_call(refresh->mux, refresh->text, refresh->len, until_us < deadline_us ? until_us : deadline_us, err);
+        status = reply != NULL ? parse_topology(refresh, reply, err) : err->status;
         freeReplyObject(reply);
         if (status != HF_EUNREACHABLE || hf__after_ms(hf__now_us(), PAUSE_MS) >= deadline_us)
             break;
-        hf__scout_turn(scout);
+        hf__topology_refresh_rotate(refresh);
         hf__socket_wait(-1, 0, hf__after_ms(hf__now_us(), PAUSE_MS));
     }
     return status;
 }
 
-static void question_done(hf__command *command, redisReply *reply, const hf_error *err)
+static void command_done(hf__command *command, redisReply *reply, const hf_error *err)
 {
-    hf__scout *scout = command->owner;
+    hf__topology_refresh *refresh = command->owner;
 
     (void)err;
-    scout->reply = reply;
-    atomic_store(&scout->answered, true);
-    hf__event_loop_wake(scout->loop, scout->listener);
+    refresh->reply = reply;
+    atomic_store(&refresh->completed, true);
+    hf__event_loop_wake(refresh->loop, refresh->source);
 }
 
-void hf__scout_ask(hf__scout *scout)
+void hf__topology_refresh_start(hf__topology_refresh *refresh)
 {
-    scout->asking = true;
-    scout->question = (hf__command){.text = scout->text,
-                                    .len = scout->len,
-                                    .deadline_us = hf__after_ms(hf__now_us(), patience_ms(scout)),
-                                    .done = question_done,
-                                    .owner = scout};
-    hf__multiplexer_submit(scout->mux, &scout->question, false);
+    refresh->in_flight = true;
+    refresh->command = (hf__command){.text = refresh->text,
+                                    .len = refresh->len,
+                                    .deadline_us = hf__after_ms(hf__now_us(), timeout_ms(refresh)),
+                                    .done = command_done,
+                                    .owner = refresh};
+    hf__multiplexer_submit(refresh->mux, &refresh->command, false);
 }
 
-int hf__scout_take(hf__scout *scout)
+int hf__topology_refresh_poll(hf__topology_refresh *refresh)
 {
     hf_error err;
     int      status = HF_EUNREACHABLE;
 
-    if (!atomic_exchange(&scout->answered, false))
-        return HF__SCOUT_NOTHING;
-    if (scout->reply != NULL)
-        status = take_view(scout, scout->reply, &err);
-    freeReplyObject(scout->reply);
-    scout->reply = NULL;
-    scout->asking = false;
-    scout->failures = status == HF_OK ? 0 : scout->failures + 1;
-    return status == HF_OK ? HF__SCOUT_VIEW : HF__SCOUT_FAILED;
+    if (!atomic_exchange(&refresh->completed, false))
+        return HF__TOPOLOGY_PENDING;
+    if (refresh->reply != NULL)
+        status = parse_topology(refresh, refresh->reply, &err);
+    freeReplyObject(refresh->reply);
+    refresh->reply = NULL;
+    refresh->in_flight = false;
+    refresh->failures = status == HF_OK ? 0 : refresh->failures + 1;
+    return status == HF_OK ? HF__TOPOLOGY_UPDATED : HF__TOPOLOGY_FAILED;
 }
 
 /* ---- life ---- */
 
-int hf__scout_open(hf__scout *scout, const hf__redis_config *config, const hf_store_env *env, hf__event_loop *loop,
-                   hf__event_source *listener, hf_error *err)
+int hf__topology_refresh_open(hf__topology_refresh *refresh, const hf__redis_config *config, const hf_store_env *env, hf__event_loop *loop,
+                   hf__event_source *source, hf_error *err)
 {
     int status;
 
-    scout->config = *config;
-    scout->config.any_role = true;
-    if (scout->config.server_timeout_ms > PATIENCE_MS)
-        scout->config.server_timeout_ms = PATIENCE_MS;
-    scout->seeds = config;
-    scout->len = hf__resp_short(scout->text, HF__WORDS("CLUSTER", "SLOTS"));
-    scout->loop = loop;
-    scout->listener = listener;
-    if (!hf__endpoint_init(&scout->endpoint, config->hosts, config->host_count))
+    refresh->config = *config;
+    refresh->config.any_role = true;
+    if (refresh->config.server_timeout_ms > TIMEOUT_MS)
+        refresh->config.server_timeout_ms = TIMEOUT_MS;
+    refresh->seeds = config;
+    refresh->len = hf__resp_short(refresh->text, HF__WORDS("CLUSTER", "SLOTS"));
+    refresh->loop = loop;
+    refresh->source = source;
+    if (!hf__endpoint_init(&refresh->endpoint, config->hosts, config->host_count))
         return hf__fail(err, HF_EEXHAUSTED, "out of memory for a client");
-    status = hf__multiplexer_new_lazy(&scout->mux, &scout->config, &scout->endpoint, env, loop, err);
+    status = hf__multiplexer_new_lazy(&refresh->mux, &refresh->config, &refresh->endpoint, env, loop, err);
     if (status != HF_OK)
-        hf__endpoint_finish(&scout->endpoint);
+        hf__endpoint_finish(&refresh->endpoint);
     return status;
 }
 
-void hf__scout_close(hf__scout *scout)
+void hf__topology_refresh_close(hf__topology_refresh *refresh)
 {
-    hf__multiplexer_free(scout->mux);
-    hf__endpoint_finish(&scout->endpoint);
-    hf__slots_finish(&scout->view);
-    freeReplyObject(scout->reply);
+    hf__multiplexer_free(refresh->mux);
+    hf__endpoint_finish(&refresh->endpoint);
+    hf__slots_finish(&refresh->topology);
+    freeReplyObject(refresh->reply);
 }

@@ -16,41 +16,41 @@
 #include "stores/redis/protocol/resp.h"
 #include "stores/redis/routing/slots.h"
 
-typedef struct hf__scout {
+typedef struct hf__topology_refresh {
     hf__redis_config        config; /* the store's, but for what it expects of a server */
     hf__endpoint                  endpoint;
     hf__multiplexer               *mux;
     hf__event_loop               *loop;
-    hf__event_source          *listener; /* woken by an answer */
-    hf__slots               view;     /* the last one */
+    hf__event_source          *source; /* woken by an answer */
+    hf__slots               topology;     /* the last one */
     const hf__redis_config *seeds;
-    size_t                  turn;     /* who is asked first */
+    size_t                  first_host;     /* who is asked first */
     unsigned                failures; /* in a row */
-    hf__command             question;
+    hf__command             command;
     char                    text[HF__RESP_SHORT]; /* CLUSTER SLOTS */
     size_t                  len;
-    bool                    asking;
-    atomic_bool             answered;
+    bool                    in_flight;
+    atomic_bool             completed;
     redisReply             *reply;
-} hf__scout;
+} hf__topology_refresh;
 
 /* On failure nothing is left. */
-int  hf__scout_open(hf__scout *scout, const hf__redis_config *config, const hf_store_env *env, hf__event_loop *loop,
-                    hf__event_source *listener, hf_error *err);
-void hf__scout_close(hf__scout *scout);
+int  hf__topology_refresh_open(hf__topology_refresh *refresh, const hf__redis_config *config, const hf_store_env *env, hf__event_loop *loop,
+                    hf__event_source *source, hf_error *err);
+void hf__topology_refresh_close(hf__topology_refresh *refresh);
 
 /* The first question: blocks until deadline_us at most; the view stands then. */
-int hf__scout_ask_now(hf__scout *scout, int64_t deadline_us, hf_error *err);
+int hf__topology_refresh_now(hf__topology_refresh *refresh, int64_t deadline_us, hf_error *err);
 
 /* Asks; the listener is woken when there is something to take. One at a time. */
-void hf__scout_ask(hf__scout *scout);
+void hf__topology_refresh_start(hf__topology_refresh *refresh);
 
-enum hf__scout_word { HF__SCOUT_NOTHING = 0, HF__SCOUT_FAILED, HF__SCOUT_VIEW };
+enum hf__topology_result { HF__TOPOLOGY_PENDING = 0, HF__TOPOLOGY_FAILED, HF__TOPOLOGY_UPDATED };
 
 /* What came since: a new view, or that there is none from this node. */
-int hf__scout_take(hf__scout *scout);
+int hf__topology_refresh_poll(hf__topology_refresh *refresh);
 
 /* Another node is to be asked the next time. */
-void hf__scout_turn(hf__scout *scout);
+void hf__topology_refresh_rotate(hf__topology_refresh *refresh);
 
 #endif

@@ -64,21 +64,21 @@ static void a_view_is_read(void **state)
         read_reply("*2\r\n"
                    "*4\r\n:0\r\n:8191\r\n" NODE("$4\r\none1\r\n", "7001")
                        NODE("$4\r\ntwo2\r\n", "7002") "*3\r\n:8192\r\n:16382\r\n" NODE("$-1\r\n", "7003"));
-    hf__slots view;
+    hf__slots topology;
 
     (void)state;
-    assert_true(hf__slots_read(&view, reply, "asked"));
-    assert_int_equal(view.masters, 2);
-    assert_int_equal(view.count, 3);
-    assert_string_equal(view.hosts[0].name, "one1");
-    assert_string_equal(view.hosts[0].port, "7001");
-    assert_string_equal(view.hosts[1].name, "asked");
-    assert_string_equal(view.hosts[2].port, "7002");
-    assert_int_equal(view.master[0], 1);
-    assert_int_equal(view.master[8191], 1);
-    assert_int_equal(view.master[8192], 2);
-    assert_int_equal(view.master[16383], 0);
-    hf__slots_finish(&view);
+    assert_true(hf__slots_read(&topology, reply, "asked"));
+    assert_int_equal(topology.masters, 2);
+    assert_int_equal(topology.count, 3);
+    assert_string_equal(topology.hosts[0].name, "one1");
+    assert_string_equal(topology.hosts[0].port, "7001");
+    assert_string_equal(topology.hosts[1].name, "asked");
+    assert_string_equal(topology.hosts[2].port, "7002");
+    assert_int_equal(topology.master[0], 1);
+    assert_int_equal(topology.master[8191], 1);
+    assert_int_equal(topology.master[8192], 2);
+    assert_int_equal(topology.master[16383], 0);
+    hf__slots_finish(&topology);
     freeReplyObject(reply);
 }
 
@@ -90,14 +90,14 @@ static void a_node_without_a_hostname_is_found_by_its_address(void **state)
 {
     redisReply *reply = read_reply("*2\r\n*3\r\n:0\r\n:8000\r\n" NAMELESS("7001", "$8\r\n10.0.0.1\r\n") //
                                    "*3\r\n:8001\r\n:16383\r\n" NAMELESS("7001", "$8\r\n10.0.0.2\r\n"));
-    hf__slots   view;
+    hf__slots   topology;
 
     (void)state;
-    assert_true(hf__slots_read(&view, reply, "10.0.0.1"));
-    assert_int_equal(view.masters, 2);
-    assert_string_equal(view.hosts[view.master[0] - 1].name, "10.0.0.1");
-    assert_string_equal(view.hosts[view.master[16383] - 1].name, "10.0.0.2");
-    hf__slots_finish(&view);
+    assert_true(hf__slots_read(&topology, reply, "10.0.0.1"));
+    assert_int_equal(topology.masters, 2);
+    assert_string_equal(topology.hosts[topology.master[0] - 1].name, "10.0.0.1");
+    assert_string_equal(topology.hosts[topology.master[16383] - 1].name, "10.0.0.2");
+    hf__slots_finish(&topology);
     freeReplyObject(reply);
 }
 
@@ -114,12 +114,12 @@ static void what_is_no_view_is_refused(void **state)
         "*1\r\n*3\r\n:0\r\n:1\r\n" NODE("$1\r\nx\r\n", "65536"),
         "*1\r\n*3\r\n:0\r\n:1\r\n*0\r\n",
     };
-    hf__slots view;
+    hf__slots topology;
 
     (void)state;
     for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++) {
         redisReply *reply = read_reply(texts[i]);
-        if (hf__slots_read(&view, reply, "asked"))
+        if (hf__slots_read(&topology, reply, "asked"))
             fail_msg("%s", texts[i]);
         freeReplyObject(reply);
     }
