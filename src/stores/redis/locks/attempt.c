@@ -31,7 +31,7 @@ enum { REFUSED_LEFT = 1, REFUSED_OWNER, REFUSED_CLIENT_INFO, REFUSED_PLACE, REFU
 static void write_mark(const hf__verb *verb, int64_t mark)
 {
     hf_claim *claim = verb->request->claim;
-    int64_t   doubt = verb->trip.repeats > 0 ? HF__MARK_DOUBT : hf__mark_read(claim) & HF__MARK_DOUBT;
+    int64_t   doubt = verb->routed.repeats > 0 ? HF__MARK_DOUBT : hf__mark_read(claim) & HF__MARK_DOUBT;
 
     hf__mark_write(claim, mark | doubt);
 }
@@ -42,7 +42,7 @@ static void take_grant(hf__verb *verb, const redisReply *reply)
     int64_t     lease_ms = hf__answer_number(reply->element[1], 0);
 
     if (lease_ms <= 0) {
-        request->status = hf__answer_odd(verb->trip.node->mux, &request->err);
+        request->status = hf__answer_odd(verb->routed.node->mux, &request->err);
         return;
     }
     request->verdict.answer = HF_GRANTED;
@@ -103,7 +103,7 @@ static void set_wait(hf__verb *verb, int64_t left_ms, int ear)
 
     if (request->verdict.place > 0 && again_ms > claim->lease_ms / 3)
         again_ms = claim->lease_ms / 3;
-    if (request->queue && (hf__news_refused(verb->trip.node->news) || mute || (plain && ear != 0))) {
+    if (request->queue && (hf__news_refused(verb->routed.node->news) || mute || (plain && ear != 0))) {
         int64_t wait_ms = poll_ms(polls);
         again_ms = wait_ms < again_ms ? wait_ms : again_ms;
         polls += polls < POLLS_MAX;
@@ -120,7 +120,7 @@ static void take_refusal(hf__verb *verb, const redisReply *reply)
     hf_verdict *verdict = &request->verdict;
 
     if (reply->elements < REFUSED) {
-        request->status = hf__answer_odd(verb->trip.node->mux, &request->err);
+        request->status = hf__answer_odd(verb->routed.node->mux, &request->err);
         return;
     }
     verdict->answer = HF_REFUSED;
@@ -170,11 +170,11 @@ static void remember_doubt(hf__verb *verb)
     bool        is_forgotten = request->verdict.answer == HF_CONFLICTED || !request->queue;
     char        where[160];
 
-    if (verb->trip.repeats == 0 || request->status != HF_OK || request->verdict.answer == HF_GRANTED || !is_forgotten)
+    if (verb->routed.repeats == 0 || request->status != HF_OK || request->verdict.answer == HF_GRANTED || !is_forgotten)
         return;
     request->status = hf__fail(&request->err, HF_EUNREACHABLE,
                                "the connection to the Redis server %s was lost, and the attempt may still arrive there",
-                               hf__multiplexer_where(verb->trip.node->mux, where, sizeof where));
+                               hf__multiplexer_where(verb->routed.node->mux, where, sizeof where));
 }
 
 static void take_answer(hf__verb *verb, const redisReply *reply)
@@ -191,7 +191,7 @@ static void take_answer(hf__verb *verb, const redisReply *reply)
     } else if (answer == ANSWER_CONFLICT && reply->elements >= 3 && reply->element[1]->type == REDIS_REPLY_STRING) {
         take_conflict(verb, reply->element[1]->str, reply->element[2]);
     } else if (answer == ANSWER_LATE && reply->elements >= 2) {
-        hf__multiplexer_update_clock(verb->trip.node->mux, hf__answer_number(reply->element[1], 0), verb->sent_us);
+        hf__multiplexer_update_clock(verb->routed.node->mux, hf__answer_number(reply->element[1], 0), verb->sent_us);
         request->late = true;
         request->status = hf__fail(&request->err, HF_EUNREACHABLE,
                                    "the attempt came too late by the server's clock (slow, or set meanwhile)");
@@ -200,7 +200,7 @@ static void take_answer(hf__verb *verb, const redisReply *reply)
     } else if (answer == ANSWER_DEAD) {
         request->status = hf__fail(&request->err, HF_EUNREACHABLE, "the claim was released");
     } else {
-        request->status = hf__answer_odd(verb->trip.node->mux, &request->err);
+        request->status = hf__answer_odd(verb->routed.node->mux, &request->err);
     }
     remember_doubt(verb);
 }
@@ -255,7 +255,7 @@ static enum stand queueing(const hf__verb *verb)
 static enum stand in_line(const hf__verb *verb)
 {
     int64_t    mark = hf__mark_read(verb->request->claim);
-    enum stand stand = hf__news_refused(verb->trip.node->news) ? STAND_NOT : queueing(verb);
+    enum stand stand = hf__news_refused(verb->routed.node->news) ? STAND_NOT : queueing(verb);
 
     return stand == STAND && (mark & ~HF__MARK_DOUBT) != 0 && hf__mark_polls(mark) == 0 ? STAND_AGAIN : stand;
 }
@@ -354,7 +354,7 @@ static bool gives_way_unseen(hf__verb *verb)
 {
     hf_request *request = verb->request;
 
-    if (!request->yield || request->claim->kind == HF_KIND_SEMAPHORE || !hf__news_refused(verb->trip.node->news))
+    if (!request->yield || request->claim->kind == HF_KIND_SEMAPHORE || !hf__news_refused(verb->routed.node->news))
         return false;
     request->verdict = (hf_verdict){.answer = HF_REFUSED, .again_ms = poll_ms(0)};
     hf__verb_drop(verb);
@@ -366,7 +366,7 @@ static void compose(hf__verb *verb)
 {
     const hf_claim *claim = verb->request->claim;
 
-    verb->seen = hf__news_seen(verb->trip.node->news);
+    verb->seen = hf__news_seen(verb->routed.node->news);
     if (verb->store->config.layout == HF__LAYOUT_PLAIN)
         begin_plain(verb);
     else if (claim->kind == HF_KIND_RW)

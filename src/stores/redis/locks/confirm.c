@@ -38,7 +38,7 @@ bool hf__confirm_begin(hf__verb *verb)
         return false;
     confirm->verb = verb;
     confirm->store = verb->store;
-    confirm->node = verb->trip.node;
+    confirm->node = verb->routed.node;
     confirm->wait_pool = confirm->node->wait_pool;
     confirm->mux = hf__wait_pool_get(confirm->wait_pool);
     if (confirm->mux == NULL) {
@@ -188,7 +188,7 @@ static int64_t wait_ms(const hf__confirm *confirm)
 
 void hf__confirm_submit(hf__confirm *confirm, hf__command *before, bool driven)
 {
-    hf__command *all[] = {before, &confirm->verb->trip.command, &confirm->wait};
+    hf__command *all[] = {before, &confirm->verb->routed.command, &confirm->wait};
     char         count[12], ms[24];
 
     confirm->wait_ms = wait_ms(confirm);

@@ -28,7 +28,7 @@ struct hf__place {
 
 /* What one batch asks for: the text of its commands, one for each name. */
 typedef struct errand {
-    hf__trip     trip;
+    hf__routed_command     routed;
     hf__refresh *refresh;
     size_t       from, len;
     hf__text     whole;
@@ -111,7 +111,7 @@ static void refresh_free(hf__refresh *refresh)
     if (refresh == NULL)
         return;
     for (size_t i = 0; i < refresh->count; i++) {
-        hf__trip_finish(&refresh->errands[i].trip);
+        hf__routed_finish(&refresh->errands[i].routed);
         hf__text_finish(&refresh->errands[i].whole);
     }
     hf__text_finish(&refresh->text);
@@ -124,7 +124,7 @@ static void errand_command(errand *e, const char *text, size_t len)
 {
     const hf__redis *store = e->refresh->places->store;
 
-    e->trip.command = (hf__command){.text = text,
+    e->routed.command = (hf__command){.text = text,
                                     .len = len,
                                     .deadline_us = hf__after_ms(hf__now_us(), store->config.server_timeout_ms),
                                     .done = errand_done,
@@ -141,7 +141,7 @@ static bool errand_again(errand *e)
     if (e->whole.failed)
         return false;
     errand_command(e, e->whole.bytes, e->whole.len);
-    hf__trip_send(&e->trip, NULL, false);
+    hf__routed_send(&e->routed, NULL, false);
     return true;
 }
 
@@ -157,7 +157,7 @@ static void errand_done(hf__command *command, redisReply *reply, const hf_error 
         freeReplyObject(reply);
         return;
     }
-    if (hf__trip_goes_on(&e->trip, reply, err))
+    if (hf__routed_retry(&e->routed, reply, err))
         return;
     if (reply != NULL)
         freeReplyObject(reply);
@@ -186,7 +186,7 @@ static void add_errand(hf__refresh *refresh, hf__place *place, size_t count)
     char       owner[HF__OWNER_TEXT];
 
     e->refresh = refresh;
-    hf__trip_begin(&e->trip, store->router, place->name, place->name_len);
+    hf__routed_init(&e->routed, store->router, place->name, place->name_len);
     e->from = refresh->text.len;
     hf__resp_script(&refresh->text, &hf__script_places, 3, 2 + count);
     hf__resp_prefix(&refresh->text, HF__QUEUE, place->name, place->name_len);
@@ -246,9 +246,9 @@ static void send_refresh(hf__refresh *refresh)
     for (size_t i = 0; i < count; i++)
         errand_command(&refresh->errands[i], refresh->text.bytes + refresh->errands[i].from, refresh->errands[i].len);
     for (size_t i = 0; i < count; i++) {
-        hf__node *node = refresh->errands[i].trip.node;
-        chunk[used++] = &refresh->errands[i].trip.command;
-        if (used < CHUNK && i + 1 < count && refresh->errands[i + 1].trip.node == node)
+        hf__node *node = refresh->errands[i].routed.node;
+        chunk[used++] = &refresh->errands[i].routed.command;
+        if (used < CHUNK && i + 1 < count && refresh->errands[i + 1].routed.node == node)
             continue;
         hf__multiplexer_submit_all(node->mux, chunk, used, false);
         used = 0;

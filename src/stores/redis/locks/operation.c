@@ -23,12 +23,12 @@
 
 static hf__multiplexer *mux_of(const hf__verb *verb)
 {
-    return verb->wait_mux != NULL ? verb->wait_mux : verb->trip.node->mux;
+    return verb->wait_mux != NULL ? verb->wait_mux : verb->routed.node->mux;
 }
 
 void hf__verb_drop(hf__verb *verb)
 {
-    hf__trip_finish(&verb->trip);
+    hf__routed_finish(&verb->routed);
     hf__text_finish(&verb->text);
     hf__text_finish(&verb->whole);
     free(verb);
@@ -38,7 +38,7 @@ void hf__verb_drop(hf__verb *verb)
 void hf__verb_complete(hf__verb *verb)
 {
     hf_request  *request = verb->request;
-    atomic_bool *finished = verb->driven ? &verb->trip.landed : NULL;
+    atomic_bool *finished = verb->driven ? &verb->routed.finished : NULL;
 
     if (finished == NULL)
         hf__verb_drop(verb);
@@ -49,7 +49,7 @@ static void verb_done(hf__command *command, redisReply *reply, const hf_error *e
 
 static void set_command(hf__verb *verb, const hf__text *text)
 {
-    verb->trip.command = (hf__command){.text = text->bytes,
+    verb->routed.command = (hf__command){.text = text->bytes,
                                        .len = text->failed ? 0 : text->len,
                                        .deadline_us = verb->request->deadline_us,
                                        .done = verb_done,
@@ -58,9 +58,9 @@ static void set_command(hf__verb *verb, const hf__text *text)
 }
 
 /* For another node: its clock is another one. */
-static void compose_again(hf__trip *trip)
+static void compose_again(hf__routed_command *routed)
 {
-    hf__verb *verb = trip->command.owner;
+    hf__verb *verb = routed->command.owner;
 
     verb->text.len = 0;
     hf__text_finish(&verb->whole);
@@ -90,7 +90,7 @@ void hf__verb_resend(hf__verb *verb)
     if (verb->confirm != NULL)
         hf__confirm_submit(verb->confirm, NULL, false);
     else
-        hf__trip_send(&verb->trip, NULL, false);
+        hf__routed_send(&verb->routed, NULL, false);
 }
 
 static void verb_done(hf__command *command, redisReply *reply, const hf_error *err)
@@ -103,14 +103,14 @@ static void verb_done(hf__command *command, redisReply *reply, const hf_error *e
         return;
     }
     if (verb->confirm != NULL)
-        verb->trip.router->ops->learn(&verb->trip, reply); /* WAIT is on the same connection: it stays there */
-    else if (hf__trip_goes_on(&verb->trip, reply, err))
+        verb->routed.router->ops->learn(&verb->routed, reply); /* WAIT is on the same connection: it stays there */
+    else if (hf__routed_retry(&verb->routed, reply, err))
         return;
     if (reply == NULL) {
         request->err = *err;
         request->status = err->status;
     } else if (reply->type == REDIS_REPLY_ERROR) {
-        request->status = verb->trip.router->ops->error(mux_of(verb), reply, &request->err);
+        request->status = verb->routed.router->ops->error(mux_of(verb), reply, &request->err);
     } else {
         request->status = HF_OK;
         verb->answer(verb, reply);
@@ -157,9 +157,9 @@ hf__verb *hf__verb_new(hf__redis *store, hf_request *request, hf__verb_answer *a
     verb->request = request;
     verb->answer = answer;
     verb->compose = compose;
-    verb->trip.compose = compose != NULL ? compose_again : NULL;
+    verb->routed.compose = compose != NULL ? compose_again : NULL;
     verb->driven = request->driven && !store->config.is_member;
-    verb->trip.driven = request->driven;
+    verb->routed.driven = request->driven;
     verb->name = claim->name;
     verb->name_len = claim->name_len;
     if (key.len > 0) {
@@ -167,7 +167,7 @@ hf__verb *hf__verb_new(hf__redis *store, hf_request *request, hf__verb_answer *a
         verb->name = verb->room;
         verb->name_len = key.len;
     }
-    hf__trip_begin(&verb->trip, store->router, verb->name, verb->name_len);
+    hf__routed_init(&verb->routed, store->router, verb->name, verb->name_len);
     verb->text = (hf__text){.bytes = verb->room + key.len, .room = room, .borrowed = true};
     hf__text_finish(&key);
     memcpy(verb->owner, store->client_info.uuid, HF__UUID_TEXT - 1);
@@ -243,7 +243,7 @@ hf__command *hf__redis_client_info_due(hf__redis *store, int64_t now_us, int64_t
 void hf__verb_send(hf__verb *verb)
 {
     hf__command *before;
-    bool         confirmed = verb->request->verb == HF_VERB_ATTEMPT && verb->trip.node->wait_pool != NULL;
+    bool         confirmed = verb->request->verb == HF_VERB_ATTEMPT && verb->routed.node->wait_pool != NULL;
 
     if (verb->compose != NULL)
         verb->compose(verb);
@@ -261,12 +261,12 @@ void hf__verb_send(hf__verb *verb)
     if (verb->confirm != NULL)
         hf__confirm_submit(verb->confirm, before, verb->driven);
     else
-        hf__trip_send(&verb->trip, before, verb->request->driven);
+        hf__routed_send(&verb->routed, before, verb->request->driven);
 }
 
 int64_t hf__verb_not_after(const hf__verb *verb)
 {
-    return verb->request->not_after_us + verb->trip.router->ops->offset_us(verb->trip.node);
+    return verb->request->not_after_us + verb->routed.router->ops->offset_us(verb->routed.node);
 }
 
 /* A verb that was completed in begin() for want of memory has left nothing to drive. */
@@ -277,11 +277,11 @@ void hf__verb_drive(hf_request *request)
 
     if (verb == NULL)
         return;
-    router = verb->trip.router;
+    router = verb->routed.router;
     router->ops->enter(router);
     do
-        hf__multiplexer_drive(mux_of(verb), &verb->trip.landed, request->deadline_us);
-    while (router->ops->resume(&verb->trip));
+        hf__multiplexer_drive(mux_of(verb), &verb->routed.finished, request->deadline_us);
+    while (router->ops->resume(&verb->routed));
     router->ops->exit(router);
     hf__verb_drop(verb);
 }

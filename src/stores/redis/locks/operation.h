@@ -23,7 +23,7 @@ typedef struct hf__verb hf__verb;
 typedef void hf__verb_answer(hf__verb *verb, const redisReply *reply);
 
 struct hf__verb {
-    hf__trip    trip;
+    hf__routed_command    routed;
     hf__redis  *store;
     hf_request *request;
 

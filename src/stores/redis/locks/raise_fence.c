@@ -14,7 +14,7 @@ static void take_answer(hf__verb *verb, const redisReply *reply)
 
     memset(&request->verdict, 0, sizeof request->verdict);
     if (raised < 0)
-        request->status = hf__answer_odd(verb->trip.node->mux, &request->err);
+        request->status = hf__answer_odd(verb->routed.node->mux, &request->err);
     request->verdict.found = raised == 1;
 }
 

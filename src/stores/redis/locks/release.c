@@ -14,8 +14,8 @@ static void take_answer(hf__verb *verb, const redisReply *reply)
 
     memset(&request->verdict, 0, sizeof request->verdict);
     if (found < 0)
-        request->status = hf__answer_odd(verb->trip.node->mux, &request->err);
-    request->verdict.found = found == 1 || (found == 0 && verb->trip.repeats > 0); /* the first one removed it */
+        request->status = hf__answer_odd(verb->routed.node->mux, &request->err);
+    request->verdict.found = found == 1 || (found == 0 && verb->routed.repeats > 0); /* the first one removed it */
 }
 
 /* Until when an attempt may still come, by the node's clock; 0: none can. One that the store sent more than once in one
@@ -28,7 +28,7 @@ static int64_t late_until_us(const hf__verb *verb)
     if ((hf__mark_read(request->claim) & HF__MARK_DOUBT) == 0)
         return until_us;
     ours_us =
-        hf__after_ms(hf__now_us() + hf__multiplexer_offset_us(verb->trip.node->mux), verb->store->config.server_timeout_ms);
+        hf__after_ms(hf__now_us() + hf__multiplexer_offset_us(verb->routed.node->mux), verb->store->config.server_timeout_ms);
     return ours_us > until_us ? ours_us : until_us;
 }
 

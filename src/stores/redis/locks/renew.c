@@ -20,7 +20,7 @@
 typedef struct batch batch;
 
 typedef struct item {
-    hf__trip          trip;
+    hf__routed_command          routed;
     batch            *batch;
     hf_renewal       *renewal;
     const hf__script *script;
@@ -48,7 +48,7 @@ static void batch_free(batch *b)
     if (b->node != NULL)
         b->store->router->ops->unref(b->node);
     for (size_t i = 0; i < b->request->count; i++) {
-        hf__trip_finish(&b->items[i].trip);
+        hf__routed_finish(&b->items[i].routed);
         hf__text_finish(&b->items[i].whole);
     }
     hf__text_finish(&b->text);
@@ -70,7 +70,7 @@ static void item_done(hf__command *command, redisReply *reply, const hf_error *e
 
 static void item_command(item *it, const char *text, size_t len)
 {
-    it->trip.command = (hf__command){
+    it->routed.command = (hf__command){
         .text = text, .len = len, .deadline_us = it->batch->request->deadline_us, .done = item_done, .owner = it};
 }
 
@@ -90,7 +90,7 @@ static bool item_again(item *it)
             return false;
         item_command(it, it->whole.bytes, it->whole.len);
     }
-    hf__trip_send(&it->trip, NULL, false);
+    hf__routed_send(&it->routed, NULL, false);
     return true;
 }
 
@@ -104,9 +104,9 @@ static void item_fail(item *it, const redisReply *reply, const hf_error *err)
     if (err != NULL)
         b->request->err = *err;
     else if (reply->type == REDIS_REPLY_ERROR)
-        b->store->router->ops->error(it->trip.node->mux, reply, &b->request->err);
+        b->store->router->ops->error(it->routed.node->mux, reply, &b->request->err);
     else
-        hf__answer_odd(it->trip.node->mux, &b->request->err);
+        hf__answer_odd(it->routed.node->mux, &b->request->err);
 }
 
 static void item_done(hf__command *command, redisReply *reply, const hf_error *err)
@@ -119,7 +119,7 @@ static void item_done(hf__command *command, redisReply *reply, const hf_error *e
         freeReplyObject(reply);
         return;
     }
-    if (hf__trip_goes_on(&it->trip, reply, err))
+    if (hf__routed_retry(&it->routed, reply, err))
         return;
     answer = reply != NULL ? hf__answer_number(reply, -1) : -1;
     if (answer >= HF_RENEWAL_RENEWED && answer <= HF_RENEWAL_GONE) {
@@ -198,7 +198,7 @@ static void add_item(batch *b, item *it)
     hf__layout_key(&name, b->store->config.prefix, b->store->prefix_len, claim->name, claim->name_len,
                    b->store->config.cluster);
     hf__layout_owner(&b->store->base.env->client, claim, owner);
-    hf__trip_begin(&it->trip, b->store->router, name.bytes, name.len);
+    hf__routed_init(&it->routed, b->store->router, name.bytes, name.len);
     it->from = b->text.len;
     it->script = script_of(b->store, claim);
     if (it->script == &hf__script_renew_plain) {
@@ -234,7 +234,7 @@ static batch *batch_new(hf__redis *store, hf_request *request)
         add_item(b, it);
     }
     if (!b->text.failed) {
-        b->node = b->items[0].trip.node;
+        b->node = b->items[0].routed.node;
         store->router->ops->ref(b->node);
         return b;
     }
@@ -245,15 +245,15 @@ static batch *batch_new(hf__redis *store, hf_request *request)
 /* Those of `left` that go to the same node as the first, as many as fit: in one write. How many are left. */
 static size_t send_chunk(item **left, size_t count, hf__command *before, bool driven)
 {
-    hf__node    *node = left[0]->trip.node;
+    hf__node    *node = left[0]->routed.node;
     hf__command *chunk[CHUNK + 1];
     size_t       used = 0, kept = 0;
 
     if (before != NULL)
         chunk[used++] = before;
     for (size_t i = 0; i < count; i++) {
-        if (used < CHUNK && left[i]->trip.node == node)
-            chunk[used++] = &left[i]->trip.command;
+        if (used < CHUNK && left[i]->routed.node == node)
+            chunk[used++] = &left[i]->routed.command;
         else
             left[kept++] = left[i];
     }
@@ -267,7 +267,7 @@ static bool send_all(batch *b)
     hf_request  *request = b->request;
     size_t       count = request->count;
     bool         driven = request->driven;
-    hf__node    *node = b->items[0].trip.node;
+    hf__node    *node = b->items[0].routed.node;
     hf__command *client_info = hf__redis_client_info_due(b->store, hf__now_us(), request->deadline_us);
     item       **left = malloc(count * sizeof(item *));
 
@@ -279,7 +279,7 @@ static bool send_all(batch *b)
     }
     /* Who drives does so on one connection; the pump sees to the others. */
     while (count > 0) {
-        count = send_chunk(left, count, client_info, driven && left[0]->trip.node == node);
+        count = send_chunk(left, count, client_info, driven && left[0]->routed.node == node);
         client_info = NULL;
     }
     free(left);

@@ -24,8 +24,8 @@
 
 #define HF__PEER_KEY 272 /* "host:port" */
 
-#define STEPS_AT_ONCE 4 /* redirections that are followed without a pause: more are two nodes that disagree */
-#define STEPS_MOST 250
+#define REDIRECTS_WITHOUT_PAUSE 4 /* redirections that are followed without a pause: more are two nodes that disagree */
+#define REDIRECTS_MAX 250
 #define PAUSE_MS 15
 #define DOWN_PAUSE_MS 50
 #define REFRESH_INTERVAL_MS 200        /* between an answer and the next question */
@@ -57,7 +57,7 @@ struct hf__cluster {
     pthread_mutex_t mutex; /* of the rest */
     hf__peer       *peers;
     hf__peer       *owner[HF__SLOTS]; /* NULL: nobody */
-    hf__trip       *delayed;
+    hf__routed_command       *delayed;
     int64_t         count; /* of members that there ever were */
 };
 
@@ -367,71 +367,71 @@ static int64_t sweep(hf__cluster *cluster, int64_t now_us)
 /* ---- trips that wait ---- */
 
 /* Sends the trip again at trip->again_us. */
-static void delay(hf__cluster *cluster, hf__trip *trip)
+static void delay(hf__cluster *cluster, hf__routed_command *routed)
 {
     pthread_mutex_lock(&cluster->mutex);
-    LL_PREPEND(cluster->delayed, trip);
+    LL_PREPEND(cluster->delayed, routed);
     pthread_mutex_unlock(&cluster->mutex);
     hf__event_loop_wake(cluster->loop, &cluster->source);
 }
 
-static void cluster_route(hf__trip *trip, const char *key, size_t key_len)
+static void cluster_route(hf__routed_command *routed, const char *key, size_t key_len)
 {
-    trip->slot = (uint16_t)hf__slot_of(key, key_len);
-    trip->node = hf__cluster_node(hf__cluster_of(trip->router), trip->slot);
+    routed->slot = (uint16_t)hf__slot_of(key, key_len);
+    routed->node = hf__cluster_node(hf__cluster_of(routed->router), routed->slot);
 }
 
-static void give_up(hf__trip *trip)
+static void give_up(hf__routed_command *routed)
 {
     hf_error err;
 
     hf__fail(&err, HF_EUNREACHABLE, "the Redis cluster did not serve the lock's slot in time");
-    trip->steps = STEPS_MOST;
-    trip->command.maybe_sent = false;
-    trip->command.done(&trip->command, NULL, &err);
+    routed->redirects = REDIRECTS_MAX;
+    routed->command.maybe_sent = false;
+    routed->command.done(&routed->command, NULL, &err);
 }
 
 /* Takes its next node. */
-static void switch_node(hf__trip *trip)
+static void switch_node(hf__routed_command *routed)
 {
-    hf__node *to = trip->to != NULL ? trip->to : hf__cluster_node(hf__cluster_of(trip->router), trip->slot);
-    bool      other = to != trip->node;
+    hf__node *to = routed->to != NULL ? routed->to : hf__cluster_node(hf__cluster_of(routed->router), routed->slot);
+    bool      other = to != routed->node;
 
-    trip->to = NULL;
-    hf__cluster_unref(trip->node);
-    trip->node = to;
-    if (other && trip->compose != NULL)
-        trip->compose(trip);
+    routed->to = NULL;
+    hf__cluster_unref(routed->node);
+    routed->node = to;
+    if (other && routed->compose != NULL)
+        routed->compose(routed);
 }
 
-static void send_again(hf__trip *trip)
+static void send_again(hf__routed_command *routed)
 {
-    if (hf__now_us() >= trip->command.deadline_us || atomic_load(&hf__cluster_of(trip->router)->closing)) {
-        give_up(trip);
+    if (hf__now_us() >= routed->command.deadline_us || atomic_load(&hf__cluster_of(routed->router)->closing)) {
+        give_up(routed);
         return;
     }
-    switch_node(trip);
-    if (trip->command.len == 0) /* no memory for its text */
-        give_up(trip);
+    switch_node(routed);
+    if (routed->command.len == 0) /* no memory for its text */
+        give_up(routed);
     else
-        hf__trip_send(trip, NULL, trip->driven);
+        hf__routed_send(routed, NULL, routed->driven);
 }
 
 /* How long to wait before it is sent again; < 0: it is over. */
-static int64_t retry_delay_ms(hf__trip *trip, const redisReply *reply, const hf_error *err)
+static int64_t retry_delay_ms(hf__routed_command *routed, const redisReply *reply, const hf_error *err)
 {
-    hf__cluster *cluster = hf__cluster_of(trip->router);
+    hf__cluster *cluster = hf__cluster_of(routed->router);
     hf__redirect redirect = hf__redirect_read(reply);
     int64_t      pause_ms = PAUSE_MS + hf__random_below(PAUSE_MS);
 
-    if (reply == NULL && (trip->command.maybe_sent || err->status != HF_EUNREACHABLE))
+    if (reply == NULL && (routed->command.maybe_sent || err->status != HF_EUNREACHABLE))
         return -1;
     if (reply != NULL && redirect.what == HF__REDIRECT_NONE)
         return -1;
-    trip->asking = redirect.what == HF__REDIRECT_ASK;
+    routed->asking = redirect.what == HF__REDIRECT_ASK;
     if (redirect.what == HF__REDIRECT_MOVED || redirect.what == HF__REDIRECT_ASK) {
-        trip->to = hf__cluster_follow(cluster, &redirect, trip->node);
-        return trip->steps < STEPS_AT_ONCE ? 0 : pause_ms;
+        routed->to = hf__cluster_follow(cluster, &redirect, routed->node);
+        return routed->redirects < REDIRECTS_WITHOUT_PAUSE ? 0 : pause_ms;
     }
     if (redirect.what == HF__REDIRECT_AGAIN)
         return pause_ms;
@@ -439,11 +439,11 @@ static int64_t retry_delay_ms(hf__trip *trip, const redisReply *reply, const hf_
     return DOWN_PAUSE_MS + pause_ms;
 }
 
-static void cluster_learn(hf__trip *trip, const redisReply *reply)
+static void cluster_learn(hf__routed_command *routed, const redisReply *reply)
 {
-    hf__cluster *cluster = hf__cluster_of(trip->router);
+    hf__cluster *cluster = hf__cluster_of(routed->router);
     hf__redirect redirect = hf__redirect_read(reply);
-    hf__node    *node = redirect.what == HF__REDIRECT_MOVED ? hf__cluster_follow(cluster, &redirect, trip->node) : NULL;
+    hf__node    *node = redirect.what == HF__REDIRECT_MOVED ? hf__cluster_follow(cluster, &redirect, routed->node) : NULL;
 
     if (node != NULL)
         hf__cluster_unref(node);
@@ -451,28 +451,28 @@ static void cluster_learn(hf__trip *trip, const redisReply *reply)
         mark_stale(cluster);
 }
 
-static bool cluster_retry(hf__trip *trip, redisReply *reply, const hf_error *err, bool lost)
+static bool cluster_retry(hf__routed_command *routed, redisReply *reply, const hf_error *err, bool lost)
 {
-    hf__cluster *cluster = hf__cluster_of(trip->router);
+    hf__cluster *cluster = hf__cluster_of(routed->router);
     int64_t      pause_ms, now_us;
 
-    if (trip->steps == STEPS_MOST || atomic_load(&cluster->closing))
+    if (routed->redirects == REDIRECTS_MAX || atomic_load(&cluster->closing))
         return false;
-    pause_ms = lost ? 0 : retry_delay_ms(trip, reply, err); /* to whoever has the slot by now */
+    pause_ms = lost ? 0 : retry_delay_ms(routed, reply, err); /* to whoever has the slot by now */
     now_us = hf__now_us();
-    trip->again_us = pause_ms > 0 ? hf__after_ms(now_us, pause_ms) : now_us;
-    if (pause_ms < 0 || trip->again_us >= trip->command.deadline_us)
+    routed->retry_us = pause_ms > 0 ? hf__after_ms(now_us, pause_ms) : now_us;
+    if (pause_ms < 0 || routed->retry_us >= routed->command.deadline_us)
         return false;
     if (reply != NULL)
         freeReplyObject(reply);
-    trip->steps++;
-    if (trip->driven) {
-        trip->turned = true;
-        atomic_store(&trip->landed, true);
+    routed->redirects++;
+    if (routed->driven) {
+        routed->must_resend = true;
+        atomic_store(&routed->finished, true);
     } else if (pause_ms > 0) {
-        delay(cluster, trip);
+        delay(cluster, routed);
     } else {
-        send_again(trip);
+        send_again(routed);
     }
     return true;
 }
@@ -488,36 +488,36 @@ static int cluster_error(hf__multiplexer *mux, const redisReply *reply, hf_error
                     said);
 }
 
-static bool cluster_resume(hf__trip *trip)
+static bool cluster_resume(hf__routed_command *routed)
 {
-    if (!trip->turned)
+    if (!routed->must_resend)
         return false;
-    trip->turned = false;
-    atomic_store(&trip->landed, false);
-    if (trip->again_us > hf__now_us())
-        hf__socket_wait(-1, 0, trip->again_us);
-    send_again(trip);
+    routed->must_resend = false;
+    atomic_store(&routed->finished, false);
+    if (routed->retry_us > hf__now_us())
+        hf__socket_wait(-1, 0, routed->retry_us);
+    send_again(routed);
     return true;
 }
 
 /* Sends those whose time has come; when the next one's does. */
 static int64_t send_due(hf__cluster *cluster, int64_t now_us)
 {
-    hf__trip *trip, *next, *due = NULL;
+    hf__routed_command *routed, *next, *due = NULL;
     int64_t   due_us = HF_NEVER_US;
 
     pthread_mutex_lock(&cluster->mutex);
-    LL_FOREACH_SAFE (cluster->delayed, trip, next) {
-        if (trip->again_us <= now_us) {
-            LL_DELETE(cluster->delayed, trip);
-            LL_PREPEND(due, trip);
-        } else if (trip->again_us < due_us) {
-            due_us = trip->again_us;
+    LL_FOREACH_SAFE (cluster->delayed, routed, next) {
+        if (routed->retry_us <= now_us) {
+            LL_DELETE(cluster->delayed, routed);
+            LL_PREPEND(due, routed);
+        } else if (routed->retry_us < due_us) {
+            due_us = routed->retry_us;
         }
     }
     pthread_mutex_unlock(&cluster->mutex);
-    LL_FOREACH_SAFE (due, trip, next)
-        send_again(trip);
+    LL_FOREACH_SAFE (due, routed, next)
+        send_again(routed);
     return due_us;
 }
 

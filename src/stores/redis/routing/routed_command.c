@@ -36,11 +36,11 @@ static hf__command *asking_new(int64_t deadline_us)
     return &asking->command;
 }
 
-void hf__trip_send(hf__trip *trip, hf__command *before, bool driven)
+void hf__routed_send(hf__routed_command *routed, hf__command *before, bool driven)
 {
-    hf__command          *list[3], *asking = trip->asking ? asking_new(trip->command.deadline_us) : NULL;
-    const hf__router_ops *ops = trip->router->ops;
-    hf__node             *node = trip->node;
+    hf__command          *list[3], *asking = routed->asking ? asking_new(routed->command.deadline_us) : NULL;
+    const hf__router_ops *ops = routed->router->ops;
+    hf__node             *node = routed->node;
     size_t                count = 0;
 
     ops->ref(node);
@@ -48,40 +48,40 @@ void hf__trip_send(hf__trip *trip, hf__command *before, bool driven)
         list[count++] = before;
     if (asking != NULL)
         list[count++] = asking;
-    list[count++] = &trip->command;
+    list[count++] = &routed->command;
     hf__multiplexer_submit_all(node->mux, list, count, driven); /* the trip, and what it had, may be gone then */
     ops->unref(node);
 }
 
-void hf__trip_begin(hf__trip *trip, hf__router *router, const char *name, size_t name_len)
+void hf__routed_init(hf__routed_command *routed, hf__router *router, const char *name, size_t name_len)
 {
-    trip->router = router;
-    router->ops->route(trip, name, name_len);
+    routed->router = router;
+    router->ops->route(routed, name, name_len);
 }
 
-void hf__trip_finish(hf__trip *trip)
+void hf__routed_finish(hf__routed_command *routed)
 {
-    trip->router->ops->unref(trip->node);
-    if (trip->to != NULL)
-        trip->router->ops->unref(trip->to);
-    trip->node = trip->to = NULL;
+    routed->router->ops->unref(routed->node);
+    if (routed->to != NULL)
+        routed->router->ops->unref(routed->to);
+    routed->node = routed->to = NULL;
 }
 
 /* ---- going on ---- */
 
 /* The connection was lost before the answer came. Not of a majority: there releases rely on their place behind attempts
  * on the same connection. */
-static bool is_repeated(hf__trip *trip, const redisReply *reply, const hf_error *err)
+static bool count_repeat(hf__routed_command *routed, const redisReply *reply, const hf_error *err)
 {
-    if (reply != NULL || !trip->command.maybe_sent || err->status != HF_EUNREACHABLE ||
-        trip->router->config->is_member || trip->repeats == REPEATS_MOST || hf__now_us() >= trip->command.deadline_us)
+    if (reply != NULL || !routed->command.maybe_sent || err->status != HF_EUNREACHABLE ||
+        routed->router->config->is_member || routed->repeats == REPEATS_MOST || hf__now_us() >= routed->command.deadline_us)
         return false;
-    trip->repeats++;
-    trip->asking = false;
+    routed->repeats++;
+    routed->asking = false;
     return true;
 }
 
-bool hf__trip_goes_on(hf__trip *trip, redisReply *reply, const hf_error *err)
+bool hf__routed_retry(hf__routed_command *routed, redisReply *reply, const hf_error *err)
 {
-    return trip->router->ops->retry(trip, reply, err, is_repeated(trip, reply, err));
+    return routed->router->ops->retry(routed, reply, err, count_repeat(routed, reply, err));
 }

@@ -21,36 +21,36 @@
 #include "stores/redis/routing/node.h"
 #include "stores/redis/routing/router.h"
 
-struct hf__trip {
+struct hf__routed_command {
     hf__command command; /* its done() asks hf__trip_goes_on() first */
     hf__router *router;
     hf__node   *node; /* where it is, or was last */
 
     /* It goes to another node than before: writes the command's text anew. NULL: that is the same everywhere. */
-    void (*compose)(hf__trip *trip);
+    void (*compose)(hf__routed_command *routed);
 
     /* Of a cluster. */
-    hf__trip   *next;
+    hf__routed_command   *next;
     hf__node   *to;       /* where to send it again; NULL: to whoever has the slot then */
-    int64_t     again_us; /* when */
+    int64_t     retry_us; /* when */
     uint16_t    slot;
-    uint8_t     steps;   /* so often it was sent elsewhere */
+    uint8_t     redirects;   /* so often it was sent elsewhere */
     uint8_t     repeats; /* so often it was sent again after a lost connection */
     bool        driven;  /* its owner is in hf__trip_drive(), or will be */
     bool        asking;  /* ASKING goes before it */
-    bool        turned;  /* it is to be sent again by him who drives */
-    atomic_bool landed;  /* set last: by its owner's done() when it is over, or when it has turned */
+    bool        must_resend;  /* it is to be sent again by him who drives */
+    atomic_bool finished;  /* set last: by its owner's done() when it is over, or when it has turned */
 };
 
 /* Looks up the node that has this lock's name (behind the URL's prefix); a reference until hf__trip_finish(). `trip` is
  * zeroed, but for its command. */
-void hf__trip_begin(hf__trip *trip, hf__router *router, const char *name, size_t name_len);
-void hf__trip_finish(hf__trip *trip);
+void hf__routed_init(hf__routed_command *routed, hf__router *router, const char *name, size_t name_len);
+void hf__routed_finish(hf__routed_command *routed);
 
 /* Sends it, after `before` (NULL: nothing). From then on it belongs to its done(). */
-void hf__trip_send(hf__trip *trip, hf__command *before, bool driven);
+void hf__routed_send(hf__routed_command *routed, hf__command *before, bool driven);
 
 /* For a done(), with what came: true: the trip is not over; `reply` was taken. */
-bool hf__trip_goes_on(hf__trip *trip, redisReply *reply, const hf_error *err);
+bool hf__routed_retry(hf__routed_command *routed, redisReply *reply, const hf_error *err);
 
 #endif

@@ -9,11 +9,11 @@
 #include "stores/redis/routing/node.h"
 
 typedef struct hf__router hf__router;
-typedef struct hf__trip   hf__trip;
+typedef struct hf__routed_command   hf__routed_command;
 
 typedef struct hf__router_ops {
     /* Sets routed->node to the node that serves `key`, and takes a reference to it. */
-    void (*route)(hf__trip *trip, const char *key, size_t key_len);
+    void (*route)(hf__routed_command *routed, const char *key, size_t key_len);
 
     /* A reference keeps a node alive. The nodes of a cluster come and go. */
     void (*ref)(hf__node *node);
@@ -24,13 +24,13 @@ typedef struct hf__router_ops {
     void (*exit)(hf__router *router);
 
     /* Implements hf__routed_retry(). `lost`: the connection broke before the reply, and a repeat is allowed. */
-    bool (*retry)(hf__trip *trip, redisReply *reply, const hf_error *err, bool lost);
+    bool (*retry)(hf__routed_command *routed, redisReply *reply, const hf_error *err, bool lost);
 
     /* The driver calls this when routed->finished is set. Returns true if the command was sent again. */
-    bool (*resume)(hf__trip *trip);
+    bool (*resume)(hf__routed_command *routed);
 
     /* Updates the routing table from the reply to a command that cannot be retried. */
-    void (*learn)(hf__trip *trip, const redisReply *reply);
+    void (*learn)(hf__routed_command *routed, const redisReply *reply);
 
     /* Translates an error reply that arrived on `mux` into a status and a message. */
     int (*error)(hf__multiplexer *mux, const redisReply *reply, hf_error *err);

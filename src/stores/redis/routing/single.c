@@ -14,10 +14,10 @@ static hf__node *node_of(hf__router *router)
     return &((hf__single *)router)->node;
 }
 
-static void single_route(hf__trip *trip, const char *key, size_t key_len)
+static void single_route(hf__routed_command *routed, const char *key, size_t key_len)
 {
     (void)key, (void)key_len;
-    trip->node = node_of(trip->router);
+    routed->node = node_of(routed->router);
 }
 
 /* The node lives as long as the router, so references are not counted. */
@@ -32,23 +32,23 @@ static void ignore_driver(hf__router *router)
     (void)router;
 }
 
-static bool single_retry(hf__trip *trip, redisReply *reply, const hf_error *err, bool lost)
+static bool single_retry(hf__routed_command *routed, redisReply *reply, const hf_error *err, bool lost)
 {
     (void)reply, (void)err;
     if (lost)
-        hf__trip_send(trip, NULL, false);
+        hf__routed_send(routed, NULL, false);
     return lost;
 }
 
-static bool single_resume(hf__trip *trip)
+static bool single_resume(hf__routed_command *routed)
 {
-    (void)trip;
+    (void)routed;
     return false;
 }
 
-static void single_learn(hf__trip *trip, const redisReply *reply)
+static void single_learn(hf__routed_command *routed, const redisReply *reply)
 {
-    (void)trip, (void)reply;
+    (void)routed, (void)reply;
 }
 
 static void single_watch(hf__router *router, const hf_claim *claim, bool dozes)
