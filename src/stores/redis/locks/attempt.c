@@ -21,12 +21,12 @@
 #define POLLS_MAX 5                          /* the bound doubles as often */
 #define SERVER_TIME_US INT64_C(100000000000) /* a fence above is the time at which it was given */
 
-#define EAR_MUTE 4 /* added to the ear: nobody can tell this waiter */
+#define LISTEN_NO_PUBLISH 4 /* added to the ear: nobody can tell this waiter */
 
 enum { ANSWER_REFUSED, ANSWER_GRANTED, ANSWER_CONFLICT, ANSWER_LATE, ANSWER_DEAD };
 
 /* What a refusal says, by its place in the answer. */
-enum { REFUSED_LEFT = 1, REFUSED_OWNER, REFUSED_CLIENT_INFO, REFUSED_PLACE, REFUSED_EAR, REFUSED_NOTE, REFUSED_FENCE, REFUSED };
+enum { REFUSED_LEFT = 1, REFUSED_OWNER, REFUSED_CLIENT_INFO, REFUSED_PLACE, REFUSED_LISTEN_ON, REFUSED_NOTE, REFUSED_FENCE, REFUSED };
 
 static void write_mark(const hf__verb *verb, int64_t mark)
 {
@@ -92,18 +92,18 @@ static int64_t poll_ms(int polls)
 }
 
 /* When to ask again, and what to hear until then. `ear`: as part_who.lua's listens() says it. */
-static void set_wait(hf__verb *verb, int64_t left_ms, int ear)
+static void set_wait(hf__verb *verb, int64_t left_ms, int listen_on)
 {
     hf_request *request = verb->request;
     hf_claim   *claim = request->claim;
     int64_t     again_ms = left_ms >= 0 && left_ms < HF_LEASE_MAX_MS ? left_ms + 1 : NEVER_MS;
     bool        plain = verb->store->config.layout == HF__LAYOUT_PLAIN;
     int         polls = hf__mark_polls(hf__mark_read(claim));
-    bool        mute = ear >= EAR_MUTE;
+    bool        mute = listen_on >= LISTEN_NO_PUBLISH;
 
     if (request->verdict.place > 0 && again_ms > claim->lease_ms / 3)
         again_ms = claim->lease_ms / 3;
-    if (request->queue && (hf__news_refused(verb->routed.node->news) || mute || (plain && ear != 0))) {
+    if (request->queue && (hf__news_refused(verb->routed.node->news) || mute || (plain && listen_on != 0))) {
         int64_t wait_ms = poll_ms(polls);
         again_ms = wait_ms < again_ms ? wait_ms : again_ms;
         polls += polls < POLLS_MAX;
@@ -111,7 +111,7 @@ static void set_wait(hf__verb *verb, int64_t left_ms, int ear)
         polls = 0;
     }
     request->verdict.again_ms = again_ms;
-    write_mark(verb, hf__mark_make_polling(plain ? HF__EAR_OWN : (enum hf__redis_ear)(ear & 3), verb->seen, polls));
+    write_mark(verb, hf__mark_make_polling(plain ? HF__LISTEN_OWN : (enum hf__listen_on)(listen_on & 3), verb->seen, polls));
 }
 
 static void take_refusal(hf__verb *verb, const redisReply *reply)
@@ -128,7 +128,7 @@ static void take_refusal(hf__verb *verb, const redisReply *reply)
     verdict->lease_ms = verdict->place > 0 ? hf__redis_place_ms(verb->store, request->claim) : 0;
     take_holder(&verdict->holder, reply);
     set_wait(verb, hf__answer_number(reply->element[REFUSED_LEFT], -1),
-             (int)hf__answer_number(reply->element[REFUSED_EAR], 1) & 7);
+             (int)hf__answer_number(reply->element[REFUSED_LISTEN_ON], 1) & 7);
     /* A place with a shorter lease is renewed by its attempts often enough. */
     if (verdict->place > 0 && request->claim->lease_ms >= verb->store->config.fair_wait_ms)
         hf__places_note(&verb->store->places, request->claim);

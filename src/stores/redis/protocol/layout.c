@@ -207,21 +207,21 @@ static const char *shared_channel(const hf_claim *claim)
                                               : HF__CHANNEL_MUTEX;
 }
 
-bool hf__layout_ear(hf__text *text, const char *key_prefix, bool cluster, const hf_id *client, const hf_claim *claim,
+bool hf__layout_waiter_channel(hf__text *text, const char *key_prefix, bool cluster, const hf_id *client, const hf_claim *claim,
                     bool *needed)
 {
-    enum hf__redis_ear ear = hf__mark_ear(hf__mark_read(claim));
+    enum hf__listen_on listen_on = hf__mark_listen_on(hf__mark_read(claim));
     hf__text           name = {.bytes = NULL};
     char               owner[HF__OWNER_TEXT];
     bool               whole;
 
-    *needed = ear == HF__EAR_SHARED || ear == HF__EAR_FAIR;
+    *needed = listen_on == HF__LISTEN_SHARED || listen_on == HF__LISTEN_FAIR;
     if (!*needed)
         return true;
     whole = hf__layout_key(&name, key_prefix, strlen(key_prefix), claim->name, claim->name_len, cluster) &&
             hf__layout_prefix(text, shared_channel(claim), name.bytes, name.len);
     hf__text_finish(&name);
-    if (!whole || ear != HF__EAR_FAIR)
+    if (!whole || listen_on != HF__LISTEN_FAIR)
         return whole;
     hf__layout_owner(client, claim, owner);
     return add_text(text, ":") && add_text(text, owner);

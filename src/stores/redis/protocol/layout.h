@@ -70,28 +70,28 @@
 
 /* claim->mark, written by an attempt's verdict: which Redisson channel the waiter must hear beside its own client's
  * channel, and what hf__news_seen() said before that attempt was sent. */
-enum hf__redis_ear {
-    HF__EAR_OWN = 0,    /* Holdfast's holders wake us by our own channel */
-    HF__EAR_SHARED = 1, /* the kind's shared channel too: a foreign holder, readers and writers, semaphores */
-    HF__EAR_FAIR = 2,   /* our own place's channel too: a foreign client stands ahead of us */
+enum hf__listen_on {
+    HF__LISTEN_OWN = 0,    /* Holdfast's holders wake us by our own channel */
+    HF__LISTEN_SHARED = 1, /* the kind's shared channel too: a foreign holder, readers and writers, semaphores */
+    HF__LISTEN_FAIR = 2,   /* our own place's channel too: a foreign client stands ahead of us */
 };
 
 /* Beside the ear and what was seen: how often in a row the waiter had to poll, since nobody will tell it (0 to 15); and
  * whether an attempt of the claim was sent more than once, so that one may arrive after the claim was released. */
 #define HF__MARK_DOUBT INT64_C(64)
-static inline int64_t hf__mark_make_polling(enum hf__redis_ear ear, int64_t seen, int polls)
+static inline int64_t hf__mark_make_polling(enum hf__listen_on listen_on, int64_t seen, int polls)
 {
-    return seen << 7 | (int64_t)polls << 2 | (int64_t)ear;
+    return seen << 7 | (int64_t)polls << 2 | (int64_t)listen_on;
 }
 
-static inline int64_t hf__mark_make(enum hf__redis_ear ear, int64_t seen)
+static inline int64_t hf__mark_make(enum hf__listen_on listen_on, int64_t seen)
 {
-    return hf__mark_make_polling(ear, seen, 0);
+    return hf__mark_make_polling(listen_on, seen, 0);
 }
 
-static inline enum hf__redis_ear hf__mark_ear(int64_t mark)
+static inline enum hf__listen_on hf__mark_listen_on(int64_t mark)
 {
-    return (enum hf__redis_ear)(mark & 3);
+    return (enum hf__listen_on)(mark & 3);
 }
 
 static inline int hf__mark_polls(int64_t mark)
@@ -160,7 +160,7 @@ size_t hf__layout_brackets(const char *name, size_t len);
 bool hf__layout_own_channel(hf__text *text, const hf_id *client);
 
 /* The Redisson channel that `claim` must hear by its mark; false in *needed: none. */
-bool hf__layout_ear(hf__text *text, const char *key_prefix, bool cluster, const hf_id *client, const hf_claim *claim,
+bool hf__layout_waiter_channel(hf__text *text, const char *key_prefix, bool cluster, const hf_id *client, const hf_claim *claim,
                     bool *needed);
 
 #endif

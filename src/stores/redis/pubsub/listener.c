@@ -61,8 +61,8 @@ struct hf__news {
     hf__connection *opening; /* the pump's alone */
 
     pthread_mutex_t mutex; /* of the rest */
-    hf__ears        ears;
-    hf__asking      asking;
+    hf__subscriptions        subs;
+    hf__pending_queue      queue;
     hf__connection       *conn; /* open; NULL: there is none */
     bool            reading;
     int64_t         opened_us;
@@ -90,7 +90,7 @@ static int64_t ping_ms(const hf__news *news)
 
 static void publish(hf__news *news)
 {
-    atomic_store(&news->seen, news->ears.events);
+    atomic_store(&news->seen, news->subs.events);
 }
 
 /* First the flag, then the number: who reads the number first and the flag then misses neither. */
@@ -105,7 +105,7 @@ __attribute__((format(printf, 2, 3))) static bool set_unavailable(hf__news *news
     if (was)
         return false;
     atomic_store(&news->refused, true);
-    hf__ears_refused(&news->ears);
+    hf__subscriptions_unavailable(&news->subs);
     publish(news);
     return true;
 }
@@ -117,16 +117,16 @@ static void on_confirmed(hf__news *news)
     news->failures = 0;
     news->unheard_us = 0;
     news->proven = true;
-    if (hf__ears_all_heard(&news->ears)) {
+    if (hf__subscriptions_all_confirmed(&news->subs)) {
         atomic_store(&news->refused, false);
         news->subscribe_us = 0;
     }
 }
 
 /* The server will not have us hear this channel, with these words. True as for refuse. Under the mutex. */
-static bool on_denied(hf__news *news, hf__ear *ear, const char *text, size_t len)
+static bool on_denied(hf__news *news, hf__subscription *sub, const char *text, size_t len)
 {
-    hf__ears_denied(&news->ears, ear);
+    hf__subscriptions_denied(&news->subs, sub);
     news->subscribe_us = hf__after_ms(hf__now_us(), DENIED_MS);
     return set_unavailable(news, "SUBSCRIBE is refused: %.*s", (int)(len < 200 ? len : 200), text);
 }
@@ -147,9 +147,9 @@ static void fail_once(hf__news *news, int64_t now_us)
 
 static void forget_subscriptions(hf__news *news, int64_t now_us)
 {
-    hf__asking_clear(&news->asking);
-    hf__ears_lost(&news->ears);
-    news->unheard_us = news->ears.watchers != NULL ? now_us : 0;
+    hf__pending_queue_clear(&news->queue);
+    hf__subscriptions_lost(&news->subs);
+    news->unheard_us = news->subs.watchers != NULL ? now_us : 0;
     news->loop_events = 0;
 }
 
@@ -175,39 +175,39 @@ static void give_back(hf__news *news, int64_t now_us)
     forget_subscriptions(news, now_us);
 }
 
-static bool queue_one(hf__news *news, hf__ear *ear, bool sharded, int64_t now_us)
+static bool queue_one(hf__news *news, hf__subscription *sub, bool sharded, int64_t now_us)
 {
-    hf__asked asked = {.ear = ear, .subscribe = ear != NULL && ear->wished, .sharded = sharded, .sent_us = now_us};
+    hf__pending_subscribe pending = {.sub = sub, .subscribe = sub != NULL && sub->requested, .sharded = sharded, .sent_us = now_us};
     hf__text  text = {.bytes = NULL};
     bool      queued;
 
-    hf__asked_write(&asked, &text);
+    hf__pending_subscribe_write(&pending, &text);
     queued = !text.failed && hf__connection_queue(news->conn, text.bytes, text.len);
     hf__text_finish(&text);
     if (queued)
-        hf__asking_add(&news->asking, &asked);
+        hf__pending_queue_add(&news->queue, &pending);
     return queued;
 }
 
 static bool queue_all(hf__news *news, int64_t now_us)
 {
     bool     denied = news->subscribe_us > now_us;
-    hf__ear *ear;
+    hf__subscription *sub;
 
-    while (hf__asking_reserve(&news->asking)) {
-        ear = hf__ears_take(&news->ears, now_us, denied);
-        if (ear == NULL)
+    while (hf__pending_queue_reserve(&news->queue)) {
+        sub = hf__subscriptions_next_command(&news->subs, now_us, denied);
+        if (sub == NULL)
             break;
-        if (!queue_one(news, ear, false, now_us))
+        if (!queue_one(news, sub, false, now_us))
             return false;
-        if (ear->sharded && hf__asking_reserve(&news->asking)) {
-            hf__ears_also(&news->ears, ear);
-            if (!queue_one(news, ear, true, now_us))
+        if (sub->sharded && hf__pending_queue_reserve(&news->queue)) {
+            hf__subscriptions_add_pending(&news->subs, sub);
+            if (!queue_one(news, sub, true, now_us))
                 return false;
         }
     }
-    if (news->asking.count == 0 && news->ears.watchers != NULL && hf__after_ms(news->heard_us, ping_ms(news)) <= now_us)
-        return !hf__asking_reserve(&news->asking) || queue_one(news, NULL, false, now_us);
+    if (news->queue.count == 0 && news->subs.watchers != NULL && hf__after_ms(news->heard_us, ping_ms(news)) <= now_us)
+        return !hf__pending_queue_reserve(&news->queue) || queue_one(news, NULL, false, now_us);
     return true;
 }
 
@@ -218,7 +218,7 @@ static void send_commands(hf__news *news, int64_t now_us)
     hf_error err;
 
     if (news->conn == NULL) {
-        if (news->unheard_us == 0 && news->ears.watchers != NULL)
+        if (news->unheard_us == 0 && news->subs.watchers != NULL)
             news->unheard_us = now_us;
         return;
     }
@@ -262,9 +262,9 @@ static bool is_over(int64_t since_us, int64_t ms, int64_t now_us)
 /* Who waits hears nothing for too long: there is no link, or SUBSCRIBE is not answered. */
 static bool is_silent(const hf__news *news, int64_t now_us)
 {
-    const hf__asked *oldest = hf__asking_oldest(&news->asking);
+    const hf__pending_subscribe *oldest = hf__pending_queue_oldest(&news->queue);
 
-    if (oldest != NULL && oldest->ear != NULL && is_over(oldest->sent_us, SILENT_MS, now_us))
+    if (oldest != NULL && oldest->sub != NULL && is_over(oldest->sent_us, SILENT_MS, now_us))
         return true;
     return news->unheard_us != 0 && is_over(news->unheard_us, SILENT_MS, now_us);
 }
@@ -278,7 +278,7 @@ static bool refuse_silence(hf__news *news)
 
 static bool is_broken(const hf__news *news, int64_t now_us)
 {
-    const hf__asked *oldest = hf__asking_oldest(&news->asking);
+    const hf__pending_subscribe *oldest = hf__pending_queue_oldest(&news->queue);
 
     return oldest != NULL && is_over(oldest->sent_us, news->config->server_timeout_ms, now_us);
 }
@@ -288,13 +288,13 @@ static void retry(hf__news *news, int64_t now_us)
     if (news->subscribe_us == 0 || now_us < news->subscribe_us)
         return;
     news->subscribe_us = 0;
-    hf__ears_retry(&news->ears);
+    hf__subscriptions_retry(&news->subs);
 }
 
 /* When its silence makes the node's place doubtful. */
 static int64_t stale_us(const hf__news *news)
 {
-    const hf__asked *oldest = news->config->cluster ? hf__asking_oldest(&news->asking) : NULL;
+    const hf__pending_subscribe *oldest = news->config->cluster ? hf__pending_queue_oldest(&news->queue) : NULL;
     int64_t          from_us = oldest != NULL ? hf__after_ms(oldest->sent_us, STALE_MS) : HF_NEVER_US;
 
     if (news->config->cluster && news->conn == NULL && news->unheard_us != 0) /* it does not even connect */
@@ -323,7 +323,7 @@ static bool maintain(hf__news *news, int64_t now_us)
     mark_stale_if_silent(news, now_us);
 
     if (news->conn != NULL && !news->reading) {
-        if (hf__ears_quiet(&news->ears, now_us))
+        if (hf__subscriptions_idle(&news->subs, now_us))
             give_back(news, now_us);
         else if (is_broken(news, now_us))
             on_connection_lost(news, now_us);
@@ -343,12 +343,12 @@ static int64_t sooner(int64_t a_us, int64_t b_us)
 
 static int64_t conn_due_us(const hf__news *news)
 {
-    const hf__asked *oldest = hf__asking_oldest(&news->asking);
-    int64_t          due_us = hf__ears_due_us(&news->ears);
+    const hf__pending_subscribe *oldest = hf__pending_queue_oldest(&news->queue);
+    int64_t          due_us = hf__subscriptions_due_us(&news->subs);
 
     if (oldest == NULL)
-        return news->ears.watchers == NULL ? due_us : sooner(due_us, hf__after_ms(news->heard_us, ping_ms(news)));
-    if (oldest->ear != NULL && !atomic_load(&news->refused))
+        return news->subs.watchers == NULL ? due_us : sooner(due_us, hf__after_ms(news->heard_us, ping_ms(news)));
+    if (oldest->sub != NULL && !atomic_load(&news->refused))
         due_us = sooner(due_us, hf__after_ms(oldest->sent_us, SILENT_MS));
     due_us = sooner(due_us, stale_us(news));
     return sooner(due_us, hf__after_ms(oldest->sent_us, news->config->server_timeout_ms));
@@ -363,7 +363,7 @@ static int64_t maintenance_due_us(const hf__news *news)
     if (news->unheard_us != 0 && !atomic_load(&news->refused))
         due_us = sooner(due_us, hf__after_ms(news->unheard_us, SILENT_MS));
     due_us = sooner(due_us, stale_us(news));
-    if (news->subscribe_us != 0 && news->ears.watchers != NULL)
+    if (news->subscribe_us != 0 && news->subs.watchers != NULL)
         due_us = sooner(due_us, news->subscribe_us);
     return due_us;
 }
@@ -397,25 +397,25 @@ static void hear_own(const hf__news *news, const char *text, size_t len)
 }
 
 /* In Redisson's channels only the channel counts. */
-static void hear_message(hf__news *news, const hf__heard *heard)
+static void hear_message(hf__news *news, const hf__message *message)
 {
     char     name[HF_NAME_MAX];
     size_t   len = 0, count = 0;
     hf_id   *claims = NULL;
-    hf__ear *ear;
+    hf__subscription *sub;
 
-    if (heard->channel_len == news->ears.own.len &&
-        memcmp(heard->channel, news->ears.own.text, heard->channel_len) == 0) {
-        hear_own(news, heard->text, heard->len);
+    if (message->channel_len == news->subs.own.len &&
+        memcmp(message->channel, news->subs.own.text, message->channel_len) == 0) {
+        hear_own(news, message->text, message->len);
         return;
     }
     pthread_mutex_lock(&news->mutex);
-    ear = hf__ears_find(&news->ears, heard->channel, heard->channel_len);
-    if (ear != NULL && (ear->fair || ear->many)) {
-        claims = hf__ears_hearers(&news->ears, ear, &count);
-    } else if (ear != NULL) {
-        len = ear->name_len;
-        memcpy(name, ear->name, len);
+    sub = hf__subscriptions_find(&news->subs, message->channel, message->channel_len);
+    if (sub != NULL && (sub->fair || sub->many_names)) {
+        claims = hf__subscriptions_claims(&news->subs, sub, &count);
+    } else if (sub != NULL) {
+        len = sub->name_len;
+        memcpy(name, sub->name, len);
     }
     pthread_mutex_unlock(&news->mutex);
     post_claims(news, claims, count);
@@ -425,34 +425,34 @@ static void hear_message(hf__news *news, const hf__heard *heard)
 
 /* A server before 7.0 knows no sharded channels, and there are none to be heard then; or the slot is not here any more,
  * of which the next attempt will learn. Either way there is no more to come. */
-static bool refused_shard(hf__news *news, const hf__asked *asked, hf_id **claims, size_t *count)
+static bool refused_shard(hf__news *news, const hf__pending_subscribe *pending, hf_id **claims, size_t *count)
 {
-    if (hf__ears_answered(&news->ears, asked->ear)) {
+    if (hf__subscriptions_on_reply(&news->subs, pending->sub)) {
         on_confirmed(news);
-        *claims = hf__ears_hearers(&news->ears, asked->ear, count);
+        *claims = hf__subscriptions_claims(&news->subs, pending->sub, count);
     }
     hf__connection_mark_stale(news->conn);
     return true;
 }
 
 /* The server has ended a sharded subscription unasked: the slot is leaving. False: it was asked for that. */
-static bool hear_end(hf__news *news, const hf__heard *heard)
+static bool hear_end(hf__news *news, const hf__message *message)
 {
-    const hf__asked *oldest;
+    const hf__pending_subscribe *oldest;
     hf_id           *claims = NULL;
     size_t           count = 0;
-    hf__ear         *ear;
+    hf__subscription         *sub;
     bool             unasked;
 
-    if (heard->what != HF__HEARD_ANSWER || !heard->sharded || heard->subscribe)
+    if (message->what != HF__MESSAGE_ACK || !message->sharded || message->subscribe)
         return false;
     pthread_mutex_lock(&news->mutex);
-    oldest = hf__asking_oldest(&news->asking);
-    unasked = oldest == NULL || !hf__heard_fits(heard, oldest);
-    ear = unasked ? hf__ears_find(&news->ears, heard->channel, heard->channel_len) : NULL;
-    if (ear != NULL) {
-        claims = hf__ears_hearers(&news->ears, ear, &count);
-        hf__ears_ended(&news->ears, ear);
+    oldest = hf__pending_queue_oldest(&news->queue);
+    unasked = oldest == NULL || !hf__message_matches(message, oldest);
+    sub = unasked ? hf__subscriptions_find(&news->subs, message->channel, message->channel_len) : NULL;
+    if (sub != NULL) {
+        claims = hf__subscriptions_claims(&news->subs, sub, &count);
+        hf__subscriptions_ended(&news->subs, sub);
         send_commands(news, hf__now_us());
     }
     if (unasked)
@@ -463,44 +463,44 @@ static bool hear_end(hf__news *news, const hf__heard *heard)
 }
 
 /* False: that was no answer to anything that was asked. */
-static bool hear_answer(hf__news *news, const hf__heard *heard)
+static bool hear_answer(hf__news *news, const hf__message *message)
 {
     hf_id    *claims = NULL;
     size_t    count = 0;
-    bool      fits, again = false;
-    hf__asked asked;
+    bool      matches, again = false;
+    hf__pending_subscribe pending;
 
     pthread_mutex_lock(&news->mutex);
-    fits = hf__asking_take(&news->asking, &asked);
-    if (fits && asked.sharded && heard->what == HF__HEARD_REFUSAL)
-        fits = refused_shard(news, &asked, &claims, &count);
-    else if (fits && heard->what == HF__HEARD_REFUSAL) {
-        fits = asked.subscribe || asked.ear == NULL;
-        if (asked.subscribe)
-            again = on_denied(news, asked.ear, heard->text, heard->len);
-    } else if (fits) {
-        fits = hf__heard_fits(heard, &asked);
-        if (fits && asked.ear != NULL && hf__ears_answered(&news->ears, asked.ear)) {
+    matches = hf__pending_queue_take(&news->queue, &pending);
+    if (matches && pending.sharded && message->what == HF__MESSAGE_ERROR)
+        matches = refused_shard(news, &pending, &claims, &count);
+    else if (matches && message->what == HF__MESSAGE_ERROR) {
+        matches = pending.subscribe || pending.sub == NULL;
+        if (pending.subscribe)
+            again = on_denied(news, pending.sub, message->text, message->len);
+    } else if (matches) {
+        matches = hf__message_matches(message, &pending);
+        if (matches && pending.sub != NULL && hf__subscriptions_on_reply(&news->subs, pending.sub)) {
             on_confirmed(news);
-            claims = hf__ears_hearers(&news->ears, asked.ear, &count);
+            claims = hf__subscriptions_claims(&news->subs, pending.sub, &count);
         }
     }
     pthread_mutex_unlock(&news->mutex);
     post_claims(news, claims, count);
     if (again)
         post_every(news);
-    return fits;
+    return matches;
 }
 
 static int hear_reply(hf__news *news, const redisReply *reply, hf_error *err)
 {
-    hf__heard heard = hf__heard_read(reply);
+    hf__message message = hf__message_read(reply);
 
-    if (heard.what == HF__HEARD_MESSAGE)
-        hear_message(news, &heard);
-    else if (hear_end(news, &heard))
+    if (message.what == HF__MESSAGE_PUBLISHED)
+        hear_message(news, &message);
+    else if (hear_end(news, &message))
         return HF_OK;
-    else if (heard.what == HF__HEARD_NONSENSE || !hear_answer(news, &heard))
+    else if (message.what == HF__MESSAGE_INVALID || !hear_answer(news, &message))
         return hf__fail(err, HF_EUNREACHABLE, "the server's answer is none to SUBSCRIBE");
     return HF_OK;
 }
@@ -509,11 +509,11 @@ static int hear_reply(hf__news *news, const redisReply *reply, hf_error *err)
 static size_t hear_at_sight(void *arg, const char *bytes, size_t len)
 {
     hf__news *news = arg;
-    hf__heard heard;
+    hf__message message;
     size_t    used = 0, more;
 
-    while ((more = hf__heard_message(&heard, news->head.bytes, news->head.len, bytes + used, len - used)) > 0) {
-        hear_own(news, heard.text, heard.len);
+    while ((more = hf__message_parse_fast(&message, news->head.bytes, news->head.len, bytes + used, len - used)) > 0) {
+        hear_own(news, message.text, message.len);
         used += more;
     }
     return used;
@@ -542,7 +542,7 @@ static int receive(hf__news *news, hf__connection *conn, hf_error *err)
 /* When the pump is to connect; 0: at once. */
 static int64_t connect_due_us(const hf__news *news)
 {
-    if (news->conn != NULL || news->opening != NULL || news->ears.watchers == NULL)
+    if (news->conn != NULL || news->opening != NULL || news->subs.watchers == NULL)
         return HF_NEVER_US;
     return news->connect_us > news->subscribe_us ? news->connect_us : news->subscribe_us;
 }
@@ -550,7 +550,7 @@ static int64_t connect_due_us(const hf__news *news)
 /* The pump hears where nobody else does, for those who wait without a thread. */
 static bool loop_may_hear(const hf__news *news)
 {
-    return news->conn != NULL && !news->reading && !atomic_load(&news->dozing) && news->ears.undozed > 0;
+    return news->conn != NULL && !news->reading && !atomic_load(&news->dozing) && news->subs.async_watchers > 0;
 }
 
 static short loop_events(const hf__news *news)
@@ -634,16 +634,16 @@ static bool go_on_opening(hf__news *news, int64_t now_us)
 static void hear(hf__news *news, int64_t now_us)
 {
     hf_error err = {0};
-    int      heard;
+    int      message;
 
     news->reading = true;
     pthread_mutex_unlock(&news->mutex);
-    heard = receive(news, news->conn, &err);
+    message = receive(news, news->conn, &err);
     pthread_mutex_lock(&news->mutex);
     news->reading = false;
-    if (heard < 0)
+    if (message < 0)
         on_connection_lost(news, now_us);
-    else if (heard > 0)
+    else if (message > 0)
         news->heard_us = now_us;
 }
 
@@ -686,19 +686,19 @@ static int64_t listener_step(void *arg, struct pollfd *want)
 
 /* ------------------------------------------------------------------ who waits ---------------------------------- */
 
-static bool wish_for(const hf__news *news, const hf_claim *claim, int slot, hf__text *text, hf__ear_wish *wish)
+static bool channel_for(const hf__news *news, const hf_claim *claim, int slot, hf__text *text, hf__channel_spec *spec)
 {
     bool needed = false;
 
-    *wish = (hf__ear_wish){
-        .fair = hf__mark_ear(hf__mark_read(claim)) == HF__EAR_FAIR, .sharded = news->config->cluster, .slot = slot};
-    if (hf__mark_ear(hf__mark_read(claim)) == HF__EAR_OWN)
+    *spec = (hf__channel_spec){
+        .fair = hf__mark_listen_on(hf__mark_read(claim)) == HF__LISTEN_FAIR, .sharded = news->config->cluster, .slot = slot};
+    if (hf__mark_listen_on(hf__mark_read(claim)) == HF__LISTEN_OWN)
         return true;
-    if (!hf__layout_ear(text, news->config->prefix, news->config->cluster, &news->env->client, claim, &needed))
+    if (!hf__layout_waiter_channel(text, news->config->prefix, news->config->cluster, &news->env->client, claim, &needed))
         return false;
     if (needed) {
-        wish->text = text->bytes;
-        wish->len = text->len;
+        spec->text = text->bytes;
+        spec->len = text->len;
     }
     return true;
 }
@@ -706,19 +706,19 @@ static bool wish_for(const hf__news *news, const hf_claim *claim, int slot, hf__
 void hf__news_watch(hf__news *news, const hf_claim *claim, bool dozes, int slot)
 {
     hf__text     text = {0};
-    hf__ear_wish wish;
+    hf__channel_spec spec;
     bool         missed = false;
 
-    if (!news->config->news || !wish_for(news, claim, slot, &text, &wish)) {
+    if (!news->config->news || !channel_for(news, claim, slot, &text, &spec)) {
         hf__text_finish(&text);
         return;
     }
     pthread_mutex_lock(&news->mutex);
-    missed = hf__ears_watch(&news->ears, claim, hf__mark_seen(hf__mark_read(claim)), dozes, &wish);
-    if (news->ears.todo != NULL)
+    missed = hf__subscriptions_watch(&news->subs, claim, hf__mark_seen(hf__mark_read(claim)), dozes, &spec);
+    if (news->subs.todo != NULL)
         send_commands(news, hf__now_us());
     schedule_step(news);
-    atomic_store(&news->watched, HASH_COUNT(news->ears.watchers));
+    atomic_store(&news->watched, HASH_COUNT(news->subs.watchers));
     pthread_mutex_unlock(&news->mutex);
     hf__text_finish(&text);
     if (missed)
@@ -736,7 +736,7 @@ void hf__news_slots_left(hf__news *news, const uint8_t *slots)
     size_t count;
 
     pthread_mutex_lock(&news->mutex);
-    claims = hf__ears_of_slots(&news->ears, slots, &count);
+    claims = hf__subscriptions_claims_in_slots(&news->subs, slots, &count);
     pthread_mutex_unlock(&news->mutex);
     post_claims(news, claims, count);
 }
@@ -744,9 +744,9 @@ void hf__news_slots_left(hf__news *news, const uint8_t *slots)
 void hf__news_number(hf__news *news, int64_t base)
 {
     pthread_mutex_lock(&news->mutex); /* the pump steps it already */
-    news->ears.base = news->ears.events = base;
-    if (news->ears.refused_at > 0)
-        news->ears.refused_at = base;
+    news->subs.base = news->subs.events = base;
+    if (news->subs.unavailable_at > 0)
+        news->subs.unavailable_at = base;
     atomic_store(&news->seen, base);
     pthread_mutex_unlock(&news->mutex);
 }
@@ -756,10 +756,10 @@ void hf__news_unwatch(hf__news *news, const hf_claim *claim)
     if (!news->config->news)
         return;
     pthread_mutex_lock(&news->mutex);
-    hf__ears_unwatch(&news->ears, &claim->id, hf__now_us());
-    if (news->ears.watchers == NULL)
+    hf__subscriptions_unwatch(&news->subs, &claim->id, hf__now_us());
+    if (news->subs.watchers == NULL)
         news->unheard_us = 0;
-    atomic_store(&news->watched, HASH_COUNT(news->ears.watchers));
+    atomic_store(&news->watched, HASH_COUNT(news->subs.watchers));
     schedule_step(news);
     pthread_mutex_unlock(&news->mutex);
 }
@@ -804,7 +804,7 @@ static void doze_once(hf__news *news, int64_t until_us)
     bool      mine = news->conn != NULL && !news->reading;
     hf__connection *conn = mine ? news->conn : NULL;
     int64_t   due_us = maintenance_due_us(news);
-    int       heard = 0;
+    int       message = 0;
     hf_error  err = {0};
 
     news->reading |= mine;
@@ -812,11 +812,11 @@ static void doze_once(hf__news *news, int64_t until_us)
     if (due_us < until_us)
         until_us = due_us;
     if (sleep_until(news, mine ? hf__connection_fd(conn) : -1, until_us))
-        heard = receive(news, conn, &err);
+        message = receive(news, conn, &err);
     pthread_mutex_lock(&news->mutex);
-    if (heard != 0)
+    if (message != 0)
         news->heard_us = hf__now_us();
-    if (heard < 0)
+    if (message < 0)
         on_connection_lost(news, news->heard_us);
     news->reading &= !mine;
 }
@@ -882,7 +882,7 @@ bool hf__news_why(hf__news *news, char *why, size_t size)
 static bool name_own_channel(hf__news *news)
 {
     hf__text own = {0};
-    bool     fine = hf__layout_own_channel(&own, &news->env->client) && hf__ears_init(&news->ears, own.bytes, own.len);
+    bool     fine = hf__layout_own_channel(&own, &news->env->client) && hf__subscriptions_init(&news->subs, own.bytes, own.len);
 
     if (fine) {
         hf__resp_begin(&news->head, 3);
@@ -905,7 +905,7 @@ static int init(hf__news *news, hf_error *err)
     else if (news->wake_fd < 0)
         status = hf__fail_sys(err, HF_EEXHAUSTED, errno, "no descriptor left for waiting");
     if (status != HF_OK) {
-        hf__ears_finish(&news->ears);
+        hf__subscriptions_finish(&news->subs);
         hf__text_finish(&news->head);
     }
     return status;
@@ -945,8 +945,8 @@ void hf__news_close(hf__news *news)
     hf__event_loop_remove(news->loop, &news->source);
     hf__connection_close(news->opening);
     hf__connection_close(news->conn);
-    hf__asking_finish(&news->asking);
-    hf__ears_finish(&news->ears);
+    hf__pending_queue_finish(&news->queue);
+    hf__subscriptions_finish(&news->subs);
     hf__text_finish(&news->head);
     close(news->wake_fd);
     pthread_mutex_destroy(&news->mutex);

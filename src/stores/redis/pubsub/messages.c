@@ -10,68 +10,68 @@
 #define ROOM_AT_FIRST 16
 #define DIGITS_MOST 6 /* of a message's length */
 
-bool hf__asking_reserve(hf__asking *asking)
+bool hf__pending_queue_reserve(hf__pending_queue *queue)
 {
-    size_t     room = asking->room > 0 ? asking->room * 2 : ROOM_AT_FIRST;
-    hf__asked *ring;
+    size_t     room = queue->room > 0 ? queue->room * 2 : ROOM_AT_FIRST;
+    hf__pending_subscribe *ring;
 
-    if (asking->count < asking->room)
+    if (queue->count < queue->room)
         return true;
     ring = calloc(room, sizeof *ring);
     if (ring == NULL)
         return false;
-    for (size_t i = 0; i < asking->count; i++)
-        ring[i] = asking->ring[(asking->first + i) % asking->room];
-    free(asking->ring);
-    asking->ring = ring;
-    asking->first = 0;
-    asking->room = room;
+    for (size_t i = 0; i < queue->count; i++)
+        ring[i] = queue->ring[(queue->first + i) % queue->room];
+    free(queue->ring);
+    queue->ring = ring;
+    queue->first = 0;
+    queue->room = room;
     return true;
 }
 
-void hf__asking_add(hf__asking *asking, const hf__asked *asked)
+void hf__pending_queue_add(hf__pending_queue *queue, const hf__pending_subscribe *pending)
 {
-    asking->ring[(asking->first + asking->count++) % asking->room] = *asked;
+    queue->ring[(queue->first + queue->count++) % queue->room] = *pending;
 }
 
-const hf__asked *hf__asking_oldest(const hf__asking *asking)
+const hf__pending_subscribe *hf__pending_queue_oldest(const hf__pending_queue *queue)
 {
-    return asking->count > 0 ? &asking->ring[asking->first] : NULL;
+    return queue->count > 0 ? &queue->ring[queue->first] : NULL;
 }
 
-bool hf__asking_take(hf__asking *asking, hf__asked *oldest)
+bool hf__pending_queue_take(hf__pending_queue *queue, hf__pending_subscribe *oldest)
 {
-    if (asking->count == 0)
+    if (queue->count == 0)
         return false;
-    *oldest = asking->ring[asking->first];
-    asking->first = (asking->first + 1) % asking->room;
-    asking->count--;
+    *oldest = queue->ring[queue->first];
+    queue->first = (queue->first + 1) % queue->room;
+    queue->count--;
     return true;
 }
 
-void hf__asking_clear(hf__asking *asking)
+void hf__pending_queue_clear(hf__pending_queue *queue)
 {
-    asking->first = asking->count = 0;
+    queue->first = queue->count = 0;
 }
 
-void hf__asking_finish(hf__asking *asking)
+void hf__pending_queue_finish(hf__pending_queue *queue)
 {
-    free(asking->ring);
-    memset(asking, 0, sizeof *asking);
+    free(queue->ring);
+    memset(queue, 0, sizeof *queue);
 }
 
-void hf__asked_write(const hf__asked *asked, hf__text *text)
+void hf__pending_subscribe_write(const hf__pending_subscribe *pending, hf__text *text)
 {
-    const char *plain = asked->subscribe ? "SUBSCRIBE" : "UNSUBSCRIBE";
-    const char *sharded = asked->subscribe ? "SSUBSCRIBE" : "SUNSUBSCRIBE";
+    const char *plain = pending->subscribe ? "SUBSCRIBE" : "UNSUBSCRIBE";
+    const char *sharded = pending->subscribe ? "SSUBSCRIBE" : "SUNSUBSCRIBE";
 
-    if (asked->ear == NULL) {
+    if (pending->sub == NULL) {
         hf__resp_command(text, HF__WORDS("PING"));
         return;
     }
     hf__resp_begin(text, 2);
-    hf__resp_text(text, asked->sharded ? sharded : plain);
-    hf__resp_bytes(text, asked->ear->text, asked->ear->len);
+    hf__resp_text(text, pending->sharded ? sharded : plain);
+    hf__resp_bytes(text, pending->sub->text, pending->sub->len);
 }
 
 static bool is_text(const redisReply *reply)
@@ -79,49 +79,49 @@ static bool is_text(const redisReply *reply)
     return reply != NULL && (reply->type == REDIS_REPLY_STRING || reply->type == REDIS_REPLY_STATUS);
 }
 
-static bool says(const redisReply *reply, const char *word)
+static bool equals(const redisReply *reply, const char *word)
 {
     return is_text(reply) && (size_t)reply->len == strlen(word) && memcmp(reply->str, word, strlen(word)) == 0;
 }
 
 /* ["subscribe", channel, how many]; ["message", channel, payload]; ["pong", ""]. Sharded: with an "s" before. */
-static hf__heard read_array(const redisReply *reply)
+static hf__message read_array(const redisReply *reply)
 {
-    hf__heard          heard = {0};
+    hf__message          message = {0};
     const redisReply **parts = (const redisReply **)reply->element;
 
     if (reply->elements < 2 || !is_text(parts[1]))
-        return heard;
-    heard.channel = parts[1]->str;
-    heard.channel_len = (size_t)parts[1]->len;
-    heard.sharded = says(parts[0], "ssubscribe") || says(parts[0], "sunsubscribe");
-    heard.subscribe = says(parts[0], "subscribe") || says(parts[0], "ssubscribe");
-    heard.pong = says(parts[0], "pong");
-    if (heard.subscribe || heard.pong || heard.sharded || says(parts[0], "unsubscribe"))
-        heard.what = HF__HEARD_ANSWER;
-    if (reply->elements == 3 && (says(parts[0], "message") || says(parts[0], "smessage")) && is_text(parts[2])) {
-        heard.what = HF__HEARD_MESSAGE;
-        heard.text = parts[2]->str;
-        heard.len = (size_t)parts[2]->len;
+        return message;
+    message.channel = parts[1]->str;
+    message.channel_len = (size_t)parts[1]->len;
+    message.sharded = equals(parts[0], "ssubscribe") || equals(parts[0], "sunsubscribe");
+    message.subscribe = equals(parts[0], "subscribe") || equals(parts[0], "ssubscribe");
+    message.pong = equals(parts[0], "pong");
+    if (message.subscribe || message.pong || message.sharded || equals(parts[0], "unsubscribe"))
+        message.what = HF__MESSAGE_ACK;
+    if (reply->elements == 3 && (equals(parts[0], "message") || equals(parts[0], "smessage")) && is_text(parts[2])) {
+        message.what = HF__MESSAGE_PUBLISHED;
+        message.text = parts[2]->str;
+        message.len = (size_t)parts[2]->len;
     }
-    return heard;
+    return message;
 }
 
 /* Where nothing is subscribed, the answer to PING is a status. */
-hf__heard hf__heard_read(const redisReply *reply)
+hf__message hf__message_read(const redisReply *reply)
 {
-    hf__heard heard = {0};
+    hf__message message = {0};
 
     if (reply->type == REDIS_REPLY_ARRAY)
         return read_array(reply);
     if (reply->type == REDIS_REPLY_ERROR)
-        heard = (hf__heard){.what = HF__HEARD_REFUSAL, .text = reply->str, .len = (size_t)reply->len};
-    if (says(reply, "PONG"))
-        heard = (hf__heard){.what = HF__HEARD_ANSWER, .pong = true};
-    return heard;
+        message = (hf__message){.what = HF__MESSAGE_ERROR, .text = reply->str, .len = (size_t)reply->len};
+    if (equals(reply, "PONG"))
+        message = (hf__message){.what = HF__MESSAGE_ACK, .pong = true};
+    return message;
 }
 
-size_t hf__heard_message(hf__heard *heard, const char *head, size_t head_len, const char *bytes, size_t len)
+size_t hf__message_parse_fast(hf__message *message, const char *head, size_t head_len, const char *bytes, size_t len)
 {
     size_t at = head_len, count = 0;
 
@@ -132,16 +132,16 @@ size_t hf__heard_message(hf__heard *heard, const char *head, size_t head_len, co
     if (at == head_len || len - at < count + 4 || memcmp(bytes + at, "\r\n", 2) != 0 ||
         memcmp(bytes + at + 2 + count, "\r\n", 2) != 0)
         return 0;
-    *heard = (hf__heard){.what = HF__HEARD_MESSAGE, .text = bytes + at + 2, .len = count};
+    *message = (hf__message){.what = HF__MESSAGE_PUBLISHED, .text = bytes + at + 2, .len = count};
     return at + count + 4;
 }
 
-bool hf__heard_fits(const hf__heard *heard, const hf__asked *asked)
+bool hf__message_matches(const hf__message *message, const hf__pending_subscribe *pending)
 {
-    const hf__ear *ear = asked->ear;
+    const hf__subscription *sub = pending->sub;
 
-    if (ear == NULL || heard->pong)
-        return ear == NULL && heard->pong;
-    return heard->subscribe == asked->subscribe && heard->sharded == asked->sharded && heard->channel_len == ear->len &&
-           memcmp(heard->channel, ear->text, ear->len) == 0;
+    if (sub == NULL || message->pong)
+        return sub == NULL && message->pong;
+    return message->subscribe == pending->subscribe && message->sharded == pending->sharded && message->channel_len == sub->len &&
+           memcmp(message->channel, sub->text, sub->len) == 0;
 }

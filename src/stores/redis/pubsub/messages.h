@@ -16,39 +16,39 @@
 #include "stores/redis/protocol/buffer.h"
 #include "stores/redis/pubsub/subscriptions.h"
 
-typedef struct hf__asked {
-    hf__ear *ear; /* NULL: PING */
+typedef struct hf__pending_subscribe {
+    hf__subscription *sub; /* NULL: PING */
     bool     subscribe;
     bool     sharded; /* as a sharded channel */
     int64_t  sent_us;
-} hf__asked;
+} hf__pending_subscribe;
 
 /* First in, first out; starts zeroed. */
-typedef struct hf__asking {
-    hf__asked *ring;
+typedef struct hf__pending_queue {
+    hf__pending_subscribe *ring;
     size_t     first, count, room;
-} hf__asking;
+} hf__pending_queue;
 
 /* Makes room for one more, so that the next add cannot fail. False: no memory. */
-bool             hf__asking_reserve(hf__asking *asking);
-void             hf__asking_add(hf__asking *asking, const hf__asked *asked);
-const hf__asked *hf__asking_oldest(const hf__asking *asking); /* NULL: all is answered */
-bool             hf__asking_take(hf__asking *asking, hf__asked *oldest);
-void             hf__asking_clear(hf__asking *asking); /* keeps its room */
-void             hf__asking_finish(hf__asking *asking);
+bool             hf__pending_queue_reserve(hf__pending_queue *queue);
+void             hf__pending_queue_add(hf__pending_queue *queue, const hf__pending_subscribe *pending);
+const hf__pending_subscribe *hf__pending_queue_oldest(const hf__pending_queue *queue); /* NULL: all is answered */
+bool             hf__pending_queue_take(hf__pending_queue *queue, hf__pending_subscribe *oldest);
+void             hf__pending_queue_clear(hf__pending_queue *queue); /* keeps its room */
+void             hf__pending_queue_finish(hf__pending_queue *queue);
 
 /* The command in RESP, to be freed; NULL: no memory. */
-void hf__asked_write(const hf__asked *asked, hf__text *text);
+void hf__pending_subscribe_write(const hf__pending_subscribe *pending, hf__text *text);
 
-enum hf__heard_what {
-    HF__HEARD_NONSENSE = 0,
-    HF__HEARD_MESSAGE,
-    HF__HEARD_ANSWER,
-    HF__HEARD_REFUSAL, /* `text` is the server's */
+enum hf__message_type {
+    HF__MESSAGE_INVALID = 0,
+    HF__MESSAGE_PUBLISHED,
+    HF__MESSAGE_ACK,
+    HF__MESSAGE_ERROR, /* `text` is the server's */
 };
 
 /* What a reply says; points into it. */
-typedef struct hf__heard {
+typedef struct hf__message {
     int         what;
     bool        subscribe; /* answer */
     bool        sharded;
@@ -57,15 +57,15 @@ typedef struct hf__heard {
     size_t      channel_len;
     const char *text;
     size_t      len;
-} hf__heard;
+} hf__message;
 
-hf__heard hf__heard_read(const redisReply *reply);
+hf__message hf__message_read(const redisReply *reply);
 
 /* A whole message at the beginning of what came, known at sight: `head` is what the server writes before its length
  * ("*3", "message", the channel and the "$"). Returns how long it is; points into it. 0: something else, or not all. */
-size_t hf__heard_message(hf__heard *heard, const char *head, size_t head_len, const char *bytes, size_t len);
+size_t hf__message_parse_fast(hf__message *message, const char *head, size_t head_len, const char *bytes, size_t len);
 
 /* Whether the answer is the one to `asked`. */
-bool hf__heard_fits(const hf__heard *heard, const hf__asked *asked);
+bool hf__message_matches(const hf__message *message, const hf__pending_subscribe *pending);
 
 #endif

@@ -21,101 +21,101 @@ static void *copy(const void *bytes, size_t len)
     return text;
 }
 
-static void ear_free(hf__ear *ear)
+static void subscription_free(hf__subscription *sub)
 {
-    free(ear->text);
-    free(ear->name);
-    free(ear);
+    free(sub->text);
+    free(sub->name);
+    free(sub);
 }
 
-static hf__ear *ear_new(hf__ears *ears, const hf__ear_wish *wish, const hf_claim *claim)
+static hf__subscription *subscription_new(hf__subscriptions *subs, const hf__channel_spec *spec, const hf_claim *claim)
 {
-    hf__ear *ear = calloc(1, sizeof *ear);
+    hf__subscription *sub = calloc(1, sizeof *sub);
 
-    if (ear == NULL)
+    if (sub == NULL)
         return NULL;
-    ear->text = copy(wish->text, wish->len);
-    ear->name = copy(claim->name, claim->name_len);
-    ear->len = wish->len;
-    ear->name_len = claim->name_len;
-    ear->fair = wish->fair;
-    ear->sharded = wish->sharded;
-    if (ear->text != NULL && ear->name != NULL) {
-        HASH_ADD_KEYPTR(hh, ears->channels, ear->text, ear->len, ear);
-        if (ear->hh.tbl != NULL)
-            return ear;
+    sub->text = copy(spec->text, spec->len);
+    sub->name = copy(claim->name, claim->name_len);
+    sub->len = spec->len;
+    sub->name_len = claim->name_len;
+    sub->fair = spec->fair;
+    sub->sharded = spec->sharded;
+    if (sub->text != NULL && sub->name != NULL) {
+        HASH_ADD_KEYPTR(hh, subs->channels, sub->text, sub->len, sub);
+        if (sub->hh.tbl != NULL)
+            return sub;
     }
-    ear_free(ear);
+    subscription_free(sub);
     return NULL;
 }
 
-static void set_todo(hf__ears *ears, hf__ear *ear, bool todo)
+static void set_todo(hf__subscriptions *subs, hf__subscription *sub, bool todo)
 {
-    if (todo && !ear->todo)
-        DL_APPEND2(ears->todo, ear, todo_prev, todo_next);
-    if (!todo && ear->todo)
-        DL_DELETE2(ears->todo, ear, todo_prev, todo_next);
-    ear->todo = todo;
+    if (todo && !sub->todo)
+        DL_APPEND2(subs->todo, sub, todo_prev, todo_next);
+    if (!todo && sub->todo)
+        DL_DELETE2(subs->todo, sub, todo_prev, todo_next);
+    sub->todo = todo;
 }
 
-static void set_idle(hf__ears *ears, hf__ear *ear, bool idle)
+static void set_idle(hf__subscriptions *subs, hf__subscription *sub, bool idle)
 {
-    if (idle && !ear->idle)
-        DL_APPEND2(ears->idle, ear, idle_prev, idle_next);
-    if (!idle && ear->idle)
-        DL_DELETE2(ears->idle, ear, idle_prev, idle_next);
-    ear->idle = idle;
+    if (idle && !sub->idle)
+        DL_APPEND2(subs->idle, sub, idle_prev, idle_next);
+    if (!idle && sub->idle)
+        DL_DELETE2(subs->idle, sub, idle_prev, idle_next);
+    sub->idle = idle;
 }
 
-static void set_denied(hf__ears *ears, hf__ear *ear, bool denied)
+static void set_denied(hf__subscriptions *subs, hf__subscription *sub, bool denied)
 {
-    if (denied != ear->denied)
-        ears->denied += denied ? 1 : (size_t)-1;
-    ear->denied = denied;
+    if (denied != sub->denied)
+        subs->denied += denied ? 1 : (size_t)-1;
+    sub->denied = denied;
 }
 
 /* Nobody waits, the server does not have it, and nothing of it is under way. */
-static void drop_if_spent(hf__ears *ears, hf__ear *ear)
+static void drop_if_unused(hf__subscriptions *subs, hf__subscription *sub)
 {
-    if (ear->watching > 0 || ear->wished || ear->awaiting > 0)
+    if (sub->watcher_count > 0 || sub->requested || sub->pending_replies > 0)
         return;
-    set_todo(ears, ear, false);
-    set_idle(ears, ear, false);
-    set_denied(ears, ear, false);
-    if (ear == &ears->own)
+    set_todo(subs, sub, false);
+    set_idle(subs, sub, false);
+    set_denied(subs, sub, false);
+    if (sub == &subs->own)
         return;
-    HASH_DEL(ears->channels, ear);
-    ear_free(ear);
+    HASH_DEL(subs->channels, sub);
+    subscription_free(sub);
 }
 
-static void wanted(hf__ears *ears, hf__ear *ear)
+static void add_interest(hf__subscriptions *subs, hf__subscription *sub)
 {
-    ear->watching++;
-    set_idle(ears, ear, false);
-    set_todo(ears, ear, !ear->wished && !ear->denied);
+    sub->watcher_count++;
+    set_idle(subs, sub, false);
+    set_todo(subs, sub, !sub->requested && !sub->denied);
 }
 
-static void unwanted(hf__ears *ears, hf__ear *ear, int64_t now_us)
+static void drop_interest(hf__subscriptions *subs, hf__subscription *sub, int64_t now_us)
 {
-    if (--ear->watching > 0)
+    if (--sub->watcher_count > 0)
         return;
-    set_todo(ears, ear, false);
-    ear->idle_us = now_us;
-    set_idle(ears, ear, ear->wished);
-    drop_if_spent(ears, ear);
+    set_todo(subs, sub, false);
+    sub->idle_us = now_us;
+    set_idle(subs, sub, sub->requested);
+    drop_if_unused(subs, sub);
 }
 
 /* ------------------------------------------------------------------ watchers ---------------------------------- */
 
-static hf__watcher *find_watcher(const hf__ears *ears, const hf_id *id)
+static hf__watcher *find_watcher(const hf__subscriptions *subs, const hf_id *id)
 {
     hf__watcher *watcher;
 
-    HASH_FIND(hh, ears->watchers, id, sizeof *id, watcher);
+    HASH_FIND(hh, subs->watchers, id, sizeof *id, watcher);
     return watcher;
 }
 
-static hf__watcher *watcher_new(hf__ears *ears, const hf_id *id)
+static hf__watcher *watcher_new(hf__subscriptions *subs, const hf_id *id)
 {
     hf__watcher *watcher = calloc(1, sizeof *watcher);
 
@@ -123,266 +123,266 @@ static hf__watcher *watcher_new(hf__ears *ears, const hf_id *id)
         return NULL;
     watcher->id = *id;
     watcher->dozes = true;
-    HASH_ADD(hh, ears->watchers, id, sizeof watcher->id, watcher);
+    HASH_ADD(hh, subs->watchers, id, sizeof watcher->id, watcher);
     if (watcher->hh.tbl == NULL) {
         free(watcher);
         return NULL;
     }
-    wanted(ears, &ears->own);
+    add_interest(subs, &subs->own);
     return watcher;
 }
 
-static void set_dozes(hf__ears *ears, hf__watcher *watcher, bool dozes)
+static void set_dozes(hf__subscriptions *subs, hf__watcher *watcher, bool dozes)
 {
     if (watcher->dozes != dozes)
-        ears->undozed += dozes ? (size_t)-1 : 1;
+        subs->async_watchers += dozes ? (size_t)-1 : 1;
     watcher->dozes = dozes;
 }
 
-static void leave_ear(hf__ears *ears, hf__watcher *watcher, int64_t now_us)
+static void leave_subscription(hf__subscriptions *subs, hf__watcher *watcher, int64_t now_us)
 {
-    hf__ear *ear = watcher->ear;
+    hf__subscription *sub = watcher->sub;
 
-    if (ear == NULL)
+    if (sub == NULL)
         return;
-    watcher->ear = NULL;
-    DL_DELETE(ear->watchers, watcher);
-    unwanted(ears, ear, now_us);
+    watcher->sub = NULL;
+    DL_DELETE(sub->watchers, watcher);
+    drop_interest(subs, sub, now_us);
 }
 
-static void join_ear(hf__ears *ears, hf__watcher *watcher, const hf__ear_wish *wish, const hf_claim *claim)
+static void join_subscription(hf__subscriptions *subs, hf__watcher *watcher, const hf__channel_spec *spec, const hf_claim *claim)
 {
-    hf__ear *ear;
+    hf__subscription *sub;
 
-    if (wish->text == NULL)
+    if (spec->text == NULL)
         return;
-    ear = hf__ears_find(ears, wish->text, wish->len);
-    if (ear == NULL)
-        ear = ear_new(ears, wish, claim);
-    if (ear == NULL)
+    sub = hf__subscriptions_find(subs, spec->text, spec->len);
+    if (sub == NULL)
+        sub = subscription_new(subs, spec, claim);
+    if (sub == NULL)
         return;
-    if (ear->name_len != claim->name_len || memcmp(ear->name, claim->name, ear->name_len) != 0)
-        ear->many = true;
-    watcher->ear = ear;
-    DL_APPEND(ear->watchers, watcher);
-    wanted(ears, ear);
+    if (sub->name_len != claim->name_len || memcmp(sub->name, claim->name, sub->name_len) != 0)
+        sub->many_names = true;
+    watcher->sub = sub;
+    DL_APPEND(sub->watchers, watcher);
+    add_interest(subs, sub);
 }
 
-static bool hears(const hf__watcher *watcher, const hf__ear_wish *wish)
+static bool has_channel(const hf__watcher *watcher, const hf__channel_spec *spec)
 {
-    const hf__ear *ear = watcher->ear;
+    const hf__subscription *sub = watcher->sub;
 
-    if (ear == NULL || wish->text == NULL)
-        return ear == NULL && wish->text == NULL;
-    return ear->len == wish->len && memcmp(ear->text, wish->text, ear->len) == 0;
+    if (sub == NULL || spec->text == NULL)
+        return sub == NULL && spec->text == NULL;
+    return sub->len == spec->len && memcmp(sub->text, spec->text, sub->len) == 0;
 }
 
 /* A channel that is not confirmed yet misses nothing: its confirmation is news for all who hear it. */
-static bool has_missed(const hf__ear *ear, int64_t seen)
+static bool has_missed(const hf__subscription *sub, int64_t seen)
 {
-    return ear != NULL && ear->confirmed_at > seen;
+    return sub != NULL && sub->confirmed_at > seen;
 }
 
-bool hf__ears_watch(hf__ears *ears, const hf_claim *claim, int64_t seen, bool dozes, const hf__ear_wish *wish)
+bool hf__subscriptions_watch(hf__subscriptions *subs, const hf_claim *claim, int64_t seen, bool dozes, const hf__channel_spec *spec)
 {
-    hf__watcher *watcher = find_watcher(ears, &claim->id);
+    hf__watcher *watcher = find_watcher(subs, &claim->id);
 
     if (watcher == NULL)
-        watcher = watcher_new(ears, &claim->id);
+        watcher = watcher_new(subs, &claim->id);
     if (watcher == NULL)
         return false;
-    set_dozes(ears, watcher, dozes);
-    watcher->slot = wish->slot;
-    if (!hears(watcher, wish)) {
-        leave_ear(ears, watcher, hf__now_us());
-        join_ear(ears, watcher, wish, claim);
+    set_dozes(subs, watcher, dozes);
+    watcher->slot = spec->slot;
+    if (!has_channel(watcher, spec)) {
+        leave_subscription(subs, watcher, hf__now_us());
+        join_subscription(subs, watcher, spec, claim);
     }
-    if (seen < ears->base || seen > ears->events) /* that was another node's */
+    if (seen < subs->base || seen > subs->events) /* that was another node's */
         return true;
-    return has_missed(&ears->own, seen) || has_missed(watcher->ear, seen) || ears->refused_at > seen;
+    return has_missed(&subs->own, seen) || has_missed(watcher->sub, seen) || subs->unavailable_at > seen;
 }
 
-void hf__ears_unwatch(hf__ears *ears, const hf_id *claim, int64_t now_us)
+void hf__subscriptions_unwatch(hf__subscriptions *subs, const hf_id *claim, int64_t now_us)
 {
-    hf__watcher *watcher = find_watcher(ears, claim);
+    hf__watcher *watcher = find_watcher(subs, claim);
 
     if (watcher == NULL)
         return;
-    set_dozes(ears, watcher, true);
-    leave_ear(ears, watcher, now_us);
-    unwanted(ears, &ears->own, now_us);
-    HASH_DEL(ears->watchers, watcher);
+    set_dozes(subs, watcher, true);
+    leave_subscription(subs, watcher, now_us);
+    drop_interest(subs, &subs->own, now_us);
+    HASH_DEL(subs->watchers, watcher);
     free(watcher);
 }
 
 /* ------------------------------------------------------------------ commands ---------------------------------- */
 
-static void sent(hf__ears *ears, hf__ear *ear, bool subscribe)
+static void mark_sent(hf__subscriptions *subs, hf__subscription *sub, bool subscribe)
 {
-    ear->wished = subscribe;
-    ear->confirmed_at = 0;
-    ear->awaiting++;
-    ears->underway++;
+    sub->requested = subscribe;
+    sub->confirmed_at = 0;
+    sub->pending_replies++;
+    subs->in_flight++;
 }
 
-hf__ear *hf__ears_take(hf__ears *ears, int64_t now_us, bool leave_only)
+hf__subscription *hf__subscriptions_next_command(hf__subscriptions *subs, int64_t now_us, bool leave_only)
 {
-    hf__ear *ear = leave_only ? NULL : ears->todo;
+    hf__subscription *sub = leave_only ? NULL : subs->todo;
 
-    if (ear != NULL) {
-        set_todo(ears, ear, false);
-        sent(ears, ear, true);
-        return ear;
+    if (sub != NULL) {
+        set_todo(subs, sub, false);
+        mark_sent(subs, sub, true);
+        return sub;
     }
-    ear = ears->idle;
-    if (ear == NULL || hf__after_ms(ear->idle_us, HF__LINGER_MS) > now_us)
+    sub = subs->idle;
+    if (sub == NULL || hf__after_ms(sub->idle_us, HF__LINGER_MS) > now_us)
         return NULL;
-    set_idle(ears, ear, false);
-    sent(ears, ear, false);
-    return ear;
+    set_idle(subs, sub, false);
+    mark_sent(subs, sub, false);
+    return sub;
 }
 
-bool hf__ears_answered(hf__ears *ears, hf__ear *ear)
+bool hf__subscriptions_on_reply(hf__subscriptions *subs, hf__subscription *sub)
 {
-    ears->underway--;
-    if (--ear->awaiting > 0)
+    subs->in_flight--;
+    if (--sub->pending_replies > 0)
         return false;
-    if (ear->wished) {
-        ear->confirmed_at = ++ears->events;
+    if (sub->requested) {
+        sub->confirmed_at = ++subs->events;
         return true;
     }
-    drop_if_spent(ears, ear);
+    drop_if_unused(subs, sub);
     return false;
 }
 
-void hf__ears_also(hf__ears *ears, hf__ear *ear)
+void hf__subscriptions_add_pending(hf__subscriptions *subs, hf__subscription *sub)
 {
-    ear->awaiting++;
-    ears->underway++;
+    sub->pending_replies++;
+    subs->in_flight++;
 }
 
-void hf__ears_ended(hf__ears *ears, hf__ear *ear)
+void hf__subscriptions_ended(hf__subscriptions *subs, hf__subscription *sub)
 {
-    if (ear->awaiting > 0) /* it was heard of already */
+    if (sub->pending_replies > 0) /* it was heard of already */
         return;
-    ear->wished = false;
-    ear->confirmed_at = 0;
-    set_idle(ears, ear, false);
-    set_todo(ears, ear, ear->watching > 0);
-    drop_if_spent(ears, ear);
+    sub->requested = false;
+    sub->confirmed_at = 0;
+    set_idle(subs, sub, false);
+    set_todo(subs, sub, sub->watcher_count > 0);
+    drop_if_unused(subs, sub);
 }
 
 /* A later command of the same channel may be under way; its answer decides. */
-void hf__ears_denied(hf__ears *ears, hf__ear *ear)
+void hf__subscriptions_denied(hf__subscriptions *subs, hf__subscription *sub)
 {
-    ears->underway--;
-    if (--ear->awaiting > 0)
+    subs->in_flight--;
+    if (--sub->pending_replies > 0)
         return;
-    ear->wished = false;
-    set_idle(ears, ear, false);
-    set_denied(ears, ear, true);
-    drop_if_spent(ears, ear);
+    sub->requested = false;
+    set_idle(subs, sub, false);
+    set_denied(subs, sub, true);
+    drop_if_unused(subs, sub);
 }
 
-static void ear_lost(hf__ears *ears, hf__ear *ear)
+static void subscription_lost(hf__subscriptions *subs, hf__subscription *sub)
 {
-    ear->wished = false;
-    ear->awaiting = 0;
-    ear->confirmed_at = 0;
-    set_denied(ears, ear, false);
-    set_idle(ears, ear, false);
-    set_todo(ears, ear, ear->watching > 0);
-    drop_if_spent(ears, ear);
+    sub->requested = false;
+    sub->pending_replies = 0;
+    sub->confirmed_at = 0;
+    set_denied(subs, sub, false);
+    set_idle(subs, sub, false);
+    set_todo(subs, sub, sub->watcher_count > 0);
+    drop_if_unused(subs, sub);
 }
 
-void hf__ears_lost(hf__ears *ears)
+void hf__subscriptions_lost(hf__subscriptions *subs)
 {
-    hf__ear *ear, *next;
+    hf__subscription *sub, *next;
 
-    ear_lost(ears, &ears->own);
-    HASH_ITER (hh, ears->channels, ear, next)
-        ear_lost(ears, ear);
-    ears->underway = 0;
+    subscription_lost(subs, &subs->own);
+    HASH_ITER (hh, subs->channels, sub, next)
+        subscription_lost(subs, sub);
+    subs->in_flight = 0;
 }
 
-static void ear_retry(hf__ears *ears, hf__ear *ear)
+static void subscription_retry(hf__subscriptions *subs, hf__subscription *sub)
 {
-    if (!ear->denied)
+    if (!sub->denied)
         return;
-    set_denied(ears, ear, false);
-    set_todo(ears, ear, ear->watching > 0 && !ear->wished);
+    set_denied(subs, sub, false);
+    set_todo(subs, sub, sub->watcher_count > 0 && !sub->requested);
 }
 
-void hf__ears_retry(hf__ears *ears)
+void hf__subscriptions_retry(hf__subscriptions *subs)
 {
-    hf__ear *ear, *next;
+    hf__subscription *sub, *next;
 
-    ear_retry(ears, &ears->own);
-    HASH_ITER (hh, ears->channels, ear, next)
-        ear_retry(ears, ear);
+    subscription_retry(subs, &subs->own);
+    HASH_ITER (hh, subs->channels, sub, next)
+        subscription_retry(subs, sub);
 }
 
-void hf__ears_refused(hf__ears *ears)
+void hf__subscriptions_unavailable(hf__subscriptions *subs)
 {
-    ears->refused_at = ++ears->events;
+    subs->unavailable_at = ++subs->events;
 }
 
 /* ------------------------------------------------------------------ questions --------------------------------- */
 
-bool hf__ears_all_heard(const hf__ears *ears)
+bool hf__subscriptions_all_confirmed(const hf__subscriptions *subs)
 {
-    return ears->own.confirmed_at != 0 && ears->todo == NULL && ears->underway == 0 && ears->denied == 0;
+    return subs->own.confirmed_at != 0 && subs->todo == NULL && subs->in_flight == 0 && subs->denied == 0;
 }
 
 /* Our own channel is the last that is left by everybody. */
-static int64_t quiet_us(const hf__ears *ears)
+static int64_t idle_deadline_us(const hf__subscriptions *subs)
 {
-    return hf__after_ms(ears->own.idle_us, HF__LINGER_MS);
+    return hf__after_ms(subs->own.idle_us, HF__LINGER_MS);
 }
 
-bool hf__ears_quiet(const hf__ears *ears, int64_t now_us)
+bool hf__subscriptions_idle(const hf__subscriptions *subs, int64_t now_us)
 {
-    return ears->watchers == NULL && quiet_us(ears) <= now_us;
+    return subs->watchers == NULL && idle_deadline_us(subs) <= now_us;
 }
 
-int64_t hf__ears_due_us(const hf__ears *ears)
+int64_t hf__subscriptions_due_us(const hf__subscriptions *subs)
 {
-    if (ears->watchers == NULL)
-        return quiet_us(ears);
-    return ears->idle == NULL ? HF_NEVER_US : hf__after_ms(ears->idle->idle_us, HF__LINGER_MS);
+    if (subs->watchers == NULL)
+        return idle_deadline_us(subs);
+    return subs->idle == NULL ? HF_NEVER_US : hf__after_ms(subs->idle->idle_us, HF__LINGER_MS);
 }
 
-hf__ear *hf__ears_find(hf__ears *ears, const char *text, size_t len)
+hf__subscription *hf__subscriptions_find(hf__subscriptions *subs, const char *text, size_t len)
 {
-    hf__ear *ear;
+    hf__subscription *sub;
 
-    if (ears->own.len == len && memcmp(ears->own.text, text, len) == 0)
-        return &ears->own;
-    HASH_FIND(hh, ears->channels, text, len, ear);
-    return ear;
+    if (subs->own.len == len && memcmp(subs->own.text, text, len) == 0)
+        return &subs->own;
+    HASH_FIND(hh, subs->channels, text, len, sub);
+    return sub;
 }
 
-hf_id *hf__ears_hearers(const hf__ears *ears, const hf__ear *ear, size_t *count)
+hf_id *hf__subscriptions_claims(const hf__subscriptions *subs, const hf__subscription *sub, size_t *count)
 {
-    bool   own = ear == &ears->own;
-    hf_id *claims = ear->watching > 0 ? calloc(ear->watching, sizeof *claims) : NULL;
+    bool   own = sub == &subs->own;
+    hf_id *claims = sub->watcher_count > 0 ? calloc(sub->watcher_count, sizeof *claims) : NULL;
     size_t n = 0;
 
-    *count = ear->watching;
+    *count = sub->watcher_count;
     if (claims == NULL)
         return NULL;
-    for (hf__watcher *w = own ? ears->watchers : ear->watchers; w != NULL; w = own ? w->hh.next : w->next)
+    for (hf__watcher *w = own ? subs->watchers : sub->watchers; w != NULL; w = own ? w->hh.next : w->next)
         claims[n++] = w->id;
     return claims;
 }
 
-hf_id *hf__ears_of_slots(const hf__ears *ears, const uint8_t *slots, size_t *count)
+hf_id *hf__subscriptions_claims_in_slots(const hf__subscriptions *subs, const uint8_t *slots, size_t *count)
 {
-    size_t all = HASH_COUNT(ears->watchers);
+    size_t all = HASH_COUNT(subs->watchers);
     hf_id *claims = all > 0 ? calloc(all, sizeof *claims) : NULL;
 
     *count = claims == NULL ? all : 0;
-    for (hf__watcher *w = ears->watchers; claims != NULL && w != NULL; w = w->hh.next)
+    for (hf__watcher *w = subs->watchers; claims != NULL && w != NULL; w = w->hh.next)
         if ((slots[w->slot / 8] >> w->slot % 8 & 1) != 0)
             claims[(*count)++] = w->id;
     return claims;
@@ -390,22 +390,22 @@ hf_id *hf__ears_of_slots(const hf__ears *ears, const uint8_t *slots, size_t *cou
 
 /* ------------------------------------------------------------------ life --------------------------------------- */
 
-bool hf__ears_init(hf__ears *ears, const char *own, size_t len)
+bool hf__subscriptions_init(hf__subscriptions *subs, const char *own, size_t len)
 {
-    memset(ears, 0, sizeof *ears);
-    ears->own.text = copy(own, len);
-    ears->own.len = len;
-    return ears->own.text != NULL;
+    memset(subs, 0, sizeof *subs);
+    subs->own.text = copy(own, len);
+    subs->own.len = len;
+    return subs->own.text != NULL;
 }
 
-void hf__ears_finish(hf__ears *ears)
+void hf__subscriptions_finish(hf__subscriptions *subs)
 {
     hf__watcher *watcher, *next;
     int64_t      now_us = hf__now_us();
 
-    HASH_ITER (hh, ears->watchers, watcher, next)
-        hf__ears_unwatch(ears, &watcher->id, now_us);
-    hf__ears_lost(ears);
-    free(ears->own.text);
-    memset(ears, 0, sizeof *ears);
+    HASH_ITER (hh, subs->watchers, watcher, next)
+        hf__subscriptions_unwatch(subs, &watcher->id, now_us);
+    hf__subscriptions_lost(subs);
+    free(subs->own.text);
+    memset(subs, 0, sizeof *subs);
 }

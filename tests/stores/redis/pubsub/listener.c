@@ -42,8 +42,8 @@ static void a_watch_is_news_once_it_is_confirmed(void **state)
 
     (void)state;
     room_open(&r, server, "", true);
-    a = claim_refused(&r, "a", HF__EAR_OWN);
-    b = claim_refused(&r, "b", HF__EAR_OWN); /* refused before anything was confirmed, watched later */
+    a = claim_refused(&r, "a", HF__LISTEN_OWN);
+    b = claim_refused(&r, "b", HF__LISTEN_OWN); /* refused before anything was confirmed, watched later */
     hf__news_watch(r.news, &a, false, 0);
     assert_true(room_await(&r, 1));
     assert_memory_equal(&r.last_claim, &a.id, sizeof a.id);
@@ -63,12 +63,12 @@ static void who_heard_all_along_is_left_in_peace(void **state)
 
     (void)state;
     room_open(&r, server, "", true);
-    a = claim_refused(&r, "a", HF__EAR_OWN);
+    a = claim_refused(&r, "a", HF__LISTEN_OWN);
     hf__news_watch(r.news, &a, false, 0);
     room_must_hear(&r);
     redis_forget(server);
     for (int i = 0; i < 100; i++) {
-        a = claim_refused(&r, "a", HF__EAR_OWN);
+        a = claim_refused(&r, "a", HF__LISTEN_OWN);
         hf__news_watch(r.news, &a, false, 0);
         hf__news_watch(r.news, &a, true, 0);
         hf__news_unwatch(r.news, &a);
@@ -87,7 +87,7 @@ static void messages_reach_whom_they_are_for(void **state)
 
     (void)state;
     room_open(&r, server, "prefix=p:", true);
-    a = claim_refused(&r, "a", HF__EAR_OWN);
+    a = claim_refused(&r, "a", HF__LISTEN_OWN);
     hf__news_watch(r.news, &a, false, 0);
     room_must_hear(&r);
     publish(&r, "n", "some name");
@@ -117,10 +117,10 @@ static void redissons_channels_are_heard(void **state)
 
     (void)state;
     room_open(&r, server, "prefix=p:", true);
-    mutex = claim_refused(&r, "m", HF__EAR_SHARED);
-    fair = claim_refused(&r, "f", HF__EAR_FAIR);
+    mutex = claim_refused(&r, "m", HF__LISTEN_SHARED);
+    fair = claim_refused(&r, "f", HF__LISTEN_FAIR);
     fair.fair = true;
-    sem = claim_refused(&r, "s", HF__EAR_SHARED);
+    sem = claim_refused(&r, "s", HF__LISTEN_SHARED);
     sem.kind = HF_KIND_SEMAPHORE;
     sem.mode = HF_MODE_COUNTED;
     same = sem;
@@ -163,8 +163,8 @@ static void subscriptions_are_given_back(void **state)
     (void)state;
     await_no_clients();
     room_open(&r, server, "", true);
-    a = claim_refused(&r, "a", HF__EAR_SHARED);
-    b = claim_refused(&r, "b", HF__EAR_OWN);
+    a = claim_refused(&r, "a", HF__LISTEN_SHARED);
+    b = claim_refused(&r, "b", HF__LISTEN_OWN);
     hf__news_watch(r.news, &a, true, 0); /* nobody dozes, though: the pump must see to it all the same */
     hf__news_watch(r.news, &b, false, 0);
     assert_true(room_await_channels(&r, 2, 5000));
@@ -189,17 +189,17 @@ static void five_thousand_waiters(void **state)
 
     (void)state;
     room_open(&r, server, "", true);
-    for (int ear = HF__EAR_OWN; ear <= HF__EAR_SHARED; ear++) {
+    for (int listen_on = HF__LISTEN_OWN; listen_on <= HF__LISTEN_SHARED; listen_on++) {
         began_ms = since_ms();
         for (int i = 0; i < MANY; i++) {
             snprintf(names[i], sizeof names[i], "name:%d", i);
-            claims[i] = claim_refused(&r, names[i], (enum hf__redis_ear)ear);
+            claims[i] = claim_refused(&r, names[i], (enum hf__listen_on)listen_on);
             hf__news_watch(r.news, &claims[i], false, 0);
         }
-        assert_true(room_await_channels(&r, ear == HF__EAR_OWN ? 1 : 1 + MANY, 20000));
+        assert_true(room_await_channels(&r, listen_on == HF__LISTEN_OWN ? 1 : 1 + MANY, 20000));
         for (int i = 0; i < MANY; i++)
             hf__news_unwatch(r.news, &claims[i]);
-        print_message("%d waiters, %s channel each: %d ms\n", MANY, ear == HF__EAR_OWN ? "no" : "a",
+        print_message("%d waiters, %s channel each: %d ms\n", MANY, listen_on == HF__LISTEN_OWN ? "no" : "a",
                       (int)(since_ms() - began_ms));
     }
     assert_true(room_await_channels(&r, 0, 20000));
@@ -236,7 +236,7 @@ static void a_dozer_hears_by_itself(void **state)
 
     (void)state;
     room_open(&r, server, "", true);
-    a = claim_refused(&r, "a", HF__EAR_OWN);
+    a = claim_refused(&r, "a", HF__LISTEN_OWN);
     hf__news_watch(r.news, &a, true, 0);
     for (int round = 0; round < 50; round++) {
         assert_int_equal(pthread_create(&d.thread, NULL, doze_run, &d), 0);
@@ -314,7 +314,7 @@ static void *crowd_run(void *arg)
 
     while (!b->stop) {
         bool     dozes = rand_r(&dice) % 4 != 0, mine = false;
-        hf_claim claim = claim_refused(r, "crowd", rand_r(&dice) % 3 == 0 ? HF__EAR_SHARED : HF__EAR_OWN);
+        hf_claim claim = claim_refused(r, "crowd", rand_r(&dice) % 3 == 0 ? HF__LISTEN_SHARED : HF__LISTEN_OWN);
         hf__news_watch(r->news, &claim, dozes, 0);
         pthread_mutex_lock(&b->mutex);
         if (dozes && !b->taken)
@@ -378,8 +378,8 @@ static void a_killed_connection_comes_back(void **state)
 
     (void)state;
     room_open(&r, server, "", false);
-    a = claim_refused(&r, "a", HF__EAR_SHARED);
-    b = claim_refused(&r, "b", HF__EAR_OWN);
+    a = claim_refused(&r, "a", HF__LISTEN_SHARED);
+    b = claim_refused(&r, "b", HF__LISTEN_OWN);
     hf__news_watch(r.news, &a, false, 0);
     hf__news_watch(r.news, &b, false, 0);
     assert_true(room_await_channels(&r, 2, 5000));
@@ -413,7 +413,7 @@ static void a_server_that_is_away(void **state)
 
     (void)state;
     room_open(&r, server, "", false);
-    a = claim_refused(&r, "a", HF__EAR_OWN);
+    a = claim_refused(&r, "a", HF__LISTEN_OWN);
     hf__news_watch(r.news, &a, false, 0);
     room_must_hear(&r);
     proxy_add(r.proxy, &(proxy_rule){.way = PROXY_UP, .what = PROXY_CUT, .end = PROXY_RST});
@@ -443,7 +443,7 @@ static void a_late_subscription(void **state)
     (void)state;
     room_open(&r, server, "", false);
     proxy_add(r.proxy, &(proxy_rule){.way = PROXY_UP, .what = PROXY_DELAY, .match = "SUBSCRIBE", .delay_ms = 300});
-    a = claim_refused(&r, "a", HF__EAR_OWN);
+    a = claim_refused(&r, "a", HF__LISTEN_OWN);
     hf__news_watch(r.news, &a, false, 0);
     assert_int_equal(redis_int(server, "PUBLISH %s na", r.channel), 0); /* lost */
     assert_true(room_await(&r, 1));
@@ -463,7 +463,7 @@ static void a_server_that_says_nothing(void **state)
     (void)state;
     room_open(&r, server, "", false);
     proxy_add(r.proxy, &(proxy_rule){.way = PROXY_UP, .what = PROXY_SWALLOW, .match = "SUBSCRIBE"});
-    a = claim_refused(&r, "a", HF__EAR_OWN);
+    a = claim_refused(&r, "a", HF__LISTEN_OWN);
     hf__news_watch(r.news, &a, false, 0);
     assert_true(room_await(&r, 1));
     assert_int_equal(r.every, 1);
@@ -474,7 +474,7 @@ static void a_server_that_says_nothing(void **state)
     room_forget(&r);
     hf__news_watch(r.news, &a, false, 0);
     assert_int_equal(room_posts(&r), 1);
-    a.mark = hf__mark_make(HF__EAR_OWN, hf__news_seen(r.news));
+    a.mark = hf__mark_make(HF__LISTEN_OWN, hf__news_seen(r.news));
     hf__news_watch(r.news, &a, false, 0);
     assert_int_equal(room_posts(&r), 1);
     proxy_clear(r.proxy);
@@ -493,7 +493,7 @@ static void a_server_that_does_not_allow_it(void **state)
     (void)state;
     redis_do(server, "ACL SETUSER default resetchannels");
     room_open(&r, server, "", false);
-    a = claim_refused(&r, "a", HF__EAR_SHARED);
+    a = claim_refused(&r, "a", HF__LISTEN_SHARED);
     hf__news_watch(r.news, &a, false, 0);
     assert_true(room_await(&r, 1));
     assert_true(hf__news_why(r.news, why, sizeof why));
@@ -502,7 +502,7 @@ static void a_server_that_does_not_allow_it(void **state)
     room_forget(&r);
     redis_forget(server);
     for (int i = 0; i < 10; i++) {
-        b = claim_refused(&r, "b", HF__EAR_SHARED);
+        b = claim_refused(&r, "b", HF__LISTEN_SHARED);
         hf__news_watch(r.news, &b, false, 0);
         rest_ms(20);
         hf__news_unwatch(r.news, &b);
@@ -511,7 +511,7 @@ static void a_server_that_does_not_allow_it(void **state)
     assert_int_equal(room_posts(&r), 0);
     redis_do(server, "ACL SETUSER default allchannels");
     clock_jump_ms(31000);
-    b = claim_refused(&r, "b", HF__EAR_OWN);
+    b = claim_refused(&r, "b", HF__LISTEN_OWN);
     hf__news_watch(r.news, &b, false, 0);
     assert_true(room_await(&r, 1));
     assert_true(room_await_channels(&r, 2, 5000));
@@ -530,7 +530,7 @@ static void no_news_by_the_url(void **state)
     room_open(&r, server, "news=off", false);
     assert_true(hf__news_refused(r.news));
     assert_true(hf__news_why(r.news, why, sizeof why));
-    a = claim_refused(&r, "a", HF__EAR_SHARED);
+    a = claim_refused(&r, "a", HF__LISTEN_SHARED);
     hf__news_watch(r.news, &a, true, 0);
     hf__news_doze(r.news, hf__after_ms(hf__now_us(), 50));
     hf__news_unwatch(r.news, &a);
@@ -555,7 +555,7 @@ static void a_half_open_connection(void **state)
 
     (void)state;
     room_open(&r, server, "", false);
-    a = claim_refused(&r, "a", HF__EAR_OWN);
+    a = claim_refused(&r, "a", HF__LISTEN_OWN);
     hf__news_watch(r.news, &a, false, 0);
     room_must_hear(&r);
     pings = proxy_add(r.proxy, &(proxy_rule){.way = PROXY_UP, .what = PROXY_DELAY, .match = "PING"});
@@ -593,7 +593,7 @@ static void a_server_that_talks_nonsense(void **state)
                                          .times = 1,
                                          .with = nonsense[i],
                                          .with_len = strlen(nonsense[i])});
-        a = claim_refused(&r, "a", HF__EAR_OWN);
+        a = claim_refused(&r, "a", HF__LISTEN_OWN);
         hf__news_watch(r.news, &a, false, 0);
         assert_true(room_await(&r, 1));
         assert_int_equal(r.claims, 1);
@@ -611,7 +611,7 @@ static void closing_in_any_state(void **state)
     (void)state;
     for (int i = 0; i < 30; i++) {
         room_open(&r, server, "", i % 2 == 0);
-        a = claim_refused(&r, "a", HF__EAR_SHARED);
+        a = claim_refused(&r, "a", HF__LISTEN_SHARED);
         hf__news_watch(r.news, &a, i % 3 == 0, 0);
         rest_ms(i % 5);
         if (i % 4 == 0)

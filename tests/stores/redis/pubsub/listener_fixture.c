@@ -168,12 +168,12 @@ void room_close(room *r)
     hf__clock_replace(NULL);
 }
 
-hf_claim claim_refused(const room *r, const char *name, enum hf__redis_ear ear)
+hf_claim claim_refused(const room *r, const char *name, enum hf__listen_on listen_on)
 {
     hf_claim claim = {.name = name, .name_len = strlen(name), .mode = HF_MODE_EXCLUSIVE};
 
     assert_true(hf__id_random(&claim.id));
-    claim.mark = hf__mark_make(ear, hf__news_seen(r->news));
+    claim.mark = hf__mark_make(listen_on, hf__news_seen(r->news));
     return claim;
 }
 

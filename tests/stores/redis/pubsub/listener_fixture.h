@@ -40,7 +40,7 @@ void room_open(room *r, redis_server *server, const char *options, bool direct);
 void room_close(room *r);
 
 /* A claim as an attempt's verdict leaves it: refused just now. */
-hf_claim claim_refused(const room *r, const char *name, enum hf__redis_ear ear);
+hf_claim claim_refused(const room *r, const char *name, enum hf__listen_on listen_on);
 
 /* Waits for so many posts in all since room_forget(); false: ten seconds were not enough. */
 bool room_await(room *r, int posts);
