@@ -82,12 +82,12 @@ static void redis_unwatch(hf_store *base, hf_claim *claim)
 
 static void redis_doze(hf_store *base, int64_t until_us)
 {
-    hf__news_doze(((hf__redis_store *)base)->single.node.news, until_us);
+    hf__listener_doze(((hf__redis_store *)base)->single.node.listener, until_us);
 }
 
 static void redis_wake(hf_store *base)
 {
-    hf__news_wake(((hf__redis_store *)base)->single.node.news);
+    hf__listener_wake(((hf__redis_store *)base)->single.node.listener);
 }
 
 static int64_t redis_clock_us(hf_store *base)

@@ -56,7 +56,7 @@ typedef struct hf__server {
     char         label[HF__LABEL];
 
     atomic_int           pending;  /* what it was asked and has not answered */
-    atomic_int_least64_t heard_us; /* when it answered last, or was asked after an answer */
+    atomic_int_least64_t last_reply_us; /* when it answered last, or was asked after an answer */
     atomic_int_least64_t probe_us; /* silent: not asked before this time */
     atomic_bool          silent;   /* the last thing that came to an end did so without its answer */
 

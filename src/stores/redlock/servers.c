@@ -27,7 +27,7 @@ bool hf__server_is_silent(const hf__server *server, int64_t now_us)
 {
     if (atomic_load(&server->silent))
         return true;
-    return atomic_load(&server->pending) > 0 && now_us - atomic_load(&server->heard_us) > SILENT_US;
+    return atomic_load(&server->pending) > 0 && now_us - atomic_load(&server->last_reply_us) > SILENT_US;
 }
 
 bool hf__server_is_spare(const hf__server *server, int64_t now_us)
@@ -52,7 +52,7 @@ bool hf__server_may_ask(hf__server *server, int64_t now_us)
 void hf__server_asked(hf__server *server, int64_t now_us)
 {
     if (atomic_fetch_add(&server->pending, 1) == 0)
-        atomic_store(&server->heard_us, now_us);
+        atomic_store(&server->last_reply_us, now_us);
     if (atomic_load(&server->silent))
         atomic_store(&server->probe_us, now_us + PROBE_US);
 }
@@ -66,7 +66,7 @@ void hf__server_ended(hf__server *server, int status, int64_t deadline_us)
 
     atomic_fetch_sub(&server->pending, 1);
     if (spoke) {
-        atomic_store(&server->heard_us, now_us);
+        atomic_store(&server->last_reply_us, now_us);
         if (atomic_exchange(&server->silent, false)) {
             pthread_mutex_lock(&server->store->mutex);
             if (server->debts != NULL)

@@ -115,16 +115,16 @@ static int find_info(hf__check *check)
     return HF_OK;
 }
 
-static void find_news(hf__check *check)
+static void find_notifications(hf__check *check)
 {
     char why[200];
 
-    if (check->look->config->news && check->mute[0] != '\0')
+    if (check->look->config->notifications && check->mute[0] != '\0')
         hf__check_find(check, HF_NOTABLE, "news",
                        "scripts may not use PUBLISH: waiters poll, and get in up to a second later (%s)", check->mute);
-    else if (check->look->config->news && !hf__news_why(check->look->node->news, why, sizeof why))
+    else if (check->look->config->notifications && !hf__listener_unavailable_reason(check->look->node->listener, why, sizeof why))
         hf__check_find(check, HF_FINE, "news", "waiters are told when they may get in, and do not poll");
-    else if (!check->look->config->news)
+    else if (!check->look->config->notifications)
         hf__check_find(check, HF_NOTABLE, "news",
                        "news=off: waiters poll, a few times a second each, and get in later than they could");
     else
@@ -169,7 +169,7 @@ int hf__redis_check(const hf__look *look)
     if (status == HF_OK) {
         if (look->sentinel != NULL)
             hf__check_sentinels(&check);
-        find_news(&check);
+        find_notifications(&check);
         find_access(&check);
     }
     return status;

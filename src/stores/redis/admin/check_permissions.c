@@ -48,7 +48,7 @@ static redisReply *ask(const hf__look *look, int *status)
     hf__layout_uuid(&look->env->client, uuid);
     hf__resp_script(&text, &hf__script_check, 1, 2 + HF__LOOK_KEYS + 1 + 3);
     add_text(&text, HF__CLIENT_PREFIX, uuid, look->trial != NULL ? look->trial : ":check");
-    add_text(&text, HF__NEWS_PREFIX, uuid, "");
+    add_text(&text, HF__CLIENT_CHANNEL_PREFIX, uuid, "");
     hf__resp_number(&text, HF__LOOK_KEYS + 1);
     hf__look_keys(look, &text, SAMPLE, strlen(SAMPLE));
     add_text(&text, HF__CLIENT_PREFIX, uuid, "");

@@ -284,7 +284,7 @@ static void on_connected(hf__multiplexer *mux)
     if (mux->info.has_time)
         atomic_store(&mux->offset_us, mux->info.offset_us);
     snprintf(mux->where, sizeof mux->where, "%s", hf__connection_where(mux->conn));
-    mux->heard_us = hf__now_us();
+    mux->last_reply_us = hf__now_us();
     atomic_fetch_add(&mux->generation, 1);
 }
 
@@ -292,7 +292,7 @@ static void on_connected(hf__multiplexer *mux)
  * not. */
 static int64_t stale_due_us(const hf__multiplexer *mux)
 {
-    int64_t stale_us = hf__after_ms(mux->opening ? mux->begun_us : mux->heard_us, STALE_MS);
+    int64_t stale_us = hf__after_ms(mux->opening ? mux->begun_us : mux->last_reply_us, STALE_MS);
 
     if (mux->endpoint->on_stale == NULL || (mux->queue.head == mux->queue.sent && !mux->opening))
         return HF_NEVER_US;
@@ -352,7 +352,7 @@ static bool buffer_commands(hf__multiplexer *mux)
     size_t       bytes = 0;
 
     if (mux->queue.head == mux->queue.sent) /* the server owed us nothing so far */
-        mux->heard_us = hf__now_us();
+        mux->last_reply_us = hf__now_us();
     while (bytes < UNSENT_MAX && mux->queue.head >= mux->blocked &&
            (command = hf__pipeline_unsent(&mux->queue)) != NULL) {
         if (!hf__connection_queue(mux->conn, command->text, command->len))
@@ -398,7 +398,7 @@ static void check_idle(hf__multiplexer *mux)
     hf__connection *conn = mux->conn;
 
     if (conn == NULL || mux->opening || mux->sending || mux->queue.head < mux->queue.sent ||
-        hf__now_us() - mux->heard_us < IDLE_US || !hf__connection_is_dead(conn))
+        hf__now_us() - mux->last_reply_us < IDLE_US || !hf__connection_is_dead(conn))
         return;
     hf__fail(&mux->why, HF_EUNREACHABLE, "the Redis server %s closed the connection", mux->where);
     forget_conn(mux);
@@ -421,7 +421,7 @@ static bool dispatch_replies(hf__multiplexer *mux)
     while (count < BATCH && (status = hf__connection_next(conn, &replies[count], &err)) == HF_OK && replies[count] != NULL)
         count++;
     pthread_mutex_lock(&mux->mutex);
-    mux->heard_us = hf__now_us();
+    mux->last_reply_us = hf__now_us();
     if (mux->server_moved) { /* meanwhile: they stay in doubt */
         for (size_t i = 0; i < count; i++)
             freeReplyObject(replies[i]);
@@ -450,7 +450,7 @@ static void receive(hf__multiplexer *mux, int64_t until_us)
 {
     hf__connection *conn = mux->conn;
     bool      waits = mux->queue.head < mux->queue.sent;
-    int64_t   stall_us = hf__after_ms(mux->heard_us, mux->config->server_timeout_ms);
+    int64_t   stall_us = hf__after_ms(mux->last_reply_us, mux->config->server_timeout_ms);
     hf_error  err;
     int       filled;
 
@@ -518,7 +518,7 @@ static int64_t loop_poll_for(hf__multiplexer *mux, struct pollfd *want)
         want->events |= POLLIN;
     if (want->events != 0)
         want->fd = hf__connection_fd(mux->conn);
-    stall_us = hf__after_ms(mux->heard_us, mux->config->server_timeout_ms);
+    stall_us = hf__after_ms(mux->last_reply_us, mux->config->server_timeout_ms);
     if (!mux->leading && mux->queue.head < mux->queue.sent && stall_us < due_us)
         due_us = stall_us;
     if (!mux->leading && stale_due_us(mux) < due_us)

@@ -59,7 +59,7 @@ struct hf__multiplexer {
     uint64_t  blocked;    /* nothing is sent until the queue's head is at this place */
     hf__connection *previous;       /* the one before, which fell silent; until there is a new one */
     bool      release_sent;     /* a release was sent there */
-    int64_t   heard_us;   /* when something came, or the first command went out after silence */
+    int64_t   last_reply_us;   /* when something came, or the first command went out after silence */
     int64_t   begun_us;   /* when the link began to open */
     int64_t   next_stale_us; /* its silence makes the place doubtful again at this time */
     int64_t   rate_limit_us;    /* when another connection would be due at a steady pace */

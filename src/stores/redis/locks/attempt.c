@@ -103,7 +103,7 @@ static void set_wait(hf__verb *verb, int64_t left_ms, int listen_on)
 
     if (request->verdict.place > 0 && again_ms > claim->lease_ms / 3)
         again_ms = claim->lease_ms / 3;
-    if (request->queue && (hf__news_refused(verb->routed.node->news) || mute || (plain && listen_on != 0))) {
+    if (request->queue && (hf__listener_unavailable(verb->routed.node->listener) || mute || (plain && listen_on != 0))) {
         int64_t wait_ms = poll_ms(polls);
         again_ms = wait_ms < again_ms ? wait_ms : again_ms;
         polls += polls < POLLS_MAX;
@@ -255,7 +255,7 @@ static enum stand queueing(const hf__verb *verb)
 static enum stand in_line(const hf__verb *verb)
 {
     int64_t    mark = hf__mark_read(verb->request->claim);
-    enum stand stand = hf__news_refused(verb->routed.node->news) ? STAND_NOT : queueing(verb);
+    enum stand stand = hf__listener_unavailable(verb->routed.node->listener) ? STAND_NOT : queueing(verb);
 
     return stand == STAND && (mark & ~HF__MARK_DOUBT) != 0 && hf__mark_polls(mark) == 0 ? STAND_AGAIN : stand;
 }
@@ -354,7 +354,7 @@ static bool gives_way_unseen(hf__verb *verb)
 {
     hf_request *request = verb->request;
 
-    if (!request->yield || request->claim->kind == HF_KIND_SEMAPHORE || !hf__news_refused(verb->routed.node->news))
+    if (!request->yield || request->claim->kind == HF_KIND_SEMAPHORE || !hf__listener_unavailable(verb->routed.node->listener))
         return false;
     request->verdict = (hf_verdict){.answer = HF_REFUSED, .again_ms = poll_ms(0)};
     hf__verb_drop(verb);
@@ -366,7 +366,7 @@ static void compose(hf__verb *verb)
 {
     const hf_claim *claim = verb->request->claim;
 
-    verb->seen = hf__news_seen(verb->routed.node->news);
+    verb->seen = hf__listener_event_count(verb->routed.node->listener);
     if (verb->store->config.layout == HF__LAYOUT_PLAIN)
         begin_plain(verb);
     else if (claim->kind == HF_KIND_RW)

@@ -384,7 +384,7 @@ static int take_how(hf__redis_config *config, const hf_url *url, hf_error *err)
     if (status == HF_OK)
         status = copy(&config->prefix, prefix != NULL ? prefix : "", err);
     config->layout = plain ? HF__LAYOUT_PLAIN : HF__LAYOUT_REDISSON;
-    config->news = !off;
+    config->notifications = !off;
     return status;
 }
 

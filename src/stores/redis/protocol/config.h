@@ -72,7 +72,7 @@ struct hf__redis_config {
     int     layout;              /* enum hf__redis_layout */
     char   *prefix;              /* before each key; "" by default, never NULL */
     bool    fence_plain_counter; /* ?fence=redisson: INCR from 1, kept for ever */
-    bool    news;                /* false: ?news=off, waiters poll */
+    bool    notifications;                /* false: ?news=off, waiters poll */
     int64_t fair_wait_ms;        /* ?fair-wait: how long a dead head of a fair queue delays it at most; 5,000 */
     int64_t fence_keep_ms;       /* how long a fence outlives its last use: a day */
     int     replicas;            /* ?replicas: so many must have confirmed a grant before it is told */

@@ -197,7 +197,7 @@ bool hf__layout_own_channel(hf__text *text, const hf_id *client)
     char uuid[HF__UUID_TEXT];
 
     hf__layout_uuid(client, uuid);
-    return add_text(text, HF__NEWS_PREFIX) && hf__layout_add(text, uuid, UUID_LEN);
+    return add_text(text, HF__CLIENT_CHANNEL_PREFIX) && hf__layout_add(text, uuid, UUID_LEN);
 }
 
 static const char *shared_channel(const hf_claim *claim)

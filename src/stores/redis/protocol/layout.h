@@ -51,7 +51,7 @@
 #define HF__CHANNEL_MUTEX "redisson_lock__channel"
 #define HF__CHANNEL_RW "redisson_rwlock"
 #define HF__CHANNEL_PERMITS "redisson_sc"
-#define HF__NEWS_PREFIX "holdfast_news:"
+#define HF__CLIENT_CHANNEL_PREFIX "holdfast_news:"
 #define HF__CLIENT_PREFIX "holdfast_client:"
 #define HF__TOKEN "redisson_lock_token"
 #define HF__TOKEN_PLAIN "holdfast_fence"

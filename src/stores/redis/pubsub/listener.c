@@ -28,8 +28,8 @@
 #include "stores/redis/pubsub/subscriptions.h"
 
 #define SILENT_MS 1000   /* SUBSCRIBE without an answer, or no connection, for so long: who waits must poll */
-#define GAP_MS 250       /* between two connections, doubled with each failure */
-#define GAP_MOST_MS 5000 /* up to this */
+#define BACKOFF_MS 250       /* between two connections, doubled with each failure */
+#define BACKOFF_MOST_MS 5000 /* up to this */
 #define DENIED_MS 30000  /* until what the server denied is asked again */
 
 /* Nothing came for so long while somebody waits: does anybody hear us? The system looks after the peer itself sooner
@@ -42,7 +42,7 @@
 #define STALE_MS 500       /* without an answer */
 #define STALE_REPEAT_MS 250 /* as long as it lasts */
 
-struct hf__news {
+struct hf__listener {
     const hf__redis_config *config;
     hf__endpoint                 *endpoint;
     const hf_store_env     *env;
@@ -56,7 +56,7 @@ struct hf__news {
 
     /* Copies of what the table says, for those who only look. */
     _Atomic int64_t seen;
-    atomic_bool     refused;
+    atomic_bool     unavailable;
 
     hf__connection *opening; /* the pump's alone */
 
@@ -66,10 +66,10 @@ struct hf__news {
     hf__connection       *conn; /* open; NULL: there is none */
     bool            reading;
     int64_t         opened_us;
-    int64_t         heard_us;     /* when something came last */
-    int64_t         unheard_us;   /* since when somebody waits for a new link to hear; 0: not so */
-    bool            proven;       /* the link has brought an answer */
-    bool            left;         /* the server is elsewhere by now: the link, open or not, is to be given up */
+    int64_t         last_reply_us;     /* when something came last */
+    int64_t         unsubscribed_us;   /* since when somebody waits for a new link to hear; 0: not so */
+    bool            was_confirmed;       /* the link has brought an answer */
+    bool            server_moved;         /* the server is elsewhere by now: the link, open or not, is to be given up */
     int64_t         connect_us;   /* no connection before this time */
     int64_t         subscribe_us; /* no SUBSCRIBE before this time: it was denied; 0: it was not */
     int64_t         loop_due_us;  /* when the pump steps by itself */
@@ -81,259 +81,259 @@ struct hf__news {
     char            why[256];     /* refused: the reason */
 };
 
-static int64_t ping_ms(const hf__news *news)
+static int64_t ping_ms(const hf__listener *listener)
 {
-    return news->config->cluster ? CLUSTER_PING_MS : PING_MS;
+    return listener->config->cluster ? CLUSTER_PING_MS : PING_MS;
 }
 
 /* ------------------------------------------------------------------ verdicts ---------------------------------- */
 
-static void publish(hf__news *news)
+static void export_event_count(hf__listener *listener)
 {
-    atomic_store(&news->seen, news->subs.events);
+    atomic_store(&listener->seen, listener->subs.events);
 }
 
 /* First the flag, then the number: who reads the number first and the flag then misses neither. */
-__attribute__((format(printf, 2, 3))) static bool set_unavailable(hf__news *news, const char *format, ...)
+__attribute__((format(printf, 2, 3))) static bool set_unavailable(hf__listener *listener, const char *format, ...)
 {
-    bool    was = atomic_load(&news->refused);
+    bool    was = atomic_load(&listener->unavailable);
     va_list args;
 
     va_start(args, format);
-    vsnprintf(news->why, sizeof news->why, format, args);
+    vsnprintf(listener->why, sizeof listener->why, format, args);
     va_end(args);
     if (was)
         return false;
-    atomic_store(&news->refused, true);
-    hf__subscriptions_unavailable(&news->subs);
-    publish(news);
+    atomic_store(&listener->unavailable, true);
+    hf__subscriptions_unavailable(&listener->subs);
+    export_event_count(listener);
     return true;
 }
 
 /* After the table has changed its mind on what is confirmed. Under the mutex. */
-static void on_confirmed(hf__news *news)
+static void on_confirmed(hf__listener *listener)
 {
-    publish(news);
-    news->failures = 0;
-    news->unheard_us = 0;
-    news->proven = true;
-    if (hf__subscriptions_all_confirmed(&news->subs)) {
-        atomic_store(&news->refused, false);
-        news->subscribe_us = 0;
+    export_event_count(listener);
+    listener->failures = 0;
+    listener->unsubscribed_us = 0;
+    listener->was_confirmed = true;
+    if (hf__subscriptions_all_confirmed(&listener->subs)) {
+        atomic_store(&listener->unavailable, false);
+        listener->subscribe_us = 0;
     }
 }
 
 /* The server will not have us hear this channel, with these words. True as for refuse. Under the mutex. */
-static bool on_denied(hf__news *news, hf__subscription *sub, const char *text, size_t len)
+static bool on_denied(hf__listener *listener, hf__subscription *sub, const char *text, size_t len)
 {
-    hf__subscriptions_denied(&news->subs, sub);
-    news->subscribe_us = hf__after_ms(hf__now_us(), DENIED_MS);
-    return set_unavailable(news, "SUBSCRIBE is refused: %.*s", (int)(len < 200 ? len : 200), text);
+    hf__subscriptions_denied(&listener->subs, sub);
+    listener->subscribe_us = hf__after_ms(hf__now_us(), DENIED_MS);
+    return set_unavailable(listener, "SUBSCRIBE is refused: %.*s", (int)(len < 200 ? len : 200), text);
 }
 
 /* ------------------------------------------------------------------ the link ---------------------------------- */
 
 /* What comes next is not before this; longer with each failure, and not for all clients at one moment. */
-static void fail_once(hf__news *news, int64_t now_us)
+static void back_off(hf__listener *listener, int64_t now_us)
 {
-    int64_t gap_ms = GAP_MS << (news->failures < 5 ? news->failures : 5);
+    int64_t backoff_ms = BACKOFF_MS << (listener->failures < 5 ? listener->failures : 5);
 
-    if (gap_ms > GAP_MOST_MS)
-        gap_ms = GAP_MOST_MS;
-    if (news->failures < FAILURES_MOST)
-        news->failures++;
-    news->connect_us = hf__after_ms(now_us, gap_ms / 2 + hf__random_below(gap_ms / 2 + 1));
+    if (backoff_ms > BACKOFF_MOST_MS)
+        backoff_ms = BACKOFF_MOST_MS;
+    if (listener->failures < FAILURES_MOST)
+        listener->failures++;
+    listener->connect_us = hf__after_ms(now_us, backoff_ms / 2 + hf__random_below(backoff_ms / 2 + 1));
 }
 
-static void forget_subscriptions(hf__news *news, int64_t now_us)
+static void forget_subscriptions(hf__listener *listener, int64_t now_us)
 {
-    hf__pending_queue_clear(&news->queue);
-    hf__subscriptions_lost(&news->subs);
-    news->unheard_us = news->subs.watchers != NULL ? now_us : 0;
-    news->loop_events = 0;
+    hf__pending_queue_clear(&listener->queue);
+    hf__subscriptions_lost(&listener->subs);
+    listener->unsubscribed_us = listener->subs.watchers != NULL ? now_us : 0;
+    listener->loop_events = 0;
 }
 
 /* One that did its work is replaced at once, within bounds. */
-static void on_connection_lost(hf__news *news, int64_t now_us)
+static void on_connection_lost(hf__listener *listener, int64_t now_us)
 {
-    hf__connection_mark_stale(news->conn);
-    hf__connection_reset(news->conn);
-    news->conn = NULL;
-    forget_subscriptions(news, now_us);
-    if (news->left)
-        news->left = false;
-    else if (news->proven)
-        news->connect_us = hf__after_ms(news->opened_us, GAP_MS);
+    hf__connection_mark_stale(listener->conn);
+    hf__connection_reset(listener->conn);
+    listener->conn = NULL;
+    forget_subscriptions(listener, now_us);
+    if (listener->server_moved)
+        listener->server_moved = false;
+    else if (listener->was_confirmed)
+        listener->connect_us = hf__after_ms(listener->opened_us, BACKOFF_MS);
     else
-        fail_once(news, now_us);
+        back_off(listener, now_us);
 }
 
-static void give_back(hf__news *news, int64_t now_us)
+static void close_idle(hf__listener *listener, int64_t now_us)
 {
-    hf__connection_close(news->conn);
-    news->conn = NULL;
-    forget_subscriptions(news, now_us);
+    hf__connection_close(listener->conn);
+    listener->conn = NULL;
+    forget_subscriptions(listener, now_us);
 }
 
-static bool queue_one(hf__news *news, hf__subscription *sub, bool sharded, int64_t now_us)
+static bool queue_one(hf__listener *listener, hf__subscription *sub, bool sharded, int64_t now_us)
 {
     hf__pending_subscribe pending = {.sub = sub, .subscribe = sub != NULL && sub->requested, .sharded = sharded, .sent_us = now_us};
     hf__text  text = {.bytes = NULL};
     bool      queued;
 
     hf__pending_subscribe_write(&pending, &text);
-    queued = !text.failed && hf__connection_queue(news->conn, text.bytes, text.len);
+    queued = !text.failed && hf__connection_queue(listener->conn, text.bytes, text.len);
     hf__text_finish(&text);
     if (queued)
-        hf__pending_queue_add(&news->queue, &pending);
+        hf__pending_queue_add(&listener->queue, &pending);
     return queued;
 }
 
-static bool queue_all(hf__news *news, int64_t now_us)
+static bool queue_all(hf__listener *listener, int64_t now_us)
 {
-    bool     denied = news->subscribe_us > now_us;
+    bool     denied = listener->subscribe_us > now_us;
     hf__subscription *sub;
 
-    while (hf__pending_queue_reserve(&news->queue)) {
-        sub = hf__subscriptions_next_command(&news->subs, now_us, denied);
+    while (hf__pending_queue_reserve(&listener->queue)) {
+        sub = hf__subscriptions_next_command(&listener->subs, now_us, denied);
         if (sub == NULL)
             break;
-        if (!queue_one(news, sub, false, now_us))
+        if (!queue_one(listener, sub, false, now_us))
             return false;
-        if (sub->sharded && hf__pending_queue_reserve(&news->queue)) {
-            hf__subscriptions_add_pending(&news->subs, sub);
-            if (!queue_one(news, sub, true, now_us))
+        if (sub->sharded && hf__pending_queue_reserve(&listener->queue)) {
+            hf__subscriptions_add_pending(&listener->subs, sub);
+            if (!queue_one(listener, sub, true, now_us))
                 return false;
         }
     }
-    if (news->queue.count == 0 && news->subs.watchers != NULL && hf__after_ms(news->heard_us, ping_ms(news)) <= now_us)
-        return !hf__pending_queue_reserve(&news->queue) || queue_one(news, NULL, false, now_us);
+    if (listener->queue.count == 0 && listener->subs.watchers != NULL && hf__after_ms(listener->last_reply_us, ping_ms(listener)) <= now_us)
+        return !hf__pending_queue_reserve(&listener->queue) || queue_one(listener, NULL, false, now_us);
     return true;
 }
 
 /* Whoever reads gives the link up, when he finds it at its end. */
-static void send_commands(hf__news *news, int64_t now_us)
+static void send_commands(hf__listener *listener, int64_t now_us)
 {
     bool     fine;
     hf_error err;
 
-    if (news->conn == NULL) {
-        if (news->unheard_us == 0 && news->subs.watchers != NULL)
-            news->unheard_us = now_us;
+    if (listener->conn == NULL) {
+        if (listener->unsubscribed_us == 0 && listener->subs.watchers != NULL)
+            listener->unsubscribed_us = now_us;
         return;
     }
-    fine = queue_all(news, now_us);
-    if (fine && hf__connection_has_unsent(news->conn))
-        fine = hf__connection_flush(news->conn, &err) == HF_OK;
+    fine = queue_all(listener, now_us);
+    if (fine && hf__connection_has_unsent(listener->conn))
+        fine = hf__connection_flush(listener->conn, &err) == HF_OK;
     if (!fine)
-        hf__connection_interrupt(news->conn);
+        hf__connection_interrupt(listener->conn);
 }
 
 /* Commands go to another server than news comes from: a name leads to a new master, say. There our messages would find
  * nobody. */
-static bool is_strange(const hf__news *news, const hf__connection *conn)
+static bool is_other_server(const hf__listener *listener, const hf__connection *conn)
 {
     const hf__server_info *ours = hf__connection_server_info(conn);
     hf__server_info        theirs;
 
-    hf__multiplexer_server_info(news->mux, &theirs);
+    hf__multiplexer_server_info(listener->mux, &theirs);
     return theirs.run_id[0] != '\0' && ours->run_id[0] != '\0' && strcmp(theirs.run_id, ours->run_id) != 0;
 }
 
-static void follow(hf__news *news, int64_t now_us)
+static void follow_multiplexer(hf__listener *listener, int64_t now_us)
 {
     uint64_t generation;
 
-    if (news->mux == NULL || news->conn == NULL || news->reading)
+    if (listener->mux == NULL || listener->conn == NULL || listener->reading)
         return;
-    generation = hf__multiplexer_generation(news->mux);
-    if (generation != news->generation && is_strange(news, news->conn))
-        on_connection_lost(news, now_us);
-    news->generation = generation;
+    generation = hf__multiplexer_generation(listener->mux);
+    if (generation != listener->generation && is_other_server(listener, listener->conn))
+        on_connection_lost(listener, now_us);
+    listener->generation = generation;
 }
 
 /* ------------------------------------------------------------------ tending ----------------------------------- */
 
-static bool is_over(int64_t since_us, int64_t ms, int64_t now_us)
+static bool has_elapsed(int64_t since_us, int64_t ms, int64_t now_us)
 {
     return hf__after_ms(since_us, ms) <= now_us;
 }
 
 /* Who waits hears nothing for too long: there is no link, or SUBSCRIBE is not answered. */
-static bool is_silent(const hf__news *news, int64_t now_us)
+static bool is_silent(const hf__listener *listener, int64_t now_us)
 {
-    const hf__pending_subscribe *oldest = hf__pending_queue_oldest(&news->queue);
+    const hf__pending_subscribe *oldest = hf__pending_queue_oldest(&listener->queue);
 
-    if (oldest != NULL && oldest->sub != NULL && is_over(oldest->sent_us, SILENT_MS, now_us))
+    if (oldest != NULL && oldest->sub != NULL && has_elapsed(oldest->sent_us, SILENT_MS, now_us))
         return true;
-    return news->unheard_us != 0 && is_over(news->unheard_us, SILENT_MS, now_us);
+    return listener->unsubscribed_us != 0 && has_elapsed(listener->unsubscribed_us, SILENT_MS, now_us);
 }
 
-static bool refuse_silence(hf__news *news)
+static bool report_silence(hf__listener *listener)
 {
-    if (news->conn == NULL)
-        return set_unavailable(news, "there is no second connection to the server, on which to hear of locks");
-    return set_unavailable(news, "%.200s does not answer SUBSCRIBE", hf__connection_where(news->conn));
+    if (listener->conn == NULL)
+        return set_unavailable(listener, "there is no second connection to the server, on which to hear of locks");
+    return set_unavailable(listener, "%.200s does not answer SUBSCRIBE", hf__connection_where(listener->conn));
 }
 
-static bool is_broken(const hf__news *news, int64_t now_us)
+static bool is_broken(const hf__listener *listener, int64_t now_us)
 {
-    const hf__pending_subscribe *oldest = hf__pending_queue_oldest(&news->queue);
+    const hf__pending_subscribe *oldest = hf__pending_queue_oldest(&listener->queue);
 
-    return oldest != NULL && is_over(oldest->sent_us, news->config->server_timeout_ms, now_us);
+    return oldest != NULL && has_elapsed(oldest->sent_us, listener->config->server_timeout_ms, now_us);
 }
 
-static void retry(hf__news *news, int64_t now_us)
+static void retry_denied(hf__listener *listener, int64_t now_us)
 {
-    if (news->subscribe_us == 0 || now_us < news->subscribe_us)
+    if (listener->subscribe_us == 0 || now_us < listener->subscribe_us)
         return;
-    news->subscribe_us = 0;
-    hf__subscriptions_retry(&news->subs);
+    listener->subscribe_us = 0;
+    hf__subscriptions_retry(&listener->subs);
 }
 
 /* When its silence makes the node's place doubtful. */
-static int64_t stale_us(const hf__news *news)
+static int64_t stale_us(const hf__listener *listener)
 {
-    const hf__pending_subscribe *oldest = news->config->cluster ? hf__pending_queue_oldest(&news->queue) : NULL;
+    const hf__pending_subscribe *oldest = listener->config->cluster ? hf__pending_queue_oldest(&listener->queue) : NULL;
     int64_t          from_us = oldest != NULL ? hf__after_ms(oldest->sent_us, STALE_MS) : HF_NEVER_US;
 
-    if (news->config->cluster && news->conn == NULL && news->unheard_us != 0) /* it does not even connect */
-        from_us = hf__after_ms(news->unheard_us, STALE_MS);
-    return from_us > news->next_stale_us ? from_us : news->next_stale_us;
+    if (listener->config->cluster && listener->conn == NULL && listener->unsubscribed_us != 0) /* it does not even connect */
+        from_us = hf__after_ms(listener->unsubscribed_us, STALE_MS);
+    return from_us > listener->next_stale_us ? from_us : listener->next_stale_us;
 }
 
-static void mark_stale_if_silent(hf__news *news, int64_t now_us)
+static void mark_stale_if_silent(hf__listener *listener, int64_t now_us)
 {
     hf__hosts *hosts;
 
-    if (now_us < stale_us(news))
+    if (now_us < stale_us(listener))
         return;
-    news->next_stale_us = hf__after_ms(now_us, STALE_REPEAT_MS);
-    hosts = hf__endpoint_hosts(news->endpoint);
-    hf__endpoint_mark_stale(news->endpoint, hosts);
+    listener->next_stale_us = hf__after_ms(now_us, STALE_REPEAT_MS);
+    hosts = hf__endpoint_hosts(listener->endpoint);
+    hf__endpoint_mark_stale(listener->endpoint, hosts);
     hf__hosts_unref(hosts);
 }
 
 /* Does what is due: sends, gives up, gives back. True: everybody must look again, by a post when the mutex is free.
  * Under the mutex. */
-static bool maintain(hf__news *news, int64_t now_us)
+static bool maintain(hf__listener *listener, int64_t now_us)
 {
-    bool refused = false;
+    bool unavailable = false;
 
-    mark_stale_if_silent(news, now_us);
+    mark_stale_if_silent(listener, now_us);
 
-    if (news->conn != NULL && !news->reading) {
-        if (hf__subscriptions_idle(&news->subs, now_us))
-            give_back(news, now_us);
-        else if (is_broken(news, now_us))
-            on_connection_lost(news, now_us);
+    if (listener->conn != NULL && !listener->reading) {
+        if (hf__subscriptions_idle(&listener->subs, now_us))
+            close_idle(listener, now_us);
+        else if (is_broken(listener, now_us))
+            on_connection_lost(listener, now_us);
     }
-    follow(news, now_us);
-    retry(news, now_us);
-    send_commands(news, now_us);
-    if (is_silent(news, now_us) && !atomic_load(&news->refused))
-        refused = refuse_silence(news);
-    return refused;
+    follow_multiplexer(listener, now_us);
+    retry_denied(listener, now_us);
+    send_commands(listener, now_us);
+    if (is_silent(listener, now_us) && !atomic_load(&listener->unavailable))
+        unavailable = report_silence(listener);
+    return unavailable;
 }
 
 static int64_t sooner(int64_t a_us, int64_t b_us)
@@ -341,189 +341,189 @@ static int64_t sooner(int64_t a_us, int64_t b_us)
     return a_us < b_us ? a_us : b_us;
 }
 
-static int64_t conn_due_us(const hf__news *news)
+static int64_t conn_due_us(const hf__listener *listener)
 {
-    const hf__pending_subscribe *oldest = hf__pending_queue_oldest(&news->queue);
-    int64_t          due_us = hf__subscriptions_due_us(&news->subs);
+    const hf__pending_subscribe *oldest = hf__pending_queue_oldest(&listener->queue);
+    int64_t          due_us = hf__subscriptions_due_us(&listener->subs);
 
     if (oldest == NULL)
-        return news->subs.watchers == NULL ? due_us : sooner(due_us, hf__after_ms(news->heard_us, ping_ms(news)));
-    if (oldest->sub != NULL && !atomic_load(&news->refused))
+        return listener->subs.watchers == NULL ? due_us : sooner(due_us, hf__after_ms(listener->last_reply_us, ping_ms(listener)));
+    if (oldest->sub != NULL && !atomic_load(&listener->unavailable))
         due_us = sooner(due_us, hf__after_ms(oldest->sent_us, SILENT_MS));
-    due_us = sooner(due_us, stale_us(news));
-    return sooner(due_us, hf__after_ms(oldest->sent_us, news->config->server_timeout_ms));
+    due_us = sooner(due_us, stale_us(listener));
+    return sooner(due_us, hf__after_ms(oldest->sent_us, listener->config->server_timeout_ms));
 }
 
-static int64_t maintenance_due_us(const hf__news *news)
+static int64_t maintenance_due_us(const hf__listener *listener)
 {
     int64_t due_us = HF_NEVER_US;
 
-    if (news->conn != NULL)
-        due_us = conn_due_us(news);
-    if (news->unheard_us != 0 && !atomic_load(&news->refused))
-        due_us = sooner(due_us, hf__after_ms(news->unheard_us, SILENT_MS));
-    due_us = sooner(due_us, stale_us(news));
-    if (news->subscribe_us != 0 && news->subs.watchers != NULL)
-        due_us = sooner(due_us, news->subscribe_us);
+    if (listener->conn != NULL)
+        due_us = conn_due_us(listener);
+    if (listener->unsubscribed_us != 0 && !atomic_load(&listener->unavailable))
+        due_us = sooner(due_us, hf__after_ms(listener->unsubscribed_us, SILENT_MS));
+    due_us = sooner(due_us, stale_us(listener));
+    if (listener->subscribe_us != 0 && listener->subs.watchers != NULL)
+        due_us = sooner(due_us, listener->subscribe_us);
     return due_us;
 }
 
 /* ------------------------------------------------------------------ what comes --------------------------------- */
 
-static void post_every(const hf__news *news)
+static void post_all(const hf__listener *listener)
 {
-    news->env->post(news->env->core, NULL, 0);
+    listener->env->post(listener->env->core, NULL, 0);
 }
 
 /* Takes the array. */
-static void post_claims(const hf__news *news, hf_id *claims, size_t count)
+static void post_claims(const hf__listener *listener, hf_id *claims, size_t count)
 {
     if (claims == NULL && count > 0)
-        post_every(news);
+        post_all(listener);
     for (size_t i = 0; claims != NULL && i < count; i++)
-        news->env->post_claim(news->env->core, &claims[i]);
+        listener->env->post_claim(listener->env->core, &claims[i]);
     free(claims);
 }
 
 /* In our own channel the message says whom it is for. */
-static void hear_own(const hf__news *news, const char *text, size_t len)
+static void on_own_message(const hf__listener *listener, const char *text, size_t len)
 {
     hf_id claim;
 
     if (len > 1 && len <= HF_NAME_MAX + 1 && text[0] == 'n')
-        news->env->post(news->env->core, text + 1, len - 1);
+        listener->env->post(listener->env->core, text + 1, len - 1);
     if (len > 1 && text[0] == 'c' && hf__layout_digits(&claim, text + 1, len - 1))
-        news->env->post_claim(news->env->core, &claim);
+        listener->env->post_claim(listener->env->core, &claim);
 }
 
 /* In Redisson's channels only the channel counts. */
-static void hear_message(hf__news *news, const hf__message *message)
+static void on_message(hf__listener *listener, const hf__message *message)
 {
     char     name[HF_NAME_MAX];
     size_t   len = 0, count = 0;
     hf_id   *claims = NULL;
     hf__subscription *sub;
 
-    if (message->channel_len == news->subs.own.len &&
-        memcmp(message->channel, news->subs.own.text, message->channel_len) == 0) {
-        hear_own(news, message->text, message->len);
+    if (message->channel_len == listener->subs.own.len &&
+        memcmp(message->channel, listener->subs.own.text, message->channel_len) == 0) {
+        on_own_message(listener, message->text, message->len);
         return;
     }
-    pthread_mutex_lock(&news->mutex);
-    sub = hf__subscriptions_find(&news->subs, message->channel, message->channel_len);
+    pthread_mutex_lock(&listener->mutex);
+    sub = hf__subscriptions_find(&listener->subs, message->channel, message->channel_len);
     if (sub != NULL && (sub->fair || sub->many_names)) {
-        claims = hf__subscriptions_claims(&news->subs, sub, &count);
+        claims = hf__subscriptions_claims(&listener->subs, sub, &count);
     } else if (sub != NULL) {
         len = sub->name_len;
         memcpy(name, sub->name, len);
     }
-    pthread_mutex_unlock(&news->mutex);
-    post_claims(news, claims, count);
+    pthread_mutex_unlock(&listener->mutex);
+    post_claims(listener, claims, count);
     if (len > 0)
-        news->env->post(news->env->core, name, len);
+        listener->env->post(listener->env->core, name, len);
 }
 
 /* A server before 7.0 knows no sharded channels, and there are none to be heard then; or the slot is not here any more,
  * of which the next attempt will learn. Either way there is no more to come. */
-static bool refused_shard(hf__news *news, const hf__pending_subscribe *pending, hf_id **claims, size_t *count)
+static bool on_shard_error(hf__listener *listener, const hf__pending_subscribe *pending, hf_id **claims, size_t *count)
 {
-    if (hf__subscriptions_on_reply(&news->subs, pending->sub)) {
-        on_confirmed(news);
-        *claims = hf__subscriptions_claims(&news->subs, pending->sub, count);
+    if (hf__subscriptions_on_reply(&listener->subs, pending->sub)) {
+        on_confirmed(listener);
+        *claims = hf__subscriptions_claims(&listener->subs, pending->sub, count);
     }
-    hf__connection_mark_stale(news->conn);
+    hf__connection_mark_stale(listener->conn);
     return true;
 }
 
 /* The server has ended a sharded subscription unasked: the slot is leaving. False: it was asked for that. */
-static bool hear_end(hf__news *news, const hf__message *message)
+static bool on_forced_unsubscribe(hf__listener *listener, const hf__message *message)
 {
     const hf__pending_subscribe *oldest;
     hf_id           *claims = NULL;
     size_t           count = 0;
     hf__subscription         *sub;
-    bool             unasked;
+    bool             unsolicited;
 
     if (message->what != HF__MESSAGE_ACK || !message->sharded || message->subscribe)
         return false;
-    pthread_mutex_lock(&news->mutex);
-    oldest = hf__pending_queue_oldest(&news->queue);
-    unasked = oldest == NULL || !hf__message_matches(message, oldest);
-    sub = unasked ? hf__subscriptions_find(&news->subs, message->channel, message->channel_len) : NULL;
+    pthread_mutex_lock(&listener->mutex);
+    oldest = hf__pending_queue_oldest(&listener->queue);
+    unsolicited = oldest == NULL || !hf__message_matches(message, oldest);
+    sub = unsolicited ? hf__subscriptions_find(&listener->subs, message->channel, message->channel_len) : NULL;
     if (sub != NULL) {
-        claims = hf__subscriptions_claims(&news->subs, sub, &count);
-        hf__subscriptions_ended(&news->subs, sub);
-        send_commands(news, hf__now_us());
+        claims = hf__subscriptions_claims(&listener->subs, sub, &count);
+        hf__subscriptions_ended(&listener->subs, sub);
+        send_commands(listener, hf__now_us());
     }
-    if (unasked)
-        hf__connection_mark_stale(news->conn);
-    pthread_mutex_unlock(&news->mutex);
-    post_claims(news, claims, count);
-    return unasked;
+    if (unsolicited)
+        hf__connection_mark_stale(listener->conn);
+    pthread_mutex_unlock(&listener->mutex);
+    post_claims(listener, claims, count);
+    return unsolicited;
 }
 
 /* False: that was no answer to anything that was asked. */
-static bool hear_answer(hf__news *news, const hf__message *message)
+static bool on_ack(hf__listener *listener, const hf__message *message)
 {
     hf_id    *claims = NULL;
     size_t    count = 0;
-    bool      matches, again = false;
+    bool      matches, wake_all = false;
     hf__pending_subscribe pending;
 
-    pthread_mutex_lock(&news->mutex);
-    matches = hf__pending_queue_take(&news->queue, &pending);
+    pthread_mutex_lock(&listener->mutex);
+    matches = hf__pending_queue_take(&listener->queue, &pending);
     if (matches && pending.sharded && message->what == HF__MESSAGE_ERROR)
-        matches = refused_shard(news, &pending, &claims, &count);
+        matches = on_shard_error(listener, &pending, &claims, &count);
     else if (matches && message->what == HF__MESSAGE_ERROR) {
         matches = pending.subscribe || pending.sub == NULL;
         if (pending.subscribe)
-            again = on_denied(news, pending.sub, message->text, message->len);
+            wake_all = on_denied(listener, pending.sub, message->text, message->len);
     } else if (matches) {
         matches = hf__message_matches(message, &pending);
-        if (matches && pending.sub != NULL && hf__subscriptions_on_reply(&news->subs, pending.sub)) {
-            on_confirmed(news);
-            claims = hf__subscriptions_claims(&news->subs, pending.sub, &count);
+        if (matches && pending.sub != NULL && hf__subscriptions_on_reply(&listener->subs, pending.sub)) {
+            on_confirmed(listener);
+            claims = hf__subscriptions_claims(&listener->subs, pending.sub, &count);
         }
     }
-    pthread_mutex_unlock(&news->mutex);
-    post_claims(news, claims, count);
-    if (again)
-        post_every(news);
+    pthread_mutex_unlock(&listener->mutex);
+    post_claims(listener, claims, count);
+    if (wake_all)
+        post_all(listener);
     return matches;
 }
 
-static int hear_reply(hf__news *news, const redisReply *reply, hf_error *err)
+static int on_reply(hf__listener *listener, const redisReply *reply, hf_error *err)
 {
     hf__message message = hf__message_read(reply);
 
     if (message.what == HF__MESSAGE_PUBLISHED)
-        hear_message(news, &message);
-    else if (hear_end(news, &message))
+        on_message(listener, &message);
+    else if (on_forced_unsubscribe(listener, &message))
         return HF_OK;
-    else if (message.what == HF__MESSAGE_INVALID || !hear_answer(news, &message))
+    else if (message.what == HF__MESSAGE_INVALID || !on_ack(listener, &message))
         return hf__fail(err, HF_EUNREACHABLE, "the server's answer is none to SUBSCRIBE");
     return HF_OK;
 }
 
 /* In our own channel, which is on the way of each hand-over: without a reply of many pieces. */
-static size_t hear_at_sight(void *arg, const char *bytes, size_t len)
+static size_t parse_own_messages(void *arg, const char *bytes, size_t len)
 {
-    hf__news *news = arg;
+    hf__listener *listener = arg;
     hf__message message;
     size_t    used = 0, more;
 
-    while ((more = hf__message_parse_fast(&message, news->head.bytes, news->head.len, bytes + used, len - used)) > 0) {
-        hear_own(news, message.text, message.len);
+    while ((more = hf__message_parse_fast(&message, listener->head.bytes, listener->head.len, bytes + used, len - used)) > 0) {
+        on_own_message(listener, message.text, message.len);
         used += more;
     }
     return used;
 }
 
 /* One receive, and all that came with it; posts. < 0: broken. Without the mutex, by him who reads. */
-static int receive(hf__news *news, hf__connection *conn, hf_error *err)
+static int receive(hf__listener *listener, hf__connection *conn, hf_error *err)
 {
     redisReply *reply;
-    int         filled = hf__connection_fill_with(conn, 0, hear_at_sight, news, err), status = HF_OK;
+    int         filled = hf__connection_fill_with(conn, 0, parse_own_messages, listener, err), status = HF_OK;
 
     if (filled <= 0)
         return filled;
@@ -531,7 +531,7 @@ static int receive(hf__news *news, hf__connection *conn, hf_error *err)
         status = hf__connection_next(conn, &reply, err);
         if (status != HF_OK || reply == NULL)
             break;
-        status = hear_reply(news, reply, err);
+        status = on_reply(listener, reply, err);
         freeReplyObject(reply);
     }
     return status == HF_OK ? 1 : status;
@@ -540,161 +540,161 @@ static int receive(hf__news *news, hf__connection *conn, hf_error *err)
 /* ------------------------------------------------------------------ the pump's step ---------------------------- */
 
 /* When the pump is to connect; 0: at once. */
-static int64_t connect_due_us(const hf__news *news)
+static int64_t connect_due_us(const hf__listener *listener)
 {
-    if (news->conn != NULL || news->opening != NULL || news->subs.watchers == NULL)
+    if (listener->conn != NULL || listener->opening != NULL || listener->subs.watchers == NULL)
         return HF_NEVER_US;
-    return news->connect_us > news->subscribe_us ? news->connect_us : news->subscribe_us;
+    return listener->connect_us > listener->subscribe_us ? listener->connect_us : listener->subscribe_us;
 }
 
 /* The pump hears where nobody else does, for those who wait without a thread. */
-static bool loop_may_hear(const hf__news *news)
+static bool loop_may_read(const hf__listener *listener)
 {
-    return news->conn != NULL && !news->reading && !atomic_load(&news->dozing) && news->subs.async_watchers > 0;
+    return listener->conn != NULL && !listener->reading && !atomic_load(&listener->dozing) && listener->subs.async_watchers > 0;
 }
 
-static short loop_events(const hf__news *news)
+static short loop_events(const hf__listener *listener)
 {
-    short events = loop_may_hear(news) ? POLLIN : 0;
+    short events = loop_may_read(listener) ? POLLIN : 0;
 
-    if (news->conn != NULL && hf__connection_has_unsent(news->conn))
+    if (listener->conn != NULL && hf__connection_has_unsent(listener->conn))
         events |= POLLOUT;
     return events;
 }
 
 /* Wakes the pump where it would come too late by itself. Under the mutex. */
-static void schedule_step(hf__news *news)
+static void schedule_step(hf__listener *listener)
 {
-    int64_t due_us = sooner(maintenance_due_us(news), connect_due_us(news));
+    int64_t due_us = sooner(maintenance_due_us(listener), connect_due_us(listener));
 
-    if (due_us >= news->loop_due_us && (loop_events(news) & ~news->loop_events) == 0)
+    if (due_us >= listener->loop_due_us && (loop_events(listener) & ~listener->loop_events) == 0)
         return;
-    news->loop_due_us = sooner(due_us, news->loop_due_us);
-    hf__event_loop_wake(news->loop, &news->source);
+    listener->loop_due_us = sooner(due_us, listener->loop_due_us);
+    hf__event_loop_wake(listener->loop, &listener->source);
 }
 
-static bool open_failed(hf__news *news, const hf_error *err, int64_t now_us)
+static bool on_connect_failed(hf__listener *listener, const hf_error *err, int64_t now_us)
 {
-    hf__connection_mark_stale(news->opening);
-    hf__connection_close(news->opening);
-    news->opening = NULL;
-    fail_once(news, now_us);
+    hf__connection_mark_stale(listener->opening);
+    hf__connection_close(listener->opening);
+    listener->opening = NULL;
+    back_off(listener, now_us);
     if (err->status == HF_EREFUSED)
-        news->connect_us = hf__after_ms(now_us, DENIED_MS);
-    return set_unavailable(news, "%s", err->text);
+        listener->connect_us = hf__after_ms(now_us, DENIED_MS);
+    return set_unavailable(listener, "%s", err->text);
 }
 
-static bool opened(hf__news *news, int64_t now_us)
+static bool on_connected(hf__listener *listener, int64_t now_us)
 {
     hf_error err = {.status = HF_EUNREACHABLE};
 
-    if (news->mux != NULL) {
-        news->generation = hf__multiplexer_generation(news->mux);
-        if (is_strange(news, news->opening)) {
+    if (listener->mux != NULL) {
+        listener->generation = hf__multiplexer_generation(listener->mux);
+        if (is_other_server(listener, listener->opening)) {
             snprintf(err.text, sizeof err.text, "%s is another server than the one that has the locks",
-                     hf__connection_where(news->opening));
-            return open_failed(news, &err, now_us);
+                     hf__connection_where(listener->opening));
+            return on_connect_failed(listener, &err, now_us);
         }
     }
-    news->conn = news->opening;
-    news->opening = NULL;
-    news->opened_us = news->heard_us = now_us;
-    news->proven = false;
+    listener->conn = listener->opening;
+    listener->opening = NULL;
+    listener->opened_us = listener->last_reply_us = now_us;
+    listener->was_confirmed = false;
     return false;
 }
 
 /* Under the mutex, which it lets go of while the link moves on. True: everybody must look again. */
-static bool go_on_opening(hf__news *news, int64_t now_us)
+static bool continue_connect(hf__listener *listener, int64_t now_us)
 {
     hf_error err = {0};
     int      state;
 
-    if (news->opening == NULL && connect_due_us(news) <= now_us) {
-        news->opening = hf__connection_new(news->config, news->endpoint, hf__after_ms(now_us, news->config->server_timeout_ms));
-        if (news->opening == NULL)
-            fail_once(news, now_us);
+    if (listener->opening == NULL && connect_due_us(listener) <= now_us) {
+        listener->opening = hf__connection_new(listener->config, listener->endpoint, hf__after_ms(now_us, listener->config->server_timeout_ms));
+        if (listener->opening == NULL)
+            back_off(listener, now_us);
     }
-    if (news->opening == NULL)
+    if (listener->opening == NULL)
         return false;
-    pthread_mutex_unlock(&news->mutex);
-    state = hf__connection_advance(news->opening, &err);
-    pthread_mutex_lock(&news->mutex);
-    if (news->left) {
-        news->left = false;
-        hf__connection_reset(news->opening);
-        news->opening = NULL;
+    pthread_mutex_unlock(&listener->mutex);
+    state = hf__connection_advance(listener->opening, &err);
+    pthread_mutex_lock(&listener->mutex);
+    if (listener->server_moved) {
+        listener->server_moved = false;
+        hf__connection_reset(listener->opening);
+        listener->opening = NULL;
         return false;
     }
     if (state < 0)
-        return open_failed(news, &err, now_us);
-    return state == HF__CONNECTION_OPEN && opened(news, now_us);
+        return on_connect_failed(listener, &err, now_us);
+    return state == HF__CONNECTION_OPEN && on_connected(listener, now_us);
 }
 
 /* Under the mutex, which it lets go of meanwhile. */
-static void hear(hf__news *news, int64_t now_us)
+static void loop_read(hf__listener *listener, int64_t now_us)
 {
     hf_error err = {0};
-    int      message;
+    int received;
 
-    news->reading = true;
-    pthread_mutex_unlock(&news->mutex);
-    message = receive(news, news->conn, &err);
-    pthread_mutex_lock(&news->mutex);
-    news->reading = false;
-    if (message < 0)
-        on_connection_lost(news, now_us);
-    else if (message > 0)
-        news->heard_us = now_us;
+    listener->reading = true;
+    pthread_mutex_unlock(&listener->mutex);
+     received = receive(listener, listener->conn, &err);
+    pthread_mutex_lock(&listener->mutex);
+    listener->reading = false;
+    if ( received < 0)
+        on_connection_lost(listener, now_us);
+    else if ( received > 0)
+        listener->last_reply_us = now_us;
 }
 
 /* What the pump polls for, and until when. */
-static int64_t wants(hf__news *news, struct pollfd *want, int64_t now_us)
+static int64_t loop_poll_for(hf__listener *listener, struct pollfd *want, int64_t now_us)
 {
-    int64_t due_us = sooner(maintenance_due_us(news), connect_due_us(news));
+    int64_t due_us = sooner(maintenance_due_us(listener), connect_due_us(listener));
 
     want->fd = -1;
-    want->events = news->loop_events = loop_events(news);
+    want->events = listener->loop_events = loop_events(listener);
     if (want->events != 0)
-        want->fd = hf__connection_fd(news->conn);
-    if (news->opening != NULL)
-        due_us = sooner(due_us, hf__connection_poll_for(news->opening, want));
-    news->loop_due_us = due_us > now_us ? due_us : hf__after_ms(now_us, 1); /* it did what it could */
-    return news->loop_due_us;
+        want->fd = hf__connection_fd(listener->conn);
+    if (listener->opening != NULL)
+        due_us = sooner(due_us, hf__connection_poll_for(listener->opening, want));
+    listener->loop_due_us = due_us > now_us ? due_us : hf__after_ms(now_us, 1); /* it did what it could */
+    return listener->loop_due_us;
 }
 
 /* The pump's step. */
 static int64_t listener_step(void *arg, struct pollfd *want)
 {
-    hf__news *news = arg;
+    hf__listener *listener = arg;
     int64_t   now_us = hf__now_us(), due_us;
-    bool      again;
+    bool      wake_all;
 
-    pthread_mutex_lock(&news->mutex);
-    again = go_on_opening(news, now_us);
-    if (loop_may_hear(news))
-        hear(news, now_us);
-    again |= maintain(news, now_us);
-    if (news->conn != NULL && !news->reading &&
-        atomic_load(&news->dozing)) /* it does not know the link, or found it in our hands */
-        hf__news_wake(news);
-    due_us = wants(news, want, now_us);
-    pthread_mutex_unlock(&news->mutex);
-    if (again)
-        news->env->post(news->env->core, NULL, 0);
+    pthread_mutex_lock(&listener->mutex);
+    wake_all = continue_connect(listener, now_us);
+    if (loop_may_read(listener))
+        loop_read(listener, now_us);
+    wake_all |= maintain(listener, now_us);
+    if (listener->conn != NULL && !listener->reading &&
+        atomic_load(&listener->dozing)) /* it does not know the link, or found it in our hands */
+        hf__listener_wake(listener);
+    due_us = loop_poll_for(listener, want, now_us);
+    pthread_mutex_unlock(&listener->mutex);
+    if (wake_all)
+        listener->env->post(listener->env->core, NULL, 0);
     return due_us;
 }
 
 /* ------------------------------------------------------------------ who waits ---------------------------------- */
 
-static bool channel_for(const hf__news *news, const hf_claim *claim, int slot, hf__text *text, hf__channel_spec *spec)
+static bool channel_for(const hf__listener *listener, const hf_claim *claim, int slot, hf__text *text, hf__channel_spec *spec)
 {
     bool needed = false;
 
     *spec = (hf__channel_spec){
-        .fair = hf__mark_listen_on(hf__mark_read(claim)) == HF__LISTEN_FAIR, .sharded = news->config->cluster, .slot = slot};
+        .fair = hf__mark_listen_on(hf__mark_read(claim)) == HF__LISTEN_FAIR, .sharded = listener->config->cluster, .slot = slot};
     if (hf__mark_listen_on(hf__mark_read(claim)) == HF__LISTEN_OWN)
         return true;
-    if (!hf__layout_waiter_channel(text, news->config->prefix, news->config->cluster, &news->env->client, claim, &needed))
+    if (!hf__layout_waiter_channel(text, listener->config->prefix, listener->config->cluster, &listener->env->client, claim, &needed))
         return false;
     if (needed) {
         spec->text = text->bytes;
@@ -703,84 +703,84 @@ static bool channel_for(const hf__news *news, const hf_claim *claim, int slot, h
     return true;
 }
 
-void hf__news_watch(hf__news *news, const hf_claim *claim, bool dozes, int slot)
+void hf__listener_watch(hf__listener *listener, const hf_claim *claim, bool dozes, int slot)
 {
     hf__text     text = {0};
     hf__channel_spec spec;
     bool         missed = false;
 
-    if (!news->config->news || !channel_for(news, claim, slot, &text, &spec)) {
+    if (!listener->config->notifications || !channel_for(listener, claim, slot, &text, &spec)) {
         hf__text_finish(&text);
         return;
     }
-    pthread_mutex_lock(&news->mutex);
-    missed = hf__subscriptions_watch(&news->subs, claim, hf__mark_seen(hf__mark_read(claim)), dozes, &spec);
-    if (news->subs.todo != NULL)
-        send_commands(news, hf__now_us());
-    schedule_step(news);
-    atomic_store(&news->watched, HASH_COUNT(news->subs.watchers));
-    pthread_mutex_unlock(&news->mutex);
+    pthread_mutex_lock(&listener->mutex);
+    missed = hf__subscriptions_watch(&listener->subs, claim, hf__mark_seen(hf__mark_read(claim)), dozes, &spec);
+    if (listener->subs.todo != NULL)
+        send_commands(listener, hf__now_us());
+    schedule_step(listener);
+    atomic_store(&listener->watched, HASH_COUNT(listener->subs.watchers));
+    pthread_mutex_unlock(&listener->mutex);
     hf__text_finish(&text);
     if (missed)
-        news->env->post_claim(news->env->core, &claim->id);
+        listener->env->post_claim(listener->env->core, &claim->id);
 }
 
-bool hf__news_is_watched(const hf__news *news)
+bool hf__listener_is_watched(const hf__listener *listener)
 {
-    return atomic_load(&news->watched) > 0;
+    return atomic_load(&listener->watched) > 0;
 }
 
-void hf__news_slots_left(hf__news *news, const uint8_t *slots)
+void hf__listener_slots_moved(hf__listener *listener, const uint8_t *slots)
 {
     hf_id *claims;
     size_t count;
 
-    pthread_mutex_lock(&news->mutex);
-    claims = hf__subscriptions_claims_in_slots(&news->subs, slots, &count);
-    pthread_mutex_unlock(&news->mutex);
-    post_claims(news, claims, count);
+    pthread_mutex_lock(&listener->mutex);
+    claims = hf__subscriptions_claims_in_slots(&listener->subs, slots, &count);
+    pthread_mutex_unlock(&listener->mutex);
+    post_claims(listener, claims, count);
 }
 
-void hf__news_number(hf__news *news, int64_t base)
+void hf__listener_set_event_base(hf__listener *listener, int64_t base)
 {
-    pthread_mutex_lock(&news->mutex); /* the pump steps it already */
-    news->subs.base = news->subs.events = base;
-    if (news->subs.unavailable_at > 0)
-        news->subs.unavailable_at = base;
-    atomic_store(&news->seen, base);
-    pthread_mutex_unlock(&news->mutex);
+    pthread_mutex_lock(&listener->mutex); /* the pump steps it already */
+    listener->subs.base = listener->subs.events = base;
+    if (listener->subs.unavailable_at > 0)
+        listener->subs.unavailable_at = base;
+    atomic_store(&listener->seen, base);
+    pthread_mutex_unlock(&listener->mutex);
 }
 
-void hf__news_unwatch(hf__news *news, const hf_claim *claim)
+void hf__listener_unwatch(hf__listener *listener, const hf_claim *claim)
 {
-    if (!news->config->news)
+    if (!listener->config->notifications)
         return;
-    pthread_mutex_lock(&news->mutex);
-    hf__subscriptions_unwatch(&news->subs, &claim->id, hf__now_us());
-    if (news->subs.watchers == NULL)
-        news->unheard_us = 0;
-    atomic_store(&news->watched, HASH_COUNT(news->subs.watchers));
-    schedule_step(news);
-    pthread_mutex_unlock(&news->mutex);
+    pthread_mutex_lock(&listener->mutex);
+    hf__subscriptions_unwatch(&listener->subs, &claim->id, hf__now_us());
+    if (listener->subs.watchers == NULL)
+        listener->unsubscribed_us = 0;
+    atomic_store(&listener->watched, HASH_COUNT(listener->subs.watchers));
+    schedule_step(listener);
+    pthread_mutex_unlock(&listener->mutex);
 }
 
 /* ------------------------------------------------------------------ dozing ------------------------------------- */
 
 /* First the flag, then the look at who sleeps; in doze() the other way round: one of the two sees the other. */
-void hf__news_wake(hf__news *news)
+void hf__listener_wake(hf__listener *listener)
 {
     uint64_t one = 1;
 
-    if (atomic_exchange(&news->wake_pending, true) || !atomic_load(&news->dozing))
+    if (atomic_exchange(&listener->wake_pending, true) || !atomic_load(&listener->dozing))
         return;
-    while (write(news->wake_fd, &one, sizeof one) < 0 && errno == EINTR)
+    while (write(listener->wake_fd, &one, sizeof one) < 0 && errno == EINTR)
         continue;
 }
 
 /* True: something came over the link. */
-static bool sleep_until(hf__news *news, int conn_fd, int64_t until_us)
+static bool sleep_until(hf__listener *listener, int conn_fd, int64_t until_us)
 {
-    struct pollfd   fds[2] = {{.fd = news->wake_fd, .events = POLLIN}, {.fd = conn_fd, .events = POLLIN}};
+    struct pollfd   fds[2] = {{.fd = listener->wake_fd, .events = POLLIN}, {.fd = conn_fd, .events = POLLIN}};
     int64_t         left_us = until_us - hf__now_us();
     struct timespec time;
     uint64_t        count;
@@ -793,162 +793,162 @@ static bool sleep_until(hf__news *news, int conn_fd, int64_t until_us)
     time.tv_nsec = left_us % HF_US_PER_S * 1000;
     if (ppoll(fds, 2, &time, NULL) <= 0)
         return false;
-    if (fds[0].revents != 0 && read(news->wake_fd, &count, sizeof count) < 0)
+    if (fds[0].revents != 0 && read(listener->wake_fd, &count, sizeof count) < 0)
         return false;
     return fds[1].revents != 0;
 }
 
 /* The mutex is had at the beginning and the end. */
-static void doze_once(hf__news *news, int64_t until_us)
+static void doze_once(hf__listener *listener, int64_t until_us)
 {
-    bool      mine = news->conn != NULL && !news->reading;
-    hf__connection *conn = mine ? news->conn : NULL;
-    int64_t   due_us = maintenance_due_us(news);
-    int       message = 0;
+    bool      is_reader = listener->conn != NULL && !listener->reading;
+    hf__connection *conn = is_reader ? listener->conn : NULL;
+    int64_t   due_us = maintenance_due_us(listener);
+    int received = 0;
     hf_error  err = {0};
 
-    news->reading |= mine;
-    pthread_mutex_unlock(&news->mutex);
+    listener->reading |= is_reader;
+    pthread_mutex_unlock(&listener->mutex);
     if (due_us < until_us)
         until_us = due_us;
-    if (sleep_until(news, mine ? hf__connection_fd(conn) : -1, until_us))
-        message = receive(news, conn, &err);
-    pthread_mutex_lock(&news->mutex);
-    if (message != 0)
-        news->heard_us = hf__now_us();
-    if (message < 0)
-        on_connection_lost(news, news->heard_us);
-    news->reading &= !mine;
+    if (sleep_until(listener, is_reader ? hf__connection_fd(conn) : -1, until_us))
+         received = receive(listener, conn, &err);
+    pthread_mutex_lock(&listener->mutex);
+    if ( received != 0)
+        listener->last_reply_us = hf__now_us();
+    if ( received < 0)
+        on_connection_lost(listener, listener->last_reply_us);
+    listener->reading &= !is_reader;
 }
 
-void hf__news_doze(hf__news *news, int64_t until_us)
+void hf__listener_doze(hf__listener *listener, int64_t until_us)
 {
-    bool again = false;
+    bool wake_all = false;
 
-    atomic_store(&news->dozing, true);
-    pthread_mutex_lock(&news->mutex);
-    if (!atomic_load(&news->wake_pending)) {
-        again = maintain(news, hf__now_us());
-        if (!again)
-            doze_once(news, until_us);
+    atomic_store(&listener->dozing, true);
+    pthread_mutex_lock(&listener->mutex);
+    if (!atomic_load(&listener->wake_pending)) {
+        wake_all = maintain(listener, hf__now_us());
+        if (!wake_all)
+            doze_once(listener, until_us);
     }
-    atomic_store(&news->wake_pending, false); /* before the other: who rouses now writes, which ends the next doze */
-    atomic_store(&news->dozing, false);
-    schedule_step(news);
-    pthread_mutex_unlock(&news->mutex);
-    if (again)
-        post_every(news);
+    atomic_store(&listener->wake_pending, false); /* before the other: who rouses now writes, which ends the next doze */
+    atomic_store(&listener->dozing, false);
+    schedule_step(listener);
+    pthread_mutex_unlock(&listener->mutex);
+    if (wake_all)
+        post_all(listener);
 }
 
 /* The one who reads finds the link at its end; where nobody does, we are he. */
-void hf__news_leave(hf__news *news)
+void hf__listener_switch_server(hf__listener *listener)
 {
-    pthread_mutex_lock(&news->mutex);
-    news->left = news->conn != NULL || news->opening != NULL;
-    news->failures = 0;
-    news->connect_us = 0;
-    if (news->conn != NULL && news->reading)
-        hf__connection_interrupt(news->conn);
-    else if (news->conn != NULL)
-        on_connection_lost(news, hf__now_us());
-    hf__event_loop_wake(news->loop, &news->source);
-    pthread_mutex_unlock(&news->mutex);
+    pthread_mutex_lock(&listener->mutex);
+    listener->server_moved = listener->conn != NULL || listener->opening != NULL;
+    listener->failures = 0;
+    listener->connect_us = 0;
+    if (listener->conn != NULL && listener->reading)
+        hf__connection_interrupt(listener->conn);
+    else if (listener->conn != NULL)
+        on_connection_lost(listener, hf__now_us());
+    hf__event_loop_wake(listener->loop, &listener->source);
+    pthread_mutex_unlock(&listener->mutex);
 }
 
 /* ------------------------------------------------------------------ looking, and life ---------------------------- */
 
-int64_t hf__news_seen(const hf__news *news)
+int64_t hf__listener_event_count(const hf__listener *listener)
 {
-    return atomic_load(&news->seen);
+    return atomic_load(&listener->seen);
 }
 
-bool hf__news_refused(const hf__news *news)
+bool hf__listener_unavailable(const hf__listener *listener)
 {
-    return atomic_load(&news->refused);
+    return atomic_load(&listener->unavailable);
 }
 
-bool hf__news_why(hf__news *news, char *why, size_t size)
+bool hf__listener_unavailable_reason(hf__listener *listener, char *why, size_t size)
 {
-    bool refused;
+    bool unavailable;
 
-    pthread_mutex_lock(&news->mutex);
-    refused = atomic_load(&news->refused);
-    snprintf(why, size, "%s", refused ? news->why : "");
-    pthread_mutex_unlock(&news->mutex);
-    return refused;
+    pthread_mutex_lock(&listener->mutex);
+    unavailable = atomic_load(&listener->unavailable);
+    snprintf(why, size, "%s", unavailable ? listener->why : "");
+    pthread_mutex_unlock(&listener->mutex);
+    return unavailable;
 }
 
 /* Our own channel, in the table and as the server writes it. False: no memory. */
-static bool name_own_channel(hf__news *news)
+static bool init_own_channel(hf__listener *listener)
 {
     hf__text own = {0};
-    bool     fine = hf__layout_own_channel(&own, &news->env->client) && hf__subscriptions_init(&news->subs, own.bytes, own.len);
+    bool     fine = hf__layout_own_channel(&own, &listener->env->client) && hf__subscriptions_init(&listener->subs, own.bytes, own.len);
 
     if (fine) {
-        hf__resp_begin(&news->head, 3);
-        hf__resp_text(&news->head, "message");
-        hf__resp_bytes(&news->head, own.bytes, own.len);
-        hf__layout_add(&news->head, "$", 1);
+        hf__resp_begin(&listener->head, 3);
+        hf__resp_text(&listener->head, "message");
+        hf__resp_bytes(&listener->head, own.bytes, own.len);
+        hf__layout_add(&listener->head, "$", 1);
     }
     hf__text_finish(&own);
-    return fine && !news->head.failed;
+    return fine && !listener->head.failed;
 }
 
-static int init(hf__news *news, hf_error *err)
+static int init(hf__listener *listener, hf_error *err)
 {
-    bool fine = name_own_channel(news);
+    bool fine = init_own_channel(listener);
     int  status = HF_OK;
 
-    news->wake_fd = fine ? eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK) : -1;
+    listener->wake_fd = fine ? eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK) : -1;
     if (!fine)
         status = hf__fail(err, HF_EEXHAUSTED, "out of memory for news");
-    else if (news->wake_fd < 0)
+    else if (listener->wake_fd < 0)
         status = hf__fail_sys(err, HF_EEXHAUSTED, errno, "no descriptor left for waiting");
     if (status != HF_OK) {
-        hf__subscriptions_finish(&news->subs);
-        hf__text_finish(&news->head);
+        hf__subscriptions_finish(&listener->subs);
+        hf__text_finish(&listener->head);
     }
     return status;
 }
 
-int hf__news_open(hf__news **made, const hf__redis_config *config, hf__endpoint *endpoint, const hf_store_env *env, hf__event_loop *loop,
+int hf__listener_open(hf__listener **made, const hf__redis_config *config, hf__endpoint *endpoint, const hf_store_env *env, hf__event_loop *loop,
                   hf__multiplexer *mux, hf_error *err)
 {
-    hf__news *news = calloc(1, sizeof *news);
+    hf__listener *listener = calloc(1, sizeof *listener);
 
     *made = NULL;
-    if (news == NULL)
+    if (listener == NULL)
         return hf__fail(err, HF_EEXHAUSTED, "out of memory for news");
-    news->config = config;
-    news->endpoint = endpoint;
-    news->env = env;
-    news->loop = loop;
-    news->mux = mux;
-    news->source = (hf__event_source){.step = listener_step, .arg = news};
-    news->loop_due_us = HF_NEVER_US;
-    if (init(news, err) != HF_OK) {
-        free(news);
+    listener->config = config;
+    listener->endpoint = endpoint;
+    listener->env = env;
+    listener->loop = loop;
+    listener->mux = mux;
+    listener->source = (hf__event_source){.step = listener_step, .arg = listener};
+    listener->loop_due_us = HF_NEVER_US;
+    if (init(listener, err) != HF_OK) {
+        free(listener);
         return HF_EEXHAUSTED;
     }
-    pthread_mutex_init(&news->mutex, NULL);
-    if (!config->news)
-        set_unavailable(news, "the URL says news=off");
-    hf__event_loop_add(loop, &news->source);
-    *made = news;
+    pthread_mutex_init(&listener->mutex, NULL);
+    if (!config->notifications)
+        set_unavailable(listener, "the URL says news=off");
+    hf__event_loop_add(loop, &listener->source);
+    *made = listener;
     return HF_OK;
 }
 
-void hf__news_close(hf__news *news)
+void hf__listener_close(hf__listener *listener)
 {
-    if (news == NULL)
+    if (listener == NULL)
         return;
-    hf__event_loop_remove(news->loop, &news->source);
-    hf__connection_close(news->opening);
-    hf__connection_close(news->conn);
-    hf__pending_queue_finish(&news->queue);
-    hf__subscriptions_finish(&news->subs);
-    hf__text_finish(&news->head);
-    close(news->wake_fd);
-    pthread_mutex_destroy(&news->mutex);
-    free(news);
+    hf__event_loop_remove(listener->loop, &listener->source);
+    hf__connection_close(listener->opening);
+    hf__connection_close(listener->conn);
+    hf__pending_queue_finish(&listener->queue);
+    hf__subscriptions_finish(&listener->subs);
+    hf__text_finish(&listener->head);
+    close(listener->wake_fd);
+    pthread_mutex_destroy(&listener->mutex);
+    free(listener);
 }

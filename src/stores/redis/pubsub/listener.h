@@ -33,41 +33,41 @@
 #include "stores/redis/connection/multiplexer.h"
 #include "stores/redis/protocol/config.h"
 
-typedef struct hf__news hf__news;
+typedef struct hf__listener hf__listener;
 
 /* Connects to nothing yet. All that is given must outlive it. `conn`: commands go there, so news must come from the
  * same server; NULL: from any. HF_OK, HF_EEXHAUSTED. */
-int  hf__news_open(hf__news **news, const hf__redis_config *config, hf__endpoint *endpoint, const hf_store_env *env, hf__event_loop *loop,
+int  hf__listener_open(hf__listener **listener, const hf__redis_config *config, hf__endpoint *endpoint, const hf_store_env *env, hf__event_loop *loop,
                    hf__multiplexer *mux, hf_error *err);
-void hf__news_close(hf__news *news); /* no post after it returns. NULL is allowed */
+void hf__listener_close(hf__listener *listener); /* no post after it returns. NULL is allowed */
 
 /* ---- one node of several (config->cluster) */
 
 /* Its events are numbered from here on, so that what was seen at another node is told from them. At first. */
-void hf__news_number(hf__news *news, int64_t base);
+void hf__listener_set_event_base(hf__listener *listener, int64_t base);
 
-bool hf__news_is_watched(const hf__news *news);
+bool hf__listener_is_watched(const hf__listener *listener);
 
 /* The slot, or those of which the bit is set, are at another node now: who waits for them here must look again. */
-void hf__news_slots_left(hf__news *news, const uint8_t *slots);
+void hf__listener_slots_moved(hf__listener *listener, const uint8_t *slots);
 
 /* The server is elsewhere by now (hf__at_set() was called): goes there at once. From any thread. */
-void hf__news_leave(hf__news *news);
+void hf__listener_switch_server(hf__listener *listener);
 
 /* The seam's watch, unwatch, doze and rouse. Which channels a claim needs is in claim->mark (layout.h). */
-void hf__news_watch(hf__news *news, const hf_claim *claim, bool dozes, int slot);
-void hf__news_unwatch(hf__news *news, const hf_claim *claim);
-void hf__news_doze(hf__news *news, int64_t until_us);
-void hf__news_wake(hf__news *news);
+void hf__listener_watch(hf__listener *listener, const hf_claim *claim, bool dozes, int slot);
+void hf__listener_unwatch(hf__listener *listener, const hf_claim *claim);
+void hf__listener_doze(hf__listener *listener, int64_t until_us);
+void hf__listener_wake(hf__listener *listener);
 
 /* To be read before an attempt is sent; hf__mark_make() puts it into claim->mark when the verdict comes. */
-int64_t hf__news_seen(const hf__news *news);
+int64_t hf__listener_event_count(const hf__listener *listener);
 
 /* True: nothing is heard at present (the server will not let us subscribe, or ?news=off), so who waits must poll. To be
  * read after hf__news_seen(). */
-bool hf__news_refused(const hf__news *news);
+bool hf__listener_unavailable(const hf__listener *listener);
 
 /* The same with its reason; for check. */
-bool hf__news_why(hf__news *news, char *why, size_t size);
+bool hf__listener_unavailable_reason(hf__listener *listener, char *why, size_t size);
 
 #endif

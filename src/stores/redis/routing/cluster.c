@@ -101,7 +101,7 @@ static hf__peer *peer_new(hf__cluster *cluster, const char *key, const hf__redis
         free(peer);
         return NULL;
     }
-    hf__news_number(peer->node.news, cluster->count++ << EVENT_RANGE_BITS);
+    hf__listener_set_event_base(peer->node.listener, cluster->count++ << EVENT_RANGE_BITS);
     peer->idle_us = hf__now_us();
     return peer;
 }
@@ -164,12 +164,12 @@ size_t hf__cluster_masters(hf__cluster *cluster, hf__node **nodes, size_t most, 
     return count;
 }
 
-static void slot_moved(hf__news *news, int slot)
+static void slot_moved(hf__listener *listener, int slot)
 {
     uint8_t slots[HF__SLOTS / 8] = {0};
 
     slots[slot / 8] = (uint8_t)(1u << slot % 8);
-    hf__news_slots_left(news, slots);
+    hf__listener_slots_moved(listener, slots);
 }
 
 hf__node *hf__cluster_follow(hf__cluster *cluster, const hf__redirect *redirect, const hf__node *from)
@@ -194,7 +194,7 @@ hf__node *hf__cluster_follow(hf__cluster *cluster, const hf__redirect *redirect,
     if (redirect->what == HF__REDIRECT_MOVED)
         mark_stale(cluster);
     if (before != NULL) {
-        slot_moved(before->node.news, redirect->slot);
+        slot_moved(before->node.listener, redirect->slot);
         hf__cluster_unref(&before->node);
     }
     return node;
@@ -269,7 +269,7 @@ static void notify_loss(slot_loss *loss)
     hf_error why;
     char     where[300];
 
-    hf__news_slots_left(loss->peer->node.news, loss->lost);
+    hf__listener_slots_moved(loss->peer->node.listener, loss->lost);
     if (!loss->has_slots) {
         hf__fail(&why, HF_EUNREACHABLE, "the node %s of the Redis cluster has no slots any more",
                  hf__multiplexer_where(loss->peer->node.mux, where, sizeof where));
@@ -338,7 +338,7 @@ static void ping_new_peers(hf__cluster *cluster)
 static bool is_unused(const hf__peer *peer, int64_t now_us)
 {
     return !peer->has_slots && hf__after_ms(peer->idle_us, LINGER_MS) <= now_us && atomic_load(&peer->refs) == 0 &&
-           !hf__news_is_watched(peer->node.news);
+           !hf__listener_is_watched(peer->node.listener);
 }
 
 /* When to look again. */
@@ -586,15 +586,15 @@ static void cluster_watch(hf__router *router, const hf_claim *claim, bool dozes)
     (void)dozes;
     pthread_mutex_lock(&cluster->mutex);
     for (hf__peer *peer = cluster->peers; peer != NULL; peer = peer->hh.next)
-        if (&peer->node != node && hf__news_is_watched(peer->node.news))
-            hf__news_unwatch(peer->node.news, claim);
+        if (&peer->node != node && hf__listener_is_watched(peer->node.listener))
+            hf__listener_unwatch(peer->node.listener, claim);
     pthread_mutex_unlock(&cluster->mutex);
-    hf__news_watch(node->news, claim, false, slot);
+    hf__listener_watch(node->listener, claim, false, slot);
     pthread_mutex_lock(&cluster->mutex);
     moved = cluster->owner[slot] != (hf__peer *)node;
     pthread_mutex_unlock(&cluster->mutex);
     if (moved) /* meanwhile: who lost the slot was told before the claim was there to be told */
-        slot_moved(node->news, slot);
+        slot_moved(node->listener, slot);
     hf__cluster_unref(node);
 }
 
@@ -604,8 +604,8 @@ static void cluster_unwatch(hf__router *router, const hf_claim *claim)
 
     pthread_mutex_lock(&cluster->mutex);
     for (hf__peer *peer = cluster->peers; peer != NULL; peer = peer->hh.next)
-        if (hf__news_is_watched(peer->node.news))
-            hf__news_unwatch(peer->node.news, claim);
+        if (hf__listener_is_watched(peer->node.listener))
+            hf__listener_unwatch(peer->node.listener, claim);
     pthread_mutex_unlock(&cluster->mutex);
 }
 

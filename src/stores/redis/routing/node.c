@@ -24,7 +24,7 @@ int hf__node_open(hf__node *node, const hf__redis_config *config, const hf_store
     else
         status = hf__multiplexer_new(&node->mux, config, &node->endpoint, env, loop, deadline_us, err);
     if (status == HF_OK)
-        status = hf__news_open(&node->news, config, &node->endpoint, env, loop, node->mux, err);
+        status = hf__listener_open(&node->listener, config, &node->endpoint, env, loop, node->mux, err);
     if (status == HF_OK && config->replicas > 0)
         status = hf__wait_pool_open(&node->wait_pool, config, &node->endpoint, env, loop, err);
     if (status != HF_OK)
@@ -44,7 +44,7 @@ void hf__node_shutdown(hf__node *node)
 void hf__node_finish(hf__node *node)
 {
     hf__node_shutdown(node);
-    hf__news_close(node->news);
+    hf__listener_close(node->listener);
     hf__wait_pool_close(node->wait_pool);
     hf__multiplexer_free(node->mux);
     hf__endpoint_finish(&node->endpoint);

@@ -21,7 +21,7 @@
 typedef struct hf__node {
     hf__endpoint    endpoint;
     hf__multiplexer *mux;
-    hf__news *news;
+    hf__listener *listener;
 
     struct hf__wait_pool *wait_pool; /* NULL: ?replicas= is not said */
 } hf__node;

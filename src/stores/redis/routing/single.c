@@ -53,12 +53,12 @@ static void single_learn(hf__routed_command *routed, const redisReply *reply)
 
 static void single_watch(hf__router *router, const hf_claim *claim, bool dozes)
 {
-    hf__news_watch(node_of(router)->news, claim, dozes, 0);
+    hf__listener_watch(node_of(router)->listener, claim, dozes, 0);
 }
 
 static void single_unwatch(hf__router *router, const hf_claim *claim)
 {
-    hf__news_unwatch(node_of(router)->news, claim);
+    hf__listener_unwatch(node_of(router)->listener, claim);
 }
 
 static int64_t single_clock_us(hf__router *router)
@@ -109,7 +109,7 @@ static void on_failover(void *arg, const hf_error *why)
 
     hf__multiplexer_switch_server(single->node.mux, why);
     hf__wait_pool_switch_server(single->node.wait_pool, why);
-    hf__news_leave(single->node.news);
+    hf__listener_switch_server(single->node.listener);
     hf__client_info_invalidate(single->client_info);
 }
 

@@ -27,7 +27,7 @@
 
 #define HF__SENTINEL_AWAITS 12
 
-#define ASK_NEWS_MS 50 /* between two questions, however many want to know */
+#define QUERY_EVENT_MS 50 /* between two questions, however many want to know */
 #define ASK_DOUBT_MS 500
 #define ASK_MS 10000     /* asked again at the latest */
 #define ASK_DEAF_MS 1000 /* where it tells nothing by itself */
@@ -66,7 +66,7 @@ typedef struct hf__sentinel_line {
 
 /* DOUBT: somebody cannot reach the master, as all clients can not, and Sentinels have much to do then. NEWS: a Sentinel
  * said something, so that it is worth it. */
-enum hf__sentinel_ask { HF__ASK_NOT = 0, HF__ASK_DOUBT, HF__ASK_NEWS };
+enum hf__sentinel_ask { HF__ASK_NOT = 0, HF__ASK_DOUBT, QUERY_EVENT };
 
 struct hf__sentinel {
     const hf__redis_config *config; /* of the servers; config->sentinels is the lines' */
@@ -186,17 +186,17 @@ static void decide_and_tell(hf__sentinel *sentinel)
 /* The line has an answer; or it has none, and says why (refused: it will not have us). */
 static void on_master_reported(hf__sentinel *sentinel, hf__sentinel_line *line)
 {
-    bool news;
+    bool changed;
 
     pthread_mutex_lock(&sentinel->mutex);
     line->asked.spare = line->word.spare;
-    news = line->asked.epoch > line->word.epoch || !hf__sentinel_same(&line->asked, &line->word);
+    changed = line->asked.epoch > line->word.epoch || !hf__sentinel_same(&line->asked, &line->word);
     line->word = line->asked;
     line->info = line->asked_info;
     line->pending = line->refused = false;
     line->why[0] = '\0';
-    if (news && !hf__sentinel_same(&line->word, &sentinel->now))
-        ask_all(sentinel, HF__ASK_NEWS);
+    if (changed && !hf__sentinel_same(&line->word, &sentinel->now))
+        ask_all(sentinel, QUERY_EVENT);
     decide_and_tell(sentinel);
 }
 
@@ -245,7 +245,7 @@ static bool wants_discovered(hf__sentinel *sentinel)
 static void on_failover_event(hf__sentinel *sentinel)
 {
     pthread_mutex_lock(&sentinel->mutex);
-    ask_all(sentinel, HF__ASK_NEWS);
+    ask_all(sentinel, QUERY_EVENT);
     pthread_mutex_unlock(&sentinel->mutex);
 }
 
@@ -258,7 +258,7 @@ static int64_t resolve_disagreement(hf__sentinel *sentinel, int64_t now_us)
     due_us = sentinel->undecided_us != 0 ? hf__after_ms(sentinel->undecided_us, PATIENCE_MS) : HF_NEVER_US;
     if (due_us > now_us) {
         if (due_us != HF_NEVER_US)
-            ask_all(sentinel, HF__ASK_NEWS);
+            ask_all(sentinel, QUERY_EVENT);
         pthread_mutex_unlock(&sentinel->mutex);
         return due_us;
     }
@@ -361,7 +361,7 @@ static int64_t ask_due_us(const hf__sentinel_line *line)
     int why = atomic_load(&line->ask);
 
     if (why != HF__ASK_NOT)
-        return hf__after_ms(line->asked_us, why == HF__ASK_NEWS ? ASK_NEWS_MS : ASK_DOUBT_MS);
+        return hf__after_ms(line->asked_us, why == QUERY_EVENT ? QUERY_EVENT_MS : ASK_DOUBT_MS);
     return hf__after_ms(line->asked_us, line->deaf ? ASK_DEAF_MS : ASK_MS);
 }
 

@@ -60,7 +60,7 @@ static void test_defaults(void **state)
     assert_false(config.tls);
     assert_int_equal(config.layout, HF__LAYOUT_REDISSON);
     assert_string_equal(config.prefix, "");
-    assert_true(config.news);
+    assert_true(config.notifications);
     assert_false(config.fence_plain_counter);
     assert_int_equal(config.fair_wait_ms, 5000);
     assert_int_equal(config.fence_keep_ms, 86400000);
@@ -172,7 +172,7 @@ static void test_how(void **state)
     assert_int_equal(config.layout, HF__LAYOUT_PLAIN);
     assert_string_equal(config.prefix, "app:");
     assert_true(config.fence_plain_counter);
-    assert_false(config.news);
+    assert_false(config.notifications);
     assert_int_equal(config.fair_wait_ms, 2000);
     assert_int_equal(config.fence_keep_ms, INT64_C(7) * 86400000);
     hf__redis_config_finish(&config);

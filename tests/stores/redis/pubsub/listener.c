@@ -44,12 +44,12 @@ static void a_watch_is_news_once_it_is_confirmed(void **state)
     room_open(&r, server, "", true);
     a = claim_refused(&r, "a", HF__LISTEN_OWN);
     b = claim_refused(&r, "b", HF__LISTEN_OWN); /* refused before anything was confirmed, watched later */
-    hf__news_watch(r.news, &a, false, 0);
+    hf__listener_watch(r.listener, &a, false, 0);
     assert_true(room_await(&r, 1));
     assert_memory_equal(&r.last_claim, &a.id, sizeof a.id);
     assert_int_equal(redis_channels(server), 1);
     room_forget(&r);
-    hf__news_watch(r.news, &b, false, 0);
+    hf__listener_watch(r.listener, &b, false, 0);
     assert_int_equal(room_posts(&r), 1);
     assert_memory_equal(&r.last_claim, &b.id, sizeof b.id);
     room_close(&r);
@@ -64,15 +64,15 @@ static void who_heard_all_along_is_left_in_peace(void **state)
     (void)state;
     room_open(&r, server, "", true);
     a = claim_refused(&r, "a", HF__LISTEN_OWN);
-    hf__news_watch(r.news, &a, false, 0);
+    hf__listener_watch(r.listener, &a, false, 0);
     room_must_hear(&r);
     redis_forget(server);
     for (int i = 0; i < 100; i++) {
         a = claim_refused(&r, "a", HF__LISTEN_OWN);
-        hf__news_watch(r.news, &a, false, 0);
-        hf__news_watch(r.news, &a, true, 0);
-        hf__news_unwatch(r.news, &a);
-        hf__news_unwatch(r.news, &a);
+        hf__listener_watch(r.listener, &a, false, 0);
+        hf__listener_watch(r.listener, &a, true, 0);
+        hf__listener_unwatch(r.listener, &a);
+        hf__listener_unwatch(r.listener, &a);
     }
     rest_ms(100);
     assert_int_equal(room_posts(&r), 0);
@@ -88,7 +88,7 @@ static void messages_reach_whom_they_are_for(void **state)
     (void)state;
     room_open(&r, server, "prefix=p:", true);
     a = claim_refused(&r, "a", HF__LISTEN_OWN);
-    hf__news_watch(r.news, &a, false, 0);
+    hf__listener_watch(r.listener, &a, false, 0);
     room_must_hear(&r);
     publish(&r, "n", "some name");
     assert_true(room_await(&r, 1));
@@ -125,10 +125,10 @@ static void redissons_channels_are_heard(void **state)
     sem.mode = HF_MODE_COUNTED;
     same = sem;
     assert_true(hf__id_random(&same.id));
-    hf__news_watch(r.news, &mutex, false, 0);
-    hf__news_watch(r.news, &fair, false, 0);
-    hf__news_watch(r.news, &sem, false, 0);
-    hf__news_watch(r.news, &same, false, 0);
+    hf__listener_watch(r.listener, &mutex, false, 0);
+    hf__listener_watch(r.listener, &fair, false, 0);
+    hf__listener_watch(r.listener, &sem, false, 0);
+    hf__listener_watch(r.listener, &same, false, 0);
     assert_true(room_await_channels(&r, 4, 5000));
     room_must_hear(&r);
     assert_int_equal(redis_int(server, "PUBLISH redisson_lock__channel:{p:m} 0"), 1);
@@ -165,14 +165,14 @@ static void subscriptions_are_given_back(void **state)
     room_open(&r, server, "", true);
     a = claim_refused(&r, "a", HF__LISTEN_SHARED);
     b = claim_refused(&r, "b", HF__LISTEN_OWN);
-    hf__news_watch(r.news, &a, true, 0); /* nobody dozes, though: the pump must see to it all the same */
-    hf__news_watch(r.news, &b, false, 0);
+    hf__listener_watch(r.listener, &a, true, 0); /* nobody dozes, though: the pump must see to it all the same */
+    hf__listener_watch(r.listener, &b, false, 0);
     assert_true(room_await_channels(&r, 2, 5000));
     assert_int_equal(redis_clients(server), 1);
-    hf__news_unwatch(r.news, &a);
+    hf__listener_unwatch(r.listener, &a);
     assert_true(room_await_channels(&r, 1, 5000));
     assert_int_equal(redis_clients(server), 1);
-    hf__news_unwatch(r.news, &b);
+    hf__listener_unwatch(r.listener, &b);
     assert_true(room_await_channels(&r, 0, 5000));
     await_no_clients();
     room_close(&r);
@@ -194,11 +194,11 @@ static void five_thousand_waiters(void **state)
         for (int i = 0; i < MANY; i++) {
             snprintf(names[i], sizeof names[i], "name:%d", i);
             claims[i] = claim_refused(&r, names[i], (enum hf__listen_on)listen_on);
-            hf__news_watch(r.news, &claims[i], false, 0);
+            hf__listener_watch(r.listener, &claims[i], false, 0);
         }
         assert_true(room_await_channels(&r, listen_on == HF__LISTEN_OWN ? 1 : 1 + MANY, 20000));
         for (int i = 0; i < MANY; i++)
-            hf__news_unwatch(r.news, &claims[i]);
+            hf__listener_unwatch(r.listener, &claims[i]);
         print_message("%d waiters, %s channel each: %d ms\n", MANY, listen_on == HF__LISTEN_OWN ? "no" : "a",
                       (int)(since_ms() - began_ms));
     }
@@ -223,7 +223,7 @@ static void *doze_run(void *arg)
     int64_t began_ms = since_ms();
 
     while (room_posts(d->room) < d->posts && since_ms() < began_ms + d->doze_ms)
-        hf__news_doze(d->room->news, hf__after_ms(hf__now_us(), began_ms + d->doze_ms - since_ms()));
+        hf__listener_doze(d->room->listener, hf__after_ms(hf__now_us(), began_ms + d->doze_ms - since_ms()));
     d->took_ms = since_ms() - began_ms;
     return NULL;
 }
@@ -237,7 +237,7 @@ static void a_dozer_hears_by_itself(void **state)
     (void)state;
     room_open(&r, server, "", true);
     a = claim_refused(&r, "a", HF__LISTEN_OWN);
-    hf__news_watch(r.news, &a, true, 0);
+    hf__listener_watch(r.listener, &a, true, 0);
     for (int round = 0; round < 50; round++) {
         assert_int_equal(pthread_create(&d.thread, NULL, doze_run, &d), 0);
         if (round > 0) { /* the first is woken by the confirmation */
@@ -263,8 +263,8 @@ static void a_doze_ends_in_time(void **state)
     doze_run(&d);
     assert_in_range(d.took_ms, 300, 3000);
     began_ms = since_ms();
-    hf__news_wake(r.news); /* before the doze */
-    hf__news_doze(r.news, hf__after_ms(hf__now_us(), 10000));
+    hf__listener_wake(r.listener); /* before the doze */
+    hf__listener_doze(r.listener, hf__after_ms(hf__now_us(), 10000));
     assert_true(since_ms() - began_ms < 5000);
     room_close(&r);
 }
@@ -273,7 +273,7 @@ static void *one_doze(void *arg)
 {
     room *r = arg;
 
-    hf__news_doze(r->news, hf__after_ms(hf__now_us(), 20000));
+    hf__listener_doze(r->listener, hf__after_ms(hf__now_us(), 20000));
     return NULL;
 }
 
@@ -289,7 +289,7 @@ static void a_rouse_ends_a_doze(void **state)
         assert_int_equal(pthread_create(&thread, NULL, one_doze, &r), 0);
         if (i % 2 == 0)
             rest_ms(1);
-        hf__news_wake(r.news);
+        hf__listener_wake(r.listener);
         pthread_join(thread, NULL);
     }
     assert_true(since_ms() - began_ms < 15000);
@@ -315,22 +315,22 @@ static void *crowd_run(void *arg)
     while (!b->stop) {
         bool     dozes = rand_r(&dice) % 4 != 0, mine = false;
         hf_claim claim = claim_refused(r, "crowd", rand_r(&dice) % 3 == 0 ? HF__LISTEN_SHARED : HF__LISTEN_OWN);
-        hf__news_watch(r->news, &claim, dozes, 0);
+        hf__listener_watch(r->listener, &claim, dozes, 0);
         pthread_mutex_lock(&b->mutex);
         if (dozes && !b->taken)
             b->taken = mine = true;
         pthread_mutex_unlock(&b->mutex);
         if (mine)
-            hf__news_doze(r->news, hf__after_ms(hf__now_us(), rand_r(&dice) % 50));
+            hf__listener_doze(r->listener, hf__after_ms(hf__now_us(), rand_r(&dice) % 50));
         else
             rest_ms(rand_r(&dice) % 3);
         pthread_mutex_lock(&b->mutex);
         if (mine)
             b->taken = false;
         else if (b->taken && rand_r(&dice) % 4 == 0)
-            hf__news_wake(r->news);
+            hf__listener_wake(r->listener);
         pthread_mutex_unlock(&b->mutex);
-        hf__news_unwatch(r->news, &claim);
+        hf__listener_unwatch(r->listener, &claim);
         b->waits++;
     }
     return NULL;
@@ -380,8 +380,8 @@ static void a_killed_connection_comes_back(void **state)
     room_open(&r, server, "", false);
     a = claim_refused(&r, "a", HF__LISTEN_SHARED);
     b = claim_refused(&r, "b", HF__LISTEN_OWN);
-    hf__news_watch(r.news, &a, false, 0);
-    hf__news_watch(r.news, &b, false, 0);
+    hf__listener_watch(r.listener, &a, false, 0);
+    hf__listener_watch(r.listener, &b, false, 0);
     assert_true(room_await_channels(&r, 2, 5000));
     rest_ms(100);
     redis_forget(server);
@@ -399,7 +399,7 @@ static void a_killed_connection_comes_back(void **state)
     assert_true(commands <= 10 * kills);
     assert_true(cpu_ms() - cpu < 500);
     assert_int_equal(proxy_look(r.proxy).accepted, 1 + kills);
-    assert_false(hf__news_refused(r.news));
+    assert_false(hf__listener_unavailable(r.listener));
     room_close(&r);
 }
 
@@ -414,14 +414,14 @@ static void a_server_that_is_away(void **state)
     (void)state;
     room_open(&r, server, "", false);
     a = claim_refused(&r, "a", HF__LISTEN_OWN);
-    hf__news_watch(r.news, &a, false, 0);
+    hf__listener_watch(r.listener, &a, false, 0);
     room_must_hear(&r);
     proxy_add(r.proxy, &(proxy_rule){.way = PROXY_UP, .what = PROXY_CUT, .end = PROXY_RST});
     before = proxy_look(r.proxy).accepted;
     cpu = cpu_ms();
     proxy_drop(r.proxy, PROXY_RST);
     assert_true(room_await(&r, 1)); /* nothing is heard: look again, and poll */
-    assert_true(hf__news_why(r.news, why, sizeof why));
+    assert_true(hf__listener_unavailable_reason(r.listener, why, sizeof why));
     print_message("away: %s\n", why);
     rest_ms(1000);
     assert_true(proxy_look(r.proxy).accepted - before <= 15);
@@ -429,7 +429,7 @@ static void a_server_that_is_away(void **state)
     room_forget(&r);
     proxy_clear(r.proxy);
     assert_true(room_await(&r, 1));
-    assert_false(hf__news_refused(r.news));
+    assert_false(hf__listener_unavailable(r.listener));
     room_close(&r);
 }
 
@@ -444,12 +444,12 @@ static void a_late_subscription(void **state)
     room_open(&r, server, "", false);
     proxy_add(r.proxy, &(proxy_rule){.way = PROXY_UP, .what = PROXY_DELAY, .match = "SUBSCRIBE", .delay_ms = 300});
     a = claim_refused(&r, "a", HF__LISTEN_OWN);
-    hf__news_watch(r.news, &a, false, 0);
+    hf__listener_watch(r.listener, &a, false, 0);
     assert_int_equal(redis_int(server, "PUBLISH %s na", r.channel), 0); /* lost */
     assert_true(room_await(&r, 1));
     assert_in_range(since_ms() - began_ms, 250, 5000);
     assert_memory_equal(&r.last_claim, &a.id, sizeof a.id);
-    assert_false(hf__news_refused(r.news));
+    assert_false(hf__listener_unavailable(r.listener));
     room_close(&r);
 }
 
@@ -464,22 +464,22 @@ static void a_server_that_says_nothing(void **state)
     room_open(&r, server, "", false);
     proxy_add(r.proxy, &(proxy_rule){.way = PROXY_UP, .what = PROXY_SWALLOW, .match = "SUBSCRIBE"});
     a = claim_refused(&r, "a", HF__LISTEN_OWN);
-    hf__news_watch(r.news, &a, false, 0);
+    hf__listener_watch(r.listener, &a, false, 0);
     assert_true(room_await(&r, 1));
     assert_int_equal(r.every, 1);
-    assert_true(hf__news_why(r.news, why, sizeof why));
+    assert_true(hf__listener_unavailable_reason(r.listener, why, sizeof why));
     print_message("says nothing: %s\n", why);
     assert_non_null(strstr(why, "SUBSCRIBE"));
     /* Who was refused before that became known must look again; who knew it need not. */
     room_forget(&r);
-    hf__news_watch(r.news, &a, false, 0);
+    hf__listener_watch(r.listener, &a, false, 0);
     assert_int_equal(room_posts(&r), 1);
-    a.mark = hf__mark_make(HF__LISTEN_OWN, hf__news_seen(r.news));
-    hf__news_watch(r.news, &a, false, 0);
+    a.mark = hf__mark_make(HF__LISTEN_OWN, hf__listener_event_count(r.listener));
+    hf__listener_watch(r.listener, &a, false, 0);
     assert_int_equal(room_posts(&r), 1);
     proxy_clear(r.proxy);
     assert_true(room_await(&r, 2)); /* by another connection, after a server timeout */
-    assert_false(hf__news_refused(r.news));
+    assert_false(hf__listener_unavailable(r.listener));
     room_close(&r);
 }
 
@@ -494,29 +494,29 @@ static void a_server_that_does_not_allow_it(void **state)
     redis_do(server, "ACL SETUSER default resetchannels");
     room_open(&r, server, "", false);
     a = claim_refused(&r, "a", HF__LISTEN_SHARED);
-    hf__news_watch(r.news, &a, false, 0);
+    hf__listener_watch(r.listener, &a, false, 0);
     assert_true(room_await(&r, 1));
-    assert_true(hf__news_why(r.news, why, sizeof why));
+    assert_true(hf__listener_unavailable_reason(r.listener, why, sizeof why));
     print_message("not allowed: %s\n", why);
     assert_non_null(strstr(why, "NOPERM"));
     room_forget(&r);
     redis_forget(server);
     for (int i = 0; i < 10; i++) {
         b = claim_refused(&r, "b", HF__LISTEN_SHARED);
-        hf__news_watch(r.news, &b, false, 0);
+        hf__listener_watch(r.listener, &b, false, 0);
         rest_ms(20);
-        hf__news_unwatch(r.news, &b);
+        hf__listener_unwatch(r.listener, &b);
     }
     assert_int_equal(redis_commands(server), 0); /* no knocking */
     assert_int_equal(room_posts(&r), 0);
     redis_do(server, "ACL SETUSER default allchannels");
     clock_jump_ms(31000);
     b = claim_refused(&r, "b", HF__LISTEN_OWN);
-    hf__news_watch(r.news, &b, false, 0);
+    hf__listener_watch(r.listener, &b, false, 0);
     assert_true(room_await(&r, 1));
     assert_true(room_await_channels(&r, 2, 5000));
     rest_ms(50);
-    assert_false(hf__news_refused(r.news));
+    assert_false(hf__listener_unavailable(r.listener));
     room_close(&r);
 }
 
@@ -528,12 +528,12 @@ static void no_news_by_the_url(void **state)
 
     (void)state;
     room_open(&r, server, "news=off", false);
-    assert_true(hf__news_refused(r.news));
-    assert_true(hf__news_why(r.news, why, sizeof why));
+    assert_true(hf__listener_unavailable(r.listener));
+    assert_true(hf__listener_unavailable_reason(r.listener, why, sizeof why));
     a = claim_refused(&r, "a", HF__LISTEN_SHARED);
-    hf__news_watch(r.news, &a, true, 0);
-    hf__news_doze(r.news, hf__after_ms(hf__now_us(), 50));
-    hf__news_unwatch(r.news, &a);
+    hf__listener_watch(r.listener, &a, true, 0);
+    hf__listener_doze(r.listener, hf__after_ms(hf__now_us(), 50));
+    hf__listener_unwatch(r.listener, &a);
     assert_int_equal(proxy_look(r.proxy).accepted, 0);
     assert_int_equal(room_posts(&r), 0);
     room_close(&r);
@@ -542,8 +542,8 @@ static void no_news_by_the_url(void **state)
 /* A jump wakes nobody; what comes by itself within seconds, comes at once then. */
 static void look_at_the_clock(room *r, const hf_claim *claim)
 {
-    hf__news_unwatch(r->news, claim);
-    hf__news_watch(r->news, claim, false, 0);
+    hf__listener_unwatch(r->listener, claim);
+    hf__listener_watch(r->listener, claim, false, 0);
 }
 
 /* A link whose other end is gone without a word: asked after, and replaced. */
@@ -556,7 +556,7 @@ static void a_half_open_connection(void **state)
     (void)state;
     room_open(&r, server, "", false);
     a = claim_refused(&r, "a", HF__LISTEN_OWN);
-    hf__news_watch(r.news, &a, false, 0);
+    hf__listener_watch(r.listener, &a, false, 0);
     room_must_hear(&r);
     pings = proxy_add(r.proxy, &(proxy_rule){.way = PROXY_UP, .what = PROXY_DELAY, .match = "PING"});
     clock_jump_ms(76000);
@@ -572,7 +572,7 @@ static void a_half_open_connection(void **state)
     room_forget(&r);
     assert_true(room_await(&r, 1)); /* a server timeout later: another connection, and another look */
     assert_int_equal(proxy_look(r.proxy).accepted, 2);
-    assert_false(hf__news_refused(r.news));
+    assert_false(hf__listener_unavailable(r.listener));
     room_close(&r);
 }
 
@@ -594,7 +594,7 @@ static void a_server_that_talks_nonsense(void **state)
                                          .with = nonsense[i],
                                          .with_len = strlen(nonsense[i])});
         a = claim_refused(&r, "a", HF__LISTEN_OWN);
-        hf__news_watch(r.news, &a, false, 0);
+        hf__listener_watch(r.listener, &a, false, 0);
         assert_true(room_await(&r, 1));
         assert_int_equal(r.claims, 1);
         assert_int_equal(proxy_look(r.proxy).accepted, 2);
@@ -612,10 +612,10 @@ static void closing_in_any_state(void **state)
     for (int i = 0; i < 30; i++) {
         room_open(&r, server, "", i % 2 == 0);
         a = claim_refused(&r, "a", HF__LISTEN_SHARED);
-        hf__news_watch(r.news, &a, i % 3 == 0, 0);
+        hf__listener_watch(r.listener, &a, i % 3 == 0, 0);
         rest_ms(i % 5);
         if (i % 4 == 0)
-            hf__news_unwatch(r.news, &a);
+            hf__listener_unwatch(r.listener, &a);
         room_close(&r);
     }
     await_no_clients();

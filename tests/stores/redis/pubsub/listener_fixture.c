@@ -153,12 +153,12 @@ void room_open(room *r, redis_server *server, const char *options, bool direct)
     hf__text_finish(&own);
     assert_true(hf__endpoint_init(&r->endpoint, r->config.hosts, r->config.host_count));
     assert_int_equal(hf__event_loop_open(&r->loop, &err), HF_OK);
-    assert_int_equal(hf__news_open(&r->news, &r->config, &r->endpoint, &r->env, r->loop, NULL, &err), HF_OK);
+    assert_int_equal(hf__listener_open(&r->listener, &r->config, &r->endpoint, &r->env, r->loop, NULL, &err), HF_OK);
 }
 
 void room_close(room *r)
 {
-    hf__news_close(r->news);
+    hf__listener_close(r->listener);
     hf__event_loop_close(r->loop);
     hf__endpoint_finish(&r->endpoint);
     hf__redis_config_finish(&r->config);
@@ -173,7 +173,7 @@ hf_claim claim_refused(const room *r, const char *name, enum hf__listen_on liste
     hf_claim claim = {.name = name, .name_len = strlen(name), .mode = HF_MODE_EXCLUSIVE};
 
     assert_true(hf__id_random(&claim.id));
-    claim.mark = hf__mark_make(listen_on, hf__news_seen(r->news));
+    claim.mark = hf__mark_make(listen_on, hf__listener_event_count(r->listener));
     return claim;
 }
 

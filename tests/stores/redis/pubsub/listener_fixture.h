@@ -24,7 +24,7 @@ typedef struct room {
     hf__endpoint           endpoint;
     hf_store_env     env;
     hf__event_loop        *loop;
-    hf__news        *news;
+    hf__listener        *listener;
     char             channel[80]; /* our own */
 
     pthread_mutex_t mutex; /* of the book */
