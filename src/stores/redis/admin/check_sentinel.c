@@ -30,29 +30,29 @@ static void add(char *text, size_t size, const char *more, const char *reason)
 
 static void find_sentinels(hf__check *check, const hf__sentinel_report *report)
 {
-    size_t voices = hf__sentinel_voices(report->words, report->count);
-    size_t majority = hf__sentinel_majority(report->words, report->count);
+    size_t responders = hf__sentinel_responders(report->views, report->count);
+    size_t majority = hf__sentinel_majority(report->views, report->count);
     char   others[220] = "";
 
-    for (size_t i = 0; i < report->regular; i++) {
-        if (!report->words[i].said)
+    for (size_t i = 0; i < report->configured; i++) {
+        if (!report->views[i].has_master)
             add(others, sizeof others, report->where[i], report->why[i][0] != '\0' ? report->why[i] : "no answer");
-        else if (!hf__sentinel_same(&report->words[i], &report->now))
+        else if (!hf__sentinel_same(&report->views[i], &report->current))
             add(others, sizeof others, report->where[i], "names another master");
     }
     if (others[0] == '\0')
-        hf__check_find(check, HF_FINE, "sentinels", "all %zu answer, and name %.60s:%s", report->regular,
-                       report->now.host, report->now.port);
+        hf__check_find(check, HF_FINE, "sentinels", "all %zu answer, and name %.60s:%s", report->configured,
+                       report->current.host, report->current.port);
     else
-        hf__check_find(check, voices < majority ? HF_DANGER : HF_NOTABLE, "sentinels",
-                       "%zu of %zu answer; not as they should: %s", voices, report->regular, others);
+        hf__check_find(check, responders < majority ? HF_DANGER : HF_NOTABLE, "sentinels",
+                       "%zu of %zu answer; not as they should: %s", responders, report->configured, others);
 }
 
 /* What they say of themselves; the first that answers speaks for all. */
 static const hf__sentinel_info *first_info(const hf__sentinel_report *report)
 {
     for (size_t i = 0; i < report->count; i++)
-        if (report->words[i].said)
+        if (report->views[i].has_master)
             return &report->info[i];
     return NULL;
 }
@@ -71,10 +71,10 @@ static void find_quorum(hf__check *check, const hf__sentinel_report *report, con
                        info->quorum, sentinels);
     else
         hf__check_find(check, HF_FINE, "quorum", "%" PRId64 " of %" PRId64, info->quorum, sentinels);
-    if (sentinels > (int64_t)report->regular)
+    if (sentinels > (int64_t)report->configured)
         hf__check_find(check, HF_NOTABLE, "url",
                        "it names %zu of %" PRId64 " Sentinels: name all of them, so that their majority is asked",
-                       report->regular, sentinels);
+                       report->configured, sentinels);
 }
 
 static void find_times(hf__check *check, const hf__sentinel_info *info)
@@ -150,7 +150,7 @@ static void find_replicas(hf__check *check, const hf__sentinel_report *report)
     size_t      known = 0, which = 0;
     redisReply *reply;
 
-    while (which < report->count && !report->words[which].said)
+    while (which < report->count && !report->views[which].has_master)
         which++;
     reply = which < report->count ? ask_replicas(check, which) : NULL;
     for (size_t i = 0; reply != NULL && reply->type == REDIS_REPLY_ARRAY && i < reply->elements; i++) {
@@ -183,7 +183,7 @@ void hf__check_sentinels(hf__check *check)
 
     if (report == NULL)
         return;
-    hf__sentinel_look(check->look->sentinel, report);
+    hf__sentinel_snapshot(check->look->sentinel, report);
     find_sentinels(check, report);
     info = first_info(report);
     if (info != NULL) {

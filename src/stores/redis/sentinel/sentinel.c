@@ -28,45 +28,45 @@
 #define HF__SENTINEL_AWAITS 12
 
 #define QUERY_EVENT_MS 50 /* between two questions, however many want to know */
-#define ASK_DOUBT_MS 500
-#define ASK_MS 10000     /* asked again at the latest */
-#define ASK_DEAF_MS 1000 /* where it tells nothing by itself */
-#define GAP_MS 100       /* between two connections, doubled with each failure */
-#define GAP_MOST_MS 2000
+#define QUERY_STALE_MS 500
+#define QUERY_MS 10000     /* asked again at the latest */
+#define QUERY_POLL_MS 1000 /* where it tells nothing by itself */
+#define BACKOFF_MS 100       /* between two connections, doubled with each failure */
+#define BACKOFF_MOST_MS 2000
 #define FAILURES_MOST 6
 
-#define PATIENCE_MS 1000 /* until the most recent word is taken, where they do not agree */
+#define AGREEMENT_TIMEOUT_MS 1000 /* until the most recent word is taken, where they do not agree */
 
-typedef struct hf__sentinel_line {
+typedef struct sentinel_peer {
     struct hf__sentinel *sentinel;
     hf__event_source        source;
     hf__endpoint               endpoint; /* this one Sentinel */
     char                 where[300];
-    atomic_int           ask; /* enum hf__sentinel_ask: somebody wants to know */
+    atomic_int           query; /* enum hf__sentinel_ask: somebody wants to know */
 
     /* The pump's. */
     hf__connection          *conn;
     bool               open;
-    bool               deaf; /* it will not let us subscribe */
+    bool               cannot_subscribe; /* it will not let us subscribe */
     unsigned char      awaits[HF__SENTINEL_AWAITS];
     size_t             await_from, await_count;
-    hf__sentinel_word  asked; /* what it has answered so far */
-    hf__sentinel_info asked_info;
+    hf__sentinel_view  new_view; /* what it has answered so far */
+    hf__sentinel_info new_info;
     char               refusal[160];
-    int64_t            asked_us, connect_us;
+    int64_t            queried_us, connect_us;
     unsigned           failures;
 
     /* Under sentinel->mutex. */
-    hf__sentinel_word  word;
+    hf__sentinel_view  view;
     hf__sentinel_info info;
     bool               pending;  /* it may answer soon */
     bool               refused;  /* it answered, and will not: a password, say */
     char               why[200]; /* it said nothing: the reason */
-} hf__sentinel_line;
+} sentinel_peer;
 
 /* DOUBT: somebody cannot reach the master, as all clients can not, and Sentinels have much to do then. NEWS: a Sentinel
  * said something, so that it is worth it. */
-enum hf__sentinel_ask { HF__ASK_NOT = 0, HF__ASK_DOUBT, QUERY_EVENT };
+enum query_reason { QUERY_NONE = 0, QUERY_STALE, QUERY_EVENT };
 
 struct hf__sentinel {
     const hf__redis_config *config; /* of the servers; config->sentinels is the lines' */
@@ -78,63 +78,63 @@ struct hf__sentinel {
     void *arg;
 
     pthread_mutex_t   mutex; /* of the rest, and of parts of the lines */
-    pthread_cond_t    answered;
-    hf__sentinel_line lines[HF__SENTINELS_MAX];
-    size_t            count, regular; /* all; those of the URL, which come first */
-    bool              spares;         /* the others are to be asked, too */
+    pthread_cond_t    updated;
+    sentinel_peer peers[HF__SENTINELS_MAX];
+    size_t            count, configured; /* all; those of the URL, which come first */
+    bool              use_discovered;         /* the others are to be asked, too */
     bool              stopped;
-    hf__sentinel_word now;          /* what was taken */
+    hf__sentinel_view current;          /* what was taken */
     int64_t           undecided_us; /* since when they do not agree; 0: they do */
 };
 
 /* From any thread, with any lock held. */
-static void request_query(hf__sentinel_line *line, enum hf__sentinel_ask why)
+static void request_query(sentinel_peer *peer, enum query_reason why)
 {
-    int before = atomic_load(&line->ask);
+    int before = atomic_load(&peer->query);
 
     while (before < (int)why)
-        if (atomic_compare_exchange_weak(&line->ask, &before, (int)why)) {
-            hf__event_loop_wake(line->sentinel->loop, &line->source);
+        if (atomic_compare_exchange_weak(&peer->query, &before, (int)why)) {
+            hf__event_loop_wake(peer->sentinel->loop, &peer->source);
             return;
         }
 }
 
 /* ------------------------------------------------------------------ deciding ---------------------------------- */
 
-static void gather(const hf__sentinel *sentinel, hf__sentinel_word *words)
+static void collect_views(const hf__sentinel *sentinel, hf__sentinel_view *views)
 {
     for (size_t i = 0; i < sentinel->count; i++)
-        words[i] = sentinel->lines[i].word;
+        views[i] = sentinel->peers[i].view;
 }
 
 static bool any_pending(const hf__sentinel *sentinel, size_t from, size_t to)
 {
     for (size_t i = from; i < to; i++)
-        if (sentinel->lines[i].pending)
+        if (sentinel->peers[i].pending)
             return true;
     return false;
 }
 
-static void ask_all(hf__sentinel *sentinel, enum hf__sentinel_ask why)
+static void query_all(hf__sentinel *sentinel, enum query_reason why)
 {
     for (size_t i = 0; i < sentinel->count; i++)
-        request_query(&sentinel->lines[i], why);
+        request_query(&sentinel->peers[i], why);
 }
 
 /* Under the mutex. True: it is another master than before. */
-static bool adopt(hf__sentinel *sentinel, const hf__sentinel_word *word)
+static bool set_master(hf__sentinel *sentinel, const hf__sentinel_view *view)
 {
-    hf__redis_host host = {.name = (char *)word->host, .port = (char *)word->port};
+    hf__redis_host host = {.name = (char *)view->host, .port = (char *)view->port};
     hf__hosts     *hosts;
 
-    if (hf__sentinel_same(word, &sentinel->now)) {
-        sentinel->now.epoch = word->epoch;
+    if (hf__sentinel_same(view, &sentinel->current)) {
+        sentinel->current.epoch = view->epoch;
         return false;
     }
     hosts = hf__hosts_new(&host, 1);
     if (hosts == NULL) /* the next answer tries again */
         return false;
-    sentinel->now = *word;
+    sentinel->current = *view;
     hf__endpoint_set(sentinel->endpoint, hosts);
     return true;
 }
@@ -142,90 +142,90 @@ static bool adopt(hf__sentinel *sentinel, const hf__sentinel_word *word)
 /* Under the mutex. True: it is another master than before. */
 static bool decide(hf__sentinel *sentinel, int64_t now_us)
 {
-    hf__sentinel_word words[HF__SENTINELS_MAX];
-    size_t            voices, majority;
-    bool              patient;
-    int               taken;
+    hf__sentinel_view views[HF__SENTINELS_MAX];
+    size_t            responders, majority;
+    bool              may_wait;
+    int               chosen;
 
-    gather(sentinel, words);
-    voices = hf__sentinel_voices(words, sentinel->count);
-    majority = hf__sentinel_majority(words, sentinel->count);
-    sentinel->spares = voices < majority && !any_pending(sentinel, 0, sentinel->regular);
-    for (size_t i = sentinel->regular; sentinel->spares && i < sentinel->count; i++)
-        hf__event_loop_wake(sentinel->loop, &sentinel->lines[i].source);
+    collect_views(sentinel, views);
+    responders = hf__sentinel_responders(views, sentinel->count);
+    majority = hf__sentinel_majority(views, sentinel->count);
+    sentinel->use_discovered = responders < majority && !any_pending(sentinel, 0, sentinel->configured);
+    for (size_t i = sentinel->configured; sentinel->use_discovered && i < sentinel->count; i++)
+        hf__event_loop_wake(sentinel->loop, &sentinel->peers[i].source);
     if (sentinel->undecided_us == 0)
         sentinel->undecided_us = now_us;
-    patient = (voices >= majority || any_pending(sentinel, 0, sentinel->regular)) &&
-              now_us < hf__after_ms(sentinel->undecided_us, PATIENCE_MS);
-    taken = hf__sentinel_vote(words, sentinel->count, &sentinel->now, patient);
-    if (taken < 0)
+    may_wait = (responders >= majority || any_pending(sentinel, 0, sentinel->configured)) &&
+              now_us < hf__after_ms(sentinel->undecided_us, AGREEMENT_TIMEOUT_MS);
+    chosen = hf__sentinel_vote(views, sentinel->count, &sentinel->current, may_wait);
+    if (chosen < 0)
         return false;
     sentinel->undecided_us = 0;
-    return adopt(sentinel, &words[taken]);
+    return set_master(sentinel, &views[chosen]);
 }
 
 /* Under the mutex, which it lets go of at the end. */
-static void decide_and_tell(hf__sentinel *sentinel)
+static void decide_and_unlock(hf__sentinel *sentinel)
 {
-    bool     first = !sentinel->now.said;
+    bool     first = !sentinel->current.has_master;
     bool     moved = decide(sentinel, hf__now_us());
     void    *arg = sentinel->arg;
     hf_error why;
-    void (*tell)(void *, const hf_error *) = moved && !first && !sentinel->stopped ? sentinel->moved : NULL;
+    void (*notify)(void *, const hf_error *) = moved && !first && !sentinel->stopped ? sentinel->moved : NULL;
 
-    hf__fail(&why, HF_EUNREACHABLE, "the Sentinels name %s:%s as the master %s now", sentinel->now.host,
-             sentinel->now.port, sentinel->config->master_name);
-    pthread_cond_broadcast(&sentinel->answered);
+    hf__fail(&why, HF_EUNREACHABLE, "the Sentinels name %s:%s as the master %s now", sentinel->current.host,
+             sentinel->current.port, sentinel->config->master_name);
+    pthread_cond_broadcast(&sentinel->updated);
     pthread_mutex_unlock(&sentinel->mutex);
-    if (tell != NULL)
-        tell(arg, &why);
+    if (notify != NULL)
+        notify(arg, &why);
 }
 
 /* ------------------------------------------------------------------ the lines' -------------------------------- */
 
 /* The line has an answer; or it has none, and says why (refused: it will not have us). */
-static void on_master_reported(hf__sentinel *sentinel, hf__sentinel_line *line)
+static void on_master_reported(hf__sentinel *sentinel, sentinel_peer *peer)
 {
     bool changed;
 
     pthread_mutex_lock(&sentinel->mutex);
-    line->asked.spare = line->word.spare;
-    changed = line->asked.epoch > line->word.epoch || !hf__sentinel_same(&line->asked, &line->word);
-    line->word = line->asked;
-    line->info = line->asked_info;
-    line->pending = line->refused = false;
-    line->why[0] = '\0';
-    if (changed && !hf__sentinel_same(&line->word, &sentinel->now))
-        ask_all(sentinel, QUERY_EVENT);
-    decide_and_tell(sentinel);
+    peer->new_view.discovered = peer->view.discovered;
+    changed = peer->new_view.epoch > peer->view.epoch || !hf__sentinel_same(&peer->new_view, &peer->view);
+    peer->view = peer->new_view;
+    peer->info = peer->new_info;
+    peer->pending = peer->refused = false;
+    peer->why[0] = '\0';
+    if (changed && !hf__sentinel_same(&peer->view, &sentinel->current))
+        query_all(sentinel, QUERY_EVENT);
+    decide_and_unlock(sentinel);
 }
 
-static void on_peer_failed(hf__sentinel *sentinel, hf__sentinel_line *line, const char *why, bool refused)
+static void on_peer_failed(hf__sentinel *sentinel, sentinel_peer *peer, const char *why, bool refused)
 {
     pthread_mutex_lock(&sentinel->mutex);
-    line->word.said = false;
-    line->pending = false;
-    line->refused = refused;
-    snprintf(line->why, sizeof line->why, "%s", why);
-    decide_and_tell(sentinel);
+    peer->view.has_master = false;
+    peer->pending = false;
+    peer->refused = refused;
+    snprintf(peer->why, sizeof peer->why, "%s", why);
+    decide_and_unlock(sentinel);
 }
 
-static bool peer_init(hf__sentinel_line *line, struct hf__sentinel *sentinel, const hf__redis_host *host, bool spare);
+static bool peer_init(sentinel_peer *peer, struct hf__sentinel *sentinel, const hf__redis_host *host, bool discovered);
 
 /* It names another Sentinel. */
 static void add_discovered_peer(hf__sentinel *sentinel, const char *host, const char *port)
 {
-    hf__redis_host place = {.name = (char *)host, .port = (char *)port};
+    hf__redis_host target = {.name = (char *)host, .port = (char *)port};
     char           where[300];
 
     snprintf(where, sizeof where, strchr(host, ':') != NULL ? "[%.255s]:%s" : "%.255s:%s", host, port);
     pthread_mutex_lock(&sentinel->mutex);
     for (size_t i = 0; i < sentinel->count; i++)
-        if (strcasecmp(sentinel->lines[i].where, where) == 0)
+        if (strcasecmp(sentinel->peers[i].where, where) == 0)
             goto known;
     if (sentinel->count < HF__SENTINELS_MAX && !sentinel->stopped &&
-        peer_init(&sentinel->lines[sentinel->count], sentinel, &place, true))
-        hf__event_loop_add(sentinel->loop, &sentinel->lines[sentinel->count++].source);
+        peer_init(&sentinel->peers[sentinel->count], sentinel, &target, true))
+        hf__event_loop_add(sentinel->loop, &sentinel->peers[sentinel->count++].source);
 known:
     pthread_mutex_unlock(&sentinel->mutex);
 }
@@ -236,7 +236,7 @@ static bool wants_discovered(hf__sentinel *sentinel)
     bool wants;
 
     pthread_mutex_lock(&sentinel->mutex);
-    wants = sentinel->spares;
+    wants = sentinel->use_discovered;
     pthread_mutex_unlock(&sentinel->mutex);
     return wants;
 }
@@ -245,7 +245,7 @@ static bool wants_discovered(hf__sentinel *sentinel)
 static void on_failover_event(hf__sentinel *sentinel)
 {
     pthread_mutex_lock(&sentinel->mutex);
-    ask_all(sentinel, QUERY_EVENT);
+    query_all(sentinel, QUERY_EVENT);
     pthread_mutex_unlock(&sentinel->mutex);
 }
 
@@ -255,18 +255,18 @@ static int64_t resolve_disagreement(hf__sentinel *sentinel, int64_t now_us)
     int64_t due_us;
 
     pthread_mutex_lock(&sentinel->mutex);
-    due_us = sentinel->undecided_us != 0 ? hf__after_ms(sentinel->undecided_us, PATIENCE_MS) : HF_NEVER_US;
+    due_us = sentinel->undecided_us != 0 ? hf__after_ms(sentinel->undecided_us, AGREEMENT_TIMEOUT_MS) : HF_NEVER_US;
     if (due_us > now_us) {
         if (due_us != HF_NEVER_US)
-            ask_all(sentinel, QUERY_EVENT);
+            query_all(sentinel, QUERY_EVENT);
         pthread_mutex_unlock(&sentinel->mutex);
         return due_us;
     }
-    decide_and_tell(sentinel);
+    decide_and_unlock(sentinel);
     return HF_NEVER_US;
 }
 
-enum await { AWAIT_OFF = 1, AWAIT_ADDRESS, AWAIT_MASTER, AWAIT_OTHERS, AWAIT_ON };
+enum expected_reply { AWAIT_UNSUBSCRIBE = 1, AWAIT_ADDRESS, AWAIT_MASTER, AWAIT_OTHERS, AWAIT_SUBSCRIBE };
 
 /* What is listened to: a switch is over; a replica has become the master, as who leads the switch sees first. */
 static const char *const channels[] = {"+switch-master", "+promoted-slave"};
@@ -274,95 +274,95 @@ static const char *const channels[] = {"+switch-master", "+promoted-slave"};
 
 /* ------------------------------------------------------------------ the link ---------------------------------- */
 
-static void drop(hf__sentinel_line *line)
+static void disconnect(sentinel_peer *peer)
 {
-    hf__connection_reset(line->conn);
-    line->conn = NULL;
-    line->open = line->deaf = false;
-    line->await_count = 0;
+    hf__connection_reset(peer->conn);
+    peer->conn = NULL;
+    peer->open = peer->cannot_subscribe = false;
+    peer->await_count = 0;
 }
 
-static void fail(hf__sentinel_line *line, const hf_error *err, int64_t now_us)
+static void fail(sentinel_peer *peer, const hf_error *err, int64_t now_us)
 {
-    int64_t gap_ms = GAP_MS << (line->failures < FAILURES_MOST ? line->failures : FAILURES_MOST);
+    int64_t backoff_ms = BACKOFF_MS << (peer->failures < FAILURES_MOST ? peer->failures : FAILURES_MOST);
 
-    if (gap_ms > GAP_MOST_MS || err->status == HF_EREFUSED)
-        gap_ms = GAP_MOST_MS;
-    line->failures++;
-    line->connect_us = hf__after_ms(now_us, gap_ms / 2 + hf__random_below(gap_ms / 2 + 1));
-    drop(line);
-    on_peer_failed(line->sentinel, line, err->text, err->status == HF_EREFUSED);
+    if (backoff_ms > BACKOFF_MOST_MS || err->status == HF_EREFUSED)
+        backoff_ms = BACKOFF_MOST_MS;
+    peer->failures++;
+    peer->connect_us = hf__after_ms(now_us, backoff_ms / 2 + hf__random_below(backoff_ms / 2 + 1));
+    disconnect(peer);
+    on_peer_failed(peer->sentinel, peer, err->text, err->status == HF_EREFUSED);
 }
 
-static void begin(hf__sentinel_line *line, int64_t now_us)
+static void start_connect(sentinel_peer *peer, int64_t now_us)
 {
-    const hf__redis_config *config = line->sentinel->config->sentinels;
+    const hf__redis_config *config = peer->sentinel->config->sentinels;
     hf_error                err;
 
-    line->conn = hf__connection_new(config, &line->endpoint, hf__after_ms(now_us, config->server_timeout_ms));
-    if (line->conn != NULL)
+    peer->conn = hf__connection_new(config, &peer->endpoint, hf__after_ms(now_us, config->server_timeout_ms));
+    if (peer->conn != NULL)
         return;
     hf__fail(&err, HF_EEXHAUSTED, "out of memory for a connection to a Sentinel");
-    fail(line, &err, now_us);
+    fail(peer, &err, now_us);
 }
 
 /* ------------------------------------------------------------------ asking ------------------------------------ */
 
-static void await(hf__sentinel_line *line, enum await what)
+static void expect(sentinel_peer *peer, enum expected_reply what)
 {
-    line->awaits[(line->await_from + line->await_count++) % HF__SENTINEL_AWAITS] = (unsigned char)what;
+    peer->awaits[(peer->await_from + peer->await_count++) % HF__SENTINEL_AWAITS] = (unsigned char)what;
 }
 
-static bool say(hf__sentinel_line *line, enum await what, const char *const words[])
+static bool queue_command(sentinel_peer *peer, enum expected_reply what, const char *const words[])
 {
     hf__text text = {.bytes = NULL};
     bool     queued;
 
     hf__resp_command(&text, words);
-    queued = !text.failed && hf__connection_queue(line->conn, text.bytes, text.len);
+    queued = !text.failed && hf__connection_queue(peer->conn, text.bytes, text.len);
     hf__text_finish(&text);
     if (queued)
-        await(line, what);
+        expect(peer, what);
     return queued;
 }
 
-static bool say_all(hf__sentinel_line *line, bool subscribed)
+static bool queue_query(sentinel_peer *peer, bool subscribed)
 {
-    const char *name = line->sentinel->config->master_name;
-    bool        said = true;
+    const char *name = peer->sentinel->config->master_name;
+    bool        queued = true;
 
     for (size_t i = 0; i < CHANNELS && subscribed; i++)
-        said = said && say(line, AWAIT_OFF, HF__WORDS("UNSUBSCRIBE", channels[i]));
-    said = said && say(line, AWAIT_ADDRESS, HF__WORDS("SENTINEL", "GET-MASTER-ADDR-BY-NAME", name));
-    said = said && say(line, AWAIT_MASTER, HF__WORDS("SENTINEL", "MASTER", name));
-    said = said && say(line, AWAIT_OTHERS, HF__WORDS("SENTINEL", "SENTINELS", name));
-    for (size_t i = 0; i < CHANNELS && !line->deaf; i++)
-        said = said && say(line, AWAIT_ON, HF__WORDS("SUBSCRIBE", channels[i]));
-    return said;
+        queued = queued && queue_command(peer, AWAIT_UNSUBSCRIBE, HF__WORDS("UNSUBSCRIBE", channels[i]));
+    queued = queued && queue_command(peer, AWAIT_ADDRESS, HF__WORDS("SENTINEL", "GET-MASTER-ADDR-BY-NAME", name));
+    queued = queued && queue_command(peer, AWAIT_MASTER, HF__WORDS("SENTINEL", "MASTER", name));
+    queued = queued && queue_command(peer, AWAIT_OTHERS, HF__WORDS("SENTINEL", "SENTINELS", name));
+    for (size_t i = 0; i < CHANNELS && !peer->cannot_subscribe; i++)
+        queued = queued && queue_command(peer, AWAIT_SUBSCRIBE, HF__WORDS("SUBSCRIBE", channels[i]));
+    return queued;
 }
 
 /* `subscribed`: so far. */
-static void ask(hf__sentinel_line *line, bool subscribed, int64_t now_us)
+static void send_query(sentinel_peer *peer, bool subscribed, int64_t now_us)
 {
     hf_error err;
 
-    atomic_store(&line->ask, HF__ASK_NOT);
-    memset(&line->asked, 0, sizeof line->asked);
-    memset(&line->asked_info, 0, sizeof line->asked_info);
-    line->refusal[0] = '\0';
-    line->asked_us = now_us;
+    atomic_store(&peer->query, QUERY_NONE);
+    memset(&peer->new_view, 0, sizeof peer->new_view);
+    memset(&peer->new_info, 0, sizeof peer->new_info);
+    peer->refusal[0] = '\0';
+    peer->queried_us = now_us;
     hf__fail(&err, HF_EEXHAUSTED, "out of memory for a question to a Sentinel");
-    if (!say_all(line, subscribed) || hf__connection_flush(line->conn, &err) != HF_OK)
-        fail(line, &err, now_us);
+    if (!queue_query(peer, subscribed) || hf__connection_flush(peer->conn, &err) != HF_OK)
+        fail(peer, &err, now_us);
 }
 
-static int64_t ask_due_us(const hf__sentinel_line *line)
+static int64_t query_due_us(const sentinel_peer *peer)
 {
-    int why = atomic_load(&line->ask);
+    int why = atomic_load(&peer->query);
 
-    if (why != HF__ASK_NOT)
-        return hf__after_ms(line->asked_us, why == QUERY_EVENT ? QUERY_EVENT_MS : ASK_DOUBT_MS);
-    return hf__after_ms(line->asked_us, line->deaf ? ASK_DEAF_MS : ASK_MS);
+    if (why != QUERY_NONE)
+        return hf__after_ms(peer->queried_us, why == QUERY_EVENT ? QUERY_EVENT_MS : QUERY_STALE_MS);
+    return hf__after_ms(peer->queried_us, peer->cannot_subscribe ? QUERY_POLL_MS : QUERY_MS);
 }
 
 /* ------------------------------------------------------------------ answers ----------------------------------- */
@@ -373,7 +373,7 @@ static bool is_text(const redisReply *reply)
 }
 
 /* A host and a port as a Sentinel may announce them. */
-static bool is_place(const char *host, const char *port)
+static bool is_address(const char *host, const char *port)
 {
     size_t len = strnlen(host, 256), digits = strspn(port, "0123456789");
 
@@ -383,22 +383,22 @@ static bool is_place(const char *host, const char *port)
     return len > 0 && len < 256 && digits > 0 && digits <= 5 && port[digits] == '\0';
 }
 
-static void note_refusal(hf__sentinel_line *line, const redisReply *reply)
+static void record_refusal(sentinel_peer *peer, const redisReply *reply)
 {
-    if (line->refusal[0] == '\0')
-        hf__name_show(reply->str, reply->len, line->refusal, sizeof line->refusal);
+    if (peer->refusal[0] == '\0')
+        hf__name_show(reply->str, reply->len, peer->refusal, sizeof peer->refusal);
 }
 
-static void take_address(hf__sentinel_line *line, const redisReply *reply)
+static void parse_address(sentinel_peer *peer, const redisReply *reply)
 {
     if (reply->type == REDIS_REPLY_ERROR)
-        note_refusal(line, reply);
+        record_refusal(peer, reply);
     if (reply->type != REDIS_REPLY_ARRAY || reply->elements != 2 || !is_text(reply->element[0]) ||
-        !is_text(reply->element[1]) || !is_place(reply->element[0]->str, reply->element[1]->str))
+        !is_text(reply->element[1]) || !is_address(reply->element[0]->str, reply->element[1]->str))
         return;
-    line->asked.said = true;
-    snprintf(line->asked.host, sizeof line->asked.host, "%s", reply->element[0]->str);
-    snprintf(line->asked.port, sizeof line->asked.port, "%s", reply->element[1]->str);
+    peer->new_view.has_master = true;
+    snprintf(peer->new_view.host, sizeof peer->new_view.host, "%s", reply->element[0]->str);
+    snprintf(peer->new_view.port, sizeof peer->new_view.port, "%s", reply->element[1]->str);
 }
 
 /* The value of a field in a flat list of fields and values; NULL: none. */
@@ -417,61 +417,61 @@ static int64_t number(const redisReply *reply, const char *name)
     return value != NULL ? hf__answer_number(value, 0) : 0;
 }
 
-static void take_master(hf__sentinel_line *line, const redisReply *reply)
+static void parse_master(sentinel_peer *peer, const redisReply *reply)
 {
     const redisReply *flags = field(reply, "flags");
 
     if (reply->type == REDIS_REPLY_ERROR)
-        note_refusal(line, reply);
-    line->asked.epoch = number(reply, "config-epoch");
-    line->asked_info = (hf__sentinel_info){.quorum = number(reply, "quorum"),
+        record_refusal(peer, reply);
+    peer->new_view.epoch = number(reply, "config-epoch");
+    peer->new_info = (hf__sentinel_info){.quorum = number(reply, "quorum"),
                                              .replicas = number(reply, "num-slaves"),
                                              .others = number(reply, "num-other-sentinels"),
                                              .down_after_ms = number(reply, "down-after-milliseconds"),
                                              .failover_timeout_ms = number(reply, "failover-timeout")};
     if (flags != NULL && is_text(flags))
-        hf__name_show(flags->str, flags->len, line->asked_info.flags, sizeof line->asked_info.flags);
+        hf__name_show(flags->str, flags->len, peer->new_info.flags, sizeof peer->new_info.flags);
 }
 
-static void take_others(hf__sentinel_line *line, const redisReply *reply)
+static void parse_others(sentinel_peer *peer, const redisReply *reply)
 {
     for (size_t i = 0; reply->type == REDIS_REPLY_ARRAY && i < reply->elements; i++) {
         const redisReply *ip = field(reply->element[i], "ip"), *port = field(reply->element[i], "port");
-        if (ip != NULL && port != NULL && is_text(ip) && is_text(port) && is_place(ip->str, port->str))
-            add_discovered_peer(line->sentinel, ip->str, port->str);
+        if (ip != NULL && port != NULL && is_text(ip) && is_text(port) && is_address(ip->str, port->str))
+            add_discovered_peer(peer->sentinel, ip->str, port->str);
     }
 }
 
 /* All three answers are there. */
-static void conclude(hf__sentinel_line *line)
+static void finish_query(sentinel_peer *peer)
 {
     char why[200];
 
-    line->failures = 0;
-    if (line->asked.said) {
-        on_master_reported(line->sentinel, line);
+    peer->failures = 0;
+    if (peer->new_view.has_master) {
+        on_master_reported(peer->sentinel, peer);
         return;
     }
-    snprintf(why, sizeof why, "%s", line->refusal[0] != '\0' ? line->refusal : "it knows no master of this name");
-    on_peer_failed(line->sentinel, line, why, true);
+    snprintf(why, sizeof why, "%s", peer->refusal[0] != '\0' ? peer->refusal : "it knows no master of this name");
+    on_peer_failed(peer->sentinel, peer, why, true);
 }
 
-static void take_answer(hf__sentinel_line *line, const redisReply *reply)
+static void on_query_reply(sentinel_peer *peer, const redisReply *reply)
 {
-    enum await what = line->awaits[line->await_from % HF__SENTINEL_AWAITS];
+    enum expected_reply what = peer->awaits[peer->await_from % HF__SENTINEL_AWAITS];
 
-    line->await_from = (line->await_from + 1) % HF__SENTINEL_AWAITS;
-    line->await_count--;
+    peer->await_from = (peer->await_from + 1) % HF__SENTINEL_AWAITS;
+    peer->await_count--;
     if (what == AWAIT_ADDRESS)
-        take_address(line, reply);
+        parse_address(peer, reply);
     else if (what == AWAIT_MASTER)
-        take_master(line, reply);
-    else if (what == AWAIT_ON && reply->type == REDIS_REPLY_ERROR)
-        line->deaf = true;
+        parse_master(peer, reply);
+    else if (what == AWAIT_SUBSCRIBE && reply->type == REDIS_REPLY_ERROR)
+        peer->cannot_subscribe = true;
     if (what != AWAIT_OTHERS)
         return;
-    take_others(line, reply);
-    conclude(line);
+    parse_others(peer, reply);
+    finish_query(peer);
 }
 
 /* A Sentinel may watch over many masters; each message names whom it concerns. */
@@ -481,122 +481,122 @@ static bool is_message(const redisReply *reply)
            strcmp(reply->element[0]->str, "message") == 0;
 }
 
-static void take_reply(hf__sentinel_line *line, const redisReply *reply, int64_t now_us)
+static void on_reply(sentinel_peer *peer, const redisReply *reply, int64_t now_us)
 {
-    const char *name = line->sentinel->config->master_name;
+    const char *name = peer->sentinel->config->master_name;
     hf_error    err;
 
     if (is_message(reply)) {
         if (is_text(reply->element[2]) && strstr(reply->element[2]->str, name) != NULL)
-            on_failover_event(line->sentinel);
-    } else if (line->await_count > 0) {
-        take_answer(line, reply);
+            on_failover_event(peer->sentinel);
+    } else if (peer->await_count > 0) {
+        on_query_reply(peer, reply);
     } else {
-        hf__fail(&err, HF_EUNREACHABLE, "the Sentinel %s sent what nobody asked for", line->where);
-        fail(line, &err, now_us);
+        hf__fail(&err, HF_EUNREACHABLE, "the Sentinel %s sent what nobody asked for", peer->where);
+        fail(peer, &err, now_us);
     }
 }
 
-static void hear(hf__sentinel_line *line, int64_t now_us)
+static void receive(sentinel_peer *peer, int64_t now_us)
 {
     redisReply *reply = NULL;
     hf_error    err;
-    int         status = hf__connection_has_unsent(line->conn) ? hf__connection_flush(line->conn, &err) : HF_OK;
+    int         status = hf__connection_has_unsent(peer->conn) ? hf__connection_flush(peer->conn, &err) : HF_OK;
 
-    if (status == HF_OK && hf__connection_fill(line->conn, 0, &err) < 0)
+    if (status == HF_OK && hf__connection_fill(peer->conn, 0, &err) < 0)
         status = HF_EUNREACHABLE;
-    while (status == HF_OK && line->conn != NULL && (status = hf__connection_next(line->conn, &reply, &err)) == HF_OK &&
+    while (status == HF_OK && peer->conn != NULL && (status = hf__connection_next(peer->conn, &reply, &err)) == HF_OK &&
            reply != NULL) {
-        take_reply(line, reply, now_us);
+        on_reply(peer, reply, now_us);
         freeReplyObject(reply);
     }
-    if (status < 0 && line->conn != NULL)
-        fail(line, &err, now_us);
+    if (status < 0 && peer->conn != NULL)
+        fail(peer, &err, now_us);
 }
 
 /* ------------------------------------------------------------------ the step ---------------------------------- */
 
-static void open_on(hf__sentinel_line *line, int64_t now_us)
+static void continue_connect(sentinel_peer *peer, int64_t now_us)
 {
     hf_error err;
-    int      state = hf__connection_advance(line->conn, &err);
+    int      state = hf__connection_advance(peer->conn, &err);
 
     if (state < 0) {
-        fail(line, &err, now_us);
+        fail(peer, &err, now_us);
     } else if (state == HF__CONNECTION_OPEN) {
-        line->open = true;
-        ask(line, false, now_us);
+        peer->open = true;
+        send_query(peer, false, now_us);
     }
 }
 
-static void work(hf__sentinel_line *line, int64_t now_us)
+static void service(sentinel_peer *peer, int64_t now_us)
 {
-    int64_t  timeout_ms = line->sentinel->config->sentinels->server_timeout_ms;
+    int64_t  timeout_ms = peer->sentinel->config->sentinels->server_timeout_ms;
     hf_error err;
 
-    hear(line, now_us);
-    if (line->conn == NULL)
+    receive(peer, now_us);
+    if (peer->conn == NULL)
         return;
-    if (line->await_count == 0) {
-        if (ask_due_us(line) <= now_us)
-            ask(line, !line->deaf, now_us);
-    } else if (hf__after_ms(line->asked_us, timeout_ms) <= now_us) {
+    if (peer->await_count == 0) {
+        if (query_due_us(peer) <= now_us)
+            send_query(peer, !peer->cannot_subscribe, now_us);
+    } else if (hf__after_ms(peer->queried_us, timeout_ms) <= now_us) {
         hf__fail(&err, HF_EUNREACHABLE, "it did not answer for %lld ms", (long long)timeout_ms);
-        fail(line, &err, now_us);
+        fail(peer, &err, now_us);
     }
 }
 
-static int64_t wants(const hf__sentinel_line *line, struct pollfd *want)
+static int64_t poll_for(const sentinel_peer *peer, struct pollfd *want)
 {
-    if (line->conn == NULL)
-        return line->connect_us;
-    if (!line->open)
-        return hf__connection_poll_for(line->conn, want);
-    want->fd = hf__connection_fd(line->conn);
-    want->events = hf__connection_has_unsent(line->conn) ? POLLIN | POLLOUT : POLLIN;
-    if (line->await_count > 0)
-        return hf__after_ms(line->asked_us, line->sentinel->config->sentinels->server_timeout_ms);
-    return ask_due_us(line);
+    if (peer->conn == NULL)
+        return peer->connect_us;
+    if (!peer->open)
+        return hf__connection_poll_for(peer->conn, want);
+    want->fd = hf__connection_fd(peer->conn);
+    want->events = hf__connection_has_unsent(peer->conn) ? POLLIN | POLLOUT : POLLIN;
+    if (peer->await_count > 0)
+        return hf__after_ms(peer->queried_us, peer->sentinel->config->sentinels->server_timeout_ms);
+    return query_due_us(peer);
 }
 
 static int64_t step(void *arg, struct pollfd *want)
 {
-    hf__sentinel_line *line = arg;
-    int64_t            now_us = hf__now_us(), due_us, tend_us;
+    sentinel_peer *peer = arg;
+    int64_t            now_us = hf__now_us(), due_us, decide_us;
 
     want->fd = -1;
-    if (line->word.spare && !wants_discovered(line->sentinel)) {
-        drop(line);
+    if (peer->view.discovered && !wants_discovered(peer->sentinel)) {
+        disconnect(peer);
         return HF_NEVER_US;
     }
-    if (line->conn == NULL && line->connect_us <= now_us)
-        begin(line, now_us);
-    if (line->conn != NULL && !line->open)
-        open_on(line, now_us);
-    if (line->conn != NULL && line->open)
-        work(line, now_us);
-    tend_us = resolve_disagreement(line->sentinel, now_us);
-    due_us = wants(line, want);
-    return due_us < tend_us ? due_us : tend_us;
+    if (peer->conn == NULL && peer->connect_us <= now_us)
+        start_connect(peer, now_us);
+    if (peer->conn != NULL && !peer->open)
+        continue_connect(peer, now_us);
+    if (peer->conn != NULL && peer->open)
+        service(peer, now_us);
+    decide_us = resolve_disagreement(peer->sentinel, now_us);
+    due_us = poll_for(peer, want);
+    return due_us < decide_us ? due_us : decide_us;
 }
 
 /* False: no memory, and nothing to finish. The line begins to work when hf__sentinel_line_start() was called. */
-static bool peer_init(hf__sentinel_line *line, struct hf__sentinel *sentinel, const hf__redis_host *host, bool spare)
+static bool peer_init(sentinel_peer *peer, struct hf__sentinel *sentinel, const hf__redis_host *host, bool discovered)
 {
-    memset(line, 0, sizeof *line);
-    line->sentinel = sentinel;
-    line->source = (hf__event_source){.step = step, .arg = line};
-    line->word.spare = spare;
-    line->pending = true;
-    snprintf(line->where, sizeof line->where, strchr(host->name, ':') != NULL ? "[%.255s]:%s" : "%.255s:%s", host->name,
+    memset(peer, 0, sizeof *peer);
+    peer->sentinel = sentinel;
+    peer->source = (hf__event_source){.step = step, .arg = peer};
+    peer->view.discovered = discovered;
+    peer->pending = true;
+    snprintf(peer->where, sizeof peer->where, strchr(host->name, ':') != NULL ? "[%.255s]:%s" : "%.255s:%s", host->name,
              host->port);
-    return hf__endpoint_init(&line->endpoint, host, 1);
+    return hf__endpoint_init(&peer->endpoint, host, 1);
 }
 
-static void peer_finish(hf__sentinel_line *line)
+static void peer_finish(sentinel_peer *peer)
 {
-    drop(line);
-    hf__endpoint_finish(&line->endpoint);
+    disconnect(peer);
+    hf__endpoint_finish(&peer->endpoint);
 }
 
 /* ------------------------------------------------------------------ what the place asks ------------------------ */
@@ -607,32 +607,32 @@ static void on_stale(void *arg, const hf__hosts *hosts)
     bool          ours;
 
     pthread_mutex_lock(&sentinel->mutex);
-    ours = hosts->count == 1 && strcmp(hosts->list[0].name, sentinel->now.host) == 0 &&
-           strcmp(hosts->list[0].port, sentinel->now.port) == 0;
+    ours = hosts->count == 1 && strcmp(hosts->list[0].name, sentinel->current.host) == 0 &&
+           strcmp(hosts->list[0].port, sentinel->current.port) == 0;
     if (ours && !sentinel->stopped)
-        ask_all(sentinel, HF__ASK_DOUBT);
+        query_all(sentinel, QUERY_STALE);
     pthread_mutex_unlock(&sentinel->mutex);
 }
 
 /* "s1:26379: does not answer, s2:26379: names h:p"; under the mutex. */
-static void tell_lines(const hf__sentinel *sentinel, char *text, size_t size)
+static void describe_peers(const hf__sentinel *sentinel, char *text, size_t size)
 {
     char   master[160];
     size_t used = 0;
 
     text[0] = '\0';
     for (size_t i = 0; i < sentinel->count; i++) {
-        const hf__sentinel_line *line = &sentinel->lines[i];
-        const char              *why = line->why[0] != '\0' ? line->why : "no answer";
+        const sentinel_peer *peer = &sentinel->peers[i];
+        const char              *why = peer->why[0] != '\0' ? peer->why : "no answer";
         size_t                   room = (size - used) / (sentinel->count - i);
-        if (line->word.spare && !line->word.said)
+        if (peer->view.discovered && !peer->view.has_master)
             continue;
-        if (line->word.said) {
-            snprintf(master, sizeof master, "%.60s:%s%s", line->word.host, line->word.port,
-                     strstr(line->info.flags, "down") != NULL ? ", down" : "");
+        if (peer->view.has_master) {
+            snprintf(master, sizeof master, "%.60s:%s%s", peer->view.host, peer->view.port,
+                     strstr(peer->info.flags, "down") != NULL ? ", down" : "");
             why = master;
         }
-        used += hf__reason_add(text + used, room, used > 0 ? ", " : "", line->where, why);
+        used += hf__reason_add(text + used, room, used > 0 ? ", " : "", peer->where, why);
     }
 }
 
@@ -640,54 +640,54 @@ static void describe_outage(void *arg, const char *why, char *text, size_t size)
 {
     hf__sentinel *sentinel = arg;
     const char   *name = sentinel->config->master_name;
-    char          lines[220];
+    char          peers[220];
     int           used;
 
     pthread_mutex_lock(&sentinel->mutex);
-    tell_lines(sentinel, lines, sizeof lines);
-    if (sentinel->now.said && why[0] != '\0') {
-        used = snprintf(text, size, "the Sentinels (%s) name no other master for %.60s, and: ", lines, name);
+    describe_peers(sentinel, peers, sizeof peers);
+    if (sentinel->current.has_master && why[0] != '\0') {
+        used = snprintf(text, size, "the Sentinels (%s) name no other master for %.60s, and: ", peers, name);
         if (used > 0 && (size_t)used < size)
             hf__reason_cut(text + used, size - (size_t)used, why, "");
-    } else if (sentinel->now.said) {
-        snprintf(text, size, "no connection in time to the master that the Sentinels (%s) name for %.60s", lines, name);
+    } else if (sentinel->current.has_master) {
+        snprintf(text, size, "no connection in time to the master that the Sentinels (%s) name for %.60s", peers, name);
     } else {
         snprintf(text, size, "the Sentinels (%s) name no master for %.60s: look whether the name and they are right",
-                 lines, name);
+                 peers, name);
     }
     pthread_mutex_unlock(&sentinel->mutex);
 }
 
-void hf__sentinel_look(hf__sentinel *sentinel, hf__sentinel_report *report)
+void hf__sentinel_snapshot(hf__sentinel *sentinel, hf__sentinel_report *report)
 {
     pthread_mutex_lock(&sentinel->mutex);
     memset(report, 0, sizeof *report);
     report->count = sentinel->count;
-    report->regular = sentinel->regular;
-    report->now = sentinel->now;
+    report->configured = sentinel->configured;
+    report->current = sentinel->current;
     for (size_t i = 0; i < sentinel->count; i++) {
-        report->words[i] = sentinel->lines[i].word;
-        report->info[i] = sentinel->lines[i].info;
-        memcpy(report->where[i], sentinel->lines[i].where, sizeof report->where[i]);
-        memcpy(report->why[i], sentinel->lines[i].why, sizeof report->why[i]);
+        report->views[i] = sentinel->peers[i].view;
+        report->info[i] = sentinel->peers[i].info;
+        memcpy(report->where[i], sentinel->peers[i].where, sizeof report->where[i]);
+        memcpy(report->why[i], sentinel->peers[i].why, sizeof report->why[i]);
     }
     pthread_mutex_unlock(&sentinel->mutex);
 }
 
 hf__endpoint *hf__sentinel_endpoint(hf__sentinel *sentinel, size_t which)
 {
-    return &sentinel->lines[which].endpoint; /* lines come, and do not go */
+    return &sentinel->peers[which].endpoint; /* lines come, and do not go */
 }
 
 /* ------------------------------------------------------------------ life -------------------------------------- */
 
 /* Nobody has named a master, and nobody is about to; under the mutex. */
-static bool is_hopeless(const hf__sentinel *sentinel)
+static bool all_failed(const hf__sentinel *sentinel)
 {
     for (size_t i = 0; i < sentinel->count; i++)
-        if (sentinel->lines[i].word.said)
+        if (sentinel->peers[i].view.has_master)
             return false;
-    return !any_pending(sentinel, 0, sentinel->spares ? sentinel->count : sentinel->regular);
+    return !any_pending(sentinel, 0, sentinel->use_discovered ? sentinel->count : sentinel->configured);
 }
 
 static int await_first(hf__sentinel *sentinel, int64_t deadline_us, hf_error *err)
@@ -696,11 +696,11 @@ static int await_first(hf__sentinel *sentinel, int64_t deadline_us, hf_error *er
     char text[sizeof err->text];
 
     pthread_mutex_lock(&sentinel->mutex);
-    while (!sentinel->now.said && !is_hopeless(sentinel) && hf__now_us() < deadline_us)
-        hf__cond_wait_until(&sentinel->answered, &sentinel->mutex, deadline_us);
-    named = sentinel->now.said;
+    while (!sentinel->current.has_master && !all_failed(sentinel) && hf__now_us() < deadline_us)
+        hf__cond_wait_until(&sentinel->updated, &sentinel->mutex, deadline_us);
+    named = sentinel->current.has_master;
     for (size_t i = 0; i < sentinel->count; i++)
-        refused = refused || sentinel->lines[i].refused;
+        refused = refused || sentinel->peers[i].refused;
     pthread_mutex_unlock(&sentinel->mutex);
     if (named)
         return HF_OK;
@@ -709,7 +709,7 @@ static int await_first(hf__sentinel *sentinel, int64_t deadline_us, hf_error *er
 }
 
 /* One Sentinel has one vote. */
-static bool is_named_before(const hf__redis_config *config, size_t which)
+static bool is_duplicate(const hf__redis_config *config, size_t which)
 {
     const hf__redis_host *hosts = config->hosts;
 
@@ -719,7 +719,7 @@ static bool is_named_before(const hf__redis_config *config, size_t which)
     return false;
 }
 
-static hf__sentinel *make(const hf__redis_config *config, hf__event_loop *loop, hf__endpoint *endpoint)
+static hf__sentinel *sentinel_new(const hf__redis_config *config, hf__event_loop *loop, hf__endpoint *endpoint)
 {
     hf__sentinel *sentinel = calloc(1, sizeof *sentinel);
 
@@ -729,24 +729,24 @@ static hf__sentinel *make(const hf__redis_config *config, hf__event_loop *loop, 
     sentinel->loop = loop;
     sentinel->endpoint = endpoint;
     pthread_mutex_init(&sentinel->mutex, NULL);
-    hf__cond_init(&sentinel->answered);
+    hf__cond_init(&sentinel->updated);
     for (size_t i = 0; i < config->sentinels->host_count; i++) {
-        if (is_named_before(config->sentinels, i))
+        if (is_duplicate(config->sentinels, i))
             continue;
-        if (!peer_init(&sentinel->lines[sentinel->count], sentinel, &config->sentinels->hosts[i], false)) {
+        if (!peer_init(&sentinel->peers[sentinel->count], sentinel, &config->sentinels->hosts[i], false)) {
             hf__sentinel_free(sentinel);
             return NULL;
         }
         sentinel->count++;
     }
-    sentinel->regular = sentinel->count;
+    sentinel->configured = sentinel->count;
     return sentinel;
 }
 
 int hf__sentinel_open(hf__sentinel **made, const hf__redis_config *config, hf__event_loop *loop, hf__endpoint *endpoint,
                       int64_t deadline_us, hf_error *err)
 {
-    hf__sentinel *sentinel = make(config, loop, endpoint);
+    hf__sentinel *sentinel = sentinel_new(config, loop, endpoint);
     int           status;
 
     *made = NULL;
@@ -755,8 +755,8 @@ int hf__sentinel_open(hf__sentinel **made, const hf__redis_config *config, hf__e
     endpoint->on_stale = on_stale;
     endpoint->describe_outage = describe_outage;
     endpoint->arg = sentinel;
-    for (size_t i = 0; i < sentinel->regular; i++)
-        hf__event_loop_add(sentinel->loop, &sentinel->lines[i].source);
+    for (size_t i = 0; i < sentinel->configured; i++)
+        hf__event_loop_add(sentinel->loop, &sentinel->peers[i].source);
     status = await_first(sentinel, deadline_us, err);
     if (status == HF_OK) {
         *made = sentinel;
@@ -786,7 +786,7 @@ void hf__sentinel_stop(hf__sentinel *sentinel)
     sentinel->stopped = true;
     pthread_mutex_unlock(&sentinel->mutex);
     for (size_t i = 0; i < count; i++)
-        hf__event_loop_remove(sentinel->loop, &sentinel->lines[i].source);
+        hf__event_loop_remove(sentinel->loop, &sentinel->peers[i].source);
 }
 
 void hf__sentinel_free(hf__sentinel *sentinel)
@@ -794,8 +794,8 @@ void hf__sentinel_free(hf__sentinel *sentinel)
     if (sentinel == NULL)
         return;
     for (size_t i = 0; i < sentinel->count; i++)
-        peer_finish(&sentinel->lines[i]);
-    pthread_cond_destroy(&sentinel->answered);
+        peer_finish(&sentinel->peers[i]);
+    pthread_cond_destroy(&sentinel->updated);
     pthread_mutex_destroy(&sentinel->mutex);
     free(sentinel);
 }

@@ -44,15 +44,15 @@ void hf__sentinel_free(hf__sentinel *sentinel); /* when nobody doubts at any mor
 
 /* For check: a copy of what is known. */
 typedef struct hf__sentinel_report {
-    size_t             count, regular;
-    hf__sentinel_word  now;
-    hf__sentinel_word  words[HF__SENTINELS_MAX];
+    size_t             count, configured;
+    hf__sentinel_view  current;
+    hf__sentinel_view  views[HF__SENTINELS_MAX];
     hf__sentinel_info info[HF__SENTINELS_MAX];
     char               where[HF__SENTINELS_MAX][300];
     char               why[HF__SENTINELS_MAX][200];
 } hf__sentinel_report;
 
-void hf__sentinel_look(hf__sentinel *sentinel, hf__sentinel_report *report);
+void hf__sentinel_snapshot(hf__sentinel *sentinel, hf__sentinel_report *report);
 
 /* Where the Sentinel is that has this place in the report. */
 hf__endpoint *hf__sentinel_endpoint(hf__sentinel *sentinel, size_t which);

@@ -16,22 +16,22 @@
 #include <stdint.h>
 
 /* What one Sentinel says. */
-typedef struct hf__sentinel_word {
-    bool    said;  /* it named a master */
-    bool    spare; /* it is not of the URL, but was told of by others: no part of the majority */
+typedef struct hf__sentinel_view {
+    bool    has_master;  /* it named a master */
+    bool    discovered; /* it is not of the URL, but was told of by others: no part of the majority */
     int64_t epoch; /* of the switch that made it the master */
     char    host[256];
     char    port[8];
-} hf__sentinel_word;
+} hf__sentinel_view;
 
-bool hf__sentinel_same(const hf__sentinel_word *a, const hf__sentinel_word *b);
+bool hf__sentinel_same(const hf__sentinel_view *a, const hf__sentinel_view *b);
 
 /* How many of the URL's Sentinels (`count` of all) say anything, and how many would be a majority. */
-size_t hf__sentinel_voices(const hf__sentinel_word *words, size_t count);
-size_t hf__sentinel_majority(const hf__sentinel_word *words, size_t count);
+size_t hf__sentinel_responders(const hf__sentinel_view *views, size_t count);
+size_t hf__sentinel_majority(const hf__sentinel_view *views, size_t count);
 
 /* The one whose word is to be taken; -1: none, what was taken before (`now`, which may have said nothing) stays.
  * `patient`: more answers may come soon. */
-int hf__sentinel_vote(const hf__sentinel_word *words, size_t count, const hf__sentinel_word *now, bool patient);
+int hf__sentinel_vote(const hf__sentinel_view *views, size_t count, const hf__sentinel_view *current, bool may_wait);
 
 #endif

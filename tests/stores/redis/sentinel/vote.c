@@ -10,17 +10,17 @@
 
 #include <cmocka.h>
 
-#define WORDS 8
+#define VIEWS 8
 
 /* "a7": as above; "-": it says nothing; "+a7": it is not of the URL. */
-static hf__sentinel_word word(const char *text)
+static hf__sentinel_view view(const char *text)
 {
-    hf__sentinel_word w = {.spare = text[0] == '+'};
+    hf__sentinel_view w = {.discovered = text[0] == '+'};
 
-    text += w.spare;
+    text += w.discovered;
     if (text[0] == '-')
         return w;
-    w.said = true;
+    w.has_master = true;
     w.epoch = atoi(text + 1);
     snprintf(w.host, sizeof w.host, "%c", text[0]);
     snprintf(w.port, sizeof w.port, "6379");
@@ -28,21 +28,21 @@ static hf__sentinel_word word(const char *text)
 }
 
 /* Words are parted by blanks. What is taken: "a7", or "stay". */
-static void expect(const char *words, const char *now, bool patient, const char *taken)
+static void expect(const char *views, const char *current, bool may_wait, const char *chosen)
 {
-    hf__sentinel_word list[WORDS], before = word(now);
+    hf__sentinel_view list[VIEWS], before = view(current);
     char              text[100], seen[300] = "stay", *rest = text, *one;
     size_t            count = 0;
 
-    snprintf(text, sizeof text, "%s", words);
+    snprintf(text, sizeof text, "%s", views);
     while ((one = strsep(&rest, " ")) != NULL)
-        list[count++] = word(one);
-    int which = hf__sentinel_vote(list, count, &before, patient);
+        list[count++] = view(one);
+    int which = hf__sentinel_vote(list, count, &before, may_wait);
     assert_in_range(which + 1, 0, count);
     if (which >= 0)
         snprintf(seen, sizeof seen, "%s%d", list[which].host, (int)list[which].epoch);
-    if (strcmp(seen, taken) != 0)
-        fail_msg("%s after %s, %spatient: %s, not %s", words, now, patient ? "" : "not ", seen, taken);
+    if (strcmp(seen, chosen) != 0)
+        fail_msg("%s after %s, %spatient: %s, not %s", views, current, may_wait ? "" : "not ", seen, chosen);
 }
 
 static void test_a_majority_is_taken(void **state)
@@ -109,24 +109,24 @@ static void test_any_words(void **state)
 
     (void)state;
     for (int round = 0; round < 200000; round++) {
-        hf__sentinel_word list[WORDS], now = {.said = false};
-        size_t            count = 1 + (size_t)rand_r(&seed) % WORDS;
-        bool              alike = true, patient = rand_r(&seed) % 2;
+        hf__sentinel_view list[VIEWS], current = {.has_master = false};
+        size_t            count = 1 + (size_t)rand_r(&seed) % VIEWS;
+        bool              alike = true, may_wait = rand_r(&seed) % 2;
         for (size_t i = 0; i < count; i++) {
-            list[i] = (hf__sentinel_word){.said = rand_r(&seed) % 4 != 0, .epoch = rand_r(&seed) % 4, .port = "1"};
-            list[i].spare = i > 0 && rand_r(&seed) % 4 == 0;
+            list[i] = (hf__sentinel_view){.has_master = rand_r(&seed) % 4 != 0, .epoch = rand_r(&seed) % 4, .port = "1"};
+            list[i].discovered = i > 0 && rand_r(&seed) % 4 == 0;
             list[i].host[0] = (char)('a' + rand_r(&seed) % 3);
         }
         if (rand_r(&seed) % 2)
-            now = (hf__sentinel_word){.said = true, .epoch = rand_r(&seed) % 4, .host = "a", .port = "1"};
-        int which = hf__sentinel_vote(list, count, &now, patient);
+            current = (hf__sentinel_view){.has_master = true, .epoch = rand_r(&seed) % 4, .host = "a", .port = "1"};
+        int which = hf__sentinel_vote(list, count, &current, may_wait);
         if (which < 0)
             continue;
-        assert_true(list[which].said);
+        assert_true(list[which].has_master);
         for (size_t i = 0; i < count; i++)
-            alike = alike && (!list[i].said || list[i].spare || hf__sentinel_same(&list[i], &list[which]));
-        if (now.said && list[which].epoch < now.epoch)
-            assert_true(alike && hf__sentinel_voices(list, count) >= hf__sentinel_majority(list, count));
+            alike = alike && (!list[i].has_master || list[i].discovered || hf__sentinel_same(&list[i], &list[which]));
+        if (current.has_master && list[which].epoch < current.epoch)
+            assert_true(alike && hf__sentinel_responders(list, count) >= hf__sentinel_majority(list, count));
     }
 }
 
