@@ -16,7 +16,7 @@
 extern const hf_store_ops hf__redis_ops, hf__rediss_ops, hf__redis_unix_ops;
 extern const hf_store_ops hf__redis_sentinel_ops, hf__rediss_sentinel_ops;
 
-static bool is_conversation(int verb)
+static bool is_admin(int verb)
 {
     return verb == HF_VERB_LIST || verb == HF_VERB_BREAK || verb == HF_VERB_CHECK;
 }
@@ -58,12 +58,12 @@ static void redis_begin(hf_store *base, hf_request *request)
 
 static void redis_drive(hf_store *base, hf_request *request)
 {
-    if (is_conversation(request->verb))
+    if (is_admin(request->verb))
         run_admin(base, request);
     else if (request->verb == HF_VERB_RENEW)
         hf__redis_renew_drive(request);
     else
-        hf__verb_drive(request);
+        hf__operation_drive(request);
 }
 
 static void redis_watch(hf_store *base, hf_claim *claim, bool dozes)

@@ -59,16 +59,16 @@ static redisReply *send_text(const hf__look *look, const hf__text *text, int *st
 
 redisReply *hf__look_reply(const hf__look *look, const hf__script *script, hf__text *text, int *status)
 {
-    hf__text    whole = {.bytes = NULL};
+    hf__text    eval = {.bytes = NULL};
     redisReply *reply = send_text(look, text, status);
 
     if (script != NULL && hf__reply_is_noscript(reply)) {
         freeReplyObject(reply);
-        hf__resp_whole(&whole, text, script);
-        reply = send_text(look, &whole, status);
+        hf__resp_eval(&eval, text, script);
+        reply = send_text(look, &eval, status);
     }
     hf__text_finish(text);
-    hf__text_finish(&whole);
+    hf__text_finish(&eval);
     return reply;
 }
 

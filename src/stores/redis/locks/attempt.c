@@ -15,7 +15,7 @@
 #include "stores/redis/locks/operation.h"
 #include "stores/redis/protocol/reply.h"
 
-#define NEVER_MS 5000 /* to ask again, where what is in the way has no end */
+#define NO_EXPIRY_RETRY_MS 5000 /* to ask again, where what is in the way has no end */
 #define POLL_MIN_MS 50
 #define POLL_MAX_MS 1000
 #define POLLS_MAX 5                          /* the bound doubles as often */
@@ -23,37 +23,37 @@
 
 #define LISTEN_NO_PUBLISH 4 /* added to the ear: nobody can tell this waiter */
 
-enum { ANSWER_REFUSED, ANSWER_GRANTED, ANSWER_CONFLICT, ANSWER_LATE, ANSWER_DEAD };
+enum { RESULT_REFUSED, RESULT_GRANTED, RESULT_CONFLICT, RESULT_LATE, RESULT_TOMBSTONE };
 
 /* What a refusal says, by its place in the answer. */
-enum { REFUSED_LEFT = 1, REFUSED_OWNER, REFUSED_CLIENT_INFO, REFUSED_PLACE, REFUSED_LISTEN_ON, REFUSED_NOTE, REFUSED_FENCE, REFUSED };
+enum { REFUSED_LEFT = 1, REFUSED_OWNER, REFUSED_CLIENT_INFO, REFUSED_PLACE, REFUSED_LISTEN_ON, REFUSED_NOTE, REFUSED_FENCE, REFUSED_FIELDS };
 
-static void write_mark(const hf__verb *verb, int64_t mark)
+static void write_mark(const hf__operation *op, int64_t mark)
 {
-    hf_claim *claim = verb->request->claim;
-    int64_t   doubt = verb->routed.repeats > 0 ? HF__MARK_DOUBT : hf__mark_read(claim) & HF__MARK_DOUBT;
+    hf_claim *claim = op->request->claim;
+    int64_t   repeated = op->routed.repeats > 0 ? HF__MARK_REPEATED : hf__mark_read(claim) & HF__MARK_REPEATED;
 
-    hf__mark_write(claim, mark | doubt);
+    hf__mark_write(claim, mark | repeated);
 }
 
-static void take_grant(hf__verb *verb, const redisReply *reply)
+static void parse_grant(hf__operation *op, const redisReply *reply)
 {
-    hf_request *request = verb->request;
+    hf_request *request = op->request;
     int64_t     lease_ms = hf__answer_number(reply->element[1], 0);
 
     if (lease_ms <= 0) {
-        request->status = hf__answer_odd(verb->routed.node->mux, &request->err);
+        request->status = hf__answer_odd(op->routed.node->mux, &request->err);
         return;
     }
     request->verdict.answer = HF_GRANTED;
     request->verdict.lease_ms = lease_ms < HF_LEASE_MAX_MS ? lease_ms : HF_LEASE_MAX_MS;
     request->verdict.fence = hf__answer_number(reply->element[2], 0);
-    write_mark(verb, 0);
+    write_mark(op, 0);
     if (request->claim->fair)
-        hf__places_forget(&verb->store->places, &request->claim->id);
+        hf__places_forget(&op->store->places, &request->claim->id);
 }
 
-static void cut_copy(char *to, size_t size, const redisReply *from)
+static void copy_truncated(char *to, size_t size, const redisReply *from)
 {
     size_t len = from->type == REDIS_REPLY_STRING ? strnlen(from->str, from->len) : 0;
 
@@ -64,7 +64,7 @@ static void cut_copy(char *to, size_t size, const redisReply *from)
     to[len] = '\0';
 }
 
-static void take_holder(hf_holder *holder, const redisReply *reply)
+static void parse_holder(hf_holder *holder, const redisReply *reply)
 {
     const redisReply *client_info = reply->element[REFUSED_CLIENT_INFO], *note = reply->element[REFUSED_NOTE];
     int64_t           fence = hf__answer_number(reply->element[REFUSED_FENCE], 0);
@@ -73,7 +73,7 @@ static void take_holder(hf_holder *holder, const redisReply *reply)
     if (client_info->type == REDIS_REPLY_STRING && client_info->len > 0)
         hf__answer_holder(holder, client_info->str, client_info->len);
     else
-        cut_copy(holder->note, sizeof holder->note, reply->element[REFUSED_OWNER]); /* a foreign client's: its owner */
+        copy_truncated(holder->note, sizeof holder->note, reply->element[REFUSED_OWNER]); /* a foreign client's: its owner */
     if (note->type == REDIS_REPLY_STRING)
         hf__answer_note(holder, note->str, (size_t)note->len);
     if ((client_info->len > 0 || note->len > 0) && fence > SERVER_TIME_US * HF_US_PER_MS)
@@ -92,18 +92,18 @@ static int64_t poll_ms(int polls)
 }
 
 /* When to ask again, and what to hear until then. `ear`: as part_who.lua's listens() says it. */
-static void set_wait(hf__verb *verb, int64_t left_ms, int listen_on)
+static void set_wait(hf__operation *op, int64_t left_ms, int listen_on)
 {
-    hf_request *request = verb->request;
+    hf_request *request = op->request;
     hf_claim   *claim = request->claim;
-    int64_t     again_ms = left_ms >= 0 && left_ms < HF_LEASE_MAX_MS ? left_ms + 1 : NEVER_MS;
-    bool        plain = verb->store->config.layout == HF__LAYOUT_PLAIN;
+    int64_t     again_ms = left_ms >= 0 && left_ms < HF_LEASE_MAX_MS ? left_ms + 1 : NO_EXPIRY_RETRY_MS;
+    bool        plain = op->store->config.layout == HF__LAYOUT_PLAIN;
     int         polls = hf__mark_polls(hf__mark_read(claim));
-    bool        mute = listen_on >= LISTEN_NO_PUBLISH;
+    bool        no_publish = listen_on >= LISTEN_NO_PUBLISH;
 
     if (request->verdict.place > 0 && again_ms > claim->lease_ms / 3)
         again_ms = claim->lease_ms / 3;
-    if (request->queue && (hf__listener_unavailable(verb->routed.node->listener) || mute || (plain && listen_on != 0))) {
+    if (request->queue && (hf__listener_unavailable(op->routed.node->listener) || no_publish || (plain && listen_on != 0))) {
         int64_t wait_ms = poll_ms(polls);
         again_ms = wait_ms < again_ms ? wait_ms : again_ms;
         polls += polls < POLLS_MAX;
@@ -111,33 +111,33 @@ static void set_wait(hf__verb *verb, int64_t left_ms, int listen_on)
         polls = 0;
     }
     request->verdict.again_ms = again_ms;
-    write_mark(verb, hf__mark_make_polling(plain ? HF__LISTEN_OWN : (enum hf__listen_on)(listen_on & 3), verb->seen, polls));
+    write_mark(op, hf__mark_make_polling(plain ? HF__LISTEN_OWN : (enum hf__listen_on)(listen_on & 3), op->seen, polls));
 }
 
-static void take_refusal(hf__verb *verb, const redisReply *reply)
+static void parse_refusal(hf__operation *op, const redisReply *reply)
 {
-    hf_request *request = verb->request;
+    hf_request *request = op->request;
     hf_verdict *verdict = &request->verdict;
 
-    if (reply->elements < REFUSED) {
-        request->status = hf__answer_odd(verb->routed.node->mux, &request->err);
+    if (reply->elements < REFUSED_FIELDS) {
+        request->status = hf__answer_odd(op->routed.node->mux, &request->err);
         return;
     }
     verdict->answer = HF_REFUSED;
     verdict->place = hf__answer_number(reply->element[REFUSED_PLACE], 0);
-    verdict->lease_ms = verdict->place > 0 ? hf__redis_place_ms(verb->store, request->claim) : 0;
-    take_holder(&verdict->holder, reply);
-    set_wait(verb, hf__answer_number(reply->element[REFUSED_LEFT], -1),
+    verdict->lease_ms = verdict->place > 0 ? hf__redis_place_ms(op->store, request->claim) : 0;
+    parse_holder(&verdict->holder, reply);
+    set_wait(op, hf__answer_number(reply->element[REFUSED_LEFT], -1),
              (int)hf__answer_number(reply->element[REFUSED_LISTEN_ON], 1) & 7);
     /* A place with a shorter lease is renewed by its attempts often enough. */
-    if (verdict->place > 0 && request->claim->lease_ms >= verb->store->config.fair_wait_ms)
-        hf__places_note(&verb->store->places, request->claim);
+    if (verdict->place > 0 && request->claim->lease_ms >= op->store->config.fair_wait_ms)
+        hf__places_note(&op->store->places, request->claim);
 }
 
 /* Contract 13. `kind` and `detail` are part_occupant.lua's. */
-static void take_conflict(hf__verb *verb, const char *kind, const redisReply *detail)
+static void parse_conflict(hf__operation *op, const char *kind, const redisReply *detail)
 {
-    hf_request     *request = verb->request;
+    hf_request     *request = op->request;
     const hf_claim *claim = request->claim;
     char            name[120], type[24] = "";
 
@@ -164,174 +164,174 @@ static void take_conflict(hf__verb *verb, const char *kind, const redisReply *de
 
 /* The core forgets a claim that was refused and left nothing in the store. Here an attempt may still arrive, and be
  * granted then: so the core is told of a failure, and releases the claim. */
-static void remember_doubt(hf__verb *verb)
+static void fail_if_repeated(hf__operation *op)
 {
-    hf_request *request = verb->request;
+    hf_request *request = op->request;
     bool        is_forgotten = request->verdict.answer == HF_CONFLICTED || !request->queue;
     char        where[160];
 
-    if (verb->routed.repeats == 0 || request->status != HF_OK || request->verdict.answer == HF_GRANTED || !is_forgotten)
+    if (op->routed.repeats == 0 || request->status != HF_OK || request->verdict.answer == HF_GRANTED || !is_forgotten)
         return;
     request->status = hf__fail(&request->err, HF_EUNREACHABLE,
                                "the connection to the Redis server %s was lost, and the attempt may still arrive there",
-                               hf__multiplexer_where(verb->routed.node->mux, where, sizeof where));
+                               hf__multiplexer_where(op->routed.node->mux, where, sizeof where));
 }
 
-static void take_answer(hf__verb *verb, const redisReply *reply)
+static void on_reply(hf__operation *op, const redisReply *reply)
 {
-    hf_request *request = verb->request;
-    int64_t     answer =
+    hf_request *request = op->request;
+    int64_t     result =
         reply->type == REDIS_REPLY_ARRAY && reply->elements > 0 ? hf__answer_number(reply->element[0], -1) : -1;
 
     memset(&request->verdict, 0, sizeof request->verdict);
-    if (answer == ANSWER_GRANTED && reply->elements >= 3) {
-        take_grant(verb, reply);
-    } else if (answer == ANSWER_REFUSED) {
-        take_refusal(verb, reply);
-    } else if (answer == ANSWER_CONFLICT && reply->elements >= 3 && reply->element[1]->type == REDIS_REPLY_STRING) {
-        take_conflict(verb, reply->element[1]->str, reply->element[2]);
-    } else if (answer == ANSWER_LATE && reply->elements >= 2) {
-        hf__multiplexer_update_clock(verb->routed.node->mux, hf__answer_number(reply->element[1], 0), verb->sent_us);
+    if (result == RESULT_GRANTED && reply->elements >= 3) {
+        parse_grant(op, reply);
+    } else if (result == RESULT_REFUSED) {
+        parse_refusal(op, reply);
+    } else if (result == RESULT_CONFLICT && reply->elements >= 3 && reply->element[1]->type == REDIS_REPLY_STRING) {
+        parse_conflict(op, reply->element[1]->str, reply->element[2]);
+    } else if (result == RESULT_LATE && reply->elements >= 2) {
+        hf__multiplexer_update_clock(op->routed.node->mux, hf__answer_number(reply->element[1], 0), op->sent_us);
         request->late = true;
         request->status = hf__fail(&request->err, HF_EUNREACHABLE,
                                    "the attempt came too late by the server's clock (slow, or set meanwhile)");
-    } else if (answer == ANSWER_DEAD && request->place_until_us != 0) {
+    } else if (result == RESULT_TOMBSTONE && request->place_until_us != 0) {
         request->status = hf__fail(&request->err, HF_CANCELLED, "the claim was broken while it waited");
-    } else if (answer == ANSWER_DEAD) {
+    } else if (result == RESULT_TOMBSTONE) {
         request->status = hf__fail(&request->err, HF_EUNREACHABLE, "the claim was released");
     } else {
-        request->status = hf__answer_odd(verb->routed.node->mux, &request->err);
+        request->status = hf__answer_odd(op->routed.node->mux, &request->err);
     }
-    remember_doubt(verb);
+    fail_if_repeated(op);
 }
 
 /* Whether a refused attempt stands in the line of those that are told: ARGV[4]. */
-enum stand { STAND_NOT, STAND, STAND_YIELDING, STAND_AGAIN };
+enum queue_mode { QUEUE_NO, QUEUE_JOIN, QUEUE_YIELD, QUEUE_STAY };
 
 /* The claim's note; in a cluster all that its client says of itself as well, with this note for the client's. */
-static void add_note(hf__verb *verb)
+static void add_note(hf__operation *op)
 {
     static const char mark = HF__NOTE_CLIENT_INFO;
-    const char       *note = verb->request->claim->note;
-    const hf__text   *client_info = &verb->store->client_info.value;
+    const char       *note = op->request->claim->note;
+    const hf__text   *client_info = &op->store->client_info.value;
     hf__text          all = {.bytes = NULL};
 
-    if (!verb->store->config.cluster) {
-        hf__resp_text(&verb->text, note != NULL ? note : "");
+    if (!op->store->config.cluster) {
+        hf__resp_text(&op->text, note != NULL ? note : "");
         return;
     }
     hf__layout_add(&all, &mark, 1);
-    hf__layout_add(&all, client_info->bytes, note != NULL ? hf__client_info_note_offset(&verb->store->client_info) : client_info->len);
+    hf__layout_add(&all, client_info->bytes, note != NULL ? hf__client_info_note_offset(&op->store->client_info) : client_info->len);
     if (note != NULL)
         hf__layout_add(&all, note, strcspn(note, "\r\n"));
-    hf__resp_bytes(&verb->text, all.bytes, all.len);
-    verb->text.failed |= all.failed;
+    hf__resp_bytes(&op->text, all.bytes, all.len);
+    op->text.failed |= all.failed;
     hf__text_finish(&all);
 }
 
 /* ARGV 2 to 6 of all attempts. Where no news is heard nobody stands in a line that is told by news. */
-static void add_terms(hf__verb *verb, enum stand stand)
+static void add_common_args(hf__operation *op, enum queue_mode queue_mode)
 {
-    const hf__redis *store = verb->store;
-    const hf_claim  *claim = verb->request->claim;
-    hf__text        *text = &verb->text;
+    const hf__redis *store = op->store;
+    const hf_claim  *claim = op->request->claim;
+    hf__text        *text = &op->text;
 
     hf__resp_number(text, claim->lease_ms);
-    hf__resp_number(text, hf__verb_not_after(verb));
-    hf__resp_number(text, stand);
+    hf__resp_number(text, hf__operation_not_after(op));
+    hf__resp_number(text, queue_mode);
     hf__resp_number(text, hf__redis_keep_ms(store));
-    add_note(verb);
+    add_note(op);
 }
 
-static enum stand queueing(const hf__verb *verb)
+static enum queue_mode queue_mode_of(const hf__operation *op)
 {
-    if (!verb->request->queue)
-        return STAND_NOT;
-    return verb->request->yield ? STAND_YIELDING : STAND;
+    if (!op->request->queue)
+        return QUEUE_NO;
+    return op->request->yield ? QUEUE_YIELD : QUEUE_JOIN;
 }
 
 /* Of a mutex: whoever was refused stands there already, and is let in with one look less. Who polls is told each time
  * whether he must. */
-static enum stand in_line(const hf__verb *verb)
+static enum queue_mode wake_list_mode(const hf__operation *op)
 {
-    int64_t    mark = hf__mark_read(verb->request->claim);
-    enum stand stand = hf__listener_unavailable(verb->routed.node->listener) ? STAND_NOT : queueing(verb);
+    int64_t    mark = hf__mark_read(op->request->claim);
+    enum queue_mode queue_mode = hf__listener_unavailable(op->routed.node->listener) ? QUEUE_NO : queue_mode_of(op);
 
-    return stand == STAND && (mark & ~HF__MARK_DOUBT) != 0 && hf__mark_polls(mark) == 0 ? STAND_AGAIN : stand;
+    return queue_mode == QUEUE_JOIN && (mark & ~HF__MARK_REPEATED) != 0 && hf__mark_polls(mark) == 0 ? QUEUE_STAY : queue_mode;
 }
 
-static void begin_mutex(hf__verb *verb)
+static void compose_mutex(hf__operation *op)
 {
-    const hf_claim *claim = verb->request->claim;
+    const hf_claim *claim = op->request->claim;
 
-    hf__verb_script(verb, claim->fair ? &hf__script_attempt_fair : &hf__script_attempt_mutex, 8, 7);
-    hf__verb_lock(verb);
-    hf__verb_key(verb, HF__TOKEN);
-    hf__verb_dead(verb);
-    hf__verb_key(verb, HF__WAKE);
-    hf__verb_key(verb, HF__QUEUE);
-    hf__verb_key(verb, HF__SCORES);
-    hf__verb_suffix(verb, HF__PERMITS);
-    hf__verb_key(verb, HF__HOLDERS);
-    hf__resp_bytes(&verb->text, verb->owner, HF__OWNER_TEXT - 1);
-    add_terms(verb, claim->fair ? queueing(verb) : in_line(verb));
-    hf__resp_number(&verb->text,
-                    claim->fair ? hf__redis_place_ms(verb->store, claim) : verb->store->config.fair_wait_ms);
+    hf__operation_script(op, claim->fair ? &hf__script_attempt_fair : &hf__script_attempt_mutex, 8, 7);
+    hf__operation_lock_key(op);
+    hf__operation_key(op, HF__TOKEN);
+    hf__operation_tombstone_key(op);
+    hf__operation_key(op, HF__WAKE);
+    hf__operation_key(op, HF__QUEUE);
+    hf__operation_key(op, HF__SCORES);
+    hf__operation_suffix_key(op, HF__PERMITS);
+    hf__operation_key(op, HF__HOLDERS);
+    hf__resp_bytes(&op->text, op->owner, HF__OWNER_TEXT - 1);
+    add_common_args(op, claim->fair ? queue_mode_of(op) : wake_list_mode(op));
+    hf__resp_number(&op->text,
+                    claim->fair ? hf__redis_place_ms(op->store, claim) : op->store->config.fair_wait_ms);
 }
 
-static void begin_rw(hf__verb *verb)
+static void compose_rw(hf__operation *op)
 {
-    hf__verb_script(verb, &hf__script_attempt_rw, 9, 7);
-    hf__verb_lock(verb);
-    hf__verb_key(verb, HF__TOKEN);
-    hf__verb_dead(verb);
-    hf__verb_key(verb, HF__WAKE);
-    hf__verb_reader(verb);
-    hf__verb_suffix(verb, HF__PERMITS);
-    hf__verb_key(verb, HF__HOLDERS);
-    hf__verb_key(verb, HF__QUEUE);
-    hf__verb_key(verb, HF__SCORES);
-    hf__resp_bytes(&verb->text, verb->owner, HF__OWNER_TEXT - 1);
-    add_terms(verb, queueing(verb));
-    hf__resp_text(&verb->text, verb->request->claim->mode == HF_MODE_EXCLUSIVE ? "1" : "0");
+    hf__operation_script(op, &hf__script_attempt_rw, 9, 7);
+    hf__operation_lock_key(op);
+    hf__operation_key(op, HF__TOKEN);
+    hf__operation_tombstone_key(op);
+    hf__operation_key(op, HF__WAKE);
+    hf__operation_reader_key(op);
+    hf__operation_suffix_key(op, HF__PERMITS);
+    hf__operation_key(op, HF__HOLDERS);
+    hf__operation_key(op, HF__QUEUE);
+    hf__operation_key(op, HF__SCORES);
+    hf__resp_bytes(&op->text, op->owner, HF__OWNER_TEXT - 1);
+    add_common_args(op, queue_mode_of(op));
+    hf__resp_text(&op->text, op->request->claim->mode == HF_MODE_EXCLUSIVE ? "1" : "0");
 }
 
-static void begin_permits(hf__verb *verb)
+static void compose_permits(hf__operation *op)
 {
-    const hf_claim *claim = verb->request->claim;
+    const hf_claim *claim = op->request->claim;
 
-    hf__verb_script(verb, &hf__script_attempt_permits, 8, 10);
-    hf__verb_lock(verb);
-    hf__verb_suffix(verb, HF__PERMITS);
-    hf__verb_key(verb, HF__TOKEN);
-    hf__verb_dead(verb);
-    hf__verb_key(verb, HF__WAKE);
-    hf__verb_key(verb, HF__HOLDERS);
-    hf__verb_key(verb, HF__QUEUE);
-    hf__verb_key(verb, HF__SCORES);
-    hf__resp_bytes(&verb->text, verb->owner, HF__OWNER_TEXT - 1);
-    add_terms(verb, queueing(verb));
-    hf__resp_number(&verb->text, claim->weight);
-    hf__resp_number(&verb->text, claim->limit);
-    hf__verb_channel(verb, HF__CHANNEL_PERMITS);
-    hf__resp_bytes(&verb->text, claim->id.bytes, sizeof claim->id.bytes);
+    hf__operation_script(op, &hf__script_attempt_permits, 8, 10);
+    hf__operation_lock_key(op);
+    hf__operation_suffix_key(op, HF__PERMITS);
+    hf__operation_key(op, HF__TOKEN);
+    hf__operation_tombstone_key(op);
+    hf__operation_key(op, HF__WAKE);
+    hf__operation_key(op, HF__HOLDERS);
+    hf__operation_key(op, HF__QUEUE);
+    hf__operation_key(op, HF__SCORES);
+    hf__resp_bytes(&op->text, op->owner, HF__OWNER_TEXT - 1);
+    add_common_args(op, queue_mode_of(op));
+    hf__resp_number(&op->text, claim->weight);
+    hf__resp_number(&op->text, claim->limit);
+    hf__operation_channel(op, HF__CHANNEL_PERMITS);
+    hf__resp_bytes(&op->text, claim->id.bytes, sizeof claim->id.bytes);
 }
 
-static void begin_plain(hf__verb *verb)
+static void compose_plain(hf__operation *op)
 {
     char token[HF__TOKEN_TEXT];
 
-    hf__plain_token(verb->store, verb->request->claim, token);
-    hf__verb_script(verb, &hf__script_attempt_plain, 6, 7);
-    hf__verb_lock(verb);
-    hf__verb_key(verb, HF__TOKEN_PLAIN);
-    hf__verb_dead(verb);
-    hf__verb_key(verb, HF__WAKE);
-    hf__verb_key(verb, HF__HOLDERS);
-    hf__verb_suffix(verb, HF__PERMITS);
-    hf__resp_text(&verb->text, token);
-    add_terms(verb, in_line(verb));
-    hf__resp_bytes(&verb->text, verb->owner, HF__OWNER_TEXT - 1);
+    hf__plain_token(op->store, op->request->claim, token);
+    hf__operation_script(op, &hf__script_attempt_plain, 6, 7);
+    hf__operation_lock_key(op);
+    hf__operation_key(op, HF__TOKEN_PLAIN);
+    hf__operation_tombstone_key(op);
+    hf__operation_key(op, HF__WAKE);
+    hf__operation_key(op, HF__HOLDERS);
+    hf__operation_suffix_key(op, HF__PERMITS);
+    hf__resp_text(&op->text, token);
+    add_common_args(op, wake_list_mode(op));
+    hf__resp_bytes(&op->text, op->owner, HF__OWNER_TEXT - 1);
 }
 
 /* A claim that can never be granted; false where it can. */
@@ -350,43 +350,43 @@ static int check_weight(const hf_claim *claim, hf_error *err)
 
 /* Where no news is heard nobody can be seen to wait, but for permits: who is to give way leaves the lock alone for a
  * while, in which others may come by. */
-static bool gives_way_unseen(hf__verb *verb)
+static bool yield_locally(hf__operation *op)
 {
-    hf_request *request = verb->request;
+    hf_request *request = op->request;
 
-    if (!request->yield || request->claim->kind == HF_KIND_SEMAPHORE || !hf__listener_unavailable(verb->routed.node->listener))
+    if (!request->yield || request->claim->kind == HF_KIND_SEMAPHORE || !hf__listener_unavailable(op->routed.node->listener))
         return false;
     request->verdict = (hf_verdict){.answer = HF_REFUSED, .again_ms = poll_ms(0)};
-    hf__verb_drop(verb);
+    hf__operation_free(op);
     hf__redis_complete(request, HF_OK, NULL);
     return true;
 }
 
-static void compose(hf__verb *verb)
+static void compose(hf__operation *op)
 {
-    const hf_claim *claim = verb->request->claim;
+    const hf_claim *claim = op->request->claim;
 
-    verb->seen = hf__listener_event_count(verb->routed.node->listener);
-    if (verb->store->config.layout == HF__LAYOUT_PLAIN)
-        begin_plain(verb);
+    op->seen = hf__listener_event_count(op->routed.node->listener);
+    if (op->store->config.layout == HF__LAYOUT_PLAIN)
+        compose_plain(op);
     else if (claim->kind == HF_KIND_RW)
-        begin_rw(verb);
+        compose_rw(op);
     else if (claim->kind == HF_KIND_SEMAPHORE)
-        begin_permits(verb);
+        compose_permits(op);
     else
-        begin_mutex(verb);
+        compose_mutex(op);
 }
 
 void hf__redis_attempt(hf__redis *store, hf_request *request)
 {
     int       status = check_weight(request->claim, &request->err);
-    hf__verb *verb;
+    hf__operation *op;
 
     if (status != HF_OK) {
         hf__redis_complete(request, status, NULL);
         return;
     }
-    verb = hf__verb_new(store, request, take_answer, compose, 9);
-    if (verb != NULL && !gives_way_unseen(verb))
-        hf__verb_send(verb);
+    op = hf__operation_new(store, request, on_reply, compose, 9);
+    if (op != NULL && !yield_locally(op))
+        hf__operation_send(op);
 }

@@ -13,7 +13,7 @@
 #include "stores/redis/connection/wait_pool.h"
 
 struct hf__confirm {
-    hf__verb   *verb; /* NULL: it is over, and only WAIT is still out */
+    hf__operation   *op; /* NULL: it is over, and only WAIT is still out */
     hf__wait_pool  *wait_pool;
     hf__multiplexer   *mux;
     hf__command wait;
@@ -21,24 +21,24 @@ struct hf__confirm {
     hf__node   *node; /* its lane lives as long */
     char        text[HF__RESP_SHORT];
     int64_t     wait_ms;
-    atomic_int  left;       /* answers to come */
+    atomic_int  pending;       /* answers to come */
     uint64_t    generation; /* of the connection that brought the attempt's answer */
-    bool        again;      /* the attempt is to be sent once more */
-    bool        told;       /* WAIT was answered, by: */
+    bool        resend;      /* the attempt is to be sent once more */
+    bool        wait_replied;       /* WAIT was answered, by: */
     int64_t     confirmed;  /* -1: an error */
     hf_error    err;        /* or not: the reason */
     hf_request  undo;
 };
 
-bool hf__confirm_begin(hf__verb *verb)
+bool hf__confirm_begin(hf__operation *op)
 {
     hf__confirm *confirm = calloc(1, sizeof *confirm);
 
     if (confirm == NULL)
         return false;
-    confirm->verb = verb;
-    confirm->store = verb->store;
-    confirm->node = verb->routed.node;
+    confirm->op = op;
+    confirm->store = op->store;
+    confirm->node = op->routed.node;
     confirm->wait_pool = confirm->node->wait_pool;
     confirm->mux = hf__wait_pool_get(confirm->wait_pool);
     if (confirm->mux == NULL) {
@@ -46,8 +46,8 @@ bool hf__confirm_begin(hf__verb *verb)
         return false;
     }
     confirm->store->router->ops->ref(confirm->node);
-    verb->confirm = confirm;
-    verb->wait_mux = confirm->mux;
+    op->confirm = confirm;
+    op->wait_mux = confirm->mux;
     return true;
 }
 
@@ -61,10 +61,10 @@ static void confirm_free(hf__confirm *confirm)
 /* ---- what was not confirmed ---- */
 
 /* `what` became of the grant. */
-static void fail(hf__confirm *confirm, const char *what)
+static void fail(hf__confirm *confirm, const char *outcome)
 {
-    hf__verb   *verb = confirm->verb;
-    hf_request *request = verb->request;
+    hf__operation   *op = confirm->op;
+    hf_request *request = op->request;
     hf_error    why = confirm->err;
     char        where[160];
 
@@ -77,9 +77,9 @@ static void fail(hf__confirm *confirm, const char *what)
         request->status = hf__fail(&request->err, HF_ENOQUORUM,
                                    "granted by %s, but only %" PRId64 " of %d replicas confirmed it in %" PRId64
                                    " ms; %s (replicas= and replicas-timeout= of the URL)",
-                                   where, confirm->confirmed, verb->store->config.replicas, confirm->wait_ms, what);
+                                   where, confirm->confirmed, op->store->config.replicas, confirm->wait_ms, outcome);
     confirm_free(confirm);
-    hf__verb_complete(verb);
+    hf__operation_complete(op);
 }
 
 static void undone(hf_request *undo)
@@ -90,36 +90,36 @@ static void undone(hf_request *undo)
 /* The grant was answered, so that the release cannot overtake it on another connection. */
 static void undo(hf__confirm *confirm)
 {
-    hf_request *request = confirm->verb->request;
+    hf_request *request = confirm->op->request;
 
     confirm->undo = (hf_request){.verb = HF_VERB_RELEASE,
                                  .deadline_us = request->deadline_us,
                                  .claim = request->claim,
                                  .done = undone,
                                  .owner = confirm};
-    hf__redis_release(confirm->verb->store, &confirm->undo);
+    hf__redis_release(confirm->op->store, &confirm->undo);
 }
 
 /* ---- both are answered ---- */
 
 static void conclude(hf__confirm *confirm)
 {
-    hf__verb   *verb = confirm->verb;
-    hf_request *request = verb != NULL ? verb->request : NULL;
+    hf__operation   *op = confirm->op;
+    hf_request *request = op != NULL ? op->request : NULL;
 
-    if (verb == NULL) {
+    if (op == NULL) {
         confirm_free(confirm);
-    } else if (!confirm->told) { /* granted or not, nobody knows */
+    } else if (!confirm->wait_replied) { /* granted or not, nobody knows */
         request->err = confirm->err;
         request->status = confirm->err.status;
         confirm_free(confirm);
-        hf__verb_complete(verb);
-    } else if (confirm->again) {
-        confirm->again = false;
-        hf__verb_resend(verb);
-    } else if (confirm->confirmed >= verb->store->config.replicas) {
+        hf__operation_complete(op);
+    } else if (confirm->resend) {
+        confirm->resend = false;
+        hf__operation_resend(op);
+    } else if (confirm->confirmed >= op->store->config.replicas) {
         confirm_free(confirm);
-        hf__verb_complete(verb);
+        hf__operation_complete(op);
     } else if (request->queue) { /* it asks again: a release that comes late would take the next grant away */
         fail(confirm, "released after the wait");
     } else {
@@ -127,9 +127,9 @@ static void conclude(hf__confirm *confirm)
     }
 }
 
-static void one_less(hf__confirm *confirm)
+static void count_reply(hf__confirm *confirm)
 {
-    if (atomic_fetch_sub(&confirm->left, 1) == 1)
+    if (atomic_fetch_sub(&confirm->pending, 1) == 1)
         conclude(confirm);
 }
 
@@ -138,10 +138,10 @@ static void wait_done(hf__command *command, redisReply *reply, const hf_error *e
     hf__confirm *confirm = command->owner;
 
     /* On another connection it has counted no write of ours. */
-    confirm->told = reply != NULL && confirm->generation == hf__multiplexer_generation(confirm->mux);
+    confirm->wait_replied = reply != NULL && confirm->generation == hf__multiplexer_generation(confirm->mux);
     if (reply == NULL)
         confirm->err = *err;
-    else if (!confirm->told)
+    else if (!confirm->wait_replied)
         hf__fail(&confirm->err, HF_EUNREACHABLE, "the connection was lost before replicas had confirmed");
     else if (reply->type == REDIS_REPLY_INTEGER)
         confirm->confirmed = reply->integer;
@@ -151,26 +151,26 @@ static void wait_done(hf__command *command, redisReply *reply, const hf_error *e
         hf__answer_odd(confirm->mux, &confirm->err);
     if (reply != NULL)
         freeReplyObject(reply);
-    one_less(confirm);
+    count_reply(confirm);
 }
 
-bool hf__confirm_answered(hf__confirm *confirm)
+bool hf__confirm_on_reply(hf__confirm *confirm)
 {
-    const hf_request *request = confirm->verb->request;
-    bool              goes_on = request->status == HF_OK && request->verdict.answer == HF_GRANTED;
+    const hf_request *request = confirm->op->request;
+    bool              granted = request->status == HF_OK && request->verdict.answer == HF_GRANTED;
 
     confirm->generation = hf__multiplexer_generation(confirm->mux);
-    if (!goes_on)
-        confirm->verb = NULL;
-    one_less(confirm);
-    return goes_on;
+    if (!granted)
+        confirm->op = NULL;
+    count_reply(confirm);
+    return granted;
 }
 
-void hf__confirm_again(hf__confirm *confirm)
+void hf__confirm_resend(hf__confirm *confirm)
 {
     confirm->generation = hf__multiplexer_generation(confirm->mux);
-    confirm->again = true;
-    one_less(confirm);
+    confirm->resend = true;
+    count_reply(confirm);
 }
 
 /* ---- sending ---- */
@@ -178,8 +178,8 @@ void hf__confirm_again(hf__confirm *confirm)
 /* Time for the release is left, should it not be confirmed. */
 static int64_t wait_ms(const hf__confirm *confirm)
 {
-    int64_t left_ms = hf__ms_until(confirm->verb->request->deadline_us, hf__now_us()) * 3 / 4;
-    int64_t most_ms = confirm->verb->store->config.replicas_timeout_ms;
+    int64_t left_ms = hf__ms_until(confirm->op->request->deadline_us, hf__now_us()) * 3 / 4;
+    int64_t most_ms = confirm->op->store->config.replicas_timeout_ms;
 
     if (left_ms > most_ms)
         left_ms = most_ms;
@@ -188,20 +188,20 @@ static int64_t wait_ms(const hf__confirm *confirm)
 
 void hf__confirm_submit(hf__confirm *confirm, hf__command *before, bool driven)
 {
-    hf__command *all[] = {before, &confirm->verb->routed.command, &confirm->wait};
+    hf__command *all[] = {before, &confirm->op->routed.command, &confirm->wait};
     char         count[12], ms[24];
 
     confirm->wait_ms = wait_ms(confirm);
-    snprintf(count, sizeof count, "%d", confirm->verb->store->config.replicas);
+    snprintf(count, sizeof count, "%d", confirm->op->store->config.replicas);
     snprintf(ms, sizeof ms, "%" PRId64, confirm->wait_ms);
     confirm->wait = (hf__command){.text = confirm->text,
-                                  .deadline_us = confirm->verb->request->deadline_us,
+                                  .deadline_us = confirm->op->request->deadline_us,
                                   .done = wait_done,
                                   .owner = confirm,
                                   .blocks = true};
     confirm->wait.len = hf__resp_short(confirm->text, HF__WORDS("WAIT", count, ms));
-    confirm->told = false;
+    confirm->wait_replied = false;
     confirm->confirmed = -1;
-    atomic_store(&confirm->left, 2);
+    atomic_store(&confirm->pending, 2);
     hf__multiplexer_submit_all(confirm->mux, before != NULL ? all : all + 1, before != NULL ? 3 : 2, driven);
 }

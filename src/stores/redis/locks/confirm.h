@@ -18,15 +18,15 @@
 typedef struct hf__confirm hf__confirm;
 
 /* For an attempt that is about to be sent: sets verb->confirm and verb->lane. False: no memory. */
-bool hf__confirm_begin(hf__verb *verb);
+bool hf__confirm_begin(hf__operation *op);
 
 /* Sends the attempt, perhaps behind another command, and WAIT. Then the confirm belongs to itself. */
 void hf__confirm_submit(hf__confirm *confirm, hf__command *before, bool driven);
 
 /* The attempt was answered, or failed. True: it goes on, and hf__verb_complete() is called later. */
-bool hf__confirm_answered(hf__confirm *confirm);
+bool hf__confirm_on_reply(hf__confirm *confirm);
 
 /* The server has forgotten the script: verb->whole is to be sent, when WAIT has come back. */
-void hf__confirm_again(hf__confirm *confirm);
+void hf__confirm_resend(hf__confirm *confirm);
 
 #endif

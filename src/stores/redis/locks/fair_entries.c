@@ -31,7 +31,7 @@ typedef struct errand {
     hf__routed_command     routed;
     hf__refresh *refresh;
     size_t       from, len;
-    hf__text     whole;
+    hf__text eval;
 } errand;
 
 struct hf__refresh {
@@ -112,7 +112,7 @@ static void refresh_free(hf__refresh *refresh)
         return;
     for (size_t i = 0; i < refresh->count; i++) {
         hf__routed_finish(&refresh->errands[i].routed);
-        hf__text_finish(&refresh->errands[i].whole);
+        hf__text_finish(&refresh->errands[i].eval);
     }
     hf__text_finish(&refresh->text);
     free(refresh);
@@ -135,12 +135,12 @@ static bool errand_again(errand *e)
 {
     hf__text own = {.bytes = e->refresh->text.bytes + e->from, .len = e->len};
 
-    if (e->whole.len > 0)
+    if (e->eval.len > 0)
         return false;
-    hf__resp_whole(&e->whole, &own, &hf__script_places);
-    if (e->whole.failed)
+    hf__resp_eval(&e->eval, &own, &hf__script_places);
+    if (e->eval.failed)
         return false;
-    errand_command(e, e->whole.bytes, e->whole.len);
+    errand_command(e, e->eval.bytes, e->eval.len);
     hf__routed_send(&e->routed, NULL, false);
     return true;
 }

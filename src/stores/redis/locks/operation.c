@@ -18,107 +18,107 @@
 
 /* Mostly enough; the text takes more when it must. With a name of 20 bytes a verb is then below 1,032 bytes, the most
  * that malloc() keeps lists by size for: above that each one is a search through the heap. */
-#define ROOM_FIXED 160 /* the head, owner, numbers */
-#define ROOM_KEY 37    /* of a key, beside the name */
+#define FIXED_BYTES 160 /* the head, owner, numbers */
+#define KEY_BYTES 37    /* of a key, beside the name */
 
-static hf__multiplexer *mux_of(const hf__verb *verb)
+static hf__multiplexer *mux_of(const hf__operation *op)
 {
-    return verb->wait_mux != NULL ? verb->wait_mux : verb->routed.node->mux;
+    return op->wait_mux != NULL ? op->wait_mux : op->routed.node->mux;
 }
 
-void hf__verb_drop(hf__verb *verb)
+void hf__operation_free(hf__operation *op)
 {
-    hf__routed_finish(&verb->routed);
-    hf__text_finish(&verb->text);
-    hf__text_finish(&verb->whole);
-    free(verb);
+    hf__routed_finish(&op->routed);
+    hf__text_finish(&op->text);
+    hf__text_finish(&op->eval);
+    free(op);
 }
 
 /* The request is its owner's again; he may free it, and a driver the verb, as soon as he sees it. */
-void hf__verb_complete(hf__verb *verb)
+void hf__operation_complete(hf__operation *op)
 {
-    hf_request  *request = verb->request;
-    atomic_bool *finished = verb->driven ? &verb->routed.finished : NULL;
+    hf_request  *request = op->request;
+    atomic_bool *finished = op->driven ? &op->routed.finished : NULL;
 
     if (finished == NULL)
-        hf__verb_drop(verb);
+        hf__operation_free(op);
     hf__redis_complete(request, request->status, finished);
 }
 
-static void verb_done(hf__command *command, redisReply *reply, const hf_error *err);
+static void operation_done(hf__command *command, redisReply *reply, const hf_error *err);
 
-static void set_command(hf__verb *verb, const hf__text *text)
+static void set_command(hf__operation *op, const hf__text *text)
 {
-    verb->routed.command = (hf__command){.text = text->bytes,
+    op->routed.command = (hf__command){.text = text->bytes,
                                        .len = text->failed ? 0 : text->len,
-                                       .deadline_us = verb->request->deadline_us,
-                                       .done = verb_done,
-                                       .owner = verb,
-                                       .is_release = verb->request->verb == HF_VERB_RELEASE};
+                                       .deadline_us = op->request->deadline_us,
+                                       .done = operation_done,
+                                       .owner = op,
+                                       .is_release = op->request->verb == HF_VERB_RELEASE};
 }
 
 /* For another node: its clock is another one. */
 static void compose_again(hf__routed_command *routed)
 {
-    hf__verb *verb = routed->command.owner;
+    hf__operation *op = routed->command.owner;
 
-    verb->text.len = 0;
-    hf__text_finish(&verb->whole);
-    verb->compose(verb);
-    set_command(verb, &verb->text);
-    verb->sent_us = hf__now_us();
+    op->text.len = 0;
+    hf__text_finish(&op->eval);
+    op->compose(op);
+    set_command(op, &op->text);
+    op->sent_us = hf__now_us();
 }
 
 /* True: on its way again, with the script's text. */
-static bool send_whole(hf__verb *verb)
+static bool resend_with_source(hf__operation *op)
 {
-    if (verb->whole.len > 0)
+    if (op->eval.len > 0)
         return false;
-    hf__resp_whole(&verb->whole, &verb->text, verb->script);
-    if (verb->whole.failed)
+    hf__resp_eval(&op->eval, &op->text, op->script);
+    if (op->eval.failed)
         return false;
-    if (verb->confirm != NULL)
-        hf__confirm_again(verb->confirm);
+    if (op->confirm != NULL)
+        hf__confirm_resend(op->confirm);
     else
-        hf__verb_resend(verb);
+        hf__operation_resend(op);
     return true;
 }
 
-void hf__verb_resend(hf__verb *verb)
+void hf__operation_resend(hf__operation *op)
 {
-    set_command(verb, &verb->whole);
-    if (verb->confirm != NULL)
-        hf__confirm_submit(verb->confirm, NULL, false);
+    set_command(op, &op->eval);
+    if (op->confirm != NULL)
+        hf__confirm_submit(op->confirm, NULL, false);
     else
-        hf__routed_send(&verb->routed, NULL, false);
+        hf__routed_send(&op->routed, NULL, false);
 }
 
-static void verb_done(hf__command *command, redisReply *reply, const hf_error *err)
+static void operation_done(hf__command *command, redisReply *reply, const hf_error *err)
 {
-    hf__verb   *verb = command->owner;
-    hf_request *request = verb->request;
+    hf__operation   *op = command->owner;
+    hf_request *request = op->request;
 
-    if (hf__reply_is_noscript(reply) && send_whole(verb)) {
+    if (hf__reply_is_noscript(reply) && resend_with_source(op)) {
         freeReplyObject(reply);
         return;
     }
-    if (verb->confirm != NULL)
-        verb->routed.router->ops->learn(&verb->routed, reply); /* WAIT is on the same connection: it stays there */
-    else if (hf__routed_retry(&verb->routed, reply, err))
+    if (op->confirm != NULL)
+        op->routed.router->ops->learn(&op->routed, reply); /* WAIT is on the same connection: it stays there */
+    else if (hf__routed_retry(&op->routed, reply, err))
         return;
     if (reply == NULL) {
         request->err = *err;
         request->status = err->status;
     } else if (reply->type == REDIS_REPLY_ERROR) {
-        request->status = verb->routed.router->ops->error(mux_of(verb), reply, &request->err);
+        request->status = op->routed.router->ops->error(mux_of(op), reply, &request->err);
     } else {
         request->status = HF_OK;
-        verb->answer(verb, reply);
+        op->on_reply(op, reply);
     }
     if (reply != NULL)
         freeReplyObject(reply);
-    if (verb->confirm == NULL || !hf__confirm_answered(verb->confirm))
-        hf__verb_complete(verb);
+    if (op->confirm == NULL || !hf__confirm_on_reply(op->confirm))
+        hf__operation_complete(op);
 }
 
 static void fail_request(hf_request *request)
@@ -138,82 +138,82 @@ static bool key_of(const hf__redis *store, const hf_claim *claim, hf__text *key)
                           store->config.cluster);
 }
 
-hf__verb *hf__verb_new(hf__redis *store, hf_request *request, hf__verb_answer *answer, void (*compose)(hf__verb *verb),
+hf__operation *hf__operation_new(hf__redis *store, hf_request *request, hf__reply_handler *on_reply, void (*compose)(hf__operation *op),
                        size_t keys)
 {
     const hf_claim *claim = request->claim;
     hf__text        key = {.bytes = NULL};
     bool            whole = !has_key(store, claim) || key_of(store, claim, &key);
-    size_t          room = ROOM_FIXED + keys * (ROOM_KEY + (key.len > 0 ? key.len : claim->name_len));
-    hf__verb       *verb = whole ? malloc(sizeof *verb + key.len + room) : NULL;
+    size_t          room = FIXED_BYTES + keys * (KEY_BYTES + (key.len > 0 ? key.len : claim->name_len));
+    hf__operation       *op = whole ? malloc(sizeof *op + key.len + room) : NULL;
 
-    if (verb == NULL) {
+    if (op == NULL) {
         hf__text_finish(&key);
         fail_request(request);
         return NULL;
     }
-    memset(verb, 0, sizeof *verb);
-    verb->store = store;
-    verb->request = request;
-    verb->answer = answer;
-    verb->compose = compose;
-    verb->routed.compose = compose != NULL ? compose_again : NULL;
-    verb->driven = request->driven && !store->config.is_member;
-    verb->routed.driven = request->driven;
-    verb->name = claim->name;
-    verb->name_len = claim->name_len;
+    memset(op, 0, sizeof *op);
+    op->store = store;
+    op->request = request;
+    op->on_reply = on_reply;
+    op->compose = compose;
+    op->routed.compose = compose != NULL ? compose_again : NULL;
+    op->driven = request->driven && !store->config.is_member;
+    op->routed.driven = request->driven;
+    op->name = claim->name;
+    op->name_len = claim->name_len;
     if (key.len > 0) {
-        memcpy(verb->room, key.bytes, key.len);
-        verb->name = verb->room;
-        verb->name_len = key.len;
+        memcpy(op->storage, key.bytes, key.len);
+        op->name = op->storage;
+        op->name_len = key.len;
     }
-    hf__routed_init(&verb->routed, store->router, verb->name, verb->name_len);
-    verb->text = (hf__text){.bytes = verb->room + key.len, .room = room, .borrowed = true};
+    hf__routed_init(&op->routed, store->router, op->name, op->name_len);
+    op->text = (hf__text){.bytes = op->storage + key.len, .room = room, .borrowed = true};
     hf__text_finish(&key);
-    memcpy(verb->owner, store->client_info.uuid, HF__UUID_TEXT - 1);
-    hf__layout_owner_end(claim, verb->owner);
-    request->store_data = verb;
-    return verb;
+    memcpy(op->owner, store->client_info.uuid, HF__UUID_TEXT - 1);
+    hf__layout_owner_end(claim, op->owner);
+    request->store_data = op;
+    return op;
 }
 
-void hf__verb_script(hf__verb *verb, const hf__script *script, size_t keys, size_t args)
+void hf__operation_script(hf__operation *op, const hf__script *script, size_t keys, size_t args)
 {
-    verb->script = script;
-    hf__resp_script(&verb->text, script, keys, args);
+    op->script = script;
+    hf__resp_script(&op->text, script, keys, args);
 }
 
-void hf__verb_lock(hf__verb *verb)
+void hf__operation_lock_key(hf__operation *op)
 {
-    hf__resp_bytes(&verb->text, verb->name, verb->name_len);
+    hf__resp_bytes(&op->text, op->name, op->name_len);
 }
 
-void hf__verb_key(hf__verb *verb, const char *prefix)
+void hf__operation_key(hf__operation *op, const char *prefix)
 {
-    hf__resp_prefix(&verb->text, prefix, verb->name, verb->name_len);
+    hf__resp_prefix(&op->text, prefix, op->name, op->name_len);
 }
 
 /* The scripts publish in both ways where there is a "+" before it. */
-void hf__verb_channel(hf__verb *verb, const char *word)
+void hf__operation_channel(hf__operation *op, const char *word)
 {
     char marked[48];
 
     snprintf(marked, sizeof marked, "+%s", word);
-    hf__verb_key(verb, verb->store->config.cluster ? marked : word);
+    hf__operation_key(op, op->store->config.cluster ? marked : word);
 }
 
-void hf__verb_suffix(hf__verb *verb, const char *suffix)
+void hf__operation_suffix_key(hf__operation *op, const char *suffix)
 {
-    hf__resp_suffix(&verb->text, verb->name, verb->name_len, suffix);
+    hf__resp_suffix(&op->text, op->name, op->name_len, suffix);
 }
 
-void hf__verb_dead(hf__verb *verb)
+void hf__operation_tombstone_key(hf__operation *op)
 {
-    hf__resp_dead(&verb->text, verb->name, verb->name_len, &verb->request->claim->id);
+    hf__resp_tombstone(&op->text, op->name, op->name_len, &op->request->claim->id);
 }
 
-void hf__verb_reader(hf__verb *verb)
+void hf__operation_reader_key(hf__operation *op)
 {
-    hf__resp_reader(&verb->text, verb->name, verb->name_len, verb->owner);
+    hf__resp_reader(&op->text, op->name, op->name_len, op->owner);
 }
 
 void hf__plain_token(const hf__redis *store, const hf_claim *claim, char token[HF__TOKEN_TEXT])
@@ -240,48 +240,48 @@ hf__command *hf__redis_client_info_due(hf__redis *store, int64_t now_us, int64_t
     return store->config.cluster ? NULL : hf__client_info_due(&store->client_info, now_us, deadline_us);
 }
 
-void hf__verb_send(hf__verb *verb)
+void hf__operation_send(hf__operation *op)
 {
     hf__command *before;
-    bool         confirmed = verb->request->verb == HF_VERB_ATTEMPT && verb->routed.node->wait_pool != NULL;
+    bool         confirmed = op->request->verb == HF_VERB_ATTEMPT && op->routed.node->wait_pool != NULL;
 
-    if (verb->compose != NULL)
-        verb->compose(verb);
-    if (verb->is_whole)
-        hf__resp_whole(&verb->whole, &verb->text, verb->script);
-    if (verb->text.failed || verb->whole.failed || (confirmed && !hf__confirm_begin(verb))) {
-        hf_request *request = verb->request;
-        hf__verb_drop(verb);
+    if (op->compose != NULL)
+        op->compose(op);
+    if (op->send_source)
+        hf__resp_eval(&op->eval, &op->text, op->script);
+    if (op->text.failed || op->eval.failed || (confirmed && !hf__confirm_begin(op))) {
+        hf_request *request = op->request;
+        hf__operation_free(op);
         fail_request(request);
         return;
     }
-    verb->sent_us = hf__now_us();
-    before = hf__redis_client_info_due(verb->store, verb->sent_us, verb->request->deadline_us);
-    set_command(verb, verb->is_whole ? &verb->whole : &verb->text);
-    if (verb->confirm != NULL)
-        hf__confirm_submit(verb->confirm, before, verb->driven);
+    op->sent_us = hf__now_us();
+    before = hf__redis_client_info_due(op->store, op->sent_us, op->request->deadline_us);
+    set_command(op, op->send_source ? &op->eval : &op->text);
+    if (op->confirm != NULL)
+        hf__confirm_submit(op->confirm, before, op->driven);
     else
-        hf__routed_send(&verb->routed, before, verb->request->driven);
+        hf__routed_send(&op->routed, before, op->request->driven);
 }
 
-int64_t hf__verb_not_after(const hf__verb *verb)
+int64_t hf__operation_not_after(const hf__operation *op)
 {
-    return verb->request->not_after_us + verb->routed.router->ops->offset_us(verb->routed.node);
+    return op->request->not_after_us + op->routed.router->ops->offset_us(op->routed.node);
 }
 
 /* A verb that was completed in begin() for want of memory has left nothing to drive. */
-void hf__verb_drive(hf_request *request)
+void hf__operation_drive(hf_request *request)
 {
-    hf__verb   *verb = request->store_data;
+    hf__operation   *op = request->store_data;
     hf__router *router;
 
-    if (verb == NULL)
+    if (op == NULL)
         return;
-    router = verb->routed.router;
+    router = op->routed.router;
     router->ops->enter(router);
     do
-        hf__multiplexer_drive(mux_of(verb), &verb->routed.finished, request->deadline_us);
-    while (router->ops->resume(&verb->routed));
+        hf__multiplexer_drive(mux_of(op), &op->routed.finished, request->deadline_us);
+    while (router->ops->resume(&op->routed));
     router->ops->exit(router);
-    hf__verb_drop(verb);
+    hf__operation_free(op);
 }

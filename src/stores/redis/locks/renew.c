@@ -25,7 +25,7 @@ typedef struct item {
     hf_renewal       *renewal;
     const hf__script *script;
     size_t            from, len; /* in the batch's text */
-    hf__text          whole;
+    hf__text eval;
     unsigned          tries;
 } item;
 
@@ -49,7 +49,7 @@ static void batch_free(batch *b)
         b->store->router->ops->unref(b->node);
     for (size_t i = 0; i < b->request->count; i++) {
         hf__routed_finish(&b->items[i].routed);
-        hf__text_finish(&b->items[i].whole);
+        hf__text_finish(&b->items[i].eval);
     }
     hf__text_finish(&b->text);
     free(b);
@@ -75,20 +75,20 @@ static void item_command(item *it, const char *text, size_t len)
 }
 
 /* The server has forgotten the script. One of the batch sends its text; those behind it find it there again. */
-static bool item_again(item *it)
+static bool resend_item(item *it)
 {
     batch *b = it->batch;
 
-    if (it->whole.len > 0)
+    if (it->eval.len > 0)
         return false;
     if (it->tries++ == 0 && atomic_exchange(&b->loaded, true)) {
         item_command(it, b->text.bytes + it->from, it->len);
     } else {
         hf__text own = {.bytes = b->text.bytes + it->from, .len = it->len};
-        hf__resp_whole(&it->whole, &own, it->script);
-        if (it->whole.failed)
+        hf__resp_eval(&it->eval, &own, it->script);
+        if (it->eval.failed)
             return false;
-        item_command(it, it->whole.bytes, it->whole.len);
+        item_command(it, it->eval.bytes, it->eval.len);
     }
     hf__routed_send(&it->routed, NULL, false);
     return true;
@@ -115,7 +115,7 @@ static void item_done(hf__command *command, redisReply *reply, const hf_error *e
     batch  *b = it->batch;
     int64_t answer;
 
-    if (hf__reply_is_noscript(reply) && item_again(it)) {
+    if (hf__reply_is_noscript(reply) && resend_item(it)) {
         freeReplyObject(reply);
         return;
     }
@@ -140,7 +140,7 @@ static void add_mutex(hf__text *text, const char *name, size_t len, const char *
 {
     hf__resp_script(text, &hf__script_renew_mutex, 3, 2);
     hf__resp_bytes(text, name, len);
-    hf__resp_dead(text, name, len, &renewal->claim->id);
+    hf__resp_tombstone(text, name, len, &renewal->claim->id);
     hf__resp_prefix(text, HF__HOLDERS, name, len);
     hf__resp_text(text, owner);
     hf__resp_number(text, renewal->lease_ms);
@@ -150,7 +150,7 @@ static void add_rw(hf__text *text, const char *name, size_t len, const char *own
 {
     hf__resp_script(text, &hf__script_renew_rw, 4, 2);
     hf__resp_bytes(text, name, len);
-    hf__resp_dead(text, name, len, &renewal->claim->id);
+    hf__resp_tombstone(text, name, len, &renewal->claim->id);
     hf__resp_reader(text, name, len, owner);
     hf__resp_prefix(text, HF__HOLDERS, name, len);
     hf__resp_text(text, owner);
@@ -162,7 +162,7 @@ static void add_permits(hf__text *text, const char *name, size_t len, const hf_r
     hf__resp_script(text, &hf__script_renew_permits, 4, 4);
     hf__resp_bytes(text, name, len);
     hf__resp_suffix(text, name, len, HF__PERMITS);
-    hf__resp_dead(text, name, len, &renewal->claim->id);
+    hf__resp_tombstone(text, name, len, &renewal->claim->id);
     hf__resp_prefix(text, HF__HOLDERS, name, len);
     hf__resp_number(text, renewal->lease_ms);
     hf__resp_number(text, renewal->claim->weight);
@@ -174,7 +174,7 @@ static void add_plain(hf__text *text, const char *name, size_t len, const char *
 {
     hf__resp_script(text, &hf__script_renew_plain, 3, 2);
     hf__resp_bytes(text, name, len);
-    hf__resp_dead(text, name, len, &renewal->claim->id);
+    hf__resp_tombstone(text, name, len, &renewal->claim->id);
     hf__resp_prefix(text, HF__HOLDERS, name, len);
     hf__resp_text(text, token);
     hf__resp_number(text, renewal->lease_ms);

@@ -58,7 +58,7 @@
 #define HF__QUEUE "redisson_lock_queue"
 #define HF__SCORES "redisson_lock_timeout"
 #define HF__WAKE "holdfast_wake"
-#define HF__DEAD "holdfast_dead"
+#define HF__TOMBSTONE "holdfast_dead"
 #define HF__HOLDERS "holdfast_holders"
 #define HF__NOTE_CLIENT_INFO '\x01'
 #define HF__PERMITS "timeout"
@@ -78,7 +78,7 @@ enum hf__listen_on {
 
 /* Beside the ear and what was seen: how often in a row the waiter had to poll, since nobody will tell it (0 to 15); and
  * whether an attempt of the claim was sent more than once, so that one may arrive after the claim was released. */
-#define HF__MARK_DOUBT INT64_C(64)
+#define HF__MARK_REPEATED INT64_C(64)
 static inline int64_t hf__mark_make_polling(enum hf__listen_on listen_on, int64_t seen, int polls)
 {
     return seen << 7 | (int64_t)polls << 2 | (int64_t)listen_on;

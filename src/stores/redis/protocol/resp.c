@@ -171,30 +171,30 @@ void hf__resp_script(hf__text *text, const hf__script *script, size_t keys, size
     hf__resp_number(text, (int64_t)keys);
 }
 
-void hf__resp_whole(hf__text *whole, const hf__text *text, const hf__script *script)
+void hf__resp_eval(hf__text *eval, const hf__text *text, const hf__script *script)
 {
-    static const char eval[] = "$4\r\nEVAL\r\n";
+    static const char eval_word[] = "$4\r\nEVAL\r\n";
     static const char tail[] = "$7\r\nEVALSHA\r\n$40\r\n0123456789012345678901234567890123456789\r\n";
     const char       *head_end = memchr(text->bytes, '\n', text->len);
     size_t            head = head_end != NULL ? (size_t)(head_end - text->bytes) + 1 : 0;
     size_t            skip = head + sizeof tail - 1;
 
     if (head == 0 || text->len < skip) {
-        whole->failed = true;
+        eval->failed = true;
         return;
     }
-    hf__layout_add(whole, text->bytes, head);
-    hf__layout_add(whole, eval, sizeof eval - 1);
-    hf__resp_bytes(whole, script->text, script->len);
-    hf__layout_add(whole, text->bytes + skip, text->len - skip);
+    hf__layout_add(eval, text->bytes, head);
+    hf__layout_add(eval, eval_word, sizeof eval_word - 1);
+    hf__resp_bytes(eval, script->text, script->len);
+    hf__layout_add(eval, text->bytes + skip, text->len - skip);
 }
 
-void hf__resp_dead(hf__text *text, const char *name, size_t name_len, const hf_id *claim)
+void hf__resp_tombstone(hf__text *text, const char *name, size_t name_len, const hf_id *claim)
 {
     char hex[1 + HF_ID_HEX] = ":";
 
     hf__id_hex(claim, hex + 1);
-    hf__resp_prefix_and(text, HF__DEAD, name, name_len, hex, sizeof hex - 1);
+    hf__resp_prefix_and(text, HF__TOMBSTONE, name, name_len, hex, sizeof hex - 1);
 }
 
 void hf__resp_reader(hf__text *text, const char *name, size_t name_len, const char *owner)

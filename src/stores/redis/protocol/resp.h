@@ -37,10 +37,10 @@ void hf__resp_suffix(hf__text *text, const char *name, size_t len, const char *s
 void hf__resp_script(hf__text *text, const hf__script *script, size_t keys, size_t args);
 
 /* The same command with the script's text: a new text, from one that began with hf__resp_script(). */
-void hf__resp_whole(hf__text *whole, const hf__text *text, const hf__script *script);
+void hf__resp_eval(hf__text *eval, const hf__text *text, const hf__script *script);
 
 /* The same of a command that is no verb's: where many are put together at once. */
-void hf__resp_dead(hf__text *text, const char *name, size_t name_len, const hf_id *claim);
+void hf__resp_tombstone(hf__text *text, const char *name, size_t name_len, const hf_id *claim);
 void hf__resp_reader(hf__text *text, const char *name, size_t name_len, const char *owner);
 
 #endif

@@ -192,7 +192,7 @@ static void all_keys_of_any_name_are_in_one_slot(void **state)
         assert_true(hf__layout_key(&key, "", 0, names[i], strlen(names[i]), true));
         hf__resp_bytes(&keys, key.bytes, key.len);
         hf__resp_prefix(&keys, HF__TOKEN, key.bytes, key.len);
-        hf__resp_prefix_and(&keys, HF__DEAD, key.bytes, key.len, ":0", 2);
+        hf__resp_prefix_and(&keys, HF__TOMBSTONE, key.bytes, key.len, ":0", 2);
         hf__resp_suffix(&keys, key.bytes, key.len, HF__PERMITS);
         at = keys.bytes;
         first = next_slot(&at);
