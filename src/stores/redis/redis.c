@@ -123,7 +123,7 @@ int hf__redis_start(hf__redis_store *store, int64_t deadline_us, hf_error *err)
         return hf__fail(err, HF_EEXHAUSTED, "out of memory for a client");
     status = open_router(store, deadline_us, err);
     if (status == HF_OK)
-        hf__places_open(&redis->places, redis);
+        hf__fair_entries_open(&redis->fair_entries, redis);
     else
         hf__client_info_finish(&redis->client_info);
     return status;
@@ -134,9 +134,9 @@ void hf__redis_stop(hf__redis_store *store)
 {
     hf__redis *redis = &store->redis;
 
-    hf__places_stop(&redis->places);
+    hf__fair_entries_stop(&redis->fair_entries);
     redis->router->ops->shutdown(redis->router);
-    hf__places_close(&redis->places);
+    hf__fair_entries_close(&redis->fair_entries);
     hf__client_info_finish(&redis->client_info);
     redis->router->ops->destroy(redis->router);
 }

@@ -50,7 +50,7 @@ static void parse_grant(hf__operation *op, const redisReply *reply)
     request->verdict.fence = hf__answer_number(reply->element[2], 0);
     write_mark(op, 0);
     if (request->claim->fair)
-        hf__places_forget(&op->store->places, &request->claim->id);
+        hf__fair_entries_remove(&op->store->fair_entries, &request->claim->id);
 }
 
 static void copy_truncated(char *to, size_t size, const redisReply *from)
@@ -125,13 +125,13 @@ static void parse_refusal(hf__operation *op, const redisReply *reply)
     }
     verdict->answer = HF_REFUSED;
     verdict->place = hf__answer_number(reply->element[REFUSED_PLACE], 0);
-    verdict->lease_ms = verdict->place > 0 ? hf__redis_place_ms(op->store, request->claim) : 0;
+    verdict->lease_ms = verdict->place > 0 ? hf__redis_fair_entry_ms(op->store, request->claim) : 0;
     parse_holder(&verdict->holder, reply);
     set_wait(op, hf__answer_number(reply->element[REFUSED_LEFT], -1),
              (int)hf__answer_number(reply->element[REFUSED_LISTEN_ON], 1) & 7);
     /* A place with a shorter lease is renewed by its attempts often enough. */
     if (verdict->place > 0 && request->claim->lease_ms >= op->store->config.fair_wait_ms)
-        hf__places_note(&op->store->places, request->claim);
+        hf__fair_entries_add(&op->store->fair_entries, request->claim);
 }
 
 /* Contract 13. `kind` and `detail` are part_occupant.lua's. */
@@ -276,7 +276,7 @@ static void compose_mutex(hf__operation *op)
     hf__resp_bytes(&op->text, op->owner, HF__OWNER_TEXT - 1);
     add_common_args(op, claim->fair ? queue_mode_of(op) : wake_list_mode(op));
     hf__resp_number(&op->text,
-                    claim->fair ? hf__redis_place_ms(op->store, claim) : op->store->config.fair_wait_ms);
+                    claim->fair ? hf__redis_fair_entry_ms(op->store, claim) : op->store->config.fair_wait_ms);
 }
 
 static void compose_rw(hf__operation *op)

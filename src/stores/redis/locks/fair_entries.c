@@ -18,7 +18,7 @@
 #define CHUNK 128
 #define PERIODS 3 /* in the life of a place */
 
-struct hf__place {
+struct hf__fair_entry {
     UT_hash_handle hh; /* by id */
     hf_id          id;
     int64_t        until_us; /* its claim's lease since the last attempt */
@@ -27,81 +27,81 @@ struct hf__place {
 };
 
 /* What one batch asks for: the text of its commands, one for each name. */
-typedef struct errand {
+typedef struct item {
     hf__routed_command     routed;
     hf__refresh *refresh;
     size_t       from, len;
     hf__text eval;
-} errand;
+} item;
 
 struct hf__refresh {
-    hf__places *places;
+    hf__fair_entries *entries;
     hf__text    text;
     size_t      left; /* under the mutex, as is what follows */
     bool        done;
     size_t      count;
-    errand      errands[];
+    item      items[];
 };
 
-static int64_t period_us(const hf__places *places)
+static int64_t period_us(const hf__fair_entries *entries)
 {
-    return places->store->config.fair_wait_ms * HF_US_PER_MS / PERIODS;
+    return entries->store->config.fair_wait_ms * HF_US_PER_MS / PERIODS;
 }
 
-static hf__place *place_new(const hf__redis *store, const hf_claim *claim)
+static hf__fair_entry *entry_new(const hf__redis *store, const hf_claim *claim)
 {
     hf__text   key = {.bytes = NULL};
     bool       whole = hf__layout_key(&key, store->config.prefix, store->prefix_len, claim->name, claim->name_len,
                                       store->config.cluster);
-    hf__place *place = whole ? malloc(sizeof *place + key.len) : NULL;
+    hf__fair_entry *entry = whole ? malloc(sizeof *entry + key.len) : NULL;
 
-    if (place != NULL) {
-        place->id = claim->id;
-        place->name_len = key.len;
-        memcpy(place->name, key.bytes, key.len);
+    if (entry != NULL) {
+        entry->id = claim->id;
+        entry->name_len = key.len;
+        memcpy(entry->name, key.bytes, key.len);
     }
     hf__text_finish(&key);
-    return place;
+    return entry;
 }
 
-void hf__places_note(hf__places *places, const hf_claim *claim)
+void hf__fair_entries_add(hf__fair_entries *entries, const hf_claim *claim)
 {
-    const hf__redis *store = places->store;
+    const hf__redis *store = entries->store;
     int64_t          now_us = hf__now_us();
     bool             first;
-    hf__place       *place;
+    hf__fair_entry       *entry;
 
-    pthread_mutex_lock(&places->mutex);
-    HASH_FIND(hh, places->places, &claim->id, sizeof claim->id, place);
-    if (place == NULL) {
-        place = place_new(store, claim);
-        if (place != NULL)
-            HASH_ADD(hh, places->places, id, sizeof place->id, place);
-        if (place != NULL && place->hh.tbl == NULL) {
-            free(place);
-            place = NULL;
+    pthread_mutex_lock(&entries->mutex);
+    HASH_FIND(hh, entries->table, &claim->id, sizeof claim->id, entry);
+    if (entry == NULL) {
+        entry = entry_new(store, claim);
+        if (entry != NULL)
+            HASH_ADD(hh, entries->table, id, sizeof entry->id, entry);
+        if (entry != NULL && entry->hh.tbl == NULL) {
+            free(entry);
+            entry = NULL;
         }
     }
-    if (place != NULL)
-        place->until_us = hf__after_ms(now_us, claim->lease_ms);
-    first = place != NULL && places->due_us == HF_NEVER_US;
+    if (entry != NULL)
+        entry->until_us = hf__after_ms(now_us, claim->lease_ms);
+    first = entry != NULL && entries->due_us == HF_NEVER_US;
     if (first)
-        places->due_us = now_us + period_us(places);
-    pthread_mutex_unlock(&places->mutex);
+        entries->due_us = now_us + period_us(entries);
+    pthread_mutex_unlock(&entries->mutex);
     if (first)
-        hf__event_loop_wake(store->loop, &places->source);
+        hf__event_loop_wake(store->loop, &entries->source);
 }
 
-void hf__places_forget(hf__places *places, const hf_id *claim)
+void hf__fair_entries_remove(hf__fair_entries *entries, const hf_id *claim)
 {
-    hf__place *place;
+    hf__fair_entry *entry;
 
-    pthread_mutex_lock(&places->mutex);
-    HASH_FIND(hh, places->places, claim, sizeof *claim, place);
-    if (place != NULL)
-        HASH_DEL(places->places, place);
-    pthread_mutex_unlock(&places->mutex);
-    free(place);
+    pthread_mutex_lock(&entries->mutex);
+    HASH_FIND(hh, entries->table, claim, sizeof *claim, entry);
+    if (entry != NULL)
+        HASH_DEL(entries->table, entry);
+    pthread_mutex_unlock(&entries->mutex);
+    free(entry);
 }
 
 /* ---- A refresh ------------------------------------------------------------------------------------ */
@@ -111,66 +111,66 @@ static void refresh_free(hf__refresh *refresh)
     if (refresh == NULL)
         return;
     for (size_t i = 0; i < refresh->count; i++) {
-        hf__routed_finish(&refresh->errands[i].routed);
-        hf__text_finish(&refresh->errands[i].eval);
+        hf__routed_finish(&refresh->items[i].routed);
+        hf__text_finish(&refresh->items[i].eval);
     }
     hf__text_finish(&refresh->text);
     free(refresh);
 }
 
-static void errand_done(hf__command *command, redisReply *reply, const hf_error *err);
+static void item_done(hf__command *command, redisReply *reply, const hf_error *err);
 
-static void errand_command(errand *e, const char *text, size_t len)
+static void item_command(item *it, const char *text, size_t len)
 {
-    const hf__redis *store = e->refresh->places->store;
+    const hf__redis *store = it->refresh->entries->store;
 
-    e->routed.command = (hf__command){.text = text,
+    it->routed.command = (hf__command){.text = text,
                                     .len = len,
                                     .deadline_us = hf__after_ms(hf__now_us(), store->config.server_timeout_ms),
-                                    .done = errand_done,
-                                    .owner = e};
+                                    .done = item_done,
+                                    .owner = it};
 }
 
-static bool errand_again(errand *e)
+static bool resend_item(item *it)
 {
-    hf__text own = {.bytes = e->refresh->text.bytes + e->from, .len = e->len};
+    hf__text own = {.bytes = it->refresh->text.bytes + it->from, .len = it->len};
 
-    if (e->eval.len > 0)
+    if (it->eval.len > 0)
         return false;
-    hf__resp_eval(&e->eval, &own, &hf__script_places);
-    if (e->eval.failed)
+    hf__resp_eval(&it->eval, &own, &hf__script_places);
+    if (it->eval.failed)
         return false;
-    errand_command(e, e->eval.bytes, e->eval.len);
-    hf__routed_send(&e->routed, NULL, false);
+    item_command(it, it->eval.bytes, it->eval.len);
+    hf__routed_send(&it->routed, NULL, false);
     return true;
 }
 
 /* What failed is asked again in a period, of which there are three in the life of a place. */
-static void errand_done(hf__command *command, redisReply *reply, const hf_error *err)
+static void item_done(hf__command *command, redisReply *reply, const hf_error *err)
 {
-    errand      *e = command->owner;
-    hf__refresh *refresh = e->refresh;
-    hf__places  *places = refresh->places;
+    item      *it = command->owner;
+    hf__refresh *refresh = it->refresh;
+    hf__fair_entries  *entries = refresh->entries;
     bool         last;
 
-    if (hf__reply_is_noscript(reply) && errand_again(e)) {
+    if (hf__reply_is_noscript(reply) && resend_item(it)) {
         freeReplyObject(reply);
         return;
     }
-    if (hf__routed_retry(&e->routed, reply, err))
+    if (hf__routed_retry(&it->routed, reply, err))
         return;
     if (reply != NULL)
         freeReplyObject(reply);
-    pthread_mutex_lock(&places->mutex);
+    pthread_mutex_lock(&entries->mutex);
     last = --refresh->left == 0;
     if (last)
-        places->out = NULL;
-    pthread_mutex_unlock(&places->mutex);
+        entries->in_flight = NULL;
+    pthread_mutex_unlock(&entries->mutex);
     if (last)
         refresh_free(refresh);
 }
 
-static int by_name(hf__place *a, hf__place *b)
+static int by_name(hf__fair_entry *a, hf__fair_entry *b)
 {
     size_t least = a->name_len < b->name_len ? a->name_len : b->name_len;
     int    order = memcmp(a->name, b->name, least);
@@ -179,56 +179,56 @@ static int by_name(hf__place *a, hf__place *b)
 }
 
 /* Under the mutex: a command for the places from `place` on that have its name, of which there are `count`. */
-static void add_errand(hf__refresh *refresh, hf__place *place, size_t count)
+static void add_item(hf__refresh *refresh, hf__fair_entry *entry, size_t count)
 {
-    hf__redis *store = refresh->places->store;
-    errand    *e = &refresh->errands[refresh->count++];
+    hf__redis *store = refresh->entries->store;
+    item    *it = &refresh->items[refresh->count++];
     char       owner[HF__OWNER_TEXT];
 
-    e->refresh = refresh;
-    hf__routed_init(&e->routed, store->router, place->name, place->name_len);
-    e->from = refresh->text.len;
+    it->refresh = refresh;
+    hf__routed_init(&it->routed, store->router, entry->name, entry->name_len);
+    it->from = refresh->text.len;
     hf__resp_script(&refresh->text, &hf__script_places, 3, 2 + count);
-    hf__resp_prefix(&refresh->text, HF__QUEUE, place->name, place->name_len);
-    hf__resp_prefix(&refresh->text, HF__SCORES, place->name, place->name_len);
-    hf__resp_bytes(&refresh->text, place->name, place->name_len);
+    hf__resp_prefix(&refresh->text, HF__QUEUE, entry->name, entry->name_len);
+    hf__resp_prefix(&refresh->text, HF__SCORES, entry->name, entry->name_len);
+    hf__resp_bytes(&refresh->text, entry->name, entry->name_len);
     hf__resp_number(&refresh->text, store->config.fair_wait_ms);
     hf__resp_text(&refresh->text, store->config.cluster ? "+" : "");
-    for (; count > 0; count--, place = place->hh.next) {
-        hf_claim claim = {.id = place->id};
+    for (; count > 0; count--, entry = entry->hh.next) {
+        hf_claim claim = {.id = entry->id};
         hf__layout_owner(&store->base.env->client, &claim, owner);
         hf__resp_bytes(&refresh->text, owner, HF__OWNER_TEXT - 1);
     }
-    e->len = refresh->text.len - e->from;
+    it->len = refresh->text.len - it->from;
 }
 
-static void drop_expired(hf__places *places, int64_t now_us)
+static void drop_expired(hf__fair_entries *entries, int64_t now_us)
 {
-    hf__place *place, *next;
+    hf__fair_entry *entry, *next;
 
-    HASH_ITER (hh, places->places, place, next) {
-        if (place->until_us > now_us)
+    HASH_ITER (hh, entries->table, entry, next) {
+        if (entry->until_us > now_us)
             continue;
-        HASH_DEL(places->places, place);
-        free(place);
+        HASH_DEL(entries->table, entry);
+        free(entry);
     }
 }
 
 /* Under the mutex. NULL: there is nothing to refresh, or no memory for it this time. */
-static hf__refresh *refresh_new(hf__places *places)
+static hf__refresh *refresh_new(hf__fair_entries *entries)
 {
-    hf__refresh *refresh = calloc(1, sizeof *refresh + HASH_COUNT(places->places) * sizeof refresh->errands[0]);
+    hf__refresh *refresh = calloc(1, sizeof *refresh + HASH_COUNT(entries->table) * sizeof refresh->items[0]);
 
     if (refresh == NULL)
         return NULL;
-    refresh->places = places;
-    HASH_SORT(places->places, by_name);
-    for (hf__place *place = places->places; place != NULL;) {
-        hf__place *first = place;
+    refresh->entries = entries;
+    HASH_SORT(entries->table, by_name);
+    for (hf__fair_entry *entry = entries->table; entry != NULL;) {
+        hf__fair_entry *first = entry;
         size_t     count = 0;
-        for (; place != NULL && by_name(place, first) == 0; place = place->hh.next)
+        for (; entry != NULL && by_name(entry, first) == 0; entry = entry->hh.next)
             count++;
-        add_errand(refresh, first, count);
+        add_item(refresh, first, count);
     }
     refresh->left = refresh->count;
     if (refresh->count > 0 && !refresh->text.failed)
@@ -244,59 +244,59 @@ static void send_refresh(hf__refresh *refresh)
     hf__command *chunk[CHUNK];
 
     for (size_t i = 0; i < count; i++)
-        errand_command(&refresh->errands[i], refresh->text.bytes + refresh->errands[i].from, refresh->errands[i].len);
+        item_command(&refresh->items[i], refresh->text.bytes + refresh->items[i].from, refresh->items[i].len);
     for (size_t i = 0; i < count; i++) {
-        hf__node *node = refresh->errands[i].routed.node;
-        chunk[used++] = &refresh->errands[i].routed.command;
-        if (used < CHUNK && i + 1 < count && refresh->errands[i + 1].routed.node == node)
+        hf__node *node = refresh->items[i].routed.node;
+        chunk[used++] = &refresh->items[i].routed.command;
+        if (used < CHUNK && i + 1 < count && refresh->items[i + 1].routed.node == node)
             continue;
         hf__multiplexer_submit_all(node->mux, chunk, used, false);
         used = 0;
     }
 }
 
-static int64_t places_step(void *arg, struct pollfd *poll)
+static int64_t refresh_step(void *arg, struct pollfd *poll)
 {
-    hf__places  *places = arg;
+    hf__fair_entries  *entries = arg;
     int64_t      now_us = hf__now_us(), due_us;
     hf__refresh *refresh = NULL;
 
     poll->fd = -1;
-    pthread_mutex_lock(&places->mutex);
-    if (places->due_us <= now_us) {
-        drop_expired(places, now_us);
-        places->due_us = places->places != NULL ? now_us + period_us(places) : HF_NEVER_US;
-        if (places->out == NULL && places->places != NULL)
-            refresh = places->out = refresh_new(places);
+    pthread_mutex_lock(&entries->mutex);
+    if (entries->due_us <= now_us) {
+        drop_expired(entries, now_us);
+        entries->due_us = entries->table != NULL ? now_us + period_us(entries) : HF_NEVER_US;
+        if (entries->in_flight == NULL && entries->table != NULL)
+            refresh = entries->in_flight = refresh_new(entries);
     }
-    due_us = places->due_us;
-    pthread_mutex_unlock(&places->mutex);
+    due_us = entries->due_us;
+    pthread_mutex_unlock(&entries->mutex);
     if (refresh != NULL)
         send_refresh(refresh);
     return due_us;
 }
 
-void hf__places_open(hf__places *places, hf__redis *store)
+void hf__fair_entries_open(hf__fair_entries *entries, hf__redis *store)
 {
-    pthread_mutex_init(&places->mutex, NULL);
-    places->store = store;
-    places->due_us = HF_NEVER_US;
-    places->source = (hf__event_source){.step = places_step, .arg = places};
-    hf__event_loop_add(store->loop, &places->source);
+    pthread_mutex_init(&entries->mutex, NULL);
+    entries->store = store;
+    entries->due_us = HF_NEVER_US;
+    entries->source = (hf__event_source){.step = refresh_step, .arg = entries};
+    hf__event_loop_add(store->loop, &entries->source);
 }
 
-void hf__places_stop(hf__places *places)
+void hf__fair_entries_stop(hf__fair_entries *entries)
 {
-    hf__event_loop_remove(places->store->loop, &places->source);
+    hf__event_loop_remove(entries->store->loop, &entries->source);
 }
 
-void hf__places_close(hf__places *places)
+void hf__fair_entries_close(hf__fair_entries *entries)
 {
-    hf__place *place, *next;
+    hf__fair_entry *entry, *next;
 
-    HASH_ITER (hh, places->places, place, next) {
-        HASH_DEL(places->places, place);
-        free(place);
+    HASH_ITER (hh, entries->table, entry, next) {
+        HASH_DEL(entries->table, entry);
+        free(entry);
     }
-    pthread_mutex_destroy(&places->mutex);
+    pthread_mutex_destroy(&entries->mutex);
 }

@@ -19,30 +19,30 @@
 #include "stores/redis/connection/multiplexer.h"
 
 struct hf__redis;
-typedef struct hf__place   hf__place;
+typedef struct hf__fair_entry   hf__fair_entry;
 typedef struct hf__refresh hf__refresh;
 
-typedef struct hf__places {
+typedef struct hf__fair_entries {
     pthread_mutex_t   mutex;
     struct hf__redis *store;
-    hf__place        *places; /* by claim */
-    hf__refresh      *out;    /* on its way; one at a time */
+    hf__fair_entry *table; /* by claim */
+    hf__refresh      *in_flight;    /* on its way; one at a time */
     int64_t           due_us; /* of the next refresh; HF_NEVER_US: there are no places */
     hf__event_source     source;
-} hf__places;
+} hf__fair_entries;
 
-void hf__places_open(hf__places *places, struct hf__redis *store);
+void hf__fair_entries_open(hf__fair_entries *entries, struct hf__redis *store);
 
 /* Nothing is begun any more. Before the connection is closed. */
-void hf__places_stop(hf__places *places);
+void hf__fair_entries_stop(hf__fair_entries *entries);
 
 /* After the connection was closed. */
-void hf__places_close(hf__places *places);
+void hf__fair_entries_close(hf__fair_entries *entries);
 
 /* The claim has a place, as of now. Without memory it lives by its attempts alone. */
-void hf__places_note(hf__places *places, const hf_claim *claim);
+void hf__fair_entries_add(hf__fair_entries *entries, const hf_claim *claim);
 
 /* It has none any more. */
-void hf__places_forget(hf__places *places, const hf_id *claim);
+void hf__fair_entries_remove(hf__fair_entries *entries, const hf_id *claim);
 
 #endif

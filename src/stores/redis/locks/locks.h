@@ -16,7 +16,7 @@ typedef struct hf__redis {
     hf__redis_config config;
     hf__router      *router;
     hf__event_loop        *loop;
-    hf__places       places;
+    hf__fair_entries       fair_entries;
     hf__client_info         client_info;
     size_t           prefix_len; /* length of config.prefix */
 } hf__redis;

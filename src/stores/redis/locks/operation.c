@@ -229,7 +229,7 @@ int64_t hf__redis_keep_ms(const hf__redis *store)
     return store->config.fence_plain_counter ? 0 : store->config.fence_keep_ms;
 }
 
-int64_t hf__redis_place_ms(const hf__redis *store, const hf_claim *claim)
+int64_t hf__redis_fair_entry_ms(const hf__redis *store, const hf_claim *claim)
 {
     return claim->lease_ms < store->config.fair_wait_ms ? claim->lease_ms : store->config.fair_wait_ms;
 }

@@ -87,7 +87,7 @@ void hf__operation_drive(hf_request *request);
 int64_t hf__redis_keep_ms(const hf__redis *store);
 
 /* How long a place in a fair queue lives unrenewed. */
-int64_t hf__redis_place_ms(const hf__redis *store, const hf_claim *claim);
+int64_t hf__redis_fair_entry_ms(const hf__redis *store, const hf_claim *claim);
 
 /* hf__self_due(), where a client has such a key. */
 hf__command *hf__redis_client_info_due(hf__redis *store, int64_t now_us, int64_t deadline_us);

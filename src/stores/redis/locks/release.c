@@ -51,7 +51,7 @@ static void compose_mutex(hf__operation *op)
     hf__operation_tombstone_key(op);
     hf__resp_bytes(&op->text, op->owner, HF__OWNER_TEXT - 1);
     hf__operation_channel(op, HF__CHANNEL_MUTEX);
-    hf__resp_number(&op->text, hf__redis_place_ms(op->store, op->request->claim));
+    hf__resp_number(&op->text, hf__redis_fair_entry_ms(op->store, op->request->claim));
     add_common_args(op);
 }
 
@@ -131,7 +131,7 @@ static void release(hf__redis *store, hf_request *request, bool send_source)
     if (op == NULL)
         return;
     if (request->claim->fair)
-        hf__places_forget(&store->places, &request->claim->id);
+        hf__fair_entries_remove(&store->fair_entries, &request->claim->id);
     op->send_source = send_source;
     hf__operation_send(op);
 }
