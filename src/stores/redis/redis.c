@@ -102,10 +102,10 @@ static int open_router(hf__redis_store *store, int64_t deadline_us, hf_error *er
     hf__redis *redis = &store->redis;
 
     if (redis->config.cluster) {
-        store->run_admin = hf__look_run_cluster;
+        store->run_admin = hf__admin_run_cluster;
         return hf__cluster_open(&redis->router, &redis->config, redis->base.env, redis->loop, deadline_us, err);
     }
-    store->run_admin = hf__look_run_single;
+    store->run_admin = hf__admin_run_single;
     redis->router = &store->single.base;
     return hf__single_open(&store->single, &redis->config, redis->base.env, redis->loop, &redis->client_info, deadline_us,
                            err);

@@ -12,20 +12,20 @@
 #define TRIES 3
 
 /* The name of the key: the URL's prefix and the lock's name. */
-static bool key_of(const hf__look *look, hf__text *key, const char *name, size_t len)
+static bool key_of(const hf__admin *admin, hf__text *key, const char *name, size_t len)
 {
-    const hf__redis_config *config = look->config;
+    const hf__redis_config *config = admin->config;
 
     return hf__layout_key(key, config->prefix, strlen(config->prefix), name, len, config->cluster);
 }
 
-void hf__look_keys(const hf__look *look, hf__text *text, const char *name, size_t len)
+void hf__admin_keys(const hf__admin *admin, hf__text *text, const char *name, size_t len)
 {
     hf__text key = {.bytes = NULL};
 
-    if (key_of(look, &key, name, len)) {
+    if (key_of(admin, &key, name, len)) {
         hf__resp_bytes(text, key.bytes, key.len);
-        hf__resp_prefix(text, look->config->layout == HF__LAYOUT_PLAIN ? "holdfast_fence" : "redisson_lock_token",
+        hf__resp_prefix(text, admin->config->layout == HF__LAYOUT_PLAIN ? "holdfast_fence" : "redisson_lock_token",
                         key.bytes, key.len);
         hf__resp_prefix(text, "redisson_lock_queue", key.bytes, key.len);
         hf__resp_prefix(text, "redisson_lock_timeout", key.bytes, key.len);
@@ -39,9 +39,9 @@ void hf__look_keys(const hf__look *look, hf__text *text, const char *name, size_
 }
 
 /* A question whose connection was lost is asked again. What breaks a lock says how many it removed, so it is not. */
-static redisReply *send_text(const hf__look *look, const hf__text *text, int *status)
+static redisReply *send_text(const hf__admin *admin, const hf__text *text, int *status)
 {
-    hf_request *request = look->request;
+    hf_request *request = admin->request;
     redisReply *reply;
     int         tries = request->verb == HF_VERB_BREAK ? 1 : TRIES;
 
@@ -50,46 +50,46 @@ static redisReply *send_text(const hf__look *look, const hf__text *text, int *st
         return NULL;
     }
     do
-        reply = hf__multiplexer_call(look->node->mux, text->bytes, text->len, request->deadline_us, &request->err);
+        reply = hf__multiplexer_call(admin->node->mux, text->bytes, text->len, request->deadline_us, &request->err);
     while (reply == NULL && request->err.status == HF_EUNREACHABLE && --tries > 0 &&
            hf__now_us() < request->deadline_us);
     *status = reply != NULL ? HF_OK : request->err.status;
     return reply;
 }
 
-redisReply *hf__look_reply(const hf__look *look, const hf__script *script, hf__text *text, int *status)
+redisReply *hf__admin_call_raw(const hf__admin *admin, const hf__script *script, hf__text *text, int *status)
 {
     hf__text    eval = {.bytes = NULL};
-    redisReply *reply = send_text(look, text, status);
+    redisReply *reply = send_text(admin, text, status);
 
     if (script != NULL && hf__reply_is_noscript(reply)) {
         freeReplyObject(reply);
         hf__resp_eval(&eval, text, script);
-        reply = send_text(look, &eval, status);
+        reply = send_text(admin, &eval, status);
     }
     hf__text_finish(text);
     hf__text_finish(&eval);
     return reply;
 }
 
-redisReply *hf__look_ask(const hf__look *look, const hf__script *script, hf__text *text, int *status)
+redisReply *hf__admin_call(const hf__admin *admin, const hf__script *script, hf__text *text, int *status)
 {
-    redisReply *reply = hf__look_reply(look, script, text, status);
+    redisReply *reply = hf__admin_call_raw(admin, script, text, status);
 
     if (reply != NULL && reply->type == REDIS_REPLY_ERROR) {
-        *status = hf__answer_error(look->node->mux, reply, &look->request->err);
-        if (look->redirect != NULL)
-            *look->redirect = hf__redirect_read(reply);
+        *status = hf__answer_error(admin->node->mux, reply, &admin->request->err);
+        if (admin->redirect != NULL)
+            *admin->redirect = hf__redirect_read(reply);
         freeReplyObject(reply);
         reply = NULL;
     }
     return reply;
 }
 
-redisReply *hf__look_command(const hf__look *look, const char *const words[], int *status)
+redisReply *hf__admin_command(const hf__admin *admin, const char *const words[], int *status)
 {
     hf__text text = {.bytes = NULL};
 
     hf__resp_command(&text, words);
-    return hf__look_reply(look, NULL, &text, status);
+    return hf__admin_call_raw(admin, NULL, &text, status);
 }

@@ -34,20 +34,20 @@ static bool read_time(const redisReply *reply, int64_t *server_us)
 }
 
 /* *told becomes false where the server will not say its time, which is a finding then. */
-static int measure(hf__check *check, round_trips *trips, bool *told)
+static int measure(hf__check *check, round_trips *trips, bool *known)
 {
     int status = HF_OK;
 
     *trips = (round_trips){.best_us = INT64_MAX};
-    *told = true;
-    for (int i = 0; i < TRIPS && *told; i++) {
+    *known = true;
+    for (int i = 0; i < TRIPS && *known; i++) {
         int64_t     server_us, sent_us = hf__now_us();
-        redisReply *reply = hf__look_command(check->look, HF__WORDS("TIME"), &status);
+        redisReply *reply = hf__admin_command(check->admin, HF__WORDS("TIME"), &status);
         int64_t     took_us = hf__now_us() - sent_us;
         if (reply == NULL)
             return status;
-        *told = read_time(reply, &server_us);
-        if (!*told) {
+        *known = read_time(reply, &server_us);
+        if (!*known) {
             hf__check_refused(check, HF_DANGER, "server", reply);
         } else if (took_us < trips->best_us) {
             trips->best_us = took_us;
@@ -60,22 +60,22 @@ static int measure(hf__check *check, round_trips *trips, bool *told)
     return status;
 }
 
-static void find_trips(hf__check *check, const round_trips *trips)
+static void report_trips(hf__check *check, const round_trips *trips)
 {
     bool    slow = trips->best_us > SLOW_US;
     int64_t apart_us = trips->ahead_us < 0 ? -trips->ahead_us : trips->ahead_us;
 
-    hf__check_find(check, slow ? HF_NOTABLE : HF_FINE, "round trip", "%.2f ms, at worst %.2f ms of %d%s",
+    hf__check_report(check, slow ? HF_NOTABLE : HF_FINE, "round trip", "%.2f ms, at worst %.2f ms of %d%s",
                    (double)trips->best_us / 1000, (double)trips->worst_us / 1000, TRIPS,
                    slow ? ": each acquire and each release takes one; choose leases much longer than that" : "");
     if (apart_us > CLOCKS_APART_US)
-        hf__check_find(check, HF_NOTABLE, "clock",
+        hf__check_report(check, HF_NOTABLE, "clock",
                        "the server's is %.3f s %s this machine's: Holdfast's leases follow the server's alone, but "
                        "Redisson's fair locks and permits mix clocks, and a clock that is set ends leases too early or "
                        "too late; keep NTP running",
                        (double)apart_us / 1e6, trips->ahead_us > 0 ? "ahead of" : "behind");
     else
-        hf__check_find(check, HF_FINE, "clock", "the server's and this machine's are %.3f s apart",
+        hf__check_report(check, HF_FINE, "clock", "the server's and this machine's are %.3f s apart",
                        (double)apart_us / 1e6);
 }
 
@@ -83,21 +83,21 @@ static void find_trips(hf__check *check, const round_trips *trips)
 static bool config_get(hf__check *check, const char *setting, char *text, size_t size)
 {
     int         status;
-    redisReply *reply = hf__look_command(check->look, HF__WORDS("CONFIG", "GET", setting), &status);
-    bool        told = reply != NULL && reply->type == REDIS_REPLY_ARRAY && reply->elements == 2 &&
+    redisReply *reply = hf__admin_command(check->admin, HF__WORDS("CONFIG", "GET", setting), &status);
+    bool        known = reply != NULL && reply->type == REDIS_REPLY_ARRAY && reply->elements == 2 &&
                 reply->element[1]->type == REDIS_REPLY_STRING;
 
-    if (told)
+    if (known)
         snprintf(text, size, "%s", reply->element[1]->str);
     freeReplyObject(reply);
-    return told;
+    return known;
 }
 
-static int find_info(hf__check *check)
+static int report_info(hf__check *check)
 {
     char        save[256];
     int         status;
-    redisReply *reply = hf__look_command(check->look, HF__WORDS("INFO"), &status);
+    redisReply *reply = hf__admin_command(check->admin, HF__WORDS("INFO"), &status);
 
     if (reply == NULL)
         return status;
@@ -107,7 +107,7 @@ static int find_info(hf__check *check)
         return HF_OK;
     }
     config_get(check, "appendfsync", check->fsync, sizeof check->fsync);
-    config_get(check, "min-replicas-to-write", check->least, sizeof check->least);
+    config_get(check, "min-replicas-to-write", check->min_replicas, sizeof check->min_replicas);
     if (config_get(check, "save", save, sizeof save))
         check->saves = save[0] == '\0' ? HF__SAVES_NEVER : HF__SAVES_SOMETIMES;
     hf__check_info(check, reply->str);
@@ -115,62 +115,62 @@ static int find_info(hf__check *check)
     return HF_OK;
 }
 
-static void find_notifications(hf__check *check)
+static void report_notifications(hf__check *check)
 {
     char why[200];
 
-    if (check->look->config->notifications && check->mute[0] != '\0')
-        hf__check_find(check, HF_NOTABLE, "news",
-                       "scripts may not use PUBLISH: waiters poll, and get in up to a second later (%s)", check->mute);
-    else if (check->look->config->notifications && !hf__listener_unavailable_reason(check->look->node->listener, why, sizeof why))
-        hf__check_find(check, HF_FINE, "news", "waiters are told when they may get in, and do not poll");
-    else if (!check->look->config->notifications)
-        hf__check_find(check, HF_NOTABLE, "news",
+    if (check->admin->config->notifications && check->publish_error[0] != '\0')
+        hf__check_report(check, HF_NOTABLE, "news",
+                       "scripts may not use PUBLISH: waiters poll, and get in up to a second later (%s)", check->publish_error);
+    else if (check->admin->config->notifications && !hf__listener_unavailable_reason(check->admin->node->listener, why, sizeof why))
+        hf__check_report(check, HF_FINE, "news", "waiters are told when they may get in, and do not poll");
+    else if (!check->admin->config->notifications)
+        hf__check_report(check, HF_NOTABLE, "news",
                        "news=off: waiters poll, a few times a second each, and get in later than they could");
     else
-        hf__check_find(check, HF_NOTABLE, "news", "waiters poll, and get in later than they could: %s", why);
+        hf__check_report(check, HF_NOTABLE, "news", "waiters poll, and get in later than they could: %s", why);
 }
 
 /* Who can reach the server can take and break locks. */
-static void find_access(hf__check *check)
+static void report_access(hf__check *check)
 {
-    const hf__redis_config *config = check->look->config;
+    const hf__redis_config *config = check->admin->config;
     char                    where[300];
 
-    hf__multiplexer_where(check->look->node->mux, where, sizeof where);
+    hf__multiplexer_where(check->admin->node->mux, where, sizeof where);
     if (config->path != NULL || config->password != NULL)
-        hf__check_find(check, HF_FINE, "access", "%.200s, %s", where,
+        hf__check_report(check, HF_FINE, "access", "%.200s, %s", where,
                        config->password != NULL ? "with a password" : "by a socket of this machine");
     else
-        hf__check_find(check, HF_NOTABLE, "access",
+        hf__check_report(check, HF_NOTABLE, "access",
                        "%.150s, without a password: who can reach the server can take and break every lock", where);
     if (config->tls)
-        hf__check_find(check, HF_FINE, "transport", "TLS, the server's name checked");
+        hf__check_report(check, HF_FINE, "transport", "TLS, the server's name checked");
     else if (config->path == NULL && strncmp(where, "127.", 4) != 0 && strncmp(where, "[::1]", 5) != 0 &&
              strncmp(where, "localhost", 9) != 0)
-        hf__check_find(
+        hf__check_report(
             check, HF_NOTABLE, "transport",
             "no TLS: who is on the way to the server reads names and password, and can take and break locks");
 }
 
-int hf__redis_check(const hf__look *look)
+int hf__redis_check(const hf__admin *admin)
 {
-    hf__check   check = {.look = look};
+    hf__check   check = {.admin = admin};
     round_trips trips;
-    bool        told;
-    int         status = measure(&check, &trips, &told);
+    bool        known;
+    int         status = measure(&check, &trips, &known);
 
-    if (status == HF_OK && told)
-        find_trips(&check, &trips);
+    if (status == HF_OK && known)
+        report_trips(&check, &trips);
     if (status == HF_OK && !check.stopped)
-        status = find_info(&check);
+        status = report_info(&check);
     if (status == HF_OK && !check.stopped)
-        status = hf__check_rights(&check);
+        status = hf__check_permissions(&check);
     if (status == HF_OK) {
-        if (look->sentinel != NULL)
+        if (admin->sentinel != NULL)
             hf__check_sentinels(&check);
-        find_notifications(&check);
-        find_access(&check);
+        report_notifications(&check);
+        report_access(&check);
     }
     return status;
 }

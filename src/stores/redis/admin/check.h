@@ -12,17 +12,17 @@
 enum hf__saves { HF__SAVES_UNKNOWN = 0, HF__SAVES_NEVER, HF__SAVES_SOMETIMES };
 
 typedef struct hf__check {
-    const hf__look *look;
+    const hf__admin *admin;
     bool            stopped;   /* the caller has enough */
     int64_t         now_s;     /* the server's clock */
     char            fsync[16]; /* appendfsync; "": the server does not say */
-    char            least[16]; /* min-replicas-to-write; the same */
+    char            min_replicas[16]; /* min-replicas-to-write; the same */
     int             saves;     /* enum hf__saves: snapshots by themselves */
-    char            mute[160]; /* why scripts may not publish; "": they may */
+    char            publish_error[160]; /* why scripts may not publish; "": they may */
 } hf__check;
 
 /* Tells a finding. */
-void hf__check_find(hf__check *check, int severity, const char *topic, const char *format, ...)
+void hf__check_report(hf__check *check, int severity, const char *topic, const char *format, ...)
     __attribute__((format(printf, 4, 5)));
 
 /* Tells that the server will not, and why. */
@@ -39,6 +39,6 @@ int64_t     hf__info_number(const char *info, const char *field);
 void hf__check_sentinels(hf__check *check);
 
 /* By a script. HF_OK, or the failure: no answer. */
-int hf__check_rights(hf__check *check);
+int hf__check_permissions(hf__check *check);
 
 #endif

@@ -6,10 +6,10 @@
 #include "stores/redis/admin/check.h"
 
 /* A setting, or "". */
-static void setting(const hf__look *look, const char *name, char *text, size_t size)
+static void setting(const hf__admin *admin, const char *name, char *text, size_t size)
 {
     int         status;
-    redisReply *reply = hf__look_command(look, HF__WORDS("CONFIG", "GET", name), &status);
+    redisReply *reply = hf__admin_command(admin, HF__WORDS("CONFIG", "GET", name), &status);
 
     text[0] = '\0';
     if (reply != NULL && reply->type == REDIS_REPLY_ARRAY && reply->elements == 2 &&
@@ -18,55 +18,55 @@ static void setting(const hf__look *look, const char *name, char *text, size_t s
     freeReplyObject(reply);
 }
 
-static void find_state(hf__check *check, const char *info, size_t masters, size_t uncovered)
+static void report_state(hf__check *check, const char *info, size_t masters, size_t uncovered)
 {
     char state[32];
     bool fine = strcmp(hf__info_text(info, "cluster_state", state, sizeof state), "ok") == 0;
 
-    hf__check_find(check, fine ? HF_FINE : HF_DANGER, "cluster", "%zu masters, state %.30s%s", masters, state,
+    hf__check_report(check, fine ? HF_FINE : HF_DANGER, "cluster", "%zu masters, state %.30s%s", masters, state,
                    fine ? "" : ": as long as it is not ok, no lock can be taken, renewed or released");
     if (uncovered > 0)
-        hf__check_find(check, HF_DANGER, "slots",
+        hf__check_report(check, HF_DANGER, "slots",
                        "%zu of %d slots have no node: locks whose names are there cannot be used", uncovered,
                        HF__SLOTS);
     else
-        hf__check_find(check, HF_FINE, "slots", "all %d have a node", HF__SLOTS);
+        hf__check_report(check, HF_FINE, "slots", "all %d have a node", HF__SLOTS);
 }
 
-static void find_settings(hf__check *check, const hf__look *look)
+static void report_settings(hf__check *check, const hf__admin *admin)
 {
     char timeout[32], full[16];
     long ms;
 
-    setting(look, "cluster-node-timeout", timeout, sizeof timeout);
-    setting(look, "cluster-require-full-coverage", full, sizeof full);
+    setting(admin, "cluster-node-timeout", timeout, sizeof timeout);
+    setting(admin, "cluster-require-full-coverage", full, sizeof full);
     ms = strtol(timeout, NULL, 10);
     if (ms > 0)
-        hf__check_find(check, HF_FINE, "failover",
+        hf__check_report(check, HF_FINE, "failover",
                        "a master that is away for %ld ms (cluster-node-timeout) is replaced by a replica soon after; "
                        "leases shorter than that and a few seconds end meanwhile",
                        ms);
     if (strcmp(full, "yes") == 0)
-        hf__check_find(check, HF_NOTABLE, "coverage",
+        hf__check_report(check, HF_NOTABLE, "coverage",
                        "cluster-require-full-coverage: when one slot has no node, locks of every name stand still, not "
                        "only those of its names");
     else if (strcmp(full, "no") == 0)
-        hf__check_find(check, HF_FINE, "coverage", "a slot without a node stops the locks of its names only");
+        hf__check_report(check, HF_FINE, "coverage", "a slot without a node stops the locks of its names only");
 }
 
-int hf__check_cluster(const hf__look *look, size_t masters, size_t uncovered)
+int hf__check_cluster(const hf__admin *admin, size_t masters, size_t uncovered)
 {
-    hf__check   check = {.look = look};
+    hf__check   check = {.admin = admin};
     int         status;
-    redisReply *reply = hf__look_command(look, HF__WORDS("CLUSTER", "INFO"), &status);
+    redisReply *reply = hf__admin_command(admin, HF__WORDS("CLUSTER", "INFO"), &status);
 
     if (reply == NULL)
         return status;
     if (reply->type == REDIS_REPLY_STRING)
-        find_state(&check, reply->str, masters, uncovered);
+        report_state(&check, reply->str, masters, uncovered);
     else
         hf__check_refused(&check, HF_NOTABLE, "cluster", reply);
     freeReplyObject(reply);
-    find_settings(&check, look);
+    report_settings(&check, admin);
     return HF_OK;
 }

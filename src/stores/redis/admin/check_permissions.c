@@ -9,7 +9,7 @@
 #define SAMPLE "holdfast doctor" /* the lock whose keys are asked about; nothing is written there */
 
 /* The parts of the script's answer. */
-enum { TRIAL, MUTE, MISSING, WANTED, DENIED, PARTS };
+enum { TRIAL, PUBLISH_ERROR, MISSING, OPTIONAL, DENIED, PARTS };
 
 static void add_text(hf__text *text, const char *a, const char *b, const char *c)
 {
@@ -25,13 +25,13 @@ static void add_text(hf__text *text, const char *a, const char *b, const char *c
     hf__text_finish(&joined);
 }
 
-static void add_channel(const hf__look *look, hf__text *text, bool sharded, const char *word)
+static void add_channel(const hf__admin *admin, hf__text *text, bool sharded, const char *word)
 {
     char     marked[48];
     hf__text name = {.bytes = NULL};
 
     snprintf(marked, sizeof marked, "%s%s", sharded ? "+" : "", word);
-    hf__layout_add(&name, look->config->prefix, strlen(look->config->prefix));
+    hf__layout_add(&name, admin->config->prefix, strlen(admin->config->prefix));
     if (hf__layout_add(&name, SAMPLE, strlen(SAMPLE)))
         hf__resp_prefix(text, marked, name.bytes, name.len);
     else
@@ -39,22 +39,22 @@ static void add_channel(const hf__look *look, hf__text *text, bool sharded, cons
     hf__text_finish(&name);
 }
 
-static redisReply *ask(const hf__look *look, int *status)
+static redisReply *run_script(const hf__admin *admin, int *status)
 {
     static const char *const channels[] = {HF__CHANNEL_MUTEX, HF__CHANNEL_RW, HF__CHANNEL_PERMITS};
     hf__text                 text = {.bytes = NULL};
     char                     uuid[HF__UUID_TEXT];
 
-    hf__layout_uuid(&look->env->client, uuid);
-    hf__resp_script(&text, &hf__script_check, 1, 2 + HF__LOOK_KEYS + 1 + 3);
-    add_text(&text, HF__CLIENT_PREFIX, uuid, look->trial != NULL ? look->trial : ":check");
+    hf__layout_uuid(&admin->env->client, uuid);
+    hf__resp_script(&text, &hf__script_check, 1, 2 + HF__ADMIN_KEYS + 1 + 3);
+    add_text(&text, HF__CLIENT_PREFIX, uuid, admin->trial != NULL ? admin->trial : ":check");
     add_text(&text, HF__CLIENT_CHANNEL_PREFIX, uuid, "");
-    hf__resp_number(&text, HF__LOOK_KEYS + 1);
-    hf__look_keys(look, &text, SAMPLE, strlen(SAMPLE));
+    hf__resp_number(&text, HF__ADMIN_KEYS + 1);
+    hf__admin_keys(admin, &text, SAMPLE, strlen(SAMPLE));
     add_text(&text, HF__CLIENT_PREFIX, uuid, "");
     for (int i = 0; i < 3; i++)
-        add_channel(look, &text, look->config->cluster, channels[i]);
-    return hf__look_reply(look, &hf__script_check, &text, status);
+        add_channel(admin, &text, admin->config->cluster, channels[i]);
+    return hf__admin_call_raw(admin, &hf__script_check, &text, status);
 }
 
 /* "SET, GET", cut where it is too long. */
@@ -72,42 +72,42 @@ static const char *join(const redisReply *list, char *text, size_t size)
     return text;
 }
 
-static void find_trial(hf__check *check, const redisReply *trial)
+static void report_trial(hf__check *check, const redisReply *trial)
 {
     redisReply error = {.type = REDIS_REPLY_ERROR, .str = trial->str, .len = trial->len};
 
     if (trial->len == 0)
-        hf__check_find(check, HF_FINE, "trial write", "the server takes writes");
+        hf__check_report(check, HF_FINE, "trial write", "the server takes writes");
     else
         hf__check_refused(check, HF_DANGER, "trial write", &error);
 }
 
-static void find_rights(hf__check *check, const redisReply *parts)
+static void report_permissions(hf__check *check, const redisReply *parts)
 {
-    const redisReply *missing = parts->element[MISSING], *wanted = parts->element[WANTED];
+    const redisReply *missing = parts->element[MISSING], *optional = parts->element[OPTIONAL];
     const redisReply *denied = parts->element[DENIED];
     char              text[160];
 
     if (missing->elements > 0)
-        hf__check_find(check, HF_DANGER, "rights", "this user may not use %s: kinds of locks that need it are refused",
+        hf__check_report(check, HF_DANGER, "rights", "this user may not use %s: kinds of locks that need it are refused",
                        join(missing, text, sizeof text));
     if (denied->elements > 0)
-        hf__check_find(check, HF_NOTABLE, "keys",
+        hf__check_report(check, HF_NOTABLE, "keys",
                        "of a lock with any name this user may not use %s; the names that he may use need them all",
                        join(denied, text, sizeof text));
-    if (wanted->elements > 0)
-        hf__check_find(check, HF_NOTABLE, "comfort",
+    if (optional->elements > 0)
+        hf__check_report(check, HF_NOTABLE, "comfort",
                        "this user may not use %s: without SUBSCRIBE waiters poll, without PUBLISH they are not woken, "
                        "without SCAN and PUBSUB the list is not whole",
-                       join(wanted, text, sizeof text));
-    if (missing->elements + denied->elements + wanted->elements == 0)
-        hf__check_find(check, HF_FINE, "rights", "this user may do all that locks need");
+                       join(optional, text, sizeof text));
+    if (missing->elements + denied->elements + optional->elements == 0)
+        hf__check_report(check, HF_FINE, "rights", "this user may do all that locks need");
 }
 
-static bool is_answer(const redisReply *reply)
+static bool is_valid_reply(const redisReply *reply)
 {
     if (reply->type != REDIS_REPLY_ARRAY || reply->elements < MISSING ||
-        reply->element[TRIAL]->type != REDIS_REPLY_STRING || reply->element[MUTE]->type != REDIS_REPLY_STRING)
+        reply->element[TRIAL]->type != REDIS_REPLY_STRING || reply->element[PUBLISH_ERROR]->type != REDIS_REPLY_STRING)
         return false;
     for (size_t i = MISSING; i < reply->elements; i++) {
         if (reply->element[i]->type != REDIS_REPLY_ARRAY)
@@ -116,22 +116,22 @@ static bool is_answer(const redisReply *reply)
     return reply->elements == MISSING || reply->elements == PARTS;
 }
 
-int hf__check_rights(hf__check *check)
+int hf__check_permissions(hf__check *check)
 {
     int         status;
-    redisReply *reply = ask(check->look, &status);
+    redisReply *reply = run_script(check->admin, &status);
 
     if (reply == NULL)
         return status;
-    if (!is_answer(reply)) {
+    if (!is_valid_reply(reply)) {
         hf__check_refused(check, HF_DANGER, "scripts", reply);
     } else {
-        find_trial(check, reply->element[TRIAL]);
-        hf__name_show(reply->element[MUTE]->str, reply->element[MUTE]->len, check->mute, sizeof check->mute);
+        report_trial(check, reply->element[TRIAL]);
+        hf__name_show(reply->element[PUBLISH_ERROR]->str, reply->element[PUBLISH_ERROR]->len, check->publish_error, sizeof check->publish_error);
         if (reply->elements == PARTS)
-            find_rights(check, reply);
+            report_permissions(check, reply);
         else
-            hf__check_find(check, HF_NOTABLE, "rights", "a server before 7.0 cannot say which commands are allowed");
+            hf__check_report(check, HF_NOTABLE, "rights", "a server before 7.0 cannot say which commands are allowed");
     }
     freeReplyObject(reply);
     return HF_OK;

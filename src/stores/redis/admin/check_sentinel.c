@@ -21,14 +21,14 @@
 
 /* ---- the Sentinels ---- */
 
-static void add(char *text, size_t size, const char *more, const char *reason)
+static void append_server(char *text, size_t size, const char *more, const char *reason)
 {
     size_t used = strlen(text);
 
     snprintf(text + used, size - used, "%s%.60s (%.80s)", used > 0 ? ", " : "", more, reason);
 }
 
-static void find_sentinels(hf__check *check, const hf__sentinel_report *report)
+static void report_sentinels(hf__check *check, const hf__sentinel_report *report)
 {
     size_t responders = hf__sentinel_responders(report->views, report->count);
     size_t majority = hf__sentinel_majority(report->views, report->count);
@@ -36,15 +36,15 @@ static void find_sentinels(hf__check *check, const hf__sentinel_report *report)
 
     for (size_t i = 0; i < report->configured; i++) {
         if (!report->views[i].has_master)
-            add(others, sizeof others, report->where[i], report->why[i][0] != '\0' ? report->why[i] : "no answer");
+            append_server(others, sizeof others, report->where[i], report->why[i][0] != '\0' ? report->why[i] : "no answer");
         else if (!hf__sentinel_same(&report->views[i], &report->current))
-            add(others, sizeof others, report->where[i], "names another master");
+            append_server(others, sizeof others, report->where[i], "names another master");
     }
     if (others[0] == '\0')
-        hf__check_find(check, HF_FINE, "sentinels", "all %zu answer, and name %.60s:%s", report->configured,
+        hf__check_report(check, HF_FINE, "sentinels", "all %zu answer, and name %.60s:%s", report->configured,
                        report->current.host, report->current.port);
     else
-        hf__check_find(check, responders < majority ? HF_DANGER : HF_NOTABLE, "sentinels",
+        hf__check_report(check, responders < majority ? HF_DANGER : HF_NOTABLE, "sentinels",
                        "%zu of %zu answer; not as they should: %s", responders, report->configured, others);
 }
 
@@ -57,29 +57,29 @@ static const hf__sentinel_info *first_info(const hf__sentinel_report *report)
     return NULL;
 }
 
-static void find_quorum(hf__check *check, const hf__sentinel_report *report, const hf__sentinel_info *info)
+static void report_quorum(hf__check *check, const hf__sentinel_report *report, const hf__sentinel_info *info)
 {
     int64_t sentinels = info->others + 1;
 
     if (info->quorum > sentinels)
-        hf__check_find(check, HF_DANGER, "quorum",
+        hf__check_report(check, HF_DANGER, "quorum",
                        "%" PRId64 " must agree, and there are %" PRId64 ": they can never switch to another master",
                        info->quorum, sentinels);
     else if (sentinels < 3)
-        hf__check_find(check, HF_NOTABLE, "quorum",
+        hf__check_report(check, HF_NOTABLE, "quorum",
                        "%" PRId64 " of %" PRId64 ": when one is away there is no majority to switch; run three or more",
                        info->quorum, sentinels);
     else
-        hf__check_find(check, HF_FINE, "quorum", "%" PRId64 " of %" PRId64, info->quorum, sentinels);
+        hf__check_report(check, HF_FINE, "quorum", "%" PRId64 " of %" PRId64, info->quorum, sentinels);
     if (sentinels > (int64_t)report->configured)
-        hf__check_find(check, HF_NOTABLE, "url",
+        hf__check_report(check, HF_NOTABLE, "url",
                        "it names %zu of %" PRId64 " Sentinels: name all of them, so that their majority is asked",
                        report->configured, sentinels);
 }
 
-static void find_times(hf__check *check, const hf__sentinel_info *info)
+static void report_times(hf__check *check, const hf__sentinel_info *info)
 {
-    hf__check_find(check, info->down_after_ms > SLOW_DOWN_MS ? HF_NOTABLE : HF_FINE, "down-after",
+    hf__check_report(check, info->down_after_ms > SLOW_DOWN_MS ? HF_NOTABLE : HF_FINE, "down-after",
                    "%" PRId64 " ms until a silent master counts as down, and some seconds more until another is there: "
                    "locks with leases not longer than that end when it fails",
                    info->down_after_ms);
@@ -90,16 +90,16 @@ static void find_times(hf__check *check, const hf__sentinel_info *info)
 /* Whether a connection and a hello get there. */
 static bool is_reachable(const hf__check *check, const char *host, const char *port)
 {
-    const hf__redis_host place = {.name = (char *)host, .port = (char *)port};
+    const hf__redis_host target = {.name = (char *)host, .port = (char *)port};
     hf__endpoint               endpoint;
     hf__connection            *conn;
     struct pollfd        want;
     int                  state = HF_EUNREACHABLE;
     bool                 reached = false;
 
-    if (!hf__endpoint_init(&endpoint, &place, 1))
+    if (!hf__endpoint_init(&endpoint, &target, 1))
         return false;
-    conn = hf__connection_new(check->look->config, &endpoint, hf__after_ms(hf__now_us(), TRY_MS));
+    conn = hf__connection_new(check->admin->config, &endpoint, hf__after_ms(hf__now_us(), TRY_MS));
     while (conn != NULL && (state = hf__connection_advance(conn, NULL)) == HF__CONNECTION_OPENING) {
         int64_t until_us = hf__connection_poll_for(conn, &want);
         hf__socket_wait(want.fd, want.events, until_us);
@@ -121,17 +121,17 @@ static const char *field(const redisReply *reply, const char *name)
 }
 
 /* The replicas, as a Sentinel announces them; NULL: it did not say. */
-static redisReply *ask_replicas(const hf__check *check, size_t which)
+static redisReply *fetch_replicas(const hf__check *check, size_t which)
 {
-    const hf__redis_config *config = check->look->config;
-    int64_t                 deadline_us = check->look->request->deadline_us;
+    const hf__redis_config *config = check->admin->config;
+    int64_t                 deadline_us = check->admin->request->deadline_us;
     redisReply             *reply = NULL;
     hf__connection               *conn;
     hf__text                text = {.bytes = NULL};
     bool                    fine;
 
     hf__resp_command(&text, HF__WORDS("SENTINEL", "REPLICAS", config->master_name));
-    fine = !text.failed && hf__connection_open(&conn, config->sentinels, hf__sentinel_endpoint(check->look->sentinel, which),
+    fine = !text.failed && hf__connection_open(&conn, config->sentinels, hf__sentinel_endpoint(check->admin->sentinel, which),
                                          deadline_us, NULL) == HF_OK;
 
     if (fine) {
@@ -144,15 +144,15 @@ static redisReply *ask_replicas(const hf__check *check, size_t which)
     return reply;
 }
 
-static void find_replicas(hf__check *check, const hf__sentinel_report *report)
+static void report_replicas(hf__check *check, const hf__sentinel_report *report)
 {
-    char        lost[220] = "";
+    char        unreachable[220] = "";
     size_t      known = 0, which = 0;
     redisReply *reply;
 
     while (which < report->count && !report->views[which].has_master)
         which++;
-    reply = which < report->count ? ask_replicas(check, which) : NULL;
+    reply = which < report->count ? fetch_replicas(check, which) : NULL;
     for (size_t i = 0; reply != NULL && reply->type == REDIS_REPLY_ARRAY && i < reply->elements; i++) {
         const char *host = field(reply->element[i], "ip"), *port = field(reply->element[i], "port");
         const char *flags = field(reply->element[i], "flags");
@@ -162,17 +162,17 @@ static void find_replicas(hf__check *check, const hf__sentinel_report *report)
         known++;
         snprintf(where, sizeof where, "%.60s:%.6s", host, port);
         if (!is_reachable(check, host, port))
-            add(lost, sizeof lost, where, flags != NULL ? flags : "");
+            append_server(unreachable, sizeof unreachable, where, flags != NULL ? flags : "");
     }
     if (reply == NULL)
-        hf__check_find(check, HF_NOTABLE, "replicas", "no Sentinel says which there are");
+        hf__check_report(check, HF_NOTABLE, "replicas", "no Sentinel says which there are");
     else if (known == 0)
-        hf__check_find(check, HF_DANGER, "replicas", "none: there is nothing to switch to");
-    else if (lost[0] != '\0')
-        hf__check_find(check, HF_DANGER, "replicas",
-                       "%zu, but from here these cannot be reached, where they are announced: %s", known, lost);
+        hf__check_report(check, HF_DANGER, "replicas", "none: there is nothing to switch to");
+    else if (unreachable[0] != '\0')
+        hf__check_report(check, HF_DANGER, "replicas",
+                       "%zu, but from here these cannot be reached, where they are announced: %s", known, unreachable);
     else
-        hf__check_find(check, HF_FINE, "replicas", "%zu, each reachable from here where it is announced", known);
+        hf__check_report(check, HF_FINE, "replicas", "%zu, each reachable from here where it is announced", known);
     freeReplyObject(reply);
 }
 
@@ -183,13 +183,13 @@ void hf__check_sentinels(hf__check *check)
 
     if (report == NULL)
         return;
-    hf__sentinel_snapshot(check->look->sentinel, report);
-    find_sentinels(check, report);
+    hf__sentinel_snapshot(check->admin->sentinel, report);
+    report_sentinels(check, report);
     info = first_info(report);
     if (info != NULL) {
-        find_quorum(check, report, info);
-        find_times(check, info);
+        report_quorum(check, report, info);
+        report_times(check, info);
     }
-    find_replicas(check, report);
+    report_replicas(check, report);
     free(report);
 }

@@ -18,15 +18,15 @@
 
 #define PAUSE_MS 20
 
-static int slot_of(const hf__look *look, int *slot)
+static int slot_of(const hf__admin *admin, int *slot)
 {
-    const hf_request       *request = look->request;
-    const hf__redis_config *config = look->config;
+    const hf_request       *request = admin->request;
+    const hf__redis_config *config = admin->config;
     hf__text                key = {.bytes = NULL};
 
     if (!hf__layout_key(&key, config->prefix, strlen(config->prefix), request->name, request->name_len, true)) {
         hf__text_finish(&key);
-        return hf__fail(&look->request->err, HF_EEXHAUSTED, "out of memory for a question");
+        return hf__fail(&admin->request->err, HF_EEXHAUSTED, "out of memory for a question");
     }
     *slot = hf__slot_of(key.bytes, key.len);
     hf__text_finish(&key);
@@ -34,20 +34,20 @@ static int slot_of(const hf__look *look, int *slot)
 }
 
 /* Until the node that is asked has the slot, and all of its keys: ASK and TRYAGAIN pass. */
-static int look_at_name(hf__look *look, hf__cluster *cluster)
+static int run_for_name(hf__admin *admin, hf__cluster *cluster)
 {
-    hf_request  *request = look->request;
+    hf_request  *request = admin->request;
     hf__redirect redirect;
-    int          slot = 0, status = slot_of(look, &slot);
+    int          slot = 0, status = slot_of(admin, &slot);
 
     if (status != HF_OK)
         return status;
-    look->redirect = &redirect;
-    look->node = hf__cluster_node(cluster, slot);
+    admin->redirect = &redirect;
+    admin->node = hf__cluster_node(cluster, slot);
     for (;;) {
-        hf__node *before = look->node;
+        hf__node *before = admin->node;
         redirect.what = HF__REDIRECT_NONE;
-        status = request->verb == HF_VERB_LIST ? hf__redis_list(look) : hf__redis_break(look);
+        status = request->verb == HF_VERB_LIST ? hf__redis_list(admin) : hf__redis_break(admin);
         if (status == HF_OK || redirect.what == HF__REDIRECT_NONE)
             break;
         if (hf__after_ms(hf__now_us(), PAUSE_MS) >= request->deadline_us) {
@@ -55,13 +55,13 @@ static int look_at_name(hf__look *look, hf__cluster *cluster)
                 hf__fail(&request->err, HF_EUNREACHABLE, "the Redis cluster did not serve the lock's slot in time");
             break;
         }
-        look->node = redirect.what == HF__REDIRECT_MOVED ? hf__cluster_follow(cluster, &redirect, before) : NULL;
+        admin->node = redirect.what == HF__REDIRECT_MOVED ? hf__cluster_follow(cluster, &redirect, before) : NULL;
         hf__cluster_unref(before);
         hf__socket_wait(-1, 0, hf__after_ms(hf__now_us(), 1 + hf__random_below(PAUSE_MS)));
-        if (look->node == NULL)
-            look->node = hf__cluster_node(cluster, slot);
+        if (admin->node == NULL)
+            admin->node = hf__cluster_node(cluster, slot);
     }
-    hf__cluster_unref(look->node);
+    hf__cluster_unref(admin->node);
     return status;
 }
 
@@ -80,69 +80,69 @@ static void find_trial(hf__cluster *cluster, const hf__node *node, char *text, s
 }
 
 /* The cluster as a whole, then each master; of all but the first what is fine is left out. */
-static int check_masters(hf__look *look, hf__cluster *cluster, size_t uncovered)
+static int check_masters(hf__admin *admin, hf__cluster *cluster, size_t uncovered)
 {
-    bool enough = false;
+    bool stopped = false;
     char where[300], trial[32];
     int  status;
 
-    look->enough = &enough;
-    look->trial = trial;
-    look->node = look->nodes[0];
-    status = hf__check_cluster(look, look->node_count, uncovered);
-    for (size_t i = 0; i < look->node_count && status == HF_OK && !enough; i++) {
-        look->node = look->nodes[i];
-        look->at = hf__multiplexer_where(look->node->mux, where, sizeof where);
-        look->brief = i > 0;
-        find_trial(cluster, look->node, trial, sizeof trial);
-        status = hf__redis_check(look);
+    admin->stopped = &stopped;
+    admin->trial = trial;
+    admin->node = admin->nodes[0];
+    status = hf__check_cluster(admin, admin->node_count, uncovered);
+    for (size_t i = 0; i < admin->node_count && status == HF_OK && !stopped; i++) {
+        admin->node = admin->nodes[i];
+        admin->label = hf__multiplexer_where(admin->node->mux, where, sizeof where);
+        admin->brief = i > 0;
+        find_trial(cluster, admin->node, trial, sizeof trial);
+        status = hf__redis_check(admin);
     }
     return status;
 }
 
-static int look_at_masters(hf__look *look, hf__cluster *cluster)
+static int run_on_masters(hf__admin *admin, hf__cluster *cluster)
 {
     size_t uncovered;
     int    status;
 
-    look->nodes = calloc(HF__SLOTS_NODES_MAX, sizeof(hf__node *));
-    if (look->nodes == NULL)
-        return hf__fail(&look->request->err, HF_EEXHAUSTED, "out of memory for a question");
-    look->node_count = hf__cluster_masters(cluster, look->nodes, HF__SLOTS_NODES_MAX, &uncovered);
-    if (look->node_count == 0)
-        status = hf__fail(&look->request->err, HF_EUNREACHABLE, "the Redis cluster has no master with slots");
+    admin->nodes = calloc(HF__SLOTS_NODES_MAX, sizeof(hf__node *));
+    if (admin->nodes == NULL)
+        return hf__fail(&admin->request->err, HF_EEXHAUSTED, "out of memory for a question");
+    admin->node_count = hf__cluster_masters(cluster, admin->nodes, HF__SLOTS_NODES_MAX, &uncovered);
+    if (admin->node_count == 0)
+        status = hf__fail(&admin->request->err, HF_EUNREACHABLE, "the Redis cluster has no master with slots");
     else
-        status = look->request->verb == HF_VERB_CHECK ? check_masters(look, cluster, uncovered) : hf__redis_list(look);
-    for (size_t i = 0; i < look->node_count; i++)
-        hf__cluster_unref(look->nodes[i]);
-    free(look->nodes);
+        status = admin->request->verb == HF_VERB_CHECK ? check_masters(admin, cluster, uncovered) : hf__redis_list(admin);
+    for (size_t i = 0; i < admin->node_count; i++)
+        hf__cluster_unref(admin->nodes[i]);
+    free(admin->nodes);
     return status;
 }
 
-int hf__look_run_cluster(hf__router *router, hf_request *request)
+int hf__admin_run_cluster(hf__router *router, hf_request *request)
 {
-    hf__look look = {.config = router->config, .env = router->env, .request = request};
+    hf__admin admin = {.config = router->config, .env = router->env, .request = request};
     int      status;
 
     router->ops->enter(router);
     if (request->name != NULL && request->verb != HF_VERB_CHECK)
-        status = look_at_name(&look, hf__cluster_of(router));
+        status = run_for_name(&admin, hf__cluster_of(router));
     else
-        status = look_at_masters(&look, hf__cluster_of(router));
+        status = run_on_masters(&admin, hf__cluster_of(router));
     router->ops->exit(router);
     return status;
 }
 
-int hf__look_run_single(hf__router *router, hf_request *request)
+int hf__admin_run_single(hf__router *router, hf_request *request)
 {
     hf__single *single = (hf__single *)router;
-    hf__look    look = {.node = &single->node,
+    hf__admin    admin = {.node = &single->node,
                         .sentinel = single->sentinel,
                         .config = router->config,
                         .env = router->env,
                         .request = request};
 
     if (request->verb == HF_VERB_LIST)
-        return hf__redis_list(&look);
-    return request->verb == HF_VERB_BREAK ? hf__redis_break(&look) : hf__redis_check(&look);
+        return hf__redis_list(&admin);
+    return request->verb == HF_VERB_BREAK ? hf__redis_break(&admin) : hf__redis_check(&admin);
 }

@@ -6,23 +6,23 @@
 #include "stores/redis/admin/check.h"
 #include "stores/redis/connection/errors.h"
 
-void hf__check_find(hf__check *check, int severity, const char *topic, const char *format, ...)
+void hf__check_report(hf__check *check, int severity, const char *topic, const char *format, ...)
 {
-    const hf_request *request = check->look->request;
+    const hf_request *request = check->admin->request;
     hf_finding        finding = {.severity = severity};
     va_list           args;
     int               used;
 
-    if (check->stopped || (check->look->brief && severity == HF_FINE))
+    if (check->stopped || (check->admin->brief && severity == HF_FINE))
         return;
     snprintf(finding.topic, sizeof finding.topic, "%s", topic);
     va_start(args, format);
-    used = check->look->at != NULL ? snprintf(finding.text, sizeof finding.text, "%.80s: ", check->look->at) : 0;
+    used = check->admin->label != NULL ? snprintf(finding.text, sizeof finding.text, "%.80s: ", check->admin->label) : 0;
     vsnprintf(finding.text + used, sizeof finding.text - (size_t)used, format, args);
     va_end(args);
     check->stopped = !request->finding(&finding, request->each_arg);
-    if (check->stopped && check->look->enough != NULL)
-        *check->look->enough = true;
+    if (check->stopped && check->admin->stopped != NULL)
+        *check->admin->stopped = true;
 }
 
 /* The server answered, and will not: that is a finding, and the check goes on. */
@@ -31,8 +31,8 @@ void hf__check_refused(hf__check *check, int severity, const char *topic, const 
     hf_error err;
 
     if (reply->type == REDIS_REPLY_ERROR)
-        hf__answer_error(check->look->node->mux, reply, &err);
+        hf__answer_error(check->admin->node->mux, reply, &err);
     else
-        hf__answer_odd(check->look->node->mux, &err);
-    hf__check_find(check, severity, topic, "%.299s", err.text);
+        hf__answer_odd(check->admin->node->mux, &err);
+    hf__check_report(check, severity, topic, "%.299s", err.text);
 }

@@ -18,16 +18,16 @@
 #define BYTES_MOST (128u << 20) /* of names: whatever the server says */
 
 /* A name that was found; its bytes follow. */
-typedef struct found {
+typedef struct found_name {
     UT_hash_handle hh;
     size_t         node; /* index in look->nodes, where there are several */
     size_t         len;
     char           name[];
-} found;
+} found_name;
 
 typedef struct search {
-    const hf__look *look;
-    found          *names;
+    const hf__admin *admin;
+    found_name          *names;
     size_t          count;
     size_t          bytes; /* that they take */
     size_t          pages; /* of scans */
@@ -37,7 +37,7 @@ typedef struct search {
 
 static int found_add(search *s, const char *name, size_t len)
 {
-    found *f;
+    found_name *f;
 
     if (len == 0 || len > HF_NAME_MAX || memchr(name, '\0', len) != NULL)
         return HF_OK;
@@ -56,12 +56,12 @@ static int found_add(search *s, const char *name, size_t len)
             return HF_OK;
         free(f);
     }
-    return hf__fail(&s->look->request->err, HF_EEXHAUSTED, "out of memory after %zu names of the list", s->count);
+    return hf__fail(&s->admin->request->err, HF_EEXHAUSTED, "out of memory after %zu names of the list", s->count);
 }
 
 static void found_free(search *s)
 {
-    found *f, *next;
+    found_name *f, *next;
 
     HASH_ITER (hh, s->names, f, next) {
         HASH_DEL(s->names, f);
@@ -72,12 +72,12 @@ static void found_free(search *s)
 /* The key of a lock: without the URL's prefix it is the name. Other prefixes are other people's. */
 static int add_key(search *s, const char *key, size_t len)
 {
-    const char *prefix = s->look->config->prefix;
+    const char *prefix = s->admin->config->prefix;
     size_t      prefix_len = strlen(prefix);
     hf__text    read = {.bytes = NULL};
     int         status = HF_OK;
 
-    if (s->look->config->cluster && hf__layout_key_read(&read, key, len)) {
+    if (s->admin->config->cluster && hf__layout_key_read(&read, key, len)) {
         key = read.bytes;
         len = read.len;
     }
@@ -99,7 +99,7 @@ static int add_tagged(search *s, const char *tag, size_t len)
 }
 
 /* A zset that may belong to a lock, by its key's name. */
-static int add_beside(search *s, const char *key, size_t len)
+static int add_companion_key(search *s, const char *key, size_t len)
 {
     static const char *const words[] = {"redisson_lock_timeout:", "holdfast_wake:"};
     static const char        permits[] = ":timeout";
@@ -117,30 +117,30 @@ static int add_beside(search *s, const char *key, size_t len)
 
 /* The question of list.lua, before and after its keys. Where all names of a cluster are looked at, the keys are of many
  * slots of one node, so that they may not be named as keys: they follow as arguments. */
-static bool has_many_slots(const hf__look *look)
+static bool has_many_slots(const hf__admin *admin)
 {
-    return look->config->cluster && look->request->name == NULL;
+    return admin->config->cluster && admin->request->name == NULL;
 }
 
-static void add_words(hf__text *text, const char *what, const char *how)
+static void add_words(hf__text *text, const char *action, const char *layout)
 {
-    hf__resp_text(text, what);
-    hf__resp_text(text, how);
+    hf__resp_text(text, action);
+    hf__resp_text(text, layout);
 }
 
-static void begin(const hf__look *look, hf__text *text, size_t keys, const char *what, const char *how)
+static void begin_script(const hf__admin *admin, hf__text *text, size_t keys, const char *action, const char *layout)
 {
-    bool many = has_many_slots(look);
+    bool many = has_many_slots(admin);
 
     hf__resp_script(text, &hf__script_list, many ? 0 : keys, many ? 2 + keys : 2);
     if (many)
-        add_words(text, what, how);
+        add_words(text, action, layout);
 }
 
-static void end(const hf__look *look, hf__text *text, const char *what, const char *how)
+static void end_script(const hf__admin *admin, hf__text *text, const char *action, const char *layout)
 {
-    if (!has_many_slots(look))
-        add_words(text, what, how);
+    if (!has_many_slots(admin))
+        add_words(text, action, layout);
 }
 
 /* Of the keys of a page those that are locks by what is in them. */
@@ -152,11 +152,11 @@ static int add_locks(search *s, const redisReply *keys)
 
     if (keys->elements == 0)
         return HF_OK;
-    begin(s->look, &text, keys->elements, "shape", s->look->config->layout == HF__LAYOUT_PLAIN ? "plain" : "");
+    begin_script(s->admin, &text, keys->elements, "shape", s->admin->config->layout == HF__LAYOUT_PLAIN ? "plain" : "");
     for (size_t i = 0; i < keys->elements; i++)
         hf__resp_bytes(&text, keys->element[i]->str, keys->element[i]->len);
-    end(s->look, &text, "shape", s->look->config->layout == HF__LAYOUT_PLAIN ? "plain" : "");
-    reply = hf__look_ask(s->look, &hf__script_list, &text, &status);
+    end_script(s->admin, &text, "shape", s->admin->config->layout == HF__LAYOUT_PLAIN ? "plain" : "");
+    reply = hf__admin_call(s->admin, &hf__script_list, &text, &status);
     for (size_t i = 0; reply != NULL && status == HF_OK && i < keys->elements && i < reply->elements; i++) {
         if (reply->element[i]->type == REDIS_REPLY_INTEGER && reply->element[i]->integer == 1)
             status = add_key(s, keys->element[i]->str, keys->element[i]->len);
@@ -172,7 +172,7 @@ static int add_page(search *s, const char *type, const redisReply *keys)
     if (strcmp(type, "zset") != 0)
         return add_locks(s, keys);
     for (size_t i = 0; status == HF_OK && i < keys->elements; i++)
-        status = add_beside(s, keys->element[i]->str, keys->element[i]->len);
+        status = add_companion_key(s, keys->element[i]->str, keys->element[i]->len);
     return status;
 }
 
@@ -203,12 +203,12 @@ static int scan_page(search *s, const char *type, char cursor[32])
         hf__resp_text(&text, "TYPE");
         hf__resp_text(&text, type);
     }
-    reply = hf__look_ask(s->look, NULL, &text, &status);
+    reply = hf__admin_call(s->admin, NULL, &text, &status);
     if (reply == NULL)
         return status;
     if (reply->type != REDIS_REPLY_ARRAY || reply->elements != 2 || reply->element[0]->type != REDIS_REPLY_STRING ||
         reply->element[0]->len >= 32 || !all_text(reply->element[1])) {
-        status = hf__answer_odd(s->look->node->mux, &s->look->request->err);
+        status = hf__answer_odd(s->admin->node->mux, &s->admin->request->err);
     } else {
         memcpy(cursor, reply->element[0]->str, reply->element[0]->len + 1);
         s->pages++;
@@ -219,11 +219,11 @@ static int scan_page(search *s, const char *type, char cursor[32])
 }
 
 /* SCAN has TYPE since 6.0. Without it each round sees all keys, and finds the same. */
-static bool scans_types(const hf__look *look)
+static bool scans_types(const hf__admin *admin)
 {
     hf__server_info info;
 
-    hf__multiplexer_server_info(look->node->mux, &info);
+    hf__multiplexer_server_info(admin->node->mux, &info);
     return info.version[0] == '\0' || strtol(info.version, NULL, 10) >= 6;
 }
 
@@ -231,10 +231,10 @@ static bool scans_types(const hf__look *look)
 static int find_all(search *s)
 {
     static const char *const types[] = {"zset", "hash", "string"};
-    hf_request              *request = s->look->request;
+    hf_request              *request = s->admin->request;
     int                      status = HF_OK;
 
-    s->typed = scans_types(s->look);
+    s->typed = scans_types(s->admin);
     for (size_t i = 0; status == HF_OK && i < sizeof types / sizeof types[0]; i++) {
         char cursor[32] = "0";
         do {
@@ -258,34 +258,34 @@ static int name_order(const void *a, const void *b)
 }
 
 /* One trip with list.lua's question for these names; the answer, or NULL. */
-static redisReply *fetch_names(const hf__look *look, const hf__listed_name *names, size_t count, int *status)
+static redisReply *fetch_names(const hf__admin *admin, const hf__listed_name *names, size_t count, int *status)
 {
-    bool        plain = look->config->layout == HF__LAYOUT_PLAIN;
-    const char *how = !plain ? "" : look->request->name != NULL ? "any" : "plain";
+    bool        plain = admin->config->layout == HF__LAYOUT_PLAIN;
+    const char *layout = !plain ? "" : admin->request->name != NULL ? "any" : "plain";
     hf__text    text = {.bytes = NULL};
 
-    begin(look, &text, count * HF__LOOK_KEYS, "show", how);
+    begin_script(admin, &text, count * HF__ADMIN_KEYS, "show", layout);
     for (size_t i = 0; i < count; i++)
-        hf__look_keys(look, &text, names[i].name, names[i].len);
-    end(look, &text, "show", how);
-    return hf__look_ask(look, &hf__script_list, &text, status);
+        hf__admin_keys(admin, &text, names[i].name, names[i].len);
+    end_script(admin, &text, "show", layout);
+    return hf__admin_call(admin, &hf__script_list, &text, status);
 }
 
 /* What each node says of its names among these, in their order. */
-static int ask_across(const hf__look *look, const hf__listed_name *names, size_t count, redisReply **replies)
+static int fetch_across(const hf__admin *admin, const hf__listed_name *names, size_t count, redisReply **replies)
 {
     hf__listed_name *some = calloc(count, sizeof *some);
-    hf__look         one = *look;
+    hf__admin         one = *admin;
     int              status = HF_OK;
 
     if (some == NULL)
-        return hf__fail(&look->request->err, HF_EEXHAUSTED, "out of memory for %zu names", count);
-    for (size_t n = 0; n < look->node_count && status == HF_OK; n++) {
+        return hf__fail(&admin->request->err, HF_EEXHAUSTED, "out of memory for %zu names", count);
+    for (size_t n = 0; n < admin->node_count && status == HF_OK; n++) {
         size_t used = 0;
         for (size_t i = 0; i < count; i++)
             if (names[i].node == n)
                 some[used++] = names[i];
-        one.node = look->nodes[n];
+        one.node = admin->nodes[n];
         if (used > 0)
             replies[n] = fetch_names(&one, some, used, &status);
     }
@@ -294,43 +294,43 @@ static int ask_across(const hf__look *look, const hf__listed_name *names, size_t
 }
 
 /* For some names of several nodes, in order (look_cluster.c). *told as for hf__list_tell(). */
-static int show_across(const hf__look *look, const hf__listed_name *names, size_t count, size_t *told)
+static int show_across(const hf__admin *admin, const hf__listed_name *names, size_t count, size_t *reported)
 {
-    redisReply **replies = calloc(look->node_count, sizeof(redisReply *));
-    size_t      *used = calloc(look->node_count, sizeof *used);
-    bool         enough = false, answered = true;
-    hf__look     one = *look;
+    redisReply **replies = calloc(admin->node_count, sizeof(redisReply *));
+    size_t      *used = calloc(admin->node_count, sizeof *used);
+    bool         stopped = false, answered = true;
+    hf__admin     one = *admin;
     int          status = HF_EEXHAUSTED;
 
-    one.enough = &enough;
+    one.stopped = &stopped;
     if (replies != NULL && used != NULL)
-        status = ask_across(look, names, count, replies);
+        status = fetch_across(admin, names, count, replies);
     else
-        hf__fail(&look->request->err, HF_EEXHAUSTED, "out of memory for %zu names", count);
-    for (*told = 0; status == HF_OK && *told < count && answered && !enough; *told += answered) {
-        size_t n = names[*told].node;
-        one.node = look->nodes[n];
-        status = hf__list_tell_one(&one, replies[n], used[n]++, &names[*told], &answered);
+        hf__fail(&admin->request->err, HF_EEXHAUSTED, "out of memory for %zu names", count);
+    for (*reported = 0; status == HF_OK && *reported < count && answered && !stopped; *reported += answered) {
+        size_t n = names[*reported].node;
+        one.node = admin->nodes[n];
+        status = hf__list_report_one(&one, replies[n], used[n]++, &names[*reported], &answered);
     }
-    for (size_t n = 0; replies != NULL && n < look->node_count; n++)
+    for (size_t n = 0; replies != NULL && n < admin->node_count; n++)
         freeReplyObject(replies[n]);
     free(replies);
     free(used);
-    *told = enough ? SIZE_MAX : *told;
+    *reported = stopped ? SIZE_MAX : *reported;
     return status;
 }
 
 /* *told becomes how many of the names were told of, or SIZE_MAX where the caller has enough. */
-static int show(const hf__look *look, const hf__listed_name *names, size_t count, size_t *told)
+static int show(const hf__admin *admin, const hf__listed_name *names, size_t count, size_t *reported)
 {
     redisReply *reply;
     int         status;
 
-    if (look->nodes != NULL)
-        return show_across(look, names, count, told);
-    reply = fetch_names(look, names, count, &status);
+    if (admin->nodes != NULL)
+        return show_across(admin, names, count, reported);
+    reply = fetch_names(admin, names, count, &status);
     if (reply != NULL)
-        status = hf__list_tell(look, reply, names, count, told);
+        status = hf__list_report(admin, reply, names, count, reported);
     freeReplyObject(reply);
     return status;
 }
@@ -340,17 +340,17 @@ static int show_found(search *s)
     hf__listed_name *names = calloc(s->count + 1, sizeof *names);
     size_t           count = 0;
     int              status = HF_OK;
-    found           *f;
+    found_name           *f;
 
     if (names == NULL)
-        return hf__fail(&s->look->request->err, HF_EEXHAUSTED, "out of memory for %zu names", s->count);
+        return hf__fail(&s->admin->request->err, HF_EEXHAUSTED, "out of memory for %zu names", s->count);
     for (f = s->names; f != NULL; f = f->hh.next)
         names[count++] = (hf__listed_name){f->name, f->len, f->node};
     qsort(names, count, sizeof *names, name_order);
     for (size_t i = 0; i < count && status == HF_OK;) {
-        size_t told = 0;
-        status = show(s->look, names + i, count - i < BATCH ? count - i : BATCH, &told);
-        i = told == SIZE_MAX ? count : i + told;
+        size_t reported = 0;
+        status = show(s->admin, names + i, count - i < BATCH ? count - i : BATCH, &reported);
+        i = reported == SIZE_MAX ? count : i + reported;
     }
     free(names);
     return status;
@@ -359,29 +359,29 @@ static int show_found(search *s)
 /* At each node in turn. */
 static int find_across(search *s)
 {
-    const hf__look *all = s->look;
-    hf__look        one = *all;
+    const hf__admin *all = s->admin;
+    hf__admin        one = *all;
     int             status = HF_OK;
 
-    s->look = &one;
+    s->admin = &one;
     for (s->node = 0; s->node < all->node_count && status == HF_OK; s->node++) {
         one.node = all->nodes[s->node];
         status = find_all(s);
     }
-    s->look = all;
+    s->admin = all;
     return status;
 }
 
-int hf__redis_list(const hf__look *look)
+int hf__redis_list(const hf__admin *admin)
 {
-    hf__listed_name one = {look->request->name, look->request->name_len, 0};
-    search          s = {.look = look};
-    size_t          told;
+    hf__listed_name one = {admin->request->name, admin->request->name_len, 0};
+    search          s = {.admin = admin};
+    size_t          reported;
     int             status;
 
     if (one.name != NULL)
-        return show(look, &one, 1, &told);
-    status = look->nodes == NULL ? find_all(&s) : find_across(&s);
+        return show(admin, &one, 1, &reported);
+    status = admin->nodes == NULL ? find_all(&s) : find_across(&s);
     if (status == HF_OK)
         status = show_found(&s);
     found_free(&s);

@@ -19,7 +19,7 @@
 #define FENCE_US INT64_C(1000000000000000) /* a fence above this is a time (2001 and later) */
 
 /* The places in the answer of one name; list.lua says what stands there. */
-enum { SHAPE, LEFT, FENCE, TOTAL, GRANTS, QUEUE, WAKE, STRANGERS, PLACES };
+enum { SHAPE, LEFT, FENCE, TOTAL, GRANTS, QUEUE, WAKE, FOREIGN_WAITERS, FIELDS };
 
 /* What a client tells of itself. */
 typedef struct client_info {
@@ -28,14 +28,14 @@ typedef struct client_info {
     const char    *uuid; /* in the reply */
 } client_info;
 
-typedef struct telling {
-    const hf__look   *look;
+typedef struct reporter {
+    const hf__admin   *admin;
     const redisReply *name; /* the answer */
     client_info              *clients;
     hf_entry          entry; /* what all of this name have in common */
     const char       *shape;
     bool              more;
-} telling;
+} reporter;
 
 /* Text of a reply; "" where it is none. */
 static const char *text_at(const redisReply *list, size_t i, size_t *len)
@@ -60,39 +60,39 @@ static const redisReply *list_at(const redisReply *list, size_t i)
     return i < list->elements && list->element[i]->type == REDIS_REPLY_ARRAY ? list->element[i] : &none;
 }
 
-static void clients_read(telling *t, const redisReply *list)
+static void clients_read(reporter *r, const redisReply *list)
 {
     for (size_t i = 0; i + 1 < list->elements; i += 2) {
-        size_t      len, told_len;
-        const char *uuid = text_at(list, i, &len), *told = text_at(list, i + 1, &told_len);
+        size_t      len, info_len;
+        const char *uuid = text_at(list, i, &len), *info = text_at(list, i + 1, &info_len);
         client_info        *client = len == UUID_LEN ? calloc(1, sizeof *client) : NULL;
         if (client == NULL)
             continue; /* its claims are shown without it */
         client->uuid = uuid;
-        hf__answer_holder(&client->holder, told, told_len);
-        HASH_ADD_KEYPTR(hh, t->clients, client->uuid, UUID_LEN, client);
+        hf__answer_holder(&client->holder, info, info_len);
+        HASH_ADD_KEYPTR(hh, r->clients, client->uuid, UUID_LEN, client);
         if (client->hh.tbl == NULL)
             free(client);
     }
 }
 
-static void clients_free(telling *t)
+static void clients_free(reporter *r)
 {
     client_info *client, *next;
 
-    HASH_ITER (hh, t->clients, client, next) {
-        HASH_DEL(t->clients, client);
+    HASH_ITER (hh, r->clients, client, next) {
+        HASH_DEL(r->clients, client);
         free(client);
     }
 }
 
 /* Who an owner is. Of a client that tells nothing the owner itself is shown: in other clients' logs it can be found. */
-static void owner_describe(const telling *t, hf_holder *holder, const char *owner, size_t len)
+static void owner_describe(const reporter *r, hf_holder *holder, const char *owner, size_t len)
 {
     client_info *client = NULL;
 
     if (len >= UUID_LEN)
-        HASH_FIND(hh, t->clients, owner, UUID_LEN, client);
+        HASH_FIND(hh, r->clients, owner, UUID_LEN, client);
     if (client != NULL) {
         *holder = client->holder;
         return;
@@ -125,18 +125,18 @@ static void claim_write(hf_entry *entry, const char *owner, size_t owner_len, co
         hf__id_hex(&claim, entry->claim);
 }
 
-static void tell(telling *t, const hf_entry *entry)
+static void report(reporter *r, const hf_entry *entry)
 {
-    t->more = t->more && t->look->request->each(entry, t->look->request->each_arg);
+    r->more = r->more && r->admin->request->each(entry, r->admin->request->each_arg);
 }
 
 /* Who stands at `i` of a list: his owner, and his claim's id after it. */
-static void read_owner(const telling *t, hf_entry *entry, const redisReply *list, size_t i)
+static void read_owner(const reporter *r, hf_entry *entry, const redisReply *list, size_t i)
 {
     size_t      owner_len, id_len;
     const char *owner = text_at(list, i, &owner_len), *id = text_at(list, i + 1, &id_len);
 
-    owner_describe(t, &entry->holder, owner, owner_len);
+    owner_describe(r, &entry->holder, owner, owner_len);
     claim_write(entry, owner, owner_len, id, id_len);
 }
 
@@ -149,17 +149,17 @@ static void read_note(hf_entry *entry, const redisReply *list, size_t i)
     hf__answer_note(&entry->holder, note, len);
 }
 
-static void tell_grants(telling *t)
+static void report_grants(reporter *r)
 {
-    const redisReply *grants = list_at(t->name, GRANTS);
-    bool              counted = t->entry.kind == HF_KIND_SEMAPHORE;
+    const redisReply *grants = list_at(r->name, GRANTS);
+    bool              counted = r->entry.kind == HF_KIND_SEMAPHORE;
 
-    for (size_t i = 0; i + 5 < grants->elements && t->more; i += 6) {
-        hf_entry    entry = t->entry;
+    for (size_t i = 0; i + 5 < grants->elements && r->more; i += 6) {
+        hf_entry    entry = r->entry;
         size_t      mark_len;
         const char *mark = text_at(grants, i + 2, &mark_len);
 
-        read_owner(t, &entry, grants, i);
+        read_owner(r, &entry, grants, i);
         entry.held = true;
         entry.mode = counted ? HF_MODE_COUNTED : *mark == 's' ? HF_MODE_SHARED : HF_MODE_EXCLUSIVE;
         entry.weight = counted ? number_at(grants, i + 2) : 1;
@@ -167,24 +167,24 @@ static void tell_grants(telling *t)
         entry.holder.left_ms = left_of(number_at(grants, i + 3));
         entry.holder.since_ms = since_of(entry.fence);
         read_note(&entry, grants, i + 5);
-        tell(t, &entry);
+        report(r, &entry);
     }
 }
 
-static void tell_queue(telling *t, int64_t *place)
+static void report_queue(reporter *r, int64_t *place)
 {
-    const redisReply *queue = list_at(t->name, QUEUE);
+    const redisReply *queue = list_at(r->name, QUEUE);
 
-    for (size_t i = 0; i + 3 < queue->elements && t->more; i += 4) {
-        hf_entry entry = t->entry;
+    for (size_t i = 0; i + 3 < queue->elements && r->more; i += 4) {
+        hf_entry entry = r->entry;
 
-        read_owner(t, &entry, queue, i);
+        read_owner(r, &entry, queue, i);
         read_note(&entry, queue, i + 3);
         entry.mode = HF_MODE_EXCLUSIVE;
         entry.weight = 1;
         entry.place = ++*place;
         entry.holder.left_ms = left_of(number_at(queue, i + 2));
-        tell(t, &entry);
+        report(r, &entry);
     }
 }
 
@@ -204,123 +204,123 @@ static void wake_describe(hf_entry *entry, const char *rest)
     }
 }
 
-static void tell_wake(telling *t, int64_t *place)
+static void report_wake(reporter *r, int64_t *place)
 {
-    const redisReply *wake = list_at(t->name, WAKE);
+    const redisReply *wake = list_at(r->name, WAKE);
 
-    for (size_t i = 0; i + 4 < wake->elements && t->more; i += 5) {
-        hf_entry entry = t->entry;
+    for (size_t i = 0; i + 4 < wake->elements && r->more; i += 5) {
+        hf_entry entry = r->entry;
         size_t   rest_len;
         int64_t  at_us = number_at(wake, i + 3);
 
-        read_owner(t, &entry, wake, i);
+        read_owner(r, &entry, wake, i);
         wake_describe(&entry, text_at(wake, i + 2, &rest_len));
         entry.place = ++*place;
         entry.holder.left_ms = left_of(number_at(wake, i + 4));
         if (entry.kind != HF_KIND_SEMAPHORE)
             entry.holder.since_ms = at_us / HF_US_PER_MS;
-        tell(t, &entry);
+        report(r, &entry);
     }
 }
 
-static void kind_read(telling *t)
+static void kind_read(reporter *r)
 {
     size_t len;
 
-    t->shape = text_at(t->name, SHAPE, &len);
-    t->entry.kind = strcmp(t->shape, "rw") == 0        ? HF_KIND_RW
-                    : strcmp(t->shape, "permits") == 0 ? HF_KIND_SEMAPHORE
+    r->shape = text_at(r->name, SHAPE, &len);
+    r->entry.kind = strcmp(r->shape, "rw") == 0        ? HF_KIND_RW
+                    : strcmp(r->shape, "permits") == 0 ? HF_KIND_SEMAPHORE
                                                        : HF_KIND_MUTEX;
-    t->entry.limit = t->entry.kind == HF_KIND_SEMAPHORE ? number_at(t->name, TOTAL) : 0;
+    r->entry.limit = r->entry.kind == HF_KIND_SEMAPHORE ? number_at(r->name, TOTAL) : 0;
 }
 
 /* A plain lock: its key is a token. Whose, is only told by our own. */
-static void tell_token(telling *t)
+static void report_token(reporter *r)
 {
-    const redisReply *grants = list_at(t->name, GRANTS);
-    hf_entry          entry = t->entry;
+    const redisReply *grants = list_at(r->name, GRANTS);
+    hf_entry          entry = r->entry;
     size_t            token_len, id_len;
     const char       *token = text_at(grants, 0, &token_len), *id = text_at(grants, 1, &id_len);
     size_t            head = sizeof "holdfast:" - 1;
 
     if (token_len > head && memcmp(token, "holdfast:", head) == 0)
-        owner_describe(t, &entry.holder, token + head, token_len - head);
+        owner_describe(r, &entry.holder, token + head, token_len - head);
     claim_write(&entry, "", 0, id, id_len);
     read_note(&entry, grants, 2);
     entry.held = true;
     entry.mode = HF_MODE_EXCLUSIVE;
     entry.weight = 1;
-    entry.fence = number_at(t->name, FENCE);
-    entry.holder.left_ms = left_of(number_at(t->name, LEFT));
+    entry.fence = number_at(r->name, FENCE);
+    entry.holder.left_ms = left_of(number_at(r->name, LEFT));
     entry.holder.since_ms = since_of(entry.fence);
-    tell(t, &entry);
+    report(r, &entry);
 }
 
 /* Redisson's clients wait without a place: that they hear its channel is all that is known of them. */
-static void tell_strangers(telling *t, int64_t place)
+static void report_foreign_waiters(reporter *r, int64_t place)
 {
-    int64_t count = number_at(t->name, STRANGERS);
+    int64_t count = number_at(r->name, FOREIGN_WAITERS);
 
-    if (list_at(t->name, GRANTS)->elements == 0)
+    if (list_at(r->name, GRANTS)->elements == 0)
         return; /* they have not left yet */
-    for (int64_t i = 0; i < count && t->more; i++) {
-        hf_entry entry = t->entry;
+    for (int64_t i = 0; i < count && r->more; i++) {
+        hf_entry entry = r->entry;
         entry.mode = entry.kind == HF_KIND_SEMAPHORE ? HF_MODE_COUNTED : HF_MODE_EXCLUSIVE;
         entry.weight = 1;
         entry.place = ++place;
-        tell(t, &entry);
+        report(r, &entry);
     }
 }
 
-static void tell_name(telling *t)
+static void report_name(reporter *r)
 {
     int64_t place = 0;
 
-    kind_read(t);
-    if (strcmp(t->shape, "token") == 0)
-        tell_token(t);
+    kind_read(r);
+    if (strcmp(r->shape, "token") == 0)
+        report_token(r);
     else
-        tell_grants(t);
-    tell_queue(t, &place);
-    tell_wake(t, &place);
-    tell_strangers(t, place);
+        report_grants(r);
+    report_queue(r, &place);
+    report_wake(r, &place);
+    report_foreign_waiters(r, place);
 }
 
-int hf__list_tell_one(const hf__look *look, const redisReply *reply, size_t place, const hf__listed_name *name,
-                      bool *told)
+int hf__list_report_one(const hf__admin *admin, const redisReply *reply, size_t place, const hf__listed_name *name,
+                      bool *reported)
 {
-    telling t = {.look = look, .more = true};
+    reporter r = {.admin = admin, .more = true};
 
     if (reply->type != REDIS_REPLY_ARRAY || reply->elements < 2)
-        return hf__answer_odd(look->node->mux, &look->request->err);
-    *told = place + 1 < reply->elements;
-    if (!*told)
+        return hf__answer_odd(admin->node->mux, &admin->request->err);
+    *reported = place + 1 < reply->elements;
+    if (!*reported)
         return HF_OK;
-    clients_read(&t, list_at(reply, 0));
-    t.name = list_at(reply, place + 1);
-    t.entry = (hf_entry){.name = name->name, .name_len = name->len};
-    tell_name(&t);
-    clients_free(&t);
-    if (!t.more && look->enough != NULL)
-        *look->enough = true;
+    clients_read(&r, list_at(reply, 0));
+    r.name = list_at(reply, place + 1);
+    r.entry = (hf_entry){.name = name->name, .name_len = name->len};
+    report_name(&r);
+    clients_free(&r);
+    if (!r.more && admin->stopped != NULL)
+        *admin->stopped = true;
     return HF_OK;
 }
 
-int hf__list_tell(const hf__look *look, const redisReply *reply, const hf__listed_name *names, size_t count,
-                  size_t *told)
+int hf__list_report(const hf__admin *admin, const redisReply *reply, const hf__listed_name *names, size_t count,
+                  size_t *reported)
 {
-    telling t = {.look = look, .more = true};
+    reporter r = {.admin = admin, .more = true};
 
     if (reply->type != REDIS_REPLY_ARRAY || reply->elements < 2)
-        return hf__answer_odd(look->node->mux, &look->request->err);
-    clients_read(&t, list_at(reply, 0));
-    for (*told = 0; *told < count && *told + 1 < reply->elements && t.more; ++*told) {
-        t.name = list_at(reply, *told + 1);
-        t.entry = (hf_entry){.name = names[*told].name, .name_len = names[*told].len};
-        tell_name(&t);
+        return hf__answer_odd(admin->node->mux, &admin->request->err);
+    clients_read(&r, list_at(reply, 0));
+    for (*reported = 0; *reported < count && *reported + 1 < reply->elements && r.more; ++*reported) {
+        r.name = list_at(reply, *reported + 1);
+        r.entry = (hf_entry){.name = names[*reported].name, .name_len = names[*reported].len};
+        report_name(&r);
     }
-    clients_free(&t);
-    if (!t.more)
-        *told = SIZE_MAX;
+    clients_free(&r);
+    if (!r.more)
+        *reported = SIZE_MAX;
     return HF_OK;
 }
