@@ -16,7 +16,7 @@
 
 /* ---- the URL's own options ---- */
 
-static int take_word(bool *second, const hf_url *url, const char *key, const char *one, const char *two, hf_error *err)
+static int parse_choice(bool *second, const hf_url *url, const char *key, const char *one, const char *two, hf_error *err)
 {
     const char *value = hf__url_param(url, key);
 
@@ -28,13 +28,13 @@ static int take_word(bool *second, const hf_url *url, const char *key, const cha
     return HF_OK;
 }
 
-static int take_options(hf__redlock *store, const hf_url *url, hf_error *err)
+static int parse_options(hf__redlock *store, const hf_url *url, hf_error *err)
 {
-    int status = take_word(&store->durable, url, "durable", "no", "yes", err);
+    int status = parse_choice(&store->durable, url, "durable", "no", "yes", err);
 
     store->max_lease_ms = MAX_LEASE_MS;
     if (status == HF_OK)
-        status = take_word(&store->fenced, url, "fence", "none", "majority", err);
+        status = parse_choice(&store->fenced, url, "fence", "none", "majority", err);
     if (status == HF_OK)
         status = hf__url_time(&store->max_lease_ms, url, "max-lease", HF_LEASE_MIN_MS, HF_LEASE_MAX_MS, err);
     return status;
@@ -82,7 +82,7 @@ static void close_all(hf__redlock *store)
 static int redlock_open(hf_store *base, const hf_url *url, hf_error *err)
 {
     hf__redlock *store = (hf__redlock *)base;
-    int          status = take_options(store, url, err);
+    int          status = parse_options(store, url, err);
 
     if (status != HF_OK)
         return status;

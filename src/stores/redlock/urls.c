@@ -61,7 +61,7 @@ static bool pass_on(hf_url *one, const hf_url *whole)
     return true;
 }
 
-static int take_host(hf__urls *urls, const hf_url *whole, const char *host, hf_error *err)
+static int parse_host(hf__urls *urls, const hf_url *whole, const char *host, hf_error *err)
 {
     hf_url *one = &urls->list[urls->count++];
 
@@ -74,7 +74,7 @@ static int take_host(hf__urls *urls, const hf_url *whole, const char *host, hf_e
     return no_memory(err);
 }
 
-static int take_server(hf__urls *urls, const hf_url *whole, const char *text, hf_error *err)
+static int parse_server(hf__urls *urls, const hf_url *whole, const char *text, hf_error *err)
 {
     hf_url  *one = &urls->list[urls->count++];
     hf_error why;
@@ -93,17 +93,17 @@ static int take_server(hf__urls *urls, const hf_url *whole, const char *text, hf
     return pass_on(one, whole) ? HF_OK : no_memory(err);
 }
 
-static int take_all(hf__urls *urls, const hf_url *whole, hf_error *err)
+static int parse_all(hf__urls *urls, const hf_url *whole, hf_error *err)
 {
     char *hosts = strdup(whole->host != NULL ? whole->host : ""), *rest = hosts, *one;
     int   status = hosts != NULL ? HF_OK : no_memory(err);
 
     while (status == HF_OK && whole->host != NULL && (one = strsep(&rest, ",")) != NULL)
-        status = urls->count < HF__MEMBERS_MAX ? take_host(urls, whole, one, err) : HF_EUNSUPPORTED;
+        status = urls->count < HF__MEMBERS_MAX ? parse_host(urls, whole, one, err) : HF_EUNSUPPORTED;
     for (size_t i = 0; status == HF_OK && i < whole->param_count; i++)
         if (strcmp(whole->params[i].key, "server") == 0)
             status =
-                urls->count < HF__MEMBERS_MAX ? take_server(urls, whole, whole->params[i].value, err) : HF_EUNSUPPORTED;
+                urls->count < HF__MEMBERS_MAX ? parse_server(urls, whole, whole->params[i].value, err) : HF_EUNSUPPORTED;
     free(hosts);
     if (status == HF_EUNSUPPORTED)
         status = hf__fail(err, HF_EINVALID, "the redlock URL has more than %d servers", HF__MEMBERS_MAX);
@@ -115,7 +115,7 @@ int hf__urls_read(hf__urls *urls, const hf_url *url, hf_error *err)
     int status;
 
     memset(urls, 0, sizeof *urls);
-    status = take_all(urls, url, err);
+    status = parse_all(urls, url, err);
     if (status == HF_OK && urls->count < SERVERS_MIN)
         return hf__fail(err, HF_EINVALID,
                         "a redlock URL names %d servers at least (it has %zu): a majority of fewer survives nothing",

@@ -54,7 +54,7 @@ void hf__bed_open_proxy(bed *b, proxy *p)
 
 char *format_command(size_t *len, const char *command, const char *argument)
 {
-    hf__text text = {.bytes = NULL};
+    hf__buffer text = {.bytes = NULL};
 
     hf__resp_command(&text, HF__WORDS(command, argument));
     assert_false(text.failed);

@@ -12,16 +12,16 @@
 #define TRIES 3
 
 /* The name of the key: the URL's prefix and the lock's name. */
-static bool key_of(const hf__admin *admin, hf__text *key, const char *name, size_t len)
+static bool key_of(const hf__admin *admin, hf__buffer *key, const char *name, size_t len)
 {
     const hf__redis_config *config = admin->config;
 
     return hf__layout_key(key, config->prefix, strlen(config->prefix), name, len, config->cluster);
 }
 
-void hf__admin_keys(const hf__admin *admin, hf__text *text, const char *name, size_t len)
+void hf__admin_keys(const hf__admin *admin, hf__buffer *text, const char *name, size_t len)
 {
-    hf__text key = {.bytes = NULL};
+    hf__buffer key = {.bytes = NULL};
 
     if (key_of(admin, &key, name, len)) {
         hf__resp_bytes(text, key.bytes, key.len);
@@ -35,11 +35,11 @@ void hf__admin_keys(const hf__admin *admin, hf__text *text, const char *name, si
     } else {
         text->failed = true;
     }
-    hf__text_finish(&key);
+    hf__buffer_finish(&key);
 }
 
 /* A question whose connection was lost is asked again. What breaks a lock says how many it removed, so it is not. */
-static redisReply *send_text(const hf__admin *admin, const hf__text *text, int *status)
+static redisReply *send_text(const hf__admin *admin, const hf__buffer *text, int *status)
 {
     hf_request *request = admin->request;
     redisReply *reply;
@@ -57,9 +57,9 @@ static redisReply *send_text(const hf__admin *admin, const hf__text *text, int *
     return reply;
 }
 
-redisReply *hf__admin_call_raw(const hf__admin *admin, const hf__script *script, hf__text *text, int *status)
+redisReply *hf__admin_call_raw(const hf__admin *admin, const hf__script *script, hf__buffer *text, int *status)
 {
-    hf__text    eval = {.bytes = NULL};
+    hf__buffer    eval = {.bytes = NULL};
     redisReply *reply = send_text(admin, text, status);
 
     if (script != NULL && hf__reply_is_noscript(reply)) {
@@ -67,17 +67,17 @@ redisReply *hf__admin_call_raw(const hf__admin *admin, const hf__script *script,
         hf__resp_eval(&eval, text, script);
         reply = send_text(admin, &eval, status);
     }
-    hf__text_finish(text);
-    hf__text_finish(&eval);
+    hf__buffer_finish(text);
+    hf__buffer_finish(&eval);
     return reply;
 }
 
-redisReply *hf__admin_call(const hf__admin *admin, const hf__script *script, hf__text *text, int *status)
+redisReply *hf__admin_call(const hf__admin *admin, const hf__script *script, hf__buffer *text, int *status)
 {
     redisReply *reply = hf__admin_call_raw(admin, script, text, status);
 
     if (reply != NULL && reply->type == REDIS_REPLY_ERROR) {
-        *status = hf__answer_error(admin->node->mux, reply, &admin->request->err);
+        *status = hf__reply_error(admin->node->mux, reply, &admin->request->err);
         if (admin->redirect != NULL)
             *admin->redirect = hf__redirect_read(reply);
         freeReplyObject(reply);
@@ -88,7 +88,7 @@ redisReply *hf__admin_call(const hf__admin *admin, const hf__script *script, hf_
 
 redisReply *hf__admin_command(const hf__admin *admin, const char *const words[], int *status)
 {
-    hf__text text = {.bytes = NULL};
+    hf__buffer text = {.bytes = NULL};
 
     hf__resp_command(&text, words);
     return hf__admin_call_raw(admin, NULL, &text, status);

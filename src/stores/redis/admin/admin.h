@@ -51,14 +51,14 @@ int hf__check_cluster(const hf__admin *admin, size_t masters, size_t uncovered);
 #define HF__ADMIN_KEYS 7
 
 /* The keys of a name that looking.lua reads, in its order, and no more: the prefix of the URL comes before each. */
-void hf__admin_keys(const hf__admin *admin, hf__text *text, const char *name, size_t len);
+void hf__admin_keys(const hf__admin *admin, hf__buffer *text, const char *name, size_t len);
 
 /* Asks until the request's deadline, and frees `text`. An error of the server is a failure: NULL, and *status says
  * which (request->err has the rest). With a script, `text` began with hf__resp_script(). */
-redisReply *hf__admin_call(const hf__admin *admin, const hf__script *script, hf__text *text, int *status);
+redisReply *hf__admin_call(const hf__admin *admin, const hf__script *script, hf__buffer *text, int *status);
 
 /* The same, but an error of the server is a reply like others: NULL is no answer at all. */
-redisReply *hf__admin_call_raw(const hf__admin *admin, const hf__script *script, hf__text *text, int *status);
+redisReply *hf__admin_call_raw(const hf__admin *admin, const hf__script *script, hf__buffer *text, int *status);
 
 /* Like hf__admin_call_raw(), for a command that consists of C strings. */
 redisReply *hf__admin_command(const hf__admin *admin, const char *const words[], int *status);

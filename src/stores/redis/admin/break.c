@@ -26,7 +26,7 @@ static redisReply *run_script(const hf__admin *admin, const hf_id *id, int *stat
 {
     const hf_request *request = admin->request;
     char              hex[HF_ID_HEX] = "", digits[HF__DECIMAL_DIGITS + 1] = "";
-    hf__text          text = {.bytes = NULL};
+    hf__buffer          text = {.bytes = NULL};
 
     if (id != NULL) {
         hf__id_hex(id, hex);
@@ -49,7 +49,7 @@ static int parse_reply(const hf__admin *admin, const redisReply *reply)
 
     if (reply->type != REDIS_REPLY_ARRAY || reply->elements != 2 || reply->element[0]->type != REDIS_REPLY_INTEGER ||
         reply->element[1]->type != REDIS_REPLY_STRING)
-        return hf__answer_odd(admin->node->mux, &request->err);
+        return hf__reply_unexpected(admin->node->mux, &request->err);
     request->verdict.removed = reply->element[0]->integer;
     if (reply->element[1]->len == 0 || request->verdict.removed > 0)
         return HF_OK;

@@ -29,7 +29,7 @@ static bool read_time(const redisReply *reply, int64_t *server_us)
 {
     if (reply->type != REDIS_REPLY_ARRAY || reply->elements != 2)
         return false;
-    *server_us = hf__answer_number(reply->element[0], 0) * HF_US_PER_S + hf__answer_number(reply->element[1], 0);
+    *server_us = hf__reply_number(reply->element[0], 0) * HF_US_PER_S + hf__reply_number(reply->element[1], 0);
     return *server_us > 0;
 }
 

@@ -11,38 +11,38 @@
 /* The parts of the script's answer. */
 enum { TRIAL, PUBLISH_ERROR, MISSING, OPTIONAL, DENIED, PARTS };
 
-static void add_text(hf__text *text, const char *a, const char *b, const char *c)
+static void add_text(hf__buffer *text, const char *a, const char *b, const char *c)
 {
-    hf__text joined = {.bytes = NULL};
+    hf__buffer joined = {.bytes = NULL};
 
-    hf__layout_add(&joined, a, strlen(a));
-    hf__layout_add(&joined, b, strlen(b));
-    hf__layout_add(&joined, c, strlen(c));
+    hf__buffer_add(&joined, a, strlen(a));
+    hf__buffer_add(&joined, b, strlen(b));
+    hf__buffer_add(&joined, c, strlen(c));
     if (joined.failed)
         text->failed = true;
     else
         hf__resp_bytes(text, joined.bytes, joined.len);
-    hf__text_finish(&joined);
+    hf__buffer_finish(&joined);
 }
 
-static void add_channel(const hf__admin *admin, hf__text *text, bool sharded, const char *word)
+static void add_channel(const hf__admin *admin, hf__buffer *text, bool sharded, const char *word)
 {
     char     marked[48];
-    hf__text name = {.bytes = NULL};
+    hf__buffer name = {.bytes = NULL};
 
     snprintf(marked, sizeof marked, "%s%s", sharded ? "+" : "", word);
-    hf__layout_add(&name, admin->config->prefix, strlen(admin->config->prefix));
-    if (hf__layout_add(&name, SAMPLE, strlen(SAMPLE)))
+    hf__buffer_add(&name, admin->config->prefix, strlen(admin->config->prefix));
+    if (hf__buffer_add(&name, SAMPLE, strlen(SAMPLE)))
         hf__resp_prefix(text, marked, name.bytes, name.len);
     else
         text->failed = true;
-    hf__text_finish(&name);
+    hf__buffer_finish(&name);
 }
 
 static redisReply *run_script(const hf__admin *admin, int *status)
 {
     static const char *const channels[] = {HF__CHANNEL_MUTEX, HF__CHANNEL_RW, HF__CHANNEL_PERMITS};
-    hf__text                 text = {.bytes = NULL};
+    hf__buffer                 text = {.bytes = NULL};
     char                     uuid[HF__UUID_TEXT];
 
     hf__layout_uuid(&admin->env->client, uuid);

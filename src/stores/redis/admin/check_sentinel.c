@@ -127,7 +127,7 @@ static redisReply *fetch_replicas(const hf__check *check, size_t which)
     int64_t                 deadline_us = check->admin->request->deadline_us;
     redisReply             *reply = NULL;
     hf__connection               *conn;
-    hf__text                text = {.bytes = NULL};
+    hf__buffer                text = {.bytes = NULL};
     bool                    fine;
 
     hf__resp_command(&text, HF__WORDS("SENTINEL", "REPLICAS", config->master_name));
@@ -140,7 +140,7 @@ static redisReply *fetch_replicas(const hf__check *check, size_t which)
             fine = hf__connection_fill(conn, deadline_us, NULL) >= 0 && hf__connection_next(conn, &reply, NULL) == HF_OK;
         hf__connection_close(conn);
     }
-    hf__text_finish(&text);
+    hf__buffer_finish(&text);
     return reply;
 }
 

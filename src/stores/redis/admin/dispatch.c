@@ -22,14 +22,14 @@ static int slot_of(const hf__admin *admin, int *slot)
 {
     const hf_request       *request = admin->request;
     const hf__redis_config *config = admin->config;
-    hf__text                key = {.bytes = NULL};
+    hf__buffer                key = {.bytes = NULL};
 
     if (!hf__layout_key(&key, config->prefix, strlen(config->prefix), request->name, request->name_len, true)) {
-        hf__text_finish(&key);
+        hf__buffer_finish(&key);
         return hf__fail(&admin->request->err, HF_EEXHAUSTED, "out of memory for a question");
     }
     *slot = hf__slot_of(key.bytes, key.len);
-    hf__text_finish(&key);
+    hf__buffer_finish(&key);
     return HF_OK;
 }
 

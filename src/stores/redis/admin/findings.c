@@ -31,8 +31,8 @@ void hf__check_refused(hf__check *check, int severity, const char *topic, const 
     hf_error err;
 
     if (reply->type == REDIS_REPLY_ERROR)
-        hf__answer_error(check->admin->node->mux, reply, &err);
+        hf__reply_error(check->admin->node->mux, reply, &err);
     else
-        hf__answer_odd(check->admin->node->mux, &err);
+        hf__reply_unexpected(check->admin->node->mux, &err);
     hf__check_report(check, severity, topic, "%.299s", err.text);
 }

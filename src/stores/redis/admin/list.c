@@ -74,7 +74,7 @@ static int add_key(search *s, const char *key, size_t len)
 {
     const char *prefix = s->admin->config->prefix;
     size_t      prefix_len = strlen(prefix);
-    hf__text    read = {.bytes = NULL};
+    hf__buffer    read = {.bytes = NULL};
     int         status = HF_OK;
 
     if (s->admin->config->cluster && hf__layout_key_read(&read, key, len)) {
@@ -83,7 +83,7 @@ static int add_key(search *s, const char *key, size_t len)
     }
     if (len >= prefix_len && memcmp(key, prefix, prefix_len) == 0)
         status = found_add(s, key + prefix_len, len - prefix_len);
-    hf__text_finish(&read);
+    hf__buffer_finish(&read);
     return status;
 }
 
@@ -122,13 +122,13 @@ static bool has_many_slots(const hf__admin *admin)
     return admin->config->cluster && admin->request->name == NULL;
 }
 
-static void add_words(hf__text *text, const char *action, const char *layout)
+static void add_words(hf__buffer *text, const char *action, const char *layout)
 {
     hf__resp_text(text, action);
     hf__resp_text(text, layout);
 }
 
-static void begin_script(const hf__admin *admin, hf__text *text, size_t keys, const char *action, const char *layout)
+static void begin_script(const hf__admin *admin, hf__buffer *text, size_t keys, const char *action, const char *layout)
 {
     bool many = has_many_slots(admin);
 
@@ -137,7 +137,7 @@ static void begin_script(const hf__admin *admin, hf__text *text, size_t keys, co
         add_words(text, action, layout);
 }
 
-static void end_script(const hf__admin *admin, hf__text *text, const char *action, const char *layout)
+static void end_script(const hf__admin *admin, hf__buffer *text, const char *action, const char *layout)
 {
     if (!has_many_slots(admin))
         add_words(text, action, layout);
@@ -146,7 +146,7 @@ static void end_script(const hf__admin *admin, hf__text *text, const char *actio
 /* Of the keys of a page those that are locks by what is in them. */
 static int add_locks(search *s, const redisReply *keys)
 {
-    hf__text    text = {.bytes = NULL};
+    hf__buffer    text = {.bytes = NULL};
     redisReply *reply;
     int         status;
 
@@ -190,7 +190,7 @@ static bool all_text(const redisReply *reply)
 /* The next page of a scan; `cursor` becomes "0" after the last. */
 static int scan_page(search *s, const char *type, char cursor[32])
 {
-    hf__text    text = {.bytes = NULL};
+    hf__buffer    text = {.bytes = NULL};
     redisReply *reply;
     int         status;
 
@@ -208,7 +208,7 @@ static int scan_page(search *s, const char *type, char cursor[32])
         return status;
     if (reply->type != REDIS_REPLY_ARRAY || reply->elements != 2 || reply->element[0]->type != REDIS_REPLY_STRING ||
         reply->element[0]->len >= 32 || !all_text(reply->element[1])) {
-        status = hf__answer_odd(s->admin->node->mux, &s->admin->request->err);
+        status = hf__reply_unexpected(s->admin->node->mux, &s->admin->request->err);
     } else {
         memcpy(cursor, reply->element[0]->str, reply->element[0]->len + 1);
         s->pages++;
@@ -262,7 +262,7 @@ static redisReply *fetch_names(const hf__admin *admin, const hf__listed_name *na
 {
     bool        plain = admin->config->layout == HF__LAYOUT_PLAIN;
     const char *layout = !plain ? "" : admin->request->name != NULL ? "any" : "plain";
-    hf__text    text = {.bytes = NULL};
+    hf__buffer    text = {.bytes = NULL};
 
     begin_script(admin, &text, count * HF__ADMIN_KEYS, "show", layout);
     for (size_t i = 0; i < count; i++)

@@ -50,7 +50,7 @@ static const char *text_at(const redisReply *list, size_t i, size_t *len)
 /* A number of a reply, also one in text; 0 where it is none. */
 static int64_t number_at(const redisReply *list, size_t i)
 {
-    return i < list->elements ? hf__answer_number(list->element[i], 0) : 0;
+    return i < list->elements ? hf__reply_number(list->element[i], 0) : 0;
 }
 
 static const redisReply *list_at(const redisReply *list, size_t i)
@@ -69,7 +69,7 @@ static void clients_read(reporter *r, const redisReply *list)
         if (client == NULL)
             continue; /* its claims are shown without it */
         client->uuid = uuid;
-        hf__answer_holder(&client->holder, info, info_len);
+        hf__reply_holder(&client->holder, info, info_len);
         HASH_ADD_KEYPTR(hh, r->clients, client->uuid, UUID_LEN, client);
         if (client->hh.tbl == NULL)
             free(client);
@@ -146,7 +146,7 @@ static void read_note(hf_entry *entry, const redisReply *list, size_t i)
     size_t      len;
     const char *note = text_at(list, i, &len);
 
-    hf__answer_note(&entry->holder, note, len);
+    hf__reply_note(&entry->holder, note, len);
 }
 
 static void report_grants(reporter *r)
@@ -292,7 +292,7 @@ int hf__list_report_one(const hf__admin *admin, const redisReply *reply, size_t 
     reporter r = {.admin = admin, .more = true};
 
     if (reply->type != REDIS_REPLY_ARRAY || reply->elements < 2)
-        return hf__answer_odd(admin->node->mux, &admin->request->err);
+        return hf__reply_unexpected(admin->node->mux, &admin->request->err);
     *reported = place + 1 < reply->elements;
     if (!*reported)
         return HF_OK;
@@ -312,7 +312,7 @@ int hf__list_report(const hf__admin *admin, const redisReply *reply, const hf__l
     reporter r = {.admin = admin, .more = true};
 
     if (reply->type != REDIS_REPLY_ARRAY || reply->elements < 2)
-        return hf__answer_odd(admin->node->mux, &admin->request->err);
+        return hf__reply_unexpected(admin->node->mux, &admin->request->err);
     clients_read(&r, list_at(reply, 0));
     for (*reported = 0; *reported < count && *reported + 1 < reply->elements && r.more; ++*reported) {
         r.name = list_at(reply, *reported + 1);

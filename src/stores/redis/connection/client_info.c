@@ -26,32 +26,32 @@ static void write_done(hf__command *command, redisReply *reply, const hf_error *
 }
 
 /* A line may not end early. */
-static void add_line(hf__text *text, const char *line, bool last)
+static void add_line(hf__buffer *text, const char *line, bool last)
 {
     size_t len = line != NULL ? strcspn(line, "\r\n") : 0;
 
     if (len > 0)
-        hf__layout_add(text, line, len);
+        hf__buffer_add(text, line, len);
     if (!last)
-        hf__layout_add(text, "\n", 1);
+        hf__buffer_add(text, "\n", 1);
 }
 
 void hf__client_info_finish(hf__client_info *info)
 {
-    hf__text_finish(&info->text);
-    hf__text_finish(&info->value);
+    hf__buffer_finish(&info->text);
+    hf__buffer_finish(&info->value);
 }
 
 bool hf__client_info_init(hf__client_info *info, const hf_store_env *env)
 {
-    hf__text key = {.bytes = NULL}, value = {.bytes = NULL};
+    hf__buffer key = {.bytes = NULL}, value = {.bytes = NULL};
     char     pid[24];
     bool     whole;
 
     hf__layout_uuid(&env->client, info->uuid);
     snprintf(pid, sizeof pid, "%" PRId64, env->pid);
-    hf__layout_add(&key, HF__CLIENT_PREFIX, strlen(HF__CLIENT_PREFIX));
-    hf__layout_add(&key, info->uuid, strlen(info->uuid));
+    hf__buffer_add(&key, HF__CLIENT_PREFIX, strlen(HF__CLIENT_PREFIX));
+    hf__buffer_add(&key, info->uuid, strlen(info->uuid));
     add_line(&value, env->host, false);
     add_line(&value, pid, false);
     add_line(&value, env->program, false);
@@ -63,7 +63,7 @@ bool hf__client_info_init(hf__client_info *info, const hf_store_env *env)
     hf__resp_text(&info->text, "PX");
     hf__resp_number(&info->text, TTL_MS);
     whole = !key.failed && !value.failed && !info->text.failed;
-    hf__text_finish(&key);
+    hf__buffer_finish(&key);
     info->value = value;
     if (!whole)
         hf__client_info_finish(info);

@@ -13,9 +13,9 @@
 #define SHOWN 160 /* bytes of the server's own text */
 
 typedef struct cause {
-    const char *word;
+    const char *pattern;
     int         status;
-    bool        distrust; /* another server may have its place by now */
+    bool        reconnect; /* another server may have its place by now */
     const char *text;
 } cause;
 
@@ -68,12 +68,12 @@ static const cause causes[] = {
 static const cause *find(const char *text)
 {
     for (size_t i = 0; i < sizeof causes / sizeof causes[0]; i++)
-        if (strstr(text, causes[i].word) != NULL)
+        if (strstr(text, causes[i].pattern) != NULL)
             return &causes[i];
     return NULL;
 }
 
-int hf__answer_error(hf__multiplexer *mux, const redisReply *reply, hf_error *err)
+int hf__reply_error(hf__multiplexer *mux, const redisReply *reply, hf_error *err)
 {
     const cause *found = find(reply->str);
     char         where[160], said[SHOWN];
@@ -82,13 +82,13 @@ int hf__answer_error(hf__multiplexer *mux, const redisReply *reply, hf_error *er
     hf__name_show(reply->str, reply->len, said, sizeof said); /* foreign text */
     if (found == NULL)
         return hf__fail(err, HF_EREFUSED, "the Redis server %s refused: %s", where, said);
-    if (found->distrust)
+    if (found->reconnect)
         hf__multiplexer_reconnect(mux);
     return hf__fail(err, found->status, "the Redis server %s refused: %s (it says: %.*s)", where, found->text,
                     SHOWN / 2, said);
 }
 
-int hf__answer_odd(hf__multiplexer *mux, hf_error *err)
+int hf__reply_unexpected(hf__multiplexer *mux, hf_error *err)
 {
     char where[160];
 

@@ -39,15 +39,15 @@ static void write_mark(const hf__operation *op, int64_t mark)
 static void parse_grant(hf__operation *op, const redisReply *reply)
 {
     hf_request *request = op->request;
-    int64_t     lease_ms = hf__answer_number(reply->element[1], 0);
+    int64_t     lease_ms = hf__reply_number(reply->element[1], 0);
 
     if (lease_ms <= 0) {
-        request->status = hf__answer_odd(op->routed.node->mux, &request->err);
+        request->status = hf__reply_unexpected(op->routed.node->mux, &request->err);
         return;
     }
     request->verdict.answer = HF_GRANTED;
     request->verdict.lease_ms = lease_ms < HF_LEASE_MAX_MS ? lease_ms : HF_LEASE_MAX_MS;
-    request->verdict.fence = hf__answer_number(reply->element[2], 0);
+    request->verdict.fence = hf__reply_number(reply->element[2], 0);
     write_mark(op, 0);
     if (request->claim->fair)
         hf__fair_entries_remove(&op->store->fair_entries, &request->claim->id);
@@ -67,15 +67,15 @@ static void copy_truncated(char *to, size_t size, const redisReply *from)
 static void parse_holder(hf_holder *holder, const redisReply *reply)
 {
     const redisReply *client_info = reply->element[REFUSED_CLIENT_INFO], *note = reply->element[REFUSED_NOTE];
-    int64_t           fence = hf__answer_number(reply->element[REFUSED_FENCE], 0);
-    int64_t           left_ms = hf__answer_number(reply->element[REFUSED_LEFT], -1);
+    int64_t           fence = hf__reply_number(reply->element[REFUSED_FENCE], 0);
+    int64_t           left_ms = hf__reply_number(reply->element[REFUSED_LEFT], -1);
 
     if (client_info->type == REDIS_REPLY_STRING && client_info->len > 0)
-        hf__answer_holder(holder, client_info->str, client_info->len);
+        hf__reply_holder(holder, client_info->str, client_info->len);
     else
         copy_truncated(holder->note, sizeof holder->note, reply->element[REFUSED_OWNER]); /* a foreign client's: its owner */
     if (note->type == REDIS_REPLY_STRING)
-        hf__answer_note(holder, note->str, (size_t)note->len);
+        hf__reply_note(holder, note->str, (size_t)note->len);
     if ((client_info->len > 0 || note->len > 0) && fence > SERVER_TIME_US * HF_US_PER_MS)
         holder->since_ms = fence / HF_US_PER_MS;
     holder->left_ms = left_ms >= 0 && left_ms < HF_LEASE_MAX_MS ? left_ms : HF_LEASE_MAX_MS;
@@ -120,15 +120,15 @@ static void parse_refusal(hf__operation *op, const redisReply *reply)
     hf_verdict *verdict = &request->verdict;
 
     if (reply->elements < REFUSED_FIELDS) {
-        request->status = hf__answer_odd(op->routed.node->mux, &request->err);
+        request->status = hf__reply_unexpected(op->routed.node->mux, &request->err);
         return;
     }
     verdict->answer = HF_REFUSED;
-    verdict->place = hf__answer_number(reply->element[REFUSED_PLACE], 0);
+    verdict->place = hf__reply_number(reply->element[REFUSED_PLACE], 0);
     verdict->lease_ms = verdict->place > 0 ? hf__redis_fair_entry_ms(op->store, request->claim) : 0;
     parse_holder(&verdict->holder, reply);
-    set_wait(op, hf__answer_number(reply->element[REFUSED_LEFT], -1),
-             (int)hf__answer_number(reply->element[REFUSED_LISTEN_ON], 1) & 7);
+    set_wait(op, hf__reply_number(reply->element[REFUSED_LEFT], -1),
+             (int)hf__reply_number(reply->element[REFUSED_LISTEN_ON], 1) & 7);
     /* A place with a shorter lease is renewed by its attempts often enough. */
     if (verdict->place > 0 && request->claim->lease_ms >= op->store->config.fair_wait_ms)
         hf__fair_entries_add(&op->store->fair_entries, request->claim);
@@ -151,7 +151,7 @@ static void parse_conflict(hf__operation *op, const char *kind, const redisReply
         hf__fail(&request->err, HF_ECONFLICT, "'%s' is in use as a reader/writer lock", name);
     else if (strcmp(kind, "semaphore") == 0)
         hf__fail(&request->err, HF_ECONFLICT, "'%s' is in use as a semaphore with a limit of %" PRId64, name,
-                 hf__answer_number(detail, 0));
+                 hf__reply_number(detail, 0));
     else if (strcmp(kind, "plain") == 0)
         hf__fail(&request->err, HF_ECONFLICT,
                  "'%s' is in use as a lock of the plain layout (?layout=plain), or as data that is text", name);
@@ -181,7 +181,7 @@ static void on_reply(hf__operation *op, const redisReply *reply)
 {
     hf_request *request = op->request;
     int64_t     result =
-        reply->type == REDIS_REPLY_ARRAY && reply->elements > 0 ? hf__answer_number(reply->element[0], -1) : -1;
+        reply->type == REDIS_REPLY_ARRAY && reply->elements > 0 ? hf__reply_number(reply->element[0], -1) : -1;
 
     memset(&request->verdict, 0, sizeof request->verdict);
     if (result == RESULT_GRANTED && reply->elements >= 3) {
@@ -191,7 +191,7 @@ static void on_reply(hf__operation *op, const redisReply *reply)
     } else if (result == RESULT_CONFLICT && reply->elements >= 3 && reply->element[1]->type == REDIS_REPLY_STRING) {
         parse_conflict(op, reply->element[1]->str, reply->element[2]);
     } else if (result == RESULT_LATE && reply->elements >= 2) {
-        hf__multiplexer_update_clock(op->routed.node->mux, hf__answer_number(reply->element[1], 0), op->sent_us);
+        hf__multiplexer_update_clock(op->routed.node->mux, hf__reply_number(reply->element[1], 0), op->sent_us);
         request->late = true;
         request->status = hf__fail(&request->err, HF_EUNREACHABLE,
                                    "the attempt came too late by the server's clock (slow, or set meanwhile)");
@@ -200,7 +200,7 @@ static void on_reply(hf__operation *op, const redisReply *reply)
     } else if (result == RESULT_TOMBSTONE) {
         request->status = hf__fail(&request->err, HF_EUNREACHABLE, "the claim was released");
     } else {
-        request->status = hf__answer_odd(op->routed.node->mux, &request->err);
+        request->status = hf__reply_unexpected(op->routed.node->mux, &request->err);
     }
     fail_if_repeated(op);
 }
@@ -213,20 +213,20 @@ static void add_note(hf__operation *op)
 {
     static const char mark = HF__NOTE_CLIENT_INFO;
     const char       *note = op->request->claim->note;
-    const hf__text   *client_info = &op->store->client_info.value;
-    hf__text          all = {.bytes = NULL};
+    const hf__buffer   *client_info = &op->store->client_info.value;
+    hf__buffer          all = {.bytes = NULL};
 
     if (!op->store->config.cluster) {
         hf__resp_text(&op->text, note != NULL ? note : "");
         return;
     }
-    hf__layout_add(&all, &mark, 1);
-    hf__layout_add(&all, client_info->bytes, note != NULL ? hf__client_info_note_offset(&op->store->client_info) : client_info->len);
+    hf__buffer_add(&all, &mark, 1);
+    hf__buffer_add(&all, client_info->bytes, note != NULL ? hf__client_info_note_offset(&op->store->client_info) : client_info->len);
     if (note != NULL)
-        hf__layout_add(&all, note, strcspn(note, "\r\n"));
+        hf__buffer_add(&all, note, strcspn(note, "\r\n"));
     hf__resp_bytes(&op->text, all.bytes, all.len);
     op->text.failed |= all.failed;
-    hf__text_finish(&all);
+    hf__buffer_finish(&all);
 }
 
 /* ARGV 2 to 6 of all attempts. Where no news is heard nobody stands in a line that is told by news. */
@@ -234,7 +234,7 @@ static void add_common_args(hf__operation *op, enum queue_mode queue_mode)
 {
     const hf__redis *store = op->store;
     const hf_claim  *claim = op->request->claim;
-    hf__text        *text = &op->text;
+    hf__buffer        *text = &op->text;
 
     hf__resp_number(text, claim->lease_ms);
     hf__resp_number(text, hf__operation_not_after(op));

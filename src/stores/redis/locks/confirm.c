@@ -146,9 +146,9 @@ static void wait_done(hf__command *command, redisReply *reply, const hf_error *e
     else if (reply->type == REDIS_REPLY_INTEGER)
         confirm->confirmed = reply->integer;
     else if (reply->type == REDIS_REPLY_ERROR)
-        hf__answer_error(confirm->mux, reply, &confirm->err);
+        hf__reply_error(confirm->mux, reply, &confirm->err);
     else
-        hf__answer_odd(confirm->mux, &confirm->err);
+        hf__reply_unexpected(confirm->mux, &confirm->err);
     if (reply != NULL)
         freeReplyObject(reply);
     count_reply(confirm);

@@ -31,12 +31,12 @@ typedef struct item {
     hf__routed_command     routed;
     hf__refresh *refresh;
     size_t       from, len;
-    hf__text eval;
+    hf__buffer eval;
 } item;
 
 struct hf__refresh {
     hf__fair_entries *entries;
-    hf__text    text;
+    hf__buffer    text;
     size_t      left; /* under the mutex, as is what follows */
     bool        done;
     size_t      count;
@@ -50,7 +50,7 @@ static int64_t period_us(const hf__fair_entries *entries)
 
 static hf__fair_entry *entry_new(const hf__redis *store, const hf_claim *claim)
 {
-    hf__text   key = {.bytes = NULL};
+    hf__buffer   key = {.bytes = NULL};
     bool       whole = hf__layout_key(&key, store->config.prefix, store->prefix_len, claim->name, claim->name_len,
                                       store->config.cluster);
     hf__fair_entry *entry = whole ? malloc(sizeof *entry + key.len) : NULL;
@@ -60,7 +60,7 @@ static hf__fair_entry *entry_new(const hf__redis *store, const hf_claim *claim)
         entry->name_len = key.len;
         memcpy(entry->name, key.bytes, key.len);
     }
-    hf__text_finish(&key);
+    hf__buffer_finish(&key);
     return entry;
 }
 
@@ -112,9 +112,9 @@ static void refresh_free(hf__refresh *refresh)
         return;
     for (size_t i = 0; i < refresh->count; i++) {
         hf__routed_finish(&refresh->items[i].routed);
-        hf__text_finish(&refresh->items[i].eval);
+        hf__buffer_finish(&refresh->items[i].eval);
     }
-    hf__text_finish(&refresh->text);
+    hf__buffer_finish(&refresh->text);
     free(refresh);
 }
 
@@ -133,7 +133,7 @@ static void item_command(item *it, const char *text, size_t len)
 
 static bool resend_item(item *it)
 {
-    hf__text own = {.bytes = it->refresh->text.bytes + it->from, .len = it->len};
+    hf__buffer own = {.bytes = it->refresh->text.bytes + it->from, .len = it->len};
 
     if (it->eval.len > 0)
         return false;

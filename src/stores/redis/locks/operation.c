@@ -29,8 +29,8 @@ static hf__multiplexer *mux_of(const hf__operation *op)
 void hf__operation_free(hf__operation *op)
 {
     hf__routed_finish(&op->routed);
-    hf__text_finish(&op->text);
-    hf__text_finish(&op->eval);
+    hf__buffer_finish(&op->text);
+    hf__buffer_finish(&op->eval);
     free(op);
 }
 
@@ -47,7 +47,7 @@ void hf__operation_complete(hf__operation *op)
 
 static void operation_done(hf__command *command, redisReply *reply, const hf_error *err);
 
-static void set_command(hf__operation *op, const hf__text *text)
+static void set_command(hf__operation *op, const hf__buffer *text)
 {
     op->routed.command = (hf__command){.text = text->bytes,
                                        .len = text->failed ? 0 : text->len,
@@ -63,7 +63,7 @@ static void compose_again(hf__routed_command *routed)
     hf__operation *op = routed->command.owner;
 
     op->text.len = 0;
-    hf__text_finish(&op->eval);
+    hf__buffer_finish(&op->eval);
     op->compose(op);
     set_command(op, &op->text);
     op->sent_us = hf__now_us();
@@ -129,10 +129,10 @@ static void fail_request(hf_request *request)
 /* Whether the lock's key is not just its name. */
 static bool has_key(const hf__redis *store, const hf_claim *claim)
 {
-    return store->prefix_len > 0 || (store->config.cluster && hf__layout_is_odd("", 0, claim->name, claim->name_len));
+    return store->prefix_len > 0 || (store->config.cluster && hf__layout_needs_escape("", 0, claim->name, claim->name_len));
 }
 
-static bool key_of(const hf__redis *store, const hf_claim *claim, hf__text *key)
+static bool key_of(const hf__redis *store, const hf_claim *claim, hf__buffer *key)
 {
     return hf__layout_key(key, store->config.prefix, store->prefix_len, claim->name, claim->name_len,
                           store->config.cluster);
@@ -142,13 +142,13 @@ hf__operation *hf__operation_new(hf__redis *store, hf_request *request, hf__repl
                        size_t keys)
 {
     const hf_claim *claim = request->claim;
-    hf__text        key = {.bytes = NULL};
+    hf__buffer        key = {.bytes = NULL};
     bool            whole = !has_key(store, claim) || key_of(store, claim, &key);
     size_t          room = FIXED_BYTES + keys * (KEY_BYTES + (key.len > 0 ? key.len : claim->name_len));
     hf__operation       *op = whole ? malloc(sizeof *op + key.len + room) : NULL;
 
     if (op == NULL) {
-        hf__text_finish(&key);
+        hf__buffer_finish(&key);
         fail_request(request);
         return NULL;
     }
@@ -168,8 +168,8 @@ hf__operation *hf__operation_new(hf__redis *store, hf_request *request, hf__repl
         op->name_len = key.len;
     }
     hf__routed_init(&op->routed, store->router, op->name, op->name_len);
-    op->text = (hf__text){.bytes = op->storage + key.len, .room = room, .borrowed = true};
-    hf__text_finish(&key);
+    op->text = (hf__buffer){.bytes = op->storage + key.len, .room = room, .borrowed = true};
+    hf__buffer_finish(&key);
     memcpy(op->owner, store->client_info.uuid, HF__UUID_TEXT - 1);
     hf__layout_owner_end(claim, op->owner);
     request->store_data = op;

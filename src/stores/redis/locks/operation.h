@@ -32,8 +32,8 @@ struct hf__operation {
 
     const hf__script *script;
     hf__reply_handler  *on_reply;
-    hf__text          text;
-    hf__text eval; /* with the script's text, once the server has asked for it */
+    hf__buffer          text;
+    hf__buffer eval; /* with the script's text, once the server has asked for it */
     const char       *name;  /* the lock's, behind the URL's prefix */
     size_t            name_len;
     char              owner[HF__OWNER_TEXT];

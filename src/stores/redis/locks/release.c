@@ -10,11 +10,11 @@
 static void on_reply(hf__operation *op, const redisReply *reply)
 {
     hf_request *request = op->request;
-    int64_t     found = hf__answer_number(reply, -1);
+    int64_t     found = hf__reply_number(reply, -1);
 
     memset(&request->verdict, 0, sizeof request->verdict);
     if (found < 0)
-        request->status = hf__answer_odd(op->routed.node->mux, &request->err);
+        request->status = hf__reply_unexpected(op->routed.node->mux, &request->err);
     request->verdict.found = found == 1 || (found == 0 && op->routed.repeats > 0); /* the first one removed it */
 }
 

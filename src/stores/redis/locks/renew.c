@@ -25,14 +25,14 @@ typedef struct item {
     hf_renewal       *renewal;
     const hf__script *script;
     size_t            from, len; /* in the batch's text */
-    hf__text eval;
+    hf__buffer eval;
     unsigned          tries;
 } item;
 
 struct batch {
     hf__redis    *store;
     hf_request   *request;
-    hf__text      text;
+    hf__buffer      text;
     hf__node     *node; /* whose connection is driven */
     bool          driven;
     atomic_bool   finished;
@@ -49,9 +49,9 @@ static void batch_free(batch *b)
         b->store->router->ops->unref(b->node);
     for (size_t i = 0; i < b->request->count; i++) {
         hf__routed_finish(&b->items[i].routed);
-        hf__text_finish(&b->items[i].eval);
+        hf__buffer_finish(&b->items[i].eval);
     }
-    hf__text_finish(&b->text);
+    hf__buffer_finish(&b->text);
     free(b);
 }
 
@@ -84,7 +84,7 @@ static bool resend_item(item *it)
     if (it->tries++ == 0 && atomic_exchange(&b->loaded, true)) {
         item_command(it, b->text.bytes + it->from, it->len);
     } else {
-        hf__text own = {.bytes = b->text.bytes + it->from, .len = it->len};
+        hf__buffer own = {.bytes = b->text.bytes + it->from, .len = it->len};
         hf__resp_eval(&it->eval, &own, it->script);
         if (it->eval.failed)
             return false;
@@ -106,7 +106,7 @@ static void item_fail(item *it, const redisReply *reply, const hf_error *err)
     else if (reply->type == REDIS_REPLY_ERROR)
         b->store->router->ops->error(it->routed.node->mux, reply, &b->request->err);
     else
-        hf__answer_odd(it->routed.node->mux, &b->request->err);
+        hf__reply_unexpected(it->routed.node->mux, &b->request->err);
 }
 
 static void item_done(hf__command *command, redisReply *reply, const hf_error *err)
@@ -121,7 +121,7 @@ static void item_done(hf__command *command, redisReply *reply, const hf_error *e
     }
     if (hf__routed_retry(&it->routed, reply, err))
         return;
-    answer = reply != NULL ? hf__answer_number(reply, -1) : -1;
+    answer = reply != NULL ? hf__reply_number(reply, -1) : -1;
     if (answer >= HF_RENEWAL_RENEWED && answer <= HF_RENEWAL_GONE) {
         it->renewal->answer = (int)answer;
         atomic_store(&b->answered, true);
@@ -136,7 +136,7 @@ static void item_done(hf__command *command, redisReply *reply, const hf_error *e
 
 /* ---- The commands of a batch ------------------------------------------------------------------------------------ */
 
-static void add_mutex(hf__text *text, const char *name, size_t len, const char *owner, const hf_renewal *renewal)
+static void add_mutex(hf__buffer *text, const char *name, size_t len, const char *owner, const hf_renewal *renewal)
 {
     hf__resp_script(text, &hf__script_renew_mutex, 3, 2);
     hf__resp_bytes(text, name, len);
@@ -146,7 +146,7 @@ static void add_mutex(hf__text *text, const char *name, size_t len, const char *
     hf__resp_number(text, renewal->lease_ms);
 }
 
-static void add_rw(hf__text *text, const char *name, size_t len, const char *owner, const hf_renewal *renewal)
+static void add_rw(hf__buffer *text, const char *name, size_t len, const char *owner, const hf_renewal *renewal)
 {
     hf__resp_script(text, &hf__script_renew_rw, 4, 2);
     hf__resp_bytes(text, name, len);
@@ -157,7 +157,7 @@ static void add_rw(hf__text *text, const char *name, size_t len, const char *own
     hf__resp_number(text, renewal->lease_ms);
 }
 
-static void add_permits(hf__text *text, const char *name, size_t len, const hf_renewal *renewal, int64_t keep_ms)
+static void add_permits(hf__buffer *text, const char *name, size_t len, const hf_renewal *renewal, int64_t keep_ms)
 {
     hf__resp_script(text, &hf__script_renew_permits, 4, 4);
     hf__resp_bytes(text, name, len);
@@ -170,7 +170,7 @@ static void add_permits(hf__text *text, const char *name, size_t len, const hf_r
     hf__resp_number(text, keep_ms);
 }
 
-static void add_plain(hf__text *text, const char *name, size_t len, const char *token, const hf_renewal *renewal)
+static void add_plain(hf__buffer *text, const char *name, size_t len, const char *token, const hf_renewal *renewal)
 {
     hf__resp_script(text, &hf__script_renew_plain, 3, 2);
     hf__resp_bytes(text, name, len);
@@ -193,7 +193,7 @@ static void add_item(batch *b, item *it)
 {
     const hf_claim *claim = it->renewal->claim;
     char            room[HF_NAME_MAX + 256], owner[HF__OWNER_TEXT], token[HF__TOKEN_TEXT];
-    hf__text        name = {.bytes = room, .room = sizeof room, .borrowed = true};
+    hf__buffer        name = {.bytes = room, .room = sizeof room, .borrowed = true};
 
     hf__layout_key(&name, b->store->config.prefix, b->store->prefix_len, claim->name, claim->name_len,
                    b->store->config.cluster);
@@ -213,7 +213,7 @@ static void add_item(batch *b, item *it)
     }
     it->len = b->text.len - it->from;
     b->text.failed = b->text.failed || name.failed;
-    hf__text_finish(&name);
+    hf__buffer_finish(&name);
 }
 
 static batch *batch_new(hf__redis *store, hf_request *request)

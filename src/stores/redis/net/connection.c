@@ -230,7 +230,7 @@ int hf__connection_fill_with(hf__connection *conn, int64_t until_us, hf__fast_pa
     if (got < 0)
         return hf__fail_sys(err, HF_EUNREACHABLE, (int)-got, "lost the connection to the %s %s", peer_kind(conn),
                             conn->where);
-    if (parse != NULL && conn->tls == NULL && hf__reader_is_between(&conn->reader))
+    if (parse != NULL && conn->tls == NULL && hf__reader_is_idle(&conn->reader))
         taken = parse(arg, conn->in, (size_t)got);
     if (taken == (size_t)got)
         return 1;

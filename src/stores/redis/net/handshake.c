@@ -20,13 +20,13 @@ enum step { AUTH = 1, SELECT, SETNAME, TIME, INFO_SERVER, INFO_REPLICATION };
 
 /* ---- asking ---- */
 
-static void add_step(hf__handshake *handshake, hf__text *text, int step, const char *const words[])
+static void add_step(hf__handshake *handshake, hf__buffer *text, int step, const char *const words[])
 {
     hf__resp_command(text, words);
     handshake->steps[handshake->sent++] = step;
 }
 
-static void add_auth(hf__handshake *handshake, const hf__redis_config *config, hf__text *text)
+static void add_auth(hf__handshake *handshake, const hf__redis_config *config, hf__buffer *text)
 {
     size_t user_len = config->user != NULL ? strlen(config->user) : 0;
 
@@ -37,7 +37,7 @@ static void add_auth(hf__handshake *handshake, const hf__redis_config *config, h
         return;
     }
     /* Reserve space for the whole handshake, so that realloc() leaves no copy of the password behind. */
-    hf__text_reserve(text, FIXED_BYTES + user_len + strlen(handshake->password) + strlen(config->client_name));
+    hf__buffer_reserve(text, FIXED_BYTES + user_len + strlen(handshake->password) + strlen(config->client_name));
     if (config->user != NULL)
         add_step(handshake, text, AUTH, HF__WORDS("AUTH", config->user, handshake->password));
     else
@@ -46,7 +46,7 @@ static void add_auth(hf__handshake *handshake, const hf__redis_config *config, h
 
 char *hf__handshake_begin(hf__handshake *handshake, const hf__redis_config *config, hf__server_info *info, size_t *len)
 {
-    hf__text text = {.bytes = NULL};
+    hf__buffer text = {.bytes = NULL};
     char     db[16];
 
     memset(handshake, 0, sizeof *handshake);
@@ -68,7 +68,7 @@ char *hf__handshake_begin(hf__handshake *handshake, const hf__redis_config *conf
         return text.bytes;
     if (text.bytes != NULL)
         explicit_bzero(text.bytes, text.len);
-    hf__text_finish(&text);
+    hf__buffer_finish(&text);
     hf__handshake_finish(handshake);
     return NULL;
 }

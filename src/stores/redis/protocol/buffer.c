@@ -7,43 +7,43 @@
 
 #define ROOM_MIN 256
 
-void hf__text_finish(hf__text *text)
+void hf__buffer_finish(hf__buffer *buffer)
 {
-    if (!text->borrowed)
-        free(text->bytes);
-    *text = (hf__text){.bytes = NULL};
+    if (!buffer->borrowed)
+        free(buffer->bytes);
+    *buffer = (hf__buffer){.bytes = NULL};
 }
 
-bool hf__text_reserve(hf__text *text, size_t more)
+bool hf__buffer_reserve(hf__buffer *buffer, size_t more)
 {
-    size_t room = text->room > 0 ? text->room : ROOM_MIN;
+    size_t room = buffer->room > 0 ? buffer->room : ROOM_MIN;
     char  *bytes;
 
-    if (text->failed)
+    if (buffer->failed)
         return false;
-    if (text->room > text->len + more)
+    if (buffer->room > buffer->len + more)
         return true;
-    while (room <= text->len + more)
+    while (room <= buffer->len + more)
         room *= 2;
-    bytes = text->borrowed ? malloc(room) : realloc(text->bytes, room);
+    bytes = buffer->borrowed ? malloc(room) : realloc(buffer->bytes, room);
     if (bytes == NULL) {
-        text->failed = true;
+        buffer->failed = true;
         return false;
     }
-    if (text->borrowed)
-        memcpy(bytes, text->bytes, text->len);
-    text->bytes = bytes;
-    text->room = room;
-    text->borrowed = false;
+    if (buffer->borrowed)
+        memcpy(bytes, buffer->bytes, buffer->len);
+    buffer->bytes = bytes;
+    buffer->room = room;
+    buffer->borrowed = false;
     return true;
 }
 
-bool hf__layout_add(hf__text *text, const void *bytes, size_t len)
+bool hf__buffer_add(hf__buffer *buffer, const void *bytes, size_t len)
 {
-    if (!hf__text_has_room(text, len) && !hf__text_reserve(text, len))
+    if (!hf__buffer_has_space(buffer, len) && !hf__buffer_reserve(buffer, len))
         return false;
-    memcpy(text->bytes + text->len, bytes, len);
-    text->len += len;
-    text->bytes[text->len] = '\0';
+    memcpy(buffer->bytes + buffer->len, bytes, len);
+    buffer->len += len;
+    buffer->bytes[buffer->len] = '\0';
     return true;
 }

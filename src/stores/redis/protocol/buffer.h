@@ -8,24 +8,24 @@
 
 /* A growing piece of text for keys and commands; starts zeroed, or with `borrowed` room of the caller's, which it
  * leaves when it outgrows it. */
-typedef struct hf__text {
+typedef struct hf__buffer {
     char  *bytes; /* ended by a NUL that does not count */
     size_t len, room;
     bool   borrowed;
     bool   failed; /* there was no memory; what was added since is missing */
-} hf__text;
+} hf__buffer;
 
-void hf__text_finish(hf__text *text);
+void hf__buffer_finish(hf__buffer *buffer);
 
-static inline bool hf__text_has_room(const hf__text *text, size_t more)
+static inline bool hf__buffer_has_space(const hf__buffer *buffer, size_t more)
 {
-    return !text->failed && text->room > text->len + more;
+    return !buffer->failed && buffer->room > buffer->len + more;
 }
 
 /* Room for `more` bytes and the NUL. False: no memory, now or before. */
-bool hf__text_reserve(hf__text *text, size_t more);
+bool hf__buffer_reserve(hf__buffer *buffer, size_t more);
 
 /* Returns false if memory has run out, now or earlier. */
-bool hf__layout_add(hf__text *text, const void *bytes, size_t len);
+bool hf__buffer_add(hf__buffer *buffer, const void *bytes, size_t len);
 
 #endif

@@ -73,7 +73,7 @@ static bool is_host_name(const char *text, size_t len)
 }
 
 /* "name", "name:port", "[address]", "[address]:port" in `text`, which is cut up. */
-static int take_host(hf__redis_config *config, char *text, hf_error *err)
+static int parse_host(hf__redis_config *config, char *text, hf_error *err)
 {
     hf__redis_host *host = &config->hosts[config->host_count];
     const char     *name = text;
@@ -104,7 +104,7 @@ static int take_host(hf__redis_config *config, char *text, hf_error *err)
     return copy(&host->port, port != NULL ? port : config->is_sentinel ? SENTINEL_PORT : PORT, err);
 }
 
-static int take_hosts(hf__redis_config *config, const hf_url *url, hf_error *err)
+static int parse_hosts(hf__redis_config *config, const hf_url *url, hf_error *err)
 {
     char *text = strdup(url->host != NULL ? url->host : ""), *rest = text, *one;
     int   status = HF_OK;
@@ -116,7 +116,7 @@ static int take_hosts(hf__redis_config *config, const hf_url *url, hf_error *err
         if (config->host_count == HOSTS_MAX)
             status = hf__fail(err, HF_EINVALID, "the redis URL has more than %d hosts", HOSTS_MAX);
         else
-            status = take_host(config, one, err);
+            status = parse_host(config, one, err);
     }
     free(text);
     return status;
@@ -124,7 +124,7 @@ static int take_hosts(hf__redis_config *config, const hf_url *url, hf_error *err
 
 /* ---- where ---- */
 
-static int take_db(hf__redis_config *config, const char *text, hf_error *err)
+static int parse_db(hf__redis_config *config, const char *text, hf_error *err)
 {
     size_t digits = strspn(text, "0123456789");
 
@@ -134,7 +134,7 @@ static int take_db(hf__redis_config *config, const char *text, hf_error *err)
     return HF_OK;
 }
 
-static int take_socket(hf__redis_config *config, const hf_url *url, hf_error *err)
+static int parse_socket(hf__redis_config *config, const hf_url *url, hf_error *err)
 {
     if (url->host != NULL || url->path == NULL || url->path[0] != '/' || url->path[1] == '\0')
         return hf__fail(err, HF_EINVALID, "a redis+unix URL needs an absolute path: redis+unix:///run/redis.sock");
@@ -150,7 +150,7 @@ static bool has_sentinels(const hf_url *url)
 }
 
 /* The Sentinels stand in place of the server, and the master's name in place of the database. */
-static int take_sentinels(hf__redis_config *config, const hf_url *url, hf_error *err)
+static int parse_sentinels(hf__redis_config *config, const hf_url *url, hf_error *err)
 {
     const char *name = url->path != NULL && url->path[0] == '/' ? url->path + 1 : "";
     const char *db = hf__url_param(url, "db");
@@ -169,9 +169,9 @@ static int take_sentinels(hf__redis_config *config, const hf_url *url, hf_error 
     config->sentinels->server_timeout_ms = config->server_timeout_ms;
     status = copy(&config->master_name, name, err);
     if (status == HF_OK)
-        status = take_hosts(config->sentinels, url, err);
+        status = parse_hosts(config->sentinels, url, err);
     if (status == HF_OK && db != NULL)
-        status = take_db(config, db, err);
+        status = parse_db(config, db, err);
     return status;
 }
 
@@ -180,7 +180,7 @@ static bool has_cluster(const hf_url *url)
     return strcmp(url->scheme, "redis-cluster") == 0 || strcmp(url->scheme, "rediss-cluster") == 0;
 }
 
-static int take_where(hf__redis_config *config, const hf_url *url, hf_error *err)
+static int parse_location(hf__redis_config *config, const hf_url *url, hf_error *err)
 {
     const char *db = hf__url_param(url, "db");
     bool        is_socket = strcmp(url->scheme, "redis+unix") == 0;
@@ -191,13 +191,13 @@ static int take_where(hf__redis_config *config, const hf_url *url, hf_error *err
     config->tls = strncmp(url->scheme, "rediss", 6) == 0;
     if (!is_socket && url->path != NULL && url->path[0] != '/')
         return hf__fail(err, HF_EINVALID, "write a redis URL like %s://localhost:" PORT "/0", url->scheme);
-    status = is_socket ? take_socket(config, url, err) : take_hosts(config, url, err);
+    status = is_socket ? parse_socket(config, url, err) : parse_hosts(config, url, err);
     if (status == HF_OK && has_path_db)
-        status = take_db(config, url->path + 1, err);
+        status = parse_db(config, url->path + 1, err);
     if (status == HF_OK && db != NULL && has_path_db)
         status = hf__fail(err, HF_EINVALID, "the redis URL tells its database twice");
     else if (status == HF_OK && db != NULL)
-        status = take_db(config, db, err);
+        status = parse_db(config, db, err);
     if (status == HF_OK && config->cluster && config->db != 0)
         status = hf__fail(err, HF_EINVALID, "a Redis cluster has one database, 0: leave it out of the URL");
     return status;
@@ -205,7 +205,7 @@ static int take_where(hf__redis_config *config, const hf_url *url, hf_error *err
 
 /* ---- who ---- */
 
-static int take_password_file(hf__redis_config *config, const char *path, hf_error *err)
+static int parse_password_file(hf__redis_config *config, const char *path, hf_error *err)
 {
     int status = hf__password_open(&config->password_file, path, err);
 
@@ -220,7 +220,7 @@ static int take_password_file(hf__redis_config *config, const char *path, hf_err
 }
 
 /* As a Sentinel's or a server's: the same words behind "sentinel-". */
-static int take_sentinel_password(hf__redis_config *config, const hf_url *url, hf_error *err)
+static int parse_sentinel_password(hf__redis_config *config, const hf_url *url, hf_error *err)
 {
     const char *user = hf__url_param(url, "sentinel-user");
     const char *file = hf__url_param(url, "sentinel-password-file");
@@ -232,7 +232,7 @@ static int take_sentinel_password(hf__redis_config *config, const hf_url *url, h
     if (hf__url_param(url, "sentinel-password") != NULL)
         return copy_param(&config->password, url, "sentinel-password", err);
     if (file != NULL)
-        return take_password_file(config, file, err);
+        return parse_password_file(config, file, err);
     if (env != NULL && env[0] != '\0')
         return copy(&config->password, env, err);
     if (user != NULL)
@@ -242,7 +242,7 @@ static int take_sentinel_password(hf__redis_config *config, const hf_url *url, h
     return HF_OK;
 }
 
-static int take_password(hf__redis_config *config, const hf_url *url, hf_error *err)
+static int parse_password(hf__redis_config *config, const hf_url *url, hf_error *err)
 {
     const char *file = hf__url_param(url, "password-file");
     const char *param = hf__url_param(url, "password");
@@ -253,7 +253,7 @@ static int take_password(hf__redis_config *config, const hf_url *url, hf_error *
     if (param != NULL)
         return copy_param(&config->password, url, "password", err);
     if (file != NULL)
-        return take_password_file(config, file, err);
+        return parse_password_file(config, file, err);
     if (env != NULL && env[0] != '\0')
         return copy(&config->password, env, err);
     if (url->user != NULL)
@@ -264,7 +264,7 @@ static int take_password(hf__redis_config *config, const hf_url *url, hf_error *
 }
 
 /* Redis takes no blanks and nothing unprintable in a client's name. */
-static int take_client_name(hf__redis_config *config, const hf_url *url, const hf_store_env *env, hf_error *err)
+static int parse_client_name(hf__redis_config *config, const hf_url *url, const hf_store_env *env, hf_error *err)
 {
     const char *given = hf__url_param(url, "client-name");
     char        made[96];
@@ -282,7 +282,7 @@ static int take_client_name(hf__redis_config *config, const hf_url *url, const h
 }
 
 /* One of two words. */
-static int take_word(bool *second, const hf_url *url, const char *key, const char *one, const char *two, hf_error *err)
+static int parse_choice(bool *second, const hf_url *url, const char *key, const char *one, const char *two, hf_error *err)
 {
     const char *value = hf__url_param(url, key);
 
@@ -295,7 +295,7 @@ static int take_word(bool *second, const hf_url *url, const char *key, const cha
 }
 
 /* The files and the name of TLS, from four keys. */
-static int take_tls(hf__redis_config *config, const hf_url *url, const char *const keys[4], hf_error *err)
+static int parse_tls(hf__redis_config *config, const hf_url *url, const char *const keys[4], hf_error *err)
 {
     char **const to[] = {&config->ca_file, &config->cert_file, &config->key_file, &config->tls_name};
 
@@ -322,17 +322,17 @@ static int inherit(char **to, const char *from, hf_error *err)
 }
 
 /* TLS to the Sentinels is as to the servers, unless the URL says otherwise. */
-static int take_sentinel_tls(hf__redis_config *config, const hf__redis_config *servers, const hf_url *url,
+static int parse_sentinel_tls(hf__redis_config *config, const hf__redis_config *servers, const hf_url *url,
                              hf_error *err)
 {
     static const char *const keys[] = {"sentinel-ca", "sentinel-cert", "sentinel-key", "sentinel-tls-name"};
     bool                     other = false;
     int                      status;
 
-    status = take_word(&other, url, "sentinel-tls", servers->tls ? "yes" : "no", servers->tls ? "no" : "yes", err);
+    status = parse_choice(&other, url, "sentinel-tls", servers->tls ? "yes" : "no", servers->tls ? "no" : "yes", err);
     config->tls = servers->tls != other;
     if (status == HF_OK)
-        status = take_tls(config, url, keys, err);
+        status = parse_tls(config, url, keys, err);
     if (status != HF_OK || !config->tls || !servers->tls)
         return status;
     status = inherit(&config->ca_file, servers->ca_file, err);
@@ -345,7 +345,7 @@ static int take_sentinel_tls(hf__redis_config *config, const hf__redis_config *s
 
 #define TIME_MIN_MS 100 /* of every option that is a time */
 
-static int take_replicas(hf__redis_config *config, const hf_url *url, hf_error *err)
+static int parse_replicas(hf__redis_config *config, const hf_url *url, hf_error *err)
 {
     const char *text = hf__url_param(url, "replicas");
     size_t      digits = text != NULL ? strspn(text, "0123456789") : 0;
@@ -362,7 +362,7 @@ static int take_replicas(hf__redis_config *config, const hf_url *url, hf_error *
     return hf__url_time(&config->replicas_timeout_ms, url, "replicas-timeout", TIME_MIN_MS, INT64_C(86400000), err);
 }
 
-static int take_how(hf__redis_config *config, const hf_url *url, hf_error *err)
+static int parse_lock_options(hf__redis_config *config, const hf_url *url, hf_error *err)
 {
     const char *prefix = hf__url_param(url, "prefix");
     bool        plain = false, off = false;
@@ -370,17 +370,17 @@ static int take_how(hf__redis_config *config, const hf_url *url, hf_error *err)
 
     config->fair_wait_ms = FAIR_WAIT_MS;
     config->fence_keep_ms = FENCE_KEEP_MS;
-    status = take_word(&plain, url, "layout", "redisson", "plain", err);
+    status = parse_choice(&plain, url, "layout", "redisson", "plain", err);
     if (status == HF_OK)
-        status = take_word(&config->fence_plain_counter, url, "fence", "time", "redisson", err);
+        status = parse_choice(&config->fence_plain_counter, url, "fence", "time", "redisson", err);
     if (status == HF_OK)
-        status = take_word(&off, url, "news", "on", "off", err);
+        status = parse_choice(&off, url, "news", "on", "off", err);
     if (status == HF_OK)
         status = hf__url_time(&config->fair_wait_ms, url, "fair-wait", TIME_MIN_MS, INT64_C(86400000), err);
     if (status == HF_OK)
         status = hf__url_time(&config->fence_keep_ms, url, "fence-keep", TIME_MIN_MS, INT64_C(366) * 86400000, err);
     if (status == HF_OK)
-        status = take_replicas(config, url, err);
+        status = parse_replicas(config, url, err);
     if (status == HF_OK)
         status = copy(&config->prefix, prefix != NULL ? prefix : "", err);
     config->layout = plain ? HF__LAYOUT_PLAIN : HF__LAYOUT_REDISSON;
@@ -388,13 +388,13 @@ static int take_how(hf__redis_config *config, const hf_url *url, hf_error *err)
     return status;
 }
 
-static int take_sentinels_rest(hf__redis_config *config, const hf_url *url, hf_error *err)
+static int parse_sentinel_options(hf__redis_config *config, const hf_url *url, hf_error *err)
 {
     hf__redis_config *sentinels = config->sentinels;
-    int               status = take_sentinel_password(sentinels, url, err);
+    int               status = parse_sentinel_password(sentinels, url, err);
 
     if (status == HF_OK)
-        status = take_sentinel_tls(sentinels, config, url, err);
+        status = parse_sentinel_tls(sentinels, config, url, err);
     if (status == HF_OK)
         status = copy(&sentinels->client_name, config->client_name, err);
     return status;
@@ -409,19 +409,19 @@ int hf__redis_config_read(hf__redis_config *config, const hf_url *url, const hf_
     config->server_timeout_ms = env->server_timeout_ms;
     status = hf__url_only(url, has_sentinels(url) ? known_with_sentinels : known, err);
     if (status == HF_OK)
-        status = has_sentinels(url) ? take_sentinels(config, url, err) : take_where(config, url, err);
+        status = has_sentinels(url) ? parse_sentinels(config, url, err) : parse_location(config, url, err);
     if (status == HF_OK && url->user != NULL)
         status = copy(&config->user, url->user, err);
     if (status == HF_OK)
-        status = take_password(config, url, err);
+        status = parse_password(config, url, err);
     if (status == HF_OK)
-        status = take_client_name(config, url, env, err);
+        status = parse_client_name(config, url, env, err);
     if (status == HF_OK)
-        status = take_tls(config, url, tls_keys, err);
+        status = parse_tls(config, url, tls_keys, err);
     if (status == HF_OK)
-        status = take_how(config, url, err);
+        status = parse_lock_options(config, url, err);
     if (status == HF_OK && config->sentinels != NULL)
-        status = take_sentinels_rest(config, url, err);
+        status = parse_sentinel_options(config, url, err);
     if (status != HF_OK)
         hf__redis_config_finish(config);
     return status;

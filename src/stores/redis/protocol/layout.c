@@ -10,14 +10,14 @@
 #define HALF_DIGITS (HF__DECIMAL_DIGITS / 2)
 #define UUID_LEN (HF__UUID_TEXT - 1)
 
-const char hf__layout_pairs[] = "00010203040506070809101112131415161718192021222324"
+const char hf__digit_pairs[] = "00010203040506070809101112131415161718192021222324"
                                 "25262728293031323334353637383940414243444546474849"
                                 "50515253545556575859606162636465666768697071727374"
                                 "75767778798081828384858687888990919293949596979899";
 
-static bool add_text(hf__text *text, const char *string)
+static bool add_string(hf__buffer *buffer, const char *string)
 {
-    return hf__layout_add(text, string, strlen(string));
+    return hf__buffer_add(buffer, string, strlen(string));
 }
 
 /* RFC 9562, version 8: our own way of making it. All random but for what says so. */
@@ -52,7 +52,7 @@ static uint64_t half_of(const unsigned char *bytes)
 static void digits_of(uint64_t half, char *out)
 {
     for (size_t i = HALF_DIGITS; i > 0; i -= 2, half /= 100)
-        memcpy(out + i - 2, hf__layout_pairs + half % 100 * 2, 2);
+        memcpy(out + i - 2, hf__digit_pairs + half % 100 * 2, 2);
 }
 
 void hf__layout_owner(const hf_id *client, const hf_claim *claim, char owner[HF__OWNER_TEXT])
@@ -106,13 +106,13 @@ static char byte_at(const char *prefix, size_t prefix_len, const char *name, siz
     return at < prefix_len ? prefix[at] : name[at - prefix_len];
 }
 
-bool hf__layout_is_odd(const char *prefix, size_t prefix_len, const char *name, size_t len)
+bool hf__layout_needs_escape(const char *prefix, size_t prefix_len, const char *name, size_t len)
 {
-    size_t all = prefix_len + len, odd_len = sizeof HF__NAME_ODD - 1, open = 0, close;
-    bool   marked = all >= odd_len, closes = false;
+    size_t all = prefix_len + len, marker_len = sizeof HF__ESCAPED_PREFIX - 1, open = 0, close;
+    bool   marked = all >= marker_len, closes = false;
 
-    for (size_t i = 0; marked && i < odd_len; i++)
-        marked = byte_at(prefix, prefix_len, name, i) == HF__NAME_ODD[i];
+    for (size_t i = 0; marked && i < marker_len; i++)
+        marked = byte_at(prefix, prefix_len, name, i) == HF__ESCAPED_PREFIX[i];
     for (; open < all && byte_at(prefix, prefix_len, name, open) != '{'; open++)
         closes = closes || byte_at(prefix, prefix_len, name, open) == '}';
     for (close = open; close < all && byte_at(prefix, prefix_len, name, close) != '}';)
@@ -122,7 +122,7 @@ bool hf__layout_is_odd(const char *prefix, size_t prefix_len, const char *name, 
     return marked || close == all || close == open + 1;
 }
 
-static void add_odd(hf__text *text, const char *bytes, size_t len)
+static void add_escaped(hf__buffer *buffer, const char *bytes, size_t len)
 {
     char code[4];
 
@@ -130,26 +130,26 @@ static void add_odd(hf__text *text, const char *bytes, size_t len)
         bool coded = bytes[i] == '{' || bytes[i] == '}' || bytes[i] == '%';
         if (coded)
             snprintf(code, sizeof code, "%%%02X", (unsigned)(unsigned char)bytes[i]);
-        hf__layout_add(text, coded ? code : bytes + i, coded ? 3 : 1);
+        hf__buffer_add(buffer, coded ? code : bytes + i, coded ? 3 : 1);
     }
 }
 
-bool hf__layout_key(hf__text *text, const char *prefix, size_t prefix_len, const char *name, size_t len, bool cluster)
+bool hf__layout_key(hf__buffer *buffer, const char *prefix, size_t prefix_len, const char *name, size_t len, bool cluster)
 {
-    if (!cluster || !hf__layout_is_odd(prefix, prefix_len, name, len))
-        return hf__layout_add(text, prefix, prefix_len) && hf__layout_add(text, name, len);
-    add_text(text, HF__NAME_ODD);
-    add_odd(text, prefix, prefix_len);
-    add_odd(text, name, len);
-    return !text->failed;
+    if (!cluster || !hf__layout_needs_escape(prefix, prefix_len, name, len))
+        return hf__buffer_add(buffer, prefix, prefix_len) && hf__buffer_add(buffer, name, len);
+    add_string(buffer, HF__ESCAPED_PREFIX);
+    add_escaped(buffer, prefix, prefix_len);
+    add_escaped(buffer, name, len);
+    return !buffer->failed;
 }
 
-bool hf__layout_key_read(hf__text *text, const char *key, size_t len)
+bool hf__layout_key_read(hf__buffer *buffer, const char *key, size_t len)
 {
     static const char *const codes[] = {"{%7B", "}%7D", "%%25"};
-    size_t                   at = sizeof HF__NAME_ODD - 1;
+    size_t                   at = sizeof HF__ESCAPED_PREFIX - 1;
 
-    if (len < at || memcmp(key, HF__NAME_ODD, at) != 0)
+    if (len < at || memcmp(key, HF__ESCAPED_PREFIX, at) != 0)
         return false;
     while (at < len) {
         const char *byte = key + at;
@@ -160,10 +160,10 @@ bool hf__layout_key_read(hf__text *text, const char *key, size_t len)
                 step = 3;
             }
         }
-        hf__layout_add(text, byte, 1);
+        hf__buffer_add(buffer, byte, 1);
         at += step;
     }
-    return !text->failed;
+    return !buffer->failed;
 }
 
 static bool has_tag(const char *name, size_t len)
@@ -171,20 +171,20 @@ static bool has_tag(const char *name, size_t len)
     return memchr(name, '{', len) != NULL;
 }
 
-bool hf__layout_prefix(hf__text *text, const char *prefix, const char *name, size_t len)
+bool hf__layout_prefix(hf__buffer *buffer, const char *prefix, const char *name, size_t len)
 {
     bool tagged = has_tag(name, len);
 
-    return add_text(text, prefix) && add_text(text, tagged ? ":" : ":{") && hf__layout_add(text, name, len) &&
-           (tagged || add_text(text, "}"));
+    return add_string(buffer, prefix) && add_string(buffer, tagged ? ":" : ":{") && hf__buffer_add(buffer, name, len) &&
+           (tagged || add_string(buffer, "}"));
 }
 
-bool hf__layout_suffix(hf__text *text, const char *name, size_t len, const char *suffix)
+bool hf__layout_suffix(hf__buffer *buffer, const char *name, size_t len, const char *suffix)
 {
     bool tagged = has_tag(name, len);
 
-    return (tagged || add_text(text, "{")) && hf__layout_add(text, name, len) && add_text(text, tagged ? ":" : "}:") &&
-           add_text(text, suffix);
+    return (tagged || add_string(buffer, "{")) && hf__buffer_add(buffer, name, len) && add_string(buffer, tagged ? ":" : "}:") &&
+           add_string(buffer, suffix);
 }
 
 size_t hf__layout_brackets(const char *name, size_t len)
@@ -192,12 +192,12 @@ size_t hf__layout_brackets(const char *name, size_t len)
     return has_tag(name, len) ? 0 : 2;
 }
 
-bool hf__layout_own_channel(hf__text *text, const hf_id *client)
+bool hf__layout_own_channel(hf__buffer *buffer, const hf_id *client)
 {
     char uuid[HF__UUID_TEXT];
 
     hf__layout_uuid(client, uuid);
-    return add_text(text, HF__CLIENT_CHANNEL_PREFIX) && hf__layout_add(text, uuid, UUID_LEN);
+    return add_string(buffer, HF__CLIENT_CHANNEL_PREFIX) && hf__buffer_add(buffer, uuid, UUID_LEN);
 }
 
 static const char *shared_channel(const hf_claim *claim)
@@ -207,11 +207,11 @@ static const char *shared_channel(const hf_claim *claim)
                                               : HF__CHANNEL_MUTEX;
 }
 
-bool hf__layout_waiter_channel(hf__text *text, const char *key_prefix, bool cluster, const hf_id *client, const hf_claim *claim,
+bool hf__layout_waiter_channel(hf__buffer *buffer, const char *key_prefix, bool cluster, const hf_id *client, const hf_claim *claim,
                     bool *needed)
 {
     enum hf__listen_on listen_on = hf__mark_listen_on(hf__mark_read(claim));
-    hf__text           name = {.bytes = NULL};
+    hf__buffer           name = {.bytes = NULL};
     char               owner[HF__OWNER_TEXT];
     bool               whole;
 
@@ -219,10 +219,10 @@ bool hf__layout_waiter_channel(hf__text *text, const char *key_prefix, bool clus
     if (!*needed)
         return true;
     whole = hf__layout_key(&name, key_prefix, strlen(key_prefix), claim->name, claim->name_len, cluster) &&
-            hf__layout_prefix(text, shared_channel(claim), name.bytes, name.len);
-    hf__text_finish(&name);
+            hf__layout_prefix(buffer, shared_channel(claim), name.bytes, name.len);
+    hf__buffer_finish(&name);
     if (!whole || listen_on != HF__LISTEN_FAIR)
         return whole;
     hf__layout_owner(client, claim, owner);
-    return add_text(text, ":") && add_text(text, owner);
+    return add_string(buffer, ":") && add_string(buffer, owner);
 }

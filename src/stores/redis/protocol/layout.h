@@ -116,7 +116,7 @@ static inline void hf__mark_write(hf_claim *claim, int64_t mark)
     __atomic_store_n(&claim->mark, mark, __ATOMIC_RELAXED);
 }
 
-extern const char hf__layout_pairs[]; /* "00" to "99" */
+extern const char hf__digit_pairs[]; /* "00" to "99" */
 
 void hf__layout_uuid(const hf_id *client, char uuid[HF__UUID_TEXT]);
 void hf__layout_owner(const hf_id *client, const hf_claim *claim, char owner[HF__OWNER_TEXT]);
@@ -136,20 +136,20 @@ bool hf__layout_digits(hf_id *claim, const char *digits, size_t len);
  * the keys would fall into several slots. In a cluster such a lock's key is NAME_ODD and the name with "{", "}" and "%"
  * as "%7B", "%7D" and "%25"; other libraries cannot use such names there at all. A name that looks like that already is
  * written so, too. */
-#define HF__NAME_ODD "holdfast_name:"
+#define HF__ESCAPED_PREFIX "holdfast_name:"
 
 /* Whether prefix and name together are such a name. */
-bool hf__layout_is_odd(const char *prefix, size_t prefix_len, const char *name, size_t len);
+bool hf__layout_needs_escape(const char *prefix, size_t prefix_len, const char *name, size_t len);
 
 /* Appends the key's name: prefix and name, or what stands for them. False: no memory. */
-bool hf__layout_key(hf__text *text, const char *prefix, size_t prefix_len, const char *name, size_t len, bool cluster);
+bool hf__layout_key(hf__buffer *buffer, const char *prefix, size_t prefix_len, const char *name, size_t len, bool cluster);
 
 /* The other way round: prefix and name that stand behind a key's name that is odd. False: it is not, or no memory. */
-bool hf__layout_key_read(hf__text *text, const char *key, size_t len);
+bool hf__layout_key_read(hf__buffer *buffer, const char *key, size_t len);
 
 /* Each appends to `text`; false: no memory. `name` is the key's name: the prefix and the lock's name. */
-bool hf__layout_prefix(hf__text *text, const char *prefix, const char *name, size_t len);
-bool hf__layout_suffix(hf__text *text, const char *name, size_t len, const char *suffix);
+bool hf__layout_prefix(hf__buffer *buffer, const char *prefix, const char *name, size_t len);
+bool hf__layout_suffix(hf__buffer *buffer, const char *name, size_t len, const char *suffix);
 
 /* How many bytes of braces the two add to the name: 2 or 0. */
 size_t hf__layout_brackets(const char *name, size_t len);
@@ -157,10 +157,10 @@ size_t hf__layout_brackets(const char *name, size_t len);
 /* "holdfast_news:<uuid>". Payloads: "n" and a lock's name (without the URL's prefix): look again at this name; "c" and
  * the 40 digits of a claim's id (hf__layout_digits): this one may get in. Whoever hears them posts at once, whether the
  * claim is watched already or not: its verdict may still be on its way. */
-bool hf__layout_own_channel(hf__text *text, const hf_id *client);
+bool hf__layout_own_channel(hf__buffer *buffer, const hf_id *client);
 
 /* The Redisson channel that `claim` must hear by its mark; false in *needed: none. */
-bool hf__layout_waiter_channel(hf__text *text, const char *key_prefix, bool cluster, const hf_id *client, const hf_claim *claim,
+bool hf__layout_waiter_channel(hf__buffer *buffer, const char *key_prefix, bool cluster, const hf_id *client, const hf_claim *claim,
                     bool *needed);
 
 #endif

@@ -9,10 +9,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-static const char beyond[] = "a reply beyond all bounds, or no memory for it";
+static const char too_large[] = "a reply beyond all bounds, or no memory for it";
 
 /* In its place in the array that is being read, if it is part of one. */
-static redisReply *make(const redisReadTask *task, int type)
+static redisReply *reply_new(const redisReadTask *task, int type)
 {
     redisReply *reply = malloc(sizeof *reply);
 
@@ -26,7 +26,7 @@ static redisReply *make(const redisReadTask *task, int type)
 
 static void *create_integer(const redisReadTask *task, long long value)
 {
-    redisReply *reply = make(task, REDIS_REPLY_INTEGER);
+    redisReply *reply = reply_new(task, REDIS_REPLY_INTEGER);
 
     if (reply != NULL)
         reply->integer = value;
@@ -41,7 +41,7 @@ static void *create_array(const redisReadTask *task, size_t more)
     if (more > HF__READER_ELEMENTS - reader->elements || reader->reader->ridx >= HF__READER_DEPTH)
         return NULL;
     reader->elements += more;
-    reply = make(task, REDIS_REPLY_ARRAY);
+    reply = reply_new(task, REDIS_REPLY_ARRAY);
     if (reply == NULL || more == 0)
         return reply;
     reply->element = malloc((more + 1) * sizeof(redisReply *)); /* one more, or a compiler makes it calloc() again */
@@ -74,7 +74,7 @@ static void *create_string(const redisReadTask *task, char *text, size_t len)
     if (len > HF__READER_BYTES - reader->bytes)
         return NULL;
     reader->bytes += len;
-    return reader->behind.createString(task, text, len);
+    return reader->defaults.createString(task, text, len);
 }
 
 bool hf__reader_init(hf__reader *reader)
@@ -83,7 +83,7 @@ bool hf__reader_init(hf__reader *reader)
     reader->reader = redisReaderCreate();
     if (reader->reader == NULL)
         return false;
-    reader->behind = reader->functions = *reader->reader->fn;
+    reader->defaults = reader->functions = *reader->reader->fn;
     reader->functions.createArray = CREATE_ARRAY_FOR(reader->functions.createArray);
     reader->functions.createString = create_string;
     reader->functions.createInteger = create_integer;
@@ -110,7 +110,7 @@ bool hf__reader_next(hf__reader *reader, redisReply **reply, const char **why)
 
     *reply = NULL;
     if (redisReaderGetReply(reader->reader, &object) != REDIS_OK) {
-        *why = reader->reader->err == REDIS_ERR_OOM ? beyond : reader->reader->errstr;
+        *why = reader->reader->err == REDIS_ERR_OOM ? too_large : reader->reader->errstr;
         return false;
     }
     if (object != NULL) {
@@ -120,13 +120,13 @@ bool hf__reader_next(hf__reader *reader, redisReply **reply, const char **why)
     }
     /* What is announced as one long text waits in hiredis's buffer until all of it is there. */
     if (reader->reader->len - reader->reader->pos > HF__READER_BYTES) {
-        *why = beyond;
+        *why = too_large;
         return false;
     }
     return true;
 }
 
-bool hf__reader_is_between(const hf__reader *reader)
+bool hf__reader_is_idle(const hf__reader *reader)
 {
     return reader->reader->ridx < 0 && reader->reader->pos == reader->reader->len && reader->reader->err == 0;
 }

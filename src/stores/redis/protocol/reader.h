@@ -20,7 +20,7 @@
 typedef struct hf__reader {
     redisReader              *reader;
     redisReplyObjectFunctions functions;       /* ours, that count */
-    redisReplyObjectFunctions behind;          /* hiredis's own */
+    redisReplyObjectFunctions defaults;          /* hiredis's own */
     size_t                    bytes, elements; /* of the reply that is being read */
 } hf__reader;
 
@@ -36,6 +36,6 @@ bool hf__reader_feed(hf__reader *reader, const void *bytes, size_t len);
 bool hf__reader_next(hf__reader *reader, redisReply **reply, const char **why);
 
 /* Whether all that was fed has been read, so that the next reply begins with what is fed next. */
-bool hf__reader_is_between(const hf__reader *reader);
+bool hf__reader_is_idle(const hf__reader *reader);
 
 #endif

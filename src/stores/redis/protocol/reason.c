@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#define MORE "..."
+#define ELLIPSIS "..."
 
 static bool ends_with(const char *text, size_t len, const char *end)
 {
@@ -16,7 +16,7 @@ static bool ends_with(const char *text, size_t len, const char *end)
 }
 
 /* "cannot connect to the Redis server h:1: refused" becomes "cannot connect to it: refused". */
-static void say_it(char *text, size_t size, const char *reason, const char *where)
+static void replace_address(char *text, size_t size, const char *reason, const char *where)
 {
     static const char *const kinds[] = {"the Redis server ", "the Sentinel ", ""};
     const char              *at = where[0] != '\0' ? strstr(reason, where) : NULL;
@@ -31,25 +31,25 @@ static void say_it(char *text, size_t size, const char *reason, const char *wher
     snprintf(text, size, "%s", reason);
 }
 
-size_t hf__reason_cut(char *text, size_t size, const char *reason, const char *where)
+size_t hf__reason_truncate(char *text, size_t size, const char *reason, const char *where)
 {
-    char   whole[512];
+    char   full[512];
     size_t len;
 
     if (size == 0)
         return 0;
-    say_it(whole, sizeof whole, reason, where);
-    len = strlen(whole);
+    replace_address(full, sizeof full, reason, where);
+    len = strlen(full);
     if (len >= size) {
-        len = size > sizeof MORE ? size - sizeof MORE : 0;
-        while (len > 0 && whole[len] != ' ')
+        len = size > sizeof ELLIPSIS ? size - sizeof ELLIPSIS : 0;
+        while (len > 0 && full[len] != ' ')
             len--;
-        while (len > 0 && strchr(" :;,(", whole[len - 1]) != NULL)
+        while (len > 0 && strchr(" :;,(", full[len - 1]) != NULL)
             len--;
-        snprintf(whole + len, sizeof whole - len, "%s", size >= sizeof MORE ? MORE : "");
-        len = strlen(whole);
+        snprintf(full + len, sizeof full - len, "%s", size >= sizeof ELLIPSIS ? ELLIPSIS : "");
+        len = strlen(full);
     }
-    memcpy(text, whole, len + 1);
+    memcpy(text, full, len + 1);
     return len;
 }
 
@@ -58,5 +58,5 @@ size_t hf__reason_add(char *text, size_t size, const char *before, const char *w
     int    len = size > 0 ? snprintf(text, size, "%s%s: ", before, where) : 0;
     size_t used = (size_t)len < size ? (size_t)len : 0;
 
-    return used + hf__reason_cut(text + used, size - used, reason, where);
+    return used + hf__reason_truncate(text + used, size - used, reason, where);
 }

@@ -21,7 +21,7 @@ static void take_line(const char **text, const char *end, char *out, size_t size
     out[len] = '\0';
 }
 
-void hf__answer_holder(hf_holder *holder, const char *text, size_t len)
+void hf__reply_holder(hf_holder *holder, const char *text, size_t len)
 {
     const char *end = text + len;
     char        pid[24];
@@ -33,10 +33,10 @@ void hf__answer_holder(hf_holder *holder, const char *text, size_t len)
     holder->pid = strtoll(pid, NULL, 10);
 }
 
-void hf__answer_note(hf_holder *holder, const char *text, size_t len)
+void hf__reply_note(hf_holder *holder, const char *text, size_t len)
 {
     if (len > 0 && text[0] == HF__NOTE_CLIENT_INFO) {
-        hf__answer_holder(holder, text + 1, len - 1);
+        hf__reply_holder(holder, text + 1, len - 1);
         return;
     }
     if (len == 0)
@@ -46,7 +46,7 @@ void hf__answer_note(hf_holder *holder, const char *text, size_t len)
     holder->note[len] = '\0';
 }
 
-int64_t hf__answer_number(const redisReply *reply, int64_t none)
+int64_t hf__reply_number(const redisReply *reply, int64_t none)
 {
     char     *end;
     long long number;

@@ -11,13 +11,13 @@
 
 /* Reads what a client wrote of itself (holdfast_client:<uuid>): lines of host, pid, program and note. Foreign text:
  * what does not fit is cut, what is missing stays empty. */
-void hf__answer_holder(hf_holder *holder, const char *text, size_t len);
+void hf__reply_holder(hf_holder *holder, const char *text, size_t len);
 
 /* Reads the note of one claim. In a cluster there is HF__NOTE_WHO before it, and all that its client says. */
-void hf__answer_note(hf_holder *holder, const char *text, size_t len);
+void hf__reply_note(hf_holder *holder, const char *text, size_t len);
 
 /* The number of a reply, also one that is text; `none` where it is neither. */
-int64_t hf__answer_number(const redisReply *reply, int64_t none);
+int64_t hf__reply_number(const redisReply *reply, int64_t none);
 
 /* Whether a reply says that the script has to be sent whole. */
 bool hf__reply_is_noscript(const redisReply *reply);

@@ -14,7 +14,7 @@
 #define HF__WORDS(...) ((const char *const[]){__VA_ARGS__, NULL})
 
 /* Appends a complete command: hf__resp_command(&text, HF__WORDS("INFO", "server")). */
-void hf__resp_command(hf__text *text, const char *const words[]);
+void hf__resp_command(hf__buffer *buffer, const char *const words[]);
 
 #define HF__RESP_SHORT 96
 
@@ -22,25 +22,25 @@ void hf__resp_command(hf__text *text, const char *const words[]);
 size_t hf__resp_short(char out[HF__RESP_SHORT], const char *const words[]);
 
 /* "*<args>": how many bulk strings follow. */
-void hf__resp_begin(hf__text *text, size_t args);
-void hf__resp_bytes(hf__text *text, const void *bytes, size_t len);
-void hf__resp_text(hf__text *text, const char *string);
-void hf__resp_number(hf__text *text, int64_t number);
+void hf__resp_begin(hf__buffer *buffer, size_t args);
+void hf__resp_bytes(hf__buffer *buffer, const void *bytes, size_t len);
+void hf__resp_text(hf__buffer *buffer, const char *string);
+void hf__resp_number(hf__buffer *buffer, int64_t number);
 
 /* A key made from the lock's name by Redisson's rules; `name` has the URL's prefix in it. */
-void hf__resp_prefix(hf__text *text, const char *prefix, const char *name, size_t len);
-void hf__resp_prefix_and(hf__text *text, const char *prefix, const char *name, size_t len, const char *end,
+void hf__resp_prefix(hf__buffer *buffer, const char *prefix, const char *name, size_t len);
+void hf__resp_prefix_and(hf__buffer *buffer, const char *prefix, const char *name, size_t len, const char *end,
                          size_t end_len);
-void hf__resp_suffix(hf__text *text, const char *name, size_t len, const char *suffix);
+void hf__resp_suffix(hf__buffer *buffer, const char *name, size_t len, const char *suffix);
 
 /* EVALSHA <sha> <keys>; what follows is keys and then args, each by one of the above. */
-void hf__resp_script(hf__text *text, const hf__script *script, size_t keys, size_t args);
+void hf__resp_script(hf__buffer *buffer, const hf__script *script, size_t keys, size_t args);
 
 /* The same command with the script's text: a new text, from one that began with hf__resp_script(). */
-void hf__resp_eval(hf__text *eval, const hf__text *text, const hf__script *script);
+void hf__resp_eval(hf__buffer *eval, const hf__buffer *buffer, const hf__script *script);
 
 /* The same of a command that is no verb's: where many are put together at once. */
-void hf__resp_tombstone(hf__text *text, const char *name, size_t name_len, const hf_id *claim);
-void hf__resp_reader(hf__text *text, const char *name, size_t name_len, const char *owner);
+void hf__resp_tombstone(hf__buffer *buffer, const char *name, size_t name_len, const hf_id *claim);
+void hf__resp_reader(hf__buffer *buffer, const char *name, size_t name_len, const char *owner);
 
 #endif

@@ -50,7 +50,7 @@ struct hf__listener {
     hf__multiplexer               *mux; /* may be NULL */
     hf__event_source           source;
     int                     wake_fd;
-    hf__text                head;   /* of a message in our own channel, hf__heard_message() */
+    hf__buffer                head;   /* of a message in our own channel, hf__heard_message() */
     atomic_bool             dozing; /* a thread is in doze() */
     atomic_bool             wake_pending; /* it is to leave, or the next one */
 
@@ -178,12 +178,12 @@ static void close_idle(hf__listener *listener, int64_t now_us)
 static bool queue_one(hf__listener *listener, hf__subscription *sub, bool sharded, int64_t now_us)
 {
     hf__pending_subscribe pending = {.sub = sub, .subscribe = sub != NULL && sub->requested, .sharded = sharded, .sent_us = now_us};
-    hf__text  text = {.bytes = NULL};
+    hf__buffer  text = {.bytes = NULL};
     bool      queued;
 
     hf__pending_subscribe_write(&pending, &text);
     queued = !text.failed && hf__connection_queue(listener->conn, text.bytes, text.len);
-    hf__text_finish(&text);
+    hf__buffer_finish(&text);
     if (queued)
         hf__pending_queue_add(&listener->queue, &pending);
     return queued;
@@ -686,7 +686,7 @@ static int64_t listener_step(void *arg, struct pollfd *want)
 
 /* ------------------------------------------------------------------ who waits ---------------------------------- */
 
-static bool channel_for(const hf__listener *listener, const hf_claim *claim, int slot, hf__text *text, hf__channel_spec *spec)
+static bool channel_for(const hf__listener *listener, const hf_claim *claim, int slot, hf__buffer *text, hf__channel_spec *spec)
 {
     bool needed = false;
 
@@ -705,12 +705,12 @@ static bool channel_for(const hf__listener *listener, const hf_claim *claim, int
 
 void hf__listener_watch(hf__listener *listener, const hf_claim *claim, bool dozes, int slot)
 {
-    hf__text     text = {0};
+    hf__buffer     text = {0};
     hf__channel_spec spec;
     bool         missed = false;
 
     if (!listener->config->notifications || !channel_for(listener, claim, slot, &text, &spec)) {
-        hf__text_finish(&text);
+        hf__buffer_finish(&text);
         return;
     }
     pthread_mutex_lock(&listener->mutex);
@@ -720,7 +720,7 @@ void hf__listener_watch(hf__listener *listener, const hf_claim *claim, bool doze
     schedule_step(listener);
     atomic_store(&listener->watched, HASH_COUNT(listener->subs.watchers));
     pthread_mutex_unlock(&listener->mutex);
-    hf__text_finish(&text);
+    hf__buffer_finish(&text);
     if (missed)
         listener->env->post_claim(listener->env->core, &claim->id);
 }
@@ -881,16 +881,16 @@ bool hf__listener_unavailable_reason(hf__listener *listener, char *why, size_t s
 /* Our own channel, in the table and as the server writes it. False: no memory. */
 static bool init_own_channel(hf__listener *listener)
 {
-    hf__text own = {0};
+    hf__buffer own = {0};
     bool     fine = hf__layout_own_channel(&own, &listener->env->client) && hf__subscriptions_init(&listener->subs, own.bytes, own.len);
 
     if (fine) {
         hf__resp_begin(&listener->head, 3);
         hf__resp_text(&listener->head, "message");
         hf__resp_bytes(&listener->head, own.bytes, own.len);
-        hf__layout_add(&listener->head, "$", 1);
+        hf__buffer_add(&listener->head, "$", 1);
     }
-    hf__text_finish(&own);
+    hf__buffer_finish(&own);
     return fine && !listener->head.failed;
 }
 
@@ -906,7 +906,7 @@ static int init(hf__listener *listener, hf_error *err)
         status = hf__fail_sys(err, HF_EEXHAUSTED, errno, "no descriptor left for waiting");
     if (status != HF_OK) {
         hf__subscriptions_finish(&listener->subs);
-        hf__text_finish(&listener->head);
+        hf__buffer_finish(&listener->head);
     }
     return status;
 }
@@ -947,7 +947,7 @@ void hf__listener_close(hf__listener *listener)
     hf__connection_close(listener->conn);
     hf__pending_queue_finish(&listener->queue);
     hf__subscriptions_finish(&listener->subs);
-    hf__text_finish(&listener->head);
+    hf__buffer_finish(&listener->head);
     close(listener->wake_fd);
     pthread_mutex_destroy(&listener->mutex);
     free(listener);

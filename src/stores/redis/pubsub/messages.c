@@ -60,7 +60,7 @@ void hf__pending_queue_finish(hf__pending_queue *queue)
     memset(queue, 0, sizeof *queue);
 }
 
-void hf__pending_subscribe_write(const hf__pending_subscribe *pending, hf__text *text)
+void hf__pending_subscribe_write(const hf__pending_subscribe *pending, hf__buffer *text)
 {
     const char *plain = pending->subscribe ? "SUBSCRIBE" : "UNSUBSCRIBE";
     const char *sharded = pending->subscribe ? "SSUBSCRIBE" : "SUNSUBSCRIBE";

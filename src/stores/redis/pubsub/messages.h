@@ -38,7 +38,7 @@ void             hf__pending_queue_clear(hf__pending_queue *queue); /* keeps its
 void             hf__pending_queue_finish(hf__pending_queue *queue);
 
 /* The command in RESP, to be freed; NULL: no memory. */
-void hf__pending_subscribe_write(const hf__pending_subscribe *pending, hf__text *text);
+void hf__pending_subscribe_write(const hf__pending_subscribe *pending, hf__buffer *text);
 
 enum hf__message_type {
     HF__MESSAGE_INVALID = 0,

@@ -482,7 +482,7 @@ static int cluster_error(hf__multiplexer *mux, const redisReply *reply, hf_error
     char said[160];
 
     if (hf__redirect_read(reply).what == HF__REDIRECT_NONE)
-        return hf__answer_error(mux, reply, err);
+        return hf__reply_error(mux, reply, err);
     hf__name_show(reply->str, reply->len, said, sizeof said); /* foreign text */
     return hf__fail(err, HF_EUNREACHABLE, "the Redis cluster did not serve the lock's slot in time (it says: %s)",
                     said);
@@ -567,12 +567,12 @@ static int64_t cluster_step(void *arg, struct pollfd *poll)
 static int slot_of(const hf__redis_config *config, const hf_claim *claim)
 {
     char     room[HF_NAME_MAX + 256];
-    hf__text key = {.bytes = room, .room = sizeof room, .borrowed = true};
+    hf__buffer key = {.bytes = room, .room = sizeof room, .borrowed = true};
     int      slot = 0;
 
     if (hf__layout_key(&key, config->prefix, strlen(config->prefix), claim->name, claim->name_len, true))
         slot = hf__slot_of(key.bytes, key.len);
-    hf__text_finish(&key);
+    hf__buffer_finish(&key);
     return slot;
 }
 

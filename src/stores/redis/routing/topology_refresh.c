@@ -79,10 +79,10 @@ static int parse_topology(hf__topology_refresh *refresh, const redisReply *reply
         return hf__fail(err, HF_EREFUSED, "%s is no node of a cluster but a server by itself: write redis://%s",
                         hf__multiplexer_where(refresh->mux, where, sizeof where), where);
     if (reply->type == REDIS_REPLY_ERROR)
-        return hf__answer_error(refresh->mux, reply, err);
+        return hf__reply_error(refresh->mux, reply, err);
     connected_host(refresh, host, sizeof host);
     if (!hf__slots_read(&topology, reply, host))
-        return hf__answer_odd(refresh->mux, err);
+        return hf__reply_unexpected(refresh->mux, err);
     if (topology.masters == 0) {
         hf__slots_finish(&topology);
         return hf__fail(err, HF_EUNREACHABLE, "the cluster of %s has no slots: nobody has set it up",

@@ -315,12 +315,12 @@ static void expect(sentinel_peer *peer, enum expected_reply what)
 
 static bool queue_command(sentinel_peer *peer, enum expected_reply what, const char *const words[])
 {
-    hf__text text = {.bytes = NULL};
+    hf__buffer text = {.bytes = NULL};
     bool     queued;
 
     hf__resp_command(&text, words);
     queued = !text.failed && hf__connection_queue(peer->conn, text.bytes, text.len);
-    hf__text_finish(&text);
+    hf__buffer_finish(&text);
     if (queued)
         expect(peer, what);
     return queued;
@@ -414,7 +414,7 @@ static int64_t number(const redisReply *reply, const char *name)
 {
     const redisReply *value = field(reply, name);
 
-    return value != NULL ? hf__answer_number(value, 0) : 0;
+    return value != NULL ? hf__reply_number(value, 0) : 0;
 }
 
 static void parse_master(sentinel_peer *peer, const redisReply *reply)
@@ -648,7 +648,7 @@ static void describe_outage(void *arg, const char *why, char *text, size_t size)
     if (sentinel->current.has_master && why[0] != '\0') {
         used = snprintf(text, size, "the Sentinels (%s) name no other master for %.60s, and: ", peers, name);
         if (used > 0 && (size_t)used < size)
-            hf__reason_cut(text + used, size - (size_t)used, why, "");
+            hf__reason_truncate(text + used, size - (size_t)used, why, "");
     } else if (sentinel->current.has_master) {
         snprintf(text, size, "no connection in time to the master that the Sentinels (%s) name for %.60s", peers, name);
     } else {

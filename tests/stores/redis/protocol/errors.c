@@ -58,7 +58,7 @@ static void what_a_user_may_not_do_is_told_with_the_acl_line(void **state)
         char      *text = strdup(errors[i].says);
         redisReply reply = {.type = REDIS_REPLY_ERROR, .str = text, .len = strlen(text)};
 
-        if (hf__answer_error(mux, &reply, &err) != errors[i].status || strstr(err.text, errors[i].remedy) == NULL)
+        if (hf__reply_error(mux, &reply, &err) != errors[i].status || strstr(err.text, errors[i].remedy) == NULL)
             fail_msg("%s: \"%s\" became %d: %s", errors[i].server, text, err.status, err.text);
         free(text);
     }

@@ -32,7 +32,7 @@ static void what_is_too_long_ends_at_a_word(void **state)
 
     (void)state;
     for (size_t size = 1; size <= sizeof text; size++) {
-        size_t len = hf__reason_cut(text, size, reason, "");
+        size_t len = hf__reason_truncate(text, size, reason, "");
         size_t kept = len >= 3 ? len - 3 : 0;
         assert_true(len < size && strlen(text) == len);
         if (strcmp(text, reason) == 0 || len == 0)

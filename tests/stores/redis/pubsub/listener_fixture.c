@@ -125,7 +125,7 @@ void room_forget(room *r)
 void room_open(room *r, redis_server *server, const char *options, bool direct)
 {
     static const hf__clock clock = {.now_us = jumping_us};
-    hf__text               own = {0};
+    hf__buffer               own = {0};
     hf_error               err;
     hf_url                 url;
     char                   text[256];
@@ -150,7 +150,7 @@ void room_open(room *r, redis_server *server, const char *options, bool direct)
     hf__url_finish(&url);
     assert_true(hf__layout_own_channel(&own, &r->env.client));
     snprintf(r->channel, sizeof r->channel, "%s", own.bytes);
-    hf__text_finish(&own);
+    hf__buffer_finish(&own);
     assert_true(hf__endpoint_init(&r->endpoint, r->config.hosts, r->config.host_count));
     assert_int_equal(hf__event_loop_open(&r->loop, &err), HF_OK);
     assert_int_equal(hf__listener_open(&r->listener, &r->config, &r->endpoint, &r->env, r->loop, NULL, &err), HF_OK);

@@ -185,7 +185,7 @@ static void all_keys_of_any_name_are_in_one_slot(void **state)
 
     (void)state;
     for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
-        hf__text    key = {.bytes = NULL}, keys = {.bytes = NULL}, read = {.bytes = NULL};
+        hf__buffer    key = {.bytes = NULL}, keys = {.bytes = NULL}, read = {.bytes = NULL};
         const char *at;
         int         first;
 
@@ -203,16 +203,16 @@ static void all_keys_of_any_name_are_in_one_slot(void **state)
             assert_string_equal(read.bytes, names[i]);
         else
             assert_string_equal(key.bytes, names[i]);
-        hf__text_finish(&key);
-        hf__text_finish(&keys);
-        hf__text_finish(&read);
+        hf__buffer_finish(&key);
+        hf__buffer_finish(&keys);
+        hf__buffer_finish(&read);
     }
 }
 
 /* Else two names would be one lock. */
 static void no_name_takes_the_key_of_another(void **state)
 {
-    hf__text odd = {.bytes = NULL}, looks = {.bytes = NULL}, split = {.bytes = NULL};
+    hf__buffer odd = {.bytes = NULL}, looks = {.bytes = NULL}, split = {.bytes = NULL};
 
     (void)state;
     assert_true(hf__layout_key(&odd, "", 0, "{}x", 3, true));
@@ -221,10 +221,10 @@ static void no_name_takes_the_key_of_another(void **state)
     assert_string_equal(looks.bytes, "holdfast_name:holdfast_name:%257B%257Dx");
     assert_true(hf__layout_key(&split, "app{", 4, "}x", 2, true)); /* a prefix counts */
     assert_string_equal(split.bytes, "holdfast_name:app%7B%7Dx");
-    hf__text_finish(&odd);
-    hf__text_finish(&looks);
-    hf__text_finish(&split);
-    assert_false(hf__layout_is_odd("{app}", 5, "a{b", 3));
+    hf__buffer_finish(&odd);
+    hf__buffer_finish(&looks);
+    hf__buffer_finish(&split);
+    assert_false(hf__layout_needs_escape("{app}", 5, "a{b", 3));
 }
 
 int main(void)
