@@ -10,7 +10,7 @@
 #include "stores/redis/protocol/reason.h"
 #include "stores/redis/redis.h"
 
-int hf__member_open(hf_store **opened, const hf_url *url, const hf_store_env *env, hf__event_loop *loop, hf_error *err)
+int hf__redlock_server_open(hf_store **opened, const hf_url *url, const hf_store_env *env, hf__event_loop *loop, hf_error *err)
 {
     hf__redis_store *store = calloc(1, sizeof *store);
     int              status;
@@ -21,7 +21,7 @@ int hf__member_open(hf_store **opened, const hf_url *url, const hf_store_env *en
     store->redis.base = (hf_store){.ops = &hf__redis_ops, .env = env, .caps = hf__redis_ops.caps};
     store->redis.loop = loop;
     status = hf__redis_config_read(&store->redis.config, url, env, err);
-    store->redis.config.is_member = true;
+    store->redis.config.is_redlock_server = true;
     if (status == HF_OK && store->redis.config.replicas > 0)
         status = hf__fail(err, HF_EINVALID,
                           "replicas= belongs to one server and its replicas; servers of a majority are independent");
@@ -36,12 +36,12 @@ int hf__member_open(hf_store **opened, const hf_url *url, const hf_store_env *en
     return HF_OK;
 }
 
-void hf__member_end(hf_store *base)
+void hf__redlock_server_shutdown(hf_store *base)
 {
     hf__multiplexer_shutdown(((hf__redis_store *)base)->single.node.mux);
 }
 
-void hf__member_close(hf_store *base)
+void hf__redlock_server_close(hf_store *base)
 {
     hf__redis_store *store = (hf__redis_store *)base;
 
@@ -52,12 +52,12 @@ void hf__member_close(hf_store *base)
     free(store);
 }
 
-hf__multiplexer *hf__member_mux(hf_store *base)
+hf__multiplexer *hf__redlock_server_mux(hf_store *base)
 {
     return ((hf__redis_store *)base)->single.node.mux;
 }
 
-const char *hf__member_name(const hf_store *base, char *text, size_t size)
+const char *hf__redlock_server_name(const hf_store *base, char *text, size_t size)
 {
     const hf__redis_config *config = &((const hf__redis *)base)->config;
 
@@ -69,7 +69,7 @@ const char *hf__member_name(const hf_store *base, char *text, size_t size)
     return text;
 }
 
-size_t hf__member_reason(char *text, size_t size, const char *name, const char *reason)
+size_t hf__redlock_server_reason(char *text, size_t size, const char *name, const char *reason)
 {
     return hf__reason_add(text, size, " ", name, reason);
 }

@@ -58,7 +58,7 @@ static bool take_finding(const hf_finding *finding, void *arg);
 static bool ask(look *l, hf__server *server, hf_request *one)
 {
     int64_t now_us = hf__now_us();
-    bool    late = hf__server_is_spare(server, now_us);
+    bool    late = hf__server_is_skippable(server, now_us);
 
     *one = *l->request;
     one->driven = false;
@@ -66,13 +66,13 @@ static bool ask(look *l, hf__server *server, hf_request *one)
     one->each = take_entry;
     one->finding = take_finding;
     one->each_arg = l;
-    one->deadline_us = hf__after_ms(now_us, l->store->patience_ms * (late ? 1 : 2));
+    one->deadline_us = hf__after_ms(now_us, l->store->reply_timeout_ms * (late ? 1 : 2));
     if (l->request->deadline_us < one->deadline_us)
         one->deadline_us = l->request->deadline_us;
     l->server = server;
-    hf__server_asked(server, now_us);
-    hf__redis_ops.begin(server->member, one);
-    hf__server_ended(server, one->status, one->deadline_us);
+    hf__server_on_sent(server, now_us);
+    hf__redis_ops.begin(server->redis, one);
+    hf__server_on_done(server, one->status, one->deadline_us);
     l->answered += one->status == HF_OK;
     if (one->status != HF_OK)
         say(l, one->err.text);
@@ -236,7 +236,7 @@ static int list(look *l)
 static int break_all(look *l)
 {
     hf_request one;
-    int64_t    removed[HF__MEMBERS_MAX];
+    int64_t    removed[HF__REDLOCK_SERVERS_MAX];
     size_t     count = 0;
 
     for (size_t i = 0; i < l->store->count; i++)
@@ -302,7 +302,7 @@ static void find_skew(look *l, uint16_t answered)
     const char *ahead = "", *behind = "";
 
     for (size_t i = 0; i < l->store->count; i++) {
-        int64_t offset_us = hf__multiplexer_offset_us(hf__member_mux(l->store->servers[i].member));
+        int64_t offset_us = hf__multiplexer_offset_us(hf__redlock_server_mux(l->store->servers[i].redis));
         if ((answered & 1u << i) == 0)
             continue;
         if (offset_us < least) {

@@ -39,7 +39,7 @@ static uint16_t servers_with(const hf__round *round, uint8_t vote)
 
 static int64_t common_lease_ms(const hf__round *round)
 {
-    int64_t leases[HF__MEMBERS_MAX];
+    int64_t leases[HF__REDLOCK_SERVERS_MAX];
     size_t  count = 0;
 
     for (size_t i = 0; i < round->flight.store->count; i++)
@@ -105,7 +105,7 @@ static size_t agreeing(const hf__round *round, size_t with)
  * will soon: a random time, within a bound that grows. */
 static int64_t refused_again_ms(const hf__round *round, size_t agree, hf__mark *mark)
 {
-    int64_t times[HF__MEMBERS_MAX], again_ms, most_ms;
+    int64_t times[HF__REDLOCK_SERVERS_MAX], again_ms, most_ms;
     size_t  count = 0, servers = round->flight.store->count;
 
     for (size_t i = 0; i < servers; i++)
@@ -129,7 +129,7 @@ static int64_t refused_again_ms(const hf__round *round, size_t agree, hf__mark *
 static void rule_refusal(hf__round *round, hf__mark *mark)
 {
     hf_request *request = round->flight.request;
-    size_t      best = HF__MEMBERS_MAX, most = 0;
+    size_t      best = HF__REDLOCK_SERVERS_MAX, most = 0;
 
     for (size_t i = 0; i < round->flight.store->count; i++) {
         size_t agree = round->votes[i] == HF__VOTE_REFUSED ? agreeing(round, i) : 0;
@@ -139,7 +139,7 @@ static void rule_refusal(hf__round *round, hf__mark *mark)
         }
     }
     request->verdict = (hf_verdict){.answer = HF_REFUSED};
-    if (best < HF__MEMBERS_MAX)
+    if (best < HF__REDLOCK_SERVERS_MAX)
         request->verdict.holder = round->asks[best].request.verdict.holder;
     request->verdict.again_ms = refused_again_ms(round, most, mark);
     request->status = HF_OK;
@@ -333,10 +333,10 @@ static bool is_worth_waiting(hf__round *round)
 }
 
 /* Under the mutex. Two names of one server may both have granted before it was known that they are one. */
-static void void_doubles(hf__round *round)
+static void void_duplicates(hf__round *round)
 {
     for (size_t i = 0; i < round->flight.store->count; i++)
-        if (round->votes[i] == HF__VOTE_GRANTED && atomic_load(&round->flight.store->servers[i].is_double))
+        if (round->votes[i] == HF__VOTE_GRANTED && atomic_load(&round->flight.store->servers[i].is_duplicate))
             round->votes[i] = HF__VOTE_VOID;
 }
 
@@ -349,7 +349,7 @@ static void judge(hf__flight *flight)
     bool            raises = false;
 
     pthread_mutex_lock(&round->flight.mutex);
-    void_doubles(round);
+    void_duplicates(round);
     if (!round->over && !round->beginning)
         ruling = hf__votes_rule(round->votes, round->flight.store->count);
     if (ruling == HF__RULING_GRANTED && is_worth_waiting(round))
@@ -407,7 +407,7 @@ static void attempt_done(hf_request *request)
     hf__round *round = ask->round;
     uint8_t    vote;
 
-    hf__server_ended(ask->server, request->status, request->deadline_us);
+    hf__server_on_done(ask->server, request->status, request->deadline_us);
     vote = vote_of(ask);
     pthread_mutex_lock(&round->flight.mutex);
     round->votes[ask->server->index] = vote;
@@ -445,7 +445,7 @@ void hf__redlock_attempt(hf__redlock *store, hf_request *request)
     if (request->queue && !hf__waits_begin(store, request->claim))
         round->verb.queue = false; /* no memory: it polls */
     for (size_t i = 0; i < store->count; i++)
-        if (hf__server_may_ask(&store->servers[i], now_us))
+        if (hf__server_may_send(&store->servers[i], now_us))
             begin_attempt(round, i);
     round->beginning = true;
     begin_asks(round, round->flight.asked, round->verb.driven);

@@ -60,7 +60,7 @@ static void raise_done(hf_request *request)
     raise_ask *ask = request->owner;
     raising   *r = ask->whole;
 
-    hf__server_ended(ask->server, request->status, request->deadline_us);
+    hf__server_on_done(ask->server, request->status, request->deadline_us);
     pthread_mutex_lock(&r->mutex);
     r->ended++;
     r->raised += request->status == HF_OK && request->verdict.found;
@@ -85,8 +85,8 @@ static void begin_ask(raising *r, size_t i, int64_t fence)
         ask->request.deadline_us = round->verb.deadline_us;
     ask->request.owner = ask;
     ask->request.done = raise_done;
-    hf__server_asked(ask->server, now_us);
-    hf__redis_raise(ask->server->member, &ask->request, fence);
+    hf__server_on_sent(ask->server, now_us);
+    hf__redis_raise(ask->server->redis, &ask->request, fence);
 }
 
 void hf__fence_raise(hf__round *round, uint16_t servers, int64_t fence)

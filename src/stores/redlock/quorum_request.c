@@ -53,7 +53,7 @@ int64_t hf__flight_patience_us(const hf__flight *flight, int64_t now_us, bool la
     int64_t took_us = now_us - flight->begun_us;
 
     if (!late)
-        return hf__after_ms(now_us, flight->store->patience_ms);
+        return hf__after_ms(now_us, flight->store->reply_timeout_ms);
     took_us = took_us < LATE_MIN_US ? LATE_MIN_US : took_us > LATE_MAX_US ? LATE_MAX_US : took_us;
     return now_us + took_us;
 }
@@ -154,7 +154,7 @@ void hf__flight_drive(hf__flight *flight, int64_t until_us)
     asked = set_driver(flight, group.wake_fd, true); /* without a bell it looks up often enough */
     for (size_t i = 0; i < store->count; i++)
         if (asked & 1u << i)
-            group.muxes[group.count++] = hf__member_mux(store->servers[i].member);
+            group.muxes[group.count++] = hf__redlock_server_mux(store->servers[i].redis);
     hf__group_drive(&group);
     set_driver(flight, -1, false);
     wake_fd_give(store, group.wake_fd);

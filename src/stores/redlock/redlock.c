@@ -70,7 +70,7 @@ static void close_all(hf__redlock *store)
     if (store->source.step != NULL)
         hf__event_loop_remove(store->loop, &store->source);
     hf__servers_close(store);
-    hf__servers_forget_meeting(store);
+    hf__servers_free_startup(store);
     hf__redlock_debts_drop(store);
     hf__waits_drop(store);
     hf__event_loop_close(store->loop);
@@ -86,15 +86,15 @@ static int redlock_open(hf_store *base, const hf_url *url, hf_error *err)
 
     if (status != HF_OK)
         return status;
-    store->patience_ms = base->env->server_timeout_ms / TIMEOUT_DIVISOR + 1;
+    store->reply_timeout_ms = base->env->server_timeout_ms / TIMEOUT_DIVISOR + 1;
     store->due_us = HF_NEVER_US;
     status = hf__event_loop_open(&store->loop, err);
     if (status != HF_OK)
         return status;
     pthread_mutex_init(&store->mutex, NULL);
-    status = hf__servers_make(store, url, err);
+    status = hf__servers_create(store, url, err);
     if (status == HF_OK)
-        status = hf__servers_meet(store, err);
+        status = hf__servers_connect(store, err);
     if (status != HF_OK) {
         close_all(store);
         return status;
@@ -103,7 +103,7 @@ static int redlock_open(hf_store *base, const hf_url *url, hf_error *err)
                   "each hear from a part of them would both be let in";
     if (!store->fenced)
         base->caps &= ~(unsigned)HF_CAP_FENCE;
-    base->caps &= store->servers[0].member->caps | (unsigned)HF_CAP_FENCE;
+    base->caps &= store->servers[0].redis->caps | (unsigned)HF_CAP_FENCE;
     store->source = (hf__event_source){.step = look_after, .arg = store};
     hf__event_loop_add(store->loop, &store->source);
     return HF_OK;

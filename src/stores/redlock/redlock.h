@@ -52,7 +52,7 @@ typedef struct hf__server {
     hf__redlock *store;
     size_t       index;
     hf_store_env env;
-    hf_store    *member;
+    hf_store    *redis;
     char         label[HF__LABEL];
 
     atomic_int           pending;  /* what it was asked and has not answered */
@@ -63,9 +63,9 @@ typedef struct hf__server {
     /* What its last connection told, written under the store's mutex. */
     atomic_uint_least64_t seen_generation; /* that connection */
     atomic_int_least64_t  votes_from_us;   /* HF_NEVER_US: never */
-    atomic_bool           is_double;       /* an earlier one is the same server */
+    atomic_bool           is_duplicate;       /* an earlier one is the same server */
     uint64_t              generation;
-    bool                  judged;
+    bool                  evaluated;
     char                  run_id[48];
     int64_t               begun_us; /* when it was started, at the latest */
 
@@ -81,10 +81,10 @@ struct hf__redlock {
     size_t          count, majority;
     bool            durable, fenced;
     int64_t         max_lease_ms;
-    int64_t         patience_ms; /* how long a server that was not silent is waited for */
+    int64_t         reply_timeout_ms; /* how long a server that was not silent is waited for */
     hf__event_loop       *loop;
     hf__event_source   source; /* looks after waits and debts */
-    hf__server      servers[HF__MEMBERS_MAX];
+    hf__server      servers[HF__REDLOCK_SERVERS_MAX];
     pthread_mutex_t mutex;
     hf__wait       *waits;
     hf__renewed    *renewed;
@@ -93,7 +93,7 @@ struct hf__redlock {
     int             wake_fds[8]; /* eventfds for drivers */
     size_t          wake_fd_count;
     int64_t         due_us; /* of waits and debts */
-    struct meeting *meeting;
+    struct startup *startup;
 };
 
 /* ---- claim->mark */
@@ -122,22 +122,22 @@ static inline void hf__redlock_mark_set(hf_claim *claim, hf__mark mark)
 
 /* Reads the URL and makes the servers, unconnected; connects to them all at once, and returns when a majority is there,
  * and those that are quick. After a failure of the second hf__servers_close(). */
-int  hf__servers_make(hf__redlock *store, const hf_url *url, hf_error *err);
-int  hf__servers_meet(hf__redlock *store, hf_error *err);
+int  hf__servers_create(hf__redlock *store, const hf_url *url, hf_error *err);
+int  hf__servers_connect(hf__redlock *store, hf_error *err);
 void hf__servers_close(hf__redlock *store);
-void hf__servers_forget_meeting(hf__redlock *store); /* after all connections were closed */
+void hf__servers_free_startup(hf__redlock *store); /* after all connections were closed */
 
 bool hf__server_is_silent(const hf__server *server, int64_t now_us);
 
 /* It is silent, and the others are a majority: nobody waits for it. */
-bool hf__server_is_spare(const hf__server *server, int64_t now_us);
+bool hf__server_is_skippable(const hf__server *server, int64_t now_us);
 
 /* Whether to ask it now: not where it is spare, and something is under way to it, or was just now. */
-bool hf__server_may_ask(hf__server *server, int64_t now_us);
-void hf__server_asked(hf__server *server, int64_t now_us);
+bool hf__server_may_send(hf__server *server, int64_t now_us);
+void hf__server_on_sent(hf__server *server, int64_t now_us);
 
 /* What it was asked has ended with this status; deadline_us: of that. */
-void hf__server_ended(hf__server *server, int status, int64_t deadline_us);
+void hf__server_on_done(hf__server *server, int status, int64_t deadline_us);
 
 /* Whether its answer counts; else `why` says why not (may be NULL). */
 bool hf__server_votes(hf__server *server, char *why, size_t size);
@@ -205,7 +205,7 @@ struct hf__round {
     unsigned   undo_left;
     hf_request verb; /* a copy of what was asked, for what comes after the request is done; not its pointers */
     hf_claim   claim;
-    uint8_t    votes[HF__MEMBERS_MAX];
+    uint8_t    votes[HF__REDLOCK_SERVERS_MAX];
     char      *name;
 
     /* Attempt: called when the fence has been written back, and when an awaited undo has ended. */

@@ -103,7 +103,7 @@ static void release_done(hf_request *request)
     size_t     i = ask->server->index;
     bool       answered = request->status == HF_OK;
 
-    hf__server_ended(ask->server, request->status, request->deadline_us);
+    hf__server_on_done(ask->server, request->status, request->deadline_us);
     pthread_mutex_lock(&round->flight.mutex);
     round->votes[i] = !answered ? HF__VOTE_FAILED : request->verdict.found ? HF__VOTE_GRANTED : HF__VOTE_REFUSED;
     if (!answered)

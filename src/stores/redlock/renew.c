@@ -108,7 +108,7 @@ static void join_done(hf_request *request)
     bool         released, left = request->status != HF_OK || request->verdict.answer == HF_GRANTED;
     hf__undo     undo = {.lasts_us = hf__after_ms(hf__now_us(), j->claim.lease_ms)};
 
-    hf__server_ended(j->server, request->status, request->deadline_us);
+    hf__server_on_done(j->server, request->status, request->deadline_us);
     pthread_mutex_lock(&store->mutex);
     released = j->entry->released;
     leave_entry(store, j->entry);
@@ -147,12 +147,12 @@ static void begin_join(hf__server *server, const hf_claim *claim, hf__renewed *e
     j->entry = entry;
     j->request.verb = HF_VERB_ATTEMPT;
     j->request.claim = &j->claim;
-    j->request.deadline_us = hf__after_ms(now_us, store->patience_ms);
+    j->request.deadline_us = hf__after_ms(now_us, store->reply_timeout_ms);
     j->request.not_after_us = hf__server_not_after_us(server, j->request.deadline_us);
     j->request.owner = j;
     j->request.done = join_done;
-    hf__server_asked(server, now_us);
-    hf__redis_ops.begin(server->member, &j->request);
+    hf__server_on_sent(server, now_us);
+    hf__redis_ops.begin(server->redis, &j->request);
 }
 
 /* ---- what the answers say ---- */
@@ -182,7 +182,7 @@ static tally count(const renewing *r, size_t row)
 /* The least that a majority keeps, as far as servers say that it is less than was asked for. */
 static int64_t common_lease_ms(const renewing *r, size_t row)
 {
-    int64_t leases[HF__MEMBERS_MAX];
+    int64_t leases[HF__REDLOCK_SERVERS_MAX];
     size_t  n = 0;
 
     for (size_t i = 0; i < r->flight.store->count; i++)
@@ -278,7 +278,7 @@ static void part_done(hf_request *request)
     part     *p = request->owner;
     renewing *r = p->whole;
 
-    hf__server_ended(p->server, request->status, request->deadline_us);
+    hf__server_on_done(p->server, request->status, request->deadline_us);
     pthread_mutex_lock(&r->flight.mutex);
     p->ended = true;
     p->answered = request->status == HF_OK;
@@ -349,15 +349,15 @@ static renewing *renewing_new(hf__redlock *store, hf_request *request)
 static void begin_part(renewing *r, part *p)
 {
     int64_t now_us = hf__now_us();
-    bool    late = hf__server_is_spare(p->server, now_us);
+    bool    late = hf__server_is_skippable(p->server, now_us);
 
     /* A server that falls silent just now may not use up the time in which the others' answers still count. */
     p->request.deadline_us =
         late ? hf__flight_patience_us(&r->flight, now_us, true) : now_us + (r->deadline_us - now_us) / 2;
     if (r->deadline_us < p->request.deadline_us)
         p->request.deadline_us = r->deadline_us;
-    hf__server_asked(p->server, now_us);
-    hf__redis_ops.begin(p->server->member, &p->request);
+    hf__server_on_sent(p->server, now_us);
+    hf__redis_ops.begin(p->server->redis, &p->request);
 }
 
 static void begin_all(renewing *r, bool driven)
@@ -371,7 +371,7 @@ static void begin_all(renewing *r, bool driven)
     r->beginning = true;
     for (size_t i = 0; i < store->count; i++) {
         part *p = &r->parts[i];
-        p->begun = hf__server_may_ask(p->server, r->flight.begun_us);
+        p->begun = hf__server_may_send(p->server, r->flight.begun_us);
         if (!p->begun)
             continue;
         p->request.driven = driven;

@@ -46,7 +46,7 @@ hf__ask *hf__ask_make(hf__round *round, size_t i, int verb, void (*done)(hf_requ
     hf__ask    *ask = &round->asks[i];
     hf__server *server = &round->flight.store->servers[i];
     int64_t     now_us = hf__now_us();
-    bool        late = hf__server_is_spare(server, now_us);
+    bool        late = hf__server_is_skippable(server, now_us);
 
     memset(ask, 0, sizeof *ask);
     ask->round = round;
@@ -68,8 +68,8 @@ hf__ask *hf__ask_make(hf__round *round, size_t i, int verb, void (*done)(hf_requ
 void hf__ask_begin(hf__ask *ask, bool driven)
 {
     ask->request.driven = driven;
-    hf__server_asked(ask->server, hf__now_us());
-    hf__redis_ops.begin(ask->server->member, &ask->request);
+    hf__server_on_sent(ask->server, hf__now_us());
+    hf__redis_ops.begin(ask->server->redis, &ask->request);
 }
 
 static const char *said(const hf__round *round, size_t i, char *text, size_t size)
@@ -119,7 +119,7 @@ int hf__round_short(hf__round *round, const char *what, hf_error *err)
     used = (size_t)snprintf(text, sizeof text, "%s by a majority of %zu Redis servers:", what, servers);
     for (size_t i = 0; i < servers; i++) {
         size_t room = (sizeof text - used) / (servers - i);
-        used += hf__member_reason(text + used, room, round->flight.store->servers[i].label,
+        used += hf__redlock_server_reason(text + used, room, round->flight.store->servers[i].label,
                                   said(round, i, why, sizeof why));
         if (i + 1 < servers && used + 1 < sizeof text)
             text[used++] = ';';

@@ -30,26 +30,26 @@ bool hf__server_is_silent(const hf__server *server, int64_t now_us)
     return atomic_load(&server->pending) > 0 && now_us - atomic_load(&server->last_reply_us) > SILENT_US;
 }
 
-bool hf__server_is_spare(const hf__server *server, int64_t now_us)
+bool hf__server_is_skippable(const hf__server *server, int64_t now_us)
 {
     const hf__redlock *store = server->store;
-    size_t             speaking = 0;
+    size_t             responsive = 0;
 
     if (!hf__server_is_silent(server, now_us))
         return false;
     for (size_t i = 0; i < store->count; i++)
-        speaking += !hf__server_is_silent(&store->servers[i], now_us);
-    return speaking >= store->majority;
+        responsive += !hf__server_is_silent(&store->servers[i], now_us);
+    return responsive >= store->majority;
 }
 
-bool hf__server_may_ask(hf__server *server, int64_t now_us)
+bool hf__server_may_send(hf__server *server, int64_t now_us)
 {
-    if (!hf__server_is_spare(server, now_us))
+    if (!hf__server_is_skippable(server, now_us))
         return true;
     return atomic_load(&server->pending) == 0 && now_us >= atomic_load(&server->probe_us);
 }
 
-void hf__server_asked(hf__server *server, int64_t now_us)
+void hf__server_on_sent(hf__server *server, int64_t now_us)
 {
     if (atomic_fetch_add(&server->pending, 1) == 0)
         atomic_store(&server->last_reply_us, now_us);
@@ -58,14 +58,14 @@ void hf__server_asked(hf__server *server, int64_t now_us)
 }
 
 /* A server that refuses speaks. One that was given up, or whose connection is gone, does not. */
-void hf__server_ended(hf__server *server, int status, int64_t deadline_us)
+void hf__server_on_done(hf__server *server, int status, int64_t deadline_us)
 {
     int64_t now_us = hf__now_us();
-    bool    spoke = status == HF_OK ||
-                 (status != HF_ECLOSED && now_us < deadline_us && hf__multiplexer_is_open(hf__member_mux(server->member)));
+    bool    responded = status == HF_OK ||
+                 (status != HF_ECLOSED && now_us < deadline_us && hf__multiplexer_is_open(hf__redlock_server_mux(server->redis)));
 
     atomic_fetch_sub(&server->pending, 1);
-    if (spoke) {
+    if (responded) {
         atomic_store(&server->last_reply_us, now_us);
         if (atomic_exchange(&server->silent, false)) {
             pthread_mutex_lock(&server->store->mutex);
@@ -80,7 +80,7 @@ void hf__server_ended(hf__server *server, int status, int64_t deadline_us)
 
 /* ---- votes ---- */
 
-static const hf__server *namesake(const hf__server *server)
+static const hf__server *find_duplicate(const hf__server *server)
 {
     hf__redlock *store = server->store;
 
@@ -91,15 +91,15 @@ static const hf__server *namesake(const hf__server *server)
 }
 
 /* Under the mutex: what the connection of this generation told. */
-static void judge(hf__server *server, uint64_t generation)
+static void evaluate(hf__server *server, uint64_t generation)
 {
     hf__redlock    *store = server->store;
     int64_t         now_us = hf__now_us();
     hf__server_info info;
 
-    hf__multiplexer_server_info(hf__member_mux(server->member), &info);
+    hf__multiplexer_server_info(hf__redlock_server_mux(server->redis), &info);
     server->generation = generation;
-    server->judged = true;
+    server->evaluated = true;
     snprintf(server->run_id, sizeof server->run_id, "%s", info.run_id);
     server->begun_us = info.run_id[0] != '\0' ? now_us - info.uptime_s * HF_US_PER_S : HF_NEVER_US;
     if (store->durable)
@@ -109,16 +109,16 @@ static void judge(hf__server *server, uint64_t generation)
     else
         atomic_store(&server->votes_from_us, hf__after_ms(server->begun_us, store->max_lease_ms));
     for (size_t i = 0; i < store->count; i++) /* the later one of two names */
-        store->servers[i].is_double = namesake(&store->servers[i]) != NULL && namesake(&store->servers[i])->index < i;
+        store->servers[i].is_duplicate = find_duplicate(&store->servers[i]) != NULL && find_duplicate(&store->servers[i])->index < i;
     atomic_store(&server->seen_generation, generation);
 }
 
-static void say_why(const hf__server *server, int64_t now_us, char *why, size_t size)
+static void explain_no_vote(const hf__server *server, int64_t now_us, char *why, size_t size)
 {
     int64_t votes_us = atomic_load(&server->votes_from_us);
 
-    if (server->is_double)
-        snprintf(why, size, "is the same server as %.60s", namesake(server)->label);
+    if (server->is_duplicate)
+        snprintf(why, size, "is the same server as %.60s", find_duplicate(server)->label);
     else if (votes_us == HF_NEVER_US)
         snprintf(why, size, "does not say when it was started (INFO), so it cannot vote");
     else
@@ -128,31 +128,31 @@ static void say_why(const hf__server *server, int64_t now_us, char *why, size_t 
 
 bool hf__server_votes(hf__server *server, char *why, size_t size)
 {
-    uint64_t generation = hf__multiplexer_generation(hf__member_mux(server->member));
+    uint64_t generation = hf__multiplexer_generation(hf__redlock_server_mux(server->redis));
     int64_t  now_us = hf__now_us();
     bool     votes;
 
-    if (generation == atomic_load(&server->seen_generation) && !atomic_load(&server->is_double) &&
+    if (generation == atomic_load(&server->seen_generation) && !atomic_load(&server->is_duplicate) &&
         now_us >= atomic_load(&server->votes_from_us))
         return true;
     pthread_mutex_lock(&server->store->mutex);
-    if (!server->judged || server->generation != generation)
-        judge(server, generation);
-    votes = !server->is_double && now_us >= atomic_load(&server->votes_from_us);
+    if (!server->evaluated || server->generation != generation)
+        evaluate(server, generation);
+    votes = !server->is_duplicate && now_us >= atomic_load(&server->votes_from_us);
     if (!votes && why != NULL)
-        say_why(server, now_us, why, size);
+        explain_no_vote(server, now_us, why, size);
     pthread_mutex_unlock(&server->store->mutex);
     return votes;
 }
 
 int64_t hf__server_not_after_us(const hf__server *server, int64_t at_us)
 {
-    return hf__redis_ops.clock_us(server->member) + (at_us - hf__now_us());
+    return hf__redis_ops.clock_us(server->redis) + (at_us - hf__now_us());
 }
 
 /* ---- making ---- */
 
-int hf__servers_make(hf__redlock *store, const hf_url *url, hf_error *err)
+int hf__servers_create(hf__redlock *store, const hf_url *url, hf_error *err)
 {
     hf__urls urls;
     int      status = hf__urls_read(&urls, url, err);
@@ -167,9 +167,9 @@ int hf__servers_make(hf__redlock *store, const hf_url *url, hf_error *err)
         server->env.post_claim = hf__waits_post_claim;
         atomic_init(&server->votes_from_us, HF_NEVER_US);
         atomic_init(&server->seen_generation, UINT64_MAX);
-        status = hf__member_open(&server->member, &urls.list[i], &server->env, store->loop, err);
+        status = hf__redlock_server_open(&server->redis, &urls.list[i], &server->env, store->loop, err);
         if (status == HF_OK) {
-            hf__member_name(server->member, server->label, sizeof server->label);
+            hf__redlock_server_name(server->redis, server->label, sizeof server->label);
             store->count++;
         }
     }
@@ -182,60 +182,60 @@ int hf__servers_make(hf__redlock *store, const hf_url *url, hf_error *err)
 void hf__servers_close(hf__redlock *store)
 {
     for (size_t i = 0; i < store->count; i++)
-        hf__member_end(store->servers[i].member);
+        hf__redlock_server_shutdown(store->servers[i].redis);
     for (size_t i = 0; i < store->count; i++)
-        hf__member_close(store->servers[i].member);
+        hf__redlock_server_close(store->servers[i].redis);
 }
 
 /* ---- meeting ---- */
 
-typedef struct meeting meeting;
+typedef struct startup startup;
 
-typedef struct guest {
+typedef struct ping {
     hf__command command;
     char        ping_text[HF__RESP_SHORT];
-    meeting    *meeting;
-    bool        came, ended;
+    startup    *startup;
+    bool        replied, ended;
     hf_error    err;
-} guest;
+} ping;
 
-struct meeting {
+struct startup {
     pthread_mutex_t mutex;
     pthread_cond_t  cond;
-    guest           guests[HF__MEMBERS_MAX];
-    size_t          came, ended;
+    ping           pings[HF__REDLOCK_SERVERS_MAX];
+    size_t          replied, ended;
 };
 
-static void guest_done(hf__command *command, redisReply *reply, const hf_error *err)
+static void ping_done(hf__command *command, redisReply *reply, const hf_error *err)
 {
-    guest   *g = command->owner;
-    meeting *m = g->meeting;
+    ping   *p = command->owner;
+    startup *s = p->startup;
 
-    pthread_mutex_lock(&m->mutex);
-    g->ended = true;
-    g->came = reply != NULL;
+    pthread_mutex_lock(&s->mutex);
+    p->ended = true;
+    p->replied = reply != NULL;
     if (reply == NULL)
-        g->err = *err;
-    m->came += g->came;
-    m->ended++;
-    pthread_cond_signal(&m->cond);
-    pthread_mutex_unlock(&m->mutex);
+        p->err = *err;
+    s->replied += p->replied;
+    s->ended++;
+    pthread_cond_signal(&s->cond);
+    pthread_mutex_unlock(&s->mutex);
     if (reply != NULL)
         freeReplyObject(reply);
 }
 
-static int tell_absent(hf__redlock *store, const meeting *m, hf_error *err)
+static int fail_no_quorum(hf__redlock *store, const startup *s, hf_error *err)
 {
     char   text[sizeof err->text];
-    size_t left = store->count - m->came, used;
+    size_t left = store->count - s->replied, used;
 
-    used = (size_t)snprintf(text, sizeof text, "%zu of %zu Redis servers can be used, and it takes %zu:", m->came,
+    used = (size_t)snprintf(text, sizeof text, "%zu of %zu Redis servers can be used, and it takes %zu:", s->replied,
                             store->count, store->majority);
     for (size_t i = 0; i < store->count; i++) {
-        if (m->guests[i].came)
+        if (s->pings[i].replied)
             continue;
         used +=
-            hf__member_reason(text + used, (sizeof text - used) / left, store->servers[i].label, m->guests[i].err.text);
+            hf__redlock_server_reason(text + used, (sizeof text - used) / left, store->servers[i].label, s->pings[i].err.text);
         left--;
         if (left > 0 && used + 1 < sizeof text)
             text[used++] = ';';
@@ -243,72 +243,72 @@ static int tell_absent(hf__redlock *store, const meeting *m, hf_error *err)
     return hf__fail(err, HF_ENOQUORUM, "%s", text);
 }
 
-static int check_doubles(hf__redlock *store, const meeting *m, hf_error *err)
+static int check_duplicates(hf__redlock *store, const startup *s, hf_error *err)
 {
     for (size_t i = 0; i < store->count; i++)
-        if (m->guests[i].came)
+        if (s->pings[i].replied)
             hf__server_votes(&store->servers[i], NULL, 0);
     for (size_t i = 0; i < store->count; i++)
-        if (store->servers[i].is_double)
+        if (store->servers[i].is_duplicate)
             return hf__fail(err, HF_EINVALID,
                             "%s and %s are one Redis server (run id %.8s...): each server has one vote; name each once",
-                            namesake(&store->servers[i])->label, store->servers[i].label, store->servers[i].run_id);
+                            find_duplicate(&store->servers[i])->label, store->servers[i].label, store->servers[i].run_id);
     return HF_OK;
 }
 
 /* Under the meeting's mutex. The quick ones of the rest are waited for as well: as long again as it took. */
-static void await(hf__redlock *store, meeting *m, int64_t deadline_us)
+static void await_majority(hf__redlock *store, startup *s, int64_t deadline_us)
 {
     int64_t begun_us = hf__now_us(), grace_us;
 
-    while (m->came < store->majority && m->ended < store->count && hf__now_us() < deadline_us)
-        hf__cond_wait_until(&m->cond, &m->mutex, deadline_us);
+    while (s->replied < store->majority && s->ended < store->count && hf__now_us() < deadline_us)
+        hf__cond_wait_until(&s->cond, &s->mutex, deadline_us);
     grace_us = hf__now_us() - begun_us;
     grace_us = grace_us < GRACE_MIN_US ? GRACE_MIN_US : grace_us > GRACE_MAX_US ? GRACE_MAX_US : grace_us;
     if (hf__now_us() + grace_us < deadline_us)
         deadline_us = hf__now_us() + grace_us;
-    while (m->came >= store->majority && m->ended < store->count && hf__now_us() < deadline_us)
-        hf__cond_wait_until(&m->cond, &m->mutex, deadline_us);
+    while (s->replied >= store->majority && s->ended < store->count && hf__now_us() < deadline_us)
+        hf__cond_wait_until(&s->cond, &s->mutex, deadline_us);
 }
 
-int hf__servers_meet(hf__redlock *store, hf_error *err)
+int hf__servers_connect(hf__redlock *store, hf_error *err)
 {
     int64_t  deadline_us = hf__after_ms(hf__now_us(), store->base.env->server_timeout_ms);
-    meeting *m = calloc(1, sizeof *m);
+    startup *s = calloc(1, sizeof *s);
     int      status;
 
-    if (m == NULL)
+    if (s == NULL)
         return hf__fail(err, HF_EEXHAUSTED, "out of memory for a store of several servers");
-    pthread_mutex_init(&m->mutex, NULL);
-    hf__cond_init(&m->cond);
+    pthread_mutex_init(&s->mutex, NULL);
+    hf__cond_init(&s->cond);
     for (size_t i = 0; i < store->count; i++) {
-        guest *g = &m->guests[i];
-        g->meeting = m;
-        g->command = (hf__command){.text = g->ping_text,
-                                   .len = hf__resp_short(g->ping_text, HF__WORDS("PING")),
+        ping *p = &s->pings[i];
+        p->startup = s;
+        p->command = (hf__command){.text = p->ping_text,
+                                   .len = hf__resp_short(p->ping_text, HF__WORDS("PING")),
                                    .deadline_us = deadline_us,
-                                   .done = guest_done};
-        g->command.owner = g;
-        hf__fail(&g->err, HF_EUNREACHABLE, "%s did not answer in time", store->servers[i].label);
-        hf__multiplexer_submit(hf__member_mux(store->servers[i].member), &g->command, false);
+                                   .done = ping_done};
+        p->command.owner = p;
+        hf__fail(&p->err, HF_EUNREACHABLE, "%s did not answer in time", store->servers[i].label);
+        hf__multiplexer_submit(hf__redlock_server_mux(store->servers[i].redis), &p->command, false);
     }
-    pthread_mutex_lock(&m->mutex);
-    await(store, m, deadline_us);
+    pthread_mutex_lock(&s->mutex);
+    await_majority(store, s, deadline_us);
     for (size_t i = 0; i < store->count; i++)
-        atomic_store(&store->servers[i].silent, !m->guests[i].came);
-    status = m->came >= store->majority ? HF_OK : tell_absent(store, m, err);
-    store->meeting = m; /* until the last guest has come, or is given up by the closing */
-    pthread_mutex_unlock(&m->mutex);
-    return status == HF_OK ? check_doubles(store, m, err) : status;
+        atomic_store(&store->servers[i].silent, !s->pings[i].replied);
+    status = s->replied >= store->majority ? HF_OK : fail_no_quorum(store, s, err);
+    store->startup = s; /* until the last guest has come, or is given up by the closing */
+    pthread_mutex_unlock(&s->mutex);
+    return status == HF_OK ? check_duplicates(store, s, err) : status;
 }
 
-void hf__servers_forget_meeting(hf__redlock *store)
+void hf__servers_free_startup(hf__redlock *store)
 {
-    meeting *m = store->meeting;
+    startup *s = store->startup;
 
-    if (m == NULL)
+    if (s == NULL)
         return;
-    pthread_mutex_destroy(&m->mutex);
-    pthread_cond_destroy(&m->cond);
-    free(m);
+    pthread_mutex_destroy(&s->mutex);
+    pthread_cond_destroy(&s->cond);
+    free(s);
 }

@@ -91,7 +91,7 @@ static void debt_done(hf_request *request)
     int        status = request->status;
 
     debt->round = NULL;
-    hf__server_ended(debt->server, status, request->deadline_us);
+    hf__server_on_done(debt->server, status, request->deadline_us);
     debts_judge(debt->server, status);
     if (status == HF_OK || !debt->insists)
         free(debt);
@@ -111,7 +111,7 @@ static void send(hf__debt *debt)
     memset(request, 0, sizeof *request);
     request->verb = HF_VERB_RELEASE;
     request->claim = &debt->claim;
-    request->deadline_us = hf__after_ms(now_us, debt->server->store->patience_ms);
+    request->deadline_us = hf__after_ms(now_us, debt->server->store->reply_timeout_ms);
     if (debt->round != NULL && debt->round->verb.deadline_us < request->deadline_us)
         request->deadline_us = debt->round->verb.deadline_us; /* it is sent all the same, and waited for no longer */
     request->unanswered = debt->undo.unanswered_until_us > now_us;
@@ -121,11 +121,11 @@ static void send(hf__debt *debt)
     request->keep_ms = hf__ms_until(debt->undo.keep_until_us, now_us);
     request->done = debt_done;
     request->owner = debt;
-    hf__server_asked(debt->server, now_us);
+    hf__server_on_sent(debt->server, now_us);
     if (debt->round == NULL && !debt->insists) /* the claim may ask again before this is answered */
-        hf__redis_release_in_order(debt->server->member, request);
+        hf__redis_release_in_order(debt->server->redis, request);
     else
-        hf__redis_ops.begin(debt->server->member, request);
+        hf__redis_ops.begin(debt->server->redis, request);
 }
 
 void hf__undo_begin(hf__server *server, const hf_claim *claim, const hf__undo *undo, hf__round *round, bool insists)
@@ -173,7 +173,7 @@ static void pay(hf__server *server, int64_t now_us)
     hf__debt *some, *debt, *next;
 
     pthread_mutex_lock(&server->store->mutex);
-    some = now_us >= server->debts_from_us && hf__server_may_ask(server, now_us) ? take_some(server) : NULL;
+    some = now_us >= server->debts_from_us && hf__server_may_send(server, now_us) ? take_some(server) : NULL;
     pthread_mutex_unlock(&server->store->mutex);
     DL_FOREACH_SAFE (some, debt, next) {
         DL_DELETE(some, debt);

@@ -99,14 +99,14 @@ static int parse_all(hf__urls *urls, const hf_url *whole, hf_error *err)
     int   status = hosts != NULL ? HF_OK : no_memory(err);
 
     while (status == HF_OK && whole->host != NULL && (one = strsep(&rest, ",")) != NULL)
-        status = urls->count < HF__MEMBERS_MAX ? parse_host(urls, whole, one, err) : HF_EUNSUPPORTED;
+        status = urls->count < HF__REDLOCK_SERVERS_MAX ? parse_host(urls, whole, one, err) : HF_EUNSUPPORTED;
     for (size_t i = 0; status == HF_OK && i < whole->param_count; i++)
         if (strcmp(whole->params[i].key, "server") == 0)
             status =
-                urls->count < HF__MEMBERS_MAX ? parse_server(urls, whole, whole->params[i].value, err) : HF_EUNSUPPORTED;
+                urls->count < HF__REDLOCK_SERVERS_MAX ? parse_server(urls, whole, whole->params[i].value, err) : HF_EUNSUPPORTED;
     free(hosts);
     if (status == HF_EUNSUPPORTED)
-        status = hf__fail(err, HF_EINVALID, "the redlock URL has more than %d servers", HF__MEMBERS_MAX);
+        status = hf__fail(err, HF_EINVALID, "the redlock URL has more than %d servers", HF__REDLOCK_SERVERS_MAX);
     return status;
 }
 

@@ -20,7 +20,7 @@
 
 typedef struct hf__urls {
     size_t count;
-    hf_url list[HF__MEMBERS_MAX];
+    hf_url list[HF__REDLOCK_SERVERS_MAX];
 } hf__urls;
 
 /* HF_EINVALID with the reason, HF_EEXHAUSTED. To be finished in any case. */

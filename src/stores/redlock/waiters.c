@@ -19,7 +19,7 @@
 struct hf__wait {
     UT_hash_handle hh; /* by claim */
     hf_id          id;
-    int64_t        marks[HF__MEMBERS_MAX]; /* what each server's store keeps of the claim */
+    int64_t        marks[HF__REDLOCK_SERVERS_MAX]; /* what each server's store keeps of the claim */
     uint16_t       refusers;
     uint16_t       open;   /* servers that would have granted */
     uint16_t       told;   /* servers that have told since the last attempt */
@@ -203,7 +203,7 @@ void hf__waits_watch(hf__redlock *store, hf_claim *claim)
 {
     hf_claim  own = *claim;
     hf__wait *wait;
-    int64_t   marks[HF__MEMBERS_MAX];
+    int64_t   marks[HF__REDLOCK_SERVERS_MAX];
     uint16_t  refusers = 0;
 
     pthread_mutex_lock(&store->mutex);
@@ -217,7 +217,7 @@ void hf__waits_watch(hf__redlock *store, hf_claim *claim)
         if ((refusers & 1u << i) == 0)
             continue;
         own.mark = marks[i];
-        hf__redis_ops.watch(store->servers[i].member, &own, false);
+        hf__redis_ops.watch(store->servers[i].redis, &own, false);
     }
 }
 
@@ -226,7 +226,7 @@ void hf__waits_unwatch(hf__redlock *store, hf_claim *claim)
 {
     hf__waits_end(store, &claim->id);
     for (size_t i = 0; i < store->count; i++)
-        hf__redis_ops.unwatch(store->servers[i].member, claim);
+        hf__redis_ops.unwatch(store->servers[i].redis, claim);
 }
 
 void hf__waits_drop(hf__redlock *store)

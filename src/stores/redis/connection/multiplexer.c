@@ -175,7 +175,7 @@ static void send_releases_on_previous(hf__multiplexer *mux, hf__command *const *
  * a claim asks again after a round that took its votes back. */
 static bool keeps_for_releases(const hf__multiplexer *mux)
 {
-    return mux->silent && !mux->server_moved && !mux->config->is_member;
+    return mux->silent && !mux->server_moved && !mux->config->is_redlock_server;
 }
 
 /* Of a broken link, by whoever leads. What was sent is in doubt; what was not goes over the next one. The reset is made
@@ -278,7 +278,7 @@ static void on_connected(hf__multiplexer *mux)
 {
     mux->opening = mux->connect_failed = false;
     drop_previous(mux);
-    if (!mux->config->is_member)
+    if (!mux->config->is_redlock_server)
         hf__connection_set_ack_timeout(mux->conn);
     mux->info = *hf__connection_server_info(mux->conn);
     if (mux->info.has_time)

@@ -158,7 +158,7 @@ hf__operation *hf__operation_new(hf__redis *store, hf_request *request, hf__repl
     op->on_reply = on_reply;
     op->compose = compose;
     op->routed.compose = compose != NULL ? compose_again : NULL;
-    op->driven = request->driven && !store->config.is_member;
+    op->driven = request->driven && !store->config.is_redlock_server;
     op->routed.driven = request->driven;
     op->name = claim->name;
     op->name_len = claim->name_len;

@@ -53,7 +53,7 @@ struct hf__redis_config {
     char             *master_name;
     bool              cluster;     /* the hosts are some nodes of a cluster */
     bool              any_role;    /* a link to a replica will do */
-    bool              is_member;   /* one of a majority's servers: no command is sent twice */
+    bool              is_redlock_server;   /* one of a majority's servers: no command is sent twice */
     bool              is_sentinel; /* these are the settings of links to Sentinels: hosts, who, TLS */
 
     /* Who. NULL: nobody in particular. */
