@@ -23,7 +23,7 @@ typedef struct listed {
     char           name[]; /* then the key: the claim, and whether it is held */
 } listed;
 
-typedef struct look {
+typedef struct admin {
     hf__redlock *store;
     hf_request  *request;
     hf__server  *server; /* that is being asked */
@@ -32,65 +32,65 @@ typedef struct look {
     bool         failed, stopped;
     size_t       answered, refused;
     int          refusal;   /* a status that will not pass */
-    char         said[400]; /* by those that did not */
-    size_t       said_len;
-} look;
+    char         errors[400]; /* by those that did not */
+    size_t       errors_len;
+} admin;
 
 /* ---- asking ---- */
 
-static void nothing(hf_request *request)
+static void ignore_done(hf_request *request)
 {
     (void)request;
 }
 
-static void say(look *l, const char *text)
+static void add_error(admin *a, const char *text)
 {
-    size_t room = sizeof l->said - l->said_len;
-    int    len = snprintf(l->said + l->said_len, room, "%s%.120s", l->said_len > 0 ? "; " : "", text);
+    size_t room = sizeof a->errors - a->errors_len;
+    int    len = snprintf(a->errors + a->errors_len, room, "%s%.120s", a->errors_len > 0 ? "; " : "", text);
 
-    l->said_len += (size_t)len < room ? (size_t)len : room - 1;
+    a->errors_len += (size_t)len < room ? (size_t)len : room - 1;
 }
 
-static bool take_entry(const hf_entry *entry, void *arg);
-static bool take_finding(const hf_finding *finding, void *arg);
+static bool on_entry(const hf_entry *entry, void *arg);
+static bool on_finding(const hf_finding *finding, void *arg);
 
 /* `one` is as the request, for one server. */
-static bool ask(look *l, hf__server *server, hf_request *one)
+static bool call_server(admin *a, hf__server *server, hf_request *one)
 {
     int64_t now_us = hf__now_us();
     bool    late = hf__server_is_skippable(server, now_us);
 
-    *one = *l->request;
+    *one = *a->request;
     one->driven = false;
-    one->done = nothing;
-    one->each = take_entry;
-    one->finding = take_finding;
-    one->each_arg = l;
-    one->deadline_us = hf__after_ms(now_us, l->store->reply_timeout_ms * (late ? 1 : 2));
-    if (l->request->deadline_us < one->deadline_us)
-        one->deadline_us = l->request->deadline_us;
-    l->server = server;
+    one->done = ignore_done;
+    one->each = on_entry;
+    one->finding = on_finding;
+    one->each_arg = a;
+    one->deadline_us = hf__after_ms(now_us, a->store->reply_timeout_ms * (late ? 1 : 2));
+    if (a->request->deadline_us < one->deadline_us)
+        one->deadline_us = a->request->deadline_us;
+    a->server = server;
     hf__server_on_sent(server, now_us);
     hf__redis_ops.begin(server->redis, one);
     hf__server_on_done(server, one->status, one->deadline_us);
-    l->answered += one->status == HF_OK;
+    a->answered += one->status == HF_OK;
     if (one->status != HF_OK)
-        say(l, one->err.text);
+        add_error(a, one->err.text);
     if (one->status != HF_OK && one->status != HF_EUNREACHABLE) {
-        l->refused++;
-        l->refusal = one->status;
+        a->refused++;
+        a->refusal = one->status;
     }
     return one->status == HF_OK;
 }
 
-static int outcome(const look *l)
+static int outcome(const admin *a)
 {
-    if (l->failed)
-        return hf__fail(&l->request->err, HF_EEXHAUSTED, "out of memory for a list");
-    if (l->answered >= l->store->majority)
+    if (a->failed)
+        return hf__fail(&a->request->err, HF_EEXHAUSTED, "out of memory for a list");
+    if (a->answered >= a->store->majority)
         return HF_OK;
-    return hf__fail(&l->request->err, l->refused >= l->store->majority ? l->refusal : HF_ENOQUORUM,
-                    "%zu of %zu Redis servers answered: %.300s", l->answered, l->store->count, l->said);
+    return hf__fail(&a->request->err, a->refused >= a->store->majority ? a->refusal : HF_ENOQUORUM,
+                    "%zu of %zu Redis servers answered: %.300s", a->answered, a->store->count, a->errors);
 }
 
 /* ---- list ---- */
@@ -122,40 +122,40 @@ static void merge(hf_entry *into, const hf_entry *from)
         into->fence = from->fence;
 }
 
-static bool take_entry(const hf_entry *entry, void *arg)
+static bool on_entry(const hf_entry *entry, void *arg)
 {
-    look    *l = arg;
+    admin    *a = arg;
     hf_entry own = *entry;
     char     key[HF_NAME_MAX + sizeof entry->claim + 8];
     size_t   key_len;
     listed  *one;
 
-    if (!l->store->fenced) /* each server's own number means nothing beyond it */
+    if (!a->store->fenced) /* each server's own number means nothing beyond it */
         own.fence = 0;
     memcpy(key, entry->name, entry->name_len);
     key_len = entry->name_len + 1 +
               (size_t)snprintf(key + entry->name_len + 1, sizeof key - entry->name_len - 1, "%s %d", entry->claim,
                                entry->held);
     key[entry->name_len] = '\0';
-    HASH_FIND(hh, l->all, key, key_len, one);
+    HASH_FIND(hh, a->all, key, key_len, one);
     if (one != NULL) {
         merge(&one->entry, &own);
         one->entry.votes++;
         return true;
     }
-    one = l->count < LISTED_MAX ? new_listed(&own, key, key_len) : NULL;
+    one = a->count < LISTED_MAX ? new_listed(&own, key, key_len) : NULL;
     if (one == NULL) {
-        l->failed = true;
+        a->failed = true;
         return false;
     }
     one->entry.votes = 1;
-    HASH_ADD_KEYPTR(hh, l->all, one->name + entry->name_len + 1, key_len, one);
+    HASH_ADD_KEYPTR(hh, a->all, one->name + entry->name_len + 1, key_len, one);
     if (one->hh.tbl == NULL) {
         free(one);
-        l->failed = true;
+        a->failed = true;
         return false;
     }
-    l->count++;
+    a->count++;
     return true;
 }
 
@@ -177,29 +177,29 @@ static int compare(const listed *a, const listed *b)
 
 /* What fewer servers than a majority have is nobody's: a part of an attempt that is being given back. Those that do not
  * answer may have it. */
-static void drop_parts(look *l)
+static void drop_minorities(admin *a)
 {
-    size_t  silent = l->store->count - l->answered;
+    size_t  silent = a->store->count - a->answered;
     listed *one, *next;
 
-    HASH_ITER (hh, l->all, one, next) {
-        if ((size_t)one->entry.votes + silent >= l->store->majority)
+    HASH_ITER (hh, a->all, one, next) {
+        if ((size_t)one->entry.votes + silent >= a->store->majority)
             continue;
-        HASH_DEL(l->all, one);
+        HASH_DEL(a->all, one);
         free(one);
     }
 }
 
 /* Waiters that were told of by one server each have the same place there: here they have one after the other. */
-static void tell_all(look *l)
+static void report_entries(admin *a)
 {
     listed *one, *next, *before = NULL;
 
-    if (l->failed)
+    if (a->failed)
         return;
-    drop_parts(l);
-    HASH_SRT(hh, l->all, compare);
-    for (one = l->all; one != NULL && !l->stopped; one = next) {
+    drop_minorities(a);
+    HASH_SRT(hh, a->all, compare);
+    for (one = a->all; one != NULL && !a->stopped; one = next) {
         next = one->hh.next;
         if (one->entry.place > 0)
             one->entry.place = before != NULL && before->entry.place > 0 &&
@@ -208,23 +208,23 @@ static void tell_all(look *l)
                                    ? before->entry.place + 1
                                    : 1;
         before = one;
-        l->stopped = !l->request->each(&one->entry, l->request->each_arg);
+        a->stopped = !a->request->each(&one->entry, a->request->each_arg);
     }
 }
 
-static int list(look *l)
+static int list(admin *a)
 {
     hf_request one;
     listed    *entry, *next;
     int        status;
 
-    for (size_t i = 0; i < l->store->count && !l->failed; i++)
-        ask(l, &l->store->servers[i], &one);
-    status = outcome(l);
+    for (size_t i = 0; i < a->store->count && !a->failed; i++)
+        call_server(a, &a->store->servers[i], &one);
+    status = outcome(a);
     if (status == HF_OK)
-        tell_all(l);
-    HASH_ITER (hh, l->all, entry, next) {
-        HASH_DEL(l->all, entry);
+        report_entries(a);
+    HASH_ITER (hh, a->all, entry, next) {
+        HASH_DEL(a->all, entry);
         free(entry);
     }
     return status;
@@ -233,126 +233,126 @@ static int list(look *l)
 /* ---- break ---- */
 
 /* What stood on fewer servers than a majority was no lock, and is taken away without being counted. */
-static int break_all(look *l)
+static int break_all(admin *a)
 {
     hf_request one;
     int64_t    removed[HF__REDLOCK_SERVERS_MAX];
     size_t     count = 0;
 
-    for (size_t i = 0; i < l->store->count; i++)
-        if (ask(l, &l->store->servers[i], &one))
+    for (size_t i = 0; i < a->store->count; i++)
+        if (call_server(a, &a->store->servers[i], &one))
             removed[count++] = one.verdict.removed;
-    l->request->verdict.removed = hf__votes_common(removed, count, l->store->count);
-    return outcome(l);
+    a->request->verdict.removed = hf__votes_common(removed, count, a->store->count);
+    return outcome(a);
 }
 
 /* ---- check ---- */
 
-static void find(look *l, int severity, const char *topic, const char *format, ...)
+static void report(admin *a, int severity, const char *topic, const char *format, ...)
     __attribute__((format(printf, 4, 5)));
 
-static void find(look *l, int severity, const char *topic, const char *format, ...)
+static void report(admin *a, int severity, const char *topic, const char *format, ...)
 {
     hf_finding finding = {.severity = severity};
     va_list    args;
 
-    if (l->stopped)
+    if (a->stopped)
         return;
     snprintf(finding.topic, sizeof finding.topic, "%s", topic);
     va_start(args, format);
     vsnprintf(finding.text, sizeof finding.text, format, args);
     va_end(args);
-    l->stopped = !l->request->finding(&finding, l->request->each_arg);
+    a->stopped = !a->request->finding(&finding, a->request->each_arg);
 }
 
-static bool take_finding(const hf_finding *finding, void *arg)
+static bool on_finding(const hf_finding *finding, void *arg)
 {
-    look *l = arg;
+    admin *a = arg;
 
-    find(l, finding->severity, finding->topic, "%.80s: %s", l->server->label, finding->text);
-    return !l->stopped;
+    report(a, finding->severity, finding->topic, "%.80s: %s", a->server->label, finding->text);
+    return !a->stopped;
 }
 
-static void find_majority(look *l, size_t voters)
+static void report_majority(admin *a, size_t voters)
 {
-    hf__redlock *store = l->store;
+    hf__redlock *store = a->store;
     size_t       spare = voters > store->majority ? voters - store->majority : 0;
 
     if (voters < store->majority)
-        find(l, HF_DANGER, "majority", "%zu of %zu servers can vote, and it takes %zu: nothing can be locked", voters,
+        report(a, HF_DANGER, "majority", "%zu of %zu servers can vote, and it takes %zu: nothing can be locked", voters,
              store->count, store->majority);
     else
-        find(l, spare > 0 ? HF_FINE : HF_NOTABLE, "majority",
+        report(a, spare > 0 ? HF_FINE : HF_NOTABLE, "majority",
              "%zu of %zu servers can vote, and it takes %zu: %zu more may fail", voters, store->count, store->majority,
              spare);
     if (store->count % 2 == 0)
-        find(l, HF_NOTABLE, "servers", "%zu servers survive no more failures than %zu", store->count, store->count - 1);
+        report(a, HF_NOTABLE, "servers", "%zu servers survive no more failures than %zu", store->count, store->count - 1);
     if (store->durable)
-        find(l, HF_NOTABLE, "durable",
+        report(a, HF_NOTABLE, "durable",
              "durable=yes: a server that restarts votes at once; that is safe only where each server keeps every write "
              "(appendfsync always)");
-    find(l, HF_FINE, "fence",
+    report(a, HF_FINE, "fence",
          store->fenced ? "fence=majority: grants carry a fence"
                        : "none: what the locks guard cannot refuse a late write by its number");
 }
 
-static void find_skew(look *l, uint16_t answered)
+static void report_skew(admin *a, uint16_t answered)
 {
     int64_t     least = INT64_MAX, most = INT64_MIN;
     const char *ahead = "", *behind = "";
 
-    for (size_t i = 0; i < l->store->count; i++) {
-        int64_t offset_us = hf__multiplexer_offset_us(hf__redlock_server_mux(l->store->servers[i].redis));
+    for (size_t i = 0; i < a->store->count; i++) {
+        int64_t offset_us = hf__multiplexer_offset_us(hf__redlock_server_mux(a->store->servers[i].redis));
         if ((answered & 1u << i) == 0)
             continue;
         if (offset_us < least) {
             least = offset_us;
-            behind = l->store->servers[i].label;
+            behind = a->store->servers[i].label;
         }
         if (offset_us > most) {
             most = offset_us;
-            ahead = l->store->servers[i].label;
+            ahead = a->store->servers[i].label;
         }
     }
     if (least <= most)
-        find(l, most - least > SKEW_US ? HF_NOTABLE : HF_FINE, "clocks",
+        report(a, most - least > SKEW_US ? HF_NOTABLE : HF_FINE, "clocks",
              "the servers' clocks are %.3f s apart%s%.60s%s%.60s", (double)(most - least) / 1e6,
              most - least > SKEW_US ? ": ahead is " : "", most - least > SKEW_US ? ahead : "",
              most - least > SKEW_US ? ", behind " : "", most - least > SKEW_US ? behind : "");
 }
 
-static int check(look *l)
+static int check(admin *a)
 {
-    hf__redlock *store = l->store;
+    hf__redlock *store = a->store;
     hf_request   one;
     uint16_t     answered = 0;
     size_t       voters = 0;
     char         why[160];
 
-    for (size_t i = 0; i < store->count && !l->stopped; i++) {
+    for (size_t i = 0; i < store->count && !a->stopped; i++) {
         hf__server *server = &store->servers[i];
-        if (!ask(l, server, &one)) {
-            find(l, HF_DANGER, "server", "%.80s: %.200s", server->label, one.err.text);
+        if (!call_server(a, server, &one)) {
+            report(a, HF_DANGER, "server", "%.80s: %.200s", server->label, one.err.text);
             continue;
         }
         answered |= (uint16_t)(1u << i);
         if (hf__server_votes(server, why, sizeof why))
             voters++;
         else
-            find(l, HF_NOTABLE, "vote", "%.80s %.160s", server->label, why);
+            report(a, HF_NOTABLE, "vote", "%.80s %.160s", server->label, why);
     }
-    find_skew(l, answered);
-    find_majority(l, voters);
+    report_skew(a, answered);
+    report_majority(a, voters);
     return HF_OK;
 }
 
-void hf__redlock_look(hf__redlock *store, hf_request *request)
+void hf__redlock_admin(hf__redlock *store, hf_request *request)
 {
-    look l = {.store = store, .request = request};
+    admin a = {.store = store, .request = request};
 
     memset(&request->verdict, 0, sizeof request->verdict);
-    request->status = request->verb == HF_VERB_LIST    ? list(&l)
-                      : request->verb == HF_VERB_BREAK ? break_all(&l)
-                                                       : check(&l);
+    request->status = request->verb == HF_VERB_LIST    ? list(&a)
+                      : request->verb == HF_VERB_BREAK ? break_all(&a)
+                                                       : check(&a);
     hf__redis_complete(request, request->status, NULL);
 }

@@ -12,16 +12,16 @@
 #include "stores/redlock/redlock.h"
 
 /* The validity of a lease, as the Redlock page has it. */
-#define DRIFT_PART 100
+#define DRIFT_DIVISOR 100
 #define DRIFT_FIX_MS 2
 
 #define JITTER_MIN_MS 20
 #define JITTER_MAX_MS 1000
 #define TRIES_MAX 20
-#define NEVER_MS 5000
+#define NO_EXPIRY_RETRY_MS 5000
 #define AGAIN_MIN_MS 50 /* to ask for what is missing after a grant */
 #define AGAIN_MAX_MS 3000
-#define AGAIN_PART 10 /* of the lease */
+#define AGAIN_DIVISOR 10 /* of the lease */
 
 static void attempt_done(hf_request *request);
 
@@ -31,7 +31,7 @@ static uint16_t servers_with(const hf__round *round, uint8_t vote)
 {
     uint16_t mask = 0;
 
-    for (size_t i = 0; i < round->flight.store->count; i++)
+    for (size_t i = 0; i < round->quorum.store->count; i++)
         if (round->votes[i] == vote)
             mask |= (uint16_t)(1u << i);
     return mask;
@@ -42,25 +42,25 @@ static int64_t common_lease_ms(const hf__round *round)
     int64_t leases[HF__REDLOCK_SERVERS_MAX];
     size_t  count = 0;
 
-    for (size_t i = 0; i < round->flight.store->count; i++)
+    for (size_t i = 0; i < round->quorum.store->count; i++)
         if (round->votes[i] == HF__VOTE_GRANTED)
-            leases[count++] = round->asks[i].request.verdict.lease_ms;
-    return hf__votes_common(leases, count, round->flight.store->count);
+            leases[count++] = round->requests[i].request.verdict.lease_ms;
+    return hf__votes_common(leases, count, round->quorum.store->count);
 }
 
 /* When to ask for the servers that are missing: when what is in the way there ends, as far as that is told. */
 static int64_t missing_again_ms(const hf__round *round)
 {
-    int64_t part_ms = round->claim.lease_ms / AGAIN_PART, again_ms = 0;
+    int64_t part_ms = round->claim.lease_ms / AGAIN_DIVISOR, again_ms = 0;
 
     if (part_ms > AGAIN_MAX_MS)
         part_ms = AGAIN_MAX_MS;
-    for (size_t i = 0; i < round->flight.store->count; i++) {
+    for (size_t i = 0; i < round->quorum.store->count; i++) {
         int64_t one_ms = part_ms;
         if (round->votes[i] == HF__VOTE_GRANTED || round->votes[i] == HF__VOTE_PENDING)
             continue;
-        if (round->votes[i] == HF__VOTE_REFUSED && round->asks[i].request.verdict.again_ms < one_ms)
-            one_ms = round->asks[i].request.verdict.again_ms;
+        if (round->votes[i] == HF__VOTE_REFUSED && round->requests[i].request.verdict.again_ms < one_ms)
+            one_ms = round->requests[i].request.verdict.again_ms;
         if (one_ms < AGAIN_MIN_MS)
             one_ms = AGAIN_MIN_MS;
         again_ms = again_ms == 0 || one_ms < again_ms ? one_ms : again_ms;
@@ -69,13 +69,13 @@ static int64_t missing_again_ms(const hf__round *round)
 }
 
 /* False: the lease was over before a majority had it. */
-static bool rule_grant(hf__round *round)
+static bool set_grant(hf__round *round)
 {
-    hf_request *request = round->flight.request;
+    hf_request *request = round->quorum.request;
     int64_t     lease_ms = common_lease_ms(round);
-    int64_t     took_ms = (hf__now_us() - round->flight.begun_us + HF_US_PER_MS - 1) / HF_US_PER_MS;
+    int64_t     took_ms = (hf__now_us() - round->quorum.begun_us + HF_US_PER_MS - 1) / HF_US_PER_MS;
 
-    if (lease_ms - took_ms - lease_ms / DRIFT_PART - DRIFT_FIX_MS <= 0)
+    if (lease_ms - took_ms - lease_ms / DRIFT_DIVISOR - DRIFT_FIX_MS <= 0)
         return false;
     request->verdict = (hf_verdict){.answer = HF_GRANTED, .lease_ms = lease_ms - took_ms};
     request->verdict.votes = __builtin_popcount(servers_with(round, HF__VOTE_GRANTED));
@@ -95,9 +95,9 @@ static size_t agreeing(const hf__round *round, size_t with)
 {
     size_t count = 0;
 
-    for (size_t i = 0; i < round->flight.store->count; i++)
+    for (size_t i = 0; i < round->quorum.store->count; i++)
         count += round->votes[i] == HF__VOTE_REFUSED &&
-                 same_holder(&round->asks[i].request.verdict.holder, &round->asks[with].request.verdict.holder);
+                 same_holder(&round->requests[i].request.verdict.holder, &round->requests[with].request.verdict.holder);
     return count;
 }
 
@@ -106,16 +106,16 @@ static size_t agreeing(const hf__round *round, size_t with)
 static int64_t refused_again_ms(const hf__round *round, size_t agree, hf__mark *mark)
 {
     int64_t times[HF__REDLOCK_SERVERS_MAX], again_ms, most_ms;
-    size_t  count = 0, servers = round->flight.store->count;
+    size_t  count = 0, servers = round->quorum.store->count;
 
     for (size_t i = 0; i < servers; i++)
         if (round->votes[i] == HF__VOTE_REFUSED)
-            times[count++] = round->asks[i].request.verdict.again_ms;
+            times[count++] = round->requests[i].request.verdict.again_ms;
         else if (round->votes[i] == HF__VOTE_GRANTED)
             times[count++] = 1;
     again_ms = hf__votes_soonest(times, count, servers);
-    if (again_ms > NEVER_MS && !round->verb.queue)
-        again_ms = NEVER_MS;
+    if (again_ms > NO_EXPIRY_RETRY_MS && !round->original.queue)
+        again_ms = NO_EXPIRY_RETRY_MS;
     if (agree >= hf__majority(servers)) {
         mark->tries = 0;
         return again_ms;
@@ -126,12 +126,12 @@ static int64_t refused_again_ms(const hf__round *round, size_t agree, hf__mark *
     return 1 + hf__random_below(most_ms);
 }
 
-static void rule_refusal(hf__round *round, hf__mark *mark)
+static void set_refusal(hf__round *round, hf__mark *mark)
 {
-    hf_request *request = round->flight.request;
+    hf_request *request = round->quorum.request;
     size_t      best = HF__REDLOCK_SERVERS_MAX, most = 0;
 
-    for (size_t i = 0; i < round->flight.store->count; i++) {
+    for (size_t i = 0; i < round->quorum.store->count; i++) {
         size_t agree = round->votes[i] == HF__VOTE_REFUSED ? agreeing(round, i) : 0;
         if (agree > most) {
             most = agree;
@@ -140,20 +140,20 @@ static void rule_refusal(hf__round *round, hf__mark *mark)
     }
     request->verdict = (hf_verdict){.answer = HF_REFUSED};
     if (best < HF__REDLOCK_SERVERS_MAX)
-        request->verdict.holder = round->asks[best].request.verdict.holder;
+        request->verdict.holder = round->requests[best].request.verdict.holder;
     request->verdict.again_ms = refused_again_ms(round, most, mark);
     request->status = HF_OK;
 }
 
-static void rule_conflict(hf__round *round)
+static void set_conflict(hf__round *round)
 {
-    hf_request *request = round->flight.request;
+    hf_request *request = round->quorum.request;
 
     request->verdict = (hf_verdict){.answer = HF_CONFLICTED};
     request->status = HF_OK;
-    for (size_t i = 0; i < round->flight.store->count; i++)
+    for (size_t i = 0; i < round->quorum.store->count; i++)
         if (round->votes[i] == HF__VOTE_CONFLICT)
-            request->err = round->asks[i].request.err;
+            request->err = round->requests[i].request.err;
 }
 
 /* ---- the end of a round ---- */
@@ -167,8 +167,8 @@ static uint16_t to_undo(const hf__round *round, uint16_t *awaited)
 
 static void undo(hf__round *round, uint16_t servers, uint16_t awaited)
 {
-    hf__redlock *store = round->flight.store;
-    bool         last = !round->verb.queue && round->flight.request->status == HF_OK; /* no other release will come */
+    hf__redlock *store = round->quorum.store;
+    bool         last = !round->original.queue && round->quorum.request->status == HF_OK; /* no other release will come */
     int64_t      now_us = hf__now_us();
 
     for (size_t i = 0; i < store->count; i++) {
@@ -177,7 +177,7 @@ static void undo(hf__round *round, uint16_t servers, uint16_t awaited)
         if ((servers & 1u << i) == 0)
             continue;
         if (last && !awaits)
-            what.unanswered_until_us = round->asks[i].request.deadline_us;
+            what.unanswered_until_us = round->requests[i].request.deadline_us;
         hf__undo_begin(&store->servers[i], &round->claim, &what, awaits ? round : NULL, last);
     }
 }
@@ -185,54 +185,54 @@ static void undo(hf__round *round, uint16_t servers, uint16_t awaited)
 /* Under the mutex: the claim's mark for the time after this round. */
 static void note_mark(hf__round *round, hf__mark mark)
 {
-    mark.asked |= round->flight.asked;
-    for (size_t i = 0; i < round->flight.store->count; i++)
+    mark.contacted |= round->quorum.contacted;
+    for (size_t i = 0; i < round->quorum.store->count; i++)
         if (round->votes[i] == HF__VOTE_PENDING || round->votes[i] == HF__VOTE_LATE ||
             round->votes[i] == HF__VOTE_FAILED)
-            mark.doubt |= (uint16_t)(1u << i);
-    mark.doubt &= mark.asked;
-    hf__redlock_mark_set(round->flight.request->claim, mark);
+            mark.unanswered |= (uint16_t)(1u << i);
+    mark.unanswered &= mark.contacted;
+    hf__redlock_mark_set(round->quorum.request->claim, mark);
 }
 
 /* The clocks of those that answered were set: one that all of them share, perhaps. */
 static bool was_late(const hf__round *round)
 {
-    for (size_t i = 0; i < round->flight.store->count; i++)
-        if (round->votes[i] == HF__VOTE_FAILED && round->asks[i].request.late)
+    for (size_t i = 0; i < round->quorum.store->count; i++)
+        if (round->votes[i] == HF__VOTE_FAILED && round->requests[i].request.late)
             return true;
     return false;
 }
 
 static bool was_broken(const hf__round *round)
 {
-    for (size_t i = 0; i < round->flight.store->count; i++)
-        if (round->votes[i] == HF__VOTE_FAILED && round->asks[i].request.status == HF_CANCELLED)
+    for (size_t i = 0; i < round->quorum.store->count; i++)
+        if (round->votes[i] == HF__VOTE_FAILED && round->requests[i].request.status == HF_CANCELLED)
             return true;
     return false;
 }
 
 /* Under the mutex: the verdict, into the request. True: it is to be told now; else after `*servers` were released. */
-static bool conclude(hf__round *round, enum hf__ruling ruling, uint16_t *servers, uint16_t *awaited)
+static bool conclude(hf__round *round, enum hf__outcome outcome, uint16_t *servers, uint16_t *awaited)
 {
-    hf_request *request = round->flight.request;
+    hf_request *request = round->quorum.request;
     hf__mark    mark = round->mark;
 
-    if (ruling == HF__RULING_GRANTED && rule_grant(round)) {
+    if (outcome == HF__OUTCOME_GRANTED && set_grant(round)) {
         mark.tries = 0;
         note_mark(round, mark);
         return true;
     }
-    if (ruling == HF__RULING_REFUSED)
-        rule_refusal(round, &mark);
-    else if (ruling == HF__RULING_CONFLICT)
-        rule_conflict(round);
-    else if (ruling == HF__RULING_GRANTED)
+    if (outcome == HF__OUTCOME_REFUSED)
+        set_refusal(round, &mark);
+    else if (outcome == HF__OUTCOME_CONFLICT)
+        set_conflict(round);
+    else if (outcome == HF__OUTCOME_GRANTED)
         request->status = hf__fail(&request->err, HF_ENOQUORUM,
                                    "a majority of the Redis servers takes longer to answer than the lease");
     else if (was_broken(round))
         request->status = hf__fail(&request->err, HF_CANCELLED, "the claim was broken while it waited");
     else
-        request->status = hf__round_short(round, "not granted", &request->err);
+        request->status = hf__round_no_quorum(round, "not granted", &request->err);
     request->late = request->status != HF_OK && was_late(round);
     note_mark(round, mark);
     *servers = to_undo(round, awaited);
@@ -242,64 +242,64 @@ static bool conclude(hf__round *round, enum hf__ruling ruling, uint16_t *servers
     return false;
 }
 
-static void tell(hf__round *round, enum hf__ruling ruling)
+static void complete(hf__round *round, enum hf__outcome outcome)
 {
-    hf__redlock *store = round->flight.store;
+    hf__redlock *store = round->quorum.store;
 
-    if (round->verb.queue && ruling == HF__RULING_REFUSED)
-        hf__waits_refused(round, servers_with(round, HF__VOTE_REFUSED), servers_with(round, HF__VOTE_GRANTED));
-    else if (round->verb.queue)
-        hf__waits_end(store, &round->claim.id);
-    hf__flight_complete(&round->flight);
+    if (round->original.queue && outcome == HF__OUTCOME_REFUSED)
+        hf__redlock_waiters_refused(round, servers_with(round, HF__VOTE_REFUSED), servers_with(round, HF__VOTE_GRANTED));
+    else if (round->original.queue)
+        hf__redlock_waiters_end(store, &round->claim.id);
+    hf__quorum_complete(&round->quorum);
 }
 
 static void on_undone(hf__round *round)
 {
     bool last;
 
-    pthread_mutex_lock(&round->flight.mutex);
+    pthread_mutex_lock(&round->quorum.mutex);
     last = --round->undo_left == 0;
-    pthread_mutex_unlock(&round->flight.mutex);
+    pthread_mutex_unlock(&round->quorum.mutex);
     if (last)
-        tell(round, round->flight.request->status == HF_OK && round->flight.request->verdict.answer == HF_REFUSED
-                        ? HF__RULING_REFUSED
-                        : HF__RULING_SHORT);
+        complete(round, round->quorum.request->status == HF_OK && round->quorum.request->verdict.answer == HF_REFUSED
+                        ? HF__OUTCOME_REFUSED
+                        : HF__OUTCOME_NO_QUORUM);
 }
 
-static void begin_attempt(hf__round *round, size_t i)
+static void prepare_attempt(hf__round *round, size_t i)
 {
-    hf__ask *ask = hf__ask_make(round, i, HF_VERB_ATTEMPT, attempt_done);
+    hf__server_request *sub = hf__server_request_init(round, i, HF_VERB_ATTEMPT, attempt_done);
 
-    ask->request.queue = round->verb.queue;
-    ask->request.yield = round->verb.yield;
-    ask->request.place_until_us = round->verb.place_until_us;
-    ask->request.not_after_us = hf__server_not_after_us(ask->server, ask->request.deadline_us);
-    if (round->verb.queue)
-        hf__waits_fill(round->flight.store, &round->claim.id, i, &ask->claim);
+    sub->request.queue = round->original.queue;
+    sub->request.yield = round->original.yield;
+    sub->request.place_until_us = round->original.place_until_us;
+    sub->request.not_after_us = hf__server_not_after_us(sub->server, sub->request.deadline_us);
+    if (round->original.queue)
+        hf__redlock_waiters_fill(round->quorum.store, &round->claim.id, i, &sub->claim);
 }
 
 /* Under the mutex: those that were skipped. */
-static uint16_t ask_more(hf__round *round)
+static uint16_t prepare_skipped(hf__round *round)
 {
     uint16_t more = servers_with(round, HF__VOTE_SKIPPED);
 
-    for (size_t i = 0; i < round->flight.store->count; i++)
+    for (size_t i = 0; i < round->quorum.store->count; i++)
         if (more & 1u << i)
-            begin_attempt(round, i);
+            prepare_attempt(round, i);
     return more;
 }
 
 /* Without the mutex; nobody else ends the round. */
-static void end_round(hf__round *round, enum hf__ruling ruling)
+static void end_round(hf__round *round, enum hf__outcome outcome)
 {
     uint16_t servers = 0, awaited = 0;
-    bool     tells;
+    bool     completes;
 
-    pthread_mutex_lock(&round->flight.mutex);
-    tells = conclude(round, ruling, &servers, &awaited);
-    pthread_mutex_unlock(&round->flight.mutex);
-    if (tells) {
-        tell(round, ruling);
+    pthread_mutex_lock(&round->quorum.mutex);
+    completes = conclude(round, outcome, &servers, &awaited);
+    pthread_mutex_unlock(&round->quorum.mutex);
+    if (completes) {
+        complete(round, outcome);
         return;
     }
     undo(round, servers, awaited);
@@ -310,18 +310,18 @@ static int64_t highest_fence(const hf__round *round)
 {
     int64_t fence = 0;
 
-    for (size_t i = 0; i < round->flight.store->count; i++)
-        if (round->votes[i] == HF__VOTE_GRANTED && round->asks[i].request.verdict.fence > fence)
-            fence = round->asks[i].request.verdict.fence;
+    for (size_t i = 0; i < round->quorum.store->count; i++)
+        if (round->votes[i] == HF__VOTE_GRANTED && round->requests[i].request.verdict.fence > fence)
+            fence = round->requests[i].request.verdict.fence;
     return fence;
 }
 
 static void on_raised(hf__round *round, bool raised)
 {
-    end_round(round, raised ? HF__RULING_GRANTED : HF__RULING_SHORT);
+    end_round(round, raised ? HF__OUTCOME_GRANTED : HF__OUTCOME_NO_QUORUM);
 }
 
-static void begin_asks(hf__round *round, uint16_t servers, bool driven);
+static void send_requests(hf__round *round, uint16_t servers, bool driven);
 
 /* Under the mutex: a majority has granted. With a fence all that are about to answer are waited for, so that a repeated
  * attempt finds the same highest one. */
@@ -329,71 +329,71 @@ static bool is_worth_waiting(hf__round *round)
 {
     if (servers_with(round, HF__VOTE_PENDING) == 0)
         return false;
-    return round->flight.store->fenced || hf__flight_may_linger(&round->flight);
+    return round->quorum.store->fenced || hf__quorum_may_linger(&round->quorum);
 }
 
 /* Under the mutex. Two names of one server may both have granted before it was known that they are one. */
 static void void_duplicates(hf__round *round)
 {
-    for (size_t i = 0; i < round->flight.store->count; i++)
-        if (round->votes[i] == HF__VOTE_GRANTED && atomic_load(&round->flight.store->servers[i].is_duplicate))
+    for (size_t i = 0; i < round->quorum.store->count; i++)
+        if (round->votes[i] == HF__VOTE_GRANTED && atomic_load(&round->quorum.store->servers[i].is_duplicate))
             round->votes[i] = HF__VOTE_VOID;
 }
 
 /* After an answer, or when all were asked. A release must not overtake an attempt that is still to be begun. */
-static void judge(hf__flight *flight)
+static void evaluate(hf__quorum_request *quorum)
 {
-    hf__round      *round = (hf__round *)flight;
-    enum hf__ruling ruling = HF__RULING_WAIT;
+    hf__round      *round = (hf__round *)quorum;
+    enum hf__outcome outcome = HF__OUTCOME_WAIT;
     uint16_t        servers = 0;
     bool            raises = false;
 
-    pthread_mutex_lock(&round->flight.mutex);
+    pthread_mutex_lock(&round->quorum.mutex);
     void_duplicates(round);
-    if (!round->over && !round->beginning)
-        ruling = hf__votes_rule(round->votes, round->flight.store->count);
-    if (ruling == HF__RULING_GRANTED && is_worth_waiting(round))
-        ruling = HF__RULING_WAIT;
-    if (ruling == HF__RULING_MORE) {
-        servers = ask_more(round);
-        round->beginning = true;
-    } else if (ruling != HF__RULING_WAIT) {
-        round->over = true;
+    if (!round->decided && !round->sending)
+        outcome = hf__votes_outcome(round->votes, round->quorum.store->count);
+    if (outcome == HF__OUTCOME_GRANTED && is_worth_waiting(round))
+        outcome = HF__OUTCOME_WAIT;
+    if (outcome == HF__OUTCOME_NEED_SKIPPED) {
+        servers = prepare_skipped(round);
+        round->sending = true;
+    } else if (outcome != HF__OUTCOME_WAIT) {
+        round->decided = true;
     }
-    if (ruling == HF__RULING_GRANTED && round->flight.store->fenced) {
+    if (outcome == HF__OUTCOME_GRANTED && round->quorum.store->fenced) {
         raises = true;
         servers = servers_with(round, HF__VOTE_GRANTED);
         round->fence = highest_fence(round);
     }
-    pthread_mutex_unlock(&round->flight.mutex);
-    if (ruling == HF__RULING_MORE)
-        begin_asks(round, servers, false);
+    pthread_mutex_unlock(&round->quorum.mutex);
+    if (outcome == HF__OUTCOME_NEED_SKIPPED)
+        send_requests(round, servers, false);
     else if (raises)
         hf__fence_raise(round, servers, round->fence);
-    else if (ruling != HF__RULING_WAIT)
-        end_round(round, ruling);
+    else if (outcome != HF__OUTCOME_WAIT)
+        end_round(round, outcome);
 }
 
-static void begin_asks(hf__round *round, uint16_t servers, bool driven)
+static void send_requests(hf__round *round, uint16_t servers, bool driven)
 {
-    for (size_t i = 0; i < round->flight.store->count; i++)
+    for (size_t i = 0; i < round->quorum.store->count; i++)
         if (servers & 1u << i)
-            hf__ask_begin(&round->asks[i], driven);
-    pthread_mutex_lock(&round->flight.mutex);
-    round->beginning = false;
-    pthread_mutex_unlock(&round->flight.mutex);
-    judge(&round->flight);
+            hf__server_request_begin(&round->requests[i], driven);
+    pthread_mutex_lock(&round->quorum.mutex);
+    round->sending = false;
+    pthread_mutex_unlock(&round->quorum.mutex);
+    evaluate(&round->quorum);
 }
 
-static uint8_t vote_of(const hf__ask *ask)
+static uint8_t vote_of(const hf__server_request *sub)
 {
-    const hf_request *request = &ask->request;
+    const hf_request *request = &sub->request;
 
     if (request->status != HF_OK)
         return HF__VOTE_FAILED;
     switch (request->verdict.answer) {
     case HF_GRANTED:
-        return hf__server_votes(ask->server, NULL, 0) ? HF__VOTE_GRANTED : HF__VOTE_VOID;
+        return hf__server_votes(sub->server, NULL, 0) ? HF__VOTE_GRANTED : HF__VOTE_VOID;
     case HF_CONFLICTED:
         return HF__VOTE_CONFLICT;
     default:
@@ -403,17 +403,17 @@ static uint8_t vote_of(const hf__ask *ask)
 
 static void attempt_done(hf_request *request)
 {
-    hf__ask   *ask = request->owner;
-    hf__round *round = ask->round;
+    hf__server_request   *sub = request->owner;
+    hf__round *round = sub->round;
     uint8_t    vote;
 
-    hf__server_on_done(ask->server, request->status, request->deadline_us);
-    vote = vote_of(ask);
-    pthread_mutex_lock(&round->flight.mutex);
-    round->votes[ask->server->index] = vote;
-    pthread_mutex_unlock(&round->flight.mutex);
-    judge(&round->flight);
-    hf__flight_unref(&round->flight);
+    hf__server_on_done(sub->server, request->status, request->deadline_us);
+    vote = vote_of(sub);
+    pthread_mutex_lock(&round->quorum.mutex);
+    round->votes[sub->server->index] = vote;
+    pthread_mutex_unlock(&round->quorum.mutex);
+    evaluate(&round->quorum);
+    hf__quorum_unref(&round->quorum);
 }
 
 /* ---- the beginning ---- */
@@ -434,20 +434,20 @@ static bool is_too_long(hf__redlock *store, hf_request *request)
 
 void hf__redlock_attempt(hf__redlock *store, hf_request *request)
 {
-    hf__round *round = is_too_long(store, request) ? NULL : hf__round_new(store, request, judge);
+    hf__round *round = is_too_long(store, request) ? NULL : hf__round_new(store, request, evaluate);
     int64_t    now_us;
 
     if (round == NULL)
         return;
     round->on_raised = on_raised;
     round->on_undone = on_undone;
-    now_us = round->flight.begun_us;
-    if (request->queue && !hf__waits_begin(store, request->claim))
-        round->verb.queue = false; /* no memory: it polls */
+    now_us = round->quorum.begun_us;
+    if (request->queue && !hf__redlock_waiters_begin(store, request->claim))
+        round->original.queue = false; /* no memory: it polls */
     for (size_t i = 0; i < store->count; i++)
         if (hf__server_may_send(&store->servers[i], now_us))
-            begin_attempt(round, i);
-    round->beginning = true;
-    begin_asks(round, round->flight.asked, round->verb.driven);
-    hf__flight_unref(&round->flight);
+            prepare_attempt(round, i);
+    round->sending = true;
+    send_requests(round, round->quorum.contacted, round->original.driven);
+    hf__quorum_unref(&round->quorum);
 }

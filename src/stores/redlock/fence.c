@@ -10,23 +10,23 @@
 #include "base/clock.h"
 #include "stores/redlock/redlock.h"
 
-typedef struct raise_ask {
+typedef struct raise_request {
     hf_request          request;
     hf_claim            claim;
     hf__server         *server;
-    struct hf__raising *whole;
-} raise_ask;
+    struct fence_write *parent;
+} raise_request;
 
-typedef struct hf__raising {
+typedef struct fence_write {
     hf__round      *round;
     pthread_mutex_t mutex;
     size_t          raised, ended, begun;
-    bool            told, beginning;
+    bool            reported, sending;
     unsigned        refs;
-    raise_ask       asks[];
-} raising;
+    raise_request       requests[];
+} fence_write;
 
-static void leave(raising *r)
+static void unref(fence_write *r)
 {
     bool last;
 
@@ -35,21 +35,21 @@ static void leave(raising *r)
     pthread_mutex_unlock(&r->mutex);
     if (!last)
         return;
-    hf__flight_unref(&r->round->flight);
+    hf__quorum_unref(&r->round->quorum);
     pthread_mutex_destroy(&r->mutex);
     free(r);
 }
 
-static void judge(raising *r)
+static void evaluate(fence_write *r)
 {
-    size_t majority = r->round->flight.store->majority;
+    size_t majority = r->round->quorum.store->majority;
     bool   done, fails;
 
     pthread_mutex_lock(&r->mutex);
     done = r->raised >= majority;
     fails = r->raised + (r->begun - r->ended) < majority;
-    done = !r->told && !r->beginning && (done || fails);
-    r->told = r->told || done;
+    done = !r->reported && !r->sending && (done || fails);
+    r->reported = r->reported || done;
     pthread_mutex_unlock(&r->mutex);
     if (done)
         r->round->on_raised(r->round, !fails);
@@ -57,59 +57,59 @@ static void judge(raising *r)
 
 static void raise_done(hf_request *request)
 {
-    raise_ask *ask = request->owner;
-    raising   *r = ask->whole;
+    raise_request *sub = request->owner;
+    fence_write   *r = sub->parent;
 
-    hf__server_on_done(ask->server, request->status, request->deadline_us);
+    hf__server_on_done(sub->server, request->status, request->deadline_us);
     pthread_mutex_lock(&r->mutex);
     r->ended++;
     r->raised += request->status == HF_OK && request->verdict.found;
     pthread_mutex_unlock(&r->mutex);
-    judge(r);
-    leave(r);
+    evaluate(r);
+    unref(r);
 }
 
-static void begin_ask(raising *r, size_t i, int64_t fence)
+static void begin_raise(fence_write *r, size_t i, int64_t fence)
 {
     hf__round *round = r->round;
-    raise_ask *ask = &r->asks[i];
+    raise_request *sub = &r->requests[i];
     int64_t    now_us = hf__now_us();
 
-    memset(ask, 0, sizeof *ask);
-    ask->whole = r;
-    ask->server = &round->flight.store->servers[i];
-    ask->claim = round->claim;
-    ask->request.claim = &ask->claim;
-    ask->request.deadline_us = hf__flight_patience_us(&round->flight, now_us, false);
-    if (round->verb.deadline_us < ask->request.deadline_us)
-        ask->request.deadline_us = round->verb.deadline_us;
-    ask->request.owner = ask;
-    ask->request.done = raise_done;
-    hf__server_on_sent(ask->server, now_us);
-    hf__redis_raise(ask->server->redis, &ask->request, fence);
+    memset(sub, 0, sizeof *sub);
+    sub->parent = r;
+    sub->server = &round->quorum.store->servers[i];
+    sub->claim = round->claim;
+    sub->request.claim = &sub->claim;
+    sub->request.deadline_us = hf__quorum_deadline_us(&round->quorum, now_us, false);
+    if (round->original.deadline_us < sub->request.deadline_us)
+        sub->request.deadline_us = round->original.deadline_us;
+    sub->request.owner = sub;
+    sub->request.done = raise_done;
+    hf__server_on_sent(sub->server, now_us);
+    hf__redis_raise(sub->server->redis, &sub->request, fence);
 }
 
 void hf__fence_raise(hf__round *round, uint16_t servers, int64_t fence)
 {
-    size_t   count = round->flight.store->count;
-    raising *r = calloc(1, sizeof *r + count * sizeof r->asks[0]);
+    size_t   count = round->quorum.store->count;
+    fence_write *r = calloc(1, sizeof *r + count * sizeof r->requests[0]);
 
     if (r == NULL) {
         round->on_raised(round, false);
         return;
     }
     pthread_mutex_init(&r->mutex, NULL);
-    hf__flight_ref(&round->flight);
+    hf__quorum_ref(&round->quorum);
     r->round = round;
     r->begun = (size_t)__builtin_popcount(servers);
     r->refs = (unsigned)r->begun + 1;
-    r->beginning = true;
+    r->sending = true;
     for (size_t i = 0; i < count; i++)
         if (servers & 1u << i)
-            begin_ask(r, i, fence);
+            begin_raise(r, i, fence);
     pthread_mutex_lock(&r->mutex);
-    r->beginning = false;
+    r->sending = false;
     pthread_mutex_unlock(&r->mutex);
-    judge(r);
-    leave(r);
+    evaluate(r);
+    unref(r);
 }

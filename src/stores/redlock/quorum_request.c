@@ -17,82 +17,82 @@
 #define LATE_MAX_US 100000
 #define LINGER_MAX_US 2000
 
-void hf__flight_init(hf__flight *flight, hf__redlock *store, hf_request *request, void (*end)(hf__flight *flight))
+void hf__quorum_init(hf__quorum_request *quorum, hf__redlock *store, hf_request *request, void (*destroy)(hf__quorum_request *quorum))
 {
-    flight->store = store;
-    flight->request = request;
-    flight->end = end;
-    flight->begun_us = hf__now_us();
-    flight->wake_fd = -1;
-    flight->asked = 0;
-    atomic_init(&flight->refs, request->driven ? 2 : 1);
-    atomic_init(&flight->finished, false);
-    atomic_init(&flight->ready, false);
-    flight->decide = NULL;
-    flight->driven = request->driven;
-    flight->hurry = false;
-    pthread_mutex_init(&flight->mutex, NULL);
-    request->store_data = flight;
+    quorum->store = store;
+    quorum->request = request;
+    quorum->destroy = destroy;
+    quorum->begun_us = hf__now_us();
+    quorum->wake_fd = -1;
+    quorum->contacted = 0;
+    atomic_init(&quorum->refs, request->driven ? 2 : 1);
+    atomic_init(&quorum->finished, false);
+    atomic_init(&quorum->ready, false);
+    quorum->decide = NULL;
+    quorum->driven = request->driven;
+    quorum->decide_now = false;
+    pthread_mutex_init(&quorum->mutex, NULL);
+    request->store_data = quorum;
 }
 
-void hf__flight_ref(hf__flight *flight)
+void hf__quorum_ref(hf__quorum_request *quorum)
 {
-    atomic_fetch_add(&flight->refs, 1);
+    atomic_fetch_add(&quorum->refs, 1);
 }
 
-void hf__flight_unref(hf__flight *flight)
+void hf__quorum_unref(hf__quorum_request *quorum)
 {
-    if (atomic_fetch_sub(&flight->refs, 1) != 1)
+    if (atomic_fetch_sub(&quorum->refs, 1) != 1)
         return;
-    pthread_mutex_destroy(&flight->mutex);
-    flight->end(flight);
+    pthread_mutex_destroy(&quorum->mutex);
+    quorum->destroy(quorum);
 }
 
-int64_t hf__flight_patience_us(const hf__flight *flight, int64_t now_us, bool late)
+int64_t hf__quorum_deadline_us(const hf__quorum_request *quorum, int64_t now_us, bool late)
 {
-    int64_t took_us = now_us - flight->begun_us;
+    int64_t took_us = now_us - quorum->begun_us;
 
     if (!late)
-        return hf__after_ms(now_us, flight->store->reply_timeout_ms);
+        return hf__after_ms(now_us, quorum->store->reply_timeout_ms);
     took_us = took_us < LATE_MIN_US ? LATE_MIN_US : took_us > LATE_MAX_US ? LATE_MAX_US : took_us;
     return now_us + took_us;
 }
 
 /* Under the mutex. */
-static void wake(const hf__flight *flight)
+static void wake(const hf__quorum_request *quorum)
 {
     const uint64_t one = 1;
 
-    if (flight->wake_fd < 0 || pthread_equal(flight->driver, pthread_self()))
+    if (quorum->wake_fd < 0 || pthread_equal(quorum->driver, pthread_self()))
         return;
-    while (write(flight->wake_fd, &one, sizeof one) < 0 && errno == EINTR)
+    while (write(quorum->wake_fd, &one, sizeof one) < 0 && errno == EINTR)
         ;
 }
 
-bool hf__flight_may_linger(hf__flight *flight)
+bool hf__quorum_may_linger(hf__quorum_request *quorum)
 {
-    if (!flight->driven || flight->hurry)
+    if (!quorum->driven || quorum->decide_now)
         return false;
-    if (!atomic_exchange(&flight->ready, true))
-        wake(flight);
+    if (!atomic_exchange(&quorum->ready, true))
+        wake(quorum);
     return true;
 }
 
-void hf__flight_complete(hf__flight *flight)
+void hf__quorum_complete(hf__quorum_request *quorum)
 {
-    hf_request *request = flight->request;
+    hf_request *request = quorum->request;
 
-    flight->request = NULL;
+    quorum->request = NULL;
     request->done(request);
-    pthread_mutex_lock(&flight->mutex);
-    atomic_store(&flight->finished, true);
-    wake(flight);
-    pthread_mutex_unlock(&flight->mutex);
+    pthread_mutex_lock(&quorum->mutex);
+    atomic_store(&quorum->finished, true);
+    wake(quorum);
+    pthread_mutex_unlock(&quorum->mutex);
 }
 
 /* ---- driving ---- */
 
-static int wake_fd_take(hf__redlock *store)
+static int wake_fd_get(hf__redlock *store)
 {
     int fd = -1;
 
@@ -103,7 +103,7 @@ static int wake_fd_take(hf__redlock *store)
     return fd >= 0 ? fd : eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
 }
 
-static void wake_fd_give(hf__redlock *store, int fd)
+static void wake_fd_put(hf__redlock *store, int fd)
 {
     pthread_mutex_lock(&store->mutex);
     if (fd >= 0 && store->wake_fd_count < sizeof store->wake_fds / sizeof store->wake_fds[0]) {
@@ -117,48 +117,48 @@ static void wake_fd_give(hf__redlock *store, int fd)
 
 static void decide(void *arg)
 {
-    hf__flight *flight = arg;
+    hf__quorum_request *quorum = arg;
 
-    pthread_mutex_lock(&flight->mutex);
-    flight->hurry = true;
-    pthread_mutex_unlock(&flight->mutex);
-    flight->decide(flight);
+    pthread_mutex_lock(&quorum->mutex);
+    quorum->decide_now = true;
+    pthread_mutex_unlock(&quorum->mutex);
+    quorum->decide(quorum);
 }
 
 /* The one who drives comes, with his bell, and is told whom he drives; or leaves: then what is ready is done by nobody
  * but himself. */
-static uint16_t set_driver(hf__flight *flight, int wake_fd, bool comes)
+static uint16_t set_driver(hf__quorum_request *quorum, int wake_fd, bool driving)
 {
-    uint16_t asked;
+    uint16_t contacted;
 
-    pthread_mutex_lock(&flight->mutex);
-    asked = flight->asked;
-    flight->wake_fd = wake_fd;
-    flight->driver = pthread_self();
-    flight->driven = comes;
-    pthread_mutex_unlock(&flight->mutex);
-    return asked;
+    pthread_mutex_lock(&quorum->mutex);
+    contacted = quorum->contacted;
+    quorum->wake_fd = wake_fd;
+    quorum->driver = pthread_self();
+    quorum->driven = driving;
+    pthread_mutex_unlock(&quorum->mutex);
+    return contacted;
 }
 
-void hf__flight_drive(hf__flight *flight, int64_t until_us)
+void hf__quorum_drive(hf__quorum_request *quorum, int64_t until_us)
 {
-    hf__redlock *store = flight->store;
-    hf__group    group = {.finished = &flight->finished, .ready = &flight->ready, .until_us = until_us};
-    uint16_t     asked;
+    hf__redlock *store = quorum->store;
+    hf__group    group = {.finished = &quorum->finished, .ready = &quorum->ready, .until_us = until_us};
+    uint16_t     contacted;
 
     group.decide = decide;
-    group.arg = flight;
-    group.begun_us = flight->begun_us;
+    group.arg = quorum;
+    group.begun_us = quorum->begun_us;
     group.linger_us = LINGER_MAX_US;
-    group.wake_fd = wake_fd_take(store);
-    asked = set_driver(flight, group.wake_fd, true); /* without a bell it looks up often enough */
+    group.wake_fd = wake_fd_get(store);
+    contacted = set_driver(quorum, group.wake_fd, true); /* without a bell it looks up often enough */
     for (size_t i = 0; i < store->count; i++)
-        if (asked & 1u << i)
+        if (contacted & 1u << i)
             group.muxes[group.count++] = hf__redlock_server_mux(store->servers[i].redis);
     hf__group_drive(&group);
-    set_driver(flight, -1, false);
-    wake_fd_give(store, group.wake_fd);
-    if (!atomic_load(&flight->finished) && flight->decide != NULL)
-        decide(flight);
-    hf__flight_unref(flight);
+    set_driver(quorum, -1, false);
+    wake_fd_put(store, group.wake_fd);
+    if (!atomic_load(&quorum->finished) && quorum->decide != NULL)
+        decide(quorum);
+    hf__quorum_unref(quorum);
 }

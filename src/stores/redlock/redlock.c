@@ -43,20 +43,20 @@ static int parse_options(hf__redlock *store, const hf_url *url, hf_error *err)
 /* ---- opening and closing ---- */
 
 /* The pump's part. */
-static int64_t look_after(void *arg, struct pollfd *poll)
+static int64_t redlock_step(void *arg, struct pollfd *poll)
 {
     hf__redlock *store = arg;
-    int64_t      now_us = hf__now_us(), waits_us, debts_us;
+    int64_t      now_us = hf__now_us(), waiters_us, debts_us;
 
     (void)poll;
     pthread_mutex_lock(&store->mutex);
     store->due_us = HF_NEVER_US;
     pthread_mutex_unlock(&store->mutex);
-    waits_us = hf__waits_step(store, now_us);
+    waiters_us = hf__redlock_waiters_step(store, now_us);
     debts_us = hf__redlock_debts_step(store, now_us);
     pthread_mutex_lock(&store->mutex);
-    if (waits_us < store->due_us)
-        store->due_us = waits_us;
+    if (waiters_us < store->due_us)
+        store->due_us = waiters_us;
     if (debts_us < store->due_us)
         store->due_us = debts_us;
     now_us = store->due_us;
@@ -72,7 +72,7 @@ static void close_all(hf__redlock *store)
     hf__servers_close(store);
     hf__servers_free_startup(store);
     hf__redlock_debts_drop(store);
-    hf__waits_drop(store);
+    hf__redlock_waiters_drop(store);
     hf__event_loop_close(store->loop);
     while (store->wake_fd_count > 0)
         close(store->wake_fds[--store->wake_fd_count]);
@@ -104,7 +104,7 @@ static int redlock_open(hf_store *base, const hf_url *url, hf_error *err)
     if (!store->fenced)
         base->caps &= ~(unsigned)HF_CAP_FENCE;
     base->caps &= store->servers[0].redis->caps | (unsigned)HF_CAP_FENCE;
-    store->source = (hf__event_source){.step = look_after, .arg = store};
+    store->source = (hf__event_source){.step = redlock_step, .arg = store};
     hf__event_loop_add(store->loop, &store->source);
     return HF_OK;
 }
@@ -116,7 +116,7 @@ static void redlock_close(hf_store *base)
 
 /* ---- verbs ---- */
 
-static bool is_look(int verb)
+static bool is_admin(int verb)
 {
     return verb == HF_VERB_LIST || verb == HF_VERB_BREAK || verb == HF_VERB_CHECK;
 }
@@ -133,31 +133,31 @@ static void redlock_begin(hf_store *base, hf_request *request)
         hf__redlock_release(store, request);
     else if (request->verb == HF_VERB_RENEW)
         hf__redlock_renew(store, request);
-    else if (!is_look(request->verb)) {
+    else if (!is_admin(request->verb)) {
         request->status = hf__fail(&request->err, HF_EUNSUPPORTED, "a redlock store has no verb %d", request->verb);
         hf__redis_complete(request, request->status, NULL);
     } else if (!request->driven) {
-        hf__redlock_look(store, request);
+        hf__redlock_admin(store, request);
     }
 }
 
 static void redlock_drive(hf_store *base, hf_request *request)
 {
-    if (is_look(request->verb))
-        hf__redlock_look((hf__redlock *)base, request);
+    if (is_admin(request->verb))
+        hf__redlock_admin((hf__redlock *)base, request);
     else if (request->store_data != NULL)
-        hf__flight_drive(request->store_data, request->deadline_us);
+        hf__quorum_drive(request->store_data, request->deadline_us);
 }
 
 static void redlock_watch(hf_store *base, hf_claim *claim, bool dozes)
 {
     (void)dozes;
-    hf__waits_watch((hf__redlock *)base, claim);
+    hf__redlock_waiters_watch((hf__redlock *)base, claim);
 }
 
 static void redlock_unwatch(hf_store *base, hf_claim *claim)
 {
-    hf__waits_unwatch((hf__redlock *)base, claim);
+    hf__redlock_waiters_unwatch((hf__redlock *)base, claim);
 }
 
 /* Ours: each server's is looked at where it is asked. */

@@ -43,7 +43,7 @@
 
 typedef struct hf__redlock hf__redlock;
 typedef struct hf__debt    hf__debt;
-typedef struct hf__wait    hf__wait;
+typedef struct hf__redlock_waiter    hf__redlock_waiter;
 typedef struct hf__renewed hf__renewed;
 
 #define HF__LABEL 128
@@ -86,9 +86,9 @@ struct hf__redlock {
     hf__event_source   source; /* looks after waits and debts */
     hf__server      servers[HF__REDLOCK_SERVERS_MAX];
     pthread_mutex_t mutex;
-    hf__wait       *waits;
+    hf__redlock_waiter       *waiters;
     hf__renewed    *renewed;
-    atomic_uint     wait_count, renewed_count;
+    atomic_uint     waiter_count, renewed_count;
     atomic_bool     closing;  /* nothing is begun by itself any more */
     int             wake_fds[8]; /* eventfds for drivers */
     size_t          wake_fd_count;
@@ -99,8 +99,8 @@ struct hf__redlock {
 /* ---- claim->mark */
 
 typedef struct hf__mark {
-    uint16_t asked; /* servers that were asked for the claim */
-    uint16_t doubt; /* of these, by an attempt that was not answered when its round ended */
+    uint16_t contacted; /* servers that were asked for the claim */
+    uint16_t unanswered; /* of these, by an attempt that was not answered when its round ended */
     uint8_t  tries; /* rounds in a row that ended with a part of the votes */
 } hf__mark;
 
@@ -113,7 +113,7 @@ static inline hf__mark hf__redlock_mark(const hf_claim *claim)
 
 static inline void hf__redlock_mark_set(hf_claim *claim, hf__mark mark)
 {
-    uint64_t bits = (uint64_t)mark.tries << 32 | (uint64_t)mark.doubt << 16 | mark.asked;
+    uint64_t bits = (uint64_t)mark.tries << 32 | (uint64_t)mark.unanswered << 16 | mark.contacted;
 
     __atomic_store_n(&claim->mark, (int64_t)bits, __ATOMIC_RELAXED);
 }
@@ -147,12 +147,12 @@ int64_t hf__server_not_after_us(const hf__server *server, int64_t at_us);
 
 /* ---- flight.c: what was begun at several servers and is driven as one */
 
-typedef struct hf__flight hf__flight;
-struct hf__flight {
+typedef struct hf__quorum_request hf__quorum_request;
+struct hf__quorum_request {
     hf__redlock *store;
     hf_request  *request;               /* the core's, until it is done */
-    void (*end)(hf__flight *flight);    /* frees it */
-    void (*decide)(hf__flight *flight); /* does what is ready */
+    void (*destroy)(hf__quorum_request *quorum);    /* frees it */
+    void (*decide)(hf__quorum_request *quorum); /* does what is ready */
     atomic_uint     refs;
     atomic_bool     finished; /* the request is done */
     atomic_bool     ready;    /* it is decided, and could be done */
@@ -161,49 +161,49 @@ struct hf__flight {
     int             wake_fd;   /* of the thread that drives; -1: none does */
     pthread_t       driver; /* that one */
     bool            driven; /* it comes, or is there, and has not left */
-    bool            hurry;  /* what is ready is to be done now */
-    uint16_t        asked;  /* the servers that it drives */
+    bool            decide_now;  /* what is ready is to be done now */
+    uint16_t        contacted;  /* the servers that it drives */
 };
 
 /* With a reference of the caller's, and one of the driver's where the request will be driven. */
-void hf__flight_init(hf__flight *flight, hf__redlock *store, hf_request *request, void (*end)(hf__flight *flight));
-void hf__flight_ref(hf__flight *flight);
-void hf__flight_unref(hf__flight *flight);
+void hf__quorum_init(hf__quorum_request *quorum, hf__redlock *store, hf_request *request, void (*destroy)(hf__quorum_request *quorum));
+void hf__quorum_ref(hf__quorum_request *quorum);
+void hf__quorum_unref(hf__quorum_request *quorum);
 
 /* Whether what is decided may be left for a moment, for those servers that are about to answer: then whoever drives
  * calls decide() when that is over. Under the mutex. */
-bool hf__flight_may_linger(hf__flight *flight);
+bool hf__quorum_may_linger(hf__quorum_request *quorum);
 
 /* The request is its owner's again. Not under the mutex. */
-void hf__flight_complete(hf__flight *flight);
+void hf__quorum_complete(hf__quorum_request *quorum);
 
 /* drive() of the request whose flight it is. */
-void hf__flight_drive(hf__flight *flight, int64_t until_us);
+void hf__quorum_drive(hf__quorum_request *quorum, int64_t until_us);
 
 /* How long a server is waited for; `late`: one that was silent. */
-int64_t hf__flight_patience_us(const hf__flight *flight, int64_t now_us, bool late);
+int64_t hf__quorum_deadline_us(const hf__quorum_request *quorum, int64_t now_us, bool late);
 
 /* ---- round.c: one question to several servers */
 
 typedef struct hf__round hf__round;
 
-typedef struct hf__ask {
+typedef struct hf__server_request {
     hf_request  request;
     hf_claim    claim;
     hf__round  *round;
     hf__server *server;
-} hf__ask;
+} hf__server_request;
 
 struct hf__round {
-    hf__flight flight;
-    bool       beginning; /* not all asks are begun */
-    bool       over;      /* the verdict stands */
+    hf__quorum_request quorum;
+    bool       sending; /* not all asks are begun */
+    bool       decided;      /* the verdict stands */
     bool       delivers;  /* release: what fails from now on is a debt */
     int64_t    fence;
     uint16_t   failed; /* release: servers that gave no answer, and owe none yet */
     hf__mark   mark;   /* of the claim, when the round was begun */
     unsigned   undo_left;
-    hf_request verb; /* a copy of what was asked, for what comes after the request is done; not its pointers */
+    hf_request original; /* a copy of what was asked, for what comes after the request is done; not its pointers */
     hf_claim   claim;
     uint8_t    votes[HF__REDLOCK_SERVERS_MAX];
     char      *name;
@@ -212,23 +212,23 @@ struct hf__round {
     void (*on_raised)(hf__round *round, bool raised);
     void (*on_undone)(hf__round *round);
 
-    hf__ask asks[]; /* then the name */
+    hf__server_request requests[]; /* then the name */
 };
 
 /* A round for the request's claim; `judge` is called without the mutex when its answers are to be looked at. NULL: no
  * memory; the request is over. */
-hf__round *hf__round_new(hf__redlock *store, hf_request *request, void (*judge)(hf__flight *flight));
+hf__round *hf__round_new(hf__redlock *store, hf_request *request, void (*evaluate)(hf__quorum_request *quorum));
 
 /* Makes the ask of this server ready, with a copy of the claim; and begins it: `done` is called in any case. */
-hf__ask *hf__ask_make(hf__round *round, size_t server, int verb, void (*done)(hf_request *request));
-void     hf__ask_begin(hf__ask *ask, bool driven);
+hf__server_request *hf__server_request_init(hf__round *round, size_t server, int verb, void (*done)(hf_request *request));
+void     hf__server_request_begin(hf__server_request *sub, bool driven);
 
 /* Status and text of a round that too few servers answered, with what each said. Under the mutex. */
-int hf__round_short(hf__round *round, const char *what, hf_error *err);
+int hf__round_no_quorum(hf__round *round, const char *what, hf_error *err);
 
 static inline hf__round *hf__round_of(hf_request *request)
 {
-    return ((hf__ask *)request->owner)->round;
+    return ((hf__server_request *)request->owner)->round;
 }
 
 /* ---- attempt.c, release.c, renew.c: begin a request */
@@ -262,22 +262,22 @@ void    hf__redlock_debts_drop(hf__redlock *store);
 /* ---- waits.c: who waits, and who has been told by which server */
 
 /* Before a round that takes a place: fills the asks' marks. `open`: the servers that would grant. */
-bool hf__waits_begin(hf__redlock *store, const hf_claim *claim);
-void hf__waits_fill(hf__redlock *store, const hf_id *claim, size_t server, hf_claim *ask);
+bool hf__redlock_waiters_begin(hf__redlock *store, const hf_claim *claim);
+void hf__redlock_waiters_fill(hf__redlock *store, const hf_id *claim, size_t server, hf_claim *sub);
 /* Its verdict: refused, by `refusers`, whose marks the asks have; `open` granted. */
-void hf__waits_refused(hf__round *round, uint16_t refusers, uint16_t open);
-void hf__waits_end(hf__redlock *store, const hf_id *claim);
+void hf__redlock_waiters_refused(hf__round *round, uint16_t refusers, uint16_t open);
+void hf__redlock_waiters_end(hf__redlock *store, const hf_id *claim);
 
-void hf__waits_watch(hf__redlock *store, hf_claim *claim);
-void hf__waits_unwatch(hf__redlock *store, hf_claim *claim);
+void hf__redlock_waiters_watch(hf__redlock *store, hf_claim *claim);
+void hf__redlock_waiters_unwatch(hf__redlock *store, hf_claim *claim);
 
 /* The servers' news. */
-void hf__waits_post(void *server, const char *name, size_t name_len);
-void hf__waits_post_claim(void *server, const hf_id *claim);
+void hf__redlock_waiters_post(void *server, const char *name, size_t name_len);
+void hf__redlock_waiters_post_claim(void *server, const hf_id *claim);
 
 /* Tells those whose time has come; when there is something to do next. */
-int64_t hf__waits_step(hf__redlock *store, int64_t now_us);
-void    hf__waits_drop(hf__redlock *store);
+int64_t hf__redlock_waiters_step(hf__redlock *store, int64_t now_us);
+void    hf__redlock_waiters_drop(hf__redlock *store);
 
 /* The part is to step by then at the latest. Under the mutex. */
 static inline void hf__redlock_wake_at(hf__redlock *store, int64_t at_us)
@@ -289,6 +289,6 @@ static inline void hf__redlock_wake_at(hf__redlock *store, int64_t at_us)
 }
 
 /* ---- look.c: list, break, check; inside drive(), or begin() */
-void hf__redlock_look(hf__redlock *store, hf_request *request);
+void hf__redlock_admin(hf__redlock *store, hf_request *request);
 
 #endif

@@ -17,15 +17,15 @@
 /* What is to be done at one server, also later. */
 static hf__undo what_to_do(const hf__round *round, size_t i)
 {
-    const hf_request *request = &round->verb;
-    const hf_store   *base = &round->flight.store->base;
-    int64_t           begun_us = round->flight.begun_us;
+    const hf_request *request = &round->original;
+    const hf_store   *base = &round->quorum.store->base;
+    int64_t           begun_us = round->quorum.begun_us;
     hf__undo          undo = {.to_shared = request->to_shared};
 
     undo.lasts_us = hf__after_ms(begun_us, round->claim.lease_ms + request->keep_ms);
     if (request->keep_ms > 0)
         undo.keep_until_us = hf__after_ms(begun_us, request->keep_ms);
-    if (round->mark.doubt & 1u << i)
+    if (round->mark.unanswered & 1u << i)
         undo.unanswered_until_us = hf__after_ms(begun_us, base->env->server_timeout_ms);
     if (request->unanswered && request->not_after_us > undo.unanswered_until_us)
         undo.unanswered_until_us = request->not_after_us;
@@ -35,8 +35,8 @@ static hf__undo what_to_do(const hf__round *round, size_t i)
 /* Under the mutex. True: the verdict stands in the request. */
 static bool conclude(hf__round *round)
 {
-    hf__redlock *store = round->flight.store;
-    hf_request  *request = round->flight.request;
+    hf__redlock *store = round->quorum.store;
+    hf_request  *request = round->quorum.request;
     size_t       n[HF__VOTES] = {0}, answered, absent, pending;
     int          found;
 
@@ -50,93 +50,93 @@ static bool conclude(hf__round *round)
         return false;
     memset(&request->verdict, 0, sizeof request->verdict);
     request->verdict.found = found == 1;
-    request->status = answered >= store->majority ? HF_OK : hf__round_short(round, "not released", &request->err);
+    request->status = answered >= store->majority ? HF_OK : hf__round_no_quorum(round, "not released", &request->err);
     return true;
 }
 
 static void owe(hf__round *round, uint16_t servers)
 {
-    for (size_t i = 0; i < round->flight.store->count; i++) {
+    for (size_t i = 0; i < round->quorum.store->count; i++) {
         hf__undo undo = what_to_do(round, i);
         if (servers & 1u << i)
-            hf__debts_add(&round->flight.store->servers[i], &round->claim, &undo);
+            hf__debts_add(&round->quorum.store->servers[i], &round->claim, &undo);
     }
 }
 
 /* Under the mutex: whether somebody is about to answer, and may for a moment. */
 static bool is_worth_waiting(hf__round *round)
 {
-    for (size_t i = 0; i < round->flight.store->count; i++)
+    for (size_t i = 0; i < round->quorum.store->count; i++)
         if (round->votes[i] == HF__VOTE_PENDING)
-            return hf__flight_may_linger(&round->flight);
+            return hf__quorum_may_linger(&round->quorum);
     return false;
 }
 
 /* After an answer, or when all were asked. */
-static void judge(hf__flight *flight)
+static void evaluate(hf__quorum_request *quorum)
 {
-    hf__round *round = (hf__round *)flight;
+    hf__round *round = (hf__round *)quorum;
     uint16_t   owed = 0;
-    bool       tells;
+    bool       completes;
 
-    pthread_mutex_lock(&round->flight.mutex);
-    tells = !round->over && !round->beginning && conclude(round) && !is_worth_waiting(round);
-    if (tells) {
-        round->over = true;
-        round->delivers = round->flight.request->status == HF_OK;
+    pthread_mutex_lock(&round->quorum.mutex);
+    completes = !round->decided && !round->sending && conclude(round) && !is_worth_waiting(round);
+    if (completes) {
+        round->decided = true;
+        round->delivers = round->quorum.request->status == HF_OK;
     }
-    if (round->over && round->delivers) {
+    if (round->decided && round->delivers) {
         owed = round->failed;
         round->failed = 0;
     }
-    pthread_mutex_unlock(&round->flight.mutex);
+    pthread_mutex_unlock(&round->quorum.mutex);
     if (owed != 0)
         owe(round, owed);
-    if (tells)
-        hf__flight_complete(&round->flight);
+    if (completes)
+        hf__quorum_complete(&round->quorum);
 }
 
 static void release_done(hf_request *request)
 {
-    hf__ask   *ask = request->owner;
-    hf__round *round = ask->round;
-    size_t     i = ask->server->index;
+    hf__server_request   *sub = request->owner;
+    hf__round *round = sub->round;
+    size_t     i = sub->server->index;
     bool       answered = request->status == HF_OK;
 
-    hf__server_on_done(ask->server, request->status, request->deadline_us);
-    pthread_mutex_lock(&round->flight.mutex);
+    hf__server_on_done(sub->server, request->status, request->deadline_us);
+    pthread_mutex_lock(&round->quorum.mutex);
     round->votes[i] = !answered ? HF__VOTE_FAILED : request->verdict.found ? HF__VOTE_GRANTED : HF__VOTE_REFUSED;
     if (!answered)
         round->failed |= (uint16_t)(1u << i);
-    pthread_mutex_unlock(&round->flight.mutex);
-    judge(&round->flight);
-    hf__flight_unref(&round->flight);
+    pthread_mutex_unlock(&round->quorum.mutex);
+    evaluate(&round->quorum);
+    hf__quorum_unref(&round->quorum);
 }
 
-static void make_ask(hf__round *round, size_t i)
+static void prepare_release(hf__round *round, size_t i)
 {
-    hf__ask    *ask = hf__ask_make(round, i, HF_VERB_RELEASE, release_done);
-    hf_request *request = &ask->request;
+    hf__server_request    *sub = hf__server_request_init(round, i, HF_VERB_RELEASE, release_done);
+    hf_request *request = &sub->request;
     hf__undo    undo = what_to_do(round, i);
 
     request->unanswered = undo.unanswered_until_us > 0;
     if (request->unanswered)
-        request->not_after_us = hf__server_not_after_us(ask->server, undo.unanswered_until_us);
+        request->not_after_us = hf__server_not_after_us(sub->server, undo.unanswered_until_us);
     request->to_shared = undo.to_shared;
-    request->keep_ms = round->verb.keep_ms;
+    request->keep_ms = round->original.keep_ms;
 }
 
 /* A server that is silent and has much to read already. */
 static bool is_full(const hf__round *round, size_t i)
 {
-    const hf__server *server = &round->flight.store->servers[i];
+    const hf__server *server = &round->quorum.store->servers[i];
 
-    return atomic_load(&server->pending) >= PENDING_MAX && hf__server_is_silent(server, round->flight.begun_us);
+    return atomic_load(&server->pending) >= PENDING_MAX && hf__server_is_silent(server, round->quorum.begun_us);
 }
 
 static void put_off(hf__round *round, size_t i)
 {
-    hf_request *request = &round->asks[i].request;
+    hf_request *request = &round->requests[i].request;
 
     memset(request, 0, sizeof *request);
     request->status = hf__fail(&request->err, HF_EUNREACHABLE, "silent");
@@ -148,43 +148,43 @@ static void put_off(hf__round *round, size_t i)
  * waits for them, since a majority without them has said all that the verdict needs. */
 static void end_joins(const hf__round *round, uint16_t servers)
 {
-    for (size_t i = 0; i < round->flight.store->count; i++) {
+    for (size_t i = 0; i < round->quorum.store->count; i++) {
         hf__undo undo = what_to_do(round, i);
         if (servers & 1u << i)
-            hf__undo_begin(&round->flight.store->servers[i], &round->claim, &undo, NULL, true);
+            hf__undo_begin(&round->quorum.store->servers[i], &round->claim, &undo, NULL, true);
     }
 }
 
 void hf__redlock_release(hf__redlock *store, hf_request *request)
 {
-    hf__round *round = hf__round_new(store, request, judge);
-    uint16_t   asked, joined;
+    hf__round *round = hf__round_new(store, request, evaluate);
+    uint16_t   contacted, joined;
 
     if (round == NULL)
         return;
-    hf__waits_end(store, &round->claim.id);
+    hf__redlock_waiters_end(store, &round->claim.id);
     hf__redlock_renewed_end(store, &round->claim.id);
     joined = 0;
-    asked = round->mark.asked != 0 ? round->mark.asked : (uint16_t)((1u << store->count) - 1);
+    contacted = round->mark.contacted != 0 ? round->mark.contacted : (uint16_t)((1u << store->count) - 1);
     for (size_t i = 0; i < store->count; i++) {
-        if ((asked & 1u << i) == 0) {
+        if ((contacted & 1u << i) == 0) {
             joined |= (uint16_t)(atomic_load(&store->servers[i].silent) ? 0 : 1u << i);
             continue;
         }
         if (is_full(round, i))
             put_off(round, i);
         else
-            make_ask(round, i);
+            prepare_release(round, i);
     }
-    round->beginning = true;
-    asked = round->flight.asked;
+    round->sending = true;
+    contacted = round->quorum.contacted;
     for (size_t i = 0; i < store->count; i++)
-        if (asked & 1u << i)
-            hf__ask_begin(&round->asks[i], round->verb.driven);
-    pthread_mutex_lock(&round->flight.mutex);
-    round->beginning = false;
-    pthread_mutex_unlock(&round->flight.mutex);
+        if (contacted & 1u << i)
+            hf__server_request_begin(&round->requests[i], round->original.driven);
+    pthread_mutex_lock(&round->quorum.mutex);
+    round->sending = false;
+    pthread_mutex_unlock(&round->quorum.mutex);
     end_joins(round, joined);
-    judge(&round->flight);
-    hf__flight_unref(&round->flight);
+    evaluate(&round->quorum);
+    hf__quorum_unref(&round->quorum);
 }

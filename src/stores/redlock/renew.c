@@ -16,7 +16,7 @@
 
 #define AGAIN_MIN_MS 50
 #define AGAIN_MAX_MS 3000
-#define AGAIN_PART 10 /* of the lease */
+#define AGAIN_DIVISOR 10 /* of the lease */
 
 struct hf__renewed {
     UT_hash_handle hh; /* by claim */
@@ -25,25 +25,25 @@ struct hf__renewed {
     bool           released;
 };
 
-typedef struct renewing renewing;
+typedef struct quorum_renewal quorum_renewal;
 
 /* What one server is asked. */
-typedef struct part {
+typedef struct server_batch {
     hf_request  request;
-    renewing   *whole;
+    quorum_renewal   *parent;
     hf__server *server;
     hf_renewal *rows;
     hf_claim   *claims;
     bool        begun, answered, ended;
-} part;
+} server_batch;
 
-struct renewing {
-    hf__flight    flight;
+struct quorum_renewal {
+    hf__quorum_request    quorum;
     size_t        count;
     int64_t       deadline_us;
-    bool          beginning, over;
+    bool          sending, decided;
     hf__renewed **entries;
-    part          parts[];
+    server_batch          batches[];
 };
 
 typedef struct join {
@@ -57,7 +57,7 @@ typedef struct join {
 /* ---- the table of what is being renewed ---- */
 
 /* Under the mutex. NULL: no memory. */
-static hf__renewed *take_entry(hf__redlock *store, const hf_id *id)
+static hf__renewed *entry_ref(hf__redlock *store, const hf_id *id)
 {
     hf__renewed *entry;
 
@@ -77,7 +77,7 @@ static hf__renewed *take_entry(hf__redlock *store, const hf_id *id)
 }
 
 /* Under the mutex. */
-static void leave_entry(hf__redlock *store, hf__renewed *entry)
+static void entry_unref(hf__redlock *store, hf__renewed *entry)
 {
     if (entry == NULL || --entry->refs > 0)
         return;
@@ -105,15 +105,15 @@ static void join_done(hf_request *request)
 {
     join        *j = request->owner;
     hf__redlock *store = j->server->store;
-    bool         released, left = request->status != HF_OK || request->verdict.answer == HF_GRANTED;
+    bool         released, may_hold = request->status != HF_OK || request->verdict.answer == HF_GRANTED;
     hf__undo     undo = {.lasts_us = hf__after_ms(hf__now_us(), j->claim.lease_ms)};
 
     hf__server_on_done(j->server, request->status, request->deadline_us);
     pthread_mutex_lock(&store->mutex);
     released = j->entry->released;
-    leave_entry(store, j->entry);
+    entry_unref(store, j->entry);
     pthread_mutex_unlock(&store->mutex);
-    if (released && left) {
+    if (released && may_hold) {
         undo.unanswered_until_us = request->status != HF_OK ? request->deadline_us : 0;
         hf__undo_begin(j->server, &j->claim, &undo, NULL, true);
     }
@@ -162,14 +162,14 @@ typedef struct tally {
 } tally;
 
 /* What a server that may not vote says counts as nothing, but a claim that it lacks is missing there, too. */
-static tally count(const renewing *r, size_t row)
+static tally tally_claim(const quorum_renewal *r, size_t row)
 {
     tally t = {0};
 
-    for (size_t i = 0; i < r->flight.store->count; i++) {
-        const part *p = &r->parts[i];
-        int         answer = p->answered ? p->rows[row].answer : HF_RENEWAL_UNKNOWN;
-        bool        votes = answer != HF_RENEWAL_UNKNOWN && hf__server_votes(p->server, NULL, 0);
+    for (size_t i = 0; i < r->quorum.store->count; i++) {
+        const server_batch *b = &r->batches[i];
+        int         answer = b->answered ? b->rows[row].answer : HF_RENEWAL_UNKNOWN;
+        bool        votes = answer != HF_RENEWAL_UNKNOWN && hf__server_votes(b->server, NULL, 0);
         t.renewed += votes && answer == HF_RENEWAL_RENEWED;
         t.held += votes && answer == HF_RENEWAL_HELD;
         t.gone += answer == HF_RENEWAL_GONE;
@@ -180,24 +180,24 @@ static tally count(const renewing *r, size_t row)
 }
 
 /* The least that a majority keeps, as far as servers say that it is less than was asked for. */
-static int64_t common_lease_ms(const renewing *r, size_t row)
+static int64_t common_lease_ms(const quorum_renewal *r, size_t row)
 {
     int64_t leases[HF__REDLOCK_SERVERS_MAX];
     size_t  n = 0;
 
-    for (size_t i = 0; i < r->flight.store->count; i++)
-        if (r->parts[i].answered && r->parts[i].rows[row].answer == HF_RENEWAL_RENEWED)
-            leases[n++] = r->parts[i].rows[row].lease_ms;
-    return hf__votes_common(leases, n, r->flight.store->count);
+    for (size_t i = 0; i < r->quorum.store->count; i++)
+        if (r->batches[i].answered && r->batches[i].rows[row].answer == HF_RENEWAL_RENEWED)
+            leases[n++] = r->batches[i].rows[row].lease_ms;
+    return hf__votes_common(leases, n, r->quorum.store->count);
 }
 
 /* Under the mutex: the claim's answer. How long the servers that lack it may be asked to keep it; 0: not at all. */
-static int64_t rule(renewing *r, size_t row)
+static int64_t decide_claim(quorum_renewal *r, size_t row)
 {
-    hf__redlock *store = r->flight.store;
-    hf_renewal  *renewal = &r->flight.request->renewals[row];
-    tally        t = count(r, row);
-    int64_t      again_ms = (renewal->lease_ms > 0 ? renewal->lease_ms : renewal->claim->lease_ms) / AGAIN_PART;
+    hf__redlock *store = r->quorum.store;
+    hf_renewal  *renewal = &r->quorum.request->renewals[row];
+    tally        t = tally_claim(r, row);
+    int64_t      again_ms = (renewal->lease_ms > 0 ? renewal->lease_ms : renewal->claim->lease_ms) / AGAIN_DIVISOR;
 
     renewal->answer = HF_RENEWAL_UNKNOWN;
     if (t.votes_gone > store->count - store->majority) {
@@ -218,173 +218,173 @@ static int64_t rule(renewing *r, size_t row)
 }
 
 /* Under the mutex; of the first server that failed, what it said. */
-static void fail_if_unheard(renewing *r)
+static void fail_if_no_reply(quorum_renewal *r)
 {
-    hf_request *request = r->flight.request;
+    hf_request *request = r->quorum.request;
     size_t      answered = 0;
 
-    for (size_t i = 0; i < r->flight.store->count; i++)
-        answered += r->parts[i].answered;
+    for (size_t i = 0; i < r->quorum.store->count; i++)
+        answered += r->batches[i].answered;
     request->status = HF_OK;
     if (answered > 0 || r->count == 0)
         return;
     request->status = hf__fail(&request->err, HF_ENOQUORUM, "none of the %zu Redis servers answered a renewal",
-                               r->flight.store->count);
-    for (size_t i = 0; i < r->flight.store->count; i++)
-        if (r->parts[i].ended)
+                               r->quorum.store->count);
+    for (size_t i = 0; i < r->quorum.store->count; i++)
+        if (r->batches[i].ended)
             hf__fail(&request->err, HF_ENOQUORUM, "none of the %zu Redis servers answered a renewal: %.250s",
-                     r->flight.store->count, r->parts[i].request.err.text);
+                     r->quorum.store->count, r->batches[i].request.err.text);
 }
 
 /* Joins are begun before the request is done: until then the claims are whole. */
-static void tell(renewing *r)
+static void complete(quorum_renewal *r)
 {
-    hf__redlock *store = r->flight.store;
-    int64_t      took_ms = (hf__now_us() - r->flight.begun_us) / HF_US_PER_MS + 1;
+    hf__redlock *store = r->quorum.store;
+    int64_t      took_ms = (hf__now_us() - r->quorum.begun_us) / HF_US_PER_MS + 1;
 
     for (size_t row = 0; row < r->count; row++) {
-        int64_t lease_ms = rule(r, row) - took_ms;
+        int64_t lease_ms = decide_claim(r, row) - took_ms;
         for (size_t i = 0; i < store->count && lease_ms > 0; i++)
-            if (r->parts[i].answered && r->parts[i].rows[row].answer == HF_RENEWAL_GONE)
-                begin_join(&store->servers[i], r->flight.request->renewals[row].claim, r->entries[row], lease_ms);
+            if (r->batches[i].answered && r->batches[i].rows[row].answer == HF_RENEWAL_GONE)
+                begin_join(&store->servers[i], r->quorum.request->renewals[row].claim, r->entries[row], lease_ms);
     }
-    fail_if_unheard(r);
+    fail_if_no_reply(r);
     pthread_mutex_lock(&store->mutex);
     for (size_t row = 0; row < r->count; row++) {
-        leave_entry(store, r->entries[row]);
+        entry_unref(store, r->entries[row]);
         r->entries[row] = NULL;
     }
     pthread_mutex_unlock(&store->mutex);
-    hf__flight_complete(&r->flight);
+    hf__quorum_complete(&r->quorum);
 }
 
 /* When all that were asked have ended. A server that is silent is asked for a short while only. */
-static void judge(renewing *r)
+static void evaluate(quorum_renewal *r)
 {
-    bool tells;
+    bool completes;
 
-    pthread_mutex_lock(&r->flight.mutex);
-    tells = !r->over && !r->beginning;
-    for (size_t i = 0; i < r->flight.store->count; i++)
-        tells = tells && (!r->parts[i].begun || r->parts[i].ended);
-    r->over = r->over || tells;
-    pthread_mutex_unlock(&r->flight.mutex);
-    if (tells)
-        tell(r);
+    pthread_mutex_lock(&r->quorum.mutex);
+    completes = !r->decided && !r->sending;
+    for (size_t i = 0; i < r->quorum.store->count; i++)
+        completes = completes && (!r->batches[i].begun || r->batches[i].ended);
+    r->decided = r->decided || completes;
+    pthread_mutex_unlock(&r->quorum.mutex);
+    if (completes)
+        complete(r);
 }
 
-static void part_done(hf_request *request)
+static void batch_done(hf_request *request)
 {
-    part     *p = request->owner;
-    renewing *r = p->whole;
+    server_batch     *b = request->owner;
+    quorum_renewal *r = b->parent;
 
-    hf__server_on_done(p->server, request->status, request->deadline_us);
-    pthread_mutex_lock(&r->flight.mutex);
-    p->ended = true;
-    p->answered = request->status == HF_OK;
-    pthread_mutex_unlock(&r->flight.mutex);
-    judge(r);
-    hf__flight_unref(&r->flight);
+    hf__server_on_done(b->server, request->status, request->deadline_us);
+    pthread_mutex_lock(&r->quorum.mutex);
+    b->ended = true;
+    b->answered = request->status == HF_OK;
+    pthread_mutex_unlock(&r->quorum.mutex);
+    evaluate(r);
+    hf__quorum_unref(&r->quorum);
 }
 
 /* ---- the beginning ---- */
 
-static void renewing_end(hf__flight *flight)
+static void renewal_free(hf__quorum_request *quorum)
 {
-    renewing *r = (renewing *)flight;
+    quorum_renewal *r = (quorum_renewal *)quorum;
 
-    for (size_t i = 0; i < flight->store->count; i++) {
-        free(r->parts[i].rows);
-        free(r->parts[i].claims);
+    for (size_t i = 0; i < quorum->store->count; i++) {
+        free(r->batches[i].rows);
+        free(r->batches[i].claims);
     }
     free(r->entries);
     free(r);
 }
 
-static bool make_part(renewing *r, size_t i, const hf_request *request)
+static bool init_batch(quorum_renewal *r, size_t i, const hf_request *request)
 {
-    part *p = &r->parts[i];
+    server_batch *b = &r->batches[i];
 
-    p->whole = r;
-    p->server = &r->flight.store->servers[i];
-    p->rows = calloc(r->count + 1, sizeof *p->rows);
-    p->claims = calloc(r->count + 1, sizeof *p->claims);
-    if (p->rows == NULL || p->claims == NULL)
+    b->parent = r;
+    b->server = &r->quorum.store->servers[i];
+    b->rows = calloc(r->count + 1, sizeof *b->rows);
+    b->claims = calloc(r->count + 1, sizeof *b->claims);
+    if (b->rows == NULL || b->claims == NULL)
         return false;
     for (size_t row = 0; row < r->count; row++) {
-        p->claims[row] = *request->renewals[row].claim;
-        p->claims[row].mark = 0;
-        p->rows[row] = request->renewals[row];
-        p->rows[row].claim = &p->claims[row];
+        b->claims[row] = *request->renewals[row].claim;
+        b->claims[row].mark = 0;
+        b->rows[row] = request->renewals[row];
+        b->rows[row].claim = &b->claims[row];
     }
-    p->request.verb = HF_VERB_RENEW;
-    p->request.renewals = p->rows;
-    p->request.count = r->count;
-    p->request.owner = p;
-    p->request.done = part_done;
+    b->request.verb = HF_VERB_RENEW;
+    b->request.renewals = b->rows;
+    b->request.count = r->count;
+    b->request.owner = b;
+    b->request.done = batch_done;
     return true;
 }
 
-static renewing *renewing_new(hf__redlock *store, hf_request *request)
+static quorum_renewal *renewal_new(hf__redlock *store, hf_request *request)
 {
-    renewing *r = calloc(1, sizeof *r + store->count * sizeof r->parts[0]);
+    quorum_renewal *r = calloc(1, sizeof *r + store->count * sizeof r->batches[0]);
     bool      whole;
 
     if (r == NULL)
         return NULL;
-    hf__flight_init(&r->flight, store, request, renewing_end);
+    hf__quorum_init(&r->quorum, store, request, renewal_free);
     r->count = request->count;
     r->deadline_us = request->deadline_us;
     r->entries = calloc(r->count + 1, sizeof *r->entries);
     whole = r->entries != NULL;
     for (size_t i = 0; i < store->count; i++)
-        whole = whole && make_part(r, i, request);
+        whole = whole && init_batch(r, i, request);
     if (whole)
         return r;
-    atomic_store(&r->flight.refs, 1);
-    hf__flight_unref(&r->flight);
+    atomic_store(&r->quorum.refs, 1);
+    hf__quorum_unref(&r->quorum);
     return NULL;
 }
 
-static void begin_part(renewing *r, part *p)
+static void begin_batch(quorum_renewal *r, server_batch *b)
 {
     int64_t now_us = hf__now_us();
-    bool    late = hf__server_is_skippable(p->server, now_us);
+    bool    late = hf__server_is_skippable(b->server, now_us);
 
     /* A server that falls silent just now may not use up the time in which the others' answers still count. */
-    p->request.deadline_us =
-        late ? hf__flight_patience_us(&r->flight, now_us, true) : now_us + (r->deadline_us - now_us) / 2;
-    if (r->deadline_us < p->request.deadline_us)
-        p->request.deadline_us = r->deadline_us;
-    hf__server_on_sent(p->server, now_us);
-    hf__redis_ops.begin(p->server->redis, &p->request);
+    b->request.deadline_us =
+        late ? hf__quorum_deadline_us(&r->quorum, now_us, true) : now_us + (r->deadline_us - now_us) / 2;
+    if (r->deadline_us < b->request.deadline_us)
+        b->request.deadline_us = r->deadline_us;
+    hf__server_on_sent(b->server, now_us);
+    hf__redis_ops.begin(b->server->redis, &b->request);
 }
 
-static void begin_all(renewing *r, bool driven)
+static void begin_all(quorum_renewal *r, bool driven)
 {
-    hf__redlock *store = r->flight.store;
+    hf__redlock *store = r->quorum.store;
 
     pthread_mutex_lock(&store->mutex);
     for (size_t row = 0; row < r->count; row++)
-        r->entries[row] = take_entry(store, &r->flight.request->renewals[row].claim->id);
+        r->entries[row] = entry_ref(store, &r->quorum.request->renewals[row].claim->id);
     pthread_mutex_unlock(&store->mutex);
-    r->beginning = true;
+    r->sending = true;
     for (size_t i = 0; i < store->count; i++) {
-        part *p = &r->parts[i];
-        p->begun = hf__server_may_send(p->server, r->flight.begun_us);
-        if (!p->begun)
+        server_batch *b = &r->batches[i];
+        b->begun = hf__server_may_send(b->server, r->quorum.begun_us);
+        if (!b->begun)
             continue;
-        p->request.driven = driven;
-        r->flight.asked |= (uint16_t)(1u << i);
-        hf__flight_ref(&r->flight);
+        b->request.driven = driven;
+        r->quorum.contacted |= (uint16_t)(1u << i);
+        hf__quorum_ref(&r->quorum);
     }
     for (size_t i = 0; i < store->count; i++)
-        if (r->parts[i].begun)
-            begin_part(r, &r->parts[i]);
-    pthread_mutex_lock(&r->flight.mutex);
-    r->beginning = false;
-    pthread_mutex_unlock(&r->flight.mutex);
-    judge(r);
+        if (r->batches[i].begun)
+            begin_batch(r, &r->batches[i]);
+    pthread_mutex_lock(&r->quorum.mutex);
+    r->sending = false;
+    pthread_mutex_unlock(&r->quorum.mutex);
+    evaluate(r);
 }
 
 /* A lease that a server would forget before it votes again. */
@@ -398,17 +398,17 @@ static bool is_too_long(const hf__redlock *store, const hf_request *request)
 
 void hf__redlock_renew(hf__redlock *store, hf_request *request)
 {
-    renewing *r = NULL;
+    quorum_renewal *r = NULL;
 
     if (is_too_long(store, request))
         request->status = hf__fail(&request->err, HF_EINVALID, "a lease longer than max-lease (%lld ms) is not renewed",
                                    (long long)store->max_lease_ms);
-    else if ((r = renewing_new(store, request)) == NULL)
+    else if ((r = renewal_new(store, request)) == NULL)
         request->status = hf__fail(&request->err, HF_EEXHAUSTED, "out of memory for renewals");
     if (r == NULL) {
         hf__redis_complete(request, request->status, NULL);
         return;
     }
     begin_all(r, request->driven);
-    hf__flight_unref(&r->flight);
+    hf__quorum_unref(&r->quorum);
 }

@@ -100,7 +100,7 @@ static void debt_done(hf_request *request)
     if (round == NULL)
         return;
     round->on_undone(round);
-    hf__flight_unref(&round->flight);
+    hf__quorum_unref(&round->quorum);
 }
 
 static void send(hf__debt *debt)
@@ -112,8 +112,8 @@ static void send(hf__debt *debt)
     request->verb = HF_VERB_RELEASE;
     request->claim = &debt->claim;
     request->deadline_us = hf__after_ms(now_us, debt->server->store->reply_timeout_ms);
-    if (debt->round != NULL && debt->round->verb.deadline_us < request->deadline_us)
-        request->deadline_us = debt->round->verb.deadline_us; /* it is sent all the same, and waited for no longer */
+    if (debt->round != NULL && debt->round->original.deadline_us < request->deadline_us)
+        request->deadline_us = debt->round->original.deadline_us; /* it is sent all the same, and waited for no longer */
     request->unanswered = debt->undo.unanswered_until_us > now_us;
     if (request->unanswered)
         request->not_after_us = hf__server_not_after_us(debt->server, debt->undo.unanswered_until_us);
@@ -140,7 +140,7 @@ void hf__undo_begin(hf__server *server, const hf_claim *claim, const hf__undo *u
     debt->insists = insists;
     debt->round = round;
     if (round != NULL)
-        hf__flight_ref(&round->flight);
+        hf__quorum_ref(&round->quorum);
     send(debt);
 }
 

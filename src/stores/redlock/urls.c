@@ -10,8 +10,8 @@
 
 #define SERVERS_MIN 3
 
-static const char *const own[] = {"server", "durable", "fence", "max-lease", NULL};
-static const char *const of_tls[] = {"ca", "cert", "key", "tls-name", NULL};
+static const char *const redlock_options[] = {"server", "durable", "fence", "max-lease", NULL};
+static const char *const tls_options[] = {"ca", "cert", "key", "tls-name", NULL};
 
 static int no_memory(hf_error *err)
 {
@@ -47,34 +47,34 @@ static bool add_param(hf_url *url, const char *key, const char *value)
 }
 
 /* The whole's options, where the server has none of its own. */
-static bool pass_on(hf_url *one, const hf_url *whole)
+static bool inherit_options(hf_url *one, const hf_url *parent)
 {
     bool tls = strcmp(one->scheme, "rediss") == 0;
 
-    for (size_t i = 0; i < whole->param_count; i++) {
-        const char *key = whole->params[i].key;
-        if (is_in(own, key) || (!tls && is_in(of_tls, key)) || hf__url_param(one, key) != NULL)
+    for (size_t i = 0; i < parent->param_count; i++) {
+        const char *key = parent->params[i].key;
+        if (is_in(redlock_options, key) || (!tls && is_in(tls_options, key)) || hf__url_param(one, key) != NULL)
             continue;
-        if (!add_param(one, key, whole->params[i].value))
+        if (!add_param(one, key, parent->params[i].value))
             return false;
     }
     return true;
 }
 
-static int parse_host(hf__urls *urls, const hf_url *whole, const char *host, hf_error *err)
+static int parse_host(hf__urls *urls, const hf_url *parent, const char *host, hf_error *err)
 {
     hf_url *one = &urls->list[urls->count++];
 
     if (host[0] == '\0')
         return hf__fail(err, HF_EINVALID, "the redlock URL has an empty host; write it like redlock://h1,h2,h3");
-    if (copy(&one->text, whole->text) && copy(&one->scheme, "redis") && copy(&one->user, whole->user) &&
-        copy(&one->password, whole->password) && copy(&one->host, host) && copy(&one->path, whole->path) &&
-        pass_on(one, whole))
+    if (copy(&one->text, parent->text) && copy(&one->scheme, "redis") && copy(&one->user, parent->user) &&
+        copy(&one->password, parent->password) && copy(&one->host, host) && copy(&one->path, parent->path) &&
+        inherit_options(one, parent))
         return HF_OK;
     return no_memory(err);
 }
 
-static int parse_server(hf__urls *urls, const hf_url *whole, const char *text, hf_error *err)
+static int parse_server(hf__urls *urls, const hf_url *parent, const char *text, hf_error *err)
 {
     hf_url  *one = &urls->list[urls->count++];
     hf_error why;
@@ -90,20 +90,20 @@ static int parse_server(hf__urls *urls, const hf_url *whole, const char *text, h
                         one->scheme);
     if (one->host != NULL && strchr(one->host, ',') != NULL)
         return hf__fail(err, HF_EINVALID, "an option \"server\" of the redlock URL names one host, and not several");
-    return pass_on(one, whole) ? HF_OK : no_memory(err);
+    return inherit_options(one, parent) ? HF_OK : no_memory(err);
 }
 
-static int parse_all(hf__urls *urls, const hf_url *whole, hf_error *err)
+static int parse_all(hf__urls *urls, const hf_url *parent, hf_error *err)
 {
-    char *hosts = strdup(whole->host != NULL ? whole->host : ""), *rest = hosts, *one;
+    char *hosts = strdup(parent->host != NULL ? parent->host : ""), *rest = hosts, *one;
     int   status = hosts != NULL ? HF_OK : no_memory(err);
 
-    while (status == HF_OK && whole->host != NULL && (one = strsep(&rest, ",")) != NULL)
-        status = urls->count < HF__REDLOCK_SERVERS_MAX ? parse_host(urls, whole, one, err) : HF_EUNSUPPORTED;
-    for (size_t i = 0; status == HF_OK && i < whole->param_count; i++)
-        if (strcmp(whole->params[i].key, "server") == 0)
+    while (status == HF_OK && parent->host != NULL && (one = strsep(&rest, ",")) != NULL)
+        status = urls->count < HF__REDLOCK_SERVERS_MAX ? parse_host(urls, parent, one, err) : HF_EUNSUPPORTED;
+    for (size_t i = 0; status == HF_OK && i < parent->param_count; i++)
+        if (strcmp(parent->params[i].key, "server") == 0)
             status =
-                urls->count < HF__REDLOCK_SERVERS_MAX ? parse_server(urls, whole, whole->params[i].value, err) : HF_EUNSUPPORTED;
+                urls->count < HF__REDLOCK_SERVERS_MAX ? parse_server(urls, parent, parent->params[i].value, err) : HF_EUNSUPPORTED;
     free(hosts);
     if (status == HF_EUNSUPPORTED)
         status = hf__fail(err, HF_EINVALID, "the redlock URL has more than %d servers", HF__REDLOCK_SERVERS_MAX);

@@ -4,7 +4,7 @@
 
 #include <stdlib.h>
 
-enum hf__ruling hf__votes_rule(const uint8_t *votes, size_t servers)
+enum hf__outcome hf__votes_outcome(const uint8_t *votes, size_t servers)
 {
     size_t n[HF__VOTES] = {0};
     size_t majority = hf__majority(servers), answered, may_come;
@@ -13,19 +13,19 @@ enum hf__ruling hf__votes_rule(const uint8_t *votes, size_t servers)
         n[votes[i] < HF__VOTES ? votes[i] : HF__VOTE_FAILED]++;
     may_come = n[HF__VOTE_GRANTED] + n[HF__VOTE_PENDING] + n[HF__VOTE_LATE];
     if (n[HF__VOTE_GRANTED] >= majority)
-        return HF__RULING_GRANTED;
+        return HF__OUTCOME_GRANTED;
     if (n[HF__VOTE_PENDING] > 0)
-        return HF__RULING_WAIT;
+        return HF__OUTCOME_WAIT;
     if (may_come >= majority)
-        return HF__RULING_WAIT; /* on those that were silent before: without them it cannot be */
+        return HF__OUTCOME_WAIT; /* on those that were silent before: without them it cannot be */
     if (may_come + n[HF__VOTE_SKIPPED] >= majority)
-        return HF__RULING_MORE;
+        return HF__OUTCOME_NEED_SKIPPED;
     if (n[HF__VOTE_CONFLICT] > servers - majority)
-        return HF__RULING_CONFLICT;
+        return HF__OUTCOME_CONFLICT;
     answered = n[HF__VOTE_GRANTED] + n[HF__VOTE_REFUSED] + n[HF__VOTE_CONFLICT];
     if (answered < majority)
-        return HF__RULING_SHORT;
-    return n[HF__VOTE_REFUSED] > 0 ? HF__RULING_REFUSED : HF__RULING_CONFLICT;
+        return HF__OUTCOME_NO_QUORUM;
+    return n[HF__VOTE_REFUSED] > 0 ? HF__OUTCOME_REFUSED : HF__OUTCOME_CONFLICT;
 }
 
 int hf__votes_found(size_t servers, size_t found, size_t absent, size_t pending)

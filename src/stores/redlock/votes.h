@@ -24,13 +24,13 @@ enum hf__vote {
     HF__VOTES /* how many there are */
 };
 
-enum hf__ruling {
-    HF__RULING_WAIT,
-    HF__RULING_MORE, /* those that were skipped are needed */
-    HF__RULING_GRANTED,
-    HF__RULING_REFUSED,
-    HF__RULING_CONFLICT,
-    HF__RULING_SHORT, /* too few servers answered */
+enum hf__outcome {
+    HF__OUTCOME_WAIT,
+    HF__OUTCOME_NEED_SKIPPED, /* those that were skipped are needed */
+    HF__OUTCOME_GRANTED,
+    HF__OUTCOME_REFUSED,
+    HF__OUTCOME_CONFLICT,
+    HF__OUTCOME_NO_QUORUM, /* too few servers answered */
 };
 
 /* How many of `servers` are a majority. */
@@ -39,7 +39,7 @@ static inline size_t hf__majority(size_t servers)
     return servers / 2 + 1;
 }
 
-enum hf__ruling hf__votes_rule(const uint8_t *votes, size_t servers);
+enum hf__outcome hf__votes_outcome(const uint8_t *votes, size_t servers);
 
 /* Of a release: whether there was a claim to remove. -1: that is open still. `absent`: how many said that there was
  * nothing; `pending`: how many may still answer. */

@@ -12,88 +12,88 @@
 #include "base/id.h"
 #include "stores/redlock/redlock.h"
 
-#define MOMENT_MIN_US 2000
-#define MOMENT_MAX_US 10000
+#define WAKE_DELAY_MIN_US 2000
+#define WAKE_DELAY_MAX_US 10000
 #define STEP_MAX 64
 
-struct hf__wait {
+struct hf__redlock_waiter {
     UT_hash_handle hh; /* by claim */
     hf_id          id;
     int64_t        marks[HF__REDLOCK_SERVERS_MAX]; /* what each server's store keeps of the claim */
     uint16_t       refusers;
     uint16_t       open;   /* servers that would have granted */
-    uint16_t       told;   /* servers that have told since the last attempt */
+    uint16_t       notified;   /* servers that have told since the last attempt */
     int64_t        due_us; /* to be told; HF_NEVER_US: nobody has told yet */
     size_t         name_len;
     char           name[];
 };
 
-static hf__wait *find(hf__redlock *store, const hf_id *claim)
+static hf__redlock_waiter *find(hf__redlock *store, const hf_id *claim)
 {
-    hf__wait *wait;
+    hf__redlock_waiter *waiter;
 
-    HASH_FIND(hh, store->waits, claim, sizeof *claim, wait);
-    return wait;
+    HASH_FIND(hh, store->waiters, claim, sizeof *claim, waiter);
+    return waiter;
 }
 
 /* Under the mutex. NULL: no memory. */
-static hf__wait *add(hf__redlock *store, const hf_claim *claim)
+static hf__redlock_waiter *add(hf__redlock *store, const hf_claim *claim)
 {
-    hf__wait *wait = calloc(1, sizeof *wait + claim->name_len + 1);
+    hf__redlock_waiter *waiter = calloc(1, sizeof *waiter + claim->name_len + 1);
 
-    if (wait == NULL)
+    if (waiter == NULL)
         return NULL;
-    wait->id = claim->id;
-    wait->name_len = claim->name_len;
-    memcpy(wait->name, claim->name, claim->name_len);
-    HASH_ADD(hh, store->waits, id, sizeof wait->id, wait);
-    if (wait->hh.tbl != NULL) {
-        atomic_fetch_add(&store->wait_count, 1);
-        return wait;
+    waiter->id = claim->id;
+    waiter->name_len = claim->name_len;
+    memcpy(waiter->name, claim->name, claim->name_len);
+    HASH_ADD(hh, store->waiters, id, sizeof waiter->id, waiter);
+    if (waiter->hh.tbl != NULL) {
+        atomic_fetch_add(&store->waiter_count, 1);
+        return waiter;
     }
-    free(wait);
+    free(waiter);
     return NULL;
 }
 
-bool hf__waits_begin(hf__redlock *store, const hf_claim *claim)
+bool hf__redlock_waiters_begin(hf__redlock *store, const hf_claim *claim)
 {
-    hf__wait *wait;
+    hf__redlock_waiter *waiter;
 
     pthread_mutex_lock(&store->mutex);
-    wait = find(store, &claim->id);
-    if (wait == NULL)
-        wait = add(store, claim);
-    if (wait != NULL) {
-        wait->told = wait->open = 0;
-        wait->due_us = HF_NEVER_US;
+    waiter = find(store, &claim->id);
+    if (waiter == NULL)
+        waiter = add(store, claim);
+    if (waiter != NULL) {
+        waiter->notified = waiter->open = 0;
+        waiter->due_us = HF_NEVER_US;
     }
     pthread_mutex_unlock(&store->mutex);
-    return wait != NULL;
+    return waiter != NULL;
 }
 
-void hf__waits_fill(hf__redlock *store, const hf_id *claim, size_t server, hf_claim *ask)
+void hf__redlock_waiters_fill(hf__redlock *store, const hf_id *claim, size_t server, hf_claim *server_claim)
 {
-    hf__wait *wait;
+    hf__redlock_waiter *waiter;
 
     pthread_mutex_lock(&store->mutex);
-    wait = find(store, claim);
-    if (wait != NULL)
-        ask->mark = wait->marks[server];
+    waiter = find(store, claim);
+    if (waiter != NULL)
+        server_claim->mark = waiter->marks[server];
     pthread_mutex_unlock(&store->mutex);
 }
 
-void hf__waits_end(hf__redlock *store, const hf_id *claim)
+void hf__redlock_waiters_end(hf__redlock *store, const hf_id *claim)
 {
-    hf__wait *wait;
+    hf__redlock_waiter *waiter;
 
-    if (atomic_load(&store->wait_count) == 0) /* this claim's would have been counted before */
+    if (atomic_load(&store->waiter_count) == 0) /* this claim's would have been counted before */
         return;
     pthread_mutex_lock(&store->mutex);
-    wait = find(store, claim);
-    if (wait != NULL) {
-        HASH_DEL(store->waits, wait);
-        atomic_fetch_sub(&store->wait_count, 1);
-        free(wait);
+    waiter = find(store, claim);
+    if (waiter != NULL) {
+        HASH_DEL(store->waiters, waiter);
+        atomic_fetch_sub(&store->waiter_count, 1);
+        free(waiter);
     }
     pthread_mutex_unlock(&store->mutex);
 }
@@ -101,94 +101,94 @@ void hf__waits_end(hf__redlock *store, const hf_id *claim)
 /* ---- news ---- */
 
 /* Under the mutex. True: it is to be told now. */
-static bool count(hf__redlock *store, hf__wait *wait, uint16_t server)
+static bool count_notification(hf__redlock *store, hf__redlock_waiter *waiter, uint16_t server)
 {
     int64_t now_us;
 
-    wait->told |= server;
-    if ((size_t)__builtin_popcount(wait->told | wait->open) >= store->majority) {
-        wait->due_us = HF_NEVER_US;
+    waiter->notified |= server;
+    if ((size_t)__builtin_popcount(waiter->notified | waiter->open) >= store->majority) {
+        waiter->due_us = HF_NEVER_US;
         return true;
     }
-    if (wait->due_us == HF_NEVER_US) {
+    if (waiter->due_us == HF_NEVER_US) {
         now_us = hf__now_us();
-        wait->due_us = now_us + MOMENT_MIN_US + hf__random_below(MOMENT_MAX_US - MOMENT_MIN_US);
-        hf__redlock_wake_at(store, wait->due_us);
+        waiter->due_us = now_us + WAKE_DELAY_MIN_US + hf__random_below(WAKE_DELAY_MAX_US - WAKE_DELAY_MIN_US);
+        hf__redlock_wake_at(store, waiter->due_us);
     }
     return false;
 }
 
-void hf__waits_post_claim(void *arg, const hf_id *claim)
+void hf__redlock_waiters_post_claim(void *arg, const hf_id *claim)
 {
     hf__server  *server = arg;
     hf__redlock *store = server->store;
-    hf__wait    *wait;
-    bool         tells;
+    hf__redlock_waiter    *waiter;
+    bool         wakes;
 
     pthread_mutex_lock(&store->mutex);
-    wait = find(store, claim);
-    tells = wait == NULL || count(store, wait, (uint16_t)(1u << server->index)); /* who holds it was broken */
+    waiter = find(store, claim);
+    wakes = waiter == NULL || count_notification(store, waiter, (uint16_t)(1u << server->index)); /* who holds it was broken */
     pthread_mutex_unlock(&store->mutex);
-    if (tells)
+    if (wakes)
         store->base.env->post_claim(store->base.env->core, claim);
 }
 
-static bool is_meant(const hf__wait *wait, const char *name, size_t name_len)
+static bool matches(const hf__redlock_waiter *waiter, const char *name, size_t name_len)
 {
-    return name == NULL || (wait->name_len == name_len && memcmp(wait->name, name, name_len) == 0);
+    return name == NULL || (waiter->name_len == name_len && memcmp(waiter->name, name, name_len) == 0);
 }
 
-void hf__waits_post(void *arg, const char *name, size_t name_len)
+void hf__redlock_waiters_post(void *arg, const char *name, size_t name_len)
 {
     hf__server  *server = arg;
     hf__redlock *store = server->store;
-    hf__wait    *wait, *next;
-    bool         tells = false;
+    hf__redlock_waiter    *waiter, *next;
+    bool         wakes = false;
 
     pthread_mutex_lock(&store->mutex);
-    HASH_ITER (hh, store->waits, wait, next)
-        if (is_meant(wait, name, name_len) && count(store, wait, (uint16_t)(1u << server->index)))
-            tells = true;
+    HASH_ITER (hh, store->waiters, waiter, next)
+        if (matches(waiter, name, name_len) && count_notification(store, waiter, (uint16_t)(1u << server->index)))
+            wakes = true;
     pthread_mutex_unlock(&store->mutex);
-    if (tells)
+    if (wakes)
         store->base.env->post(store->base.env->core, name, name_len);
 }
 
-void hf__waits_refused(hf__round *round, uint16_t refusers, uint16_t open)
+void hf__redlock_waiters_refused(hf__round *round, uint16_t refusers, uint16_t open)
 {
-    hf__redlock *store = round->flight.store;
-    hf__wait    *wait;
-    bool         tells = false;
+    hf__redlock *store = round->quorum.store;
+    hf__redlock_waiter    *waiter;
+    bool         wakes = false;
 
     pthread_mutex_lock(&store->mutex);
-    wait = find(store, &round->claim.id);
-    if (wait != NULL) {
+    waiter = find(store, &round->claim.id);
+    if (waiter != NULL) {
         for (size_t i = 0; i < store->count; i++)
             if (refusers & 1u << i)
-                wait->marks[i] = round->asks[i].claim.mark;
-        wait->refusers = refusers;
-        wait->open = open;
-        tells = wait->told != 0 && count(store, wait, 0);
+                waiter->marks[i] = round->requests[i].claim.mark;
+        waiter->refusers = refusers;
+        waiter->open = open;
+        wakes = waiter->notified != 0 && count_notification(store, waiter, 0);
     }
     pthread_mutex_unlock(&store->mutex);
-    if (tells)
+    if (wakes)
         store->base.env->post_claim(store->base.env->core, &round->claim.id);
 }
 
-int64_t hf__waits_step(hf__redlock *store, int64_t now_us)
+int64_t hf__redlock_waiters_step(hf__redlock *store, int64_t now_us)
 {
     hf_id     due[STEP_MAX];
     size_t    found = 0;
     int64_t   due_us = HF_NEVER_US;
-    hf__wait *wait, *next;
+    hf__redlock_waiter *waiter, *next;
 
     pthread_mutex_lock(&store->mutex);
-    HASH_ITER (hh, store->waits, wait, next) {
-        if (wait->due_us <= now_us && found < STEP_MAX) {
-            wait->due_us = HF_NEVER_US;
-            due[found++] = wait->id;
+    HASH_ITER (hh, store->waiters, waiter, next) {
+        if (waiter->due_us <= now_us && found < STEP_MAX) {
+            waiter->due_us = HF_NEVER_US;
+            due[found++] = waiter->id;
         }
-        due_us = wait->due_us < due_us ? wait->due_us : due_us;
+        due_us = waiter->due_us < due_us ? waiter->due_us : due_us;
     }
     pthread_mutex_unlock(&store->mutex);
     for (size_t i = 0; i < found; i++)
@@ -199,18 +199,18 @@ int64_t hf__waits_step(hf__redlock *store, int64_t now_us)
 /* ---- watching ---- */
 
 /* A server's store may post at once. */
-void hf__waits_watch(hf__redlock *store, hf_claim *claim)
+void hf__redlock_waiters_watch(hf__redlock *store, hf_claim *claim)
 {
     hf_claim  own = *claim;
-    hf__wait *wait;
+    hf__redlock_waiter *waiter;
     int64_t   marks[HF__REDLOCK_SERVERS_MAX];
     uint16_t  refusers = 0;
 
     pthread_mutex_lock(&store->mutex);
-    wait = find(store, &claim->id);
-    if (wait != NULL) {
-        refusers = wait->refusers;
-        memcpy(marks, wait->marks, sizeof marks);
+    waiter = find(store, &claim->id);
+    if (waiter != NULL) {
+        refusers = waiter->refusers;
+        memcpy(marks, waiter->marks, sizeof marks);
     }
     pthread_mutex_unlock(&store->mutex);
     for (size_t i = 0; i < store->count; i++) {
@@ -222,19 +222,19 @@ void hf__waits_watch(hf__redlock *store, hf_claim *claim)
 }
 
 /* The wait is over, or its next attempt begins anew: a release may never come, where the lease is over before it. */
-void hf__waits_unwatch(hf__redlock *store, hf_claim *claim)
+void hf__redlock_waiters_unwatch(hf__redlock *store, hf_claim *claim)
 {
-    hf__waits_end(store, &claim->id);
+    hf__redlock_waiters_end(store, &claim->id);
     for (size_t i = 0; i < store->count; i++)
         hf__redis_ops.unwatch(store->servers[i].redis, claim);
 }
 
-void hf__waits_drop(hf__redlock *store)
+void hf__redlock_waiters_drop(hf__redlock *store)
 {
-    hf__wait *wait, *next;
+    hf__redlock_waiter *waiter, *next;
 
-    HASH_ITER (hh, store->waits, wait, next) {
-        HASH_DEL(store->waits, wait);
-        free(wait);
+    HASH_ITER (hh, store->waiters, waiter, next) {
+        HASH_DEL(store->waiters, waiter);
+        free(waiter);
     }
 }

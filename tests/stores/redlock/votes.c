@@ -31,9 +31,9 @@ static bool next(uint8_t *votes, size_t servers)
     return false;
 }
 
-static void check_ruling(const uint8_t *votes, size_t servers)
+static void check_outcome(const uint8_t *votes, size_t servers)
 {
-    enum hf__ruling ruling = hf__votes_rule(votes, servers);
+    enum hf__outcome outcome = hf__votes_outcome(votes, servers);
     size_t          majority = servers / 2 + 1;
     size_t          granted = count_of(votes, servers, HF__VOTE_GRANTED);
     size_t pending = count_of(votes, servers, HF__VOTE_PENDING), late = count_of(votes, servers, HF__VOTE_LATE);
@@ -41,20 +41,20 @@ static void check_ruling(const uint8_t *votes, size_t servers)
     size_t refused = count_of(votes, servers, HF__VOTE_REFUSED);
     size_t conflict = count_of(votes, servers, HF__VOTE_CONFLICT);
 
-    assert_int_equal(ruling == HF__RULING_GRANTED, granted >= majority);
-    if (ruling == HF__RULING_WAIT) /* somebody may answer */
+    assert_int_equal(outcome == HF__OUTCOME_GRANTED, granted >= majority);
+    if (outcome == HF__OUTCOME_WAIT) /* somebody may answer */
         assert_true(pending + late > 0);
-    if (ruling == HF__RULING_MORE)
+    if (outcome == HF__OUTCOME_NEED_SKIPPED)
         assert_true(skipped > 0 && granted + late < majority && granted + late + skipped >= majority);
-    if (ruling > HF__RULING_GRANTED) { /* it is over: nobody that is left could make it a grant */
+    if (outcome > HF__OUTCOME_GRANTED) { /* it is over: nobody that is left could make it a grant */
         assert_int_equal(pending, 0);
         assert_true(granted + late + skipped < majority);
     }
-    if (ruling == HF__RULING_REFUSED)
+    if (outcome == HF__OUTCOME_REFUSED)
         assert_true(refused > 0 && granted + refused + conflict >= majority);
-    if (ruling == HF__RULING_CONFLICT)
+    if (outcome == HF__OUTCOME_CONFLICT)
         assert_true(conflict > 0);
-    if (ruling == HF__RULING_SHORT)
+    if (outcome == HF__OUTCOME_NO_QUORUM)
         assert_true(granted + refused + conflict < majority);
 }
 
@@ -65,7 +65,7 @@ static void every_combination_of_answers(void **state)
         uint8_t votes[5] = {0};
         size_t  seen = 0;
         do {
-            check_ruling(votes, servers);
+            check_outcome(votes, servers);
             seen++;
         } while (next(votes, servers));
         assert_true(seen > 500);
@@ -83,8 +83,8 @@ static void two_claims_are_never_both_granted(void **state)
                 a[i] = mine & 1u << i ? HF__VOTE_GRANTED : HF__VOTE_REFUSED;
                 b[i] = mine & 1u << i ? HF__VOTE_REFUSED : HF__VOTE_GRANTED;
             }
-            assert_false(hf__votes_rule(a, servers) == HF__RULING_GRANTED &&
-                         hf__votes_rule(b, servers) == HF__RULING_GRANTED);
+            assert_false(hf__votes_outcome(a, servers) == HF__OUTCOME_GRANTED &&
+                         hf__votes_outcome(b, servers) == HF__OUTCOME_GRANTED);
         }
 }
 
