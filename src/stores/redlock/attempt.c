@@ -173,7 +173,7 @@ static void undo(hf__round *round, uint16_t servers, uint16_t awaited)
 
     for (size_t i = 0; i < store->count; i++) {
         bool     awaits = (awaited & 1u << i) != 0;
-        hf__undo what = {.lasts_us = hf__after_ms(now_us, round->claim.lease_ms)};
+        hf__undo what = {.expires_us = hf__after_ms(now_us, round->claim.lease_ms)};
         if ((servers & 1u << i) == 0)
             continue;
         if (last && !awaits)

@@ -46,19 +46,19 @@ static int parse_options(hf__redlock *store, const hf_url *url, hf_error *err)
 static int64_t redlock_step(void *arg, struct pollfd *poll)
 {
     hf__redlock *store = arg;
-    int64_t      now_us = hf__now_us(), waiters_us, debts_us;
+    int64_t      now_us = hf__now_us(), waiters_us, releases_us;
 
     (void)poll;
     pthread_mutex_lock(&store->mutex);
     store->due_us = HF_NEVER_US;
     pthread_mutex_unlock(&store->mutex);
     waiters_us = hf__redlock_waiters_step(store, now_us);
-    debts_us = hf__redlock_debts_step(store, now_us);
+    releases_us = hf__undo_step(store, now_us);
     pthread_mutex_lock(&store->mutex);
     if (waiters_us < store->due_us)
         store->due_us = waiters_us;
-    if (debts_us < store->due_us)
-        store->due_us = debts_us;
+    if (releases_us < store->due_us)
+        store->due_us = releases_us;
     now_us = store->due_us;
     pthread_mutex_unlock(&store->mutex);
     return now_us;
@@ -71,7 +71,7 @@ static void close_all(hf__redlock *store)
         hf__event_loop_remove(store->loop, &store->source);
     hf__servers_close(store);
     hf__servers_free_startup(store);
-    hf__redlock_debts_drop(store);
+    hf__undo_drop_all(store);
     hf__redlock_waiters_drop(store);
     hf__event_loop_close(store->loop);
     while (store->wake_fd_count > 0)

@@ -42,7 +42,7 @@
 #include "stores/redlock/votes.h"
 
 typedef struct hf__redlock hf__redlock;
-typedef struct hf__debt    hf__debt;
+typedef struct hf__server_release    hf__server_release;
 typedef struct hf__redlock_waiter    hf__redlock_waiter;
 typedef struct hf__renewed hf__renewed;
 
@@ -70,10 +70,10 @@ typedef struct hf__server {
     int64_t               begun_us; /* when it was started, at the latest */
 
     /* Under the store's mutex. */
-    hf__debt *debts;
-    size_t    debt_count;
-    int64_t   debts_from_us;  /* it refused one: none is delivered before */
-    int64_t   debts_pause_ms; /* after the next refusal; 0: it refused none since it took one */
+    hf__server_release *pending_releases;
+    size_t    pending_release_count;
+    int64_t   retry_from_us;  /* it refused one: none is delivered before */
+    int64_t   retry_pause_ms; /* after the next refusal; 0: it refused none since it took one */
 } hf__server;
 
 struct hf__redlock {
@@ -198,7 +198,7 @@ struct hf__round {
     hf__quorum_request quorum;
     bool       sending; /* not all asks are begun */
     bool       decided;      /* the verdict stands */
-    bool       delivers;  /* release: what fails from now on is a debt */
+    bool       retries_failures;  /* release: what fails from now on is a debt */
     int64_t    fence;
     uint16_t   failed; /* release: servers that gave no answer, and owe none yet */
     hf__mark   mark;   /* of the claim, when the round was begun */
@@ -248,16 +248,16 @@ typedef struct hf__undo {
     int64_t unanswered_until_us; /* 0; else a tombstone until then */
     int64_t keep_until_us;
     bool    to_shared;
-    int64_t lasts_us; /* the server has the claim no longer than this: so long it is tried */
+    int64_t expires_us; /* the server has the claim no longer than this: so long it is tried */
 } hf__undo;
 
 /* Begins a release at one server. `round`: told when it has ended (hf__round_undone); NULL: nobody. `insists`: what is
  * not answered becomes a debt. */
-void hf__undo_begin(hf__server *server, const hf_claim *claim, const hf__undo *undo, hf__round *round, bool insists);
+void hf__undo_begin(hf__server *server, const hf_claim *claim, const hf__undo *undo, hf__round *round, bool must_deliver);
 
-void    hf__debts_add(hf__server *server, const hf_claim *claim, const hf__undo *undo);
-int64_t hf__redlock_debts_step(hf__redlock *store, int64_t now_us);
-void    hf__redlock_debts_drop(hf__redlock *store);
+void    hf__undo_later(hf__server *server, const hf_claim *claim, const hf__undo *undo);
+int64_t hf__undo_step(hf__redlock *store, int64_t now_us);
+void    hf__undo_drop_all(hf__redlock *store);
 
 /* ---- waits.c: who waits, and who has been told by which server */
 

@@ -15,14 +15,14 @@
 #define PENDING_MAX 64 /* releases that a silent server is sent; beyond that they are debts at once */
 
 /* What is to be done at one server, also later. */
-static hf__undo what_to_do(const hf__round *round, size_t i)
+static hf__undo undo_for(const hf__round *round, size_t i)
 {
     const hf_request *request = &round->original;
     const hf_store   *base = &round->quorum.store->base;
     int64_t           begun_us = round->quorum.begun_us;
     hf__undo          undo = {.to_shared = request->to_shared};
 
-    undo.lasts_us = hf__after_ms(begun_us, round->claim.lease_ms + request->keep_ms);
+    undo.expires_us = hf__after_ms(begun_us, round->claim.lease_ms + request->keep_ms);
     if (request->keep_ms > 0)
         undo.keep_until_us = hf__after_ms(begun_us, request->keep_ms);
     if (round->mark.unanswered & 1u << i)
@@ -54,12 +54,12 @@ static bool conclude(hf__round *round)
     return true;
 }
 
-static void owe(hf__round *round, uint16_t servers)
+static void retry_later(hf__round *round, uint16_t servers)
 {
     for (size_t i = 0; i < round->quorum.store->count; i++) {
-        hf__undo undo = what_to_do(round, i);
+        hf__undo undo = undo_for(round, i);
         if (servers & 1u << i)
-            hf__debts_add(&round->quorum.store->servers[i], &round->claim, &undo);
+            hf__undo_later(&round->quorum.store->servers[i], &round->claim, &undo);
     }
 }
 
@@ -76,22 +76,22 @@ static bool is_worth_waiting(hf__round *round)
 static void evaluate(hf__quorum_request *quorum)
 {
     hf__round *round = (hf__round *)quorum;
-    uint16_t   owed = 0;
+    uint16_t   to_retry = 0;
     bool       completes;
 
     pthread_mutex_lock(&round->quorum.mutex);
     completes = !round->decided && !round->sending && conclude(round) && !is_worth_waiting(round);
     if (completes) {
         round->decided = true;
-        round->delivers = round->quorum.request->status == HF_OK;
+        round->retries_failures = round->quorum.request->status == HF_OK;
     }
-    if (round->decided && round->delivers) {
-        owed = round->failed;
+    if (round->decided && round->retries_failures) {
+        to_retry = round->failed;
         round->failed = 0;
     }
     pthread_mutex_unlock(&round->quorum.mutex);
-    if (owed != 0)
-        owe(round, owed);
+    if (to_retry != 0)
+        retry_later(round, to_retry);
     if (completes)
         hf__quorum_complete(&round->quorum);
 }
@@ -117,7 +117,7 @@ static void prepare_release(hf__round *round, size_t i)
 {
     hf__server_request    *sub = hf__server_request_init(round, i, HF_VERB_RELEASE, release_done);
     hf_request *request = &sub->request;
-    hf__undo    undo = what_to_do(round, i);
+    hf__undo    undo = undo_for(round, i);
 
     request->unanswered = undo.unanswered_until_us > 0;
     if (request->unanswered)
@@ -134,7 +134,7 @@ static bool is_full(const hf__round *round, size_t i)
     return atomic_load(&server->pending) >= PENDING_MAX && hf__server_is_silent(server, round->quorum.begun_us);
 }
 
-static void put_off(hf__round *round, size_t i)
+static void postpone(hf__round *round, size_t i)
 {
     hf_request *request = &round->requests[i].request;
 
@@ -149,7 +149,7 @@ static void put_off(hf__round *round, size_t i)
 static void end_joins(const hf__round *round, uint16_t servers)
 {
     for (size_t i = 0; i < round->quorum.store->count; i++) {
-        hf__undo undo = what_to_do(round, i);
+        hf__undo undo = undo_for(round, i);
         if (servers & 1u << i)
             hf__undo_begin(&round->quorum.store->servers[i], &round->claim, &undo, NULL, true);
     }
@@ -172,7 +172,7 @@ void hf__redlock_release(hf__redlock *store, hf_request *request)
             continue;
         }
         if (is_full(round, i))
-            put_off(round, i);
+            postpone(round, i);
         else
             prepare_release(round, i);
     }

@@ -106,7 +106,7 @@ static void join_done(hf_request *request)
     join        *j = request->owner;
     hf__redlock *store = j->server->store;
     bool         released, may_hold = request->status != HF_OK || request->verdict.answer == HF_GRANTED;
-    hf__undo     undo = {.lasts_us = hf__after_ms(hf__now_us(), j->claim.lease_ms)};
+    hf__undo     undo = {.expires_us = hf__after_ms(hf__now_us(), j->claim.lease_ms)};
 
     hf__server_on_done(j->server, request->status, request->deadline_us);
     pthread_mutex_lock(&store->mutex);

@@ -69,7 +69,7 @@ void hf__server_on_done(hf__server *server, int status, int64_t deadline_us)
         atomic_store(&server->last_reply_us, now_us);
         if (atomic_exchange(&server->silent, false)) {
             pthread_mutex_lock(&server->store->mutex);
-            if (server->debts != NULL)
+            if (server->pending_releases != NULL)
                 hf__redlock_wake_at(server->store, 0);
             pthread_mutex_unlock(&server->store->mutex);
         }

@@ -14,207 +14,207 @@
 #include "base/id.h"
 #include "stores/redlock/redlock.h"
 
-#define DEBTS_MAX 1024
-#define DEBTS_AT_ONCE 16
-#define DEBT_PAUSE_MS 500 /* the longest, too, after a refusal */
+#define RELEASES_MAX 1024
+#define RELEASES_AT_ONCE 16
+#define RETRY_PAUSE_MS 500 /* the longest, too, after a refusal */
 #define REFUSED_PAUSE_MS 16
-#define SURELY_MS 1000 /* beyond the end of a lease, for what clocks differ */
+#define CLOCK_MARGIN_MS 1000 /* beyond the end of a lease, for what clocks differ */
 
 /* One release on its way, and a debt before and after that. */
-struct hf__debt {
-    hf__debt   *prev, *next;
+struct hf__server_release {
+    hf__server_release   *prev, *next;
     hf_request  request;
     hf_claim    claim;
     hf__server *server;
     hf__undo    undo;
     hf__round  *round; /* told at the end; a reference */
-    bool        insists;
+    bool        must_deliver;
     char        name[];
 };
 
-static hf__debt *debt_new(hf__server *server, const hf_claim *claim, const hf__undo *undo)
+static hf__server_release *release_new(hf__server *server, const hf_claim *claim, const hf__undo *undo)
 {
-    hf__debt *debt = malloc(sizeof *debt + claim->name_len + 1);
+    hf__server_release *release = malloc(sizeof *release + claim->name_len + 1);
 
-    if (debt == NULL)
+    if (release == NULL)
         return NULL;
-    memset(debt, 0, sizeof *debt);
-    memcpy(debt->name, claim->name, claim->name_len);
-    debt->name[claim->name_len] = '\0';
-    debt->server = server;
-    debt->undo = *undo;
-    debt->claim = *claim;
-    debt->claim.name = debt->name;
-    debt->claim.note = "";
-    debt->claim.mark = 0;
-    return debt;
+    memset(release, 0, sizeof *release);
+    memcpy(release->name, claim->name, claim->name_len);
+    release->name[claim->name_len] = '\0';
+    release->server = server;
+    release->undo = *undo;
+    release->claim = *claim;
+    release->claim.name = release->name;
+    release->claim.note = "";
+    release->claim.mark = 0;
+    return release;
 }
 
 /* Takes it over. */
-static void owe(hf__debt *debt)
+static void retry_later(hf__server_release *release)
 {
-    hf__server  *server = debt->server;
+    hf__server  *server = release->server;
     hf__redlock *store = server->store;
 
     pthread_mutex_lock(&store->mutex);
-    if (server->debt_count < DEBTS_MAX && hf__now_us() < hf__after_ms(debt->undo.lasts_us, SURELY_MS)) {
-        DL_APPEND(server->debts, debt);
-        server->debt_count++;
-        hf__redlock_wake_at(store, hf__after_ms(hf__now_us(), DEBT_PAUSE_MS));
-        debt = NULL;
+    if (server->pending_release_count < RELEASES_MAX && hf__now_us() < hf__after_ms(release->undo.expires_us, CLOCK_MARGIN_MS)) {
+        DL_APPEND(server->pending_releases, release);
+        server->pending_release_count++;
+        hf__redlock_wake_at(store, hf__after_ms(hf__now_us(), RETRY_PAUSE_MS));
+        release = NULL;
     }
     pthread_mutex_unlock(&store->mutex);
-    free(debt);
+    free(release);
 }
 
 /* What the server said to one. Without an answer nothing is known: whether it is silent decides then. */
-static void debts_judge(hf__server *server, int status)
+static void update_backoff(hf__server *server, int status)
 {
     hf__redlock *store = server->store;
     int64_t      pause_ms;
 
     pthread_mutex_lock(&store->mutex);
     if (status == HF_OK) {
-        server->debts_from_us = server->debts_pause_ms = 0;
-    } else if (!atomic_load(&server->silent) && hf__now_us() >= server->debts_from_us) {
-        pause_ms = server->debts_pause_ms > 0 ? server->debts_pause_ms : REFUSED_PAUSE_MS;
-        server->debts_from_us = hf__after_ms(hf__now_us(), pause_ms / 2 + hf__random_below(pause_ms / 2));
-        server->debts_pause_ms = 2 * pause_ms < DEBT_PAUSE_MS ? 2 * pause_ms : DEBT_PAUSE_MS;
+        server->retry_from_us = server->retry_pause_ms = 0;
+    } else if (!atomic_load(&server->silent) && hf__now_us() >= server->retry_from_us) {
+        pause_ms = server->retry_pause_ms > 0 ? server->retry_pause_ms : REFUSED_PAUSE_MS;
+        server->retry_from_us = hf__after_ms(hf__now_us(), pause_ms / 2 + hf__random_below(pause_ms / 2));
+        server->retry_pause_ms = 2 * pause_ms < RETRY_PAUSE_MS ? 2 * pause_ms : RETRY_PAUSE_MS;
     }
     pthread_mutex_unlock(&store->mutex);
 }
 
-static void debt_done(hf_request *request)
+static void release_done(hf_request *request)
 {
-    hf__debt  *debt = request->owner;
-    hf__round *round = debt->round;
+    hf__server_release  *release = request->owner;
+    hf__round *round = release->round;
     int        status = request->status;
 
-    debt->round = NULL;
-    hf__server_on_done(debt->server, status, request->deadline_us);
-    debts_judge(debt->server, status);
-    if (status == HF_OK || !debt->insists)
-        free(debt);
+    release->round = NULL;
+    hf__server_on_done(release->server, status, request->deadline_us);
+    update_backoff(release->server, status);
+    if (status == HF_OK || !release->must_deliver)
+        free(release);
     else
-        owe(debt);
+        retry_later(release);
     if (round == NULL)
         return;
     round->on_undone(round);
     hf__quorum_unref(&round->quorum);
 }
 
-static void send(hf__debt *debt)
+static void send_release(hf__server_release *release)
 {
-    hf_request *request = &debt->request;
+    hf_request *request = &release->request;
     int64_t     now_us = hf__now_us();
 
     memset(request, 0, sizeof *request);
     request->verb = HF_VERB_RELEASE;
-    request->claim = &debt->claim;
-    request->deadline_us = hf__after_ms(now_us, debt->server->store->reply_timeout_ms);
-    if (debt->round != NULL && debt->round->original.deadline_us < request->deadline_us)
-        request->deadline_us = debt->round->original.deadline_us; /* it is sent all the same, and waited for no longer */
-    request->unanswered = debt->undo.unanswered_until_us > now_us;
+    request->claim = &release->claim;
+    request->deadline_us = hf__after_ms(now_us, release->server->store->reply_timeout_ms);
+    if (release->round != NULL && release->round->original.deadline_us < request->deadline_us)
+        request->deadline_us = release->round->original.deadline_us; /* it is sent all the same, and waited for no longer */
+    request->unanswered = release->undo.unanswered_until_us > now_us;
     if (request->unanswered)
-        request->not_after_us = hf__server_not_after_us(debt->server, debt->undo.unanswered_until_us);
-    request->to_shared = debt->undo.to_shared;
-    request->keep_ms = hf__ms_until(debt->undo.keep_until_us, now_us);
-    request->done = debt_done;
-    request->owner = debt;
-    hf__server_on_sent(debt->server, now_us);
-    if (debt->round == NULL && !debt->insists) /* the claim may ask again before this is answered */
-        hf__redis_release_in_order(debt->server->redis, request);
+        request->not_after_us = hf__server_not_after_us(release->server, release->undo.unanswered_until_us);
+    request->to_shared = release->undo.to_shared;
+    request->keep_ms = hf__ms_until(release->undo.keep_until_us, now_us);
+    request->done = release_done;
+    request->owner = release;
+    hf__server_on_sent(release->server, now_us);
+    if (release->round == NULL && !release->must_deliver) /* the claim may ask again before this is answered */
+        hf__redis_release_in_order(release->server->redis, request);
     else
-        hf__redis_ops.begin(debt->server->redis, request);
+        hf__redis_ops.begin(release->server->redis, request);
 }
 
-void hf__undo_begin(hf__server *server, const hf_claim *claim, const hf__undo *undo, hf__round *round, bool insists)
+void hf__undo_begin(hf__server *server, const hf_claim *claim, const hf__undo *undo, hf__round *round, bool must_deliver)
 {
-    hf__debt *debt = atomic_load(&server->store->closing) ? NULL : debt_new(server, claim, undo);
+    hf__server_release *release = atomic_load(&server->store->closing) ? NULL : release_new(server, claim, undo);
 
-    if (debt == NULL) {
+    if (release == NULL) {
         if (round != NULL)
             round->on_undone(round);
         return;
     }
-    debt->insists = insists;
-    debt->round = round;
+    release->must_deliver = must_deliver;
+    release->round = round;
     if (round != NULL)
         hf__quorum_ref(&round->quorum);
-    send(debt);
+    send_release(release);
 }
 
-void hf__debts_add(hf__server *server, const hf_claim *claim, const hf__undo *undo)
+void hf__undo_later(hf__server *server, const hf_claim *claim, const hf__undo *undo)
 {
-    hf__debt *debt = debt_new(server, claim, undo);
+    hf__server_release *release = release_new(server, claim, undo);
 
-    if (debt == NULL)
+    if (release == NULL)
         return;
-    debt->insists = true;
-    owe(debt);
+    release->must_deliver = true;
+    retry_later(release);
 }
 
 /* Under the mutex: some of a server's debts. */
-static hf__debt *take_some(hf__server *server)
+static hf__server_release *take_batch(hf__server *server)
 {
-    hf__debt *some = NULL;
+    hf__server_release *batch = NULL;
 
-    for (int i = 0; i < DEBTS_AT_ONCE && server->debts != NULL; i++) {
-        hf__debt *debt = server->debts;
-        DL_DELETE(server->debts, debt);
-        server->debt_count--;
-        DL_APPEND(some, debt);
+    for (int i = 0; i < RELEASES_AT_ONCE && server->pending_releases != NULL; i++) {
+        hf__server_release *release = server->pending_releases;
+        DL_DELETE(server->pending_releases, release);
+        server->pending_release_count--;
+        DL_APPEND(batch, release);
     }
-    return some;
+    return batch;
 }
 
-static void pay(hf__server *server, int64_t now_us)
+static void retry_releases(hf__server *server, int64_t now_us)
 {
-    hf__debt *some, *debt, *next;
+    hf__server_release *batch, *release, *next;
 
     pthread_mutex_lock(&server->store->mutex);
-    some = now_us >= server->debts_from_us && hf__server_may_send(server, now_us) ? take_some(server) : NULL;
+    batch = now_us >= server->retry_from_us && hf__server_may_send(server, now_us) ? take_batch(server) : NULL;
     pthread_mutex_unlock(&server->store->mutex);
-    DL_FOREACH_SAFE (some, debt, next) {
-        DL_DELETE(some, debt);
-        if (now_us < hf__after_ms(debt->undo.lasts_us, SURELY_MS))
-            send(debt);
+    DL_FOREACH_SAFE (batch, release, next) {
+        DL_DELETE(batch, release);
+        if (now_us < hf__after_ms(release->undo.expires_us, CLOCK_MARGIN_MS))
+            send_release(release);
         else
-            free(debt);
+            free(release);
     }
 }
 
 /* Under the mutex: when to look at a server's debts again. */
-static int64_t look_again_us(const hf__server *server, int64_t now_us)
+static int64_t next_retry_us(const hf__server *server, int64_t now_us)
 {
-    int64_t due_us = hf__after_ms(now_us, atomic_load(&server->silent) ? DEBT_PAUSE_MS : 1);
+    int64_t due_us = hf__after_ms(now_us, atomic_load(&server->silent) ? RETRY_PAUSE_MS : 1);
 
-    return due_us > server->debts_from_us ? due_us : server->debts_from_us;
+    return due_us > server->retry_from_us ? due_us : server->retry_from_us;
 }
 
-int64_t hf__redlock_debts_step(hf__redlock *store, int64_t now_us)
+int64_t hf__undo_step(hf__redlock *store, int64_t now_us)
 {
     int64_t due_us = HF_NEVER_US;
 
     for (size_t i = 0; i < store->count; i++) {
         hf__server *server = &store->servers[i];
-        pay(server, now_us);
+        retry_releases(server, now_us);
         pthread_mutex_lock(&store->mutex);
-        if (server->debts != NULL && look_again_us(server, now_us) < due_us)
-            due_us = look_again_us(server, now_us);
+        if (server->pending_releases != NULL && next_retry_us(server, now_us) < due_us)
+            due_us = next_retry_us(server, now_us);
         pthread_mutex_unlock(&store->mutex);
     }
     return due_us;
 }
 
-void hf__redlock_debts_drop(hf__redlock *store)
+void hf__undo_drop_all(hf__redlock *store)
 {
-    hf__debt *debt, *next;
+    hf__server_release *release, *next;
 
     for (size_t i = 0; i < store->count; i++) {
-        DL_FOREACH_SAFE (store->servers[i].debts, debt, next) {
-            DL_DELETE(store->servers[i].debts, debt);
-            free(debt);
+        DL_FOREACH_SAFE (store->servers[i].pending_releases, release, next) {
+            DL_DELETE(store->servers[i].pending_releases, release);
+            free(release);
         }
     }
 }
