@@ -89,11 +89,11 @@ static void check_cluster(const redisReply *reply)
 static bool drain(hf__reader *reader, hf__handshake *handshake, const hf__redis_config *config, bool *refused)
 {
     redisReply *reply;
-    const char *why = NULL;
+    const char *reason = NULL;
 
     for (;;) {
-        if (!hf__reader_next(reader, &reply, &why)) {
-            NEED(why != NULL && why[0] != '\0' && reply == NULL);
+        if (!hf__reader_next(reader, &reply, &reason)) {
+            NEED(reason != NULL && reason[0] != '\0' && reply == NULL);
             return false;
         }
         if (reply == NULL)

@@ -45,10 +45,10 @@ static void ignore_done(hf_request *request)
 
 static void add_error(admin *a, const char *text)
 {
-    size_t room = sizeof a->errors - a->errors_len;
-    int    len = snprintf(a->errors + a->errors_len, room, "%s%.120s", a->errors_len > 0 ? "; " : "", text);
+    size_t capacity = sizeof a->errors - a->errors_len;
+    int    len = snprintf(a->errors + a->errors_len, capacity, "%s%.120s", a->errors_len > 0 ? "; " : "", text);
 
-    a->errors_len += (size_t)len < room ? (size_t)len : room - 1;
+    a->errors_len += (size_t)len < capacity ? (size_t)len : capacity - 1;
 }
 
 static bool on_entry(const hf_entry *entry, void *arg);
@@ -298,27 +298,27 @@ static void report_majority(admin *a, size_t voters)
 
 static void report_skew(admin *a, uint16_t answered)
 {
-    int64_t     least = INT64_MAX, most = INT64_MIN;
+    int64_t     min = INT64_MAX, max = INT64_MIN;
     const char *ahead = "", *behind = "";
 
     for (size_t i = 0; i < a->store->count; i++) {
         int64_t offset_us = hf__multiplexer_offset_us(hf__redlock_server_mux(a->store->servers[i].redis));
         if ((answered & 1u << i) == 0)
             continue;
-        if (offset_us < least) {
-            least = offset_us;
+        if (offset_us < min) {
+            min = offset_us;
             behind = a->store->servers[i].label;
         }
-        if (offset_us > most) {
-            most = offset_us;
+        if (offset_us > max) {
+            max = offset_us;
             ahead = a->store->servers[i].label;
         }
     }
-    if (least <= most)
-        report(a, most - least > SKEW_US ? HF_NOTABLE : HF_FINE, "clocks",
-             "the servers' clocks are %.3f s apart%s%.60s%s%.60s", (double)(most - least) / 1e6,
-             most - least > SKEW_US ? ": ahead is " : "", most - least > SKEW_US ? ahead : "",
-             most - least > SKEW_US ? ", behind " : "", most - least > SKEW_US ? behind : "");
+    if (min <= max)
+        report(a, max - min > SKEW_US ? HF_NOTABLE : HF_FINE, "clocks",
+             "the servers' clocks are %.3f s apart%s%.60s%s%.60s", (double)(max - min) / 1e6,
+             max - min > SKEW_US ? ": ahead is " : "", max - min > SKEW_US ? ahead : "",
+             max - min > SKEW_US ? ", behind " : "", max - min > SKEW_US ? behind : "");
 }
 
 static int check(admin *a)
@@ -327,7 +327,7 @@ static int check(admin *a)
     hf_request   one;
     uint16_t     answered = 0;
     size_t       voters = 0;
-    char         why[160];
+    char         reason[160];
 
     for (size_t i = 0; i < store->count && !a->stopped; i++) {
         hf__server *server = &store->servers[i];
@@ -336,10 +336,10 @@ static int check(admin *a)
             continue;
         }
         answered |= (uint16_t)(1u << i);
-        if (hf__server_votes(server, why, sizeof why))
+        if (hf__server_votes(server, reason, sizeof reason))
             voters++;
         else
-            report(a, HF_NOTABLE, "vote", "%.80s %.160s", server->label, why);
+            report(a, HF_NOTABLE, "vote", "%.80s %.160s", server->label, reason);
     }
     report_skew(a, answered);
     report_majority(a, voters);

@@ -73,7 +73,7 @@ static bool set_grant(hf__round *round)
 {
     hf_request *request = round->quorum.request;
     int64_t     lease_ms = common_lease_ms(round);
-    int64_t     took_ms = (hf__now_us() - round->quorum.begun_us + HF_US_PER_MS - 1) / HF_US_PER_MS;
+    int64_t     took_ms = (hf__now_us() - round->quorum.started_us + HF_US_PER_MS - 1) / HF_US_PER_MS;
 
     if (lease_ms - took_ms - lease_ms / DRIFT_DIVISOR - DRIFT_FIX_MS <= 0)
         return false;
@@ -105,7 +105,7 @@ static size_t agreeing(const hf__round *round, size_t with)
  * will soon: a random time, within a bound that grows. */
 static int64_t refused_again_ms(const hf__round *round, size_t agree, hf__mark *mark)
 {
-    int64_t times[HF__REDLOCK_SERVERS_MAX], again_ms, most_ms;
+    int64_t times[HF__REDLOCK_SERVERS_MAX], again_ms, max_ms;
     size_t  count = 0, servers = round->quorum.store->count;
 
     for (size_t i = 0; i < servers; i++)
@@ -120,28 +120,28 @@ static int64_t refused_again_ms(const hf__round *round, size_t agree, hf__mark *
         mark->tries = 0;
         return again_ms;
     }
-    most_ms = (int64_t)JITTER_MIN_MS << (mark->tries < 6 ? mark->tries : 6);
-    most_ms = most_ms < JITTER_MAX_MS ? most_ms : JITTER_MAX_MS;
+    max_ms = (int64_t)JITTER_MIN_MS << (mark->tries < 6 ? mark->tries : 6);
+    max_ms = max_ms < JITTER_MAX_MS ? max_ms : JITTER_MAX_MS;
     mark->tries += mark->tries < TRIES_MAX;
-    return 1 + hf__random_below(most_ms);
+    return 1 + hf__random_below(max_ms);
 }
 
 static void set_refusal(hf__round *round, hf__mark *mark)
 {
     hf_request *request = round->quorum.request;
-    size_t      best = HF__REDLOCK_SERVERS_MAX, most = 0;
+    size_t      best = HF__REDLOCK_SERVERS_MAX, max = 0;
 
     for (size_t i = 0; i < round->quorum.store->count; i++) {
         size_t agree = round->votes[i] == HF__VOTE_REFUSED ? agreeing(round, i) : 0;
-        if (agree > most) {
-            most = agree;
+        if (agree > max) {
+            max = agree;
             best = i;
         }
     }
     request->verdict = (hf_verdict){.answer = HF_REFUSED};
     if (best < HF__REDLOCK_SERVERS_MAX)
         request->verdict.holder = round->requests[best].request.verdict.holder;
-    request->verdict.again_ms = refused_again_ms(round, most, mark);
+    request->verdict.again_ms = refused_again_ms(round, max, mark);
     request->status = HF_OK;
 }
 
@@ -441,7 +441,7 @@ void hf__redlock_attempt(hf__redlock *store, hf_request *request)
         return;
     round->on_raised = on_raised;
     round->on_undone = on_undone;
-    now_us = round->quorum.begun_us;
+    now_us = round->quorum.started_us;
     if (request->queue && !hf__redlock_waiters_begin(store, request->claim))
         round->original.queue = false; /* no memory: it polls */
     for (size_t i = 0; i < store->count; i++)

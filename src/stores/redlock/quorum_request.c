@@ -22,7 +22,7 @@ void hf__quorum_init(hf__quorum_request *quorum, hf__redlock *store, hf_request 
     quorum->store = store;
     quorum->request = request;
     quorum->destroy = destroy;
-    quorum->begun_us = hf__now_us();
+    quorum->started_us = hf__now_us();
     quorum->wake_fd = -1;
     quorum->contacted = 0;
     atomic_init(&quorum->refs, request->driven ? 2 : 1);
@@ -50,7 +50,7 @@ void hf__quorum_unref(hf__quorum_request *quorum)
 
 int64_t hf__quorum_deadline_us(const hf__quorum_request *quorum, int64_t now_us, bool late)
 {
-    int64_t took_us = now_us - quorum->begun_us;
+    int64_t took_us = now_us - quorum->started_us;
 
     if (!late)
         return hf__after_ms(now_us, quorum->store->reply_timeout_ms);
@@ -148,7 +148,7 @@ void hf__quorum_drive(hf__quorum_request *quorum, int64_t until_us)
 
     group.decide = decide;
     group.arg = quorum;
-    group.begun_us = quorum->begun_us;
+    group.started_us = quorum->started_us;
     group.linger_us = LINGER_MAX_US;
     group.wake_fd = wake_fd_get(store);
     contacted = set_driver(quorum, group.wake_fd, true); /* without a bell it looks up often enough */

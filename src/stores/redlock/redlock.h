@@ -67,7 +67,7 @@ typedef struct hf__server {
     uint64_t              generation;
     bool                  evaluated;
     char                  run_id[48];
-    int64_t               begun_us; /* when it was started, at the latest */
+    int64_t               started_us; /* when it was started, at the latest */
 
     /* Under the store's mutex. */
     hf__server_release *pending_releases;
@@ -140,7 +140,7 @@ void hf__server_on_sent(hf__server *server, int64_t now_us);
 void hf__server_on_done(hf__server *server, int status, int64_t deadline_us);
 
 /* Whether its answer counts; else `why` says why not (may be NULL). */
-bool hf__server_votes(hf__server *server, char *why, size_t size);
+bool hf__server_votes(hf__server *server, char *reason, size_t size);
 
 /* A not-after of ours on this server's clock. */
 int64_t hf__server_not_after_us(const hf__server *server, int64_t at_us);
@@ -156,7 +156,7 @@ struct hf__quorum_request {
     atomic_uint     refs;
     atomic_bool     finished; /* the request is done */
     atomic_bool     ready;    /* it is decided, and could be done */
-    int64_t         begun_us;
+    int64_t         started_us;
     pthread_mutex_t mutex;  /* of the rest, and of what it is a part of */
     int             wake_fd;   /* of the thread that drives; -1: none does */
     pthread_t       driver; /* that one */

@@ -19,14 +19,14 @@ static hf__undo undo_for(const hf__round *round, size_t i)
 {
     const hf_request *request = &round->original;
     const hf_store   *base = &round->quorum.store->base;
-    int64_t           begun_us = round->quorum.begun_us;
+    int64_t           started_us = round->quorum.started_us;
     hf__undo          undo = {.to_shared = request->to_shared};
 
-    undo.expires_us = hf__after_ms(begun_us, round->claim.lease_ms + request->keep_ms);
+    undo.expires_us = hf__after_ms(started_us, round->claim.lease_ms + request->keep_ms);
     if (request->keep_ms > 0)
-        undo.keep_until_us = hf__after_ms(begun_us, request->keep_ms);
+        undo.keep_until_us = hf__after_ms(started_us, request->keep_ms);
     if (round->mark.unanswered & 1u << i)
-        undo.unanswered_until_us = hf__after_ms(begun_us, base->env->server_timeout_ms);
+        undo.unanswered_until_us = hf__after_ms(started_us, base->env->server_timeout_ms);
     if (request->unanswered && request->not_after_us > undo.unanswered_until_us)
         undo.unanswered_until_us = request->not_after_us;
     return undo;
@@ -131,7 +131,7 @@ static bool is_full(const hf__round *round, size_t i)
 {
     const hf__server *server = &round->quorum.store->servers[i];
 
-    return atomic_load(&server->pending) >= PENDING_MAX && hf__server_is_silent(server, round->quorum.begun_us);
+    return atomic_load(&server->pending) >= PENDING_MAX && hf__server_is_silent(server, round->quorum.started_us);
 }
 
 static void postpone(hf__round *round, size_t i)

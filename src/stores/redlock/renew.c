@@ -240,7 +240,7 @@ static void fail_if_no_reply(quorum_renewal *r)
 static void complete(quorum_renewal *r)
 {
     hf__redlock *store = r->quorum.store;
-    int64_t      took_ms = (hf__now_us() - r->quorum.begun_us) / HF_US_PER_MS + 1;
+    int64_t      took_ms = (hf__now_us() - r->quorum.started_us) / HF_US_PER_MS + 1;
 
     for (size_t row = 0; row < r->count; row++) {
         int64_t lease_ms = decide_claim(r, row) - took_ms;
@@ -328,7 +328,7 @@ static bool init_batch(quorum_renewal *r, size_t i, const hf_request *request)
 static quorum_renewal *renewal_new(hf__redlock *store, hf_request *request)
 {
     quorum_renewal *r = calloc(1, sizeof *r + store->count * sizeof r->batches[0]);
-    bool      whole;
+    bool      ok;
 
     if (r == NULL)
         return NULL;
@@ -336,10 +336,10 @@ static quorum_renewal *renewal_new(hf__redlock *store, hf_request *request)
     r->count = request->count;
     r->deadline_us = request->deadline_us;
     r->entries = calloc(r->count + 1, sizeof *r->entries);
-    whole = r->entries != NULL;
+    ok = r->entries != NULL;
     for (size_t i = 0; i < store->count; i++)
-        whole = whole && init_batch(r, i, request);
-    if (whole)
+        ok = ok && init_batch(r, i, request);
+    if (ok)
         return r;
     atomic_store(&r->quorum.refs, 1);
     hf__quorum_unref(&r->quorum);
@@ -371,7 +371,7 @@ static void begin_all(quorum_renewal *r, bool driven)
     r->sending = true;
     for (size_t i = 0; i < store->count; i++) {
         server_batch *b = &r->batches[i];
-        b->begun = hf__server_may_send(b->server, r->quorum.begun_us);
+        b->begun = hf__server_may_send(b->server, r->quorum.started_us);
         if (!b->begun)
             continue;
         b->request.driven = driven;

@@ -114,13 +114,13 @@ static int permanent_status(const hf__round *round)
 int hf__round_no_quorum(hf__round *round, const char *what, hf_error *err)
 {
     size_t servers = round->quorum.store->count, used;
-    char   text[sizeof err->text], why[160];
+    char   text[sizeof err->text], reason[160];
 
     used = (size_t)snprintf(text, sizeof text, "%s by a majority of %zu Redis servers:", what, servers);
     for (size_t i = 0; i < servers; i++) {
-        size_t room = (sizeof text - used) / (servers - i);
-        used += hf__redlock_server_reason(text + used, room, round->quorum.store->servers[i].label,
-                                  describe_vote(round, i, why, sizeof why));
+        size_t capacity = (sizeof text - used) / (servers - i);
+        used += hf__redlock_server_reason(text + used, capacity, round->quorum.store->servers[i].label,
+                                  describe_vote(round, i, reason, sizeof reason));
         if (i + 1 < servers && used + 1 < sizeof text)
             text[used++] = ';';
     }

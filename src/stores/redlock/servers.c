@@ -101,32 +101,32 @@ static void evaluate(hf__server *server, uint64_t generation)
     server->generation = generation;
     server->evaluated = true;
     snprintf(server->run_id, sizeof server->run_id, "%s", info.run_id);
-    server->begun_us = info.run_id[0] != '\0' ? now_us - info.uptime_s * HF_US_PER_S : HF_NEVER_US;
+    server->started_us = info.run_id[0] != '\0' ? now_us - info.uptime_s * HF_US_PER_S : HF_NEVER_US;
     if (store->durable)
         atomic_store(&server->votes_from_us, 0);
-    else if (server->begun_us == HF_NEVER_US)
+    else if (server->started_us == HF_NEVER_US)
         atomic_store(&server->votes_from_us, HF_NEVER_US);
     else
-        atomic_store(&server->votes_from_us, hf__after_ms(server->begun_us, store->max_lease_ms));
+        atomic_store(&server->votes_from_us, hf__after_ms(server->started_us, store->max_lease_ms));
     for (size_t i = 0; i < store->count; i++) /* the later one of two names */
         store->servers[i].is_duplicate = find_duplicate(&store->servers[i]) != NULL && find_duplicate(&store->servers[i])->index < i;
     atomic_store(&server->seen_generation, generation);
 }
 
-static void explain_no_vote(const hf__server *server, int64_t now_us, char *why, size_t size)
+static void explain_no_vote(const hf__server *server, int64_t now_us, char *reason, size_t size)
 {
     int64_t votes_us = atomic_load(&server->votes_from_us);
 
     if (server->is_duplicate)
-        snprintf(why, size, "is the same server as %.60s", find_duplicate(server)->label);
+        snprintf(reason, size, "is the same server as %.60s", find_duplicate(server)->label);
     else if (votes_us == HF_NEVER_US)
-        snprintf(why, size, "does not say when it was started (INFO), so it cannot vote");
+        snprintf(reason, size, "does not say when it was started (INFO), so it cannot vote");
     else
-        snprintf(why, size, "restarted %" PRId64 " s ago, votes in %" PRId64 " s",
-                 (now_us - server->begun_us) / HF_US_PER_S, (votes_us - now_us) / HF_US_PER_S + 1);
+        snprintf(reason, size, "restarted %" PRId64 " s ago, votes in %" PRId64 " s",
+                 (now_us - server->started_us) / HF_US_PER_S, (votes_us - now_us) / HF_US_PER_S + 1);
 }
 
-bool hf__server_votes(hf__server *server, char *why, size_t size)
+bool hf__server_votes(hf__server *server, char *reason, size_t size)
 {
     uint64_t generation = hf__multiplexer_generation(hf__redlock_server_mux(server->redis));
     int64_t  now_us = hf__now_us();
@@ -139,8 +139,8 @@ bool hf__server_votes(hf__server *server, char *why, size_t size)
     if (!server->evaluated || server->generation != generation)
         evaluate(server, generation);
     votes = !server->is_duplicate && now_us >= atomic_load(&server->votes_from_us);
-    if (!votes && why != NULL)
-        explain_no_vote(server, now_us, why, size);
+    if (!votes && reason != NULL)
+        explain_no_vote(server, now_us, reason, size);
     pthread_mutex_unlock(&server->store->mutex);
     return votes;
 }
@@ -259,11 +259,11 @@ static int check_duplicates(hf__redlock *store, const startup *s, hf_error *err)
 /* Under the meeting's mutex. The quick ones of the rest are waited for as well: as long again as it took. */
 static void await_majority(hf__redlock *store, startup *s, int64_t deadline_us)
 {
-    int64_t begun_us = hf__now_us(), grace_us;
+    int64_t started_us = hf__now_us(), grace_us;
 
     while (s->replied < store->majority && s->ended < store->count && hf__now_us() < deadline_us)
         hf__cond_wait_until(&s->cond, &s->mutex, deadline_us);
-    grace_us = hf__now_us() - begun_us;
+    grace_us = hf__now_us() - started_us;
     grace_us = grace_us < GRACE_MIN_US ? GRACE_MIN_US : grace_us > GRACE_MAX_US ? GRACE_MAX_US : grace_us;
     if (hf__now_us() + grace_us < deadline_us)
         deadline_us = hf__now_us() + grace_us;

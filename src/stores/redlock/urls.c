@@ -77,11 +77,11 @@ static int parse_host(hf__urls *urls, const hf_url *parent, const char *host, hf
 static int parse_server(hf__urls *urls, const hf_url *parent, const char *text, hf_error *err)
 {
     hf_url  *one = &urls->list[urls->count++];
-    hf_error why;
-    int      status = hf__url_parse(one, text, &why);
+    hf_error reason;
+    int      status = hf__url_parse(one, text, &reason);
 
     if (status != HF_OK)
-        return hf__fail(err, status, "an option \"server\" of the redlock URL: %s", why.text);
+        return hf__fail(err, status, "an option \"server\" of the redlock URL: %s", reason.text);
     if (strcmp(one->scheme, "redis") != 0 && strcmp(one->scheme, "rediss") != 0 &&
         strcmp(one->scheme, "redis+unix") != 0)
         return hf__fail(err, HF_EINVALID,

@@ -113,7 +113,7 @@ static void note_done(hf__command *command, redisReply *reply, const hf_error *e
 
     n->calls++;
     n->answered = reply != NULL;
-    snprintf(n->why, sizeof n->why, "%s", err != NULL ? err->text : "");
+    snprintf(n->reason, sizeof n->reason, "%s", err != NULL ? err->text : "");
     n->wrong = reply != NULL ? reply->type != REDIS_REPLY_STRING || strcmp(reply->str, n->expected) != 0
                              : err == NULL || err->text[0] == '\0' || err->status >= 0;
     if (reply != NULL)

@@ -53,7 +53,7 @@ typedef struct note {
     char        expected[HF_ID_HEX];
     atomic_bool finished;
     bool        answered, wrong;
-    char        why[400];
+    char        reason[400];
     int         calls;
 } note;
 

@@ -117,37 +117,37 @@ static int report_info(hf__check *check)
 
 static void report_notifications(hf__check *check)
 {
-    char why[200];
+    char reason[200];
 
     if (check->admin->config->notifications && check->publish_error[0] != '\0')
         hf__check_report(check, HF_NOTABLE, "news",
                        "scripts may not use PUBLISH: waiters poll, and get in up to a second later (%s)", check->publish_error);
-    else if (check->admin->config->notifications && !hf__listener_unavailable_reason(check->admin->node->listener, why, sizeof why))
+    else if (check->admin->config->notifications && !hf__listener_unavailable_reason(check->admin->node->listener, reason, sizeof reason))
         hf__check_report(check, HF_FINE, "news", "waiters are told when they may get in, and do not poll");
     else if (!check->admin->config->notifications)
         hf__check_report(check, HF_NOTABLE, "news",
                        "news=off: waiters poll, a few times a second each, and get in later than they could");
     else
-        hf__check_report(check, HF_NOTABLE, "news", "waiters poll, and get in later than they could: %s", why);
+        hf__check_report(check, HF_NOTABLE, "news", "waiters poll, and get in later than they could: %s", reason);
 }
 
 /* Who can reach the server can take and break locks. */
 static void report_access(hf__check *check)
 {
     const hf__redis_config *config = check->admin->config;
-    char                    where[300];
+    char                    address[300];
 
-    hf__multiplexer_where(check->admin->node->mux, where, sizeof where);
+    hf__multiplexer_address(check->admin->node->mux, address, sizeof address);
     if (config->path != NULL || config->password != NULL)
-        hf__check_report(check, HF_FINE, "access", "%.200s, %s", where,
+        hf__check_report(check, HF_FINE, "access", "%.200s, %s", address,
                        config->password != NULL ? "with a password" : "by a socket of this machine");
     else
         hf__check_report(check, HF_NOTABLE, "access",
-                       "%.150s, without a password: who can reach the server can take and break every lock", where);
+                       "%.150s, without a password: who can reach the server can take and break every lock", address);
     if (config->tls)
         hf__check_report(check, HF_FINE, "transport", "TLS, the server's name checked");
-    else if (config->path == NULL && strncmp(where, "127.", 4) != 0 && strncmp(where, "[::1]", 5) != 0 &&
-             strncmp(where, "localhost", 9) != 0)
+    else if (config->path == NULL && strncmp(address, "127.", 4) != 0 && strncmp(address, "[::1]", 5) != 0 &&
+             strncmp(address, "localhost", 9) != 0)
         hf__check_report(
             check, HF_NOTABLE, "transport",
             "no TLS: who is on the way to the server reads names and password, and can take and break locks");

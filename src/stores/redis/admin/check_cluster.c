@@ -21,10 +21,10 @@ static void setting(const hf__admin *admin, const char *name, char *text, size_t
 static void report_state(hf__check *check, const char *info, size_t masters, size_t uncovered)
 {
     char state[32];
-    bool fine = strcmp(hf__info_text(info, "cluster_state", state, sizeof state), "ok") == 0;
+    bool ok = strcmp(hf__info_text(info, "cluster_state", state, sizeof state), "ok") == 0;
 
-    hf__check_report(check, fine ? HF_FINE : HF_DANGER, "cluster", "%zu masters, state %.30s%s", masters, state,
-                   fine ? "" : ": as long as it is not ok, no lock can be taken, renewed or released");
+    hf__check_report(check, ok ? HF_FINE : HF_DANGER, "cluster", "%zu masters, state %.30s%s", masters, state,
+                   ok ? "" : ": as long as it is not ok, no lock can be taken, renewed or released");
     if (uncovered > 0)
         hf__check_report(check, HF_DANGER, "slots",
                        "%zu of %d slots have no node: locks whose names are there cannot be used", uncovered,

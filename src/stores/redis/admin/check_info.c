@@ -68,7 +68,7 @@ static void report_version(hf__check *check, const char *info)
 static void report_eviction(hf__check *check, const char *info)
 {
     char    policy[32], size[32], used[32];
-    int64_t most = hf__info_number(info, "maxmemory"), now = hf__info_number(info, "used_memory");
+    int64_t max = hf__info_number(info, "maxmemory"), now = hf__info_number(info, "used_memory");
     int64_t evicted = hf__info_number(info, "evicted_keys");
     bool    never_evicts;
 
@@ -79,7 +79,7 @@ static void report_eviction(hf__check *check, const char *info)
     if (policy[0] == '\0')
         hf__check_report(check, HF_NOTABLE, "eviction",
                        "the server does not say its policy; with any but noeviction it may throw away held locks");
-    else if (most > 0 && !never_evicts)
+    else if (max > 0 && !never_evicts)
         hf__check_report(check, HF_DANGER, "eviction",
                        "%s at %s: when memory is short, the server throws away keys, held locks among them, and lets "
                        "the next one in; set maxmemory-policy noeviction, or give locks a server of their own",
@@ -93,14 +93,14 @@ static void report_eviction(hf__check *check, const char *info)
         hf__check_report(check, never_evicts ? HF_NOTABLE : HF_DANGER, "evicted keys",
                        "%" PRId64 " keys were thrown away since the server started; locks may have been among them",
                        evicted);
-    if (most > 0 && now > most / 100 * ALMOST_PERCENT)
+    if (max > 0 && now > max / 100 * ALMOST_PERCENT)
         hf__check_report(
             check, HF_DANGER, "memory",
             "%s of %s used: when it is full, nothing can be taken; what is held is still renewed and released", used,
             size);
     else
-        hf__check_report(check, HF_FINE, "memory", "%s used%s%s", used, most > 0 ? " of " : ", no bound set",
-                       most > 0 ? size : "");
+        hf__check_report(check, HF_FINE, "memory", "%s used%s%s", used, max > 0 ? " of " : ", no bound set",
+                       max > 0 ? size : "");
 }
 
 static void report_aof(hf__check *check, const char *fsync)
@@ -194,15 +194,15 @@ static void report_replication(hf__check *check, const char *info)
 
 static void report_clients(hf__check *check, const char *info)
 {
-    int64_t now = hf__info_number(info, "connected_clients"), most = hf__info_number(info, "maxclients");
+    int64_t now = hf__info_number(info, "connected_clients"), max = hf__info_number(info, "maxclients");
     int64_t rejected = hf__info_number(info, "rejected_connections");
-    bool    almost = most > 0 && now >= most * ALMOST_PERCENT / 100;
+    bool    almost = max > 0 && now >= max * ALMOST_PERCENT / 100;
 
-    if (most == 0)
+    if (max == 0)
         hf__check_report(check, HF_FINE, "clients", "%" PRId64 " connected", now);
     else
         hf__check_report(check, almost ? HF_DANGER : HF_FINE, "clients", "%" PRId64 " connected of %" PRId64 "%s", now,
-                       most,
+                       max,
                        almost ? ": beyond that who connects anew is refused, and holders that have to reconnect "
                                 "lose their locks; raise maxclients"
                               : "");

@@ -36,9 +36,9 @@ static void report_sentinels(hf__check *check, const hf__sentinel_report *report
 
     for (size_t i = 0; i < report->configured; i++) {
         if (!report->views[i].has_master)
-            append_server(others, sizeof others, report->where[i], report->why[i][0] != '\0' ? report->why[i] : "no answer");
+            append_server(others, sizeof others, report->address[i], report->reason[i][0] != '\0' ? report->reason[i] : "no answer");
         else if (!hf__sentinel_same(&report->views[i], &report->current))
-            append_server(others, sizeof others, report->where[i], "names another master");
+            append_server(others, sizeof others, report->address[i], "names another master");
     }
     if (others[0] == '\0')
         hf__check_report(check, HF_FINE, "sentinels", "all %zu answer, and name %.60s:%s", report->configured,
@@ -128,16 +128,16 @@ static redisReply *fetch_replicas(const hf__check *check, size_t which)
     redisReply             *reply = NULL;
     hf__connection               *conn;
     hf__buffer                text = {.bytes = NULL};
-    bool                    fine;
+    bool                    ok;
 
     hf__resp_command(&text, HF__WORDS("SENTINEL", "REPLICAS", config->master_name));
-    fine = !text.failed && hf__connection_open(&conn, config->sentinels, hf__sentinel_endpoint(check->admin->sentinel, which),
+    ok = !text.failed && hf__connection_open(&conn, config->sentinels, hf__sentinel_endpoint(check->admin->sentinel, which),
                                          deadline_us, NULL) == HF_OK;
 
-    if (fine) {
-        fine = hf__connection_queue(conn, text.bytes, text.len) && hf__connection_flush(conn, NULL) == HF_OK;
-        while (fine && reply == NULL && hf__now_us() < deadline_us)
-            fine = hf__connection_fill(conn, deadline_us, NULL) >= 0 && hf__connection_next(conn, &reply, NULL) == HF_OK;
+    if (ok) {
+        ok = hf__connection_queue(conn, text.bytes, text.len) && hf__connection_flush(conn, NULL) == HF_OK;
+        while (ok && reply == NULL && hf__now_us() < deadline_us)
+            ok = hf__connection_fill(conn, deadline_us, NULL) >= 0 && hf__connection_next(conn, &reply, NULL) == HF_OK;
         hf__connection_close(conn);
     }
     hf__buffer_finish(&text);
@@ -156,13 +156,13 @@ static void report_replicas(hf__check *check, const hf__sentinel_report *report)
     for (size_t i = 0; reply != NULL && reply->type == REDIS_REPLY_ARRAY && i < reply->elements; i++) {
         const char *host = field(reply->element[i], "ip"), *port = field(reply->element[i], "port");
         const char *flags = field(reply->element[i], "flags");
-        char        where[80];
+        char        address[80];
         if (host == NULL || port == NULL)
             continue;
         known++;
-        snprintf(where, sizeof where, "%.60s:%.6s", host, port);
+        snprintf(address, sizeof address, "%.60s:%.6s", host, port);
         if (!is_reachable(check, host, port))
-            append_server(unreachable, sizeof unreachable, where, flags != NULL ? flags : "");
+            append_server(unreachable, sizeof unreachable, address, flags != NULL ? flags : "");
     }
     if (reply == NULL)
         hf__check_report(check, HF_NOTABLE, "replicas", "no Sentinel says which there are");

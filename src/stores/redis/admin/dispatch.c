@@ -46,16 +46,16 @@ static int run_for_name(hf__admin *admin, hf__cluster *cluster)
     admin->node = hf__cluster_node(cluster, slot);
     for (;;) {
         hf__node *before = admin->node;
-        redirect.what = HF__REDIRECT_NONE;
+        redirect.type = HF__REDIRECT_NONE;
         status = request->verb == HF_VERB_LIST ? hf__redis_list(admin) : hf__redis_break(admin);
-        if (status == HF_OK || redirect.what == HF__REDIRECT_NONE)
+        if (status == HF_OK || redirect.type == HF__REDIRECT_NONE)
             break;
         if (hf__after_ms(hf__now_us(), PAUSE_MS) >= request->deadline_us) {
             status =
                 hf__fail(&request->err, HF_EUNREACHABLE, "the Redis cluster did not serve the lock's slot in time");
             break;
         }
-        admin->node = redirect.what == HF__REDIRECT_MOVED ? hf__cluster_follow(cluster, &redirect, before) : NULL;
+        admin->node = redirect.type == HF__REDIRECT_MOVED ? hf__cluster_follow(cluster, &redirect, before) : NULL;
         hf__cluster_unref(before);
         hf__socket_wait(-1, 0, hf__after_ms(hf__now_us(), 1 + hf__random_below(PAUSE_MS)));
         if (admin->node == NULL)
@@ -83,7 +83,7 @@ static void find_trial(hf__cluster *cluster, const hf__node *node, char *text, s
 static int check_masters(hf__admin *admin, hf__cluster *cluster, size_t uncovered)
 {
     bool stopped = false;
-    char where[300], trial[32];
+    char address[300], trial[32];
     int  status;
 
     admin->stopped = &stopped;
@@ -92,7 +92,7 @@ static int check_masters(hf__admin *admin, hf__cluster *cluster, size_t uncovere
     status = hf__check_cluster(admin, admin->node_count, uncovered);
     for (size_t i = 0; i < admin->node_count && status == HF_OK && !stopped; i++) {
         admin->node = admin->nodes[i];
-        admin->label = hf__multiplexer_where(admin->node->mux, where, sizeof where);
+        admin->label = hf__multiplexer_address(admin->node->mux, address, sizeof address);
         admin->brief = i > 0;
         find_trial(cluster, admin->node, trial, sizeof trial);
         status = hf__redis_check(admin);

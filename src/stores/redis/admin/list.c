@@ -15,7 +15,7 @@
 
 #define SCAN_COUNT "2000"       /* keys that one SCAN looks at */
 #define BATCH 50                /* names that are asked for in one trip */
-#define BYTES_MOST (128u << 20) /* of names: whatever the server says */
+#define BYTES_MAX (128u << 20) /* of names: whatever the server says */
 
 /* A name that was found; its bytes follow. */
 typedef struct found_name {
@@ -45,7 +45,7 @@ static int found_add(search *s, const char *name, size_t len)
     if (f != NULL)
         return HF_OK;
     s->bytes += sizeof *f + len;
-    f = s->bytes <= BYTES_MOST ? malloc(sizeof *f + len) : NULL;
+    f = s->bytes <= BYTES_MAX ? malloc(sizeof *f + len) : NULL;
     if (f != NULL) {
         f->node = s->node;
         f->len = len;

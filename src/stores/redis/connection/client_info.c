@@ -46,7 +46,7 @@ bool hf__client_info_init(hf__client_info *info, const hf_store_env *env)
 {
     hf__buffer key = {.bytes = NULL}, value = {.bytes = NULL};
     char     pid[24];
-    bool     whole;
+    bool     ok;
 
     hf__layout_uuid(&env->client, info->uuid);
     snprintf(pid, sizeof pid, "%" PRId64, env->pid);
@@ -62,12 +62,12 @@ bool hf__client_info_init(hf__client_info *info, const hf_store_env *env)
     hf__resp_bytes(&info->text, value.bytes, value.len);
     hf__resp_text(&info->text, "PX");
     hf__resp_number(&info->text, TTL_MS);
-    whole = !key.failed && !value.failed && !info->text.failed;
+    ok = !key.failed && !value.failed && !info->text.failed;
     hf__buffer_finish(&key);
     info->value = value;
-    if (!whole)
+    if (!ok)
         hf__client_info_finish(info);
-    return whole;
+    return ok;
 }
 
 void hf__client_info_invalidate(hf__client_info *info)

@@ -76,22 +76,22 @@ static const cause *find(const char *text)
 int hf__reply_error(hf__multiplexer *mux, const redisReply *reply, hf_error *err)
 {
     const cause *found = find(reply->str);
-    char         where[160], said[SHOWN];
+    char         address[160], message[SHOWN];
 
-    hf__multiplexer_where(mux, where, sizeof where);
-    hf__name_show(reply->str, reply->len, said, sizeof said); /* foreign text */
+    hf__multiplexer_address(mux, address, sizeof address);
+    hf__name_show(reply->str, reply->len, message, sizeof message); /* foreign text */
     if (found == NULL)
-        return hf__fail(err, HF_EREFUSED, "the Redis server %s refused: %s", where, said);
+        return hf__fail(err, HF_EREFUSED, "the Redis server %s refused: %s", address, message);
     if (found->reconnect)
         hf__multiplexer_reconnect(mux);
-    return hf__fail(err, found->status, "the Redis server %s refused: %s (it says: %.*s)", where, found->text,
-                    SHOWN / 2, said);
+    return hf__fail(err, found->status, "the Redis server %s refused: %s (it says: %.*s)", address, found->text,
+                    SHOWN / 2, message);
 }
 
 int hf__reply_unexpected(hf__multiplexer *mux, hf_error *err)
 {
-    char where[160];
+    char address[160];
 
     return hf__fail(err, HF_EREFUSED, "the server %s gave an answer that no Redis server gives to this script",
-                    hf__multiplexer_where(mux, where, sizeof where));
+                    hf__multiplexer_address(mux, address, sizeof address));
 }

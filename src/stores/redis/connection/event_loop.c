@@ -17,7 +17,7 @@
 #include "base/error.h"
 #include "base/thread.h"
 
-#define FDS_FIRST 8
+#define INITIAL_CAPACITY 8
 #define FALLBACK_POLL_MS 100 /* no memory to poll all: the rest is looked at so often */
 
 struct hf__event_loop {
@@ -33,7 +33,7 @@ struct hf__event_loop {
     /* The thread's own. */
     uint64_t       round;
     struct pollfd *fds; /* our own first, then those of the parts in the order in which they were gathered */
-    size_t         room;
+    size_t         capacity;
 };
 
 static void wake(hf__event_loop *loop)
@@ -91,16 +91,16 @@ static void step_sources(hf__event_loop *loop)
 /* Room for one more than `count`. */
 static bool reserve(hf__event_loop *loop, size_t count)
 {
-    size_t         room = loop->room * 2;
+    size_t         capacity = loop->capacity * 2;
     struct pollfd *more;
 
-    if (count < loop->room)
+    if (count < loop->capacity)
         return true;
-    more = realloc(loop->fds, room * sizeof *more);
+    more = realloc(loop->fds, capacity * sizeof *more);
     if (more == NULL)
         return false;
     loop->fds = more;
-    loop->room = room;
+    loop->capacity = capacity;
     return true;
 }
 
@@ -183,8 +183,8 @@ int hf__event_loop_open(hf__event_loop **result, hf_error *err)
         return hf__fail(err, HF_EEXHAUSTED, "out of memory for a Redis client");
     pthread_mutex_init(&loop->mutex, NULL);
     pthread_cond_init(&loop->stepped, NULL);
-    loop->room = FDS_FIRST;
-    loop->fds = calloc(loop->room, sizeof *loop->fds);
+    loop->capacity = INITIAL_CAPACITY;
+    loop->fds = calloc(loop->capacity, sizeof *loop->fds);
     loop->fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     if (loop->fds == NULL || loop->fd < 0)
         sys = loop->fds == NULL ? ENOMEM : errno;

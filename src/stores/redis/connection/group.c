@@ -106,7 +106,7 @@ static void flush_all(const driver *d)
 static void decide_in_time(driver *d)
 {
     const hf__group *group = d->group;
-    int64_t          now_us = hf__now_us(), linger_us = (now_us - group->begun_us) / 2;
+    int64_t          now_us = hf__now_us(), linger_us = (now_us - group->started_us) / 2;
 
     if (d->decide_us == HF_NEVER_US)
         d->decide_us = d->follows ? now_us : now_us + (linger_us < group->linger_us ? linger_us : group->linger_us);

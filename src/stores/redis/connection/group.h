@@ -16,7 +16,7 @@ typedef struct hf__group {
     void (*decide)(void *arg);   /* finishes what is ready */
     void   *arg;
     int64_t until_us;
-    int64_t begun_us;
+    int64_t started_us;
     int64_t linger_us; /* what is ready is left for as long again as it took, and so long at most, for what comes */
     int     wake_fd;   /* an eventfd that no other driver has meanwhile */
 } hf__group;

@@ -92,9 +92,9 @@ static void wake_finished(hf__multiplexer *mux)
 }
 
 /* Completes without an answer, and wakes who waited for it. */
-static void fail_commands(hf__multiplexer *mux, hf__command *list, const hf_error *why)
+static void fail_commands(hf__multiplexer *mux, hf__command *list, const hf_error *cause)
 {
-    hf_error copy = *why;
+    hf_error copy = *cause;
 
     if (list == NULL)
         return;
@@ -112,10 +112,10 @@ static void describe_no_connection(hf__multiplexer *mux, hf_error *err)
 {
     char text[sizeof err->text];
 
-    hf__fail(err, HF_EUNREACHABLE, "no connection to the Redis server %s in time", mux->where);
+    hf__fail(err, HF_EUNREACHABLE, "no connection to the Redis server %s in time", mux->address);
     if (mux->endpoint->describe_outage == NULL)
         return;
-    mux->endpoint->describe_outage(mux->endpoint->arg, mux->why.status != HF_OK ? mux->why.text : "", text, sizeof text);
+    mux->endpoint->describe_outage(mux->endpoint->arg, mux->cause.status != HF_OK ? mux->cause.text : "", text, sizeof text);
     hf__fail(err, HF_EUNREACHABLE, "%s", text);
 }
 
@@ -126,7 +126,7 @@ void hf__multiplexer_expire(hf__multiplexer *mux)
 
     if (list == NULL)
         return;
-    hf__fail(&err, HF_EUNREACHABLE, "the Redis server %s did not answer in time", mux->where);
+    hf__fail(&err, HF_EUNREACHABLE, "the Redis server %s did not answer in time", mux->address);
     if (mux->conn == NULL || mux->opening)
         describe_no_connection(mux, &err);
     fail_commands(mux, list, &err);
@@ -135,12 +135,12 @@ void hf__multiplexer_expire(hf__multiplexer *mux)
 /* ---- the end of a link ---- */
 
 /* The link is of no use any more; torn down now, or by whoever has a role. */
-static void mark_broken(hf__multiplexer *mux, const hf_error *why)
+static void mark_broken(hf__multiplexer *mux, const hf_error *cause)
 {
     if (mux->conn == NULL || mux->broken)
         return;
     mux->broken = true;
-    mux->why = *why;
+    mux->cause = *cause;
     if (!mux->opening && !mux->silent)
         hf__connection_interrupt(mux->conn);
 }
@@ -184,7 +184,7 @@ static void tear_down(hf__multiplexer *mux)
 {
     hf__connection    *conn = mux->conn, *to_reset = conn;
     hf__command *list;
-    hf_error     why = mux->why;
+    hf_error     cause = mux->cause;
 
     if (conn == NULL || !mux->broken)
         return;
@@ -205,7 +205,7 @@ static void tear_down(hf__multiplexer *mux)
     pthread_mutex_unlock(&mux->mutex);
     hf__connection_reset(to_reset);
     pthread_mutex_lock(&mux->mutex);
-    fail_commands(mux, list, &why);
+    fail_commands(mux, list, &cause);
 }
 
 /* ---- a new link ---- */
@@ -219,12 +219,12 @@ static int64_t next_connect_us(const hf__multiplexer *mux)
 /* There is no connection. Where the place may be told anew, what is to be sent waits for that. */
 static void pause_or_fail(hf__multiplexer *mux)
 {
-    hf_error why = mux->why;
+    hf_error cause = mux->cause;
 
-    if (mux->endpoint->describe_outage != NULL && why.status == HF_EUNREACHABLE)
+    if (mux->endpoint->describe_outage != NULL && cause.status == HF_EUNREACHABLE)
         mux->pause_us = hf__after_ms(hf__now_us(), PAUSE_MS);
     else
-        fail_commands(mux, hf__pipeline_take_all(&mux->queue), &why);
+        fail_commands(mux, hf__pipeline_take_all(&mux->queue), &cause);
 }
 
 /* Of whoever leads. */
@@ -266,10 +266,10 @@ static void start_connect(hf__multiplexer *mux, int64_t until_us)
     mux->rate_limit_us = (mux->rate_limit_us > now_us ? mux->rate_limit_us : now_us) + CONNECT_INTERVAL_MS * HF_US_PER_MS;
     mux->conn = hf__connection_new(mux->config, mux->endpoint, hf__after_ms(now_us, mux->config->server_timeout_ms));
     mux->opening = mux->conn != NULL;
-    mux->begun_us = now_us;
+    mux->started_us = now_us;
     if (mux->conn != NULL)
         return;
-    hf__fail(&mux->why, HF_EEXHAUSTED, "out of memory for a connection to Redis");
+    hf__fail(&mux->cause, HF_EEXHAUSTED, "out of memory for a connection to Redis");
     pause_or_fail(mux);
 }
 
@@ -283,7 +283,7 @@ static void on_connected(hf__multiplexer *mux)
     mux->info = *hf__connection_server_info(mux->conn);
     if (mux->info.has_time)
         atomic_store(&mux->offset_us, mux->info.offset_us);
-    snprintf(mux->where, sizeof mux->where, "%s", hf__connection_where(mux->conn));
+    snprintf(mux->address, sizeof mux->address, "%s", hf__connection_address(mux->conn));
     mux->last_reply_us = hf__now_us();
     atomic_fetch_add(&mux->generation, 1);
 }
@@ -292,7 +292,7 @@ static void on_connected(hf__multiplexer *mux)
  * not. */
 static int64_t stale_due_us(const hf__multiplexer *mux)
 {
-    int64_t stale_us = hf__after_ms(mux->opening ? mux->begun_us : mux->last_reply_us, STALE_MS);
+    int64_t stale_us = hf__after_ms(mux->opening ? mux->started_us : mux->last_reply_us, STALE_MS);
 
     if (mux->endpoint->on_stale == NULL || (mux->queue.head == mux->queue.sent && !mux->opening))
         return HF_NEVER_US;
@@ -339,7 +339,7 @@ static void continue_connect(hf__multiplexer *mux, int64_t until_us)
         return;
     forget_conn(mux);
     mux->connect_failed = true;
-    mux->why = err;
+    mux->cause = err;
     pause_or_fail(mux);
 }
 
@@ -400,7 +400,7 @@ static void check_idle(hf__multiplexer *mux)
     if (conn == NULL || mux->opening || mux->sending || mux->queue.head < mux->queue.sent ||
         hf__now_us() - mux->last_reply_us < IDLE_US || !hf__connection_is_dead(conn))
         return;
-    hf__fail(&mux->why, HF_EUNREACHABLE, "the Redis server %s closed the connection", mux->where);
+    hf__fail(&mux->cause, HF_EUNREACHABLE, "the Redis server %s closed the connection", mux->address);
     forget_conn(mux);
     hf__connection_reset(conn);
 }
@@ -439,7 +439,7 @@ static bool dispatch_replies(hf__multiplexer *mux)
     pthread_mutex_lock(&mux->mutex);
     if (known < count)
         status =
-            hf__fail(&err, HF_EUNREACHABLE, "the Redis server %s sent an answer that nobody asked for", mux->where);
+            hf__fail(&err, HF_EUNREACHABLE, "the Redis server %s sent an answer that nobody asked for", mux->address);
     if (status < 0)
         mark_broken(mux, &err);
     wake_finished(mux);
@@ -470,7 +470,7 @@ static void receive(hf__multiplexer *mux, int64_t until_us)
         mark_stale_if_silent(mux);
     mux->silent = filled == 0 && mux->queue.head < mux->queue.sent && hf__now_us() >= stall_us;
     if (mux->silent)
-        filled = hf__fail(&err, HF_EUNREACHABLE, "the Redis server %s did not answer for %lld ms", mux->where,
+        filled = hf__fail(&err, HF_EUNREACHABLE, "the Redis server %s did not answer for %lld ms", mux->address,
                           (long long)mux->config->server_timeout_ms);
     if (filled < 0)
         mark_broken(mux, &err);
@@ -621,7 +621,7 @@ int hf__multiplexer_new_lazy(hf__multiplexer **result, const hf__redis_config *c
     if (mux == NULL)
         return hf__fail(err, HF_EEXHAUSTED, "out of memory for a connection to Redis");
     if (config->path != NULL || config->host_count > 0)
-        snprintf(mux->where, sizeof mux->where, "%s", config->path != NULL ? config->path : config->hosts[0].name);
+        snprintf(mux->address, sizeof mux->address, "%s", config->path != NULL ? config->path : config->hosts[0].name);
     hf__event_loop_add(loop, &mux->source);
     return HF_OK;
 }
@@ -835,7 +835,7 @@ void hf__multiplexer_reconnect(hf__multiplexer *mux)
     hf_error err;
 
     pthread_mutex_lock(&mux->mutex);
-    hf__fail(&err, HF_EUNREACHABLE, "the Redis server %s takes no writes (READONLY)", mux->where);
+    hf__fail(&err, HF_EUNREACHABLE, "the Redis server %s takes no writes (READONLY)", mux->address);
     if (!mux->opening)
         mark_broken(mux, &err);
     if (!mux->leading)
@@ -843,10 +843,10 @@ void hf__multiplexer_reconnect(hf__multiplexer *mux)
     pthread_mutex_unlock(&mux->mutex);
 }
 
-void hf__multiplexer_switch_server(hf__multiplexer *mux, const hf_error *why)
+void hf__multiplexer_switch_server(hf__multiplexer *mux, const hf_error *cause)
 {
     pthread_mutex_lock(&mux->mutex);
-    mark_broken(mux, why);
+    mark_broken(mux, cause);
     mux->server_moved = mux->conn != NULL;
     mux->rate_limit_us = mux->pause_us = 0;
     mux->info.run_id[0] = '\0'; /* news may be the first to be there */
@@ -855,11 +855,11 @@ void hf__multiplexer_switch_server(hf__multiplexer *mux, const hf_error *why)
     pthread_mutex_unlock(&mux->mutex);
 }
 
-void hf__multiplexer_abandon(hf__multiplexer *mux, const hf_error *why)
+void hf__multiplexer_abandon(hf__multiplexer *mux, const hf_error *cause)
 {
-    hf__multiplexer_switch_server(mux, why);
+    hf__multiplexer_switch_server(mux, cause);
     pthread_mutex_lock(&mux->mutex);
-    fail_commands(mux, hf__pipeline_take_all(&mux->queue), why);
+    fail_commands(mux, hf__pipeline_take_all(&mux->queue), cause);
     pthread_mutex_unlock(&mux->mutex);
 }
 
@@ -889,10 +889,10 @@ void hf__multiplexer_update_clock(hf__multiplexer *mux, int64_t server_us, int64
         atomic_store(&mux->offset_us, server_us - (sent_us + (now_us - sent_us) / 2));
 }
 
-const char *hf__multiplexer_where(hf__multiplexer *mux, char *text, size_t size)
+const char *hf__multiplexer_address(hf__multiplexer *mux, char *text, size_t size)
 {
     pthread_mutex_lock(&mux->mutex);
-    snprintf(text, size, "%s", mux->where);
+    snprintf(text, size, "%s", mux->address);
     pthread_mutex_unlock(&mux->mutex);
     return text;
 }

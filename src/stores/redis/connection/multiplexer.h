@@ -69,11 +69,11 @@ void hf__multiplexer_reconnect(hf__multiplexer *mux);
 /* The server is elsewhere by now (hf__at_set() was called). The same, and the next connection is made at once; a
  * connection that is being made is given up. What was sent is in doubt from this moment on, also where its answer has
  * come and was not read. */
-void hf__multiplexer_switch_server(hf__multiplexer *mux, const hf_error *why);
+void hf__multiplexer_switch_server(hf__multiplexer *mux, const hf_error *cause);
 
 /* The same where nobody comes to this connection's place any more: what was not sent is completed as well, without an
  * answer. Not inside a done(). */
-void hf__multiplexer_abandon(hf__multiplexer *mux, const hf_error *why);
+void hf__multiplexer_abandon(hf__multiplexer *mux, const hf_error *cause);
 
 /* What the server last connected to said of itself. */
 void hf__multiplexer_server_info(hf__multiplexer *mux, hf__server_info *info);
@@ -88,6 +88,6 @@ int64_t hf__multiplexer_offset_us(const hf__multiplexer *mux);
 void hf__multiplexer_update_clock(hf__multiplexer *mux, int64_t server_us, int64_t sent_us);
 
 /* For error texts: "host:port" or the socket's path of the server last connected to. */
-const char *hf__multiplexer_where(hf__multiplexer *mux, char *text, size_t size);
+const char *hf__multiplexer_address(hf__multiplexer *mux, char *text, size_t size);
 
 #endif

@@ -60,14 +60,14 @@ struct hf__multiplexer {
     hf__connection *previous;       /* the one before, which fell silent; until there is a new one */
     bool      release_sent;     /* a release was sent there */
     int64_t   last_reply_us;   /* when something came, or the first command went out after silence */
-    int64_t   begun_us;   /* when the link began to open */
+    int64_t   started_us;   /* when the link began to open */
     int64_t   next_stale_us; /* its silence makes the place doubtful again at this time */
     int64_t   rate_limit_us;    /* when another connection would be due at a steady pace */
     int64_t   pause_us;   /* no connection before this time, and what is to be sent waits (at->explain) */
-    hf_error  why;        /* why there is no link */
+    hf_error  cause;        /* why there is no link */
 
     hf__server_info info;
-    char            where[400];
+    char            address[400];
 };
 
 /* All with the mutex held, which they may release meanwhile. */

@@ -7,7 +7,7 @@
 
 #include "base/clock.h"
 
-#define ROOM_FIRST 64
+#define INITIAL_CAPACITY 64
 
 void hf__pipeline_init(hf__pipeline *queue)
 {
@@ -23,26 +23,26 @@ void hf__pipeline_finish(hf__pipeline *queue)
 
 static hf__command **slot(const hf__pipeline *queue, uint64_t position)
 {
-    return &queue->slots[position & (queue->room - 1)];
+    return &queue->slots[position & (queue->capacity - 1)];
 }
 
 bool hf__pipeline_reserve(hf__pipeline *queue, size_t count)
 {
-    size_t        room = queue->room > 0 ? queue->room : ROOM_FIRST;
+    size_t        capacity = queue->capacity > 0 ? queue->capacity : INITIAL_CAPACITY;
     hf__command **slots;
 
-    while (room < queue->tail - queue->head + count)
-        room *= 2;
-    if (room == queue->room)
+    while (capacity < queue->tail - queue->head + count)
+        capacity *= 2;
+    if (capacity == queue->capacity)
         return true;
-    slots = calloc(room, sizeof *slots);
+    slots = calloc(capacity, sizeof *slots);
     if (slots == NULL)
         return false;
     for (uint64_t position = queue->head; position < queue->tail; position++)
-        slots[position & (room - 1)] = *slot(queue, position);
+        slots[position & (capacity - 1)] = *slot(queue, position);
     free(queue->slots);
     queue->slots = slots;
-    queue->room = room;
+    queue->capacity = capacity;
     return true;
 }
 

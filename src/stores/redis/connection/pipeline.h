@@ -15,7 +15,7 @@
 
 typedef struct hf__pipeline {
     hf__command **slots; /* a ring of `room` (a power of two) */
-    size_t        room;
+    size_t        capacity;
     uint64_t      head, sent, tail; /* head <= sent <= tail, counted for ever */
     int64_t       due_us;           /* no command has an earlier deadline */
 } hf__pipeline;

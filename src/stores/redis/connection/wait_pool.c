@@ -60,7 +60,7 @@ void hf__wait_pool_close(hf__wait_pool *pool)
 }
 
 /* Under the mutex. */
-static pool_entry *least_busy(hf__wait_pool *pool)
+static pool_entry *min_busy(hf__wait_pool *pool)
 {
     pool_entry *best = NULL;
 
@@ -76,7 +76,7 @@ hf__multiplexer *hf__wait_pool_get(hf__wait_pool *pool)
     hf__multiplexer *mux = NULL;
 
     pthread_mutex_lock(&pool->mutex);
-    entry = least_busy(pool);
+    entry = min_busy(pool);
     if ((entry == NULL || entry->busy > 0) && pool->count < POOL_MAX &&
         hf__multiplexer_new_lazy(&mux, pool->config, pool->endpoint, pool->env, pool->loop, NULL) == HF_OK) {
         entry = &pool->entries[pool->count++];
@@ -96,12 +96,12 @@ void hf__wait_pool_put(hf__wait_pool *pool, const hf__multiplexer *mux)
     pthread_mutex_unlock(&pool->mutex);
 }
 
-void hf__wait_pool_switch_server(hf__wait_pool *pool, const hf_error *why)
+void hf__wait_pool_switch_server(hf__wait_pool *pool, const hf_error *cause)
 {
     if (pool == NULL)
         return;
     pthread_mutex_lock(&pool->mutex);
     for (size_t i = 0; i < pool->count; i++)
-        hf__multiplexer_switch_server(pool->entries[i].mux, why);
+        hf__multiplexer_switch_server(pool->entries[i].mux, cause);
     pthread_mutex_unlock(&pool->mutex);
 }

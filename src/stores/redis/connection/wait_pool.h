@@ -31,6 +31,6 @@ hf__multiplexer *hf__wait_pool_get(hf__wait_pool *pool);
 void      hf__wait_pool_put(hf__wait_pool *pool, const hf__multiplexer *mux);
 
 /* As hf__conn_leave(), for each. NULL is allowed */
-void hf__wait_pool_switch_server(hf__wait_pool *pool, const hf_error *why);
+void hf__wait_pool_switch_server(hf__wait_pool *pool, const hf_error *cause);
 
 #endif

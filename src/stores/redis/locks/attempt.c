@@ -84,11 +84,11 @@ static void parse_holder(hf_holder *holder, const redisReply *reply)
 /* Nobody will tell: a random time within a bound that grows, so that many who wait do not come at once. */
 static int64_t poll_ms(int polls)
 {
-    int64_t most_ms = (int64_t)POLL_MIN_MS << (polls + 1);
+    int64_t max_ms = (int64_t)POLL_MIN_MS << (polls + 1);
 
-    if (most_ms > POLL_MAX_MS)
-        most_ms = POLL_MAX_MS;
-    return POLL_MIN_MS + hf__random_below(most_ms - POLL_MIN_MS + 1);
+    if (max_ms > POLL_MAX_MS)
+        max_ms = POLL_MAX_MS;
+    return POLL_MIN_MS + hf__random_below(max_ms - POLL_MIN_MS + 1);
 }
 
 /* When to ask again, and what to hear until then. `ear`: as part_who.lua's listens() says it. */
@@ -168,13 +168,13 @@ static void fail_if_repeated(hf__operation *op)
 {
     hf_request *request = op->request;
     bool        is_forgotten = request->verdict.answer == HF_CONFLICTED || !request->queue;
-    char        where[160];
+    char        address[160];
 
     if (op->routed.repeats == 0 || request->status != HF_OK || request->verdict.answer == HF_GRANTED || !is_forgotten)
         return;
     request->status = hf__fail(&request->err, HF_EUNREACHABLE,
                                "the connection to the Redis server %s was lost, and the attempt may still arrive there",
-                               hf__multiplexer_where(op->routed.node->mux, where, sizeof where));
+                               hf__multiplexer_address(op->routed.node->mux, address, sizeof address));
 }
 
 static void on_reply(hf__operation *op, const redisReply *reply)

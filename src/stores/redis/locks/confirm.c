@@ -65,19 +65,19 @@ static void fail(hf__confirm *confirm, const char *outcome)
 {
     hf__operation   *op = confirm->op;
     hf_request *request = op->request;
-    hf_error    why = confirm->err;
-    char        where[160];
+    hf_error    cause = confirm->err;
+    char        address[160];
 
     memset(&request->verdict, 0, sizeof request->verdict);
-    hf__multiplexer_where(confirm->mux, where, sizeof where);
+    hf__multiplexer_address(confirm->mux, address, sizeof address);
     if (confirm->confirmed < 0)
         request->status =
-            hf__fail(&request->err, why.status, "granted by %s, but not confirmed by replicas: %s", where, why.text);
+            hf__fail(&request->err, cause.status, "granted by %s, but not confirmed by replicas: %s", address, cause.text);
     else
         request->status = hf__fail(&request->err, HF_ENOQUORUM,
                                    "granted by %s, but only %" PRId64 " of %d replicas confirmed it in %" PRId64
                                    " ms; %s (replicas= and replicas-timeout= of the URL)",
-                                   where, confirm->confirmed, op->store->config.replicas, confirm->wait_ms, outcome);
+                                   address, confirm->confirmed, op->store->config.replicas, confirm->wait_ms, outcome);
     confirm_free(confirm);
     hf__operation_complete(op);
 }
@@ -179,10 +179,10 @@ void hf__confirm_resend(hf__confirm *confirm)
 static int64_t wait_ms(const hf__confirm *confirm)
 {
     int64_t left_ms = hf__ms_until(confirm->op->request->deadline_us, hf__now_us()) * 3 / 4;
-    int64_t most_ms = confirm->op->store->config.replicas_timeout_ms;
+    int64_t max_ms = confirm->op->store->config.replicas_timeout_ms;
 
-    if (left_ms > most_ms)
-        left_ms = most_ms;
+    if (left_ms > max_ms)
+        left_ms = max_ms;
     return left_ms > 1 ? left_ms : 1; /* 0 would be for ever */
 }
 

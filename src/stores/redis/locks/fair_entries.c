@@ -51,9 +51,9 @@ static int64_t period_us(const hf__fair_entries *entries)
 static hf__fair_entry *entry_new(const hf__redis *store, const hf_claim *claim)
 {
     hf__buffer   key = {.bytes = NULL};
-    bool       whole = hf__layout_key(&key, store->config.prefix, store->prefix_len, claim->name, claim->name_len,
+    bool       ok = hf__layout_key(&key, store->config.prefix, store->prefix_len, claim->name, claim->name_len,
                                       store->config.cluster);
-    hf__fair_entry *entry = whole ? malloc(sizeof *entry + key.len) : NULL;
+    hf__fair_entry *entry = ok ? malloc(sizeof *entry + key.len) : NULL;
 
     if (entry != NULL) {
         entry->id = claim->id;
@@ -172,8 +172,8 @@ static void item_done(hf__command *command, redisReply *reply, const hf_error *e
 
 static int by_name(hf__fair_entry *a, hf__fair_entry *b)
 {
-    size_t least = a->name_len < b->name_len ? a->name_len : b->name_len;
-    int    order = memcmp(a->name, b->name, least);
+    size_t min = a->name_len < b->name_len ? a->name_len : b->name_len;
+    int    order = memcmp(a->name, b->name, min);
 
     return order != 0 ? order : (a->name_len > b->name_len) - (a->name_len < b->name_len);
 }

@@ -143,9 +143,9 @@ hf__operation *hf__operation_new(hf__redis *store, hf_request *request, hf__repl
 {
     const hf_claim *claim = request->claim;
     hf__buffer        key = {.bytes = NULL};
-    bool            whole = !has_key(store, claim) || key_of(store, claim, &key);
-    size_t          room = FIXED_BYTES + keys * (KEY_BYTES + (key.len > 0 ? key.len : claim->name_len));
-    hf__operation       *op = whole ? malloc(sizeof *op + key.len + room) : NULL;
+    bool            ok = !has_key(store, claim) || key_of(store, claim, &key);
+    size_t          capacity = FIXED_BYTES + keys * (KEY_BYTES + (key.len > 0 ? key.len : claim->name_len));
+    hf__operation       *op = ok ? malloc(sizeof *op + key.len + capacity) : NULL;
 
     if (op == NULL) {
         hf__buffer_finish(&key);
@@ -168,7 +168,7 @@ hf__operation *hf__operation_new(hf__redis *store, hf_request *request, hf__repl
         op->name_len = key.len;
     }
     hf__routed_init(&op->routed, store->router, op->name, op->name_len);
-    op->text = (hf__buffer){.bytes = op->storage + key.len, .room = room, .borrowed = true};
+    op->text = (hf__buffer){.bytes = op->storage + key.len, .capacity = capacity, .borrowed = true};
     hf__buffer_finish(&key);
     memcpy(op->owner, store->client_info.uuid, HF__UUID_TEXT - 1);
     hf__layout_owner_end(claim, op->owner);

@@ -192,8 +192,8 @@ static const hf__script *script_of(const hf__redis *store, const hf_claim *claim
 static void add_item(batch *b, item *it)
 {
     const hf_claim *claim = it->renewal->claim;
-    char            room[HF_NAME_MAX + 256], owner[HF__OWNER_TEXT], token[HF__TOKEN_TEXT];
-    hf__buffer        name = {.bytes = room, .room = sizeof room, .borrowed = true};
+    char            storage[HF_NAME_MAX + 256], owner[HF__OWNER_TEXT], token[HF__TOKEN_TEXT];
+    hf__buffer        name = {.bytes = storage, .capacity = sizeof storage, .borrowed = true};
 
     hf__layout_key(&name, b->store->config.prefix, b->store->prefix_len, claim->name, claim->name_len,
                    b->store->config.cluster);

@@ -49,7 +49,7 @@ struct hf__connection {
     int                     fd;    /* -1: none */
     hf__tls                *tls;
     hf__server_info         info;
-    char                    where[ADDRESS_SIZE];
+    char                    address[ADDRESS_SIZE];
 
     /* Opening. */
     int              stage;
@@ -60,11 +60,11 @@ struct hf__connection {
     struct addrinfo *list, *next; /* addresses of this host; the next to try */
     bool             backlog_full;       /* this address asks to be tried again soon (until_us says when) */
     hf__handshake        handshake;
-    hf_error         why; /* the failure worth telling so far */
+    hf_error         cause; /* the failure worth telling so far */
 
     /* The writing half. */
     char  *out;
-    size_t out_from, out_len, out_room;
+    size_t out_from, out_len, out_capacity;
 
     /* The reading half. */
     hf__reader reader;
@@ -92,9 +92,9 @@ const hf__server_info *hf__connection_server_info(const hf__connection *conn)
     return &conn->info;
 }
 
-const char *hf__connection_where(const hf__connection *conn)
+const char *hf__connection_address(const hf__connection *conn)
 {
-    return conn->where;
+    return conn->address;
 }
 
 void hf__connection_interrupt(hf__connection *conn)
@@ -112,22 +112,22 @@ void hf__connection_set_ack_timeout(hf__connection *conn)
 
 static bool reserve_output(hf__connection *conn, size_t more)
 {
-    size_t room = conn->out_room > 0 ? conn->out_room : 4096;
+    size_t capacity = conn->out_capacity > 0 ? conn->out_capacity : 4096;
     char  *longer;
 
-    if (conn->out_from > 0 && conn->out_from + conn->out_len + more > conn->out_room) {
+    if (conn->out_from > 0 && conn->out_from + conn->out_len + more > conn->out_capacity) {
         memmove(conn->out, conn->out + conn->out_from, conn->out_len);
         conn->out_from = 0;
     }
-    if (conn->out_len + more <= conn->out_room)
+    if (conn->out_len + more <= conn->out_capacity)
         return true;
-    while (room < conn->out_len + more)
-        room *= 2;
-    longer = realloc(conn->out, room);
+    while (capacity < conn->out_len + more)
+        capacity *= 2;
+    longer = realloc(conn->out, capacity);
     if (longer == NULL)
         return false;
     conn->out = longer;
-    conn->out_room = room;
+    conn->out_capacity = capacity;
     return true;
 }
 
@@ -163,17 +163,17 @@ int hf__connection_flush(hf__connection *conn, hf_error *err)
 
         if (sent < 0)
             return hf__fail_sys(err, HF_EUNREACHABLE, (int)-sent, "lost the connection to the %s %s", peer_kind(conn),
-                                conn->where);
+                                conn->address);
         if (sent == 0)
             return HF_OK;
         conn->out_from += (size_t)sent;
         conn->out_len -= (size_t)sent;
     }
     conn->out_from = 0;
-    if (conn->out_room > OUT_KEEP) {
+    if (conn->out_capacity > OUT_KEEP) {
         free(conn->out);
         conn->out = NULL;
-        conn->out_room = 0;
+        conn->out_capacity = 0;
     }
     return HF_OK;
 }
@@ -187,14 +187,14 @@ bool hf__connection_has_unsent(const hf__connection *conn)
 
 static int fail_closed(const hf__connection *conn, hf_error *err)
 {
-    return hf__fail(err, HF_EUNREACHABLE, "the %s %s closed the connection", peer_kind(conn), conn->where);
+    return hf__fail(err, HF_EUNREACHABLE, "the %s %s closed the connection", peer_kind(conn), conn->address);
 }
 
 static int feed(hf__connection *conn, const void *bytes, size_t len, hf_error *err)
 {
     if (hf__reader_feed(&conn->reader, bytes, len))
         return HF_OK;
-    return hf__fail(err, HF_EEXHAUSTED, "out of memory for what the %s %s sends", peer_kind(conn), conn->where);
+    return hf__fail(err, HF_EEXHAUSTED, "out of memory for what the %s %s sends", peer_kind(conn), conn->address);
 }
 
 static int decrypt_and_feed(hf__connection *conn, const void *bytes, size_t len, hf_error *err)
@@ -203,8 +203,8 @@ static int decrypt_and_feed(hf__connection *conn, const void *bytes, size_t len,
     int64_t got;
 
     if (!hf__tls_feed(conn->tls, bytes, len))
-        return hf__fail(err, HF_EEXHAUSTED, "out of memory for what the %s %s sends", peer_kind(conn), conn->where);
-    while ((got = hf__tls_read(conn->tls, plain, sizeof plain, conn->where, err)) > 0)
+        return hf__fail(err, HF_EEXHAUSTED, "out of memory for what the %s %s sends", peer_kind(conn), conn->address);
+    while ((got = hf__tls_read(conn->tls, plain, sizeof plain, conn->address, err)) > 0)
         if (feed(conn, plain, (size_t)got, err) != HF_OK)
             return HF_EEXHAUSTED;
     if (got == HF__TLS_END)
@@ -229,7 +229,7 @@ int hf__connection_fill_with(hf__connection *conn, int64_t until_us, hf__fast_pa
         return fail_closed(conn, err);
     if (got < 0)
         return hf__fail_sys(err, HF_EUNREACHABLE, (int)-got, "lost the connection to the %s %s", peer_kind(conn),
-                            conn->where);
+                            conn->address);
     if (parse != NULL && conn->tls == NULL && hf__reader_is_idle(&conn->reader))
         taken = parse(arg, conn->in, (size_t)got);
     if (taken == (size_t)got)
@@ -246,11 +246,11 @@ int hf__connection_fill_with(hf__connection *conn, int64_t until_us, hf__fast_pa
 
 int hf__connection_next(hf__connection *conn, redisReply **reply, hf_error *err)
 {
-    const char *why = NULL;
+    const char *cause = NULL;
 
-    if (hf__reader_next(&conn->reader, reply, &why))
+    if (hf__reader_next(&conn->reader, reply, &cause))
         return HF_OK;
-    return hf__fail(err, HF_EUNREACHABLE, "%s does not answer like a %s: %s", conn->where, peer_kind(conn), why);
+    return hf__fail(err, HF_EUNREACHABLE, "%s does not answer like a %s: %s", conn->address, peer_kind(conn), cause);
 }
 
 /* The cheap look first. What has come may stand before the end, with TLS for one. */
@@ -287,7 +287,7 @@ void hf__connection_close(hf__connection *conn)
     if (conn->list != NULL)
         freeaddrinfo(conn->list);
     if (conn->out != NULL)
-        explicit_bzero(conn->out, conn->out_room);
+        explicit_bzero(conn->out, conn->out_capacity);
     free(conn->out);
     hf__hosts_unref(conn->hosts);
     free(conn);
@@ -318,16 +318,16 @@ hf__connection *hf__connection_new(const hf__redis_config *config, hf__endpoint 
     conn->fd = -1;
     conn->deadline_us = deadline_us;
     conn->until_us = deadline_us;
-    conn->why.status = HF_OK;
-    snprintf(conn->where, sizeof conn->where, "%s", config->path != NULL ? config->path : conn->hosts->list[0].name);
+    conn->cause.status = HF_OK;
+    snprintf(conn->address, sizeof conn->address, "%s", config->path != NULL ? config->path : conn->hosts->list[0].name);
     return conn;
 }
 
 /* A server that refuses us is more worth telling than the one after it that cannot be reached. */
 static void record_error(hf__connection *conn, const hf_error *err)
 {
-    if (conn->why.status != HF_EREFUSED)
-        conn->why = *err;
+    if (conn->cause.status != HF_EREFUSED)
+        conn->cause = *err;
 }
 
 static enum outcome fail(hf__connection *conn, const hf_error *err)
@@ -341,7 +341,7 @@ static enum outcome fail_sys(hf__connection *conn, int sys, const char *what)
     hf_error err;
     bool     local = sys == EMFILE || sys == ENFILE || sys == ENOMEM || sys == ENOBUFS;
 
-    hf__fail_sys(&err, local ? HF_EEXHAUSTED : HF_EUNREACHABLE, sys, "%s the %s %s", what, peer_kind(conn), conn->where);
+    hf__fail_sys(&err, local ? HF_EEXHAUSTED : HF_EUNREACHABLE, sys, "%s the %s %s", what, peer_kind(conn), conn->address);
     return fail(conn, &err);
 }
 
@@ -371,11 +371,11 @@ static void format_address(hf__connection *conn, const struct addrinfo *addr)
         getnameinfo(addr->ai_addr, addr->ai_addrlen, text, sizeof text, NULL, 0, NI_NUMERICHOST) != 0)
         text[0] = '\0';
     if (strchr(host->name, ':') != NULL)
-        snprintf(conn->where, sizeof conn->where, "[%.255s]:%s", host->name, host->port);
+        snprintf(conn->address, sizeof conn->address, "[%.255s]:%s", host->name, host->port);
     else if (text[0] == '\0' || strcmp(text, host->name) == 0)
-        snprintf(conn->where, sizeof conn->where, "%.255s:%s", host->name, host->port);
+        snprintf(conn->address, sizeof conn->address, "%.255s:%s", host->name, host->port);
     else
-        snprintf(conn->where, sizeof conn->where, "%.255s:%s (%s)", host->name, host->port, text);
+        snprintf(conn->address, sizeof conn->address, "%.255s:%s (%s)", host->name, host->port, text);
 }
 
 static enum outcome try_host(hf__connection *conn)
@@ -416,10 +416,10 @@ static enum outcome await_name(hf__connection *conn)
     if (!hf__resolve_take(conn->resolve, &conn->list, &error)) {
         if (hf__now_us() < conn->until_us)
             return STAGE_BLOCKED;
-        hf__fail(&err, HF_EUNREACHABLE, "the name of the %s %s was not resolved in time", peer_kind(conn), conn->where);
+        hf__fail(&err, HF_EUNREACHABLE, "the name of the %s %s was not resolved in time", peer_kind(conn), conn->address);
         error = EAI_AGAIN;
     } else if (error != 0) {
-        hf__fail(&err, HF_EUNREACHABLE, "cannot resolve the name of the %s %s: %s", peer_kind(conn), conn->where,
+        hf__fail(&err, HF_EUNREACHABLE, "cannot resolve the name of the %s %s: %s", peer_kind(conn), conn->address,
                  error == EAI_SYSTEM ? "system error" : gai_strerror(error));
     }
     hf__resolve_leave(conn->resolve);
@@ -460,7 +460,7 @@ static enum outcome try_address(hf__connection *conn)
     struct addrinfo *addr = conn->next;
 
     if (conn->config->path != NULL) {
-        if (conn->why.status != HF_OK) { /* there is but one */
+        if (conn->cause.status != HF_OK) { /* there is but one */
             conn->stage = HF__STAGE_FAILED;
             return STAGE_DONE;
         }
@@ -481,7 +481,7 @@ static enum outcome fail_timeout(hf__connection *conn, const char *hint)
 {
     hf_error err;
 
-    hf__fail(&err, HF_EUNREACHABLE, "the %s %s did not answer in time%s", peer_kind(conn), conn->where, hint);
+    hf__fail(&err, HF_EUNREACHABLE, "the %s %s did not answer in time%s", peer_kind(conn), conn->address, hint);
     return fail(conn, &err);
 }
 
@@ -532,7 +532,7 @@ static enum outcome run_tls_handshake(hf__connection *conn)
 {
     hf_error     err;
     enum outcome outcome;
-    int          done = hf__tls_handshake(conn->tls, conn->where, &err);
+    int          done = hf__tls_handshake(conn->tls, conn->address, &err);
 
     if (hf__connection_flush(conn, done < 0 ? NULL : &err) < 0 && done >= 0) /* a refusal wants to be sent, too */
         return fail(conn, &err);
@@ -576,7 +576,7 @@ static enum outcome read_handshake(hf__connection *conn)
             return fail(conn, &err);
         if (reply == NULL)
             return STAGE_BLOCKED;
-        status = hf__handshake_on_reply(&conn->handshake, conn->config, reply, conn->where, &err);
+        status = hf__handshake_on_reply(&conn->handshake, conn->config, reply, conn->address, &err);
         freeReplyObject(reply);
         if (status != HF_OK)
             return fail(conn, &err);
@@ -604,7 +604,7 @@ static enum outcome run_handshake(hf__connection *conn)
     if (filled < 0 && conn->handshake.received == 0 && !conn->config->tls && conn->config->path == NULL)
         hf__fail(&err, HF_EUNREACHABLE,
                  "the %s %s closed the connection unasked (a port with TLS? then write rediss%s://)", peer_kind(conn),
-                 conn->where, conn->config->is_sentinel ? "-sentinel" : "");
+                 conn->address, conn->config->is_sentinel ? "-sentinel" : "");
     if (filled < 0)
         return fail(conn, &err);
     if (filled == 0 && hf__now_us() >= conn->until_us)
@@ -647,11 +647,11 @@ int hf__connection_advance(hf__connection *conn, hf_error *err)
     }
     if (conn->stage == HF__STAGE_OPEN)
         return HF__CONNECTION_OPEN;
-    if (conn->why.status == HF_OK)
-        hf__fail(&conn->why, HF_EUNREACHABLE, "the %s %s has no address", peer_kind(conn), conn->where);
+    if (conn->cause.status == HF_OK)
+        hf__fail(&conn->cause, HF_EUNREACHABLE, "the %s %s has no address", peer_kind(conn), conn->address);
     if (err != NULL)
-        *err = conn->why;
-    return conn->why.status;
+        *err = conn->cause;
+    return conn->cause.status;
 }
 
 int64_t hf__connection_poll_for(const hf__connection *conn, struct pollfd *want)

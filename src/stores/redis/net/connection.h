@@ -60,7 +60,7 @@ void hf__connection_mark_stale(const hf__connection *conn);
 int                    hf__connection_fd(const hf__connection *conn);
 const hf__server_info *hf__connection_server_info(const hf__connection *conn);
 /* "host:port" or the socket's path; while opening that of the address being tried. */
-const char            *hf__connection_where(const hf__connection *conn);
+const char            *hf__connection_address(const hf__connection *conn);
 
 /* Any thread may call this while another one is in fill(): that ends soon, with an error. */
 void hf__connection_interrupt(hf__connection *conn);

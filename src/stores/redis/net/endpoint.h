@@ -41,7 +41,7 @@ typedef struct hf__endpoint {
      * deadlines. `why`: the failure of the last connection, or "". Writes what to say of a command whose time is over
      * meanwhile. As doubted(), and with what it needs of memory on the stack. NULL: a place that stays, where nobody
      * waits. */
-    void (*describe_outage)(void *arg, const char *why, char *text, size_t size);
+    void (*describe_outage)(void *arg, const char *cause, char *text, size_t size);
     void *arg;
 } hf__endpoint;
 

@@ -13,7 +13,7 @@
 #include "stores/redis/protocol/resp.h"
 
 #define FIXED_BYTES 400  /* upper bound of the handshake without user, password and client name */
-#define SECRET_LEAST 3   /* a shorter password would be found in any text */
+#define SECRET_MIN 3   /* a shorter password would be found in any text */
 #define SECRET_PREFIX 16 /* of a longer one the server may show the beginning */
 
 enum step { AUTH = 1, SELECT, SETNAME, TIME, INFO_SERVER, INFO_REPLICATION };
@@ -105,7 +105,7 @@ static void info_field(const redisReply *reply, const char *key, char *value, si
 }
 
 static int parse_server(hf__server_info *info, const hf__redis_config *config, const redisReply *reply,
-                       const char *where, hf_error *err)
+                       const char *address, hf_error *err)
 {
     char uptime[24], mode[16];
     bool is_sentinel;
@@ -120,14 +120,14 @@ static int parse_server(hf__server_info *info, const hf__redis_config *config, c
         info_field(reply, "server_mode", mode, sizeof mode); /* Valkey */
     is_sentinel = strcmp(mode, "sentinel") == 0;
     if (config->is_sentinel && !is_sentinel && mode[0] != '\0')
-        return hf__fail(err, HF_EREFUSED, "%s is no Sentinel but a Redis server (mode: %s)", where, mode);
+        return hf__fail(err, HF_EREFUSED, "%s is no Sentinel but a Redis server (mode: %s)", address, mode);
     if (!config->is_sentinel && is_sentinel)
         return hf__fail(err, HF_EREFUSED,
-                        "%s is a Sentinel and no server: write redis-sentinel://%s/name-of-the-master", where, where);
+                        "%s is a Sentinel and no server: write redis-sentinel://%s/name-of-the-master", address, address);
     return HF_OK;
 }
 
-static int parse_role(hf__server_info *info, const hf__redis_config *config, const redisReply *reply, const char *where,
+static int parse_role(hf__server_info *info, const hf__redis_config *config, const redisReply *reply, const char *address,
                      hf_error *err)
 {
     char role[16], host[128], port[16];
@@ -141,7 +141,7 @@ static int parse_role(hf__server_info *info, const hf__redis_config *config, con
     return hf__fail(err, HF_EUNREACHABLE,
                     "the Redis server %s is a replica of %s:%s and takes no locks (READONLY); the URL must lead to its "
                     "master",
-                    where, host, port);
+                    address, host, port);
 }
 
 static void parse_time(const hf__handshake *handshake, const redisReply *reply)
@@ -186,21 +186,21 @@ static const char *peer_kind(const hf__redis_config *config)
 }
 
 static int auth_error(const hf__handshake *handshake, const hf__redis_config *config, const redisReply *reply,
-                       const char *where, const char *message, hf_error *err)
+                       const char *address, const char *message, hf_error *err)
 {
     const char *flaw = config->password_file != NULL ? hf__password_flaw(handshake->password) : NULL;
 
     if (starts_with(reply, "WRONGPASS") || starts_with(reply, "ERR invalid password"))
-        return hf__fail(err, HF_EREFUSED, "the %s %s refuses the %s: %s%s%s", peer_kind(config), where,
+        return hf__fail(err, HF_EREFUSED, "the %s %s refuses the %s: %s%s%s", peer_kind(config), address,
                         config->user != NULL ? "user or the password" : "password", message, flaw != NULL ? "; " : "",
                         flaw != NULL ? flaw : "");
     if (starts_with(reply, "ERR wrong number of arguments") && config->user != NULL)
         return hf__fail(err, HF_EREFUSED, "the %s %s knows no users (Redis before 6): leave the user out", peer_kind(config),
-                        where);
+                        address);
     if (starts_with(reply, "ERR AUTH <password> called without") || starts_with(reply, "ERR Client sent AUTH"))
         return hf__fail(err, HF_EREFUSED, "the %s %s has no password set: leave it out of the URL, or set one",
-                        peer_kind(config), where);
-    return hf__fail(err, HF_EREFUSED, "the %s %s refuses AUTH: %s", peer_kind(config), where, message);
+                        peer_kind(config), address);
+    return hf__fail(err, HF_EREFUSED, "the %s %s refuses AUTH: %s", peer_kind(config), address, message);
 }
 
 /* What the server says, to be shown. Some repeat what they did not understand: not our password. */
@@ -210,60 +210,60 @@ static void redact_error(const hf__handshake *handshake, const redisReply *reply
 
     if (len > SECRET_PREFIX)
         len = SECRET_PREFIX;
-    if (len >= SECRET_LEAST && memmem(reply->str, reply->len, handshake->password, len) != NULL)
+    if (len >= SECRET_MIN && memmem(reply->str, reply->len, handshake->password, len) != NULL)
         snprintf(message, size, "an error that is not shown, since the password is in it");
     else
         hf__name_show(reply->str, reply->len, message, size);
 }
 
-static int password_required(const hf__redis_config *config, const char *where, hf_error *err)
+static int password_required(const hf__redis_config *config, const char *address, hf_error *err)
 {
     if (config->is_sentinel)
         return hf__fail(err, HF_EREFUSED,
                         "the Sentinel %s wants a password: give it by sentinel-password=, sentinel-password-file=, or "
                         "in $HOLDFAST_SENTINEL_PASSWORD (that of the URL is for the servers)",
-                        where);
+                        address);
     return hf__fail(err, HF_EREFUSED,
                     "the Redis server %s wants a password: give it in the URL (redis://user:password@host), by "
                     "password-file=, or in $HOLDFAST_REDIS_PASSWORD",
-                    where);
+                    address);
 }
 
 static int classify_error(const hf__handshake *handshake, const hf__redis_config *config, int step, const redisReply *reply,
-                       const char *where, hf_error *err)
+                       const char *address, hf_error *err)
 {
     char message[160];
 
     redact_error(handshake, reply, message, sizeof message);
     if (is_transient(reply))
-        return hf__fail(err, HF_EUNREACHABLE, "the Redis server %s is not ready: %s", where, message);
+        return hf__fail(err, HF_EUNREACHABLE, "the Redis server %s is not ready: %s", address, message);
     if (step == AUTH)
-        return auth_error(handshake, config, reply, where, message, err);
+        return auth_error(handshake, config, reply, address, message, err);
     if (starts_with(reply, "NOAUTH") || starts_with(reply, "ERR operation not permitted"))
-        return password_required(config, where, err);
+        return password_required(config, address, err);
     if (starts_with(reply, "DENIED"))
         return hf__fail(err, HF_EREFUSED,
-                        "the Redis server %s is in protected mode: set a password or bind address there", where);
+                        "the Redis server %s is in protected mode: set a password or bind address there", address);
     if (step == SELECT)
-        return hf__fail(err, HF_EREFUSED, "the Redis server %s refuses database %d: %s", where, config->db, message);
+        return hf__fail(err, HF_EREFUSED, "the Redis server %s refuses database %d: %s", address, config->db, message);
     return HF_OK; /* a name, the time, INFO: good to have */
 }
 
-int hf__handshake_on_reply(hf__handshake *handshake, const hf__redis_config *config, const redisReply *reply, const char *where,
+int hf__handshake_on_reply(hf__handshake *handshake, const hf__redis_config *config, const redisReply *reply, const char *address,
                      hf_error *err)
 {
     int step = handshake->steps[handshake->received++];
 
     if (reply->type == REDIS_REPLY_ERROR)
-        return classify_error(handshake, config, step, reply, where, err);
+        return classify_error(handshake, config, step, reply, address, err);
     if ((step == AUTH || step == SELECT) && (reply->type != REDIS_REPLY_STATUS || strcmp(reply->str, "OK") != 0))
-        return hf__fail(err, HF_EREFUSED, "%s does not answer like a Redis server", where);
+        return hf__fail(err, HF_EREFUSED, "%s does not answer like a Redis server", address);
     if (step == TIME)
         parse_time(handshake, reply);
     if (step == INFO_SERVER && reply->type == REDIS_REPLY_STRING)
-        return parse_server(handshake->info, config, reply, where, err);
+        return parse_server(handshake->info, config, reply, address, err);
     if (step == INFO_REPLICATION && reply->type == REDIS_REPLY_STRING)
-        return parse_role(handshake->info, config, reply, where, err);
+        return parse_role(handshake->info, config, reply, address, err);
     return HF_OK;
 }
 

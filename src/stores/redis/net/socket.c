@@ -60,11 +60,11 @@ void hf__socket_set_ack_timeout(int fd, int64_t server_timeout_ms)
 {
     struct tcp_info info = {.tcpi_rtt = 0};
     socklen_t       len = sizeof info;
-    int64_t         ms = server_timeout_ms / 3, least_ms = ACK_TIMEOUT_MIN_MS;
+    int64_t         ms = server_timeout_ms / 3, min_ms = ACK_TIMEOUT_MIN_MS;
 
     if (getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &len) == 0)
-        least_ms += 3 * (int64_t)info.tcpi_rtt / 1000;
-    set_option(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, (int)(ms > least_ms ? ms : least_ms));
+        min_ms += 3 * (int64_t)info.tcpi_rtt / 1000;
+    set_option(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, (int)(ms > min_ms ? ms : min_ms));
 }
 
 int hf__socket_connected(int fd)

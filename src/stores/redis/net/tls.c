@@ -129,32 +129,32 @@ void hf__tls_free(hf__tls *tls)
 }
 
 /* Why the handshake failed, in words for whoever set it up. */
-static int describe_failure(const hf__tls *tls, const char *where, hf_error *err)
+static int describe_failure(const hf__tls *tls, const char *address, hf_error *err)
 {
     long result = SSL_get_verify_result(tls->ssl);
 
     switch (result) {
     case X509_V_OK:
-        return hf__fail(err, HF_EREFUSED, "TLS with %s failed: %s", where, openssl_error());
+        return hf__fail(err, HF_EREFUSED, "TLS with %s failed: %s", address, openssl_error());
     case X509_V_ERR_HOSTNAME_MISMATCH:
     case X509_V_ERR_IP_ADDRESS_MISMATCH:
         return hf__fail(
             err, HF_EREFUSED,
-            "the certificate of %s is not for \"%s\" (hostname mismatch); tls-name= tells the name that it has", where,
+            "the certificate of %s is not for \"%s\" (hostname mismatch); tls-name= tells the name that it has", address,
             tls->name);
     case X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT:
     case X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN:
     case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY:
     case X509_V_ERR_UNABLE_TO_VERIFY_LEAF_SIGNATURE:
-        return hf__fail(err, HF_EREFUSED, "the certificate of %s is not trusted: %s; ca= tells whom to trust", where,
+        return hf__fail(err, HF_EREFUSED, "the certificate of %s is not trusted: %s; ca= tells whom to trust", address,
                         X509_verify_cert_error_string(result));
     default:
-        return hf__fail(err, HF_EREFUSED, "the certificate of %s is refused: %s", where,
+        return hf__fail(err, HF_EREFUSED, "the certificate of %s is refused: %s", address,
                         X509_verify_cert_error_string(result));
     }
 }
 
-int hf__tls_handshake(hf__tls *tls, const char *where, hf_error *err)
+int hf__tls_handshake(hf__tls *tls, const char *address, hf_error *err)
 {
     int done, status = 0;
 
@@ -164,7 +164,7 @@ int hf__tls_handshake(hf__tls *tls, const char *where, hf_error *err)
     if (done == 1)
         status = 1;
     else if (SSL_get_error(tls->ssl, done) != SSL_ERROR_WANT_READ)
-        status = describe_failure(tls, where, err);
+        status = describe_failure(tls, address, err);
     ERR_clear_error();
     pthread_mutex_unlock(&tls->mutex);
     return status;
@@ -180,7 +180,7 @@ bool hf__tls_feed(hf__tls *tls, const void *bytes, size_t len)
     return taken;
 }
 
-int64_t hf__tls_read(hf__tls *tls, void *bytes, size_t size, const char *where, hf_error *err)
+int64_t hf__tls_read(hf__tls *tls, void *bytes, size_t size, const char *address, hf_error *err)
 {
     int64_t got;
 
@@ -197,7 +197,7 @@ int64_t hf__tls_read(hf__tls *tls, void *bytes, size_t size, const char *where, 
             break;
         default:
             /* With TLS 1.3 the refusal of a client's certificate comes here, after the handshake. */
-            got = hf__fail(err, HF_EREFUSED, "TLS with %s broke: %s", where, openssl_error());
+            got = hf__fail(err, HF_EREFUSED, "TLS with %s broke: %s", address, openssl_error());
         }
     }
     ERR_clear_error();
@@ -208,15 +208,15 @@ int64_t hf__tls_read(hf__tls *tls, void *bytes, size_t size, const char *where, 
 bool hf__tls_write(hf__tls *tls, const void *bytes, size_t len)
 {
     size_t written = 0;
-    bool   whole;
+    bool   ok;
 
     pthread_mutex_lock(&tls->mutex);
     ERR_clear_error();
     /* Memory takes all of it; there is no partial write to care for. */
-    whole = len == 0 || (SSL_write_ex(tls->ssl, bytes, len, &written) == 1 && written == len);
+    ok = len == 0 || (SSL_write_ex(tls->ssl, bytes, len, &written) == 1 && written == len);
     ERR_clear_error();
     pthread_mutex_unlock(&tls->mutex);
-    return whole;
+    return ok;
 }
 
 size_t hf__tls_drain(hf__tls *tls, void *bytes, size_t size)

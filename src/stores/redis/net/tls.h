@@ -21,14 +21,14 @@ int  hf__tls_new(hf__tls **tls, const hf__redis_config *config, const char *host
 void hf__tls_free(hf__tls *tls); /* NULL is allowed */
 
 /* One step of the handshake: 1: done, 0: the other side's turn, < 0: HF_EREFUSED with the reason. */
-int hf__tls_handshake(hf__tls *tls, const char *where, hf_error *err);
+int hf__tls_handshake(hf__tls *tls, const char *address, hf_error *err);
 
 /* What came from the socket. False: no memory. */
 bool hf__tls_feed(hf__tls *tls, const void *bytes, size_t len);
 
 /* Plain bytes out of what came: how many, 0: none yet, HF__TLS_END: the other side has ended, < 0: broken. */
 #define HF__TLS_END INT64_MIN
-int64_t hf__tls_read(hf__tls *tls, void *bytes, size_t size, const char *where, hf_error *err);
+int64_t hf__tls_read(hf__tls *tls, void *bytes, size_t size, const char *address, hf_error *err);
 
 /* Plain bytes to be sent. False: no memory, or TLS is broken. */
 bool hf__tls_write(hf__tls *tls, const void *bytes, size_t len);

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define ROOM_MIN 256
+#define CAPACITY_MIN 256
 
 void hf__buffer_finish(hf__buffer *buffer)
 {
@@ -16,16 +16,16 @@ void hf__buffer_finish(hf__buffer *buffer)
 
 bool hf__buffer_reserve(hf__buffer *buffer, size_t more)
 {
-    size_t room = buffer->room > 0 ? buffer->room : ROOM_MIN;
+    size_t capacity = buffer->capacity > 0 ? buffer->capacity : CAPACITY_MIN;
     char  *bytes;
 
     if (buffer->failed)
         return false;
-    if (buffer->room > buffer->len + more)
+    if (buffer->capacity > buffer->len + more)
         return true;
-    while (room <= buffer->len + more)
-        room *= 2;
-    bytes = buffer->borrowed ? malloc(room) : realloc(buffer->bytes, room);
+    while (capacity <= buffer->len + more)
+        capacity *= 2;
+    bytes = buffer->borrowed ? malloc(capacity) : realloc(buffer->bytes, capacity);
     if (bytes == NULL) {
         buffer->failed = true;
         return false;
@@ -33,7 +33,7 @@ bool hf__buffer_reserve(hf__buffer *buffer, size_t more)
     if (buffer->borrowed)
         memcpy(bytes, buffer->bytes, buffer->len);
     buffer->bytes = bytes;
-    buffer->room = room;
+    buffer->capacity = capacity;
     buffer->borrowed = false;
     return true;
 }

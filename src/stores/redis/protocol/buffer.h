@@ -10,7 +10,7 @@
  * leaves when it outgrows it. */
 typedef struct hf__buffer {
     char  *bytes; /* ended by a NUL that does not count */
-    size_t len, room;
+    size_t len, capacity;
     bool   borrowed;
     bool   failed; /* there was no memory; what was added since is missing */
 } hf__buffer;
@@ -19,7 +19,7 @@ void hf__buffer_finish(hf__buffer *buffer);
 
 static inline bool hf__buffer_has_space(const hf__buffer *buffer, size_t more)
 {
-    return !buffer->failed && buffer->room > buffer->len + more;
+    return !buffer->failed && buffer->capacity > buffer->len + more;
 }
 
 /* Room for `more` bytes and the NUL. False: no memory, now or before. */

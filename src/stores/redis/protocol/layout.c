@@ -213,16 +213,16 @@ bool hf__layout_waiter_channel(hf__buffer *buffer, const char *key_prefix, bool 
     enum hf__listen_on listen_on = hf__mark_listen_on(hf__mark_read(claim));
     hf__buffer           name = {.bytes = NULL};
     char               owner[HF__OWNER_TEXT];
-    bool               whole;
+    bool               ok;
 
     *needed = listen_on == HF__LISTEN_SHARED || listen_on == HF__LISTEN_FAIR;
     if (!*needed)
         return true;
-    whole = hf__layout_key(&name, key_prefix, strlen(key_prefix), claim->name, claim->name_len, cluster) &&
+    ok = hf__layout_key(&name, key_prefix, strlen(key_prefix), claim->name, claim->name_len, cluster) &&
             hf__layout_prefix(buffer, shared_channel(claim), name.bytes, name.len);
     hf__buffer_finish(&name);
-    if (!whole || listen_on != HF__LISTEN_FAIR)
-        return whole;
+    if (!ok || listen_on != HF__LISTEN_FAIR)
+        return ok;
     hf__layout_owner(client, claim, owner);
     return add_string(buffer, ":") && add_string(buffer, owner);
 }

@@ -104,13 +104,13 @@ bool hf__reader_feed(hf__reader *reader, const void *bytes, size_t len)
     return redisReaderFeed(reader->reader, bytes, len) == REDIS_OK;
 }
 
-bool hf__reader_next(hf__reader *reader, redisReply **reply, const char **why)
+bool hf__reader_next(hf__reader *reader, redisReply **reply, const char **reason)
 {
     void *object = NULL;
 
     *reply = NULL;
     if (redisReaderGetReply(reader->reader, &object) != REDIS_OK) {
-        *why = reader->reader->err == REDIS_ERR_OOM ? too_large : reader->reader->errstr;
+        *reason = reader->reader->err == REDIS_ERR_OOM ? too_large : reader->reader->errstr;
         return false;
     }
     if (object != NULL) {
@@ -120,7 +120,7 @@ bool hf__reader_next(hf__reader *reader, redisReply **reply, const char **why)
     }
     /* What is announced as one long text waits in hiredis's buffer until all of it is there. */
     if (reader->reader->len - reader->reader->pos > HF__READER_BYTES) {
-        *why = too_large;
+        *reason = too_large;
         return false;
     }
     return true;

@@ -33,7 +33,7 @@ bool hf__reader_feed(hf__reader *reader, const void *bytes, size_t len);
 
 /* False: what came is no RESP or beyond all bounds; *why says so, and nothing more can be read. Else the next reply or
  * NULL. */
-bool hf__reader_next(hf__reader *reader, redisReply **reply, const char **why);
+bool hf__reader_next(hf__reader *reader, redisReply **reply, const char **reason);
 
 /* Whether all that was fed has been read, so that the next reply begins with what is fed next. */
 bool hf__reader_is_idle(const hf__reader *reader);

@@ -16,29 +16,29 @@ static bool ends_with(const char *text, size_t len, const char *end)
 }
 
 /* "cannot connect to the Redis server h:1: refused" becomes "cannot connect to it: refused". */
-static void replace_address(char *text, size_t size, const char *reason, const char *where)
+static void replace_address(char *text, size_t size, const char *reason, const char *address)
 {
     static const char *const kinds[] = {"the Redis server ", "the Sentinel ", ""};
-    const char              *at = where[0] != '\0' ? strstr(reason, where) : NULL;
+    const char              *at = address[0] != '\0' ? strstr(reason, address) : NULL;
     size_t                   len = at != NULL ? (size_t)(at - reason) : 0;
 
     for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++) {
         if (at == NULL || !ends_with(reason, len, kinds[i]))
             continue;
-        snprintf(text, size, "%.*sit%s", (int)(len - strlen(kinds[i])), reason, at + strlen(where));
+        snprintf(text, size, "%.*sit%s", (int)(len - strlen(kinds[i])), reason, at + strlen(address));
         return;
     }
     snprintf(text, size, "%s", reason);
 }
 
-size_t hf__reason_truncate(char *text, size_t size, const char *reason, const char *where)
+size_t hf__reason_truncate(char *text, size_t size, const char *reason, const char *address)
 {
     char   full[512];
     size_t len;
 
     if (size == 0)
         return 0;
-    replace_address(full, sizeof full, reason, where);
+    replace_address(full, sizeof full, reason, address);
     len = strlen(full);
     if (len >= size) {
         len = size > sizeof ELLIPSIS ? size - sizeof ELLIPSIS : 0;
@@ -53,10 +53,10 @@ size_t hf__reason_truncate(char *text, size_t size, const char *reason, const ch
     return len;
 }
 
-size_t hf__reason_add(char *text, size_t size, const char *before, const char *where, const char *reason)
+size_t hf__reason_add(char *text, size_t size, const char *before, const char *address, const char *reason)
 {
-    int    len = size > 0 ? snprintf(text, size, "%s%s: ", before, where) : 0;
+    int    len = size > 0 ? snprintf(text, size, "%s%s: ", before, address) : 0;
     size_t used = (size_t)len < size ? (size_t)len : 0;
 
-    return used + hf__reason_truncate(text + used, size - used, reason, where);
+    return used + hf__reason_truncate(text + used, size - used, reason, address);
 }

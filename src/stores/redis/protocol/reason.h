@@ -7,9 +7,9 @@
 
 /* Copies what fits of a failure of the server at `where`, which is told beside it: so it is "it" here. What is too long
  * ends at a word, and with "...". Returns the length. */
-size_t hf__reason_truncate(char *text, size_t size, const char *reason, const char *where);
+size_t hf__reason_truncate(char *text, size_t size, const char *reason, const char *address);
 
 /* The same behind `before` and "where: ". */
-size_t hf__reason_add(char *text, size_t size, const char *before, const char *where, const char *reason);
+size_t hf__reason_add(char *text, size_t size, const char *before, const char *address, const char *reason);
 
 #endif

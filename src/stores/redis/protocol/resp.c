@@ -8,13 +8,13 @@
 
 #include "base/id.h"
 
-#define NUMBER_ROOM 24
-#define HEAD_ROOM (NUMBER_ROOM + 3)
+#define NUMBER_SIZE 24
+#define HEADER_SIZE (NUMBER_SIZE + 3)
 
 /* In decimal, from the end of `out`; returns where it begins. Two digits at a time: a command has thirty numbers. */
-static char *number_text(char out[NUMBER_ROOM], uint64_t number)
+static char *number_text(char out[NUMBER_SIZE], uint64_t number)
 {
-    char *at = out + NUMBER_ROOM;
+    char *at = out + NUMBER_SIZE;
 
     for (; number >= 100; number /= 100) {
         at -= 2;
@@ -29,7 +29,7 @@ static char *number_text(char out[NUMBER_ROOM], uint64_t number)
 /* "$12" CR LF to `out`, which has HEAD_ROOM; returns its end. */
 static char *put_head(char *out, char sign, size_t count)
 {
-    char digits[NUMBER_ROOM];
+    char digits[NUMBER_SIZE];
 
     *out++ = sign;
     if (count < 10) {
@@ -38,7 +38,7 @@ static char *put_head(char *out, char sign, size_t count)
         memcpy(out, hf__digit_pairs + count * 2, 2);
         out += 2;
     } else {
-        for (const char *at = number_text(digits, count); at < digits + NUMBER_ROOM;)
+        for (const char *at = number_text(digits, count); at < digits + NUMBER_SIZE;)
             *out++ = *at++;
     }
     *out++ = '\r';
@@ -55,7 +55,7 @@ static char *put(char *out, const void *bytes, size_t len)
 /* The head of a string of `len` bytes, to be followed by these and by string_end(); NULL: no memory. */
 static char *string_begin(hf__buffer *buffer, size_t len)
 {
-    if (!hf__buffer_has_space(buffer, len + HEAD_ROOM + 2) && !hf__buffer_reserve(buffer, len + HEAD_ROOM + 2))
+    if (!hf__buffer_has_space(buffer, len + HEADER_SIZE + 2) && !hf__buffer_reserve(buffer, len + HEADER_SIZE + 2))
         return NULL;
     return put_head(buffer->bytes + buffer->len, '$', len);
 }
@@ -68,7 +68,7 @@ static void string_end(hf__buffer *buffer, char *end)
 
 void hf__resp_begin(hf__buffer *buffer, size_t args)
 {
-    char head[HEAD_ROOM];
+    char head[HEADER_SIZE];
 
     hf__buffer_add(buffer, head, (size_t)(put_head(head, '*', args) - head));
 }
@@ -88,13 +88,13 @@ void hf__resp_text(hf__buffer *buffer, const char *string)
 
 void hf__resp_number(hf__buffer *buffer, int64_t number)
 {
-    char     digits[NUMBER_ROOM];
+    char     digits[NUMBER_SIZE];
     uint64_t absolute = number < 0 ? 0 - (uint64_t)number : (uint64_t)number;
     char    *at = number_text(digits, absolute);
 
     if (number < 0)
         *--at = '-';
-    hf__resp_bytes(buffer, at, (size_t)(digits + NUMBER_ROOM - at));
+    hf__resp_bytes(buffer, at, (size_t)(digits + NUMBER_SIZE - at));
 }
 
 void hf__resp_command(hf__buffer *buffer, const char *const words[])
@@ -110,7 +110,7 @@ void hf__resp_command(hf__buffer *buffer, const char *const words[])
 
 size_t hf__resp_short(char out[HF__RESP_SHORT], const char *const words[])
 {
-    hf__buffer buffer = {.bytes = out, .room = HF__RESP_SHORT, .borrowed = true};
+    hf__buffer buffer = {.bytes = out, .capacity = HF__RESP_SHORT, .borrowed = true};
     size_t   len;
 
     hf__resp_command(&buffer, words);

@@ -29,13 +29,13 @@
 
 #define SILENT_MS 1000   /* SUBSCRIBE without an answer, or no connection, for so long: who waits must poll */
 #define BACKOFF_MS 250       /* between two connections, doubled with each failure */
-#define BACKOFF_MOST_MS 5000 /* up to this */
+#define BACKOFF_MAX_MS 5000 /* up to this */
 #define DENIED_MS 30000  /* until what the server denied is asked again */
 
 /* Nothing came for so long while somebody waits: does anybody hear us? The system looks after the peer itself sooner
  * (socket.c), and costs the server nothing; this is for what stands between. Who waits asks again by himself anyway. */
 #define PING_MS 75000
-#define FAILURES_MOST 16
+#define FAILURES_MAX 16
 
 /* A node of a cluster may hang, and another one take its place, while we hear neither. */
 #define CLUSTER_PING_MS 1500
@@ -78,7 +78,7 @@ struct hf__listener {
     int64_t         next_stale_us;   /* no doubt about its silence before this time */
     atomic_size_t   watched;      /* how many wait: a copy */
     uint64_t        generation;   /* of the connection of commands, when the link was last held against it */
-    char            why[256];     /* refused: the reason */
+    char            reason[256];     /* refused: the reason */
 };
 
 static int64_t ping_ms(const hf__listener *listener)
@@ -100,7 +100,7 @@ __attribute__((format(printf, 2, 3))) static bool set_unavailable(hf__listener *
     va_list args;
 
     va_start(args, format);
-    vsnprintf(listener->why, sizeof listener->why, format, args);
+    vsnprintf(listener->reason, sizeof listener->reason, format, args);
     va_end(args);
     if (was)
         return false;
@@ -138,9 +138,9 @@ static void back_off(hf__listener *listener, int64_t now_us)
 {
     int64_t backoff_ms = BACKOFF_MS << (listener->failures < 5 ? listener->failures : 5);
 
-    if (backoff_ms > BACKOFF_MOST_MS)
-        backoff_ms = BACKOFF_MOST_MS;
-    if (listener->failures < FAILURES_MOST)
+    if (backoff_ms > BACKOFF_MAX_MS)
+        backoff_ms = BACKOFF_MAX_MS;
+    if (listener->failures < FAILURES_MAX)
         listener->failures++;
     listener->connect_us = hf__after_ms(now_us, backoff_ms / 2 + hf__random_below(backoff_ms / 2 + 1));
 }
@@ -214,7 +214,7 @@ static bool queue_all(hf__listener *listener, int64_t now_us)
 /* Whoever reads gives the link up, when he finds it at its end. */
 static void send_commands(hf__listener *listener, int64_t now_us)
 {
-    bool     fine;
+    bool     ok;
     hf_error err;
 
     if (listener->conn == NULL) {
@@ -222,10 +222,10 @@ static void send_commands(hf__listener *listener, int64_t now_us)
             listener->unsubscribed_us = now_us;
         return;
     }
-    fine = queue_all(listener, now_us);
-    if (fine && hf__connection_has_unsent(listener->conn))
-        fine = hf__connection_flush(listener->conn, &err) == HF_OK;
-    if (!fine)
+    ok = queue_all(listener, now_us);
+    if (ok && hf__connection_has_unsent(listener->conn))
+        ok = hf__connection_flush(listener->conn, &err) == HF_OK;
+    if (!ok)
         hf__connection_interrupt(listener->conn);
 }
 
@@ -273,7 +273,7 @@ static bool report_silence(hf__listener *listener)
 {
     if (listener->conn == NULL)
         return set_unavailable(listener, "there is no second connection to the server, on which to hear of locks");
-    return set_unavailable(listener, "%.200s does not answer SUBSCRIBE", hf__connection_where(listener->conn));
+    return set_unavailable(listener, "%.200s does not answer SUBSCRIBE", hf__connection_address(listener->conn));
 }
 
 static bool is_broken(const hf__listener *listener, int64_t now_us)
@@ -444,7 +444,7 @@ static bool on_forced_unsubscribe(hf__listener *listener, const hf__message *mes
     hf__subscription         *sub;
     bool             unsolicited;
 
-    if (message->what != HF__MESSAGE_ACK || !message->sharded || message->subscribe)
+    if (message->type != HF__MESSAGE_ACK || !message->sharded || message->subscribe)
         return false;
     pthread_mutex_lock(&listener->mutex);
     oldest = hf__pending_queue_oldest(&listener->queue);
@@ -472,9 +472,9 @@ static bool on_ack(hf__listener *listener, const hf__message *message)
 
     pthread_mutex_lock(&listener->mutex);
     matches = hf__pending_queue_take(&listener->queue, &pending);
-    if (matches && pending.sharded && message->what == HF__MESSAGE_ERROR)
+    if (matches && pending.sharded && message->type == HF__MESSAGE_ERROR)
         matches = on_shard_error(listener, &pending, &claims, &count);
-    else if (matches && message->what == HF__MESSAGE_ERROR) {
+    else if (matches && message->type == HF__MESSAGE_ERROR) {
         matches = pending.subscribe || pending.sub == NULL;
         if (pending.subscribe)
             wake_all = on_denied(listener, pending.sub, message->text, message->len);
@@ -496,11 +496,11 @@ static int on_reply(hf__listener *listener, const redisReply *reply, hf_error *e
 {
     hf__message message = hf__message_read(reply);
 
-    if (message.what == HF__MESSAGE_PUBLISHED)
+    if (message.type == HF__MESSAGE_PUBLISHED)
         on_message(listener, &message);
     else if (on_forced_unsubscribe(listener, &message))
         return HF_OK;
-    else if (message.what == HF__MESSAGE_INVALID || !on_ack(listener, &message))
+    else if (message.type == HF__MESSAGE_INVALID || !on_ack(listener, &message))
         return hf__fail(err, HF_EUNREACHABLE, "the server's answer is none to SUBSCRIBE");
     return HF_OK;
 }
@@ -592,7 +592,7 @@ static bool on_connected(hf__listener *listener, int64_t now_us)
         listener->generation = hf__multiplexer_generation(listener->mux);
         if (is_other_server(listener, listener->opening)) {
             snprintf(err.text, sizeof err.text, "%s is another server than the one that has the locks",
-                     hf__connection_where(listener->opening));
+                     hf__connection_address(listener->opening));
             return on_connect_failed(listener, &err, now_us);
         }
     }
@@ -867,13 +867,13 @@ bool hf__listener_unavailable(const hf__listener *listener)
     return atomic_load(&listener->unavailable);
 }
 
-bool hf__listener_unavailable_reason(hf__listener *listener, char *why, size_t size)
+bool hf__listener_unavailable_reason(hf__listener *listener, char *reason, size_t size)
 {
     bool unavailable;
 
     pthread_mutex_lock(&listener->mutex);
     unavailable = atomic_load(&listener->unavailable);
-    snprintf(why, size, "%s", unavailable ? listener->why : "");
+    snprintf(reason, size, "%s", unavailable ? listener->reason : "");
     pthread_mutex_unlock(&listener->mutex);
     return unavailable;
 }
@@ -882,25 +882,25 @@ bool hf__listener_unavailable_reason(hf__listener *listener, char *why, size_t s
 static bool init_own_channel(hf__listener *listener)
 {
     hf__buffer own = {0};
-    bool     fine = hf__layout_own_channel(&own, &listener->env->client) && hf__subscriptions_init(&listener->subs, own.bytes, own.len);
+    bool     ok = hf__layout_own_channel(&own, &listener->env->client) && hf__subscriptions_init(&listener->subs, own.bytes, own.len);
 
-    if (fine) {
+    if (ok) {
         hf__resp_begin(&listener->head, 3);
         hf__resp_text(&listener->head, "message");
         hf__resp_bytes(&listener->head, own.bytes, own.len);
         hf__buffer_add(&listener->head, "$", 1);
     }
     hf__buffer_finish(&own);
-    return fine && !listener->head.failed;
+    return ok && !listener->head.failed;
 }
 
 static int init(hf__listener *listener, hf_error *err)
 {
-    bool fine = init_own_channel(listener);
+    bool ok = init_own_channel(listener);
     int  status = HF_OK;
 
-    listener->wake_fd = fine ? eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK) : -1;
-    if (!fine)
+    listener->wake_fd = ok ? eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK) : -1;
+    if (!ok)
         status = hf__fail(err, HF_EEXHAUSTED, "out of memory for news");
     else if (listener->wake_fd < 0)
         status = hf__fail_sys(err, HF_EEXHAUSTED, errno, "no descriptor left for waiting");

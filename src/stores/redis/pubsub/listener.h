@@ -68,6 +68,6 @@ int64_t hf__listener_event_count(const hf__listener *listener);
 bool hf__listener_unavailable(const hf__listener *listener);
 
 /* The same with its reason; for check. */
-bool hf__listener_unavailable_reason(hf__listener *listener, char *why, size_t size);
+bool hf__listener_unavailable_reason(hf__listener *listener, char *reason, size_t size);
 
 #endif

@@ -7,31 +7,31 @@
 
 #include "stores/redis/protocol/resp.h"
 
-#define ROOM_AT_FIRST 16
-#define DIGITS_MOST 6 /* of a message's length */
+#define INITIAL_CAPACITY 16
+#define DIGITS_MAX 6 /* of a message's length */
 
 bool hf__pending_queue_reserve(hf__pending_queue *queue)
 {
-    size_t     room = queue->room > 0 ? queue->room * 2 : ROOM_AT_FIRST;
+    size_t     capacity = queue->capacity > 0 ? queue->capacity * 2 : INITIAL_CAPACITY;
     hf__pending_subscribe *ring;
 
-    if (queue->count < queue->room)
+    if (queue->count < queue->capacity)
         return true;
-    ring = calloc(room, sizeof *ring);
+    ring = calloc(capacity, sizeof *ring);
     if (ring == NULL)
         return false;
     for (size_t i = 0; i < queue->count; i++)
-        ring[i] = queue->ring[(queue->first + i) % queue->room];
+        ring[i] = queue->ring[(queue->first + i) % queue->capacity];
     free(queue->ring);
     queue->ring = ring;
     queue->first = 0;
-    queue->room = room;
+    queue->capacity = capacity;
     return true;
 }
 
 void hf__pending_queue_add(hf__pending_queue *queue, const hf__pending_subscribe *pending)
 {
-    queue->ring[(queue->first + queue->count++) % queue->room] = *pending;
+    queue->ring[(queue->first + queue->count++) % queue->capacity] = *pending;
 }
 
 const hf__pending_subscribe *hf__pending_queue_oldest(const hf__pending_queue *queue)
@@ -44,7 +44,7 @@ bool hf__pending_queue_take(hf__pending_queue *queue, hf__pending_subscribe *old
     if (queue->count == 0)
         return false;
     *oldest = queue->ring[queue->first];
-    queue->first = (queue->first + 1) % queue->room;
+    queue->first = (queue->first + 1) % queue->capacity;
     queue->count--;
     return true;
 }
@@ -98,9 +98,9 @@ static hf__message read_array(const redisReply *reply)
     message.subscribe = equals(parts[0], "subscribe") || equals(parts[0], "ssubscribe");
     message.pong = equals(parts[0], "pong");
     if (message.subscribe || message.pong || message.sharded || equals(parts[0], "unsubscribe"))
-        message.what = HF__MESSAGE_ACK;
+        message.type = HF__MESSAGE_ACK;
     if (reply->elements == 3 && (equals(parts[0], "message") || equals(parts[0], "smessage")) && is_text(parts[2])) {
-        message.what = HF__MESSAGE_PUBLISHED;
+        message.type = HF__MESSAGE_PUBLISHED;
         message.text = parts[2]->str;
         message.len = (size_t)parts[2]->len;
     }
@@ -115,9 +115,9 @@ hf__message hf__message_read(const redisReply *reply)
     if (reply->type == REDIS_REPLY_ARRAY)
         return read_array(reply);
     if (reply->type == REDIS_REPLY_ERROR)
-        message = (hf__message){.what = HF__MESSAGE_ERROR, .text = reply->str, .len = (size_t)reply->len};
+        message = (hf__message){.type = HF__MESSAGE_ERROR, .text = reply->str, .len = (size_t)reply->len};
     if (equals(reply, "PONG"))
-        message = (hf__message){.what = HF__MESSAGE_ACK, .pong = true};
+        message = (hf__message){.type = HF__MESSAGE_ACK, .pong = true};
     return message;
 }
 
@@ -127,12 +127,12 @@ size_t hf__message_parse_fast(hf__message *message, const char *head, size_t hea
 
     if (len <= head_len || memcmp(bytes, head, head_len) != 0)
         return 0;
-    for (; at < len && at < head_len + DIGITS_MOST && bytes[at] >= '0' && bytes[at] <= '9'; at++)
+    for (; at < len && at < head_len + DIGITS_MAX && bytes[at] >= '0' && bytes[at] <= '9'; at++)
         count = count * 10 + (size_t)(bytes[at] - '0');
     if (at == head_len || len - at < count + 4 || memcmp(bytes + at, "\r\n", 2) != 0 ||
         memcmp(bytes + at + 2 + count, "\r\n", 2) != 0)
         return 0;
-    *message = (hf__message){.what = HF__MESSAGE_PUBLISHED, .text = bytes + at + 2, .len = count};
+    *message = (hf__message){.type = HF__MESSAGE_PUBLISHED, .text = bytes + at + 2, .len = count};
     return at + count + 4;
 }
 

@@ -26,7 +26,7 @@ typedef struct hf__pending_subscribe {
 /* First in, first out; starts zeroed. */
 typedef struct hf__pending_queue {
     hf__pending_subscribe *ring;
-    size_t     first, count, room;
+    size_t     first, count, capacity;
 } hf__pending_queue;
 
 /* Makes room for one more, so that the next add cannot fail. False: no memory. */
@@ -49,7 +49,7 @@ enum hf__message_type {
 
 /* What a reply says; points into it. */
 typedef struct hf__message {
-    int         what;
+    int         type;
     bool        subscribe; /* answer */
     bool        sharded;
     bool        pong;

@@ -149,13 +149,13 @@ hf__node *hf__cluster_node(hf__cluster *cluster, int slot)
     return node;
 }
 
-size_t hf__cluster_masters(hf__cluster *cluster, hf__node **nodes, size_t most, size_t *uncovered)
+size_t hf__cluster_masters(hf__cluster *cluster, hf__node **nodes, size_t max, size_t *uncovered)
 {
     size_t count = 0;
 
     *uncovered = 0;
     pthread_mutex_lock(&cluster->mutex);
-    for (hf__peer *peer = cluster->peers; peer != NULL && count < most; peer = peer->hh.next)
+    for (hf__peer *peer = cluster->peers; peer != NULL && count < max; peer = peer->hh.next)
         if (peer->has_slots)
             nodes[count++] = peer_ref(peer);
     for (int slot = 0; slot < HF__SLOTS; slot++)
@@ -180,7 +180,7 @@ hf__node *hf__cluster_follow(hf__cluster *cluster, const hf__redirect *redirect,
 
     pthread_mutex_lock(&cluster->mutex);
     peer = find_or_add_peer(cluster, redirect->host[0] != '\0' ? redirect->host : hosts->list[0].name, redirect->port);
-    if (peer != NULL && redirect->what == HF__REDIRECT_MOVED && cluster->owner[redirect->slot] != peer) {
+    if (peer != NULL && redirect->type == HF__REDIRECT_MOVED && cluster->owner[redirect->slot] != peer) {
         before = cluster->owner[redirect->slot];
         cluster->owner[redirect->slot] = peer;
         peer->has_slots = true;
@@ -191,7 +191,7 @@ hf__node *hf__cluster_follow(hf__cluster *cluster, const hf__redirect *redirect,
         node = peer_ref(peer);
     pthread_mutex_unlock(&cluster->mutex);
     hf__hosts_unref(hosts);
-    if (redirect->what == HF__REDIRECT_MOVED)
+    if (redirect->type == HF__REDIRECT_MOVED)
         mark_stale(cluster);
     if (before != NULL) {
         slot_moved(before->node.listener, redirect->slot);
@@ -211,7 +211,7 @@ typedef struct slot_loss {
 
 typedef struct change {
     slot_loss *losses;
-    size_t count, room;
+    size_t count, capacity;
     bool   any; /* something is not as before */
 } change;
 
@@ -222,13 +222,13 @@ static void record_loss(change *c, hf__peer *peer, int slot)
 
     for (size_t i = 0; i < c->count && loss == NULL; i++)
         loss = c->losses[i].peer == peer ? &c->losses[i] : NULL;
-    if (loss == NULL && c->count == c->room) {
-        size_t room = c->room > 0 ? c->room * 2 : 4;
-        slot_loss *more = realloc(c->losses, room * sizeof *more);
+    if (loss == NULL && c->count == c->capacity) {
+        size_t capacity = c->capacity > 0 ? c->capacity * 2 : 4;
+        slot_loss *more = realloc(c->losses, capacity * sizeof *more);
         if (more == NULL)
             return;
         c->losses = more;
-        c->room = room;
+        c->capacity = capacity;
     }
     if (loss == NULL) {
         loss = &c->losses[c->count++];
@@ -266,15 +266,15 @@ static void set_owners(hf__cluster *cluster, const hf__slots *topology, hf__peer
  * slots left is in doubt: it may be one that hangs, in whose place another one has come. */
 static void notify_loss(slot_loss *loss)
 {
-    hf_error why;
-    char     where[300];
+    hf_error cause;
+    char     address[300];
 
     hf__listener_slots_moved(loss->peer->node.listener, loss->lost);
     if (!loss->has_slots) {
-        hf__fail(&why, HF_EUNREACHABLE, "the node %s of the Redis cluster has no slots any more",
-                 hf__multiplexer_where(loss->peer->node.mux, where, sizeof where));
-        hf__multiplexer_abandon(loss->peer->node.mux, &why);
-        hf__wait_pool_switch_server(loss->peer->node.wait_pool, &why);
+        hf__fail(&cause, HF_EUNREACHABLE, "the node %s of the Redis cluster has no slots any more",
+                 hf__multiplexer_address(loss->peer->node.mux, address, sizeof address));
+        hf__multiplexer_abandon(loss->peer->node.mux, &cause);
+        hf__wait_pool_switch_server(loss->peer->node.wait_pool, &cause);
     }
     hf__cluster_unref(&loss->peer->node);
 }
@@ -426,14 +426,14 @@ static int64_t retry_delay_ms(hf__routed_command *routed, const redisReply *repl
 
     if (reply == NULL && (routed->command.maybe_sent || err->status != HF_EUNREACHABLE))
         return -1;
-    if (reply != NULL && redirect.what == HF__REDIRECT_NONE)
+    if (reply != NULL && redirect.type == HF__REDIRECT_NONE)
         return -1;
-    routed->asking = redirect.what == HF__REDIRECT_ASK;
-    if (redirect.what == HF__REDIRECT_MOVED || redirect.what == HF__REDIRECT_ASK) {
+    routed->asking = redirect.type == HF__REDIRECT_ASK;
+    if (redirect.type == HF__REDIRECT_MOVED || redirect.type == HF__REDIRECT_ASK) {
         routed->to = hf__cluster_follow(cluster, &redirect, routed->node);
         return routed->redirects < REDIRECTS_WITHOUT_PAUSE ? 0 : pause_ms;
     }
-    if (redirect.what == HF__REDIRECT_AGAIN)
+    if (redirect.type == HF__REDIRECT_AGAIN)
         return pause_ms;
     mark_stale(cluster);
     return DOWN_PAUSE_MS + pause_ms;
@@ -443,11 +443,11 @@ static void cluster_learn(hf__routed_command *routed, const redisReply *reply)
 {
     hf__cluster *cluster = hf__cluster_of(routed->router);
     hf__redirect redirect = hf__redirect_read(reply);
-    hf__node    *node = redirect.what == HF__REDIRECT_MOVED ? hf__cluster_follow(cluster, &redirect, routed->node) : NULL;
+    hf__node    *node = redirect.type == HF__REDIRECT_MOVED ? hf__cluster_follow(cluster, &redirect, routed->node) : NULL;
 
     if (node != NULL)
         hf__cluster_unref(node);
-    if (redirect.what == HF__REDIRECT_DOWN)
+    if (redirect.type == HF__REDIRECT_DOWN)
         mark_stale(cluster);
 }
 
@@ -479,13 +479,13 @@ static bool cluster_retry(hf__routed_command *routed, redisReply *reply, const h
 
 static int cluster_error(hf__multiplexer *mux, const redisReply *reply, hf_error *err)
 {
-    char said[160];
+    char message[160];
 
-    if (hf__redirect_read(reply).what == HF__REDIRECT_NONE)
+    if (hf__redirect_read(reply).type == HF__REDIRECT_NONE)
         return hf__reply_error(mux, reply, err);
-    hf__name_show(reply->str, reply->len, said, sizeof said); /* foreign text */
+    hf__name_show(reply->str, reply->len, message, sizeof message); /* foreign text */
     return hf__fail(err, HF_EUNREACHABLE, "the Redis cluster did not serve the lock's slot in time (it says: %s)",
-                    said);
+                    message);
 }
 
 static bool cluster_resume(hf__routed_command *routed)
@@ -566,8 +566,8 @@ static int64_t cluster_step(void *arg, struct pollfd *poll)
 /* Of the lock's name, where there is a cluster; without memory any, where its waiter is told less. */
 static int slot_of(const hf__redis_config *config, const hf_claim *claim)
 {
-    char     room[HF_NAME_MAX + 256];
-    hf__buffer key = {.bytes = room, .room = sizeof room, .borrowed = true};
+    char     storage[HF_NAME_MAX + 256];
+    hf__buffer key = {.bytes = storage, .capacity = sizeof storage, .borrowed = true};
     int      slot = 0;
 
     if (hf__layout_key(&key, config->prefix, strlen(config->prefix), claim->name, claim->name_len, true))

@@ -43,6 +43,6 @@ void      hf__cluster_unref(hf__node *node);
 hf__node *hf__cluster_follow(hf__cluster *cluster, const hf__redirect *redirect, const hf__node *from);
 
 /* The masters that have slots, each to be left: how many. *uncovered: how many slots nobody has. */
-size_t hf__cluster_masters(hf__cluster *cluster, hf__node **nodes, size_t most, size_t *uncovered);
+size_t hf__cluster_masters(hf__cluster *cluster, hf__node **nodes, size_t max, size_t *uncovered);
 
 #endif

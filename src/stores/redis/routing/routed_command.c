@@ -7,7 +7,7 @@
 #include "base/clock.h"
 #include "stores/redis/protocol/resp.h"
 
-#define REPEATS_MOST 3 /* after lost connections */
+#define REPEATS_MAX 3 /* after lost connections */
 
 /* ---- sending ---- */
 
@@ -74,7 +74,7 @@ void hf__routed_finish(hf__routed_command *routed)
 static bool count_repeat(hf__routed_command *routed, const redisReply *reply, const hf_error *err)
 {
     if (reply != NULL || !routed->command.maybe_sent || err->status != HF_EUNREACHABLE ||
-        routed->router->config->is_redlock_server || routed->repeats == REPEATS_MOST || hf__now_us() >= routed->command.deadline_us)
+        routed->router->config->is_redlock_server || routed->repeats == REPEATS_MAX || hf__now_us() >= routed->command.deadline_us)
         return false;
     routed->repeats++;
     routed->asking = false;

@@ -103,12 +103,12 @@ static const hf__router_ops single_ops = {
 
 /* There is another master: what is under way to the old one is in doubt, and who waits must look again. It does not
  * know of us yet. */
-static void on_failover(void *arg, const hf_error *why)
+static void on_failover(void *arg, const hf_error *cause)
 {
     hf__single *single = arg;
 
-    hf__multiplexer_switch_server(single->node.mux, why);
-    hf__wait_pool_switch_server(single->node.wait_pool, why);
+    hf__multiplexer_switch_server(single->node.mux, cause);
+    hf__wait_pool_switch_server(single->node.wait_pool, cause);
     hf__listener_switch_server(single->node.listener);
     hf__client_info_invalidate(single->client_info);
 }
@@ -118,16 +118,16 @@ static int follow_master(hf__single *single, int64_t deadline_us, hf_error *err)
 {
     char        ping[HF__RESP_SHORT];
     redisReply *reply;
-    hf_error    why;
+    hf_error    cause;
 
     hf__sentinel_follow(single->sentinel, on_failover, single);
-    reply = hf__multiplexer_call(single->node.mux, ping, hf__resp_short(ping, HF__WORDS("PING")), deadline_us, &why);
+    reply = hf__multiplexer_call(single->node.mux, ping, hf__resp_short(ping, HF__WORDS("PING")), deadline_us, &cause);
     freeReplyObject(reply);
     if (reply != NULL)
         return HF_OK;
     hf__sentinel_stop(single->sentinel);
     hf__node_finish(&single->node);
-    return hf__fail(err, why.status, "%s", why.text);
+    return hf__fail(err, cause.status, "%s", cause.text);
 }
 
 int hf__single_open(hf__single *single, const hf__redis_config *config, const hf_store_env *env, hf__event_loop *loop,

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define REPLICAS_MOST 64 /* of one range */
+#define REPLICAS_MAX 64 /* of one range */
 #define UNKNOWN "?"      /* the endpoint of a node that has no name, in a cluster that tells names */
 
 /* ---- keys ---- */
@@ -157,7 +157,7 @@ static bool parse_masters(hf__slots *slots, const redisReply *reply, const char 
 static void parse_replicas(hf__slots *slots, const redisReply *reply, const char *default_host)
 {
     for (size_t i = 0; i < reply->elements; i++)
-        for (size_t k = 3; k < reply->element[i]->elements && k < REPLICAS_MOST; k++)
+        for (size_t k = 3; k < reply->element[i]->elements && k < REPLICAS_MAX; k++)
             node_add(slots, reply->element[i]->element[k], default_host);
 }
 
@@ -219,20 +219,20 @@ static bool parse_target(hf__redirect *redirect, const char *text)
 hf__redirect hf__redirect_read(const redisReply *reply)
 {
     static const char *const down[] = {"CLUSTERDOWN", "READONLY", "MASTERDOWN", "LOADING"};
-    hf__redirect             redirect = {.what = HF__REDIRECT_NONE};
+    hf__redirect             redirect = {.type = HF__REDIRECT_NONE};
 
     if (reply == NULL || reply->type != REDIS_REPLY_ERROR)
         return redirect;
     if (starts_with(reply, "MOVED ") && parse_target(&redirect, reply->str + 6))
-        redirect.what = HF__REDIRECT_MOVED;
+        redirect.type = HF__REDIRECT_MOVED;
     else if (starts_with(reply, "ASK ") && parse_target(&redirect, reply->str + 4))
-        redirect.what = HF__REDIRECT_ASK;
+        redirect.type = HF__REDIRECT_ASK;
     else if (starts_with(reply, "TRYAGAIN") || (starts_with(reply, "ERR ") && strstr(reply->str, SLOT_MOVED_ERROR) != NULL))
-        redirect.what = HF__REDIRECT_AGAIN;
+        redirect.type = HF__REDIRECT_AGAIN;
     if (strcmp(redirect.host, UNKNOWN) == 0)
-        redirect.what = HF__REDIRECT_DOWN; /* the next view says where that node is */
+        redirect.type = HF__REDIRECT_DOWN; /* the next view says where that node is */
     for (size_t i = 0; i < sizeof down / sizeof down[0]; i++)
         if (starts_with(reply, down[i]))
-            redirect.what = HF__REDIRECT_DOWN;
+            redirect.type = HF__REDIRECT_DOWN;
     return redirect;
 }

@@ -45,7 +45,7 @@ enum hf__redirect_type {
 };
 
 typedef struct hf__redirect {
-    int  what;
+    int  type;
     int  slot;
     char host[256]; /* "": the one that was asked */
     char port[8];

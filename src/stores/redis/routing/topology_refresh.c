@@ -42,27 +42,27 @@ static void update_hosts(hf__topology_refresh *refresh)
 
 void hf__topology_refresh_rotate(hf__topology_refresh *refresh)
 {
-    hf_error why;
+    hf_error cause;
 
     refresh->first_host++;
     update_hosts(refresh);
-    hf__fail(&why, HF_EUNREACHABLE, "another node of the cluster is asked");
-    hf__multiplexer_switch_server(refresh->mux, &why);
+    hf__fail(&cause, HF_EUNREACHABLE, "another node of the cluster is asked");
+    hf__multiplexer_switch_server(refresh->mux, &cause);
 }
 
 /* The host that the connection leads to, from "host:port" or "[host]:port (address)". */
 static void connected_host(hf__topology_refresh *refresh, char *host, size_t size)
 {
-    char  where[400];
-    char *from = where, *end;
+    char  address[400];
+    char *from = address, *end;
 
-    hf__multiplexer_where(refresh->mux, where, sizeof where);
-    where[strcspn(where, " ")] = '\0';
-    end = strrchr(where, ':');
+    hf__multiplexer_address(refresh->mux, address, sizeof address);
+    address[strcspn(address, " ")] = '\0';
+    end = strrchr(address, ':');
     if (end != NULL)
         *end = '\0';
-    if (where[0] == '[') {
-        from = where + 1;
+    if (address[0] == '[') {
+        from = address + 1;
         from[strcspn(from, "]")] = '\0';
     }
     snprintf(host, size, "%.*s", (int)(size - 1), from);
@@ -73,11 +73,11 @@ static void connected_host(hf__topology_refresh *refresh, char *host, size_t siz
 static int parse_topology(hf__topology_refresh *refresh, const redisReply *reply, hf_error *err)
 {
     hf__slots topology;
-    char      host[300], where[300];
+    char      host[300], address[300];
 
     if (reply->type == REDIS_REPLY_ERROR && strstr(reply->str, "cluster support disabled") != NULL)
         return hf__fail(err, HF_EREFUSED, "%s is no node of a cluster but a server by itself: write redis://%s",
-                        hf__multiplexer_where(refresh->mux, where, sizeof where), where);
+                        hf__multiplexer_address(refresh->mux, address, sizeof address), address);
     if (reply->type == REDIS_REPLY_ERROR)
         return hf__reply_error(refresh->mux, reply, err);
     connected_host(refresh, host, sizeof host);
@@ -86,7 +86,7 @@ static int parse_topology(hf__topology_refresh *refresh, const redisReply *reply
     if (topology.masters == 0) {
         hf__slots_finish(&topology);
         return hf__fail(err, HF_EUNREACHABLE, "the cluster of %s has no slots: nobody has set it up",
-                        hf__multiplexer_where(refresh->mux, where, sizeof where));
+                        hf__multiplexer_address(refresh->mux, address, sizeof address));
     }
     hf__slots_finish(&refresh->topology);
     refresh->topology = topology;
@@ -96,11 +96,11 @@ static int parse_topology(hf__topology_refresh *refresh, const redisReply *reply
 
 int hf__topology_refresh_now(hf__topology_refresh *refresh, int64_t deadline_us, hf_error *err)
 {
-    hf_error why; /* the caller's may be NULL */
+    hf_error cause; /* the caller's may be NULL */
     int      status = HF_EUNREACHABLE;
 
     if (err == NULL)
-        err = &why;
+        err = &cause;
     while (status == HF_EUNREACHABLE) {
         int64_t     until_us = hf__after_ms(hf__now_us(), 2 * TIMEOUT_MS);
         redisReply *reply =

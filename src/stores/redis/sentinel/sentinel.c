@@ -32,8 +32,8 @@
 #define QUERY_MS 10000     /* asked again at the latest */
 #define QUERY_POLL_MS 1000 /* where it tells nothing by itself */
 #define BACKOFF_MS 100       /* between two connections, doubled with each failure */
-#define BACKOFF_MOST_MS 2000
-#define FAILURES_MOST 6
+#define BACKOFF_MAX_MS 2000
+#define FAILURES_MAX 6
 
 #define AGREEMENT_TIMEOUT_MS 1000 /* until the most recent word is taken, where they do not agree */
 
@@ -41,7 +41,7 @@ typedef struct sentinel_peer {
     struct hf__sentinel *sentinel;
     hf__event_source        source;
     hf__endpoint               endpoint; /* this one Sentinel */
-    char                 where[300];
+    char                 address[300];
     atomic_int           query; /* enum hf__sentinel_ask: somebody wants to know */
 
     /* The pump's. */
@@ -61,7 +61,7 @@ typedef struct sentinel_peer {
     hf__sentinel_info info;
     bool               pending;  /* it may answer soon */
     bool               refused;  /* it answered, and will not: a password, say */
-    char               why[200]; /* it said nothing: the reason */
+    char               reason[200]; /* it said nothing: the reason */
 } sentinel_peer;
 
 /* DOUBT: somebody cannot reach the master, as all clients can not, and Sentinels have much to do then. NEWS: a Sentinel
@@ -74,7 +74,7 @@ struct hf__sentinel {
     hf__endpoint                 *endpoint;
 
     /* The master is another one from now on: at was set. On the pump's thread, with no lock held. */
-    void (*moved)(void *arg, const hf_error *why);
+    void (*moved)(void *arg, const hf_error *reason);
     void *arg;
 
     pthread_mutex_t   mutex; /* of the rest, and of parts of the lines */
@@ -88,12 +88,12 @@ struct hf__sentinel {
 };
 
 /* From any thread, with any lock held. */
-static void request_query(sentinel_peer *peer, enum query_reason why)
+static void request_query(sentinel_peer *peer, enum query_reason reason)
 {
     int before = atomic_load(&peer->query);
 
-    while (before < (int)why)
-        if (atomic_compare_exchange_weak(&peer->query, &before, (int)why)) {
+    while (before < (int)reason)
+        if (atomic_compare_exchange_weak(&peer->query, &before, (int)reason)) {
             hf__event_loop_wake(peer->sentinel->loop, &peer->source);
             return;
         }
@@ -115,10 +115,10 @@ static bool any_pending(const hf__sentinel *sentinel, size_t from, size_t to)
     return false;
 }
 
-static void query_all(hf__sentinel *sentinel, enum query_reason why)
+static void query_all(hf__sentinel *sentinel, enum query_reason reason)
 {
     for (size_t i = 0; i < sentinel->count; i++)
-        request_query(&sentinel->peers[i], why);
+        request_query(&sentinel->peers[i], reason);
 }
 
 /* Under the mutex. True: it is another master than before. */
@@ -170,15 +170,15 @@ static void decide_and_unlock(hf__sentinel *sentinel)
     bool     first = !sentinel->current.has_master;
     bool     moved = decide(sentinel, hf__now_us());
     void    *arg = sentinel->arg;
-    hf_error why;
+    hf_error reason;
     void (*notify)(void *, const hf_error *) = moved && !first && !sentinel->stopped ? sentinel->moved : NULL;
 
-    hf__fail(&why, HF_EUNREACHABLE, "the Sentinels name %s:%s as the master %s now", sentinel->current.host,
+    hf__fail(&reason, HF_EUNREACHABLE, "the Sentinels name %s:%s as the master %s now", sentinel->current.host,
              sentinel->current.port, sentinel->config->master_name);
     pthread_cond_broadcast(&sentinel->updated);
     pthread_mutex_unlock(&sentinel->mutex);
     if (notify != NULL)
-        notify(arg, &why);
+        notify(arg, &reason);
 }
 
 /* ------------------------------------------------------------------ the lines' -------------------------------- */
@@ -194,19 +194,19 @@ static void on_master_reported(hf__sentinel *sentinel, sentinel_peer *peer)
     peer->view = peer->new_view;
     peer->info = peer->new_info;
     peer->pending = peer->refused = false;
-    peer->why[0] = '\0';
+    peer->reason[0] = '\0';
     if (changed && !hf__sentinel_same(&peer->view, &sentinel->current))
         query_all(sentinel, QUERY_EVENT);
     decide_and_unlock(sentinel);
 }
 
-static void on_peer_failed(hf__sentinel *sentinel, sentinel_peer *peer, const char *why, bool refused)
+static void on_peer_failed(hf__sentinel *sentinel, sentinel_peer *peer, const char *reason, bool refused)
 {
     pthread_mutex_lock(&sentinel->mutex);
     peer->view.has_master = false;
     peer->pending = false;
     peer->refused = refused;
-    snprintf(peer->why, sizeof peer->why, "%s", why);
+    snprintf(peer->reason, sizeof peer->reason, "%s", reason);
     decide_and_unlock(sentinel);
 }
 
@@ -216,12 +216,12 @@ static bool peer_init(sentinel_peer *peer, struct hf__sentinel *sentinel, const 
 static void add_discovered_peer(hf__sentinel *sentinel, const char *host, const char *port)
 {
     hf__redis_host target = {.name = (char *)host, .port = (char *)port};
-    char           where[300];
+    char           address[300];
 
-    snprintf(where, sizeof where, strchr(host, ':') != NULL ? "[%.255s]:%s" : "%.255s:%s", host, port);
+    snprintf(address, sizeof address, strchr(host, ':') != NULL ? "[%.255s]:%s" : "%.255s:%s", host, port);
     pthread_mutex_lock(&sentinel->mutex);
     for (size_t i = 0; i < sentinel->count; i++)
-        if (strcasecmp(sentinel->peers[i].where, where) == 0)
+        if (strcasecmp(sentinel->peers[i].address, address) == 0)
             goto known;
     if (sentinel->count < HF__SENTINELS_MAX && !sentinel->stopped &&
         peer_init(&sentinel->peers[sentinel->count], sentinel, &target, true))
@@ -284,10 +284,10 @@ static void disconnect(sentinel_peer *peer)
 
 static void fail(sentinel_peer *peer, const hf_error *err, int64_t now_us)
 {
-    int64_t backoff_ms = BACKOFF_MS << (peer->failures < FAILURES_MOST ? peer->failures : FAILURES_MOST);
+    int64_t backoff_ms = BACKOFF_MS << (peer->failures < FAILURES_MAX ? peer->failures : FAILURES_MAX);
 
-    if (backoff_ms > BACKOFF_MOST_MS || err->status == HF_EREFUSED)
-        backoff_ms = BACKOFF_MOST_MS;
+    if (backoff_ms > BACKOFF_MAX_MS || err->status == HF_EREFUSED)
+        backoff_ms = BACKOFF_MAX_MS;
     peer->failures++;
     peer->connect_us = hf__after_ms(now_us, backoff_ms / 2 + hf__random_below(backoff_ms / 2 + 1));
     disconnect(peer);
@@ -308,12 +308,12 @@ static void start_connect(sentinel_peer *peer, int64_t now_us)
 
 /* ------------------------------------------------------------------ asking ------------------------------------ */
 
-static void expect(sentinel_peer *peer, enum expected_reply what)
+static void expect(sentinel_peer *peer, enum expected_reply type)
 {
-    peer->awaits[(peer->await_from + peer->await_count++) % HF__SENTINEL_AWAITS] = (unsigned char)what;
+    peer->awaits[(peer->await_from + peer->await_count++) % HF__SENTINEL_AWAITS] = (unsigned char)type;
 }
 
-static bool queue_command(sentinel_peer *peer, enum expected_reply what, const char *const words[])
+static bool queue_command(sentinel_peer *peer, enum expected_reply type, const char *const words[])
 {
     hf__buffer text = {.bytes = NULL};
     bool     queued;
@@ -322,7 +322,7 @@ static bool queue_command(sentinel_peer *peer, enum expected_reply what, const c
     queued = !text.failed && hf__connection_queue(peer->conn, text.bytes, text.len);
     hf__buffer_finish(&text);
     if (queued)
-        expect(peer, what);
+        expect(peer, type);
     return queued;
 }
 
@@ -358,10 +358,10 @@ static void send_query(sentinel_peer *peer, bool subscribed, int64_t now_us)
 
 static int64_t query_due_us(const sentinel_peer *peer)
 {
-    int why = atomic_load(&peer->query);
+    int reason = atomic_load(&peer->query);
 
-    if (why != QUERY_NONE)
-        return hf__after_ms(peer->queried_us, why == QUERY_EVENT ? QUERY_EVENT_MS : QUERY_STALE_MS);
+    if (reason != QUERY_NONE)
+        return hf__after_ms(peer->queried_us, reason == QUERY_EVENT ? QUERY_EVENT_MS : QUERY_STALE_MS);
     return hf__after_ms(peer->queried_us, peer->cannot_subscribe ? QUERY_POLL_MS : QUERY_MS);
 }
 
@@ -445,30 +445,30 @@ static void parse_others(sentinel_peer *peer, const redisReply *reply)
 /* All three answers are there. */
 static void finish_query(sentinel_peer *peer)
 {
-    char why[200];
+    char reason[200];
 
     peer->failures = 0;
     if (peer->new_view.has_master) {
         on_master_reported(peer->sentinel, peer);
         return;
     }
-    snprintf(why, sizeof why, "%s", peer->refusal[0] != '\0' ? peer->refusal : "it knows no master of this name");
-    on_peer_failed(peer->sentinel, peer, why, true);
+    snprintf(reason, sizeof reason, "%s", peer->refusal[0] != '\0' ? peer->refusal : "it knows no master of this name");
+    on_peer_failed(peer->sentinel, peer, reason, true);
 }
 
 static void on_query_reply(sentinel_peer *peer, const redisReply *reply)
 {
-    enum expected_reply what = peer->awaits[peer->await_from % HF__SENTINEL_AWAITS];
+    enum expected_reply type = peer->awaits[peer->await_from % HF__SENTINEL_AWAITS];
 
     peer->await_from = (peer->await_from + 1) % HF__SENTINEL_AWAITS;
     peer->await_count--;
-    if (what == AWAIT_ADDRESS)
+    if (type == AWAIT_ADDRESS)
         parse_address(peer, reply);
-    else if (what == AWAIT_MASTER)
+    else if (type == AWAIT_MASTER)
         parse_master(peer, reply);
-    else if (what == AWAIT_SUBSCRIBE && reply->type == REDIS_REPLY_ERROR)
+    else if (type == AWAIT_SUBSCRIBE && reply->type == REDIS_REPLY_ERROR)
         peer->cannot_subscribe = true;
-    if (what != AWAIT_OTHERS)
+    if (type != AWAIT_OTHERS)
         return;
     parse_others(peer, reply);
     finish_query(peer);
@@ -492,7 +492,7 @@ static void on_reply(sentinel_peer *peer, const redisReply *reply, int64_t now_u
     } else if (peer->await_count > 0) {
         on_query_reply(peer, reply);
     } else {
-        hf__fail(&err, HF_EUNREACHABLE, "the Sentinel %s sent what nobody asked for", peer->where);
+        hf__fail(&err, HF_EUNREACHABLE, "the Sentinel %s sent what nobody asked for", peer->address);
         fail(peer, &err, now_us);
     }
 }
@@ -588,7 +588,7 @@ static bool peer_init(sentinel_peer *peer, struct hf__sentinel *sentinel, const 
     peer->source = (hf__event_source){.step = step, .arg = peer};
     peer->view.discovered = discovered;
     peer->pending = true;
-    snprintf(peer->where, sizeof peer->where, strchr(host->name, ':') != NULL ? "[%.255s]:%s" : "%.255s:%s", host->name,
+    snprintf(peer->address, sizeof peer->address, strchr(host->name, ':') != NULL ? "[%.255s]:%s" : "%.255s:%s", host->name,
              host->port);
     return hf__endpoint_init(&peer->endpoint, host, 1);
 }
@@ -623,20 +623,20 @@ static void describe_peers(const hf__sentinel *sentinel, char *text, size_t size
     text[0] = '\0';
     for (size_t i = 0; i < sentinel->count; i++) {
         const sentinel_peer *peer = &sentinel->peers[i];
-        const char              *why = peer->why[0] != '\0' ? peer->why : "no answer";
-        size_t                   room = (size - used) / (sentinel->count - i);
+        const char              *reason = peer->reason[0] != '\0' ? peer->reason : "no answer";
+        size_t                   capacity = (size - used) / (sentinel->count - i);
         if (peer->view.discovered && !peer->view.has_master)
             continue;
         if (peer->view.has_master) {
             snprintf(master, sizeof master, "%.60s:%s%s", peer->view.host, peer->view.port,
                      strstr(peer->info.flags, "down") != NULL ? ", down" : "");
-            why = master;
+            reason = master;
         }
-        used += hf__reason_add(text + used, room, used > 0 ? ", " : "", peer->where, why);
+        used += hf__reason_add(text + used, capacity, used > 0 ? ", " : "", peer->address, reason);
     }
 }
 
-static void describe_outage(void *arg, const char *why, char *text, size_t size)
+static void describe_outage(void *arg, const char *reason, char *text, size_t size)
 {
     hf__sentinel *sentinel = arg;
     const char   *name = sentinel->config->master_name;
@@ -645,10 +645,10 @@ static void describe_outage(void *arg, const char *why, char *text, size_t size)
 
     pthread_mutex_lock(&sentinel->mutex);
     describe_peers(sentinel, peers, sizeof peers);
-    if (sentinel->current.has_master && why[0] != '\0') {
+    if (sentinel->current.has_master && reason[0] != '\0') {
         used = snprintf(text, size, "the Sentinels (%s) name no other master for %.60s, and: ", peers, name);
         if (used > 0 && (size_t)used < size)
-            hf__reason_truncate(text + used, size - (size_t)used, why, "");
+            hf__reason_truncate(text + used, size - (size_t)used, reason, "");
     } else if (sentinel->current.has_master) {
         snprintf(text, size, "no connection in time to the master that the Sentinels (%s) name for %.60s", peers, name);
     } else {
@@ -668,8 +668,8 @@ void hf__sentinel_snapshot(hf__sentinel *sentinel, hf__sentinel_report *report)
     for (size_t i = 0; i < sentinel->count; i++) {
         report->views[i] = sentinel->peers[i].view;
         report->info[i] = sentinel->peers[i].info;
-        memcpy(report->where[i], sentinel->peers[i].where, sizeof report->where[i]);
-        memcpy(report->why[i], sentinel->peers[i].why, sizeof report->why[i]);
+        memcpy(report->address[i], sentinel->peers[i].address, sizeof report->address[i]);
+        memcpy(report->reason[i], sentinel->peers[i].reason, sizeof report->reason[i]);
     }
     pthread_mutex_unlock(&sentinel->mutex);
 }
@@ -767,7 +767,7 @@ int hf__sentinel_open(hf__sentinel **made, const hf__redis_config *config, hf__e
     return status;
 }
 
-void hf__sentinel_follow(hf__sentinel *sentinel, void (*moved)(void *arg, const hf_error *why), void *arg)
+void hf__sentinel_follow(hf__sentinel *sentinel, void (*moved)(void *arg, const hf_error *reason), void *arg)
 {
     pthread_mutex_lock(&sentinel->mutex);
     sentinel->moved = moved;

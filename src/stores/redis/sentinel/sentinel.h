@@ -38,7 +38,7 @@ int hf__sentinel_open(hf__sentinel **made, const hf__redis_config *config, hf__e
                       int64_t deadline_us, hf_error *err);
 
 /* moved() is called for each other master from now on. */
-void hf__sentinel_follow(hf__sentinel *sentinel, void (*moved)(void *arg, const hf_error *why), void *arg);
+void hf__sentinel_follow(hf__sentinel *sentinel, void (*moved)(void *arg, const hf_error *reason), void *arg);
 void hf__sentinel_stop(hf__sentinel *sentinel); /* moved() is called no more. NULL is allowed */
 void hf__sentinel_free(hf__sentinel *sentinel); /* when nobody doubts at any more. NULL is allowed */
 
@@ -48,8 +48,8 @@ typedef struct hf__sentinel_report {
     hf__sentinel_view  current;
     hf__sentinel_view  views[HF__SENTINELS_MAX];
     hf__sentinel_info info[HF__SENTINELS_MAX];
-    char               where[HF__SENTINELS_MAX][300];
-    char               why[HF__SENTINELS_MAX][200];
+    char               address[HF__SENTINELS_MAX][300];
+    char               reason[HF__SENTINELS_MAX][200];
 } hf__sentinel_report;
 
 void hf__sentinel_snapshot(hf__sentinel *sentinel, hf__sentinel_report *report);

@@ -41,7 +41,7 @@ static void the_server_is_known(void **state)
 {
     bed             b;
     hf__server_info info;
-    char            where[400], run_id[64];
+    char            address[400], run_id[64];
     int64_t         off_us;
 
     (void)state;
@@ -54,7 +54,7 @@ static void the_server_is_known(void **state)
     assert_true(info.has_time && !info.replica);
     off_us = hf__now_us() + hf__multiplexer_offset_us(b.mux) - hf__wall_us();
     assert_true(off_us > -2 * HF_US_PER_S && off_us < 2 * HF_US_PER_S);
-    assert_int_equal(strncmp(hf__multiplexer_where(b.mux, where, sizeof where), "127.0.0.1:", 10), 0);
+    assert_int_equal(strncmp(hf__multiplexer_address(b.mux, address, sizeof address), "127.0.0.1:", 10), 0);
     assert_non_null(strstr(redis_text(hf__bed_server, "CLIENT LIST"), "name=holdfast:conn-test:"));
     /* A server that tells another time is believed; one that tells the same is not followed back and forth. */
     off_us = hf__multiplexer_offset_us(b.mux);
@@ -414,7 +414,7 @@ static void what_cannot_be_sent_at_once_is_sent_later(void **state)
             assert_true(hf__bed_echo(&b, PATIENCE_MS));
         for (size_t i = 0; i < 6; i++) {
             hf__note_await(&n[i]);
-            assert_string_equal(n[i].why, "");
+            assert_string_equal(n[i].reason, "");
             assert_int_equal(n[i].wrong, i % 2 == 0); /* the big ones are not what note_done() expects */
             free(n[i].text);
         }

@@ -151,12 +151,12 @@ static void a_name_that_moved_is_followed(void **state)
 static void every_address_is_tried(void **state)
 {
     bed  b;
-    char where[400];
+    char address[400];
 
     (void)state;
     hf__bed_open(&b, "redis://gone.test,several.test");
     assert_int_equal(who(&b), 1);
-    assert_string_equal(hf__multiplexer_where(b.mux, where, sizeof where), "several.test:6379 (127.0.0.1)");
+    assert_string_equal(hf__multiplexer_address(b.mux, address, sizeof address), "several.test:6379 (127.0.0.1)");
     hf__bed_close(&b);
     assert_int_equal(hf__bed_try(&b, "redis://gone.test"), HF_EUNREACHABLE);
     assert_non_null(strstr(b.err.text, "cannot resolve"));

@@ -35,13 +35,13 @@ static void accept(const char *text)
         fail_msg("%s is refused: %s", text, err.text);
 }
 
-static void refuse(const char *text, const char *why)
+static void refuse(const char *text, const char *reason)
 {
     static const hf__redis_config nothing;
 
     if (take(text) != HF_EINVALID)
         fail_msg("%s is taken", text);
-    if (strstr(err.text, why) == NULL)
+    if (strstr(err.text, reason) == NULL)
         fail_msg("%s is refused with: %s", text, err.text);
     assert_memory_equal(&config, &nothing, sizeof nothing);
 }
@@ -68,7 +68,7 @@ static void test_defaults(void **state)
     hf__redis_config_finish(&config);
 }
 
-static void test_where(void **state)
+static void test_address(void **state)
 {
     (void)state;
     accept("redis://db.example:7000/3");
@@ -314,7 +314,7 @@ static void test_long_socket(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_defaults),    cmocka_unit_test(test_where),
+        cmocka_unit_test(test_defaults),    cmocka_unit_test(test_address),
         cmocka_unit_test(test_who),         cmocka_unit_test(test_password_elsewhere),
         cmocka_unit_test(test_tls),         cmocka_unit_test(test_how),
         cmocka_unit_test(test_sentinels),   cmocka_unit_test(test_sentinels_tls),

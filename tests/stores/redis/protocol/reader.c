@@ -12,13 +12,13 @@
 #include "stores/redis/protocol/reader.h"
 
 /* Feeds `text`, `times` times. False: the reader refused, and *why says so. */
-static bool feed(hf__reader *reader, const char *text, size_t times, redisReply **reply, const char **why)
+static bool feed(hf__reader *reader, const char *text, size_t times, redisReply **reply, const char **reason)
 {
     *reply = NULL;
     for (size_t i = 0; i < times && *reply == NULL; i++) {
         if (!hf__reader_feed(reader, text, strlen(text)))
             return false;
-        if (!hf__reader_next(reader, reply, why))
+        if (!hf__reader_next(reader, reply, reason))
             return false;
     }
     return true;
@@ -28,12 +28,12 @@ static void expect_refused(const char *text, size_t times)
 {
     hf__reader  reader;
     redisReply *reply;
-    const char *why = NULL;
+    const char *reason = NULL;
 
     assert_true(hf__reader_init(&reader));
-    assert_false(feed(&reader, text, times, &reply, &why));
+    assert_false(feed(&reader, text, times, &reply, &reason));
     assert_null(reply);
-    assert_non_null(why);
+    assert_non_null(reason);
     hf__reader_finish(&reader);
 }
 
@@ -41,11 +41,11 @@ static void a_reply_keeps_its_shape(void **state)
 {
     hf__reader  reader;
     redisReply *reply;
-    const char *why;
+    const char *reason;
 
     (void)state;
     assert_true(hf__reader_init(&reader));
-    assert_true(feed(&reader, "*4\r\n:7\r\n*2\r\n$1\r\na\r\n$-1\r\n*0\r\n+OK\r\n", 1, &reply, &why));
+    assert_true(feed(&reader, "*4\r\n:7\r\n*2\r\n$1\r\na\r\n$-1\r\n*0\r\n+OK\r\n", 1, &reply, &reason));
     assert_non_null(reply);
     assert_int_equal(reply->elements, 4);
     assert_int_equal(reply->element[0]->integer, 7);
@@ -70,13 +70,13 @@ static void as_many_nested_arrays_are_read_with_every_hiredis(void **state)
 {
     hf__reader  reader;
     redisReply *reply;
-    const char *why;
+    const char *reason;
 
     (void)state;
     assert_true(hf__reader_init(&reader));
-    assert_true(feed(&reader, "*1\r\n", HF__READER_DEPTH, &reply, &why));
+    assert_true(feed(&reader, "*1\r\n", HF__READER_DEPTH, &reply, &reason));
     assert_null(reply);
-    assert_true(feed(&reader, ":1\r\n", 1, &reply, &why));
+    assert_true(feed(&reader, ":1\r\n", 1, &reply, &reason));
     assert_non_null(reply);
     freeReplyObject(reply);
     hf__reader_finish(&reader);

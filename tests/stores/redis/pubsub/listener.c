@@ -409,7 +409,7 @@ static void a_server_that_is_away(void **state)
     room     r;
     hf_claim a;
     int64_t  before, cpu;
-    char     why[256];
+    char     reason[256];
 
     (void)state;
     room_open(&r, server, "", false);
@@ -421,8 +421,8 @@ static void a_server_that_is_away(void **state)
     cpu = cpu_ms();
     proxy_drop(r.proxy, PROXY_RST);
     assert_true(room_await(&r, 1)); /* nothing is heard: look again, and poll */
-    assert_true(hf__listener_unavailable_reason(r.listener, why, sizeof why));
-    print_message("away: %s\n", why);
+    assert_true(hf__listener_unavailable_reason(r.listener, reason, sizeof reason));
+    print_message("away: %s\n", reason);
     rest_ms(1000);
     assert_true(proxy_look(r.proxy).accepted - before <= 15);
     assert_true(cpu_ms() - cpu < 500);
@@ -458,7 +458,7 @@ static void a_server_that_says_nothing(void **state)
 {
     room     r;
     hf_claim a;
-    char     why[256];
+    char     reason[256];
 
     (void)state;
     room_open(&r, server, "", false);
@@ -467,9 +467,9 @@ static void a_server_that_says_nothing(void **state)
     hf__listener_watch(r.listener, &a, false, 0);
     assert_true(room_await(&r, 1));
     assert_int_equal(r.every, 1);
-    assert_true(hf__listener_unavailable_reason(r.listener, why, sizeof why));
-    print_message("says nothing: %s\n", why);
-    assert_non_null(strstr(why, "SUBSCRIBE"));
+    assert_true(hf__listener_unavailable_reason(r.listener, reason, sizeof reason));
+    print_message("says nothing: %s\n", reason);
+    assert_non_null(strstr(reason, "SUBSCRIBE"));
     /* Who was refused before that became known must look again; who knew it need not. */
     room_forget(&r);
     hf__listener_watch(r.listener, &a, false, 0);
@@ -488,7 +488,7 @@ static void a_server_that_does_not_allow_it(void **state)
 {
     room     r;
     hf_claim a, b;
-    char     why[256];
+    char     reason[256];
 
     (void)state;
     redis_do(server, "ACL SETUSER default resetchannels");
@@ -496,9 +496,9 @@ static void a_server_that_does_not_allow_it(void **state)
     a = claim_refused(&r, "a", HF__LISTEN_SHARED);
     hf__listener_watch(r.listener, &a, false, 0);
     assert_true(room_await(&r, 1));
-    assert_true(hf__listener_unavailable_reason(r.listener, why, sizeof why));
-    print_message("not allowed: %s\n", why);
-    assert_non_null(strstr(why, "NOPERM"));
+    assert_true(hf__listener_unavailable_reason(r.listener, reason, sizeof reason));
+    print_message("not allowed: %s\n", reason);
+    assert_non_null(strstr(reason, "NOPERM"));
     room_forget(&r);
     redis_forget(server);
     for (int i = 0; i < 10; i++) {
@@ -524,12 +524,12 @@ static void no_news_by_the_url(void **state)
 {
     room     r;
     hf_claim a;
-    char     why[256];
+    char     reason[256];
 
     (void)state;
     room_open(&r, server, "news=off", false);
     assert_true(hf__listener_unavailable(r.listener));
-    assert_true(hf__listener_unavailable_reason(r.listener, why, sizeof why));
+    assert_true(hf__listener_unavailable_reason(r.listener, reason, sizeof reason));
     a = claim_refused(&r, "a", HF__LISTEN_SHARED);
     hf__listener_watch(r.listener, &a, true, 0);
     hf__listener_doze(r.listener, hf__after_ms(hf__now_us(), 50));

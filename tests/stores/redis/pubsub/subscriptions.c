@@ -448,10 +448,10 @@ static void replies_are_told_apart(void **state)
 
     (void)state;
     message = message_of("*3\r\n$7\r\nmessage\r\n$2\r\nch\r\n$1\r\n0\r\n");
-    assert_int_equal(message.what, HF__MESSAGE_PUBLISHED);
+    assert_int_equal(message.type, HF__MESSAGE_PUBLISHED);
     assert_memory_equal(message.text, "0", 1);
     message = message_of("*3\r\n$9\r\nsubscribe\r\n$2\r\nch\r\n:1\r\n");
-    assert_int_equal(message.what, HF__MESSAGE_ACK);
+    assert_int_equal(message.type, HF__MESSAGE_ACK);
     assert_true(hf__message_matches(&message, &subscribe));
     assert_false(hf__message_matches(&message, &unsubscribe));
     assert_false(hf__message_matches(&message, &ping));
@@ -463,13 +463,13 @@ static void replies_are_told_apart(void **state)
     assert_false(hf__message_matches(&message, &subscribe));
     message = message_of("+PONG\r\n");
     assert_true(hf__message_matches(&message, &ping));
-    assert_int_equal(message_of("-NOPERM no\r\n").what, HF__MESSAGE_ERROR);
-    assert_int_equal(message_of("*3\r\n$7\r\nmessage\r\n$2\r\nch\r\n:0\r\n").what, HF__MESSAGE_INVALID);
-    assert_int_equal(message_of("*1\r\n$7\r\nmessage\r\n").what, HF__MESSAGE_INVALID);
-    assert_int_equal(message_of("*-1\r\n").what, HF__MESSAGE_INVALID);
-    assert_int_equal(message_of("*0\r\n").what, HF__MESSAGE_INVALID);
-    assert_int_equal(message_of(":1\r\n").what, HF__MESSAGE_INVALID);
-    assert_int_equal(message_of("$-1\r\n").what, HF__MESSAGE_INVALID);
+    assert_int_equal(message_of("-NOPERM no\r\n").type, HF__MESSAGE_ERROR);
+    assert_int_equal(message_of("*3\r\n$7\r\nmessage\r\n$2\r\nch\r\n:0\r\n").type, HF__MESSAGE_INVALID);
+    assert_int_equal(message_of("*1\r\n$7\r\nmessage\r\n").type, HF__MESSAGE_INVALID);
+    assert_int_equal(message_of("*-1\r\n").type, HF__MESSAGE_INVALID);
+    assert_int_equal(message_of("*0\r\n").type, HF__MESSAGE_INVALID);
+    assert_int_equal(message_of(":1\r\n").type, HF__MESSAGE_INVALID);
+    assert_int_equal(message_of("$-1\r\n").type, HF__MESSAGE_INVALID);
     message_of("+OK\r\n");
 }
 

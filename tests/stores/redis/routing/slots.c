@@ -30,7 +30,7 @@ static void slots_are_those_of_the_server(void **state)
     assert_int_equal(hf__slot_of("\xff\x00\x80", 3) >= 0, 1);
 }
 
-static void a_tag_decides_where_there_is_one(void **state)
+static void a_tag_decides_address_there_is_one(void **state)
 {
     (void)state;
     assert_int_equal(slot("a{foo}b"), slot("foo"));
@@ -125,12 +125,12 @@ static void what_is_no_view_is_refused(void **state)
     }
 }
 
-static void redirect_is(const char *text, int what, int at, const char *host, const char *port)
+static void redirect_is(const char *text, int type, int at, const char *host, const char *port)
 {
     redisReply  *reply = read_reply(text);
     hf__redirect redirect = hf__redirect_read(reply);
 
-    assert_int_equal(redirect.what, what);
+    assert_int_equal(redirect.type, type);
     assert_int_equal(redirect.slot, at);
     assert_string_equal(redirect.host, host);
     assert_string_equal(redirect.port, port);
@@ -231,7 +231,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(slots_are_those_of_the_server),
-        cmocka_unit_test(a_tag_decides_where_there_is_one),
+        cmocka_unit_test(a_tag_decides_address_there_is_one),
         cmocka_unit_test(a_view_is_read),
         cmocka_unit_test(a_node_without_a_hostname_is_found_by_its_address),
         cmocka_unit_test(a_slot_that_leaves_while_a_script_runs_is_no_refusal),
