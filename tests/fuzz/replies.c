@@ -47,7 +47,7 @@ static void check_reply(const hf__reader *reader, const redisReply *reply)
     NEED(reader->bytes == 0 && reader->elements == 0);
 }
 
-static void greet(hf__handshake *handshake, const hf__redis_config *config, const redisReply *reply, bool *refused)
+static void feed_handshake(hf__handshake *handshake, const hf__redis_config *config, const redisReply *reply, bool *refused)
 {
     hf_error err = {0};
 
@@ -100,7 +100,7 @@ static bool drain(hf__reader *reader, hf__handshake *handshake, const hf__redis_
             return true;
         check_reply(reader, reply);
         check_cluster(reply);
-        greet(handshake, config, reply, refused);
+        feed_handshake(handshake, config, reply, refused);
         freeReplyObject(reply);
     }
 }

@@ -9,47 +9,47 @@
 
 #include "base/url.h"
 
-redis_server *hf__bed_server;
-int64_t       hf__bed_timeout_ms = TIMEOUT_MS;
+redis_server *fixture_server;
+int64_t       fixture_timeout_ms = TIMEOUT_MS;
 
 /* ---- a client of the transport ---- */
 
-int hf__bed_try(bed *b, const char *url)
+int fixture_try_open(fixture *f, const char *url)
 {
-    memset(b, 0, sizeof *b);
-    b->env.server_timeout_ms = hf__bed_timeout_ms;
-    b->env.program = "conn-test";
-    assert_int_equal(hf__url_parse(&b->url, url, &b->err), HF_OK);
-    if (hf__redis_config_read(&b->config, &b->url, &b->env, &b->err) != HF_OK)
-        fail_msg("%s", b->err.text);
-    assert_true(hf__endpoint_init(&b->endpoint, b->config.hosts, b->config.host_count));
-    assert_int_equal(hf__event_loop_open(&b->loop, &b->err), HF_OK);
-    return hf__multiplexer_new(&b->mux, &b->config, &b->endpoint, &b->env, b->loop, hf__after_ms(hf__now_us(), 2 * TIMEOUT_MS),
-                        &b->err);
+    memset(f, 0, sizeof *f);
+    f->env.server_timeout_ms = fixture_timeout_ms;
+    f->env.program = "conn-test";
+    assert_int_equal(hf__url_parse(&f->url, url, &f->err), HF_OK);
+    if (hf__redis_config_read(&f->config, &f->url, &f->env, &f->err) != HF_OK)
+        fail_msg("%s", f->err.text);
+    assert_true(hf__endpoint_init(&f->endpoint, f->config.hosts, f->config.host_count));
+    assert_int_equal(hf__event_loop_open(&f->loop, &f->err), HF_OK);
+    return hf__multiplexer_new(&f->mux, &f->config, &f->endpoint, &f->env, f->loop, hf__after_ms(hf__now_us(), 2 * TIMEOUT_MS),
+                        &f->err);
 }
 
-void hf__bed_close(bed *b)
+void fixture_close(fixture *f)
 {
-    hf__multiplexer_free(b->mux);
-    hf__event_loop_close(b->loop);
-    hf__endpoint_finish(&b->endpoint);
-    hf__redis_config_finish(&b->config);
-    hf__url_finish(&b->url);
+    hf__multiplexer_free(f->mux);
+    hf__event_loop_close(f->loop);
+    hf__endpoint_finish(&f->endpoint);
+    hf__redis_config_finish(&f->config);
+    hf__url_finish(&f->url);
 }
 
-void hf__bed_open(bed *b, const char *url)
+void fixture_open(fixture *f, const char *url)
 {
-    for (int64_t until_us = hf__after_ms(hf__now_us(), PATIENCE_MS); hf__bed_try(b, url) != HF_OK; hf__bed_close(b))
+    for (int64_t until_us = hf__after_ms(hf__now_us(), PATIENCE_MS); fixture_try_open(f, url) != HF_OK; fixture_close(f))
         if (hf__now_us() > until_us)
-            fail_msg("%s", b->err.text);
+            fail_msg("%s", f->err.text);
 }
 
-void hf__bed_open_proxy(bed *b, proxy *p)
+void fixture_open_proxy(fixture *f, proxy *p)
 {
     char url[64];
 
     snprintf(url, sizeof url, "redis://127.0.0.1:%d", proxy_port(p));
-    hf__bed_open(b, url);
+    fixture_open(f, url);
 }
 
 char *format_command(size_t *len, const char *command, const char *argument)
@@ -62,21 +62,21 @@ char *format_command(size_t *len, const char *command, const char *argument)
     return text.bytes;
 }
 
-redisReply *hf__bed_say(bed *b, int64_t ms, const char *command, const char *argument)
+redisReply *fixture_call(fixture *f, int64_t ms, const char *command, const char *argument)
 {
     size_t      len;
     char       *text = format_command(&len, command, argument);
     redisReply *reply;
 
     assert_non_null(text);
-    memset(&b->err, 0, sizeof b->err);
-    reply = hf__multiplexer_call(b->mux, text, len, hf__after_ms(hf__now_us(), ms), &b->err);
+    memset(&f->err, 0, sizeof f->err);
+    reply = hf__multiplexer_call(f->mux, text, len, hf__after_ms(hf__now_us(), ms), &f->err);
     free(text);
     return reply;
 }
 
 /* The answer is the argument. False: there was none. */
-bool hf__bed_echo(bed *b, int64_t ms)
+bool fixture_echo(fixture *f, int64_t ms)
 {
     char        argument[HF_ID_HEX];
     hf_id       id;
@@ -84,7 +84,7 @@ bool hf__bed_echo(bed *b, int64_t ms)
 
     assert_true(hf__id_random(&id));
     hf__id_hex(&id, argument);
-    reply = hf__bed_say(b, ms, "ECHO", argument);
+    reply = fixture_call(f, ms, "ECHO", argument);
     if (reply == NULL)
         return false;
     assert_int_equal(reply->type, REDIS_REPLY_STRING);
@@ -93,69 +93,69 @@ bool hf__bed_echo(bed *b, int64_t ms)
     return true;
 }
 
-void hf__bed_echo_at_last(bed *b)
+void fixture_await_echo(fixture *f)
 {
     int64_t until_us = hf__after_ms(hf__now_us(), PATIENCE_MS);
 
-    while (!hf__bed_echo(b, TIMEOUT_MS)) {
-        assert_int_not_equal(b->err.text[0], '\0');
+    while (!fixture_echo(f, TIMEOUT_MS)) {
+        assert_int_not_equal(f->err.text[0], '\0');
         if (hf__now_us() > until_us)
-            fail_msg("%s", b->err.text);
+            fail_msg("%s", f->err.text);
         usleep(5000);
     }
 }
 
 /* ---- commands by themselves ---- */
 
-static void note_done(hf__command *command, redisReply *reply, const hf_error *err)
+static void echo_done(hf__command *command, redisReply *reply, const hf_error *err)
 {
-    note *n = command->owner;
+    echo *e = command->owner;
 
-    n->calls++;
-    n->answered = reply != NULL;
-    snprintf(n->reason, sizeof n->reason, "%s", err != NULL ? err->text : "");
-    n->wrong = reply != NULL ? reply->type != REDIS_REPLY_STRING || strcmp(reply->str, n->expected) != 0
+    e->calls++;
+    e->answered = reply != NULL;
+    snprintf(e->reason, sizeof e->reason, "%s", err != NULL ? err->text : "");
+    e->wrong = reply != NULL ? reply->type != REDIS_REPLY_STRING || strcmp(reply->str, e->expected) != 0
                              : err == NULL || err->text[0] == '\0' || err->status >= 0;
     if (reply != NULL)
         freeReplyObject(reply);
-    atomic_store(&n->finished, true);
+    atomic_store(&e->finished, true);
 }
 
-void hf__note_prepare(note *n, int64_t ms)
+void echo_prepare(echo *e, int64_t ms)
 {
     hf_id id;
 
-    memset(n, 0, sizeof *n);
+    memset(e, 0, sizeof *e);
     assert_true(hf__id_random(&id));
-    hf__id_hex(&id, n->expected);
-    n->text = format_command(&n->command.len, "ECHO", n->expected);
-    assert_non_null(n->text);
-    n->command.text = n->text;
-    n->command.deadline_us = hf__after_ms(hf__now_us(), ms);
-    n->command.done = note_done;
-    n->command.owner = n;
+    hf__id_hex(&id, e->expected);
+    e->text = format_command(&e->command.len, "ECHO", e->expected);
+    assert_non_null(e->text);
+    e->command.text = e->text;
+    e->command.deadline_us = hf__after_ms(hf__now_us(), ms);
+    e->command.done = echo_done;
+    e->command.owner = e;
 }
 
-void hf__note_await(const note *n)
+void echo_await(const echo *e)
 {
     int64_t until_us = hf__after_ms(hf__now_us(), PATIENCE_MS);
 
-    while (!atomic_load(&n->finished)) {
+    while (!atomic_load(&e->finished)) {
         assert_true(hf__now_us() < until_us);
         usleep(500);
     }
 }
 
-int hf__bed_start_server(void **state)
+int fixture_start_server(void **state)
 {
     (void)state;
-    hf__bed_server = redis_start(NULL);
+    fixture_server = redis_start(NULL);
     return 0;
 }
 
-int hf__bed_end_server(void **state)
+int fixture_end_server(void **state)
 {
     (void)state;
-    redis_end(hf__bed_server);
+    redis_end(fixture_server);
     return 0;
 }

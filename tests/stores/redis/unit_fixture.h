@@ -23,10 +23,10 @@
 #define TIMEOUT_MS 400
 #define PATIENCE_MS 20000 /* the machine may be busy */
 
-extern redis_server *hf__bed_server;
-extern int64_t       hf__bed_timeout_ms; /* the server timeout of the next client */
+extern redis_server *fixture_server;
+extern int64_t       fixture_timeout_ms; /* the server timeout of the next client */
 
-typedef struct bed {
+typedef struct fixture {
     hf_store_env     env;
     hf_url           url;
     hf__redis_config config;
@@ -34,20 +34,20 @@ typedef struct bed {
     hf__event_loop        *loop;
     hf__multiplexer        *mux;
     hf_error         err;
-} bed;
+} fixture;
 
 /* Whatever it answers, bed_close() follows. */
-int  hf__bed_try(bed *b, const char *url);
-void hf__bed_open(bed *b, const char *url);
-void hf__bed_open_proxy(bed *b, proxy *p);
-void hf__bed_close(bed *b);
+int  fixture_try_open(fixture *f, const char *url);
+void fixture_open(fixture *f, const char *url);
+void fixture_open_proxy(fixture *f, proxy *p);
+void fixture_close(fixture *f);
 
-redisReply *hf__bed_say(bed *b, int64_t ms, const char *command, const char *argument);
-bool        hf__bed_echo(bed *b, int64_t ms); /* false: no answer; another's answer fails the test */
-void        hf__bed_echo_at_last(bed *b);     /* until it answers */
+redisReply *fixture_call(fixture *f, int64_t ms, const char *command, const char *argument);
+bool        fixture_echo(fixture *f, int64_t ms); /* false: no answer; another's answer fails the test */
+void        fixture_await_echo(fixture *f);     /* until it answers */
 
 /* A command by itself. */
-typedef struct note {
+typedef struct echo {
     hf__command command;
     char       *text;
     char        expected[HF_ID_HEX];
@@ -55,13 +55,13 @@ typedef struct note {
     bool        answered, wrong;
     char        reason[400];
     int         calls;
-} note;
+} echo;
 
-void hf__note_prepare(note *n, int64_t ms);
-void hf__note_await(const note *n);
+void echo_prepare(echo *e, int64_t ms);
+void echo_await(const echo *e);
 
-int hf__bed_start_server(void **state);
-int hf__bed_end_server(void **state);
+int fixture_start_server(void **state);
+int fixture_end_server(void **state);
 
 /* Returns a command in RESP. The caller frees it. */
 char *format_command(size_t *len, const char *command, const char *argument);

@@ -12,51 +12,51 @@
 
 #include "stores/redis/unit_fixture.h"
 
-typedef struct crowd {
-    bed        *b;
+typedef struct stress {
+    fixture        *f;
     int64_t     until_us;
     atomic_long answered, unanswered;
     atomic_bool wrong;
-} crowd;
+} stress;
 
-static void drive_one(crowd *c, int64_t ms)
+static void drive_one(stress *c, int64_t ms)
 {
-    note n;
+    echo e;
 
-    hf__note_prepare(&n, ms);
-    hf__multiplexer_submit(c->b->mux, &n.command, true);
-    hf__multiplexer_drive(c->b->mux, &n.finished, n.command.deadline_us);
-    if (n.calls != 1 || n.wrong)
+    echo_prepare(&e, ms);
+    hf__multiplexer_submit(c->f->mux, &e.command, true);
+    hf__multiplexer_drive(c->f->mux, &e.finished, e.command.deadline_us);
+    if (e.calls != 1 || e.wrong)
         atomic_store(&c->wrong, true);
-    atomic_fetch_add(n.answered ? &c->answered : &c->unanswered, 1);
-    free(n.text);
+    atomic_fetch_add(e.answered ? &c->answered : &c->unanswered, 1);
+    free(e.text);
 }
 
-static void many_undriven(crowd *c, size_t count, bool together)
+static void many_undriven(stress *c, size_t count, bool together)
 {
-    note         notes[16];
+    echo         echoes[16];
     hf__command *commands[16] = {NULL};
 
     for (size_t i = 0; i < count; i++) {
-        hf__note_prepare(&notes[i], TIMEOUT_MS);
-        commands[i] = &notes[i].command;
+        echo_prepare(&echoes[i], TIMEOUT_MS);
+        commands[i] = &echoes[i].command;
         if (!together)
-            hf__multiplexer_submit(c->b->mux, commands[i], false);
+            hf__multiplexer_submit(c->f->mux, commands[i], false);
     }
     if (together)
-        hf__multiplexer_submit_all(c->b->mux, commands, count, false);
+        hf__multiplexer_submit_all(c->f->mux, commands, count, false);
     for (size_t i = 0; i < count; i++) {
-        hf__note_await(&notes[i]);
-        if (notes[i].calls != 1 || notes[i].wrong)
+        echo_await(&echoes[i]);
+        if (echoes[i].calls != 1 || echoes[i].wrong)
             atomic_store(&c->wrong, true);
-        atomic_fetch_add(notes[i].answered ? &c->answered : &c->unanswered, 1);
-        free(notes[i].text);
+        atomic_fetch_add(echoes[i].answered ? &c->answered : &c->unanswered, 1);
+        free(echoes[i].text);
     }
 }
 
-static void *crowd_run(void *arg)
+static void *stress_thread(void *arg)
 {
-    crowd *c = arg;
+    stress *c = arg;
 
     while (hf__now_us() < c->until_us) {
         switch (hf__random_below(8)) {
@@ -73,17 +73,17 @@ static void *crowd_run(void *arg)
     return NULL;
 }
 
-static void run_crowd(crowd *c, bed *b, int64_t ms, void (*trouble)(crowd *c, void *arg), void *arg)
+static void run_stress(stress *c, fixture *f, int64_t ms, void (*fault)(stress *c, void *arg), void *arg)
 {
     pthread_t threads[12];
 
     memset(c, 0, sizeof *c);
-    c->b = b;
+    c->f = f;
     c->until_us = hf__after_ms(hf__now_us(), ms);
     for (size_t i = 0; i < 12; i++)
-        assert_int_equal(pthread_create(&threads[i], NULL, crowd_run, c), 0);
-    while (trouble != NULL && hf__now_us() < c->until_us)
-        trouble(c, arg);
+        assert_int_equal(pthread_create(&threads[i], NULL, stress_thread, c), 0);
+    while (fault != NULL && hf__now_us() < c->until_us)
+        fault(c, arg);
     for (size_t i = 0; i < 12; i++)
         pthread_join(threads[i], NULL);
     assert_false(c->wrong);
@@ -92,18 +92,18 @@ static void run_crowd(crowd *c, bed *b, int64_t ms, void (*trouble)(crowd *c, vo
 
 static void each_thread_gets_its_own_answers(void **state)
 {
-    bed   b;
-    crowd c;
+    fixture   f;
+    stress c;
 
     (void)state;
-    hf__bed_open(&b, redis_url(hf__bed_server));
-    run_crowd(&c, &b, 1500, NULL, NULL);
+    fixture_open(&f, redis_url(fixture_server));
+    run_stress(&c, &f, 1500, NULL, NULL);
     assert_true(c.unanswered < c.answered);
-    assert_int_equal(hf__multiplexer_generation(b.mux), 0);
-    hf__bed_close(&b);
+    assert_int_equal(hf__multiplexer_generation(f.mux), 0);
+    fixture_close(&f);
 }
 
-static void make_trouble(crowd *c, void *arg)
+static void inject_fault(stress *c, void *arg)
 {
     proxy *p = arg;
 
@@ -112,33 +112,33 @@ static void make_trouble(crowd *c, void *arg)
         proxy_drop(p, hf__random_below(2) == 0 ? PROXY_RST : PROXY_FIN);
         break;
     case 1:
-        hf__multiplexer_reconnect(c->b->mux);
+        hf__multiplexer_reconnect(c->f->mux);
         break;
     case 2:
-        redis_do(hf__bed_server, "CLIENT KILL TYPE normal SKIPME yes");
+        redis_do(fixture_server, "CLIENT KILL TYPE normal SKIPME yes");
         break;
     default:
-        redis_stop(hf__bed_server);
+        redis_stop(fixture_server);
         usleep(20000);
-        redis_cont(hf__bed_server);
+        redis_cont(fixture_server);
     }
     usleep((useconds_t)(1000 * hf__random_below(150)));
 }
 
 static void each_thread_gets_its_own_answers_in_trouble(void **state)
 {
-    proxy *p = proxy_start(redis_upstream(hf__bed_server));
-    bed    b;
-    crowd  c;
+    proxy *p = proxy_start(redis_upstream(fixture_server));
+    fixture    f;
+    stress  c;
 
     (void)state;
-    hf__bed_open_proxy(&b, p);
+    fixture_open_proxy(&f, p);
     proxy_add(p,
               &(proxy_rule){.way = PROXY_DOWN, .what = PROXY_DELAY, .delay_ms = 1, .jitter_ms = 8, .per_mille = 300});
-    run_crowd(&c, &b, 3000, make_trouble, p);
-    hf__bed_echo_at_last(&b);
-    assert_true(hf__multiplexer_generation(b.mux) > 1);
-    hf__bed_close(&b);
+    run_stress(&c, &f, 3000, inject_fault, p);
+    fixture_await_echo(&f);
+    assert_true(hf__multiplexer_generation(f.mux) > 1);
+    fixture_close(&f);
     proxy_end(p);
 }
 
@@ -153,79 +153,79 @@ static void signals_disturb_nobody(void **state)
     const struct sigaction act = {.sa_handler = interrupt_nothing};
     const struct itimerval storm = {{0, 1000}, {0, 1000}}, calm = {{0, 0}, {0, 0}};
     struct sigaction       before;
-    bed                    b;
-    crowd                  c;
+    fixture                    f;
+    stress                  c;
     int64_t                begin_us;
 
     (void)state;
     sigaction(SIGALRM, &act, &before);
     setitimer(ITIMER_REAL, &storm, NULL);
-    hf__bed_open(&b, redis_url(hf__bed_server));
-    run_crowd(&c, &b, 500, NULL, NULL);
+    fixture_open(&f, redis_url(fixture_server));
+    run_stress(&c, &f, 500, NULL, NULL);
     for (unsigned i = 1; i <= 3; i++) {
-        hf__multiplexer_reconnect(b.mux);
-        assert_true(hf__bed_echo(&b, PATIENCE_MS));
-        assert_int_equal(hf__multiplexer_generation(b.mux), i);
+        hf__multiplexer_reconnect(f.mux);
+        assert_true(fixture_echo(&f, PATIENCE_MS));
+        assert_int_equal(hf__multiplexer_generation(f.mux), i);
     }
-    redis_stop(hf__bed_server);
+    redis_stop(fixture_server);
     begin_us = hf__now_us();
-    assert_false(hf__bed_echo(&b, 150));
+    assert_false(fixture_echo(&f, 150));
     assert_true(hf__now_us() - begin_us >= 149 * HF_US_PER_MS);
-    redis_cont(hf__bed_server);
+    redis_cont(fixture_server);
     setitimer(ITIMER_REAL, &calm, NULL);
     sigaction(SIGALRM, &before, NULL);
-    hf__bed_echo_at_last(&b);
-    hf__bed_close(&b);
+    fixture_await_echo(&f);
+    fixture_close(&f);
 }
 
 /* Closing answers to everybody, with a driver inside and without. */
 typedef struct driver {
     hf__multiplexer *mux;
-    note      note;
+    echo      echo;
 } driver;
 
 static void *drive_until_closed(void *arg)
 {
     driver *d = arg;
 
-    hf__multiplexer_drive(d->mux, &d->note.finished, d->note.command.deadline_us);
+    hf__multiplexer_drive(d->mux, &d->echo.finished, d->echo.command.deadline_us);
     return NULL;
 }
 
 static void closing_answers_everybody(void **state)
 {
-    bed       b;
-    note      n[20];
+    fixture       f;
+    echo      e[20];
     driver    drivers[3];
     pthread_t threads[3];
 
     (void)state;
-    hf__bed_open(&b, redis_url(hf__bed_server));
-    redis_stop(hf__bed_server);
+    fixture_open(&f, redis_url(fixture_server));
+    redis_stop(fixture_server);
     for (size_t i = 0; i < 20; i++) {
-        hf__note_prepare(&n[i], PATIENCE_MS);
-        hf__multiplexer_submit(b.mux, &n[i].command, false);
+        echo_prepare(&e[i], PATIENCE_MS);
+        hf__multiplexer_submit(f.mux, &e[i].command, false);
     }
     for (size_t i = 0; i < 3; i++) {
-        drivers[i].mux = b.mux;
-        hf__note_prepare(&drivers[i].note, PATIENCE_MS);
-        hf__multiplexer_submit(b.mux, &drivers[i].note.command, true);
+        drivers[i].mux = f.mux;
+        echo_prepare(&drivers[i].echo, PATIENCE_MS);
+        hf__multiplexer_submit(f.mux, &drivers[i].echo.command, true);
         assert_int_equal(pthread_create(&threads[i], NULL, drive_until_closed, &drivers[i]), 0);
     }
     usleep(50000);
-    hf__bed_close(&b);
+    fixture_close(&f);
     for (size_t i = 0; i < 3; i++) {
         pthread_join(threads[i], NULL);
-        assert_int_equal(drivers[i].note.calls, 1);
-        assert_false(drivers[i].note.answered || drivers[i].note.wrong);
-        free(drivers[i].note.text);
+        assert_int_equal(drivers[i].echo.calls, 1);
+        assert_false(drivers[i].echo.answered || drivers[i].echo.wrong);
+        free(drivers[i].echo.text);
     }
     for (size_t i = 0; i < 20; i++) {
-        assert_int_equal(n[i].calls, 1);
-        assert_false(n[i].answered || n[i].wrong);
-        free(n[i].text);
+        assert_int_equal(e[i].calls, 1);
+        assert_false(e[i].answered || e[i].wrong);
+        free(e[i].text);
     }
-    redis_cont(hf__bed_server);
+    redis_cont(fixture_server);
 }
 
 int main(void)
@@ -237,5 +237,5 @@ int main(void)
         cmocka_unit_test(closing_answers_everybody),
     };
 
-    return cmocka_run_group_tests_name("redis-crowd", tests, hf__bed_start_server, hf__bed_end_server);
+    return cmocka_run_group_tests_name("redis-crowd", tests, fixture_start_server, fixture_end_server);
 }

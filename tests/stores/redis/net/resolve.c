@@ -22,7 +22,7 @@ static redis_server *one, *two;
 
 /* ---- the name service ---- */
 
-static atomic_int slow_ms, moving_port, asked;
+static atomic_int slow_ms, moving_port, calls;
 
 /* A list as the library's: one piece of memory per element. */
 static struct addrinfo *element(int port, struct addrinfo *next)
@@ -49,7 +49,7 @@ __attribute__((visibility("hidden"))) int getaddrinfo(const char *name, const ch
     (void)service;
     if (hints != NULL && (hints->ai_flags & AI_NUMERICHOST))
         return EAI_NONAME;
-    atomic_fetch_add(&asked, 1);
+    atomic_fetch_add(&calls, 1);
     if (strcmp(name, "slow.test") == 0)
         usleep((useconds_t)atomic_load(&slow_ms) * 1000);
     if (strcmp(name, "gone.test") == 0)
@@ -73,11 +73,11 @@ __attribute__((visibility("hidden"))) void freeaddrinfo(struct addrinfo *list)
 /* ---- a client ---- */
 
 /* Which of the two servers answers? 0: none. */
-static int who(bed *b)
+static int server_number(fixture *f)
 {
     size_t      len;
     char       *text = format_command(&len, "GET", "who");
-    redisReply *reply = hf__multiplexer_call(b->mux, text, len, hf__after_ms(hf__now_us(), TIMEOUT_MS), &b->err);
+    redisReply *reply = hf__multiplexer_call(f->mux, text, len, hf__after_ms(hf__now_us(), TIMEOUT_MS), &f->err);
     int         number = 0;
 
     free(text);
@@ -88,79 +88,79 @@ static int who(bed *b)
     return number;
 }
 
-static void await_who(bed *b, int number)
+static void await_server(fixture *f, int number)
 {
-    for (int64_t until_us = hf__after_ms(hf__now_us(), PATIENCE_MS); who(b) != number; usleep(5000))
+    for (int64_t until_us = hf__after_ms(hf__now_us(), PATIENCE_MS); server_number(f) != number; usleep(5000))
         if (hf__now_us() > until_us)
-            fail_msg("%s", b->err.text);
+            fail_msg("%s", f->err.text);
 }
 
 /* N10: a name service that says nothing costs the caller his own time, and no thread per try. */
 static void a_silent_name_service_is_left_behind(void **state)
 {
     int64_t   begin_us = hf__now_us();
-    bed       b;
+    fixture       f;
     hf__connection *links[40];
     int       refused = 0;
 
     (void)state;
     atomic_store(&slow_ms, 3000);
-    assert_int_equal(hf__bed_try(&b, "redis://slow.test"), HF_EUNREACHABLE);
-    assert_non_null(strstr(b.err.text, "slow.test"));
-    assert_non_null(strstr(b.err.text, "resolved in time"));
+    assert_int_equal(fixture_try_open(&f, "redis://slow.test"), HF_EUNREACHABLE);
+    assert_non_null(strstr(f.err.text, "slow.test"));
+    assert_non_null(strstr(f.err.text, "resolved in time"));
     assert_true(hf__now_us() - begin_us < 2900 * HF_US_PER_MS);
     for (size_t i = 0; i < 40; i++) {
-        links[i] = hf__connection_new(&b.config, &b.endpoint, hf__after_ms(hf__now_us(), TIMEOUT_MS));
-        refused += hf__connection_advance(links[i], &b.err) < 0;
+        links[i] = hf__connection_new(&f.config, &f.endpoint, hf__after_ms(hf__now_us(), TIMEOUT_MS));
+        refused += hf__connection_advance(links[i], &f.err) < 0;
     }
     for (size_t i = 0; i < 40; i++)
         hf__connection_close(links[i]);
     if (hf__now_us() - begin_us < 2900 * HF_US_PER_MS) { /* else some may have ended meanwhile */
         assert_true(refused >= 40 - 16);
-        assert_true(atomic_load(&asked) <= 16);
+        assert_true(atomic_load(&calls) <= 16);
     }
-    hf__bed_close(&b);
+    fixture_close(&f);
     atomic_store(&slow_ms, 0);
-    hf__bed_open(&b, "redis://slow.test");
-    assert_int_equal(who(&b), 1);
-    hf__bed_close(&b);
+    fixture_open(&f, "redis://slow.test");
+    assert_int_equal(server_number(&f), 1);
+    fixture_close(&f);
 }
 
 /* B56: the name leads elsewhere now, and the old server is no master any more. */
 static void a_name_that_moved_is_followed(void **state)
 {
-    bed b;
+    fixture f;
 
     (void)state;
-    hf__bed_open(&b, "redis://moving.test");
-    assert_int_equal(who(&b), 1);
+    fixture_open(&f, "redis://moving.test");
+    assert_int_equal(server_number(&f), 1);
     redis_do(one, "REPLICAOF 127.0.0.1 %d", redis_port(two));
     atomic_store(&moving_port, redis_port(two));
-    hf__multiplexer_reconnect(b.mux);
-    await_who(&b, 2);
-    assert_int_equal(hf__multiplexer_generation(b.mux), 1);
+    hf__multiplexer_reconnect(f.mux);
+    await_server(&f, 2);
+    assert_int_equal(hf__multiplexer_generation(f.mux), 1);
     redis_do(one, "REPLICAOF NO ONE");
     redis_do(one, "SET who 1");
     atomic_store(&moving_port, redis_port(one));
     redis_do(two, "CLIENT KILL TYPE normal SKIPME yes");
-    await_who(&b, 1);
-    hf__bed_close(&b);
+    await_server(&f, 1);
+    fixture_close(&f);
 }
 
 /* N11: several addresses, the first ones dead. */
 static void every_address_is_tried(void **state)
 {
-    bed  b;
+    fixture  f;
     char address[400];
 
     (void)state;
-    hf__bed_open(&b, "redis://gone.test,several.test");
-    assert_int_equal(who(&b), 1);
-    assert_string_equal(hf__multiplexer_address(b.mux, address, sizeof address), "several.test:6379 (127.0.0.1)");
-    hf__bed_close(&b);
-    assert_int_equal(hf__bed_try(&b, "redis://gone.test"), HF_EUNREACHABLE);
-    assert_non_null(strstr(b.err.text, "cannot resolve"));
-    hf__bed_close(&b);
+    fixture_open(&f, "redis://gone.test,several.test");
+    assert_int_equal(server_number(&f), 1);
+    assert_string_equal(hf__multiplexer_address(f.mux, address, sizeof address), "several.test:6379 (127.0.0.1)");
+    fixture_close(&f);
+    assert_int_equal(fixture_try_open(&f, "redis://gone.test"), HF_EUNREACHABLE);
+    assert_non_null(strstr(f.err.text, "cannot resolve"));
+    fixture_close(&f);
 }
 
 static int start_servers(void **state)

@@ -16,7 +16,7 @@
 static hf__redis_config config;
 static hf_error         err;
 
-static int take(const char *text)
+static int parse(const char *text)
 {
     const hf_store_env env = {.server_timeout_ms = 1234, .program = "a b", .pid = 77};
     hf_url             url;
@@ -31,7 +31,7 @@ static int take(const char *text)
 
 static void accept(const char *text)
 {
-    if (take(text) != HF_OK)
+    if (parse(text) != HF_OK)
         fail_msg("%s is refused: %s", text, err.text);
 }
 
@@ -39,7 +39,7 @@ static void refuse(const char *text, const char *reason)
 {
     static const hf__redis_config nothing;
 
-    if (take(text) != HF_EINVALID)
+    if (parse(text) != HF_EINVALID)
         fail_msg("%s is taken", text);
     if (strstr(err.text, reason) == NULL)
         fail_msg("%s is refused with: %s", text, err.text);

@@ -10,14 +10,14 @@
 
 #define ACL_LINE "docs/stores/redis.md has the ACL line"
 
-typedef struct told {
+typedef struct error_case {
     const char *server;
-    const char *says;
+    const char *text;
     int         status;
     const char *remedy; /* stands in the error's text */
-} told;
+} error_case;
 
-static const told errors[] = {
+static const error_case errors[] = {
     {"Redis 6.2", "NOPERM this user has no permissions to run the 'evalsha' command or its subcommand", HF_EREFUSED,
      ACL_LINE},
     {"Redis 7.0", "ERR The user executing the script can't run this command or subcommand script: 0a1b, on x:1.",
@@ -55,7 +55,7 @@ static void what_a_user_may_not_do_is_told_with_the_acl_line(void **state)
     assert_int_equal(hf__event_loop_open(&loop, &err), HF_OK);
     assert_int_equal(hf__multiplexer_new_lazy(&mux, &config, &endpoint, &env, loop, &err), HF_OK);
     for (size_t i = 0; i < sizeof errors / sizeof errors[0]; i++) {
-        char      *text = strdup(errors[i].says);
+        char      *text = strdup(errors[i].text);
         redisReply reply = {.type = REDIS_REPLY_ERROR, .str = text, .len = strlen(text)};
 
         if (hf__reply_error(mux, &reply, &err) != errors[i].status || strstr(err.text, errors[i].remedy) == NULL)
@@ -68,7 +68,7 @@ static void what_a_user_may_not_do_is_told_with_the_acl_line(void **state)
 }
 
 /* The answer to INFO in the hello of a connection that wants a server, or a Sentinel. */
-static int greeted(bool wants_sentinel, const char *info_text, char *said, size_t size)
+static int handshake_with(bool wants_sentinel, const char *info_text, char *message, size_t size)
 {
     char             client_name[] = "test";
     hf__redis_config config = {.is_sentinel = wants_sentinel, .client_name = client_name};
@@ -76,16 +76,16 @@ static int greeted(bool wants_sentinel, const char *info_text, char *said, size_
     hf__handshake        handshake;
     hf_error         err = {.text = ""};
     size_t           len;
-    char            *text = strdup(info_text), *hail = hf__handshake_begin(&handshake, &config, &info, &len);
+    char            *text = strdup(info_text), *commands = hf__handshake_begin(&handshake, &config, &info, &len);
     redisReply       ok = {.type = REDIS_REPLY_STATUS, .str = (char[]){"OK"}, .len = 2};
     redisReply       reply = {.type = REDIS_REPLY_STRING, .str = text, .len = strlen(text)};
     int              status;
 
-    assert_non_null(hail);
+    assert_non_null(commands);
     assert_int_equal(hf__handshake_on_reply(&handshake, &config, &ok, "there", &err), HF_OK); /* CLIENT SETNAME */
     status = hf__handshake_on_reply(&handshake, &config, &reply, "there", &err);
-    snprintf(said, size, "%s", err.text);
-    free(hail);
+    snprintf(message, size, "%s", err.text);
+    free(commands);
     free(text);
     return status;
 }
@@ -96,16 +96,16 @@ static void a_sentinel_of_valkey_is_recognised_behind_a_url_for_a_server(void **
                                             "redis_version:7.2.4\r\nserver_name:valkey\r\nserver_mode:sentinel\r\n"};
     static const char *const servers[] = {"redis_version:7.0.15\r\nredis_mode:standalone\r\n",
                                           "redis_version:7.2.4\r\nserver_name:valkey\r\nserver_mode:standalone\r\n"};
-    char                     said[400];
+    char                     message[400];
 
     (void)state;
     for (size_t i = 0; i < 2; i++) {
-        assert_int_equal(greeted(false, servers[i], said, sizeof said), HF_OK);
-        assert_int_equal(greeted(true, sentinels[i], said, sizeof said), HF_OK);
-        assert_int_equal(greeted(false, sentinels[i], said, sizeof said), HF_EREFUSED);
-        assert_non_null(strstr(said, "redis-sentinel://"));
-        assert_int_equal(greeted(true, servers[i], said, sizeof said), HF_EREFUSED);
-        assert_non_null(strstr(said, "no Sentinel"));
+        assert_int_equal(handshake_with(false, servers[i], message, sizeof message), HF_OK);
+        assert_int_equal(handshake_with(true, sentinels[i], message, sizeof message), HF_OK);
+        assert_int_equal(handshake_with(false, sentinels[i], message, sizeof message), HF_EREFUSED);
+        assert_non_null(strstr(message, "redis-sentinel://"));
+        assert_int_equal(handshake_with(true, servers[i], message, sizeof message), HF_EREFUSED);
+        assert_non_null(strstr(message, "no Sentinel"));
     }
 }
 

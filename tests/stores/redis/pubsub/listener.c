@@ -37,145 +37,145 @@ static int tear_down(void **state)
 
 static void a_watch_is_news_once_it_is_confirmed(void **state)
 {
-    room     r;
+    fixture     f;
     hf_claim a, b;
 
     (void)state;
-    room_open(&r, server, "", true);
-    a = claim_refused(&r, "a", HF__LISTEN_OWN);
-    b = claim_refused(&r, "b", HF__LISTEN_OWN); /* refused before anything was confirmed, watched later */
-    hf__listener_watch(r.listener, &a, false, 0);
-    assert_true(room_await(&r, 1));
-    assert_memory_equal(&r.last_claim, &a.id, sizeof a.id);
+    fixture_open(&f, server, "", true);
+    a = claim_refused(&f, "a", HF__LISTEN_OWN);
+    b = claim_refused(&f, "b", HF__LISTEN_OWN); /* refused before anything was confirmed, watched later */
+    hf__listener_watch(f.listener, &a, false, 0);
+    assert_true(fixture_await(&f, 1));
+    assert_memory_equal(&f.last_claim, &a.id, sizeof a.id);
     assert_int_equal(redis_channels(server), 1);
-    room_forget(&r);
-    hf__listener_watch(r.listener, &b, false, 0);
-    assert_int_equal(room_posts(&r), 1);
-    assert_memory_equal(&r.last_claim, &b.id, sizeof b.id);
-    room_close(&r);
+    fixture_reset_posts(&f);
+    hf__listener_watch(f.listener, &b, false, 0);
+    assert_int_equal(fixture_posts(&f), 1);
+    assert_memory_equal(&f.last_claim, &b.id, sizeof b.id);
+    fixture_close(&f);
 }
 
 /* The steady state: what was heard all along needs no second look. */
 static void who_heard_all_along_is_left_in_peace(void **state)
 {
-    room     r;
+    fixture     f;
     hf_claim a;
 
     (void)state;
-    room_open(&r, server, "", true);
-    a = claim_refused(&r, "a", HF__LISTEN_OWN);
-    hf__listener_watch(r.listener, &a, false, 0);
-    room_must_hear(&r);
+    fixture_open(&f, server, "", true);
+    a = claim_refused(&f, "a", HF__LISTEN_OWN);
+    hf__listener_watch(f.listener, &a, false, 0);
+    fixture_await_subscribed(&f);
     redis_forget(server);
     for (int i = 0; i < 100; i++) {
-        a = claim_refused(&r, "a", HF__LISTEN_OWN);
-        hf__listener_watch(r.listener, &a, false, 0);
-        hf__listener_watch(r.listener, &a, true, 0);
-        hf__listener_unwatch(r.listener, &a);
-        hf__listener_unwatch(r.listener, &a);
+        a = claim_refused(&f, "a", HF__LISTEN_OWN);
+        hf__listener_watch(f.listener, &a, false, 0);
+        hf__listener_watch(f.listener, &a, true, 0);
+        hf__listener_unwatch(f.listener, &a);
+        hf__listener_unwatch(f.listener, &a);
     }
-    rest_ms(100);
-    assert_int_equal(room_posts(&r), 0);
+    sleep_ms(100);
+    assert_int_equal(fixture_posts(&f), 0);
     assert_int_equal(redis_commands(server), 0);
-    room_close(&r);
+    fixture_close(&f);
 }
 
 static void messages_reach_whom_they_are_for(void **state)
 {
-    room     r;
+    fixture     f;
     hf_claim a;
 
     (void)state;
-    room_open(&r, server, "prefix=p:", true);
-    a = claim_refused(&r, "a", HF__LISTEN_OWN);
-    hf__listener_watch(r.listener, &a, false, 0);
-    room_must_hear(&r);
-    publish(&r, "n", "some name");
-    assert_true(room_await(&r, 1));
-    assert_string_equal(r.last_name, "some name");
-    publish_claim(&r, &a);
-    assert_true(room_await(&r, 2));
-    assert_int_equal(r.claims, 1);
-    assert_memory_equal(&r.last_claim, &a.id, sizeof a.id);
+    fixture_open(&f, server, "prefix=p:", true);
+    a = claim_refused(&f, "a", HF__LISTEN_OWN);
+    hf__listener_watch(f.listener, &a, false, 0);
+    fixture_await_subscribed(&f);
+    publish(&f, "n", "some name");
+    assert_true(fixture_await(&f, 1));
+    assert_string_equal(f.last_name, "some name");
+    publish_claim(&f, &a);
+    assert_true(fixture_await(&f, 2));
+    assert_int_equal(f.claims, 1);
+    assert_memory_equal(&f.last_claim, &a.id, sizeof a.id);
     /* What is no message of ours is none. */
-    publish(&r, "", "");
-    publish(&r, "n", "");
-    publish(&r, "c", "12");
-    publish(&r, "c", "99999999999999999999999999999999999999999");
-    publish(&r, "x", "a");
-    redis_do(server, "PUBLISH %s %b", r.channel, "n\0b", (size_t)3);
-    assert_true(room_await(&r, 3)); /* the last one is a name, if a strange one */
-    rest_ms(50);
-    assert_int_equal(room_posts(&r), 3);
-    room_close(&r);
+    publish(&f, "", "");
+    publish(&f, "n", "");
+    publish(&f, "c", "12");
+    publish(&f, "c", "99999999999999999999999999999999999999999");
+    publish(&f, "x", "a");
+    redis_do(server, "PUBLISH %s %b", f.channel, "n\0b", (size_t)3);
+    assert_true(fixture_await(&f, 3)); /* the last one is a name, if a strange one */
+    sleep_ms(50);
+    assert_int_equal(fixture_posts(&f), 3);
+    fixture_close(&f);
 }
 
 static void redissons_channels_are_heard(void **state)
 {
-    room     r;
+    fixture     f;
     hf_claim mutex, fair, sem, same;
 
     (void)state;
-    room_open(&r, server, "prefix=p:", true);
-    mutex = claim_refused(&r, "m", HF__LISTEN_SHARED);
-    fair = claim_refused(&r, "f", HF__LISTEN_FAIR);
+    fixture_open(&f, server, "prefix=p:", true);
+    mutex = claim_refused(&f, "m", HF__LISTEN_SHARED);
+    fair = claim_refused(&f, "f", HF__LISTEN_FAIR);
     fair.fair = true;
-    sem = claim_refused(&r, "s", HF__LISTEN_SHARED);
+    sem = claim_refused(&f, "s", HF__LISTEN_SHARED);
     sem.kind = HF_KIND_SEMAPHORE;
     sem.mode = HF_MODE_COUNTED;
     same = sem;
     assert_true(hf__id_random(&same.id));
-    hf__listener_watch(r.listener, &mutex, false, 0);
-    hf__listener_watch(r.listener, &fair, false, 0);
-    hf__listener_watch(r.listener, &sem, false, 0);
-    hf__listener_watch(r.listener, &same, false, 0);
-    assert_true(room_await_channels(&r, 4, 5000));
-    room_must_hear(&r);
+    hf__listener_watch(f.listener, &mutex, false, 0);
+    hf__listener_watch(f.listener, &fair, false, 0);
+    hf__listener_watch(f.listener, &sem, false, 0);
+    hf__listener_watch(f.listener, &same, false, 0);
+    assert_true(fixture_await_channels(&f, 4, 5000));
+    fixture_await_subscribed(&f);
     assert_int_equal(redis_int(server, "PUBLISH redisson_lock__channel:{p:m} 0"), 1);
-    assert_true(room_await(&r, 1));
-    assert_string_equal(r.last_name, "m");
+    assert_true(fixture_await(&f, 1));
+    assert_string_equal(f.last_name, "m");
     assert_int_equal(redis_int(server, "PUBLISH redisson_sc:{p:s} 3"), 1);
-    assert_true(room_await(&r, 2));
-    assert_string_equal(r.last_name, "s");
+    assert_true(fixture_await(&f, 2));
+    assert_string_equal(f.last_name, "s");
     char owner[HF__OWNER_TEXT];
-    hf__layout_owner(&r.env.client, &fair, owner);
+    hf__layout_owner(&f.env.client, &fair, owner);
     assert_int_equal(redis_int(server, "PUBLISH redisson_lock__channel:{p:f}:%s 0", owner), 1);
-    assert_true(room_await(&r, 3));
-    assert_int_equal(r.claims, 1);
-    assert_memory_equal(&r.last_claim, &fair.id, sizeof fair.id);
-    room_close(&r);
+    assert_true(fixture_await(&f, 3));
+    assert_int_equal(f.claims, 1);
+    assert_memory_equal(&f.last_claim, &fair.id, sizeof fair.id);
+    fixture_close(&f);
 }
 
 /* The server takes note of a connection's end when it comes to it: on a busy machine after the next test has begun. */
 static void await_no_clients(void)
 {
     for (int i = 0; i < 2000 && redis_clients(server) > 0; i++)
-        rest_ms(10);
+        sleep_ms(10);
     assert_int_equal(redis_clients(server), 0);
 }
 
 /* R20, B51: nothing is left behind, neither on the server nor here. */
 static void subscriptions_are_given_back(void **state)
 {
-    room     r;
+    fixture     f;
     hf_claim a, b;
 
     (void)state;
     await_no_clients();
-    room_open(&r, server, "", true);
-    a = claim_refused(&r, "a", HF__LISTEN_SHARED);
-    b = claim_refused(&r, "b", HF__LISTEN_OWN);
-    hf__listener_watch(r.listener, &a, true, 0); /* nobody dozes, though: the pump must see to it all the same */
-    hf__listener_watch(r.listener, &b, false, 0);
-    assert_true(room_await_channels(&r, 2, 5000));
+    fixture_open(&f, server, "", true);
+    a = claim_refused(&f, "a", HF__LISTEN_SHARED);
+    b = claim_refused(&f, "b", HF__LISTEN_OWN);
+    hf__listener_watch(f.listener, &a, true, 0); /* nobody dozes, though: the pump must see to it all the same */
+    hf__listener_watch(f.listener, &b, false, 0);
+    assert_true(fixture_await_channels(&f, 2, 5000));
     assert_int_equal(redis_clients(server), 1);
-    hf__listener_unwatch(r.listener, &a);
-    assert_true(room_await_channels(&r, 1, 5000));
+    hf__listener_unwatch(f.listener, &a);
+    assert_true(fixture_await_channels(&f, 1, 5000));
     assert_int_equal(redis_clients(server), 1);
-    hf__listener_unwatch(r.listener, &b);
-    assert_true(room_await_channels(&r, 0, 5000));
+    hf__listener_unwatch(f.listener, &b);
+    assert_true(fixture_await_channels(&f, 0, 5000));
     await_no_clients();
-    room_close(&r);
+    fixture_close(&f);
 }
 
 /* R20: five thousand names, by one channel of ours or by a channel each, and all is back afterwards. */
@@ -185,32 +185,32 @@ static void five_thousand_waiters(void **state)
     static hf_claim claims[MANY];
     static char     names[MANY][24];
     int64_t         began_ms;
-    room            r;
+    fixture            f;
 
     (void)state;
-    room_open(&r, server, "", true);
+    fixture_open(&f, server, "", true);
     for (int listen_on = HF__LISTEN_OWN; listen_on <= HF__LISTEN_SHARED; listen_on++) {
-        began_ms = since_ms();
+        began_ms = real_ms();
         for (int i = 0; i < MANY; i++) {
             snprintf(names[i], sizeof names[i], "name:%d", i);
-            claims[i] = claim_refused(&r, names[i], (enum hf__listen_on)listen_on);
-            hf__listener_watch(r.listener, &claims[i], false, 0);
+            claims[i] = claim_refused(&f, names[i], (enum hf__listen_on)listen_on);
+            hf__listener_watch(f.listener, &claims[i], false, 0);
         }
-        assert_true(room_await_channels(&r, listen_on == HF__LISTEN_OWN ? 1 : 1 + MANY, 20000));
+        assert_true(fixture_await_channels(&f, listen_on == HF__LISTEN_OWN ? 1 : 1 + MANY, 20000));
         for (int i = 0; i < MANY; i++)
-            hf__listener_unwatch(r.listener, &claims[i]);
+            hf__listener_unwatch(f.listener, &claims[i]);
         print_message("%d waiters, %s channel each: %d ms\n", MANY, listen_on == HF__LISTEN_OWN ? "no" : "a",
-                      (int)(since_ms() - began_ms));
+                      (int)(real_ms() - began_ms));
     }
-    assert_true(room_await_channels(&r, 0, 20000));
+    assert_true(fixture_await_channels(&f, 0, 20000));
     await_no_clients();
-    room_close(&r);
+    fixture_close(&f);
 }
 
 /* ------------------------------------------------------------------ dozing ------------------------------------ */
 
 typedef struct dozer {
-    room     *room;
+    fixture     *fixture;
     pthread_t thread;
     int64_t   doze_ms;
     int       posts;   /* leaves when there are so many */
@@ -220,117 +220,117 @@ typedef struct dozer {
 static void *doze_run(void *arg)
 {
     dozer  *d = arg;
-    int64_t began_ms = since_ms();
+    int64_t began_ms = real_ms();
 
-    while (room_posts(d->room) < d->posts && since_ms() < began_ms + d->doze_ms)
-        hf__listener_doze(d->room->listener, hf__after_ms(hf__now_us(), began_ms + d->doze_ms - since_ms()));
-    d->took_ms = since_ms() - began_ms;
+    while (fixture_posts(d->fixture) < d->posts && real_ms() < began_ms + d->doze_ms)
+        hf__listener_doze(d->fixture->listener, hf__after_ms(hf__now_us(), began_ms + d->doze_ms - real_ms()));
+    d->took_ms = real_ms() - began_ms;
     return NULL;
 }
 
 static void a_dozer_hears_by_itself(void **state)
 {
-    room     r;
+    fixture     f;
     hf_claim a;
-    dozer    d = {.room = &r, .doze_ms = 10000, .posts = 1};
+    dozer    d = {.fixture = &f, .doze_ms = 10000, .posts = 1};
 
     (void)state;
-    room_open(&r, server, "", true);
-    a = claim_refused(&r, "a", HF__LISTEN_OWN);
-    hf__listener_watch(r.listener, &a, true, 0);
+    fixture_open(&f, server, "", true);
+    a = claim_refused(&f, "a", HF__LISTEN_OWN);
+    hf__listener_watch(f.listener, &a, true, 0);
     for (int round = 0; round < 50; round++) {
         assert_int_equal(pthread_create(&d.thread, NULL, doze_run, &d), 0);
         if (round > 0) { /* the first is woken by the confirmation */
-            publish_claim(&r, &a);
+            publish_claim(&f, &a);
         }
         pthread_join(d.thread, NULL);
-        assert_int_equal(room_posts(&r), 1);
-        assert_true(pthread_equal(r.last_thread, d.thread));
+        assert_int_equal(fixture_posts(&f), 1);
+        assert_true(pthread_equal(f.last_thread, d.thread));
         assert_true(d.took_ms < 5000);
-        room_forget(&r);
+        fixture_reset_posts(&f);
     }
-    room_close(&r);
+    fixture_close(&f);
 }
 
 static void a_doze_ends_in_time(void **state)
 {
-    room    r;
-    dozer   d = {.room = &r, .doze_ms = 300, .posts = 1};
+    fixture    f;
+    dozer   d = {.fixture = &f, .doze_ms = 300, .posts = 1};
     int64_t began_ms;
 
     (void)state;
-    room_open(&r, server, "", true);
+    fixture_open(&f, server, "", true);
     doze_run(&d);
     assert_in_range(d.took_ms, 300, 3000);
-    began_ms = since_ms();
-    hf__listener_wake(r.listener); /* before the doze */
-    hf__listener_doze(r.listener, hf__after_ms(hf__now_us(), 10000));
-    assert_true(since_ms() - began_ms < 5000);
-    room_close(&r);
+    began_ms = real_ms();
+    hf__listener_wake(f.listener); /* before the doze */
+    hf__listener_doze(f.listener, hf__after_ms(hf__now_us(), 10000));
+    assert_true(real_ms() - began_ms < 5000);
+    fixture_close(&f);
 }
 
 static void *one_doze(void *arg)
 {
-    room *r = arg;
+    fixture *f = arg;
 
-    hf__listener_doze(r->listener, hf__after_ms(hf__now_us(), 20000));
+    hf__listener_doze(f->listener, hf__after_ms(hf__now_us(), 20000));
     return NULL;
 }
 
 static void a_rouse_ends_a_doze(void **state)
 {
-    room      r;
+    fixture      f;
     pthread_t thread;
-    int64_t   began_ms = since_ms();
+    int64_t   began_ms = real_ms();
 
     (void)state;
-    room_open(&r, server, "", true);
+    fixture_open(&f, server, "", true);
     for (int i = 0; i < 200; i++) {
-        assert_int_equal(pthread_create(&thread, NULL, one_doze, &r), 0);
+        assert_int_equal(pthread_create(&thread, NULL, one_doze, &f), 0);
         if (i % 2 == 0)
-            rest_ms(1);
-        hf__listener_wake(r.listener);
+            sleep_ms(1);
+        hf__listener_wake(f.listener);
         pthread_join(thread, NULL);
     }
-    assert_true(since_ms() - began_ms < 15000);
-    room_close(&r);
+    assert_true(real_ms() - began_ms < 15000);
+    fixture_close(&f);
 }
 
 /* Many who wait, one of them dozing at a time, as the core has it; messages for all, and some that wait without a
  * thread. Nobody sleeps beyond his message. */
-typedef struct bed {
-    room           *room;
+typedef struct stress {
+    fixture           *fixture;
     pthread_mutex_t mutex;
     bool            taken;
     atomic_bool     stop;
     atomic_int      waits;
-} bed;
+} stress;
 
-static void *crowd_run(void *arg)
+static void *stress_run(void *arg)
 {
-    bed     *b = arg;
-    room    *r = b->room;
-    unsigned dice = (unsigned)(uintptr_t)&dice;
+    stress     *b = arg;
+    fixture    *f = b->fixture;
+    unsigned seed = (unsigned)(uintptr_t)&seed;
 
     while (!b->stop) {
-        bool     dozes = rand_r(&dice) % 4 != 0, mine = false;
-        hf_claim claim = claim_refused(r, "crowd", rand_r(&dice) % 3 == 0 ? HF__LISTEN_SHARED : HF__LISTEN_OWN);
-        hf__listener_watch(r->listener, &claim, dozes, 0);
+        bool     dozes = rand_r(&seed) % 4 != 0, mine = false;
+        hf_claim claim = claim_refused(f, "crowd", rand_r(&seed) % 3 == 0 ? HF__LISTEN_SHARED : HF__LISTEN_OWN);
+        hf__listener_watch(f->listener, &claim, dozes, 0);
         pthread_mutex_lock(&b->mutex);
         if (dozes && !b->taken)
             b->taken = mine = true;
         pthread_mutex_unlock(&b->mutex);
         if (mine)
-            hf__listener_doze(r->listener, hf__after_ms(hf__now_us(), rand_r(&dice) % 50));
+            hf__listener_doze(f->listener, hf__after_ms(hf__now_us(), rand_r(&seed) % 50));
         else
-            rest_ms(rand_r(&dice) % 3);
+            sleep_ms(rand_r(&seed) % 3);
         pthread_mutex_lock(&b->mutex);
         if (mine)
             b->taken = false;
-        else if (b->taken && rand_r(&dice) % 4 == 0)
-            hf__listener_wake(r->listener);
+        else if (b->taken && rand_r(&seed) % 4 == 0)
+            hf__listener_wake(f->listener);
         pthread_mutex_unlock(&b->mutex);
-        hf__listener_unwatch(r->listener, &claim);
+        hf__listener_unwatch(f->listener, &claim);
         b->waits++;
     }
     return NULL;
@@ -339,19 +339,19 @@ static void *crowd_run(void *arg)
 static void a_crowd(void **state)
 {
     enum { THREADS = 6 };
-    room      r;
-    bed       b = {.room = &r};
+    fixture      f;
+    stress       b = {.fixture = &f};
     pthread_t threads[THREADS];
     int64_t   until_ms;
 
     (void)state;
-    room_open(&r, server, "", true);
+    fixture_open(&f, server, "", true);
     pthread_mutex_init(&b.mutex, NULL);
     for (int i = 0; i < THREADS; i++)
-        assert_int_equal(pthread_create(&threads[i], NULL, crowd_run, &b), 0);
-    until_ms = since_ms() + 1500;
-    for (int i = 0; since_ms() < until_ms; i++) {
-        publish(&r, "n", "crowd");
+        assert_int_equal(pthread_create(&threads[i], NULL, stress_run, &b), 0);
+    until_ms = real_ms() + 1500;
+    for (int i = 0; real_ms() < until_ms; i++) {
+        publish(&f, "n", "crowd");
         redis_do(server, "PUBLISH redisson_lock__channel:{crowd} 0");
         if (i % 150 == 149)
             redis_do(server, "CLIENT KILL TYPE pubsub");
@@ -359,11 +359,11 @@ static void a_crowd(void **state)
     b.stop = true;
     for (int i = 0; i < THREADS; i++)
         pthread_join(threads[i], NULL);
-    print_message("%d waits, %d posts\n", b.waits, room_posts(&r));
+    print_message("%d waits, %d posts\n", b.waits, fixture_posts(&f));
     assert_true(b.waits > 100);
-    assert_true(r.names > 100);
-    assert_true(room_await_channels(&r, 0, 10000));
-    room_close(&r);
+    assert_true(f.names > 100);
+    assert_true(fixture_await_channels(&f, 0, 10000));
+    fixture_close(&f);
     pthread_mutex_destroy(&b.mutex);
 }
 
@@ -372,208 +372,208 @@ static void a_crowd(void **state)
 /* B18: killed again and again. Each time everything is subscribed again and everybody looks again, and that is all. */
 static void a_killed_connection_comes_back(void **state)
 {
-    room     r;
+    fixture     f;
     hf_claim a, b;
     int64_t  cpu, commands, kills = 0;
 
     (void)state;
-    room_open(&r, server, "", false);
-    a = claim_refused(&r, "a", HF__LISTEN_SHARED);
-    b = claim_refused(&r, "b", HF__LISTEN_OWN);
-    hf__listener_watch(r.listener, &a, false, 0);
-    hf__listener_watch(r.listener, &b, false, 0);
-    assert_true(room_await_channels(&r, 2, 5000));
-    rest_ms(100);
+    fixture_open(&f, server, "", false);
+    a = claim_refused(&f, "a", HF__LISTEN_SHARED);
+    b = claim_refused(&f, "b", HF__LISTEN_OWN);
+    hf__listener_watch(f.listener, &a, false, 0);
+    hf__listener_watch(f.listener, &b, false, 0);
+    assert_true(fixture_await_channels(&f, 2, 5000));
+    sleep_ms(100);
     redis_forget(server);
     cpu = cpu_ms();
     for (; kills < 5; kills++) {
-        room_forget(&r);
+        fixture_reset_posts(&f);
         redis_do(server, "CLIENT KILL TYPE pubsub");
-        assert_true(room_await(&r, 3)); /* our own channel tells both of them, Redisson's the one */
-        rest_ms(500);
-        assert_in_range(room_posts(&r), 3, 3);
+        assert_true(fixture_await(&f, 3)); /* our own channel tells both of them, Redisson's the one */
+        sleep_ms(500);
+        assert_in_range(fixture_posts(&f), 3, 3);
         assert_int_equal(redis_channels(server), 2);
     }
     commands = redis_commands(server) - kills;
     print_message("5 kills: %d commands, %d ms of CPU\n", (int)commands, (int)(cpu_ms() - cpu));
     assert_true(commands <= 10 * kills);
     assert_true(cpu_ms() - cpu < 500);
-    assert_int_equal(proxy_look(r.proxy).accepted, 1 + kills);
-    assert_false(hf__listener_unavailable(r.listener));
-    room_close(&r);
+    assert_int_equal(proxy_look(f.proxy).accepted, 1 + kills);
+    assert_false(hf__listener_unavailable(f.listener));
+    fixture_close(&f);
 }
 
 /* B18: no server, and no storm. */
 static void a_server_that_is_away(void **state)
 {
-    room     r;
+    fixture     f;
     hf_claim a;
     int64_t  before, cpu;
     char     reason[256];
 
     (void)state;
-    room_open(&r, server, "", false);
-    a = claim_refused(&r, "a", HF__LISTEN_OWN);
-    hf__listener_watch(r.listener, &a, false, 0);
-    room_must_hear(&r);
-    proxy_add(r.proxy, &(proxy_rule){.way = PROXY_UP, .what = PROXY_CUT, .end = PROXY_RST});
-    before = proxy_look(r.proxy).accepted;
+    fixture_open(&f, server, "", false);
+    a = claim_refused(&f, "a", HF__LISTEN_OWN);
+    hf__listener_watch(f.listener, &a, false, 0);
+    fixture_await_subscribed(&f);
+    proxy_add(f.proxy, &(proxy_rule){.way = PROXY_UP, .what = PROXY_CUT, .end = PROXY_RST});
+    before = proxy_look(f.proxy).accepted;
     cpu = cpu_ms();
-    proxy_drop(r.proxy, PROXY_RST);
-    assert_true(room_await(&r, 1)); /* nothing is heard: look again, and poll */
-    assert_true(hf__listener_unavailable_reason(r.listener, reason, sizeof reason));
+    proxy_drop(f.proxy, PROXY_RST);
+    assert_true(fixture_await(&f, 1)); /* nothing is heard: look again, and poll */
+    assert_true(hf__listener_unavailable_reason(f.listener, reason, sizeof reason));
     print_message("away: %s\n", reason);
-    rest_ms(1000);
-    assert_true(proxy_look(r.proxy).accepted - before <= 15);
+    sleep_ms(1000);
+    assert_true(proxy_look(f.proxy).accepted - before <= 15);
     assert_true(cpu_ms() - cpu < 500);
-    room_forget(&r);
-    proxy_clear(r.proxy);
-    assert_true(room_await(&r, 1));
-    assert_false(hf__listener_unavailable(r.listener));
-    room_close(&r);
+    fixture_reset_posts(&f);
+    proxy_clear(f.proxy);
+    assert_true(fixture_await(&f, 1));
+    assert_false(hf__listener_unavailable(f.listener));
+    fixture_close(&f);
 }
 
 /* R19, B48: what happens before the confirmation is made up for by the confirmation, however late. */
 static void a_late_subscription(void **state)
 {
-    room     r;
+    fixture     f;
     hf_claim a;
-    int64_t  began_ms = since_ms();
+    int64_t  began_ms = real_ms();
 
     (void)state;
-    room_open(&r, server, "", false);
-    proxy_add(r.proxy, &(proxy_rule){.way = PROXY_UP, .what = PROXY_DELAY, .match = "SUBSCRIBE", .delay_ms = 300});
-    a = claim_refused(&r, "a", HF__LISTEN_OWN);
-    hf__listener_watch(r.listener, &a, false, 0);
-    assert_int_equal(redis_int(server, "PUBLISH %s na", r.channel), 0); /* lost */
-    assert_true(room_await(&r, 1));
-    assert_in_range(since_ms() - began_ms, 250, 5000);
-    assert_memory_equal(&r.last_claim, &a.id, sizeof a.id);
-    assert_false(hf__listener_unavailable(r.listener));
-    room_close(&r);
+    fixture_open(&f, server, "", false);
+    proxy_add(f.proxy, &(proxy_rule){.way = PROXY_UP, .what = PROXY_DELAY, .match = "SUBSCRIBE", .delay_ms = 300});
+    a = claim_refused(&f, "a", HF__LISTEN_OWN);
+    hf__listener_watch(f.listener, &a, false, 0);
+    assert_int_equal(redis_int(server, "PUBLISH %s na", f.channel), 0); /* lost */
+    assert_true(fixture_await(&f, 1));
+    assert_in_range(real_ms() - began_ms, 250, 5000);
+    assert_memory_equal(&f.last_claim, &a.id, sizeof a.id);
+    assert_false(hf__listener_unavailable(f.listener));
+    fixture_close(&f);
 }
 
 /* Something between us and the server swallows SUBSCRIBE. */
 static void a_server_that_says_nothing(void **state)
 {
-    room     r;
+    fixture     f;
     hf_claim a;
     char     reason[256];
 
     (void)state;
-    room_open(&r, server, "", false);
-    proxy_add(r.proxy, &(proxy_rule){.way = PROXY_UP, .what = PROXY_SWALLOW, .match = "SUBSCRIBE"});
-    a = claim_refused(&r, "a", HF__LISTEN_OWN);
-    hf__listener_watch(r.listener, &a, false, 0);
-    assert_true(room_await(&r, 1));
-    assert_int_equal(r.every, 1);
-    assert_true(hf__listener_unavailable_reason(r.listener, reason, sizeof reason));
+    fixture_open(&f, server, "", false);
+    proxy_add(f.proxy, &(proxy_rule){.way = PROXY_UP, .what = PROXY_SWALLOW, .match = "SUBSCRIBE"});
+    a = claim_refused(&f, "a", HF__LISTEN_OWN);
+    hf__listener_watch(f.listener, &a, false, 0);
+    assert_true(fixture_await(&f, 1));
+    assert_int_equal(f.broadcasts, 1);
+    assert_true(hf__listener_unavailable_reason(f.listener, reason, sizeof reason));
     print_message("says nothing: %s\n", reason);
     assert_non_null(strstr(reason, "SUBSCRIBE"));
     /* Who was refused before that became known must look again; who knew it need not. */
-    room_forget(&r);
-    hf__listener_watch(r.listener, &a, false, 0);
-    assert_int_equal(room_posts(&r), 1);
-    a.mark = hf__mark_make(HF__LISTEN_OWN, hf__listener_event_count(r.listener));
-    hf__listener_watch(r.listener, &a, false, 0);
-    assert_int_equal(room_posts(&r), 1);
-    proxy_clear(r.proxy);
-    assert_true(room_await(&r, 2)); /* by another connection, after a server timeout */
-    assert_false(hf__listener_unavailable(r.listener));
-    room_close(&r);
+    fixture_reset_posts(&f);
+    hf__listener_watch(f.listener, &a, false, 0);
+    assert_int_equal(fixture_posts(&f), 1);
+    a.mark = hf__mark_make(HF__LISTEN_OWN, hf__listener_event_count(f.listener));
+    hf__listener_watch(f.listener, &a, false, 0);
+    assert_int_equal(fixture_posts(&f), 1);
+    proxy_clear(f.proxy);
+    assert_true(fixture_await(&f, 2)); /* by another connection, after a server timeout */
+    assert_false(hf__listener_unavailable(f.listener));
+    fixture_close(&f);
 }
 
 /* The rights do not include channels: who waits polls, and a repaired server heals. */
 static void a_server_that_does_not_allow_it(void **state)
 {
-    room     r;
+    fixture     f;
     hf_claim a, b;
     char     reason[256];
 
     (void)state;
     redis_do(server, "ACL SETUSER default resetchannels");
-    room_open(&r, server, "", false);
-    a = claim_refused(&r, "a", HF__LISTEN_SHARED);
-    hf__listener_watch(r.listener, &a, false, 0);
-    assert_true(room_await(&r, 1));
-    assert_true(hf__listener_unavailable_reason(r.listener, reason, sizeof reason));
+    fixture_open(&f, server, "", false);
+    a = claim_refused(&f, "a", HF__LISTEN_SHARED);
+    hf__listener_watch(f.listener, &a, false, 0);
+    assert_true(fixture_await(&f, 1));
+    assert_true(hf__listener_unavailable_reason(f.listener, reason, sizeof reason));
     print_message("not allowed: %s\n", reason);
     assert_non_null(strstr(reason, "NOPERM"));
-    room_forget(&r);
+    fixture_reset_posts(&f);
     redis_forget(server);
     for (int i = 0; i < 10; i++) {
-        b = claim_refused(&r, "b", HF__LISTEN_SHARED);
-        hf__listener_watch(r.listener, &b, false, 0);
-        rest_ms(20);
-        hf__listener_unwatch(r.listener, &b);
+        b = claim_refused(&f, "b", HF__LISTEN_SHARED);
+        hf__listener_watch(f.listener, &b, false, 0);
+        sleep_ms(20);
+        hf__listener_unwatch(f.listener, &b);
     }
     assert_int_equal(redis_commands(server), 0); /* no knocking */
-    assert_int_equal(room_posts(&r), 0);
+    assert_int_equal(fixture_posts(&f), 0);
     redis_do(server, "ACL SETUSER default allchannels");
     clock_jump_ms(31000);
-    b = claim_refused(&r, "b", HF__LISTEN_OWN);
-    hf__listener_watch(r.listener, &b, false, 0);
-    assert_true(room_await(&r, 1));
-    assert_true(room_await_channels(&r, 2, 5000));
-    rest_ms(50);
-    assert_false(hf__listener_unavailable(r.listener));
-    room_close(&r);
+    b = claim_refused(&f, "b", HF__LISTEN_OWN);
+    hf__listener_watch(f.listener, &b, false, 0);
+    assert_true(fixture_await(&f, 1));
+    assert_true(fixture_await_channels(&f, 2, 5000));
+    sleep_ms(50);
+    assert_false(hf__listener_unavailable(f.listener));
+    fixture_close(&f);
 }
 
 static void no_news_by_the_url(void **state)
 {
-    room     r;
+    fixture     f;
     hf_claim a;
     char     reason[256];
 
     (void)state;
-    room_open(&r, server, "news=off", false);
-    assert_true(hf__listener_unavailable(r.listener));
-    assert_true(hf__listener_unavailable_reason(r.listener, reason, sizeof reason));
-    a = claim_refused(&r, "a", HF__LISTEN_SHARED);
-    hf__listener_watch(r.listener, &a, true, 0);
-    hf__listener_doze(r.listener, hf__after_ms(hf__now_us(), 50));
-    hf__listener_unwatch(r.listener, &a);
-    assert_int_equal(proxy_look(r.proxy).accepted, 0);
-    assert_int_equal(room_posts(&r), 0);
-    room_close(&r);
+    fixture_open(&f, server, "news=off", false);
+    assert_true(hf__listener_unavailable(f.listener));
+    assert_true(hf__listener_unavailable_reason(f.listener, reason, sizeof reason));
+    a = claim_refused(&f, "a", HF__LISTEN_SHARED);
+    hf__listener_watch(f.listener, &a, true, 0);
+    hf__listener_doze(f.listener, hf__after_ms(hf__now_us(), 50));
+    hf__listener_unwatch(f.listener, &a);
+    assert_int_equal(proxy_look(f.proxy).accepted, 0);
+    assert_int_equal(fixture_posts(&f), 0);
+    fixture_close(&f);
 }
 
 /* A jump wakes nobody; what comes by itself within seconds, comes at once then. */
-static void look_at_the_clock(room *r, const hf_claim *claim)
+static void wake_listener(fixture *f, const hf_claim *claim)
 {
-    hf__listener_unwatch(r->listener, claim);
-    hf__listener_watch(r->listener, claim, false, 0);
+    hf__listener_unwatch(f->listener, claim);
+    hf__listener_watch(f->listener, claim, false, 0);
 }
 
 /* A link whose other end is gone without a word: asked after, and replaced. */
 static void a_half_open_connection(void **state)
 {
-    room     r;
+    fixture     f;
     hf_claim a;
     int      rule, pings;
 
     (void)state;
-    room_open(&r, server, "", false);
-    a = claim_refused(&r, "a", HF__LISTEN_OWN);
-    hf__listener_watch(r.listener, &a, false, 0);
-    room_must_hear(&r);
-    pings = proxy_add(r.proxy, &(proxy_rule){.way = PROXY_UP, .what = PROXY_DELAY, .match = "PING"});
+    fixture_open(&f, server, "", false);
+    a = claim_refused(&f, "a", HF__LISTEN_OWN);
+    hf__listener_watch(f.listener, &a, false, 0);
+    fixture_await_subscribed(&f);
+    pings = proxy_add(f.proxy, &(proxy_rule){.way = PROXY_UP, .what = PROXY_DELAY, .match = "PING"});
     clock_jump_ms(76000);
-    look_at_the_clock(&r, &a);
-    assert_true(proxy_await(r.proxy, pings, 1, 5000));
-    rest_ms(300);
-    assert_int_equal(proxy_hits(r.proxy, pings), 1);
-    assert_int_equal(proxy_look(r.proxy).accepted, 1);
-    rule = proxy_add(r.proxy, &(proxy_rule){.way = PROXY_DOWN, .what = PROXY_SWALLOW, .times = 1});
+    wake_listener(&f, &a);
+    assert_true(proxy_await(f.proxy, pings, 1, 5000));
+    sleep_ms(300);
+    assert_int_equal(proxy_hits(f.proxy, pings), 1);
+    assert_int_equal(proxy_look(f.proxy).accepted, 1);
+    rule = proxy_add(f.proxy, &(proxy_rule){.way = PROXY_DOWN, .what = PROXY_SWALLOW, .times = 1});
     clock_jump_ms(76000);
-    look_at_the_clock(&r, &a);
-    assert_true(proxy_await(r.proxy, rule, 1, 5000));
-    room_forget(&r);
-    assert_true(room_await(&r, 1)); /* a server timeout later: another connection, and another look */
-    assert_int_equal(proxy_look(r.proxy).accepted, 2);
-    assert_false(hf__listener_unavailable(r.listener));
-    room_close(&r);
+    wake_listener(&f, &a);
+    assert_true(proxy_await(f.proxy, rule, 1, 5000));
+    fixture_reset_posts(&f);
+    assert_true(fixture_await(&f, 1)); /* a server timeout later: another connection, and another look */
+    assert_int_equal(proxy_look(f.proxy).accepted, 2);
+    assert_false(hf__listener_unavailable(f.listener));
+    fixture_close(&f);
 }
 
 /* What is no answer to what was asked ends the connection, and nothing worse. */
@@ -581,42 +581,42 @@ static void a_server_that_talks_nonsense(void **state)
 {
     static const char *const nonsense[] = {"+OK\r\n", "*1\r\n$1\r\nx\r\n", "*3\r\n$9\r\nsubscribe\r\n$1\r\nx\r\n:1\r\n",
                                            "$-1\r\n", "?\r\n"};
-    room                     r;
+    fixture                     f;
     hf_claim                 a;
 
     (void)state;
     for (size_t i = 0; i < sizeof nonsense / sizeof nonsense[0]; i++) {
-        room_open(&r, server, "", false);
-        proxy_add(r.proxy, &(proxy_rule){.way = PROXY_DOWN,
+        fixture_open(&f, server, "", false);
+        proxy_add(f.proxy, &(proxy_rule){.way = PROXY_DOWN,
                                          .what = PROXY_REPLACE,
                                          .match = "subscribe",
                                          .times = 1,
                                          .with = nonsense[i],
                                          .with_len = strlen(nonsense[i])});
-        a = claim_refused(&r, "a", HF__LISTEN_OWN);
-        hf__listener_watch(r.listener, &a, false, 0);
-        assert_true(room_await(&r, 1));
-        assert_int_equal(r.claims, 1);
-        assert_int_equal(proxy_look(r.proxy).accepted, 2);
-        room_close(&r);
+        a = claim_refused(&f, "a", HF__LISTEN_OWN);
+        hf__listener_watch(f.listener, &a, false, 0);
+        assert_true(fixture_await(&f, 1));
+        assert_int_equal(f.claims, 1);
+        assert_int_equal(proxy_look(f.proxy).accepted, 2);
+        fixture_close(&f);
     }
 }
 
 /* Everything at once, cut anywhere: closing must still be clean. */
 static void closing_in_any_state(void **state)
 {
-    room     r;
+    fixture     f;
     hf_claim a;
 
     (void)state;
     for (int i = 0; i < 30; i++) {
-        room_open(&r, server, "", i % 2 == 0);
-        a = claim_refused(&r, "a", HF__LISTEN_SHARED);
-        hf__listener_watch(r.listener, &a, i % 3 == 0, 0);
-        rest_ms(i % 5);
+        fixture_open(&f, server, "", i % 2 == 0);
+        a = claim_refused(&f, "a", HF__LISTEN_SHARED);
+        hf__listener_watch(f.listener, &a, i % 3 == 0, 0);
+        sleep_ms(i % 5);
         if (i % 4 == 0)
-            hf__listener_unwatch(r.listener, &a);
-        room_close(&r);
+            hf__listener_unwatch(f.listener, &a);
+        fixture_close(&f);
     }
     await_no_clients();
 }

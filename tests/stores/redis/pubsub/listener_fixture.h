@@ -17,7 +17,7 @@
 #include "stores/redis/protocol/layout.h"
 #include "stores/redis/pubsub/listener.h"
 
-typedef struct room {
+typedef struct fixture {
     redis_server    *server;
     proxy           *proxy;
     hf__redis_config config;
@@ -28,39 +28,39 @@ typedef struct room {
     char             channel[80]; /* our own */
 
     pthread_mutex_t mutex; /* of the book */
-    pthread_cond_t  noted;
-    int             every, names, claims; /* posts */
+    pthread_cond_t  posted;
+    int             broadcasts, names, claims; /* posts */
     char            last_name[64];
     hf_id           last_claim;
     pthread_t       last_thread;
-} room;
+} fixture;
 
 /* `options` come after the "?" of the URL; `direct`: without the proxy. The server may be one that is shared. */
-void room_open(room *r, redis_server *server, const char *options, bool direct);
-void room_close(room *r);
+void fixture_open(fixture *f, redis_server *server, const char *options, bool direct);
+void fixture_close(fixture *f);
 
 /* A claim as an attempt's verdict leaves it: refused just now. */
-hf_claim claim_refused(const room *r, const char *name, enum hf__listen_on listen_on);
+hf_claim claim_refused(const fixture *f, const char *name, enum hf__listen_on listen_on);
 
 /* Waits for so many posts in all since room_forget(); false: ten seconds were not enough. */
-bool room_await(room *r, int posts);
-int  room_posts(room *r);
-void room_forget(room *r);
+bool fixture_await(fixture *f, int posts);
+int  fixture_posts(fixture *f);
+void fixture_reset_posts(fixture *f);
 
 /* Waits until the server has so many channels; false: not within wait_ms. */
-bool room_await_channels(room *r, int64_t channels, int64_t wait_ms);
+bool fixture_await_channels(fixture *f, int64_t channels, int64_t wait_ms);
 
 /* Waits until our own channel is subscribed, and what that posts is posted. */
-void room_must_hear(room *r);
+void fixture_await_subscribed(fixture *f);
 
 /* What a script would publish. */
-void publish(room *r, const char *kind, const char *what);
-void publish_claim(room *r, const hf_claim *claim);
+void publish(fixture *f, const char *kind, const char *what);
+void publish_claim(fixture *f, const hf_claim *claim);
 
 /* Our clock goes on by so much at once. All rooms of the process have the same. */
 void    clock_jump_ms(int64_t ms);
-void    rest_ms(int64_t ms);
-int64_t since_ms(void); /* the clock, without jumps */
+void    sleep_ms(int64_t ms);
+int64_t real_ms(void); /* the clock, without jumps */
 int64_t cpu_ms(void);   /* of this process */
 
 #endif

@@ -278,100 +278,100 @@ static void a_waiter_may_turn_to_another_channel(void **state)
 /* A random life, checked against what the server would believe. */
 enum { NAMES = 8, CLAIMS = 40, STEPS = 200000 };
 
-typedef struct life {
+typedef struct model {
     hf__subscriptions   subs;
     hf__pending_queue queue;
     hf_claim   claims[CLAIMS];
     bool       subscribed[NAMES]; /* at the server */
     char       names[NAMES][16];
     int64_t    now_us;
-    unsigned   dice;
-} life;
+    unsigned   seed;
+} model;
 
-static void life_lose(life *l)
+static void model_lose(model *m)
 {
-    hf__subscriptions_lost(&l->subs);
-    hf__pending_queue_clear(&l->queue);
-    memset(l->subscribed, 0, sizeof l->subscribed);
+    hf__subscriptions_lost(&m->subs);
+    hf__pending_queue_clear(&m->queue);
+    memset(m->subscribed, 0, sizeof m->subscribed);
 }
 
-static void life_send(life *l)
+static void model_send(model *m)
 {
     hf__subscription *sub;
 
-    while (hf__pending_queue_reserve(&l->queue) && (sub = hf__subscriptions_next_command(&l->subs, l->now_us, false)) != NULL)
-        hf__pending_queue_add(&l->queue, &(hf__pending_subscribe){.sub = sub, .subscribe = sub->requested, .sent_us = l->now_us});
+    while (hf__pending_queue_reserve(&m->queue) && (sub = hf__subscriptions_next_command(&m->subs, m->now_us, false)) != NULL)
+        hf__pending_queue_add(&m->queue, &(hf__pending_subscribe){.sub = sub, .subscribe = sub->requested, .sent_us = m->now_us});
 }
 
-static void life_answer(life *l)
+static void model_reply(model *m)
 {
     hf__pending_subscribe pending;
 
-    if (!hf__pending_queue_take(&l->queue, &pending))
+    if (!hf__pending_queue_take(&m->queue, &pending))
         return;
-    if (pending.sub != &l->subs.own)
-        l->subscribed[atoi(pending.sub->text + 3)] = pending.subscribe;
-    hf__subscriptions_on_reply(&l->subs, pending.sub);
+    if (pending.sub != &m->subs.own)
+        m->subscribed[atoi(pending.sub->text + 3)] = pending.subscribe;
+    hf__subscriptions_on_reply(&m->subs, pending.sub);
 }
 
-static void life_step(life *l)
+static void model_step(model *m)
 {
-    int          at = rand_r(&l->dice) % CLAIMS;
-    hf__channel_spec spec = channel(l->names[at % NAMES], false);
+    int          at = rand_r(&m->seed) % CLAIMS;
+    hf__channel_spec spec = channel(m->names[at % NAMES], false);
 
-    l->now_us += rand_r(&l->dice) % 200000;
-    switch (rand_r(&l->dice) % 4) {
+    m->now_us += rand_r(&m->seed) % 200000;
+    switch (rand_r(&m->seed) % 4) {
     case 0:
-        hf__subscriptions_watch(&l->subs, &l->claims[at], l->subs.events, at % 2 == 0, &spec);
+        hf__subscriptions_watch(&m->subs, &m->claims[at], m->subs.events, at % 2 == 0, &spec);
         break;
     case 1:
-        hf__subscriptions_unwatch(&l->subs, &l->claims[at].id, l->now_us);
+        hf__subscriptions_unwatch(&m->subs, &m->claims[at].id, m->now_us);
         break;
     case 2:
-        life_send(l);
+        model_send(m);
         break;
     default:
-        if (rand_r(&l->dice) % 500 == 0)
-            life_lose(l);
+        if (rand_r(&m->seed) % 500 == 0)
+            model_lose(m);
         else
-            life_answer(l);
+            model_reply(m);
     }
 }
 
-static void a_long_life(void **state)
+static void random_steps_agree_with_a_model_of_the_server(void **state)
 {
-    static life l;
+    static model m;
     unsigned    confirmed = 0;
 
     (void)state;
-    init(&l.subs);
-    l.now_us = hf__now_us();
-    l.dice = 12345;
+    init(&m.subs);
+    m.now_us = hf__now_us();
+    m.seed = 12345;
     for (int i = 0; i < NAMES; i++)
-        snprintf(l.names[i], sizeof l.names[i], "ch:%d", i);
+        snprintf(m.names[i], sizeof m.names[i], "ch:%d", i);
     for (int i = 0; i < CLAIMS; i++)
-        l.claims[i] = claim_of(l.names[i % NAMES]);
+        m.claims[i] = claim_of(m.names[i % NAMES]);
     for (int step = 0; step < STEPS; step++) {
-        life_step(&l);
-        for (hf__subscription *e = l.subs.channels; e != NULL; e = e->hh.next) {
+        model_step(&m);
+        for (hf__subscription *e = m.subs.channels; e != NULL; e = e->hh.next) {
             confirmed += e->confirmed_at != 0;
-            assert_true(e->confirmed_at == 0 || l.subscribed[atoi(e->text + 3)]);
+            assert_true(e->confirmed_at == 0 || m.subscribed[atoi(e->text + 3)]);
         }
     }
     assert_true(confirmed > STEPS / 10);
     for (int i = 0; i < CLAIMS; i++)
-        hf__subscriptions_unwatch(&l.subs, &l.claims[i].id, l.now_us);
-    l.now_us += 2 * LINGER_US;
-    life_send(&l);
-    while (l.queue.count > 0)
-        life_answer(&l);
-    assert_null(l.subs.channels);
-    assert_null(l.subs.watchers);
-    assert_int_equal(l.subs.async_watchers + l.subs.in_flight + l.subs.own.watcher_count, 0);
+        hf__subscriptions_unwatch(&m.subs, &m.claims[i].id, m.now_us);
+    m.now_us += 2 * LINGER_US;
+    model_send(&m);
+    while (m.queue.count > 0)
+        model_reply(&m);
+    assert_null(m.subs.channels);
+    assert_null(m.subs.watchers);
+    assert_int_equal(m.subs.async_watchers + m.subs.in_flight + m.subs.own.watcher_count, 0);
     for (int i = 0; i < NAMES; i++)
-        assert_false(l.subscribed[i]);
-    hf__pending_queue_finish(&l.queue);
-    hf__subscriptions_finish(&l.subs);
+        assert_false(m.subscribed[i]);
+    hf__pending_queue_finish(&m.queue);
+    hf__subscriptions_finish(&m.subs);
 }
 
 static void answers_come_in_the_order_of_questions(void **state)
@@ -485,7 +485,7 @@ int main(void)
         cmocka_unit_test(after_a_loss_everything_is_asked_again),
         cmocka_unit_test(what_is_denied_is_asked_again_only_when_told),
         cmocka_unit_test(a_waiter_may_turn_to_another_channel),
-        cmocka_unit_test(a_long_life),
+        cmocka_unit_test(random_steps_agree_with_a_model_of_the_server),
         cmocka_unit_test(answers_come_in_the_order_of_questions),
         cmocka_unit_test(replies_are_told_apart),
         cmocka_unit_test(messages_are_known_at_sight),

@@ -212,17 +212,17 @@ static void all_keys_of_any_name_are_in_one_slot(void **state)
 /* Else two names would be one lock. */
 static void no_name_takes_the_key_of_another(void **state)
 {
-    hf__buffer odd = {.bytes = NULL}, looks = {.bytes = NULL}, split = {.bytes = NULL};
+    hf__buffer escaped = {.bytes = NULL}, lookalike = {.bytes = NULL}, split = {.bytes = NULL};
 
     (void)state;
-    assert_true(hf__layout_key(&odd, "", 0, "{}x", 3, true));
-    assert_string_equal(odd.bytes, "holdfast_name:%7B%7Dx");
-    assert_true(hf__layout_key(&looks, "", 0, odd.bytes, odd.len, true));
-    assert_string_equal(looks.bytes, "holdfast_name:holdfast_name:%257B%257Dx");
+    assert_true(hf__layout_key(&escaped, "", 0, "{}x", 3, true));
+    assert_string_equal(escaped.bytes, "holdfast_name:%7B%7Dx");
+    assert_true(hf__layout_key(&lookalike, "", 0, escaped.bytes, escaped.len, true));
+    assert_string_equal(lookalike.bytes, "holdfast_name:holdfast_name:%257B%257Dx");
     assert_true(hf__layout_key(&split, "app{", 4, "}x", 2, true)); /* a prefix counts */
     assert_string_equal(split.bytes, "holdfast_name:app%7B%7Dx");
-    hf__buffer_finish(&odd);
-    hf__buffer_finish(&looks);
+    hf__buffer_finish(&escaped);
+    hf__buffer_finish(&lookalike);
     hf__buffer_finish(&split);
     assert_false(hf__layout_needs_escape("{app}", 5, "a{b", 3));
 }
