@@ -47,7 +47,8 @@ static void check_reply(const hf__reader *reader, const redisReply *reply)
     NEED(reader->bytes == 0 && reader->elements == 0);
 }
 
-static void feed_handshake(hf__handshake *handshake, const hf__redis_config *config, const redisReply *reply, bool *refused)
+static void feed_handshake(hf__handshake *handshake, const hf__redis_config *config, const redisReply *reply,
+                           bool *refused)
 {
     hf_error err = {0};
 
@@ -110,7 +111,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     char             password[] = "s3cret", name[] = "fuzz";
     hf__redis_config config = {.password = password, .client_name = name, .db = 1};
     hf__server_info  info;
-    hf__handshake        handshake;
+    hf__handshake    handshake;
     hf__reader       reader;
     bool             refused = false;
     size_t           len, piece = size > 0 ? 1 + data[0] % 64 : 1;

@@ -107,8 +107,8 @@ static int open_router(hf__redis_store *store, int64_t deadline_us, hf_error *er
     }
     store->run_admin = hf__admin_run_single;
     redis->router = &store->single.base;
-    return hf__single_open(&store->single, &redis->config, redis->base.env, redis->loop, &redis->client_info, deadline_us,
-                           err);
+    return hf__single_open(&store->single, &redis->config, redis->base.env, redis->loop, &redis->client_info,
+                           deadline_us, err);
 }
 
 int hf__redis_start(hf__redis_store *store, int64_t deadline_us, hf_error *err)
@@ -181,7 +181,7 @@ static void redis_close(hf_store *base)
         .abi = HF_STORE_ABI, .scheme = name, .size = sizeof(hf__redis_store),                                          \
         .caps = HF_CAP_LATE | HF_CAP_FENCE | HF_CAP_KEEP | HF_CAP_SEMAPHORE | HF_CAP_RW | HF_CAP_FAIR,                 \
         .open = redis_open, .close = redis_close, .begin = redis_begin, .drive = redis_drive, .watch = redis_watch,    \
-        .unwatch = redis_unwatch, .doze = redis_doze, .rouse = redis_wake, .clock_us = redis_clock_us                 \
+        .unwatch = redis_unwatch, .doze = redis_doze, .rouse = redis_wake, .clock_us = redis_clock_us                  \
     }
 
 const hf_store_ops hf__redis_ops = REDIS_OPS("redis");

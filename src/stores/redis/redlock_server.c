@@ -10,7 +10,8 @@
 #include "stores/redis/protocol/reason.h"
 #include "stores/redis/redis.h"
 
-int hf__redlock_server_open(hf_store **opened, const hf_url *url, const hf_store_env *env, hf__event_loop *loop, hf_error *err)
+int hf__redlock_server_open(hf_store **opened, const hf_url *url, const hf_store_env *env, hf__event_loop *loop,
+                            hf_error *err)
 {
     hf__redis_store *store = calloc(1, sizeof *store);
     int              status;

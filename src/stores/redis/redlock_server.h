@@ -23,7 +23,8 @@
 
 /* Reads the URL, connects to nothing. `env` and `pump` must outlive it. HF_EINVALID, HF_EEXHAUSTED; *store is NULL
  * then. */
-int  hf__redlock_server_open(hf_store **store, const hf_url *url, const hf_store_env *env, hf__event_loop *loop, hf_error *err);
+int  hf__redlock_server_open(hf_store **store, const hf_url *url, const hf_store_env *env, hf__event_loop *loop,
+                             hf_error *err);
 /* Completes what it was asked, and takes nothing any more. For several whose answers are looked at together: end all,
  * then close each. */
 void hf__redlock_server_shutdown(hf_store *store);

@@ -31,7 +31,7 @@ typedef struct admin {
     size_t       count;
     bool         failed, stopped;
     size_t       answered, refused;
-    int          refusal;   /* a status that will not pass */
+    int          refusal;     /* a status that will not pass */
     char         errors[400]; /* by those that did not */
     size_t       errors_len;
 } admin;
@@ -124,7 +124,7 @@ static void merge(hf_entry *into, const hf_entry *from)
 
 static bool on_entry(const hf_entry *entry, void *arg)
 {
-    admin    *a = arg;
+    admin   *a = arg;
     hf_entry own = *entry;
     char     key[HF_NAME_MAX + sizeof entry->claim + 8];
     size_t   key_len;
@@ -280,20 +280,22 @@ static void report_majority(admin *a, size_t voters)
 
     if (voters < store->majority)
         report(a, HF_DANGER, "majority", "%zu of %zu servers can vote, and it takes %zu: nothing can be locked", voters,
-             store->count, store->majority);
+               store->count, store->majority);
     else
         report(a, spare > 0 ? HF_FINE : HF_NOTABLE, "majority",
-             "%zu of %zu servers can vote, and it takes %zu: %zu more may fail", voters, store->count, store->majority,
-             spare);
+               "%zu of %zu servers can vote, and it takes %zu: %zu more may fail", voters, store->count,
+               store->majority, spare);
     if (store->count % 2 == 0)
-        report(a, HF_NOTABLE, "servers", "%zu servers survive no more failures than %zu", store->count, store->count - 1);
+        report(a, HF_NOTABLE, "servers", "%zu servers survive no more failures than %zu", store->count,
+               store->count - 1);
     if (store->durable)
-        report(a, HF_NOTABLE, "durable",
-             "durable=yes: a server that restarts votes at once; that is safe only where each server keeps every write "
-             "(appendfsync always)");
+        report(
+            a, HF_NOTABLE, "durable",
+            "durable=yes: a server that restarts votes at once; that is safe only where each server keeps every write "
+            "(appendfsync always)");
     report(a, HF_FINE, "fence",
-         store->fenced ? "fence=majority: grants carry a fence"
-                       : "none: what the locks guard cannot refuse a late write by its number");
+           store->fenced ? "fence=majority: grants carry a fence"
+                         : "none: what the locks guard cannot refuse a late write by its number");
 }
 
 static void report_skew(admin *a, uint16_t answered)
@@ -316,9 +318,9 @@ static void report_skew(admin *a, uint16_t answered)
     }
     if (min <= max)
         report(a, max - min > SKEW_US ? HF_NOTABLE : HF_FINE, "clocks",
-             "the servers' clocks are %.3f s apart%s%.60s%s%.60s", (double)(max - min) / 1e6,
-             max - min > SKEW_US ? ": ahead is " : "", max - min > SKEW_US ? ahead : "",
-             max - min > SKEW_US ? ", behind " : "", max - min > SKEW_US ? behind : "");
+               "the servers' clocks are %.3f s apart%s%.60s%s%.60s", (double)(max - min) / 1e6,
+               max - min > SKEW_US ? ": ahead is " : "", max - min > SKEW_US ? ahead : "",
+               max - min > SKEW_US ? ", behind " : "", max - min > SKEW_US ? behind : "");
 }
 
 static int check(admin *a)

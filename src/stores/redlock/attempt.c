@@ -168,8 +168,8 @@ static uint16_t to_undo(const hf__round *round, uint16_t *awaited)
 static void undo(hf__round *round, uint16_t servers, uint16_t awaited)
 {
     hf__redlock *store = round->quorum.store;
-    bool         last = !round->original.queue && round->quorum.request->status == HF_OK; /* no other release will come */
-    int64_t      now_us = hf__now_us();
+    bool    last = !round->original.queue && round->quorum.request->status == HF_OK; /* no other release will come */
+    int64_t now_us = hf__now_us();
 
     for (size_t i = 0; i < store->count; i++) {
         bool     awaits = (awaited & 1u << i) != 0;
@@ -247,7 +247,8 @@ static void complete(hf__round *round, enum hf__outcome outcome)
     hf__redlock *store = round->quorum.store;
 
     if (round->original.queue && outcome == HF__OUTCOME_REFUSED)
-        hf__redlock_waiters_refused(round, servers_with(round, HF__VOTE_REFUSED), servers_with(round, HF__VOTE_GRANTED));
+        hf__redlock_waiters_refused(round, servers_with(round, HF__VOTE_REFUSED),
+                                    servers_with(round, HF__VOTE_GRANTED));
     else if (round->original.queue)
         hf__redlock_waiters_end(store, &round->claim.id);
     hf__quorum_complete(&round->quorum);
@@ -262,8 +263,8 @@ static void on_undone(hf__round *round)
     pthread_mutex_unlock(&round->quorum.mutex);
     if (last)
         complete(round, round->quorum.request->status == HF_OK && round->quorum.request->verdict.answer == HF_REFUSED
-                        ? HF__OUTCOME_REFUSED
-                        : HF__OUTCOME_NO_QUORUM);
+                            ? HF__OUTCOME_REFUSED
+                            : HF__OUTCOME_NO_QUORUM);
 }
 
 static void prepare_attempt(hf__round *round, size_t i)
@@ -343,10 +344,10 @@ static void void_duplicates(hf__round *round)
 /* After an answer, or when all were asked. A release must not overtake an attempt that is still to be begun. */
 static void evaluate(hf__quorum_request *quorum)
 {
-    hf__round      *round = (hf__round *)quorum;
+    hf__round       *round = (hf__round *)quorum;
     enum hf__outcome outcome = HF__OUTCOME_WAIT;
-    uint16_t        servers = 0;
-    bool            raises = false;
+    uint16_t         servers = 0;
+    bool             raises = false;
 
     pthread_mutex_lock(&round->quorum.mutex);
     void_duplicates(round);
@@ -403,9 +404,9 @@ static uint8_t vote_of(const hf__server_request *sub)
 
 static void attempt_done(hf_request *request)
 {
-    hf__server_request   *sub = request->owner;
-    hf__round *round = sub->round;
-    uint8_t    vote;
+    hf__server_request *sub = request->owner;
+    hf__round          *round = sub->round;
+    uint8_t             vote;
 
     hf__server_on_done(sub->server, request->status, request->deadline_us);
     vote = vote_of(sub);

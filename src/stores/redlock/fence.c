@@ -23,7 +23,7 @@ typedef struct fence_write {
     size_t          raised, ended, begun;
     bool            reported, sending;
     unsigned        refs;
-    raise_request       requests[];
+    raise_request   requests[];
 } fence_write;
 
 static void unref(fence_write *r)
@@ -71,9 +71,9 @@ static void raise_done(hf_request *request)
 
 static void begin_raise(fence_write *r, size_t i, int64_t fence)
 {
-    hf__round *round = r->round;
+    hf__round     *round = r->round;
     raise_request *sub = &r->requests[i];
-    int64_t    now_us = hf__now_us();
+    int64_t        now_us = hf__now_us();
 
     memset(sub, 0, sizeof *sub);
     sub->parent = r;
@@ -91,7 +91,7 @@ static void begin_raise(fence_write *r, size_t i, int64_t fence)
 
 void hf__fence_raise(hf__round *round, uint16_t servers, int64_t fence)
 {
-    size_t   count = round->quorum.store->count;
+    size_t       count = round->quorum.store->count;
     fence_write *r = calloc(1, sizeof *r + count * sizeof r->requests[0]);
 
     if (r == NULL) {

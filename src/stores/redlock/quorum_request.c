@@ -17,7 +17,8 @@
 #define LATE_MAX_US 100000
 #define LINGER_MAX_US 2000
 
-void hf__quorum_init(hf__quorum_request *quorum, hf__redlock *store, hf_request *request, void (*destroy)(hf__quorum_request *quorum))
+void hf__quorum_init(hf__quorum_request *quorum, hf__redlock *store, hf_request *request,
+                     void (*destroy)(hf__quorum_request *quorum))
 {
     quorum->store = store;
     quorum->request = request;

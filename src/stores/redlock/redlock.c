@@ -16,7 +16,8 @@
 
 /* ---- the URL's own options ---- */
 
-static int parse_choice(bool *second, const hf_url *url, const char *key, const char *one, const char *two, hf_error *err)
+static int parse_choice(bool *second, const hf_url *url, const char *key, const char *one, const char *two,
+                        hf_error *err)
 {
     const char *value = hf__url_param(url, key);
 

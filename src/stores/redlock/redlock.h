@@ -41,10 +41,10 @@
 #include "stores/redis/redlock_server.h"
 #include "stores/redlock/votes.h"
 
-typedef struct hf__redlock hf__redlock;
-typedef struct hf__server_release    hf__server_release;
-typedef struct hf__redlock_waiter    hf__redlock_waiter;
-typedef struct hf__renewed hf__renewed;
+typedef struct hf__redlock        hf__redlock;
+typedef struct hf__server_release hf__server_release;
+typedef struct hf__redlock_waiter hf__redlock_waiter;
+typedef struct hf__renewed        hf__renewed;
 
 #define HF__LABEL 128
 
@@ -55,15 +55,15 @@ typedef struct hf__server {
     hf_store    *redis;
     char         label[HF__LABEL];
 
-    atomic_int           pending;  /* what it was asked and has not answered */
+    atomic_int           pending;       /* what it was asked and has not answered */
     atomic_int_least64_t last_reply_us; /* when it answered last, or was asked after an answer */
-    atomic_int_least64_t probe_us; /* silent: not asked before this time */
-    atomic_bool          silent;   /* the last thing that came to an end did so without its answer */
+    atomic_int_least64_t probe_us;      /* silent: not asked before this time */
+    atomic_bool          silent;        /* the last thing that came to an end did so without its answer */
 
     /* What its last connection told, written under the store's mutex. */
     atomic_uint_least64_t seen_generation; /* that connection */
     atomic_int_least64_t  votes_from_us;   /* HF_NEVER_US: never */
-    atomic_bool           is_duplicate;       /* an earlier one is the same server */
+    atomic_bool           is_duplicate;    /* an earlier one is the same server */
     uint64_t              generation;
     bool                  evaluated;
     char                  run_id[48];
@@ -71,37 +71,37 @@ typedef struct hf__server {
 
     /* Under the store's mutex. */
     hf__server_release *pending_releases;
-    size_t    pending_release_count;
-    int64_t   retry_from_us;  /* it refused one: none is delivered before */
-    int64_t   retry_pause_ms; /* after the next refusal; 0: it refused none since it took one */
+    size_t              pending_release_count;
+    int64_t             retry_from_us;  /* it refused one: none is delivered before */
+    int64_t             retry_pause_ms; /* after the next refusal; 0: it refused none since it took one */
 } hf__server;
 
 struct hf__redlock {
-    hf_store        base;
-    size_t          count, majority;
-    bool            durable, fenced;
-    int64_t         max_lease_ms;
-    int64_t         reply_timeout_ms; /* how long a server that was not silent is waited for */
-    hf__event_loop       *loop;
-    hf__event_source   source; /* looks after waits and debts */
-    hf__server      servers[HF__REDLOCK_SERVERS_MAX];
-    pthread_mutex_t mutex;
-    hf__redlock_waiter       *waiters;
-    hf__renewed    *renewed;
-    atomic_uint     waiter_count, renewed_count;
-    atomic_bool     closing;  /* nothing is begun by itself any more */
-    int             wake_fds[8]; /* eventfds for drivers */
-    size_t          wake_fd_count;
-    int64_t         due_us; /* of waits and debts */
-    struct startup *startup;
+    hf_store            base;
+    size_t              count, majority;
+    bool                durable, fenced;
+    int64_t             max_lease_ms;
+    int64_t             reply_timeout_ms; /* how long a server that was not silent is waited for */
+    hf__event_loop     *loop;
+    hf__event_source    source; /* looks after waits and debts */
+    hf__server          servers[HF__REDLOCK_SERVERS_MAX];
+    pthread_mutex_t     mutex;
+    hf__redlock_waiter *waiters;
+    hf__renewed        *renewed;
+    atomic_uint         waiter_count, renewed_count;
+    atomic_bool         closing;     /* nothing is begun by itself any more */
+    int                 wake_fds[8]; /* eventfds for drivers */
+    size_t              wake_fd_count;
+    int64_t             due_us; /* of waits and debts */
+    struct startup     *startup;
 };
 
 /* ---- claim->mark */
 
 typedef struct hf__mark {
-    uint16_t contacted; /* servers that were asked for the claim */
+    uint16_t contacted;  /* servers that were asked for the claim */
     uint16_t unanswered; /* of these, by an attempt that was not answered when its round ended */
-    uint8_t  tries; /* rounds in a row that ended with a part of the votes */
+    uint8_t  tries;      /* rounds in a row that ended with a part of the votes */
 } hf__mark;
 
 static inline hf__mark hf__redlock_mark(const hf_claim *claim)
@@ -150,23 +150,24 @@ int64_t hf__server_not_after_us(const hf__server *server, int64_t at_us);
 typedef struct hf__quorum_request hf__quorum_request;
 struct hf__quorum_request {
     hf__redlock *store;
-    hf_request  *request;               /* the core's, until it is done */
-    void (*destroy)(hf__quorum_request *quorum);    /* frees it */
-    void (*decide)(hf__quorum_request *quorum); /* does what is ready */
+    hf_request  *request;                        /* the core's, until it is done */
+    void (*destroy)(hf__quorum_request *quorum); /* frees it */
+    void (*decide)(hf__quorum_request *quorum);  /* does what is ready */
     atomic_uint     refs;
     atomic_bool     finished; /* the request is done */
     atomic_bool     ready;    /* it is decided, and could be done */
     int64_t         started_us;
-    pthread_mutex_t mutex;  /* of the rest, and of what it is a part of */
-    int             wake_fd;   /* of the thread that drives; -1: none does */
-    pthread_t       driver; /* that one */
-    bool            driven; /* it comes, or is there, and has not left */
-    bool            decide_now;  /* what is ready is to be done now */
+    pthread_mutex_t mutex;      /* of the rest, and of what it is a part of */
+    int             wake_fd;    /* of the thread that drives; -1: none does */
+    pthread_t       driver;     /* that one */
+    bool            driven;     /* it comes, or is there, and has not left */
+    bool            decide_now; /* what is ready is to be done now */
     uint16_t        contacted;  /* the servers that it drives */
 };
 
 /* With a reference of the caller's, and one of the driver's where the request will be driven. */
-void hf__quorum_init(hf__quorum_request *quorum, hf__redlock *store, hf_request *request, void (*destroy)(hf__quorum_request *quorum));
+void hf__quorum_init(hf__quorum_request *quorum, hf__redlock *store, hf_request *request,
+                     void (*destroy)(hf__quorum_request *quorum));
 void hf__quorum_ref(hf__quorum_request *quorum);
 void hf__quorum_unref(hf__quorum_request *quorum);
 
@@ -196,13 +197,13 @@ typedef struct hf__server_request {
 
 struct hf__round {
     hf__quorum_request quorum;
-    bool       sending; /* not all asks are begun */
-    bool       decided;      /* the verdict stands */
-    bool       retries_failures;  /* release: what fails from now on is a debt */
-    int64_t    fence;
-    uint16_t   failed; /* release: servers that gave no answer, and owe none yet */
-    hf__mark   mark;   /* of the claim, when the round was begun */
-    unsigned   undo_left;
+    bool               sending;          /* not all asks are begun */
+    bool               decided;          /* the verdict stands */
+    bool               retries_failures; /* release: what fails from now on is a debt */
+    int64_t            fence;
+    uint16_t           failed; /* release: servers that gave no answer, and owe none yet */
+    hf__mark           mark;   /* of the claim, when the round was begun */
+    unsigned           undo_left;
     hf_request original; /* a copy of what was asked, for what comes after the request is done; not its pointers */
     hf_claim   claim;
     uint8_t    votes[HF__REDLOCK_SERVERS_MAX];
@@ -220,8 +221,9 @@ struct hf__round {
 hf__round *hf__round_new(hf__redlock *store, hf_request *request, void (*evaluate)(hf__quorum_request *quorum));
 
 /* Makes the ask of this server ready, with a copy of the claim; and begins it: `done` is called in any case. */
-hf__server_request *hf__server_request_init(hf__round *round, size_t server, int verb, void (*done)(hf_request *request));
-void     hf__server_request_begin(hf__server_request *sub, bool driven);
+hf__server_request *hf__server_request_init(hf__round *round, size_t server, int verb,
+                                            void (*done)(hf_request *request));
+void                hf__server_request_begin(hf__server_request *sub, bool driven);
 
 /* Status and text of a round that too few servers answered, with what each said. Under the mutex. */
 int hf__round_no_quorum(hf__round *round, const char *what, hf_error *err);
@@ -253,7 +255,8 @@ typedef struct hf__undo {
 
 /* Begins a release at one server. `round`: told when it has ended (hf__round_undone); NULL: nobody. `insists`: what is
  * not answered becomes a debt. */
-void hf__undo_begin(hf__server *server, const hf_claim *claim, const hf__undo *undo, hf__round *round, bool must_deliver);
+void hf__undo_begin(hf__server *server, const hf_claim *claim, const hf__undo *undo, hf__round *round,
+                    bool must_deliver);
 
 void    hf__undo_later(hf__server *server, const hf_claim *claim, const hf__undo *undo);
 int64_t hf__undo_step(hf__redlock *store, int64_t now_us);

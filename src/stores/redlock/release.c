@@ -98,10 +98,10 @@ static void evaluate(hf__quorum_request *quorum)
 
 static void release_done(hf_request *request)
 {
-    hf__server_request   *sub = request->owner;
-    hf__round *round = sub->round;
-    size_t     i = sub->server->index;
-    bool       answered = request->status == HF_OK;
+    hf__server_request *sub = request->owner;
+    hf__round          *round = sub->round;
+    size_t              i = sub->server->index;
+    bool                answered = request->status == HF_OK;
 
     hf__server_on_done(sub->server, request->status, request->deadline_us);
     pthread_mutex_lock(&round->quorum.mutex);
@@ -115,9 +115,9 @@ static void release_done(hf_request *request)
 
 static void prepare_release(hf__round *round, size_t i)
 {
-    hf__server_request    *sub = hf__server_request_init(round, i, HF_VERB_RELEASE, release_done);
-    hf_request *request = &sub->request;
-    hf__undo    undo = undo_for(round, i);
+    hf__server_request *sub = hf__server_request_init(round, i, HF_VERB_RELEASE, release_done);
+    hf_request         *request = &sub->request;
+    hf__undo            undo = undo_for(round, i);
 
     request->unanswered = undo.unanswered_until_us > 0;
     if (request->unanswered)

@@ -29,21 +29,21 @@ typedef struct quorum_renewal quorum_renewal;
 
 /* What one server is asked. */
 typedef struct server_batch {
-    hf_request  request;
-    quorum_renewal   *parent;
-    hf__server *server;
-    hf_renewal *rows;
-    hf_claim   *claims;
-    bool        begun, answered, ended;
+    hf_request      request;
+    quorum_renewal *parent;
+    hf__server     *server;
+    hf_renewal     *rows;
+    hf_claim       *claims;
+    bool            begun, answered, ended;
 } server_batch;
 
 struct quorum_renewal {
-    hf__quorum_request    quorum;
-    size_t        count;
-    int64_t       deadline_us;
-    bool          sending, decided;
-    hf__renewed **entries;
-    server_batch          batches[];
+    hf__quorum_request quorum;
+    size_t             count;
+    int64_t            deadline_us;
+    bool               sending, decided;
+    hf__renewed      **entries;
+    server_batch       batches[];
 };
 
 typedef struct join {
@@ -168,8 +168,8 @@ static tally tally_claim(const quorum_renewal *r, size_t row)
 
     for (size_t i = 0; i < r->quorum.store->count; i++) {
         const server_batch *b = &r->batches[i];
-        int         answer = b->answered ? b->rows[row].answer : HF_RENEWAL_UNKNOWN;
-        bool        votes = answer != HF_RENEWAL_UNKNOWN && hf__server_votes(b->server, NULL, 0);
+        int                 answer = b->answered ? b->rows[row].answer : HF_RENEWAL_UNKNOWN;
+        bool                votes = answer != HF_RENEWAL_UNKNOWN && hf__server_votes(b->server, NULL, 0);
         t.renewed += votes && answer == HF_RENEWAL_RENEWED;
         t.held += votes && answer == HF_RENEWAL_HELD;
         t.gone += answer == HF_RENEWAL_GONE;
@@ -275,7 +275,7 @@ static void evaluate(quorum_renewal *r)
 
 static void batch_done(hf_request *request)
 {
-    server_batch     *b = request->owner;
+    server_batch   *b = request->owner;
     quorum_renewal *r = b->parent;
 
     hf__server_on_done(b->server, request->status, request->deadline_us);
@@ -328,7 +328,7 @@ static bool init_batch(quorum_renewal *r, size_t i, const hf_request *request)
 static quorum_renewal *renewal_new(hf__redlock *store, hf_request *request)
 {
     quorum_renewal *r = calloc(1, sizeof *r + store->count * sizeof r->batches[0]);
-    bool      ok;
+    bool            ok;
 
     if (r == NULL)
         return NULL;

@@ -43,10 +43,10 @@ hf__round *hf__round_new(hf__redlock *store, hf_request *request, void (*evaluat
 
 hf__server_request *hf__server_request_init(hf__round *round, size_t i, int verb, void (*done)(hf_request *request))
 {
-    hf__server_request    *sub = &round->requests[i];
-    hf__server *server = &round->quorum.store->servers[i];
-    int64_t     now_us = hf__now_us();
-    bool        late = hf__server_is_skippable(server, now_us);
+    hf__server_request *sub = &round->requests[i];
+    hf__server         *server = &round->quorum.store->servers[i];
+    int64_t             now_us = hf__now_us();
+    bool                late = hf__server_is_skippable(server, now_us);
 
     memset(sub, 0, sizeof *sub);
     sub->round = round;
@@ -120,7 +120,7 @@ int hf__round_no_quorum(hf__round *round, const char *what, hf_error *err)
     for (size_t i = 0; i < servers; i++) {
         size_t capacity = (sizeof text - used) / (servers - i);
         used += hf__redlock_server_reason(text + used, capacity, round->quorum.store->servers[i].label,
-                                  describe_vote(round, i, reason, sizeof reason));
+                                          describe_vote(round, i, reason, sizeof reason));
         if (i + 1 < servers && used + 1 < sizeof text)
             text[used++] = ';';
     }

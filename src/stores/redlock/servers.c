@@ -61,8 +61,8 @@ void hf__server_on_sent(hf__server *server, int64_t now_us)
 void hf__server_on_done(hf__server *server, int status, int64_t deadline_us)
 {
     int64_t now_us = hf__now_us();
-    bool    responded = status == HF_OK ||
-                 (status != HF_ECLOSED && now_us < deadline_us && hf__multiplexer_is_open(hf__redlock_server_mux(server->redis)));
+    bool    responded = status == HF_OK || (status != HF_ECLOSED && now_us < deadline_us &&
+                                         hf__multiplexer_is_open(hf__redlock_server_mux(server->redis)));
 
     atomic_fetch_sub(&server->pending, 1);
     if (responded) {
@@ -109,7 +109,8 @@ static void evaluate(hf__server *server, uint64_t generation)
     else
         atomic_store(&server->votes_from_us, hf__after_ms(server->started_us, store->max_lease_ms));
     for (size_t i = 0; i < store->count; i++) /* the later one of two names */
-        store->servers[i].is_duplicate = find_duplicate(&store->servers[i]) != NULL && find_duplicate(&store->servers[i])->index < i;
+        store->servers[i].is_duplicate =
+            find_duplicate(&store->servers[i]) != NULL && find_duplicate(&store->servers[i])->index < i;
     atomic_store(&server->seen_generation, generation);
 }
 
@@ -202,13 +203,13 @@ typedef struct ping {
 struct startup {
     pthread_mutex_t mutex;
     pthread_cond_t  cond;
-    ping           pings[HF__REDLOCK_SERVERS_MAX];
+    ping            pings[HF__REDLOCK_SERVERS_MAX];
     size_t          replied, ended;
 };
 
 static void ping_done(hf__command *command, redisReply *reply, const hf_error *err)
 {
-    ping   *p = command->owner;
+    ping    *p = command->owner;
     startup *s = p->startup;
 
     pthread_mutex_lock(&s->mutex);
@@ -234,8 +235,8 @@ static int fail_no_quorum(hf__redlock *store, const startup *s, hf_error *err)
     for (size_t i = 0; i < store->count; i++) {
         if (s->pings[i].replied)
             continue;
-        used +=
-            hf__redlock_server_reason(text + used, (sizeof text - used) / left, store->servers[i].label, s->pings[i].err.text);
+        used += hf__redlock_server_reason(text + used, (sizeof text - used) / left, store->servers[i].label,
+                                          s->pings[i].err.text);
         left--;
         if (left > 0 && used + 1 < sizeof text)
             text[used++] = ';';
@@ -252,7 +253,8 @@ static int check_duplicates(hf__redlock *store, const startup *s, hf_error *err)
         if (store->servers[i].is_duplicate)
             return hf__fail(err, HF_EINVALID,
                             "%s and %s are one Redis server (run id %.8s...): each server has one vote; name each once",
-                            find_duplicate(&store->servers[i])->label, store->servers[i].label, store->servers[i].run_id);
+                            find_duplicate(&store->servers[i])->label, store->servers[i].label,
+                            store->servers[i].run_id);
     return HF_OK;
 }
 

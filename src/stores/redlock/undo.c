@@ -22,14 +22,14 @@
 
 /* One release on its way, and a debt before and after that. */
 struct hf__server_release {
-    hf__server_release   *prev, *next;
-    hf_request  request;
-    hf_claim    claim;
-    hf__server *server;
-    hf__undo    undo;
-    hf__round  *round; /* told at the end; a reference */
-    bool        must_deliver;
-    char        name[];
+    hf__server_release *prev, *next;
+    hf_request          request;
+    hf_claim            claim;
+    hf__server         *server;
+    hf__undo            undo;
+    hf__round          *round; /* told at the end; a reference */
+    bool                must_deliver;
+    char                name[];
 };
 
 static hf__server_release *release_new(hf__server *server, const hf_claim *claim, const hf__undo *undo)
@@ -57,7 +57,8 @@ static void retry_later(hf__server_release *release)
     hf__redlock *store = server->store;
 
     pthread_mutex_lock(&store->mutex);
-    if (server->pending_release_count < RELEASES_MAX && hf__now_us() < hf__after_ms(release->undo.expires_us, CLOCK_MARGIN_MS)) {
+    if (server->pending_release_count < RELEASES_MAX &&
+        hf__now_us() < hf__after_ms(release->undo.expires_us, CLOCK_MARGIN_MS)) {
         DL_APPEND(server->pending_releases, release);
         server->pending_release_count++;
         hf__redlock_wake_at(store, hf__after_ms(hf__now_us(), RETRY_PAUSE_MS));
@@ -86,9 +87,9 @@ static void update_backoff(hf__server *server, int status)
 
 static void release_done(hf_request *request)
 {
-    hf__server_release  *release = request->owner;
-    hf__round *round = release->round;
-    int        status = request->status;
+    hf__server_release *release = request->owner;
+    hf__round          *round = release->round;
+    int                 status = request->status;
 
     release->round = NULL;
     hf__server_on_done(release->server, status, request->deadline_us);
@@ -113,7 +114,8 @@ static void send_release(hf__server_release *release)
     request->claim = &release->claim;
     request->deadline_us = hf__after_ms(now_us, release->server->store->reply_timeout_ms);
     if (release->round != NULL && release->round->original.deadline_us < request->deadline_us)
-        request->deadline_us = release->round->original.deadline_us; /* it is sent all the same, and waited for no longer */
+        request->deadline_us =
+            release->round->original.deadline_us; /* it is sent all the same, and waited for no longer */
     request->unanswered = release->undo.unanswered_until_us > now_us;
     if (request->unanswered)
         request->not_after_us = hf__server_not_after_us(release->server, release->undo.unanswered_until_us);
@@ -128,7 +130,8 @@ static void send_release(hf__server_release *release)
         hf__redis_ops.begin(release->server->redis, request);
 }
 
-void hf__undo_begin(hf__server *server, const hf_claim *claim, const hf__undo *undo, hf__round *round, bool must_deliver)
+void hf__undo_begin(hf__server *server, const hf_claim *claim, const hf__undo *undo, hf__round *round,
+                    bool must_deliver)
 {
     hf__server_release *release = atomic_load(&server->store->closing) ? NULL : release_new(server, claim, undo);
 

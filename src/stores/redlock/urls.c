@@ -102,8 +102,8 @@ static int parse_all(hf__urls *urls, const hf_url *parent, hf_error *err)
         status = urls->count < HF__REDLOCK_SERVERS_MAX ? parse_host(urls, parent, one, err) : HF_EUNSUPPORTED;
     for (size_t i = 0; status == HF_OK && i < parent->param_count; i++)
         if (strcmp(parent->params[i].key, "server") == 0)
-            status =
-                urls->count < HF__REDLOCK_SERVERS_MAX ? parse_server(urls, parent, parent->params[i].value, err) : HF_EUNSUPPORTED;
+            status = urls->count < HF__REDLOCK_SERVERS_MAX ? parse_server(urls, parent, parent->params[i].value, err)
+                                                           : HF_EUNSUPPORTED;
     free(hosts);
     if (status == HF_EUNSUPPORTED)
         status = hf__fail(err, HF_EINVALID, "the redlock URL has more than %d servers", HF__REDLOCK_SERVERS_MAX);

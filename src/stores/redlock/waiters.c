@@ -21,9 +21,9 @@ struct hf__redlock_waiter {
     hf_id          id;
     int64_t        marks[HF__REDLOCK_SERVERS_MAX]; /* what each server's store keeps of the claim */
     uint16_t       refusers;
-    uint16_t       open;   /* servers that would have granted */
-    uint16_t       notified;   /* servers that have told since the last attempt */
-    int64_t        due_us; /* to be told; HF_NEVER_US: nobody has told yet */
+    uint16_t       open;     /* servers that would have granted */
+    uint16_t       notified; /* servers that have told since the last attempt */
+    int64_t        due_us;   /* to be told; HF_NEVER_US: nobody has told yet */
     size_t         name_len;
     char           name[];
 };
@@ -120,14 +120,15 @@ static bool count_notification(hf__redlock *store, hf__redlock_waiter *waiter, u
 
 void hf__redlock_waiters_post_claim(void *arg, const hf_id *claim)
 {
-    hf__server  *server = arg;
-    hf__redlock *store = server->store;
-    hf__redlock_waiter    *waiter;
-    bool         wakes;
+    hf__server         *server = arg;
+    hf__redlock        *store = server->store;
+    hf__redlock_waiter *waiter;
+    bool                wakes;
 
     pthread_mutex_lock(&store->mutex);
     waiter = find(store, claim);
-    wakes = waiter == NULL || count_notification(store, waiter, (uint16_t)(1u << server->index)); /* who holds it was broken */
+    wakes = waiter == NULL ||
+            count_notification(store, waiter, (uint16_t)(1u << server->index)); /* who holds it was broken */
     pthread_mutex_unlock(&store->mutex);
     if (wakes)
         store->base.env->post_claim(store->base.env->core, claim);
@@ -140,10 +141,10 @@ static bool matches(const hf__redlock_waiter *waiter, const char *name, size_t n
 
 void hf__redlock_waiters_post(void *arg, const char *name, size_t name_len)
 {
-    hf__server  *server = arg;
-    hf__redlock *store = server->store;
-    hf__redlock_waiter    *waiter, *next;
-    bool         wakes = false;
+    hf__server         *server = arg;
+    hf__redlock        *store = server->store;
+    hf__redlock_waiter *waiter, *next;
+    bool                wakes = false;
 
     pthread_mutex_lock(&store->mutex);
     HASH_ITER (hh, store->waiters, waiter, next)
@@ -156,9 +157,9 @@ void hf__redlock_waiters_post(void *arg, const char *name, size_t name_len)
 
 void hf__redlock_waiters_refused(hf__round *round, uint16_t refusers, uint16_t open)
 {
-    hf__redlock *store = round->quorum.store;
-    hf__redlock_waiter    *waiter;
-    bool         wakes = false;
+    hf__redlock        *store = round->quorum.store;
+    hf__redlock_waiter *waiter;
+    bool                wakes = false;
 
     pthread_mutex_lock(&store->mutex);
     waiter = find(store, &round->claim.id);
@@ -177,9 +178,9 @@ void hf__redlock_waiters_refused(hf__round *round, uint16_t refusers, uint16_t o
 
 int64_t hf__redlock_waiters_step(hf__redlock *store, int64_t now_us)
 {
-    hf_id     due[STEP_MAX];
-    size_t    found = 0;
-    int64_t   due_us = HF_NEVER_US;
+    hf_id               due[STEP_MAX];
+    size_t              found = 0;
+    int64_t             due_us = HF_NEVER_US;
     hf__redlock_waiter *waiter, *next;
 
     pthread_mutex_lock(&store->mutex);
@@ -201,10 +202,10 @@ int64_t hf__redlock_waiters_step(hf__redlock *store, int64_t now_us)
 /* A server's store may post at once. */
 void hf__redlock_waiters_watch(hf__redlock *store, hf_claim *claim)
 {
-    hf_claim  own = *claim;
+    hf_claim            own = *claim;
     hf__redlock_waiter *waiter;
-    int64_t   marks[HF__REDLOCK_SERVERS_MAX];
-    uint16_t  refusers = 0;
+    int64_t             marks[HF__REDLOCK_SERVERS_MAX];
+    uint16_t            refusers = 0;
 
     pthread_mutex_lock(&store->mutex);
     waiter = find(store, &claim->id);

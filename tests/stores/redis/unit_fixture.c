@@ -24,8 +24,8 @@ int fixture_try_open(fixture *f, const char *url)
         fail_msg("%s", f->err.text);
     assert_true(hf__endpoint_init(&f->endpoint, f->config.hosts, f->config.host_count));
     assert_int_equal(hf__event_loop_open(&f->loop, &f->err), HF_OK);
-    return hf__multiplexer_new(&f->mux, &f->config, &f->endpoint, &f->env, f->loop, hf__after_ms(hf__now_us(), 2 * TIMEOUT_MS),
-                        &f->err);
+    return hf__multiplexer_new(&f->mux, &f->config, &f->endpoint, &f->env, f->loop,
+                               hf__after_ms(hf__now_us(), 2 * TIMEOUT_MS), &f->err);
 }
 
 void fixture_close(fixture *f)
@@ -39,7 +39,8 @@ void fixture_close(fixture *f)
 
 void fixture_open(fixture *f, const char *url)
 {
-    for (int64_t until_us = hf__after_ms(hf__now_us(), PATIENCE_MS); fixture_try_open(f, url) != HF_OK; fixture_close(f))
+    for (int64_t until_us = hf__after_ms(hf__now_us(), PATIENCE_MS); fixture_try_open(f, url) != HF_OK;
+         fixture_close(f))
         if (hf__now_us() > until_us)
             fail_msg("%s", f->err.text);
 }

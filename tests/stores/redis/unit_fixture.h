@@ -30,9 +30,9 @@ typedef struct fixture {
     hf_store_env     env;
     hf_url           url;
     hf__redis_config config;
-    hf__endpoint           endpoint;
-    hf__event_loop        *loop;
-    hf__multiplexer        *mux;
+    hf__endpoint     endpoint;
+    hf__event_loop  *loop;
+    hf__multiplexer *mux;
     hf_error         err;
 } fixture;
 
@@ -44,7 +44,7 @@ void fixture_close(fixture *f);
 
 redisReply *fixture_call(fixture *f, int64_t ms, const char *command, const char *argument);
 bool        fixture_echo(fixture *f, int64_t ms); /* false: no answer; another's answer fails the test */
-void        fixture_await_echo(fixture *f);     /* until it answers */
+void        fixture_await_echo(fixture *f);       /* until it answers */
 
 /* A command by itself. */
 typedef struct echo {

@@ -34,8 +34,8 @@ static bool next(uint8_t *votes, size_t servers)
 static void check_outcome(const uint8_t *votes, size_t servers)
 {
     enum hf__outcome outcome = hf__votes_outcome(votes, servers);
-    size_t          majority = servers / 2 + 1;
-    size_t          granted = count_of(votes, servers, HF__VOTE_GRANTED);
+    size_t           majority = servers / 2 + 1;
+    size_t           granted = count_of(votes, servers, HF__VOTE_GRANTED);
     size_t pending = count_of(votes, servers, HF__VOTE_PENDING), late = count_of(votes, servers, HF__VOTE_LATE);
     size_t skipped = count_of(votes, servers, HF__VOTE_SKIPPED);
     size_t refused = count_of(votes, servers, HF__VOTE_REFUSED);

@@ -59,7 +59,7 @@ static redisReply *send_text(const hf__admin *admin, const hf__buffer *text, int
 
 redisReply *hf__admin_call_raw(const hf__admin *admin, const hf__script *script, hf__buffer *text, int *status)
 {
-    hf__buffer    eval = {.bytes = NULL};
+    hf__buffer  eval = {.bytes = NULL};
     redisReply *reply = send_text(admin, text, status);
 
     if (script != NULL && hf__reply_is_noscript(reply)) {

@@ -26,10 +26,10 @@ typedef struct hf__admin {
 
     /* In a cluster; each may be NULL. */
     hf__redirect *redirect; /* what the node said instead of an answer */
-    bool         *stopped;   /* set when the caller wants to hear no more */
+    bool         *stopped;  /* set when the caller wants to hear no more */
     hf__node    **nodes;    /* list of all names: where they are, `node_count` of them */
     size_t        node_count;
-    const char   *label;    /* check: before each finding */
+    const char   *label; /* check: before each finding */
     const char   *trial; /* check: what the name of a key of this node ends with */
     bool          brief; /* check: what is fine is not told */
 } hf__admin;
@@ -74,10 +74,10 @@ typedef struct hf__listed_name {
 /* Tells the entries of the first of `count` names, in order, whose answers are in `reply`. *told: of how many; SIZE_MAX
  * where the caller has enough. HF_OK, HF_EREFUSED: that is no answer. */
 int hf__list_report(const hf__admin *admin, const redisReply *reply, const hf__listed_name *names, size_t count,
-                  size_t *reported);
+                    size_t *reported);
 
 /* The same of one name whose answer is the one at `place` (from 0), if there is one: else *told is false. */
 int hf__list_report_one(const hf__admin *admin, const redisReply *reply, size_t place, const hf__listed_name *name,
-                      bool *reported);
+                        bool *reported);
 
 #endif

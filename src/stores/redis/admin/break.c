@@ -26,7 +26,7 @@ static redisReply *run_script(const hf__admin *admin, const hf_id *id, int *stat
 {
     const hf_request *request = admin->request;
     char              hex[HF_ID_HEX] = "", digits[HF__DECIMAL_DIGITS + 1] = "";
-    hf__buffer          text = {.bytes = NULL};
+    hf__buffer        text = {.bytes = NULL};
 
     if (id != NULL) {
         hf__id_hex(id, hex);

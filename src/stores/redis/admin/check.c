@@ -66,17 +66,18 @@ static void report_trips(hf__check *check, const round_trips *trips)
     int64_t apart_us = trips->ahead_us < 0 ? -trips->ahead_us : trips->ahead_us;
 
     hf__check_report(check, slow ? HF_NOTABLE : HF_FINE, "round trip", "%.2f ms, at worst %.2f ms of %d%s",
-                   (double)trips->best_us / 1000, (double)trips->worst_us / 1000, TRIPS,
-                   slow ? ": each acquire and each release takes one; choose leases much longer than that" : "");
+                     (double)trips->best_us / 1000, (double)trips->worst_us / 1000, TRIPS,
+                     slow ? ": each acquire and each release takes one; choose leases much longer than that" : "");
     if (apart_us > CLOCKS_APART_US)
-        hf__check_report(check, HF_NOTABLE, "clock",
-                       "the server's is %.3f s %s this machine's: Holdfast's leases follow the server's alone, but "
-                       "Redisson's fair locks and permits mix clocks, and a clock that is set ends leases too early or "
-                       "too late; keep NTP running",
-                       (double)apart_us / 1e6, trips->ahead_us > 0 ? "ahead of" : "behind");
+        hf__check_report(
+            check, HF_NOTABLE, "clock",
+            "the server's is %.3f s %s this machine's: Holdfast's leases follow the server's alone, but "
+            "Redisson's fair locks and permits mix clocks, and a clock that is set ends leases too early or "
+            "too late; keep NTP running",
+            (double)apart_us / 1e6, trips->ahead_us > 0 ? "ahead of" : "behind");
     else
         hf__check_report(check, HF_FINE, "clock", "the server's and this machine's are %.3f s apart",
-                       (double)apart_us / 1e6);
+                         (double)apart_us / 1e6);
 }
 
 /* The value of a setting; false: the server will not say. */
@@ -85,7 +86,7 @@ static bool config_get(hf__check *check, const char *setting, char *text, size_t
     int         status;
     redisReply *reply = hf__admin_command(check->admin, HF__WORDS("CONFIG", "GET", setting), &status);
     bool        known = reply != NULL && reply->type == REDIS_REPLY_ARRAY && reply->elements == 2 &&
-                reply->element[1]->type == REDIS_REPLY_STRING;
+                 reply->element[1]->type == REDIS_REPLY_STRING;
 
     if (known)
         snprintf(text, size, "%s", reply->element[1]->str);
@@ -121,12 +122,14 @@ static void report_notifications(hf__check *check)
 
     if (check->admin->config->notifications && check->publish_error[0] != '\0')
         hf__check_report(check, HF_NOTABLE, "news",
-                       "scripts may not use PUBLISH: waiters poll, and get in up to a second later (%s)", check->publish_error);
-    else if (check->admin->config->notifications && !hf__listener_unavailable_reason(check->admin->node->listener, reason, sizeof reason))
+                         "scripts may not use PUBLISH: waiters poll, and get in up to a second later (%s)",
+                         check->publish_error);
+    else if (check->admin->config->notifications &&
+             !hf__listener_unavailable_reason(check->admin->node->listener, reason, sizeof reason))
         hf__check_report(check, HF_FINE, "news", "waiters are told when they may get in, and do not poll");
     else if (!check->admin->config->notifications)
         hf__check_report(check, HF_NOTABLE, "news",
-                       "news=off: waiters poll, a few times a second each, and get in later than they could");
+                         "news=off: waiters poll, a few times a second each, and get in later than they could");
     else
         hf__check_report(check, HF_NOTABLE, "news", "waiters poll, and get in later than they could: %s", reason);
 }
@@ -140,10 +143,10 @@ static void report_access(hf__check *check)
     hf__multiplexer_address(check->admin->node->mux, address, sizeof address);
     if (config->path != NULL || config->password != NULL)
         hf__check_report(check, HF_FINE, "access", "%.200s, %s", address,
-                       config->password != NULL ? "with a password" : "by a socket of this machine");
+                         config->password != NULL ? "with a password" : "by a socket of this machine");
     else
         hf__check_report(check, HF_NOTABLE, "access",
-                       "%.150s, without a password: who can reach the server can take and break every lock", address);
+                         "%.150s, without a password: who can reach the server can take and break every lock", address);
     if (config->tls)
         hf__check_report(check, HF_FINE, "transport", "TLS, the server's name checked");
     else if (config->path == NULL && strncmp(address, "127.", 4) != 0 && strncmp(address, "[::1]", 5) != 0 &&

@@ -13,12 +13,12 @@ enum hf__saves { HF__SAVES_UNKNOWN = 0, HF__SAVES_NEVER, HF__SAVES_SOMETIMES };
 
 typedef struct hf__check {
     const hf__admin *admin;
-    bool            stopped;   /* the caller has enough */
-    int64_t         now_s;     /* the server's clock */
-    char            fsync[16]; /* appendfsync; "": the server does not say */
-    char            min_replicas[16]; /* min-replicas-to-write; the same */
-    int             saves;     /* enum hf__saves: snapshots by themselves */
-    char            publish_error[160]; /* why scripts may not publish; "": they may */
+    bool             stopped;            /* the caller has enough */
+    int64_t          now_s;              /* the server's clock */
+    char             fsync[16];          /* appendfsync; "": the server does not say */
+    char             min_replicas[16];   /* min-replicas-to-write; the same */
+    int              saves;              /* enum hf__saves: snapshots by themselves */
+    char             publish_error[160]; /* why scripts may not publish; "": they may */
 } hf__check;
 
 /* Tells a finding. */

@@ -49,19 +49,19 @@ static void report_version(hf__check *check, const char *info)
         hf__info_text(info, "server_mode", mode, sizeof mode); /* Valkey */
     major = strtol(redis, NULL, 10);
     if (major < 5)
-        hf__check_report(check, HF_DANGER, "server",
-                       "Redis %s: before 5.0 a script that has asked for the time may not write: nothing can be taken",
-                       redis);
+        hf__check_report(
+            check, HF_DANGER, "server",
+            "Redis %s: before 5.0 a script that has asked for the time may not write: nothing can be taken", redis);
     else
         hf__check_report(check, major < 7 ? HF_NOTABLE : HF_FINE, "server", "%s %s, up for %" PRId64 " s%s",
-                       *valkey ? "Valkey" : "Redis", *valkey ? valkey : redis,
-                       hf__info_number(info, "uptime_in_seconds"), major < 7 ? "; Holdfast is tested with 7.0" : "");
+                         *valkey ? "Valkey" : "Redis", *valkey ? valkey : redis,
+                         hf__info_number(info, "uptime_in_seconds"), major < 7 ? "; Holdfast is tested with 7.0" : "");
     if (strcmp(mode, "cluster") == 0 && !check->admin->config->cluster)
         hf__check_report(check, HF_NOTABLE, "cluster",
-                       "this is one node of a cluster: it refuses the names whose slots are on other nodes");
+                         "this is one node of a cluster: it refuses the names whose slots are on other nodes");
     if (info_is(info, "loading", "1"))
         hf__check_report(check, HF_DANGER, "loading",
-                       "the server is still loading its data: until that is done nothing can be taken or released");
+                         "the server is still loading its data: until that is done nothing can be taken or released");
 }
 
 /* Locks have an end, so that the volatile policies throw them away first. */
@@ -78,21 +78,22 @@ static void report_eviction(hf__check *check, const char *info)
     never_evicts = strcmp(policy, "noeviction") == 0;
     if (policy[0] == '\0')
         hf__check_report(check, HF_NOTABLE, "eviction",
-                       "the server does not say its policy; with any but noeviction it may throw away held locks");
+                         "the server does not say its policy; with any but noeviction it may throw away held locks");
     else if (max > 0 && !never_evicts)
         hf__check_report(check, HF_DANGER, "eviction",
-                       "%s at %s: when memory is short, the server throws away keys, held locks among them, and lets "
-                       "the next one in; set maxmemory-policy noeviction, or give locks a server of their own",
-                       policy, size);
+                         "%s at %s: when memory is short, the server throws away keys, held locks among them, and lets "
+                         "the next one in; set maxmemory-policy noeviction, or give locks a server of their own",
+                         policy, size);
     else if (!never_evicts)
         hf__check_report(check, HF_NOTABLE, "eviction",
-                       "%s, but maxmemory is not set, so nothing is thrown away; set noeviction before it is", policy);
+                         "%s, but maxmemory is not set, so nothing is thrown away; set noeviction before it is",
+                         policy);
     else
         hf__check_report(check, HF_FINE, "eviction", "noeviction: no lock is thrown away to make room");
     if (evicted > 0)
         hf__check_report(check, never_evicts ? HF_NOTABLE : HF_DANGER, "evicted keys",
-                       "%" PRId64 " keys were thrown away since the server started; locks may have been among them",
-                       evicted);
+                         "%" PRId64 " keys were thrown away since the server started; locks may have been among them",
+                         evicted);
     if (max > 0 && now > max / 100 * ALMOST_PERCENT)
         hf__check_report(
             check, HF_DANGER, "memory",
@@ -100,24 +101,25 @@ static void report_eviction(hf__check *check, const char *info)
             size);
     else
         hf__check_report(check, HF_FINE, "memory", "%s used%s%s", used, max > 0 ? " of " : ", no bound set",
-                       max > 0 ? size : "");
+                         max > 0 ? size : "");
 }
 
 static void report_aof(hf__check *check, const char *fsync)
 {
     if (strcmp(fsync, "always") == 0)
         hf__check_report(check, HF_FINE, "persistence",
-                       "append-only file, synced always: a grant that was told survives "
-                       "a crash and a power failure");
+                         "append-only file, synced always: a grant that was told survives "
+                         "a crash and a power failure");
     else if (strcmp(fsync, "everysec") == 0)
         hf__check_report(check, HF_FINE, "persistence",
-                       "append-only file, synced each second: locks survive a restart; a power failure forgets what "
-                       "was granted in the last second or two, and lets others in beside those holders");
+                         "append-only file, synced each second: locks survive a restart; a power failure forgets what "
+                         "was granted in the last second or two, and lets others in beside those holders");
     else
-        hf__check_report(check, HF_NOTABLE, "persistence",
-                       "append-only file, %s: locks survive a restart; a power failure forgets what was granted since "
-                       "the system last wrote, and lets others in beside those holders",
-                       *fsync != '\0' ? "synced when the system likes" : "synced how often the server does not say");
+        hf__check_report(
+            check, HF_NOTABLE, "persistence",
+            "append-only file, %s: locks survive a restart; a power failure forgets what was granted since "
+            "the system last wrote, and lets others in beside those holders",
+            *fsync != '\0' ? "synced when the system likes" : "synced how often the server does not say");
 }
 
 /* Without a file of either kind held locks are gone after a restart, but their holders believe in them until their next
@@ -130,20 +132,21 @@ static void report_persistence(hf__check *check, const char *info)
         report_aof(check, check->fsync);
     } else if (check->saves == HF__SAVES_NEVER) {
         hf__check_report(check, HF_DANGER, "persistence",
-                       "none: any restart, a planned one too, forgets every lock, and lets others in beside holders "
-                       "that learn of it at their next renewal only; set appendonly yes");
+                         "none: any restart, a planned one too, forgets every lock, and lets others in beside holders "
+                         "that learn of it at their next renewal only; set appendonly yes");
     } else {
         hf__check_report(check, HF_NOTABLE, "persistence",
-                       "snapshots only%s, the last %" PRId64 " s ago: a crash forgets the locks that were taken since, "
-                       "and lets others in beside their holders; set appendonly yes",
-                       check->saves == HF__SAVES_UNKNOWN ? " (or none at all; CONFIG is denied)" : "", age_s);
+                         "snapshots only%s, the last %" PRId64
+                         " s ago: a crash forgets the locks that were taken since, "
+                         "and lets others in beside their holders; set appendonly yes",
+                         check->saves == HF__SAVES_UNKNOWN ? " (or none at all; CONFIG is denied)" : "", age_s);
     }
     if (info_is(info, "aof_enabled", "1") && !info_is(info, "aof_last_write_status", "ok"))
         hf__check_report(check, HF_DANGER, "last write",
-                       "the append-only file could not be written: the server refuses all writes, releases too");
+                         "the append-only file could not be written: the server refuses all writes, releases too");
     if (info_is(info, "rdb_last_bgsave_status", "err"))
         hf__check_report(check, HF_NOTABLE, "last snapshot",
-                       "failed: with stop-writes-on-bgsave-error the server refuses all writes, releases too");
+                         "failed: with stop-writes-on-bgsave-error the server refuses all writes, releases too");
 }
 
 /* A master that is cut off from its replicas goes on granting, while another one may be made of them. */
@@ -151,9 +154,9 @@ static void report_min_replicas(hf__check *check)
 {
     if (strcmp(check->min_replicas, "0") == 0)
         hf__check_report(check, HF_NOTABLE, "min-replicas",
-                       "min-replicas-to-write is 0: a master that is cut off from the others goes on granting locks, "
-                       "while another server may have taken over; set it to 1 or more, with a small "
-                       "min-replicas-max-lag");
+                         "min-replicas-to-write is 0: a master that is cut off from the others goes on granting locks, "
+                         "while another server may have taken over; set it to 1 or more, with a small "
+                         "min-replicas-max-lag");
     else if (check->min_replicas[0] != '\0')
         hf__check_report(check, HF_FINE, "min-replicas", "min-replicas-to-write is %s", check->min_replicas);
 }
@@ -165,8 +168,8 @@ static void report_confirming(hf__check *check, int64_t connected)
 
     if (required > connected)
         hf__check_report(check, HF_DANGER,
-                       "replicas=", "%d must confirm a grant, and %" PRId64 " %s connected: nothing can be taken",
-                       required, connected, connected == 1 ? "is" : "are");
+                         "replicas=", "%d must confirm a grant, and %" PRId64 " %s connected: nothing can be taken",
+                         required, connected, connected == 1 ? "is" : "are");
 }
 
 static void report_replication(hf__check *check, const char *info)
@@ -176,15 +179,15 @@ static void report_replication(hf__check *check, const char *info)
 
     if (info_is(info, "role", "slave")) {
         hf__check_report(check, HF_DANGER, "replication",
-                       "this is a replica of %s (link %s): it grants nothing; give the URL of its master",
-                       hf__info_text(info, "master_host", master, 64),
-                       hf__info_text(info, "master_link_status", master + 64, 64));
+                         "this is a replica of %s (link %s): it grants nothing; give the URL of its master",
+                         hf__info_text(info, "master_host", master, 64),
+                         hf__info_text(info, "master_link_status", master + 64, 64));
     } else if (replicas > 0) {
         hf__check_report(check, HF_NOTABLE, "replication",
-                       "%" PRId64
-                       " replica%s, asynchronous: what was granted right before a failover may be unknown to "
-                       "the new master, which then grants it again",
-                       replicas, replicas == 1 ? "" : "s");
+                         "%" PRId64
+                         " replica%s, asynchronous: what was granted right before a failover may be unknown to "
+                         "the new master, which then grants it again",
+                         replicas, replicas == 1 ? "" : "s");
         report_min_replicas(check);
     } else {
         hf__check_report(check, HF_FINE, "replication", "none: while this server is away, nothing can be taken");
@@ -202,14 +205,14 @@ static void report_clients(hf__check *check, const char *info)
         hf__check_report(check, HF_FINE, "clients", "%" PRId64 " connected", now);
     else
         hf__check_report(check, almost ? HF_DANGER : HF_FINE, "clients", "%" PRId64 " connected of %" PRId64 "%s", now,
-                       max,
-                       almost ? ": beyond that who connects anew is refused, and holders that have to reconnect "
-                                "lose their locks; raise maxclients"
-                              : "");
+                         max,
+                         almost ? ": beyond that who connects anew is refused, and holders that have to reconnect "
+                                  "lose their locks; raise maxclients"
+                                : "");
     if (rejected > 0)
-        hf__check_report(check, HF_NOTABLE, "refused clients",
-                       "%" PRId64 " connections were refused since the server started, because maxclients was reached",
-                       rejected);
+        hf__check_report(
+            check, HF_NOTABLE, "refused clients",
+            "%" PRId64 " connections were refused since the server started, because maxclients was reached", rejected);
 }
 
 void hf__check_info(hf__check *check, const char *info)

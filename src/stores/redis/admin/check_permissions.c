@@ -27,7 +27,7 @@ static void add_text(hf__buffer *text, const char *a, const char *b, const char 
 
 static void add_channel(const hf__admin *admin, hf__buffer *text, bool sharded, const char *word)
 {
-    char     marked[48];
+    char       marked[48];
     hf__buffer name = {.bytes = NULL};
 
     snprintf(marked, sizeof marked, "%s%s", sharded ? "+" : "", word);
@@ -42,7 +42,7 @@ static void add_channel(const hf__admin *admin, hf__buffer *text, bool sharded, 
 static redisReply *run_script(const hf__admin *admin, int *status)
 {
     static const char *const channels[] = {HF__CHANNEL_MUTEX, HF__CHANNEL_RW, HF__CHANNEL_PERMITS};
-    hf__buffer                 text = {.bytes = NULL};
+    hf__buffer               text = {.bytes = NULL};
     char                     uuid[HF__UUID_TEXT];
 
     hf__layout_uuid(&admin->env->client, uuid);
@@ -89,17 +89,19 @@ static void report_permissions(hf__check *check, const redisReply *parts)
     char              text[160];
 
     if (missing->elements > 0)
-        hf__check_report(check, HF_DANGER, "rights", "this user may not use %s: kinds of locks that need it are refused",
-                       join(missing, text, sizeof text));
+        hf__check_report(check, HF_DANGER, "rights",
+                         "this user may not use %s: kinds of locks that need it are refused",
+                         join(missing, text, sizeof text));
     if (denied->elements > 0)
         hf__check_report(check, HF_NOTABLE, "keys",
-                       "of a lock with any name this user may not use %s; the names that he may use need them all",
-                       join(denied, text, sizeof text));
+                         "of a lock with any name this user may not use %s; the names that he may use need them all",
+                         join(denied, text, sizeof text));
     if (optional->elements > 0)
-        hf__check_report(check, HF_NOTABLE, "comfort",
-                       "this user may not use %s: without SUBSCRIBE waiters poll, without PUBLISH they are not woken, "
-                       "without SCAN and PUBSUB the list is not whole",
-                       join(optional, text, sizeof text));
+        hf__check_report(
+            check, HF_NOTABLE, "comfort",
+            "this user may not use %s: without SUBSCRIBE waiters poll, without PUBLISH they are not woken, "
+            "without SCAN and PUBSUB the list is not whole",
+            join(optional, text, sizeof text));
     if (missing->elements + denied->elements + optional->elements == 0)
         hf__check_report(check, HF_FINE, "rights", "this user may do all that locks need");
 }
@@ -127,7 +129,8 @@ int hf__check_permissions(hf__check *check)
         hf__check_refused(check, HF_DANGER, "scripts", reply);
     } else {
         report_trial(check, reply->element[TRIAL]);
-        hf__name_show(reply->element[PUBLISH_ERROR]->str, reply->element[PUBLISH_ERROR]->len, check->publish_error, sizeof check->publish_error);
+        hf__name_show(reply->element[PUBLISH_ERROR]->str, reply->element[PUBLISH_ERROR]->len, check->publish_error,
+                      sizeof check->publish_error);
         if (reply->elements == PARTS)
             report_permissions(check, reply);
         else

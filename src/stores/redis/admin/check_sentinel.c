@@ -36,16 +36,17 @@ static void report_sentinels(hf__check *check, const hf__sentinel_report *report
 
     for (size_t i = 0; i < report->configured; i++) {
         if (!report->views[i].has_master)
-            append_server(others, sizeof others, report->address[i], report->reason[i][0] != '\0' ? report->reason[i] : "no answer");
+            append_server(others, sizeof others, report->address[i],
+                          report->reason[i][0] != '\0' ? report->reason[i] : "no answer");
         else if (!hf__sentinel_same(&report->views[i], &report->current))
             append_server(others, sizeof others, report->address[i], "names another master");
     }
     if (others[0] == '\0')
         hf__check_report(check, HF_FINE, "sentinels", "all %zu answer, and name %.60s:%s", report->configured,
-                       report->current.host, report->current.port);
+                         report->current.host, report->current.port);
     else
         hf__check_report(check, responders < majority ? HF_DANGER : HF_NOTABLE, "sentinels",
-                       "%zu of %zu answer; not as they should: %s", responders, report->configured, others);
+                         "%zu of %zu answer; not as they should: %s", responders, report->configured, others);
 }
 
 /* What they say of themselves; the first that answers speaks for all. */
@@ -63,26 +64,28 @@ static void report_quorum(hf__check *check, const hf__sentinel_report *report, c
 
     if (info->quorum > sentinels)
         hf__check_report(check, HF_DANGER, "quorum",
-                       "%" PRId64 " must agree, and there are %" PRId64 ": they can never switch to another master",
-                       info->quorum, sentinels);
+                         "%" PRId64 " must agree, and there are %" PRId64 ": they can never switch to another master",
+                         info->quorum, sentinels);
     else if (sentinels < 3)
         hf__check_report(check, HF_NOTABLE, "quorum",
-                       "%" PRId64 " of %" PRId64 ": when one is away there is no majority to switch; run three or more",
-                       info->quorum, sentinels);
+                         "%" PRId64 " of %" PRId64
+                         ": when one is away there is no majority to switch; run three or more",
+                         info->quorum, sentinels);
     else
         hf__check_report(check, HF_FINE, "quorum", "%" PRId64 " of %" PRId64, info->quorum, sentinels);
     if (sentinels > (int64_t)report->configured)
         hf__check_report(check, HF_NOTABLE, "url",
-                       "it names %zu of %" PRId64 " Sentinels: name all of them, so that their majority is asked",
-                       report->configured, sentinels);
+                         "it names %zu of %" PRId64 " Sentinels: name all of them, so that their majority is asked",
+                         report->configured, sentinels);
 }
 
 static void report_times(hf__check *check, const hf__sentinel_info *info)
 {
     hf__check_report(check, info->down_after_ms > SLOW_DOWN_MS ? HF_NOTABLE : HF_FINE, "down-after",
-                   "%" PRId64 " ms until a silent master counts as down, and some seconds more until another is there: "
-                   "locks with leases not longer than that end when it fails",
-                   info->down_after_ms);
+                     "%" PRId64
+                     " ms until a silent master counts as down, and some seconds more until another is there: "
+                     "locks with leases not longer than that end when it fails",
+                     info->down_after_ms);
 }
 
 /* ---- the replicas ---- */
@@ -91,8 +94,8 @@ static void report_times(hf__check *check, const hf__sentinel_info *info)
 static bool is_reachable(const hf__check *check, const char *host, const char *port)
 {
     const hf__redis_host target = {.name = (char *)host, .port = (char *)port};
-    hf__endpoint               endpoint;
-    hf__connection            *conn;
+    hf__endpoint         endpoint;
+    hf__connection      *conn;
     struct pollfd        want;
     int                  state = HF_EUNREACHABLE;
     bool                 reached = false;
@@ -105,7 +108,8 @@ static bool is_reachable(const hf__check *check, const char *host, const char *p
         hf__socket_wait(want.fd, want.events, until_us);
     }
     if (conn != NULL)
-        reached = state == HF__CONNECTION_OPEN || hf__connection_server_info(conn)->replica; /* it says no because of what it is */
+        reached = state == HF__CONNECTION_OPEN ||
+                  hf__connection_server_info(conn)->replica; /* it says no because of what it is */
     hf__connection_reset(conn);
     hf__endpoint_finish(&endpoint);
     return reached;
@@ -126,13 +130,14 @@ static redisReply *fetch_replicas(const hf__check *check, size_t which)
     const hf__redis_config *config = check->admin->config;
     int64_t                 deadline_us = check->admin->request->deadline_us;
     redisReply             *reply = NULL;
-    hf__connection               *conn;
-    hf__buffer                text = {.bytes = NULL};
+    hf__connection         *conn;
+    hf__buffer              text = {.bytes = NULL};
     bool                    ok;
 
     hf__resp_command(&text, HF__WORDS("SENTINEL", "REPLICAS", config->master_name));
-    ok = !text.failed && hf__connection_open(&conn, config->sentinels, hf__sentinel_endpoint(check->admin->sentinel, which),
-                                         deadline_us, NULL) == HF_OK;
+    ok = !text.failed &&
+         hf__connection_open(&conn, config->sentinels, hf__sentinel_endpoint(check->admin->sentinel, which),
+                             deadline_us, NULL) == HF_OK;
 
     if (ok) {
         ok = hf__connection_queue(conn, text.bytes, text.len) && hf__connection_flush(conn, NULL) == HF_OK;
@@ -170,7 +175,8 @@ static void report_replicas(hf__check *check, const hf__sentinel_report *report)
         hf__check_report(check, HF_DANGER, "replicas", "none: there is nothing to switch to");
     else if (unreachable[0] != '\0')
         hf__check_report(check, HF_DANGER, "replicas",
-                       "%zu, but from here these cannot be reached, where they are announced: %s", known, unreachable);
+                         "%zu, but from here these cannot be reached, where they are announced: %s", known,
+                         unreachable);
     else
         hf__check_report(check, HF_FINE, "replicas", "%zu, each reachable from here where it is announced", known);
     freeReplyObject(reply);
@@ -178,7 +184,7 @@ static void report_replicas(hf__check *check, const hf__sentinel_report *report)
 
 void hf__check_sentinels(hf__check *check)
 {
-    hf__sentinel_report      *report = malloc(sizeof *report);
+    hf__sentinel_report     *report = malloc(sizeof *report);
     const hf__sentinel_info *info;
 
     if (report == NULL)

@@ -22,7 +22,7 @@ static int slot_of(const hf__admin *admin, int *slot)
 {
     const hf_request       *request = admin->request;
     const hf__redis_config *config = admin->config;
-    hf__buffer                key = {.bytes = NULL};
+    hf__buffer              key = {.bytes = NULL};
 
     if (!hf__layout_key(&key, config->prefix, strlen(config->prefix), request->name, request->name_len, true)) {
         hf__buffer_finish(&key);
@@ -112,7 +112,8 @@ static int run_on_masters(hf__admin *admin, hf__cluster *cluster)
     if (admin->node_count == 0)
         status = hf__fail(&admin->request->err, HF_EUNREACHABLE, "the Redis cluster has no master with slots");
     else
-        status = admin->request->verb == HF_VERB_CHECK ? check_masters(admin, cluster, uncovered) : hf__redis_list(admin);
+        status =
+            admin->request->verb == HF_VERB_CHECK ? check_masters(admin, cluster, uncovered) : hf__redis_list(admin);
     for (size_t i = 0; i < admin->node_count; i++)
         hf__cluster_unref(admin->nodes[i]);
     free(admin->nodes);
@@ -122,7 +123,7 @@ static int run_on_masters(hf__admin *admin, hf__cluster *cluster)
 int hf__admin_run_cluster(hf__router *router, hf_request *request)
 {
     hf__admin admin = {.config = router->config, .env = router->env, .request = request};
-    int      status;
+    int       status;
 
     router->ops->enter(router);
     if (request->name != NULL && request->verb != HF_VERB_CHECK)
@@ -136,11 +137,11 @@ int hf__admin_run_cluster(hf__router *router, hf_request *request)
 int hf__admin_run_single(hf__router *router, hf_request *request)
 {
     hf__single *single = (hf__single *)router;
-    hf__admin    admin = {.node = &single->node,
-                        .sentinel = single->sentinel,
-                        .config = router->config,
-                        .env = router->env,
-                        .request = request};
+    hf__admin   admin = {.node = &single->node,
+                         .sentinel = single->sentinel,
+                         .config = router->config,
+                         .env = router->env,
+                         .request = request};
 
     if (request->verb == HF_VERB_LIST)
         return hf__redis_list(&admin);

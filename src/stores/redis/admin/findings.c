@@ -17,7 +17,8 @@ void hf__check_report(hf__check *check, int severity, const char *topic, const c
         return;
     snprintf(finding.topic, sizeof finding.topic, "%s", topic);
     va_start(args, format);
-    used = check->admin->label != NULL ? snprintf(finding.text, sizeof finding.text, "%.80s: ", check->admin->label) : 0;
+    used =
+        check->admin->label != NULL ? snprintf(finding.text, sizeof finding.text, "%.80s: ", check->admin->label) : 0;
     vsnprintf(finding.text + used, sizeof finding.text - (size_t)used, format, args);
     va_end(args);
     check->stopped = !request->finding(&finding, request->each_arg);

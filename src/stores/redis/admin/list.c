@@ -13,8 +13,8 @@
 #include "stores/redis/admin/admin.h"
 #include "stores/redis/connection/errors.h"
 
-#define SCAN_COUNT "2000"       /* keys that one SCAN looks at */
-#define BATCH 50                /* names that are asked for in one trip */
+#define SCAN_COUNT "2000"      /* keys that one SCAN looks at */
+#define BATCH 50               /* names that are asked for in one trip */
 #define BYTES_MAX (128u << 20) /* of names: whatever the server says */
 
 /* A name that was found; its bytes follow. */
@@ -27,12 +27,12 @@ typedef struct found_name {
 
 typedef struct search {
     const hf__admin *admin;
-    found_name          *names;
-    size_t          count;
-    size_t          bytes; /* that they take */
-    size_t          pages; /* of scans */
-    size_t          node;  /* which is looked at */
-    bool            typed; /* the server can scan for a type */
+    found_name      *names;
+    size_t           count;
+    size_t           bytes; /* that they take */
+    size_t           pages; /* of scans */
+    size_t           node;  /* which is looked at */
+    bool             typed; /* the server can scan for a type */
 } search;
 
 static int found_add(search *s, const char *name, size_t len)
@@ -74,7 +74,7 @@ static int add_key(search *s, const char *key, size_t len)
 {
     const char *prefix = s->admin->config->prefix;
     size_t      prefix_len = strlen(prefix);
-    hf__buffer    read = {.bytes = NULL};
+    hf__buffer  read = {.bytes = NULL};
     int         status = HF_OK;
 
     if (s->admin->config->cluster && hf__layout_key_read(&read, key, len)) {
@@ -146,7 +146,7 @@ static void end_script(const hf__admin *admin, hf__buffer *text, const char *act
 /* Of the keys of a page those that are locks by what is in them. */
 static int add_locks(search *s, const redisReply *keys)
 {
-    hf__buffer    text = {.bytes = NULL};
+    hf__buffer  text = {.bytes = NULL};
     redisReply *reply;
     int         status;
 
@@ -190,7 +190,7 @@ static bool all_text(const redisReply *reply)
 /* The next page of a scan; `cursor` becomes "0" after the last. */
 static int scan_page(search *s, const char *type, char cursor[32])
 {
-    hf__buffer    text = {.bytes = NULL};
+    hf__buffer  text = {.bytes = NULL};
     redisReply *reply;
     int         status;
 
@@ -262,7 +262,7 @@ static redisReply *fetch_names(const hf__admin *admin, const hf__listed_name *na
 {
     bool        plain = admin->config->layout == HF__LAYOUT_PLAIN;
     const char *layout = !plain ? "" : admin->request->name != NULL ? "any" : "plain";
-    hf__buffer    text = {.bytes = NULL};
+    hf__buffer  text = {.bytes = NULL};
 
     begin_script(admin, &text, count * HF__ADMIN_KEYS, "show", layout);
     for (size_t i = 0; i < count; i++)
@@ -275,7 +275,7 @@ static redisReply *fetch_names(const hf__admin *admin, const hf__listed_name *na
 static int fetch_across(const hf__admin *admin, const hf__listed_name *names, size_t count, redisReply **replies)
 {
     hf__listed_name *some = calloc(count, sizeof *some);
-    hf__admin         one = *admin;
+    hf__admin        one = *admin;
     int              status = HF_OK;
 
     if (some == NULL)
@@ -299,7 +299,7 @@ static int show_across(const hf__admin *admin, const hf__listed_name *names, siz
     redisReply **replies = calloc(admin->node_count, sizeof(redisReply *));
     size_t      *used = calloc(admin->node_count, sizeof *used);
     bool         stopped = false, answered = true;
-    hf__admin     one = *admin;
+    hf__admin    one = *admin;
     int          status = HF_EEXHAUSTED;
 
     one.stopped = &stopped;
@@ -340,7 +340,7 @@ static int show_found(search *s)
     hf__listed_name *names = calloc(s->count + 1, sizeof *names);
     size_t           count = 0;
     int              status = HF_OK;
-    found_name           *f;
+    found_name      *f;
 
     if (names == NULL)
         return hf__fail(&s->admin->request->err, HF_EEXHAUSTED, "out of memory for %zu names", s->count);
@@ -361,7 +361,7 @@ static int find_across(search *s)
 {
     const hf__admin *all = s->admin;
     hf__admin        one = *all;
-    int             status = HF_OK;
+    int              status = HF_OK;
 
     s->admin = &one;
     for (s->node = 0; s->node < all->node_count && status == HF_OK; s->node++) {

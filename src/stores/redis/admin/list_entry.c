@@ -29,9 +29,9 @@ typedef struct client_info {
 } client_info;
 
 typedef struct reporter {
-    const hf__admin   *admin;
+    const hf__admin  *admin;
     const redisReply *name; /* the answer */
-    client_info              *clients;
+    client_info      *clients;
     hf_entry          entry; /* what all of this name have in common */
     const char       *shape;
     bool              more;
@@ -63,9 +63,9 @@ static const redisReply *list_at(const redisReply *list, size_t i)
 static void clients_read(reporter *r, const redisReply *list)
 {
     for (size_t i = 0; i + 1 < list->elements; i += 2) {
-        size_t      len, info_len;
-        const char *uuid = text_at(list, i, &len), *info = text_at(list, i + 1, &info_len);
-        client_info        *client = len == UUID_LEN ? calloc(1, sizeof *client) : NULL;
+        size_t       len, info_len;
+        const char  *uuid = text_at(list, i, &len), *info = text_at(list, i + 1, &info_len);
+        client_info *client = len == UUID_LEN ? calloc(1, sizeof *client) : NULL;
         if (client == NULL)
             continue; /* its claims are shown without it */
         client->uuid = uuid;
@@ -287,7 +287,7 @@ static void report_name(reporter *r)
 }
 
 int hf__list_report_one(const hf__admin *admin, const redisReply *reply, size_t place, const hf__listed_name *name,
-                      bool *reported)
+                        bool *reported)
 {
     reporter r = {.admin = admin, .more = true};
 
@@ -307,7 +307,7 @@ int hf__list_report_one(const hf__admin *admin, const redisReply *reply, size_t 
 }
 
 int hf__list_report(const hf__admin *admin, const redisReply *reply, const hf__listed_name *names, size_t count,
-                  size_t *reported)
+                    size_t *reported)
 {
     reporter r = {.admin = admin, .more = true};
 

@@ -45,8 +45,8 @@ void hf__client_info_finish(hf__client_info *info)
 bool hf__client_info_init(hf__client_info *info, const hf_store_env *env)
 {
     hf__buffer key = {.bytes = NULL}, value = {.bytes = NULL};
-    char     pid[24];
-    bool     ok;
+    char       pid[24];
+    bool       ok;
 
     hf__layout_uuid(&env->client, info->uuid);
     snprintf(pid, sizeof pid, "%" PRId64, env->pid);

@@ -16,8 +16,8 @@
 
 typedef struct hf__client_info {
     char                 uuid[HF__UUID_TEXT];
-    hf__buffer             text; /* the command */
-    hf__buffer             value;  /* what it writes */
+    hf__buffer           text;  /* the command */
+    hf__buffer           value; /* what it writes */
     hf__command          command;
     atomic_bool          in_flight; /* `command` is the connection's */
     atomic_int_least64_t due_us;

@@ -22,7 +22,7 @@ struct hf__command {
      * the server is a reply. */
     void (*done)(hf__command *command, redisReply *reply, const hf_error *err);
     void *owner;
-    bool  blocks; /* WAIT: nothing is sent behind it before its answer; Valkey 9 may leave that unread */
+    bool  blocks;     /* WAIT: nothing is sent behind it before its answer; Valkey 9 may leave that unread */
     bool  is_release; /* a release: sent over a connection that fell silent as well, while there is no new one */
     bool  maybe_sent;
 

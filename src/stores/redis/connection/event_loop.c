@@ -21,14 +21,14 @@
 #define FALLBACK_POLL_MS 100 /* no memory to poll all: the rest is looked at so often */
 
 struct hf__event_loop {
-    pthread_t       thread;
-    int             fd;   /* rung to end the poll */
-    atomic_bool     wake_pending; /* since the poll before */
-    atomic_bool     stop;
-    pthread_mutex_t mutex;
-    pthread_cond_t  stepped;
-    hf__event_source  *sources;
-    hf__event_source  *stepping;
+    pthread_t         thread;
+    int               fd;           /* rung to end the poll */
+    atomic_bool       wake_pending; /* since the poll before */
+    atomic_bool       stop;
+    pthread_mutex_t   mutex;
+    pthread_cond_t    stepped;
+    hf__event_source *sources;
+    hf__event_source *stepping;
 
     /* The thread's own. */
     uint64_t       round;
@@ -108,7 +108,7 @@ static bool reserve(hf__event_loop *loop, size_t count)
 static size_t build_poll_set(hf__event_loop *loop, int64_t *due_us)
 {
     hf__event_source *source;
-    size_t         count = 1;
+    size_t            count = 1;
 
     *due_us = HF_NEVER_US;
     loop->fds[0] = (struct pollfd){.fd = loop->fd, .events = POLLIN};
@@ -176,7 +176,7 @@ static void *run(void *arg)
 int hf__event_loop_open(hf__event_loop **result, hf_error *err)
 {
     hf__event_loop *loop = calloc(1, sizeof *loop);
-    int       sys;
+    int             sys;
 
     *result = NULL;
     if (loop == NULL)

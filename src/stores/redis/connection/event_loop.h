@@ -32,10 +32,10 @@ struct hf__event_source {
     void *arg;
 
     /* The pump's own; zero at first. */
-    int64_t        due_us;
-    atomic_bool    woken;
-    struct pollfd  poll;
-    uint64_t       round; /* in which it was looked at */
+    int64_t           due_us;
+    atomic_bool       woken;
+    struct pollfd     poll;
+    uint64_t          round; /* in which it was looked at */
     hf__event_source *prev, *next;
 };
 

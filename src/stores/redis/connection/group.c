@@ -18,16 +18,16 @@
 #define SLICE_US (100 * HF_US_PER_MS) /* poll()'s clock does not count suspend, and a connection may be closing */
 
 typedef struct member {
-    hf__multiplexer     *mux;
-    hf__follower  follower;
-    struct pollfd want;
-    int64_t       due_us; /* of its commands, or of its opening */
-    bool          leads;
+    hf__multiplexer *mux;
+    hf__follower     follower;
+    struct pollfd    want;
+    int64_t          due_us; /* of its commands, or of its opening */
+    bool             leads;
 } member;
 
 typedef struct driver {
     const hf__group *group;
-    member             members[HF__GROUP_MAX];
+    member           members[HF__GROUP_MAX];
     int64_t          decide_us; /* HF_NEVER_US: it is not ready */
     bool             follows;   /* it does not lead all of them */
 } driver;
@@ -206,9 +206,9 @@ void hf__group_drive(const hf__group *group)
 
     for (size_t i = 0; i < group->count; i++) {
         d.members[i] = (member){.mux = group->muxes[i],
-                            .follower = {.finished = group->finished, .wake_fd = &group->wake_fd},
-                            .want = {.fd = -1},
-                            .due_us = HF_NEVER_US};
+                                .follower = {.finished = group->finished, .wake_fd = &group->wake_fd},
+                                .want = {.fd = -1},
+                                .due_us = HF_NEVER_US};
         atomic_fetch_add(&group->muxes[i]->drivers, 1);
     }
     run(&d);

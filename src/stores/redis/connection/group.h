@@ -9,7 +9,7 @@
 
 /* What is driven over several connections at once; see hf__conns_drive(). */
 typedef struct hf__group {
-    hf__multiplexer          *muxes[HF__GROUP_MAX];
+    hf__multiplexer   *muxes[HF__GROUP_MAX];
     size_t             count;
     const atomic_bool *finished; /* as in hf__conn_drive() */
     const atomic_bool *ready;    /* it may be finished any time: by decide(), or by what is still to come */

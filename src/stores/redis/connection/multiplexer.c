@@ -20,15 +20,15 @@
 #define WAKES 64
 #define UNSENT_MAX (1u << 20) /* what is in the link's buffer cannot be taken back when its deadline has passed */
 #define STALE_MS 500          /* a place that moves is doubted when an answer takes so long */
-#define STALE_REPEAT_MS 250    /* as long as it lasts */
+#define STALE_REPEAT_MS 250   /* as long as it lasts */
 #define IDLE_US 500           /* a link that was silent for so long is looked at before it is used */
 
 /* Ten new connections a second while nothing works, and three at once before that. */
 #define CONNECT_INTERVAL_MS 100
 #define CONNECT_BURST 3
 
-#define PAUSE_MS 50 /* between two tries, where commands wait for the place to be told */
-#define PAUSE_POLL_MS 10  /* and so often is looked whether it was */
+#define PAUSE_MS 50      /* between two tries, where commands wait for the place to be told */
+#define PAUSE_POLL_MS 10 /* and so often is looked whether it was */
 
 #define RECHECK_US (2 * HF_US_PER_MS)
 
@@ -65,7 +65,7 @@ static void wake(wake_target target)
 /* Tells those followers whose commands are done. */
 static void wake_finished(hf__multiplexer *mux)
 {
-    wake_target    wakes[WAKES];
+    wake_target   wakes[WAKES];
     hf__follower *follower, *next;
     size_t        count;
 
@@ -115,7 +115,8 @@ static void describe_no_connection(hf__multiplexer *mux, hf_error *err)
     hf__fail(err, HF_EUNREACHABLE, "no connection to the Redis server %s in time", mux->address);
     if (mux->endpoint->describe_outage == NULL)
         return;
-    mux->endpoint->describe_outage(mux->endpoint->arg, mux->cause.status != HF_OK ? mux->cause.text : "", text, sizeof text);
+    mux->endpoint->describe_outage(mux->endpoint->arg, mux->cause.status != HF_OK ? mux->cause.text : "", text,
+                                   sizeof text);
     hf__fail(err, HF_EUNREACHABLE, "%s", text);
 }
 
@@ -165,7 +166,8 @@ static void send_releases_on_previous(hf__multiplexer *mux, hf__command *const *
         if (!commands[i]->is_release)
             continue;
         mux->release_sent = hf__connection_queue(mux->previous, commands[i]->text, commands[i]->len) &&
-                       hf__connection_flush(mux->previous, NULL) == HF_OK && !hf__connection_has_unsent(mux->previous);
+                            hf__connection_flush(mux->previous, NULL) == HF_OK &&
+                            !hf__connection_has_unsent(mux->previous);
         if (!mux->release_sent) /* it has ended, or takes no more: what it cannot send would only pile up */
             drop_previous(mux);
     }
@@ -182,9 +184,9 @@ static bool keeps_for_releases(const hf__multiplexer *mux)
  * first: what the server has not read by then it will not run. A silent link is kept, to undo what was run. */
 static void tear_down(hf__multiplexer *mux)
 {
-    hf__connection    *conn = mux->conn, *to_reset = conn;
-    hf__command *list;
-    hf_error     cause = mux->cause;
+    hf__connection *conn = mux->conn, *to_reset = conn;
+    hf__command    *list;
+    hf_error        cause = mux->cause;
 
     if (conn == NULL || !mux->broken)
         return;
@@ -263,7 +265,8 @@ static void start_connect(hf__multiplexer *mux, int64_t until_us)
         throttle_connect(mux);
         return;
     }
-    mux->rate_limit_us = (mux->rate_limit_us > now_us ? mux->rate_limit_us : now_us) + CONNECT_INTERVAL_MS * HF_US_PER_MS;
+    mux->rate_limit_us =
+        (mux->rate_limit_us > now_us ? mux->rate_limit_us : now_us) + CONNECT_INTERVAL_MS * HF_US_PER_MS;
     mux->conn = hf__connection_new(mux->config, mux->endpoint, hf__after_ms(now_us, mux->config->server_timeout_ms));
     mux->opening = mux->conn != NULL;
     mux->started_us = now_us;
@@ -311,12 +314,12 @@ static void mark_stale_if_silent(hf__multiplexer *mux)
 
 static void continue_connect(hf__multiplexer *mux, int64_t until_us)
 {
-    hf__connection     *conn = mux->conn;
-    struct pollfd want;
-    bool          may_move = mux->endpoint->on_stale != NULL; /* it may be left meanwhile */
-    int64_t       due_us, slice_us = hf__after_ms(hf__now_us(), HF__SOCKET_SLICE_MS);
-    hf_error      err;
-    int           state;
+    hf__connection *conn = mux->conn;
+    struct pollfd   want;
+    bool            may_move = mux->endpoint->on_stale != NULL; /* it may be left meanwhile */
+    int64_t         due_us, slice_us = hf__after_ms(hf__now_us(), HF__SOCKET_SLICE_MS);
+    hf_error        err;
+    int             state;
 
     pthread_mutex_unlock(&mux->mutex);
     state = hf__connection_advance(conn, &err);
@@ -368,8 +371,8 @@ static bool buffer_commands(hf__multiplexer *mux)
 void hf__multiplexer_flush(hf__multiplexer *mux)
 {
     hf__connection *conn = mux->conn;
-    hf_error  err;
-    int       status = HF_OK;
+    hf_error        err;
+    int             status = HF_OK;
 
     if (mux->sending || conn == NULL || mux->opening || mux->broken)
         return;
@@ -410,15 +413,16 @@ static void check_idle(hf__multiplexer *mux)
 /* Hands up to BATCH answers to their commands. False: there are no more, or what came is no answer. */
 static bool dispatch_replies(hf__multiplexer *mux)
 {
-    redisReply  *replies[BATCH];
-    hf__command *commands[BATCH];
-    hf__connection    *conn = mux->conn;
-    size_t       count = 0, known = 0;
-    hf_error     err;
-    int          status = HF_OK;
+    redisReply     *replies[BATCH];
+    hf__command    *commands[BATCH];
+    hf__connection *conn = mux->conn;
+    size_t          count = 0, known = 0;
+    hf_error        err;
+    int             status = HF_OK;
 
     pthread_mutex_unlock(&mux->mutex);
-    while (count < BATCH && (status = hf__connection_next(conn, &replies[count], &err)) == HF_OK && replies[count] != NULL)
+    while (count < BATCH && (status = hf__connection_next(conn, &replies[count], &err)) == HF_OK &&
+           replies[count] != NULL)
         count++;
     pthread_mutex_lock(&mux->mutex);
     mux->last_reply_us = hf__now_us();
@@ -449,10 +453,10 @@ static bool dispatch_replies(hf__multiplexer *mux)
 static void receive(hf__multiplexer *mux, int64_t until_us)
 {
     hf__connection *conn = mux->conn;
-    bool      waits = mux->queue.head < mux->queue.sent;
-    int64_t   stall_us = hf__after_ms(mux->last_reply_us, mux->config->server_timeout_ms);
-    hf_error  err;
-    int       filled;
+    bool            waits = mux->queue.head < mux->queue.sent;
+    int64_t         stall_us = hf__after_ms(mux->last_reply_us, mux->config->server_timeout_ms);
+    hf_error        err;
+    int             filled;
 
     if (waits && stall_us < until_us)
         until_us = stall_us;
@@ -564,7 +568,8 @@ static int64_t loop_step(void *arg, struct pollfd *poll)
 
 /* ---- opening and closing ---- */
 
-static hf__multiplexer *mux_new(const hf__redis_config *config, hf__endpoint *endpoint, const hf_store_env *env, hf__event_loop *loop)
+static hf__multiplexer *mux_new(const hf__redis_config *config, hf__endpoint *endpoint, const hf_store_env *env,
+                                hf__event_loop *loop)
 {
     hf__multiplexer *mux = calloc(1, sizeof *mux);
 
@@ -591,11 +596,11 @@ static void free_mux(hf__multiplexer *mux)
     free(mux);
 }
 
-int hf__multiplexer_new(hf__multiplexer **result, const hf__redis_config *config, hf__endpoint *endpoint, const hf_store_env *env, hf__event_loop *loop,
-                 int64_t deadline_us, hf_error *err)
+int hf__multiplexer_new(hf__multiplexer **result, const hf__redis_config *config, hf__endpoint *endpoint,
+                        const hf_store_env *env, hf__event_loop *loop, int64_t deadline_us, hf_error *err)
 {
     hf__multiplexer *mux = mux_new(config, endpoint, env, loop);
-    int       status;
+    int              status;
 
     *result = NULL;
     if (mux == NULL)
@@ -612,8 +617,8 @@ int hf__multiplexer_new(hf__multiplexer **result, const hf__redis_config *config
     return HF_OK;
 }
 
-int hf__multiplexer_new_lazy(hf__multiplexer **result, const hf__redis_config *config, hf__endpoint *endpoint, const hf_store_env *env,
-                      hf__event_loop *loop, hf_error *err)
+int hf__multiplexer_new_lazy(hf__multiplexer **result, const hf__redis_config *config, hf__endpoint *endpoint,
+                             const hf_store_env *env, hf__event_loop *loop, hf_error *err)
 {
     hf__multiplexer *mux = mux_new(config, endpoint, env, loop);
 
@@ -721,7 +726,7 @@ void hf__multiplexer_submit(hf__multiplexer *mux, hf__command *command, bool dri
 void hf__multiplexer_hand_over(hf__multiplexer *mux)
 {
     hf__follower *next = mux->followers;
-    wake_target    target;
+    wake_target   target;
 
     if (mux->leading)
         return;
@@ -810,7 +815,8 @@ static void call_done(hf__command *command, redisReply *reply, const hf_error *e
 
 redisReply *hf__multiplexer_call(hf__multiplexer *mux, const char *text, size_t len, int64_t deadline_us, hf_error *err)
 {
-    blocking_call call = {.command = {.text = text, .len = len, .deadline_us = deadline_us, .done = call_done}, .err = err};
+    blocking_call call = {.command = {.text = text, .len = len, .deadline_us = deadline_us, .done = call_done},
+                          .err = err};
 
     call.command.owner = &call;
     hf__multiplexer_submit(mux, &call.command, true);

@@ -32,11 +32,11 @@
 typedef struct hf__multiplexer hf__multiplexer;
 
 /* Connects and says hello; blocks until deadline_us at most. What is given must outlive it. */
-int  hf__multiplexer_new(hf__multiplexer **mux, const hf__redis_config *config, hf__endpoint *endpoint, const hf_store_env *env, hf__event_loop *loop,
-                  int64_t deadline_us, hf_error *err);
+int  hf__multiplexer_new(hf__multiplexer **mux, const hf__redis_config *config, hf__endpoint *endpoint,
+                         const hf_store_env *env, hf__event_loop *loop, int64_t deadline_us, hf_error *err);
 /* The same without connecting, so that it does not block: the first command does. */
-int  hf__multiplexer_new_lazy(hf__multiplexer **mux, const hf__redis_config *config, hf__endpoint *endpoint, const hf_store_env *env,
-                       hf__event_loop *loop, hf_error *err);
+int  hf__multiplexer_new_lazy(hf__multiplexer **mux, const hf__redis_config *config, hf__endpoint *endpoint,
+                              const hf_store_env *env, hf__event_loop *loop, hf_error *err);
 /* In two steps: ended, all that is pending is completed without an answer, and nothing is taken any more; freed. The
  * second makes the first where that was not. NULL is allowed. */
 void hf__multiplexer_shutdown(hf__multiplexer *mux);
@@ -60,7 +60,8 @@ void hf__multiplexer_drive(hf__multiplexer *mux, const atomic_bool *finished, in
 bool hf__multiplexer_is_open(hf__multiplexer *mux);
 
 /* Submits, drives, and returns the reply; NULL: err says why. For conversations: list, break, check. */
-redisReply *hf__multiplexer_call(hf__multiplexer *mux, const char *text, size_t len, int64_t deadline_us, hf_error *err);
+redisReply *hf__multiplexer_call(hf__multiplexer *mux, const char *text, size_t len, int64_t deadline_us,
+                                 hf_error *err);
 
 /* The server showed that it is not the one to talk to (READONLY): what is pending is answered or in doubt, and the next
  * command goes over a new connection, after the name was resolved again. From any thread, also inside a done(). */

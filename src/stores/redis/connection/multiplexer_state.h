@@ -33,10 +33,10 @@ enum hf__follower_state {
 
 struct hf__multiplexer {
     const hf__redis_config *config;
-    hf__endpoint                 *endpoint;
+    hf__endpoint           *endpoint;
     const hf_store_env     *env;
-    hf__event_loop               *loop;
-    hf__event_source           source;
+    hf__event_loop         *loop;
+    hf__event_source        source;
     atomic_int              drivers; /* threads in hf__conn_drive() */
     atomic_int_least64_t    offset_us;
     atomic_uint_least64_t   generation;
@@ -45,26 +45,26 @@ struct hf__multiplexer {
     hf__pipeline    queue;
     hf__follower   *followers;
     bool            leading, sending, closing;
-    int64_t         loop_due_us; /* when the pump looks by itself */
-    int64_t         defer_until_us;     /* before that the pump leaves alone what is pending: nobody waits for it */
-    uint64_t        undriven;    /* the place behind the last command that nobody drives */
+    int64_t         loop_due_us;    /* when the pump looks by itself */
+    int64_t         defer_until_us; /* before that the pump leaves alone what is pending: nobody waits for it */
+    uint64_t        undriven;       /* the place behind the last command that nobody drives */
 
-    hf__connection *conn;       /* NULL: none */
-    bool      opening;    /* the link is not open yet */
-    bool      broken;     /* the link is to be torn down, `why` says why */
-    bool      silent;     /* beside that: requests may still arrive there, though no answer comes back */
-    bool      server_moved;       /* beside that: the server is elsewhere by now, and what it still says is void */
-    bool      unsent;     /* the link could not send all of it */
-    bool      connect_failed;     /* the last link could not be opened */
-    uint64_t  blocked;    /* nothing is sent until the queue's head is at this place */
+    hf__connection *conn;           /* NULL: none */
+    bool            opening;        /* the link is not open yet */
+    bool            broken;         /* the link is to be torn down, `why` says why */
+    bool            silent;         /* beside that: requests may still arrive there, though no answer comes back */
+    bool            server_moved;   /* beside that: the server is elsewhere by now, and what it still says is void */
+    bool            unsent;         /* the link could not send all of it */
+    bool            connect_failed; /* the last link could not be opened */
+    uint64_t        blocked;        /* nothing is sent until the queue's head is at this place */
     hf__connection *previous;       /* the one before, which fell silent; until there is a new one */
-    bool      release_sent;     /* a release was sent there */
-    int64_t   last_reply_us;   /* when something came, or the first command went out after silence */
-    int64_t   started_us;   /* when the link began to open */
-    int64_t   next_stale_us; /* its silence makes the place doubtful again at this time */
-    int64_t   rate_limit_us;    /* when another connection would be due at a steady pace */
-    int64_t   pause_us;   /* no connection before this time, and what is to be sent waits (at->explain) */
-    hf_error  cause;        /* why there is no link */
+    bool            release_sent;   /* a release was sent there */
+    int64_t         last_reply_us;  /* when something came, or the first command went out after silence */
+    int64_t         started_us;     /* when the link began to open */
+    int64_t         next_stale_us;  /* its silence makes the place doubtful again at this time */
+    int64_t         rate_limit_us;  /* when another connection would be due at a steady pace */
+    int64_t         pause_us;       /* no connection before this time, and what is to be sent waits (at->explain) */
+    hf_error        cause;          /* why there is no link */
 
     hf__server_info info;
     char            address[400];

@@ -11,21 +11,21 @@
 
 typedef struct pool_entry {
     hf__multiplexer *mux;
-    unsigned  busy;
+    unsigned         busy;
 } pool_entry;
 
 struct hf__wait_pool {
     const hf__redis_config *config;
-    hf__endpoint                 *endpoint;
+    hf__endpoint           *endpoint;
     const hf_store_env     *env;
-    hf__event_loop               *loop;
+    hf__event_loop         *loop;
     pthread_mutex_t         mutex; /* of the rest */
     size_t                  count;
-    pool_entry                    entries[POOL_MAX];
+    pool_entry              entries[POOL_MAX];
 };
 
-int hf__wait_pool_open(hf__wait_pool **made, const hf__redis_config *config, hf__endpoint *endpoint, const hf_store_env *env,
-                   hf__event_loop *loop, hf_error *err)
+int hf__wait_pool_open(hf__wait_pool **made, const hf__redis_config *config, hf__endpoint *endpoint,
+                       const hf_store_env *env, hf__event_loop *loop, hf_error *err)
 {
     hf__wait_pool *pool = calloc(1, sizeof *pool);
 
@@ -72,7 +72,7 @@ static pool_entry *min_busy(hf__wait_pool *pool)
 
 hf__multiplexer *hf__wait_pool_get(hf__wait_pool *pool)
 {
-    pool_entry     *entry;
+    pool_entry      *entry;
     hf__multiplexer *mux = NULL;
 
     pthread_mutex_lock(&pool->mutex);

@@ -26,7 +26,16 @@
 enum { RESULT_REFUSED, RESULT_GRANTED, RESULT_CONFLICT, RESULT_LATE, RESULT_TOMBSTONE };
 
 /* What a refusal says, by its place in the answer. */
-enum { REFUSED_LEFT = 1, REFUSED_OWNER, REFUSED_CLIENT_INFO, REFUSED_PLACE, REFUSED_LISTEN_ON, REFUSED_NOTE, REFUSED_FENCE, REFUSED_FIELDS };
+enum {
+    REFUSED_LEFT = 1,
+    REFUSED_OWNER,
+    REFUSED_CLIENT_INFO,
+    REFUSED_PLACE,
+    REFUSED_LISTEN_ON,
+    REFUSED_NOTE,
+    REFUSED_FENCE,
+    REFUSED_FIELDS
+};
 
 static void write_mark(const hf__operation *op, int64_t mark)
 {
@@ -73,7 +82,8 @@ static void parse_holder(hf_holder *holder, const redisReply *reply)
     if (client_info->type == REDIS_REPLY_STRING && client_info->len > 0)
         hf__reply_holder(holder, client_info->str, client_info->len);
     else
-        copy_truncated(holder->note, sizeof holder->note, reply->element[REFUSED_OWNER]); /* a foreign client's: its owner */
+        copy_truncated(holder->note, sizeof holder->note,
+                       reply->element[REFUSED_OWNER]); /* a foreign client's: its owner */
     if (note->type == REDIS_REPLY_STRING)
         hf__reply_note(holder, note->str, (size_t)note->len);
     if ((client_info->len > 0 || note->len > 0) && fence > SERVER_TIME_US * HF_US_PER_MS)
@@ -103,7 +113,8 @@ static void set_wait(hf__operation *op, int64_t left_ms, int listen_on)
 
     if (request->verdict.place > 0 && again_ms > claim->lease_ms / 3)
         again_ms = claim->lease_ms / 3;
-    if (request->queue && (hf__listener_unavailable(op->routed.node->listener) || no_publish || (plain && listen_on != 0))) {
+    if (request->queue &&
+        (hf__listener_unavailable(op->routed.node->listener) || no_publish || (plain && listen_on != 0))) {
         int64_t wait_ms = poll_ms(polls);
         again_ms = wait_ms < again_ms ? wait_ms : again_ms;
         polls += polls < POLLS_MAX;
@@ -111,7 +122,8 @@ static void set_wait(hf__operation *op, int64_t left_ms, int listen_on)
         polls = 0;
     }
     request->verdict.again_ms = again_ms;
-    write_mark(op, hf__mark_make_polling(plain ? HF__LISTEN_OWN : (enum hf__listen_on)(listen_on & 3), op->seen, polls));
+    write_mark(op,
+               hf__mark_make_polling(plain ? HF__LISTEN_OWN : (enum hf__listen_on)(listen_on & 3), op->seen, polls));
 }
 
 static void parse_refusal(hf__operation *op, const redisReply *reply)
@@ -213,15 +225,16 @@ static void add_note(hf__operation *op)
 {
     static const char mark = HF__NOTE_CLIENT_INFO;
     const char       *note = op->request->claim->note;
-    const hf__buffer   *client_info = &op->store->client_info.value;
-    hf__buffer          all = {.bytes = NULL};
+    const hf__buffer *client_info = &op->store->client_info.value;
+    hf__buffer        all = {.bytes = NULL};
 
     if (!op->store->config.cluster) {
         hf__resp_text(&op->text, note != NULL ? note : "");
         return;
     }
     hf__buffer_add(&all, &mark, 1);
-    hf__buffer_add(&all, client_info->bytes, note != NULL ? hf__client_info_note_offset(&op->store->client_info) : client_info->len);
+    hf__buffer_add(&all, client_info->bytes,
+                   note != NULL ? hf__client_info_note_offset(&op->store->client_info) : client_info->len);
     if (note != NULL)
         hf__buffer_add(&all, note, strcspn(note, "\r\n"));
     hf__resp_bytes(&op->text, all.bytes, all.len);
@@ -234,7 +247,7 @@ static void add_common_args(hf__operation *op, enum queue_mode queue_mode)
 {
     const hf__redis *store = op->store;
     const hf_claim  *claim = op->request->claim;
-    hf__buffer        *text = &op->text;
+    hf__buffer      *text = &op->text;
 
     hf__resp_number(text, claim->lease_ms);
     hf__resp_number(text, hf__operation_not_after(op));
@@ -254,10 +267,11 @@ static enum queue_mode queue_mode_of(const hf__operation *op)
  * whether he must. */
 static enum queue_mode wake_list_mode(const hf__operation *op)
 {
-    int64_t    mark = hf__mark_read(op->request->claim);
+    int64_t         mark = hf__mark_read(op->request->claim);
     enum queue_mode queue_mode = hf__listener_unavailable(op->routed.node->listener) ? QUEUE_NO : queue_mode_of(op);
 
-    return queue_mode == QUEUE_JOIN && (mark & ~HF__MARK_REPEATED) != 0 && hf__mark_polls(mark) == 0 ? QUEUE_STAY : queue_mode;
+    return queue_mode == QUEUE_JOIN && (mark & ~HF__MARK_REPEATED) != 0 && hf__mark_polls(mark) == 0 ? QUEUE_STAY
+                                                                                                     : queue_mode;
 }
 
 static void compose_mutex(hf__operation *op)
@@ -354,7 +368,8 @@ static bool yield_locally(hf__operation *op)
 {
     hf_request *request = op->request;
 
-    if (!request->yield || request->claim->kind == HF_KIND_SEMAPHORE || !hf__listener_unavailable(op->routed.node->listener))
+    if (!request->yield || request->claim->kind == HF_KIND_SEMAPHORE ||
+        !hf__listener_unavailable(op->routed.node->listener))
         return false;
     request->verdict = (hf_verdict){.answer = HF_REFUSED, .again_ms = poll_ms(0)};
     hf__operation_free(op);
@@ -379,7 +394,7 @@ static void compose(hf__operation *op)
 
 void hf__redis_attempt(hf__redis *store, hf_request *request)
 {
-    int       status = check_weight(request->claim, &request->err);
+    int            status = check_weight(request->claim, &request->err);
     hf__operation *op;
 
     if (status != HF_OK) {

@@ -14,20 +14,20 @@
 
 struct hf__confirm {
     hf__operation   *op; /* NULL: it is over, and only WAIT is still out */
-    hf__wait_pool  *wait_pool;
-    hf__multiplexer   *mux;
-    hf__command wait;
-    hf__redis  *store;
-    hf__node   *node; /* its lane lives as long */
-    char        text[HF__RESP_SHORT];
-    int64_t     wait_ms;
-    atomic_int  pending;       /* answers to come */
-    uint64_t    generation; /* of the connection that brought the attempt's answer */
-    bool        resend;      /* the attempt is to be sent once more */
-    bool        wait_replied;       /* WAIT was answered, by: */
-    int64_t     confirmed;  /* -1: an error */
-    hf_error    err;        /* or not: the reason */
-    hf_request  undo;
+    hf__wait_pool   *wait_pool;
+    hf__multiplexer *mux;
+    hf__command      wait;
+    hf__redis       *store;
+    hf__node        *node; /* its lane lives as long */
+    char             text[HF__RESP_SHORT];
+    int64_t          wait_ms;
+    atomic_int       pending;      /* answers to come */
+    uint64_t         generation;   /* of the connection that brought the attempt's answer */
+    bool             resend;       /* the attempt is to be sent once more */
+    bool             wait_replied; /* WAIT was answered, by: */
+    int64_t          confirmed;    /* -1: an error */
+    hf_error         err;          /* or not: the reason */
+    hf_request       undo;
 };
 
 bool hf__confirm_begin(hf__operation *op)
@@ -63,16 +63,16 @@ static void confirm_free(hf__confirm *confirm)
 /* `what` became of the grant. */
 static void fail(hf__confirm *confirm, const char *outcome)
 {
-    hf__operation   *op = confirm->op;
-    hf_request *request = op->request;
-    hf_error    cause = confirm->err;
-    char        address[160];
+    hf__operation *op = confirm->op;
+    hf_request    *request = op->request;
+    hf_error       cause = confirm->err;
+    char           address[160];
 
     memset(&request->verdict, 0, sizeof request->verdict);
     hf__multiplexer_address(confirm->mux, address, sizeof address);
     if (confirm->confirmed < 0)
-        request->status =
-            hf__fail(&request->err, cause.status, "granted by %s, but not confirmed by replicas: %s", address, cause.text);
+        request->status = hf__fail(&request->err, cause.status, "granted by %s, but not confirmed by replicas: %s",
+                                   address, cause.text);
     else
         request->status = hf__fail(&request->err, HF_ENOQUORUM,
                                    "granted by %s, but only %" PRId64 " of %d replicas confirmed it in %" PRId64
@@ -104,8 +104,8 @@ static void undo(hf__confirm *confirm)
 
 static void conclude(hf__confirm *confirm)
 {
-    hf__operation   *op = confirm->op;
-    hf_request *request = op != NULL ? op->request : NULL;
+    hf__operation *op = confirm->op;
+    hf_request    *request = op != NULL ? op->request : NULL;
 
     if (op == NULL) {
         confirm_free(confirm);

@@ -28,19 +28,19 @@ struct hf__fair_entry {
 
 /* What one batch asks for: the text of its commands, one for each name. */
 typedef struct item {
-    hf__routed_command     routed;
-    hf__refresh *refresh;
-    size_t       from, len;
-    hf__buffer eval;
+    hf__routed_command routed;
+    hf__refresh       *refresh;
+    size_t             from, len;
+    hf__buffer         eval;
 } item;
 
 struct hf__refresh {
     hf__fair_entries *entries;
-    hf__buffer    text;
-    size_t      left; /* under the mutex, as is what follows */
-    bool        done;
-    size_t      count;
-    item      items[];
+    hf__buffer        text;
+    size_t            left; /* under the mutex, as is what follows */
+    bool              done;
+    size_t            count;
+    item              items[];
 };
 
 static int64_t period_us(const hf__fair_entries *entries)
@@ -50,9 +50,9 @@ static int64_t period_us(const hf__fair_entries *entries)
 
 static hf__fair_entry *entry_new(const hf__redis *store, const hf_claim *claim)
 {
-    hf__buffer   key = {.bytes = NULL};
-    bool       ok = hf__layout_key(&key, store->config.prefix, store->prefix_len, claim->name, claim->name_len,
-                                      store->config.cluster);
+    hf__buffer      key = {.bytes = NULL};
+    bool            ok = hf__layout_key(&key, store->config.prefix, store->prefix_len, claim->name, claim->name_len,
+                                        store->config.cluster);
     hf__fair_entry *entry = ok ? malloc(sizeof *entry + key.len) : NULL;
 
     if (entry != NULL) {
@@ -69,7 +69,7 @@ void hf__fair_entries_add(hf__fair_entries *entries, const hf_claim *claim)
     const hf__redis *store = entries->store;
     int64_t          now_us = hf__now_us();
     bool             first;
-    hf__fair_entry       *entry;
+    hf__fair_entry  *entry;
 
     pthread_mutex_lock(&entries->mutex);
     HASH_FIND(hh, entries->table, &claim->id, sizeof claim->id, entry);
@@ -125,10 +125,10 @@ static void item_command(item *it, const char *text, size_t len)
     const hf__redis *store = it->refresh->entries->store;
 
     it->routed.command = (hf__command){.text = text,
-                                    .len = len,
-                                    .deadline_us = hf__after_ms(hf__now_us(), store->config.server_timeout_ms),
-                                    .done = item_done,
-                                    .owner = it};
+                                       .len = len,
+                                       .deadline_us = hf__after_ms(hf__now_us(), store->config.server_timeout_ms),
+                                       .done = item_done,
+                                       .owner = it};
 }
 
 static bool resend_item(item *it)
@@ -148,10 +148,10 @@ static bool resend_item(item *it)
 /* What failed is asked again in a period, of which there are three in the life of a place. */
 static void item_done(hf__command *command, redisReply *reply, const hf_error *err)
 {
-    item      *it = command->owner;
-    hf__refresh *refresh = it->refresh;
-    hf__fair_entries  *entries = refresh->entries;
-    bool         last;
+    item             *it = command->owner;
+    hf__refresh      *refresh = it->refresh;
+    hf__fair_entries *entries = refresh->entries;
+    bool              last;
 
     if (hf__reply_is_noscript(reply) && resend_item(it)) {
         freeReplyObject(reply);
@@ -182,7 +182,7 @@ static int by_name(hf__fair_entry *a, hf__fair_entry *b)
 static void add_item(hf__refresh *refresh, hf__fair_entry *entry, size_t count)
 {
     hf__redis *store = refresh->entries->store;
-    item    *it = &refresh->items[refresh->count++];
+    item      *it = &refresh->items[refresh->count++];
     char       owner[HF__OWNER_TEXT];
 
     it->refresh = refresh;
@@ -225,7 +225,7 @@ static hf__refresh *refresh_new(hf__fair_entries *entries)
     HASH_SORT(entries->table, by_name);
     for (hf__fair_entry *entry = entries->table; entry != NULL;) {
         hf__fair_entry *first = entry;
-        size_t     count = 0;
+        size_t          count = 0;
         for (; entry != NULL && by_name(entry, first) == 0; entry = entry->hh.next)
             count++;
         add_item(refresh, first, count);
@@ -257,9 +257,9 @@ static void send_refresh(hf__refresh *refresh)
 
 static int64_t refresh_step(void *arg, struct pollfd *poll)
 {
-    hf__fair_entries  *entries = arg;
-    int64_t      now_us = hf__now_us(), due_us;
-    hf__refresh *refresh = NULL;
+    hf__fair_entries *entries = arg;
+    int64_t           now_us = hf__now_us(), due_us;
+    hf__refresh      *refresh = NULL;
 
     poll->fd = -1;
     pthread_mutex_lock(&entries->mutex);

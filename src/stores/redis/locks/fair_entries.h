@@ -19,16 +19,16 @@
 #include "stores/redis/connection/multiplexer.h"
 
 struct hf__redis;
-typedef struct hf__fair_entry   hf__fair_entry;
-typedef struct hf__refresh hf__refresh;
+typedef struct hf__fair_entry hf__fair_entry;
+typedef struct hf__refresh    hf__refresh;
 
 typedef struct hf__fair_entries {
     pthread_mutex_t   mutex;
     struct hf__redis *store;
-    hf__fair_entry *table; /* by claim */
-    hf__refresh      *in_flight;    /* on its way; one at a time */
-    int64_t           due_us; /* of the next refresh; HF_NEVER_US: there are no places */
-    hf__event_source     source;
+    hf__fair_entry   *table;     /* by claim */
+    hf__refresh      *in_flight; /* on its way; one at a time */
+    int64_t           due_us;    /* of the next refresh; HF_NEVER_US: there are no places */
+    hf__event_source  source;
 } hf__fair_entries;
 
 void hf__fair_entries_open(hf__fair_entries *entries, struct hf__redis *store);

@@ -15,9 +15,9 @@ typedef struct hf__redis {
     hf_store         base;
     hf__redis_config config;
     hf__router      *router;
-    hf__event_loop        *loop;
-    hf__fair_entries       fair_entries;
-    hf__client_info         client_info;
+    hf__event_loop  *loop;
+    hf__fair_entries fair_entries;
+    hf__client_info  client_info;
     size_t           prefix_len; /* length of config.prefix */
 } hf__redis;
 

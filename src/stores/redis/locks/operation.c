@@ -95,8 +95,8 @@ void hf__operation_resend(hf__operation *op)
 
 static void operation_done(hf__command *command, redisReply *reply, const hf_error *err)
 {
-    hf__operation   *op = command->owner;
-    hf_request *request = op->request;
+    hf__operation *op = command->owner;
+    hf_request    *request = op->request;
 
     if (hf__reply_is_noscript(reply) && resend_with_source(op)) {
         freeReplyObject(reply);
@@ -129,7 +129,8 @@ static void fail_request(hf_request *request)
 /* Whether the lock's key is not just its name. */
 static bool has_key(const hf__redis *store, const hf_claim *claim)
 {
-    return store->prefix_len > 0 || (store->config.cluster && hf__layout_needs_escape("", 0, claim->name, claim->name_len));
+    return store->prefix_len > 0 ||
+           (store->config.cluster && hf__layout_needs_escape("", 0, claim->name, claim->name_len));
 }
 
 static bool key_of(const hf__redis *store, const hf_claim *claim, hf__buffer *key)
@@ -138,14 +139,14 @@ static bool key_of(const hf__redis *store, const hf_claim *claim, hf__buffer *ke
                           store->config.cluster);
 }
 
-hf__operation *hf__operation_new(hf__redis *store, hf_request *request, hf__reply_handler *on_reply, void (*compose)(hf__operation *op),
-                       size_t keys)
+hf__operation *hf__operation_new(hf__redis *store, hf_request *request, hf__reply_handler *on_reply,
+                                 void (*compose)(hf__operation *op), size_t keys)
 {
     const hf_claim *claim = request->claim;
-    hf__buffer        key = {.bytes = NULL};
+    hf__buffer      key = {.bytes = NULL};
     bool            ok = !has_key(store, claim) || key_of(store, claim, &key);
     size_t          capacity = FIXED_BYTES + keys * (KEY_BYTES + (key.len > 0 ? key.len : claim->name_len));
-    hf__operation       *op = ok ? malloc(sizeof *op + key.len + capacity) : NULL;
+    hf__operation  *op = ok ? malloc(sizeof *op + key.len + capacity) : NULL;
 
     if (op == NULL) {
         hf__buffer_finish(&key);
@@ -272,8 +273,8 @@ int64_t hf__operation_not_after(const hf__operation *op)
 /* A verb that was completed in begin() for want of memory has left nothing to drive. */
 void hf__operation_drive(hf_request *request)
 {
-    hf__operation   *op = request->store_data;
-    hf__router *router;
+    hf__operation *op = request->store_data;
+    hf__router    *router;
 
     if (op == NULL)
         return;

@@ -23,32 +23,32 @@ typedef struct hf__operation hf__operation;
 typedef void hf__reply_handler(hf__operation *op, const redisReply *reply);
 
 struct hf__operation {
-    hf__routed_command    routed;
-    hf__redis  *store;
-    hf_request *request;
+    hf__routed_command routed;
+    hf__redis         *store;
+    hf_request        *request;
 
-    hf__multiplexer           *wait_mux;    /* NULL: it goes over the node's connection */
-    struct hf__confirm *confirm; /* NULL: the attempt need not be confirmed, or it is none */
+    hf__multiplexer    *wait_mux; /* NULL: it goes over the node's connection */
+    struct hf__confirm *confirm;  /* NULL: the attempt need not be confirmed, or it is none */
 
-    const hf__script *script;
-    hf__reply_handler  *on_reply;
-    hf__buffer          text;
-    hf__buffer eval; /* with the script's text, once the server has asked for it */
-    const char       *name;  /* the lock's, behind the URL's prefix */
-    size_t            name_len;
-    char              owner[HF__OWNER_TEXT];
-    int64_t           sent_us;
-    int64_t           seen;          /* attempt: hf__news_seen() before it was sent */
-    bool              driven;        /* drive() frees it; else its completion */
-    bool              send_source;      /* the script's text goes along at once */
+    const hf__script  *script;
+    hf__reply_handler *on_reply;
+    hf__buffer         text;
+    hf__buffer         eval; /* with the script's text, once the server has asked for it */
+    const char        *name; /* the lock's, behind the URL's prefix */
+    size_t             name_len;
+    char               owner[HF__OWNER_TEXT];
+    int64_t            sent_us;
+    int64_t            seen;            /* attempt: hf__news_seen() before it was sent */
+    bool               driven;          /* drive() frees it; else its completion */
+    bool               send_source;     /* the script's text goes along at once */
     void (*compose)(hf__operation *op); /* puts its text together */
     char storage[];                     /* the command and the name, as long as they fit */
 };
 
 /* A verb for the request's claim, with `keys` keys of its name to come. NULL: no memory, and the request is over.
  * compose() may be called again, where the verb goes to another node; NULL: the text is put together beforehand. */
-hf__operation *hf__operation_new(hf__redis *store, hf_request *request, hf__reply_handler *on_reply, void (*compose)(hf__operation *op),
-                       size_t keys);
+hf__operation *hf__operation_new(hf__redis *store, hf_request *request, hf__reply_handler *on_reply,
+                                 void (*compose)(hf__operation *op), size_t keys);
 
 /* request->not_after_us by the clock of the node to which it goes. */
 int64_t hf__operation_not_after(const hf__operation *op);

@@ -23,7 +23,7 @@ void hf__redis_raise(hf_store *base, hf_request *request, int64_t fence)
     hf__redis      *store = (hf__redis *)base;
     const hf_claim *claim = request->claim;
     bool            plain = store->config.layout == HF__LAYOUT_PLAIN;
-    hf__operation       *op = hf__operation_new(store, request, on_reply, NULL, 2);
+    hf__operation  *op = hf__operation_new(store, request, on_reply, NULL, 2);
     char            field[HF__TOKEN_TEXT + sizeof ":write"];
 
     if (op == NULL)

@@ -27,8 +27,8 @@ static int64_t late_until_us(const hf__operation *op)
 
     if ((hf__mark_read(request->claim) & HF__MARK_REPEATED) == 0)
         return until_us;
-    ours_us =
-        hf__after_ms(hf__now_us() + hf__multiplexer_offset_us(op->routed.node->mux), op->store->config.server_timeout_ms);
+    ours_us = hf__after_ms(hf__now_us() + hf__multiplexer_offset_us(op->routed.node->mux),
+                           op->store->config.server_timeout_ms);
     return ours_us > until_us ? ours_us : until_us;
 }
 

@@ -20,19 +20,19 @@
 typedef struct batch batch;
 
 typedef struct item {
-    hf__routed_command          routed;
-    batch            *batch;
-    hf_renewal       *renewal;
-    const hf__script *script;
-    size_t            from, len; /* in the batch's text */
-    hf__buffer eval;
-    unsigned          tries;
+    hf__routed_command routed;
+    batch             *batch;
+    hf_renewal        *renewal;
+    const hf__script  *script;
+    size_t             from, len; /* in the batch's text */
+    hf__buffer         eval;
+    unsigned           tries;
 } item;
 
 struct batch {
     hf__redis    *store;
     hf_request   *request;
-    hf__buffer      text;
+    hf__buffer    text;
     hf__node     *node; /* whose connection is driven */
     bool          driven;
     atomic_bool   finished;
@@ -193,7 +193,7 @@ static void add_item(batch *b, item *it)
 {
     const hf_claim *claim = it->renewal->claim;
     char            storage[HF_NAME_MAX + 256], owner[HF__OWNER_TEXT], token[HF__TOKEN_TEXT];
-    hf__buffer        name = {.bytes = storage, .capacity = sizeof storage, .borrowed = true};
+    hf__buffer      name = {.bytes = storage, .capacity = sizeof storage, .borrowed = true};
 
     hf__layout_key(&name, b->store->config.prefix, b->store->prefix_len, claim->name, claim->name_len,
                    b->store->config.cluster);

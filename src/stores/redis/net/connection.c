@@ -44,7 +44,7 @@ enum hf__connection_stage {
 
 struct hf__connection {
     const hf__redis_config *config;
-    hf__endpoint                 *endpoint;
+    hf__endpoint           *endpoint;
     hf__hosts              *hosts; /* the place when opening began */
     int                     fd;    /* -1: none */
     hf__tls                *tls;
@@ -57,9 +57,9 @@ struct hf__connection {
     int64_t          until_us;    /* of this address or name */
     size_t           host;        /* the one after the one being tried */
     hf__resolve     *resolve;
-    struct addrinfo *list, *next; /* addresses of this host; the next to try */
-    bool             backlog_full;       /* this address asks to be tried again soon (until_us says when) */
-    hf__handshake        handshake;
+    struct addrinfo *list, *next;  /* addresses of this host; the next to try */
+    bool             backlog_full; /* this address asks to be tried again soon (until_us says when) */
+    hf__handshake    handshake;
     hf_error         cause; /* the failure worth telling so far */
 
     /* The writing half. */
@@ -319,7 +319,8 @@ hf__connection *hf__connection_new(const hf__redis_config *config, hf__endpoint 
     conn->deadline_us = deadline_us;
     conn->until_us = deadline_us;
     conn->cause.status = HF_OK;
-    snprintf(conn->address, sizeof conn->address, "%s", config->path != NULL ? config->path : conn->hosts->list[0].name);
+    snprintf(conn->address, sizeof conn->address, "%s",
+             config->path != NULL ? config->path : conn->hosts->list[0].name);
     return conn;
 }
 
@@ -341,7 +342,8 @@ static enum outcome fail_sys(hf__connection *conn, int sys, const char *what)
     hf_error err;
     bool     local = sys == EMFILE || sys == ENFILE || sys == ENOMEM || sys == ENOBUFS;
 
-    hf__fail_sys(&err, local ? HF_EEXHAUSTED : HF_EUNREACHABLE, sys, "%s the %s %s", what, peer_kind(conn), conn->address);
+    hf__fail_sys(&err, local ? HF_EEXHAUSTED : HF_EUNREACHABLE, sys, "%s the %s %s", what, peer_kind(conn),
+                 conn->address);
     return fail(conn, &err);
 }
 
@@ -367,8 +369,7 @@ static void format_address(hf__connection *conn, const struct addrinfo *addr)
     const hf__redis_host *host = &conn->hosts->list[conn->host - 1];
     char                  text[64] = "";
 
-    if (addr != NULL &&
-        getnameinfo(addr->ai_addr, addr->ai_addrlen, text, sizeof text, NULL, 0, NI_NUMERICHOST) != 0)
+    if (addr != NULL && getnameinfo(addr->ai_addr, addr->ai_addrlen, text, sizeof text, NULL, 0, NI_NUMERICHOST) != 0)
         text[0] = '\0';
     if (strchr(host->name, ':') != NULL)
         snprintf(conn->address, sizeof conn->address, "[%.255s]:%s", host->name, host->port);
@@ -416,7 +417,8 @@ static enum outcome await_name(hf__connection *conn)
     if (!hf__resolve_take(conn->resolve, &conn->list, &error)) {
         if (hf__now_us() < conn->until_us)
             return STAGE_BLOCKED;
-        hf__fail(&err, HF_EUNREACHABLE, "the name of the %s %s was not resolved in time", peer_kind(conn), conn->address);
+        hf__fail(&err, HF_EUNREACHABLE, "the name of the %s %s was not resolved in time", peer_kind(conn),
+                 conn->address);
         error = EAI_AGAIN;
     } else if (error != 0) {
         hf__fail(&err, HF_EUNREACHABLE, "cannot resolve the name of the %s %s: %s", peer_kind(conn), conn->address,
@@ -669,12 +671,13 @@ int64_t hf__connection_poll_for(const hf__connection *conn, struct pollfd *want)
     return conn->until_us;
 }
 
-int hf__connection_open(hf__connection **result, const hf__redis_config *config, hf__endpoint *endpoint, int64_t deadline_us, hf_error *err)
+int hf__connection_open(hf__connection **result, const hf__redis_config *config, hf__endpoint *endpoint,
+                        int64_t deadline_us, hf_error *err)
 {
-    hf__connection     *conn = hf__connection_new(config, endpoint, deadline_us);
-    struct pollfd want;
-    int64_t       until_us;
-    int           state;
+    hf__connection *conn = hf__connection_new(config, endpoint, deadline_us);
+    struct pollfd   want;
+    int64_t         until_us;
+    int             state;
 
     *result = NULL;
     if (conn == NULL)

@@ -49,10 +49,12 @@ int hf__connection_advance(hf__connection *conn, hf_error *err);
 int64_t hf__connection_poll_for(const hf__connection *conn, struct pollfd *want);
 
 /* Both, blocking until deadline_us at most. Status; *link is NULL unless HF_OK. */
-int hf__connection_open(hf__connection **conn, const hf__redis_config *config, hf__endpoint *endpoint, int64_t deadline_us, hf_error *err);
+int hf__connection_open(hf__connection **conn, const hf__redis_config *config, hf__endpoint *endpoint,
+                        int64_t deadline_us, hf_error *err);
 
 void hf__connection_close(hf__connection *conn); /* NULL is allowed */
-void hf__connection_reset(hf__connection *conn); /* the same, with RST: what the server has not read is gone. NULL is allowed */
+void hf__connection_reset(
+    hf__connection *conn); /* the same, with RST: what the server has not read is gone. NULL is allowed */
 
 /* It failed, or the server is not the one it should be: tells the place that it is in doubt. */
 void hf__connection_mark_stale(const hf__connection *conn);
@@ -88,7 +90,7 @@ int hf__connection_fill(hf__connection *conn, int64_t until_us, hf_error *err);
  * returns how many it has dealt with, in whole replies; the rest is for hf__link_next(). NULL; or never called, with
  * TLS. */
 typedef size_t hf__fast_parser(void *arg, const char *bytes, size_t len);
-int            hf__connection_fill_with(hf__connection *conn, int64_t until_us, hf__fast_parser *parse, void *arg, hf_error *err);
+int hf__connection_fill_with(hf__connection *conn, int64_t until_us, hf__fast_parser *parse, void *arg, hf_error *err);
 
 /* The next whole reply, to be freed by freeReplyObject(), or NULL: none yet. HF_OK; < 0: what came is no RESP, or
  * beyond all bounds. */

@@ -13,7 +13,7 @@
 #include "stores/redis/protocol/resp.h"
 
 #define FIXED_BYTES 400  /* upper bound of the handshake without user, password and client name */
-#define SECRET_MIN 3   /* a shorter password would be found in any text */
+#define SECRET_MIN 3     /* a shorter password would be found in any text */
 #define SECRET_PREFIX 16 /* of a longer one the server may show the beginning */
 
 enum step { AUTH = 1, SELECT, SETNAME, TIME, INFO_SERVER, INFO_REPLICATION };
@@ -47,7 +47,7 @@ static void add_auth(hf__handshake *handshake, const hf__redis_config *config, h
 char *hf__handshake_begin(hf__handshake *handshake, const hf__redis_config *config, hf__server_info *info, size_t *len)
 {
     hf__buffer text = {.bytes = NULL};
-    char     db[16];
+    char       db[16];
 
     memset(handshake, 0, sizeof *handshake);
     memset(info, 0, sizeof *info);
@@ -105,7 +105,7 @@ static void info_field(const redisReply *reply, const char *key, char *value, si
 }
 
 static int parse_server(hf__server_info *info, const hf__redis_config *config, const redisReply *reply,
-                       const char *address, hf_error *err)
+                        const char *address, hf_error *err)
 {
     char uptime[24], mode[16];
     bool is_sentinel;
@@ -123,12 +123,13 @@ static int parse_server(hf__server_info *info, const hf__redis_config *config, c
         return hf__fail(err, HF_EREFUSED, "%s is no Sentinel but a Redis server (mode: %s)", address, mode);
     if (!config->is_sentinel && is_sentinel)
         return hf__fail(err, HF_EREFUSED,
-                        "%s is a Sentinel and no server: write redis-sentinel://%s/name-of-the-master", address, address);
+                        "%s is a Sentinel and no server: write redis-sentinel://%s/name-of-the-master", address,
+                        address);
     return HF_OK;
 }
 
-static int parse_role(hf__server_info *info, const hf__redis_config *config, const redisReply *reply, const char *address,
-                     hf_error *err)
+static int parse_role(hf__server_info *info, const hf__redis_config *config, const redisReply *reply,
+                      const char *address, hf_error *err)
 {
     char role[16], host[128], port[16];
 
@@ -186,7 +187,7 @@ static const char *peer_kind(const hf__redis_config *config)
 }
 
 static int auth_error(const hf__handshake *handshake, const hf__redis_config *config, const redisReply *reply,
-                       const char *address, const char *message, hf_error *err)
+                      const char *address, const char *message, hf_error *err)
 {
     const char *flaw = config->password_file != NULL ? hf__password_flaw(handshake->password) : NULL;
 
@@ -195,8 +196,8 @@ static int auth_error(const hf__handshake *handshake, const hf__redis_config *co
                         config->user != NULL ? "user or the password" : "password", message, flaw != NULL ? "; " : "",
                         flaw != NULL ? flaw : "");
     if (starts_with(reply, "ERR wrong number of arguments") && config->user != NULL)
-        return hf__fail(err, HF_EREFUSED, "the %s %s knows no users (Redis before 6): leave the user out", peer_kind(config),
-                        address);
+        return hf__fail(err, HF_EREFUSED, "the %s %s knows no users (Redis before 6): leave the user out",
+                        peer_kind(config), address);
     if (starts_with(reply, "ERR AUTH <password> called without") || starts_with(reply, "ERR Client sent AUTH"))
         return hf__fail(err, HF_EREFUSED, "the %s %s has no password set: leave it out of the URL, or set one",
                         peer_kind(config), address);
@@ -229,8 +230,8 @@ static int password_required(const hf__redis_config *config, const char *address
                     address);
 }
 
-static int classify_error(const hf__handshake *handshake, const hf__redis_config *config, int step, const redisReply *reply,
-                       const char *address, hf_error *err)
+static int classify_error(const hf__handshake *handshake, const hf__redis_config *config, int step,
+                          const redisReply *reply, const char *address, hf_error *err)
 {
     char message[160];
 
@@ -249,8 +250,8 @@ static int classify_error(const hf__handshake *handshake, const hf__redis_config
     return HF_OK; /* a name, the time, INFO: good to have */
 }
 
-int hf__handshake_on_reply(hf__handshake *handshake, const hf__redis_config *config, const redisReply *reply, const char *address,
-                     hf_error *err)
+int hf__handshake_on_reply(hf__handshake *handshake, const hf__redis_config *config, const redisReply *reply,
+                           const char *address, hf_error *err)
 {
     int step = handshake->steps[handshake->received++];
 

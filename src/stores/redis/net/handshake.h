@@ -43,8 +43,8 @@ char *hf__handshake_begin(hf__handshake *handshake, const hf__redis_config *conf
 void  hf__handshake_finish(hf__handshake *handshake);
 
 /* Judges the next answer. HF_OK; < 0: this server will not do, and err says why. */
-int hf__handshake_on_reply(hf__handshake *handshake, const hf__redis_config *config, const redisReply *reply, const char *address,
-                     hf_error *err);
+int hf__handshake_on_reply(hf__handshake *handshake, const hf__redis_config *config, const redisReply *reply,
+                           const char *address, hf_error *err);
 
 bool hf__handshake_is_done(const hf__handshake *handshake);
 

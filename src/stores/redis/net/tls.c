@@ -41,11 +41,13 @@ static int load_files(SSL_CTX *context, const hf__redis_config *config, hf_error
     if (config->ca_file == NULL && SSL_CTX_set_default_verify_paths(context) != 1)
         return hf__fail(err, HF_EINVALID, "cannot load the system's CA certificates: %s", openssl_error());
     if (config->ca_file != NULL && SSL_CTX_load_verify_file(context, config->ca_file) != 1)
-        return hf__fail(err, HF_EINVALID, "cannot load the CA certificates of %s: %s", config->ca_file, openssl_error());
+        return hf__fail(err, HF_EINVALID, "cannot load the CA certificates of %s: %s", config->ca_file,
+                        openssl_error());
     if (config->cert_file == NULL)
         return HF_OK;
     if (SSL_CTX_use_certificate_chain_file(context, config->cert_file) != 1)
-        return hf__fail(err, HF_EINVALID, "cannot load the client certificate %s: %s", config->cert_file, openssl_error());
+        return hf__fail(err, HF_EINVALID, "cannot load the client certificate %s: %s", config->cert_file,
+                        openssl_error());
     if (SSL_CTX_use_PrivateKey_file(context, config->key_file, SSL_FILETYPE_PEM) != 1)
         return hf__fail(err, HF_EINVALID, "cannot load the client key %s: %s", config->key_file, openssl_error());
     return HF_OK;
@@ -140,8 +142,8 @@ static int describe_failure(const hf__tls *tls, const char *address, hf_error *e
     case X509_V_ERR_IP_ADDRESS_MISMATCH:
         return hf__fail(
             err, HF_EREFUSED,
-            "the certificate of %s is not for \"%s\" (hostname mismatch); tls-name= tells the name that it has", address,
-            tls->name);
+            "the certificate of %s is not for \"%s\" (hostname mismatch); tls-name= tells the name that it has",
+            address, tls->name);
     case X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT:
     case X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN:
     case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY:

@@ -282,7 +282,8 @@ static int parse_client_name(hf__redis_config *config, const hf_url *url, const 
 }
 
 /* One of two words. */
-static int parse_choice(bool *second, const hf_url *url, const char *key, const char *one, const char *two, hf_error *err)
+static int parse_choice(bool *second, const hf_url *url, const char *key, const char *one, const char *two,
+                        hf_error *err)
 {
     const char *value = hf__url_param(url, key);
 
@@ -323,7 +324,7 @@ static int inherit(char **to, const char *from, hf_error *err)
 
 /* TLS to the Sentinels is as to the servers, unless the URL says otherwise. */
 static int parse_sentinel_tls(hf__redis_config *config, const hf__redis_config *servers, const hf_url *url,
-                             hf_error *err)
+                              hf_error *err)
 {
     static const char *const keys[] = {"sentinel-ca", "sentinel-cert", "sentinel-key", "sentinel-tls-name"};
     bool                     other = false;

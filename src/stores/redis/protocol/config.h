@@ -51,10 +51,10 @@ struct hf__redis_config {
     /* Where Sentinels tell: how they are reached, and the master's name among them. There are no hosts then. */
     hf__redis_config *sentinels; /* NULL: not so */
     char             *master_name;
-    bool              cluster;     /* the hosts are some nodes of a cluster */
-    bool              any_role;    /* a link to a replica will do */
-    bool              is_redlock_server;   /* one of a majority's servers: no command is sent twice */
-    bool              is_sentinel; /* these are the settings of links to Sentinels: hosts, who, TLS */
+    bool              cluster;           /* the hosts are some nodes of a cluster */
+    bool              any_role;          /* a link to a replica will do */
+    bool              is_redlock_server; /* one of a majority's servers: no command is sent twice */
+    bool              is_sentinel;       /* these are the settings of links to Sentinels: hosts, who, TLS */
 
     /* Who. NULL: nobody in particular. */
     char         *user;
@@ -72,7 +72,7 @@ struct hf__redis_config {
     int     layout;              /* enum hf__redis_layout */
     char   *prefix;              /* before each key; "" by default, never NULL */
     bool    fence_plain_counter; /* ?fence=redisson: INCR from 1, kept for ever */
-    bool    notifications;                /* false: ?news=off, waiters poll */
+    bool    notifications;       /* false: ?news=off, waiters poll */
     int64_t fair_wait_ms;        /* ?fair-wait: how long a dead head of a fair queue delays it at most; 5,000 */
     int64_t fence_keep_ms;       /* how long a fence outlives its last use: a day */
     int     replicas;            /* ?replicas: so many must have confirmed a grant before it is told */

@@ -11,9 +11,9 @@
 #define UUID_LEN (HF__UUID_TEXT - 1)
 
 const char hf__digit_pairs[] = "00010203040506070809101112131415161718192021222324"
-                                "25262728293031323334353637383940414243444546474849"
-                                "50515253545556575859606162636465666768697071727374"
-                                "75767778798081828384858687888990919293949596979899";
+                               "25262728293031323334353637383940414243444546474849"
+                               "50515253545556575859606162636465666768697071727374"
+                               "75767778798081828384858687888990919293949596979899";
 
 static bool add_string(hf__buffer *buffer, const char *string)
 {
@@ -134,7 +134,8 @@ static void add_escaped(hf__buffer *buffer, const char *bytes, size_t len)
     }
 }
 
-bool hf__layout_key(hf__buffer *buffer, const char *prefix, size_t prefix_len, const char *name, size_t len, bool cluster)
+bool hf__layout_key(hf__buffer *buffer, const char *prefix, size_t prefix_len, const char *name, size_t len,
+                    bool cluster)
 {
     if (!cluster || !hf__layout_needs_escape(prefix, prefix_len, name, len))
         return hf__buffer_add(buffer, prefix, prefix_len) && hf__buffer_add(buffer, name, len);
@@ -183,8 +184,8 @@ bool hf__layout_suffix(hf__buffer *buffer, const char *name, size_t len, const c
 {
     bool tagged = has_tag(name, len);
 
-    return (tagged || add_string(buffer, "{")) && hf__buffer_add(buffer, name, len) && add_string(buffer, tagged ? ":" : "}:") &&
-           add_string(buffer, suffix);
+    return (tagged || add_string(buffer, "{")) && hf__buffer_add(buffer, name, len) &&
+           add_string(buffer, tagged ? ":" : "}:") && add_string(buffer, suffix);
 }
 
 size_t hf__layout_brackets(const char *name, size_t len)
@@ -207,11 +208,11 @@ static const char *shared_channel(const hf_claim *claim)
                                               : HF__CHANNEL_MUTEX;
 }
 
-bool hf__layout_waiter_channel(hf__buffer *buffer, const char *key_prefix, bool cluster, const hf_id *client, const hf_claim *claim,
-                    bool *needed)
+bool hf__layout_waiter_channel(hf__buffer *buffer, const char *key_prefix, bool cluster, const hf_id *client,
+                               const hf_claim *claim, bool *needed)
 {
     enum hf__listen_on listen_on = hf__mark_listen_on(hf__mark_read(claim));
-    hf__buffer           name = {.bytes = NULL};
+    hf__buffer         name = {.bytes = NULL};
     char               owner[HF__OWNER_TEXT];
     bool               ok;
 
@@ -219,7 +220,7 @@ bool hf__layout_waiter_channel(hf__buffer *buffer, const char *key_prefix, bool 
     if (!*needed)
         return true;
     ok = hf__layout_key(&name, key_prefix, strlen(key_prefix), claim->name, claim->name_len, cluster) &&
-            hf__layout_prefix(buffer, shared_channel(claim), name.bytes, name.len);
+         hf__layout_prefix(buffer, shared_channel(claim), name.bytes, name.len);
     hf__buffer_finish(&name);
     if (!ok || listen_on != HF__LISTEN_FAIR)
         return ok;

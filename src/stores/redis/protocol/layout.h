@@ -142,7 +142,8 @@ bool hf__layout_digits(hf_id *claim, const char *digits, size_t len);
 bool hf__layout_needs_escape(const char *prefix, size_t prefix_len, const char *name, size_t len);
 
 /* Appends the key's name: prefix and name, or what stands for them. False: no memory. */
-bool hf__layout_key(hf__buffer *buffer, const char *prefix, size_t prefix_len, const char *name, size_t len, bool cluster);
+bool hf__layout_key(hf__buffer *buffer, const char *prefix, size_t prefix_len, const char *name, size_t len,
+                    bool cluster);
 
 /* The other way round: prefix and name that stand behind a key's name that is odd. False: it is not, or no memory. */
 bool hf__layout_key_read(hf__buffer *buffer, const char *key, size_t len);
@@ -160,7 +161,7 @@ size_t hf__layout_brackets(const char *name, size_t len);
 bool hf__layout_own_channel(hf__buffer *buffer, const hf_id *client);
 
 /* The Redisson channel that `claim` must hear by its mark; false in *needed: none. */
-bool hf__layout_waiter_channel(hf__buffer *buffer, const char *key_prefix, bool cluster, const hf_id *client, const hf_claim *claim,
-                    bool *needed);
+bool hf__layout_waiter_channel(hf__buffer *buffer, const char *key_prefix, bool cluster, const hf_id *client,
+                               const hf_claim *claim, bool *needed);
 
 #endif

@@ -20,7 +20,7 @@
 typedef struct hf__reader {
     redisReader              *reader;
     redisReplyObjectFunctions functions;       /* ours, that count */
-    redisReplyObjectFunctions defaults;          /* hiredis's own */
+    redisReplyObjectFunctions defaults;        /* hiredis's own */
     size_t                    bytes, elements; /* of the reply that is being read */
 } hf__reader;
 

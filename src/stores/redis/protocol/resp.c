@@ -111,7 +111,7 @@ void hf__resp_command(hf__buffer *buffer, const char *const words[])
 size_t hf__resp_short(char out[HF__RESP_SHORT], const char *const words[])
 {
     hf__buffer buffer = {.bytes = out, .capacity = HF__RESP_SHORT, .borrowed = true};
-    size_t   len;
+    size_t     len;
 
     hf__resp_command(&buffer, words);
     len = buffer.borrowed && !buffer.failed ? buffer.len : 0;

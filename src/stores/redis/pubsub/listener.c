@@ -27,10 +27,10 @@
 #include "stores/redis/pubsub/messages.h"
 #include "stores/redis/pubsub/subscriptions.h"
 
-#define SILENT_MS 1000   /* SUBSCRIBE without an answer, or no connection, for so long: who waits must poll */
-#define BACKOFF_MS 250       /* between two connections, doubled with each failure */
+#define SILENT_MS 1000      /* SUBSCRIBE without an answer, or no connection, for so long: who waits must poll */
+#define BACKOFF_MS 250      /* between two connections, doubled with each failure */
 #define BACKOFF_MAX_MS 5000 /* up to this */
-#define DENIED_MS 30000  /* until what the server denied is asked again */
+#define DENIED_MS 30000     /* until what the server denied is asked again */
 
 /* Nothing came for so long while somebody waits: does anybody hear us? The system looks after the peer itself sooner
  * (socket.c), and costs the server nothing; this is for what stands between. Who waits asks again by himself anyway. */
@@ -39,19 +39,19 @@
 
 /* A node of a cluster may hang, and another one take its place, while we hear neither. */
 #define CLUSTER_PING_MS 1500
-#define STALE_MS 500       /* without an answer */
+#define STALE_MS 500        /* without an answer */
 #define STALE_REPEAT_MS 250 /* as long as it lasts */
 
 struct hf__listener {
     const hf__redis_config *config;
-    hf__endpoint                 *endpoint;
+    hf__endpoint           *endpoint;
     const hf_store_env     *env;
-    hf__event_loop               *loop;
-    hf__multiplexer               *mux; /* may be NULL */
-    hf__event_source           source;
+    hf__event_loop         *loop;
+    hf__multiplexer        *mux; /* may be NULL */
+    hf__event_source        source;
     int                     wake_fd;
-    hf__buffer                head;   /* of a message in our own channel, hf__heard_message() */
-    atomic_bool             dozing; /* a thread is in doze() */
+    hf__buffer              head;         /* of a message in our own channel, hf__heard_message() */
+    atomic_bool             dozing;       /* a thread is in doze() */
     atomic_bool             wake_pending; /* it is to leave, or the next one */
 
     /* Copies of what the table says, for those who only look. */
@@ -60,25 +60,25 @@ struct hf__listener {
 
     hf__connection *opening; /* the pump's alone */
 
-    pthread_mutex_t mutex; /* of the rest */
-    hf__subscriptions        subs;
-    hf__pending_queue      queue;
-    hf__connection       *conn; /* open; NULL: there is none */
-    bool            reading;
-    int64_t         opened_us;
-    int64_t         last_reply_us;     /* when something came last */
-    int64_t         unsubscribed_us;   /* since when somebody waits for a new link to hear; 0: not so */
-    bool            was_confirmed;       /* the link has brought an answer */
-    bool            server_moved;         /* the server is elsewhere by now: the link, open or not, is to be given up */
-    int64_t         connect_us;   /* no connection before this time */
-    int64_t         subscribe_us; /* no SUBSCRIBE before this time: it was denied; 0: it was not */
-    int64_t         loop_due_us;  /* when the pump steps by itself */
-    short           loop_events;  /* what it polls the link for */
-    unsigned        failures;     /* in a row */
-    int64_t         next_stale_us;   /* no doubt about its silence before this time */
-    atomic_size_t   watched;      /* how many wait: a copy */
-    uint64_t        generation;   /* of the connection of commands, when the link was last held against it */
-    char            reason[256];     /* refused: the reason */
+    pthread_mutex_t   mutex; /* of the rest */
+    hf__subscriptions subs;
+    hf__pending_queue queue;
+    hf__connection   *conn; /* open; NULL: there is none */
+    bool              reading;
+    int64_t           opened_us;
+    int64_t           last_reply_us;   /* when something came last */
+    int64_t           unsubscribed_us; /* since when somebody waits for a new link to hear; 0: not so */
+    bool              was_confirmed;   /* the link has brought an answer */
+    bool              server_moved;    /* the server is elsewhere by now: the link, open or not, is to be given up */
+    int64_t           connect_us;      /* no connection before this time */
+    int64_t           subscribe_us;    /* no SUBSCRIBE before this time: it was denied; 0: it was not */
+    int64_t           loop_due_us;     /* when the pump steps by itself */
+    short             loop_events;     /* what it polls the link for */
+    unsigned          failures;        /* in a row */
+    int64_t           next_stale_us;   /* no doubt about its silence before this time */
+    atomic_size_t     watched;         /* how many wait: a copy */
+    uint64_t          generation;      /* of the connection of commands, when the link was last held against it */
+    char              reason[256];     /* refused: the reason */
 };
 
 static int64_t ping_ms(const hf__listener *listener)
@@ -177,9 +177,10 @@ static void close_idle(hf__listener *listener, int64_t now_us)
 
 static bool queue_one(hf__listener *listener, hf__subscription *sub, bool sharded, int64_t now_us)
 {
-    hf__pending_subscribe pending = {.sub = sub, .subscribe = sub != NULL && sub->requested, .sharded = sharded, .sent_us = now_us};
-    hf__buffer  text = {.bytes = NULL};
-    bool      queued;
+    hf__pending_subscribe pending = {
+        .sub = sub, .subscribe = sub != NULL && sub->requested, .sharded = sharded, .sent_us = now_us};
+    hf__buffer text = {.bytes = NULL};
+    bool       queued;
 
     hf__pending_subscribe_write(&pending, &text);
     queued = !text.failed && hf__connection_queue(listener->conn, text.bytes, text.len);
@@ -191,7 +192,7 @@ static bool queue_one(hf__listener *listener, hf__subscription *sub, bool sharde
 
 static bool queue_all(hf__listener *listener, int64_t now_us)
 {
-    bool     denied = listener->subscribe_us > now_us;
+    bool              denied = listener->subscribe_us > now_us;
     hf__subscription *sub;
 
     while (hf__pending_queue_reserve(&listener->queue)) {
@@ -206,7 +207,8 @@ static bool queue_all(hf__listener *listener, int64_t now_us)
                 return false;
         }
     }
-    if (listener->queue.count == 0 && listener->subs.watchers != NULL && hf__after_ms(listener->last_reply_us, ping_ms(listener)) <= now_us)
+    if (listener->queue.count == 0 && listener->subs.watchers != NULL &&
+        hf__after_ms(listener->last_reply_us, ping_ms(listener)) <= now_us)
         return !hf__pending_queue_reserve(&listener->queue) || queue_one(listener, NULL, false, now_us);
     return true;
 }
@@ -295,9 +297,10 @@ static void retry_denied(hf__listener *listener, int64_t now_us)
 static int64_t stale_us(const hf__listener *listener)
 {
     const hf__pending_subscribe *oldest = listener->config->cluster ? hf__pending_queue_oldest(&listener->queue) : NULL;
-    int64_t          from_us = oldest != NULL ? hf__after_ms(oldest->sent_us, STALE_MS) : HF_NEVER_US;
+    int64_t                      from_us = oldest != NULL ? hf__after_ms(oldest->sent_us, STALE_MS) : HF_NEVER_US;
 
-    if (listener->config->cluster && listener->conn == NULL && listener->unsubscribed_us != 0) /* it does not even connect */
+    if (listener->config->cluster && listener->conn == NULL &&
+        listener->unsubscribed_us != 0) /* it does not even connect */
         from_us = hf__after_ms(listener->unsubscribed_us, STALE_MS);
     return from_us > listener->next_stale_us ? from_us : listener->next_stale_us;
 }
@@ -344,10 +347,12 @@ static int64_t sooner(int64_t a_us, int64_t b_us)
 static int64_t conn_due_us(const hf__listener *listener)
 {
     const hf__pending_subscribe *oldest = hf__pending_queue_oldest(&listener->queue);
-    int64_t          due_us = hf__subscriptions_due_us(&listener->subs);
+    int64_t                      due_us = hf__subscriptions_due_us(&listener->subs);
 
     if (oldest == NULL)
-        return listener->subs.watchers == NULL ? due_us : sooner(due_us, hf__after_ms(listener->last_reply_us, ping_ms(listener)));
+        return listener->subs.watchers == NULL
+                   ? due_us
+                   : sooner(due_us, hf__after_ms(listener->last_reply_us, ping_ms(listener)));
     if (oldest->sub != NULL && !atomic_load(&listener->unavailable))
         due_us = sooner(due_us, hf__after_ms(oldest->sent_us, SILENT_MS));
     due_us = sooner(due_us, stale_us(listener));
@@ -399,9 +404,9 @@ static void on_own_message(const hf__listener *listener, const char *text, size_
 /* In Redisson's channels only the channel counts. */
 static void on_message(hf__listener *listener, const hf__message *message)
 {
-    char     name[HF_NAME_MAX];
-    size_t   len = 0, count = 0;
-    hf_id   *claims = NULL;
+    char              name[HF_NAME_MAX];
+    size_t            len = 0, count = 0;
+    hf_id            *claims = NULL;
     hf__subscription *sub;
 
     if (message->channel_len == listener->subs.own.len &&
@@ -439,10 +444,10 @@ static bool on_shard_error(hf__listener *listener, const hf__pending_subscribe *
 static bool on_forced_unsubscribe(hf__listener *listener, const hf__message *message)
 {
     const hf__pending_subscribe *oldest;
-    hf_id           *claims = NULL;
-    size_t           count = 0;
-    hf__subscription         *sub;
-    bool             unsolicited;
+    hf_id                       *claims = NULL;
+    size_t                       count = 0;
+    hf__subscription            *sub;
+    bool                         unsolicited;
 
     if (message->type != HF__MESSAGE_ACK || !message->sharded || message->subscribe)
         return false;
@@ -465,9 +470,9 @@ static bool on_forced_unsubscribe(hf__listener *listener, const hf__message *mes
 /* False: that was no answer to anything that was asked. */
 static bool on_ack(hf__listener *listener, const hf__message *message)
 {
-    hf_id    *claims = NULL;
-    size_t    count = 0;
-    bool      matches, wake_all = false;
+    hf_id                *claims = NULL;
+    size_t                count = 0;
+    bool                  matches, wake_all = false;
     hf__pending_subscribe pending;
 
     pthread_mutex_lock(&listener->mutex);
@@ -509,10 +514,11 @@ static int on_reply(hf__listener *listener, const redisReply *reply, hf_error *e
 static size_t parse_own_messages(void *arg, const char *bytes, size_t len)
 {
     hf__listener *listener = arg;
-    hf__message message;
-    size_t    used = 0, more;
+    hf__message   message;
+    size_t        used = 0, more;
 
-    while ((more = hf__message_parse_fast(&message, listener->head.bytes, listener->head.len, bytes + used, len - used)) > 0) {
+    while ((more = hf__message_parse_fast(&message, listener->head.bytes, listener->head.len, bytes + used,
+                                          len - used)) > 0) {
         on_own_message(listener, message.text, message.len);
         used += more;
     }
@@ -550,7 +556,8 @@ static int64_t connect_due_us(const hf__listener *listener)
 /* The pump hears where nobody else does, for those who wait without a thread. */
 static bool loop_may_read(const hf__listener *listener)
 {
-    return listener->conn != NULL && !listener->reading && !atomic_load(&listener->dozing) && listener->subs.async_watchers > 0;
+    return listener->conn != NULL && !listener->reading && !atomic_load(&listener->dozing) &&
+           listener->subs.async_watchers > 0;
 }
 
 static short loop_events(const hf__listener *listener)
@@ -610,7 +617,8 @@ static bool continue_connect(hf__listener *listener, int64_t now_us)
     int      state;
 
     if (listener->opening == NULL && connect_due_us(listener) <= now_us) {
-        listener->opening = hf__connection_new(listener->config, listener->endpoint, hf__after_ms(now_us, listener->config->server_timeout_ms));
+        listener->opening = hf__connection_new(listener->config, listener->endpoint,
+                                               hf__after_ms(now_us, listener->config->server_timeout_ms));
         if (listener->opening == NULL)
             back_off(listener, now_us);
     }
@@ -634,16 +642,16 @@ static bool continue_connect(hf__listener *listener, int64_t now_us)
 static void loop_read(hf__listener *listener, int64_t now_us)
 {
     hf_error err = {0};
-    int received;
+    int      received;
 
     listener->reading = true;
     pthread_mutex_unlock(&listener->mutex);
-     received = receive(listener, listener->conn, &err);
+    received = receive(listener, listener->conn, &err);
     pthread_mutex_lock(&listener->mutex);
     listener->reading = false;
-    if ( received < 0)
+    if (received < 0)
         on_connection_lost(listener, now_us);
-    else if ( received > 0)
+    else if (received > 0)
         listener->last_reply_us = now_us;
 }
 
@@ -666,8 +674,8 @@ static int64_t loop_poll_for(hf__listener *listener, struct pollfd *want, int64_
 static int64_t listener_step(void *arg, struct pollfd *want)
 {
     hf__listener *listener = arg;
-    int64_t   now_us = hf__now_us(), due_us;
-    bool      wake_all;
+    int64_t       now_us = hf__now_us(), due_us;
+    bool          wake_all;
 
     pthread_mutex_lock(&listener->mutex);
     wake_all = continue_connect(listener, now_us);
@@ -686,15 +694,18 @@ static int64_t listener_step(void *arg, struct pollfd *want)
 
 /* ------------------------------------------------------------------ who waits ---------------------------------- */
 
-static bool channel_for(const hf__listener *listener, const hf_claim *claim, int slot, hf__buffer *text, hf__channel_spec *spec)
+static bool channel_for(const hf__listener *listener, const hf_claim *claim, int slot, hf__buffer *text,
+                        hf__channel_spec *spec)
 {
     bool needed = false;
 
-    *spec = (hf__channel_spec){
-        .fair = hf__mark_listen_on(hf__mark_read(claim)) == HF__LISTEN_FAIR, .sharded = listener->config->cluster, .slot = slot};
+    *spec = (hf__channel_spec){.fair = hf__mark_listen_on(hf__mark_read(claim)) == HF__LISTEN_FAIR,
+                               .sharded = listener->config->cluster,
+                               .slot = slot};
     if (hf__mark_listen_on(hf__mark_read(claim)) == HF__LISTEN_OWN)
         return true;
-    if (!hf__layout_waiter_channel(text, listener->config->prefix, listener->config->cluster, &listener->env->client, claim, &needed))
+    if (!hf__layout_waiter_channel(text, listener->config->prefix, listener->config->cluster, &listener->env->client,
+                                   claim, &needed))
         return false;
     if (needed) {
         spec->text = text->bytes;
@@ -705,9 +716,9 @@ static bool channel_for(const hf__listener *listener, const hf_claim *claim, int
 
 void hf__listener_watch(hf__listener *listener, const hf_claim *claim, bool dozes, int slot)
 {
-    hf__buffer     text = {0};
+    hf__buffer       text = {0};
     hf__channel_spec spec;
-    bool         missed = false;
+    bool             missed = false;
 
     if (!listener->config->notifications || !channel_for(listener, claim, slot, &text, &spec)) {
         hf__buffer_finish(&text);
@@ -801,22 +812,22 @@ static bool sleep_until(hf__listener *listener, int conn_fd, int64_t until_us)
 /* The mutex is had at the beginning and the end. */
 static void doze_once(hf__listener *listener, int64_t until_us)
 {
-    bool      is_reader = listener->conn != NULL && !listener->reading;
+    bool            is_reader = listener->conn != NULL && !listener->reading;
     hf__connection *conn = is_reader ? listener->conn : NULL;
-    int64_t   due_us = maintenance_due_us(listener);
-    int received = 0;
-    hf_error  err = {0};
+    int64_t         due_us = maintenance_due_us(listener);
+    int             received = 0;
+    hf_error        err = {0};
 
     listener->reading |= is_reader;
     pthread_mutex_unlock(&listener->mutex);
     if (due_us < until_us)
         until_us = due_us;
     if (sleep_until(listener, is_reader ? hf__connection_fd(conn) : -1, until_us))
-         received = receive(listener, conn, &err);
+        received = receive(listener, conn, &err);
     pthread_mutex_lock(&listener->mutex);
-    if ( received != 0)
+    if (received != 0)
         listener->last_reply_us = hf__now_us();
-    if ( received < 0)
+    if (received < 0)
         on_connection_lost(listener, listener->last_reply_us);
     listener->reading &= !is_reader;
 }
@@ -832,7 +843,8 @@ void hf__listener_doze(hf__listener *listener, int64_t until_us)
         if (!wake_all)
             doze_once(listener, until_us);
     }
-    atomic_store(&listener->wake_pending, false); /* before the other: who rouses now writes, which ends the next doze */
+    atomic_store(&listener->wake_pending,
+                 false); /* before the other: who rouses now writes, which ends the next doze */
     atomic_store(&listener->dozing, false);
     schedule_step(listener);
     pthread_mutex_unlock(&listener->mutex);
@@ -882,7 +894,8 @@ bool hf__listener_unavailable_reason(hf__listener *listener, char *reason, size_
 static bool init_own_channel(hf__listener *listener)
 {
     hf__buffer own = {0};
-    bool     ok = hf__layout_own_channel(&own, &listener->env->client) && hf__subscriptions_init(&listener->subs, own.bytes, own.len);
+    bool       ok = hf__layout_own_channel(&own, &listener->env->client) &&
+              hf__subscriptions_init(&listener->subs, own.bytes, own.len);
 
     if (ok) {
         hf__resp_begin(&listener->head, 3);
@@ -911,8 +924,8 @@ static int init(hf__listener *listener, hf_error *err)
     return status;
 }
 
-int hf__listener_open(hf__listener **made, const hf__redis_config *config, hf__endpoint *endpoint, const hf_store_env *env, hf__event_loop *loop,
-                  hf__multiplexer *mux, hf_error *err)
+int hf__listener_open(hf__listener **made, const hf__redis_config *config, hf__endpoint *endpoint,
+                      const hf_store_env *env, hf__event_loop *loop, hf__multiplexer *mux, hf_error *err)
 {
     hf__listener *listener = calloc(1, sizeof *listener);
 

@@ -37,8 +37,8 @@ typedef struct hf__listener hf__listener;
 
 /* Connects to nothing yet. All that is given must outlive it. `conn`: commands go there, so news must come from the
  * same server; NULL: from any. HF_OK, HF_EEXHAUSTED. */
-int  hf__listener_open(hf__listener **listener, const hf__redis_config *config, hf__endpoint *endpoint, const hf_store_env *env, hf__event_loop *loop,
-                   hf__multiplexer *mux, hf_error *err);
+int  hf__listener_open(hf__listener **listener, const hf__redis_config *config, hf__endpoint *endpoint,
+                       const hf_store_env *env, hf__event_loop *loop, hf__multiplexer *mux, hf_error *err);
 void hf__listener_close(hf__listener *listener); /* no post after it returns. NULL is allowed */
 
 /* ---- one node of several (config->cluster) */

@@ -12,7 +12,7 @@
 
 bool hf__pending_queue_reserve(hf__pending_queue *queue)
 {
-    size_t     capacity = queue->capacity > 0 ? queue->capacity * 2 : INITIAL_CAPACITY;
+    size_t                 capacity = queue->capacity > 0 ? queue->capacity * 2 : INITIAL_CAPACITY;
     hf__pending_subscribe *ring;
 
     if (queue->count < queue->capacity)
@@ -87,7 +87,7 @@ static bool equals(const redisReply *reply, const char *word)
 /* ["subscribe", channel, how many]; ["message", channel, payload]; ["pong", ""]. Sharded: with an "s" before. */
 static hf__message read_array(const redisReply *reply)
 {
-    hf__message          message = {0};
+    hf__message        message = {0};
     const redisReply **parts = (const redisReply **)reply->element;
 
     if (reply->elements < 2 || !is_text(parts[1]))
@@ -142,6 +142,6 @@ bool hf__message_matches(const hf__message *message, const hf__pending_subscribe
 
     if (sub == NULL || message->pong)
         return sub == NULL && message->pong;
-    return message->subscribe == pending->subscribe && message->sharded == pending->sharded && message->channel_len == sub->len &&
-           memcmp(message->channel, sub->text, sub->len) == 0;
+    return message->subscribe == pending->subscribe && message->sharded == pending->sharded &&
+           message->channel_len == sub->len && memcmp(message->channel, sub->text, sub->len) == 0;
 }

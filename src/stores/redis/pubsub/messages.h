@@ -18,24 +18,24 @@
 
 typedef struct hf__pending_subscribe {
     hf__subscription *sub; /* NULL: PING */
-    bool     subscribe;
-    bool     sharded; /* as a sharded channel */
-    int64_t  sent_us;
+    bool              subscribe;
+    bool              sharded; /* as a sharded channel */
+    int64_t           sent_us;
 } hf__pending_subscribe;
 
 /* First in, first out; starts zeroed. */
 typedef struct hf__pending_queue {
     hf__pending_subscribe *ring;
-    size_t     first, count, capacity;
+    size_t                 first, count, capacity;
 } hf__pending_queue;
 
 /* Makes room for one more, so that the next add cannot fail. False: no memory. */
-bool             hf__pending_queue_reserve(hf__pending_queue *queue);
-void             hf__pending_queue_add(hf__pending_queue *queue, const hf__pending_subscribe *pending);
+bool                         hf__pending_queue_reserve(hf__pending_queue *queue);
+void                         hf__pending_queue_add(hf__pending_queue *queue, const hf__pending_subscribe *pending);
 const hf__pending_subscribe *hf__pending_queue_oldest(const hf__pending_queue *queue); /* NULL: all is answered */
-bool             hf__pending_queue_take(hf__pending_queue *queue, hf__pending_subscribe *oldest);
-void             hf__pending_queue_clear(hf__pending_queue *queue); /* keeps its room */
-void             hf__pending_queue_finish(hf__pending_queue *queue);
+bool                         hf__pending_queue_take(hf__pending_queue *queue, hf__pending_subscribe *oldest);
+void                         hf__pending_queue_clear(hf__pending_queue *queue); /* keeps its room */
+void                         hf__pending_queue_finish(hf__pending_queue *queue);
 
 /* The command in RESP, to be freed; NULL: no memory. */
 void hf__pending_subscribe_write(const hf__pending_subscribe *pending, hf__buffer *text);

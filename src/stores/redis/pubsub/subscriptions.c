@@ -150,7 +150,8 @@ static void leave_subscription(hf__subscriptions *subs, hf__watcher *watcher, in
     drop_interest(subs, sub, now_us);
 }
 
-static void join_subscription(hf__subscriptions *subs, hf__watcher *watcher, const hf__channel_spec *spec, const hf_claim *claim)
+static void join_subscription(hf__subscriptions *subs, hf__watcher *watcher, const hf__channel_spec *spec,
+                              const hf_claim *claim)
 {
     hf__subscription *sub;
 
@@ -183,7 +184,8 @@ static bool has_missed(const hf__subscription *sub, int64_t seen)
     return sub != NULL && sub->confirmed_at > seen;
 }
 
-bool hf__subscriptions_watch(hf__subscriptions *subs, const hf_claim *claim, int64_t seen, bool dozes, const hf__channel_spec *spec)
+bool hf__subscriptions_watch(hf__subscriptions *subs, const hf_claim *claim, int64_t seen, bool dozes,
+                             const hf__channel_spec *spec)
 {
     hf__watcher *watcher = find_watcher(subs, &claim->id);
 

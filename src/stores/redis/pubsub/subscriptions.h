@@ -30,45 +30,45 @@ struct hf__subscription {
     size_t         len;
     char          *name; /* the lock that its messages are about; NULL: they say it themselves */
     size_t         name_len;
-    bool           fair;    /* its messages are for its waiter alone */
-    bool           many_names;    /* locks of several names share it */
-    bool           sharded; /* it is heard as a sharded channel as well */
+    bool           fair;       /* its messages are for its waiter alone */
+    bool           many_names; /* locks of several names share it */
+    bool           sharded;    /* it is heard as a sharded channel as well */
 
     hf__watcher *watchers; /* not of our own channel: those are all */
     size_t       watcher_count;
 
     bool     requested; /* the last command that was sent is SUBSCRIBE */
-    bool     denied; /* the server refused it */
+    bool     denied;    /* the server refused it */
     unsigned pending_replies;
     int64_t  confirmed_at; /* an event's number; 0: not confirmed */
 
     hf__subscription *todo_prev, *todo_next; /* to be subscribed */
-    bool     todo;
+    bool              todo;
     hf__subscription *idle_prev, *idle_next; /* subscribed, and nobody waits; the longest first */
-    bool     idle;
-    int64_t  idle_us;
+    bool              idle;
+    int64_t           idle_us;
 };
 
 struct hf__watcher {
-    UT_hash_handle hh;
-    hf_id          id;
-    bool           dozes;
-    int            slot;        /* of its name; in a cluster */
-    hf__subscription       *sub;         /* NULL: our own channel only */
-    hf__watcher   *prev, *next; /* of that ear */
+    UT_hash_handle    hh;
+    hf_id             id;
+    bool              dozes;
+    int               slot;        /* of its name; in a cluster */
+    hf__subscription *sub;         /* NULL: our own channel only */
+    hf__watcher      *prev, *next; /* of that ear */
 };
 
 typedef struct hf__subscriptions {
-    hf__subscription      own;
-    hf__subscription     *channels; /* the others, by text */
-    hf__watcher *watchers; /* by claim */
-    size_t       async_watchers;  /* watchers for whom nobody dozes */
-    hf__subscription     *todo, *idle;
-    size_t       in_flight; /* commands sent and not answered */
-    size_t       denied;   /* channels */
-    int64_t      events;   /* confirmations and refusals are numbered, so that one can say what was before what */
-    int64_t      base;     /* from here on; in a cluster each node's are numbered apart */
-    int64_t      unavailable_at;
+    hf__subscription  own;
+    hf__subscription *channels;       /* the others, by text */
+    hf__watcher      *watchers;       /* by claim */
+    size_t            async_watchers; /* watchers for whom nobody dozes */
+    hf__subscription *todo, *idle;
+    size_t            in_flight; /* commands sent and not answered */
+    size_t            denied;    /* channels */
+    int64_t           events;    /* confirmations and refusals are numbered, so that one can say what was before what */
+    int64_t           base;      /* from here on; in a cluster each node's are numbered apart */
+    int64_t           unavailable_at;
 } hf__subscriptions;
 
 /* What a claim is to hear beside our own channel; text NULL: nothing. */
@@ -86,7 +86,8 @@ void hf__subscriptions_finish(hf__subscriptions *subs);
 
 /* True: look again at once, something may have been missed since the event `seen`. Where there is no memory the claim
  * is not watched, and its time to ask again has to do. */
-bool hf__subscriptions_watch(hf__subscriptions *subs, const hf_claim *claim, int64_t seen, bool dozes, const hf__channel_spec *spec);
+bool hf__subscriptions_watch(hf__subscriptions *subs, const hf_claim *claim, int64_t seen, bool dozes,
+                             const hf__channel_spec *spec);
 void hf__subscriptions_unwatch(hf__subscriptions *subs, const hf_id *claim, int64_t now_us);
 
 /* The next channel to say something about, SUBSCRIBE if it is wished then, else UNSUBSCRIBE; NULL: none. It counts as

@@ -28,9 +28,9 @@
 #define REDIRECTS_MAX 250
 #define PAUSE_MS 15
 #define DOWN_PAUSE_MS 50
-#define REFRESH_INTERVAL_MS 200        /* between an answer and the next question */
-#define LINGER_MS 5000    /* a node without slots that nobody has is kept for so long */
-#define EVENT_RANGE_BITS 32 /* events of the news of one node are numbered below those of the next */
+#define REFRESH_INTERVAL_MS 200 /* between an answer and the next question */
+#define LINGER_MS 5000          /* a node without slots that nobody has is kept for so long */
+#define EVENT_RANGE_BITS 32     /* events of the news of one node are numbered below those of the next */
 
 typedef struct hf__peer {
     hf__node       node;
@@ -45,20 +45,20 @@ typedef struct hf__peer {
 } hf__peer;
 
 struct hf__cluster {
-    hf__router    base;
-    hf__event_loop     *loop;
-    hf__event_source source;
-    hf__topology_refresh     refresh;  /* the step's own */
-    int64_t       next_refresh_us; /* no question before this time; the step's own */
-    size_t        failures;  /* questions without an answer in a row; the step's own */
-    atomic_bool   closing, stale;
-    atomic_int    drivers;
+    hf__router           base;
+    hf__event_loop      *loop;
+    hf__event_source     source;
+    hf__topology_refresh refresh;         /* the step's own */
+    int64_t              next_refresh_us; /* no question before this time; the step's own */
+    size_t               failures;        /* questions without an answer in a row; the step's own */
+    atomic_bool          closing, stale;
+    atomic_int           drivers;
 
-    pthread_mutex_t mutex; /* of the rest */
-    hf__peer       *peers;
-    hf__peer       *owner[HF__SLOTS]; /* NULL: nobody */
-    hf__routed_command       *delayed;
-    int64_t         count; /* of members that there ever were */
+    pthread_mutex_t     mutex; /* of the rest */
+    hf__peer           *peers;
+    hf__peer           *owner[HF__SLOTS]; /* NULL: nobody */
+    hf__routed_command *delayed;
+    int64_t             count; /* of members that there ever were */
 };
 
 /* ---- members ---- */
@@ -211,8 +211,8 @@ typedef struct slot_loss {
 
 typedef struct change {
     slot_loss *losses;
-    size_t count, capacity;
-    bool   any; /* something is not as before */
+    size_t     count, capacity;
+    bool       any; /* something is not as before */
 } change;
 
 /* Under the mutex. Without memory its waiters ask again by themselves, later. */
@@ -223,7 +223,7 @@ static void record_loss(change *c, hf__peer *peer, int slot)
     for (size_t i = 0; i < c->count && loss == NULL; i++)
         loss = c->losses[i].peer == peer ? &c->losses[i] : NULL;
     if (loss == NULL && c->count == c->capacity) {
-        size_t capacity = c->capacity > 0 ? c->capacity * 2 : 4;
+        size_t     capacity = c->capacity > 0 ? c->capacity * 2 : 4;
         slot_loss *more = realloc(c->losses, capacity * sizeof *more);
         if (more == NULL)
             return;
@@ -248,7 +248,8 @@ static void set_owners(hf__cluster *cluster, const hf__slots *topology, hf__peer
         peer->has_slots = false;
     }
     for (int slot = 0; slot < HF__SLOTS; slot++) {
-        hf__peer *old = cluster->owner[slot], *now = topology->master[slot] > 0 ? masters[topology->master[slot] - 1] : NULL;
+        hf__peer *old = cluster->owner[slot],
+                 *now = topology->master[slot] > 0 ? masters[topology->master[slot] - 1] : NULL;
         if (now != NULL)
             now->has_slots = true;
         if (old == now)
@@ -327,10 +328,10 @@ static void ping_new_peers(hf__cluster *cluster)
         if (peer == NULL)
             break;
         peer->ping = (hf__command){.text = peer->ping_text,
-                                    .len = hf__resp_short(peer->ping_text, HF__WORDS("PING")),
-                                    .deadline_us = hf__after_ms(hf__now_us(), cluster->base.config->server_timeout_ms),
-                                    .done = ping_done,
-                                    .owner = peer};
+                                   .len = hf__resp_short(peer->ping_text, HF__WORDS("PING")),
+                                   .deadline_us = hf__after_ms(hf__now_us(), cluster->base.config->server_timeout_ms),
+                                   .done = ping_done,
+                                   .owner = peer};
         hf__multiplexer_submit(peer->node.mux, &peer->ping, false);
     } while (true);
 }
@@ -443,7 +444,7 @@ static void cluster_learn(hf__routed_command *routed, const redisReply *reply)
 {
     hf__cluster *cluster = hf__cluster_of(routed->router);
     hf__redirect redirect = hf__redirect_read(reply);
-    hf__node    *node = redirect.type == HF__REDIRECT_MOVED ? hf__cluster_follow(cluster, &redirect, routed->node) : NULL;
+    hf__node *node = redirect.type == HF__REDIRECT_MOVED ? hf__cluster_follow(cluster, &redirect, routed->node) : NULL;
 
     if (node != NULL)
         hf__cluster_unref(node);
@@ -504,7 +505,7 @@ static bool cluster_resume(hf__routed_command *routed)
 static int64_t send_due(hf__cluster *cluster, int64_t now_us)
 {
     hf__routed_command *routed, *next, *due = NULL;
-    int64_t   due_us = HF_NEVER_US;
+    int64_t             due_us = HF_NEVER_US;
 
     pthread_mutex_lock(&cluster->mutex);
     LL_FOREACH_SAFE (cluster->delayed, routed, next) {
@@ -527,8 +528,8 @@ static int64_t send_due(hf__cluster *cluster, int64_t now_us)
 static void poll_refresh(hf__cluster *cluster, int64_t now_us)
 {
     hf__topology_refresh *refresh = &cluster->refresh;
-    int        result = hf__topology_refresh_poll(refresh);
-    bool       changed;
+    int                   result = hf__topology_refresh_poll(refresh);
+    bool                  changed;
 
     if (result == HF__TOPOLOGY_PENDING)
         return;
@@ -566,9 +567,9 @@ static int64_t cluster_step(void *arg, struct pollfd *poll)
 /* Of the lock's name, where there is a cluster; without memory any, where its waiter is told less. */
 static int slot_of(const hf__redis_config *config, const hf_claim *claim)
 {
-    char     storage[HF_NAME_MAX + 256];
+    char       storage[HF_NAME_MAX + 256];
     hf__buffer key = {.bytes = storage, .capacity = sizeof storage, .borrowed = true};
-    int      slot = 0;
+    int        slot = 0;
 
     if (hf__layout_key(&key, config->prefix, strlen(config->prefix), claim->name, claim->name_len, true))
         slot = hf__slot_of(key.bytes, key.len);

@@ -19,9 +19,9 @@
 #include "stores/redis/pubsub/listener.h"
 
 typedef struct hf__node {
-    hf__endpoint    endpoint;
+    hf__endpoint     endpoint;
     hf__multiplexer *mux;
-    hf__listener *listener;
+    hf__listener    *listener;
 
     struct hf__wait_pool *wait_pool; /* NULL: ?replicas= is not said */
 } hf__node;

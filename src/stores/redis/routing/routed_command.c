@@ -74,7 +74,8 @@ void hf__routed_finish(hf__routed_command *routed)
 static bool count_repeat(hf__routed_command *routed, const redisReply *reply, const hf_error *err)
 {
     if (reply != NULL || !routed->command.maybe_sent || err->status != HF_EUNREACHABLE ||
-        routed->router->config->is_redlock_server || routed->repeats == REPEATS_MAX || hf__now_us() >= routed->command.deadline_us)
+        routed->router->config->is_redlock_server || routed->repeats == REPEATS_MAX ||
+        hf__now_us() >= routed->command.deadline_us)
         return false;
     routed->repeats++;
     routed->asking = false;

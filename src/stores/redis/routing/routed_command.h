@@ -30,16 +30,16 @@ struct hf__routed_command {
     void (*compose)(hf__routed_command *routed);
 
     /* Of a cluster. */
-    hf__routed_command   *next;
-    hf__node   *to;       /* where to send it again; NULL: to whoever has the slot then */
-    int64_t     retry_us; /* when */
-    uint16_t    slot;
-    uint8_t     redirects;   /* so often it was sent elsewhere */
-    uint8_t     repeats; /* so often it was sent again after a lost connection */
-    bool        driven;  /* its owner is in hf__trip_drive(), or will be */
-    bool        asking;  /* ASKING goes before it */
-    bool        must_resend;  /* it is to be sent again by him who drives */
-    atomic_bool finished;  /* set last: by its owner's done() when it is over, or when it has turned */
+    hf__routed_command *next;
+    hf__node           *to;       /* where to send it again; NULL: to whoever has the slot then */
+    int64_t             retry_us; /* when */
+    uint16_t            slot;
+    uint8_t             redirects;   /* so often it was sent elsewhere */
+    uint8_t             repeats;     /* so often it was sent again after a lost connection */
+    bool                driven;      /* its owner is in hf__trip_drive(), or will be */
+    bool                asking;      /* ASKING goes before it */
+    bool                must_resend; /* it is to be sent again by him who drives */
+    atomic_bool         finished;    /* set last: by its owner's done() when it is over, or when it has turned */
 };
 
 /* Looks up the node that has this lock's name (behind the URL's prefix); a reference until hf__trip_finish(). `trip` is

@@ -8,8 +8,8 @@
 
 #include "stores/redis/routing/node.h"
 
-typedef struct hf__router hf__router;
-typedef struct hf__routed_command   hf__routed_command;
+typedef struct hf__router         hf__router;
+typedef struct hf__routed_command hf__routed_command;
 
 typedef struct hf__router_ops {
     /* Sets routed->node to the node that serves `key`, and takes a reference to it. */

@@ -8,10 +8,10 @@
 #include "stores/redis/sentinel/sentinel.h"
 
 typedef struct hf__single {
-    hf__router    base;
-    hf__node      node;
-    hf__sentinel *sentinel; /* NULL if the URL gives the address */
-    hf__client_info     *client_info;     /* written again after a failover */
+    hf__router       base;
+    hf__node         node;
+    hf__sentinel    *sentinel;    /* NULL if the URL gives the address */
+    hf__client_info *client_info; /* written again after a failover */
 } hf__single;
 
 /* Connects, blocking until deadline_us at most. If deadline_us is 0, the first command connects instead. `single` must

@@ -7,7 +7,7 @@
 #include <string.h>
 
 #define REPLICAS_MAX 64 /* of one range */
-#define UNKNOWN "?"      /* the endpoint of a node that has no name, in a cluster that tells names */
+#define UNKNOWN "?"     /* the endpoint of a node that has no name, in a cluster that tells names */
 
 /* ---- keys ---- */
 
@@ -28,7 +28,7 @@ const char *hf__slot_tag(const char *key, size_t len, size_t *tag_len)
 static unsigned crc_of(const char *bytes, size_t len)
 {
     static const unsigned table[16] = {0x0000, 0x1021, 0x2042, 0x3063, 0x4084, 0x50a5, 0x60c6, 0x70e7,
-                                      0x8108, 0x9129, 0xa14a, 0xb16b, 0xc18c, 0xd1ad, 0xe1ce, 0xf1ef};
+                                       0x8108, 0x9129, 0xa14a, 0xb16b, 0xc18c, 0xd1ad, 0xe1ce, 0xf1ef};
     unsigned              crc = 0;
 
     for (size_t i = 0; i < len; i++) {
@@ -227,7 +227,8 @@ hf__redirect hf__redirect_read(const redisReply *reply)
         redirect.type = HF__REDIRECT_MOVED;
     else if (starts_with(reply, "ASK ") && parse_target(&redirect, reply->str + 4))
         redirect.type = HF__REDIRECT_ASK;
-    else if (starts_with(reply, "TRYAGAIN") || (starts_with(reply, "ERR ") && strstr(reply->str, SLOT_MOVED_ERROR) != NULL))
+    else if (starts_with(reply, "TRYAGAIN") ||
+             (starts_with(reply, "ERR ") && strstr(reply->str, SLOT_MOVED_ERROR) != NULL))
         redirect.type = HF__REDIRECT_AGAIN;
     if (strcmp(redirect.host, UNKNOWN) == 0)
         redirect.type = HF__REDIRECT_DOWN; /* the next view says where that node is */

@@ -33,7 +33,8 @@ static void update_hosts(hf__topology_refresh *refresh)
 
     for (size_t i = 0; i < known && count < HOSTS_MAX; i++) {
         size_t k = (refresh->first_host + i) % known;
-        list[count++] = k < refresh->topology.count ? refresh->topology.hosts[k] : refresh->seeds->hosts[k - refresh->topology.count];
+        list[count++] = k < refresh->topology.count ? refresh->topology.hosts[k]
+                                                    : refresh->seeds->hosts[k - refresh->topology.count];
     }
     hosts = hf__hosts_new(list, count);
     if (hosts != NULL)
@@ -103,8 +104,8 @@ int hf__topology_refresh_now(hf__topology_refresh *refresh, int64_t deadline_us,
         err = &cause;
     while (status == HF_EUNREACHABLE) {
         int64_t     until_us = hf__after_ms(hf__now_us(), 2 * TIMEOUT_MS);
-        redisReply *reply =
-            hf__multiplexer_call(refresh->mux, refresh->text, refresh->len, until_us < deadline_us ? until_us : deadline_us, err);
+        redisReply *reply = hf__multiplexer_call(refresh->mux, refresh->text, refresh->len,
+                                                 until_us < deadline_us ? until_us : deadline_us, err);
         status = reply != NULL ? parse_topology(refresh, reply, err) : err->status;
         freeReplyObject(reply);
         if (status != HF_EUNREACHABLE || hf__after_ms(hf__now_us(), PAUSE_MS) >= deadline_us)
@@ -129,10 +130,10 @@ void hf__topology_refresh_start(hf__topology_refresh *refresh)
 {
     refresh->in_flight = true;
     refresh->command = (hf__command){.text = refresh->text,
-                                    .len = refresh->len,
-                                    .deadline_us = hf__after_ms(hf__now_us(), timeout_ms(refresh)),
-                                    .done = command_done,
-                                    .owner = refresh};
+                                     .len = refresh->len,
+                                     .deadline_us = hf__after_ms(hf__now_us(), timeout_ms(refresh)),
+                                     .done = command_done,
+                                     .owner = refresh};
     hf__multiplexer_submit(refresh->mux, &refresh->command, false);
 }
 
@@ -154,8 +155,8 @@ int hf__topology_refresh_poll(hf__topology_refresh *refresh)
 
 /* ---- life ---- */
 
-int hf__topology_refresh_open(hf__topology_refresh *refresh, const hf__redis_config *config, const hf_store_env *env, hf__event_loop *loop,
-                   hf__event_source *source, hf_error *err)
+int hf__topology_refresh_open(hf__topology_refresh *refresh, const hf__redis_config *config, const hf_store_env *env,
+                              hf__event_loop *loop, hf__event_source *source, hf_error *err)
 {
     int status;
 

@@ -18,14 +18,14 @@
 
 typedef struct hf__topology_refresh {
     hf__redis_config        config; /* the store's, but for what it expects of a server */
-    hf__endpoint                  endpoint;
-    hf__multiplexer               *mux;
-    hf__event_loop               *loop;
-    hf__event_source          *source; /* woken by an answer */
-    hf__slots               topology;     /* the last one */
+    hf__endpoint            endpoint;
+    hf__multiplexer        *mux;
+    hf__event_loop         *loop;
+    hf__event_source       *source;   /* woken by an answer */
+    hf__slots               topology; /* the last one */
     const hf__redis_config *seeds;
-    size_t                  first_host;     /* who is asked first */
-    unsigned                failures; /* in a row */
+    size_t                  first_host; /* who is asked first */
+    unsigned                failures;   /* in a row */
     hf__command             command;
     char                    text[HF__RESP_SHORT]; /* CLUSTER SLOTS */
     size_t                  len;
@@ -35,8 +35,8 @@ typedef struct hf__topology_refresh {
 } hf__topology_refresh;
 
 /* On failure nothing is left. */
-int  hf__topology_refresh_open(hf__topology_refresh *refresh, const hf__redis_config *config, const hf_store_env *env, hf__event_loop *loop,
-                    hf__event_source *source, hf_error *err);
+int  hf__topology_refresh_open(hf__topology_refresh *refresh, const hf__redis_config *config, const hf_store_env *env,
+                               hf__event_loop *loop, hf__event_source *source, hf_error *err);
 void hf__topology_refresh_close(hf__topology_refresh *refresh);
 
 /* The first question: blocks until deadline_us at most; the view stands then. */

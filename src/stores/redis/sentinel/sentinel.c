@@ -31,7 +31,7 @@
 #define QUERY_STALE_MS 500
 #define QUERY_MS 10000     /* asked again at the latest */
 #define QUERY_POLL_MS 1000 /* where it tells nothing by itself */
-#define BACKOFF_MS 100       /* between two connections, doubled with each failure */
+#define BACKOFF_MS 100     /* between two connections, doubled with each failure */
 #define BACKOFF_MAX_MS 2000
 #define FAILURES_MAX 6
 
@@ -39,29 +39,29 @@
 
 typedef struct sentinel_peer {
     struct hf__sentinel *sentinel;
-    hf__event_source        source;
-    hf__endpoint               endpoint; /* this one Sentinel */
+    hf__event_source     source;
+    hf__endpoint         endpoint; /* this one Sentinel */
     char                 address[300];
     atomic_int           query; /* enum hf__sentinel_ask: somebody wants to know */
 
     /* The pump's. */
-    hf__connection          *conn;
-    bool               open;
-    bool               cannot_subscribe; /* it will not let us subscribe */
-    unsigned char      awaits[HF__SENTINEL_AWAITS];
-    size_t             await_from, await_count;
-    hf__sentinel_view  new_view; /* what it has answered so far */
+    hf__connection   *conn;
+    bool              open;
+    bool              cannot_subscribe; /* it will not let us subscribe */
+    unsigned char     awaits[HF__SENTINEL_AWAITS];
+    size_t            await_from, await_count;
+    hf__sentinel_view new_view; /* what it has answered so far */
     hf__sentinel_info new_info;
-    char               refusal[160];
-    int64_t            queried_us, connect_us;
-    unsigned           failures;
+    char              refusal[160];
+    int64_t           queried_us, connect_us;
+    unsigned          failures;
 
     /* Under sentinel->mutex. */
-    hf__sentinel_view  view;
+    hf__sentinel_view view;
     hf__sentinel_info info;
-    bool               pending;  /* it may answer soon */
-    bool               refused;  /* it answered, and will not: a password, say */
-    char               reason[200]; /* it said nothing: the reason */
+    bool              pending;     /* it may answer soon */
+    bool              refused;     /* it answered, and will not: a password, say */
+    char              reason[200]; /* it said nothing: the reason */
 } sentinel_peer;
 
 /* DOUBT: somebody cannot reach the master, as all clients can not, and Sentinels have much to do then. NEWS: a Sentinel
@@ -70,8 +70,8 @@ enum query_reason { QUERY_NONE = 0, QUERY_STALE, QUERY_EVENT };
 
 struct hf__sentinel {
     const hf__redis_config *config; /* of the servers; config->sentinels is the lines' */
-    hf__event_loop               *loop;
-    hf__endpoint                 *endpoint;
+    hf__event_loop         *loop;
+    hf__endpoint           *endpoint;
 
     /* The master is another one from now on: at was set. On the pump's thread, with no lock held. */
     void (*moved)(void *arg, const hf_error *reason);
@@ -79,11 +79,11 @@ struct hf__sentinel {
 
     pthread_mutex_t   mutex; /* of the rest, and of parts of the lines */
     pthread_cond_t    updated;
-    sentinel_peer peers[HF__SENTINELS_MAX];
+    sentinel_peer     peers[HF__SENTINELS_MAX];
     size_t            count, configured; /* all; those of the URL, which come first */
-    bool              use_discovered;         /* the others are to be asked, too */
+    bool              use_discovered;    /* the others are to be asked, too */
     bool              stopped;
-    hf__sentinel_view current;          /* what was taken */
+    hf__sentinel_view current;      /* what was taken */
     int64_t           undecided_us; /* since when they do not agree; 0: they do */
 };
 
@@ -156,7 +156,7 @@ static bool decide(hf__sentinel *sentinel, int64_t now_us)
     if (sentinel->undecided_us == 0)
         sentinel->undecided_us = now_us;
     may_wait = (responders >= majority || any_pending(sentinel, 0, sentinel->configured)) &&
-              now_us < hf__after_ms(sentinel->undecided_us, AGREEMENT_TIMEOUT_MS);
+               now_us < hf__after_ms(sentinel->undecided_us, AGREEMENT_TIMEOUT_MS);
     chosen = hf__sentinel_vote(views, sentinel->count, &sentinel->current, may_wait);
     if (chosen < 0)
         return false;
@@ -316,7 +316,7 @@ static void expect(sentinel_peer *peer, enum expected_reply type)
 static bool queue_command(sentinel_peer *peer, enum expected_reply type, const char *const words[])
 {
     hf__buffer text = {.bytes = NULL};
-    bool     queued;
+    bool       queued;
 
     hf__resp_command(&text, words);
     queued = !text.failed && hf__connection_queue(peer->conn, text.bytes, text.len);
@@ -425,10 +425,10 @@ static void parse_master(sentinel_peer *peer, const redisReply *reply)
         record_refusal(peer, reply);
     peer->new_view.epoch = number(reply, "config-epoch");
     peer->new_info = (hf__sentinel_info){.quorum = number(reply, "quorum"),
-                                             .replicas = number(reply, "num-slaves"),
-                                             .others = number(reply, "num-other-sentinels"),
-                                             .down_after_ms = number(reply, "down-after-milliseconds"),
-                                             .failover_timeout_ms = number(reply, "failover-timeout")};
+                                         .replicas = number(reply, "num-slaves"),
+                                         .others = number(reply, "num-other-sentinels"),
+                                         .down_after_ms = number(reply, "down-after-milliseconds"),
+                                         .failover_timeout_ms = number(reply, "failover-timeout")};
     if (flags != NULL && is_text(flags))
         hf__name_show(flags->str, flags->len, peer->new_info.flags, sizeof peer->new_info.flags);
 }
@@ -562,7 +562,7 @@ static int64_t poll_for(const sentinel_peer *peer, struct pollfd *want)
 static int64_t step(void *arg, struct pollfd *want)
 {
     sentinel_peer *peer = arg;
-    int64_t            now_us = hf__now_us(), due_us, decide_us;
+    int64_t        now_us = hf__now_us(), due_us, decide_us;
 
     want->fd = -1;
     if (peer->view.discovered && !wants_discovered(peer->sentinel)) {
@@ -588,8 +588,8 @@ static bool peer_init(sentinel_peer *peer, struct hf__sentinel *sentinel, const 
     peer->source = (hf__event_source){.step = step, .arg = peer};
     peer->view.discovered = discovered;
     peer->pending = true;
-    snprintf(peer->address, sizeof peer->address, strchr(host->name, ':') != NULL ? "[%.255s]:%s" : "%.255s:%s", host->name,
-             host->port);
+    snprintf(peer->address, sizeof peer->address, strchr(host->name, ':') != NULL ? "[%.255s]:%s" : "%.255s:%s",
+             host->name, host->port);
     return hf__endpoint_init(&peer->endpoint, host, 1);
 }
 
@@ -623,8 +623,8 @@ static void describe_peers(const hf__sentinel *sentinel, char *text, size_t size
     text[0] = '\0';
     for (size_t i = 0; i < sentinel->count; i++) {
         const sentinel_peer *peer = &sentinel->peers[i];
-        const char              *reason = peer->reason[0] != '\0' ? peer->reason : "no answer";
-        size_t                   capacity = (size - used) / (sentinel->count - i);
+        const char          *reason = peer->reason[0] != '\0' ? peer->reason : "no answer";
+        size_t               capacity = (size - used) / (sentinel->count - i);
         if (peer->view.discovered && !peer->view.has_master)
             continue;
         if (peer->view.has_master) {

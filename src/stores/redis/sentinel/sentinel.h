@@ -44,12 +44,12 @@ void hf__sentinel_free(hf__sentinel *sentinel); /* when nobody doubts at any mor
 
 /* For check: a copy of what is known. */
 typedef struct hf__sentinel_report {
-    size_t             count, configured;
-    hf__sentinel_view  current;
-    hf__sentinel_view  views[HF__SENTINELS_MAX];
+    size_t            count, configured;
+    hf__sentinel_view current;
+    hf__sentinel_view views[HF__SENTINELS_MAX];
     hf__sentinel_info info[HF__SENTINELS_MAX];
-    char               address[HF__SENTINELS_MAX][300];
-    char               reason[HF__SENTINELS_MAX][200];
+    char              address[HF__SENTINELS_MAX][300];
+    char              reason[HF__SENTINELS_MAX][200];
 } hf__sentinel_report;
 
 void hf__sentinel_snapshot(hf__sentinel *sentinel, hf__sentinel_report *report);

@@ -28,7 +28,8 @@ size_t hf__sentinel_majority(const hf__sentinel_view *views, size_t count)
     return configured / 2 + 1;
 }
 
-static size_t votes_for(const hf__sentinel_view *views, size_t count, const hf__sentinel_view *which, bool use_discovered)
+static size_t votes_for(const hf__sentinel_view *views, size_t count, const hf__sentinel_view *which,
+                        bool use_discovered)
 {
     size_t votes = 0;
 
@@ -43,7 +44,8 @@ static int newest_for(const hf__sentinel_view *views, size_t count, const hf__se
     int best = -1;
 
     for (size_t i = 0; i < count; i++)
-        if (!views[i].discovered && hf__sentinel_same(&views[i], which) && (best < 0 || views[i].epoch > views[best].epoch))
+        if (!views[i].discovered && hf__sentinel_same(&views[i], which) &&
+            (best < 0 || views[i].epoch > views[best].epoch))
             best = (int)i;
     return best;
 }
@@ -88,7 +90,8 @@ int hf__sentinel_vote(const hf__sentinel_view *views, size_t count, const hf__se
     if (may_wait)
         return -1;
     best = newest(views, count);
-    if (best < 0 || (current->has_master && views[best].epoch <= current->epoch && !hf__sentinel_same(&views[best], current)))
+    if (best < 0 ||
+        (current->has_master && views[best].epoch <= current->epoch && !hf__sentinel_same(&views[best], current)))
         return -1;
     return !current->has_master || views[best].epoch >= current->epoch ? best : -1;
 }

@@ -17,9 +17,9 @@
 
 /* What one Sentinel says. */
 typedef struct hf__sentinel_view {
-    bool    has_master;  /* it named a master */
+    bool    has_master; /* it named a master */
     bool    discovered; /* it is not of the URL, but was told of by others: no part of the majority */
-    int64_t epoch; /* of the switch that made it the master */
+    int64_t epoch;      /* of the switch that made it the master */
     char    host[256];
     char    port[8];
 } hf__sentinel_view;

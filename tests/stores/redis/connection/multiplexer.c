@@ -14,7 +14,7 @@
 
 static void an_answer_is_an_answer(void **state)
 {
-    fixture         f;
+    fixture     f;
     redisReply *reply;
     char       *big = malloc(300001);
 
@@ -39,7 +39,7 @@ static void an_answer_is_an_answer(void **state)
 
 static void the_server_is_known(void **state)
 {
-    fixture             f;
+    fixture         f;
     hf__server_info info;
     char            address[400], run_id[64];
     int64_t         off_us;
@@ -68,10 +68,10 @@ static void the_server_is_known(void **state)
 /* N06: what was given up is thrown away when it comes, and nobody gets another's answer. */
 static void a_late_answer_reaches_nobody(void **state)
 {
-    proxy *p = proxy_start(redis_upstream(fixture_server));
-    fixture    f;
-    echo   e;
-    int    rule;
+    proxy  *p = proxy_start(redis_upstream(fixture_server));
+    fixture f;
+    echo    e;
+    int     rule;
 
     (void)state;
     fixture_open_proxy(&f, p);
@@ -96,7 +96,7 @@ static void a_late_answer_reaches_nobody(void **state)
 /* F06: nothing comes for a whole server timeout: the link is reset, what was sent is in doubt, and it goes on. */
 static void a_stopped_server_is_given_up(void **state)
 {
-    fixture     f;
+    fixture f;
     echo    e;
     int64_t begin_us;
 
@@ -144,7 +144,7 @@ static void a_killed_server_comes_back(void **state)
 static void an_idle_conn_that_was_killed_is_replaced(void **state)
 {
     int64_t begin_us = hf__now_us();
-    fixture     f;
+    fixture f;
     echo    e;
 
     (void)state;
@@ -169,9 +169,9 @@ static void an_idle_conn_that_was_killed_is_replaced(void **state)
 /* N05: cut at every byte of an answer, by FIN and by RST. */
 static void an_answer_may_be_cut_anywhere(void **state)
 {
-    proxy *p = proxy_start(redis_upstream(fixture_server));
-    fixture    f;
-    echo   e;
+    proxy  *p = proxy_start(redis_upstream(fixture_server));
+    fixture f;
+    echo    e;
 
     (void)state;
     fixture_open_proxy(&f, p);
@@ -201,7 +201,7 @@ static void an_answer_may_be_cut_anywhere(void **state)
 static void tries_are_paced(void **state)
 {
     proxy  *p = proxy_start(redis_upstream(fixture_server));
-    fixture     f;
+    fixture f;
     int64_t before, calls = 0, until_us;
     int     rule;
 
@@ -226,8 +226,8 @@ static void tries_are_paced(void **state)
 /* B56: after READONLY the next command goes over a new connection. */
 static void a_distrusted_server_is_left(void **state)
 {
-    fixture  f;
-    echo e;
+    fixture f;
+    echo    e;
 
     (void)state;
     fixture_open(&f, redis_url(fixture_server));
@@ -255,8 +255,8 @@ static void a_distrusted_server_is_left(void **state)
 /* Several hosts: those that are dead cost their share of the time, and no more. */
 static void dead_hosts_are_passed_over(void **state)
 {
-    char url[128];
-    fixture  f;
+    char    url[128];
+    fixture f;
 
     (void)state;
     snprintf(url, sizeof url, "redis://127.0.0.1:1,[::1]:1,localhost:%d", redis_port(fixture_server));
@@ -271,7 +271,7 @@ static void dead_hosts_are_passed_over(void **state)
 
 static void a_name_that_does_not_exist_is_told(void **state)
 {
-    fixture     f;
+    fixture f;
     int64_t begin_us = hf__now_us();
 
     (void)state;
@@ -285,8 +285,8 @@ static void a_name_that_does_not_exist_is_told(void **state)
 
 static void who_may_not_is_told(void **state)
 {
-    char url[128];
-    fixture  f;
+    char    url[128];
+    fixture f;
 
     (void)state;
     redis_do(fixture_server, "ACL SETUSER ann on >secret ~* +@all");
@@ -346,8 +346,8 @@ static void nonsense_ends_the_conn_only(void **state)
         ":x\r\n",
         "*1\r\n*1\r\n*1\r\n*1\r\n*1\r\n*1\r\n*1\r\n*1\r\n*1\r\n*1\r\n:1\r\n",
     };
-    proxy *p = proxy_start(redis_upstream(fixture_server));
-    fixture    f;
+    proxy  *p = proxy_start(redis_upstream(fixture_server));
+    fixture f;
 
     (void)state;
     fixture_open_proxy(&f, p);
@@ -363,7 +363,7 @@ static void nonsense_ends_the_conn_only(void **state)
 static void without_descriptors_it_is_told(void **state)
 {
     struct rlimit before, few;
-    fixture           f;
+    fixture       f;
 
     (void)state;
     fixture_open(&f, redis_url(fixture_server));
@@ -387,7 +387,7 @@ static void what_cannot_be_sent_at_once_is_sent_later(void **state)
     const size_t size = 4 << 20;
     proxy       *p = proxy_start(redis_upstream(fixture_server));
     char        *big = malloc(size + 1);
-    fixture          f;
+    fixture      f;
     echo         e[6];
 
     (void)state;
@@ -443,10 +443,10 @@ static void log_wire(void *arg, int side, const char *bytes, size_t len)
 /* Valkey 9.0 and 9.1 may leave it unread, until something else comes. */
 static void nothing_is_sent_behind_wait_before_its_answer(void **state)
 {
-    proxy *p = proxy_start(redis_upstream(fixture_server));
-    wire_log   l = {.answered = false};
-    fixture    f;
-    echo   wait, after;
+    proxy   *p = proxy_start(redis_upstream(fixture_server));
+    wire_log l = {.answered = false};
+    fixture  f;
+    echo     wait, after;
 
     (void)state;
     proxy_tap(p, log_wire, &l);
@@ -484,7 +484,7 @@ static int descriptors(void)
 static void a_silent_conn_that_ended_is_let_go(void **state)
 {
     proxy  *p = proxy_start(redis_upstream(fixture_server));
-    fixture     f;
+    fixture f;
     echo    e;
     int     rest; /* without the link, and the proxy's two connections and port */
     int64_t until_us;

@@ -13,7 +13,7 @@
 #include "stores/redis/unit_fixture.h"
 
 typedef struct stress {
-    fixture        *f;
+    fixture    *f;
     int64_t     until_us;
     atomic_long answered, unanswered;
     atomic_bool wrong;
@@ -92,8 +92,8 @@ static void run_stress(stress *c, fixture *f, int64_t ms, void (*fault)(stress *
 
 static void each_thread_gets_its_own_answers(void **state)
 {
-    fixture   f;
-    stress c;
+    fixture f;
+    stress  c;
 
     (void)state;
     fixture_open(&f, redis_url(fixture_server));
@@ -127,8 +127,8 @@ static void inject_fault(stress *c, void *arg)
 
 static void each_thread_gets_its_own_answers_in_trouble(void **state)
 {
-    proxy *p = proxy_start(redis_upstream(fixture_server));
-    fixture    f;
+    proxy  *p = proxy_start(redis_upstream(fixture_server));
+    fixture f;
     stress  c;
 
     (void)state;
@@ -153,8 +153,8 @@ static void signals_disturb_nobody(void **state)
     const struct sigaction act = {.sa_handler = interrupt_nothing};
     const struct itimerval storm = {{0, 1000}, {0, 1000}}, calm = {{0, 0}, {0, 0}};
     struct sigaction       before;
-    fixture                    f;
-    stress                  c;
+    fixture                f;
+    stress                 c;
     int64_t                begin_us;
 
     (void)state;
@@ -181,7 +181,7 @@ static void signals_disturb_nobody(void **state)
 /* Closing answers to everybody, with a driver inside and without. */
 typedef struct driver {
     hf__multiplexer *mux;
-    echo      echo;
+    echo             echo;
 } driver;
 
 static void *drive_until_closed(void *arg)
@@ -194,7 +194,7 @@ static void *drive_until_closed(void *arg)
 
 static void closing_answers_everybody(void **state)
 {
-    fixture       f;
+    fixture   f;
     echo      e[20];
     driver    drivers[3];
     pthread_t threads[3];

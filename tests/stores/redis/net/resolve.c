@@ -98,10 +98,10 @@ static void await_server(fixture *f, int number)
 /* N10: a name service that says nothing costs the caller his own time, and no thread per try. */
 static void a_silent_name_service_is_left_behind(void **state)
 {
-    int64_t   begin_us = hf__now_us();
-    fixture       f;
+    int64_t         begin_us = hf__now_us();
+    fixture         f;
     hf__connection *links[40];
-    int       refused = 0;
+    int             refused = 0;
 
     (void)state;
     atomic_store(&slow_ms, 3000);
@@ -150,8 +150,8 @@ static void a_name_that_moved_is_followed(void **state)
 /* N11: several addresses, the first ones dead. */
 static void every_address_is_tried(void **state)
 {
-    fixture  f;
-    char address[400];
+    fixture f;
+    char    address[400];
 
     (void)state;
     fixture_open(&f, "redis://gone.test,several.test");

@@ -45,9 +45,9 @@ static void what_a_user_may_not_do_is_told_with_the_acl_line(void **state)
     hf__redis_config config = {.server_timeout_ms = TIMEOUT_MS};
     char             name[] = "127.0.0.1", port[] = "1";
     hf__redis_host   host = {.name = name, .port = port};
-    hf__endpoint           endpoint;
-    hf__event_loop        *loop;
-    hf__multiplexer        *mux; /* never connected */
+    hf__endpoint     endpoint;
+    hf__event_loop  *loop;
+    hf__multiplexer *mux; /* never connected */
     hf_error         err;
 
     (void)state;
@@ -73,7 +73,7 @@ static int handshake_with(bool wants_sentinel, const char *info_text, char *mess
     char             client_name[] = "test";
     hf__redis_config config = {.is_sentinel = wants_sentinel, .client_name = client_name};
     hf__server_info  info;
-    hf__handshake        handshake;
+    hf__handshake    handshake;
     hf_error         err = {.text = ""};
     size_t           len;
     char            *text = strdup(info_text), *commands = hf__handshake_begin(&handshake, &config, &info, &len);

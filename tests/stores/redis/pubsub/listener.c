@@ -37,7 +37,7 @@ static int tear_down(void **state)
 
 static void a_watch_is_news_once_it_is_confirmed(void **state)
 {
-    fixture     f;
+    fixture  f;
     hf_claim a, b;
 
     (void)state;
@@ -58,7 +58,7 @@ static void a_watch_is_news_once_it_is_confirmed(void **state)
 /* The steady state: what was heard all along needs no second look. */
 static void who_heard_all_along_is_left_in_peace(void **state)
 {
-    fixture     f;
+    fixture  f;
     hf_claim a;
 
     (void)state;
@@ -82,7 +82,7 @@ static void who_heard_all_along_is_left_in_peace(void **state)
 
 static void messages_reach_whom_they_are_for(void **state)
 {
-    fixture     f;
+    fixture  f;
     hf_claim a;
 
     (void)state;
@@ -112,7 +112,7 @@ static void messages_reach_whom_they_are_for(void **state)
 
 static void redissons_channels_are_heard(void **state)
 {
-    fixture     f;
+    fixture  f;
     hf_claim mutex, fair, sem, same;
 
     (void)state;
@@ -157,7 +157,7 @@ static void await_no_clients(void)
 /* R20, B51: nothing is left behind, neither on the server nor here. */
 static void subscriptions_are_given_back(void **state)
 {
-    fixture     f;
+    fixture  f;
     hf_claim a, b;
 
     (void)state;
@@ -185,7 +185,7 @@ static void five_thousand_waiters(void **state)
     static hf_claim claims[MANY];
     static char     names[MANY][24];
     int64_t         began_ms;
-    fixture            f;
+    fixture         f;
 
     (void)state;
     fixture_open(&f, server, "", true);
@@ -210,7 +210,7 @@ static void five_thousand_waiters(void **state)
 /* ------------------------------------------------------------------ dozing ------------------------------------ */
 
 typedef struct dozer {
-    fixture     *fixture;
+    fixture  *fixture;
     pthread_t thread;
     int64_t   doze_ms;
     int       posts;   /* leaves when there are so many */
@@ -230,7 +230,7 @@ static void *doze_run(void *arg)
 
 static void a_dozer_hears_by_itself(void **state)
 {
-    fixture     f;
+    fixture  f;
     hf_claim a;
     dozer    d = {.fixture = &f, .doze_ms = 10000, .posts = 1};
 
@@ -254,7 +254,7 @@ static void a_dozer_hears_by_itself(void **state)
 
 static void a_doze_ends_in_time(void **state)
 {
-    fixture    f;
+    fixture f;
     dozer   d = {.fixture = &f, .doze_ms = 300, .posts = 1};
     int64_t began_ms;
 
@@ -279,7 +279,7 @@ static void *one_doze(void *arg)
 
 static void a_rouse_ends_a_doze(void **state)
 {
-    fixture      f;
+    fixture   f;
     pthread_t thread;
     int64_t   began_ms = real_ms();
 
@@ -299,7 +299,7 @@ static void a_rouse_ends_a_doze(void **state)
 /* Many who wait, one of them dozing at a time, as the core has it; messages for all, and some that wait without a
  * thread. Nobody sleeps beyond his message. */
 typedef struct stress {
-    fixture           *fixture;
+    fixture        *fixture;
     pthread_mutex_t mutex;
     bool            taken;
     atomic_bool     stop;
@@ -308,8 +308,8 @@ typedef struct stress {
 
 static void *stress_run(void *arg)
 {
-    stress     *b = arg;
-    fixture    *f = b->fixture;
+    stress  *b = arg;
+    fixture *f = b->fixture;
     unsigned seed = (unsigned)(uintptr_t)&seed;
 
     while (!b->stop) {
@@ -339,8 +339,8 @@ static void *stress_run(void *arg)
 static void a_crowd(void **state)
 {
     enum { THREADS = 6 };
-    fixture      f;
-    stress       b = {.fixture = &f};
+    fixture   f;
+    stress    b = {.fixture = &f};
     pthread_t threads[THREADS];
     int64_t   until_ms;
 
@@ -372,7 +372,7 @@ static void a_crowd(void **state)
 /* B18: killed again and again. Each time everything is subscribed again and everybody looks again, and that is all. */
 static void a_killed_connection_comes_back(void **state)
 {
-    fixture     f;
+    fixture  f;
     hf_claim a, b;
     int64_t  cpu, commands, kills = 0;
 
@@ -406,7 +406,7 @@ static void a_killed_connection_comes_back(void **state)
 /* B18: no server, and no storm. */
 static void a_server_that_is_away(void **state)
 {
-    fixture     f;
+    fixture  f;
     hf_claim a;
     int64_t  before, cpu;
     char     reason[256];
@@ -436,7 +436,7 @@ static void a_server_that_is_away(void **state)
 /* R19, B48: what happens before the confirmation is made up for by the confirmation, however late. */
 static void a_late_subscription(void **state)
 {
-    fixture     f;
+    fixture  f;
     hf_claim a;
     int64_t  began_ms = real_ms();
 
@@ -456,7 +456,7 @@ static void a_late_subscription(void **state)
 /* Something between us and the server swallows SUBSCRIBE. */
 static void a_server_that_says_nothing(void **state)
 {
-    fixture     f;
+    fixture  f;
     hf_claim a;
     char     reason[256];
 
@@ -486,7 +486,7 @@ static void a_server_that_says_nothing(void **state)
 /* The rights do not include channels: who waits polls, and a repaired server heals. */
 static void a_server_that_does_not_allow_it(void **state)
 {
-    fixture     f;
+    fixture  f;
     hf_claim a, b;
     char     reason[256];
 
@@ -522,7 +522,7 @@ static void a_server_that_does_not_allow_it(void **state)
 
 static void no_news_by_the_url(void **state)
 {
-    fixture     f;
+    fixture  f;
     hf_claim a;
     char     reason[256];
 
@@ -549,7 +549,7 @@ static void wake_listener(fixture *f, const hf_claim *claim)
 /* A link whose other end is gone without a word: asked after, and replaced. */
 static void a_half_open_connection(void **state)
 {
-    fixture     f;
+    fixture  f;
     hf_claim a;
     int      rule, pings;
 
@@ -581,7 +581,7 @@ static void a_server_that_talks_nonsense(void **state)
 {
     static const char *const nonsense[] = {"+OK\r\n", "*1\r\n$1\r\nx\r\n", "*3\r\n$9\r\nsubscribe\r\n$1\r\nx\r\n:1\r\n",
                                            "$-1\r\n", "?\r\n"};
-    fixture                     f;
+    fixture                  f;
     hf_claim                 a;
 
     (void)state;
@@ -605,7 +605,7 @@ static void a_server_that_talks_nonsense(void **state)
 /* Everything at once, cut anywhere: closing must still be clean. */
 static void closing_in_any_state(void **state)
 {
-    fixture     f;
+    fixture  f;
     hf_claim a;
 
     (void)state;

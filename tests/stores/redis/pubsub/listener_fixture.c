@@ -125,7 +125,7 @@ void fixture_reset_posts(fixture *f)
 void fixture_open(fixture *f, redis_server *server, const char *options, bool direct)
 {
     static const hf__clock clock = {.now_us = jumping_us};
-    hf__buffer               own = {0};
+    hf__buffer             own = {0};
     hf_error               err;
     hf_url                 url;
     char                   text[256];

@@ -21,10 +21,10 @@ typedef struct fixture {
     redis_server    *server;
     proxy           *proxy;
     hf__redis_config config;
-    hf__endpoint           endpoint;
+    hf__endpoint     endpoint;
     hf_store_env     env;
-    hf__event_loop        *loop;
-    hf__listener        *listener;
+    hf__event_loop  *loop;
+    hf__listener    *listener;
     char             channel[80]; /* our own */
 
     pthread_mutex_t mutex; /* of the book */
@@ -61,6 +61,6 @@ void publish_claim(fixture *f, const hf_claim *claim);
 void    clock_jump_ms(int64_t ms);
 void    sleep_ms(int64_t ms);
 int64_t real_ms(void); /* the clock, without jumps */
-int64_t cpu_ms(void);   /* of this process */
+int64_t cpu_ms(void);  /* of this process */
 
 #endif

@@ -59,8 +59,8 @@ static void confirm(hf__subscriptions *subs, const char *text)
 static void who_asked_before_the_confirmation_looks_again(void **state)
 {
     hf__subscriptions subs;
-    hf_claim a = claim_of("a"), b = claim_of("b");
-    int64_t  before, after;
+    hf_claim          a = claim_of("a"), b = claim_of("b");
+    int64_t           before, after;
 
     (void)state;
     init(&subs);
@@ -78,11 +78,11 @@ static void who_asked_before_the_confirmation_looks_again(void **state)
 
 static void one_subscription_for_many_waiters(void **state)
 {
-    hf__subscriptions     subs;
-    hf_claim     a[3] = {claim_of("s"), claim_of("s"), claim_of("s")};
-    hf__channel_spec spec = channel("redisson_sc:{s}", false);
-    size_t       count;
-    hf_id       *claims;
+    hf__subscriptions subs;
+    hf_claim          a[3] = {claim_of("s"), claim_of("s"), claim_of("s")};
+    hf__channel_spec  spec = channel("redisson_sc:{s}", false);
+    size_t            count;
+    hf_id            *claims;
 
     (void)state;
     init(&subs);
@@ -111,9 +111,9 @@ static void one_subscription_for_many_waiters(void **state)
 
 static void two_names_of_one_channel(void **state)
 {
-    hf__subscriptions     subs;
-    hf_claim     a = claim_of("s"), b = claim_of("{s}");
-    hf__channel_spec spec = channel("redisson_sc:{s}", false);
+    hf__subscriptions subs;
+    hf_claim          a = claim_of("s"), b = claim_of("{s}");
+    hf__channel_spec  spec = channel("redisson_sc:{s}", false);
 
     (void)state;
     init(&subs);
@@ -127,11 +127,11 @@ static void two_names_of_one_channel(void **state)
 /* A channel is left a while after the last waiter, and not before. */
 static void who_waits_again_finds_the_channel(void **state)
 {
-    hf__subscriptions     subs;
-    hf_claim     a = claim_of("s"), b = claim_of("t");
-    hf__channel_spec spec = channel("ch:s", false);
-    int64_t      then_us = 1000;
-    hf__subscription     *sub;
+    hf__subscriptions subs;
+    hf_claim          a = claim_of("s"), b = claim_of("t");
+    hf__channel_spec  spec = channel("ch:s", false);
+    int64_t           then_us = 1000;
+    hf__subscription *sub;
 
     (void)state;
     init(&subs);
@@ -160,10 +160,10 @@ static void who_waits_again_finds_the_channel(void **state)
 /* Subscribed, left and wanted again, all under way: only the last answer confirms, since nothing is heard between. */
 static void only_the_last_answer_counts(void **state)
 {
-    hf__subscriptions     subs;
-    hf_claim     a = claim_of("s"), b = claim_of("t");
-    hf__channel_spec spec = channel("ch:s", false);
-    hf__subscription     *sub;
+    hf__subscriptions subs;
+    hf_claim          a = claim_of("s"), b = claim_of("t");
+    hf__channel_spec  spec = channel("ch:s", false);
+    hf__subscription *sub;
 
     (void)state;
     init(&subs);
@@ -186,9 +186,9 @@ static void only_the_last_answer_counts(void **state)
 
 static void what_was_never_asked_for_is_just_forgotten(void **state)
 {
-    hf__subscriptions     subs;
-    hf_claim     a = claim_of("s");
-    hf__channel_spec spec = channel("ch:s", false);
+    hf__subscriptions subs;
+    hf_claim          a = claim_of("s");
+    hf__channel_spec  spec = channel("ch:s", false);
 
     (void)state;
     init(&subs);
@@ -201,10 +201,10 @@ static void what_was_never_asked_for_is_just_forgotten(void **state)
 
 static void after_a_loss_everything_is_asked_again(void **state)
 {
-    hf__subscriptions     subs;
-    hf_claim     a = claim_of("s"), b = claim_of("t");
-    hf__channel_spec s = channel("ch:s", false), t = channel("ch:t", false);
-    int64_t      seen;
+    hf__subscriptions subs;
+    hf_claim          a = claim_of("s"), b = claim_of("t");
+    hf__channel_spec  s = channel("ch:s", false), t = channel("ch:t", false);
+    int64_t           seen;
 
     (void)state;
     init(&subs);
@@ -229,10 +229,10 @@ static void after_a_loss_everything_is_asked_again(void **state)
 
 static void what_is_denied_is_asked_again_only_when_told(void **state)
 {
-    hf__subscriptions     subs;
-    hf_claim     a = claim_of("s"), b = claim_of("s");
-    hf__channel_spec spec = channel("ch:s", false);
-    int64_t      seen;
+    hf__subscriptions subs;
+    hf_claim          a = claim_of("s"), b = claim_of("s");
+    hf__channel_spec  spec = channel("ch:s", false);
+    int64_t           seen;
 
     (void)state;
     init(&subs);
@@ -241,7 +241,8 @@ static void what_is_denied_is_asked_again_only_when_told(void **state)
     seen = subs.events;
     hf__subscriptions_denied(&subs, must_take(&subs, 0, "ch:s", true));
     hf__subscriptions_unavailable(&subs);
-    assert_true(hf__subscriptions_watch(&subs, &b, seen, true, &spec)); /* it was refused without knowing that it must poll */
+    assert_true(
+        hf__subscriptions_watch(&subs, &b, seen, true, &spec)); /* it was refused without knowing that it must poll */
     assert_false(hf__subscriptions_watch(&subs, &b, subs.events, true, &spec));
     assert_null(hf__subscriptions_next_command(&subs, 0, false));
     assert_false(hf__subscriptions_all_confirmed(&subs));
@@ -254,10 +255,10 @@ static void what_is_denied_is_asked_again_only_when_told(void **state)
 
 static void a_waiter_may_turn_to_another_channel(void **state)
 {
-    hf__subscriptions     subs;
-    hf_claim     a = claim_of("s");
-    hf__channel_spec shared = channel("ch:s", false), fair = channel("ch:s:me", true);
-    int64_t      now_us = hf__now_us();
+    hf__subscriptions subs;
+    hf_claim          a = claim_of("s");
+    hf__channel_spec  shared = channel("ch:s", false), fair = channel("ch:s:me", true);
+    int64_t           now_us = hf__now_us();
 
     (void)state;
     init(&subs);
@@ -279,13 +280,13 @@ static void a_waiter_may_turn_to_another_channel(void **state)
 enum { NAMES = 8, CLAIMS = 40, STEPS = 200000 };
 
 typedef struct model {
-    hf__subscriptions   subs;
+    hf__subscriptions subs;
     hf__pending_queue queue;
-    hf_claim   claims[CLAIMS];
-    bool       subscribed[NAMES]; /* at the server */
-    char       names[NAMES][16];
-    int64_t    now_us;
-    unsigned   seed;
+    hf_claim          claims[CLAIMS];
+    bool              subscribed[NAMES]; /* at the server */
+    char              names[NAMES][16];
+    int64_t           now_us;
+    unsigned          seed;
 } model;
 
 static void model_lose(model *m)
@@ -299,8 +300,10 @@ static void model_send(model *m)
 {
     hf__subscription *sub;
 
-    while (hf__pending_queue_reserve(&m->queue) && (sub = hf__subscriptions_next_command(&m->subs, m->now_us, false)) != NULL)
-        hf__pending_queue_add(&m->queue, &(hf__pending_subscribe){.sub = sub, .subscribe = sub->requested, .sent_us = m->now_us});
+    while (hf__pending_queue_reserve(&m->queue) &&
+           (sub = hf__subscriptions_next_command(&m->subs, m->now_us, false)) != NULL)
+        hf__pending_queue_add(&m->queue,
+                              &(hf__pending_subscribe){.sub = sub, .subscribe = sub->requested, .sent_us = m->now_us});
 }
 
 static void model_reply(model *m)
@@ -316,7 +319,7 @@ static void model_reply(model *m)
 
 static void model_step(model *m)
 {
-    int          at = rand_r(&m->seed) % CLAIMS;
+    int              at = rand_r(&m->seed) % CLAIMS;
     hf__channel_spec spec = channel(m->names[at % NAMES], false);
 
     m->now_us += rand_r(&m->seed) % 200000;
@@ -341,7 +344,7 @@ static void model_step(model *m)
 static void random_steps_agree_with_a_model_of_the_server(void **state)
 {
     static model m;
-    unsigned    confirmed = 0;
+    unsigned     confirmed = 0;
 
     (void)state;
     init(&m.subs);
@@ -376,9 +379,9 @@ static void random_steps_agree_with_a_model_of_the_server(void **state)
 
 static void answers_come_in_the_order_of_questions(void **state)
 {
-    hf__pending_queue queue = {0};
-    hf__subscription    subs[100];
-    hf__pending_subscribe  pending;
+    hf__pending_queue     queue = {0};
+    hf__subscription      subs[100];
+    hf__pending_subscribe pending;
 
     (void)state;
     assert_null(hf__pending_queue_oldest(&queue));
@@ -422,7 +425,7 @@ static void messages_are_known_at_sight(void **state)
         "*3\r\n$7\r\nmessage\r\n$2\r\nca\r\n$1\r\n0\r\n",     "*3\r\n$7\r\nmessage\r\n$2\r\nch\r\n$x\r\n0\r\n",
         "*3\r\n$7\r\nmessage\r\n$2\r\nch\r\n$-1\r\n",         "*3\r\n$7\r\nmessage\r\n$2\r\nch\r\n$1\r\n0ab",
         "*3\r\n$7\r\nmessage\r\n$2\r\nch\r\n$9999999999\r\n", "*3\r\n$7\r\nmessage\r\n$2\r\nch\r\n$1\n0\r\n\r\n"};
-    size_t    first, second;
+    size_t      first, second;
     hf__message message;
 
     (void)state;
@@ -442,9 +445,9 @@ static void messages_are_known_at_sight(void **state)
 
 static void replies_are_told_apart(void **state)
 {
-    hf__subscription   sub = {.text = (char *)"ch", .len = 2};
+    hf__subscription      sub = {.text = (char *)"ch", .len = 2};
     hf__pending_subscribe subscribe = {.sub = &sub, .subscribe = true}, unsubscribe = {.sub = &sub}, ping = {0};
-    hf__message message;
+    hf__message           message;
 
     (void)state;
     message = message_of("*3\r\n$7\r\nmessage\r\n$2\r\nch\r\n$1\r\n0\r\n");

@@ -185,7 +185,7 @@ static void all_keys_of_any_name_are_in_one_slot(void **state)
 
     (void)state;
     for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
-        hf__buffer    key = {.bytes = NULL}, keys = {.bytes = NULL}, read = {.bytes = NULL};
+        hf__buffer  key = {.bytes = NULL}, keys = {.bytes = NULL}, read = {.bytes = NULL};
         const char *at;
         int         first;
 

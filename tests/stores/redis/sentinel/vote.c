@@ -113,7 +113,8 @@ static void test_any_words(void **state)
         size_t            count = 1 + (size_t)rand_r(&seed) % VIEWS;
         bool              alike = true, may_wait = rand_r(&seed) % 2;
         for (size_t i = 0; i < count; i++) {
-            list[i] = (hf__sentinel_view){.has_master = rand_r(&seed) % 4 != 0, .epoch = rand_r(&seed) % 4, .port = "1"};
+            list[i] =
+                (hf__sentinel_view){.has_master = rand_r(&seed) % 4 != 0, .epoch = rand_r(&seed) % 4, .port = "1"};
             list[i].discovered = i > 0 && rand_r(&seed) % 4 == 0;
             list[i].host[0] = (char)('a' + rand_r(&seed) % 3);
         }
