@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * Any bytes as what a Redis server answers, in pieces of any size: first as the answers to a hello, then as replies.
- * What comes is a reply, or an error that ends the connection; nothing that is kept is beyond the bounds.
+ * Feeds arbitrary bytes, in chunks, to the reader, the handshake and the cluster parsers. The result must be a reply
+ * within the reader's limits, or an error that ends the connection.
  *
- * The first byte of the input says in which pieces the rest arrives.
+ * The first input byte sets the chunk size.
  */
 #include "stores/redis/protocol/reader.h"
 
@@ -37,7 +37,7 @@ static void add_up(const redisReply *reply, sum *all, int depth)
     }
 }
 
-/* Before the whole was read nobody sees it; after it the counting begins anew. */
+/* A complete reply is within the limits, and resets the reader's counters. */
 static void check_reply(const hf__reader *reader, const redisReply *reply)
 {
     sum all = {0, 0};
@@ -70,7 +70,7 @@ static void check_info(const hf__server_info *info)
     NEED(memchr(info->valkey, '\0', sizeof info->valkey) != NULL);
 }
 
-/* As a view of a cluster, and as a redirection. */
+/* Parses the reply as a topology and as a redirection. */
 static void check_cluster(const redisReply *reply)
 {
     hf__redirect redirect = hf__redirect_read(reply);
@@ -86,7 +86,7 @@ static void check_cluster(const redisReply *reply)
     hf__slots_finish(&topology);
 }
 
-/* False: the end. */
+/* Returns false after a protocol error. */
 static bool drain(hf__reader *reader, hf__handshake *handshake, const hf__redis_config *config, bool *refused)
 {
     redisReply *reply;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * The store on one Redis or Valkey server: opening and closing, and which verb goes where. Several schemes, one store:
- * over TCP, over TLS, over a Unix socket, and where Sentinels say which server it is.
+ * The entry points of the Redis and Valkey store: open, close, and the dispatch of requests. One implementation
+ * serves all schemes: TCP, TLS, Unix socket, Sentinel and cluster.
  */
 #include "stores/redis/redis.h"
 
@@ -167,7 +167,7 @@ static void redis_close(hf_store *base)
     hf__redis_config_finish(&store->redis.config);
 }
 
-/* Waiters of a cluster hear several nodes: the pump does, so that nobody dozes. */
+/* A cluster has no doze(): its waiters listen on several nodes, so the event loop reads the notifications. */
 #define CLUSTER_OPS(name)                                                                                              \
     {                                                                                                                  \
         .abi = HF_STORE_ABI, .scheme = name, .size = sizeof(hf__redis_store),                                          \

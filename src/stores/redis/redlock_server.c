@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* See member.h. */
+/* One server of a Redlock. See redlock_server.h. */
 #include "stores/redis/redlock_server.h"
 
 #include <stdio.h>

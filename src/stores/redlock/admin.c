@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * What people ask: list, break, check. Each server is asked by itself, on the caller's thread, and what they say is
- * put together: a claim that stands on several servers is one entry, and what is found at a server says at which.
+ * List, break and check. The caller's thread queries the servers one by one and merges the results. A claim on
+ * several servers becomes one entry, and each finding names its server.
  */
 #include <inttypes.h>
 #include <stdarg.h>
@@ -18,25 +18,25 @@
 
 typedef struct listed {
     UT_hash_handle hh;
-    hf_entry       entry; /* its name is `name` below */
+    hf_entry       entry; /* entry.name points to `name` */
     size_t         key_len;
-    char           name[]; /* then the key: the claim, and whether it is held */
+    char           name[]; /* followed by the hash key: name, claim id and held flag */
 } listed;
 
 typedef struct admin {
     hf__redlock *store;
     hf_request  *request;
-    hf__server  *server; /* that is being asked */
+    hf__server  *server; /* the server being queried */
     listed      *all;
     size_t       count;
     bool         failed, stopped;
     size_t       answered, refused;
-    int          refusal;     /* a status that will not pass */
-    char         errors[400]; /* by those that did not */
+    int          refusal;     /* the status of a permanent error */
+    char         errors[400]; /* messages of the servers that failed */
     size_t       errors_len;
 } admin;
 
-/* ---- asking ---- */
+/* ---- commands ---- */
 
 static void ignore_done(hf_request *request)
 {
@@ -54,7 +54,7 @@ static void add_error(admin *a, const char *text)
 static bool on_entry(const hf_entry *entry, void *arg);
 static bool on_finding(const hf_finding *finding, void *arg);
 
-/* `one` is as the request, for one server. */
+/* Runs the request on one server, using `one` as its copy. Returns true on success. */
 static bool call_server(admin *a, hf__server *server, hf_request *one)
 {
     int64_t now_us = hf__now_us();
@@ -109,7 +109,7 @@ static listed *new_listed(const hf_entry *entry, const char *key, size_t key_len
     return one;
 }
 
-/* Of several servers' words on one claim: the first place, the longest life, the highest fence. */
+/* Merges two servers' entries for one claim: the earliest place, the longest lease and the highest fence. */
 static void merge(hf_entry *into, const hf_entry *from)
 {
     if (from->place > 0 && (into->place == 0 || from->place < into->place))
@@ -130,7 +130,7 @@ static bool on_entry(const hf_entry *entry, void *arg)
     size_t   key_len;
     listed  *one;
 
-    if (!a->store->fenced) /* each server's own number means nothing beyond it */
+    if (!a->store->fenced) /* one server's fence means nothing for the others */
         own.fence = 0;
     memcpy(key, entry->name, entry->name_len);
     key_len = entry->name_len + 1 +
@@ -175,8 +175,8 @@ static int compare(const listed *a, const listed *b)
     return strcmp(a->entry.claim, b->entry.claim);
 }
 
-/* What fewer servers than a majority have is nobody's: a part of an attempt that is being given back. Those that do not
- * answer may have it. */
+/* A claim on a minority of the servers is left over from an attempt that is being undone. Servers that did not reply
+ * are assumed to have the claim. */
 static void drop_minorities(admin *a)
 {
     size_t  silent = a->store->count - a->answered;
@@ -190,7 +190,7 @@ static void drop_minorities(admin *a)
     }
 }
 
-/* Waiters that were told of by one server each have the same place there: here they have one after the other. */
+/* Renumbers the waiters, because different servers may give the same place to different claims. */
 static void report_entries(admin *a)
 {
     listed *one, *next, *before = NULL;
@@ -232,7 +232,7 @@ static int list(admin *a)
 
 /* ---- break ---- */
 
-/* What stood on fewer servers than a majority was no lock, and is taken away without being counted. */
+/* A claim on a minority of the servers was not a lock. It is removed but not counted. */
 static int break_all(admin *a)
 {
     hf_request one;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * attempt: all servers are asked at once. A majority inside the validity is a grant; else what was granted is taken
- * back before the verdict is told (redlock.h has why that is done without tombstones).
+ * The attempt operation goes to all servers at once. A majority within the validity time is a grant. Otherwise the
+ * round undoes its grants before it reports the verdict. redlock.h explains why that leaves no tombstones.
  */
 #include <stdio.h>
 #include <string.h>
@@ -11,7 +11,7 @@
 #include "base/id.h"
 #include "stores/redlock/redlock.h"
 
-/* The validity of a lease, as the Redlock page has it. */
+/* The allowance for clock drift, as in the description of the Redlock algorithm. */
 #define DRIFT_DIVISOR 100
 #define DRIFT_FIX_MS 2
 
@@ -19,13 +19,13 @@
 #define JITTER_MAX_MS 1000
 #define TRIES_MAX 20
 #define NO_EXPIRY_RETRY_MS 5000
-#define AGAIN_MIN_MS 50 /* to ask for what is missing after a grant */
+#define AGAIN_MIN_MS 50 /* delay before a grant is extended to the remaining servers */
 #define AGAIN_MAX_MS 3000
-#define AGAIN_DIVISOR 10 /* of the lease */
+#define AGAIN_DIVISOR 10 /* that delay as a fraction of the lease */
 
 static void attempt_done(hf_request *request);
 
-/* ---- what the answers say ---- */
+/* ---- evaluating replies ---- */
 
 static uint16_t servers_with(const hf__round *round, uint8_t vote)
 {
@@ -48,7 +48,7 @@ static int64_t common_lease_ms(const hf__round *round)
     return hf__votes_common(leases, count, round->quorum.store->count);
 }
 
-/* When to ask for the servers that are missing: when what is in the way there ends, as far as that is told. */
+/* When to retry the servers that did not grant. If a server said when its blocking lease ends, that time is used. */
 static int64_t missing_again_ms(const hf__round *round)
 {
     int64_t part_ms = round->claim.lease_ms / AGAIN_DIVISOR, again_ms = 0;
@@ -68,7 +68,7 @@ static int64_t missing_again_ms(const hf__round *round)
     return again_ms;
 }
 
-/* False: the lease was over before a majority had it. */
+/* Returns false if the lease ran out before a majority had granted it. */
 static bool set_grant(hf__round *round)
 {
     hf_request *request = round->quorum.request;
@@ -90,7 +90,7 @@ static bool same_holder(const hf_holder *a, const hf_holder *b)
     return a->pid == b->pid && strcmp(a->host, b->host) == 0 && strcmp(a->note, b->note) == 0;
 }
 
-/* How many servers name the same holder as this one does. */
+/* How many servers name the same holder as server `with`. */
 static size_t agreeing(const hf__round *round, size_t with)
 {
     size_t count = 0;
@@ -101,8 +101,8 @@ static size_t agreeing(const hf__round *round, size_t with)
     return count;
 }
 
-/* Whoever wakes us: no later than the leases in the way last. Where several have a part each, all have taken it back or
- * will soon: a random time, within a bound that grows. */
+/* If one holder has a majority, the waiter retries when its leases end, at the latest. If the votes are split, all
+ * contenders will soon have undone theirs, so the waiter uses a random, growing backoff. */
 static int64_t refused_again_ms(const hf__round *round, size_t agree, hf__mark *mark)
 {
     int64_t times[HF__REDLOCK_SERVERS_MAX], again_ms, max_ms;
@@ -156,9 +156,9 @@ static void set_conflict(hf__round *round)
             request->err = round->requests[i].request.err;
 }
 
-/* ---- the end of a round ---- */
+/* ---- ending a round ---- */
 
-/* Servers with something to take back: what they granted, and what they may yet grant. */
+/* Returns the servers that have granted or may still grant. *awaited gets those that have. */
 static uint16_t to_undo(const hf__round *round, uint16_t *awaited)
 {
     *awaited = servers_with(round, HF__VOTE_GRANTED) | servers_with(round, HF__VOTE_VOID);
@@ -168,7 +168,7 @@ static uint16_t to_undo(const hf__round *round, uint16_t *awaited)
 static void undo(hf__round *round, uint16_t servers, uint16_t awaited)
 {
     hf__redlock *store = round->quorum.store;
-    bool    last = !round->original.queue && round->quorum.request->status == HF_OK; /* no other release will come */
+    bool    last = !round->original.queue && round->quorum.request->status == HF_OK; /* the core sends no release */
     int64_t now_us = hf__now_us();
 
     for (size_t i = 0; i < store->count; i++) {
@@ -182,7 +182,7 @@ static void undo(hf__round *round, uint16_t servers, uint16_t awaited)
     }
 }
 
-/* Under the mutex: the claim's mark for the time after this round. */
+/* Stores the claim's mark for later rounds. The caller holds the mutex. */
 static void note_mark(hf__round *round, hf__mark mark)
 {
     mark.contacted |= round->quorum.contacted;
@@ -194,7 +194,7 @@ static void note_mark(hf__round *round, hf__mark mark)
     hf__redlock_mark_set(round->quorum.request->claim, mark);
 }
 
-/* The clocks of those that answered were set: one that all of them share, perhaps. */
+/* Whether a server rejected the attempt as late. Its clock may have been set, possibly along with all the others. */
 static bool was_late(const hf__round *round)
 {
     for (size_t i = 0; i < round->quorum.store->count; i++)
@@ -211,7 +211,8 @@ static bool was_broken(const hf__round *round)
     return false;
 }
 
-/* Under the mutex: the verdict, into the request. True: it is to be told now; else after `*servers` were released. */
+/* Writes the verdict into the request. Returns true if it can be reported now, and false if *servers must be
+ * released first. The caller holds the mutex. */
 static bool conclude(hf__round *round, enum hf__outcome outcome, uint16_t *servers, uint16_t *awaited)
 {
     hf_request *request = round->quorum.request;
@@ -236,7 +237,7 @@ static bool conclude(hf__round *round, enum hf__outcome outcome, uint16_t *serve
     request->late = request->status != HF_OK && was_late(round);
     note_mark(round, mark);
     *servers = to_undo(round, awaited);
-    round->undo_left = 1; /* ours, until all are begun */
+    round->undo_left = 1; /* held by this thread until all undos have begun */
     for (uint16_t rest = *awaited; rest != 0; rest &= (uint16_t)(rest - 1))
         round->undo_left++;
     return false;
@@ -279,7 +280,7 @@ static void prepare_attempt(hf__round *round, size_t i)
         hf__redlock_waiters_fill(round->quorum.store, &round->claim.id, i, &sub->claim);
 }
 
-/* Under the mutex: those that were skipped. */
+/* Prepares attempts for the skipped servers, and returns those servers. The caller holds the mutex. */
 static uint16_t prepare_skipped(hf__round *round)
 {
     uint16_t more = servers_with(round, HF__VOTE_SKIPPED);
@@ -290,7 +291,7 @@ static uint16_t prepare_skipped(hf__round *round)
     return more;
 }
 
-/* Without the mutex; nobody else ends the round. */
+/* Only one thread calls this, without the mutex. */
 static void end_round(hf__round *round, enum hf__outcome outcome)
 {
     uint16_t servers = 0, awaited = 0;
@@ -324,8 +325,8 @@ static void on_raised(hf__round *round, bool raised)
 
 static void send_requests(hf__round *round, uint16_t servers, bool driven);
 
-/* Under the mutex: a majority has granted. With a fence all that are about to answer are waited for, so that a repeated
- * attempt finds the same highest one. */
+/* Whether to wait for more replies after a majority has granted. With fences the round waits for all responsive
+ * servers, so that a repeated attempt finds the same highest fence. The caller holds the mutex. */
 static bool is_worth_waiting(hf__round *round)
 {
     if (servers_with(round, HF__VOTE_PENDING) == 0)
@@ -333,7 +334,7 @@ static bool is_worth_waiting(hf__round *round)
     return round->quorum.store->fenced || hf__quorum_may_linger(&round->quorum);
 }
 
-/* Under the mutex. Two names of one server may both have granted before it was known that they are one. */
+/* Two addresses of one server may both have granted before the duplicate was detected. The caller holds the mutex. */
 static void void_duplicates(hf__round *round)
 {
     for (size_t i = 0; i < round->quorum.store->count; i++)
@@ -341,7 +342,8 @@ static void void_duplicates(hf__round *round)
             round->votes[i] = HF__VOTE_VOID;
 }
 
-/* After an answer, or when all were asked. A release must not overtake an attempt that is still to be begun. */
+/* Runs after each reply, and once all attempts are sent. It decides nothing before that, because a release must not
+ * overtake an attempt. */
 static void evaluate(hf__quorum_request *quorum)
 {
     hf__round       *round = (hf__round *)quorum;
@@ -417,9 +419,9 @@ static void attempt_done(hf_request *request)
     hf__quorum_unref(&round->quorum);
 }
 
-/* ---- the beginning ---- */
+/* ---- starting the operation ---- */
 
-/* A lease that outlasts what a server forgets. */
+/* Fails the request if its lease would outlast the time for which a restarted server does not vote. */
 static bool is_too_long(hf__redlock *store, hf_request *request)
 {
     if (store->durable || request->claim->lease_ms <= store->max_lease_ms)
@@ -444,7 +446,7 @@ void hf__redlock_attempt(hf__redlock *store, hf_request *request)
     round->on_undone = on_undone;
     now_us = round->quorum.started_us;
     if (request->queue && !hf__redlock_waiters_begin(store, request->claim))
-        round->original.queue = false; /* no memory: it polls */
+        round->original.queue = false; /* out of memory: the waiter polls */
     for (size_t i = 0; i < store->count; i++)
         if (hf__server_may_send(&store->servers[i], now_us))
             prepare_attempt(round, i);

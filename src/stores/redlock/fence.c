@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * ?fence=majority: a fence over servers that know nothing of each other. The highest that the voters gave is written
- * back to a majority of them before the grant is told. The next grant is given by a majority, too, which has a server
- * in common with that one, and that server gives a higher number. So it rises as long as no voter forgets.
+ * Implements ?fence=majority. Before a grant is reported, the highest fence among its voters is written back to a
+ * majority. The majority of the next grant shares a server with that one, and this server issues a higher number. So
+ * fences increase as long as no voter loses data.
  */
 #include <stdlib.h>
 #include <string.h>

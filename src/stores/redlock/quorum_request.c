@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * Driving what was begun at several servers: one thread does the socket I/O of all of them (hf__conns_drive()), and is
- * told by an eventfd when another thread has completed the request. When it is done, those servers that are about to
- * answer are waited for a moment longer: their answers would cost a switch of threads otherwise, and a grant of all
- * servers is better than one of a majority.
+ * Drives a request to several servers. One thread does the I/O for all of them (hf__group_drive()). An eventfd wakes
+ * it if another thread completes the request. Once the outcome is known, the driver waits briefly for the remaining
+ * replies. Reading them later would cost a thread switch, and a grant on all servers is better than one on a
+ * majority.
  */
 #include <errno.h>
 #include <stdlib.h>
@@ -59,7 +59,7 @@ int64_t hf__quorum_deadline_us(const hf__quorum_request *quorum, int64_t now_us,
     return now_us + took_us;
 }
 
-/* Under the mutex. */
+/* The caller holds the mutex. */
 static void wake(const hf__quorum_request *quorum)
 {
     const uint64_t one = 1;
@@ -126,8 +126,8 @@ static void decide(void *arg)
     quorum->decide(quorum);
 }
 
-/* The one who drives comes, with his bell, and is told whom he drives; or leaves: then what is ready is done by nobody
- * but himself. */
+/* Registers or unregisters the driver and its eventfd, and returns the servers to drive. A driver that leaves must
+ * complete a ready request itself. */
 static uint16_t set_driver(hf__quorum_request *quorum, int wake_fd, bool driving)
 {
     uint16_t contacted;
@@ -152,7 +152,7 @@ void hf__quorum_drive(hf__quorum_request *quorum, int64_t until_us)
     group.started_us = quorum->started_us;
     group.linger_us = LINGER_MAX_US;
     group.wake_fd = wake_fd_get(store);
-    contacted = set_driver(quorum, group.wake_fd, true); /* without a bell it looks up often enough */
+    contacted = set_driver(quorum, group.wake_fd, true); /* without an eventfd, the poll timeout suffices */
     for (size_t i = 0; i < store->count; i++)
         if (contacted & 1u << i)
             group.muxes[group.count++] = hf__redlock_server_mux(store->servers[i].redis);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* The store over several Redis servers: opening and closing, and which verb goes where. */
+/* The entry points of the Redlock store: open, close, and the dispatch of requests. */
 #include "stores/redlock/redlock.h"
 
 #include <stdio.h>
@@ -12,9 +12,9 @@
 #include "base/url.h"
 
 #define MAX_LEASE_MS 60000
-#define TIMEOUT_DIVISOR 4 /* of the server timeout */
+#define TIMEOUT_DIVISOR 4 /* each server gets this fraction of the server timeout */
 
-/* ---- the URL's own options ---- */
+/* ---- URL options ---- */
 
 static int parse_choice(bool *second, const hf_url *url, const char *key, const char *one, const char *two,
                         hf_error *err)
@@ -43,7 +43,7 @@ static int parse_options(hf__redlock *store, const hf_url *url, hf_error *err)
 
 /* ---- opening and closing ---- */
 
-/* The pump's part. */
+/* The step function of the store's event source. */
 static int64_t redlock_step(void *arg, struct pollfd *poll)
 {
     hf__redlock *store = arg;
@@ -115,7 +115,7 @@ static void redlock_close(hf_store *base)
     close_all((hf__redlock *)base);
 }
 
-/* ---- verbs ---- */
+/* ---- requests ---- */
 
 static bool is_admin(int verb)
 {
@@ -161,7 +161,7 @@ static void redlock_unwatch(hf_store *base, hf_claim *claim)
     hf__redlock_waiters_unwatch((hf__redlock *)base, claim);
 }
 
-/* Ours: each server's is looked at where it is asked. */
+/* The store uses the local clock, and converts a time when it sends it to a server. */
 static int64_t redlock_clock_us(hf_store *base)
 {
     (void)base;

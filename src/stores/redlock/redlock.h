@@ -55,25 +55,25 @@ typedef struct hf__server {
     hf_store    *redis;
     char         label[HF__LABEL];
 
-    atomic_int           pending;       /* what it was asked and has not answered */
-    atomic_int_least64_t last_reply_us; /* when it answered last, or was asked after an answer */
-    atomic_int_least64_t probe_us;      /* silent: not asked before this time */
-    atomic_bool          silent;        /* the last thing that came to an end did so without its answer */
+    atomic_int           pending;       /* number of unanswered requests */
+    atomic_int_least64_t last_reply_us; /* or when the first request went out after an idle period */
+    atomic_int_least64_t probe_us;      /* if silent, it gets no request before this time */
+    atomic_bool          silent;        /* its latest request ended without a reply */
 
-    /* What its last connection told, written under the store's mutex. */
-    atomic_uint_least64_t seen_generation; /* that connection */
+    /* Derived from the latest handshake. Written under the store's mutex. */
+    atomic_uint_least64_t seen_generation; /* the connection of that handshake */
     atomic_int_least64_t  votes_from_us;   /* HF_NEVER_US: never */
-    atomic_bool           is_duplicate;    /* an earlier one is the same server */
+    atomic_bool           is_duplicate;    /* an earlier entry is the same server */
     uint64_t              generation;
     bool                  evaluated;
     char                  run_id[48];
-    int64_t               started_us; /* when it was started, at the latest */
+    int64_t               started_us; /* upper bound of the server's start time */
 
-    /* Under the store's mutex. */
+    /* Guarded by the store's mutex. */
     hf__server_release *pending_releases;
     size_t              pending_release_count;
-    int64_t             retry_from_us;  /* it refused one: none is delivered before */
-    int64_t             retry_pause_ms; /* after the next refusal; 0: it refused none since it took one */
+    int64_t             retry_from_us;  /* after an error reply, no release is retried before this time */
+    int64_t             retry_pause_ms; /* backoff after the next error reply; 0 after a success */
 } hf__server;
 
 struct hf__redlock {
@@ -81,27 +81,27 @@ struct hf__redlock {
     size_t              count, majority;
     bool                durable, fenced;
     int64_t             max_lease_ms;
-    int64_t             reply_timeout_ms; /* how long a server that was not silent is waited for */
+    int64_t             reply_timeout_ms; /* how long to wait for a responsive server */
     hf__event_loop     *loop;
-    hf__event_source    source; /* looks after waits and debts */
+    hf__event_source    source; /* wakes waiters and retries releases */
     hf__server          servers[HF__REDLOCK_SERVERS_MAX];
     pthread_mutex_t     mutex;
     hf__redlock_waiter *waiters;
     hf__renewed        *renewed;
     atomic_uint         waiter_count, renewed_count;
-    atomic_bool         closing;     /* nothing is begun by itself any more */
-    int                 wake_fds[8]; /* eventfds for drivers */
+    atomic_bool         closing;     /* the store starts no more requests of its own */
+    int                 wake_fds[8]; /* cached eventfds for drivers */
     size_t              wake_fd_count;
-    int64_t             due_us; /* of waits and debts */
+    int64_t             due_us; /* the source's next step */
     struct startup     *startup;
 };
 
-/* ---- claim->mark */
+/* ---- the contents of claim->mark ---- */
 
 typedef struct hf__mark {
-    uint16_t contacted;  /* servers that were asked for the claim */
-    uint16_t unanswered; /* of these, by an attempt that was not answered when its round ended */
-    uint8_t  tries;      /* rounds in a row that ended with a part of the votes */
+    uint16_t contacted;  /* bitmap of the servers that were sent an attempt */
+    uint16_t unanswered; /* those that had not replied when the round ended */
+    uint8_t  tries;      /* consecutive rounds with split votes */
 } hf__mark;
 
 static inline hf__mark hf__redlock_mark(const hf_claim *claim)
@@ -118,10 +118,10 @@ static inline void hf__redlock_mark_set(hf_claim *claim, hf__mark mark)
     __atomic_store_n(&claim->mark, (int64_t)bits, __ATOMIC_RELAXED);
 }
 
-/* ---- servers.c: what is known of each */
+/* ---- servers.c: the state of each server ---- */
 
-/* Reads the URL and makes the servers, unconnected; connects to them all at once, and returns when a majority is there,
- * and those that are quick. After a failure of the second hf__servers_close(). */
+/* hf__servers_create() parses the URL. hf__servers_connect() connects to all servers in parallel, and returns
+ * shortly after a majority has replied. Call hf__servers_close() even after a failure. */
 int  hf__servers_create(hf__redlock *store, const hf_url *url, hf_error *err);
 int  hf__servers_connect(hf__redlock *store, hf_error *err);
 void hf__servers_close(hf__redlock *store);
@@ -129,62 +129,62 @@ void hf__servers_free_startup(hf__redlock *store); /* after all connections were
 
 bool hf__server_is_silent(const hf__server *server, int64_t now_us);
 
-/* It is silent, and the others are a majority: nobody waits for it. */
+/* Whether the server is silent while the others form a majority. No round waits for such a server. */
 bool hf__server_is_skippable(const hf__server *server, int64_t now_us);
 
-/* Whether to ask it now: not where it is spare, and something is under way to it, or was just now. */
+/* Returns false for a skippable server that has a request pending or was probed recently. */
 bool hf__server_may_send(hf__server *server, int64_t now_us);
 void hf__server_on_sent(hf__server *server, int64_t now_us);
 
-/* What it was asked has ended with this status; deadline_us: of that. */
+/* Records that a request with this deadline has ended with this status. */
 void hf__server_on_done(hf__server *server, int status, int64_t deadline_us);
 
-/* Whether its answer counts; else `why` says why not (may be NULL). */
+/* Whether the server's reply counts. If it does not, this writes `reason`, which may be NULL. */
 bool hf__server_votes(hf__server *server, char *reason, size_t size);
 
-/* A not-after of ours on this server's clock. */
+/* Converts a local time to the server's clock. */
 int64_t hf__server_not_after_us(const hf__server *server, int64_t at_us);
 
-/* ---- flight.c: what was begun at several servers and is driven as one */
+/* ---- quorum_request.c: a request to several servers, driven as one ---- */
 
 typedef struct hf__quorum_request hf__quorum_request;
 struct hf__quorum_request {
     hf__redlock *store;
-    hf_request  *request;                        /* the core's, until it is done */
-    void (*destroy)(hf__quorum_request *quorum); /* frees it */
-    void (*decide)(hf__quorum_request *quorum);  /* does what is ready */
+    hf_request  *request;                        /* the core's request, until it is completed */
+    void (*destroy)(hf__quorum_request *quorum); /* frees the containing object */
+    void (*decide)(hf__quorum_request *quorum);  /* completes a request that is ready */
     atomic_uint     refs;
     atomic_bool     finished; /* the request is done */
-    atomic_bool     ready;    /* it is decided, and could be done */
+    atomic_bool     ready;    /* the outcome is known, and the request could be completed */
     int64_t         started_us;
-    pthread_mutex_t mutex;      /* of the rest, and of what it is a part of */
-    int             wake_fd;    /* of the thread that drives; -1: none does */
-    pthread_t       driver;     /* that one */
-    bool            driven;     /* it comes, or is there, and has not left */
-    bool            decide_now; /* what is ready is to be done now */
-    uint16_t        contacted;  /* the servers that it drives */
+    pthread_mutex_t mutex;   /* guards the fields below and the containing object */
+    int             wake_fd; /* the driver's eventfd, or -1 */
+    pthread_t       driver;
+    bool            driven;     /* a driver is expected or present */
+    bool            decide_now; /* do not wait for further replies */
+    uint16_t        contacted;  /* bitmap of the servers to drive */
 };
 
-/* With a reference of the caller's, and one of the driver's where the request will be driven. */
+/* Starts with one reference for the caller, plus one for the driver if the request is driven. */
 void hf__quorum_init(hf__quorum_request *quorum, hf__redlock *store, hf_request *request,
                      void (*destroy)(hf__quorum_request *quorum));
 void hf__quorum_ref(hf__quorum_request *quorum);
 void hf__quorum_unref(hf__quorum_request *quorum);
 
-/* Whether what is decided may be left for a moment, for those servers that are about to answer: then whoever drives
- * calls decide() when that is over. Under the mutex. */
+/* Whether a decided request may wait briefly for the remaining replies. If so, the driver calls decide() afterwards.
+ * The caller holds the mutex. */
 bool hf__quorum_may_linger(hf__quorum_request *quorum);
 
-/* The request is its owner's again. Not under the mutex. */
+/* Completes the core's request. The caller must not hold the mutex. */
 void hf__quorum_complete(hf__quorum_request *quorum);
 
-/* drive() of the request whose flight it is. */
+/* Implements drive(). */
 void hf__quorum_drive(hf__quorum_request *quorum, int64_t until_us);
 
-/* How long a server is waited for; `late`: one that was silent. */
+/* The deadline for one server's reply. `late`: the server has been silent. */
 int64_t hf__quorum_deadline_us(const hf__quorum_request *quorum, int64_t now_us, bool late);
 
-/* ---- round.c: one question to several servers */
+/* ---- round.c: an attempt or a release on several servers ---- */
 
 typedef struct hf__round hf__round;
 
@@ -197,35 +197,35 @@ typedef struct hf__server_request {
 
 struct hf__round {
     hf__quorum_request quorum;
-    bool               sending;          /* not all asks are begun */
-    bool               decided;          /* the verdict stands */
-    bool               retries_failures; /* release: what fails from now on is a debt */
+    bool               sending;          /* not all server requests have been sent */
+    bool               decided;          /* the verdict is final */
+    bool               retries_failures; /* release: this store retries further failures */
     int64_t            fence;
-    uint16_t           failed; /* release: servers that gave no answer, and owe none yet */
-    hf__mark           mark;   /* of the claim, when the round was begun */
+    uint16_t           failed; /* release: servers that failed and have no retry scheduled yet */
+    hf__mark           mark;   /* the claim's mark when the round began */
     unsigned           undo_left;
-    hf_request original; /* a copy of what was asked, for what comes after the request is done; not its pointers */
-    hf_claim   claim;
-    uint8_t    votes[HF__REDLOCK_SERVERS_MAX];
-    char      *name;
+    hf_request         original; /* a copy of the core's request; its pointers may dangle */
+    hf_claim           claim;
+    uint8_t            votes[HF__REDLOCK_SERVERS_MAX];
+    char              *name;
 
     /* Attempt: called when the fence has been written back, and when an awaited undo has ended. */
     void (*on_raised)(hf__round *round, bool raised);
     void (*on_undone)(hf__round *round);
 
-    hf__server_request requests[]; /* then the name */
+    hf__server_request requests[]; /* followed by the name */
 };
 
-/* A round for the request's claim; `judge` is called without the mutex when its answers are to be looked at. NULL: no
- * memory; the request is over. */
+/* Creates a round for the request's claim. `evaluate` is called without the mutex to examine the replies. If memory
+ * runs out, this completes the request and returns NULL. */
 hf__round *hf__round_new(hf__redlock *store, hf_request *request, void (*evaluate)(hf__quorum_request *quorum));
 
-/* Makes the ask of this server ready, with a copy of the claim; and begins it: `done` is called in any case. */
+/* Prepare a request to one server, with a copy of the claim, and send it. `done` is always called. */
 hf__server_request *hf__server_request_init(hf__round *round, size_t server, int verb,
                                             void (*done)(hf_request *request));
 void                hf__server_request_begin(hf__server_request *sub, bool driven);
 
-/* Status and text of a round that too few servers answered, with what each said. Under the mutex. */
+/* Reports that too few servers replied, with each server's result. The caller holds the mutex. */
 int hf__round_no_quorum(hf__round *round, const char *what, hf_error *err);
 
 static inline hf__round *hf__round_of(hf_request *request)
@@ -233,28 +233,28 @@ static inline hf__round *hf__round_of(hf_request *request)
     return ((hf__server_request *)request->owner)->round;
 }
 
-/* ---- attempt.c, release.c, renew.c: begin a request */
+/* ---- attempt.c, release.c, renew.c: begin() ---- */
 void hf__redlock_attempt(hf__redlock *store, hf_request *request);
 void hf__redlock_release(hf__redlock *store, hf_request *request);
 void hf__redlock_renew(hf__redlock *store, hf_request *request);
 
-/* ---- fence.c: writes a fence back to these servers, and then says whether a majority has it */
+/* fence.c: writes a fence back to these servers, then calls round->on_raised() with whether a majority has it. */
 void hf__fence_raise(hf__round *round, uint16_t servers, int64_t fence);
 
-/* The claim is being released: what a renewal still asks for it is taken back. */
+/* renew.c: marks the claim as released, so that a concurrent renewal undoes its joins. */
 void hf__redlock_renewed_end(hf__redlock *store, const hf_id *claim);
 
-/* ---- undo.c: releases that nobody waits for, or only a round does */
+/* ---- undo.c: releases on one server that the core does not wait for ---- */
 
 typedef struct hf__undo {
-    int64_t unanswered_until_us; /* 0; else a tombstone until then */
+    int64_t unanswered_until_us; /* leave a tombstone until then; 0: none */
     int64_t keep_until_us;
     bool    to_shared;
-    int64_t expires_us; /* the server has the claim no longer than this: so long it is tried */
+    int64_t expires_us; /* the claim expires on the server by then, and retries stop */
 } hf__undo;
 
-/* Begins a release at one server. `round`: told when it has ended (hf__round_undone); NULL: nobody. `insists`: what is
- * not answered becomes a debt. */
+/* Begins a release on one server. If `round` is not NULL, its on_undone() is called at the end. With `must_deliver`,
+ * a failed release is retried. */
 void hf__undo_begin(hf__server *server, const hf_claim *claim, const hf__undo *undo, hf__round *round,
                     bool must_deliver);
 
@@ -262,27 +262,27 @@ void    hf__undo_later(hf__server *server, const hf_claim *claim, const hf__undo
 int64_t hf__undo_step(hf__redlock *store, int64_t now_us);
 void    hf__undo_drop_all(hf__redlock *store);
 
-/* ---- waits.c: who waits, and who has been told by which server */
+/* ---- waiters.c: waiting claims, and the servers that have notified each ---- */
 
-/* Before a round that takes a place: fills the asks' marks. `open`: the servers that would grant. */
+/* Before a round that queues: register the waiter (false if out of memory), and restore its mark for one server. */
 bool hf__redlock_waiters_begin(hf__redlock *store, const hf_claim *claim);
 void hf__redlock_waiters_fill(hf__redlock *store, const hf_id *claim, size_t server, hf_claim *sub);
-/* Its verdict: refused, by `refusers`, whose marks the asks have; `open` granted. */
+/* Records a refusal, with the marks from the `refusers`. `open` are the servers that granted. */
 void hf__redlock_waiters_refused(hf__round *round, uint16_t refusers, uint16_t open);
 void hf__redlock_waiters_end(hf__redlock *store, const hf_id *claim);
 
 void hf__redlock_waiters_watch(hf__redlock *store, hf_claim *claim);
 void hf__redlock_waiters_unwatch(hf__redlock *store, hf_claim *claim);
 
-/* The servers' news. */
+/* The servers' post() and post_claim() callbacks. */
 void hf__redlock_waiters_post(void *server, const char *name, size_t name_len);
 void hf__redlock_waiters_post_claim(void *server, const hf_id *claim);
 
-/* Tells those whose time has come; when there is something to do next. */
+/* Wakes the waiters that are due, and returns when the next one is. */
 int64_t hf__redlock_waiters_step(hf__redlock *store, int64_t now_us);
 void    hf__redlock_waiters_drop(hf__redlock *store);
 
-/* The part is to step by then at the latest. Under the mutex. */
+/* Makes the event source step by at_us. The caller holds the store's mutex. */
 static inline void hf__redlock_wake_at(hf__redlock *store, int64_t at_us)
 {
     if (at_us >= store->due_us)
@@ -291,7 +291,7 @@ static inline void hf__redlock_wake_at(hf__redlock *store, int64_t at_us)
     hf__event_loop_wake(store->loop, &store->source);
 }
 
-/* ---- look.c: list, break, check; inside drive(), or begin() */
+/* ---- admin.c: list, break and check, which run inside drive() or begin() ---- */
 void hf__redlock_admin(hf__redlock *store, hf_request *request);
 
 #endif

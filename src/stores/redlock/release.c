@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * release: at every server that was ever asked for the claim. It is done when so many have answered that it is known
- * whether there was a claim; what the others leave open is delivered later. A release that too few answer fails, and
- * the core repeats it as a whole.
+ * The release operation goes to every server that was sent an attempt. It completes once the replies show whether
+ * the claim existed, and the store retries the remaining servers later. If too few servers reply, the release fails
+ * and the core repeats all of it.
  *
- * Votes of a release: GRANTED is found, REFUSED is nothing there, SKIPPED was never asked for the claim.
+ * The votes of a release: GRANTED means found, REFUSED means not found, and SKIPPED means that no attempt was sent.
  */
 #include <string.h>
 
@@ -12,9 +12,9 @@
 #include "base/error.h"
 #include "stores/redlock/redlock.h"
 
-#define PENDING_MAX 64 /* releases that a silent server is sent; beyond that they are debts at once */
+#define PENDING_MAX 64 /* a silent server with this many pending requests gets its releases later */
 
-/* What is to be done at one server, also later. */
+/* The parameters of the release on server i, also for retries. */
 static hf__undo undo_for(const hf__round *round, size_t i)
 {
     const hf_request *request = &round->original;
@@ -32,7 +32,7 @@ static hf__undo undo_for(const hf__round *round, size_t i)
     return undo;
 }
 
-/* Under the mutex. True: the verdict stands in the request. */
+/* Returns true if it has written the verdict into the request. The caller holds the mutex. */
 static bool conclude(hf__round *round)
 {
     hf__redlock *store = round->quorum.store;
@@ -63,7 +63,7 @@ static void retry_later(hf__round *round, uint16_t servers)
     }
 }
 
-/* Under the mutex: whether somebody is about to answer, and may for a moment. */
+/* Whether to wait briefly for a responsive server's reply. The caller holds the mutex. */
 static bool is_worth_waiting(hf__round *round)
 {
     for (size_t i = 0; i < round->quorum.store->count; i++)
@@ -72,7 +72,7 @@ static bool is_worth_waiting(hf__round *round)
     return false;
 }
 
-/* After an answer, or when all were asked. */
+/* Runs after each reply, and once all releases are sent. */
 static void evaluate(hf__quorum_request *quorum)
 {
     hf__round *round = (hf__round *)quorum;
@@ -126,7 +126,7 @@ static void prepare_release(hf__round *round, size_t i)
     request->keep_ms = round->original.keep_ms;
 }
 
-/* A server that is silent and has much to read already. */
+/* Whether the server is silent and already has many requests pending. */
 static bool is_full(const hf__round *round, size_t i)
 {
     const hf__server *server = &round->quorum.store->servers[i];
@@ -144,8 +144,8 @@ static void postpone(hf__round *round, size_t i)
     round->failed |= (uint16_t)(1u << i);
 }
 
-/* Servers that no attempt has asked for the claim, but a renewal may have: they were silent then, and speak now. Nobody
- * waits for them, since a majority without them has said all that the verdict needs. */
+/* Releases the claim on servers that were silent during the attempt, because a renewal may have joined them since.
+ * The round does not wait for them: the other servers decide the verdict. */
 static void end_joins(const hf__round *round, uint16_t servers)
 {
     for (size_t i = 0; i < round->quorum.store->count; i++) {

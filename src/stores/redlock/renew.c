@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * renew: the whole batch at every server. A claim is renewed when a majority renewed it, and gone when so many do not
- * have it that no majority is left. A server that lacks a claim which is held is asked for it with what is left of its
- * lease (a join): so a grant that was given by a majority comes to all servers, and a server that lost it gets it back.
+ * The renew operation sends the whole batch to every server. A claim is renewed if a majority renewed it. It is gone
+ * if so many servers lack it that no majority is left. A server that lacks a held claim gets an attempt for the rest
+ * of the lease, called a join. Joins spread a grant to all servers, and restore it on a server that lost it.
  *
- * A release may run beside a renewal. Then the renewal's joins are taken back: each claim that is being renewed stands
- * in a table (hf__renewed), where its release leaves word.
+ * A release may run concurrently, and the joins must then be undone. For that, each claim under renewal has a table
+ * entry (hf__renewed) in which the release sets a flag.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -16,10 +16,10 @@
 
 #define AGAIN_MIN_MS 50
 #define AGAIN_MAX_MS 3000
-#define AGAIN_DIVISOR 10 /* of the lease */
+#define AGAIN_DIVISOR 10 /* that delay as a fraction of the lease */
 
 struct hf__renewed {
-    UT_hash_handle hh; /* by claim */
+    UT_hash_handle hh; /* keyed by claim id */
     hf_id          id;
     unsigned       refs;
     bool           released;
@@ -27,7 +27,7 @@ struct hf__renewed {
 
 typedef struct quorum_renewal quorum_renewal;
 
-/* What one server is asked. */
+/* One server's copy of the batch. */
 typedef struct server_batch {
     hf_request      request;
     quorum_renewal *parent;
@@ -54,9 +54,9 @@ typedef struct join {
     char         name[];
 } join;
 
-/* ---- the table of what is being renewed ---- */
+/* ---- the table of claims under renewal ---- */
 
-/* Under the mutex. NULL: no memory. */
+/* Returns NULL if out of memory. The caller holds the mutex. */
 static hf__renewed *entry_ref(hf__redlock *store, const hf_id *id)
 {
     hf__renewed *entry;
@@ -76,7 +76,7 @@ static hf__renewed *entry_ref(hf__redlock *store, const hf_id *id)
     return entry;
 }
 
-/* Under the mutex. */
+/* The caller holds the mutex. */
 static void entry_unref(hf__redlock *store, hf__renewed *entry)
 {
     if (entry == NULL || --entry->refs > 0)
@@ -155,13 +155,13 @@ static void begin_join(hf__server *server, const hf_claim *claim, hf__renewed *e
     hf__redis_ops.begin(server->redis, &j->request);
 }
 
-/* ---- what the answers say ---- */
+/* ---- evaluating replies ---- */
 
 typedef struct tally {
     size_t renewed, held, gone, votes_gone, unknown;
 } tally;
 
-/* What a server that may not vote says counts as nothing, but a claim that it lacks is missing there, too. */
+/* A server without a vote does not count towards a majority, but it still needs a join if it lacks the claim. */
 static tally tally_claim(const quorum_renewal *r, size_t row)
 {
     tally t = {0};
@@ -179,7 +179,7 @@ static tally tally_claim(const quorum_renewal *r, size_t row)
     return t;
 }
 
-/* The least that a majority keeps, as far as servers say that it is less than was asked for. */
+/* The lease that a majority has kept, which may be shorter than requested. */
 static int64_t common_lease_ms(const quorum_renewal *r, size_t row)
 {
     int64_t leases[HF__REDLOCK_SERVERS_MAX];
@@ -191,7 +191,7 @@ static int64_t common_lease_ms(const quorum_renewal *r, size_t row)
     return hf__votes_common(leases, n, r->quorum.store->count);
 }
 
-/* Under the mutex: the claim's answer. How long the servers that lack it may be asked to keep it; 0: not at all. */
+/* Writes the result for one claim. Returns the lease for its joins, or 0 if there must be none. */
 static int64_t decide_claim(quorum_renewal *r, size_t row)
 {
     hf__redlock *store = r->quorum.store;
@@ -217,7 +217,7 @@ static int64_t decide_claim(quorum_renewal *r, size_t row)
     return renewal->answer == HF_RENEWAL_RENEWED ? renewal->lease_ms : renewal->left_ms;
 }
 
-/* Under the mutex; of the first server that failed, what it said. */
+/* Fails the request, quoting one server's error, if no server replied. */
 static void fail_if_no_reply(quorum_renewal *r)
 {
     hf_request *request = r->quorum.request;
@@ -236,7 +236,7 @@ static void fail_if_no_reply(quorum_renewal *r)
                      r->quorum.store->count, r->batches[i].request.err.text);
 }
 
-/* Joins are begun before the request is done: until then the claims are whole. */
+/* Joins begin before the request completes, while its claims are still valid. */
 static void complete(quorum_renewal *r)
 {
     hf__redlock *store = r->quorum.store;
@@ -258,7 +258,7 @@ static void complete(quorum_renewal *r)
     hf__quorum_complete(&r->quorum);
 }
 
-/* When all that were asked have ended. A server that is silent is asked for a short while only. */
+/* Completes the request when all batches have ended. A silent server has a short deadline. */
 static void evaluate(quorum_renewal *r)
 {
     bool completes;
@@ -287,7 +287,7 @@ static void batch_done(hf_request *request)
     hf__quorum_unref(&r->quorum);
 }
 
-/* ---- the beginning ---- */
+/* ---- starting the operation ---- */
 
 static void renewal_free(hf__quorum_request *quorum)
 {
@@ -351,7 +351,7 @@ static void begin_batch(quorum_renewal *r, server_batch *b)
     int64_t now_us = hf__now_us();
     bool    late = hf__server_is_skippable(b->server, now_us);
 
-    /* A server that falls silent just now may not use up the time in which the others' answers still count. */
+    /* A server that falls silent now must not use up the time in which the other replies still count. */
     b->request.deadline_us =
         late ? hf__quorum_deadline_us(&r->quorum, now_us, true) : now_us + (r->deadline_us - now_us) / 2;
     if (r->deadline_us < b->request.deadline_us)
@@ -387,7 +387,7 @@ static void begin_all(quorum_renewal *r, bool driven)
     evaluate(r);
 }
 
-/* A lease that a server would forget before it votes again. */
+/* Whether a lease would outlast the time for which a restarted server does not vote. */
 static bool is_too_long(const hf__redlock *store, const hf_request *request)
 {
     for (size_t row = 0; row < request->count && !store->durable; row++)

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * A round: one piece of memory for the questions to all servers, alive until the last of them has ended, which may be
- * long after its request was done. So it has copies of all that it needs of the request.
+ * A round is one allocation with the requests to all servers. It lives until the last of them ends, which may be
+ * long after the core's request has completed. It therefore copies everything that it needs from that request.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -87,7 +87,7 @@ static const char *describe_vote(const hf__round *round, size_t i, char *text, s
     case HF__VOTE_LATE:
         return "no answer yet";
     case HF__VOTE_VOID:
-        snprintf(text, size, "could not vote yet"); /* it may by now */
+        snprintf(text, size, "could not vote yet"); /* kept if the server may vote by now */
         hf__server_votes(&round->quorum.store->servers[i], text, size);
         return text;
     default:
@@ -95,7 +95,7 @@ static const char *describe_vote(const hf__round *round, size_t i, char *text, s
     }
 }
 
-/* A status that will not pass by itself, where so many servers gave it that no majority is left. */
+/* Returns a permanent error if so many servers reported one that no majority is left, and HF_ENOQUORUM otherwise. */
 static int permanent_status(const hf__round *round)
 {
     size_t count = 0, servers = round->quorum.store->count;

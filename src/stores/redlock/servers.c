@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * The servers: made from the URL, met when the store is opened, and judged: which are silent, and which may vote. What
- * a connection told of its server is looked at when an answer comes, since a connection is made anew without us.
+ * Creates and connects the servers, and tracks which are silent and which may vote. A multiplexer reconnects on its
+ * own, so the server info is checked whenever a reply arrives.
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -16,8 +16,8 @@
 #include "stores/redlock/redlock.h"
 #include "stores/redlock/urls.h"
 
-#define SILENT_US 50000 /* something is under way for so long, and nothing has come meanwhile */
-#define PROBE_US 50000  /* a silent server is asked so often */
+#define SILENT_US 50000 /* a server is silent after this long without an expected reply */
+#define PROBE_US 50000  /* interval between requests to a silent server */
 #define GRACE_MIN_US 20000
 #define GRACE_MAX_US 300000
 
@@ -57,7 +57,7 @@ void hf__server_on_sent(hf__server *server, int64_t now_us)
         atomic_store(&server->probe_us, now_us + PROBE_US);
 }
 
-/* A server that refuses speaks. One that was given up, or whose connection is gone, does not. */
+/* An error reply shows that the server is responsive. A timeout or a lost connection makes it silent. */
 void hf__server_on_done(hf__server *server, int status, int64_t deadline_us)
 {
     int64_t now_us = hf__now_us();
@@ -90,7 +90,7 @@ static const hf__server *find_duplicate(const hf__server *server)
     return NULL;
 }
 
-/* Under the mutex: what the connection of this generation told. */
+/* Evaluates the handshake of a new connection. The caller holds the mutex. */
 static void evaluate(hf__server *server, uint64_t generation)
 {
     hf__redlock    *store = server->store;
@@ -108,7 +108,7 @@ static void evaluate(hf__server *server, uint64_t generation)
         atomic_store(&server->votes_from_us, HF_NEVER_US);
     else
         atomic_store(&server->votes_from_us, hf__after_ms(server->started_us, store->max_lease_ms));
-    for (size_t i = 0; i < store->count; i++) /* the later one of two names */
+    for (size_t i = 0; i < store->count; i++) /* of two entries for one server, the later is the duplicate */
         store->servers[i].is_duplicate =
             find_duplicate(&store->servers[i]) != NULL && find_duplicate(&store->servers[i])->index < i;
     atomic_store(&server->seen_generation, generation);
@@ -151,7 +151,7 @@ int64_t hf__server_not_after_us(const hf__server *server, int64_t at_us)
     return hf__redis_ops.clock_us(server->redis) + (at_us - hf__now_us());
 }
 
-/* ---- making ---- */
+/* ---- creating and closing ---- */
 
 int hf__servers_create(hf__redlock *store, const hf_url *url, hf_error *err)
 {
@@ -179,7 +179,7 @@ int hf__servers_create(hf__redlock *store, const hf_url *url, hf_error *err)
     return status;
 }
 
-/* The completion of what one was asked looks at the others. */
+/* All servers shut down first, because a completion on one server uses the others. */
 void hf__servers_close(hf__redlock *store)
 {
     for (size_t i = 0; i < store->count; i++)
@@ -188,7 +188,7 @@ void hf__servers_close(hf__redlock *store)
         hf__redlock_server_close(store->servers[i].redis);
 }
 
-/* ---- meeting ---- */
+/* ---- connecting ---- */
 
 typedef struct startup startup;
 
@@ -258,7 +258,7 @@ static int check_duplicates(hf__redlock *store, const startup *s, hf_error *err)
     return HF_OK;
 }
 
-/* Under the meeting's mutex. The quick ones of the rest are waited for as well: as long again as it took. */
+/* Waits for a majority, and then about as long again for the other servers. The caller holds the startup's mutex. */
 static void await_majority(hf__redlock *store, startup *s, int64_t deadline_us)
 {
     int64_t started_us = hf__now_us(), grace_us;
@@ -299,7 +299,7 @@ int hf__servers_connect(hf__redlock *store, hf_error *err)
     for (size_t i = 0; i < store->count; i++)
         atomic_store(&store->servers[i].silent, !s->pings[i].replied);
     status = s->replied >= store->majority ? HF_OK : fail_no_quorum(store, s, err);
-    store->startup = s; /* until the last guest has come, or is given up by the closing */
+    store->startup = s; /* kept until close, because some pings may still be pending */
     pthread_mutex_unlock(&s->mutex);
     return status == HF_OK ? check_duplicates(store, s, err) : status;
 }

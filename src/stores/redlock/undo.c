@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * Releases at one server, each by itself: what a round takes back, and debts, which are releases that a server has not
- * answered. A debt is delivered when its server speaks again, or now and then, until the server has the claim surely no
- * longer. A server that answers by refusing them is left alone for longer and longer. They are bounded: what is beyond
- * the bound ends with its lease.
+ * Releases on a single server: the undos of a round, and pending releases, which failed and must be retried. A
+ * pending release is retried periodically, and as soon as its server responds again, until the claim has certainly
+ * expired. Error replies cause exponential backoff. The list has a size limit, and a claim that does not fit expires
+ * with its lease.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -16,18 +16,18 @@
 
 #define RELEASES_MAX 1024
 #define RELEASES_AT_ONCE 16
-#define RETRY_PAUSE_MS 500 /* the longest, too, after a refusal */
+#define RETRY_PAUSE_MS 500 /* also the maximum backoff */
 #define REFUSED_PAUSE_MS 16
-#define CLOCK_MARGIN_MS 1000 /* beyond the end of a lease, for what clocks differ */
+#define CLOCK_MARGIN_MS 1000 /* added to a lease to allow for clock differences */
 
-/* One release on its way, and a debt before and after that. */
+/* One release, either in flight or in its server's list of pending releases. */
 struct hf__server_release {
     hf__server_release *prev, *next;
     hf_request          request;
     hf_claim            claim;
     hf__server         *server;
     hf__undo            undo;
-    hf__round          *round; /* told at the end; a reference */
+    hf__round          *round; /* a reference; notified when the release ends */
     bool                must_deliver;
     char                name[];
 };
@@ -50,7 +50,7 @@ static hf__server_release *release_new(hf__server *server, const hf_claim *claim
     return release;
 }
 
-/* Takes it over. */
+/* Takes ownership of the release. */
 static void retry_later(hf__server_release *release)
 {
     hf__server  *server = release->server;
@@ -68,7 +68,7 @@ static void retry_later(hf__server_release *release)
     free(release);
 }
 
-/* What the server said to one. Without an answer nothing is known: whether it is silent decides then. */
+/* Only an error reply extends the backoff. A silent server has its own probe interval. */
 static void update_backoff(hf__server *server, int status)
 {
     hf__redlock *store = server->store;
@@ -114,8 +114,7 @@ static void send_release(hf__server_release *release)
     request->claim = &release->claim;
     request->deadline_us = hf__after_ms(now_us, release->server->store->reply_timeout_ms);
     if (release->round != NULL && release->round->original.deadline_us < request->deadline_us)
-        request->deadline_us =
-            release->round->original.deadline_us; /* it is sent all the same, and waited for no longer */
+        request->deadline_us = release->round->original.deadline_us; /* still sent, but not awaited for longer */
     request->unanswered = release->undo.unanswered_until_us > now_us;
     if (request->unanswered)
         request->not_after_us = hf__server_not_after_us(release->server, release->undo.unanswered_until_us);
@@ -124,7 +123,7 @@ static void send_release(hf__server_release *release)
     request->done = release_done;
     request->owner = release;
     hf__server_on_sent(release->server, now_us);
-    if (release->round == NULL && !release->must_deliver) /* the claim may ask again before this is answered */
+    if (release->round == NULL && !release->must_deliver) /* the claim may retry before the reply */
         hf__redis_release_in_order(release->server->redis, request);
     else
         hf__redis_ops.begin(release->server->redis, request);
@@ -157,7 +156,7 @@ void hf__undo_later(hf__server *server, const hf_claim *claim, const hf__undo *u
     retry_later(release);
 }
 
-/* Under the mutex: some of a server's debts. */
+/* Removes some of a server's pending releases. The caller holds the mutex. */
 static hf__server_release *take_batch(hf__server *server)
 {
     hf__server_release *batch = NULL;
@@ -187,7 +186,7 @@ static void retry_releases(hf__server *server, int64_t now_us)
     }
 }
 
-/* Under the mutex: when to look at a server's debts again. */
+/* The caller holds the mutex. */
 static int64_t next_retry_us(const hf__server *server, int64_t now_us)
 {
     int64_t due_us = hf__after_ms(now_us, atomic_load(&server->silent) ? RETRY_PAUSE_MS : 1);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* See urls.h. */
+/* Splits a Redlock URL. See urls.h. */
 #include "stores/redlock/urls.h"
 
 #include <stdlib.h>
@@ -46,7 +46,7 @@ static bool add_param(hf_url *url, const char *key, const char *value)
     return copy(&params[url->param_count - 1].value, value);
 }
 
-/* The whole's options, where the server has none of its own. */
+/* Copies the options of the Redlock URL that the server's URL does not set. */
 static bool inherit_options(hf_url *one, const hf_url *parent)
 {
     bool tls = strcmp(one->scheme, "rediss") == 0;

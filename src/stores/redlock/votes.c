@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* See votes.h. */
+/* Counts votes. See votes.h. */
 #include "stores/redlock/votes.h"
 
 #include <stdlib.h>
@@ -17,7 +17,7 @@ enum hf__outcome hf__votes_outcome(const uint8_t *votes, size_t servers)
     if (n[HF__VOTE_PENDING] > 0)
         return HF__OUTCOME_WAIT;
     if (may_come >= majority)
-        return HF__OUTCOME_WAIT; /* on those that were silent before: without them it cannot be */
+        return HF__OUTCOME_WAIT; /* a majority needs the silent servers */
     if (may_come + n[HF__VOTE_SKIPPED] >= majority)
         return HF__OUTCOME_NEED_SKIPPED;
     if (n[HF__VOTE_CONFLICT] > servers - majority)
@@ -36,7 +36,7 @@ int hf__votes_found(size_t servers, size_t found, size_t absent, size_t pending)
         return 1;
     if (absent > servers - majority)
         return 0;
-    return pending > 0 ? -1 : 1; /* those that do not say may have had it */
+    return pending > 0 ? -1 : 1; /* the servers that failed may have had the claim */
 }
 
 static int compare(const void *a, const void *b)

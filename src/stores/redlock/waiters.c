@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * Who waits. A refused claim stands in the line of each server that refused it, and hears the news of those. One server
- * alone lets nobody in: so a waiter is told when so many have told that a majority may be had, those counted that would
- * have granted before. Where fewer have, he is told a moment later all the same, since who is ahead of him may differ
- * from server to server.
+ * A refused claim waits on each server that refused it, and receives notifications from those. One server cannot
+ * grant the lock. So the waiter is woken when the servers that have notified it, plus those that granted last time,
+ * form a majority. With fewer notifications it is woken after a short delay, because the order of waiters may differ
+ * between servers.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -17,13 +17,13 @@
 #define STEP_MAX 64
 
 struct hf__redlock_waiter {
-    UT_hash_handle hh; /* by claim */
+    UT_hash_handle hh; /* keyed by claim id */
     hf_id          id;
-    int64_t        marks[HF__REDLOCK_SERVERS_MAX]; /* what each server's store keeps of the claim */
+    int64_t        marks[HF__REDLOCK_SERVERS_MAX]; /* claim->mark of each server's store */
     uint16_t       refusers;
     uint16_t       open;     /* servers that would have granted */
-    uint16_t       notified; /* servers that have told since the last attempt */
-    int64_t        due_us;   /* to be told; HF_NEVER_US: nobody has told yet */
+    uint16_t       notified; /* servers that have notified since the last attempt */
+    int64_t        due_us;   /* time of the delayed wake, or HF_NEVER_US */
     size_t         name_len;
     char           name[];
 };
@@ -36,7 +36,7 @@ static hf__redlock_waiter *find(hf__redlock *store, const hf_id *claim)
     return waiter;
 }
 
-/* Under the mutex. NULL: no memory. */
+/* Returns NULL if out of memory. The caller holds the mutex. */
 static hf__redlock_waiter *add(hf__redlock *store, const hf_claim *claim)
 {
     hf__redlock_waiter *waiter = calloc(1, sizeof *waiter + claim->name_len + 1);
@@ -86,7 +86,7 @@ void hf__redlock_waiters_end(hf__redlock *store, const hf_id *claim)
 {
     hf__redlock_waiter *waiter;
 
-    if (atomic_load(&store->waiter_count) == 0) /* this claim's would have been counted before */
+    if (atomic_load(&store->waiter_count) == 0) /* if this claim waited, the count would include it */
         return;
     pthread_mutex_lock(&store->mutex);
     waiter = find(store, claim);
@@ -98,9 +98,9 @@ void hf__redlock_waiters_end(hf__redlock *store, const hf_id *claim)
     pthread_mutex_unlock(&store->mutex);
 }
 
-/* ---- news ---- */
+/* ---- notifications ---- */
 
-/* Under the mutex. True: it is to be told now. */
+/* Returns true if the waiter must be woken now. The caller holds the mutex. */
 static bool count_notification(hf__redlock *store, hf__redlock_waiter *waiter, uint16_t server)
 {
     int64_t now_us;
@@ -128,7 +128,7 @@ void hf__redlock_waiters_post_claim(void *arg, const hf_id *claim)
     pthread_mutex_lock(&store->mutex);
     waiter = find(store, claim);
     wakes = waiter == NULL ||
-            count_notification(store, waiter, (uint16_t)(1u << server->index)); /* who holds it was broken */
+            count_notification(store, waiter, (uint16_t)(1u << server->index)); /* NULL: a broken holder */
     pthread_mutex_unlock(&store->mutex);
     if (wakes)
         store->base.env->post_claim(store->base.env->core, claim);
@@ -199,7 +199,7 @@ int64_t hf__redlock_waiters_step(hf__redlock *store, int64_t now_us)
 
 /* ---- watching ---- */
 
-/* A server's store may post at once. */
+/* Calls the servers without the mutex, because they may post at once. */
 void hf__redlock_waiters_watch(hf__redlock *store, hf_claim *claim)
 {
     hf_claim            own = *claim;
@@ -222,7 +222,8 @@ void hf__redlock_waiters_watch(hf__redlock *store, hf_claim *claim)
     }
 }
 
-/* The wait is over, or its next attempt begins anew: a release may never come, where the lease is over before it. */
+/* Frees the waiter here, because the core sends no release if the lease has already ended. A further attempt
+ * registers it again. */
 void hf__redlock_waiters_unwatch(hf__redlock *store, hf_claim *claim)
 {
     hf__redlock_waiters_end(store, &claim->id);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* See redis_bed.h. */
+/* See unit_fixture.h. */
 #include "unit_fixture.h"
 
 #include <stdio.h>
@@ -12,7 +12,7 @@
 redis_server *fixture_server;
 int64_t       fixture_timeout_ms = TIMEOUT_MS;
 
-/* ---- a client of the transport ---- */
+/* ---- a multiplexer and what it needs ---- */
 
 int fixture_try_open(fixture *f, const char *url)
 {
@@ -76,7 +76,6 @@ redisReply *fixture_call(fixture *f, int64_t ms, const char *command, const char
     return reply;
 }
 
-/* The answer is the argument. False: there was none. */
 bool fixture_echo(fixture *f, int64_t ms)
 {
     char        argument[HF_ID_HEX];
@@ -106,7 +105,7 @@ void fixture_await_echo(fixture *f)
     }
 }
 
-/* ---- commands by themselves ---- */
+/* ---- single commands ---- */
 
 static void echo_done(hf__command *command, redisReply *reply, const hf_error *err)
 {

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * What the tests of the Redis store's connection share: a server, a client of the transport, commands with a known
- * answer, and a check that each is completed once and with its own. Failures are cmocka's.
+ * The fixture for tests of the multiplexer: a server, a client, and ECHO commands that record how they were
+ * completed. Failures are reported through cmocka.
  */
 #ifndef HF_TESTS_REDIS_UNIT_FIXTURE_H
 #define HF_TESTS_REDIS_UNIT_FIXTURE_H
@@ -36,17 +36,17 @@ typedef struct fixture {
     hf_error         err;
 } fixture;
 
-/* Whatever it answers, bed_close() follows. */
+/* Call fixture_close() afterwards, whatever this returns. */
 int  fixture_try_open(fixture *f, const char *url);
 void fixture_open(fixture *f, const char *url);
 void fixture_open_proxy(fixture *f, proxy *p);
 void fixture_close(fixture *f);
 
 redisReply *fixture_call(fixture *f, int64_t ms, const char *command, const char *argument);
-bool        fixture_echo(fixture *f, int64_t ms); /* false: no answer; another's answer fails the test */
-void        fixture_await_echo(fixture *f);       /* until it answers */
+bool        fixture_echo(fixture *f, int64_t ms); /* false if there is no reply; a wrong reply fails the test */
+void        fixture_await_echo(fixture *f);       /* repeats ECHO until the server replies */
 
-/* A command by itself. */
+/* An ECHO command with a random argument, and its outcome. */
 typedef struct echo {
     hf__command command;
     char       *text;

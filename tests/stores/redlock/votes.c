@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * What the answers of several servers mean together: every combination of answers of three, four and five servers, held
- * against what must be true of each, and against what must be true of two claims at once.
+ * Checks the invariants of vote counting for every combination of replies from three, four and five servers, and for
+ * two competing claims.
  */
 #include <setjmp.h>
 #include <stdarg.h>
@@ -42,11 +42,11 @@ static void check_outcome(const uint8_t *votes, size_t servers)
     size_t conflict = count_of(votes, servers, HF__VOTE_CONFLICT);
 
     assert_int_equal(outcome == HF__OUTCOME_GRANTED, granted >= majority);
-    if (outcome == HF__OUTCOME_WAIT) /* somebody may answer */
+    if (outcome == HF__OUTCOME_WAIT) /* a server may still reply */
         assert_true(pending + late > 0);
     if (outcome == HF__OUTCOME_NEED_SKIPPED)
         assert_true(skipped > 0 && granted + late < majority && granted + late + skipped >= majority);
-    if (outcome > HF__OUTCOME_GRANTED) { /* it is over: nobody that is left could make it a grant */
+    if (outcome > HF__OUTCOME_GRANTED) { /* the remaining servers cannot make it a grant */
         assert_int_equal(pending, 0);
         assert_true(granted + late + skipped < majority);
     }
@@ -72,7 +72,7 @@ static void every_combination_of_answers(void **state)
     }
 }
 
-/* Each server grants one of two claims at most: never are both granted, whatever the others say. */
+/* Each server grants at most one of the two claims. */
 static void two_claims_are_never_both_granted(void **state)
 {
     (void)state;
@@ -96,7 +96,7 @@ static void found_by_a_release(void **state)
             for (size_t absent = 0; found + absent <= servers; absent++)
                 for (size_t pending = 0; found + absent + pending <= servers; pending++) {
                     int answer = hf__votes_found(servers, found, absent, pending);
-                    if (answer == 1) /* it may have been held: those that have it and those that do not say */
+                    if (answer == 1) /* a majority may have held it */
                         assert_true(servers - absent >= servers / 2 + 1);
                     if (answer == 0)
                         assert_true(servers - absent < servers / 2 + 1);
@@ -110,9 +110,9 @@ static void values_of_a_majority(void **state)
     (void)state;
     int64_t leases[] = {9, 3, 7, 5, 1}, few[] = {9, 8}, times[] = {5, 1, 4, 2, 3};
 
-    assert_int_equal(hf__votes_common(leases, 5, 5), 5); /* three have 5 at least */
+    assert_int_equal(hf__votes_common(leases, 5, 5), 5); /* three values are at least 5 */
     assert_int_equal(hf__votes_common(few, 2, 5), 0);
-    assert_int_equal(hf__votes_soonest(times, 5, 5), 3); /* by then three are over */
+    assert_int_equal(hf__votes_soonest(times, 5, 5), 3); /* three values are at most 3 */
     assert_true(hf__votes_soonest(few, 2, 5) == INT64_MAX);
 }
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* What list, break and check have in common: the keys of a name, and asking. */
+/* Helpers that list, break and check share: the keys of a lock, and blocking calls. */
 #include "stores/redis/admin/admin.h"
 
 #include <string.h>
@@ -11,7 +11,7 @@
 
 #define TRIES 3
 
-/* The name of the key: the URL's prefix and the lock's name. */
+/* The lock's key: the URL's prefix plus its name. */
 static bool key_of(const hf__admin *admin, hf__buffer *key, const char *name, size_t len)
 {
     const hf__redis_config *config = admin->config;
@@ -38,7 +38,7 @@ void hf__admin_keys(const hf__admin *admin, hf__buffer *text, const char *name, 
     hf__buffer_finish(&key);
 }
 
-/* A question whose connection was lost is asked again. What breaks a lock says how many it removed, so it is not. */
+/* Retries after a lost connection. A break is not retried, because its count of removed claims would be wrong. */
 static redisReply *send_text(const hf__admin *admin, const hf__buffer *text, int *status)
 {
     hf_request *request = admin->request;

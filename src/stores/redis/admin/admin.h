@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * What people ask of a server: list, break, check. Each is a conversation of several commands on the caller's thread,
- * inside drive(), with no lock held, so that the caller's functions may be called between the commands. All that comes
- * back was written by others: names, owners and notes are bytes, and numbers may be anything.
+ * The administrative operations: list, break and check. Each runs a series of commands on the caller's thread,
+ * inside drive() and with no lock held, so it can call the caller's callbacks between commands. Other clients wrote
+ * the data that comes back: names, owners and notes are arbitrary bytes, and numbers may have any value.
  */
 #ifndef HF_REDIS_ADMIN_H
 #define HF_REDIS_ADMIN_H
@@ -19,64 +19,65 @@
 
 typedef struct hf__admin {
     hf__node               *node;
-    struct hf__sentinel    *sentinel; /* check only; NULL: there are none */
+    struct hf__sentinel    *sentinel; /* for check; NULL without Sentinels */
     const hf__redis_config *config;
     const hf_store_env     *env;
     hf_request             *request;
 
-    /* In a cluster; each may be NULL. */
-    hf__redirect *redirect; /* what the node said instead of an answer */
-    bool         *stopped;  /* set when the caller wants to hear no more */
-    hf__node    **nodes;    /* list of all names: where they are, `node_count` of them */
+    /* Used in a cluster. Each pointer may be NULL. */
+    hf__redirect *redirect; /* receives a redirection from the node */
+    bool         *stopped;  /* set when the caller's callback asks to stop */
+    hf__node    **nodes;    /* the masters, when all names are listed or checked */
     size_t        node_count;
-    const char   *label; /* check: before each finding */
-    const char   *trial; /* check: what the name of a key of this node ends with */
-    bool          brief; /* check: what is fine is not told */
+    const char   *label; /* check: prefix of each finding */
+    const char   *trial; /* check: a key suffix that hashes to this node */
+    bool          brief; /* check: omit HF_FINE findings */
 } hf__admin;
 
-/* The verbs. The status, which the caller puts into the request; request->err is written. */
+/* These return the request's status and write request->err. */
 int hf__redis_list(const hf__admin *admin);
 int hf__redis_break(const hf__admin *admin);
 int hf__redis_check(const hf__admin *admin);
 
-/* Each of them over the nodes of a cluster that it concerns (look_cluster.c). */
+/* Run a request on the nodes that it concerns (dispatch.c). Each takes its own kind of router. */
 int hf__admin_run_single(hf__router *router, hf_request *request);
 int hf__admin_run_cluster(hf__router *router, hf_request *request);
 
-/* check: what concerns the cluster and not one node of it. The status of asking. */
+/* Reports on the cluster as a whole. Fails only if the node does not reply. */
 int hf__check_cluster(const hf__admin *admin, size_t masters, size_t uncovered);
 
-/* ---- what they have in common */
+/* ---- shared helpers (admin.c) ---- */
 
 #define HF__ADMIN_KEYS 7
 
-/* The keys of a name that looking.lua reads, in its order, and no more: the prefix of the URL comes before each. */
+/* Appends the HF__ADMIN_KEYS keys of a lock, with the URL's prefix, in the order that the list and break scripts
+ * expect. */
 void hf__admin_keys(const hf__admin *admin, hf__buffer *text, const char *name, size_t len);
 
-/* Asks until the request's deadline, and frees `text`. An error of the server is a failure: NULL, and *status says
- * which (request->err has the rest). With a script, `text` began with hf__resp_script(). */
+/* Sends `text`, frees it, and waits until the request's deadline. If `script` is not NULL, hf__resp_script() must
+ * have started `text`. After a failure or an error reply it returns NULL and sets *status and request->err. */
 redisReply *hf__admin_call(const hf__admin *admin, const hf__script *script, hf__buffer *text, int *status);
 
-/* The same, but an error of the server is a reply like others: NULL is no answer at all. */
+/* Like hf__admin_call(), but returns error replies too. */
 redisReply *hf__admin_call_raw(const hf__admin *admin, const hf__script *script, hf__buffer *text, int *status);
 
 /* Like hf__admin_call_raw(), for a command that consists of C strings. */
 redisReply *hf__admin_command(const hf__admin *admin, const char *const words[], int *status);
 
-/* ---- list: what one answer of list.lua says (list_entry.c) */
+/* ---- parsing the reply of list.lua (list_entry.c) ---- */
 
 typedef struct hf__listed_name {
     const char *name;
     size_t      len;
-    size_t      node; /* index in look->nodes */
+    size_t      node; /* index into admin->nodes */
 } hf__listed_name;
 
-/* Tells the entries of the first of `count` names, in order, whose answers are in `reply`. *told: of how many; SIZE_MAX
- * where the caller has enough. HF_OK, HF_EREFUSED: that is no answer. */
+/* Reports the entries of as many of the `count` names as the reply covers. Sets *reported to that number, or to
+ * SIZE_MAX if the caller asks to stop. Returns HF_OK, or HF_EREFUSED for an invalid reply. */
 int hf__list_report(const hf__admin *admin, const redisReply *reply, const hf__listed_name *names, size_t count,
                     size_t *reported);
 
-/* The same of one name whose answer is the one at `place` (from 0), if there is one: else *told is false. */
+/* Reports the entries of the name at index `place` in the reply. Sets *reported to false if the reply is too short. */
 int hf__list_report_one(const hf__admin *admin, const redisReply *reply, size_t place, const hf__listed_name *name,
                         bool *reported);
 

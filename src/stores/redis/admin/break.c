@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* The break verb: one trip, by break.lua. A key that is no lock is refused, not removed. */
+/* The break operation: one call of break.lua. It refuses to remove a key that is not a lock. */
 #include <string.h>
 
 #include "base/error.h"
@@ -11,7 +11,7 @@
 #define SHOWN_NAME 120
 #define SHOWN_TYPE 16
 
-/* An owner's digits, from the claim's id in hexadecimal. */
+/* Writes a claim id as the decimal digits of an owner. */
 static void digits_of(const hf_id *id, char digits[HF__DECIMAL_DIGITS + 1])
 {
     const hf_id    no_client = {{0}};

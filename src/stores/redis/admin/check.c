@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * The check verb: round trip and clock, what INFO and CONFIG say, rights, news, and how safe the way to the server is.
- * What one command may not do, others may: so each failure is a finding, and only a server that does not answer at all
- * ends the check.
+ * The check operation: round trip time, clock, INFO and CONFIG, permissions, notifications and transport security. A
+ * denied command becomes a finding, because others may still be allowed. The check fails only if the server does not
+ * reply.
  */
 #include "stores/redis/admin/check.h"
 
@@ -21,10 +21,10 @@
 typedef struct round_trips {
     int64_t best_us;
     int64_t worst_us;
-    int64_t ahead_us; /* the server's clock before ours, as the quickest trip tells it */
+    int64_t ahead_us; /* the server's clock minus the local one, from the fastest round trip */
 } round_trips;
 
-/* The server's clock; false: that was no time. */
+/* Parses a TIME reply. Returns false if it is invalid. */
 static bool read_time(const redisReply *reply, int64_t *server_us)
 {
     if (reply->type != REDIS_REPLY_ARRAY || reply->elements != 2)
@@ -33,7 +33,7 @@ static bool read_time(const redisReply *reply, int64_t *server_us)
     return *server_us > 0;
 }
 
-/* *told becomes false where the server will not say its time, which is a finding then. */
+/* If the server denies TIME, this reports a finding and sets *known to false. */
 static int measure(hf__check *check, round_trips *trips, bool *known)
 {
     int status = HF_OK;
@@ -80,7 +80,7 @@ static void report_trips(hf__check *check, const round_trips *trips)
                          (double)apart_us / 1e6);
 }
 
-/* The value of a setting; false: the server will not say. */
+/* Copies the value of a setting. Returns false if it is unavailable. */
 static bool config_get(hf__check *check, const char *setting, char *text, size_t size)
 {
     int         status;
@@ -134,7 +134,7 @@ static void report_notifications(hf__check *check)
         hf__check_report(check, HF_NOTABLE, "news", "waiters poll, and get in later than they could: %s", reason);
 }
 
-/* Who can reach the server can take and break locks. */
+/* Any client with access to the server can take and break locks. */
 static void report_access(hf__check *check)
 {
     const hf__redis_config *config = check->admin->config;

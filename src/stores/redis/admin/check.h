@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * The parts of the check verb: what the server says of itself (check_info.c), what this user may do there
- * (check_rights.c), what Sentinels say of it (check_sentinel.c), and the rest (check.c). Each finding says what it is
- * and what that means for locks.
+ * The parts of the check operation: INFO (check_info.c), the user's permissions (check_permissions.c), Sentinels
+ * (check_sentinel.c), the cluster (check_cluster.c) and the rest (check.c). Each finding states a fact and its
+ * consequence for locks.
  */
 #ifndef HF_REDIS_CHECK_H
 #define HF_REDIS_CHECK_H
@@ -13,32 +13,32 @@ enum hf__saves { HF__SAVES_UNKNOWN = 0, HF__SAVES_NEVER, HF__SAVES_SOMETIMES };
 
 typedef struct hf__check {
     const hf__admin *admin;
-    bool             stopped;            /* the caller has enough */
+    bool             stopped;            /* the caller wants no more findings */
     int64_t          now_s;              /* the server's clock */
-    char             fsync[16];          /* appendfsync; "": the server does not say */
-    char             min_replicas[16];   /* min-replicas-to-write; the same */
-    int              saves;              /* enum hf__saves: snapshots by themselves */
-    char             publish_error[160]; /* why scripts may not publish; "": they may */
+    char             fsync[16];          /* appendfsync; "" if unknown */
+    char             min_replicas[16];   /* min-replicas-to-write; "" if unknown */
+    int              saves;              /* enum hf__saves: automatic snapshots */
+    char             publish_error[160]; /* why scripts may not publish; "" if they may */
 } hf__check;
 
-/* Tells a finding. */
+/* Reports a finding. */
 void hf__check_report(hf__check *check, int severity, const char *topic, const char *format, ...)
     __attribute__((format(printf, 4, 5)));
 
-/* Tells that the server will not, and why. */
+/* Reports an error reply, or an unexpected one, as a finding. */
 void hf__check_refused(hf__check *check, int severity, const char *topic, const redisReply *reply);
 
-/* From the answer to INFO. */
+/* Reports the findings from an INFO reply. */
 void hf__check_info(hf__check *check, const char *info);
 
-/* A field of INFO as text ("" where there is none), and as a number (0). */
+/* Return a field of INFO as text or as a number. A missing field gives "" or 0. */
 const char *hf__info_text(const char *info, const char *field, char *text, size_t size);
 int64_t     hf__info_number(const char *info, const char *field);
 
-/* What Sentinels say; where look->sentinel is there. */
+/* Reports on the Sentinels. admin->sentinel must be set. */
 void hf__check_sentinels(hf__check *check);
 
-/* By a script. HF_OK, or the failure: no answer. */
+/* Runs check.lua. Fails only if the server does not reply. */
 int hf__check_permissions(hf__check *check);
 
 #endif

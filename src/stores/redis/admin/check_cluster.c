@@ -5,7 +5,7 @@
 
 #include "stores/redis/admin/check.h"
 
-/* A setting, or "". */
+/* Copies the value of a setting, or "" if it is unavailable. */
 static void setting(const hf__admin *admin, const char *name, char *text, size_t size)
 {
     int         status;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* What a server's INFO means for locks. INFO may be asked where CONFIG may not, so as much as can be comes from it. */
+/* Findings from INFO. Servers often allow INFO but deny CONFIG, so the check uses INFO wherever it can. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -64,7 +64,7 @@ static void report_version(hf__check *check, const char *info)
                          "the server is still loading its data: until that is done nothing can be taken or released");
 }
 
-/* Locks have an end, so that the volatile policies throw them away first. */
+/* Lock keys have a TTL, so the volatile-* policies evict them first. */
 static void report_eviction(hf__check *check, const char *info)
 {
     char    policy[32], size[32], used[32];
@@ -122,8 +122,8 @@ static void report_aof(hf__check *check, const char *fsync)
             *fsync != '\0' ? "synced when the system likes" : "synced how often the server does not say");
 }
 
-/* Without a file of either kind held locks are gone after a restart, but their holders believe in them until their next
- * renewal, and others get in beside them. */
+/* Without persistence, a restart loses all locks. Their holders notice only at the next renewal, and other clients
+ * can acquire them in the meantime. */
 static void report_persistence(hf__check *check, const char *info)
 {
     int64_t saved_s = hf__info_number(info, "rdb_last_save_time"), age_s = check->now_s - saved_s;
@@ -149,7 +149,7 @@ static void report_persistence(hf__check *check, const char *info)
                          "failed: with stop-writes-on-bgsave-error the server refuses all writes, releases too");
 }
 
-/* A master that is cut off from its replicas goes on granting, while another one may be made of them. */
+/* A master that is cut off from its replicas keeps granting locks, while one of them may be promoted. */
 static void report_min_replicas(hf__check *check)
 {
     if (strcmp(check->min_replicas, "0") == 0)
@@ -161,7 +161,7 @@ static void report_min_replicas(hf__check *check)
         hf__check_report(check, HF_FINE, "min-replicas", "min-replicas-to-write is %s", check->min_replicas);
 }
 
-/* ?replicas=. */
+/* Checks that enough replicas are connected for ?replicas=. */
 static void report_confirming(hf__check *check, int64_t connected)
 {
     int required = check->admin->config->replicas;

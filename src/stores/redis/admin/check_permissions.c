@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: MIT */
-/* What this user may do on the server, by check.lua, and whether the server takes a write at all. */
+/* Uses check.lua to test the user's permissions, and whether the server accepts writes. */
 #include <stdio.h>
 #include <string.h>
 
 #include "base/name.h"
 #include "stores/redis/admin/check.h"
 
-#define SAMPLE "holdfast doctor" /* the lock whose keys are asked about; nothing is written there */
+#define SAMPLE "holdfast doctor" /* permissions are tested on this lock's keys, without writing them */
 
-/* The parts of the script's answer. */
+/* The fields of the script's reply. */
 enum { TRIAL, PUBLISH_ERROR, MISSING, OPTIONAL, DENIED, PARTS };
 
 static void add_text(hf__buffer *text, const char *a, const char *b, const char *c)
@@ -57,7 +57,7 @@ static redisReply *run_script(const hf__admin *admin, int *status)
     return hf__admin_call_raw(admin, &hf__script_check, &text, status);
 }
 
-/* "SET, GET", cut where it is too long. */
+/* Writes "SET, GET", truncated to fit. */
 static const char *join(const redisReply *list, char *text, size_t size)
 {
     size_t used = 0;

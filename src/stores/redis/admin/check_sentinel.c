@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * What Sentinels mean for locks: whether enough of them answer and agree, whether they could switch at all, how long
- * that would take, and whether this machine could follow them to where they announce the others.
+ * Findings about Sentinels: whether enough of them reply and agree, whether they can fail over, how long that takes,
+ * and whether this machine can reach the replicas at their announced addresses.
  */
 #include "stores/redis/admin/check.h"
 
@@ -16,8 +16,8 @@
 #include "stores/redis/net/socket.h"
 #include "stores/redis/sentinel/sentinel.h"
 
-#define SLOW_DOWN_MS 10000 /* leases are 30 s where nothing else was said, and renewed each 10 s */
-#define TRY_MS 1000        /* to reach one replica */
+#define SLOW_DOWN_MS 10000 /* the default lease of 30 s is renewed every 10 s */
+#define TRY_MS 1000        /* timeout for reaching one replica */
 
 /* ---- the Sentinels ---- */
 
@@ -49,7 +49,7 @@ static void report_sentinels(hf__check *check, const hf__sentinel_report *report
                          "%zu of %zu answer; not as they should: %s", responders, report->configured, others);
 }
 
-/* What they say of themselves; the first that answers speaks for all. */
+/* The first Sentinel that names a master represents all of them. */
 static const hf__sentinel_info *first_info(const hf__sentinel_report *report)
 {
     for (size_t i = 0; i < report->count; i++)
@@ -90,7 +90,7 @@ static void report_times(hf__check *check, const hf__sentinel_info *info)
 
 /* ---- the replicas ---- */
 
-/* Whether a connection and a hello get there. */
+/* Whether the client can connect and run the handshake. */
 static bool is_reachable(const hf__check *check, const char *host, const char *port)
 {
     const hf__redis_host target = {.name = (char *)host, .port = (char *)port};
@@ -109,7 +109,7 @@ static bool is_reachable(const hf__check *check, const char *host, const char *p
     }
     if (conn != NULL)
         reached = state == HF__CONNECTION_OPEN ||
-                  hf__connection_server_info(conn)->replica; /* it says no because of what it is */
+                  hf__connection_server_info(conn)->replica; /* a replica fails the handshake */
     hf__connection_reset(conn);
     hf__endpoint_finish(&endpoint);
     return reached;
@@ -124,7 +124,7 @@ static const char *field(const redisReply *reply, const char *name)
     return NULL;
 }
 
-/* The replicas, as a Sentinel announces them; NULL: it did not say. */
+/* Returns one Sentinel's reply to SENTINEL REPLICAS, or NULL. */
 static redisReply *fetch_replicas(const hf__check *check, size_t which)
 {
     const hf__redis_config *config = check->admin->config;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * What people ask of a cluster: one name is asked about at the node that has its slot, all names at every master in
- * turn, and the check looks at the cluster as a whole and then at each master.
+ * Picks the nodes for an administrative request. In a cluster, a request for one name goes to the slot's owner, and
+ * a listing of all names visits every master. A check examines the cluster as a whole and then each master.
  */
 #include <stdint.h>
 #include <stdio.h>
@@ -33,7 +33,7 @@ static int slot_of(const hf__admin *admin, int *slot)
     return HF_OK;
 }
 
-/* Until the node that is asked has the slot, and all of its keys: ASK and TRYAGAIN pass. */
+/* Retries until a node has the slot and all of the lock's keys. ASK and TRYAGAIN are temporary. */
 static int run_for_name(hf__admin *admin, hf__cluster *cluster)
 {
     hf_request  *request = admin->request;
@@ -65,7 +65,7 @@ static int run_for_name(hf__admin *admin, hf__cluster *cluster)
     return status;
 }
 
-/* What a key's name must end with to be in one of this node's slots. */
+/* Finds a key suffix that hashes to one of the node's slots. */
 static void find_trial(hf__cluster *cluster, const hf__node *node, char *text, size_t size)
 {
     bool here = false;
@@ -79,7 +79,7 @@ static void find_trial(hf__cluster *cluster, const hf__node *node, char *text, s
     }
 }
 
-/* The cluster as a whole, then each master; of all but the first what is fine is left out. */
+/* Checks the cluster and then each master. Only the first master reports its HF_FINE findings. */
 static int check_masters(hf__admin *admin, hf__cluster *cluster, size_t uncovered)
 {
     bool stopped = false;

@@ -26,7 +26,6 @@ void hf__check_report(hf__check *check, int severity, const char *topic, const c
         *check->admin->stopped = true;
 }
 
-/* The server answered, and will not: that is a finding, and the check goes on. */
 void hf__check_refused(hf__check *check, int severity, const char *topic, const redisReply *reply)
 {
     hf_error err;

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * The list verb. A name that is given costs one trip. All names are found by SCAN, never KEYS, in three rounds (zsets,
- * hashes, strings): by the names of the keys that stand beside locks, and by the shape of what may be a lock itself. So
- * Redisson's locks and those of plain clients are seen as well as ours. Then the names are asked for, many in one trip.
+ * The list operation. Listing one name takes one round trip. To list all names, the client uses SCAN (never KEYS) in
+ * three passes: zsets, hashes and strings. It recognizes a lock by the names of its companion keys or by the shape
+ * of its value, so it also finds the locks of Redisson and of plain clients. It then fetches the details in batches.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -13,14 +13,14 @@
 #include "stores/redis/admin/admin.h"
 #include "stores/redis/connection/errors.h"
 
-#define SCAN_COUNT "2000"      /* keys that one SCAN looks at */
-#define BATCH 50               /* names that are asked for in one trip */
-#define BYTES_MAX (128u << 20) /* of names: whatever the server says */
+#define SCAN_COUNT "2000"      /* keys examined per SCAN */
+#define BATCH 50               /* names fetched per round trip */
+#define BYTES_MAX (128u << 20) /* limit on the memory for names */
 
-/* A name that was found; its bytes follow. */
+/* A lock name that the scan has found. */
 typedef struct found_name {
     UT_hash_handle hh;
-    size_t         node; /* index in look->nodes, where there are several */
+    size_t         node; /* index into admin->nodes in a cluster */
     size_t         len;
     char           name[];
 } found_name;
@@ -29,10 +29,10 @@ typedef struct search {
     const hf__admin *admin;
     found_name      *names;
     size_t           count;
-    size_t           bytes; /* that they take */
-    size_t           pages; /* of scans */
-    size_t           node;  /* which is looked at */
-    bool             typed; /* the server can scan for a type */
+    size_t           bytes; /* memory used by the names */
+    size_t           pages; /* SCAN replies so far */
+    size_t           node;  /* the node being scanned */
+    bool             typed; /* the server supports SCAN ... TYPE */
 } search;
 
 static int found_add(search *s, const char *name, size_t len)
@@ -69,7 +69,7 @@ static void found_free(search *s)
     }
 }
 
-/* The key of a lock: without the URL's prefix it is the name. Other prefixes are other people's. */
+/* Strips the URL's prefix from a lock's key and adds the name. Keys with another prefix are ignored. */
 static int add_key(search *s, const char *key, size_t len)
 {
     const char *prefix = s->admin->config->prefix;
@@ -87,8 +87,8 @@ static int add_key(search *s, const char *key, size_t len)
     return status;
 }
 
-/* "{N}" is the tag of N, and of the name "{N}": list.lua tells which of them it is. The tag of any other name with a
- * brace is the name itself. */
+/* The tag "{N}" can belong to the name N or to the name "{N}". Both are added, and list.lua finds out which exists.
+ * Any other name with a brace is its own tag. */
 static int add_tagged(search *s, const char *tag, size_t len)
 {
     int status = HF_OK;
@@ -98,7 +98,7 @@ static int add_tagged(search *s, const char *tag, size_t len)
     return status == HF_OK && memchr(tag, '{', len) != NULL ? add_key(s, tag, len) : status;
 }
 
-/* A zset that may belong to a lock, by its key's name. */
+/* Derives a lock name from the key of a zset, if the key matches the layout. */
 static int add_companion_key(search *s, const char *key, size_t len)
 {
     static const char *const words[] = {"redisson_lock_timeout:", "holdfast_wake:"};
@@ -115,8 +115,8 @@ static int add_companion_key(search *s, const char *key, size_t len)
     return HF_OK;
 }
 
-/* The question of list.lua, before and after its keys. Where all names of a cluster are looked at, the keys are of many
- * slots of one node, so that they may not be named as keys: they follow as arguments. */
+/* A listing of a whole cluster passes keys of many slots to list.lua. Redis does not allow these as KEYS, so they
+ * are passed at the end of ARGV. */
 static bool has_many_slots(const hf__admin *admin)
 {
     return admin->config->cluster && admin->request->name == NULL;
@@ -143,7 +143,7 @@ static void end_script(const hf__admin *admin, hf__buffer *text, const char *act
         add_words(text, action, layout);
 }
 
-/* Of the keys of a page those that are locks by what is in them. */
+/* Adds those keys of a page whose values have the shape of a lock. */
 static int add_locks(search *s, const redisReply *keys)
 {
     hf__buffer  text = {.bytes = NULL};
@@ -187,7 +187,7 @@ static bool all_text(const redisReply *reply)
     return true;
 }
 
-/* The next page of a scan; `cursor` becomes "0" after the last. */
+/* Scans the next page. `cursor` becomes "0" after the last one. */
 static int scan_page(search *s, const char *type, char cursor[32])
 {
     hf__buffer  text = {.bytes = NULL};
@@ -218,7 +218,7 @@ static int scan_page(search *s, const char *type, char cursor[32])
     return status;
 }
 
-/* SCAN has TYPE since 6.0. Without it each round sees all keys, and finds the same. */
+/* SCAN has had TYPE since Redis 6.0. Without it, each pass sees all keys and the result is the same. */
 static bool scans_types(const hf__admin *admin)
 {
     hf__server_info info;
@@ -227,7 +227,7 @@ static bool scans_types(const hf__admin *admin)
     return info.version[0] == '\0' || strtol(info.version, NULL, 10) >= 6;
 }
 
-/* A scan visits every key, and there may be many: then the time does not suffice, which is no fault of the server. */
+/* A scan visits every key, so a large database can exceed the deadline even if the server is healthy. */
 static int find_all(search *s)
 {
     static const char *const types[] = {"zset", "hash", "string"};
@@ -257,7 +257,7 @@ static int name_order(const void *a, const void *b)
     return order != 0 ? order : (one->len > two->len) - (one->len < two->len);
 }
 
-/* One trip with list.lua's question for these names; the answer, or NULL. */
+/* Runs list.lua for these names. Returns the reply, or NULL. */
 static redisReply *fetch_names(const hf__admin *admin, const hf__listed_name *names, size_t count, int *status)
 {
     bool        plain = admin->config->layout == HF__LAYOUT_PLAIN;
@@ -271,7 +271,7 @@ static redisReply *fetch_names(const hf__admin *admin, const hf__listed_name *na
     return hf__admin_call(admin, &hf__script_list, &text, status);
 }
 
-/* What each node says of its names among these, in their order. */
+/* Fetches from each node its share of these names, in order. */
 static int fetch_across(const hf__admin *admin, const hf__listed_name *names, size_t count, redisReply **replies)
 {
     hf__listed_name *some = calloc(count, sizeof *some);
@@ -293,7 +293,7 @@ static int fetch_across(const hf__admin *admin, const hf__listed_name *names, si
     return status;
 }
 
-/* For some names of several nodes, in order (look_cluster.c). *told as for hf__list_tell(). */
+/* Reports names from several nodes, in order. Sets *reported like hf__list_report(). */
 static int show_across(const hf__admin *admin, const hf__listed_name *names, size_t count, size_t *reported)
 {
     redisReply **replies = calloc(admin->node_count, sizeof(redisReply *));
@@ -320,7 +320,7 @@ static int show_across(const hf__admin *admin, const hf__listed_name *names, siz
     return status;
 }
 
-/* *told becomes how many of the names were told of, or SIZE_MAX where the caller has enough. */
+/* Sets *reported to the number of names reported, or to SIZE_MAX if the caller asks to stop. */
 static int show(const hf__admin *admin, const hf__listed_name *names, size_t count, size_t *reported)
 {
     redisReply *reply;
@@ -356,7 +356,7 @@ static int show_found(search *s)
     return status;
 }
 
-/* At each node in turn. */
+/* Scans each node in turn. */
 static int find_across(search *s)
 {
     const hf__admin *all = s->admin;

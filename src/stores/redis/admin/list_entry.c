@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * From an answer of list.lua to entries. Nothing in it is trusted to have the shape that the script gives it: a server,
- * or what stands before it, may answer anything.
+ * Turns a reply of list.lua into entries. The shape of the reply is not trusted, because a server or a proxy may
+ * send anything.
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -18,26 +18,26 @@
 #define UUID_LEN (HF__UUID_TEXT - 1)
 #define FENCE_US INT64_C(1000000000000000) /* a fence above this is a time (2001 and later) */
 
-/* The places in the answer of one name; list.lua says what stands there. */
+/* The fields of one name's reply. list.lua describes them. */
 enum { SHAPE, LEFT, FENCE, TOTAL, GRANTS, QUEUE, WAKE, FOREIGN_WAITERS, FIELDS };
 
-/* What a client tells of itself. */
+/* The parsed info of one client. */
 typedef struct client_info {
     UT_hash_handle hh;
     hf_holder      holder;
-    const char    *uuid; /* in the reply */
+    const char    *uuid; /* points into the reply */
 } client_info;
 
 typedef struct reporter {
     const hf__admin  *admin;
-    const redisReply *name; /* the answer */
+    const redisReply *name; /* the reply for the current name */
     client_info      *clients;
-    hf_entry          entry; /* what all of this name have in common */
+    hf_entry          entry; /* the fields that all entries of this name share */
     const char       *shape;
     bool              more;
 } reporter;
 
-/* Text of a reply; "" where it is none. */
+/* Returns element i as a string, or "" if it is not one. */
 static const char *text_at(const redisReply *list, size_t i, size_t *len)
 {
     const redisReply *item = i < list->elements ? list->element[i] : NULL;
@@ -47,7 +47,7 @@ static const char *text_at(const redisReply *list, size_t i, size_t *len)
     return text ? item->str : "";
 }
 
-/* A number of a reply, also one in text; 0 where it is none. */
+/* Returns element i as a number, or 0 if it is not numeric. */
 static int64_t number_at(const redisReply *list, size_t i)
 {
     return i < list->elements ? hf__reply_number(list->element[i], 0) : 0;
@@ -67,7 +67,7 @@ static void clients_read(reporter *r, const redisReply *list)
         const char  *uuid = text_at(list, i, &len), *info = text_at(list, i + 1, &info_len);
         client_info *client = len == UUID_LEN ? calloc(1, sizeof *client) : NULL;
         if (client == NULL)
-            continue; /* its claims are shown without it */
+            continue; /* its claims are listed without client info */
         client->uuid = uuid;
         hf__reply_holder(&client->holder, info, info_len);
         HASH_ADD_KEYPTR(hh, r->clients, client->uuid, UUID_LEN, client);
@@ -86,7 +86,8 @@ static void clients_free(reporter *r)
     }
 }
 
-/* Who an owner is. Of a client that tells nothing the owner itself is shown: in other clients' logs it can be found. */
+/* Looks up an owner's client info. If there is none, the note shows the owner, which can be found in that client's
+ * logs. */
 static void owner_describe(const reporter *r, hf_holder *holder, const char *owner, size_t len)
 {
     client_info *client = NULL;
@@ -105,16 +106,16 @@ static void owner_describe(const reporter *r, hf_holder *holder, const char *own
 
 static int64_t left_of(int64_t ms)
 {
-    return ms < 0 ? HF_LEASE_MAX_MS : ms; /* no end */
+    return ms < 0 ? HF_LEASE_MAX_MS : ms; /* negative: no expiry */
 }
 
-/* A fence is the time of its grant, where nothing else pushed it ahead. */
+/* A fence is the time of its grant, unless an earlier fence has pushed it ahead. */
 static int64_t since_of(int64_t fence_us)
 {
     return fence_us >= FENCE_US ? fence_us / HF_US_PER_MS : 0;
 }
 
-/* The claim's id: what the script made of it, or what is in the owner. */
+/* Uses the claim id from the script, or else the one in the owner. */
 static void claim_write(hf_entry *entry, const char *owner, size_t owner_len, const char *id, size_t id_len)
 {
     hf_id claim;
@@ -130,7 +131,7 @@ static void report(reporter *r, const hf_entry *entry)
     r->more = r->more && r->admin->request->each(entry, r->admin->request->each_arg);
 }
 
-/* Who stands at `i` of a list: his owner, and his claim's id after it. */
+/* Reads the owner at index i and the claim id after it. */
 static void read_owner(const reporter *r, hf_entry *entry, const redisReply *list, size_t i)
 {
     size_t      owner_len, id_len;
@@ -140,7 +141,7 @@ static void read_owner(const reporter *r, hf_entry *entry, const redisReply *lis
     claim_write(entry, owner, owner_len, id, id_len);
 }
 
-/* What was said of this one claim stands for what its client says of all. */
+/* A claim's own note overrides that of its client. */
 static void read_note(hf_entry *entry, const redisReply *list, size_t i)
 {
     size_t      len;
@@ -188,7 +189,7 @@ static void report_queue(reporter *r, int64_t *place)
     }
 }
 
-/* What a member of the wake list has after its owner says what it waits for: nothing, "write", or how many permits. */
+/* The suffix of a wake list member says what the claim waits for. It is empty, ":write" or a number of permits. */
 static void wake_describe(hf_entry *entry, const char *rest)
 {
     entry->weight = 1;
@@ -234,7 +235,7 @@ static void kind_read(reporter *r)
     r->entry.limit = r->entry.kind == HF_KIND_SEMAPHORE ? number_at(r->name, TOTAL) : 0;
 }
 
-/* A plain lock: its key is a token. Whose, is only told by our own. */
+/* Reports a plain lock, whose value is a token. Only Holdfast's tokens identify their holder. */
 static void report_token(reporter *r)
 {
     const redisReply *grants = list_at(r->name, GRANTS);
@@ -256,13 +257,13 @@ static void report_token(reporter *r)
     report(r, &entry);
 }
 
-/* Redisson's clients wait without a place: that they hear its channel is all that is known of them. */
+/* Redisson's waiters are in no queue. They are visible only as subscribers of the lock's channel. */
 static void report_foreign_waiters(reporter *r, int64_t place)
 {
     int64_t count = number_at(r->name, FOREIGN_WAITERS);
 
     if (list_at(r->name, GRANTS)->elements == 0)
-        return; /* they have not left yet */
+        return; /* the lock is free; they just have not unsubscribed yet */
     for (int64_t i = 0; i < count && r->more; i++) {
         hf_entry entry = r->entry;
         entry.mode = entry.kind == HF_KIND_SEMAPHORE ? HF_MODE_COUNTED : HF_MODE_EXCLUSIVE;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* The key that says who a client is. */
+/* The key that describes a client. See client_info.h. */
 #include "stores/redis/connection/client_info.h"
 
 #include <inttypes.h>
@@ -12,7 +12,7 @@
 #define TTL_MS 90000
 #define RETRY_MS 10000
 
-/* Refused or lost: somebody sees less for a while. */
+/* After a failure, other clients only see fewer details until the retry. */
 static void write_done(hf__command *command, redisReply *reply, const hf_error *err)
 {
     hf__client_info *info = command->owner;
@@ -25,7 +25,7 @@ static void write_done(hf__command *command, redisReply *reply, const hf_error *
     atomic_store(&info->in_flight, false);
 }
 
-/* A line may not end early. */
+/* Cuts the text at a line break, which would shift the following fields. */
 static void add_line(hf__buffer *text, const char *line, bool last)
 {
     size_t len = line != NULL ? strcspn(line, "\r\n") : 0;

@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * Who this client is, as others see it: one key with a TTL, holdfast_client:<uuid>. It is written along with a verb
- * that is sent anyway, before it, when the key is older than a third of its life. Nothing depends on it but what "busy"
- * and the list can say.
+ * Describes this client to other clients in one key with a TTL, holdfast_client:<uuid>. When a third of the TTL has
+ * passed, a SET goes out ahead of the next operation. Only "busy" messages and listings depend on the key.
  */
 #ifndef HF_REDIS_CLIENT_INFO_H
 #define HF_REDIS_CLIENT_INFO_H
@@ -16,26 +15,26 @@
 
 typedef struct hf__client_info {
     char                 uuid[HF__UUID_TEXT];
-    hf__buffer           text;  /* the command */
-    hf__buffer           value; /* what it writes */
+    hf__buffer           text;  /* the SET command */
+    hf__buffer           value; /* the key's value */
     hf__command          command;
-    atomic_bool          in_flight; /* `command` is the connection's */
+    atomic_bool          in_flight; /* the multiplexer owns `command` */
     atomic_int_least64_t due_us;
 } hf__client_info;
 
-/* False: no memory. */
+/* Returns false if out of memory. */
 bool hf__client_info_init(hf__client_info *info, const hf_store_env *env);
 
-/* After the connection was closed. */
+/* Call after the multiplexer has shut down. */
 void hf__client_info_finish(hf__client_info *info);
 
-/* The server may be another one, which does not know of us: it is told with the next verb. */
+/* Makes the next operation write the key again, because the server may have changed. */
 void hf__client_info_invalidate(hf__client_info *info);
 
-/* How much of `who` there is before the client's note. */
+/* The offset of the client's note in `value`. */
 size_t hf__client_info_note_offset(const hf__client_info *info);
 
-/* The command to be sent before a verb's own, which is then sent; NULL: the key is young enough. From any thread. */
+/* Returns a command that the caller must send ahead of its own, or NULL if the key is fresh. Thread-safe. */
 hf__command *hf__client_info_due(hf__client_info *info, int64_t now_us, int64_t deadline_us);
 
 #endif

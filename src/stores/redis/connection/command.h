@@ -10,23 +10,23 @@
 #include <hiredis/hiredis.h>
 #include <holdfast.h>
 
-/* One command; the submitter's memory until done() is called. */
+/* The submitter owns the command and keeps it valid until done() is called. */
 typedef struct hf__command hf__command;
 struct hf__command {
-    const char *text; /* in RESP, `len` bytes; the submitter's until done() */
+    const char *text; /* `len` bytes of RESP, valid until done() */
     size_t      len;
     int64_t     deadline_us;
 
-    /* Called once, on whichever thread drives, with no lock held. `reply` is the callee's to free (freeReplyObject);
-     * NULL: no answer came, and err says why. `maybe_sent` then says whether the server may have run it. An error of
-     * the server is a reply. */
+    /* Called once, on the thread that drives, with no lock held. The callee frees `reply` with freeReplyObject(). A
+     * server error is a reply too. If `reply` is NULL, `err` has the reason, and `maybe_sent` says whether the
+     * server may have run the command. */
     void (*done)(hf__command *command, redisReply *reply, const hf_error *err);
     void *owner;
-    bool  blocks;     /* WAIT: nothing is sent behind it before its answer; Valkey 9 may leave that unread */
-    bool  is_release; /* a release: sent over a connection that fell silent as well, while there is no new one */
+    bool  blocks;     /* WAIT: later commands are held back until its reply, as Valkey 9 may leave them unread */
+    bool  is_release; /* also sent over a silent connection while there is no new one */
     bool  maybe_sent;
 
-    hf__command *next; /* the connection's own */
+    hf__command *next; /* private to the multiplexer */
 };
 
 #endif

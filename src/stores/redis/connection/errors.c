@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * The errors of Redis and Valkey. An error inside a script comes as it is from newer servers, and from older ones
- * behind "ERR Error running script"; so their words are looked for anywhere in the text.
+ * The error replies of Redis and Valkey. Newer servers pass on an error inside a script unchanged, while older ones
+ * prefix it with "ERR Error running script". Patterns therefore match anywhere in the text.
  */
 #include "stores/redis/connection/errors.h"
 
@@ -15,14 +15,14 @@
 typedef struct cause {
     const char *pattern;
     int         status;
-    bool        reconnect; /* another server may have its place by now */
+    bool        reconnect; /* another server may be the master by now */
     const char *text;
 } cause;
 
 #define ACL_LINE "; docs/stores/redis.md has the ACL line that suffices"
 
-/* The first one that is found counts. An unknown command's error repeats the words behind it, and one about rights the
- * user's name; either may look like any other. */
+/* The first match wins. Errors about unknown commands and permissions come first, because they quote arguments or a
+ * user name, which could match any other pattern. */
 static const cause causes[] = {
     {"unknown command", HF_EREFUSED, false,
      "it does not know a command that locks need (renamed, switched off, or not a Redis server)"},
@@ -79,7 +79,7 @@ int hf__reply_error(hf__multiplexer *mux, const redisReply *reply, hf_error *err
     char         address[160], message[SHOWN];
 
     hf__multiplexer_address(mux, address, sizeof address);
-    hf__name_show(reply->str, reply->len, message, sizeof message); /* foreign text */
+    hf__name_show(reply->str, reply->len, message, sizeof message); /* untrusted text */
     if (found == NULL)
         return hf__fail(err, HF_EREFUSED, "the Redis server %s refused: %s", address, message);
     if (found->reconnect)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* What a server's answers mean: its errors as a status, a cause and a remedy; and what clients say of themselves. */
+/* Translates a server's error replies into a status, a cause and a remedy. */
 #ifndef HF_REDIS_ERRORS_H
 #define HF_REDIS_ERRORS_H
 
@@ -9,11 +9,11 @@
 
 #include "stores/redis/connection/multiplexer.h"
 
-/* `reply` is an error of the server. HF_EUNREACHABLE: it will pass, ask again; else it will not by itself. Also tells
- * the connection where the server is not the one to talk to. err->text says what, which server, and what to do. */
+/* `reply` is an error reply. Returns HF_EUNREACHABLE if the error is transient, and another status if a retry will
+ * not help. Makes the multiplexer reconnect if the server is no longer the master. */
 int hf__reply_error(hf__multiplexer *mux, const redisReply *reply, hf_error *err);
 
-/* The same where an answer has no shape that was asked for. */
+/* Reports a reply that does not have the expected shape. */
 int hf__reply_unexpected(hf__multiplexer *mux, hf_error *err);
 
 #endif

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* See pump.h. The mutex guards the list of parts and which of them steps; it is never held during a step. */
+/* The mutex guards the list of sources and `stepping`. It is never held during a step. See event_loop.h. */
 #include "stores/redis/connection/event_loop.h"
 
 #include <errno.h>
@@ -18,21 +18,21 @@
 #include "base/thread.h"
 
 #define INITIAL_CAPACITY 8
-#define FALLBACK_POLL_MS 100 /* no memory to poll all: the rest is looked at so often */
+#define FALLBACK_POLL_MS 100 /* timeout if the poll set cannot grow to hold all sources */
 
 struct hf__event_loop {
     pthread_t         thread;
-    int               fd;           /* rung to end the poll */
-    atomic_bool       wake_pending; /* since the poll before */
+    int               fd;           /* eventfd that interrupts the poll */
+    atomic_bool       wake_pending; /* `fd` was written since the last poll */
     atomic_bool       stop;
     pthread_mutex_t   mutex;
     pthread_cond_t    stepped;
     hf__event_source *sources;
     hf__event_source *stepping;
 
-    /* The thread's own. */
+    /* Private to the loop's thread. */
     uint64_t       round;
-    struct pollfd *fds; /* our own first, then those of the parts in the order in which they were gathered */
+    struct pollfd *fds; /* the eventfd, then the sources' descriptors */
     size_t         capacity;
 };
 
@@ -46,7 +46,7 @@ static void wake(hf__event_loop *loop)
         ;
 }
 
-/* First the bell, then the flag: who rings between the two is heard by the steps that follow. */
+/* Reads the eventfd before clearing the flag. The steps that follow pick up a wake between the two. */
 static void clear_wake(hf__event_loop *loop)
 {
     uint64_t value;
@@ -56,7 +56,7 @@ static void clear_wake(hf__event_loop *loop)
     atomic_store(&loop->wake_pending, false);
 }
 
-/* The next part of this round that has something to do; under the mutex. */
+/* Returns the next source that has work in this iteration. The caller holds the mutex. */
 static hf__event_source *next_source(hf__event_loop *loop, int64_t now_us)
 {
     hf__event_source *source;
@@ -88,7 +88,7 @@ static void step_sources(hf__event_loop *loop)
     pthread_mutex_unlock(&loop->mutex);
 }
 
-/* Room for one more than `count`. */
+/* Makes space for count + 1 descriptors. */
 static bool reserve(hf__event_loop *loop, size_t count)
 {
     size_t         capacity = loop->capacity * 2;
@@ -104,7 +104,7 @@ static bool reserve(hf__event_loop *loop, size_t count)
     return true;
 }
 
-/* What to poll, how many, and until when. A part that was removed is polled no more. */
+/* Fills loop->fds from the current sources and sets *due_us. Returns the number of descriptors. */
 static size_t build_poll_set(hf__event_loop *loop, int64_t *due_us)
 {
     hf__event_source *source;
@@ -128,7 +128,7 @@ static size_t build_poll_set(hf__event_loop *loop, int64_t *due_us)
     return count;
 }
 
-/* By descriptor: parts may have come and gone meanwhile, and what they are told is a hint. */
+/* Matches by descriptor, because sources may have been added or removed during the poll. */
 static void distribute_events(hf__event_loop *loop, size_t count)
 {
     hf__event_source *source;
@@ -141,7 +141,7 @@ static void distribute_events(hf__event_loop *loop, size_t count)
     pthread_mutex_unlock(&loop->mutex);
 }
 
-/* poll()'s clock stops during suspend, so long waits are cut in slices; an idle pump sleeps without an end. */
+/* poll()'s clock stops during suspend, so long waits are cut into slices. An idle loop sleeps without a timeout. */
 static void poll_sources(hf__event_loop *loop)
 {
     int64_t         due_us, left_us;

@@ -1,15 +1,15 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * The one background thread of a store. It sees to what no caller's thread sees to: answers of commands that nobody
- * drives, news when nobody dozes, and what is to be done at a time. Whoever has such work is a part.
+ * The store's only background thread. It does the work that no calling thread does: it reads the replies to undriven
+ * commands, reads notifications when no thread dozes, and runs timers. Each such job is an event source.
  *
- * A part steps: it does what is due and says what it waits for next, a descriptor and a time. It steps once when it is
- * added, when its descriptor is ready, when its time has come, and when it was woken; also for no reason. A step must
- * not block, since the other parts wait meanwhile.
+ * A source's step function does the work that is due and names a descriptor and a time to wait for. The loop calls
+ * it when the source is added, when the descriptor is ready, when the time has come, after a wake, and sometimes
+ * spuriously. A step must not block, because that would delay the other sources.
  *
- * A descriptor may be closed by another thread while the pump polls it: what poll() says of it is a hint, so a part
- * looks at its own state under its own lock first. When somebody else reads from the descriptor now, the part
- * names none (fd -1) until it is woken.
+ * Another thread may close a descriptor while the loop polls it. Poll events are therefore only hints, and a source
+ * checks its own state under its own lock. While another thread reads from the descriptor, the source sets fd to -1
+ * until it is woken.
  */
 #ifndef HF_REDIS_EVENT_LOOP_H
 #define HF_REDIS_EVENT_LOOP_H
@@ -25,33 +25,34 @@ typedef struct hf__event_loop hf__event_loop;
 
 typedef struct hf__event_source hf__event_source;
 struct hf__event_source {
-    /* Set by the owner. `poll`: in: revents of what the last step asked for, 0 where nothing came; out: fd (-1: none)
-     * and events. Returns when to step again at the latest (hf__now_us), HF_NEVER_US: when woken. Runs on the pump's
-     * thread, with no lock held, and may take any of its owner's. */
+    /* Set by the owner. On entry, `poll` has the revents for the previous request, or 0. The step sets fd (-1: none)
+     * and events. It returns the latest time for the next step (hf__now_us), or HF_NEVER_US. It runs on the loop's
+     * thread with no lock held, and may take its owner's locks. */
     int64_t (*step)(void *arg, struct pollfd *poll);
     void *arg;
 
-    /* The pump's own; zero at first. */
+    /* Private to the event loop; initially zero. */
     int64_t           due_us;
     atomic_bool       woken;
     struct pollfd     poll;
-    uint64_t          round; /* in which it was looked at */
+    uint64_t          round; /* the last iteration that examined this source */
     hf__event_source *prev, *next;
 };
 
-/* Starts the thread. HF_OK, HF_EEXHAUSTED. */
+/* Starts the thread. Returns HF_OK or HF_EEXHAUSTED. */
 int hf__event_loop_open(hf__event_loop **loop, hf_error *err);
 
-/* After all parts were removed. NULL is allowed. */
+/* Call after all sources have been removed. NULL is allowed. */
 void hf__event_loop_close(hf__event_loop *loop);
 
-/* The part is the owner's memory until it was removed. */
+/* The source must stay valid until it is removed. */
 void hf__event_loop_add(hf__event_loop *loop, hf__event_source *source);
 
-/* When it returns the part does not step and will not. Not from a step, nor with a lock held that a step takes. */
+/* Waits for a running step of the source to end. Do not call it from the source's step, or with a lock that a step
+ * takes. */
 void hf__event_loop_remove(hf__event_loop *loop, hf__event_source *source);
 
-/* The part steps soon. From any thread, with any lock held; cheap when it was woken already. */
+/* Schedules a step. Any thread may call it, with any lock held. It is cheap if a wake is already pending. */
 void hf__event_loop_wake(hf__event_loop *loop, hf__event_source *source);
 
 #endif

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * One thread drives several connections: it leads each of them that nobody leads, sends to all before it waits for any,
- * and waits in one poll(). Of a connection that another thread leads it is a follower, which is told by an eventfd,
- * since it sleeps in a poll() and not in its park. See conn.h and conn_parts.h.
+ * The thread leads each multiplexer that has no leader, sends on all of them, and then waits in one poll(). Where
+ * another thread leads, it is a follower. It is woken through an eventfd, because it sleeps in poll() and not in a
+ * park.
  */
 #include "stores/redis/connection/group.h"
 
@@ -15,24 +15,24 @@
 #include "stores/redis/connection/multiplexer_state.h"
 
 #define DEFER_US (5 * HF_US_PER_MS)
-#define SLICE_US (100 * HF_US_PER_MS) /* poll()'s clock does not count suspend, and a connection may be closing */
+#define SLICE_US (100 * HF_US_PER_MS) /* poll()'s clock stops in suspend, and a multiplexer may shut down */
 
 typedef struct member {
     hf__multiplexer *mux;
     hf__follower     follower;
     struct pollfd    want;
-    int64_t          due_us; /* of its commands, or of its opening */
+    int64_t          due_us; /* next deadline of a command or of connecting */
     bool             leads;
 } member;
 
 typedef struct driver {
     const hf__group *group;
     member           members[HF__GROUP_MAX];
-    int64_t          decide_us; /* HF_NEVER_US: it is not ready */
-    bool             follows;   /* it does not lead all of them */
+    int64_t          decide_us; /* HF_NEVER_US until the request is ready */
+    bool             follows;   /* another thread leads at least one multiplexer */
 } driver;
 
-/* What is to be polled for one that is led. */
+/* Works out what to poll for on one multiplexer, and until when. */
 static void update_poll(member *m)
 {
     hf__multiplexer *mux = m->mux;
@@ -40,7 +40,7 @@ static void update_poll(member *m)
     m->want = (struct pollfd){.fd = -1};
     m->due_us = mux->queue.due_us;
     if (m->leads && mux->conn == NULL && mux->queue.head < mux->queue.tail && mux->pause_us < m->due_us)
-        m->due_us = mux->pause_us; /* then a link is made */
+        m->due_us = mux->pause_us; /* the next connection attempt */
     if (!m->leads || mux->conn == NULL)
         return;
     if (mux->opening) {
@@ -56,7 +56,7 @@ static void update_poll(member *m)
         m->want.fd = hf__connection_fd(mux->conn);
 }
 
-/* Under the mutex: a free lead is taken; of another's it is told. */
+/* Takes the lead if it is free, and registers as a follower otherwise. The caller holds the mutex. */
 static void lead_or_follow(driver *d, member *m)
 {
     hf__multiplexer *mux = m->mux;
@@ -89,7 +89,7 @@ static void step_member(driver *d, member *m)
     pthread_mutex_unlock(&mux->mutex);
 }
 
-/* What was submitted by the completions of this round goes out before the wait. */
+/* Sends the commands that completions submitted in this iteration, before the thread waits. */
 static void flush_all(const driver *d)
 {
     for (size_t i = 0; i < d->group->count; i++) {
@@ -102,7 +102,7 @@ static void flush_all(const driver *d)
     }
 }
 
-/* What is ready is decided when its time is over; or at once where another thread reads a part of what is to come. */
+/* Decides a ready request after the linger time, or at once if another thread reads some of the remaining replies. */
 static void decide_in_time(driver *d)
 {
     const hf__group *group = d->group;
@@ -154,8 +154,8 @@ static void wait_for_any(driver *d)
         clear_wake(group->wake_fd);
 }
 
-/* Under the mutex: what is pending is of commands that were driven, and are done for him who drove. The pump comes to
- * it a little later, if nobody else does: so it is woken a few times a second, and not after each round. */
+/* If only replies that their driver no longer needs are pending, the event loop reads them a little later, unless
+ * the next driver does. This avoids waking the loop after every round. The caller holds the mutex. */
 static bool defer_reading(hf__multiplexer *mux)
 {
     const hf__pipeline *queue = &mux->queue;

@@ -7,22 +7,22 @@
 
 #define HF__GROUP_MAX 16
 
-/* What is driven over several connections at once; see hf__conns_drive(). */
+/* A request that spans several multiplexers. */
 typedef struct hf__group {
     hf__multiplexer   *muxes[HF__GROUP_MAX];
     size_t             count;
-    const atomic_bool *finished; /* as in hf__conn_drive() */
-    const atomic_bool *ready;    /* it may be finished any time: by decide(), or by what is still to come */
-    void (*decide)(void *arg);   /* finishes what is ready */
+    const atomic_bool *finished; /* as in hf__multiplexer_drive() */
+    const atomic_bool *ready;    /* the outcome is known: decide() or further replies will finish it */
+    void (*decide)(void *arg);   /* finishes a request that is ready */
     void   *arg;
     int64_t until_us;
     int64_t started_us;
-    int64_t linger_us; /* what is ready is left for as long again as it took, and so long at most, for what comes */
-    int     wake_fd;   /* an eventfd that no other driver has meanwhile */
+    int64_t linger_us; /* a ready request waits half its elapsed time for more replies, up to this */
+    int     wake_fd;   /* an eventfd that only this driver uses */
 } hf__group;
 
-/* Drives commands that were submitted to several connections, until they are finished: leads each connection that
- * nobody leads, with one poll() for all of them, and is told by eventfd of what other threads complete. */
+/* Drives until the request is finished. The thread leads every multiplexer that has no leader, with one poll() for
+ * all. Other leaders wake it through the eventfd. */
 void hf__group_drive(const hf__group *group);
 
 #endif

@@ -1,5 +1,10 @@
 /* SPDX-License-Identifier: MIT */
-/* Who drives: submitting, leading, following, handing over, and the pump's part. See conn.h and conn_parts.h. */
+/*
+ * The first half of this file is the I/O: connecting, sending, receiving and completing commands. The second half
+ * decides which thread does it. See multiplexer.h, and multiplexer_state.h for the roles.
+ *
+ * Static functions are called with the mutex held, unless they take it themselves. They may release it temporarily.
+ */
 #include "stores/redis/connection/multiplexer.h"
 
 #include <errno.h>
@@ -18,17 +23,17 @@
 
 #define BATCH 64
 #define WAKES 64
-#define UNSENT_MAX (1u << 20) /* what is in the link's buffer cannot be taken back when its deadline has passed */
-#define STALE_MS 500          /* a place that moves is doubted when an answer takes so long */
-#define STALE_REPEAT_MS 250   /* as long as it lasts */
-#define IDLE_US 500           /* a link that was silent for so long is looked at before it is used */
+#define UNSENT_MAX (1u << 20) /* bytes buffered at once; a buffered command cannot be withdrawn at its deadline */
+#define STALE_MS 500          /* a reply that takes this long marks a movable endpoint stale */
+#define STALE_REPEAT_MS 250   /* and again at this interval */
+#define IDLE_US 500           /* a connection that was idle this long is checked before use */
 
-/* Ten new connections a second while nothing works, and three at once before that. */
+/* Rate limit for connection attempts: ten per second, after a burst of three. */
 #define CONNECT_INTERVAL_MS 100
 #define CONNECT_BURST 3
 
-#define PAUSE_MS 50      /* between two tries, where commands wait for the place to be told */
-#define PAUSE_POLL_MS 10 /* and so often is looked whether it was */
+#define PAUSE_MS 50      /* between connection attempts while commands wait for a new address */
+#define PAUSE_POLL_MS 10 /* how often the leader checks whether the pause has ended */
 
 #define RECHECK_US (2 * HF_US_PER_MS)
 
@@ -40,11 +45,11 @@ void hf__multiplexer_remove_follower(hf__multiplexer *mux, hf__follower *followe
     follower->listed = false;
 }
 
-/* Ends the sleep of a follower that is off the list and was told its word. In two steps: how, and then, perhaps without
- * the mutex and when the follower is gone already, the act. */
+/* How to wake a follower. It is a copy, because the wake may happen after the mutex is released and the follower is
+ * gone. */
 typedef struct wake_target {
     const hf__park *park;
-    int             fd; /* -1: the park */
+    int             fd; /* -1: use the park */
 } wake_target;
 
 static wake_target wake_target_of(const hf__follower *follower)
@@ -62,7 +67,7 @@ static void wake(wake_target target)
         ;
 }
 
-/* Tells those followers whose commands are done. */
+/* Wakes the followers whose commands are done. */
 static void wake_finished(hf__multiplexer *mux)
 {
     wake_target   wakes[WAKES];
@@ -76,7 +81,7 @@ static void wake_finished(hf__multiplexer *mux)
                 continue;
             hf__multiplexer_remove_follower(mux, follower);
             wakes[count] = wake_target_of(follower);
-            if (wakes[count].fd >= 0) /* at once: when the mutex is free the descriptor may be closed, and another's */
+            if (wakes[count].fd >= 0) /* wake now: after the unlock the descriptor may be closed and reused */
                 wake(wakes[count]);
             else
                 count++;
@@ -91,7 +96,7 @@ static void wake_finished(hf__multiplexer *mux)
     } while (count == WAKES);
 }
 
-/* Completes without an answer, and wakes who waited for it. */
+/* Completes commands without a reply, and wakes the threads that wait for them. */
 static void fail_commands(hf__multiplexer *mux, hf__command *list, const hf_error *cause)
 {
     hf_error copy = *cause;
@@ -133,9 +138,9 @@ void hf__multiplexer_expire(hf__multiplexer *mux)
     fail_commands(mux, list, &err);
 }
 
-/* ---- the end of a link ---- */
+/* ---- losing a connection ---- */
 
-/* The link is of no use any more; torn down now, or by whoever has a role. */
+/* Marks the connection unusable. The leader tears it down. */
 static void mark_broken(hf__multiplexer *mux, const hf_error *cause)
 {
     if (mux->conn == NULL || mux->broken)
@@ -159,7 +164,7 @@ static void drop_previous(hf__multiplexer *mux)
     mux->release_sent = false;
 }
 
-/* Sends what undoes an attempt over the silent link, if there is one. No answer is awaited there. */
+/* Copies releases to the silent previous connection, if there is one. Their replies are not read. */
 static void send_releases_on_previous(hf__multiplexer *mux, hf__command *const *commands, size_t count)
 {
     for (size_t i = 0; mux->previous != NULL && i < count; i++) {
@@ -168,20 +173,21 @@ static void send_releases_on_previous(hf__multiplexer *mux, hf__command *const *
         mux->release_sent = hf__connection_queue(mux->previous, commands[i]->text, commands[i]->len) &&
                             hf__connection_flush(mux->previous, NULL) == HF_OK &&
                             !hf__connection_has_unsent(mux->previous);
-        if (!mux->release_sent) /* it has ended, or takes no more: what it cannot send would only pile up */
+        if (!mux->release_sent) /* closed or full: further releases would only pile up */
             drop_previous(mux);
     }
 }
 
-/* Whether releases may be sent over the link after it was given up. They may arrive late, so not for a majority: there
- * a claim asks again after a round that took its votes back. */
+/* Whether releases may use the connection after it was given up. They may arrive late, which Redlock cannot allow:
+ * there a claim tries again after a round has undone its votes. */
 static bool keeps_for_releases(const hf__multiplexer *mux)
 {
     return mux->silent && !mux->server_moved && !mux->config->is_redlock_server;
 }
 
-/* Of a broken link, by whoever leads. What was sent is in doubt; what was not goes over the next one. The reset is made
- * first: what the server has not read by then it will not run. A silent link is kept, to undo what was run. */
+/* The leader tears down a broken connection. Sent commands fail with an unknown outcome, and unsent ones wait for
+ * the next connection. The reset comes first, so that the server does not run commands that it has not read yet. A
+ * silent connection is kept for releases. */
 static void tear_down(hf__multiplexer *mux)
 {
     hf__connection *conn = mux->conn, *to_reset = conn;
@@ -190,7 +196,7 @@ static void tear_down(hf__multiplexer *mux)
 
     if (conn == NULL || !mux->broken)
         return;
-    if (mux->sending) { /* for a moment: sending does not wait */
+    if (mux->sending) { /* the sender never blocks, so this is brief */
         pthread_mutex_unlock(&mux->mutex);
         sched_yield();
         pthread_mutex_lock(&mux->mutex);
@@ -203,22 +209,22 @@ static void tear_down(hf__multiplexer *mux)
     }
     forget_conn(mux);
     list = hf__pipeline_take_sent(&mux->queue);
-    hf__connection_mark_stale(conn); /* it may be gone without the mutex */
+    hf__connection_mark_stale(conn); /* `conn` may be freed once the mutex is released */
     pthread_mutex_unlock(&mux->mutex);
     hf__connection_reset(to_reset);
     pthread_mutex_lock(&mux->mutex);
     fail_commands(mux, list, &cause);
 }
 
-/* ---- a new link ---- */
+/* ---- connecting ---- */
 
-/* When a new link may be made. */
+/* The earliest time at which the rate limit allows a connection. */
 static int64_t next_connect_us(const hf__multiplexer *mux)
 {
     return mux->rate_limit_us - (CONNECT_BURST - 1) * CONNECT_INTERVAL_MS * HF_US_PER_MS;
 }
 
-/* There is no connection. Where the place may be told anew, what is to be sent waits for that. */
+/* Connecting has failed. Commands wait if a new address may be announced, and fail otherwise. */
 static void pause_or_fail(hf__multiplexer *mux)
 {
     hf_error cause = mux->cause;
@@ -229,7 +235,7 @@ static void pause_or_fail(hf__multiplexer *mux)
         fail_commands(mux, hf__pipeline_take_all(&mux->queue), &cause);
 }
 
-/* Of whoever leads. */
+/* Called by the leader. */
 static void sleep_in_pause(hf__multiplexer *mux, int64_t now_us, int64_t until_us)
 {
     int64_t poll_us = hf__after_ms(now_us, PAUSE_POLL_MS);
@@ -242,7 +248,7 @@ static void sleep_in_pause(hf__multiplexer *mux, int64_t now_us, int64_t until_u
     hf__multiplexer_expire(mux);
 }
 
-/* New connections have a pace. A server that was there is waited for so long; one that was not is still away. */
+/* The rate limit was hit. If the last attempt failed, the server counts as still down. Otherwise the commands wait. */
 static void throttle_connect(hf__multiplexer *mux)
 {
     if (mux->connect_failed)
@@ -276,7 +282,6 @@ static void start_connect(hf__multiplexer *mux, int64_t until_us)
     pause_or_fail(mux);
 }
 
-/* A link was opened. */
 static void on_connected(hf__multiplexer *mux)
 {
     mux->opening = mux->connect_failed = false;
@@ -291,8 +296,7 @@ static void on_connected(hf__multiplexer *mux)
     atomic_fetch_add(&mux->generation, 1);
 }
 
-/* When the silence of a server that owes an answer, or a connection, makes its place doubtful; HF_NEVER_US: it does
- * not. */
+/* When an overdue reply or connection makes the endpoint stale, or HF_NEVER_US. */
 static int64_t stale_due_us(const hf__multiplexer *mux)
 {
     int64_t stale_us = hf__after_ms(mux->opening ? mux->started_us : mux->last_reply_us, STALE_MS);
@@ -316,7 +320,7 @@ static void continue_connect(hf__multiplexer *mux, int64_t until_us)
 {
     hf__connection *conn = mux->conn;
     struct pollfd   want;
-    bool            may_move = mux->endpoint->on_stale != NULL; /* it may be left meanwhile */
+    bool            may_move = mux->endpoint->on_stale != NULL; /* the address may change during the wait */
     int64_t         due_us, slice_us = hf__after_ms(hf__now_us(), HF__SOCKET_SLICE_MS);
     hf_error        err;
     int             state;
@@ -348,18 +352,18 @@ static void continue_connect(hf__multiplexer *mux, int64_t until_us)
 
 /* ---- sending ---- */
 
-/* Moves unsent commands into the link's buffer. False: there was none. */
+/* Moves unsent commands into the connection's buffer. Returns false if it moved none. */
 static bool buffer_commands(hf__multiplexer *mux)
 {
     hf__command *command;
     size_t       bytes = 0;
 
-    if (mux->queue.head == mux->queue.sent) /* the server owed us nothing so far */
+    if (mux->queue.head == mux->queue.sent) /* no reply was outstanding */
         mux->last_reply_us = hf__now_us();
     while (bytes < UNSENT_MAX && mux->queue.head >= mux->blocked &&
            (command = hf__pipeline_unsent(&mux->queue)) != NULL) {
         if (!hf__connection_queue(mux->conn, command->text, command->len))
-            break; /* no memory: when there is some again, or its deadline passes */
+            break; /* out of memory: retried until the command's deadline */
         bytes += command->len;
         hf__pipeline_sent(&mux->queue);
         if (command->blocks)
@@ -394,8 +398,8 @@ void hf__multiplexer_flush(hf__multiplexer *mux)
         hf__event_loop_wake(mux->loop, &mux->source);
 }
 
-/* What a server that went away leaves behind: a link that looks open, and would swallow a command. Only where nobody
- * has a role but the caller. */
+/* Drops an idle connection that the server has closed, which would otherwise lose a command. No other thread may be
+ * the leader. */
 static void check_idle(hf__multiplexer *mux)
 {
     hf__connection *conn = mux->conn;
@@ -410,7 +414,7 @@ static void check_idle(hf__multiplexer *mux)
 
 /* ---- receiving ---- */
 
-/* Hands up to BATCH answers to their commands. False: there are no more, or what came is no answer. */
+/* Passes up to BATCH replies to their commands. Returns true if more may be waiting. */
 static bool dispatch_replies(hf__multiplexer *mux)
 {
     redisReply     *replies[BATCH];
@@ -426,7 +430,7 @@ static bool dispatch_replies(hf__multiplexer *mux)
         count++;
     pthread_mutex_lock(&mux->mutex);
     mux->last_reply_us = hf__now_us();
-    if (mux->server_moved) { /* meanwhile: they stay in doubt */
+    if (mux->server_moved) { /* replies from the old server do not count */
         for (size_t i = 0; i < count; i++)
             freeReplyObject(replies[i]);
         return false;
@@ -500,9 +504,10 @@ void hf__multiplexer_step(hf__multiplexer *mux, int64_t until_us, bool readable)
     tear_down(mux);
 }
 
-/* ---- the pump's part ---- */
+/* ---- the event source ---- */
 
-/* What the pump waits for: answers and the end of opening where nobody leads, room for what is unsent in any case. */
+/* The event loop polls for replies and connection progress only if there is no leader. It always polls for POLLOUT
+ * if data is unsent. */
 static int64_t loop_poll_for(hf__multiplexer *mux, struct pollfd *want)
 {
     int64_t due_us = mux->queue.due_us, stall_us;
@@ -530,7 +535,8 @@ static int64_t loop_poll_for(hf__multiplexer *mux, struct pollfd *want)
     return due_us;
 }
 
-/* Who drove has left, and nobody waits for what is pending: the next one who drives may read it on his way. */
+/* The last driver has left, and no thread waits for the pending replies. The next driver can read them along the
+ * way. */
 static bool reading_is_deferred(const hf__multiplexer *mux)
 {
     return !mux->leading && !mux->opening && !mux->broken && !mux->unsent && mux->conn != NULL &&
@@ -559,7 +565,7 @@ static int64_t loop_step(void *arg, struct pollfd *poll)
             hf__multiplexer_hand_over(mux);
     }
     mux->loop_due_us = loop_poll_for(mux, poll);
-    /* Nothing to poll and something to do: a link is to be made, or a broken one to be cleared away. */
+    /* There is work but no descriptor to poll: a connection must be opened, or a broken one torn down. */
     if (!mux->leading && (mux->broken || (mux->conn == NULL && mux->queue.head < mux->queue.tail)))
         mux->loop_due_us = mux->broken || mux->pause_us < mux->loop_due_us ? mux->pause_us : mux->loop_due_us;
     pthread_mutex_unlock(&mux->mutex);
@@ -584,7 +590,7 @@ static hf__multiplexer *mux_new(const hf__redis_config *config, hf__endpoint *en
     mux->loop_due_us = HF_NEVER_US;
     pthread_mutex_init(&mux->mutex, NULL);
     hf__pipeline_init(&mux->queue);
-    /* Until a server has told its time: one that has the same wall clock. */
+    /* Until the server reports its time, assume that it has the same wall clock. */
     atomic_init(&mux->offset_us, hf__wall_us() - hf__now_us());
     return mux;
 }
@@ -631,7 +637,7 @@ int hf__multiplexer_new_lazy(hf__multiplexer **result, const hf__redis_config *c
     return HF_OK;
 }
 
-/* Completes what there is, until no thread is inside any more. */
+/* Fails pending commands until all drivers have left. */
 static void drain(hf__multiplexer *mux)
 {
     const struct timespec moment = {.tv_nsec = 1000000};
@@ -667,7 +673,7 @@ void hf__multiplexer_free(hf__multiplexer *mux)
         hf__connection_reset(mux->conn);
     else
         hf__connection_close(mux->conn);
-    if (mux->release_sent) /* that may be on its way */
+    if (mux->release_sent) /* a reset could discard that release */
         hf__connection_close(mux->previous);
     else
         hf__connection_reset(mux->previous);
@@ -741,7 +747,7 @@ void hf__multiplexer_hand_over(hf__multiplexer *mux)
     wake(target);
 }
 
-/* Sleeps while another thread leads. True: finished, and the mutex is not held any more. */
+/* Sleeps while another thread leads. Returns true, with the mutex released, if the command has finished. */
 static bool follow(hf__multiplexer *mux, const atomic_bool *finished, int64_t until_us)
 {
     hf__follower me = {.finished = finished, .listed = true};
@@ -824,7 +830,7 @@ redisReply *hf__multiplexer_call(hf__multiplexer *mux, const char *text, size_t 
     return call.reply;
 }
 
-/* ---- what is known of the server ---- */
+/* ---- server state ---- */
 
 bool hf__multiplexer_is_open(hf__multiplexer *mux)
 {
@@ -855,7 +861,7 @@ void hf__multiplexer_switch_server(hf__multiplexer *mux, const hf_error *cause)
     mark_broken(mux, cause);
     mux->server_moved = mux->conn != NULL;
     mux->rate_limit_us = mux->pause_us = 0;
-    mux->info.run_id[0] = '\0'; /* news may be the first to be there */
+    mux->info.run_id[0] = '\0'; /* the listener may reach the new server first */
     if (!mux->leading)
         hf__event_loop_wake(mux->loop, &mux->source);
     pthread_mutex_unlock(&mux->mutex);
@@ -886,7 +892,7 @@ int64_t hf__multiplexer_offset_us(const hf__multiplexer *mux)
     return atomic_load(&mux->offset_us);
 }
 
-/* The server read its clock between sent_us and now. An estimate that agrees with that is as good as a new one. */
+/* The server read its clock between sent_us and now. An estimate that is consistent with that is kept. */
 void hf__multiplexer_update_clock(hf__multiplexer *mux, int64_t server_us, int64_t sent_us)
 {
     int64_t now_us = hf__now_us(), offset_us = atomic_load(&mux->offset_us);

@@ -1,17 +1,18 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * The commands of all threads of a client over one connection.
+ * Carries the commands of all threads of a client over one connection.
  *
- * Commands are written in the order in which they are submitted, and answered in that order. Whoever needs an answer
- * drives: he writes what is pending and reads until his own command is done, completing those of the others on the way
- * (leader and followers). What nobody drives is read by the store's pump. No command waits longer than its deadline:
- * then it completes without an answer, and what comes for it later is thrown away, while the connection goes on. Only a
- * server from which nothing came for a whole server timeout, or an answer that is no RESP, ends the connection; it is
- * reset, not closed, so that the server does not run what is still on its way. One that fell silent is kept until there
- * is a new one: requests may still arrive there, so releases are sent over it as well.
+ * Commands are written and answered in the order of submission. A thread that needs a reply drives the multiplexer:
+ * it writes pending commands and reads until its own is done, completing those of other threads on the way
+ * (leader/followers). The event loop reads the replies that no thread drives.
  *
- * Locks: conn->mutex, held for moments, never in a system call that blocks and never when done() is called. done() may
- * submit again.
+ * A command that reaches its deadline completes without a reply. Its late reply is discarded, and the connection
+ * stays open. The multiplexer gives up a connection only if the server is silent for a whole server timeout or sends
+ * invalid RESP. It resets the connection, so that the server does not run commands that are still in transit. A
+ * silent connection is kept until a new one is open: attempts may still arrive through it, so releases are sent
+ * there too.
+ *
+ * Locks: mux->mutex is held briefly, never during a blocking system call or done(). done() may submit commands.
  */
 #ifndef HF_REDIS_MULTIPLEXER_H
 #define HF_REDIS_MULTIPLEXER_H
@@ -31,64 +32,65 @@
 
 typedef struct hf__multiplexer hf__multiplexer;
 
-/* Connects and says hello; blocks until deadline_us at most. What is given must outlive it. */
+/* Connects and runs the handshake, blocking until deadline_us at most. The arguments must outlive the multiplexer. */
 int  hf__multiplexer_new(hf__multiplexer **mux, const hf__redis_config *config, hf__endpoint *endpoint,
                          const hf_store_env *env, hf__event_loop *loop, int64_t deadline_us, hf_error *err);
-/* The same without connecting, so that it does not block: the first command does. */
+/* Like hf__multiplexer_new(), but does not block. The first command connects. */
 int  hf__multiplexer_new_lazy(hf__multiplexer **mux, const hf__redis_config *config, hf__endpoint *endpoint,
                               const hf_store_env *env, hf__event_loop *loop, hf_error *err);
-/* In two steps: ended, all that is pending is completed without an answer, and nothing is taken any more; freed. The
- * second makes the first where that was not. NULL is allowed. */
+/* Shutdown fails all pending commands and rejects new ones. Freeing shuts down first if necessary. NULL is allowed. */
 void hf__multiplexer_shutdown(hf__multiplexer *mux);
 void hf__multiplexer_free(hf__multiplexer *mux);
 
-/* `driven`: the caller calls hf__conn_drive() at once, until command->deadline_us; nothing is sent before. Else it is
- * sent now, and the pump sees to its answer. done() may be called before this returns. done() itself may submit (with
- * `driven` only what the same driver goes on waiting for), but not drive. */
+/*
+ * With `driven`, the caller must call hf__multiplexer_drive() at once, until command->deadline_us, and that call
+ * sends the command. Otherwise it is sent now and the event loop reads the reply. done() may run before this
+ * returns. done() may submit but not drive, and may pass `driven` only if the same driver keeps waiting for that
+ * command.
+ */
 void hf__multiplexer_submit(hf__multiplexer *mux, hf__command *command, bool driven);
 
-/* Several in one write, in this order. With `driven` the driver waits for `finished` alone: what he does not wait for
- * goes before what he waits for, so that it costs no trip of its own. */
+/* Submits several commands in order, for one write. A driver waits only for its `finished` flag, so put any other
+ * commands first. They then cost no extra round trip. */
 void hf__multiplexer_submit_all(hf__multiplexer *mux, hf__command *const *commands, size_t count, bool driven);
 
-/* Until *finished, which a done() sets as the last thing it does (the driver's memory may be gone after that). From
- * until_us on, what has not been answered is completed without an answer; so what sets it must have deadlines of
- * until_us or earlier, and *finished is true when this returns. Hands the driving over before it returns. */
+/* Does the I/O until *finished is true, then passes the lead on. A done() sets the flag as its last action, because
+ * the driver's memory may be gone afterwards. The commands that set it must have deadlines no later than until_us,
+ * when overdue commands are failed. */
 void hf__multiplexer_drive(hf__multiplexer *mux, const atomic_bool *finished, int64_t until_us);
 
-/* Whether there is a connection that works, as far as is known. */
+/* Whether the connection is open and not known to be broken. */
 bool hf__multiplexer_is_open(hf__multiplexer *mux);
 
-/* Submits, drives, and returns the reply; NULL: err says why. For conversations: list, break, check. */
+/* Submits a command, drives it and returns the reply. Returns NULL and sets `err` on failure. */
 redisReply *hf__multiplexer_call(hf__multiplexer *mux, const char *text, size_t len, int64_t deadline_us,
                                  hf_error *err);
 
-/* The server showed that it is not the one to talk to (READONLY): what is pending is answered or in doubt, and the next
- * command goes over a new connection, after the name was resolved again. From any thread, also inside a done(). */
+/* Drops the connection because the server is the wrong one (READONLY). Sent commands get their reply or fail with an
+ * unknown outcome. The next command resolves the name and connects again. Any thread may call this, also in done(). */
 void hf__multiplexer_reconnect(hf__multiplexer *mux);
 
-/* The server is elsewhere by now (hf__at_set() was called). The same, and the next connection is made at once; a
- * connection that is being made is given up. What was sent is in doubt from this moment on, also where its answer has
- * come and was not read. */
+/* Call after hf__endpoint_set(). Drops the connection, even one that is still opening, and allows a new one at once.
+ * All sent commands fail with an unknown outcome, even if their replies have arrived unread. */
 void hf__multiplexer_switch_server(hf__multiplexer *mux, const hf_error *cause);
 
-/* The same where nobody comes to this connection's place any more: what was not sent is completed as well, without an
- * answer. Not inside a done(). */
+/* Like hf__multiplexer_switch_server(), for a server without a successor: unsent commands fail too. Do not call it
+ * in done(). */
 void hf__multiplexer_abandon(hf__multiplexer *mux, const hf_error *cause);
 
-/* What the server last connected to said of itself. */
+/* Copies the server info from the latest handshake. */
 void hf__multiplexer_server_info(hf__multiplexer *mux, hf__server_info *info);
 
-/* How often a new connection was made since the first. */
+/* Increases with each new connection. */
 uint64_t hf__multiplexer_generation(const hf__multiplexer *mux);
 
-/* The server's clock minus ours (hf__now_us), in microseconds, as estimated when we last heard of it. */
+/* The latest estimate of the server's clock minus hf__now_us(), in microseconds. */
 int64_t hf__multiplexer_offset_us(const hf__multiplexer *mux);
 
-/* An answer told the server's time: corrects the estimate. sent_us: before the command was submitted. */
+/* Corrects that estimate with a server time from a reply. sent_us was taken before the command was submitted. */
 void hf__multiplexer_update_clock(hf__multiplexer *mux, int64_t server_us, int64_t sent_us);
 
-/* For error texts: "host:port" or the socket's path of the server last connected to. */
+/* "host:port" or the socket path of the latest connection, for error messages. */
 const char *hf__multiplexer_address(hf__multiplexer *mux, char *text, size_t size);
 
 #endif

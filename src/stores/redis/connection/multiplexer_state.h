@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * The inside of a connection, for conn.c (who drives) and traffic.c (what a driver does).
+ * The state of a multiplexer, for its two kinds of driver: multiplexer.c drives one, and group.c drives several.
  *
- * Two roles, each had by one thread at a time, without the mutex while it is in a system call: who leads connects and
- * reads; who sends writes. Whoever has the mutex and finds a role free may take it. The link is replaced only by who
- * leads while nobody sends.
+ * There are two roles, each held by one thread at a time. The leader connects and reads, and the sender writes. Both
+ * release the mutex during system calls. A thread that holds the mutex may take a free role. Only the leader
+ * replaces the connection, and only while there is no sender.
  */
 #ifndef HF_REDIS_MULTIPLEXER_STATE_H
 #define HF_REDIS_MULTIPLEXER_STATE_H
@@ -21,14 +21,14 @@ typedef struct hf__follower hf__follower;
 struct hf__follower {
     hf__park           park;
     const atomic_bool *finished;
-    const int         *wake_fd; /* NULL: it sleeps in its park; else it is told by this eventfd */
+    const int         *wake_fd; /* the eventfd that wakes it; NULL if it sleeps in `park` */
     hf__follower      *prev, *next;
     bool               listed;
 };
 
 enum hf__follower_state {
-    HF__FOLLOWER_FINISHED = 1, /* it is off the list, and needs the connection no more */
-    HF__FOLLOWER_LEADS = 2,    /* it is off the list, and should look whether it leads */
+    HF__FOLLOWER_FINISHED = 1, /* removed from the list; its command is done */
+    HF__FOLLOWER_LEADS = 2,    /* removed from the list; it should try to take the lead */
 };
 
 struct hf__multiplexer {
@@ -37,53 +37,53 @@ struct hf__multiplexer {
     const hf_store_env     *env;
     hf__event_loop         *loop;
     hf__event_source        source;
-    atomic_int              drivers; /* threads in hf__conn_drive() */
+    atomic_int              drivers; /* number of threads that drive */
     atomic_int_least64_t    offset_us;
     atomic_uint_least64_t   generation;
 
-    pthread_mutex_t mutex; /* of all that follows */
+    pthread_mutex_t mutex; /* guards the fields below */
     hf__pipeline    queue;
     hf__follower   *followers;
     bool            leading, sending, closing;
-    int64_t         loop_due_us;    /* when the pump looks by itself */
-    int64_t         defer_until_us; /* before that the pump leaves alone what is pending: nobody waits for it */
-    uint64_t        undriven;       /* the place behind the last command that nobody drives */
+    int64_t         loop_due_us;    /* the event loop's next scheduled step */
+    int64_t         defer_until_us; /* until then the event loop leaves unawaited replies unread */
+    uint64_t        undriven;       /* queue position after the last undriven command */
 
     hf__connection *conn;           /* NULL: none */
-    bool            opening;        /* the link is not open yet */
-    bool            broken;         /* the link is to be torn down, `why` says why */
-    bool            silent;         /* beside that: requests may still arrive there, though no answer comes back */
-    bool            server_moved;   /* beside that: the server is elsewhere by now, and what it still says is void */
-    bool            unsent;         /* the link could not send all of it */
-    bool            connect_failed; /* the last link could not be opened */
-    uint64_t        blocked;        /* nothing is sent until the queue's head is at this place */
-    hf__connection *previous;       /* the one before, which fell silent; until there is a new one */
-    bool            release_sent;   /* a release was sent there */
-    int64_t         last_reply_us;  /* when something came, or the first command went out after silence */
-    int64_t         started_us;     /* when the link began to open */
-    int64_t         next_stale_us;  /* its silence makes the place doubtful again at this time */
-    int64_t         rate_limit_us;  /* when another connection would be due at a steady pace */
-    int64_t         pause_us;       /* no connection before this time, and what is to be sent waits (at->explain) */
-    hf_error        cause;          /* why there is no link */
+    bool            opening;        /* `conn` is not open yet */
+    bool            broken;         /* `conn` must be torn down; see `cause` */
+    bool            silent;         /* broken, but commands may still reach the server */
+    bool            server_moved;   /* broken, and further replies must be ignored */
+    bool            unsent;         /* `conn` has buffered output */
+    bool            connect_failed; /* the last connection attempt failed */
+    uint64_t        blocked;        /* nothing is sent until the queue's head reaches this position */
+    hf__connection *previous;       /* a connection that fell silent, kept until a new one opens */
+    bool            release_sent;   /* a release was sent on `previous` */
+    int64_t         last_reply_us;  /* or when the first command went out after an idle period */
+    int64_t         started_us;     /* when `conn` started to open */
+    int64_t         next_stale_us;  /* earliest time to mark the endpoint stale again */
+    int64_t         rate_limit_us;  /* when the next connection would be due at the steady rate */
+    int64_t         pause_us;       /* no connection attempt before this time; commands wait */
+    hf_error        cause;          /* why there is no connection */
 
     hf__server_info info;
     char            address[400];
 };
 
-/* All with the mutex held, which they may release meanwhile. */
+/* Call these functions with the mutex held. They may release it temporarily. */
 
-/* One step of whoever leads: connects, or sends and receives and completes; waits until until_us at most, and looks up
- * every 100 ms. 0: does not wait. */
+/* One step of the leader: connects, or sends, receives and completes commands. It waits until until_us (0: not at
+ * all), but for 100 ms at most. It receives only if `readable` is true. */
 void hf__multiplexer_step(hf__multiplexer *mux, int64_t until_us, bool readable);
 
-/* Sends what is unsent, unless another thread does. */
+/* Sends unsent commands, unless another thread is the sender. */
 void hf__multiplexer_flush(hf__multiplexer *mux);
 
 void hf__multiplexer_expire(hf__multiplexer *mux);
 
 void hf__multiplexer_remove_follower(hf__multiplexer *mux, hf__follower *follower);
 
-/* Nobody leads any more: whoever is next, a follower or the pump, is told. */
+/* If there is no leader, wakes the next follower or else the event loop. */
 void hf__multiplexer_hand_over(hf__multiplexer *mux);
 
 #endif

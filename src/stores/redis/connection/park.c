@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* See park.h. */
+/* Futex sleep and wake. See park.h. */
 #include "stores/redis/connection/park.h"
 
 #include <linux/futex.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* See pipeline.h. */
+/* The queue of a multiplexer's commands. See pipeline.h. */
 #include "stores/redis/connection/pipeline.h"
 
 #include <stdlib.h>

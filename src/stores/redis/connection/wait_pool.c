@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* See lanes.h. */
+/* Connections for WAIT. See wait_pool.h. */
 #include "stores/redis/connection/wait_pool.h"
 
 #include <pthread.h>
@@ -19,7 +19,7 @@ struct hf__wait_pool {
     hf__endpoint           *endpoint;
     const hf_store_env     *env;
     hf__event_loop         *loop;
-    pthread_mutex_t         mutex; /* of the rest */
+    pthread_mutex_t         mutex; /* guards the fields below */
     size_t                  count;
     pool_entry              entries[POOL_MAX];
 };
@@ -40,7 +40,7 @@ int hf__wait_pool_open(hf__wait_pool **made, const hf__redis_config *config, hf_
     return HF_OK;
 }
 
-/* Without the mutex: completions give lanes back. Nobody takes one any more. */
+/* Runs without the mutex, because completions call hf__wait_pool_put(). No entry is added any more. */
 void hf__wait_pool_shutdown(hf__wait_pool *pool)
 {
     if (pool == NULL)
@@ -59,7 +59,7 @@ void hf__wait_pool_close(hf__wait_pool *pool)
     free(pool);
 }
 
-/* Under the mutex. */
+/* The caller holds the mutex. */
 static pool_entry *min_busy(hf__wait_pool *pool)
 {
     pool_entry *best = NULL;

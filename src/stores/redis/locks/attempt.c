@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * attempt: one script per kind decides, by the server's clock; here its inputs are written and its verdict is read.
- * What the answers mean stands at the head of lua/attempt_mutex.lua.
+ * The attempt operation. One script per lock kind decides, using the server's clock. This file writes the scripts'
+ * arguments and parses their replies. The head of lua/attempt_mutex.lua describes the replies.
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -15,17 +15,17 @@
 #include "stores/redis/locks/operation.h"
 #include "stores/redis/protocol/reply.h"
 
-#define NO_EXPIRY_RETRY_MS 5000 /* to ask again, where what is in the way has no end */
+#define NO_EXPIRY_RETRY_MS 5000 /* retry interval if the blocking key never expires */
 #define POLL_MIN_MS 50
 #define POLL_MAX_MS 1000
-#define POLLS_MAX 5                          /* the bound doubles as often */
-#define SERVER_TIME_US INT64_C(100000000000) /* a fence above is the time at which it was given */
+#define POLLS_MAX 5                          /* how often the polling interval doubles */
+#define SERVER_TIME_US INT64_C(100000000000) /* a larger fence is the time of its grant */
 
-#define LISTEN_NO_PUBLISH 4 /* added to the ear: nobody can tell this waiter */
+#define LISTEN_NO_PUBLISH 4 /* flag in the reply: no script can notify this waiter */
 
 enum { RESULT_REFUSED, RESULT_GRANTED, RESULT_CONFLICT, RESULT_LATE, RESULT_TOMBSTONE };
 
-/* What a refusal says, by its place in the answer. */
+/* The fields of a refusal. */
 enum {
     REFUSED_LEFT = 1,
     REFUSED_OWNER,
@@ -82,8 +82,7 @@ static void parse_holder(hf_holder *holder, const redisReply *reply)
     if (client_info->type == REDIS_REPLY_STRING && client_info->len > 0)
         hf__reply_holder(holder, client_info->str, client_info->len);
     else
-        copy_truncated(holder->note, sizeof holder->note,
-                       reply->element[REFUSED_OWNER]); /* a foreign client's: its owner */
+        copy_truncated(holder->note, sizeof holder->note, reply->element[REFUSED_OWNER]); /* a foreign client */
     if (note->type == REDIS_REPLY_STRING)
         hf__reply_note(holder, note->str, (size_t)note->len);
     if ((client_info->len > 0 || note->len > 0) && fence > SERVER_TIME_US * HF_US_PER_MS)
@@ -91,7 +90,7 @@ static void parse_holder(hf_holder *holder, const redisReply *reply)
     holder->left_ms = left_ms >= 0 && left_ms < HF_LEASE_MAX_MS ? left_ms : HF_LEASE_MAX_MS;
 }
 
-/* Nobody will tell: a random time within a bound that grows, so that many who wait do not come at once. */
+/* A random polling interval with a growing upper bound, so that waiters do not all retry at once. */
 static int64_t poll_ms(int polls)
 {
     int64_t max_ms = (int64_t)POLL_MIN_MS << (polls + 1);
@@ -101,7 +100,7 @@ static int64_t poll_ms(int polls)
     return POLL_MIN_MS + hf__random_below(max_ms - POLL_MIN_MS + 1);
 }
 
-/* When to ask again, and what to hear until then. `ear`: as part_who.lua's listens() says it. */
+/* Sets when the waiter retries, and which channels it listens on until then. `listen_on` comes from the script. */
 static void set_wait(hf__operation *op, int64_t left_ms, int listen_on)
 {
     hf_request *request = op->request;
@@ -141,12 +140,13 @@ static void parse_refusal(hf__operation *op, const redisReply *reply)
     parse_holder(&verdict->holder, reply);
     set_wait(op, hf__reply_number(reply->element[REFUSED_LEFT], -1),
              (int)hf__reply_number(reply->element[REFUSED_LISTEN_ON], 1) & 7);
-    /* A place with a shorter lease is renewed by its attempts often enough. */
+    /* With a shorter lease, the claim's own attempts refresh its entry often enough. */
     if (verdict->place > 0 && request->claim->lease_ms >= op->store->config.fair_wait_ms)
         hf__fair_entries_add(&op->store->fair_entries, request->claim);
 }
 
-/* Contract 13. `kind` and `detail` are part_occupant.lua's. */
+/* Reports that the name is in use as something else (store.h, contract 13). `kind` and `detail` come from the
+ * script. */
 static void parse_conflict(hf__operation *op, const char *kind, const redisReply *detail)
 {
     hf_request     *request = op->request;
@@ -174,8 +174,8 @@ static void parse_conflict(hf__operation *op, const char *kind, const redisReply
                  name, type);
 }
 
-/* The core forgets a claim that was refused and left nothing in the store. Here an attempt may still arrive, and be
- * granted then: so the core is told of a failure, and releases the claim. */
+/* The core forgets a refused claim that left nothing in the store. But an earlier copy of a repeated attempt may
+ * still arrive and be granted. Reporting a failure makes the core release the claim. */
 static void fail_if_repeated(hf__operation *op)
 {
     hf_request *request = op->request;
@@ -217,10 +217,11 @@ static void on_reply(hf__operation *op, const redisReply *reply)
     fail_if_repeated(op);
 }
 
-/* Whether a refused attempt stands in the line of those that are told: ARGV[4]. */
+/* ARGV[4]: whether a refused claim joins the waiters. */
 enum queue_mode { QUEUE_NO, QUEUE_JOIN, QUEUE_YIELD, QUEUE_STAY };
 
-/* The claim's note; in a cluster all that its client says of itself as well, with this note for the client's. */
+/* Appends the claim's note. In a cluster it appends the client info, in which the claim's note replaces the
+ * client's. */
 static void add_note(hf__operation *op)
 {
     static const char mark = HF__NOTE_CLIENT_INFO;
@@ -242,7 +243,7 @@ static void add_note(hf__operation *op)
     hf__buffer_finish(&all);
 }
 
-/* ARGV 2 to 6 of all attempts. Where no news is heard nobody stands in a line that is told by news. */
+/* Appends ARGV[2] to ARGV[6], which all attempt scripts share. */
 static void add_common_args(hf__operation *op, enum queue_mode queue_mode)
 {
     const hf__redis *store = op->store;
@@ -263,8 +264,8 @@ static enum queue_mode queue_mode_of(const hf__operation *op)
     return op->request->yield ? QUEUE_YIELD : QUEUE_JOIN;
 }
 
-/* Of a mutex: whoever was refused stands there already, and is let in with one look less. Who polls is told each time
- * whether he must. */
+/* For a mutex. A client without notifications stays off the wake list. A claim that was refused before is already on
+ * it, which saves the script a lookup. A polling claim joins each time, to learn whether it must still poll. */
 static enum queue_mode wake_list_mode(const hf__operation *op)
 {
     int64_t         mark = hf__mark_read(op->request->claim);
@@ -348,7 +349,7 @@ static void compose_plain(hf__operation *op)
     hf__resp_bytes(&op->text, op->owner, HF__OWNER_TEXT - 1);
 }
 
-/* A claim that can never be granted; false where it can. */
+/* Rejects a claim that can never be granted. */
 static int check_weight(const hf_claim *claim, hf_error *err)
 {
     if (claim->kind != HF_KIND_SEMAPHORE)
@@ -362,8 +363,8 @@ static int check_weight(const hf_claim *claim, hf_error *err)
     return HF_OK;
 }
 
-/* Where no news is heard nobody can be seen to wait, but for permits: who is to give way leaves the lock alone for a
- * while, in which others may come by. */
+/* Without notifications the server does not know about waiters, except those for permits. An attempt that should
+ * yield is then refused locally, which leaves the lock to other clients for a while. Returns true in that case. */
 static bool yield_locally(hf__operation *op)
 {
     hf_request *request = op->request;

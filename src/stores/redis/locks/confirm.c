@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* See confirm.h. */
+/* Confirms a grant with WAIT. See confirm.h. */
 #include "stores/redis/locks/confirm.h"
 
 #include <inttypes.h>
@@ -13,20 +13,20 @@
 #include "stores/redis/connection/wait_pool.h"
 
 struct hf__confirm {
-    hf__operation   *op; /* NULL: it is over, and only WAIT is still out */
+    hf__operation   *op; /* NULL if it has completed and only WAIT is pending */
     hf__wait_pool   *wait_pool;
     hf__multiplexer *mux;
     hf__command      wait;
     hf__redis       *store;
-    hf__node        *node; /* its lane lives as long */
+    hf__node        *node; /* this reference keeps the wait pool alive */
     char             text[HF__RESP_SHORT];
     int64_t          wait_ms;
-    atomic_int       pending;      /* answers to come */
-    uint64_t         generation;   /* of the connection that brought the attempt's answer */
-    bool             resend;       /* the attempt is to be sent once more */
-    bool             wait_replied; /* WAIT was answered, by: */
-    int64_t          confirmed;    /* -1: an error */
-    hf_error         err;          /* or not: the reason */
+    atomic_int       pending;      /* outstanding replies */
+    uint64_t         generation;   /* the connection that delivered the attempt's reply */
+    bool             resend;       /* the attempt must be sent again */
+    bool             wait_replied; /* WAIT got a reply on that same connection */
+    int64_t          confirmed;    /* number of replicas; -1 after an error */
+    hf_error         err;          /* why WAIT failed */
     hf_request       undo;
 };
 
@@ -58,9 +58,9 @@ static void confirm_free(hf__confirm *confirm)
     free(confirm);
 }
 
-/* ---- what was not confirmed ---- */
+/* ---- unconfirmed grants ---- */
 
-/* `what` became of the grant. */
+/* `outcome` says what happened to the grant. */
 static void fail(hf__confirm *confirm, const char *outcome)
 {
     hf__operation *op = confirm->op;
@@ -87,7 +87,7 @@ static void undone(hf_request *undo)
     fail(undo->owner, undo->status == HF_OK ? "undone" : "to be undone when it can be");
 }
 
-/* The grant was answered, so that the release cannot overtake it on another connection. */
+/* The attempt already has its reply, so a release on another connection cannot overtake it. */
 static void undo(hf__confirm *confirm)
 {
     hf_request *request = confirm->op->request;
@@ -100,7 +100,7 @@ static void undo(hf__confirm *confirm)
     hf__redis_release(confirm->op->store, &confirm->undo);
 }
 
-/* ---- both are answered ---- */
+/* ---- replies ---- */
 
 static void conclude(hf__confirm *confirm)
 {
@@ -109,7 +109,7 @@ static void conclude(hf__confirm *confirm)
 
     if (op == NULL) {
         confirm_free(confirm);
-    } else if (!confirm->wait_replied) { /* granted or not, nobody knows */
+    } else if (!confirm->wait_replied) { /* the outcome is unknown */
         request->err = confirm->err;
         request->status = confirm->err.status;
         confirm_free(confirm);
@@ -120,7 +120,7 @@ static void conclude(hf__confirm *confirm)
     } else if (confirm->confirmed >= op->store->config.replicas) {
         confirm_free(confirm);
         hf__operation_complete(op);
-    } else if (request->queue) { /* it asks again: a release that comes late would take the next grant away */
+    } else if (request->queue) { /* the caller retries, and a late release would remove its next grant */
         fail(confirm, "released after the wait");
     } else {
         undo(confirm);
@@ -137,7 +137,7 @@ static void wait_done(hf__command *command, redisReply *reply, const hf_error *e
 {
     hf__confirm *confirm = command->owner;
 
-    /* On another connection it has counted no write of ours. */
+    /* On a new connection, WAIT does not cover the attempt's write. */
     confirm->wait_replied = reply != NULL && confirm->generation == hf__multiplexer_generation(confirm->mux);
     if (reply == NULL)
         confirm->err = *err;
@@ -175,7 +175,7 @@ void hf__confirm_resend(hf__confirm *confirm)
 
 /* ---- sending ---- */
 
-/* Time for the release is left, should it not be confirmed. */
+/* Leaves time to release the grant if it is not confirmed. */
 static int64_t wait_ms(const hf__confirm *confirm)
 {
     int64_t left_ms = hf__ms_until(confirm->op->request->deadline_us, hf__now_us()) * 3 / 4;
@@ -183,7 +183,7 @@ static int64_t wait_ms(const hf__confirm *confirm)
 
     if (left_ms > max_ms)
         left_ms = max_ms;
-    return left_ms > 1 ? left_ms : 1; /* 0 would be for ever */
+    return left_ms > 1 ? left_ms : 1; /* WAIT treats 0 as no timeout */
 }
 
 void hf__confirm_submit(hf__confirm *confirm, hf__command *before, bool driven)

@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * ?replicas=n: an attempt that is granted is told only when n replicas have confirmed it. WAIT goes out right behind
- * it, in the same write, on a lane (lanes.h): it counts the writes of its own connection, and stalls it. A refusal
- * needs no confirmation and is told at once. What was granted and not confirmed in time fails (HF_ENOQUORUM). Who waits
- * asks again and finds his grant, or releases it at the end; for who does not wait it is released at once. Renewals and
- * releases are not confirmed.
+ * Implements ?replicas=n: a grant is reported only after n replicas have confirmed it. WAIT follows the attempt in
+ * the same write. Both use the wait pool, because WAIT covers only the writes of its own connection and blocks that
+ * connection. A refusal is reported at once. Renewals and releases are not confirmed.
  *
- * The answers of the two commands may be taken by two threads; the later one goes on.
+ * A grant that is not confirmed in time fails with HF_ENOQUORUM. A waiting caller retries and finds its grant again,
+ * or releases it when the wait ends. If the caller does not wait, the grant is released at once.
+ *
+ * Two threads may handle the two replies. The later one continues.
  */
 #ifndef HF_REDIS_CONFIRM_H
 #define HF_REDIS_CONFIRM_H
@@ -17,16 +18,16 @@
 
 typedef struct hf__confirm hf__confirm;
 
-/* For an attempt that is about to be sent: sets verb->confirm and verb->lane. False: no memory. */
+/* Sets op->confirm and op->wait_mux before an attempt is sent. Returns false if out of memory. */
 bool hf__confirm_begin(hf__operation *op);
 
-/* Sends the attempt, perhaps behind another command, and WAIT. Then the confirm belongs to itself. */
+/* Sends `before` (may be NULL), the attempt and WAIT. From then on the confirmation frees itself. */
 void hf__confirm_submit(hf__confirm *confirm, hf__command *before, bool driven);
 
-/* The attempt was answered, or failed. True: it goes on, and hf__verb_complete() is called later. */
+/* Call when the attempt has a reply or has failed. Returns true if the confirmation will complete the operation. */
 bool hf__confirm_on_reply(hf__confirm *confirm);
 
-/* The server has forgotten the script: verb->whole is to be sent, when WAIT has come back. */
+/* Call after NOSCRIPT. op->eval is sent once WAIT has returned. */
 void hf__confirm_resend(hf__confirm *confirm);
 
 #endif

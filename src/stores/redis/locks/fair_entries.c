@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* Raising the scores of our places: a batch per period, one command per name. */
+/* Refreshes fair queue entries: one batch per period, one command per lock. See fair_entries.h. */
 #include "stores/redis/locks/fair_entries.h"
 
 #include <poll.h>
@@ -16,17 +16,17 @@
 #include "stores/redis/routing/routed_command.h"
 
 #define CHUNK 128
-#define PERIODS 3 /* in the life of a place */
+#define PERIODS 3 /* refreshes per entry lifetime */
 
 struct hf__fair_entry {
-    UT_hash_handle hh; /* by id */
+    UT_hash_handle hh; /* keyed by id */
     hf_id          id;
-    int64_t        until_us; /* its claim's lease since the last attempt */
+    int64_t        until_us; /* one lease after the claim's last attempt */
     size_t         name_len;
-    char           name[]; /* the key's: with the URL's prefix */
+    char           name[]; /* the lock's key, with the URL's prefix */
 };
 
-/* What one batch asks for: the text of its commands, one for each name. */
+/* The command for one lock in a refresh. */
 typedef struct item {
     hf__routed_command routed;
     hf__refresh       *refresh;
@@ -37,7 +37,7 @@ typedef struct item {
 struct hf__refresh {
     hf__fair_entries *entries;
     hf__buffer        text;
-    size_t            left; /* under the mutex, as is what follows */
+    size_t            left; /* pending items; guarded by the mutex */
     bool              done;
     size_t            count;
     item              items[];
@@ -104,7 +104,7 @@ void hf__fair_entries_remove(hf__fair_entries *entries, const hf_id *claim)
     free(entry);
 }
 
-/* ---- A refresh ------------------------------------------------------------------------------------ */
+/* ---- refreshing ---- */
 
 static void refresh_free(hf__refresh *refresh)
 {
@@ -145,7 +145,7 @@ static bool resend_item(item *it)
     return true;
 }
 
-/* What failed is asked again in a period, of which there are three in the life of a place. */
+/* Failures are ignored. The next period retries before the entry expires. */
 static void item_done(hf__command *command, redisReply *reply, const hf_error *err)
 {
     item             *it = command->owner;
@@ -178,7 +178,7 @@ static int by_name(hf__fair_entry *a, hf__fair_entry *b)
     return order != 0 ? order : (a->name_len > b->name_len) - (a->name_len < b->name_len);
 }
 
-/* Under the mutex: a command for the places from `place` on that have its name, of which there are `count`. */
+/* Adds a command for `count` consecutive entries of the same lock. The caller holds the mutex. */
 static void add_item(hf__refresh *refresh, hf__fair_entry *entry, size_t count)
 {
     hf__redis *store = refresh->entries->store;
@@ -214,7 +214,7 @@ static void drop_expired(hf__fair_entries *entries, int64_t now_us)
     }
 }
 
-/* Under the mutex. NULL: there is nothing to refresh, or no memory for it this time. */
+/* Returns NULL if there is nothing to refresh or memory runs out. The caller holds the mutex. */
 static hf__refresh *refresh_new(hf__fair_entries *entries)
 {
     hf__refresh *refresh = calloc(1, sizeof *refresh + HASH_COUNT(entries->table) * sizeof refresh->items[0]);
@@ -237,7 +237,7 @@ static hf__refresh *refresh_new(hf__fair_entries *entries)
     return NULL;
 }
 
-/* In as few writes as there are nodes in a row. The refresh may be gone once its last command was submitted. */
+/* Consecutive items for the same node share a write. The refresh may be gone once its last command is submitted. */
 static void send_refresh(hf__refresh *refresh)
 {
     size_t       count = refresh->count, used = 0;

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * The places of this client in fair queues. Redisson's waiters count as dead at a time that stands in the queue, and
- * subtract from the times of those behind them; so ours are raised every third of how long a place lives, all that are
- * due in one write, as a part of the store's pump. A place is kept as long as its claim's lease since the last attempt:
- * who waits asks again before (contract 5).
+ * Keeps this client's entries in fair queues alive. Redisson treats a waiter as dead at a time stored in the queue,
+ * and its scripts lower the times of later waiters. The event loop therefore refreshes all entries in one batch,
+ * three times per entry lifetime. An entry is refreshed for one lease after its claim's last attempt. A live waiter
+ * retries before that (store.h, contract 5).
  *
- * Locks: places->mutex, for moments; never in a system call, and never with the connection's.
+ * Locks: the mutex is held briefly, never during a system call or together with a multiplexer's mutex.
  */
 #ifndef HF_REDIS_FAIR_ENTRIES_H
 #define HF_REDIS_FAIR_ENTRIES_H
@@ -25,24 +25,24 @@ typedef struct hf__refresh    hf__refresh;
 typedef struct hf__fair_entries {
     pthread_mutex_t   mutex;
     struct hf__redis *store;
-    hf__fair_entry   *table;     /* by claim */
-    hf__refresh      *in_flight; /* on its way; one at a time */
-    int64_t           due_us;    /* of the next refresh; HF_NEVER_US: there are no places */
+    hf__fair_entry   *table;     /* keyed by claim id */
+    hf__refresh      *in_flight; /* at most one refresh at a time */
+    int64_t           due_us;    /* next refresh; HF_NEVER_US if there are no entries */
     hf__event_source  source;
 } hf__fair_entries;
 
 void hf__fair_entries_open(hf__fair_entries *entries, struct hf__redis *store);
 
-/* Nothing is begun any more. Before the connection is closed. */
+/* Stops refreshing. Call before the multiplexer shuts down. */
 void hf__fair_entries_stop(hf__fair_entries *entries);
 
-/* After the connection was closed. */
+/* Call after the multiplexer has shut down. */
 void hf__fair_entries_close(hf__fair_entries *entries);
 
-/* The claim has a place, as of now. Without memory it lives by its attempts alone. */
+/* Records that the claim is queued as of now. If memory runs out, only its attempts keep the entry alive. */
 void hf__fair_entries_add(hf__fair_entries *entries, const hf_claim *claim);
 
-/* It has none any more. */
+/* Call when the claim has left the queue. */
 void hf__fair_entries_remove(hf__fair_entries *entries, const hf_id *claim);
 
 #endif

@@ -21,23 +21,23 @@ typedef struct hf__redis {
     size_t           prefix_len; /* length of config.prefix */
 } hf__redis;
 
-/* ---- attempt.c, release.c, renew.c: begin a request. */
+/* These implement begin(). */
 void hf__redis_attempt(hf__redis *store, hf_request *request);
 void hf__redis_release(hf__redis *store, hf_request *request);
 void hf__redis_renew(hf__redis *store, hf_request *request);
 
-/* drive() of a renewal that was begun. */
+/* Implements drive() for a renewal. */
 void hf__redis_renew_drive(hf_request *request);
 
-/* Each permit is an entry of its own in the server: a claim for more than these would hold it up. */
+/* The server stores each permit as its own entry, so a larger claim would stall it. */
 #define HF__WEIGHT_MAX 10000
 
-/* Begins a request for its claim (attempt's fields): the last fence of the name is at least `fence`, where the claim
- * holds it. verdict.found: so it is. */
+/* For Redlock: raises the lock's last fence to at least `fence`, if request->claim holds the lock. verdict.found
+ * reports success. */
 void hf__redis_raise(hf_store *store, hf_request *request, int64_t fence);
 
-/* Begins a release that must not come behind what is begun after it. So its script goes along: a server that does not
- * have it (it was restarted, or its scripts were flushed) would have to be asked again. */
+/* For Redlock: begins a release that later commands must not overtake. It carries its script's source, because a
+ * retry after NOSCRIPT would change the order. */
 void hf__redis_release_in_order(hf_store *store, hf_request *request);
 
 /*

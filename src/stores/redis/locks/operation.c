@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * A verb: one command with a script, from its text to the completion of its request. It is one piece of memory, with
- * room for the command and the name. It may be done on another thread before hf__verb_send() returns.
+ * Takes an operation from building its command to completing its request. One allocation holds the operation, its
+ * key and its command. It may complete on another thread before hf__operation_send() returns.
  */
 #include "stores/redis/locks/operation.h"
 
@@ -16,10 +16,10 @@
 #include "stores/redis/locks/confirm.h"
 #include "stores/redis/protocol/reply.h"
 
-/* Mostly enough; the text takes more when it must. With a name of 20 bytes a verb is then below 1,032 bytes, the most
- * that malloc() keeps lists by size for: above that each one is a search through the heap. */
-#define FIXED_BYTES 160 /* the head, owner, numbers */
-#define KEY_BYTES 37    /* of a key, beside the name */
+/* Initial space for the command, which grows if necessary. With a 20-byte name an operation stays below 1,032 bytes,
+ * the largest size that malloc() caches per thread. A larger one costs a search through the heap. */
+#define FIXED_BYTES 160 /* header, owner and numbers */
+#define KEY_BYTES 37    /* per key, without the name */
 
 static hf__multiplexer *mux_of(const hf__operation *op)
 {
@@ -34,7 +34,7 @@ void hf__operation_free(hf__operation *op)
     free(op);
 }
 
-/* The request is its owner's again; he may free it, and a driver the verb, as soon as he sees it. */
+/* The core may free the request, and a driver the operation, as soon as they see the completion. */
 void hf__operation_complete(hf__operation *op)
 {
     hf_request  *request = op->request;
@@ -57,7 +57,7 @@ static void set_command(hf__operation *op, const hf__buffer *text)
                                        .is_release = op->request->verb == HF_VERB_RELEASE};
 }
 
-/* For another node: its clock is another one. */
+/* Rebuilds the command for another node, which has a different clock. */
 static void compose_again(hf__routed_command *routed)
 {
     hf__operation *op = routed->command.owner;
@@ -69,7 +69,7 @@ static void compose_again(hf__routed_command *routed)
     op->sent_us = hf__now_us();
 }
 
-/* True: on its way again, with the script's text. */
+/* Handles NOSCRIPT. Returns true if the command is being sent again. */
 static bool resend_with_source(hf__operation *op)
 {
     if (op->eval.len > 0)
@@ -103,7 +103,7 @@ static void operation_done(hf__command *command, redisReply *reply, const hf_err
         return;
     }
     if (op->confirm != NULL)
-        op->routed.router->ops->learn(&op->routed, reply); /* WAIT is on the same connection: it stays there */
+        op->routed.router->ops->learn(&op->routed, reply); /* no retry: it shares a connection with WAIT */
     else if (hf__routed_retry(&op->routed, reply, err))
         return;
     if (reply == NULL) {
@@ -126,7 +126,7 @@ static void fail_request(hf_request *request)
     hf__redis_complete(request, hf__fail(&request->err, HF_EEXHAUSTED, "out of memory for a command"), NULL);
 }
 
-/* Whether the lock's key is not just its name. */
+/* Whether the lock's key differs from its name. */
 static bool has_key(const hf__redis *store, const hf_claim *claim)
 {
     return store->prefix_len > 0 ||
@@ -193,7 +193,7 @@ void hf__operation_key(hf__operation *op, const char *prefix)
     hf__resp_prefix(&op->text, prefix, op->name, op->name_len);
 }
 
-/* The scripts publish in both ways where there is a "+" before it. */
+/* A leading "+" makes the scripts use both PUBLISH and SPUBLISH. */
 void hf__operation_channel(hf__operation *op, const char *word)
 {
     char marked[48];
@@ -235,7 +235,7 @@ int64_t hf__redis_fair_entry_ms(const hf__redis *store, const hf_claim *claim)
     return claim->lease_ms < store->config.fair_wait_ms ? claim->lease_ms : store->config.fair_wait_ms;
 }
 
-/* In a cluster that key would be in a slot of its own: there a claim says itself who has it. */
+/* In a cluster the key would be in another slot than the lock, so each claim carries the client info in its note. */
 hf__command *hf__redis_client_info_due(hf__redis *store, int64_t now_us, int64_t deadline_us)
 {
     return store->config.cluster ? NULL : hf__client_info_due(&store->client_info, now_us, deadline_us);
@@ -270,7 +270,7 @@ int64_t hf__operation_not_after(const hf__operation *op)
     return op->request->not_after_us + op->routed.router->ops->offset_us(op->routed.node);
 }
 
-/* A verb that was completed in begin() for want of memory has left nothing to drive. */
+/* store_data is NULL if begin() has already completed the request. */
 void hf__operation_drive(hf_request *request)
 {
     hf__operation *op = request->store_data;

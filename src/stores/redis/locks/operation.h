@@ -1,9 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/*
- * The Redis store between its files. Its verbs on claims (attempt, release, renew) are one script each: begin() puts
- * the command together in a verb object, the connection carries it, and the reply completes the request on whatever
- * thread reads it. list, break and check (look.h) are conversations inside drive().
- */
+/* One operation on a claim, in flight: its script, its command and the handler of its reply. */
 #ifndef HF_REDIS_OPERATION_H
 #define HF_REDIS_OPERATION_H
 
@@ -19,7 +15,7 @@
 
 typedef struct hf__operation hf__operation;
 
-/* Takes the answer: fills the request's status and verdict. No error of the server, and no NULL. */
+/* Sets the request's status and verdict from a reply, which is neither NULL nor an error. */
 typedef void hf__reply_handler(hf__operation *op, const redisReply *reply);
 
 struct hf__operation {
@@ -27,36 +23,37 @@ struct hf__operation {
     hf__redis         *store;
     hf_request        *request;
 
-    hf__multiplexer    *wait_mux; /* NULL: it goes over the node's connection */
-    struct hf__confirm *confirm;  /* NULL: the attempt need not be confirmed, or it is none */
+    hf__multiplexer    *wait_mux; /* from the wait pool; NULL: use the node's multiplexer */
+    struct hf__confirm *confirm;  /* NULL unless replicas must confirm this attempt */
 
     const hf__script  *script;
     hf__reply_handler *on_reply;
     hf__buffer         text;
-    hf__buffer         eval; /* with the script's text, once the server has asked for it */
-    const char        *name; /* the lock's, behind the URL's prefix */
+    hf__buffer         eval; /* the command with the script's source, if needed */
+    const char        *name; /* the lock's key, with the URL's prefix */
     size_t             name_len;
     char               owner[HF__OWNER_TEXT];
     int64_t            sent_us;
-    int64_t            seen;            /* attempt: hf__news_seen() before it was sent */
-    bool               driven;          /* drive() frees it; else its completion */
-    bool               send_source;     /* the script's text goes along at once */
-    void (*compose)(hf__operation *op); /* puts its text together */
-    char storage[];                     /* the command and the name, as long as they fit */
+    int64_t            seen;            /* attempt: hf__listener_event_count() before sending */
+    bool               driven;          /* drive() frees the operation; otherwise its completion does */
+    bool               send_source;     /* use EVAL from the start */
+    void (*compose)(hf__operation *op); /* builds `text` */
+    char storage[];                     /* initial space for the key and the command */
 };
 
-/* A verb for the request's claim, with `keys` keys of its name to come. NULL: no memory, and the request is over.
- * compose() may be called again, where the verb goes to another node; NULL: the text is put together beforehand. */
+/* Creates an operation for the request's claim, with space for `keys` keys. If memory runs out, it completes the
+ * request and returns NULL. compose() runs again if the operation is redirected. If it is NULL, the caller builds
+ * the command before sending. */
 hf__operation *hf__operation_new(hf__redis *store, hf_request *request, hf__reply_handler *on_reply,
                                  void (*compose)(hf__operation *op), size_t keys);
 
-/* request->not_after_us by the clock of the node to which it goes. */
+/* request->not_after_us on the clock of the target node. */
 int64_t hf__operation_not_after(const hf__operation *op);
 
-/* Begins the command: hf__resp_script(), with the keys then to be added, and the arguments. */
+/* Starts the command. The caller appends the keys and then the arguments. */
 void hf__operation_script(hf__operation *op, const hf__script *script, size_t keys, size_t args);
 
-/* The keys of the name; hf__verb_dead: of the claim's tombstone; hf__verb_reader: of a reader's own. */
+/* Each appends one key or channel of the lock. */
 void hf__operation_lock_key(hf__operation *op);
 void hf__operation_key(hf__operation *op, const char *prefix);
 void hf__operation_channel(hf__operation *op, const char *word);
@@ -68,28 +65,28 @@ void hf__operation_reader_key(hf__operation *op);
 #define HF__TOKEN_TEXT 79
 void hf__plain_token(const hf__redis *store, const hf_claim *claim, char token[HF__TOKEN_TEXT]);
 
-/* Before it was sent: frees it. The request is still the caller's. */
+/* Frees an operation that is not in flight, without completing its request. */
 void hf__operation_free(hf__operation *op);
 
-/* Composes and sends it. From then on it belongs to its completion or to drive(). */
+/* Builds and sends the command. From then on its completion or drive() owns the operation. */
 void hf__operation_send(hf__operation *op);
 
-/* The end: the request is its owner's again. */
+/* Completes the request with request->status. */
 void hf__operation_complete(hf__operation *op);
 
-/* verb->whole, when the script's text is wanted. */
+/* Sends op->eval after a NOSCRIPT error. */
 void hf__operation_resend(hf__operation *op);
 
-/* drive() of a request that was sent. */
+/* Implements drive() for an attempt or a release. */
 void hf__operation_drive(hf_request *request);
 
-/* How long a fence outlives its last use; 0: it is Redisson's counter, which stays. */
+/* How long a fence outlives its last use. 0 for Redisson's counter, which never expires. */
 int64_t hf__redis_keep_ms(const hf__redis *store);
 
-/* How long a place in a fair queue lives unrenewed. */
+/* How long an entry in a fair queue lives without a refresh. */
 int64_t hf__redis_fair_entry_ms(const hf__redis *store, const hf_claim *claim);
 
-/* hf__self_due(), where a client has such a key. */
+/* Like hf__client_info_due(), but returns NULL in a cluster. */
 hf__command *hf__redis_client_info_due(hf__redis *store, int64_t now_us, int64_t deadline_us);
 
 #endif

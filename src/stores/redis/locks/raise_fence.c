@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* A member's fence is raised to what another member gave for the same claim. Only stores of several servers ask it. */
+/* For Redlock: raises a server's fence to the one that another server issued for the same claim. */
 #include <stdio.h>
 #include <string.h>
 

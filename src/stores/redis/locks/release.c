@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* release: takes a claim out whatever its state, keeps it for a while, or turns a writer into a reader. */
+/* The release operation. It removes a claim in any state, keeps a grant for a given time, or downgrades a writer. */
 #include <string.h>
 
 #include "base/clock.h"
@@ -15,11 +15,11 @@ static void on_reply(hf__operation *op, const redisReply *reply)
     memset(&request->verdict, 0, sizeof request->verdict);
     if (found < 0)
         request->status = hf__reply_unexpected(op->routed.node->mux, &request->err);
-    request->verdict.found = found == 1 || (found == 0 && op->routed.repeats > 0); /* the first one removed it */
+    request->verdict.found = found == 1 || (found == 0 && op->routed.repeats > 0); /* an earlier copy removed it */
 }
 
-/* Until when an attempt may still come, by the node's clock; 0: none can. One that the store sent more than once in one
- * call, of which the core knows nothing, was to be done within a server timeout. */
+/* Until when, on the node's clock, an attempt may still arrive; 0 if none can. The core does not know about attempts
+ * that the store repeated. Those expire within one server timeout. */
 static int64_t late_until_us(const hf__operation *op)
 {
     const hf_request *request = op->request;
@@ -32,7 +32,7 @@ static int64_t late_until_us(const hf__operation *op)
     return ours_us > until_us ? ours_us : until_us;
 }
 
-/* Also how long the grant is to be kept. */
+/* Appends the tombstone's expiry and the time for which to keep the grant. */
 static void add_common_args(hf__operation *op)
 {
     const hf_request *request = op->request;

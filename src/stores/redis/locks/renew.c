@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * renew: one small script per claim, all of them in a few writes. Each claim has its own answer; what the server says
- * of one, or does not say, leaves the others alone.
+ * The renew operation: one small script call per claim, batched into a few writes. Each claim has its own reply, so
+ * a failure of one does not affect the others.
  *
- * A batch is one piece of memory beside its text. Its commands may complete on several threads; what they share is
- * atomic.
+ * A batch is one allocation plus its command buffer. Its commands may complete on several threads, so their shared
+ * state is atomic.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -24,7 +24,7 @@ typedef struct item {
     batch             *batch;
     hf_renewal        *renewal;
     const hf__script  *script;
-    size_t             from, len; /* in the batch's text */
+    size_t             from, len; /* the command's position in batch->text */
     hf__buffer         eval;
     unsigned           tries;
 } item;
@@ -33,12 +33,12 @@ struct batch {
     hf__redis    *store;
     hf_request   *request;
     hf__buffer    text;
-    hf__node     *node; /* whose connection is driven */
+    hf__node     *node; /* the node whose multiplexer the caller drives */
     bool          driven;
     atomic_bool   finished;
-    atomic_bool   loaded;   /* somebody has sent the script's text again */
-    atomic_bool   answered; /* at least one claim was */
-    atomic_bool   failed;   /* who set it writes request->err */
+    atomic_bool   loaded;   /* one item has resent the script's source */
+    atomic_bool   answered; /* at least one claim got a valid reply */
+    atomic_bool   failed;   /* the thread that sets this writes request->err */
     atomic_size_t left;
     item          items[];
 };
@@ -74,7 +74,7 @@ static void item_command(item *it, const char *text, size_t len)
         .text = text, .len = len, .deadline_us = it->batch->request->deadline_us, .done = item_done, .owner = it};
 }
 
-/* The server has forgotten the script. One of the batch sends its text; those behind it find it there again. */
+/* Handles NOSCRIPT. The first item sends the source, and the following ones retry by SHA1. */
 static bool resend_item(item *it)
 {
     batch *b = it->batch;
@@ -134,7 +134,7 @@ static void item_done(hf__command *command, redisReply *reply, const hf_error *e
         batch_complete(b);
 }
 
-/* ---- The commands of a batch ------------------------------------------------------------------------------------ */
+/* ---- building and sending a batch ---- */
 
 static void add_mutex(hf__buffer *text, const char *name, size_t len, const char *owner, const hf_renewal *renewal)
 {
@@ -242,7 +242,7 @@ static batch *batch_new(hf__redis *store, hf_request *request)
     return NULL;
 }
 
-/* Those of `left` that go to the same node as the first, as many as fit: in one write. How many are left. */
+/* Submits, in one write, up to CHUNK items that share the first item's node. Returns how many remain in `left`. */
 static size_t send_chunk(item **left, size_t count, hf__command *before, bool driven)
 {
     hf__node    *node = left[0]->routed.node;
@@ -261,7 +261,7 @@ static size_t send_chunk(item **left, size_t count, hf__command *before, bool dr
     return kept;
 }
 
-/* The text does not move any more. The batch may be gone once its last command was submitted. */
+/* The command buffer is final here. The batch may be gone once its last command is submitted. */
 static bool send_all(batch *b)
 {
     hf_request  *request = b->request;
@@ -277,7 +277,7 @@ static bool send_all(batch *b)
         item_command(&b->items[i], b->text.bytes + b->items[i].from, b->items[i].len);
         left[i] = &b->items[i];
     }
-    /* Who drives does so on one connection; the pump sees to the others. */
+    /* The caller drives one multiplexer. The event loop handles the others. */
     while (count > 0) {
         count = send_chunk(left, count, client_info, driven && left[0]->routed.node == node);
         client_info = NULL;

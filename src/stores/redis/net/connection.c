@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * An open link: what is to be sent, what came, and the end. How it is opened is in opening.c; the struct that both know
- * is in link_parts.h.
+ * Writing, reading, closing and opening a connection. Opening goes through stages: resolve, connect, TLS, handshake.
+ * If one address fails, the next is tried, and each gets a share of the remaining time. See connection.h.
  */
 #include "stores/redis/net/connection.h"
 
@@ -27,14 +27,14 @@
 #define ADDRESS_SIZE 400
 
 #define DRAIN_STEP 16384
-#define OUT_KEEP (256u << 10) /* a buffer that had to be larger than this is given back when it is empty */
+#define OUT_KEEP (256u << 10) /* a larger output buffer is freed when it becomes empty */
 
-#define BACKLOG_RETRY_MS 10 /* a Unix socket with a full queue */
+#define BACKLOG_RETRY_MS 10 /* for a Unix socket whose backlog is full */
 
 enum hf__connection_stage {
-    HF__STAGE_HOST = 0, /* the next host's name */
+    HF__STAGE_HOST = 0, /* pick the next host */
     HF__STAGE_RESOLVE,
-    HF__STAGE_ADDRESS, /* the next address of this host */
+    HF__STAGE_ADDRESS, /* pick the host's next address */
     HF__STAGE_CONNECT,
     HF__STAGE_TLS,
     HF__STAGE_HANDSHAKE,
@@ -45,7 +45,7 @@ enum hf__connection_stage {
 struct hf__connection {
     const hf__redis_config *config;
     hf__endpoint           *endpoint;
-    hf__hosts              *hosts; /* the place when opening began */
+    hf__hosts              *hosts; /* the endpoint's hosts when opening began */
     int                     fd;    /* -1: none */
     hf__tls                *tls;
     hf__server_info         info;
@@ -53,20 +53,20 @@ struct hf__connection {
 
     /* Opening. */
     int              stage;
-    int64_t          deadline_us; /* of all of it */
-    int64_t          until_us;    /* of this address or name */
-    size_t           host;        /* the one after the one being tried */
+    int64_t          deadline_us; /* for opening as a whole */
+    int64_t          until_us;    /* deadline for the current address or name */
+    size_t           host;        /* index of the next host */
     hf__resolve     *resolve;
-    struct addrinfo *list, *next;  /* addresses of this host; the next to try */
-    bool             backlog_full; /* this address asks to be tried again soon (until_us says when) */
+    struct addrinfo *list, *next;  /* the host's addresses, and the next one to try */
+    bool             backlog_full; /* retry this address soon */
     hf__handshake    handshake;
-    hf_error         cause; /* the failure worth telling so far */
+    hf_error         cause; /* the most informative error so far */
 
-    /* The writing half. */
+    /* The write side. */
     char  *out;
     size_t out_from, out_len, out_capacity;
 
-    /* The reading half. */
+    /* The read side. */
     hf__reader reader;
     char       in[READ_BUFFER_SIZE];
 };
@@ -76,7 +76,7 @@ void hf__connection_mark_stale(const hf__connection *conn)
     hf__endpoint_mark_stale(conn->endpoint, conn->hosts);
 }
 
-/* For errors: what it leads to. */
+/* Names the peer in error messages. */
 static const char *peer_kind(const hf__connection *conn)
 {
     return conn->config->is_sentinel ? "Sentinel" : "Redis server";
@@ -142,7 +142,7 @@ bool hf__connection_queue(hf__connection *conn, const void *text, size_t len)
     return true;
 }
 
-/* Moves what TLS has ready into the buffer. Without memory it stays where it is. */
+/* Moves encrypted bytes into the output buffer. If memory runs out, they stay in the TLS layer. */
 static void drain_tls(hf__connection *conn)
 {
     size_t got;
@@ -237,7 +237,7 @@ int hf__connection_fill_with(hf__connection *conn, int64_t until_us, hf__fast_pa
     status = conn->tls != NULL ? decrypt_and_feed(conn, conn->in, (size_t)got, err)
                                : feed(conn, conn->in + taken, (size_t)got - taken, err);
     if (status < 0 && conn->stage == HF__STAGE_OPEN) {
-        status = HF_EUNREACHABLE; /* it was good before: the next connection will tell */
+        status = HF_EUNREACHABLE; /* it worked before, so a new connection may work too */
         if (err != NULL)
             err->status = status;
     }
@@ -253,7 +253,7 @@ int hf__connection_next(hf__connection *conn, redisReply **reply, hf_error *err)
     return hf__fail(err, HF_EUNREACHABLE, "%s does not answer like a %s: %s", conn->address, peer_kind(conn), cause);
 }
 
-/* The cheap look first. What has come may stand before the end, with TLS for one. */
+/* Tries the cheap test first. Unread data, such as a TLS alert, may precede the end of the stream. */
 bool hf__connection_is_dead(const hf__connection *conn)
 {
     char byte;
@@ -263,9 +263,9 @@ bool hf__connection_is_dead(const hf__connection *conn)
     return (hf__socket_wait(conn->fd, POLLRDHUP, 0) & (POLLRDHUP | POLLHUP | POLLERR)) != 0;
 }
 
-/* ---- the end ---- */
+/* ---- closing ---- */
 
-/* Ends the connection, if there is one, and what belongs to it; the link may try another address. */
+/* Closes the socket and frees its state, so that another address can be tried. */
 static void disconnect(hf__connection *conn)
 {
     if (conn->fd >= 0)
@@ -302,8 +302,8 @@ void hf__connection_reset(hf__connection *conn)
 
 /* ---- opening ---- */
 
-/* What a stage says: it is done and another stage is set, or it waits for hf__link_wants(), or this address (or name)
- * failed with link->why set. */
+/* The result of a stage. DONE: the next stage is set. BLOCKED: it waits for an event. FAILED: this address or name
+ * failed, and conn->cause is set. */
 enum outcome { STAGE_DONE, STAGE_BLOCKED, STAGE_FAILED };
 
 hf__connection *hf__connection_new(const hf__redis_config *config, hf__endpoint *endpoint, int64_t deadline_us)
@@ -324,7 +324,7 @@ hf__connection *hf__connection_new(const hf__redis_config *config, hf__endpoint 
     return conn;
 }
 
-/* A server that refuses us is more worth telling than the one after it that cannot be reached. */
+/* Keeps a refusal, which is more informative than a later address that is unreachable. */
 static void record_error(hf__connection *conn, const hf_error *err)
 {
     if (conn->cause.status != HF_EREFUSED)
@@ -347,7 +347,7 @@ static enum outcome fail_sys(hf__connection *conn, int sys, const char *what)
     return fail(conn, &err);
 }
 
-/* This address's share of the time. */
+/* Gives the current address an equal share of the remaining time. */
 static void set_address_deadline(hf__connection *conn)
 {
     int64_t now_us = hf__now_us();
@@ -453,7 +453,7 @@ static enum outcome connect_socket(hf__connection *conn)
 {
     struct sockaddr_un addr = {.sun_family = AF_UNIX};
 
-    memcpy(addr.sun_path, conn->config->path, strlen(conn->config->path) + 1); /* its length was checked */
+    memcpy(addr.sun_path, conn->config->path, strlen(conn->config->path) + 1); /* config.c checked the length */
     return begin_connect(conn, (const struct sockaddr *)&addr, sizeof addr);
 }
 
@@ -462,7 +462,7 @@ static enum outcome try_address(hf__connection *conn)
     struct addrinfo *addr = conn->next;
 
     if (conn->config->path != NULL) {
-        if (conn->cause.status != HF_OK) { /* there is but one */
+        if (conn->cause.status != HF_OK) { /* a Unix socket has only one address */
             conn->stage = HF__STAGE_FAILED;
             return STAGE_DONE;
         }
@@ -514,7 +514,7 @@ static enum outcome await_connect(hf__connection *conn)
 
 /* ---- TLS ---- */
 
-/* What came goes to TLS; WAITS: nothing did. */
+/* Passes received bytes to TLS. Returns STAGE_BLOCKED if there are none. */
 static enum outcome receive_for_tls(hf__connection *conn)
 {
     int64_t got = hf__socket_receive(conn->fd, conn->in, sizeof conn->in, 0);
@@ -536,7 +536,7 @@ static enum outcome run_tls_handshake(hf__connection *conn)
     enum outcome outcome;
     int          done = hf__tls_handshake(conn->tls, conn->address, &err);
 
-    if (hf__connection_flush(conn, done < 0 ? NULL : &err) < 0 && done >= 0) /* a refusal wants to be sent, too */
+    if (hf__connection_flush(conn, done < 0 ? NULL : &err) < 0 && done >= 0) /* also sends the alert after a failure */
         return fail(conn, &err);
     if (done < 0)
         return fail(conn, &err);
@@ -550,7 +550,7 @@ static enum outcome run_tls_handshake(hf__connection *conn)
     return outcome;
 }
 
-/* ---- hello ---- */
+/* ---- handshake ---- */
 
 static enum outcome send_handshake(hf__connection *conn)
 {
@@ -598,7 +598,7 @@ static enum outcome run_handshake(hf__connection *conn)
         return outcome;
     sent = hf__connection_flush(conn, &unsent);
     filled = hf__connection_fill(conn, 0, &err);
-    outcome = read_handshake(conn); /* also what came before the end: it may say why */
+    outcome = read_handshake(conn); /* a reply just before a close may explain it */
     if (outcome != STAGE_BLOCKED)
         return outcome;
     if (sent < 0 && (filled >= 0 || err.status == HF_EUNREACHABLE))
@@ -614,7 +614,7 @@ static enum outcome run_handshake(hf__connection *conn)
     return filled > 0 ? STAGE_DONE : STAGE_BLOCKED;
 }
 
-/* ---- all of it ---- */
+/* ---- running the stages ---- */
 
 static enum outcome run_stage(hf__connection *conn)
 {

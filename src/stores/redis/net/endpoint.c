@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* Where a server is. See at.h. */
+/* The addresses of a server. See endpoint.h. */
 #include "stores/redis/net/endpoint.h"
 
 #include <stdlib.h>

@@ -1,10 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * Where one server is, as it is known now: its hosts, any of which may be it. For a plain URL that is what the URL
- * says, for ever. Where others tell (Sentinels, the nodes of a cluster) it changes while connections are made, so who
- * connects takes the list as it stands and keeps it until he is done.
+ * The current addresses of one server. With a plain URL they never change. With Sentinels or a cluster they can
+ * change at any time, so each connection holds a reference to the list that it started with.
  *
- * Locks: at->mutex, for moments, under any other, and never while doubted() is called.
+ * Locks: endpoint->mutex is held briefly, may be taken under any other lock, and is never held during on_stale().
  */
 #ifndef HF_REDIS_ENDPOINT_H
 #define HF_REDIS_ENDPOINT_H
@@ -16,15 +15,14 @@
 
 #include "stores/redis/protocol/config.h"
 
-/* A list that does not change; it lives as long as somebody has it. Empty: a socket's path, which stands in the
- * config. */
+/* An immutable, reference-counted list of hosts. It is empty for a Unix socket, whose path is in the config. */
 typedef struct hf__hosts {
     atomic_uint    refs;
     size_t         count;
     hf__redis_host list[];
 } hf__hosts;
 
-/* Copies; to be left. NULL: no memory. */
+/* Copies the list and returns one reference, or NULL if out of memory. */
 hf__hosts *hf__hosts_new(const hf__redis_host *list, size_t count);
 void       hf__hosts_unref(hf__hosts *hosts); /* NULL is allowed */
 
@@ -32,27 +30,26 @@ typedef struct hf__endpoint {
     pthread_mutex_t mutex;
     hf__hosts      *hosts;
 
-    /* Somebody could not connect to these hosts, lost the connection to them, or was told there that it is not the
-     * place. From any thread, perhaps with locks of a connection held, so that it may only note and wake. May be NULL.
-     * Set before the first connection is made. */
+    /* Called when a connection to these hosts failed or reached the wrong server. It runs on any thread, possibly
+     * under a multiplexer's or listener's mutex, so it may only set a flag and wake a thread. Set it before the
+     * first connection. May be NULL. */
     void (*on_stale)(void *arg, const hf__hosts *hosts);
 
-    /* Others tell where it is, so it may be told anew while nobody can connect: commands then wait for that until their
-     * deadlines. `why`: the failure of the last connection, or "". Writes what to say of a command whose time is over
-     * meanwhile. As doubted(), and with what it needs of memory on the stack. NULL: a place that stays, where nobody
-     * waits. */
+    /* If this is set, a new address may be announced during an outage, and commands wait for one until their
+     * deadlines. It writes the error message for a command that times out. `cause` is the last connection error, or
+     * "". It has the restrictions of on_stale() and must not allocate. If it is NULL, commands fail at once. */
     void (*describe_outage)(void *arg, const char *cause, char *text, size_t size);
     void *arg;
 } hf__endpoint;
 
-/* False: no memory, and nothing to finish. */
+/* Returns false if out of memory, with nothing to clean up. */
 bool hf__endpoint_init(hf__endpoint *endpoint, const hf__redis_host *list, size_t count);
 void hf__endpoint_finish(hf__endpoint *endpoint);
 
-/* As it is known now; to be left. */
+/* Returns a reference to the current hosts. */
 hf__hosts *hf__endpoint_hosts(hf__endpoint *endpoint);
 
-/* From now on it is here. Takes `hosts` over. */
+/* Replaces the hosts, taking over the caller's reference. */
 void hf__endpoint_set(hf__endpoint *endpoint, hf__hosts *hosts);
 
 void hf__endpoint_mark_stale(hf__endpoint *endpoint, const hf__hosts *hosts);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* See hello.h. */
+/* The handshake of a new connection. See handshake.h. */
 #include "stores/redis/net/handshake.h"
 
 #include <stdio.h>
@@ -13,12 +13,12 @@
 #include "stores/redis/protocol/resp.h"
 
 #define FIXED_BYTES 400  /* upper bound of the handshake without user, password and client name */
-#define SECRET_MIN 3     /* a shorter password would be found in any text */
-#define SECRET_PREFIX 16 /* of a longer one the server may show the beginning */
+#define SECRET_MIN 3     /* a shorter password would match almost any text */
+#define SECRET_PREFIX 16 /* the server may echo only the start of a longer password */
 
 enum step { AUTH = 1, SELECT, SETNAME, TIME, INFO_SERVER, INFO_REPLICATION };
 
-/* ---- asking ---- */
+/* ---- commands ---- */
 
 static void add_step(hf__handshake *handshake, hf__buffer *text, int step, const char *const words[])
 {
@@ -79,9 +79,9 @@ void hf__handshake_finish(hf__handshake *handshake)
     handshake->password = NULL;
 }
 
-/* ---- what the server says of itself ---- */
+/* ---- server info ---- */
 
-/* The value of "key:" in the text of INFO. */
+/* Copies the value of "key:" from an INFO reply. */
 static void info_field(const redisReply *reply, const char *key, char *value, size_t size)
 {
     size_t      key_len = strlen(key);
@@ -162,14 +162,14 @@ static void parse_time(const hf__handshake *handshake, const redisReply *reply)
     info->offset_us = s * HF_US_PER_S + us - (handshake->sent_us + info->round_trip_us / 2);
 }
 
-/* ---- refusals ---- */
+/* ---- errors ---- */
 
 static bool starts_with(const redisReply *reply, const char *prefix)
 {
     return strncasecmp(reply->str, prefix, strlen(prefix)) == 0;
 }
 
-/* States of the server that pass, whatever was asked. */
+/* Whether the error is a temporary state of the server, independent of the command. */
 static bool is_transient(const redisReply *reply)
 {
     static const char *const prefixes[] = {"LOADING",     "BUSY ",    "MASTERDOWN",
@@ -204,7 +204,8 @@ static int auth_error(const hf__handshake *handshake, const hf__redis_config *co
     return hf__fail(err, HF_EREFUSED, "the %s %s refuses AUTH: %s", peer_kind(config), address, message);
 }
 
-/* What the server says, to be shown. Some repeat what they did not understand: not our password. */
+/* Makes an error reply printable. Some servers echo a command that they do not know, which must not leak the
+ * password. */
 static void redact_error(const hf__handshake *handshake, const redisReply *reply, char *message, size_t size)
 {
     size_t len = handshake->password != NULL ? strlen(handshake->password) : 0;
@@ -247,7 +248,7 @@ static int classify_error(const hf__handshake *handshake, const hf__redis_config
                         "the Redis server %s is in protected mode: set a password or bind address there", address);
     if (step == SELECT)
         return hf__fail(err, HF_EREFUSED, "the Redis server %s refuses database %d: %s", address, config->db, message);
-    return HF_OK; /* a name, the time, INFO: good to have */
+    return HF_OK; /* SETNAME, TIME and INFO are optional */
 }
 
 int hf__handshake_on_reply(hf__handshake *handshake, const hf__redis_config *config, const redisReply *reply,

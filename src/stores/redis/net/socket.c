@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* See socket.h. */
+/* Stream sockets. See socket.h. */
 #include "stores/redis/net/socket.h"
 
 #include <errno.h>
@@ -13,13 +13,13 @@
 
 #include "base/clock.h"
 
-/* A firewall may forget a connection without a word. So one that is silent is probed after 2 s, and given up after two
- * probes without an answer: a waiter that only listens learns of it in 4 s. */
+/* A firewall may drop a connection silently. TCP keepalive probes an idle connection after 2 s and gives up after
+ * two unanswered probes, so a waiter that only listens notices within 4 s. */
 #define KEEP_IDLE_S 2
 #define KEEP_INTERVAL_S 1
 #define KEEP_COUNT 2
 
-#define ACK_TIMEOUT_MIN_MS 300 /* the peer's system confirms what it got within 200 ms and a round trip */
+#define ACK_TIMEOUT_MIN_MS 300 /* a peer acknowledges data within 200 ms plus a round trip */
 
 int hf__socket_connect(const struct sockaddr *address, socklen_t len)
 {
@@ -28,7 +28,7 @@ int hf__socket_connect(const struct sockaddr *address, socklen_t len)
 
     if (fd < 0)
         return -errno;
-    /* After a signal the connection goes on being made: connect() must not be called again. */
+    /* After EINTR the connection attempt continues, and connect() must not be called again. */
     if (connect(fd, address, len) == 0 || errno == EINPROGRESS || errno == EINTR)
         return fd;
     result = errno;
@@ -41,7 +41,7 @@ static void set_option(int fd, int level, int option, int value)
     setsockopt(fd, level, option, &value, sizeof value);
 }
 
-/* What fails here is a comfort of TCP that a Unix socket does not have. */
+/* Errors are ignored, because a Unix socket does not have the TCP options. */
 static void configure(int fd)
 {
     const struct timeval slice = {.tv_usec = HF__SOCKET_SLICE_MS * 1000};

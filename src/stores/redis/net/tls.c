@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* See tls.h. A context per connection: so renewed certificates on disk are used from the next connection on. */
+/* Each connection has its own SSL context, so the next connection picks up renewed certificates. See tls.h. */
 #include "stores/redis/net/tls.h"
 
 #include <limits.h>
@@ -13,16 +13,16 @@
 #include "base/error.h"
 
 struct hf__tls {
-    pthread_mutex_t mutex; /* of all that follows */
+    pthread_mutex_t mutex; /* guards the fields below */
     SSL_CTX        *context;
     SSL            *ssl;
-    BIO            *in, *out; /* the SSL's own */
+    BIO            *in, *out; /* owned by `ssl` */
     char            name[256];
 };
 
 static pthread_once_t once = PTHREAD_ONCE_INIT;
 
-/* Our threads may still be at work while the process exits: OpenSSL must not be taken apart under them. */
+/* Library threads may still run while the process exits, so OpenSSL must not clean up at exit. */
 static void init_openssl(void)
 {
     OPENSSL_init_ssl(OPENSSL_INIT_NO_ATEXIT, NULL);
@@ -53,7 +53,7 @@ static int load_files(SSL_CTX *context, const hf__redis_config *config, hf_error
     return HF_OK;
 }
 
-/* A key with a passphrase would ask for it on the terminal. */
+/* Keeps OpenSSL from prompting for a key's passphrase on the terminal. */
 static int no_passphrase(char *buffer, int size, int writing, void *arg)
 {
     (void)buffer, (void)size, (void)writing, (void)arg;
@@ -130,7 +130,7 @@ void hf__tls_free(hf__tls *tls)
     free(tls);
 }
 
-/* Why the handshake failed, in words for whoever set it up. */
+/* Explains a failed handshake to the operator. */
 static int describe_failure(const hf__tls *tls, const char *address, hf_error *err)
 {
     long result = SSL_get_verify_result(tls->ssl);
@@ -198,7 +198,7 @@ int64_t hf__tls_read(hf__tls *tls, void *bytes, size_t size, const char *address
             got = HF__TLS_END;
             break;
         default:
-            /* With TLS 1.3 the refusal of a client's certificate comes here, after the handshake. */
+            /* With TLS 1.3, a rejected client certificate shows up here, after the handshake. */
             got = hf__fail(err, HF_EREFUSED, "TLS with %s broke: %s", address, openssl_error());
         }
     }
@@ -214,7 +214,7 @@ bool hf__tls_write(hf__tls *tls, const void *bytes, size_t len)
 
     pthread_mutex_lock(&tls->mutex);
     ERR_clear_error();
-    /* Memory takes all of it; there is no partial write to care for. */
+    /* A memory BIO accepts everything, so there are no partial writes. */
     ok = len == 0 || (SSL_write_ex(tls->ssl, bytes, len, &written) == 1 && written == len);
     ERR_clear_error();
     pthread_mutex_unlock(&tls->mutex);

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * TLS without a socket: OpenSSL over memory, fed with what came and asked for what is to be sent. So it never blocks,
- * and one thread may read while another writes (a mutex inside, held for the ciphering only). Chain and host name are
- * always checked, and nothing falls back to plain.
+ * TLS through OpenSSL's memory BIOs. The caller moves the bytes to and from the socket, so nothing here blocks. One
+ * thread may read while another writes: an internal mutex is held only for the cryptography. The certificate chain
+ * and the host name are always verified, and there is no fallback to plaintext.
  */
 #ifndef HF_REDIS_TLS_H
 #define HF_REDIS_TLS_H
@@ -15,25 +15,26 @@
 
 typedef struct hf__tls hf__tls;
 
-/* `host` is the name or address that the certificate must have, unless config->tls_name says another. HF_OK,
- * HF_EINVALID (a file of the URL cannot be used), HF_EEXHAUSTED. */
+/* The certificate must match `host`, or config->tls_name if that is set. Returns HF_OK, HF_EINVALID (a file named in
+ * the URL is unusable) or HF_EEXHAUSTED. */
 int  hf__tls_new(hf__tls **tls, const hf__redis_config *config, const char *host, hf_error *err);
 void hf__tls_free(hf__tls *tls); /* NULL is allowed */
 
-/* One step of the handshake: 1: done, 0: the other side's turn, < 0: HF_EREFUSED with the reason. */
+/* Advances the handshake. Returns 1 when it is done, 0 if it needs data from the peer, or HF_EREFUSED. */
 int hf__tls_handshake(hf__tls *tls, const char *address, hf_error *err);
 
-/* What came from the socket. False: no memory. */
+/* Passes in bytes from the socket. Returns false if out of memory. */
 bool hf__tls_feed(hf__tls *tls, const void *bytes, size_t len);
 
-/* Plain bytes out of what came: how many, 0: none yet, HF__TLS_END: the other side has ended, < 0: broken. */
+/* hf__tls_read() returns the number of decrypted bytes, 0 if there are none yet, HF__TLS_END if the peer has closed,
+ * or a negative status. */
 #define HF__TLS_END INT64_MIN
 int64_t hf__tls_read(hf__tls *tls, void *bytes, size_t size, const char *address, hf_error *err);
 
-/* Plain bytes to be sent. False: no memory, or TLS is broken. */
+/* Encrypts bytes for sending. Returns false if out of memory or if the session has failed. */
 bool hf__tls_write(hf__tls *tls, const void *bytes, size_t len);
 
-/* Takes what is to be sent to the socket; how many bytes. */
+/* Takes out encrypted bytes for the socket, and returns their number. */
 size_t hf__tls_drain(hf__tls *tls, void *bytes, size_t size);
 size_t hf__tls_to_drain(hf__tls *tls);
 

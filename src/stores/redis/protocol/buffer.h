@@ -6,13 +6,12 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-/* A growing piece of text for keys and commands; starts zeroed, or with `borrowed` room of the caller's, which it
- * leaves when it outgrows it. */
+/* Starts zeroed, or with storage `borrowed` from the caller. It moves to the heap when it outgrows that storage. */
 typedef struct hf__buffer {
-    char  *bytes; /* ended by a NUL that does not count */
+    char  *bytes; /* NUL-terminated; `len` excludes the NUL */
     size_t len, capacity;
     bool   borrowed;
-    bool   failed; /* there was no memory; what was added since is missing */
+    bool   failed; /* memory ran out; later additions are missing */
 } hf__buffer;
 
 void hf__buffer_finish(hf__buffer *buffer);
@@ -22,7 +21,7 @@ static inline bool hf__buffer_has_space(const hf__buffer *buffer, size_t more)
     return !buffer->failed && buffer->capacity > buffer->len + more;
 }
 
-/* Room for `more` bytes and the NUL. False: no memory, now or before. */
+/* Makes space for `more` bytes and the NUL. Returns false if memory has run out, now or earlier. */
 bool hf__buffer_reserve(hf__buffer *buffer, size_t more);
 
 /* Returns false if memory has run out, now or earlier. */

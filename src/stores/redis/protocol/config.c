@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* Reading a redis URL. Each part is checked here: nobody after it meets a value that cannot be. See config.h. */
+/* Parses a Redis URL. Every value is validated here, so other code can rely on it. See config.h. */
 #include "stores/redis/protocol/config.h"
 
 #include <stdio.h>
@@ -40,7 +40,7 @@ static int copy(char **to, const char *from, hf_error *err)
     return *to != NULL ? HF_OK : no_memory(err);
 }
 
-/* A parameter, where the URL has it. An empty one is a mistake. */
+/* Copies a parameter if the URL has it. An empty value is an error. */
 static int copy_param(char **to, const hf_url *url, const char *key, hf_error *err)
 {
     const char *value = hf__url_param(url, key);
@@ -72,7 +72,7 @@ static bool is_host_name(const char *text, size_t len)
     return true;
 }
 
-/* "name", "name:port", "[address]", "[address]:port" in `text`, which is cut up. */
+/* Parses "name", "name:port", "[address]" or "[address]:port". Modifies `text`. */
 static int parse_host(hf__redis_config *config, char *text, hf_error *err)
 {
     hf__redis_host *host = &config->hosts[config->host_count];
@@ -122,7 +122,7 @@ static int parse_hosts(hf__redis_config *config, const hf_url *url, hf_error *er
     return status;
 }
 
-/* ---- where ---- */
+/* ---- location ---- */
 
 static int parse_db(hf__redis_config *config, const char *text, hf_error *err)
 {
@@ -149,7 +149,7 @@ static bool has_sentinels(const hf_url *url)
     return strcmp(url->scheme, "redis-sentinel") == 0 || strcmp(url->scheme, "rediss-sentinel") == 0;
 }
 
-/* The Sentinels stand in place of the server, and the master's name in place of the database. */
+/* In a Sentinel URL, the hosts are the Sentinels and the path is the master's name. */
 static int parse_sentinels(hf__redis_config *config, const hf_url *url, hf_error *err)
 {
     const char *name = url->path != NULL && url->path[0] == '/' ? url->path + 1 : "";
@@ -203,7 +203,7 @@ static int parse_location(hf__redis_config *config, const hf_url *url, hf_error 
     return status;
 }
 
-/* ---- who ---- */
+/* ---- credentials and TLS ---- */
 
 static int parse_password_file(hf__redis_config *config, const char *path, hf_error *err)
 {
@@ -219,7 +219,7 @@ static int parse_password_file(hf__redis_config *config, const char *path, hf_er
                : hf__fail(err, HF_EINVALID, "the password file %s has an empty first line", path);
 }
 
-/* As a Sentinel's or a server's: the same words behind "sentinel-". */
+/* The options for Sentinels are those for servers, prefixed with "sentinel-". */
 static int parse_sentinel_password(hf__redis_config *config, const hf_url *url, hf_error *err)
 {
     const char *user = hf__url_param(url, "sentinel-user");
@@ -263,7 +263,7 @@ static int parse_password(hf__redis_config *config, const hf_url *url, hf_error 
     return HF_OK;
 }
 
-/* Redis takes no blanks and nothing unprintable in a client's name. */
+/* Redis rejects blanks and unprintable characters in a client name. */
 static int parse_client_name(hf__redis_config *config, const hf_url *url, const hf_store_env *env, hf_error *err)
 {
     const char *given = hf__url_param(url, "client-name");
@@ -281,7 +281,7 @@ static int parse_client_name(hf__redis_config *config, const hf_url *url, const 
     return copy(&config->client_name, made, err);
 }
 
-/* One of two words. */
+/* Parses an option that has two allowed values. The first is the default. */
 static int parse_choice(bool *second, const hf_url *url, const char *key, const char *one, const char *two,
                         hf_error *err)
 {
@@ -295,7 +295,7 @@ static int parse_choice(bool *second, const hf_url *url, const char *key, const 
     return HF_OK;
 }
 
-/* The files and the name of TLS, from four keys. */
+/* `keys` are the names of the options for CA file, certificate, key and TLS name. */
 static int parse_tls(hf__redis_config *config, const hf_url *url, const char *const keys[4], hf_error *err)
 {
     char **const to[] = {&config->ca_file, &config->cert_file, &config->key_file, &config->tls_name};
@@ -322,7 +322,7 @@ static int inherit(char **to, const char *from, hf_error *err)
     return *to != NULL || from == NULL ? HF_OK : copy(to, from, err);
 }
 
-/* TLS to the Sentinels is as to the servers, unless the URL says otherwise. */
+/* The Sentinels inherit the servers' TLS settings, unless the URL overrides them. */
 static int parse_sentinel_tls(hf__redis_config *config, const hf__redis_config *servers, const hf_url *url,
                               hf_error *err)
 {
@@ -342,9 +342,9 @@ static int parse_sentinel_tls(hf__redis_config *config, const hf__redis_config *
     return status;
 }
 
-/* ---- how ---- */
+/* ---- lock options ---- */
 
-#define TIME_MIN_MS 100 /* of every option that is a time */
+#define TIME_MIN_MS 100 /* minimum of every duration option */
 
 static int parse_replicas(hf__redis_config *config, const hf_url *url, hf_error *err)
 {

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* Keys, channels and owners as text, and back. No server, no claim's state: only how things are called. */
+/* Formats and parses the names of keys, channels and owners. See layout.h. */
 #include "stores/redis/protocol/layout.h"
 
 #include <inttypes.h>
@@ -20,7 +20,7 @@ static bool add_string(hf__buffer *buffer, const char *string)
     return hf__buffer_add(buffer, string, strlen(string));
 }
 
-/* RFC 9562, version 8: our own way of making it. All random but for what says so. */
+/* A version 8 (custom) UUID of RFC 9562. All bits are random except version and variant. */
 void hf__layout_uuid(const hf_id *client, char uuid[HF__UUID_TEXT])
 {
     static const char digits[] = "0123456789abcdef";
@@ -48,7 +48,7 @@ static uint64_t half_of(const unsigned char *bytes)
     return half;
 }
 
-/* Two at a time: it is done for each command. */
+/* Writes two digits at a time, because this runs for every command. */
 static void digits_of(uint64_t half, char *out)
 {
     for (size_t i = HALF_DIGITS; i > 0; i -= 2, half /= 100)
@@ -69,7 +69,7 @@ void hf__layout_owner_end(const hf_claim *claim, char owner[HF__OWNER_TEXT])
     owner[HF__OWNER_TEXT - 1] = '\0';
 }
 
-/* False where it is no number of 20 digits, or more than fits. */
+/* Returns false unless the input is 20 digits that fit into 64 bits. */
 static bool half_parse(unsigned char *bytes, const char *digits)
 {
     uint64_t half = 0;
@@ -100,7 +100,7 @@ bool hf__layout_claim(hf_id *claim, const char *owner, size_t len)
     return hf__layout_digits(claim, owner + UUID_LEN + 1, HF__DECIMAL_DIGITS);
 }
 
-/* A byte of a name that is two. */
+/* Indexes the concatenation of prefix and name. */
 static char byte_at(const char *prefix, size_t prefix_len, const char *name, size_t at)
 {
     return at < prefix_len ? prefix[at] : name[at - prefix_len];

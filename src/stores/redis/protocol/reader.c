@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * See reader.h. The functions that make replies count first, and say no by NULL. Arrays and numbers, of which most
- * answers are made, are allocated here as hiredis does it, but by malloc(): its calloc() keeps no lists of what was
- * freed a moment ago.
+ * The functions that create replies check the limits first, and return NULL to reject a reply. Most replies consist
+ * of arrays and integers. Those are allocated here with malloc(), because hiredis uses calloc(), which bypasses the
+ * allocator's cache of recently freed blocks.
  */
 #include "stores/redis/protocol/reader.h"
 
@@ -11,7 +11,7 @@
 
 static const char too_large[] = "a reply beyond all bounds, or no memory for it";
 
-/* In its place in the array that is being read, if it is part of one. */
+/* Allocates a reply and links it into its parent array, if any. */
 static redisReply *reply_new(const redisReadTask *task, int type)
 {
     redisReply *reply = malloc(sizeof *reply);
@@ -44,7 +44,7 @@ static void *create_array(const redisReadTask *task, size_t more)
     reply = reply_new(task, REDIS_REPLY_ARRAY);
     if (reply == NULL || more == 0)
         return reply;
-    reply->element = malloc((more + 1) * sizeof(redisReply *)); /* one more, or a compiler makes it calloc() again */
+    reply->element = malloc((more + 1) * sizeof(redisReply *)); /* + 1 keeps the compiler from using calloc() */
     if (reply->element == NULL) {
         if (task->parent != NULL)
             ((redisReply *)task->parent->obj)->element[task->idx] = NULL;
@@ -64,7 +64,7 @@ static void *create_array_of_int(const redisReadTask *task, int count)
     return create_array(task, count > 0 ? (size_t)count : 0);
 }
 
-/* The one of the two that this hiredis takes. */
+/* Selects the signature that this version of hiredis expects. */
 #define CREATE_ARRAY_FOR(member) _Generic((member), create_int_fn * : create_array_of_int, default : create_array)
 
 static void *create_string(const redisReadTask *task, char *text, size_t len)
@@ -118,7 +118,7 @@ bool hf__reader_next(hf__reader *reader, redisReply **reply, const char **reason
         *reply = object;
         return true;
     }
-    /* What is announced as one long text waits in hiredis's buffer until all of it is there. */
+    /* A long bulk string stays in hiredis's buffer until it is complete. */
     if (reader->reader->len - reader->reader->pos > HF__READER_BYTES) {
         *reason = too_large;
         return false;

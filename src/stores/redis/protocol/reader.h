@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * hiredis's reader with bounds: however a server answers, one reply makes us keep no more than READER_BYTES of text and
- * READER_ELEMENTS elements of arrays, with READER_DEPTH arrays inside one another at most. (The length of an array is
- * announced before its elements come, and hiredis allocates by it. It frees nested arrays by recursion.)
+ * hiredis's reader with limits on the bytes, array elements and nesting depth of one reply. hiredis allocates an
+ * array by its announced length before the elements arrive, and it frees nested arrays recursively. Without limits a
+ * server could exhaust the client's memory or stack.
  */
 #ifndef HF_REDIS_READER_H
 #define HF_REDIS_READER_H
@@ -14,28 +14,28 @@
 
 #define HF__READER_BYTES (32u << 20)
 #define HF__READER_ELEMENTS (512u << 10)
-#define HF__READER_DEPTH 8 /* as many as hiredis before 1.0 takes; Redis nests four */
+#define HF__READER_DEPTH 8 /* the limit of hiredis before 1.0; Redis nests four levels */
 
-/* Must stay where it is. */
+/* Must not be moved after hf__reader_init(). */
 typedef struct hf__reader {
     redisReader              *reader;
-    redisReplyObjectFunctions functions;       /* ours, that count */
+    redisReplyObjectFunctions functions;       /* these enforce the limits */
     redisReplyObjectFunctions defaults;        /* hiredis's own */
-    size_t                    bytes, elements; /* of the reply that is being read */
+    size_t                    bytes, elements; /* size of the current reply so far */
 } hf__reader;
 
-/* False: no memory. */
+/* Returns false if out of memory. */
 bool hf__reader_init(hf__reader *reader);
 void hf__reader_finish(hf__reader *reader);
 
-/* False: no memory, or beyond all bounds. */
+/* Returns false if out of memory or if a limit was exceeded. */
 bool hf__reader_feed(hf__reader *reader, const void *bytes, size_t len);
 
-/* False: what came is no RESP or beyond all bounds; *why says so, and nothing more can be read. Else the next reply or
- * NULL. */
+/* Sets *reply to the next reply, or to NULL if none is complete. Returns false and sets *reason if the input is not
+ * RESP or exceeds a limit. The reader is unusable after that. */
 bool hf__reader_next(hf__reader *reader, redisReply **reply, const char **reason);
 
-/* Whether all that was fed has been read, so that the next reply begins with what is fed next. */
+/* Whether all input has been consumed, so that the next byte starts a new reply. */
 bool hf__reader_is_idle(const hf__reader *reader);
 
 #endif

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* See reason.h. */
+/* Shortens error messages. See reason.h. */
 #include "stores/redis/protocol/reason.h"
 
 #include <stdbool.h>

@@ -7,7 +7,7 @@
 
 #include "stores/redis/protocol/layout.h"
 
-/* One line, cut to `size` with its NUL; moves *text beyond it. */
+/* Copies one line, truncated to `size` with its NUL, and advances *text past it. */
 static void take_line(const char **text, const char *end, char *out, size_t size)
 {
     const char *line = *text;

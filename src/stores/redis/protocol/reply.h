@@ -9,17 +9,17 @@
 #include <hiredis/hiredis.h>
 #include <holdfast.h>
 
-/* Reads what a client wrote of itself (holdfast_client:<uuid>): lines of host, pid, program and note. Foreign text:
- * what does not fit is cut, what is missing stays empty. */
+/* Parses client info (holdfast_client:<uuid>): lines with host, pid, program and note. The text is untrusted. Long
+ * fields are truncated, and missing ones stay empty. */
 void hf__reply_holder(hf_holder *holder, const char *text, size_t len);
 
-/* Reads the note of one claim. In a cluster there is HF__NOTE_WHO before it, and all that its client says. */
+/* Parses a claim's note. In a cluster it starts with HF__NOTE_CLIENT_INFO and holds the complete client info. */
 void hf__reply_note(hf_holder *holder, const char *text, size_t len);
 
-/* The number of a reply, also one that is text; `none` where it is neither. */
+/* Returns the value of an integer reply or a numeric string, and `none` for any other reply. */
 int64_t hf__reply_number(const redisReply *reply, int64_t none);
 
-/* Whether a reply says that the script has to be sent whole. */
+/* Whether the server needs the script's source. */
 bool hf__reply_is_noscript(const redisReply *reply);
 
 #endif

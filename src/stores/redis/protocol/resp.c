@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* RESP, as much as a client writes of it: arrays of bulk strings. Replies are read by hiredis. */
+/* Writes RESP arrays of bulk strings. See resp.h. */
 #include "stores/redis/protocol/resp.h"
 
 #include <stdio.h>
@@ -11,7 +11,8 @@
 #define NUMBER_SIZE 24
 #define HEADER_SIZE (NUMBER_SIZE + 3)
 
-/* In decimal, from the end of `out`; returns where it begins. Two digits at a time: a command has thirty numbers. */
+/* Writes a decimal number at the end of `out` and returns its start. It writes two digits at a time, because a
+ * command has about thirty numbers. */
 static char *number_text(char out[NUMBER_SIZE], uint64_t number)
 {
     char *at = out + NUMBER_SIZE;
@@ -26,7 +27,7 @@ static char *number_text(char out[NUMBER_SIZE], uint64_t number)
     return at;
 }
 
-/* "$12" CR LF to `out`, which has HEAD_ROOM; returns its end. */
+/* Writes a header such as "$12" CR LF, at most HEADER_SIZE bytes, and returns its end. */
 static char *put_head(char *out, char sign, size_t count)
 {
     char digits[NUMBER_SIZE];
@@ -52,7 +53,7 @@ static char *put(char *out, const void *bytes, size_t len)
     return out + len;
 }
 
-/* The head of a string of `len` bytes, to be followed by these and by string_end(); NULL: no memory. */
+/* Starts a bulk string. The caller writes `len` bytes and calls string_end(). Returns NULL if out of memory. */
 static char *string_begin(hf__buffer *buffer, size_t len)
 {
     if (!hf__buffer_has_space(buffer, len + HEADER_SIZE + 2) && !hf__buffer_reserve(buffer, len + HEADER_SIZE + 2))

@@ -21,25 +21,25 @@ void hf__resp_command(hf__buffer *buffer, const char *const words[]);
 /* Writes a command of at most 64 bytes, such as PING, without allocating. Returns its length. */
 size_t hf__resp_short(char out[HF__RESP_SHORT], const char *const words[]);
 
-/* "*<args>": how many bulk strings follow. */
+/* Starts a command of `args` bulk strings. Each function below appends one string. */
 void hf__resp_begin(hf__buffer *buffer, size_t args);
 void hf__resp_bytes(hf__buffer *buffer, const void *bytes, size_t len);
 void hf__resp_text(hf__buffer *buffer, const char *string);
 void hf__resp_number(hf__buffer *buffer, int64_t number);
 
-/* A key made from the lock's name by Redisson's rules; `name` has the URL's prefix in it. */
+/* Append a key that Redisson's rules derive from the lock's key. `name` includes the URL's prefix. */
 void hf__resp_prefix(hf__buffer *buffer, const char *prefix, const char *name, size_t len);
 void hf__resp_prefix_and(hf__buffer *buffer, const char *prefix, const char *name, size_t len, const char *end,
                          size_t end_len);
 void hf__resp_suffix(hf__buffer *buffer, const char *name, size_t len, const char *suffix);
 
-/* EVALSHA <sha> <keys>; what follows is keys and then args, each by one of the above. */
+/* Starts EVALSHA <sha> <keys>. The caller appends the keys and then the arguments. */
 void hf__resp_script(hf__buffer *buffer, const hf__script *script, size_t keys, size_t args);
 
-/* The same command with the script's text: a new text, from one that began with hf__resp_script(). */
+/* Copies a command that hf__resp_script() started into `eval`, as EVAL with the script's source. */
 void hf__resp_eval(hf__buffer *eval, const hf__buffer *buffer, const hf__script *script);
 
-/* The same of a command that is no verb's: where many are put together at once. */
+/* Append the key of a claim's tombstone, and the key of a reader's lease. */
 void hf__resp_tombstone(hf__buffer *buffer, const char *name, size_t name_len, const hf_id *claim);
 void hf__resp_reader(hf__buffer *buffer, const char *name, size_t name_len, const char *owner);
 

@@ -1,15 +1,14 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * The scripts (lua), and putting their commands together in RESP. Every script is called by its SHA1; where the server
- * has lost it (NOSCRIPT: a restart, SCRIPT FLUSH), its text is sent instead, which also loads it. So the arguments are
- * written once, behind a head that can be either.
+ * The Lua scripts. The client calls a script by its SHA1. If the server replies NOSCRIPT (after a restart or SCRIPT
+ * FLUSH), the client sends the source with the same arguments, which also loads the script.
  */
 #ifndef HF_REDIS_SCRIPT_H
 #define HF_REDIS_SCRIPT_H
 
 #include <stddef.h>
 
-/* One of lua, with its inclusions: made by the build (lua/embed.cmake). The file X.lua is hf__script_X. */
+/* The build generates hf__script_X from lua/X.lua and its includes (lua/embed.cmake). */
 typedef struct hf__script {
     const char *name;
     const char *text;

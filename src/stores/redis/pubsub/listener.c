@@ -1,5 +1,10 @@
 /* SPDX-License-Identifier: MIT */
-/* News: who waits, and what is done with what comes. See news.h; the connection's life is in newsline.h. */
+/*
+ * The pub/sub listener. See listener.h. Both the event loop and a dozing thread maintain its connection.
+ *
+ * The thread that sets `reading`, under the mutex, owns the read side, and no other thread closes the connection
+ * meanwhile. Everything else happens under the mutex, including writes, which never block.
+ */
 #include "stores/redis/pubsub/listener.h"
 
 #include <errno.h>
@@ -27,20 +32,20 @@
 #include "stores/redis/pubsub/messages.h"
 #include "stores/redis/pubsub/subscriptions.h"
 
-#define SILENT_MS 1000      /* SUBSCRIBE without an answer, or no connection, for so long: who waits must poll */
-#define BACKOFF_MS 250      /* between two connections, doubled with each failure */
-#define BACKOFF_MAX_MS 5000 /* up to this */
-#define DENIED_MS 30000     /* until what the server denied is asked again */
+#define SILENT_MS 1000 /* waiters poll after this long without a connection or a reply to SUBSCRIBE */
+#define BACKOFF_MS 250 /* pause between connection attempts, doubled after each failure */
+#define BACKOFF_MAX_MS 5000
+#define DENIED_MS 30000 /* pause before retrying after a denial */
 
-/* Nothing came for so long while somebody waits: does anybody hear us? The system looks after the peer itself sooner
- * (socket.c), and costs the server nothing; this is for what stands between. Who waits asks again by himself anyway. */
+/* The listener sends PING after this long without traffic, to detect a broken proxy. TCP keepalive detects a dead
+ * peer sooner and costs the server nothing (net/socket.c). Waiters also retry on their own timers. */
 #define PING_MS 75000
 #define FAILURES_MAX 16
 
-/* A node of a cluster may hang, and another one take its place, while we hear neither. */
+/* In a cluster, a hung node may be replaced without any message reaching the listener. */
 #define CLUSTER_PING_MS 1500
-#define STALE_MS 500        /* without an answer */
-#define STALE_REPEAT_MS 250 /* as long as it lasts */
+#define STALE_MS 500        /* a reply that takes this long marks the endpoint stale */
+#define STALE_REPEAT_MS 250 /* and again at this interval */
 
 struct hf__listener {
     const hf__redis_config *config;
@@ -50,35 +55,35 @@ struct hf__listener {
     hf__multiplexer        *mux; /* may be NULL */
     hf__event_source        source;
     int                     wake_fd;
-    hf__buffer              head;         /* of a message in our own channel, hf__heard_message() */
+    hf__buffer              head;         /* RESP prefix of messages on the own channel */
     atomic_bool             dozing;       /* a thread is in doze() */
-    atomic_bool             wake_pending; /* it is to leave, or the next one */
+    atomic_bool             wake_pending; /* ends the current or the next doze() */
 
-    /* Copies of what the table says, for those who only look. */
+    /* These can be read without the mutex. */
     _Atomic int64_t seen;
     atomic_bool     unavailable;
 
-    hf__connection *opening; /* the pump's alone */
+    hf__connection *opening; /* a connection that the event loop is opening */
 
-    pthread_mutex_t   mutex; /* of the rest */
+    pthread_mutex_t   mutex; /* guards the fields below */
     hf__subscriptions subs;
     hf__pending_queue queue;
-    hf__connection   *conn; /* open; NULL: there is none */
+    hf__connection   *conn; /* the open connection, or NULL */
     bool              reading;
     int64_t           opened_us;
-    int64_t           last_reply_us;   /* when something came last */
-    int64_t           unsubscribed_us; /* since when somebody waits for a new link to hear; 0: not so */
-    bool              was_confirmed;   /* the link has brought an answer */
-    bool              server_moved;    /* the server is elsewhere by now: the link, open or not, is to be given up */
+    int64_t           last_reply_us;
+    int64_t           unsubscribed_us; /* since when waiters have lacked a working connection, or 0 */
+    bool              was_confirmed;   /* this connection has confirmed a subscription */
+    bool              server_moved;    /* the connection, open or not, must be dropped */
     int64_t           connect_us;      /* no connection before this time */
-    int64_t           subscribe_us;    /* no SUBSCRIBE before this time: it was denied; 0: it was not */
-    int64_t           loop_due_us;     /* when the pump steps by itself */
-    short             loop_events;     /* what it polls the link for */
-    unsigned          failures;        /* in a row */
-    int64_t           next_stale_us;   /* no doubt about its silence before this time */
-    atomic_size_t     watched;         /* how many wait: a copy */
-    uint64_t          generation;      /* of the connection of commands, when the link was last held against it */
-    char              reason[256];     /* refused: the reason */
+    int64_t           subscribe_us;    /* no SUBSCRIBE before this time after a denial, or 0 */
+    int64_t           loop_due_us;     /* the event loop's next scheduled step */
+    short             loop_events;     /* the events that the event loop polls for */
+    unsigned          failures;        /* consecutive */
+    int64_t           next_stale_us;   /* earliest time to mark the endpoint stale again */
+    atomic_size_t     watched;         /* number of watchers, readable without the mutex */
+    uint64_t          generation;      /* the multiplexer's generation when the servers were last compared */
+    char              reason[256];     /* why notifications are unavailable */
 };
 
 static int64_t ping_ms(const hf__listener *listener)
@@ -86,14 +91,16 @@ static int64_t ping_ms(const hf__listener *listener)
     return listener->config->cluster ? CLUSTER_PING_MS : PING_MS;
 }
 
-/* ------------------------------------------------------------------ verdicts ---------------------------------- */
+/* ---- availability ---- */
 
 static void export_event_count(hf__listener *listener)
 {
     atomic_store(&listener->seen, listener->subs.events);
 }
 
-/* First the flag, then the number: who reads the number first and the flag then misses neither. */
+/* Returns true if notifications were available until now, and all waiters must then be woken. The flag is written
+ * before the event count, so a thread that reads them in the opposite order misses neither. The caller holds the
+ * mutex. */
 __attribute__((format(printf, 2, 3))) static bool set_unavailable(hf__listener *listener, const char *format, ...)
 {
     bool    was = atomic_load(&listener->unavailable);
@@ -110,7 +117,7 @@ __attribute__((format(printf, 2, 3))) static bool set_unavailable(hf__listener *
     return true;
 }
 
-/* After the table has changed its mind on what is confirmed. Under the mutex. */
+/* Call with the mutex held, after a subscription was confirmed. */
 static void on_confirmed(hf__listener *listener)
 {
     export_event_count(listener);
@@ -123,7 +130,7 @@ static void on_confirmed(hf__listener *listener)
     }
 }
 
-/* The server will not have us hear this channel, with these words. True as for refuse. Under the mutex. */
+/* The server has denied a subscription. Returns the result of set_unavailable(). The caller holds the mutex. */
 static bool on_denied(hf__listener *listener, hf__subscription *sub, const char *text, size_t len)
 {
     hf__subscriptions_denied(&listener->subs, sub);
@@ -131,9 +138,9 @@ static bool on_denied(hf__listener *listener, hf__subscription *sub, const char 
     return set_unavailable(listener, "SUBSCRIBE is refused: %.*s", (int)(len < 200 ? len : 200), text);
 }
 
-/* ------------------------------------------------------------------ the link ---------------------------------- */
+/* ---- the connection ---- */
 
-/* What comes next is not before this; longer with each failure, and not for all clients at one moment. */
+/* Delays the next connection attempt, with exponential backoff and jitter. */
 static void back_off(hf__listener *listener, int64_t now_us)
 {
     int64_t backoff_ms = BACKOFF_MS << (listener->failures < 5 ? listener->failures : 5);
@@ -153,7 +160,8 @@ static void forget_subscriptions(hf__listener *listener, int64_t now_us)
     listener->loop_events = 0;
 }
 
-/* One that did its work is replaced at once, within bounds. */
+/* A connection that had worked is replaced at once, subject to a rate limit. The caller holds the mutex, and no
+ * other thread may be reading. */
 static void on_connection_lost(hf__listener *listener, int64_t now_us)
 {
     hf__connection_mark_stale(listener->conn);
@@ -213,7 +221,8 @@ static bool queue_all(hf__listener *listener, int64_t now_us)
     return true;
 }
 
-/* Whoever reads gives the link up, when he finds it at its end. */
+/* Sends the commands that the table calls for. After a failure it interrupts the connection, and the reader then
+ * drops it. The caller holds the mutex. */
 static void send_commands(hf__listener *listener, int64_t now_us)
 {
     bool     ok;
@@ -231,8 +240,8 @@ static void send_commands(hf__listener *listener, int64_t now_us)
         hf__connection_interrupt(listener->conn);
 }
 
-/* Commands go to another server than news comes from: a name leads to a new master, say. There our messages would find
- * nobody. */
+/* Whether the multiplexer is connected to a different server, for example because a name now resolves to a new
+ * master. The listener would then receive no notifications. */
 static bool is_other_server(const hf__listener *listener, const hf__connection *conn)
 {
     const hf__server_info *ours = hf__connection_server_info(conn);
@@ -254,14 +263,14 @@ static void follow_multiplexer(hf__listener *listener, int64_t now_us)
     listener->generation = generation;
 }
 
-/* ------------------------------------------------------------------ tending ----------------------------------- */
+/* ---- maintenance ---- */
 
 static bool has_elapsed(int64_t since_us, int64_t ms, int64_t now_us)
 {
     return hf__after_ms(since_us, ms) <= now_us;
 }
 
-/* Who waits hears nothing for too long: there is no link, or SUBSCRIBE is not answered. */
+/* Whether waiters have been without a connection, or without a reply to SUBSCRIBE, for too long. */
 static bool is_silent(const hf__listener *listener, int64_t now_us)
 {
     const hf__pending_subscribe *oldest = hf__pending_queue_oldest(&listener->queue);
@@ -293,14 +302,13 @@ static void retry_denied(hf__listener *listener, int64_t now_us)
     hf__subscriptions_retry(&listener->subs);
 }
 
-/* When its silence makes the node's place doubtful. */
+/* When a cluster node's silence makes its endpoint stale. */
 static int64_t stale_us(const hf__listener *listener)
 {
     const hf__pending_subscribe *oldest = listener->config->cluster ? hf__pending_queue_oldest(&listener->queue) : NULL;
     int64_t                      from_us = oldest != NULL ? hf__after_ms(oldest->sent_us, STALE_MS) : HF_NEVER_US;
 
-    if (listener->config->cluster && listener->conn == NULL &&
-        listener->unsubscribed_us != 0) /* it does not even connect */
+    if (listener->config->cluster && listener->conn == NULL && listener->unsubscribed_us != 0) /* still connecting */
         from_us = hf__after_ms(listener->unsubscribed_us, STALE_MS);
     return from_us > listener->next_stale_us ? from_us : listener->next_stale_us;
 }
@@ -317,8 +325,8 @@ static void mark_stale_if_silent(hf__listener *listener, int64_t now_us)
     hf__hosts_unref(hosts);
 }
 
-/* Does what is due: sends, gives up, gives back. True: everybody must look again, by a post when the mutex is free.
- * Under the mutex. */
+/* Sends due commands and closes a broken or idle connection. Returns true if all waiters must be woken after the
+ * unlock. The caller holds the mutex. */
 static bool maintain(hf__listener *listener, int64_t now_us)
 {
     bool unavailable = false;
@@ -373,14 +381,14 @@ static int64_t maintenance_due_us(const hf__listener *listener)
     return due_us;
 }
 
-/* ------------------------------------------------------------------ what comes --------------------------------- */
+/* ---- receiving ---- */
 
 static void post_all(const hf__listener *listener)
 {
     listener->env->post(listener->env->core, NULL, 0);
 }
 
-/* Takes the array. */
+/* Frees `claims`. */
 static void post_claims(const hf__listener *listener, hf_id *claims, size_t count)
 {
     if (claims == NULL && count > 0)
@@ -390,7 +398,7 @@ static void post_claims(const hf__listener *listener, hf_id *claims, size_t coun
     free(claims);
 }
 
-/* In our own channel the message says whom it is for. */
+/* On the client's own channel, the payload names a lock or a claim. */
 static void on_own_message(const hf__listener *listener, const char *text, size_t len)
 {
     hf_id claim;
@@ -401,7 +409,7 @@ static void on_own_message(const hf__listener *listener, const char *text, size_
         listener->env->post_claim(listener->env->core, &claim);
 }
 
-/* In Redisson's channels only the channel counts. */
+/* On Redisson's channels, the payload is ignored. */
 static void on_message(hf__listener *listener, const hf__message *message)
 {
     char              name[HF_NAME_MAX];
@@ -428,8 +436,8 @@ static void on_message(hf__listener *listener, const hf__message *message)
         listener->env->post(listener->env->core, name, len);
 }
 
-/* A server before 7.0 knows no sharded channels, and there are none to be heard then; or the slot is not here any more,
- * of which the next attempt will learn. Either way there is no more to come. */
+/* An error for a sharded command counts as its reply. Either the server is older than 7.0 and has no sharded
+ * channels, or the slot has moved, which the next attempt will discover. */
 static bool on_shard_error(hf__listener *listener, const hf__pending_subscribe *pending, hf_id **claims, size_t *count)
 {
     if (hf__subscriptions_on_reply(&listener->subs, pending->sub)) {
@@ -440,7 +448,7 @@ static bool on_shard_error(hf__listener *listener, const hf__pending_subscribe *
     return true;
 }
 
-/* The server has ended a sharded subscription unasked: the slot is leaving. False: it was asked for that. */
+/* Handles a SUNSUBSCRIBE that the server sends by itself when a slot moves. Returns false for any other message. */
 static bool on_forced_unsubscribe(hf__listener *listener, const hf__message *message)
 {
     const hf__pending_subscribe *oldest;
@@ -467,7 +475,7 @@ static bool on_forced_unsubscribe(hf__listener *listener, const hf__message *mes
     return unsolicited;
 }
 
-/* False: that was no answer to anything that was asked. */
+/* Returns false if the reply does not match the oldest pending command. */
 static bool on_ack(hf__listener *listener, const hf__message *message)
 {
     hf_id                *claims = NULL;
@@ -510,7 +518,7 @@ static int on_reply(hf__listener *listener, const redisReply *reply, hf_error *e
     return HF_OK;
 }
 
-/* In our own channel, which is on the way of each hand-over: without a reply of many pieces. */
+/* Fast path for the client's own channel, which every hand-over uses. It avoids allocating a redisReply. */
 static size_t parse_own_messages(void *arg, const char *bytes, size_t len)
 {
     hf__listener *listener = arg;
@@ -525,7 +533,8 @@ static size_t parse_own_messages(void *arg, const char *bytes, size_t len)
     return used;
 }
 
-/* One receive, and all that came with it; posts. < 0: broken. Without the mutex, by him who reads. */
+/* Receives once and posts the notifications. Returns a negative status if the connection is broken. Only the reader
+ * calls this, without the mutex. */
 static int receive(hf__listener *listener, hf__connection *conn, hf_error *err)
 {
     redisReply *reply;
@@ -543,9 +552,9 @@ static int receive(hf__listener *listener, hf__connection *conn, hf_error *err)
     return status == HF_OK ? 1 : status;
 }
 
-/* ------------------------------------------------------------------ the pump's step ---------------------------- */
+/* ---- the event source ---- */
 
-/* When the pump is to connect; 0: at once. */
+/* When the event loop should connect. 0 means at once. */
 static int64_t connect_due_us(const hf__listener *listener)
 {
     if (listener->conn != NULL || listener->opening != NULL || listener->subs.watchers == NULL)
@@ -553,7 +562,7 @@ static int64_t connect_due_us(const hf__listener *listener)
     return listener->connect_us > listener->subscribe_us ? listener->connect_us : listener->subscribe_us;
 }
 
-/* The pump hears where nobody else does, for those who wait without a thread. */
+/* The event loop reads only for asynchronous waiters, and only while no other thread reads. */
 static bool loop_may_read(const hf__listener *listener)
 {
     return listener->conn != NULL && !listener->reading && !atomic_load(&listener->dozing) &&
@@ -569,7 +578,7 @@ static short loop_events(const hf__listener *listener)
     return events;
 }
 
-/* Wakes the pump where it would come too late by itself. Under the mutex. */
+/* Wakes the event loop if its next step would be too late. The caller holds the mutex. */
 static void schedule_step(hf__listener *listener)
 {
     int64_t due_us = sooner(maintenance_due_us(listener), connect_due_us(listener));
@@ -610,7 +619,7 @@ static bool on_connected(hf__listener *listener, int64_t now_us)
     return false;
 }
 
-/* Under the mutex, which it lets go of while the link moves on. True: everybody must look again. */
+/* Returns true if all waiters must be woken. The caller holds the mutex, which is released temporarily. */
 static bool continue_connect(hf__listener *listener, int64_t now_us)
 {
     hf_error err = {0};
@@ -638,7 +647,7 @@ static bool continue_connect(hf__listener *listener, int64_t now_us)
     return state == HF__CONNECTION_OPEN && on_connected(listener, now_us);
 }
 
-/* Under the mutex, which it lets go of meanwhile. */
+/* The caller holds the mutex, which is released temporarily. */
 static void loop_read(hf__listener *listener, int64_t now_us)
 {
     hf_error err = {0};
@@ -655,7 +664,7 @@ static void loop_read(hf__listener *listener, int64_t now_us)
         listener->last_reply_us = now_us;
 }
 
-/* What the pump polls for, and until when. */
+/* Fills in what the event loop polls for, and returns the time of its next step. */
 static int64_t loop_poll_for(hf__listener *listener, struct pollfd *want, int64_t now_us)
 {
     int64_t due_us = sooner(maintenance_due_us(listener), connect_due_us(listener));
@@ -666,11 +675,10 @@ static int64_t loop_poll_for(hf__listener *listener, struct pollfd *want, int64_
         want->fd = hf__connection_fd(listener->conn);
     if (listener->opening != NULL)
         due_us = sooner(due_us, hf__connection_poll_for(listener->opening, want));
-    listener->loop_due_us = due_us > now_us ? due_us : hf__after_ms(now_us, 1); /* it did what it could */
+    listener->loop_due_us = due_us > now_us ? due_us : hf__after_ms(now_us, 1); /* avoids a busy loop */
     return listener->loop_due_us;
 }
 
-/* The pump's step. */
 static int64_t listener_step(void *arg, struct pollfd *want)
 {
     hf__listener *listener = arg;
@@ -683,7 +691,7 @@ static int64_t listener_step(void *arg, struct pollfd *want)
         loop_read(listener, now_us);
     wake_all |= maintain(listener, now_us);
     if (listener->conn != NULL && !listener->reading &&
-        atomic_load(&listener->dozing)) /* it does not know the link, or found it in our hands */
+        atomic_load(&listener->dozing)) /* let the dozing thread take over the reading */
         hf__listener_wake(listener);
     due_us = loop_poll_for(listener, want, now_us);
     pthread_mutex_unlock(&listener->mutex);
@@ -692,7 +700,7 @@ static int64_t listener_step(void *arg, struct pollfd *want)
     return due_us;
 }
 
-/* ------------------------------------------------------------------ who waits ---------------------------------- */
+/* ---- waiters ---- */
 
 static bool channel_for(const hf__listener *listener, const hf_claim *claim, int slot, hf__buffer *text,
                         hf__channel_spec *spec)
@@ -754,7 +762,7 @@ void hf__listener_slots_moved(hf__listener *listener, const uint8_t *slots)
 
 void hf__listener_set_event_base(hf__listener *listener, int64_t base)
 {
-    pthread_mutex_lock(&listener->mutex); /* the pump steps it already */
+    pthread_mutex_lock(&listener->mutex); /* the event loop already runs this listener */
     listener->subs.base = listener->subs.events = base;
     if (listener->subs.unavailable_at > 0)
         listener->subs.unavailable_at = base;
@@ -775,9 +783,10 @@ void hf__listener_unwatch(hf__listener *listener, const hf_claim *claim)
     pthread_mutex_unlock(&listener->mutex);
 }
 
-/* ------------------------------------------------------------------ dozing ------------------------------------- */
+/* ---- dozing ---- */
 
-/* First the flag, then the look at who sleeps; in doze() the other way round: one of the two sees the other. */
+/* This sets wake_pending and then reads `dozing`. doze() does the reverse, so at least one of them sees the other's
+ * write. */
 void hf__listener_wake(hf__listener *listener)
 {
     uint64_t one = 1;
@@ -788,7 +797,7 @@ void hf__listener_wake(hf__listener *listener)
         continue;
 }
 
-/* True: something came over the link. */
+/* Returns true if the connection is readable. */
 static bool sleep_until(hf__listener *listener, int conn_fd, int64_t until_us)
 {
     struct pollfd   fds[2] = {{.fd = listener->wake_fd, .events = POLLIN}, {.fd = conn_fd, .events = POLLIN}};
@@ -796,7 +805,7 @@ static bool sleep_until(hf__listener *listener, int conn_fd, int64_t until_us)
     struct timespec time;
     uint64_t        count;
 
-    if (left_us > HF_WAIT_SLICE_MS * HF_US_PER_MS) /* poll's clock does not count suspend */
+    if (left_us > HF_WAIT_SLICE_MS * HF_US_PER_MS) /* poll()'s clock stops during suspend */
         left_us = HF_WAIT_SLICE_MS * HF_US_PER_MS;
     if (left_us < 0)
         left_us = 0;
@@ -809,7 +818,7 @@ static bool sleep_until(hf__listener *listener, int conn_fd, int64_t until_us)
     return fds[1].revents != 0;
 }
 
-/* The mutex is had at the beginning and the end. */
+/* The caller holds the mutex, which is released during the sleep. */
 static void doze_once(hf__listener *listener, int64_t until_us)
 {
     bool            is_reader = listener->conn != NULL && !listener->reading;
@@ -843,8 +852,7 @@ void hf__listener_doze(hf__listener *listener, int64_t until_us)
         if (!wake_all)
             doze_once(listener, until_us);
     }
-    atomic_store(&listener->wake_pending,
-                 false); /* before the other: who rouses now writes, which ends the next doze */
+    atomic_store(&listener->wake_pending, false); /* cleared first: a wake from now on ends the next doze */
     atomic_store(&listener->dozing, false);
     schedule_step(listener);
     pthread_mutex_unlock(&listener->mutex);
@@ -852,7 +860,7 @@ void hf__listener_doze(hf__listener *listener, int64_t until_us)
         post_all(listener);
 }
 
-/* The one who reads finds the link at its end; where nobody does, we are he. */
+/* If a thread is reading, it is interrupted and drops the connection itself. */
 void hf__listener_switch_server(hf__listener *listener)
 {
     pthread_mutex_lock(&listener->mutex);
@@ -867,7 +875,7 @@ void hf__listener_switch_server(hf__listener *listener)
     pthread_mutex_unlock(&listener->mutex);
 }
 
-/* ------------------------------------------------------------------ looking, and life ---------------------------- */
+/* ---- state, opening and closing ---- */
 
 int64_t hf__listener_event_count(const hf__listener *listener)
 {
@@ -890,7 +898,8 @@ bool hf__listener_unavailable_reason(hf__listener *listener, char *reason, size_
     return unavailable;
 }
 
-/* Our own channel, in the table and as the server writes it. False: no memory. */
+/* Enters the client's channel into the table, and prepares the prefix for the fast path. Returns false if out of
+ * memory. */
 static bool init_own_channel(hf__listener *listener)
 {
     hf__buffer own = {0};

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* Commands and replies of the news connection. See subscribe.h. */
+/* Pub/sub commands and replies. See messages.h. */
 #include "stores/redis/pubsub/messages.h"
 
 #include <stdlib.h>
@@ -8,7 +8,7 @@
 #include "stores/redis/protocol/resp.h"
 
 #define INITIAL_CAPACITY 16
-#define DIGITS_MAX 6 /* of a message's length */
+#define DIGITS_MAX 6 /* in a payload's length */
 
 bool hf__pending_queue_reserve(hf__pending_queue *queue)
 {
@@ -84,7 +84,7 @@ static bool equals(const redisReply *reply, const char *word)
     return is_text(reply) && (size_t)reply->len == strlen(word) && memcmp(reply->str, word, strlen(word)) == 0;
 }
 
-/* ["subscribe", channel, how many]; ["message", channel, payload]; ["pong", ""]. Sharded: with an "s" before. */
+/* Parses ["subscribe", channel, count], ["message", channel, payload] or ["pong", ""]. Sharded forms start with "s". */
 static hf__message read_array(const redisReply *reply)
 {
     hf__message        message = {0};
@@ -107,7 +107,7 @@ static hf__message read_array(const redisReply *reply)
     return message;
 }
 
-/* Where nothing is subscribed, the answer to PING is a status. */
+/* Without any subscription, the reply to PING is a status. */
 hf__message hf__message_read(const redisReply *reply)
 {
     hf__message message = {0};

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* The table of channels and of those who hear them. See ears.h. */
+/* The table of channels and their watchers. See subscriptions.h. */
 #include "stores/redis/pubsub/subscriptions.h"
 
 #include <stdlib.h>
@@ -8,7 +8,7 @@
 
 #include "base/clock.h"
 
-/* ------------------------------------------------------------------ channels ---------------------------------- */
+/* ---- channels ---- */
 
 static void *copy(const void *bytes, size_t len)
 {
@@ -74,7 +74,7 @@ static void set_denied(hf__subscriptions *subs, hf__subscription *sub, bool deni
     sub->denied = denied;
 }
 
-/* Nobody waits, the server does not have it, and nothing of it is under way. */
+/* Frees a subscription that has no watchers, is not subscribed and has no command in flight. */
 static void drop_if_unused(hf__subscriptions *subs, hf__subscription *sub)
 {
     if (sub->watcher_count > 0 || sub->requested || sub->pending_replies > 0)
@@ -105,7 +105,7 @@ static void drop_interest(hf__subscriptions *subs, hf__subscription *sub, int64_
     drop_if_unused(subs, sub);
 }
 
-/* ------------------------------------------------------------------ watchers ---------------------------------- */
+/* ---- watchers ---- */
 
 static hf__watcher *find_watcher(const hf__subscriptions *subs, const hf_id *id)
 {
@@ -178,7 +178,7 @@ static bool has_channel(const hf__watcher *watcher, const hf__channel_spec *spec
     return sub->len == spec->len && memcmp(sub->text, spec->text, sub->len) == 0;
 }
 
-/* A channel that is not confirmed yet misses nothing: its confirmation is news for all who hear it. */
+/* An unconfirmed channel needs no retry now, because its confirmation will wake all its watchers. */
 static bool has_missed(const hf__subscription *sub, int64_t seen)
 {
     return sub != NULL && sub->confirmed_at > seen;
@@ -199,7 +199,7 @@ bool hf__subscriptions_watch(hf__subscriptions *subs, const hf_claim *claim, int
         leave_subscription(subs, watcher, hf__now_us());
         join_subscription(subs, watcher, spec, claim);
     }
-    if (seen < subs->base || seen > subs->events) /* that was another node's */
+    if (seen < subs->base || seen > subs->events) /* `seen` comes from another node */
         return true;
     return has_missed(&subs->own, seen) || has_missed(watcher->sub, seen) || subs->unavailable_at > seen;
 }
@@ -217,7 +217,7 @@ void hf__subscriptions_unwatch(hf__subscriptions *subs, const hf_id *claim, int6
     free(watcher);
 }
 
-/* ------------------------------------------------------------------ commands ---------------------------------- */
+/* ---- commands ---- */
 
 static void mark_sent(hf__subscriptions *subs, hf__subscription *sub, bool subscribe)
 {
@@ -265,7 +265,7 @@ void hf__subscriptions_add_pending(hf__subscriptions *subs, hf__subscription *su
 
 void hf__subscriptions_ended(hf__subscriptions *subs, hf__subscription *sub)
 {
-    if (sub->pending_replies > 0) /* it was heard of already */
+    if (sub->pending_replies > 0) /* a command in flight will decide */
         return;
     sub->requested = false;
     sub->confirmed_at = 0;
@@ -274,7 +274,7 @@ void hf__subscriptions_ended(hf__subscriptions *subs, hf__subscription *sub)
     drop_if_unused(subs, sub);
 }
 
-/* A later command of the same channel may be under way; its answer decides. */
+/* If a later command for the channel is in flight, its reply decides. */
 void hf__subscriptions_denied(hf__subscriptions *subs, hf__subscription *sub)
 {
     subs->in_flight--;
@@ -329,14 +329,14 @@ void hf__subscriptions_unavailable(hf__subscriptions *subs)
     subs->unavailable_at = ++subs->events;
 }
 
-/* ------------------------------------------------------------------ questions --------------------------------- */
+/* ---- queries ---- */
 
 bool hf__subscriptions_all_confirmed(const hf__subscriptions *subs)
 {
     return subs->own.confirmed_at != 0 && subs->todo == NULL && subs->in_flight == 0 && subs->denied == 0;
 }
 
-/* Our own channel is the last that is left by everybody. */
+/* All watchers share the own channel, so it is the last to become idle. */
 static int64_t idle_deadline_us(const hf__subscriptions *subs)
 {
     return hf__after_ms(subs->own.idle_us, HF__LINGER_MS);
@@ -390,7 +390,7 @@ hf_id *hf__subscriptions_claims_in_slots(const hf__subscriptions *subs, const ui
     return claims;
 }
 
-/* ------------------------------------------------------------------ life --------------------------------------- */
+/* ---- setup and cleanup ---- */
 
 bool hf__subscriptions_init(hf__subscriptions *subs, const char *own, size_t len)
 {

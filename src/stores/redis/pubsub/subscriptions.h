@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * Who waits for what: the channels of a client and the claims that hear them, as a table without locks, threads or
- * sockets. It says which SUBSCRIBE and UNSUBSCRIBE are to be sent, is told the server's answers, and knows whether a
- * waiter may have missed something. All claims hear the client's own channel; some hear one of Redisson's beside it.
+ * The table of a client's pub/sub channels and the claims that wait on each. It has no locks, threads or I/O. It
+ * decides which SUBSCRIBE and UNSUBSCRIBE commands to send, records their replies, and knows whether a waiter may
+ * have missed a message. Every claim listens on the client's own channel, and some also on one of Redisson's.
  *
- * A channel may have several commands under way (subscribed, left, wanted again). It is confirmed when all of them are
- * answered and the last one was a SUBSCRIBE.
+ * A channel may have several commands in flight (subscribe, unsubscribe, subscribe again). It is confirmed when all
+ * have been answered and the last was a SUBSCRIBE.
  */
 #ifndef HF_REDIS_SUBSCRIPTIONS_H
 #define HF_REDIS_SUBSCRIPTIONS_H
@@ -18,33 +18,33 @@
 
 #include "base/table.h"
 
-#define HF__LINGER_MS 2000 /* a channel that nobody waits for is kept for so long, and so is the connection */
+#define HF__LINGER_MS 2000 /* how long an unused subscription, or an unused connection, is kept */
 
 typedef struct hf__watcher hf__watcher;
 
-/* A channel. */
+/* The subscription to one channel. */
 typedef struct hf__subscription hf__subscription;
 struct hf__subscription {
     UT_hash_handle hh;
-    char          *text; /* its name */
+    char          *text; /* the channel's name */
     size_t         len;
-    char          *name; /* the lock that its messages are about; NULL: they say it themselves */
+    char          *name; /* the lock that its messages refer to; NULL for the client's own channel */
     size_t         name_len;
-    bool           fair;       /* its messages are for its waiter alone */
-    bool           many_names; /* locks of several names share it */
-    bool           sharded;    /* it is heard as a sharded channel as well */
+    bool           fair;       /* the channel belongs to one fair waiter */
+    bool           many_names; /* several lock names map to this channel */
+    bool           sharded;    /* also subscribed with SSUBSCRIBE */
 
-    hf__watcher *watchers; /* not of our own channel: those are all */
+    hf__watcher *watchers; /* unused for the own channel, which all watchers share */
     size_t       watcher_count;
 
-    bool     requested; /* the last command that was sent is SUBSCRIBE */
+    bool     requested; /* the last command sent was SUBSCRIBE */
     bool     denied;    /* the server refused it */
     unsigned pending_replies;
-    int64_t  confirmed_at; /* an event's number; 0: not confirmed */
+    int64_t  confirmed_at; /* event number; 0 if not confirmed */
 
-    hf__subscription *todo_prev, *todo_next; /* to be subscribed */
+    hf__subscription *todo_prev, *todo_next; /* list of channels to subscribe to */
     bool              todo;
-    hf__subscription *idle_prev, *idle_next; /* subscribed, and nobody waits; the longest first */
+    hf__subscription *idle_prev, *idle_next; /* list of subscriptions without watchers, oldest first */
     bool              idle;
     int64_t           idle_us;
 };
@@ -53,25 +53,25 @@ struct hf__watcher {
     UT_hash_handle    hh;
     hf_id             id;
     bool              dozes;
-    int               slot;        /* of its name; in a cluster */
-    hf__subscription *sub;         /* NULL: our own channel only */
-    hf__watcher      *prev, *next; /* of that ear */
+    int               slot;        /* the lock's slot in a cluster */
+    hf__subscription *sub;         /* NULL: only the client's own channel */
+    hf__watcher      *prev, *next; /* in sub->watchers */
 };
 
 typedef struct hf__subscriptions {
     hf__subscription  own;
-    hf__subscription *channels;       /* the others, by text */
-    hf__watcher      *watchers;       /* by claim */
-    size_t            async_watchers; /* watchers for whom nobody dozes */
+    hf__subscription *channels;       /* all other channels, keyed by name */
+    hf__watcher      *watchers;       /* keyed by claim id */
+    size_t            async_watchers; /* watchers without a thread in doze() */
     hf__subscription *todo, *idle;
-    size_t            in_flight; /* commands sent and not answered */
-    size_t            denied;    /* channels */
-    int64_t           events;    /* confirmations and refusals are numbered, so that one can say what was before what */
-    int64_t           base;      /* from here on; in a cluster each node's are numbered apart */
+    size_t            in_flight; /* commands that await a reply */
+    size_t            denied;    /* number of denied channels */
+    int64_t           events;    /* numbers confirmations and outages, to order them against attempts */
+    int64_t           base;      /* first event number; each cluster node has its own range */
     int64_t           unavailable_at;
 } hf__subscriptions;
 
-/* What a claim is to hear beside our own channel; text NULL: nothing. */
+/* The channel that a claim needs besides the client's own. `text` is NULL if there is none. */
 typedef struct hf__channel_spec {
     const char *text;
     size_t      len;
@@ -80,56 +80,58 @@ typedef struct hf__channel_spec {
     int         slot;
 } hf__channel_spec;
 
-/* `own` is copied. False: no memory. */
+/* Copies `own`, the name of the client's channel. Returns false if out of memory. */
 bool hf__subscriptions_init(hf__subscriptions *subs, const char *own, size_t len);
 void hf__subscriptions_finish(hf__subscriptions *subs);
 
-/* True: look again at once, something may have been missed since the event `seen`. Where there is no memory the claim
- * is not watched, and its time to ask again has to do. */
+/* Returns true if the claim may have missed a message since event `seen` and must retry at once. If memory runs out,
+ * the claim is not watched and relies on its retry timer. */
 bool hf__subscriptions_watch(hf__subscriptions *subs, const hf_claim *claim, int64_t seen, bool dozes,
                              const hf__channel_spec *spec);
 void hf__subscriptions_unwatch(hf__subscriptions *subs, const hf_id *claim, int64_t now_us);
 
-/* The next channel to say something about, SUBSCRIBE if it is wished then, else UNSUBSCRIBE; NULL: none. It counts as
- * sent. `leave_only`: it is no time to subscribe. */
+/* Returns the next channel that needs a command, or NULL, and counts that command as sent. It is SUBSCRIBE if
+ * `requested` is set, and UNSUBSCRIBE otherwise. `leave_only` suppresses SUBSCRIBE. */
 hf__subscription *hf__subscriptions_next_command(hf__subscriptions *subs, int64_t now_us, bool leave_only);
 
-/* The channel that was taken has one command more under way. */
+/* Counts one more command in flight for that channel. */
 void hf__subscriptions_add_pending(hf__subscriptions *subs, hf__subscription *sub);
 
-/* The server has ended a subscription unasked, since the channel's slot has left: it is to be subscribed again. */
+/* The server has ended a subscription because its slot moved. Schedules a new SUBSCRIBE if it has watchers. */
 void hf__subscriptions_ended(hf__subscriptions *subs, hf__subscription *sub);
 
-/* The server answered the oldest command of this channel. True: the channel is confirmed by that, and all who hear it
- * must look again. A channel that is wanted no more is freed. */
+/* Records the reply to the channel's oldest command. Returns true if that confirms the channel, and its watchers
+ * must then retry. Frees a subscription that is no longer needed. */
 bool hf__subscriptions_on_reply(hf__subscriptions *subs, hf__subscription *sub);
 void hf__subscriptions_denied(hf__subscriptions *subs, hf__subscription *sub);
 
 /* The connection is gone, and all subscriptions with it. */
 void hf__subscriptions_lost(hf__subscriptions *subs);
 
-/* What was denied is tried again. */
+/* Schedules the denied channels again. */
 void hf__subscriptions_retry(hf__subscriptions *subs);
 
-/* Nothing is heard from now on, for whatever reason. Counts as an event. */
+/* Records, as an event, that notifications have become unavailable. */
 void hf__subscriptions_unavailable(hf__subscriptions *subs);
 
-/* True: everything that is waited for is confirmed. */
+/* Whether all needed channels are confirmed. */
 bool hf__subscriptions_all_confirmed(const hf__subscriptions *subs);
 
-/* Nobody waits, and nobody has for a while. */
+/* Whether there has been no watcher for HF__LINGER_MS. */
 bool hf__subscriptions_idle(const hf__subscriptions *subs, int64_t now_us);
 
-/* When a channel is to be left, or (nobody waits) the whole becomes quiet; HF_NEVER_US: not yet known. */
+/* When the next UNSUBSCRIBE is due or, without watchers, when the table becomes idle. HF_NEVER_US if neither is
+ * known. */
 int64_t hf__subscriptions_due_us(const hf__subscriptions *subs);
 
-/* Who waits for a name of one of these slots (a bit for each), copied as below. */
+/* Like hf__subscriptions_claims(), for the claims whose slots are set in the bitmap. */
 hf_id *hf__subscriptions_claims_in_slots(const hf__subscriptions *subs, const uint8_t *slots, size_t *count);
 
-/* NULL: we do not hear it. */
+/* Returns NULL if the channel is not in the table. */
 hf__subscription *hf__subscriptions_find(hf__subscriptions *subs, const char *text, size_t len);
 
-/* Who hears it, copied for the caller to free; NULL: no memory, or (*count 0) nobody. */
+/* Returns the ids of the channel's watchers in an array that the caller frees. NULL with *count > 0 means out of
+ * memory. */
 hf_id *hf__subscriptions_claims(const hf__subscriptions *subs, const hf__subscription *sub, size_t *count);
 
 #endif

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* The nodes of a cluster, and who has which slot. See cluster.h. */
+/* The router for a cluster. See cluster.h. */
 #include "stores/redis/routing/cluster.h"
 
 #include <pthread.h>
@@ -24,21 +24,21 @@
 
 #define HF__PEER_KEY 272 /* "host:port" */
 
-#define REDIRECTS_WITHOUT_PAUSE 4 /* redirections that are followed without a pause: more are two nodes that disagree */
+#define REDIRECTS_WITHOUT_PAUSE 4 /* more redirections than this mean that two nodes disagree */
 #define REDIRECTS_MAX 250
 #define PAUSE_MS 15
 #define DOWN_PAUSE_MS 50
-#define REFRESH_INTERVAL_MS 200 /* between an answer and the next question */
-#define LINGER_MS 5000          /* a node without slots that nobody has is kept for so long */
-#define EVENT_RANGE_BITS 32     /* events of the news of one node are numbered below those of the next */
+#define REFRESH_INTERVAL_MS 200 /* minimum pause between topology refreshes */
+#define LINGER_MS 5000          /* how long an unused node without slots is kept */
+#define EVENT_RANGE_BITS 32     /* each node's listener numbers its events in a separate range */
 
 typedef struct hf__peer {
     hf__node       node;
     UT_hash_handle hh;
     atomic_uint    refs;
-    bool           has_slots; /* it has slots */
+    bool           has_slots;
     bool           pinged;
-    int64_t        idle_us; /* since when it has none */
+    int64_t        idle_us; /* when it lost its last slot */
     hf__command    ping;
     char           ping_text[HF__RESP_SHORT];
     char           key[HF__PEER_KEY];
@@ -48,22 +48,22 @@ struct hf__cluster {
     hf__router           base;
     hf__event_loop      *loop;
     hf__event_source     source;
-    hf__topology_refresh refresh;         /* the step's own */
-    int64_t              next_refresh_us; /* no question before this time; the step's own */
-    size_t               failures;        /* questions without an answer in a row; the step's own */
+    hf__topology_refresh refresh;         /* event loop only */
+    int64_t              next_refresh_us; /* event loop only */
+    size_t               failures;        /* consecutive failed refreshes; event loop only */
     atomic_bool          closing, stale;
     atomic_int           drivers;
 
-    pthread_mutex_t     mutex; /* of the rest */
+    pthread_mutex_t     mutex; /* guards the fields below */
     hf__peer           *peers;
-    hf__peer           *owner[HF__SLOTS]; /* NULL: nobody */
+    hf__peer           *owner[HF__SLOTS]; /* NULL if the slot has no owner */
     hf__routed_command *delayed;
-    int64_t             count; /* of members that there ever were */
+    int64_t             count; /* number of peers ever created */
 };
 
-/* ---- members ---- */
+/* ---- nodes ---- */
 
-/* What is known may be out of date. From any thread, with any lock held but ours. */
+/* Requests a topology refresh. Takes no lock, so any thread may call it. */
 static void mark_stale(hf__cluster *cluster)
 {
     if (!atomic_exchange(&cluster->stale, true))
@@ -76,7 +76,7 @@ static void on_stale(void *arg, const hf__hosts *hosts)
     mark_stale(arg);
 }
 
-/* Under the mutex. */
+/* The caller holds the mutex. */
 static hf__peer *peer_new(hf__cluster *cluster, const char *key, const hf__redis_host *host)
 {
     hf__peer *peer = calloc(1, sizeof *peer);
@@ -106,7 +106,7 @@ static hf__peer *peer_new(hf__cluster *cluster, const char *key, const hf__redis
     return peer;
 }
 
-/* Under the mutex: the one at this place, made where there is none. NULL: no memory, or the end has begun. */
+/* Returns NULL if out of memory or closing. The caller holds the mutex. */
 static hf__peer *find_or_add_peer(hf__cluster *cluster, const char *host, const char *port)
 {
     hf__redis_host target = {(char *)(uintptr_t)host, (char *)(uintptr_t)port};
@@ -118,7 +118,7 @@ static hf__peer *find_or_add_peer(hf__cluster *cluster, const char *host, const 
     return peer != NULL || atomic_load(&cluster->closing) ? peer : peer_new(cluster, key, &target);
 }
 
-/* One more has it. */
+/* Takes a reference. */
 static hf__node *peer_ref(hf__peer *peer)
 {
     atomic_fetch_add(&peer->refs, 1);
@@ -144,7 +144,7 @@ hf__node *hf__cluster_node(hf__cluster *cluster, int slot)
     peer = cluster->owner[slot];
     for (hf__peer *any = cluster->peers; peer == NULL && any != NULL; any = any->hh.next)
         peer = any->has_slots ? any : NULL;
-    node = peer_ref(peer != NULL ? peer : cluster->peers); /* there is one at least, from the beginning */
+    node = peer_ref(peer != NULL ? peer : cluster->peers); /* there is always at least one peer */
     pthread_mutex_unlock(&cluster->mutex);
     return node;
 }
@@ -212,10 +212,10 @@ typedef struct slot_loss {
 typedef struct change {
     slot_loss *losses;
     size_t     count, capacity;
-    bool       any; /* something is not as before */
+    bool       any; /* a slot changed its owner */
 } change;
 
-/* Under the mutex. Without memory its waiters ask again by themselves, later. */
+/* If memory runs out, the node's waiters retry on their own timers. The caller holds the mutex. */
 static void record_loss(change *c, hf__peer *peer, int slot)
 {
     slot_loss *loss = NULL;
@@ -238,7 +238,7 @@ static void record_loss(change *c, hf__peer *peer, int slot)
     loss->lost[slot / 8] |= (uint8_t)(1u << slot % 8);
 }
 
-/* Under the mutex. */
+/* The caller holds the mutex. */
 static void set_owners(hf__cluster *cluster, const hf__slots *topology, hf__peer *const *masters, change *c)
 {
     int64_t now_us = hf__now_us();
@@ -263,8 +263,8 @@ static void set_owners(hf__cluster *cluster, const hf__slots *topology, hf__peer
         c->losses[i].has_slots = c->losses[i].peer->has_slots;
 }
 
-/* Who waits at a node for what is not there any more looks again, elsewhere. What is under way to a node that has no
- * slots left is in doubt: it may be one that hangs, in whose place another one has come. */
+/* Wakes the waiters whose slots have left the node. If the node has no slots left, its pending commands fail,
+ * because it may be a hung master that was replaced. */
 static void notify_loss(slot_loss *loss)
 {
     hf_error cause;
@@ -280,7 +280,7 @@ static void notify_loss(slot_loss *loss)
     hf__cluster_unref(&loss->peer->node);
 }
 
-/* From now on the slots are where the view says. True: something has changed. Not under the mutex. */
+/* Updates the slot table and returns true if it changed. The caller must not hold the mutex. */
 static bool apply_topology(hf__cluster *cluster, const hf__slots *topology)
 {
     hf__peer **masters = calloc(topology->masters, sizeof *masters);
@@ -301,7 +301,7 @@ static bool apply_topology(hf__cluster *cluster, const hf__slots *topology)
     return c.any;
 }
 
-/* ---- nodes that come and go ---- */
+/* ---- new and retired nodes ---- */
 
 static void ping_done(hf__command *command, redisReply *reply, const hf_error *err)
 {
@@ -311,7 +311,7 @@ static void ping_done(hf__command *command, redisReply *reply, const hf_error *e
     atomic_fetch_sub(&((hf__peer *)command->owner)->refs, 1);
 }
 
-/* So that a node is connected, and its clock known, before it is needed. */
+/* Connects to each new master and learns its clock before a lock needs it. */
 static void ping_new_peers(hf__cluster *cluster)
 {
     hf__peer *peer;
@@ -342,7 +342,7 @@ static bool is_unused(const hf__peer *peer, int64_t now_us)
            !hf__listener_is_watched(peer->node.listener);
 }
 
-/* When to look again. */
+/* Frees one unused node, if there is one. Returns the time of the next sweep. */
 static int64_t sweep(hf__cluster *cluster, int64_t now_us)
 {
     hf__peer *peer, *next, *unused = NULL;
@@ -365,9 +365,9 @@ static int64_t sweep(hf__cluster *cluster, int64_t now_us)
     return now_us; /* there may be more */
 }
 
-/* ---- trips that wait ---- */
+/* ---- routing and redirections ---- */
 
-/* Sends the trip again at trip->again_us. */
+/* Has the event loop send the command again at routed->retry_us. */
 static void delay(hf__cluster *cluster, hf__routed_command *routed)
 {
     pthread_mutex_lock(&cluster->mutex);
@@ -392,7 +392,7 @@ static void give_up(hf__routed_command *routed)
     routed->command.done(&routed->command, NULL, &err);
 }
 
-/* Takes its next node. */
+/* Moves the command to its next target. */
 static void switch_node(hf__routed_command *routed)
 {
     hf__node *to = routed->to != NULL ? routed->to : hf__cluster_node(hf__cluster_of(routed->router), routed->slot);
@@ -412,13 +412,13 @@ static void send_again(hf__routed_command *routed)
         return;
     }
     switch_node(routed);
-    if (routed->command.len == 0) /* no memory for its text */
+    if (routed->command.len == 0) /* out of memory while rebuilding it */
         give_up(routed);
     else
         hf__routed_send(routed, NULL, routed->driven);
 }
 
-/* How long to wait before it is sent again; < 0: it is over. */
+/* Returns the pause before the next try, or -1 if the command must not be retried. */
 static int64_t retry_delay_ms(hf__routed_command *routed, const redisReply *reply, const hf_error *err)
 {
     hf__cluster *cluster = hf__cluster_of(routed->router);
@@ -459,7 +459,7 @@ static bool cluster_retry(hf__routed_command *routed, redisReply *reply, const h
 
     if (routed->redirects == REDIRECTS_MAX || atomic_load(&cluster->closing))
         return false;
-    pause_ms = lost ? 0 : retry_delay_ms(routed, reply, err); /* to whoever has the slot by now */
+    pause_ms = lost ? 0 : retry_delay_ms(routed, reply, err); /* a repeat goes to the slot's current owner */
     now_us = hf__now_us();
     routed->retry_us = pause_ms > 0 ? hf__after_ms(now_us, pause_ms) : now_us;
     if (pause_ms < 0 || routed->retry_us >= routed->command.deadline_us)
@@ -484,7 +484,7 @@ static int cluster_error(hf__multiplexer *mux, const redisReply *reply, hf_error
 
     if (hf__redirect_read(reply).type == HF__REDIRECT_NONE)
         return hf__reply_error(mux, reply, err);
-    hf__name_show(reply->str, reply->len, message, sizeof message); /* foreign text */
+    hf__name_show(reply->str, reply->len, message, sizeof message); /* untrusted text */
     return hf__fail(err, HF_EUNREACHABLE, "the Redis cluster did not serve the lock's slot in time (it says: %s)",
                     message);
 }
@@ -501,7 +501,7 @@ static bool cluster_resume(hf__routed_command *routed)
     return true;
 }
 
-/* Sends those whose time has come; when the next one's does. */
+/* Sends the delayed commands that are due. Returns when the next one is. */
 static int64_t send_due(hf__cluster *cluster, int64_t now_us)
 {
     hf__routed_command *routed, *next, *due = NULL;
@@ -522,9 +522,9 @@ static int64_t send_due(hf__cluster *cluster, int64_t now_us)
     return due_us;
 }
 
-/* ---- the pump's part ---- */
+/* ---- the event source ---- */
 
-/* What came from the scout. One that knows nothing new, or does not answer, is not asked twice in a row. */
+/* Applies a finished refresh. If it failed or changed nothing, the next refresh uses another node. */
 static void poll_refresh(hf__cluster *cluster, int64_t now_us)
 {
     hf__topology_refresh *refresh = &cluster->refresh;
@@ -562,9 +562,9 @@ static int64_t cluster_step(void *arg, struct pollfd *poll)
     return due_us;
 }
 
-/* ---- who waits ---- */
+/* ---- waiters ---- */
 
-/* Of the lock's name, where there is a cluster; without memory any, where its waiter is told less. */
+/* The slot of the claim's lock. If memory runs out it returns 0, and the waiter may miss notifications. */
 static int slot_of(const hf__redis_config *config, const hf_claim *claim)
 {
     char       storage[HF_NAME_MAX + 256];
@@ -594,7 +594,7 @@ static void cluster_watch(hf__router *router, const hf_claim *claim, bool dozes)
     pthread_mutex_lock(&cluster->mutex);
     moved = cluster->owner[slot] != (hf__peer *)node;
     pthread_mutex_unlock(&cluster->mutex);
-    if (moved) /* meanwhile: who lost the slot was told before the claim was there to be told */
+    if (moved) /* the slot moved before the claim was registered, so the waiter missed the wake */
         slot_moved(node->listener, slot);
     hf__cluster_unref(node);
 }
@@ -610,7 +610,7 @@ static void cluster_unwatch(hf__router *router, const hf_claim *claim)
     pthread_mutex_unlock(&cluster->mutex);
 }
 
-/* ---- life ---- */
+/* ---- opening and closing ---- */
 
 static void cluster_enter(hf__router *router)
 {
@@ -622,14 +622,14 @@ static void cluster_exit(hf__router *router)
     atomic_fetch_sub(&hf__cluster_of(router)->drivers, 1);
 }
 
-/* No trip goes on from now on; what is under way is completed, and who drives leaves. */
+/* Stops retries, completes pending commands and waits for the drivers to leave. */
 static void cluster_shutdown(hf__router *router)
 {
     hf__cluster *cluster = hf__cluster_of(router);
     hf_error     err;
     hf__peer    *peer;
 
-    pthread_mutex_lock(&cluster->mutex); /* from here on no node is added: what follows walks over them */
+    pthread_mutex_lock(&cluster->mutex); /* no peer is added after this, so the loops below need no lock */
     atomic_store(&cluster->closing, true);
     pthread_mutex_unlock(&cluster->mutex);
     hf__event_loop_remove(cluster->loop, &cluster->source);
@@ -643,7 +643,7 @@ static void cluster_shutdown(hf__router *router)
     send_due(cluster, HF_NEVER_US);
     for (peer = cluster->peers; peer != NULL; peer = peer->hh.next)
         hf__node_shutdown(&peer->node);
-    send_due(cluster, HF_NEVER_US); /* of those who looked before we closed, and were late to say so */
+    send_due(cluster, HF_NEVER_US); /* for commands delayed by threads that had not yet seen `closing` */
     for (peer = cluster->peers; peer != NULL; peer = peer->hh.next)
         hf__node_finish(&peer->node);
     hf__topology_refresh_close(&cluster->refresh);

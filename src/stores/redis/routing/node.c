@@ -32,15 +32,15 @@ int hf__node_open(hf__node *node, const hf__redis_config *config, const hf_store
     return status;
 }
 
-/* A grant that is not confirmed is released over the connection, and its lane given back when that has ended: so lanes
- * end before it, and are closed after. */
+/* An unconfirmed grant is released through the main multiplexer, and then returns its pool entry. The pool therefore
+ * shuts down before that multiplexer does, and is freed later. */
 void hf__node_shutdown(hf__node *node)
 {
     hf__wait_pool_shutdown(node->wait_pool);
     hf__multiplexer_shutdown(node->mux);
 }
 
-/* The last answers to attempts look at the news, and news at the connection. */
+/* The order matters: completing an attempt uses the listener, and the listener uses the multiplexer. */
 void hf__node_finish(hf__node *node)
 {
     hf__node_shutdown(node);

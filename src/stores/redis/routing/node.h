@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * One server of a store: where it is now, the connection that carries commands to it, and the news that comes from it.
- * A store has one, or as many as its cluster. Which of them has a name the store says (hf__redis_node); who has asked
- * gives it back when he is done with it, because a cluster's nodes come and go.
+ * One server of a store: its endpoint, the multiplexer for commands, and the listener for notifications. A store has
+ * one node, or one per master of its cluster. The router maps lock names to nodes.
  */
 #ifndef HF_REDIS_NODE_H
 #define HF_REDIS_NODE_H
@@ -23,19 +22,18 @@ typedef struct hf__node {
     hf__multiplexer *mux;
     hf__listener    *listener;
 
-    struct hf__wait_pool *wait_pool; /* NULL: ?replicas= is not said */
+    struct hf__wait_pool *wait_pool; /* NULL without ?replicas= */
 } hf__node;
 
-/* In two steps: made it knows where it is, and what doubts about that are told to (node->at) may be set; opened it is
- * connected, which blocks until deadline_us at most; a place that moves (node->at.explain) is connected to by the first
- * command, which waits for it; so is any where deadline_us is 0. What is given must outlive it. On failure nothing is
- * left. */
+/* The caller may set the endpoint's callbacks between init and open. hf__node_open() connects, blocking until
+ * deadline_us at most. If deadline_us is 0 or endpoint.describe_outage is set, the first command connects instead.
+ * The arguments must outlive the node. A failure leaves nothing to clean up. */
 int hf__node_init(hf__node *node, const hf__redis_host *hosts, size_t count, hf_error *err);
 int hf__node_open(hf__node *node, const hf__redis_config *config, const hf_store_env *env, hf__event_loop *loop,
                   int64_t deadline_us, hf_error *err);
 
-/* In two steps, of one that was made, or opened. Ended, all that is pending is completed, and what comes then fails at
- * once; where a completion may go to another node all are ended before one is finished. Finished, nothing is posted. */
+/* Shutdown completes pending commands and makes new ones fail. If completions may use other nodes, shut all nodes
+ * down before finishing any. Nothing is posted after hf__node_finish(). Both accept a node that was never opened. */
 void hf__node_shutdown(hf__node *node);
 void hf__node_finish(hf__node *node);
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* Commands and where they go. See trip.h. */
+/* The part of routing that all routers share. See routed_command.h. */
 #include "stores/redis/routing/routed_command.h"
 
 #include <stdlib.h>
@@ -19,7 +19,7 @@ static void asking_done(hf__command *command, redisReply *reply, const hf_error 
     free(command);
 }
 
-/* Without memory for it the node answers MOVED, and it is tried again. */
+/* If memory runs out, the node replies MOVED and the command is retried. */
 static hf__command *asking_new(int64_t deadline_us)
 {
     struct {
@@ -49,7 +49,7 @@ void hf__routed_send(hf__routed_command *routed, hf__command *before, bool drive
     if (asking != NULL)
         list[count++] = asking;
     list[count++] = &routed->command;
-    hf__multiplexer_submit_all(node->mux, list, count, driven); /* the trip, and what it had, may be gone then */
+    hf__multiplexer_submit_all(node->mux, list, count, driven); /* `routed` and its reference may be gone now */
     ops->unref(node);
 }
 
@@ -67,10 +67,10 @@ void hf__routed_finish(hf__routed_command *routed)
     routed->node = routed->to = NULL;
 }
 
-/* ---- going on ---- */
+/* ---- retrying ---- */
 
-/* The connection was lost before the answer came. Not of a majority: there releases rely on their place behind attempts
- * on the same connection. */
+/* Returns true, and counts a repeat, if the connection broke before the reply and the command may be sent again.
+ * Redlock never repeats: its releases rely on following their attempts on the same connection. */
 static bool count_repeat(hf__routed_command *routed, const redisReply *reply, const hf_error *err)
 {
     if (reply != NULL || !routed->command.maybe_sent || err->status != HF_EUNREACHABLE ||

@@ -1,14 +1,13 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * One command on its way to the node that has its slot. On a store of one server that is all there is to it. In a
- * cluster the node may say that another one has the slot (then the command goes there), or that the slot is on its way
- * (then it goes again a moment later), or there may be nobody who has it. All this happens within the command's
- * deadline.
+ * A command that is routed to the node that serves its key. In a cluster it follows redirections, and it is retried
+ * after a pause while its slot migrates or has no node. All of this happens within the command's deadline.
  *
- * A command whose connection was lost under way is sent again, a few times. It may have been run, or may be later; so
- * all that goes this way can be repeated, and its owner looks at trip->repeats.
+ * If the connection breaks before the reply, the command is sent again, up to a few times. The earlier copy may have
+ * run, or may still run. Routed commands must therefore be idempotent, and their owners check `repeats`.
  *
- * Whoever drives does the next step of his own trip; of what nobody drives the pump does it.
+ * The driver sends the redirected commands that it waits for. The event loop sends delayed commands without a
+ * driver.
  */
 #ifndef HF_REDIS_ROUTED_COMMAND_H
 #define HF_REDIS_ROUTED_COMMAND_H
@@ -22,35 +21,36 @@
 #include "stores/redis/routing/router.h"
 
 struct hf__routed_command {
-    hf__command command; /* its done() asks hf__trip_goes_on() first */
+    hf__command command; /* its done() must call hf__routed_retry() first */
     hf__router *router;
-    hf__node   *node; /* where it is, or was last */
+    hf__node   *node; /* the current or latest target */
 
-    /* It goes to another node than before: writes the command's text anew. NULL: that is the same everywhere. */
+    /* Rebuilds the command for a new node. NULL if the command is the same for all nodes. */
     void (*compose)(hf__routed_command *routed);
 
-    /* Of a cluster. */
+    /* Retries and redirections. */
     hf__routed_command *next;
-    hf__node           *to;       /* where to send it again; NULL: to whoever has the slot then */
-    int64_t             retry_us; /* when */
+    hf__node           *to;       /* the next target; NULL: the slot's owner at that time */
+    int64_t             retry_us; /* when to send it again */
     uint16_t            slot;
-    uint8_t             redirects;   /* so often it was sent elsewhere */
-    uint8_t             repeats;     /* so often it was sent again after a lost connection */
-    bool                driven;      /* its owner is in hf__trip_drive(), or will be */
-    bool                asking;      /* ASKING goes before it */
-    bool                must_resend; /* it is to be sent again by him who drives */
-    atomic_bool         finished;    /* set last: by its owner's done() when it is over, or when it has turned */
+    uint8_t             redirects;   /* how often the cluster has rerouted it */
+    uint8_t             repeats;     /* how often it was resent after a lost connection */
+    bool                driven;      /* a thread drives it, or is about to */
+    bool                asking;      /* send ASKING first */
+    bool                must_resend; /* the driver must send it again */
+    atomic_bool         finished;    /* set last, on completion or with must_resend */
 };
 
-/* Looks up the node that has this lock's name (behind the URL's prefix); a reference until hf__trip_finish(). `trip` is
- * zeroed, but for its command. */
+/* Finds the node for the lock's key, and holds a reference until hf__routed_finish(). `routed` must be zeroed,
+ * except for `command`, `compose` and `driven`. */
 void hf__routed_init(hf__routed_command *routed, hf__router *router, const char *name, size_t name_len);
 void hf__routed_finish(hf__routed_command *routed);
 
-/* Sends it, after `before` (NULL: nothing). From then on it belongs to its done(). */
+/* Sends the command to its current node, preceded by `before` unless that is NULL. Its done() owns it from then on,
+ * and may call this again with `driven` false. */
 void hf__routed_send(hf__routed_command *routed, hf__command *before, bool driven);
 
-/* For a done(), with what came: true: the trip is not over; `reply` was taken. */
+/* Call from done(). Returns true, and frees `reply`, if the command will be sent again. */
 bool hf__routed_retry(hf__routed_command *routed, redisReply *reply, const hf_error *err);
 
 #endif

@@ -101,8 +101,8 @@ static const hf__router_ops single_ops = {
     .destroy = single_destroy,
 };
 
-/* There is another master: what is under way to the old one is in doubt, and who waits must look again. It does not
- * know of us yet. */
+/* The Sentinels have named a new master. Commands sent to the old one fail, waiters must retry, and the client info
+ * must be written again. */
 static void on_failover(void *arg, const hf_error *cause)
 {
     hf__single *single = arg;
@@ -113,7 +113,7 @@ static void on_failover(void *arg, const hf_error *cause)
     hf__client_info_invalidate(single->client_info);
 }
 
-/* The connection is made where the master is by then; that it can be is tried now. */
+/* Starts to follow failovers, and checks with a PING that the current master is reachable. */
 static int follow_master(hf__single *single, int64_t deadline_us, hf_error *err)
 {
     char        ping[HF__RESP_SHORT];

@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: MIT */
-/* Slots of keys, and the cluster's own words. See slots.h. */
+/* Hash slots, CLUSTER SLOTS and redirections. See slots.h. */
 #include "stores/redis/routing/slots.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#define REPLICAS_MAX 64 /* of one range */
-#define UNKNOWN "?"     /* the endpoint of a node that has no name, in a cluster that tells names */
+#define REPLICAS_MAX 64 /* per slot range */
+#define UNKNOWN "?"     /* endpoint of a node without a host name, if the cluster announces names */
 
 /* ---- keys ---- */
 
@@ -24,7 +24,7 @@ const char *hf__slot_tag(const char *key, size_t len, size_t *tag_len)
     return open + 1;
 }
 
-/* CRC-16/XMODEM (polynomial 0x1021), four bits at a time: what each half byte adds. */
+/* CRC-16/XMODEM (polynomial 0x1021), four bits at a time. */
 static unsigned crc_of(const char *bytes, size_t len)
 {
     static const unsigned table[16] = {0x0000, 0x1021, 0x2042, 0x3063, 0x4084, 0x50a5, 0x60c6, 0x70e7,
@@ -49,7 +49,7 @@ int hf__slot_of(const char *key, size_t len)
 
 /* ---- CLUSTER SLOTS ---- */
 
-/* One range: first, last, its master, its replicas; each node is host, port, id and more. */
+/* A range is [first slot, last slot, master, replicas...]. A node is [host, port, id, ...]. */
 static bool is_range(const redisReply *range)
 {
     if (range->type != REDIS_REPLY_ARRAY || range->elements < 3 || range->element[0]->type != REDIS_REPLY_INTEGER ||
@@ -65,7 +65,7 @@ static bool is_node(const redisReply *node)
            node->element[1]->integer > 0 && node->element[1]->integer < 65536;
 }
 
-/* Foreign text, which will stand in errors. */
+/* Host names are untrusted and will appear in error messages. */
 static bool is_host(const char *text, size_t len)
 {
     for (size_t i = 0; i < len; i++)
@@ -79,7 +79,7 @@ static bool is_text(const redisReply *reply, const char *text)
     return reply->type == REDIS_REPLY_STRING && strcmp(reply->str, text) == 0;
 }
 
-/* A node that is told by its name, and has none, is "?". Its address stands among its details then. */
+/* If a node's endpoint is "?", its IP address is in its metadata. */
 static const redisReply *endpoint_of(const redisReply *node)
 {
     const redisReply *details = node->elements > 3 ? node->element[3] : NULL;
@@ -92,7 +92,7 @@ static const redisReply *endpoint_of(const redisReply *node)
     return node->element[0];
 }
 
-/* A node without an endpoint is where it was asked. NULL: that is no host. */
+/* Returns `default_host` for a node without an endpoint, and NULL for an invalid host. */
 static const char *host_of(const redisReply *node, const char *default_host)
 {
     const redisReply *host = endpoint_of(node);
@@ -102,7 +102,7 @@ static const char *host_of(const redisReply *node, const char *default_host)
     return is_host(host->str, (size_t)host->len) ? host->str : NULL;
 }
 
-/* The index of a host that is there already, or is added; -1: no memory, or too many. */
+/* Finds or adds a host and returns its index. Returns -1 if out of memory or if there are too many. */
 static int host_add(hf__slots *slots, const char *name, const char *port)
 {
     hf__redis_host *more, *host;
@@ -135,7 +135,7 @@ static int node_add(hf__slots *slots, const redisReply *node, const char *defaul
     return host_add(slots, name, port);
 }
 
-/* No slot is told of twice: so an answer has a bound, whoever gives it. */
+/* Rejects ranges that add up to more than all slots. This limits the work that a reply can cause. */
 static bool parse_masters(hf__slots *slots, const redisReply *reply, const char *default_host)
 {
     long long covered = 0;
@@ -153,7 +153,7 @@ static bool parse_masters(hf__slots *slots, const redisReply *reply, const char 
     return true;
 }
 
-/* They are but more places at which to ask: one that makes no sense is left out. */
+/* Replicas only serve as further sources of the topology, so invalid ones are skipped. */
 static void parse_replicas(hf__slots *slots, const redisReply *reply, const char *default_host)
 {
     for (size_t i = 0; i < reply->elements; i++)
@@ -189,7 +189,7 @@ static bool starts_with(const redisReply *reply, const char *word)
     return strncmp(reply->str, word, strlen(word)) == 0;
 }
 
-/* "3999 127.0.0.1:7001"; the host may be an IPv6 address, with or without brackets. False: it is not so. */
+/* Parses "3999 127.0.0.1:7001". The host may be an IPv6 address, with or without brackets. */
 static bool parse_target(hf__redirect *redirect, const char *text)
 {
     char       *end;
@@ -213,7 +213,7 @@ static bool parse_target(hf__redirect *redirect, const char *text)
     return true;
 }
 
-/* The slot began to leave, or left, while a script ran. */
+/* The error when a slot migrates while a script runs. */
 #define SLOT_MOVED_ERROR "attempted to access a non local key in a cluster node"
 
 hf__redirect hf__redirect_read(const redisReply *reply)
@@ -231,7 +231,7 @@ hf__redirect hf__redirect_read(const redisReply *reply)
              (starts_with(reply, "ERR ") && strstr(reply->str, SLOT_MOVED_ERROR) != NULL))
         redirect.type = HF__REDIRECT_AGAIN;
     if (strcmp(redirect.host, UNKNOWN) == 0)
-        redirect.type = HF__REDIRECT_DOWN; /* the next view says where that node is */
+        redirect.type = HF__REDIRECT_DOWN; /* the next refresh finds that node's address */
     for (size_t i = 0; i < sizeof down / sizeof down[0]; i++)
         if (starts_with(reply, down[i]))
             redirect.type = HF__REDIRECT_DOWN;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * A Redis cluster divides all keys among 16,384 slots, and these among its masters. Here is which slot a key has, and
- * what a node says about who has which slot. No sockets here.
+ * A Redis cluster hashes keys into 16,384 slots and assigns these to its masters. This module computes a key's slot,
+ * and parses CLUSTER SLOTS and redirections. It does no I/O.
  */
 #ifndef HF_REDIS_SLOTS_H
 #define HF_REDIS_SLOTS_H
@@ -15,44 +15,44 @@
 #include "stores/redis/protocol/config.h"
 
 #define HF__SLOTS 16384
-#define HF__SLOTS_NODES_MAX 1000 /* what a cluster has at most */
+#define HF__SLOTS_NODES_MAX 1000 /* the maximum size of a cluster */
 
-/* What decides the slot of a key: all of it, or what stands between its first "{" and the next "}", unless that is
- * nothing. */
+/* Returns the part of a key that is hashed: the text between the first "{" and the next "}" if that is not empty,
+ * and otherwise the whole key. */
 const char *hf__slot_tag(const char *key, size_t len, size_t *tag_len);
 int         hf__slot_of(const char *key, size_t len);
 
-/* A view of the cluster; starts zeroed. */
+/* The topology of a cluster. Starts zeroed. */
 typedef struct hf__slots {
-    uint16_t        master[HF__SLOTS]; /* index in `hosts`, plus one; 0: nobody has the slot */
+    uint16_t        master[HF__SLOTS]; /* index into `hosts` plus one; 0 if the slot has no owner */
     hf__redis_host *hosts;             /* first the masters that have slots, then the replicas */
     size_t          masters, count;
 } hf__slots;
 
-/* Reads the answer to CLUSTER SLOTS. A node that tells neither name nor address is where it was asked: at `asked`.
- * False: that is no such answer, or no memory. */
+/* Parses a CLUSTER SLOTS reply. A node without name or address is on `default_host`, the host that replied. Returns
+ * false if the reply is invalid or memory runs out. */
 bool hf__slots_read(hf__slots *slots, const redisReply *reply, const char *default_host);
 void hf__slots_finish(hf__slots *slots);
 
-/* ---- what a node says of one command that went to it: "MOVED 3999 127.0.0.1:7001" */
+/* ---- redirections, such as "MOVED 3999 127.0.0.1:7001" ---- */
 
 enum hf__redirect_type {
     HF__REDIRECT_NONE = 0,
-    HF__REDIRECT_MOVED, /* the slot is there now */
-    HF__REDIRECT_ASK,   /* this one command may be run there, after ASKING */
-    HF__REDIRECT_AGAIN, /* the keys are on their way (TRYAGAIN): the same again, soon */
-    HF__REDIRECT_DOWN,  /* the cluster or this node of it does not serve now, or the view is old: again, later */
+    HF__REDIRECT_MOVED, /* the slot has a new owner */
+    HF__REDIRECT_ASK,   /* send only this command to the target, after ASKING */
+    HF__REDIRECT_AGAIN, /* the keys are migrating (TRYAGAIN): retry soon */
+    HF__REDIRECT_DOWN,  /* the cluster or node is down, or the topology is stale: retry later */
 };
 
 typedef struct hf__redirect {
     int  type;
     int  slot;
-    char host[256]; /* "": the one that was asked */
+    char host[256]; /* "": the host that replied */
     char port[8];
 } hf__redirect;
 
-/* Where there is a redirection the command was not run, but for HF__REDIRECT_AGAIN: a script may have ended in the
- * middle. Ours may be repeated then. */
+/* A redirected command has not run, except that HF__REDIRECT_AGAIN may have interrupted a script. Holdfast's scripts
+ * can safely be repeated after that. */
 hf__redirect hf__redirect_read(const redisReply *reply);
 
 #endif

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* Asking a cluster for its view. See scout.h. */
+/* Fetches a cluster's topology. See topology_refresh.h. */
 #include "stores/redis/routing/topology_refresh.h"
 
 #include <stdio.h>
@@ -11,20 +11,20 @@
 #include "stores/redis/connection/errors.h"
 #include "stores/redis/net/socket.h"
 
-#define TIMEOUT_MS 1000 /* a node that does not answer by then is left for another one */
-#define HOSTS_MAX 32    /* that are tried in turn */
+#define TIMEOUT_MS 1000 /* after this, the refresh tries another node */
+#define HOSTS_MAX 32    /* hosts tried per connection */
 #define PAUSE_MS 50
 
-/* Among nodes one may hang while the others know who has come in its place: the first that does not answer is left
- * soon, later ones are given more time, since all may be far. */
+/* One node may hang while the others already know its replacement, so the first timeout is short. Later ones are
+ * longer, because all nodes may be far away. */
 static int64_t timeout_ms(const hf__topology_refresh *refresh)
 {
     return TIMEOUT_MS >> (refresh->failures < 2 ? 2 - refresh->failures : 0);
 }
 
-/* ---- where to ask ---- */
+/* ---- choosing a node ---- */
 
-/* From all that are known some, beginning with another one each time: those of the view, then those of the URL. */
+/* Lists the topology's hosts and then the URL's, rotated by first_host. */
 static void update_hosts(hf__topology_refresh *refresh)
 {
     hf__redis_host list[HOSTS_MAX];
@@ -51,7 +51,7 @@ void hf__topology_refresh_rotate(hf__topology_refresh *refresh)
     hf__multiplexer_switch_server(refresh->mux, &cause);
 }
 
-/* The host that the connection leads to, from "host:port" or "[host]:port (address)". */
+/* Extracts the host from "host:port" or "[host]:port (address)". */
 static void connected_host(hf__topology_refresh *refresh, char *host, size_t size)
 {
     char  address[400];
@@ -69,7 +69,7 @@ static void connected_host(hf__topology_refresh *refresh, char *host, size_t siz
     snprintf(host, size, "%.*s", (int)(size - 1), from);
 }
 
-/* ---- what came ---- */
+/* ---- requests ---- */
 
 static int parse_topology(hf__topology_refresh *refresh, const redisReply *reply, hf_error *err)
 {
@@ -97,7 +97,7 @@ static int parse_topology(hf__topology_refresh *refresh, const redisReply *reply
 
 int hf__topology_refresh_now(hf__topology_refresh *refresh, int64_t deadline_us, hf_error *err)
 {
-    hf_error cause; /* the caller's may be NULL */
+    hf_error cause; /* `err` may be NULL */
     int      status = HF_EUNREACHABLE;
 
     if (err == NULL)
@@ -153,7 +153,7 @@ int hf__topology_refresh_poll(hf__topology_refresh *refresh)
     return status == HF_OK ? HF__TOPOLOGY_UPDATED : HF__TOPOLOGY_FAILED;
 }
 
-/* ---- life ---- */
+/* ---- opening and closing ---- */
 
 int hf__topology_refresh_open(hf__topology_refresh *refresh, const hf__redis_config *config, const hf_store_env *env,
                               hf__event_loop *loop, hf__event_source *source, hf_error *err)

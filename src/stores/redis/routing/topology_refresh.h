@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * Asks a Redis cluster for its view of itself: one question at a time, over a connection of its own, to any node that
- * is known, masters and replicas. Where an answer is of no use the next node is asked the next time.
+ * Fetches a cluster's topology with CLUSTER SLOTS, one request at a time. It uses a separate connection to any known
+ * master or replica, and moves on to the next node if a reply is of no use.
  *
- * Its answers come on the pump's thread, and are taken there. No locks: but for the first question, all is the pump's.
+ * There are no locks: after the first request, only the event loop uses this state.
  */
 #ifndef HF_REDIS_TOPOLOGY_REFRESH_H
 #define HF_REDIS_TOPOLOGY_REFRESH_H
@@ -17,15 +17,15 @@
 #include "stores/redis/routing/slots.h"
 
 typedef struct hf__topology_refresh {
-    hf__redis_config        config; /* the store's, but for what it expects of a server */
+    hf__redis_config        config; /* the store's config, with a shorter timeout and replicas allowed */
     hf__endpoint            endpoint;
     hf__multiplexer        *mux;
     hf__event_loop         *loop;
-    hf__event_source       *source;   /* woken by an answer */
-    hf__slots               topology; /* the last one */
+    hf__event_source       *source;   /* woken when a request completes */
+    hf__slots               topology; /* the latest result */
     const hf__redis_config *seeds;
-    size_t                  first_host; /* who is asked first */
-    unsigned                failures;   /* in a row */
+    size_t                  first_host; /* index of the host to try first */
+    unsigned                failures;   /* consecutive */
     hf__command             command;
     char                    text[HF__RESP_SHORT]; /* CLUSTER SLOTS */
     size_t                  len;
@@ -34,23 +34,23 @@ typedef struct hf__topology_refresh {
     redisReply             *reply;
 } hf__topology_refresh;
 
-/* On failure nothing is left. */
+/* A failure leaves nothing to clean up. */
 int  hf__topology_refresh_open(hf__topology_refresh *refresh, const hf__redis_config *config, const hf_store_env *env,
                                hf__event_loop *loop, hf__event_source *source, hf_error *err);
 void hf__topology_refresh_close(hf__topology_refresh *refresh);
 
-/* The first question: blocks until deadline_us at most; the view stands then. */
+/* Fetches the first topology, blocking until deadline_us at most. */
 int hf__topology_refresh_now(hf__topology_refresh *refresh, int64_t deadline_us, hf_error *err);
 
-/* Asks; the listener is woken when there is something to take. One at a time. */
+/* Starts a request. Only one may be in flight. */
 void hf__topology_refresh_start(hf__topology_refresh *refresh);
 
 enum hf__topology_result { HF__TOPOLOGY_PENDING = 0, HF__TOPOLOGY_FAILED, HF__TOPOLOGY_UPDATED };
 
-/* What came since: a new view, or that there is none from this node. */
+/* Collects the result of a completed request. Returns an enum hf__topology_result. */
 int hf__topology_refresh_poll(hf__topology_refresh *refresh);
 
-/* Another node is to be asked the next time. */
+/* Makes the next request use another node. */
 void hf__topology_refresh_rotate(hf__topology_refresh *refresh);
 
 #endif

@@ -1,5 +1,10 @@
 /* SPDX-License-Identifier: MIT */
-/* See sentinel.h. */
+/*
+ * Each Sentinel is a peer with its own connection and event source. A peer queries the master's address and then
+ * subscribes to failover events. An event only triggers another query, because it carries no epoch. The peer also
+ * queries when the endpoint is marked stale, and periodically. A subscribed connection cannot run queries, so one
+ * write unsubscribes, queries and subscribes again. See sentinel.h.
+ */
 #include "stores/redis/sentinel/sentinel.h"
 
 #include <poll.h>
@@ -27,67 +32,67 @@
 
 #define HF__SENTINEL_AWAITS 12
 
-#define QUERY_EVENT_MS 50 /* between two questions, however many want to know */
+#define QUERY_EVENT_MS 50 /* minimum pause between queries */
 #define QUERY_STALE_MS 500
-#define QUERY_MS 10000     /* asked again at the latest */
-#define QUERY_POLL_MS 1000 /* where it tells nothing by itself */
-#define BACKOFF_MS 100     /* between two connections, doubled with each failure */
+#define QUERY_MS 10000     /* maximum pause between queries */
+#define QUERY_POLL_MS 1000 /* the maximum if the Sentinel denies SUBSCRIBE */
+#define BACKOFF_MS 100     /* pause between connection attempts, doubled after each failure */
 #define BACKOFF_MAX_MS 2000
 #define FAILURES_MAX 6
 
-#define AGREEMENT_TIMEOUT_MS 1000 /* until the most recent word is taken, where they do not agree */
+#define AGREEMENT_TIMEOUT_MS 1000 /* after this long without agreement, the newest view wins */
 
 typedef struct sentinel_peer {
     struct hf__sentinel *sentinel;
     hf__event_source     source;
-    hf__endpoint         endpoint; /* this one Sentinel */
+    hf__endpoint         endpoint; /* this Sentinel's address */
     char                 address[300];
-    atomic_int           query; /* enum hf__sentinel_ask: somebody wants to know */
+    atomic_int           query; /* enum query_reason: a query is requested */
 
-    /* The pump's. */
+    /* Used only by the event loop. */
     hf__connection   *conn;
     bool              open;
-    bool              cannot_subscribe; /* it will not let us subscribe */
+    bool              cannot_subscribe;
     unsigned char     awaits[HF__SENTINEL_AWAITS];
     size_t            await_from, await_count;
-    hf__sentinel_view new_view; /* what it has answered so far */
+    hf__sentinel_view new_view; /* collected from the replies to the current query */
     hf__sentinel_info new_info;
     char              refusal[160];
     int64_t           queried_us, connect_us;
     unsigned          failures;
 
-    /* Under sentinel->mutex. */
+    /* Guarded by sentinel->mutex. */
     hf__sentinel_view view;
     hf__sentinel_info info;
-    bool              pending;     /* it may answer soon */
-    bool              refused;     /* it answered, and will not: a password, say */
-    char              reason[200]; /* it said nothing: the reason */
+    bool              pending;     /* its first reply is still expected */
+    bool              refused;     /* it rejected the client, for example the password */
+    char              reason[200]; /* why it names no master */
 } sentinel_peer;
 
-/* DOUBT: somebody cannot reach the master, as all clients can not, and Sentinels have much to do then. NEWS: a Sentinel
- * said something, so that it is worth it. */
+/* QUERY_STALE: the master is unreachable. All clients then query the busy Sentinels, so the rate is low.
+ * QUERY_EVENT: a Sentinel has reported a change, which justifies a prompt query. */
 enum query_reason { QUERY_NONE = 0, QUERY_STALE, QUERY_EVENT };
 
 struct hf__sentinel {
-    const hf__redis_config *config; /* of the servers; config->sentinels is the lines' */
+    const hf__redis_config *config; /* for the servers; peers use config->sentinels */
     hf__event_loop         *loop;
     hf__endpoint           *endpoint;
 
-    /* The master is another one from now on: at was set. On the pump's thread, with no lock held. */
+    /* Called after the endpoint was set to a new master, on the event loop's thread with no lock held. */
     void (*moved)(void *arg, const hf_error *reason);
     void *arg;
 
-    pthread_mutex_t   mutex; /* of the rest, and of parts of the lines */
+    pthread_mutex_t   mutex; /* guards the fields below and part of each peer */
     pthread_cond_t    updated;
     sentinel_peer     peers[HF__SENTINELS_MAX];
-    size_t            count, configured; /* all; those of the URL, which come first */
-    bool              use_discovered;    /* the others are to be asked, too */
+    size_t            count, configured; /* all peers, and those from the URL, which come first */
+    bool              use_discovered;    /* also query the Sentinels that are not in the URL */
     bool              stopped;
-    hf__sentinel_view current;      /* what was taken */
-    int64_t           undecided_us; /* since when they do not agree; 0: they do */
+    hf__sentinel_view current;      /* the adopted view */
+    int64_t           undecided_us; /* since when the Sentinels disagree, or 0 */
 };
 
-/* From any thread, with any lock held. */
+/* Any thread may call this, with any lock held. */
 static void request_query(sentinel_peer *peer, enum query_reason reason)
 {
     int before = atomic_load(&peer->query);
@@ -99,7 +104,7 @@ static void request_query(sentinel_peer *peer, enum query_reason reason)
         }
 }
 
-/* ------------------------------------------------------------------ deciding ---------------------------------- */
+/* ---- choosing the master ---- */
 
 static void collect_views(const hf__sentinel *sentinel, hf__sentinel_view *views)
 {
@@ -121,7 +126,7 @@ static void query_all(hf__sentinel *sentinel, enum query_reason reason)
         request_query(&sentinel->peers[i], reason);
 }
 
-/* Under the mutex. True: it is another master than before. */
+/* Returns true if the master has changed. The caller holds the mutex. */
 static bool set_master(hf__sentinel *sentinel, const hf__sentinel_view *view)
 {
     hf__redis_host host = {.name = (char *)view->host, .port = (char *)view->port};
@@ -132,14 +137,14 @@ static bool set_master(hf__sentinel *sentinel, const hf__sentinel_view *view)
         return false;
     }
     hosts = hf__hosts_new(&host, 1);
-    if (hosts == NULL) /* the next answer tries again */
+    if (hosts == NULL) /* retried after the next reply */
         return false;
     sentinel->current = *view;
     hf__endpoint_set(sentinel->endpoint, hosts);
     return true;
 }
 
-/* Under the mutex. True: it is another master than before. */
+/* Returns true if the master has changed. The caller holds the mutex. */
 static bool decide(hf__sentinel *sentinel, int64_t now_us)
 {
     hf__sentinel_view views[HF__SENTINELS_MAX];
@@ -164,7 +169,7 @@ static bool decide(hf__sentinel *sentinel, int64_t now_us)
     return set_master(sentinel, &views[chosen]);
 }
 
-/* Under the mutex, which it lets go of at the end. */
+/* The caller holds the mutex. */
 static void decide_and_unlock(hf__sentinel *sentinel)
 {
     bool     first = !sentinel->current.has_master;
@@ -181,9 +186,9 @@ static void decide_and_unlock(hf__sentinel *sentinel)
         notify(arg, &reason);
 }
 
-/* ------------------------------------------------------------------ the lines' -------------------------------- */
+/* ---- reports from the peers ---- */
 
-/* The line has an answer; or it has none, and says why (refused: it will not have us). */
+/* A peer has completed a query with a master's address. */
 static void on_master_reported(hf__sentinel *sentinel, sentinel_peer *peer)
 {
     bool changed;
@@ -212,7 +217,7 @@ static void on_peer_failed(hf__sentinel *sentinel, sentinel_peer *peer, const ch
 
 static bool peer_init(sentinel_peer *peer, struct hf__sentinel *sentinel, const hf__redis_host *host, bool discovered);
 
-/* It names another Sentinel. */
+/* Adds a Sentinel that a peer has named, unless it is known. */
 static void add_discovered_peer(hf__sentinel *sentinel, const char *host, const char *port)
 {
     hf__redis_host target = {.name = (char *)host, .port = (char *)port};
@@ -230,7 +235,7 @@ known:
     pthread_mutex_unlock(&sentinel->mutex);
 }
 
-/* Whether a line to one that is not of the URL should be there. */
+/* Whether to connect to the Sentinels that are not in the URL. */
 static bool wants_discovered(hf__sentinel *sentinel)
 {
     bool wants;
@@ -241,7 +246,7 @@ static bool wants_discovered(hf__sentinel *sentinel)
     return wants;
 }
 
-/* It told that something happens to the master: all are asked. */
+/* A peer has announced an event about the master, so all peers are queried. */
 static void on_failover_event(hf__sentinel *sentinel)
 {
     pthread_mutex_lock(&sentinel->mutex);
@@ -249,7 +254,8 @@ static void on_failover_event(hf__sentinel *sentinel)
     pthread_mutex_unlock(&sentinel->mutex);
 }
 
-/* Nothing agrees: asks again soon, and takes what there is when that has lasted. Returns when to look again. */
+/* While the Sentinels disagree, queries them again, and decides after AGREEMENT_TIMEOUT_MS. Returns when to call it
+ * next. */
 static int64_t resolve_disagreement(hf__sentinel *sentinel, int64_t now_us)
 {
     int64_t due_us;
@@ -268,11 +274,11 @@ static int64_t resolve_disagreement(hf__sentinel *sentinel, int64_t now_us)
 
 enum expected_reply { AWAIT_UNSUBSCRIBE = 1, AWAIT_ADDRESS, AWAIT_MASTER, AWAIT_OTHERS, AWAIT_SUBSCRIBE };
 
-/* What is listened to: a switch is over; a replica has become the master, as who leads the switch sees first. */
+/* These announce the end of a failover, and the promotion of a replica, which the failover's leader sees first. */
 static const char *const channels[] = {"+switch-master", "+promoted-slave"};
 #define CHANNELS (sizeof channels / sizeof channels[0])
 
-/* ------------------------------------------------------------------ the link ---------------------------------- */
+/* ---- the connection ---- */
 
 static void disconnect(sentinel_peer *peer)
 {
@@ -306,7 +312,7 @@ static void start_connect(sentinel_peer *peer, int64_t now_us)
     fail(peer, &err, now_us);
 }
 
-/* ------------------------------------------------------------------ asking ------------------------------------ */
+/* ---- queries ---- */
 
 static void expect(sentinel_peer *peer, enum expected_reply type)
 {
@@ -341,7 +347,7 @@ static bool queue_query(sentinel_peer *peer, bool subscribed)
     return queued;
 }
 
-/* `subscribed`: so far. */
+/* `subscribed`: the connection is currently in subscriber mode. */
 static void send_query(sentinel_peer *peer, bool subscribed, int64_t now_us)
 {
     hf_error err;
@@ -365,14 +371,14 @@ static int64_t query_due_us(const sentinel_peer *peer)
     return hf__after_ms(peer->queried_us, peer->cannot_subscribe ? QUERY_POLL_MS : QUERY_MS);
 }
 
-/* ------------------------------------------------------------------ answers ----------------------------------- */
+/* ---- replies ---- */
 
 static bool is_text(const redisReply *reply)
 {
     return reply->type == REDIS_REPLY_STRING || reply->type == REDIS_REPLY_STATUS;
 }
 
-/* A host and a port as a Sentinel may announce them. */
+/* Validates a host and port that a Sentinel announces. */
 static bool is_address(const char *host, const char *port)
 {
     size_t len = strnlen(host, 256), digits = strspn(port, "0123456789");
@@ -401,7 +407,7 @@ static void parse_address(sentinel_peer *peer, const redisReply *reply)
     snprintf(peer->new_view.port, sizeof peer->new_view.port, "%s", reply->element[1]->str);
 }
 
-/* The value of a field in a flat list of fields and values; NULL: none. */
+/* Looks up a field in a flat array of names and values. Returns NULL if it is missing. */
 static const redisReply *field(const redisReply *reply, const char *name)
 {
     for (size_t i = 0; reply->type == REDIS_REPLY_ARRAY && i + 1 < reply->elements; i += 2)
@@ -442,7 +448,7 @@ static void parse_others(sentinel_peer *peer, const redisReply *reply)
     }
 }
 
-/* All three answers are there. */
+/* Called when all three replies have arrived. */
 static void finish_query(sentinel_peer *peer)
 {
     char reason[200];
@@ -474,7 +480,7 @@ static void on_query_reply(sentinel_peer *peer, const redisReply *reply)
     finish_query(peer);
 }
 
-/* A Sentinel may watch over many masters; each message names whom it concerns. */
+/* A Sentinel may monitor many masters. Each message names the one that it concerns. */
 static bool is_message(const redisReply *reply)
 {
     return reply->type == REDIS_REPLY_ARRAY && reply->elements == 3 && is_text(reply->element[0]) &&
@@ -514,7 +520,7 @@ static void receive(sentinel_peer *peer, int64_t now_us)
         fail(peer, &err, now_us);
 }
 
-/* ------------------------------------------------------------------ the step ---------------------------------- */
+/* ---- the event source ---- */
 
 static void continue_connect(sentinel_peer *peer, int64_t now_us)
 {
@@ -580,7 +586,8 @@ static int64_t step(void *arg, struct pollfd *want)
     return due_us < decide_us ? due_us : decide_us;
 }
 
-/* False: no memory, and nothing to finish. The line begins to work when hf__sentinel_line_start() was called. */
+/* The peer starts to work when its source is added to the event loop. Returns false if out of memory, with nothing
+ * to clean up. */
 static bool peer_init(sentinel_peer *peer, struct hf__sentinel *sentinel, const hf__redis_host *host, bool discovered)
 {
     memset(peer, 0, sizeof *peer);
@@ -599,7 +606,7 @@ static void peer_finish(sentinel_peer *peer)
     hf__endpoint_finish(&peer->endpoint);
 }
 
-/* ------------------------------------------------------------------ what the place asks ------------------------ */
+/* ---- the endpoint's callbacks ---- */
 
 static void on_stale(void *arg, const hf__hosts *hosts)
 {
@@ -614,7 +621,7 @@ static void on_stale(void *arg, const hf__hosts *hosts)
     pthread_mutex_unlock(&sentinel->mutex);
 }
 
-/* "s1:26379: does not answer, s2:26379: names h:p"; under the mutex. */
+/* Writes "s1:26379: no answer, s2:26379: h:p". The caller holds the mutex. */
 static void describe_peers(const hf__sentinel *sentinel, char *text, size_t size)
 {
     char   master[160];
@@ -676,12 +683,12 @@ void hf__sentinel_snapshot(hf__sentinel *sentinel, hf__sentinel_report *report)
 
 hf__endpoint *hf__sentinel_endpoint(hf__sentinel *sentinel, size_t which)
 {
-    return &sentinel->peers[which].endpoint; /* lines come, and do not go */
+    return &sentinel->peers[which].endpoint; /* peers are never removed */
 }
 
-/* ------------------------------------------------------------------ life -------------------------------------- */
+/* ---- opening and closing ---- */
 
-/* Nobody has named a master, and nobody is about to; under the mutex. */
+/* Whether no Sentinel has named a master and no reply is pending. The caller holds the mutex. */
 static bool all_failed(const hf__sentinel *sentinel)
 {
     for (size_t i = 0; i < sentinel->count; i++)
@@ -708,7 +715,7 @@ static int await_first(hf__sentinel *sentinel, int64_t deadline_us, hf_error *er
     return hf__fail(err, refused ? HF_EREFUSED : HF_EUNREACHABLE, "%s", text);
 }
 
-/* One Sentinel has one vote. */
+/* A Sentinel that the URL lists twice gets only one vote. */
 static bool is_duplicate(const hf__redis_config *config, size_t which)
 {
     const hf__redis_host *hosts = config->hosts;

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * The Sentinels of a URL: they tell where the master is, and where it is next. There is a line to each of them
- * (sentinel_line.h); what they say is weighed by sentinel_vote.h, and goes to an hf__at. Sentinels that they know of
- * and the URL does not are asked where no majority of the URL's can be.
+ * Follows the master that the URL's Sentinels name. The client connects to each Sentinel, chooses among their views
+ * (vote.h), and writes the result to an endpoint. It also queries Sentinels that are not in the URL, but only while
+ * no majority of the configured ones is reachable.
  *
- * Locks: sentinel->mutex, for moments, under any other; never while moved() is called.
+ * Locks: sentinel->mutex is held briefly, may be taken under any other lock, and is never held during moved().
  */
 #ifndef HF_REDIS_SENTINEL_H
 #define HF_REDIS_SENTINEL_H
@@ -25,24 +25,24 @@
 
 typedef struct hf__sentinel hf__sentinel;
 
-/* What one Sentinel says of the master, beside where it is. */
+/* Details that a Sentinel reports about the master. */
 typedef struct hf__sentinel_info {
-    int64_t quorum, replicas, others; /* others: Sentinels that it knows of */
+    int64_t quorum, replicas, others; /* others: the number of other Sentinels that it knows */
     int64_t down_after_ms, failover_timeout_ms;
     char    flags[64]; /* "master", "master,s_down,o_down" */
 } hf__sentinel_info;
 
-/* Asks, and waits until deadline_us at most that a master is named. What is given must outlive it; at is told by it
- * from now on. On failure nothing is left. */
+/* Waits, until deadline_us at most, for the Sentinels to name a master, and keeps `endpoint` up to date from then
+ * on. The arguments must outlive the object. A failure leaves nothing to clean up. */
 int hf__sentinel_open(hf__sentinel **made, const hf__redis_config *config, hf__event_loop *loop, hf__endpoint *endpoint,
                       int64_t deadline_us, hf_error *err);
 
-/* moved() is called for each other master from now on. */
+/* Registers moved(), which the event loop calls after each change of master. */
 void hf__sentinel_follow(hf__sentinel *sentinel, void (*moved)(void *arg, const hf_error *reason), void *arg);
-void hf__sentinel_stop(hf__sentinel *sentinel); /* moved() is called no more. NULL is allowed */
-void hf__sentinel_free(hf__sentinel *sentinel); /* when nobody doubts at any more. NULL is allowed */
+void hf__sentinel_stop(hf__sentinel *sentinel); /* moved() is not called afterwards; NULL is allowed */
+void hf__sentinel_free(hf__sentinel *sentinel); /* only when the endpoint is no longer in use; NULL is allowed */
 
-/* For check: a copy of what is known. */
+/* A copy of the current state, for the check operation. */
 typedef struct hf__sentinel_report {
     size_t            count, configured;
     hf__sentinel_view current;
@@ -54,7 +54,7 @@ typedef struct hf__sentinel_report {
 
 void hf__sentinel_snapshot(hf__sentinel *sentinel, hf__sentinel_report *report);
 
-/* Where the Sentinel is that has this place in the report. */
+/* The endpoint of the Sentinel at this index in the report. */
 hf__endpoint *hf__sentinel_endpoint(hf__sentinel *sentinel, size_t which);
 
 #endif

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* See sentinel_vote.h. */
+/* Chooses the master. See vote.h. */
 #include "stores/redis/sentinel/vote.h"
 
 #include <string.h>
@@ -38,7 +38,7 @@ static size_t votes_for(const hf__sentinel_view *views, size_t count, const hf__
     return votes;
 }
 
-/* The newest word of those that name the same server as `which`, of the URL's Sentinels. */
+/* The newest view, among the URL's Sentinels, that names the same server as `which`. */
 static int newest_for(const hf__sentinel_view *views, size_t count, const hf__sentinel_view *which)
 {
     int best = -1;
@@ -50,7 +50,7 @@ static int newest_for(const hf__sentinel_view *views, size_t count, const hf__se
     return best;
 }
 
-/* The one that a majority names; -1: there is none. */
+/* Returns the view that a majority shares, or -1. */
 static int agreed(const hf__sentinel_view *views, size_t count)
 {
     size_t majority = hf__sentinel_majority(views, count);

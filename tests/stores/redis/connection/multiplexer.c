@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * The connection of the Redis store by itself, against a server of the test's own and through the proxy: answers reach
- * those who asked, whatever is late, cut, refused or given up meanwhile. Many threads at once: redis_crowd.c.
+ * The multiplexer against a real server, partly through a proxy. Each reply reaches its own command despite delays,
+ * cuts, refusals and timeouts. threads.c tests concurrent use.
  */
 #include <dirent.h>
 #include <stdio.h>
@@ -56,7 +56,7 @@ static void the_server_is_known(void **state)
     assert_true(off_us > -2 * HF_US_PER_S && off_us < 2 * HF_US_PER_S);
     assert_int_equal(strncmp(hf__multiplexer_address(f.mux, address, sizeof address), "127.0.0.1:", 10), 0);
     assert_non_null(strstr(redis_text(fixture_server, "CLIENT LIST"), "name=holdfast:conn-test:"));
-    /* A server that tells another time is believed; one that tells the same is not followed back and forth. */
+    /* A time that is consistent with the estimate leaves it unchanged. A different time replaces it. */
     off_us = hf__multiplexer_offset_us(f.mux);
     hf__multiplexer_update_clock(f.mux, hf__now_us() + off_us, hf__now_us() - 1000);
     assert_int_equal(hf__multiplexer_offset_us(f.mux), off_us);
@@ -65,7 +65,7 @@ static void the_server_is_known(void **state)
     fixture_close(&f);
 }
 
-/* N06: what was given up is thrown away when it comes, and nobody gets another's answer. */
+/* The reply to a command that timed out must not reach a later command. */
 static void a_late_answer_reaches_nobody(void **state)
 {
     proxy  *p = proxy_start(redis_upstream(fixture_server));
@@ -93,7 +93,7 @@ static void a_late_answer_reaches_nobody(void **state)
     proxy_end(p);
 }
 
-/* F06: nothing comes for a whole server timeout: the link is reset, what was sent is in doubt, and it goes on. */
+/* After a server timeout without a reply, sent commands fail with an unknown outcome and the client reconnects. */
 static void a_stopped_server_is_given_up(void **state)
 {
     fixture f;
@@ -140,7 +140,7 @@ static void a_killed_server_comes_back(void **state)
     fixture_close(&f);
 }
 
-/* F20: a link that the server ended while nobody used it costs nobody a command. */
+/* No command fails because the server closed an idle connection. */
 static void an_idle_conn_that_was_killed_is_replaced(void **state)
 {
     int64_t begin_us = hf__now_us();
@@ -166,7 +166,7 @@ static void an_idle_conn_that_was_killed_is_replaced(void **state)
     fixture_close(&f);
 }
 
-/* N05: cut at every byte of an answer, by FIN and by RST. */
+/* Cuts a reply at every other byte, with FIN and with RST. */
 static void an_answer_may_be_cut_anywhere(void **state)
 {
     proxy  *p = proxy_start(redis_upstream(fixture_server));
@@ -196,8 +196,7 @@ static void an_answer_may_be_cut_anywhere(void **state)
     proxy_end(p);
 }
 
-/* While nothing can be reached there are about ten tries a second, however many ask, and who asks in between is told at
- * once. */
+/* During an outage the client connects about ten times a second. Commands in between fail at once. */
 static void tries_are_paced(void **state)
 {
     proxy  *p = proxy_start(redis_upstream(fixture_server));
@@ -223,7 +222,7 @@ static void tries_are_paced(void **state)
     proxy_end(p);
 }
 
-/* B56: after READONLY the next command goes over a new connection. */
+/* This is what the client does after READONLY. */
 static void a_distrusted_server_is_left(void **state)
 {
     fixture f;
@@ -241,7 +240,7 @@ static void a_distrusted_server_is_left(void **state)
     assert_false(e.wrong);
     free(e.text);
     fixture_await_echo(&f);
-    /* A replica is not talked to at all. */
+    /* The handshake rejects a replica. */
     redis_do(fixture_server, "REPLICAOF 127.0.0.1 1");
     hf__multiplexer_reconnect(f.mux);
     usleep(150000);
@@ -252,7 +251,7 @@ static void a_distrusted_server_is_left(void **state)
     fixture_close(&f);
 }
 
-/* Several hosts: those that are dead cost their share of the time, and no more. */
+/* A dead host costs at most its share of the timeout. */
 static void dead_hosts_are_passed_over(void **state)
 {
     char    url[128];
@@ -281,7 +280,7 @@ static void a_name_that_does_not_exist_is_told(void **state)
     fixture_close(&f);
 }
 
-/* ---- rights ---- */
+/* ---- permissions ---- */
 
 static void who_may_not_is_told(void **state)
 {
@@ -306,7 +305,7 @@ static void who_may_not_is_told(void **state)
     assert_true(fixture_echo(&f, PATIENCE_MS));
     fixture_close(&f);
     snprintf(url, sizeof url, "redis://bob:secret@127.0.0.1:%d",
-             redis_port(fixture_server)); /* no INFO, no TIME, no name */
+             redis_port(fixture_server)); /* may not run INFO, TIME or SETNAME */
     fixture_open(&f, url);
     assert_true(fixture_echo(&f, PATIENCE_MS));
     fixture_close(&f);
@@ -321,7 +320,7 @@ static void who_may_not_is_told(void **state)
     redis_do(fixture_server, "CONFIG SET maxclients 1000");
 }
 
-/* ---- a hostile server ---- */
+/* ---- invalid replies and other faults ---- */
 
 static void replace_reply(proxy *p, fixture *f, const char *with, size_t len)
 {
@@ -353,13 +352,13 @@ static void nonsense_ends_the_conn_only(void **state)
     fixture_open_proxy(&f, p);
     for (size_t i = 0; i < sizeof replies / sizeof replies[0]; i++)
         replace_reply(p, &f, replies[i], strlen(replies[i]));
-    /* One array announces many: no element has come, and yet all are to be kept. */
+    /* Nested arrays announce more elements in total than the limit allows. */
     replace_reply(p, &f, "*3\r\n*300000\r\n*300000\r\n", 22);
     fixture_close(&f);
     proxy_end(p);
 }
 
-/* N14: without a descriptor it says so, and goes on when there is one. */
+/* The client also recovers once descriptors are available again. */
 static void without_descriptors_it_is_told(void **state)
 {
     struct rlimit before, few;
@@ -381,7 +380,7 @@ static void without_descriptors_it_is_told(void **state)
     fixture_close(&f);
 }
 
-/* More than the buffers of the system take, while the other side reads nothing for a moment. */
+/* Sends more than the socket buffers hold, while the peer does not read. */
 static void what_cannot_be_sent_at_once_is_sent_later(void **state)
 {
     const size_t size = 4 << 20;
@@ -415,7 +414,7 @@ static void what_cannot_be_sent_at_once_is_sent_later(void **state)
         for (size_t i = 0; i < 6; i++) {
             echo_await(&e[i]);
             assert_string_equal(e[i].reason, "");
-            assert_int_equal(e[i].wrong, i % 2 == 0); /* the big ones are not what note_done() expects */
+            assert_int_equal(e[i].wrong, i % 2 == 0); /* the large replies differ from `expected` */
             free(e[i].text);
         }
     }
@@ -426,8 +425,8 @@ static void what_cannot_be_sent_at_once_is_sent_later(void **state)
 }
 
 typedef struct wire_log {
-    atomic_bool answered; /* WAIT was */
-    atomic_bool early;    /* something was sent behind it before that */
+    atomic_bool answered; /* WAIT has its reply */
+    atomic_bool early;    /* a later command was sent before that */
 } wire_log;
 
 static void log_wire(void *arg, int side, const char *bytes, size_t len)
@@ -440,7 +439,7 @@ static void log_wire(void *arg, int side, const char *bytes, size_t len)
         atomic_store(&l->early, true);
 }
 
-/* Valkey 9.0 and 9.1 may leave it unread, until something else comes. */
+/* Valkey 9.0 and 9.1 may leave such a command unread until more data arrives. */
 static void nothing_is_sent_behind_wait_before_its_answer(void **state)
 {
     proxy   *p = proxy_start(redis_upstream(fixture_server));
@@ -480,13 +479,13 @@ static int descriptors(void)
     return count;
 }
 
-/* A connection that fell silent is kept for releases, but not when it has ended as well: it would gather them. */
+/* A silent connection is kept for releases. Once it is closed they would pile up, so the client drops it. */
 static void a_silent_conn_that_ended_is_let_go(void **state)
 {
     proxy  *p = proxy_start(redis_upstream(fixture_server));
     fixture f;
     echo    e;
-    int     rest; /* without the link, and the proxy's two connections and port */
+    int     rest; /* descriptors without the connection and the proxy's three sockets */
     int64_t until_us;
 
     (void)state;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * Many threads over one connection of the Redis store: each gets its own answers and each once, by a driver or without,
- * with deadlines that are often too short, while the link is cut, distrusted, killed or stopped; and the end of it all.
+ * Many threads share one multiplexer. Each command completes once and with its own reply, driven or not, with
+ * deadlines that are often too short, and while the connection is cut or the server is stopped.
  */
 #include <pthread.h>
 #include <signal.h>
@@ -147,7 +147,7 @@ static void interrupt_nothing(int signal_number)
     (void)signal_number;
 }
 
-/* C04, N02: signals all the time end no wait early and no connection. */
+/* A stream of signals ends no wait early and breaks no connection. */
 static void signals_disturb_nobody(void **state)
 {
     const struct sigaction act = {.sa_handler = interrupt_nothing};
@@ -178,7 +178,7 @@ static void signals_disturb_nobody(void **state)
     fixture_close(&f);
 }
 
-/* Closing answers to everybody, with a driver inside and without. */
+/* A thread that drives one command. */
 typedef struct driver {
     hf__multiplexer *mux;
     echo             echo;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * Names of Redis servers: what is slow, moves, or has several addresses. getaddrinfo() is the test's own here (the
- * library's objects are linked in, so they find this one first); what it gives leads to real servers.
+ * Host names that resolve slowly, change, or have several addresses. The test defines its own getaddrinfo(), which
+ * the statically linked library objects use. The addresses lead to the test's servers.
  */
 #include <netdb.h>
 #include <netinet/in.h>
@@ -24,7 +24,7 @@ static redis_server *one, *two;
 
 static atomic_int slow_ms, moving_port, calls;
 
-/* A list as the library's: one piece of memory per element. */
+/* Allocates one block per element, as libc does. */
 static struct addrinfo *element(int port, struct addrinfo *next)
 {
     struct addrinfo    *info = calloc(1, sizeof *info + sizeof(struct sockaddr_in));
@@ -72,7 +72,7 @@ __attribute__((visibility("hidden"))) void freeaddrinfo(struct addrinfo *list)
 
 /* ---- a client ---- */
 
-/* Which of the two servers answers? 0: none. */
+/* Returns which of the two servers replies, or 0. */
 static int server_number(fixture *f)
 {
     size_t      len;
@@ -95,7 +95,7 @@ static void await_server(fixture *f, int number)
             fail_msg("%s", f->err.text);
 }
 
-/* N10: a name service that says nothing costs the caller his own time, and no thread per try. */
+/* A hung resolver costs the caller only its timeout, and the number of resolver threads is limited. */
 static void a_silent_name_service_is_left_behind(void **state)
 {
     int64_t         begin_us = hf__now_us();
@@ -126,7 +126,7 @@ static void a_silent_name_service_is_left_behind(void **state)
     fixture_close(&f);
 }
 
-/* B56: the name leads elsewhere now, and the old server is no master any more. */
+/* The name resolves to a new master, and the old one has become a replica. */
 static void a_name_that_moved_is_followed(void **state)
 {
     fixture f;
@@ -147,7 +147,7 @@ static void a_name_that_moved_is_followed(void **state)
     fixture_close(&f);
 }
 
-/* N11: several addresses, the first ones dead. */
+/* The first addresses are dead. */
 static void every_address_is_tried(void **state)
 {
     fixture f;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* What a redis URL is taken for, and what is refused with which words. */
+/* Parsing Redis URLs: the resulting settings, and the messages for invalid URLs. */
 #include "stores/redis/protocol/config.h"
 
 #include <setjmp.h>

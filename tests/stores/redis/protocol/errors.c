@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* What the errors and the INFO of different Redis and Valkey versions mean, word by word as these servers send them. */
+/* How the client interprets errors and INFO, in the exact wording of several Redis and Valkey versions. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -14,7 +14,7 @@ typedef struct error_case {
     const char *server;
     const char *text;
     int         status;
-    const char *remedy; /* stands in the error's text */
+    const char *remedy; /* expected in the error message */
 } error_case;
 
 static const error_case errors[] = {
@@ -67,7 +67,7 @@ static void what_a_user_may_not_do_is_told_with_the_acl_line(void **state)
     hf__endpoint_finish(&endpoint);
 }
 
-/* The answer to INFO in the hello of a connection that wants a server, or a Sentinel. */
+/* Runs a handshake that expects a server or a Sentinel against this INFO reply. */
 static int handshake_with(bool wants_sentinel, const char *info_text, char *message, size_t size)
 {
     char             client_name[] = "test";

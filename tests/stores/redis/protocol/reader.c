@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* The reader of replies: what a server may send, and what is refused before it takes the process's memory or stack. */
+/* The reply reader accepts valid replies, and rejects those that would exhaust the memory or the stack. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -11,7 +11,7 @@
 
 #include "stores/redis/protocol/reader.h"
 
-/* Feeds `text`, `times` times. False: the reader refused, and *why says so. */
+/* Feeds `text` up to `times` times. Returns false and sets *reason if the reader rejects it. */
 static bool feed(hf__reader *reader, const char *text, size_t times, redisReply **reply, const char **reason)
 {
     *reply = NULL;
@@ -59,7 +59,7 @@ static void a_reply_keeps_its_shape(void **state)
     hf__reader_finish(&reader);
 }
 
-/* Freeing a reply takes a stack frame for each array that is inside another one. */
+/* Freeing a reply takes one stack frame per nesting level. */
 static void a_reply_of_400000_nested_arrays_does_not_end_the_process(void **state)
 {
     (void)state;

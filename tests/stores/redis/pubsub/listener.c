@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * The news of the Redis store, against a real server: what is subscribed and given back, who is told what, on which
- * thread, and what becomes of a connection that is killed, refused, silent or half open.
+ * The listener against a real server: subscribing and unsubscribing, which waiter is woken on which thread, and
+ * connections that are killed, refused, silent or half open.
  */
 #include <setjmp.h>
 #include <stdarg.h>
@@ -33,7 +33,7 @@ static int tear_down(void **state)
     return 0;
 }
 
-/* ------------------------------------------------------------------ the calm ---------------------------------- */
+/* ---- normal operation ---- */
 
 static void a_watch_is_news_once_it_is_confirmed(void **state)
 {
@@ -55,7 +55,7 @@ static void a_watch_is_news_once_it_is_confirmed(void **state)
     fixture_close(&f);
 }
 
-/* The steady state: what was heard all along needs no second look. */
+/* In the steady state, a watch sends no command and causes no retry. */
 static void who_heard_all_along_is_left_in_peace(void **state)
 {
     fixture  f;
@@ -97,14 +97,14 @@ static void messages_reach_whom_they_are_for(void **state)
     assert_true(fixture_await(&f, 2));
     assert_int_equal(f.claims, 1);
     assert_memory_equal(&f.last_claim, &a.id, sizeof a.id);
-    /* What is no message of ours is none. */
+    /* Malformed messages are ignored. */
     publish(&f, "", "");
     publish(&f, "n", "");
     publish(&f, "c", "12");
     publish(&f, "c", "99999999999999999999999999999999999999999");
     publish(&f, "x", "a");
     redis_do(server, "PUBLISH %s %b", f.channel, "n\0b", (size_t)3);
-    assert_true(fixture_await(&f, 3)); /* the last one is a name, if a strange one */
+    assert_true(fixture_await(&f, 3)); /* the last one counts as a name */
     sleep_ms(50);
     assert_int_equal(fixture_posts(&f), 3);
     fixture_close(&f);
@@ -146,7 +146,7 @@ static void redissons_channels_are_heard(void **state)
     fixture_close(&f);
 }
 
-/* The server takes note of a connection's end when it comes to it: on a busy machine after the next test has begun. */
+/* On a busy machine the server may notice a closed connection only after the next test has begun. */
 static void await_no_clients(void)
 {
     for (int i = 0; i < 2000 && redis_clients(server) > 0; i++)
@@ -154,7 +154,7 @@ static void await_no_clients(void)
     assert_int_equal(redis_clients(server), 0);
 }
 
-/* R20, B51: nothing is left behind, neither on the server nor here. */
+/* Neither subscriptions nor the connection are left behind. */
 static void subscriptions_are_given_back(void **state)
 {
     fixture  f;
@@ -165,7 +165,7 @@ static void subscriptions_are_given_back(void **state)
     fixture_open(&f, server, "", true);
     a = claim_refused(&f, "a", HF__LISTEN_SHARED);
     b = claim_refused(&f, "b", HF__LISTEN_OWN);
-    hf__listener_watch(f.listener, &a, true, 0); /* nobody dozes, though: the pump must see to it all the same */
+    hf__listener_watch(f.listener, &a, true, 0); /* no thread dozes, so the event loop must do it */
     hf__listener_watch(f.listener, &b, false, 0);
     assert_true(fixture_await_channels(&f, 2, 5000));
     assert_int_equal(redis_clients(server), 1);
@@ -178,7 +178,7 @@ static void subscriptions_are_given_back(void **state)
     fixture_close(&f);
 }
 
-/* R20: five thousand names, by one channel of ours or by a channel each, and all is back afterwards. */
+/* Runs once with the client's own channel, and once with a channel per name. Nothing is left afterwards. */
 static void five_thousand_waiters(void **state)
 {
     enum { MANY = 5000 };
@@ -207,14 +207,14 @@ static void five_thousand_waiters(void **state)
     fixture_close(&f);
 }
 
-/* ------------------------------------------------------------------ dozing ------------------------------------ */
+/* ---- dozing ---- */
 
 typedef struct dozer {
     fixture  *fixture;
     pthread_t thread;
     int64_t   doze_ms;
-    int       posts;   /* leaves when there are so many */
-    int64_t   took_ms; /* until it left */
+    int       posts;   /* the thread ends after this many posts */
+    int64_t   took_ms; /* how long it ran */
 } dozer;
 
 static void *doze_run(void *arg)
@@ -296,8 +296,8 @@ static void a_rouse_ends_a_doze(void **state)
     fixture_close(&f);
 }
 
-/* Many who wait, one of them dozing at a time, as the core has it; messages for all, and some that wait without a
- * thread. Nobody sleeps beyond his message. */
+/* Many threads watch and unwatch while messages arrive. As in the core, one dozes at a time, and some waiters are
+ * asynchronous. */
 typedef struct stress {
     fixture        *fixture;
     pthread_mutex_t mutex;
@@ -367,9 +367,9 @@ static void a_crowd(void **state)
     pthread_mutex_destroy(&b.mutex);
 }
 
-/* ------------------------------------------------------------------ trouble ----------------------------------- */
+/* ---- faults ---- */
 
-/* B18: killed again and again. Each time everything is subscribed again and everybody looks again, and that is all. */
+/* After each kill the listener subscribes again and wakes its waiters, and does nothing more. */
 static void a_killed_connection_comes_back(void **state)
 {
     fixture  f;
@@ -389,7 +389,7 @@ static void a_killed_connection_comes_back(void **state)
     for (; kills < 5; kills++) {
         fixture_reset_posts(&f);
         redis_do(server, "CLIENT KILL TYPE pubsub");
-        assert_true(fixture_await(&f, 3)); /* our own channel tells both of them, Redisson's the one */
+        assert_true(fixture_await(&f, 3)); /* two posts for the own channel, one for Redisson's */
         sleep_ms(500);
         assert_in_range(fixture_posts(&f), 3, 3);
         assert_int_equal(redis_channels(server), 2);
@@ -403,7 +403,6 @@ static void a_killed_connection_comes_back(void **state)
     fixture_close(&f);
 }
 
-/* B18: no server, and no storm. */
 static void a_server_that_is_away(void **state)
 {
     fixture  f;
@@ -420,7 +419,7 @@ static void a_server_that_is_away(void **state)
     before = proxy_look(f.proxy).accepted;
     cpu = cpu_ms();
     proxy_drop(f.proxy, PROXY_RST);
-    assert_true(fixture_await(&f, 1)); /* nothing is heard: look again, and poll */
+    assert_true(fixture_await(&f, 1)); /* the waiter is woken so that it polls */
     assert_true(hf__listener_unavailable_reason(f.listener, reason, sizeof reason));
     print_message("away: %s\n", reason);
     sleep_ms(1000);
@@ -433,7 +432,7 @@ static void a_server_that_is_away(void **state)
     fixture_close(&f);
 }
 
-/* R19, B48: what happens before the confirmation is made up for by the confirmation, however late. */
+/* The wake after the confirmation makes up for messages that were published before it. */
 static void a_late_subscription(void **state)
 {
     fixture  f;
@@ -453,7 +452,7 @@ static void a_late_subscription(void **state)
     fixture_close(&f);
 }
 
-/* Something between us and the server swallows SUBSCRIBE. */
+/* The proxy swallows SUBSCRIBE. */
 static void a_server_that_says_nothing(void **state)
 {
     fixture  f;
@@ -470,7 +469,7 @@ static void a_server_that_says_nothing(void **state)
     assert_true(hf__listener_unavailable_reason(f.listener, reason, sizeof reason));
     print_message("says nothing: %s\n", reason);
     assert_non_null(strstr(reason, "SUBSCRIBE"));
-    /* Who was refused before that became known must look again; who knew it need not. */
+    /* Only a claim that was refused before the outage became known must retry. */
     fixture_reset_posts(&f);
     hf__listener_watch(f.listener, &a, false, 0);
     assert_int_equal(fixture_posts(&f), 1);
@@ -478,12 +477,12 @@ static void a_server_that_says_nothing(void **state)
     hf__listener_watch(f.listener, &a, false, 0);
     assert_int_equal(fixture_posts(&f), 1);
     proxy_clear(f.proxy);
-    assert_true(fixture_await(&f, 2)); /* by another connection, after a server timeout */
+    assert_true(fixture_await(&f, 2)); /* a new connection follows a server timeout */
     assert_false(hf__listener_unavailable(f.listener));
     fixture_close(&f);
 }
 
-/* The rights do not include channels: who waits polls, and a repaired server heals. */
+/* The ACL denies all channels at first, and is then corrected. */
 static void a_server_that_does_not_allow_it(void **state)
 {
     fixture  f;
@@ -507,7 +506,7 @@ static void a_server_that_does_not_allow_it(void **state)
         sleep_ms(20);
         hf__listener_unwatch(f.listener, &b);
     }
-    assert_int_equal(redis_commands(server), 0); /* no knocking */
+    assert_int_equal(redis_commands(server), 0); /* no retries during the pause */
     assert_int_equal(fixture_posts(&f), 0);
     redis_do(server, "ACL SETUSER default allchannels");
     clock_jump_ms(31000);
@@ -539,14 +538,13 @@ static void no_news_by_the_url(void **state)
     fixture_close(&f);
 }
 
-/* A jump wakes nobody; what comes by itself within seconds, comes at once then. */
+/* A clock jump does not wake the event loop. This does, so that the test need not wait for its next timer. */
 static void wake_listener(fixture *f, const hf_claim *claim)
 {
     hf__listener_unwatch(f->listener, claim);
     hf__listener_watch(f->listener, claim, false, 0);
 }
 
-/* A link whose other end is gone without a word: asked after, and replaced. */
 static void a_half_open_connection(void **state)
 {
     fixture  f;
@@ -570,13 +568,12 @@ static void a_half_open_connection(void **state)
     wake_listener(&f, &a);
     assert_true(proxy_await(f.proxy, rule, 1, 5000));
     fixture_reset_posts(&f);
-    assert_true(fixture_await(&f, 1)); /* a server timeout later: another connection, and another look */
+    assert_true(fixture_await(&f, 1)); /* after a server timeout it reconnects and wakes the waiter */
     assert_int_equal(proxy_look(f.proxy).accepted, 2);
     assert_false(hf__listener_unavailable(f.listener));
     fixture_close(&f);
 }
 
-/* What is no answer to what was asked ends the connection, and nothing worse. */
 static void a_server_that_talks_nonsense(void **state)
 {
     static const char *const nonsense[] = {"+OK\r\n", "*1\r\n$1\r\nx\r\n", "*3\r\n$9\r\nsubscribe\r\n$1\r\nx\r\n:1\r\n",
@@ -602,7 +599,7 @@ static void a_server_that_talks_nonsense(void **state)
     }
 }
 
-/* Everything at once, cut anywhere: closing must still be clean. */
+/* Closes the listener at varying points of connecting and subscribing. */
 static void closing_in_any_state(void **state)
 {
     fixture  f;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* See redis_room.h. */
+/* See listener_fixture.h. */
 #include "listener_fixture.h"
 
 #include <setjmp.h>
@@ -15,7 +15,7 @@
 #include "base/id.h"
 #include "base/url.h"
 
-#define LONG_MS 10000 /* an order more than anything here takes */
+#define LONG_MS 10000 /* far longer than any step takes */
 
 static _Atomic int64_t jumped_us;
 
@@ -57,7 +57,7 @@ void sleep_ms(int64_t ms)
     nanosleep(&t, NULL);
 }
 
-/* ---- the book ---- */
+/* ---- recording posts ---- */
 
 static void record_post(fixture *f)
 {
@@ -120,7 +120,7 @@ void fixture_reset_posts(fixture *f)
     pthread_mutex_unlock(&f->mutex);
 }
 
-/* ---- the room ---- */
+/* ---- the fixture ---- */
 
 void fixture_open(fixture *f, redis_server *server, const char *options, bool direct)
 {

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* Channels and waiters of the Redis store: what is sent, what is confirmed, who may have missed something. */
+/* The subscription table: which commands it sends, when a channel is confirmed, and which waiters must retry. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -55,7 +55,7 @@ static void confirm(hf__subscriptions *subs, const char *text)
     assert_true(hf__subscriptions_on_reply(subs, sub));
 }
 
-/* One more look is needed exactly where the confirmation came after the question. */
+/* A waiter must retry exactly if the confirmation came after its attempt. */
 static void who_asked_before_the_confirmation_looks_again(void **state)
 {
     hf__subscriptions subs;
@@ -65,7 +65,7 @@ static void who_asked_before_the_confirmation_looks_again(void **state)
     (void)state;
     init(&subs);
     before = subs.events;
-    assert_false(hf__subscriptions_watch(&subs, &a, before, true, &nothing)); /* its confirmation will tell it */
+    assert_false(hf__subscriptions_watch(&subs, &a, before, true, &nothing)); /* the confirmation will wake it */
     confirm(&subs, OWN);
     after = subs.events;
     assert_true(after > before);
@@ -124,7 +124,7 @@ static void two_names_of_one_channel(void **state)
     hf__subscriptions_finish(&subs);
 }
 
-/* A channel is left a while after the last waiter, and not before. */
+/* A subscription outlives its last waiter by HF__LINGER_MS. */
 static void who_waits_again_finds_the_channel(void **state)
 {
     hf__subscriptions subs;
@@ -142,7 +142,7 @@ static void who_waits_again_finds_the_channel(void **state)
     hf__subscriptions_unwatch(&subs, &a.id, then_us);
     assert_int_equal(hf__subscriptions_due_us(&subs), then_us + LINGER_US);
     assert_null(hf__subscriptions_next_command(&subs, then_us + LINGER_US - 1, false));
-    assert_false(hf__subscriptions_watch(&subs, &a, subs.events, true, &spec)); /* it was heard all along */
+    assert_false(hf__subscriptions_watch(&subs, &a, subs.events, true, &spec)); /* still subscribed */
     assert_null(hf__subscriptions_next_command(&subs, then_us + LINGER_US, false));
     hf__subscriptions_unwatch(&subs, &a.id, then_us);
     sub = must_take(&subs, then_us + LINGER_US, "ch:s", false);
@@ -157,7 +157,7 @@ static void who_waits_again_finds_the_channel(void **state)
     hf__subscriptions_finish(&subs);
 }
 
-/* Subscribed, left and wanted again, all under way: only the last answer confirms, since nothing is heard between. */
+/* SUBSCRIBE, UNSUBSCRIBE and SUBSCRIBE are all in flight. Messages may be lost until the last reply. */
 static void only_the_last_answer_counts(void **state)
 {
     hf__subscriptions subs;
@@ -212,7 +212,7 @@ static void after_a_loss_everything_is_asked_again(void **state)
     hf__subscriptions_watch(&subs, &b, 0, true, &t);
     confirm(&subs, OWN);
     confirm(&subs, "ch:s");
-    must_take(&subs, 0, "ch:t", true); /* its answer is lost with the connection */
+    must_take(&subs, 0, "ch:t", true); /* its reply is lost with the connection */
     hf__subscriptions_unwatch(&subs, &b.id, 0);
     seen = subs.events;
     hf__subscriptions_lost(&subs);
@@ -222,7 +222,7 @@ static void after_a_loss_everything_is_asked_again(void **state)
     confirm(&subs, OWN);
     confirm(&subs, "ch:s");
     assert_null(hf__subscriptions_next_command(&subs, 0, false));
-    assert_true(hf__subscriptions_watch(&subs, &a, seen, true, &s)); /* that attempt was before the new subscription */
+    assert_true(hf__subscriptions_watch(&subs, &a, seen, true, &s)); /* the attempt preceded the subscription */
     assert_false(hf__subscriptions_watch(&subs, &a, subs.events, true, &s));
     hf__subscriptions_finish(&subs);
 }
@@ -241,13 +241,12 @@ static void what_is_denied_is_asked_again_only_when_told(void **state)
     seen = subs.events;
     hf__subscriptions_denied(&subs, must_take(&subs, 0, "ch:s", true));
     hf__subscriptions_unavailable(&subs);
-    assert_true(
-        hf__subscriptions_watch(&subs, &b, seen, true, &spec)); /* it was refused without knowing that it must poll */
+    assert_true(hf__subscriptions_watch(&subs, &b, seen, true, &spec)); /* its attempt preceded the outage */
     assert_false(hf__subscriptions_watch(&subs, &b, subs.events, true, &spec));
     assert_null(hf__subscriptions_next_command(&subs, 0, false));
     assert_false(hf__subscriptions_all_confirmed(&subs));
     hf__subscriptions_retry(&subs);
-    assert_null(hf__subscriptions_next_command(&subs, 0, true)); /* not now */
+    assert_null(hf__subscriptions_next_command(&subs, 0, true)); /* SUBSCRIBE is suppressed */
     confirm(&subs, "ch:s");
     assert_true(hf__subscriptions_all_confirmed(&subs));
     hf__subscriptions_finish(&subs);
@@ -276,7 +275,7 @@ static void a_waiter_may_turn_to_another_channel(void **state)
     hf__subscriptions_finish(&subs);
 }
 
-/* A random life, checked against what the server would believe. */
+/* Random operations, checked against a model of the server's subscriptions. */
 enum { NAMES = 8, CLAIMS = 40, STEPS = 200000 };
 
 typedef struct model {
@@ -437,7 +436,7 @@ static void messages_are_known_at_sight(void **state)
     assert_int_equal(first + second, sizeof two - 1);
     assert_int_equal(message.len, 2);
     assert_memory_equal(message.text, "n\r", 2);
-    for (size_t len = 0; len < first; len++) /* cut anywhere: the reader's */
+    for (size_t len = 0; len < first; len++) /* an incomplete message is left to the reader */
         assert_int_equal(hf__message_parse_fast(&message, head, sizeof head - 1, two, len), 0);
     for (size_t i = 0; i < sizeof others / sizeof others[0]; i++)
         assert_int_equal(hf__message_parse_fast(&message, head, sizeof head - 1, others[i], strlen(others[i])), 0);

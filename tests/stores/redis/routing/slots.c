@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* Slots of keys, what a cluster says of them, and the names that a cluster cannot keep as they are. */
+/* Hash slots, CLUSTER SLOTS, redirections, and lock names that must be escaped in a cluster. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -19,7 +19,7 @@ static int slot(const char *key)
     return hf__slot_of(key, strlen(key));
 }
 
-/* The check value of CRC-16/XMODEM, and what CLUSTER KEYSLOT of Redis 7.0 says. */
+/* The expected values are the check value of CRC-16/XMODEM, and results of CLUSTER KEYSLOT on Redis 7.0. */
 static void slots_are_those_of_the_server(void **state)
 {
     (void)state;
@@ -37,12 +37,12 @@ static void a_tag_decides_address_there_is_one(void **state)
     assert_int_equal(slot("{foo}{a}"), slot("foo"));
     assert_int_equal(slot("{{foo}}"), slot("{foo"));
     assert_int_equal(slot("}{foo}"), slot("foo"));
-    assert_int_not_equal(slot("{}foo"), slot("foo")); /* an empty one is none, nor is one that does not end */
+    assert_int_not_equal(slot("{}foo"), slot("foo")); /* an empty or unclosed tag does not count */
     assert_int_not_equal(slot("{}{foo}"), slot("foo"));
     assert_int_not_equal(slot("{foo"), slot("foo"));
 }
 
-/* ---- answers ---- */
+/* ---- replies ---- */
 
 static redisReply *read_reply(const char *text)
 {
@@ -85,7 +85,7 @@ static void a_view_is_read(void **state)
 #define DETAILS(ip) "*2\r\n$2\r\nip\r\n" ip
 #define NAMELESS(port, ip) "*4\r\n$1\r\n?\r\n:" port "\r\n$2\r\nid\r\n" DETAILS(ip)
 
-/* cluster-preferred-endpoint-type hostname, and cluster-announce-hostname is missing on a node. */
+/* The cluster has cluster-preferred-endpoint-type hostname, but a node lacks cluster-announce-hostname. */
 static void a_node_without_a_hostname_is_found_by_its_address(void **state)
 {
     redisReply *reply = read_reply("*2\r\n*3\r\n:0\r\n:8000\r\n" NAMELESS("7001", "$8\r\n10.0.0.1\r\n") //
@@ -153,7 +153,7 @@ static void redirections_are_read(void **state)
     (void)state;
     redirect_is("-MOVED 3999 127.0.0.1:6381\r\n", HF__REDIRECT_MOVED, 3999, "127.0.0.1", "6381");
     redirect_is("-MOVED 3999 :6381\r\n", HF__REDIRECT_MOVED, 3999, "", "6381");
-    redirect_is("-MOVED 3999 ?:6381\r\n", HF__REDIRECT_DOWN, 3999, "?", "6381"); /* nobody knows by this where */
+    redirect_is("-MOVED 3999 ?:6381\r\n", HF__REDIRECT_DOWN, 3999, "?", "6381"); /* the target is unknown */
     redirect_is("-MOVED 0 ::1:6381\r\n", HF__REDIRECT_MOVED, 0, "::1", "6381");
     redirect_is("-ASK 16383 node.example:1\r\n", HF__REDIRECT_ASK, 16383, "node.example", "1");
     redirect_is("-TRYAGAIN Multiple keys\r\n", HF__REDIRECT_AGAIN, 0, "", "");
@@ -168,7 +168,7 @@ static void redirections_are_read(void **state)
 
 /* ---- names ---- */
 
-/* The words of a RESP command, one after the other. */
+/* Returns the slot of the next bulk string, and advances *at. */
 static int next_slot(const char **at)
 {
     long        len = strtol(*at + 1, NULL, 10);
@@ -209,7 +209,7 @@ static void all_keys_of_any_name_are_in_one_slot(void **state)
     }
 }
 
-/* Else two names would be one lock. */
+/* Otherwise two names would be one lock. */
 static void no_name_takes_the_key_of_another(void **state)
 {
     hf__buffer escaped = {.bytes = NULL}, lookalike = {.bytes = NULL}, split = {.bytes = NULL};

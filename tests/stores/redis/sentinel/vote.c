@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* Whose word is taken, of several Sentinels. In the tables "a7" is: it names server a, made the master by switch 7. */
+/* Choosing the master from several Sentinels' views. "a7" is a view that names server a, with epoch 7. */
 #include "stores/redis/sentinel/vote.h"
 
 #include <setjmp.h>
@@ -12,7 +12,7 @@
 
 #define VIEWS 8
 
-/* "a7": as above; "-": it says nothing; "+a7": it is not of the URL. */
+/* Parses "a7", "-" (no master) or "+a7" (a Sentinel that is not in the URL). */
 static hf__sentinel_view view(const char *text)
 {
     hf__sentinel_view w = {.discovered = text[0] == '+'};
@@ -27,7 +27,7 @@ static hf__sentinel_view view(const char *text)
     return w;
 }
 
-/* Words are parted by blanks. What is taken: "a7", or "stay". */
+/* `views` are separated by blanks. `chosen` is the expected view, or "stay". */
 static void expect(const char *views, const char *current, bool may_wait, const char *chosen)
 {
     hf__sentinel_view list[VIEWS], before = view(current);
@@ -54,14 +54,14 @@ static void test_a_majority_is_taken(void **state)
     expect("b1 b1 a0", "a0", true, "b1");
     expect("a0 b1 b1", "a0", true, "b1");
     expect("b2 b1 a0", "a1", true, "b2"); /* the newest of those that agree */
-    expect("x0 a0 a0", "-", true, "a0");  /* one that watches over another server */
+    expect("x0 a0 a0", "-", true, "a0");  /* one Sentinel monitors another server */
     expect("x9 a1 a1", "a1", false, "a1");
 }
 
 static void test_without_a_majority_it_is_waited_for(void **state)
 {
     (void)state;
-    expect("b1 a0 -", "a0", true, "stay"); /* who leads the switch knows first */
+    expect("b1 a0 -", "a0", true, "stay"); /* the leader of the failover knows first */
     expect("b1 a0 -", "a0", false, "b1");
     expect("- - a0", "-", true, "stay");
     expect("- - a0", "-", false, "a0");
@@ -70,19 +70,19 @@ static void test_without_a_majority_it_is_waited_for(void **state)
     expect("a1 b1", "-", false, "a1");
 }
 
-/* An old master that comes back before it was made a replica. */
+/* An old master restarts before it has been demoted. */
 static void test_nobody_goes_back(void **state)
 {
     (void)state;
     expect("a0 - -", "b1", false, "stay");
-    expect("a0 - -", "b0", false, "stay"); /* as old, and another one: who is to say? */
+    expect("a0 - -", "b0", false, "stay"); /* same epoch, different server */
     expect("a0 a0 b1", "b1", false, "stay");
     expect("a0 a0 b1", "b1", true, "stay");
     expect("b1 a0 -", "b1", false, "b1");
     expect("a2 - -", "b1", false, "a2"); /* switched back */
 }
 
-/* Set up anew by hand, from switch 0: all that can be asked agree, and they are a majority. */
+/* The Sentinels were set up from scratch, with epoch 0. All reachable ones agree, and they are a majority. */
 static void test_a_new_beginning(void **state)
 {
     (void)state;
@@ -91,7 +91,7 @@ static void test_a_new_beginning(void **state)
     expect("c0 - -", "b7", false, "stay");
 }
 
-/* Those that the URL does not name help where a majority of the others cannot be asked, and outvote nobody. */
+/* Discovered Sentinels count only if no majority of the configured ones is reachable. */
 static void test_spares(void **state)
 {
     (void)state;
@@ -102,7 +102,7 @@ static void test_spares(void **state)
     expect("a1 - - +b1 +b1", "-", false, "b1");
 }
 
-/* Whatever is said: what is taken was said, and is older than what was taken before only where all agree. */
+/* The chosen view names a master. It is older than the current one only if all responders agree. */
 static void test_any_words(void **state)
 {
     unsigned seed = 1;
