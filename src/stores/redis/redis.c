@@ -51,7 +51,8 @@ static void redis_begin(hf_store *base, hf_request *request)
             run_admin(base, request);
         break;
     default:
-        request->status = hf__fail(&request->err, HF_EUNSUPPORTED, "a Redis store has no verb %d", request->verb);
+        request->status =
+            hf__fail(&request->err, HF_EUNSUPPORTED, "a Redis store does not support operation %d", request->verb);
         hf__redis_complete(request, request->status, NULL);
     }
 }

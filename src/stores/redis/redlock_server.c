@@ -24,8 +24,7 @@ int hf__redlock_server_open(hf_store **opened, const hf_url *url, const hf_store
     status = hf__redis_config_read(&store->redis.config, url, env, err);
     store->redis.config.is_redlock_server = true;
     if (status == HF_OK && store->redis.config.replicas > 0)
-        status = hf__fail(err, HF_EINVALID,
-                          "replicas= belongs to one server and its replicas; servers of a majority are independent");
+        status = hf__fail(err, HF_EINVALID, "replicas= cannot be used with redlock, whose servers are independent");
     if (status == HF_OK)
         status = hf__redis_start(store, 0, err);
     if (status != HF_OK) {

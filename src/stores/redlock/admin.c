@@ -279,11 +279,11 @@ static void report_majority(admin *a, size_t voters)
     size_t       spare = voters > store->majority ? voters - store->majority : 0;
 
     if (voters < store->majority)
-        report(a, HF_DANGER, "majority", "%zu of %zu servers can vote, and it takes %zu: nothing can be locked", voters,
-               store->count, store->majority);
+        report(a, HF_DANGER, "majority", "%zu of %zu servers can vote, and %zu are needed: nothing can be locked",
+               voters, store->count, store->majority);
     else
         report(a, spare > 0 ? HF_FINE : HF_NOTABLE, "majority",
-               "%zu of %zu servers can vote, and it takes %zu: %zu more may fail", voters, store->count,
+               "%zu of %zu servers can vote, and %zu are needed: %zu more may fail", voters, store->count,
                store->majority, spare);
     if (store->count % 2 == 0)
         report(a, HF_NOTABLE, "servers", "%zu servers survive no more failures than %zu", store->count,
@@ -295,7 +295,7 @@ static void report_majority(admin *a, size_t voters)
             "(appendfsync always)");
     report(a, HF_FINE, "fence",
            store->fenced ? "fence=majority: grants carry a fence"
-                         : "none: what the locks guard cannot refuse a late write by its number");
+                         : "none: a guarded resource cannot use a fence to reject a late write");
 }
 
 static void report_skew(admin *a, uint16_t answered)

@@ -428,8 +428,8 @@ static bool is_too_long(hf__redlock *store, hf_request *request)
         return false;
     request->status =
         hf__fail(&request->err, HF_EINVALID,
-                 "a lease of %lld ms is longer than max-lease (%lld ms): a server that restarts would vote "
-                 "before the lease has ended; raise ?max-lease=, or say durable=yes if none forgets",
+                 "a lease of %lld ms is longer than max-lease (%lld ms): a server that restarts would vote before the "
+                 "lease has ended; raise ?max-lease=, or set durable=yes if every server persists all writes",
                  (long long)request->claim->lease_ms, (long long)store->max_lease_ms);
     hf__redis_complete(request, request->status, NULL);
     return true;

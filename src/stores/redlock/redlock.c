@@ -24,7 +24,8 @@ static int parse_choice(bool *second, const hf_url *url, const char *key, const 
     if (value == NULL || strcmp(value, one) == 0)
         return HF_OK;
     if (strcmp(value, two) != 0)
-        return hf__fail(err, HF_EINVALID, "the option \"%s\" of the redlock URL is \"%s\" or \"%s\"", key, one, two);
+        return hf__fail(err, HF_EINVALID, "the option \"%s\" of the redlock URL must be \"%s\" or \"%s\"", key, one,
+                        two);
     *second = true;
     return HF_OK;
 }
@@ -100,8 +101,8 @@ static int redlock_open(hf_store *base, const hf_url *url, hf_error *err)
         close_all(store);
         return status;
     }
-    base->lacks = "servers that know nothing of each other keep no common count and no common order, so that two who "
-                  "each hear from a part of them would both be let in";
+    base->lacks = "independent servers keep no common count and no common order, so two clients that reach different "
+                  "servers could both be admitted";
     if (!store->fenced)
         base->caps &= ~(unsigned)HF_CAP_FENCE;
     base->caps &= store->servers[0].redis->caps | (unsigned)HF_CAP_FENCE;
@@ -135,7 +136,8 @@ static void redlock_begin(hf_store *base, hf_request *request)
     else if (request->verb == HF_VERB_RENEW)
         hf__redlock_renew(store, request);
     else if (!is_admin(request->verb)) {
-        request->status = hf__fail(&request->err, HF_EUNSUPPORTED, "a redlock store has no verb %d", request->verb);
+        request->status =
+            hf__fail(&request->err, HF_EUNSUPPORTED, "a redlock store does not support operation %d", request->verb);
         hf__redis_complete(request, request->status, NULL);
     } else if (!request->driven) {
         hf__redlock_admin(store, request);

@@ -23,7 +23,7 @@ hf__round *hf__round_new(hf__redlock *store, hf_request *request, void (*evaluat
     hf__round      *round = malloc(size + claim->name_len + 1);
 
     if (round == NULL) {
-        request->status = hf__fail(&request->err, HF_EEXHAUSTED, "out of memory for a round of servers");
+        request->status = hf__fail(&request->err, HF_EEXHAUSTED, "out of memory for a redlock request");
         hf__redis_complete(request, request->status, NULL);
         return NULL;
     }

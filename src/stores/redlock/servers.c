@@ -121,7 +121,7 @@ static void explain_no_vote(const hf__server *server, int64_t now_us, char *reas
     if (server->is_duplicate)
         snprintf(reason, size, "is the same server as %.60s", find_duplicate(server)->label);
     else if (votes_us == HF_NEVER_US)
-        snprintf(reason, size, "does not say when it was started (INFO), so it cannot vote");
+        snprintf(reason, size, "does not report its uptime (INFO), so it cannot vote");
     else
         snprintf(reason, size, "restarted %" PRId64 " s ago, votes in %" PRId64 " s",
                  (now_us - server->started_us) / HF_US_PER_S, (votes_us - now_us) / HF_US_PER_S + 1);
@@ -230,7 +230,7 @@ static int fail_no_quorum(hf__redlock *store, const startup *s, hf_error *err)
     char   text[sizeof err->text];
     size_t left = store->count - s->replied, used;
 
-    used = (size_t)snprintf(text, sizeof text, "%zu of %zu Redis servers can be used, and it takes %zu:", s->replied,
+    used = (size_t)snprintf(text, sizeof text, "%zu of %zu Redis servers can be used, and %zu are needed:", s->replied,
                             store->count, store->majority);
     for (size_t i = 0; i < store->count; i++) {
         if (s->pings[i].replied)
@@ -280,7 +280,7 @@ int hf__servers_connect(hf__redlock *store, hf_error *err)
     int      status;
 
     if (s == NULL)
-        return hf__fail(err, HF_EEXHAUSTED, "out of memory for a store of several servers");
+        return hf__fail(err, HF_EEXHAUSTED, "out of memory for a redlock client");
     pthread_mutex_init(&s->mutex, NULL);
     hf__cond_init(&s->cond);
     for (size_t i = 0; i < store->count; i++) {

@@ -85,11 +85,11 @@ static int parse_server(hf__urls *urls, const hf_url *parent, const char *text, 
     if (strcmp(one->scheme, "redis") != 0 && strcmp(one->scheme, "rediss") != 0 &&
         strcmp(one->scheme, "redis+unix") != 0)
         return hf__fail(err, HF_EINVALID,
-                        "an option \"server\" of the redlock URL is a redis:, rediss: or redis+unix: URL, "
-                        "percent-encoded, and not %.20s:",
+                        "an option \"server\" of the redlock URL must be a percent-encoded redis:, rediss: or "
+                        "redis+unix: URL, not %.20s:",
                         one->scheme);
     if (one->host != NULL && strchr(one->host, ',') != NULL)
-        return hf__fail(err, HF_EINVALID, "an option \"server\" of the redlock URL names one host, and not several");
+        return hf__fail(err, HF_EINVALID, "an option \"server\" of the redlock URL must name only one host");
     return inherit_options(one, parent) ? HF_OK : no_memory(err);
 }
 
@@ -118,7 +118,7 @@ int hf__urls_read(hf__urls *urls, const hf_url *url, hf_error *err)
     status = parse_all(urls, url, err);
     if (status == HF_OK && urls->count < SERVERS_MIN)
         return hf__fail(err, HF_EINVALID,
-                        "a redlock URL names %d servers at least (it has %zu): a majority of fewer survives nothing",
+                        "a redlock URL needs %d servers at least (it has %zu): fewer cannot survive the failure of one",
                         SERVERS_MIN, urls->count);
     return status;
 }

@@ -46,7 +46,7 @@ static redisReply *send_text(const hf__admin *admin, const hf__buffer *text, int
     int         tries = request->verb == HF_VERB_BREAK ? 1 : TRIES;
 
     if (text->failed) {
-        *status = hf__fail(&request->err, HF_EEXHAUSTED, "out of memory for a question");
+        *status = hf__fail(&request->err, HF_EEXHAUSTED, "out of memory for a command");
         return NULL;
     }
     do

@@ -69,14 +69,13 @@ static void report_trips(hf__check *check, const round_trips *trips)
                      (double)trips->best_us / 1000, (double)trips->worst_us / 1000, TRIPS,
                      slow ? ": each acquire and each release takes one; choose leases much longer than that" : "");
     if (apart_us > CLOCKS_APART_US)
-        hf__check_report(
-            check, HF_NOTABLE, "clock",
-            "the server's is %.3f s %s this machine's: Holdfast's leases follow the server's alone, but "
-            "Redisson's fair locks and permits mix clocks, and a clock that is set ends leases too early or "
-            "too late; keep NTP running",
-            (double)apart_us / 1e6, trips->ahead_us > 0 ? "ahead of" : "behind");
+        hf__check_report(check, HF_NOTABLE, "clock",
+                         "the server's clock is %.3f s %s this machine's: Holdfast's leases follow the server's alone, "
+                         "but Redisson's fair locks and permits mix clocks, and a clock that is set ends leases too "
+                         "early or too late; keep NTP running",
+                         (double)apart_us / 1e6, trips->ahead_us > 0 ? "ahead of" : "behind");
     else
-        hf__check_report(check, HF_FINE, "clock", "the server's and this machine's are %.3f s apart",
+        hf__check_report(check, HF_FINE, "clock", "the clocks of the server and this machine are %.3f s apart",
                          (double)apart_us / 1e6);
 }
 
@@ -122,16 +121,16 @@ static void report_notifications(hf__check *check)
 
     if (check->admin->config->notifications && check->publish_error[0] != '\0')
         hf__check_report(check, HF_NOTABLE, "news",
-                         "scripts may not use PUBLISH: waiters poll, and get in up to a second later (%s)",
+                         "scripts may not use PUBLISH: waiters poll, and get the lock up to a second later (%s)",
                          check->publish_error);
     else if (check->admin->config->notifications &&
              !hf__listener_unavailable_reason(check->admin->node->listener, reason, sizeof reason))
-        hf__check_report(check, HF_FINE, "news", "waiters are told when they may get in, and do not poll");
+        hf__check_report(check, HF_FINE, "news", "waiters are notified when a lock is released, and do not poll");
     else if (!check->admin->config->notifications)
         hf__check_report(check, HF_NOTABLE, "news",
-                         "news=off: waiters poll, a few times a second each, and get in later than they could");
+                         "news=off: waiters poll, a few times a second each, and get the lock later than they could");
     else
-        hf__check_report(check, HF_NOTABLE, "news", "waiters poll, and get in later than they could: %s", reason);
+        hf__check_report(check, HF_NOTABLE, "news", "waiters poll, and get the lock later than they could: %s", reason);
 }
 
 /* Any client with access to the server can take and break locks. */
@@ -143,17 +142,18 @@ static void report_access(hf__check *check)
     hf__multiplexer_address(check->admin->node->mux, address, sizeof address);
     if (config->path != NULL || config->password != NULL)
         hf__check_report(check, HF_FINE, "access", "%.200s, %s", address,
-                         config->password != NULL ? "with a password" : "by a socket of this machine");
+                         config->password != NULL ? "with a password" : "through a Unix socket");
     else
-        hf__check_report(check, HF_NOTABLE, "access",
-                         "%.150s, without a password: who can reach the server can take and break every lock", address);
+        hf__check_report(
+            check, HF_NOTABLE, "access",
+            "%.150s, without a password: any client that can reach the server can take and break every lock", address);
     if (config->tls)
-        hf__check_report(check, HF_FINE, "transport", "TLS, the server's name checked");
+        hf__check_report(check, HF_FINE, "transport", "TLS, with the server's name verified");
     else if (config->path == NULL && strncmp(address, "127.", 4) != 0 && strncmp(address, "[::1]", 5) != 0 &&
              strncmp(address, "localhost", 9) != 0)
-        hf__check_report(
-            check, HF_NOTABLE, "transport",
-            "no TLS: who is on the way to the server reads names and password, and can take and break locks");
+        hf__check_report(check, HF_NOTABLE, "transport",
+                         "no TLS: an attacker on the network path can read lock names and the password, and can take "
+                         "and break locks");
 }
 
 int hf__redis_check(const hf__admin *admin)

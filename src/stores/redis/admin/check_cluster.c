@@ -26,9 +26,8 @@ static void report_state(hf__check *check, const char *info, size_t masters, siz
     hf__check_report(check, ok ? HF_FINE : HF_DANGER, "cluster", "%zu masters, state %.30s%s", masters, state,
                      ok ? "" : ": as long as it is not ok, no lock can be taken, renewed or released");
     if (uncovered > 0)
-        hf__check_report(check, HF_DANGER, "slots",
-                         "%zu of %d slots have no node: locks whose names are there cannot be used", uncovered,
-                         HF__SLOTS);
+        hf__check_report(check, HF_DANGER, "slots", "%zu of %d slots have no node: locks in those slots cannot be used",
+                         uncovered, HF__SLOTS);
     else
         hf__check_report(check, HF_FINE, "slots", "all %d have a node", HF__SLOTS);
 }
@@ -43,16 +42,15 @@ static void report_settings(hf__check *check, const hf__admin *admin)
     ms = strtol(timeout, NULL, 10);
     if (ms > 0)
         hf__check_report(check, HF_FINE, "failover",
-                         "a master that is away for %ld ms (cluster-node-timeout) is replaced by a replica soon after; "
-                         "leases shorter than that and a few seconds end meanwhile",
+                         "a master that is down for %ld ms (cluster-node-timeout) is replaced by a replica soon after; "
+                         "leases shorter than that plus a few seconds expire during a failover",
                          ms);
     if (strcmp(full, "yes") == 0)
-        hf__check_report(
-            check, HF_NOTABLE, "coverage",
-            "cluster-require-full-coverage: when one slot has no node, locks of every name stand still, not "
-            "only those of its names");
+        hf__check_report(check, HF_NOTABLE, "coverage",
+                         "cluster-require-full-coverage: when one slot has no node, all locks become unavailable, not "
+                         "only those in that slot");
     else if (strcmp(full, "no") == 0)
-        hf__check_report(check, HF_FINE, "coverage", "a slot without a node stops the locks of its names only");
+        hf__check_report(check, HF_FINE, "coverage", "a slot without a node affects only the locks in that slot");
 }
 
 int hf__check_cluster(const hf__admin *admin, size_t masters, size_t uncovered)

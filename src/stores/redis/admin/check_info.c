@@ -49,9 +49,9 @@ static void report_version(hf__check *check, const char *info)
         hf__info_text(info, "server_mode", mode, sizeof mode); /* Valkey */
     major = strtol(redis, NULL, 10);
     if (major < 5)
-        hf__check_report(
-            check, HF_DANGER, "server",
-            "Redis %s: before 5.0 a script that has asked for the time may not write: nothing can be taken", redis);
+        hf__check_report(check, HF_DANGER, "server",
+                         "Redis %s: before 5.0 a script that has called TIME may not write: no lock can be acquired",
+                         redis);
     else
         hf__check_report(check, major < 7 ? HF_NOTABLE : HF_FINE, "server", "%s %s, up for %" PRId64 " s%s",
                          *valkey ? "Valkey" : "Redis", *valkey ? valkey : redis,
@@ -60,8 +60,9 @@ static void report_version(hf__check *check, const char *info)
         hf__check_report(check, HF_NOTABLE, "cluster",
                          "this is one node of a cluster: it refuses the names whose slots are on other nodes");
     if (info_is(info, "loading", "1"))
-        hf__check_report(check, HF_DANGER, "loading",
-                         "the server is still loading its data: until that is done nothing can be taken or released");
+        hf__check_report(
+            check, HF_DANGER, "loading",
+            "the server is still loading its data: until that is done no lock can be acquired or released");
 }
 
 /* Lock keys have a TTL, so the volatile-* policies evict them first. */
@@ -77,30 +78,32 @@ static void report_eviction(hf__check *check, const char *info)
     hf__info_text(info, "used_memory_human", used, sizeof used);
     never_evicts = strcmp(policy, "noeviction") == 0;
     if (policy[0] == '\0')
-        hf__check_report(check, HF_NOTABLE, "eviction",
-                         "the server does not say its policy; with any but noeviction it may throw away held locks");
+        hf__check_report(
+            check, HF_NOTABLE, "eviction",
+            "the server does not report its policy; with any policy except noeviction it may evict held locks");
     else if (max > 0 && !never_evicts)
-        hf__check_report(check, HF_DANGER, "eviction",
-                         "%s at %s: when memory is short, the server throws away keys, held locks among them, and lets "
-                         "the next one in; set maxmemory-policy noeviction, or give locks a server of their own",
-                         policy, size);
+        hf__check_report(
+            check, HF_DANGER, "eviction",
+            "%s at %s: when memory is short, the server evicts keys, including held locks, which other clients can "
+            "then acquire; set maxmemory-policy noeviction, or give locks a server of their own",
+            policy, size);
     else if (!never_evicts)
         hf__check_report(check, HF_NOTABLE, "eviction",
-                         "%s, but maxmemory is not set, so nothing is thrown away; set noeviction before it is",
+                         "%s, but maxmemory is not set, so nothing is evicted; set noeviction before setting maxmemory",
                          policy);
     else
-        hf__check_report(check, HF_FINE, "eviction", "noeviction: no lock is thrown away to make room");
+        hf__check_report(check, HF_FINE, "eviction", "noeviction: the server never evicts a lock");
     if (evicted > 0)
         hf__check_report(check, never_evicts ? HF_NOTABLE : HF_DANGER, "evicted keys",
-                         "%" PRId64 " keys were thrown away since the server started; locks may have been among them",
+                         "%" PRId64 " keys were evicted since the server started; locks may have been among them",
                          evicted);
     if (max > 0 && now > max / 100 * ALMOST_PERCENT)
         hf__check_report(
             check, HF_DANGER, "memory",
-            "%s of %s used: when it is full, nothing can be taken; what is held is still renewed and released", used,
+            "%s of %s used: when it is full, no lock can be acquired; held locks are still renewed and released", used,
             size);
     else
-        hf__check_report(check, HF_FINE, "memory", "%s used%s%s", used, max > 0 ? " of " : ", no bound set",
+        hf__check_report(check, HF_FINE, "memory", "%s used%s%s", used, max > 0 ? " of " : ", no limit set",
                          max > 0 ? size : "");
 }
 
@@ -108,18 +111,16 @@ static void report_aof(hf__check *check, const char *fsync)
 {
     if (strcmp(fsync, "always") == 0)
         hf__check_report(check, HF_FINE, "persistence",
-                         "append-only file, synced always: a grant that was told survives "
-                         "a crash and a power failure");
+                         "append-only file, synced always: a reported grant survives a crash and a power failure");
     else if (strcmp(fsync, "everysec") == 0)
         hf__check_report(check, HF_FINE, "persistence",
-                         "append-only file, synced each second: locks survive a restart; a power failure forgets what "
-                         "was granted in the last second or two, and lets others in beside those holders");
+                         "append-only file, synced each second: locks survive a restart; a power failure loses the "
+                         "grants of the last second or two, so those locks can get a second holder");
     else
-        hf__check_report(
-            check, HF_NOTABLE, "persistence",
-            "append-only file, %s: locks survive a restart; a power failure forgets what was granted since "
-            "the system last wrote, and lets others in beside those holders",
-            *fsync != '\0' ? "synced when the system likes" : "synced how often the server does not say");
+        hf__check_report(check, HF_NOTABLE, "persistence",
+                         "append-only file, %s: locks survive a restart; a power failure loses the grants since the "
+                         "last sync, so those locks can get a second holder",
+                         *fsync != '\0' ? "synced by the operating system" : "sync policy unknown");
 }
 
 /* Without persistence, a restart loses all locks. Their holders notice only at the next renewal, and other clients
@@ -132,14 +133,14 @@ static void report_persistence(hf__check *check, const char *info)
         report_aof(check, check->fsync);
     } else if (check->saves == HF__SAVES_NEVER) {
         hf__check_report(check, HF_DANGER, "persistence",
-                         "none: any restart, a planned one too, forgets every lock, and lets others in beside holders "
-                         "that learn of it at their next renewal only; set appendonly yes");
+                         "none: any restart, even a planned one, loses every lock; other clients can acquire them, and "
+                         "the holders notice only at their next renewal; set appendonly yes");
     } else {
-        hf__check_report(check, HF_NOTABLE, "persistence",
-                         "snapshots only%s, the last %" PRId64
-                         " s ago: a crash forgets the locks that were taken since, "
-                         "and lets others in beside their holders; set appendonly yes",
-                         check->saves == HF__SAVES_UNKNOWN ? " (or none at all; CONFIG is denied)" : "", age_s);
+        hf__check_report(
+            check, HF_NOTABLE, "persistence",
+            "snapshots only%s, the last %" PRId64
+            " s ago: a crash loses the locks acquired since then, so they can get a second holder; set appendonly yes",
+            check->saves == HF__SAVES_UNKNOWN ? " (or none at all; CONFIG is denied)" : "", age_s);
     }
     if (info_is(info, "aof_enabled", "1") && !info_is(info, "aof_last_write_status", "ok"))
         hf__check_report(check, HF_DANGER, "last write",
@@ -168,7 +169,7 @@ static void report_confirming(hf__check *check, int64_t connected)
 
     if (required > connected)
         hf__check_report(check, HF_DANGER,
-                         "replicas=", "%d must confirm a grant, and %" PRId64 " %s connected: nothing can be taken",
+                         "replicas=", "%d must confirm a grant, and %" PRId64 " %s connected: no lock can be acquired",
                          required, connected, connected == 1 ? "is" : "are");
 }
 
@@ -184,13 +185,12 @@ static void report_replication(hf__check *check, const char *info)
                          hf__info_text(info, "master_link_status", master + 64, 64));
     } else if (replicas > 0) {
         hf__check_report(check, HF_NOTABLE, "replication",
-                         "%" PRId64
-                         " replica%s, asynchronous: what was granted right before a failover may be unknown to "
-                         "the new master, which then grants it again",
+                         "%" PRId64 " replica%s, asynchronous: a lock granted right before a failover may be unknown "
+                                    "to the new master, which then grants it again",
                          replicas, replicas == 1 ? "" : "s");
         report_min_replicas(check);
     } else {
-        hf__check_report(check, HF_FINE, "replication", "none: while this server is away, nothing can be taken");
+        hf__check_report(check, HF_FINE, "replication", "none: while this server is down, no lock can be acquired");
     }
     report_confirming(check, replicas);
 }
@@ -206,8 +206,8 @@ static void report_clients(hf__check *check, const char *info)
     else
         hf__check_report(check, almost ? HF_DANGER : HF_FINE, "clients", "%" PRId64 " connected of %" PRId64 "%s", now,
                          max,
-                         almost ? ": beyond that who connects anew is refused, and holders that have to reconnect "
-                                  "lose their locks; raise maxclients"
+                         almost ? ": at the limit new connections are refused, and holders that have to reconnect lose "
+                                  "their locks; raise maxclients"
                                 : "");
     if (rejected > 0)
         hf__check_report(

@@ -94,14 +94,13 @@ static void report_permissions(hf__check *check, const redisReply *parts)
                          join(missing, text, sizeof text));
     if (denied->elements > 0)
         hf__check_report(check, HF_NOTABLE, "keys",
-                         "of a lock with any name this user may not use %s; the names that he may use need them all",
+                         "for an arbitrary lock name this user may not use %s; each name in use needs all of these",
                          join(denied, text, sizeof text));
     if (optional->elements > 0)
-        hf__check_report(
-            check, HF_NOTABLE, "comfort",
-            "this user may not use %s: without SUBSCRIBE waiters poll, without PUBLISH they are not woken, "
-            "without SCAN and PUBSUB the list is not whole",
-            join(optional, text, sizeof text));
+        hf__check_report(check, HF_NOTABLE, "comfort",
+                         "this user may not use %s: without SUBSCRIBE waiters poll, without PUBLISH they are not "
+                         "woken, without SCAN and PUBSUB the list is incomplete",
+                         join(optional, text, sizeof text));
     if (missing->elements + denied->elements + optional->elements == 0)
         hf__check_report(check, HF_FINE, "rights", "this user may do all that locks need");
 }

@@ -46,7 +46,7 @@ static void report_sentinels(hf__check *check, const hf__sentinel_report *report
                          report->current.host, report->current.port);
     else
         hf__check_report(check, responders < majority ? HF_DANGER : HF_NOTABLE, "sentinels",
-                         "%zu of %zu answer; not as they should: %s", responders, report->configured, others);
+                         "%zu of %zu answer; problems: %s", responders, report->configured, others);
 }
 
 /* The first Sentinel that names a master represents all of them. */
@@ -69,22 +69,22 @@ static void report_quorum(hf__check *check, const hf__sentinel_report *report, c
     else if (sentinels < 3)
         hf__check_report(check, HF_NOTABLE, "quorum",
                          "%" PRId64 " of %" PRId64
-                         ": when one is away there is no majority to switch; run three or more",
+                         ": if one is down, no majority is left for a failover; run three or more",
                          info->quorum, sentinels);
     else
         hf__check_report(check, HF_FINE, "quorum", "%" PRId64 " of %" PRId64, info->quorum, sentinels);
     if (sentinels > (int64_t)report->configured)
         hf__check_report(check, HF_NOTABLE, "url",
-                         "it names %zu of %" PRId64 " Sentinels: name all of them, so that their majority is asked",
+                         "the URL names %zu of %" PRId64
+                         " Sentinels: name all of them, so that the client can query a majority",
                          report->configured, sentinels);
 }
 
 static void report_times(hf__check *check, const hf__sentinel_info *info)
 {
     hf__check_report(check, info->down_after_ms > SLOW_DOWN_MS ? HF_NOTABLE : HF_FINE, "down-after",
-                     "%" PRId64
-                     " ms until a silent master counts as down, and some seconds more until another is there: "
-                     "locks with leases not longer than that end when it fails",
+                     "%" PRId64 " ms until a silent master counts as down, and some seconds more until it is replaced: "
+                                "shorter leases expire during a failover",
                      info->down_after_ms);
 }
 
@@ -170,15 +170,15 @@ static void report_replicas(hf__check *check, const hf__sentinel_report *report)
             append_server(unreachable, sizeof unreachable, address, flags != NULL ? flags : "");
     }
     if (reply == NULL)
-        hf__check_report(check, HF_NOTABLE, "replicas", "no Sentinel says which there are");
+        hf__check_report(check, HF_NOTABLE, "replicas", "no Sentinel lists the replicas");
     else if (known == 0)
-        hf__check_report(check, HF_DANGER, "replicas", "none: there is nothing to switch to");
+        hf__check_report(check, HF_DANGER, "replicas", "none: a failover is impossible");
     else if (unreachable[0] != '\0')
         hf__check_report(check, HF_DANGER, "replicas",
-                         "%zu, but from here these cannot be reached, where they are announced: %s", known,
+                         "%zu, but these cannot be reached from here at their announced addresses: %s", known,
                          unreachable);
     else
-        hf__check_report(check, HF_FINE, "replicas", "%zu, each reachable from here where it is announced", known);
+        hf__check_report(check, HF_FINE, "replicas", "%zu, each reachable from here at its announced address", known);
     freeReplyObject(reply);
 }
 

@@ -26,7 +26,7 @@ static int slot_of(const hf__admin *admin, int *slot)
 
     if (!hf__layout_key(&key, config->prefix, strlen(config->prefix), request->name, request->name_len, true)) {
         hf__buffer_finish(&key);
-        return hf__fail(&admin->request->err, HF_EEXHAUSTED, "out of memory for a question");
+        return hf__fail(&admin->request->err, HF_EEXHAUSTED, "out of memory for a command");
     }
     *slot = hf__slot_of(key.bytes, key.len);
     hf__buffer_finish(&key);
@@ -107,7 +107,7 @@ static int run_on_masters(hf__admin *admin, hf__cluster *cluster)
 
     admin->nodes = calloc(HF__SLOTS_NODES_MAX, sizeof(hf__node *));
     if (admin->nodes == NULL)
-        return hf__fail(&admin->request->err, HF_EEXHAUSTED, "out of memory for a question");
+        return hf__fail(&admin->request->err, HF_EEXHAUSTED, "out of memory for a command");
     admin->node_count = hf__cluster_masters(cluster, admin->nodes, HF__SLOTS_NODES_MAX, &uncovered);
     if (admin->node_count == 0)
         status = hf__fail(&admin->request->err, HF_EUNREACHABLE, "the Redis cluster has no master with slots");

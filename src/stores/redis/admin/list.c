@@ -243,8 +243,8 @@ static int find_all(search *s)
     }
     if (status == HF_EUNREACHABLE && hf__now_us() >= request->deadline_us && s->pages > 0)
         return hf__fail(&request->err, HF_EUNREACHABLE,
-                        "the keys of the server could not all be looked at within the server timeout, %zu names were "
-                        "found until then; ask for one name, or raise the timeout (holdfast ls --timeout)",
+                        "the scan of the server's keys did not finish within the server timeout (%zu names found so "
+                        "far); list one name, or raise the timeout (holdfast ls --timeout)",
                         s->count);
     return status;
 }

@@ -19,7 +19,7 @@ typedef struct cause {
     const char *text;
 } cause;
 
-#define ACL_LINE "; docs/stores/redis.md has the ACL line that suffices"
+#define ACL_LINE "; docs/stores/redis.md has the ACL line that locks need"
 
 /* The first match wins. Errors about unknown commands and permissions come first, because they quote arguments or a
  * user name, which could match any other pattern. */
@@ -32,11 +32,11 @@ static const cause causes[] = {
     {"can't run this command", HF_EREFUSED, false, "the user may not run a command that the script needs" ACL_LINE},
     {"can't access", HF_EREFUSED, false, "the user may not use a key or channel that the script needs" ACL_LINE},
     {"can't publish", HF_EREFUSED, false, "the user may not use a channel that the script needs" ACL_LINE},
-    {"ACL failure", HF_EREFUSED, false, "the user's rights do not suffice" ACL_LINE},
-    {"NOPERM", HF_EREFUSED, false, "the user's rights do not suffice" ACL_LINE},
+    {"ACL failure", HF_EREFUSED, false, "the user lacks a permission" ACL_LINE},
+    {"NOPERM", HF_EREFUSED, false, "the user lacks a permission" ACL_LINE},
     {"LOADING", HF_EUNREACHABLE, false, "it is loading its data after a start; it will answer when it is done"},
     {"BUSY ", HF_EUNREACHABLE, false,
-     "a script of somebody's runs on it and lets nothing else through; SCRIPT KILL ends one that has written nothing"},
+     "a running script blocks all other commands; SCRIPT KILL ends one that has written nothing"},
     {"READONLY", HF_EUNREACHABLE, true, "it is a replica and takes no locks; the URL must lead to the primary"},
     {"MASTERDOWN", HF_EUNREACHABLE, true, "it is a replica that has lost its primary"},
     {"NOREPLICAS", HF_EUNREACHABLE, false,
@@ -45,24 +45,24 @@ static const cause causes[] = {
     {"TRYAGAIN", HF_EUNREACHABLE, false, "its cluster is moving the name's slot"},
     {"access a non local key", HF_EUNREACHABLE, false, "its cluster is moving the name's slot"},
     {"UNBLOCKED", HF_EUNREACHABLE, true, "it is no longer the primary"},
-    {"killed by user", HF_EUNREACHABLE, false, "somebody ended the script by SCRIPT KILL"},
+    {"killed by user", HF_EUNREACHABLE, false, "another client ended the script with SCRIPT KILL"},
     {"max number of clients", HF_EUNREACHABLE, false, "it has as many clients as its maxclients allows"},
     {"MOVED ", HF_EREFUSED, false,
      "it is one node of a cluster, and the name belongs to another one; write redis-cluster:// in the URL"},
     {"ASK ", HF_EREFUSED, false,
      "it is one node of a cluster, and the name belongs to another one; write redis-cluster:// in the URL"},
     {"CROSSSLOT", HF_EREFUSED, false,
-     "it is one node of a cluster, and the name's keys fall into several slots; redis-cluster:// in the URL takes any "
-     "name"},
+     "it is one node of a cluster, and the name's keys fall into several slots; redis-cluster:// in the URL accepts "
+     "any name"},
     {"OOM ", HF_EEXHAUSTED, false,
      "its memory is full (maxmemory), and it evicts nothing; make room or raise maxmemory"},
     {"MISCONF", HF_EREFUSED, false,
-     "it cannot write its data to disk and refuses changes until it can; look at its log and its disk"},
-    {"NOAUTH", HF_EREFUSED, false, "it asks for a password; give one in the URL, or by a file"},
-    {"WRONGPASS", HF_EREFUSED, false, "it does not take the user and password"},
+     "it cannot write its data to disk and refuses changes until it can; check its log and its disk"},
+    {"NOAUTH", HF_EREFUSED, false, "it asks for a password; give one in the URL or with password-file="},
+    {"WRONGPASS", HF_EREFUSED, false, "it rejects the user or the password"},
     {"wrong kind of value", HF_EREFUSED, false,
      "a key that belongs to the lock holds something else; choose another name, or keep keys apart with ?prefix="},
-    {"NOSCRIPT", HF_EUNREACHABLE, false, "it forgot the script right after it was sent"},
+    {"NOSCRIPT", HF_EUNREACHABLE, false, "it lost the script right after it was sent"},
 };
 
 static const cause *find(const char *text)
@@ -92,6 +92,6 @@ int hf__reply_unexpected(hf__multiplexer *mux, hf_error *err)
 {
     char address[160];
 
-    return hf__fail(err, HF_EREFUSED, "the server %s gave an answer that no Redis server gives to this script",
+    return hf__fail(err, HF_EREFUSED, "the server %s sent an unexpected reply; check that it is a Redis server",
                     hf__multiplexer_address(mux, address, sizeof address));
 }

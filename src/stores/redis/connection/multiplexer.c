@@ -446,8 +446,7 @@ static bool dispatch_replies(hf__multiplexer *mux)
     }
     pthread_mutex_lock(&mux->mutex);
     if (known < count)
-        status =
-            hf__fail(&err, HF_EUNREACHABLE, "the Redis server %s sent an answer that nobody asked for", mux->address);
+        status = hf__fail(&err, HF_EUNREACHABLE, "the Redis server %s sent an unsolicited reply", mux->address);
     if (status < 0)
         mark_broken(mux, &err);
     wake_finished(mux);
@@ -715,7 +714,7 @@ void hf__multiplexer_submit_all(hf__multiplexer *mux, hf__command *const *comman
     pthread_mutex_unlock(&mux->mutex);
     if (taken)
         return;
-    hf__fail(&err, HF_EEXHAUSTED, "no memory for a command, or the client is being closed");
+    hf__fail(&err, HF_EEXHAUSTED, "out of memory for a command, or the client is being closed");
     for (size_t i = 0; i < count; i++) {
         commands[i]->maybe_sent = false;
         commands[i]->done(commands[i], NULL, &err);

@@ -166,11 +166,11 @@ static void parse_conflict(hf__operation *op, const char *kind, const redisReply
                  hf__reply_number(detail, 0));
     else if (strcmp(kind, "plain") == 0)
         hf__fail(&request->err, HF_ECONFLICT,
-                 "'%s' is in use as a lock of the plain layout (?layout=plain), or as data that is text", name);
+                 "'%s' is in use as a lock of the plain layout (?layout=plain), or as a string value", name);
     else
         hf__fail(&request->err, HF_ECONFLICT,
-                 "the key of '%s' holds data (a %s) that is no lock of this layout; choose another name, or keep keys "
-                 "apart with ?prefix=",
+                 "the key of '%s' holds data (a %s) that is not a lock of this layout; choose another name, or keep "
+                 "keys apart with ?prefix=",
                  name, type);
 }
 
@@ -205,8 +205,9 @@ static void on_reply(hf__operation *op, const redisReply *reply)
     } else if (result == RESULT_LATE && reply->elements >= 2) {
         hf__multiplexer_update_clock(op->routed.node->mux, hf__reply_number(reply->element[1], 0), op->sent_us);
         request->late = true;
-        request->status = hf__fail(&request->err, HF_EUNREACHABLE,
-                                   "the attempt came too late by the server's clock (slow, or set meanwhile)");
+        request->status =
+            hf__fail(&request->err, HF_EUNREACHABLE,
+                     "the attempt came too late by the server's clock (the network was slow, or the clock was set)");
     } else if (result == RESULT_TOMBSTONE && request->place_until_us != 0) {
         request->status = hf__fail(&request->err, HF_CANCELLED, "the claim was broken while it waited");
     } else if (result == RESULT_TOMBSTONE) {
@@ -358,7 +359,7 @@ static int check_weight(const hf_claim *claim, hf_error *err)
         return hf__fail(err, HF_EINVALID, "a claim for %" PRId64 " of %" PRId64 " can never be granted", claim->weight,
                         claim->limit);
     if (claim->weight > HF__WEIGHT_MAX)
-        return hf__fail(err, HF_EUNSUPPORTED, "on Redis one claim takes %d permits at most, and not %" PRId64,
+        return hf__fail(err, HF_EUNSUPPORTED, "on Redis one claim takes %d permits at most, not %" PRId64,
                         HF__WEIGHT_MAX, claim->weight);
     return HF_OK;
 }

@@ -84,7 +84,7 @@ static void fail(hf__confirm *confirm, const char *outcome)
 
 static void undone(hf_request *undo)
 {
-    fail(undo->owner, undo->status == HF_OK ? "undone" : "to be undone when it can be");
+    fail(undo->owner, undo->status == HF_OK ? "undone" : "it will be undone later");
 }
 
 /* The attempt already has its reply, so a release on another connection cannot overtake it. */

@@ -194,7 +194,7 @@ static int feed(hf__connection *conn, const void *bytes, size_t len, hf_error *e
 {
     if (hf__reader_feed(&conn->reader, bytes, len))
         return HF_OK;
-    return hf__fail(err, HF_EEXHAUSTED, "out of memory for what the %s %s sends", peer_kind(conn), conn->address);
+    return hf__fail(err, HF_EEXHAUSTED, "out of memory for a reply from the %s %s", peer_kind(conn), conn->address);
 }
 
 static int decrypt_and_feed(hf__connection *conn, const void *bytes, size_t len, hf_error *err)
@@ -203,7 +203,7 @@ static int decrypt_and_feed(hf__connection *conn, const void *bytes, size_t len,
     int64_t got;
 
     if (!hf__tls_feed(conn->tls, bytes, len))
-        return hf__fail(err, HF_EEXHAUSTED, "out of memory for what the %s %s sends", peer_kind(conn), conn->address);
+        return hf__fail(err, HF_EEXHAUSTED, "out of memory for a reply from the %s %s", peer_kind(conn), conn->address);
     while ((got = hf__tls_read(conn->tls, plain, sizeof plain, conn->address, err)) > 0)
         if (feed(conn, plain, (size_t)got, err) != HF_OK)
             return HF_EEXHAUSTED;
@@ -605,8 +605,8 @@ static enum outcome run_handshake(hf__connection *conn)
         return fail(conn, &unsent);
     if (filled < 0 && conn->handshake.received == 0 && !conn->config->tls && conn->config->path == NULL)
         hf__fail(&err, HF_EUNREACHABLE,
-                 "the %s %s closed the connection unasked (a port with TLS? then write rediss%s://)", peer_kind(conn),
-                 conn->address, conn->config->is_sentinel ? "-sentinel" : "");
+                 "the %s %s closed the connection during the handshake (if the port uses TLS, write rediss%s://)",
+                 peer_kind(conn), conn->address, conn->config->is_sentinel ? "-sentinel" : "");
     if (filled < 0)
         return fail(conn, &err);
     if (filled == 0 && hf__now_us() >= conn->until_us)

@@ -123,7 +123,7 @@ static int parse_server(hf__server_info *info, const hf__redis_config *config, c
         return hf__fail(err, HF_EREFUSED, "%s is no Sentinel but a Redis server (mode: %s)", address, mode);
     if (!config->is_sentinel && is_sentinel)
         return hf__fail(err, HF_EREFUSED,
-                        "%s is a Sentinel and no server: write redis-sentinel://%s/name-of-the-master", address,
+                        "%s is a Sentinel, not a Redis server: write redis-sentinel://%s/name-of-the-master", address,
                         address);
     return HF_OK;
 }
@@ -196,7 +196,7 @@ static int auth_error(const hf__handshake *handshake, const hf__redis_config *co
                         config->user != NULL ? "user or the password" : "password", message, flaw != NULL ? "; " : "",
                         flaw != NULL ? flaw : "");
     if (starts_with(reply, "ERR wrong number of arguments") && config->user != NULL)
-        return hf__fail(err, HF_EREFUSED, "the %s %s knows no users (Redis before 6): leave the user out",
+        return hf__fail(err, HF_EREFUSED, "the %s %s does not support users (Redis before 6): leave the user out",
                         peer_kind(config), address);
     if (starts_with(reply, "ERR AUTH <password> called without") || starts_with(reply, "ERR Client sent AUTH"))
         return hf__fail(err, HF_EREFUSED, "the %s %s has no password set: leave it out of the URL, or set one",
@@ -222,8 +222,8 @@ static int password_required(const hf__redis_config *config, const char *address
 {
     if (config->is_sentinel)
         return hf__fail(err, HF_EREFUSED,
-                        "the Sentinel %s wants a password: give it by sentinel-password=, sentinel-password-file=, or "
-                        "in $HOLDFAST_SENTINEL_PASSWORD (that of the URL is for the servers)",
+                        "the Sentinel %s wants a password: give it with sentinel-password=, sentinel-password-file=, "
+                        "or in $HOLDFAST_SENTINEL_PASSWORD (the URL's password is for the servers)",
                         address);
     return hf__fail(err, HF_EREFUSED,
                     "the Redis server %s wants a password: give it in the URL (redis://user:password@host), by "

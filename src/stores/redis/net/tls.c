@@ -33,7 +33,7 @@ static const char *openssl_error(void)
     unsigned long code = ERR_peek_last_error();
     const char   *text = code != 0 ? ERR_reason_error_string(code) : NULL;
 
-    return text != NULL ? text : "no reason told";
+    return text != NULL ? text : "no reason given";
 }
 
 static int load_files(SSL_CTX *context, const hf__redis_config *config, hf_error *err)
@@ -111,7 +111,7 @@ int hf__tls_new(hf__tls **result, const hf__redis_config *config, const char *ho
         status = load_files(tls->context, config, err);
     }
     if (status == HF_OK && !make_ssl(tls))
-        status = hf__fail(err, HF_EEXHAUSTED, "cannot begin TLS: %s", openssl_error());
+        status = hf__fail(err, HF_EEXHAUSTED, "cannot start TLS: %s", openssl_error());
     if (status == HF_OK)
         *result = tls;
     else
@@ -142,14 +142,15 @@ static int describe_failure(const hf__tls *tls, const char *address, hf_error *e
     case X509_V_ERR_IP_ADDRESS_MISMATCH:
         return hf__fail(
             err, HF_EREFUSED,
-            "the certificate of %s is not for \"%s\" (hostname mismatch); tls-name= tells the name that it has",
+            "the certificate of %s is not for \"%s\" (hostname mismatch); set tls-name= to the certificate's name",
             address, tls->name);
     case X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT:
     case X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN:
     case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY:
     case X509_V_ERR_UNABLE_TO_VERIFY_LEAF_SIGNATURE:
-        return hf__fail(err, HF_EREFUSED, "the certificate of %s is not trusted: %s; ca= tells whom to trust", address,
-                        X509_verify_cert_error_string(result));
+        return hf__fail(err, HF_EREFUSED,
+                        "the certificate of %s is not trusted: %s; set ca= to the file with its CA certificate",
+                        address, X509_verify_cert_error_string(result));
     default:
         return hf__fail(err, HF_EREFUSED, "the certificate of %s is refused: %s", address,
                         X509_verify_cert_error_string(result));

@@ -97,7 +97,7 @@ static int parse_host(hf__redis_config *config, char *text, hf_error *err)
     if (!is_host_name(name, strlen(name)))
         return hf__fail(err, HF_EINVALID, "the redis URL has a malformed host name");
     if (port != NULL && !is_port(port))
-        return hf__fail(err, HF_EINVALID, "the redis URL has a port that is no number from 1 to 65535");
+        return hf__fail(err, HF_EINVALID, "the redis URL has an invalid port; use a number from 1 to 65535");
     config->host_count++;
     if (copy(&host->name, name, err) != HF_OK)
         return HF_EEXHAUSTED;
@@ -129,7 +129,7 @@ static int parse_db(hf__redis_config *config, const char *text, hf_error *err)
     size_t digits = strspn(text, "0123456789");
 
     if (digits == 0 || digits > 6 || text[digits] != '\0')
-        return hf__fail(err, HF_EINVALID, "the database of a redis URL is a number, as in redis://localhost/0");
+        return hf__fail(err, HF_EINVALID, "the database in a redis URL must be a number, as in redis://localhost/0");
     config->db = (int)strtol(text, NULL, 10);
     return HF_OK;
 }
@@ -195,7 +195,7 @@ static int parse_location(hf__redis_config *config, const hf_url *url, hf_error 
     if (status == HF_OK && has_path_db)
         status = parse_db(config, url->path + 1, err);
     if (status == HF_OK && db != NULL && has_path_db)
-        status = hf__fail(err, HF_EINVALID, "the redis URL tells its database twice");
+        status = hf__fail(err, HF_EINVALID, "the redis URL gives the database twice");
     else if (status == HF_OK && db != NULL)
         status = parse_db(config, db, err);
     if (status == HF_OK && config->cluster && config->db != 0)
@@ -237,7 +237,7 @@ static int parse_sentinel_password(hf__redis_config *config, const hf_url *url, 
         return copy(&config->password, env, err);
     if (user != NULL)
         return hf__fail(err, HF_EINVALID,
-                        "the redis URL has a sentinel-user and no password for it; give it by sentinel-password=, "
+                        "the redis URL has a sentinel-user and no password for it; give it with sentinel-password=, "
                         "sentinel-password-file=, or in $" SENTINEL_PASSWORD_ENV);
     return HF_OK;
 }
@@ -257,9 +257,9 @@ static int parse_password(hf__redis_config *config, const hf_url *url, hf_error 
     if (env != NULL && env[0] != '\0')
         return copy(&config->password, env, err);
     if (url->user != NULL)
-        return hf__fail(err, HF_EINVALID,
-                        "the redis URL has a user and no password; give it there, by password-file=, or in "
-                        "$" PASSWORD_ENV);
+        return hf__fail(
+            err, HF_EINVALID,
+            "the redis URL has a user and no password; give it in the URL, with password-file=, or in $" PASSWORD_ENV);
     return HF_OK;
 }
 
@@ -290,7 +290,7 @@ static int parse_choice(bool *second, const hf_url *url, const char *key, const 
     if (value == NULL || strcmp(value, one) == 0)
         return HF_OK;
     if (strcmp(value, two) != 0)
-        return hf__fail(err, HF_EINVALID, "the option \"%s\" of the redis URL is \"%s\" or \"%s\"", key, one, two);
+        return hf__fail(err, HF_EINVALID, "the option \"%s\" of the redis URL must be \"%s\" or \"%s\"", key, one, two);
     *second = true;
     return HF_OK;
 }
@@ -302,7 +302,7 @@ static int parse_tls(hf__redis_config *config, const hf_url *url, const char *co
 
     for (size_t i = 0; i < sizeof to / sizeof to[0]; i++) {
         if (!config->tls && hf__url_param(url, keys[i]) != NULL)
-            return hf__fail(err, HF_EINVALID, "the option \"%s\" belongs to TLS: write rediss%s://", keys[i],
+            return hf__fail(err, HF_EINVALID, "the option \"%s\" requires TLS: write rediss%s://", keys[i],
                             has_sentinels(url) ? "-sentinel"
                             : has_cluster(url) ? "-cluster"
                                                : "");
@@ -310,8 +310,7 @@ static int parse_tls(hf__redis_config *config, const hf_url *url, const char *co
             return err != NULL ? err->status : HF_EINVALID;
     }
     if (config->key_file != NULL && config->cert_file == NULL)
-        return hf__fail(err, HF_EINVALID, "the option \"%s\" of the redis URL needs \"%s\" beside it", keys[2],
-                        keys[1]);
+        return hf__fail(err, HF_EINVALID, "the option \"%s\" of the redis URL needs \"%s\" as well", keys[2], keys[1]);
     if (config->cert_file != NULL && config->key_file == NULL) /* one file may hold both */
         return copy(&config->key_file, config->cert_file, err);
     return HF_OK;
@@ -355,9 +354,9 @@ static int parse_replicas(hf__redis_config *config, const hf_url *url, hf_error 
     config->replicas_timeout_ms = REPLICAS_TIMEOUT_MS;
     if (text == NULL && hf__url_param(url, "replicas-timeout") != NULL)
         return hf__fail(err, HF_EINVALID,
-                        "the option \"replicas-timeout\" of the redis URL needs \"replicas\" beside it");
+                        "the option \"replicas-timeout\" of the redis URL needs \"replicas\" as well");
     if (text != NULL && (count < 0 || count > REPLICAS_MAX))
-        return hf__fail(err, HF_EINVALID, "the option \"replicas\" of the redis URL is a number from 0 to %d",
+        return hf__fail(err, HF_EINVALID, "the option \"replicas\" of the redis URL must be a number from 0 to %d",
                         REPLICAS_MAX);
     config->replicas = text != NULL ? (int)count : 0;
     return hf__url_time(&config->replicas_timeout_ms, url, "replicas-timeout", TIME_MIN_MS, INT64_C(86400000), err);

@@ -9,7 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-static const char too_large[] = "a reply beyond all bounds, or no memory for it";
+static const char too_large[] = "the reply exceeds the size limits, or memory ran out";
 
 /* Allocates a reply and links it into its parent array, if any. */
 static redisReply *reply_new(const redisReadTask *task, int type)

@@ -283,7 +283,7 @@ static bool is_silent(const hf__listener *listener, int64_t now_us)
 static bool report_silence(hf__listener *listener)
 {
     if (listener->conn == NULL)
-        return set_unavailable(listener, "there is no second connection to the server, on which to hear of locks");
+        return set_unavailable(listener, "the pub/sub connection to the server is not open");
     return set_unavailable(listener, "%.200s does not answer SUBSCRIBE", hf__connection_address(listener->conn));
 }
 
@@ -514,7 +514,7 @@ static int on_reply(hf__listener *listener, const redisReply *reply, hf_error *e
     else if (on_forced_unsubscribe(listener, &message))
         return HF_OK;
     else if (message.type == HF__MESSAGE_INVALID || !on_ack(listener, &message))
-        return hf__fail(err, HF_EUNREACHABLE, "the server's answer is none to SUBSCRIBE");
+        return hf__fail(err, HF_EUNREACHABLE, "unexpected reply to SUBSCRIBE");
     return HF_OK;
 }
 
@@ -607,7 +607,7 @@ static bool on_connected(hf__listener *listener, int64_t now_us)
     if (listener->mux != NULL) {
         listener->generation = hf__multiplexer_generation(listener->mux);
         if (is_other_server(listener, listener->opening)) {
-            snprintf(err.text, sizeof err.text, "%s is another server than the one that has the locks",
+            snprintf(err.text, sizeof err.text, "%s is not the server that has the locks",
                      hf__connection_address(listener->opening));
             return on_connect_failed(listener, &err, now_us);
         }
@@ -923,7 +923,7 @@ static int init(hf__listener *listener, hf_error *err)
 
     listener->wake_fd = ok ? eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK) : -1;
     if (!ok)
-        status = hf__fail(err, HF_EEXHAUSTED, "out of memory for news");
+        status = hf__fail(err, HF_EEXHAUSTED, "out of memory for the pub/sub listener");
     else if (listener->wake_fd < 0)
         status = hf__fail_sys(err, HF_EEXHAUSTED, errno, "no descriptor left for waiting");
     if (status != HF_OK) {
@@ -940,7 +940,7 @@ int hf__listener_open(hf__listener **made, const hf__redis_config *config, hf__e
 
     *made = NULL;
     if (listener == NULL)
-        return hf__fail(err, HF_EEXHAUSTED, "out of memory for news");
+        return hf__fail(err, HF_EEXHAUSTED, "out of memory for the pub/sub listener");
     listener->config = config;
     listener->endpoint = endpoint;
     listener->env = env;

@@ -47,7 +47,7 @@ void hf__topology_refresh_rotate(hf__topology_refresh *refresh)
 
     refresh->first_host++;
     update_hosts(refresh);
-    hf__fail(&cause, HF_EUNREACHABLE, "another node of the cluster is asked");
+    hf__fail(&cause, HF_EUNREACHABLE, "the client is switching to another node of the cluster");
     hf__multiplexer_switch_server(refresh->mux, &cause);
 }
 
@@ -77,7 +77,7 @@ static int parse_topology(hf__topology_refresh *refresh, const redisReply *reply
     char      host[300], address[300];
 
     if (reply->type == REDIS_REPLY_ERROR && strstr(reply->str, "cluster support disabled") != NULL)
-        return hf__fail(err, HF_EREFUSED, "%s is no node of a cluster but a server by itself: write redis://%s",
+        return hf__fail(err, HF_EREFUSED, "%s is a standalone server, not a cluster node: write redis://%s",
                         hf__multiplexer_address(refresh->mux, address, sizeof address), address);
     if (reply->type == REDIS_REPLY_ERROR)
         return hf__reply_error(refresh->mux, reply, err);
@@ -86,7 +86,7 @@ static int parse_topology(hf__topology_refresh *refresh, const redisReply *reply
         return hf__reply_unexpected(refresh->mux, err);
     if (topology.masters == 0) {
         hf__slots_finish(&topology);
-        return hf__fail(err, HF_EUNREACHABLE, "the cluster of %s has no slots: nobody has set it up",
+        return hf__fail(err, HF_EUNREACHABLE, "the cluster of %s has no slots assigned; set the cluster up first",
                         hf__multiplexer_address(refresh->mux, address, sizeof address));
     }
     hf__slots_finish(&refresh->topology);

@@ -357,7 +357,7 @@ static void send_query(sentinel_peer *peer, bool subscribed, int64_t now_us)
     memset(&peer->new_info, 0, sizeof peer->new_info);
     peer->refusal[0] = '\0';
     peer->queried_us = now_us;
-    hf__fail(&err, HF_EEXHAUSTED, "out of memory for a question to a Sentinel");
+    hf__fail(&err, HF_EEXHAUSTED, "out of memory for a query to a Sentinel");
     if (!queue_query(peer, subscribed) || hf__connection_flush(peer->conn, &err) != HF_OK)
         fail(peer, &err, now_us);
 }
@@ -498,7 +498,7 @@ static void on_reply(sentinel_peer *peer, const redisReply *reply, int64_t now_u
     } else if (peer->await_count > 0) {
         on_query_reply(peer, reply);
     } else {
-        hf__fail(&err, HF_EUNREACHABLE, "the Sentinel %s sent what nobody asked for", peer->address);
+        hf__fail(&err, HF_EUNREACHABLE, "the Sentinel %s sent an unsolicited reply", peer->address);
         fail(peer, &err, now_us);
     }
 }
@@ -659,7 +659,7 @@ static void describe_outage(void *arg, const char *reason, char *text, size_t si
     } else if (sentinel->current.has_master) {
         snprintf(text, size, "no connection in time to the master that the Sentinels (%s) name for %.60s", peers, name);
     } else {
-        snprintf(text, size, "the Sentinels (%s) name no master for %.60s: look whether the name and they are right",
+        snprintf(text, size, "the Sentinels (%s) name no master for %.60s: check the master name and their addresses",
                  peers, name);
     }
     pthread_mutex_unlock(&sentinel->mutex);

@@ -40,7 +40,7 @@ static void refuse(const char *text, const char *reason)
     static const hf__redis_config nothing;
 
     if (parse(text) != HF_EINVALID)
-        fail_msg("%s is taken", text);
+        fail_msg("%s was accepted", text);
     if (strstr(err.text, reason) == NULL)
         fail_msg("%s is refused with: %s", text, err.text);
     assert_memory_equal(&config, &nothing, sizeof nothing);
@@ -251,7 +251,7 @@ static void test_sentinels_tls(void **state)
     assert_false(config.tls);
     assert_true(config.sentinels->tls);
     hf__redis_config_finish(&config);
-    refuse("redis-sentinel://s/m?sentinel-ca=/sc", "belongs to TLS");
+    refuse("redis-sentinel://s/m?sentinel-ca=/sc", "requires TLS");
     refuse("redis-sentinel://s/m?ca=/c", "rediss-sentinel://");
     refuse("redis-sentinel://s/m?sentinel-tls=maybe", "\"no\" or \"yes\"");
 }
@@ -273,7 +273,7 @@ static void test_replicas(void **state)
     refuse("redis://h?replicas=-1", "from 0 to 64");
     refuse("redis://h?replicas=65", "from 0 to 64");
     refuse("redis://h?replicas=", "from 0 to 64");
-    refuse("redis://h?replicas-timeout=100", "\"replicas\" beside it");
+    refuse("redis://h?replicas-timeout=100", "\"replicas\" as well");
     refuse("redis://h?replicas=1&replicas-timeout=0", "is a time");
 }
 
