@@ -2,6 +2,7 @@
 /* See unit_fixture.h. */
 #include "unit_fixture.h"
 
+#include <netinet/in.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -10,22 +11,28 @@
 #include "base/url.h"
 
 redis_server *fixture_server;
-int64_t       fixture_timeout_ms = TIMEOUT_MS;
+int64_t       fixture_timeout_ms = PATIENCE_MS;
 
 /* ---- a multiplexer and what it needs ---- */
 
-int fixture_try_open(fixture *f, const char *url)
+static int open_within(fixture *f, const char *url, int64_t ms)
 {
     memset(f, 0, sizeof *f);
     f->env.server_timeout_ms = fixture_timeout_ms;
+    fixture_timeout_ms = PATIENCE_MS;
     f->env.program = "conn-test";
     assert_int_equal(hf__url_parse(&f->url, url, &f->err), HF_OK);
     if (hf__redis_config_read(&f->config, &f->url, &f->env, &f->err) != HF_OK)
         fail_msg("%s", f->err.text);
     assert_true(hf__endpoint_init(&f->endpoint, f->config.hosts, f->config.host_count));
     assert_int_equal(hf__event_loop_open(&f->loop, &f->err), HF_OK);
-    return hf__multiplexer_new(&f->mux, &f->config, &f->endpoint, &f->env, f->loop,
-                               hf__after_ms(hf__now_us(), 2 * TIMEOUT_MS), &f->err);
+    return hf__multiplexer_new(&f->mux, &f->config, &f->endpoint, &f->env, f->loop, hf__after_ms(hf__now_us(), ms),
+                               &f->err);
+}
+
+int fixture_try_open(fixture *f, const char *url)
+{
+    return open_within(f, url, fixture_timeout_ms);
 }
 
 void fixture_close(fixture *f)
@@ -39,10 +46,8 @@ void fixture_close(fixture *f)
 
 void fixture_open(fixture *f, const char *url)
 {
-    for (int64_t until_us = hf__after_ms(hf__now_us(), PATIENCE_MS); fixture_try_open(f, url) != HF_OK;
-         fixture_close(f))
-        if (hf__now_us() > until_us)
-            fail_msg("%s", f->err.text);
+    if (open_within(f, url, PATIENCE_MS) != HF_OK)
+        fail_msg("%s", f->err.text);
 }
 
 void fixture_open_proxy(fixture *f, proxy *p)
@@ -144,6 +149,26 @@ void echo_await(const echo *e)
         assert_true(hf__now_us() < until_us);
         usleep(500);
     }
+}
+
+/* The socket stays bound and never listens. It covers IPv4 and, if the machine has it, IPv6. */
+int fixture_dead_port(void)
+{
+    union {
+        struct sockaddr     any;
+        struct sockaddr_in  v4;
+        struct sockaddr_in6 v6;
+    } address = {.v6 = {.sin6_family = AF_INET6}};
+    socklen_t len = sizeof address;
+    int       fd = socket(AF_INET6, SOCK_STREAM | SOCK_CLOEXEC, 0);
+
+    if (fd < 0) {
+        address.v4.sin_family = AF_INET;
+        fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    }
+    assert_int_equal(bind(fd, &address.any, len), 0);
+    assert_int_equal(getsockname(fd, &address.any, &len), 0);
+    return ntohs(address.v4.sin_port);
 }
 
 int fixture_start_server(void **state)

@@ -24,7 +24,7 @@
 #define PATIENCE_MS 20000 /* the machine may be busy */
 
 extern redis_server *fixture_server;
-extern int64_t       fixture_timeout_ms; /* the server timeout of the next client */
+extern int64_t       fixture_timeout_ms; /* the server timeout of the next client only; default PATIENCE_MS */
 
 typedef struct fixture {
     hf_store_env     env;
@@ -65,5 +65,8 @@ int fixture_end_server(void **state);
 
 /* Returns a command in RESP. The caller frees it. */
 char *format_command(size_t *len, const char *command, const char *argument);
+
+/* Returns a local port that refuses connections. */
+int fixture_dead_port(void);
 
 #endif

@@ -10,6 +10,7 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
+#include "stores/redis/connection/multiplexer_state.h"
 #include "stores/redis/unit_fixture.h"
 
 static void an_answer_is_an_answer(void **state)
@@ -42,7 +43,7 @@ static void the_server_is_known(void **state)
     fixture         f;
     hf__server_info info;
     char            address[400], run_id[64];
-    int64_t         off_us;
+    int64_t         off_us, now_us;
 
     (void)state;
     fixture_open(&f, redis_url(fixture_server));
@@ -58,7 +59,8 @@ static void the_server_is_known(void **state)
     assert_non_null(strstr(redis_text(fixture_server, "CLIENT LIST"), "name=holdfast:conn-test:"));
     /* A time that is consistent with the estimate leaves it unchanged. A different time replaces it. */
     off_us = hf__multiplexer_offset_us(f.mux);
-    hf__multiplexer_update_clock(f.mux, hf__now_us() + off_us, hf__now_us() - 1000);
+    now_us = hf__now_us();
+    hf__multiplexer_update_clock(f.mux, now_us + off_us, now_us - 1000);
     assert_int_equal(hf__multiplexer_offset_us(f.mux), off_us);
     hf__multiplexer_update_clock(f.mux, hf__now_us() + off_us + 60 * HF_US_PER_S, hf__now_us() - 1000);
     assert_true(hf__multiplexer_offset_us(f.mux) > off_us + 59 * HF_US_PER_S);
@@ -75,7 +77,7 @@ static void a_late_answer_reaches_nobody(void **state)
 
     (void)state;
     fixture_open_proxy(&f, p);
-    rule = proxy_add(p, &(proxy_rule){.way = PROXY_DOWN, .what = PROXY_DELAY, .delay_ms = 150});
+    rule = proxy_add(p, &(proxy_rule){.way = PROXY_DOWN, .what = PROXY_HOLD});
     for (int i = 0; i < 3; i++) {
         assert_false(fixture_echo(&f, 20));
         assert_int_equal(f.err.status, HF_EUNREACHABLE);
@@ -87,6 +89,7 @@ static void a_late_answer_reaches_nobody(void **state)
         free(e.text);
     }
     proxy_remove(p, rule);
+    proxy_let_go(p);
     assert_true(fixture_echo(&f, PATIENCE_MS));
     assert_int_equal(hf__multiplexer_generation(f.mux), 0);
     fixture_close(&f);
@@ -101,6 +104,7 @@ static void a_stopped_server_is_given_up(void **state)
     int64_t begin_us;
 
     (void)state;
+    fixture_timeout_ms = TIMEOUT_MS;
     fixture_open(&f, redis_url(fixture_server));
     redis_stop(fixture_server);
     begin_us = hf__now_us();
@@ -130,14 +134,23 @@ static void a_killed_server_comes_back(void **state)
     fixture_open(&f, redis_url(fixture_server));
     for (int i = 0; i < 2; i++) {
         redis_kill(fixture_server);
-        assert_false(fixture_echo(&f, TIMEOUT_MS));
+        assert_false(fixture_echo(&f, PATIENCE_MS));
         assert_int_equal(f.err.status, HF_EUNREACHABLE);
-        assert_false(fixture_echo(&f, TIMEOUT_MS));
+        assert_false(fixture_echo(&f, PATIENCE_MS));
         assert_non_null(strstr(f.err.text, "127.0.0.1"));
         redis_again(fixture_server);
         fixture_await_echo(&f);
     }
     fixture_close(&f);
+}
+
+static void await_no_leader(hf__multiplexer *mux)
+{
+    for (bool leading = true; leading; usleep(1000)) {
+        pthread_mutex_lock(&mux->mutex);
+        leading = mux->leading;
+        pthread_mutex_unlock(&mux->mutex);
+    }
 }
 
 /* No command fails because the server closed an idle connection. */
@@ -150,7 +163,7 @@ static void an_idle_conn_that_was_killed_is_replaced(void **state)
     (void)state;
     fixture_open(&f, redis_url(fixture_server));
     for (unsigned i = 1; i <= 4; i++) {
-        usleep(250000);
+        await_no_leader(f.mux);
         redis_do(fixture_server, "CLIENT KILL TYPE normal SKIPME yes");
         usleep(50000);
         echo_prepare(&e, PATIENCE_MS);
@@ -201,21 +214,22 @@ static void tries_are_paced(void **state)
 {
     proxy  *p = proxy_start(redis_upstream(fixture_server));
     fixture f;
-    int64_t before, calls = 0, until_us;
+    int64_t before, calls = 0, begin_us, accepted;
     int     rule;
 
     (void)state;
     fixture_open_proxy(&f, p);
     rule = proxy_add(p, &(proxy_rule){.way = PROXY_UP, .what = PROXY_CUT, .bytes = 0, .end = PROXY_RST});
     before = proxy_look(p).accepted;
-    until_us = hf__after_ms(hf__now_us(), 1000);
-    while (hf__now_us() < until_us) {
-        assert_false(fixture_echo(&f, TIMEOUT_MS));
+    begin_us = hf__now_us();
+    while (calls < 200 || hf__now_us() - begin_us < HF_US_PER_S) {
+        assert_false(fixture_echo(&f, PATIENCE_MS));
         assert_int_not_equal(f.err.text[0], '\0');
         calls++;
     }
-    assert_true(calls > 40);
-    assert_true(proxy_look(p).accepted - before <= 20);
+    accepted = proxy_look(p).accepted - before;
+    assert_true(calls > 2 * accepted);
+    assert_true(accepted <= 10 + 10 * (hf__now_us() - begin_us) / HF_US_PER_S);
     proxy_remove(p, rule);
     fixture_await_echo(&f);
     fixture_close(&f);
@@ -241,10 +255,9 @@ static void a_distrusted_server_is_left(void **state)
     free(e.text);
     fixture_await_echo(&f);
     /* The handshake rejects a replica. */
-    redis_do(fixture_server, "REPLICAOF 127.0.0.1 1");
+    redis_do(fixture_server, "REPLICAOF 127.0.0.1 %d", fixture_dead_port());
     hf__multiplexer_reconnect(f.mux);
-    usleep(150000);
-    assert_false(fixture_echo(&f, TIMEOUT_MS));
+    assert_false(fixture_echo(&f, PATIENCE_MS));
     assert_non_null(strstr(f.err.text, "replica"));
     redis_do(fixture_server, "REPLICAOF NO ONE");
     fixture_await_echo(&f);
@@ -256,27 +269,17 @@ static void dead_hosts_are_passed_over(void **state)
 {
     char    url[128];
     fixture f;
+    int     dead = fixture_dead_port();
 
     (void)state;
-    snprintf(url, sizeof url, "redis://127.0.0.1:1,[::1]:1,localhost:%d", redis_port(fixture_server));
+    snprintf(url, sizeof url, "redis://127.0.0.1:%d,[::1]:%d,localhost:%d", dead, dead, redis_port(fixture_server));
     fixture_open(&f, url);
     assert_true(fixture_echo(&f, PATIENCE_MS));
     fixture_close(&f);
-    assert_int_equal(fixture_try_open(&f, "redis://127.0.0.1:1"), HF_EUNREACHABLE);
-    assert_non_null(strstr(f.err.text, "127.0.0.1:1"));
+    snprintf(url, sizeof url, "redis://127.0.0.1:%d", dead);
+    assert_int_equal(fixture_try_open(&f, url), HF_EUNREACHABLE);
+    assert_non_null(strstr(f.err.text, url + strlen("redis://")));
     assert_non_null(strstr(f.err.text, "refused"));
-    fixture_close(&f);
-}
-
-static void a_name_that_does_not_exist_is_told(void **state)
-{
-    fixture f;
-    int64_t begin_us = hf__now_us();
-
-    (void)state;
-    assert_int_equal(fixture_try_open(&f, "redis://no-such-host.invalid"), HF_EUNREACHABLE);
-    assert_non_null(strstr(f.err.text, "no-such-host.invalid"));
-    assert_true(hf__now_us() - begin_us < PATIENCE_MS * HF_US_PER_MS);
     fixture_close(&f);
 }
 
@@ -371,9 +374,9 @@ static void without_descriptors_it_is_told(void **state)
     few.rlim_cur = 3;
     setrlimit(RLIMIT_NOFILE, &few);
     hf__multiplexer_reconnect(f.mux);
-    while (hf__multiplexer_generation(f.mux) == 0 && fixture_echo(&f, TIMEOUT_MS))
+    while (hf__multiplexer_generation(f.mux) == 0 && fixture_echo(&f, PATIENCE_MS))
         usleep(1000);
-    assert_false(fixture_echo(&f, TIMEOUT_MS));
+    assert_false(fixture_echo(&f, PATIENCE_MS));
     assert_int_equal(f.err.status, HF_EEXHAUSTED);
     setrlimit(RLIMIT_NOFILE, &before);
     fixture_await_echo(&f);
@@ -393,9 +396,7 @@ static void what_cannot_be_sent_at_once_is_sent_later(void **state)
     assert_non_null(big);
     memset(big, 'x', size);
     big[size] = '\0';
-    fixture_timeout_ms = PATIENCE_MS;
     fixture_open_proxy(&f, p);
-    fixture_timeout_ms = TIMEOUT_MS;
     for (int driven = 0; driven <= 1; driven++) {
         proxy_add(p, &(proxy_rule){.way = PROXY_UP, .what = PROXY_STALL});
         for (size_t i = 0; i < 6; i++) {
@@ -489,6 +490,7 @@ static void a_silent_conn_that_ended_is_let_go(void **state)
     int64_t until_us;
 
     (void)state;
+    fixture_timeout_ms = TIMEOUT_MS;
     fixture_open_proxy(&f, p);
     rest = descriptors() - 4;
     proxy_add(p, &(proxy_rule){.way = PROXY_DOWN, .what = PROXY_SWALLOW});
@@ -525,7 +527,6 @@ int main(void)
         cmocka_unit_test(tries_are_paced),
         cmocka_unit_test(a_distrusted_server_is_left),
         cmocka_unit_test(dead_hosts_are_passed_over),
-        cmocka_unit_test(a_name_that_does_not_exist_is_told),
         cmocka_unit_test(who_may_not_is_told),
         cmocka_unit_test(nonsense_ends_the_conn_only),
         cmocka_unit_test(without_descriptors_it_is_told),

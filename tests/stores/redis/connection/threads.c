@@ -10,11 +10,12 @@
 #include <sys/time.h>
 #include <unistd.h>
 
+#include "stores/redis/connection/multiplexer_state.h"
 #include "stores/redis/unit_fixture.h"
 
 typedef struct stress {
     fixture    *f;
-    int64_t     until_us;
+    atomic_bool stop;
     atomic_long answered, unanswered;
     atomic_bool wrong;
 } stress;
@@ -38,7 +39,7 @@ static void many_undriven(stress *c, size_t count, bool together)
     hf__command *commands[16] = {NULL};
 
     for (size_t i = 0; i < count; i++) {
-        echo_prepare(&echoes[i], TIMEOUT_MS);
+        echo_prepare(&echoes[i], PATIENCE_MS / 2);
         commands[i] = &echoes[i].command;
         if (!together)
             hf__multiplexer_submit(c->f->mux, commands[i], false);
@@ -58,7 +59,7 @@ static void *stress_thread(void *arg)
 {
     stress *c = arg;
 
-    while (hf__now_us() < c->until_us) {
+    while (!c->stop) {
         switch (hf__random_below(8)) {
         case 0:
             many_undriven(c, 1 + (size_t)hf__random_below(16), hf__random_below(2) == 0);
@@ -67,7 +68,7 @@ static void *stress_thread(void *arg)
             drive_one(c, 1 + hf__random_below(3)); /* often too short */
             break;
         default:
-            drive_one(c, TIMEOUT_MS);
+            drive_one(c, PATIENCE_MS / 2);
         }
     }
     return NULL;
@@ -76,14 +77,20 @@ static void *stress_thread(void *arg)
 static void run_stress(stress *c, fixture *f, int64_t ms, void (*fault)(stress *c, void *arg), void *arg)
 {
     pthread_t threads[12];
+    int64_t   until_us = hf__after_ms(hf__now_us(), ms);
 
     memset(c, 0, sizeof *c);
     c->f = f;
-    c->until_us = hf__after_ms(hf__now_us(), ms);
     for (size_t i = 0; i < 12; i++)
         assert_int_equal(pthread_create(&threads[i], NULL, stress_thread, c), 0);
-    while (fault != NULL && hf__now_us() < c->until_us)
-        fault(c, arg);
+    while (hf__now_us() < until_us || c->answered < 200 || (fault != NULL && hf__multiplexer_generation(f->mux) < 2)) {
+        assert_true(hf__now_us() < hf__after_ms(until_us, PATIENCE_MS));
+        if (fault != NULL)
+            fault(c, arg);
+        else
+            usleep(10000);
+    }
+    c->stop = true;
     for (size_t i = 0; i < 12; i++)
         pthread_join(threads[i], NULL);
     assert_false(c->wrong);
@@ -212,7 +219,8 @@ static void closing_answers_everybody(void **state)
         hf__multiplexer_submit(f.mux, &drivers[i].echo.command, true);
         assert_int_equal(pthread_create(&threads[i], NULL, drive_until_closed, &drivers[i]), 0);
     }
-    usleep(50000);
+    while (atomic_load(&f.mux->drivers) < 3)
+        usleep(1000);
     fixture_close(&f);
     for (size_t i = 0; i < 3; i++) {
         pthread_join(threads[i], NULL);

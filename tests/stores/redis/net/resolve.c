@@ -22,7 +22,8 @@ static redis_server *one, *two;
 
 /* ---- the name service ---- */
 
-static atomic_int slow_ms, moving_port, calls;
+static atomic_int  moving_port, dead_port, calls;
+static atomic_bool hung;
 
 /* Allocates one block per element, as libc does. */
 static struct addrinfo *element(int port, struct addrinfo *next)
@@ -50,12 +51,12 @@ __attribute__((visibility("hidden"))) int getaddrinfo(const char *name, const ch
     if (hints != NULL && (hints->ai_flags & AI_NUMERICHOST))
         return EAI_NONAME;
     atomic_fetch_add(&calls, 1);
-    if (strcmp(name, "slow.test") == 0)
-        usleep((useconds_t)atomic_load(&slow_ms) * 1000);
+    while (strcmp(name, "slow.test") == 0 && atomic_load(&hung))
+        usleep(5000);
     if (strcmp(name, "gone.test") == 0)
         return EAI_NONAME;
     if (strcmp(name, "several.test") == 0)
-        *list = element(1, element(2, element(atomic_load(&moving_port), NULL)));
+        *list = element(dead_port, element(dead_port, element(atomic_load(&moving_port), NULL)));
     else
         *list = element(atomic_load(&moving_port), NULL);
     return 0;
@@ -77,7 +78,7 @@ static int server_number(fixture *f)
 {
     size_t      len;
     char       *text = format_command(&len, "GET", "who");
-    redisReply *reply = hf__multiplexer_call(f->mux, text, len, hf__after_ms(hf__now_us(), TIMEOUT_MS), &f->err);
+    redisReply *reply = hf__multiplexer_call(f->mux, text, len, hf__after_ms(hf__now_us(), PATIENCE_MS), &f->err);
     int         number = 0;
 
     free(text);
@@ -104,24 +105,27 @@ static void a_silent_name_service_is_left_behind(void **state)
     int             refused = 0;
 
     (void)state;
-    atomic_store(&slow_ms, 3000);
+    atomic_store(&hung, true);
+    fixture_timeout_ms = TIMEOUT_MS;
     assert_int_equal(fixture_try_open(&f, "redis://slow.test"), HF_EUNREACHABLE);
     assert_non_null(strstr(f.err.text, "slow.test"));
     assert_non_null(strstr(f.err.text, "resolved in time"));
-    assert_true(hf__now_us() - begin_us < 2900 * HF_US_PER_MS);
+    assert_true(hf__now_us() - begin_us < PATIENCE_MS / 2 * HF_US_PER_MS);
     for (size_t i = 0; i < 40; i++) {
         links[i] = hf__connection_new(&f.config, &f.endpoint, hf__after_ms(hf__now_us(), TIMEOUT_MS));
         refused += hf__connection_advance(links[i], &f.err) < 0;
     }
     for (size_t i = 0; i < 40; i++)
         hf__connection_close(links[i]);
-    if (hf__now_us() - begin_us < 2900 * HF_US_PER_MS) { /* else some may have ended meanwhile */
-        assert_true(refused >= 40 - 16);
-        assert_true(atomic_load(&calls) <= 16);
-    }
+    assert_true(refused >= 40 - 16);
+    assert_true(atomic_load(&calls) <= 16);
     fixture_close(&f);
-    atomic_store(&slow_ms, 0);
-    fixture_open(&f, "redis://slow.test");
+    atomic_store(&hung, false);
+    while (fixture_try_open(&f, "redis://slow.test") != HF_OK) { /* until a resolver thread has ended */
+        assert_true(hf__now_us() - begin_us < PATIENCE_MS * HF_US_PER_MS);
+        fixture_close(&f);
+        usleep(5000);
+    }
     assert_int_equal(server_number(&f), 1);
     fixture_close(&f);
 }
@@ -163,9 +167,22 @@ static void every_address_is_tried(void **state)
     fixture_close(&f);
 }
 
+static void a_name_that_does_not_exist_is_told(void **state)
+{
+    fixture f;
+    int64_t begin_us = hf__now_us();
+
+    (void)state;
+    assert_int_equal(fixture_try_open(&f, "redis://gone.test"), HF_EUNREACHABLE);
+    assert_non_null(strstr(f.err.text, "gone.test"));
+    assert_true(hf__now_us() - begin_us < PATIENCE_MS * HF_US_PER_MS);
+    fixture_close(&f);
+}
+
 static int start_servers(void **state)
 {
     (void)state;
+    dead_port = fixture_dead_port();
     one = redis_start(NULL);
     two = redis_start(NULL);
     redis_do(one, "SET who 1");
@@ -188,6 +205,7 @@ int main(void)
         cmocka_unit_test(a_silent_name_service_is_left_behind),
         cmocka_unit_test(a_name_that_moved_is_followed),
         cmocka_unit_test(every_address_is_tried),
+        cmocka_unit_test(a_name_that_does_not_exist_is_told),
     };
 
     return cmocka_run_group_tests_name("redis-names", tests, start_servers, end_servers);

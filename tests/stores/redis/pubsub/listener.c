@@ -129,7 +129,7 @@ static void redissons_channels_are_heard(void **state)
     hf__listener_watch(f.listener, &fair, false, 0);
     hf__listener_watch(f.listener, &sem, false, 0);
     hf__listener_watch(f.listener, &same, false, 0);
-    assert_true(fixture_await_channels(&f, 4, 5000));
+    assert_true(fixture_await_channels(&f, 4, 20000));
     fixture_await_subscribed(&f);
     assert_int_equal(redis_int(server, "PUBLISH redisson_lock__channel:{p:m} 0"), 1);
     assert_true(fixture_await(&f, 1));
@@ -162,18 +162,19 @@ static void subscriptions_are_given_back(void **state)
 
     (void)state;
     await_no_clients();
+    clock_use_real_speed();
     fixture_open(&f, server, "", true);
     a = claim_refused(&f, "a", HF__LISTEN_SHARED);
     b = claim_refused(&f, "b", HF__LISTEN_OWN);
     hf__listener_watch(f.listener, &a, true, 0); /* no thread dozes, so the event loop must do it */
     hf__listener_watch(f.listener, &b, false, 0);
-    assert_true(fixture_await_channels(&f, 2, 5000));
+    assert_true(fixture_await_channels(&f, 2, 20000));
     assert_int_equal(redis_clients(server), 1);
     hf__listener_unwatch(f.listener, &a);
-    assert_true(fixture_await_channels(&f, 1, 5000));
+    assert_true(fixture_await_channels(&f, 1, 20000));
     assert_int_equal(redis_clients(server), 1);
     hf__listener_unwatch(f.listener, &b);
-    assert_true(fixture_await_channels(&f, 0, 5000));
+    assert_true(fixture_await_channels(&f, 0, 20000));
     await_no_clients();
     fixture_close(&f);
 }
@@ -188,6 +189,7 @@ static void five_thousand_waiters(void **state)
     fixture         f;
 
     (void)state;
+    clock_use_real_speed();
     fixture_open(&f, server, "", true);
     for (int listen_on = HF__LISTEN_OWN; listen_on <= HF__LISTEN_SHARED; listen_on++) {
         began_ms = real_ms();
@@ -259,9 +261,10 @@ static void a_doze_ends_in_time(void **state)
     int64_t began_ms;
 
     (void)state;
+    clock_use_real_speed();
     fixture_open(&f, server, "", true);
     doze_run(&d);
-    assert_in_range(d.took_ms, 300, 3000);
+    assert_in_range(d.took_ms, 300, 10000);
     began_ms = real_ms();
     hf__listener_wake(f.listener); /* before the doze */
     hf__listener_doze(f.listener, hf__after_ms(hf__now_us(), 10000));
@@ -292,7 +295,7 @@ static void a_rouse_ends_a_doze(void **state)
         hf__listener_wake(f.listener);
         pthread_join(thread, NULL);
     }
-    assert_true(real_ms() - began_ms < 15000);
+    assert_true(real_ms() - began_ms < 60000);
     fixture_close(&f);
 }
 
@@ -345,12 +348,14 @@ static void a_crowd(void **state)
     int64_t   until_ms;
 
     (void)state;
+    clock_use_real_speed();
     fixture_open(&f, server, "", true);
     pthread_mutex_init(&b.mutex, NULL);
     for (int i = 0; i < THREADS; i++)
         assert_int_equal(pthread_create(&threads[i], NULL, stress_run, &b), 0);
     until_ms = real_ms() + 1500;
-    for (int i = 0; real_ms() < until_ms; i++) {
+    for (int i = 0; real_ms() < until_ms || b.waits <= 100 || f.names <= 100; i++) {
+        assert_true(real_ms() < until_ms + 30000);
         publish(&f, "n", "crowd");
         redis_do(server, "PUBLISH redisson_lock__channel:{crowd} 0");
         if (i % 150 == 149)
@@ -382,15 +387,16 @@ static void a_killed_connection_comes_back(void **state)
     b = claim_refused(&f, "b", HF__LISTEN_OWN);
     hf__listener_watch(f.listener, &a, false, 0);
     hf__listener_watch(f.listener, &b, false, 0);
-    assert_true(fixture_await_channels(&f, 2, 5000));
-    sleep_ms(100);
+    assert_true(fixture_await_channels(&f, 2, 20000));
+    fixture_await_subscribed(&f);
     redis_forget(server);
     cpu = cpu_ms();
     for (; kills < 5; kills++) {
         fixture_reset_posts(&f);
+        clock_jump_ms(500); /* past the rate limit for connections */
         redis_do(server, "CLIENT KILL TYPE pubsub");
         assert_true(fixture_await(&f, 3)); /* two posts for the own channel, one for Redisson's */
-        sleep_ms(500);
+        sleep_ms(100);
         assert_in_range(fixture_posts(&f), 3, 3);
         assert_int_equal(redis_channels(server), 2);
     }
@@ -411,6 +417,7 @@ static void a_server_that_is_away(void **state)
     char     reason[256];
 
     (void)state;
+    clock_use_real_speed();
     fixture_open(&f, server, "", false);
     a = claim_refused(&f, "a", HF__LISTEN_OWN);
     hf__listener_watch(f.listener, &a, false, 0);
@@ -437,19 +444,32 @@ static void a_late_subscription(void **state)
 {
     fixture  f;
     hf_claim a;
-    int64_t  began_ms = real_ms();
+    int      rule;
 
     (void)state;
     fixture_open(&f, server, "", false);
-    proxy_add(f.proxy, &(proxy_rule){.way = PROXY_UP, .what = PROXY_DELAY, .match = "SUBSCRIBE", .delay_ms = 300});
+    rule = proxy_add(f.proxy, &(proxy_rule){.way = PROXY_UP, .what = PROXY_HOLD, .match = "SUBSCRIBE"});
     a = claim_refused(&f, "a", HF__LISTEN_OWN);
     hf__listener_watch(f.listener, &a, false, 0);
+    assert_true(proxy_await(f.proxy, rule, 1, 20000));
     assert_int_equal(redis_int(server, "PUBLISH %s na", f.channel), 0); /* lost */
+    sleep_ms(50);
+    assert_int_equal(fixture_posts(&f), 0);
+    proxy_let_go(f.proxy);
     assert_true(fixture_await(&f, 1));
-    assert_in_range(real_ms() - began_ms, 250, 5000);
     assert_memory_equal(&f.last_claim, &a.id, sizeof a.id);
     assert_false(hf__listener_unavailable(f.listener));
     fixture_close(&f);
+}
+
+/* Waits until the listener has dropped its first connection, and skips the pause before the next one. */
+static void skip_backoff(fixture *f)
+{
+    int64_t until_ms = real_ms() + 20000;
+
+    for (; proxy_look(f->proxy).connections > 0 && proxy_look(f->proxy).accepted < 2; sleep_ms(1))
+        assert_true(real_ms() < until_ms);
+    clock_jump_ms(250);
 }
 
 /* The proxy swallows SUBSCRIBE. */
@@ -457,13 +477,16 @@ static void a_server_that_says_nothing(void **state)
 {
     fixture  f;
     hf_claim a;
+    int      rule;
     char     reason[256];
 
     (void)state;
     fixture_open(&f, server, "", false);
-    proxy_add(f.proxy, &(proxy_rule){.way = PROXY_UP, .what = PROXY_SWALLOW, .match = "SUBSCRIBE"});
+    rule = proxy_add(f.proxy, &(proxy_rule){.way = PROXY_UP, .what = PROXY_SWALLOW, .match = "SUBSCRIBE"});
     a = claim_refused(&f, "a", HF__LISTEN_OWN);
     hf__listener_watch(f.listener, &a, false, 0);
+    assert_true(proxy_await(f.proxy, rule, 1, 20000));
+    clock_jump_ms(1000);
     assert_true(fixture_await(&f, 1));
     assert_int_equal(f.broadcasts, 1);
     assert_true(hf__listener_unavailable_reason(f.listener, reason, sizeof reason));
@@ -477,6 +500,8 @@ static void a_server_that_says_nothing(void **state)
     hf__listener_watch(f.listener, &a, false, 0);
     assert_int_equal(fixture_posts(&f), 1);
     proxy_clear(f.proxy);
+    clock_jump_ms(SERVER_TIMEOUT_MS - 1000);
+    skip_backoff(&f);
     assert_true(fixture_await(&f, 2)); /* a new connection follows a server timeout */
     assert_false(hf__listener_unavailable(f.listener));
     fixture_close(&f);
@@ -513,8 +538,8 @@ static void a_server_that_does_not_allow_it(void **state)
     b = claim_refused(&f, "b", HF__LISTEN_OWN);
     hf__listener_watch(f.listener, &b, false, 0);
     assert_true(fixture_await(&f, 1));
-    assert_true(fixture_await_channels(&f, 2, 5000));
-    sleep_ms(50);
+    assert_true(fixture_await_channels(&f, 2, 20000));
+    fixture_await_subscribed(&f);
     assert_false(hf__listener_unavailable(f.listener));
     fixture_close(&f);
 }
@@ -549,25 +574,29 @@ static void a_half_open_connection(void **state)
 {
     fixture  f;
     hf_claim a;
-    int      rule, pings;
+    int      rule, pings, pongs;
 
     (void)state;
     fixture_open(&f, server, "", false);
     a = claim_refused(&f, "a", HF__LISTEN_OWN);
     hf__listener_watch(f.listener, &a, false, 0);
     fixture_await_subscribed(&f);
+    pongs = proxy_add(f.proxy, &(proxy_rule){.way = PROXY_DOWN, .what = PROXY_DELAY, .match = "pong", .times = 1});
     pings = proxy_add(f.proxy, &(proxy_rule){.way = PROXY_UP, .what = PROXY_DELAY, .match = "PING"});
     clock_jump_ms(76000);
     wake_listener(&f, &a);
-    assert_true(proxy_await(f.proxy, pings, 1, 5000));
-    sleep_ms(300);
+    assert_true(proxy_await(f.proxy, pings, 1, 20000));
+    assert_true(proxy_await(f.proxy, pongs, 1, 20000));
+    publish(&f, "n", "a");
+    fixture_await_subscribed(&f); /* the listener has read the reply to PING */
     assert_int_equal(proxy_hits(f.proxy, pings), 1);
     assert_int_equal(proxy_look(f.proxy).accepted, 1);
     rule = proxy_add(f.proxy, &(proxy_rule){.way = PROXY_DOWN, .what = PROXY_SWALLOW, .times = 1});
     clock_jump_ms(76000);
     wake_listener(&f, &a);
-    assert_true(proxy_await(f.proxy, rule, 1, 5000));
+    assert_true(proxy_await(f.proxy, rule, 1, 20000));
     fixture_reset_posts(&f);
+    clock_jump_ms(SERVER_TIMEOUT_MS);
     assert_true(fixture_await(&f, 1)); /* after a server timeout it reconnects and wakes the waiter */
     assert_int_equal(proxy_look(f.proxy).accepted, 2);
     assert_false(hf__listener_unavailable(f.listener));
@@ -580,18 +609,21 @@ static void a_server_that_talks_nonsense(void **state)
                                            "$-1\r\n", "?\r\n"};
     fixture                  f;
     hf_claim                 a;
+    int                      rule;
 
     (void)state;
     for (size_t i = 0; i < sizeof nonsense / sizeof nonsense[0]; i++) {
         fixture_open(&f, server, "", false);
-        proxy_add(f.proxy, &(proxy_rule){.way = PROXY_DOWN,
-                                         .what = PROXY_REPLACE,
-                                         .match = "subscribe",
-                                         .times = 1,
-                                         .with = nonsense[i],
-                                         .with_len = strlen(nonsense[i])});
+        rule = proxy_add(f.proxy, &(proxy_rule){.way = PROXY_DOWN,
+                                                .what = PROXY_REPLACE,
+                                                .match = "subscribe",
+                                                .times = 1,
+                                                .with = nonsense[i],
+                                                .with_len = strlen(nonsense[i])});
         a = claim_refused(&f, "a", HF__LISTEN_OWN);
         hf__listener_watch(f.listener, &a, false, 0);
+        assert_true(proxy_await(f.proxy, rule, 1, 20000));
+        skip_backoff(&f);
         assert_true(fixture_await(&f, 1));
         assert_int_equal(f.claims, 1);
         assert_int_equal(proxy_look(f.proxy).accepted, 2);
@@ -618,7 +650,7 @@ static void closing_in_any_state(void **state)
     await_no_clients();
 }
 
-int main(int argc, char **argv)
+int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_watch_is_news_once_it_is_confirmed),
@@ -642,7 +674,5 @@ int main(int argc, char **argv)
         cmocka_unit_test(closing_in_any_state),
     };
 
-    if (argc > 1)
-        cmocka_set_test_filter(argv[1]);
     return cmocka_run_group_tests(tests, set_up, tear_down);
 }

@@ -15,9 +15,12 @@
 #include "base/id.h"
 #include "base/url.h"
 
-#define LONG_MS 10000 /* far longer than any step takes */
+#define SLOWDOWN 20
+#define BARRIER "barrier"
+#define LONG_MS 20000 /* far longer than any step takes */
 
 static _Atomic int64_t jumped_us;
+static _Atomic int     slowdown = SLOWDOWN;
 
 static int64_t real_us(void)
 {
@@ -29,7 +32,12 @@ static int64_t real_us(void)
 
 static int64_t jumping_us(void)
 {
-    return real_us() + jumped_us;
+    return real_us() / slowdown + jumped_us;
+}
+
+void clock_use_real_speed(void)
+{
+    slowdown = 1;
 }
 
 void clock_jump_ms(int64_t ms)
@@ -72,6 +80,8 @@ static void post(void *core, const char *name, size_t len)
     pthread_mutex_lock(&f->mutex);
     if (name == NULL)
         f->broadcasts++;
+    else if (len == strlen(BARRIER) && memcmp(name, BARRIER, len) == 0)
+        f->barrier_seen = true;
     else
         f->names++;
     if (name != NULL && len < sizeof f->last_name) {
@@ -141,7 +151,7 @@ void fixture_open(fixture *f, redis_server *server, const char *options, bool di
                             .post_claim = post_claim,
                             .host = "host",
                             .program = "test",
-                            .server_timeout_ms = 1500};
+                            .server_timeout_ms = slowdown == 1 ? LONG_MS : SERVER_TIMEOUT_MS};
     assert_true(hf__id_random(&f->env.client));
     snprintf(text, sizeof text, "redis://127.0.0.1:%d%s%s", direct ? redis_port(server) : proxy_port(f->proxy),
              options[0] != '\0' ? "?" : "", options);
@@ -166,6 +176,7 @@ void fixture_close(fixture *f)
     pthread_cond_destroy(&f->posted);
     pthread_mutex_destroy(&f->mutex);
     hf__clock_replace(NULL);
+    slowdown = SLOWDOWN;
 }
 
 hf_claim claim_refused(const fixture *f, const char *name, enum hf__listen_on listen_on)
@@ -189,11 +200,17 @@ bool fixture_await_channels(fixture *f, int64_t channels, int64_t wait_ms)
     return true;
 }
 
+/* Messages arrive in order, so all earlier posts have been made when the barrier message is seen. */
 void fixture_await_subscribed(fixture *f)
 {
-    assert_true(fixture_await(f, 1));
-    assert_int_equal(redis_int(f->server, "PUBLISH %s x", f->channel), 1);
-    sleep_ms(20);
+    int64_t until_ms = real_ms() + LONG_MS;
+
+    f->barrier_seen = false;
+    for (; redis_int(f->server, "PUBLISH %s n" BARRIER, f->channel) != 1; sleep_ms(1))
+        assert_true(real_ms() < until_ms);
+    for (; !f->barrier_seen; sleep_ms(1))
+        assert_true(real_ms() < until_ms);
+    assert_true(fixture_posts(f) >= 1);
     fixture_reset_posts(f);
 }
 

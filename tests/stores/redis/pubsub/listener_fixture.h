@@ -17,6 +17,8 @@
 #include "stores/redis/protocol/layout.h"
 #include "stores/redis/pubsub/listener.h"
 
+#define SERVER_TIMEOUT_MS 1500 /* on the slow clock */
+
 typedef struct fixture {
     redis_server    *server;
     proxy           *proxy;
@@ -29,10 +31,11 @@ typedef struct fixture {
 
     pthread_mutex_t mutex; /* guards the fields below */
     pthread_cond_t  posted;
-    int             broadcasts, names, claims; /* numbers of posts */
+    atomic_int      broadcasts, names, claims; /* numbers of posts */
     char            last_name[64];
     hf_id           last_claim;
     pthread_t       last_thread;
+    atomic_bool     barrier_seen;
 } fixture;
 
 /* `options` is the URL's query string. `direct` bypasses the proxy. Fixtures may share a server. */
@@ -56,6 +59,10 @@ void fixture_await_subscribed(fixture *f);
 /* Publish on the client's own channel, as a script would. */
 void publish(fixture *f, const char *kind, const char *what);
 void publish_claim(fixture *f, const hf_claim *claim);
+
+/* The library's clock runs at 1/20 of real time, so that a busy machine triggers none of the listener's timeouts. Call
+ * this before fixture_open() to run that fixture at real speed. */
+void clock_use_real_speed(void);
 
 /* Advances the library's clock, for all fixtures of the process. */
 void    clock_jump_ms(int64_t ms);
