@@ -58,7 +58,7 @@ static void check_outcome(const uint8_t *votes, size_t servers)
         assert_true(granted + refused + conflict < majority);
 }
 
-static void every_combination_of_answers(void **state)
+static void every_combination_of_votes_keeps_the_invariants(void **state)
 {
     (void)state;
     for (size_t servers = 3; servers <= 5; servers++) {
@@ -88,7 +88,7 @@ static void two_claims_are_never_both_granted(void **state)
         }
 }
 
-static void found_by_a_release(void **state)
+static void a_release_finds_a_claim_unless_no_majority_had_it(void **state)
 {
     (void)state;
     for (size_t servers = 3; servers <= 7; servers++)
@@ -105,7 +105,7 @@ static void found_by_a_release(void **state)
                 }
 }
 
-static void values_of_a_majority(void **state)
+static void majority_values_are_selected(void **state)
 {
     (void)state;
     int64_t leases[] = {9, 3, 7, 5, 1}, few[] = {9, 8}, times[] = {5, 1, 4, 2, 3};
@@ -119,10 +119,10 @@ static void values_of_a_majority(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(every_combination_of_answers),
+        cmocka_unit_test(every_combination_of_votes_keeps_the_invariants),
         cmocka_unit_test(two_claims_are_never_both_granted),
-        cmocka_unit_test(found_by_a_release),
-        cmocka_unit_test(values_of_a_majority),
+        cmocka_unit_test(a_release_finds_a_claim_unless_no_majority_had_it),
+        cmocka_unit_test(majority_values_are_selected),
     };
     return cmocka_run_group_tests_name("votes of several servers", tests, NULL, NULL);
 }

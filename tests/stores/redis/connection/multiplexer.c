@@ -13,7 +13,7 @@
 #include "stores/redis/connection/multiplexer_state.h"
 #include "stores/redis/unit_fixture.h"
 
-static void an_answer_is_an_answer(void **state)
+static void small_large_and_error_replies_are_delivered(void **state)
 {
     fixture     f;
     redisReply *reply;
@@ -38,7 +38,7 @@ static void an_answer_is_an_answer(void **state)
     fixture_close(&f);
 }
 
-static void the_server_is_known(void **state)
+static void the_handshake_learns_server_info_and_clock(void **state)
 {
     fixture         f;
     hf__server_info info;
@@ -68,7 +68,7 @@ static void the_server_is_known(void **state)
 }
 
 /* The reply to a command that timed out must not reach a later command. */
-static void a_late_answer_reaches_nobody(void **state)
+static void a_late_reply_is_discarded(void **state)
 {
     proxy  *p = proxy_start(redis_upstream(fixture_server));
     fixture f;
@@ -97,7 +97,7 @@ static void a_late_answer_reaches_nobody(void **state)
 }
 
 /* After a server timeout without a reply, sent commands fail with an unknown outcome and the client reconnects. */
-static void a_stopped_server_is_given_up(void **state)
+static void a_stopped_server_times_out(void **state)
 {
     fixture f;
     echo    e;
@@ -126,7 +126,7 @@ static void a_stopped_server_is_given_up(void **state)
     fixture_close(&f);
 }
 
-static void a_killed_server_comes_back(void **state)
+static void the_client_reconnects_after_a_restart(void **state)
 {
     fixture f;
 
@@ -154,7 +154,7 @@ static void await_no_leader(hf__multiplexer *mux)
 }
 
 /* No command fails because the server closed an idle connection. */
-static void an_idle_conn_that_was_killed_is_replaced(void **state)
+static void a_killed_idle_connection_is_replaced(void **state)
 {
     int64_t begin_us = hf__now_us();
     fixture f;
@@ -180,7 +180,7 @@ static void an_idle_conn_that_was_killed_is_replaced(void **state)
 }
 
 /* Cuts a reply at every other byte, with FIN and with RST. */
-static void an_answer_may_be_cut_anywhere(void **state)
+static void a_truncated_reply_fails_its_command_once(void **state)
 {
     proxy  *p = proxy_start(redis_upstream(fixture_server));
     fixture f;
@@ -210,7 +210,7 @@ static void an_answer_may_be_cut_anywhere(void **state)
 }
 
 /* During an outage the client connects about ten times a second. Commands in between fail at once. */
-static void tries_are_paced(void **state)
+static void connection_attempts_are_rate_limited(void **state)
 {
     proxy  *p = proxy_start(redis_upstream(fixture_server));
     fixture f;
@@ -237,7 +237,7 @@ static void tries_are_paced(void **state)
 }
 
 /* This is what the client does after READONLY. */
-static void a_distrusted_server_is_left(void **state)
+static void reconnect_opens_a_new_connection(void **state)
 {
     fixture f;
     echo    e;
@@ -265,7 +265,7 @@ static void a_distrusted_server_is_left(void **state)
 }
 
 /* A dead host costs at most its share of the timeout. */
-static void dead_hosts_are_passed_over(void **state)
+static void dead_hosts_are_skipped(void **state)
 {
     char    url[128];
     fixture f;
@@ -285,7 +285,7 @@ static void dead_hosts_are_passed_over(void **state)
 
 /* ---- permissions ---- */
 
-static void who_may_not_is_told(void **state)
+static void handshake_errors_are_reported(void **state)
 {
     char    url[128];
     fixture f;
@@ -337,7 +337,7 @@ static void replace_reply(proxy *p, fixture *f, const char *with, size_t len)
     fixture_await_echo(f);
 }
 
-static void nonsense_ends_the_conn_only(void **state)
+static void an_invalid_reply_only_ends_the_connection(void **state)
 {
     static const char *const replies[] = {
         "HTTP/1.1 400 Bad Request\r\n\r\n",
@@ -362,7 +362,7 @@ static void nonsense_ends_the_conn_only(void **state)
 }
 
 /* The client also recovers once descriptors are available again. */
-static void without_descriptors_it_is_told(void **state)
+static void running_out_of_descriptors_is_reported(void **state)
 {
     struct rlimit before, few;
     fixture       f;
@@ -384,7 +384,7 @@ static void without_descriptors_it_is_told(void **state)
 }
 
 /* Sends more than the socket buffers hold, while the peer does not read. */
-static void what_cannot_be_sent_at_once_is_sent_later(void **state)
+static void a_partial_write_is_continued(void **state)
 {
     const size_t size = 4 << 20;
     proxy       *p = proxy_start(redis_upstream(fixture_server));
@@ -441,7 +441,7 @@ static void log_wire(void *arg, int side, const char *bytes, size_t len)
 }
 
 /* Valkey 9.0 and 9.1 may leave such a command unread until more data arrives. */
-static void nothing_is_sent_behind_wait_before_its_answer(void **state)
+static void wait_holds_back_later_commands(void **state)
 {
     proxy   *p = proxy_start(redis_upstream(fixture_server));
     wire_log l = {.answered = false};
@@ -481,7 +481,7 @@ static int descriptors(void)
 }
 
 /* A silent connection is kept for releases. Once it is closed they would pile up, so the client drops it. */
-static void a_silent_conn_that_ended_is_let_go(void **state)
+static void a_silent_connection_is_dropped_once_closed(void **state)
 {
     proxy  *p = proxy_start(redis_upstream(fixture_server));
     fixture f;
@@ -517,23 +517,23 @@ static void a_silent_conn_that_ended_is_let_go(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(an_answer_is_an_answer),
-        cmocka_unit_test(the_server_is_known),
-        cmocka_unit_test(a_late_answer_reaches_nobody),
-        cmocka_unit_test(a_stopped_server_is_given_up),
-        cmocka_unit_test(a_killed_server_comes_back),
-        cmocka_unit_test(an_idle_conn_that_was_killed_is_replaced),
-        cmocka_unit_test(an_answer_may_be_cut_anywhere),
-        cmocka_unit_test(tries_are_paced),
-        cmocka_unit_test(a_distrusted_server_is_left),
-        cmocka_unit_test(dead_hosts_are_passed_over),
-        cmocka_unit_test(who_may_not_is_told),
-        cmocka_unit_test(nonsense_ends_the_conn_only),
-        cmocka_unit_test(without_descriptors_it_is_told),
-        cmocka_unit_test(what_cannot_be_sent_at_once_is_sent_later),
-        cmocka_unit_test(nothing_is_sent_behind_wait_before_its_answer),
-        cmocka_unit_test(a_silent_conn_that_ended_is_let_go),
+        cmocka_unit_test(small_large_and_error_replies_are_delivered),
+        cmocka_unit_test(the_handshake_learns_server_info_and_clock),
+        cmocka_unit_test(a_late_reply_is_discarded),
+        cmocka_unit_test(a_stopped_server_times_out),
+        cmocka_unit_test(the_client_reconnects_after_a_restart),
+        cmocka_unit_test(a_killed_idle_connection_is_replaced),
+        cmocka_unit_test(a_truncated_reply_fails_its_command_once),
+        cmocka_unit_test(connection_attempts_are_rate_limited),
+        cmocka_unit_test(reconnect_opens_a_new_connection),
+        cmocka_unit_test(dead_hosts_are_skipped),
+        cmocka_unit_test(handshake_errors_are_reported),
+        cmocka_unit_test(an_invalid_reply_only_ends_the_connection),
+        cmocka_unit_test(running_out_of_descriptors_is_reported),
+        cmocka_unit_test(a_partial_write_is_continued),
+        cmocka_unit_test(wait_holds_back_later_commands),
+        cmocka_unit_test(a_silent_connection_is_dropped_once_closed),
     };
 
-    return cmocka_run_group_tests_name("redis-conn", tests, fixture_start_server, fixture_end_server);
+    return cmocka_run_group_tests_name("redis-multiplexer", tests, fixture_start_server, fixture_end_server);
 }

@@ -97,7 +97,7 @@ static void run_stress(stress *c, fixture *f, int64_t ms, void (*fault)(stress *
     assert_true(c->answered > 0);
 }
 
-static void each_thread_gets_its_own_answers(void **state)
+static void each_thread_gets_its_own_replies(void **state)
 {
     fixture f;
     stress  c;
@@ -132,7 +132,7 @@ static void inject_fault(stress *c, void *arg)
     usleep((useconds_t)(1000 * hf__random_below(150)));
 }
 
-static void each_thread_gets_its_own_answers_in_trouble(void **state)
+static void each_thread_gets_its_own_replies_despite_faults(void **state)
 {
     proxy  *p = proxy_start(redis_upstream(fixture_server));
     fixture f;
@@ -155,7 +155,7 @@ static void interrupt_nothing(int signal_number)
 }
 
 /* A stream of signals ends no wait early and breaks no connection. */
-static void signals_disturb_nobody(void **state)
+static void signals_do_not_disturb_commands(void **state)
 {
     const struct sigaction act = {.sa_handler = interrupt_nothing};
     const struct itimerval storm = {{0, 1000}, {0, 1000}}, calm = {{0, 0}, {0, 0}};
@@ -199,7 +199,7 @@ static void *drive_until_closed(void *arg)
     return NULL;
 }
 
-static void closing_answers_everybody(void **state)
+static void closing_completes_every_command(void **state)
 {
     fixture   f;
     echo      e[20];
@@ -239,11 +239,11 @@ static void closing_answers_everybody(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(each_thread_gets_its_own_answers),
-        cmocka_unit_test(each_thread_gets_its_own_answers_in_trouble),
-        cmocka_unit_test(signals_disturb_nobody),
-        cmocka_unit_test(closing_answers_everybody),
+        cmocka_unit_test(each_thread_gets_its_own_replies),
+        cmocka_unit_test(each_thread_gets_its_own_replies_despite_faults),
+        cmocka_unit_test(signals_do_not_disturb_commands),
+        cmocka_unit_test(closing_completes_every_command),
     };
 
-    return cmocka_run_group_tests_name("redis-crowd", tests, fixture_start_server, fixture_end_server);
+    return cmocka_run_group_tests_name("redis-threads", tests, fixture_start_server, fixture_end_server);
 }

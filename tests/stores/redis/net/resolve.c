@@ -97,7 +97,7 @@ static void await_server(fixture *f, int number)
 }
 
 /* A hung resolver costs the caller only its timeout, and the number of resolver threads is limited. */
-static void a_silent_name_service_is_left_behind(void **state)
+static void a_hung_resolver_is_abandoned(void **state)
 {
     int64_t         begin_us = hf__now_us();
     fixture         f;
@@ -167,7 +167,7 @@ static void every_address_is_tried(void **state)
     fixture_close(&f);
 }
 
-static void a_name_that_does_not_exist_is_told(void **state)
+static void an_unknown_host_name_is_reported(void **state)
 {
     fixture f;
     int64_t begin_us = hf__now_us();
@@ -202,11 +202,11 @@ static int end_servers(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_silent_name_service_is_left_behind),
+        cmocka_unit_test(a_hung_resolver_is_abandoned),
         cmocka_unit_test(a_name_that_moved_is_followed),
         cmocka_unit_test(every_address_is_tried),
-        cmocka_unit_test(a_name_that_does_not_exist_is_told),
+        cmocka_unit_test(an_unknown_host_name_is_reported),
     };
 
-    return cmocka_run_group_tests_name("redis-names", tests, start_servers, end_servers);
+    return cmocka_run_group_tests_name("redis-resolve", tests, start_servers, end_servers);
 }

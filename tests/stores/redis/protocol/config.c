@@ -46,7 +46,7 @@ static void refuse(const char *text, const char *reason)
     assert_memory_equal(&config, &nothing, sizeof nothing);
 }
 
-static void test_defaults(void **state)
+static void an_empty_url_has_the_defaults(void **state)
 {
     (void)state;
     accept("redis://");
@@ -68,7 +68,7 @@ static void test_defaults(void **state)
     hf__redis_config_finish(&config);
 }
 
-static void test_address(void **state)
+static void hosts_ports_and_database_are_parsed(void **state)
 {
     (void)state;
     accept("redis://db.example:7000/3");
@@ -92,7 +92,7 @@ static void test_address(void **state)
     hf__redis_config_finish(&config);
 }
 
-static void test_who(void **state)
+static void credentials_are_parsed(void **state)
 {
     (void)state;
     accept("redis://me:se%40cret@h");
@@ -121,7 +121,7 @@ static void write_file(const char *path, const char *text)
     assert_int_equal(fclose(file), 0);
 }
 
-static void test_password_elsewhere(void **state)
+static void the_password_comes_from_url_then_file_then_environment(void **state)
 {
     (void)state;
     write_file("password", "from file\r\nsecond line\n");
@@ -147,7 +147,7 @@ static void test_password_elsewhere(void **state)
     unlink("empty");
 }
 
-static void test_tls(void **state)
+static void tls_options_are_parsed(void **state)
 {
     (void)state;
     accept("rediss://h?ca=/c&cert=/d&key=/e&tls-name=n");
@@ -165,7 +165,7 @@ static void test_tls(void **state)
     refuse("rediss://h?ca=", "is empty");
 }
 
-static void test_how(void **state)
+static void lock_options_are_parsed(void **state)
 {
     (void)state;
     accept("redis://h?layout=plain&prefix=app%3A&fence=redisson&news=off&fair-wait=2s&fence-keep=7d");
@@ -184,7 +184,7 @@ static void test_how(void **state)
     refuse("redis://h?nwes=off", "knows no option \"nwes\"");
 }
 
-static void test_sentinels(void **state)
+static void sentinel_urls_are_parsed(void **state)
 {
     (void)state;
     accept("redis-sentinel://me:pw@s1,s2:7000,[::1]/main?db=3&prefix=p");
@@ -226,7 +226,7 @@ static void test_sentinels(void **state)
     refuse("redis://h?sentinel-user=w", "knows no option");
 }
 
-static void test_sentinels_tls(void **state)
+static void sentinels_inherit_tls_options(void **state)
 {
     (void)state;
     accept("rediss-sentinel://s/m?ca=/c&cert=/d&key=/e&tls-name=n");
@@ -256,7 +256,7 @@ static void test_sentinels_tls(void **state)
     refuse("redis-sentinel://s/m?sentinel-tls=maybe", "\"no\" or \"yes\"");
 }
 
-static void test_replicas(void **state)
+static void replica_options_are_parsed(void **state)
 {
     (void)state;
     accept("redis://h");
@@ -277,7 +277,7 @@ static void test_replicas(void **state)
     refuse("redis://h?replicas=1&replicas-timeout=0", "is a time");
 }
 
-static void test_malformed(void **state)
+static void malformed_urls_are_rejected(void **state)
 {
     char many[256] = "redis://h";
 
@@ -302,7 +302,7 @@ static void test_malformed(void **state)
     refuse("redis://h?client-name=a%20b", "without blanks");
 }
 
-static void test_long_socket(void **state)
+static void a_long_socket_path_is_rejected(void **state)
 {
     char url[400] = "redis+unix:///";
 
@@ -314,12 +314,17 @@ static void test_long_socket(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_defaults),    cmocka_unit_test(test_address),
-        cmocka_unit_test(test_who),         cmocka_unit_test(test_password_elsewhere),
-        cmocka_unit_test(test_tls),         cmocka_unit_test(test_how),
-        cmocka_unit_test(test_sentinels),   cmocka_unit_test(test_sentinels_tls),
-        cmocka_unit_test(test_replicas),    cmocka_unit_test(test_malformed),
-        cmocka_unit_test(test_long_socket),
+        cmocka_unit_test(an_empty_url_has_the_defaults),
+        cmocka_unit_test(hosts_ports_and_database_are_parsed),
+        cmocka_unit_test(credentials_are_parsed),
+        cmocka_unit_test(the_password_comes_from_url_then_file_then_environment),
+        cmocka_unit_test(tls_options_are_parsed),
+        cmocka_unit_test(lock_options_are_parsed),
+        cmocka_unit_test(sentinel_urls_are_parsed),
+        cmocka_unit_test(sentinels_inherit_tls_options),
+        cmocka_unit_test(replica_options_are_parsed),
+        cmocka_unit_test(malformed_urls_are_rejected),
+        cmocka_unit_test(a_long_socket_path_is_rejected),
     };
 
     return cmocka_run_group_tests_name("redis-config", tests, NULL, NULL);

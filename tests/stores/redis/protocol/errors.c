@@ -39,7 +39,7 @@ static const error_case errors[] = {
      "make room"},
 };
 
-static void what_a_user_may_not_do_is_told_with_the_acl_line(void **state)
+static void server_errors_get_a_status_and_a_remedy(void **state)
 {
     hf_store_env     env = {.server_timeout_ms = TIMEOUT_MS, .program = "test"};
     hf__redis_config config = {.server_timeout_ms = TIMEOUT_MS};
@@ -112,7 +112,7 @@ static void a_sentinel_of_valkey_is_recognised_behind_a_url_for_a_server(void **
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_a_user_may_not_do_is_told_with_the_acl_line),
+        cmocka_unit_test(server_errors_get_a_status_and_a_remedy),
         cmocka_unit_test(a_sentinel_of_valkey_is_recognised_behind_a_url_for_a_server),
     };
 

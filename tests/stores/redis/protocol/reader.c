@@ -66,7 +66,7 @@ static void a_reply_of_400000_nested_arrays_does_not_end_the_process(void **stat
     expect_refused("*1\r\n", 400000);
 }
 
-static void as_many_nested_arrays_are_read_with_every_hiredis(void **state)
+static void the_nesting_limit_is_the_same_with_every_hiredis(void **state)
 {
     hf__reader  reader;
     redisReply *reply;
@@ -83,7 +83,7 @@ static void as_many_nested_arrays_are_read_with_every_hiredis(void **state)
     expect_refused("*1\r\n", HF__READER_DEPTH + 1);
 }
 
-static void an_array_that_announces_more_than_memory_has_is_refused(void **state)
+static void an_oversized_array_is_rejected(void **state)
 {
     (void)state;
     expect_refused("*1000000\r\n", 1);
@@ -96,8 +96,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_reply_keeps_its_shape),
         cmocka_unit_test(a_reply_of_400000_nested_arrays_does_not_end_the_process),
-        cmocka_unit_test(as_many_nested_arrays_are_read_with_every_hiredis),
-        cmocka_unit_test(an_array_that_announces_more_than_memory_has_is_refused),
+        cmocka_unit_test(the_nesting_limit_is_the_same_with_every_hiredis),
+        cmocka_unit_test(an_oversized_array_is_rejected),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

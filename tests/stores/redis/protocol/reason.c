@@ -25,7 +25,7 @@ static void the_server_is_named_once(void **state)
     assert_string_equal(text, "h:1: the server of x:2 is another one");
 }
 
-static void what_is_too_long_ends_at_a_word(void **state)
+static void a_long_message_is_cut_at_a_word(void **state)
 {
     static const char reason[] = "cannot connect to it: Connection refused";
     char              text[64];
@@ -48,7 +48,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_server_is_named_once),
-        cmocka_unit_test(what_is_too_long_ends_at_a_word),
+        cmocka_unit_test(a_long_message_is_cut_at_a_word),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

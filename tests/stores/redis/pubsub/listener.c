@@ -35,7 +35,7 @@ static int tear_down(void **state)
 
 /* ---- normal operation ---- */
 
-static void a_watch_is_news_once_it_is_confirmed(void **state)
+static void a_confirmation_wakes_the_waiter(void **state)
 {
     fixture  f;
     hf_claim a, b;
@@ -56,7 +56,7 @@ static void a_watch_is_news_once_it_is_confirmed(void **state)
 }
 
 /* In the steady state, a watch sends no command and causes no retry. */
-static void who_heard_all_along_is_left_in_peace(void **state)
+static void a_confirmed_channel_costs_nothing_to_watch(void **state)
 {
     fixture  f;
     hf_claim a;
@@ -80,7 +80,7 @@ static void who_heard_all_along_is_left_in_peace(void **state)
     fixture_close(&f);
 }
 
-static void messages_reach_whom_they_are_for(void **state)
+static void messages_wake_the_named_lock_or_claim(void **state)
 {
     fixture  f;
     hf_claim a;
@@ -110,7 +110,7 @@ static void messages_reach_whom_they_are_for(void **state)
     fixture_close(&f);
 }
 
-static void redissons_channels_are_heard(void **state)
+static void redisson_channels_wake_waiters(void **state)
 {
     fixture  f;
     hf_claim mutex, fair, sem, same;
@@ -155,7 +155,7 @@ static void await_no_clients(void)
 }
 
 /* Neither subscriptions nor the connection are left behind. */
-static void subscriptions_are_given_back(void **state)
+static void unused_channels_are_unsubscribed(void **state)
 {
     fixture  f;
     hf_claim a, b;
@@ -180,7 +180,7 @@ static void subscriptions_are_given_back(void **state)
 }
 
 /* Runs once with the client's own channel, and once with a channel per name. Nothing is left afterwards. */
-static void five_thousand_waiters(void **state)
+static void five_thousand_waiters_leave_nothing_behind(void **state)
 {
     enum { MANY = 5000 };
     static hf_claim claims[MANY];
@@ -230,7 +230,7 @@ static void *doze_run(void *arg)
     return NULL;
 }
 
-static void a_dozer_hears_by_itself(void **state)
+static void a_dozing_thread_reads_the_messages(void **state)
 {
     fixture  f;
     hf_claim a;
@@ -280,7 +280,7 @@ static void *one_doze(void *arg)
     return NULL;
 }
 
-static void a_rouse_ends_a_doze(void **state)
+static void a_wake_ends_a_doze(void **state)
 {
     fixture   f;
     pthread_t thread;
@@ -339,7 +339,7 @@ static void *stress_run(void *arg)
     return NULL;
 }
 
-static void a_crowd(void **state)
+static void many_threads_can_watch_and_doze(void **state)
 {
     enum { THREADS = 6 };
     fixture   f;
@@ -375,7 +375,7 @@ static void a_crowd(void **state)
 /* ---- faults ---- */
 
 /* After each kill the listener subscribes again and wakes its waiters, and does nothing more. */
-static void a_killed_connection_comes_back(void **state)
+static void a_killed_connection_is_replaced(void **state)
 {
     fixture  f;
     hf_claim a, b;
@@ -409,7 +409,7 @@ static void a_killed_connection_comes_back(void **state)
     fixture_close(&f);
 }
 
-static void a_server_that_is_away(void **state)
+static void an_outage_causes_no_connection_storm(void **state)
 {
     fixture  f;
     hf_claim a;
@@ -440,7 +440,7 @@ static void a_server_that_is_away(void **state)
 }
 
 /* The wake after the confirmation makes up for messages that were published before it. */
-static void a_late_subscription(void **state)
+static void a_late_confirmation_covers_missed_messages(void **state)
 {
     fixture  f;
     hf_claim a;
@@ -473,7 +473,7 @@ static void skip_backoff(fixture *f)
 }
 
 /* The proxy swallows SUBSCRIBE. */
-static void a_server_that_says_nothing(void **state)
+static void an_unanswered_subscribe_makes_waiters_poll(void **state)
 {
     fixture  f;
     hf_claim a;
@@ -508,7 +508,7 @@ static void a_server_that_says_nothing(void **state)
 }
 
 /* The ACL denies all channels at first, and is then corrected. */
-static void a_server_that_does_not_allow_it(void **state)
+static void a_denied_subscribe_is_retried_later(void **state)
 {
     fixture  f;
     hf_claim a, b;
@@ -544,7 +544,7 @@ static void a_server_that_does_not_allow_it(void **state)
     fixture_close(&f);
 }
 
-static void no_news_by_the_url(void **state)
+static void news_off_opens_no_connection(void **state)
 {
     fixture  f;
     hf_claim a;
@@ -570,7 +570,7 @@ static void wake_listener(fixture *f, const hf_claim *claim)
     hf__listener_watch(f->listener, claim, false, 0);
 }
 
-static void a_half_open_connection(void **state)
+static void ping_detects_a_half_open_connection(void **state)
 {
     fixture  f;
     hf_claim a;
@@ -603,7 +603,7 @@ static void a_half_open_connection(void **state)
     fixture_close(&f);
 }
 
-static void a_server_that_talks_nonsense(void **state)
+static void an_unexpected_reply_causes_a_reconnect(void **state)
 {
     static const char *const nonsense[] = {"+OK\r\n", "*1\r\n$1\r\nx\r\n", "*3\r\n$9\r\nsubscribe\r\n$1\r\nx\r\n:1\r\n",
                                            "$-1\r\n", "?\r\n"};
@@ -632,7 +632,7 @@ static void a_server_that_talks_nonsense(void **state)
 }
 
 /* Closes the listener at varying points of connecting and subscribing. */
-static void closing_in_any_state(void **state)
+static void closing_is_clean_in_any_state(void **state)
 {
     fixture  f;
     hf_claim a;
@@ -653,25 +653,25 @@ static void closing_in_any_state(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_watch_is_news_once_it_is_confirmed),
-        cmocka_unit_test(who_heard_all_along_is_left_in_peace),
-        cmocka_unit_test(messages_reach_whom_they_are_for),
-        cmocka_unit_test(redissons_channels_are_heard),
-        cmocka_unit_test(subscriptions_are_given_back),
-        cmocka_unit_test(five_thousand_waiters),
-        cmocka_unit_test(a_dozer_hears_by_itself),
+        cmocka_unit_test(a_confirmation_wakes_the_waiter),
+        cmocka_unit_test(a_confirmed_channel_costs_nothing_to_watch),
+        cmocka_unit_test(messages_wake_the_named_lock_or_claim),
+        cmocka_unit_test(redisson_channels_wake_waiters),
+        cmocka_unit_test(unused_channels_are_unsubscribed),
+        cmocka_unit_test(five_thousand_waiters_leave_nothing_behind),
+        cmocka_unit_test(a_dozing_thread_reads_the_messages),
         cmocka_unit_test(a_doze_ends_in_time),
-        cmocka_unit_test(a_rouse_ends_a_doze),
-        cmocka_unit_test(a_crowd),
-        cmocka_unit_test(a_killed_connection_comes_back),
-        cmocka_unit_test(a_server_that_is_away),
-        cmocka_unit_test(a_late_subscription),
-        cmocka_unit_test(a_server_that_says_nothing),
-        cmocka_unit_test(a_server_that_does_not_allow_it),
-        cmocka_unit_test(no_news_by_the_url),
-        cmocka_unit_test(a_half_open_connection),
-        cmocka_unit_test(a_server_that_talks_nonsense),
-        cmocka_unit_test(closing_in_any_state),
+        cmocka_unit_test(a_wake_ends_a_doze),
+        cmocka_unit_test(many_threads_can_watch_and_doze),
+        cmocka_unit_test(a_killed_connection_is_replaced),
+        cmocka_unit_test(an_outage_causes_no_connection_storm),
+        cmocka_unit_test(a_late_confirmation_covers_missed_messages),
+        cmocka_unit_test(an_unanswered_subscribe_makes_waiters_poll),
+        cmocka_unit_test(a_denied_subscribe_is_retried_later),
+        cmocka_unit_test(news_off_opens_no_connection),
+        cmocka_unit_test(ping_detects_a_half_open_connection),
+        cmocka_unit_test(an_unexpected_reply_causes_a_reconnect),
+        cmocka_unit_test(closing_is_clean_in_any_state),
     };
 
     return cmocka_run_group_tests(tests, set_up, tear_down);

@@ -56,7 +56,7 @@ static void confirm(hf__subscriptions *subs, const char *text)
 }
 
 /* A waiter must retry exactly if the confirmation came after its attempt. */
-static void who_asked_before_the_confirmation_looks_again(void **state)
+static void an_attempt_before_the_confirmation_is_retried(void **state)
 {
     hf__subscriptions subs;
     hf_claim          a = claim_of("a"), b = claim_of("b");
@@ -109,7 +109,7 @@ static void one_subscription_for_many_waiters(void **state)
     hf__subscriptions_finish(&subs);
 }
 
-static void two_names_of_one_channel(void **state)
+static void two_names_can_share_a_channel(void **state)
 {
     hf__subscriptions subs;
     hf_claim          a = claim_of("s"), b = claim_of("{s}");
@@ -125,7 +125,7 @@ static void two_names_of_one_channel(void **state)
 }
 
 /* A subscription outlives its last waiter by HF__LINGER_MS. */
-static void who_waits_again_finds_the_channel(void **state)
+static void an_unused_subscription_lingers(void **state)
 {
     hf__subscriptions subs;
     hf_claim          a = claim_of("s"), b = claim_of("t");
@@ -158,7 +158,7 @@ static void who_waits_again_finds_the_channel(void **state)
 }
 
 /* SUBSCRIBE, UNSUBSCRIBE and SUBSCRIBE are all in flight. Messages may be lost until the last reply. */
-static void only_the_last_answer_counts(void **state)
+static void only_the_last_reply_confirms(void **state)
 {
     hf__subscriptions subs;
     hf_claim          a = claim_of("s"), b = claim_of("t");
@@ -184,7 +184,7 @@ static void only_the_last_answer_counts(void **state)
     hf__subscriptions_finish(&subs);
 }
 
-static void what_was_never_asked_for_is_just_forgotten(void **state)
+static void an_unsent_subscription_needs_no_unsubscribe(void **state)
 {
     hf__subscriptions subs;
     hf_claim          a = claim_of("s");
@@ -199,7 +199,7 @@ static void what_was_never_asked_for_is_just_forgotten(void **state)
     hf__subscriptions_finish(&subs);
 }
 
-static void after_a_loss_everything_is_asked_again(void **state)
+static void channels_are_resubscribed_after_a_lost_connection(void **state)
 {
     hf__subscriptions subs;
     hf_claim          a = claim_of("s"), b = claim_of("t");
@@ -227,7 +227,7 @@ static void after_a_loss_everything_is_asked_again(void **state)
     hf__subscriptions_finish(&subs);
 }
 
-static void what_is_denied_is_asked_again_only_when_told(void **state)
+static void a_denied_channel_waits_for_an_explicit_retry(void **state)
 {
     hf__subscriptions subs;
     hf_claim          a = claim_of("s"), b = claim_of("s");
@@ -252,7 +252,7 @@ static void what_is_denied_is_asked_again_only_when_told(void **state)
     hf__subscriptions_finish(&subs);
 }
 
-static void a_waiter_may_turn_to_another_channel(void **state)
+static void a_waiter_can_change_its_channel(void **state)
 {
     hf__subscriptions subs;
     hf_claim          a = claim_of("s");
@@ -376,7 +376,7 @@ static void random_steps_agree_with_a_model_of_the_server(void **state)
     hf__subscriptions_finish(&m.subs);
 }
 
-static void answers_come_in_the_order_of_questions(void **state)
+static void pending_commands_keep_their_order(void **state)
 {
     hf__pending_queue     queue = {0};
     hf__subscription      subs[100];
@@ -415,7 +415,7 @@ static hf__message message_of(const char *text)
     return hf__message_read(reply);
 }
 
-static void messages_are_known_at_sight(void **state)
+static void the_fast_parser_takes_only_complete_messages(void **state)
 {
     static const char        head[] = "*3\r\n$7\r\nmessage\r\n$2\r\nch\r\n$";
     static const char        two[] = "*3\r\n$7\r\nmessage\r\n$2\r\nch\r\n$11\r\nc0123456789\r\n"
@@ -442,7 +442,7 @@ static void messages_are_known_at_sight(void **state)
         assert_int_equal(hf__message_parse_fast(&message, head, sizeof head - 1, others[i], strlen(others[i])), 0);
 }
 
-static void replies_are_told_apart(void **state)
+static void replies_are_classified(void **state)
 {
     hf__subscription      sub = {.text = (char *)"ch", .len = 2};
     hf__pending_subscribe subscribe = {.sub = &sub, .subscribe = true}, unsubscribe = {.sub = &sub}, ping = {0};
@@ -478,19 +478,19 @@ static void replies_are_told_apart(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(who_asked_before_the_confirmation_looks_again),
+        cmocka_unit_test(an_attempt_before_the_confirmation_is_retried),
         cmocka_unit_test(one_subscription_for_many_waiters),
-        cmocka_unit_test(two_names_of_one_channel),
-        cmocka_unit_test(who_waits_again_finds_the_channel),
-        cmocka_unit_test(only_the_last_answer_counts),
-        cmocka_unit_test(what_was_never_asked_for_is_just_forgotten),
-        cmocka_unit_test(after_a_loss_everything_is_asked_again),
-        cmocka_unit_test(what_is_denied_is_asked_again_only_when_told),
-        cmocka_unit_test(a_waiter_may_turn_to_another_channel),
+        cmocka_unit_test(two_names_can_share_a_channel),
+        cmocka_unit_test(an_unused_subscription_lingers),
+        cmocka_unit_test(only_the_last_reply_confirms),
+        cmocka_unit_test(an_unsent_subscription_needs_no_unsubscribe),
+        cmocka_unit_test(channels_are_resubscribed_after_a_lost_connection),
+        cmocka_unit_test(a_denied_channel_waits_for_an_explicit_retry),
+        cmocka_unit_test(a_waiter_can_change_its_channel),
         cmocka_unit_test(random_steps_agree_with_a_model_of_the_server),
-        cmocka_unit_test(answers_come_in_the_order_of_questions),
-        cmocka_unit_test(replies_are_told_apart),
-        cmocka_unit_test(messages_are_known_at_sight),
+        cmocka_unit_test(pending_commands_keep_their_order),
+        cmocka_unit_test(replies_are_classified),
+        cmocka_unit_test(the_fast_parser_takes_only_complete_messages),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

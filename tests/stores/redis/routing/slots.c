@@ -30,7 +30,7 @@ static void slots_are_those_of_the_server(void **state)
     assert_int_equal(hf__slot_of("\xff\x00\x80", 3) >= 0, 1);
 }
 
-static void a_tag_decides_address_there_is_one(void **state)
+static void a_hash_tag_decides_the_slot(void **state)
 {
     (void)state;
     assert_int_equal(slot("a{foo}b"), slot("foo"));
@@ -58,7 +58,7 @@ static redisReply *read_reply(const char *text)
 
 #define NODE(host, port) "*3\r\n" host ":" port "\r\n$2\r\nid\r\n"
 
-static void a_view_is_read(void **state)
+static void a_topology_is_parsed(void **state)
 {
     redisReply *reply =
         read_reply("*2\r\n"
@@ -101,7 +101,7 @@ static void a_node_without_a_hostname_is_found_by_its_address(void **state)
     freeReplyObject(reply);
 }
 
-static void what_is_no_view_is_refused(void **state)
+static void an_invalid_topology_is_rejected(void **state)
 {
     static const char *const texts[] = {
         "+OK\r\n",
@@ -137,7 +137,7 @@ static void redirect_is(const char *text, int type, int at, const char *host, co
     freeReplyObject(reply);
 }
 
-static void a_slot_that_leaves_while_a_script_runs_is_no_refusal(void **state)
+static void a_slot_that_moves_during_a_script_causes_a_retry(void **state)
 {
     (void)state;
     redirect_is(
@@ -231,11 +231,11 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(slots_are_those_of_the_server),
-        cmocka_unit_test(a_tag_decides_address_there_is_one),
-        cmocka_unit_test(a_view_is_read),
+        cmocka_unit_test(a_hash_tag_decides_the_slot),
+        cmocka_unit_test(a_topology_is_parsed),
         cmocka_unit_test(a_node_without_a_hostname_is_found_by_its_address),
-        cmocka_unit_test(a_slot_that_leaves_while_a_script_runs_is_no_refusal),
-        cmocka_unit_test(what_is_no_view_is_refused),
+        cmocka_unit_test(a_slot_that_moves_during_a_script_causes_a_retry),
+        cmocka_unit_test(an_invalid_topology_is_rejected),
         cmocka_unit_test(redirections_are_read),
         cmocka_unit_test(all_keys_of_any_name_are_in_one_slot),
         cmocka_unit_test(no_name_takes_the_key_of_another),

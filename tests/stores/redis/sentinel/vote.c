@@ -45,7 +45,7 @@ static void expect(const char *views, const char *current, bool may_wait, const 
         fail_msg("%s after %s, %spatient: %s, not %s", views, current, may_wait ? "" : "not ", seen, chosen);
 }
 
-static void test_a_majority_is_taken(void **state)
+static void a_majority_decides(void **state)
 {
     (void)state;
     expect("a0 a0 a0", "-", true, "a0");
@@ -58,7 +58,7 @@ static void test_a_majority_is_taken(void **state)
     expect("x9 a1 a1", "a1", false, "a1");
 }
 
-static void test_without_a_majority_it_is_waited_for(void **state)
+static void without_a_majority_the_newest_view_wins_after_a_wait(void **state)
 {
     (void)state;
     expect("b1 a0 -", "a0", true, "stay"); /* the leader of the failover knows first */
@@ -71,7 +71,7 @@ static void test_without_a_majority_it_is_waited_for(void **state)
 }
 
 /* An old master restarts before it has been demoted. */
-static void test_nobody_goes_back(void **state)
+static void an_older_view_is_ignored(void **state)
 {
     (void)state;
     expect("a0 - -", "b1", false, "stay");
@@ -83,7 +83,7 @@ static void test_nobody_goes_back(void **state)
 }
 
 /* The Sentinels were set up from scratch, with epoch 0. All reachable ones agree, and they are a majority. */
-static void test_a_new_beginning(void **state)
+static void unanimous_sentinels_can_reset_the_epoch(void **state)
 {
     (void)state;
     expect("c0 c0 c0", "b7", false, "c0");
@@ -92,7 +92,7 @@ static void test_a_new_beginning(void **state)
 }
 
 /* Discovered Sentinels count only if no majority of the configured ones is reachable. */
-static void test_spares(void **state)
+static void discovered_sentinels_do_not_outvote_configured_ones(void **state)
 {
     (void)state;
     expect("a0 a0 - +x9 +x9 +x9", "a0", false, "a0");
@@ -103,7 +103,7 @@ static void test_spares(void **state)
 }
 
 /* The chosen view names a master. It is older than the current one only if all responders agree. */
-static void test_any_words(void **state)
+static void random_views_keep_the_invariants(void **state)
 {
     unsigned seed = 1;
 
@@ -134,12 +134,12 @@ static void test_any_words(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_majority_is_taken),
-        cmocka_unit_test(test_without_a_majority_it_is_waited_for),
-        cmocka_unit_test(test_nobody_goes_back),
-        cmocka_unit_test(test_a_new_beginning),
-        cmocka_unit_test(test_spares),
-        cmocka_unit_test(test_any_words),
+        cmocka_unit_test(a_majority_decides),
+        cmocka_unit_test(without_a_majority_the_newest_view_wins_after_a_wait),
+        cmocka_unit_test(an_older_view_is_ignored),
+        cmocka_unit_test(unanimous_sentinels_can_reset_the_epoch),
+        cmocka_unit_test(discovered_sentinels_do_not_outvote_configured_ones),
+        cmocka_unit_test(random_views_keep_the_invariants),
     };
 
     return cmocka_run_group_tests_name("redis-sentinel-vote", tests, NULL, NULL);
