@@ -1,31 +1,31 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * The Redlock store between its files: one claim on several Redis servers that know nothing of each other. Each server
- * is a Redis store of its own (stores/redis/redlock_server.h), asked through the same verbs; all share one pump. A verb is a
- * round: it asks all servers at once, and ends when their answers decide it, whoever is silent.
- *
+ * The internals of the Redlock store, which holds one claim on several independent Redis servers. Each server is a
+ * Redis store (stores/redis/redlock_server.h), and all share one event loop. An operation is a round: it goes to all
+ * servers at once and ends when their replies decide it, even if some servers are silent.
  *
  * ONE CLAIM, ONE ID
  *
- *  A claim has the same id and owner on every server and in every round, so an attempt that is repeated finds what an
- *  earlier one left. A round that got no majority takes back what it got before its verdict is told: from servers that
- *  granted by a release that is waited for, from those that have not answered by a release right behind the attempt on
- *  the same connection. Neither leaves a tombstone, so the claim may try again; a server that refused keeps the claim
- *  in its line of waiters. The last release (the core's verb, or the end of a round that takes no place) does leave
- *  one, at each server that has not answered an attempt of this claim: claim->mark says which. What no server answers
- *  for, this store delivers later (undo.c).
+ * A claim has the same id and owner on every server and in every round, so a repeated attempt finds what an earlier
+ * one left. A round without a majority undoes its grants before it reports the verdict. It waits for the release on
+ * servers that granted. On servers that have not replied, the release follows the attempt on the same connection.
+ * Neither release leaves a tombstone, so the claim can try again. A server that refused keeps the claim among its
+ * waiters.
  *
+ * The final release comes from the core, or ends a round that does not queue. It leaves a tombstone on each server
+ * with an unanswered attempt, as recorded in claim->mark. The store retries unanswered releases later (undo.c).
  *
- * WHO VOTES
+ * WHICH SERVERS VOTE
  *
- *  A server votes when it is older than the longest lease that is allowed (?max-lease), since a younger one may have
- *  forgotten what it granted; unless ?durable=yes. It is judged anew at each connection. The others are asked as well,
- *  so that they know of the claim when their time comes, but do not count. Two names of one server count once.
+ * A server votes once its uptime exceeds the longest allowed lease (?max-lease), because a restart may have lost its
+ * grants. With ?durable=yes it votes at once. This is evaluated for each new connection. Servers without a vote
+ * still get the requests, so that they know the claim when they start to vote. Two addresses of one server count
+ * once.
  *
- *  A server that is silent is asked one thing at a time, and nobody waits for it unless nothing can be decided without.
+ * A silent server gets one request at a time. A round waits for it only if it cannot be decided otherwise.
  *
- * Locks: round->mutex, then store->mutex; both for moments, never while a verb of a server is begun or done() or post()
- * is called.
+ * Locks: quorum->mutex, then store->mutex. Both are held briefly, and never during a server's begin(), done() or
+ * post().
  */
 #ifndef HF_STORES_REDLOCK_REDLOCK_H
 #define HF_STORES_REDLOCK_REDLOCK_H

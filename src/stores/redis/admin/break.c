@@ -53,7 +53,7 @@ static int parse_reply(const hf__admin *admin, const redisReply *reply)
     request->verdict.removed = reply->element[0]->integer;
     if (reply->element[1]->len == 0 || request->verdict.removed > 0)
         return HF_OK;
-    return hf__fail(&request->err, HF_EREFUSED, "\"%s\" is not a lock but data (a %s); it was not changed",
+    return hf__fail(&request->err, HF_EREFUSED, "\"%s\" holds no lock but data (a %s); it was not changed",
                     hf__name_show(request->name, request->name_len, name, sizeof name),
                     hf__name_show(reply->element[1]->str, reply->element[1]->len, type, sizeof type));
 }

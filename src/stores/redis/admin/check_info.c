@@ -120,7 +120,8 @@ static void report_aof(hf__check *check, const char *fsync)
         hf__check_report(check, HF_NOTABLE, "persistence",
                          "append-only file, %s: locks survive a restart; a power failure loses the grants since the "
                          "last sync, so those locks can get a second holder",
-                         *fsync != '\0' ? "synced by the operating system" : "sync policy unknown");
+                         *fsync != '\0' ? "synced by the operating system"
+                                        : "but the server does not say how often it syncs");
 }
 
 /* Without persistence, a restart loses all locks. Their holders notice only at the next renewal, and other clients
@@ -186,7 +187,7 @@ static void report_replication(hf__check *check, const char *info)
     } else if (replicas > 0) {
         hf__check_report(check, HF_NOTABLE, "replication",
                          "%" PRId64 " replica%s, asynchronous: a lock granted right before a failover may be unknown "
-                                    "to the new master, which then grants it again",
+                         "to the new master, which then grants it again",
                          replicas, replicas == 1 ? "" : "s");
         report_min_replicas(check);
     } else {

@@ -295,7 +295,7 @@ static void a_wake_ends_a_doze(void **state)
         hf__listener_wake(f.listener);
         pthread_join(thread, NULL);
     }
-    assert_true(real_ms() - began_ms < 60000);
+    assert_true(real_ms() - began_ms < 19000);
     fixture_close(&f);
 }
 
