@@ -51,8 +51,7 @@ static int64_t period_us(const hf__fair_entries *entries)
 static hf__fair_entry *entry_new(const hf__redis *store, const hf_claim *claim)
 {
     hf__buffer      key = {.bytes = NULL};
-    bool            ok = hf__layout_key(&key, store->config.prefix, store->prefix_len, claim->name, claim->name_len,
-                                        store->config.cluster);
+    bool            ok = hf__redis_lock_key(store, claim, &key);
     hf__fair_entry *entry = ok ? malloc(sizeof *entry + key.len) : NULL;
 
     if (entry != NULL) {

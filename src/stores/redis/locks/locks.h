@@ -40,6 +40,13 @@ void hf__redis_raise(hf_store *store, hf_request *request, int64_t fence);
  * retry after NOSCRIPT would change the order. */
 void hf__redis_release_in_order(hf_store *store, hf_request *request);
 
+/* Appends the key of the claim's lock. Returns false if out of memory. */
+static inline bool hf__redis_lock_key(const hf__redis *store, const hf_claim *claim, hf__buffer *key)
+{
+    return hf__layout_key(key, store->config.prefix, store->prefix_len, claim->name, claim->name_len,
+                          store->config.cluster);
+}
+
 /*
  * Completes a request. The request may be gone when this returns.
  *

@@ -133,18 +133,12 @@ static bool has_key(const hf__redis *store, const hf_claim *claim)
            (store->config.cluster && hf__layout_needs_escape("", 0, claim->name, claim->name_len));
 }
 
-static bool key_of(const hf__redis *store, const hf_claim *claim, hf__buffer *key)
-{
-    return hf__layout_key(key, store->config.prefix, store->prefix_len, claim->name, claim->name_len,
-                          store->config.cluster);
-}
-
 hf__operation *hf__operation_new(hf__redis *store, hf_request *request, hf__reply_handler *on_reply,
                                  void (*compose)(hf__operation *op), size_t keys)
 {
     const hf_claim *claim = request->claim;
     hf__buffer      key = {.bytes = NULL};
-    bool            ok = !has_key(store, claim) || key_of(store, claim, &key);
+    bool            ok = !has_key(store, claim) || hf__redis_lock_key(store, claim, &key);
     size_t          capacity = FIXED_BYTES + keys * (KEY_BYTES + (key.len > 0 ? key.len : claim->name_len));
     hf__operation  *op = ok ? malloc(sizeof *op + key.len + capacity) : NULL;
 

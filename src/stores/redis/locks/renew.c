@@ -195,8 +195,7 @@ static void add_item(batch *b, item *it)
     char            storage[HF_NAME_MAX + 256], owner[HF__OWNER_TEXT], token[HF__TOKEN_TEXT];
     hf__buffer      name = {.bytes = storage, .capacity = sizeof storage, .borrowed = true};
 
-    hf__layout_key(&name, b->store->config.prefix, b->store->prefix_len, claim->name, claim->name_len,
-                   b->store->config.cluster);
+    hf__redis_lock_key(b->store, claim, &name);
     hf__layout_owner(&b->store->base.env->client, claim, owner);
     hf__routed_init(&it->routed, b->store->router, name.bytes, name.len);
     it->from = b->text.len;
