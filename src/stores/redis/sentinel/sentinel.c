@@ -211,7 +211,7 @@ static void on_peer_failed(hf__sentinel *sentinel, sentinel_peer *peer, const ch
     peer->view.has_master = false;
     peer->pending = false;
     peer->refused = refused;
-    snprintf(peer->reason, sizeof peer->reason, "%s", reason);
+    snprintf(peer->reason, sizeof peer->reason, "%.*s", (int)sizeof peer->reason - 1, reason);
     decide_and_unlock(sentinel);
 }
 
