@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* hf_all: all members or none, without a deadlock, whatever the order in which others name them. */
+/* hf_all acquires all members or none. It does not deadlock, in whatever order other callers list the members. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -16,7 +16,6 @@ static hf_lock *must_all(hf_lock *const members[], size_t count)
     return lock;
 }
 
-/* R49: free members, no wait: granted. */
 static void r49_free_members_are_had_without_a_wait(void **state)
 {
     (void)state;
@@ -82,7 +81,7 @@ static void one_busy_member_keeps_all_from_being_held(void **state)
     must_close(other);
 }
 
-/* It waits only while it holds no member: what it does not get, others can have meanwhile. */
+/* Other owners can acquire the free members while the set waits for a busy one. */
 static void while_it_waits_it_holds_no_member(void **state)
 {
     (void)state;
@@ -113,7 +112,7 @@ static void while_it_waits_it_holds_no_member(void **state)
     must_close(other);
 }
 
-/* Two orders, many threads, for a while and so often each: no deadlock, exclusion on both members, nobody starves. */
+/* Each thread runs for a fixed time and at least this many rounds, so a starved thread fails the test. */
 #define CROSSED 3
 
 typedef struct crossing {
@@ -185,7 +184,6 @@ static void two_orders_do_not_deadlock(void **state)
     must_close(other);
 }
 
-/* R50: a cancel at any moment leaves no member behind. */
 static void r50_a_cancel_leaves_no_member_behind(void **state)
 {
     (void)state;
@@ -222,7 +220,6 @@ static void r50_a_cancel_leaves_no_member_behind(void **state)
     must_close(other);
 }
 
-/* Members of two clients; of one name twice through two handles; a conflict in one. */
 static void members_of_several_clients(void **state)
 {
     (void)state;
@@ -266,7 +263,7 @@ static void count_loss(hf_lock *lock, void *arg)
     __atomic_add_fetch((int *)arg, 1, __ATOMIC_RELEASE);
 }
 
-/* The loss of one member is the loss of all; the member's own callback tells of it. */
+/* The set is lost when one member is lost. The member's own callback reports it. */
 static void the_loss_of_a_member_is_told(void **state)
 {
     (void)state;
@@ -315,7 +312,7 @@ static void all_has_no_non_blocking_form(void **state)
     assert_status(HF_EUNSUPPORTED, hf_acquire_start(all, HF_NOWAIT, done_never, &calls));
     assert_int_equal(hf_dispatch(client), 0);
     assert_int_equal(calls, 0);
-    must_acquire(all, HF_NOWAIT); /* a set of one is fine */
+    must_acquire(all, HF_NOWAIT); /* a set may have a single member */
     must_release(all);
     must_hold(client, NULL, 0, 0);
     hf_free(all);
@@ -345,7 +342,7 @@ static void a_cancel_ends_every_wait(void **state)
     }
     assert_true(now_ms() - from_ms < 10000);
     must_release(taken);
-    must_acquire(all, 5000); /* and none of it sticks */
+    must_acquire(all, 5000); /* no cancel is left pending */
     must_release(all);
     must_hold(client, NULL, 0, 0);
     hf_free(all);
@@ -362,7 +359,7 @@ static void *release_soon(void *arg)
     return hf_release(arg, NULL) == HF_OK ? NULL : thread_error("hf_release");
 }
 
-/* "Is written only when the result is not HF_OK." */
+/* The header promises that hf_error is written only when the result is not HF_OK. */
 static void rounds_that_were_refused_leave_no_error(void **state)
 {
     (void)state;

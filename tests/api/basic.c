@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* One lock, one owner after the other: what is answered, what the store holds, what the grant says. */
+/* One lock with one owner at a time: the returned statuses, the grant, and the claims in the store. */
 #include <string.h>
 #include <unistd.h>
 
@@ -36,7 +36,6 @@ static void a_free_lock_is_granted_and_given_back(void **state)
     must_close(client);
 }
 
-/* The header's promise: an error is written only when the result is not HF_OK. */
 static void an_error_is_written_on_failure_only(void **state)
 {
     (void)state;
@@ -82,7 +81,6 @@ static void busy_names_the_holder(void **state)
     must_close(other);
 }
 
-/* B01: after "busy" nothing is held, and nothing that is called afterwards pretends so. */
 static void b01_busy_means_that_nothing_is_held(void **state)
 {
     (void)state;
@@ -170,7 +168,7 @@ static void fences_rise_with_each_grant(void **state)
     }
 }
 
-/* The name had been idle, with no client at all: the fence goes on rising. */
+/* The fence keeps rising after a time in which no client was open. */
 static void a_fence_outlives_the_clients(void **state)
 {
     (void)state;
@@ -232,7 +230,7 @@ static void closing_a_client_releases_what_it_holds(void **state)
     must_hold(other, NULL, 3, 0);
     must_close(client);
     must_hold(other, NULL, 0, 0);
-    for (int i = 0; i < 3; i++) { /* valid memory until they are freed */
+    for (int i = 0; i < 3; i++) { /* the handles stay valid until they are freed */
         assert_status_err(HF_ECLOSED, hf_acquire(locks[i], HF_NOWAIT, NULL, &err), &err);
         assert_status(HF_ECLOSED, hf_renew(locks[i], 0, NULL));
         assert_status(HF_ECLOSED, hf_release(locks[i], NULL));
@@ -255,7 +253,7 @@ static void a_client_knows_its_url(void **state)
 static void min_hold_keeps_the_name_after_its_release(void **state)
 {
     (void)state;
-    bool       lingers = store_is("zookeeper:"); /* there a node lives no longer than its client */
+    bool       lingers = store_is("zookeeper:"); /* a znode does not outlive its client */
     hf_client *client = must_open(), *other = must_open();
     hf_lock   *lock = must_mutex(client, "at-least", HF_OPTIONS(.min_hold_ms = 700));
     hf_lock   *second = must_mutex(other, "at-least", NULL);
@@ -264,16 +262,16 @@ static void min_hold_keeps_the_name_after_its_release(void **state)
     int64_t from_ms = now_ms();
     must_acquire(lock, HF_NOWAIT);
     must_release(lock);
-    assert_true(now_ms() - from_ms < 600); /* the caller does not linger */
+    assert_true(now_ms() - from_ms < 600); /* the release does not block */
     assert_int_equal(hf_left(lock), 0);
     assert_status(HF_NOT_OWNER, hf_release(lock, NULL));
     assert_status_err(HF_BUSY, hf_acquire(second, HF_NOWAIT, NULL, &err), &err);
-    assert_status(HF_BUSY, hf_acquire(lock, HF_NOWAIT, NULL, NULL)); /* also for the one who kept it */
+    assert_status(HF_BUSY, hf_acquire(lock, HF_NOWAIT, NULL, NULL)); /* also for the previous holder */
     must_hold(other, "at-least", 1, 0);
     hf_snapshot stats = {.size = sizeof(stats)};
     assert_status(HF_OK, hf_stats(client, &stats));
     assert_true(lingers ? stats.lingers_ms <= 700 : stats.lingers_ms == 0);
-    assert_status(HF_OK, hf_close(client, 5000)); /* it stays also when the client goes, or that waits for it */
+    assert_status(HF_OK, hf_close(client, 5000)); /* the claim outlives the client, or hf_close() waits for it */
     if (!lingers && now_ms() - from_ms < 500)
         assert_status(HF_BUSY, hf_acquire(second, HF_NOWAIT, NULL, NULL));
     must_acquire(second, 5000);

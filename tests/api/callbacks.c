@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* The lost callback: when it is called, when not, and what may be called from within. */
+/* The lost callback: when it is called, and which functions it may call. */
 #include "suite.h"
 
 typedef struct told {
@@ -34,7 +34,7 @@ static void must_be_told(const told *t, int64_t within_ms)
     assert_int_equal(times(t), 1);
 }
 
-/* Never after hf_release has returned: grants that are released around their very deadline. */
+/* The grants are released close to their deadline, so that the release races with the callback. */
 static void the_callback_never_comes_after_the_release(void **state)
 {
     (void)state;
@@ -82,7 +82,7 @@ static void lost_calls(hf_lock *lock, void *arg)
     c->left_ms = hf_left(lock);
     c->acquire = hf_acquire(c->other, 1000, NULL, NULL);
     c->release = hf_release(c->other, NULL);
-    c->lost_release = hf_release(lock, NULL); /* of a handle-owned grant: any thread may */
+    c->lost_release = hf_release(lock, NULL); /* any thread may release a handle-owned grant */
     hf_list(c->client, NULL, count_entry, &c->listed, NULL);
     __atomic_add_fetch(&c->times, 1, __ATOMIC_RELEASE);
 }
@@ -122,14 +122,14 @@ static void lost_retake(hf_lock *lock, void *arg)
     retaker *r = arg;
 
     __atomic_add_fetch(&r->times, 1, __ATOMIC_RELEASE);
-    sleep_ms(200); /* the program releases meanwhile, which waits for this callback */
+    sleep_ms(200); /* meanwhile the main thread calls hf_release(), which waits for this callback */
     int64_t from_us = now_us();
     r->acquired = hf_acquire(lock, 5000, NULL, NULL);
     r->took_us = now_us() - from_us;
     r->released = r->acquired == HF_OK ? hf_release(lock, NULL) : HF_OK;
 }
 
-/* The callback takes the lock again while the program's release waits for it: neither waits for the other. */
+/* The callback acquires the lock again while hf_release() waits for the callback. They must not deadlock. */
 static void the_callback_may_take_it_again(void **state)
 {
     (void)state;
@@ -155,7 +155,7 @@ static void the_callback_may_take_it_again(void **state)
     must_close(client);
 }
 
-/* A slow callback delays other callbacks, but neither renewals nor the telling by hf_left. */
+/* A slow callback delays other callbacks, but neither renewals nor hf_left(). */
 static void lost_slow(hf_lock *lock, void *arg)
 {
     (void)lock;
@@ -179,7 +179,7 @@ static void a_slow_callback_delays_no_renewal(void **state)
     }
     assert_int_equal(hf_left(lost), 0);
     must_release(kept);
-    assert_status(HF_LOST, hf_release(lost, NULL)); /* waits for the callback that runs */
+    assert_status(HF_LOST, hf_release(lost, NULL)); /* waits for the running callback */
     assert_int_equal(__atomic_load_n(&done, __ATOMIC_ACQUIRE), 1);
     hf_free(lost);
     hf_free(kept);
@@ -217,7 +217,7 @@ static void lost_busy(hf_lock *lock, void *arg)
     sleep_ms(800);
 }
 
-/* Never after the release of that handle has returned, though the name is still taken through another. */
+/* A handle gets no callback after its release, even if the owner still has a level through another handle. */
 static void no_callback_after_a_nested_handle_s_release(void **state)
 {
     (void)state;
@@ -229,7 +229,7 @@ static void no_callback_after_a_nested_handle_s_release(void **state)
 
     must_acquire(outer, HF_NOWAIT);
     must_acquire(inner, HF_NOWAIT);
-    must_be_told(&outer_told, 5000); /* its callback runs now, and the inner one's stands behind it */
+    must_be_told(&outer_told, 5000); /* the inner callback is queued behind the running one */
     assert_status(HF_LOST, hf_release(inner, NULL));
     int before = times(&inner_told);
     sleep_ms(1500);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * Children of a process with clients that open a client of their own. Apart from the other tests of processes because
- * the sanitizers cannot go on in a forked child.
+ * Forked children that open their own client. These cases are separate from process.c because the sanitizers do not
+ * work in a forked child.
  */
 #include <pthread.h>
 #include <stdatomic.h>
@@ -11,7 +11,7 @@
 
 #include "suite.h"
 
-/* C05: a new client in the child is one of its own: another owner, with ids that nobody else has. */
+/* The child's client is a different owner, with its own ids. */
 static void a_forked_child_may_open_its_own_client(void **state)
 {
     (void)state;
@@ -24,7 +24,7 @@ static void a_forked_child_may_open_its_own_client(void **state)
     if (pid == 0) {
         hf_client *own;
         hf_lock   *lock;
-        int        wanted = store_is("memory:") ? HF_OK : HF_BUSY; /* memory is a process's own */
+        int        wanted = store_is("memory:") ? HF_OK : HF_BUSY; /* each process has its own memory store */
         alarm(20);
         if (hf_open(&own, test_url, NULL, NULL) != HF_OK || hf_mutex(&lock, own, "child-own", NULL, NULL) != HF_OK)
             _exit(1);
@@ -43,7 +43,7 @@ static void a_forked_child_may_open_its_own_client(void **state)
     must_close(client);
 }
 
-/* Children, one after the other and of one another: no two are ever taken for one owner. */
+/* Takes a permit and forks the next generation. No two generations may count as the same owner. */
 static int generation(int left)
 {
     hf_client *own;
@@ -108,7 +108,7 @@ static void *keep_opening(void *arg)
     return NULL;
 }
 
-/* Uses the store for all that it is for; the exit code. */
+/* Opens a client, acquires, releases and closes. Returns the child's exit code. */
 static int lead_a_life(void)
 {
     hf_client *own;
@@ -125,15 +125,15 @@ static int lead_a_life(void)
     return hf_close(own, 1000) == HF_OK ? 0 : 3;
 }
 
-/* Wherever the threads are at that moment, in the store, opening or closing it: the child can use it, and the parent's
- * threads go on. */
+/* At the fork, the parent's threads are using, opening or closing the store. Both the child and those threads must
+ * keep working. */
 static void children_of_a_busy_process(void **state)
 {
     (void)state;
     hf_client *client = must_open();
     pthread_t  threads[4];
     int        how, failed = 0;
-    int        forks = store_is("zookeeper:") ? BUSY_FORKS / 4 : BUSY_FORKS; /* connections take their time */
+    int        forks = store_is("zookeeper:") ? BUSY_FORKS / 4 : BUSY_FORKS; /* connecting is slow there */
 
     atomic_store(&enough, false);
     for (int i = 0; i < 4; i++)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* Bad input: each is answered by a status and a sentence, and leaves the store as it was. */
+/* Invalid input: each call returns a status and a message, and leaves the store unchanged. */
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -36,7 +36,7 @@ static void an_unknown_scheme_is_refused(void **state)
     open_fails(HF_EINVALID, " memory:");
 }
 
-/* hf_schemes() has those in brackets that this build leaves out: each of them is known, and says so. */
+/* hf_schemes() lists in parentheses the schemes that this build leaves out. The error names the scheme. */
 static void a_scheme_left_out_says_so(void **state)
 {
     (void)state;
@@ -79,7 +79,7 @@ static void odd_urls_are_refused(void **state)
     url[sizeof(url) - 1] = '\0';
     open_fails(HF_EINVALID, url);
     memcpy(url, "sqlite:///", 10);
-    assert_true(hf_open(&(hf_client *){NULL}, url, NULL, NULL) < 0); /* a path longer than any */
+    assert_true(hf_open(&(hf_client *){NULL}, url, NULL, NULL) < 0); /* the path exceeds PATH_MAX */
     open_fails(HF_EINVALID, "sqlite:///%zz/locks.db");
     open_fails(HF_EINVALID, "sqlite:///a\nb c\x01");
 }
@@ -258,7 +258,7 @@ static void bad_options_are_refused(void **state)
     must_close(client);
 }
 
-/* A program built with a newer header sets options that this library has never heard of. */
+/* A program built with a newer header sets options that this library does not know. */
 static void an_option_from_a_newer_header_is_refused(void **state)
 {
     (void)state;
@@ -303,7 +303,7 @@ static void a_struct_whose_size_was_not_set_is_refused(void **state)
     must_close(client);
 }
 
-/* A program built with an older header has a shorter struct; what it does not have is the default. */
+/* A program built with an older header passes a shorter struct. The missing members get their defaults. */
 static void a_shorter_struct_is_read_no_further(void **state)
 {
     (void)state;

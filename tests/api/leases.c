@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: MIT */
-/* Leases: how long they are, who renews them, and that no call lengthens or shortens one that it should not. */
+/* Leases: their length, their renewal, and the calls that must not change them. */
 #include <stdio.h>
 
 #include "suite.h"
 
-/* B05: milliseconds from end to end: refused well inside the lease, free soon after it. */
+/* The next owner gets the lock soon after the lease ends, and never before. */
 static void b05_leases_are_exact_to_the_millisecond(void **state)
 {
     (void)state;
@@ -22,10 +22,10 @@ static void b05_leases_are_exact_to_the_millisecond(void **state)
         assert_true(must_list(other, "exact")->of[0].left_ms <= leases[i]);
         assert_status(HF_OK, hf_acquire(second, 10000, NULL, NULL));
         int64_t entered_us = now_us();
-        assert_true(entered_us >= from_us + leases[i] * 1000);              /* not before the lease was over */
-        assert_true(entered_us <= granted_us + leases[i] * 1000 + 2000000); /* and soon after */
+        assert_true(entered_us >= from_us + leases[i] * 1000);
+        assert_true(entered_us <= granted_us + leases[i] * 1000 + 2000000);
         assert_int_equal(hf_left(lock), 0);
-        assert_status(HF_LOST, hf_release(lock, NULL)); /* late: the next one's lock is untouched */
+        assert_status(HF_LOST, hf_release(lock, NULL)); /* a late release leaves the next owner's lock alone */
         assert_true(hf_left(second) > 0);
         must_hold(client, "exact", 1, 0);
         must_release(second);
@@ -37,7 +37,7 @@ static void b05_leases_are_exact_to_the_millisecond(void **state)
     must_close(other);
 }
 
-/* B06: the time that was spent waiting is not taken from the lease. */
+/* The time spent waiting is not deducted from the lease. */
 static void b06_validity_counts_from_the_grant(void **state)
 {
     (void)state;
@@ -75,7 +75,7 @@ static void b06_validity_counts_from_the_grant(void **state)
     must_close(other);
 }
 
-/* B33 as well: at no instant without an end. */
+/* The claim has an expiry time at every moment, also while it is renewed. */
 static void b33_the_watchdog_renews(void **state)
 {
     (void)state;
@@ -96,7 +96,7 @@ static void b33_the_watchdog_renews(void **state)
         assert_true(seen->of[0].fence == grant.fence);
     }
     hf_stats(client, &stats);
-    assert_in_range(stats.renewed, 3, 3 * (now_ms() - from_ms) / SHORT_WATCHDOG_MS + 3); /* each third of the lease */
+    assert_in_range(stats.renewed, 3, 3 * (now_ms() - from_ms) / SHORT_WATCHDOG_MS + 3); /* every third of the lease */
     must_release(lock);
     hf_free(lock);
     hf_free(second);
@@ -116,14 +116,13 @@ static void a_fixed_lease_is_never_renewed(void **state)
         sleep_ms(2);
     assert_true(now_us() - from_us <= 900 * 1000 + 2000000);
     assert_true(now_us() - from_us >= 600 * 1000);
-    sleep_ms(5); /* 0 is also what is left of the last millisecond */
+    sleep_ms(5); /* hf_left() already returns 0 during the last millisecond */
     assert_status(HF_LOST, hf_release(lock, NULL));
     must_come_to(client, "fixed", 0, 0);
     hf_free(lock);
     must_close(client);
 }
 
-/* R07: the release of an inner level leaves the lease as it is; so does a re-entry. */
 static void r07_inner_levels_do_not_change_the_lease(void **state)
 {
     (void)state;
@@ -158,7 +157,7 @@ static void renew_lengthens_and_never_shortens(void **state)
     assert_status(HF_OK, hf_renew(lock, 500, NULL));
     assert_in_range(hf_left(lock), 15000, 20000);
     assert_in_range(must_list(client, "renew")->of[0].left_ms, 15000, 20000);
-    assert_status(HF_OK, hf_renew(lock, 0, NULL)); /* the lock's own 2 s: shorter, so nothing changes */
+    assert_status(HF_OK, hf_renew(lock, 0, NULL)); /* the lock's own lease is shorter, so nothing changes */
     assert_in_range(hf_left(lock), 15000, 20000);
     assert_status(HF_EINVALID, hf_renew(lock, -1, NULL));
     assert_status(HF_EINVALID, hf_renew(lock, INT64_MAX, NULL));
@@ -172,7 +171,6 @@ static void renew_lengthens_and_never_shortens(void **state)
     must_close(client);
 }
 
-/* B26: who does not own does not renew. */
 static void b26_a_foreign_renewal_renews_nothing(void **state)
 {
     (void)state;
@@ -197,7 +195,7 @@ static void b26_a_foreign_renewal_renews_nothing(void **state)
     must_close(other);
 }
 
-/* R05: each time at the least, at the most and at its default: taken, held, given back, nothing left. */
+/* Acquires and releases with each duration at its minimum, its maximum and its default. */
 static void r05_every_time_at_its_bounds(void **state)
 {
     (void)state;
@@ -219,7 +217,7 @@ static void r05_every_time_at_its_bounds(void **state)
             hf_client *client = must_open_with(
                 HF_CLIENT_OPTIONS(.watchdog_ms = watchdogs[k % 3], .server_timeout_ms = timeouts[k / 4]));
             hf_lock *lock = must_mutex(client, "r05", &o);
-            hf_grant grant = must_acquire(lock, i ? 5000 : waits[k % 4]); /* min_hold_ms of the one before */
+            hf_grant grant = must_acquire(lock, i ? 5000 : waits[k % 4]); /* the previous min_hold_ms may still run */
             assert_true(grant.left_ms >= 0 && grant.left_ms <= HF_LEASE_MAX_MS);
             int status = hf_release(lock, NULL);
             assert_true(status == HF_OK || (status == HF_LOST && grant.left_ms < 1000));
@@ -231,7 +229,7 @@ static void r05_every_time_at_its_bounds(void **state)
     must_close(client);
 }
 
-/* A watchdog's lease that was lengthened by hand is not shortened by the next renewal. */
+/* The watchdog's next renewal does not shorten a lease that hf_renew() extended. */
 static void a_renewed_lease_may_be_lengthened_by_hand(void **state)
 {
     (void)state;
@@ -249,7 +247,6 @@ static void a_renewed_lease_may_be_lengthened_by_hand(void **state)
     must_close(client);
 }
 
-/* B71: two renewals in one instant are both fine. */
 static void b71_renewals_in_one_instant_are_all_fine(void **state)
 {
     (void)state;
@@ -264,7 +261,7 @@ static void b71_renewals_in_one_instant_are_all_fine(void **state)
     must_close(client);
 }
 
-/* A fixed lease that its owner renews by hand is held for as long as it does. */
+/* A fixed lease lasts as long as its owner keeps calling hf_renew(). */
 static void a_lock_renewed_by_hand_is_kept(void **state)
 {
     (void)state;
@@ -330,7 +327,6 @@ static void renew_by_hand_goes_not_beyond_max_hold(void **state)
     must_close(client);
 }
 
-/* R17, B38: the end of the owning thread ends the renewal, not the lock. */
 static void r17_the_end_of_the_owning_thread_ends_the_renewal(void **state)
 {
     (void)state;
@@ -352,7 +348,6 @@ static void r17_the_end_of_the_owning_thread_ends_the_renewal(void **state)
     must_close(other);
 }
 
-/* R11, R13: taken twice and given back twice, then by the next: that one is renewed as well. */
 static void r11_the_next_holder_is_renewed_after_a_re_entry(void **state)
 {
     (void)state;
@@ -372,7 +367,7 @@ static void r11_the_next_holder_is_renewed_after_a_re_entry(void **state)
     must_close(client);
 }
 
-/* B31: no renewal outlives its release; nothing is left in the store, and the store is asked nothing more. */
+/* After a release the store has no claim, and the client sends no more renewals. */
 static void b31_no_renewal_after_the_release(void **state)
 {
     (void)state;
@@ -399,7 +394,6 @@ static void b31_no_renewal_after_the_release(void **state)
     must_close(client);
 }
 
-/* R14: a storm of others does not cost a holder its renewals. */
 static void *storm(void *arg)
 {
     hf_client *client = arg;
@@ -444,7 +438,7 @@ static void r14_a_held_lock_survives_a_storm_of_others(void **state)
     must_close(client);
 }
 
-/* B03, at the level of leases: no claim is ever seen without an end, or with more than its lease. */
+/* No claim is ever listed without an expiry time, or with more time than its lease. */
 static void b03_every_claim_has_an_end_at_every_instant(void **state)
 {
     (void)state;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* Many waiters of one client for one name, which stand in a line where the store keeps no order. */
+/* Many waiters of one client for one name. If the store keeps no order, they wait in the client's local queue. */
 #include "suite.h"
 
 #include <stdatomic.h>
@@ -11,10 +11,10 @@
 typedef struct crowd {
     hf_client  *client;
     int         kind;    /* HF_KIND_RW: writers */
-    int         hold_ms; /* so that the others surely wait meanwhile */
+    int         hold_ms; /* makes sure that the other threads have to wait */
     atomic_bool stop;
     atomic_int  turns, failures;
-    int64_t     guarded; /* by the lock */
+    int64_t     guarded; /* protected by the lock under test */
 } crowd;
 
 static hf_lock *crowd_lock(const crowd *c, hf_client *client)
@@ -66,8 +66,7 @@ static void others_have_their_turn(crowd *c, int threads_count)
         sleep_ms(20);
         before = atomic_load(&c->turns);
         must_acquire(lock, 20000);
-        /* 16 in a row; without a pause, give or take how soon we are awake. Who hears no news asks at random times up
-         * to a second apart, in which there are any number of turns: then the wait of 20 s is the bound. */
+        /* A client yields after 16 local hand-overs. The limit is higher, since the other client needs time to wake. */
         if (strstr(test_url, "news=off") == NULL)
             assert_true(atomic_load(&c->turns) - before < (c->hold_ms > 0 ? 160 : 2000));
         must_release(lock);
@@ -83,7 +82,7 @@ static void others_have_their_turn(crowd *c, int threads_count)
     must_close(c->client);
 }
 
-/* R31: hand-overs among the threads of one client are bounded: who waits elsewhere has his turn. */
+/* The number of hand-overs among the threads of one client is bounded, so other clients get the lock too. */
 static void r31_local_hand_overs_give_way(void **state)
 {
     (void)state;
@@ -92,7 +91,7 @@ static void r31_local_hand_overs_give_way(void **state)
     others_have_their_turn(&c, LOCALS);
 }
 
-/* R31, for permits: also where the one that waits leaves nobody in the line behind it. */
+/* With two threads, each hand-over leaves the local queue empty. The client must yield all the same. */
 static void r31_permits_give_way(void **state)
 {
     (void)state;
@@ -109,7 +108,6 @@ static void r31_writers_give_way(void **state)
     others_have_their_turn(&c, 2);
 }
 
-/* Who leaves the line, for whatever reason, leaves the others where they were. */
 static void leaving_the_line_leaves_the_others(void **state)
 {
     (void)state;
@@ -142,7 +140,6 @@ static void leaving_the_line_leaves_the_others(void **state)
     must_close(holder);
 }
 
-/* A grant of the own client that is lost, or broken, does not keep the line waiting. */
 static void a_lost_grant_lets_the_line_on(void **state)
 {
     (void)state;
@@ -168,7 +165,7 @@ static void a_lost_grant_lets_the_line_on(void **state)
     must_close(other);
 }
 
-/* Who stands behind others of its client is told who holds the name, also when that is the client itself. */
+/* A waiter in the local queue learns the holder of the name, also when its own client is the holder. */
 static void the_line_knows_its_own_holder(void **state)
 {
     (void)state;
@@ -202,7 +199,7 @@ static void the_line_knows_its_own_holder(void **state)
 
 #define LONG_LINE 12
 
-/* Waiting longer than a third of a lease makes nobody ask while the client has the name itself. */
+/* While the client holds the name, its waiters send no attempts, even after waiting for a third of a lease. */
 static void a_long_line_asks_once_each(void **state)
 {
     (void)state;
@@ -217,7 +214,7 @@ static void a_long_line_asks_once_each(void **state)
         acquirer_start(&a[i], locks[i], 60000, 50);
     }
     sleep_ms(2 * SHORT_WATCHDOG_MS);
-    bool queued = must_list(client, "long-line")->waiting > 1; /* each asks for itself, to renew its place */
+    bool queued = must_list(client, "long-line")->waiting > 1; /* then each waiter renews its own queue entry */
     hf_stats(client, &before);
     must_release(held);
     for (int i = 0; i < LONG_LINE; i++)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* The calls that do not block, driven by poll() as an event loop would. */
+/* The non-blocking calls, driven by poll() as in an event loop. */
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -32,7 +32,7 @@ static void done_note(hf_lock *lock, int status, const hf_grant *grant, const hf
         o->holder = err->holder;
 }
 
-/* Polls and dispatches until it was called, as a program's loop does. */
+/* Polls and dispatches until the completion callback has run `calls` times. */
 static void loop_until(hf_client *client, const outcome *o, int calls)
 {
     int64_t until_ms = now_ms() + 10000;
@@ -59,9 +59,9 @@ static void a_free_lock_is_had_through_the_loop(void **state)
     loop_until(client, &got, 1);
     assert_status(HF_OK, got.status);
     assert_ptr_equal(got.lock, lock);
-    assert_true(pthread_equal(got.thread, pthread_self())); /* done runs inside hf_dispatch, on its thread */
+    assert_true(pthread_equal(got.thread, pthread_self())); /* the callback runs inside hf_dispatch() */
     assert_true(got.grant.fence > 0);
-    assert_true(hf_left(lock) > 0); /* the handle owns */
+    assert_true(hf_left(lock) > 0); /* the handle is the owner */
     assert_true(hf_fence(lock) == got.grant.fence);
     must_hold(client, "loop", 1, 0);
     assert_status(HF_OK, hf_release_start(lock, done_note, &gone));
@@ -86,7 +86,7 @@ static void start_returns_at_once(void **state)
     int64_t from_us = now_us();
     assert_status(HF_OK, hf_acquire_start(lock, 1000, done_note, &o));
     assert_true(now_us() - from_us < 500000);
-    assert_int_equal(o.calls, 0); /* never from inside start */
+    assert_int_equal(o.calls, 0); /* the callback never runs inside hf_acquire_start() */
     loop_until(client, &o, 1);
     assert_status(HF_BUSY, o.status);
     assert_true(o.holder.pid != 0);
@@ -113,12 +113,12 @@ static void dispatch_never_blocks(void **state)
         assert_int_equal(hf_dispatch(client), 0);
     assert_true(now_us() - from_us < 1000000);
     struct pollfd p = {.fd = hf_fd(client), .events = POLLIN};
-    assert_int_equal(poll(&p, 1, 50), 0); /* nothing to do: the loop sleeps */
+    assert_int_equal(poll(&p, 1, 50), 0); /* without work the descriptor is not readable */
     must_release(held);
     assert_int_equal(poll(&p, 1, 5000), 1);
     loop_until(client, &o, 1);
     assert_status(HF_OK, o.status);
-    must_release(lock); /* a blocking release of what was started is fine */
+    must_release(lock); /* a blocking release may follow a non-blocking acquire */
     must_hold(other, "never", 0, 0);
     hf_free(lock);
     hf_free(held);
@@ -148,7 +148,6 @@ static void a_started_wait_is_cancelled(void **state)
     must_close(other);
 }
 
-/* What was granted to a handle that is freed is given back, whether or not anybody had time to look at it. */
 static void freeing_a_handle_gives_back_what_was_started(void **state)
 {
     (void)state;
@@ -167,7 +166,7 @@ static void freeing_a_handle_gives_back_what_was_started(void **state)
     must_close(other);
 }
 
-/* What was started through a handle ends with it: done is not called any more, what comes is given back. */
+/* After hf_free() the callback is not called, and a grant that still arrives is released. */
 static void freeing_a_handle_ends_what_was_started(void **state)
 {
     (void)state;
@@ -222,7 +221,7 @@ static void a_release_of_nothing_is_no_owner(void **state)
     outcome    o = {0};
     int        status = hf_release_start(lock, done_note, &o);
 
-    if (status == HF_OK) { /* either way is an answer; not both */
+    if (status == HF_OK) { /* either the call or the callback reports the status, but not both */
         loop_until(client, &o, 1);
         status = o.status;
     } else {
@@ -248,7 +247,7 @@ static void a_bad_wait_is_refused(void **state)
     must_close(client);
 }
 
-/* Ten thousand waiters on one thread would be a design; here 500 names, each held by another and then freed. */
+/* One thread waits for 500 names that another client holds and then releases. */
 static void many_waits_on_one_thread(void **state)
 {
     (void)state;
@@ -266,7 +265,7 @@ static void many_waits_on_one_thread(void **state)
         must_acquire(held[i], HF_NOWAIT);
         assert_status(HF_OK, hf_acquire_start(locks[i], 60000, done_note, &all[i]));
     }
-    assert_true(threads_running() <= threads + 20); /* a few of a store, whatever there is to wait for */
+    assert_true(threads_running() <= threads + 20); /* the number of threads does not grow with the waits */
     for (int i = 0; i < N; i++)
         must_release(held[i]);
     int64_t until_ms = now_ms() + 20000;
@@ -290,7 +289,6 @@ static void many_waits_on_one_thread(void **state)
     must_close(other);
 }
 
-/* done may start the next operation. */
 static void done_release(hf_lock *lock, int status, const hf_grant *grant, const hf_error *err, void *arg)
 {
     (void)grant;
@@ -317,7 +315,7 @@ static void done_may_start_the_next(void **state)
     must_close(client);
 }
 
-/* "Free all when the last one is done" is what an event loop does. */
+/* An event loop typically frees everything from its last callback. */
 typedef struct closer {
     hf_client *client;
     int        calls, closed;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* Grants that end unasked: the holder is told, once, in time, and everything is clean afterwards. */
+/* Lost grants: the holder is notified once and in time, and the local state is clean afterwards. */
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -46,7 +46,7 @@ static bool readable(int fd, int wait_ms)
     return poll(&p, 1, wait_ms) == 1 && (p.revents & POLLIN);
 }
 
-/* A fixed lease that is outstayed: told at the local deadline by callback, descriptor and hf_left. */
+/* The callback, the descriptor and hf_left() all report the loss at the local deadline. */
 static void the_end_of_a_fixed_lease_is_told_at_the_deadline(void **state)
 {
     (void)state;
@@ -69,7 +69,7 @@ static void the_end_of_a_fixed_lease_is_told_at_the_deadline(void **state)
     assert_ptr_equal(t.lock, lock);
     assert_false(pthread_equal(t.thread, pthread_self()));
     assert_int_equal(hf_left(lock), 0);
-    assert_status(HF_LOST, hf_acquire(lock, HF_NOWAIT, NULL, NULL)); /* release it first */
+    assert_status(HF_LOST, hf_acquire(lock, HF_NOWAIT, NULL, NULL)); /* the lost grant must be released first */
     assert_status(HF_LOST, hf_renew(lock, 0, NULL));
     assert_status(HF_LOST, hf_release(lock, NULL));
     assert_false(readable(fd, 0)); /* reset by the release */
@@ -77,7 +77,7 @@ static void the_end_of_a_fixed_lease_is_told_at_the_deadline(void **state)
     sleep_ms(100);
     assert_int_equal(times(&t), 1);
 
-    must_acquire(lock, HF_NOWAIT); /* the handle is as good as new */
+    must_acquire(lock, HF_NOWAIT); /* the handle is usable again */
     assert_true(hf_left(lock) > 0);
     assert_false(readable(fd, 0));
     must_release(lock);
@@ -87,7 +87,7 @@ static void the_end_of_a_fixed_lease_is_told_at_the_deadline(void **state)
     must_close(client);
 }
 
-/* B28: the claim is taken away in the store; the holder knows at its next renewal, not at the end of its lease. */
+/* The holder learns of a break at its next renewal, before its lease would end. */
 static void b28_a_broken_claim_is_told_at_the_next_renewal(void **state)
 {
     (void)state;
@@ -108,7 +108,7 @@ static void b28_a_broken_claim_is_told_at_the_next_renewal(void **state)
     assert_int_equal(hf_left(lock), 0);
     assert_status(HF_LOST, hf_release(lock, NULL));
     assert_false(readable(fd, 0));
-    assert_true(hf_left(second) > 0); /* the next one's lock is untouched */
+    assert_true(hf_left(second) > 0); /* the next owner's lock is untouched */
     must_hold(other, "broken", 1, 0);
     must_release(second);
     hf_snapshot stats = {.size = sizeof(stats)};
@@ -121,7 +121,7 @@ static void b28_a_broken_claim_is_told_at_the_next_renewal(void **state)
     must_close(other);
 }
 
-/* B25: a renewal by hand never brings a claim back, alone or beside the next holder. */
+/* hf_renew() does not restore a removed claim, whether the name is free or has a new holder. */
 static void b25_renew_never_creates_a_claim(void **state)
 {
     (void)state;
@@ -151,7 +151,6 @@ static void b25_renew_never_creates_a_claim(void **state)
     must_close(other);
 }
 
-/* R13, B30: after a loss the same thread takes the name again: it is renewed like the first time. */
 static void r13_a_lock_taken_again_after_a_loss_is_renewed(void **state)
 {
     (void)state;
@@ -179,7 +178,7 @@ static void r13_a_lock_taken_again_after_a_loss_is_renewed(void **state)
     must_close(other);
 }
 
-/* B43: whatever the release says, the local state is clean: other threads of the process get in. */
+/* Whatever hf_release() returns, other threads of the process can acquire the lock afterwards. */
 static void b43_other_threads_are_not_stuck_after_an_expiry(void **state)
 {
     (void)state;
@@ -194,7 +193,7 @@ static void b43_other_threads_are_not_stuck_after_an_expiry(void **state)
     acquirer_join(&a);
     assert_status(HF_OK, a.status);
 
-    must_acquire(lock, HF_NOWAIT); /* and without any release: the lease is over, another thread gets in */
+    must_acquire(lock, HF_NOWAIT); /* the same without a release */
     sleep_ms(300);
     acquirer_start(&a, lock, 2000, 0);
     acquirer_join(&a);
@@ -205,7 +204,6 @@ static void b43_other_threads_are_not_stuck_after_an_expiry(void **state)
     must_close(client);
 }
 
-/* A level more or less makes no difference: one grant, one loss. */
 static void a_re_entered_grant_is_lost_once(void **state)
 {
     (void)state;
@@ -237,7 +235,7 @@ static void a_re_entered_grant_is_lost_once(void **state)
 typedef struct two_owners {
     hf_lock          *lock;
     pthread_barrier_t taken, released;
-    int               after_other; /* readable, when the other thread has released its own */
+    int               after_other; /* the descriptor was readable after the other thread's release */
     int               status;
 } two_owners;
 
@@ -254,7 +252,7 @@ static void *second_owner(void *arg)
     return NULL;
 }
 
-/* A handle that two threads read through: the descriptor tells of a loss until the last that lost has released. */
+/* Two threads read through one handle. The descriptor stays readable until both have released their lost grants. */
 static void the_descriptor_tells_as_long_as_any_owner_is_lost(void **state)
 {
     (void)state;
@@ -283,7 +281,7 @@ static void the_descriptor_tells_as_long_as_any_owner_is_lost(void **state)
     must_close(client);
 }
 
-/* Who waits for the handle's own grant would wait for ever where its releaser waits for him. */
+/* Otherwise the waiter would block forever if the thread that is to release the grant waits for it. */
 static void who_waits_for_the_same_handle_is_told_of_its_loss(void **state)
 {
     (void)state;

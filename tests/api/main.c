@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * Runs groups of the suite over one store: test_api STORE [GROUP...]; no group: all. STORE is memory: or sqlite:, or
- * zookeeper:, for which a server is started.
+ * Usage: test_api STORE [GROUP...]
+ *
+ * Runs the named groups, or all groups, on one store. STORE is a URL. "sqlite:" creates a new database, and
+ * "zookeeper:" starts a server.
  */
 #include <stdio.h>
 #include <string.h>
@@ -36,7 +38,7 @@ static const api_group *group_find(const char *name)
 
 static zk_server server;
 
-/* The URL of a server of this run's own; NULL: it does not come up. */
+/* Starts a private server and returns its URL, or NULL on failure. */
 static const char *zookeeper_begin(void)
 {
     static char url[100];

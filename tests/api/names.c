@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* Names of locks: any bytes but NUL, compared byte by byte, and given back by the list as they were. */
+/* Lock names: any bytes except NUL, compared byte by byte, and listed unchanged. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -59,7 +59,7 @@ static hf_lock *odd_mutex(hf_client *client, size_t i)
     return lock;
 }
 
-/* All at once by one client: no two are the same; another client finds each of them busy, and no neighbour. */
+/* One client holds all names at once. Releasing one name frees exactly that name for another client. */
 static void b61_odd_names_are_names_of_their_own(void **state)
 {
     (void)state;
@@ -83,7 +83,7 @@ static void b61_odd_names_are_names_of_their_own(void **state)
     }
     for (size_t i = 0; i < ODD; i++) {
         must_release(locks[i]);
-        must_acquire(others[i], HF_NOWAIT); /* that one alone came free */
+        must_acquire(others[i], HF_NOWAIT);
         if (i + 1 < ODD)
             assert_status(HF_BUSY, hf_acquire(others[i + 1], HF_NOWAIT, NULL, NULL));
     }
@@ -125,7 +125,6 @@ static void b66_long_names_with_equal_beginnings_differ(void **state)
     must_close(client);
 }
 
-/* name_len cuts; without it the name ends at its NUL. */
 static void the_length_of_a_name_is_what_is_said(void **state)
 {
     (void)state;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* What an operator sees and does: the list, the break, the check, the figures. */
+/* The operator's functions: hf_list, hf_break, hf_check and hf_stats. */
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -95,7 +95,7 @@ static void a_break_takes_the_grants_and_not_the_waiters(void **state)
     must_hold(client, "break", 0, 0);
     assert_status(HF_LOST, hf_release(r1, NULL));
     assert_status(HF_LOST, hf_release(r2, NULL));
-    assert_status(HF_OK, hf_break(client, "break", NULL, &removed, NULL)); /* nothing there: fine */
+    assert_status(HF_OK, hf_break(client, "break", NULL, &removed, NULL)); /* an idle name is no error */
     assert_int_equal(removed, 0);
     assert_status(HF_OK, hf_break(client, "never heard of", NULL, NULL, NULL));
     hf_free(r1);
@@ -121,7 +121,7 @@ static void a_break_takes_the_one_claim_that_it_is_told(void **state)
     assert_int_equal(removed, 1);
     must_hold(client, "one", 1, 0);
     assert_status(HF_LOST, hf_release(r1, NULL));
-    assert_status(HF_OK, hf_break(other, "one", claim, &removed, NULL)); /* again: it is gone */
+    assert_status(HF_OK, hf_break(other, "one", claim, &removed, NULL)); /* the claim is already gone */
     assert_int_equal(removed, 0);
     must_hold(client, "one", 1, 0);
     int status = hf_break(other, "one", "not a claim's id", &removed, NULL);
@@ -135,7 +135,7 @@ static void a_break_takes_the_one_claim_that_it_is_told(void **state)
     must_close(other);
 }
 
-/* Whoever removes a waiter wants it gone, also where the name is free soon after. */
+/* A waiter whose claim was broken must not queue again. */
 static void a_removed_waiter_came_back(void **state)
 {
     (void)state;
@@ -161,7 +161,7 @@ static void a_removed_waiter_came_back(void **state)
 
 typedef struct check_seen {
     int       calls;
-    int       most; /* findings; 0: all of them */
+    int       most; /* stop after this many findings; 0: never */
     pthread_t thread;
 } check_seen;
 
@@ -176,7 +176,6 @@ static bool finding_seen(const hf_finding *finding, void *arg)
     return ++seen->calls != seen->most;
 }
 
-/* What is held stays held, and what is free stays free. */
 static void a_check_tells_and_changes_nothing(void **state)
 {
     (void)state;
@@ -260,7 +259,7 @@ static void the_figures_add_up(void **state)
     must_close(other);
 }
 
-/* A program built with an older, shorter struct gets what it has room for. */
+/* A program built with an older header passes a shorter struct. */
 static void a_short_snapshot_is_written_no_further(void **state)
 {
     (void)state;

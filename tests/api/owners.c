@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* Who owns a grant: the calling thread through any handle of the client, or the handle through any thread. */
+/* Ownership. A thread owns a grant through any handle of the client, or a handle owns it for any thread. */
 #include <poll.h>
 #include <stdio.h>
 
@@ -39,7 +39,7 @@ static void a_thread_takes_its_own_name_again_at_no_cost(void **state)
     must_close(client);
 }
 
-/* Nested code that makes a handle of its own does not deadlock; each acquire needs its release, in any order. */
+/* Nested code with its own handle does not deadlock. Each acquire needs a release, in any order. */
 static void two_handles_of_one_thread_are_one_owner(void **state)
 {
     (void)state;
@@ -59,7 +59,6 @@ static void two_handles_of_one_thread_are_one_owner(void **state)
     must_close(client);
 }
 
-/* Freed while it holds a level: that level goes, the other handle's stays. */
 static void freeing_one_of_two_handles_keeps_the_other_s_level(void **state)
 {
     (void)state;
@@ -126,7 +125,6 @@ static void *foreign_release(void *arg)
     return results;
 }
 
-/* B11, threads: only the owner releases. */
 static void b11_another_thread_s_release_changes_nothing(void **state)
 {
     (void)state;
@@ -154,7 +152,7 @@ static void *release_by_value(void *arg)
     return (void *)(intptr_t)hf_release(arg, NULL);
 }
 
-/* R56: for thread pools and event loops the handle owns. */
+/* Thread pools and event loops need this. */
 static void r56_a_handle_owned_lock_is_released_by_any_thread(void **state)
 {
     (void)state;
@@ -165,7 +163,7 @@ static void r56_a_handle_owned_lock_is_released_by_any_thread(void **state)
     void      *status;
 
     acquirer_start(&a, lock, HF_NOWAIT, -1);
-    acquirer_join(&a); /* its thread is gone; the grant is the handle's */
+    acquirer_join(&a); /* the thread has ended, and the handle keeps the grant */
     assert_status(HF_OK, a.status);
     assert_true(hf_left(lock) > 0);
     assert_true(hf_fence(lock) == a.grant.fence);
@@ -202,7 +200,7 @@ static void a_handle_owned_lock_never_reenters(void **state)
     must_close(client);
 }
 
-/* R02: a thread that ended without a release: the next thread (with its id reused) is not taken for it. */
+/* A thread ends without releasing. A later thread that reuses its id must not inherit the grant. */
 static void r02_a_new_thread_is_not_the_old_owner(void **state)
 {
     (void)state;
@@ -238,7 +236,7 @@ static void started_note(hf_lock *lock, int status, const hf_grant *grant, const
     hf_grant *got = arg;
 
     *got = grant ? *grant : (hf_grant){.level = 1};
-    got->waited_us = status; /* of no other use here */
+    got->waited_us = status; /* the field is borrowed to return the status */
 }
 
 static int64_t loop_to_the_end(hf_client *client, hf_grant *got)
@@ -254,7 +252,7 @@ static int64_t loop_to_the_end(hf_client *client, hf_grant *got)
     return got->waited_us;
 }
 
-/* A thread that reads through one handle, while another handle of the name has a grant of its own. */
+/* A thread holds the read lock through one handle, while a second handle owns a separate grant of the name. */
 static void what_a_handle_owns_is_not_mistaken_for_the_thread_s(void **state)
 {
     (void)state;
@@ -273,7 +271,7 @@ static void what_a_handle_owns_is_not_mistaken_for_the_thread_s(void **state)
     assert_true(hf_left(started) > 40000 && hf_left(mine) <= 30000);
     assert_status(HF_OK, hf_release_start(started, started_note, &gone));
     assert_status(HF_OK, (int)loop_to_the_end(client, &gone));
-    assert_true(hf_left(mine) > 0); /* it reads still */
+    assert_true(hf_left(mine) > 0); /* the thread still holds its read lock */
     const seen_claims *seen = must_list(client, "mistaken");
     assert_int_equal(seen->held, 1);
     assert_true(seen->of[0].fence == grant.fence);
@@ -284,7 +282,7 @@ static void what_a_handle_owns_is_not_mistaken_for_the_thread_s(void **state)
     must_close(client);
 }
 
-/* A program that holds for days, and nests with a new handle at each request. */
+/* Models a program that holds a lock for days and re-enters it with a new handle for each request. */
 static void nested_handles_that_are_freed_leave_nothing(void **state)
 {
     (void)state;
@@ -301,7 +299,7 @@ static void nested_handles_that_are_freed_leave_nothing(void **state)
         if (i == 100)
             before = heap_bytes();
     }
-    assert_true(heap_bytes() < before + 40000); /* 8 bytes for each would be too much */
+    assert_true(heap_bytes() < before + 40000); /* detects a leak of 8 bytes per handle */
     must_release(outer);
     must_hold(client, "for-days", 0, 0);
     hf_free(outer);
@@ -313,7 +311,7 @@ static void *take_and_end(void *arg)
     return hf_acquire(arg, HF_NOWAIT, NULL, NULL) == HF_OK ? NULL : thread_error("hf_acquire");
 }
 
-/* Nobody can release what a thread took that has ended: when it is lost, it is forgotten. */
+/* The grant of an ended thread cannot be released, so the client drops it when it is lost. */
 static void grants_of_ended_threads_are_forgotten(void **state)
 {
     (void)state;
@@ -344,7 +342,7 @@ static void grants_of_ended_threads_are_forgotten(void **state)
 static struct b10 {
     hf_lock *lock;
     int64_t  until_ms;
-    int      inside, worst, counter; /* guarded by the lock alone */
+    int      inside, worst, counter; /* protected only by the lock under test */
     int      errors, successes;      /* atomic */
 } b10;
 

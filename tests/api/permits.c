@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* Semaphores: grants whose weights sum up to a limit, neither more nor less. */
+/* Semaphores: the weights of the grants add up to the limit at most. */
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -39,7 +39,7 @@ static void grants_sum_up_to_the_limit(void **state)
     must_close(other);
 }
 
-/* The handle owns: one thread may hold several through handles of its own, and another thread may give one back. */
+/* One thread may hold several permits through separate handles, and any thread may release them. */
 static void a_permit_belongs_to_its_handle(void **state)
 {
     (void)state;
@@ -49,7 +49,7 @@ static void a_permit_belongs_to_its_handle(void **state)
     acquirer   by;
 
     must_acquire(a, HF_NOWAIT);
-    assert_status(HF_BUSY, hf_acquire(a, 20, NULL, NULL)); /* it never re-enters: one grant through one handle */
+    assert_status(HF_BUSY, hf_acquire(a, 20, NULL, NULL)); /* a handle has one grant at a time */
     must_acquire(b, HF_NOWAIT);
     assert_status(HF_BUSY, hf_acquire(c, HF_NOWAIT, NULL, NULL));
     assert_status(HF_NOT_OWNER, hf_release(c, NULL));
@@ -67,7 +67,6 @@ static void a_permit_belongs_to_its_handle(void **state)
     must_close(client);
 }
 
-/* R46: a release too many does not add a permit. */
 static void r46_a_double_release_adds_no_permit(void **state)
 {
     (void)state;
@@ -91,7 +90,6 @@ static void r46_a_double_release_adds_no_permit(void **state)
     must_close(client);
 }
 
-/* R43: the release of an expired permit says so, and the count ends at the limit. */
 static void r43_an_expired_permit_is_released_as_lost(void **state)
 {
     (void)state;
@@ -116,7 +114,7 @@ static void r43_an_expired_permit_is_released_as_lost(void **state)
     must_close(other);
 }
 
-/* R44: all users of a name must give the same limit; also when all permits are taken. */
+/* All users of a name must give the same limit. The conflict is also reported when all permits are taken. */
 static void r44_another_limit_conflicts(void **state)
 {
     (void)state;
@@ -129,7 +127,7 @@ static void r44_another_limit_conflicts(void **state)
     assert_status(HF_ECONFLICT, hf_acquire(more, 100, NULL, NULL));
     must_hold(client, "r44", 1, 0);
     must_release(all);
-    must_acquire(more, HF_NOWAIT); /* idle: any limit */
+    must_acquire(more, HF_NOWAIT); /* an idle name accepts any limit */
     assert_status(HF_ECONFLICT, hf_acquire(all, HF_NOWAIT, NULL, NULL));
     must_release(more);
     must_hold(client, "r44", 0, 0);
@@ -173,7 +171,7 @@ static void *r40_run(void *arg)
     return NULL;
 }
 
-/* R40: waiters for one to five permits, released at random: nobody is forgotten, never too many are inside. */
+/* Threads take one to five permits at random. Every waiter is served, and the limit is never exceeded. */
 static void r40_waiters_for_several_permits_all_get_in(void **state)
 {
     (void)state;
@@ -198,7 +196,6 @@ static void r40_waiters_for_several_permits_all_get_in(void **state)
     must_close(other);
 }
 
-/* One release can let several in: all that fit are woken. */
 static void a_release_lets_all_in_that_fit(void **state)
 {
     (void)state;

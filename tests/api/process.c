@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* The library inside a process: fork, signals, descriptors, threads of its own. */
+/* The library inside a process: fork, signals, descriptors and background threads. */
 #include <dirent.h>
 #include <fcntl.h>
 #include <signal.h>
@@ -35,7 +35,7 @@ static bool finding_any(const hf_finding *finding, void *arg)
     return true;
 }
 
-/* In the child: the number of the first call that did not answer HF_EFORKED; 0 where all did. */
+/* Runs in the child. Returns the number of the first call that did not return HF_EFORKED, or 0. */
 static int child_calls(hf_client *client, hf_lock *held, hf_lock *free_one)
 {
     hf_snapshot stats = {.size = sizeof(stats)};
@@ -90,7 +90,7 @@ static void a_forked_child_has_no_part_in_it(void **state)
     assert_true(waitpid(pid, &how, 0) == pid);
     assert_true(WIFEXITED(how));
     assert_int_equal(WEXITSTATUS(how), 0);
-    sleep_ms(SHORT_WATCHDOG_MS + 200); /* the parent is not affected: it holds, renews and releases */
+    sleep_ms(SHORT_WATCHDOG_MS + 200); /* the parent keeps renewing */
     assert_true(hf_left(held) > 0);
     must_hold(client, "forked", 1, 0);
     must_release(held);
@@ -111,7 +111,7 @@ static void *busy_thread(void *arg)
     return NULL;
 }
 
-/* At the moment of the fork other threads are anywhere inside the library, with any of its mutexes. */
+/* At the fork, other threads may be anywhere in the library and hold any of its mutexes. */
 static void a_fork_in_the_midst_of_other_threads(void **state)
 {
     (void)state;
@@ -170,7 +170,7 @@ static void storm_end(const struct sigaction *old)
     sigaction(SIGALRM, old, NULL);
 }
 
-/* B46, B60, C04: a signal a millisecond: no call fails, no wait is cut or lengthened. */
+/* With one signal per millisecond, no call fails and no wait gets shorter or longer. */
 static void b46_a_storm_of_signals_changes_nothing(void **state)
 {
     (void)state;
@@ -244,7 +244,6 @@ static void signals_are_the_program_s(void **state)
     must_close(client);
 }
 
-/* B63: dispositions stay as they are. */
 static void b63_no_signal_disposition_is_changed(void **state)
 {
     (void)state;
@@ -290,7 +289,6 @@ static int open_on_exec(void)
     return n;
 }
 
-/* B65, C06: each descriptor is closed on exec. */
 static void b65_all_descriptors_are_closed_on_exec(void **state)
 {
     (void)state;
@@ -314,7 +312,7 @@ static void b65_all_descriptors_are_closed_on_exec(void **state)
     must_close(other);
 }
 
-/* ORACLE-L: a thousand clients, one after the other, each with a lock and a wait: nothing stays open. */
+/* Opens a thousand clients one after another, each with a lock. */
 static void a_thousand_clients_leave_nothing_open(void **state)
 {
     (void)state;
@@ -349,7 +347,6 @@ static void a_thousand_clients_leave_nothing_open(void **state)
     must_close(client);
 }
 
-/* Failed opens leave nothing either. */
 static void failed_opens_leave_nothing_open(void **state)
 {
     (void)state;
@@ -365,7 +362,7 @@ static void failed_opens_leave_nothing_open(void **state)
     assert_int_equal(fds_open(), fds);
 }
 
-/* N14: no descriptors left: a clear answer, nothing half made, and all is well when there are some again. */
+/* hf_open() fails cleanly without free descriptors, and works again when there are some. */
 static void running_out_of_descriptors_is_told(void **state)
 {
     (void)state;
@@ -375,13 +372,13 @@ static void running_out_of_descriptors_is_told(void **state)
 
     while (n < 2048 && (hoard[n] = open("/dev/null", O_RDONLY | O_CLOEXEC)) >= 0)
         n++;
-    if (n == 2048) { /* a generous limit: nothing to run out of */
+    if (n == 2048) { /* the limit is too high to exhaust */
         while (n > 0)
             close(hoard[--n]);
         must_close(client);
         return;
     }
-    for (int freed = 0; freed < 12; freed++) { /* a little more each time: every place where one is made fails once */
+    for (int freed = 0; freed < 12; freed++) { /* each call that creates a descriptor fails once */
         int status = hf_open(&more, test_url, NULL, &err);
         if (status == HF_OK) {
             must_close(more);
@@ -407,7 +404,7 @@ static void running_out_of_descriptors_is_told(void **state)
     must_close(client);
 }
 
-/* Clients of one process may use different stores of one kind: the names have nothing to do with each other. */
+/* One process may use several stores of the same kind. */
 static void two_stores_are_two_worlds(void **state)
 {
     (void)state;

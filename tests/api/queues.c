@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
-/* Queues: who is next, whoever leaves before and however the one before him ends. */
+/* Fair queues: the order of service when waiters give up and when holders are broken or expire. */
 #include "suite.h"
 
-/* B23: one that gave up leaves the queue: the next one gets in at once. */
+/* A waiter that times out leaves the queue, so it does not delay the next one. */
 static void b23_a_waiter_that_timed_out_is_not_waited_for(void **state)
 {
     (void)state;
@@ -34,7 +34,7 @@ static void b23_a_waiter_that_timed_out_is_not_waited_for(void **state)
     }
 }
 
-/* R25: a fair queue is served in its order, however long the holder takes; live waiters are not taken for dead. */
+/* The waiters keep their positions even if they wait for longer than their lease. */
 static void r25_a_fair_queue_is_served_in_order(void **state)
 {
     (void)state;
@@ -51,7 +51,7 @@ static void r25_a_fair_queue_is_served_in_order(void **state)
         must_come_to(first, "r25", 1, i + 1);
         assert_int_equal(must_list(first, "r25")->of[i + 1].place, i + 1);
     }
-    sleep_ms(3 * SHORT_WATCHDOG_MS); /* three leases of the waiters */
+    sleep_ms(3 * SHORT_WATCHDOG_MS);
     must_hold(first, "r25", 1, N);
     must_release(lock);
     for (int i = 0; i < N; i++) {
@@ -72,7 +72,6 @@ static void r25_a_fair_queue_is_served_in_order(void **state)
     must_close(first);
 }
 
-/* Threads of one client are served in order, too. */
 static void a_fair_queue_of_threads_is_served_in_order(void **state)
 {
     (void)state;
@@ -98,7 +97,6 @@ static void a_fair_queue_of_threads_is_served_in_order(void **state)
     must_close(client);
 }
 
-/* B50, R23: the holder's claim is gone and nobody said so: waiters get in, in a bounded time. */
 static void r23_waiters_get_in_after_a_break(void **state)
 {
     (void)state;
@@ -126,7 +124,7 @@ static void r23_waiters_get_in_after_a_break(void **state)
     must_close(other);
 }
 
-/* R26, B50: holders that never release: each waiter gets its turn when the lease before it is over. */
+/* No holder releases. Each waiter gets the lock when the previous lease ends. */
 static void r26_every_waiter_gets_its_turn_after_an_expiry(void **state)
 {
     (void)state;

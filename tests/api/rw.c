@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* Many readers or one writer; downgrade; and the upgrade that would deadlock. */
+/* Reader/writer locks: sharing, downgrade, and the upgrade that would deadlock. */
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -69,7 +69,7 @@ static void threads_of_one_client_read_together(void **state)
     must_close(client);
 }
 
-/* R37: a reader that asks for the writer would wait for itself. */
+/* A reader that requests the write lock would wait for itself. */
 static void r37_an_upgrade_would_deadlock(void **state)
 {
     (void)state;
@@ -94,7 +94,7 @@ static void r37_an_upgrade_would_deadlock(void **state)
     must_close(client);
 }
 
-/* What became of a writer that was released before its reader. Of several servers one may hear of it a moment later. */
+/* Waits until a downgrade is visible. One of several servers may process it a moment after the others. */
 static void must_become_shared(hf_client *client, const char *name)
 {
     int64_t until_ms = now_ms() + 5000;
@@ -104,7 +104,7 @@ static void must_become_shared(hf_client *client, const char *name)
     assert_int_equal(must_list(client, name)->of[0].mode, HF_MODE_SHARED);
 }
 
-/* R35, R32: writer, reader inside, the writer goes first: nobody slips in, and the reader is renewed for long. */
+/* The owner acquires the writer, then the reader, and releases the writer first. */
 static void r35_a_downgrade_lets_nobody_in_and_is_renewed(void **state)
 {
     (void)state;
@@ -116,7 +116,7 @@ static void r35_a_downgrade_lets_nobody_in_and_is_renewed(void **state)
     must_acquire(writer, HF_NOWAIT);
     hf_grant inner = must_acquire(reader, HF_NOWAIT);
     assert_true(inner.left_ms > 0);
-    must_hold(other, "r35", 1, 0); /* one claim, no trip for the reader */
+    must_hold(other, "r35", 1, 0); /* the reader needs no claim of its own */
     acquirer_start(&queued, other_writer, 20000, 0);
     must_wait_for_waiters(other, "r35", 1);
     must_release(writer);
@@ -134,7 +134,7 @@ static void r35_a_downgrade_lets_nobody_in_and_is_renewed(void **state)
     assert_true(queued.entered_us >= left_us);
     must_hold(other, "r35", 0, 0);
 
-    must_acquire(writer, HF_NOWAIT); /* after the downgrade other readers may come in */
+    must_acquire(writer, HF_NOWAIT); /* a downgrade admits other readers */
     must_acquire(reader, HF_NOWAIT);
     assert_status(HF_BUSY, hf_acquire(other_reader, HF_NOWAIT, NULL, NULL));
     must_release(writer);
@@ -150,7 +150,6 @@ static void r35_a_downgrade_lets_nobody_in_and_is_renewed(void **state)
     must_close(other);
 }
 
-/* The reader goes first: the writer stays a writer. */
 static void a_reader_inside_a_writer_may_go_first(void **state)
 {
     (void)state;
@@ -175,7 +174,7 @@ static void a_reader_inside_a_writer_may_go_first(void **state)
     must_close(other);
 }
 
-/* After a downgrade the owner is a reader: asking for the writer again would deadlock. */
+/* After a downgrade, requesting the write lock again would deadlock. */
 static void a_downgraded_owner_is_a_reader(void **state)
 {
     (void)state;
@@ -200,7 +199,6 @@ static void a_downgraded_owner_is_a_reader(void **state)
     must_close(client);
 }
 
-/* R32: a reader with a short lease does not shorten what the other readers have. */
 static void r32_a_short_reader_cuts_nobody_s_lease(void **state)
 {
     (void)state;
@@ -228,7 +226,6 @@ static void r32_a_short_reader_cuts_nobody_s_lease(void **state)
     must_close(c);
 }
 
-/* R34: a dead reader is not kept alive by a live one's renewals. */
 static void r34_a_live_reader_renews_no_dead_one(void **state)
 {
     (void)state;
@@ -254,7 +251,7 @@ static void r34_a_live_reader_renews_no_dead_one(void **state)
     must_close(c);
 }
 
-/* R38: what hf_left and the grant's level say in all states of one owner. */
+/* Checks hf_left() and the grant's level in each state. */
 static void r38_states_of_one_owner(void **state)
 {
     (void)state;
@@ -306,7 +303,7 @@ static void *stream_run(void *arg)
     return NULL;
 }
 
-/* Readers come and go so that there is nearly always one inside: the writer gets its turn all the same. */
+/* The readers overlap, so that the read lock is almost always held. */
 static void a_waiting_writer_is_not_starved(void **state)
 {
     (void)state;
@@ -342,10 +339,10 @@ static void a_waiting_writer_is_not_starved(void **state)
     must_close(client);
 }
 
-/* B75e: random readers and writers of many clients; in the end a writer excludes, and all have finished. */
+/* One of many clients that read and write at random. */
 typedef struct crowd {
     uint64_t seed;
-    int     *readers, *writers; /* atomic: how many are inside */
+    int     *readers, *writers; /* atomic: the number of holders */
     int     *bad;
 } crowd;
 

@@ -12,7 +12,7 @@ static hf_lock *must_all(hf_lock *const members[], size_t count)
     return lock;
 }
 
-/* A member that the owner has already is taken once more, and stays when the set goes. */
+/* A member that the owner already holds is re-entered, and stays held when the set is released. */
 static void a_member_that_one_has_is_re_entered(void **state)
 {
     (void)state;
@@ -27,7 +27,7 @@ static void a_member_that_one_has_is_re_entered(void **state)
     must_hold(client, NULL, 1, 0);
     assert_true(hf_fence(members[1]) == grant.fence);
     must_release(members[1]);
-    must_acquire(all, HF_NOWAIT); /* the set itself, twice */
+    must_acquire(all, HF_NOWAIT); /* the set itself can be re-entered */
     must_acquire(all, HF_NOWAIT);
     must_release(all);
     assert_true(hf_left(all) > 0);
@@ -39,7 +39,7 @@ static void a_member_that_one_has_is_re_entered(void **state)
     must_close(client);
 }
 
-/* A set that could never be had does not wait for itself for ever. */
+/* A set whose members exclude each other does not wait for itself forever. */
 static void a_set_that_excludes_itself_is_answered(void **state)
 {
     (void)state;
@@ -72,7 +72,7 @@ static void freeing_a_set_releases_its_members(void **state)
     hf_lock   *members[2] = {must_mutex(client, "freed/1", NULL), must_mutex(client, "freed/2", NULL)};
     hf_lock   *all = must_all(members, 2);
 
-    must_acquire(members[0], HF_NOWAIT); /* a level of its own, which stays */
+    must_acquire(members[0], HF_NOWAIT); /* this level does not belong to the set */
     must_acquire(all, HF_NOWAIT);
     must_acquire(all, HF_NOWAIT);
     hf_free(all);
@@ -82,7 +82,7 @@ static void freeing_a_set_releases_its_members(void **state)
     must_release(members[0]);
     assert_status(HF_NOT_OWNER, hf_release(members[0], NULL));
     must_hold(client, NULL, 0, 0);
-    all = must_all(members, 2); /* what was released is not released once more */
+    all = must_all(members, 2); /* freeing a released set releases nothing */
     must_acquire(all, HF_NOWAIT);
     must_release(all);
     must_acquire(members[0], HF_NOWAIT);
@@ -104,7 +104,7 @@ static void a_member_that_would_wait_for_itself_is_refused(void **state)
     assert_status(HF_EINVALID, hf_all(&all, (hf_lock *[]){handle, mine, handle}, 3, NULL, NULL));
     assert_null(all);
     assert_status(HF_EINVALID, hf_all(&all, (hf_lock *[]){permit, permit}, 2, NULL, NULL));
-    all = must_all((hf_lock *[]){mine, handle, mine}, 3); /* a thread takes its own once more */
+    all = must_all((hf_lock *[]){mine, handle, mine}, 3); /* a thread-owned member is re-entered */
     must_acquire(all, HF_NOWAIT);
     must_release(all);
     must_hold(client, NULL, 0, 0);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* Many threads and many rounds: nothing is lost, nobody starves, nothing stays behind. */
+/* Many threads and many rounds: no update is lost, no thread starves, and no claim is left. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -11,7 +11,7 @@ typedef struct soak {
     hf_lock   *lock;
     int64_t    until_ms;
     int        rounds;
-    int64_t    counter; /* guarded by the lock alone */
+    int64_t    counter; /* protected only by the lock under test */
     int64_t    done;    /* atomic */
     int        errors;  /* atomic */
     int        last_error;
@@ -81,7 +81,7 @@ static void soak_run(soak *s, void *(*run)(void *), int threads)
         if (done != last)
             changed_ms = now_ms();
         last = done;
-        assert_true(now_ms() - changed_ms < 10000); /* it goes on all the time */
+        assert_true(now_ms() - changed_ms < 10000); /* progress never stops */
     }
     for (int i = 0; i < threads; i++)
         pthread_join(all[i], NULL);
@@ -94,7 +94,7 @@ static void soak_run(soak *s, void *(*run)(void *), int threads)
     assert_int_equal(s->done, (int64_t)threads * s->rounds);
 }
 
-/* R31: freezes were seen with 300 to 500 threads. */
+/* Other lock libraries have frozen with 300 to 500 threads. */
 static void r31_500_threads_on_one_name(void **state)
 {
     (void)state;
@@ -119,7 +119,7 @@ static void r31_fair_threads_on_one_name(void **state)
     must_close(client);
 }
 
-/* R04: 16 threads in a tight loop, each with a handle of its own. */
+/* Each thread has its own handle. */
 static void r04_a_tight_loop_of_16_threads(void **state)
 {
     (void)state;
@@ -158,7 +158,7 @@ static void *play(void *arg)
     return NULL;
 }
 
-/* R19, B48: two clients hand one fair name to and fro: no hand-over is missed. */
+/* Two clients pass one fair lock back and forth. */
 static void r19_no_hand_over_is_missed(void **state)
 {
     (void)state;
@@ -185,7 +185,7 @@ static void r19_no_hand_over_is_missed(void **state)
     }
 }
 
-/* B73: eight clients on four names that the store has never seen. */
+/* Eight clients compete for four names that the store has never seen. */
 typedef struct fresh {
     soak counters[4];
     int  index;
@@ -234,7 +234,7 @@ static void b73_many_clients_on_fresh_names(void **state)
     must_close(client);
 }
 
-/* R08: exclusion under all combinations of waits and leases: for a while, and so often. */
+/* The threads run for a fixed time, and until they have had more than this many grants. */
 #define R08_ENTERED 50
 
 typedef struct mix {

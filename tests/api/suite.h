@@ -1,9 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * The public interface over every store: groups of tests that know nothing but <holdfast.h> and a URL. main.c runs the
- * groups that it is told over the store that it is told; CMakeLists.txt stamps them out, store by store.
- *
- * A test named bNN_ or rNN_ proves that a kind of fault that users of other lock libraries met is not possible here.
+ * Tests of the public interface, for every store. The cases use only <holdfast.h> and a URL. main.c runs groups of
+ * cases on one store, and CMakeLists.txt pairs groups with stores.
  */
 #ifndef HF_TESTS_API_SUITE_H
 #define HF_TESTS_API_SUITE_H
@@ -23,10 +21,10 @@ extern const api_group group_names;     /* names of locks */
 extern const api_group group_basic;     /* one lock, one owner after the other */
 extern const api_group group_owners;    /* threads and handles as owners */
 extern const api_group group_leases;    /* leases, renewal, bounds */
-extern const api_group group_loss;      /* grants that end unasked */
+extern const api_group group_loss;      /* lost grants */
 extern const api_group group_callbacks; /* the lost callback */
-extern const api_group group_waiting;   /* waits, cancelling, what they cost */
-extern const api_group group_queues;    /* who is next */
+extern const api_group group_waiting;   /* waits, their cost, and cancelling */
+extern const api_group group_queues;    /* order of service */
 extern const api_group group_lines;     /* many waiters of one client */
 extern const api_group group_soak;      /* many threads, many rounds */
 extern const api_group group_rw;        /* readers and writers */

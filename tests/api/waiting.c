@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* Waits: how they begin and end, what they cost, and that nothing stays behind of one that was given up. */
+/* Waits: how they end, what they cost, and that an abandoned wait leaves nothing behind. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -25,7 +25,7 @@ static void a_wait_is_cancelled(void **state)
         assert_int_equal(a[i].err.status, HF_CANCELLED);
     }
     assert_true(now_us() - from_us < 2000000);
-    must_come_to(client, "cancel", 1, 0); /* nobody stays in the queue */
+    must_come_to(client, "cancel", 1, 0); /* no waiter stays in the queue */
     must_release(lock);
     must_acquire(second, HF_NOWAIT); /* the handle is usable */
     must_release(second);
@@ -45,7 +45,7 @@ static void a_cancel_before_the_wait_ends_the_next_one(void **state)
     must_acquire(lock, HF_NOWAIT);
     assert_status(HF_OK, hf_cancel(second));
     assert_status(HF_CANCELLED, hf_acquire(second, HF_FOREVER, NULL, NULL));
-    assert_status(HF_BUSY, hf_acquire(second, 20, NULL, NULL)); /* that one alone */
+    assert_status(HF_BUSY, hf_acquire(second, 20, NULL, NULL)); /* only one wait is cancelled */
     must_come_to(client, "before", 1, 0);
     must_release(lock);
     hf_free(lock);
@@ -54,7 +54,6 @@ static void a_cancel_before_the_wait_ends_the_next_one(void **state)
     must_close(other);
 }
 
-/* Others that wait through another handle are not cancelled. */
 static void a_cancel_concerns_one_handle(void **state)
 {
     (void)state;
@@ -81,7 +80,7 @@ static void a_cancel_concerns_one_handle(void **state)
     must_close(client);
 }
 
-/* R10, R22: a cancel that comes at any moment of an acquire ends in one of two ways, and nothing is left behind. */
+/* The cancel comes at a random moment. The acquire either returns a grant or leaves no claim. */
 static void r10_r22_a_cancelled_acquire_is_yours_or_not_at_all(void **state)
 {
     (void)state;
@@ -109,7 +108,7 @@ static void r10_r22_a_cancelled_acquire_is_yours_or_not_at_all(void **state)
             must_come_to(client, "r22", 0, 0);
             cancelled++;
         }
-        /* Its thread is gone with the grant; a new handle has no leftovers of it, and no cancel that is kept. */
+        /* A new handle has neither the ended thread's grant nor a pending cancel. */
         hf_free(second);
         second = must_mutex(other, "r22", HF_OPTIONS(.fair = true));
     }
@@ -149,7 +148,7 @@ static void closing_ends_the_waits(void **state)
 
 typedef struct user {
     hf_lock *lock;
-    int      odd; /* an answer that the header does not allow */
+    int      odd; /* a status that the header does not allow */
 } user;
 
 static void *use_until_closed(void *arg)
@@ -169,7 +168,7 @@ static void *use_until_closed(void *arg)
     }
 }
 
-/* Whatever the other threads are in the middle of: they all come to know, nobody hangs, nothing stays held. */
+/* Every thread that uses the client gets HF_ECLOSED. No thread hangs, and no claim is left. */
 static void closing_in_the_midst_of_use(void **state)
 {
     (void)state;
@@ -199,7 +198,7 @@ static void closing_in_the_midst_of_use(void **state)
     must_close(watcher);
 }
 
-/* Figures of a client whose waiters have all come to rest: what they asked last is answered. */
+/* Reads the client's stats once its waiters have stopped sending attempts. */
 static void stats_at_rest(hf_client *client, hf_snapshot *now)
 {
     uint64_t attempts;
@@ -213,7 +212,7 @@ static void stats_at_rest(hf_client *client, hf_snapshot *now)
     } while (now->attempts != attempts && ++looks < 30);
 }
 
-/* B18, R55: a waiter costs nothing: no processor time, no questions to the store. */
+/* A waiter uses almost no processor time and sends almost no requests. */
 static void b18_r55_a_waiter_costs_next_to_nothing(void **state)
 {
     (void)state;
@@ -233,7 +232,7 @@ static void b18_r55_a_waiter_costs_next_to_nothing(void **state)
     hf_stats(other, &after);
     assert_true(after.attempts - before.attempts <= 8);
     assert_int_equal(after.waiting, 8);
-    assert_true(cpu < 100000); /* 5 % would be polling */
+    assert_true(cpu < 100000); /* 5 % of a processor would mean polling */
     must_release(lock);
     for (int i = 0; i < 8; i++) {
         acquirer_join(&a[i]);
@@ -247,7 +246,6 @@ static void b18_r55_a_waiter_costs_next_to_nothing(void **state)
     must_close(other);
 }
 
-/* B50: a holder that never says that it is gone: the wait ends with its lease. */
 static void b50_an_endless_wait_ends_with_the_holder_s_lease(void **state)
 {
     (void)state;
@@ -267,7 +265,7 @@ static void b50_an_endless_wait_ends_with_the_holder_s_lease(void **state)
     must_close(other);
 }
 
-/* B48: the release comes at any moment of the way from the refusal to the sleep: it is not missed. */
+/* The release comes at a random moment between the waiter's refusal and its sleep. */
 static void b48_a_release_on_the_way_to_sleep_is_not_missed(void **state)
 {
     (void)state;
@@ -285,7 +283,7 @@ static void b48_a_release_on_the_way_to_sleep_is_not_missed(void **state)
         acquirer_join(&a);
         assert_status(HF_OK, a.status);
         assert_status(HF_OK, a.released);
-        assert_true(a.entered_us - freed_us < 5000000); /* a third of the lease: it was missed */
+        assert_true(a.entered_us - freed_us < 5000000);
     }
     must_hold(client, "b48", 0, 0);
     hf_free(lock);
@@ -294,7 +292,7 @@ static void b48_a_release_on_the_way_to_sleep_is_not_missed(void **state)
     must_close(other);
 }
 
-/* R20, B51: many names waited for at once, each wait given up in another way: no descriptor or thread stays. */
+/* Counts completions by status: granted, busy, cancelled, other. */
 static void done_count(hf_lock *lock, int status, const hf_grant *grant, const hf_error *err, void *arg)
 {
     (void)lock;
@@ -345,7 +343,7 @@ static void r20_many_names_waited_for_at_once(void **state)
         hf_free(held[i]);
     }
     must_come_to(client, NULL, 0, 0);
-    assert_true(fds_open() <= fds + (store_is("mysql:") ? 24 : 8)); /* mysql: eight listen, with a session each */
+    assert_true(fds_open() <= fds + (store_is("mysql:") ? 24 : 8)); /* MySQL has eight listeners, each with a session */
     assert_true(threads_running() <= threads + (store_is("mysql:") ? 24 : 8));
     free(held);
     free(waits);
@@ -353,7 +351,7 @@ static void r20_many_names_waited_for_at_once(void **state)
     must_close(other);
 }
 
-/* B51: waits that end by success, by time and by a cancel: all is as it was before. */
+/* Waits end by a grant, a timeout or a cancel. None of them leaks a descriptor, a thread or a claim. */
 static void b51_waits_leave_nothing_behind(void **state)
 {
     (void)state;
@@ -383,8 +381,9 @@ static void b51_waits_leave_nothing_behind(void **state)
             threads = threads_running();
         }
     }
-    assert_true(fds_open() <= fds + (store_is("mysql:") || store_is("postgresql:") ? 16 : 0)); /* its few connections */
-    assert_true(threads_running() <= threads + 1); /* a joined thread's entry may linger for an instant */
+    /* a database client's pool may still grow */
+    assert_true(fds_open() <= fds + (store_is("mysql:") || store_is("postgresql:") ? 16 : 0));
+    assert_true(threads_running() <= threads + 1);
     must_hold(client, "b51", 0, 0);
     hf_free(lock);
     hf_free(second);
