@@ -1,7 +1,7 @@
 # The public interface over every store: one program, and each of its groups once for each store.
-set(groups input names basic owners leases loss callbacks waiting queues lines soak rw permits all sets loop process children
+set(groups input names basic owners leases loss callbacks waiting queues lines soak rw permits all loop process children
            operator)
-set(sources main.c)
+set(sources main.c support.c)
 foreach(group ${groups})
   list(APPEND sources ${group}.c)
 endforeach()
@@ -21,9 +21,9 @@ endforeach()
 
 # A database server is heavy: one for many groups, and the groups in which the store has a part; what takes long and
 # is hardly the store's, on one of the two. All of them by hand: with_db mysql test_api {}
-set(mysql_1 basic rw permits input names sets soak)
+set(mysql_1 basic rw permits input names soak)
 set(mysql_2 loss waiting queues all children operator)
-set(postgresql_1 leases rw permits input names sets)
+set(postgresql_1 leases rw permits input names)
 set(postgresql_2 basic loss waiting queues all operator loop soak)
 if(HF_SANITIZE)
   list(REMOVE_ITEM mysql_2 children)

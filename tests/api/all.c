@@ -19,7 +19,7 @@ static hf_lock *must_all(hf_lock *const members[], size_t count)
 static void r49_free_members_are_had_without_a_wait(void **state)
 {
     (void)state;
-    hf_client *client = must_open();
+    hf_client *client = open_client();
     hf_lock   *members[4];
 
     members[0] = must_mutex(client, "r49/mutex", NULL);
@@ -50,7 +50,7 @@ static void r49_free_members_are_had_without_a_wait(void **state)
 static void one_busy_member_keeps_all_from_being_held(void **state)
 {
     (void)state;
-    hf_client *client = must_open(), *other = must_open();
+    hf_client *client = open_client(), *other = open_client();
     hf_lock   *members[3] = {must_mutex(client, "busy/1", NULL), must_mutex(client, "busy/2", NULL),
                              must_mutex(client, "busy/3", NULL)};
     hf_lock   *all = must_all(members, 3), *taken = must_mutex(other, "busy/2", NULL);
@@ -65,7 +65,7 @@ static void one_busy_member_keeps_all_from_being_held(void **state)
     must_come_to(other, NULL, 1, 0);
     for (int i = 0; i < 3; i++)
         assert_int_equal(hf_left(members[i]), 0);
-    acquirer_start(&a, all, 20000, 0);
+    acquirer_start(&a, all, WAIT_MS, 0);
     must_wait_for_waiters(client, "busy/2", 1);
     sleep_ms(100);
     must_release(taken);
@@ -85,18 +85,18 @@ static void one_busy_member_keeps_all_from_being_held(void **state)
 static void while_it_waits_it_holds_no_member(void **state)
 {
     (void)state;
-    hf_client *client = must_open(), *other = must_open();
+    hf_client *client = open_client(), *other = open_client();
     hf_lock   *members[2] = {must_mutex(client, "hold/1", NULL), must_mutex(client, "hold/2", NULL)};
     hf_lock   *all = must_all(members, 2);
     hf_lock   *first = must_mutex(other, "hold/1", NULL), *taken = must_mutex(other, "hold/2", NULL);
     acquirer   a;
 
     must_acquire(taken, HF_NOWAIT);
-    acquirer_start(&a, all, 20000, 0);
+    acquirer_start(&a, all, HF_FOREVER, 0);
     must_wait_for_waiters(client, "hold/2", 1);
     sleep_ms(100);
     for (int i = 0; i < 20; i++) {
-        must_acquire(first, 2000);
+        must_acquire(first, PROMPT_MS);
         must_release(first);
     }
     must_release(taken);
@@ -135,7 +135,7 @@ static void *crossing_run(void *arg)
     if (hf_all(&all, members, 2, NULL, NULL) != HF_OK)
         return thread_error("hf_all");
     while (now_ms() < c->until_ms || c->rounds < CROSSED) {
-        int status = hf_acquire(all, 20000, NULL, NULL);
+        int status = hf_acquire(all, WAIT_MS, NULL, NULL);
         if (status != HF_OK) {
             c->bad++;
             fprintf(stderr, "crossing: %s\n", hf_status_name(status));
@@ -162,7 +162,7 @@ static void two_orders_do_not_deadlock(void **state)
     (void)state;
     enum { N = 8 };
     int        inside[2] = {0}, rounds = 0;
-    hf_client *client = must_open(), *other = must_open();
+    hf_client *client = open_client(), *other = open_client();
     crossing   c[N];
     pthread_t  threads[N];
 
@@ -187,7 +187,7 @@ static void two_orders_do_not_deadlock(void **state)
 static void r50_a_cancel_leaves_no_member_behind(void **state)
 {
     (void)state;
-    hf_client *client = must_open(), *other = must_open();
+    hf_client *client = open_client(), *other = open_client();
     hf_lock   *members[3] = {must_mutex(client, "r50/1", NULL), must_mutex(client, "r50/2", NULL),
                              must_mutex(client, "r50/3", NULL)};
     hf_lock   *taken = must_mutex(other, "r50/3", NULL);
@@ -223,7 +223,7 @@ static void r50_a_cancel_leaves_no_member_behind(void **state)
 static void members_of_several_clients(void **state)
 {
     (void)state;
-    hf_client *client = must_open(), *other = must_open();
+    hf_client *client = open_client(), *other = open_client();
     hf_lock   *members[2] = {must_mutex(client, "two/1", NULL), must_mutex(other, "two/2", NULL)};
     hf_lock   *all = must_all(members, 2);
 
@@ -241,7 +241,7 @@ static void members_of_several_clients(void **state)
 static void a_conflict_in_one_member_leaves_none_held(void **state)
 {
     (void)state;
-    hf_client *client = must_open(), *other = must_open();
+    hf_client *client = open_client(), *other = open_client();
     hf_lock   *members[2] = {must_mutex(client, "kind/1", NULL), must_mutex(client, "kind/2", NULL)};
     hf_lock   *all = must_all(members, 2), *permit = must_semaphore(other, "kind/2", 2, NULL);
 
@@ -268,16 +268,14 @@ static void the_loss_of_a_member_is_told(void **state)
 {
     (void)state;
     int        lost = 0;
-    hf_client *client = must_open_with(SHORT_WATCHDOG), *other = must_open();
+    hf_client *client = must_open_with(SHORT_WATCHDOG), *other = open_client();
     hf_options told = {.size = sizeof(told), .lost = count_loss, .lost_arg = &lost};
     hf_lock   *members[2] = {must_mutex(client, "lost/1", &told), must_mutex(client, "lost/2", &told)};
     hf_lock   *all = must_all(members, 2);
 
     must_acquire(all, HF_NOWAIT);
     assert_status(HF_OK, hf_break(other, "lost/2", NULL, NULL, NULL));
-    int64_t until_ms = now_ms() + 5000;
-    while (__atomic_load_n(&lost, __ATOMIC_ACQUIRE) == 0 && now_ms() < until_ms)
-        sleep_ms(2);
+    WAIT_UNTIL(__atomic_load_n(&lost, __ATOMIC_ACQUIRE) > 0);
     assert_int_equal(lost, 1);
     assert_int_equal(hf_left(all), 0);
     assert_status(HF_LOST, hf_release(all, NULL));
@@ -306,7 +304,7 @@ static void all_has_no_non_blocking_form(void **state)
 {
     (void)state;
     int        calls = 0;
-    hf_client *client = must_open();
+    hf_client *client = open_client();
     hf_lock   *member = must_mutex(client, "block", NULL), *all = must_all(&member, 1);
 
     assert_status(HF_EUNSUPPORTED, hf_acquire_start(all, HF_NOWAIT, done_never, &calls));
@@ -324,7 +322,7 @@ static void a_cancel_ends_every_wait(void **state)
 {
     (void)state;
     enum { N = 8 };
-    hf_client *client = must_open(), *other = must_open();
+    hf_client *client = open_client(), *other = open_client();
     hf_lock   *members[2] = {must_mutex(client, "every/1", NULL), must_mutex(client, "every/2", NULL)};
     hf_lock   *all = must_all(members, 2), *taken = must_mutex(other, "every/2", NULL);
     acquirer   a[N];
@@ -332,8 +330,7 @@ static void a_cancel_ends_every_wait(void **state)
     must_acquire(taken, HF_NOWAIT);
     for (int i = 0; i < N; i++)
         acquirer_start(&a[i], all, 30000, 0);
-    must_wait_for_waiters(client, "every/2", 1);
-    sleep_ms(300); /* the others are on their way at least */
+    must_wait_for_waiters(client, "every/2", N);
     int64_t from_ms = now_ms();
     assert_status(HF_OK, hf_cancel(all));
     for (int i = 0; i < N; i++) {
@@ -363,7 +360,7 @@ static void *release_soon(void *arg)
 static void rounds_that_were_refused_leave_no_error(void **state)
 {
     (void)state;
-    hf_client *client = must_open(), *other = must_open();
+    hf_client *client = open_client(), *other = open_client();
     hf_lock   *members[2] = {must_mutex(client, "round/1", NULL), must_mutex(client, "round/2", NULL)};
     hf_lock   *all = must_all(members, 2);
     hf_lock   *taken = must_mutex(other, "round/2", HF_OPTIONS(.owner = HF_OWNER_HANDLE));
@@ -375,7 +372,7 @@ static void rounds_that_were_refused_leave_no_error(void **state)
     memcpy(&err, &untouched, sizeof(err));
     must_acquire(taken, HF_NOWAIT);
     assert_int_equal(pthread_create(&thread, NULL, release_soon, taken), 0);
-    assert_status(HF_OK, hf_acquire(all, 20000, NULL, &err));
+    assert_status(HF_OK, hf_acquire(all, WAIT_MS, NULL, &err));
     pthread_join(thread, &failed);
     assert_null(failed);
     assert_memory_equal(&err, &untouched, sizeof(err));
@@ -387,6 +384,109 @@ static void rounds_that_were_refused_leave_no_error(void **state)
     hf_free(members[1]);
     must_close(client);
     must_close(other);
+}
+
+/* A member that the owner already holds is re-entered, and stays held when the set is released. */
+static void a_member_that_one_has_is_re_entered(void **state)
+{
+    (void)state;
+    hf_client *client = open_client();
+    hf_lock   *members[2] = {must_mutex(client, "have/1", NULL), must_mutex(client, "have/2", NULL)};
+    hf_lock   *all = must_all(members, 2);
+
+    hf_grant grant = must_acquire(members[1], HF_NOWAIT);
+    must_acquire(all, HF_NOWAIT);
+    must_hold(client, NULL, 2, 0);
+    must_release(all);
+    must_hold(client, NULL, 1, 0);
+    assert_true(hf_fence(members[1]) == grant.fence);
+    must_release(members[1]);
+    must_acquire(all, HF_NOWAIT); /* the set itself can be re-entered */
+    must_acquire(all, HF_NOWAIT);
+    must_release(all);
+    assert_true(hf_left(all) > 0);
+    must_release(all);
+    must_hold(client, NULL, 0, 0);
+    hf_free(all);
+    hf_free(members[0]);
+    hf_free(members[1]);
+    must_close(client);
+}
+
+/* A set whose members exclude each other does not wait for itself forever. */
+static void a_set_that_excludes_itself_is_answered(void **state)
+{
+    (void)state;
+    hf_client *client = open_client();
+    hf_lock   *reader = must_reader(client, "self", NULL), *writer = must_writer(client, "self", NULL);
+    hf_lock   *permit = must_semaphore(client, "self/permit", 1, NULL), *all;
+
+    all = must_all((hf_lock *[]){reader, writer}, 2);
+    assert_status(HF_WOULD_DEADLOCK, hf_acquire(all, 1000, NULL, NULL));
+    must_come_to(client, NULL, 0, 0);
+    hf_free(all);
+    if (hf_all(&all, (hf_lock *[]){permit, permit}, 2, NULL, NULL) == HF_OK) {
+        int64_t from_us = now_us();
+        int     status = hf_acquire(all, 300, NULL, NULL);
+        assert_true(status == HF_BUSY || status == HF_WOULD_DEADLOCK || status == HF_EINVALID);
+        assert_true(now_us() - from_us < PROMPT_US);
+        hf_free(all);
+    }
+    must_come_to(client, NULL, 0, 0);
+    hf_free(reader);
+    hf_free(writer);
+    hf_free(permit);
+    must_close(client);
+}
+
+static void freeing_a_set_releases_its_members(void **state)
+{
+    (void)state;
+    hf_client *client = open_client();
+    hf_lock   *members[2] = {must_mutex(client, "freed/1", NULL), must_mutex(client, "freed/2", NULL)};
+    hf_lock   *all = must_all(members, 2);
+
+    must_acquire(members[0], HF_NOWAIT); /* this level does not belong to the set */
+    must_acquire(all, HF_NOWAIT);
+    must_acquire(all, HF_NOWAIT);
+    hf_free(all);
+    assert_true(hf_left(members[0]) > 0);
+    assert_int_equal(hf_left(members[1]), 0);
+    must_hold(client, NULL, 1, 0);
+    must_release(members[0]);
+    assert_status(HF_NOT_OWNER, hf_release(members[0], NULL));
+    must_hold(client, NULL, 0, 0);
+    all = must_all(members, 2); /* freeing a released set releases nothing */
+    must_acquire(all, HF_NOWAIT);
+    must_release(all);
+    must_acquire(members[0], HF_NOWAIT);
+    hf_free(all);
+    must_hold(client, NULL, 1, 0);
+    must_release(members[0]);
+    hf_free(members[0]);
+    hf_free(members[1]);
+    must_close(client);
+}
+
+static void a_member_that_would_wait_for_itself_is_refused(void **state)
+{
+    (void)state;
+    hf_client *client = open_client();
+    hf_lock   *handle = must_mutex(client, "twice/1", HF_OPTIONS(.owner = HF_OWNER_HANDLE));
+    hf_lock   *permit = must_semaphore(client, "twice/2", 5, NULL), *mine = must_mutex(client, "twice/3", NULL), *all;
+
+    assert_status(HF_EINVALID, hf_all(&all, (hf_lock *[]){handle, mine, handle}, 3, NULL, NULL));
+    assert_null(all);
+    assert_status(HF_EINVALID, hf_all(&all, (hf_lock *[]){permit, permit}, 2, NULL, NULL));
+    all = must_all((hf_lock *[]){mine, handle, mine}, 3); /* a thread-owned member is re-entered */
+    must_acquire(all, HF_NOWAIT);
+    must_release(all);
+    must_hold(client, NULL, 0, 0);
+    hf_free(all);
+    hf_free(handle);
+    hf_free(permit);
+    hf_free(mine);
+    must_close(client);
 }
 
 static const struct CMUnitTest tests[] = {
@@ -401,5 +501,9 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(all_has_no_non_blocking_form),
     cmocka_unit_test(a_cancel_ends_every_wait),
     cmocka_unit_test(rounds_that_were_refused_leave_no_error),
+    cmocka_unit_test(a_member_that_one_has_is_re_entered),
+    cmocka_unit_test(a_set_that_excludes_itself_is_answered),
+    cmocka_unit_test(freeing_a_set_releases_its_members),
+    cmocka_unit_test(a_member_that_would_wait_for_itself_is_refused),
 };
 API_GROUP(group_all, "all", tests);

@@ -8,7 +8,7 @@
 static void a_free_lock_is_granted_and_given_back(void **state)
 {
     (void)state;
-    hf_client *client = must_open();
+    hf_client *client = open_client();
     hf_lock   *lock = must_mutex(client, "basic", NULL);
 
     assert_int_equal(hf_left(lock), 0);
@@ -39,7 +39,7 @@ static void a_free_lock_is_granted_and_given_back(void **state)
 static void an_error_is_written_on_failure_only(void **state)
 {
     (void)state;
-    hf_client *client = must_open();
+    hf_client *client = open_client();
     hf_lock   *lock = must_mutex(client, "error", NULL);
     hf_error   err, before;
 
@@ -57,8 +57,8 @@ static void an_error_is_written_on_failure_only(void **state)
 static void busy_names_the_holder(void **state)
 {
     (void)state;
-    hf_client *client = must_open_with(HF_CLIENT_OPTIONS(.note = "night report"));
-    hf_client *other = must_open();
+    hf_client *client = must_open_with(CLIENT_OPTIONS(.note = "night report"));
+    hf_client *other = open_client();
     hf_lock   *lock = must_mutex(client, "busy", NULL), *second = must_mutex(other, "busy", NULL);
     hf_error   err;
     char       host[64] = "";
@@ -84,13 +84,13 @@ static void busy_names_the_holder(void **state)
 static void b01_busy_means_that_nothing_is_held(void **state)
 {
     (void)state;
-    hf_client *client = must_open(), *other = must_open();
+    hf_client *client = open_client(), *other = open_client();
     hf_lock   *lock = must_mutex(client, "body", NULL), *second = must_mutex(other, "body", NULL);
 
     must_acquire(lock, HF_NOWAIT);
     int64_t from_ms = now_ms();
     assert_status(HF_BUSY, hf_acquire(second, 300, NULL, NULL));
-    assert_in_range(now_ms() - from_ms, 290, 3000);
+    assert_in_range(now_ms() - from_ms, 290, PROMPT_MS);
     assert_int_equal(hf_left(second), 0);
     assert_int_equal(hf_fence(second), 0);
     assert_status(HF_NOT_OWNER, hf_release(second, NULL));
@@ -106,14 +106,19 @@ static void b01_busy_means_that_nothing_is_held(void **state)
 static void nowait_does_not_wait(void **state)
 {
     (void)state;
-    hf_client *client = must_open(), *other = must_open();
+    hf_client *client = open_client(), *other = open_client();
     hf_lock   *lock = must_mutex(client, "nowait", NULL), *second = must_mutex(other, "nowait", NULL);
 
     must_acquire(lock, HF_NOWAIT);
-    int64_t from_ms = now_ms();
-    for (int i = 0; i < 50; i++)
+    int64_t fastest_ms = INT64_MAX;
+    for (int i = 0; i < 50; i++) {
+        int64_t from_ms = now_ms();
         assert_status(HF_BUSY, hf_acquire(second, HF_NOWAIT, NULL, NULL));
-    assert_true(now_ms() - from_ms < 2500); /* 50 ms each would be waiting */
+        int64_t took_ms = now_ms() - from_ms;
+        fastest_ms = took_ms < fastest_ms ? took_ms : fastest_ms;
+    }
+    assert_true(fastest_ms < 50); /* a wait would slow down every call, a busy machine only some */
+    assert_int_equal(stats_of(other).attempts, 50);
     must_hold(client, "nowait", 1, 0);
     must_release(lock);
     hf_free(lock);
@@ -125,7 +130,7 @@ static void nowait_does_not_wait(void **state)
 static void a_waiter_gets_it_when_it_comes_free(void **state)
 {
     (void)state;
-    hf_client *client = must_open(), *other = must_open();
+    hf_client *client = open_client(), *other = open_client();
     hf_lock   *lock = must_mutex(client, "wait", NULL), *second = must_mutex(other, "wait", NULL);
     acquirer   a;
 
@@ -137,7 +142,7 @@ static void a_waiter_gets_it_when_it_comes_free(void **state)
     acquirer_join(&a);
     assert_status(HF_OK, a.status);
     assert_status(HF_OK, a.released);
-    assert_true(a.entered_us - freed_us < 5000000);
+    assert_true(a.entered_us - freed_us < PROMPT_US);
     assert_true(a.grant.fence > first.fence);
     assert_true(a.grant.waited_us > 0);
     must_hold(client, "wait", 0, 0);
@@ -150,7 +155,7 @@ static void a_waiter_gets_it_when_it_comes_free(void **state)
 static void fences_rise_with_each_grant(void **state)
 {
     (void)state;
-    hf_client *clients[2] = {must_open(), must_open()};
+    hf_client *clients[2] = {open_client(), open_client()};
     hf_lock   *locks[2];
     int64_t    last = 0;
 
@@ -175,7 +180,7 @@ static void a_fence_outlives_the_clients(void **state)
     int64_t last = 0;
 
     for (int i = 0; i < 5; i++) {
-        hf_client *client = must_open();
+        hf_client *client = open_client();
         hf_lock   *lock = must_mutex(client, "outlives", NULL);
         hf_grant   grant = must_acquire(lock, HF_NOWAIT);
         assert_true(grant.fence > last);
@@ -189,7 +194,7 @@ static void a_fence_outlives_the_clients(void **state)
 static void r04_a_release_right_after_an_acquire_is_never_refused(void **state)
 {
     (void)state;
-    hf_client *client = must_open();
+    hf_client *client = open_client();
     hf_lock   *lock = must_mutex(client, "tight", NULL);
     int64_t    until_ms = now_ms() + 20000; /* a busy machine makes fewer rounds */
 
@@ -207,7 +212,7 @@ static void r04_a_release_right_after_an_acquire_is_never_refused(void **state)
 static void freeing_a_handle_releases_it(void **state)
 {
     (void)state;
-    hf_client *client = must_open();
+    hf_client *client = open_client();
     hf_lock   *lock = must_mutex(client, "freed", NULL);
 
     must_acquire(lock, HF_NOWAIT);
@@ -220,7 +225,7 @@ static void freeing_a_handle_releases_it(void **state)
 static void closing_a_client_releases_what_it_holds(void **state)
 {
     (void)state;
-    hf_client *client = must_open(), *other = must_open();
+    hf_client *client = open_client(), *other = open_client();
     hf_lock   *locks[3] = {must_mutex(client, "closed/1", NULL), must_writer(client, "closed/2", NULL),
                            must_semaphore(client, "closed/3", 4, NULL)};
     hf_error   err;
@@ -244,7 +249,7 @@ static void closing_a_client_releases_what_it_holds(void **state)
 static void a_client_knows_its_url(void **state)
 {
     (void)state;
-    hf_client *client = must_open();
+    hf_client *client = open_client();
 
     assert_string_equal(hf_client_url(client), test_url);
     must_close(client);
@@ -253,16 +258,17 @@ static void a_client_knows_its_url(void **state)
 static void min_hold_keeps_the_name_after_its_release(void **state)
 {
     (void)state;
+    enum { MIN_HOLD_MS = 2500 };
     bool       lingers = store_is("zookeeper:"); /* a znode does not outlive its client */
-    hf_client *client = must_open(), *other = must_open();
-    hf_lock   *lock = must_mutex(client, "at-least", HF_OPTIONS(.min_hold_ms = 700));
+    hf_client *client = open_client(), *other = open_client();
+    hf_lock   *lock = must_mutex(client, "at-least", HF_OPTIONS(.min_hold_ms = MIN_HOLD_MS));
     hf_lock   *second = must_mutex(other, "at-least", NULL);
     hf_error   err;
 
     int64_t from_ms = now_ms();
     must_acquire(lock, HF_NOWAIT);
     must_release(lock);
-    assert_true(now_ms() - from_ms < 600); /* the release does not block */
+    assert_true(now_ms() - from_ms < MIN_HOLD_MS - 100); /* the release does not block */
     assert_int_equal(hf_left(lock), 0);
     assert_status(HF_NOT_OWNER, hf_release(lock, NULL));
     assert_status_err(HF_BUSY, hf_acquire(second, HF_NOWAIT, NULL, &err), &err);
@@ -270,12 +276,14 @@ static void min_hold_keeps_the_name_after_its_release(void **state)
     must_hold(other, "at-least", 1, 0);
     hf_snapshot stats = {.size = sizeof(stats)};
     assert_status(HF_OK, hf_stats(client, &stats));
-    assert_true(lingers ? stats.lingers_ms <= 700 : stats.lingers_ms == 0);
-    assert_status(HF_OK, hf_close(client, 5000)); /* the claim outlives the client, or hf_close() waits for it */
-    if (!lingers && now_ms() - from_ms < 500)
-        assert_status(HF_BUSY, hf_acquire(second, HF_NOWAIT, NULL, NULL));
-    must_acquire(second, 5000);
-    assert_in_range(now_ms() - from_ms, 690, 3000);
+    assert_true(lingers ? stats.lingers_ms <= MIN_HOLD_MS : stats.lingers_ms == 0);
+    assert_status(HF_OK, hf_close(client, WAIT_MS)); /* the claim outlives the client, or hf_close() waits for it */
+    if (!lingers) {
+        int held = must_list(other, "at-least")->held;
+        assert_true(held == 1 || now_ms() - from_ms >= MIN_HOLD_MS - 10);
+    }
+    must_acquire(second, WAIT_MS);
+    assert_in_range(now_ms() - from_ms, MIN_HOLD_MS - 10, MIN_HOLD_MS + PROMPT_MS);
     must_release(second);
     must_hold(other, NULL, 0, 0);
     hf_free(lock);

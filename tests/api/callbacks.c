@@ -2,58 +2,26 @@
 /* The lost callback: when it is called, and which functions it may call. */
 #include "suite.h"
 
-typedef struct told {
-    int       times; /* atomic */
-    int64_t   at_us;
-    hf_lock  *lock;
-    pthread_t thread;
-    int       status; /* of what the callback called */
-} told;
-
-static void lost_note(hf_lock *lock, void *arg)
-{
-    told *t = arg;
-
-    t->at_us = now_us();
-    t->lock = lock;
-    t->thread = pthread_self();
-    __atomic_add_fetch(&t->times, 1, __ATOMIC_RELEASE);
-}
-
-static int times(const told *t)
-{
-    return __atomic_load_n(&t->times, __ATOMIC_ACQUIRE);
-}
-
-static void must_be_told(const told *t, int64_t within_ms)
-{
-    int64_t until_ms = now_ms() + within_ms;
-
-    while (times(t) == 0 && now_ms() < until_ms)
-        sleep_ms(2);
-    assert_int_equal(times(t), 1);
-}
-
 /* The grants are released close to their deadline, so that the release races with the callback. */
 static void the_callback_never_comes_after_the_release(void **state)
 {
     (void)state;
     told       t = {0};
-    hf_client *client = must_open();
+    hf_client *client = open_client();
     hf_lock   *lock = must_mutex(client, "late", HF_OPTIONS(.lease_ms = 100, .lost = lost_note, .lost_arg = &t));
     uint64_t   rng = 5;
 
     for (int i = 0; i < 20; i++) {
         int64_t from_us = now_us();
-        int     before = times(&t);
-        must_acquire(lock, 5000);
+        int     before = loss_count(&t);
+        must_acquire(lock, WAIT_MS);
         sleep_us(from_us + 94000 + rng_below(&rng, 9000) - now_us());
         int status = hf_release(lock, NULL);
-        int after = times(&t);
+        int after = loss_count(&t);
         assert_true(status == HF_OK || status == HF_LOST);
         assert_true(after - before <= 1);
         sleep_ms(10);
-        assert_int_equal(times(&t), after);
+        assert_int_equal(loss_count(&t), after);
     }
     must_come_to(client, "late", 0, 0);
     hf_free(lock);
@@ -90,16 +58,14 @@ static void lost_calls(hf_lock *lock, void *arg)
 static void the_callback_may_call_the_library(void **state)
 {
     (void)state;
-    hf_client *client = must_open();
+    hf_client *client = open_client();
     caller     c = {.client = client, .other = must_mutex(client, "callback-other", NULL)};
     hf_options options = {.size = sizeof(options), .lease_ms = 200, .owner = HF_OWNER_HANDLE, .lost = lost_calls};
 
     options.lost_arg = &c;
     hf_lock *lock = must_mutex(client, "callback", &options);
-    must_acquire(lock, HF_NOWAIT);
-    int64_t until_ms = now_ms() + 5000;
-    while (__atomic_load_n(&c.times, __ATOMIC_ACQUIRE) == 0 && now_ms() < until_ms)
-        sleep_ms(2);
+    must_acquire(lock, WAIT_MS);
+    WAIT_UNTIL(__atomic_load_n(&c.times, __ATOMIC_ACQUIRE) > 0);
     assert_int_equal(c.times, 1);
     assert_int_equal(c.left_ms, 0);
     assert_status(HF_OK, c.acquire);
@@ -115,6 +81,7 @@ typedef struct retaker {
     int     times; /* atomic */
     int     acquired, released;
     int64_t took_us;
+    bool    expired; /* the new grant may have ended before the callback released it */
 } retaker;
 
 static void lost_retake(hf_lock *lock, void *arg)
@@ -124,63 +91,66 @@ static void lost_retake(hf_lock *lock, void *arg)
     __atomic_add_fetch(&r->times, 1, __ATOMIC_RELEASE);
     sleep_ms(200); /* meanwhile the main thread calls hf_release(), which waits for this callback */
     int64_t from_us = now_us();
-    r->acquired = hf_acquire(lock, 5000, NULL, NULL);
+    r->acquired = hf_acquire(lock, WAIT_MS, NULL, NULL);
     r->took_us = now_us() - from_us;
     r->released = r->acquired == HF_OK ? hf_release(lock, NULL) : HF_OK;
+    r->expired = now_us() - from_us > 190000;
 }
 
 /* The callback acquires the lock again while hf_release() waits for the callback. They must not deadlock. */
 static void the_callback_may_take_it_again(void **state)
 {
     (void)state;
-    hf_client *client = must_open();
+    hf_client *client = open_client();
 
     for (int owner = HF_OWNER_THREAD; owner <= HF_OWNER_HANDLE; owner++) {
         retaker    r = {0};
         hf_options o = {.size = sizeof(o), .lease_ms = 200, .owner = owner, .lost = lost_retake, .lost_arg = &r};
         hf_lock   *lock = must_mutex(client, "retake", &o);
-        must_acquire(lock, HF_NOWAIT);
-        while (__atomic_load_n(&r.times, __ATOMIC_ACQUIRE) == 0)
-            sleep_ms(1);
-        sleep_ms(20);
+        must_acquire(lock, WAIT_MS);
+        WAIT_UNTIL(__atomic_load_n(&r.times, __ATOMIC_ACQUIRE) > 0);
         int64_t from_us = now_us();
         assert_status(HF_LOST, hf_release(lock, NULL));
-        assert_true(now_us() - from_us < 3000000);
-        assert_true(r.took_us < 3000000);
+        assert_true(now_us() - from_us < PROMPT_US);
+        assert_true(r.took_us < PROMPT_US);
         assert_true(r.acquired == HF_OK || r.acquired == HF_LOST || r.acquired == HF_BUSY);
-        assert_status(HF_OK, r.released);
+        assert_true(r.released == HF_OK || (r.released == HF_LOST && r.expired));
         hf_free(lock);
         must_come_to(client, "retake", 0, 0);
     }
     must_close(client);
 }
 
+enum { NOT_CALLED, RUNNING, RETURNED };
+
 /* A slow callback delays other callbacks, but neither renewals nor hf_left(). */
 static void lost_slow(hf_lock *lock, void *arg)
 {
     (void)lock;
-    sleep_ms(1500);
-    __atomic_add_fetch((int *)arg, 1, __ATOMIC_RELEASE);
+    __atomic_store_n((int *)arg, RUNNING, __ATOMIC_RELEASE);
+    sleep_ms(ONE_RENEWAL_MS + 200);
+    __atomic_store_n((int *)arg, RETURNED, __ATOMIC_RELEASE);
 }
 
 static void a_slow_callback_delays_no_renewal(void **state)
 {
     (void)state;
-    int        done = 0;
+    int        phase = NOT_CALLED;
     hf_client *client = must_open_with(SHORT_WATCHDOG);
-    hf_lock   *lost = must_mutex(client, "slow", HF_OPTIONS(.lease_ms = 100, .lost = lost_slow, .lost_arg = &done));
+    hf_lock   *lost = must_mutex(client, "slow", HF_OPTIONS(.lease_ms = 100, .lost = lost_slow, .lost_arg = &phase));
     hf_lock   *kept = must_mutex(client, "kept", NULL);
 
     must_acquire(kept, HF_NOWAIT);
-    must_acquire(lost, HF_NOWAIT);
+    must_acquire(lost, WAIT_MS);
+    WAIT_UNTIL(__atomic_load_n(&phase, __ATOMIC_ACQUIRE) != NOT_CALLED);
     for (int i = 0; i < 15; i++) {
-        sleep_ms(SHORT_WATCHDOG_MS / 6);
+        sleep_ms(ONE_RENEWAL_MS / 15);
         assert_true(hf_left(kept) > 0);
     }
     assert_int_equal(hf_left(lost), 0);
     must_release(kept);
     assert_status(HF_LOST, hf_release(lost, NULL)); /* waits for the running callback */
-    assert_int_equal(__atomic_load_n(&done, __ATOMIC_ACQUIRE), 1);
+    assert_int_equal(__atomic_load_n(&phase, __ATOMIC_ACQUIRE), RETURNED);
     hf_free(lost);
     hf_free(kept);
     must_close(client);
@@ -201,9 +171,9 @@ static void no_callback_without_a_loss(void **state)
     must_acquire(closed, HF_NOWAIT);
     must_release(released);
     hf_free(freed);
-    sleep_ms(SHORT_WATCHDOG_MS + 100);
+    sleep_ms(ONE_RENEWAL_MS);
     must_close(client);
-    assert_int_equal(times(&t), 0);
+    assert_int_equal(loss_count(&t), 0);
     hf_free(released);
     hf_free(closed);
 }
@@ -212,7 +182,7 @@ static void lost_busy(hf_lock *lock, void *arg)
 {
     told *t = arg;
 
-    __atomic_add_fetch(&t->times, 1, __ATOMIC_RELEASE);
+    __atomic_add_fetch(&t->calls, 1, __ATOMIC_RELEASE);
     (void)lock;
     sleep_ms(800);
 }
@@ -222,18 +192,19 @@ static void no_callback_after_a_nested_handle_s_release(void **state)
 {
     (void)state;
     told       outer_told = {0}, inner_told = {0};
-    hf_client *client = must_open();
-    hf_options options = {.size = sizeof(options), .lease_ms = 300, .lost = lost_busy, .lost_arg = &outer_told};
-    hf_lock   *outer = must_mutex(client, "nested-lost", &options);
-    hf_lock   *inner = must_mutex(client, "nested-lost", HF_OPTIONS(.lost = lost_note, .lost_arg = &inner_told));
+    hf_client *client = open_client();
+    hf_options options = {
+        .size = sizeof(options), .lease_ms = SHORT_LEASE_MS, .lost = lost_busy, .lost_arg = &outer_told};
+    hf_lock *outer = must_mutex(client, "nested-lost", &options);
+    hf_lock *inner = must_mutex(client, "nested-lost", HF_OPTIONS(.lost = lost_note, .lost_arg = &inner_told));
 
-    must_acquire(outer, HF_NOWAIT);
+    must_acquire(outer, WAIT_MS);
     must_acquire(inner, HF_NOWAIT);
-    must_be_told(&outer_told, 5000); /* the inner callback is queued behind the running one */
+    must_be_told(&outer_told); /* the inner callback is queued behind the running one */
     assert_status(HF_LOST, hf_release(inner, NULL));
-    int before = times(&inner_told);
-    sleep_ms(1500);
-    assert_int_equal(times(&inner_told), before);
+    int before = loss_count(&inner_told);
+    sleep_ms(1000);
+    assert_int_equal(loss_count(&inner_told), before);
     assert_status(HF_LOST, hf_release(outer, NULL));
     hf_free(inner);
     hf_free(outer);

@@ -15,7 +15,7 @@
 static void a_forked_child_may_open_its_own_client(void **state)
 {
     (void)state;
-    hf_client *client = must_open();
+    hf_client *client = open_client();
     hf_lock   *held = must_mutex(client, "child-own", NULL);
     int        how;
 
@@ -26,12 +26,13 @@ static void a_forked_child_may_open_its_own_client(void **state)
         hf_lock   *lock;
         int        wanted = store_is("memory:") ? HF_OK : HF_BUSY; /* each process has its own memory store */
         alarm(20);
-        if (hf_open(&own, test_url, NULL, NULL) != HF_OK || hf_mutex(&lock, own, "child-own", NULL, NULL) != HF_OK)
+        if (hf_open(&own, test_url, CLIENT_OPTIONS(), NULL) != HF_OK ||
+            hf_mutex(&lock, own, "child-own", NULL, NULL) != HF_OK)
             _exit(1);
         if (hf_acquire(lock, HF_NOWAIT, NULL, NULL) != wanted)
             _exit(2);
         hf_free(lock);
-        _exit(hf_close(own, 1000) == HF_OK ? 0 : 3);
+        _exit(hf_close(own, WAIT_MS) == HF_OK ? 0 : 3);
     }
     assert_true(waitpid(pid, &how, 0) == pid);
     assert_true(WIFEXITED(how));
@@ -50,7 +51,8 @@ static int generation(int left)
     hf_lock   *lock;
     int        how = 0;
 
-    if (hf_open(&own, test_url, NULL, NULL) != HF_OK || hf_semaphore(&lock, own, "generations", 9, NULL, NULL) != HF_OK)
+    if (hf_open(&own, test_url, CLIENT_OPTIONS(), NULL) != HF_OK ||
+        hf_semaphore(&lock, own, "generations", 9, NULL, NULL) != HF_OK)
         return 1;
     if (hf_acquire(lock, HF_NOWAIT, NULL, NULL) != HF_OK)
         return 2;
@@ -64,7 +66,7 @@ static int generation(int left)
     if (hf_left(lock) <= 0 || hf_release(lock, NULL) != HF_OK)
         return 4;
     hf_free(lock);
-    if (hf_close(own, 1000) != HF_OK)
+    if (hf_close(own, WAIT_MS) != HF_OK)
         return 5;
     return WIFEXITED(how) ? WEXITSTATUS(how) : 6;
 }
@@ -73,7 +75,7 @@ static void children_of_children(void **state)
 {
     (void)state;
     assert_int_equal(generation(4), 0);
-    hf_client *client = must_open();
+    hf_client *client = open_client();
     must_come_to(client, "generations", 0, 0);
     must_close(client);
 }
@@ -98,7 +100,7 @@ static void *keep_opening(void *arg)
 {
     (void)arg;
     while (!atomic_load(&enough)) {
-        hf_client *client = must_open();
+        hf_client *client = open_client();
         hf_lock   *lock = must_mutex(client, "children-opening", NULL);
         must_acquire(lock, 10000);
         must_release(lock);
@@ -117,12 +119,12 @@ static int lead_a_life(void)
 
     alarm(30);
     snprintf(name, sizeof(name), "children-%d", (int)getpid());
-    if (hf_open(&own, test_url, NULL, NULL) != HF_OK || hf_mutex(&lock, own, name, NULL, NULL) != HF_OK)
+    if (hf_open(&own, test_url, CLIENT_OPTIONS(), NULL) != HF_OK || hf_mutex(&lock, own, name, NULL, NULL) != HF_OK)
         return 1;
     if (hf_acquire(lock, HF_NOWAIT, NULL, NULL) != HF_OK || hf_release(lock, NULL) != HF_OK)
         return 2;
     hf_free(lock);
-    return hf_close(own, 1000) == HF_OK ? 0 : 3;
+    return hf_close(own, WAIT_MS) == HF_OK ? 0 : 3;
 }
 
 /* At the fork, the parent's threads are using, opening or closing the store. Both the child and those threads must
@@ -130,7 +132,7 @@ static int lead_a_life(void)
 static void children_of_a_busy_process(void **state)
 {
     (void)state;
-    hf_client *client = must_open();
+    hf_client *client = open_client();
     pthread_t  threads[4];
     int        how, failed = 0;
     int        forks = store_is("zookeeper:") ? BUSY_FORKS / 4 : BUSY_FORKS; /* connecting is slow there */

@@ -127,7 +127,7 @@ static void a_file_that_is_no_database_is_refused(void **state)
 static void null_arguments_are_refused(void **state)
 {
     (void)state;
-    hf_client  *client = must_open();
+    hf_client  *client = open_client();
     hf_lock    *lock = must_mutex(client, "null", NULL), *made = lock;
     hf_snapshot stats = {.size = sizeof(stats)};
 
@@ -184,7 +184,7 @@ static void bad_names_are_refused(void **state)
 {
     (void)state;
     static char long_name[2000];
-    hf_client  *client = must_open();
+    hf_client  *client = open_client();
 
     memset(long_name, 'x', sizeof(long_name) - 1);
     name_fails(client, "", 0);
@@ -215,7 +215,7 @@ static void lease_fails(hf_client *client, int64_t lease_ms)
 static void bad_leases_are_refused(void **state)
 {
     (void)state;
-    hf_client *client = must_open();
+    hf_client *client = open_client();
 
     lease_fails(client, -1);
     lease_fails(client, 1);
@@ -239,7 +239,7 @@ static void option_fails(hf_client *client, hf_options o)
 static void bad_options_are_refused(void **state)
 {
     (void)state;
-    hf_client *client = must_open();
+    hf_client *client = open_client();
     hf_lock   *lock;
 
     option_fails(client, (hf_options){.owner = 2});
@@ -270,7 +270,7 @@ static void an_option_from_a_newer_header_is_refused(void **state)
         hf_client_options known;
         int64_t           unknown[2];
     } client_options = {.known = HF_CLIENT_OPTIONS_INIT};
-    hf_client *client = must_open(), *newer = NULL;
+    hf_client *client = open_client(), *newer = NULL;
     hf_lock   *lock;
     hf_error   err;
 
@@ -295,7 +295,7 @@ static void an_option_from_a_newer_header_is_refused(void **state)
 static void a_struct_whose_size_was_not_set_is_refused(void **state)
 {
     (void)state;
-    hf_client *client = must_open();
+    hf_client *client = open_client();
     hf_lock   *lock;
 
     assert_status(HF_EINVALID, hf_mutex(&lock, client, "size", &(hf_options){.lease_ms = 1000}, NULL));
@@ -307,7 +307,7 @@ static void a_struct_whose_size_was_not_set_is_refused(void **state)
 static void a_shorter_struct_is_read_no_further(void **state)
 {
     (void)state;
-    hf_client *client = must_open();
+    hf_client *client = open_client();
     hf_options options = HF_OPTIONS_INIT;
     hf_lock   *lock;
     hf_error   err;
@@ -326,7 +326,7 @@ static void a_shorter_struct_is_read_no_further(void **state)
 static void a_negative_wait_is_refused(void **state)
 {
     (void)state;
-    hf_client *client = must_open();
+    hf_client *client = open_client();
     hf_lock   *lock = must_mutex(client, "wait", NULL);
 
     assert_status(HF_EINVALID, hf_acquire(lock, -1, NULL, NULL));

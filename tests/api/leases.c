@@ -9,13 +9,13 @@ static void b05_leases_are_exact_to_the_millisecond(void **state)
 {
     (void)state;
     static const int64_t leases[] = {100, 400, 999, 1001};
-    hf_client           *client = must_open(), *other = must_open();
+    hf_client           *client = open_client(), *other = open_client();
     hf_lock             *second = must_mutex(other, "exact", NULL);
 
     for (size_t i = 0; i < sizeof(leases) / sizeof(leases[0]); i++) {
         hf_lock *lock = must_mutex(client, "exact", HF_OPTIONS(.lease_ms = leases[i]));
         int64_t  from_us = now_us();
-        hf_grant grant = must_acquire(lock, HF_NOWAIT);
+        hf_grant grant = must_acquire(lock, WAIT_MS);
         int64_t  granted_us = now_us();
         assert_int_equal(grant.lease_ms, leases[i]);
         assert_true(grant.left_ms <= leases[i] && grant.left_ms >= 0);
@@ -23,7 +23,7 @@ static void b05_leases_are_exact_to_the_millisecond(void **state)
         assert_status(HF_OK, hf_acquire(second, 10000, NULL, NULL));
         int64_t entered_us = now_us();
         assert_true(entered_us >= from_us + leases[i] * 1000);
-        assert_true(entered_us <= granted_us + leases[i] * 1000 + 2000000);
+        assert_true(entered_us <= granted_us + leases[i] * 1000 + PROMPT_US);
         assert_int_equal(hf_left(lock), 0);
         assert_status(HF_LOST, hf_release(lock, NULL)); /* a late release leaves the next owner's lock alone */
         assert_true(hf_left(second) > 0);
@@ -42,33 +42,31 @@ static void b06_validity_counts_from_the_grant(void **state)
 {
     (void)state;
     int64_t    fixed_ms = SHORT_WATCHDOG_MS + 400;
-    hf_client *client = must_open(), *other = must_open_with(SHORT_WATCHDOG);
-    hf_lock   *lock = must_mutex(client, "b06", NULL);
-    hf_lock   *fixed = must_mutex(other, "b06", HF_OPTIONS(.lease_ms = fixed_ms));
-    hf_lock   *renewed = must_mutex(other, "b06", NULL);
-    acquirer   a;
+    hf_client *client = open_client(), *other = must_open_with(SHORT_WATCHDOG);
+    hf_lock   *first = must_mutex(client, "waited/1", NULL), *second = must_mutex(client, "waited/2", NULL);
+    hf_lock   *fixed = must_mutex(other, "waited/1", HF_OPTIONS(.lease_ms = fixed_ms));
+    hf_lock   *renewed = must_mutex(other, "waited/2", NULL);
+    acquirer   a, b;
 
-    must_acquire(lock, HF_NOWAIT);
-    acquirer_start(&a, fixed, 20000, 0);
-    must_wait_for_waiters(other, "b06", 1);
-    sleep_ms(fixed_ms + 200); /* longer than the waiter's lease */
-    must_release(lock);
+    must_acquire(first, HF_NOWAIT);
+    must_acquire(second, HF_NOWAIT);
+    acquirer_start(&a, fixed, WAIT_MS, 0);
+    acquirer_start(&b, renewed, WAIT_MS, TWO_RENEWALS_MS);
+    must_wait_for_waiters(other, NULL, 2);
+    sleep_ms(fixed_ms + 100); /* longer than the leases of both waiters */
+    must_release(first);
+    must_release(second);
     acquirer_join(&a);
     assert_status_err(HF_OK, a.status, &a.err);
     assert_true(a.grant.left_ms > fixed_ms / 2);
     assert_true(a.grant.left_ms <= fixed_ms);
     assert_status(HF_OK, a.released);
-
-    must_acquire(lock, HF_NOWAIT);
-    acquirer_start(&a, renewed, 20000, 2 * SHORT_WATCHDOG_MS + 100);
-    must_wait_for_waiters(other, "b06", 1);
-    sleep_ms(SHORT_WATCHDOG_MS + 100);
-    must_release(lock);
-    acquirer_join(&a);
-    assert_status(HF_OK, a.status);
-    assert_status(HF_OK, a.released); /* held for more than two leases */
-    must_hold(client, "b06", 0, 0);
-    hf_free(lock);
+    acquirer_join(&b);
+    assert_status(HF_OK, b.status);
+    assert_status(HF_OK, b.released);
+    must_hold(client, NULL, 0, 0);
+    hf_free(first);
+    hf_free(second);
     hf_free(fixed);
     hf_free(renewed);
     must_close(client);
@@ -79,14 +77,14 @@ static void b06_validity_counts_from_the_grant(void **state)
 static void b33_the_watchdog_renews(void **state)
 {
     (void)state;
-    hf_client  *client = must_open_with(SHORT_WATCHDOG), *other = must_open();
+    hf_client  *client = must_open_with(SHORT_WATCHDOG), *other = open_client();
     hf_lock    *lock = must_mutex(client, "watchdog", NULL), *second = must_mutex(other, "watchdog", NULL);
     hf_snapshot stats = {.size = sizeof(stats)};
 
     int64_t  from_ms = now_ms();
     hf_grant grant = must_acquire(lock, HF_NOWAIT);
     assert_int_equal(grant.lease_ms, SHORT_WATCHDOG_MS);
-    for (int i = 0; i < 14; i++) {
+    for (int i = 0; i < 9 || stats_of(client).renewed < 3; i++) {
         sleep_ms(SHORT_WATCHDOG_MS / 6);
         assert_true(hf_left(lock) > 0);
         assert_true(hf_left(lock) <= SHORT_WATCHDOG_MS);
@@ -111,10 +109,10 @@ static void a_fixed_lease_is_never_renewed(void **state)
     hf_lock   *lock = must_mutex(client, "fixed", HF_OPTIONS(.lease_ms = 900));
 
     int64_t from_us = now_us();
-    must_acquire(lock, HF_NOWAIT);
+    must_acquire(lock, WAIT_MS);
     while (hf_left(lock) > 0)
         sleep_ms(2);
-    assert_true(now_us() - from_us <= 900 * 1000 + 2000000);
+    assert_true(now_us() - from_us <= 900 * 1000 + PROMPT_US);
     assert_true(now_us() - from_us >= 600 * 1000);
     sleep_ms(5); /* hf_left() already returns 0 during the last millisecond */
     assert_status(HF_LOST, hf_release(lock, NULL));
@@ -126,7 +124,7 @@ static void a_fixed_lease_is_never_renewed(void **state)
 static void r07_inner_levels_do_not_change_the_lease(void **state)
 {
     (void)state;
-    hf_client *client = must_open();
+    hf_client *client = open_client();
     hf_lock   *lock = must_mutex(client, "inner", HF_OPTIONS(.lease_ms = 10000));
 
     must_acquire(lock, HF_NOWAIT);
@@ -146,8 +144,8 @@ static void r07_inner_levels_do_not_change_the_lease(void **state)
 static void renew_lengthens_and_never_shortens(void **state)
 {
     (void)state;
-    hf_client *client = must_open();
-    hf_lock   *lock = must_mutex(client, "renew", HF_OPTIONS(.lease_ms = 2000));
+    hf_client *client = open_client();
+    hf_lock   *lock = must_mutex(client, "renew", HF_OPTIONS(.lease_ms = 5000));
     hf_error   err;
 
     must_acquire(lock, HF_NOWAIT);
@@ -174,7 +172,7 @@ static void renew_lengthens_and_never_shortens(void **state)
 static void b26_a_foreign_renewal_renews_nothing(void **state)
 {
     (void)state;
-    hf_client *client = must_open(), *other = must_open();
+    hf_client *client = open_client(), *other = open_client();
     hf_lock   *lock = must_mutex(client, "b26", HF_OPTIONS(.lease_ms = 5000));
     hf_lock   *second = must_mutex(other, "b26", HF_OPTIONS(.lease_ms = 60000));
 
@@ -208,7 +206,7 @@ static void r05_every_time_at_its_bounds(void **state)
         {.max_hold_ms = HF_LEASE_MAX_MS},
         {.min_hold_ms = 1},
     };
-    static const int64_t watchdogs[] = {0, HF_LEASE_MIN_MS, HF_LEASE_MAX_MS}, timeouts[] = {0, 1000, 600000};
+    static const int64_t watchdogs[] = {0, HF_LEASE_MIN_MS, HF_LEASE_MAX_MS}, timeouts[] = {0, 5000, 600000};
 
     for (size_t i = 0; i < sizeof(all) / sizeof(all[0]); i++)
         for (size_t k = 0; k < 12; k++) {
@@ -224,7 +222,7 @@ static void r05_every_time_at_its_bounds(void **state)
             hf_free(lock);
             assert_status(HF_OK, hf_close(client, drains[k % 3]));
         }
-    hf_client *client = must_open();
+    hf_client *client = open_client();
     must_come_to(client, "r05", 0, 0);
     must_close(client);
 }
@@ -238,7 +236,7 @@ static void a_renewed_lease_may_be_lengthened_by_hand(void **state)
 
     must_acquire(lock, HF_NOWAIT);
     assert_status(HF_OK, hf_renew(lock, 60000, NULL));
-    sleep_ms(SHORT_WATCHDOG_MS + 100);
+    sleep_ms(ONE_RENEWAL_MS);
     assert_in_range(hf_left(lock), 40000, 60000);
     assert_in_range(must_list(client, "longer")->of[0].left_ms, 40000, 60000);
     must_release(lock);
@@ -250,7 +248,7 @@ static void a_renewed_lease_may_be_lengthened_by_hand(void **state)
 static void b71_renewals_in_one_instant_are_all_fine(void **state)
 {
     (void)state;
-    hf_client *client = must_open();
+    hf_client *client = open_client();
     hf_lock   *lock = must_mutex(client, "instant", HF_OPTIONS(.lease_ms = 5000));
 
     must_acquire(lock, HF_NOWAIT);
@@ -265,13 +263,13 @@ static void b71_renewals_in_one_instant_are_all_fine(void **state)
 static void a_lock_renewed_by_hand_is_kept(void **state)
 {
     (void)state;
-    int64_t    lease_ms = SHORT_WATCHDOG_MS + 200;
-    hf_client *client = must_open(), *other = must_open();
+    int64_t    lease_ms = SHORT_WATCHDOG_MS;
+    hf_client *client = open_client(), *other = open_client();
     hf_lock   *lock = must_mutex(client, "hand", HF_OPTIONS(.lease_ms = lease_ms));
     hf_lock   *second = must_mutex(other, "hand", NULL);
 
     must_acquire(lock, HF_NOWAIT);
-    for (int i = 0; i < 8; i++) {
+    for (int i = 0; i < 6; i++) {
         sleep_ms(lease_ms / 4);
         assert_status(HF_OK, hf_renew(lock, 0, NULL));
         assert_status(HF_BUSY, hf_acquire(second, HF_NOWAIT, NULL, NULL));
@@ -288,8 +286,8 @@ static void a_lock_renewed_by_hand_is_kept(void **state)
 static void max_hold_ends_the_renewal(void **state)
 {
     (void)state;
-    int64_t    most_ms = 5 * SHORT_WATCHDOG_MS / 2;
-    hf_client *client = must_open_with(SHORT_WATCHDOG), *other = must_open();
+    int64_t    most_ms = TWO_RENEWALS_MS;
+    hf_client *client = must_open_with(SHORT_WATCHDOG), *other = open_client();
     hf_lock   *lock = must_mutex(client, "bound", HF_OPTIONS(.max_hold_ms = most_ms));
     hf_lock   *second = must_mutex(other, "bound", NULL);
 
@@ -300,7 +298,7 @@ static void max_hold_ends_the_renewal(void **state)
         sleep_ms(5);
     }
     int64_t held_us = now_us() - from_us;
-    assert_true(held_us >= most_ms * 1000 * 2 / 3 && held_us <= most_ms * 1000 + 2000000);
+    assert_true(held_us >= most_ms * 1000 * 5 / 6 && held_us <= most_ms * 1000 + PROMPT_US);
     must_acquire(second, 5000);
     assert_status(HF_LOST, hf_renew(lock, 0, NULL));
     assert_status(HF_LOST, hf_release(lock, NULL));
@@ -315,13 +313,13 @@ static void max_hold_ends_the_renewal(void **state)
 static void renew_by_hand_goes_not_beyond_max_hold(void **state)
 {
     (void)state;
-    hf_client *client = must_open();
-    hf_lock   *lock = must_mutex(client, "bound-hand", HF_OPTIONS(.lease_ms = 1000, .max_hold_ms = 3000));
+    hf_client *client = open_client();
+    hf_lock   *lock = must_mutex(client, "bound-hand", HF_OPTIONS(.lease_ms = 10000, .max_hold_ms = 30000));
 
     must_acquire(lock, HF_NOWAIT);
     assert_status(HF_OK, hf_renew(lock, 60000, NULL));
-    assert_in_range(hf_left(lock), 1500, 3000);
-    assert_true(must_list(client, "bound-hand")->of[0].left_ms <= 3000);
+    assert_in_range(hf_left(lock), 15000, 30000);
+    assert_true(must_list(client, "bound-hand")->of[0].left_ms <= 30000);
     must_release(lock);
     hf_free(lock);
     must_close(client);
@@ -330,16 +328,17 @@ static void renew_by_hand_goes_not_beyond_max_hold(void **state)
 static void r17_the_end_of_the_owning_thread_ends_the_renewal(void **state)
 {
     (void)state;
-    hf_client *client = must_open_with(SHORT_WATCHDOG), *other = must_open();
+    hf_client *client = must_open_with(SHORT_WATCHDOG), *other = open_client();
     hf_lock   *lock = must_mutex(client, "thread-end", NULL), *second = must_mutex(other, "thread-end", NULL);
     acquirer   a;
 
+    int64_t from_ms = now_ms();
     acquirer_start(&a, lock, HF_NOWAIT, -1);
     acquirer_join(&a);
     assert_status(HF_OK, a.status);
     assert_status(HF_BUSY, hf_acquire(second, HF_NOWAIT, NULL, NULL));
-    must_acquire(second, 5000);
-    assert_in_range(now_us() - a.entered_us, SHORT_WATCHDOG_MS * 500, (SHORT_WATCHDOG_MS + 4000) * 1000);
+    must_acquire(second, WAIT_MS);
+    assert_in_range(now_ms() - from_ms, SHORT_WATCHDOG_MS / 2, SHORT_WATCHDOG_MS + PROMPT_MS);
     must_release(second);
     must_hold(client, "thread-end", 0, 0);
     hf_free(lock);
@@ -359,7 +358,7 @@ static void r11_the_next_holder_is_renewed_after_a_re_entry(void **state)
     must_acquire(lock, HF_NOWAIT);
     must_release(lock);
     must_release(lock);
-    acquirer_start(&a, lock, HF_NOWAIT, 5 * SHORT_WATCHDOG_MS / 2);
+    acquirer_start(&a, lock, HF_NOWAIT, TWO_RENEWALS_MS);
     acquirer_join(&a);
     assert_status(HF_OK, a.status);
     assert_status(HF_OK, a.released);
@@ -371,25 +370,35 @@ static void r11_the_next_holder_is_renewed_after_a_re_entry(void **state)
 static void b31_no_renewal_after_the_release(void **state)
 {
     (void)state;
-    hf_client  *client = must_open_with(HF_CLIENT_OPTIONS(.watchdog_ms = 300));
-    hf_lock    *lock = must_mutex(client, "b31", NULL);
-    hf_snapshot before = {.size = sizeof(before)}, after = {.size = sizeof(after)};
-    uint64_t    rng = 31;
+    enum { N = 10 };
+    hf_client *client = must_open_with(SHORT_WATCHDOG);
+    hf_lock   *lock = must_mutex(client, "released", NULL), *racing[N];
+    char       name[32];
 
     for (int i = 0; i < 200; i++) {
         must_acquire(lock, HF_NOWAIT);
-        if (i % 20 == 0)
-            sleep_ms(90 + rng_below(&rng, 30)); /* around the renewal */
         must_release(lock);
     }
-    hf_stats(client, &before);
-    sleep_ms(700);
-    must_hold(client, "b31", 0, 0);
-    hf_stats(client, &after);
+    int64_t renewal_ms = now_ms() + SHORT_WATCHDOG_MS / 3;
+    for (int i = 0; i < N; i++) {
+        snprintf(name, sizeof(name), "released/%d", i);
+        racing[i] = must_mutex(client, name, NULL);
+        must_acquire(racing[i], HF_NOWAIT);
+    }
+    for (int i = 0; i < N; i++) { /* these releases come just before, during and after the renewal */
+        sleep_ms(renewal_ms + 2 * (i - N / 2) - now_ms());
+        must_release(racing[i]);
+    }
+    hf_snapshot before = stats_of(client);
+    sleep_ms(SHORT_WATCHDOG_MS / 2);
+    must_hold(client, NULL, 0, 0);
+    hf_snapshot after = stats_of(client);
     assert_int_equal(after.renewed, before.renewed);
     assert_int_equal(after.renewals, before.renewals);
     assert_int_equal(after.holds, 0);
     assert_int_equal(after.lost, 0);
+    for (int i = 0; i < N; i++)
+        hf_free(racing[i]);
     hf_free(lock);
     must_close(client);
 }
@@ -417,19 +426,21 @@ static void r14_a_held_lock_survives_a_storm_of_others(void **state)
 {
     (void)state;
     int64_t    lease_ms = SHORT_WATCHDOG_MS * 3 / 2;
-    hf_client *client = must_open_with(HF_CLIENT_OPTIONS(.watchdog_ms = lease_ms));
+    hf_client *client = must_open_with(CLIENT_OPTIONS(.watchdog_ms = lease_ms));
     hf_lock   *lock = must_mutex(client, "r14", NULL);
     pthread_t  threads[4];
     void      *failed;
 
     hf_grant grant = must_acquire(lock, HF_NOWAIT);
+    int64_t  first_expiry_ms = now_ms() + lease_ms;
     for (int i = 0; i < 4; i++)
         assert_int_equal(pthread_create(&threads[i], NULL, storm, client), 0);
     for (int i = 0; i < 4; i++) {
         pthread_join(threads[i], &failed);
         assert_null(failed);
     }
-    sleep_ms(lease_ms + 100);
+    uint64_t renewed = stats_of(client).renewed;
+    WAIT_UNTIL(now_ms() > first_expiry_ms && stats_of(client).renewed > renewed);
     assert_true(hf_left(lock) > 0);
     assert_true(hf_fence(lock) == grant.fence);
     must_release(lock);
@@ -442,8 +453,8 @@ static void r14_a_held_lock_survives_a_storm_of_others(void **state)
 static void b03_every_claim_has_an_end_at_every_instant(void **state)
 {
     (void)state;
-    hf_client *client = must_open(), *watcher = must_open();
-    hf_lock   *lock = must_mutex(client, "b03", HF_OPTIONS(.lease_ms = 1000, .owner = HF_OWNER_HANDLE));
+    hf_client *client = open_client(), *watcher = open_client();
+    hf_lock   *lock = must_mutex(client, "b03", HF_OPTIONS(.lease_ms = 10000, .owner = HF_OWNER_HANDLE));
     acquirer   a;
 
     for (int i = 0; i < 100; i++) {
@@ -451,7 +462,7 @@ static void b03_every_claim_has_an_end_at_every_instant(void **state)
         for (int k = 0; k < 3; k++) {
             const seen_claims *seen = must_list(watcher, "b03");
             if (seen->total)
-                assert_in_range(seen->of[0].left_ms, 0, 1000);
+                assert_in_range(seen->of[0].left_ms, 0, 10000);
         }
         acquirer_join(&a);
         assert_status(HF_OK, a.status);

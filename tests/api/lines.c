@@ -39,7 +39,7 @@ static void *crowd_run(void *arg)
     if (lock == NULL)
         return NULL;
     while (!atomic_load(&c->stop)) {
-        if (hf_acquire(lock, 20000, NULL, NULL) != HF_OK) {
+        if (hf_acquire(lock, WAIT_MS, NULL, NULL) != HF_OK) {
             atomic_fetch_add(&c->failures, 1);
             continue;
         }
@@ -55,25 +55,28 @@ static void *crowd_run(void *arg)
 
 static void others_have_their_turn(crowd *c, int threads_count)
 {
-    hf_client *other = must_open();
+    hf_client *other = open_client();
     hf_lock   *lock = crowd_lock(c, other);
     pthread_t  threads[LOCALS];
-    int        before;
+    int        before, late_rounds = 0;
 
     for (int i = 0; i < threads_count; i++)
         pthread_create(&threads[i], NULL, crowd_run, c);
     for (int round = 0; round < 10; round++) {
         sleep_ms(20);
         before = atomic_load(&c->turns);
-        must_acquire(lock, 20000);
+        must_acquire(lock, WAIT_MS);
         /* A client yields after 16 local hand-overs. The limit is higher, since the other client needs time to wake. */
-        if (strstr(test_url, "news=off") == NULL)
-            assert_true(atomic_load(&c->turns) - before < (c->hold_ms > 0 ? 160 : 2000));
+        late_rounds += atomic_load(&c->turns) - before >= (c->hold_ms > 0 ? 160 : 2000);
         must_release(lock);
     }
     atomic_store(&c->stop, true);
     for (int i = 0; i < threads_count; i++)
         pthread_join(threads[i], NULL);
+    /* A stall of this thread makes single rounds late. Without notifications a waiter polls up to a second apart,
+     * so only its wait of 20 s bounds the hand-overs. */
+    if (strstr(test_url, "news=off") == NULL)
+        assert_in_range(late_rounds, 0, 2);
     assert_int_equal(atomic_load(&c->failures), 0);
     assert_int_equal(c->guarded, atomic_load(&c->turns));
     must_come_to(other, "crowd", 0, 0);
@@ -86,7 +89,7 @@ static void others_have_their_turn(crowd *c, int threads_count)
 static void r31_local_hand_overs_give_way(void **state)
 {
     (void)state;
-    crowd c = {.client = must_open(), .kind = HF_KIND_MUTEX};
+    crowd c = {.client = open_client(), .kind = HF_KIND_MUTEX};
 
     others_have_their_turn(&c, LOCALS);
 }
@@ -95,7 +98,7 @@ static void r31_local_hand_overs_give_way(void **state)
 static void r31_permits_give_way(void **state)
 {
     (void)state;
-    crowd c = {.client = must_open(), .kind = HF_KIND_SEMAPHORE, .hold_ms = 5};
+    crowd c = {.client = open_client(), .kind = HF_KIND_SEMAPHORE, .hold_ms = 5};
 
     others_have_their_turn(&c, 2);
 }
@@ -103,7 +106,7 @@ static void r31_permits_give_way(void **state)
 static void r31_writers_give_way(void **state)
 {
     (void)state;
-    crowd c = {.client = must_open(), .kind = HF_KIND_RW, .hold_ms = 5};
+    crowd c = {.client = open_client(), .kind = HF_KIND_RW, .hold_ms = 5};
 
     others_have_their_turn(&c, 2);
 }
@@ -111,7 +114,7 @@ static void r31_writers_give_way(void **state)
 static void leaving_the_line_leaves_the_others(void **state)
 {
     (void)state;
-    hf_client *holder = must_open(), *client = must_open();
+    hf_client *holder = open_client(), *client = open_client();
     hf_lock   *held = must_mutex(holder, "line", NULL), *locks[3];
     acquirer   front, second, third;
 
@@ -119,9 +122,9 @@ static void leaving_the_line_leaves_the_others(void **state)
     for (int i = 0; i < 3; i++)
         locks[i] = must_mutex(client, "line", NULL);
     acquirer_start(&front, locks[0], 300, 0);
-    must_wait_for_waiters(client, "line", 1);
+    WAIT_UNTIL(stats_of(client).attempts > 0);
     acquirer_start(&second, locks[1], 150, 0);
-    acquirer_start(&third, locks[2], 20000, 0);
+    acquirer_start(&third, locks[2], WAIT_MS, 0);
     acquirer_join(&second);
     assert_status(HF_BUSY, second.status);
     acquirer_join(&front);
@@ -131,7 +134,7 @@ static void leaving_the_line_leaves_the_others(void **state)
     acquirer_join(&third);
     assert_status(HF_OK, third.status);
     assert_status(HF_OK, third.released);
-    assert_true(third.entered_us - freed_us < 5000000);
+    assert_true(third.entered_us - freed_us < PROMPT_US);
     must_come_to(holder, "line", 0, 0);
     for (int i = 0; i < 3; i++)
         hf_free(locks[i]);
@@ -143,7 +146,7 @@ static void leaving_the_line_leaves_the_others(void **state)
 static void a_lost_grant_lets_the_line_on(void **state)
 {
     (void)state;
-    hf_client *client = must_open(), *other = must_open();
+    hf_client *client = open_client(), *other = open_client();
     hf_lock   *locks[3];
     acquirer   a[2];
 
@@ -151,7 +154,7 @@ static void a_lost_grant_lets_the_line_on(void **state)
         locks[i] = must_mutex(client, "lost-line", i == 0 ? HF_OPTIONS(.lease_ms = 500) : NULL);
     must_acquire(locks[0], HF_NOWAIT);
     for (int i = 0; i < 2; i++)
-        acquirer_start(&a[i], locks[i + 1], 20000, 0);
+        acquirer_start(&a[i], locks[i + 1], WAIT_MS, 0);
     for (int i = 0; i < 2; i++) {
         acquirer_join(&a[i]);
         assert_status(HF_OK, a[i].status);
@@ -169,24 +172,23 @@ static void a_lost_grant_lets_the_line_on(void **state)
 static void the_line_knows_its_own_holder(void **state)
 {
     (void)state;
-    hf_client  *holder = must_open(), *client = must_open();
-    hf_lock    *held = must_mutex(holder, "own-line", NULL), *locks[3];
-    acquirer    first, front;
-    hf_error    err;
-    hf_snapshot snapshot = {.size = sizeof snapshot};
+    hf_client *holder = open_client(), *client = open_client();
+    hf_lock   *held = must_mutex(holder, "own-line", NULL), *locks[3];
+    acquirer   first, front;
+    hf_error   err;
 
     must_acquire(held, HF_NOWAIT);
     for (int i = 0; i < 3; i++)
-        locks[i] = must_mutex(client, "own-line", NULL);
-    acquirer_start(&first, locks[0], 20000, 1500);
+        locks[i] = must_mutex(client, "own-line", i == 0 ? HF_OPTIONS(.owner = HF_OWNER_HANDLE) : NULL);
+    acquirer_start(&first, locks[0], WAIT_MS, -1);
     must_wait_for_waiters(client, "own-line", 1);
-    acquirer_start(&front, locks[1], 20000, 0);
+    acquirer_start(&front, locks[1], WAIT_MS, 0);
+    must_wait_for_waiters(client, "own-line", 2);
     must_release(held);
-    while (hf_stats(client, &snapshot) == HF_OK && snapshot.acquired == 0)
-        sleep_ms(5);
+    acquirer_join(&first);
     assert_status(HF_BUSY, hf_acquire(locks[2], 50, NULL, &err));
     assert_int_equal(err.holder.pid, getpid());
-    acquirer_join(&first);
+    must_release(locks[0]);
     acquirer_join(&front);
     assert_status(HF_OK, first.status);
     assert_status(HF_OK, front.status);
@@ -203,7 +205,7 @@ static void the_line_knows_its_own_holder(void **state)
 static void a_long_line_asks_once_each(void **state)
 {
     (void)state;
-    hf_client  *holder = must_open(), *client = must_open_with(SHORT_WATCHDOG);
+    hf_client  *holder = open_client(), *client = must_open_with(SHORT_WATCHDOG);
     hf_lock    *held = must_mutex(holder, "long-line", NULL), *locks[LONG_LINE];
     acquirer    a[LONG_LINE];
     hf_snapshot before = {.size = sizeof before}, after = {.size = sizeof after};
@@ -211,9 +213,10 @@ static void a_long_line_asks_once_each(void **state)
     must_acquire(held, HF_NOWAIT);
     for (int i = 0; i < LONG_LINE; i++) {
         locks[i] = must_mutex(client, "long-line", NULL);
-        acquirer_start(&a[i], locks[i], 60000, 50);
+        acquirer_start(&a[i], locks[i], 60000, SHORT_WATCHDOG_MS / 2 / LONG_LINE);
     }
-    sleep_ms(2 * SHORT_WATCHDOG_MS);
+    must_wait_for_waiters(client, "long-line", LONG_LINE);
+    sleep_ms(SHORT_WATCHDOG_MS * 3 / 4);
     bool queued = must_list(client, "long-line")->waiting > 1; /* then each waiter renews its own queue entry */
     hf_stats(client, &before);
     must_release(held);

@@ -35,7 +35,7 @@ static void done_note(hf_lock *lock, int status, const hf_grant *grant, const hf
 /* Polls and dispatches until the completion callback has run `calls` times. */
 static void loop_until(hf_client *client, const outcome *o, int calls)
 {
-    int64_t until_ms = now_ms() + 10000;
+    int64_t until_ms = now_ms() + WAIT_MS;
 
     while (o->calls < calls && now_ms() < until_ms) {
         struct pollfd p = {.fd = hf_fd(client), .events = POLLIN};
@@ -49,7 +49,7 @@ static void loop_until(hf_client *client, const outcome *o, int calls)
 static void a_free_lock_is_had_through_the_loop(void **state)
 {
     (void)state;
-    hf_client *client = must_open();
+    hf_client *client = open_client();
     hf_lock   *lock = must_mutex(client, "loop", NULL);
     outcome    got = {0}, gone = {0};
 
@@ -78,19 +78,19 @@ static void a_free_lock_is_had_through_the_loop(void **state)
 static void start_returns_at_once(void **state)
 {
     (void)state;
-    hf_client *client = must_open(), *other = must_open();
+    hf_client *client = open_client(), *other = open_client();
     hf_lock   *held = must_mutex(other, "at-once", NULL), *lock = must_mutex(client, "at-once", NULL);
     outcome    o = {0};
 
     must_acquire(held, HF_NOWAIT);
     int64_t from_us = now_us();
-    assert_status(HF_OK, hf_acquire_start(lock, 1000, done_note, &o));
-    assert_true(now_us() - from_us < 500000);
+    assert_status(HF_OK, hf_acquire_start(lock, 2000, done_note, &o));
+    assert_true(now_us() - from_us < 1900000);
     assert_int_equal(o.calls, 0); /* the callback never runs inside hf_acquire_start() */
     loop_until(client, &o, 1);
     assert_status(HF_BUSY, o.status);
     assert_true(o.holder.pid != 0);
-    assert_true(now_us() - from_us >= 990000);
+    assert_true(now_us() - from_us >= 1990000);
     must_come_to(other, "at-once", 1, 0);
     must_release(held);
     hf_free(lock);
@@ -102,7 +102,7 @@ static void start_returns_at_once(void **state)
 static void dispatch_never_blocks(void **state)
 {
     (void)state;
-    hf_client *client = must_open(), *other = must_open();
+    hf_client *client = open_client(), *other = open_client();
     hf_lock   *held = must_mutex(other, "never", NULL), *lock = must_mutex(client, "never", NULL);
     outcome    o = {0};
 
@@ -111,7 +111,7 @@ static void dispatch_never_blocks(void **state)
     int64_t from_us = now_us();
     for (int i = 0; i < 100; i++)
         assert_int_equal(hf_dispatch(client), 0);
-    assert_true(now_us() - from_us < 1000000);
+    assert_true(now_us() - from_us < PROMPT_US);
     struct pollfd p = {.fd = hf_fd(client), .events = POLLIN};
     assert_int_equal(poll(&p, 1, 50), 0); /* without work the descriptor is not readable */
     must_release(held);
@@ -129,7 +129,7 @@ static void dispatch_never_blocks(void **state)
 static void a_started_wait_is_cancelled(void **state)
 {
     (void)state;
-    hf_client *client = must_open(), *other = must_open();
+    hf_client *client = open_client(), *other = open_client();
     hf_lock   *held = must_mutex(other, "stop", NULL), *lock = must_mutex(client, "stop", NULL);
     outcome    o = {0};
 
@@ -151,7 +151,7 @@ static void a_started_wait_is_cancelled(void **state)
 static void freeing_a_handle_gives_back_what_was_started(void **state)
 {
     (void)state;
-    hf_client *client = must_open(), *other = must_open();
+    hf_client *client = open_client(), *other = open_client();
 
     for (int i = 0; i < 20; i++) {
         outcome  o = {0};
@@ -170,7 +170,7 @@ static void freeing_a_handle_gives_back_what_was_started(void **state)
 static void freeing_a_handle_ends_what_was_started(void **state)
 {
     (void)state;
-    hf_client *client = must_open(), *other = must_open();
+    hf_client *client = open_client(), *other = open_client();
     hf_lock   *held = must_mutex(other, "ended", NULL);
     outcome    o = {0};
 
@@ -196,7 +196,7 @@ static void freeing_a_handle_ends_what_was_started(void **state)
 static void closing_ends_started_waits(void **state)
 {
     (void)state;
-    hf_client *client = must_open(), *other = must_open();
+    hf_client *client = open_client(), *other = open_client();
     hf_lock   *held = must_mutex(other, "ends", NULL), *lock = must_mutex(client, "ends", NULL);
     outcome    o = {0};
 
@@ -204,8 +204,8 @@ static void closing_ends_started_waits(void **state)
     assert_status(HF_OK, hf_acquire_start(lock, HF_FOREVER, done_note, &o));
     must_wait_for_waiters(client, "ends", 1);
     int64_t from_us = now_us();
-    hf_close(client, 1000);
-    assert_true(now_us() - from_us < 3000000);
+    hf_close(client, WAIT_MS);
+    assert_true(now_us() - from_us < PROMPT_US);
     must_come_to(other, "ends", 1, 0);
     hf_free(lock);
     must_release(held);
@@ -216,7 +216,7 @@ static void closing_ends_started_waits(void **state)
 static void a_release_of_nothing_is_no_owner(void **state)
 {
     (void)state;
-    hf_client *client = must_open();
+    hf_client *client = open_client();
     hf_lock   *lock = must_mutex(client, "nothing", NULL);
     outcome    o = {0};
     int        status = hf_release_start(lock, done_note, &o);
@@ -236,7 +236,7 @@ static void a_release_of_nothing_is_no_owner(void **state)
 static void a_bad_wait_is_refused(void **state)
 {
     (void)state;
-    hf_client *client = must_open();
+    hf_client *client = open_client();
     hf_lock   *lock = must_mutex(client, "bad", NULL);
     outcome    o = {0};
 
@@ -252,7 +252,7 @@ static void many_waits_on_one_thread(void **state)
 {
     (void)state;
     enum { N = 500 };
-    hf_client *client = must_open(), *other = must_open();
+    hf_client *client = open_client(), *other = open_client();
     hf_lock   *held[N], *locks[N];
     outcome   *all = calloc(N, sizeof(*all));
     char       name[32];
@@ -263,12 +263,12 @@ static void many_waits_on_one_thread(void **state)
         held[i] = must_mutex(other, name, NULL);
         locks[i] = must_mutex(client, name, NULL);
         must_acquire(held[i], HF_NOWAIT);
-        assert_status(HF_OK, hf_acquire_start(locks[i], 60000, done_note, &all[i]));
+        assert_status(HF_OK, hf_acquire_start(locks[i], HF_FOREVER, done_note, &all[i]));
     }
     assert_true(threads_running() <= threads + 20); /* the number of threads does not grow with the waits */
     for (int i = 0; i < N; i++)
         must_release(held[i]);
-    int64_t until_ms = now_ms() + 20000;
+    int64_t until_ms = now_ms() + 3 * WAIT_MS;
     while (done < N && now_ms() < until_ms) {
         struct pollfd p = {.fd = hf_fd(client), .events = POLLIN};
         poll(&p, 1, 200);
@@ -303,7 +303,7 @@ static void done_release(hf_lock *lock, int status, const hf_grant *grant, const
 static void done_may_start_the_next(void **state)
 {
     (void)state;
-    hf_client *client = must_open();
+    hf_client *client = open_client();
     hf_lock   *lock = must_mutex(client, "next", NULL);
     outcome    o = {0};
 
@@ -330,21 +330,34 @@ static void done_close(hf_lock *lock, int status, const hf_grant *grant, const h
 
     hf_free(lock);
     if (c->calls++ == 0)
-        c->closed = hf_close(c->client, 1000);
+        c->closed = hf_close(c->client, WAIT_MS);
+}
+
+/* Waits until the callbacks of `count` granted acquires are queued for hf_dispatch(). One thread runs all started
+ * operations, so the earlier ones are complete when a later one is granted. */
+static void wait_for_completions(hf_client *client, uint64_t count)
+{
+    hf_lock *barrier = must_mutex(client, "barrier", NULL);
+    outcome  ignored = {0};
+
+    WAIT_UNTIL(stats_of(client).acquired == count);
+    assert_status(HF_OK, hf_acquire_start(barrier, WAIT_MS, done_note, &ignored));
+    WAIT_UNTIL(stats_of(client).acquired == count + 1);
+    hf_free(barrier);
 }
 
 static void done_may_close_the_client(void **state)
 {
     (void)state;
     for (int i = 0; i < 20; i++) {
-        closer   c = {.client = must_open(), .closed = -99};
+        closer   c = {.client = open_client(), .closed = -99};
         hf_lock *first = must_mutex(c.client, "close/1", NULL), *second = must_mutex(c.client, "close/2", NULL);
-        int64_t  until_ms = now_ms() + 10000;
+        int64_t  until_ms = now_ms() + WAIT_MS;
 
         assert_status(HF_OK, hf_acquire_start(first, HF_NOWAIT, done_close, &c));
         assert_status(HF_OK, hf_acquire_start(second, HF_NOWAIT, done_close, &c));
-        must_come_to(c.client, NULL, 2, 0); /* both are done, or about to be */
-        sleep_ms(5);
+        must_come_to(c.client, NULL, 2, 0);
+        wait_for_completions(c.client, 2);
         while (c.calls == 0 && now_ms() < until_ms)
             assert_true(hf_dispatch(c.client) >= 0);
         assert_int_equal(c.calls, 2);

@@ -7,38 +7,6 @@
 
 #include "suite.h"
 
-typedef struct told {
-    int       times; /* atomic */
-    int64_t   at_us;
-    hf_lock  *lock;
-    pthread_t thread;
-    int       status; /* of what the callback called */
-} told;
-
-static void lost_note(hf_lock *lock, void *arg)
-{
-    told *t = arg;
-
-    t->at_us = now_us();
-    t->lock = lock;
-    t->thread = pthread_self();
-    __atomic_add_fetch(&t->times, 1, __ATOMIC_RELEASE);
-}
-
-static int times(const told *t)
-{
-    return __atomic_load_n(&t->times, __ATOMIC_ACQUIRE);
-}
-
-static void must_be_told(const told *t, int64_t within_ms)
-{
-    int64_t until_ms = now_ms() + within_ms;
-
-    while (times(t) == 0 && now_ms() < until_ms)
-        sleep_ms(2);
-    assert_int_equal(times(t), 1);
-}
-
 static bool readable(int fd, int wait_ms)
 {
     struct pollfd p = {.fd = fd, .events = POLLIN};
@@ -51,9 +19,10 @@ static void the_end_of_a_fixed_lease_is_told_at_the_deadline(void **state)
 {
     (void)state;
     told       t = {0};
-    hf_client *client = must_open();
-    hf_lock   *lock = must_mutex(client, "told", HF_OPTIONS(.lease_ms = 500, .lost = lost_note, .lost_arg = &t));
-    int        fd = hf_lost_fd(lock);
+    hf_client *client = open_client();
+    hf_lock   *lock =
+        must_mutex(client, "told", HF_OPTIONS(.lease_ms = SHORT_LEASE_MS, .lost = lost_note, .lost_arg = &t));
+    int fd = hf_lost_fd(lock);
 
     assert_true(fd >= 0);
     assert_false(readable(fd, 0));
@@ -61,11 +30,11 @@ static void the_end_of_a_fixed_lease_is_told_at_the_deadline(void **state)
     must_acquire(lock, HF_NOWAIT);
     int64_t granted_us = now_us();
     assert_false(readable(fd, 0));
-    assert_true(readable(fd, 5000));
-    assert_true(now_us() >= from_us + 300000);
-    assert_true(now_us() <= granted_us + 500000 + 3000000);
-    must_be_told(&t, 1000);
-    assert_true(t.at_us <= granted_us + 500000 + 3000000);
+    assert_true(readable(fd, WAIT_MS));
+    assert_true(now_us() >= from_us + (SHORT_LEASE_MS - 200) * 1000);
+    assert_true(now_us() <= granted_us + SHORT_LEASE_MS * 1000 + 3000000);
+    must_be_told(&t);
+    assert_true(t.at_us <= granted_us + SHORT_LEASE_MS * 1000 + 3000000);
     assert_ptr_equal(t.lock, lock);
     assert_false(pthread_equal(t.thread, pthread_self()));
     assert_int_equal(hf_left(lock), 0);
@@ -75,14 +44,14 @@ static void the_end_of_a_fixed_lease_is_told_at_the_deadline(void **state)
     assert_false(readable(fd, 0)); /* reset by the release */
     assert_status(HF_NOT_OWNER, hf_release(lock, NULL));
     sleep_ms(100);
-    assert_int_equal(times(&t), 1);
+    assert_int_equal(loss_count(&t), 1);
 
-    must_acquire(lock, HF_NOWAIT); /* the handle is usable again */
+    must_acquire(lock, PROMPT_MS); /* the handle is usable again */
     assert_true(hf_left(lock) > 0);
     assert_false(readable(fd, 0));
     must_release(lock);
-    must_hold(client, "told", 0, 0);
-    assert_int_equal(times(&t), 1);
+    assert_claims(client, "told", 0, 0);
+    assert_int_equal(loss_count(&t), 1);
     hf_free(lock);
     must_close(client);
 }
@@ -92,24 +61,26 @@ static void b28_a_broken_claim_is_told_at_the_next_renewal(void **state)
 {
     (void)state;
     told       t = {0};
-    hf_client *client = must_open_with(HF_CLIENT_OPTIONS(.watchdog_ms = 3000)), *other = must_open();
+    hf_client *client = must_open_with(CLIENT_OPTIONS(.watchdog_ms = 6000)), *other = open_client();
     hf_lock   *lock = must_mutex(client, "broken", HF_OPTIONS(.lost = lost_note, .lost_arg = &t));
     hf_lock   *second = must_mutex(other, "broken", NULL);
     int64_t    removed = 0;
     hf_error   err;
 
+    int64_t from_us = now_us();
     must_acquire(lock, HF_NOWAIT);
     int fd = hf_lost_fd(lock);
     assert_status_err(HF_OK, hf_break(other, "broken", NULL, &removed, &err), &err);
     assert_int_equal(removed, 1);
     must_acquire(second, HF_NOWAIT);
-    must_be_told(&t, 3000);
+    must_be_told(&t);
+    assert_true(t.at_us - from_us < 5500000); /* the renewal is due after 2 s, the deadline after 6 s */
     assert_true(readable(fd, 0));
     assert_int_equal(hf_left(lock), 0);
     assert_status(HF_LOST, hf_release(lock, NULL));
     assert_false(readable(fd, 0));
     assert_true(hf_left(second) > 0); /* the next owner's lock is untouched */
-    must_hold(other, "broken", 1, 0);
+    assert_claims(other, "broken", 1, 0);
     must_release(second);
     hf_snapshot stats = {.size = sizeof(stats)};
     hf_stats(client, &stats);
@@ -125,25 +96,26 @@ static void b28_a_broken_claim_is_told_at_the_next_renewal(void **state)
 static void b25_renew_never_creates_a_claim(void **state)
 {
     (void)state;
-    hf_client *client = must_open(), *other = must_open();
+    hf_client *client = open_client(), *other = open_client();
     hf_lock *lock = must_mutex(client, "b25", HF_OPTIONS(.lease_ms = 20000)), *second = must_mutex(other, "b25", NULL);
 
     must_acquire(lock, HF_NOWAIT);
     assert_status(HF_OK, hf_break(other, "b25", NULL, NULL, NULL));
     assert_status(HF_LOST, hf_renew(lock, 0, NULL));
     assert_int_equal(hf_left(lock), 0);
-    must_hold(other, "b25", 0, 0);
+    assert_claims(other, "b25", 0, 0);
     assert_status(HF_LOST, hf_release(lock, NULL));
 
     must_acquire(lock, HF_NOWAIT);
     assert_status(HF_OK, hf_break(other, "b25", NULL, NULL, NULL));
     hf_grant grant = must_acquire(second, HF_NOWAIT);
     assert_status(HF_LOST, hf_renew(lock, 20000, NULL));
+    assert_claims(other, "b25", 1, 0);
     const seen_claims *seen = must_list(other, "b25");
     assert_int_equal(seen->held, 1);
     assert_true(seen->of[0].fence == grant.fence);
     assert_status(HF_LOST, hf_release(lock, NULL));
-    must_hold(other, "b25", 1, 0);
+    assert_claims(other, "b25", 1, 0);
     must_release(second);
     hf_free(lock);
     hf_free(second);
@@ -155,24 +127,22 @@ static void r13_a_lock_taken_again_after_a_loss_is_renewed(void **state)
 {
     (void)state;
     told       t = {0};
-    hf_client *client = must_open_with(SHORT_WATCHDOG), *other = must_open();
+    hf_client *client = must_open_with(SHORT_WATCHDOG), *other = open_client();
     hf_lock   *lock = must_mutex(client, "r13", HF_OPTIONS(.lost = lost_note, .lost_arg = &t));
 
     for (int round = 1; round <= 2; round++) {
-        must_acquire(lock, HF_NOWAIT);
+        must_acquire(lock, PROMPT_MS);
         assert_status(HF_OK, hf_break(other, "r13", NULL, NULL, NULL));
-        int64_t until_ms = now_ms() + 10000;
-        while (times(&t) < round && now_ms() < until_ms)
-            sleep_ms(2);
-        assert_int_equal(times(&t), round);
+        WAIT_UNTIL(loss_count(&t) >= round);
+        assert_int_equal(loss_count(&t), round);
         assert_status(HF_LOST, hf_release(lock, NULL));
     }
-    must_acquire(lock, HF_NOWAIT);
-    sleep_ms(3 * SHORT_WATCHDOG_MS);
+    must_acquire(lock, PROMPT_MS);
+    sleep_ms(TWO_RENEWALS_MS);
     assert_true(hf_left(lock) > 0);
     must_release(lock);
-    must_hold(client, "r13", 0, 0);
-    assert_int_equal(times(&t), 2);
+    assert_claims(client, "r13", 0, 0);
+    assert_int_equal(loss_count(&t), 2);
     hf_free(lock);
     must_close(client);
     must_close(other);
@@ -182,20 +152,20 @@ static void r13_a_lock_taken_again_after_a_loss_is_renewed(void **state)
 static void b43_other_threads_are_not_stuck_after_an_expiry(void **state)
 {
     (void)state;
-    hf_client *client = must_open();
+    hf_client *client = open_client();
     hf_lock   *lock = must_mutex(client, "b43", HF_OPTIONS(.lease_ms = 200));
     acquirer   a;
 
-    must_acquire(lock, HF_NOWAIT);
+    must_acquire(lock, PROMPT_MS);
     sleep_ms(400);
     assert_status(HF_LOST, hf_release(lock, NULL));
-    acquirer_start(&a, lock, 500, 0);
+    acquirer_start(&a, lock, PROMPT_MS, 0);
     acquirer_join(&a);
     assert_status(HF_OK, a.status);
 
-    must_acquire(lock, HF_NOWAIT); /* the same without a release */
+    must_acquire(lock, PROMPT_MS); /* the same without a release */
     sleep_ms(300);
-    acquirer_start(&a, lock, 2000, 0);
+    acquirer_start(&a, lock, PROMPT_MS, 0);
     acquirer_join(&a);
     assert_status(HF_OK, a.status);
     assert_status(HF_LOST, hf_release(lock, NULL));
@@ -208,15 +178,15 @@ static void a_re_entered_grant_is_lost_once(void **state)
 {
     (void)state;
     told       t = {0};
-    hf_client *client = must_open(), *other = must_open();
-    hf_options options = {.size = sizeof(options), .lease_ms = 300, .lost = lost_note, .lost_arg = &t};
+    hf_client *client = open_client(), *other = open_client();
+    hf_options options = {.size = sizeof(options), .lease_ms = SHORT_LEASE_MS, .lost = lost_note, .lost_arg = &t};
     hf_lock   *lock = must_mutex(client, "levels", &options);
     hf_lock   *second = must_mutex(other, "levels", NULL);
 
+    must_acquire(lock, PROMPT_MS);
     must_acquire(lock, HF_NOWAIT);
     must_acquire(lock, HF_NOWAIT);
-    must_acquire(lock, HF_NOWAIT);
-    must_be_told(&t, 3000);
+    must_be_told(&t);
     assert_status(HF_LOST, hf_release(lock, NULL));
     assert_status(HF_LOST, hf_acquire(lock, HF_NOWAIT, NULL, NULL)); /* lost until the outermost release */
     assert_status(HF_LOST, hf_release(lock, NULL));
@@ -224,8 +194,8 @@ static void a_re_entered_grant_is_lost_once(void **state)
     assert_status(HF_NOT_OWNER, hf_release(lock, NULL));
     must_acquire(second, 10000);
     must_release(second);
-    assert_int_equal(times(&t), 1);
-    must_hold(client, "levels", 0, 0);
+    assert_int_equal(loss_count(&t), 1);
+    assert_claims(client, "levels", 0, 0);
     hf_free(lock);
     hf_free(second);
     must_close(client);
@@ -243,7 +213,7 @@ static void *second_owner(void *arg)
 {
     two_owners *t = arg;
 
-    t->status = hf_acquire(t->lock, HF_NOWAIT, NULL, NULL);
+    t->status = hf_acquire(t->lock, PROMPT_MS, NULL, NULL);
     pthread_barrier_wait(&t->taken);
     pthread_barrier_wait(&t->released);
     t->after_other = readable(hf_lost_fd(t->lock), 0);
@@ -256,7 +226,7 @@ static void *second_owner(void *arg)
 static void the_descriptor_tells_as_long_as_any_owner_is_lost(void **state)
 {
     (void)state;
-    hf_client *client = must_open();
+    hf_client *client = open_client();
     two_owners t = {.lock = must_reader(client, "two-lost", HF_OPTIONS(.lease_ms = 300))};
     int        fd = hf_lost_fd(t.lock);
     pthread_t  thread;
@@ -264,10 +234,10 @@ static void the_descriptor_tells_as_long_as_any_owner_is_lost(void **state)
     pthread_barrier_init(&t.taken, NULL, 2);
     pthread_barrier_init(&t.released, NULL, 2);
     assert_int_equal(pthread_create(&thread, NULL, second_owner, &t), 0);
-    must_acquire(t.lock, HF_NOWAIT);
+    must_acquire(t.lock, PROMPT_MS);
     pthread_barrier_wait(&t.taken);
     assert_true(readable(fd, 5000));
-    sleep_ms(400); /* both */
+    WAIT_UNTIL(stats_of(client).lost == 2);
     assert_status(HF_LOST, hf_release(t.lock, NULL));
     pthread_barrier_wait(&t.released);
     pthread_join(thread, NULL);
@@ -285,11 +255,11 @@ static void the_descriptor_tells_as_long_as_any_owner_is_lost(void **state)
 static void who_waits_for_the_same_handle_is_told_of_its_loss(void **state)
 {
     (void)state;
-    hf_client *client = must_open();
-    hf_lock   *lock = must_mutex(client, "gate", HF_OPTIONS(.owner = HF_OWNER_HANDLE, .lease_ms = 1000));
+    hf_client *client = open_client();
+    hf_lock   *lock = must_mutex(client, "gate", HF_OPTIONS(.owner = HF_OWNER_HANDLE, .lease_ms = SHORT_LEASE_MS));
     acquirer   a;
 
-    must_acquire(lock, HF_NOWAIT);
+    must_acquire(lock, PROMPT_MS);
     int64_t from_ms = now_ms();
     acquirer_start(&a, lock, 30000, 0);
     acquirer_join(&a);

@@ -63,7 +63,7 @@ static hf_lock *odd_mutex(hf_client *client, size_t i)
 static void b61_odd_names_are_names_of_their_own(void **state)
 {
     (void)state;
-    hf_client *client = must_open(), *other = must_open();
+    hf_client *client = open_client(), *other = open_client();
     hf_lock   *locks[ODD], *others[ODD];
 
     for (size_t i = 0; i < ODD; i++) {
@@ -101,7 +101,7 @@ static void b66_long_names_with_equal_beginnings_differ(void **state)
 {
     (void)state;
     static const size_t lengths[] = {63, 64, 65, 191, 192, 193, 255, 256, 1000, 1023, 1024};
-    hf_client          *client = must_open();
+    hf_client          *client = open_client();
     char                name[HF_NAME_MAX + 1];
     hf_lock            *locks[sizeof(lengths) / sizeof(lengths[0])];
     size_t              n = sizeof(lengths) / sizeof(lengths[0]);
@@ -128,7 +128,7 @@ static void b66_long_names_with_equal_beginnings_differ(void **state)
 static void the_length_of_a_name_is_what_is_said(void **state)
 {
     (void)state;
-    hf_client *client = must_open();
+    hf_client *client = open_client();
     hf_lock   *cut = must_mutex(client, "abcdef", HF_OPTIONS(.name_len = 3));
     hf_lock   *abc = must_mutex(client, "abc", HF_OPTIONS(.owner = HF_OWNER_HANDLE));
 
@@ -146,7 +146,7 @@ static void the_length_of_a_name_is_what_is_said(void **state)
 static void a_name_may_be_freed_at_once(void **state)
 {
     (void)state;
-    hf_client *client = must_open();
+    hf_client *client = open_client();
     char      *name = strdup("short-lived"), *note = strdup("its note");
     hf_lock   *lock = must_mutex(client, name, HF_OPTIONS(.note = note));
 
@@ -166,7 +166,7 @@ static void a_name_may_be_freed_at_once(void **state)
 static void b45_a_held_lock_survives_many_other_handles(void **state)
 {
     (void)state;
-    hf_client *client = must_open();
+    hf_client *client = open_client();
     hf_lock   *held = must_mutex(client, "held", NULL);
     char       name[64];
 
@@ -188,7 +188,7 @@ static void b45_a_held_lock_survives_many_other_handles(void **state)
 static void a_name_in_use_as_another_kind_conflicts(void **state)
 {
     (void)state;
-    hf_client *client = must_open(), *other = must_open();
+    hf_client *client = open_client(), *other = open_client();
     hf_lock   *mutex = must_mutex(client, "kinds", NULL);
     hf_lock   *writer = must_writer(other, "kinds", NULL), *reader = must_reader(other, "kinds", NULL);
     hf_lock   *permits = must_semaphore(other, "kinds", 2, NULL);

@@ -10,14 +10,14 @@
 static void the_list_is_in_order_of_names_and_queues(void **state)
 {
     (void)state;
-    hf_client *client = must_open(), *other = must_open();
+    hf_client *client = open_client(), *other = open_client();
     hf_lock   *b = must_mutex(client, "list/b", HF_OPTIONS(.fair = true)), *a = must_mutex(client, "list/a", NULL);
     hf_lock   *wait = must_mutex(other, "list/b", HF_OPTIONS(.fair = true, .note = "the second"));
     acquirer   w;
 
     must_acquire(b, HF_NOWAIT);
     must_acquire(a, HF_NOWAIT);
-    acquirer_start(&w, wait, 20000, 0);
+    acquirer_start(&w, wait, WAIT_MS, 0);
     must_come_to(client, "list/b", 1, 1);
     const seen_claims *seen = must_list(client, NULL);
     assert_int_equal(seen->total, 3);
@@ -50,7 +50,7 @@ static bool stop_at_once(const hf_entry *entry, void *arg)
 static void the_list_stops_when_told(void **state)
 {
     (void)state;
-    hf_client *client = must_open();
+    hf_client *client = open_client();
     hf_lock   *locks[3];
     char       name[16];
     int        calls = 0;
@@ -72,14 +72,14 @@ static void the_list_stops_when_told(void **state)
 static void a_break_takes_the_grants_and_not_the_waiters(void **state)
 {
     (void)state;
-    hf_client *client = must_open(), *other = must_open();
+    hf_client *client = open_client(), *other = open_client();
     hf_lock   *r1 = must_reader(client, "break", NULL), *r2 = must_reader(other, "break", NULL);
     hf_lock   *writer = must_writer(other, "break", NULL);
     acquirer   w;
     int64_t    removed = -1;
 
     must_acquire(r1, HF_NOWAIT);
-    acquirer_start(&w, writer, 20000, 10);
+    acquirer_start(&w, writer, WAIT_MS, 10);
     must_come_to(client, "break", 1, 1);
     assert_status(HF_OK, hf_break(client, "break", NULL, &removed, NULL));
     assert_int_equal(removed, 1);
@@ -108,7 +108,7 @@ static void a_break_takes_the_grants_and_not_the_waiters(void **state)
 static void a_break_takes_the_one_claim_that_it_is_told(void **state)
 {
     (void)state;
-    hf_client *client = must_open(), *other = must_open();
+    hf_client *client = open_client(), *other = open_client();
     hf_lock   *r1 = must_reader(client, "one", NULL), *r2 = must_reader(other, "one", NULL);
     char       claim[40];
     int64_t    removed;
@@ -139,13 +139,13 @@ static void a_break_takes_the_one_claim_that_it_is_told(void **state)
 static void a_removed_waiter_came_back(void **state)
 {
     (void)state;
-    hf_client *client = must_open(), *other = must_open_with(SHORT_WATCHDOG);
+    hf_client *client = open_client(), *other = must_open_with(SHORT_WATCHDOG);
     hf_lock   *lock = must_mutex(client, "waiter", NULL), *wait = must_mutex(other, "waiter", NULL);
     acquirer   w;
     char       claim[40];
 
     must_acquire(lock, HF_NOWAIT);
-    acquirer_start(&w, wait, 20000, 0);
+    acquirer_start(&w, wait, WAIT_MS, 0);
     must_come_to(client, "waiter", 1, 1);
     memcpy(claim, must_list(client, "waiter")->of[1].claim, sizeof(claim));
     assert_status(HF_OK, hf_break(client, "waiter", claim, NULL, NULL));
@@ -179,7 +179,7 @@ static bool finding_seen(const hf_finding *finding, void *arg)
 static void a_check_tells_and_changes_nothing(void **state)
 {
     (void)state;
-    hf_client *client = must_open(), *other = must_open();
+    hf_client *client = open_client(), *other = open_client();
     hf_lock   *lock = must_mutex(client, "checked", NULL);
     check_seen all = {.thread = pthread_self()}, first = {.most = 1, .thread = pthread_self()}, beside = all;
     hf_error   err;
@@ -202,7 +202,7 @@ static void a_check_tells_and_changes_nothing(void **state)
 static void the_figures_add_up(void **state)
 {
     (void)state;
-    hf_client  *client = must_open(), *other = must_open();
+    hf_client  *client = open_client(), *other = open_client();
     hf_lock    *lock = must_mutex(client, "stats", NULL), *second = must_mutex(other, "stats", NULL);
     hf_snapshot s = {.size = sizeof(s)}, o = {.size = sizeof(o)};
     acquirer    w;
@@ -217,7 +217,7 @@ static void the_figures_add_up(void **state)
     assert_status(HF_BUSY, hf_acquire(second, HF_NOWAIT, NULL, NULL));
     hf_cancel(second);
     assert_status(HF_CANCELLED, hf_acquire(second, 1000, NULL, NULL));
-    acquirer_start(&w, second, 20000, 0);
+    acquirer_start(&w, second, WAIT_MS, 0);
     must_wait_for_waiters(other, "stats", 1);
     assert_status(HF_OK, hf_stats(client, &s));
     assert_status(HF_OK, hf_stats(other, &o));
@@ -263,7 +263,7 @@ static void the_figures_add_up(void **state)
 static void a_short_snapshot_is_written_no_further(void **state)
 {
     (void)state;
-    hf_client  *client = must_open();
+    hf_client  *client = open_client();
     hf_snapshot s;
 
     memset(&s, 0x5a, sizeof(s));

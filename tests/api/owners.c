@@ -8,16 +8,15 @@
 
 static uint64_t attempts_of(hf_client *client)
 {
-    hf_snapshot stats = {.size = sizeof(stats)};
+    hf_snapshot stats = stats_of(client);
 
-    assert_status(HF_OK, hf_stats(client, &stats));
     return stats.attempts + stats.releases + stats.renewals;
 }
 
 static void a_thread_takes_its_own_name_again_at_no_cost(void **state)
 {
     (void)state;
-    hf_client *client = must_open();
+    hf_client *client = open_client();
     hf_lock   *lock = must_mutex(client, "again", NULL);
 
     hf_grant first = must_acquire(lock, HF_NOWAIT);
@@ -43,7 +42,7 @@ static void a_thread_takes_its_own_name_again_at_no_cost(void **state)
 static void two_handles_of_one_thread_are_one_owner(void **state)
 {
     (void)state;
-    hf_client *client = must_open();
+    hf_client *client = open_client();
     hf_lock   *outer = must_mutex(client, "nested", NULL), *inner = must_mutex(client, "nested", NULL);
 
     must_acquire(outer, HF_NOWAIT);
@@ -62,7 +61,7 @@ static void two_handles_of_one_thread_are_one_owner(void **state)
 static void freeing_one_of_two_handles_keeps_the_other_s_level(void **state)
 {
     (void)state;
-    hf_client *client = must_open();
+    hf_client *client = open_client();
     hf_lock   *outer = must_mutex(client, "nested-free", NULL), *inner = must_mutex(client, "nested-free", NULL);
 
     must_acquire(outer, HF_NOWAIT);
@@ -79,7 +78,7 @@ static void freeing_one_of_two_handles_keeps_the_other_s_level(void **state)
 static void another_thread_is_another_owner(void **state)
 {
     (void)state;
-    hf_client *client = must_open();
+    hf_client *client = open_client();
     hf_lock   *lock = must_mutex(client, "threads", NULL);
     acquirer   a;
 
@@ -87,7 +86,7 @@ static void another_thread_is_another_owner(void **state)
     acquirer_start(&a, lock, HF_NOWAIT, 0);
     acquirer_join(&a);
     assert_status(HF_BUSY, a.status);
-    acquirer_start(&a, lock, 5000, 0);
+    acquirer_start(&a, lock, WAIT_MS, 0);
     must_wait_for_waiters(client, "threads", 1);
     must_release(lock);
     acquirer_join(&a);
@@ -101,7 +100,7 @@ static void another_thread_is_another_owner(void **state)
 static void another_client_is_another_owner(void **state)
 {
     (void)state;
-    hf_client *client = must_open(), *other = must_open();
+    hf_client *client = open_client(), *other = open_client();
     hf_lock   *lock = must_mutex(client, "clients", NULL), *second = must_mutex(other, "clients", NULL);
 
     must_acquire(lock, HF_NOWAIT);
@@ -128,7 +127,7 @@ static void *foreign_release(void *arg)
 static void b11_another_thread_s_release_changes_nothing(void **state)
 {
     (void)state;
-    hf_client *client = must_open();
+    hf_client *client = open_client();
     hf_lock   *lock = must_mutex(client, "foreign", NULL);
     pthread_t  thread;
     void      *results;
@@ -156,7 +155,7 @@ static void *release_by_value(void *arg)
 static void r56_a_handle_owned_lock_is_released_by_any_thread(void **state)
 {
     (void)state;
-    hf_client *client = must_open();
+    hf_client *client = open_client();
     hf_lock   *lock = must_mutex(client, "handle", HF_OPTIONS(.owner = HF_OWNER_HANDLE));
     acquirer   a;
     pthread_t  thread;
@@ -178,7 +177,7 @@ static void r56_a_handle_owned_lock_is_released_by_any_thread(void **state)
 static void a_handle_owned_lock_never_reenters(void **state)
 {
     (void)state;
-    hf_client *client = must_open();
+    hf_client *client = open_client();
     hf_lock   *lock = must_mutex(client, "never", HF_OPTIONS(.owner = HF_OWNER_HANDLE));
     hf_lock   *thread_owned = must_mutex(client, "never", NULL);
     acquirer   a;
@@ -188,7 +187,7 @@ static void a_handle_owned_lock_never_reenters(void **state)
     assert_status(HF_BUSY, hf_acquire(lock, 50, NULL, NULL));
     assert_status(HF_BUSY, hf_acquire(thread_owned, HF_NOWAIT, NULL, NULL));
     assert_true(hf_left(lock) > 0);
-    acquirer_start(&a, lock, 5000, 20); /* the same handle waits for itself */
+    acquirer_start(&a, lock, WAIT_MS, 20); /* the same handle waits for itself */
     must_wait_for_waiters(client, "never", 1);
     must_release(lock);
     acquirer_join(&a);
@@ -204,17 +203,18 @@ static void a_handle_owned_lock_never_reenters(void **state)
 static void r02_a_new_thread_is_not_the_old_owner(void **state)
 {
     (void)state;
-    hf_client *client = must_open();
-    hf_lock   *lock = must_mutex(client, "reused", HF_OPTIONS(.lease_ms = 1500));
+    hf_client *client = open_client();
+    hf_lock   *lock = must_mutex(client, "reused", HF_OPTIONS(.lease_ms = SHORT_LEASE_MS));
     acquirer   first, second;
 
+    int64_t from_ms = now_ms();
     acquirer_start(&first, lock, HF_NOWAIT, -1);
     acquirer_join(&first);
     assert_status(HF_OK, first.status);
     for (int i = 0; i < 20; i++) {
         acquirer_start(&second, lock, HF_NOWAIT, 0);
         acquirer_join(&second);
-        if (now_us() - first.entered_us > 1200000)
+        if (now_ms() - from_ms > SHORT_LEASE_MS - 100)
             break;
         assert_status(HF_BUSY, second.status);
     }
@@ -256,7 +256,7 @@ static int64_t loop_to_the_end(hf_client *client, hf_grant *got)
 static void what_a_handle_owns_is_not_mistaken_for_the_thread_s(void **state)
 {
     (void)state;
-    hf_client *client = must_open();
+    hf_client *client = open_client();
     hf_lock   *mine = must_reader(client, "mistaken", NULL), *started = must_reader(client, "mistaken", NULL);
     hf_grant   got = {0}, gone = {0}, grant;
 
@@ -286,7 +286,7 @@ static void what_a_handle_owns_is_not_mistaken_for_the_thread_s(void **state)
 static void nested_handles_that_are_freed_leave_nothing(void **state)
 {
     (void)state;
-    hf_client *client = must_open();
+    hf_client *client = open_client();
     hf_lock   *outer = must_mutex(client, "for-days", NULL);
     size_t     before = 0;
 
@@ -315,10 +315,8 @@ static void *take_and_end(void *arg)
 static void grants_of_ended_threads_are_forgotten(void **state)
 {
     (void)state;
-    hf_client  *client = must_open_with(SHORT_WATCHDOG);
-    hf_lock    *lock = must_reader(client, "ended", NULL);
-    hf_snapshot stats = {.size = sizeof(stats)};
-    int64_t     until_ms;
+    hf_client *client = must_open_with(SHORT_WATCHDOG);
+    hf_lock   *lock = must_reader(client, "ended", NULL);
 
     for (int i = 0; i < 10; i++) {
         pthread_t thread;
@@ -327,13 +325,7 @@ static void grants_of_ended_threads_are_forgotten(void **state)
         pthread_join(thread, &failed);
         assert_null(failed);
     }
-    for (until_ms = now_ms() + 10000; now_ms() < until_ms; sleep_ms(20)) {
-        assert_status(HF_OK, hf_stats(client, &stats));
-        if (stats.lost == 10 && stats.holds == 0)
-            break;
-    }
-    assert_int_equal(stats.lost, 10);
-    assert_int_equal(stats.holds, 0);
+    WAIT_UNTIL(stats_of(client).lost == 10 && stats_of(client).holds == 0);
     hf_free(lock);
     must_close(client);
 }
@@ -349,8 +341,8 @@ static struct b10 {
 static void *b10_run(void *arg)
 {
     (void)arg;
-    while (now_ms() < b10.until_ms) {
-        int status = hf_acquire(b10.lock, 20000, NULL, NULL);
+    for (int round = 0; round == 0 || now_ms() < b10.until_ms; round++) {
+        int status = hf_acquire(b10.lock, WAIT_MS, NULL, NULL);
         if (status != HF_OK) {
             __atomic_add_fetch(&b10.errors, 1, __ATOMIC_RELAXED);
             continue;
@@ -372,7 +364,7 @@ static void *b10_run(void *arg)
 static void b10_one_handle_by_32_threads(void **state)
 {
     (void)state;
-    hf_client *client = must_open();
+    hf_client *client = open_client();
     pthread_t  threads[B10_THREADS];
 
     b10 = (struct b10){.lock = must_mutex(client, "b10", NULL), .until_ms = now_ms() + 1500};

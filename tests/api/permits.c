@@ -8,7 +8,7 @@
 static void grants_sum_up_to_the_limit(void **state)
 {
     (void)state;
-    hf_client *client = must_open(), *other = must_open();
+    hf_client *client = open_client(), *other = open_client();
     hf_lock   *two = must_semaphore(client, "sum", 5, HF_OPTIONS(.weight = 2));
     hf_lock   *three = must_semaphore(other, "sum", 5, HF_OPTIONS(.weight = 3));
     hf_lock   *one = must_semaphore(client, "sum", 5, NULL),
@@ -43,7 +43,7 @@ static void grants_sum_up_to_the_limit(void **state)
 static void a_permit_belongs_to_its_handle(void **state)
 {
     (void)state;
-    hf_client *client = must_open();
+    hf_client *client = open_client();
     hf_lock   *a = must_semaphore(client, "handle", 2, NULL), *b = must_semaphore(client, "handle", 2, NULL);
     hf_lock   *c = must_semaphore(client, "handle", 2, NULL);
     acquirer   by;
@@ -70,7 +70,7 @@ static void a_permit_belongs_to_its_handle(void **state)
 static void r46_a_double_release_adds_no_permit(void **state)
 {
     (void)state;
-    hf_client *client = must_open();
+    hf_client *client = open_client();
     hf_lock   *permits[4];
 
     for (int i = 0; i < 4; i++)
@@ -93,14 +93,14 @@ static void r46_a_double_release_adds_no_permit(void **state)
 static void r43_an_expired_permit_is_released_as_lost(void **state)
 {
     (void)state;
-    hf_client *client = must_open(), *other = must_open();
+    hf_client *client = open_client(), *other = open_client();
     hf_lock   *expired = must_semaphore(client, "r43", 2, HF_OPTIONS(.lease_ms = 150));
     hf_lock   *a = must_semaphore(other, "r43", 2, NULL), *b = must_semaphore(other, "r43", 2, NULL);
 
-    must_acquire(expired, HF_NOWAIT);
+    must_acquire(expired, PROMPT_MS);
     sleep_ms(300);
-    must_acquire(a, HF_NOWAIT);
-    must_acquire(b, HF_NOWAIT);
+    must_acquire(a, PROMPT_MS);
+    must_acquire(b, PROMPT_MS);
     assert_status(HF_LOST, hf_release(expired, NULL));
     must_hold(client, "r43", 2, 0);
     assert_status(HF_BUSY, hf_acquire(expired, HF_NOWAIT, NULL, NULL));
@@ -118,7 +118,7 @@ static void r43_an_expired_permit_is_released_as_lost(void **state)
 static void r44_another_limit_conflicts(void **state)
 {
     (void)state;
-    hf_client *client = must_open();
+    hf_client *client = open_client();
     hf_lock   *all = must_semaphore(client, "r44", 2, HF_OPTIONS(.weight = 2));
     hf_lock   *more = must_semaphore(client, "r44", 10, NULL);
 
@@ -177,7 +177,7 @@ static void r40_waiters_for_several_permits_all_get_in(void **state)
     (void)state;
     enum { N = 10 };
     int        taken = 0, worst = 0;
-    hf_client *client = must_open(), *other = must_open();
+    hf_client *client = open_client(), *other = open_client();
     r40_worker workers[N];
     pthread_t  threads[N];
 
@@ -200,14 +200,14 @@ static void a_release_lets_all_in_that_fit(void **state)
 {
     (void)state;
     enum { N = 4 };
-    hf_client *client = must_open(), *other = must_open();
+    hf_client *client = open_client(), *other = open_client();
     hf_lock   *all = must_semaphore(client, "fit", N, HF_OPTIONS(.weight = N)), *ones[N];
     acquirer   a[N];
 
     must_acquire(all, HF_NOWAIT);
     for (int i = 0; i < N; i++) {
         ones[i] = must_semaphore(other, "fit", N, NULL);
-        acquirer_start(&a[i], ones[i], 20000, -1);
+        acquirer_start(&a[i], ones[i], WAIT_MS, -1);
     }
     must_wait_for_waiters(other, "fit", N);
     int64_t freed_us = now_us();
@@ -215,7 +215,7 @@ static void a_release_lets_all_in_that_fit(void **state)
     for (int i = 0; i < N; i++) {
         acquirer_join(&a[i]);
         assert_status(HF_OK, a[i].status);
-        assert_true(a[i].entered_us - freed_us < 5000000);
+        assert_true(a[i].entered_us - freed_us < PROMPT_US);
     }
     must_hold(client, "fit", N, 0);
     for (int i = 0; i < N; i++) {
@@ -236,7 +236,7 @@ static void permits_are_renewed_like_any_grant(void **state)
 
     must_acquire(a, HF_NOWAIT);
     must_acquire(b, HF_NOWAIT);
-    sleep_ms(2 * SHORT_WATCHDOG_MS);
+    sleep_ms(TWO_RENEWALS_MS);
     assert_true(hf_left(a) > 0);
     assert_true(hf_left(b) > 0);
     must_hold(client, "renewed", 2, 0);

@@ -69,7 +69,7 @@ static int child_calls(hf_client *client, hf_lock *held, hf_lock *free_one)
         return 100;
     hf_free(free_one);
     hf_free(held);
-    if (hf_close(client, 1000) != HF_EFORKED)
+    if (hf_close(client, WAIT_MS) != HF_EFORKED)
         return 101;
     return 0;
 }
@@ -90,7 +90,7 @@ static void a_forked_child_has_no_part_in_it(void **state)
     assert_true(waitpid(pid, &how, 0) == pid);
     assert_true(WIFEXITED(how));
     assert_int_equal(WEXITSTATUS(how), 0);
-    sleep_ms(SHORT_WATCHDOG_MS + 200); /* the parent keeps renewing */
+    sleep_ms(ONE_RENEWAL_MS); /* the parent keeps renewing */
     assert_true(hf_left(held) > 0);
     must_hold(client, "forked", 1, 0);
     must_release(held);
@@ -116,7 +116,7 @@ static void a_fork_in_the_midst_of_other_threads(void **state)
 {
     (void)state;
     enum { N = 4 };
-    hf_client *client = must_open();
+    hf_client *client = open_client();
     hf_lock   *held = must_mutex(client, "midst-held", NULL), *other = must_mutex(client, "midst", NULL);
     pthread_t  threads[N];
 
@@ -174,13 +174,13 @@ static void storm_end(const struct sigaction *old)
 static void b46_a_storm_of_signals_changes_nothing(void **state)
 {
     (void)state;
-    hf_client       *client = must_open(), *other = must_open();
+    hf_client       *client = open_client(), *other = open_client();
     hf_lock         *lock = must_mutex(client, "storm", NULL), *second = must_mutex(other, "storm", NULL);
     struct sigaction old;
     int              bad = 0;
 
     storm_begin(&old);
-    for (int i = 0; i < 500; i++)
+    for (int i = 0; i < 500 || alarms <= 50; i++)
         bad += hf_acquire(lock, HF_NOWAIT, NULL, NULL) != HF_OK || hf_release(lock, NULL) != HF_OK;
     bad += hf_acquire(lock, HF_NOWAIT, NULL, NULL) != HF_OK;
     int64_t from_us = now_us();
@@ -188,14 +188,14 @@ static void b46_a_storm_of_signals_changes_nothing(void **state)
     int64_t waited_us = now_us() - from_us;
     for (int i = 0; i < 5; i++) {
         hf_client *opened;
-        bad += hf_open(&opened, test_url, NULL, NULL) != HF_OK || hf_close(opened, 1000) != HF_OK;
+        bad += hf_open(&opened, test_url, CLIENT_OPTIONS(), NULL) != HF_OK || hf_close(opened, WAIT_MS) != HF_OK;
     }
     bad += hf_renew(lock, 0, NULL) != HF_OK;
     bad += hf_release(lock, NULL) != HF_OK;
     storm_end(&old);
     assert_int_equal(bad, 0);
     assert_status(HF_BUSY, busy);
-    assert_in_range(waited_us, 690000, 3000000);
+    assert_in_range(waited_us, 690000, PROMPT_US);
     assert_true(alarms > 50);
     must_hold(client, "storm", 0, 0);
     hf_free(lock);
@@ -255,7 +255,7 @@ static void b63_no_signal_disposition_is_changed(void **state)
     for (int i = 0; i < N; i++)
         sigaction(signals[i], NULL, &before[i]);
     pthread_sigmask(SIG_BLOCK, NULL, &mask_before);
-    hf_client *client = must_open(), *other = must_open();
+    hf_client *client = open_client(), *other = open_client();
     hf_lock   *lock = must_mutex(client, "b63", NULL), *second = must_mutex(other, "b63", NULL);
     must_acquire(lock, HF_NOWAIT);
     assert_status(HF_BUSY, hf_acquire(second, 30, NULL, NULL));
@@ -293,14 +293,14 @@ static void b65_all_descriptors_are_closed_on_exec(void **state)
 {
     (void)state;
     int        base = fds_open(), inherited = open_on_exec();
-    hf_client *client = must_open(), *other = must_open();
+    hf_client *client = open_client(), *other = open_client();
     hf_lock   *lock = must_mutex(client, "b65", NULL), *second = must_mutex(other, "b65", NULL);
     acquirer   a;
 
     assert_true(hf_lost_fd(lock) >= 0);
     assert_true(hf_fd(client) >= 0);
     must_acquire(lock, HF_NOWAIT);
-    acquirer_start(&a, second, 20000, 0); /* with all that a wait opens */
+    acquirer_start(&a, second, WAIT_MS, 0); /* with all that a wait opens */
     must_wait_for_waiters(other, "b65", 1);
     assert_true(fds_open() > base);
     assert_int_equal(open_on_exec(), inherited);
@@ -319,7 +319,7 @@ static void a_thousand_clients_leave_nothing_open(void **state)
     int fds = 0, threads = 0;
 
     for (int i = 0; i < 1000; i++) {
-        hf_client *client = must_open();
+        hf_client *client = open_client();
         hf_lock   *lock = must_mutex(client, "leak", NULL);
         must_acquire(lock, HF_NOWAIT);
         if (i % 3 == 0)
@@ -339,10 +339,8 @@ static void a_thousand_clients_leave_nothing_open(void **state)
         }
     }
     assert_int_equal(fds_open(), fds);
-    for (int i = 0; i < 1000 && threads_running() > threads; i++)
-        sleep_ms(5); /* a thread that was joined is counted until the kernel is done with it */
-    assert_true(threads_running() <= threads);
-    hf_client *client = must_open();
+    WAIT_UNTIL(threads_running() <= threads); /* the kernel lists a joined thread for a moment longer */
+    hf_client *client = open_client();
     must_hold(client, NULL, 0, 0);
     must_close(client);
 }
@@ -366,7 +364,7 @@ static void failed_opens_leave_nothing_open(void **state)
 static void running_out_of_descriptors_is_told(void **state)
 {
     (void)state;
-    hf_client *client = must_open(), *more;
+    hf_client *client = open_client(), *more;
     int        hoard[2048], n = 0, failed = 0;
     hf_error   err;
 
@@ -394,7 +392,7 @@ static void running_out_of_descriptors_is_told(void **state)
         close(hoard[--n]);
     if (store_is("sqlite:"))
         assert_true(failed > 0);
-    more = must_open();
+    more = open_client();
     hf_lock *lock = must_mutex(more, "descriptors", NULL);
     must_acquire(lock, HF_NOWAIT);
     must_hold(client, NULL, 1, 0);
@@ -409,7 +407,7 @@ static void two_stores_are_two_worlds(void **state)
 {
     (void)state;
     char       url[4200];
-    hf_client *client = must_open(), *other;
+    hf_client *client = open_client(), *other;
     hf_error   err;
 
     if (!store_is("sqlite:")) {

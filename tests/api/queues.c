@@ -6,17 +6,16 @@
 static void b23_a_waiter_that_timed_out_is_not_waited_for(void **state)
 {
     (void)state;
-    hf_client *clients[3] = {must_open(), must_open(), must_open()};
+    hf_client *clients[3] = {open_client(), open_client(), open_client()};
     hf_lock   *locks[3];
     acquirer   gives_up, stays;
 
     for (int i = 0; i < 3; i++)
         locks[i] = must_mutex(clients[i], "b23", HF_OPTIONS(.fair = true));
     must_acquire(locks[0], HF_NOWAIT);
-    acquirer_start(&gives_up, locks[1], 300, 0);
-    must_wait_for_waiters(clients[1], "b23", 1);
-    acquirer_start(&stays, locks[2], 20000, 0);
-    must_wait_for_waiters(clients[2], "b23", 1);
+    acquirer_start(&gives_up, locks[1], 2500, 0);
+    must_come_to(clients[0], "b23", 1, 1);
+    acquirer_start(&stays, locks[2], WAIT_MS, 0);
     must_come_to(clients[0], "b23", 1, 2);
     acquirer_join(&gives_up);
     assert_status(HF_BUSY, gives_up.status);
@@ -26,7 +25,7 @@ static void b23_a_waiter_that_timed_out_is_not_waited_for(void **state)
     must_release(locks[0]);
     acquirer_join(&stays);
     assert_status(HF_OK, stays.status);
-    assert_true(stays.entered_us - freed_us < 5000000);
+    assert_true(stays.entered_us - freed_us < PROMPT_US);
     must_hold(clients[0], "b23", 0, 0);
     for (int i = 0; i < 3; i++) {
         hf_free(locks[i]);
@@ -39,7 +38,7 @@ static void r25_a_fair_queue_is_served_in_order(void **state)
 {
     (void)state;
     enum { N = 5 };
-    hf_client *clients[N], *first = must_open();
+    hf_client *clients[N], *first = open_client();
     hf_lock   *locks[N], *lock = must_mutex(first, "r25", HF_OPTIONS(.fair = true));
     acquirer   a[N];
 
@@ -51,7 +50,7 @@ static void r25_a_fair_queue_is_served_in_order(void **state)
         must_come_to(first, "r25", 1, i + 1);
         assert_int_equal(must_list(first, "r25")->of[i + 1].place, i + 1);
     }
-    sleep_ms(3 * SHORT_WATCHDOG_MS);
+    sleep_ms(TWO_RENEWALS_MS);
     must_hold(first, "r25", 1, N);
     must_release(lock);
     for (int i = 0; i < N; i++) {
@@ -76,7 +75,7 @@ static void a_fair_queue_of_threads_is_served_in_order(void **state)
 {
     (void)state;
     enum { N = 6 };
-    hf_client *client = must_open();
+    hf_client *client = open_client();
     hf_lock   *lock = must_mutex(client, "fair-threads", HF_OPTIONS(.fair = true));
     acquirer   a[N];
 
@@ -100,7 +99,7 @@ static void a_fair_queue_of_threads_is_served_in_order(void **state)
 static void r23_waiters_get_in_after_a_break(void **state)
 {
     (void)state;
-    hf_client *client = must_open(), *other = must_open();
+    hf_client *client = open_client(), *other = open_client();
     hf_lock   *lock = must_mutex(client, "r23", NULL), *second = must_mutex(other, "r23", HF_OPTIONS(.fair = true));
     acquirer   a[3];
 
@@ -114,7 +113,7 @@ static void r23_waiters_get_in_after_a_break(void **state)
         acquirer_join(&a[i]);
         assert_status(HF_OK, a[i].status);
         assert_status(HF_OK, a[i].released);
-        assert_true(a[i].entered_us - from_us < 2000000);
+        assert_true(a[i].entered_us - from_us < PROMPT_US);
     }
     assert_status(HF_LOST, hf_release(lock, NULL));
     must_hold(client, "r23", 0, 0);
@@ -132,22 +131,25 @@ static void r26_every_waiter_gets_its_turn_after_an_expiry(void **state)
     hf_client *clients[N];
     hf_lock   *locks[N];
     acquirer   a[N];
-    int64_t    from_us = now_us();
+    int64_t    started_us[N];
 
     for (int i = 0; i < N; i++) {
-        clients[i] = must_open();
+        clients[i] = open_client();
         locks[i] = must_mutex(clients[i], "r26", HF_OPTIONS(.lease_ms = 200, .fair = true));
+        started_us[i] = now_us();
         acquirer_start(&a[i], locks[i], HF_FOREVER, -1);
     }
     for (int i = 0; i < N; i++) {
         acquirer_join(&a[i]);
         assert_status(HF_OK, a[i].status);
-        assert_true(a[i].entered_us - from_us < 8000000);
+        assert_true(a[i].entered_us - started_us[N - 1] < 8000000);
         for (int k = 0; k < i; k++) {
             const acquirer *first = a[k].grant.fence < a[i].grant.fence ? &a[k] : &a[i];
             const acquirer *then = first == &a[k] ? &a[i] : &a[k];
             assert_true(first->grant.fence < then->grant.fence);
-            assert_true(then->entered_us - first->entered_us > 100000); /* the lease in between was not cut */
+            /* The first acquire began after started_us, so this is no later than its deadline. */
+            int64_t deadline_us = started_us[first - a] + first->grant.waited_us + first->grant.left_ms * 1000;
+            assert_true(then->entered_us >= deadline_us);
         }
     }
     for (int i = 0; i < N; i++) {

@@ -12,7 +12,7 @@ static void readers_share_and_a_writer_does_not(void **state)
     hf_lock   *readers[4], *writers[4];
 
     for (int i = 0; i < 4; i++) {
-        clients[i] = must_open();
+        clients[i] = open_client();
         readers[i] = must_reader(clients[i], "rw", NULL);
         writers[i] = must_writer(clients[i], "rw", NULL);
     }
@@ -26,11 +26,12 @@ static void readers_share_and_a_writer_does_not(void **state)
     for (int i = 0; i < 3; i++)
         must_release(readers[i]);
     must_acquire(writers[3], HF_NOWAIT);
+    assert_claims(clients[0], "rw", 1, 0);
     assert_int_equal(must_list(clients[0], "rw")->of[0].mode, HF_MODE_EXCLUSIVE);
     assert_status(HF_BUSY, hf_acquire(readers[0], HF_NOWAIT, NULL, NULL));
     assert_status(HF_BUSY, hf_acquire(writers[0], HF_NOWAIT, NULL, NULL));
     must_release(writers[3]);
-    must_hold(clients[0], "rw", 0, 0);
+    assert_claims(clients[0], "rw", 0, 0);
     for (int i = 0; i < 4; i++) {
         hf_free(readers[i]);
         hf_free(writers[i]);
@@ -38,32 +39,50 @@ static void readers_share_and_a_writer_does_not(void **state)
     }
 }
 
+typedef struct reader_group {
+    hf_lock          *reader;
+    pthread_barrier_t may_release;
+} reader_group;
+
+static void *read_until_barrier(void *arg)
+{
+    reader_group *group = arg;
+    int           status = hf_acquire(group->reader, WAIT_MS, NULL, NULL);
+
+    pthread_barrier_wait(&group->may_release);
+    return status == HF_OK && hf_release(group->reader, NULL) == HF_OK ? NULL : thread_error("reader");
+}
+
 static void threads_of_one_client_read_together(void **state)
 {
     (void)state;
     enum { N = 6 };
-    hf_client *client = must_open();
-    hf_lock   *reader = must_reader(client, "rw-threads", NULL), *writer = must_writer(client, "rw-threads", NULL);
-    acquirer   a[N], w;
-    int64_t    last_in = 0, first_out = INT64_MAX;
+    hf_client   *client = open_client();
+    hf_lock     *reader = must_reader(client, "rw-threads", NULL), *writer = must_writer(client, "rw-threads", NULL);
+    reader_group group = {.reader = reader};
+    pthread_t    threads[N];
+    acquirer     w;
 
+    pthread_barrier_init(&group.may_release, NULL, N + 1);
+    must_acquire(reader, HF_NOWAIT);
     for (int i = 0; i < N; i++)
-        acquirer_start(&a[i], reader, 5000, 1200);
-    sleep_ms(600); /* a store that is first come, first served has them all in before the writer asks */
-    acquirer_start(&w, writer, 20000, 0);
+        assert_int_equal(pthread_create(&threads[i], NULL, read_until_barrier, &group), 0);
+    WAIT_UNTIL(stats_of(client).holds == N + 1);
+    acquirer_start(&w, writer, WAIT_MS, 0);
+    must_wait_for_waiters(client, "rw-threads", 1);
+    pthread_barrier_wait(&group.may_release);
     for (int i = 0; i < N; i++) {
-        acquirer_join(&a[i]);
-        assert_status(HF_OK, a[i].status);
-        assert_status(HF_OK, a[i].released);
-        last_in = a[i].entered_us > last_in ? a[i].entered_us : last_in;
-        first_out = a[i].left_us < first_out ? a[i].left_us : first_out;
+        void *failed;
+        pthread_join(threads[i], &failed);
+        assert_null(failed);
     }
+    int64_t last_release_us = now_us();
+    must_release(reader);
     acquirer_join(&w);
     assert_status(HF_OK, w.status);
-    assert_true(last_in < first_out); /* all at once */
-    for (int i = 0; i < N; i++)
-        assert_true(w.entered_us >= a[i].left_us);
-    must_hold(client, "rw-threads", 0, 0);
+    assert_true(w.entered_us >= last_release_us);
+    pthread_barrier_destroy(&group.may_release);
+    assert_claims(client, "rw-threads", 0, 0);
     hf_free(reader);
     hf_free(writer);
     must_close(client);
@@ -73,22 +92,22 @@ static void threads_of_one_client_read_together(void **state)
 static void r37_an_upgrade_would_deadlock(void **state)
 {
     (void)state;
-    hf_client *client = must_open();
+    hf_client *client = open_client();
     hf_lock   *reader = must_reader(client, "r37", NULL), *writer = must_writer(client, "r37", NULL);
     hf_error   err;
 
     must_acquire(reader, HF_NOWAIT);
     int64_t from_us = now_us();
     assert_status(HF_WOULD_DEADLOCK, hf_acquire(writer, HF_FOREVER, NULL, &err));
-    assert_true(now_us() - from_us < 5000000);
+    assert_true(now_us() - from_us < PROMPT_US);
     assert_int_equal(err.status, HF_WOULD_DEADLOCK);
     assert_status(HF_WOULD_DEADLOCK, hf_acquire(writer, HF_NOWAIT, NULL, NULL));
     assert_true(hf_left(reader) > 0);
-    must_hold(client, "r37", 1, 0);
+    assert_claims(client, "r37", 1, 0);
     must_release(reader);
     must_acquire(writer, HF_NOWAIT);
     must_release(writer);
-    must_hold(client, "r37", 0, 0);
+    assert_claims(client, "r37", 0, 0);
     hf_free(reader);
     hf_free(writer);
     must_close(client);
@@ -97,18 +116,14 @@ static void r37_an_upgrade_would_deadlock(void **state)
 /* Waits until a downgrade is visible. One of several servers may process it a moment after the others. */
 static void must_become_shared(hf_client *client, const char *name)
 {
-    int64_t until_ms = now_ms() + 5000;
-
-    while (must_list(client, name)->of[0].mode != HF_MODE_SHARED && now_ms() < until_ms)
-        sleep_ms(2);
-    assert_int_equal(must_list(client, name)->of[0].mode, HF_MODE_SHARED);
+    WAIT_UNTIL(must_list(client, name)->of[0].mode == HF_MODE_SHARED);
 }
 
 /* The owner acquires the writer, then the reader, and releases the writer first. */
 static void r35_a_downgrade_lets_nobody_in_and_is_renewed(void **state)
 {
     (void)state;
-    hf_client *client = must_open_with(SHORT_WATCHDOG), *other = must_open();
+    hf_client *client = must_open_with(SHORT_WATCHDOG), *other = open_client();
     hf_lock   *writer = must_writer(client, "r35", NULL), *reader = must_reader(client, "r35", NULL);
     hf_lock   *other_writer = must_writer(other, "r35", NULL), *other_reader = must_reader(other, "r35", NULL);
     acquirer   queued;
@@ -116,13 +131,13 @@ static void r35_a_downgrade_lets_nobody_in_and_is_renewed(void **state)
     must_acquire(writer, HF_NOWAIT);
     hf_grant inner = must_acquire(reader, HF_NOWAIT);
     assert_true(inner.left_ms > 0);
-    must_hold(other, "r35", 1, 0); /* the reader needs no claim of its own */
-    acquirer_start(&queued, other_writer, 20000, 0);
+    assert_claims(other, "r35", 1, 0); /* the reader needs no claim of its own */
+    acquirer_start(&queued, other_writer, WAIT_MS, 0);
     must_wait_for_waiters(other, "r35", 1);
     must_release(writer);
     assert_true(hf_left(reader) > 0);
     must_become_shared(other, "r35");
-    sleep_ms(2 * SHORT_WATCHDOG_MS + 200);
+    sleep_ms(TWO_RENEWALS_MS);
     assert_int_equal(__atomic_load_n(&queued.entered_us, __ATOMIC_RELAXED), 0); /* the writer still waits */
     assert_true(hf_left(reader) > 0);
     const seen_claims *seen = must_list(other, "r35");
@@ -132,16 +147,16 @@ static void r35_a_downgrade_lets_nobody_in_and_is_renewed(void **state)
     acquirer_join(&queued);
     assert_status(HF_OK, queued.status);
     assert_true(queued.entered_us >= left_us);
-    must_hold(other, "r35", 0, 0);
+    assert_claims(other, "r35", 0, 0);
 
     must_acquire(writer, HF_NOWAIT); /* a downgrade admits other readers */
     must_acquire(reader, HF_NOWAIT);
     assert_status(HF_BUSY, hf_acquire(other_reader, HF_NOWAIT, NULL, NULL));
     must_release(writer);
-    must_acquire(other_reader, 2000);
+    must_acquire(other_reader, PROMPT_MS);
     must_release(other_reader);
     must_release(reader);
-    must_hold(other, "r35", 0, 0);
+    assert_claims(other, "r35", 0, 0);
     hf_free(writer);
     hf_free(reader);
     hf_free(other_writer);
@@ -153,7 +168,7 @@ static void r35_a_downgrade_lets_nobody_in_and_is_renewed(void **state)
 static void a_reader_inside_a_writer_may_go_first(void **state)
 {
     (void)state;
-    hf_client *client = must_open(), *other = must_open();
+    hf_client *client = open_client(), *other = open_client();
     hf_lock   *writer = must_writer(client, "inside", NULL), *reader = must_reader(client, "inside", NULL);
     hf_lock   *other_reader = must_reader(other, "inside", NULL);
 
@@ -166,7 +181,7 @@ static void a_reader_inside_a_writer_may_go_first(void **state)
     must_release(writer);
     must_acquire(other_reader, HF_NOWAIT);
     must_release(other_reader);
-    must_hold(other, "inside", 0, 0);
+    assert_claims(other, "inside", 0, 0);
     hf_free(writer);
     hf_free(reader);
     hf_free(other_reader);
@@ -178,7 +193,7 @@ static void a_reader_inside_a_writer_may_go_first(void **state)
 static void a_downgraded_owner_is_a_reader(void **state)
 {
     (void)state;
-    hf_client *client = must_open();
+    hf_client *client = open_client();
     hf_lock   *writer = must_writer(client, "downgraded", NULL), *reader = must_reader(client, "downgraded", NULL);
 
     must_acquire(writer, HF_NOWAIT);
@@ -193,7 +208,7 @@ static void a_downgraded_owner_is_a_reader(void **state)
     must_acquire(reader, HF_NOWAIT);
     must_release(reader);
     must_release(reader);
-    must_hold(client, "downgraded", 0, 0);
+    assert_claims(client, "downgraded", 0, 0);
     hf_free(writer);
     hf_free(reader);
     must_close(client);
@@ -202,22 +217,22 @@ static void a_downgraded_owner_is_a_reader(void **state)
 static void r32_a_short_reader_cuts_nobody_s_lease(void **state)
 {
     (void)state;
-    hf_client *a = must_open(), *b = must_open(), *c = must_open();
+    hf_client *a = open_client(), *b = open_client(), *c = open_client();
     hf_lock   *long_reader = must_reader(a, "r32", HF_OPTIONS(.lease_ms = 20000));
     hf_lock   *short_reader = must_reader(b, "r32", HF_OPTIONS(.lease_ms = 200));
     hf_lock   *writer = must_writer(c, "r32", NULL);
 
     must_acquire(long_reader, HF_NOWAIT);
-    must_acquire(short_reader, HF_NOWAIT);
+    must_acquire(short_reader, PROMPT_MS);
     sleep_ms(500);
     assert_status(HF_BUSY, hf_acquire(writer, HF_NOWAIT, NULL, NULL));
     assert_true(hf_left(long_reader) > 15000);
     assert_status(HF_LOST, hf_release(short_reader, NULL));
     assert_status(HF_BUSY, hf_acquire(writer, HF_NOWAIT, NULL, NULL));
     must_release(long_reader);
-    must_acquire(writer, HF_NOWAIT);
+    must_acquire(writer, PROMPT_MS);
     must_release(writer);
-    must_hold(c, "r32", 0, 0);
+    assert_claims(c, "r32", 0, 0);
     hf_free(long_reader);
     hf_free(short_reader);
     hf_free(writer);
@@ -229,19 +244,19 @@ static void r32_a_short_reader_cuts_nobody_s_lease(void **state)
 static void r34_a_live_reader_renews_no_dead_one(void **state)
 {
     (void)state;
-    hf_client *a = must_open(), *b = must_open_with(SHORT_WATCHDOG), *c = must_open();
-    hf_lock   *dead = must_reader(a, "r34", HF_OPTIONS(.lease_ms = 700));
+    hf_client *a = open_client(), *b = must_open_with(SHORT_WATCHDOG), *c = open_client();
+    hf_lock   *dead = must_reader(a, "r34", HF_OPTIONS(.lease_ms = SHORT_LEASE_MS));
     hf_lock   *live = must_reader(b, "r34", NULL), *writer = must_writer(c, "r34", NULL);
 
-    must_acquire(dead, HF_NOWAIT);
+    must_acquire(dead, PROMPT_MS);
     must_acquire(live, HF_NOWAIT);
-    sleep_ms(SHORT_WATCHDOG_MS + 900);
+    sleep_ms(ONE_RENEWAL_MS);
     assert_int_equal(hf_left(dead), 0);
     assert_true(hf_left(live) > 0);
     must_release(live);
     must_acquire(writer, 10000);
     assert_status(HF_LOST, hf_release(dead, NULL));
-    must_hold(c, "r34", 1, 0);
+    assert_claims(c, "r34", 1, 0);
     must_release(writer);
     hf_free(dead);
     hf_free(live);
@@ -255,7 +270,7 @@ static void r34_a_live_reader_renews_no_dead_one(void **state)
 static void r38_states_of_one_owner(void **state)
 {
     (void)state;
-    hf_client *client = must_open();
+    hf_client *client = open_client();
     hf_lock   *writer = must_writer(client, "r38", NULL), *reader = must_reader(client, "r38", NULL);
 
     assert_int_equal(hf_left(reader), 0);
@@ -277,7 +292,7 @@ static void r38_states_of_one_owner(void **state)
     must_release(writer);
     assert_int_equal(hf_left(reader), 0);
     assert_int_equal(hf_left(writer), 0);
-    must_hold(client, "r38", 0, 0);
+    assert_claims(client, "r38", 0, 0);
     hf_free(writer);
     hf_free(reader);
     must_close(client);
@@ -294,7 +309,7 @@ static void *stream_run(void *arg)
     stream *s = arg;
 
     while (!__atomic_load_n(s->ending, __ATOMIC_RELAXED)) {
-        if (hf_acquire(s->reader, 20000, NULL, NULL) != HF_OK)
+        if (hf_acquire(s->reader, WAIT_MS, NULL, NULL) != HF_OK)
             s->failed++;
         sleep_ms(20);
         if (hf_release(s->reader, NULL) != HF_OK)
@@ -309,19 +324,19 @@ static void a_waiting_writer_is_not_starved(void **state)
     (void)state;
     enum { N = 4 };
     int        ending = 0;
-    hf_client *client = must_open(), *others[N];
+    hf_client *client = open_client(), *others[N];
     hf_lock   *writer = must_writer(client, "starve", NULL);
     stream     streams[N];
     pthread_t  threads[N];
 
     for (int i = 0; i < N; i++) {
-        others[i] = must_open();
+        others[i] = open_client();
         streams[i] = (stream){.reader = must_reader(others[i], "starve", NULL), .ending = &ending};
         assert_int_equal(pthread_create(&threads[i], NULL, stream_run, &streams[i]), 0);
         sleep_ms(5);
     }
     for (int i = 0; i < 5; i++) {
-        must_acquire(writer, 5000);
+        must_acquire(writer, WAIT_MS);
         must_release(writer);
         sleep_ms(20);
     }
@@ -330,7 +345,7 @@ static void a_waiting_writer_is_not_starved(void **state)
         pthread_join(threads[i], NULL);
         assert_int_equal(streams[i].failed, 0);
     }
-    must_hold(client, "starve", 0, 0);
+    assert_claims(client, "starve", 0, 0);
     for (int i = 0; i < N; i++) {
         hf_free(streams[i].reader);
         must_close(others[i]);
@@ -367,7 +382,8 @@ static void *crowd_run(void *arg)
     hf_client *client;
     hf_lock   *reader, *writer;
 
-    if (hf_open(&client, test_url, NULL, NULL) != HF_OK || hf_reader(&reader, client, "b75e", NULL, NULL) != HF_OK ||
+    if (hf_open(&client, test_url, CLIENT_OPTIONS(), NULL) != HF_OK ||
+        hf_reader(&reader, client, "b75e", NULL, NULL) != HF_OK ||
         hf_writer(&writer, client, "b75e", NULL, NULL) != HF_OK)
         return thread_error("set-up");
     for (int i = 0; i < 60; i++) {
@@ -376,7 +392,7 @@ static void *crowd_run(void *arg)
     }
     hf_free(reader);
     hf_free(writer);
-    return hf_close(client, 2000) == HF_OK ? NULL : thread_error("close");
+    return hf_close(client, WAIT_MS) == HF_OK ? NULL : thread_error("close");
 }
 
 static void b75e_random_readers_and_writers(void **state)
@@ -386,7 +402,7 @@ static void b75e_random_readers_and_writers(void **state)
     int        readers = 0, writers = 0, bad = 0;
     crowd      crowds[N];
     pthread_t  threads[N];
-    hf_client *a = must_open(), *b = must_open();
+    hf_client *a = open_client(), *b = open_client();
     hf_lock   *writer = must_writer(a, "b75e", NULL), *reader = must_reader(b, "b75e", NULL);
 
     for (int i = 0; i < N; i++) {
@@ -404,7 +420,7 @@ static void b75e_random_readers_and_writers(void **state)
     must_acquire(writer, HF_NOWAIT);
     assert_status(HF_BUSY, hf_acquire(reader, HF_NOWAIT, NULL, NULL));
     must_release(writer);
-    must_hold(a, "b75e", 0, 0);
+    assert_claims(a, "b75e", 0, 0);
     hf_free(reader);
     hf_free(writer);
     must_close(a);

@@ -98,7 +98,7 @@ static void soak_run(soak *s, void *(*run)(void *), int threads)
 static void r31_500_threads_on_one_name(void **state)
 {
     (void)state;
-    hf_client *client = must_open();
+    hf_client *client = open_client();
     soak       s = {.client = client, .lock = must_mutex(client, "r31", NULL), .rounds = 4};
 
     soak_run(&s, soak_shared_handle, 500);
@@ -110,7 +110,7 @@ static void r31_500_threads_on_one_name(void **state)
 static void r31_fair_threads_on_one_name(void **state)
 {
     (void)state;
-    hf_client *client = must_open();
+    hf_client *client = open_client();
     soak       s = {.client = client, .lock = must_mutex(client, "fair", HF_OPTIONS(.fair = true)), .rounds = 5};
 
     soak_run(&s, soak_shared_handle, 60);
@@ -123,7 +123,7 @@ static void r31_fair_threads_on_one_name(void **state)
 static void r04_a_tight_loop_of_16_threads(void **state)
 {
     (void)state;
-    hf_client *client = must_open();
+    hf_client *client = open_client();
     soak       s = {.client = client, .rounds = 150};
 
     soak_run(&s, soak_own_handle, 16);
@@ -168,7 +168,7 @@ static void r19_no_hand_over_is_missed(void **state)
     pthread_t  threads[2];
 
     for (int i = 0; i < 2; i++) {
-        clients[i] = must_open();
+        clients[i] = open_client();
         p[i] = (player){.game = &game, .lock = must_mutex(clients[i], "r19", HF_OPTIONS(.fair = true))};
         assert_int_equal(pthread_create(&threads[i], NULL, play, &p[i]), 0);
     }
@@ -176,8 +176,8 @@ static void r19_no_hand_over_is_missed(void **state)
         pthread_join(threads[i], NULL);
     assert_int_equal(game.errors, 0);
     assert_int_equal(game.done, 2 * game.rounds);
-    assert_true(p[0].worst_us < 1000000);
-    assert_true(p[1].worst_us < 1000000);
+    assert_true(p[0].worst_us < PROMPT_US);
+    assert_true(p[1].worst_us < PROMPT_US);
     must_hold(clients[0], "r19", 0, 0);
     for (int i = 0; i < 2; i++) {
         hf_free(p[i].lock);
@@ -188,7 +188,6 @@ static void r19_no_hand_over_is_missed(void **state)
 /* Eight clients compete for four names that the store has never seen. */
 typedef struct fresh {
     soak counters[4];
-    int  index;
 } fresh;
 
 static void *fresh_run(void *arg)
@@ -197,7 +196,7 @@ static void *fresh_run(void *arg)
     hf_client *client;
     char       name[32];
 
-    if (hf_open(&client, test_url, NULL, NULL) != HF_OK) {
+    if (hf_open(&client, test_url, CLIENT_OPTIONS(), NULL) != HF_OK) {
         soak_error(&f->counters[0], HF_EUNREACHABLE);
         return NULL;
     }
@@ -209,7 +208,7 @@ static void *fresh_run(void *arg)
         soak_round(&f->counters[i % 4], lock);
         hf_free(lock);
     }
-    if (hf_close(client, 2000) != HF_OK)
+    if (hf_close(client, WAIT_MS) != HF_OK)
         soak_error(&f->counters[0], HF_ECLOSED);
     return NULL;
 }
@@ -219,7 +218,7 @@ static void b73_many_clients_on_fresh_names(void **state)
     (void)state;
     static fresh f;
     pthread_t    threads[8];
-    hf_client   *client = must_open();
+    hf_client   *client = open_client();
 
     memset(&f, 0, sizeof(f));
     for (int i = 0; i < 8; i++)
@@ -262,11 +261,10 @@ static void *mix_run(void *arg)
         if (__atomic_add_fetch(m->inside, 1, __ATOMIC_SEQ_CST) != 1)
             __atomic_add_fetch(m->overlap, 1, __ATOMIC_RELAXED);
         sleep_us(300);
-        bool valid = hf_left(lock) > 0;
         __atomic_sub_fetch(m->inside, 1, __ATOMIC_SEQ_CST);
         __atomic_add_fetch(m->entered, 1, __ATOMIC_RELAXED);
         status = hf_release(lock, NULL);
-        if (status != HF_OK && (valid || status != HF_LOST) && status != HF_LOST)
+        if (status != HF_OK && status != HF_LOST)
             return thread_error("release");
     }
     hf_free(lock);
@@ -276,9 +274,9 @@ static void *mix_run(void *arg)
 static void r08_exclusion_under_all_waits_and_leases(void **state)
 {
     (void)state;
-    static const int64_t waits[] = {HF_NOWAIT, 1, 50, HF_FOREVER}, leases[] = {0, 2000, 30000};
+    static const int64_t waits[] = {HF_NOWAIT, 1, 50, HF_FOREVER}, leases[] = {0, 5000, 30000};
     int                  inside = 0, overlap = 0, entered = 0;
-    hf_client           *client = must_open(), *other = must_open();
+    hf_client           *client = open_client(), *other = open_client();
     mix                  mixes[12];
     pthread_t            threads[12];
 

@@ -30,16 +30,60 @@ extern const api_group group_soak;      /* many threads, many rounds */
 extern const api_group group_rw;        /* readers and writers */
 extern const api_group group_permits;   /* semaphores */
 extern const api_group group_all;       /* hf_all */
-extern const api_group group_sets;      /* hf_all of members that overlap */
 extern const api_group group_loop;      /* the non-blocking calls */
 extern const api_group group_process;   /* fork, signals, descriptors */
 extern const api_group group_children;  /* forked children with clients of their own */
 extern const api_group group_operator;  /* list, break, check, stats */
 
-/* A client whose watchdog's lease is short, so that renewals and losses fit in a test. It is renewed each third of it,
- * and that must be answered within the other two: on a busy machine a server of many threads or processes takes its
- * time. */
-#define SHORT_WATCHDOG_MS (store_is("memory:") || store_is("sqlite:") || store_is("redis") ? 600 : 1200)
-#define SHORT_WATCHDOG HF_CLIENT_OPTIONS(.watchdog_ms = SHORT_WATCHDOG_MS)
+/* ---- Durations. The cases must pass even if a thread or a server stalls for a second. */
+
+/* The limit for an event that must happen. Only a failing case waits this long. */
+#define WAIT_MS 20000
+
+/* The limit for "at once". A waiter that missed its notification needs 10 s, a third of the default lease. */
+#define PROMPT_MS 5000
+#define PROMPT_US (PROMPT_MS * 1000)
+
+/* A fixed lease that a case first uses and then lets expire. */
+#define SHORT_LEASE_MS 1500
+
+/* A renewed lease. The renewal is sent after a third of it, and may take the other two thirds. */
+#define SHORT_WATCHDOG_MS 2000
+
+/* A grant with that lease needs at least one renewal, or two, to last this long. */
+#define ONE_RENEWAL_MS (SHORT_WATCHDOG_MS + 100)
+#define TWO_RENEWALS_MS (SHORT_WATCHDOG_MS * 3 / 2)
+
+/* ---- Helpers (support.c) */
+
+/* No case is about an unreachable store, so clients get a long server timeout. */
+#define CLIENT_OPTIONS(...) HF_CLIENT_OPTIONS(.server_timeout_ms = WAIT_MS, __VA_ARGS__)
+#define SHORT_WATCHDOG CLIENT_OPTIONS(.watchdog_ms = SHORT_WATCHDOG_MS)
+
+/* Polls until the condition is true. Fails the case after WAIT_MS. */
+#define WAIT_UNTIL(condition)                                                                                          \
+    do {                                                                                                               \
+        for (int64_t limit_ms = now_ms() + WAIT_MS; !(condition); sleep_ms(2))                                         \
+            if (now_ms() > limit_ms)                                                                                   \
+                fail_msg("timed out waiting for %s", #condition);                                                      \
+    } while (0)
+
+hf_client  *open_client(void);
+hf_snapshot stats_of(hf_client *client);
+
+/* Like must_hold(), but waits on Redlock, where a call may return before a minority of servers has processed it. */
+void assert_claims(hf_client *client, const char *name, int held, int waiting);
+
+/* The calls of a lost callback. */
+typedef struct told {
+    int       calls; /* atomic */
+    int64_t   at_us;
+    hf_lock  *lock;
+    pthread_t thread;
+} told;
+
+void lost_note(hf_lock *lock, void *arg); /* an hf_lost_fn; `arg` is a loss_record */
+int  loss_count(const told *record);
+void must_be_told(const told *record); /* waits for the callback, and asserts that it ran once */
 
 #endif

@@ -9,7 +9,7 @@
 static void a_wait_is_cancelled(void **state)
 {
     (void)state;
-    hf_client *client = must_open(), *other = must_open();
+    hf_client *client = open_client(), *other = open_client();
     hf_lock   *lock = must_mutex(client, "cancel", NULL), *second = must_mutex(other, "cancel", NULL);
     acquirer   a[3];
 
@@ -24,7 +24,7 @@ static void a_wait_is_cancelled(void **state)
         assert_status(HF_CANCELLED, a[i].status);
         assert_int_equal(a[i].err.status, HF_CANCELLED);
     }
-    assert_true(now_us() - from_us < 2000000);
+    assert_true(now_us() - from_us < PROMPT_US);
     must_come_to(client, "cancel", 1, 0); /* no waiter stays in the queue */
     must_release(lock);
     must_acquire(second, HF_NOWAIT); /* the handle is usable */
@@ -39,7 +39,7 @@ static void a_wait_is_cancelled(void **state)
 static void a_cancel_before_the_wait_ends_the_next_one(void **state)
 {
     (void)state;
-    hf_client *client = must_open(), *other = must_open();
+    hf_client *client = open_client(), *other = open_client();
     hf_lock   *lock = must_mutex(client, "before", NULL), *second = must_mutex(other, "before", NULL);
 
     must_acquire(lock, HF_NOWAIT);
@@ -57,14 +57,14 @@ static void a_cancel_before_the_wait_ends_the_next_one(void **state)
 static void a_cancel_concerns_one_handle(void **state)
 {
     (void)state;
-    hf_client *client = must_open();
+    hf_client *client = open_client();
     hf_lock   *lock = must_mutex(client, "one", NULL), *b = must_mutex(client, "one", NULL);
     hf_lock   *c = must_mutex(client, "one", NULL);
     acquirer   first, second;
 
     must_acquire(lock, HF_NOWAIT);
     acquirer_start(&first, b, HF_FOREVER, 0);
-    acquirer_start(&second, c, 20000, 0);
+    acquirer_start(&second, c, WAIT_MS, 0);
     must_wait_for_waiters(client, "one", 2);
     assert_status(HF_OK, hf_cancel(b));
     acquirer_join(&first);
@@ -84,7 +84,7 @@ static void a_cancel_concerns_one_handle(void **state)
 static void r10_r22_a_cancelled_acquire_is_yours_or_not_at_all(void **state)
 {
     (void)state;
-    hf_client *client = must_open(), *other = must_open();
+    hf_client *client = open_client(), *other = open_client();
     hf_lock   *lock = must_mutex(client, "r22", NULL), *second = must_mutex(other, "r22", HF_OPTIONS(.fair = true));
     uint64_t   rng = 22;
     int        cancelled = 0;
@@ -94,7 +94,7 @@ static void r10_r22_a_cancelled_acquire_is_yours_or_not_at_all(void **state)
         bool     held = rng_below(&rng, 2);
         if (held)
             must_acquire(lock, HF_NOWAIT);
-        acquirer_start(&a, second, 100, -1);
+        acquirer_start(&a, second, WAIT_MS, -1);
         sleep_us(rng_below(&rng, 400));
         hf_cancel(second);
         if (held)
@@ -123,7 +123,7 @@ static void r10_r22_a_cancelled_acquire_is_yours_or_not_at_all(void **state)
 static void closing_ends_the_waits(void **state)
 {
     (void)state;
-    hf_client *client = must_open(), *other = must_open();
+    hf_client *client = open_client(), *other = open_client();
     hf_lock   *lock = must_mutex(client, "close", NULL), *second = must_mutex(other, "close", NULL);
     acquirer   a[4];
 
@@ -132,12 +132,12 @@ static void closing_ends_the_waits(void **state)
         acquirer_start(&a[i], second, HF_FOREVER, 0);
     must_wait_for_waiters(other, "close", 4);
     int64_t from_us = now_us();
-    assert_status(HF_OK, hf_close(other, 1000));
+    assert_status(HF_OK, hf_close(other, WAIT_MS));
     for (int i = 0; i < 4; i++) {
         acquirer_join(&a[i]);
         assert_status(HF_ECLOSED, a[i].status);
     }
-    assert_true(now_us() - from_us < 3000000);
+    assert_true(now_us() - from_us < PROMPT_US);
     must_come_to(client, "close", 1, 0);
     must_release(lock);
     must_hold(client, "close", 0, 0);
@@ -173,11 +173,11 @@ static void closing_in_the_midst_of_use(void **state)
 {
     (void)state;
     enum { N = 6 };
-    hf_client *watcher = must_open();
+    hf_client *watcher = open_client();
     char       name[32];
 
     for (int round = 0; round < 25; round++) {
-        hf_client *client = must_open();
+        hf_client *client = open_client();
         user       users[N];
         pthread_t  threads[N];
         for (int i = 0; i < N; i++) {
@@ -186,7 +186,7 @@ static void closing_in_the_midst_of_use(void **state)
             assert_int_equal(pthread_create(&threads[i], NULL, use_until_closed, &users[i]), 0);
         }
         sleep_ms(round % 10);
-        int status = hf_close(client, 2000);
+        int status = hf_close(client, WAIT_MS);
         assert_status(HF_OK, status);
         for (int i = 0; i < N; i++) {
             pthread_join(threads[i], NULL);
@@ -216,7 +216,7 @@ static void stats_at_rest(hf_client *client, hf_snapshot *now)
 static void b18_r55_a_waiter_costs_next_to_nothing(void **state)
 {
     (void)state;
-    hf_client  *client = must_open(), *other = must_open();
+    hf_client  *client = open_client(), *other = open_client();
     hf_lock    *lock = must_mutex(client, "b18", NULL), *second = must_mutex(other, "b18", NULL);
     hf_snapshot before = {.size = sizeof(before)}, after = {.size = sizeof(after)};
     acquirer    a[8];
@@ -249,7 +249,7 @@ static void b18_r55_a_waiter_costs_next_to_nothing(void **state)
 static void b50_an_endless_wait_ends_with_the_holder_s_lease(void **state)
 {
     (void)state;
-    hf_client *client = must_open(), *other = must_open();
+    hf_client *client = open_client(), *other = open_client();
     hf_lock   *lock = must_mutex(client, "b50", HF_OPTIONS(.lease_ms = 700)), *second = must_mutex(other, "b50", NULL);
 
     int64_t from_us = now_us();
@@ -269,21 +269,21 @@ static void b50_an_endless_wait_ends_with_the_holder_s_lease(void **state)
 static void b48_a_release_on_the_way_to_sleep_is_not_missed(void **state)
 {
     (void)state;
-    hf_client *client = must_open(), *other = must_open();
+    hf_client *client = open_client(), *other = open_client();
     hf_lock   *lock = must_mutex(client, "b48", NULL), *second = must_mutex(other, "b48", NULL);
     uint64_t   rng = 48;
 
     for (int i = 0; i < 300; i++) {
         acquirer a;
         must_acquire(lock, HF_NOWAIT);
-        acquirer_start(&a, second, 20000, 0);
+        acquirer_start(&a, second, WAIT_MS, 0);
         sleep_us(rng_below(&rng, 400));
         int64_t freed_us = now_us();
         must_release(lock);
         acquirer_join(&a);
         assert_status(HF_OK, a.status);
         assert_status(HF_OK, a.released);
-        assert_true(a.entered_us - freed_us < 5000000);
+        assert_true(a.entered_us - freed_us < PROMPT_US);
     }
     must_hold(client, "b48", 0, 0);
     hf_free(lock);
@@ -303,7 +303,7 @@ static void done_count(hf_lock *lock, int status, const hf_grant *grant, const h
 
 static void dispatch_until(hf_client *client, int *counts, int total)
 {
-    int64_t until_ms = now_ms() + 20000;
+    int64_t until_ms = now_ms() + 3 * WAIT_MS;
 
     while (counts[0] + counts[1] + counts[2] + counts[3] < total && now_ms() < until_ms) {
         assert_true(hf_dispatch(client) >= 0);
@@ -316,7 +316,7 @@ static void r20_many_names_waited_for_at_once(void **state)
 {
     (void)state;
     enum { N = 1000 };
-    hf_client *client = must_open(), *other = must_open_with(HF_CLIENT_OPTIONS(.server_timeout_ms = 20000));
+    hf_client *client = open_client(), *other = open_client();
     hf_lock  **held = calloc(N, sizeof(*held)), **waits = calloc(N, sizeof(*waits));
     int        counts[4] = {0}, fds = fds_open(), threads = threads_running();
     char       name[32];
@@ -355,7 +355,7 @@ static void r20_many_names_waited_for_at_once(void **state)
 static void b51_waits_leave_nothing_behind(void **state)
 {
     (void)state;
-    hf_client *client = must_open(), *other = must_open();
+    hf_client *client = open_client(), *other = open_client();
     hf_lock   *lock = must_mutex(client, "b51", NULL), *second = must_mutex(other, "b51", NULL);
     acquirer   a;
     int        fds = -1, threads = -1;
@@ -367,6 +367,8 @@ static void b51_waits_leave_nothing_behind(void **state)
             must_release(lock);
         } else if (i % 3 == 1) {
             acquirer_start(&a, second, 10000, 0);
+            if (i < 30) /* the baseline must include the threads and descriptors that the first real wait creates */
+                must_wait_for_waiters(other, "b51", 1);
             sleep_us(300);
             must_release(lock);
             acquirer_join(&a);
@@ -382,8 +384,8 @@ static void b51_waits_leave_nothing_behind(void **state)
         }
     }
     /* a database client's pool may still grow */
-    assert_true(fds_open() <= fds + (store_is("mysql:") || store_is("postgresql:") ? 16 : 0));
-    assert_true(threads_running() <= threads + 1);
+    WAIT_UNTIL(fds_open() <= fds + (store_is("mysql:") || store_is("postgresql:") ? 16 : 0));
+    WAIT_UNTIL(threads_running() <= threads + 1);
     must_hold(client, "b51", 0, 0);
     hf_free(lock);
     hf_free(second);

@@ -1,0 +1,45 @@
+/* SPDX-License-Identifier: MIT */
+/* Helpers that several groups use; see suite.h. */
+#include "suite.h"
+
+hf_client *open_client(void)
+{
+    return must_open_with(CLIENT_OPTIONS());
+}
+
+hf_snapshot stats_of(hf_client *client)
+{
+    hf_snapshot stats = {.size = sizeof(stats)};
+
+    assert_status(HF_OK, hf_stats(client, &stats));
+    return stats;
+}
+
+void assert_claims(hf_client *client, const char *name, int held, int waiting)
+{
+    if (store_is("redlock:"))
+        must_come_to(client, name, held, waiting);
+    else
+        must_hold(client, name, held, waiting);
+}
+
+void lost_note(hf_lock *lock, void *arg)
+{
+    told *record = arg;
+
+    record->at_us = now_us();
+    record->lock = lock;
+    record->thread = pthread_self();
+    __atomic_add_fetch(&record->calls, 1, __ATOMIC_RELEASE);
+}
+
+int loss_count(const told *record)
+{
+    return __atomic_load_n(&record->calls, __ATOMIC_ACQUIRE);
+}
+
+void must_be_told(const told *record)
+{
+    WAIT_UNTIL(loss_count(record) > 0);
+    assert_int_equal(loss_count(record), 1);
+}
