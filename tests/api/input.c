@@ -51,9 +51,9 @@ static void a_scheme_left_out_says_so(void **state)
     assert_true(strlen(all) < sizeof(copy));
     strcpy(copy, all);
     for (char *word = strtok(copy, " "); word; word = strtok(NULL, " ")) {
-        if (word[0] != '[')
+        if (word[0] != '(')
             continue;
-        snprintf(url, sizeof(url), "%.*s://localhost", (int)strcspn(word + 1, "]"), word + 1);
+        snprintf(url, sizeof(url), "%.*s://localhost", (int)strcspn(word + 1, ")"), word + 1);
         assert_status_err(HF_EUNSUPPORTED, hf_open(&client, url, NULL, &err), &err);
         assert_null(client);
         url[strcspn(url, ":")] = '\0';
