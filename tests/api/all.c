@@ -16,16 +16,16 @@ static hf_lock *must_all(hf_lock *const members[], size_t count)
     return lock;
 }
 
-static void r49_free_members_are_had_without_a_wait(void **state)
+static void free_members_are_had_without_a_wait(void **state)
 {
     (void)state;
     hf_client *client = open_client();
     hf_lock   *members[4];
 
-    members[0] = must_mutex(client, "r49/mutex", NULL);
-    members[1] = must_reader(client, "r49/reader", NULL);
-    members[2] = must_writer(client, "r49/writer", NULL);
-    members[3] = must_semaphore(client, "r49/permit", 2, NULL);
+    members[0] = must_mutex(client, "free/mutex", NULL);
+    members[1] = must_reader(client, "free/reader", NULL);
+    members[2] = must_writer(client, "free/writer", NULL);
+    members[3] = must_semaphore(client, "free/permit", 2, NULL);
     hf_lock *all = must_all(members, 4);
     for (int round = 0; round < 3; round++) {
         hf_grant grant = must_acquire(all, HF_NOWAIT);
@@ -184,13 +184,13 @@ static void two_orders_do_not_deadlock(void **state)
     must_close(other);
 }
 
-static void r50_a_cancel_leaves_no_member_behind(void **state)
+static void a_cancel_leaves_no_member_behind(void **state)
 {
     (void)state;
     hf_client *client = open_client(), *other = open_client();
-    hf_lock   *members[3] = {must_mutex(client, "r50/1", NULL), must_mutex(client, "r50/2", NULL),
-                             must_mutex(client, "r50/3", NULL)};
-    hf_lock   *taken = must_mutex(other, "r50/3", NULL);
+    hf_lock   *members[3] = {must_mutex(client, "cancel/1", NULL), must_mutex(client, "cancel/2", NULL),
+                             must_mutex(client, "cancel/3", NULL)};
+    hf_lock   *taken = must_mutex(other, "cancel/3", NULL);
     uint64_t   rng = 50;
     int        cancelled = 0;
 
@@ -490,11 +490,11 @@ static void a_member_that_would_wait_for_itself_is_refused(void **state)
 }
 
 static const struct CMUnitTest tests[] = {
-    cmocka_unit_test(r49_free_members_are_had_without_a_wait),
+    cmocka_unit_test(free_members_are_had_without_a_wait),
     cmocka_unit_test(one_busy_member_keeps_all_from_being_held),
     cmocka_unit_test(while_it_waits_it_holds_no_member),
     cmocka_unit_test(two_orders_do_not_deadlock),
-    cmocka_unit_test(r50_a_cancel_leaves_no_member_behind),
+    cmocka_unit_test(a_cancel_leaves_no_member_behind),
     cmocka_unit_test(members_of_several_clients),
     cmocka_unit_test(a_conflict_in_one_member_leaves_none_held),
     cmocka_unit_test(the_loss_of_a_member_is_told),

@@ -81,7 +81,7 @@ static void busy_names_the_holder(void **state)
     must_close(other);
 }
 
-static void b01_busy_means_that_nothing_is_held(void **state)
+static void busy_means_that_nothing_is_held(void **state)
 {
     (void)state;
     hf_client *client = open_client(), *other = open_client();
@@ -191,7 +191,7 @@ static void a_fence_outlives_the_clients(void **state)
     }
 }
 
-static void r04_a_release_right_after_an_acquire_is_never_refused(void **state)
+static void a_release_right_after_an_acquire_is_never_refused(void **state)
 {
     (void)state;
     hf_client *client = open_client();
@@ -295,12 +295,12 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(a_free_lock_is_granted_and_given_back),
     cmocka_unit_test(an_error_is_written_on_failure_only),
     cmocka_unit_test(busy_names_the_holder),
-    cmocka_unit_test(b01_busy_means_that_nothing_is_held),
+    cmocka_unit_test(busy_means_that_nothing_is_held),
     cmocka_unit_test(nowait_does_not_wait),
     cmocka_unit_test(a_waiter_gets_it_when_it_comes_free),
     cmocka_unit_test(fences_rise_with_each_grant),
     cmocka_unit_test(a_fence_outlives_the_clients),
-    cmocka_unit_test(r04_a_release_right_after_an_acquire_is_never_refused),
+    cmocka_unit_test(a_release_right_after_an_acquire_is_never_refused),
     cmocka_unit_test(freeing_a_handle_releases_it),
     cmocka_unit_test(closing_a_client_releases_what_it_holds),
     cmocka_unit_test(a_client_knows_its_url),

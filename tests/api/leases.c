@@ -5,7 +5,7 @@
 #include "suite.h"
 
 /* The next owner gets the lock soon after the lease ends, and never before. */
-static void b05_leases_are_exact_to_the_millisecond(void **state)
+static void leases_are_exact_to_the_millisecond(void **state)
 {
     (void)state;
     static const int64_t leases[] = {100, 400, 999, 1001};
@@ -38,7 +38,7 @@ static void b05_leases_are_exact_to_the_millisecond(void **state)
 }
 
 /* The time spent waiting is not deducted from the lease. */
-static void b06_validity_counts_from_the_grant(void **state)
+static void validity_counts_from_the_grant(void **state)
 {
     (void)state;
     int64_t    fixed_ms = SHORT_WATCHDOG_MS + 400;
@@ -74,7 +74,7 @@ static void b06_validity_counts_from_the_grant(void **state)
 }
 
 /* The claim has an expiry time at every moment, also while it is renewed. */
-static void b33_the_watchdog_renews(void **state)
+static void the_watchdog_renews(void **state)
 {
     (void)state;
     hf_client  *client = must_open_with(SHORT_WATCHDOG), *other = open_client();
@@ -121,7 +121,7 @@ static void a_fixed_lease_is_never_renewed(void **state)
     must_close(client);
 }
 
-static void r07_inner_levels_do_not_change_the_lease(void **state)
+static void inner_levels_do_not_change_the_lease(void **state)
 {
     (void)state;
     hf_client *client = open_client();
@@ -169,24 +169,24 @@ static void renew_lengthens_and_never_shortens(void **state)
     must_close(client);
 }
 
-static void b26_a_foreign_renewal_renews_nothing(void **state)
+static void a_foreign_renewal_renews_nothing(void **state)
 {
     (void)state;
     hf_client *client = open_client(), *other = open_client();
-    hf_lock   *lock = must_mutex(client, "b26", HF_OPTIONS(.lease_ms = 5000));
-    hf_lock   *second = must_mutex(other, "b26", HF_OPTIONS(.lease_ms = 60000));
+    hf_lock   *lock = must_mutex(client, "foreign", HF_OPTIONS(.lease_ms = 5000));
+    hf_lock   *second = must_mutex(other, "foreign", HF_OPTIONS(.lease_ms = 60000));
 
     hf_grant grant = must_acquire(lock, HF_NOWAIT);
     for (int i = 0; i < 20; i++) {
         assert_status(HF_NOT_OWNER, hf_renew(second, 60000, NULL));
         assert_status(HF_OK, hf_renew(lock, 0, NULL));
     }
-    const seen_claims *seen = must_list(other, "b26");
+    const seen_claims *seen = must_list(other, "foreign");
     assert_int_equal(seen->total, 1);
     assert_true(seen->of[0].fence == grant.fence);
     assert_true(seen->of[0].left_ms <= 5000);
     must_release(lock);
-    must_hold(client, "b26", 0, 0);
+    must_hold(client, "foreign", 0, 0);
     hf_free(lock);
     hf_free(second);
     must_close(client);
@@ -194,7 +194,7 @@ static void b26_a_foreign_renewal_renews_nothing(void **state)
 }
 
 /* Acquires and releases with each duration at its minimum, its maximum and its default. */
-static void r05_every_time_at_its_bounds(void **state)
+static void every_time_at_its_bounds(void **state)
 {
     (void)state;
     static const int64_t    waits[] = {0, 1, HF_FOREVER - 1, HF_FOREVER}, drains[] = {0, 1, HF_FOREVER};
@@ -214,7 +214,7 @@ static void r05_every_time_at_its_bounds(void **state)
             o.size = sizeof(o);
             hf_client *client = must_open_with(
                 HF_CLIENT_OPTIONS(.watchdog_ms = watchdogs[k % 3], .server_timeout_ms = timeouts[k / 4]));
-            hf_lock *lock = must_mutex(client, "r05", &o);
+            hf_lock *lock = must_mutex(client, "bounds", &o);
             hf_grant grant = must_acquire(lock, i ? 5000 : waits[k % 4]); /* the previous min_hold_ms may still run */
             assert_true(grant.left_ms >= 0 && grant.left_ms <= HF_LEASE_MAX_MS);
             int status = hf_release(lock, NULL);
@@ -223,7 +223,7 @@ static void r05_every_time_at_its_bounds(void **state)
             assert_status(HF_OK, hf_close(client, drains[k % 3]));
         }
     hf_client *client = open_client();
-    must_come_to(client, "r05", 0, 0);
+    must_come_to(client, "bounds", 0, 0);
     must_close(client);
 }
 
@@ -245,7 +245,7 @@ static void a_renewed_lease_may_be_lengthened_by_hand(void **state)
     must_close(client);
 }
 
-static void b71_renewals_in_one_instant_are_all_fine(void **state)
+static void renewals_in_one_instant_are_all_fine(void **state)
 {
     (void)state;
     hf_client *client = open_client();
@@ -325,7 +325,7 @@ static void renew_by_hand_goes_not_beyond_max_hold(void **state)
     must_close(client);
 }
 
-static void r17_the_end_of_the_owning_thread_ends_the_renewal(void **state)
+static void the_end_of_the_owning_thread_ends_the_renewal(void **state)
 {
     (void)state;
     hf_client *client = must_open_with(SHORT_WATCHDOG), *other = open_client();
@@ -347,11 +347,11 @@ static void r17_the_end_of_the_owning_thread_ends_the_renewal(void **state)
     must_close(other);
 }
 
-static void r11_the_next_holder_is_renewed_after_a_re_entry(void **state)
+static void the_next_holder_is_renewed_after_a_re_entry(void **state)
 {
     (void)state;
     hf_client *client = must_open_with(SHORT_WATCHDOG);
-    hf_lock   *lock = must_mutex(client, "r11", NULL);
+    hf_lock   *lock = must_mutex(client, "next-holder", NULL);
     acquirer   a;
 
     must_acquire(lock, HF_NOWAIT);
@@ -367,7 +367,7 @@ static void r11_the_next_holder_is_renewed_after_a_re_entry(void **state)
 }
 
 /* After a release the store has no claim, and the client sends no more renewals. */
-static void b31_no_renewal_after_the_release(void **state)
+static void no_renewal_after_the_release(void **state)
 {
     (void)state;
     enum { N = 10 };
@@ -422,12 +422,12 @@ static void *storm(void *arg)
     return NULL;
 }
 
-static void r14_a_held_lock_survives_a_storm_of_others(void **state)
+static void a_held_lock_survives_a_storm_of_others(void **state)
 {
     (void)state;
     int64_t    lease_ms = SHORT_WATCHDOG_MS * 3 / 2;
     hf_client *client = must_open_with(CLIENT_OPTIONS(.watchdog_ms = lease_ms));
-    hf_lock   *lock = must_mutex(client, "r14", NULL);
+    hf_lock   *lock = must_mutex(client, "survivor", NULL);
     pthread_t  threads[4];
     void      *failed;
 
@@ -450,47 +450,47 @@ static void r14_a_held_lock_survives_a_storm_of_others(void **state)
 }
 
 /* No claim is ever listed without an expiry time, or with more time than its lease. */
-static void b03_every_claim_has_an_end_at_every_instant(void **state)
+static void every_claim_has_an_end_at_every_instant(void **state)
 {
     (void)state;
     hf_client *client = open_client(), *watcher = open_client();
-    hf_lock   *lock = must_mutex(client, "b03", HF_OPTIONS(.lease_ms = 10000, .owner = HF_OWNER_HANDLE));
+    hf_lock   *lock = must_mutex(client, "expiry", HF_OPTIONS(.lease_ms = 10000, .owner = HF_OWNER_HANDLE));
     acquirer   a;
 
     for (int i = 0; i < 100; i++) {
         acquirer_start(&a, lock, HF_NOWAIT, 2);
         for (int k = 0; k < 3; k++) {
-            const seen_claims *seen = must_list(watcher, "b03");
+            const seen_claims *seen = must_list(watcher, "expiry");
             if (seen->total)
                 assert_in_range(seen->of[0].left_ms, 0, 10000);
         }
         acquirer_join(&a);
         assert_status(HF_OK, a.status);
     }
-    must_hold(watcher, "b03", 0, 0);
+    must_hold(watcher, "expiry", 0, 0);
     hf_free(lock);
     must_close(client);
     must_close(watcher);
 }
 
 static const struct CMUnitTest tests[] = {
-    cmocka_unit_test(b05_leases_are_exact_to_the_millisecond),
-    cmocka_unit_test(b06_validity_counts_from_the_grant),
-    cmocka_unit_test(b33_the_watchdog_renews),
+    cmocka_unit_test(leases_are_exact_to_the_millisecond),
+    cmocka_unit_test(validity_counts_from_the_grant),
+    cmocka_unit_test(the_watchdog_renews),
     cmocka_unit_test(a_fixed_lease_is_never_renewed),
-    cmocka_unit_test(r07_inner_levels_do_not_change_the_lease),
+    cmocka_unit_test(inner_levels_do_not_change_the_lease),
     cmocka_unit_test(renew_lengthens_and_never_shortens),
-    cmocka_unit_test(b26_a_foreign_renewal_renews_nothing),
-    cmocka_unit_test(r05_every_time_at_its_bounds),
+    cmocka_unit_test(a_foreign_renewal_renews_nothing),
+    cmocka_unit_test(every_time_at_its_bounds),
     cmocka_unit_test(a_renewed_lease_may_be_lengthened_by_hand),
-    cmocka_unit_test(b71_renewals_in_one_instant_are_all_fine),
+    cmocka_unit_test(renewals_in_one_instant_are_all_fine),
     cmocka_unit_test(a_lock_renewed_by_hand_is_kept),
     cmocka_unit_test(max_hold_ends_the_renewal),
     cmocka_unit_test(renew_by_hand_goes_not_beyond_max_hold),
-    cmocka_unit_test(r17_the_end_of_the_owning_thread_ends_the_renewal),
-    cmocka_unit_test(r11_the_next_holder_is_renewed_after_a_re_entry),
-    cmocka_unit_test(b31_no_renewal_after_the_release),
-    cmocka_unit_test(r14_a_held_lock_survives_a_storm_of_others),
-    cmocka_unit_test(b03_every_claim_has_an_end_at_every_instant),
+    cmocka_unit_test(the_end_of_the_owning_thread_ends_the_renewal),
+    cmocka_unit_test(the_next_holder_is_renewed_after_a_re_entry),
+    cmocka_unit_test(no_renewal_after_the_release),
+    cmocka_unit_test(a_held_lock_survives_a_storm_of_others),
+    cmocka_unit_test(every_claim_has_an_end_at_every_instant),
 };
 API_GROUP(group_leases, "leases", tests);

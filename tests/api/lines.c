@@ -86,7 +86,7 @@ static void others_have_their_turn(crowd *c, int threads_count)
 }
 
 /* The number of hand-overs among the threads of one client is bounded, so other clients get the lock too. */
-static void r31_local_hand_overs_give_way(void **state)
+static void local_hand_overs_give_way(void **state)
 {
     (void)state;
     crowd c = {.client = open_client(), .kind = HF_KIND_MUTEX};
@@ -95,7 +95,7 @@ static void r31_local_hand_overs_give_way(void **state)
 }
 
 /* With two threads, each hand-over leaves the local queue empty. The client must yield all the same. */
-static void r31_permits_give_way(void **state)
+static void permits_give_way(void **state)
 {
     (void)state;
     crowd c = {.client = open_client(), .kind = HF_KIND_SEMAPHORE, .hold_ms = 5};
@@ -103,7 +103,7 @@ static void r31_permits_give_way(void **state)
     others_have_their_turn(&c, 2);
 }
 
-static void r31_writers_give_way(void **state)
+static void writers_give_way(void **state)
 {
     (void)state;
     crowd c = {.client = open_client(), .kind = HF_KIND_RW, .hold_ms = 5};
@@ -235,9 +235,12 @@ static void a_long_line_asks_once_each(void **state)
 }
 
 static const struct CMUnitTest tests[] = {
-    cmocka_unit_test(r31_local_hand_overs_give_way), cmocka_unit_test(r31_permits_give_way),
-    cmocka_unit_test(r31_writers_give_way),          cmocka_unit_test(the_line_knows_its_own_holder),
-    cmocka_unit_test(a_long_line_asks_once_each),    cmocka_unit_test(leaving_the_line_leaves_the_others),
+    cmocka_unit_test(local_hand_overs_give_way),
+    cmocka_unit_test(permits_give_way),
+    cmocka_unit_test(writers_give_way),
+    cmocka_unit_test(the_line_knows_its_own_holder),
+    cmocka_unit_test(a_long_line_asks_once_each),
+    cmocka_unit_test(leaving_the_line_leaves_the_others),
     cmocka_unit_test(a_lost_grant_lets_the_line_on),
 };
 

@@ -57,7 +57,7 @@ static void the_end_of_a_fixed_lease_is_told_at_the_deadline(void **state)
 }
 
 /* The holder learns of a break at its next renewal, before its lease would end. */
-static void b28_a_broken_claim_is_told_at_the_next_renewal(void **state)
+static void a_broken_claim_is_told_at_the_next_renewal(void **state)
 {
     (void)state;
     told       t = {0};
@@ -93,29 +93,30 @@ static void b28_a_broken_claim_is_told_at_the_next_renewal(void **state)
 }
 
 /* hf_renew() does not restore a removed claim, whether the name is free or has a new holder. */
-static void b25_renew_never_creates_a_claim(void **state)
+static void renew_never_creates_a_claim(void **state)
 {
     (void)state;
     hf_client *client = open_client(), *other = open_client();
-    hf_lock *lock = must_mutex(client, "b25", HF_OPTIONS(.lease_ms = 20000)), *second = must_mutex(other, "b25", NULL);
+    hf_lock   *lock = must_mutex(client, "removed", HF_OPTIONS(.lease_ms = 20000)),
+            *second = must_mutex(other, "removed", NULL);
 
     must_acquire(lock, HF_NOWAIT);
-    assert_status(HF_OK, hf_break(other, "b25", NULL, NULL, NULL));
+    assert_status(HF_OK, hf_break(other, "removed", NULL, NULL, NULL));
     assert_status(HF_LOST, hf_renew(lock, 0, NULL));
     assert_int_equal(hf_left(lock), 0);
-    assert_claims(other, "b25", 0, 0);
+    assert_claims(other, "removed", 0, 0);
     assert_status(HF_LOST, hf_release(lock, NULL));
 
     must_acquire(lock, HF_NOWAIT);
-    assert_status(HF_OK, hf_break(other, "b25", NULL, NULL, NULL));
+    assert_status(HF_OK, hf_break(other, "removed", NULL, NULL, NULL));
     hf_grant grant = must_acquire(second, HF_NOWAIT);
     assert_status(HF_LOST, hf_renew(lock, 20000, NULL));
-    assert_claims(other, "b25", 1, 0);
-    const seen_claims *seen = must_list(other, "b25");
+    assert_claims(other, "removed", 1, 0);
+    const seen_claims *seen = must_list(other, "removed");
     assert_int_equal(seen->held, 1);
     assert_true(seen->of[0].fence == grant.fence);
     assert_status(HF_LOST, hf_release(lock, NULL));
-    assert_claims(other, "b25", 1, 0);
+    assert_claims(other, "removed", 1, 0);
     must_release(second);
     hf_free(lock);
     hf_free(second);
@@ -123,16 +124,16 @@ static void b25_renew_never_creates_a_claim(void **state)
     must_close(other);
 }
 
-static void r13_a_lock_taken_again_after_a_loss_is_renewed(void **state)
+static void a_lock_taken_again_after_a_loss_is_renewed(void **state)
 {
     (void)state;
     told       t = {0};
     hf_client *client = must_open_with(SHORT_WATCHDOG), *other = open_client();
-    hf_lock   *lock = must_mutex(client, "r13", HF_OPTIONS(.lost = lost_note, .lost_arg = &t));
+    hf_lock   *lock = must_mutex(client, "after-loss", HF_OPTIONS(.lost = lost_note, .lost_arg = &t));
 
     for (int round = 1; round <= 2; round++) {
         must_acquire(lock, PROMPT_MS);
-        assert_status(HF_OK, hf_break(other, "r13", NULL, NULL, NULL));
+        assert_status(HF_OK, hf_break(other, "after-loss", NULL, NULL, NULL));
         WAIT_UNTIL(loss_count(&t) >= round);
         assert_int_equal(loss_count(&t), round);
         assert_status(HF_LOST, hf_release(lock, NULL));
@@ -141,7 +142,7 @@ static void r13_a_lock_taken_again_after_a_loss_is_renewed(void **state)
     sleep_ms(TWO_RENEWALS_MS);
     assert_true(hf_left(lock) > 0);
     must_release(lock);
-    assert_claims(client, "r13", 0, 0);
+    assert_claims(client, "after-loss", 0, 0);
     assert_int_equal(loss_count(&t), 2);
     hf_free(lock);
     must_close(client);
@@ -149,11 +150,11 @@ static void r13_a_lock_taken_again_after_a_loss_is_renewed(void **state)
 }
 
 /* Whatever hf_release() returns, other threads of the process can acquire the lock afterwards. */
-static void b43_other_threads_are_not_stuck_after_an_expiry(void **state)
+static void other_threads_are_not_stuck_after_an_expiry(void **state)
 {
     (void)state;
     hf_client *client = open_client();
-    hf_lock   *lock = must_mutex(client, "b43", HF_OPTIONS(.lease_ms = 200));
+    hf_lock   *lock = must_mutex(client, "expired", HF_OPTIONS(.lease_ms = 200));
     acquirer   a;
 
     must_acquire(lock, PROMPT_MS);
@@ -169,7 +170,7 @@ static void b43_other_threads_are_not_stuck_after_an_expiry(void **state)
     acquirer_join(&a);
     assert_status(HF_OK, a.status);
     assert_status(HF_LOST, hf_release(lock, NULL));
-    must_come_to(client, "b43", 0, 0);
+    must_come_to(client, "expired", 0, 0);
     hf_free(lock);
     must_close(client);
 }
@@ -274,10 +275,10 @@ static void who_waits_for_the_same_handle_is_told_of_its_loss(void **state)
 
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test(the_end_of_a_fixed_lease_is_told_at_the_deadline),
-    cmocka_unit_test(b28_a_broken_claim_is_told_at_the_next_renewal),
-    cmocka_unit_test(b25_renew_never_creates_a_claim),
-    cmocka_unit_test(r13_a_lock_taken_again_after_a_loss_is_renewed),
-    cmocka_unit_test(b43_other_threads_are_not_stuck_after_an_expiry),
+    cmocka_unit_test(a_broken_claim_is_told_at_the_next_renewal),
+    cmocka_unit_test(renew_never_creates_a_claim),
+    cmocka_unit_test(a_lock_taken_again_after_a_loss_is_renewed),
+    cmocka_unit_test(other_threads_are_not_stuck_after_an_expiry),
     cmocka_unit_test(a_re_entered_grant_is_lost_once),
     cmocka_unit_test(the_descriptor_tells_as_long_as_any_owner_is_lost),
     cmocka_unit_test(who_waits_for_the_same_handle_is_told_of_its_loss),

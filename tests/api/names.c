@@ -60,7 +60,7 @@ static hf_lock *odd_mutex(hf_client *client, size_t i)
 }
 
 /* One client holds all names at once. Releasing one name frees exactly that name for another client. */
-static void b61_odd_names_are_names_of_their_own(void **state)
+static void odd_names_are_names_of_their_own(void **state)
 {
     (void)state;
     hf_client *client = open_client(), *other = open_client();
@@ -97,7 +97,7 @@ static void b61_odd_names_are_names_of_their_own(void **state)
     must_close(other);
 }
 
-static void b66_long_names_with_equal_beginnings_differ(void **state)
+static void long_names_with_equal_beginnings_differ(void **state)
 {
     (void)state;
     static const size_t lengths[] = {63, 64, 65, 191, 192, 193, 255, 256, 1000, 1023, 1024};
@@ -163,7 +163,7 @@ static void a_name_may_be_freed_at_once(void **state)
     must_close(client);
 }
 
-static void b45_a_held_lock_survives_many_other_handles(void **state)
+static void a_held_lock_survives_many_other_handles(void **state)
 {
     (void)state;
     hf_client *client = open_client();
@@ -215,11 +215,11 @@ static void a_name_in_use_as_another_kind_conflicts(void **state)
 }
 
 static const struct CMUnitTest tests[] = {
-    cmocka_unit_test(b61_odd_names_are_names_of_their_own),
-    cmocka_unit_test(b66_long_names_with_equal_beginnings_differ),
+    cmocka_unit_test(odd_names_are_names_of_their_own),
+    cmocka_unit_test(long_names_with_equal_beginnings_differ),
     cmocka_unit_test(the_length_of_a_name_is_what_is_said),
     cmocka_unit_test(a_name_may_be_freed_at_once),
-    cmocka_unit_test(b45_a_held_lock_survives_many_other_handles),
+    cmocka_unit_test(a_held_lock_survives_many_other_handles),
     cmocka_unit_test(a_name_in_use_as_another_kind_conflicts),
 };
 API_GROUP(group_names, "names", tests);

@@ -124,7 +124,7 @@ static void *foreign_release(void *arg)
     return results;
 }
 
-static void b11_another_thread_s_release_changes_nothing(void **state)
+static void another_thread_s_release_changes_nothing(void **state)
 {
     (void)state;
     hf_client *client = open_client();
@@ -152,7 +152,7 @@ static void *release_by_value(void *arg)
 }
 
 /* Thread pools and event loops need this. */
-static void r56_a_handle_owned_lock_is_released_by_any_thread(void **state)
+static void a_handle_owned_lock_is_released_by_any_thread(void **state)
 {
     (void)state;
     hf_client *client = open_client();
@@ -200,7 +200,7 @@ static void a_handle_owned_lock_never_reenters(void **state)
 }
 
 /* A thread ends without releasing. A later thread that reuses its id must not inherit the grant. */
-static void r02_a_new_thread_is_not_the_old_owner(void **state)
+static void a_new_thread_is_not_the_old_owner(void **state)
 {
     (void)state;
     hf_client *client = open_client();
@@ -330,54 +330,54 @@ static void grants_of_ended_threads_are_forgotten(void **state)
     must_close(client);
 }
 
-#define B10_THREADS 32
-static struct b10 {
+#define CONTENDERS 32
+static struct contention {
     hf_lock *lock;
     int64_t  until_ms;
     int      inside, worst, counter; /* protected only by the lock under test */
     int      errors, successes;      /* atomic */
-} b10;
+} contention;
 
-static void *b10_run(void *arg)
+static void *contend(void *arg)
 {
     (void)arg;
-    for (int round = 0; round == 0 || now_ms() < b10.until_ms; round++) {
-        int status = hf_acquire(b10.lock, WAIT_MS, NULL, NULL);
+    for (int round = 0; round == 0 || now_ms() < contention.until_ms; round++) {
+        int status = hf_acquire(contention.lock, WAIT_MS, NULL, NULL);
         if (status != HF_OK) {
-            __atomic_add_fetch(&b10.errors, 1, __ATOMIC_RELAXED);
+            __atomic_add_fetch(&contention.errors, 1, __ATOMIC_RELAXED);
             continue;
         }
-        int inside = __atomic_add_fetch(&b10.inside, 1, __ATOMIC_SEQ_CST);
-        int seen = __atomic_load_n(&b10.counter, __ATOMIC_RELAXED);
+        int inside = __atomic_add_fetch(&contention.inside, 1, __ATOMIC_SEQ_CST);
+        int seen = __atomic_load_n(&contention.counter, __ATOMIC_RELAXED);
         if (inside > 1)
-            __atomic_store_n(&b10.worst, inside, __ATOMIC_RELAXED);
+            __atomic_store_n(&contention.worst, inside, __ATOMIC_RELAXED);
         sleep_us(100);
-        __atomic_store_n(&b10.counter, seen + 1, __ATOMIC_RELAXED);
-        __atomic_sub_fetch(&b10.inside, 1, __ATOMIC_SEQ_CST);
-        __atomic_add_fetch(&b10.successes, 1, __ATOMIC_RELAXED);
-        if (hf_release(b10.lock, NULL) != HF_OK)
-            __atomic_add_fetch(&b10.errors, 1, __ATOMIC_RELAXED);
+        __atomic_store_n(&contention.counter, seen + 1, __ATOMIC_RELAXED);
+        __atomic_sub_fetch(&contention.inside, 1, __ATOMIC_SEQ_CST);
+        __atomic_add_fetch(&contention.successes, 1, __ATOMIC_RELAXED);
+        if (hf_release(contention.lock, NULL) != HF_OK)
+            __atomic_add_fetch(&contention.errors, 1, __ATOMIC_RELAXED);
     }
     return NULL;
 }
 
-static void b10_one_handle_by_32_threads(void **state)
+static void one_handle_by_32_threads(void **state)
 {
     (void)state;
     hf_client *client = open_client();
-    pthread_t  threads[B10_THREADS];
+    pthread_t  threads[CONTENDERS];
 
-    b10 = (struct b10){.lock = must_mutex(client, "b10", NULL), .until_ms = now_ms() + 1500};
-    for (int i = 0; i < B10_THREADS; i++)
-        assert_int_equal(pthread_create(&threads[i], NULL, b10_run, NULL), 0);
-    for (int i = 0; i < B10_THREADS; i++)
+    contention = (struct contention){.lock = must_mutex(client, "contended", NULL), .until_ms = now_ms() + 1500};
+    for (int i = 0; i < CONTENDERS; i++)
+        assert_int_equal(pthread_create(&threads[i], NULL, contend, NULL), 0);
+    for (int i = 0; i < CONTENDERS; i++)
         pthread_join(threads[i], NULL);
-    assert_int_equal(b10.errors, 0);
-    assert_int_equal(b10.worst, 0);
-    assert_int_equal(b10.counter, b10.successes);
-    assert_true(b10.successes >= B10_THREADS);
-    must_hold(client, "b10", 0, 0);
-    hf_free(b10.lock);
+    assert_int_equal(contention.errors, 0);
+    assert_int_equal(contention.worst, 0);
+    assert_int_equal(contention.counter, contention.successes);
+    assert_true(contention.successes >= CONTENDERS);
+    must_hold(client, "contended", 0, 0);
+    hf_free(contention.lock);
     must_close(client);
 }
 
@@ -387,13 +387,13 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(freeing_one_of_two_handles_keeps_the_other_s_level),
     cmocka_unit_test(another_thread_is_another_owner),
     cmocka_unit_test(another_client_is_another_owner),
-    cmocka_unit_test(b11_another_thread_s_release_changes_nothing),
-    cmocka_unit_test(r56_a_handle_owned_lock_is_released_by_any_thread),
+    cmocka_unit_test(another_thread_s_release_changes_nothing),
+    cmocka_unit_test(a_handle_owned_lock_is_released_by_any_thread),
     cmocka_unit_test(a_handle_owned_lock_never_reenters),
-    cmocka_unit_test(r02_a_new_thread_is_not_the_old_owner),
+    cmocka_unit_test(a_new_thread_is_not_the_old_owner),
     cmocka_unit_test(what_a_handle_owns_is_not_mistaken_for_the_thread_s),
     cmocka_unit_test(nested_handles_that_are_freed_leave_nothing),
     cmocka_unit_test(grants_of_ended_threads_are_forgotten),
-    cmocka_unit_test(b10_one_handle_by_32_threads),
+    cmocka_unit_test(one_handle_by_32_threads),
 };
 API_GROUP(group_owners, "owners", tests);

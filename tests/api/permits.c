@@ -67,14 +67,14 @@ static void a_permit_belongs_to_its_handle(void **state)
     must_close(client);
 }
 
-static void r46_a_double_release_adds_no_permit(void **state)
+static void a_double_release_adds_no_permit(void **state)
 {
     (void)state;
     hf_client *client = open_client();
     hf_lock   *permits[4];
 
     for (int i = 0; i < 4; i++)
-        permits[i] = must_semaphore(client, "r46", 3, NULL);
+        permits[i] = must_semaphore(client, "twice", 3, NULL);
     for (int round = 0; round < 3; round++) {
         for (int i = 0; i < 3; i++)
             must_acquire(permits[i], HF_NOWAIT);
@@ -84,29 +84,30 @@ static void r46_a_double_release_adds_no_permit(void **state)
             assert_status(HF_NOT_OWNER, hf_release(permits[i], NULL));
         }
     }
-    must_hold(client, "r46", 0, 0);
+    must_hold(client, "twice", 0, 0);
     for (int i = 0; i < 4; i++)
         hf_free(permits[i]);
     must_close(client);
 }
 
-static void r43_an_expired_permit_is_released_as_lost(void **state)
+static void an_expired_permit_is_released_as_lost(void **state)
 {
     (void)state;
     hf_client *client = open_client(), *other = open_client();
-    hf_lock   *expired = must_semaphore(client, "r43", 2, HF_OPTIONS(.lease_ms = 150));
-    hf_lock   *a = must_semaphore(other, "r43", 2, NULL), *b = must_semaphore(other, "r43", 2, NULL);
+    hf_lock   *expired = must_semaphore(client, "expired-permit", 2, HF_OPTIONS(.lease_ms = 150));
+    hf_lock   *a = must_semaphore(other, "expired-permit", 2, NULL),
+            *b = must_semaphore(other, "expired-permit", 2, NULL);
 
     must_acquire(expired, PROMPT_MS);
     sleep_ms(300);
     must_acquire(a, PROMPT_MS);
     must_acquire(b, PROMPT_MS);
     assert_status(HF_LOST, hf_release(expired, NULL));
-    must_hold(client, "r43", 2, 0);
+    must_hold(client, "expired-permit", 2, 0);
     assert_status(HF_BUSY, hf_acquire(expired, HF_NOWAIT, NULL, NULL));
     must_release(a);
     must_release(b);
-    must_hold(client, "r43", 0, 0);
+    must_hold(client, "expired-permit", 0, 0);
     hf_free(expired);
     hf_free(a);
     hf_free(b);
@@ -115,83 +116,83 @@ static void r43_an_expired_permit_is_released_as_lost(void **state)
 }
 
 /* All users of a name must give the same limit. The conflict is also reported when all permits are taken. */
-static void r44_another_limit_conflicts(void **state)
+static void another_limit_conflicts(void **state)
 {
     (void)state;
     hf_client *client = open_client();
-    hf_lock   *all = must_semaphore(client, "r44", 2, HF_OPTIONS(.weight = 2));
-    hf_lock   *more = must_semaphore(client, "r44", 10, NULL);
+    hf_lock   *all = must_semaphore(client, "limit", 2, HF_OPTIONS(.weight = 2));
+    hf_lock   *more = must_semaphore(client, "limit", 10, NULL);
 
     must_acquire(all, HF_NOWAIT);
     assert_status(HF_ECONFLICT, hf_acquire(more, HF_NOWAIT, NULL, NULL));
     assert_status(HF_ECONFLICT, hf_acquire(more, 100, NULL, NULL));
-    must_hold(client, "r44", 1, 0);
+    must_hold(client, "limit", 1, 0);
     must_release(all);
     must_acquire(more, HF_NOWAIT); /* an idle name accepts any limit */
     assert_status(HF_ECONFLICT, hf_acquire(all, HF_NOWAIT, NULL, NULL));
     must_release(more);
-    must_hold(client, "r44", 0, 0);
+    must_hold(client, "limit", 0, 0);
     hf_free(all);
     hf_free(more);
     must_close(client);
 }
 
-#define R40_LIMIT 5
-typedef struct r40_worker {
+#define PERMITS 5
+typedef struct permit_user {
     uint64_t   rng;
     hf_client *client;
     int       *taken, *worst; /* atomic */
     int        failed;
-} r40_worker;
+} permit_user;
 
-static void *r40_run(void *arg)
+static void *use_random_permits(void *arg)
 {
-    r40_worker *w = arg;
-    hf_lock    *permits[R40_LIMIT] = {NULL};
+    permit_user *w = arg;
+    hf_lock     *permits[PERMITS] = {NULL};
 
-    for (int i = 0; i < R40_LIMIT; i++)
-        if (hf_semaphore(&permits[i], w->client, "r40", R40_LIMIT, HF_OPTIONS(.weight = i + 1), NULL) != HF_OK)
+    for (int i = 0; i < PERMITS; i++)
+        if (hf_semaphore(&permits[i], w->client, "weights", PERMITS, HF_OPTIONS(.weight = i + 1), NULL) != HF_OK)
             w->failed++;
     for (int i = 0; i < 40 && !w->failed; i++) {
-        int k = (int)rng_below(&w->rng, R40_LIMIT);
+        int k = (int)rng_below(&w->rng, PERMITS);
         if (hf_acquire(permits[k], 30000, NULL, NULL) != HF_OK) {
             w->failed++;
             break;
         }
         int now = __atomic_add_fetch(w->taken, k + 1, __ATOMIC_SEQ_CST);
-        if (now > R40_LIMIT)
+        if (now > PERMITS)
             __atomic_store_n(w->worst, now, __ATOMIC_RELAXED);
         sleep_us(rng_below(&w->rng, 600));
         __atomic_sub_fetch(w->taken, k + 1, __ATOMIC_SEQ_CST);
         if (hf_release(permits[k], NULL) != HF_OK)
             w->failed++;
     }
-    for (int i = 0; i < R40_LIMIT; i++)
+    for (int i = 0; i < PERMITS; i++)
         hf_free(permits[i]);
     return NULL;
 }
 
 /* Threads take one to five permits at random. Every waiter is served, and the limit is never exceeded. */
-static void r40_waiters_for_several_permits_all_get_in(void **state)
+static void waiters_for_several_permits_all_get_in(void **state)
 {
     (void)state;
     enum { N = 10 };
-    int        taken = 0, worst = 0;
-    hf_client *client = open_client(), *other = open_client();
-    r40_worker workers[N];
-    pthread_t  threads[N];
+    int         taken = 0, worst = 0;
+    hf_client  *client = open_client(), *other = open_client();
+    permit_user workers[N];
+    pthread_t   threads[N];
 
     for (int i = 0; i < N; i++) {
-        workers[i] = (r40_worker){.rng = (uint64_t)i, .client = i % 2 ? client : other, .taken = &taken};
+        workers[i] = (permit_user){.rng = (uint64_t)i, .client = i % 2 ? client : other, .taken = &taken};
         workers[i].worst = &worst;
-        assert_int_equal(pthread_create(&threads[i], NULL, r40_run, &workers[i]), 0);
+        assert_int_equal(pthread_create(&threads[i], NULL, use_random_permits, &workers[i]), 0);
     }
     for (int i = 0; i < N; i++) {
         pthread_join(threads[i], NULL);
         assert_int_equal(workers[i].failed, 0);
     }
     assert_int_equal(worst, 0);
-    must_hold(client, "r40", 0, 0);
+    must_hold(client, "weights", 0, 0);
     must_close(client);
     must_close(other);
 }
@@ -248,9 +249,9 @@ static void permits_are_renewed_like_any_grant(void **state)
 }
 
 static const struct CMUnitTest tests[] = {
-    cmocka_unit_test(grants_sum_up_to_the_limit),          cmocka_unit_test(a_permit_belongs_to_its_handle),
-    cmocka_unit_test(r46_a_double_release_adds_no_permit), cmocka_unit_test(r43_an_expired_permit_is_released_as_lost),
-    cmocka_unit_test(r44_another_limit_conflicts),         cmocka_unit_test(r40_waiters_for_several_permits_all_get_in),
-    cmocka_unit_test(a_release_lets_all_in_that_fit),      cmocka_unit_test(permits_are_renewed_like_any_grant),
+    cmocka_unit_test(grants_sum_up_to_the_limit),      cmocka_unit_test(a_permit_belongs_to_its_handle),
+    cmocka_unit_test(a_double_release_adds_no_permit), cmocka_unit_test(an_expired_permit_is_released_as_lost),
+    cmocka_unit_test(another_limit_conflicts),         cmocka_unit_test(waiters_for_several_permits_all_get_in),
+    cmocka_unit_test(a_release_lets_all_in_that_fit),  cmocka_unit_test(permits_are_renewed_like_any_grant),
 };
 API_GROUP(group_permits, "permits", tests);

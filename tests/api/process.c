@@ -171,7 +171,7 @@ static void storm_end(const struct sigaction *old)
 }
 
 /* With one signal per millisecond, no call fails and no wait gets shorter or longer. */
-static void b46_a_storm_of_signals_changes_nothing(void **state)
+static void a_storm_of_signals_changes_nothing(void **state)
 {
     (void)state;
     hf_client       *client = open_client(), *other = open_client();
@@ -244,7 +244,7 @@ static void signals_are_the_program_s(void **state)
     must_close(client);
 }
 
-static void b63_no_signal_disposition_is_changed(void **state)
+static void no_signal_disposition_is_changed(void **state)
 {
     (void)state;
     static const int signals[] = {SIGPIPE, SIGCHLD, SIGALRM, SIGUSR1, SIGUSR2, SIGINT, SIGTERM, SIGHUP, SIGIO};
@@ -256,7 +256,7 @@ static void b63_no_signal_disposition_is_changed(void **state)
         sigaction(signals[i], NULL, &before[i]);
     pthread_sigmask(SIG_BLOCK, NULL, &mask_before);
     hf_client *client = open_client(), *other = open_client();
-    hf_lock   *lock = must_mutex(client, "b63", NULL), *second = must_mutex(other, "b63", NULL);
+    hf_lock   *lock = must_mutex(client, "dispositions", NULL), *second = must_mutex(other, "dispositions", NULL);
     must_acquire(lock, HF_NOWAIT);
     assert_status(HF_BUSY, hf_acquire(second, 30, NULL, NULL));
     must_release(lock);
@@ -289,19 +289,19 @@ static int open_on_exec(void)
     return n;
 }
 
-static void b65_all_descriptors_are_closed_on_exec(void **state)
+static void all_descriptors_are_closed_on_exec(void **state)
 {
     (void)state;
     int        base = fds_open(), inherited = open_on_exec();
     hf_client *client = open_client(), *other = open_client();
-    hf_lock   *lock = must_mutex(client, "b65", NULL), *second = must_mutex(other, "b65", NULL);
+    hf_lock   *lock = must_mutex(client, "cloexec", NULL), *second = must_mutex(other, "cloexec", NULL);
     acquirer   a;
 
     assert_true(hf_lost_fd(lock) >= 0);
     assert_true(hf_fd(client) >= 0);
     must_acquire(lock, HF_NOWAIT);
     acquirer_start(&a, second, WAIT_MS, 0); /* with all that a wait opens */
-    must_wait_for_waiters(other, "b65", 1);
+    must_wait_for_waiters(other, "cloexec", 1);
     assert_true(fds_open() > base);
     assert_int_equal(open_on_exec(), inherited);
     must_release(lock);
@@ -428,10 +428,10 @@ static void two_stores_are_two_worlds(void **state)
 }
 
 static const struct CMUnitTest tests[] = {
-    cmocka_unit_test(a_forked_child_has_no_part_in_it),       cmocka_unit_test(a_fork_in_the_midst_of_other_threads),
-    cmocka_unit_test(b46_a_storm_of_signals_changes_nothing), cmocka_unit_test(signals_are_the_program_s),
-    cmocka_unit_test(b63_no_signal_disposition_is_changed),   cmocka_unit_test(b65_all_descriptors_are_closed_on_exec),
-    cmocka_unit_test(a_thousand_clients_leave_nothing_open),  cmocka_unit_test(failed_opens_leave_nothing_open),
-    cmocka_unit_test(running_out_of_descriptors_is_told),     cmocka_unit_test(two_stores_are_two_worlds),
+    cmocka_unit_test(a_forked_child_has_no_part_in_it),      cmocka_unit_test(a_fork_in_the_midst_of_other_threads),
+    cmocka_unit_test(a_storm_of_signals_changes_nothing),    cmocka_unit_test(signals_are_the_program_s),
+    cmocka_unit_test(no_signal_disposition_is_changed),      cmocka_unit_test(all_descriptors_are_closed_on_exec),
+    cmocka_unit_test(a_thousand_clients_leave_nothing_open), cmocka_unit_test(failed_opens_leave_nothing_open),
+    cmocka_unit_test(running_out_of_descriptors_is_told),    cmocka_unit_test(two_stores_are_two_worlds),
 };
 API_GROUP(group_process, "process", tests);

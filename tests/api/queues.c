@@ -3,7 +3,7 @@
 #include "suite.h"
 
 /* A waiter that times out leaves the queue, so it does not delay the next one. */
-static void b23_a_waiter_that_timed_out_is_not_waited_for(void **state)
+static void a_waiter_that_timed_out_is_not_waited_for(void **state)
 {
     (void)state;
     hf_client *clients[3] = {open_client(), open_client(), open_client()};
@@ -11,22 +11,22 @@ static void b23_a_waiter_that_timed_out_is_not_waited_for(void **state)
     acquirer   gives_up, stays;
 
     for (int i = 0; i < 3; i++)
-        locks[i] = must_mutex(clients[i], "b23", HF_OPTIONS(.fair = true));
+        locks[i] = must_mutex(clients[i], "timed-out", HF_OPTIONS(.fair = true));
     must_acquire(locks[0], HF_NOWAIT);
     acquirer_start(&gives_up, locks[1], 2500, 0);
-    must_come_to(clients[0], "b23", 1, 1);
+    must_come_to(clients[0], "timed-out", 1, 1);
     acquirer_start(&stays, locks[2], WAIT_MS, 0);
-    must_come_to(clients[0], "b23", 1, 2);
+    must_come_to(clients[0], "timed-out", 1, 2);
     acquirer_join(&gives_up);
     assert_status(HF_BUSY, gives_up.status);
-    must_come_to(clients[0], "b23", 1, 1);
-    assert_int_equal(must_list(clients[0], "b23")->of[1].place, 1);
+    must_come_to(clients[0], "timed-out", 1, 1);
+    assert_int_equal(must_list(clients[0], "timed-out")->of[1].place, 1);
     int64_t freed_us = now_us();
     must_release(locks[0]);
     acquirer_join(&stays);
     assert_status(HF_OK, stays.status);
     assert_true(stays.entered_us - freed_us < PROMPT_US);
-    must_hold(clients[0], "b23", 0, 0);
+    must_hold(clients[0], "timed-out", 0, 0);
     for (int i = 0; i < 3; i++) {
         hf_free(locks[i]);
         must_close(clients[i]);
@@ -34,24 +34,24 @@ static void b23_a_waiter_that_timed_out_is_not_waited_for(void **state)
 }
 
 /* The waiters keep their positions even if they wait for longer than their lease. */
-static void r25_a_fair_queue_is_served_in_order(void **state)
+static void a_fair_queue_is_served_in_order(void **state)
 {
     (void)state;
     enum { N = 5 };
     hf_client *clients[N], *first = open_client();
-    hf_lock   *locks[N], *lock = must_mutex(first, "r25", HF_OPTIONS(.fair = true));
+    hf_lock   *locks[N], *lock = must_mutex(first, "in-order", HF_OPTIONS(.fair = true));
     acquirer   a[N];
 
     must_acquire(lock, HF_NOWAIT);
     for (int i = 0; i < N; i++) {
         clients[i] = must_open_with(SHORT_WATCHDOG);
-        locks[i] = must_mutex(clients[i], "r25", HF_OPTIONS(.fair = true));
+        locks[i] = must_mutex(clients[i], "in-order", HF_OPTIONS(.fair = true));
         acquirer_start(&a[i], locks[i], HF_FOREVER, 20);
-        must_come_to(first, "r25", 1, i + 1);
-        assert_int_equal(must_list(first, "r25")->of[i + 1].place, i + 1);
+        must_come_to(first, "in-order", 1, i + 1);
+        assert_int_equal(must_list(first, "in-order")->of[i + 1].place, i + 1);
     }
     sleep_ms(TWO_RENEWALS_MS);
-    must_hold(first, "r25", 1, N);
+    must_hold(first, "in-order", 1, N);
     must_release(lock);
     for (int i = 0; i < N; i++) {
         acquirer_join(&a[i]);
@@ -62,7 +62,7 @@ static void r25_a_fair_queue_is_served_in_order(void **state)
             assert_true(a[i].grant.fence > a[i - 1].grant.fence);
         }
     }
-    must_hold(first, "r25", 0, 0);
+    must_hold(first, "in-order", 0, 0);
     for (int i = 0; i < N; i++) {
         hf_free(locks[i]);
         must_close(clients[i]);
@@ -96,19 +96,20 @@ static void a_fair_queue_of_threads_is_served_in_order(void **state)
     must_close(client);
 }
 
-static void r23_waiters_get_in_after_a_break(void **state)
+static void waiters_get_in_after_a_break(void **state)
 {
     (void)state;
     hf_client *client = open_client(), *other = open_client();
-    hf_lock   *lock = must_mutex(client, "r23", NULL), *second = must_mutex(other, "r23", HF_OPTIONS(.fair = true));
-    acquirer   a[3];
+    hf_lock   *lock = must_mutex(client, "after-break", NULL),
+            *second = must_mutex(other, "after-break", HF_OPTIONS(.fair = true));
+    acquirer a[3];
 
     must_acquire(lock, HF_NOWAIT);
     for (int i = 0; i < 3; i++)
         acquirer_start(&a[i], second, HF_FOREVER, 5);
-    must_wait_for_waiters(other, "r23", 3);
+    must_wait_for_waiters(other, "after-break", 3);
     int64_t from_us = now_us();
-    assert_status(HF_OK, hf_break(client, "r23", NULL, NULL, NULL));
+    assert_status(HF_OK, hf_break(client, "after-break", NULL, NULL, NULL));
     for (int i = 0; i < 3; i++) {
         acquirer_join(&a[i]);
         assert_status(HF_OK, a[i].status);
@@ -116,7 +117,7 @@ static void r23_waiters_get_in_after_a_break(void **state)
         assert_true(a[i].entered_us - from_us < PROMPT_US);
     }
     assert_status(HF_LOST, hf_release(lock, NULL));
-    must_hold(client, "r23", 0, 0);
+    must_hold(client, "after-break", 0, 0);
     hf_free(lock);
     hf_free(second);
     must_close(client);
@@ -124,7 +125,7 @@ static void r23_waiters_get_in_after_a_break(void **state)
 }
 
 /* No holder releases. Each waiter gets the lock when the previous lease ends. */
-static void r26_every_waiter_gets_its_turn_after_an_expiry(void **state)
+static void every_waiter_gets_its_turn_after_an_expiry(void **state)
 {
     (void)state;
     enum { N = 5 };
@@ -135,7 +136,7 @@ static void r26_every_waiter_gets_its_turn_after_an_expiry(void **state)
 
     for (int i = 0; i < N; i++) {
         clients[i] = open_client();
-        locks[i] = must_mutex(clients[i], "r26", HF_OPTIONS(.lease_ms = 200, .fair = true));
+        locks[i] = must_mutex(clients[i], "expiries", HF_OPTIONS(.lease_ms = 200, .fair = true));
         started_us[i] = now_us();
         acquirer_start(&a[i], locks[i], HF_FOREVER, -1);
     }
@@ -159,10 +160,8 @@ static void r26_every_waiter_gets_its_turn_after_an_expiry(void **state)
 }
 
 static const struct CMUnitTest tests[] = {
-    cmocka_unit_test(b23_a_waiter_that_timed_out_is_not_waited_for),
-    cmocka_unit_test(r25_a_fair_queue_is_served_in_order),
-    cmocka_unit_test(a_fair_queue_of_threads_is_served_in_order),
-    cmocka_unit_test(r23_waiters_get_in_after_a_break),
-    cmocka_unit_test(r26_every_waiter_gets_its_turn_after_an_expiry),
+    cmocka_unit_test(a_waiter_that_timed_out_is_not_waited_for),  cmocka_unit_test(a_fair_queue_is_served_in_order),
+    cmocka_unit_test(a_fair_queue_of_threads_is_served_in_order), cmocka_unit_test(waiters_get_in_after_a_break),
+    cmocka_unit_test(every_waiter_gets_its_turn_after_an_expiry),
 };
 API_GROUP(group_queues, "queues", tests);

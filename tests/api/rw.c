@@ -89,11 +89,11 @@ static void threads_of_one_client_read_together(void **state)
 }
 
 /* A reader that requests the write lock would wait for itself. */
-static void r37_an_upgrade_would_deadlock(void **state)
+static void an_upgrade_would_deadlock(void **state)
 {
     (void)state;
     hf_client *client = open_client();
-    hf_lock   *reader = must_reader(client, "r37", NULL), *writer = must_writer(client, "r37", NULL);
+    hf_lock   *reader = must_reader(client, "upgrade", NULL), *writer = must_writer(client, "upgrade", NULL);
     hf_error   err;
 
     must_acquire(reader, HF_NOWAIT);
@@ -103,11 +103,11 @@ static void r37_an_upgrade_would_deadlock(void **state)
     assert_int_equal(err.status, HF_WOULD_DEADLOCK);
     assert_status(HF_WOULD_DEADLOCK, hf_acquire(writer, HF_NOWAIT, NULL, NULL));
     assert_true(hf_left(reader) > 0);
-    assert_claims(client, "r37", 1, 0);
+    assert_claims(client, "upgrade", 1, 0);
     must_release(reader);
     must_acquire(writer, HF_NOWAIT);
     must_release(writer);
-    assert_claims(client, "r37", 0, 0);
+    assert_claims(client, "upgrade", 0, 0);
     hf_free(reader);
     hf_free(writer);
     must_close(client);
@@ -120,34 +120,35 @@ static void must_become_shared(hf_client *client, const char *name)
 }
 
 /* The owner acquires the writer, then the reader, and releases the writer first. */
-static void r35_a_downgrade_lets_nobody_in_and_is_renewed(void **state)
+static void a_downgrade_lets_nobody_in_and_is_renewed(void **state)
 {
     (void)state;
     hf_client *client = must_open_with(SHORT_WATCHDOG), *other = open_client();
-    hf_lock   *writer = must_writer(client, "r35", NULL), *reader = must_reader(client, "r35", NULL);
-    hf_lock   *other_writer = must_writer(other, "r35", NULL), *other_reader = must_reader(other, "r35", NULL);
-    acquirer   queued;
+    hf_lock   *writer = must_writer(client, "downgrade", NULL), *reader = must_reader(client, "downgrade", NULL);
+    hf_lock   *other_writer = must_writer(other, "downgrade", NULL),
+            *other_reader = must_reader(other, "downgrade", NULL);
+    acquirer queued;
 
     must_acquire(writer, HF_NOWAIT);
     hf_grant inner = must_acquire(reader, HF_NOWAIT);
     assert_true(inner.left_ms > 0);
-    assert_claims(other, "r35", 1, 0); /* the reader needs no claim of its own */
+    assert_claims(other, "downgrade", 1, 0); /* the reader needs no claim of its own */
     acquirer_start(&queued, other_writer, WAIT_MS, 0);
-    must_wait_for_waiters(other, "r35", 1);
+    must_wait_for_waiters(other, "downgrade", 1);
     must_release(writer);
     assert_true(hf_left(reader) > 0);
-    must_become_shared(other, "r35");
+    must_become_shared(other, "downgrade");
     sleep_ms(TWO_RENEWALS_MS);
     assert_int_equal(__atomic_load_n(&queued.entered_us, __ATOMIC_RELAXED), 0); /* the writer still waits */
     assert_true(hf_left(reader) > 0);
-    const seen_claims *seen = must_list(other, "r35");
+    const seen_claims *seen = must_list(other, "downgrade");
     assert_int_equal(seen->held, 1);
     int64_t left_us = now_us();
     must_release(reader);
     acquirer_join(&queued);
     assert_status(HF_OK, queued.status);
     assert_true(queued.entered_us >= left_us);
-    assert_claims(other, "r35", 0, 0);
+    assert_claims(other, "downgrade", 0, 0);
 
     must_acquire(writer, HF_NOWAIT); /* a downgrade admits other readers */
     must_acquire(reader, HF_NOWAIT);
@@ -156,7 +157,7 @@ static void r35_a_downgrade_lets_nobody_in_and_is_renewed(void **state)
     must_acquire(other_reader, PROMPT_MS);
     must_release(other_reader);
     must_release(reader);
-    assert_claims(other, "r35", 0, 0);
+    assert_claims(other, "downgrade", 0, 0);
     hf_free(writer);
     hf_free(reader);
     hf_free(other_writer);
@@ -214,13 +215,13 @@ static void a_downgraded_owner_is_a_reader(void **state)
     must_close(client);
 }
 
-static void r32_a_short_reader_cuts_nobody_s_lease(void **state)
+static void a_short_reader_cuts_nobody_s_lease(void **state)
 {
     (void)state;
     hf_client *a = open_client(), *b = open_client(), *c = open_client();
-    hf_lock   *long_reader = must_reader(a, "r32", HF_OPTIONS(.lease_ms = 20000));
-    hf_lock   *short_reader = must_reader(b, "r32", HF_OPTIONS(.lease_ms = 200));
-    hf_lock   *writer = must_writer(c, "r32", NULL);
+    hf_lock   *long_reader = must_reader(a, "short-reader", HF_OPTIONS(.lease_ms = 20000));
+    hf_lock   *short_reader = must_reader(b, "short-reader", HF_OPTIONS(.lease_ms = 200));
+    hf_lock   *writer = must_writer(c, "short-reader", NULL);
 
     must_acquire(long_reader, HF_NOWAIT);
     must_acquire(short_reader, PROMPT_MS);
@@ -232,7 +233,7 @@ static void r32_a_short_reader_cuts_nobody_s_lease(void **state)
     must_release(long_reader);
     must_acquire(writer, PROMPT_MS);
     must_release(writer);
-    assert_claims(c, "r32", 0, 0);
+    assert_claims(c, "short-reader", 0, 0);
     hf_free(long_reader);
     hf_free(short_reader);
     hf_free(writer);
@@ -241,12 +242,12 @@ static void r32_a_short_reader_cuts_nobody_s_lease(void **state)
     must_close(c);
 }
 
-static void r34_a_live_reader_renews_no_dead_one(void **state)
+static void a_live_reader_renews_no_dead_one(void **state)
 {
     (void)state;
     hf_client *a = open_client(), *b = must_open_with(SHORT_WATCHDOG), *c = open_client();
-    hf_lock   *dead = must_reader(a, "r34", HF_OPTIONS(.lease_ms = SHORT_LEASE_MS));
-    hf_lock   *live = must_reader(b, "r34", NULL), *writer = must_writer(c, "r34", NULL);
+    hf_lock   *dead = must_reader(a, "dead-reader", HF_OPTIONS(.lease_ms = SHORT_LEASE_MS));
+    hf_lock   *live = must_reader(b, "dead-reader", NULL), *writer = must_writer(c, "dead-reader", NULL);
 
     must_acquire(dead, PROMPT_MS);
     must_acquire(live, HF_NOWAIT);
@@ -256,7 +257,7 @@ static void r34_a_live_reader_renews_no_dead_one(void **state)
     must_release(live);
     must_acquire(writer, 10000);
     assert_status(HF_LOST, hf_release(dead, NULL));
-    assert_claims(c, "r34", 1, 0);
+    assert_claims(c, "dead-reader", 1, 0);
     must_release(writer);
     hf_free(dead);
     hf_free(live);
@@ -267,11 +268,11 @@ static void r34_a_live_reader_renews_no_dead_one(void **state)
 }
 
 /* Checks hf_left() and the grant's level in each state. */
-static void r38_states_of_one_owner(void **state)
+static void states_of_one_owner(void **state)
 {
     (void)state;
     hf_client *client = open_client();
-    hf_lock   *writer = must_writer(client, "r38", NULL), *reader = must_reader(client, "r38", NULL);
+    hf_lock   *writer = must_writer(client, "states", NULL), *reader = must_reader(client, "states", NULL);
 
     assert_int_equal(hf_left(reader), 0);
     assert_int_equal(hf_left(writer), 0);
@@ -292,7 +293,7 @@ static void r38_states_of_one_owner(void **state)
     must_release(writer);
     assert_int_equal(hf_left(reader), 0);
     assert_int_equal(hf_left(writer), 0);
-    assert_claims(client, "r38", 0, 0);
+    assert_claims(client, "states", 0, 0);
     hf_free(writer);
     hf_free(reader);
     must_close(client);
@@ -383,8 +384,8 @@ static void *crowd_run(void *arg)
     hf_lock   *reader, *writer;
 
     if (hf_open(&client, test_url, CLIENT_OPTIONS(), NULL) != HF_OK ||
-        hf_reader(&reader, client, "b75e", NULL, NULL) != HF_OK ||
-        hf_writer(&writer, client, "b75e", NULL, NULL) != HF_OK)
+        hf_reader(&reader, client, "random-rw", NULL, NULL) != HF_OK ||
+        hf_writer(&writer, client, "random-rw", NULL, NULL) != HF_OK)
         return thread_error("set-up");
     for (int i = 0; i < 60; i++) {
         bool writes = rng_below(&c->seed, 4) == 0;
@@ -395,7 +396,7 @@ static void *crowd_run(void *arg)
     return hf_close(client, WAIT_MS) == HF_OK ? NULL : thread_error("close");
 }
 
-static void b75e_random_readers_and_writers(void **state)
+static void random_readers_and_writers(void **state)
 {
     (void)state;
     enum { N = 10 };
@@ -403,7 +404,7 @@ static void b75e_random_readers_and_writers(void **state)
     crowd      crowds[N];
     pthread_t  threads[N];
     hf_client *a = open_client(), *b = open_client();
-    hf_lock   *writer = must_writer(a, "b75e", NULL), *reader = must_reader(b, "b75e", NULL);
+    hf_lock   *writer = must_writer(a, "random-rw", NULL), *reader = must_reader(b, "random-rw", NULL);
 
     for (int i = 0; i < N; i++) {
         crowds[i] = (crowd){.seed = (uint64_t)i, .readers = &readers, .writers = &writers, .bad = &bad};
@@ -420,7 +421,7 @@ static void b75e_random_readers_and_writers(void **state)
     must_acquire(writer, HF_NOWAIT);
     assert_status(HF_BUSY, hf_acquire(reader, HF_NOWAIT, NULL, NULL));
     must_release(writer);
-    assert_claims(a, "b75e", 0, 0);
+    assert_claims(a, "random-rw", 0, 0);
     hf_free(reader);
     hf_free(writer);
     must_close(a);
@@ -430,14 +431,14 @@ static void b75e_random_readers_and_writers(void **state)
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test(readers_share_and_a_writer_does_not),
     cmocka_unit_test(threads_of_one_client_read_together),
-    cmocka_unit_test(r37_an_upgrade_would_deadlock),
-    cmocka_unit_test(r35_a_downgrade_lets_nobody_in_and_is_renewed),
+    cmocka_unit_test(an_upgrade_would_deadlock),
+    cmocka_unit_test(a_downgrade_lets_nobody_in_and_is_renewed),
     cmocka_unit_test(a_reader_inside_a_writer_may_go_first),
     cmocka_unit_test(a_downgraded_owner_is_a_reader),
-    cmocka_unit_test(r32_a_short_reader_cuts_nobody_s_lease),
-    cmocka_unit_test(r34_a_live_reader_renews_no_dead_one),
-    cmocka_unit_test(r38_states_of_one_owner),
+    cmocka_unit_test(a_short_reader_cuts_nobody_s_lease),
+    cmocka_unit_test(a_live_reader_renews_no_dead_one),
+    cmocka_unit_test(states_of_one_owner),
     cmocka_unit_test(a_waiting_writer_is_not_starved),
-    cmocka_unit_test(b75e_random_readers_and_writers),
+    cmocka_unit_test(random_readers_and_writers),
 };
 API_GROUP(group_rw, "rw", tests);

@@ -95,19 +95,19 @@ static void soak_run(soak *s, void *(*run)(void *), int threads)
 }
 
 /* Other lock libraries have frozen with 300 to 500 threads. */
-static void r31_500_threads_on_one_name(void **state)
+static void five_hundred_threads_share_one_name(void **state)
 {
     (void)state;
     hf_client *client = open_client();
-    soak       s = {.client = client, .lock = must_mutex(client, "r31", NULL), .rounds = 4};
+    soak       s = {.client = client, .lock = must_mutex(client, "many-threads", NULL), .rounds = 4};
 
     soak_run(&s, soak_shared_handle, 500);
-    must_hold(client, "r31", 0, 0);
+    must_hold(client, "many-threads", 0, 0);
     hf_free(s.lock);
     must_close(client);
 }
 
-static void r31_fair_threads_on_one_name(void **state)
+static void fair_threads_on_one_name(void **state)
 {
     (void)state;
     hf_client *client = open_client();
@@ -120,7 +120,7 @@ static void r31_fair_threads_on_one_name(void **state)
 }
 
 /* Each thread has its own handle. */
-static void r04_a_tight_loop_of_16_threads(void **state)
+static void a_tight_loop_of_16_threads(void **state)
 {
     (void)state;
     hf_client *client = open_client();
@@ -159,7 +159,7 @@ static void *play(void *arg)
 }
 
 /* Two clients pass one fair lock back and forth. */
-static void r19_no_hand_over_is_missed(void **state)
+static void no_hand_over_is_missed(void **state)
 {
     (void)state;
     soak       game = {.rounds = 2000};
@@ -169,7 +169,7 @@ static void r19_no_hand_over_is_missed(void **state)
 
     for (int i = 0; i < 2; i++) {
         clients[i] = open_client();
-        p[i] = (player){.game = &game, .lock = must_mutex(clients[i], "r19", HF_OPTIONS(.fair = true))};
+        p[i] = (player){.game = &game, .lock = must_mutex(clients[i], "ping-pong", HF_OPTIONS(.fair = true))};
         assert_int_equal(pthread_create(&threads[i], NULL, play, &p[i]), 0);
     }
     for (int i = 0; i < 2; i++)
@@ -178,7 +178,7 @@ static void r19_no_hand_over_is_missed(void **state)
     assert_int_equal(game.done, 2 * game.rounds);
     assert_true(p[0].worst_us < PROMPT_US);
     assert_true(p[1].worst_us < PROMPT_US);
-    must_hold(clients[0], "r19", 0, 0);
+    must_hold(clients[0], "ping-pong", 0, 0);
     for (int i = 0; i < 2; i++) {
         hf_free(p[i].lock);
         must_close(clients[i]);
@@ -202,7 +202,7 @@ static void *fresh_run(void *arg)
     }
     for (int i = 0; i < 60; i++) {
         hf_lock *lock;
-        snprintf(name, sizeof(name), "b73-%d", i % 4);
+        snprintf(name, sizeof(name), "unseen-%d", i % 4);
         if (hf_mutex(&lock, client, name, NULL, NULL) != HF_OK)
             soak_error(&f->counters[0], HF_EEXHAUSTED);
         soak_round(&f->counters[i % 4], lock);
@@ -213,7 +213,7 @@ static void *fresh_run(void *arg)
     return NULL;
 }
 
-static void b73_many_clients_on_fresh_names(void **state)
+static void many_clients_on_fresh_names(void **state)
 {
     (void)state;
     static fresh f;
@@ -234,7 +234,7 @@ static void b73_many_clients_on_fresh_names(void **state)
 }
 
 /* The threads run for a fixed time, and until they have had more than this many grants. */
-#define R08_ENTERED 50
+#define MIN_GRANTS 50
 
 typedef struct mix {
     hf_client *client;
@@ -248,9 +248,9 @@ static void *mix_run(void *arg)
     mix     *m = arg;
     hf_lock *lock;
 
-    if (hf_mutex(&lock, m->client, "r08", HF_OPTIONS(.lease_ms = m->lease_ms), NULL) != HF_OK)
+    if (hf_mutex(&lock, m->client, "mixed", HF_OPTIONS(.lease_ms = m->lease_ms), NULL) != HF_OK)
         return thread_error("handle");
-    while (now_ms() < m->until_ms || __atomic_load_n(m->entered, __ATOMIC_RELAXED) <= R08_ENTERED) {
+    while (now_ms() < m->until_ms || __atomic_load_n(m->entered, __ATOMIC_RELAXED) <= MIN_GRANTS) {
         int status = hf_acquire(lock, m->wait_ms, NULL, NULL);
         if (status != HF_OK && status != HF_BUSY)
             return thread_error("acquire");
@@ -271,7 +271,7 @@ static void *mix_run(void *arg)
     return NULL;
 }
 
-static void r08_exclusion_under_all_waits_and_leases(void **state)
+static void exclusion_under_all_waits_and_leases(void **state)
 {
     (void)state;
     static const int64_t waits[] = {HF_NOWAIT, 1, 50, HF_FOREVER}, leases[] = {0, 5000, 30000};
@@ -296,15 +296,15 @@ static void r08_exclusion_under_all_waits_and_leases(void **state)
         assert_null(failed);
     }
     assert_int_equal(overlap, 0);
-    assert_true(entered > R08_ENTERED);
-    must_hold(client, "r08", 0, 0);
+    assert_true(entered > MIN_GRANTS);
+    must_hold(client, "mixed", 0, 0);
     must_close(client);
     must_close(other);
 }
 
 static const struct CMUnitTest tests[] = {
-    cmocka_unit_test(r31_500_threads_on_one_name),     cmocka_unit_test(r31_fair_threads_on_one_name),
-    cmocka_unit_test(r04_a_tight_loop_of_16_threads),  cmocka_unit_test(r19_no_hand_over_is_missed),
-    cmocka_unit_test(b73_many_clients_on_fresh_names), cmocka_unit_test(r08_exclusion_under_all_waits_and_leases),
+    cmocka_unit_test(five_hundred_threads_share_one_name), cmocka_unit_test(fair_threads_on_one_name),
+    cmocka_unit_test(a_tight_loop_of_16_threads),          cmocka_unit_test(no_hand_over_is_missed),
+    cmocka_unit_test(many_clients_on_fresh_names),         cmocka_unit_test(exclusion_under_all_waits_and_leases),
 };
 API_GROUP(group_soak, "soak", tests);

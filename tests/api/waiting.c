@@ -81,13 +81,14 @@ static void a_cancel_concerns_one_handle(void **state)
 }
 
 /* The cancel comes at a random moment. The acquire either returns a grant or leaves no claim. */
-static void r10_r22_a_cancelled_acquire_is_yours_or_not_at_all(void **state)
+static void a_cancelled_acquire_is_yours_or_not_at_all(void **state)
 {
     (void)state;
     hf_client *client = open_client(), *other = open_client();
-    hf_lock   *lock = must_mutex(client, "r22", NULL), *second = must_mutex(other, "r22", HF_OPTIONS(.fair = true));
-    uint64_t   rng = 22;
-    int        cancelled = 0;
+    hf_lock   *lock = must_mutex(client, "cancel-race", NULL),
+            *second = must_mutex(other, "cancel-race", HF_OPTIONS(.fair = true));
+    uint64_t rng = 22;
+    int      cancelled = 0;
 
     for (int i = 0; i < 150; i++) {
         acquirer a;
@@ -101,19 +102,19 @@ static void r10_r22_a_cancelled_acquire_is_yours_or_not_at_all(void **state)
             must_release(lock);
         acquirer_join(&a);
         if (a.status == HF_OK) {
-            must_hold(client, "r22", 1, 0);
-            assert_status(HF_OK, hf_break(client, "r22", NULL, NULL, NULL));
+            must_hold(client, "cancel-race", 1, 0);
+            assert_status(HF_OK, hf_break(client, "cancel-race", NULL, NULL, NULL));
         } else {
             assert_status(HF_CANCELLED, a.status);
-            must_come_to(client, "r22", 0, 0);
+            must_come_to(client, "cancel-race", 0, 0);
             cancelled++;
         }
         /* A new handle has neither the ended thread's grant nor a pending cancel. */
         hf_free(second);
-        second = must_mutex(other, "r22", HF_OPTIONS(.fair = true));
+        second = must_mutex(other, "cancel-race", HF_OPTIONS(.fair = true));
     }
     assert_true(cancelled > 0);
-    must_come_to(client, "r22", 0, 0);
+    must_come_to(client, "cancel-race", 0, 0);
     hf_free(lock);
     hf_free(second);
     must_close(client);
@@ -213,18 +214,18 @@ static void stats_at_rest(hf_client *client, hf_snapshot *now)
 }
 
 /* A waiter uses almost no processor time and sends almost no requests. */
-static void b18_r55_a_waiter_costs_next_to_nothing(void **state)
+static void a_waiter_costs_next_to_nothing(void **state)
 {
     (void)state;
     hf_client  *client = open_client(), *other = open_client();
-    hf_lock    *lock = must_mutex(client, "b18", NULL), *second = must_mutex(other, "b18", NULL);
+    hf_lock    *lock = must_mutex(client, "idle-wait", NULL), *second = must_mutex(other, "idle-wait", NULL);
     hf_snapshot before = {.size = sizeof(before)}, after = {.size = sizeof(after)};
     acquirer    a[8];
 
     must_acquire(lock, HF_NOWAIT);
     for (int i = 0; i < 8; i++)
         acquirer_start(&a[i], second, HF_FOREVER, 0);
-    must_wait_for_waiters(other, "b18", 8);
+    must_wait_for_waiters(other, "idle-wait", 8);
     stats_at_rest(other, &before);
     int64_t cpu = cpu_us();
     sleep_ms(2000);
@@ -239,25 +240,26 @@ static void b18_r55_a_waiter_costs_next_to_nothing(void **state)
         assert_status(HF_OK, a[i].status);
         assert_status(HF_OK, a[i].released);
     }
-    must_hold(client, "b18", 0, 0);
+    must_hold(client, "idle-wait", 0, 0);
     hf_free(lock);
     hf_free(second);
     must_close(client);
     must_close(other);
 }
 
-static void b50_an_endless_wait_ends_with_the_holder_s_lease(void **state)
+static void an_endless_wait_ends_with_the_holder_s_lease(void **state)
 {
     (void)state;
     hf_client *client = open_client(), *other = open_client();
-    hf_lock   *lock = must_mutex(client, "b50", HF_OPTIONS(.lease_ms = 700)), *second = must_mutex(other, "b50", NULL);
+    hf_lock   *lock = must_mutex(client, "endless", HF_OPTIONS(.lease_ms = 700)),
+            *second = must_mutex(other, "endless", NULL);
 
     int64_t from_us = now_us();
     must_acquire(lock, HF_NOWAIT);
     must_acquire(second, HF_FOREVER);
     assert_in_range(now_us() - from_us, 700000, 5000000);
     assert_status(HF_LOST, hf_release(lock, NULL));
-    must_hold(client, "b50", 1, 0);
+    must_hold(client, "endless", 1, 0);
     must_release(second);
     hf_free(lock);
     hf_free(second);
@@ -266,11 +268,11 @@ static void b50_an_endless_wait_ends_with_the_holder_s_lease(void **state)
 }
 
 /* The release comes at a random moment between the waiter's refusal and its sleep. */
-static void b48_a_release_on_the_way_to_sleep_is_not_missed(void **state)
+static void a_release_on_the_way_to_sleep_is_not_missed(void **state)
 {
     (void)state;
     hf_client *client = open_client(), *other = open_client();
-    hf_lock   *lock = must_mutex(client, "b48", NULL), *second = must_mutex(other, "b48", NULL);
+    hf_lock   *lock = must_mutex(client, "release-race", NULL), *second = must_mutex(other, "release-race", NULL);
     uint64_t   rng = 48;
 
     for (int i = 0; i < 300; i++) {
@@ -285,7 +287,7 @@ static void b48_a_release_on_the_way_to_sleep_is_not_missed(void **state)
         assert_status(HF_OK, a.released);
         assert_true(a.entered_us - freed_us < PROMPT_US);
     }
-    must_hold(client, "b48", 0, 0);
+    must_hold(client, "release-race", 0, 0);
     hf_free(lock);
     hf_free(second);
     must_close(client);
@@ -312,7 +314,7 @@ static void dispatch_until(hf_client *client, int *counts, int total)
     assert_int_equal(counts[0] + counts[1] + counts[2] + counts[3], total);
 }
 
-static void r20_many_names_waited_for_at_once(void **state)
+static void many_names_waited_for_at_once(void **state)
 {
     (void)state;
     enum { N = 1000 };
@@ -322,7 +324,7 @@ static void r20_many_names_waited_for_at_once(void **state)
     char       name[32];
 
     for (int i = 0; i < N; i++) {
-        snprintf(name, sizeof(name), "r20-%d", i);
+        snprintf(name, sizeof(name), "many-names-%d", i);
         held[i] = must_mutex(client, name, NULL);
         waits[i] = must_mutex(other, name, NULL);
         must_acquire(held[i], HF_NOWAIT);
@@ -352,11 +354,11 @@ static void r20_many_names_waited_for_at_once(void **state)
 }
 
 /* Waits end by a grant, a timeout or a cancel. None of them leaks a descriptor, a thread or a claim. */
-static void b51_waits_leave_nothing_behind(void **state)
+static void waits_leave_nothing_behind(void **state)
 {
     (void)state;
     hf_client *client = open_client(), *other = open_client();
-    hf_lock   *lock = must_mutex(client, "b51", NULL), *second = must_mutex(other, "b51", NULL);
+    hf_lock   *lock = must_mutex(client, "no-leak", NULL), *second = must_mutex(other, "no-leak", NULL);
     acquirer   a;
     int        fds = -1, threads = -1;
 
@@ -368,7 +370,7 @@ static void b51_waits_leave_nothing_behind(void **state)
         } else if (i % 3 == 1) {
             acquirer_start(&a, second, 10000, 0);
             if (i < 30) /* the baseline must include the threads and descriptors that the first real wait creates */
-                must_wait_for_waiters(other, "b51", 1);
+                must_wait_for_waiters(other, "no-leak", 1);
             sleep_us(300);
             must_release(lock);
             acquirer_join(&a);
@@ -386,7 +388,7 @@ static void b51_waits_leave_nothing_behind(void **state)
     /* a database client's pool may still grow */
     WAIT_UNTIL(fds_open() <= fds + (store_is("mysql:") || store_is("postgresql:") ? 16 : 0));
     WAIT_UNTIL(threads_running() <= threads + 1);
-    must_hold(client, "b51", 0, 0);
+    must_hold(client, "no-leak", 0, 0);
     hf_free(lock);
     hf_free(second);
     must_close(client);
@@ -397,13 +399,13 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(a_wait_is_cancelled),
     cmocka_unit_test(a_cancel_before_the_wait_ends_the_next_one),
     cmocka_unit_test(a_cancel_concerns_one_handle),
-    cmocka_unit_test(r10_r22_a_cancelled_acquire_is_yours_or_not_at_all),
+    cmocka_unit_test(a_cancelled_acquire_is_yours_or_not_at_all),
     cmocka_unit_test(closing_ends_the_waits),
     cmocka_unit_test(closing_in_the_midst_of_use),
-    cmocka_unit_test(b18_r55_a_waiter_costs_next_to_nothing),
-    cmocka_unit_test(b50_an_endless_wait_ends_with_the_holder_s_lease),
-    cmocka_unit_test(b48_a_release_on_the_way_to_sleep_is_not_missed),
-    cmocka_unit_test(r20_many_names_waited_for_at_once),
-    cmocka_unit_test(b51_waits_leave_nothing_behind),
+    cmocka_unit_test(a_waiter_costs_next_to_nothing),
+    cmocka_unit_test(an_endless_wait_ends_with_the_holder_s_lease),
+    cmocka_unit_test(a_release_on_the_way_to_sleep_is_not_missed),
+    cmocka_unit_test(many_names_waited_for_at_once),
+    cmocka_unit_test(waits_leave_nothing_behind),
 };
 API_GROUP(group_waiting, "waiting", tests);
