@@ -1,5 +1,5 @@
 # The public interface over every store: one program, and each of its groups once for each store.
-set(groups input names basic owners leases loss callbacks waiting queues lines soak rw permits all loop process children
+set(groups input names basic owners leases loss callbacks waiting queues local_queue soak rw permits all event_loop process children
            operator)
 set(sources main.c support.c)
 foreach(group ${groups})
@@ -24,7 +24,7 @@ endforeach()
 set(mysql_1 basic rw permits input names soak)
 set(mysql_2 loss waiting queues all children operator)
 set(postgresql_1 leases rw permits input names)
-set(postgresql_2 basic loss waiting queues all operator loop soak)
+set(postgresql_2 basic loss waiting queues all operator event_loop soak)
 if(HF_SANITIZE)
   list(REMOVE_ITEM mysql_2 children)
 endif()
@@ -48,9 +48,9 @@ if(HF_TEST_REDIS)
   # Where no news is heard, who waits polls.
   # A cluster is heavy: one for the groups in which it has a part.
   hf_test_command(NAME api-redis-cluster COMMAND with_redis -- $<TARGET_FILE:test_api> redis-cluster://@CLUSTER@ basic queues
-                                                 permits loop operator process TIMEOUT 120)
+                                                 permits event_loop operator process TIMEOUT 120)
   hf_test_command(NAME api-redis-lines-unheard
-                  COMMAND with_redis -- $<TARGET_FILE:test_api> @URL@?news=off lines TIMEOUT 120)
+                  COMMAND with_redis -- $<TARGET_FILE:test_api> @URL@?news=off local_queue TIMEOUT 120)
 endif()
 
 # Several servers are heavier: a few groups beside Sentinels, all grants confirmed by a replica.

@@ -16,7 +16,7 @@ static hf_lock *must_all(hf_lock *const members[], size_t count)
     return lock;
 }
 
-static void free_members_are_had_without_a_wait(void **state)
+static void free_members_are_granted_without_a_wait(void **state)
 {
     (void)state;
     hf_client *client = open_client();
@@ -82,7 +82,7 @@ static void one_busy_member_keeps_all_from_being_held(void **state)
 }
 
 /* Other owners can acquire the free members while the set waits for a busy one. */
-static void while_it_waits_it_holds_no_member(void **state)
+static void a_waiting_set_holds_no_member(void **state)
 {
     (void)state;
     hf_client *client = open_client(), *other = open_client();
@@ -113,20 +113,20 @@ static void while_it_waits_it_holds_no_member(void **state)
 }
 
 /* Each thread runs for a fixed time and at least this many rounds, so a starved thread fails the test. */
-#define CROSSED 3
+#define MIN_ROUNDS 3
 
-typedef struct crossing {
+typedef struct ordered_locker {
     hf_client *client;
     bool       backwards;
     int64_t    until_ms;
     int       *inside; /* atomic, one for each member */
     int        bad, rounds;
-} crossing;
+} ordered_locker;
 
-static void *crossing_run(void *arg)
+static void *lock_in_order(void *arg)
 {
-    crossing *c = arg;
-    hf_lock  *a, *b, *all;
+    ordered_locker *c = arg;
+    hf_lock        *a, *b, *all;
 
     if (hf_mutex(&a, c->client, "cross/a", NULL, NULL) != HF_OK ||
         hf_mutex(&b, c->client, "cross/b", NULL, NULL) != HF_OK)
@@ -134,11 +134,11 @@ static void *crossing_run(void *arg)
     hf_lock *members[2] = {c->backwards ? b : a, c->backwards ? a : b};
     if (hf_all(&all, members, 2, NULL, NULL) != HF_OK)
         return thread_error("hf_all");
-    while (now_ms() < c->until_ms || c->rounds < CROSSED) {
+    while (now_ms() < c->until_ms || c->rounds < MIN_ROUNDS) {
         int status = hf_acquire(all, WAIT_MS, NULL, NULL);
         if (status != HF_OK) {
             c->bad++;
-            fprintf(stderr, "crossing: %s\n", hf_status_name(status));
+            fprintf(stderr, "hf_acquire: %s\n", hf_status_name(status));
             break;
         }
         if (__atomic_add_fetch(&c->inside[0], 1, __ATOMIC_SEQ_CST) != 1 ||
@@ -161,15 +161,15 @@ static void two_orders_do_not_deadlock(void **state)
 {
     (void)state;
     enum { N = 8 };
-    int        inside[2] = {0}, rounds = 0;
-    hf_client *client = open_client(), *other = open_client();
-    crossing   c[N];
-    pthread_t  threads[N];
+    int            inside[2] = {0}, rounds = 0;
+    hf_client     *client = open_client(), *other = open_client();
+    ordered_locker c[N];
+    pthread_t      threads[N];
 
     for (int i = 0; i < N; i++) {
-        c[i] = (crossing){.client = i % 4 < 2 ? client : other, .backwards = i % 2, .inside = inside};
+        c[i] = (ordered_locker){.client = i % 4 < 2 ? client : other, .backwards = i % 2, .inside = inside};
         c[i].until_ms = now_ms() + 3000;
-        assert_int_equal(pthread_create(&threads[i], NULL, crossing_run, &c[i]), 0);
+        assert_int_equal(pthread_create(&threads[i], NULL, lock_in_order, &c[i]), 0);
     }
     for (int i = 0; i < N; i++) {
         void *failed;
@@ -178,7 +178,7 @@ static void two_orders_do_not_deadlock(void **state)
         assert_int_equal(c[i].bad, 0);
         rounds += c[i].rounds;
     }
-    assert_true(rounds >= N * CROSSED);
+    assert_true(rounds >= N * MIN_ROUNDS);
     must_hold(client, NULL, 0, 0);
     must_close(client);
     must_close(other);
@@ -220,7 +220,7 @@ static void a_cancel_leaves_no_member_behind(void **state)
     must_close(other);
 }
 
-static void members_of_several_clients(void **state)
+static void members_may_belong_to_several_clients(void **state)
 {
     (void)state;
     hf_client *client = open_client(), *other = open_client();
@@ -264,13 +264,13 @@ static void count_loss(hf_lock *lock, void *arg)
 }
 
 /* The set is lost when one member is lost. The member's own callback reports it. */
-static void the_loss_of_a_member_is_told(void **state)
+static void the_loss_of_a_member_is_reported(void **state)
 {
     (void)state;
     int        lost = 0;
     hf_client *client = must_open_with(SHORT_WATCHDOG), *other = open_client();
-    hf_options told = {.size = sizeof(told), .lost = count_loss, .lost_arg = &lost};
-    hf_lock   *members[2] = {must_mutex(client, "lost/1", &told), must_mutex(client, "lost/2", &told)};
+    hf_options options = {.size = sizeof(options), .lost = count_loss, .lost_arg = &lost};
+    hf_lock   *members[2] = {must_mutex(client, "lost/1", &options), must_mutex(client, "lost/2", &options)};
     hf_lock   *all = must_all(members, 2);
 
     must_acquire(all, HF_NOWAIT);
@@ -387,7 +387,7 @@ static void rounds_that_were_refused_leave_no_error(void **state)
 }
 
 /* A member that the owner already holds is re-entered, and stays held when the set is released. */
-static void a_member_that_one_has_is_re_entered(void **state)
+static void a_held_member_is_reentered(void **state)
 {
     (void)state;
     hf_client *client = open_client();
@@ -414,7 +414,7 @@ static void a_member_that_one_has_is_re_entered(void **state)
 }
 
 /* A set whose members exclude each other does not wait for itself forever. */
-static void a_set_that_excludes_itself_is_answered(void **state)
+static void a_set_that_excludes_itself_does_not_hang(void **state)
 {
     (void)state;
     hf_client *client = open_client();
@@ -490,19 +490,19 @@ static void a_member_that_would_wait_for_itself_is_refused(void **state)
 }
 
 static const struct CMUnitTest tests[] = {
-    cmocka_unit_test(free_members_are_had_without_a_wait),
+    cmocka_unit_test(free_members_are_granted_without_a_wait),
     cmocka_unit_test(one_busy_member_keeps_all_from_being_held),
-    cmocka_unit_test(while_it_waits_it_holds_no_member),
+    cmocka_unit_test(a_waiting_set_holds_no_member),
     cmocka_unit_test(two_orders_do_not_deadlock),
     cmocka_unit_test(a_cancel_leaves_no_member_behind),
-    cmocka_unit_test(members_of_several_clients),
+    cmocka_unit_test(members_may_belong_to_several_clients),
     cmocka_unit_test(a_conflict_in_one_member_leaves_none_held),
-    cmocka_unit_test(the_loss_of_a_member_is_told),
+    cmocka_unit_test(the_loss_of_a_member_is_reported),
     cmocka_unit_test(all_has_no_non_blocking_form),
     cmocka_unit_test(a_cancel_ends_every_wait),
     cmocka_unit_test(rounds_that_were_refused_leave_no_error),
-    cmocka_unit_test(a_member_that_one_has_is_re_entered),
-    cmocka_unit_test(a_set_that_excludes_itself_is_answered),
+    cmocka_unit_test(a_held_member_is_reentered),
+    cmocka_unit_test(a_set_that_excludes_itself_does_not_hang),
     cmocka_unit_test(freeing_a_set_releases_its_members),
     cmocka_unit_test(a_member_that_would_wait_for_itself_is_refused),
 };

@@ -5,7 +5,7 @@
 
 #include "suite.h"
 
-static void a_free_lock_is_granted_and_given_back(void **state)
+static void a_free_lock_is_granted_and_released(void **state)
 {
     (void)state;
     hf_client *client = open_client();
@@ -127,7 +127,7 @@ static void nowait_does_not_wait(void **state)
     must_close(other);
 }
 
-static void a_waiter_gets_it_when_it_comes_free(void **state)
+static void a_waiter_gets_the_released_lock(void **state)
 {
     (void)state;
     hf_client *client = open_client(), *other = open_client();
@@ -292,12 +292,12 @@ static void min_hold_keeps_the_name_after_its_release(void **state)
 }
 
 static const struct CMUnitTest tests[] = {
-    cmocka_unit_test(a_free_lock_is_granted_and_given_back),
+    cmocka_unit_test(a_free_lock_is_granted_and_released),
     cmocka_unit_test(an_error_is_written_on_failure_only),
     cmocka_unit_test(busy_names_the_holder),
     cmocka_unit_test(busy_means_that_nothing_is_held),
     cmocka_unit_test(nowait_does_not_wait),
-    cmocka_unit_test(a_waiter_gets_it_when_it_comes_free),
+    cmocka_unit_test(a_waiter_gets_the_released_lock),
     cmocka_unit_test(fences_rise_with_each_grant),
     cmocka_unit_test(a_fence_outlives_the_clients),
     cmocka_unit_test(a_release_right_after_an_acquire_is_never_refused),

@@ -6,10 +6,10 @@
 static void the_callback_never_comes_after_the_release(void **state)
 {
     (void)state;
-    told       t = {0};
-    hf_client *client = open_client();
-    hf_lock   *lock = must_mutex(client, "late", HF_OPTIONS(.lease_ms = 100, .lost = lost_note, .lost_arg = &t));
-    uint64_t   rng = 5;
+    loss_record t = {0};
+    hf_client  *client = open_client();
+    hf_lock    *lock = must_mutex(client, "late", HF_OPTIONS(.lease_ms = 100, .lost = record_loss, .lost_arg = &t));
+    uint64_t    rng = 5;
 
     for (int i = 0; i < 20; i++) {
         int64_t from_us = now_us();
@@ -31,7 +31,7 @@ static void the_callback_never_comes_after_the_release(void **state)
 typedef struct caller {
     hf_client *client;
     hf_lock   *other;
-    int        times;
+    int        calls;
     int        acquire, release, lost_release, listed;
     int64_t    left_ms;
 } caller;
@@ -52,7 +52,7 @@ static void lost_calls(hf_lock *lock, void *arg)
     c->release = hf_release(c->other, NULL);
     c->lost_release = hf_release(lock, NULL); /* any thread may release a handle-owned grant */
     hf_list(c->client, NULL, count_entry, &c->listed, NULL);
-    __atomic_add_fetch(&c->times, 1, __ATOMIC_RELEASE);
+    __atomic_add_fetch(&c->calls, 1, __ATOMIC_RELEASE);
 }
 
 static void the_callback_may_call_the_library(void **state)
@@ -65,8 +65,8 @@ static void the_callback_may_call_the_library(void **state)
     options.lost_arg = &c;
     hf_lock *lock = must_mutex(client, "callback", &options);
     must_acquire(lock, WAIT_MS);
-    WAIT_UNTIL(__atomic_load_n(&c.times, __ATOMIC_ACQUIRE) > 0);
-    assert_int_equal(c.times, 1);
+    WAIT_UNTIL(__atomic_load_n(&c.calls, __ATOMIC_ACQUIRE) > 0);
+    assert_int_equal(c.calls, 1);
     assert_int_equal(c.left_ms, 0);
     assert_status(HF_OK, c.acquire);
     assert_status(HF_OK, c.release);
@@ -77,18 +77,18 @@ static void the_callback_may_call_the_library(void **state)
     must_close(client);
 }
 
-typedef struct retaker {
-    int     times; /* atomic */
+typedef struct reacquirer {
+    int     calls; /* atomic */
     int     acquired, released;
     int64_t took_us;
     bool    expired; /* the new grant may have ended before the callback released it */
-} retaker;
+} reacquirer;
 
-static void lost_retake(hf_lock *lock, void *arg)
+static void lost_reacquire(hf_lock *lock, void *arg)
 {
-    retaker *r = arg;
+    reacquirer *r = arg;
 
-    __atomic_add_fetch(&r->times, 1, __ATOMIC_RELEASE);
+    __atomic_add_fetch(&r->calls, 1, __ATOMIC_RELEASE);
     sleep_ms(200); /* meanwhile the main thread calls hf_release(), which waits for this callback */
     int64_t from_us = now_us();
     r->acquired = hf_acquire(lock, WAIT_MS, NULL, NULL);
@@ -98,17 +98,17 @@ static void lost_retake(hf_lock *lock, void *arg)
 }
 
 /* The callback acquires the lock again while hf_release() waits for the callback. They must not deadlock. */
-static void the_callback_may_take_it_again(void **state)
+static void the_callback_may_reacquire_the_lock(void **state)
 {
     (void)state;
     hf_client *client = open_client();
 
     for (int owner = HF_OWNER_THREAD; owner <= HF_OWNER_HANDLE; owner++) {
-        retaker    r = {0};
-        hf_options o = {.size = sizeof(o), .lease_ms = 200, .owner = owner, .lost = lost_retake, .lost_arg = &r};
+        reacquirer r = {0};
+        hf_options o = {.size = sizeof(o), .lease_ms = 200, .owner = owner, .lost = lost_reacquire, .lost_arg = &r};
         hf_lock   *lock = must_mutex(client, "retake", &o);
         must_acquire(lock, WAIT_MS);
-        WAIT_UNTIL(__atomic_load_n(&r.times, __ATOMIC_ACQUIRE) > 0);
+        WAIT_UNTIL(__atomic_load_n(&r.calls, __ATOMIC_ACQUIRE) > 0);
         int64_t from_us = now_us();
         assert_status(HF_LOST, hf_release(lock, NULL));
         assert_true(now_us() - from_us < PROMPT_US);
@@ -160,11 +160,11 @@ static void a_slow_callback_delays_no_renewal(void **state)
 static void no_callback_without_a_loss(void **state)
 {
     (void)state;
-    told       t = {0};
-    hf_client *client = must_open_with(SHORT_WATCHDOG);
-    hf_options options = {.size = sizeof(options), .lost = lost_note, .lost_arg = &t};
-    hf_lock   *released = must_mutex(client, "n1", &options), *freed = must_mutex(client, "n2", &options);
-    hf_lock   *closed = must_mutex(client, "n3", &options);
+    loss_record t = {0};
+    hf_client  *client = must_open_with(SHORT_WATCHDOG);
+    hf_options  options = {.size = sizeof(options), .lost = record_loss, .lost_arg = &t};
+    hf_lock    *released = must_mutex(client, "n1", &options), *freed = must_mutex(client, "n2", &options);
+    hf_lock    *closed = must_mutex(client, "n3", &options);
 
     must_acquire(released, HF_NOWAIT);
     must_acquire(freed, HF_NOWAIT);
@@ -180,7 +180,7 @@ static void no_callback_without_a_loss(void **state)
 
 static void lost_busy(hf_lock *lock, void *arg)
 {
-    told *t = arg;
+    loss_record *t = arg;
 
     __atomic_add_fetch(&t->calls, 1, __ATOMIC_RELEASE);
     (void)lock;
@@ -188,23 +188,23 @@ static void lost_busy(hf_lock *lock, void *arg)
 }
 
 /* A handle gets no callback after its release, even if the owner still has a level through another handle. */
-static void no_callback_after_a_nested_handle_s_release(void **state)
+static void no_callback_after_the_release_of_a_nested_handle(void **state)
 {
     (void)state;
-    told       outer_told = {0}, inner_told = {0};
-    hf_client *client = open_client();
-    hf_options options = {
-        .size = sizeof(options), .lease_ms = SHORT_LEASE_MS, .lost = lost_busy, .lost_arg = &outer_told};
+    loss_record outer_loss = {0}, inner_loss = {0};
+    hf_client  *client = open_client();
+    hf_options  options = {
+         .size = sizeof(options), .lease_ms = SHORT_LEASE_MS, .lost = lost_busy, .lost_arg = &outer_loss};
     hf_lock *outer = must_mutex(client, "nested-lost", &options);
-    hf_lock *inner = must_mutex(client, "nested-lost", HF_OPTIONS(.lost = lost_note, .lost_arg = &inner_told));
+    hf_lock *inner = must_mutex(client, "nested-lost", HF_OPTIONS(.lost = record_loss, .lost_arg = &inner_loss));
 
     must_acquire(outer, WAIT_MS);
     must_acquire(inner, HF_NOWAIT);
-    must_be_told(&outer_told); /* the inner callback is queued behind the running one */
+    wait_for_loss(&outer_loss); /* the inner callback is queued behind the running one */
     assert_status(HF_LOST, hf_release(inner, NULL));
-    int before = loss_count(&inner_told);
+    int before = loss_count(&inner_loss);
     sleep_ms(1000);
-    assert_int_equal(loss_count(&inner_told), before);
+    assert_int_equal(loss_count(&inner_loss), before);
     assert_status(HF_LOST, hf_release(outer, NULL));
     hf_free(inner);
     hf_free(outer);
@@ -215,9 +215,9 @@ static void no_callback_after_a_nested_handle_s_release(void **state)
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test(the_callback_never_comes_after_the_release),
     cmocka_unit_test(the_callback_may_call_the_library),
-    cmocka_unit_test(the_callback_may_take_it_again),
+    cmocka_unit_test(the_callback_may_reacquire_the_lock),
     cmocka_unit_test(a_slow_callback_delays_no_renewal),
     cmocka_unit_test(no_callback_without_a_loss),
-    cmocka_unit_test(no_callback_after_a_nested_handle_s_release),
+    cmocka_unit_test(no_callback_after_the_release_of_a_nested_handle),
 };
 API_GROUP(group_callbacks, "callbacks", tests);

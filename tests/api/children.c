@@ -17,7 +17,7 @@ static void a_forked_child_may_open_its_own_client(void **state)
     (void)state;
     hf_client *client = open_client();
     hf_lock   *held = must_mutex(client, "child-own", NULL);
-    int        how;
+    int        wait_status;
 
     must_acquire(held, HF_NOWAIT);
     pid_t pid = fork();
@@ -34,9 +34,9 @@ static void a_forked_child_may_open_its_own_client(void **state)
         hf_free(lock);
         _exit(hf_close(own, WAIT_MS) == HF_OK ? 0 : 3);
     }
-    assert_true(waitpid(pid, &how, 0) == pid);
-    assert_true(WIFEXITED(how));
-    assert_int_equal(WEXITSTATUS(how), 0);
+    assert_true(waitpid(pid, &wait_status, 0) == pid);
+    assert_true(WIFEXITED(wait_status));
+    assert_int_equal(WEXITSTATUS(wait_status), 0);
     must_hold(client, "child-own", 1, 0);
     must_release(held);
     must_hold(client, NULL, 0, 0);
@@ -49,7 +49,7 @@ static int generation(int left)
 {
     hf_client *own;
     hf_lock   *lock;
-    int        how = 0;
+    int        wait_status = 0;
 
     if (hf_open(&own, test_url, CLIENT_OPTIONS(), NULL) != HF_OK ||
         hf_semaphore(&lock, own, "generations", 9, NULL, NULL) != HF_OK)
@@ -60,7 +60,7 @@ static int generation(int left)
         pid_t pid = fork();
         if (pid == 0)
             _exit(generation(left - 1));
-        if (waitpid(pid, &how, 0) != pid)
+        if (waitpid(pid, &wait_status, 0) != pid)
             return 3;
     }
     if (hf_left(lock) <= 0 || hf_release(lock, NULL) != HF_OK)
@@ -68,10 +68,10 @@ static int generation(int left)
     hf_free(lock);
     if (hf_close(own, WAIT_MS) != HF_OK)
         return 5;
-    return WIFEXITED(how) ? WEXITSTATUS(how) : 6;
+    return WIFEXITED(wait_status) ? WEXITSTATUS(wait_status) : 6;
 }
 
-static void children_of_children(void **state)
+static void each_generation_of_children_is_another_owner(void **state)
 {
     (void)state;
     assert_int_equal(generation(4), 0);
@@ -82,13 +82,13 @@ static void children_of_children(void **state)
 
 #define BUSY_FORKS 200
 
-static atomic_bool enough;
+static atomic_bool stop;
 
 static void *keep_locking(void *arg)
 {
     hf_lock *lock = must_mutex(arg, "children-busy", NULL);
 
-    while (!atomic_load(&enough)) {
+    while (!atomic_load(&stop)) {
         must_acquire(lock, 10000);
         must_release(lock);
     }
@@ -99,7 +99,7 @@ static void *keep_locking(void *arg)
 static void *keep_opening(void *arg)
 {
     (void)arg;
-    while (!atomic_load(&enough)) {
+    while (!atomic_load(&stop)) {
         hf_client *client = open_client();
         hf_lock   *lock = must_mutex(client, "children-opening", NULL);
         must_acquire(lock, 10000);
@@ -111,7 +111,7 @@ static void *keep_opening(void *arg)
 }
 
 /* Opens a client, acquires, releases and closes. Returns the child's exit code. */
-static int lead_a_life(void)
+static int use_store_once(void)
 {
     hf_client *own;
     hf_lock   *lock;
@@ -129,25 +129,25 @@ static int lead_a_life(void)
 
 /* At the fork, the parent's threads are using, opening or closing the store. Both the child and those threads must
  * keep working. */
-static void children_of_a_busy_process(void **state)
+static void children_of_a_busy_process_can_use_the_store(void **state)
 {
     (void)state;
     hf_client *client = open_client();
     pthread_t  threads[4];
-    int        how, failed = 0;
+    int        wait_status, failed = 0;
     int        forks = store_is("zookeeper:") ? BUSY_FORKS / 4 : BUSY_FORKS; /* connecting is slow there */
 
-    atomic_store(&enough, false);
+    atomic_store(&stop, false);
     for (int i = 0; i < 4; i++)
         assert_int_equal(pthread_create(&threads[i], NULL, i < 2 ? keep_locking : keep_opening, client), 0);
     for (int i = 0; i < forks; i++) {
         pid_t pid = fork();
         if (pid == 0)
-            _exit(lead_a_life());
-        assert_true(waitpid(pid, &how, 0) == pid);
-        failed += !WIFEXITED(how) || WEXITSTATUS(how) != 0;
+            _exit(use_store_once());
+        assert_true(waitpid(pid, &wait_status, 0) == pid);
+        failed += !WIFEXITED(wait_status) || WEXITSTATUS(wait_status) != 0;
     }
-    atomic_store(&enough, true);
+    atomic_store(&stop, true);
     for (int i = 0; i < 4; i++)
         pthread_join(threads[i], NULL);
     assert_int_equal(failed, 0);
@@ -157,7 +157,7 @@ static void children_of_a_busy_process(void **state)
 
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test(a_forked_child_may_open_its_own_client),
-    cmocka_unit_test(children_of_children),
-    cmocka_unit_test(children_of_a_busy_process),
+    cmocka_unit_test(each_generation_of_children_is_another_owner),
+    cmocka_unit_test(children_of_a_busy_process_can_use_the_store),
 };
 API_GROUP(group_children, "children", tests);

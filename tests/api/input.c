@@ -37,7 +37,7 @@ static void an_unknown_scheme_is_refused(void **state)
 }
 
 /* hf_schemes() lists in parentheses the schemes that this build leaves out. The error names the scheme. */
-static void a_scheme_left_out_says_so(void **state)
+static void a_scheme_that_is_not_built_is_unsupported(void **state)
 {
     (void)state;
     char        copy[512], url[80];
@@ -70,7 +70,7 @@ static void an_unknown_url_option_is_refused(void **state)
     open_fails(HF_EINVALID, url);
 }
 
-static void odd_urls_are_refused(void **state)
+static void malformed_urls_are_refused(void **state)
 {
     (void)state;
     char url[8192];
@@ -336,7 +336,7 @@ static void a_negative_wait_is_refused(void **state)
     must_close(client);
 }
 
-static void the_default_url_is_the_environment_s(void **state)
+static void the_default_url_comes_from_the_environment(void **state)
 {
     (void)state;
     hf_client *client;
@@ -367,9 +367,9 @@ static void statuses_have_names(void **state)
 
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test(an_unknown_scheme_is_refused),
-    cmocka_unit_test(a_scheme_left_out_says_so),
+    cmocka_unit_test(a_scheme_that_is_not_built_is_unsupported),
     cmocka_unit_test(an_unknown_url_option_is_refused),
-    cmocka_unit_test(odd_urls_are_refused),
+    cmocka_unit_test(malformed_urls_are_refused),
     cmocka_unit_test(an_unwritable_path_is_refused),
     cmocka_unit_test(a_file_that_is_no_database_is_refused),
     cmocka_unit_test(null_arguments_are_refused),
@@ -380,7 +380,7 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(a_struct_whose_size_was_not_set_is_refused),
     cmocka_unit_test(a_shorter_struct_is_read_no_further),
     cmocka_unit_test(a_negative_wait_is_refused),
-    cmocka_unit_test(the_default_url_is_the_environment_s),
+    cmocka_unit_test(the_default_url_comes_from_the_environment),
     cmocka_unit_test(statuses_have_names),
 };
 API_GROUP(group_input, "input", tests);

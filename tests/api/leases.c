@@ -169,7 +169,7 @@ static void renew_lengthens_and_never_shortens(void **state)
     must_close(client);
 }
 
-static void a_foreign_renewal_renews_nothing(void **state)
+static void only_the_owner_can_renew(void **state)
 {
     (void)state;
     hf_client *client = open_client(), *other = open_client();
@@ -194,7 +194,7 @@ static void a_foreign_renewal_renews_nothing(void **state)
 }
 
 /* Acquires and releases with each duration at its minimum, its maximum and its default. */
-static void every_time_at_its_bounds(void **state)
+static void every_duration_works_at_its_bounds(void **state)
 {
     (void)state;
     static const int64_t    waits[] = {0, 1, HF_FOREVER - 1, HF_FOREVER}, drains[] = {0, 1, HF_FOREVER};
@@ -245,7 +245,7 @@ static void a_renewed_lease_may_be_lengthened_by_hand(void **state)
     must_close(client);
 }
 
-static void renewals_in_one_instant_are_all_fine(void **state)
+static void back_to_back_renewals_succeed(void **state)
 {
     (void)state;
     hf_client *client = open_client();
@@ -286,19 +286,19 @@ static void a_lock_renewed_by_hand_is_kept(void **state)
 static void max_hold_ends_the_renewal(void **state)
 {
     (void)state;
-    int64_t    most_ms = TWO_RENEWALS_MS;
+    int64_t    max_hold_ms = TWO_RENEWALS_MS;
     hf_client *client = must_open_with(SHORT_WATCHDOG), *other = open_client();
-    hf_lock   *lock = must_mutex(client, "bound", HF_OPTIONS(.max_hold_ms = most_ms));
+    hf_lock   *lock = must_mutex(client, "bound", HF_OPTIONS(.max_hold_ms = max_hold_ms));
     hf_lock   *second = must_mutex(other, "bound", NULL);
 
     int64_t from_us = now_us();
     must_acquire(lock, HF_NOWAIT);
     while (hf_left(lock) > 0) {
-        assert_true(hf_left(lock) <= most_ms);
+        assert_true(hf_left(lock) <= max_hold_ms);
         sleep_ms(5);
     }
     int64_t held_us = now_us() - from_us;
-    assert_true(held_us >= most_ms * 1000 * 5 / 6 && held_us <= most_ms * 1000 + PROMPT_US);
+    assert_true(held_us >= max_hold_ms * 1000 * 5 / 6 && held_us <= max_hold_ms * 1000 + PROMPT_US);
     must_acquire(second, 5000);
     assert_status(HF_LOST, hf_renew(lock, 0, NULL));
     assert_status(HF_LOST, hf_release(lock, NULL));
@@ -310,7 +310,7 @@ static void max_hold_ends_the_renewal(void **state)
     must_close(other);
 }
 
-static void renew_by_hand_goes_not_beyond_max_hold(void **state)
+static void max_hold_limits_a_manual_renewal(void **state)
 {
     (void)state;
     hf_client *client = open_client();
@@ -403,7 +403,7 @@ static void no_renewal_after_the_release(void **state)
     must_close(client);
 }
 
-static void *storm(void *arg)
+static void *lock_other_names(void *arg)
 {
     hf_client *client = arg;
     hf_lock   *lock;
@@ -422,7 +422,7 @@ static void *storm(void *arg)
     return NULL;
 }
 
-static void a_held_lock_survives_a_storm_of_others(void **state)
+static void a_lock_is_renewed_under_heavy_traffic(void **state)
 {
     (void)state;
     int64_t    lease_ms = SHORT_WATCHDOG_MS * 3 / 2;
@@ -434,7 +434,7 @@ static void a_held_lock_survives_a_storm_of_others(void **state)
     hf_grant grant = must_acquire(lock, HF_NOWAIT);
     int64_t  first_expiry_ms = now_ms() + lease_ms;
     for (int i = 0; i < 4; i++)
-        assert_int_equal(pthread_create(&threads[i], NULL, storm, client), 0);
+        assert_int_equal(pthread_create(&threads[i], NULL, lock_other_names, client), 0);
     for (int i = 0; i < 4; i++) {
         pthread_join(threads[i], &failed);
         assert_null(failed);
@@ -450,7 +450,7 @@ static void a_held_lock_survives_a_storm_of_others(void **state)
 }
 
 /* No claim is ever listed without an expiry time, or with more time than its lease. */
-static void every_claim_has_an_end_at_every_instant(void **state)
+static void every_claim_always_has_an_expiry(void **state)
 {
     (void)state;
     hf_client *client = open_client(), *watcher = open_client();
@@ -480,17 +480,17 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(a_fixed_lease_is_never_renewed),
     cmocka_unit_test(inner_levels_do_not_change_the_lease),
     cmocka_unit_test(renew_lengthens_and_never_shortens),
-    cmocka_unit_test(a_foreign_renewal_renews_nothing),
-    cmocka_unit_test(every_time_at_its_bounds),
+    cmocka_unit_test(only_the_owner_can_renew),
+    cmocka_unit_test(every_duration_works_at_its_bounds),
     cmocka_unit_test(a_renewed_lease_may_be_lengthened_by_hand),
-    cmocka_unit_test(renewals_in_one_instant_are_all_fine),
+    cmocka_unit_test(back_to_back_renewals_succeed),
     cmocka_unit_test(a_lock_renewed_by_hand_is_kept),
     cmocka_unit_test(max_hold_ends_the_renewal),
-    cmocka_unit_test(renew_by_hand_goes_not_beyond_max_hold),
+    cmocka_unit_test(max_hold_limits_a_manual_renewal),
     cmocka_unit_test(the_end_of_the_owning_thread_ends_the_renewal),
     cmocka_unit_test(the_next_holder_is_renewed_after_a_re_entry),
     cmocka_unit_test(no_renewal_after_the_release),
-    cmocka_unit_test(a_held_lock_survives_a_storm_of_others),
-    cmocka_unit_test(every_claim_has_an_end_at_every_instant),
+    cmocka_unit_test(a_lock_is_renewed_under_heavy_traffic),
+    cmocka_unit_test(every_claim_always_has_an_expiry),
 };
 API_GROUP(group_leases, "leases", tests);

@@ -15,13 +15,13 @@ static bool readable(int fd, int wait_ms)
 }
 
 /* The callback, the descriptor and hf_left() all report the loss at the local deadline. */
-static void the_end_of_a_fixed_lease_is_told_at_the_deadline(void **state)
+static void an_expiry_is_reported_at_the_deadline(void **state)
 {
     (void)state;
-    told       t = {0};
-    hf_client *client = open_client();
-    hf_lock   *lock =
-        must_mutex(client, "told", HF_OPTIONS(.lease_ms = SHORT_LEASE_MS, .lost = lost_note, .lost_arg = &t));
+    loss_record t = {0};
+    hf_client  *client = open_client();
+    hf_lock    *lock =
+        must_mutex(client, "deadline", HF_OPTIONS(.lease_ms = SHORT_LEASE_MS, .lost = record_loss, .lost_arg = &t));
     int fd = hf_lost_fd(lock);
 
     assert_true(fd >= 0);
@@ -33,7 +33,7 @@ static void the_end_of_a_fixed_lease_is_told_at_the_deadline(void **state)
     assert_true(readable(fd, WAIT_MS));
     assert_true(now_us() >= from_us + (SHORT_LEASE_MS - 200) * 1000);
     assert_true(now_us() <= granted_us + SHORT_LEASE_MS * 1000 + 3000000);
-    must_be_told(&t);
+    wait_for_loss(&t);
     assert_true(t.at_us <= granted_us + SHORT_LEASE_MS * 1000 + 3000000);
     assert_ptr_equal(t.lock, lock);
     assert_false(pthread_equal(t.thread, pthread_self()));
@@ -50,22 +50,22 @@ static void the_end_of_a_fixed_lease_is_told_at_the_deadline(void **state)
     assert_true(hf_left(lock) > 0);
     assert_false(readable(fd, 0));
     must_release(lock);
-    assert_claims(client, "told", 0, 0);
+    assert_claims(client, "deadline", 0, 0);
     assert_int_equal(loss_count(&t), 1);
     hf_free(lock);
     must_close(client);
 }
 
 /* The holder learns of a break at its next renewal, before its lease would end. */
-static void a_broken_claim_is_told_at_the_next_renewal(void **state)
+static void a_break_is_reported_at_the_next_renewal(void **state)
 {
     (void)state;
-    told       t = {0};
-    hf_client *client = must_open_with(CLIENT_OPTIONS(.watchdog_ms = 6000)), *other = open_client();
-    hf_lock   *lock = must_mutex(client, "broken", HF_OPTIONS(.lost = lost_note, .lost_arg = &t));
-    hf_lock   *second = must_mutex(other, "broken", NULL);
-    int64_t    removed = 0;
-    hf_error   err;
+    loss_record t = {0};
+    hf_client  *client = must_open_with(CLIENT_OPTIONS(.watchdog_ms = 6000)), *other = open_client();
+    hf_lock    *lock = must_mutex(client, "broken", HF_OPTIONS(.lost = record_loss, .lost_arg = &t));
+    hf_lock    *second = must_mutex(other, "broken", NULL);
+    int64_t     removed = 0;
+    hf_error    err;
 
     int64_t from_us = now_us();
     must_acquire(lock, HF_NOWAIT);
@@ -73,7 +73,7 @@ static void a_broken_claim_is_told_at_the_next_renewal(void **state)
     assert_status_err(HF_OK, hf_break(other, "broken", NULL, &removed, &err), &err);
     assert_int_equal(removed, 1);
     must_acquire(second, HF_NOWAIT);
-    must_be_told(&t);
+    wait_for_loss(&t);
     assert_true(t.at_us - from_us < 5500000); /* the renewal is due after 2 s, the deadline after 6 s */
     assert_true(readable(fd, 0));
     assert_int_equal(hf_left(lock), 0);
@@ -127,9 +127,9 @@ static void renew_never_creates_a_claim(void **state)
 static void a_lock_taken_again_after_a_loss_is_renewed(void **state)
 {
     (void)state;
-    told       t = {0};
-    hf_client *client = must_open_with(SHORT_WATCHDOG), *other = open_client();
-    hf_lock   *lock = must_mutex(client, "after-loss", HF_OPTIONS(.lost = lost_note, .lost_arg = &t));
+    loss_record t = {0};
+    hf_client  *client = must_open_with(SHORT_WATCHDOG), *other = open_client();
+    hf_lock    *lock = must_mutex(client, "after-loss", HF_OPTIONS(.lost = record_loss, .lost_arg = &t));
 
     for (int round = 1; round <= 2; round++) {
         must_acquire(lock, PROMPT_MS);
@@ -178,16 +178,16 @@ static void other_threads_are_not_stuck_after_an_expiry(void **state)
 static void a_re_entered_grant_is_lost_once(void **state)
 {
     (void)state;
-    told       t = {0};
-    hf_client *client = open_client(), *other = open_client();
-    hf_options options = {.size = sizeof(options), .lease_ms = SHORT_LEASE_MS, .lost = lost_note, .lost_arg = &t};
-    hf_lock   *lock = must_mutex(client, "levels", &options);
-    hf_lock   *second = must_mutex(other, "levels", NULL);
+    loss_record t = {0};
+    hf_client  *client = open_client(), *other = open_client();
+    hf_options  options = {.size = sizeof(options), .lease_ms = SHORT_LEASE_MS, .lost = record_loss, .lost_arg = &t};
+    hf_lock    *lock = must_mutex(client, "levels", &options);
+    hf_lock    *second = must_mutex(other, "levels", NULL);
 
     must_acquire(lock, PROMPT_MS);
     must_acquire(lock, HF_NOWAIT);
     must_acquire(lock, HF_NOWAIT);
-    must_be_told(&t);
+    wait_for_loss(&t);
     assert_status(HF_LOST, hf_release(lock, NULL));
     assert_status(HF_LOST, hf_acquire(lock, HF_NOWAIT, NULL, NULL)); /* lost until the outermost release */
     assert_status(HF_LOST, hf_release(lock, NULL));
@@ -224,7 +224,7 @@ static void *second_owner(void *arg)
 }
 
 /* Two threads read through one handle. The descriptor stays readable until both have released their lost grants. */
-static void the_descriptor_tells_as_long_as_any_owner_is_lost(void **state)
+static void the_descriptor_is_readable_while_any_grant_is_lost(void **state)
 {
     (void)state;
     hf_client *client = open_client();
@@ -253,12 +253,12 @@ static void the_descriptor_tells_as_long_as_any_owner_is_lost(void **state)
 }
 
 /* Otherwise the waiter would block forever if the thread that is to release the grant waits for it. */
-static void who_waits_for_the_same_handle_is_told_of_its_loss(void **state)
+static void a_waiter_on_the_same_handle_learns_of_the_loss(void **state)
 {
     (void)state;
     hf_client *client = open_client();
-    hf_lock   *lock = must_mutex(client, "gate", HF_OPTIONS(.owner = HF_OWNER_HANDLE, .lease_ms = SHORT_LEASE_MS));
-    acquirer   a;
+    hf_lock *lock = must_mutex(client, "same-handle", HF_OPTIONS(.owner = HF_OWNER_HANDLE, .lease_ms = SHORT_LEASE_MS));
+    acquirer a;
 
     must_acquire(lock, PROMPT_MS);
     int64_t from_ms = now_ms();
@@ -274,13 +274,13 @@ static void who_waits_for_the_same_handle_is_told_of_its_loss(void **state)
 }
 
 static const struct CMUnitTest tests[] = {
-    cmocka_unit_test(the_end_of_a_fixed_lease_is_told_at_the_deadline),
-    cmocka_unit_test(a_broken_claim_is_told_at_the_next_renewal),
+    cmocka_unit_test(an_expiry_is_reported_at_the_deadline),
+    cmocka_unit_test(a_break_is_reported_at_the_next_renewal),
     cmocka_unit_test(renew_never_creates_a_claim),
     cmocka_unit_test(a_lock_taken_again_after_a_loss_is_renewed),
     cmocka_unit_test(other_threads_are_not_stuck_after_an_expiry),
     cmocka_unit_test(a_re_entered_grant_is_lost_once),
-    cmocka_unit_test(the_descriptor_tells_as_long_as_any_owner_is_lost),
-    cmocka_unit_test(who_waits_for_the_same_handle_is_told_of_its_loss),
+    cmocka_unit_test(the_descriptor_is_readable_while_any_grant_is_lost),
+    cmocka_unit_test(a_waiter_on_the_same_handle_learns_of_the_loss),
 };
 API_GROUP(group_loss, "loss", tests);

@@ -6,10 +6,10 @@
 
 #include "suite.h"
 
-static const struct odd_name {
+static const struct unusual_name {
     const char *bytes;
     size_t      len;
-} odd_names[] = {
+} unusual_names[] = {
     {"a", 1},
     {"A", 1},
     {"a ", 2},
@@ -47,47 +47,48 @@ static const struct odd_name {
     {"0", 1},
     {"0.0", 3},
 };
-#define ODD (sizeof(odd_names) / sizeof(odd_names[0]))
+#define UNUSUAL (sizeof(unusual_names) / sizeof(unusual_names[0]))
 
-static hf_lock *odd_mutex(hf_client *client, size_t i)
+static hf_lock *unusual_mutex(hf_client *client, size_t i)
 {
     hf_lock *lock;
     hf_error err;
 
     assert_status_err(
-        HF_OK, hf_mutex(&lock, client, odd_names[i].bytes, HF_OPTIONS(.name_len = odd_names[i].len), &err), &err);
+        HF_OK, hf_mutex(&lock, client, unusual_names[i].bytes, HF_OPTIONS(.name_len = unusual_names[i].len), &err),
+        &err);
     return lock;
 }
 
 /* One client holds all names at once. Releasing one name frees exactly that name for another client. */
-static void odd_names_are_names_of_their_own(void **state)
+static void unusual_names_are_distinct(void **state)
 {
     (void)state;
     hf_client *client = open_client(), *other = open_client();
-    hf_lock   *locks[ODD], *others[ODD];
+    hf_lock   *locks[UNUSUAL], *others[UNUSUAL];
 
-    for (size_t i = 0; i < ODD; i++) {
-        locks[i] = odd_mutex(client, i);
-        others[i] = odd_mutex(other, i);
+    for (size_t i = 0; i < UNUSUAL; i++) {
+        locks[i] = unusual_mutex(client, i);
+        others[i] = unusual_mutex(other, i);
         must_acquire(locks[i], HF_NOWAIT);
     }
-    must_hold(client, NULL, ODD, 0);
-    for (size_t i = 0; i < ODD; i++) {
+    must_hold(client, NULL, UNUSUAL, 0);
+    for (size_t i = 0; i < UNUSUAL; i++) {
         char name[64] = "";
-        memcpy(name, odd_names[i].bytes, odd_names[i].len);
+        memcpy(name, unusual_names[i].bytes, unusual_names[i].len);
         const seen_claims *seen = must_list(other, name);
         assert_int_equal(seen->held, 1);
-        assert_int_equal(seen->of[0].name_len, odd_names[i].len);
-        assert_memory_equal(seen->of[0].name, odd_names[i].bytes, odd_names[i].len);
+        assert_int_equal(seen->of[0].name_len, unusual_names[i].len);
+        assert_memory_equal(seen->of[0].name, unusual_names[i].bytes, unusual_names[i].len);
         assert_status(HF_BUSY, hf_acquire(others[i], HF_NOWAIT, NULL, NULL));
     }
-    for (size_t i = 0; i < ODD; i++) {
+    for (size_t i = 0; i < UNUSUAL; i++) {
         must_release(locks[i]);
         must_acquire(others[i], HF_NOWAIT);
-        if (i + 1 < ODD)
+        if (i + 1 < UNUSUAL)
             assert_status(HF_BUSY, hf_acquire(others[i + 1], HF_NOWAIT, NULL, NULL));
     }
-    for (size_t i = 0; i < ODD; i++) {
+    for (size_t i = 0; i < UNUSUAL; i++) {
         must_release(others[i]);
         hf_free(locks[i]);
         hf_free(others[i]);
@@ -125,7 +126,7 @@ static void long_names_with_equal_beginnings_differ(void **state)
     must_close(client);
 }
 
-static void the_length_of_a_name_is_what_is_said(void **state)
+static void name_len_truncates_the_name(void **state)
 {
     (void)state;
     hf_client *client = open_client();
@@ -215,9 +216,9 @@ static void a_name_in_use_as_another_kind_conflicts(void **state)
 }
 
 static const struct CMUnitTest tests[] = {
-    cmocka_unit_test(odd_names_are_names_of_their_own),
+    cmocka_unit_test(unusual_names_are_distinct),
     cmocka_unit_test(long_names_with_equal_beginnings_differ),
-    cmocka_unit_test(the_length_of_a_name_is_what_is_said),
+    cmocka_unit_test(name_len_truncates_the_name),
     cmocka_unit_test(a_name_may_be_freed_at_once),
     cmocka_unit_test(a_held_lock_survives_many_other_handles),
     cmocka_unit_test(a_name_in_use_as_another_kind_conflicts),

@@ -47,7 +47,7 @@ static bool stop_at_once(const hf_entry *entry, void *arg)
     return false;
 }
 
-static void the_list_stops_when_told(void **state)
+static void the_callback_can_stop_the_list(void **state)
 {
     (void)state;
     hf_client *client = open_client();
@@ -105,7 +105,7 @@ static void a_break_takes_the_grants_and_not_the_waiters(void **state)
     must_close(other);
 }
 
-static void a_break_takes_the_one_claim_that_it_is_told(void **state)
+static void a_break_by_id_removes_only_that_claim(void **state)
 {
     (void)state;
     hf_client *client = open_client(), *other = open_client();
@@ -136,7 +136,7 @@ static void a_break_takes_the_one_claim_that_it_is_told(void **state)
 }
 
 /* A waiter whose claim was broken must not queue again. */
-static void a_removed_waiter_came_back(void **state)
+static void breaking_a_waiter_cancels_its_wait(void **state)
 {
     (void)state;
     hf_client *client = open_client(), *other = must_open_with(SHORT_WATCHDOG);
@@ -161,7 +161,7 @@ static void a_removed_waiter_came_back(void **state)
 
 typedef struct check_seen {
     int       calls;
-    int       most; /* stop after this many findings; 0: never */
+    int       limit; /* stop after this many findings; 0: never */
     pthread_t thread;
 } check_seen;
 
@@ -173,15 +173,15 @@ static bool finding_seen(const hf_finding *finding, void *arg)
     assert_in_range(finding->severity, HF_FINE, HF_DANGER);
     assert_in_range(strnlen(finding->topic, sizeof(finding->topic)), 1, sizeof(finding->topic) - 1);
     assert_in_range(strnlen(finding->text, sizeof(finding->text)), 1, sizeof(finding->text) - 1);
-    return ++seen->calls != seen->most;
+    return ++seen->calls != seen->limit;
 }
 
-static void a_check_tells_and_changes_nothing(void **state)
+static void a_check_reports_findings_and_changes_nothing(void **state)
 {
     (void)state;
     hf_client *client = open_client(), *other = open_client();
     hf_lock   *lock = must_mutex(client, "checked", NULL);
-    check_seen all = {.thread = pthread_self()}, first = {.most = 1, .thread = pthread_self()}, beside = all;
+    check_seen all = {.thread = pthread_self()}, first = {.limit = 1, .thread = pthread_self()}, beside = all;
     hf_error   err;
 
     assert_status_err(HF_OK, hf_check(client, finding_seen, &all, &err), &err);
@@ -199,7 +199,7 @@ static void a_check_tells_and_changes_nothing(void **state)
     must_close(other);
 }
 
-static void the_figures_add_up(void **state)
+static void the_stats_add_up(void **state)
 {
     (void)state;
     hf_client  *client = open_client(), *other = open_client();
@@ -280,12 +280,12 @@ static void a_short_snapshot_is_written_no_further(void **state)
 
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test(the_list_is_in_order_of_names_and_queues),
-    cmocka_unit_test(the_list_stops_when_told),
+    cmocka_unit_test(the_callback_can_stop_the_list),
     cmocka_unit_test(a_break_takes_the_grants_and_not_the_waiters),
-    cmocka_unit_test(a_break_takes_the_one_claim_that_it_is_told),
-    cmocka_unit_test(a_removed_waiter_came_back),
-    cmocka_unit_test(a_check_tells_and_changes_nothing),
-    cmocka_unit_test(the_figures_add_up),
+    cmocka_unit_test(a_break_by_id_removes_only_that_claim),
+    cmocka_unit_test(breaking_a_waiter_cancels_its_wait),
+    cmocka_unit_test(a_check_reports_findings_and_changes_nothing),
+    cmocka_unit_test(the_stats_add_up),
     cmocka_unit_test(a_short_snapshot_is_written_no_further),
 };
 API_GROUP(group_operator, "operator", tests);

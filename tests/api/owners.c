@@ -6,7 +6,7 @@
 #include "lib/heap.h"
 #include "suite.h"
 
-static uint64_t attempts_of(hf_client *client)
+static uint64_t requests_sent(hf_client *client)
 {
     hf_snapshot stats = stats_of(client);
 
@@ -20,7 +20,7 @@ static void a_thread_takes_its_own_name_again_at_no_cost(void **state)
     hf_lock   *lock = must_mutex(client, "again", NULL);
 
     hf_grant first = must_acquire(lock, HF_NOWAIT);
-    uint64_t before = attempts_of(client);
+    uint64_t before = requests_sent(client);
     for (int i = 2; i <= 50; i++) {
         hf_grant grant = must_acquire(lock, i % 2 ? HF_NOWAIT : HF_FOREVER);
         assert_int_equal(grant.level, i);
@@ -28,7 +28,7 @@ static void a_thread_takes_its_own_name_again_at_no_cost(void **state)
     }
     for (int i = 2; i <= 50; i++)
         must_release(lock);
-    assert_int_equal(attempts_of(client), before);
+    assert_int_equal(requests_sent(client), before);
     assert_true(hf_left(lock) > 0);
     must_hold(client, "again", 1, 0);
     must_release(lock);
@@ -58,7 +58,7 @@ static void two_handles_of_one_thread_are_one_owner(void **state)
     must_close(client);
 }
 
-static void freeing_one_of_two_handles_keeps_the_other_s_level(void **state)
+static void freeing_a_handle_releases_only_its_own_level(void **state)
 {
     (void)state;
     hf_client *client = open_client();
@@ -124,7 +124,7 @@ static void *foreign_release(void *arg)
     return results;
 }
 
-static void another_thread_s_release_changes_nothing(void **state)
+static void a_release_by_another_thread_changes_nothing(void **state)
 {
     (void)state;
     hf_client *client = open_client();
@@ -229,7 +229,7 @@ static void a_new_thread_is_not_the_old_owner(void **state)
     must_close(client);
 }
 
-static void started_note(hf_lock *lock, int status, const hf_grant *grant, const hf_error *err, void *arg)
+static void record_grant(hf_lock *lock, int status, const hf_grant *grant, const hf_error *err, void *arg)
 {
     (void)lock;
     (void)err;
@@ -239,7 +239,7 @@ static void started_note(hf_lock *lock, int status, const hf_grant *grant, const
     got->waited_us = status; /* the field is borrowed to return the status */
 }
 
-static int64_t loop_to_the_end(hf_client *client, hf_grant *got)
+static int64_t dispatch_until_done(hf_client *client, hf_grant *got)
 {
     int64_t until_ms = now_ms() + 10000;
 
@@ -253,7 +253,7 @@ static int64_t loop_to_the_end(hf_client *client, hf_grant *got)
 }
 
 /* A thread holds the read lock through one handle, while a second handle owns a separate grant of the name. */
-static void what_a_handle_owns_is_not_mistaken_for_the_thread_s(void **state)
+static void grants_of_a_handle_and_a_thread_stay_separate(void **state)
 {
     (void)state;
     hf_client *client = open_client();
@@ -261,16 +261,16 @@ static void what_a_handle_owns_is_not_mistaken_for_the_thread_s(void **state)
     hf_grant   got = {0}, gone = {0}, grant;
 
     grant = must_acquire(mine, HF_NOWAIT);
-    assert_status(HF_OK, hf_acquire_start(started, HF_NOWAIT, started_note, &got));
-    assert_status(HF_OK, (int)loop_to_the_end(client, &got));
+    assert_status(HF_OK, hf_acquire_start(started, HF_NOWAIT, record_grant, &got));
+    assert_status(HF_OK, (int)dispatch_until_done(client, &got));
     must_hold(client, "mistaken", 2, 0);
     assert_true(hf_fence(started) == got.fence);
     assert_true(hf_fence(mine) == grant.fence);
     assert_true(got.fence != grant.fence);
     assert_status(HF_OK, hf_renew(started, 50000, NULL));
     assert_true(hf_left(started) > 40000 && hf_left(mine) <= 30000);
-    assert_status(HF_OK, hf_release_start(started, started_note, &gone));
-    assert_status(HF_OK, (int)loop_to_the_end(client, &gone));
+    assert_status(HF_OK, hf_release_start(started, record_grant, &gone));
+    assert_status(HF_OK, (int)dispatch_until_done(client, &gone));
     assert_true(hf_left(mine) > 0); /* the thread still holds its read lock */
     const seen_claims *seen = must_list(client, "mistaken");
     assert_int_equal(seen->held, 1);
@@ -361,7 +361,7 @@ static void *contend(void *arg)
     return NULL;
 }
 
-static void one_handle_by_32_threads(void **state)
+static void threads_that_share_a_handle_exclude_each_other(void **state)
 {
     (void)state;
     hf_client *client = open_client();
@@ -384,16 +384,16 @@ static void one_handle_by_32_threads(void **state)
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test(a_thread_takes_its_own_name_again_at_no_cost),
     cmocka_unit_test(two_handles_of_one_thread_are_one_owner),
-    cmocka_unit_test(freeing_one_of_two_handles_keeps_the_other_s_level),
+    cmocka_unit_test(freeing_a_handle_releases_only_its_own_level),
     cmocka_unit_test(another_thread_is_another_owner),
     cmocka_unit_test(another_client_is_another_owner),
-    cmocka_unit_test(another_thread_s_release_changes_nothing),
+    cmocka_unit_test(a_release_by_another_thread_changes_nothing),
     cmocka_unit_test(a_handle_owned_lock_is_released_by_any_thread),
     cmocka_unit_test(a_handle_owned_lock_never_reenters),
     cmocka_unit_test(a_new_thread_is_not_the_old_owner),
-    cmocka_unit_test(what_a_handle_owns_is_not_mistaken_for_the_thread_s),
+    cmocka_unit_test(grants_of_a_handle_and_a_thread_stay_separate),
     cmocka_unit_test(nested_handles_that_are_freed_leave_nothing),
     cmocka_unit_test(grants_of_ended_threads_are_forgotten),
-    cmocka_unit_test(one_handle_by_32_threads),
+    cmocka_unit_test(threads_that_share_a_handle_exclude_each_other),
 };
 API_GROUP(group_owners, "owners", tests);

@@ -197,7 +197,7 @@ static void waiters_for_several_permits_all_get_in(void **state)
     must_close(other);
 }
 
-static void a_release_lets_all_in_that_fit(void **state)
+static void a_release_wakes_all_waiters_that_fit(void **state)
 {
     (void)state;
     enum { N = 4 };
@@ -249,9 +249,13 @@ static void permits_are_renewed_like_any_grant(void **state)
 }
 
 static const struct CMUnitTest tests[] = {
-    cmocka_unit_test(grants_sum_up_to_the_limit),      cmocka_unit_test(a_permit_belongs_to_its_handle),
-    cmocka_unit_test(a_double_release_adds_no_permit), cmocka_unit_test(an_expired_permit_is_released_as_lost),
-    cmocka_unit_test(another_limit_conflicts),         cmocka_unit_test(waiters_for_several_permits_all_get_in),
-    cmocka_unit_test(a_release_lets_all_in_that_fit),  cmocka_unit_test(permits_are_renewed_like_any_grant),
+    cmocka_unit_test(grants_sum_up_to_the_limit),
+    cmocka_unit_test(a_permit_belongs_to_its_handle),
+    cmocka_unit_test(a_double_release_adds_no_permit),
+    cmocka_unit_test(an_expired_permit_is_released_as_lost),
+    cmocka_unit_test(another_limit_conflicts),
+    cmocka_unit_test(waiters_for_several_permits_all_get_in),
+    cmocka_unit_test(a_release_wakes_all_waiters_that_fit),
+    cmocka_unit_test(permits_are_renewed_like_any_grant),
 };
 API_GROUP(group_permits, "permits", tests);

@@ -40,7 +40,7 @@ static int child_calls(hf_client *client, hf_lock *held, hf_lock *free_one)
 {
     hf_snapshot stats = {.size = sizeof(stats)};
     hf_lock    *lock = NULL;
-    int         answers[] = {
+    int         statuses[] = {
                 hf_acquire(free_one, HF_NOWAIT, NULL, NULL),
                 hf_acquire(held, HF_FOREVER, NULL, NULL),
                 hf_release(held, NULL),
@@ -60,9 +60,9 @@ static int child_calls(hf_client *client, hf_lock *held, hf_lock *free_one)
                 hf_lost_fd(held),
     };
 
-    for (size_t i = 0; i < sizeof(answers) / sizeof(answers[0]); i++)
-        if (answers[i] != HF_EFORKED) {
-            fprintf(stderr, "call %zu in the child: %s\n", i + 1, hf_status_name(answers[i]));
+    for (size_t i = 0; i < sizeof(statuses) / sizeof(statuses[0]); i++)
+        if (statuses[i] != HF_EFORKED) {
+            fprintf(stderr, "call %zu in the child: %s\n", i + 1, hf_status_name(statuses[i]));
             return (int)i + 1;
         }
     if (hf_left(held) != 0 || hf_fence(held) != 0)
@@ -74,12 +74,12 @@ static int child_calls(hf_client *client, hf_lock *held, hf_lock *free_one)
     return 0;
 }
 
-static void a_forked_child_has_no_part_in_it(void **state)
+static void a_forked_child_cannot_use_inherited_handles(void **state)
 {
     (void)state;
     hf_client *client = must_open_with(SHORT_WATCHDOG);
     hf_lock   *held = must_mutex(client, "forked", NULL), *other = must_mutex(client, "forked-free", NULL);
-    int        how;
+    int        wait_status;
 
     must_acquire(held, HF_NOWAIT);
     pid_t pid = fork();
@@ -87,9 +87,9 @@ static void a_forked_child_has_no_part_in_it(void **state)
         alarm(20); /* a call that hangs in the child is a failure too */
         _exit(child_calls(client, held, other));
     }
-    assert_true(waitpid(pid, &how, 0) == pid);
-    assert_true(WIFEXITED(how));
-    assert_int_equal(WEXITSTATUS(how), 0);
+    assert_true(waitpid(pid, &wait_status, 0) == pid);
+    assert_true(WIFEXITED(wait_status));
+    assert_int_equal(WEXITSTATUS(wait_status), 0);
     sleep_ms(ONE_RENEWAL_MS); /* the parent keeps renewing */
     assert_true(hf_left(held) > 0);
     must_hold(client, "forked", 1, 0);
@@ -112,7 +112,7 @@ static void *busy_thread(void *arg)
 }
 
 /* At the fork, other threads may be anywhere in the library and hold any of its mutexes. */
-static void a_fork_in_the_midst_of_other_threads(void **state)
+static void a_fork_is_safe_while_other_threads_lock(void **state)
 {
     (void)state;
     enum { N = 4 };
@@ -124,15 +124,15 @@ static void a_fork_in_the_midst_of_other_threads(void **state)
     for (int i = 0; i < N; i++)
         assert_int_equal(pthread_create(&threads[i], NULL, busy_thread, other), 0);
     for (int i = 0; i < 40; i++) {
-        int   how;
+        int   wait_status;
         pid_t pid = fork();
         if (pid == 0) {
             alarm(20);
             _exit(child_calls(client, held, other));
         }
-        assert_true(waitpid(pid, &how, 0) == pid);
-        assert_true(WIFEXITED(how));
-        assert_int_equal(WEXITSTATUS(how), 0);
+        assert_true(waitpid(pid, &wait_status, 0) == pid);
+        assert_true(WIFEXITED(wait_status));
+        assert_int_equal(WEXITSTATUS(wait_status), 0);
     }
     assert_true(hf_left(held) > 0);
     must_release(held);
@@ -215,7 +215,7 @@ static void on_usr1(int sig)
         elsewhere++;
 }
 
-static void signals_are_the_program_s(void **state)
+static void library_threads_receive_no_signals(void **state)
 {
     (void)state;
     hf_client       *client = must_open_with(SHORT_WATCHDOG);
@@ -361,18 +361,18 @@ static void failed_opens_leave_nothing_open(void **state)
 }
 
 /* hf_open() fails cleanly without free descriptors, and works again when there are some. */
-static void running_out_of_descriptors_is_told(void **state)
+static void running_out_of_descriptors_is_reported(void **state)
 {
     (void)state;
     hf_client *client = open_client(), *more;
-    int        hoard[2048], n = 0, failed = 0;
+    int        spare_fds[2048], n = 0, failed = 0;
     hf_error   err;
 
-    while (n < 2048 && (hoard[n] = open("/dev/null", O_RDONLY | O_CLOEXEC)) >= 0)
+    while (n < 2048 && (spare_fds[n] = open("/dev/null", O_RDONLY | O_CLOEXEC)) >= 0)
         n++;
     if (n == 2048) { /* the limit is too high to exhaust */
         while (n > 0)
-            close(hoard[--n]);
+            close(spare_fds[--n]);
         must_close(client);
         return;
     }
@@ -386,10 +386,10 @@ static void running_out_of_descriptors_is_told(void **state)
             failed++;
         }
         if (n > 0)
-            close(hoard[--n]);
+            close(spare_fds[--n]);
     }
     while (n > 0)
-        close(hoard[--n]);
+        close(spare_fds[--n]);
     if (store_is("sqlite:"))
         assert_true(failed > 0);
     more = open_client();
@@ -403,7 +403,7 @@ static void running_out_of_descriptors_is_told(void **state)
 }
 
 /* One process may use several stores of the same kind. */
-static void two_stores_are_two_worlds(void **state)
+static void two_stores_have_independent_names(void **state)
 {
     (void)state;
     char       url[4200];
@@ -428,10 +428,15 @@ static void two_stores_are_two_worlds(void **state)
 }
 
 static const struct CMUnitTest tests[] = {
-    cmocka_unit_test(a_forked_child_has_no_part_in_it),      cmocka_unit_test(a_fork_in_the_midst_of_other_threads),
-    cmocka_unit_test(a_storm_of_signals_changes_nothing),    cmocka_unit_test(signals_are_the_program_s),
-    cmocka_unit_test(no_signal_disposition_is_changed),      cmocka_unit_test(all_descriptors_are_closed_on_exec),
-    cmocka_unit_test(a_thousand_clients_leave_nothing_open), cmocka_unit_test(failed_opens_leave_nothing_open),
-    cmocka_unit_test(running_out_of_descriptors_is_told),    cmocka_unit_test(two_stores_are_two_worlds),
+    cmocka_unit_test(a_forked_child_cannot_use_inherited_handles),
+    cmocka_unit_test(a_fork_is_safe_while_other_threads_lock),
+    cmocka_unit_test(a_storm_of_signals_changes_nothing),
+    cmocka_unit_test(library_threads_receive_no_signals),
+    cmocka_unit_test(no_signal_disposition_is_changed),
+    cmocka_unit_test(all_descriptors_are_closed_on_exec),
+    cmocka_unit_test(a_thousand_clients_leave_nothing_open),
+    cmocka_unit_test(failed_opens_leave_nothing_open),
+    cmocka_unit_test(running_out_of_descriptors_is_reported),
+    cmocka_unit_test(two_stores_have_independent_names),
 };
 API_GROUP(group_process, "process", tests);

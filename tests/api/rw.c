@@ -120,7 +120,7 @@ static void must_become_shared(hf_client *client, const char *name)
 }
 
 /* The owner acquires the writer, then the reader, and releases the writer first. */
-static void a_downgrade_lets_nobody_in_and_is_renewed(void **state)
+static void a_downgrade_admits_no_writer_and_is_renewed(void **state)
 {
     (void)state;
     hf_client *client = must_open_with(SHORT_WATCHDOG), *other = open_client();
@@ -166,7 +166,7 @@ static void a_downgrade_lets_nobody_in_and_is_renewed(void **state)
     must_close(other);
 }
 
-static void a_reader_inside_a_writer_may_go_first(void **state)
+static void releasing_a_nested_reader_keeps_the_write_lock(void **state)
 {
     (void)state;
     hf_client *client = open_client(), *other = open_client();
@@ -215,7 +215,7 @@ static void a_downgraded_owner_is_a_reader(void **state)
     must_close(client);
 }
 
-static void a_short_reader_cuts_nobody_s_lease(void **state)
+static void a_short_reader_shortens_no_other_lease(void **state)
 {
     (void)state;
     hf_client *a = open_client(), *b = open_client(), *c = open_client();
@@ -268,7 +268,7 @@ static void a_live_reader_renews_no_dead_one(void **state)
 }
 
 /* Checks hf_left() and the grant's level in each state. */
-static void states_of_one_owner(void **state)
+static void one_owner_may_nest_readers_and_writers(void **state)
 {
     (void)state;
     hf_client *client = open_client();
@@ -299,17 +299,17 @@ static void states_of_one_owner(void **state)
     must_close(client);
 }
 
-typedef struct stream {
+typedef struct reader_loop {
     hf_lock *reader;
-    int     *ending; /* atomic */
+    int     *stop; /* atomic */
     int      failed;
-} stream;
+} reader_loop;
 
-static void *stream_run(void *arg)
+static void *keep_reading(void *arg)
 {
-    stream *s = arg;
+    reader_loop *s = arg;
 
-    while (!__atomic_load_n(s->ending, __ATOMIC_RELAXED)) {
+    while (!__atomic_load_n(s->stop, __ATOMIC_RELAXED)) {
         if (hf_acquire(s->reader, WAIT_MS, NULL, NULL) != HF_OK)
             s->failed++;
         sleep_ms(20);
@@ -324,16 +324,16 @@ static void a_waiting_writer_is_not_starved(void **state)
 {
     (void)state;
     enum { N = 4 };
-    int        ending = 0;
-    hf_client *client = open_client(), *others[N];
-    hf_lock   *writer = must_writer(client, "starve", NULL);
-    stream     streams[N];
-    pthread_t  threads[N];
+    int         stop = 0;
+    hf_client  *client = open_client(), *others[N];
+    hf_lock    *writer = must_writer(client, "starve", NULL);
+    reader_loop loops[N];
+    pthread_t   threads[N];
 
     for (int i = 0; i < N; i++) {
         others[i] = open_client();
-        streams[i] = (stream){.reader = must_reader(others[i], "starve", NULL), .ending = &ending};
-        assert_int_equal(pthread_create(&threads[i], NULL, stream_run, &streams[i]), 0);
+        loops[i] = (reader_loop){.reader = must_reader(others[i], "starve", NULL), .stop = &stop};
+        assert_int_equal(pthread_create(&threads[i], NULL, keep_reading, &loops[i]), 0);
         sleep_ms(5);
     }
     for (int i = 0; i < 5; i++) {
@@ -341,14 +341,14 @@ static void a_waiting_writer_is_not_starved(void **state)
         must_release(writer);
         sleep_ms(20);
     }
-    __atomic_store_n(&ending, 1, __ATOMIC_RELAXED);
+    __atomic_store_n(&stop, 1, __ATOMIC_RELAXED);
     for (int i = 0; i < N; i++) {
         pthread_join(threads[i], NULL);
-        assert_int_equal(streams[i].failed, 0);
+        assert_int_equal(loops[i].failed, 0);
     }
     assert_claims(client, "starve", 0, 0);
     for (int i = 0; i < N; i++) {
-        hf_free(streams[i].reader);
+        hf_free(loops[i].reader);
         must_close(others[i]);
     }
     hf_free(writer);
@@ -356,13 +356,13 @@ static void a_waiting_writer_is_not_starved(void **state)
 }
 
 /* One of many clients that read and write at random. */
-typedef struct crowd {
+typedef struct rw_user {
     uint64_t seed;
     int     *readers, *writers; /* atomic: the number of holders */
     int     *bad;
-} crowd;
+} rw_user;
 
-static void crowd_visit(crowd *c, hf_lock *lock, bool writes)
+static void hold_briefly(rw_user *c, hf_lock *lock, bool writes)
 {
     if (hf_acquire(lock, 30000, NULL, NULL) != HF_OK) {
         __atomic_add_fetch(c->bad, 1, __ATOMIC_RELAXED);
@@ -377,9 +377,9 @@ static void crowd_visit(crowd *c, hf_lock *lock, bool writes)
         __atomic_add_fetch(c->bad, 1, __ATOMIC_RELAXED);
 }
 
-static void *crowd_run(void *arg)
+static void *read_and_write(void *arg)
 {
-    crowd     *c = arg;
+    rw_user   *c = arg;
     hf_client *client;
     hf_lock   *reader, *writer;
 
@@ -389,26 +389,26 @@ static void *crowd_run(void *arg)
         return thread_error("set-up");
     for (int i = 0; i < 60; i++) {
         bool writes = rng_below(&c->seed, 4) == 0;
-        crowd_visit(c, writes ? writer : reader, writes);
+        hold_briefly(c, writes ? writer : reader, writes);
     }
     hf_free(reader);
     hf_free(writer);
     return hf_close(client, WAIT_MS) == HF_OK ? NULL : thread_error("close");
 }
 
-static void random_readers_and_writers(void **state)
+static void random_readers_and_writers_exclude_each_other(void **state)
 {
     (void)state;
     enum { N = 10 };
     int        readers = 0, writers = 0, bad = 0;
-    crowd      crowds[N];
+    rw_user    users[N];
     pthread_t  threads[N];
     hf_client *a = open_client(), *b = open_client();
     hf_lock   *writer = must_writer(a, "random-rw", NULL), *reader = must_reader(b, "random-rw", NULL);
 
     for (int i = 0; i < N; i++) {
-        crowds[i] = (crowd){.seed = (uint64_t)i, .readers = &readers, .writers = &writers, .bad = &bad};
-        assert_int_equal(pthread_create(&threads[i], NULL, crowd_run, &crowds[i]), 0);
+        users[i] = (rw_user){.seed = (uint64_t)i, .readers = &readers, .writers = &writers, .bad = &bad};
+        assert_int_equal(pthread_create(&threads[i], NULL, read_and_write, &users[i]), 0);
     }
     for (int i = 0; i < N; i++) {
         void *failed;
@@ -432,13 +432,13 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(readers_share_and_a_writer_does_not),
     cmocka_unit_test(threads_of_one_client_read_together),
     cmocka_unit_test(an_upgrade_would_deadlock),
-    cmocka_unit_test(a_downgrade_lets_nobody_in_and_is_renewed),
-    cmocka_unit_test(a_reader_inside_a_writer_may_go_first),
+    cmocka_unit_test(a_downgrade_admits_no_writer_and_is_renewed),
+    cmocka_unit_test(releasing_a_nested_reader_keeps_the_write_lock),
     cmocka_unit_test(a_downgraded_owner_is_a_reader),
-    cmocka_unit_test(a_short_reader_cuts_nobody_s_lease),
+    cmocka_unit_test(a_short_reader_shortens_no_other_lease),
     cmocka_unit_test(a_live_reader_renews_no_dead_one),
-    cmocka_unit_test(states_of_one_owner),
+    cmocka_unit_test(one_owner_may_nest_readers_and_writers),
     cmocka_unit_test(a_waiting_writer_is_not_starved),
-    cmocka_unit_test(random_readers_and_writers),
+    cmocka_unit_test(random_readers_and_writers_exclude_each_other),
 };
 API_GROUP(group_rw, "rw", tests);

@@ -131,29 +131,29 @@ static void a_tight_loop_of_16_threads(void **state)
     must_close(client);
 }
 
-typedef struct player {
-    soak    *game;
+typedef struct peer {
+    soak    *shared;
     hf_lock *lock;
     int64_t  worst_us;
-} player;
+} peer;
 
-static void *play(void *arg)
+static void *take_turns(void *arg)
 {
-    player *p = arg;
+    peer *p = arg;
 
-    for (int i = 0; i < p->game->rounds; i++) {
+    for (int i = 0; i < p->shared->rounds; i++) {
         hf_grant grant;
         int      status = hf_acquire(p->lock, 30000, &grant, NULL);
         if (status != HF_OK) {
-            soak_error(p->game, status);
+            soak_error(p->shared, status);
             continue;
         }
         if (grant.waited_us > p->worst_us)
             p->worst_us = grant.waited_us;
-        __atomic_add_fetch(&p->game->done, 1, __ATOMIC_RELAXED);
+        __atomic_add_fetch(&p->shared->done, 1, __ATOMIC_RELAXED);
         status = hf_release(p->lock, NULL);
         if (status != HF_OK)
-            soak_error(p->game, status);
+            soak_error(p->shared, status);
     }
     return NULL;
 }
@@ -162,20 +162,20 @@ static void *play(void *arg)
 static void no_hand_over_is_missed(void **state)
 {
     (void)state;
-    soak       game = {.rounds = 2000};
-    player     p[2];
+    soak       shared = {.rounds = 2000};
+    peer       p[2];
     hf_client *clients[2];
     pthread_t  threads[2];
 
     for (int i = 0; i < 2; i++) {
         clients[i] = open_client();
-        p[i] = (player){.game = &game, .lock = must_mutex(clients[i], "ping-pong", HF_OPTIONS(.fair = true))};
-        assert_int_equal(pthread_create(&threads[i], NULL, play, &p[i]), 0);
+        p[i] = (peer){.shared = &shared, .lock = must_mutex(clients[i], "ping-pong", HF_OPTIONS(.fair = true))};
+        assert_int_equal(pthread_create(&threads[i], NULL, take_turns, &p[i]), 0);
     }
     for (int i = 0; i < 2; i++)
         pthread_join(threads[i], NULL);
-    assert_int_equal(game.errors, 0);
-    assert_int_equal(game.done, 2 * game.rounds);
+    assert_int_equal(shared.errors, 0);
+    assert_int_equal(shared.done, 2 * shared.rounds);
     assert_true(p[0].worst_us < PROMPT_US);
     assert_true(p[1].worst_us < PROMPT_US);
     must_hold(clients[0], "ping-pong", 0, 0);
@@ -186,15 +186,15 @@ static void no_hand_over_is_missed(void **state)
 }
 
 /* Eight clients compete for four names that the store has never seen. */
-typedef struct fresh {
+typedef struct unseen_names {
     soak counters[4];
-} fresh;
+} unseen_names;
 
-static void *fresh_run(void *arg)
+static void *lock_unseen_names(void *arg)
 {
-    fresh     *f = arg;
-    hf_client *client;
-    char       name[32];
+    unseen_names *f = arg;
+    hf_client    *client;
+    char          name[32];
 
     if (hf_open(&client, test_url, CLIENT_OPTIONS(), NULL) != HF_OK) {
         soak_error(&f->counters[0], HF_EUNREACHABLE);
@@ -216,13 +216,13 @@ static void *fresh_run(void *arg)
 static void many_clients_on_fresh_names(void **state)
 {
     (void)state;
-    static fresh f;
-    pthread_t    threads[8];
-    hf_client   *client = open_client();
+    static unseen_names f;
+    pthread_t           threads[8];
+    hf_client          *client = open_client();
 
     memset(&f, 0, sizeof(f));
     for (int i = 0; i < 8; i++)
-        assert_int_equal(pthread_create(&threads[i], NULL, fresh_run, &f), 0);
+        assert_int_equal(pthread_create(&threads[i], NULL, lock_unseen_names, &f), 0);
     for (int i = 0; i < 8; i++)
         pthread_join(threads[i], NULL);
     for (int i = 0; i < 4; i++) {

@@ -16,24 +16,24 @@ typedef struct api_group {
 
 #define API_GROUP(variable, title, list) const api_group variable = {title, list, sizeof(list) / sizeof((list)[0])}
 
-extern const api_group group_input;     /* bad input, options, opening */
-extern const api_group group_names;     /* names of locks */
-extern const api_group group_basic;     /* one lock, one owner after the other */
-extern const api_group group_owners;    /* threads and handles as owners */
-extern const api_group group_leases;    /* leases, renewal, bounds */
-extern const api_group group_loss;      /* lost grants */
-extern const api_group group_callbacks; /* the lost callback */
-extern const api_group group_waiting;   /* waits, their cost, and cancelling */
-extern const api_group group_queues;    /* order of service */
-extern const api_group group_lines;     /* many waiters of one client */
-extern const api_group group_soak;      /* many threads, many rounds */
-extern const api_group group_rw;        /* readers and writers */
-extern const api_group group_permits;   /* semaphores */
-extern const api_group group_all;       /* hf_all */
-extern const api_group group_loop;      /* the non-blocking calls */
-extern const api_group group_process;   /* fork, signals, descriptors */
-extern const api_group group_children;  /* forked children with clients of their own */
-extern const api_group group_operator;  /* list, break, check, stats */
+extern const api_group group_input;       /* bad input, options, opening */
+extern const api_group group_names;       /* names of locks */
+extern const api_group group_basic;       /* one lock, one owner after the other */
+extern const api_group group_owners;      /* threads and handles as owners */
+extern const api_group group_leases;      /* leases, renewal, bounds */
+extern const api_group group_loss;        /* lost grants */
+extern const api_group group_callbacks;   /* the lost callback */
+extern const api_group group_waiting;     /* waits, their cost, and cancelling */
+extern const api_group group_queues;      /* order of service */
+extern const api_group group_local_queue; /* many waiters of one client */
+extern const api_group group_soak;        /* many threads, many rounds */
+extern const api_group group_rw;          /* readers and writers */
+extern const api_group group_permits;     /* semaphores */
+extern const api_group group_all;         /* hf_all */
+extern const api_group group_event_loop;  /* the non-blocking calls */
+extern const api_group group_process;     /* fork, signals, descriptors */
+extern const api_group group_children;    /* forked children with clients of their own */
+extern const api_group group_operator;    /* list, break, check, stats */
 
 /* ---- Durations. The cases must pass even if a thread or a server stalls for a second. */
 
@@ -75,15 +75,15 @@ hf_snapshot stats_of(hf_client *client);
 void assert_claims(hf_client *client, const char *name, int held, int waiting);
 
 /* The calls of a lost callback. */
-typedef struct told {
+typedef struct loss_record {
     int       calls; /* atomic */
     int64_t   at_us;
     hf_lock  *lock;
     pthread_t thread;
-} told;
+} loss_record;
 
-void lost_note(hf_lock *lock, void *arg); /* an hf_lost_fn; `arg` is a loss_record */
-int  loss_count(const told *record);
-void must_be_told(const told *record); /* waits for the callback, and asserts that it ran once */
+void record_loss(hf_lock *lock, void *arg); /* an hf_lost_fn; `arg` is a loss_record */
+int  loss_count(const loss_record *record);
+void wait_for_loss(const loss_record *record); /* waits for the callback, and asserts that it ran once */
 
 #endif

@@ -23,9 +23,9 @@ void assert_claims(hf_client *client, const char *name, int held, int waiting)
         must_hold(client, name, held, waiting);
 }
 
-void lost_note(hf_lock *lock, void *arg)
+void record_loss(hf_lock *lock, void *arg)
 {
-    told *record = arg;
+    loss_record *record = arg;
 
     record->at_us = now_us();
     record->lock = lock;
@@ -33,12 +33,12 @@ void lost_note(hf_lock *lock, void *arg)
     __atomic_add_fetch(&record->calls, 1, __ATOMIC_RELEASE);
 }
 
-int loss_count(const told *record)
+int loss_count(const loss_record *record)
 {
     return __atomic_load_n(&record->calls, __ATOMIC_ACQUIRE);
 }
 
-void must_be_told(const told *record)
+void wait_for_loss(const loss_record *record)
 {
     WAIT_UNTIL(loss_count(record) > 0);
     assert_int_equal(loss_count(record), 1);

@@ -81,7 +81,7 @@ static void a_cancel_concerns_one_handle(void **state)
 }
 
 /* The cancel comes at a random moment. The acquire either returns a grant or leaves no claim. */
-static void a_cancelled_acquire_is_yours_or_not_at_all(void **state)
+static void a_cancelled_acquire_is_granted_or_leaves_no_claim(void **state)
 {
     (void)state;
     hf_client *client = open_client(), *other = open_client();
@@ -149,7 +149,7 @@ static void closing_ends_the_waits(void **state)
 
 typedef struct user {
     hf_lock *lock;
-    int      odd; /* a status that the header does not allow */
+    int      unexpected; /* a status that the header does not allow */
 } user;
 
 static void *use_until_closed(void *arg)
@@ -163,14 +163,14 @@ static void *use_until_closed(void *arg)
         if (status == HF_ECLOSED)
             return NULL;
         if (status != HF_OK && status != HF_BUSY && status != HF_LOST) {
-            u->odd = status;
+            u->unexpected = status;
             return NULL;
         }
     }
 }
 
 /* Every thread that uses the client gets HF_ECLOSED. No thread hangs, and no claim is left. */
-static void closing_in_the_midst_of_use(void **state)
+static void closing_is_safe_while_other_threads_lock(void **state)
 {
     (void)state;
     enum { N = 6 };
@@ -191,7 +191,7 @@ static void closing_in_the_midst_of_use(void **state)
         assert_status(HF_OK, status);
         for (int i = 0; i < N; i++) {
             pthread_join(threads[i], NULL);
-            assert_status(0, users[i].odd);
+            assert_status(0, users[i].unexpected);
             hf_free(users[i].lock);
         }
         must_come_to(watcher, NULL, 0, 0);
@@ -203,14 +203,14 @@ static void closing_in_the_midst_of_use(void **state)
 static void stats_at_rest(hf_client *client, hf_snapshot *now)
 {
     uint64_t attempts;
-    int      looks = 0;
+    int      polls = 0;
 
     hf_stats(client, now);
     do {
         attempts = now->attempts;
         sleep_ms(150);
         hf_stats(client, now);
-    } while (now->attempts != attempts && ++looks < 30);
+    } while (now->attempts != attempts && ++polls < 30);
 }
 
 /* A waiter uses almost no processor time and sends almost no requests. */
@@ -247,7 +247,7 @@ static void a_waiter_costs_next_to_nothing(void **state)
     must_close(other);
 }
 
-static void an_endless_wait_ends_with_the_holder_s_lease(void **state)
+static void an_endless_wait_ends_when_the_holder_expires(void **state)
 {
     (void)state;
     hf_client *client = open_client(), *other = open_client();
@@ -314,7 +314,7 @@ static void dispatch_until(hf_client *client, int *counts, int total)
     assert_int_equal(counts[0] + counts[1] + counts[2] + counts[3], total);
 }
 
-static void many_names_waited_for_at_once(void **state)
+static void waits_for_many_names_leak_nothing(void **state)
 {
     (void)state;
     enum { N = 1000 };
@@ -399,13 +399,13 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(a_wait_is_cancelled),
     cmocka_unit_test(a_cancel_before_the_wait_ends_the_next_one),
     cmocka_unit_test(a_cancel_concerns_one_handle),
-    cmocka_unit_test(a_cancelled_acquire_is_yours_or_not_at_all),
+    cmocka_unit_test(a_cancelled_acquire_is_granted_or_leaves_no_claim),
     cmocka_unit_test(closing_ends_the_waits),
-    cmocka_unit_test(closing_in_the_midst_of_use),
+    cmocka_unit_test(closing_is_safe_while_other_threads_lock),
     cmocka_unit_test(a_waiter_costs_next_to_nothing),
-    cmocka_unit_test(an_endless_wait_ends_with_the_holder_s_lease),
+    cmocka_unit_test(an_endless_wait_ends_when_the_holder_expires),
     cmocka_unit_test(a_release_on_the_way_to_sleep_is_not_missed),
-    cmocka_unit_test(many_names_waited_for_at_once),
+    cmocka_unit_test(waits_for_many_names_leak_nothing),
     cmocka_unit_test(waits_leave_nothing_behind),
 };
 API_GROUP(group_waiting, "waiting", tests);

@@ -17,7 +17,7 @@ typedef struct outcome {
     bool      error_with_ok;
 } outcome;
 
-static void done_note(hf_lock *lock, int status, const hf_grant *grant, const hf_error *err, void *arg)
+static void record_outcome(hf_lock *lock, int status, const hf_grant *grant, const hf_error *err, void *arg)
 {
     outcome *o = arg;
 
@@ -46,7 +46,7 @@ static void loop_until(hf_client *client, const outcome *o, int calls)
     assert_false(o->error_with_ok);
 }
 
-static void a_free_lock_is_had_through_the_loop(void **state)
+static void a_free_lock_is_granted_through_the_loop(void **state)
 {
     (void)state;
     hf_client *client = open_client();
@@ -55,7 +55,7 @@ static void a_free_lock_is_had_through_the_loop(void **state)
 
     assert_true(hf_fd(client) >= 0);
     assert_int_equal(hf_dispatch(client), 0);
-    assert_status(HF_OK, hf_acquire_start(lock, HF_NOWAIT, done_note, &got));
+    assert_status(HF_OK, hf_acquire_start(lock, HF_NOWAIT, record_outcome, &got));
     loop_until(client, &got, 1);
     assert_status(HF_OK, got.status);
     assert_ptr_equal(got.lock, lock);
@@ -64,7 +64,7 @@ static void a_free_lock_is_had_through_the_loop(void **state)
     assert_true(hf_left(lock) > 0); /* the handle is the owner */
     assert_true(hf_fence(lock) == got.grant.fence);
     must_hold(client, "loop", 1, 0);
-    assert_status(HF_OK, hf_release_start(lock, done_note, &gone));
+    assert_status(HF_OK, hf_release_start(lock, record_outcome, &gone));
     loop_until(client, &gone, 1);
     assert_status(HF_OK, gone.status);
     assert_int_equal(hf_left(lock), 0);
@@ -84,7 +84,7 @@ static void start_returns_at_once(void **state)
 
     must_acquire(held, HF_NOWAIT);
     int64_t from_us = now_us();
-    assert_status(HF_OK, hf_acquire_start(lock, 2000, done_note, &o));
+    assert_status(HF_OK, hf_acquire_start(lock, 2000, record_outcome, &o));
     assert_true(now_us() - from_us < 1900000);
     assert_int_equal(o.calls, 0); /* the callback never runs inside hf_acquire_start() */
     loop_until(client, &o, 1);
@@ -107,7 +107,7 @@ static void dispatch_never_blocks(void **state)
     outcome    o = {0};
 
     must_acquire(held, HF_NOWAIT);
-    assert_status(HF_OK, hf_acquire_start(lock, HF_FOREVER, done_note, &o));
+    assert_status(HF_OK, hf_acquire_start(lock, HF_FOREVER, record_outcome, &o));
     int64_t from_us = now_us();
     for (int i = 0; i < 100; i++)
         assert_int_equal(hf_dispatch(client), 0);
@@ -134,7 +134,7 @@ static void a_started_wait_is_cancelled(void **state)
     outcome    o = {0};
 
     must_acquire(held, HF_NOWAIT);
-    assert_status(HF_OK, hf_acquire_start(lock, HF_FOREVER, done_note, &o));
+    assert_status(HF_OK, hf_acquire_start(lock, HF_FOREVER, record_outcome, &o));
     must_wait_for_waiters(client, "stop", 1);
     assert_status(HF_OK, hf_cancel(lock));
     loop_until(client, &o, 1);
@@ -148,7 +148,7 @@ static void a_started_wait_is_cancelled(void **state)
     must_close(other);
 }
 
-static void freeing_a_handle_gives_back_what_was_started(void **state)
+static void freeing_a_handle_releases_its_grant(void **state)
 {
     (void)state;
     hf_client *client = open_client(), *other = open_client();
@@ -156,7 +156,7 @@ static void freeing_a_handle_gives_back_what_was_started(void **state)
     for (int i = 0; i < 20; i++) {
         outcome  o = {0};
         hf_lock *lock = must_mutex(client, "free", NULL);
-        assert_status(HF_OK, hf_acquire_start(lock, HF_FOREVER, done_note, &o));
+        assert_status(HF_OK, hf_acquire_start(lock, HF_FOREVER, record_outcome, &o));
         loop_until(client, &o, 1);
         hf_free(lock);
         must_come_to(other, "free", 0, 0);
@@ -167,7 +167,7 @@ static void freeing_a_handle_gives_back_what_was_started(void **state)
 }
 
 /* After hf_free() the callback is not called, and a grant that still arrives is released. */
-static void freeing_a_handle_ends_what_was_started(void **state)
+static void freeing_a_handle_cancels_its_operations(void **state)
 {
     (void)state;
     hf_client *client = open_client(), *other = open_client();
@@ -178,7 +178,7 @@ static void freeing_a_handle_ends_what_was_started(void **state)
         hf_lock *lock = must_mutex(client, "ended", NULL);
         if (i % 2)
             must_acquire(held, HF_NOWAIT);
-        assert_status(HF_OK, hf_acquire_start(lock, HF_FOREVER, done_note, &o));
+        assert_status(HF_OK, hf_acquire_start(lock, HF_FOREVER, record_outcome, &o));
         if (i % 4 < 2)
             sleep_ms(2);
         hf_free(lock);
@@ -201,7 +201,7 @@ static void closing_ends_started_waits(void **state)
     outcome    o = {0};
 
     must_acquire(held, HF_NOWAIT);
-    assert_status(HF_OK, hf_acquire_start(lock, HF_FOREVER, done_note, &o));
+    assert_status(HF_OK, hf_acquire_start(lock, HF_FOREVER, record_outcome, &o));
     must_wait_for_waiters(client, "ends", 1);
     int64_t from_us = now_us();
     hf_close(client, WAIT_MS);
@@ -213,13 +213,13 @@ static void closing_ends_started_waits(void **state)
     must_close(other);
 }
 
-static void a_release_of_nothing_is_no_owner(void **state)
+static void a_release_without_a_grant_returns_not_owner(void **state)
 {
     (void)state;
     hf_client *client = open_client();
     hf_lock   *lock = must_mutex(client, "nothing", NULL);
     outcome    o = {0};
-    int        status = hf_release_start(lock, done_note, &o);
+    int        status = hf_release_start(lock, record_outcome, &o);
 
     if (status == HF_OK) { /* either the call or the callback reports the status, but not both */
         loop_until(client, &o, 1);
@@ -240,7 +240,7 @@ static void a_bad_wait_is_refused(void **state)
     hf_lock   *lock = must_mutex(client, "bad", NULL);
     outcome    o = {0};
 
-    assert_status(HF_EINVALID, hf_acquire_start(lock, -5, done_note, &o));
+    assert_status(HF_EINVALID, hf_acquire_start(lock, -5, record_outcome, &o));
     assert_int_equal(hf_dispatch(client), 0);
     assert_int_equal(o.calls, 0);
     hf_free(lock);
@@ -263,7 +263,7 @@ static void many_waits_on_one_thread(void **state)
         held[i] = must_mutex(other, name, NULL);
         locks[i] = must_mutex(client, name, NULL);
         must_acquire(held[i], HF_NOWAIT);
-        assert_status(HF_OK, hf_acquire_start(locks[i], HF_FOREVER, done_note, &all[i]));
+        assert_status(HF_OK, hf_acquire_start(locks[i], HF_FOREVER, record_outcome, &all[i]));
     }
     assert_true(threads_running() <= threads + 20); /* the number of threads does not grow with the waits */
     for (int i = 0; i < N; i++)
@@ -295,12 +295,12 @@ static void done_release(hf_lock *lock, int status, const hf_grant *grant, const
     (void)err;
     outcome *o = arg;
 
-    o->status = status == HF_OK ? hf_release_start(lock, done_note, arg) : status;
+    o->status = status == HF_OK ? hf_release_start(lock, record_outcome, arg) : status;
     if (o->status != HF_OK)
         o->calls++;
 }
 
-static void done_may_start_the_next(void **state)
+static void the_callback_may_start_the_next_operation(void **state)
 {
     (void)state;
     hf_client *client = open_client();
@@ -341,12 +341,12 @@ static void wait_for_completions(hf_client *client, uint64_t count)
     outcome  ignored = {0};
 
     WAIT_UNTIL(stats_of(client).acquired == count);
-    assert_status(HF_OK, hf_acquire_start(barrier, WAIT_MS, done_note, &ignored));
+    assert_status(HF_OK, hf_acquire_start(barrier, WAIT_MS, record_outcome, &ignored));
     WAIT_UNTIL(stats_of(client).acquired == count + 1);
     hf_free(barrier);
 }
 
-static void done_may_close_the_client(void **state)
+static void the_callback_may_close_the_client(void **state)
 {
     (void)state;
     for (int i = 0; i < 20; i++) {
@@ -366,17 +366,17 @@ static void done_may_close_the_client(void **state)
 }
 
 static const struct CMUnitTest tests[] = {
-    cmocka_unit_test(a_free_lock_is_had_through_the_loop),
+    cmocka_unit_test(a_free_lock_is_granted_through_the_loop),
     cmocka_unit_test(start_returns_at_once),
     cmocka_unit_test(dispatch_never_blocks),
     cmocka_unit_test(a_started_wait_is_cancelled),
-    cmocka_unit_test(freeing_a_handle_gives_back_what_was_started),
-    cmocka_unit_test(freeing_a_handle_ends_what_was_started),
+    cmocka_unit_test(freeing_a_handle_releases_its_grant),
+    cmocka_unit_test(freeing_a_handle_cancels_its_operations),
     cmocka_unit_test(closing_ends_started_waits),
-    cmocka_unit_test(a_release_of_nothing_is_no_owner),
+    cmocka_unit_test(a_release_without_a_grant_returns_not_owner),
     cmocka_unit_test(a_bad_wait_is_refused),
     cmocka_unit_test(many_waits_on_one_thread),
-    cmocka_unit_test(done_may_start_the_next),
-    cmocka_unit_test(done_may_close_the_client),
+    cmocka_unit_test(the_callback_may_start_the_next_operation),
+    cmocka_unit_test(the_callback_may_close_the_client),
 };
-API_GROUP(group_loop, "loop", tests);
+API_GROUP(group_event_loop, "event_loop", tests);
