@@ -1,71 +1,74 @@
-# The public interface over every store: one program, and each of its groups once for each store.
-set(groups input names basic owners leases loss callbacks waiting queues local_queue soak rw permits all event_loop process children
-           operator)
-set(sources main.c support.c)
-foreach(group ${groups})
-  list(APPEND sources ${group}.c)
-endforeach()
+# The public interface on every store. One program has all groups of cases, and each test runs some of them on one
+# store.
+set(groups input names basic owners leases loss callbacks waiting queues local_queue soak rw permits all event_loop
+           process children operator)
+list(TRANSFORM groups APPEND .c OUTPUT_VARIABLE sources)
+hf_test_program(test_api SOURCES main.c support.c ${sources})
+set(api $<TARGET_FILE:test_api>)
 
-hf_test_program(test_api SOURCES ${sources})
-
-# The child of a process with threads may not allocate under a sanitizer (its allocator's locks stay as the fork found
-# them, where glibc's are put right), nor start threads under the thread sanitizer. These run in the plain builds.
-if(HF_SANITIZE)
-  list(REMOVE_ITEM groups children)
-endif()
-foreach(store memory sqlite)
-  foreach(group ${groups})
-    hf_test_command(NAME api-${store}-${group} COMMAND test_api ${store}: ${group} TIMEOUT 120)
-  endforeach()
-endforeach()
-
-# A database server is heavy: one for many groups, and the groups in which the store has a part; what takes long and
-# is hardly the store's, on one of the two. All of them by hand: with_db mysql test_api {}
-set(mysql_1 basic rw permits input names soak)
-set(mysql_2 loss waiting queues all children operator)
-set(postgresql_1 leases rw permits input names)
-set(postgresql_2 basic loss waiting queues all operator event_loop soak)
-if(HF_SANITIZE)
-  list(REMOVE_ITEM mysql_2 children)
-endif()
-foreach(db mysql postgresql)
-  if(TARGET with_db)
-    foreach(part 1 2)
-      hf_test_command(NAME api-${db}-${part} COMMAND with_db ${db} $<TARGET_FILE:test_api> {} ${${db}_${part}}
-                      TIMEOUT 180)
-    endforeach()
+# api_test(<name> COMMAND <command with the store's URL> GROUPS <groups> GUARDS <source folders> [TIMEOUT <seconds>])
+function(api_test name)
+  cmake_parse_arguments(PARSE_ARGV 1 A "" "TIMEOUT" "COMMAND;GROUPS;GUARDS")
+  # Under a sanitizer, the child of a threaded process cannot allocate: unlike glibc, the sanitizer does not reset its
+  # allocator's locks at a fork. The thread sanitizer does not let the child start threads either.
+  if(HF_SANITIZE)
+    list(REMOVE_ITEM A_GROUPS children)
   endif()
+  if(NOT A_TIMEOUT)
+    set(A_TIMEOUT 180)
+  endif()
+  if(A_GROUPS)
+    hf_test_command(NAME api-${name} COMMAND ${A_COMMAND} ${A_GROUPS} GUARDS ${A_GUARDS} TIMEOUT ${A_TIMEOUT})
+  endif()
+endfunction()
+
+foreach(group ${groups})
+  api_test(memory-${group} COMMAND test_api memory: GROUPS ${group} GUARDS core memory)
+  api_test(sqlite-${group} COMMAND test_api sqlite: GROUPS ${group} GUARDS core sqlite)
 endforeach()
 
-# Each group over a Redis server of its own.
+# A database server is slow to start, so each one serves several groups. Slow groups that hardly depend on the store run
+# on only one of the two databases. To run all groups: with_db mysql test_api {}
+if(MARIADB_FOUND)
+  set(on_mysql COMMAND with_db mysql ${api} {} GUARDS mysql database TIMEOUT 400)
+  api_test(mysql-1 ${on_mysql} GROUPS basic rw permits input names soak)
+  api_test(mysql-2 ${on_mysql} GROUPS loss waiting queues all children operator)
+endif()
+if(POSTGRES_FOUND)
+  set(on_postgresql COMMAND with_db postgresql ${api} {} GUARDS postgres postgresql database TIMEOUT 400)
+  api_test(postgresql-1 ${on_postgresql} GROUPS leases rw permits input names)
+  api_test(postgresql-2 ${on_postgresql} GROUPS basic loss waiting queues all operator event_loop soak)
+endif()
+
 if(HF_TEST_REDIS)
+  set(on_redis COMMAND with_redis -- ${api})
   foreach(group ${groups})
-    hf_test_command(NAME api-redis-${group} COMMAND with_redis -- $<TARGET_FILE:test_api> @URL@ ${group} TIMEOUT 120)
+    set(guards redis/locks)
+    if(group MATCHES "^(waiting|queues|local_queue|event_loop|soak)$")
+      list(APPEND guards redis/pubsub)
+    elseif(group MATCHES "^(operator|names)$")
+      list(APPEND guards redis/admin)
+    endif()
+    api_test(redis-${group} ${on_redis} @URL@ GROUPS ${group} GUARDS ${guards})
   endforeach()
-  # A majority of five: those groups that ask for no fair lock and no permits.
-  hf_test_command(NAME api-redlock COMMAND with_redis -- $<TARGET_FILE:test_api>
-                                           redlock://@REDLOCK@?durable=yes&fence=majority rw loss callbacks TIMEOUT 180)
-  # Where no news is heard, who waits polls.
-  # A cluster is heavy: one for the groups in which it has a part.
-  hf_test_command(NAME api-redis-cluster COMMAND with_redis -- $<TARGET_FILE:test_api> redis-cluster://@CLUSTER@ basic queues
-                                                 permits event_loop operator process TIMEOUT 120)
-  hf_test_command(NAME api-redis-lines-unheard
-                  COMMAND with_redis -- $<TARGET_FILE:test_api> @URL@?news=off local_queue TIMEOUT 120)
+  # Without notifications, waiters poll.
+  api_test(redis-local_queue-polling ${on_redis} @URL@?news=off GROUPS local_queue GUARDS redis/locks redis/pubsub)
+
+  # Sets of servers are slow to start, so each set serves the groups that depend on it.
+  api_test(redis-cluster ${on_redis} redis-cluster://@CLUSTER@ GROUPS basic queues permits event_loop operator process
+           GUARDS redis/routing TIMEOUT 300)
+  api_test(redis-sentinel ${on_redis} redis-sentinel://@SENTINEL@?replicas=1
+           GROUPS basic owners loss rw permits operator GUARDS redis/sentinel TIMEOUT 300)
+  # Redlock has neither fair locks nor semaphores, which the other groups use.
+  api_test(redlock ${on_redis} redlock://@REDLOCK@?durable=yes&fence=majority GROUPS rw loss callbacks
+           GUARDS redlock TIMEOUT 300)
 endif()
 
-# Several servers are heavier: a few groups beside Sentinels, all grants confirmed by a replica.
-if(HF_TEST_REDIS)
-  hf_test_command(NAME api-redis-sentinel
-                  COMMAND with_redis -- $<TARGET_FILE:test_api> redis-sentinel://@SENTINEL@?replicas=1 basic owners loss rw
-                          permits operator TIMEOUT 120)
-endif()
-
-# A server is heavy: one for many groups.
+# A ZooKeeper server is slow to start too. Two servers share all groups.
 if(ZOOKEEPER_LIB)
-  list(LENGTH groups count)
-  math(EXPR half "${count} / 2")
-  list(SUBLIST groups 0 ${half} first)
-  list(SUBLIST groups ${half} -1 second)
-  hf_test_command(NAME api-zookeeper-1 COMMAND test_api zookeeper: ${first} TIMEOUT 480)
-  hf_test_command(NAME api-zookeeper-2 COMMAND test_api zookeeper: ${second} TIMEOUT 480)
+  list(FIND groups soak split)
+  list(SUBLIST groups 0 ${split} first)
+  list(SUBLIST groups ${split} -1 second)
+  api_test(zookeeper-1 COMMAND test_api zookeeper: GROUPS ${first} GUARDS zookeeper TIMEOUT 600)
+  api_test(zookeeper-2 COMMAND test_api zookeeper: GROUPS ${second} GUARDS zookeeper TIMEOUT 600)
 endif()
