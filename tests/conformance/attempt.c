@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* Contract 1, 2, 5, 7 and 11, as far as an attempt goes. */
+/* Attempts: contract rules 1, 2, 5, 7 and 11. */
 #include <string.h>
 
 #include "base/clock.h"
@@ -27,7 +27,7 @@ static void repeat_finds_the_grant(suite_state *s)
 
     assert_int_equal(v.answer, HF_GRANTED);
     assert_int_equal(v.fence, fence);
-    one.mark = 0; /* as after an answer that was lost */
+    one.mark = 0; /* as after a lost reply */
     v = attempt(s->a, &one, true);
     assert_int_equal(v.answer, HF_GRANTED);
     assert_int_equal(v.fence, fence);
@@ -63,7 +63,7 @@ static void repeat_renews(suite_state *s)
     assert_int_equal(attempt(s->b, &two, false).answer, HF_REFUSED);
 }
 
-/* It says what is left, and does not cut it. */
+/* The verdict reports the remaining lease, and the shorter request does not reduce it. */
 static void repeat_never_shortens_or_overstates(suite_state *s)
 {
     hf_claim   one = claim_first(s->kind, fresh_name());
@@ -130,7 +130,7 @@ static void time_to_ask_again(suite_state *s)
     three = claim_new_id(two);
     three.lease_ms = 6000;
     if (has_places(s))
-        assert_in_range(attempt(s->b, &three, true).again_ms, 1, 2000); /* a third of its own, which it has to renew */
+        assert_in_range(attempt(s->b, &three, true).again_ms, 1, 2000); /* a third of the waiter's lease */
 }
 
 static void expired_holder_is_removed(suite_state *s)
@@ -173,7 +173,7 @@ static void expired_claim_stands_behind_the_others(suite_state *s)
     assert_true(must_grant(s->a, &one) > fence || !(party_caps(s->a) & HF_CAP_FENCE));
 }
 
-/* Whoever waits renews its place by asking again; who does not, loses it. */
+/* A waiter renews its queue entry by repeating the attempt. Otherwise the entry expires. */
 static void unrenewed_waiter_leaves_the_queue(suite_state *s)
 {
     const char *name = fresh_name();
@@ -198,7 +198,7 @@ static void past_deadline_answers_at_once(suite_state *s)
     hf_request request = {.verb = HF_VERB_ATTEMPT, .claim = &one, .queue = true, .deadline_us = hf__now_us() - 1};
     int64_t    begun_us = hf__now_us();
 
-    verb(s->a, &request); /* either way it must come back */
+    verb(s->a, &request); /* must complete, with either outcome */
     assert_true(hf__now_us() - begun_us < 3 * HF_US_PER_S);
     if (request.status != HF_OK)
         assert_true(request.status == HF_EUNREACHABLE || request.status == HF_ENOQUORUM);
@@ -209,16 +209,16 @@ static void past_deadline_answers_at_once(suite_state *s)
 const suite_entry suite_attempt[] = {
     {"an idle name is granted", idle_name_is_granted, true},
     {"1: a repeated attempt finds its grant", repeat_finds_the_grant, true},
-    {"1: a repeated attempt finds its place", repeat_finds_the_place, true},
+    {"1: a repeated attempt finds its queue entry", repeat_finds_the_place, true},
     {"1: a repeated attempt renews", repeat_renews, true},
     {"1, 11: a repeated attempt neither shortens nor overstates", repeat_never_shortens_or_overstates, true},
     {"a refusal names the holder", refusal_names_the_holder, true},
-    {"a claim without a note has its client's", note_of_the_client, false},
-    {"without a place nothing stays", without_a_place_nothing_stays, true},
-    {"5: the time to ask again is bounded", time_to_ask_again, true},
-    {"11: an expired holder is removed before the next gets in", expired_holder_is_removed, true},
-    {"11: an expired claim stands behind the others", expired_claim_stands_behind_the_others, true},
-    {"5: a waiter that does not ask again leaves the queue", unrenewed_waiter_leaves_the_queue, true},
+    {"a claim without a note gets its client's note", note_of_the_client, false},
+    {"an attempt that does not queue leaves no entry", without_a_place_nothing_stays, true},
+    {"5: the retry interval is bounded", time_to_ask_again, true},
+    {"11: an expired holder is removed before the next grant", expired_holder_is_removed, true},
+    {"11: an expired claim queues behind the waiters", expired_claim_stands_behind_the_others, true},
+    {"5: a waiter that stops retrying leaves the queue", unrenewed_waiter_leaves_the_queue, true},
     {"a request past its deadline is completed", past_deadline_answers_at_once, false},
     {NULL, NULL, false},
 };

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* Readers and writers, weights, and contract 13: a name is of one kind while it is in use. */
+/* Readers and writers, weights, and contract rule 13: a name has one kind while it is in use. */
 #include <string.h>
 
 #include "conformance/suite.h"
@@ -59,7 +59,7 @@ static void weights_sum_up(suite_state *s)
     must_grant(s->b, &again);
     must_wait(s->a, &big);
     if (party_caps(s->a) & HF_CAP_FIFO) {
-        must_wait(s->b, &small); /* it would fit; but the big one came first */
+        must_wait(s->b, &small); /* it would fit, but the larger claim came first */
         assert_holds(s->a, name, 2, 2);
         release(s->a, &two);
         must_grant(s->a, &big);
@@ -105,10 +105,10 @@ static void check_conflict(suite_state *s, hf_claim *holder, hf_claim *other, co
     assert_int_equal(request.status, HF_OK);
     assert_int_equal(request.verdict.answer, HF_CONFLICTED);
     if (strstr(request.err.text, word) == NULL)
-        fail_msg("'%s' does not say '%s'", request.err.text, word);
+        fail_msg("'%s' does not contain '%s'", request.err.text, word);
     assert_holds(s->b, holder->name, 1, 0);
     release(s->a, holder);
-    must_grant(s->b, other); /* idle: any kind and limit */
+    must_grant(s->b, other); /* an idle name accepts any kind and limit */
     release(s->b, other);
 }
 
@@ -141,7 +141,7 @@ static void waiters_count_as_use(suite_state *s)
     hf_claim    one = claim_first(&kind_mutex, name), two = claim_second(&kind_mutex, name);
     hf_claim    other = claim_counted(name, 3, 1);
 
-    one.fair = two.fair = true; /* where not everyone who waits has a place, these have */
+    one.fair = two.fair = true; /* fair claims get a queue entry on every store */
     must_grant(s->a, &one);
     must_wait(s->a, &two);
     release(s->a, &one);
@@ -161,13 +161,13 @@ static void expired_is_not_in_the_way(suite_state *s)
 
 const suite_entry suite_kinds_tests[] = {
     {"many readers or one writer", many_readers_or_one_writer, false, HF_CAP_RW},
-    {"readers come in together", readers_come_in_together, false, HF_CAP_RW},
+    {"waiting readers are granted together", readers_come_in_together, false, HF_CAP_RW},
     {"weights sum up, in order", weights_sum_up, false, HF_CAP_SEMAPHORE},
-    {"the limit is never passed", limit_is_never_passed, false, HF_CAP_SEMAPHORE},
+    {"the limit is never exceeded", limit_is_never_passed, false, HF_CAP_SEMAPHORE},
     {"a weight above the limit is never granted", more_than_the_limit, false, HF_CAP_SEMAPHORE},
     {"13: conflict of kinds", conflict_of_kinds, false, HF_CAP_RW | HF_CAP_SEMAPHORE},
     {"13: conflict of limits", conflict_of_limits, false, HF_CAP_SEMAPHORE},
     {"13: waiters count as use", waiters_count_as_use, false, HF_CAP_FAIR | HF_CAP_SEMAPHORE},
-    {"13: what is expired is not in the way", expired_is_not_in_the_way, false, HF_CAP_SEMAPHORE},
+    {"13: an expired claim causes no conflict", expired_is_not_in_the_way, false, HF_CAP_SEMAPHORE},
     {NULL, NULL, false},
 };

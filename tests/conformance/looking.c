@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* list, break, check; and names of all sorts. */
+/* The operations list, break and check, and unusual names. */
 #include <stdio.h>
 #include <string.h>
 
@@ -113,7 +113,7 @@ static void break_of_all_grants(suite_state *s)
     must_wait(s->b, &two);
     assert_int_equal(break_claims(s->b, name, NULL), 1);
     if (hands_over(s))
-        assert_true(holds_claim(s->b, &two, true)); /* a waiter stays, and is in */
+        assert_true(holds_claim(s->b, &two, true)); /* the waiter stays and is granted */
     assert_int_equal(renew(s->a, &one, LONG_MS), HF_RENEWAL_GONE);
     must_grant(s->b, &two);
     assert_int_equal(break_claims(s->a, name, NULL), 1);
@@ -149,7 +149,7 @@ static void break_of_a_waiter(suite_state *s)
     must_wait(s->b, &two);
     list_name(s->a, name, strlen(name), &l);
     if (l.count < 2)
-        return; /* a store that shows no waiter */
+        return; /* this store does not list waiters */
     assert_int_equal(break_claims(s->a, name, l.entries[1].claim), 1);
     verb(s->b, &again);
     assert_int_equal(again.status, HF_CANCELLED);
@@ -197,8 +197,8 @@ static void make_long_names(void)
     bytes_too[HF_NAME_MAX / 2]++;
 }
 
-/* All of them at once: each is a name of its own, byte by byte: case, spaces at the end, accents in whichever encoding,
- * and a kilobyte of every value but NUL. */
+/* All names are held at once, so they must all be distinct. They differ in case, trailing spaces and the encoding of
+ * accents. The longest contain every byte except NUL. */
 static void names_of_all_sorts(suite_state *s)
 {
     const char *names[] = {"Job",
@@ -273,14 +273,14 @@ static void names_of_all_sorts(suite_state *s)
 
 const suite_entry suite_looking[] = {
     {"list shows the queue", list_shows_the_queue, true},
-    {"list of all names, in order", list_of_all_names, false},
-    {"list stops when told", list_stops_when_told, false},
-    {"list leaves out what is expired", expired_is_not_listed, false},
-    {"break of all grants", break_of_all_grants, true},
-    {"break of one claim", break_of_one_claim, true},
-    {"14: break of a waiter", break_of_a_waiter, true},
-    {"break of nonsense", break_of_nonsense, false},
-    {"check tells something", check_tells, false},
-    {"names of all sorts", names_of_all_sorts, false},
+    {"list shows all names in order", list_of_all_names, false},
+    {"the callback can stop a list", list_stops_when_told, false},
+    {"list omits expired claims", expired_is_not_listed, false},
+    {"break removes all grants", break_of_all_grants, true},
+    {"break removes one claim by its id", break_of_one_claim, true},
+    {"14: break cancels a waiter", break_of_a_waiter, true},
+    {"break rejects an invalid id", break_of_nonsense, false},
+    {"check reports well-formed findings", check_tells, false},
+    {"unusual names are distinct", names_of_all_sorts, false},
     {NULL, NULL, false},
 };

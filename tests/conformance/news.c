@@ -1,20 +1,23 @@
 /* SPDX-License-Identifier: MIT */
-/* Contract 6: news comes for every change that could let a waiter in, also when the watch starts late. */
+/*
+ * Contract rule 6: the store posts a notification for every change that could admit a waiter, even if the watch
+ * starts after the change.
+ */
 #include <stdio.h>
 #include <string.h>
 
 #include "conformance/suite.h"
 
 #define SETTLE_MS 60
-#define SOON_MS 10000 /* an order more than any store needs; not a figure to be proud of */
+#define SOON_MS 10000 /* ten times what any store needs */
 
 static bool has_news(const suite_state *s)
 {
     return s->spec->ops->watch != NULL;
 }
 
-/* Asks and watches until nothing is posted any more: a store may post at once, and once more when it hears the name.
- * What comes after this is news of a change. Returns the news seen. */
+/* Attempts and watches until the store stops posting. A store may post at once, and again when it has subscribed.
+ * Any later notification is about a change. Returns the number of notifications so far. */
 static unsigned settle(party *p, hf_claim *claim)
 {
     unsigned seen = 0;
@@ -29,7 +32,7 @@ static unsigned settle(party *p, hf_claim *claim)
     return seen;
 }
 
-/* `a` holds, `b` waits and watches; what `change` does lets `b` in. */
+/* `a` holds the name while `b` waits and watches. `change` must admit `b`. */
 static void expect_news(suite_state *s, hf_verdict (*change)(party *, hf_claim *))
 {
     const char *name = fresh_name();
@@ -79,8 +82,8 @@ static void of_a_change_before_the_watch(suite_state *s)
     unwatch(s->b, &two);
 }
 
-/* The same, and by the time of the watch the client hears what it would have had to hear before: it came to for another
- * of its waiters. */
+/* Between the change and the watch, the client subscribes for another waiter. The subscription is active at the
+ * watch, but it has missed the change. */
 static void of_a_change_before_the_client_heard(suite_state *s)
 {
     char        name[32];
@@ -142,7 +145,7 @@ static void of_a_turn_to_reader(suite_state *s)
     unwatch(s->b, &reader);
 }
 
-/* The time to ask again was that of a long lease; it is short now. */
+/* Keeping the name shortens the holder's lease, so the waiter's retry interval is out of date. */
 static void of_a_kept_name(suite_state *s)
 {
     const char *name = fresh_name();
@@ -163,7 +166,7 @@ static void of_a_kept_name(suite_state *s)
         assert_in_range(again_ms, 1, SHORT_MS + 1);
 }
 
-/* The one before gives up: who stood behind it is next, and must hear of the holder now. */
+/* The first waiter gives up. The second is now next, and must be notified of the holder's release. */
 static void after_the_one_before_gave_up(suite_state *s)
 {
     const char *name = fresh_name();
@@ -186,7 +189,7 @@ static void after_the_one_before_gave_up(suite_state *s)
     party_close(c);
 }
 
-/* An expired holder is removed by whoever comes by; all that this lets in hear of it. */
+/* Another client's attempt removes an expired holder. The waiter that this admits must be notified. */
 static void when_another_clears_the_way(suite_state *s)
 {
     const char *name = fresh_name();
@@ -225,7 +228,6 @@ static void unwatched_is_allowed(suite_state *s)
     unwatch(s->a, &one);
 }
 
-/* close() with a watch in place; the suite closes the parties. */
 static void close_while_watching(suite_state *s)
 {
     const char *name = fresh_name();
@@ -242,16 +244,16 @@ static void close_while_watching(suite_state *s)
 }
 
 const suite_entry suite_news[] = {
-    {"6: news of a release", of_a_release, true},
-    {"6: news of a break", of_a_break, true},
-    {"6: news of a change before the watch", of_a_change_before_the_watch, true},
-    {"6: news of a change before the client heard", of_a_change_before_the_client_heard, true},
-    {"6: news within one client", within_one_client, true},
-    {"6: news of a writer that turns reader", of_a_turn_to_reader, false, HF_CAP_RW},
-    {"6: news of a name that is kept", of_a_kept_name, false},
-    {"6: news after the one before gave up", after_the_one_before_gave_up, true},
-    {"6: news when another clears the way", when_another_clears_the_way, false},
-    {"unwatch of what is not watched", unwatched_is_allowed, false},
-    {"close while watching", close_while_watching, false},
+    {"6: a release notifies", of_a_release, true},
+    {"6: a break notifies", of_a_break, true},
+    {"6: a change before the watch notifies", of_a_change_before_the_watch, true},
+    {"6: a change before the subscription notifies", of_a_change_before_the_client_heard, true},
+    {"6: a release notifies the same client", within_one_client, true},
+    {"6: a downgrade notifies", of_a_turn_to_reader, false, HF_CAP_RW},
+    {"6: keeping a name notifies", of_a_kept_name, false},
+    {"6: a release notifies after the first waiter left", after_the_one_before_gave_up, true},
+    {"6: removing an expired holder notifies", when_another_clears_the_way, false},
+    {"unwatch accepts an unwatched claim", unwatched_is_allowed, false},
+    {"close works while a claim is watched", close_while_watching, false},
     {NULL, NULL, false},
 };

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* A client of a store without a core: the environment that the core would give, with its news counted. */
+/* A client of a store without the core. It provides the store's environment and counts the notifications. */
 #include <errno.h>
 #include <pthread.h>
 #include <semaphore.h>
@@ -14,13 +14,13 @@
 #include "base/url.h"
 #include "conformance/suite.h"
 
-#define NEWS_MOST 64 /* beyond these, news counts as news of everything */
+#define NEWS_MOST 64 /* notifications for further names or claims count for all claims */
 
 struct party {
     hf_store       *store;
     hf_store_env    env;
     hf_url          url;
-    pthread_mutex_t mutex; /* of the rest */
+    pthread_mutex_t mutex; /* protects the members below */
     pthread_cond_t  moved;
     struct {
         char     name[HF_NAME_MAX + 1];
@@ -130,7 +130,6 @@ static int open_party(party **out, const hf_store_ops *ops, const char *url, con
         p->env.core = p;
         p->env.post = count_news;
         p->env.post_claim = count_claim_news;
-        p->env.post_claim = count_claim_news;
         p->env.host = "the-host";
         p->env.program = "the-program";
         p->env.note = note;
@@ -229,7 +228,7 @@ void verb(party *p, hf_request *request)
     until.tv_sec += hf__ms_until(request->deadline_us, hf__now_us()) / 1000 + 10;
     while (sem_timedwait(&c.done, &until) != 0) {
         if (errno != EINTR)
-            fail_msg("the request of verb %d was not completed", request->verb);
+            fail_msg("the request (operation %d) was not completed", request->verb);
     }
     assert_int_equal(c.times, 1);
     sem_destroy(&c.done);

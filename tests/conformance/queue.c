@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* First come, first served; and the fences. For stores that promise them. */
+/* First come, first served, and fences, on the stores that promise them. */
 #include <string.h>
 
 #include "conformance/suite.h"
@@ -25,7 +25,7 @@ static void strict_order(suite_state *s)
     }
     release(s->a, &first);
     for (int i = 0; i < WAITERS; i++) {
-        /* The first is in already, or first in the queue of those that still have to ask. */
+        /* The next waiter is already granted, or is at the head of the queue until it retries. */
         for (int later = WAITERS - 1; later > i; later--)
             assert_int_equal(attempt(whose[later], &waiting[later], true).place, later - i + !hands_over(s));
         must_grant(whose[i], &waiting[i]);
@@ -108,7 +108,7 @@ static void fences_rise_beyond_the_clients(suite_state *s)
     }
 }
 
-/* A waiter's fence is above the holder's, also when it came first to the store. */
+/* A waiter's fence is higher than that of each earlier holder. */
 static void fence_of_one_that_waited(suite_state *s)
 {
     const char *name = fresh_name();
@@ -130,10 +130,10 @@ static void fence_of_one_that_waited(suite_state *s)
 
 const suite_entry suite_queue[] = {
     {"first come, first served", strict_order, true},
-    {"one in the middle leaves", one_in_the_middle_leaves, true},
-    {"nobody passes the queue", nobody_passes_the_queue, true},
+    {"a waiter may leave the middle of the queue", one_in_the_middle_leaves, true},
+    {"a new claim cannot jump the queue", nobody_passes_the_queue, true},
     {"fences rise with each grant", fences_rise, true},
-    {"fences rise beyond the end of clients", fences_rise_beyond_the_clients, false},
-    {"the fence of one that waited", fence_of_one_that_waited, true},
+    {"fences keep rising after clients close", fences_rise_beyond_the_clients, false},
+    {"fences of waiters rise", fence_of_one_that_waited, true},
     {NULL, NULL, false},
 };

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* Contract 4 and 12, keeping a name after its release, and what a release lets in. */
+/* Releases: contract rules 4 and 12, keeping a name after its release, and admitting the next waiter. */
 #include <string.h>
 
 #include "conformance/suite.h"
@@ -36,7 +36,7 @@ static void queued_claim(suite_state *s)
     assert_holds(s->a, name, 1, 0);
 }
 
-/* The attempt's answer was lost, and with it the mark. */
+/* The attempt's reply was lost, so the claim has no mark. */
 static void claim_in_doubt(suite_state *s)
 {
     hf_claim one = claim_first(s->kind, fresh_name());
@@ -109,7 +109,7 @@ static void kept_for_a_while(suite_state *s)
     must_grant(s->b, &two);
 }
 
-/* It is nobody's life any more: the end of its client changes nothing. */
+/* A kept claim no longer depends on its client, except on a store with HF_CAP_LINGER. */
 static void kept_beyond_its_client(suite_state *s)
 {
     const char *name = fresh_name();
@@ -126,8 +126,8 @@ static void kept_beyond_its_client(suite_state *s)
         assert_int_equal(attempt(s->b, &two, false).answer, HF_REFUSED);
 }
 
-/* Contract 3. A renewal, or an attempt, that was on its way while the release was answered: the id is dead, and the
- * name is free when it was to be. */
+/* Contract rule 3. A renewal or an attempt arrives after the release was answered. The id is dead, and the name
+ * becomes free on time. */
 static void kept_is_not_revived(suite_state *s)
 {
     const char *name = fresh_name();
@@ -165,7 +165,6 @@ static void waiter_cannot_be_kept(suite_state *s)
     assert_holds(s->a, name, 1, 0);
 }
 
-/* Contract 12. */
 static void writer_turns_reader(suite_state *s)
 {
     const char *name = fresh_name();
@@ -177,7 +176,7 @@ static void writer_turns_reader(suite_state *s)
     must_wait(s->b, &next);
     assert_true(release_shared(s->a, &writer).found);
     writer.mode = HF_MODE_SHARED;
-    must_wait(s->b, &next); /* no writer slips in */
+    must_wait(s->b, &next); /* the waiting writer is not admitted */
     assert_true(holds_claim(s->b, &writer, true));
     assert_int_equal(renew(s->a, &writer, LONG_MS), HF_RENEWAL_RENEWED);
     if (has_places(s))
@@ -213,19 +212,19 @@ static void lost_writer_turns_nothing(suite_state *s)
 }
 
 const suite_entry suite_release[] = {
-    {"4: what is granted is released once", granted_once, true},
+    {"4: a grant is released once", granted_once, true},
     {"4: an unknown claim is not found", unknown_claim, true},
     {"4: a queued claim leaves the queue", queued_claim, true},
     {"4: a claim in doubt is released", claim_in_doubt, true},
     {"4: an expired claim counts as not found", expired_counts_as_not_found, true},
-    {"4: a late release leaves the next alone", late_release_leaves_the_next_alone, true},
-    {"a release lets in the next", lets_in_the_next, true},
-    {"keep: the name stays taken, and no longer", kept_for_a_while, true},
-    {"3: keep: a renewal or an attempt that comes late revives nothing", kept_is_not_revived, true},
-    {"keep: beyond the end of its client", kept_beyond_its_client, true},
-    {"keep: not for a waiter", waiter_cannot_be_kept, true},
-    {"12: a writer turns reader, and no writer slips in", writer_turns_reader, false, HF_CAP_RW},
-    {"12: a writer turned reader lets readers in", writer_turned_reader_lets_readers_in, false, HF_CAP_RW},
-    {"12: a lost writer turns nothing", lost_writer_turns_nothing, false, HF_CAP_RW},
+    {"4: a late release leaves the next holder alone", late_release_leaves_the_next_alone, true},
+    {"a release admits the next waiter", lets_in_the_next, true},
+    {"keep: the name stays taken for keep_ms", kept_for_a_while, true},
+    {"3: keep: a late renewal or attempt revives nothing", kept_is_not_revived, true},
+    {"keep: the claim outlives its client", kept_beyond_its_client, true},
+    {"keep: a waiter is not kept", waiter_cannot_be_kept, true},
+    {"12: a downgrade admits no writer", writer_turns_reader, false, HF_CAP_RW},
+    {"12: a downgrade admits readers", writer_turned_reader_lets_readers_in, false, HF_CAP_RW},
+    {"12: an expired writer cannot downgrade", lost_writer_turns_nothing, false, HF_CAP_RW},
     {NULL, NULL, false},
 };

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* Contract 8 and 11 for renewals. */
+/* Renewals: contract rules 8 and 11. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -81,7 +81,7 @@ static void strangers_are_gone(suite_state *s)
     hf_claim    one = claim_first(s->kind, name), stranger = claim_first(s->kind, name);
 
     must_grant(s->a, &one);
-    stranger.mark = one.mark; /* another claim, whatever its mark says */
+    stranger.mark = one.mark; /* the id identifies a claim, not the mark */
     assert_int_equal(renew(s->b, &stranger, LONG_MS), HF_RENEWAL_GONE);
     assert_int_equal(renew(s->b, &stranger, 0), HF_RENEWAL_GONE);
 }
@@ -127,7 +127,7 @@ static void many_at_once(suite_state *s)
     for (size_t i = 0; i < MANY; i++) {
         snprintf(names[i], sizeof names[i], "many:%zu", i);
         claims[i] = claim_first(&kind_mutex, names[i]);
-        claims[i].lease_ms = 600000; /* a slow disk may take minutes for all */
+        claims[i].lease_ms = 600000; /* acquiring all of them may take minutes on a slow disk */
         must_grant(s->a, &claims[i]);
         batch[i] = (hf_renewal){&claims[i], 900000, 77};
     }
@@ -153,13 +153,13 @@ static void empty_batch(suite_state *s)
 const suite_entry suite_renew[] = {
     {"11: a renewal extends", renewal_extends, true},
     {"11: a renewal never shortens", renewal_never_shortens, true},
-    {"a look changes nothing", look_changes_nothing, true},
-    {"11: what is expired is gone, not renewed", expired_is_gone, true},
+    {"a renewal with lease 0 changes nothing", look_changes_nothing, true},
+    {"11: an expired claim is not renewed", expired_is_gone, true},
     {"a renewal needs no mark", without_the_mark, true},
     {"another claim's grant is not renewed", strangers_are_gone, true},
-    {"what is released is gone", released_is_gone, true},
-    {"8: each of a batch has its own answer", each_has_its_own_answer, false},
-    {"a batch of many", many_at_once, false},
-    {"a batch of none", empty_batch, false},
+    {"a released claim is not renewed", released_is_gone, true},
+    {"8: each claim of a batch has its own result", each_has_its_own_answer, false},
+    {"a large batch is renewed", many_at_once, false},
+    {"an empty batch succeeds", empty_batch, false},
     {NULL, NULL, false},
 };

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* Puts the suite together: every test, for every kind that it is about, on one store. */
+/* Builds and runs the suite for one store: each test, once for each kind of lock that it applies to. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -11,7 +11,7 @@
 typedef struct prepared {
     suite_state state;
     suite_test *run;
-    char        name[96];
+    char        name[160];
 } prepared;
 
 static prepared          list[TESTS_MOST];
@@ -57,7 +57,7 @@ static void add(const suite_spec *spec, const suite_entry *entry, const suite_ki
     tests[count++] = (struct CMUnitTest){p->name, run_one, open_parties, close_parties, p};
 }
 
-/* What the store at this URL can do, which may be less than its kind of store can. */
+/* The capabilities of the store at this URL. They may be fewer than those of its scheme. */
 static unsigned caps_of(const suite_spec *spec)
 {
     party   *p = party_open(spec, "probe");

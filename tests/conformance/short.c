@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* Short leases, which a test waits for, on a machine that may be too busy to see anything beside them. */
+/* Short leases whose length adapts to the speed of the machine; see suite.h. */
 #include "base/clock.h"
 #include "conformance/suite.h"
 
@@ -15,7 +15,8 @@ void run_in_time(suite_state *s, suite_test *test)
     test(s);
     for (int times = 1; s->again; times++) {
         if (times == TIMES_MOST)
-            fail_msg("leases of %lld ms end before anything can be seen beside them", (long long)suite_short_ms);
+            fail_msg("the machine is too slow: leases of %lld ms expire before the test can observe them",
+                     (long long)suite_short_ms);
         suite_short_ms *= 2;
         s->again = false;
         test(s);

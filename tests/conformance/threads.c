@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* Verbs from many threads at once, through both parties: nobody is let in beside another, and no request is lost. */
+/* Operations from many threads through both parties: the grants exclude each other, and no request is lost. */
 #include <pthread.h>
 #include <stdatomic.h>
 #include <string.h>
@@ -24,7 +24,7 @@ typedef struct member {
     pthread_t thread;
 } member;
 
-/* The checks of cmocka belong to the main thread, so that faults are counted and looked at in the end. */
+/* cmocka's assertions work only on the main thread, so violations are counted here and checked at the end. */
 static void go_in(crowd *c, int64_t fence)
 {
     int now_inside = atomic_fetch_add(&c->inside, 1) + 1, most = atomic_load(&c->most);

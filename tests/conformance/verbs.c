@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* The verbs as a test wants to say them, and the claims that they are about. */
+/* Claims for tests, and blocking wrappers around the store's operations. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -75,7 +75,7 @@ static void must_succeed(party *p, hf_request *request)
 {
     verb(p, request);
     if (request->status != HF_OK)
-        fail_msg("verb %d failed: %s", request->verb, request->err.text);
+        fail_msg("operation %d failed: %s", request->verb, request->err.text);
 }
 
 hf_verdict attempt(party *p, hf_claim *claim, bool queue)
@@ -183,7 +183,7 @@ bool holds_claim(party *p, const hf_claim *claim, bool held)
     return false;
 }
 
-/* A store whose layout has no room for the whole id shows its beginning. */
+/* A store that cannot keep the whole id lists a prefix of it. */
 bool entry_is(const hf_entry *entry, const hf_claim *claim)
 {
     char   hex[HF_ID_HEX];
