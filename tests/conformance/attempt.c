@@ -56,7 +56,8 @@ static void repeat_renews(suite_state *s)
     hf_claim    one = claim_first(s->kind, name), two = claim_second(s->kind, name);
 
     one.lease_ms = SHORT_MS * 4;
-    must_grant(s->a, &one);
+    if (!grant_short_lease(s, &one, NULL))
+        return;
     one.lease_ms = LONG_MS;
     assert_true(attempt(s->a, &one, true).lease_ms > SHORT_MS * 4);
     sleep_ms(SHORT_MS * 6);
@@ -140,10 +141,11 @@ static void expired_holder_is_removed(suite_state *s)
     int64_t     fence, ends_us = ends_after(SHORT_MS);
 
     one.lease_ms = SHORT_MS;
-    fence = must_grant(s->a, &one);
+    if (!grant_short_lease(s, &one, &fence))
+        return;
     if (!waits_beside(s, ends_us, s->b, &two))
         return;
-    outlive(s, &one);
+    outlive(s, &one, SHORT_MS);
     assert_true(must_grant(s->b, &two) > fence || !(party_caps(s->a) & HF_CAP_FENCE));
     assert_int_equal(renew(s->a, &one, LONG_MS), HF_RENEWAL_GONE);
     assert_false(release(s->a, &one).found);
@@ -162,10 +164,11 @@ static void expired_claim_stands_behind_the_others(suite_state *s)
     if (s->kind->first_mode == HF_MODE_SHARED)
         two.mode = HF_MODE_EXCLUSIVE;
     one.lease_ms = SHORT_MS;
-    fence = must_grant(s->a, &one);
+    if (!grant_short_lease(s, &one, &fence))
+        return;
     if (!waits_beside(s, ends_us, s->b, &two))
         return;
-    outlive(s, &one);
+    outlive(s, &one, SHORT_MS);
     one.lease_ms = LONG_MS;
     must_wait(s->a, &one);
     must_grant(s->b, &two);
@@ -187,7 +190,7 @@ static void unrenewed_waiter_leaves_the_queue(suite_state *s)
     three = claim_new_id(two);
     three.lease_ms = LONG_MS;
     must_wait(s->b, &three);
-    outlive(s, &two);
+    outlive(s, &two, SHORT_MS);
     assert_int_equal(attempt(s->b, &three, true).place, 1);
     assert_holds(s->a, name, 1, 1);
 }

@@ -154,8 +154,9 @@ static void expired_is_not_in_the_way(suite_state *s)
     hf_claim one = claim_first(&kind_mutex, fresh_name()), other = claim_counted(one.name, 3, 1);
 
     one.lease_ms = SHORT_MS;
-    must_grant(s->a, &one);
-    outlive(s, &one);
+    if (!grant_short_lease(s, &one, NULL))
+        return;
+    outlive(s, &one, SHORT_MS);
     must_grant(s->b, &other);
 }
 

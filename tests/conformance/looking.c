@@ -99,8 +99,9 @@ static void expired_is_not_listed(suite_state *s)
     hf_claim one = claim_first(&kind_mutex, fresh_name());
 
     one.lease_ms = SHORT_MS;
-    must_grant(s->a, &one);
-    outlive(s, &one);
+    if (!grant_short_lease(s, &one, NULL))
+        return;
+    outlive(s, &one, SHORT_MS);
     assert_holds(s->b, one.name, 0, 0);
 }
 

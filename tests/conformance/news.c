@@ -200,7 +200,8 @@ static void when_another_clears_the_way(suite_state *s)
     if (!has_news(s) || !(party_caps(s->a) & HF_CAP_FIFO))
         return;
     one.lease_ms = SHORT_MS;
-    must_grant(s->a, &one);
+    if (!grant_short_lease(s, &one, NULL))
+        return;
     if (!waits_beside(s, ends_us, s->b, &two))
         return;
     watch(s->b, &two);
@@ -209,7 +210,7 @@ static void when_another_clears_the_way(suite_state *s)
         unwatch(s->b, &two);
         return;
     }
-    outlive(s, &one);
+    outlive(s, &one, SHORT_MS);
     assert_int_equal(attempt(s->a, &try_it, false).answer, HF_REFUSED);
     assert_true(party_await(s->b, &two, seen, SOON_MS));
     must_grant(s->b, &two);

@@ -116,15 +116,16 @@ bool party_await(party *p, const hf_claim *claim, unsigned seen, int64_t wait_ms
     return there;
 }
 
-static int open_party(party **out, const hf_store_ops *ops, const char *url, const char *note, hf_error *err)
+static int open_party(party **out, const suite_spec *spec, const char *note, hf_error *err)
 {
-    party *p = calloc(1, sizeof *p);
-    int    status;
+    const hf_store_ops *ops = spec->ops;
+    party              *p = calloc(1, sizeof *p);
+    int                 status;
 
     assert_non_null(p);
     pthread_mutex_init(&p->mutex, NULL);
     pthread_cond_init(&p->moved, NULL);
-    status = hf__url_parse(&p->url, url, err);
+    status = hf__url_parse(&p->url, spec->url, err);
     if (status == HF_OK) {
         assert_true(hf__id_random(&p->env.client));
         p->env.core = p;
@@ -134,7 +135,7 @@ static int open_party(party **out, const hf_store_ops *ops, const char *url, con
         p->env.program = "the-program";
         p->env.note = note;
         p->env.pid = getpid();
-        p->env.server_timeout_ms = 2000;
+        p->env.server_timeout_ms = spec->server_timeout_ms != 0 ? spec->server_timeout_ms : 2000;
         p->store = calloc(1, ops->size);
         assert_non_null(p->store);
         p->store->ops = ops;
@@ -165,7 +166,7 @@ party *party_open(const suite_spec *spec, const char *note)
     hf_error err = {0};
     party   *p;
 
-    if (open_party(&p, spec->ops, spec->url, note, &err) != HF_OK)
+    if (open_party(&p, spec, note, &err) != HF_OK)
         fail_msg("cannot open %s: %s", spec->url, err.text);
     return p;
 }
@@ -176,7 +177,7 @@ int party_refused(const hf_store_ops *ops, const char *url, hf_error *err)
     int    status;
 
     memset(err, 0, sizeof *err);
-    status = open_party(&p, ops, url, "", err);
+    status = open_party(&p, &(suite_spec){.ops = ops, .url = url}, "", err);
     if (status == HF_OK)
         ops->close(p->store);
     free_party(p);

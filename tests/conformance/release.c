@@ -52,8 +52,9 @@ static void expired_counts_as_not_found(suite_state *s)
     hf_claim one = claim_first(s->kind, fresh_name());
 
     one.lease_ms = SHORT_MS;
-    must_grant(s->a, &one);
-    outlive(s, &one);
+    if (!grant_short_lease(s, &one, NULL))
+        return;
+    outlive(s, &one, SHORT_MS);
     assert_false(release(s->a, &one).found);
     assert_holds(s->b, one.name, 0, 0);
 }
@@ -65,10 +66,11 @@ static void late_release_leaves_the_next_alone(suite_state *s)
     int64_t     ends_us = ends_after(SHORT_MS);
 
     one.lease_ms = SHORT_MS;
-    must_grant(s->a, &one);
+    if (!grant_short_lease(s, &one, NULL))
+        return;
     if (!waits_beside(s, ends_us, s->b, &two))
         return;
-    outlive(s, &one);
+    outlive(s, &one, SHORT_MS);
     must_grant(s->b, &two);
     assert_false(release(s->a, &one).found);
     assert_int_equal(renew(s->b, &two, LONG_MS), HF_RENEWAL_RENEWED);
@@ -105,7 +107,7 @@ static void kept_for_a_while(suite_state *s)
         return;
     assert_int_equal(v.answer, HF_REFUSED);
     assert_in_range(v.again_ms, 1, SHORT_MS * 4 + 1);
-    sleep_ms(SHORT_MS * 5);
+    outlive(s, &one, SHORT_MS * 4);
     must_grant(s->b, &two);
 }
 
@@ -144,13 +146,13 @@ static void kept_is_not_revived(suite_state *s)
     assert_int_equal(renew(s->a, &one, LONG_MS), HF_RENEWAL_GONE);
     assert_int_equal(renew(s->a, &one, 0), HF_RENEWAL_GONE);
     verb(s->a, &late);
-    assert_false(late.status == HF_OK && late.verdict.answer == HF_GRANTED);
     v = attempt(s->b, &two, true);
     if (too_late(s, ends_us))
         return;
+    assert_false(late.status == HF_OK && late.verdict.answer == HF_GRANTED);
     assert_int_equal(v.answer, HF_REFUSED);
     assert_in_range(v.holder.left_ms, 1, SHORT_MS * 6);
-    sleep_ms(SHORT_MS * 7);
+    outlive(s, &one, SHORT_MS * 6);
     must_grant(s->b, &two);
 }
 
@@ -205,8 +207,9 @@ static void lost_writer_turns_nothing(suite_state *s)
     hf_claim writer = claim_first(&kind_rw, fresh_name());
 
     writer.lease_ms = SHORT_MS;
-    must_grant(s->a, &writer);
-    outlive(s, &writer);
+    if (!grant_short_lease(s, &writer, NULL))
+        return;
+    outlive(s, &writer, SHORT_MS);
     assert_false(release_shared(s->a, &writer).found);
     assert_holds(s->b, writer.name, 0, 0);
 }

@@ -15,7 +15,8 @@ static void renewal_extends(suite_state *s)
     int         answer;
 
     one.lease_ms = SHORT_MS * 4;
-    must_grant(s->a, &one);
+    if (!grant_short_lease(s, &one, NULL))
+        return;
     answer = renew(s->a, &one, LONG_MS);
     if (too_late(s, ends_us))
         return;
@@ -44,12 +45,13 @@ static void look_changes_nothing(suite_state *s)
     int      answer;
 
     one.lease_ms = SHORT_MS * 4;
-    must_grant(s->a, &one);
+    if (!grant_short_lease(s, &one, NULL))
+        return;
     answer = renew(s->a, &one, 0);
     if (too_late(s, ends_us))
         return;
     assert_int_equal(answer, HF_RENEWAL_HELD);
-    sleep_ms(SHORT_MS * 5);
+    outlive(s, &one, SHORT_MS * 4);
     assert_int_equal(renew(s->a, &one, 0), HF_RENEWAL_GONE);
 }
 
@@ -58,8 +60,9 @@ static void expired_is_gone(suite_state *s)
     hf_claim one = claim_first(s->kind, fresh_name());
 
     one.lease_ms = SHORT_MS;
-    must_grant(s->a, &one);
-    outlive(s, &one);
+    if (!grant_short_lease(s, &one, NULL))
+        return;
+    outlive(s, &one, SHORT_MS);
     assert_int_equal(renew(s->a, &one, LONG_MS), HF_RENEWAL_GONE);
     assert_holds(s->b, one.name, 0, 0);
 }
@@ -131,6 +134,7 @@ static void many_at_once(suite_state *s)
         must_grant(s->a, &claims[i]);
         batch[i] = (hf_renewal){&claims[i], 900000, 77};
     }
+    request.deadline_us = hf__after_ms(hf__now_us(), 60000);
     verb(s->a, &request);
     assert_int_equal(request.status, HF_OK);
     for (size_t i = 0; i < MANY; i++) {

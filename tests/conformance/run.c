@@ -86,17 +86,17 @@ static void add_all(const suite_spec *spec, const suite_entry *entries, unsigned
     }
 }
 
-int suite_run(const suite_spec *spec)
+int suite_run(const suite_spec *store)
 {
-    unsigned caps = caps_of(spec);
+    static const suite_entry *const groups[] = {suite_attempt,     suite_release, suite_renew, suite_queue,
+                                                suite_kinds_tests, suite_looking, suite_news,  suite_threads};
+    static suite_spec               spec;
 
-    add_all(spec, suite_attempt, caps);
-    add_all(spec, suite_release, caps);
-    add_all(spec, suite_renew, caps);
-    add_all(spec, suite_queue, caps);
-    add_all(spec, suite_kinds_tests, caps);
-    add_all(spec, suite_looking, caps);
-    add_all(spec, suite_news, caps);
-    add_all(spec, suite_threads, caps);
-    return _cmocka_run_group_tests(spec->store, tests, count, NULL, NULL);
+    spec = *store;
+    if (spec.server_timeout_ms == 0)
+        spec.server_timeout_ms = 10000;
+    unsigned caps = caps_of(&spec);
+    for (size_t i = 0; i < sizeof groups / sizeof groups[0]; i++)
+        add_all(&spec, groups[i], caps);
+    return _cmocka_run_group_tests(spec.store, tests, count, NULL, NULL);
 }

@@ -4,7 +4,7 @@
 #include "conformance/suite.h"
 
 #define USUAL_MS 80
-#define TIMES_MOST 6
+#define TIMES_MOST 7
 
 int64_t suite_short_ms = USUAL_MS;
 
@@ -34,6 +34,21 @@ bool too_late(suite_state *s, int64_t ends_us)
     return s->again;
 }
 
+bool grant_short_lease(suite_state *s, hf_claim *claim, int64_t *fence)
+{
+    hf_request request = {.verb = HF_VERB_ATTEMPT, .claim = claim, .queue = true};
+    int64_t    half_us = ends_after(claim->lease_ms / 2);
+
+    verb(s->a, &request);
+    if (request.status != HF_OK && too_late(s, half_us))
+        return false;
+    assert_int_equal(request.status, HF_OK);
+    assert_int_equal(request.verdict.answer, HF_GRANTED);
+    if (fence != NULL)
+        *fence = request.verdict.fence;
+    return true;
+}
+
 bool waits_beside(suite_state *s, int64_t ends_us, party *p, hf_claim *claim)
 {
     int answer = attempt(p, claim, true).answer;
@@ -44,11 +59,11 @@ bool waits_beside(suite_state *s, int64_t ends_us, party *p, hf_claim *claim)
     return true;
 }
 
-void outlive(suite_state *s, const hf_claim *claim)
+void outlive(suite_state *s, const hf_claim *claim, int64_t lease_ms)
 {
-    int64_t latest_us = hf__after_ms(hf__now_us(), 10000);
+    int64_t latest_us = hf__after_ms(hf__now_us(), lease_ms + 10000);
 
-    sleep_ms(SHORT_MS * 2);
+    sleep_ms(lease_ms + SHORT_MS);
     while (s->spec->clients_end_leases && hf__now_us() < latest_us &&
            (holds_claim(s->b, claim, true) || holds_claim(s->b, claim, false)))
         sleep_ms(10);

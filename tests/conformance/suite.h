@@ -28,6 +28,7 @@ typedef struct suite_spec {
     const hf_store_ops *ops;
     const char         *url;
     bool                clients_end_leases; /* expiry takes a request, which a busy machine may delay */
+    int64_t             server_timeout_ms;  /* 0: 2 s for party_open(), 10 s for suite_run() */
 } suite_spec;
 
 /* ---- parties ---- */
@@ -136,11 +137,15 @@ int64_t ends_after(int64_t lease_ms);
 bool    too_late(suite_state *s, int64_t ends_us);
 void    run_in_time(suite_state *s, suite_test *test);
 
+/* must_grant() through `a` for a short lease; `fence` may be NULL. Returns false if the attempt failed and was
+ * too_late(): Redlock rejects a grant whose votes took about as long as the lease. */
+bool grant_short_lease(suite_state *s, hf_claim *claim, int64_t *fence);
+
 /* must_wait() behind a grant that expires at ends_us. Returns false if too_late(). */
 bool waits_beside(suite_state *s, int64_t ends_us, party *p, hf_claim *claim);
 
 /* Waits until the claim's short lease has expired. */
-void outlive(suite_state *s, const hf_claim *claim);
+void outlive(suite_state *s, const hf_claim *claim, int64_t lease_ms);
 
 typedef struct suite_entry {
     const char *name;

@@ -164,9 +164,16 @@ void list_name(party *p, const char *name, size_t len, listing *l)
 
 void assert_holds(party *p, const char *name, size_t held, size_t waiting)
 {
+    /* On Redlock an operation may complete before a minority of the servers has processed it. */
+    bool    may_lag = strcmp(party_store(p)->ops->scheme, "redlock") == 0;
+    int64_t until_us = hf__after_ms(hf__now_us(), 5000);
     listing l;
 
     list_name(p, name, strlen(name), &l);
+    while (may_lag && (l.held != held || l.count != held + waiting) && hf__now_us() < until_us) {
+        sleep_ms(5);
+        list_name(p, name, strlen(name), &l);
+    }
     assert_int_equal(l.held, held);
     assert_int_equal(l.count - l.held, waiting);
 }
