@@ -14,27 +14,27 @@
 #include "base/url.h"
 #include "conformance/suite.h"
 
-#define NEWS_MOST 64 /* notifications for further names or claims count for all claims */
+#define MAX_COUNTERS 64 /* notifications for further names or claims count for all claims */
 
 struct party {
     hf_store       *store;
     hf_store_env    env;
     hf_url          url;
     pthread_mutex_t mutex; /* protects the members below */
-    pthread_cond_t  moved;
+    pthread_cond_t  posted;
     struct {
         char     name[HF_NAME_MAX + 1];
         unsigned count;
-    } names[NEWS_MOST];
+    } names[MAX_COUNTERS];
     struct {
         hf_id    id;
         unsigned count;
-    } claims[NEWS_MOST];
+    } claims[MAX_COUNTERS];
     size_t   name_count, claim_count;
     unsigned for_all;
 };
 
-static void count_news(void *core, const char *name, size_t len)
+static void count_name_post(void *core, const char *name, size_t len)
 {
     party *p = core;
     size_t i = 0;
@@ -43,18 +43,18 @@ static void count_news(void *core, const char *name, size_t len)
     while (name != NULL && i < p->name_count &&
            (strlen(p->names[i].name) != len || memcmp(p->names[i].name, name, len) != 0))
         i++;
-    if (name == NULL || i == NEWS_MOST) {
+    if (name == NULL || i == MAX_COUNTERS) {
         p->for_all++;
     } else {
         if (i == p->name_count)
             memcpy(p->names[p->name_count++].name, name, len);
         p->names[i].count++;
     }
-    pthread_cond_broadcast(&p->moved);
+    pthread_cond_broadcast(&p->posted);
     pthread_mutex_unlock(&p->mutex);
 }
 
-static void count_claim_news(void *core, const hf_id *claim)
+static void count_claim_post(void *core, const hf_id *claim)
 {
     party *p = core;
     size_t i = 0;
@@ -62,18 +62,18 @@ static void count_claim_news(void *core, const hf_id *claim)
     pthread_mutex_lock(&p->mutex);
     while (i < p->claim_count && !hf__id_equal(&p->claims[i].id, claim))
         i++;
-    if (i == NEWS_MOST) {
+    if (i == MAX_COUNTERS) {
         p->for_all++;
     } else {
         if (i == p->claim_count)
             p->claims[p->claim_count++].id = *claim;
         p->claims[i].count++;
     }
-    pthread_cond_broadcast(&p->moved);
+    pthread_cond_broadcast(&p->posted);
     pthread_mutex_unlock(&p->mutex);
 }
 
-static unsigned news_of(const party *p, const hf_claim *claim)
+static unsigned notifications_for(const party *p, const hf_claim *claim)
 {
     unsigned count = p->for_all;
 
@@ -91,7 +91,7 @@ static unsigned news_of(const party *p, const hf_claim *claim)
 unsigned party_news(party *p, const hf_claim *claim)
 {
     pthread_mutex_lock(&p->mutex);
-    unsigned count = news_of(p, claim);
+    unsigned count = notifications_for(p, claim);
     pthread_mutex_unlock(&p->mutex);
     return count;
 }
@@ -99,7 +99,7 @@ unsigned party_news(party *p, const hf_claim *claim)
 bool party_await(party *p, const hf_claim *claim, unsigned seen, int64_t wait_ms)
 {
     struct timespec until;
-    bool            there;
+    bool            notified;
 
     clock_gettime(CLOCK_REALTIME, &until);
     until.tv_sec += (time_t)(wait_ms / 1000);
@@ -109,11 +109,11 @@ bool party_await(party *p, const hf_claim *claim, unsigned seen, int64_t wait_ms
         until.tv_nsec -= 1000000000;
     }
     pthread_mutex_lock(&p->mutex);
-    while (news_of(p, claim) == seen && pthread_cond_timedwait(&p->moved, &p->mutex, &until) != ETIMEDOUT)
+    while (notifications_for(p, claim) == seen && pthread_cond_timedwait(&p->posted, &p->mutex, &until) != ETIMEDOUT)
         continue;
-    there = news_of(p, claim) != seen;
+    notified = notifications_for(p, claim) != seen;
     pthread_mutex_unlock(&p->mutex);
-    return there;
+    return notified;
 }
 
 static int open_party(party **out, const suite_spec *spec, const char *note, hf_error *err)
@@ -124,13 +124,13 @@ static int open_party(party **out, const suite_spec *spec, const char *note, hf_
 
     assert_non_null(p);
     pthread_mutex_init(&p->mutex, NULL);
-    pthread_cond_init(&p->moved, NULL);
+    pthread_cond_init(&p->posted, NULL);
     status = hf__url_parse(&p->url, spec->url, err);
     if (status == HF_OK) {
         assert_true(hf__id_random(&p->env.client));
         p->env.core = p;
-        p->env.post = count_news;
-        p->env.post_claim = count_claim_news;
+        p->env.post = count_name_post;
+        p->env.post_claim = count_claim_post;
         p->env.host = "the-host";
         p->env.program = "the-program";
         p->env.note = note;
@@ -150,7 +150,7 @@ static int open_party(party **out, const suite_spec *spec, const char *note, hf_
 static void free_party(party *p)
 {
     hf__url_finish(&p->url);
-    pthread_cond_destroy(&p->moved);
+    pthread_cond_destroy(&p->posted);
     pthread_mutex_destroy(&p->mutex);
     free(p->store);
     free(p);

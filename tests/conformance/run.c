@@ -88,8 +88,8 @@ static void add_all(const suite_spec *spec, const suite_entry *entries, unsigned
 
 int suite_run(const suite_spec *store)
 {
-    static const suite_entry *const groups[] = {suite_attempt,     suite_release, suite_renew, suite_queue,
-                                                suite_kinds_tests, suite_looking, suite_news,  suite_threads};
+    static const suite_entry *const groups[] = {suite_attempt,     suite_release, suite_renew,         suite_queue,
+                                                suite_kinds_tests, suite_looking, suite_notifications, suite_threads};
     static suite_spec               spec;
 
     spec = *store;

@@ -155,7 +155,7 @@ typedef struct suite_entry {
 } suite_entry;
 
 extern const suite_entry suite_attempt[], suite_release[], suite_renew[], suite_queue[], suite_kinds_tests[],
-    suite_looking[], suite_news[], suite_threads[];
+    suite_looking[], suite_notifications[], suite_threads[];
 
 /* Runs all tests that the store supports. Returns the exit code for main(). */
 int suite_run(const suite_spec *spec);

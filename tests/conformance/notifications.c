@@ -11,7 +11,7 @@
 #define SETTLE_MS 60
 #define SOON_MS 10000 /* ten times what any store needs */
 
-static bool has_news(const suite_state *s)
+static bool has_notifications(const suite_state *s)
 {
     return s->spec->ops->watch != NULL;
 }
@@ -33,13 +33,13 @@ static unsigned settle(party *p, hf_claim *claim)
 }
 
 /* `a` holds the name while `b` waits and watches. `change` must admit `b`. */
-static void expect_news(suite_state *s, hf_verdict (*change)(party *, hf_claim *))
+static void expect_notification(suite_state *s, hf_verdict (*change)(party *, hf_claim *))
 {
     const char *name = fresh_name();
     hf_claim    one = claim_first(s->kind, name), two = claim_second(s->kind, name);
     unsigned    seen;
 
-    if (!has_news(s))
+    if (!has_notifications(s))
         return;
     must_grant(s->a, &one);
     seen = settle(s->b, &two);
@@ -49,9 +49,9 @@ static void expect_news(suite_state *s, hf_verdict (*change)(party *, hf_claim *
     unwatch(s->b, &two);
 }
 
-static void of_a_release(suite_state *s)
+static void release_notifies(suite_state *s)
 {
-    expect_news(s, release);
+    expect_notification(s, release);
 }
 
 static hf_verdict break_all(party *p, hf_claim *claim)
@@ -60,18 +60,18 @@ static hf_verdict break_all(party *p, hf_claim *claim)
     return (hf_verdict){0};
 }
 
-static void of_a_break(suite_state *s)
+static void break_notifies(suite_state *s)
 {
-    expect_news(s, break_all);
+    expect_notification(s, break_all);
 }
 
-static void of_a_change_before_the_watch(suite_state *s)
+static void change_before_watch_notifies(suite_state *s)
 {
     const char *name = fresh_name();
     hf_claim    one = claim_first(s->kind, name), two = claim_second(s->kind, name);
     unsigned    seen;
 
-    if (!has_news(s))
+    if (!has_notifications(s))
         return;
     must_grant(s->a, &one);
     seen = party_news(s->b, &two);
@@ -84,14 +84,14 @@ static void of_a_change_before_the_watch(suite_state *s)
 
 /* Between the change and the watch, the client subscribes for another waiter. The subscription is active at the
  * watch, but it has missed the change. */
-static void of_a_change_before_the_client_heard(suite_state *s)
+static void change_before_subscription_notifies(suite_state *s)
 {
     char        name[32];
     hf_claim    one, two, other, another;
     unsigned    seen;
     const char *elsewhere;
 
-    if (!has_news(s))
+    if (!has_notifications(s))
         return;
     snprintf(name, sizeof name, "%s", fresh_name());
     one = claim_first(s->kind, name);
@@ -112,13 +112,13 @@ static void of_a_change_before_the_client_heard(suite_state *s)
     unwatch(s->b, &another);
 }
 
-static void within_one_client(suite_state *s)
+static void release_notifies_same_client(suite_state *s)
 {
     const char *name = fresh_name();
     hf_claim    one = claim_first(s->kind, name), two = claim_second(s->kind, name);
     unsigned    seen;
 
-    if (!has_news(s))
+    if (!has_notifications(s))
         return;
     must_grant(s->a, &one);
     seen = settle(s->a, &two);
@@ -128,13 +128,13 @@ static void within_one_client(suite_state *s)
     unwatch(s->a, &two);
 }
 
-static void of_a_turn_to_reader(suite_state *s)
+static void downgrade_notifies(suite_state *s)
 {
     const char *name = fresh_name();
     hf_claim    writer = claim_first(&kind_rw, name), reader = claim_first(&kind_rw, name);
     unsigned    seen;
 
-    if (!has_news(s))
+    if (!has_notifications(s))
         return;
     reader.mode = HF_MODE_SHARED;
     must_grant(s->a, &writer);
@@ -146,14 +146,14 @@ static void of_a_turn_to_reader(suite_state *s)
 }
 
 /* Keeping the name shortens the holder's lease, so the waiter's retry interval is out of date. */
-static void of_a_kept_name(suite_state *s)
+static void keep_notifies(suite_state *s)
 {
     const char *name = fresh_name();
     hf_claim    one = claim_first(&kind_mutex, name), two = claim_second(&kind_mutex, name);
     int64_t     ends_us, again_ms;
     unsigned    seen;
 
-    if (!has_news(s) || !(party_caps(s->a) & HF_CAP_KEEP))
+    if (!has_notifications(s) || !(party_caps(s->a) & HF_CAP_KEEP))
         return;
     must_grant(s->a, &one);
     seen = settle(s->b, &two);
@@ -167,14 +167,14 @@ static void of_a_kept_name(suite_state *s)
 }
 
 /* The first waiter gives up. The second is now next, and must be notified of the holder's release. */
-static void after_the_one_before_gave_up(suite_state *s)
+static void second_waiter_is_notified(suite_state *s)
 {
     const char *name = fresh_name();
     party      *c = party_open(s->spec, "third");
     hf_claim    one = claim_first(s->kind, name), two = claim_second(s->kind, name), three = claim_new_id(two);
     unsigned    seen;
 
-    if (has_news(s)) {
+    if (has_notifications(s)) {
         must_grant(s->a, &one);
         must_wait(s->b, &two);
         must_wait(c, &three);
@@ -190,14 +190,14 @@ static void after_the_one_before_gave_up(suite_state *s)
 }
 
 /* Another client's attempt removes an expired holder. The waiter that this admits must be notified. */
-static void when_another_clears_the_way(suite_state *s)
+static void removal_of_expired_holder_notifies(suite_state *s)
 {
     const char *name = fresh_name();
-    hf_claim    one = claim_first(&kind_mutex, name), two = claim_second(&kind_mutex, name), try_it = claim_new_id(two);
-    int64_t     ends_us = ends_after(SHORT_MS);
-    unsigned    seen;
+    hf_claim one = claim_first(&kind_mutex, name), two = claim_second(&kind_mutex, name), newcomer = claim_new_id(two);
+    int64_t  ends_us = ends_after(SHORT_MS);
+    unsigned seen;
 
-    if (!has_news(s) || !(party_caps(s->a) & HF_CAP_FIFO))
+    if (!has_notifications(s) || !(party_caps(s->a) & HF_CAP_FIFO))
         return;
     one.lease_ms = SHORT_MS;
     if (!grant_short_lease(s, &one, NULL))
@@ -211,7 +211,7 @@ static void when_another_clears_the_way(suite_state *s)
         return;
     }
     outlive(s, &one, SHORT_MS);
-    assert_int_equal(attempt(s->a, &try_it, false).answer, HF_REFUSED);
+    assert_int_equal(attempt(s->a, &newcomer, false).answer, HF_REFUSED);
     assert_true(party_await(s->b, &two, seen, SOON_MS));
     must_grant(s->b, &two);
     unwatch(s->b, &two);
@@ -221,7 +221,7 @@ static void unwatched_is_allowed(suite_state *s)
 {
     hf_claim one = claim_first(&kind_mutex, fresh_name());
 
-    if (!has_news(s))
+    if (!has_notifications(s))
         return;
     unwatch(s->a, &one);
     must_grant(s->a, &one);
@@ -235,25 +235,25 @@ static void close_while_watching(suite_state *s)
     party      *c = party_open(s->spec, "third");
     hf_claim    one = claim_first(&kind_mutex, name), two = claim_second(&kind_mutex, name);
 
-    if (has_news(s)) {
+    if (has_notifications(s)) {
         must_grant(s->a, &one);
         must_wait(c, &two);
         watch(c, &two);
     }
     party_close(c);
-    assert_true(release(s->a, &one).found || !has_news(s));
+    assert_true(release(s->a, &one).found || !has_notifications(s));
 }
 
-const suite_entry suite_news[] = {
-    {"6: a release notifies", of_a_release, true},
-    {"6: a break notifies", of_a_break, true},
-    {"6: a change before the watch notifies", of_a_change_before_the_watch, true},
-    {"6: a change before the subscription notifies", of_a_change_before_the_client_heard, true},
-    {"6: a release notifies the same client", within_one_client, true},
-    {"6: a downgrade notifies", of_a_turn_to_reader, false, HF_CAP_RW},
-    {"6: keeping a name notifies", of_a_kept_name, false},
-    {"6: a release notifies after the first waiter left", after_the_one_before_gave_up, true},
-    {"6: removing an expired holder notifies", when_another_clears_the_way, false},
+const suite_entry suite_notifications[] = {
+    {"6: a release notifies", release_notifies, true},
+    {"6: a break notifies", break_notifies, true},
+    {"6: a change before the watch notifies", change_before_watch_notifies, true},
+    {"6: a change before the subscription notifies", change_before_subscription_notifies, true},
+    {"6: a release notifies the same client", release_notifies_same_client, true},
+    {"6: a downgrade notifies", downgrade_notifies, false, HF_CAP_RW},
+    {"6: keeping a name notifies", keep_notifies, false},
+    {"6: a release notifies after the first waiter left", second_waiter_is_notified, true},
+    {"6: removing an expired holder notifies", removal_of_expired_holder_notifies, false},
     {"unwatch accepts an unwatched claim", unwatched_is_allowed, false},
     {"close works while a claim is watched", close_while_watching, false},
     {NULL, NULL, false},
