@@ -34,7 +34,7 @@ static void repeat_finds_the_grant(suite_state *s)
     assert_holds(s->b, one.name, 1, 0);
 }
 
-static void repeat_finds_the_place(suite_state *s)
+static void repeat_finds_the_queue_entry(suite_state *s)
 {
     const char *name = fresh_name();
     hf_claim    one = claim_first(s->kind, name), two = claim_second(s->kind, name);
@@ -42,7 +42,7 @@ static void repeat_finds_the_place(suite_state *s)
     must_grant(s->a, &one);
     must_wait(s->b, &two);
     two.mark = 0;
-    if (!has_places(s)) {
+    if (!has_queue_entries(s)) {
         must_wait(s->b, &two);
         return;
     }
@@ -106,7 +106,7 @@ static void note_of_the_client(suite_state *s)
     assert_string_equal(attempt(s->b, &two, false).holder.note, "the-note-of-a");
 }
 
-static void without_a_place_nothing_stays(suite_state *s)
+static void unqueued_attempt_leaves_nothing(suite_state *s)
 {
     const char *name = fresh_name();
     hf_claim    one = claim_first(s->kind, name), two = claim_second(s->kind, name);
@@ -120,7 +120,7 @@ static void without_a_place_nothing_stays(suite_state *s)
     assert_holds(s->a, name, 1, 0);
 }
 
-static void time_to_ask_again(suite_state *s)
+static void retry_interval_is_bounded(suite_state *s)
 {
     const char *name = fresh_name();
     hf_claim    one = claim_first(s->kind, name), two = claim_second(s->kind, name), three;
@@ -130,7 +130,7 @@ static void time_to_ask_again(suite_state *s)
     assert_in_range(attempt(s->b, &two, false).again_ms, 1, 9001); /* the holder's lease */
     three = claim_new_id(two);
     three.lease_ms = 6000;
-    if (has_places(s))
+    if (has_queue_entries(s))
         assert_in_range(attempt(s->b, &three, true).again_ms, 1, 2000); /* a third of the waiter's lease */
 }
 
@@ -143,9 +143,9 @@ static void expired_holder_is_removed(suite_state *s)
     one.lease_ms = SHORT_MS;
     if (!grant_short_lease(s, &one, &fence))
         return;
-    if (!waits_beside(s, ends_us, s->b, &two))
+    if (!waits_behind_short_lease(s, ends_us, s->b, &two))
         return;
-    outlive(s, &one, SHORT_MS);
+    wait_for_expiry(s, &one, SHORT_MS);
     assert_true(must_grant(s->b, &two) > fence || !(party_caps(s->a) & HF_CAP_FENCE));
     assert_int_equal(renew(s->a, &one, LONG_MS), HF_RENEWAL_GONE);
     assert_false(release(s->a, &one).found);
@@ -153,22 +153,22 @@ static void expired_holder_is_removed(suite_state *s)
     assert_true(holds_claim(s->a, &two, true));
 }
 
-static void expired_claim_stands_behind_the_others(suite_state *s)
+static void expired_claim_queues_last(suite_state *s)
 {
     const char *name = fresh_name();
     hf_claim    one = claim_first(s->kind, name), two = claim_first(s->kind, name);
     int64_t     fence, ends_us = ends_after(SHORT_MS);
 
-    if (!has_places(s))
+    if (!has_queue_entries(s))
         return;
     if (s->kind->first_mode == HF_MODE_SHARED)
         two.mode = HF_MODE_EXCLUSIVE;
     one.lease_ms = SHORT_MS;
     if (!grant_short_lease(s, &one, &fence))
         return;
-    if (!waits_beside(s, ends_us, s->b, &two))
+    if (!waits_behind_short_lease(s, ends_us, s->b, &two))
         return;
-    outlive(s, &one, SHORT_MS);
+    wait_for_expiry(s, &one, SHORT_MS);
     one.lease_ms = LONG_MS;
     must_wait(s->a, &one);
     must_grant(s->b, &two);
@@ -182,7 +182,7 @@ static void unrenewed_waiter_leaves_the_queue(suite_state *s)
     const char *name = fresh_name();
     hf_claim    one = claim_first(s->kind, name), two = claim_second(s->kind, name), three;
 
-    if (!has_places(s))
+    if (!has_queue_entries(s))
         return;
     must_grant(s->a, &one);
     two.lease_ms = SHORT_MS;
@@ -190,12 +190,12 @@ static void unrenewed_waiter_leaves_the_queue(suite_state *s)
     three = claim_new_id(two);
     three.lease_ms = LONG_MS;
     must_wait(s->b, &three);
-    outlive(s, &two, SHORT_MS);
+    wait_for_expiry(s, &two, SHORT_MS);
     assert_int_equal(attempt(s->b, &three, true).place, 1);
     assert_holds(s->a, name, 1, 1);
 }
 
-static void past_deadline_answers_at_once(suite_state *s)
+static void past_deadline_completes_at_once(suite_state *s)
 {
     hf_claim   one = claim_first(&kind_mutex, fresh_name());
     hf_request request = {.verb = HF_VERB_ATTEMPT, .claim = &one, .queue = true, .deadline_us = hf__now_us() - 1};
@@ -212,16 +212,16 @@ static void past_deadline_answers_at_once(suite_state *s)
 const suite_entry suite_attempt[] = {
     {"an idle name is granted", idle_name_is_granted, true},
     {"1: a repeated attempt finds its grant", repeat_finds_the_grant, true},
-    {"1: a repeated attempt finds its queue entry", repeat_finds_the_place, true},
+    {"1: a repeated attempt finds its queue entry", repeat_finds_the_queue_entry, true},
     {"1: a repeated attempt renews", repeat_renews, true},
     {"1, 11: a repeated attempt neither shortens nor overstates", repeat_never_shortens_or_overstates, true},
     {"a refusal names the holder", refusal_names_the_holder, true},
     {"a claim without a note gets its client's note", note_of_the_client, false},
-    {"an attempt that does not queue leaves no entry", without_a_place_nothing_stays, true},
-    {"5: the retry interval is bounded", time_to_ask_again, true},
+    {"an attempt that does not queue leaves no entry", unqueued_attempt_leaves_nothing, true},
+    {"5: the retry interval is bounded", retry_interval_is_bounded, true},
     {"11: an expired holder is removed before the next grant", expired_holder_is_removed, true},
-    {"11: an expired claim queues behind the waiters", expired_claim_stands_behind_the_others, true},
+    {"11: an expired claim queues behind the waiters", expired_claim_queues_last, true},
     {"5: a waiter that stops retrying leaves the queue", unrenewed_waiter_leaves_the_queue, true},
-    {"a request past its deadline is completed", past_deadline_answers_at_once, false},
+    {"a request past its deadline is completed", past_deadline_completes_at_once, false},
     {NULL, NULL, false},
 };

@@ -149,14 +149,14 @@ static void waiters_count_as_use(suite_state *s)
     must_grant(s->a, &two);
 }
 
-static void expired_is_not_in_the_way(suite_state *s)
+static void expired_claim_causes_no_conflict(suite_state *s)
 {
     hf_claim one = claim_first(&kind_mutex, fresh_name()), other = claim_counted(one.name, 3, 1);
 
     one.lease_ms = SHORT_MS;
     if (!grant_short_lease(s, &one, NULL))
         return;
-    outlive(s, &one, SHORT_MS);
+    wait_for_expiry(s, &one, SHORT_MS);
     must_grant(s->b, &other);
 }
 
@@ -169,6 +169,6 @@ const suite_entry suite_kinds_tests[] = {
     {"13: conflict of kinds", conflict_of_kinds, false, HF_CAP_RW | HF_CAP_SEMAPHORE},
     {"13: conflict of limits", conflict_of_limits, false, HF_CAP_SEMAPHORE},
     {"13: waiters count as use", waiters_count_as_use, false, HF_CAP_FAIR | HF_CAP_SEMAPHORE},
-    {"13: an expired claim causes no conflict", expired_is_not_in_the_way, false, HF_CAP_SEMAPHORE},
+    {"13: an expired claim causes no conflict", expired_claim_causes_no_conflict, false, HF_CAP_SEMAPHORE},
     {NULL, NULL, false},
 };

@@ -202,7 +202,7 @@ static void removal_of_expired_holder_notifies(suite_state *s)
     one.lease_ms = SHORT_MS;
     if (!grant_short_lease(s, &one, NULL))
         return;
-    if (!waits_beside(s, ends_us, s->b, &two))
+    if (!waits_behind_short_lease(s, ends_us, s->b, &two))
         return;
     watch(s->b, &two);
     seen = party_news(s->b, &two);
@@ -210,7 +210,7 @@ static void removal_of_expired_holder_notifies(suite_state *s)
         unwatch(s->b, &two);
         return;
     }
-    outlive(s, &one, SHORT_MS);
+    wait_for_expiry(s, &one, SHORT_MS);
     assert_int_equal(attempt(s->a, &newcomer, false).answer, HF_REFUSED);
     assert_true(party_await(s->b, &two, seen, SOON_MS));
     must_grant(s->b, &two);

@@ -10,16 +10,16 @@ static void strict_order(suite_state *s)
 {
     const char *name = fresh_name();
     hf_claim    first = claim_first(s->kind, name), waiting[WAITERS];
-    party      *whose[WAITERS];
+    party      *party_of[WAITERS];
 
-    if (!has_places(s))
+    if (!has_queue_entries(s))
         return;
     must_grant(s->a, &first);
     for (int i = 0; i < WAITERS; i++) {
-        whose[i] = i % 2 == 0 ? s->b : s->a;
+        party_of[i] = i % 2 == 0 ? s->b : s->a;
         waiting[i] = claim_second(s->kind, name);
         waiting[i].mode = s->kind->first_mode == HF_MODE_SHARED ? HF_MODE_EXCLUSIVE : s->kind->first_mode;
-        hf_verdict v = attempt(whose[i], &waiting[i], true);
+        hf_verdict v = attempt(party_of[i], &waiting[i], true);
         assert_int_equal(v.answer, HF_REFUSED);
         assert_int_equal(v.place, i + 1);
     }
@@ -27,14 +27,14 @@ static void strict_order(suite_state *s)
     for (int i = 0; i < WAITERS; i++) {
         /* The next waiter is already granted, or is at the head of the queue until it retries. */
         for (int later = WAITERS - 1; later > i; later--)
-            assert_int_equal(attempt(whose[later], &waiting[later], true).place, later - i + !hands_over(s));
-        must_grant(whose[i], &waiting[i]);
+            assert_int_equal(attempt(party_of[later], &waiting[later], true).place, later - i + !hands_over(s));
+        must_grant(party_of[i], &waiting[i]);
         assert_holds(s->a, name, 1, (size_t)(WAITERS - 1 - i));
-        release(whose[i], &waiting[i]);
+        release(party_of[i], &waiting[i]);
     }
 }
 
-static void one_in_the_middle_leaves(suite_state *s)
+static void middle_waiter_leaves(suite_state *s)
 {
     const char *name = fresh_name();
     hf_claim    first = claim_first(s->kind, name), two = claim_second(s->kind, name), three, four;
@@ -46,7 +46,7 @@ static void one_in_the_middle_leaves(suite_state *s)
     must_wait(s->b, &three);
     must_wait(s->a, &four);
     release(s->b, &three);
-    if (has_places(s))
+    if (has_queue_entries(s))
         assert_int_equal(attempt(s->a, &four, true).place, 2);
     release(s->a, &first);
     must_grant(s->a, &two);
@@ -54,12 +54,12 @@ static void one_in_the_middle_leaves(suite_state *s)
     must_grant(s->a, &four);
 }
 
-static void nobody_passes_the_queue(suite_state *s)
+static void new_claim_cannot_jump_queue(suite_state *s)
 {
     const char *name = fresh_name();
     hf_claim    one = claim_first(s->kind, name), two = claim_second(s->kind, name), three;
 
-    if (!has_places(s))
+    if (!has_queue_entries(s))
         return;
     three = claim_first(s->kind, name);
     three.mode = s->kind->kind == HF_KIND_RW ? HF_MODE_EXCLUSIVE : s->kind->first_mode;
@@ -109,7 +109,7 @@ static void fences_rise_beyond_the_clients(suite_state *s)
 }
 
 /* A waiter's fence is higher than that of each earlier holder. */
-static void fence_of_one_that_waited(suite_state *s)
+static void fences_of_waiters_rise(suite_state *s)
 {
     const char *name = fresh_name();
     hf_claim    one = claim_first(s->kind, name), two = claim_second(s->kind, name), three;
@@ -130,10 +130,10 @@ static void fence_of_one_that_waited(suite_state *s)
 
 const suite_entry suite_queue[] = {
     {"first come, first served", strict_order, true},
-    {"a waiter may leave the middle of the queue", one_in_the_middle_leaves, true},
-    {"a new claim cannot jump the queue", nobody_passes_the_queue, true},
+    {"a waiter may leave the middle of the queue", middle_waiter_leaves, true},
+    {"a new claim cannot jump the queue", new_claim_cannot_jump_queue, true},
     {"fences rise with each grant", fences_rise, true},
     {"fences keep rising after clients close", fences_rise_beyond_the_clients, false},
-    {"fences of waiters rise", fence_of_one_that_waited, true},
+    {"fences of waiters rise", fences_of_waiters_rise, true},
     {NULL, NULL, false},
 };

@@ -17,11 +17,11 @@ static void granted_once(suite_state *s)
 static void unknown_claim(suite_state *s)
 {
     const char *name = fresh_name();
-    hf_claim    one = claim_first(s->kind, name), stranger = claim_first(s->kind, name);
+    hf_claim    one = claim_first(s->kind, name), unknown = claim_first(s->kind, name);
 
-    assert_false(release(s->a, &stranger).found);
+    assert_false(release(s->a, &unknown).found);
     must_grant(s->a, &one);
-    assert_false(release(s->b, &stranger).found);
+    assert_false(release(s->b, &unknown).found);
     assert_true(holds_claim(s->b, &one, true));
 }
 
@@ -32,7 +32,7 @@ static void queued_claim(suite_state *s)
 
     must_grant(s->a, &one);
     must_wait(s->b, &two);
-    assert_true(release(s->b, &two).found || !has_places(s));
+    assert_true(release(s->b, &two).found || !has_queue_entries(s));
     assert_holds(s->a, name, 1, 0);
 }
 
@@ -54,7 +54,7 @@ static void expired_counts_as_not_found(suite_state *s)
     one.lease_ms = SHORT_MS;
     if (!grant_short_lease(s, &one, NULL))
         return;
-    outlive(s, &one, SHORT_MS);
+    wait_for_expiry(s, &one, SHORT_MS);
     assert_false(release(s->a, &one).found);
     assert_holds(s->b, one.name, 0, 0);
 }
@@ -68,15 +68,15 @@ static void late_release_leaves_the_next_alone(suite_state *s)
     one.lease_ms = SHORT_MS;
     if (!grant_short_lease(s, &one, NULL))
         return;
-    if (!waits_beside(s, ends_us, s->b, &two))
+    if (!waits_behind_short_lease(s, ends_us, s->b, &two))
         return;
-    outlive(s, &one, SHORT_MS);
+    wait_for_expiry(s, &one, SHORT_MS);
     must_grant(s->b, &two);
     assert_false(release(s->a, &one).found);
     assert_int_equal(renew(s->b, &two, LONG_MS), HF_RENEWAL_RENEWED);
 }
 
-static void lets_in_the_next(suite_state *s)
+static void release_admits_next_waiter(suite_state *s)
 {
     const char *name = fresh_name();
     hf_claim    one = claim_first(s->kind, name), two = claim_second(s->kind, name);
@@ -107,7 +107,7 @@ static void kept_for_a_while(suite_state *s)
         return;
     assert_int_equal(v.answer, HF_REFUSED);
     assert_in_range(v.again_ms, 1, SHORT_MS * 4 + 1);
-    outlive(s, &one, SHORT_MS * 4);
+    wait_for_expiry(s, &one, SHORT_MS * 4);
     must_grant(s->b, &two);
 }
 
@@ -152,7 +152,7 @@ static void kept_is_not_revived(suite_state *s)
     assert_false(late.status == HF_OK && late.verdict.answer == HF_GRANTED);
     assert_int_equal(v.answer, HF_REFUSED);
     assert_in_range(v.holder.left_ms, 1, SHORT_MS * 6);
-    outlive(s, &one, SHORT_MS * 6);
+    wait_for_expiry(s, &one, SHORT_MS * 6);
     must_grant(s->b, &two);
 }
 
@@ -167,7 +167,7 @@ static void waiter_cannot_be_kept(suite_state *s)
     assert_holds(s->a, name, 1, 0);
 }
 
-static void writer_turns_reader(suite_state *s)
+static void downgrade_admits_no_writer(suite_state *s)
 {
     const char *name = fresh_name();
     hf_claim    writer = claim_first(&kind_rw, name), next = claim_first(&kind_rw, name), reader = writer;
@@ -181,13 +181,13 @@ static void writer_turns_reader(suite_state *s)
     must_wait(s->b, &next); /* the waiting writer is not admitted */
     assert_true(holds_claim(s->b, &writer, true));
     assert_int_equal(renew(s->a, &writer, LONG_MS), HF_RENEWAL_RENEWED);
-    if (has_places(s))
+    if (has_queue_entries(s))
         must_wait(s->b, &reader); /* behind the writer that waits */
     assert_true(release(s->a, &writer).found);
     must_grant(s->b, &next);
 }
 
-static void writer_turned_reader_lets_readers_in(suite_state *s)
+static void downgrade_admits_readers(suite_state *s)
 {
     const char *name = fresh_name();
     hf_claim    writer = claim_first(&kind_rw, name), reader = claim_first(&kind_rw, name), more;
@@ -202,14 +202,14 @@ static void writer_turned_reader_lets_readers_in(suite_state *s)
     assert_holds(s->a, name, 3, 0);
 }
 
-static void lost_writer_turns_nothing(suite_state *s)
+static void expired_writer_cannot_downgrade(suite_state *s)
 {
     hf_claim writer = claim_first(&kind_rw, fresh_name());
 
     writer.lease_ms = SHORT_MS;
     if (!grant_short_lease(s, &writer, NULL))
         return;
-    outlive(s, &writer, SHORT_MS);
+    wait_for_expiry(s, &writer, SHORT_MS);
     assert_false(release_shared(s->a, &writer).found);
     assert_holds(s->b, writer.name, 0, 0);
 }
@@ -221,13 +221,13 @@ const suite_entry suite_release[] = {
     {"4: a claim in doubt is released", claim_in_doubt, true},
     {"4: an expired claim counts as not found", expired_counts_as_not_found, true},
     {"4: a late release leaves the next holder alone", late_release_leaves_the_next_alone, true},
-    {"a release admits the next waiter", lets_in_the_next, true},
+    {"a release admits the next waiter", release_admits_next_waiter, true},
     {"keep: the name stays taken for keep_ms", kept_for_a_while, true},
     {"3: keep: a late renewal or attempt revives nothing", kept_is_not_revived, true},
     {"keep: the claim outlives its client", kept_beyond_its_client, true},
     {"keep: a waiter is not kept", waiter_cannot_be_kept, true},
-    {"12: a downgrade admits no writer", writer_turns_reader, false, HF_CAP_RW},
-    {"12: a downgrade admits readers", writer_turned_reader_lets_readers_in, false, HF_CAP_RW},
-    {"12: an expired writer cannot downgrade", lost_writer_turns_nothing, false, HF_CAP_RW},
+    {"12: a downgrade admits no writer", downgrade_admits_no_writer, false, HF_CAP_RW},
+    {"12: a downgrade admits readers", downgrade_admits_readers, false, HF_CAP_RW},
+    {"12: an expired writer cannot downgrade", expired_writer_cannot_downgrade, false, HF_CAP_RW},
     {NULL, NULL, false},
 };

@@ -38,7 +38,7 @@ static void renewal_never_shortens(suite_state *s)
     assert_int_equal(renew(s->a, &one, 0), HF_RENEWAL_HELD);
 }
 
-static void look_changes_nothing(suite_state *s)
+static void zero_lease_changes_nothing(suite_state *s)
 {
     hf_claim one = claim_first(s->kind, fresh_name());
     int64_t  ends_us = ends_after(SHORT_MS * 4);
@@ -51,7 +51,7 @@ static void look_changes_nothing(suite_state *s)
     if (too_late(s, ends_us))
         return;
     assert_int_equal(answer, HF_RENEWAL_HELD);
-    outlive(s, &one, SHORT_MS * 4);
+    wait_for_expiry(s, &one, SHORT_MS * 4);
     assert_int_equal(renew(s->a, &one, 0), HF_RENEWAL_GONE);
 }
 
@@ -62,7 +62,7 @@ static void expired_is_gone(suite_state *s)
     one.lease_ms = SHORT_MS;
     if (!grant_short_lease(s, &one, NULL))
         return;
-    outlive(s, &one, SHORT_MS);
+    wait_for_expiry(s, &one, SHORT_MS);
     assert_int_equal(renew(s->a, &one, LONG_MS), HF_RENEWAL_GONE);
     assert_holds(s->b, one.name, 0, 0);
 }
@@ -78,15 +78,15 @@ static void without_the_mark(suite_state *s)
     assert_int_equal(renew(s->a, &one, 0), HF_RENEWAL_HELD);
 }
 
-static void strangers_are_gone(suite_state *s)
+static void unknown_claim_is_gone(suite_state *s)
 {
     const char *name = fresh_name();
-    hf_claim    one = claim_first(s->kind, name), stranger = claim_first(s->kind, name);
+    hf_claim    one = claim_first(s->kind, name), unknown = claim_first(s->kind, name);
 
     must_grant(s->a, &one);
-    stranger.mark = one.mark; /* the id identifies a claim, not the mark */
-    assert_int_equal(renew(s->b, &stranger, LONG_MS), HF_RENEWAL_GONE);
-    assert_int_equal(renew(s->b, &stranger, 0), HF_RENEWAL_GONE);
+    unknown.mark = one.mark; /* the id identifies a claim, not the mark */
+    assert_int_equal(renew(s->b, &unknown, LONG_MS), HF_RENEWAL_GONE);
+    assert_int_equal(renew(s->b, &unknown, 0), HF_RENEWAL_GONE);
 }
 
 static void released_is_gone(suite_state *s)
@@ -98,7 +98,7 @@ static void released_is_gone(suite_state *s)
     assert_int_equal(renew(s->a, &one, LONG_MS), HF_RENEWAL_GONE);
 }
 
-static void each_has_its_own_answer(suite_state *s)
+static void each_claim_has_its_own_result(suite_state *s)
 {
     hf_claim   held = claim_first(&kind_mutex, "batch:held"), fixed = claim_first(&kind_mutex, "batch:fixed");
     hf_claim   gone = claim_first(&kind_mutex, "batch:gone");
@@ -157,12 +157,12 @@ static void empty_batch(suite_state *s)
 const suite_entry suite_renew[] = {
     {"11: a renewal extends", renewal_extends, true},
     {"11: a renewal never shortens", renewal_never_shortens, true},
-    {"a renewal with lease 0 changes nothing", look_changes_nothing, true},
+    {"a renewal with lease 0 changes nothing", zero_lease_changes_nothing, true},
     {"11: an expired claim is not renewed", expired_is_gone, true},
     {"a renewal needs no mark", without_the_mark, true},
-    {"another claim's grant is not renewed", strangers_are_gone, true},
+    {"another claim's grant is not renewed", unknown_claim_is_gone, true},
     {"a released claim is not renewed", released_is_gone, true},
-    {"8: each claim of a batch has its own result", each_has_its_own_answer, false},
+    {"8: each claim of a batch has its own result", each_claim_has_its_own_result, false},
     {"a large batch is renewed", many_at_once, false},
     {"an empty batch succeeds", empty_batch, false},
     {NULL, NULL, false},

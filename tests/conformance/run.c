@@ -6,21 +6,21 @@
 
 #include "conformance/suite.h"
 
-#define TESTS_MOST 400
+#define MAX_TESTS 400
 
-typedef struct prepared {
+typedef struct test_case {
     suite_state state;
     suite_test *run;
     char        name[160];
-} prepared;
+} test_case;
 
-static prepared          list[TESTS_MOST];
-static struct CMUnitTest tests[TESTS_MOST];
+static test_case         list[MAX_TESTS];
+static struct CMUnitTest tests[MAX_TESTS];
 static size_t            count;
 
 static int open_parties(void **state)
 {
-    suite_state *s = &((prepared *)*state)->state;
+    suite_state *s = &((test_case *)*state)->state;
 
     s->a = party_open(s->spec, "the-note-of-a");
     s->b = party_open(s->spec, "the-note-of-b");
@@ -29,7 +29,7 @@ static int open_parties(void **state)
 
 static int close_parties(void **state)
 {
-    suite_state *s = &((prepared *)*state)->state;
+    suite_state *s = &((test_case *)*state)->state;
 
     party_close(s->a);
     party_close(s->b);
@@ -38,16 +38,16 @@ static int close_parties(void **state)
 
 static void run_one(void **state)
 {
-    prepared *p = *state;
+    test_case *p = *state;
 
-    run_in_time(&p->state, p->run);
+    run_with_short_leases(&p->state, p->run);
 }
 
 static void add(const suite_spec *spec, const suite_entry *entry, const suite_kind *kind)
 {
-    prepared *p = &list[count];
+    test_case *p = &list[count];
 
-    if (count == TESTS_MOST)
+    if (count == MAX_TESTS)
         abort();
     p->state.spec = spec;
     p->state.kind = kind;
@@ -89,7 +89,7 @@ static void add_all(const suite_spec *spec, const suite_entry *entries, unsigned
 int suite_run(const suite_spec *store)
 {
     static const suite_entry *const groups[] = {suite_attempt,     suite_release, suite_renew,         suite_queue,
-                                                suite_kinds_tests, suite_looking, suite_notifications, suite_threads};
+                                                suite_kinds_tests, suite_admin,   suite_notifications, suite_threads};
     static suite_spec               spec;
 
     spec = *store;

@@ -107,7 +107,7 @@ void assert_holds(party *p, const char *name, size_t held, size_t waiting);
 bool holds_claim(party *p, const hf_claim *claim, bool held);
 
 /* Whether each waiter has a queue entry, which the store lists and which later claims cannot pass. */
-bool has_places(const suite_state *s);
+bool has_queue_entries(const suite_state *s);
 
 /* Whether a release grants the name to the next waiter without another attempt. */
 bool hands_over(const suite_state *s);
@@ -130,22 +130,22 @@ typedef void suite_test(suite_state *s);
 
 /*
  * On a busy machine a short lease may expire before a test has observed it. Such a test calls ends_after() before it
- * requests the grant, makes its observation, and returns without asserting if too_late() is true. run_in_time() then
- * doubles SHORT_MS and starts the test over. A failed assertion is never retried.
+ * requests the grant, makes its observation, and returns without asserting if too_late() is true.
+ * run_with_short_leases() then doubles SHORT_MS and starts the test over. A failed assertion is never retried.
  */
 int64_t ends_after(int64_t lease_ms);
 bool    too_late(suite_state *s, int64_t ends_us);
-void    run_in_time(suite_state *s, suite_test *test);
+void    run_with_short_leases(suite_state *s, suite_test *test);
 
 /* must_grant() through `a` for a short lease; `fence` may be NULL. Returns false if the attempt failed and was
  * too_late(): Redlock rejects a grant whose votes took about as long as the lease. */
 bool grant_short_lease(suite_state *s, hf_claim *claim, int64_t *fence);
 
 /* must_wait() behind a grant that expires at ends_us. Returns false if too_late(). */
-bool waits_beside(suite_state *s, int64_t ends_us, party *p, hf_claim *claim);
+bool waits_behind_short_lease(suite_state *s, int64_t ends_us, party *p, hf_claim *claim);
 
 /* Waits until the claim's short lease has expired. */
-void outlive(suite_state *s, const hf_claim *claim, int64_t lease_ms);
+void wait_for_expiry(suite_state *s, const hf_claim *claim, int64_t lease_ms);
 
 typedef struct suite_entry {
     const char *name;
@@ -155,7 +155,7 @@ typedef struct suite_entry {
 } suite_entry;
 
 extern const suite_entry suite_attempt[], suite_release[], suite_renew[], suite_queue[], suite_kinds_tests[],
-    suite_looking[], suite_notifications[], suite_threads[];
+    suite_admin[], suite_notifications[], suite_threads[];
 
 /* Runs all tests that the store supports. Returns the exit code for main(). */
 int suite_run(const suite_spec *spec);

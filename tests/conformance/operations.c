@@ -86,7 +86,7 @@ hf_verdict attempt(party *p, hf_claim *claim, bool queue)
     return request.verdict;
 }
 
-static hf_verdict release_so(party *p, hf_claim *claim, int64_t keep_ms, bool to_shared)
+static hf_verdict release_with(party *p, hf_claim *claim, int64_t keep_ms, bool to_shared)
 {
     hf_request request = {.verb = HF_VERB_RELEASE, .claim = claim, .keep_ms = keep_ms, .to_shared = to_shared};
 
@@ -96,17 +96,17 @@ static hf_verdict release_so(party *p, hf_claim *claim, int64_t keep_ms, bool to
 
 hf_verdict release(party *p, hf_claim *claim)
 {
-    return release_so(p, claim, 0, false);
+    return release_with(p, claim, 0, false);
 }
 
 hf_verdict release_keep(party *p, hf_claim *claim, int64_t keep_ms)
 {
-    return release_so(p, claim, keep_ms, false);
+    return release_with(p, claim, keep_ms, false);
 }
 
 hf_verdict release_shared(party *p, hf_claim *claim)
 {
-    return release_so(p, claim, 0, true);
+    return release_with(p, claim, 0, true);
 }
 
 int renew(party *p, hf_claim *claim, int64_t lease_ms)
@@ -200,7 +200,7 @@ bool entry_is(const hf_entry *entry, const hf_claim *claim)
     return len >= 16 && len < HF_ID_HEX && strncmp(hex, entry->claim, len) == 0;
 }
 
-bool has_places(const suite_state *s)
+bool has_queue_entries(const suite_state *s)
 {
     return (s->spec->ops->caps & HF_CAP_FIFO) != 0 || (s->kind != NULL && s->kind->fair);
 }

@@ -25,7 +25,7 @@ static void list_shows_the_queue(suite_state *s)
     assert_int_equal(l.entries[0].weight, s->kind->weight);
     assert_int_equal(l.entries[0].limit, s->kind->limit);
     assert_true(entry_is(&l.entries[0], &one));
-    if (has_places(s)) {
+    if (has_queue_entries(s)) {
         assert_int_equal(l.count, 2);
         assert_int_equal(l.entries[1].place, 1);
         assert_int_equal(l.entries[1].mode, s->kind->second_mode);
@@ -80,7 +80,7 @@ static bool stop_at_once(const hf_entry *entry, void *arg)
     return false;
 }
 
-static void list_stops_when_told(suite_state *s)
+static void callback_stops_list(suite_state *s)
 {
     const char *name = fresh_name();
     hf_claim    one = claim_first(&kind_mutex, name), two = claim_second(&kind_mutex, name);
@@ -101,7 +101,7 @@ static void expired_is_not_listed(suite_state *s)
     one.lease_ms = SHORT_MS;
     if (!grant_short_lease(s, &one, NULL))
         return;
-    outlive(s, &one, SHORT_MS);
+    wait_for_expiry(s, &one, SHORT_MS);
     assert_holds(s->b, one.name, 0, 0);
 }
 
@@ -126,7 +126,7 @@ static void break_of_one_claim(suite_state *s)
     const char *name = fresh_name();
     hf_claim    one = claim_first(s->kind, name), two = claim_second(s->kind, name);
     listing     l;
-    size_t      which = has_places(s) ? 1 : 0;
+    size_t      which = has_queue_entries(s) ? 1 : 0;
 
     must_grant(s->a, &one);
     must_wait(s->b, &two);
@@ -157,7 +157,7 @@ static void break_of_a_waiter(suite_state *s)
     assert_true(release(s->a, &one).found);
 }
 
-static void break_of_nonsense(suite_state *s)
+static void break_rejects_invalid_id(suite_state *s)
 {
     hf_request request = {.verb = HF_VERB_BREAK, .name = "name", .name_len = 4, .claim_hex = "'; DROP TABLE"};
 
@@ -174,7 +174,7 @@ static bool check_finding(const hf_finding *finding, void *arg)
     return true;
 }
 
-static void check_tells(suite_state *s)
+static void check_reports_findings(suite_state *s)
 {
     int        count = 0;
     hf_request request = {.verb = HF_VERB_CHECK, .finding = check_finding, .each_arg = &count};
@@ -200,7 +200,7 @@ static void make_long_names(void)
 
 /* All names are held at once, so they must all be distinct. They differ in case, trailing spaces and the encoding of
  * accents. The longest contain every byte except NUL. */
-static void names_of_all_sorts(suite_state *s)
+static void unusual_names_are_distinct(suite_state *s)
 {
     const char *names[] = {"Job",
                            "job",
@@ -272,16 +272,16 @@ static void names_of_all_sorts(suite_state *s)
         assert_true(release(s->a, &claims[i]).found);
 }
 
-const suite_entry suite_looking[] = {
+const suite_entry suite_admin[] = {
     {"list shows the queue", list_shows_the_queue, true},
     {"list shows all names in order", list_of_all_names, false},
-    {"the callback can stop a list", list_stops_when_told, false},
+    {"the callback can stop a list", callback_stops_list, false},
     {"list omits expired claims", expired_is_not_listed, false},
     {"break removes all grants", break_of_all_grants, true},
     {"break removes one claim by its id", break_of_one_claim, true},
     {"14: break cancels a waiter", break_of_a_waiter, true},
-    {"break rejects an invalid id", break_of_nonsense, false},
-    {"check reports well-formed findings", check_tells, false},
-    {"unusual names are distinct", names_of_all_sorts, false},
+    {"break rejects an invalid id", break_rejects_invalid_id, false},
+    {"check reports well-formed findings", check_reports_findings, false},
+    {"unusual names are distinct", unusual_names_are_distinct, false},
     {NULL, NULL, false},
 };

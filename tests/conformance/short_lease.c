@@ -3,18 +3,18 @@
 #include "base/clock.h"
 #include "conformance/suite.h"
 
-#define USUAL_MS 80
-#define TIMES_MOST 7
+#define INITIAL_MS 80
+#define MAX_RUNS 7
 
-int64_t suite_short_ms = USUAL_MS;
+int64_t suite_short_ms = INITIAL_MS;
 
-void run_in_time(suite_state *s, suite_test *test)
+void run_with_short_leases(suite_state *s, suite_test *test)
 {
-    suite_short_ms = USUAL_MS;
+    suite_short_ms = INITIAL_MS;
     s->again = false;
     test(s);
     for (int times = 1; s->again; times++) {
-        if (times == TIMES_MOST)
+        if (times == MAX_RUNS)
             fail_msg("the machine is too slow: leases of %lld ms expire before the test can observe them",
                      (long long)suite_short_ms);
         suite_short_ms *= 2;
@@ -49,7 +49,7 @@ bool grant_short_lease(suite_state *s, hf_claim *claim, int64_t *fence)
     return true;
 }
 
-bool waits_beside(suite_state *s, int64_t ends_us, party *p, hf_claim *claim)
+bool waits_behind_short_lease(suite_state *s, int64_t ends_us, party *p, hf_claim *claim)
 {
     int answer = attempt(p, claim, true).answer;
 
@@ -59,7 +59,7 @@ bool waits_beside(suite_state *s, int64_t ends_us, party *p, hf_claim *claim)
     return true;
 }
 
-void outlive(suite_state *s, const hf_claim *claim, int64_t lease_ms)
+void wait_for_expiry(suite_state *s, const hf_claim *claim, int64_t lease_ms)
 {
     int64_t latest_us = hf__after_ms(hf__now_us(), lease_ms + 10000);
 
