@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* After the run; see the header. */
+/* The checks after a run; see the header. */
 #include "after.h"
 
 #include <stdio.h>
@@ -39,7 +39,7 @@ static bool claim_count(const hf_entry *entry, void *arg)
     return true;
 }
 
-/* In a store of the user's own others may hold what they like: there only our names are looked at. */
+/* A store from --store may have other users, so only the run's own names are listed there. */
 static int claims_list(const run *r, hf_client *client, hf_entry_fn *each, int *count)
 {
     hf_error err;
@@ -52,8 +52,8 @@ static int claims_list(const run *r, hf_client *client, hf_entry_fn *each, int *
     return status;
 }
 
-/* Nothing must be left. A server that was away may have missed a release that a majority carried out; there the claim
- * ends with its lease. */
+/* Counts the leftover claims. A server that was down may have missed a release, and keeps that claim until it
+ * expires. */
 static int claims_left(const run *r, hf_client *client)
 {
     int64_t until_ms = now_ms() + r->shared->place.linger_ms;
@@ -77,7 +77,7 @@ static int name_take(const run *r, hf_client *client, int i)
     if (status == HF_OK)
         status = hf_release(lock, &err);
     if (status != HF_OK)
-        fprintf(stderr, "afterwards, %s: %s: %s\n", names[i].name, hf_status_name(status), err.text);
+        fprintf(stderr, "final check, %s: %s: %s\n", names[i].name, hf_status_name(status), err.text);
     hf_free(lock);
     return status != HF_OK;
 }
@@ -90,7 +90,7 @@ static int heal(const run *r)
 
     worker_enter_net(r, -1);
     if (hf_open(&client, r->shared->place.url, HF_CLIENT_OPTIONS(.watchdog_ms = r->lease_ms), &err) != HF_OK) {
-        fprintf(stderr, "afterwards: %s\n", err.text);
+        fprintf(stderr, "final check: %s\n", err.text);
         return 1;
     }
     for (int i = 0; i < NAMES; i++)

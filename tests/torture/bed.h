@@ -1,32 +1,29 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * A bed: a store of the torture's own that it can hurt, and the ways to hurt it.
+ * A fixture is a private store for the torture test, with the faults that can be injected into it.
  *
- * How to add one. Write bed_x.c with one `const bed bed_x`, and add it in CMakeLists.txt: torture_bed(NAME x SOURCES
- * bed_x.c LIBS ...). What it keeps it keeps in static variables. All its functions run on the one main thread of one
- * process, the nemesis, in this order:
+ * To add one, define `const fixture fixture_x` in fixtures/x.c, and add torture_fixture(NAME x SOURCES x.c LIBS ...)
+ * to CMakeLists.txt. A fixture keeps its state in static variables. Its functions run on the main thread of the
+ * nemesis process, in this order:
  *
- *   begin    starts private servers (tests/lib) in order->folder, and fills the place: where workers find the store.
- *            False, with the reason on standard error: the run is not made.
- *   strike, heal   as the schedule says. A fault is drawn by its weight; a blow falls every pace_ms on average. A fault
- *            with lasts_ms is healed after a time drawn from [1/20, 1] of that, others are over when strike returns.
- *            Strikes and heals may block (until a server is back, say); what falls due meanwhile comes right after. A
- *            strike answers false where it cannot be made now (the server is down already): it is not counted, and not
- *            healed. Whatever is drawn at random is drawn from blow->n, so that the seed alone decides.
- *   mend     after the last heal, calm_ms before the end of the run: until the store is whole and serves. False: it
- *            does not. Workers still run then.
- *   traces   after the workers have ended and each name was had once more: how much was left that should not be, each
- *            told on standard error. hf_list() was empty before: this is for what only the bed can see.
- *   figures  prints lines of its own for the report, if it has any (figure_print).
- *   end      ends all servers.
+ *   begin         Starts private servers (tests/lib) in config->folder, and fills in the endpoints for the workers.
+ *                 On failure it prints the reason and returns false, which cancels the run.
+ *   inject, heal  Called by the schedule. Faults are drawn by weight, one every interval_ms on average. A fault with
+ *                 a duration_ms is healed after 1/20 to all of that time; other faults end when inject returns. Both
+ *                 may block, which delays the events that become due meanwhile. inject returns false if the fault is
+ *                 impossible now, for example because the server is already down; it is then neither counted nor
+ *                 healed. Random choices must come from event->random, so that the seed determines them.
+ *   recover       Called after the last heal, recovery_ms before the end, while the workers still run. Waits until
+ *                 the store is healthy, or returns false.
+ *   leftovers     Called after the workers have ended and each name was acquired once more. Counts and prints
+ *                 leftover data that hf_list() does not show.
+ *   stats         Prints the fixture's own rows of the report with stat_print().
+ *   end           Stops all servers.
  *
- * What is broken on purpose. A fault that takes away what the store's promise rests on (acknowledged writes are lost, a
- * session is ended by force) says so by bed_breaks() before and after: two holders whose grants span such a time are
- * counted apart, as outside of the promise. Where that is so for independent servers, each of which may forget, the
- * finer RECORD_FORGOT is written (record.h). Everything else is inside, and must not happen.
- *
- * `worker` is the exception: it runs in each worker process once its client is open, and may start a thread there.
- * bed_signal() sends a signal to a worker; what it does is the bed's (SIGUSR1 and SIGUSR2 are free).
+ * Some faults suspend the store's guarantee on purpose: they lose acknowledged writes or expire a session by force.
+ * Such a fault calls fixture_suspend_guarantee() before and after. Overlapping grants that span this interval are
+ * counted separately, as outside the guarantee. A fixture of independent servers writes the more precise
+ * RECORD_DATA_LOSS instead (record.h). Every other overlap fails the run.
  */
 #ifndef HF_TORTURE_BED_H
 #define HF_TORTURE_BED_H
@@ -39,31 +36,31 @@
 #define PLACE_SIDES 16
 #define PLACE_URL 512
 
-/* Where the store is. It lies in memory that all processes share: text is copied in. */
+/* The addresses of the store. The struct lies in shared memory, so it holds copies of the strings. */
 typedef struct bed_place {
     char    url[PLACE_URL];
-    int     sides; /* process i sees the store by side[i % sides]; 0: all by `url` */
+    int     sides; /* process i connects to route[i % routes]; 0: all connect to `url` */
     char    side[PLACE_SIDES][PLACE_URL];
-    int     nets; /* ... and lives in the network namespace net[i % nets], a path; 0: in the nemesis's own */
+    int     nets; /* process i runs in the network namespace at the path net[i % nets]; 0: in that of the nemesis */
     char    net[PLACE_SIDES][64];
-    int     servers;       /* that decide by majority; 0: one store decides */
-    int64_t linger_ms;     /* a claim of which a server missed the end may stay so long after the run; 0: none may */
-    int64_t told_slack_ms; /* a loss may be told so much after the next holder is in; < 0: not at all; 0: 250 */
+    int     servers;       /* the number of servers that decide by majority; 0: a single store */
+    int64_t linger_ms;     /* how long a claim may outlast the run if a server missed its release */
+    int64_t told_slack_ms; /* how long after the next grant a loss may be reported; 0: 250; < 0: unchecked */
 } bed_place;
 
 typedef struct bed_order {
-    const char *folder; /* for data: made and removed by the frame */
+    const char *folder; /* for the servers' data; the coordinator creates and removes it */
     int64_t     lease_ms;
     int         processes;
     uint64_t    seed;
-    const char *skew;    /* the clock module made from lib/skew.c; NULL: there is none */
-    const char *query;   /* to be appended to the URL ("replicas=1&x=y"), by bed_url(); "" where there is nothing */
-    const char *variant; /* of the bed: one of its variants, "" for the plain one */
+    const char *skew;    /* the clock module built from lib/skew.c, or NULL */
+    const char *query;   /* fixture_url() appends it to the URL ("replicas=1&x=y"); may be "" */
+    const char *variant; /* one of the fixture's variants, or "" */
 } bed_order;
 
 typedef struct blow {
     int64_t at_ms;    /* since the start of the run */
-    int64_t lasts_ms; /* 0: over at once */
+    int64_t lasts_ms; /* 0: instantaneous */
     int     fault;    /* index in the table */
     int64_t n[4];     /* each from 0 to 2^31 - 1 */
 } blow;
@@ -73,56 +70,56 @@ typedef struct bed_fault {
     int         weight;
     int64_t     lasts_ms; /* at most */
     bool (*strike)(const blow *blow);
-    void (*heal)(const blow *blow); /* NULL where lasts_ms is 0 */
+    void (*heal)(const blow *blow); /* NULL if duration_ms is 0 */
     const char *about;
 } bed_fault;
 
 typedef struct bed {
     const char *name, *about;
     const char *variants; /* space-separated; NULL: none */
-    int64_t     pace_ms;  /* between two blows, on average */
-    int64_t     calm_ms;  /* how long mend may take */
-    bool        solo;     /* only the threads of one process share it */
-    bool        by_wall;  /* its servers end leases by the machine's wall clock */
+    int64_t     pace_ms;  /* the average time between two faults */
+    int64_t     calm_ms;  /* the time reserved for recover() */
+    bool        solo;     /* only the threads of one process share the store */
+    bool        by_wall;  /* the servers expire leases by the machine's wall clock */
 
-    const bed_fault *faults; /* ends with a fault without a name; NULL: nothing but the processes is hurt */
+    const bed_fault *faults; /* ends with an entry without a name; NULL: only process faults */
 
     bool (*begin)(const bed_order *order, bed_place *place);
-    bool (*mend)(void); /* NULL: nothing to do; so are the following */
+    bool (*mend)(void); /* this and the following functions may be NULL */
     int (*traces)(void);
     void (*figures)(void);
     void (*end)(void);
     void (*worker)(hf_client *client, int process);
 
-    /* Which faults a variant draws from; NULL: all, always. */
+    /* Whether a variant uses a fault. NULL: every variant uses all faults. */
     bool (*draws)(const char *variant, const bed_fault *fault);
 } bed;
 
-/* The bed of that name; NULL: there is none in this build. The i-th: NULL behind the last. */
+/* Find a fixture by name or by index. Both return NULL if this build has no such fixture. */
 const bed *bed_find(const char *name);
 const bed *bed_at(int i);
 
-/* A store that is there already, and which nothing is done to. */
+/* A fixture for an existing store. It injects no faults. */
 const bed *bed_of_user(const char *url);
 
-/* ---- what the frame does for beds */
+/* ------------------------------------------------------------------ -- services for fixtures ------------------ */
 
-/* Writes a URL of the place (PLACE_URL bytes), and the order's query behind it. False where it does not fit. */
+/* Formats a URL of at most ENDPOINT_URL_MAX bytes and appends config->query. Returns false if it does not fit. */
 bool bed_url(char *url, const bed_order *order, const char *format, ...) __attribute__((format(printf, 3, 4)));
 
-/* The promise is broken from now on; no more. `process`: only for what this worker process holds; < 0: for all. */
+/* Records the start or the end of an interval without the guarantee, for one worker process or (< 0) for all. */
 void bed_breaks(int process, bool begins);
 
-/* Descriptor of the log, for records of the bed's own. */
+/* The log's descriptor, for the fixture's own records. */
 int bed_log(void);
 
-/* A worker process that runs and was not stopped by us (picks the n-th such from `from` on; -1: there is none), and one
- * that holds something, where there is one. */
+/* Return the first running, unstopped worker process at or after index `from`, or -1. fixture_holder() prefers a
+ * process that holds a lock. */
 int  bed_process(int64_t from);
 int  bed_holder(int64_t from);
 void bed_signal(int process, int signal);
 
-/* One row of the report. */
+/* Prints one row of the report. */
 void figure_print(const char *what, long long value);
 
 #endif

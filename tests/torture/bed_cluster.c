@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * A Redis cluster: three masters, a replica of each. A slot that has a name of ours goes to another master, key by key;
- * a replica takes over in peace; a master is killed, or stopped until its replica has taken over. What that replica had
- * not heard of is lost: from there until all has settled the promise is broken, and what overlaps is counted apart.
+ * A Redis cluster of three masters with one replica each. Slots migrate key by key, replicas take over by manual
+ * failover, and masters are killed or stopped. The failure of a master loses unreplicated writes, so the guarantee
+ * is suspended until the cluster has settled.
  */
 #include <stdio.h>
 #include <string.h>
@@ -19,18 +19,18 @@
 
 static redis_cluster *all;
 static const blow    *stopper[NODES];
-static int            slots[NAMES]; /* asked for once: a node that is stopped would not say */
+static int            slots[NAMES]; /* cached, since a stopped node would not reply */
 static bool           was_master[NODES];
-static int64_t        checked_us; /* when all had the roles that they should have */
+static int64_t        checked_us; /* when the roles were last seen as expected */
 static int64_t        unasked, moved_keys, takeovers, failed_takeovers, slowest_ms;
 
-/* A slot with a name of ours. */
+/* The slot of a random name. */
 static int slot_of(const blow *b)
 {
     return slots[b->n[0] % NAMES];
 }
 
-/* Who has it; -1: nobody, or they do not agree. */
+/* The slot's master, or -1 if it has none or the nodes disagree. */
 static int owner_of(int slot)
 {
     unsigned silent = 0;
@@ -54,7 +54,7 @@ static bool is_master(int i)
     return redis_says(redis_cluster_node(all, i), "INFO replication", "role:master");
 }
 
-/* All is as it should be, as of now. */
+/* Records the current roles as the expected ones. */
 static void roles_note(void)
 {
     for (int i = 0; i < NODES; i++)
@@ -63,8 +63,8 @@ static void roles_note(void)
     checked_us = now_us();
 }
 
-/* A machine that is busy makes a master look down. A takeover for that breaks the promise as any other, and nobody saw
- * it begin: since some time before all was well. */
+/* On a busy machine a master can look down, which causes an unplanned failover. That suspends the guarantee too. Its
+ * start is unknown, so the suspension is dated back to before the last check. */
 static void unasked_check(void)
 {
     record r = {.type = RECORD_BREAKS, .at_us = checked_us - UNSEEN_US};
@@ -127,7 +127,7 @@ static bool master_stop_strike(const blow *b)
     return master_strike(b, redis_stop);
 }
 
-/* By agreement: the master waits until its replica has all, so nothing is lost. */
+/* In a manual failover the master waits for its replica to catch up, so no write is lost. */
 static bool takeover_strike(const blow *b)
 {
     int slot = slot_of(b), old;
@@ -154,7 +154,7 @@ static bool takeover_strike(const blow *b)
 
 /* ------------------------------------------------------------------ slots ------------------------------------- */
 
-/* With pauses between its steps, so that renewals and attempts meet each state of it. */
+/* Pauses between the steps, so that renewals and attempts meet every state of the migration. */
 static bool move_strike(const blow *b)
 {
     int slot = slot_of(b), from = owner_of(slot), to = (int)(b->n[1] % NODES);
@@ -173,7 +173,7 @@ static bool move_strike(const blow *b)
     return true;
 }
 
-/* ------------------------------------------------------------------ the rest ---------------------------------- */
+/* ------------------------------------------------------------------ other faults ------------------------------ */
 
 static bool replica_strike(const blow *b)
 {
@@ -229,7 +229,7 @@ static int traces(void)
     for (int k = 0; k < NAMES; k++) {
         int owner = owner_of(slots[k]);
         if (owner < 0 || redis_pttl(redis_cluster_node(all, owner), names[k].name) == -1) {
-            fprintf(stderr, "redis-cluster: %s %s\n", names[k].name, owner < 0 ? "is nobody's" : "has no end");
+            fprintf(stderr, "redis-cluster: %s %s\n", names[k].name, owner < 0 ? "has no master" : "has no expiry");
             count++;
         }
     }
@@ -238,11 +238,11 @@ static int traces(void)
 
 static void figures(void)
 {
-    figure_print("keys that went to another master", moved_keys);
-    figure_print("takeovers by replicas", takeovers);
-    figure_print("  that did not come", failed_takeovers);
-    figure_print("  that nobody had asked for", unasked);
-    figure_print("  after a fault, the slowest, in ms", slowest_ms);
+    figure_print("keys migrated", moved_keys);
+    figure_print("failovers", takeovers);
+    figure_print("  timed out", failed_takeovers);
+    figure_print("  unplanned", unasked);
+    figure_print("  slowest after a fault, in ms", slowest_ms);
 }
 
 static void end(void)
@@ -251,12 +251,12 @@ static void end(void)
 }
 
 static const bed_fault faults[] = {
-    {"slot-move", 8, 0, move_strike, NULL, "a slot of ours goes to another master, key by key"},
-    {"takeover", 2, 0, takeover_strike, NULL, "a replica takes over by agreement"},
+    {"slot-move", 8, 0, move_strike, NULL, "a lock's slot migrates to another master, key by key"},
+    {"takeover", 2, 0, takeover_strike, NULL, "a replica takes over by manual failover"},
     {"master-kill", 2, 0, master_kill_strike, NULL,
-     "a master is killed, and comes back as a replica (breaks the promise)"},
+     "a master is killed, and comes back as a replica (suspends the guarantee)"},
     {"master-stop", 1, 0, master_stop_strike, NULL,
-     "a master is stopped until its replica has taken over (breaks the promise)"},
+     "a master is stopped until its replica has taken over (suspends the guarantee)"},
     {"replica-stop", 3, 3000, replica_strike, replica_heal, "a replica is stopped for up to 3 s"},
     {"script-flush", 1, 0, flush_strike, NULL, "SCRIPT FLUSH on one master"},
     {"client-kill", 2, 0, client_kill_strike, NULL, "CLIENT KILL of all connections of one type on one master"},

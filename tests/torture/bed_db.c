@@ -1,9 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * One MariaDB or PostgreSQL server behind a proxy. The link is late, is cut at any byte in either direction, loses
- * answers of what was carried out, and is reset; connections are ended by the server, one or all; the server is
- * stopped, and killed and started again on its files. Before each death its own count of deadlocks is read, since it
- * begins anew. Afterwards everything that was left behind must go with the sweep.
+ * One MariaDB or PostgreSQL server behind a proxy. The proxy delays, cuts and resets connections. The server kills
+ * connections, is stopped, and is killed and restarted on its files. A restart resets the server's deadlock counter,
+ * so the fixture reads it before each kill. After the run, a sweep must remove all leftover rows.
  */
 #include <signal.h>
 #include <stdio.h>
@@ -43,7 +42,7 @@ static bool begin_postgresql(const bed_order *order, bed_place *place)
     return begin("postgresql", order, place);
 }
 
-/* ------------------------------------------------------------------ what the server says ---------------------- */
+/* ------------------------------------------------------------------ queries ----------------------------------- */
 
 static int64_t ask(const char *text)
 {
@@ -69,7 +68,7 @@ static bool cut_all(const blow *b)
     return !stopped && dbserver_cut(&server);
 }
 
-/* The blow's own number says which, among those that there are then. */
+/* The event's random number picks one of the current connections. */
 static bool cut_one(const blow *b)
 {
     char sql[300];
@@ -94,7 +93,7 @@ static bool cut_one(const blow *b)
 
 /* ------------------------------------------------------------------ the server -------------------------------- */
 
-/* And the processes that it has made, which are PostgreSQL's sessions. Stopped itself, it makes no more. */
+/* Also signals the server's children, which are PostgreSQL's sessions. The server comes first, so it forks no more. */
 static void signal_server(int number)
 {
     char  path[64];
@@ -135,11 +134,11 @@ static bool restart_strike(const blow *b)
     count_deadlocks();
     dbserver_kill(&server);
     sleep_ms(b->n[0] % 300);
-    dbserver_again(&server); /* mend() says whether it is there */
+    dbserver_again(&server); /* recover() checks the result */
     return true;
 }
 
-/* ------------------------------------------------------------------ afterwards -------------------------------- */
+/* ------------------------------------------------------------------ after the run ----------------------------- */
 
 static bool mend(void)
 {
@@ -147,7 +146,7 @@ static bool mend(void)
     return ask("SELECT 1") == 1;
 }
 
-/* Claims, and what is expired; what a release in doubt left may stay for its time. */
+/* Counts claims and expired rows. The tombstone of a release may stay until it expires. */
 static int64_t rows_counted(void)
 {
     return ask(server.postgres ? "SELECT count(*) FROM holdfast_claim WHERE mode<>0 OR"
@@ -156,7 +155,7 @@ static int64_t rows_counted(void)
                                  " expires_us<TIMESTAMPDIFF(MICROSECOND,'1970-01-01 00:00:00',UTC_TIMESTAMP(6))");
 }
 
-/* One open in twenty sweeps at once, when it is time for that. */
+/* If a sweep is due, one hf_open() in twenty runs it at once. */
 static void sweep_until_clean(void)
 {
     for (int opened = 0; rows_after > 0 && opened < 400; opened++) {
@@ -175,14 +174,14 @@ static int traces(void)
     rows_after = rows_before = rows_counted();
     sweep_until_clean();
     if (rows_after != 0)
-        fprintf(stderr, "rows of claims that no sweep took: %lld\n", (long long)rows_after);
+        fprintf(stderr, "rows of claims left after sweeping: %lld\n", (long long)rows_after);
     count_deadlocks();
     return rows_after != 0;
 }
 
 static void figures(void)
 {
-    figure_print("pieces on the link that were late, cut or lost", link_struck());
+    figure_print("chunks delayed, cut or dropped by the proxy", link_struck());
     figure_print("rows left, before a sweep", rows_before);
     figure_print("rows left, after a sweep", rows_after);
     figure_print("deadlocks by the server's own count", deadlocks);
@@ -197,9 +196,8 @@ static void end(void)
 }
 
 static const bed_fault faults[] = {
-    {"delay", 4, 300, link_delay, link_heal, "a fifth of what goes one way is late by up to 62 ms"},
-    {"cut-reply", 6, 300, link_cut_reply, link_heal,
-     "answers are lost, whole or from some byte on, and the connection ends"},
+    {"delay", 4, 300, link_delay, link_heal, "a fifth of one direction is delayed by up to 62 ms"},
+    {"cut-reply", 6, 300, link_cut_reply, link_heal, "all or part of a reply is lost, and the connection ends"},
     {"cut-request", 4, 300, link_cut_request, link_heal, "requests are cut at any byte, and the connection ends"},
     {"reset", 2, 0, link_reset, NULL, "all connections end"},
     {"kill-one", 4, 0, cut_one, NULL, "the server ends one connection"},

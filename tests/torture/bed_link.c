@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* See bed_link.h. */
+/* Network faults for a single server; see the header. */
 #include "bed_link.h"
 
 #include "lib/proxy.h"
@@ -29,7 +29,7 @@ int64_t link_struck(void)
     return struck;
 }
 
-/* Which rule a blow has made: blows that stand at once have different places. */
+/* The proxy rule of each active fault. */
 #define RULES 32
 static struct {
     const blow *of;

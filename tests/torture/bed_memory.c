@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* The memory store: one process, whose threads share it. What processes suffer is all that it can. */
+/* The memory store, shared by the threads of one process. Only process faults apply. */
 #include "bed.h"
 
 static bool begin(const bed_order *order, bed_place *place)

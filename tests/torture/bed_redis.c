@@ -1,9 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * One Redis server with an append-only file, behind a proxy. The link is late, is cut at any byte in either direction,
- * loses replies of what was carried out, and is reset; the server is stopped, and killed and started again; its scripts
- * are flushed, its clients' connections closed. Meanwhile each 5 ms all lock and reader keys are looked at: none may be
- * without an end.
+ * One Redis server with an append-only file, behind a proxy. The proxy delays, cuts and resets connections. The
+ * server is stopped, killed and restarted, flushes its scripts and kills connections. Every 5 ms a thread checks
+ * that each lock key and reader key has an expiry.
  */
 #include <stdio.h>
 
@@ -13,8 +12,8 @@
 #include "lib/redis_server.h"
 #include "lib/ttl_watch.h"
 
-/* appendfsync no: each write is with the kernel before its reply is sent, so that no kill loses what was acknowledged
- * (everysec may put a write off while it syncs). */
+/* With "appendfsync no" each write reaches the kernel before its reply is sent, so a kill loses no acknowledged
+ * write. "everysec" may postpone a write while it syncs. */
 static const char *const durable[] = {"--appendonly", "yes", "--appendfsync", "no", NULL};
 
 static redis_server *server;
@@ -81,7 +80,7 @@ static bool client_kill_strike(const blow *b)
     return true;
 }
 
-/* ------------------------------------------------------------------ afterwards -------------------------------- */
+/* ------------------------------------------------------------------ after the run ----------------------------- */
 
 static bool mend(void)
 {
@@ -94,15 +93,15 @@ static int traces(void)
     endless = ttl_watch_end(watch, &looks, first, sizeof(first));
     watch = NULL;
     if (endless)
-        fprintf(stderr, "redis: a key without an end: %s\n", first);
+        fprintf(stderr, "redis: a key without an expiry: %s\n", first);
     return endless != 0;
 }
 
 static void figures(void)
 {
-    figure_print("pieces on the link that were late, cut or lost", link_struck());
-    figure_print("looks for keys without an end", looks);
-    figure_print("keys without an end", endless);
+    figure_print("chunks delayed, cut or dropped by the proxy", link_struck());
+    figure_print("scans for keys without an expiry", looks);
+    figure_print("keys without an expiry", endless);
 }
 
 static void end(void)
@@ -119,9 +118,8 @@ static bool draws(const char *variant, const bed_fault *fault)
 }
 
 static const bed_fault faults[] = {
-    {"delay", 4, 300, link_delay, link_heal, "a fifth of what goes one way is late by up to 62 ms"},
-    {"cut-reply", 6, 300, link_cut_reply, link_heal,
-     "replies are lost, whole or from some byte on, and the connection ends"},
+    {"delay", 4, 300, link_delay, link_heal, "a fifth of one direction is delayed by up to 62 ms"},
+    {"cut-reply", 6, 300, link_cut_reply, link_heal, "all or part of a reply is lost, and the connection ends"},
     {"cut-request", 4, 300, link_cut_request, link_heal, "requests are cut at any byte, and the connection ends"},
     {"reset", 2, 0, link_reset, NULL, "all connections end"},
     {"stop", 1, 400, stop_strike, stop_heal, "the server is stopped for up to 0.4 s"},

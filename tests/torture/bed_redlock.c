@@ -1,13 +1,15 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * Five independent Redis servers, each a host of its own where this machine lets us (redlock_links.h). They are
- * stopped, killed and started again with and without their data, cut off from all clients, from some and in one
- * direction, and the clock of one is stepped by a minute forth and back.
+ * Five independent Redis servers (see redlock_links.h for their network). They are stopped, killed, restarted with
+ * or without their data, and cut off from clients. One server's clock steps a minute forward and back. By default a
+ * restarted server does not vote for a while. The variants:
  *
- * Servers that were started anew do not vote for a while. The variants: durable says that they do, since they keep
- * their data, and then they do keep it; fences is that with fences by a majority and no steps of clocks. forget makes
- * it a lie: three are killed at once, and come back empty. clocks steps three clocks at once. What servers forgot
- * stands in the log, so that what may break is counted apart (checker.h).
+ *   durable  durable=yes: restarted servers keep their data and vote at once.
+ *   fences   Like durable, with fence=majority and without clock steps.
+ *   forget   durable=yes is untrue: three servers are killed at once and restart empty.
+ *   clocks   Three clocks step at once.
+ *
+ * Each loss of data is logged, so that the checker can excuse the overlaps that it explains (checker.h).
  */
 #include <stdio.h>
 #include <string.h>
@@ -21,12 +23,12 @@
 
 #define SERVERS 5
 #define MAJORITY 3
-#define MAX_LEASE_MS 2000 /* for so long a server that was started anew does not vote, unless it is called durable */
+#define MAX_LEASE_MS 2000 /* a restarted server does not vote for this long, unless durable=yes */
 #define STEP_US 60000000
 
 typedef struct server {
     bool    stopped, down, wipe;
-    int64_t again_ms; /* when it was started last; 0: it is as it was in the beginning */
+    int64_t again_ms; /* 0: never restarted */
 } server;
 
 static redis_set  *set;
@@ -34,7 +36,7 @@ static links      *all_links;
 static server      of[SERVERS];
 static const blow *cutter[LINKS_GROUPS][SERVERS];
 static bool        durable;
-static int         steps; /* so many clocks step, all at once */
+static int         steps; /* the number of clocks that step together */
 static int64_t     forgot_times, harmless_names;
 
 static bool variant_is(const char *variant, const char *name)
@@ -42,7 +44,7 @@ static bool variant_is(const char *variant, const char *name)
     return strcmp(variant, name) == 0;
 }
 
-/* ------------------------------------------------------------------ the bed ----------------------------------- */
+/* ------------------------------------------------------------------ setup ------------------------------------- */
 
 static bool url_make(char *url, const bed_order *order, const char *hosts)
 {
@@ -65,7 +67,7 @@ static bool place_fill(const bed_order *order, bed_place *place)
     return fits;
 }
 
-/* Links first: a process with more than one thread may not move to another namespace. */
+/* The links come first, since only a single-threaded process may change its namespace. */
 static bool begin(const bed_order *order, bed_place *place)
 {
     redis_set_setup setup = {.count = SERVERS, .keeps = true};
@@ -77,13 +79,13 @@ static bool begin(const bed_order *order, bed_place *place)
     links_setup(all_links, &setup);
     set = redis_set_start(&setup);
     links_attach(all_links, set);
-    sleep_ms(durable ? 0 : MAX_LEASE_MS + 1000); /* they are as young as can be */
+    sleep_ms(durable ? 0 : MAX_LEASE_MS + 1000); /* new servers do not vote yet */
     return place_fill(order, place);
 }
 
 /* ------------------------------------------------------------------ servers ----------------------------------- */
 
-/* `harmless`: names of which others know as much. */
+/* `harmless` is a mask of the names that the other servers still protect. */
 static void forgot(int i, uint64_t harmless)
 {
     record r = {.type = RECORD_FORGOT, .name = i, .at_us = now_us(), .value = (int64_t)harmless};
@@ -102,13 +104,13 @@ static unsigned away(void)
     return mask;
 }
 
-/* It has not been back for long: it does not vote, and the age that it tells is counted by the clock that we step. */
+/* A recently restarted server does not vote. It measures its uptime by the clock that this fixture steps. */
 static bool young(const server *s)
 {
     return !durable && s->again_ms > 0 && now_ms() < s->again_ms + MAX_LEASE_MS + 1500;
 }
 
-/* A majority is left, but for now and then; -1: nobody is to be hurt now. */
+/* Picks a server, or returns -1. Nine of ten events leave a majority running. */
 static int victim(const blow *b)
 {
     int i = (int)(b->n[0] % SERVERS), most = b->n[1] % 10 == 0 ? MAJORITY : SERVERS - MAJORITY;
@@ -127,8 +129,8 @@ static bool stop_strike(const blow *b)
     return true;
 }
 
-/* Several forget together, so nothing of it is harmless. A grant that began before the record may have been given after
- * it: there is a second one. */
+/* Several servers lose their data together, so no name is harmless. The server may still grant between the first
+ * record and the kill, so a second record follows. */
 static void server_kill(int i, bool wipe)
 {
     bool forgets = wipe && durable;
@@ -198,8 +200,8 @@ static bool wipe_strike(const blow *b)
     return true;
 }
 
-/* As when a room loses its power, and what was written lately is gone: what is short enough is given again before it
- * ends. */
+/* Models a power failure that loses recent writes. The servers return so quickly that they grant names that are
+ * still held. */
 static bool dark_strike(const blow *b)
 {
     for (int i = 0; i < SERVERS; i++)
@@ -213,7 +215,7 @@ static bool dark_strike(const blow *b)
 
 /* ------------------------------------------------------------------ clocks ------------------------------------ */
 
-/* Forth, all leases that it knows end at once. What it is asked waits from the look on until the step is done. */
+/* A step forward expires all leases on the server. Writes are paused from the inspection until the step is done. */
 static void clock_set(int i, int64_t offset_us)
 {
     redis_server *s = redis_set_of(set, i);
@@ -236,8 +238,8 @@ static void clock_set(int i, int64_t offset_us)
     forgot_times += forth;
 }
 
-/* The first so many servers step together: forth and back; where they are a majority always forth, since that is what
- * breaks. A step makes a young server's age wrong, so that it waits. */
+/* The first `stepped_clocks` servers step together, forward or back. A majority always steps forward, since that
+ * breaks exclusion. A step would falsify the uptime of a recently restarted server, so it is skipped then. */
 static bool clock_strike(const blow *b)
 {
     int64_t offset_us = (b->n[0] % 3 - 1) * STEP_US;
@@ -275,7 +277,7 @@ static void link_heal(const blow *b)
     links_apply(all_links);
 }
 
-/* From all clients, or from every other one. */
+/* Cuts a server off from all groups of clients, or from every second group. */
 static bool cut_server_strike(const blow *b)
 {
     for (int g = 0; g < links_groups(all_links); g++)
@@ -300,9 +302,9 @@ static bool cut_link_strike(const blow *b)
     return true;
 }
 
-/* ------------------------------------------------------------------ afterwards -------------------------------- */
+/* ------------------------------------------------------------------ after the run ----------------------------- */
 
-/* In the end all is whole again, old enough to vote, and no key outlives its lease by the clock that it was set by. */
+/* Restores all servers and waits until they vote. Clocks end at their highest offset, so no key outlives its lease. */
 static bool mend(void)
 {
     for (int i = 0; i < SERVERS; i++)
@@ -323,7 +325,7 @@ static int traces(void)
     for (int i = 0; i < SERVERS; i++)
         for (int k = 0; k < NAMES; k++)
             if (redis_pttl(redis_set_of(set, i), names[k].name) == -1) {
-                fprintf(stderr, "redlock: server %d: %s has no end\n", i, names[k].name);
+                fprintf(stderr, "redlock: server %d: %s has no expiry\n", i, names[k].name);
                 count++;
             }
     return count;
@@ -331,8 +333,8 @@ static int traces(void)
 
 static void figures(void)
 {
-    figure_print("servers that forgot, by a clock or without their data", forgot_times);
-    figure_print("  names of theirs of which others knew as much", harmless_names);
+    figure_print("data losses, by a clock step or an empty restart", forgot_times);
+    figure_print("  names that the other servers still protected", harmless_names);
     figure_print(links_are_real(all_links) ? "links are cut by network namespaces" : "links are cut by proxies",
                  links_groups(all_links));
 }
@@ -358,9 +360,9 @@ static bool draws(const char *variant, const bed_fault *fault)
 
 static const bed_fault faults[] = {
     {"stop", 4, 1500, stop_strike, back_heal, "a server is stopped for up to 1.5 s"},
-    {"kill", 1, 1500, kill_strike, back_heal, "a server is killed, and back with its data after up to 1.5 s"},
+    {"kill", 1, 1500, kill_strike, back_heal, "a server is killed, and restarts with its data after up to 1.5 s"},
     {"restart", 2, 0, restart_strike, NULL, "a server is killed and started again at once with its data"},
-    {"wipe", 3, 1500, wipe_strike, back_heal, "a server is killed, and back without its data"},
+    {"wipe", 3, 1500, wipe_strike, back_heal, "a server is killed, and restarts without its data"},
     {"dark", 24, 0, dark_strike, NULL, "three servers at once lose their data and vote (variant forget)"},
     {"cut-server", 6, 1450, cut_server_strike, link_heal,
      "one server is cut off from all clients or from half of them"},

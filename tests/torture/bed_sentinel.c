@@ -1,9 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * A Redis master, two replicas and three Sentinels. The master is killed or stopped, and switched; so are replicas and
- * Sentinels. What the new master had not heard of is lost: from each of these switches until all follow the new master
- * the promise is broken, and what overlaps there is counted apart. With the variant "replicas" a grant is told only
- * when both replicas have it.
+ * A Redis master with two replicas and three Sentinels. The master is killed, stopped or failed over, and replicas
+ * and Sentinels are stopped. A failover loses unreplicated writes, so the guarantee is suspended until all servers
+ * follow the new master. In the variant "replicas" both replicas must confirm each grant.
  */
 #include <stdio.h>
 #include <string.h>
@@ -17,12 +16,12 @@
 #define DATA 3
 #define SENTINELS 3
 #define UNSEEN_US 5000000
-#define SWITCH_MS 15000 /* longest wait for a switch, and for all to follow */
+#define SWITCH_MS 15000 /* the longest wait for a failover, and for all servers to follow */
 
 static redis_sentinels *all;
 static const blow      *replica_stopper[DATA], *sentinel_stopper[SENTINELS];
-static int              master; /* as of the last switch: a Sentinel that is stopped keeps whoever asks it waiting */
-static int64_t          checked_us; /* when it was seen as master last */
+static int              master;     /* cached, since a stopped Sentinel would not reply */
+static int64_t          checked_us; /* when it was last seen as master */
 static int64_t          unasked, switches, unswitched, slowest_ms;
 
 static bool begin(const bed_order *order, bed_place *place)
@@ -38,7 +37,7 @@ static bool begin(const bed_order *order, bed_place *place)
 
 /* ------------------------------------------------------------------ the master -------------------------------- */
 
-/* All that stands must run: a switch needs a majority of Sentinels and a replica. */
+/* Continues all stopped servers, since a failover needs a replica and a majority of Sentinels. */
 static void all_continue(void)
 {
     for (int i = 0; i < DATA; i++)
@@ -53,8 +52,8 @@ static void all_continue(void)
         }
 }
 
-/* A machine that is busy makes a master look down. Such a switch breaks the promise as any other, and nobody saw it
- * begin: since some time before all was well. */
+/* On a busy machine the master can look down, which causes an unplanned failover. That suspends the guarantee too.
+ * Its start is unknown, so the suspension is dated back to before the last check. */
 static void unasked_check(void)
 {
     record r = {.type = RECORD_BREAKS, .at_us = checked_us - UNSEEN_US};
@@ -82,7 +81,7 @@ static void switch_await(int old)
         slowest_ms = now_ms() - from_ms;
     unswitched += master < 0;
     redis_sentinels_mend(all, SWITCH_MS);
-    master = redis_sentinels_master(all); /* they may have switched once more meanwhile */
+    master = redis_sentinels_master(all); /* another failover may have happened meanwhile */
     switches++;
     checked_us = now_us();
 }
@@ -153,9 +152,9 @@ static bool client_kill_strike(const blow *b)
     return true;
 }
 
-/* ------------------------------------------------------------------ the others -------------------------------- */
+/* ------------------------------------------------------------------ replicas and Sentinels -------------------- */
 
-/* Never the master: that needs more than a stop. */
+/* Skips the master, since stopping it causes a failover. */
 static bool replica_strike(const blow *b)
 {
     int i = (int)(b->n[0] % DATA);
@@ -177,7 +176,7 @@ static void replica_heal(const blow *b)
         }
 }
 
-/* One at a time: two see a master that is down. */
+/* Stops one Sentinel at a time, so that the other two can still detect a failed master. */
 static bool sentinel_strike(const blow *b)
 {
     int i = (int)(b->n[0] % SENTINELS);
@@ -199,7 +198,7 @@ static void sentinel_heal(const blow *b)
         }
 }
 
-/* ------------------------------------------------------------------ afterwards -------------------------------- */
+/* ------------------------------------------------------------------ after the run ----------------------------- */
 
 static bool mend(void)
 {
@@ -216,7 +215,7 @@ static int traces(void)
         return 1;
     for (int k = 0; k < NAMES; k++)
         if (redis_pttl(redis_sentinels_data(all, master), names[k].name) == -1) {
-            fprintf(stderr, "redis-sentinel: %s has no end\n", names[k].name);
+            fprintf(stderr, "redis-sentinel: %s has no expiry\n", names[k].name);
             count++;
         }
     return count;
@@ -224,9 +223,9 @@ static int traces(void)
 
 static void figures(void)
 {
-    figure_print("switches of the master", switches);
-    figure_print("  that did not come", unswitched);
-    figure_print("  that nobody had asked for", unasked);
+    figure_print("failovers", switches);
+    figure_print("  timed out", unswitched);
+    figure_print("  unplanned", unasked);
     figure_print("  the slowest, in ms", slowest_ms);
 }
 
@@ -237,9 +236,10 @@ static void end(void)
 
 static const bed_fault faults[] = {
     {"master-kill", 2, 0, master_kill_strike, NULL,
-     "the master is killed, and comes back as a replica (breaks the promise)"},
-    {"master-stop", 1, 0, master_stop_strike, NULL, "the master is stopped until another is (breaks the promise)"},
-    {"switch", 1, 0, switch_strike, NULL, "the Sentinels are asked for another master (breaks the promise)"},
+     "the master is killed, and comes back as a replica (suspends the guarantee)"},
+    {"master-stop", 1, 0, master_stop_strike, NULL,
+     "the master is stopped until it is replaced (suspends the guarantee)"},
+    {"switch", 1, 0, switch_strike, NULL, "SENTINEL FAILOVER (suspends the guarantee)"},
     {"replica-stop", 3, 3000, replica_strike, replica_heal, "a replica is stopped for up to 3 s"},
     {"sentinel-stop", 3, 4000, sentinel_strike, sentinel_heal, "a Sentinel is stopped for up to 4 s"},
     {"script-flush", 2, 0, flush_strike, NULL, "SCRIPT FLUSH on the master"},

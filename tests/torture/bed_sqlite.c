@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * The SQLite store in a new file. Beside its processes, which may be stopped in the middle of a transaction, it suffers
- * strangers: who holds the database's write lock, who reads an old snapshot for long, who empties its log.
+ * The SQLite store in a new file. Workers may be stopped inside a transaction. In addition, another program holds
+ * the write lock, keeps an old snapshot open, or checkpoints the log.
  */
 #include <limits.h>
 #include <stdio.h>
@@ -19,7 +19,7 @@ static bool begin(const bed_order *order, bed_place *place)
     return bed_url(place->url, order, "sqlite://%s", path);
 }
 
-/* A connection on which this SQL has succeeded; NULL. */
+/* Opens a connection and runs the SQL on it. Returns NULL on failure. */
 static sqlite3 *stranger(const char *sql, int busy_ms)
 {
     sqlite3 *db = NULL;
@@ -88,7 +88,7 @@ static int ask(sqlite3 *db, const char *sql)
     return sqlite3_exec(db, sql, column_take, &value, NULL) == SQLITE_OK ? value : -1;
 }
 
-/* Claims, also those that hf_list() would not show since they have expired; and the file must be sound. */
+/* Counts claims, including the expired ones that hf_list() omits, and checks the file's integrity. */
 static int traces(void)
 {
     sqlite3 *db = stranger("SELECT 1", 5000);

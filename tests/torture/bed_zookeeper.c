@@ -1,12 +1,11 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * A ZooKeeper ensemble of three with short ticks. Its leader is killed and started again, a server is stopped; workers
- * are cut off for shorter and longer than their session, do not hear what they are answered, are reset and late; and
- * sessions are ended from outside.
+ * A ZooKeeper ensemble of three servers with short ticks. The leader is killed and restarted, and servers are
+ * stopped. Workers are cut off for less or more than their session timeout. Their traffic is dropped, delayed and
+ * reset, and their sessions are expired from outside.
  *
- * That last one is like a lock that is broken: no server waits for the holder's time to be over, so the next one may be
- * in before the holder hears of it. It breaks the promise for what that worker holds; that the loss is told soon is for
- * the tests of the store.
+ * A forced expiry acts like hf_break(): the next holder may enter before the old one knows. It therefore suspends
+ * the guarantee for that worker. The store's own tests check that such a loss is reported promptly.
  */
 #include <stdio.h>
 #include <string.h>
@@ -22,8 +21,8 @@
 #define ROOT "/torture"
 
 static zk_server   servers[SERVERS];
-static const blow *hurt_by[SERVERS]; /* NULL: it runs */
-static bool        down[SERVERS];    /* killed; else it is stopped */
+static const blow *hurt_by[SERVERS]; /* NULL: the server runs */
+static bool        down[SERVERS];    /* killed rather than stopped */
 static int         processes, sides, nodes, expired;
 static long        session_ms;
 
@@ -37,7 +36,7 @@ static bool begin(const bed_order *order, bed_place *place)
     char dir[4200], hosts[100];
     bool fits;
 
-    session_ms = order->lease_ms * 5 / 4; /* relied upon for three quarters of it: a little less than the lease */
+    session_ms = order->lease_ms * 5 / 4; /* the client relies on 3/4 of it, a little less than the lease */
     session_ms = session_ms < SESSION_LEAST_MS ? SESSION_LEAST_MS : session_ms;
     processes = order->processes;
     sides = processes < WAYS_SIDES ? processes : WAYS_SIDES;
@@ -53,7 +52,7 @@ static bool begin(const bed_order *order, bed_place *place)
         fits = fits && url_make(place->side[i], hosts, order);
     }
     place->sides = sides;
-    place->linger_ms = session_ms + 3000; /* a worker that was killed has its nodes until its session ends */
+    place->linger_ms = session_ms + 3000; /* a killed worker's nodes stay until its session expires */
     return fits;
 }
 
@@ -68,7 +67,7 @@ static int hurt_count(void)
     return count;
 }
 
-/* One at a time, but for now and then: then nobody serves. */
+/* Usually only one server is faulty. One event in eight may hit a second, which stops the service. */
 static bool may_hurt(const blow *b, int i)
 {
     return !hurt_by[i] && hurt_count() < (b->n[3] % 8 == 0 ? 2 : 1);
@@ -130,7 +129,7 @@ static void servers_heal(const blow *b)
 
 /* ------------------------------------------------------------------ workers ----------------------------------- */
 
-/* Every other time one that holds something. */
+/* Picks a worker's route. Half of the events prefer a worker that holds a lock. */
 static int side_of(const blow *b)
 {
     int process = b->n[0] % 2 ? bed_holder(b->n[2]) : bed_process(b->n[2]);
@@ -168,7 +167,7 @@ static bool reset_strike(const blow *b)
     return s >= 0;
 }
 
-/* Workers beyond the number of sides share one, and it is not known whose the session is. */
+/* If several workers share a route, the session may belong to any of them. */
 static void side_breaks(int s, bool begins)
 {
     for (int i = s; i < processes; i += sides)
@@ -189,7 +188,7 @@ static bool expire_strike(const blow *b)
     return over;
 }
 
-/* ------------------------------------------------------------------ afterwards -------------------------------- */
+/* ------------------------------------------------------------------ after the run ----------------------------- */
 
 static bool mend(void)
 {
@@ -204,7 +203,7 @@ static bool mend(void)
     return serves && leader_find() >= 0;
 }
 
-/* Nodes that a session owns, in a folder and below it; each is told. */
+/* Counts and prints the ephemeral nodes at and below a path. */
 static int owned_below(zhandle_t *raw, const char *path)
 {
     struct String_vector names;
@@ -241,8 +240,8 @@ static int traces(void)
 
 static void figures(void)
 {
-    figure_print("sessions that were ended from outside", expired);
-    figure_print("nodes that are left: folders alone", nodes);
+    figure_print("sessions expired from outside", expired);
+    figure_print("nodes left (only parent nodes may be)", nodes);
 }
 
 static void end(void)
@@ -257,10 +256,10 @@ static const bed_fault faults[] = {
     {"stop-server", 2, 2700, stop_strike, servers_heal, "one of the servers is stopped for up to 2.7 s"},
     {"cut-short", 3, 600, cut_strike, ways_heal, "a worker is cut off for up to 0.6 s"},
     {"cut-long", 2, 5000, cut_strike, ways_heal, "a worker is cut off for up to 5 s: longer than its session"},
-    {"deaf", 2, 500, deaf_strike, ways_heal, "what a worker is answered is lost for up to 0.5 s, then it is reset"},
-    {"delay", 1, 500, delay_strike, ways_heal, "a fifth of what goes one way is late by up to 62 ms"},
+    {"deaf", 2, 500, deaf_strike, ways_heal, "replies to a worker are dropped for up to 0.5 s, then it is reset"},
+    {"delay", 1, 500, delay_strike, ways_heal, "a fifth of one direction is delayed by up to 62 ms"},
     {"reset", 2, 0, reset_strike, NULL, "a worker's connections end"},
-    {"expire", 2, 0, expire_strike, NULL, "a worker's session is ended from outside: outside of the promise"},
+    {"expire", 2, 0, expire_strike, NULL, "a worker's session is expired from outside (suspends the guarantee)"},
     {.name = NULL},
 };
 

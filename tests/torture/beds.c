@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* Which beds this build has; the list is CMake's. */
+/* The fixtures of this build. CMake generates the list. */
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
@@ -45,7 +45,7 @@ bool bed_url(char *url, const bed_order *order, const char *format, ...)
            PLACE_URL - used;
 }
 
-/* ------------------------------------------------------------------ a store of the user's --------------------- */
+/* ------------------------------------------------------------------ an existing store (--store) --------------- */
 
 static const char *user_url;
 

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * Judges a log of records; see the header. Grants are collected by number, cut at their ends, sorted by name and time
- * of entry, and swept once: what is still valid when the next one enters is all that the next one can clash with.
+ * Checks a log of records; see the header. The checker collects the grants by number, computes their ends, sorts
+ * them by name and entry time, and sweeps them once. A grant can conflict only with the grants that are valid at its
+ * entry.
  */
 #include "checker.h"
 
@@ -11,7 +12,7 @@
 #include <uthash.h>
 
 #define SHOWN_MAX 10
-#define SLOW_SLACK_US 1000000 /* that a call may take longer than it may: threads wait for a processor */
+#define SLOW_SLACK_US 1000000 /* allows for scheduling delays */
 
 typedef struct span {
     uint64_t       number;
@@ -106,7 +107,7 @@ static void span_event(checker *c, const record *r)
         s->told_us = r->at_us;
 }
 
-/* A time of something, of which this record is the begin or the end. */
+/* Opens or closes an interval. */
 static void time_event(checker *c, stop *of, size_t *count, const record *r, bool begins)
 {
     if (begins) {
@@ -121,7 +122,7 @@ static void time_event(checker *c, stop *of, size_t *count, const record *r, boo
     c->v->bad_records++;
 }
 
-/* What has no grant. */
+/* Collects a record that belongs to no grant. */
 static void event(checker *c, const record *r)
 {
     switch (r->type) {
@@ -182,7 +183,8 @@ static void collect(checker *c, const record *all, size_t count)
     }
 }
 
-/* A dead process believes nothing. Exits first, so that what was left before the death does not count as held. */
+/* Ends each grant at its exit or at the death of its process. Exits come first, so that a released grant does not
+ * count as held at the death. */
 static void cut_ends(checker *c, const record *all, size_t count)
 {
     for (span *s = c->by_number; s; s = s->hh.next)
@@ -228,7 +230,7 @@ static bool sort(checker *c)
     return true;
 }
 
-/* ------------------------------------------------------------------ judging ----------------------------------- */
+/* ------------------------------------------------------------------ checking ---------------------------------- */
 
 static bool clash(const span *a, const span *b)
 {
@@ -237,7 +239,7 @@ static bool clash(const span *a, const span *b)
     return a->enter.mode == RECORD_EXCLUSIVE || b->enter.mode == RECORD_EXCLUSIVE;
 }
 
-/* Not before the first of its requests was sent. */
+/* The time at which the grant's request was sent. */
 static int64_t begun_us(const span *s)
 {
     return s->enter.at_us - (s->enter.lease_ms - s->enter.left_ms) * 1000;
@@ -256,14 +258,14 @@ static bool stopped_between(const checker *c, int32_t pid, bool own, int64_t fro
     return time_between(c->stops, c->stop_count, pid, own, from_us, to_us);
 }
 
-/* The store's promise was broken, for this process or for all. */
+/* Whether the guarantee was suspended, for this process or for all. */
 static bool broken_between(const checker *c, int32_t pid, int64_t from_us, int64_t to_us)
 {
     return time_between(c->breaks, c->break_count, pid, true, from_us, to_us) ||
            time_between(c->breaks, c->break_count, 0, true, from_us, to_us);
 }
 
-/* For how much of this time the machine came to nothing. */
+/* How long the machine stalled within the interval. */
 static int64_t lag_between(const checker *c, int64_t from_us, int64_t to_us)
 {
     int64_t sum_us = 0;
@@ -279,7 +281,7 @@ static int64_t lag_between(const checker *c, int64_t from_us, int64_t to_us)
     return sum_us;
 }
 
-/* So many different servers forgot in this time what others did not know of the name. */
+/* The number of distinct servers that lost grants of the name that the others did not protect. */
 static int forgot_between(const checker *c, int name, int64_t from_us, int64_t to_us)
 {
     uint64_t which = 0;
@@ -291,13 +293,13 @@ static int forgot_between(const checker *c, int name, int64_t from_us, int64_t t
     return __builtin_popcountll(which);
 }
 
-/* A grant that does not tell its votes had a majority at least. */
+/* A grant that does not report its votes had at least a majority. */
 static int votes_of(const span *s)
 {
     return s->enter.votes > 0 ? s->enter.votes : s->enter.servers / 2 + 1;
 }
 
-/* `b` came in beside `a`. Each server that both have had votes of must have forgotten one of them. */
+/* `b` entered while `a` was valid. Each server that voted for both must have lost one of them. */
 static void count_clash(checker *c, const span *a, const span *b)
 {
     int64_t from_us = begun_us(a) < begun_us(b) ? begun_us(a) : begun_us(b);
@@ -315,7 +317,7 @@ static void count_clash(checker *c, const span *a, const span *b)
     complain(c, "two owners at once", a, b);
 }
 
-/* More permits than the limit, since `s` came in beside `n` others. */
+/* The limit was exceeded when `s` joined `n` other grants. */
 static void count_crowd(checker *c, const span *s, span *const *active, size_t n)
 {
     for (size_t i = 0; i < n; i++)
@@ -327,7 +329,7 @@ static void count_crowd(checker *c, const span *s, span *const *active, size_t n
     complain(c, "more permits than the limit", s, n ? active[n - 1] : NULL);
 }
 
-/* One name's grants, in order of entry. `active` has room for all of them. */
+/* Sweeps one name's grants in order of entry. `active` is large enough for all of them. */
 static void sweep_overlaps(checker *c, span **of, size_t count, span **active)
 {
     size_t n = 0;
@@ -367,7 +369,7 @@ static void sweep_fences(checker *c, span **of, size_t count)
             continue;
         if (below && s->enter.fence > 0 && s->enter.fence <= below->enter.fence &&
             broken_between(c, s->enter.pid, begun_us(s), s->enter.at_us)) {
-            c->v->fences_excused++; /* asked again of a new master, a grant from before the switch is found late */
+            c->v->fences_excused++; /* a retry on the new master found a grant from before the failover */
         } else if (s->enter.fence <= 0 || (below && s->enter.fence <= below->enter.fence)) {
             c->v->fence_errors++;
             complain(c, "a fence that did not rise", s, below);
@@ -401,8 +403,7 @@ static void sweep_equal_fences(checker *c, span **of, size_t count, span **scrat
         }
 }
 
-/* By a holder that lived and ran, the loss of its grant must be known before the next one comes in: told by the
- * callback, or found by the release. */
+/* A running holder must learn of a loss before the next holder enters, by the callback or by its release. */
 static void sweep_told(checker *c, span **of, size_t count)
 {
     for (size_t i = 0; i < count; i++) {
@@ -423,13 +424,13 @@ static void sweep_told(checker *c, span **of, size_t count)
             if (late_us <= c->told_slack_us + 2 * lag_between(c, s->enter.at_us, known_us))
                 break;
             c->v->told_late++;
-            complain(c, "a loss that was told when the next was in for long", s, of[k]);
+            complain(c, "a loss reported long after the next grant", s, of[k]);
             break;
         }
     }
 }
 
-/* Calls that took longer than they may. */
+/* Counts the calls that exceeded their time limit. */
 static void judge_waits(checker *c)
 {
     for (size_t i = 0; i < c->wait_count; i++) {
@@ -442,7 +443,7 @@ static void judge_waits(checker *c)
         if (c->out && c->shown++ < SHOWN_MAX)
             fprintf(c->out,
                     "violation: a call on name %" PRId32 " of pid %" PRId32 " took %" PRId64
-                    " us longer than the %" PRId64 " ms that it may\n",
+                    " us longer than its limit of %" PRId64 " ms\n",
                     r->name, r->pid, over_us, r->left_ms);
     }
 }
@@ -466,7 +467,7 @@ static void sweep(checker *c)
     free(scratch);
 }
 
-/* ------------------------------------------------------------------ figures ----------------------------------- */
+/* ------------------------------------------------------------------ statistics -------------------------------- */
 
 static void count_loss(checker *c, const span *s)
 {
@@ -505,7 +506,7 @@ static void figures(checker *c)
         c->v->stillborn += !span_valid(s) && s->enter.left_ms <= 0;
         if (s->enter.left_ms > s->enter.lease_ms) {
             c->v->overlong++;
-            complain(c, "told of more than the lease", s, NULL);
+            complain(c, "more time reported than the lease", s, NULL);
         }
         validity[n++] = (double)s->enter.left_ms / (double)(s->enter.lease_ms ? s->enter.lease_ms : 1);
     }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* The checker against logs made by hand: it must find each kind of violation, and must not see one where none is. */
+/* Runs the checker on constructed logs. It must find each kind of violation, and report no false ones. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -21,7 +21,7 @@ static record *add(int type, int pid, int64_t at_us)
     return r;
 }
 
-/* A grant of name 0 by an owner of the same number as its pid, with a lease of 1 s from its entry. */
+/* Adds a grant of name 0 with a lease of 1 s. The owner's number is the pid. */
 static record *enter(int pid, int mode, int64_t at_us, int64_t fence)
 {
     record *r = add(RECORD_ENTER, pid, at_us);
@@ -111,7 +111,7 @@ static int overlaps_after(int votes_a, int votes_b, int forgetful, int64_t forgo
     for (int i = 0; i < forgetful; i++)
         add(RECORD_FORGOT, 0, forgot_at_us)->name = i;
     if (forgetful > 0)
-        add(RECORD_FORGOT, 0, forgot_at_us)->name = 0; /* twice is one server */
+        add(RECORD_FORGOT, 0, forgot_at_us)->name = 0; /* a server counts only once */
     record *b = enter(2, RECORD_EXCLUSIVE, 9000, 0);
     log_of[0].votes = votes_a;
     b->votes = votes_b;
@@ -136,21 +136,21 @@ static void servers_that_forgot_excuse_as_many_votes(void **state)
     assert_int_equal(overlaps_after(5, 3, 2, 7000, &excused), 1);
     assert_int_equal(overlaps_after(5, 3, 3, 7000, &excused), 0);
     assert_int_equal(overlaps_after(5, 5, 4, 7000, &excused), 1);
-    assert_int_equal(overlaps_after(0, 4, 1, 7000, &excused), 1); /* 0: no fewer than a majority */
+    assert_int_equal(overlaps_after(0, 4, 1, 7000, &excused), 1); /* 0 votes count as a bare majority */
     assert_int_equal(overlaps_after(3, 3, 1, 4999, &excused), 1); /* before either began */
-    assert_int_equal(overlaps_after(3, 3, 1, 9001, &excused), 1); /* after the later one was in */
+    assert_int_equal(overlaps_after(3, 3, 1, 9001, &excused), 1); /* after the later entry */
 }
 
 static void what_others_know_is_no_excuse(void **state)
 {
     (void)state;
     record *a = enter(1, RECORD_EXCLUSIVE, 5000, 0);
-    add(RECORD_FORGOT, 0, 7000)->value = 1; /* of name 0 a majority of the others knew */
+    add(RECORD_FORGOT, 0, 7000)->value = 1; /* a majority of the others has name 0 */
     record *b = enter(2, RECORD_EXCLUSIVE, 9000, 0);
     a->votes = b->votes = 3;
     a->servers = b->servers = 5;
     assert_int_equal(judge().overlaps, 1);
-    assert_true(judge().fence_errors > 0); /* they give fences, and these have none */
+    assert_true(judge().fence_errors > 0); /* RECORD_FENCELESS is not set, and the fences are 0 */
     log_of[1].value = 2;
     assert_int_equal(judge().overlaps, 0);
     assert_int_equal(judge().excused, 1);
@@ -209,7 +209,7 @@ static void weights_sum_up_to_the_limit(void **state)
     assert_int_equal(judge().overlaps, 0);
     record *r = enter(1, RECORD_COUNTED, 200, 20);
     r->limit = 5;
-    assert_int_equal(judge().overlaps, 1); /* also of one owner: each grant of a semaphore counts */
+    assert_int_equal(judge().overlaps, 1); /* permits of the same owner count too */
 }
 
 static void other_names_do_not_matter(void **state)
@@ -254,7 +254,7 @@ static void a_reader_s_fence_is_above_the_last_writer_s(void **state)
     record *w = enter(1, RECORD_EXCLUSIVE, 100, 10);
     of_grant(RECORD_EXIT, w, 150);
     record *r1 = enter(2, RECORD_SHARED, 200, 12);
-    record *r2 = enter(3, RECORD_SHARED, 201, 11); /* readers among themselves: any order */
+    record *r2 = enter(3, RECORD_SHARED, 201, 11); /* fences of readers may be in any order */
     of_grant(RECORD_EXIT, r1, 300);
     of_grant(RECORD_EXIT, r2, 300);
     assert_int_equal(judge().fence_errors, 0);
@@ -301,7 +301,7 @@ static void losses_are_told_apart(void **state)
     assert_int_equal(v.stops_held, 1);
 }
 
-/* Lost at 1,000,000 (us); the next came in at 1,000,100, and the callback told the holder `late_us` after that. */
+/* A grant expires at 1,000,000 us and the next begins at 1,000,100. The callback runs `late_us` after that. */
 static verdicts told_after(int64_t late_us)
 {
     record *a = enter(1, RECORD_EXCLUSIVE, 0, 10);
@@ -351,7 +351,7 @@ static void the_stopped_and_the_dead_are_not_told(void **state)
     assert_int_equal(judge().told_late, 0);
 }
 
-/* A machine that came to nothing for 0.3 s explains that much and no more. */
+/* A stall of 0.3 s excuses only a limited delay. */
 static void a_machine_s_lag_counts(void **state)
 {
     add(RECORD_LAG, 0, 1000000)->deadline_us = 1300000;
@@ -378,7 +378,8 @@ static void a_call_that_lasts_too_long_is_found(void **state)
     (void)state;
 }
 
-/* `pid` holds when the promise of `broken` is broken from `from_us` on, for a moment; then another comes in. */
+/* Process 1 holds the name, and process 2 enters. At `from_us` the guarantee is briefly suspended for one pid (0:
+ * all). */
 static verdicts broken_at(int broken, int64_t from_us)
 {
     enter(1, RECORD_EXCLUSIVE, 1000, 10);

@@ -16,7 +16,7 @@
 
 typedef struct slot {
     pid_t pid;
-    bool  killed; /* by us: its end is no fault */
+    bool  killed; /* killed on purpose, so its end is no crash */
     bool  stopped;
 } slot;
 
@@ -37,7 +37,7 @@ static void worker_start(int i)
     atomic_store(&of->shared->pid[i], 0);
     pid = fork();
     if (pid == 0) {
-        prctl(PR_SET_PDEATHSIG, SIGKILL); /* whoever ends the run ends the workers */
+        prctl(PR_SET_PDEATHSIG, SIGKILL); /* workers die with the coordinator */
         if (getppid() != parent)
             _exit(0);
         atomic_store(&of->shared->pid[i], getpid());
@@ -60,7 +60,7 @@ static void signal_record(const slot *s, int type)
     record_write(log_fd, &r);
 }
 
-/* Not before it says its number: one that is stopped sooner would outlive this process. */
+/* A worker publishes its pid after it has set PR_SET_PDEATHSIG. If stopped earlier, it could outlive this process. */
 static bool may_be_hurt(int i, bool holder)
 {
     const slot *s = &slots[i];
@@ -69,8 +69,8 @@ static bool may_be_hurt(int i, bool holder)
            (!holder || atomic_load(&of->shared->holding[i]) > 0);
 }
 
-/* Every other time one that holds something, where there is any; else any, which may be inside a transaction; -1: there
- * is none. */
+/* Picks a worker, or returns -1. Half of the events prefer a holder. The others may hit a worker inside a
+ * transaction. */
 static int victim(const blow *b)
 {
     for (int holder = (int)(b->n[1] % 2); holder >= 0; holder--)
@@ -94,7 +94,7 @@ static bool process_kill(const blow *b)
     return true;
 }
 
-/* Which blow stopped it. */
+/* The event that stopped each worker. */
 static const blow *stopper[SLOTS_MAX];
 
 static bool process_stop(const blow *b)
@@ -124,7 +124,7 @@ static void process_cont(const blow *b)
     }
 }
 
-/* How long a stop lasts is set by the lease: run_schedules(). */
+/* run_schedules() derives the duration of a stop from the lease. */
 const bed_fault crew_faults[] = {
     {.name = "process-kill", .weight = 1, .strike = process_kill, .about = "a client process is killed with SIGKILL"},
     {.name = "process-stop",
@@ -136,7 +136,7 @@ const bed_fault crew_faults[] = {
     {.name = NULL},
 };
 
-/* ------------------------------------------------------------------ the crew ---------------------------------- */
+/* ------------------------------------------------------------------ starting and ending ----------------------- */
 
 void crew_begin(run *r, int log)
 {
@@ -160,7 +160,7 @@ int crew_reap(bool again)
             continue;
         }
         if (!s->killed && !(WIFEXITED(how) && WEXITSTATUS(how) == 0)) {
-            fprintf(stderr, "worker %d ended by itself: status 0x%x\n", (int)s->pid, how);
+            fprintf(stderr, "worker %d crashed: status 0x%x\n", (int)s->pid, how);
             crashed++;
         }
         s->pid = 0;

@@ -1,21 +1,21 @@
 /* SPDX-License-Identifier: MIT */
-/* The worker processes: started, killed, stopped, continued, replaced. Belongs to the frame. */
+/* The coordinator's worker processes: starts, kills, stops, continues and replaces them. */
 #ifndef HF_TORTURE_CREW_H
 #define HF_TORTURE_CREW_H
 
 #include "run.h"
 #include "schedule.h"
 
-/* What processes suffer, as faults of a bed. */
+/* The faults of worker processes. Every fixture gets them. */
 extern const bed_fault crew_faults[];
 
 void crew_begin(run *r, int log);
-/* Takes note of ended workers; starts new ones in their place where `again`. Returns how many still run. */
+/* Reaps ended workers, and replaces them if `restart` is set. Returns the number of running workers. */
 int  crew_reap(bool again);
-/* All must end now; those that do not are killed. */
+/* Asks all workers to exit, and kills those that do not. */
 void crew_end(void);
 
-int crew_crashed(void); /* workers that ended though nobody killed them */
-int crew_stuck(void);   /* that did not end when they should have */
+int crew_crashed(void); /* workers that failed without being killed */
+int crew_stuck(void);   /* workers that did not exit on request */
 
 #endif

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * One run: the nemesis makes its bed, workers start, both are hurt as the schedules say; then all is mended, the
- * workers end, every name must be had once more, and the log is judged. This process has one thread, since it forks.
+ * The course of a run. The nemesis starts the fixture, the workers start, and faults are injected into both. Then
+ * the store recovers, the workers exit, every name is acquired once more, and the log is checked. This process
+ * forks, so it stays single-threaded.
  */
 #include "frame.h"
 
@@ -20,11 +21,11 @@
 #include "worker.h"
 
 #define EXTENSIONS 4 /* a run that must break goes on for so many times as long until it has */
-#define LAG_US 20000 /* a sleep of 4 ms that took longer was the machine's doing */
+#define LAG_US 20000 /* a sleep of 4 ms that takes this long means that the machine stalled */
 #define WALL_STEP_US 2000
-#define WALL_LOOK_US 200 /* two clocks that were not read within that time are not compared */
+#define WALL_LOOK_US 200 /* two clocks are compared only if both were read within this time */
 
-/* Only what --only names. */
+/* The value of --only. */
 static const char *only;
 
 static bool is_wanted(const char *variant, const bed_fault *fault)
@@ -83,7 +84,7 @@ static void tell(const run *r, int64_t until_us)
             struck);
 }
 
-/* A process that only sleeps sees how late it wakes: what others did late in that time is the machine's doing. */
+/* Sleeps briefly and logs a late wake-up. The checker excuses other delays during such a stall. */
 static void nap(int log)
 {
     int64_t before_us = now_us();
@@ -96,10 +97,10 @@ static void nap(int log)
 }
 
 typedef struct wall {
-    int64_t ahead_us, seen_us; /* of CLOCK_BOOTTIME, when it was looked at last */
+    int64_t ahead_us, seen_us; /* the offset from CLOCK_BOOTTIME, and when it was measured */
 } wall;
 
-/* Whoever runs this virtual machine may set its clock. */
+/* Logs forward steps of the wall clock. The host of a virtual machine may cause them. */
 static void watch_wall(const run *r, int log, wall *w)
 {
     record          set = {.type = RECORD_CLOCK, .at_us = w->seen_us};
@@ -130,7 +131,7 @@ static bool has_broken(const run *r)
     return v.excused > 0;
 }
 
-/* False: the nemesis failed meanwhile. */
+/* The main phase of the run. Returns false if the nemesis failed. */
 static bool rage(run *r, int log, striker *s)
 {
     int64_t until_us = now_us() + r->seconds * 1000000, told_us = now_us() + 10000000;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* A counter in a file that takes fences; see the header. */
+/* A counter in a file that checks fences; see the header. */
 #include "guarded.h"
 
 #include <fcntl.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* What a thread of a worker holds; see the header. */
+/* One grant of a worker thread; see the header. */
 #include "hold.h"
 
 #include <stdio.h>
@@ -14,15 +14,15 @@ static bool is_fenceless(const run *r)
     return atomic_load(&r->shared->fenceless);
 }
 
-/* ------------------------------------------------------------------ one hold ---------------------------------- */
+/* ------------------------------------------------------------------ logging a grant --------------------------- */
 
 void hold_undue(worker *w, const char *what, int status)
 {
     atomic_fetch_add(&w->run->shared->undue, 1);
-    fprintf(stderr, "undue: %s: %s\n", what, hf_status_name(status));
+    fprintf(stderr, "unexpected result: %s: %s\n", what, hf_status_name(status));
 }
 
-/* Where nothing in the run is a reason to refuse, $TORTURE_NO_REFUSALS says so. */
+/* With $TORTURE_NO_REFUSALS set, HF_EREFUSED fails the run. */
 static void refused(worker *w, const hf_error *err)
 {
     fprintf(stderr, "refused: %s\n", err->text);
@@ -30,7 +30,7 @@ static void refused(worker *w, const hf_error *err)
         hold_undue(w, "a refusal", HF_EREFUSED);
 }
 
-/* The lock left out: everybody is let in at once, for a lease. */
+/* A control run takes no lock: every worker enters at once, for one lease. */
 static int64_t left_of(worker *w, const hold *h)
 {
     if (!w->run->control)
@@ -41,7 +41,7 @@ static int64_t left_of(worker *w, const hold *h)
 
 int64_t hold_look(worker *w, hold *h)
 {
-    int64_t before_us = now_us(); /* before the call: the deadline that follows is not above the true one */
+    int64_t before_us = now_us(); /* read first, so that the computed deadline is never too late */
     int64_t left_ms = left_of(w, h);
 
     if (left_ms == 0) {
@@ -88,7 +88,6 @@ void hold_enter(worker *w, hold *h)
     atomic_fetch_add(&w->run->shared->holding[w->slot], 1);
 }
 
-/* Writes the exit down, before anything is asked of the store. */
 int64_t hold_leave(worker *w, const hold *h)
 {
     record exit = {.type = RECORD_EXIT, .pid = getpid(), .grant = h->enter.grant, .at_us = now_us()};
@@ -106,7 +105,7 @@ static void fail_record(worker *w, int name, int status)
     record_write(w->log, &r);
 }
 
-/* Told by the callback: that never comes once the release has returned. */
+/* Logs the time of the lost callback, which never runs after the release has returned. */
 static void told_record(worker *w, hold *h)
 {
     int64_t told_us = atomic_exchange(&h->handle->told_us, 0);
@@ -126,11 +125,11 @@ void hold_released(worker *w, hold *h, int status)
     } else if (status < 0) {
         fail_record(w, h->enter.name, status);
     } else if (status != HF_OK && status != HF_LOST) {
-        hold_undue(w, "release of a grant that we have", status);
+        hold_undue(w, "release of a held grant", status);
     }
 }
 
-/* It took longer than it may: from then until now, of so long. */
+/* Logs a call that began at from_us, if it exceeded its budget. */
 static void waited(worker *w, int name, int64_t from_us, int64_t budget_ms)
 {
     record r = {.type = RECORD_WAITED, .pid = getpid(), .name = name, .at_us = from_us, .deadline_us = now_us()};
@@ -152,7 +151,7 @@ void hold_release(worker *w, hold *h)
     hold_released(w, h, status);
 }
 
-/* ------------------------------------------------------------------ asking ------------------------------------ */
+/* ------------------------------------------------------------------ acquiring --------------------------------- */
 
 static int64_t wait_of(worker *w)
 {
@@ -187,9 +186,9 @@ int hold_acquire(worker *w, hf_lock *lock, handle *const told[], int name, hf_gr
     return status;
 }
 
-/* ------------------------------------------------------------------ what is done inside ----------------------- */
+/* ------------------------------------------------------------------ the critical section ---------------------- */
 
-/* Mostly short; now and then around the lease, which is what makes stops and losses bite. */
+/* Most grants are short. A few last about a lease, so that stops and losses affect them. */
 static int64_t think_us(worker *w)
 {
     int64_t dice = rng_below(&w->rng, 1000), lease_us = w->run->lease_ms * 1000;

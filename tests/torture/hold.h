@@ -1,8 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/*
- * What one thread of a worker holds, from the call that asks for it to the release, and what it writes down of it: the
- * log is what the checker judges.
- */
+/* One grant of a worker thread, from acquire to release, and the records that it adds to the log. */
 #ifndef HF_TORTURE_HOLD_H
 #define HF_TORTURE_HOLD_H
 
@@ -11,7 +8,7 @@
 #include "record.h"
 #include "run.h"
 
-/* The lock's handle, and when its loss was told last. */
+/* A lock handle, and the time of its last lost callback. */
 typedef struct handle {
     hf_lock     *lock;
     atomic_llong told_us;
@@ -38,7 +35,7 @@ typedef struct worker {
     int        result;
 } worker;
 
-/* What a worker holds of a name at present. */
+/* A grant that a worker holds. */
 typedef struct hold {
     handle *handle;
     record  enter;
@@ -46,26 +43,29 @@ typedef struct hold {
     bool    lost;
 } hold;
 
-/* Asks for the lock with a random wait. `told`: the handles whose losses are told meanwhile, ended by NULL. */
+/* Acquires with a random wait. Resets the callback times of the handles in the NULL-terminated list `notified`. */
 int hold_acquire(worker *w, hf_lock *lock, handle *const told[], int name, hf_grant *grant);
 
-/* The grant is there: fills *h; then writes the enter, and in the end the exit, before anything is asked of the store
- * (returns the time of it), and what the release answers. `flags` are those of an enter. */
+/*
+ * The steps of a grant, in order. grant_begin() fills *h; `flags` become the value of its RECORD_ENTER.
+ * grant_enter() logs the entry. grant_leave() logs the exit and returns its time. grant_release() releases and logs
+ * the result.
+ */
 void    hold_begin(worker *w, hold *h, handle *of, int name, int mode, const hf_grant *grant, int flags);
 void    hold_enter(worker *w, hold *h);
 int64_t hold_leave(worker *w, const hold *h);
 void    hold_release(worker *w, hold *h);
-/* The same for one of several that were released as one, with this answer. */
+/* Logs the result for one member of a set that was released as a whole. */
 void    hold_released(worker *w, hold *h, int status);
 
-/* Looks how long the grant is still good, and writes it down where that is news. */
+/* Returns the time left of the grant. Logs a later deadline or a loss. */
 int64_t hold_look(worker *w, hold *h);
 
-/* Time passes; and what is guarded is used meanwhile. */
+/* Both hold the grant for a random time. grant_use() also increments the guarded counter. */
 void hold_think(worker *w, hold *h);
 void hold_use(worker *w, hold *h);
 
-/* An answer that the header does not allow. */
+/* Counts and prints a result that the header does not allow. */
 void hold_undue(worker *w, const char *what, int status);
 
 #endif

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* The names that the torture locks; see names.h. */
+/* The names that the workers lock; see the header. */
 #include "names.h"
 
 #include <stdio.h>
@@ -25,6 +25,6 @@ void names_prefix(const char *prefix)
         char own[sizeof(names[i].name)];
         memcpy(own, names[i].name, sizeof(own));
         if (snprintf(names[i].name, sizeof(own), "%s%s", prefix, own) >= (int)sizeof(own))
-            abort(); /* names that are cut are no longer different */
+            abort(); /* truncated names would not be distinct */
     }
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* The names that the torture locks, and as what. */
+/* The names that the workers lock, and their kinds. */
 #ifndef HF_TORTURE_NAMES_H
 #define HF_TORTURE_NAMES_H
 
@@ -17,7 +17,7 @@ typedef struct name_plan {
 
 extern name_plan names[NAMES];
 
-/* Puts this before each of them, once: in a store that others use as well. */
+/* Prefixes all names, for a store that has other users. Call it at most once. */
 void names_prefix(const char *prefix);
 
 #endif

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* The process that has the bed; see the header. */
+/* The process that runs the fixture; see the header. */
 #include "nemesis.h"
 
 #include <signal.h>
@@ -14,9 +14,9 @@
 #include "record.h"
 #include "schedule.h"
 
-/* ------------------------------------------------------------------ what beds ask for ------------------------- */
+/* ------------------------------------------------------------------ services for fixtures --------------------- */
 
-/* In the nemesis, the run that it belongs to. */
+/* Set only in the nemesis process. */
 static run *current;
 static int  log_fd = -1;
 
@@ -25,7 +25,7 @@ int bed_log(void)
     return log_fd;
 }
 
-/* A worker may die meanwhile, and another one take its slot: the end is of the same one as the begin. */
+/* The end record uses the pid of the start record, since the worker may be replaced in between. */
 void bed_breaks(int process, bool begins)
 {
     static int32_t broken[SLOTS_MAX];
@@ -35,7 +35,7 @@ void bed_breaks(int process, bool begins)
         broken[process] = atomic_load(&current->shared->pid[process]);
     r.pid = process < 0 ? 0 : broken[process];
     if (process >= 0 && r.pid <= 0)
-        return; /* none runs there: 0 would be all */
+        return; /* no worker runs in this slot, and pid 0 would mean all */
     record_write(log_fd, &r);
 }
 
@@ -114,7 +114,7 @@ static int nemesis_run(run *r)
     rage(r);
     bool whole = !b->mend || b->mend();
     if (!whole)
-        fprintf(stderr, "torture: %s does not serve again\n", b->name);
+        fprintf(stderr, "torture: %s did not recover\n", b->name);
     atomic_store(&shared->state, whole ? NEMESIS_MENDED : NEMESIS_FAILED);
     state_await(r, NEMESIS_LOOKS);
     if (b->traces)
@@ -132,14 +132,14 @@ static int nemesis_run(run *r)
     return whole ? 0 : 1;
 }
 
-/* ------------------------------------------------------------------ the frame's side -------------------------- */
+/* ------------------------------------------------------------------ called by the coordinator ----------------- */
 
 bool nemesis_start(run *r)
 {
     pid_t parent = getpid(), pid = fork();
 
     if (pid == 0) {
-        prctl(PR_SET_PDEATHSIG, SIGKILL); /* and its servers die with it */
+        prctl(PR_SET_PDEATHSIG, SIGKILL); /* the servers in turn die with the nemesis */
         if (getppid() != parent)
             _exit(3);
         exit(nemesis_run(r));

@@ -1,24 +1,24 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * The process that has the bed: it starts the servers, hurts them as the schedule says, and ends them. It goes from
- * state to state (run.h) as the frame wants it to.
+ * The nemesis is the process that injects faults into the store (the term is Jepsen's). It starts the fixture,
+ * follows the schedule, and stops the fixture. It advances through its states (run.h) at the coordinator's request.
  */
 #ifndef HF_TORTURE_NEMESIS_H
 #define HF_TORTURE_NEMESIS_H
 
 #include "run.h"
 
-/* Starts it, and waits until the place is filled; false: it could not be. The caller must have one thread. */
+/* Starts the nemesis and waits for the endpoints. Returns false on failure. The caller must be single-threaded. */
 bool nemesis_start(run *r);
 
-/* Asks for a state; whether it is reached before wait_ms are over. */
+/* Requests a state. Returns whether the nemesis reached it within wait_ms. */
 bool nemesis_ask(run *r, int state, int64_t wait_ms);
 
-/* Whether the state is reached; false, too, when it has failed or died: then nemesis_failed(). */
+/* Whether the nemesis has reached the state, and whether it has failed or died instead. */
 bool nemesis_is(const run *r, int state);
 bool nemesis_failed(run *r);
 
-/* Waits for its end, which it must have been asked for; kills it where it does not come. */
+/* Asks the nemesis to exit and waits for it. Kills it after a timeout. */
 void nemesis_end(run *r);
 
 #endif

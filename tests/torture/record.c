@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* The file of what happened; see the header. */
+/* The log of a run; see the header. */
 #include "record.h"
 
 #include <fcntl.h>

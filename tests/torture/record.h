@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * What happened, as one file of records of one size that many processes append to. One record is one write() to a file
- * opened with O_APPEND, so records are never mixed, and what a process saw before it was killed is there.
+ * The log of a run: one file of fixed-size records that all processes append to. Each record is a single write()
+ * with O_APPEND, so records never interleave and survive the death of their process.
  *
- * Times are CLOCK_BOOTTIME in microseconds, the same for all processes of a machine. Each writer reads the clock on the
- * side that makes its claim smaller: an enter after the call returned, a deadline before the call that tells what is
- * left, an exit before the release is asked for, a death before the signal is sent. So what the checker finds is real.
+ * Times are microseconds of CLOCK_BOOTTIME, which all processes share. Each writer reads the clock so that a grant
+ * looks shorter than it was: for an entry after the acquire, for a deadline before hf_left(), for an exit before the
+ * release, and for a death before the signal. An overlap in the log is therefore a real one.
  */
 #ifndef HF_TORTURE_RECORD_H
 #define HF_TORTURE_RECORD_H
@@ -16,31 +16,30 @@
 
 enum record_type {
     RECORD_ENTER = 1,  /* a grant: at_us, deadline_us, fence, left_ms, lease_ms */
-    RECORD_STILL = 2,  /* the holder saw again that it holds: at_us, deadline_us */
+    RECORD_STILL = 2,  /* the holder saw a later deadline: at_us, deadline_us */
     RECORD_EXIT = 3,   /* the holder is about to release: at_us */
-    RECORD_LOST = 4,   /* the holder was told, by hf_left or hf_release, that its grant had ended: at_us */
-    RECORD_UPDATE = 5, /* a guarded update: value is 1 where the resource took it, 0 where it refused the fence */
+    RECORD_LOST = 4,   /* hf_left() or hf_release() reported the loss: at_us */
+    RECORD_UPDATE = 5, /* a guarded update: value is 1 if accepted, 0 if rejected */
     RECORD_BUSY = 6,   /* an acquire that ended busy or cancelled */
     RECORD_FAILED = 7, /* an acquire or release that failed: value is the status */
-    RECORD_STOP = 8,   /* the nemesis is about to stop pid */
-    RECORD_CONT = 9,   /* the nemesis has continued pid */
-    RECORD_DEATH = 10, /* the nemesis is about to kill pid */
-    /* Of several independent servers, number `name` is about to forget what it granted. Of the names in `value` (a
-     * mask of 1 << name) all that it held stood at a majority of the others as well. */
+    RECORD_STOP = 8,   /* the coordinator is about to stop pid */
+    RECORD_CONT = 9,   /* the coordinator has continued pid */
+    RECORD_DEATH = 10, /* the coordinator is about to kill pid */
+    /* Independent server number `name` is about to lose its grants. `value` is a mask (1 << name) of the names whose
+     * grants a majority of the other servers also has. */
     RECORD_FORGOT = 11,
-    RECORD_TOLD = 12,   /* the callback told the holder of the loss of its grant: at_us */
-    RECORD_WAITED = 13, /* a call lasted from at_us to deadline_us, longer than the left_ms that it may */
-    RECORD_BREAKS =
-        14,            /* what the store's promise rests on is broken, for pid's holds (0: for all) from at_us on ... */
-    RECORD_WHOLE = 15, /* ... until at_us */
-    RECORD_LAG = 16,   /* the machine came to nothing from at_us to deadline_us, seen by a process that only sleeps */
-    RECORD_CLOCK = 17, /* its wall clock, by which the servers end leases, was set forward between these two */
+    RECORD_TOLD = 12,   /* the callback reported the loss: at_us */
+    RECORD_WAITED = 13, /* a call ran from at_us to deadline_us, and exceeded its limit of left_ms */
+    RECORD_BREAKS = 14, /* the guarantee is suspended from at_us, for the grants of pid (0: for all) */
+    RECORD_WHOLE = 15,  /* the guarantee applies again from at_us */
+    RECORD_LAG = 16,    /* the machine stalled from at_us to deadline_us, as seen by a sleeping process */
+    RECORD_CLOCK = 17,  /* the wall clock was set forward between at_us and deadline_us */
 };
 
 /* How a grant excludes others of its name. */
 enum record_mode { RECORD_EXCLUSIVE = 1, RECORD_SHARED = 2, RECORD_COUNTED = 3 };
 
-/* Bits of an enter's value. */
+/* Flags in the value of RECORD_ENTER. */
 enum {
     RECORD_RENEWED = 1 /* by the watchdog */,
     RECORD_CONTINUES = 2 /* the same claim in another mode: no new fence */,
@@ -50,8 +49,8 @@ enum {
 typedef struct record {
     int32_t  type;
     int32_t  pid;
-    uint64_t grant; /* number of the grant, new for each; 0 where none is meant */
-    uint64_t owner; /* grants of one owner exclude each other as little as its own levels do */
+    uint64_t grant; /* a unique number; 0: the record is not about a grant */
+    uint64_t owner; /* grants of the same owner do not exclude each other */
     int32_t  name;  /* index of the name */
     int32_t  mode;
     int64_t  weight;
@@ -62,14 +61,14 @@ typedef struct record {
     int64_t  left_ms;
     int64_t  lease_ms;
     int64_t  value;
-    int32_t  votes;   /* a grant of several independent servers: how many of them granted it; else 0 */
-    int32_t  servers; /* how many there are */
+    int32_t  votes;   /* the number of independent servers that granted it, or 0 */
+    int32_t  servers; /* the total number of such servers */
 } record;
 
-/* Appends; ends the process when the disk does not take it, since a log with holes proves nothing. */
+/* Appends a record. Exits on a write error, since an incomplete log proves nothing. */
 void record_write(int fd, const record *r);
 
-/* Reads all records of a file into one array of *count (free() it); NULL with *count 0 when there is none. */
+/* Reads all records into an array that the caller frees. Returns NULL and sets *count to 0 if there are none. */
 record *record_read(const char *path, size_t *count);
 
 #endif

@@ -96,8 +96,7 @@ void links_cut(links *l, int group, int server, int ways)
     l->wanted[group][server] = ways;
 }
 
-/* Up, what is held back arrives in the end, as late as it may; down, what was lost leaves a gap, so that the connection
- * cannot go on. */
+/* Held requests reach the server when the link heals. Dropped replies leave a gap, so the connection is reset then. */
 static void proxy_apply(links *l, int group, int server)
 {
     proxy *p = l->of[group][server];

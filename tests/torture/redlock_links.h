@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * The links between groups of clients and the servers of a majority, each of which can be cut in either direction. With
- * network namespaces (lib/netbox.h) a host for each group and each server; elsewhere a proxy for each group and server,
- * which holds back what a cut link should not carry. The proxies are a lesser thing: a connection through a cut one can
- * still be opened, and what was held arrives when it is mended.
+ * The network between groups of clients and the Redlock servers. Each link can be cut in either direction.
+ *
+ * If network namespaces are available (lib/netbox.h), each group and each server is a host. Otherwise each link is a
+ * proxy that holds back the traffic. Proxies are less realistic: a client can still connect over a cut link, and the
+ * held traffic arrives when the link is healed.
  */
 #ifndef HF_TORTURE_REDLOCK_LINKS_H
 #define HF_TORTURE_REDLOCK_LINKS_H
@@ -16,22 +17,21 @@
 
 typedef struct links links;
 
-/* Before the servers are started. With namespaces (unless `proxies`) where this machine lets us. The process must have
- * one thread. */
+/* Call this before the servers start, while the process is single-threaded. `proxies` rules out namespaces. */
 links *links_begin(int servers, bool proxies);
 void   links_end(links *l);
 
-bool links_are_real(const links *l); /* namespaces */
+bool links_are_real(const links *l);
 int  links_groups(const links *l);
 
-/* What the servers are to be started with, then what they were started as. */
+/* The first prepares the servers' setup. The second connects the links to the started servers. */
 void links_setup(const links *l, redis_set_setup *setup);
 void links_attach(links *l, redis_set *set);
 
-const char *links_hosts(const links *l, int group); /* of the servers, as the group reaches them: "h1:1,h2:2" */
-const char *links_path(const links *l, int group);  /* of the group's namespace; NULL: it has none */
+const char *links_hosts(const links *l, int group); /* the servers' addresses for this group: "h1:1,h2:2" */
+const char *links_path(const links *l, int group);  /* the path of the group's namespace, or NULL */
 
-/* Which ways are cut from now on, 0 none; links_apply() makes it so. */
+/* Sets the directions in which a link is cut (0: none). links_apply() applies the changes. */
 enum { LINKS_UP = 1 /* to the server */, LINKS_DOWN = 2 /* to the clients */ };
 void links_cut(links *l, int group, int server, int ways);
 void links_apply(links *l);

@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: MIT */
-/* What independent servers hold; see redlock_look.h. */
+/* Reads the locks directly from the Redlock servers; see the header. */
 #include "redlock_look.h"
 
 #include <string.h>
 
 #include "names.h"
 
-/* Both are answers to HGETALL: fields and values in turn. */
+/* `hash` is a reply to HGETALL: alternating fields and values. */
 static bool holds(const redisReply *hash, const redisReply *field, const redisReply *value, bool any_value)
 {
     for (size_t i = 0; hash && hash->type == REDIS_REPLY_ARRAY && i + 1 < hash->elements; i += 2) {
@@ -17,7 +17,7 @@ static bool holds(const redisReply *hash, const redisReply *field, const redisRe
     return false;
 }
 
-/* An owner's value is a count of levels, which may differ; that of "mode" is how he holds it. */
+/* An owner's value is its re-entry count, which may differ between servers. The value of "mode" must match. */
 static bool stands_elsewhere(redisReply *const of[], int count, int i)
 {
     const redisReply *mine = of[i];

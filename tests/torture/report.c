@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* What is told of a run; see the header. */
+/* The report of a run; see the header. */
 #include "report.h"
 
 #include <stdio.h>
@@ -11,7 +11,7 @@ static unsigned long undue(const run *r)
     return atomic_load(&r->shared->undue);
 }
 
-/* What was lost with a broken promise, no lock could keep. */
+/* No lock could prevent the updates that were lost while the guarantee was suspended. */
 static uint64_t updates_lost_inside(const findings *f)
 {
     return f->v.excused > 0 ? 0 : (uint64_t)f->updates_lost;
@@ -76,22 +76,22 @@ static void print_faults(const schedule *s, _Atomic(int64_t) *struck)
 
 static void print_losses(const verdicts *v)
 {
-    row("processes killed while they held something", v->deaths_held, "");
-    row("processes stopped while they held something", v->stops_held, "");
+    row("processes killed while they held a lock", v->deaths_held, "");
+    row("processes stopped while they held a lock", v->stops_held, "");
     row("grants that were lost", v->lost, "");
     row("  the holder was stopped", v->lost_stopped, "");
-    row("  a fixed lease was outstayed", v->lost_fixed, "");
+    row("  a fixed lease expired", v->lost_fixed, "");
     row("  another process was stopped meanwhile", v->lost_bystanding, "");
     row("  otherwise", v->lost_otherwise, "");
-    row("losses told by callback", v->told, "");
-    row("  just after the next was in", v->told_beside, "");
-    row("grants that were over when their holder looked first", v->stillborn, "");
-    row("updates taken", v->updates, "");
+    row("losses reported by callback", v->told, "");
+    row("  just after the next grant", v->told_beside, "");
+    row("grants that had expired when first polled", v->stillborn, "");
+    row("updates accepted", v->updates, "");
     row("updates refused for their fence", v->refused, "");
-    row("times that a server forgot", v->forgot, "");
+    row("times that a server lost data", v->forgot, "");
     row("times that this machine's clock was set forward", v->clock_set, "");
-    row("times that the promise was broken on purpose", v->breaks, "");
-    row("  for all, for so many seconds", (uint64_t)(v->broken_us / 1000000), "");
+    row("times that a fault suspended the guarantee", v->breaks, "");
+    row("  seconds suspended for all processes", (uint64_t)(v->broken_us / 1000000), "");
 }
 
 static void print_verdicts(const run *r, const findings *f)
@@ -101,21 +101,20 @@ static void print_verdicts(const run *r, const findings *f)
     row("two owners at once", v->overlaps, "must be 0");
     row("updates lost", updates_lost_inside(f), "must be 0");
     row("fences that did not rise", v->fence_errors, "must be 0");
-    row("more time told than the lease", v->overlong, "must be 0");
-    row("losses told late", v->told_late, "must be 0");
-    row("calls that took longer than they may", v->slow, "must be 0");
-    row("answers that the header does not allow", undue(r), "must be 0");
+    row("more time reported than the lease", v->overlong, "must be 0");
+    row("losses reported late", v->told_late, "must be 0");
+    row("calls that exceeded their time limit", v->slow, "must be 0");
+    row("results that the header does not allow", undue(r), "must be 0");
     row("names that stayed taken, claims left, workers stuck", (uint64_t)f->stuck, "must be 0");
-    row("traces left in the store", (uint64_t)f->traces, "must be 0");
-    row("workers that ended by themselves", (uint64_t)f->crashed, "must be 0");
-    row("records that make no sense", v->bad_records, "must be 0");
-    row("store that did not come back, or was not looked at, in time", f->broken, "must be 0");
-    row("violations inside the promise, in all", report_inside(r, f), "must be 0");
-    row("violations outside: two at once where the promise was broken", v->excused,
-        r->must_break ? "must not be 0" : "");
-    row("  and fences that did not rise there", v->fences_excused, "");
+    row("leftover data in the store", (uint64_t)f->traces, "must be 0");
+    row("workers that crashed", (uint64_t)f->crashed, "must be 0");
+    row("inconsistent records", v->bad_records, "must be 0");
+    row("store not recovered or not inspected in time", f->broken, "must be 0");
+    row("total violations inside the guarantee", report_inside(r, f), "must be 0");
+    row("violations outside the guarantee: two owners at once", v->excused, r->must_break ? "must not be 0" : "");
+    row("  fences that did not rise", v->fences_excused, "");
     if (v->excused > 0)
-        row("  updates lost by that", (uint64_t)f->updates_lost, "");
+        row("  updates lost", (uint64_t)f->updates_lost, "");
     printf("  %-58s %10.3f   must be >= 0.8\n", "median of validity at grant / lease", v->median_validity);
 }
 
@@ -123,7 +122,7 @@ void report_print(const run *r, const findings *f)
 {
     printf("torture on %s%s%s: %d processes x %d threads, %lld s, lease %lld ms, seed %llu%s\n", r->bed->name,
            *r->order.variant ? " " : "", r->order.variant, r->processes, r->threads, (long long)r->seconds,
-           (long long)r->lease_ms, (unsigned long long)r->seed, r->control ? ", CONTROL: the lock is left out" : "");
+           (long long)r->lease_ms, (unsigned long long)r->seed, r->control ? ", CONTROL: no locking" : "");
     print_operations(r, &f->v);
     print_faults(f->processes, r->shared->struck_process);
     print_faults(f->of_bed, r->shared->struck);

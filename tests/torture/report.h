@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* What is told of a run: a table, or one line of JSON. */
+/* The report of a run: a table, or one line of JSON. */
 #ifndef HF_TORTURE_REPORT_H
 #define HF_TORTURE_REPORT_H
 
@@ -11,15 +11,15 @@ typedef struct findings {
     verdicts        v;
     int64_t         taken, updates_lost;
     int             crashed, stuck, traces; /* must be 0 */
-    bool            broken;                 /* the nemesis failed: the store did not come back */
+    bool            broken;                 /* the store did not recover, or the nemesis died */
     const schedule *processes, *of_bed;
 } findings;
 
-/* What must not be, in all; and whether the run has passed. */
+/* The number of violations inside the guarantee, and whether the run has passed. */
 uint64_t report_inside(const run *r, const findings *f);
 bool     report_fine(const run *r, const findings *f);
 
-/* The table in two parts: what was done and suffered, and what it came to. The bed's own figures go between. */
+/* The table has two parts: operations and faults, then the verdict. The fixture's rows go between them. */
 void report_print(const run *r, const findings *f);
 void report_verdict(const run *r, const findings *f);
 void report_json(const run *r, const findings *f);

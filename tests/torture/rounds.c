@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* The handles of one thread of a worker, and what it does with them; see the header. */
+/* The handles and rounds of a worker thread; see the header. */
 #include "rounds.h"
 
 #include "lib/apitest.h"
@@ -102,7 +102,7 @@ static void round_single(worker *w, handle *lock, int name, int mode, int64_t we
         hold_undue(w, "time left after the release", HF_OK);
 }
 
-/* Writer, then reader inside, then the writer goes: the reader's validity begins where the writer's ends. */
+/* Acquires the writer and the reader, then releases the writer. The reader is valid from the writer's exit. */
 static void round_downgrade(worker *w, int name, int renewed)
 {
     handle  *writer = &w->of[name].exclusive[renewed], *reader = &w->of[name].shared[renewed];
@@ -144,7 +144,8 @@ static void round_pair(worker *w, int renewed)
                 hold_undue(w, "a member held after a failed hf_all", HF_OK);
         return;
     }
-    grant.lease_ms = w->run->lease_ms; /* it only says what is left; the first request was sent so long ago */
+    /* a set reports only the time left; the checker needs the lease to date the first request */
+    grant.lease_ms = w->run->lease_ms;
     for (int i = 0; i < 2; i++) {
         hold_begin(w, &h[i], of[i], PAIR_LEFT + i, RECORD_EXCLUSIVE, &grant, renewed ? RECORD_RENEWED : 0);
         hold_enter(w, &h[i]);
@@ -156,7 +157,7 @@ static void round_pair(worker *w, int renewed)
     int status = hf_release(all, NULL);
     for (int i = 0; i < 2 && status == HF_LOST; i++)
         hold_look(w, &h[i]);
-    hold_released(w, &h[0], status == HF_LOST ? HF_OK : status); /* which of them was lost, it does not say */
+    hold_released(w, &h[0], status == HF_LOST ? HF_OK : status); /* a set does not report which member was lost */
     hold_released(w, &h[1], HF_OK);
 }
 

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: MIT */
-/* What one thread of a worker does over and over: it takes a name at random, in a way that its kind allows. */
+/* One round of a worker thread: it picks a random name and locks it in a mode that suits its kind. */
 #ifndef HF_TORTURE_ROUNDS_H
 #define HF_TORTURE_ROUNDS_H
 
 #include "hold.h"
 
-/* The handles of all names that the store has; a status. */
+/* Creates the handles of all names that the store supports. Returns a status. */
 int  handles_make_all(worker *w);
 void handles_free(worker *w);
 

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * One run: what was asked for, and the page that all its processes share.
+ * One run: its options, and the memory page that its processes share.
  *
- * The frame (frame.c) has the workers as its children, kills and stops some of them, and judges in the end. The nemesis
- * (nemesis.c), another child, has the bed: its servers, and what hurts them. Whoever ends the frame ends all of them.
+ * The coordinator (coordinator.c) is the parent process. It starts, kills and stops the workers, and checks the log
+ * at the end. Another child, the nemesis (nemesis.c), runs the fixture's servers and injects their faults. All
+ * children die with the coordinator.
  */
 #ifndef HF_TORTURE_RUN_H
 #define HF_TORTURE_RUN_H
@@ -22,11 +23,11 @@
 
 enum nemesis_state {
     NEMESIS_BEGINS,
-    NEMESIS_READY, /* the place is filled */
+    NEMESIS_READY, /* the endpoints are filled in */
     NEMESIS_RAGES,
     NEMESIS_MENDED,
-    NEMESIS_LOOKS,   /* for traces */
-    NEMESIS_FIGURES, /* were printed */
+    NEMESIS_LOOKS, /* the leftovers are counted */
+    NEMESIS_FIGURES,
     NEMESIS_DONE,
     NEMESIS_FAILED
 };
@@ -35,56 +36,56 @@ enum nemesis_state {
 typedef struct shared_page {
     atomic_int    ending;
     atomic_ullong next_grant;
-    atomic_int    pid[SLOTS_MAX];     /* of the worker process, by itself; 0: none runs */
-    atomic_bool   stopped[SLOTS_MAX]; /* by the frame */
-    atomic_int    holding[SLOTS_MAX]; /* grants that the slot's process holds: whom faults like best */
-    atomic_ulong  undue;              /* answers that the header does not allow; must stay 0 */
+    atomic_int    pid[SLOTS_MAX];     /* written by the worker itself; 0: none runs */
+    atomic_bool   stopped[SLOTS_MAX]; /* by the coordinator */
+    atomic_int    holding[SLOTS_MAX]; /* grants that the process holds; faults prefer holders */
+    atomic_ulong  undue;              /* results that the header does not allow; must stay 0 */
     atomic_ulong  statuses[16];       /* failures by status, -status as the index */
     atomic_ulong  rounds[5];          /* by enum name_kind */
     atomic_ulong  reentries, downgrades, pairs;
 
-    atomic_int       nemesis; /* its process; 0: there is none */
+    atomic_int       nemesis; /* its pid; 0: none runs */
     bed_place        place;
     atomic_int       state;   /* enum nemesis_state */
-    atomic_int       wanted;  /* the state that the frame waits for */
-    atomic_int       traces;  /* left, as the bed sees it */
-    atomic_uint      lacking; /* kinds of names that the store has not: a mask of 1 << enum name_kind */
+    atomic_int       wanted;  /* the state that the coordinator requests */
+    atomic_int       traces;  /* as counted by the fixture */
+    atomic_uint      lacking; /* a mask of 1 << enum name_kind */
     atomic_bool      fenceless;
-    _Atomic(int64_t) struck[FAULTS_MAX];         /* the bed's faults */
-    _Atomic(int64_t) struck_process[FAULTS_MAX]; /* the frame's own */
+    _Atomic(int64_t) struck[FAULTS_MAX];         /* counts of the fixture's faults */
+    _Atomic(int64_t) struck_process[FAULTS_MAX]; /* counts of the process faults */
 } shared_page;
 
 typedef struct run {
     const bed   *bed;
-    const char  *store; /* of the user's own, instead of a bed; NULL */
+    const char  *store; /* the URL from --store, or NULL */
     bed_order    order;
     const char  *folder; /* of the log and the counters */
     int          processes;
-    int          threads; /* in each */
+    int          threads; /* per process */
     int64_t      seconds;
     int64_t      lease_ms;
     int64_t      min_grants;
-    int64_t      told_ms; /* instead of TOLD_SLACK_MS and the bed's; 0: those */
+    int64_t      told_ms; /* overrides the slack for loss notifications, unless 0 */
     uint64_t     seed;
-    bool         control; /* leave the lock out */
-    bool         busy;    /* hardly hold at all: the store is the bottleneck, and stops hit its transactions */
-    bool         calm;    /* hurt nobody */
+    bool         control; /* run without locking */
+    bool         busy;    /* hold very briefly, so that stops hit the store's transactions */
+    bool         calm;    /* inject no faults */
     bool         must_break;
     bool         json, plan_only, keep;
-    const char  *only; /* comma-separated names of faults: no others */
+    const char  *only; /* comma-separated names of the faults to use; NULL: all */
     shared_page *shared;
 } run;
 
-/* The log, opened for appending; ends the process where it cannot. */
+/* Opens the log for appending. Exits on failure. */
 int run_log(const run *r);
 
-/* The counter that name `i` guards. */
+/* Opens the counter that name `i` guards. */
 int run_counter(const run *r, int i);
 
-/* False for a kind of name that the store does not have. */
+/* Whether the store supports the kind of name `i`. */
 bool run_has(const run *r, int i);
 
-/* Both schedules: of processes, which the frame carries out, and of the bed. `begun` is not needed for either. */
+/* Builds the schedules of the process faults (for the coordinator) and of the fixture's faults (for the nemesis). */
 struct schedule;
 void run_schedules(const run *r, struct schedule *processes, struct schedule *of_bed);
 

@@ -21,7 +21,7 @@ static bool is_drawn(const schedule_setup *setup, const bed_fault *fault)
     return fault->weight > 0 && (!setup->draws || setup->draws(setup->variant, fault));
 }
 
-/* A fault by its weight, from `dice` below the sum of them. */
+/* Picks a fault by weight. `roll` is less than the sum of the weights. */
 static int fault_draw(const schedule_setup *setup, int64_t dice)
 {
     for (int i = 0; setup->faults[i].name; i++) {
@@ -100,7 +100,7 @@ void schedules_print(const schedule *a, const schedule *b, FILE *out)
     }
 }
 
-/* ------------------------------------------------------------------ carrying it out --------------------------- */
+/* ------------------------------------------------------------------ executing a schedule ---------------------- */
 
 static void heal_at(striker *s, int i)
 {

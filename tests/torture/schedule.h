@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* What is to happen when: a pure function of a seed and a table of faults, so that a run can be made again. */
+/* A schedule of faults. It depends only on a seed and a table of faults, so a run can be replayed. */
 #ifndef HF_TORTURE_SCHEDULE_H
 #define HF_TORTURE_SCHEDULE_H
 
@@ -10,7 +10,7 @@
 typedef struct schedule {
     const bed_fault *faults;
     int              kinds; /* faults in the table; 64 at most */
-    blow            *blows; /* in the order of time */
+    blow            *blows; /* in chronological order */
     int              count;
 } schedule;
 
@@ -23,13 +23,13 @@ typedef struct schedule_setup {
     const char *variant;
 } schedule_setup;
 
-/* Ends the program where there is no memory for it. Without faults, or where none is drawn: an empty one. */
+/* Exits if memory runs out. The schedule is empty if no fault is enabled. */
 void schedule_make(schedule *s, const schedule_setup *setup);
 void schedule_free(schedule *s);
-/* The blows of both in the order of time; either may be empty. */
+/* Prints the events of both schedules in chronological order. Either may be empty. */
 void schedules_print(const schedule *a, const schedule *b, FILE *out);
 
-/* ---- carrying one out: which blow is next, and which are to be healed */
+/* ------------------------------------------------------------------ -- executing a schedule ------------------- */
 
 typedef struct striker {
     const schedule *of;
@@ -40,12 +40,12 @@ typedef struct striker {
         int64_t     until_ms;
     } standing[64];
     int               standing_count;
-    _Atomic(int64_t) *struck; /* by fault, [kinds] */
+    _Atomic(int64_t) *struck; /* one counter per fault */
 } striker;
 
-/* Strikes and heals what is due. */
+/* Heals and injects the faults that are due. */
 void striker_step(striker *s);
-/* Heals all that stands, whether it is due or not. */
+/* Heals all active faults now. */
 void striker_heal(striker *s);
 
 #endif

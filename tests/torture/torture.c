@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * Exclusion under fire, on any store: workers take and give back names of all kinds, processes and servers are hurt,
- * and what the workers believed is judged. usage() below says how it is called.
+ * The torture test: mutual exclusion under faults, on any store. Workers lock names of all kinds while faults hit
+ * processes and servers, and a checker examines their log. This file is the command line; run.h describes the
+ * processes.
  */
 #include <getopt.h>
 #include <limits.h>
@@ -18,35 +19,34 @@
 
 static void usage(FILE *out)
 {
-    fprintf(out,
-            "usage: torture --on BED | --store URL [option...]\n"
-            "       torture --list\n"
-            "\n"
-            "  --on BED         a store of its own, which it starts, hurts and ends; --list names them\n"
-            "  --variant NAME   another form of the bed\n"
-            "  --store URL      a store of yours: only the client processes are hurt. The names that it uses begin\n"
-            "                   with holdfast-torture/\n"
-            "  --query TEXT     appended to the bed's URL (\"replicas=1\")\n"
-            "  --seconds N      how long (10)\n"
-            "  --seed N         what is hurt when, and what workers draw; the time by default\n"
-            "  --processes N    client processes (6), each with\n"
-            "  --threads N      so many threads (1)\n"
-            "  --lease MS       of all grants (1000)\n"
-            "  --only F,F...    draw from these faults alone\n"
-            "  --calm           hurt nobody\n"
-            "  --busy           hold hardly at all: the store is the bottleneck\n"
-            "  --control        leave the lock out; succeeds only when the checks fail\n"
-            "  --must-break     succeeds only when two hold at once outside of the promise, and never inside; goes on\n"
-            "                   for up to five times as long until they do\n"
-            "  --min-grants N   fewer are a failure (1)\n"
-            "  --told MS        a loss may be told so much after the next one is in (250, or what the bed says): for\n"
-            "                   machines that are busy with something else\n"
-            "  --skew MODULE    lets servers' clocks be stepped (libtest_skew.so)\n"
-            "  --plan           print what would be hurt when, and end\n"
-            "  --json           one line of JSON instead of the table\n"
-            "  --keep           leave the run's folder (log, counters, servers' data) behind\n"
-            "\n"
-            "Exit: 0 all checks pass; 1 a check failed; 2 usage; 3 the run could not be made.\n");
+    fprintf(out, "usage: torture --on FIXTURE | --store URL [option...]\n"
+                 "       torture --list\n"
+                 "\n"
+                 "  --on FIXTURE      start a private store and inject faults into it; --list names the fixtures\n"
+                 "  --variant NAME    use a variant of the fixture\n"
+                 "  --store URL       use an existing store, with faults only in the client processes; the lock\n"
+                 "                    names begin with holdfast-torture/\n"
+                 "  --query TEXT      append parameters to the fixture's URL (\"replicas=1\")\n"
+                 "  --seconds N       duration (10); up to five times as long if the run has too few grants, or\n"
+                 "                    has not yet seen what --control or --must-break need\n"
+                 "  --seed N          seed of the fault schedule and of the workers' choices (the time)\n"
+                 "  --processes N     client processes (6)\n"
+                 "  --threads N       threads per process (1)\n"
+                 "  --lease MS        lease of all grants (1000)\n"
+                 "  --only F,F...     inject only these faults\n"
+                 "  --calm            inject no faults\n"
+                 "  --busy            hold very briefly, so that the store is the bottleneck\n"
+                 "  --control         run without locking; succeeds only if the checks fail\n"
+                 "  --must-break      succeed only if grants overlap outside the guarantee, and never inside it\n"
+                 "  --min-grants N    fail with fewer grants (1)\n"
+                 "  --told MS         slack for a busy machine: how long after the next grant a loss may be reported\n"
+                 "                    (250), and how long a call may exceed its limit (at least 1000)\n"
+                 "  --skew MODULE    module that steps the servers' clocks (libtest_skew.so)\n"
+                 "  --plan           print the fault schedule and exit\n"
+                 "  --json           print one line of JSON instead of the table\n"
+                 "  --keep           keep the run's folder (log, counters, servers' data)\n"
+                 "\n"
+                 "Exit: 0 all checks pass; 1 a check failed; 2 usage; 3 the run could not start.\n");
 }
 
 static void usage_fail(const char *what, const char *which)
@@ -65,7 +65,7 @@ static void faults_list(const bed_fault *faults)
 
 static void beds_list(void)
 {
-    printf("all beds, and --store URL: client processes\n");
+    printf("all fixtures, and --store URL: client processes\n");
     faults_list(crew_faults);
     for (int i = 0; bed_at(i); i++) {
         const bed *b = bed_at(i);
@@ -84,7 +84,7 @@ static int64_t number(const char *option, const char *text, int64_t least, int64
     int64_t value = strtoll(text, &end, 10);
 
     if (*text == '\0' || *end != '\0' || value < least || value > most)
-        usage_fail("not a value of ", option);
+        usage_fail("invalid value for ", option);
     return value;
 }
 
@@ -155,7 +155,7 @@ static void text_read(run *r, int c)
     case 'o':
         r->bed = bed_find(optarg);
         if (!r->bed)
-            usage_fail("there is no such bed in this build: ", optarg);
+            usage_fail("no such fixture in this build: ", optarg);
         break;
     case 'v':
         r->order.variant = optarg;
@@ -197,7 +197,7 @@ static void word_check(const char *words, const char *word)
     for (; found; found = strstr(found + 1, word))
         if ((found == words || found[-1] == ' ') && (found[len] == '\0' || found[len] == ' '))
             return;
-    usage_fail("this bed has no such variant: ", word);
+    usage_fail("this fixture has no such variant: ", word);
 }
 
 static void only_check(const run *r)
@@ -211,7 +211,7 @@ static void only_check(const run *r)
         for (const bed_fault *f = r->bed->faults; f && f->name; f++)
             there |= strcmp(f->name, name) == 0;
         if (!there)
-            usage_fail("there is no such fault here: ", name);
+            usage_fail("this fixture has no such fault: ", name);
     }
     free(all);
 }
@@ -237,7 +237,7 @@ static void options_read(run *r, int argc, char **argv)
 
 /* ------------------------------------------------------------------ the program ------------------------------- */
 
-/* Names of our own beside those of others: one run does not meet another. */
+/* A unique prefix keeps the run's names apart from those of other users and other runs. */
 static void names_make_own(const run *r)
 {
     char prefix[64];
@@ -256,7 +256,7 @@ int main(int argc, char **argv)
     if (r.store)
         names_make_own(&r);
     setvbuf(stdout, NULL, _IOLBF, 0);
-    store_begin("memory:"); /* the folder is what we want of it */
+    store_begin("memory:"); /* called only to create test_folder */
     r.folder = r.order.folder = test_folder;
     r.order.lease_ms = r.lease_ms;
     r.order.processes = r.processes;
@@ -268,7 +268,7 @@ int main(int argc, char **argv)
     }
     int result = frame_run(&r);
     if (r.keep)
-        fprintf(stderr, "torture: left %s\n", r.folder);
+        fprintf(stderr, "torture: kept %s\n", r.folder);
     else
         store_end();
     return result;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* One worker of the torture; see the header. */
+/* A worker process; see the header. */
 #include "worker.h"
 
 #include <fcntl.h>
@@ -41,7 +41,7 @@ bool run_has(const run *r, int i)
     return !(atomic_load(&r->shared->lacking) & (1U << names[i].kind));
 }
 
-/* ------------------------------------------------------------------ where it lives ---------------------------- */
+/* ------------------------------------------------------------------ namespaces -------------------------------- */
 
 static bool is_ours(const char *ours, const char *theirs)
 {
@@ -61,7 +61,7 @@ static void space_enter(const char *path, int type)
     close(fd);
 }
 
-/* Without the right to make networks the nemesis made itself a namespace of users first. */
+/* If the nemesis lacked the right to create network namespaces, it created a user namespace first. */
 void worker_enter_net(const run *r, int slot)
 {
     const bed_place *place = &r->shared->place;
@@ -94,14 +94,14 @@ static void *worker_run(void *arg)
     if (status == HF_OK)
         w->result = 0;
     else
-        fprintf(stderr, "worker: a handle: %s\n", hf_status_name(status));
+        fprintf(stderr, "worker: cannot create a handle: %s\n", hf_status_name(status));
     handles_free(w);
     for (int i = 0; i < NAMES; i++)
         close(w->counters[i]);
     return NULL;
 }
 
-/* Failures of a moment: another was stopped inside a transaction, or servers are down or cut off. */
+/* Transient failures: another worker is stopped inside a transaction, or servers are down or cut off. */
 static bool may_pass(int status)
 {
     return status == HF_EUNREACHABLE || status == HF_EEXHAUSTED || status == HF_ENOQUORUM;
@@ -156,7 +156,7 @@ int worker_process(const run *r, int slot, uint64_t seed)
     return result;
 }
 
-/* ------------------------------------------------------------------ what the store has ------------------------ */
+/* ------------------------------------------------------------------ probing the store ------------------------- */
 
 static unsigned lacking(hf_client *client)
 {
@@ -180,7 +180,7 @@ static unsigned lacking(hf_client *client)
     return mask;
 }
 
-/* 0: good; what it found is on the shared page. */
+/* Writes the results to the shared page. Returns 0 on success. */
 static int probe(const run *r)
 {
     hf_client *client = NULL;

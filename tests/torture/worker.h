@@ -1,21 +1,21 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * One worker of the torture: takes and gives back names of all kinds at random, does what the lock guards, and writes
- * down what it believed. It may be killed or stopped at any instruction.
+ * A worker process. It acquires and releases random names, updates the guarded counters, and logs when it relied on
+ * each grant. It may be killed or stopped at any instruction.
  */
 #ifndef HF_TORTURE_WORKER_H
 #define HF_TORTURE_WORKER_H
 
 #include "run.h"
 
-/* Runs all threads of one worker process until shared->ending; 0, or 1 when something could not be set up. */
+/* Runs the threads of one worker until shared->ending is set. Returns 0, or 1 if the setup failed. */
 int worker_process(const run *r, int slot, uint64_t seed);
 
-/* Finds out, in a process of its own, which kinds of names the store has, and whether it gives fences. False: it cannot
- * be used at all; the reason is on standard error. */
+/* Finds out in a child process which kinds of lock the store supports, and whether it gives fences. Prints the
+ * reason and returns false if the store is unusable. */
 bool worker_probe(const run *r);
 
-/* Moves the calling process, which has one thread yet, to where process `slot` lives; < 0: where the nemesis does. */
+/* Moves the single-threaded caller into the network namespace of process `slot`, or (< 0) of the nemesis. */
 void worker_enter_net(const run *r, int slot);
 
 #endif

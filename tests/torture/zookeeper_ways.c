@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* See zookeeper_ways.h. */
+/* The routes from the workers to a ZooKeeper ensemble; see the header. */
 #include "zookeeper_ways.h"
 
 #include <arpa/inet.h>
@@ -16,9 +16,9 @@
 
 typedef struct way_side {
     proxy          *ways[ZK_ENSEMBLE_MOST];
-    const blow     *hurt_by; /* NULL: it is whole */
+    const blow     *hurt_by; /* NULL: no active fault */
     bool            deaf;
-    pthread_mutex_t mutex; /* of the session, which the proxies' threads hear */
+    pthread_mutex_t mutex; /* protects `session`, which the proxies' threads write */
     clientid_t      session;
 } way_side;
 
@@ -26,8 +26,8 @@ static way_side sides[WAYS_SIDES];
 static int      side_count;
 static char     servers_hosts[100];
 
-/* The answer to a connection's first request: 4 bytes of length, then 4 of the protocol's version (0), 4 of the
- * timeout, 8 of the session, 4 of the password's length, and that. */
+/* Parses the reply to a connect request: length (4 bytes), protocol version (4, always 0), timeout (4), session id
+ * (8), password length (4), password. */
 static void hear(void *arg, int way, const char *bytes, size_t len)
 {
     static const char begins[8] = {0, 0, 0, 37};
@@ -42,7 +42,7 @@ static void hear(void *arg, int way, const char *bytes, size_t len)
     memcpy(&password_len, bytes + 20, sizeof(password_len));
     heard.client_id = (int64_t)be64toh(id);
     if (heard.client_id == 0 || ntohl(password_len) != sizeof(heard.passwd))
-        return; /* the session is over */
+        return; /* the session has expired */
     memcpy(heard.passwd, bytes + 24, sizeof(heard.passwd));
     pthread_mutex_lock(&side->mutex);
     side->session = heard;
@@ -83,7 +83,7 @@ void ways_hosts(int side, char *hosts, size_t size)
              proxy_port(w[2]));
 }
 
-/* ------------------------------------------------------------------ hurting ----------------------------------- */
+/* ------------------------------------------------------------------ faults ------------------------------------ */
 
 static bool rules_add(const blow *b, int s, const proxy_rule *rule)
 {
@@ -130,7 +130,7 @@ void ways_reset(int s)
 
 static void side_heal(way_side *side)
 {
-    if (side->deaf) /* what follows would be no answer to what is asked */
+    if (side->deaf) /* later replies would not match their requests */
         ways_reset((int)(side - sides));
     for (int i = 0; i < ZK_ENSEMBLE_MOST; i++) {
         proxy_clear(side->ways[i]);
@@ -155,7 +155,7 @@ void ways_heal_all(void)
 
 /* ------------------------------------------------------------------ ending sessions --------------------------- */
 
-/* Takes the session over and closes it. 1: the servers say that it is over; 0: not yet; -1: they do not answer. */
+/* Takes the session over and closes it. Returns 1 if it has expired, 0 if not yet, and -1 if no server replies. */
 static int close_once(const clientid_t *session)
 {
     int        state;
@@ -166,7 +166,7 @@ static int close_once(const clientid_t *session)
     return twin ? 0 : state == ZOO_EXPIRED_SESSION_STATE ? 1 : -1;
 }
 
-/* Unless the worker has it back before that, which the next try shows. */
+/* The worker may take its session back before the close, so this repeats until the session has expired. */
 bool ways_expire(int s)
 {
     clientid_t session;
