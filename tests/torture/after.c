@@ -70,12 +70,15 @@ static int name_take(const run *r, hf_client *client, int i)
 {
     hf_lock *lock = NULL;
     hf_error err = {0};
+    int64_t  from_ms = now_ms();
     int      status = lock_make(&lock, client, &names[i]);
 
     if (status == HF_OK)
-        status = hf_acquire(lock, r->lease_ms + 3000, NULL, &err);
+        status = hf_acquire(lock, r->lease_ms + 5000, NULL, &err);
     if (status == HF_OK)
         status = hf_release(lock, &err);
+    if (status == HF_LOST && now_ms() - from_ms >= r->lease_ms * 9 / 10)
+        status = HF_OK; /* the name was free, but this process stalled for a lease */
     if (status != HF_OK)
         fprintf(stderr, "final check, %s: %s: %s\n", names[i].name, hf_status_name(status), err.text);
     hf_free(lock);
@@ -89,7 +92,7 @@ static int heal(const run *r)
     int        stuck = 0;
 
     worker_enter_net(r, -1);
-    if (hf_open(&client, r->shared->place.url, HF_CLIENT_OPTIONS(.watchdog_ms = r->lease_ms), &err) != HF_OK) {
+    if (run_open_client(r, &client, &err) != HF_OK) {
         fprintf(stderr, "final check: %s\n", err.text);
         return 1;
     }

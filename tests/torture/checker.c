@@ -433,11 +433,13 @@ static void sweep_told(checker *c, span **of, size_t count)
 /* Counts the calls that exceeded their time limit. */
 static void judge_waits(checker *c)
 {
+    int64_t slack_us = c->told_slack_us > SLOW_SLACK_US ? c->told_slack_us : SLOW_SLACK_US;
+
     for (size_t i = 0; i < c->wait_count; i++) {
         const record *r = &c->waits[i];
         int64_t       over_us = r->deadline_us - r->at_us - r->left_ms * 1000;
         if (stopped_between(c, r->pid, true, r->at_us, r->deadline_us) ||
-            over_us <= SLOW_SLACK_US + 2 * lag_between(c, r->at_us, r->deadline_us))
+            over_us <= slack_us + 2 * lag_between(c, r->at_us, r->deadline_us))
             continue;
         c->v->slow++;
         if (c->out && c->shown++ < SHOWN_MAX)

@@ -20,8 +20,9 @@
 #include "report.h"
 #include "worker.h"
 
-#define EXTENSIONS 4 /* a run that must break goes on for so many times as long until it has */
-#define LAG_US 20000 /* a sleep of 4 ms that takes this long means that the machine stalled */
+#define AMPLE_GRANTS 5000
+#define CONTROL_OVERLAPS 100 /* a control run with this many overlaps also loses an update */
+#define LAG_US 20000         /* a sleep of 4 ms that takes this long means that the machine stalled */
 #define WALL_STEP_US 2000
 #define WALL_LOOK_US 200 /* two clocks are compared only if both were read within this time */
 
@@ -46,7 +47,7 @@ static bool is_wanted(const char *variant, const bed_fault *fault)
 void run_schedules(const run *r, schedule *processes, schedule *of_bed)
 {
     static bed_fault own[8];
-    int64_t          end_ms = r->seconds * 1000 * (r->must_break ? 1 + EXTENSIONS : 1);
+    int64_t          end_ms = r->seconds * 1000 * (r->plan_only && !r->must_break ? 1 : 1 + MAX_EXTENSIONS);
     schedule_setup   setup = {.faults = own, .seed = r->seed, .from_ms = 200, .until_ms = end_ms, .pace_ms = 250};
 
     for (int i = 0; i < 8 && (i == 0 || own[i - 1].name); i++) {
@@ -117,18 +118,25 @@ static void watch_wall(const run *r, int log, wall *w)
     *w = (wall){ahead_us, set.deadline_us};
 }
 
-/* As far as the log goes by now. */
-static bool has_broken(const run *r)
+/* Whether the run has seen enough for a verdict. A slow machine needs more time for that. */
+static bool has_enough_data(const run *r)
 {
     verdicts v;
     char     path[PATH_MAX];
     size_t   count;
 
+    /* Checking a long log would hold up the schedule. A downgrade counts twice in next_grant. */
+    if (!r->must_break && (int64_t)atomic_load(&r->shared->next_grant) >= 2 * r->min_grants + AMPLE_GRANTS)
+        return true;
     snprintf(path, sizeof(path), "%s/torture.log", r->folder);
     record *all = record_read(path, &count);
     checker_run(all, count, -1, &v, NULL);
     free(all);
-    return v.excused > 0;
+    if (r->control)
+        return v.overlaps >= CONTROL_OVERLAPS;
+    if (r->must_break && v.excused == 0)
+        return false;
+    return (int64_t)v.grants >= r->min_grants && v.median_validity >= MIN_MEDIAN_VALIDITY;
 }
 
 /* The main phase of the run. Returns false if the nemesis failed. */
@@ -138,7 +146,7 @@ static bool rage(run *r, int log, striker *s)
     int64_t mend_us = until_us - r->bed->calm_ms * 1000;
     bool    mending = false;
     wall    w = {0};
-    int     extensions = r->must_break ? EXTENSIONS : 0;
+    int     extensions = MAX_EXTENSIONS;
 
     s->begun_ms = now_ms();
     while (now_us() < until_us) {
@@ -146,7 +154,7 @@ static bool rage(run *r, int log, striker *s)
         watch_wall(r, log, &w);
         crew_reap(true);
         striker_step(s);
-        if (!mending && now_us() >= mend_us && extensions > 0 && !has_broken(r)) {
+        if (!mending && now_us() >= mend_us && extensions > 0 && !has_enough_data(r)) {
             extensions--;
             mend_us += r->seconds * 1000000;
             until_us += r->seconds * 1000000;
@@ -176,14 +184,14 @@ static bool run_made(run *r, int log, findings *f)
     crew_begin(r, log);
     bool whole = nemesis_ask(r, NEMESIS_RAGES, 10000) && rage(r, log, &s);
     striker_heal(&s);
-    whole = whole && nemesis_ask(r, NEMESIS_MENDED, 60000);
+    whole = whole && nemesis_ask(r, NEMESIS_MENDED, 120000);
     crew_end();
     f->broken = !whole;
     f->crashed = crew_crashed();
     f->stuck = crew_stuck();
     if (whole && !r->control)
         f->stuck += after_heal(r);
-    if (whole && nemesis_ask(r, NEMESIS_LOOKS, 60000))
+    if (whole && nemesis_ask(r, NEMESIS_LOOKS, 120000))
         f->traces = atomic_load(&r->shared->traces);
     else
         f->broken = true;

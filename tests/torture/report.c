@@ -31,7 +31,8 @@ bool report_fine(const run *r, const findings *f)
         return f->v.overlaps > 0 && f->updates_lost > 0 && f->crashed == 0;
     if (r->must_break && f->v.excused == 0)
         return false;
-    return report_inside(r, f) == 0 && f->v.median_validity >= 0.8 && (int64_t)f->v.grants >= r->min_grants;
+    return report_inside(r, f) == 0 && f->v.median_validity >= MIN_MEDIAN_VALIDITY &&
+           (int64_t)f->v.grants >= r->min_grants;
 }
 
 /* ------------------------------------------------------------------ the table --------------------------------- */
@@ -43,7 +44,7 @@ static void row(const char *what, uint64_t value, const char *wanted)
 
 static void print_operations(const run *r, const verdicts *v)
 {
-    row("grants", v->grants, "");
+    row("grants", v->grants, (int64_t)v->grants < r->min_grants ? "fewer than --min-grants" : "");
     row("  exclusive", v->grants_of[RECORD_EXCLUSIVE], "");
     row("  shared", v->grants_of[RECORD_SHARED], "");
     row("  counted", v->grants_of[RECORD_COUNTED], "");

@@ -20,6 +20,8 @@
 #define FAULTS_MAX 64
 #define SERVER_TIMEOUT_MS 2000 /* of the workers' clients: the library's own default */
 #define TOLD_SLACK_MS 250
+#define MIN_MEDIAN_VALIDITY 0.8
+#define MAX_EXTENSIONS 4 /* how often a run with too little data is extended by its duration */
 
 enum nemesis_state {
     NEMESIS_BEGINS,
@@ -84,6 +86,9 @@ int run_counter(const run *r, int i);
 
 /* Whether the store supports the kind of name `i`. */
 bool run_has(const run *r, int i);
+
+/* Opens a client for the steps before and after the run, with limits that a busy machine can keep. */
+int run_open_client(const run *r, hf_client **client, hf_error *err);
 
 /* Builds the schedules of the process faults (for the coordinator) and of the fixture's faults (for the nemesis). */
 struct schedule;

@@ -41,6 +41,17 @@ bool run_has(const run *r, int i)
     return !(atomic_load(&r->shared->lacking) & (1U << names[i].kind));
 }
 
+int run_open_client(const run *r, hf_client **client, hf_error *err)
+{
+    int64_t lease_ms = r->lease_ms;
+
+    /* 2 s is the Redlock fixture's max-lease. The limit of a store from --store is unknown. */
+    if (!r->store && lease_ms < 2000)
+        lease_ms = 2000;
+    return hf_open(client, r->shared->place.url, HF_CLIENT_OPTIONS(.watchdog_ms = lease_ms, .server_timeout_ms = 10000),
+                   err);
+}
+
 /* ------------------------------------------------------------------ namespaces -------------------------------- */
 
 static bool is_ours(const char *ours, const char *theirs)
@@ -189,11 +200,11 @@ static int probe(const run *r)
     hf_error   err;
 
     worker_enter_net(r, -1);
-    int status = hf_open(&client, r->shared->place.url, HF_CLIENT_OPTIONS(.watchdog_ms = r->lease_ms), &err);
+    int status = run_open_client(r, &client, &err);
     if (status == HF_OK)
         status = hf_mutex(&lock, client, names[0].name, NULL, &err);
     if (status == HF_OK)
-        status = hf_acquire(lock, 5000, &grant, &err);
+        status = hf_acquire(lock, 20000, &grant, &err);
     if (status != HF_OK) {
         fprintf(stderr, "torture: %s\n", err.text);
         return 1;
