@@ -89,7 +89,6 @@ typedef struct bed {
     int (*traces)(void);
     void (*figures)(void);
     void (*end)(void);
-    void (*worker)(hf_client *client, int process);
 
     /* Whether a variant uses a fault. NULL: every variant uses all faults. */
     bool (*draws)(const char *variant, const bed_fault *fault);
@@ -115,9 +114,8 @@ int bed_log(void);
 
 /* Return the first running, unstopped worker process at or after index `from`, or -1. fixture_holder() prefers a
  * process that holds a lock. */
-int  bed_process(int64_t from);
-int  bed_holder(int64_t from);
-void bed_signal(int process, int signal);
+int bed_process(int64_t from);
+int bed_holder(int64_t from);
 
 /* Prints one row of the report. */
 void figure_print(const char *what, long long value);

@@ -26,54 +26,6 @@
 #define WALL_STEP_US 2000
 #define WALL_LOOK_US 200 /* two clocks are compared only if both were read within this time */
 
-/* The value of --only. */
-static const char *only;
-
-static bool is_wanted(const char *variant, const bed_fault *fault)
-{
-    const char *found = only;
-    size_t      len = strlen(fault->name);
-
-    (void)variant;
-    while ((found = strstr(found, fault->name)) != NULL) {
-        bool begins = found == only || found[-1] == ',', ends = found[len] == '\0' || found[len] == ',';
-        if (begins && ends)
-            return true;
-        found += len;
-    }
-    return false;
-}
-
-void run_schedules(const run *r, schedule *processes, schedule *of_bed)
-{
-    static bed_fault own[8];
-    int64_t          end_ms = r->seconds * 1000 * (r->plan_only && !r->must_break ? 1 : 1 + MAX_EXTENSIONS);
-    schedule_setup   setup = {.faults = own, .seed = r->seed, .from_ms = 200, .until_ms = end_ms, .pace_ms = 250};
-
-    for (int i = 0; i < 8 && (i == 0 || own[i - 1].name); i++) {
-        own[i] = crew_faults[i];
-        if (own[i].lasts_ms > 0)
-            own[i].lasts_ms = r->lease_ms * 22 / 10;
-    }
-    only = r->only;
-    setup.draws = only ? is_wanted : NULL;
-    if (r->calm)
-        setup.until_ms = 0;
-    schedule_make(processes, &setup);
-    setup.faults = r->bed->faults;
-    setup.seed ^= UINT64_C(0x9e3779b97f4a7c15);
-    setup.pace_ms = r->bed->pace_ms;
-    setup.until_ms = r->calm ? 0 : end_ms - r->bed->calm_ms;
-    setup.draws = only ? is_wanted : r->bed->draws;
-    setup.variant = r->order.variant;
-    if (setup.faults)
-        schedule_make(of_bed, &setup);
-    else
-        *of_bed = (schedule){0};
-}
-
-/* ------------------------------------------------------------------ the run ----------------------------------- */
-
 static void tell(const run *r, int64_t until_us)
 {
     long long struck = 0;

@@ -59,14 +59,6 @@ int bed_holder(int64_t from)
     return bed_process(from);
 }
 
-void bed_signal(int process, int signal)
-{
-    int pid = process < 0 ? 0 : atomic_load(&current->shared->pid[process]);
-
-    if (pid > 0)
-        kill(pid, signal);
-}
-
 void figure_print(const char *what, long long value)
 {
     printf("  %-58s %10lld\n", what, value);

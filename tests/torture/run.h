@@ -58,24 +58,25 @@ typedef struct shared_page {
 } shared_page;
 
 typedef struct run {
-    const bed   *bed;
-    const char  *store; /* the URL from --store, or NULL */
-    bed_order    order;
-    const char  *folder; /* of the log and the counters */
-    int          processes;
-    int          threads; /* per process */
-    int64_t      seconds;
-    int64_t      lease_ms;
-    int64_t      min_grants;
-    int64_t      told_ms; /* overrides the slack for loss notifications, unless 0 */
-    uint64_t     seed;
-    bool         control; /* run without locking */
-    bool         busy;    /* hold very briefly, so that stops hit the store's transactions */
-    bool         calm;    /* inject no faults */
-    bool         must_break;
-    bool         json, plan_only, keep;
-    const char  *only; /* comma-separated names of the faults to use; NULL: all */
-    shared_page *shared;
+    const bed       *bed;
+    const bed_fault *process_faults;
+    const char      *store; /* the URL from --store, or NULL */
+    bed_order        order;
+    const char      *folder; /* of the log and the counters */
+    int              processes;
+    int              threads; /* per process */
+    int64_t          seconds;
+    int64_t          lease_ms;
+    int64_t          min_grants;
+    int64_t          told_ms; /* overrides the slack for loss notifications, unless 0 */
+    uint64_t         seed;
+    bool             control; /* run without locking */
+    bool             busy;    /* hold very briefly, so that stops hit the store's transactions */
+    bool             calm;    /* inject no faults */
+    bool             must_break;
+    bool             json, plan_only, keep;
+    const char      *only; /* comma-separated names of the faults to use; NULL: all */
+    shared_page     *shared;
 } run;
 
 /* Opens the log for appending. Exits on failure. */

@@ -251,6 +251,7 @@ int main(int argc, char **argv)
     run r = {.seconds = 10, .processes = 6, .threads = 1, .lease_ms = 1000, .min_grants = 1};
 
     r.order = (bed_order){.query = "", .variant = ""};
+    r.process_faults = crew_faults;
     r.seed = (uint64_t)now_us();
     options_read(&r, argc, argv);
     if (r.store)

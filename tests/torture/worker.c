@@ -11,46 +11,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "guarded.h"
 #include "lib/apitest.h"
 #include "rounds.h"
-
-int run_log(const run *r)
-{
-    char path[PATH_MAX];
-    int  fd;
-
-    snprintf(path, sizeof(path), "%s/torture.log", r->folder);
-    fd = open(path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
-    if (fd >= 0)
-        return fd;
-    perror(path);
-    _exit(3);
-}
-
-int run_counter(const run *r, int i)
-{
-    char path[PATH_MAX];
-
-    snprintf(path, sizeof(path), "%s/counter-%d", r->folder, i);
-    return guarded_open(path);
-}
-
-bool run_has(const run *r, int i)
-{
-    return !(atomic_load(&r->shared->lacking) & (1U << names[i].kind));
-}
-
-int run_open_client(const run *r, hf_client **client, hf_error *err)
-{
-    int64_t lease_ms = r->lease_ms;
-
-    /* 2 s is the Redlock fixture's max-lease. The limit of a store from --store is unknown. */
-    if (!r->store && lease_ms < 2000)
-        lease_ms = 2000;
-    return hf_open(client, r->shared->place.url, HF_CLIENT_OPTIONS(.watchdog_ms = lease_ms, .server_timeout_ms = 10000),
-                   err);
-}
 
 /* ------------------------------------------------------------------ namespaces -------------------------------- */
 
@@ -144,8 +106,6 @@ int worker_process(const run *r, int slot, uint64_t seed)
         sleep_ms(20);
         return !may_pass(status);
     }
-    if (client && r->bed->worker)
-        r->bed->worker(client, slot);
     for (int i = 0; i < r->threads; i++) {
         worker *w = &all[i];
         w->run = r;

@@ -1,0 +1,95 @@
+/* SPDX-License-Identifier: MIT */
+/* The files and schedules that all processes of a run share; see the header. */
+#include "run.h"
+
+#include <fcntl.h>
+#include <limits.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "guarded.h"
+#include "schedule.h"
+
+int run_log(const run *r)
+{
+    char path[PATH_MAX];
+    int  fd;
+
+    snprintf(path, sizeof(path), "%s/torture.log", r->folder);
+    fd = open(path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
+    if (fd >= 0)
+        return fd;
+    perror(path);
+    _exit(3);
+}
+
+int run_counter(const run *r, int i)
+{
+    char path[PATH_MAX];
+
+    snprintf(path, sizeof(path), "%s/counter-%d", r->folder, i);
+    return guarded_open(path);
+}
+
+bool run_has(const run *r, int i)
+{
+    return !(atomic_load(&r->shared->lacking) & (1U << names[i].kind));
+}
+
+int run_open_client(const run *r, hf_client **client, hf_error *err)
+{
+    int64_t lease_ms = r->lease_ms;
+
+    /* 2 s is the Redlock fixture's max-lease. The limit of a store from --store is unknown. */
+    if (!r->store && lease_ms < 2000)
+        lease_ms = 2000;
+    return hf_open(client, r->shared->place.url, HF_CLIENT_OPTIONS(.watchdog_ms = lease_ms, .server_timeout_ms = 10000),
+                   err);
+}
+
+/* The value of --only. */
+static const char *only;
+
+static bool is_wanted(const char *variant, const bed_fault *fault)
+{
+    const char *found = only;
+    size_t      len = strlen(fault->name);
+
+    (void)variant;
+    while ((found = strstr(found, fault->name)) != NULL) {
+        bool begins = found == only || found[-1] == ',', ends = found[len] == '\0' || found[len] == ',';
+        if (begins && ends)
+            return true;
+        found += len;
+    }
+    return false;
+}
+
+void run_schedules(const run *r, schedule *processes, schedule *of_bed)
+{
+    static bed_fault own[8];
+    int64_t          end_ms = r->seconds * 1000 * (r->plan_only && !r->must_break ? 1 : 1 + MAX_EXTENSIONS);
+    schedule_setup   setup = {.faults = own, .seed = r->seed, .from_ms = 200, .until_ms = end_ms, .pace_ms = 250};
+
+    for (int i = 0; i < 8 && (i == 0 || own[i - 1].name); i++) {
+        own[i] = r->process_faults[i];
+        if (own[i].lasts_ms > 0)
+            own[i].lasts_ms = r->lease_ms * 22 / 10;
+    }
+    only = r->only;
+    setup.draws = only ? is_wanted : NULL;
+    if (r->calm)
+        setup.until_ms = 0;
+    schedule_make(processes, &setup);
+    setup.faults = r->bed->faults;
+    setup.seed ^= UINT64_C(0x9e3779b97f4a7c15);
+    setup.pace_ms = r->bed->pace_ms;
+    setup.until_ms = r->calm ? 0 : end_ms - r->bed->calm_ms;
+    setup.draws = only ? is_wanted : r->bed->draws;
+    setup.variant = r->order.variant;
+    if (setup.faults)
+        schedule_make(of_bed, &setup);
+    else
+        *of_bed = (schedule){0};
+}
