@@ -3,44 +3,45 @@
 hf_test(NAME torture-checker SOURCES checker_test.c checker.c record.c)
 
 add_executable(torture torture.c run.c frame.c schedule.c nemesis.c crew.c after.c report.c worker.c rounds.c hold.c names.c
-               guarded.c record.c checker.c beds.c)
-target_include_directories(torture PRIVATE ${PROJECT_SOURCE_DIR}/tests ${CMAKE_CURRENT_BINARY_DIR})
+               guarded.c record.c checker.c fixtures/registry.c)
+target_include_directories(torture PRIVATE ${PROJECT_SOURCE_DIR}/tests . ${CMAKE_CURRENT_BINARY_DIR})
 target_link_libraries(torture PRIVATE test_support Holdfast::holdfast)
 
-# A bed, "redis", is `const bed bed_redis` in one of its sources (bed.h). A name with a hyphen is one with an underscore
+# A fixture, "redis", is `const fixture fixture_redis` in one of its sources (fixture.h). A name with a hyphen is one with an underscore
 # there. Sources and libraries that several need may be named again.
-set(BEDS)
-function(torture_bed)
+set(FIXTURES)
+function(torture_fixture)
   cmake_parse_arguments(PARSE_ARGV 0 B "" "NAME" "SOURCES;LIBS")
   string(REPLACE "-" "_" name ${B_NAME})
+  list(TRANSFORM B_SOURCES PREPEND fixtures/)
   target_sources(torture PRIVATE ${B_SOURCES})
   target_link_libraries(torture PRIVATE ${B_LIBS})
-  set(BEDS ${BEDS} "BED(${name})\n" PARENT_SCOPE)
+  set(FIXTURES ${FIXTURES} "FIXTURE(${name})\n" PARENT_SCOPE)
 endfunction()
 
-torture_bed(NAME memory SOURCES bed_memory.c)
+torture_fixture(NAME memory SOURCES memory.c)
 pkg_check_modules(SQLITE3 REQUIRED IMPORTED_TARGET sqlite3)
-torture_bed(NAME sqlite SOURCES bed_sqlite.c LIBS PkgConfig::SQLITE3)
+torture_fixture(NAME sqlite SOURCES sqlite.c LIBS PkgConfig::SQLITE3)
 if(HF_TEST_REDIS)
   set(SERVERS_LIBS test_redis_server)
-  torture_bed(NAME redis SOURCES bed_redis.c bed_link.c LIBS ${SERVERS_LIBS})
-  torture_bed(NAME redis-sentinel SOURCES bed_sentinel.c LIBS ${SERVERS_LIBS})
-  torture_bed(NAME redis-cluster SOURCES bed_cluster.c LIBS ${SERVERS_LIBS})
-  torture_bed(NAME redlock SOURCES bed_redlock.c redlock_links.c redlock_look.c LIBS ${SERVERS_LIBS})
+  torture_fixture(NAME redis SOURCES redis.c network.c LIBS ${SERVERS_LIBS})
+  torture_fixture(NAME redis-sentinel SOURCES redis_sentinel.c LIBS ${SERVERS_LIBS})
+  torture_fixture(NAME redis-cluster SOURCES redis_cluster.c LIBS ${SERVERS_LIBS})
+  torture_fixture(NAME redlock SOURCES redlock.c redlock_links.c redlock_inspect.c LIBS ${SERVERS_LIBS})
 endif()
 if(ZOOKEEPER_LIB)
-  torture_bed(NAME zookeeper SOURCES bed_zookeeper.c zookeeper_ways.c ../lib/zkraw.c
+  torture_fixture(NAME zookeeper SOURCES zookeeper.c zookeeper_routes.c ../../lib/zkraw.c
               LIBS ${ZOOKEEPER_LIB})
 endif()
 
 foreach(db mysql postgresql)
   if((db STREQUAL mysql AND MARIADB_FOUND) OR (db STREQUAL postgresql AND POSTGRES_FOUND))
-    torture_bed(NAME ${db} SOURCES bed_db.c bed_link.c)
+    torture_fixture(NAME ${db} SOURCES database.c network.c)
   endif()
 endforeach()
 
-list(JOIN BEDS "" BEDS)
-file(CONFIGURE OUTPUT beds_built.h CONTENT "@BEDS@" @ONLY)
+list(JOIN FIXTURES "" FIXTURES)
+file(CONFIGURE OUTPUT fixtures_built.h CONTENT "@FIXTURES@" @ONLY)
 
 # Short runs, beside other tests: a callback may have to wait for a processor. The long ones: make torture.
 function(torture_test name seconds)

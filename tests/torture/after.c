@@ -56,7 +56,7 @@ static int claims_list(const run *r, hf_client *client, hf_entry_fn *each, int *
  * expires. */
 static int claims_left(const run *r, hf_client *client)
 {
-    int64_t until_ms = now_ms() + r->shared->place.linger_ms;
+    int64_t until_ms = now_ms() + r->shared->endpoints.linger_ms;
     int     left = 0;
 
     for (int count = 1; count > 0 && now_ms() < until_ms; sleep_ms(20)) {

@@ -125,14 +125,17 @@ static void process_cont(const blow *b)
 }
 
 /* run_schedules() derives the duration of a stop from the lease. */
-const bed_fault crew_faults[] = {
-    {.name = "process-kill", .weight = 1, .strike = process_kill, .about = "a client process is killed with SIGKILL"},
+const fault_type crew_faults[] = {
+    {.name = "process-kill",
+     .weight = 1,
+     .strike = process_kill,
+     .description = "a client process is killed with SIGKILL"},
     {.name = "process-stop",
      .weight = 1,
      .lasts_ms = 1,
      .strike = process_stop,
      .heal = process_cont,
-     .about = "a client process is stopped for up to 2.2 leases, and continued"},
+     .description = "a client process is stopped for up to 2.2 leases, and continued"},
     {.name = NULL},
 };
 

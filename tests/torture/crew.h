@@ -7,7 +7,7 @@
 #include "schedule.h"
 
 /* The faults of worker processes. Every fixture gets them. */
-extern const bed_fault crew_faults[];
+extern const fault_type crew_faults[];
 
 void crew_begin(run *r, int log);
 /* Reaps ended workers, and replaces them if `restart` is set. Returns the number of running workers. */

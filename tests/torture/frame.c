@@ -32,7 +32,7 @@ static void tell(const run *r, int64_t until_us)
 
     for (int i = 0; i < FAULTS_MAX; i++)
         struck += atomic_load(&r->shared->struck[i]) + atomic_load(&r->shared->struck_process[i]);
-    fprintf(stderr, "torture on %s: %lld s left, %llu grants, %lld faults\n", r->bed->name,
+    fprintf(stderr, "torture on %s: %lld s left, %llu grants, %lld faults\n", r->fixture->name,
             (long long)((until_us - now_us()) / 1000000), (unsigned long long)atomic_load(&r->shared->next_grant),
             struck);
 }
@@ -62,7 +62,7 @@ static void watch_wall(const run *r, int log, wall *w)
 
     clock_gettime(CLOCK_REALTIME, &t);
     set.deadline_us = now_us();
-    if (!r->bed->by_wall || set.deadline_us - before_us > WALL_LOOK_US)
+    if (!r->fixture->uses_wall_clock || set.deadline_us - before_us > WALL_LOOK_US)
         return;
     ahead_us = (int64_t)t.tv_sec * 1000000 + t.tv_nsec / 1000 - set.deadline_us;
     if (w->seen_us != 0 && ahead_us > w->ahead_us + WALL_STEP_US)
@@ -95,7 +95,7 @@ static bool has_enough_data(const run *r)
 static bool rage(run *r, int log, striker *s)
 {
     int64_t until_us = now_us() + r->seconds * 1000000, told_us = now_us() + 10000000;
-    int64_t mend_us = until_us - r->bed->calm_ms * 1000;
+    int64_t mend_us = until_us - r->fixture->calm_ms * 1000;
     bool    mending = false;
     wall    w = {0};
     int     extensions = MAX_EXTENSIONS;
@@ -153,7 +153,7 @@ static bool run_made(run *r, int log, findings *f)
 static void judge(const run *r, findings *f)
 {
     char    path[PATH_MAX];
-    int64_t slack_ms = r->shared->place.told_slack_ms ? r->shared->place.told_slack_ms : TOLD_SLACK_MS;
+    int64_t slack_ms = r->shared->endpoints.told_slack_ms ? r->shared->endpoints.told_slack_ms : TOLD_SLACK_MS;
     size_t  count;
 
     if (r->told_ms > 0 && slack_ms > 0)
@@ -181,13 +181,13 @@ static void report(run *r, const findings *f)
 
 int frame_run(run *r)
 {
-    schedule processes, of_bed;
-    findings f = {.processes = &processes, .of_bed = &of_bed};
+    schedule processes, servers;
+    findings f = {.processes = &processes, .servers = &servers};
     int      log = run_log(r), result = 3;
 
-    run_schedules(r, &processes, &of_bed);
+    run_schedules(r, &processes, &servers);
     if (r->plan_only) {
-        schedules_print(&processes, &of_bed, stdout);
+        schedules_print(&processes, &servers, stdout);
         result = 0;
     } else if (run_made(r, log, &f)) {
         judge(r, &f);
@@ -196,7 +196,7 @@ int frame_run(run *r)
         result = report_fine(r, &f) ? 0 : 1;
     }
     schedule_free(&processes);
-    schedule_free(&of_bed);
+    schedule_free(&servers);
     close(log);
     return result;
 }

@@ -78,7 +78,7 @@ void hold_begin(worker *w, hold *h, handle *of, int name, int mode, const hf_gra
                         .left_ms = grant->left_ms,
                         .lease_ms = grant->lease_ms,
                         .votes = grant->votes,
-                        .servers = w->run->shared->place.servers,
+                        .servers = w->run->shared->endpoints.servers,
                         .value = flags | (is_fenceless(w->run) ? RECORD_FENCELESS : 0)};
 }
 

@@ -20,13 +20,13 @@
 static run *current;
 static int  log_fd = -1;
 
-int bed_log(void)
+int fixture_log(void)
 {
     return log_fd;
 }
 
 /* The end record uses the pid of the start record, since the worker may be replaced in between. */
-void bed_breaks(int process, bool begins)
+void fixture_suspend_guarantee(int process, bool begins)
 {
     static int32_t broken[SLOTS_MAX];
     record         r = {.type = begins ? RECORD_BREAKS : RECORD_WHOLE, .at_us = now_us()};
@@ -39,7 +39,7 @@ void bed_breaks(int process, bool begins)
     record_write(log_fd, &r);
 }
 
-int bed_process(int64_t from)
+int fixture_process(int64_t from)
 {
     for (int k = 0; k < current->processes; k++) {
         int i = (int)((from + k) % current->processes);
@@ -49,14 +49,14 @@ int bed_process(int64_t from)
     return -1;
 }
 
-int bed_holder(int64_t from)
+int fixture_holder(int64_t from)
 {
     for (int k = 0; k < current->processes; k++) {
         int i = (int)((from + k) % current->processes);
-        if (atomic_load(&current->shared->holding[i]) > 0 && bed_process(i) == i)
+        if (atomic_load(&current->shared->holding[i]) > 0 && fixture_process(i) == i)
             return i;
     }
-    return bed_process(from);
+    return fixture_process(from);
 }
 
 void figure_print(const char *what, long long value)
@@ -74,10 +74,10 @@ static void state_await(const run *r, int wanted)
 
 static void rage(run *r)
 {
-    schedule processes, of_bed;
-    striker  s = {.of = &of_bed, .begun_ms = now_ms(), .struck = r->shared->struck};
+    schedule processes, servers;
+    striker  s = {.of = &servers, .begun_ms = now_ms(), .struck = r->shared->struck};
 
-    run_schedules(r, &processes, &of_bed);
+    run_schedules(r, &processes, &servers);
     atomic_store(&r->shared->state, NEMESIS_RAGES);
     while (atomic_load(&r->shared->wanted) < NEMESIS_MENDED) {
         striker_step(&s);
@@ -85,17 +85,17 @@ static void rage(run *r)
     }
     striker_heal(&s);
     schedule_free(&processes);
-    schedule_free(&of_bed);
+    schedule_free(&servers);
 }
 
 static int nemesis_run(run *r)
 {
-    const bed   *b = r->bed;
-    shared_page *shared = r->shared;
+    const fixture *b = r->fixture;
+    shared_page   *shared = r->shared;
 
     current = r;
     log_fd = run_log(r);
-    if (!b->begin(&r->order, &shared->place)) {
+    if (!b->begin(&r->config, &shared->endpoints)) {
         atomic_store(&shared->state, NEMESIS_FAILED);
         if (b->end)
             b->end();

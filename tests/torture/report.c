@@ -71,7 +71,7 @@ static void print_faults(const schedule *s, _Atomic(int64_t) *struck)
         char text[80];
         snprintf(text, sizeof(text), "%s", s->faults[i].name);
         if (atomic_load(&struck[i]) > 0)
-            row(text, (uint64_t)atomic_load(&struck[i]), s->faults[i].about);
+            row(text, (uint64_t)atomic_load(&struck[i]), s->faults[i].description);
     }
 }
 
@@ -121,12 +121,12 @@ static void print_verdicts(const run *r, const findings *f)
 
 void report_print(const run *r, const findings *f)
 {
-    printf("torture on %s%s%s: %d processes x %d threads, %lld s, lease %lld ms, seed %llu%s\n", r->bed->name,
-           *r->order.variant ? " " : "", r->order.variant, r->processes, r->threads, (long long)r->seconds,
+    printf("torture on %s%s%s: %d processes x %d threads, %lld s, lease %lld ms, seed %llu%s\n", r->fixture->name,
+           *r->config.variant ? " " : "", r->config.variant, r->processes, r->threads, (long long)r->seconds,
            (long long)r->lease_ms, (unsigned long long)r->seed, r->control ? ", CONTROL: no locking" : "");
     print_operations(r, &f->v);
     print_faults(f->processes, r->shared->struck_process);
-    print_faults(f->of_bed, r->shared->struck);
+    print_faults(f->servers, r->shared->struck);
     print_losses(&f->v);
 }
 
@@ -161,7 +161,7 @@ void report_json(const run *r, const findings *f)
     const verdicts *v = &f->v;
     const char     *comma = "";
 
-    printf("{\"bed\":\"%s\",\"variant\":\"%s\"", r->bed->name, r->order.variant);
+    printf("{\"bed\":\"%s\",\"variant\":\"%s\"", r->fixture->name, r->config.variant);
     json_number("seed", r->seed);
     json_number("seconds", (uint64_t)r->seconds);
     json_number("processes", (uint64_t)r->processes);
@@ -173,7 +173,7 @@ void report_json(const run *r, const findings *f)
     json_number("updates", v->updates);
     printf(",\"faults\":{");
     json_faults(f->processes, r->shared->struck_process, &comma);
-    json_faults(f->of_bed, r->shared->struck, &comma);
+    json_faults(f->servers, r->shared->struck, &comma);
     printf("}");
     json_number("lost", v->lost);
     json_number("told", v->told);

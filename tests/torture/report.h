@@ -12,7 +12,7 @@ typedef struct findings {
     int64_t         taken, updates_lost;
     int             crashed, stuck, traces; /* must be 0 */
     bool            broken;                 /* the store did not recover, or the nemesis died */
-    const schedule *processes, *of_bed;
+    const schedule *processes, *servers;
 } findings;
 
 /* The number of violations inside the guarantee, and whether the run has passed. */

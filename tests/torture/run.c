@@ -44,14 +44,14 @@ int run_open_client(const run *r, hf_client **client, hf_error *err)
     /* 2 s is the Redlock fixture's max-lease. The limit of a store from --store is unknown. */
     if (!r->store && lease_ms < 2000)
         lease_ms = 2000;
-    return hf_open(client, r->shared->place.url, HF_CLIENT_OPTIONS(.watchdog_ms = lease_ms, .server_timeout_ms = 10000),
-                   err);
+    return hf_open(client, r->shared->endpoints.url,
+                   HF_CLIENT_OPTIONS(.watchdog_ms = lease_ms, .server_timeout_ms = 10000), err);
 }
 
 /* The value of --only. */
 static const char *only;
 
-static bool is_wanted(const char *variant, const bed_fault *fault)
+static bool is_wanted(const char *variant, const fault_type *fault)
 {
     const char *found = only;
     size_t      len = strlen(fault->name);
@@ -66,11 +66,11 @@ static bool is_wanted(const char *variant, const bed_fault *fault)
     return false;
 }
 
-void run_schedules(const run *r, schedule *processes, schedule *of_bed)
+void run_schedules(const run *r, schedule *processes, schedule *servers)
 {
-    static bed_fault own[8];
-    int64_t          end_ms = r->seconds * 1000 * (r->plan_only && !r->must_break ? 1 : 1 + MAX_EXTENSIONS);
-    schedule_setup   setup = {.faults = own, .seed = r->seed, .from_ms = 200, .until_ms = end_ms, .pace_ms = 250};
+    static fault_type own[8];
+    int64_t           end_ms = r->seconds * 1000 * (r->plan_only && !r->must_break ? 1 : 1 + MAX_EXTENSIONS);
+    schedule_setup    setup = {.faults = own, .seed = r->seed, .from_ms = 200, .until_ms = end_ms, .pace_ms = 250};
 
     for (int i = 0; i < 8 && (i == 0 || own[i - 1].name); i++) {
         own[i] = r->process_faults[i];
@@ -82,14 +82,14 @@ void run_schedules(const run *r, schedule *processes, schedule *of_bed)
     if (r->calm)
         setup.until_ms = 0;
     schedule_make(processes, &setup);
-    setup.faults = r->bed->faults;
+    setup.faults = r->fixture->faults;
     setup.seed ^= UINT64_C(0x9e3779b97f4a7c15);
-    setup.pace_ms = r->bed->pace_ms;
-    setup.until_ms = r->calm ? 0 : end_ms - r->bed->calm_ms;
-    setup.draws = only ? is_wanted : r->bed->draws;
-    setup.variant = r->order.variant;
+    setup.pace_ms = r->fixture->pace_ms;
+    setup.until_ms = r->calm ? 0 : end_ms - r->fixture->calm_ms;
+    setup.draws = only ? is_wanted : r->fixture->draws;
+    setup.variant = r->config.variant;
     if (setup.faults)
-        schedule_make(of_bed, &setup);
+        schedule_make(servers, &setup);
     else
-        *of_bed = (schedule){0};
+        *servers = (schedule){0};
 }

@@ -13,7 +13,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "bed.h"
+#include "fixture.h"
 #include "names.h"
 
 #define SLOTS_MAX 64
@@ -47,7 +47,7 @@ typedef struct shared_page {
     atomic_ulong  reentries, downgrades, pairs;
 
     atomic_int       nemesis; /* its pid; 0: none runs */
-    bed_place        place;
+    store_endpoints  endpoints;
     atomic_int       state;   /* enum nemesis_state */
     atomic_int       wanted;  /* the state that the coordinator requests */
     atomic_int       traces;  /* as counted by the fixture */
@@ -58,25 +58,25 @@ typedef struct shared_page {
 } shared_page;
 
 typedef struct run {
-    const bed       *bed;
-    const bed_fault *process_faults;
-    const char      *store; /* the URL from --store, or NULL */
-    bed_order        order;
-    const char      *folder; /* of the log and the counters */
-    int              processes;
-    int              threads; /* per process */
-    int64_t          seconds;
-    int64_t          lease_ms;
-    int64_t          min_grants;
-    int64_t          told_ms; /* overrides the slack for loss notifications, unless 0 */
-    uint64_t         seed;
-    bool             control; /* run without locking */
-    bool             busy;    /* hold very briefly, so that stops hit the store's transactions */
-    bool             calm;    /* inject no faults */
-    bool             must_break;
-    bool             json, plan_only, keep;
-    const char      *only; /* comma-separated names of the faults to use; NULL: all */
-    shared_page     *shared;
+    const fixture    *fixture;
+    const fault_type *process_faults;
+    const char       *store; /* the URL from --store, or NULL */
+    fixture_config    config;
+    const char       *folder; /* of the log and the counters */
+    int               processes;
+    int               threads; /* per process */
+    int64_t           seconds;
+    int64_t           lease_ms;
+    int64_t           min_grants;
+    int64_t           told_ms; /* overrides the slack for loss notifications, unless 0 */
+    uint64_t          seed;
+    bool              control; /* run without locking */
+    bool              busy;    /* hold very briefly, so that stops hit the store's transactions */
+    bool              calm;    /* inject no faults */
+    bool              must_break;
+    bool              json, plan_only, keep;
+    const char       *only; /* comma-separated names of the faults to use; NULL: all */
+    shared_page      *shared;
 } run;
 
 /* Opens the log for appending. Exits on failure. */
@@ -93,6 +93,6 @@ int run_open_client(const run *r, hf_client **client, hf_error *err);
 
 /* Builds the schedules of the process faults (for the coordinator) and of the fixture's faults (for the nemesis). */
 struct schedule;
-void run_schedules(const run *r, struct schedule *processes, struct schedule *of_bed);
+void run_schedules(const run *r, struct schedule *processes, struct schedule *servers);
 
 #endif

@@ -7,7 +7,7 @@
 
 #include "lib/apitest.h"
 
-static int faults_count(const bed_fault *faults)
+static int faults_count(const fault_type *faults)
 {
     int count = 0;
 
@@ -16,7 +16,7 @@ static int faults_count(const bed_fault *faults)
     return count;
 }
 
-static bool is_drawn(const schedule_setup *setup, const bed_fault *fault)
+static bool is_drawn(const schedule_setup *setup, const fault_type *fault)
 {
     return fault->weight > 0 && (!setup->draws || setup->draws(setup->variant, fault));
 }
@@ -112,8 +112,8 @@ static void heal_at(striker *s, int i)
 
 static void strike(striker *s, const blow *b)
 {
-    const bed_fault *fault = &s->of->faults[b->fault];
-    bool             lasts = b->lasts_ms > 0 && fault->heal;
+    const fault_type *fault = &s->of->faults[b->fault];
+    bool              lasts = b->lasts_ms > 0 && fault->heal;
 
     if (lasts && s->standing_count == (int)(sizeof(s->standing) / sizeof(s->standing[0])))
         return;

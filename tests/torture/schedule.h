@@ -5,21 +5,21 @@
 
 #include <stdio.h>
 
-#include "bed.h"
+#include "fixture.h"
 
 typedef struct schedule {
-    const bed_fault *faults;
-    int              kinds; /* faults in the table; 64 at most */
-    blow            *blows; /* in chronological order */
-    int              count;
+    const fault_type *faults;
+    int               kinds; /* faults in the table; 64 at most */
+    blow             *blows; /* in chronological order */
+    int               count;
 } schedule;
 
 typedef struct schedule_setup {
-    const bed_fault *faults;
-    uint64_t         seed;
-    int64_t          from_ms, until_ms;
-    int64_t          pace_ms;
-    bool (*draws)(const char *variant, const bed_fault *fault);
+    const fault_type *faults;
+    uint64_t          seed;
+    int64_t           from_ms, until_ms;
+    int64_t           pace_ms;
+    bool (*draws)(const char *variant, const fault_type *fault);
     const char *variant;
 } schedule_setup;
 

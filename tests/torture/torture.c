@@ -57,19 +57,19 @@ static void usage_fail(const char *what, const char *which)
     exit(2);
 }
 
-static void faults_list(const bed_fault *faults)
+static void faults_list(const fault_type *faults)
 {
     for (; faults && faults->name; faults++)
-        printf("    %-18s %s\n", faults->name, faults->about);
+        printf("    %-18s %s\n", faults->name, faults->description);
 }
 
-static void beds_list(void)
+static void fixtures_list(void)
 {
     printf("all fixtures, and --store URL: client processes\n");
     faults_list(crew_faults);
-    for (int i = 0; bed_at(i); i++) {
-        const bed *b = bed_at(i);
-        printf("\n%s: %s\n", b->name, b->about);
+    for (int i = 0; fixture_at(i); i++) {
+        const fixture *b = fixture_at(i);
+        printf("\n%s: %s\n", b->name, b->description);
         if (b->variants)
             printf("    --variant %s\n", b->variants);
         faults_list(b->faults);
@@ -153,24 +153,24 @@ static void text_read(run *r, int c)
         r->store = optarg;
         break;
     case 'o':
-        r->bed = bed_find(optarg);
-        if (!r->bed)
+        r->fixture = fixture_find(optarg);
+        if (!r->fixture)
             usage_fail("no such fixture in this build: ", optarg);
         break;
     case 'v':
-        r->order.variant = optarg;
+        r->config.variant = optarg;
         break;
     case 'q':
-        r->order.query = optarg;
+        r->config.query = optarg;
         break;
     case 'w':
-        r->order.skew = optarg;
+        r->config.skew = optarg;
         break;
     case 'f':
         r->only = optarg;
         break;
     case 'L':
-        beds_list();
+        fixtures_list();
         exit(0);
     case 'h':
         usage(stdout);
@@ -206,9 +206,9 @@ static void only_check(const run *r)
 
     for (const char *name; (name = strsep(&rest, ",")) != NULL;) {
         bool there = false;
-        for (const bed_fault *f = crew_faults; f->name; f++)
+        for (const fault_type *f = crew_faults; f->name; f++)
             there |= strcmp(f->name, name) == 0;
-        for (const bed_fault *f = r->bed->faults; f && f->name; f++)
+        for (const fault_type *f = r->fixture->faults; f && f->name; f++)
             there |= strcmp(f->name, name) == 0;
         if (!there)
             usage_fail("this fixture has no such fault: ", name);
@@ -221,15 +221,15 @@ static void options_read(run *r, int argc, char **argv)
     for (int c; (c = getopt_long(argc, argv, "", known, NULL)) != -1;)
         if (!flag_read(r, c) && !number_read(r, c))
             text_read(r, c);
-    if (optind != argc || (r->bed != NULL) == (r->store != NULL))
+    if (optind != argc || (r->fixture != NULL) == (r->store != NULL))
         usage_fail(NULL, NULL);
     if (r->store)
-        r->bed = bed_of_user(r->store);
-    if (*r->order.variant)
-        word_check(r->bed->variants, r->order.variant);
+        r->fixture = fixture_for_url(r->store);
+    if (*r->config.variant)
+        word_check(r->fixture->variants, r->config.variant);
     if (r->only)
         only_check(r);
-    if (r->bed->solo) {
+    if (r->fixture->single_process) {
         r->threads *= r->processes;
         r->processes = 1;
     }
@@ -250,7 +250,7 @@ int main(int argc, char **argv)
 {
     run r = {.seconds = 10, .processes = 6, .threads = 1, .lease_ms = 1000, .min_grants = 1};
 
-    r.order = (bed_order){.query = "", .variant = ""};
+    r.config = (fixture_config){.query = "", .variant = ""};
     r.process_faults = crew_faults;
     r.seed = (uint64_t)now_us();
     options_read(&r, argc, argv);
@@ -258,10 +258,10 @@ int main(int argc, char **argv)
         names_make_own(&r);
     setvbuf(stdout, NULL, _IOLBF, 0);
     store_begin("memory:"); /* called only to create test_folder */
-    r.folder = r.order.folder = test_folder;
-    r.order.lease_ms = r.lease_ms;
-    r.order.processes = r.processes;
-    r.order.seed = r.seed;
+    r.folder = r.config.folder = test_folder;
+    r.config.lease_ms = r.lease_ms;
+    r.config.processes = r.processes;
+    r.config.seed = r.seed;
     r.shared = mmap(NULL, sizeof(*r.shared), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
     if (r.shared == MAP_FAILED) {
         perror("mmap");

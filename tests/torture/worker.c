@@ -37,16 +37,16 @@ static void space_enter(const char *path, int type)
 /* If the nemesis lacked the right to create network namespaces, it created a user namespace first. */
 void worker_enter_net(const run *r, int slot)
 {
-    const bed_place *place = &r->shared->place;
-    char             path[64];
-    int              nemesis = atomic_load(&r->shared->nemesis);
+    const store_endpoints *endpoints = &r->shared->endpoints;
+    char                   path[64];
+    int                    nemesis = atomic_load(&r->shared->nemesis);
 
     snprintf(path, sizeof(path), "/proc/%d/ns/user", nemesis);
     if (nemesis > 0 && !is_ours("/proc/self/ns/user", path))
         space_enter(path, CLONE_NEWUSER);
     snprintf(path, sizeof(path), "/proc/%d/ns/net", nemesis);
-    if (slot >= 0 && place->nets > 0)
-        snprintf(path, sizeof(path), "%s", place->net[slot % place->nets]);
+    if (slot >= 0 && endpoints->nets > 0)
+        snprintf(path, sizeof(path), "%s", endpoints->net[slot % endpoints->nets]);
     if (nemesis > 0 && !is_ours("/proc/self/ns/net", path))
         space_enter(path, CLONE_NEWNET);
 }
@@ -82,10 +82,10 @@ static bool may_pass(int status)
 
 static int client_open(const run *r, int slot, hf_client **client)
 {
-    const bed_place *place = &r->shared->place;
-    hf_error         err;
+    const store_endpoints *endpoints = &r->shared->endpoints;
+    hf_error               err;
 
-    int status = hf_open(client, place->sides ? place->side[slot % place->sides] : place->url,
+    int status = hf_open(client, endpoints->sides ? endpoints->side[slot % endpoints->sides] : endpoints->url,
                          HF_CLIENT_OPTIONS(.watchdog_ms = r->lease_ms, .server_timeout_ms = SERVER_TIMEOUT_MS), &err);
     if (status != HF_OK && !may_pass(status))
         fprintf(stderr, "worker: %s\n", err.text);

@@ -25,30 +25,30 @@
  * counted separately, as outside the guarantee. A fixture of independent servers writes the more precise
  * RECORD_DATA_LOSS instead (record.h). Every other overlap fails the run.
  */
-#ifndef HF_TORTURE_BED_H
-#define HF_TORTURE_BED_H
+#ifndef HF_TORTURE_FIXTURE_H
+#define HF_TORTURE_FIXTURE_H
 
 #include <stdbool.h>
 #include <stdint.h>
 
 #include <holdfast.h>
 
-#define PLACE_SIDES 16
-#define PLACE_URL 512
+#define ROUTES_MAX 16
+#define ENDPOINT_URL_MAX 512
 
 /* The addresses of the store. The struct lies in shared memory, so it holds copies of the strings. */
-typedef struct bed_place {
-    char    url[PLACE_URL];
+typedef struct store_endpoints {
+    char    url[ENDPOINT_URL_MAX];
     int     sides; /* process i connects to route[i % routes]; 0: all connect to `url` */
-    char    side[PLACE_SIDES][PLACE_URL];
+    char    side[ROUTES_MAX][ENDPOINT_URL_MAX];
     int     nets; /* process i runs in the network namespace at the path net[i % nets]; 0: in that of the nemesis */
-    char    net[PLACE_SIDES][64];
+    char    net[ROUTES_MAX][64];
     int     servers;       /* the number of servers that decide by majority; 0: a single store */
     int64_t linger_ms;     /* how long a claim may outlast the run if a server missed its release */
     int64_t told_slack_ms; /* how long after the next grant a loss may be reported; 0: 250; < 0: unchecked */
-} bed_place;
+} store_endpoints;
 
-typedef struct bed_order {
+typedef struct fixture_config {
     const char *folder; /* for the servers' data; the coordinator creates and removes it */
     int64_t     lease_ms;
     int         processes;
@@ -56,7 +56,7 @@ typedef struct bed_order {
     const char *skew;    /* the clock module built from lib/skew.c, or NULL */
     const char *query;   /* fixture_url() appends it to the URL ("replicas=1&x=y"); may be "" */
     const char *variant; /* one of the fixture's variants, or "" */
-} bed_order;
+} fixture_config;
 
 typedef struct blow {
     int64_t at_ms;    /* since the start of the run */
@@ -65,57 +65,58 @@ typedef struct blow {
     int64_t n[4];     /* each from 0 to 2^31 - 1 */
 } blow;
 
-typedef struct bed_fault {
+typedef struct fault_type {
     const char *name; /* one word, "kill-leader" */
     int         weight;
     int64_t     lasts_ms; /* at most */
     bool (*strike)(const blow *blow);
     void (*heal)(const blow *blow); /* NULL if duration_ms is 0 */
-    const char *about;
-} bed_fault;
+    const char *description;
+} fault_type;
 
-typedef struct bed {
-    const char *name, *about;
-    const char *variants; /* space-separated; NULL: none */
-    int64_t     pace_ms;  /* the average time between two faults */
-    int64_t     calm_ms;  /* the time reserved for recover() */
-    bool        solo;     /* only the threads of one process share the store */
-    bool        by_wall;  /* the servers expire leases by the machine's wall clock */
+typedef struct fixture {
+    const char *name, *description;
+    const char *variants;        /* space-separated; NULL: none */
+    int64_t     pace_ms;         /* the average time between two faults */
+    int64_t     calm_ms;         /* the time reserved for recover() */
+    bool        single_process;  /* only the threads of one process share the store */
+    bool        uses_wall_clock; /* the servers expire leases by the machine's wall clock */
 
-    const bed_fault *faults; /* ends with an entry without a name; NULL: only process faults */
+    const fault_type *faults; /* ends with an entry without a name; NULL: only process faults */
 
-    bool (*begin)(const bed_order *order, bed_place *place);
+    bool (*begin)(const fixture_config *config, store_endpoints *endpoints);
     bool (*mend)(void); /* this and the following functions may be NULL */
     int (*traces)(void);
     void (*figures)(void);
     void (*end)(void);
 
     /* Whether a variant uses a fault. NULL: every variant uses all faults. */
-    bool (*draws)(const char *variant, const bed_fault *fault);
-} bed;
+    bool (*draws)(const char *variant, const fault_type *fault);
+} fixture;
 
 /* Find a fixture by name or by index. Both return NULL if this build has no such fixture. */
-const bed *bed_find(const char *name);
-const bed *bed_at(int i);
+const fixture *fixture_find(const char *name);
+const fixture *fixture_at(int i);
 
 /* A fixture for an existing store. It injects no faults. */
-const bed *bed_of_user(const char *url);
+const fixture *fixture_for_url(const char *url);
 
 /* ------------------------------------------------------------------ -- services for fixtures ------------------ */
 
 /* Formats a URL of at most ENDPOINT_URL_MAX bytes and appends config->query. Returns false if it does not fit. */
-bool bed_url(char *url, const bed_order *order, const char *format, ...) __attribute__((format(printf, 3, 4)));
+bool fixture_url(char *url, const fixture_config *config, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
 
 /* Records the start or the end of an interval without the guarantee, for one worker process or (< 0) for all. */
-void bed_breaks(int process, bool begins);
+void fixture_suspend_guarantee(int process, bool begins);
 
 /* The log's descriptor, for the fixture's own records. */
-int bed_log(void);
+int fixture_log(void);
 
 /* Return the first running, unstopped worker process at or after index `from`, or -1. fixture_holder() prefers a
  * process that holds a lock. */
-int bed_process(int64_t from);
-int bed_holder(int64_t from);
+int fixture_process(int64_t from);
+int fixture_holder(int64_t from);
 
 /* Prints one row of the report. */
 void figure_print(const char *what, long long value);
