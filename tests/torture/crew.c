@@ -61,7 +61,7 @@ static void signal_record(const slot *s, int type)
 }
 
 /* A worker publishes its pid after it has set PR_SET_PDEATHSIG. If stopped earlier, it could outlive this process. */
-static bool may_be_hurt(int i, bool holder)
+static bool is_eligible(int i, bool holder)
 {
     const slot *s = &slots[i];
 
@@ -71,20 +71,20 @@ static bool may_be_hurt(int i, bool holder)
 
 /* Picks a worker, or returns -1. Half of the events prefer a holder. The others may hit a worker inside a
  * transaction. */
-static int victim(const blow *b)
+static int victim(const fault_event *event)
 {
-    for (int holder = (int)(b->n[1] % 2); holder >= 0; holder--)
+    for (int holder = (int)(event->random[1] % 2); holder >= 0; holder--)
         for (int k = 0; k < of->processes; k++) {
-            int i = (int)((b->n[0] + k) % of->processes);
-            if (may_be_hurt(i, holder))
+            int i = (int)((event->random[0] + k) % of->processes);
+            if (is_eligible(i, holder))
                 return i;
         }
     return -1;
 }
 
-static bool process_kill(const blow *b)
+static bool process_kill(const fault_event *event)
 {
-    int i = victim(b);
+    int i = victim(event);
 
     if (i < 0)
         return false;
@@ -95,11 +95,11 @@ static bool process_kill(const blow *b)
 }
 
 /* The event that stopped each worker. */
-static const blow *stopper[SLOTS_MAX];
+static const fault_event *stopped_by[SLOTS_MAX];
 
-static bool process_stop(const blow *b)
+static bool process_stop(const fault_event *event)
 {
-    int i = victim(b);
+    int i = victim(event);
 
     if (i < 0)
         return false;
@@ -107,15 +107,15 @@ static bool process_stop(const blow *b)
     slots[i].stopped = true;
     atomic_store(&of->shared->stopped[i], true);
     kill(slots[i].pid, SIGSTOP);
-    stopper[i] = b;
+    stopped_by[i] = event;
     return true;
 }
 
-static void process_cont(const blow *b)
+static void process_cont(const fault_event *event)
 {
     for (int i = 0; i < of->processes; i++) {
         slot *s = &slots[i];
-        if (stopper[i] != b || !s->stopped)
+        if (stopped_by[i] != event || !s->stopped)
             continue;
         kill(s->pid, SIGCONT);
         s->stopped = false;
@@ -128,12 +128,12 @@ static void process_cont(const blow *b)
 const fault_type crew_faults[] = {
     {.name = "process-kill",
      .weight = 1,
-     .strike = process_kill,
+     .inject = process_kill,
      .description = "a client process is killed with SIGKILL"},
     {.name = "process-stop",
      .weight = 1,
-     .lasts_ms = 1,
-     .strike = process_stop,
+     .duration_ms = 1,
+     .inject = process_stop,
      .heal = process_cont,
      .description = "a client process is stopped for up to 2.2 leases, and continued"},
     {.name = NULL},

@@ -58,26 +58,26 @@ typedef struct fixture_config {
     const char *variant; /* one of the fixture's variants, or "" */
 } fixture_config;
 
-typedef struct blow {
-    int64_t at_ms;    /* since the start of the run */
-    int64_t lasts_ms; /* 0: instantaneous */
-    int     fault;    /* index in the table */
-    int64_t n[4];     /* each from 0 to 2^31 - 1 */
-} blow;
+typedef struct fault_event {
+    int64_t at_ms;       /* since the start of the run */
+    int64_t duration_ms; /* 0: instantaneous */
+    int     fault;       /* index in the table */
+    int64_t random[4];   /* each from 0 to 2^31 - 1 */
+} fault_event;
 
 typedef struct fault_type {
     const char *name; /* one word, "kill-leader" */
     int         weight;
-    int64_t     lasts_ms; /* at most */
-    bool (*strike)(const blow *blow);
-    void (*heal)(const blow *blow); /* NULL if duration_ms is 0 */
+    int64_t     duration_ms; /* at most */
+    bool (*inject)(const fault_event *event);
+    void (*heal)(const fault_event *event); /* NULL if duration_ms is 0 */
     const char *description;
 } fault_type;
 
 typedef struct fixture {
     const char *name, *description;
     const char *variants;        /* space-separated; NULL: none */
-    int64_t     pace_ms;         /* the average time between two faults */
+    int64_t     interval_ms;     /* the average time between two faults */
     int64_t     calm_ms;         /* the time reserved for recover() */
     bool        single_process;  /* only the threads of one process share the store */
     bool        uses_wall_clock; /* the servers expire leases by the machine's wall clock */
@@ -91,7 +91,7 @@ typedef struct fixture {
     void (*end)(void);
 
     /* Whether a variant uses a fault. NULL: every variant uses all faults. */
-    bool (*draws)(const char *variant, const fault_type *fault);
+    bool (*uses_fault)(const char *variant, const fault_type *fault);
 } fixture;
 
 /* Find a fixture by name or by index. Both return NULL if this build has no such fixture. */

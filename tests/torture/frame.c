@@ -28,13 +28,13 @@
 
 static void tell(const run *r, int64_t until_us)
 {
-    long long struck = 0;
+    long long injected = 0;
 
     for (int i = 0; i < FAULTS_MAX; i++)
-        struck += atomic_load(&r->shared->struck[i]) + atomic_load(&r->shared->struck_process[i]);
+        injected += atomic_load(&r->shared->injected[i]) + atomic_load(&r->shared->injected_process[i]);
     fprintf(stderr, "torture on %s: %lld s left, %llu grants, %lld faults\n", r->fixture->name,
             (long long)((until_us - now_us()) / 1000000), (unsigned long long)atomic_load(&r->shared->next_grant),
-            struck);
+            injected);
 }
 
 /* Sleeps briefly and logs a late wake-up. The checker excuses other delays during such a stall. */
@@ -92,7 +92,7 @@ static bool has_enough_data(const run *r)
 }
 
 /* The main phase of the run. Returns false if the nemesis failed. */
-static bool rage(run *r, int log, striker *s)
+static bool inject_faults(run *r, int log, injector *s)
 {
     int64_t until_us = now_us() + r->seconds * 1000000, told_us = now_us() + 10000000;
     int64_t mend_us = until_us - r->fixture->calm_ms * 1000;
@@ -105,7 +105,7 @@ static bool rage(run *r, int log, striker *s)
         nap(log);
         watch_wall(r, log, &w);
         crew_reap(true);
-        striker_step(s);
+        injector_step(s);
         if (!mending && now_us() >= mend_us && extensions > 0 && !has_enough_data(r)) {
             extensions--;
             mend_us += r->seconds * 1000000;
@@ -127,15 +127,15 @@ static bool rage(run *r, int log, striker *s)
 static bool run_made(run *r, int log, findings *f)
 {
     schedule processes = *f->processes;
-    striker  s = {.of = &processes, .struck = r->shared->struck_process};
+    injector s = {.of = &processes, .injected = r->shared->injected_process};
 
     if (!nemesis_start(r) || !worker_probe(r)) {
         nemesis_end(r);
         return false;
     }
     crew_begin(r, log);
-    bool whole = nemesis_ask(r, NEMESIS_RAGES, 10000) && rage(r, log, &s);
-    striker_heal(&s);
+    bool whole = nemesis_ask(r, NEMESIS_INJECTING, 10000) && inject_faults(r, log, &s);
+    injector_heal(&s);
     whole = whole && nemesis_ask(r, NEMESIS_MENDED, 120000);
     crew_end();
     f->broken = !whole;

@@ -191,15 +191,15 @@ int hold_acquire(worker *w, hf_lock *lock, handle *const told[], int name, hf_gr
 /* Most grants are short. A few last about a lease, so that stops and losses affect them. */
 static int64_t think_us(worker *w)
 {
-    int64_t dice = rng_below(&w->rng, 1000), lease_us = w->run->lease_ms * 1000;
+    int64_t roll = rng_below(&w->rng, 1000), lease_us = w->run->lease_ms * 1000;
 
     if (w->run->busy && rng_below(&w->rng, 40) > 0)
         return 0;
-    if (dice < 850)
+    if (roll < 850)
         return rng_below(&w->rng, 1500);
-    if (dice < 975)
+    if (roll < 975)
         return 1500 + rng_below(&w->rng, 8500);
-    if (dice < 994)
+    if (roll < 994)
         return 15000 + rng_below(&w->rng, lease_us / 2);
     return lease_us / 2 + rng_below(&w->rng, lease_us * 3 / 2);
 }

@@ -72,18 +72,18 @@ static void state_await(const run *r, int wanted)
         sleep_ms(2);
 }
 
-static void rage(run *r)
+static void inject_faults(run *r)
 {
     schedule processes, servers;
-    striker  s = {.of = &servers, .begun_ms = now_ms(), .struck = r->shared->struck};
+    injector s = {.of = &servers, .begun_ms = now_ms(), .injected = r->shared->injected};
 
     run_schedules(r, &processes, &servers);
-    atomic_store(&r->shared->state, NEMESIS_RAGES);
+    atomic_store(&r->shared->state, NEMESIS_INJECTING);
     while (atomic_load(&r->shared->wanted) < NEMESIS_MENDED) {
-        striker_step(&s);
+        injector_step(&s);
         sleep_ms(3);
     }
-    striker_heal(&s);
+    injector_heal(&s);
     schedule_free(&processes);
     schedule_free(&servers);
 }
@@ -102,8 +102,8 @@ static int nemesis_run(run *r)
         return 3;
     }
     atomic_store(&shared->state, NEMESIS_READY);
-    state_await(r, NEMESIS_RAGES);
-    rage(r);
+    state_await(r, NEMESIS_INJECTING);
+    inject_faults(r);
     bool whole = !b->mend || b->mend();
     if (!whole)
         fprintf(stderr, "torture: %s did not recover\n", b->name);

@@ -65,13 +65,13 @@ static void print_operations(const run *r, const verdicts *v)
             printf("    %-56s %10lu\n", hf_status_name(-i), atomic_load(&r->shared->statuses[i]));
 }
 
-static void print_faults(const schedule *s, _Atomic(int64_t) *struck)
+static void print_faults(const schedule *s, _Atomic(int64_t) *injected)
 {
     for (int i = 0; i < s->kinds; i++) {
         char text[80];
         snprintf(text, sizeof(text), "%s", s->faults[i].name);
-        if (atomic_load(&struck[i]) > 0)
-            row(text, (uint64_t)atomic_load(&struck[i]), s->faults[i].description);
+        if (atomic_load(&injected[i]) > 0)
+            row(text, (uint64_t)atomic_load(&injected[i]), s->faults[i].description);
     }
 }
 
@@ -125,8 +125,8 @@ void report_print(const run *r, const findings *f)
            *r->config.variant ? " " : "", r->config.variant, r->processes, r->threads, (long long)r->seconds,
            (long long)r->lease_ms, (unsigned long long)r->seed, r->control ? ", CONTROL: no locking" : "");
     print_operations(r, &f->v);
-    print_faults(f->processes, r->shared->struck_process);
-    print_faults(f->servers, r->shared->struck);
+    print_faults(f->processes, r->shared->injected_process);
+    print_faults(f->servers, r->shared->injected);
     print_losses(&f->v);
 }
 
@@ -143,10 +143,10 @@ void report_verdict(const run *r, const findings *f)
 
 /* ------------------------------------------------------------------ JSON -------------------------------------- */
 
-static void json_faults(const schedule *s, _Atomic(int64_t) *struck, const char **comma)
+static void json_faults(const schedule *s, _Atomic(int64_t) *injected, const char **comma)
 {
     for (int i = 0; i < s->kinds; i++) {
-        printf("%s\"%s\":%lld", *comma, s->faults[i].name, (long long)atomic_load(&struck[i]));
+        printf("%s\"%s\":%lld", *comma, s->faults[i].name, (long long)atomic_load(&injected[i]));
         *comma = ",";
     }
 }
@@ -172,8 +172,8 @@ void report_json(const run *r, const findings *f)
     json_number("failed", v->failed);
     json_number("updates", v->updates);
     printf(",\"faults\":{");
-    json_faults(f->processes, r->shared->struck_process, &comma);
-    json_faults(f->servers, r->shared->struck, &comma);
+    json_faults(f->processes, r->shared->injected_process, &comma);
+    json_faults(f->servers, r->shared->injected, &comma);
     printf("}");
     json_number("lost", v->lost);
     json_number("told", v->told);

@@ -170,15 +170,15 @@ void round_any(worker *w)
     handles *h = &w->of[name];
     atomic_fetch_add(&w->run->shared->rounds[names[name].kind], 1);
     int     flags = renewed ? RECORD_RENEWED : 0;
-    int64_t weight = 1 + rng_below(&w->rng, 3), dice = rng_below(&w->rng, 100);
+    int64_t weight = 1 + rng_below(&w->rng, 3), roll = rng_below(&w->rng, 100);
 
     if (names[name].kind == NAME_SEMAPHORE)
         round_single(w, &h->counted[renewed][weight - 1], name, RECORD_COUNTED, weight, flags);
-    else if (names[name].kind == NAME_RW && dice < 60)
+    else if (names[name].kind == NAME_RW && roll < 60)
         round_single(w, &h->shared[renewed], name, RECORD_SHARED, 1, flags);
-    else if (names[name].kind == NAME_RW && dice < 75 && !w->run->control)
+    else if (names[name].kind == NAME_RW && roll < 75 && !w->run->control)
         round_downgrade(w, name, renewed);
-    else if (names[name].kind == NAME_PAIRED && dice < 50 && !w->run->control)
+    else if (names[name].kind == NAME_PAIRED && roll < 50 && !w->run->control)
         round_pair(w, renewed);
     else
         round_single(w, &h->exclusive[renewed], name, RECORD_EXCLUSIVE, 1, flags);

@@ -70,23 +70,23 @@ void run_schedules(const run *r, schedule *processes, schedule *servers)
 {
     static fault_type own[8];
     int64_t           end_ms = r->seconds * 1000 * (r->plan_only && !r->must_break ? 1 : 1 + MAX_EXTENSIONS);
-    schedule_setup    setup = {.faults = own, .seed = r->seed, .from_ms = 200, .until_ms = end_ms, .pace_ms = 250};
+    schedule_setup    setup = {.faults = own, .seed = r->seed, .from_ms = 200, .until_ms = end_ms, .interval_ms = 250};
 
     for (int i = 0; i < 8 && (i == 0 || own[i - 1].name); i++) {
         own[i] = r->process_faults[i];
-        if (own[i].lasts_ms > 0)
-            own[i].lasts_ms = r->lease_ms * 22 / 10;
+        if (own[i].duration_ms > 0)
+            own[i].duration_ms = r->lease_ms * 22 / 10;
     }
     only = r->only;
-    setup.draws = only ? is_wanted : NULL;
+    setup.uses_fault = only ? is_wanted : NULL;
     if (r->calm)
         setup.until_ms = 0;
     schedule_make(processes, &setup);
     setup.faults = r->fixture->faults;
     setup.seed ^= UINT64_C(0x9e3779b97f4a7c15);
-    setup.pace_ms = r->fixture->pace_ms;
+    setup.interval_ms = r->fixture->interval_ms;
     setup.until_ms = r->calm ? 0 : end_ms - r->fixture->calm_ms;
-    setup.draws = only ? is_wanted : r->fixture->draws;
+    setup.uses_fault = only ? is_wanted : r->fixture->uses_fault;
     setup.variant = r->config.variant;
     if (setup.faults)
         schedule_make(servers, &setup);

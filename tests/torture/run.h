@@ -26,7 +26,7 @@
 enum nemesis_state {
     NEMESIS_BEGINS,
     NEMESIS_READY, /* the endpoints are filled in */
-    NEMESIS_RAGES,
+    NEMESIS_INJECTING,
     NEMESIS_MENDED,
     NEMESIS_LOOKS, /* the leftovers are counted */
     NEMESIS_FIGURES,
@@ -53,8 +53,8 @@ typedef struct shared_page {
     atomic_int       traces;  /* as counted by the fixture */
     atomic_uint      lacking; /* a mask of 1 << enum name_kind */
     atomic_bool      fenceless;
-    _Atomic(int64_t) struck[FAULTS_MAX];         /* counts of the fixture's faults */
-    _Atomic(int64_t) struck_process[FAULTS_MAX]; /* counts of the process faults */
+    _Atomic(int64_t) injected[FAULTS_MAX];         /* counts of the fixture's faults */
+    _Atomic(int64_t) injected_process[FAULTS_MAX]; /* counts of the process faults */
 } shared_page;
 
 typedef struct run {

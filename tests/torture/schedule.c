@@ -16,34 +16,35 @@ static int faults_count(const fault_type *faults)
     return count;
 }
 
-static bool is_drawn(const schedule_setup *setup, const fault_type *fault)
+static bool is_enabled(const schedule_setup *setup, const fault_type *fault)
 {
-    return fault->weight > 0 && (!setup->draws || setup->draws(setup->variant, fault));
+    return fault->weight > 0 && (!setup->uses_fault || setup->uses_fault(setup->variant, fault));
 }
 
 /* Picks a fault by weight. `roll` is less than the sum of the weights. */
-static int fault_draw(const schedule_setup *setup, int64_t dice)
+static int fault_draw(const schedule_setup *setup, int64_t roll)
 {
     for (int i = 0; setup->faults[i].name; i++) {
-        if (!is_drawn(setup, &setup->faults[i]))
+        if (!is_enabled(setup, &setup->faults[i]))
             continue;
-        dice -= setup->faults[i].weight;
-        if (dice < 0)
+        roll -= setup->faults[i].weight;
+        if (roll < 0)
             return i;
     }
     return 0;
 }
 
-static void blow_add(schedule *s, const blow *b)
+static void event_add(schedule *s, const fault_event *event)
 {
-    blow *more = (s->count & (s->count - 1)) ? s->blows : realloc(s->blows, sizeof(*more) * 2 * (size_t)(s->count + 1));
+    fault_event *more =
+        (s->count & (s->count - 1)) ? s->events : realloc(s->events, sizeof(*more) * 2 * (size_t)(s->count + 1));
 
     if (!more) {
         perror("torture: schedule");
         exit(3);
     }
-    s->blows = more;
-    s->blows[s->count++] = *b;
+    s->events = more;
+    s->events[s->count++] = *event;
 }
 
 void schedule_make(schedule *s, const schedule_setup *setup)
@@ -53,37 +54,37 @@ void schedule_make(schedule *s, const schedule_setup *setup)
 
     *s = (schedule){.faults = setup->faults, .kinds = faults_count(setup->faults)};
     for (int i = 0; i < s->kinds; i++)
-        weights += is_drawn(setup, &setup->faults[i]) ? setup->faults[i].weight : 0;
+        weights += is_enabled(setup, &setup->faults[i]) ? setup->faults[i].weight : 0;
     if (weights == 0)
         return;
     for (int64_t at_ms = setup->from_ms; at_ms < setup->until_ms;) {
-        blow    b = {.at_ms = at_ms, .fault = fault_draw(setup, rng_below(&rng, weights))};
-        int64_t most_ms = setup->faults[b.fault].lasts_ms, drawn_ms = rng_below(&rng, 1000000);
+        fault_event event = {.at_ms = at_ms, .fault = fault_draw(setup, rng_below(&rng, weights))};
+        int64_t     most_ms = setup->faults[event.fault].duration_ms, drawn_ms = rng_below(&rng, 1000000);
         if (most_ms > 0)
-            b.lasts_ms = most_ms / 20 + 1 + most_ms * 19 / 20 * drawn_ms / 1000000;
+            event.duration_ms = most_ms / 20 + 1 + most_ms * 19 / 20 * drawn_ms / 1000000;
         for (int k = 0; k < 4; k++)
-            b.n[k] = rng_below(&rng, INT64_C(1) << 31);
-        blow_add(s, &b);
-        at_ms += setup->pace_ms / 3 + 1 + rng_below(&rng, setup->pace_ms * 4 / 3 + 1);
+            event.random[k] = rng_below(&rng, INT64_C(1) << 31);
+        event_add(s, &event);
+        at_ms += setup->interval_ms / 3 + 1 + rng_below(&rng, setup->interval_ms * 4 / 3 + 1);
     }
 }
 
 void schedule_free(schedule *s)
 {
-    free(s->blows);
-    s->blows = NULL;
+    free(s->events);
+    s->events = NULL;
     s->count = 0;
 }
 
-static void blow_print(const schedule *s, const blow *b, FILE *out)
+static void event_print(const schedule *s, const fault_event *event, FILE *out)
 {
-    fprintf(out, "%8lld ms  %-16s", (long long)b->at_ms, s->faults[b->fault].name);
-    if (b->lasts_ms > 0)
-        fprintf(out, " for %5lld ms", (long long)b->lasts_ms);
+    fprintf(out, "%8lld ms  %-16s", (long long)event->at_ms, s->faults[event->fault].name);
+    if (event->duration_ms > 0)
+        fprintf(out, " for %5lld ms", (long long)event->duration_ms);
     else
         fprintf(out, "             ");
     for (int k = 0; k < 4; k++)
-        fprintf(out, " %10lld", (long long)b->n[k]);
+        fprintf(out, " %10lld", (long long)event->random[k]);
     fputc('\n', out);
 }
 
@@ -92,49 +93,49 @@ void schedules_print(const schedule *a, const schedule *b, FILE *out)
     int i = 0, k = 0;
 
     while (i < a->count || k < b->count) {
-        bool first = k >= b->count || (i < a->count && a->blows[i].at_ms <= b->blows[k].at_ms);
+        bool first = k >= b->count || (i < a->count && a->events[i].at_ms <= b->events[k].at_ms);
         if (first)
-            blow_print(a, &a->blows[i++], out);
+            event_print(a, &a->events[i++], out);
         else
-            blow_print(b, &b->blows[k++], out);
+            event_print(b, &b->events[k++], out);
     }
 }
 
 /* ------------------------------------------------------------------ executing a schedule ---------------------- */
 
-static void heal_at(striker *s, int i)
+static void heal_at(injector *s, int i)
 {
-    const blow *b = s->standing[i].blow;
+    const fault_event *event = s->active[i].event;
 
-    s->standing[i] = s->standing[--s->standing_count];
-    s->of->faults[b->fault].heal(b);
+    s->active[i] = s->active[--s->active_count];
+    s->of->faults[event->fault].heal(event);
 }
 
-static void strike(striker *s, const blow *b)
+static void inject(injector *s, const fault_event *event)
 {
-    const fault_type *fault = &s->of->faults[b->fault];
-    bool              lasts = b->lasts_ms > 0 && fault->heal;
+    const fault_type *fault = &s->of->faults[event->fault];
+    bool              lasts = event->duration_ms > 0 && fault->heal;
 
-    if (lasts && s->standing_count == (int)(sizeof(s->standing) / sizeof(s->standing[0])))
+    if (lasts && s->active_count == (int)(sizeof(s->active) / sizeof(s->active[0])))
         return;
-    if (!fault->strike(b))
+    if (!fault->inject(event))
         return;
-    atomic_fetch_add(&s->struck[b->fault], 1);
+    atomic_fetch_add(&s->injected[event->fault], 1);
     if (lasts)
-        s->standing[s->standing_count++] = (struct standing){.blow = b, .until_ms = now_ms() + b->lasts_ms};
+        s->active[s->active_count++] = (struct active){.event = event, .until_ms = now_ms() + event->duration_ms};
 }
 
-void striker_step(striker *s)
+void injector_step(injector *s)
 {
-    for (int i = s->standing_count; i-- > 0;)
-        if (now_ms() >= s->standing[i].until_ms)
+    for (int i = s->active_count; i-- > 0;)
+        if (now_ms() >= s->active[i].until_ms)
             heal_at(s, i);
-    if (s->next < s->of->count && now_ms() >= s->begun_ms + s->of->blows[s->next].at_ms)
-        strike(s, &s->of->blows[s->next++]);
+    if (s->next < s->of->count && now_ms() >= s->begun_ms + s->of->events[s->next].at_ms)
+        inject(s, &s->of->events[s->next++]);
 }
 
-void striker_heal(striker *s)
+void injector_heal(injector *s)
 {
-    while (s->standing_count > 0)
-        heal_at(s, s->standing_count - 1);
+    while (s->active_count > 0)
+        heal_at(s, s->active_count - 1);
 }

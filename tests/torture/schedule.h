@@ -9,8 +9,8 @@
 
 typedef struct schedule {
     const fault_type *faults;
-    int               kinds; /* faults in the table; 64 at most */
-    blow             *blows; /* in chronological order */
+    int               kinds;  /* faults in the table; 64 at most */
+    fault_event      *events; /* in chronological order */
     int               count;
 } schedule;
 
@@ -18,8 +18,8 @@ typedef struct schedule_setup {
     const fault_type *faults;
     uint64_t          seed;
     int64_t           from_ms, until_ms;
-    int64_t           pace_ms;
-    bool (*draws)(const char *variant, const fault_type *fault);
+    int64_t           interval_ms;
+    bool (*uses_fault)(const char *variant, const fault_type *fault);
     const char *variant;
 } schedule_setup;
 
@@ -31,21 +31,21 @@ void schedules_print(const schedule *a, const schedule *b, FILE *out);
 
 /* ------------------------------------------------------------------ -- executing a schedule ------------------- */
 
-typedef struct striker {
+typedef struct injector {
     const schedule *of;
     int64_t         begun_ms;
     int             next;
-    struct standing {
-        const blow *blow;
-        int64_t     until_ms;
-    } standing[64];
-    int               standing_count;
-    _Atomic(int64_t) *struck; /* one counter per fault */
-} striker;
+    struct active {
+        const fault_event *event;
+        int64_t            until_ms;
+    } active[64];
+    int               active_count;
+    _Atomic(int64_t) *injected; /* one counter per fault */
+} injector;
 
 /* Heals and injects the faults that are due. */
-void striker_step(striker *s);
+void injector_step(injector *s);
 /* Heals all active faults now. */
-void striker_heal(striker *s);
+void injector_heal(injector *s);
 
 #endif
