@@ -2,7 +2,7 @@
 # has tests of its own.
 hf_test(NAME torture-checker SOURCES checker_test.c checker.c record.c)
 
-add_executable(torture torture.c run.c frame.c schedule.c nemesis.c crew.c after.c report.c worker.c rounds.c hold.c names.c
+add_executable(torture torture.c run.c coordinator.c schedule.c nemesis.c processes.c final_checks.c report.c worker.c rounds.c grant.c names.c
                guarded.c record.c checker.c fixtures/registry.c)
 target_include_directories(torture PRIVATE ${PROJECT_SOURCE_DIR}/tests . ${CMAKE_CURRENT_BINARY_DIR})
 target_link_libraries(torture PRIVATE test_support Holdfast::holdfast)

@@ -6,9 +6,9 @@
 
 static const char *const kind_names[] = {"mutex", "fair mutex", "reader or writer", "semaphore", "name of a pair"};
 
-static unsigned long undue(const run *r)
+static unsigned long unexpected(const run *r)
 {
-    return atomic_load(&r->shared->undue);
+    return atomic_load(&r->shared->unexpected);
 }
 
 /* No lock could prevent the updates that were lost while the guarantee was suspended. */
@@ -21,7 +21,7 @@ uint64_t report_inside(const run *r, const findings *f)
 {
     const verdicts *v = &f->v;
 
-    return v->overlaps + v->fence_errors + v->overlong + v->told_late + v->slow + v->bad_records + undue(r) +
+    return v->overlaps + v->fence_errors + v->overlong + v->told_late + v->slow + v->bad_records + unexpected(r) +
            updates_lost_inside(f) + (uint64_t)(f->crashed + f->stuck + f->traces) + f->broken;
 }
 
@@ -105,7 +105,7 @@ static void print_verdicts(const run *r, const findings *f)
     row("more time reported than the lease", v->overlong, "must be 0");
     row("losses reported late", v->told_late, "must be 0");
     row("calls that exceeded their time limit", v->slow, "must be 0");
-    row("results that the header does not allow", undue(r), "must be 0");
+    row("results that the header does not allow", unexpected(r), "must be 0");
     row("names that stayed taken, claims left, workers stuck", (uint64_t)f->stuck, "must be 0");
     row("leftover data in the store", (uint64_t)f->traces, "must be 0");
     row("workers that crashed", (uint64_t)f->crashed, "must be 0");

@@ -87,78 +87,78 @@ int handles_make_all(worker *w)
 
 static void round_single(worker *w, handle *lock, int name, int mode, int64_t weight, int flags)
 {
-    hf_grant grant;
-    hold     h;
+    hf_grant   grant;
+    held_grant h;
 
-    if (hold_acquire(w, lock->lock, (handle *[]){lock, NULL}, name, &grant) != HF_OK)
+    if (grant_acquire(w, lock->lock, (handle *[]){lock, NULL}, name, &grant) != HF_OK)
         return;
-    hold_begin(w, &h, lock, name, mode, &grant, flags);
+    grant_begin(w, &h, lock, name, mode, &grant, flags);
     h.enter.weight = weight;
-    hold_enter(w, &h);
-    hold_use(w, &h);
-    hold_leave(w, &h);
-    hold_release(w, &h);
+    grant_enter(w, &h);
+    grant_use(w, &h);
+    grant_leave(w, &h);
+    grant_release(w, &h);
     if (!w->run->control && hf_left(lock->lock) != 0)
-        hold_undue(w, "time left after the release", HF_OK);
+        unexpected_result(w, "time left after the release", HF_OK);
 }
 
 /* Acquires the writer and the reader, then releases the writer. The reader is valid from the writer's exit. */
 static void round_downgrade(worker *w, int name, int renewed)
 {
-    handle  *writer = &w->of[name].exclusive[renewed], *reader = &w->of[name].shared[renewed];
-    hf_grant grant, below;
-    hold     h, after;
-    int      flags = renewed ? RECORD_RENEWED : 0;
+    handle    *writer = &w->of[name].exclusive[renewed], *reader = &w->of[name].shared[renewed];
+    hf_grant   grant, below;
+    held_grant h, after;
+    int        flags = renewed ? RECORD_RENEWED : 0;
 
-    if (hold_acquire(w, writer->lock, (handle *[]){writer, reader, NULL}, name, &grant) != HF_OK)
+    if (grant_acquire(w, writer->lock, (handle *[]){writer, reader, NULL}, name, &grant) != HF_OK)
         return;
-    hold_begin(w, &h, writer, name, RECORD_EXCLUSIVE, &grant, flags);
-    hold_enter(w, &h);
-    hold_use(w, &h);
+    grant_begin(w, &h, writer, name, RECORD_EXCLUSIVE, &grant, flags);
+    grant_enter(w, &h);
+    grant_use(w, &h);
     int status = hf_acquire(reader->lock, HF_NOWAIT, &below, NULL);
     if (status != HF_OK && status != HF_LOST)
-        hold_undue(w, "reader inside the writer", status);
-    int64_t left_us = hold_leave(w, &h);
-    hold_release(w, &h);
+        unexpected_result(w, "reader inside the writer", status);
+    int64_t left_us = grant_leave(w, &h);
+    grant_release(w, &h);
     if (status != HF_OK)
         return;
-    hold_begin(w, &after, reader, name, RECORD_SHARED, &below, flags | RECORD_CONTINUES);
+    grant_begin(w, &after, reader, name, RECORD_SHARED, &below, flags | RECORD_CONTINUES);
     if (!h.lost && after.deadline_us > after.enter.at_us)
         after.enter.at_us = left_us;
-    hold_enter(w, &after);
-    hold_think(w, &after);
-    hold_leave(w, &after);
-    hold_release(w, &after);
+    grant_enter(w, &after);
+    grant_hold(w, &after);
+    grant_leave(w, &after);
+    grant_release(w, &after);
 }
 
 static void round_pair(worker *w, int renewed)
 {
-    hf_lock *all = w->pair[renewed][rng_below(&w->rng, 2)];
-    handle  *of[] = {&w->of[PAIR_LEFT].exclusive[renewed], &w->of[PAIR_RIGHT].exclusive[renewed], NULL};
-    hf_grant grant;
-    hold     h[2];
+    hf_lock   *all = w->pair[renewed][rng_below(&w->rng, 2)];
+    handle    *of[] = {&w->of[PAIR_LEFT].exclusive[renewed], &w->of[PAIR_RIGHT].exclusive[renewed], NULL};
+    hf_grant   grant;
+    held_grant h[2];
 
-    if (hold_acquire(w, all, of, PAIR_LEFT, &grant) != HF_OK) {
+    if (grant_acquire(w, all, of, PAIR_LEFT, &grant) != HF_OK) {
         for (int i = 0; i < 2; i++)
             if (hf_left(of[i]->lock) != 0)
-                hold_undue(w, "a member held after a failed hf_all", HF_OK);
+                unexpected_result(w, "a member held after a failed hf_all", HF_OK);
         return;
     }
     /* a set reports only the time left; the checker needs the lease to date the first request */
     grant.lease_ms = w->run->lease_ms;
     for (int i = 0; i < 2; i++) {
-        hold_begin(w, &h[i], of[i], PAIR_LEFT + i, RECORD_EXCLUSIVE, &grant, renewed ? RECORD_RENEWED : 0);
-        hold_enter(w, &h[i]);
+        grant_begin(w, &h[i], of[i], PAIR_LEFT + i, RECORD_EXCLUSIVE, &grant, renewed ? RECORD_RENEWED : 0);
+        grant_enter(w, &h[i]);
     }
-    hold_use(w, &h[0]);
-    hold_use(w, &h[1]);
-    hold_leave(w, &h[0]);
-    hold_leave(w, &h[1]);
+    grant_use(w, &h[0]);
+    grant_use(w, &h[1]);
+    grant_leave(w, &h[0]);
+    grant_leave(w, &h[1]);
     int status = hf_release(all, NULL);
     for (int i = 0; i < 2 && status == HF_LOST; i++)
-        hold_look(w, &h[i]);
-    hold_released(w, &h[0], status == HF_LOST ? HF_OK : status); /* a set does not report which member was lost */
-    hold_released(w, &h[1], HF_OK);
+        grant_poll(w, &h[i]);
+    grant_released(w, &h[0], status == HF_LOST ? HF_OK : status); /* a set does not report which member was lost */
+    grant_released(w, &h[1], HF_OK);
 }
 
 void round_any(worker *w)

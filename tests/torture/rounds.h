@@ -3,7 +3,7 @@
 #ifndef HF_TORTURE_ROUNDS_H
 #define HF_TORTURE_ROUNDS_H
 
-#include "hold.h"
+#include "grant.h"
 
 /* Creates the handles of all names that the store supports. Returns a status. */
 int  handles_make_all(worker *w);

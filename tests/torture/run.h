@@ -41,7 +41,7 @@ typedef struct shared_page {
     atomic_int    pid[SLOTS_MAX];     /* written by the worker itself; 0: none runs */
     atomic_bool   stopped[SLOTS_MAX]; /* by the coordinator */
     atomic_int    holding[SLOTS_MAX]; /* grants that the process holds; faults prefer holders */
-    atomic_ulong  undue;              /* results that the header does not allow; must stay 0 */
+    atomic_ulong  unexpected;         /* results that the header does not allow; must stay 0 */
     atomic_ulong  statuses[16];       /* failures by status, -status as the index */
     atomic_ulong  rounds[5];          /* by enum name_kind */
     atomic_ulong  reentries, downgrades, pairs;

@@ -12,9 +12,9 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "crew.h"
-#include "frame.h"
+#include "coordinator.h"
 #include "lib/apitest.h"
+#include "processes.h"
 #include "schedule.h"
 
 static void usage(FILE *out)
@@ -66,7 +66,7 @@ static void faults_list(const fault_type *faults)
 static void fixtures_list(void)
 {
     printf("all fixtures, and --store URL: client processes\n");
-    faults_list(crew_faults);
+    faults_list(process_faults);
     for (int i = 0; fixture_at(i); i++) {
         const fixture *b = fixture_at(i);
         printf("\n%s: %s\n", b->name, b->description);
@@ -206,7 +206,7 @@ static void only_check(const run *r)
 
     for (const char *name; (name = strsep(&rest, ",")) != NULL;) {
         bool there = false;
-        for (const fault_type *f = crew_faults; f->name; f++)
+        for (const fault_type *f = process_faults; f->name; f++)
             there |= strcmp(f->name, name) == 0;
         for (const fault_type *f = r->fixture->faults; f && f->name; f++)
             there |= strcmp(f->name, name) == 0;
@@ -251,7 +251,7 @@ int main(int argc, char **argv)
     run r = {.seconds = 10, .processes = 6, .threads = 1, .lease_ms = 1000, .min_grants = 1};
 
     r.config = (fixture_config){.query = "", .variant = ""};
-    r.process_faults = crew_faults;
+    r.process_faults = process_faults;
     r.seed = (uint64_t)now_us();
     options_read(&r, argc, argv);
     if (r.store)
@@ -267,7 +267,7 @@ int main(int argc, char **argv)
         perror("mmap");
         return 3;
     }
-    int result = frame_run(&r);
+    int result = coordinator_run(&r);
     if (r.keep)
         fprintf(stderr, "torture: kept %s\n", r.folder);
     else

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* The checks after a run; see the header. */
-#include "after.h"
+#include "final_checks.h"
 
 #include <stdio.h>
 #include <sys/wait.h>
@@ -103,7 +103,7 @@ static int heal(const run *r)
     return stuck;
 }
 
-int after_heal(const run *r)
+int final_check_names(const run *r)
 {
     int   how = -1;
     pid_t pid = fork();
@@ -117,7 +117,7 @@ int after_heal(const run *r)
     return WEXITSTATUS(how);
 }
 
-int64_t after_updates_lost(const run *r, int64_t *taken)
+int64_t final_updates_lost(const run *r, int64_t *taken)
 {
     int64_t lost = 0;
 

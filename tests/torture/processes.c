@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* The worker processes; see the header. */
-#include "crew.h"
+#include "processes.h"
 
 #include <errno.h>
 #include <signal.h>
@@ -125,7 +125,7 @@ static void process_cont(const fault_event *event)
 }
 
 /* run_schedules() derives the duration of a stop from the lease. */
-const fault_type crew_faults[] = {
+const fault_type process_faults[] = {
     {.name = "process-kill",
      .weight = 1,
      .inject = process_kill,
@@ -141,7 +141,7 @@ const fault_type crew_faults[] = {
 
 /* ------------------------------------------------------------------ starting and ending ----------------------- */
 
-void crew_begin(run *r, int log)
+void processes_begin(run *r, int log)
 {
     of = r;
     log_fd = log;
@@ -149,7 +149,7 @@ void crew_begin(run *r, int log)
         worker_start(i);
 }
 
-int crew_reap(bool again)
+int processes_reap(bool again)
 {
     int running = 0;
 
@@ -176,12 +176,12 @@ int crew_reap(bool again)
     return running;
 }
 
-void crew_end(void)
+void processes_end(void)
 {
     int64_t until_us = now_us() + 20000000;
 
     atomic_store(&of->shared->ending, 1);
-    while (crew_reap(false) > 0 && now_us() < until_us)
+    while (processes_reap(false) > 0 && now_us() < until_us)
         sleep_ms(5);
     for (int i = 0; i < of->processes; i++)
         if (slots[i].pid > 0) {
@@ -193,12 +193,12 @@ void crew_end(void)
         }
 }
 
-int crew_crashed(void)
+int processes_crashed(void)
 {
     return crashed;
 }
 
-int crew_stuck(void)
+int processes_stuck(void)
 {
     return stuck;
 }

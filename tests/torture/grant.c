@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* One grant of a worker thread; see the header. */
-#include "hold.h"
+#include "grant.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -16,9 +16,9 @@ static bool is_fenceless(const run *r)
 
 /* ------------------------------------------------------------------ logging a grant --------------------------- */
 
-void hold_undue(worker *w, const char *what, int status)
+void unexpected_result(worker *w, const char *what, int status)
 {
-    atomic_fetch_add(&w->run->shared->undue, 1);
+    atomic_fetch_add(&w->run->shared->unexpected, 1);
     fprintf(stderr, "unexpected result: %s: %s\n", what, hf_status_name(status));
 }
 
@@ -27,11 +27,11 @@ static void refused(worker *w, const hf_error *err)
 {
     fprintf(stderr, "refused: %s\n", err->text);
     if (getenv("TORTURE_NO_REFUSALS") != NULL)
-        hold_undue(w, "a refusal", HF_EREFUSED);
+        unexpected_result(w, "a refusal", HF_EREFUSED);
 }
 
 /* A control run takes no lock: every worker enters at once, for one lease. */
-static int64_t left_of(worker *w, const hold *h)
+static int64_t left_of(worker *w, const held_grant *h)
 {
     if (!w->run->control)
         return hf_left(h->handle->lock);
@@ -39,7 +39,7 @@ static int64_t left_of(worker *w, const hold *h)
     return left_us > 0 ? left_us / 1000 : 0;
 }
 
-int64_t hold_look(worker *w, hold *h)
+int64_t grant_poll(worker *w, held_grant *h)
 {
     int64_t before_us = now_us(); /* read first, so that the computed deadline is never too late */
     int64_t left_ms = left_of(w, h);
@@ -58,12 +58,12 @@ int64_t hold_look(worker *w, hold *h)
     return left_ms;
 }
 
-void hold_begin(worker *w, hold *h, handle *of, int name, int mode, const hf_grant *grant, int flags)
+void grant_begin(worker *w, held_grant *h, handle *of, int name, int mode, const hf_grant *grant, int flags)
 {
     int64_t entered_us = now_us(), before_us = entered_us;
     int64_t left_ms = w->run->control ? w->run->lease_ms : hf_left(of->lock);
 
-    *h = (hold){.handle = of, .deadline_us = before_us + left_ms * 1000};
+    *h = (held_grant){.handle = of, .deadline_us = before_us + left_ms * 1000};
     h->enter = (record){.type = RECORD_ENTER,
                         .pid = getpid(),
                         .grant = atomic_fetch_add(&w->run->shared->next_grant, 1) + 1,
@@ -82,13 +82,13 @@ void hold_begin(worker *w, hold *h, handle *of, int name, int mode, const hf_gra
                         .value = flags | (is_fenceless(w->run) ? RECORD_FENCELESS : 0)};
 }
 
-void hold_enter(worker *w, hold *h)
+void grant_enter(worker *w, held_grant *h)
 {
     record_write(w->log, &h->enter);
     atomic_fetch_add(&w->run->shared->holding[w->slot], 1);
 }
 
-int64_t hold_leave(worker *w, const hold *h)
+int64_t grant_leave(worker *w, const held_grant *h)
 {
     record exit = {.type = RECORD_EXIT, .pid = getpid(), .grant = h->enter.grant, .at_us = now_us()};
 
@@ -106,7 +106,7 @@ static void fail_record(worker *w, int name, int status)
 }
 
 /* Logs the time of the lost callback, which never runs after the release has returned. */
-static void told_record(worker *w, hold *h)
+static void told_record(worker *w, held_grant *h)
 {
     int64_t told_us = atomic_exchange(&h->handle->told_us, 0);
     record  told = {.type = RECORD_TOLD, .pid = getpid(), .grant = h->enter.grant, .at_us = told_us};
@@ -115,7 +115,7 @@ static void told_record(worker *w, hold *h)
         record_write(w->log, &told);
 }
 
-void hold_released(worker *w, hold *h, int status)
+void grant_released(worker *w, held_grant *h, int status)
 {
     told_record(w, h);
     if (status == HF_LOST && !h->lost) {
@@ -125,7 +125,7 @@ void hold_released(worker *w, hold *h, int status)
     } else if (status < 0) {
         fail_record(w, h->enter.name, status);
     } else if (status != HF_OK && status != HF_LOST) {
-        hold_undue(w, "release of a held grant", status);
+        unexpected_result(w, "release of a held grant", status);
     }
 }
 
@@ -139,7 +139,7 @@ static void waited(worker *w, int name, int64_t from_us, int64_t budget_ms)
         record_write(w->log, &r);
 }
 
-void hold_release(worker *w, hold *h)
+void grant_release(worker *w, held_grant *h)
 {
     int64_t  from_us = now_us();
     hf_error err;
@@ -148,7 +148,7 @@ void hold_release(worker *w, hold *h)
     waited(w, h->enter.name, from_us, SERVER_TIMEOUT_MS);
     if (status == HF_EREFUSED)
         refused(w, &err);
-    hold_released(w, h, status);
+    grant_released(w, h, status);
 }
 
 /* ------------------------------------------------------------------ acquiring --------------------------------- */
@@ -160,7 +160,7 @@ static int64_t wait_of(worker *w)
     return waits[rng_below(&w->rng, 6)];
 }
 
-int hold_acquire(worker *w, hf_lock *lock, handle *const told[], int name, hf_grant *grant)
+int grant_acquire(worker *w, hf_lock *lock, handle *const told[], int name, hf_grant *grant)
 {
     int64_t  wait_ms = wait_of(w), from_us = now_us();
     hf_error err;
@@ -181,7 +181,7 @@ int hold_acquire(worker *w, hf_lock *lock, handle *const told[], int name, hf_gr
     } else if (status < 0) {
         fail_record(w, name, status);
     } else if (status != HF_OK) {
-        hold_undue(w, "acquire", status);
+        unexpected_result(w, "acquire", status);
     }
     return status;
 }
@@ -189,7 +189,7 @@ int hold_acquire(worker *w, hf_lock *lock, handle *const told[], int name, hf_gr
 /* ------------------------------------------------------------------ the critical section ---------------------- */
 
 /* Most grants are short. A few last about a lease, so that stops and losses affect them. */
-static int64_t think_us(worker *w)
+static int64_t random_duration_us(worker *w)
 {
     int64_t roll = rng_below(&w->rng, 1000), lease_us = w->run->lease_ms * 1000;
 
@@ -204,18 +204,18 @@ static int64_t think_us(worker *w)
     return lease_us / 2 + rng_below(&w->rng, lease_us * 3 / 2);
 }
 
-void hold_think(worker *w, hold *h)
+void grant_hold(worker *w, held_grant *h)
 {
-    int64_t until_us = now_us() + think_us(w), step_us = w->run->lease_ms * 1000 / 5;
+    int64_t until_us = now_us() + random_duration_us(w), step_us = w->run->lease_ms * 1000 / 5;
 
     while (now_us() < until_us && !atomic_load(&w->run->shared->ending)) {
         int64_t rest_us = until_us - now_us();
         sleep_us(rest_us < step_us ? rest_us : step_us);
-        hold_look(w, h);
+        grant_poll(w, h);
     }
 }
 
-static void reenter(worker *w, hold *h)
+static void reenter(worker *w, held_grant *h)
 {
     hf_grant grant;
     int      status = hf_acquire(h->handle->lock, HF_NOWAIT, &grant, NULL);
@@ -224,26 +224,26 @@ static void reenter(worker *w, hold *h)
     if (status == HF_LOST)
         return;
     if (status != HF_OK || grant.level != 2 || grant.fence != h->enter.fence) {
-        hold_undue(w, "re-entry", status);
+        unexpected_result(w, "re-entry", status);
         return;
     }
-    hold_look(w, h);
+    grant_poll(w, h);
     status = hf_release(h->handle->lock, NULL);
     if (status != HF_OK && status != HF_LOST)
-        hold_undue(w, "release of an inner level", status);
+        unexpected_result(w, "release of an inner level", status);
 }
 
-void hold_use(worker *w, hold *h)
+void grant_use(worker *w, held_grant *h)
 {
     int     fd = w->counters[h->enter.name];
     bool    exclusive = h->enter.mode == RECORD_EXCLUSIVE;
     int64_t value = 0;
     bool    fine = exclusive && guarded_read(fd, h->enter.fence, &value);
 
-    hold_think(w, h);
+    grant_hold(w, h);
     if (exclusive && !w->run->control && rng_below(&w->rng, 10) == 0)
         reenter(w, h);
-    if (!exclusive || hold_look(w, h) == 0)
+    if (!exclusive || grant_poll(w, h) == 0)
         return;
     if (is_fenceless(w->run))
         fine = fine && guarded_write_until(fd, h->deadline_us, value + 1);

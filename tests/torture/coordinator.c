@@ -4,7 +4,7 @@
  * the store recovers, the workers exit, every name is acquired once more, and the log is checked. This process
  * forks, so it stays single-threaded.
  */
-#include "frame.h"
+#include "coordinator.h"
 
 #include <limits.h>
 #include <stdio.h>
@@ -13,10 +13,10 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "after.h"
-#include "crew.h"
+#include "final_checks.h"
 #include "lib/apitest.h"
 #include "nemesis.h"
+#include "processes.h"
 #include "report.h"
 #include "worker.h"
 
@@ -104,7 +104,7 @@ static bool inject_faults(run *r, int log, injector *s)
     while (now_us() < until_us) {
         nap(log);
         watch_wall(r, log, &w);
-        crew_reap(true);
+        processes_reap(true);
         injector_step(s);
         if (!mending && now_us() >= mend_us && extensions > 0 && !has_enough_data(r)) {
             extensions--;
@@ -133,16 +133,16 @@ static bool run_made(run *r, int log, findings *f)
         nemesis_end(r);
         return false;
     }
-    crew_begin(r, log);
+    processes_begin(r, log);
     bool whole = nemesis_ask(r, NEMESIS_INJECTING, 10000) && inject_faults(r, log, &s);
     injector_heal(&s);
     whole = whole && nemesis_ask(r, NEMESIS_MENDED, 120000);
-    crew_end();
+    processes_end();
     f->broken = !whole;
-    f->crashed = crew_crashed();
-    f->stuck = crew_stuck();
+    f->crashed = processes_crashed();
+    f->stuck = processes_stuck();
     if (whole && !r->control)
-        f->stuck += after_heal(r);
+        f->stuck += final_check_names(r);
     if (whole && nemesis_ask(r, NEMESIS_LOOKS, 120000))
         f->traces = atomic_load(&r->shared->traces);
     else
@@ -158,7 +158,7 @@ static void judge(const run *r, findings *f)
 
     if (r->told_ms > 0 && slack_ms > 0)
         slack_ms = r->told_ms;
-    f->updates_lost = after_updates_lost(r, &f->taken);
+    f->updates_lost = final_updates_lost(r, &f->taken);
     snprintf(path, sizeof(path), "%s/torture.log", r->folder);
     record *all = record_read(path, &count);
     checker_run(all, count, slack_ms, &f->v, r->json ? stderr : stdout);
@@ -179,7 +179,7 @@ static void report(run *r, const findings *f)
     fflush(stdout);
 }
 
-int frame_run(run *r)
+int coordinator_run(run *r)
 {
     schedule processes, servers;
     findings f = {.processes = &processes, .servers = &servers};

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* One grant of a worker thread, from acquire to release, and the records that it adds to the log. */
-#ifndef HF_TORTURE_HOLD_H
-#define HF_TORTURE_HOLD_H
+#ifndef HF_TORTURE_GRANT_H
+#define HF_TORTURE_GRANT_H
 
 #include <pthread.h>
 
@@ -36,36 +36,36 @@ typedef struct worker {
 } worker;
 
 /* A grant that a worker holds. */
-typedef struct hold {
+typedef struct held_grant {
     handle *handle;
     record  enter;
     int64_t deadline_us;
     bool    lost;
-} hold;
+} held_grant;
 
 /* Acquires with a random wait. Resets the callback times of the handles in the NULL-terminated list `notified`. */
-int hold_acquire(worker *w, hf_lock *lock, handle *const told[], int name, hf_grant *grant);
+int grant_acquire(worker *w, hf_lock *lock, handle *const told[], int name, hf_grant *grant);
 
 /*
  * The steps of a grant, in order. grant_begin() fills *h; `flags` become the value of its RECORD_ENTER.
  * grant_enter() logs the entry. grant_leave() logs the exit and returns its time. grant_release() releases and logs
  * the result.
  */
-void    hold_begin(worker *w, hold *h, handle *of, int name, int mode, const hf_grant *grant, int flags);
-void    hold_enter(worker *w, hold *h);
-int64_t hold_leave(worker *w, const hold *h);
-void    hold_release(worker *w, hold *h);
+void    grant_begin(worker *w, held_grant *h, handle *of, int name, int mode, const hf_grant *grant, int flags);
+void    grant_enter(worker *w, held_grant *h);
+int64_t grant_leave(worker *w, const held_grant *h);
+void    grant_release(worker *w, held_grant *h);
 /* Logs the result for one member of a set that was released as a whole. */
-void    hold_released(worker *w, hold *h, int status);
+void    grant_released(worker *w, held_grant *h, int status);
 
 /* Returns the time left of the grant. Logs a later deadline or a loss. */
-int64_t hold_look(worker *w, hold *h);
+int64_t grant_poll(worker *w, held_grant *h);
 
 /* Both hold the grant for a random time. grant_use() also increments the guarded counter. */
-void hold_think(worker *w, hold *h);
-void hold_use(worker *w, hold *h);
+void grant_hold(worker *w, held_grant *h);
+void grant_use(worker *w, held_grant *h);
 
 /* Counts and prints a result that the header does not allow. */
-void hold_undue(worker *w, const char *what, int status);
+void unexpected_result(worker *w, const char *what, int status);
 
 #endif
