@@ -20,7 +20,7 @@ typedef struct span {
     int64_t        end_us; /* validity is [enter.at_us, end_us) */
     int64_t        exit_us;
     int64_t        lost_us;
-    int64_t        told_us; /* by the callback */
+    int64_t        notified_us; /* by the callback */
     bool           died;
     UT_hash_handle hh;
 } span;
@@ -47,7 +47,7 @@ typedef struct checker {
     size_t    lag_count;
     record   *waits;
     size_t    wait_count;
-    int64_t   told_slack_us;
+    int64_t   notify_slack_us;
 } checker;
 
 static bool span_valid(const span *s)
@@ -84,7 +84,7 @@ static void span_enter(checker *c, const record *r)
     s->end_us = r->deadline_us;
     s->exit_us = INT64_MAX;
     s->lost_us = INT64_MAX;
-    s->told_us = INT64_MAX;
+    s->notified_us = INT64_MAX;
     HASH_ADD(hh, c->by_number, number, sizeof(s->number), s);
 }
 
@@ -103,8 +103,8 @@ static void span_event(checker *c, const record *r)
         s->exit_us = r->at_us;
     else if (r->type == RECORD_LOST && r->at_us < s->lost_us)
         s->lost_us = r->at_us;
-    else if (r->type == RECORD_TOLD && r->at_us < s->told_us)
-        s->told_us = r->at_us;
+    else if (r->type == RECORD_NOTIFIED && r->at_us < s->notified_us)
+        s->notified_us = r->at_us;
 }
 
 /* Opens or closes an interval. */
@@ -174,7 +174,7 @@ static void collect(checker *c, const record *all, size_t count)
         case RECORD_STILL:
         case RECORD_EXIT:
         case RECORD_LOST:
-        case RECORD_TOLD:
+        case RECORD_NOTIFIED:
             span_event(c, r);
             break;
         default:
@@ -404,15 +404,15 @@ static void sweep_equal_fences(checker *c, span **of, size_t count, span **scrat
 }
 
 /* A running holder must learn of a loss before the next holder enters, by the callback or by its release. */
-static void sweep_told(checker *c, span **of, size_t count)
+static void sweep_notifications(checker *c, span **of, size_t count)
 {
     for (size_t i = 0; i < count; i++) {
         const span *s = of[i];
-        int64_t     known_us = s->told_us < s->exit_us ? s->told_us : s->exit_us;
-        if ((s->lost_us == INT64_MAX && s->told_us == INT64_MAX) || known_us == INT64_MAX || s->died)
+        int64_t     known_us = s->notified_us < s->exit_us ? s->notified_us : s->exit_us;
+        if ((s->lost_us == INT64_MAX && s->notified_us == INT64_MAX) || known_us == INT64_MAX || s->died)
             continue;
-        c->v->told += s->told_us != INT64_MAX;
-        if (c->told_slack_us < 0 || stopped_between(c, s->enter.pid, true, s->enter.at_us, known_us) ||
+        c->v->notified += s->notified_us != INT64_MAX;
+        if (c->notify_slack_us < 0 || stopped_between(c, s->enter.pid, true, s->enter.at_us, known_us) ||
             broken_between(c, s->enter.pid, begun_us(s), known_us) ||
             forgot_between(c, s->enter.name, begun_us(s), known_us) > 0)
             continue;
@@ -420,10 +420,10 @@ static void sweep_told(checker *c, span **of, size_t count)
             int64_t late_us = known_us - of[k]->enter.at_us;
             if (!clash(s, of[k]) || !span_valid(of[k]))
                 continue;
-            c->v->told_beside++;
-            if (late_us <= c->told_slack_us + 2 * lag_between(c, s->enter.at_us, known_us))
+            c->v->notified_after_next++;
+            if (late_us <= c->notify_slack_us + 2 * lag_between(c, s->enter.at_us, known_us))
                 break;
-            c->v->told_late++;
+            c->v->notified_late++;
             complain(c, "a loss reported long after the next grant", s, of[k]);
             break;
         }
@@ -433,7 +433,7 @@ static void sweep_told(checker *c, span **of, size_t count)
 /* Counts the calls that exceeded their time limit. */
 static void judge_waits(checker *c)
 {
-    int64_t slack_us = c->told_slack_us > SLOW_SLACK_US ? c->told_slack_us : SLOW_SLACK_US;
+    int64_t slack_us = c->notify_slack_us > SLOW_SLACK_US ? c->notify_slack_us : SLOW_SLACK_US;
 
     for (size_t i = 0; i < c->wait_count; i++) {
         const record *r = &c->waits[i];
@@ -464,7 +464,7 @@ static void sweep(checker *c)
         sweep_overlaps(c, c->sorted + from, to - from, scratch);
         sweep_fences(c, c->sorted + from, to - from);
         sweep_equal_fences(c, c->sorted + from, to - from, scratch);
-        sweep_told(c, c->sorted + from, to - from);
+        sweep_notifications(c, c->sorted + from, to - from);
     }
     free(scratch);
 }
@@ -546,9 +546,9 @@ static void rooms_free(checker *c)
     free(c->waits);
 }
 
-void checker_run(const record *all, size_t count, int64_t told_slack_ms, verdicts *v, FILE *out)
+void checker_run(const record *all, size_t count, int64_t notify_slack_ms, verdicts *v, FILE *out)
 {
-    checker c = {.v = v, .out = out, .told_slack_us = told_slack_ms < 0 ? -1 : told_slack_ms * 1000};
+    checker c = {.v = v, .out = out, .notify_slack_us = notify_slack_ms < 0 ? -1 : notify_slack_ms * 1000};
     span   *s, *next;
 
     memset(v, 0, sizeof(*v));
@@ -579,6 +579,6 @@ void checker_run(const record *all, size_t count, int64_t told_slack_ms, verdict
 
 bool checker_clean(const verdicts *v)
 {
-    return v->overlaps == 0 && v->fence_errors == 0 && v->overlong == 0 && v->bad_records == 0 && v->told_late == 0 &&
-           v->slow == 0;
+    return v->overlaps == 0 && v->fence_errors == 0 && v->overlong == 0 && v->bad_records == 0 &&
+           v->notified_late == 0 && v->slow == 0;
 }

@@ -37,9 +37,9 @@ typedef struct verdicts {
     uint64_t overlaps;
     uint64_t fence_errors;
     uint64_t overlong;
-    uint64_t told_late;   /* losses reported later than the slack after the next grant */
-    uint64_t slow;        /* calls that exceeded their time limit */
-    uint64_t bad_records; /* for example the exit of a grant without an entry */
+    uint64_t notified_late; /* losses reported later than the slack after the next grant */
+    uint64_t slow;          /* calls that exceeded their time limit */
+    uint64_t bad_records;   /* for example the exit of a grant without an entry */
 
     /* Violations outside the guarantee. */
     uint64_t excused;
@@ -57,24 +57,24 @@ typedef struct verdicts {
     uint64_t deaths_held; /* of these: the process held a lock */
     uint64_t stops;
     uint64_t stops_held;
-    uint64_t lost;            /* grants reported as lost */
-    uint64_t lost_stopped;    /* of these: the holder was stopped */
-    uint64_t lost_fixed;      /* of these: a fixed lease expired */
-    uint64_t lost_bystanding; /* of these: a renewed lease, and only another process was stopped */
-    uint64_t lost_otherwise;  /* of these: a renewed lease, and no stop; a slow machine or a bug */
-    uint64_t told;            /* losses that the callback reported */
-    uint64_t told_beside;     /* losses reported after the next grant */
-    int64_t  broken_us;       /* total time for which the guarantee was suspended for all processes */
-    uint64_t breaks;          /* times that the guarantee was suspended */
-    uint64_t forgot;          /* times that a server lost data */
-    uint64_t clock_set;       /* times that the machine's clock was set forward */
-    uint64_t votes[10];       /* grants by their number of votes */
-    double   median_validity; /* time left at the grant, divided by the lease */
+    uint64_t lost;                /* grants reported as lost */
+    uint64_t lost_stopped;        /* of these: the holder was stopped */
+    uint64_t lost_fixed;          /* of these: a fixed lease expired */
+    uint64_t lost_bystanding;     /* of these: a renewed lease, and only another process was stopped */
+    uint64_t lost_otherwise;      /* of these: a renewed lease, and no stop; a slow machine or a bug */
+    uint64_t notified;            /* losses that the callback reported */
+    uint64_t notified_after_next; /* losses reported after the next grant */
+    int64_t  broken_us;           /* total time for which the guarantee was suspended for all processes */
+    uint64_t breaks;              /* times that the guarantee was suspended */
+    uint64_t forgot;              /* times that a server lost data */
+    uint64_t clock_set;           /* times that the machine's clock was set forward */
+    uint64_t votes[10];           /* grants by their number of votes */
+    double   median_validity;     /* time left at the grant, divided by the lease */
 } verdicts;
 
 /* Checks the records. A loss may be reported notify_slack_ms after the next grant (< 0: unchecked). Prints the first
  * few violations to `out` (may be NULL). */
-void checker_run(const record *all, size_t count, int64_t told_slack_ms, verdicts *v, FILE *out);
+void checker_run(const record *all, size_t count, int64_t notify_slack_ms, verdicts *v, FILE *out);
 
 /* Whether there is no violation inside the guarantee. */
 bool checker_clean(const verdicts *v);

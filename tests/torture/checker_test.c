@@ -9,13 +9,13 @@
 
 #include "checker.h"
 
-static record  log_of[64];
+static record  records[64];
 static size_t  log_count;
 static int64_t next_grant;
 
 static record *add(int type, int pid, int64_t at_us)
 {
-    record *r = &log_of[log_count++];
+    record *r = &records[log_count++];
 
     *r = (record){.type = type, .pid = pid, .at_us = at_us};
     return r;
@@ -50,11 +50,11 @@ static verdicts judge(void)
 {
     verdicts v;
 
-    checker_run(log_of, log_count, 250, &v, NULL);
+    checker_run(records, log_count, 250, &v, NULL);
     return v;
 }
 
-static int fresh(void **state)
+static int reset_log(void **state)
 {
     (void)state;
     log_count = 0;
@@ -62,7 +62,7 @@ static int fresh(void **state)
     return 0;
 }
 
-static void one_after_the_other_is_clean(void **state)
+static void consecutive_grants_are_clean(void **state)
 {
     (void)state;
     record *a = enter(1, RECORD_EXCLUSIVE, 100, 10);
@@ -94,7 +94,7 @@ static void a_holder_past_its_deadline_is_no_holder(void **state)
     assert_int_equal(v.overlaps, 0);
 }
 
-static void a_deadline_seen_again_counts(void **state)
+static void an_extended_deadline_counts(void **state)
 {
     (void)state;
     record *a = enter(1, RECORD_EXCLUSIVE, 100, 10);
@@ -104,19 +104,19 @@ static void a_deadline_seen_again_counts(void **state)
 }
 
 /* Three of five servers and three of five have one in common; five and three have three. */
-static int overlaps_after(int votes_a, int votes_b, int forgetful, int64_t forgot_at_us, int *excused)
+static int overlaps_after(int votes_a, int votes_b, int wiped, int64_t wiped_at_us, int *excused)
 {
     log_count = 0;
     enter(1, RECORD_EXCLUSIVE, 5000, 0);
-    for (int i = 0; i < forgetful; i++)
-        add(RECORD_FORGOT, 0, forgot_at_us)->name = i;
-    if (forgetful > 0)
-        add(RECORD_FORGOT, 0, forgot_at_us)->name = 0; /* a server counts only once */
+    for (int i = 0; i < wiped; i++)
+        add(RECORD_FORGOT, 0, wiped_at_us)->name = i;
+    if (wiped > 0)
+        add(RECORD_FORGOT, 0, wiped_at_us)->name = 0; /* a server counts only once */
     record *b = enter(2, RECORD_EXCLUSIVE, 9000, 0);
-    log_of[0].votes = votes_a;
+    records[0].votes = votes_a;
     b->votes = votes_b;
-    log_of[0].servers = b->servers = 5;
-    log_of[0].value = b->value = RECORD_FENCELESS;
+    records[0].servers = b->servers = 5;
+    records[0].value = b->value = RECORD_FENCELESS;
     verdicts v = judge();
     assert_int_equal(v.fence_errors, 0);
     assert_int_equal(v.overlaps + v.excused, 1);
@@ -124,7 +124,7 @@ static int overlaps_after(int votes_a, int votes_b, int forgetful, int64_t forgo
     return (int)v.overlaps;
 }
 
-static void servers_that_forgot_excuse_as_many_votes(void **state)
+static void data_loss_on_all_common_servers_excuses_an_overlap(void **state)
 {
     int excused;
 
@@ -141,7 +141,7 @@ static void servers_that_forgot_excuse_as_many_votes(void **state)
     assert_int_equal(overlaps_after(3, 3, 1, 9001, &excused), 1); /* after the later entry */
 }
 
-static void what_others_know_is_no_excuse(void **state)
+static void a_harmless_data_loss_is_no_excuse(void **state)
 {
     (void)state;
     record *a = enter(1, RECORD_EXCLUSIVE, 5000, 0);
@@ -151,12 +151,12 @@ static void what_others_know_is_no_excuse(void **state)
     a->servers = b->servers = 5;
     assert_int_equal(judge().overlaps, 1);
     assert_true(judge().fence_errors > 0); /* RECORD_FENCELESS is not set, and the fences are 0 */
-    log_of[1].value = 2;
+    records[1].value = 2;
     assert_int_equal(judge().overlaps, 0);
     assert_int_equal(judge().excused, 1);
 }
 
-static void the_dead_hold_nothing(void **state)
+static void a_grant_ends_with_its_process(void **state)
 {
     (void)state;
     enter(1, RECORD_EXCLUSIVE, 100, 10);
@@ -167,7 +167,7 @@ static void the_dead_hold_nothing(void **state)
     assert_int_equal(v.deaths_held, 1);
 }
 
-static void another_process_s_death_excuses_nobody(void **state)
+static void the_death_of_another_process_is_no_excuse(void **state)
 {
     (void)state;
     enter(1, RECORD_EXCLUSIVE, 100, 10);
@@ -248,7 +248,7 @@ static void a_grant_without_a_fence_is_found(void **state)
     assert_int_equal(judge().fence_errors, 1);
 }
 
-static void a_reader_s_fence_is_above_the_last_writer_s(void **state)
+static void a_read_fence_is_above_the_last_write_fence(void **state)
 {
     (void)state;
     record *w = enter(1, RECORD_EXCLUSIVE, 100, 10);
@@ -276,22 +276,22 @@ static void an_exit_without_an_enter_is_found(void **state)
     assert_int_equal(judge().bad_records, 1);
 }
 
-static void losses_are_told_apart(void **state)
+static void losses_are_classified(void **state)
 {
     (void)state;
     record *own = enter(1, RECORD_EXCLUSIVE, 100, 10);
     record *other = enter(2, RECORD_EXCLUSIVE, 100, 20);
     record *fixed = enter(3, RECORD_EXCLUSIVE, 100, 30);
-    record *odd = enter(4, RECORD_EXCLUSIVE, 3000000, 40);
+    record *unexplained = enter(4, RECORD_EXCLUSIVE, 3000000, 40);
     other->name = 1;
     fixed->name = 2;
-    own->value = other->value = odd->value = RECORD_RENEWED;
+    own->value = other->value = unexplained->value = RECORD_RENEWED;
     add(RECORD_STOP, 1, 200);
     add(RECORD_CONT, 1, 2000000);
     of_grant(RECORD_LOST, own, 2000001);
     of_grant(RECORD_LOST, other, 1500000);
     of_grant(RECORD_LOST, fixed, 1500000);
-    of_grant(RECORD_LOST, odd, 4000001);
+    of_grant(RECORD_LOST, unexplained, 4000001);
     verdicts v = judge();
     assert_int_equal(v.lost, 4);
     assert_int_equal(v.lost_stopped, 1);
@@ -302,63 +302,63 @@ static void losses_are_told_apart(void **state)
 }
 
 /* A grant expires at 1,000,000 us and the next begins at 1,000,100. The callback runs `late_us` after that. */
-static verdicts told_after(int64_t late_us)
+static verdicts notified_after(int64_t late_us)
 {
     record *a = enter(1, RECORD_EXCLUSIVE, 0, 10);
 
     enter(2, RECORD_EXCLUSIVE, 1000100, 11);
-    of_grant(RECORD_TOLD, a, 1000100 + late_us);
+    of_grant(RECORD_NOTIFIED, a, 1000100 + late_us);
     of_grant(RECORD_EXIT, a, 9000000);
     of_grant(RECORD_LOST, a, 9000000);
     return judge();
 }
 
-static void a_loss_told_late_is_found(void **state)
+static void a_late_loss_notification_is_found(void **state)
 {
-    verdicts v = told_after(-50);
-    assert_int_equal(v.told_late + v.told_beside, 0);
-    assert_int_equal(v.told, 1);
-    fresh(state);
-    v = told_after(200000);
-    assert_int_equal(v.told_late, 0);
-    assert_int_equal(v.told_beside, 1);
-    fresh(state);
-    v = told_after(260000);
-    assert_int_equal(v.told_late, 1);
+    verdicts v = notified_after(-50);
+    assert_int_equal(v.notified_late + v.notified_after_next, 0);
+    assert_int_equal(v.notified, 1);
+    reset_log(state);
+    v = notified_after(200000);
+    assert_int_equal(v.notified_late, 0);
+    assert_int_equal(v.notified_after_next, 1);
+    reset_log(state);
+    v = notified_after(260000);
+    assert_int_equal(v.notified_late, 1);
     assert_false(checker_clean(&v));
 }
 
-static void a_loss_that_nobody_told_is_found(void **state)
+static void a_missing_loss_notification_is_found(void **state)
 {
     (void)state;
     record *a = enter(1, RECORD_EXCLUSIVE, 0, 10);
     enter(2, RECORD_EXCLUSIVE, 1000100, 11);
     of_grant(RECORD_LOST, a, 1000050);
     of_grant(RECORD_EXIT, a, 1300000);
-    assert_int_equal(judge().told_late, 1);
+    assert_int_equal(judge().notified_late, 1);
 }
 
-static void the_stopped_and_the_dead_are_not_told(void **state)
+static void stopped_and_dead_holders_need_no_notification(void **state)
 {
     add(RECORD_STOP, 1, 500000);
     add(RECORD_CONT, 1, 1900000);
-    assert_int_equal(told_after(900000).told_late, 0);
-    fresh(state);
+    assert_int_equal(notified_after(900000).notified_late, 0);
+    reset_log(state);
     record *a = enter(1, RECORD_EXCLUSIVE, 0, 10);
     enter(2, RECORD_EXCLUSIVE, 1000100, 11);
     of_grant(RECORD_LOST, a, 1000050);
     add(RECORD_DEATH, 1, 1300000);
-    assert_int_equal(judge().told_late, 0);
+    assert_int_equal(judge().notified_late, 0);
 }
 
 /* A stall of 0.3 s excuses only a limited delay. */
-static void a_machine_s_lag_counts(void **state)
+static void a_stall_of_the_machine_excuses_a_delay(void **state)
 {
     add(RECORD_LAG, 0, 1000000)->deadline_us = 1300000;
-    assert_int_equal(told_after(700000).told_late, 0);
-    fresh(state);
+    assert_int_equal(notified_after(700000).notified_late, 0);
+    reset_log(state);
     add(RECORD_LAG, 0, 1000000)->deadline_us = 1300000;
-    assert_int_equal(told_after(900000).told_late, 1);
+    assert_int_equal(notified_after(900000).notified_late, 1);
 }
 
 static void a_call_that_lasts_too_long_is_found(void **state)
@@ -380,49 +380,49 @@ static void a_call_that_lasts_too_long_is_found(void **state)
 
 /* Process 1 holds the name, and process 2 enters. At `from_us` the guarantee is briefly suspended for one pid (0:
  * all). */
-static verdicts broken_at(int broken, int64_t from_us)
+static verdicts suspended_at(int suspended, int64_t from_us)
 {
     enter(1, RECORD_EXCLUSIVE, 1000, 10);
-    add(RECORD_BREAKS, broken, from_us);
-    add(RECORD_WHOLE, broken, from_us + 10);
+    add(RECORD_BREAKS, suspended, from_us);
+    add(RECORD_WHOLE, suspended, from_us + 10);
     enter(2, RECORD_EXCLUSIVE, 50000, 11);
     return judge();
 }
 
-static void a_fence_that_falls_by_a_broken_promise_is_told_apart(void **state)
+static void a_suspension_excuses_a_falling_fence(void **state)
 {
-    for (int broken = 0; broken < 2; broken++) {
-        fresh(state);
+    for (int suspended = 0; suspended < 2; suspended++) {
+        reset_log(state);
         record *a = enter(1, RECORD_EXCLUSIVE, 1000, 10);
         of_grant(RECORD_EXIT, a, 2000);
-        if (broken)
+        if (suspended)
             add(RECORD_BREAKS, 0, 1500);
         enter(2, RECORD_EXCLUSIVE, 50000, 9);
         verdicts v = judge();
-        assert_int_equal(v.fence_errors, broken ? 0 : 1);
-        assert_int_equal(v.fences_excused, broken ? 1 : 0);
+        assert_int_equal(v.fence_errors, suspended ? 0 : 1);
+        assert_int_equal(v.fences_excused, suspended ? 1 : 0);
     }
 }
 
-static void a_broken_promise_excuses_what_spans_it(void **state)
+static void a_suspension_excuses_an_overlap_that_spans_it(void **state)
 {
-    verdicts v = broken_at(0, 20000);
+    verdicts v = suspended_at(0, 20000);
     assert_int_equal(v.overlaps, 0);
     assert_int_equal(v.excused, 1);
-    fresh(state);
-    assert_int_equal(broken_at(1, 20000).excused, 1);
-    fresh(state);
-    assert_int_equal(broken_at(2, 20000).overlaps, 1);
-    fresh(state);
-    assert_int_equal(broken_at(0, 60000).overlaps, 1);
-    fresh(state);
-    assert_int_equal(broken_at(0, 500).overlaps, 1);
+    reset_log(state);
+    assert_int_equal(suspended_at(1, 20000).excused, 1);
+    reset_log(state);
+    assert_int_equal(suspended_at(2, 20000).overlaps, 1);
+    reset_log(state);
+    assert_int_equal(suspended_at(0, 60000).overlaps, 1);
+    reset_log(state);
+    assert_int_equal(suspended_at(0, 500).overlaps, 1);
 }
 
-static void a_clock_that_was_set_excuses_what_spans_it(void **state)
+static void a_clock_step_excuses_an_overlap_that_spans_it(void **state)
 {
     for (int spans = 0; spans < 2; spans++) {
-        fresh(state);
+        reset_log(state);
         enter(1, RECORD_EXCLUSIVE, 1000, 10);
         add(RECORD_CLOCK, 0, spans ? 20000 : 60000)->deadline_us = spans ? 21000 : 61000;
         enter(2, RECORD_EXCLUSIVE, 50000, 11);
@@ -437,33 +437,33 @@ static void a_clock_that_was_set_excuses_what_spans_it(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup(one_after_the_other_is_clean, fresh),
-        cmocka_unit_test_setup(two_owners_at_once_are_found, fresh),
-        cmocka_unit_test_setup(a_holder_past_its_deadline_is_no_holder, fresh),
-        cmocka_unit_test_setup(a_deadline_seen_again_counts, fresh),
-        cmocka_unit_test_setup(servers_that_forgot_excuse_as_many_votes, fresh),
-        cmocka_unit_test_setup(what_others_know_is_no_excuse, fresh),
-        cmocka_unit_test_setup(the_dead_hold_nothing, fresh),
-        cmocka_unit_test_setup(another_process_s_death_excuses_nobody, fresh),
-        cmocka_unit_test_setup(readers_share_and_writers_do_not, fresh),
-        cmocka_unit_test_setup(one_owner_does_not_clash_with_itself, fresh),
-        cmocka_unit_test_setup(weights_sum_up_to_the_limit, fresh),
-        cmocka_unit_test_setup(other_names_do_not_matter, fresh),
-        cmocka_unit_test_setup(a_fence_that_falls_is_found, fresh),
-        cmocka_unit_test_setup(a_fence_given_twice_is_found, fresh),
-        cmocka_unit_test_setup(a_grant_without_a_fence_is_found, fresh),
-        cmocka_unit_test_setup(a_reader_s_fence_is_above_the_last_writer_s, fresh),
-        cmocka_unit_test_setup(more_time_than_the_lease_is_found, fresh),
-        cmocka_unit_test_setup(an_exit_without_an_enter_is_found, fresh),
-        cmocka_unit_test_setup(losses_are_told_apart, fresh),
-        cmocka_unit_test_setup(a_loss_told_late_is_found, fresh),
-        cmocka_unit_test_setup(a_loss_that_nobody_told_is_found, fresh),
-        cmocka_unit_test_setup(the_stopped_and_the_dead_are_not_told, fresh),
-        cmocka_unit_test_setup(a_machine_s_lag_counts, fresh),
-        cmocka_unit_test_setup(a_call_that_lasts_too_long_is_found, fresh),
-        cmocka_unit_test_setup(a_fence_that_falls_by_a_broken_promise_is_told_apart, fresh),
-        cmocka_unit_test_setup(a_broken_promise_excuses_what_spans_it, fresh),
-        cmocka_unit_test_setup(a_clock_that_was_set_excuses_what_spans_it, fresh),
+        cmocka_unit_test_setup(consecutive_grants_are_clean, reset_log),
+        cmocka_unit_test_setup(two_owners_at_once_are_found, reset_log),
+        cmocka_unit_test_setup(a_holder_past_its_deadline_is_no_holder, reset_log),
+        cmocka_unit_test_setup(an_extended_deadline_counts, reset_log),
+        cmocka_unit_test_setup(data_loss_on_all_common_servers_excuses_an_overlap, reset_log),
+        cmocka_unit_test_setup(a_harmless_data_loss_is_no_excuse, reset_log),
+        cmocka_unit_test_setup(a_grant_ends_with_its_process, reset_log),
+        cmocka_unit_test_setup(the_death_of_another_process_is_no_excuse, reset_log),
+        cmocka_unit_test_setup(readers_share_and_writers_do_not, reset_log),
+        cmocka_unit_test_setup(one_owner_does_not_clash_with_itself, reset_log),
+        cmocka_unit_test_setup(weights_sum_up_to_the_limit, reset_log),
+        cmocka_unit_test_setup(other_names_do_not_matter, reset_log),
+        cmocka_unit_test_setup(a_fence_that_falls_is_found, reset_log),
+        cmocka_unit_test_setup(a_fence_given_twice_is_found, reset_log),
+        cmocka_unit_test_setup(a_grant_without_a_fence_is_found, reset_log),
+        cmocka_unit_test_setup(a_read_fence_is_above_the_last_write_fence, reset_log),
+        cmocka_unit_test_setup(more_time_than_the_lease_is_found, reset_log),
+        cmocka_unit_test_setup(an_exit_without_an_enter_is_found, reset_log),
+        cmocka_unit_test_setup(losses_are_classified, reset_log),
+        cmocka_unit_test_setup(a_late_loss_notification_is_found, reset_log),
+        cmocka_unit_test_setup(a_missing_loss_notification_is_found, reset_log),
+        cmocka_unit_test_setup(stopped_and_dead_holders_need_no_notification, reset_log),
+        cmocka_unit_test_setup(a_stall_of_the_machine_excuses_a_delay, reset_log),
+        cmocka_unit_test_setup(a_call_that_lasts_too_long_is_found, reset_log),
+        cmocka_unit_test_setup(a_suspension_excuses_a_falling_fence, reset_log),
+        cmocka_unit_test_setup(a_suspension_excuses_an_overlap_that_spans_it, reset_log),
+        cmocka_unit_test_setup(a_clock_step_excuses_an_overlap_that_spans_it, reset_log),
     };
     return cmocka_run_group_tests_name("checker", tests, NULL, NULL);
 }

@@ -24,9 +24,9 @@
 #define CONTROL_OVERLAPS 100 /* a control run with this many overlaps also loses an update */
 #define LAG_US 20000         /* a sleep of 4 ms that takes this long means that the machine stalled */
 #define WALL_STEP_US 2000
-#define WALL_LOOK_US 200 /* two clocks are compared only if both were read within this time */
+#define WALL_READ_US 200 /* two clocks are compared only if both were read within this time */
 
-static void tell(const run *r, int64_t until_us)
+static void print_progress(const run *r, int64_t until_us)
 {
     long long injected = 0;
 
@@ -38,7 +38,7 @@ static void tell(const run *r, int64_t until_us)
 }
 
 /* Sleeps briefly and logs a late wake-up. The checker excuses other delays during such a stall. */
-static void nap(int log)
+static void sleep_and_log_lag(int log)
 {
     int64_t before_us = now_us();
     record  lag = {.type = RECORD_LAG, .at_us = before_us};
@@ -49,12 +49,12 @@ static void nap(int log)
         record_write(log, &lag);
 }
 
-typedef struct wall {
+typedef struct wall_clock {
     int64_t ahead_us, seen_us; /* the offset from CLOCK_BOOTTIME, and when it was measured */
-} wall;
+} wall_clock;
 
 /* Logs forward steps of the wall clock. The host of a virtual machine may cause them. */
-static void watch_wall(const run *r, int log, wall *w)
+static void watch_wall_clock(const run *r, int log, wall_clock *w)
 {
     record          set = {.type = RECORD_CLOCK, .at_us = w->seen_us};
     int64_t         before_us = now_us(), ahead_us;
@@ -62,12 +62,12 @@ static void watch_wall(const run *r, int log, wall *w)
 
     clock_gettime(CLOCK_REALTIME, &t);
     set.deadline_us = now_us();
-    if (!r->fixture->uses_wall_clock || set.deadline_us - before_us > WALL_LOOK_US)
+    if (!r->fixture->uses_wall_clock || set.deadline_us - before_us > WALL_READ_US)
         return;
     ahead_us = (int64_t)t.tv_sec * 1000000 + t.tv_nsec / 1000 - set.deadline_us;
     if (w->seen_us != 0 && ahead_us > w->ahead_us + WALL_STEP_US)
         record_write(log, &set);
-    *w = (wall){ahead_us, set.deadline_us};
+    *w = (wall_clock){ahead_us, set.deadline_us};
 }
 
 /* Whether the run has seen enough for a verdict. A slow machine needs more time for that. */
@@ -94,37 +94,37 @@ static bool has_enough_data(const run *r)
 /* The main phase of the run. Returns false if the nemesis failed. */
 static bool inject_faults(run *r, int log, injector *s)
 {
-    int64_t until_us = now_us() + r->seconds * 1000000, told_us = now_us() + 10000000;
-    int64_t mend_us = until_us - r->fixture->calm_ms * 1000;
-    bool    mending = false;
-    wall    w = {0};
-    int     extensions = MAX_EXTENSIONS;
+    int64_t    until_us = now_us() + r->seconds * 1000000, progress_us = now_us() + 10000000;
+    int64_t    recover_us = until_us - r->fixture->calm_ms * 1000;
+    bool       recovering = false;
+    wall_clock w = {0};
+    int        extensions = MAX_EXTENSIONS;
 
     s->begun_ms = now_ms();
     while (now_us() < until_us) {
-        nap(log);
-        watch_wall(r, log, &w);
+        sleep_and_log_lag(log);
+        watch_wall_clock(r, log, &w);
         processes_reap(true);
         injector_step(s);
-        if (!mending && now_us() >= mend_us && extensions > 0 && !has_enough_data(r)) {
+        if (!recovering && now_us() >= recover_us && extensions > 0 && !has_enough_data(r)) {
             extensions--;
-            mend_us += r->seconds * 1000000;
+            recover_us += r->seconds * 1000000;
             until_us += r->seconds * 1000000;
-        } else if (!mending && now_us() >= mend_us) {
+        } else if (!recovering && now_us() >= recover_us) {
             atomic_store(&r->shared->wanted, NEMESIS_MENDED);
-            mending = true;
+            recovering = true;
         }
         if (nemesis_failed(r))
             return false;
-        if (now_us() >= told_us) {
-            tell(r, until_us);
-            told_us += 10000000;
+        if (now_us() >= progress_us) {
+            print_progress(r, until_us);
+            progress_us += 10000000;
         }
     }
     return true;
 }
 
-static bool run_made(run *r, int log, findings *f)
+static bool execute(run *r, int log, findings *f)
 {
     schedule processes = *f->processes;
     injector s = {.of = &processes, .injected = r->shared->injected_process};
@@ -153,11 +153,11 @@ static bool run_made(run *r, int log, findings *f)
 static void judge(const run *r, findings *f)
 {
     char    path[PATH_MAX];
-    int64_t slack_ms = r->shared->endpoints.told_slack_ms ? r->shared->endpoints.told_slack_ms : TOLD_SLACK_MS;
+    int64_t slack_ms = r->shared->endpoints.notify_slack_ms ? r->shared->endpoints.notify_slack_ms : NOTIFY_SLACK_MS;
     size_t  count;
 
-    if (r->told_ms > 0 && slack_ms > 0)
-        slack_ms = r->told_ms;
+    if (r->slack_ms > 0 && slack_ms > 0)
+        slack_ms = r->slack_ms;
     f->updates_lost = final_updates_lost(r, &f->taken);
     snprintf(path, sizeof(path), "%s/torture.log", r->folder);
     record *all = record_read(path, &count);
@@ -189,7 +189,7 @@ int coordinator_run(run *r)
     if (r->plan_only) {
         schedules_print(&processes, &servers, stdout);
         result = 0;
-    } else if (run_made(r, log, &f)) {
+    } else if (execute(r, log, &f)) {
         judge(r, &f);
         report(r, &f);
         nemesis_end(r);

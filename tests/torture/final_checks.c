@@ -23,7 +23,7 @@ static int lock_make(hf_lock **lock, hf_client *client, const name_plan *n)
     return hf_mutex(lock, client, n->name, &o, NULL);
 }
 
-static bool claim_tell(const hf_entry *entry, void *arg)
+static bool claim_print(const hf_entry *entry, void *arg)
 {
     fprintf(stderr, "left behind: %.*s, held %d, fence %lld, pid %lld, %lld ms left\n", (int)entry->name_len,
             entry->name, entry->held, (long long)entry->fence, (long long)entry->holder.pid,
@@ -63,7 +63,7 @@ static int claims_left(const run *r, hf_client *client)
         count = 0;
         claims_list(r, client, claim_count, &count);
     }
-    return claims_list(r, client, claim_tell, &left) == HF_OK ? left : left + 1;
+    return claims_list(r, client, claim_print, &left) == HF_OK ? left : left + 1;
 }
 
 static int name_take(const run *r, hf_client *client, int i)

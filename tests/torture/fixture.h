@@ -43,9 +43,9 @@ typedef struct store_endpoints {
     char    side[ROUTES_MAX][ENDPOINT_URL_MAX];
     int     nets; /* process i runs in the network namespace at the path net[i % nets]; 0: in that of the nemesis */
     char    net[ROUTES_MAX][64];
-    int     servers;       /* the number of servers that decide by majority; 0: a single store */
-    int64_t linger_ms;     /* how long a claim may outlast the run if a server missed its release */
-    int64_t told_slack_ms; /* how long after the next grant a loss may be reported; 0: 250; < 0: unchecked */
+    int     servers;         /* the number of servers that decide by majority; 0: a single store */
+    int64_t linger_ms;       /* how long a claim may outlast the run if a server missed its release */
+    int64_t notify_slack_ms; /* how long after the next grant a loss may be reported; 0: 250; < 0: unchecked */
 } store_endpoints;
 
 typedef struct fixture_config {

@@ -106,18 +106,18 @@ static void fail_record(worker *w, int name, int status)
 }
 
 /* Logs the time of the lost callback, which never runs after the release has returned. */
-static void told_record(worker *w, held_grant *h)
+static void log_notification(worker *w, held_grant *h)
 {
-    int64_t told_us = atomic_exchange(&h->handle->told_us, 0);
-    record  told = {.type = RECORD_TOLD, .pid = getpid(), .grant = h->enter.grant, .at_us = told_us};
+    int64_t notified_us = atomic_exchange(&h->handle->notified_us, 0);
+    record  notified = {.type = RECORD_NOTIFIED, .pid = getpid(), .grant = h->enter.grant, .at_us = notified_us};
 
-    if (told_us != 0)
-        record_write(w->log, &told);
+    if (notified_us != 0)
+        record_write(w->log, &notified);
 }
 
 void grant_released(worker *w, held_grant *h, int status)
 {
-    told_record(w, h);
+    log_notification(w, h);
     if (status == HF_LOST && !h->lost) {
         record lost = {.type = RECORD_LOST, .pid = getpid(), .grant = h->enter.grant, .at_us = now_us()};
         record_write(w->log, &lost);
@@ -160,7 +160,7 @@ static int64_t wait_of(worker *w)
     return waits[rng_below(&w->rng, 6)];
 }
 
-int grant_acquire(worker *w, hf_lock *lock, handle *const told[], int name, hf_grant *grant)
+int grant_acquire(worker *w, hf_lock *lock, handle *const notified[], int name, hf_grant *grant)
 {
     int64_t  wait_ms = wait_of(w), from_us = now_us();
     hf_error err;
@@ -169,8 +169,8 @@ int grant_acquire(worker *w, hf_lock *lock, handle *const told[], int name, hf_g
         *grant = (hf_grant){.lease_ms = w->run->lease_ms, .left_ms = w->run->lease_ms, .level = 1};
         return HF_OK;
     }
-    for (int i = 0; told[i]; i++)
-        atomic_store(&told[i]->told_us, 0);
+    for (int i = 0; notified[i]; i++)
+        atomic_store(&notified[i]->notified_us, 0);
     int status = hf_acquire(lock, wait_ms, grant, &err);
     waited(w, name, from_us, wait_ms + SERVER_TIMEOUT_MS);
     if (status == HF_EREFUSED)

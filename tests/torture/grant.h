@@ -11,7 +11,7 @@
 /* A lock handle, and the time of its last lost callback. */
 typedef struct handle {
     hf_lock     *lock;
-    atomic_llong told_us;
+    atomic_llong notified_us;
 } handle;
 
 /* The handles of one name: with a fixed lease and with the watchdog's. */
@@ -44,7 +44,7 @@ typedef struct held_grant {
 } held_grant;
 
 /* Acquires with a random wait. Resets the callback times of the handles in the NULL-terminated list `notified`. */
-int grant_acquire(worker *w, hf_lock *lock, handle *const told[], int name, hf_grant *grant);
+int grant_acquire(worker *w, hf_lock *lock, handle *const notified[], int name, hf_grant *grant);
 
 /*
  * The steps of a grant, in order. grant_begin() fills *h; `flags` become the value of its RECORD_ENTER.

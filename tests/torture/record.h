@@ -28,12 +28,12 @@ enum record_type {
     /* Independent server number `name` is about to lose its grants. `value` is a mask (1 << name) of the names whose
      * grants a majority of the other servers also has. */
     RECORD_FORGOT = 11,
-    RECORD_TOLD = 12,   /* the callback reported the loss: at_us */
-    RECORD_WAITED = 13, /* a call ran from at_us to deadline_us, and exceeded its limit of left_ms */
-    RECORD_BREAKS = 14, /* the guarantee is suspended from at_us, for the grants of pid (0: for all) */
-    RECORD_WHOLE = 15,  /* the guarantee applies again from at_us */
-    RECORD_LAG = 16,    /* the machine stalled from at_us to deadline_us, as seen by a sleeping process */
-    RECORD_CLOCK = 17,  /* the wall clock was set forward between at_us and deadline_us */
+    RECORD_NOTIFIED = 12, /* the callback reported the loss: at_us */
+    RECORD_WAITED = 13,   /* a call ran from at_us to deadline_us, and exceeded its limit of left_ms */
+    RECORD_BREAKS = 14,   /* the guarantee is suspended from at_us, for the grants of pid (0: for all) */
+    RECORD_WHOLE = 15,    /* the guarantee applies again from at_us */
+    RECORD_LAG = 16,      /* the machine stalled from at_us to deadline_us, as seen by a sleeping process */
+    RECORD_CLOCK = 17,    /* the wall clock was set forward between at_us and deadline_us */
 };
 
 /* How a grant excludes others of its name. */

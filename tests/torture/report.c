@@ -21,7 +21,7 @@ uint64_t report_inside(const run *r, const findings *f)
 {
     const verdicts *v = &f->v;
 
-    return v->overlaps + v->fence_errors + v->overlong + v->told_late + v->slow + v->bad_records + unexpected(r) +
+    return v->overlaps + v->fence_errors + v->overlong + v->notified_late + v->slow + v->bad_records + unexpected(r) +
            updates_lost_inside(f) + (uint64_t)(f->crashed + f->stuck + f->traces) + f->broken;
 }
 
@@ -84,8 +84,8 @@ static void print_losses(const verdicts *v)
     row("  a fixed lease expired", v->lost_fixed, "");
     row("  another process was stopped meanwhile", v->lost_bystanding, "");
     row("  otherwise", v->lost_otherwise, "");
-    row("losses reported by callback", v->told, "");
-    row("  just after the next grant", v->told_beside, "");
+    row("losses reported by callback", v->notified, "");
+    row("  just after the next grant", v->notified_after_next, "");
     row("grants that had expired when first polled", v->stillborn, "");
     row("updates accepted", v->updates, "");
     row("updates refused for their fence", v->refused, "");
@@ -103,7 +103,7 @@ static void print_verdicts(const run *r, const findings *f)
     row("updates lost", updates_lost_inside(f), "must be 0");
     row("fences that did not rise", v->fence_errors, "must be 0");
     row("more time reported than the lease", v->overlong, "must be 0");
-    row("losses reported late", v->told_late, "must be 0");
+    row("losses reported late", v->notified_late, "must be 0");
     row("calls that exceeded their time limit", v->slow, "must be 0");
     row("results that the header does not allow", unexpected(r), "must be 0");
     row("names that stayed taken, claims left, workers stuck", (uint64_t)f->stuck, "must be 0");
@@ -176,11 +176,11 @@ void report_json(const run *r, const findings *f)
     json_faults(f->servers, r->shared->injected, &comma);
     printf("}");
     json_number("lost", v->lost);
-    json_number("told", v->told);
+    json_number("told", v->notified);
     json_number("two_owners", v->overlaps);
     json_number("updates_lost", updates_lost_inside(f));
     json_number("fences", v->fence_errors);
-    json_number("told_late", v->told_late);
+    json_number("told_late", v->notified_late);
     json_number("slow", v->slow);
     json_number("stuck", (uint64_t)f->stuck);
     json_number("traces", (uint64_t)f->traces);

@@ -10,15 +10,15 @@
 
 /* ------------------------------------------------------------------ handles ----------------------------------- */
 
-static void told(hf_lock *lock, void *arg)
+static void on_lost(hf_lock *lock, void *arg)
 {
     (void)lock;
-    atomic_store(&((handle *)arg)->told_us, now_us());
+    atomic_store(&((handle *)arg)->notified_us, now_us());
 }
 
 static int handle_make(worker *w, handle *h, const name_plan *n, hf_options o, bool shared)
 {
-    o.lost = told;
+    o.lost = on_lost;
     o.lost_arg = h;
     if (n->kind == NAME_SEMAPHORE)
         return hf_semaphore(&h->lock, w->client, n->name, n->limit, &o, NULL);

@@ -136,7 +136,7 @@ static bool number_read(run *r, int c)
         r->lease_ms = number("--lease", optarg, 100, 3600000);
         return true;
     case 'd':
-        r->told_ms = number("--told", optarg, 1, 3600000);
+        r->slack_ms = number("--told", optarg, 1, 3600000);
         return true;
     case 'g':
         r->min_grants = number("--min-grants", optarg, 0, INT64_C(1) << 40);
