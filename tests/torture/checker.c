@@ -25,10 +25,10 @@ typedef struct span {
     UT_hash_handle hh;
 } span;
 
-typedef struct stop {
+typedef struct interval {
     int32_t pid;
     int64_t from_us, to_us;
-} stop;
+} interval;
 
 typedef struct checker {
     verdicts *v;
@@ -37,12 +37,12 @@ typedef struct checker {
     span     *by_number;
     span    **sorted; /* by name, then entry */
     size_t    count;
-    stop     *stops;
+    interval *stops;
     size_t    stop_count;
-    record   *forgot;
-    size_t    forgot_count;
-    stop     *breaks; /* pid 0: for all */
-    size_t    break_count;
+    record   *data_losses;
+    size_t    data_loss_count;
+    interval *suspensions; /* pid 0: for all */
+    size_t    suspension_count;
     record   *lags;
     size_t    lag_count;
     record   *waits;
@@ -55,7 +55,7 @@ static bool span_valid(const span *s)
     return s->end_us > s->enter.at_us;
 }
 
-static void complain(checker *c, const char *what, const span *a, const span *b)
+static void print_violation(checker *c, const char *what, const span *a, const span *b)
 {
     if (!c->out || c->shown++ >= SHOWN_MAX)
         return;
@@ -97,7 +97,7 @@ static void span_event(checker *c, const record *r)
         c->v->bad_records++;
         return;
     }
-    if (r->type == RECORD_STILL && r->deadline_us > s->end_us)
+    if (r->type == RECORD_EXTENDED && r->deadline_us > s->end_us)
         s->end_us = r->deadline_us;
     else if (r->type == RECORD_EXIT && r->at_us < s->exit_us)
         s->exit_us = r->at_us;
@@ -108,15 +108,15 @@ static void span_event(checker *c, const record *r)
 }
 
 /* Opens or closes an interval. */
-static void time_event(checker *c, stop *of, size_t *count, const record *r, bool begins)
+static void interval_event(checker *c, interval *list, size_t *count, const record *r, bool begins)
 {
     if (begins) {
-        of[(*count)++] = (stop){.pid = r->pid, .from_us = r->at_us, .to_us = INT64_MAX};
+        list[(*count)++] = (interval){.pid = r->pid, .from_us = r->at_us, .to_us = INT64_MAX};
         return;
     }
     for (size_t i = *count; i-- > 0;)
-        if (of[i].pid == r->pid && of[i].to_us == INT64_MAX) {
-            of[i].to_us = r->at_us;
+        if (list[i].pid == r->pid && list[i].to_us == INT64_MAX) {
+            list[i].to_us = r->at_us;
             return;
         }
     c->v->bad_records++;
@@ -137,25 +137,25 @@ static void event(checker *c, const record *r)
         break;
     case RECORD_STOP:
     case RECORD_CONT:
-        time_event(c, c->stops, &c->stop_count, r, r->type == RECORD_STOP);
+        interval_event(c, c->stops, &c->stop_count, r, r->type == RECORD_STOP);
         break;
-    case RECORD_BREAKS:
-    case RECORD_WHOLE:
-        time_event(c, c->breaks, &c->break_count, r, r->type == RECORD_BREAKS);
+    case RECORD_SUSPEND:
+    case RECORD_RESUME:
+        interval_event(c, c->suspensions, &c->suspension_count, r, r->type == RECORD_SUSPEND);
         break;
     case RECORD_DEATH:
         break;
-    case RECORD_FORGOT:
-        c->forgot[c->forgot_count++] = *r;
+    case RECORD_DATA_LOSS:
+        c->data_losses[c->data_loss_count++] = *r;
         break;
     case RECORD_LAG:
         c->lags[c->lag_count++] = *r;
         break;
     case RECORD_CLOCK:
         c->v->clock_set++;
-        c->breaks[c->break_count++] = (stop){.from_us = r->at_us, .to_us = r->deadline_us};
+        c->suspensions[c->suspension_count++] = (interval){.from_us = r->at_us, .to_us = r->deadline_us};
         break;
-    case RECORD_WAITED:
+    case RECORD_SLOW_CALL:
         c->waits[c->wait_count++] = *r;
         break;
     default:
@@ -171,7 +171,7 @@ static void collect(checker *c, const record *all, size_t count)
         case RECORD_ENTER:
             span_enter(c, r);
             break;
-        case RECORD_STILL:
+        case RECORD_EXTENDED:
         case RECORD_EXIT:
         case RECORD_LOST:
         case RECORD_NOTIFIED:
@@ -232,7 +232,7 @@ static bool sort(checker *c)
 
 /* ------------------------------------------------------------------ checking ---------------------------------- */
 
-static bool clash(const span *a, const span *b)
+static bool conflict(const span *a, const span *b)
 {
     if (a->enter.owner == b->enter.owner)
         return false;
@@ -245,24 +245,24 @@ static int64_t begun_us(const span *s)
     return s->enter.at_us - (s->enter.lease_ms - s->enter.left_ms) * 1000;
 }
 
-static bool time_between(const stop *of, size_t count, int32_t pid, bool own, int64_t from_us, int64_t to_us)
+static bool intersects(const interval *list, size_t count, int32_t pid, bool own, int64_t from_us, int64_t to_us)
 {
     for (size_t i = 0; i < count; i++)
-        if ((of[i].pid == pid) == own && of[i].from_us < to_us && of[i].to_us > from_us)
+        if ((list[i].pid == pid) == own && list[i].from_us < to_us && list[i].to_us > from_us)
             return true;
     return false;
 }
 
 static bool stopped_between(const checker *c, int32_t pid, bool own, int64_t from_us, int64_t to_us)
 {
-    return time_between(c->stops, c->stop_count, pid, own, from_us, to_us);
+    return intersects(c->stops, c->stop_count, pid, own, from_us, to_us);
 }
 
 /* Whether the guarantee was suspended, for this process or for all. */
-static bool broken_between(const checker *c, int32_t pid, int64_t from_us, int64_t to_us)
+static bool suspended_between(const checker *c, int32_t pid, int64_t from_us, int64_t to_us)
 {
-    return time_between(c->breaks, c->break_count, pid, true, from_us, to_us) ||
-           time_between(c->breaks, c->break_count, 0, true, from_us, to_us);
+    return intersects(c->suspensions, c->suspension_count, pid, true, from_us, to_us) ||
+           intersects(c->suspensions, c->suspension_count, 0, true, from_us, to_us);
 }
 
 /* How long the machine stalled within the interval. */
@@ -282,14 +282,14 @@ static int64_t lag_between(const checker *c, int64_t from_us, int64_t to_us)
 }
 
 /* The number of distinct servers that lost grants of the name that the others did not protect. */
-static int forgot_between(const checker *c, int name, int64_t from_us, int64_t to_us)
+static int data_losses_between(const checker *c, int name, int64_t from_us, int64_t to_us)
 {
     uint64_t which = 0;
 
-    for (size_t i = 0; i < c->forgot_count; i++)
-        if (c->forgot[i].at_us >= from_us && c->forgot[i].at_us <= to_us &&
-            !((uint64_t)c->forgot[i].value >> (name & 63) & 1))
-            which |= 1ULL << (c->forgot[i].name & 63);
+    for (size_t i = 0; i < c->data_loss_count; i++)
+        if (c->data_losses[i].at_us >= from_us && c->data_losses[i].at_us <= to_us &&
+            !((uint64_t)c->data_losses[i].value >> (name & 63) & 1))
+            which |= 1ULL << (c->data_losses[i].name & 63);
     return __builtin_popcountll(which);
 }
 
@@ -300,42 +300,42 @@ static int votes_of(const span *s)
 }
 
 /* `b` entered while `a` was valid. Each server that voted for both must have lost one of them. */
-static void count_clash(checker *c, const span *a, const span *b)
+static void count_conflict(checker *c, const span *a, const span *b)
 {
     int64_t from_us = begun_us(a) < begun_us(b) ? begun_us(a) : begun_us(b);
     int     common = votes_of(a) + votes_of(b) - a->enter.servers;
 
-    if (a->enter.servers > 0 && common <= forgot_between(c, b->enter.name, from_us, b->enter.at_us)) {
+    if (a->enter.servers > 0 && common <= data_losses_between(c, b->enter.name, from_us, b->enter.at_us)) {
         c->v->excused++;
         return;
     }
-    if (broken_between(c, a->enter.pid, from_us, b->enter.at_us)) {
+    if (suspended_between(c, a->enter.pid, from_us, b->enter.at_us)) {
         c->v->excused++;
         return;
     }
     c->v->overlaps++;
-    complain(c, "two owners at once", a, b);
+    print_violation(c, "two owners at once", a, b);
 }
 
 /* The limit was exceeded when `s` joined `n` other grants. */
-static void count_crowd(checker *c, const span *s, span *const *active, size_t n)
+static void count_excess_permits(checker *c, const span *s, span *const *active, size_t n)
 {
     for (size_t i = 0; i < n; i++)
-        if (broken_between(c, active[i]->enter.pid, begun_us(active[i]), s->enter.at_us)) {
+        if (suspended_between(c, active[i]->enter.pid, begun_us(active[i]), s->enter.at_us)) {
             c->v->excused++;
             return;
         }
     c->v->overlaps++;
-    complain(c, "more permits than the limit", s, n ? active[n - 1] : NULL);
+    print_violation(c, "more permits than the limit", s, n ? active[n - 1] : NULL);
 }
 
 /* Sweeps one name's grants in order of entry. `active` is large enough for all of them. */
-static void sweep_overlaps(checker *c, span **of, size_t count, span **active)
+static void sweep_overlaps(checker *c, span **list, size_t count, span **active)
 {
     size_t n = 0;
 
     for (size_t i = 0; i < count; i++) {
-        span   *s = of[i];
+        span   *s = list[i];
         int64_t sum = s->enter.weight;
         size_t  kept = 0;
         if (!span_valid(s))
@@ -345,22 +345,22 @@ static void sweep_overlaps(checker *c, span **of, size_t count, span **active)
                 continue;
             active[kept++] = active[k];
             sum += active[kept - 1]->enter.weight;
-            if (clash(active[kept - 1], s))
-                count_clash(c, active[kept - 1], s);
+            if (conflict(active[kept - 1], s))
+                count_conflict(c, active[kept - 1], s);
         }
         n = kept;
         if (s->enter.mode == RECORD_COUNTED && sum > s->enter.limit)
-            count_crowd(c, s, active, n);
+            count_excess_permits(c, s, active, n);
         active[n++] = s;
     }
 }
 
-static void sweep_fences(checker *c, span **of, size_t count)
+static void sweep_fences(checker *c, span **list, size_t count)
 {
     span *last_any = NULL, *last_exclusive = NULL;
 
     for (size_t i = 0; i < count; i++) {
-        span       *s = of[i];
+        span       *s = list[i];
         bool        exclusive = s->enter.mode == RECORD_EXCLUSIVE;
         const span *below = exclusive ? last_any : last_exclusive;
         if (!span_valid(s) || s->enter.mode == RECORD_COUNTED || (s->enter.value & RECORD_CONTINUES))
@@ -368,11 +368,11 @@ static void sweep_fences(checker *c, span **of, size_t count)
         if (s->enter.value & RECORD_FENCELESS)
             continue;
         if (below && s->enter.fence > 0 && s->enter.fence <= below->enter.fence &&
-            broken_between(c, s->enter.pid, begun_us(s), s->enter.at_us)) {
+            suspended_between(c, s->enter.pid, begun_us(s), s->enter.at_us)) {
             c->v->fences_excused++; /* a retry on the new master found a grant from before the failover */
         } else if (s->enter.fence <= 0 || (below && s->enter.fence <= below->enter.fence)) {
             c->v->fence_errors++;
-            complain(c, "a fence that did not rise", s, below);
+            print_violation(c, "a fence that did not rise", s, below);
         }
         if (!last_any || s->enter.fence > last_any->enter.fence)
             last_any = s;
@@ -388,50 +388,50 @@ static int fence_compare(const void *a, const void *b)
     return x < y ? -1 : x > y;
 }
 
-static void sweep_equal_fences(checker *c, span **of, size_t count, span **scratch)
+static void sweep_equal_fences(checker *c, span **list, size_t count, span **scratch)
 {
     size_t n = 0;
 
     for (size_t i = 0; i < count; i++)
-        if (!(of[i]->enter.value & RECORD_CONTINUES) && of[i]->enter.fence)
-            scratch[n++] = of[i];
+        if (!(list[i]->enter.value & RECORD_CONTINUES) && list[i]->enter.fence)
+            scratch[n++] = list[i];
     qsort(scratch, n, sizeof(span *), fence_compare);
     for (size_t i = 1; i < n; i++)
         if (scratch[i]->enter.fence == scratch[i - 1]->enter.fence) {
             c->v->fence_errors++;
-            complain(c, "one fence for two grants", scratch[i - 1], scratch[i]);
+            print_violation(c, "one fence for two grants", scratch[i - 1], scratch[i]);
         }
 }
 
 /* A running holder must learn of a loss before the next holder enters, by the callback or by its release. */
-static void sweep_notifications(checker *c, span **of, size_t count)
+static void sweep_notifications(checker *c, span **list, size_t count)
 {
     for (size_t i = 0; i < count; i++) {
-        const span *s = of[i];
+        const span *s = list[i];
         int64_t     known_us = s->notified_us < s->exit_us ? s->notified_us : s->exit_us;
         if ((s->lost_us == INT64_MAX && s->notified_us == INT64_MAX) || known_us == INT64_MAX || s->died)
             continue;
         c->v->notified += s->notified_us != INT64_MAX;
         if (c->notify_slack_us < 0 || stopped_between(c, s->enter.pid, true, s->enter.at_us, known_us) ||
-            broken_between(c, s->enter.pid, begun_us(s), known_us) ||
-            forgot_between(c, s->enter.name, begun_us(s), known_us) > 0)
+            suspended_between(c, s->enter.pid, begun_us(s), known_us) ||
+            data_losses_between(c, s->enter.name, begun_us(s), known_us) > 0)
             continue;
-        for (size_t k = i + 1; k < count && of[k]->enter.at_us < known_us; k++) {
-            int64_t late_us = known_us - of[k]->enter.at_us;
-            if (!clash(s, of[k]) || !span_valid(of[k]))
+        for (size_t k = i + 1; k < count && list[k]->enter.at_us < known_us; k++) {
+            int64_t late_us = known_us - list[k]->enter.at_us;
+            if (!conflict(s, list[k]) || !span_valid(list[k]))
                 continue;
             c->v->notified_after_next++;
             if (late_us <= c->notify_slack_us + 2 * lag_between(c, s->enter.at_us, known_us))
                 break;
             c->v->notified_late++;
-            complain(c, "a loss reported long after the next grant", s, of[k]);
+            print_violation(c, "a loss reported long after the next grant", s, list[k]);
             break;
         }
     }
 }
 
 /* Counts the calls that exceeded their time limit. */
-static void judge_waits(checker *c)
+static void check_slow_calls(checker *c)
 {
     int64_t slack_us = c->notify_slack_us > SLOW_SLACK_US ? c->notify_slack_us : SLOW_SLACK_US;
 
@@ -479,7 +479,7 @@ static void count_loss(checker *c, const span *s)
     else if (!(s->enter.value & RECORD_RENEWED))
         c->v->lost_fixed++;
     else if (stopped_between(c, s->enter.pid, false, s->enter.at_us, s->lost_us))
-        c->v->lost_bystanding++;
+        c->v->lost_other_stopped++;
     else
         c->v->lost_otherwise++;
 }
@@ -491,7 +491,7 @@ static int double_compare(const void *a, const void *b)
     return x < y ? -1 : x > y;
 }
 
-static void figures(checker *c)
+static void stats(checker *c)
 {
     double *validity = calloc(c->count + 1, sizeof(double));
     size_t  n = 0;
@@ -505,14 +505,14 @@ static void figures(checker *c)
         c->v->grants++;
         c->v->grants_of[s->enter.mode & 3]++;
         c->v->votes[s->enter.votes < 0 || s->enter.votes > 9 ? 0 : s->enter.votes]++;
-        c->v->stillborn += !span_valid(s) && s->enter.left_ms <= 0;
+        c->v->expired_at_entry += !span_valid(s) && s->enter.left_ms <= 0;
         if (s->enter.left_ms > s->enter.lease_ms) {
             c->v->overlong++;
-            complain(c, "more time reported than the lease", s, NULL);
+            print_violation(c, "more time reported than the lease", s, NULL);
         }
         validity[n++] = (double)s->enter.left_ms / (double)(s->enter.lease_ms ? s->enter.lease_ms : 1);
     }
-    c->v->forgot = c->forgot_count;
+    c->v->data_losses = c->data_loss_count;
     qsort(validity, n, sizeof(double), double_compare);
     c->v->median_validity = n ? validity[n / 2] : 0;
     free(validity);
@@ -526,22 +526,22 @@ static void figures(checker *c)
     }
 }
 
-static bool rooms_make(checker *c, size_t count)
+static bool arrays_alloc(checker *c, size_t count)
 {
-    c->stops = calloc(count + 1, sizeof(stop));
-    c->breaks = calloc(count + 1, sizeof(stop));
-    c->forgot = calloc(count + 1, sizeof(record));
+    c->stops = calloc(count + 1, sizeof(interval));
+    c->suspensions = calloc(count + 1, sizeof(interval));
+    c->data_losses = calloc(count + 1, sizeof(record));
     c->lags = calloc(count + 1, sizeof(record));
     c->waits = calloc(count + 1, sizeof(record));
-    return c->stops && c->breaks && c->forgot && c->lags && c->waits;
+    return c->stops && c->suspensions && c->data_losses && c->lags && c->waits;
 }
 
-static void rooms_free(checker *c)
+static void arrays_free(checker *c)
 {
     free(c->sorted);
     free(c->stops);
-    free(c->breaks);
-    free(c->forgot);
+    free(c->suspensions);
+    free(c->data_losses);
     free(c->lags);
     free(c->waits);
 }
@@ -552,8 +552,8 @@ void checker_run(const record *all, size_t count, int64_t notify_slack_ms, verdi
     span   *s, *next;
 
     memset(v, 0, sizeof(*v));
-    if (!rooms_make(&c, count)) {
-        rooms_free(&c);
+    if (!arrays_alloc(&c, count)) {
+        arrays_free(&c);
         v->bad_records++;
         return;
     }
@@ -561,20 +561,20 @@ void checker_run(const record *all, size_t count, int64_t notify_slack_ms, verdi
     cut_ends(&c, all, count);
     if (sort(&c)) {
         sweep(&c);
-        judge_waits(&c);
-        figures(&c);
+        check_slow_calls(&c);
+        stats(&c);
     } else {
         v->bad_records++;
     }
-    v->breaks = c.break_count - v->clock_set;
-    for (size_t i = 0; i < c.break_count; i++)
-        if (c.breaks[i].pid == 0 && c.breaks[i].to_us != INT64_MAX)
-            v->broken_us += c.breaks[i].to_us - c.breaks[i].from_us;
+    v->suspensions = c.suspension_count - v->clock_set;
+    for (size_t i = 0; i < c.suspension_count; i++)
+        if (c.suspensions[i].pid == 0 && c.suspensions[i].to_us != INT64_MAX)
+            v->suspended_us += c.suspensions[i].to_us - c.suspensions[i].from_us;
     HASH_ITER (hh, c.by_number, s, next) {
         HASH_DEL(c.by_number, s);
         free(s);
     }
-    rooms_free(&c);
+    arrays_free(&c);
 }
 
 bool checker_clean(const verdicts *v)

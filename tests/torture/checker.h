@@ -47,8 +47,8 @@ typedef struct verdicts {
 
     /* Statistics. */
     uint64_t grants;
-    uint64_t grants_of[4]; /* by mode */
-    uint64_t stillborn;    /* expired when first polled */
+    uint64_t grants_of[4];     /* by mode */
+    uint64_t expired_at_entry; /* expired when first polled */
     uint64_t busy;
     uint64_t failed;
     uint64_t updates;     /* accepted by the guarded counter */
@@ -60,13 +60,13 @@ typedef struct verdicts {
     uint64_t lost;                /* grants reported as lost */
     uint64_t lost_stopped;        /* of these: the holder was stopped */
     uint64_t lost_fixed;          /* of these: a fixed lease expired */
-    uint64_t lost_bystanding;     /* of these: a renewed lease, and only another process was stopped */
+    uint64_t lost_other_stopped;  /* of these: a renewed lease, and only another process was stopped */
     uint64_t lost_otherwise;      /* of these: a renewed lease, and no stop; a slow machine or a bug */
     uint64_t notified;            /* losses that the callback reported */
     uint64_t notified_after_next; /* losses reported after the next grant */
-    int64_t  broken_us;           /* total time for which the guarantee was suspended for all processes */
-    uint64_t breaks;              /* times that the guarantee was suspended */
-    uint64_t forgot;              /* times that a server lost data */
+    int64_t  suspended_us;        /* total time for which the guarantee was suspended for all processes */
+    uint64_t suspensions;         /* times that the guarantee was suspended */
+    uint64_t data_losses;         /* times that a server lost data */
     uint64_t clock_set;           /* times that the machine's clock was set forward */
     uint64_t votes[10];           /* grants by their number of votes */
     double   median_validity;     /* time left at the grant, divided by the lease */

@@ -46,7 +46,7 @@ static record *of_grant(int type, const record *grant, int64_t at_us)
     return r;
 }
 
-static verdicts judge(void)
+static verdicts check_log(void)
 {
     verdicts v;
 
@@ -69,7 +69,7 @@ static void consecutive_grants_are_clean(void **state)
     of_grant(RECORD_EXIT, a, 500);
     record *b = enter(2, RECORD_EXCLUSIVE, 500, 11);
     of_grant(RECORD_EXIT, b, 900);
-    verdicts v = judge();
+    verdicts v = check_log();
     assert_true(checker_clean(&v));
     assert_int_equal(v.grants, 2);
     assert_true(v.median_validity > 0.99);
@@ -81,7 +81,7 @@ static void two_owners_at_once_are_found(void **state)
     record *a = enter(1, RECORD_EXCLUSIVE, 100, 10);
     enter(2, RECORD_EXCLUSIVE, 499, 11);
     of_grant(RECORD_EXIT, a, 500);
-    assert_int_equal(judge().overlaps, 1);
+    assert_int_equal(check_log().overlaps, 1);
 }
 
 static void a_holder_past_its_deadline_is_no_holder(void **state)
@@ -90,7 +90,7 @@ static void a_holder_past_its_deadline_is_no_holder(void **state)
     record *a = enter(1, RECORD_EXCLUSIVE, 100, 10);
     enter(2, RECORD_EXCLUSIVE, 1000100, 11);
     of_grant(RECORD_EXIT, a, 1500000);
-    verdicts v = judge();
+    verdicts v = check_log();
     assert_int_equal(v.overlaps, 0);
 }
 
@@ -98,9 +98,9 @@ static void an_extended_deadline_counts(void **state)
 {
     (void)state;
     record *a = enter(1, RECORD_EXCLUSIVE, 100, 10);
-    of_grant(RECORD_STILL, a, 900000)->deadline_us = 1900000;
+    of_grant(RECORD_EXTENDED, a, 900000)->deadline_us = 1900000;
     enter(2, RECORD_EXCLUSIVE, 1000100, 11);
-    assert_int_equal(judge().overlaps, 1);
+    assert_int_equal(check_log().overlaps, 1);
 }
 
 /* Three of five servers and three of five have one in common; five and three have three. */
@@ -109,15 +109,15 @@ static int overlaps_after(int votes_a, int votes_b, int wiped, int64_t wiped_at_
     log_count = 0;
     enter(1, RECORD_EXCLUSIVE, 5000, 0);
     for (int i = 0; i < wiped; i++)
-        add(RECORD_FORGOT, 0, wiped_at_us)->name = i;
+        add(RECORD_DATA_LOSS, 0, wiped_at_us)->name = i;
     if (wiped > 0)
-        add(RECORD_FORGOT, 0, wiped_at_us)->name = 0; /* a server counts only once */
+        add(RECORD_DATA_LOSS, 0, wiped_at_us)->name = 0; /* a server counts only once */
     record *b = enter(2, RECORD_EXCLUSIVE, 9000, 0);
     records[0].votes = votes_a;
     b->votes = votes_b;
     records[0].servers = b->servers = 5;
     records[0].value = b->value = RECORD_FENCELESS;
-    verdicts v = judge();
+    verdicts v = check_log();
     assert_int_equal(v.fence_errors, 0);
     assert_int_equal(v.overlaps + v.excused, 1);
     *excused = (int)v.excused;
@@ -145,15 +145,15 @@ static void a_harmless_data_loss_is_no_excuse(void **state)
 {
     (void)state;
     record *a = enter(1, RECORD_EXCLUSIVE, 5000, 0);
-    add(RECORD_FORGOT, 0, 7000)->value = 1; /* a majority of the others has name 0 */
+    add(RECORD_DATA_LOSS, 0, 7000)->value = 1; /* a majority of the others has name 0 */
     record *b = enter(2, RECORD_EXCLUSIVE, 9000, 0);
     a->votes = b->votes = 3;
     a->servers = b->servers = 5;
-    assert_int_equal(judge().overlaps, 1);
-    assert_true(judge().fence_errors > 0); /* RECORD_FENCELESS is not set, and the fences are 0 */
+    assert_int_equal(check_log().overlaps, 1);
+    assert_true(check_log().fence_errors > 0); /* RECORD_FENCELESS is not set, and the fences are 0 */
     records[1].value = 2;
-    assert_int_equal(judge().overlaps, 0);
-    assert_int_equal(judge().excused, 1);
+    assert_int_equal(check_log().overlaps, 0);
+    assert_int_equal(check_log().excused, 1);
 }
 
 static void a_grant_ends_with_its_process(void **state)
@@ -162,7 +162,7 @@ static void a_grant_ends_with_its_process(void **state)
     enter(1, RECORD_EXCLUSIVE, 100, 10);
     add(RECORD_DEATH, 1, 5000);
     enter(2, RECORD_EXCLUSIVE, 5001, 11);
-    verdicts v = judge();
+    verdicts v = check_log();
     assert_true(checker_clean(&v));
     assert_int_equal(v.deaths_held, 1);
 }
@@ -173,7 +173,7 @@ static void the_death_of_another_process_is_no_excuse(void **state)
     enter(1, RECORD_EXCLUSIVE, 100, 10);
     add(RECORD_DEATH, 3, 5000);
     enter(2, RECORD_EXCLUSIVE, 5001, 11);
-    assert_int_equal(judge().overlaps, 1);
+    assert_int_equal(check_log().overlaps, 1);
 }
 
 static void readers_share_and_writers_do_not(void **state)
@@ -182,10 +182,10 @@ static void readers_share_and_writers_do_not(void **state)
     record *a = enter(1, RECORD_SHARED, 100, 10);
     record *b = enter(2, RECORD_SHARED, 200, 11);
     of_grant(RECORD_EXIT, a, 300);
-    assert_int_equal(judge().overlaps, 0);
+    assert_int_equal(check_log().overlaps, 0);
     enter(3, RECORD_EXCLUSIVE, 310, 12);
     of_grant(RECORD_EXIT, b, 400);
-    assert_int_equal(judge().overlaps, 1);
+    assert_int_equal(check_log().overlaps, 1);
 }
 
 static void one_owner_does_not_clash_with_itself(void **state)
@@ -193,7 +193,7 @@ static void one_owner_does_not_clash_with_itself(void **state)
     (void)state;
     enter(1, RECORD_EXCLUSIVE, 100, 10);
     enter(1, RECORD_SHARED, 200, 10)->value = RECORD_CONTINUES;
-    verdicts v = judge();
+    verdicts v = check_log();
     assert_true(checker_clean(&v));
     assert_int_equal(v.grants, 1);
 }
@@ -206,10 +206,10 @@ static void weights_sum_up_to_the_limit(void **state)
         r->limit = 5;
         r->weight = i == 2 ? 1 : 2;
     }
-    assert_int_equal(judge().overlaps, 0);
+    assert_int_equal(check_log().overlaps, 0);
     record *r = enter(1, RECORD_COUNTED, 200, 20);
     r->limit = 5;
-    assert_int_equal(judge().overlaps, 1); /* permits of the same owner count too */
+    assert_int_equal(check_log().overlaps, 1); /* permits of the same owner count too */
 }
 
 static void other_names_do_not_matter(void **state)
@@ -217,7 +217,7 @@ static void other_names_do_not_matter(void **state)
     (void)state;
     enter(1, RECORD_EXCLUSIVE, 100, 10);
     enter(2, RECORD_EXCLUSIVE, 200, 10)->name = 1;
-    verdicts v = judge();
+    verdicts v = check_log();
     assert_true(checker_clean(&v));
 }
 
@@ -227,7 +227,7 @@ static void a_fence_that_falls_is_found(void **state)
     record *a = enter(1, RECORD_EXCLUSIVE, 100, 10);
     of_grant(RECORD_EXIT, a, 150);
     enter(2, RECORD_EXCLUSIVE, 200, 9);
-    assert_int_equal(judge().fence_errors, 1);
+    assert_int_equal(check_log().fence_errors, 1);
 }
 
 static void a_fence_given_twice_is_found(void **state)
@@ -236,7 +236,7 @@ static void a_fence_given_twice_is_found(void **state)
     record *a = enter(1, RECORD_COUNTED, 100, 10);
     a->limit = 2;
     enter(2, RECORD_COUNTED, 200, 10)->limit = 2;
-    verdicts v = judge();
+    verdicts v = check_log();
     assert_int_equal(v.overlaps, 0);
     assert_int_equal(v.fence_errors, 1);
 }
@@ -245,7 +245,7 @@ static void a_grant_without_a_fence_is_found(void **state)
 {
     (void)state;
     enter(1, RECORD_EXCLUSIVE, 100, 0);
-    assert_int_equal(judge().fence_errors, 1);
+    assert_int_equal(check_log().fence_errors, 1);
 }
 
 static void a_read_fence_is_above_the_last_write_fence(void **state)
@@ -257,23 +257,23 @@ static void a_read_fence_is_above_the_last_write_fence(void **state)
     record *r2 = enter(3, RECORD_SHARED, 201, 11); /* fences of readers may be in any order */
     of_grant(RECORD_EXIT, r1, 300);
     of_grant(RECORD_EXIT, r2, 300);
-    assert_int_equal(judge().fence_errors, 0);
+    assert_int_equal(check_log().fence_errors, 0);
     enter(4, RECORD_SHARED, 400, 9);
-    assert_int_equal(judge().fence_errors, 1);
+    assert_int_equal(check_log().fence_errors, 1);
 }
 
 static void more_time_than_the_lease_is_found(void **state)
 {
     (void)state;
     enter(1, RECORD_EXCLUSIVE, 100, 10)->left_ms = 1001;
-    assert_int_equal(judge().overlong, 1);
+    assert_int_equal(check_log().overlong, 1);
 }
 
 static void an_exit_without_an_enter_is_found(void **state)
 {
     (void)state;
     add(RECORD_EXIT, 1, 100)->grant = 77;
-    assert_int_equal(judge().bad_records, 1);
+    assert_int_equal(check_log().bad_records, 1);
 }
 
 static void losses_are_classified(void **state)
@@ -292,10 +292,10 @@ static void losses_are_classified(void **state)
     of_grant(RECORD_LOST, other, 1500000);
     of_grant(RECORD_LOST, fixed, 1500000);
     of_grant(RECORD_LOST, unexplained, 4000001);
-    verdicts v = judge();
+    verdicts v = check_log();
     assert_int_equal(v.lost, 4);
     assert_int_equal(v.lost_stopped, 1);
-    assert_int_equal(v.lost_bystanding, 1);
+    assert_int_equal(v.lost_other_stopped, 1);
     assert_int_equal(v.lost_fixed, 1);
     assert_int_equal(v.lost_otherwise, 1);
     assert_int_equal(v.stops_held, 1);
@@ -310,7 +310,7 @@ static verdicts notified_after(int64_t late_us)
     of_grant(RECORD_NOTIFIED, a, 1000100 + late_us);
     of_grant(RECORD_EXIT, a, 9000000);
     of_grant(RECORD_LOST, a, 9000000);
-    return judge();
+    return check_log();
 }
 
 static void a_late_loss_notification_is_found(void **state)
@@ -335,7 +335,7 @@ static void a_missing_loss_notification_is_found(void **state)
     enter(2, RECORD_EXCLUSIVE, 1000100, 11);
     of_grant(RECORD_LOST, a, 1000050);
     of_grant(RECORD_EXIT, a, 1300000);
-    assert_int_equal(judge().notified_late, 1);
+    assert_int_equal(check_log().notified_late, 1);
 }
 
 static void stopped_and_dead_holders_need_no_notification(void **state)
@@ -348,7 +348,7 @@ static void stopped_and_dead_holders_need_no_notification(void **state)
     enter(2, RECORD_EXCLUSIVE, 1000100, 11);
     of_grant(RECORD_LOST, a, 1000050);
     add(RECORD_DEATH, 1, 1300000);
-    assert_int_equal(judge().notified_late, 0);
+    assert_int_equal(check_log().notified_late, 0);
 }
 
 /* A stall of 0.3 s excuses only a limited delay. */
@@ -363,18 +363,18 @@ static void a_stall_of_the_machine_excuses_a_delay(void **state)
 
 static void a_call_that_lasts_too_long_is_found(void **state)
 {
-    record *w = add(RECORD_WAITED, 1, 0);
+    record *w = add(RECORD_SLOW_CALL, 1, 0);
     w->left_ms = 2000;
     w->deadline_us = 2900000;
-    assert_int_equal(judge().slow, 0);
+    assert_int_equal(check_log().slow, 0);
     w->deadline_us = 3100000;
-    verdicts v = judge();
+    verdicts v = check_log();
     assert_int_equal(v.slow, 1);
     assert_false(checker_clean(&v));
     add(RECORD_STOP, 2, 1000);
-    assert_int_equal(judge().slow, 1);
+    assert_int_equal(check_log().slow, 1);
     add(RECORD_STOP, 1, 1000);
-    assert_int_equal(judge().slow, 0);
+    assert_int_equal(check_log().slow, 0);
     (void)state;
 }
 
@@ -383,10 +383,10 @@ static void a_call_that_lasts_too_long_is_found(void **state)
 static verdicts suspended_at(int suspended, int64_t from_us)
 {
     enter(1, RECORD_EXCLUSIVE, 1000, 10);
-    add(RECORD_BREAKS, suspended, from_us);
-    add(RECORD_WHOLE, suspended, from_us + 10);
+    add(RECORD_SUSPEND, suspended, from_us);
+    add(RECORD_RESUME, suspended, from_us + 10);
     enter(2, RECORD_EXCLUSIVE, 50000, 11);
-    return judge();
+    return check_log();
 }
 
 static void a_suspension_excuses_a_falling_fence(void **state)
@@ -396,9 +396,9 @@ static void a_suspension_excuses_a_falling_fence(void **state)
         record *a = enter(1, RECORD_EXCLUSIVE, 1000, 10);
         of_grant(RECORD_EXIT, a, 2000);
         if (suspended)
-            add(RECORD_BREAKS, 0, 1500);
+            add(RECORD_SUSPEND, 0, 1500);
         enter(2, RECORD_EXCLUSIVE, 50000, 9);
-        verdicts v = judge();
+        verdicts v = check_log();
         assert_int_equal(v.fence_errors, suspended ? 0 : 1);
         assert_int_equal(v.fences_excused, suspended ? 1 : 0);
     }
@@ -426,11 +426,11 @@ static void a_clock_step_excuses_an_overlap_that_spans_it(void **state)
         enter(1, RECORD_EXCLUSIVE, 1000, 10);
         add(RECORD_CLOCK, 0, spans ? 20000 : 60000)->deadline_us = spans ? 21000 : 61000;
         enter(2, RECORD_EXCLUSIVE, 50000, 11);
-        verdicts v = judge();
+        verdicts v = check_log();
         assert_int_equal(v.overlaps, !spans);
         assert_int_equal(v.excused, spans);
         assert_int_equal(v.clock_set, 1);
-        assert_int_equal(v.breaks, 0);
+        assert_int_equal(v.suspensions, 0);
     }
 }
 

@@ -95,7 +95,7 @@ static bool has_enough_data(const run *r)
 static bool inject_faults(run *r, int log, injector *s)
 {
     int64_t    until_us = now_us() + r->seconds * 1000000, progress_us = now_us() + 10000000;
-    int64_t    recover_us = until_us - r->fixture->calm_ms * 1000;
+    int64_t    recover_us = until_us - r->fixture->recovery_ms * 1000;
     bool       recovering = false;
     wall_clock w = {0};
     int        extensions = MAX_EXTENSIONS;
@@ -111,7 +111,7 @@ static bool inject_faults(run *r, int log, injector *s)
             recover_us += r->seconds * 1000000;
             until_us += r->seconds * 1000000;
         } else if (!recovering && now_us() >= recover_us) {
-            atomic_store(&r->shared->wanted, NEMESIS_MENDED);
+            atomic_store(&r->shared->wanted, NEMESIS_RECOVERED);
             recovering = true;
         }
         if (nemesis_failed(r))
@@ -127,30 +127,30 @@ static bool inject_faults(run *r, int log, injector *s)
 static bool execute(run *r, int log, findings *f)
 {
     schedule processes = *f->processes;
-    injector s = {.of = &processes, .injected = r->shared->injected_process};
+    injector s = {.schedule = &processes, .injected = r->shared->injected_process};
 
     if (!nemesis_start(r) || !worker_probe(r)) {
         nemesis_end(r);
         return false;
     }
     processes_begin(r, log);
-    bool whole = nemesis_ask(r, NEMESIS_INJECTING, 10000) && inject_faults(r, log, &s);
+    bool healthy = nemesis_request(r, NEMESIS_INJECTING, 10000) && inject_faults(r, log, &s);
     injector_heal(&s);
-    whole = whole && nemesis_ask(r, NEMESIS_MENDED, 120000);
+    healthy = healthy && nemesis_request(r, NEMESIS_RECOVERED, 120000);
     processes_end();
-    f->broken = !whole;
+    f->nemesis_failed = !healthy;
     f->crashed = processes_crashed();
     f->stuck = processes_stuck();
-    if (whole && !r->control)
+    if (healthy && !r->control)
         f->stuck += final_check_names(r);
-    if (whole && nemesis_ask(r, NEMESIS_LOOKS, 120000))
-        f->traces = atomic_load(&r->shared->traces);
+    if (healthy && nemesis_request(r, NEMESIS_INSPECTED, 120000))
+        f->leftovers = atomic_load(&r->shared->leftovers);
     else
-        f->broken = true;
+        f->nemesis_failed = true;
     return true;
 }
 
-static void judge(const run *r, findings *f)
+static void check_log(const run *r, findings *f)
 {
     char    path[PATH_MAX];
     int64_t slack_ms = r->shared->endpoints.notify_slack_ms ? r->shared->endpoints.notify_slack_ms : NOTIFY_SLACK_MS;
@@ -158,7 +158,7 @@ static void judge(const run *r, findings *f)
 
     if (r->slack_ms > 0 && slack_ms > 0)
         slack_ms = r->slack_ms;
-    f->updates_lost = final_updates_lost(r, &f->taken);
+    f->updates_lost = final_updates_lost(r, &f->accepted);
     snprintf(path, sizeof(path), "%s/torture.log", r->folder);
     record *all = record_read(path, &count);
     checker_run(all, count, slack_ms, &f->v, r->json ? stderr : stdout);
@@ -173,8 +173,8 @@ static void report(run *r, const findings *f)
     }
     report_print(r, f);
     fflush(stdout);
-    if (!f->broken)
-        nemesis_ask(r, NEMESIS_FIGURES, 5000);
+    if (!f->nemesis_failed)
+        nemesis_request(r, NEMESIS_STATS_PRINTED, 5000);
     report_verdict(r, f);
     fflush(stdout);
 }
@@ -190,10 +190,10 @@ int coordinator_run(run *r)
         schedules_print(&processes, &servers, stdout);
         result = 0;
     } else if (execute(r, log, &f)) {
-        judge(r, &f);
+        check_log(r, &f);
         report(r, &f);
         nemesis_end(r);
-        result = report_fine(r, &f) ? 0 : 1;
+        result = report_passed(r, &f) ? 0 : 1;
     }
     schedule_free(&processes);
     schedule_free(&servers);

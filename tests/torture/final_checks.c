@@ -85,7 +85,7 @@ static int name_take(const run *r, hf_client *client, int i)
     return status != HF_OK;
 }
 
-static int heal(const run *r)
+static int check_names(const run *r)
 {
     hf_client *client;
     hf_error   err;
@@ -97,7 +97,7 @@ static int heal(const run *r)
         return 1;
     }
     for (int i = 0; i < NAMES; i++)
-        stuck += run_has(r, i) ? name_take(r, client, i) : 0;
+        stuck += run_supports(r, i) ? name_take(r, client, i) : 0;
     stuck += claims_left(r, client);
     hf_close(client, 1000);
     return stuck;
@@ -105,28 +105,28 @@ static int heal(const run *r)
 
 int final_check_names(const run *r)
 {
-    int   how = -1;
+    int   wait_status = -1;
     pid_t pid = fork();
 
     if (pid == 0) {
-        int stuck = heal(r);
+        int stuck = check_names(r);
         _exit(stuck < 100 ? stuck : 100);
     }
-    if (pid < 0 || waitpid(pid, &how, 0) != pid || !WIFEXITED(how))
+    if (pid < 0 || waitpid(pid, &wait_status, 0) != pid || !WIFEXITED(wait_status))
         return 1;
-    return WEXITSTATUS(how);
+    return WEXITSTATUS(wait_status);
 }
 
-int64_t final_updates_lost(const run *r, int64_t *taken)
+int64_t final_updates_lost(const run *r, int64_t *accepted)
 {
     int64_t lost = 0;
 
-    *taken = 0;
+    *accepted = 0;
     for (int i = 0; i < NAMES; i++) {
         int           fd = run_counter(r, i);
-        guarded_state state = guarded_look(fd);
-        lost += state.taken - state.value;
-        *taken += state.taken;
+        guarded_state state = guarded_inspect(fd);
+        lost += state.accepted - state.value;
+        *accepted += state.accepted;
         close(fd);
     }
     return lost;

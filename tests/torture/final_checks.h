@@ -9,6 +9,6 @@
  * standard error. Runs in a child process, in the nemesis's network namespace. */
 int final_check_names(const run *r);
 
-int64_t final_updates_lost(const run *r, int64_t *taken);
+int64_t final_updates_lost(const run *r, int64_t *accepted);
 
 #endif

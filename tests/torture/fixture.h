@@ -39,8 +39,8 @@
 /* The addresses of the store. The struct lies in shared memory, so it holds copies of the strings. */
 typedef struct store_endpoints {
     char    url[ENDPOINT_URL_MAX];
-    int     sides; /* process i connects to route[i % routes]; 0: all connect to `url` */
-    char    side[ROUTES_MAX][ENDPOINT_URL_MAX];
+    int     routes; /* process i connects to route[i % routes]; 0: all connect to `url` */
+    char    route[ROUTES_MAX][ENDPOINT_URL_MAX];
     int     nets; /* process i runs in the network namespace at the path net[i % nets]; 0: in that of the nemesis */
     char    net[ROUTES_MAX][64];
     int     servers;         /* the number of servers that decide by majority; 0: a single store */
@@ -78,16 +78,16 @@ typedef struct fixture {
     const char *name, *description;
     const char *variants;        /* space-separated; NULL: none */
     int64_t     interval_ms;     /* the average time between two faults */
-    int64_t     calm_ms;         /* the time reserved for recover() */
+    int64_t     recovery_ms;     /* the time reserved for recover() */
     bool        single_process;  /* only the threads of one process share the store */
     bool        uses_wall_clock; /* the servers expire leases by the machine's wall clock */
 
     const fault_type *faults; /* ends with an entry without a name; NULL: only process faults */
 
     bool (*begin)(const fixture_config *config, store_endpoints *endpoints);
-    bool (*mend)(void); /* this and the following functions may be NULL */
-    int (*traces)(void);
-    void (*figures)(void);
+    bool (*recover)(void); /* this and the following functions may be NULL */
+    int (*leftovers)(void);
+    void (*stats)(void);
     void (*end)(void);
 
     /* Whether a variant uses a fault. NULL: every variant uses all faults. */
@@ -119,6 +119,6 @@ int fixture_process(int64_t from);
 int fixture_holder(int64_t from);
 
 /* Prints one row of the report. */
-void figure_print(const char *what, long long value);
+void stat_print(const char *what, long long value);
 
 #endif

@@ -51,19 +51,19 @@ int64_t grant_poll(worker *w, held_grant *h)
         h->lost = true;
     } else if (before_us + left_ms * 1000 > h->deadline_us + 2000) {
         h->deadline_us = before_us + left_ms * 1000;
-        record still = {.type = RECORD_STILL, .pid = getpid(), .grant = h->enter.grant, .at_us = before_us};
-        still.deadline_us = h->deadline_us;
-        record_write(w->log, &still);
+        record extended = {.type = RECORD_EXTENDED, .pid = getpid(), .grant = h->enter.grant, .at_us = before_us};
+        extended.deadline_us = h->deadline_us;
+        record_write(w->log, &extended);
     }
     return left_ms;
 }
 
-void grant_begin(worker *w, held_grant *h, handle *of, int name, int mode, const hf_grant *grant, int flags)
+void grant_begin(worker *w, held_grant *h, handle *lock, int name, int mode, const hf_grant *grant, int flags)
 {
     int64_t entered_us = now_us(), before_us = entered_us;
-    int64_t left_ms = w->run->control ? w->run->lease_ms : hf_left(of->lock);
+    int64_t left_ms = w->run->control ? w->run->lease_ms : hf_left(lock->lock);
 
-    *h = (held_grant){.handle = of, .deadline_us = before_us + left_ms * 1000};
+    *h = (held_grant){.handle = lock, .deadline_us = before_us + left_ms * 1000};
     h->enter = (record){.type = RECORD_ENTER,
                         .pid = getpid(),
                         .grant = atomic_fetch_add(&w->run->shared->next_grant, 1) + 1,
@@ -74,7 +74,7 @@ void grant_begin(worker *w, held_grant *h, handle *of, int name, int mode, const
                         .limit = names[name].limit,
                         .at_us = entered_us,
                         .deadline_us = h->deadline_us,
-                        .fence = w->run->control ? 0 : hf_fence(of->lock),
+                        .fence = w->run->control ? 0 : hf_fence(lock->lock),
                         .left_ms = grant->left_ms,
                         .lease_ms = grant->lease_ms,
                         .votes = grant->votes,
@@ -97,7 +97,7 @@ int64_t grant_leave(worker *w, const held_grant *h)
     return exit.at_us;
 }
 
-static void fail_record(worker *w, int name, int status)
+static void log_failure(worker *w, int name, int status)
 {
     record r = {.type = RECORD_FAILED, .pid = getpid(), .name = name, .at_us = now_us(), .value = status};
 
@@ -123,16 +123,16 @@ void grant_released(worker *w, held_grant *h, int status)
         record_write(w->log, &lost);
         h->lost = true;
     } else if (status < 0) {
-        fail_record(w, h->enter.name, status);
+        log_failure(w, h->enter.name, status);
     } else if (status != HF_OK && status != HF_LOST) {
         unexpected_result(w, "release of a held grant", status);
     }
 }
 
 /* Logs a call that began at from_us, if it exceeded its budget. */
-static void waited(worker *w, int name, int64_t from_us, int64_t budget_ms)
+static void log_if_slow(worker *w, int name, int64_t from_us, int64_t budget_ms)
 {
-    record r = {.type = RECORD_WAITED, .pid = getpid(), .name = name, .at_us = from_us, .deadline_us = now_us()};
+    record r = {.type = RECORD_SLOW_CALL, .pid = getpid(), .name = name, .at_us = from_us, .deadline_us = now_us()};
 
     r.left_ms = budget_ms;
     if (r.deadline_us - from_us > budget_ms * 1000)
@@ -145,7 +145,7 @@ void grant_release(worker *w, held_grant *h)
     hf_error err;
     int      status = w->run->control ? HF_OK : hf_release(h->handle->lock, &err);
 
-    waited(w, h->enter.name, from_us, SERVER_TIMEOUT_MS);
+    log_if_slow(w, h->enter.name, from_us, SERVER_TIMEOUT_MS);
     if (status == HF_EREFUSED)
         refused(w, &err);
     grant_released(w, h, status);
@@ -153,7 +153,7 @@ void grant_release(worker *w, held_grant *h)
 
 /* ------------------------------------------------------------------ acquiring --------------------------------- */
 
-static int64_t wait_of(worker *w)
+static int64_t random_wait_ms(worker *w)
 {
     static const int64_t waits[] = {HF_NOWAIT, 5, 30, 150, 600, 1500};
 
@@ -162,7 +162,7 @@ static int64_t wait_of(worker *w)
 
 int grant_acquire(worker *w, hf_lock *lock, handle *const notified[], int name, hf_grant *grant)
 {
-    int64_t  wait_ms = wait_of(w), from_us = now_us();
+    int64_t  wait_ms = random_wait_ms(w), from_us = now_us();
     hf_error err;
 
     if (w->run->control) {
@@ -172,14 +172,14 @@ int grant_acquire(worker *w, hf_lock *lock, handle *const notified[], int name, 
     for (int i = 0; notified[i]; i++)
         atomic_store(&notified[i]->notified_us, 0);
     int status = hf_acquire(lock, wait_ms, grant, &err);
-    waited(w, name, from_us, wait_ms + SERVER_TIMEOUT_MS);
+    log_if_slow(w, name, from_us, wait_ms + SERVER_TIMEOUT_MS);
     if (status == HF_EREFUSED)
         refused(w, &err);
     if (status == HF_BUSY) {
         record r = {.type = RECORD_BUSY, .pid = getpid(), .name = name, .at_us = now_us()};
         record_write(w->log, &r);
     } else if (status < 0) {
-        fail_record(w, name, status);
+        log_failure(w, name, status);
     } else if (status != HF_OK) {
         unexpected_result(w, "acquire", status);
     }
@@ -238,7 +238,7 @@ void grant_use(worker *w, held_grant *h)
     int     fd = w->counters[h->enter.name];
     bool    exclusive = h->enter.mode == RECORD_EXCLUSIVE;
     int64_t value = 0;
-    bool    fine = exclusive && guarded_read(fd, h->enter.fence, &value);
+    bool    ok = exclusive && guarded_read(fd, h->enter.fence, &value);
 
     grant_hold(w, h);
     if (exclusive && !w->run->control && rng_below(&w->rng, 10) == 0)
@@ -246,9 +246,9 @@ void grant_use(worker *w, held_grant *h)
     if (!exclusive || grant_poll(w, h) == 0)
         return;
     if (is_fenceless(w->run))
-        fine = fine && guarded_write_until(fd, h->deadline_us, value + 1);
+        ok = ok && guarded_write_until(fd, h->deadline_us, value + 1);
     else
-        fine = fine && guarded_write(fd, h->enter.fence, value + 1);
-    record r = {.type = RECORD_UPDATE, .pid = getpid(), .name = h->enter.name, .at_us = now_us(), .value = fine};
+        ok = ok && guarded_write(fd, h->enter.fence, value + 1);
+    record r = {.type = RECORD_UPDATE, .pid = getpid(), .name = h->enter.name, .at_us = now_us(), .value = ok};
     record_write(w->log, &r);
 }

@@ -27,7 +27,7 @@ typedef struct worker {
     int        slot;
     int        log;
     int        counters[NAMES];
-    handles    of[NAMES];
+    handles    handles[NAMES];
     hf_lock   *pair[2][2]; /* one in each order: they must not deadlock */
     uint64_t   rng;
     uint64_t   owner;
@@ -51,7 +51,7 @@ int grant_acquire(worker *w, hf_lock *lock, handle *const notified[], int name, 
  * grant_enter() logs the entry. grant_leave() logs the exit and returns its time. grant_release() releases and logs
  * the result.
  */
-void    grant_begin(worker *w, held_grant *h, handle *of, int name, int mode, const hf_grant *grant, int flags);
+void    grant_begin(worker *w, held_grant *h, handle *lock, int name, int mode, const hf_grant *grant, int flags);
 void    grant_enter(worker *w, held_grant *h);
 int64_t grant_leave(worker *w, const held_grant *h);
 void    grant_release(worker *w, held_grant *h);

@@ -33,37 +33,37 @@ static void state_store(int fd, const guarded_state *state)
 bool guarded_read(int fd, int64_t fence, int64_t *value)
 {
     guarded_state state;
-    bool          fine;
+    bool          ok;
 
     flock(fd, LOCK_EX);
     state_load(fd, &state);
-    fine = fence == 0 || fence >= state.fence;
-    if (fine && fence > state.fence) {
+    ok = fence == 0 || fence >= state.fence;
+    if (ok && fence > state.fence) {
         state.fence = fence;
         state_store(fd, &state);
     }
     flock(fd, LOCK_UN);
     *value = state.value;
-    return fine;
+    return ok;
 }
 
 bool guarded_write(int fd, int64_t fence, int64_t value)
 {
     guarded_state state;
-    bool          fine;
+    bool          ok;
 
     flock(fd, LOCK_EX);
     state_load(fd, &state);
-    fine = fence == 0 || fence >= state.fence;
-    if (fine) {
+    ok = fence == 0 || fence >= state.fence;
+    if (ok) {
         state.value = value;
-        state.taken++;
+        state.accepted++;
         if (fence > state.fence)
             state.fence = fence;
         state_store(fd, &state);
     }
     flock(fd, LOCK_UN);
-    return fine;
+    return ok;
 }
 
 bool guarded_write_until(int fd, int64_t deadline_us, int64_t value)
@@ -74,17 +74,17 @@ bool guarded_write_until(int fd, int64_t deadline_us, int64_t value)
     flock(fd, LOCK_EX);
     state_load(fd, &state);
     clock_gettime(CLOCK_BOOTTIME, &t);
-    bool fine = (int64_t)t.tv_sec * 1000000 + t.tv_nsec / 1000 < deadline_us;
-    if (fine) {
+    bool ok = (int64_t)t.tv_sec * 1000000 + t.tv_nsec / 1000 < deadline_us;
+    if (ok) {
         state.value = value;
-        state.taken++;
+        state.accepted++;
         state_store(fd, &state);
     }
     flock(fd, LOCK_UN);
-    return fine;
+    return ok;
 }
 
-guarded_state guarded_look(int fd)
+guarded_state guarded_inspect(int fd)
 {
     guarded_state state;
 

@@ -14,9 +14,9 @@
 #include <stdint.h>
 
 typedef struct guarded_state {
-    int64_t fence; /* the highest seen */
-    int64_t value; /* the counter */
-    int64_t taken; /* accepted writes; exceeds `value` by the number of lost updates */
+    int64_t fence;    /* the highest seen */
+    int64_t value;    /* the counter */
+    int64_t accepted; /* accepted writes; exceeds `value` by the number of lost updates */
 } guarded_state;
 
 /* Opens or creates the counter. Returns a descriptor, or -1. */
@@ -30,6 +30,6 @@ bool guarded_write(int fd, int64_t fence, int64_t value);
  * reads the clock under the file lock, so a holder that enters after the deadline sees the write. */
 bool guarded_write_until(int fd, int64_t deadline_us, int64_t value);
 
-guarded_state guarded_look(int fd);
+guarded_state guarded_inspect(int fd);
 
 #endif

@@ -28,12 +28,12 @@ int fixture_log(void)
 /* The end record uses the pid of the start record, since the worker may be replaced in between. */
 void fixture_suspend_guarantee(int process, bool begins)
 {
-    static int32_t broken[SLOTS_MAX];
-    record         r = {.type = begins ? RECORD_BREAKS : RECORD_WHOLE, .at_us = now_us()};
+    static int32_t suspended_pid[SLOTS_MAX];
+    record         r = {.type = begins ? RECORD_SUSPEND : RECORD_RESUME, .at_us = now_us()};
 
     if (process >= 0 && begins)
-        broken[process] = atomic_load(&current->shared->pid[process]);
-    r.pid = process < 0 ? 0 : broken[process];
+        suspended_pid[process] = atomic_load(&current->shared->pid[process]);
+    r.pid = process < 0 ? 0 : suspended_pid[process];
     if (process >= 0 && r.pid <= 0)
         return; /* no worker runs in this slot, and pid 0 would mean all */
     record_write(log_fd, &r);
@@ -59,7 +59,7 @@ int fixture_holder(int64_t from)
     return fixture_process(from);
 }
 
-void figure_print(const char *what, long long value)
+void stat_print(const char *what, long long value)
 {
     printf("  %-58s %10lld\n", what, value);
 }
@@ -75,11 +75,11 @@ static void state_await(const run *r, int wanted)
 static void inject_faults(run *r)
 {
     schedule processes, servers;
-    injector s = {.of = &servers, .begun_ms = now_ms(), .injected = r->shared->injected};
+    injector s = {.schedule = &servers, .begun_ms = now_ms(), .injected = r->shared->injected};
 
     run_schedules(r, &processes, &servers);
     atomic_store(&r->shared->state, NEMESIS_INJECTING);
-    while (atomic_load(&r->shared->wanted) < NEMESIS_MENDED) {
+    while (atomic_load(&r->shared->wanted) < NEMESIS_RECOVERED) {
         injector_step(&s);
         sleep_ms(3);
     }
@@ -90,38 +90,38 @@ static void inject_faults(run *r)
 
 static int nemesis_run(run *r)
 {
-    const fixture *b = r->fixture;
+    const fixture *store = r->fixture;
     shared_page   *shared = r->shared;
 
     current = r;
     log_fd = run_log(r);
-    if (!b->begin(&r->config, &shared->endpoints)) {
+    if (!store->begin(&r->config, &shared->endpoints)) {
         atomic_store(&shared->state, NEMESIS_FAILED);
-        if (b->end)
-            b->end();
+        if (store->end)
+            store->end();
         return 3;
     }
     atomic_store(&shared->state, NEMESIS_READY);
     state_await(r, NEMESIS_INJECTING);
     inject_faults(r);
-    bool whole = !b->mend || b->mend();
-    if (!whole)
-        fprintf(stderr, "torture: %s did not recover\n", b->name);
-    atomic_store(&shared->state, whole ? NEMESIS_MENDED : NEMESIS_FAILED);
-    state_await(r, NEMESIS_LOOKS);
-    if (b->traces)
-        atomic_store(&shared->traces, b->traces());
-    atomic_store(&shared->state, NEMESIS_LOOKS);
-    state_await(r, NEMESIS_FIGURES);
-    if (b->figures && !r->json && atomic_load(&shared->wanted) == NEMESIS_FIGURES)
-        b->figures();
+    bool healthy = !store->recover || store->recover();
+    if (!healthy)
+        fprintf(stderr, "torture: %s did not recover\n", store->name);
+    atomic_store(&shared->state, healthy ? NEMESIS_RECOVERED : NEMESIS_FAILED);
+    state_await(r, NEMESIS_INSPECTED);
+    if (store->leftovers)
+        atomic_store(&shared->leftovers, store->leftovers());
+    atomic_store(&shared->state, NEMESIS_INSPECTED);
+    state_await(r, NEMESIS_STATS_PRINTED);
+    if (store->stats && !r->json && atomic_load(&shared->wanted) == NEMESIS_STATS_PRINTED)
+        store->stats();
     fflush(stdout);
-    atomic_store(&shared->state, NEMESIS_FIGURES);
+    atomic_store(&shared->state, NEMESIS_STATS_PRINTED);
     state_await(r, NEMESIS_DONE);
-    if (b->end)
-        b->end();
+    if (store->end)
+        store->end();
     atomic_store(&shared->state, NEMESIS_DONE);
-    return whole ? 0 : 1;
+    return healthy ? 0 : 1;
 }
 
 /* ------------------------------------------------------------------ called by the coordinator ----------------- */
@@ -137,10 +137,10 @@ bool nemesis_start(run *r)
         exit(nemesis_run(r));
     }
     atomic_store(&r->shared->nemesis, pid);
-    return pid > 0 && nemesis_ask(r, NEMESIS_READY, 120000);
+    return pid > 0 && nemesis_request(r, NEMESIS_READY, 120000);
 }
 
-bool nemesis_is(const run *r, int state)
+bool nemesis_reached(const run *r, int state)
 {
     int now = atomic_load(&r->shared->state);
 
@@ -159,15 +159,15 @@ bool nemesis_failed(run *r)
     return atomic_load(&r->shared->state) == NEMESIS_FAILED;
 }
 
-bool nemesis_ask(run *r, int state, int64_t wait_ms)
+bool nemesis_request(run *r, int state, int64_t wait_ms)
 {
     int64_t until_ms = now_ms() + wait_ms;
 
     if (atomic_load(&r->shared->wanted) < state)
         atomic_store(&r->shared->wanted, state);
-    while (!nemesis_is(r, state) && !nemesis_failed(r) && now_ms() < until_ms)
+    while (!nemesis_reached(r, state) && !nemesis_failed(r) && now_ms() < until_ms)
         sleep_ms(2);
-    return nemesis_is(r, state);
+    return nemesis_reached(r, state);
 }
 
 void nemesis_end(run *r)

@@ -12,10 +12,10 @@
 bool nemesis_start(run *r);
 
 /* Requests a state. Returns whether the nemesis reached it within wait_ms. */
-bool nemesis_ask(run *r, int state, int64_t wait_ms);
+bool nemesis_request(run *r, int state, int64_t wait_ms);
 
 /* Whether the nemesis has reached the state, and whether it has failed or died instead. */
-bool nemesis_is(const run *r, int state);
+bool nemesis_reached(const run *r, int state);
 bool nemesis_failed(run *r);
 
 /* Asks the nemesis to exit and waits for it. Kills it after a timeout. */

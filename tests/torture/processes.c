@@ -20,7 +20,7 @@ typedef struct slot {
     bool  stopped;
 } slot;
 
-static run     *of;
+static run     *current;
 static int      log_fd;
 static uint64_t generation;
 static slot     slots[SLOTS_MAX];
@@ -28,21 +28,21 @@ static int      crashed, stuck;
 
 static void worker_start(int i)
 {
-    uint64_t seed = of->seed * 1000003 + ++generation;
+    uint64_t seed = current->seed * 1000003 + ++generation;
     pid_t    parent = getpid();
     pid_t    pid;
 
-    atomic_store(&of->shared->holding[i], 0);
-    atomic_store(&of->shared->stopped[i], false);
-    atomic_store(&of->shared->pid[i], 0);
+    atomic_store(&current->shared->holding[i], 0);
+    atomic_store(&current->shared->stopped[i], false);
+    atomic_store(&current->shared->pid[i], 0);
     pid = fork();
     if (pid == 0) {
         prctl(PR_SET_PDEATHSIG, SIGKILL); /* workers die with the coordinator */
         if (getppid() != parent)
             _exit(0);
-        atomic_store(&of->shared->pid[i], getpid());
+        atomic_store(&current->shared->pid[i], getpid());
         close(log_fd);
-        _exit(worker_process(of, i, seed));
+        _exit(worker_process(current, i, seed));
     }
     if (pid < 0) {
         perror("fork");
@@ -65,8 +65,8 @@ static bool is_eligible(int i, bool holder)
 {
     const slot *s = &slots[i];
 
-    return s->pid > 0 && atomic_load(&of->shared->pid[i]) == s->pid && !s->killed && !s->stopped &&
-           (!holder || atomic_load(&of->shared->holding[i]) > 0);
+    return s->pid > 0 && atomic_load(&current->shared->pid[i]) == s->pid && !s->killed && !s->stopped &&
+           (!holder || atomic_load(&current->shared->holding[i]) > 0);
 }
 
 /* Picks a worker, or returns -1. Half of the events prefer a holder. The others may hit a worker inside a
@@ -74,8 +74,8 @@ static bool is_eligible(int i, bool holder)
 static int victim(const fault_event *event)
 {
     for (int holder = (int)(event->random[1] % 2); holder >= 0; holder--)
-        for (int k = 0; k < of->processes; k++) {
-            int i = (int)((event->random[0] + k) % of->processes);
+        for (int k = 0; k < current->processes; k++) {
+            int i = (int)((event->random[0] + k) % current->processes);
             if (is_eligible(i, holder))
                 return i;
         }
@@ -105,7 +105,7 @@ static bool process_stop(const fault_event *event)
         return false;
     signal_record(&slots[i], RECORD_STOP);
     slots[i].stopped = true;
-    atomic_store(&of->shared->stopped[i], true);
+    atomic_store(&current->shared->stopped[i], true);
     kill(slots[i].pid, SIGSTOP);
     stopped_by[i] = event;
     return true;
@@ -113,13 +113,13 @@ static bool process_stop(const fault_event *event)
 
 static void process_cont(const fault_event *event)
 {
-    for (int i = 0; i < of->processes; i++) {
+    for (int i = 0; i < current->processes; i++) {
         slot *s = &slots[i];
         if (stopped_by[i] != event || !s->stopped)
             continue;
         kill(s->pid, SIGCONT);
         s->stopped = false;
-        atomic_store(&of->shared->stopped[i], false);
+        atomic_store(&current->shared->stopped[i], false);
         signal_record(s, RECORD_CONT);
     }
 }
@@ -143,32 +143,32 @@ const fault_type process_faults[] = {
 
 void processes_begin(run *r, int log)
 {
-    of = r;
+    current = r;
     log_fd = log;
     for (int i = 0; i < r->processes; i++)
         worker_start(i);
 }
 
-int processes_reap(bool again)
+int processes_reap(bool restart)
 {
     int running = 0;
 
-    for (int i = 0; i < of->processes; i++) {
+    for (int i = 0; i < current->processes; i++) {
         slot *s = &slots[i];
-        int   how;
+        int   wait_status;
         if (s->pid <= 0)
             continue;
-        if (waitpid(s->pid, &how, WNOHANG) != s->pid) {
+        if (waitpid(s->pid, &wait_status, WNOHANG) != s->pid) {
             running++;
             continue;
         }
-        if (!s->killed && !(WIFEXITED(how) && WEXITSTATUS(how) == 0)) {
-            fprintf(stderr, "worker %d crashed: status 0x%x\n", (int)s->pid, how);
+        if (!s->killed && !(WIFEXITED(wait_status) && WEXITSTATUS(wait_status) == 0)) {
+            fprintf(stderr, "worker %d crashed: status 0x%x\n", (int)s->pid, wait_status);
             crashed++;
         }
         s->pid = 0;
-        atomic_store(&of->shared->pid[i], 0);
-        if (again) {
+        atomic_store(&current->shared->pid[i], 0);
+        if (restart) {
             worker_start(i);
             running++;
         }
@@ -180,10 +180,10 @@ void processes_end(void)
 {
     int64_t until_us = now_us() + 20000000;
 
-    atomic_store(&of->shared->ending, 1);
+    atomic_store(&current->shared->ending, 1);
     while (processes_reap(false) > 0 && now_us() < until_us)
         sleep_ms(5);
-    for (int i = 0; i < of->processes; i++)
+    for (int i = 0; i < current->processes; i++)
         if (slots[i].pid > 0) {
             fprintf(stderr, "worker %d did not end\n", (int)slots[i].pid);
             stuck++;

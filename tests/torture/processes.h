@@ -11,7 +11,7 @@ extern const fault_type process_faults[];
 
 void processes_begin(run *r, int log);
 /* Reaps ended workers, and replaces them if `restart` is set. Returns the number of running workers. */
-int  processes_reap(bool again);
+int  processes_reap(bool restart);
 /* Asks all workers to exit, and kills those that do not. */
 void processes_end(void);
 

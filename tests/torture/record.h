@@ -15,25 +15,25 @@
 #include <stdint.h>
 
 enum record_type {
-    RECORD_ENTER = 1,  /* a grant: at_us, deadline_us, fence, left_ms, lease_ms */
-    RECORD_STILL = 2,  /* the holder saw a later deadline: at_us, deadline_us */
-    RECORD_EXIT = 3,   /* the holder is about to release: at_us */
-    RECORD_LOST = 4,   /* hf_left() or hf_release() reported the loss: at_us */
-    RECORD_UPDATE = 5, /* a guarded update: value is 1 if accepted, 0 if rejected */
-    RECORD_BUSY = 6,   /* an acquire that ended busy or cancelled */
-    RECORD_FAILED = 7, /* an acquire or release that failed: value is the status */
-    RECORD_STOP = 8,   /* the coordinator is about to stop pid */
-    RECORD_CONT = 9,   /* the coordinator has continued pid */
-    RECORD_DEATH = 10, /* the coordinator is about to kill pid */
+    RECORD_ENTER = 1,    /* a grant: at_us, deadline_us, fence, left_ms, lease_ms */
+    RECORD_EXTENDED = 2, /* the holder saw a later deadline: at_us, deadline_us */
+    RECORD_EXIT = 3,     /* the holder is about to release: at_us */
+    RECORD_LOST = 4,     /* hf_left() or hf_release() reported the loss: at_us */
+    RECORD_UPDATE = 5,   /* a guarded update: value is 1 if accepted, 0 if rejected */
+    RECORD_BUSY = 6,     /* an acquire that ended busy or cancelled */
+    RECORD_FAILED = 7,   /* an acquire or release that failed: value is the status */
+    RECORD_STOP = 8,     /* the coordinator is about to stop pid */
+    RECORD_CONT = 9,     /* the coordinator has continued pid */
+    RECORD_DEATH = 10,   /* the coordinator is about to kill pid */
     /* Independent server number `name` is about to lose its grants. `value` is a mask (1 << name) of the names whose
      * grants a majority of the other servers also has. */
-    RECORD_FORGOT = 11,
-    RECORD_NOTIFIED = 12, /* the callback reported the loss: at_us */
-    RECORD_WAITED = 13,   /* a call ran from at_us to deadline_us, and exceeded its limit of left_ms */
-    RECORD_BREAKS = 14,   /* the guarantee is suspended from at_us, for the grants of pid (0: for all) */
-    RECORD_WHOLE = 15,    /* the guarantee applies again from at_us */
-    RECORD_LAG = 16,      /* the machine stalled from at_us to deadline_us, as seen by a sleeping process */
-    RECORD_CLOCK = 17,    /* the wall clock was set forward between at_us and deadline_us */
+    RECORD_DATA_LOSS = 11,
+    RECORD_NOTIFIED = 12,  /* the callback reported the loss: at_us */
+    RECORD_SLOW_CALL = 13, /* a call ran from at_us to deadline_us, and exceeded its limit of left_ms */
+    RECORD_SUSPEND = 14,   /* the guarantee is suspended from at_us, for the grants of pid (0: for all) */
+    RECORD_RESUME = 15,    /* the guarantee applies again from at_us */
+    RECORD_LAG = 16,       /* the machine stalled from at_us to deadline_us, as seen by a sleeping process */
+    RECORD_CLOCK = 17,     /* the wall clock was set forward between at_us and deadline_us */
 };
 
 /* How a grant excludes others of its name. */

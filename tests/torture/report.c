@@ -17,21 +17,21 @@ static uint64_t updates_lost_inside(const findings *f)
     return f->v.excused > 0 ? 0 : (uint64_t)f->updates_lost;
 }
 
-uint64_t report_inside(const run *r, const findings *f)
+uint64_t report_violations(const run *r, const findings *f)
 {
     const verdicts *v = &f->v;
 
     return v->overlaps + v->fence_errors + v->overlong + v->notified_late + v->slow + v->bad_records + unexpected(r) +
-           updates_lost_inside(f) + (uint64_t)(f->crashed + f->stuck + f->traces) + f->broken;
+           updates_lost_inside(f) + (uint64_t)(f->crashed + f->stuck + f->leftovers) + f->nemesis_failed;
 }
 
-bool report_fine(const run *r, const findings *f)
+bool report_passed(const run *r, const findings *f)
 {
     if (r->control)
         return f->v.overlaps > 0 && f->updates_lost > 0 && f->crashed == 0;
     if (r->must_break && f->v.excused == 0)
         return false;
-    return report_inside(r, f) == 0 && f->v.median_validity >= MIN_MEDIAN_VALIDITY &&
+    return report_violations(r, f) == 0 && f->v.median_validity >= MIN_MEDIAN_VALIDITY &&
            (int64_t)f->v.grants >= r->min_grants;
 }
 
@@ -53,7 +53,7 @@ static void print_operations(const run *r, const verdicts *v)
             printf("  grants with %d votes %*s %10llu\n", i, 37, "", (unsigned long long)v->votes[i]);
     for (int i = 0; i < 5; i++) {
         char text[64];
-        bool lacks = atomic_load(&r->shared->lacking) >> i & 1;
+        bool lacks = atomic_load(&r->shared->unsupported_kinds) >> i & 1;
         snprintf(text, sizeof(text), "rounds with a %s%s", kind_names[i], lacks ? " (this store has none)" : "");
         row(text, atomic_load(&r->shared->rounds[i]), "");
     }
@@ -82,17 +82,17 @@ static void print_losses(const verdicts *v)
     row("grants that were lost", v->lost, "");
     row("  the holder was stopped", v->lost_stopped, "");
     row("  a fixed lease expired", v->lost_fixed, "");
-    row("  another process was stopped meanwhile", v->lost_bystanding, "");
+    row("  another process was stopped meanwhile", v->lost_other_stopped, "");
     row("  otherwise", v->lost_otherwise, "");
     row("losses reported by callback", v->notified, "");
     row("  just after the next grant", v->notified_after_next, "");
-    row("grants that had expired when first polled", v->stillborn, "");
+    row("grants that had expired when first polled", v->expired_at_entry, "");
     row("updates accepted", v->updates, "");
     row("updates refused for their fence", v->refused, "");
-    row("times that a server lost data", v->forgot, "");
+    row("times that a server lost data", v->data_losses, "");
     row("times that this machine's clock was set forward", v->clock_set, "");
-    row("times that a fault suspended the guarantee", v->breaks, "");
-    row("  seconds suspended for all processes", (uint64_t)(v->broken_us / 1000000), "");
+    row("times that a fault suspended the guarantee", v->suspensions, "");
+    row("  seconds suspended for all processes", (uint64_t)(v->suspended_us / 1000000), "");
 }
 
 static void print_verdicts(const run *r, const findings *f)
@@ -107,11 +107,11 @@ static void print_verdicts(const run *r, const findings *f)
     row("calls that exceeded their time limit", v->slow, "must be 0");
     row("results that the header does not allow", unexpected(r), "must be 0");
     row("names that stayed taken, claims left, workers stuck", (uint64_t)f->stuck, "must be 0");
-    row("leftover data in the store", (uint64_t)f->traces, "must be 0");
+    row("leftover data in the store", (uint64_t)f->leftovers, "must be 0");
     row("workers that crashed", (uint64_t)f->crashed, "must be 0");
     row("inconsistent records", v->bad_records, "must be 0");
-    row("store not recovered or not inspected in time", f->broken, "must be 0");
-    row("total violations inside the guarantee", report_inside(r, f), "must be 0");
+    row("store not recovered or not inspected in time", f->nemesis_failed, "must be 0");
+    row("total violations inside the guarantee", report_violations(r, f), "must be 0");
     row("violations outside the guarantee: two owners at once", v->excused, r->must_break ? "must not be 0" : "");
     row("  fences that did not rise", v->fences_excused, "");
     if (v->excused > 0)
@@ -134,11 +134,11 @@ void report_verdict(const run *r, const findings *f)
 {
     print_verdicts(r, f);
     if (r->control)
-        printf("control: %s\n", report_fine(r, f) ? "the checks fail without the lock, as they must" : "NOT CAUGHT");
+        printf("control: %s\n", report_passed(r, f) ? "the checks fail without the lock, as they must" : "NOT CAUGHT");
     else if (r->must_break)
         printf("must break: %s\n", f->v.excused > 0 ? "it does" : "NOT SEEN");
     if (!r->control)
-        printf("torture: %s\n", report_fine(r, f) ? "all checks pass" : "FAILED");
+        printf("torture: %s\n", report_passed(r, f) ? "all checks pass" : "FAILED");
 }
 
 /* ------------------------------------------------------------------ JSON -------------------------------------- */
@@ -183,8 +183,8 @@ void report_json(const run *r, const findings *f)
     json_number("told_late", v->notified_late);
     json_number("slow", v->slow);
     json_number("stuck", (uint64_t)f->stuck);
-    json_number("traces", (uint64_t)f->traces);
-    json_number("inside", report_inside(r, f));
+    json_number("traces", (uint64_t)f->leftovers);
+    json_number("inside", report_violations(r, f));
     json_number("outside", v->excused);
-    printf(",\"median_validity\":%.3f,\"fine\":%s}\n", v->median_validity, report_fine(r, f) ? "true" : "false");
+    printf(",\"median_validity\":%.3f,\"fine\":%s}\n", v->median_validity, report_passed(r, f) ? "true" : "false");
 }

@@ -9,15 +9,15 @@
 
 typedef struct findings {
     verdicts        v;
-    int64_t         taken, updates_lost;
-    int             crashed, stuck, traces; /* must be 0 */
-    bool            broken;                 /* the store did not recover, or the nemesis died */
+    int64_t         accepted, updates_lost;
+    int             crashed, stuck, leftovers; /* must be 0 */
+    bool            nemesis_failed;            /* the store did not recover, or the nemesis died */
     const schedule *processes, *servers;
 } findings;
 
 /* The number of violations inside the guarantee, and whether the run has passed. */
-uint64_t report_inside(const run *r, const findings *f);
-bool     report_fine(const run *r, const findings *f);
+uint64_t report_violations(const run *r, const findings *f);
+bool     report_passed(const run *r, const findings *f);
 
 /* The table has two parts: operations and faults, then the verdict. The fixture's rows go between them. */
 void report_print(const run *r, const findings *f);

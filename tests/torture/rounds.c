@@ -32,7 +32,7 @@ static int handle_make(worker *w, handle *h, const name_plan *n, hf_options o, b
 static int handles_make(worker *w, int i)
 {
     const name_plan *n = &names[i];
-    handles         *h = &w->of[i];
+    handles         *h = &w->handles[i];
     int              status = HF_OK;
 
     for (int renewed = 0; renewed < 2 && status == HF_OK; renewed++) {
@@ -51,8 +51,9 @@ static int handles_make(worker *w, int i)
 
 static int pair_make(worker *w, int renewed)
 {
-    hf_lock *left = w->of[PAIR_LEFT].exclusive[renewed].lock, *right = w->of[PAIR_RIGHT].exclusive[renewed].lock;
-    int      status = hf_all(&w->pair[renewed][0], (hf_lock *[]){left, right}, 2, NULL, NULL);
+    hf_lock *left = w->handles[PAIR_LEFT].exclusive[renewed].lock,
+            *right = w->handles[PAIR_RIGHT].exclusive[renewed].lock;
+    int status = hf_all(&w->pair[renewed][0], (hf_lock *[]){left, right}, 2, NULL, NULL);
 
     return status != HF_OK ? status : hf_all(&w->pair[renewed][1], (hf_lock *[]){right, left}, 2, NULL, NULL);
 }
@@ -65,10 +66,10 @@ void handles_free(worker *w)
     }
     for (int i = 0; i < NAMES; i++)
         for (int renewed = 0; renewed < 2; renewed++) {
-            hf_free(w->of[i].exclusive[renewed].lock);
-            hf_free(w->of[i].shared[renewed].lock);
+            hf_free(w->handles[i].exclusive[renewed].lock);
+            hf_free(w->handles[i].shared[renewed].lock);
             for (int k = 0; k < 3; k++)
-                hf_free(w->of[i].counted[renewed][k].lock);
+                hf_free(w->handles[i].counted[renewed][k].lock);
         }
 }
 
@@ -77,7 +78,7 @@ int handles_make_all(worker *w)
     int status = HF_OK;
 
     for (int i = 0; i < NAMES && status == HF_OK; i++)
-        status = run_has(w->run, i) ? handles_make(w, i) : HF_OK;
+        status = run_supports(w->run, i) ? handles_make(w, i) : HF_OK;
     for (int renewed = 0; renewed < 2 && status == HF_OK; renewed++)
         status = pair_make(w, renewed);
     return status;
@@ -105,7 +106,7 @@ static void round_single(worker *w, handle *lock, int name, int mode, int64_t we
 /* Acquires the writer and the reader, then releases the writer. The reader is valid from the writer's exit. */
 static void round_downgrade(worker *w, int name, int renewed)
 {
-    handle    *writer = &w->of[name].exclusive[renewed], *reader = &w->of[name].shared[renewed];
+    handle    *writer = &w->handles[name].exclusive[renewed], *reader = &w->handles[name].shared[renewed];
     hf_grant   grant, below;
     held_grant h, after;
     int        flags = renewed ? RECORD_RENEWED : 0;
@@ -133,21 +134,21 @@ static void round_downgrade(worker *w, int name, int renewed)
 
 static void round_pair(worker *w, int renewed)
 {
-    hf_lock   *all = w->pair[renewed][rng_below(&w->rng, 2)];
-    handle    *of[] = {&w->of[PAIR_LEFT].exclusive[renewed], &w->of[PAIR_RIGHT].exclusive[renewed], NULL};
-    hf_grant   grant;
+    hf_lock *all = w->pair[renewed][rng_below(&w->rng, 2)];
+    handle  *members[] = {&w->handles[PAIR_LEFT].exclusive[renewed], &w->handles[PAIR_RIGHT].exclusive[renewed], NULL};
+    hf_grant grant;
     held_grant h[2];
 
-    if (grant_acquire(w, all, of, PAIR_LEFT, &grant) != HF_OK) {
+    if (grant_acquire(w, all, members, PAIR_LEFT, &grant) != HF_OK) {
         for (int i = 0; i < 2; i++)
-            if (hf_left(of[i]->lock) != 0)
+            if (hf_left(members[i]->lock) != 0)
                 unexpected_result(w, "a member held after a failed hf_all", HF_OK);
         return;
     }
     /* a set reports only the time left; the checker needs the lease to date the first request */
     grant.lease_ms = w->run->lease_ms;
     for (int i = 0; i < 2; i++) {
-        grant_begin(w, &h[i], of[i], PAIR_LEFT + i, RECORD_EXCLUSIVE, &grant, renewed ? RECORD_RENEWED : 0);
+        grant_begin(w, &h[i], members[i], PAIR_LEFT + i, RECORD_EXCLUSIVE, &grant, renewed ? RECORD_RENEWED : 0);
         grant_enter(w, &h[i]);
     }
     grant_use(w, &h[0]);
@@ -165,9 +166,9 @@ void round_any(worker *w)
 {
     int name = (int)rng_below(&w->rng, NAMES), renewed = (int)rng_below(&w->rng, 2);
 
-    if (!run_has(w->run, name))
+    if (!run_supports(w->run, name))
         return;
-    handles *h = &w->of[name];
+    handles *h = &w->handles[name];
     atomic_fetch_add(&w->run->shared->rounds[names[name].kind], 1);
     int     flags = renewed ? RECORD_RENEWED : 0;
     int64_t weight = 1 + rng_below(&w->rng, 3), roll = rng_below(&w->rng, 100);

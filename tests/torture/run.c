@@ -32,9 +32,9 @@ int run_counter(const run *r, int i)
     return guarded_open(path);
 }
 
-bool run_has(const run *r, int i)
+bool run_supports(const run *r, int i)
 {
-    return !(atomic_load(&r->shared->lacking) & (1U << names[i].kind));
+    return !(atomic_load(&r->shared->unsupported_kinds) & (1U << names[i].kind));
 }
 
 int run_open_client(const run *r, hf_client **client, hf_error *err)
@@ -85,7 +85,7 @@ void run_schedules(const run *r, schedule *processes, schedule *servers)
     setup.faults = r->fixture->faults;
     setup.seed ^= UINT64_C(0x9e3779b97f4a7c15);
     setup.interval_ms = r->fixture->interval_ms;
-    setup.until_ms = r->calm ? 0 : end_ms - r->fixture->calm_ms;
+    setup.until_ms = r->calm ? 0 : end_ms - r->fixture->recovery_ms;
     setup.uses_fault = only ? is_wanted : r->fixture->uses_fault;
     setup.variant = r->config.variant;
     if (setup.faults)

@@ -24,12 +24,12 @@
 #define MAX_EXTENSIONS 4 /* how often a run with too little data is extended by its duration */
 
 enum nemesis_state {
-    NEMESIS_BEGINS,
+    NEMESIS_STARTING,
     NEMESIS_READY, /* the endpoints are filled in */
     NEMESIS_INJECTING,
-    NEMESIS_MENDED,
-    NEMESIS_LOOKS, /* the leftovers are counted */
-    NEMESIS_FIGURES,
+    NEMESIS_RECOVERED,
+    NEMESIS_INSPECTED, /* the leftovers are counted */
+    NEMESIS_STATS_PRINTED,
     NEMESIS_DONE,
     NEMESIS_FAILED
 };
@@ -48,10 +48,10 @@ typedef struct shared_page {
 
     atomic_int       nemesis; /* its pid; 0: none runs */
     store_endpoints  endpoints;
-    atomic_int       state;   /* enum nemesis_state */
-    atomic_int       wanted;  /* the state that the coordinator requests */
-    atomic_int       traces;  /* as counted by the fixture */
-    atomic_uint      lacking; /* a mask of 1 << enum name_kind */
+    atomic_int       state;             /* enum nemesis_state */
+    atomic_int       wanted;            /* the state that the coordinator requests */
+    atomic_int       leftovers;         /* as counted by the fixture */
+    atomic_uint      unsupported_kinds; /* a mask of 1 << enum name_kind */
     atomic_bool      fenceless;
     _Atomic(int64_t) injected[FAULTS_MAX];         /* counts of the fixture's faults */
     _Atomic(int64_t) injected_process[FAULTS_MAX]; /* counts of the process faults */
@@ -86,7 +86,7 @@ int run_log(const run *r);
 int run_counter(const run *r, int i);
 
 /* Whether the store supports the kind of name `i`. */
-bool run_has(const run *r, int i);
+bool run_supports(const run *r, int i);
 
 /* Opens a client for the steps before and after the run, with limits that a busy machine can keep. */
 int run_open_client(const run *r, hf_client **client, hf_error *err);

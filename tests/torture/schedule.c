@@ -59,9 +59,9 @@ void schedule_make(schedule *s, const schedule_setup *setup)
         return;
     for (int64_t at_ms = setup->from_ms; at_ms < setup->until_ms;) {
         fault_event event = {.at_ms = at_ms, .fault = fault_draw(setup, rng_below(&rng, weights))};
-        int64_t     most_ms = setup->faults[event.fault].duration_ms, drawn_ms = rng_below(&rng, 1000000);
-        if (most_ms > 0)
-            event.duration_ms = most_ms / 20 + 1 + most_ms * 19 / 20 * drawn_ms / 1000000;
+        int64_t     max_ms = setup->faults[event.fault].duration_ms, drawn_ms = rng_below(&rng, 1000000);
+        if (max_ms > 0)
+            event.duration_ms = max_ms / 20 + 1 + max_ms * 19 / 20 * drawn_ms / 1000000;
         for (int k = 0; k < 4; k++)
             event.random[k] = rng_below(&rng, INT64_C(1) << 31);
         event_add(s, &event);
@@ -108,12 +108,12 @@ static void heal_at(injector *s, int i)
     const fault_event *event = s->active[i].event;
 
     s->active[i] = s->active[--s->active_count];
-    s->of->faults[event->fault].heal(event);
+    s->schedule->faults[event->fault].heal(event);
 }
 
 static void inject(injector *s, const fault_event *event)
 {
-    const fault_type *fault = &s->of->faults[event->fault];
+    const fault_type *fault = &s->schedule->faults[event->fault];
     bool              lasts = event->duration_ms > 0 && fault->heal;
 
     if (lasts && s->active_count == (int)(sizeof(s->active) / sizeof(s->active[0])))
@@ -130,8 +130,8 @@ void injector_step(injector *s)
     for (int i = s->active_count; i-- > 0;)
         if (now_ms() >= s->active[i].until_ms)
             heal_at(s, i);
-    if (s->next < s->of->count && now_ms() >= s->begun_ms + s->of->events[s->next].at_ms)
-        inject(s, &s->of->events[s->next++]);
+    if (s->next < s->schedule->count && now_ms() >= s->begun_ms + s->schedule->events[s->next].at_ms)
+        inject(s, &s->schedule->events[s->next++]);
 }
 
 void injector_heal(injector *s)

@@ -32,7 +32,7 @@ void schedules_print(const schedule *a, const schedule *b, FILE *out);
 /* ------------------------------------------------------------------ -- executing a schedule ------------------- */
 
 typedef struct injector {
-    const schedule *of;
+    const schedule *schedule;
     int64_t         begun_ms;
     int             next;
     struct active {

@@ -78,12 +78,12 @@ static void fixtures_list(void)
 
 /* ------------------------------------------------------------------ options ----------------------------------- */
 
-static int64_t number(const char *option, const char *text, int64_t least, int64_t most)
+static int64_t number(const char *option, const char *text, int64_t min, int64_t max)
 {
     char   *end;
     int64_t value = strtoll(text, &end, 10);
 
-    if (*text == '\0' || *end != '\0' || value < least || value > most)
+    if (*text == '\0' || *end != '\0' || value < min || value > max)
         usage_fail("invalid value for ", option);
     return value;
 }
@@ -189,7 +189,7 @@ static const struct option known[] = {
     {"help", 0, NULL, 'h'},    {"told", 1, NULL, 'd'},       {NULL, 0, NULL, 0},
 };
 
-static void word_check(const char *words, const char *word)
+static void variant_check(const char *words, const char *word)
 {
     const char *found = words ? strstr(words, word) : NULL;
     size_t      len = strlen(word);
@@ -205,12 +205,12 @@ static void only_check(const run *r)
     char *all = strdup(r->only), *rest = all;
 
     for (const char *name; (name = strsep(&rest, ",")) != NULL;) {
-        bool there = false;
+        bool found = false;
         for (const fault_type *f = process_faults; f->name; f++)
-            there |= strcmp(f->name, name) == 0;
+            found |= strcmp(f->name, name) == 0;
         for (const fault_type *f = r->fixture->faults; f && f->name; f++)
-            there |= strcmp(f->name, name) == 0;
-        if (!there)
+            found |= strcmp(f->name, name) == 0;
+        if (!found)
             usage_fail("this fixture has no such fault: ", name);
     }
     free(all);
@@ -226,7 +226,7 @@ static void options_read(run *r, int argc, char **argv)
     if (r->store)
         r->fixture = fixture_for_url(r->store);
     if (*r->config.variant)
-        word_check(r->fixture->variants, r->config.variant);
+        variant_check(r->fixture->variants, r->config.variant);
     if (r->only)
         only_check(r);
     if (r->fixture->single_process) {
@@ -238,7 +238,7 @@ static void options_read(run *r, int argc, char **argv)
 /* ------------------------------------------------------------------ the program ------------------------------- */
 
 /* A unique prefix keeps the run's names apart from those of other users and other runs. */
-static void names_make_own(const run *r)
+static void names_make_unique(const run *r)
 {
     char prefix[64];
 
@@ -255,7 +255,7 @@ int main(int argc, char **argv)
     r.seed = (uint64_t)now_us();
     options_read(&r, argc, argv);
     if (r.store)
-        names_make_own(&r);
+        names_make_unique(&r);
     setvbuf(stdout, NULL, _IOLBF, 0);
     store_begin("memory:"); /* called only to create test_folder */
     r.folder = r.config.folder = test_folder;

@@ -16,14 +16,14 @@
 
 /* ------------------------------------------------------------------ namespaces -------------------------------- */
 
-static bool is_ours(const char *ours, const char *theirs)
+static bool same_namespace(const char *ours, const char *theirs)
 {
     struct stat a, b;
 
     return stat(ours, &a) == 0 && stat(theirs, &b) == 0 && a.st_ino == b.st_ino;
 }
 
-static void space_enter(const char *path, int type)
+static void namespace_enter(const char *path, int type)
 {
     int fd = open(path, O_RDONLY | O_CLOEXEC);
 
@@ -42,13 +42,13 @@ void worker_enter_net(const run *r, int slot)
     int                    nemesis = atomic_load(&r->shared->nemesis);
 
     snprintf(path, sizeof(path), "/proc/%d/ns/user", nemesis);
-    if (nemesis > 0 && !is_ours("/proc/self/ns/user", path))
-        space_enter(path, CLONE_NEWUSER);
+    if (nemesis > 0 && !same_namespace("/proc/self/ns/user", path))
+        namespace_enter(path, CLONE_NEWUSER);
     snprintf(path, sizeof(path), "/proc/%d/ns/net", nemesis);
     if (slot >= 0 && endpoints->nets > 0)
         snprintf(path, sizeof(path), "%s", endpoints->net[slot % endpoints->nets]);
-    if (nemesis > 0 && !is_ours("/proc/self/ns/net", path))
-        space_enter(path, CLONE_NEWNET);
+    if (nemesis > 0 && !same_namespace("/proc/self/ns/net", path))
+        namespace_enter(path, CLONE_NEWNET);
 }
 
 /* ------------------------------------------------------------------ threads ----------------------------------- */
@@ -75,7 +75,7 @@ static void *worker_run(void *arg)
 }
 
 /* Transient failures: another worker is stopped inside a transaction, or servers are down or cut off. */
-static bool may_pass(int status)
+static bool is_transient(int status)
 {
     return status == HF_EUNREACHABLE || status == HF_EEXHAUSTED || status == HF_ENOQUORUM;
 }
@@ -85,9 +85,9 @@ static int client_open(const run *r, int slot, hf_client **client)
     const store_endpoints *endpoints = &r->shared->endpoints;
     hf_error               err;
 
-    int status = hf_open(client, endpoints->sides ? endpoints->side[slot % endpoints->sides] : endpoints->url,
+    int status = hf_open(client, endpoints->routes ? endpoints->route[slot % endpoints->routes] : endpoints->url,
                          HF_CLIENT_OPTIONS(.watchdog_ms = r->lease_ms, .server_timeout_ms = SERVER_TIMEOUT_MS), &err);
-    if (status != HF_OK && !may_pass(status))
+    if (status != HF_OK && !is_transient(status))
         fprintf(stderr, "worker: %s\n", err.text);
     return status;
 }
@@ -104,7 +104,7 @@ int worker_process(const run *r, int slot, uint64_t seed)
     if (status != HF_OK || !all) {
         free(all);
         sleep_ms(20);
-        return !may_pass(status);
+        return !is_transient(status);
     }
     for (int i = 0; i < r->threads; i++) {
         worker *w = &all[i];
@@ -129,7 +129,7 @@ int worker_process(const run *r, int slot, uint64_t seed)
 
 /* ------------------------------------------------------------------ probing the store ------------------------- */
 
-static unsigned lacking(hf_client *client)
+static unsigned unsupported_kinds(hf_client *client)
 {
     unsigned mask = 0;
 
@@ -170,7 +170,7 @@ static int probe(const run *r)
         return 1;
     }
     atomic_store(&r->shared->fenceless, grant.fence == 0);
-    atomic_store(&r->shared->lacking, lacking(client));
+    atomic_store(&r->shared->unsupported_kinds, unsupported_kinds(client));
     hf_release(lock, NULL);
     hf_free(lock);
     hf_close(client, 1000);
@@ -179,10 +179,10 @@ static int probe(const run *r)
 
 bool worker_probe(const run *r)
 {
-    int   how = -1;
+    int   wait_status = -1;
     pid_t pid = fork();
 
     if (pid == 0)
         _exit(probe(r));
-    return pid > 0 && waitpid(pid, &how, 0) == pid && how == 0;
+    return pid > 0 && waitpid(pid, &wait_status, 0) == pid && wait_status == 0;
 }
