@@ -135,7 +135,7 @@ static void break_of_one_claim(suite_state *s)
     assert_int_equal(break_claims(s->a, name, l.entries[which].claim), 1);
     assert_false(holds_claim(s->b, which == 1 ? &two : &one, which == 0));
     assert_int_equal(break_claims(s->a, name, l.entries[which].claim), 0);
-    assert_int_equal(break_claims(s->a, "name:of-nobody", l.entries[which].claim), 0);
+    assert_int_equal(break_claims(s->a, "name:unused", l.entries[which].claim), 0);
 }
 
 static void break_of_a_waiter(suite_state *s)

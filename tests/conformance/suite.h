@@ -49,7 +49,7 @@ unsigned party_news(party *p, const hf_claim *claim);
 /* Waits for more than `seen` notifications. Returns false after wait_ms. */
 bool party_await(party *p, const hf_claim *claim, unsigned seen, int64_t wait_ms);
 
-/* ------------------------------------------------------------------ -- claims and operations ---- ------------- */
+/* ---- claims and operations ---- */
 
 /* A kind of lock under test. The first claim occupies the name, and the second has to wait for it. */
 typedef struct suite_kind {

@@ -49,7 +49,7 @@ typedef struct store_endpoints {
 } store_endpoints;
 
 typedef struct fixture_config {
-    const char *folder; /* for the servers' data; the coordinator creates and removes it */
+    const char *folder; /* for the servers' data; main() creates and removes it */
     int64_t     lease_ms;
     int         processes;
     uint64_t    seed;
@@ -101,7 +101,7 @@ const fixture *fixture_at(int i);
 /* A fixture for an existing store. It injects no faults. */
 const fixture *fixture_for_url(const char *url);
 
-/* ------------------------------------------------------------------ -- services for fixtures ------------------ */
+/* ---- services for fixtures ---- */
 
 /* Formats a URL of at most ENDPOINT_URL_MAX bytes and appends config->query. Returns false if it does not fit. */
 bool fixture_url(char *url, const fixture_config *config, const char *format, ...)

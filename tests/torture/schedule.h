@@ -29,7 +29,7 @@ void schedule_free(schedule *s);
 /* Prints the events of both schedules in chronological order. Either may be empty. */
 void schedules_print(const schedule *a, const schedule *b, FILE *out);
 
-/* ------------------------------------------------------------------ -- executing a schedule ------------------- */
+/* ---- executing a schedule ---- */
 
 typedef struct injector {
     const schedule *schedule;
