@@ -196,7 +196,7 @@ static void a_release_right_after_an_acquire_is_never_refused(void **state)
     (void)state;
     hf_client *client = open_client();
     hf_lock   *lock = must_mutex(client, "tight", NULL);
-    int64_t    until_ms = now_ms() + 20000; /* a busy machine makes fewer rounds */
+    int64_t    until_ms = now_ms() + LOOP_BUDGET_MS;
 
     for (int i = 0; i < 1000 && now_ms() < until_ms; i++) {
         must_acquire(lock, HF_NOWAIT);

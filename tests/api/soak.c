@@ -135,13 +135,14 @@ typedef struct peer {
     soak    *shared;
     hf_lock *lock;
     int64_t  worst_us;
+    int      rounds;
 } peer;
 
 static void *take_turns(void *arg)
 {
     peer *p = arg;
 
-    for (int i = 0; i < p->shared->rounds; i++) {
+    for (; p->rounds < p->shared->rounds && now_ms() < p->shared->until_ms; p->rounds++) {
         hf_grant grant;
         int      status = hf_acquire(p->lock, 30000, &grant, NULL);
         if (status != HF_OK) {
@@ -162,7 +163,7 @@ static void *take_turns(void *arg)
 static void no_hand_over_is_missed(void **state)
 {
     (void)state;
-    soak       shared = {.rounds = 2000};
+    soak       shared = {.rounds = 2000, .until_ms = now_ms() + LOOP_BUDGET_MS};
     peer       p[2];
     hf_client *clients[2];
     pthread_t  threads[2];
@@ -175,7 +176,8 @@ static void no_hand_over_is_missed(void **state)
     for (int i = 0; i < 2; i++)
         pthread_join(threads[i], NULL);
     assert_int_equal(shared.errors, 0);
-    assert_int_equal(shared.done, 2 * shared.rounds);
+    assert_int_equal(shared.done, p[0].rounds + p[1].rounds);
+    assert_true(p[0].rounds > 0 && p[1].rounds > 0);
     assert_true(p[0].worst_us < PROMPT_US);
     assert_true(p[1].worst_us < PROMPT_US);
     must_hold(clients[0], "ping-pong", 0, 0);

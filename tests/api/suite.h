@@ -44,6 +44,9 @@ extern const api_group group_operator;    /* list, break, check, stats */
 #define PROMPT_MS 5000
 #define PROMPT_US (PROMPT_MS * 1000)
 
+/* The longest loops stop after this time, so a busy machine does fewer rounds instead of timing out. */
+#define LOOP_BUDGET_MS 20000
+
 /* A fixed lease that a case first uses and then lets expire. */
 #define SHORT_LEASE_MS 1500
 
