@@ -13,10 +13,10 @@ from conftest import DIR, ROWS, label, peer_path
 TESTS = os.environ.get("HF_TESTS", "")
 GROUPS = "basic rw permits all queues loss operator".split()
 PROGRAMS = {
-    "contract": ["lib/with_db", "mysql", "conformance/test_conformance-mysql", "{}"],
+    "contract": ["lib/with_db", "mysql", "stores/database/test_conformance-mysql", "{}"],
     "api": ["lib/with_db", "mysql", "api/test_api", "{}", *GROUPS],
-    "faults": ["faults/test_faults_db", "mysql"],
-    "crowd": ["faults/db_crowd", "mysql", "5"],
+    "faults": ["stores/database/test_database_faults", "mysql"],
+    "crowd": ["stores/database/test_database_crowd", "mysql", "5"],
 }
 
 
