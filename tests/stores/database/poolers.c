@@ -178,12 +178,13 @@ static void no_setting_stays_in_a_pooled_session(void **state)
     session_state(before, sizeof before);
     db_must_work(pooler_url(""), "pooled");
     client = pooler_open();
-    assert_non_null(strstr(db_doctor(client, "waiting"), "by polling"));
+    const char *waiting = db_doctor(client, "waiting");
     must_close(client);
     session_state(after, sizeof after);
     assert_string_equal(before, after);
     assert_int_equal(strncmp(after, "1 1 0", 5), 0);
     assert_null(strstr(after, "timeout"));
+    assert_non_null(strstr(waiting, "by polling"));
     pooler_end(pid);
 }
 
