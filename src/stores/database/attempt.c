@@ -109,7 +109,7 @@ static bool round_trip(attempt_state *op, hf__reply *reply)
     reply->arg = &op->q;
     reply->restart = hf__db_queue_restart;
     hf__db_queue_restart(&op->q);
-    op->wake_count = hf__waiters_wake_count(&op->db->waiters);
+    op->wake_count = hf__db_waiters_wake_count(&op->db->waiters);
     op->status = hf__db_round_trip(op->db, op->slot, &op->batch, op->request->deadline_us, reply, &op->request->err);
     if (op->status != HF_OK)
         return false;
@@ -186,8 +186,8 @@ static bool reap(attempt_state *op)
         return false;
     for (size_t i = 0; i < op->q.queue.count; i++) {
         if (op->q.queue.places[i].expires_us <= op->q.now_us)
-            hf__waiters_wake(&op->db->waiters, op->db->base.env, op->claim->name, op->claim->name_len,
-                             op->q.queue.places[i].ticket);
+            hf__db_waiters_wake(&op->db->waiters, op->db->base.env, op->claim->name, op->claim->name_len,
+                                op->q.queue.places[i].ticket);
     }
     hf__db_notify(op->db, op->slot, &op->batch, op->claim->name, op->claim->name_len, true, op->request->deadline_us);
     return true;
@@ -211,7 +211,7 @@ static int renew(attempt_state *op, const hf__place *place, bool enters)
     if (op->status != HF_OK)
         return -1;
     if (passes_on && changed[0] > 0)
-        hf__waiters_wake(&op->db->waiters, op->db->base.env, op->claim->name, op->claim->name_len, place->ticket);
+        hf__db_waiters_wake(&op->db->waiters, op->db->base.env, op->claim->name, op->claim->name_len, place->ticket);
     return changed[0] > 0;
 }
 
@@ -251,13 +251,13 @@ static const hf__place *predecessor(const hf__queue *queue, const hf__place *pla
 /* Registers the waiter. Returns whether it will be notified. */
 static bool register_waiter(attempt_state *op, const hf__place *pred, const blockers *ahead, int64_t again_ms)
 {
-    hf__db     *db = op->db;
-    hf__waiter *waiter;
-    bool        notified = pred != NULL ? hf__id_equal(&pred->liveness.client, ahead->client) : ahead->all_local;
-    bool        subscribed = false;
+    hf__db        *db = op->db;
+    hf__db_waiter *waiter;
+    bool           notified = pred != NULL ? hf__id_equal(&pred->liveness.client, ahead->client) : ahead->all_local;
+    bool           subscribed = false;
 
     pthread_mutex_lock(&db->waiters.mutex);
-    waiter = hf__waiters_get(&db->waiters, op->claim);
+    waiter = hf__db_waiters_get(&db->waiters, op->claim);
     if (waiter != NULL) {
         if (pred == NULL || !hf__id_equal(&waiter->pred_id, &pred->id))
             waiter->has_listener = false;
@@ -269,7 +269,7 @@ static bool register_waiter(attempt_state *op, const hf__place *pred, const bloc
             notified = subscribed = db->notifier->subscribe(db, waiter, pred != NULL && pred->liveness.device != 0);
         else if (waiter->wants_listener)
             waiter->wants_listener = (db->waiters.listening--, false);
-        op->missed = hf__waiters_missed(&db->waiters, waiter, op->wake_count);
+        op->missed = hf__db_waiters_missed(&db->waiters, waiter, op->wake_count);
         waiter->quiet_until_us =
             notified ? hf__now_us() + hf__after_ms(0, again_ms) / WOKEN_DIVISOR * (WOKEN_DIVISOR - 1) : 0;
     }
@@ -406,14 +406,14 @@ static next_step decide(attempt_state *op)
 /* Whether a notification caused this attempt, as opposed to the retry timer. */
 static bool was_woken(attempt_state *op)
 {
-    hf__waiters *waiters = &op->db->waiters;
-    hf__waiter  *waiter;
-    bool         woken;
+    hf__db_waiters *waiters = &op->db->waiters;
+    hf__db_waiter  *waiter;
+    bool            woken;
 
     if (op->claim->mark == 0 || op->claim->kind == HF_KIND_SEMAPHORE)
         return false;
     pthread_mutex_lock(&waiters->mutex);
-    waiter = hf__waiters_find(waiters, &op->claim->id);
+    waiter = hf__db_waiters_find(waiters, &op->claim->id);
     woken = waiter != NULL && hf__now_us() < waiter->quiet_until_us;
     pthread_mutex_unlock(&waiters->mutex);
     return woken;
@@ -497,6 +497,6 @@ int hf__db_attempt(hf__db *db, hf_request *request)
     hf__db_checkin(db, op.slot, &op.batch);
     hf__queue_free(&op.q.queue);
     if (op.status == HF_OK && (request->verdict.answer != HF_REFUSED || request->verdict.place == 0))
-        hf__waiters_remove(&db->waiters, &claim->id);
+        hf__db_waiters_remove(&db->waiters, &claim->id);
     return op.status;
 }

@@ -93,7 +93,7 @@ int hf__db_open(hf__db *db, hf_error *err)
 
     hf__db_workers_init(db);
     pthread_mutex_init(&db->idle_names_mutex, NULL);
-    hf__waiters_init(&db->waiters);
+    hf__db_waiters_init(&db->waiters);
     status =
         hf__pool_init(&db->pool, db->driver) ? HF_OK : hf__fail(err, HF_EEXHAUSTED, "out of memory for connections");
     if (status == HF_OK)
@@ -110,7 +110,7 @@ void hf__db_close(hf__db *db)
     if (db->notifier != NULL)
         db->notifier->close(db);
     hf__pool_finish(&db->pool);
-    hf__waiters_finish(&db->waiters);
+    hf__db_waiters_finish(&db->waiters);
     hf__db_idle_names_free(db);
 }
 
@@ -129,7 +129,7 @@ void hf__db_unwatch(hf_store *store, hf_claim *claim)
 {
     hf__db *db = (hf__db *)store;
 
-    hf__waiters_remove(&db->waiters, &claim->id);
+    hf__db_waiters_remove(&db->waiters, &claim->id);
     if (db->notifier != NULL)
         db->notifier->update(db);
 }

@@ -83,7 +83,7 @@ struct hf__db;
 typedef struct hf__db_notifier {
     /* Whether the waiter will be notified when waiter->pred_id leaves. Called after each refusal, with the waiters'
      * mutex held. */
-    bool (*subscribe)(struct hf__db *db, hf__waiter *waiter, bool has_named_lock);
+    bool (*subscribe)(struct hf__db *db, hf__db_waiter *waiter, bool has_named_lock);
     /* Starts or stops listening after the waiters have changed. Called without the mutex. */
     void (*update)(struct hf__db *db);
     void (*close)(struct hf__db *db);
@@ -105,7 +105,7 @@ typedef struct hf__db {
     int (*check)(struct hf__db *db, hf__slot *slot, hf_request *request); /* server-specific checks */
 
     hf__pool            pool;
-    hf__waiters         waiters;
+    hf__db_waiters      waiters;
     atomic_int_fast64_t offset_us; /* the server's clock minus the client's, as last seen */
 
     pthread_mutex_t workers_mutex; /* guards the inboxes and the workers */

@@ -202,7 +202,7 @@ int hf__db_release(hf__db *db, hf_request *request)
     release_state   op = {.db = db, .request = request, .name = claim->name, .len = claim->name_len};
     int             number = db->named_locks ? hf__mark_slot(claim->mark) : HF__POOL_ANY, status;
 
-    hf__waiters_remove(&db->waiters, &claim->id); /* the claim stops waiting even if the release fails */
+    hf__db_waiters_remove(&db->waiters, &claim->id); /* the claim stops waiting even if the release fails */
     status = hf__db_checkout_urgent(db, number, request->deadline_us, &op.slot, &op.batch, &request->err);
     if (status != HF_OK)
         return status;
@@ -212,7 +212,7 @@ int hf__db_release(hf__db *db, hf_request *request)
         return status;
     hf__db_wakes_post(db, &op.wakes, claim->name, claim->name_len);
     if (!db->has_notify)
-        hf__waiters_wake(&db->waiters, db->base.env, claim->name, claim->name_len, hf__mark_ticket(claim->mark));
+        hf__db_waiters_wake(&db->waiters, db->base.env, claim->name, claim->name_len, hf__mark_ticket(claim->mark));
     return HF_OK;
 }
 
@@ -229,7 +229,7 @@ static void wake_broken(release_state *op, const hf__db_queue *q)
             continue;
         if (hf__id_equal(&place->liveness.client, &env->client))
             env->post_claim(env->core, &place->id);
-        hf__waiters_wake(&op->db->waiters, env, op->name, op->len, place->ticket);
+        hf__db_waiters_wake(&op->db->waiters, env, op->name, op->len, place->ticket);
     }
     hf__db_wakes_post(op->db, &op->wakes, op->name, op->len);
 }

@@ -8,13 +8,13 @@
 
 #define WAKES_AT_ONCE 32
 
-void hf__waiters_init(hf__waiters *waiters)
+void hf__db_waiters_init(hf__db_waiters *waiters)
 {
     memset(waiters, 0, sizeof *waiters);
     pthread_mutex_init(&waiters->mutex, NULL);
 }
 
-static void drop(hf__waiters *waiters, hf__waiter *waiter)
+static void drop(hf__db_waiters *waiters, hf__db_waiter *waiter)
 {
     HASH_DEL(waiters->by_id, waiter);
     DL_DELETE(waiters->list, waiter);
@@ -23,24 +23,24 @@ static void drop(hf__waiters *waiters, hf__waiter *waiter)
     free(waiter);
 }
 
-void hf__waiters_finish(hf__waiters *waiters)
+void hf__db_waiters_finish(hf__db_waiters *waiters)
 {
     while (waiters->list != NULL)
         drop(waiters, waiters->list);
     pthread_mutex_destroy(&waiters->mutex);
 }
 
-hf__waiter *hf__waiters_find(hf__waiters *waiters, const hf_id *id)
+hf__db_waiter *hf__db_waiters_find(hf__db_waiters *waiters, const hf_id *id)
 {
-    hf__waiter *waiter;
+    hf__db_waiter *waiter;
 
     HASH_FIND(hh, waiters->by_id, id, sizeof *id, waiter);
     return waiter;
 }
 
-hf__waiter *hf__waiters_get(hf__waiters *waiters, const hf_claim *claim)
+hf__db_waiter *hf__db_waiters_get(hf__db_waiters *waiters, const hf_claim *claim)
 {
-    hf__waiter *waiter = hf__waiters_find(waiters, &claim->id);
+    hf__db_waiter *waiter = hf__db_waiters_find(waiters, &claim->id);
 
     if (waiter != NULL)
         return waiter;
@@ -59,12 +59,12 @@ hf__waiter *hf__waiters_get(hf__waiters *waiters, const hf_claim *claim)
     return waiter;
 }
 
-void hf__waiters_remove(hf__waiters *waiters, const hf_id *id)
+void hf__db_waiters_remove(hf__db_waiters *waiters, const hf_id *id)
 {
-    hf__waiter *waiter;
+    hf__db_waiter *waiter;
 
     pthread_mutex_lock(&waiters->mutex);
-    waiter = hf__waiters_find(waiters, id);
+    waiter = hf__db_waiters_find(waiters, id);
     if (waiter != NULL)
         drop(waiters, waiter);
     pthread_mutex_unlock(&waiters->mutex);
@@ -78,7 +78,7 @@ static unsigned hash_of(const char *name, size_t len)
     return hash;
 }
 
-uint64_t hf__waiters_wake_count(hf__waiters *waiters)
+uint64_t hf__db_waiters_wake_count(hf__db_waiters *waiters)
 {
     uint64_t wake_count;
 
@@ -88,7 +88,7 @@ uint64_t hf__waiters_wake_count(hf__waiters *waiters)
     return wake_count;
 }
 
-bool hf__waiters_missed(const hf__waiters *waiters, const hf__waiter *waiter, uint64_t wake_count)
+bool hf__db_waiters_missed(const hf__db_waiters *waiters, const hf__db_waiter *waiter, uint64_t wake_count)
 {
     unsigned name;
 
@@ -104,12 +104,12 @@ bool hf__waiters_missed(const hf__waiters *waiters, const hf__waiter *waiter, ui
 }
 
 /* If there are many successors, as with readers that enter together, all waiters of the name are woken. */
-void hf__waiters_wake(hf__waiters *waiters, const hf_store_env *env, const char *name, size_t len, int64_t ticket)
+void hf__db_waiters_wake(hf__db_waiters *waiters, const hf_store_env *env, const char *name, size_t len, int64_t ticket)
 {
-    hf_id       woken[WAKES_AT_ONCE];
-    size_t      count = 0;
-    bool        more = false;
-    hf__waiter *waiter;
+    hf_id          woken[WAKES_AT_ONCE];
+    size_t         count = 0;
+    bool           more = false;
+    hf__db_waiter *waiter;
 
     pthread_mutex_lock(&waiters->mutex);
     waiters->recent[waiters->wake_count++ % HF__RECENT_WAKES] = (hf__recent_wake){hash_of(name, len), ticket};

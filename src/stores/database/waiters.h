@@ -11,19 +11,19 @@
 #include "base/table.h"
 #include "stores/sql/row.h"
 
-typedef struct hf__waiter {
-    UT_hash_handle     hh; /* by id */
-    struct hf__waiter *prev, *next;
-    hf_id              id;
-    int64_t            pred;           /* the predecessor's ticket; 0: any claim of the name */
-    hf_id              pred_id;        /* the predecessor's id, which names its named lock */
-    hf_id              unlocked_pred;  /* a predecessor whose named lock was free while it lived */
-    int64_t            quiet_until_us; /* an attempt before this time was caused by a wake */
-    bool               wants_listener; /* the waiter needs a listener */
-    bool               has_listener;   /* a listener is serving the waiter */
-    size_t             name_len;
-    char               name[];
-} hf__waiter;
+typedef struct hf__db_waiter {
+    UT_hash_handle        hh; /* by id */
+    struct hf__db_waiter *prev, *next;
+    hf_id                 id;
+    int64_t               pred;           /* the predecessor's ticket; 0: any claim of the name */
+    hf_id                 pred_id;        /* the predecessor's id, which names its named lock */
+    hf_id                 unlocked_pred;  /* a predecessor whose named lock was free while it lived */
+    int64_t               quiet_until_us; /* an attempt before this time was caused by a wake */
+    bool                  wants_listener; /* the waiter needs a listener */
+    bool                  has_listener;   /* a listener is serving the waiter */
+    size_t                name_len;
+    char                  name[];
+} hf__db_waiter;
 
 #define HF__RECENT_WAKES 256
 
@@ -33,31 +33,32 @@ typedef struct hf__recent_wake {
     int64_t  ticket;
 } hf__recent_wake;
 
-typedef struct hf__waiters {
+typedef struct hf__db_waiters {
     pthread_mutex_t mutex;      /* guards all fields; never held during a post */
     uint64_t        wake_count; /* total number of wakes */
     hf__recent_wake recent[HF__RECENT_WAKES];
-    hf__waiter     *by_id;
-    hf__waiter     *list; /* in order of arrival */
+    hf__db_waiter  *by_id;
+    hf__db_waiter  *list; /* in order of arrival */
     size_t          listening;
-} hf__waiters;
+} hf__db_waiters;
 
-void hf__waiters_init(hf__waiters *waiters);
-void hf__waiters_finish(hf__waiters *waiters);
+void hf__db_waiters_init(hf__db_waiters *waiters);
+void hf__db_waiters_finish(hf__db_waiters *waiters);
 
-/* Both return the claim's waiter, and need the mutex held. hf__waiters_get() creates it if needed, and returns NULL
+/* Both return the claim's waiter, and need the mutex held. hf__db_waiters_get() creates it if needed, and returns NULL
  * if out of memory. */
-hf__waiter *hf__waiters_get(hf__waiters *waiters, const hf_claim *claim);
-hf__waiter *hf__waiters_find(hf__waiters *waiters, const hf_id *id);
+hf__db_waiter *hf__db_waiters_get(hf__db_waiters *waiters, const hf_claim *claim);
+hf__db_waiter *hf__db_waiters_find(hf__db_waiters *waiters, const hf_id *id);
 
 /* Unregisters a claim that no longer waits. */
-void hf__waiters_remove(hf__waiters *waiters, const hf_id *id);
+void hf__db_waiters_remove(hf__db_waiters *waiters, const hf_id *id);
 
-/* hf__waiters_wake() wakes the successors of the claim with this ticket (0: of any claim), and raises the count. */
-uint64_t hf__waiters_wake_count(hf__waiters *waiters);
-void     hf__waiters_wake(hf__waiters *waiters, const hf_store_env *env, const char *name, size_t len, int64_t ticket);
+/* hf__db_waiters_wake() wakes the successors of the claim with this ticket (0: of any claim), and raises the count. */
+uint64_t hf__db_waiters_wake_count(hf__db_waiters *waiters);
+void     hf__db_waiters_wake(hf__db_waiters *waiters, const hf_store_env *env, const char *name, size_t len,
+                             int64_t ticket);
 
 /* Whether the waiter missed a wake since the count was `wake_count`. The caller holds the mutex. */
-bool hf__waiters_missed(const hf__waiters *waiters, const hf__waiter *waiter, uint64_t wake_count);
+bool hf__db_waiters_missed(const hf__db_waiters *waiters, const hf__db_waiter *waiter, uint64_t wake_count);
 
 #endif

@@ -52,9 +52,9 @@ static wait_result listen_for(hf__my_listener *listener, hf__my_conn *conn, cons
 }
 
 /* Finds a waiter that has no listener yet. The caller holds the waiters' mutex. */
-static hf__waiter *next_waiter(hf__db *db)
+static hf__db_waiter *next_waiter(hf__db *db)
 {
-    hf__waiter *waiter;
+    hf__db_waiter *waiter;
 
     DL_FOREACH (db->waiters.list, waiter)
         if (waiter->wants_listener && !waiter->has_listener)
@@ -66,7 +66,7 @@ static hf__waiter *next_waiter(hf__db *db)
  * if its claim still lives, the lock no longer tracks it. The caller holds the waiters' mutex. */
 static bool finish_wait(hf__db *db, const hf_id *id, const hf_id *pred, wait_result result)
 {
-    hf__waiter *waiter = hf__waiters_find(&db->waiters, id);
+    hf__db_waiter *waiter = hf__db_waiters_find(&db->waiters, id);
 
     if (waiter == NULL || !waiter->wants_listener || !waiter->has_listener || !hf__id_equal(&waiter->pred_id, pred))
         return false;
@@ -88,7 +88,7 @@ static void drain(int fd)
 }
 
 /* Called with the waiters' mutex held. Releases the mutex while it blocks. */
-static void serve(hf__my_listener *listener, hf__my_conn *conn, hf__waiter *waiter)
+static void serve(hf__my_listener *listener, hf__my_conn *conn, hf__db_waiter *waiter)
 {
     hf__db             *db = listener->notify->db;
     const hf_store_env *env = db->base.env;
@@ -118,7 +118,7 @@ static void *listener_run(void *arg)
     hf__my_notify   *notify = listener->notify;
     hf__db          *db = notify->db;
     hf__my_conn      conn = {.stop_fd = listener->stop_fd};
-    hf__waiter      *waiter;
+    hf__db_waiter   *waiter;
 
     pthread_mutex_lock(&db->waiters.mutex);
     while (!notify->closing) {
@@ -137,7 +137,7 @@ static void *listener_run(void *arg)
 /* ---- The notifier's functions ------------------------------------------------------------------------------------ */
 
 /* The caller holds the waiters' mutex. */
-static bool notifier_subscribe(hf__db *db, hf__waiter *waiter, bool has_named_lock)
+static bool notifier_subscribe(hf__db *db, hf__db_waiter *waiter, bool has_named_lock)
 {
     bool can = db->named_locks && has_named_lock && !hf__id_equal(&waiter->unlocked_pred, &waiter->pred_id);
 
@@ -167,13 +167,13 @@ static bool stop_unneeded(hf__my_notify *notify)
 
     for (int i = 0; i < HF__MY_LISTENERS_MAX; i++) {
         hf__my_listener *listener = &notify->listeners[i];
-        hf__waiter      *waiter;
+        hf__db_waiter   *waiter;
         if (!listener->started)
             continue;
         free_one = free_one || !listener->busy;
         if (!listener->busy)
             continue;
-        waiter = hf__waiters_find(&notify->db->waiters, &listener->waiter);
+        waiter = hf__db_waiters_find(&notify->db->waiters, &listener->waiter);
         if (waiter == NULL || !waiter->wants_listener || !waiter->has_listener)
             stop(listener);
     }

@@ -175,7 +175,7 @@ int hf__pg_listener_probe(hf__pg_listener *listener, int64_t deadline_us, hf_err
 /* ---- The notifier's functions ------------------------------------------------------------------------------------ */
 
 /* The caller holds the waiters' mutex. The listener is not ready before update() has started it. */
-static bool notifier_subscribe(hf__db *db, hf__waiter *waiter, bool has_named_lock)
+static bool notifier_subscribe(hf__db *db, hf__db_waiter *waiter, bool has_named_lock)
 {
     (void)waiter;
     (void)has_named_lock;
