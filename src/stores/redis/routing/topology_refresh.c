@@ -98,6 +98,7 @@ static int parse_topology(hf__topology_refresh *refresh, const redisReply *reply
 int hf__topology_refresh_now(hf__topology_refresh *refresh, int64_t deadline_us, hf_error *err)
 {
     hf_error cause; /* `err` may be NULL */
+    hf_error previous = {.status = HF_OK};
     int      status = HF_EUNREACHABLE;
 
     if (err == NULL)
@@ -108,8 +109,12 @@ int hf__topology_refresh_now(hf__topology_refresh *refresh, int64_t deadline_us,
                                                  until_us < deadline_us ? until_us : deadline_us, err);
         status = reply != NULL ? parse_topology(refresh, reply, err) : err->status;
         freeReplyObject(reply);
+        /* A retry that the deadline cut short explains less than the failure before it. */
+        if (status == HF_EUNREACHABLE && previous.status != HF_OK && hf__now_us() >= deadline_us)
+            *err = previous;
         if (status != HF_EUNREACHABLE || hf__after_ms(hf__now_us(), PAUSE_MS) >= deadline_us)
             break;
+        previous = *err;
         hf__topology_refresh_rotate(refresh);
         hf__socket_wait(-1, 0, hf__after_ms(hf__now_us(), PAUSE_MS));
     }
