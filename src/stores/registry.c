@@ -12,7 +12,7 @@
 
 #include "base/error.h"
 #include "core/stores.h"
-#include "stores/sql/batch.h"
+#include "stores/database/batch.h"
 #include "stores/trace/trace.h"
 
 #define REGISTERED_MAX 16

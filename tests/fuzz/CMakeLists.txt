@@ -32,7 +32,7 @@ endif()
 if(ZOOKEEPER_INCLUDE)
   hf_fuzz(nodes 2000 LIBS holdfast_objects)
 endif()
-if(MARIADB_FOUND AND POSTGRES_FOUND)
+if(SQLITE_FOUND AND MARIADB_FOUND AND POSTGRES_FOUND)
   hf_fuzz(rows 2000 LIBS holdfast_objects)
 endif()
 
