@@ -122,7 +122,7 @@ void hf__password_wipe(char *text)
     free(text);
 }
 
-char *hf__password_now(hf__password *password)
+char *hf__password_get(hf__password *password)
 {
     int   fd = password->path != NULL ? open(password->path, O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK) : -1;
     char *line = NULL, *copy;
@@ -148,7 +148,7 @@ static bool is_blank(char c)
     return c == ' ' || c == '\t';
 }
 
-const char *hf__password_flaw(const char *text)
+const char *hf__password_hint(const char *text)
 {
     size_t len = strlen(text);
 

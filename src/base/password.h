@@ -18,10 +18,10 @@ int  hf__password_open(hf__password **password, const char *path, hf_error *err)
 void hf__password_close(hf__password *password); /* wipes the password; NULL is allowed */
 
 /* Returns a copy of the current password, or NULL if out of memory. Free it with hf__password_wipe(). */
-char *hf__password_now(hf__password *password);
+char *hf__password_get(hf__password *password);
 void  hf__password_wipe(char *text); /* NULL is allowed */
 
 /* Returns a hint about a likely mistake in the password, or NULL. Stores report it when a login is refused. */
-const char *hf__password_flaw(const char *text);
+const char *hf__password_hint(const char *text);
 
 #endif

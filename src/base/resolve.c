@@ -139,7 +139,7 @@ bool hf__resolve_take(hf__resolve *resolve, struct addrinfo **list, int *error)
     return true;
 }
 
-void hf__resolve_leave(hf__resolve *resolve)
+void hf__resolve_unref(hf__resolve *resolve)
 {
     if (resolve != NULL)
         unref(resolve);
@@ -172,7 +172,7 @@ static hf__resolve *start_with_retry(const char *host, const char *port, int sto
     return resolve;
 }
 
-struct addrinfo *hf__resolve_by(const char *host, const char *port, int stop_fd, int64_t deadline_us, hf_error *err)
+struct addrinfo *hf__resolve_until(const char *host, const char *port, int stop_fd, int64_t deadline_us, hf_error *err)
 {
     struct addrinfo *list = hf__resolve_numeric(host, port);
     hf__resolve     *resolve = list == NULL ? start_with_retry(host, port, stop_fd, deadline_us) : NULL;
@@ -190,6 +190,6 @@ struct addrinfo *hf__resolve_by(const char *host, const char *port, int stop_fd,
                  host);
     else if (list == NULL)
         hf__fail(err, HF_EUNREACHABLE, "the host name %s does not resolve: %s", host, gai_strerror(error));
-    hf__resolve_leave(resolve);
+    hf__resolve_unref(resolve);
     return list;
 }

@@ -29,10 +29,10 @@ int hf__resolve_fd(const hf__resolve *resolve);
 bool hf__resolve_take(hf__resolve *resolve, struct addrinfo **list, int *error);
 
 /* Drops the caller's reference, whether or not the lookup has finished. NULL is allowed. */
-void hf__resolve_leave(hf__resolve *resolve);
+void hf__resolve_unref(hf__resolve *resolve);
 
 /* A blocking lookup that gives up at the deadline, or when stop_fd (0: none) is readable. Returns a list to free
  * with freeaddrinfo(), or NULL with *err filled. */
-struct addrinfo *hf__resolve_by(const char *host, const char *port, int stop_fd, int64_t deadline_us, hf_error *err);
+struct addrinfo *hf__resolve_until(const char *host, const char *port, int stop_fd, int64_t deadline_us, hf_error *err);
 
 #endif

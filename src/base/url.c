@@ -273,7 +273,7 @@ const char *hf__url_param(const hf_url *url, const char *key)
     return NULL;
 }
 
-int hf__url_time(int64_t *ms, const hf_url *url, const char *key, int64_t min_ms, int64_t max_ms, hf_error *err)
+int hf__url_duration(int64_t *ms, const hf_url *url, const char *key, int64_t min_ms, int64_t max_ms, hf_error *err)
 {
     static const struct {
         const char *name;
@@ -305,7 +305,7 @@ static bool is_known(const char *const known[], const char *key)
     return false;
 }
 
-int hf__url_only(const hf_url *url, const char *const known[], hf_error *err)
+int hf__url_check_params(const hf_url *url, const char *const known[], hf_error *err)
 {
     for (size_t i = 0; i < url->param_count; i++) {
         const char *key = url->params[i].key;

@@ -14,10 +14,10 @@ const char *hf__url_param(const hf_url *url, const char *key);
 
 /* Parses a duration parameter: "5000", "5000ms", "5s", "2m", "12h", "1d". Leaves *ms unchanged if the parameter is
  * absent. Returns HF_EINVALID if it is malformed or out of range. */
-int hf__url_time(int64_t *ms, const hf_url *url, const char *key, int64_t min_ms, int64_t max_ms, hf_error *err);
+int hf__url_duration(int64_t *ms, const hf_url *url, const char *key, int64_t min_ms, int64_t max_ms, hf_error *err);
 
 /* Returns HF_EINVALID if the URL has a parameter that is not in the NULL-terminated list `known`. A misspelt option
  * must not be ignored. */
-int hf__url_only(const hf_url *url, const char *const known[], hf_error *err);
+int hf__url_check_params(const hf_url *url, const char *const known[], hf_error *err);
 
 #endif

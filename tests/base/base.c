@@ -198,7 +198,7 @@ static void a_password_from_a_descriptor_is_read_once(void **state)
     snprintf(path, sizeof path, "/dev/fd/%d", fd);
     assert_int_equal(hf__password_open(&password, path, NULL), HF_OK);
     assert_int_equal(dup2(other, fd), fd);
-    text = hf__password_now(password);
+    text = hf__password_get(password);
     assert_string_equal(text, "secret");
     hf__password_wipe(text);
     hf__password_close(password);

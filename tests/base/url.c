@@ -68,13 +68,13 @@ static void parameters_are_decoded_and_validated(void **state)
     assert_string_equal(hf__url_param(&url, "create"), "no");
     assert_string_equal(hf__url_param(&url, "mode"), "0660");
     assert_null(hf__url_param(&url, "mod"));
-    assert_int_equal(hf__url_only(&url, known, &err), HF_OK);
+    assert_int_equal(hf__url_check_params(&url, known, &err), HF_OK);
     hf__url_finish(&url);
     assert_int_equal(hf__url_parse(&url, "sqlite:///x.db?mode=a+b%2B%20c", &err), HF_OK);
     assert_string_equal(hf__url_param(&url, "mode"), "a+b+ c");
     hf__url_finish(&url);
     assert_int_equal(hf__url_parse(&url, "sqlite:///x.db?craete=no", &err), HF_OK);
-    assert_int_equal(hf__url_only(&url, known, &err), HF_EINVALID);
+    assert_int_equal(hf__url_check_params(&url, known, &err), HF_EINVALID);
     assert_non_null(strstr(err.text, "craete"));
     hf__url_finish(&url);
 }
@@ -109,7 +109,7 @@ static void an_unescaped_password_is_refused_and_not_shown(void **state)
     for (size_t i = 0; i < sizeof cut / sizeof cut[0]; i++) {
         int status = hf__url_parse(&url, cut[i], &err);
         if (status == HF_OK) {
-            status = hf__url_only(&url, known, &err);
+            status = hf__url_check_params(&url, known, &err);
             hf__url_finish(&url);
         }
         assert_int_equal(status, HF_EINVALID);
@@ -145,14 +145,14 @@ static void durations_accept_units(void **state)
     for (size_t i = 0; i < sizeof times / sizeof times[0]; i++) {
         int64_t ms = 77;
         assert_int_equal(hf__url_parse(&url, times[i].text, &err), HF_OK);
-        assert_int_equal(hf__url_time(&ms, &url, "t", 100, 86400000, &err), HF_OK);
+        assert_int_equal(hf__url_duration(&ms, &url, "t", 100, 86400000, &err), HF_OK);
         assert_int_equal(ms, times[i].ms);
         hf__url_finish(&url);
     }
     for (size_t i = 0; i < sizeof bad / sizeof bad[0]; i++) {
         int64_t ms = 77;
         assert_int_equal(hf__url_parse(&url, bad[i], &err), HF_OK);
-        assert_int_equal(hf__url_time(&ms, &url, "t", 100, 86400000, &err), HF_EINVALID);
+        assert_int_equal(hf__url_duration(&ms, &url, "t", 100, 86400000, &err), HF_EINVALID);
         assert_int_equal(ms, 77);
         hf__url_finish(&url);
     }

@@ -52,7 +52,7 @@ static void check_parts(const hf_url *url)
         NEED(url->params[i].key != NULL && url->params[i].value != NULL);
         NEED(hf__url_param(url, url->params[i].key) != NULL);
     }
-    if (hf__url_only(url, known, &err) != HF_OK)
+    if (hf__url_check_params(url, known, &err) != HF_OK)
         NEED(err.status == HF_EINVALID && err.text[0] != '\0' && url->param_count > 0);
     check_shown(url);
 }

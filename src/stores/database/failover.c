@@ -40,7 +40,7 @@ static int try_address(const hf__failover *failover, int host, const struct addr
  * reported even if another was unreachable. */
 static int try_name(const hf__failover *failover, int host, int first, int64_t deadline_us, hf_error *err)
 {
-    struct addrinfo *list = hf__resolve_by(failover->hosts[host].name, "0", failover->stop_fd, deadline_us, err);
+    struct addrinfo *list = hf__resolve_until(failover->hosts[host].name, "0", failover->stop_fd, deadline_us, err);
     int              count = 0, status = HF_EUNREACHABLE;
 
     for (const struct addrinfo *at = list; at != NULL && count < ADDRESSES_MAX; at = at->ai_next)

@@ -21,7 +21,7 @@ static int memory_open(hf_store *base, const hf_url *url, hf_error *err)
 {
     static const char *const known[] = {NULL};
     memory_store            *store = (memory_store *)base;
-    int                      status = hf__url_only(url, known, err);
+    int                      status = hf__url_check_params(url, known, err);
 
     if (status != HF_OK)
         return status;

@@ -211,7 +211,7 @@ static int log_in(hf__my_conn *conn, const char *password, const char *address, 
         status = hf__my_timed_out(conn, NULL, err);
     else if (made == NULL)
         status =
-            hf__my_not_connected(conn, conn->target->password_file != NULL ? hf__password_flaw(password) : NULL, err);
+            hf__my_not_connected(conn, conn->target->password_file != NULL ? hf__password_hint(password) : NULL, err);
     else
         status = check_tls(conn, err);
     if (status == HF_OK)
@@ -253,7 +253,7 @@ static int conn_open(void *arg, void *target, int64_t deadline_us, hf_error *err
 {
     hf__my_conn       *conn = arg;
     hf__my_target     *t = target;
-    char              *fresh = t->password_file != NULL ? hf__password_now(t->password_file) : NULL;
+    char              *fresh = t->password_file != NULL ? hf__password_get(t->password_file) : NULL;
     login              args = {conn, fresh != NULL ? fresh : t->password};
     const hf__host     host = {.name = t->host, .resolve = !t->local};
     const hf__failover failover = {&host, 1, &t->last, conn->stop_fd, connect_to, &args};

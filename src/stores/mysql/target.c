@@ -78,7 +78,7 @@ int hf__my_target_open(hf__my_target *target, const hf_url *url, hf_error *err)
 {
     static const char *const known[] = {"create",   "news",    "socket",        "tls", "tls_ca",
                                         "tls_cert", "tls_key", "password_file", NULL};
-    int                      status = hf__url_only(url, known, err);
+    int                      status = hf__url_check_params(url, known, err);
 
     memset(target, 0, sizeof *target);
     target->create = target->notifications = true;

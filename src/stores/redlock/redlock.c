@@ -38,7 +38,7 @@ static int parse_options(hf__redlock *store, const hf_url *url, hf_error *err)
     if (status == HF_OK)
         status = parse_choice(&store->fenced, url, "fence", "none", "majority", err);
     if (status == HF_OK)
-        status = hf__url_time(&store->max_lease_ms, url, "max-lease", HF_LEASE_MIN_MS, HF_LEASE_MAX_MS, err);
+        status = hf__url_duration(&store->max_lease_ms, url, "max-lease", HF_LEASE_MIN_MS, HF_LEASE_MAX_MS, err);
     return status;
 }
 

@@ -387,8 +387,8 @@ int hf__sqlite_path_open(hf__sqlite_path *path, const hf_url *url, hf_error *err
     bool                     is_default;
 
     memset(path, 0, sizeof *path);
-    if (hf__url_only(url, known, err) != HF_OK || parse_path(wanted, sizeof wanted, url, &is_default, err) != HF_OK ||
-        parse_permissions(path, url, err) != HF_OK)
+    if (hf__url_check_params(url, known, err) != HF_OK ||
+        parse_path(wanted, sizeof wanted, url, &is_default, err) != HF_OK || parse_permissions(path, url, err) != HF_OK)
         return HF_EINVALID;
     follow_own_link(wanted, sizeof wanted);
     if (split(wanted, folder, sizeof folder, &base, err) != HF_OK)

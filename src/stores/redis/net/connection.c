@@ -283,7 +283,7 @@ void hf__connection_close(hf__connection *conn)
     if (conn == NULL)
         return;
     disconnect(conn);
-    hf__resolve_leave(conn->resolve);
+    hf__resolve_unref(conn->resolve);
     if (conn->list != NULL)
         freeaddrinfo(conn->list);
     if (conn->out != NULL)
@@ -424,7 +424,7 @@ static enum outcome await_name(hf__connection *conn)
         hf__fail(&err, HF_EUNREACHABLE, "cannot resolve the name of the %s %s: %s", peer_kind(conn), conn->address,
                  error == EAI_SYSTEM ? "system error" : gai_strerror(error));
     }
-    hf__resolve_leave(conn->resolve);
+    hf__resolve_unref(conn->resolve);
     conn->resolve = NULL;
     conn->next = conn->list;
     conn->stage = HF__STAGE_ADDRESS;

@@ -31,7 +31,7 @@ static void add_auth(hf__handshake *handshake, const hf__redis_config *config, h
     size_t user_len = config->user != NULL ? strlen(config->user) : 0;
 
     handshake->password =
-        config->password_file != NULL ? hf__password_now(config->password_file) : strdup(config->password);
+        config->password_file != NULL ? hf__password_get(config->password_file) : strdup(config->password);
     if (handshake->password == NULL) {
         text->failed = true;
         return;
@@ -189,7 +189,7 @@ static const char *peer_kind(const hf__redis_config *config)
 static int auth_error(const hf__handshake *handshake, const hf__redis_config *config, const redisReply *reply,
                       const char *address, const char *message, hf_error *err)
 {
-    const char *flaw = config->password_file != NULL ? hf__password_flaw(handshake->password) : NULL;
+    const char *flaw = config->password_file != NULL ? hf__password_hint(handshake->password) : NULL;
 
     if (starts_with(reply, "WRONGPASS") || starts_with(reply, "ERR invalid password"))
         return hf__fail(err, HF_EREFUSED, "the %s %s refuses the %s: %s%s%s", peer_kind(config), address,

@@ -211,7 +211,7 @@ static int parse_password_file(hf__redis_config *config, const char *path, hf_er
 
     if (status != HF_OK)
         return status;
-    config->password = hf__password_now(config->password_file);
+    config->password = hf__password_get(config->password_file);
     if (config->password == NULL)
         return no_memory(err);
     return config->password[0] != '\0'
@@ -359,7 +359,7 @@ static int parse_replicas(hf__redis_config *config, const hf_url *url, hf_error 
         return hf__fail(err, HF_EINVALID, "the option \"replicas\" of the redis URL must be a number from 0 to %d",
                         REPLICAS_MAX);
     config->replicas = text != NULL ? (int)count : 0;
-    return hf__url_time(&config->replicas_timeout_ms, url, "replicas-timeout", TIME_MIN_MS, INT64_C(86400000), err);
+    return hf__url_duration(&config->replicas_timeout_ms, url, "replicas-timeout", TIME_MIN_MS, INT64_C(86400000), err);
 }
 
 static int parse_lock_options(hf__redis_config *config, const hf_url *url, hf_error *err)
@@ -376,9 +376,9 @@ static int parse_lock_options(hf__redis_config *config, const hf_url *url, hf_er
     if (status == HF_OK)
         status = parse_choice(&off, url, "news", "on", "off", err);
     if (status == HF_OK)
-        status = hf__url_time(&config->fair_wait_ms, url, "fair-wait", TIME_MIN_MS, INT64_C(86400000), err);
+        status = hf__url_duration(&config->fair_wait_ms, url, "fair-wait", TIME_MIN_MS, INT64_C(86400000), err);
     if (status == HF_OK)
-        status = hf__url_time(&config->fence_keep_ms, url, "fence-keep", TIME_MIN_MS, INT64_C(366) * 86400000, err);
+        status = hf__url_duration(&config->fence_keep_ms, url, "fence-keep", TIME_MIN_MS, INT64_C(366) * 86400000, err);
     if (status == HF_OK)
         status = parse_replicas(config, url, err);
     if (status == HF_OK)
@@ -407,7 +407,7 @@ int hf__redis_config_read(hf__redis_config *config, const hf_url *url, const hf_
 
     memset(config, 0, sizeof *config);
     config->server_timeout_ms = env->server_timeout_ms;
-    status = hf__url_only(url, has_sentinels(url) ? known_with_sentinels : known, err);
+    status = hf__url_check_params(url, has_sentinels(url) ? known_with_sentinels : known, err);
     if (status == HF_OK)
         status = has_sentinels(url) ? parse_sentinels(config, url, err) : parse_location(config, url, err);
     if (status == HF_OK && url->user != NULL)

@@ -64,7 +64,7 @@ static char *make_digest(const char *user, const char *password)
 static int parse_session(hf__zk_config *config, const hf_url *url, hf_error *err)
 {
     int64_t ms = SESSION_MS;
-    int     status = hf__url_time(&ms, url, "session", SESSION_MIN_MS, SESSION_MAX_MS, err);
+    int     status = hf__url_duration(&ms, url, "session", SESSION_MIN_MS, SESSION_MAX_MS, err);
 
     config->session_ms = (int)ms;
     return status;
@@ -89,7 +89,8 @@ static int parse_params(hf__zk_config *config, const hf_url *url, hf_error *err)
     bool                     kazoo, tls;
     int                      status;
 
-    if ((status = hf__url_only(url, known, err)) != HF_OK || (status = parse_session(config, url, err)) != HF_OK ||
+    if ((status = hf__url_check_params(url, known, err)) != HF_OK ||
+        (status = parse_session(config, url, err)) != HF_OK ||
         (status = parse_choice(url, "layout", "curator", "kazoo", &kazoo, err)) != HF_OK ||
         (status = parse_choice(url, "break", "force", "polite", &config->polite_break, err)) != HF_OK ||
         (status = parse_choice(url, "revoke", "ignore", "heed", &config->revocable, err)) != HF_OK ||
