@@ -254,7 +254,7 @@ static void announce(const struct bench *bench, const struct plan *plan)
 {
     char *store = store_describe(bench->client);
 
-    log_message("this loads store %s for about %" PRId64
+    log_message("benchmarking store %s for about %" PRId64
                 " s, with up to 1,000 temporary locks whose names begin with '%s'",
                 store != NULL ? store : "?", plan->seconds_ms / 1000, bench->prefix);
     free(store);

@@ -365,7 +365,7 @@ bool bench_handoff(struct bench *bench, struct bench_row *row)
     hf_free(lock);
     bench_summarise(bench, row, 0);
     row->per_second = NAN;
-    snprintf(row->remark, sizeof(row->remark), "from one process's release until the other, which waits, is in");
+    snprintf(row->remark, sizeof(row->remark), "from the release in one process to the grant in the other");
     return ok && row->count > 0;
 }
 

@@ -61,13 +61,13 @@ static void write_environment(struct run *run)
 
 static void log_loss(struct supervisor *supervisor)
 {
-    static const char *const done[] = {"its processes are told to end", "its processes are killed",
-                                       "its processes are stopped", "it runs on"};
+    static const char *const done[] = {"terminating its processes", "killing its processes", "stopping its processes",
+                                       "leaving it running"};
 
     if (supervisor->outcome->lost)
         return;
     supervisor->outcome->lost = true;
-    log_message("the lock %s is lost or its time is over while the command runs: %s", supervisor->run->escaped_name,
+    log_message("the lock %s is lost or about to expire while the command runs: %s", supervisor->run->escaped_name,
                 done[supervisor->run->options.policy]);
 }
 

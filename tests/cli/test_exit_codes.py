@@ -425,7 +425,7 @@ def lease_over(sandbox):
     until(lambda: os.path.exists(sandbox.path("up")), "start")
     sandbox.run("run", "n", "-c", "cp got seen")
     code = sandbox.wait(process)
-    assert sandbox.lines("seen") == ["term"] and b"lost or its time is over" in process.err
+    assert sandbox.lines("seen") == ["term"] and b"lost or about to expire" in process.err
     return code
 
 

@@ -126,7 +126,7 @@ def test_a_loss_is_handled_while_stderr_is_blocked(sandbox, full_pipe):
         text += read()
         return old.poll() is not None
     until(ended, "run ends when it was read")
-    assert sandbox.wait(old) == 79 and b"is lost or its time is over" in text + read()
+    assert sandbox.wait(old) == 79 and b"is lost or about to expire" in text + read()
 
 
 def test_a_dead_guardian_is_replaced_while_stderr_is_blocked(sandbox, full_pipe):
