@@ -144,8 +144,9 @@ static void report_access(hf__check *check)
         hf__check_report(check, HF_FINE, "access", "%.200s, %s", address,
                          config->password != NULL ? "with a password" : "through a Unix socket");
     else
-        hf__check_report(check, HF_NOTABLE, "access",
-                         "%.150s, without a password: who can reach the server can take and break every lock", address);
+        hf__check_report(
+            check, HF_NOTABLE, "access",
+            "%.150s, without a password: any client that can reach the server can take and break every lock", address);
     if (config->tls)
         hf__check_report(check, HF_FINE, "transport", "TLS, with the server's name verified");
     else if (config->path == NULL && strncmp(address, "127.", 4) != 0 && strncmp(address, "[::1]", 5) != 0 &&

@@ -92,7 +92,7 @@ static void report_eviction(hf__check *check, const char *info)
                          "%s, but maxmemory is not set, so nothing is evicted; set noeviction before setting maxmemory",
                          policy);
     else
-        hf__check_report(check, HF_FINE, "eviction", "noeviction: no lock is thrown away to make room");
+        hf__check_report(check, HF_FINE, "eviction", "noeviction: the server never evicts a lock");
     if (evicted > 0)
         hf__check_report(check, never_evicts ? HF_NOTABLE : HF_DANGER, "evicted keys",
                          "%" PRId64 " keys were evicted since the server started; locks may have been among them",
@@ -111,7 +111,7 @@ static void report_aof(hf__check *check, const char *fsync)
 {
     if (strcmp(fsync, "always") == 0)
         hf__check_report(check, HF_FINE, "persistence",
-                         "append-only file, synced always: a grant that was told survives a crash and a power failure");
+                         "append-only file, synced always: a reported grant survives a crash and a power failure");
     else if (strcmp(fsync, "everysec") == 0)
         hf__check_report(check, HF_FINE, "persistence",
                          "append-only file, synced each second: locks survive a restart; a power failure loses the "

@@ -166,7 +166,7 @@ static void parse_conflict(hf__operation *op, const char *kind, const redisReply
                  hf__reply_number(detail, 0));
     else if (strcmp(kind, "plain") == 0)
         hf__fail(&request->err, HF_ECONFLICT,
-                 "'%s' is in use as a lock of the plain layout (?layout=plain), or as data that is text", name);
+                 "'%s' is in use as a lock of the plain layout (?layout=plain), or as a string value", name);
     else
         hf__fail(&request->err, HF_ECONFLICT,
                  "the key of '%s' holds data (a %s) that is not a lock of this layout; choose another name, or keep "

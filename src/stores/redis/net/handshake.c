@@ -120,7 +120,7 @@ static int parse_server(hf__server_info *info, const hf__redis_config *config, c
         info_field(reply, "server_mode", mode, sizeof mode); /* Valkey */
     is_sentinel = strcmp(mode, "sentinel") == 0;
     if (config->is_sentinel && !is_sentinel && mode[0] != '\0')
-        return hf__fail(err, HF_EREFUSED, "%s is no Sentinel but a Redis server (mode: %s)", address, mode);
+        return hf__fail(err, HF_EREFUSED, "%s is not a Sentinel but a Redis server (mode: %s)", address, mode);
     if (!config->is_sentinel && is_sentinel)
         return hf__fail(err, HF_EREFUSED,
                         "%s is a Sentinel, not a Redis server: write redis-sentinel://%s/name-of-the-master", address,

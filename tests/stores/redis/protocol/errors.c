@@ -105,7 +105,7 @@ static void a_sentinel_of_valkey_is_recognised_behind_a_url_for_a_server(void **
         assert_int_equal(handshake_with(false, sentinels[i], message, sizeof message), HF_EREFUSED);
         assert_non_null(strstr(message, "redis-sentinel://"));
         assert_int_equal(handshake_with(true, servers[i], message, sizeof message), HF_EREFUSED);
-        assert_non_null(strstr(message, "no Sentinel"));
+        assert_non_null(strstr(message, "not a Sentinel"));
     }
 }
 

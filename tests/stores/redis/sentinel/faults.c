@@ -140,7 +140,7 @@ static void each_mistake_in_the_url_is_explained(void **state)
     must_not_connect(url, HF_EREFUSED, "name no master for nobody");
     snprintf(url, sizeof(url), "redis-sentinel://:data@%s/%s?sentinel-password=data",
              redis_upstream(redis_sentinels_data(secret, 0)), REDIS_SENTINELS_NAME);
-    must_not_connect(url, HF_EREFUSED, "is no Sentinel");
+    must_not_connect(url, HF_EREFUSED, "is not a Sentinel");
     snprintf(url, sizeof(url), "redis://:watch@%s", hosts);
     must_not_connect(url, HF_EREFUSED, "is a Sentinel");
     snprintf(url, sizeof(url), "redis-sentinel://:data@%s/%s?sentinel-password=watch", hosts, REDIS_SENTINELS_NAME);
