@@ -26,7 +26,7 @@ set(scripts
     attempt_mutex attempt_fair attempt_rw attempt_permits attempt_plain
     release_mutex release_rw release_permits release_plain
     renew_mutex renew_rw renew_permits renew_plain
-    places raise list break check)
+    fair_entries raise_fence list break check)
 file(GLOB lua CONFIGURE_DEPENDS lua/*.lua)
 list(JOIN scripts "," scripts_joined)
 add_custom_command(

@@ -136,7 +136,7 @@ static bool resend_item(item *it)
 
     if (it->eval.len > 0)
         return false;
-    hf__resp_eval(&it->eval, &own, &hf__script_places);
+    hf__resp_eval(&it->eval, &own, &hf__script_fair_entries);
     if (it->eval.failed)
         return false;
     item_command(it, it->eval.bytes, it->eval.len);
@@ -187,7 +187,7 @@ static void add_item(hf__refresh *refresh, hf__fair_entry *entry, size_t count)
     it->refresh = refresh;
     hf__routed_init(&it->routed, store->router, entry->name, entry->name_len);
     it->from = refresh->text.len;
-    hf__resp_script(&refresh->text, &hf__script_places, 3, 2 + count);
+    hf__resp_script(&refresh->text, &hf__script_fair_entries, 3, 2 + count);
     hf__resp_prefix(&refresh->text, HF__QUEUE, entry->name, entry->name_len);
     hf__resp_prefix(&refresh->text, HF__SCORES, entry->name, entry->name_len);
     hf__resp_bytes(&refresh->text, entry->name, entry->name_len);

@@ -33,7 +33,7 @@ void hf__redis_raise(hf_store *base, hf_request *request, int64_t fence)
     else
         snprintf(field, sizeof field, "%s%s", op->owner,
                  claim->kind == HF_KIND_RW && claim->mode == HF_MODE_EXCLUSIVE ? ":write" : "");
-    hf__operation_script(op, &hf__script_raise, 2, 4);
+    hf__operation_script(op, &hf__script_raise_fence, 2, 4);
     hf__operation_lock_key(op);
     hf__operation_key(op, plain ? HF__TOKEN_PLAIN : HF__TOKEN);
     hf__resp_text(&op->text, field);

@@ -7,7 +7,7 @@
 -- Writes   The fence, the lock with its TTL, and the queue entry. A repeated attempt refreshes its entry.
 -- Returns  As attempt_mutex.lua. The subscription is 2 if a foreign client holds the lock or is ahead in the queue.
 --#include part_fence.lua
---#include part_who.lua
+--#include part_common.lua
 local time = redis.call('TIME')
 local us = time[1] * 1000000 + time[2]
 if us > tonumber(ARGV[3]) then

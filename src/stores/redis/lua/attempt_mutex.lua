@@ -30,7 +30,7 @@
 -- `subscription` says which channel the waiter needs besides its client's own: 0 none, 1 Redisson's channel of the
 -- lock, 2 Redisson's channel of this fair waiter. 4 is added if the waiter must poll.
 --#include part_fence.lua
---#include part_who.lua
+--#include part_common.lua
 local time = redis.call('TIME')
 local us = time[1] * 1000000 + time[2]
 if us > tonumber(ARGV[3]) then

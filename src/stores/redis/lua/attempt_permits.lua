@@ -25,7 +25,7 @@
 --          limit.
 -- Returns  As attempt_mutex.lua. The queue position is always 0 and the subscription 1.
 --#include part_fence.lua
---#include part_who.lua
+--#include part_common.lua
 local time = redis.call('TIME')
 local us = time[1] * 1000000 + time[2]
 if us > tonumber(ARGV[3]) then

@@ -17,7 +17,7 @@
 -- Writes   The fence, the lock with its TTL, and the wake list.
 -- Returns  As attempt_mutex.lua. Subscription 1 means that the holder is foreign and will not publish its release.
 --#include part_fence.lua
---#include part_who.lua
+--#include part_common.lua
 local time = redis.call('TIME')
 local us = time[1] * 1000000 + time[2]
 if us > tonumber(ARGV[3]) then

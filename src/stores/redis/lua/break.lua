@@ -2,7 +2,7 @@
 -- Forcibly removes one claim, or all grants of a name, and wakes waiters as a release does. A removed waiter gets a
 -- tombstone and a notification, so that it stops waiting.
 --
--- KEYS     The keys of one name, as listed in looking.lua.
+-- KEYS     The keys of one name, as listed in part_inspect.lua.
 -- ARGV     1 the claim's id in hexadecimal, or '' for all grants
 --          2 the same id as it appears in an owner (40 decimal digits)
 --          3 time for the head of the fair queue to take a free lock (ms)
@@ -10,8 +10,8 @@
 --          5 '+' in a cluster, otherwise ''
 -- Returns  {number of removed claims, type}. The type is '' unless the key is not a lock and was left unchanged.
 
---#include looking.lua
---#include part_who.lua
+--#include part_inspect.lua
+--#include part_common.lua
 --#include part_queue.lua
 --#include part_publish.lua
 --#include part_wake_list.lua

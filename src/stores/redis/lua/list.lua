@@ -1,7 +1,7 @@
 -- SPDX-License-Identifier: MIT
 -- Lists the holders and waiters of some names. Changes nothing.
 --
--- KEYS     For "shape", the lock keys. For "show", seven keys per name, as listed in looking.lua.
+-- KEYS     For "shape", the lock keys. For "show", seven keys per name, as listed in part_inspect.lua.
 -- ARGV     1 "shape" or "show"
 --          2 which strings count as plain locks; see token_of()
 --          3 and following: the keys, instead of KEYS, if they span several cluster slots. A key that has moved to
@@ -23,7 +23,7 @@
 --             join or expiry time (us), left_ms
 --   foreign   a lower bound of the foreign subscribers of Redisson's channel
 
---#include looking.lua
+--#include part_inspect.lua
 
 local MAX_INFO = 1024 -- bytes; longer client info and notes are ignored
 local INFO_SHOWN = 256 -- bytes of them that are returned

@@ -44,7 +44,7 @@ end
 if found == 1 and waiting == 1 and wake_first(KEYS[2]) then
   return found
 end
---#include part_who.lua
+--#include part_common.lua
 --#include part_queue.lua
 --#include part_wake_queue.lua
 if found == 1 and redis.call('EXISTS', KEYS[3]) == 0 then

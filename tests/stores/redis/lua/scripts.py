@@ -124,7 +124,7 @@ def renew(conn, kind, owner, lease_ms=60000):
 
 def refresh_entries(conn, kind, owner):
     del kind
-    return run(conn, "places", [QUEUE, SCORES, NAME], [5000, owner])
+    return run(conn, "fair_entries", [QUEUE, SCORES, NAME], [5000, "", owner])
 
 
 # Each step: the calls that prepare the state, the call under test, and its options. ONLY limits steps to some kinds.

@@ -11,7 +11,7 @@
 -- Writes   Each owner's score, as part_queue.lua computes it. A score is lowered only if no foreign waiter is ahead. An
 --          entry that looks expired after Redisson's subtractions is revived if it is still in the queue.
 -- Returns  The number of entries found.
---#include part_who.lua
+--#include part_common.lua
 --#include part_queue.lua
 --#include part_publish.lua
 --#include part_wake_list.lua
