@@ -65,7 +65,7 @@ static void list_of_all_names(suite_state *s)
         claims[i] = claim_first(&kind_mutex, o.wanted[i]);
         must_grant(s->a, &claims[i]);
     }
-    verb(s->b, &request);
+    party_request(s->b, &request);
     assert_int_equal(request.status, HF_OK);
     assert_int_equal(o.seen, 3);
     assert_false(o.wrong);
@@ -90,7 +90,7 @@ static void callback_stops_list(suite_state *s)
 
     must_grant(s->a, &one);
     must_wait(s->a, &two);
-    verb(s->b, &request);
+    party_request(s->b, &request);
     assert_int_equal(calls, 1);
 }
 
@@ -152,7 +152,7 @@ static void break_of_a_waiter(suite_state *s)
     if (l.count < 2)
         return; /* this store does not list waiters */
     assert_int_equal(break_claims(s->a, name, l.entries[1].claim), 1);
-    verb(s->b, &again);
+    party_request(s->b, &again);
     assert_int_equal(again.status, HF_CANCELLED);
     assert_true(release(s->a, &one).found);
 }
@@ -161,7 +161,7 @@ static void break_rejects_invalid_id(suite_state *s)
 {
     hf_request request = {.verb = HF_VERB_BREAK, .name = "name", .name_len = 4, .claim_hex = "'; DROP TABLE"};
 
-    verb(s->a, &request);
+    party_request(s->a, &request);
     assert_int_equal(request.status, HF_EINVALID);
 }
 
@@ -179,7 +179,7 @@ static void check_reports_findings(suite_state *s)
     int        count = 0;
     hf_request request = {.verb = HF_VERB_CHECK, .finding = check_finding, .each_arg = &count};
 
-    verb(s->a, &request);
+    party_request(s->a, &request);
     assert_int_equal(request.status, HF_OK);
     (void)count;
 }

@@ -201,7 +201,7 @@ static void past_deadline_completes_at_once(suite_state *s)
     hf_request request = {.verb = HF_VERB_ATTEMPT, .claim = &one, .queue = true, .deadline_us = hf__now_us() - 1};
     int64_t    begun_us = hf__now_us();
 
-    verb(s->a, &request); /* must complete, with either outcome */
+    party_request(s->a, &request); /* must complete, with either outcome */
     assert_true(hf__now_us() - begun_us < 3 * HF_US_PER_S);
     if (request.status != HF_OK)
         assert_true(request.status == HF_EUNREACHABLE || request.status == HF_ENOQUORUM);

@@ -87,7 +87,7 @@ static void more_than_the_limit(suite_state *s)
     hf_claim   one = claim_counted(fresh_name(), 3, 4);
     hf_request request = {.verb = HF_VERB_ATTEMPT, .claim = &one, .queue = true};
 
-    verb(s->a, &request);
+    party_request(s->a, &request);
     if (request.status == HF_OK)
         assert_int_equal(request.verdict.answer, HF_REFUSED);
     else
@@ -101,7 +101,7 @@ static void check_conflict(suite_state *s, hf_claim *holder, hf_claim *other, co
     hf_request request = {.verb = HF_VERB_ATTEMPT, .claim = other, .queue = true};
 
     must_grant(s->a, holder);
-    verb(s->b, &request);
+    party_request(s->b, &request);
     assert_int_equal(request.status, HF_OK);
     assert_int_equal(request.verdict.answer, HF_CONFLICTED);
     if (strstr(request.err.text, word) == NULL)

@@ -23,7 +23,7 @@ static unsigned settle(party *p, hf_claim *claim)
     unsigned seen = 0;
 
     for (int i = 0; i < 20; i++) {
-        seen = party_news(p, claim);
+        seen = party_notifications(p, claim);
         must_wait(p, claim);
         watch(p, claim);
         if (!party_await(p, claim, seen, SETTLE_MS))
@@ -74,7 +74,7 @@ static void change_before_watch_notifies(suite_state *s)
     if (!has_notifications(s))
         return;
     must_grant(s->a, &one);
-    seen = party_news(s->b, &two);
+    seen = party_notifications(s->b, &two);
     must_wait(s->b, &two);
     release(s->a, &one);
     watch(s->b, &two);
@@ -97,7 +97,7 @@ static void change_before_subscription_notifies(suite_state *s)
     one = claim_first(s->kind, name);
     two = claim_second(s->kind, name);
     must_grant(s->a, &one);
-    seen = party_news(s->b, &two);
+    seen = party_notifications(s->b, &two);
     must_wait(s->b, &two);
     release(s->a, &one);
     elsewhere = fresh_name();
@@ -205,7 +205,7 @@ static void removal_of_expired_holder_notifies(suite_state *s)
     if (!waits_behind_short_lease(s, ends_us, s->b, &two))
         return;
     watch(s->b, &two);
-    seen = party_news(s->b, &two);
+    seen = party_notifications(s->b, &two);
     if (too_late(s, ends_us)) {
         unwatch(s->b, &two);
         return;

@@ -73,7 +73,7 @@ hf_claim claim_counted(const char *name, int64_t limit, int64_t weight)
 
 static void must_succeed(party *p, hf_request *request)
 {
-    verb(p, request);
+    party_request(p, request);
     if (request->status != HF_OK)
         fail_msg("operation %d failed: %s", request->verb, request->err.text);
 }
@@ -231,7 +231,7 @@ bool enter(party *p, hf_claim *claim, int64_t wait_ms, unsigned *attempts)
     int64_t until_us = hf__after_ms(hf__now_us(), wait_ms);
 
     for (;;) {
-        unsigned   seen = party_news(p, claim);
+        unsigned   seen = party_notifications(p, claim);
         hf_verdict v = attempt(p, claim, true);
         int64_t    left_ms = hf__ms_until(until_us, hf__now_us());
         if (attempts != NULL)

@@ -88,7 +88,7 @@ static unsigned notifications_for(const party *p, const hf_claim *claim)
     return count;
 }
 
-unsigned party_news(party *p, const hf_claim *claim)
+unsigned party_notifications(party *p, const hf_claim *claim)
 {
     pthread_mutex_lock(&p->mutex);
     unsigned count = notifications_for(p, claim);
@@ -208,7 +208,7 @@ static void complete(hf_request *request)
     sem_post(&c->done);
 }
 
-void verb(party *p, hf_request *request)
+void party_request(party *p, hf_request *request)
 {
     const hf_store_ops *ops = p->store->ops;
     completion          c = {.times = 0};

@@ -145,7 +145,7 @@ static void kept_is_not_revived(suite_state *s)
     assert_true(release_keep(s->a, &one, SHORT_MS * 6).found);
     assert_int_equal(renew(s->a, &one, LONG_MS), HF_RENEWAL_GONE);
     assert_int_equal(renew(s->a, &one, 0), HF_RENEWAL_GONE);
-    verb(s->a, &late);
+    party_request(s->a, &late);
     v = attempt(s->b, &two, true);
     if (too_late(s, ends_us))
         return;

@@ -109,7 +109,7 @@ static void each_claim_has_its_own_result(suite_state *s)
 
     must_grant(s->a, &held);
     must_grant(s->a, &fixed);
-    verb(s->a, &request);
+    party_request(s->a, &request);
     assert_int_equal(request.status, HF_OK);
     assert_int_equal(batch[0].answer, HF_RENEWAL_RENEWED);
     assert_int_equal(batch[1].answer, HF_RENEWAL_GONE);
@@ -135,7 +135,7 @@ static void many_at_once(suite_state *s)
         batch[i] = (hf_renewal){&claims[i], 900000, 77};
     }
     request.deadline_us = hf__after_ms(hf__now_us(), 60000);
-    verb(s->a, &request);
+    party_request(s->a, &request);
     assert_int_equal(request.status, HF_OK);
     for (size_t i = 0; i < MANY; i++) {
         assert_int_equal(batch[i].answer, HF_RENEWAL_RENEWED);
@@ -150,7 +150,7 @@ static void empty_batch(suite_state *s)
 {
     hf_request request = {.verb = HF_VERB_RENEW, .renewals = NULL, .count = 0};
 
-    verb(s->a, &request);
+    party_request(s->a, &request);
     assert_int_equal(request.status, HF_OK);
 }
 

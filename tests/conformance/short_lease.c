@@ -39,7 +39,7 @@ bool grant_short_lease(suite_state *s, hf_claim *claim, int64_t *fence)
     hf_request request = {.verb = HF_VERB_ATTEMPT, .claim = claim, .queue = true};
     int64_t    half_us = ends_after(claim->lease_ms / 2);
 
-    verb(s->a, &request);
+    party_request(s->a, &request);
     if (request.status != HF_OK && too_late(s, half_us))
         return false;
     assert_int_equal(request.status, HF_OK);

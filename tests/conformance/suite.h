@@ -44,7 +44,7 @@ hf_store *party_store(party *p);
 int party_refused(const hf_store_ops *ops, const char *url, hf_error *err);
 
 /* The number of notifications so far for this claim, for its name, or for all names. */
-unsigned party_news(party *p, const hf_claim *claim);
+unsigned party_notifications(party *p, const hf_claim *claim);
 
 /* Waits for more than `seen` notifications. Returns false after wait_ms. */
 bool party_await(party *p, const hf_claim *claim, unsigned seen, int64_t wait_ms);
@@ -81,7 +81,7 @@ hf_claim claim_counted(const char *name, int64_t limit, int64_t weight);
 hf_claim claim_new_id(hf_claim claim);
 
 /* Runs a request, and checks that it completes exactly once and in time. */
-void verb(party *p, hf_request *request);
+void party_request(party *p, hf_request *request);
 
 /* These run one operation, which must not fail. */
 hf_verdict attempt(party *p, hf_claim *claim, bool queue);

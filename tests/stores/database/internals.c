@@ -20,7 +20,7 @@ static void submit(party *p, hf_request *request)
 
     if (request->not_after_us == 0)
         request->not_after_us = ops->clock_us(party_store(p)) + 10 * HF_US_PER_S;
-    verb(p, request);
+    party_request(p, request);
 }
 
 static void sweep_all(party *p)
@@ -301,7 +301,7 @@ static void a_break_on_another_connection_wakes_the_waiter(void **state)
     must_grant(a, &one);
     hf__db_checkin(db, slot, &batch);
     for (int i = 0; i < 20; i++) {
-        seen = party_news(b, &two);
+        seen = party_notifications(b, &two);
         must_wait(b, &two);
         watch(b, &two);
         if (!party_await(b, &two, seen, 60))

@@ -149,7 +149,7 @@ static void invalid_rows_cause_no_crash(void **state)
         sql(folder, text);
         list_name(p, "rows", 4, &l);
         for (size_t i = 0; i < sizeof requests / sizeof requests[0]; i++)
-            verb(p, &requests[i]);
+            party_request(p, &requests[i]);
     }
     party_close(p);
 }
@@ -242,7 +242,7 @@ static void check_reports_loose_permissions(void **state)
     hf_request  request = {.verb = HF_VERB_CHECK, .finding = note_finding, .each_arg = &good};
 
     (void)state;
-    verb(p, &request);
+    party_request(p, &request);
     assert_int_equal(request.status, HF_OK);
     assert_int_equal(good.severity[2], 0);
     assert_non_null(strstr(good.topics, "journal mode=wal"));
@@ -251,7 +251,7 @@ static void check_reports_loose_permissions(void **state)
     snprintf(path, sizeof path, "%s/l.db", folder);
     assert_int_equal(chmod(path, 0666), 0);
     request = (hf_request){.verb = HF_VERB_CHECK, .finding = note_finding, .each_arg = &bad};
-    verb(p, &request);
+    party_request(p, &request);
     assert_int_equal(bad.severity[2], 1);
     party_close(p);
 }
@@ -277,7 +277,7 @@ static void check_reports_the_wal_reset_bug(void **state)
         assert_true(hf__sqlite_has_reset_bug(may[i]));
     for (size_t i = 0; i < sizeof may_not / sizeof may_not[0]; i++)
         assert_false(hf__sqlite_has_reset_bug(may_not[i]));
-    verb(p, &request);
+    party_request(p, &request);
     assert_non_null(strstr(library.text, sqlite3_libversion()));
     assert_int_equal(library.severity, hf__sqlite_has_reset_bug(sqlite3_libversion_number()) ? HF_NOTABLE : HF_FINE);
     party_close(p);
@@ -355,7 +355,7 @@ static void a_client_with_another_clock_is_refused(void **state)
     party_close(open_url(url_in(folder, "l.db")));
     sql(folder, "UPDATE holdfast_meta SET value = value + 3600000000 WHERE key = 'ceiling'");
     p = open_url(url_in(folder, "l.db"));
-    verb(p, &request);
+    party_request(p, &request);
     assert_int_equal(request.status, HF_EREFUSED);
     assert_non_null(strstr(request.err.text, "another clock"));
     party_close(p);

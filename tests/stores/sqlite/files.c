@@ -221,7 +221,7 @@ static void expect_all_refused(party *p, hf_claim *held)
                              {.verb = HF_VERB_RENEW, .renewals = &renewal, .count = 1}};
 
     for (size_t i = 0; i < sizeof requests / sizeof requests[0]; i++) {
-        verb(p, &requests[i]);
+        party_request(p, &requests[i]);
         assert_int_equal(requests[i].status, HF_EREFUSED);
         assert_non_null(strstr(requests[i].err.text, "replaced or removed"));
     }
@@ -462,10 +462,10 @@ static void removed_wal_files_fail_all_requests(void **state)
         snprintf(file, sizeof file, "%s/l.db%s", folder, suffixes[i % 2]);
         snprintf(other, sizeof other, "%s/elsewhere", folder);
         assert_int_equal(i < 2 ? unlink(file) : rename(file, other), 0);
-        verb(p, &attempts);
+        party_request(p, &attempts);
         assert_int_equal(attempts.status, HF_EREFUSED);
         assert_non_null(strstr(attempts.err.text, "removed or replaced"));
-        verb(p, &renewals);
+        party_request(p, &renewals);
         assert_int_equal(renewals.status, HF_EREFUSED);
         party_close(p);
     }

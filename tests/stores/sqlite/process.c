@@ -118,7 +118,7 @@ static void a_death_before_the_watch_is_detected(void **state)
 
     (void)state;
     expect_line(holder, "held");
-    seen = party_news(p, &one);
+    seen = party_notifications(p, &one);
     must_wait(p, &one);
     helper_signal(holder, SIGKILL);
     watch(p, &one);
@@ -223,7 +223,7 @@ static void a_granted_reader_wakes_the_next(void **state)
     must_wait(b, &first);
     must_wait(c, &second);
     watch(c, &second);
-    seen = party_news(c, &second);
+    seen = party_notifications(c, &second);
     assert_int_equal(sqlite3_open(PROCESS_FILE, &db), SQLITE_OK);
     assert_int_equal(
         sqlite3_exec(db, "DELETE FROM holdfast_claim WHERE name = x'706173732d6f6e' AND mode = 1", NULL, NULL, NULL),
@@ -349,12 +349,12 @@ static void a_request_times_out_behind_a_stopped_writer(void **state)
     helper_signal(writer, SIGSTOP);
     begun_us = hf__now_us();
     request.deadline_us = hf__after_ms(begun_us, 300);
-    verb(p, &request);
+    party_request(p, &request);
     assert_int_equal(request.status, HF_EUNREACHABLE);
     assert_non_null(strstr(request.err.text, "another process holds the file's write lock"));
     assert_true(hf__now_us() - begun_us < 3 * HF_US_PER_S);
     renewals.deadline_us = hf__after_ms(hf__now_us(), 100);
-    verb(p, &renewals);
+    party_request(p, &renewals);
     assert_int_equal(renewals.status, HF_EUNREACHABLE);
     assert_int_equal(renewal.answer, HF_RENEWAL_UNKNOWN);
     helper_signal(writer, SIGKILL);
@@ -378,7 +378,7 @@ static void a_request_times_out_behind_a_stopped_wal_reset(void **state)
     expect_line(h, "restarting");
     begun_us = hf__now_us();
     request.deadline_us = hf__after_ms(begun_us, 300);
-    verb(p, &request);
+    party_request(p, &request);
     assert_int_equal(request.status, HF_EUNREACHABLE);
     assert_true(hf__now_us() - begun_us < 4 * HF_US_PER_S);
     helper_signal(h, SIGKILL);
@@ -465,7 +465,7 @@ static void a_full_fifo_wakes_all_waiters(void **state)
     while (write(fd, noise, sizeof noise) > 0)
         continue;
     release(a, &one);
-    seen = party_news(b, &stranger);
+    seen = party_notifications(b, &stranger);
     watch(b, &two); /* starts the listener */
     assert_true(party_await(b, &stranger, seen, 10000));
     must_grant(b, &two);

@@ -371,7 +371,7 @@ static void live_through_full_disk(party *p, const char *folder)
         snprintf(name, sizeof name, "full:%d", i);
         hf_claim   one = claim_first(&kind_mutex, name);
         hf_request request = {.verb = HF_VERB_ATTEMPT, .claim = &one, .queue = true};
-        verb(p, &request);
+        party_request(p, &request);
         status = request.status;
     }
     assert_int_equal(status, HF_EEXHAUSTED);

@@ -56,7 +56,7 @@ static void *send_request(void *arg)
 {
     background_request *s = arg;
 
-    verb(s->p, &s->request);
+    party_request(s->p, &s->request);
     atomic_store(&s->done, true);
     return NULL;
 }
@@ -143,7 +143,7 @@ static bool release_unanswered(party *p, hf_claim *claim)
     hf_request request = {.verb = HF_VERB_RELEASE, .claim = claim, .unanswered = true};
 
     request.deadline_us = hf__after_ms(hf__now_us(), 20000); /* no earlier than the attempt's deadline */
-    verb(p, &request);
+    party_request(p, &request);
     assert_int_equal(request.status, HF_OK);
     return request.verdict.found;
 }
@@ -219,7 +219,7 @@ static void attempt_after_its_deadline(const suite_kind *kind)
     int        rule = proxy_add(server_proxy, &fault);
 
     late.deadline_us = hf__after_ms(hf__now_us(), 1200);
-    verb(s.a, &late);
+    party_request(s.a, &late);
     assert_int_equal(late.status, HF_EUNREACHABLE);
     assert_true(proxy_await(server_proxy, rule, 1, 10000));
     copies = proxy_hits(server_proxy, rule);

@@ -59,7 +59,7 @@ static hf_request try_attempt(party *p, hf_claim *claim)
 {
     hf_request request = {.verb = HF_VERB_ATTEMPT, .claim = claim, .queue = true};
 
-    verb(p, &request);
+    party_request(p, &request);
     return request;
 }
 
