@@ -24,7 +24,7 @@ if(ZOOKEEPER_LIB)
   target_link_libraries(bench_zookeeper PRIVATE Holdfast::holdfast ${ZOOKEEPER_LIB} Threads::Threads)
 endif()
 
-# The databases beside their bare client libraries: with_db mysql --durable bench_mysql {} does it on a private server.
+# The databases beside their bare client libraries: with_store mysql --durable bench_mysql @URL@ does it on a private server.
 foreach(db mysql postgresql)
   if((db STREQUAL mysql AND MARIADB_FOUND) OR (db STREQUAL postgresql AND POSTGRES_FOUND))
     add_executable(bench_${db} database.c bare_${db}.c)

@@ -82,7 +82,7 @@ function(hf_test)
   add_dependencies(tests-${tier} test_${T_NAME})
 
   if(T_DB)
-    set(command with_db ${T_DB} $<TARGET_FILE:test_${T_NAME}> {})
+    set(command with_store ${T_DB} $<TARGET_FILE:test_${T_NAME}> @URL@)
   else()
     set(command test_${T_NAME})
   endif()

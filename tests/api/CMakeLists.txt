@@ -28,20 +28,20 @@ foreach(group ${groups})
 endforeach()
 
 # A database server is slow to start, so each one serves several groups. Slow groups that hardly depend on the store run
-# on only one of the two databases. To run all groups: with_db mysql test_api {}
+# on only one of the two databases. To run all groups: with_store mysql test_api @URL@
 if(MARIADB_FOUND)
-  set(on_mysql COMMAND with_db mysql ${api} {} GUARDS mysql database TIMEOUT 400)
+  set(on_mysql COMMAND with_store mysql ${api} @URL@ GUARDS mysql database TIMEOUT 400)
   api_test(mysql-1 ${on_mysql} GROUPS basic rw permits input names soak)
   api_test(mysql-2 ${on_mysql} GROUPS loss waiting queues all children operator)
 endif()
 if(POSTGRES_FOUND)
-  set(on_postgresql COMMAND with_db postgresql ${api} {} GUARDS postgres postgresql database TIMEOUT 400)
+  set(on_postgresql COMMAND with_store postgresql ${api} @URL@ GUARDS postgres postgresql database TIMEOUT 400)
   api_test(postgresql-1 ${on_postgresql} GROUPS leases rw permits input names)
   api_test(postgresql-2 ${on_postgresql} GROUPS basic loss waiting queues all operator event_loop soak)
 endif()
 
 if(HF_TEST_REDIS)
-  set(on_redis COMMAND with_redis -- ${api})
+  set(on_redis COMMAND with_store redis ${api})
   foreach(group ${groups})
     set(guards redis/locks)
     if(group MATCHES "^(waiting|queues|local_queue|event_loop|soak)$")
@@ -55,12 +55,12 @@ if(HF_TEST_REDIS)
   api_test(redis-local_queue-polling ${on_redis} @URL@?news=off GROUPS local_queue GUARDS redis/locks redis/pubsub)
 
   # Sets of servers are slow to start, so each set serves the groups that depend on it.
-  api_test(redis-cluster ${on_redis} redis-cluster://@CLUSTER@ GROUPS basic queues permits event_loop operator process
+  api_test(redis-cluster COMMAND with_store redis-cluster ${api} @URL@ GROUPS basic queues permits event_loop operator process
            GUARDS redis/routing TIMEOUT 300)
-  api_test(redis-sentinel ${on_redis} redis-sentinel://@SENTINEL@?replicas=1
+  api_test(redis-sentinel COMMAND with_store redis-sentinel ${api} @URL@?replicas=1
            GROUPS basic owners loss rw permits operator GUARDS redis/sentinel TIMEOUT 300)
   # Redlock has neither fair locks nor semaphores, which the other groups use.
-  api_test(redlock ${on_redis} redlock://@REDLOCK@?durable=yes&fence=majority GROUPS rw loss callbacks
+  api_test(redlock COMMAND with_store redlock ${api} @URL@?durable=yes&fence=majority GROUPS rw loss callbacks
            GUARDS redlock TIMEOUT 300)
 endif()
 

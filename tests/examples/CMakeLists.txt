@@ -35,7 +35,7 @@ endif()
 # --- docs/guide: its commands are run, on the embedded store and on a server ---
 if(TARGET holdfast_cli AND HF_TEST_REDIS)
   hf_test_command(NAME guide TIMEOUT 120
-                  COMMAND with_redis --appendonly yes --appendfsync always --
+                  COMMAND with_store redis --durable
                           ${HF_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/run_guide.py $<TARGET_FILE:holdfast_cli>
                           ${PROJECT_SOURCE_DIR} @URL@)
 endif()
@@ -58,15 +58,15 @@ if(TARGET settlement)
                   COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run-demo $<TARGET_FILE:settlement>)
   if(HF_TEST_REDIS)
     hf_test_command(NAME settlement-demo-redis TIMEOUT 300
-                    COMMAND with_redis -- ${CMAKE_CURRENT_SOURCE_DIR}/run-demo $<TARGET_FILE:settlement> --store @URL@)
+                    COMMAND with_store redis ${CMAKE_CURRENT_SOURCE_DIR}/run-demo $<TARGET_FILE:settlement> --store @URL@)
   endif()
   # On a database server: its locks, its orders and their versions in one database.
   foreach(db mysql postgresql)
-    if(TARGET with_db AND ((db STREQUAL mysql AND MARIADB_FOUND) OR (db STREQUAL postgresql AND POSTGRES_FOUND)))
+    if((db STREQUAL mysql AND MARIADB_FOUND) OR (db STREQUAL postgresql AND POSTGRES_FOUND))
       hf_test_command(NAME settlement-demo-${db} TIMEOUT 300 ENV HF_REQUESTS=600 HF_INPUT=${requests}
-                      COMMAND with_db ${db} sh -c "\"$1\" \"$4\" && \"$2\" \"$3\" --store \"$4\"" sh
+                      COMMAND with_store ${db} sh -c "\"$1\" \"$4\" && \"$2\" \"$3\" --store \"$4\"" sh
                               $<TARGET_FILE:test_settlement-databases> ${CMAKE_CURRENT_SOURCE_DIR}/run-demo
-                              $<TARGET_FILE:settlement> {})
+                              $<TARGET_FILE:settlement> @URL@)
     endif()
   endforeach()
 endif()

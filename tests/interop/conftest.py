@@ -2,7 +2,7 @@
 """Fixtures of the interop tests: a private Redis server, the agents of the fetched libraries, and a summary table.
 
 Environment: HOLDFAST (the command), HF_INTEROP_AGENT (Holdfast's agent), HF_INTEROP_PEERS (the output directory of
-tests/interop/fetch; optional), HF_WITH_REDIS (the program that starts several servers), HF_TEST_DIR (the directory for
+tests/interop/fetch; optional), HF_WITH_STORE (the program that starts several servers), HF_TEST_DIR (the directory for
 all files), HF_CASE (runs only the cases whose names contain this text).
 """
 import os
@@ -19,7 +19,7 @@ import redis
 from agents import Agent, Client, environment, until
 
 HOLDFAST = os.environ.get("HOLDFAST", "holdfast")
-WITH_REDIS = os.environ.get("HF_WITH_REDIS", "with_redis")
+WITH_STORE = os.environ.get("HF_WITH_STORE", "with_store")
 AGENT = os.environ.get("HF_INTEROP_AGENT", "interop_agent")
 PEERS = os.environ.get("HF_INTEROP_PEERS", "")
 DIR = os.environ.get("HF_TEST_DIR", ".")
@@ -77,15 +77,14 @@ class Server:
 
 
 class Topology:
-    """Several servers that with_redis starts and stops. It replaces the placeholder in the URL with their addresses."""
+    """Several servers that with_store starts and stops."""
 
-    URLS = {"redlock": "redlock://@REDLOCK@", "sentinel": "redis-sentinel://@SENTINEL@",
-             "cluster": "redis-cluster://@CLUSTER@"}
+    STORES = {"redlock": "redlock", "sentinel": "redis-sentinel", "cluster": "redis-cluster"}
 
     def __init__(self, name):
         self.process = subprocess.Popen(
-            ["setpriv", "--pdeathsig", "KILL", "--", WITH_REDIS, "--", "sh", "-c", "echo $1; exec cat", "sh",
-             self.URLS[name]], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, cwd=DIR)
+            ["setpriv", "--pdeathsig", "KILL", "--", WITH_STORE, self.STORES[name], "sh", "-c", "echo $1; exec cat",
+             "sh", "@URL@"], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, cwd=DIR)
         self.url = self.process.stdout.readline().strip()
         assert self.url, f"{name}: the servers do not start"
         # Newly started Redlock servers would not vote otherwise.

@@ -13,8 +13,8 @@ from conftest import DIR, ROWS, label, peer_path
 TESTS = os.environ.get("HF_TESTS", "")
 GROUPS = "basic rw permits all queues loss operator".split()
 PROGRAMS = {
-    "contract": ["lib/with_db", "mysql", "stores/database/test_conformance-mysql", "{}"],
-    "api": ["lib/with_db", "mysql", "api/test_api", "{}", *GROUPS],
+    "contract": ["lib/with_store", "mysql", "stores/database/test_conformance-mysql", "@URL@"],
+    "api": ["lib/with_store", "mysql", "api/test_api", "@URL@", *GROUPS],
     "faults": ["stores/database/test_database_faults", "mysql"],
     "crowd": ["stores/database/test_database_crowd", "mysql", "5"],
 }

@@ -1,4 +1,4 @@
-# What the tests share. Servers of the tests' own, and a proxy before them, are a library of their own: test_servers.
+# Code that the tests share, and its own tests.
 find_program(HF_REDIS_SERVER redis-server)
 pkg_check_modules(TEST_HIREDIS IMPORTED_TARGET GLOBAL hiredis)
 
@@ -34,10 +34,8 @@ if(HF_REDIS_SERVER AND TEST_HIREDIS_FOUND)
   target_link_libraries(test_redis_server PUBLIC test_support PkgConfig::TEST_HIREDIS)
   target_link_libraries(with_store PRIVATE test_redis_server)
   target_compile_definitions(with_store PRIVATE HF_TEST_REDIS)
-  add_executable(with_redis with_redis.c)
-  target_link_libraries(with_redis PRIVATE test_redis_server)
   hf_test(NAME lib-redis-server SOURCES redis_server_test.c LIBS test_redis_server)
-  # Where the system lets us have networks of our own; what uses them has proxies to fall back on.
+  # Without network namespaces, the tests cut links with proxies.
   execute_process(COMMAND sh -c "PATH=$PATH:/usr/sbin:/sbin; (unshare -n true || unshare -rn true) && ip -V"
                   RESULT_VARIABLE no_networks OUTPUT_QUIET ERROR_QUIET)
   if(no_networks)
@@ -51,26 +49,22 @@ if(HF_REDIS_SERVER AND TEST_HIREDIS_FOUND)
     hf_test(NAME lib-redis-sets SOURCES redis_sets_test.c LIBS test_redis_server TIMEOUT 120
             ARGS $<TARGET_FILE:test_skew>)
   endif()
-  hf_test_command(NAME lib-with-redis
-                  COMMAND with_redis -- expr redlock://@REDLOCK@?durable=yes :
+  hf_test_command(NAME lib-with-store
+                  COMMAND with_store redlock expr @URL@?durable=yes :
                           "redlock://\\(127.0.0.1:[0-9]*,\\)\\{4\\}127.0.0.1:[0-9]*.durable=yes")
 
-  # The Redis store is built where these are, and its tests where there is a server as well: the folders after this one
-  # ask for HF_TEST_REDIS.
+  # The other folders add their Redis tests if HF_TEST_REDIS is set.
   if(HIREDIS_FOUND AND OPENSSL_FOUND)
     set(HF_TEST_REDIS ON PARENT_SCOPE)
   endif()
 endif()
 
-# A database server of a test's own, as a program in front of any command.
 if(MARIADB_FOUND OR POSTGRES_FOUND)
-  add_executable(with_db with_db.c)
-  target_link_libraries(with_db PRIVATE test_support)
-  hf_test_command(NAME lib-db-tells-why-it-does-not-start COMMAND sh -c
-                  "HF_MYSQLD=/nowhere/mysqld \"$1\" mysql true 2>&1 | grep 'mysqld.*No such file'" sh $<TARGET_FILE:with_db>)
+  hf_test_command(NAME lib-db-reports-a-failed-start COMMAND sh -c
+                  "HF_MYSQLD=/nowhere/mysqld \"$1\" mysql true 2>&1 | grep 'mysqld.*No such file'" sh $<TARGET_FILE:with_store>)
 endif()
 # As in a clone below /root, which PostgreSQL's user cannot enter.
 if(POSTGRES_FOUND)
   hf_test_command(NAME lib-db-in-a-closed-folder COMMAND sh -c
-                  "mkdir -p -m 700 closed && cd closed && exec \"$1\" postgresql true" sh $<TARGET_FILE:with_db>)
+                  "mkdir -p -m 700 closed && cd closed && exec \"$1\" postgresql true" sh $<TARGET_FILE:with_store>)
 endif()

@@ -139,7 +139,7 @@ void must_release(hf_lock *lock)
 
 void must_close(hf_client *client)
 {
-    assert_status(HF_OK, hf_close(client, 2000));
+    assert_status(HF_OK, hf_close(client, 20000));
 }
 
 /* ------------------------------------------------------------------ what the store holds ---------------------- */

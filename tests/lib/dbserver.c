@@ -70,11 +70,6 @@ static bool succeeds(pid_t pid)
     return pid > 0 && program_wait(pid) == 0;
 }
 
-int dbserver_free_port(void)
-{
-    return server_port();
-}
-
 /* ---- Folders ---------------------------------------------------------------------------------------------------- */
 
 /* A helper process waits until this process has ended, however it ends, and then removes the folder. */
@@ -294,7 +289,7 @@ bool dbserver_start(dbserver *server, const char *kind, bool durable)
     memset(server, 0, sizeof *server);
     server->postgres = strcmp(kind, "postgresql") == 0;
     server->durable = durable;
-    server->port = dbserver_free_port();
+    server->port = server_port();
     if (place != NULL)
         snprintf(server->folder, sizeof server->folder, "%s/db-XXXXXX", place);
     if (place == NULL || mkdtemp(server->folder) == NULL) {

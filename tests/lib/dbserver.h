@@ -39,9 +39,6 @@ const char *dbserver_place(bool postgres);
 void dbserver_kill(dbserver *server);
 bool dbserver_again(dbserver *server);
 
-/* A port that was free just now. */
-int dbserver_free_port(void);
-
 /* Has the server read its certificates again. */
 bool dbserver_reload(const dbserver *server);
 

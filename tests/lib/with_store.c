@@ -99,7 +99,7 @@ static const char *const *redis_arguments(void)
     return durable ? sync_always : NULL;
 }
 
-static int with_redis(void)
+static int with_store(void)
 {
     redis_server *server = redis_start(&(redis_setup){.args = redis_arguments()});
     int           code = run("", redis_url(server), "");
@@ -144,7 +144,7 @@ static const struct {
 } stores[] = {
     {"mysql", with_mysql},     {"postgresql", with_postgresql},    {"zookeeper", with_zookeeper},
 #ifdef HF_TEST_REDIS
-    {"redis", with_redis},     {"redis-sentinel", with_sentinels}, {"redis-cluster", with_cluster},
+    {"redis", with_store},     {"redis-sentinel", with_sentinels}, {"redis-cluster", with_cluster},
     {"redlock", with_redlock},
 #endif
 };

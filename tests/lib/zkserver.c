@@ -20,11 +20,6 @@
 #define LOG_HEADER 16 /* bytes */
 #define JARS "/usr/share/java/zookeeper.jar:/usr/share/java/slf4j-simple.jar:/usr/share/java/slf4j-api.jar"
 
-int zk_free_port(void)
-{
-    return server_port();
-}
-
 /* First removes the files that a killed test may have left. */
 static bool configure(zk_server *server, const char *peers)
 {
@@ -34,7 +29,7 @@ static bool configure(zk_server *server, const char *peers)
     snprintf(text, sizeof text,
              "tickTime=%d\ndataDir=%s\nclientPort=%d\nclientPortAddress=127.0.0.1\nmaxClientCnxns=0\n"
              "minSessionTimeout=%d\nmaxSessionTimeout=120000\nadmin.enableServer=false\n4lw.commands.whitelist=*\n"
-             "initLimit=50\nsyncLimit=10\nforceSync=no\n%s",
+             "initLimit=100\nsyncLimit=10\nforceSync=no\n%s",
              server->tick_ms, server->dir, server->port, 2 * server->tick_ms, peers);
     return (mkdir(server->dir, 0700) == 0 || errno == EEXIST) && server_write_file(server->dir, "zoo.cfg", text);
 }
@@ -125,7 +120,7 @@ static void prepare(zk_server *server, const char *dir, int tick_ms, int sweep_m
 {
     memset(server, 0, sizeof *server);
     snprintf(server->dir, sizeof server->dir, "%s", dir);
-    server->port = zk_free_port();
+    server->port = server_port();
     server->tick_ms = tick_ms > 0 ? tick_ms : TICK_MS;
     server->sweep_ms = sweep_ms;
 }
@@ -146,7 +141,7 @@ bool zk_ensemble_start(zk_server servers[ZK_ENSEMBLE_MOST], const char *dir, int
         snprintf(path, sizeof path, "%s/%d", dir, i + 1);
         prepare(&servers[i], path, tick_ms, SWEEP_MS);
         snprintf(peers + strlen(peers), sizeof peers - strlen(peers), "server.%d=127.0.0.1:%d:%d\n", i + 1,
-                 zk_free_port(), zk_free_port());
+                 server_port(), server_port());
     }
     for (int i = 0; i < ZK_ENSEMBLE_MOST; i++) {
         snprintf(id, sizeof id, "%d\n", i + 1);

@@ -40,7 +40,4 @@ bool zk_server_ask(const zk_server *server, const char *word, char *answer, int 
 /* A value of `mntr`, such as "zk_packets_received". -1: there is no such value. */
 long long zk_server_figure(const zk_server *server, const char *key);
 
-/* A port that is free on 127.0.0.1 now. */
-int zk_free_port(void);
-
 #endif

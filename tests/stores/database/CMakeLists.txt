@@ -22,7 +22,7 @@ function(hf_database_tests db)
                     TIMEOUT 180)
   endif()
   if(TARGET test_faults-out-of-memory)
-    hf_test_command(NAME faults-${db}-out-of-memory COMMAND with_db ${db} $<TARGET_FILE:test_faults-out-of-memory> {} 5
+    hf_test_command(NAME faults-${db}-out-of-memory COMMAND with_store ${db} $<TARGET_FILE:test_faults-out-of-memory> @URL@ 5
                     ${guards} TIMEOUT 120)
   endif()
 endfunction()

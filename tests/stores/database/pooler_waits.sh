@@ -6,20 +6,20 @@
 #
 #   pooler_waits.sh BUILD [ROUNDS]
 #
-# Uses BUILD/tests/lib/with_db, and measures BUILD/cli/holdfast or the absolute path in $HOLDFAST.
+# Uses BUILD/tests/lib/with_store, and measures BUILD/cli/holdfast or the absolute path in $HOLDFAST.
 set -euo pipefail
 build=$(cd "$1" && pwd)
 rounds=${2:-30}
 holdfast=${HOLDFAST:-$build/cli/holdfast}
 
-# The script creates a folder and reruns itself there under with_db, with the server's URL as the third argument.
+# The script creates a folder and reruns itself there under with_store, with the server's URL as the third argument.
 if [ $# -lt 3 ]; then
     self=$(cd "$(dirname "$0")" && pwd)/$(basename "$0")
     folder=$(mktemp -d /tmp/holdfast-pooler-XXXXXX)
     trap 'rm -rf "$folder"' EXIT
     chmod 755 "$folder"
     cd "$folder"
-    "$build/tests/lib/with_db" postgresql "$self" "$build" "$rounds" {}
+    "$build/tests/lib/with_store" postgresql "$self" "$build" "$rounds" @URL@
     exit
 fi
 folder=$PWD

@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "fixture.h"
+#include "lib/server.h"
 
 /* ---- PgBouncer --------------------------------------------------------------------------------------------------- */
 
@@ -51,7 +52,7 @@ static pid_t pooler_start(int sessions)
     char  text[1024];
     pid_t parent = getpid(), pid;
 
-    pooler_port = dbserver_free_port();
+    pooler_port = server_port();
     snprintf(text, sizeof text,
              "[databases]\npostgres = host=127.0.0.1 port=%d dbname=postgres\n[pgbouncer]\nlisten_addr=127.0.0.1\n"
              "listen_port=%d\nunix_socket_dir=\nauth_type=trust\nauth_file=pooler.users\npool_mode=transaction\n"
@@ -301,8 +302,7 @@ static void waiters_poll_on_a_galera_node(void **state)
     hf_client        *client;
 
     (void)state;
-    snprintf(options, sizeof options, "--wsrep-provider-options=gmcast.listen_addr=tcp://127.0.0.1:%d",
-             dbserver_free_port());
+    snprintf(options, sizeof options, "--wsrep-provider-options=gmcast.listen_addr=tcp://127.0.0.1:%d", server_port());
     dbserver_kill(&server);
     dbserver_more = more;
     assert_true(dbserver_again(&server));

@@ -28,14 +28,12 @@ hf_test(NAME zookeeper-client SOURCES client.c INTERNAL LIBS test_zookeeper_fixt
 # The long run: test_zookeeper-ensemble 600 8
 hf_test(NAME zookeeper-ensemble SOURCES ensemble.c INTERNAL LIBS test_zookeeper_fixture TIMEOUT 360)
 
-add_executable(with_server with_server.c)
-target_link_libraries(with_server PRIVATE test_support)
 if(TARGET holdfast_cli)
   hf_test_command(NAME zookeeper-command TIMEOUT 240
-                  COMMAND with_server ${CMAKE_CURRENT_SOURCE_DIR}/command $<TARGET_FILE:holdfast_cli> @URL@)
+                  COMMAND with_store zookeeper ${CMAKE_CURRENT_SOURCE_DIR}/command $<TARGET_FILE:holdfast_cli> @URL@)
 endif()
 if(TARGET settlement)
   hf_test_command(NAME zookeeper-settlement TIMEOUT 360
-                  COMMAND with_server ${CMAKE_CURRENT_SOURCE_DIR}/settle $<TARGET_FILE:settlement>
+                  COMMAND with_store zookeeper ${CMAKE_CURRENT_SOURCE_DIR}/settle $<TARGET_FILE:settlement>
                           @URL@?session=4000)
 endif()

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "fixture.h"
+#include "lib/server.h"
 
 #define CONNECTIONS 2
 #define CLIENTS 100 /* connections that the mock service accepts */
@@ -123,7 +124,7 @@ static void service_start(service *s, void *(*run)(void *))
 {
     struct sockaddr_in address = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
 
-    s->port = zk_free_port();
+    s->port = server_port();
     address.sin_port = htons((uint16_t)s->port);
     s->fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
     assert_int_equal(bind(s->fd, (struct sockaddr *)&address, sizeof address), 0);

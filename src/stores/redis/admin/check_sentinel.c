@@ -84,7 +84,7 @@ static void report_times(hf__check *check, const hf__sentinel_info *info)
 {
     hf__check_report(check, info->down_after_ms > SLOW_DOWN_MS ? HF_NOTABLE : HF_FINE, "down-after",
                      "%" PRId64 " ms until a silent master counts as down, and some seconds more until it is replaced: "
-                                "shorter leases expire during a failover",
+                     "shorter leases expire during a failover",
                      info->down_after_ms);
 }
 

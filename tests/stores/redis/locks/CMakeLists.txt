@@ -8,5 +8,5 @@ endif()
 # An entry in a fair queue outlasts its lease by fair-wait.
 if(TARGET test_faults-stopped-processes)
   hf_test_command(NAME faults-redis-stopped-processes
-                  COMMAND with_redis -- $<TARGET_FILE:test_faults-stopped-processes> @URL@?fair-wait=500ms)
+                  COMMAND with_store redis $<TARGET_FILE:test_faults-stopped-processes> @URL@?fair-wait=500ms)
 endif()
