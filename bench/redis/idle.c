@@ -64,7 +64,7 @@ int bench_redis_idle(const bench_options *options)
         pthread_create(&waiters[i].thread, NULL, wait_run, &waiters[i]);
     }
     bench_sleep_us(2000000); /* lets all waiters subscribe */
-    redis_forget(server);
+    redis_reset_stats(server);
     attempts = attempts_of(waiters);
     renewals = (int64_t)stats_of(holder).renewals;
     bench_sleep_us(seconds * 1000000LL);

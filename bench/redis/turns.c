@@ -154,7 +154,7 @@ turns_result turns_run(redis_server *server, const turns_setup *setup)
     int           failed = 0;
 
     start_processes(server, setup, s);
-    redis_forget(server);
+    redis_reset_stats(server);
     atomic_store(&s->go, 1);
     for (int i = 0; i < setup->processes; i++) {
         int status;

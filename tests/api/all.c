@@ -60,9 +60,9 @@ static void one_busy_member_keeps_all_from_being_held(void **state)
     must_acquire(taken, HF_NOWAIT);
     assert_status_err(HF_BUSY, hf_acquire(all, HF_NOWAIT, NULL, &err), &err);
     assert_true(err.holder.pid != 0);
-    must_come_to(other, NULL, 1, 0);
+    must_reach(other, NULL, 1, 0);
     assert_status(HF_BUSY, hf_acquire(all, 100, NULL, NULL));
-    must_come_to(other, NULL, 1, 0);
+    must_reach(other, NULL, 1, 0);
     for (int i = 0; i < 3; i++)
         assert_int_equal(hf_left(members[i]), 0);
     acquirer_start(&a, all, WAIT_MS, 0);
@@ -204,7 +204,7 @@ static void a_cancel_leaves_no_member_behind(void **state)
         acquirer_join(&a);
         assert_status(HF_CANCELLED, a.status);
         cancelled++;
-        must_come_to(other, NULL, 1, 0);
+        must_reach(other, NULL, 1, 0);
         hf_free(all);
     }
     must_release(taken);
@@ -247,7 +247,7 @@ static void a_conflict_in_one_member_leaves_none_held(void **state)
 
     must_acquire(permit, HF_NOWAIT);
     assert_status(HF_ECONFLICT, hf_acquire(all, 500, NULL, NULL));
-    must_come_to(client, NULL, 1, 0);
+    must_reach(client, NULL, 1, 0);
     must_release(permit);
     hf_free(all);
     hf_free(permit);
@@ -279,7 +279,7 @@ static void the_loss_of_a_member_is_reported(void **state)
     assert_int_equal(lost, 1);
     assert_int_equal(hf_left(all), 0);
     assert_status(HF_LOST, hf_release(all, NULL));
-    must_come_to(other, NULL, 0, 0);
+    must_reach(other, NULL, 0, 0);
     assert_int_equal(lost, 1);
     must_acquire(all, 10000);
     must_release(all);
@@ -423,7 +423,7 @@ static void a_set_that_excludes_itself_does_not_hang(void **state)
 
     all = must_all((hf_lock *[]){reader, writer}, 2);
     assert_status(HF_WOULD_DEADLOCK, hf_acquire(all, 1000, NULL, NULL));
-    must_come_to(client, NULL, 0, 0);
+    must_reach(client, NULL, 0, 0);
     hf_free(all);
     if (hf_all(&all, (hf_lock *[]){permit, permit}, 2, NULL, NULL) == HF_OK) {
         int64_t from_us = now_us();
@@ -432,7 +432,7 @@ static void a_set_that_excludes_itself_does_not_hang(void **state)
         assert_true(now_us() - from_us < PROMPT_US);
         hf_free(all);
     }
-    must_come_to(client, NULL, 0, 0);
+    must_reach(client, NULL, 0, 0);
     hf_free(reader);
     hf_free(writer);
     hf_free(permit);

@@ -218,7 +218,7 @@ static void freeing_a_handle_releases_it(void **state)
     must_acquire(lock, HF_NOWAIT);
     must_acquire(lock, HF_NOWAIT);
     hf_free(lock);
-    must_come_to(client, "freed", 0, 0);
+    must_reach(client, "freed", 0, 0);
     must_close(client);
 }
 

@@ -23,7 +23,7 @@ static void the_callback_never_comes_after_the_release(void **state)
         sleep_ms(10);
         assert_int_equal(loss_count(&t), after);
     }
-    must_come_to(client, "late", 0, 0);
+    must_reach(client, "late", 0, 0);
     hf_free(lock);
     must_close(client);
 }
@@ -71,7 +71,7 @@ static void the_callback_may_call_the_library(void **state)
     assert_status(HF_OK, c.acquire);
     assert_status(HF_OK, c.release);
     assert_status(HF_LOST, c.lost_release);
-    must_come_to(client, NULL, 0, 0);
+    must_reach(client, NULL, 0, 0);
     hf_free(lock);
     hf_free(c.other);
     must_close(client);
@@ -116,7 +116,7 @@ static void the_callback_may_reacquire_the_lock(void **state)
         assert_true(r.acquired == HF_OK || r.acquired == HF_LOST || r.acquired == HF_BUSY);
         assert_true(r.released == HF_OK || (r.released == HF_LOST && r.expired));
         hf_free(lock);
-        must_come_to(client, "retake", 0, 0);
+        must_reach(client, "retake", 0, 0);
     }
     must_close(client);
 }
@@ -208,7 +208,7 @@ static void no_callback_after_the_release_of_a_nested_handle(void **state)
     assert_status(HF_LOST, hf_release(outer, NULL));
     hf_free(inner);
     hf_free(outer);
-    must_come_to(client, NULL, 0, 0);
+    must_reach(client, NULL, 0, 0);
     must_close(client);
 }
 

@@ -76,7 +76,7 @@ static void each_generation_of_children_is_another_owner(void **state)
     (void)state;
     assert_int_equal(generation(4), 0);
     hf_client *client = open_client();
-    must_come_to(client, "generations", 0, 0);
+    must_reach(client, "generations", 0, 0);
     must_close(client);
 }
 

@@ -91,7 +91,7 @@ static void start_returns_at_once(void **state)
     assert_status(HF_BUSY, o.status);
     assert_true(o.holder.pid != 0);
     assert_true(now_us() - from_us >= 1990000);
-    must_come_to(other, "at-once", 1, 0);
+    must_reach(other, "at-once", 1, 0);
     must_release(held);
     hf_free(lock);
     hf_free(held);
@@ -139,7 +139,7 @@ static void a_started_wait_is_cancelled(void **state)
     assert_status(HF_OK, hf_cancel(lock));
     loop_until(client, &o, 1);
     assert_status(HF_CANCELLED, o.status);
-    must_come_to(other, "stop", 1, 0);
+    must_reach(other, "stop", 1, 0);
     must_release(held);
     must_hold(other, "stop", 0, 0);
     hf_free(lock);
@@ -159,7 +159,7 @@ static void freeing_a_handle_releases_its_grant(void **state)
         assert_status(HF_OK, hf_acquire_start(lock, HF_FOREVER, record_outcome, &o));
         loop_until(client, &o, 1);
         hf_free(lock);
-        must_come_to(other, "free", 0, 0);
+        must_reach(other, "free", 0, 0);
         assert_int_equal(o.calls, 1);
     }
     must_close(client);
@@ -184,7 +184,7 @@ static void freeing_a_handle_cancels_its_operations(void **state)
         hf_free(lock);
         if (i % 2)
             must_release(held);
-        must_come_to(other, "ended", 0, 0);
+        must_reach(other, "ended", 0, 0);
         hf_dispatch(client);
     }
     assert_int_equal(o.calls, 0);
@@ -206,7 +206,7 @@ static void closing_ends_started_waits(void **state)
     int64_t from_us = now_us();
     hf_close(client, WAIT_MS);
     assert_true(now_us() - from_us < PROMPT_US);
-    must_come_to(other, "ends", 1, 0);
+    must_reach(other, "ends", 1, 0);
     hf_free(lock);
     must_release(held);
     hf_free(held);
@@ -283,7 +283,7 @@ static void many_waits_on_one_thread(void **state)
         hf_free(locks[i]);
         hf_free(held[i]);
     }
-    must_come_to(other, NULL, 0, 0);
+    must_reach(other, NULL, 0, 0);
     free(all);
     must_close(client);
     must_close(other);
@@ -356,7 +356,7 @@ static void the_callback_may_close_the_client(void **state)
 
         assert_status(HF_OK, hf_acquire_start(first, HF_NOWAIT, done_close, &c));
         assert_status(HF_OK, hf_acquire_start(second, HF_NOWAIT, done_close, &c));
-        must_come_to(c.client, NULL, 2, 0);
+        must_reach(c.client, NULL, 2, 0);
         wait_for_completions(c.client, 2);
         while (c.calls == 0 && now_ms() < until_ms)
             assert_true(hf_dispatch(c.client) >= 0);

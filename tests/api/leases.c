@@ -116,7 +116,7 @@ static void a_fixed_lease_is_never_renewed(void **state)
     assert_true(now_us() - from_us >= 600 * 1000);
     sleep_ms(5); /* hf_left() already returns 0 during the last millisecond */
     assert_status(HF_LOST, hf_release(lock, NULL));
-    must_come_to(client, "fixed", 0, 0);
+    must_reach(client, "fixed", 0, 0);
     hf_free(lock);
     must_close(client);
 }
@@ -223,7 +223,7 @@ static void every_duration_works_at_its_bounds(void **state)
             assert_status(HF_OK, hf_close(client, drains[k % 3]));
         }
     hf_client *client = open_client();
-    must_come_to(client, "bounds", 0, 0);
+    must_reach(client, "bounds", 0, 0);
     must_close(client);
 }
 

@@ -79,7 +79,7 @@ static void assert_other_client_is_served(contenders *c, int threads_count)
         assert_in_range(late_rounds, 0, 2);
     assert_int_equal(atomic_load(&c->failures), 0);
     assert_int_equal(c->guarded, atomic_load(&c->grants));
-    must_come_to(other, "contended", 0, 0);
+    must_reach(other, "contended", 0, 0);
     hf_free(lock);
     must_close(other);
     must_close(c->client);
@@ -135,7 +135,7 @@ static void timeouts_do_not_affect_other_waiters(void **state)
     assert_status(HF_OK, third.status);
     assert_status(HF_OK, third.released);
     assert_true(third.entered_us - freed_us < PROMPT_US);
-    must_come_to(holder, "queue", 0, 0);
+    must_reach(holder, "queue", 0, 0);
     for (int i = 0; i < 3; i++)
         hf_free(locks[i]);
     hf_free(held);
@@ -161,7 +161,7 @@ static void a_lost_grant_does_not_block_the_queue(void **state)
         assert_status(HF_OK, a[i].released);
     }
     assert_status(HF_LOST, hf_release(locks[0], NULL));
-    must_come_to(other, "lost-queue", 0, 0);
+    must_reach(other, "lost-queue", 0, 0);
     for (int i = 0; i < 3; i++)
         hf_free(locks[i]);
     must_close(client);

@@ -170,7 +170,7 @@ static void other_threads_are_not_stuck_after_an_expiry(void **state)
     acquirer_join(&a);
     assert_status(HF_OK, a.status);
     assert_status(HF_LOST, hf_release(lock, NULL));
-    must_come_to(client, "expired", 0, 0);
+    must_reach(client, "expired", 0, 0);
     hf_free(lock);
     must_close(client);
 }
@@ -248,7 +248,7 @@ static void the_descriptor_is_readable_while_any_grant_is_lost(void **state)
     pthread_barrier_destroy(&t.taken);
     pthread_barrier_destroy(&t.released);
     hf_free(t.lock);
-    must_come_to(client, NULL, 0, 0);
+    must_reach(client, NULL, 0, 0);
     must_close(client);
 }
 

@@ -18,7 +18,7 @@ static void the_list_is_in_order_of_names_and_queues(void **state)
     must_acquire(b, HF_NOWAIT);
     must_acquire(a, HF_NOWAIT);
     acquirer_start(&w, wait, WAIT_MS, 0);
-    must_come_to(client, "list/b", 1, 1);
+    must_reach(client, "list/b", 1, 1);
     const seen_claims *seen = must_list(client, NULL);
     assert_int_equal(seen->total, 3);
     assert_string_equal(seen->of[0].name, "list/a");
@@ -80,7 +80,7 @@ static void a_break_takes_the_grants_and_not_the_waiters(void **state)
 
     must_acquire(r1, HF_NOWAIT);
     acquirer_start(&w, writer, WAIT_MS, 10);
-    must_come_to(client, "break", 1, 1);
+    must_reach(client, "break", 1, 1);
     assert_status(HF_OK, hf_break(client, "break", NULL, &removed, NULL));
     assert_int_equal(removed, 1);
     acquirer_join(&w);
@@ -146,12 +146,12 @@ static void breaking_a_waiter_cancels_its_wait(void **state)
 
     must_acquire(lock, HF_NOWAIT);
     acquirer_start(&w, wait, WAIT_MS, 0);
-    must_come_to(client, "waiter", 1, 1);
+    must_reach(client, "waiter", 1, 1);
     memcpy(claim, must_list(client, "waiter")->of[1].claim, sizeof(claim));
     assert_status(HF_OK, hf_break(client, "waiter", claim, NULL, NULL));
     acquirer_join(&w);
     assert_status(HF_CANCELLED, w.status);
-    must_come_to(client, "waiter", 1, 0);
+    must_reach(client, "waiter", 1, 0);
     must_release(lock);
     hf_free(lock);
     hf_free(wait);

@@ -70,7 +70,7 @@ static void freeing_a_handle_releases_only_its_own_level(void **state)
     must_hold(client, "nested-free", 1, 0);
     assert_true(hf_left(inner) > 0);
     must_release(inner);
-    must_come_to(client, "nested-free", 0, 0);
+    must_reach(client, "nested-free", 0, 0);
     hf_free(inner);
     must_close(client);
 }

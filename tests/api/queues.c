@@ -14,12 +14,12 @@ static void a_waiter_that_timed_out_is_not_waited_for(void **state)
         locks[i] = must_mutex(clients[i], "timed-out", HF_OPTIONS(.fair = true));
     must_acquire(locks[0], HF_NOWAIT);
     acquirer_start(&gives_up, locks[1], 2500, 0);
-    must_come_to(clients[0], "timed-out", 1, 1);
+    must_reach(clients[0], "timed-out", 1, 1);
     acquirer_start(&stays, locks[2], WAIT_MS, 0);
-    must_come_to(clients[0], "timed-out", 1, 2);
+    must_reach(clients[0], "timed-out", 1, 2);
     acquirer_join(&gives_up);
     assert_status(HF_BUSY, gives_up.status);
-    must_come_to(clients[0], "timed-out", 1, 1);
+    must_reach(clients[0], "timed-out", 1, 1);
     assert_int_equal(must_list(clients[0], "timed-out")->of[1].place, 1);
     int64_t freed_us = now_us();
     must_release(locks[0]);
@@ -47,7 +47,7 @@ static void a_fair_queue_is_served_in_order(void **state)
         clients[i] = must_open_with(SHORT_WATCHDOG);
         locks[i] = must_mutex(clients[i], "in-order", HF_OPTIONS(.fair = true));
         acquirer_start(&a[i], locks[i], HF_FOREVER, 20);
-        must_come_to(first, "in-order", 1, i + 1);
+        must_reach(first, "in-order", 1, i + 1);
         assert_int_equal(must_list(first, "in-order")->of[i + 1].place, i + 1);
     }
     sleep_ms(TWO_RENEWALS_MS);
@@ -82,7 +82,7 @@ static void a_fair_queue_of_threads_is_served_in_order(void **state)
     must_acquire(lock, HF_NOWAIT);
     for (int i = 0; i < N; i++) {
         acquirer_start(&a[i], lock, HF_FOREVER, 10);
-        must_come_to(client, "fair-threads", 1, i + 1);
+        must_reach(client, "fair-threads", 1, i + 1);
     }
     must_release(lock);
     for (int i = 0; i < N; i++) {

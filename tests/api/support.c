@@ -18,7 +18,7 @@ hf_snapshot stats_of(hf_client *client)
 void assert_claims(hf_client *client, const char *name, int held, int waiting)
 {
     if (store_is("redlock:"))
-        must_come_to(client, name, held, waiting);
+        must_reach(client, name, held, waiting);
     else
         must_hold(client, name, held, waiting);
 }

@@ -25,7 +25,7 @@ static void a_wait_is_cancelled(void **state)
         assert_int_equal(a[i].err.status, HF_CANCELLED);
     }
     assert_true(now_us() - from_us < PROMPT_US);
-    must_come_to(client, "cancel", 1, 0); /* no waiter stays in the queue */
+    must_reach(client, "cancel", 1, 0); /* no waiter stays in the queue */
     must_release(lock);
     must_acquire(second, HF_NOWAIT); /* the handle is usable */
     must_release(second);
@@ -46,7 +46,7 @@ static void a_cancel_before_the_wait_ends_the_next_one(void **state)
     assert_status(HF_OK, hf_cancel(second));
     assert_status(HF_CANCELLED, hf_acquire(second, HF_FOREVER, NULL, NULL));
     assert_status(HF_BUSY, hf_acquire(second, 20, NULL, NULL)); /* only one wait is cancelled */
-    must_come_to(client, "before", 1, 0);
+    must_reach(client, "before", 1, 0);
     must_release(lock);
     hf_free(lock);
     hf_free(second);
@@ -106,7 +106,7 @@ static void a_cancelled_acquire_is_granted_or_leaves_no_claim(void **state)
             assert_status(HF_OK, hf_break(client, "cancel-race", NULL, NULL, NULL));
         } else {
             assert_status(HF_CANCELLED, a.status);
-            must_come_to(client, "cancel-race", 0, 0);
+            must_reach(client, "cancel-race", 0, 0);
             cancelled++;
         }
         /* A new handle has neither the ended thread's grant nor a pending cancel. */
@@ -114,7 +114,7 @@ static void a_cancelled_acquire_is_granted_or_leaves_no_claim(void **state)
         second = must_mutex(other, "cancel-race", HF_OPTIONS(.fair = true));
     }
     assert_true(cancelled > 0);
-    must_come_to(client, "cancel-race", 0, 0);
+    must_reach(client, "cancel-race", 0, 0);
     hf_free(lock);
     hf_free(second);
     must_close(client);
@@ -139,7 +139,7 @@ static void closing_ends_the_waits(void **state)
         assert_status(HF_ECLOSED, a[i].status);
     }
     assert_true(now_us() - from_us < PROMPT_US);
-    must_come_to(client, "close", 1, 0);
+    must_reach(client, "close", 1, 0);
     must_release(lock);
     must_hold(client, "close", 0, 0);
     hf_free(lock);
@@ -194,7 +194,7 @@ static void closing_is_safe_while_other_threads_lock(void **state)
             assert_status(0, users[i].unexpected);
             hf_free(users[i].lock);
         }
-        must_come_to(watcher, NULL, 0, 0);
+        must_reach(watcher, NULL, 0, 0);
     }
     must_close(watcher);
 }
@@ -344,7 +344,7 @@ static void waits_for_many_names_leak_nothing(void **state)
         hf_free(waits[i]);
         hf_free(held[i]);
     }
-    must_come_to(client, NULL, 0, 0);
+    must_reach(client, NULL, 0, 0);
     assert_true(fds_open() <= fds + (store_is("mysql:") ? 24 : 8)); /* MySQL has eight listeners, each with a session */
     assert_true(threads_running() <= threads + (store_is("mysql:") ? 24 : 8));
     free(held);

@@ -75,7 +75,7 @@ static void an_unanswered_renewal_prolongs_release_retries(void **state)
     hf_stats(client, &stats);
     assert_int_equal(stats.undelivered, 1);
     unblock();
-    must_come_to(client, NULL, 0, 0);
+    must_reach(client, NULL, 0, 0);
     hf_free(lock);
     must_close(client);
 }
@@ -126,7 +126,7 @@ static void closing_ends_many_waits_in_one_timeout(void **state)
     for (int i = 0; i < THREADS; i++)
         acquirer_start(&a[i], lock, HF_FOREVER, 0);
     must_wait_for_waiters(client, "waits/0", MANY + THREADS);
-    must_come_to(other, "waits/0", 1, MANY + THREADS);
+    must_reach(other, "waits/0", 1, MANY + THREADS);
     block();
     int64_t from_ms = now_ms();
     hf_close(client, 0);
@@ -157,7 +157,7 @@ static void freeing_one_of_many_waiting_handles_is_bounded(void **state)
     for (int i = 0; i < MANY; i++)
         assert_status(HF_OK, hf_acquire_start(locks[i], HF_FOREVER, done_count, &done));
     must_wait_for_waiters(client, "frees/0", MANY);
-    must_come_to(other, "frees/0", 1, MANY);
+    must_reach(other, "frees/0", 1, MANY);
     block();
     for (int i = 0; i + 1 < MANY; i++) /* each now has a claim to undo */
         assert_status(HF_OK, hf_cancel(locks[i]));
@@ -168,7 +168,7 @@ static void freeing_one_of_many_waiting_handles_is_bounded(void **state)
     locks[MANY - 1] = NULL;
     unblock();
     must_release(held);
-    must_come_to(other, NULL, 0, 0);
+    must_reach(other, NULL, 0, 0);
     free_many(locks);
     hf_free(held);
     must_close(client);
@@ -193,14 +193,14 @@ static void hf_all_is_released_within_one_timeout(void **state)
         assert_int_equal(hf_left(members[i]), 0);
     assert_status(HF_NOT_OWNER, hf_release(all, NULL));
     unblock();
-    must_come_to(client, NULL, 0, 0); /* the pending releases are delivered */
+    must_reach(client, NULL, 0, 0); /* the pending releases are delivered */
     must_acquire(all, 20000);
     block();
     from_ms = now_ms();
     hf_free(all);
     assert_true(now_ms() - from_ms < ALLOWED_MS);
     unblock();
-    must_come_to(client, NULL, 0, 0);
+    must_reach(client, NULL, 0, 0);
     free_many(members);
     must_close(client);
 }
@@ -230,7 +230,7 @@ static void freeing_a_handle_of_many_owners_is_bounded(void **state)
     hf_free(lock);
     assert_true(now_ms() - from_ms < ALLOWED_MS);
     unblock();
-    must_come_to(client, NULL, 0, 0);
+    must_reach(client, NULL, 0, 0);
     must_close(client);
 }
 

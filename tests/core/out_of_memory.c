@@ -14,31 +14,31 @@ static char **server_args;
 static void one_allocation_fails_on_memory(void **state)
 {
     (void)state;
-    shortage_sweep("memory:", &(struct shortage){.row = 1, .stride = 1});
+    oom_sweep("memory:", &(struct oom_options){.row = 1, .stride = 1});
 }
 
 static void one_allocation_fails_on_sqlite(void **state)
 {
     (void)state;
-    shortage_sweep("sqlite:", &(struct shortage){.row = 1, .stride = 1});
+    oom_sweep("sqlite:", &(struct oom_options){.row = 1, .stride = 1});
 }
 
 static void several_allocations_fail_on_memory(void **state)
 {
     (void)state;
-    shortage_sweep("memory:", &(struct shortage){.row = 8, .stride = 1});
+    oom_sweep("memory:", &(struct oom_options){.row = 8, .stride = 1});
 }
 
 static void several_allocations_fail_on_sqlite(void **state)
 {
     (void)state;
-    shortage_sweep("sqlite:", &(struct shortage){.row = 8, .stride = 7});
+    oom_sweep("sqlite:", &(struct oom_options){.row = 8, .stride = 7});
 }
 
 static void one_allocation_fails_on_a_server(void **state)
 {
     (void)state;
-    shortage_sweep(server_args[1], &(struct shortage){.row = 1, .stride = atol(server_args[2]), .ours = true});
+    oom_sweep(server_args[1], &(struct oom_options){.row = 1, .stride = atol(server_args[2]), .ours = true});
 }
 
 int main(int argc, char **argv)

@@ -54,21 +54,21 @@ static int hold_through_a_stop(child *self, const void *arg)
     hf_lock       *lock = child_mutex(client, s->name, &o);
     int            fd = hf_lost_fd(lock);
 
-    child_tell(self, try_once(lock));
-    child_hear(self);
+    child_send(self, try_once(lock));
+    child_receive(self);
     raise(SIGSTOP);
-    child_tell(self, hf_left(lock));
-    child_tell(self, hf_renew(lock, 0, NULL));
-    child_tell(self, try_once(lock));
+    child_send(self, hf_left(lock));
+    child_send(self, hf_renew(lock, 0, NULL));
+    child_send(self, try_once(lock));
     struct pollfd p = {.fd = fd, .events = POLLIN};
-    child_tell(self, poll(&p, 1, 1000));
+    child_send(self, poll(&p, 1, 1000));
     /* The release would cancel a callback that has not begun. */
     for (int i = 0; i < 20000 && __atomic_load_n(&lost, __ATOMIC_ACQUIRE) == 0; i++)
         sleep_ms(1);
-    child_tell(self, hf_release(lock, NULL));
-    child_tell(self, hf_release(lock, NULL));
-    child_tell(self, __atomic_load_n(&lost, __ATOMIC_ACQUIRE));
-    child_tell(self, try_once(lock));
+    child_send(self, hf_release(lock, NULL));
+    child_send(self, hf_release(lock, NULL));
+    child_send(self, __atomic_load_n(&lost, __ATOMIC_ACQUIRE));
+    child_send(self, try_once(lock));
     hf_free(lock);
     return hf_close(client, 1000);
 }
@@ -78,8 +78,8 @@ static void stopped_beyond_the_lease(const stopped *s)
     int64_t from_us = now_us();
     child   holder = child_start(hold_through_a_stop, s);
 
-    assert_int_equal(child_hear(&holder), HF_OK);
-    child_tell(&holder, 0);
+    assert_int_equal(child_receive(&holder), HF_OK);
+    child_send(&holder, 0);
     await_stop(&holder);
 
     hf_client *client = must_open();
@@ -90,14 +90,14 @@ static void stopped_beyond_the_lease(const stopped *s)
     assert_true(before.fence == grant.fence);
 
     child_signal(&holder, SIGCONT);
-    assert_int_equal(child_hear(&holder), 0);       /* its first hf_left */
-    assert_int_equal(child_hear(&holder), HF_LOST); /* renew */
-    assert_int_equal(child_hear(&holder), HF_LOST); /* acquire: release it first */
-    assert_int_equal(child_hear(&holder), 1);       /* the descriptor is readable */
-    assert_int_equal(child_hear(&holder), HF_LOST); /* release */
-    assert_int_equal(child_hear(&holder), HF_NOT_OWNER);
-    assert_int_equal(child_hear(&holder), 1);       /* the callback, once */
-    assert_int_equal(child_hear(&holder), HF_BUSY); /* the successor has it */
+    assert_int_equal(child_receive(&holder), 0);       /* its first hf_left */
+    assert_int_equal(child_receive(&holder), HF_LOST); /* renew */
+    assert_int_equal(child_receive(&holder), HF_LOST); /* acquire: release it first */
+    assert_int_equal(child_receive(&holder), 1);       /* the descriptor is readable */
+    assert_int_equal(child_receive(&holder), HF_LOST); /* release */
+    assert_int_equal(child_receive(&holder), HF_NOT_OWNER);
+    assert_int_equal(child_receive(&holder), 1);       /* the callback, once */
+    assert_int_equal(child_receive(&holder), HF_BUSY); /* the successor has it */
     assert_int_equal(child_end(&holder), 0);
 
     const seen_claims *seen = must_list(client, s->name);
@@ -130,19 +130,19 @@ static void a_stopped_holder_loses_an_uncontended_lock(void **state)
     static const stopped s = {.name = "alone", .watchdog_ms = 400};
     child                holder = child_start(hold_through_a_stop, &s);
 
-    assert_int_equal(child_hear(&holder), HF_OK);
-    child_tell(&holder, 0);
+    assert_int_equal(child_receive(&holder), HF_OK);
+    child_send(&holder, 0);
     await_stop(&holder);
     sleep_ms(900);
     child_signal(&holder, SIGCONT);
-    assert_int_equal(child_hear(&holder), 0);
-    assert_int_equal(child_hear(&holder), HF_LOST);
-    assert_int_equal(child_hear(&holder), HF_LOST);
-    assert_int_equal(child_hear(&holder), 1);
-    assert_int_equal(child_hear(&holder), HF_LOST);
-    assert_int_equal(child_hear(&holder), HF_NOT_OWNER);
-    assert_int_equal(child_hear(&holder), 1);
-    assert_int_equal(child_hear(&holder), HF_OK); /* the new acquire */
+    assert_int_equal(child_receive(&holder), 0);
+    assert_int_equal(child_receive(&holder), HF_LOST);
+    assert_int_equal(child_receive(&holder), HF_LOST);
+    assert_int_equal(child_receive(&holder), 1);
+    assert_int_equal(child_receive(&holder), HF_LOST);
+    assert_int_equal(child_receive(&holder), HF_NOT_OWNER);
+    assert_int_equal(child_receive(&holder), 1);
+    assert_int_equal(child_receive(&holder), HF_OK); /* the new acquire */
     assert_int_equal(child_end(&holder), 0);
     hf_client *client = must_open();
     must_hold(client, NULL, 0, 0);
@@ -154,10 +154,10 @@ static int hold_and_report(child *self, const void *arg)
     hf_client *client = child_open(HF_CLIENT_OPTIONS(.watchdog_ms = 4500));
     hf_lock   *lock = child_mutex(client, arg, NULL);
 
-    child_tell(self, hf_acquire(lock, HF_NOWAIT, NULL, NULL));
-    child_hear(self);
-    child_tell(self, hf_left(lock));
-    child_tell(self, hf_release(lock, NULL));
+    child_send(self, hf_acquire(lock, HF_NOWAIT, NULL, NULL));
+    child_receive(self);
+    child_send(self, hf_left(lock));
+    child_send(self, hf_release(lock, NULL));
     hf_free(lock);
     return hf_close(client, 1000);
 }
@@ -167,16 +167,16 @@ static void a_stop_shorter_than_the_lease_is_no_loss(void **state)
     (void)state;
     child holder = child_start(hold_and_report, "short");
 
-    assert_int_equal(child_hear(&holder), HF_OK);
+    assert_int_equal(child_receive(&holder), HF_OK);
     for (int i = 0; i < 3; i++) {
         child_signal(&holder, SIGSTOP);
         sleep_ms(500);
         child_signal(&holder, SIGCONT);
         sleep_ms(150);
     }
-    child_tell(&holder, 0);
-    assert_true(child_hear(&holder) > 0);
-    assert_int_equal(child_hear(&holder), HF_OK);
+    child_send(&holder, 0);
+    assert_true(child_receive(&holder) > 0);
+    assert_int_equal(child_receive(&holder), HF_OK);
     assert_int_equal(child_end(&holder), 0);
 }
 
@@ -198,7 +198,7 @@ static void *stop_between_requests(void *arg)
 {
     stopper *s = arg;
 
-    child_hear(s->self);
+    child_receive(s->self);
     hf_list(s->client, NULL, ignore_entry, NULL, NULL);
     raise(SIGSTOP);
     return NULL;
@@ -212,17 +212,17 @@ static int wait_through_a_stop(child *self, const void *arg)
     stopper    stop = {self, client};
     pthread_t  thread;
 
-    child_hear(self);
+    child_receive(self);
     if (pthread_create(&thread, NULL, stop_between_requests, &stop) != 0)
         return 1;
-    child_tell(self, 1);
+    child_send(self, 1);
     int status = hf_acquire(lock, HF_FOREVER, &grant, NULL);
     pthread_join(thread, NULL);
-    child_tell(self, status);
-    child_tell(self, status == HF_OK ? grant.left_ms : 0);
-    child_tell(self, status == HF_OK ? grant.fence : 0);
-    child_hear(self);
-    child_tell(self, hf_release(lock, NULL));
+    child_send(self, status);
+    child_send(self, status == HF_OK ? grant.left_ms : 0);
+    child_send(self, status == HF_OK ? grant.fence : 0);
+    child_receive(self);
+    child_send(self, hf_release(lock, NULL));
     hf_free(lock);
     return hf_close(client, 1000);
 }
@@ -236,27 +236,27 @@ static void a_waiter_stopped_beyond_its_lease_queues_again(void **state)
     hf_lock   *lock = must_mutex(client, "waiter", HF_OPTIONS(.fair = true));
 
     must_acquire(lock, HF_NOWAIT);
-    child_tell(&waiter, 0); /* the child starts to acquire */
-    assert_int_equal(child_hear(&waiter), 1);
-    must_come_to(client, "waiter", 1, 1);
-    child_tell(&waiter, 0);
+    child_send(&waiter, 0); /* the child starts to acquire */
+    assert_int_equal(child_receive(&waiter), 1);
+    must_reach(client, "waiter", 1, 1);
+    child_send(&waiter, 0);
     await_stop(&waiter);
     sleep_ms(2100); /* its place in the queue expires */
     must_release(lock);
     hf_grant grant = must_acquire(lock, 10000); /* the expired waiter does not block the name */
     child_signal(&waiter, SIGCONT);
-    must_come_to(client, "waiter", 1, 1);
+    must_reach(client, "waiter", 1, 1);
     seen_claim held = must_list(client, "waiter")->of[0];
     assert_true(held.fence == grant.fence);
     sleep_ms(100);
     must_release(lock);
-    assert_int_equal(child_hear(&waiter), HF_OK);
-    int64_t left_ms = child_hear(&waiter);
+    assert_int_equal(child_receive(&waiter), HF_OK);
+    int64_t left_ms = child_receive(&waiter);
     assert_in_range(left_ms, 1, 2000);
-    assert_true(child_hear(&waiter) > grant.fence);
+    assert_true(child_receive(&waiter) > grant.fence);
     must_hold(client, "waiter", 1, 0);
-    child_tell(&waiter, 0);
-    assert_int_equal(child_hear(&waiter), HF_OK);
+    child_send(&waiter, 0);
+    assert_int_equal(child_receive(&waiter), HF_OK);
     assert_int_equal(child_end(&waiter), 0);
     must_hold(client, NULL, 0, 0);
     hf_free(lock);
@@ -269,8 +269,8 @@ static int idle_client(child *self, const void *arg)
     (void)arg;
     hf_client *client = child_open(NULL);
 
-    child_tell(self, 0);
-    child_hear(self);
+    child_send(self, 0);
+    child_receive(self);
     return hf_close(client, 1000);
 }
 
@@ -279,7 +279,7 @@ static void a_stopped_idle_client_blocks_no_other_client(void **state)
     (void)state;
     child idle = child_start(idle_client, NULL);
 
-    assert_int_equal(child_hear(&idle), 0);
+    assert_int_equal(child_receive(&idle), 0);
     child_signal(&idle, SIGSTOP);
     await_stop(&idle);
     hf_client *client = must_open();
@@ -291,7 +291,7 @@ static void a_stopped_idle_client_blocks_no_other_client(void **state)
     }
     assert_true(now_us() - from_us < 10000000); /* a timeout per pair would take 100 s */
     child_signal(&idle, SIGCONT);
-    child_tell(&idle, 0);
+    child_send(&idle, 0);
     assert_int_equal(child_end(&idle), 0);
     hf_free(lock);
     must_close(client);

@@ -204,7 +204,7 @@ void must_hold(hf_client *client, const char *name, int held, int waiting)
     assert_int_equal(seen->waiting, waiting);
 }
 
-void must_come_to(hf_client *client, const char *name, int held, int waiting)
+void must_reach(hf_client *client, const char *name, int held, int waiting)
 {
     int64_t until = now_ms() + 5000;
 

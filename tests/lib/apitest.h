@@ -67,7 +67,7 @@ const seen_claims *must_list(hf_client *client, const char *name);
 
 /* Both assert the numbers of holders and waiters. The second function waits up to five seconds for them. */
 void must_hold(hf_client *client, const char *name, int held, int waiting);
-void must_come_to(hf_client *client, const char *name, int held, int waiting);
+void must_reach(hf_client *client, const char *name, int held, int waiting);
 
 /* ---- time */
 int64_t now_us(void); /* CLOCK_BOOTTIME */

@@ -56,13 +56,13 @@ child child_start_as_first(child_fn *run, const void *arg)
     return c;
 }
 
-void child_tell(const child *c, int64_t value)
+void child_send(const child *c, int64_t value)
 {
     if (write(c->out, &value, sizeof(value)) != (ssize_t)sizeof(value))
-        perror("child_tell");
+        perror("child_send");
 }
 
-int64_t child_hear(const child *c)
+int64_t child_receive(const child *c)
 {
     int64_t value;
     ssize_t n;

@@ -25,8 +25,8 @@ child child_start(child_fn *run, const void *arg);
 child child_start_as_first(child_fn *run, const void *arg);
 
 /* Either side sends or receives a number. Receiving returns INT64_MIN when the other side has exited. */
-void    child_tell(const child *c, int64_t value);
-int64_t child_hear(const child *c);
+void    child_send(const child *c, int64_t value);
+int64_t child_receive(const child *c);
 
 /* For the parent. Reaping the child returns its exit code, or minus the number of the signal that ended it. */
 void child_signal(const child *c, int sig);

@@ -18,12 +18,12 @@
 
 #include "lib/program.h"
 #include "lib/server.h"
-#include "lib/when.h"
+#include "lib/timing.h"
 
 #define BACKENDS_EXIT_MS 10000
-#define ARGS_MOST 40
+#define MAX_ARGS 40
 
-const char *const *dbserver_more;
+const char *const *dbserver_extra_args;
 
 /* ---- Processes -------------------------------------------------------------------------------------------------- */
 
@@ -55,12 +55,12 @@ static pid_t spawn(const dbserver *server, const char *const *argv)
 /* Starts the server with the test's extra arguments. */
 static pid_t spawn_server(const dbserver *server, const char *const *argv)
 {
-    const char *all[ARGS_MOST + 1] = {NULL};
+    const char *all[MAX_ARGS + 1] = {NULL};
     int         count = 0;
 
-    for (; argv[count] != NULL && count < ARGS_MOST; count++)
+    for (; argv[count] != NULL && count < MAX_ARGS; count++)
         all[count] = argv[count];
-    for (const char *const *more = dbserver_more; more != NULL && *more != NULL && count < ARGS_MOST; more++)
+    for (const char *const *more = dbserver_extra_args; more != NULL && *more != NULL && count < MAX_ARGS; more++)
         all[count++] = *more;
     return spawn(server, all);
 }
@@ -105,7 +105,7 @@ static bool can_enter(const struct passwd *user, const char *path)
     return succeeds(pid);
 }
 
-const char *dbserver_place(bool postgres)
+const char *dbserver_base_folder(bool postgres)
 {
     static char          here[PATH_MAX - 64], elsewhere[] = "/tmp/holdfast-test-XXXXXX";
     static bool          made;
@@ -272,7 +272,7 @@ static bool postgres_is_ready(void *arg)
 
 /* ---- Both ------------------------------------------------------------------------------------------------------- */
 
-bool dbserver_again(dbserver *server)
+bool dbserver_restart(dbserver *server)
 {
     server->pid = server->postgres ? postgres_run(server) : mysql_run(server);
     if (server_await(&server->pid, server->postgres ? postgres_is_ready : mysql_is_ready, server))
@@ -284,7 +284,7 @@ bool dbserver_again(dbserver *server)
 
 bool dbserver_start(dbserver *server, const char *kind, bool durable)
 {
-    const char *place = dbserver_place(strcmp(kind, "postgresql") == 0);
+    const char *place = dbserver_base_folder(strcmp(kind, "postgresql") == 0);
 
     memset(server, 0, sizeof *server);
     server->postgres = strcmp(kind, "postgresql") == 0;
@@ -302,7 +302,7 @@ bool dbserver_start(dbserver *server, const char *kind, bool durable)
     else
         snprintf(server->url, sizeof server->url, "mysql://app@127.0.0.1:%d/locks", server->port);
     if (server->postgres ? postgres_make(server) : mysql_make(server))
-        return dbserver_again(server);
+        return dbserver_restart(server);
     fprintf(stderr, "the database could not be made:\n");
     server_print_log(server->folder);
     return false;
@@ -312,7 +312,7 @@ bool dbserver_start(dbserver *server, const char *kind, bool durable)
  * of them is attached to the old shared memory segment, whose key and id are line 7 of postmaster.pid. */
 static void await_backends_gone(const dbserver *server)
 {
-    int64_t         until_ms = when_ms() + BACKENDS_EXIT_MS;
+    int64_t         until_ms = timing_now_ms() + BACKENDS_EXIT_MS;
     char            path[PATH_MAX + 32], line[PATH_MAX];
     struct shmid_ds segment;
     int             id = -1;
@@ -325,8 +325,8 @@ static void await_backends_gone(const dbserver *server)
         if (number == 7)
             sscanf(line, "%*s %d", &id);
     fclose(file);
-    while (shmctl(id, IPC_STAT, &segment) == 0 && segment.shm_nattch > 0 && when_ms() < until_ms)
-        when_rest(10);
+    while (shmctl(id, IPC_STAT, &segment) == 0 && segment.shm_nattch > 0 && timing_now_ms() < until_ms)
+        timing_sleep_ms(10);
     shmctl(id, IPC_RMID, NULL);
 }
 

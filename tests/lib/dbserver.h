@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * A private MariaDB or PostgreSQL server, on a loopback port and in a folder below dbserver_place(). The server dies
+ * A private MariaDB or PostgreSQL server, on a loopback port and in a folder below dbserver_base_folder(). The server dies
  * with the thread that started it, so start it on the main thread. PostgreSQL refuses to run as root, so root runs
  * it as "postgres" or "nobody".
  *
@@ -24,7 +24,7 @@ typedef struct dbserver {
 } dbserver;
 
 /* More arguments for servers that are started from now on, ending with NULL. */
-extern const char *const *dbserver_more;
+extern const char *const *dbserver_extra_args;
 
 /* `kind` is "mysql" or "postgresql". Makes the folder and the database, and starts the server. False, with the reason
  * on standard error. */
@@ -33,11 +33,11 @@ bool dbserver_start(dbserver *server, const char *kind, bool durable);
 /* The folder for the files that a server reads and writes. It is the working directory if the server's user can
  * enter that. Otherwise it is a temporary folder, which is removed when this process ends. Returns NULL and sets
  * errno on failure. */
-const char *dbserver_place(bool postgres);
+const char *dbserver_base_folder(bool postgres);
 
 /* Kills the server with SIGKILL; restarts it with the same files and port. */
 void dbserver_kill(dbserver *server);
-bool dbserver_again(dbserver *server);
+bool dbserver_restart(dbserver *server);
 
 /* Has the server read its certificates again. */
 bool dbserver_reload(const dbserver *server);

@@ -71,7 +71,7 @@ void blocks_fail(long n, long row, bool ours)
     atomic_store(&countdown, n);
 }
 
-bool blocks_relent(void)
+bool blocks_stop_failing(void)
 {
     atomic_store(&countdown, 0);
     return atomic_load(&has_failed);

@@ -13,7 +13,7 @@
 void blocks_fail(long n, long row, bool ours);
 
 /* Stops the failures. True if an allocation has failed. */
-bool blocks_relent(void);
+bool blocks_stop_failing(void);
 
 /* How many blocks there are now. */
 long blocks_count(void);

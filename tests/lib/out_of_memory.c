@@ -9,7 +9,7 @@
 
 /* ---- the sequence */
 static int  bad_status; /* the first status that is not allowed after a failed allocation */
-static bool majority;   /* see struct shortage */
+static bool majority;   /* see struct oom_options */
 static int  failures;   /* calls that reported a failure */
 
 static int allow(int status)
@@ -136,13 +136,13 @@ static void must_get_in(hf_client *watcher)
 }
 
 /* Makes the n-th allocation fail. False if the sequence has fewer allocations. */
-static bool try_one(hf_client *watcher, long n, const struct shortage *how, long *told)
+static bool try_one(hf_client *watcher, long n, const struct oom_options *how, long *told)
 {
     bad_status = 0;
     failures = 0;
     blocks_fail(n, how->row, how->ours);
     bool delivered = sequence();
-    bool reached = blocks_relent();
+    bool reached = blocks_stop_failing();
 
     if (bad_status)
         print_error("allocation %ld: %s\n", n, hf_status_name(bad_status));
@@ -152,14 +152,14 @@ static bool try_one(hf_client *watcher, long n, const struct shortage *how, long
     if (how->majority)
         must_get_in(watcher);
     else
-        must_come_to(watcher, NULL, 0, 0);
+        must_reach(watcher, NULL, 0, 0);
     *told += reached && failures > 0;
     if (how->clear)
         how->clear();
     return reached;
 }
 
-static void sweep(const struct shortage *how)
+static void sweep(const struct oom_options *how)
 {
     hf_client *watcher = must_open();
     long       n, told = 0, points = 0;
@@ -172,7 +172,7 @@ static void sweep(const struct shortage *how)
     assert_in_range(n, 10, 8999);
 }
 
-void shortage_sweep(const char *url, const struct shortage *how)
+void oom_sweep(const char *url, const struct oom_options *how)
 {
     store_begin(url);
     majority = how->majority;

@@ -11,7 +11,7 @@
 
 #include <stdbool.h>
 
-struct shortage {
+struct oom_options {
     long row;            /* consecutive allocations that fail */
     long stride;         /* the step of n; 1 tries every allocation */
     bool ours;           /* only allocations by libholdfast.so fail, for client libraries that would crash */
@@ -20,6 +20,6 @@ struct shortage {
 };
 
 /* Call inside a cmocka test. `url` is as for store_begin(). Prints the last n. */
-void shortage_sweep(const char *url, const struct shortage *how);
+void oom_sweep(const char *url, const struct oom_options *how);
 
 #endif

@@ -28,7 +28,7 @@
 #define RULES_MOST 32
 #define LINKS_MOST 512
 #define PIECE_MOST 65536
-#define WAITING_MOST (8 << 20) /* bytes that a pipe keeps for a reader that does not read */
+#define MAX_BUFFERED (8 << 20) /* bytes that a pipe keeps for a reader that does not read */
 #define NEVER INT64_MAX
 
 typedef struct piece piece;
@@ -387,7 +387,7 @@ static short events_of(const conn *c, int side, int64_t now_us)
 
     if (c->fd[side] < 0)
         return 0;
-    if (!in->over && !in->ending && !in->stalled && in->waiting < WAITING_MOST)
+    if (!in->over && !in->ending && !in->stalled && in->waiting < MAX_BUFFERED)
         events |= POLLIN;
     if (out->first && out->first->due_us <= now_us)
         events |= POLLOUT;
@@ -611,7 +611,7 @@ void proxy_tap(proxy *p, proxy_tap_fn *tap, void *arg)
     pthread_mutex_unlock(&p->mutex);
 }
 
-void proxy_let_go(proxy *p)
+void proxy_release(proxy *p)
 {
     pthread_mutex_lock(&p->mutex);
     for (int i = 0; i < LINKS_MOST; i++) {
@@ -664,9 +664,9 @@ void proxy_refuse(proxy *p, bool refuse)
     wake(p);
 }
 
-proxy_figures proxy_look(proxy *p)
+proxy_stats proxy_get_stats(proxy *p)
 {
-    proxy_figures f = {0};
+    proxy_stats f = {0};
 
     pthread_mutex_lock(&p->mutex);
     for (int i = 0; i < LINKS_MOST; i++)

@@ -22,7 +22,7 @@ enum proxy_way { PROXY_UP = 1 /* to the server */, PROXY_DOWN = 2 /* to the clie
 
 enum proxy_do {
     PROXY_DELAY = 1, /* by delay_ms, and up to jitter_ms more; order is kept */
-    PROXY_HOLD,      /* until proxy_let_go() */
+    PROXY_HOLD,      /* until proxy_release() */
     PROXY_SWALLOW,   /* drops the piece; the connection stays open */
     PROXY_CUT,       /* forwards `bytes` more bytes, then closes both sides; 0 on PROXY_DOWN loses a reply */
     PROXY_REPLACE,   /* forwards `with` instead */
@@ -66,7 +66,7 @@ typedef void proxy_tap_fn(void *arg, int way, const char *bytes, size_t len);
 void         proxy_tap(proxy *p, proxy_tap_fn *tap, void *arg);
 
 /* Forwards the held pieces of every connection. */
-void proxy_let_go(proxy *p);
+void proxy_release(proxy *p);
 
 /* Closes both sides of all connections, and drops the held pieces. */
 void proxy_drop(proxy *p, int end);
@@ -77,13 +77,13 @@ void proxy_drop_clients(proxy *p, int end);
 /* Refuses new connections (the port is closed), or takes them again. */
 void proxy_refuse(proxy *p, bool refuse);
 
-typedef struct proxy_figures {
+typedef struct proxy_stats {
     int64_t connections; /* open connections that have a client */
     int64_t accepted;    /* since the start */
     int64_t bytes[3];    /* bytes read, by direction */
     int64_t pieces[3];
-} proxy_figures;
+} proxy_stats;
 
-proxy_figures proxy_look(proxy *p);
+proxy_stats proxy_get_stats(proxy *p);
 
 #endif

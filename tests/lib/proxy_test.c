@@ -197,16 +197,16 @@ static void passes(void **state)
     send_text(b, "two");
     expect_text(a, "one");
     expect_text(b, "two");
-    proxy_figures f = proxy_look(p);
+    proxy_stats f = proxy_get_stats(p);
     assert_int_equal(f.connections, 2);
     assert_int_equal(f.bytes[PROXY_UP], 6);
     assert_int_equal(f.bytes[PROXY_DOWN], 6);
     close(a);
     close(b);
-    for (int i = 0; i < 1000 && proxy_look(p).connections; i++)
+    for (int i = 0; i < 1000 && proxy_get_stats(p).connections; i++)
         rest(5);
-    assert_int_equal(proxy_look(p).connections, 0);
-    assert_int_equal(proxy_look(p).accepted, 2);
+    assert_int_equal(proxy_get_stats(p).connections, 0);
+    assert_int_equal(proxy_get_stats(p).accepted, 2);
     proxy_end(p);
 }
 
@@ -241,7 +241,7 @@ static void holds_only_what_matches(void **state)
     assert_false(server_has("a secreta"));
     close(a); /* a held piece outlives its sender */
     rest(30);
-    proxy_let_go(p);
+    proxy_release(p);
     assert_true(server_comes_to_have("a secret tooa secret"));
     proxy_add(p, &(proxy_rule){.way = PROXY_UP, .what = PROXY_HOLD, .match = "kept", .times = 1});
     send_text(b, "kept");
@@ -249,7 +249,7 @@ static void holds_only_what_matches(void **state)
     proxy_drop_clients(p, PROXY_RST);
     assert_int_equal(end_of(b), ECONNRESET);
     assert_false(server_has("kept"));
-    proxy_let_go(p);
+    proxy_release(p);
     assert_true(server_comes_to_have("kept"));
     close(b);
     proxy_end(p);
@@ -380,7 +380,7 @@ static void stalls(void **state)
     setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &soon, sizeof(soon));
     proxy_add(p, &(proxy_rule){.way = PROXY_UP, .what = PROXY_STALL, .times = 1});
     assert_true(send(fd, much, MUCH, MSG_NOSIGNAL) < MUCH); /* the buffers are full */
-    assert_true(proxy_look(p).bytes[PROXY_UP] <= 65536);
+    assert_true(proxy_get_stats(p).bytes[PROXY_UP] <= 65536);
     free(much);
     close(fd);
     proxy_end(p);

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/when.h"
+#include "lib/timing.h"
 
 #define SETTLE_WITHIN_MS 40000 /* enough for a busy machine */
 #define MIGRATE_BATCH 100      /* keys that one MIGRATE takes */
@@ -65,13 +65,13 @@ static void meet_all(redis_cluster *c)
 /* A node can become a replica only after it has met its master. */
 static bool replicas_make(redis_cluster *c)
 {
-    int64_t until_ms = when_ms() + SETTLE_WITHIN_MS;
+    int64_t until_ms = timing_now_ms() + SETTLE_WITHIN_MS;
 
     for (int i = c->masters; i < c->count; i++)
         while (strcmp(redis_text(c->node[i], "CLUSTER REPLICATE %s", c->id[i % c->masters]), "OK") != 0) {
-            if (when_ms() > until_ms)
+            if (timing_now_ms() > until_ms)
                 return false;
-            when_rest(5);
+            timing_sleep_ms(5);
         }
     return true;
 }
@@ -127,7 +127,7 @@ const char *redis_cluster_hosts(const redis_cluster *c)
 int redis_cluster_slot(redis_cluster *c, const char *key, size_t len)
 {
     for (int i = 0; i < c->count; i++)
-        if (!redis_gone(c->node[i]))
+        if (!redis_exited(c->node[i]))
             return (int)redis_int(c->node[i], "CLUSTER KEYSLOT %b", key, len);
     return -1;
 }
@@ -143,7 +143,7 @@ static int node_on(const redis_cluster *c, int64_t port)
 /* The slot's master according to one node. It is the third element of the slot's range in CLUSTER SLOTS. */
 static int owner_by(redis_cluster *c, redis_server *node, int slot)
 {
-    redisReply *reply = redis_ask(node, "CLUSTER SLOTS");
+    redisReply *reply = redis_query(node, "CLUSTER SLOTS");
     int         owner = -1;
 
     for (size_t i = 0; reply && reply->type == REDIS_REPLY_ARRAY && i < reply->elements; i++) {
@@ -161,7 +161,7 @@ int redis_cluster_owner(redis_cluster *c, int slot, unsigned silent)
     int owner = -1;
 
     for (int i = 0; i < c->count; i++) {
-        if (silent & (1U << i) || redis_gone(c->node[i]))
+        if (silent & (1U << i) || redis_exited(c->node[i]))
             continue;
         int named = owner_by(c, c->node[i], slot);
         if (named < 0 || (owner >= 0 && named != owner))
@@ -174,21 +174,21 @@ int redis_cluster_owner(redis_cluster *c, int slot, unsigned silent)
 static bool all_say_ok(redis_cluster *c, unsigned silent)
 {
     for (int i = 0; i < c->count; i++)
-        if (!(silent & (1U << i)) && !redis_gone(c->node[i]) &&
-            !redis_says(c->node[i], "CLUSTER INFO", "cluster_state:ok\r"))
+        if (!(silent & (1U << i)) && !redis_exited(c->node[i]) &&
+            !redis_reply_contains(c->node[i], "CLUSTER INFO", "cluster_state:ok\r"))
             return false;
     return true;
 }
 
 int redis_cluster_await(redis_cluster *c, int slot, int old, unsigned silent, int64_t wait_ms)
 {
-    int64_t until_ms = when_ms() + wait_ms;
+    int64_t until_ms = timing_now_ms() + wait_ms;
 
-    while (when_ms() < until_ms) {
+    while (timing_now_ms() < until_ms) {
         int owner = redis_cluster_owner(c, slot, silent);
         if (owner >= 0 && owner != old && all_say_ok(c, silent))
             return owner;
-        when_rest(10);
+        timing_sleep_ms(10);
     }
     return -1;
 }
@@ -200,20 +200,20 @@ static bool settled(redis_cluster *c)
 
     snprintf(line, sizeof(line), "cluster_known_nodes:%d\r", c->count);
     for (int i = 0; i < c->count; i++)
-        if (!redis_says(c->node[i], "CLUSTER INFO", "cluster_state:ok\r") ||
-            !redis_says(c->node[i], "CLUSTER INFO", "cluster_slots_ok:16384\r") ||
-            !redis_says(c->node[i], "CLUSTER INFO", line))
+        if (!redis_reply_contains(c->node[i], "CLUSTER INFO", "cluster_state:ok\r") ||
+            !redis_reply_contains(c->node[i], "CLUSTER INFO", "cluster_slots_ok:16384\r") ||
+            !redis_reply_contains(c->node[i], "CLUSTER INFO", line))
             return false;
     int followers = 0;
     for (int i = 0; i < c->count; i++) {
-        bool master = redis_says(c->node[i], "INFO replication", "role:master");
+        bool master = redis_reply_contains(c->node[i], "INFO replication", "role:master");
         if (master ? !redis_reaches_replicas(c->node[i])
-                   : !redis_says(c->node[i], "INFO replication", "master_link_status:up"))
+                   : !redis_reply_contains(c->node[i], "INFO replication", "master_link_status:up"))
             return false;
         followers += !master;
     }
     for (int i = 0; i < c->count; i++) { /* every node must know the role of every other */
-        redisReply *reply = redis_ask(c->node[i], "CLUSTER NODES");
+        redisReply *reply = redis_query(c->node[i], "CLUSTER NODES");
         int         seen = 0;
         for (const char *at = reply ? reply->str : NULL; at && (at = strstr(at, "slave ")) != NULL; at++)
             seen++;
@@ -227,27 +227,27 @@ static bool settled(redis_cluster *c)
 
 bool redis_cluster_settle(redis_cluster *c, int64_t wait_ms)
 {
-    int64_t until_ms = when_ms() + wait_ms;
+    int64_t until_ms = timing_now_ms() + wait_ms;
 
-    while (when_ms() < until_ms) {
+    while (timing_now_ms() < until_ms) {
         if (settled(c))
             return true;
-        when_rest(20);
+        timing_sleep_ms(20);
     }
     return false;
 }
 
-bool redis_cluster_mend(redis_cluster *c, int64_t wait_ms)
+bool redis_cluster_repair(redis_cluster *c, int64_t wait_ms)
 {
     for (int i = 0; i < c->count; i++)
-        if (redis_gone(c->node[i]))
-            redis_again(c->node[i]);
+        if (redis_exited(c->node[i]))
+            redis_restart(c->node[i]);
         else
             redis_cont(c->node[i]);
     return redis_cluster_settle(c, wait_ms);
 }
 
-bool redis_cluster_switch(redis_cluster *c, int replica)
+bool redis_cluster_failover(redis_cluster *c, int replica)
 {
     return strcmp(redis_text(c->node[replica], "CLUSTER FAILOVER"), "OK") == 0;
 }
@@ -283,7 +283,7 @@ static void keys_move(redis_cluster *c, int from, int to, const redisReply *keys
         argv[n] = keys->element[i]->str;
         lens[n++] = keys->element[i]->len;
     }
-    redisReply *reply = redis_ask_words(c->node[from], n, argv, lens);
+    redisReply *reply = redis_query_argv(c->node[from], n, argv, lens);
     if (!reply || reply->type == REDIS_REPLY_ERROR)
         die(reply ? reply->str : "MIGRATE: no answer");
     freeReplyObject(reply);
@@ -295,7 +295,7 @@ int64_t redis_cluster_move_keys(redis_cluster *c, int slot, int from, int to, in
 
     while (most < 0 || moved < most) {
         int64_t     piece = most >= 0 && most - moved < MIGRATE_BATCH ? most - moved : MIGRATE_BATCH;
-        redisReply *keys = redis_ask(c->node[from], "CLUSTER GETKEYSINSLOT %d %lld", slot, (long long)piece);
+        redisReply *keys = redis_query(c->node[from], "CLUSTER GETKEYSINSLOT %d %lld", slot, (long long)piece);
         if (!keys || keys->type != REDIS_REPLY_ARRAY)
             die(keys && keys->str ? keys->str : "CLUSTER GETKEYSINSLOT: no answer");
         int64_t count = (int64_t)keys->elements;
@@ -316,8 +316,8 @@ void redis_cluster_move_end(redis_cluster *c, int slot, int from, int to)
     redis_do(c->node[to], "CLUSTER SETSLOT %d NODE %s", slot, c->id[to]);
     redis_do(c->node[from], "CLUSTER SETSLOT %d NODE %s", slot, c->id[to]);
     for (int i = 0; i < c->count; i++)
-        if (i != to && i != from && !redis_gone(c->node[i]) &&
-            redis_says(c->node[i], "INFO replication", "role:master"))
+        if (i != to && i != from && !redis_exited(c->node[i]) &&
+            redis_reply_contains(c->node[i], "INFO replication", "role:master"))
             redis_do(c->node[i], "CLUSTER SETSLOT %d NODE %s", slot, c->id[to]);
 }
 

@@ -46,10 +46,10 @@ int redis_cluster_await(redis_cluster *c, int slot, int old, unsigned silent, in
 bool redis_cluster_settle(redis_cluster *c, int64_t wait_ms);
 
 /* Continues stopped nodes, restarts dead ones, and waits until the cluster has settled. */
-bool redis_cluster_mend(redis_cluster *c, int64_t wait_ms);
+bool redis_cluster_repair(redis_cluster *c, int64_t wait_ms);
 
 /* Starts a manual failover to this replica. */
-bool redis_cluster_switch(redis_cluster *c, int replica);
+bool redis_cluster_failover(redis_cluster *c, int replica);
 
 /* ---- moving a slot from one master to another */
 void    redis_cluster_move_begin(redis_cluster *c, int slot, int from, int to);

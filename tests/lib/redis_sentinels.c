@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/when.h"
+#include "lib/timing.h"
 
 #define SETTLE_WITHIN_MS 30000 /* enough for a busy machine */
 
@@ -46,10 +46,10 @@ static void data_start(redis_sentinels *s, int i)
         redis_do(s->data[i], "REPLICAOF 127.0.0.1 %s", port);
 }
 
-static void set_fast_periods(redis_server *sentinel, bool hasty)
+static void set_fast_periods(redis_server *sentinel, bool fast_periods)
 {
-    redis_do(sentinel, hasty ? "SENTINEL DEBUG PUBLISH-PERIOD 200 INFO-PERIOD 500"
-                             : "SENTINEL DEBUG PUBLISH-PERIOD 2000 INFO-PERIOD 10000");
+    redis_do(sentinel, fast_periods ? "SENTINEL DEBUG PUBLISH-PERIOD 200 INFO-PERIOD 500"
+                                    : "SENTINEL DEBUG PUBLISH-PERIOD 2000 INFO-PERIOD 10000");
 }
 
 static void sentinel_start(redis_sentinels *s, int i)
@@ -100,7 +100,7 @@ redis_sentinels *redis_sentinels_start(const redis_sentinels_setup *setup)
         sentinel_start(s, i);
     if (!redis_sentinels_settle(s, SETTLE_WITHIN_MS))
         die("it does not settle");
-    for (int i = 0; i < own->sentinels && !own->hasty; i++)
+    for (int i = 0; i < own->sentinels && !own->fast_periods; i++)
         set_fast_periods(s->of[i], false);
     return s;
 }
@@ -146,9 +146,9 @@ static int named_by(redis_sentinels *s, redis_server *sentinel)
     redisReply *reply;
     int         i = -1;
 
-    if (redis_gone(sentinel))
+    if (redis_exited(sentinel))
         return -1;
-    reply = redis_ask(sentinel, "SENTINEL GET-MASTER-ADDR-BY-NAME %s", REDIS_SENTINELS_NAME);
+    reply = redis_query(sentinel, "SENTINEL GET-MASTER-ADDR-BY-NAME %s", REDIS_SENTINELS_NAME);
     if (reply && reply->type == REDIS_REPLY_ARRAY && reply->elements == 2)
         i = data_on(s, atoi(reply->element[1]->str));
     if (reply)
@@ -171,18 +171,18 @@ int redis_sentinels_master(redis_sentinels *s)
 
 int redis_sentinels_await(redis_sentinels *s, int old, int64_t wait_ms)
 {
-    int64_t until_ms = when_ms() + wait_ms;
+    int64_t until_ms = timing_now_ms() + wait_ms;
 
-    while (when_ms() < until_ms) {
+    while (timing_now_ms() < until_ms) {
         int master = redis_sentinels_master(s);
-        if (master >= 0 && master != old && redis_says(s->data[master], "INFO replication", "role:master"))
+        if (master >= 0 && master != old && redis_reply_contains(s->data[master], "INFO replication", "role:master"))
             return master;
-        when_rest(5);
+        timing_sleep_ms(5);
     }
     return -1;
 }
 
-bool redis_sentinels_switch(redis_sentinels *s)
+bool redis_sentinels_failover(redis_sentinels *s)
 {
     return strcmp(redis_text(s->of[0], "SENTINEL FAILOVER %s", REDIS_SENTINELS_NAME), "OK") == 0;
 }
@@ -190,7 +190,7 @@ bool redis_sentinels_switch(redis_sentinels *s)
 /* Whether a field of SENTINEL MASTER has this value. */
 static bool sentinel_sees(redis_server *sentinel, const char *field, const char *value)
 {
-    redisReply *reply = redis_ask(sentinel, "SENTINEL MASTER %s", REDIS_SENTINELS_NAME);
+    redisReply *reply = redis_query(sentinel, "SENTINEL MASTER %s", REDIS_SENTINELS_NAME);
     bool        does = false;
 
     for (size_t i = 0; reply && reply->type == REDIS_REPLY_ARRAY && i + 1 < reply->elements; i += 2)
@@ -204,7 +204,7 @@ static bool sentinel_sees(redis_server *sentinel, const char *field, const char 
 /* Whether the Sentinel sees every replica as up and connected to the master. */
 static bool sentinel_sees_replicas(redis_sentinels *s, redis_server *sentinel)
 {
-    redisReply *reply = redis_ask(sentinel, "SENTINEL REPLICAS %s", REDIS_SENTINELS_NAME);
+    redisReply *reply = redis_query(sentinel, "SENTINEL REPLICAS %s", REDIS_SENTINELS_NAME);
     int         fine = 0;
 
     for (size_t i = 0; reply && reply->type == REDIS_REPLY_ARRAY && i < reply->elements; i++) {
@@ -228,10 +228,10 @@ static bool settled(redis_sentinels *s)
     char line[64];
 
     snprintf(line, sizeof(line), "connected_slaves:%d\r", s->setup.data - 1);
-    if (master < 0 || !redis_says(s->data[master], "INFO replication", line))
+    if (master < 0 || !redis_reply_contains(s->data[master], "INFO replication", line))
         return false;
     for (int i = 0; i < s->setup.data; i++)
-        if (i != master && !redis_says(s->data[i], "INFO replication", "master_link_status:up"))
+        if (i != master && !redis_reply_contains(s->data[i], "INFO replication", "master_link_status:up"))
             return false;
     snprintf(line, sizeof(line), "%d", s->setup.sentinels - 1);
     for (int i = 0; i < s->setup.sentinels; i++)
@@ -243,28 +243,28 @@ static bool settled(redis_sentinels *s)
 
 bool redis_sentinels_settle(redis_sentinels *s, int64_t wait_ms)
 {
-    int64_t until_ms = when_ms() + wait_ms;
+    int64_t until_ms = timing_now_ms() + wait_ms;
 
-    while (when_ms() < until_ms) {
+    while (timing_now_ms() < until_ms) {
         if (settled(s))
             return true;
-        when_rest(20);
+        timing_sleep_ms(20);
     }
     return false;
 }
 
 static void revive(redis_server *server)
 {
-    if (redis_gone(server))
-        redis_again(server);
+    if (redis_exited(server))
+        redis_restart(server);
     else
         redis_cont(server);
 }
 
 /* Sends REPLICAOF itself, since Sentinels take long to demote an old master. */
-bool redis_sentinels_mend(redis_sentinels *s, int64_t wait_ms)
+bool redis_sentinels_repair(redis_sentinels *s, int64_t wait_ms)
 {
-    int64_t until_ms = when_ms() + wait_ms;
+    int64_t until_ms = timing_now_ms() + wait_ms;
     int     master = -1;
 
     for (int i = 0; i < s->setup.data; i++)
@@ -273,13 +273,13 @@ bool redis_sentinels_mend(redis_sentinels *s, int64_t wait_ms)
         revive(s->of[i]);
         set_fast_periods(s->of[i], true);
     }
-    while ((master = redis_sentinels_master(s)) < 0 && when_ms() < until_ms)
-        when_rest(10);
+    while ((master = redis_sentinels_master(s)) < 0 && timing_now_ms() < until_ms)
+        timing_sleep_ms(10);
     for (int i = 0; i < s->setup.data && master >= 0; i++)
         if (i != master)
             redis_do(s->data[i], "REPLICAOF 127.0.0.1 %d", redis_port(s->data[master]));
-    bool fine = redis_sentinels_settle(s, until_ms - when_ms());
-    for (int i = 0; i < s->setup.sentinels && !s->setup.hasty; i++)
+    bool fine = redis_sentinels_settle(s, until_ms - timing_now_ms());
+    for (int i = 0; i < s->setup.sentinels && !s->setup.fast_periods; i++)
         set_fast_periods(s->of[i], false);
     return fine;
 }

@@ -27,7 +27,7 @@ typedef struct redis_sentinels_setup {
     bool               tls;                 /* data servers have a port with TLS, too; certificates are in `args` */
     /* The Sentinels announce themselves and poll the servers several times a second, instead of every 2 and 10 s.
      * They then demote an old master within a few seconds instead of 20. */
-    bool               hasty;
+    bool               fast_periods;
 } redis_sentinels_setup;
 
 redis_sentinels *redis_sentinels_start(const redis_sentinels_setup *setup); /* NULL: the defaults */
@@ -45,13 +45,13 @@ int redis_sentinels_master(redis_sentinels *s);
 int redis_sentinels_await(redis_sentinels *s, int old, int64_t wait_ms);
 
 /* Starts a manual failover. False: the Sentinel refused. */
-bool redis_sentinels_switch(redis_sentinels *s);
+bool redis_sentinels_failover(redis_sentinels *s);
 
 /* Waits until every data server runs and follows the master, and all Sentinels see it so; false after wait_ms. */
 bool redis_sentinels_settle(redis_sentinels *s, int64_t wait_ms);
 
 /* Continues stopped servers, restarts dead ones, points all replicas at the master, and waits until they have
  * settled. */
-bool redis_sentinels_mend(redis_sentinels *s, int64_t wait_ms);
+bool redis_sentinels_repair(redis_sentinels *s, int64_t wait_ms);
 
 #endif

@@ -16,11 +16,11 @@
 
 #include "lib/server.h"
 
-#define ARGS_MOST 64
+#define MAX_ARGS 64
 
 struct redis_server {
     redis_setup     setup;
-    const char     *args[ARGS_MOST]; /* more arguments */
+    const char     *args[MAX_ARGS]; /* more arguments */
     pid_t           pid;
     int             port, tls_port, bus_port;
     char            folder[PATH_MAX], socket[PATH_MAX + 16], url[96], upstream[80], log[PATH_MAX + 16];
@@ -49,7 +49,7 @@ static bool prepare_child(const void *arg)
 
 static void launch(redis_server *s)
 {
-    const char *argv[ARGS_MOST + 40];
+    const char *argv[MAX_ARGS + 40];
     char        port[16], tls_port[16], bus_port[16], config[PATH_MAX + 16];
     int         n = 0;
 
@@ -103,7 +103,7 @@ static void launch(redis_server *s)
         die(s, "fork");
 }
 
-bool redis_gone(redis_server *s)
+bool redis_exited(redis_server *s)
 {
     return server_exited(&s->pid);
 }
@@ -212,7 +212,7 @@ redis_server *redis_start(const redis_setup *setup)
     if (!s->setup.host)
         s->setup.host = "127.0.0.1";
     pthread_mutex_init(&s->mutex, NULL);
-    redis_change(s, s->setup.args);
+    redis_set_args(s, s->setup.args);
     folder_make(s);
     if (s->setup.config && !server_write_file(s->folder, "conf", s->setup.config))
         die(s, "cannot write the configuration");
@@ -222,24 +222,24 @@ redis_server *redis_start(const redis_setup *setup)
     return s;
 }
 
-void redis_change(redis_server *s, const char *const args[])
+void redis_set_args(redis_server *s, const char *const args[])
 {
     int n = 0;
 
-    for (; args && args[n] && n < ARGS_MOST - 1; n++)
+    for (; args && args[n] && n < MAX_ARGS - 1; n++)
         s->args[n] = args[n];
     s->args[n] = NULL;
 }
 
-void redis_again_at_once(redis_server *s)
+void redis_restart_nowait(redis_server *s)
 {
     redis_kill(s);
     launch(s);
 }
 
-void redis_again(redis_server *s)
+void redis_restart(redis_server *s)
 {
-    redis_again_at_once(s);
+    redis_restart_nowait(s);
     await_ready(s);
 }
 
@@ -365,7 +365,7 @@ static redisReply *must(redis_server *s, redisReply *reply, const char *format)
     return reply;
 }
 
-redisReply *redis_ask(redis_server *s, const char *format, ...)
+redisReply *redis_query(redis_server *s, const char *format, ...)
 {
     va_list ap;
 
@@ -375,7 +375,7 @@ redisReply *redis_ask(redis_server *s, const char *format, ...)
     return reply;
 }
 
-redisReply *redis_ask_words(redis_server *s, int count, const char **words, const size_t *lens)
+redisReply *redis_query_argv(redis_server *s, int count, const char **words, const size_t *lens)
 {
     redisReply *reply = NULL;
 
@@ -419,9 +419,9 @@ const char *redis_text(redis_server *s, const char *format, ...)
     return text;
 }
 
-bool redis_says(redis_server *s, const char *command, const char *text)
+bool redis_reply_contains(redis_server *s, const char *command, const char *text)
 {
-    redisReply *reply = redis_gone(s) ? NULL : redis_ask(s, command);
+    redisReply *reply = redis_exited(s) ? NULL : redis_query(s, command);
     bool        does = reply && reply->str && strstr(reply->str, text) != NULL;
 
     if (reply)
@@ -464,7 +464,7 @@ static int64_t line_counter(const char *line, const char *what)
 /* The counter `what` in the line of INFO that begins with `start`. 0: there is no such line. */
 static int64_t info_counter(redis_server *s, const char *section, const char *start, const char *what)
 {
-    redisReply *reply = must(s, redis_ask(s, "INFO %s", section), section);
+    redisReply *reply = must(s, redis_query(s, "INFO %s", section), section);
     const char *line = strstr(reply->str, start);
     int64_t     value = line ? line_counter(line, what) : 0;
 
@@ -513,14 +513,14 @@ int64_t redis_commands(redis_server *s)
     return sum;
 }
 
-void redis_forget(redis_server *s)
+void redis_reset_stats(redis_server *s)
 {
     redis_do(s, "CONFIG RESETSTAT");
 }
 
 int64_t redis_clients(redis_server *s)
 {
-    redisReply *reply = must(s, redis_ask(s, "INFO clients"), "INFO clients");
+    redisReply *reply = must(s, redis_query(s, "INFO clients"), "INFO clients");
     int64_t     clients = line_counter(reply->str, "connected_clients:") - 1;
 
     freeReplyObject(reply);
@@ -529,7 +529,7 @@ int64_t redis_clients(redis_server *s)
 
 int64_t redis_channels(redis_server *s)
 {
-    redisReply *reply = must(s, redis_ask(s, "PUBSUB CHANNELS"), "PUBSUB CHANNELS");
+    redisReply *reply = must(s, redis_query(s, "PUBSUB CHANNELS"), "PUBSUB CHANNELS");
     int64_t     count = (int64_t)reply->elements;
 
     freeReplyObject(reply);

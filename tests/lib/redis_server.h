@@ -47,22 +47,22 @@ const char *redis_folder(const redis_server *s);   /* where it keeps its data */
 /* Control of the process. A restart keeps the port and the data. */
 void redis_stop(redis_server *s);
 void redis_cont(redis_server *s);
-void redis_kill(redis_server *s);          /* sends SIGKILL and reaps it */
-bool redis_gone(redis_server *s);          /* whether it has exited */
-void redis_again(redis_server *s);         /* restarts it and waits for a reply */
-void redis_again_at_once(redis_server *s); /* restarts it without waiting */
-void redis_wipe(redis_server *s);          /* deletes the data of a server that does not run */
+void redis_kill(redis_server *s);           /* sends SIGKILL and reaps it */
+bool redis_exited(redis_server *s);         /* whether it has exited */
+void redis_restart(redis_server *s);        /* restarts it and waits for a reply */
+void redis_restart_nowait(redis_server *s); /* restarts it without waiting */
+void redis_wipe(redis_server *s);           /* deletes the data of a server that does not run */
 /* Sets the extra arguments for the next start. */
-void redis_change(redis_server *s, const char *const args[]);
+void redis_set_args(redis_server *s, const char *const args[]);
 
 /* ---- commands, in the format of hiredis (%s, %b with a length, %lld) ---- */
 
 /* The reply, to be freed by freeReplyObject(); an error of the server is a reply, too. NULL where it does not answer
  * within ten seconds. */
-redisReply *redis_ask(redis_server *s, const char *format, ...);
+redisReply *redis_query(redis_server *s, const char *format, ...);
 
 /* The same with binary arguments. */
-redisReply *redis_ask_words(redis_server *s, int count, const char **words, const size_t *lens);
+redisReply *redis_query_argv(redis_server *s, int count, const char **words, const size_t *lens);
 
 /* An integer or a number in text; ends the test program where it is neither. A nil is INT64_MIN. */
 int64_t redis_int(redis_server *s, const char *format, ...);
@@ -71,7 +71,7 @@ int64_t redis_int(redis_server *s, const char *format, ...);
 const char *redis_text(redis_server *s, const char *format, ...);
 
 /* Whether the reply to the command contains the text. False if the server is not running. */
-bool redis_says(redis_server *s, const char *command, const char *text);
+bool redis_reply_contains(redis_server *s, const char *command, const char *text);
 
 /* Exits on an error reply. */
 void redis_do(redis_server *s, const char *format, ...);
@@ -83,11 +83,11 @@ int64_t redis_keys(redis_server *s);                  /* how many keys there are
  * sync the master holds writes back until the replica acknowledges, up to a second later. */
 bool redis_reaches_replicas(redis_server *s);
 
-/* The calls of a command ("evalsha") since the start or redis_forget(), those of the control connection included. */
+/* The calls of a command ("evalsha") since the start or redis_reset_stats(), those of the control connection included. */
 int64_t redis_calls(redis_server *s, const char *command);
 /* The commands that clients have sent, without those of scripts and of the control connection. */
 int64_t redis_commands(redis_server *s);
-void    redis_forget(redis_server *s); /* CONFIG RESETSTAT, SLOWLOG aside */
+void    redis_reset_stats(redis_server *s); /* CONFIG RESETSTAT, SLOWLOG aside */
 /* Error replies of this prefix, "NOSCRIPT". */
 int64_t redis_errors(redis_server *s, const char *prefix);
 

@@ -37,7 +37,7 @@ static void comes_back_with_its_data(void **state)
 
     (void)state;
     redis_do(s, "SET x 1 PX 60000");
-    redis_again(s);
+    redis_restart(s);
     assert_int_equal(redis_port(s), port);
     assert_int_equal(redis_int(s, "GET x"), 1);
     assert_in_range(redis_pttl(s, "x"), 1, 60000);
@@ -50,7 +50,7 @@ static void comes_back_without(void **state)
 
     (void)state;
     redis_do(s, "SET x 1");
-    redis_again(s);
+    redis_restart(s);
     assert_int_equal(redis_keys(s), 0);
     redis_end(s);
 }
@@ -60,7 +60,7 @@ static void counts_commands(void **state)
     redis_server *s = redis_start(NULL);
 
     (void)state;
-    redis_forget(s);
+    redis_reset_stats(s);
     for (int i = 0; i < 3; i++)
         redis_do(s, "EVAL %s 0", "return redis.call('get', 'x')");
     assert_int_equal(redis_calls(s, "eval"), 3);
@@ -88,13 +88,13 @@ static void stops_and_continues(void **state)
     assert_string_equal(text, "T");
     redis_cont(s);
     assert_int_equal(redis_keys(s), 0);
-    assert_false(redis_gone(s));
+    assert_false(redis_exited(s));
     redis_do(s, "CONFIG SET maxmemory 0");
-    redis_ask(s, "SHUTDOWN NOSAVE");
+    redis_query(s, "SHUTDOWN NOSAVE");
     struct timespec t = {.tv_nsec = 5000000};
-    for (int i = 0; i < 1000 && !redis_gone(s); i++)
+    for (int i = 0; i < 1000 && !redis_exited(s); i++)
         nanosleep(&t, NULL);
-    assert_true(redis_gone(s));
+    assert_true(redis_exited(s));
     redis_end(s);
 }
 

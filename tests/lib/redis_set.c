@@ -105,12 +105,12 @@ const char *redis_set_hosts(const redis_set *set)
     return set->hosts;
 }
 
-void redis_set_again(redis_set *set, int i, bool with_data)
+void redis_set_restart(redis_set *set, int i, bool with_data)
 {
     redis_kill(set->of[i]);
     if (!with_data)
         redis_wipe(set->of[i]);
-    redis_again(set->of[i]);
+    redis_restart(set->of[i]);
 }
 
 void redis_set_step(redis_set *set, int i, int64_t offset_us)

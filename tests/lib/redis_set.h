@@ -32,7 +32,7 @@ redis_server *redis_set_of(const redis_set *set, int i);
 const char   *redis_set_hosts(const redis_set *set); /* "127.0.0.1:7001,127.0.0.1:7002,..." */
 
 /* Restarts a server on the same port, with or without its persisted data, and waits until it replies. */
-void redis_set_again(redis_set *set, int i, bool with_data);
+void redis_set_restart(redis_set *set, int i, bool with_data);
 
 /* Sets the offset of a server's wall clock. */
 void    redis_set_step(redis_set *set, int i, int64_t offset_us);

@@ -14,7 +14,7 @@
 #include "lib/redis_cluster.h"
 #include "lib/redis_sentinels.h"
 #include "lib/redis_set.h"
-#include "lib/when.h"
+#include "lib/timing.h"
 
 static const char *clock_module; /* NULL: clocks cannot be stepped in this build */
 
@@ -47,13 +47,13 @@ static void set_comes_back_with_and_without(void **state)
 
     (void)state;
     redis_do(s, "SET x 1 PX 60000");
-    redis_set_again(set, 1, true);
+    redis_set_restart(set, 1, true);
     assert_int_equal(redis_int(s, "GET x"), 1);
     assert_int_equal(redis_port(s), port);
-    redis_set_again(set, 1, false);
+    redis_set_restart(set, 1, false);
     assert_int_equal(redis_keys(s), 0);
     redis_do(s, "SET x 2 PX 60000");
-    redis_set_again(set, 1, true);
+    redis_set_restart(set, 1, true);
     assert_int_equal(redis_int(s, "GET x"), 2);
     redis_set_end(set);
 }
@@ -77,7 +77,7 @@ static void set_steps_one_clock(void **state)
     assert_int_equal(redis_pttl(a, "x"), -2);
     assert_in_range(redis_pttl(b, "x"), 1, 30000);
     assert_int_equal(redis_set_offset(set, 0), 60000000);
-    redis_set_again(set, 0, false); /* a restart keeps the offset */
+    redis_set_restart(set, 0, false); /* a restart keeps the offset */
     assert_in_range(redis_int(a, "EVAL %s 0", "return redis.call('time')[1]") - (int64_t)time(NULL), 50, 70);
     redis_set_end(set);
 }
@@ -86,21 +86,21 @@ static void set_steps_one_clock(void **state)
 
 static int64_t ends_of_promotion(redis_sentinels *s, int old, int *master)
 {
-    int64_t began = when_ms();
+    int64_t began = timing_now_ms();
 
     *master = redis_sentinels_await(s, old, 30000);
     assert_true(*master >= 0 && *master != old);
-    return when_ms() - began;
+    return timing_now_ms() - began;
 }
 
 static void sentinels_switch(void **state)
 {
-    int64_t          began = when_ms();
-    redis_sentinels *s = redis_sentinels_start(&(redis_sentinels_setup){.hasty = true});
+    int64_t          began = timing_now_ms();
+    redis_sentinels *s = redis_sentinels_start(&(redis_sentinels_setup){.fast_periods = true});
     int              second, third;
 
     (void)state;
-    print_message("settled after %lld ms\n", (long long)(when_ms() - began));
+    print_message("settled after %lld ms\n", (long long)(timing_now_ms() - began));
     assert_int_equal(redis_sentinels_master(s), 0);
     redis_do(redis_sentinels_data(s, 0), "SET x 1");
     assert_int_equal(redis_int(redis_sentinels_data(s, 0), "WAIT 2 5000"), 2);
@@ -129,7 +129,7 @@ static void sentinels_ask_for_passwords(void **state)
     assert_ptr_equal(strstr(reply->str, "NOAUTH"), reply->str);
     freeReplyObject(reply);
     redisFree(plain);
-    assert_true(redis_sentinels_switch(s));
+    assert_true(redis_sentinels_failover(s));
     assert_true(redis_sentinels_await(s, 0, 30000) > 0);
     redis_sentinels_end(s);
 }
@@ -168,30 +168,30 @@ static void cluster_moves_a_slot(redis_cluster *c)
 static void cluster_survives_a_master(redis_cluster *c)
 {
     int     slot = redis_cluster_slot(c, "y", 1), old = redis_cluster_owner(c, slot, 0);
-    int64_t began = when_ms();
+    int64_t began = timing_now_ms();
 
     redis_do(redis_cluster_node(c, old), "SET y 7");
     assert_int_equal(redis_int(redis_cluster_node(c, old), "WAIT 1 5000"), 1);
     redis_kill(redis_cluster_node(c, old));
     int now = redis_cluster_await(c, slot, old, 0, 30000);
-    print_message("killed: served again after %lld ms\n", (long long)(when_ms() - began));
+    print_message("killed: served again after %lld ms\n", (long long)(timing_now_ms() - began));
     assert_int_equal(now, old + 3);
     assert_int_equal(redis_int(redis_cluster_node(c, now), "GET y"), 7);
-    redis_again(redis_cluster_node(c, old));
+    redis_restart(redis_cluster_node(c, old));
     assert_true(redis_cluster_settle(c, 30000));
-    began = when_ms();
-    assert_true(redis_cluster_switch(c, old));
+    began = timing_now_ms();
+    assert_true(redis_cluster_failover(c, old));
     assert_int_equal(redis_cluster_await(c, slot, now, 0, 30000), old);
-    print_message("asked: served by the other after %lld ms\n", (long long)(when_ms() - began));
+    print_message("asked: served by the other after %lld ms\n", (long long)(timing_now_ms() - began));
 }
 
 static void cluster(void **state)
 {
-    int64_t        began = when_ms();
+    int64_t        began = timing_now_ms();
     redis_cluster *c = redis_cluster_start(NULL);
 
     (void)state;
-    print_message("settled after %lld ms\n", (long long)(when_ms() - began));
+    print_message("settled after %lld ms\n", (long long)(timing_now_ms() - began));
     assert_int_equal(redis_cluster_count(c), 6);
     cluster_moves_a_slot(c);
     cluster_survives_a_master(c);

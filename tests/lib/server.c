@@ -19,7 +19,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "lib/when.h"
+#include "lib/timing.h"
 
 /* The ports lie below those that the kernel gives to outgoing connections. */
 #define FIRST_PORT 12000
@@ -91,12 +91,12 @@ bool server_exited(pid_t *pid)
 
 bool server_await(pid_t *pid, bool (*ready)(void *arg), void *arg)
 {
-    int64_t until_ms = when_ms() + SERVER_START_MS;
+    int64_t until_ms = timing_now_ms() + SERVER_START_MS;
 
-    for (int pause_ms = 3; when_ms() < until_ms && !server_exited(pid); pause_ms += pause_ms < 100 ? 3 : 0) {
+    for (int pause_ms = 3; timing_now_ms() < until_ms && !server_exited(pid); pause_ms += pause_ms < 100 ? 3 : 0) {
         if (ready(arg))
             return true;
-        when_rest(pause_ms);
+        timing_sleep_ms(pause_ms);
     }
     return false;
 }
@@ -211,6 +211,6 @@ void remove_tree(const char *path)
     for (int tries = 0; tries < 20; tries++) {
         if (nftw(path, remove_entry, 16, FTW_DEPTH | FTW_PHYS) == 0 || errno != ENOTEMPTY)
             return;
-        when_rest(100);
+        timing_sleep_ms(100);
     }
 }

@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "lib/when.h"
+#include "lib/timing.h"
 
 struct ttl_watch {
     pthread_t     thread;
@@ -28,7 +28,7 @@ static const char look_script[] = "local found = {}\n"
 
 static void ttl_look(ttl_watch *w)
 {
-    redisReply *reply = redis_ask(w->of, "EVAL %s 0", look_script);
+    redisReply *reply = redis_query(w->of, "EVAL %s 0", look_script);
 
     if (reply && reply->type == REDIS_REPLY_ARRAY) {
         w->looks++;
@@ -46,7 +46,7 @@ static void *ttl_run(void *arg)
 
     while (!atomic_load(&w->ending)) {
         ttl_look(w);
-        when_rest(5);
+        timing_sleep_ms(5);
     }
     return NULL;
 }

@@ -74,7 +74,7 @@ int raw_count(zhandle_t *raw, const char *path, char *first, size_t size)
     return count;
 }
 
-bool raw_comes_to(zhandle_t *raw, const char *path, int count)
+bool raw_await_count(zhandle_t *raw, const char *path, int count)
 {
     int seen = -2;
 

@@ -21,7 +21,7 @@ zhandle_t *raw_open(int port, int session_ms, const clientid_t *id);
 int raw_count(zhandle_t *raw, const char *path, char *first, size_t size);
 
 /* Waits for that count, for at most half a minute. */
-bool raw_comes_to(zhandle_t *raw, const char *path, int count);
+bool raw_await_count(zhandle_t *raw, const char *path, int count);
 
 /* The node's owner and its czxid. */
 int64_t raw_owner(zhandle_t *raw, const char *path, int64_t *czxid);

@@ -59,7 +59,7 @@ static bool launch(zk_server *server)
     return server->pid > 0;
 }
 
-bool zk_server_ask(const zk_server *server, const char *word, char *answer, int size)
+bool zk_server_query(const zk_server *server, const char *word, char *answer, int size)
 {
     struct pollfd p = {.fd = server_connect(server->port), .events = POLLIN};
     int           used = 0;
@@ -82,12 +82,12 @@ bool zk_server_ask(const zk_server *server, const char *word, char *answer, int 
     return used > 0;
 }
 
-long long zk_server_figure(const zk_server *server, const char *key)
+long long zk_server_stat(const zk_server *server, const char *key)
 {
     static char answer[65536];
     size_t      len = strlen(key);
 
-    if (!zk_server_ask(server, "mntr", answer, sizeof answer))
+    if (!zk_server_query(server, "mntr", answer, sizeof answer))
         return -1;
     for (const char *line = answer; line != NULL; line = strchr(line, '\n')) {
         line += *line == '\n';
@@ -104,7 +104,7 @@ static bool is_ready(void *server)
 {
     char reply[2048];
 
-    return zk_server_ask(server, "srvr", reply, sizeof reply) && strstr(reply, "Mode:") != NULL;
+    return zk_server_query(server, "srvr", reply, sizeof reply) && strstr(reply, "Mode:") != NULL;
 }
 
 static bool await(zk_server *server)
@@ -131,24 +131,24 @@ bool zk_server_start(zk_server *server, const char *dir, int tick_ms)
     return configure(server, "") && launch(server) && await(server);
 }
 
-bool zk_ensemble_start(zk_server servers[ZK_ENSEMBLE_MOST], const char *dir, int tick_ms)
+bool zk_ensemble_start(zk_server servers[ZK_ENSEMBLE_SIZE], const char *dir, int tick_ms)
 {
     char peers[600] = "", path[4200], id[8];
     bool up = true;
 
     mkdir(dir, 0700);
-    for (int i = 0; i < ZK_ENSEMBLE_MOST; i++) {
+    for (int i = 0; i < ZK_ENSEMBLE_SIZE; i++) {
         snprintf(path, sizeof path, "%s/%d", dir, i + 1);
         prepare(&servers[i], path, tick_ms, SWEEP_MS);
         snprintf(peers + strlen(peers), sizeof peers - strlen(peers), "server.%d=127.0.0.1:%d:%d\n", i + 1,
                  server_port(), server_port());
     }
-    for (int i = 0; i < ZK_ENSEMBLE_MOST; i++) {
+    for (int i = 0; i < ZK_ENSEMBLE_SIZE; i++) {
         snprintf(id, sizeof id, "%d\n", i + 1);
         up =
             up && configure(&servers[i], peers) && server_write_file(servers[i].dir, "myid", id) && launch(&servers[i]);
     }
-    for (int i = 0; i < ZK_ENSEMBLE_MOST; i++)
+    for (int i = 0; i < ZK_ENSEMBLE_SIZE; i++)
         up = up && await(&servers[i]);
     return up;
 }

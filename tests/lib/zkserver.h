@@ -6,7 +6,7 @@
 #include <stdbool.h>
 #include <sys/types.h>
 
-#define ZK_ENSEMBLE_MOST 3
+#define ZK_ENSEMBLE_SIZE 3
 
 typedef struct zk_server {
     pid_t pid;
@@ -21,7 +21,7 @@ typedef struct zk_server {
 bool zk_server_start(zk_server *server, const char *dir, int tick_ms);
 
 /* Starts an ensemble of three and waits for its leader. The ensemble removes empty containers every two seconds. */
-bool zk_ensemble_start(zk_server servers[ZK_ENSEMBLE_MOST], const char *dir, int tick_ms);
+bool zk_ensemble_start(zk_server servers[ZK_ENSEMBLE_SIZE], const char *dir, int tick_ms);
 
 /* Restarts the server with the same port and data. */
 bool zk_server_restart(zk_server *server);
@@ -35,9 +35,9 @@ void zk_server_freeze(const zk_server *server);
 void zk_server_thaw(const zk_server *server);
 
 /* Asks a four-letter word; the answer is cut to `size`. False: no answer within two seconds. */
-bool zk_server_ask(const zk_server *server, const char *word, char *answer, int size);
+bool zk_server_query(const zk_server *server, const char *word, char *answer, int size);
 
 /* A value of `mntr`, such as "zk_packets_received". -1: there is no such value. */
-long long zk_server_figure(const zk_server *server, const char *key);
+long long zk_server_stat(const zk_server *server, const char *key);
 
 #endif

@@ -74,14 +74,14 @@ static void doctor_warns_of_dumps_in_a_shared_database(void **state)
 
 static void start_with(const char *const *more)
 {
-    const char *const *before = dbserver_more;
+    const char *const *before = dbserver_extra_args;
 
     if (dbserver_sql(&server, "SHUTDOWN", NULL, 0)) /* a read-only start needs a clean shutdown */
         waitpid(server.pid, NULL, 0);
     server.pid = 0;
-    dbserver_more = more != NULL ? more : before;
-    assert_true(dbserver_again(&server));
-    dbserver_more = before;
+    dbserver_extra_args = more != NULL ? more : before;
+    assert_true(dbserver_restart(&server));
+    dbserver_extra_args = before;
 }
 
 /* The client keeps reconnecting until it reaches a server that accepts writes. */

@@ -84,7 +84,7 @@ static void a_late_copy_of_an_attempt_creates_no_claim(void **state)
         assert_status_err(HF_OK, a.status, &a.err);
         assert_status(HF_OK, a.released);
         must_hold(other, "late", 0, 0);
-        proxy_let_go(relay);
+        proxy_release(relay);
         sleep_ms(300);
         must_hold(other, "late", 0, 0);
         proxy_clear(relay);
@@ -108,7 +108,7 @@ static void a_release_with_a_lost_reply_wakes_the_waiter(void **state)
     (void)state;
     must_acquire(lock, 20000);
     acquirer_start(&w, waiting, 30000, 0);
-    must_come_to(other, "woken", 1, 1);
+    must_reach(other, "woken", 1, 1);
     db_await(server.postgres ? "SELECT count(*) FROM pg_stat_activity WHERE query LIKE 'LISTEN%'"
                              : "SELECT COUNT(*) FROM information_schema.processlist WHERE state='User lock'",
              1, INT_MAX);
@@ -142,7 +142,7 @@ static void undoing_an_unconfirmed_claim_wakes_its_successor(void **state)
     rule = proxy_add(relay, &(proxy_rule){.way = PROXY_DOWN, .what = PROXY_SWALLOW});
     acquirer_start(&a, first, HF_NOWAIT, 0);
     assert_true(proxy_await(relay, rule, 1, 20000));
-    must_come_to(other, "unconfirmed", 1, 0);
+    must_reach(other, "unconfirmed", 1, 0);
     sleep_ms(200); /* a reply may arrive in pieces */
     proxy_clear(relay);
     acquirer_start(&b, second, 30000, 0);
@@ -172,7 +172,7 @@ static void many_readers_are_woken_together(void **state)
         handles[i] = must_reader(client, "crowd", HF_OPTIONS(.lease_ms = LONG_LEASE_MS));
         acquirer_start(&readers[i], handles[i], 30000, -1);
     }
-    must_come_to(client, "crowd", 1, CROWD);
+    must_reach(client, "crowd", 1, CROWD);
     sleep_ms(1500); /* lets the listener's initial wake pass, which would hide a missing one */
     released_us = now_us();
     must_release(writer);

@@ -255,7 +255,7 @@ static void the_view_has_the_classic_columns(void **state)
     must_acquire(reader, 5000);
     must_acquire(permits, 5000);
     acquirer_start(&w, writer, 20000, 0);
-    must_come_to(a, "view/rw", 1, 1);
+    must_reach(a, "view/rw", 1, 1);
     assert_string_equal(db_query("SELECT COUNT(*) FROM holdfast_view"), "5"); /* even with invalid UTF-8 */
     assert_string_equal(
         db_query(server.postgres ? "SELECT string_agg(kind||' '||mode||' '||state||' '||place,', ' ORDER BY kind,place)"

@@ -200,7 +200,7 @@ static void restart_server(bool standby)
         pooler_write(path, "");
     else
         assert_int_equal(unlink(path), 0);
-    assert_true(dbserver_again(&server));
+    assert_true(dbserver_restart(&server));
 }
 
 /* After a failover, a pooler may lead to the old server for a while. That is a transient error. */
@@ -236,8 +236,8 @@ static bool start_with_small_queue(void)
     if (!dbserver_sql(&server, "SHOW server_version_num", version, sizeof version) || atoi(version) < 170000)
         return false;
     dbserver_kill(&server);
-    dbserver_more = more;
-    return dbserver_again(&server);
+    dbserver_extra_args = more;
+    return dbserver_restart(&server);
 }
 
 /* A listening session with an open transaction keeps the server's queue from draining. The release must succeed
@@ -263,7 +263,7 @@ static void a_release_succeeds_with_a_full_notify_queue(void **state)
         waiters[i] = must_mutex(others[i], "full", NULL);
         acquirer_start(&w[i], waiters[i], 60000, 0);
     }
-    must_come_to(client, "full", 1, WAITERS);
+    must_reach(client, "full", 1, WAITERS);
     listener = dbserver_sql_start(&server, "LISTEN x; COMMIT; BEGIN; SELECT pg_sleep(300)");
     db_await("SELECT count(*) FROM pg_stat_activity WHERE wait_event='PgSleep'", 1, 1);
     for (int i = 0; i < 200; i++)
@@ -304,15 +304,15 @@ static void waiters_poll_on_a_galera_node(void **state)
     (void)state;
     snprintf(options, sizeof options, "--wsrep-provider-options=gmcast.listen_addr=tcp://127.0.0.1:%d", server_port());
     dbserver_kill(&server);
-    dbserver_more = more;
-    assert_true(dbserver_again(&server));
+    dbserver_extra_args = more;
+    assert_true(dbserver_restart(&server));
     client = db_open(db_url("app", "locks", ""));
     assert_string_equal(db_query("SHOW STATUS LIKE 'wsrep_ready'"), "wsrep_ready\tON");
     assert_string_equal(db_doctor(client, "waiting"),
                         "by polling: named locks do not reach the other nodes of a Galera cluster");
     must_close(client);
     db_must_work(db_url("app", "locks", ""), "galera");
-    dbserver_more = NULL;
+    dbserver_extra_args = NULL;
 }
 
 int db_poolers_group(void)

@@ -45,7 +45,7 @@ static void cut_connections_lose_nothing(void **state)
     acquirer   w;
 
     acquirer_start(&w, other, 60000, 0);
-    must_come_to(a, "cut", 1, 1);
+    must_reach(a, "cut", 1, 1);
     for (int i = 0; i < 4; i++) {
         assert_true(dbserver_cut(&server));
         sleep_ms(1200); /* in total more than a lease */
@@ -70,9 +70,9 @@ static void locks_survive_a_server_restart(void **state)
     acquirer   w;
 
     acquirer_start(&w, other, 60000, 0);
-    must_come_to(a, "restart", 1, 1);
+    must_reach(a, "restart", 1, 1);
     dbserver_kill(&server);
-    assert_true(dbserver_again(&server));
+    assert_true(dbserver_restart(&server));
     assert_true(hf_left(lock) > 0);
     must_release(lock);
     acquirer_join(&w);
@@ -101,10 +101,10 @@ static void a_dead_server_is_reported_in_time(void **state)
     assert_true(now_ms() - from_ms < 10000);
     sleep_ms(20); /* hf_left() rounds down */
     assert_status(HF_LOST, hf_release(lock, NULL));
-    assert_true(dbserver_again(&server));
+    assert_true(dbserver_restart(&server));
     must_acquire(lock, 20000);
     must_release(lock);
-    must_come_to(a, NULL, 0, 0);
+    must_reach(a, NULL, 0, 0);
     must_close(a);
 }
 
@@ -150,7 +150,7 @@ static void a_foreign_row_lock_is_waited_for(void **state)
     assert_status_err(HF_OK, waiter.status, &waiter.err);
     assert_status(HF_OK, waiter.released);
     waitpid(pid, NULL, 0);
-    must_come_to(a, NULL, 0, 0);
+    must_reach(a, NULL, 0, 0);
     must_close(a);
 }
 
@@ -254,7 +254,7 @@ static void the_view_shows_holders_and_waiters(void **state)
 
     must_acquire(lock, HF_NOWAIT);
     acquirer_start(&w, other, 60000, 0);
-    must_come_to(a, "view/1", 1, 1);
+    must_reach(a, "view/1", 1, 1);
     assert_true(dbserver_sql(
         &server,
         server.postgres ? "SELECT key||' '||kind||' '||state||' '||place||' '||note FROM holdfast_view"

@@ -102,7 +102,7 @@ static void a_killed_query_grants_nothing(void **state)
     (void)state;
     must_acquire(holder, 5000);
     acquirer_start(&w, waiter, 30000, 0);
-    must_come_to(a, "query", 1, 1);
+    must_reach(a, "query", 1, 1);
     for (int i = 0; i < 4; i++) {
         sleep_ms(300);
         if (server.postgres) {
@@ -184,7 +184,7 @@ static void a_program_that_is_started_has_no_session(void **state)
     (void)state;
     must_acquire(holder, 5000);
     acquirer_start(&w, waiter, 30000, 0);
-    must_come_to(a, "child", 1, 1);
+    must_reach(a, "child", 1, 1);
     db_await(count_sessions(), 3, INT_MAX); /* both clients and the listener */
     assert_int_equal(sockets_of_a_child(), before);
     must_release(holder);
@@ -280,7 +280,7 @@ static void a_server_that_is_gone_raises_no_sigpipe(void **state)
     assert_int_equal(sigwait(&usr1, &got), 0);
     dbserver_kill(&server);
     assert_int_equal(waitpid(pid, &how, 0), pid);
-    assert_true(dbserver_again(&server));
+    assert_true(dbserver_restart(&server));
     assert_true(WIFEXITED(how));
     assert_int_equal(WEXITSTATUS(how), 0);
 }

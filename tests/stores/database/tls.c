@@ -45,7 +45,7 @@ void db_tls_make(const char *kind)
 {
     static const char *more[16];
     dbserver           planned = {.postgres = strcmp(kind, "postgresql") == 0};
-    const char        *place = dbserver_place(planned.postgres);
+    const char        *place = dbserver_base_folder(planned.postgres);
 
     if (place == NULL)
         exit(3);
@@ -63,7 +63,7 @@ void db_tls_make(const char *kind)
         if (more[i] == NULL)
             break;
     }
-    dbserver_more = more;
+    dbserver_extra_args = more;
 }
 
 /* The user "secure" must use TLS. The user "strict" must also present a client certificate. */
@@ -273,8 +273,8 @@ static void there_is_no_fallback_between_tls_and_plain_text(void **state)
     (void)state;
     must_be_refused(db_url("secure", database, server.postgres ? "?sslmode=disable" : ""), "");
     dbserver_kill(&server);
-    dbserver_more = NULL;
-    assert_true(dbserver_again(&server));
+    dbserver_extra_args = NULL;
+    assert_true(dbserver_restart(&server));
     must_be_refused(tls_url("app", "ca.pem", ""), "");
     db_must_work(db_url("app", database, ""), "plain"); /* the control: the server is up */
 }

@@ -33,10 +33,10 @@ int fixture_stop(void **state)
 /* A failed test can leave the server in any state. */
 static bool server_is_usable(void)
 {
-    if (redis_gone(server))
+    if (redis_exited(server))
         return false;
     redis_cont(server);
-    redisReply *reply = redis_ask(server, "CONFIG GET maxmemory");
+    redisReply *reply = redis_query(server, "CONFIG GET maxmemory");
     bool        ok =
         reply && reply->type == REDIS_REPLY_ARRAY && reply->elements == 2 && strcmp(reply->element[1]->str, "0") == 0;
     if (reply)
@@ -51,14 +51,14 @@ int fixture_reset(void **state)
     proxy_clear(server_proxy);
     proxy_drop(server_proxy, PROXY_RST);
     if (!server_is_usable()) {
-        redis_change(server, NULL);
-        redis_again(server);
+        redis_set_args(server, NULL);
+        redis_restart(server);
     }
     redis_text(server, "CLIENT UNPAUSE");
     redis_text(server, "CONFIG SET requirepass %s", "");
     redis_do(server, "FLUSHALL");
     redis_do(server, "SCRIPT FLUSH");
-    redis_forget(server);
+    redis_reset_stats(server);
     return 0;
 }
 

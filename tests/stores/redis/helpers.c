@@ -138,7 +138,7 @@ void create_documented_user(redis_server *server, const char *page_path)
         words[count] = word;
         lens[count] = strlen(word);
     }
-    redisReply *reply = redis_ask_words(server, count, words, lens);
+    redisReply *reply = redis_query_argv(server, count, words, lens);
     assert_non_null(reply);
     assert_string_equal(reply->str, "OK");
     freeReplyObject(reply);

@@ -29,13 +29,13 @@ static void clear(void)
 static void one_allocation_fails_on_redis(void **state)
 {
     (void)state;
-    shortage_sweep(redis_url(servers[0]), &(struct shortage){.row = 1, .stride = stride, .clear = clear});
+    oom_sweep(redis_url(servers[0]), &(struct oom_options){.row = 1, .stride = stride, .clear = clear});
 }
 
 static void several_allocations_fail_on_redis(void **state)
 {
     (void)state;
-    shortage_sweep(redis_url(servers[0]), &(struct shortage){.row = 8, .stride = stride + 2, .clear = clear});
+    oom_sweep(redis_url(servers[0]), &(struct oom_options){.row = 8, .stride = stride + 2, .clear = clear});
 }
 
 static redis_sentinels *sentinels;
@@ -54,7 +54,7 @@ static void one_allocation_fails_with_sentinels(void **state)
     snprintf(url, sizeof url, "redis-sentinel://%s/%s?replicas=1", redis_sentinels_hosts(sentinels),
              REDIS_SENTINELS_NAME);
     /* Most allocations parse Sentinel replies, which are all alike. So a partial sweep can be sparser here. */
-    shortage_sweep(url, &(struct shortage){.row = 1, .stride = stride == 1 ? 1 : 4 * stride, .clear = clear_master});
+    oom_sweep(url, &(struct oom_options){.row = 1, .stride = stride == 1 ? 1 : 4 * stride, .clear = clear_master});
     redis_sentinels_end(sentinels);
 }
 
@@ -73,14 +73,14 @@ static void one_allocation_fails_in_a_cluster(void **state)
     (void)state;
     cluster = redis_cluster_start(&(redis_cluster_setup){.replicas = -1, .node_timeout_ms = 5000});
     snprintf(url, sizeof url, "redis-cluster://%s", redis_cluster_hosts(cluster));
-    shortage_sweep(url, &(struct shortage){.row = 1, .stride = stride == 1 ? 1 : 2 * stride, .clear = clear_cluster});
+    oom_sweep(url, &(struct oom_options){.row = 1, .stride = stride == 1 ? 1 : 2 * stride, .clear = clear_cluster});
     redis_cluster_end(cluster);
 }
 
 static void one_allocation_fails_on_redlock(void **state)
 {
     (void)state;
-    shortage_sweep(majority, &(struct shortage){.row = 1, .stride = stride, .majority = true, .clear = clear});
+    oom_sweep(majority, &(struct oom_options){.row = 1, .stride = stride, .majority = true, .clear = clear});
 }
 
 int main(int argc, char **argv)

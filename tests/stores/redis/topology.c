@@ -21,7 +21,7 @@ static void set_detection(topology *t, const detection *times, int stopped)
 {
     for (int i = 0; t->sentinels && i < SENTINELS; i++) {
         redis_server *sentinel = redis_sentinels_of(t->sentinels, i);
-        if (redis_gone(sentinel))
+        if (redis_exited(sentinel))
             continue;
         redis_do(sentinel, "SENTINEL SET %s down-after-milliseconds %d failover-timeout %d", REDIS_SENTINELS_NAME,
                  times->down_after_ms, times->failover_timeout_ms);
@@ -29,7 +29,7 @@ static void set_detection(topology *t, const detection *times, int stopped)
         redis_do(sentinel, "SENTINEL DEBUG TILT-TRIGGER %d", ELECTION_MS);
     }
     for (int i = 0; t->cluster && i < redis_cluster_count(t->cluster); i++)
-        if (i != stopped && !redis_gone(topology_server(t, i)))
+        if (i != stopped && !redis_exited(topology_server(t, i)))
             redis_do(topology_server(t, i), "CONFIG SET cluster-node-timeout %d", times->node_timeout_ms);
 }
 
@@ -70,7 +70,7 @@ int topology_master(topology *t)
 int topology_other_master(topology *t, int master)
 {
     for (int i = 0; i < redis_cluster_count(t->cluster); i++)
-        if (i != master && redis_says(topology_server(t, i), "INFO replication", "role:master"))
+        if (i != master && redis_reply_contains(topology_server(t, i), "INFO replication", "role:master"))
             return i;
     return NO_SERVER;
 }
@@ -81,7 +81,7 @@ int topology_replica_of(topology *t, int master)
 
     snprintf(line, sizeof(line), "master_port:%d\r", redis_port(topology_server(t, master)));
     for (int i = 0; i < redis_cluster_count(t->cluster); i++)
-        if (redis_says(topology_server(t, i), "INFO replication", line))
+        if (redis_reply_contains(topology_server(t, i), "INFO replication", line))
             return i;
     return NO_SERVER;
 }
@@ -89,9 +89,9 @@ int topology_replica_of(topology *t, int master)
 bool topology_request_failover(topology *t)
 {
     if (t->sentinels)
-        return redis_sentinels_switch(t->sentinels);
+        return redis_sentinels_failover(t->sentinels);
     int replica = topology_replica_of(t, topology_master(t));
-    return replica != NO_SERVER && redis_cluster_switch(t->cluster, replica);
+    return replica != NO_SERVER && redis_cluster_failover(t->cluster, replica);
 }
 
 int topology_await_switch(topology *t, int old)
@@ -136,7 +136,7 @@ bool topology_repair(topology *t)
         set_detection(t, &fast, NO_SERVER); /* the node timeout also sets the pace of gossip */
     }
     bool ok =
-        t->cluster ? redis_cluster_mend(t->cluster, ELECTION_MS) : redis_sentinels_mend(t->sentinels, ELECTION_MS);
+        t->cluster ? redis_cluster_repair(t->cluster, ELECTION_MS) : redis_sentinels_repair(t->sentinels, ELECTION_MS);
     set_detection(t, &slow, NO_SERVER);
     return ok;
 }

@@ -122,7 +122,7 @@ static void an_undo_carries_its_script_to_stay_in_order(void **state)
     must_acquire(lock, HF_NOWAIT); /* caches the scripts on all servers */
     must_release(lock);
     must_acquire(held, HF_NOWAIT);
-    redis_forget(redis_set_of(set, 4));
+    redis_reset_stats(redis_set_of(set, 4));
     stop(4, 4);
     must_acquire(other, HF_NOWAIT); /* the client now treats server 4 as silent and only probes it */
     sleep_ms(TIMEOUT_MS / 2);
@@ -149,7 +149,7 @@ static void a_refused_release_is_retried_with_backoff(void **state)
     must_acquire(lock, HF_NOWAIT);
     assert_soon(holding("refused") == SERVERS);
     redis_do(refusing, "ACL SETUSER default -evalsha -eval");
-    redis_forget(refusing);
+    redis_reset_stats(refusing);
     must_release(lock);
     sleep_ms(1500);
     assert_soon(redis_errors(refusing, "NOPERM") >= 2);
@@ -266,7 +266,7 @@ static void a_restarted_server_does_not_vote_for_max_lease(void **state)
     assert_soon(holding("young") == 0);
     stop(3, 4);
     int64_t restarted_ms = now_ms();
-    redis_set_again(set, 0, false);
+    redis_set_restart(set, 0, false);
     assert_status(HF_ENOQUORUM, hf_acquire(lock, HF_NOWAIT, NULL, NULL)); /* reconnects */
     assert_status_err(HF_ENOQUORUM, hf_acquire(lock, 200, NULL, &err), &err);
     assert_non_null(strstr(err.text, "restarted"));
@@ -297,8 +297,8 @@ static void killed_servers_vote_again_after_their_restart(void **state)
     grant = must_acquire(lock, HF_NOWAIT);
     assert_int_equal(grant.votes, 3);
     must_release(lock);
-    redis_set_again(set, 3, false);
-    redis_set_again(set, 4, false);
+    redis_set_restart(set, 3, false);
+    redis_set_restart(set, 4, false);
     for (int64_t until_ms = now_ms() + 30000; grant.votes < 5 && now_ms() < until_ms; sleep_ms(20)) {
         grant = must_acquire(lock, HF_NOWAIT);
         must_release(lock);
@@ -450,7 +450,7 @@ static void a_late_undo_removes_no_vote(void **state)
     acquirer_join(&waiter);
     assert_status_err(HF_OK, waiter.status, &waiter.err);
     assert_soon(holds(0, "late-undo") == 1);
-    proxy_let_go(server_proxy);
+    proxy_release(server_proxy);
     sleep_ms(50);
     assert_int_equal(holds(0, "late-undo"), 1);
     hf_free(lock);
@@ -545,7 +545,7 @@ static int reset(void **state)
     for (int i = 0; i < SERVERS; i++) {
         redis_cont(redis_set_of(set, i));
         redis_do(redis_set_of(set, i), "FLUSHALL");
-        redis_forget(redis_set_of(set, i));
+        redis_reset_stats(redis_set_of(set, i));
     }
     return 0;
 }

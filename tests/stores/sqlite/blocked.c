@@ -54,7 +54,7 @@ static void a_blocked_store_bounds_every_wait(void **state)
     assert_int_equal(hf_left(lock), 0);
     assert_status(HF_NOT_OWNER, hf_release(lock, NULL));
     unblock();
-    must_come_to(client, "bounded", 0, 0);
+    must_reach(client, "bounded", 0, 0);
     hf_grant grant = must_acquire(lock, HF_NOWAIT); /* the same handle still works */
     assert_int_equal(grant.level, 1);
     must_release(lock); /* the failures added no level */
@@ -136,7 +136,7 @@ static void a_loss_is_reported_while_the_store_is_blocked(void **state)
     assert_true(status == HF_LOST || status == HF_EUNREACHABLE);
     assert_status(HF_NOT_OWNER, hf_release(lock, NULL));
     unblock();
-    must_come_to(client, "lost", 0, 0);
+    must_reach(client, "lost", 0, 0);
     must_acquire(lock, HF_NOWAIT);
     must_release(lock);
     assert_int_equal(lost, 1);
@@ -233,7 +233,7 @@ static void start_and_dispatch_do_not_block_though_the_store_is_silent(void **st
     assert_status(HF_EUNREACHABLE, outcome);
     assert_true(longest_ms < 2000); /* a blocking call would take the server timeout */
     unblock();
-    must_come_to(client, "start", 0, 0);
+    must_reach(client, "start", 0, 0);
     hf_free(lock);
     must_close(client);
 }
@@ -297,10 +297,10 @@ static int on_a_full_disk(child *self, const void *arg)
     mkdir(folder, 0700);
     if (unshare(CLONE_NEWNS) != 0 || mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) != 0 ||
         mount("small", folder, "tmpfs", 0, "size=512k,mode=0700") != 0) {
-        child_tell(self, 77);
+        child_send(self, 77);
         return 0;
     }
-    child_tell(self, 0);
+    child_send(self, 0);
     snprintf(url, sizeof(url), "sqlite://%s/locks.db", folder);
     snprintf(path, sizeof(path), "%s/filler", folder);
     if ((status = hf_open(&client, url, NULL, &err)) != HF_OK) {
@@ -318,17 +318,17 @@ static int on_a_full_disk(child *self, const void *arg)
         if (status != HF_OK && hf_left(lock) != 0)
             return 4;
     }
-    child_tell(self, status);
+    child_send(self, status);
     if (hf_left(held) <= 0) /* the earlier lock is still held */
         return 5;
-    child_tell(self, hf_release(held, &err));
+    child_send(self, hf_release(held, &err));
     unlink(path); /* frees the space */
     for (int i = 0; i < 100; i++) {
         if ((status = hf_acquire(held, 100, NULL, &err)) == HF_OK)
             break;
         sleep_ms(50);
     }
-    child_tell(self, status);
+    child_send(self, status);
     if (hf_release(held, NULL) != HF_OK)
         return 6;
     return hf_close(client, 3000) == HF_OK ? 0 : 7;
@@ -339,15 +339,15 @@ static void a_full_disk_is_reported_and_survived(void **state)
     (void)state;
     child c = child_start(on_a_full_disk, NULL);
 
-    if (child_hear(&c) != 0) {
+    if (child_receive(&c) != 0) {
         print_message("no right to mount a file system here\n");
         child_end(&c);
         skip();
     }
-    assert_status(HF_EEXHAUSTED, (int)child_hear(&c));
-    int status = (int)child_hear(&c); /* a release may need space too; then it is delivered later */
+    assert_status(HF_EEXHAUSTED, (int)child_receive(&c));
+    int status = (int)child_receive(&c); /* a release may need space too; then it is delivered later */
     assert_true(status == HF_OK || status < 0);
-    assert_status(HF_OK, (int)child_hear(&c));
+    assert_status(HF_OK, (int)child_receive(&c));
     assert_int_equal(child_end(&c), 0);
 }
 

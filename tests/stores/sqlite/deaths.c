@@ -65,10 +65,10 @@ static int take_and_sleep(child *self, const void *arg)
     if (plan_lock(w, client, &lock) != HF_OK)
         return 92;
     if (w->wait_ms)
-        child_tell(self, 1); /* about to wait */
+        child_send(self, 1); /* about to wait */
     int   status = hf_acquire(lock, w->wait_ms, NULL, NULL);
     pid_t other = w->afterwards == 'e' || w->afterwards == 'f' ? start_survivor(w->afterwards == 'e') : 0;
-    child_tell(self, other ? other : status);
+    child_send(self, other ? other : status);
     if (w->afterwards == 'x')
         exit(0);
     pause();
@@ -81,7 +81,7 @@ static child must_take(const child_plan *w)
 
     if (w->afterwards == 'e' || w->afterwards == 'f')
         return c;
-    assert_int_equal(child_hear(&c), HF_OK);
+    assert_int_equal(child_receive(&c), HF_OK);
     return c;
 }
 
@@ -158,14 +158,14 @@ static void dead_waiters_do_not_block_the_queue(void **state)
 
     for (int i = 0; i < DEAD; i++) {
         waiters[i] = child_start(take_and_sleep, &next);
-        assert_int_equal(child_hear(&waiters[i]), 1);
+        assert_int_equal(child_receive(&waiters[i]), 1);
     }
     hf_client *client = must_open();
     hf_lock   *lock = must_mutex(client, "queue", HF_OPTIONS(.fair = true));
     acquirer   a;
-    must_come_to(client, "queue", 1, DEAD);
+    must_reach(client, "queue", 1, DEAD);
     acquirer_start(&a, lock, HF_FOREVER, 0);
-    must_come_to(client, "queue", 1, DEAD + 1);
+    must_reach(client, "queue", 1, DEAD + 1);
     for (int i = 0; i < DEAD; i++)
         assert_int_equal(child_kill(&waiters[i]), -SIGKILL);
     int64_t killed_us = now_us();
@@ -185,16 +185,16 @@ static void a_killed_waiter_is_not_waited_for(void **state)
     static const child_plan next = {.name = "waiter", .kind = 'f', .wait_ms = HF_FOREVER};
     child                   waiter = child_start(take_and_sleep, &next);
 
-    assert_int_equal(child_hear(&waiter), 1);
-    assert_int_equal(child_hear(&waiter), HF_OK); /* the name was free */
+    assert_int_equal(child_receive(&waiter), 1);
+    assert_int_equal(child_receive(&waiter), HF_OK); /* the name was free */
     assert_int_equal(child_kill(&waiter), -SIGKILL);
     child dead = child_start(take_and_sleep, &(child_plan){.name = "waiter", .kind = 'f', .wait_ms = HF_FOREVER});
-    assert_int_equal(child_hear(&dead), 1);
-    assert_int_equal(child_hear(&dead), HF_OK);
+    assert_int_equal(child_receive(&dead), 1);
+    assert_int_equal(child_receive(&dead), HF_OK);
     child queued = child_start(take_and_sleep, &next);
-    assert_int_equal(child_hear(&queued), 1);
+    assert_int_equal(child_receive(&queued), 1);
     hf_client *client = must_open();
-    must_come_to(client, "waiter", 1, 1);
+    must_reach(client, "waiter", 1, 1);
     assert_int_equal(child_kill(&queued), -SIGKILL);
     assert_int_equal(child_kill(&dead), -SIGKILL);
     hf_lock *lock = must_mutex(client, "waiter", HF_OPTIONS(.fair = true));
@@ -268,7 +268,7 @@ static void a_child_that_execs_keeps_no_lock(void **state)
     (void)state;
     static const child_plan w = {.name = "exec", .kind = 'm', .afterwards = 'e'};
     child                   holder = must_take(&w);
-    pid_t                   left = (pid_t)child_hear(&holder);
+    pid_t                   left = (pid_t)child_receive(&holder);
 
     assert_true(left > 0);
     assert_int_equal(child_kill(&holder), -SIGKILL);
@@ -291,7 +291,7 @@ static void a_forked_child_keeps_a_claim_for_its_lease_at_most(void **state)
     (void)state;
     static const child_plan w = {.name = "forked", .kind = 'm', .watchdog_ms = 2000, .afterwards = 'f'};
     child                   holder = must_take(&w);
-    pid_t                   left = (pid_t)child_hear(&holder);
+    pid_t                   left = (pid_t)child_receive(&holder);
 
     assert_true(left > 0);
     assert_int_equal(child_kill(&holder), -SIGKILL);
@@ -312,11 +312,11 @@ static int busy_then_free(child *self, const void *arg)
     hf_client *client = child_open(NULL);
     hf_lock   *lock = child_mutex(client, arg, NULL);
 
-    child_tell(self, getpid());
-    child_tell(self, hf_acquire(lock, HF_NOWAIT, NULL, NULL));
-    child_tell(self, hf_release(lock, NULL));
-    child_hear(self);
-    child_tell(self, hf_acquire(lock, 5000, NULL, NULL));
+    child_send(self, getpid());
+    child_send(self, hf_acquire(lock, HF_NOWAIT, NULL, NULL));
+    child_send(self, hf_release(lock, NULL));
+    child_receive(self);
+    child_send(self, hf_acquire(lock, 5000, NULL, NULL));
     pause();
     return 0;
 }
@@ -331,20 +331,20 @@ static void process_1_of_two_containers_are_two_owners(void **state)
         print_message("no right to make a pid namespace here\n");
         skip();
     }
-    assert_int_equal(child_hear(&first), 1); /* its own pid */
-    assert_int_equal(child_hear(&first), HF_OK);
-    assert_int_equal(child_hear(&first), HF_OK);
-    child_tell(&first, 0);
-    assert_int_equal(child_hear(&first), HF_OK); /* it holds */
+    assert_int_equal(child_receive(&first), 1); /* its own pid */
+    assert_int_equal(child_receive(&first), HF_OK);
+    assert_int_equal(child_receive(&first), HF_OK);
+    child_send(&first, 0);
+    assert_int_equal(child_receive(&first), HF_OK); /* it holds */
     child second = child_start_as_first(busy_then_free, "pid-1");
-    assert_int_equal(child_hear(&second), 1);
-    assert_int_equal(child_hear(&second), HF_BUSY);
-    assert_int_equal(child_hear(&second), HF_NOT_OWNER);
-    child_tell(&second, 0);
+    assert_int_equal(child_receive(&second), 1);
+    assert_int_equal(child_receive(&second), HF_BUSY);
+    assert_int_equal(child_receive(&second), HF_NOT_OWNER);
+    child_send(&second, 0);
     sleep_ms(50);
     int64_t killed_us = now_us();
     child_signal(&first, SIGKILL);
-    assert_int_equal(child_hear(&second), HF_OK);
+    assert_int_equal(child_receive(&second), HF_OK);
     assert_true(now_us() - killed_us < AT_ONCE_US);
     assert_int_equal(child_end(&first), -SIGKILL);
     hf_client *client = must_open();
@@ -398,7 +398,7 @@ static int take_for_ever(child *self, const void *arg)
     hf_client *client = child_open(HF_CLIENT_OPTIONS(.watchdog_ms = 5000));
     hf_lock   *lock = child_mutex(client, arg, NULL);
 
-    child_tell(self, 0);
+    child_send(self, 0);
     for (;;) {
         if (hf_acquire(lock, 10000, NULL, NULL) != HF_OK || hf_release(lock, NULL) != HF_OK)
             return 1;
@@ -412,7 +412,7 @@ static void killed_at_any_moment_leaves_no_endless_claim(void **state)
 
     for (int i = 0; i < 60; i++) {
         child c = child_start(take_for_ever, "random");
-        assert_int_equal(child_hear(&c), 0);
+        assert_int_equal(child_receive(&c), 0);
         sleep_us(rng_below(&rng, 6000));
         assert_int_equal(child_kill(&c), -SIGKILL);
         hf_client         *client = must_open();

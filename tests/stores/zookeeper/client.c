@@ -36,12 +36,12 @@ static void no_descriptor_reaches_a_child(void **state)
     hf_lock   *lock = must_mutex(client, "descriptors", NULL);
 
     for (int i = 0; i < 5; i++) {
-        int64_t connections = proxy_look(server_proxy).accepted;
+        int64_t connections = proxy_get_stats(server_proxy).accepted;
         must_acquire(lock, 20000);
         assert_int_equal(inherited(), before);
         must_release(lock);
         proxy_drop(server_proxy, PROXY_RST);
-        assert_eventually(proxy_look(server_proxy).accepted > connections);
+        assert_eventually(proxy_get_stats(server_proxy).accepted > connections);
         assert_int_equal(inherited(), before);
     }
     hf_free(lock);
@@ -225,7 +225,7 @@ static void the_minimal_permissions_are_enough(void **state)
         must_acquire(locks[i], HF_NOWAIT);
     assert_status(HF_OK, hf_renew(locks[0], 0, NULL));
     acquirer_start(&a, waits, 20000, 0);
-    must_come_to(other, "a/job", 1, 1);
+    must_reach(other, "a/job", 1, 1);
     must_hold(other, NULL, 4, 1);
     must_release(locks[0]);
     acquirer_join(&a);
@@ -406,7 +406,7 @@ static void kazoo_permits_are_children_of_the_name(void **state)
     assert_status(HF_BUSY, hf_acquire(late, HF_NOWAIT, NULL, NULL));
     assert_int_equal(raw_count(raw, folder_of("pool"), NULL, 0), 3);
     acquirer_start(&a, late, 20000, 0);
-    assert_true(raw_comes_to(raw, "/faults/pool-__lock__", 1));
+    assert_true(raw_await_count(raw, "/faults/pool-__lock__", 1));
     seen = must_list(client, NULL); /* the list of all names agrees with that of this name */
     assert_int_equal(seen->total, 3);
     must_hold(client, "pool", 2, 1);
@@ -549,12 +549,12 @@ static double requests_per_hand_over(int waiters)
         assert_eventually(raw_count(raw, folder_of("hand-over"), NULL, 0) == i + 2);
     }
     sleep_ms(300);
-    assert_eventually((before = zk_server_figure(&server, "zk_packets_received")) >= 0);
+    assert_eventually((before = zk_server_stat(&server, "zk_packets_received")) >= 0);
     must_release(held);
     for (int64_t until = now_ms() + 60000; all.entered < waiters && now_ms() < until; sleep_us(200))
         hf_dispatch(client);
-    assert_true(raw_comes_to(raw, folder_of("hand-over"), 0));
-    assert_eventually((after = zk_server_figure(&server, "zk_packets_received")) >= 0);
+    assert_true(raw_await_count(raw, folder_of("hand-over"), 0));
+    assert_eventually((after = zk_server_stat(&server, "zk_packets_received")) >= 0);
     assert_int_equal(all.entered, waiters);
     for (int i = 0; i < waiters; i++) {
         assert_int_equal(all.order[i], i); /* first come, first served */

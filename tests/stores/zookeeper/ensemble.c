@@ -154,11 +154,11 @@ static int run_worker(const char *url, const char *log, int port)
 
 typedef struct worker {
     pid_t  pid;
-    proxy *proxies[ZK_ENSEMBLE_MOST];
+    proxy *proxies[ZK_ENSEMBLE_SIZE];
     char   log[40];
 } worker;
 
-static zk_server servers[ZK_ENSEMBLE_MOST];
+static zk_server servers[ZK_ENSEMBLE_SIZE];
 static worker    workers[WORKERS_MAX];
 static int       worker_count = 4, seconds = 15, faults;
 static uint64_t  rng = 42;
@@ -170,11 +170,11 @@ static void worker_start(worker *w, int number, const char *self)
 
     snprintf(w->log, sizeof w->log, "log-%d", number);
     unlink(w->log);
-    for (int i = 0; i < ZK_ENSEMBLE_MOST; i++)
+    for (int i = 0; i < ZK_ENSEMBLE_SIZE; i++)
         w->proxies[i] = start_proxy(servers[i].port);
     snprintf(url, sizeof url, "zookeeper://127.0.0.1:%d,127.0.0.1:%d,127.0.0.1:%d/faults?session=%d",
              proxy_port(w->proxies[0]), proxy_port(w->proxies[1]), proxy_port(w->proxies[2]), SESSION_MS);
-    snprintf(port, sizeof port, "%d", servers[number % ZK_ENSEMBLE_MOST].port);
+    snprintf(port, sizeof port, "%d", servers[number % ZK_ENSEMBLE_SIZE].port);
     w->pid = fork();
     if (w->pid != 0)
         return;
@@ -189,15 +189,15 @@ static int find_leader(void)
 {
     char answer[2048];
 
-    for (int i = 0; i < ZK_ENSEMBLE_MOST; i++)
-        if (zk_server_ask(&servers[i], "srvr", answer, sizeof answer) && strstr(answer, "Mode: leader") != NULL)
+    for (int i = 0; i < ZK_ENSEMBLE_SIZE; i++)
+        if (zk_server_query(&servers[i], "srvr", answer, sizeof answer) && strstr(answer, "Mode: leader") != NULL)
             return i;
     return 0;
 }
 
 static void cut_off(worker *w, bool off)
 {
-    for (int i = 0; i < ZK_ENSEMBLE_MOST; i++)
+    for (int i = 0; i < ZK_ENSEMBLE_SIZE; i++)
         (off ? net_partition : net_heal)(w->proxies[i]);
 }
 
@@ -228,7 +228,7 @@ static void inject_fault(void)
         assert_true(zk_server_restart(&servers[s]));
         break;
     case 1:
-        s = (int)rng_below(&rng, ZK_ENSEMBLE_MOST);
+        s = (int)rng_below(&rng, ZK_ENSEMBLE_SIZE);
         zk_server_freeze(&servers[s]);
         sleep_ms(200 + rng_below(&rng, 2500));
         zk_server_thaw(&servers[s]);
@@ -349,12 +349,12 @@ static void exclusion_under_faults(void **state)
     verify_grants();
     inspector = raw_open(servers[find_leader()].port, 20000, NULL);
     assert_non_null(inspector);
-    assert_true(raw_comes_to(inspector, "/faults/" NAME, 0));
+    assert_true(raw_await_count(inspector, "/faults/" NAME, 0));
     zookeeper_close(inspector);
     for (int i = 0; i < worker_count; i++)
-        for (int k = 0; k < ZK_ENSEMBLE_MOST; k++)
+        for (int k = 0; k < ZK_ENSEMBLE_SIZE; k++)
             proxy_end(workers[i].proxies[k]);
-    for (int i = 0; i < ZK_ENSEMBLE_MOST; i++)
+    for (int i = 0; i < ZK_ENSEMBLE_SIZE; i++)
         zk_server_stop(&servers[i]);
 }
 

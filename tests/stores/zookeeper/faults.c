@@ -41,7 +41,7 @@ static void a_node_is_recovered_after_a_lost_reply(void **state)
     must_release(lock);
     net_drop_replies(server_proxy);
     acquirer_start(&a, lock, 20000, -1);
-    assert_true(raw_comes_to(raw, folder_of("recovered"), 1));
+    assert_true(raw_await_count(raw, folder_of("recovered"), 1));
     raw_count(raw, folder_of("recovered"), first, sizeof first);
     assert_int_equal(raw_owner(raw, first, &czxid), raw_session_of(client));
     net_heal_and_reset(server_proxy);
@@ -51,7 +51,7 @@ static void a_node_is_recovered_after_a_lost_reply(void **state)
     assert_int_equal(raw_count(raw, folder_of("recovered"), NULL, 0), 1);
     hf_free(lock);
     close_client(client);
-    assert_true(raw_comes_to(raw, folder_of("recovered"), 0));
+    assert_true(raw_await_count(raw, folder_of("recovered"), 0));
 }
 
 /* The reply is lost and the caller gives up. The client removes the node, although the session survives. */
@@ -71,9 +71,9 @@ static void the_node_of_an_abandoned_attempt_is_removed(void **state)
         net_drop_replies(server_proxy);
         assert_status(HF_EUNREACHABLE, hf_acquire(i == 0 ? lock : permits, HF_NOWAIT, NULL, NULL));
         net_heal_and_reset(server_proxy);
-        assert_true(raw_comes_to(raw, folder_of("orphan"), 0));
-        assert_true(raw_comes_to(raw, folder_of("orphan-permits/locks"), 0));
-        assert_true(raw_comes_to(raw, folder_of("orphan-permits/leases"), 0));
+        assert_true(raw_await_count(raw, folder_of("orphan"), 0));
+        assert_true(raw_await_count(raw, folder_of("orphan-permits/locks"), 0));
+        assert_true(raw_await_count(raw, folder_of("orphan-permits/leases"), 0));
     }
     must_acquire(second, 20000);
     must_release(second);
@@ -98,7 +98,7 @@ static void a_node_of_an_earlier_session_is_not_recovered(void **state)
     must_release(lock);
     net_drop_replies(server_proxy);
     acquirer_start(&a, lock, 20000, -1);
-    assert_true(raw_comes_to(raw, folder_of("foreign"), 1));
+    assert_true(raw_await_count(raw, folder_of("foreign"), 1));
     assert_true(raw_expire(client, server.port));
     net_heal_and_reset(server_proxy);
     acquirer_join(&a);
@@ -123,12 +123,12 @@ static void session_expiry_ends_grants_and_requeues_waiters(void **state)
     must_acquire(lock, HF_NOWAIT);
     must_acquire(holds, HF_NOWAIT);
     acquirer_start(&a, waits, 20000, 0);
-    assert_true(raw_comes_to(raw, folder_of("expired-rw"), 2));
+    assert_true(raw_await_count(raw, folder_of("expired-rw"), 2));
     assert_true(raw_expire(client, server.port));
     must_report_loss(&lost_us, 20000);
     assert_int_equal(hf_left(lock), 0);
     assert_status(HF_LOST, hf_release(lock, NULL));
-    assert_true(raw_comes_to(raw, folder_of("expired-rw"), 2)); /* the waiter has queued again */
+    assert_true(raw_await_count(raw, folder_of("expired-rw"), 2)); /* the waiter has queued again */
     must_acquire(lock, 20000);
     must_release(lock);
     must_release(holds);
@@ -159,7 +159,7 @@ static void a_partitioned_holder_is_notified_before_the_next_grant(void **state)
     assert_eventually(now_ms() + hf_left(lock) > acquired_ms + 6000);
     assert_true(hf_left(lock) > 0);
     acquirer_start(&a, second, 40000, 0);
-    assert_true(raw_comes_to(raw, folder_of("partition"), 2));
+    assert_true(raw_await_count(raw, folder_of("partition"), 2));
     cut_us = now_us();
     net_partition(server_proxy);
     acquirer_join(&a);
@@ -168,7 +168,7 @@ static void a_partitioned_holder_is_notified_before_the_next_grant(void **state)
     assert_int_equal(hf_left(lock), 0);
     net_heal(server_proxy);
     assert_status(HF_LOST, hf_release(lock, NULL));
-    assert_true(raw_comes_to(raw, folder_of("partition"), 0));
+    assert_true(raw_await_count(raw, folder_of("partition"), 0));
     hf_free(lock);
     hf_free(second);
     close_client(client);
@@ -187,7 +187,7 @@ static void a_grant_lost_on_a_frozen_server_is_removed(void **state)
     zk_server_freeze(&server);
     must_report_loss(&lost_us, 20000);
     zk_server_thaw(&server);
-    assert_true(raw_comes_to(raw, folder_of("frozen"), 0)); /* without a release */
+    assert_true(raw_await_count(raw, folder_of("frozen"), 0)); /* without a release */
     assert_status(HF_LOST, hf_release(lock, NULL));
     hf_free(lock);
     close_client(client);
@@ -208,7 +208,7 @@ static void a_grant_that_cannot_be_renewed_is_removed(void **state)
     proxy_add(server_proxy, &(proxy_rule){.way = PROXY_UP, .what = PROXY_CUT, .match = node});
     must_report_loss(&lost_us, 20000);
     net_heal(server_proxy);
-    assert_true(raw_comes_to(raw, folder_of("unrenewed"), 0));
+    assert_true(raw_await_count(raw, folder_of("unrenewed"), 0));
     assert_status(HF_LOST, hf_release(lock, NULL));
     hf_free(lock);
     close_client(client);
@@ -277,7 +277,7 @@ static void a_close_with_replies_in_flight_ends_the_session(void **state)
         } while ((stats.lost < 10 || stats.holds > 0) && now_ms() < until_ms);
         hf_free(lock);
         close_client(client);
-        assert_true(raw_comes_to(raw, folder_of("left"), 0)); /* long before the session would time out */
+        assert_true(raw_await_count(raw, folder_of("left"), 0)); /* long before the session would time out */
     }
 }
 
@@ -291,14 +291,14 @@ static void holder_and_waiter_survive_a_server_restart(void **state)
 
     must_acquire(first, HF_NOWAIT);
     acquirer_start(&a, second, 90000, 0);
-    assert_true(raw_comes_to(raw, folder_of("restart"), 2));
+    assert_true(raw_await_count(raw, folder_of("restart"), 2));
     zk_server_kill(&server);
     assert_true(zk_server_restart(&server));
     assert_true(hf_left(first) > 0); /* the session has survived */
     hf_release(first, NULL);
     acquirer_join(&a);
     assert_int_equal(a.status, HF_OK);
-    assert_true(raw_comes_to(raw, folder_of("restart"), 0));
+    assert_true(raw_await_count(raw, folder_of("restart"), 0));
     hf_free(first);
     hf_free(second);
     close_client(one);
@@ -380,7 +380,7 @@ static void exhausted_sequence_numbers_are_refused(void **state)
     assert_int_equal(zoo_create(raw, node, "", 0, &ZOO_OPEN_ACL_UNSAFE, 0, NULL, 0), ZOK);
     assert_status(HF_EEXHAUSTED, hf_acquire(lock, 1000, NULL, &err));
     assert_non_null(strstr(err.text, "sequence numbers"));
-    assert_true(raw_comes_to(raw, folder_of("used-up"), 1));
+    assert_true(raw_await_count(raw, folder_of("used-up"), 1));
     assert_int_equal(zoo_delete(raw, node, -1), ZOK);
     must_acquire(lock, HF_NOWAIT);
     must_release(lock);
@@ -404,7 +404,7 @@ static void foreign_children_do_not_block_a_mutex(void **state)
     }
     must_acquire(lock, HF_NOWAIT);
     must_release(lock);
-    assert_true(raw_comes_to(raw, folder_of("foreign-children"), 6));
+    assert_true(raw_await_count(raw, folder_of("foreign-children"), 6));
     hf_free(lock);
     close_client(client);
 }
@@ -430,7 +430,7 @@ static void a_close_during_a_create_leaves_no_node(void **state)
         assert_status(HF_ECLOSED, hf_acquire(lock, HF_NOWAIT, NULL, NULL));
         hf_free(lock);
     }
-    assert_true(raw_comes_to(raw, folder_of("closing"), 0));
+    assert_true(raw_await_count(raw, folder_of("closing"), 0));
 }
 
 /* The close takes bounded time, and the name is free once the session has expired. */
@@ -448,7 +448,7 @@ static void a_close_during_a_partition_returns(void **state)
     assert_true(now_ms() - from_ms < 20000);
     proxy_drop(server_proxy, PROXY_RST);
     net_heal(server_proxy);
-    assert_true(raw_comes_to(raw, folder_of("cut-off"), 0));
+    assert_true(raw_await_count(raw, folder_of("cut-off"), 0));
     hf_free(lock);
 }
 
@@ -468,7 +468,7 @@ static void a_downgrade_keeps_the_next_writer_out(void **state)
         must_acquire(writer, HF_NOWAIT);
         must_acquire(reader, HF_NOWAIT);
         acquirer_start(&a, next, 30000, 0);
-        assert_true(raw_comes_to(raw, folder_of("downgrade"), 2));
+        assert_true(raw_await_count(raw, folder_of("downgrade"), 2));
         if (lossy == 1)
             net_drop_replies(server_proxy);
         assert_status(lossy ? HF_EUNREACHABLE : HF_OK, hf_release(writer, NULL));
@@ -478,14 +478,14 @@ static void a_downgrade_keeps_the_next_writer_out(void **state)
                           strstr(head, "__READ__") != NULL);
         sleep_ms(300); /* time for the next writer to enter wrongly */
         assert_true(hf_left(reader) > 0);
-        must_come_to(other, "downgrade", 1, 1); /* the writer still waits */
-        assert_true(raw_comes_to(raw, folder_of("downgrade"), 2));
+        must_reach(other, "downgrade", 1, 1); /* the writer still waits */
+        assert_true(raw_await_count(raw, folder_of("downgrade"), 2));
         released_us = now_us();
         must_release(reader);
         acquirer_join(&a);
         assert_int_equal(a.status, HF_OK);
         assert_true(a.entered_us > released_us);
-        assert_true(raw_comes_to(raw, folder_of("downgrade"), 0));
+        assert_true(raw_await_count(raw, folder_of("downgrade"), 0));
     }
     hf_free(writer);
     hf_free(reader);
@@ -505,7 +505,7 @@ static void a_lease_that_expires_in_flight_leaves_no_node(void **state)
 
     must_acquire(second, HF_NOWAIT);
     acquirer_start(&a, lock, 60000, 0);
-    assert_true(raw_comes_to(raw, folder_of("overtaken"), 2));
+    assert_true(raw_await_count(raw, folder_of("overtaken"), 2));
     for (int i = 0; i < 8; i++) {
         net_partition(server_proxy);
         sleep_ms(320 + 20 * i);
@@ -515,7 +515,7 @@ static void a_lease_that_expires_in_flight_leaves_no_node(void **state)
     must_release(second);
     acquirer_join(&a);
     assert_int_equal(a.status, HF_OK);
-    assert_true(raw_comes_to(raw, folder_of("overtaken"), 0));
+    assert_true(raw_await_count(raw, folder_of("overtaken"), 0));
     hf_free(lock);
     hf_free(second);
     close_client(client);
@@ -534,7 +534,7 @@ static void a_reentered_lock_stays_held_until_it_is_broken(void **state)
     must_acquire(lock, HF_NOWAIT);
     must_release(lock);
     assert_status(HF_BUSY, hf_acquire(second, HF_NOWAIT, NULL, NULL));
-    assert_true(raw_comes_to(raw, folder_of("levels"), 1)); /* the refused attempt left no node */
+    assert_true(raw_await_count(raw, folder_of("levels"), 1)); /* the refused attempt left no node */
     assert_status(HF_OK, hf_break(other, "levels", NULL, &removed, NULL));
     assert_int_equal(removed, 1);
     must_acquire(second, 20000);
@@ -596,8 +596,8 @@ static void a_kazoo_permit_is_recovered_or_removed_after_a_lost_reply(void **sta
         must_release(lock);
     }
     assert_status(HF_EUNREACHABLE, a.status);
-    assert_true(raw_comes_to(raw, folder_of("k-recovered"), 0));
-    assert_true(raw_comes_to(raw, "/faults/k-recovered-__lock__", 0));
+    assert_true(raw_await_count(raw, folder_of("k-recovered"), 0));
+    assert_true(raw_await_count(raw, "/faults/k-recovered-__lock__", 0));
     hf_free(lock);
     close_client(client);
 }
@@ -615,7 +615,7 @@ static void a_kazoo_permit_of_another_session_is_not_recovered(void **state)
 
     must_acquire(holds, HF_NOWAIT);
     acquirer_start(&a, waits, 20000, -1);
-    assert_true(raw_comes_to(raw, "/faults/k-foreign-__lock__", 1));
+    assert_true(raw_await_count(raw, "/faults/k-foreign-__lock__", 1));
     raw_count(raw, "/faults/k-foreign-__lock__", child, sizeof child);
     snprintf(path, sizeof path, "/faults/k-foreign/%.32s", strrchr(child, '/') + 1);
     assert_int_equal(zoo_create(raw, path, "", 0, &ZOO_OPEN_ACL_UNSAFE, ZOO_EPHEMERAL, NULL, 0), ZOK);
@@ -625,7 +625,7 @@ static void a_kazoo_permit_of_another_session_is_not_recovered(void **state)
     assert_int_equal(raw_owner(raw, path, &czxid), raw_session_of(client));
     assert_int_equal(a.grant.fence, czxid);
     must_release(waits);
-    assert_true(raw_comes_to(raw, folder_of("k-foreign"), 0));
+    assert_true(raw_await_count(raw, folder_of("k-foreign"), 0));
     hf_free(waits);
     hf_free(holds);
     close_client(client);
@@ -677,8 +677,8 @@ static void a_client_that_bypasses_the_kazoo_queue_is_detected(void **state)
         if (i == 0)
             must_release(lock);
     }
-    assert_true(raw_comes_to(raw, folder_of("k-passed"), 1)); /* only the mutex */
-    assert_true(raw_comes_to(raw, "/faults/k-passed-__lock__", 0));
+    assert_true(raw_await_count(raw, folder_of("k-passed"), 1)); /* only the mutex */
+    assert_true(raw_await_count(raw, "/faults/k-passed-__lock__", 0));
     assert_int_equal(zoo_delete(raw, path, -1), ZOK);
     hf_free(lock);
     close_client(client);

@@ -29,7 +29,7 @@ void net_partition(proxy *p)
 void net_heal(proxy *p)
 {
     proxy_clear(p);
-    proxy_let_go(p);
+    proxy_release(p);
 }
 
 void net_drop_replies(proxy *p)

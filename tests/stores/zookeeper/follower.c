@@ -19,13 +19,13 @@
 #define SESSION "session=7000"
 #define PING_MS (7000 / 3)
 
-static zk_server servers[ZK_ENSEMBLE_MOST];
+static zk_server servers[ZK_ENSEMBLE_SIZE];
 
 static bool has_mode(int index, const char *mode)
 {
     char reply[2048];
 
-    return zk_server_ask(&servers[index], "srvr", reply, sizeof reply) && strstr(reply, mode) != NULL;
+    return zk_server_query(&servers[index], "srvr", reply, sizeof reply) && strstr(reply, mode) != NULL;
 }
 
 /* Waits for the end of an election, if there is one. */
@@ -33,8 +33,8 @@ static int find_server(const char *mode)
 {
     int i = 0;
 
-    assert_eventually(has_mode(++i % ZK_ENSEMBLE_MOST, mode));
-    return i % ZK_ENSEMBLE_MOST;
+    assert_eventually(has_mode(++i % ZK_ENSEMBLE_SIZE, mode));
+    return i % ZK_ENSEMBLE_SIZE;
 }
 
 static void a_grant_ends_in_time_when_its_follower_is_cut_off(void **state)
@@ -46,7 +46,7 @@ static void a_grant_ends_in_time_when_its_follower_is_cut_off(void **state)
     acquirer   a = {0};
     int64_t    valid_us = 0, at_us;
 
-    assert_eventually(zk_server_figure(&servers[leader], "zk_synced_followers") == 2);
+    assert_eventually(zk_server_stat(&servers[leader], "zk_synced_followers") == 2);
     other = open_at(servers[leader].port, "", 0, 0);
     second = must_mutex(other, "cut-off", NULL);
     must_acquire(second, 20000); /* creates the folders */
@@ -164,7 +164,7 @@ static int setup(void **state)
 static int teardown(void **state)
 {
     (void)state;
-    for (int i = 0; i < ZK_ENSEMBLE_MOST; i++)
+    for (int i = 0; i < ZK_ENSEMBLE_SIZE; i++)
         zk_server_stop(&servers[i]);
     return 0;
 }

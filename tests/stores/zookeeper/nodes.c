@@ -36,7 +36,7 @@ static void a_deleted_queue_node_gets_no_permit(void **state)
     must_release(lock);
     proxy_add(server_proxy, &(proxy_rule){.way = PROXY_DOWN, .what = PROXY_HOLD});
     acquirer_start(&a, lock, 1500, -1);
-    assert_true(raw_comes_to(raw, folder_of("removed-place/locks"), 1));
+    assert_true(raw_await_count(raw, folder_of("removed-place/locks"), 1));
     raw_count(raw, folder_of("removed-place/locks"), first, sizeof first);
     assert_int_equal(zoo_delete(raw, first, -1), ZOK);
     must_acquire(second, HF_NOWAIT);
@@ -47,7 +47,7 @@ static void a_deleted_queue_node_gets_no_permit(void **state)
     must_release(second);
     must_acquire(lock, 20000);
     must_release(lock);
-    assert_true(raw_comes_to(raw, folder_of("removed-place/leases"), 0));
+    assert_true(raw_await_count(raw, folder_of("removed-place/leases"), 0));
     hf_free(lock);
     hf_free(second);
     close_client(client);
@@ -79,14 +79,14 @@ static void a_permit_is_recovered_after_a_late_reply(void **state)
         must_acquire(held[i], HF_NOWAIT);
         acquirer_start(&waiters[i], locks[i], 60000, 0);
     }
-    assert_eventually(zk_server_figure(&server, "zk_watch_count") >= DELAYS);
+    assert_eventually(zk_server_stat(&server, "zk_watch_count") >= DELAYS);
     for (int i = 0; i < DELAYS; i++)
         must_release(held[i]);
     for (int i = 0; i < DELAYS; i++) {
         acquirer_join(&waiters[i]);
         assert_status_err(HF_OK, waiters[i].status, &waiters[i].err);
         snprintf(name, sizeof name, "late-%d/leases", i);
-        assert_true(raw_comes_to(raw, folder_of(name), 0));
+        assert_true(raw_await_count(raw, folder_of(name), 0));
         hf_free(held[i]);
         hf_free(locks[i]);
         close_client(clients[i]);
@@ -112,7 +112,7 @@ static void break_removes_all_nodes_of_one_id(void **state)
         assert_int_equal(zoo_create(raw, path, "", 0, &ZOO_OPEN_ACL_UNSAFE, 0, NULL, 0), ZOK);
     }
     assert_status(HF_OK, hf_break(client, "one-id", NULL, &removed, NULL));
-    assert_true(raw_comes_to(raw, folder_of("one-id/leases"), 0));
+    assert_true(raw_await_count(raw, folder_of("one-id/leases"), 0));
     hf_free(lock);
     close_client(client);
 }
@@ -180,7 +180,7 @@ static void a_refused_delete_is_retried(void **state)
     sleep_ms(2300); /* until the client has tried to delete the kept node */
     assert_int_equal(raw_count(raw, folder_of("no-right"), NULL, 0), 2);
     assert_int_equal(set_rights("/faults/no-right", ZOO_PERM_ALL), ZOK);
-    assert_true(raw_comes_to(raw, folder_of("no-right"), 0));
+    assert_true(raw_await_count(raw, folder_of("no-right"), 0));
     hf_free(kept);
     hf_free(refused);
     close_client(client);
@@ -245,7 +245,7 @@ static void no_permit_leaks_while_folders_are_deleted(void **state)
     }
     atomic_store(&r.stop, true);
     pthread_join(removing, NULL);
-    assert_true(raw_comes_to(raw, folder_of("folders/leases"), 0));
+    assert_true(raw_await_count(raw, folder_of("folders/leases"), 0));
     for (int i = 0; i < 3; i++)
         close_client(clients[i]);
 }
@@ -307,11 +307,11 @@ static void nodes_survive_flapping_connections(void **state)
 
     must_acquire(holds, HF_NOWAIT);
     acquirer_start(&a, waits, 60000, -1);
-    assert_true(raw_comes_to(raw, folder_of("flaps"), 2));
+    assert_true(raw_await_count(raw, folder_of("flaps"), 2));
     for (int i = 0; i < 15; i++) {
-        int64_t connections = proxy_look(server_proxy).accepted;
+        int64_t connections = proxy_get_stats(server_proxy).accepted;
         proxy_drop(server_proxy, PROXY_RST);
-        assert_eventually(proxy_look(server_proxy).accepted >= connections + 2);
+        assert_eventually(proxy_get_stats(server_proxy).accepted >= connections + 2);
         sleep_ms(i % 3 * 5); /* sometimes hits the repeated attempt */
         assert_int_equal(raw_count(raw, folder_of("flaps"), NULL, 0), 2);
     }
@@ -381,7 +381,7 @@ static void a_waiter_watches_its_predecessor_by_number(void **state)
                                 ZOO_EPHEMERAL_SEQUENTIAL, last, sizeof last),
                      ZOK);
     acquirer_start(&a, lock, 20000, -1);
-    assert_eventually(zk_server_figure(&server, "zk_watch_count") == 1);
+    assert_eventually(zk_server_stat(&server, "zk_watch_count") == 1);
     attempts = stats_of(client).attempts;
     assert_int_equal(zoo_delete(raw, first, -1), ZOK);
     sleep_ms(300);
@@ -440,7 +440,7 @@ static void observed_nodes_are_waited_for(void **state)
         must_release(other);
         assert_status(HF_BUSY, hf_acquire(locks[i], HF_NOWAIT, NULL, NULL));
         acquirer_start(&a, locks[i], 20000, 0);
-        assert_true(raw_comes_to(raw, folder_of("observed"), 2));
+        assert_true(raw_await_count(raw, folder_of("observed"), 2));
         assert_int_equal(zoo_delete(raw, path, -1), ZOK);
         acquirer_join(&a);
         assert_status(HF_OK, a.status);

@@ -19,7 +19,7 @@ static long stride = 1;
 static void any_single_allocation_may_fail(void **state)
 {
     (void)state;
-    shortage_sweep(url, &(struct shortage){.row = 1, .stride = stride, .ours = true});
+    oom_sweep(url, &(struct oom_options){.row = 1, .stride = stride, .ours = true});
 }
 
 int main(int argc, char **argv)

@@ -39,7 +39,7 @@ static void check_recovery_from_older_data(const char *name, bool copied)
     }
     must_acquire(lock, 20000);
     acquirer_start(&a, second, 120000, 0);
-    assert_true(raw_comes_to(raw, folder_of(name), 2));
+    assert_true(raw_await_count(raw, folder_of(name), 2));
     zk_server_kill(&server);
     if (copied)
         shell("rm -rf server/version-2 && mv copy server/version-2");
@@ -111,7 +111,7 @@ static void a_client_with_many_watches_reconnects(void **state)
         must_acquire(held[i], 20000);
         assert_status(HF_OK, hf_acquire_start(waits[i], 120000, on_acquired, &count));
     }
-    assert_eventually(zk_server_figure(&server, "zk_watch_count") == WAITS);
+    assert_eventually(zk_server_stat(&server, "zk_watch_count") == WAITS);
     proxy_drop(server_proxy, PROXY_RST);
     assert_eventually(hf_renew(own, 0, NULL) == HF_OK);
     must_release(own);

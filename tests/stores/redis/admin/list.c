@@ -71,7 +71,7 @@ static void semaphore_keys_expire_within_fence_keep(void **state)
     must_acquire(lock, 1000);
     assert_status(HF_OK, hf_renew(lock, 20000, NULL));
     must_release(lock);
-    keys = redis_ask(server, "KEYS *kept*");
+    keys = redis_query(server, "KEYS *kept*");
     assert_non_null(keys);
     assert_true(keys->elements > 0);
     for (size_t i = 0; i < keys->elements; i++)
@@ -101,7 +101,7 @@ static void a_waiter_is_listed_with_its_remaining_time(void **state)
         int64_t  left_ms = -1;
         must_acquire(held, 1000);
         acquirer_start(&a, wanted, 20000, 0);
-        must_come_to(client, "left", 1, 1);
+        must_reach(client, "left", 1, 1);
         assert_status(HF_OK, hf_list(client, "left", note_time_left, &left_ms, NULL));
         assert_in_range(left_ms, 1, 20000);
         must_release(held);

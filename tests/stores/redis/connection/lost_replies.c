@@ -9,7 +9,7 @@
 /* Sums the hold counts in a Redisson hash, which are all fields except `mode`. Returns -1 if the key does not exist. */
 static int64_t hold_count(const char *name)
 {
-    redisReply *reply = redis_ask(server, "HGETALL %s", name);
+    redisReply *reply = redis_query(server, "HGETALL %s", name);
     int64_t     count = -1;
 
     assert_non_null(reply);

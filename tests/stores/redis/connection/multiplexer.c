@@ -89,7 +89,7 @@ static void a_late_reply_is_discarded(void **state)
         free(e.text);
     }
     proxy_remove(p, rule);
-    proxy_let_go(p);
+    proxy_release(p);
     assert_true(fixture_echo(&f, PATIENCE_MS));
     assert_int_equal(hf__multiplexer_generation(f.mux), 0);
     fixture_close(&f);
@@ -138,7 +138,7 @@ static void the_client_reconnects_after_a_restart(void **state)
         assert_int_equal(f.err.status, HF_EUNREACHABLE);
         assert_false(fixture_echo(&f, PATIENCE_MS));
         assert_non_null(strstr(f.err.text, "127.0.0.1"));
-        redis_again(fixture_server);
+        redis_restart(fixture_server);
         fixture_await_echo(&f);
     }
     fixture_close(&f);
@@ -220,14 +220,14 @@ static void connection_attempts_are_rate_limited(void **state)
     (void)state;
     fixture_open_proxy(&f, p);
     rule = proxy_add(p, &(proxy_rule){.way = PROXY_UP, .what = PROXY_CUT, .bytes = 0, .end = PROXY_RST});
-    before = proxy_look(p).accepted;
+    before = proxy_get_stats(p).accepted;
     begin_us = hf__now_us();
     while (calls < 200 || hf__now_us() - begin_us < HF_US_PER_S) {
         assert_false(fixture_echo(&f, PATIENCE_MS));
         assert_int_not_equal(f.err.text[0], '\0');
         calls++;
     }
-    accepted = proxy_look(p).accepted - before;
+    accepted = proxy_get_stats(p).accepted - before;
     assert_true(calls > 2 * accepted);
     assert_true(accepted <= 10 + 10 * (hf__now_us() - begin_us) / HF_US_PER_S);
     proxy_remove(p, rule);

@@ -20,7 +20,7 @@ static void deliver_first_copy(void)
 {
     int64_t before = scripts_run(server);
 
-    proxy_let_go(server_proxy);
+    proxy_release(server_proxy);
     assert_soon(scripts_run(server) > before);
 }
 

@@ -293,7 +293,7 @@ static void calls_fail_in_time_while_the_server_is_dead(void **state)
     assert_status(HF_LOST, hf_release(held, NULL));
     sigaction(SIGPIPE, NULL, &after);
     assert_true(before.sa_handler == after.sa_handler);
-    redis_again(server);
+    redis_restart(server);
     must_acquire(lock, 5000);
     must_release(lock);
     must_acquire(held, 5000);
@@ -311,7 +311,7 @@ static void a_restart_without_data_is_reported_as_a_loss(void **state)
     hf_lock   *lock = must_mutex(client, "restart", NULL);
 
     hf_grant grant = must_acquire(lock, 2000);
-    redis_again(server);
+    redis_restart(server);
     int64_t until = now_ms() + 3000;
     while (hf_left(lock) > 0 && now_ms() < until) {
         assert_int_equal(redis_int(server, "EXISTS restart"), 0);
@@ -331,8 +331,8 @@ static void locks_survive_a_restart_with_data(void **state)
     static const char *const args[] = {"--appendonly", "yes", "--appendfsync", "no", NULL};
 
     (void)state;
-    redis_change(server, args);
-    redis_again(server);
+    redis_set_args(server, args);
+    redis_restart(server);
     hf_client *client = open_proxied_with(9000);
     hf_lock   *locks[KIND_COUNT];
     hf_grant   grants[KIND_COUNT];
@@ -343,7 +343,7 @@ static void locks_survive_a_restart_with_data(void **state)
         grants[kind] = must_acquire(locks[kind], 2000);
     }
     for (int i = 0; i < 2; i++) {
-        redis_again(server);
+        redis_restart(server);
         sleep_ms(600);
     }
     must_be_renewed(locks[0]);
@@ -355,8 +355,8 @@ static void locks_survive_a_restart_with_data(void **state)
     }
     assert_int_equal(must_list(client, NULL)->total, 0);
     must_close(client);
-    redis_change(server, NULL);
-    redis_again(server);
+    redis_set_args(server, NULL);
+    redis_restart(server);
 }
 
 /* Calls return in time, and the lock is renewed when the server resumes. */
@@ -410,7 +410,7 @@ static void a_lock_is_lost_at_its_deadline_while_the_server_is_stopped(void **st
 static bool is_loading(void)
 {
     for (int i = 0; i < 5000; i++) {
-        redisReply *reply = redis_ask(server, "GET x");
+        redisReply *reply = redis_query(server, "GET x");
         bool        loading = reply && reply->type == REDIS_REPLY_ERROR && strncmp(reply->str, "LOADING", 7) == 0;
         if (reply)
             freeReplyObject(reply);
@@ -435,8 +435,8 @@ static void a_loading_server_is_waited_out(void **state)
     must_release(lock);
     redis_do(server, "DEBUG POPULATE 30000");
     redis_do(server, "SAVE");
-    redis_change(server, loading);
-    redis_again_at_once(server);
+    redis_set_args(server, loading);
+    redis_restart_nowait(server);
     assert_true(is_loading());
     must_fail(lock, HF_NOWAIT, HF_EUNREACHABLE, "");
     hf_client *late; /* a new client opens, or fails as unreachable */
@@ -453,8 +453,8 @@ static void a_loading_server_is_waited_out(void **state)
     must_close(client);
     redis_do(server, "FLUSHALL");
     redis_do(server, "SAVE");
-    redis_change(server, NULL);
-    redis_again(server);
+    redis_set_args(server, NULL);
+    redis_restart(server);
 }
 
 /* ---- keys and scripts are changed on the server ---- */
@@ -593,9 +593,9 @@ static void a_server_at_maxclients_is_retried(void **state)
     must_release(lock);
     redis_do(server, "CONFIG SET maxclients 1");
     redis_do(server, "CLIENT KILL TYPE normal SKIPME yes");
-    int64_t before = proxy_look(server_proxy).accepted;
+    int64_t before = proxy_get_stats(server_proxy).accepted;
     must_fail(lock, 1000, HF_EUNREACHABLE, "");
-    assert_true(proxy_look(server_proxy).accepted - before < 40); /* reconnects are rate-limited */
+    assert_true(proxy_get_stats(server_proxy).accepted - before < 40); /* reconnects are rate-limited */
     redis_do(server, "CONFIG SET maxclients 10000");
     must_acquire(lock, 5000);
     must_release(lock);
@@ -647,7 +647,7 @@ static void a_lock_acquired_again_after_a_loss_is_renewed(void **state)
     assert_int_equal(hf_fence(lock), grant.fence);
     assert_int_equal(redis_int(server, "EXISTS again"), 1);
     must_release(lock);
-    redis_forget(server);
+    redis_reset_stats(server);
     sleep_ms(SHORT_LEASE_MS / 2);
     assert_int_equal(scripts_run(server), 0);
     hf_free(lock);
@@ -676,7 +676,7 @@ static void a_delayed_renewal_revives_no_released_lock(void **state)
     }
     sleep_ms(600);
     must_become_free("paused");
-    redis_forget(server);
+    redis_reset_stats(server);
     sleep_ms(500);
     assert_int_equal(scripts_run(server), 0);
     must_close(client);

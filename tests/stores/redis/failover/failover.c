@@ -65,7 +65,7 @@ static void locks_survive(enum fault fault)
     must_acquire(passed, SOON_MS);
     acquirer_start(&waiter, wanted, HF_FOREVER, 0);
     must_wait_for_waiters(b, TAG "passed", 1);
-    must_come_to(a, TAG "passed", 1, 1);
+    must_reach(a, TAG "passed", 1, 1);
 
     int     master = await_new_master(fault, inject(fault));
     int64_t promoted_us = now_us();
@@ -81,7 +81,7 @@ static void locks_survive(enum fault fault)
     must_be_renewed(kept);
     assert_int_equal(redis_int(topology_server(&servers, master), "EXISTS " TAG "kept"), 1);
     must_release(kept);
-    must_come_to(a, TAG "passed", 0, 0);
+    must_reach(a, TAG "passed", 0, 0);
     must_hold(a, NULL, 0, 0);
     hf_free(kept);
     hf_free(passed);

@@ -248,7 +248,7 @@ static void watch_old_master(topology *servers, int old, bool killed, stats *f)
     redis_server *s = topology_server(servers, old);
 
     if (killed)
-        redis_again(s);
+        redis_restart(s);
     else
         redis_cont(s);
     int64_t before = killed ? 0 : scripts_run(s);

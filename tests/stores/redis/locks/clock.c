@@ -194,7 +194,7 @@ static void waiters_survive_steps_without_spinning(void **state)
         for (int i = 0; i < WAITERS; i++)
             acquirer_start(&w[i], waiter, 20000, 20);
         must_wait_for_waiters(b, "steps", WAITERS);
-        redis_forget(server);
+        redis_reset_stats(server);
         for (int i = 0; i < 4; i++) {
             step_s(i % 2 ? 7 : -7);
             sleep_ms(200);

@@ -33,7 +33,7 @@ static int acquire_and_pause(child *self, const void *arg)
         execlp("sleep", "sleep", "20", (char *)NULL);
         _exit(127);
     }
-    child_tell(self, w->exec ? grandchild : status);
+    child_send(self, w->exec ? grandchild : status);
     pause();
     return 0;
 }
@@ -47,7 +47,7 @@ static void a_waiter_acquires_when_the_lease_of_a_dead_holder_ends(void **state)
     (void)state;
     for (int kind = 0; kind < KIND_COUNT; kind++) {
         holders[kind] = child_start(acquire_and_pause, &(holder_spec){.name = kind_names[kind], .kind = kind});
-        assert_int_equal(child_hear(&holders[kind]), HF_OK);
+        assert_int_equal(child_receive(&holders[kind]), HF_OK);
     }
     hf_client *client = must_open();
     for (int kind = 0; kind < KIND_COUNT; kind++) {
@@ -78,13 +78,13 @@ static void a_live_reader_does_not_keep_a_dead_one_alive(void **state)
     holder_spec w = {.name = "readers", .kind = KIND_READER};
     child       dead = child_start(acquire_and_pause, &w);
 
-    assert_int_equal(child_hear(&dead), HF_OK);
+    assert_int_equal(child_receive(&dead), HF_OK);
     hf_client *live_client = must_open(), *client = must_open(); /* their leases last 30 s */
     hf_lock   *live = must_reader(live_client, "readers", NULL), *writer = must_writer(client, "readers", NULL);
     must_acquire(live, 1000);
     must_hold(client, "readers", 2, 0);
     assert_int_equal(child_kill(&dead), -SIGKILL);
-    must_come_to(client, "readers", 1, 0);
+    must_reach(client, "readers", 1, 0);
     assert_status(HF_BUSY, hf_acquire(writer, HF_NOWAIT, NULL, NULL));
     must_release(live);
     must_acquire(writer, 1000);
@@ -151,7 +151,7 @@ static void a_spawned_program_inherits_no_socket_and_no_lock(void **state)
     (void)state;
     holder_spec w = {.name = "exec", .kind = KIND_MUTEX, .exec = true};
     child       holder = child_start(acquire_and_pause, &w);
-    pid_t       grandchild = (pid_t)child_hear(&holder);
+    pid_t       grandchild = (pid_t)child_receive(&holder);
 
     assert_true(grandchild > 0);
     assert_int_equal(child_kill(&holder), -SIGKILL);
@@ -167,7 +167,7 @@ static int churn(child *self, const void *arg)
     hf_client *client = child_open(HF_CLIENT_OPTIONS(.watchdog_ms = 700));
     uint64_t   rng = *(const uint64_t *)arg;
 
-    child_tell(self, 0);
+    child_send(self, 0);
     while (getppid() > 0) { /* always true */
         hf_lock *lock = lock_of_kind(client, (int)rng_below(&rng, KIND_COUNT), "churn", 0);
         if (hf_acquire(lock, 5000, NULL, NULL) == HF_OK)
@@ -190,7 +190,7 @@ static void a_kill_at_any_moment_leaves_no_permanent_key(void **state)
     (void)state;
     for (int i = 0; i < KILLS; i++) {
         child c = child_start(churn, &rng);
-        assert_int_equal(child_hear(&c), 0);
+        assert_int_equal(child_receive(&c), 0);
         sleep_us(2000 + rng_below(&rng, 12000));
         assert_int_equal(child_kill(&c), -SIGKILL);
     }
@@ -199,7 +199,7 @@ static void a_kill_at_any_moment_leaves_no_permanent_key(void **state)
     must_be_acquirable(KIND_FAIR, "churn"); /* skips the waiters that died in the queue */
     for (int kind = 0; kind < KIND_COUNT; kind++)
         must_be_acquirable(kind, "churn");
-    must_come_to(client, "churn", 0, 0);
+    must_reach(client, "churn", 0, 0);
     must_close(client);
     int64_t without_ttl = ttl_watch_end(w, &samples, first, sizeof(first));
     if (without_ttl)
@@ -221,10 +221,10 @@ static int acquire_and_report(child *self, const void *arg)
     hf_client *client = child_open(NULL);
     hf_lock   *lock = child_mutex(client, arg, NULL);
 
-    child_tell(self, getpid());
-    child_tell(self, hf_acquire(lock, HF_NOWAIT, NULL, NULL));
-    child_hear(self);
-    child_tell(self, hf_release(lock, NULL));
+    child_send(self, getpid());
+    child_send(self, hf_acquire(lock, HF_NOWAIT, NULL, NULL));
+    child_receive(self);
+    child_send(self, hf_release(lock, NULL));
     return 0;
 }
 
@@ -236,15 +236,15 @@ static void pid_1_in_two_containers_makes_two_owners(void **state)
 
     if (first.pid == 0)
         skip();
-    assert_int_equal(child_hear(&first), 1);
-    assert_int_equal(child_hear(&first), HF_OK);
+    assert_int_equal(child_receive(&first), 1);
+    assert_int_equal(child_receive(&first), HF_OK);
     child second = child_start_as_first(acquire_and_report, "pid-1");
-    assert_int_equal(child_hear(&second), 1);
-    assert_int_equal(child_hear(&second), HF_BUSY);
-    child_tell(&second, 0);
-    assert_int_equal(child_hear(&second), HF_NOT_OWNER);
-    child_tell(&first, 0);
-    assert_int_equal(child_hear(&first), HF_OK);
+    assert_int_equal(child_receive(&second), 1);
+    assert_int_equal(child_receive(&second), HF_BUSY);
+    child_send(&second, 0);
+    assert_int_equal(child_receive(&second), HF_NOT_OWNER);
+    child_send(&first, 0);
+    assert_int_equal(child_receive(&first), HF_OK);
     assert_int_equal(child_end(&first), 0);
     assert_int_equal(child_end(&second), 0);
 }

@@ -95,7 +95,7 @@ static void deliver(void)
 {
     int64_t before = redis_calls(server, "evalsha") + redis_calls(server, "eval");
 
-    proxy_let_go(server_proxy);
+    proxy_release(server_proxy);
     for (int i = 0; i < 1000 && redis_calls(server, "evalsha") + redis_calls(server, "eval") < before + copies; i++)
         sleep_ms(5);
     assert_int_equal(redis_calls(server, "evalsha") + redis_calls(server, "eval"), before + copies);

@@ -170,7 +170,7 @@ static void waiting_for_a_replica_delays_no_other_call(void **state)
         assert_status(HF_ENOQUORUM, a[i].status);
         hf_free(stalled[i]);
     }
-    must_come_to(client, NULL, 0, 0);
+    must_reach(client, NULL, 0, 0);
     for (int i = 0; i < HELD; i++)
         hf_free(held[i]);
     must_close(client);
@@ -215,13 +215,13 @@ static void a_connection_lost_before_the_confirmation_leaves_no_claim(void **sta
     (void)state;
     redis_stop(replica);
     acquirer_start(&a, lock, HF_NOWAIT, 0);
-    assert_soon(redis_says(master, "INFO clients", "blocked_clients:1\r"));
+    assert_soon(redis_reply_contains(master, "INFO clients", "blocked_clients:1\r"));
     assert_int_equal(redis_int(master, "EXISTS breaks"), 1);
     redis_do(master, "CLIENT KILL TYPE normal SKIPME yes");
     acquirer_join(&a);
     assert_status(HF_EUNREACHABLE, a.status);
     redis_cont(replica);
-    must_come_to(other, "breaks", 0, 0);
+    must_reach(other, "breaks", 0, 0);
     must_acquire(lock, 5000);
     must_release(lock);
     hf_free(lock);
@@ -256,7 +256,7 @@ static void a_late_undo_does_not_remove_a_later_grant(void **state)
     acquirer_join(&a);
     assert_status_err(HF_OK, a.status, &a.err);
     assert_int_equal(redis_int(master, "EXISTS late-undo"), 1);
-    proxy_let_go(server_proxy);
+    proxy_release(server_proxy);
     sleep_ms(50);
     assert_int_equal(redis_int(master, "EXISTS late-undo"), 1);
     hf_free(lock);

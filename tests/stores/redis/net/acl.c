@@ -112,7 +112,7 @@ static bool kind_works(hf_client *a, hf_client *b, int kind, char *message, size
     int64_t  removed = 0;
 
     TRY(hf_acquire(holder, 0, NULL, &err));
-    redis_forget(server);
+    redis_reset_stats(server);
     acquirer_start(&w, waiter, SOON_MS, 0);
     assert_soon(scripts_run(server) > 0);
     sleep_ms(60); /* lets the waiter subscribe */
@@ -239,7 +239,7 @@ static void a_denial_in_the_middle_of_a_script_leaves_no_permanent_key(void **st
                 continue; /* hf_open() has already reported the denial */
             hf_lock *lock = lock_of_kind(client, kind, "denied", SHORT_LEASE_MS);
             redis_do(server, "FLUSHALL");
-            redis_forget(server);
+            redis_reset_stats(server);
             int status = hf_acquire(lock, 200, NULL, &err);
             if (status < 0 && strcasestr(err.text, denied[i]) == NULL && strcasestr(err.text, "right") == NULL &&
                 strcasestr(err.text, "ACL") == NULL)

@@ -75,7 +75,7 @@ static void a_waiter_resubscribes_after_a_firewall_forgot_the_connection(void **
     must_wait_for_waiters(client, "missed", 1);
     assert_soon(redis_channels(server) > 0);
     sleep_ms(300);
-    redis_forget(server);
+    redis_reset_stats(server);
     forget_connections();
     assert_soon(redis_calls(server, "subscribe") > 0);
     int64_t released_us = now_us();

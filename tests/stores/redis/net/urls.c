@@ -168,7 +168,7 @@ static void a_power_loss_is_reported_as_a_lost_lock(void **state)
     must_acquire(lock, 1000);
     redis_kill(s);
     assert_int_equal(truncate(path, st.st_size), 0);
-    redis_again(s);
+    redis_restart(s);
     assert_int_equal(redis_int(s, "EXISTS older"), 1);
     assert_int_equal(redis_int(s, "EXISTS power"), 0);
     must_be_lost(lock);
@@ -276,7 +276,7 @@ static void all_keys_of_a_lock_are_in_one_slot(void **state)
 
     (void)state;
     redis_do(s, "CLUSTER ADDSLOTSRANGE 0 16383");
-    assert_soon(redis_says(s, "CLUSTER INFO", "cluster_state:ok"));
+    assert_soon(redis_reply_contains(s, "CLUSTER INFO", "cluster_state:ok"));
     hf_client *client = open_url(redis_url(s)), *other = open_url(redis_url(s));
     for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
         for (int kind = 0; kind < KIND_COUNT; kind++) {

@@ -353,10 +353,10 @@ static void malformed_notifications_do_not_disturb_a_waiter(void **state)
     acquirer_start(&w, waiter, 30000, 0);
     must_wait_for_waiters(b, "job", 1);
     assert_soon(redis_channels(server) > 0);
-    redisReply *channels = redis_ask(server, "PUBSUB CHANNELS");
+    redisReply *channels = redis_query(server, "PUBSUB CHANNELS");
     assert_non_null(channels);
     assert_true(channels->elements > 0);
-    redis_forget(server);
+    redis_reset_stats(server);
     for (size_t c = 0; c < channels->elements; c++)
         for (size_t i = 0; i < sizeof(payloads) / sizeof(payloads[0]); i++)
             redis_do(server, "PUBLISH %b %s", channels->element[c]->str, channels->element[c]->len, payloads[i]);

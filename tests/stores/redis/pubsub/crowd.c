@@ -116,7 +116,7 @@ static int64_t run_round(workload *c)
         dispatch_until(c->waiter, &none, 1, 20);
     dispatch_until(c->waiter, &none, 1, 1500); /* lets the first attempts finish */
     assert_int_equal(c->served, 0);
-    redis_forget(server);
+    redis_reset_stats(server);
     int64_t from = now_us();
     for (int i = 0; i < waiters; i++)
         must_release(c->held[i]);

@@ -66,7 +66,7 @@ static void a_confirmed_channel_costs_nothing_to_watch(void **state)
     a = claim_refused(&f, "a", HF__LISTEN_OWN);
     hf__listener_watch(f.listener, &a, false, 0);
     fixture_await_subscribed(&f);
-    redis_forget(server);
+    redis_reset_stats(server);
     for (int i = 0; i < 100; i++) {
         a = claim_refused(&f, "a", HF__LISTEN_OWN);
         hf__listener_watch(f.listener, &a, false, 0);
@@ -389,7 +389,7 @@ static void a_killed_connection_is_replaced(void **state)
     hf__listener_watch(f.listener, &b, false, 0);
     assert_true(fixture_await_channels(&f, 2, 20000));
     fixture_await_subscribed(&f);
-    redis_forget(server);
+    redis_reset_stats(server);
     cpu = cpu_ms();
     for (; kills < 5; kills++) {
         fixture_reset_posts(&f);
@@ -404,7 +404,7 @@ static void a_killed_connection_is_replaced(void **state)
     print_message("5 kills: %d commands, %d ms of CPU\n", (int)commands, (int)(cpu_ms() - cpu));
     assert_true(commands <= 10 * kills);
     assert_true(cpu_ms() - cpu < 500);
-    assert_int_equal(proxy_look(f.proxy).accepted, 1 + kills);
+    assert_int_equal(proxy_get_stats(f.proxy).accepted, 1 + kills);
     assert_false(hf__listener_unavailable(f.listener));
     fixture_close(&f);
 }
@@ -423,14 +423,14 @@ static void an_outage_causes_no_connection_storm(void **state)
     hf__listener_watch(f.listener, &a, false, 0);
     fixture_await_subscribed(&f);
     proxy_add(f.proxy, &(proxy_rule){.way = PROXY_UP, .what = PROXY_CUT, .end = PROXY_RST});
-    before = proxy_look(f.proxy).accepted;
+    before = proxy_get_stats(f.proxy).accepted;
     cpu = cpu_ms();
     proxy_drop(f.proxy, PROXY_RST);
     assert_true(fixture_await(&f, 1)); /* the waiter is woken so that it polls */
     assert_true(hf__listener_unavailable_reason(f.listener, reason, sizeof reason));
     print_message("away: %s\n", reason);
     sleep_ms(1000);
-    assert_true(proxy_look(f.proxy).accepted - before <= 15);
+    assert_true(proxy_get_stats(f.proxy).accepted - before <= 15);
     assert_true(cpu_ms() - cpu < 500);
     fixture_reset_posts(&f);
     proxy_clear(f.proxy);
@@ -455,7 +455,7 @@ static void a_late_confirmation_covers_missed_messages(void **state)
     assert_int_equal(redis_int(server, "PUBLISH %s na", f.channel), 0); /* lost */
     sleep_ms(50);
     assert_int_equal(fixture_posts(&f), 0);
-    proxy_let_go(f.proxy);
+    proxy_release(f.proxy);
     assert_true(fixture_await(&f, 1));
     assert_memory_equal(&f.last_claim, &a.id, sizeof a.id);
     assert_false(hf__listener_unavailable(f.listener));
@@ -467,7 +467,7 @@ static void skip_backoff(fixture *f)
 {
     int64_t until_ms = real_ms() + 20000;
 
-    for (; proxy_look(f->proxy).connections > 0 && proxy_look(f->proxy).accepted < 2; sleep_ms(1))
+    for (; proxy_get_stats(f->proxy).connections > 0 && proxy_get_stats(f->proxy).accepted < 2; sleep_ms(1))
         assert_true(real_ms() < until_ms);
     clock_jump_ms(250);
 }
@@ -524,7 +524,7 @@ static void a_denied_subscribe_is_retried_later(void **state)
     print_message("not allowed: %s\n", reason);
     assert_non_null(strstr(reason, "NOPERM"));
     fixture_reset_posts(&f);
-    redis_forget(server);
+    redis_reset_stats(server);
     for (int i = 0; i < 10; i++) {
         b = claim_refused(&f, "b", HF__LISTEN_SHARED);
         hf__listener_watch(f.listener, &b, false, 0);
@@ -558,7 +558,7 @@ static void news_off_opens_no_connection(void **state)
     hf__listener_watch(f.listener, &a, true, 0);
     hf__listener_doze(f.listener, hf__after_ms(hf__now_us(), 50));
     hf__listener_unwatch(f.listener, &a);
-    assert_int_equal(proxy_look(f.proxy).accepted, 0);
+    assert_int_equal(proxy_get_stats(f.proxy).accepted, 0);
     assert_int_equal(fixture_posts(&f), 0);
     fixture_close(&f);
 }
@@ -590,7 +590,7 @@ static void ping_detects_a_half_open_connection(void **state)
     publish(&f, "n", "a");
     fixture_await_subscribed(&f); /* the listener has read the reply to PING */
     assert_int_equal(proxy_hits(f.proxy, pings), 1);
-    assert_int_equal(proxy_look(f.proxy).accepted, 1);
+    assert_int_equal(proxy_get_stats(f.proxy).accepted, 1);
     rule = proxy_add(f.proxy, &(proxy_rule){.way = PROXY_DOWN, .what = PROXY_SWALLOW, .times = 1});
     clock_jump_ms(76000);
     wake_listener(&f, &a);
@@ -598,7 +598,7 @@ static void ping_detects_a_half_open_connection(void **state)
     fixture_reset_posts(&f);
     clock_jump_ms(SERVER_TIMEOUT_MS);
     assert_true(fixture_await(&f, 1)); /* after a server timeout it reconnects and wakes the waiter */
-    assert_int_equal(proxy_look(f.proxy).accepted, 2);
+    assert_int_equal(proxy_get_stats(f.proxy).accepted, 2);
     assert_false(hf__listener_unavailable(f.listener));
     fixture_close(&f);
 }
@@ -626,7 +626,7 @@ static void an_unexpected_reply_causes_a_reconnect(void **state)
         skip_backoff(&f);
         assert_true(fixture_await(&f, 1));
         assert_int_equal(f.claims, 1);
-        assert_int_equal(proxy_look(f.proxy).accepted, 2);
+        assert_int_equal(proxy_get_stats(f.proxy).accepted, 2);
         fixture_close(&f);
     }
 }

@@ -35,7 +35,7 @@ static void a_release_between_attempt_and_subscribe_is_not_missed(void **state)
         int64_t from = now_us();
         must_release(holder);
         proxy_remove(server_proxy, rule);
-        proxy_let_go(server_proxy);
+        proxy_release(server_proxy);
         acquirer_join(&w);
         assert_status_err(HF_OK, w.status, &w.err);
         assert_true(w.entered_us - from < SOON_US);
@@ -184,19 +184,19 @@ static void idle_waiters_use_little_traffic_and_cpu(void **state)
         acquirer_start(&w[i], waiter, 60000, 0);
     await_subscribed_waiters(b, "cheap", 4);
     sleep_ms(200);
-    redis_forget(server);
-    int64_t cpu = cpu_us(), up = proxy_look(server_proxy).bytes[PROXY_UP];
+    redis_reset_stats(server);
+    int64_t cpu = cpu_us(), up = proxy_get_stats(server_proxy).bytes[PROXY_UP];
     sleep_ms(2000);
     assert_true(cpu_us() - cpu < 100000);
     assert_true(redis_calls(server, "evalsha") <= 4);
-    assert_true(proxy_look(server_proxy).bytes[PROXY_UP] - up < 20000);
+    assert_true(proxy_get_stats(server_proxy).bytes[PROXY_UP] - up < 20000);
 
-    int64_t accepted = proxy_look(server_proxy).accepted;
+    int64_t accepted = proxy_get_stats(server_proxy).accepted;
     for (int i = 0; i < 4; i++) {
         redis_do(server, "CLIENT KILL TYPE pubsub");
         sleep_ms(400);
     }
-    assert_true(proxy_look(server_proxy).accepted - accepted <= 12);
+    assert_true(proxy_get_stats(server_proxy).accepted - accepted <= 12);
     assert_true(redis_calls(server, "evalsha") < 60);
     must_release(holder);
     for (int i = 0; i < 4; i++) {
@@ -243,7 +243,7 @@ static void finished_waits_leak_nothing(void **state)
     for (int i = 0; i < 1000 && redis_channels(server) > 0; i++)
         sleep_ms(10);
     if (redis_channels(server) > 0) {
-        redisReply *left = redis_ask(server, "PUBSUB CHANNELS");
+        redisReply *left = redis_query(server, "PUBSUB CHANNELS");
         print_error("%s is still subscribed to\n", left->element[0]->str);
         print_error("%s\n", redis_text(server, "CLIENT LIST TYPE pubsub"));
     }
@@ -378,7 +378,7 @@ static void fair_waiters_keep_their_order_during_a_long_hold(void **state)
     for (int i = 0; i < WAITERS; i++) {
         locks[i] = must_mutex(clients[i % 2], "order", HF_OPTIONS(.fair = true, .owner = HF_OWNER_HANDLE));
         acquirer_start(&w[i], locks[i], 30000, 30);
-        must_come_to(a, "order", 1, i + 1);
+        must_reach(a, "order", 1, i + 1);
     }
     sleep_ms(FAIR_WAIT_MS * 5 / 2);
     must_hold(a, "order", 1, WAITERS);
@@ -409,9 +409,9 @@ static void a_queue_entry_expires_independently_of_the_wait_time(void **state)
     for (int i = 0; i < 3; i++) {
         locks[i] = must_mutex(b, "entries", HF_OPTIONS(.fair = true, .owner = HF_OWNER_HANDLE));
         acquirer_start(&w[i], locks[i], waits[i], 0);
-        must_come_to(a, "entries", 1, i + 1);
+        must_reach(a, "entries", 1, i + 1);
     }
-    redisReply *scores = redis_ask(server, "ZRANGE redisson_lock_timeout:{entries} 0 -1 WITHSCORES");
+    redisReply *scores = redis_query(server, "ZRANGE redisson_lock_timeout:{entries} 0 -1 WITHSCORES");
     int64_t     last = 0;
     int64_t     now = atoll(redis_text(server, "EVAL %s 0",
                                        "local t = redis.call('time') return t[1] .. "
@@ -441,7 +441,7 @@ static int wait_and_die(child *self, const void *arg)
     hf_client *client = open_url(arg);
     hf_lock   *lock = child_mutex(client, "killed", HF_OPTIONS(.fair = true));
 
-    child_hear(self);
+    child_receive(self);
     hf_acquire(lock, HF_FOREVER, NULL, NULL);
     pause();
     return 0;
@@ -462,12 +462,12 @@ static void killed_waiters_at_the_head_of_the_queue_are_skipped(void **state)
     holder = must_mutex(a, "killed", HF_OPTIONS(.fair = true));
     must_acquire(holder, 2000);
     for (int i = 0; i < DEAD; i++)
-        child_tell(&dead[i], 0);
-    must_come_to(a, "killed", 1, DEAD);
+        child_send(&dead[i], 0);
+    must_reach(a, "killed", 1, DEAD);
     for (int i = 0; i < DEAD; i++)
         assert_int_equal(child_kill(&dead[i]), -SIGKILL);
     must_release(holder);
-    redis_forget(server);
+    redis_reset_stats(server);
     int64_t from = now_ms();
     must_acquire(holder, 20000);
     int64_t took = now_ms() - from, calls = redis_calls(server, "evalsha");
@@ -495,7 +495,7 @@ static void a_dead_redisson_waiter_is_skipped_when_its_entry_expires(void **stat
     snprintf(score, sizeof(score), "%lld", (long long)now + 1500);
     redis_do(server, "RPUSH redisson_lock_queue:{java} %s", FOREIGN);
     redis_do(server, "ZADD redisson_lock_timeout:{java} %s %s", score, FOREIGN);
-    redis_forget(server);
+    redis_reset_stats(server);
     must_acquire(lock, 20000);
     int64_t took = now_ms() - from, calls = redis_calls(server, "evalsha");
     print_message("a dead Java client at the head: %.1f s, %lld scripts\n", (double)took / 1000, (long long)calls);
@@ -528,7 +528,7 @@ static void wait_by_polling(const char *url)
         must_acquire(holder, 2000);
         acquirer_start(&w, waiter, 20000, 0);
         must_wait_for_waiters(b, "polled", 1);
-        redis_forget(server);
+        redis_reset_stats(server);
         sleep_ms(700);
         assert_soon(scripts_run(server) > 0);
         int64_t calls = scripts_run(server);
@@ -567,11 +567,11 @@ static void waiters_poll_when_the_server_lacks_subscribe(void **state)
                                        WITHOUT("WAIT"), NULL};
 
     (void)state;
-    redis_change(server, args);
-    redis_again(server);
+    redis_set_args(server, args);
+    redis_restart(server);
     wait_by_polling(redis_url(server));
-    redis_change(server, NULL);
-    redis_again(server);
+    redis_set_args(server, NULL);
+    redis_restart(server);
 }
 
 /* The client must use EVAL or name the missing command, without retrying. The server's error quotes the lock's name,
@@ -581,8 +581,8 @@ static void a_missing_evalsha_is_not_retried(void **state)
     static const char *const args[] = {WITHOUT("EVALSHA"), NULL};
 
     (void)state;
-    redis_change(server, args);
-    redis_again(server);
+    redis_set_args(server, args);
+    redis_restart(server);
     hf_client *client;
     hf_error   err = {0};
     int        status = hf_open(&client, proxied_url(), HF_CLIENT_OPTIONS(.server_timeout_ms = TIMEOUT_MS), &err);
@@ -601,8 +601,8 @@ static void a_missing_evalsha_is_not_retried(void **state)
         assert_status_err(HF_EREFUSED, status, &err);
         assert_non_null(strcasestr(err.text, "EVALSHA"));
     }
-    redis_change(server, NULL);
-    redis_again(server);
+    redis_set_args(server, NULL);
+    redis_restart(server);
 }
 
 int main(void)

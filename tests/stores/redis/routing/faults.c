@@ -161,7 +161,7 @@ static void holders_and_waiters_follow_a_migrating_slot(void **state)
     batch_acquire(&holders, 5000);
     batch_await(&holders);
     batch_acquire(&waiters, HF_FOREVER);
-    must_come_to(holders.client, NULL, LOCKS, LOCKS);
+    must_reach(holders.client, NULL, LOCKS, LOCKS);
     hf_stats(holders.client, &before);
     redis_cluster_move(cluster, slot, from, to);
     batch_await_renewal(&holders);
@@ -460,7 +460,7 @@ static void the_documented_acl_is_sufficient(void **state)
     redis_cluster_move(cluster, slot, to, from);
     must_list(a, NULL);
     for (int i = 0; i < redis_cluster_count(cluster); i++) {
-        redisReply *reply = redis_ask(redis_cluster_node(cluster, i), "ACL LOG");
+        redisReply *reply = redis_query(redis_cluster_node(cluster, i), "ACL LOG");
         if (reply->elements > 0)
             fail_msg("node %d denied %s", i, reply->element[0]->element[7]->str);
         freeReplyObject(reply);

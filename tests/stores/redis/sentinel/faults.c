@@ -84,9 +84,10 @@ static void a_stale_sentinel_misleads_no_client(void **state)
 
     (void)state;
     redis_kill(stale);
-    assert_soon(redis_says(redis_sentinels_of(sentinels, 1), "SENTINEL FAILOVER " REDIS_SENTINELS_NAME, "OK"));
+    assert_soon(
+        redis_reply_contains(redis_sentinels_of(sentinels, 1), "SENTINEL FAILOVER " REDIS_SENTINELS_NAME, "OK"));
     must_follow_failover(client, old);
-    redis_again_at_once(stale);
+    redis_restart_nowait(stale);
     hf_client *newcomer = open_client();
     hf_lock   *a = must_mutex(client, "behind", NULL), *b = must_mutex(newcomer, "behind", NULL);
     must_acquire(a, 5000);
@@ -96,7 +97,7 @@ static void a_stale_sentinel_misleads_no_client(void **state)
     hf_free(b);
     must_close(client);
     must_close(newcomer);
-    assert_soon(redis_says(stale, "PING", "PONG"));
+    assert_soon(redis_reply_contains(stale, "PING", "PONG"));
 }
 
 /* The first of three Sentinels in the URL monitors another server under the same master name. */
@@ -221,7 +222,7 @@ static void the_documented_acl_is_sufficient(void **state)
     assert_int_equal(redis_int(redis_sentinels_data(sentinels, master), "EXISTS rights"), 1);
     must_release(lock);
     for (int i = 0; i < 3; i++) {
-        redisReply *reply = redis_ask(redis_sentinels_of(sentinels, i), "ACL LOG");
+        redisReply *reply = redis_query(redis_sentinels_of(sentinels, i), "ACL LOG");
         assert_int_equal(reply->elements, 0);
         freeReplyObject(reply);
         redis_do(redis_sentinels_of(sentinels, i), "ACL DELUSER locker");
@@ -233,7 +234,7 @@ static void the_documented_acl_is_sufficient(void **state)
 /* Whether the user "polling" has a connection that is at least 4 s old and sent a command in the last 2 s. */
 static bool is_polled(redis_server *sentinel)
 {
-    redisReply *list = redis_ask(sentinel, "CLIENT LIST");
+    redisReply *list = redis_query(sentinel, "CLIENT LIST");
     bool        polled = false;
 
     assert_non_null(list);

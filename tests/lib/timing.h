@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: MIT */
-/* Time for what the tests share: milliseconds on CLOCK_BOOTTIME, and a short rest. */
-#ifndef HF_TESTS_WHEN_H
-#define HF_TESTS_WHEN_H
+/* Milliseconds on CLOCK_BOOTTIME and a sleep, for code that does not link cmocka. */
+#ifndef HF_TESTS_TIMING_H
+#define HF_TESTS_TIMING_H
 
 #include <stdint.h>
 #include <time.h>
 
-static inline int64_t when_ms(void)
+static inline int64_t timing_now_ms(void)
 {
     struct timespec t;
 
@@ -14,7 +14,7 @@ static inline int64_t when_ms(void)
     return (int64_t)t.tv_sec * 1000 + t.tv_nsec / 1000000;
 }
 
-static inline void when_rest(long ms)
+static inline void timing_sleep_ms(long ms)
 {
     struct timespec t = {.tv_sec = ms / 1000, .tv_nsec = ms % 1000 * 1000000};
 
