@@ -85,7 +85,7 @@ def blocks_of(page):
 
 
 class Sandbox:
-    """A working directory with stub programs and a store. `redis` is the URL of a database that only this run uses."""
+    """A working directory with fake programs and a store. `redis` is the URL of a database that only this run uses."""
 
     def __init__(self, name, redis, on_redis):
         self.dir = os.path.join(HERE, "guide-" + name)

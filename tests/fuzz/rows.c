@@ -185,7 +185,7 @@ static bool emit_row(hf__sql_row_fn *row, void *arg, int wanted)
     return more;
 }
 
-/* ---- The stub driver --------------------------------------------------------------------------------------------- */
+/* ---- The mock driver --------------------------------------------------------------------------------------------- */
 
 static int stub_connect(void *conn, void *target, int64_t deadline_us, hf_error *err)
 {
@@ -243,7 +243,7 @@ static hf__driver driver = {
     .exchange = stub_exchange,
 };
 
-/* ---- The stub connection ----------------------------------------------------------------------------------------- */
+/* ---- The mock connection ----------------------------------------------------------------------------------------- */
 
 typedef struct connection {
     bool begun, writes;

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * A private MariaDB or PostgreSQL server, on a loopback port and in a folder below dbserver_base_folder(). The server dies
- * with the thread that started it, so start it on the main thread. PostgreSQL refuses to run as root, so root runs
- * it as "postgres" or "nobody".
+ * A private MariaDB or PostgreSQL server, on a loopback port and in a folder below dbserver_base_folder(). The
+ * server dies with the thread that started it, so start it on the main thread. PostgreSQL refuses to run as root, so
+ * root runs it as "postgres" or "nobody".
  *
  * $HF_MYSQLD names a mysqld to use instead of MariaDB. $HF_POSTGRES names the folder of another PostgreSQL's
  * programs.

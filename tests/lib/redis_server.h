@@ -83,7 +83,7 @@ int64_t redis_keys(redis_server *s);                  /* how many keys there are
  * sync the master holds writes back until the replica acknowledges, up to a second later. */
 bool redis_reaches_replicas(redis_server *s);
 
-/* The calls of a command ("evalsha") since the start or redis_reset_stats(), those of the control connection included. */
+/* The calls of a command ("evalsha") since the start or the last reset, on all connections. */
 int64_t redis_calls(redis_server *s, const char *command);
 /* The commands that clients have sent, without those of scripts and of the control connection. */
 int64_t redis_commands(redis_server *s);
