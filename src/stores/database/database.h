@@ -134,6 +134,9 @@ void    hf__db_watch(hf_store *store, hf_claim *claim, bool dozes);
 void    hf__db_unwatch(hf_store *store, hf_claim *claim);
 int64_t hf__db_clock_us(hf_store *store);
 
+/* Connects the slot if it is closed, or if the server has closed it. */
+int hf__db_ensure_open(hf__db *db, hf__slot *slot, int64_t deadline_us, hf_error *err);
+
 /* Runs a batch. Connects if needed, and retries transient errors until the deadline. */
 int hf__db_round_trip(hf__db *db, hf__slot *slot, hf__batch *batch, int64_t deadline_us, hf__reply *reply,
                       hf_error *err);

@@ -9,6 +9,8 @@
 #include "base/clock.h"
 #include "base/thread.h"
 
+#define BORROWED_WAIT_MS 200
+
 struct hf__pool_waiter {
     struct hf__pool_waiter *prev, *next;
     pthread_cond_t          cond;
@@ -99,16 +101,50 @@ static hf__slot *wait_for_slot(hf__pool *pool, int number, bool urgent, int64_t 
     return me.slot;
 }
 
+/* The caller holds the mutex. */
+static hf__slot *take(hf__pool *pool, int number, bool urgent, int64_t until_us)
+{
+    hf__slot *slot = free_slot(pool, number);
+
+    if (slot == NULL)
+        return wait_for_slot(pool, number, urgent, until_us);
+    slot->taken = true;
+    return slot;
+}
+
+/* Waits only to save a new connection, and leaves most of the time for opening one. The caller holds the mutex. */
+static hf__slot *wait_for_borrowed(hf__pool *pool, int64_t until_us)
+{
+    const hf__slot *other = free_slot(pool, HF__POOL_ANY);
+    int64_t         now_us = hf__now_us(), wait_ms = hf__ms_until(until_us, now_us) / 4;
+
+    if (other == NULL || other->open)
+        return NULL;
+    return wait_for_slot(pool, HF__POOL_ANY, false,
+                         hf__after_ms(now_us, wait_ms < BORROWED_WAIT_MS ? wait_ms : BORROWED_WAIT_MS));
+}
+
 hf__slot *hf__pool_take(hf__pool *pool, int number, bool urgent, int64_t until_us)
+{
+    hf__slot *slot = NULL;
+
+    pthread_mutex_lock(&pool->mutex);
+    if (pool->borrowed && number == HF__POOL_ANY && !urgent)
+        slot = wait_for_borrowed(pool, until_us);
+    if (slot == NULL)
+        slot = take(pool, number, urgent, until_us);
+    pthread_mutex_unlock(&pool->mutex);
+    return slot;
+}
+
+hf__slot *hf__pool_borrow(hf__pool *pool, int64_t until_us)
 {
     hf__slot *slot;
 
     pthread_mutex_lock(&pool->mutex);
-    slot = free_slot(pool, number);
-    if (slot != NULL)
-        slot->taken = true;
-    else
-        slot = wait_for_slot(pool, number, urgent, until_us);
+    pool->borrowed = true;
+    slot = take(pool, 0, false, until_us);
+    pool->borrowed = slot != NULL;
     pthread_mutex_unlock(&pool->mutex);
     return slot;
 }
@@ -128,5 +164,13 @@ void hf__pool_return(hf__pool *pool, hf__slot *slot)
     } else {
         slot->taken = false;
     }
+    pthread_mutex_unlock(&pool->mutex);
+}
+
+void hf__pool_return_borrowed(hf__pool *pool)
+{
+    hf__pool_return(pool, &pool->slots[0]);
+    pthread_mutex_lock(&pool->mutex);
+    pool->borrowed = false;
     pthread_mutex_unlock(&pool->mutex);
 }

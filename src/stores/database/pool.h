@@ -26,9 +26,10 @@ struct hf__pool_waiter;
 
 typedef struct hf__pool {
     const hf__driver       *driver;
-    pthread_mutex_t         mutex; /* guards `taken` and the waiters; never held during I/O */
+    pthread_mutex_t         mutex; /* guards `taken`, `borrowed` and the waiters; never held during I/O */
     hf__slot                slots[HF__POOL_SLOTS];
     struct hf__pool_waiter *waiters;
+    bool                    borrowed; /* a borrower has the first slot, or waits for it */
 } hf__pool;
 
 bool hf__pool_init(hf__pool *pool, const hf__driver *driver);
@@ -40,6 +41,11 @@ void hf__pool_finish(hf__pool *pool);
  * served first. */
 hf__slot *hf__pool_take(hf__pool *pool, int number, bool urgent, int64_t until_us);
 void      hf__pool_return(hf__pool *pool, hf__slot *slot);
+
+/* Takes the first slot for a moment of background work. A caller that arrives meanwhile waits briefly for this slot
+ * before it opens another connection. Only one thread may borrow. Returns NULL on timeout. */
+hf__slot *hf__pool_borrow(hf__pool *pool, int64_t until_us);
+void      hf__pool_return_borrowed(hf__pool *pool);
 
 /* Closes the slot's connection. */
 void hf__slot_close(hf__pool *pool, hf__slot *slot);

@@ -15,7 +15,7 @@
 #define PAUSE_MOST_US 8000
 #define LOST_MAX 1
 
-static int ensure_open(hf__db *db, hf__slot *slot, int64_t deadline_us, hf_error *err)
+int hf__db_ensure_open(hf__db *db, hf__slot *slot, int64_t deadline_us, hf_error *err)
 {
     int status;
 
@@ -86,7 +86,7 @@ int hf__db_round_trip(hf__db *db, hf__slot *slot, hf__batch *batch, int64_t dead
         if (hf__now_us() >= deadline_us)
             return hf__fail(err, HF_EUNREACHABLE,
                             "the lock database %s: the deadline passed before the request was sent", db->url);
-        status = ensure_open(db, slot, deadline_us, err);
+        status = hf__db_ensure_open(db, slot, deadline_us, err);
         if (status != HF_OK)
             return status;
         reply->count = 0;

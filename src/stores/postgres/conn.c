@@ -205,7 +205,7 @@ static int handle_result(hf__pg_conn *conn, const PGresult *result, hf__reply *r
                     HF__REPLY_BYTES_MAX >> 20);
 }
 
-/* Whether this is a server error in an optional statement (see hf__reply.needed). */
+/* Whether this is a server error in an optional statement (see hf__reply.required). */
 static bool may_fail(const hf__reply *reply, const PGresult *result)
 {
     return reply->required > 0 && reply->count >= reply->required && PQresultStatus(result) == PGRES_FATAL_ERROR &&
@@ -264,10 +264,11 @@ static int send_and_read(hf__pg_conn *conn, char *text, const bool *added, int64
         return hf__fail(err, HF_EEXHAUSTED, "out of memory for the statements of a request");
     sent = send_all(conn, text, added != NULL, &syncs);
     free(text);
-    if (!sent)
-        return hf__pg_lost(conn, reply, err);
-    status = flush_all(conn, deadline_us, reply, err);
-    return status == HF_OK ? read_all(conn, syncs, added, deadline_us, reply, err) : status;
+    status = sent ? flush_all(conn, deadline_us, reply, err) : hf__pg_lost(conn, reply, err);
+    if (status == HF_OK)
+        status = read_all(conn, syncs, added, deadline_us, reply, err);
+    conn->failed = conn->failed || reply->error_class == HF__ERROR_LOST;
+    return status;
 }
 
 static int exchange_once(hf__pg_conn *conn, const char *text, size_t len, int64_t deadline_us, hf__reply *reply,
@@ -355,6 +356,6 @@ bool hf__pg_ended(void *arg, int64_t deadline_us)
 
     (void)deadline_us; /* this driver leaves no results unread */
     if (poll(&fd, 1, 0) == 0)
-        return false;
+        return PQstatus(conn->pg) != CONNECTION_OK; /* the listener may have read the end */
     return !PQconsumeInput(conn->pg) || PQstatus(conn->pg) != CONNECTION_OK;
 }

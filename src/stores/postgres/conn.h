@@ -19,9 +19,10 @@ typedef struct hf__pg_conn {
     bool                 unprepared; /* the last batch found the prepared statements missing */
     bool                 prepared;   /* this connection has prepared the statements */
     bool                 pooled;     /* a pooler may give each transaction a different session */
+    bool                 failed;     /* an exchange ended with HF__ERROR_LOST, so replies may be unread */
 } hf__pg_conn;
 
-/* The driver's exchange() and ended(). */
+/* As exchange() and ended() of hf__driver. */
 int  hf__pg_exchange(void *conn, const char *text, size_t len, int64_t deadline_us, hf__reply *reply, hf_error *err);
 bool hf__pg_ended(void *conn, int64_t deadline_us);
 

@@ -82,7 +82,7 @@ static int connect_by(hf__pg_conn *conn, int64_t deadline_us, hf_error *err)
     return HF_OK;
 }
 
-static void conn_close(void *arg)
+void hf__pg_close(void *arg)
 {
     hf__pg_conn *conn = arg;
 
@@ -93,7 +93,7 @@ static void conn_close(void *arg)
     conn->pg = NULL;
     conn->scratch = NULL;
     conn->scratch_size = 0;
-    conn->prepared = conn->pooled = false;
+    conn->prepared = conn->pooled = conn->failed = false;
 }
 
 static void ignore_notice(void *arg, const PGresult *result)
@@ -141,11 +141,11 @@ static int connect_to(void *arg, int host, const char *address, int64_t until_us
     if (status == HF_OK)
         status = start_session(conn, until_us, err);
     if (status != HF_OK)
-        conn_close(conn);
+        hf__pg_close(conn);
     return status;
 }
 
-static int conn_open(void *arg, void *target, int64_t deadline_us, hf_error *err)
+int hf__pg_connect(void *arg, void *target, int64_t deadline_us, hf_error *err)
 {
     hf__pg_conn       *conn = arg;
     hf__pg_target     *t = target;
@@ -155,13 +155,3 @@ static int conn_open(void *arg, void *target, int64_t deadline_us, hf_error *err
     conn->target = t;
     return hf__failover_connect(&failover, deadline_us, err);
 }
-
-const hf__driver hf__postgres_driver = {
-    .name = "PostgreSQL",
-    .size = sizeof(hf__pg_conn),
-    .dialect = &hf__postgres_dialect,
-    .connect = conn_open,
-    .close = conn_close,
-    .ended = hf__pg_ended,
-    .exchange = hf__pg_exchange,
-};

@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: MIT */
-/* The PostgreSQL driver: it connects and sets up the session. conn.h runs the batches. */
+/* Connects to PostgreSQL and sets up the session. conn.h runs the batches. */
 #ifndef HF_STORES_POSTGRES_CONNECT_H
 #define HF_STORES_POSTGRES_CONNECT_H
 
 #include "stores/postgres/conn.h"
 
-extern const hf__driver hf__postgres_driver;
+/* As connect() and close() of hf__driver. */
+int  hf__pg_connect(void *conn, void *target, int64_t deadline_us, hf_error *err);
+void hf__pg_close(void *conn);
 
 /* The process id of the backend that serves the connection now, or 0 on failure. */
 int64_t hf__pg_session(hf__pg_conn *conn, int64_t deadline_us, hf_error *err);

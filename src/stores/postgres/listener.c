@@ -5,6 +5,7 @@
 #include <poll.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/epoll.h>
 #include <sys/eventfd.h>
 #include <unistd.h>
 
@@ -13,12 +14,19 @@
 #include "base/id.h"
 #include "base/thread.h"
 #include "stores/postgres/connect.h"
+#include "stores/postgres/dialect.h"
 #include "stores/postgres/postgres.h"
 
 #define CHANNEL_SIZE 64
 #define RETRY_MS 1000
 #define UNSUPPORTED_RETRY_MS 60000
 #define TRIES 4
+
+/* A connection of the pool. */
+typedef struct shared_conn {
+    hf__pg_conn      conn;
+    hf__pg_listener *listener; /* set once the connection listens; it belongs to the thread that has the slot */
+} shared_conn;
 
 static void set_ready(hf__pg_listener *listener, bool ready, const char *reason)
 {
@@ -77,11 +85,87 @@ static bool deliver(const hf__pg_listener *listener, hf__pg_conn *conn)
     return probe;
 }
 
+/* ---- Sharing the connection -------------------------------------------------------------------------------------- */
+
+/* Gives the calling thread the listening connection. `listener` is NULL for any other connection. */
+static void lock_conn(hf__pg_listener *listener)
+{
+    if (listener == NULL)
+        return;
+    pthread_mutex_lock(&listener->conn_mutex);
+    if (listener->conn != NULL)
+        epoll_ctl(listener->idle_fd, EPOLL_CTL_DEL, PQsocket(listener->conn->pg), NULL);
+}
+
+/* Delivers the notifications that were read, and watches the socket again. False: the connection has ended. */
+static bool resume_listening(const hf__pg_listener *listener, hf__pg_conn *conn)
+{
+    struct epoll_event readable = {.events = EPOLLIN};
+
+    if (PQstatus(conn->pg) != CONNECTION_OK)
+        return false;
+    deliver(listener, conn);
+    return epoll_ctl(listener->idle_fd, EPOLL_CTL_ADD, PQsocket(conn->pg), &readable) == 0;
+}
+
+static void unlock_conn(hf__pg_listener *listener)
+{
+    if (listener == NULL)
+        return;
+    if (listener->conn != NULL && !resume_listening(listener, listener->conn)) {
+        listener->conn = NULL;
+        eventfd_write(listener->lost_fd, 1);
+    }
+    pthread_mutex_unlock(&listener->conn_mutex);
+}
+
+static int shared_exchange(void *arg, const char *text, size_t len, int64_t deadline_us, hf__reply *reply,
+                           hf_error *err)
+{
+    shared_conn *shared = arg;
+
+    lock_conn(shared->listener);
+    int status = hf__pg_exchange(&shared->conn, text, len, deadline_us, reply, err);
+    unlock_conn(shared->listener);
+    return status;
+}
+
+static bool shared_ended(void *arg, int64_t deadline_us)
+{
+    shared_conn *shared = arg;
+
+    lock_conn(shared->listener);
+    bool ended = hf__pg_ended(&shared->conn, deadline_us);
+    unlock_conn(shared->listener);
+    return ended;
+}
+
+static void shared_close(void *arg)
+{
+    shared_conn *shared = arg;
+
+    lock_conn(shared->listener);
+    hf__pg_close(&shared->conn);
+    unlock_conn(shared->listener);
+}
+
+const hf__driver hf__postgres_driver = {
+    .name = "PostgreSQL",
+    .size = sizeof(shared_conn),
+    .dialect = &hf__postgres_dialect,
+    .connect = hf__pg_connect,
+    .close = shared_close,
+    .ended = shared_ended,
+    .exchange = shared_exchange,
+};
+
+/* ---- Listening --------------------------------------------------------------------------------------------------- */
+
 static int execute(hf__pg_conn *conn, const char *sql, int64_t until_us, hf_error *err)
 {
     hf__reply reply = {.row = NULL};
 
-    return hf__postgres_driver.exchange(conn, sql, strlen(sql), until_us, &reply, err);
+    return hf__pg_exchange(conn, sql, strlen(sql), until_us, &reply, err);
 }
 
 /* Whether a pooler shares or switches the sessions of the two connections. LISTEN would then receive nothing, and
@@ -96,8 +180,7 @@ static bool sessions_change(hf__pg_conn *a, hf__pg_conn *b, int64_t until_us)
     return false;
 }
 
-/* Listens, and waits for a probe from the other connection. A probe on the same connection would prove nothing: it
- * arrives with the reply, even through a pooler that drops all other notifications. */
+/* Listens on `conn`, and waits for a probe that it sends over `other`. */
 static int try_channel(const hf__pg_listener *listener, hf__pg_conn *conn, hf__pg_conn *other, int64_t until_us,
                        hf_error *err)
 {
@@ -119,43 +202,81 @@ static int try_channel(const hf__pg_listener *listener, hf__pg_conn *conn, hf__p
     return status;
 }
 
-/* Connects and listens. On failure nothing is left open. */
-static int begin(hf__pg_listener *listener, hf__pg_conn *conn, int64_t until_us, hf_error *err)
+/* A probe on the same connection arrives with the reply, even through a pooler that drops all other notifications. So
+ * behind a pooler the probe needs a second connection. */
+static int listen_on(const hf__pg_listener *listener, hf__pg_conn *conn, int64_t until_us, hf_error *err)
 {
     hf__pg_conn other = {0};
-    int         status = hf__postgres_driver.connect(conn, listener->db->target, until_us, err);
+    int         status;
 
+    if (!conn->pooled)
+        return try_channel(listener, conn, conn, until_us, err);
+    status = hf__pg_connect(&other, listener->db->target, until_us, err);
     if (status != HF_OK)
         return status;
-    status = hf__postgres_driver.connect(&other, listener->db->target, until_us, err);
-    if (status == HF_OK) {
-        status = try_channel(listener, conn, &other, until_us, err);
-        hf__postgres_driver.close(&other);
-    }
-    if (status != HF_OK)
-        hf__postgres_driver.close(conn);
+    status = try_channel(listener, conn, &other, until_us, err);
+    hf__pg_close(&other);
     return status;
+}
+
+/* Makes the first connection of the pool the listening one. */
+static int start_listening(hf__pg_listener *listener, hf_error *err)
+{
+    hf__db   *db = listener->db;
+    int64_t   until_us = hf__db_deadline(db);
+    hf__slot *slot = hf__pool_borrow(&db->pool, until_us);
+
+    if (slot == NULL)
+        return hf__fail(err, HF_EUNREACHABLE, "the connection is busy with a request");
+    shared_conn *shared = slot->conn;
+    int          status = hf__db_ensure_open(db, slot, until_us, err);
+    if (status == HF_OK)
+        status = listen_on(listener, &shared->conn, until_us, err);
+    if (status == HF_OK) {
+        lock_conn(listener);
+        listener->conn = &shared->conn;
+        shared->listener = listener;
+        unlock_conn(listener);
+    } else if (shared->conn.failed) {
+        hf__slot_close(&db->pool, slot);
+    }
+    hf__pool_return_borrowed(&db->pool);
+    return status;
+}
+
+/* Reads the connection whenever it is idle and has input. Returns when it has ended, or the thread must stop. */
+static void read_while_idle(hf__pg_listener *listener)
+{
+    struct pollfd fds[] = {{listener->stop_fd, POLLIN}, {listener->lost_fd, POLLIN}, {listener->idle_fd, POLLIN}};
+    eventfd_t     count;
+
+    while (poll(fds, 3, -1) > 0 && fds[0].revents == 0 && fds[1].revents == 0) {
+        lock_conn(listener);
+        if (listener->conn != NULL)
+            PQconsumeInput(listener->conn->pg);
+        unlock_conn(listener);
+    }
+    lock_conn(listener);
+    listener->conn = NULL;
+    eventfd_read(listener->lost_fd, &count);
+    unlock_conn(listener);
 }
 
 static void *listener_run(void *arg)
 {
     hf__pg_listener    *listener = arg;
     const hf_store_env *env = listener->db->base.env;
-    hf__pg_conn         conn = {0};
     hf_error            err = {0};
     int                 status;
 
     do {
-        status = begin(listener, &conn, hf__db_deadline(listener->db), &err);
+        status = start_listening(listener, &err);
         set_ready(listener, status == HF_OK, status == HF_OK ? "" : err.text);
         if (status != HF_OK)
             continue;
         env->post(env->core, NULL, 0); /* earlier notifications were missed */
-        do
-            deliver(listener, &conn);
-        while (consume_input(listener, &conn, -1));
+        read_while_idle(listener);
         set_ready(listener, false, "the listening connection was lost");
-        hf__postgres_driver.close(&conn);
         if (pause_ms(listener, 0))
             env->post(env->core, NULL, 0); /* the waiters must fall back to polling */
     } while (pause_ms(listener, status == HF_EUNSUPPORTED ? UNSUPPORTED_RETRY_MS : RETRY_MS));
@@ -165,10 +286,12 @@ static void *listener_run(void *arg)
 int hf__pg_listener_probe(hf__pg_listener *listener, int64_t deadline_us, hf_error *err)
 {
     hf__pg_conn conn = {0};
-    int         status = begin(listener, &conn, deadline_us, err);
+    int         status = hf__pg_connect(&conn, listener->db->target, deadline_us, err);
 
-    if (status == HF_OK)
-        hf__postgres_driver.close(&conn);
+    if (status != HF_OK)
+        return status;
+    status = listen_on(listener, &conn, deadline_us, err);
+    hf__pg_close(&conn);
     return status;
 }
 
@@ -192,6 +315,16 @@ static void notifier_update(hf__db *db)
     pthread_mutex_unlock(&db->waiters.mutex);
 }
 
+static void close_descriptors(const hf__pg_listener *listener)
+{
+    const int fds[] = {listener->stop_fd, listener->lost_fd, listener->idle_fd};
+
+    for (size_t i = 0; i < sizeof fds / sizeof fds[0]; i++)
+        if (fds[i] >= 0)
+            close(fds[i]);
+}
+
+/* conn_mutex stays usable, since the pool closes its connections afterwards. */
 static void notifier_close(hf__db *db)
 {
     hf__pg_listener *listener = hf__postgres_listener(db);
@@ -199,7 +332,7 @@ static void notifier_close(hf__db *db)
 
     if (listener->started && write(listener->stop_fd, &one, sizeof one) == (ssize_t)sizeof one)
         pthread_join(listener->thread, NULL);
-    close(listener->stop_fd);
+    close_descriptors(listener);
 }
 
 const hf__db_notifier hf__postgres_notifier = {notifier_subscribe, notifier_update, notifier_close};
@@ -211,5 +344,11 @@ bool hf__pg_listener_init(hf__pg_listener *listener, hf__db *db)
     snprintf(listener->reason, sizeof listener->reason, "%s",
              listener->off ? "the URL says news=no" : "the listener has not started yet");
     listener->stop_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-    return listener->stop_fd >= 0;
+    listener->lost_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+    listener->idle_fd = epoll_create1(EPOLL_CLOEXEC);
+    pthread_mutex_init(&listener->conn_mutex, NULL);
+    if (listener->stop_fd >= 0 && listener->lost_fd >= 0 && listener->idle_fd >= 0)
+        return true;
+    close_descriptors(listener);
+    return false;
 }

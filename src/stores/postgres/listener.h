@@ -1,8 +1,11 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * The listener: one thread and connection per client, which LISTENs on the client's own channel. It starts with the
- * first waiter. A pooler may drop notifications, so the listener first sends itself a probe. Waiters poll until the
- * probe arrives, and whenever the connection is lost.
+ * The listener receives notifications on the client's own channel, from the first wait on. Sessions are scarce on
+ * PostgreSQL, so it listens on the first connection of the pool, which also serves requests. The listener's thread
+ * reads that connection while it is idle. A thread that sends a request there delivers the notifications that it reads.
+ *
+ * A pooler may drop notifications, so the listener first sends itself a probe. Waiters poll until the probe arrives,
+ * and whenever the connection is lost.
  */
 #ifndef HF_STORES_POSTGRES_LISTENER_H
 #define HF_STORES_POSTGRES_LISTENER_H
@@ -20,8 +23,14 @@ typedef struct hf__pg_listener {
     bool      off;         /* the URL has news=no */
     char      reason[200]; /* why it is not ready */
     int       stop_fd;     /* becomes readable to stop the thread */
+    int       lost_fd;     /* becomes readable when the listening connection has ended */
+    int       idle_fd;     /* an epoll set that holds the socket while no thread uses the connection */
+
+    pthread_mutex_t conn_mutex; /* guards `conn` and its I/O; posts happen under it */
+    hf__pg_conn    *conn;       /* NULL: not listening */
 } hf__pg_listener;
 
+extern const hf__driver      hf__postgres_driver; /* shares the first connection with the listener */
 extern const hf__db_notifier hf__postgres_notifier;
 
 bool hf__pg_listener_init(hf__pg_listener *listener, hf__db *db);

@@ -31,6 +31,17 @@ void db_await(const char *sql, int64_t min, int64_t max)
     assert_in_range(count, min, max);
 }
 
+/* PostgreSQL does not show the channels of other sessions. A waiter that has stopped polling is listening. */
+void db_await_listening(void)
+{
+    if (server.postgres)
+        db_await("SELECT count(*) FROM pg_stat_activity WHERE application_name='holdfast'"
+                 " AND state_change > clock_timestamp() - interval '1s'",
+                 0, 0);
+    else
+        db_await("SELECT COUNT(*) FROM information_schema.processlist WHERE state='User lock'", 1, INT_MAX);
+}
+
 const char *db_url(const char *user, const char *database, const char *more)
 {
     static char urls[4][1024];

@@ -19,6 +19,9 @@ void        db_do(const char *sql);
 /* Repeats a query until the number that it returns is between min and max. Fails the test after 30 s. */
 void db_await(const char *sql, int64_t min, int64_t max);
 
+/* Waits until a waiter relies on notifications. On PostgreSQL, no client may be sending requests. */
+void db_await_listening(void);
+
 /* The store's URL for this user and database. `more` is "?a=b" or "". Uses four static buffers in rotation. */
 const char *db_url(const char *user, const char *database, const char *more);
 

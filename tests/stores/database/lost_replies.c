@@ -109,9 +109,7 @@ static void a_release_with_a_lost_reply_wakes_the_waiter(void **state)
     must_acquire(lock, 20000);
     acquirer_start(&w, waiting, 30000, 0);
     must_reach(other, "woken", 1, 1);
-    db_await(server.postgres ? "SELECT count(*) FROM pg_stat_activity WHERE query LIKE 'LISTEN%'"
-                             : "SELECT COUNT(*) FROM information_schema.processlist WHERE state='User lock'",
-             1, INT_MAX);
+    db_await_listening();
     sleep_ms(300); /* lets the listener's initial wake pass, which would hide a missing one */
     proxy_add(relay, &(proxy_rule){.way = PROXY_DOWN, .what = PROXY_CUT, .times = 1, .end = PROXY_RST});
     released_us = now_us();

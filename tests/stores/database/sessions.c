@@ -285,8 +285,82 @@ static void a_server_that_is_gone_raises_no_sigpipe(void **state)
     assert_int_equal(WEXITSTATUS(how), 0);
 }
 
+/* A waiter that is not notified asks again after a third of its lease, which is after the end of these waits. */
+#define LONG_LEASE HF_OPTIONS(.lease_ms = 600000)
+#define WAIT_MS 90000
+
+static void thirty_waiting_clients_fit_into_forty_sessions(void **state)
+{
+    enum { CLIENTS = 30 };
+    static acquirer waiters[CLIENTS];
+    hf_client      *holder = db_open(own_url()), *clients[CLIENTS];
+    hf_lock        *held = must_mutex(holder, "thirty", LONG_LEASE);
+
+    (void)state;
+    must_acquire(held, 5000);
+    for (int i = 0; i < CLIENTS; i++) {
+        clients[i] = db_open(own_url());
+        acquirer_start(&waiters[i], must_mutex(clients[i], "thirty", LONG_LEASE), WAIT_MS, 0);
+    }
+    must_reach(holder, "thirty", 1, CLIENTS);
+    db_await_listening();
+    print_message("%d waiters and a holder use %s sessions\n", CLIENTS, db_query(count_sessions()));
+    assert_in_range(atoi(db_query(count_sessions())), CLIENTS + 1, 40); /* a sweep may open a second one */
+    int64_t released_ms = now_ms();
+    must_release(held);
+    for (int i = 0; i < CLIENTS; i++) {
+        acquirer_join(&waiters[i]);
+        assert_status_err(HF_OK, waiters[i].status, &waiters[i].err);
+        hf_free(waiters[i].lock);
+        must_close(clients[i]);
+    }
+    assert_true(now_ms() - released_ms < WAIT_MS / 3);
+    hf_free(held);
+    must_close(holder);
+}
+
+/* The listening connection serves requests too, so the notification arrives between replies. In the last rounds that
+ * connection has been replaced. */
+static void a_client_that_is_busy_with_requests_is_notified(void **state)
+{
+    hf_client *holder = db_open(own_url()), *busy = db_open(own_url());
+    hf_lock   *held = must_mutex(holder, "busy", LONG_LEASE);
+    hf_lock   *wanted = must_mutex(busy, "busy", LONG_LEASE);
+    acquirer   first, second;
+
+    (void)state;
+    for (int round = 0; round < 10; round++) {
+        if (round % 5 == 0) {
+            must_acquire(held, 5000);
+            acquirer_start(&second, wanted, WAIT_MS, 0);
+            must_reach(holder, "busy", 1, 1);
+            assert_true(round == 0 || dbserver_cut(&server));
+            db_await_listening();
+            must_release(held);
+            acquirer_join(&second);
+        }
+        int64_t until_ms = now_ms() + WAIT_MS / 3;
+        acquirer_start(&first, held, WAIT_MS, 100);
+        sleep_ms(20); /* either order is correct; this makes the busy client wait in most rounds */
+        acquirer_start(&second, wanted, WAIT_MS, 0);
+        while (must_list(busy, "busy")->total > 0)
+            assert_true(now_ms() < until_ms);
+        acquirer_join(&first);
+        acquirer_join(&second);
+        assert_status_err(HF_OK, second.status, &second.err);
+    }
+    hf_free(held);
+    hf_free(wanted);
+    must_close(holder);
+    must_close(busy);
+}
+
 int db_sessions_group(void)
 {
+    const struct CMUnitTest postgres[] = {
+        cmocka_unit_test(thirty_waiting_clients_fit_into_forty_sessions),
+        cmocka_unit_test(a_client_that_is_busy_with_requests_is_notified),
+    };
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(defaults_of_the_server_do_not_matter),
         cmocka_unit_test(the_encoding_of_the_environment_does_not_matter),
@@ -298,6 +372,7 @@ int db_sessions_group(void)
         cmocka_unit_test(a_renewal_that_changes_nothing_succeeds),
         cmocka_unit_test(a_server_that_is_gone_raises_no_sigpipe),
     };
+    int failed = server.postgres ? cmocka_run_group_tests_name("listener", postgres, NULL, NULL) : 0;
 
-    return cmocka_run_group_tests_name("sessions", tests, NULL, NULL);
+    return failed + cmocka_run_group_tests_name("sessions", tests, NULL, NULL);
 }
