@@ -53,7 +53,7 @@ static redis_server *tls_server(const char *cert, const char *auth_clients)
 
 static const char *tls_url(const redis_server *s, const char *options)
 {
-    static char url[8192];
+    static char url[16384];
 
     snprintf(url, sizeof(url), "rediss://127.0.0.1:%d?ca=%s%s", redis_tls_port(s), certs_path("ca.pem"), options);
     return url;
