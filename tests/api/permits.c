@@ -100,8 +100,10 @@ static void an_expired_permit_is_released_as_lost(void **state)
 
     must_acquire(expired, PROMPT_MS);
     sleep_ms(300);
-    must_acquire(a, PROMPT_MS);
-    must_acquire(b, PROMPT_MS);
+    /* On ZooKeeper the holder's client ends the lease, with a request that may be late. */
+    int64_t wait_ms = store_is("zookeeper:") ? PROMPT_MS : HF_NOWAIT;
+    must_acquire(a, wait_ms);
+    must_acquire(b, wait_ms);
     assert_status(HF_LOST, hf_release(expired, NULL));
     must_hold(client, "expired-permit", 2, 0);
     assert_status(HF_BUSY, hf_acquire(expired, HF_NOWAIT, NULL, NULL));

@@ -386,6 +386,7 @@ static void removed_fifos_end_no_lock(void **state)
         hf_client *newcomer = must_open(); /* opening removes the claims of dead clients */
         must_hold(newcomer, "cleaned", 1, 0);
         must_close(newcomer);
+        assert_status(HF_OK, hf_renew(lock, 0, NULL));
         assert_true(hf_left(lock) > 0);
     }
     assert_true(hf_fence(lock) == grant.fence);
