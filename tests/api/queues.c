@@ -114,7 +114,7 @@ static void waiters_get_in_after_a_break(void **state)
         acquirer_join(&a[i]);
         assert_status(HF_OK, a[i].status);
         assert_status(HF_OK, a[i].released);
-        assert_true(a[i].entered_us - from_us < PROMPT_US);
+        assert_true(a[i].entered_us - from_us < WAKE_US);
     }
     assert_status(HF_LOST, hf_release(lock, NULL));
     must_hold(client, "after-break", 0, 0);
@@ -143,6 +143,7 @@ static void every_waiter_gets_its_turn_after_an_expiry(void **state)
     for (int i = 0; i < N; i++) {
         acquirer_join(&a[i]);
         assert_status(HF_OK, a[i].status);
+        assert_int_equal(a[i].grant.lease_ms, 200);
         assert_true(a[i].entered_us - started_us[N - 1] < 8000000);
         for (int k = 0; k < i; k++) {
             const acquirer *first = a[k].grant.fence < a[i].grant.fence ? &a[k] : &a[i];

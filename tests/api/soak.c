@@ -178,8 +178,8 @@ static void no_hand_over_is_missed(void **state)
     assert_int_equal(shared.errors, 0);
     assert_int_equal(shared.done, p[0].rounds + p[1].rounds);
     assert_true(p[0].rounds > 0 && p[1].rounds > 0);
-    assert_true(p[0].worst_us < PROMPT_US);
-    assert_true(p[1].worst_us < PROMPT_US);
+    assert_true(p[0].worst_us < WAKE_US);
+    assert_true(p[1].worst_us < WAKE_US);
     must_hold(clients[0], "ping-pong", 0, 0);
     for (int i = 0; i < 2; i++) {
         hf_free(p[i].lock);

@@ -44,6 +44,10 @@ extern const api_group group_operator;    /* list, break, check, stats */
 #define PROMPT_MS 5000
 #define PROMPT_US (PROMPT_MS * 1000)
 
+/* The limit for waking a thread that has just gone to sleep. A sleeping thread checks its state every 2.5 s
+ * (HF_WAIT_SLICE_MS), so a wider limit would hide a lost wake. */
+#define WAKE_US 2200000
+
 /* The longest loops stop after this time, so a busy machine does fewer rounds instead of timing out. */
 #define LOOP_BUDGET_MS 20000
 

@@ -24,7 +24,7 @@ static void a_wait_is_cancelled(void **state)
         assert_status(HF_CANCELLED, a[i].status);
         assert_int_equal(a[i].err.status, HF_CANCELLED);
     }
-    assert_true(now_us() - from_us < PROMPT_US);
+    assert_true(now_us() - from_us < WAKE_US);
     must_reach(client, "cancel", 1, 0); /* no waiter stays in the queue */
     must_release(lock);
     must_acquire(second, HF_NOWAIT); /* the handle is usable */

@@ -17,6 +17,10 @@
 #define SOON_MS 8000
 #define SOON_US (SOON_MS * INT64_C(1000))
 
+/* The limit for waking a thread that has just gone to sleep. A sleeping thread checks its state every 2.5 s
+ * (HF_WAIT_SLICE_MS), so a wider limit would hide a lost wake. */
+#define WAKE_US 2200000
+
 /* Polls the condition until it is true. Fails the test after wait_ms. */
 #define assert_within(wait_ms, condition)                                                                              \
     do {                                                                                                               \

@@ -413,7 +413,7 @@ static void a_release_wakes_a_waiter(void **state)
         must_release(mine);
         acquirer_join(&waiter);
         assert_status_err(HF_OK, waiter.status, &waiter.err);
-        assert_true(waiter.entered_us - released_us < 3000000); /* the lease is 30 s */
+        assert_true(waiter.entered_us - released_us < WAKE_US);
     }
     assert_soon(holding("waits") == 0);
     hf_free(mine);

@@ -11,8 +11,8 @@
 
 #include "lib/child.h"
 
-/* A waiter that misses a death retries after 10 s, and the lease is 30 s. */
-#define AT_ONCE_US 5000000
+/* A waiter that misses a death retries after 10 s. A thread that misses its wake sleeps for 2.5 s. */
+#define AT_ONCE_US 2200000
 
 /* The lock that a child acquires before it reports to the test and sleeps until it is killed. */
 typedef struct child_plan {

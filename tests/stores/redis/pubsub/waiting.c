@@ -110,7 +110,7 @@ static void no_handover_waits_for_a_retry(void **state)
             longest = p[i].longest_us > longest ? p[i].longest_us : longest;
         }
         print_message("%-10s 900 hand-overs, the longest wait %.1f ms\n", kind_names[kinds[k]], (double)longest / 1000);
-        assert_true(longest < SOON_US);
+        assert_true(longest < WAKE_US);
     }
 }
 
@@ -315,7 +315,7 @@ static void a_redisson_release_wakes_a_waiter(void **state)
                  kind >= KIND_WRITER ? "1" : "0");
         acquirer_join(&w);
         assert_status_err(HF_OK, w.status, &w.err);
-        assert_true(w.entered_us - from < SOON_US);
+        assert_true(w.entered_us - from < WAKE_US);
         hf_free(waiter);
         must_close(b);
     }
@@ -390,7 +390,7 @@ static void fair_waiters_keep_their_order_during_a_long_hold(void **state)
             assert_true(w[i].entered_us > w[i - 1].entered_us);
         hf_free(locks[i]);
     }
-    must_become_free("order");
+    must_be_free("order"); /* at once, because a leftover entry would soon expire */
     hf_free(holder);
     must_close(a);
     must_close(clients[0]);
