@@ -113,14 +113,14 @@ static hf__slot *take(hf__pool *pool, int number, bool urgent, int64_t until_us)
 }
 
 /* Waits only to save a new connection, and leaves most of the time for opening one. The caller holds the mutex. */
-static hf__slot *wait_for_borrowed(hf__pool *pool, int64_t until_us)
+static hf__slot *wait_for_borrowed(hf__pool *pool, bool urgent, int64_t until_us)
 {
     const hf__slot *other = free_slot(pool, HF__POOL_ANY);
     int64_t         now_us = hf__now_us(), wait_ms = hf__ms_until(until_us, now_us) / 4;
 
     if (other == NULL || other->open)
         return NULL;
-    return wait_for_slot(pool, HF__POOL_ANY, false,
+    return wait_for_slot(pool, HF__POOL_ANY, urgent,
                          hf__after_ms(now_us, wait_ms < BORROWED_WAIT_MS ? wait_ms : BORROWED_WAIT_MS));
 }
 
@@ -129,8 +129,8 @@ hf__slot *hf__pool_take(hf__pool *pool, int number, bool urgent, int64_t until_u
     hf__slot *slot = NULL;
 
     pthread_mutex_lock(&pool->mutex);
-    if (pool->borrowed && number == HF__POOL_ANY && !urgent)
-        slot = wait_for_borrowed(pool, until_us);
+    if (pool->borrowed && number == HF__POOL_ANY)
+        slot = wait_for_borrowed(pool, urgent, until_us);
     if (slot == NULL)
         slot = take(pool, number, urgent, until_us);
     pthread_mutex_unlock(&pool->mutex);

@@ -202,25 +202,50 @@ static int try_channel(const hf__pg_listener *listener, hf__pg_conn *conn, hf__p
     return status;
 }
 
-/* A probe on the same connection arrives with the reply, even through a pooler that drops all other notifications. So
- * behind a pooler the probe needs a second connection. */
-static int listen_on(const hf__pg_listener *listener, hf__pg_conn *conn, int64_t until_us, hf_error *err)
+/* Opens `conn` and listens there; on failure it is closed. The probe comes from a second connection. One on the same
+ * connection would arrive with the reply, even through a pooler that drops all other notifications. */
+static int connect_and_listen(const hf__pg_listener *listener, hf__pg_conn *conn, int64_t until_us, hf_error *err)
 {
     hf__pg_conn other = {0};
-    int         status;
+    int         status = hf__pg_connect(conn, listener->db->target, until_us, err);
 
-    if (!conn->pooled)
-        return try_channel(listener, conn, conn, until_us, err);
-    status = hf__pg_connect(&other, listener->db->target, until_us, err);
     if (status != HF_OK)
         return status;
-    status = try_channel(listener, conn, &other, until_us, err);
-    hf__pg_close(&other);
+    status = hf__pg_connect(&other, listener->db->target, until_us, err);
+    if (status == HF_OK) {
+        status = try_channel(listener, conn, &other, until_us, err);
+        hf__pg_close(&other);
+    }
+    if (status != HF_OK)
+        hf__pg_close(conn);
     return status;
 }
 
-/* Makes the first connection of the pool the listening one. */
-static int start_listening(hf__pg_listener *listener, hf_error *err)
+static void attach(hf__pg_listener *listener, hf__pg_conn *conn)
+{
+    lock_conn(listener);
+    listener->conn = conn;
+    unlock_conn(listener);
+}
+
+/* The caller has the slot, which is connected directly to the server. */
+static int listen_on_slot(hf__pg_listener *listener, hf__slot *slot, int64_t until_us, hf_error *err)
+{
+    shared_conn *shared = slot->conn;
+    int          status = try_channel(listener, &shared->conn, &shared->conn, until_us, err);
+
+    if (status == HF_OK) {
+        shared->listener = listener;
+        attach(listener, &shared->conn);
+    } else if (shared->conn.failed) {
+        hf__slot_close(&listener->db->pool, slot);
+    }
+    return status;
+}
+
+/* Listens on the first connection of the pool, or behind a pooler on `own`. A pooler that has no free session holds
+ * the probe up, and that must not block the connection that renews the client's locks. */
+static int start_listening(hf__pg_listener *listener, hf__pg_conn *own, hf_error *err)
 {
     hf__db   *db = listener->db;
     int64_t   until_us = hf__db_deadline(db);
@@ -228,19 +253,16 @@ static int start_listening(hf__pg_listener *listener, hf_error *err)
 
     if (slot == NULL)
         return hf__fail(err, HF_EUNREACHABLE, "the connection is busy with a request");
-    shared_conn *shared = slot->conn;
-    int          status = hf__db_ensure_open(db, slot, until_us, err);
-    if (status == HF_OK)
-        status = listen_on(listener, &shared->conn, until_us, err);
-    if (status == HF_OK) {
-        lock_conn(listener);
-        listener->conn = &shared->conn;
-        shared->listener = listener;
-        unlock_conn(listener);
-    } else if (shared->conn.failed) {
-        hf__slot_close(&db->pool, slot);
-    }
+    int  status = hf__db_ensure_open(db, slot, until_us, err);
+    bool pooled = ((shared_conn *)slot->conn)->conn.pooled;
+    if (status == HF_OK && !pooled)
+        status = listen_on_slot(listener, slot, until_us, err);
     hf__pool_return_borrowed(&db->pool);
+    if (!pooled)
+        return status;
+    status = connect_and_listen(listener, own, until_us, err);
+    if (status == HF_OK)
+        attach(listener, own);
     return status;
 }
 
@@ -256,27 +278,27 @@ static void read_while_idle(hf__pg_listener *listener)
             PQconsumeInput(listener->conn->pg);
         unlock_conn(listener);
     }
-    lock_conn(listener);
-    listener->conn = NULL;
+    attach(listener, NULL);
     eventfd_read(listener->lost_fd, &count);
-    unlock_conn(listener);
 }
 
 static void *listener_run(void *arg)
 {
     hf__pg_listener    *listener = arg;
     const hf_store_env *env = listener->db->base.env;
+    hf__pg_conn         own = {0};
     hf_error            err = {0};
     int                 status;
 
     do {
-        status = start_listening(listener, &err);
+        status = start_listening(listener, &own, &err);
         set_ready(listener, status == HF_OK, status == HF_OK ? "" : err.text);
         if (status != HF_OK)
             continue;
         env->post(env->core, NULL, 0); /* earlier notifications were missed */
         read_while_idle(listener);
         set_ready(listener, false, "the listening connection was lost");
+        hf__pg_close(&own);
         if (pause_ms(listener, 0))
             env->post(env->core, NULL, 0); /* the waiters must fall back to polling */
     } while (pause_ms(listener, status == HF_EUNSUPPORTED ? UNSUPPORTED_RETRY_MS : RETRY_MS));
@@ -286,12 +308,10 @@ static void *listener_run(void *arg)
 int hf__pg_listener_probe(hf__pg_listener *listener, int64_t deadline_us, hf_error *err)
 {
     hf__pg_conn conn = {0};
-    int         status = hf__pg_connect(&conn, listener->db->target, deadline_us, err);
+    int         status = connect_and_listen(listener, &conn, deadline_us, err);
 
-    if (status != HF_OK)
-        return status;
-    status = listen_on(listener, &conn, deadline_us, err);
-    hf__pg_close(&conn);
+    if (status == HF_OK)
+        hf__pg_close(&conn);
     return status;
 }
 

@@ -5,7 +5,7 @@
  * reads that connection while it is idle. A thread that sends a request there delivers the notifications that it reads.
  *
  * A pooler may drop notifications, so the listener first sends itself a probe. Waiters poll until the probe arrives,
- * and whenever the connection is lost.
+ * and whenever the connection is lost. Behind a pooler the listener has a connection of its own.
  */
 #ifndef HF_STORES_POSTGRES_LISTENER_H
 #define HF_STORES_POSTGRES_LISTENER_H

@@ -185,7 +185,7 @@ static void a_program_that_is_started_has_no_session(void **state)
     must_acquire(holder, 5000);
     acquirer_start(&w, waiter, 30000, 0);
     must_reach(a, "child", 1, 1);
-    db_await(count_sessions(), 3, INT_MAX); /* both clients and the listener */
+    db_await_listening();
     assert_int_equal(sockets_of_a_child(), before);
     must_release(holder);
     acquirer_join(&w);
