@@ -136,7 +136,7 @@ static void must_get_in(hf_client *watcher)
 }
 
 /* Makes the n-th allocation fail. False if the sequence has fewer allocations. */
-static bool try_one(hf_client *watcher, long n, const struct oom_options *how, long *told)
+static bool try_one(hf_client *watcher, long n, const struct oom_options *how, long *reported)
 {
     bad_status = 0;
     failures = 0;
@@ -153,7 +153,7 @@ static bool try_one(hf_client *watcher, long n, const struct oom_options *how, l
         must_get_in(watcher);
     else
         must_reach(watcher, NULL, 0, 0);
-    *told += reached && failures > 0;
+    *reported += reached && failures > 0;
     if (how->clear)
         how->clear();
     return reached;
@@ -162,13 +162,13 @@ static bool try_one(hf_client *watcher, long n, const struct oom_options *how, l
 static void sweep(const struct oom_options *how)
 {
     hf_client *watcher = must_open();
-    long       n, told = 0, points = 0;
+    long       n, reported = 0, points = 0;
 
-    for (n = 1; n < 9000 && try_one(watcher, n, how, &told); n += how->stride)
+    for (n = 1; n < 9000 && try_one(watcher, n, how, &reported); n += how->stride)
         points++;
     must_close(watcher);
-    print_message("%s %ld points reached of %ld, %ld in a row: %ld told, the others borne\n", test_url, points, n - 1,
-                  how->row, told);
+    print_message("%s %ld points reached of %ld, %ld in a row: %ld reported, the others tolerated\n", test_url, points,
+                  n - 1, how->row, reported);
     assert_in_range(n, 10, 8999);
 }
 

@@ -45,7 +45,7 @@ typedef struct pipe_way {
     piece  *first, **tail;
     size_t  waiting;  /* bytes in the list */
     bool    over;     /* the sender has ended */
-    bool    told;     /* the receiver has got the end of file */
+    bool    eof_sent; /* the receiver has got the end of file */
     bool    ending;   /* a cut has been decided: take no more */
     int64_t cut_left; /* bytes until the cut; -1: none */
     int     cut_end;
@@ -340,14 +340,14 @@ static void conn_settle(conn *c)
 {
     for (int way = PROXY_UP; way <= PROXY_DOWN; way++) {
         pipe_way *w = &c->way[way];
-        if (!w->over || w->first || w->told)
+        if (!w->over || w->first || w->eof_sent)
             continue;
-        w->told = true;
+        w->eof_sent = true;
         if (c->fd[way] >= 0)
             shutdown(c->fd[way], SHUT_WR);
     }
     /* The connection is over when the server has closed. A server closes after its client has. */
-    if (c->way[PROXY_DOWN].told)
+    if (c->way[PROXY_DOWN].eof_sent)
         conn_close(c, PROXY_FIN);
 }
 
