@@ -47,7 +47,7 @@ function(hf_test_command)
     ${T_NAME} PROPERTIES
     LABELS "${tier};${folder};${T_GUARDS}"
     TIMEOUT ${T_TIMEOUT}
-    COST ${T_TIMEOUT} # those that may last begin first, so that none is left alone in the end
+    COST ${T_TIMEOUT} # long tests start first, so that none runs alone at the end
     ENVIRONMENT "HF_TEST_DIR=${dir};XDG_STATE_HOME=${dir};${HF_SANITIZER_ENV};${T_ENV}"
     ENVIRONMENT_MODIFICATION "HOLDFAST_STORE=unset:;HOLDFAST_TRACE=unset:")
 endfunction()

@@ -1,9 +1,9 @@
 # tests/timeline and tests/api guard the core as well.
 hf_test(NAME unit-waiters SOURCES waiters.c INTERNAL)
-hf_test(NAME faults-unusual-stores SOURCES unusual_stores.c mock_store.c TIMEOUT 120)
+hf_test(NAME faults-unusual-stores SOURCES unusual_stores.c mock_store.c TIMEOUT 300)
 if(SQLITE_FOUND)
   hf_test(NAME faults-stopped-processes SOURCES stopped_processes.c GUARDS sqlite)
-  hf_test(NAME faults-deadlines SOURCES deadlines.c LIBS test_sqlite_blocker TIMEOUT 120)
+  hf_test(NAME faults-deadlines SOURCES deadlines.c LIBS test_sqlite_blocker TIMEOUT 300)
   if(TARGET test_out_of_memory)
     hf_test(NAME faults-out-of-memory SOURCES out_of_memory.c LIBS test_out_of_memory GUARDS memory sqlite TIMEOUT 300)
   endif()

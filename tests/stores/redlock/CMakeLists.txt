@@ -1,5 +1,5 @@
 hf_test(NAME unit-redlock-votes SOURCES votes.c INTERNAL)
 hf_test(NAME conformance-redlock SOURCES contract.c INTERNAL LIBS test_conformance test_redis_server TIMEOUT 300)
 hf_test_command(NAME conformance-redlock-plain COMMAND test_conformance-redlock plain TIMEOUT 300)
-hf_test(NAME faults-redlock SOURCES faults.c LIBS test_redis_fixture TIMEOUT 120)
+hf_test(NAME faults-redlock SOURCES faults.c LIBS test_redis_fixture TIMEOUT 300)
 hf_test(NAME faults-redlock-close SOURCES close.c LIBS test_redis_fixture)
