@@ -8,15 +8,6 @@
 
 #define PATIENCE_MS 30000
 
-/* LeakSanitizer calls this. The threaded client library, which only tests use, leaks a session event that arrives
- * while its handle closes. */
-__attribute__((visibility("default"))) const char *__lsan_default_suppressions(void);
-
-const char *__lsan_default_suppressions(void)
-{
-    return "leak:libzookeeper_mt\n";
-}
-
 static void nothing(zhandle_t *handle, int type, int state, const char *path, void *context)
 {
     (void)handle;
