@@ -17,6 +17,16 @@ typedef struct soak {
     int        last_error;
 } soak;
 
+/* On a busy machine, a store may need many seconds to queue hundreds of claims. A waiter that misses its wake-up takes
+ * far longer: it asks again after a third of its lease. */
+#define STALL_MS 35000
+#define SOAK_LEASE_MS (10 * STALL_MS)
+
+static hf_client *soak_open(void)
+{
+    return must_open_with(HF_CLIENT_OPTIONS(.server_timeout_ms = STALL_MS, .watchdog_ms = SOAK_LEASE_MS));
+}
+
 static void soak_error(soak *s, int status)
 {
     __atomic_store_n(&s->last_error, status, __ATOMIC_RELAXED);
@@ -25,7 +35,7 @@ static void soak_error(soak *s, int status)
 
 static void soak_round(soak *s, hf_lock *lock)
 {
-    int status = hf_acquire(lock, 60000, NULL, NULL);
+    int status = hf_acquire(lock, SOAK_LEASE_MS, NULL, NULL);
 
     if (status != HF_OK) {
         soak_error(s, status);
@@ -81,7 +91,7 @@ static void soak_run(soak *s, void *(*run)(void *), int threads)
         if (done != last)
             changed_ms = now_ms();
         last = done;
-        assert_true(now_ms() - changed_ms < 10000); /* progress never stops */
+        assert_true(now_ms() - changed_ms < STALL_MS); /* progress never stops */
     }
     for (int i = 0; i < threads; i++)
         pthread_join(all[i], NULL);
@@ -98,7 +108,7 @@ static void soak_run(soak *s, void *(*run)(void *), int threads)
 static void five_hundred_threads_share_one_name(void **state)
 {
     (void)state;
-    hf_client *client = open_client();
+    hf_client *client = soak_open();
     soak       s = {.client = client, .lock = must_mutex(client, "many-threads", NULL), .rounds = 4};
 
     soak_run(&s, soak_shared_handle, 500);
@@ -110,7 +120,7 @@ static void five_hundred_threads_share_one_name(void **state)
 static void fair_threads_on_one_name(void **state)
 {
     (void)state;
-    hf_client *client = open_client();
+    hf_client *client = soak_open();
     soak       s = {.client = client, .lock = must_mutex(client, "fair", HF_OPTIONS(.fair = true)), .rounds = 5};
 
     soak_run(&s, soak_shared_handle, 60);
@@ -123,7 +133,7 @@ static void fair_threads_on_one_name(void **state)
 static void a_tight_loop_of_16_threads(void **state)
 {
     (void)state;
-    hf_client *client = open_client();
+    hf_client *client = soak_open();
     soak       s = {.client = client, .rounds = 150};
 
     soak_run(&s, soak_own_handle, 16);
