@@ -48,7 +48,8 @@ static int64_t common_lease_ms(const hf__round *round)
     return hf__votes_common(leases, count, round->quorum.store->count);
 }
 
-/* When to retry the servers that did not grant. If a server said when its blocking lease ends, that time is used. */
+/* When to retry the servers that did not grant. A server that has not replied yet may still refuse, so it counts
+ * too. If a server said when its blocking lease ends, that time is used. */
 static int64_t missing_again_ms(const hf__round *round)
 {
     int64_t part_ms = round->claim.lease_ms / AGAIN_DIVISOR, again_ms = 0;
@@ -57,7 +58,7 @@ static int64_t missing_again_ms(const hf__round *round)
         part_ms = AGAIN_MAX_MS;
     for (size_t i = 0; i < round->quorum.store->count; i++) {
         int64_t one_ms = part_ms;
-        if (round->votes[i] == HF__VOTE_GRANTED || round->votes[i] == HF__VOTE_PENDING)
+        if (round->votes[i] == HF__VOTE_GRANTED)
             continue;
         if (round->votes[i] == HF__VOTE_REFUSED && round->requests[i].request.verdict.again_ms < one_ms)
             one_ms = round->requests[i].request.verdict.again_ms;

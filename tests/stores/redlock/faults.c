@@ -196,6 +196,34 @@ static void a_grant_is_extended_to_the_servers_that_refused_it(void **state)
     must_close(b);
 }
 
+/* Two servers refuse the attempt only after the other three have granted it. */
+static void a_grant_is_extended_to_servers_that_refuse_it_late(void **state)
+{
+    (void)state;
+    hf_client *client = open_durable();
+    hf_lock   *lock = must_mutex(client, "late", HF_OPTIONS(.lease_ms = LEASE_MS));
+
+    must_acquire(lock, HF_NOWAIT); /* caches the script on all servers */
+    assert_soon(holding("late") == SERVERS);
+    must_release(lock);
+    assert_soon(holding("late") == 0);
+    for (int i = 3; i <= 4; i++) {
+        redis_do(redis_set_of(set, i), "HSET late %s 1", FOREIGN);
+        redis_reset_stats(redis_set_of(set, i));
+    }
+    stop(3, 4);
+    assert_int_equal(must_acquire(lock, HF_NOWAIT).votes, 3);
+    resume(3, 4);
+    for (int i = 3; i <= 4; i++) {
+        assert_soon(scripts_run(redis_set_of(set, i)) > 0);
+        redis_do(redis_set_of(set, i), "DEL late");
+    }
+    assert_soon(holding("late") == SERVERS);
+    must_release(lock);
+    hf_free(lock);
+    must_close(client);
+}
+
 /* The acquire skips two silent servers, and a renewal extends the grant to them later. */
 static void a_release_reaches_servers_that_a_renewal_added(void **state)
 {
@@ -560,6 +588,7 @@ int main(void)
         TEST(an_undo_carries_its_script_to_stay_in_order),
         TEST(a_refused_release_is_retried_with_backoff),
         TEST(a_grant_is_extended_to_the_servers_that_refused_it),
+        TEST(a_grant_is_extended_to_servers_that_refuse_it_late),
         TEST(a_lost_minority_is_regained_and_a_lost_majority_is_reported),
         TEST(a_release_reaches_servers_that_a_renewal_added),
         TEST(invalid_server_lists_and_options_are_refused),
