@@ -107,6 +107,19 @@ static void without_a_majority_nothing_is_granted(void **state)
     must_close(client);
 }
 
+/* Waits for a busy lock while server 4 is silent. Returns the EVAL calls that this server has run so far. */
+static int64_t evals_after_a_refusal(hf_lock *busy, hf_lock *other)
+{
+    stop(4, 4);
+    must_acquire(other, SOON_MS); /* the client now treats server 4 as silent and only probes it */
+    sleep_ms(TIMEOUT_MS / 2);
+    assert_status(HF_BUSY, hf_acquire(busy, 300, NULL, NULL));
+    resume(4, 4);
+    must_release(other);
+    assert_soon(holding("order-other") == 0);
+    return redis_calls(redis_set_of(set, 4), "eval");
+}
+
 /*
  * After a refusal the client sends an undo to each silent server, which may still grant the attempt. The claim's
  * next attempt can follow at once, and must not overtake the undo. A NOSCRIPT retry would allow that, so the undo
@@ -120,18 +133,16 @@ static void an_undo_carries_its_script_to_stay_in_order(void **state)
     hf_lock   *other = must_mutex(client, "order-other", NULL);
 
     must_acquire(lock, HF_NOWAIT); /* caches the scripts on all servers */
+    assert_soon(holding("order") == SERVERS);
     must_release(lock);
-    must_acquire(held, HF_NOWAIT);
-    redis_reset_stats(redis_set_of(set, 4));
-    stop(4, 4);
-    must_acquire(other, HF_NOWAIT); /* the client now treats server 4 as silent and only probes it */
-    sleep_ms(TIMEOUT_MS / 2);
-    assert_status(HF_BUSY, hf_acquire(lock, 300, NULL, NULL));
-    resume(4, 4);
-    must_release(held);
-    must_release(other);
     assert_soon(holding("order") == 0);
-    assert_soon(redis_calls(redis_set_of(set, 4), "eval") > 0);
+    must_acquire(held, HF_NOWAIT);
+    assert_soon(holding("order") == SERVERS);
+    redis_reset_stats(redis_set_of(set, 4));
+    /* A silent server gets one probe at a time, and that may be another request than the attempt. */
+    assert_within(4 * SOON_MS, evals_after_a_refusal(lock, other) > 0);
+    must_release(held);
+    assert_soon(holding("order") == 0);
     hf_free(held);
     hf_free(lock);
     hf_free(other);
