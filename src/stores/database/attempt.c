@@ -344,13 +344,22 @@ static bool is_stale(const attempt_state *op, const hf__place *place)
     return place->expires_us - op->q.now_us < hf__after_ms(0, op->claim->lease_ms) / 6 * 5;
 }
 
+/* A new claim for permits may have been blocked between its commit and its read of the queue. A successor that saw it
+ * then waits for it to enter. With NOTIFY, the release has woken that successor already. */
+static bool may_be_awaited(const attempt_state *op, const hf__place *place)
+{
+    const hf__queue *queue = &op->q.queue;
+
+    return op->claim->kind == HF_KIND_SEMAPHORE && !op->db->has_notify && place + 1 < queue->places + queue->count;
+}
+
 static next_step decide_present(attempt_state *op, hf__place *place)
 {
     bool    granted = hf__queue_granted(&op->q.queue, place);
     int64_t left_ms = hf__ms_until(place->expires_us, op->q.now_us);
     int     renewed = 1;
 
-    if (!op->fresh && (granted || is_stale(op, place))) {
+    if (op->fresh ? granted && may_be_awaited(op, place) : granted || is_stale(op, place)) {
         renewed = renew(op, place, granted);
         if (renewed > 0 && op->claim->lease_ms > left_ms) {
             left_ms = op->claim->lease_ms;

@@ -355,6 +355,38 @@ static void a_client_that_is_busy_with_requests_is_notified(void **state)
     must_close(busy);
 }
 
+/* A claim may join behind a holder, get a successor, and find the holder gone when it reads the queue. It never waits,
+ * but its successor waits for it to enter. The rounds release at varying moments to hit that order. */
+static void a_claim_that_is_granted_while_it_joins_wakes_its_successor(void **state)
+{
+    enum { PERMITS = 4 };
+    hf_client *holder = db_open(own_url()), *other = db_open(own_url());
+    hf_lock   *all = must_semaphore(holder, "joining", PERMITS, HF_OPTIONS(.weight = PERMITS, .lease_ms = 600000));
+    acquirer   joiners[PERMITS];
+    uint64_t   rng = 1;
+
+    (void)state;
+    for (int64_t until_ms = now_ms() + 4000, round_us = 0; now_ms() < until_ms;) {
+        must_acquire(all, WAIT_MS);
+        int64_t began_us = now_us();
+        for (int i = 0; i < PERMITS; i++)
+            acquirer_start(&joiners[i], must_semaphore(other, "joining", PERMITS, LONG_LEASE), 15000, -1);
+        sleep_us(rng_below(&rng, round_us / 2));
+        must_release(all);
+        for (int i = 0; i < PERMITS; i++)
+            acquirer_join(&joiners[i]);
+        round_us = now_us() - began_us;
+        assert_true(round_us < 14000000);
+        for (int i = 0; i < PERMITS; i++) {
+            must_release(joiners[i].lock);
+            hf_free(joiners[i].lock);
+        }
+    }
+    hf_free(all);
+    must_close(holder);
+    must_close(other);
+}
+
 int db_sessions_group(void)
 {
     const struct CMUnitTest postgres[] = {
@@ -369,6 +401,7 @@ int db_sessions_group(void)
         cmocka_unit_test(many_names_and_refusals_leak_no_session),
         cmocka_unit_test(a_program_that_is_started_has_no_session),
         cmocka_unit_test(long_names_are_distinct_and_handed_over),
+        cmocka_unit_test(a_claim_that_is_granted_while_it_joins_wakes_its_successor),
         cmocka_unit_test(a_renewal_that_changes_nothing_succeeds),
         cmocka_unit_test(a_server_that_is_gone_raises_no_sigpipe),
     };
