@@ -244,10 +244,10 @@ static int fail_no_quorum(hf__redlock *store, const startup *s, hf_error *err)
     return hf__fail(err, HF_ENOQUORUM, "%s", text);
 }
 
-static int check_duplicates(hf__redlock *store, const startup *s, hf_error *err)
+static int check_duplicates(hf__redlock *store, hf_error *err)
 {
     for (size_t i = 0; i < store->count; i++)
-        if (s->pings[i].replied)
+        if (!atomic_load(&store->servers[i].silent))
             hf__server_votes(&store->servers[i], NULL, 0);
     for (size_t i = 0; i < store->count; i++)
         if (store->servers[i].is_duplicate)
@@ -301,7 +301,7 @@ int hf__servers_connect(hf__redlock *store, hf_error *err)
     status = s->replied >= store->majority ? HF_OK : fail_no_quorum(store, s, err);
     store->startup = s; /* kept until close, because some pings may still be pending */
     pthread_mutex_unlock(&s->mutex);
-    return status == HF_OK ? check_duplicates(store, s, err) : status;
+    return status == HF_OK ? check_duplicates(store, err) : status;
 }
 
 void hf__servers_free_startup(hf__redlock *store)
