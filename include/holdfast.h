@@ -111,6 +111,9 @@ enum hf_status {
     HF_LOST = 3,           /* the grant had ended before this call */
     HF_NOT_OWNER = 4,      /* the calling owner holds no grant through this handle */
     HF_WOULD_DEADLOCK = 5, /* the owner holds the read lock and asked for the write lock */
+    HF_DONE = 6,           /* hf_once: the work is already done; see hf_result() */
+    HF_MISMATCH = 7,       /* hf_once: the name is bound to another request */
+    HF_GAVE_UP = 8,        /* hf_once: all permitted tries have failed */
 
     /* Failures. */
     HF_EINVALID = -1,     /* an argument or an option is wrong; nothing was done */
@@ -145,7 +148,7 @@ typedef struct hf_error {
     int       status;    /* enum hf_status */
     int       sys;       /* the store's error code or an errno value; 0 if there is none */
     char      text[400]; /* a printable message */
-    hf_holder holder;    /* filled for HF_BUSY */
+    hf_holder holder;    /* filled for HF_BUSY; for HF_DONE, HF_MISMATCH and HF_GAVE_UP as in hf_mark */
 } hf_error;
 
 /* ------------------------------------------------------------------ clients ----------------------------------- */
@@ -342,6 +345,77 @@ HF_API int hf_fd(hf_client *client);
 /* Calls `done` for each finished operation. Returns how many it called, or a status below 0. Never blocks. */
 HF_API int hf_dispatch(hf_client *client);
 
+/* ------------------------------------------------------------------ once -------------------------------------- */
+
+#define HF_RESULT_MAX 65536 /* bytes of a result */
+
+typedef struct hf_once_options {
+    uint32_t    size;        /* set by HF_ONCE_OPTIONS */
+    int64_t     keep_ms;     /* how long the store remembers the outcome; 0: a day. 100 ms to 366 days */
+    int64_t     tries;       /* the most grants without a success; 0: no bound */
+    const void *request;     /* binds the name to these bytes, of which the store keeps a digest; may be NULL */
+    size_t      request_len; /* in bytes; 0: the request ends with NUL */
+} hf_once_options;
+
+#define HF_ONCE_OPTIONS(...) (&(hf_once_options){.size = sizeof(hf_once_options), __VA_ARGS__})
+#define HF_ONCE_OPTIONS_INIT                                                                                           \
+    {                                                                                                                  \
+        sizeof(hf_once_options), 0, 0, NULL, 0                                                                         \
+    }
+
+/*
+ * Creates a handle for work that is to be done once. It is a mutex, owned by the handle, whose name can carry a mark.
+ * `once` and `options` may be NULL. Returns what hf_mutex() returns. An acquire has three more outcomes:
+ *
+ * HF_OK        do the work. Then call hf_complete(), or hf_release() if it failed, so that the next caller tries.
+ * HF_DONE      the work is done. err->holder says by whom and when, and hf_result() gives the result.
+ * HF_MISMATCH  the name's first grant was for another request. A missing request differs from every other.
+ * HF_GAVE_UP   `tries` grants have ended without hf_complete().
+ *
+ * A holder that dies between its work and hf_complete() leaves the name undone. Make the work safe to repeat, and
+ * guard it with the fence.
+ */
+HF_API int hf_once(hf_lock **lock, hf_client *client, const char *name, const hf_once_options *once,
+                   const hf_options *options, hf_error *err);
+
+/*
+ * Marks the name done and releases it, in one step of the store. The result is copied, and may be empty.
+ *
+ * Returns HF_OK; HF_LOST (the grant had ended, and nothing was marked); HF_NOT_OWNER; HF_EINVALID or HF_EEXHAUSTED (the
+ * grant is still held); HF_EUNREACHABLE (the outcome is unknown; the client retries in the background).
+ */
+HF_API int hf_complete(hf_lock *lock, const void *result, size_t result_len, hf_error *err);
+HF_API int hf_complete_start(hf_lock *lock, const void *result, size_t result_len, hf_done_fn *done, void *arg);
+
+/* Copies at most `size` bytes of the result that came with this handle's last HF_DONE, and adds no NUL. Returns the
+ * result's whole length, or HF_EINVALID if there was no HF_DONE. Sends no request. */
+HF_API int64_t hf_result(hf_lock *lock, void *buffer, size_t size);
+
+/* ------------------------------------------------------------------ tokens ------------------------------------ */
+
+#define HF_TOKEN_SIZE 2048 /* holds any token and its NUL */
+
+/*
+ * Turns the calling owner's grant into a token: one word of letters, digits, '-' and '_'. The grant then outlives the
+ * client and its process, and is not renewed. It lasts at least lease_ms from now (0: the lock's own lease).
+ *
+ * Returns HF_OK (the handle holds nothing now); HF_LOST; HF_NOT_OWNER; HF_EINVALID (a re-entered grant);
+ * HF_EUNSUPPORTED (with the reason); HF_EUNREACHABLE. Unless it returns HF_OK, the owner must still release.
+ */
+HF_API int hf_detach(hf_lock *lock, int64_t lease_ms, char token[HF_TOKEN_SIZE], hf_error *err);
+
+/*
+ * Creates a handle that owns the grant of a token, in any client of the same store. The token stays valid. Only
+ * hf_renew() extends that grant, and only hf_release() releases it: hf_free() and hf_close() leave it in the store.
+ *
+ * Returns HF_OK; HF_LOST (the grant has ended); HF_EINVALID (not a token); or another failure. *lock is NULL unless
+ * HF_OK. `grant` may be NULL.
+ */
+HF_API int hf_attach(hf_lock **lock, hf_client *client, const char *token, hf_grant *grant, hf_error *err);
+
+/* Returns the name of a handle, or NULL for an hf_all. Valid until hf_free(). */
+HF_API const char *hf_name(const hf_lock *lock);
+
 /* ------------------------------------------------------------------ administration ---------------------------- */
 
 enum hf_kind { HF_KIND_MUTEX = 1, HF_KIND_RW = 2, HF_KIND_SEMAPHORE = 3 };
@@ -361,6 +435,7 @@ typedef struct hf_entry {
     char        claim[40]; /* the claim's id in hexadecimal, for hf_break() */
     int         votes;     /* on a majority store, the number of servers that have the claim; otherwise 0 */
     hf_holder   holder;
+    bool        detached; /* held by a token: no process renews it */
 } hf_entry;
 
 /* Return false to stop. */
@@ -370,8 +445,25 @@ typedef bool hf_entry_fn(const hf_entry *entry, void *arg);
  * queue position. An entry may be out of date when it is reported. Returns HF_OK or a failure. */
 HF_API int hf_list(hf_client *client, const char *name, hf_entry_fn *each, void *arg, hf_error *err);
 
+/* The store's memory of the work under one name; see hf_once(). */
+typedef struct hf_mark {
+    const char *name; /* name_len bytes, not ended by NUL; valid during the callback */
+    size_t      name_len;
+    bool        done;  /* false: the last try has failed or is still running */
+    int64_t     tries; /* grants so far; counted only if the callers give `tries` or a request, otherwise 1 */
+    int64_t     fence; /* if done: of the grant that did the work */
+    size_t      result_len;
+    hf_holder   holder; /* of the last grant; since_ms is when the mark was written, left_ms how long it stays */
+} hf_mark;
+
+/* Return false to stop. */
+typedef bool hf_mark_fn(const hf_mark *mark, void *arg);
+
+/* Like hf_list(), for marks. A store without hf_once() has none. */
+HF_API int hf_list_marks(hf_client *client, const char *name, hf_mark_fn *each, void *arg, hf_error *err);
+
 /*
- * Removes the claim with this id by force. If claim is NULL, removes all grants of the name but not its waiters. A
+ * Removes the claim with this id by force. If claim is NULL, removes the name's grants and mark but not its waiters. A
  * holder learns of the loss at its next renewal at the latest. A removed waiter gets HF_CANCELLED. `removed` may be
  * NULL. Returns HF_OK even if there was nothing to remove.
  */
@@ -434,6 +526,10 @@ typedef struct hf_snapshot {
 
 /* Fills *snapshot, whose size must be set. Cheap. */
 HF_API int hf_stats(hf_client *client, hf_snapshot *snapshot);
+
+/* Writes the same figures as OpenMetrics text, the way snprintf() does: at most `size` bytes including a NUL. Returns
+ * the length of the whole text, or a status below 0. Sends no request. */
+HF_API int64_t hf_metrics(hf_client *client, char *buffer, size_t size);
 
 #ifdef __cplusplus
 }

@@ -40,6 +40,25 @@
  *     HF_CONFLICTED and the claim is not queued. err.text then says how the name is in use.
  *  14 Breaking a waiting claim by its id ends its wait: the claim's next attempt completes with HF_CANCELLED. A claim
  *     that lost its place in any other way is queued again.
+ *
+ *  With HF_CAP_ONCE, a name may have a mark. Only claims with `once` look at it, and an expired mark does not exist.
+ *
+ *  15 An attempt is answered HF_MARKED if the mark is done or has another digest. So is an attempt that would be
+ *     granted, if once->tries is above 0 and other claims have used that many. The store calls request->marked() first.
+ *     It removes the claim as a release would, so the next waiter is notified.
+ *  16 If once->counted, a new grant writes the mark before it is reported: one more try, and the claim's id, digest and
+ *     holder. That mark lasts for the lease plus keep_ms. A repeated attempt does not count again.
+ *  17 A release with `complete` removes the claim and makes the mark done for keep_ms, in one atomic step, and only if
+ *     the claim is granted and unexpired. verdict.found says whether this claim made the mark done, now or earlier.
+ *  18 Breaking all grants of a name also removes its mark, which counts as one in verdict.removed.
+ *
+ *  With HF_CAP_DETACH, a grant may outlive its client.
+ *
+ *  19 A detach renews a live grant for claim->lease_ms. From then on only its lease, a release or a break ends it. The
+ *     store forgets its local state of the claim, and lists the claim as detached. It may change claim->mark. After a
+ *     failed detach the core may still renew and release the claim as before.
+ *  20 Any client may attach, renew and release a copy of a detached claim. An attach changes nothing. A detach and an
+ *     attach set verdict.found, and verdict.lease_ms to the rest of the lease.
  */
 
 #include <holdfast.h>
@@ -54,6 +73,16 @@ typedef struct hf_id {
     unsigned char bytes[16];
 } hf_id;
 
+#define HF_DIGEST_SIZE 32
+
+/* The terms of an hf_once() handle. */
+typedef struct hf_once_terms {
+    int64_t       keep_ms;
+    int64_t       tries;                  /* 0: no bound */
+    bool          counted;                /* there is a bound or a request: contract 16 */
+    unsigned char digest[HF_DIGEST_SIZE]; /* of the request; all zero if there is none */
+} hf_once_terms;
+
 /* A claim represents one acquire in the store, waiting or granted. The core owns it; a store writes only `mark`. */
 typedef struct hf_claim {
     hf_id       id;
@@ -67,6 +96,11 @@ typedef struct hf_claim {
     int64_t     weight;   /* HF_MODE_COUNTED: permits of this claim; else 1 */
     int64_t     lease_ms; /* the lease that the next attempt requests */
     int64_t     mark;     /* for the store's use, such as a ticket; initially 0 */
+
+    const hf_once_terms *once;     /* NULL: an ordinary lock. Else the claim is a mutex's, and keeps its note */
+    int64_t              fence;    /* of the grant; 0 before it */
+    bool                 detached; /* the claim comes from a token */
+    hf_id                origin;   /* if detached: the client that acquired it */
 } hf_claim;
 
 enum hf_verb {
@@ -76,12 +110,16 @@ enum hf_verb {
     HF_VERB_LIST,
     HF_VERB_BREAK,
     HF_VERB_CHECK,
+    HF_VERB_LIST_MARKS, /* only with HF_CAP_ONCE */
+    HF_VERB_DETACH,     /* this and the next only with HF_CAP_DETACH */
+    HF_VERB_ATTACH,
 };
 
 enum hf_answer {
     HF_REFUSED = 0,
     HF_GRANTED = 1,
     HF_CONFLICTED = 2, /* contract 13 */
+    HF_MARKED = 3,     /* contract 15 */
 };
 
 typedef struct hf_verdict {
@@ -120,7 +158,7 @@ struct hf_request {
     bool    yield;        /* attempt: refuse it if the store knows that other clients are waiting */
     bool    driven;       /* drive() follows at once: the store may leave the sending to it */
 
-    hf_claim *claim;      /* attempt, release */
+    hf_claim *claim;      /* attempt, release, detach, attach */
     bool      queue;      /* attempt: queue the claim if it is refused */
     bool      unanswered; /* release: an attempt of this claim has not been answered */
     bool      to_shared;  /* release: contract 12 */
@@ -151,6 +189,17 @@ struct hf_request {
     /* Attempt: the time until which an earlier refusal guarantees the claim's place in the queue; 0: not queued. If
      * the place is gone before then, or a queued claim's id is dead, the claim was broken (contract 14). */
     int64_t place_until_us;
+
+    /* Attempt: passes the mark of an HF_MARKED answer to the core, which copies it. The function takes no lock, and any
+     * thread may call it. `result` has mark->result_len bytes. */
+    void (*marked)(hf_request *request, const hf_mark *mark, const unsigned char digest[HF_DIGEST_SIZE],
+                   const void *result);
+
+    bool        complete; /* release: contract 17 */
+    const void *result;
+    size_t      result_len;
+
+    hf_mark_fn *each_mark; /* list marks: uses `name` and `each_arg`, and is called like `each` */
 };
 
 /* The core's services to a store. Valid until close() returns. */
@@ -183,7 +232,9 @@ enum hf_capability {
     HF_CAP_RW = 1 << 6,         /* readers and writers */
     HF_CAP_FAIR = 1 << 7,       /* fair mutexes */
     HF_CAP_SAME_CLOCK = 1 << 8, /* the store's clock is this machine's: no drift to allow for */
-    HF_CAP_LINGER = 1 << 9      /* keep_ms ends at close(), so the core delays closing */
+    HF_CAP_LINGER = 1 << 9,     /* keep_ms ends at close(), so the core delays closing */
+    HF_CAP_ONCE = 1 << 10,      /* marks: contracts 15 to 18 */
+    HF_CAP_DETACH = 1 << 11     /* tokens: contracts 19 and 20. Without it the core ignores hf_entry.detached */
 };
 
 struct hf_url;
