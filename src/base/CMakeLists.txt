@@ -1,1 +1,2 @@
-target_sources(holdfast_objects PRIVATE clock.c error.c fair_mutex.c fork.c heap.c id.c loop.c name.c options.c password.c resolve.c thread.c url.c)
+target_sources(holdfast_objects PRIVATE buffer.c clock.c error.c fair_mutex.c fork.c heap.c id.c loop.c name.c
+                                        options.c password.c resolve.c thread.c url.c)

@@ -62,7 +62,7 @@ set(both_found OFF)
 if(HIREDIS_FOUND AND OPENSSL_FOUND)
   set(both_found ON)
 endif()
-hf_store(redis ${both_found} "libhiredis-dev 0.14 and libssl-dev 3" redis redlock)
+hf_store(redis ${both_found} "libhiredis-dev 0.14 and libssl-dev 3" transport redis redlock)
 
 # The C client of ZooKeeper comes without a pkg-config file. Its header is enough for the store, which loads the client
 # without threads; tests and the benchmark use the one with threads. A static program cannot load it.

@@ -1,9 +1,9 @@
-# The Redis and Valkey store: one server, a master behind Sentinels, or a cluster. hiredis parses the replies, and
-# OpenSSL provides TLS. Each folder uses only the folders listed before it.
-target_sources(holdfast_objects PRIVATE protocol/buffer.c protocol/config.c protocol/layout.c protocol/reader.c
+# The Redis and Valkey store: one server, a master behind Sentinels, or a cluster. hiredis parses the replies.
+# Each folder uses only the folders listed before it.
+target_sources(holdfast_objects PRIVATE protocol/config.c protocol/layout.c protocol/reader.c
                                         protocol/reason.c protocol/reply.c protocol/resp.c)
-target_sources(holdfast_objects PRIVATE net/connection.c net/endpoint.c net/handshake.c net/socket.c net/tls.c)
-target_sources(holdfast_objects PRIVATE connection/client_info.c connection/errors.c connection/event_loop.c
+target_sources(holdfast_objects PRIVATE net/connection.c net/endpoint.c net/handshake.c)
+target_sources(holdfast_objects PRIVATE connection/client_info.c connection/errors.c
                                         connection/group.c connection/multiplexer.c connection/park.c
                                         connection/pipeline.c connection/wait_pool.c)
 target_sources(holdfast_objects PRIVATE pubsub/listener.c pubsub/messages.c pubsub/subscriptions.c)
@@ -17,9 +17,9 @@ target_sources(holdfast_objects PRIVATE admin/admin.c admin/break.c admin/check.
                                         admin/dispatch.c admin/findings.c admin/list.c admin/list_entry.c)
 target_sources(holdfast_objects PRIVATE redis.c redlock_server.c)
 
-target_link_libraries(holdfast_objects PUBLIC PkgConfig::HIREDIS PkgConfig::OPENSSL)
+target_link_libraries(holdfast_objects PUBLIC PkgConfig::HIREDIS)
 target_compile_definitions(holdfast_objects PRIVATE HF_STORE_REDIS)
-set_property(GLOBAL APPEND PROPERTY HF_PC_REQUIRES hiredis openssl)
+set_property(GLOBAL APPEND PROPERTY HF_PC_REQUIRES hiredis)
 
 # The Lua scripts are compiled in: hf__script_<name> is lua/<name>.lua with its includes expanded.
 set(scripts

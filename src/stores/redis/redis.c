@@ -149,7 +149,7 @@ static int redis_open(hf_store *base, const hf_url *url, hf_error *err)
 
     if (status != HF_OK)
         return status;
-    status = hf__event_loop_open(&store->redis.loop, err);
+    status = hf__event_loop_open(&store->redis.loop, "hf-redis", err);
     if (status == HF_OK)
         status = hf__redis_start(store, hf__after_ms(hf__now_us(), base->env->server_timeout_ms), err);
     if (status != HF_OK) {

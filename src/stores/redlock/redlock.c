@@ -90,7 +90,7 @@ static int redlock_open(hf_store *base, const hf_url *url, hf_error *err)
         return status;
     store->reply_timeout_ms = base->env->server_timeout_ms / TIMEOUT_DIVISOR + 1;
     store->due_us = HF_NEVER_US;
-    status = hf__event_loop_open(&store->loop, err);
+    status = hf__event_loop_open(&store->loop, "hf-redis", err);
     if (status != HF_OK)
         return status;
     pthread_mutex_init(&store->mutex, NULL);

@@ -25,7 +25,7 @@ static int open_within(fixture *f, const char *url, int64_t ms)
     if (hf__redis_config_read(&f->config, &f->url, &f->env, &f->err) != HF_OK)
         fail_msg("%s", f->err.text);
     assert_true(hf__endpoint_init(&f->endpoint, f->config.hosts, f->config.host_count));
-    assert_int_equal(hf__event_loop_open(&f->loop, &f->err), HF_OK);
+    assert_int_equal(hf__event_loop_open(&f->loop, "hf-redis", &f->err), HF_OK);
     return hf__multiplexer_new(&f->mux, &f->config, &f->endpoint, &f->env, f->loop, hf__after_ms(hf__now_us(), ms),
                                &f->err);
 }

@@ -13,8 +13,8 @@
 
 #include "base/clock.h"
 #include "stores/redis/net/connection.h"
-#include "stores/redis/net/socket.h"
 #include "stores/redis/sentinel/sentinel.h"
+#include "stores/transport/socket.h"
 
 #define SLOW_DOWN_MS 10000 /* the default lease of 30 s is renewed every 10 s */
 #define TRY_MS 1000        /* timeout for reaching one replica */
@@ -93,12 +93,12 @@ static void report_times(hf__check *check, const hf__sentinel_info *info)
 /* Whether the client can connect and run the handshake. */
 static bool is_reachable(const hf__check *check, const char *host, const char *port)
 {
-    const hf__redis_host target = {.name = (char *)host, .port = (char *)port};
-    hf__endpoint         endpoint;
-    hf__connection      *conn;
-    struct pollfd        want;
-    int                  state = HF_EUNREACHABLE;
-    bool                 reached = false;
+    const hf__host_port target = {.name = (char *)host, .port = (char *)port};
+    hf__endpoint        endpoint;
+    hf__connection     *conn;
+    struct pollfd       want;
+    int                 state = HF_EUNREACHABLE;
+    bool                reached = false;
 
     if (!hf__endpoint_init(&endpoint, &target, 1))
         return false;

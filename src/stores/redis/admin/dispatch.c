@@ -12,9 +12,9 @@
 #include "base/error.h"
 #include "base/id.h"
 #include "stores/redis/admin/admin.h"
-#include "stores/redis/net/socket.h"
 #include "stores/redis/routing/cluster.h"
 #include "stores/redis/routing/single.h"
+#include "stores/transport/socket.h"
 
 #define PAUSE_MS 20
 

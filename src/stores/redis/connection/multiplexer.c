@@ -19,7 +19,7 @@
 #include "base/clock.h"
 #include "base/error.h"
 #include "stores/redis/connection/multiplexer_state.h"
-#include "stores/redis/net/socket.h"
+#include "stores/transport/socket.h"
 
 #define BATCH 64
 #define WAKES 64

@@ -26,9 +26,9 @@
 #include <holdfast/store.h>
 
 #include "stores/redis/connection/command.h"
-#include "stores/redis/connection/event_loop.h"
 #include "stores/redis/net/connection.h"
 #include "stores/redis/protocol/config.h"
+#include "stores/transport/event_loop.h"
 
 typedef struct hf__multiplexer hf__multiplexer;
 

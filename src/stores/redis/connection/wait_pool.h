@@ -10,10 +10,10 @@
 
 #include <holdfast/store.h>
 
-#include "stores/redis/connection/event_loop.h"
 #include "stores/redis/connection/multiplexer.h"
 #include "stores/redis/net/endpoint.h"
 #include "stores/redis/protocol/config.h"
+#include "stores/transport/event_loop.h"
 
 typedef struct hf__wait_pool hf__wait_pool;
 

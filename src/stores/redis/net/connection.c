@@ -19,9 +19,9 @@
 #include "base/error.h"
 #include "base/resolve.h"
 #include "stores/redis/net/handshake.h"
-#include "stores/redis/net/socket.h"
-#include "stores/redis/net/tls.h"
 #include "stores/redis/protocol/reader.h"
+#include "stores/transport/socket.h"
+#include "stores/transport/tls.h"
 
 #define READ_BUFFER_SIZE 16384
 #define ADDRESS_SIZE 400
@@ -366,8 +366,8 @@ static void set_address_deadline(hf__connection *conn)
 
 static void format_address(hf__connection *conn, const struct addrinfo *addr)
 {
-    const hf__redis_host *host = &conn->hosts->list[conn->host - 1];
-    char                  text[64] = "";
+    const hf__host_port *host = &conn->hosts->list[conn->host - 1];
+    char                 text[64] = "";
 
     if (addr != NULL && getnameinfo(addr->ai_addr, addr->ai_addrlen, text, sizeof text, NULL, 0, NI_NUMERICHOST) != 0)
         text[0] = '\0';
@@ -381,7 +381,7 @@ static void format_address(hf__connection *conn, const struct addrinfo *addr)
 
 static enum outcome try_host(hf__connection *conn)
 {
-    const hf__redis_host *host;
+    const hf__host_port *host;
 
     if (conn->list != NULL)
         freeaddrinfo(conn->list);
@@ -489,9 +489,14 @@ static enum outcome fail_timeout(hf__connection *conn, const char *hint)
 
 static enum outcome await_connect(hf__connection *conn)
 {
-    bool     late = hf__now_us() >= conn->until_us;
-    hf_error err;
-    int      result;
+    const hf__redis_config *config = conn->config;
+    hf__tls_config          tls = {.ca_file = config->ca_file,
+                                   .cert_file = config->cert_file,
+                                   .key_file = config->key_file,
+                                   .tls_name = config->tls_name};
+    bool                    late = hf__now_us() >= conn->until_us;
+    hf_error                err;
+    int                     result;
 
     if (conn->backlog_full && !late)
         return connect_socket(conn);
@@ -507,7 +512,7 @@ static enum outcome await_connect(hf__connection *conn)
     if (!conn->config->tls)
         return STAGE_DONE;
     conn->stage = HF__STAGE_TLS;
-    if (hf__tls_new(&conn->tls, conn->config, conn->hosts->list[conn->host - 1].name, &err) != HF_OK)
+    if (hf__tls_new(&conn->tls, &tls, conn->hosts->list[conn->host - 1].name, &err) != HF_OK)
         return fail(conn, &err);
     return STAGE_DONE;
 }

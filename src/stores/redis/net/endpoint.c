@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-hf__hosts *hf__hosts_new(const hf__redis_host *list, size_t count)
+hf__hosts *hf__hosts_new(const hf__host_port *list, size_t count)
 {
     hf__hosts *hosts = calloc(1, sizeof *hosts + count * sizeof list[0]);
 
@@ -35,7 +35,7 @@ void hf__hosts_unref(hf__hosts *hosts)
     free(hosts);
 }
 
-bool hf__endpoint_init(hf__endpoint *endpoint, const hf__redis_host *list, size_t count)
+bool hf__endpoint_init(hf__endpoint *endpoint, const hf__host_port *list, size_t count)
 {
     memset(endpoint, 0, sizeof *endpoint);
     endpoint->hosts = hf__hosts_new(list, count);

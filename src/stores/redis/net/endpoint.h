@@ -17,13 +17,13 @@
 
 /* An immutable, reference-counted list of hosts. It is empty for a Unix socket, whose path is in the config. */
 typedef struct hf__hosts {
-    atomic_uint    refs;
-    size_t         count;
-    hf__redis_host list[];
+    atomic_uint   refs;
+    size_t        count;
+    hf__host_port list[];
 } hf__hosts;
 
 /* Copies the list and returns one reference, or NULL if out of memory. */
-hf__hosts *hf__hosts_new(const hf__redis_host *list, size_t count);
+hf__hosts *hf__hosts_new(const hf__host_port *list, size_t count);
 void       hf__hosts_unref(hf__hosts *hosts); /* NULL is allowed */
 
 typedef struct hf__endpoint {
@@ -43,7 +43,7 @@ typedef struct hf__endpoint {
 } hf__endpoint;
 
 /* Returns false if out of memory, with nothing to clean up. */
-bool hf__endpoint_init(hf__endpoint *endpoint, const hf__redis_host *list, size_t count);
+bool hf__endpoint_init(hf__endpoint *endpoint, const hf__host_port *list, size_t count);
 void hf__endpoint_finish(hf__endpoint *endpoint);
 
 /* Returns a reference to the current hosts. */

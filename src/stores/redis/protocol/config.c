@@ -14,7 +14,6 @@
 #define SENTINEL_PORT "26379"
 #define PASSWORD_ENV "HOLDFAST_REDIS_PASSWORD"
 #define SENTINEL_PASSWORD_ENV "HOLDFAST_SENTINEL_PASSWORD"
-#define HOSTS_MAX 16
 #define FAIR_WAIT_MS 5000
 #define FENCE_KEEP_MS (INT64_C(24) * 3600 * 1000)
 #define REPLICAS_MAX 64
@@ -52,77 +51,13 @@ static int copy_param(char **to, const hf_url *url, const char *key, hf_error *e
     return copy(to, value, err);
 }
 
-/* ---- hosts ---- */
-
-static bool is_port(const char *text)
-{
-    size_t digits = strspn(text, "0123456789");
-    long   port = strtol(text, NULL, 10);
-
-    return digits > 0 && digits <= 5 && text[digits] == '\0' && port >= 1 && port <= 65535;
-}
-
-static bool is_host_name(const char *text, size_t len)
-{
-    if (len == 0 || len > 255)
-        return false;
-    for (size_t i = 0; i < len; i++)
-        if ((unsigned char)text[i] <= ' ' || text[i] == 0x7f || strchr("/@?#[]\\\"<>", text[i]) != NULL)
-            return false;
-    return true;
-}
-
-/* Parses "name", "name:port", "[address]" or "[address]:port". Modifies `text`. */
-static int parse_host(hf__redis_config *config, char *text, hf_error *err)
-{
-    hf__redis_host *host = &config->hosts[config->host_count];
-    const char     *name = text;
-    char           *port = strchr(text, ':');
-
-    if (text[0] == '[') {
-        char *end = strchr(text, ']');
-        if (end == NULL || (end[1] != '\0' && end[1] != ':'))
-            return hf__fail(err, HF_EINVALID, "the redis URL has a host without its closing \"]\"");
-        name = text + 1;
-        *end = '\0';
-        port = end[1] == ':' ? end + 1 : NULL;
-    } else if (port != NULL && strchr(port + 1, ':') != NULL) {
-        return hf__fail(err, HF_EINVALID,
-                        "the redis URL has an IPv6 address without brackets; write it like [::1]:6379");
-    }
-    if (port != NULL)
-        *port++ = '\0';
-    if (name[0] == '\0')
-        name = "localhost";
-    if (!is_host_name(name, strlen(name)))
-        return hf__fail(err, HF_EINVALID, "the redis URL has a malformed host name");
-    if (port != NULL && !is_port(port))
-        return hf__fail(err, HF_EINVALID, "the redis URL has an invalid port; use a number from 1 to 65535");
-    config->host_count++;
-    if (copy(&host->name, name, err) != HF_OK)
-        return HF_EEXHAUSTED;
-    return copy(&host->port, port != NULL ? port : config->is_sentinel ? SENTINEL_PORT : PORT, err);
-}
+/* ---- location ---- */
 
 static int parse_hosts(hf__redis_config *config, const hf_url *url, hf_error *err)
 {
-    char *text = strdup(url->host != NULL ? url->host : ""), *rest = text, *one;
-    int   status = HF_OK;
-
-    config->hosts = calloc(HOSTS_MAX, sizeof *config->hosts);
-    if (text == NULL || config->hosts == NULL)
-        status = no_memory(err);
-    while (status == HF_OK && (one = strsep(&rest, ",")) != NULL) {
-        if (config->host_count == HOSTS_MAX)
-            status = hf__fail(err, HF_EINVALID, "the redis URL has more than %d hosts", HOSTS_MAX);
-        else
-            status = parse_host(config, one, err);
-    }
-    free(text);
-    return status;
+    return hf__host_list_parse(&config->hosts, &config->host_count, url->host,
+                               config->is_sentinel ? SENTINEL_PORT : PORT, err);
 }
-
-/* ---- location ---- */
 
 static int parse_db(hf__redis_config *config, const char *text, hf_error *err)
 {
@@ -433,11 +368,7 @@ void hf__redis_config_finish(hf__redis_config *config)
         hf__redis_config_finish(config->sentinels);
     free(config->sentinels);
     free(config->master_name);
-    for (size_t i = 0; i < config->host_count; i++) {
-        free(config->hosts[i].name);
-        free(config->hosts[i].port);
-    }
-    free(config->hosts);
+    hf__host_list_free(config->hosts, config->host_count);
     hf__password_wipe(config->password);
     hf__password_close(config->password_file);
     free(config->path);

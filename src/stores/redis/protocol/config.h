@@ -32,24 +32,20 @@
 #include <holdfast/store.h>
 
 #include "base/password.h"
+#include "stores/transport/host_list.h"
 
 enum hf__redis_layout {
     HF__LAYOUT_REDISSON = 0,
     HF__LAYOUT_PLAIN, /* SET NX PX, compare and delete */
 };
 
-typedef struct hf__redis_host {
-    char *name; /* a host name or a numeric address; IPv6 without brackets */
-    char *port;
-} hf__redis_host;
-
 typedef struct hf__redis_config hf__redis_config;
 struct hf__redis_config {
     /* Either a socket path or hosts. A host may resolve to several addresses, which are tried in turn. */
-    char           *path;
-    hf__redis_host *hosts;
-    size_t          host_count;
-    int             db;
+    char          *path;
+    hf__host_port *hosts;
+    size_t         host_count;
+    int            db;
 
     /* With Sentinels: how to reach them, and their name for the master. `hosts` is then empty. */
     hf__redis_config *sentinels; /* NULL without Sentinels */

@@ -45,7 +45,7 @@
 
 #include <holdfast/store.h>
 
-#include "stores/redis/protocol/buffer.h"
+#include "base/buffer.h"
 
 #define HF__CHANNEL_MUTEX "redisson_lock__channel"
 #define HF__CHANNEL_RW "redisson_rwlock"

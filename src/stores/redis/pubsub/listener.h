@@ -29,9 +29,9 @@
 
 #include <holdfast/store.h>
 
-#include "stores/redis/connection/event_loop.h"
 #include "stores/redis/connection/multiplexer.h"
 #include "stores/redis/protocol/config.h"
+#include "stores/transport/event_loop.h"
 
 typedef struct hf__listener hf__listener;
 

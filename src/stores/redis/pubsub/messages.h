@@ -13,7 +13,7 @@
 
 #include <hiredis/hiredis.h>
 
-#include "stores/redis/protocol/buffer.h"
+#include "base/buffer.h"
 #include "stores/redis/pubsub/subscriptions.h"
 
 typedef struct hf__pending_subscribe {

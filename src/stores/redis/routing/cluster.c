@@ -17,10 +17,10 @@
 #include "base/table.h"
 #include "stores/redis/connection/errors.h"
 #include "stores/redis/connection/wait_pool.h"
-#include "stores/redis/net/socket.h"
 #include "stores/redis/protocol/resp.h"
 #include "stores/redis/routing/routed_command.h"
 #include "stores/redis/routing/topology_refresh.h"
+#include "stores/transport/socket.h"
 
 #define HF__PEER_KEY 272 /* "host:port" */
 
@@ -77,7 +77,7 @@ static void on_stale(void *arg, const hf__hosts *hosts)
 }
 
 /* The caller holds the mutex. */
-static hf__peer *peer_new(hf__cluster *cluster, const char *key, const hf__redis_host *host)
+static hf__peer *peer_new(hf__cluster *cluster, const char *key, const hf__host_port *host)
 {
     hf__peer *peer = calloc(1, sizeof *peer);
     hf_error  err;
@@ -109,9 +109,9 @@ static hf__peer *peer_new(hf__cluster *cluster, const char *key, const hf__redis
 /* Returns NULL if out of memory or closing. The caller holds the mutex. */
 static hf__peer *find_or_add_peer(hf__cluster *cluster, const char *host, const char *port)
 {
-    hf__redis_host target = {(char *)(uintptr_t)host, (char *)(uintptr_t)port};
-    char           key[HF__PEER_KEY];
-    hf__peer      *peer;
+    hf__host_port target = {(char *)(uintptr_t)host, (char *)(uintptr_t)port};
+    char          key[HF__PEER_KEY];
+    hf__peer     *peer;
 
     snprintf(key, sizeof key, "%.255s:%.8s", host, port);
     HASH_FIND_STR(cluster->peers, key, peer);

@@ -5,7 +5,7 @@
 #include "base/error.h"
 #include "stores/redis/connection/wait_pool.h"
 
-int hf__node_init(hf__node *node, const hf__redis_host *hosts, size_t count, hf_error *err)
+int hf__node_init(hf__node *node, const hf__host_port *hosts, size_t count, hf_error *err)
 {
     *node = (hf__node){.mux = NULL};
     if (hf__endpoint_init(&node->endpoint, hosts, count))

@@ -11,11 +11,11 @@
 
 #include <holdfast/store.h>
 
-#include "stores/redis/connection/event_loop.h"
 #include "stores/redis/connection/multiplexer.h"
 #include "stores/redis/net/endpoint.h"
 #include "stores/redis/protocol/config.h"
 #include "stores/redis/pubsub/listener.h"
+#include "stores/transport/event_loop.h"
 
 typedef struct hf__node {
     hf__endpoint     endpoint;
@@ -28,7 +28,7 @@ typedef struct hf__node {
 /* The caller may set the endpoint's callbacks between init and open. hf__node_open() connects, blocking until
  * deadline_us at most. If deadline_us is 0 or endpoint.describe_outage is set, the first command connects instead.
  * The arguments must outlive the node. A failure leaves nothing to clean up. */
-int hf__node_init(hf__node *node, const hf__redis_host *hosts, size_t count, hf_error *err);
+int hf__node_init(hf__node *node, const hf__host_port *hosts, size_t count, hf_error *err);
 int hf__node_open(hf__node *node, const hf__redis_config *config, const hf_store_env *env, hf__event_loop *loop,
                   int64_t deadline_us, hf_error *err);
 

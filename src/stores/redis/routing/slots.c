@@ -105,7 +105,7 @@ static const char *host_of(const redisReply *node, const char *default_host)
 /* Finds or adds a host and returns its index. Returns -1 if out of memory or if there are too many. */
 static int host_add(hf__slots *slots, const char *name, const char *port)
 {
-    hf__redis_host *more, *host;
+    hf__host_port *more, *host;
 
     for (size_t i = 0; i < slots->count; i++)
         if (strcmp(slots->hosts[i].name, name) == 0 && strcmp(slots->hosts[i].port, port) == 0)

@@ -24,9 +24,9 @@ int         hf__slot_of(const char *key, size_t len);
 
 /* The topology of a cluster. Starts zeroed. */
 typedef struct hf__slots {
-    uint16_t        master[HF__SLOTS]; /* index into `hosts` plus one; 0 if the slot has no owner */
-    hf__redis_host *hosts;             /* first the masters that have slots, then the replicas */
-    size_t          masters, count;
+    uint16_t       master[HF__SLOTS]; /* index into `hosts` plus one; 0 if the slot has no owner */
+    hf__host_port *hosts;             /* first the masters that have slots, then the replicas */
+    size_t         masters, count;
 } hf__slots;
 
 /* Parses a CLUSTER SLOTS reply. A node without name or address is on `default_host`, the host that replied. Returns

@@ -9,7 +9,7 @@
 #include "base/clock.h"
 #include "base/error.h"
 #include "stores/redis/connection/errors.h"
-#include "stores/redis/net/socket.h"
+#include "stores/transport/socket.h"
 
 #define TIMEOUT_MS 1000 /* after this, the refresh tries another node */
 #define HOSTS_MAX 32    /* hosts tried per connection */
@@ -27,9 +27,9 @@ static int64_t timeout_ms(const hf__topology_refresh *refresh)
 /* Lists the topology's hosts and then the URL's, rotated by first_host. */
 static void update_hosts(hf__topology_refresh *refresh)
 {
-    hf__redis_host list[HOSTS_MAX];
-    size_t         known = refresh->topology.count + refresh->seeds->host_count, count = 0;
-    hf__hosts     *hosts;
+    hf__host_port list[HOSTS_MAX];
+    size_t        known = refresh->topology.count + refresh->seeds->host_count, count = 0;
+    hf__hosts    *hosts;
 
     for (size_t i = 0; i < known && count < HOSTS_MAX; i++) {
         size_t k = (refresh->first_host + i) % known;

@@ -22,13 +22,13 @@
 #include "base/id.h"
 #include "base/name.h"
 #include "base/thread.h"
-#include "stores/redis/connection/event_loop.h"
 #include "stores/redis/net/connection.h"
 #include "stores/redis/net/endpoint.h"
 #include "stores/redis/protocol/reason.h"
 #include "stores/redis/protocol/reply.h"
 #include "stores/redis/protocol/resp.h"
 #include "stores/redis/sentinel/vote.h"
+#include "stores/transport/event_loop.h"
 
 #define HF__SENTINEL_AWAITS 12
 
@@ -129,8 +129,8 @@ static void query_all(hf__sentinel *sentinel, enum query_reason reason)
 /* Returns true if the master has changed. The caller holds the mutex. */
 static bool set_master(hf__sentinel *sentinel, const hf__sentinel_view *view)
 {
-    hf__redis_host host = {.name = (char *)view->host, .port = (char *)view->port};
-    hf__hosts     *hosts;
+    hf__host_port host = {.name = (char *)view->host, .port = (char *)view->port};
+    hf__hosts    *hosts;
 
     if (hf__sentinel_same(view, &sentinel->current)) {
         sentinel->current.epoch = view->epoch;
@@ -215,13 +215,13 @@ static void on_peer_failed(hf__sentinel *sentinel, sentinel_peer *peer, const ch
     decide_and_unlock(sentinel);
 }
 
-static bool peer_init(sentinel_peer *peer, struct hf__sentinel *sentinel, const hf__redis_host *host, bool discovered);
+static bool peer_init(sentinel_peer *peer, struct hf__sentinel *sentinel, const hf__host_port *host, bool discovered);
 
 /* Adds a Sentinel that a peer has named, unless it is known. */
 static void add_discovered_peer(hf__sentinel *sentinel, const char *host, const char *port)
 {
-    hf__redis_host target = {.name = (char *)host, .port = (char *)port};
-    char           address[300];
+    hf__host_port target = {.name = (char *)host, .port = (char *)port};
+    char          address[300];
 
     snprintf(address, sizeof address, strchr(host, ':') != NULL ? "[%.255s]:%s" : "%.255s:%s", host, port);
     pthread_mutex_lock(&sentinel->mutex);
@@ -588,7 +588,7 @@ static int64_t step(void *arg, struct pollfd *want)
 
 /* The peer starts to work when its source is added to the event loop. Returns false if out of memory, with nothing
  * to clean up. */
-static bool peer_init(sentinel_peer *peer, struct hf__sentinel *sentinel, const hf__redis_host *host, bool discovered)
+static bool peer_init(sentinel_peer *peer, struct hf__sentinel *sentinel, const hf__host_port *host, bool discovered)
 {
     memset(peer, 0, sizeof *peer);
     peer->sentinel = sentinel;
@@ -718,7 +718,7 @@ static int await_first(hf__sentinel *sentinel, int64_t deadline_us, hf_error *er
 /* A Sentinel that the URL lists twice gets only one vote. */
 static bool is_duplicate(const hf__redis_config *config, size_t which)
 {
-    const hf__redis_host *hosts = config->hosts;
+    const hf__host_port *hosts = config->hosts;
 
     for (size_t i = 0; i < which; i++)
         if (strcasecmp(hosts[i].name, hosts[which].name) == 0 && strcmp(hosts[i].port, hosts[which].port) == 0)

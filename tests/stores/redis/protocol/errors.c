@@ -44,7 +44,7 @@ static void server_errors_get_a_status_and_a_remedy(void **state)
     hf_store_env     env = {.server_timeout_ms = TIMEOUT_MS, .program = "test"};
     hf__redis_config config = {.server_timeout_ms = TIMEOUT_MS};
     char             name[] = "127.0.0.1", port[] = "1";
-    hf__redis_host   host = {.name = name, .port = port};
+    hf__host_port    host = {.name = name, .port = port};
     hf__endpoint     endpoint;
     hf__event_loop  *loop;
     hf__multiplexer *mux; /* never connected */
@@ -52,7 +52,7 @@ static void server_errors_get_a_status_and_a_remedy(void **state)
 
     (void)state;
     assert_true(hf__endpoint_init(&endpoint, &host, 1));
-    assert_int_equal(hf__event_loop_open(&loop, &err), HF_OK);
+    assert_int_equal(hf__event_loop_open(&loop, "hf-redis", &err), HF_OK);
     assert_int_equal(hf__multiplexer_new_lazy(&mux, &config, &endpoint, &env, loop, &err), HF_OK);
     for (size_t i = 0; i < sizeof errors / sizeof errors[0]; i++) {
         char      *text = strdup(errors[i].text);

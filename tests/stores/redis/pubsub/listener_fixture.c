@@ -162,7 +162,7 @@ void fixture_open(fixture *f, redis_server *server, const char *options, bool di
     snprintf(f->channel, sizeof f->channel, "%s", own.bytes);
     hf__buffer_finish(&own);
     assert_true(hf__endpoint_init(&f->endpoint, f->config.hosts, f->config.host_count));
-    assert_int_equal(hf__event_loop_open(&f->loop, &err), HF_OK);
+    assert_int_equal(hf__event_loop_open(&f->loop, "hf-redis", &err), HF_OK);
     assert_int_equal(hf__listener_open(&f->listener, &f->config, &f->endpoint, &f->env, f->loop, NULL, &err), HF_OK);
 }
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* A growing byte buffer for keys and commands. */
-#ifndef HF_REDIS_BUFFER_H
-#define HF_REDIS_BUFFER_H
+/* A growing byte buffer. */
+#ifndef HF_BASE_BUFFER_H
+#define HF_BASE_BUFFER_H
 
 #include <stdbool.h>
 #include <stddef.h>

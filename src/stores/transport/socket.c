@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* Stream sockets. See socket.h. */
-#include "stores/redis/net/socket.h"
+#include "stores/transport/socket.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -11,8 +11,8 @@
  * checks its own state under its own lock. While another thread reads from the descriptor, the source sets fd to -1
  * until it is woken.
  */
-#ifndef HF_REDIS_EVENT_LOOP_H
-#define HF_REDIS_EVENT_LOOP_H
+#ifndef HF_TRANSPORT_EVENT_LOOP_H
+#define HF_TRANSPORT_EVENT_LOOP_H
 
 #include <poll.h>
 #include <stdatomic.h>
@@ -40,7 +40,7 @@ struct hf__event_source {
 };
 
 /* Starts the thread. Returns HF_OK or HF_EEXHAUSTED. */
-int hf__event_loop_open(hf__event_loop **loop, hf_error *err);
+int hf__event_loop_open(hf__event_loop **loop, const char *thread_name, hf_error *err);
 
 /* Call after all sources have been removed. NULL is allowed. */
 void hf__event_loop_close(hf__event_loop *loop);

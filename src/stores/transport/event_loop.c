@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* The mutex guards the list of sources and `stepping`. It is never held during a step. See event_loop.h. */
-#include "stores/redis/connection/event_loop.h"
+#include "stores/transport/event_loop.h"
 
 #include <errno.h>
 #include <poll.h>
@@ -173,14 +173,14 @@ static void *run(void *arg)
     return NULL;
 }
 
-int hf__event_loop_open(hf__event_loop **result, hf_error *err)
+int hf__event_loop_open(hf__event_loop **result, const char *thread_name, hf_error *err)
 {
     hf__event_loop *loop = calloc(1, sizeof *loop);
     int             sys;
 
     *result = NULL;
     if (loop == NULL)
-        return hf__fail(err, HF_EEXHAUSTED, "out of memory for a Redis client");
+        return hf__fail(err, HF_EEXHAUSTED, "out of memory for an event loop");
     pthread_mutex_init(&loop->mutex, NULL);
     pthread_cond_init(&loop->stepped, NULL);
     loop->capacity = INITIAL_CAPACITY;
@@ -189,7 +189,7 @@ int hf__event_loop_open(hf__event_loop **result, hf_error *err)
     if (loop->fds == NULL || loop->fd < 0)
         sys = loop->fds == NULL ? ENOMEM : errno;
     else
-        sys = hf__thread_start(&loop->thread, run, loop, "hf-redis");
+        sys = hf__thread_start(&loop->thread, run, loop, thread_name);
     if (sys == 0) {
         *result = loop;
         return HF_OK;
@@ -200,7 +200,7 @@ int hf__event_loop_open(hf__event_loop **result, hf_error *err)
     pthread_mutex_destroy(&loop->mutex);
     free(loop->fds);
     free(loop);
-    return hf__fail_sys(err, HF_EEXHAUSTED, sys, "cannot start the thread of a Redis client");
+    return hf__fail_sys(err, HF_EEXHAUSTED, sys, "cannot start the thread %s", thread_name);
 }
 
 void hf__event_loop_close(hf__event_loop *loop)

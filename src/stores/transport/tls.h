@@ -4,20 +4,27 @@
  * thread may read while another writes: an internal mutex is held only for the cryptography. The certificate chain
  * and the host name are always verified, and there is no fallback to plaintext.
  */
-#ifndef HF_REDIS_TLS_H
-#define HF_REDIS_TLS_H
+#ifndef HF_TRANSPORT_TLS_H
+#define HF_TRANSPORT_TLS_H
 
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
-#include "stores/redis/protocol/config.h"
+#include <holdfast.h>
+
+typedef struct hf__tls_config {
+    const char *ca_file;   /* NULL: the system's CA certificates */
+    const char *cert_file; /* the client certificate, with key_file; may be NULL */
+    const char *key_file;
+    const char *tls_name;
+} hf__tls_config;
 
 typedef struct hf__tls hf__tls;
 
 /* The certificate must match `host`, or config->tls_name if that is set. Returns HF_OK, HF_EINVALID (a file named in
  * the URL is unusable) or HF_EEXHAUSTED. */
-int  hf__tls_new(hf__tls **tls, const hf__redis_config *config, const char *host, hf_error *err);
+int  hf__tls_new(hf__tls **tls, const hf__tls_config *config, const char *host, hf_error *err);
 void hf__tls_free(hf__tls *tls); /* NULL is allowed */
 
 /* Advances the handshake. Returns 1 when it is done, 0 if it needs data from the peer, or HF_EREFUSED. */

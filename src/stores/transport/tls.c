@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* Each connection has its own SSL context, so the next connection picks up renewed certificates. See tls.h. */
-#include "stores/redis/net/tls.h"
+#include "stores/transport/tls.h"
 
 #include <limits.h>
 #include <openssl/err.h>
@@ -36,7 +36,7 @@ static const char *openssl_error(void)
     return text != NULL ? text : "no reason given";
 }
 
-static int load_files(SSL_CTX *context, const hf__redis_config *config, hf_error *err)
+static int load_files(SSL_CTX *context, const hf__tls_config *config, hf_error *err)
 {
     if (config->ca_file == NULL && SSL_CTX_set_default_verify_paths(context) != 1)
         return hf__fail(err, HF_EINVALID, "cannot load the system's CA certificates: %s", openssl_error());
@@ -88,7 +88,7 @@ static bool make_ssl(hf__tls *tls)
     return set_name(tls);
 }
 
-int hf__tls_new(hf__tls **result, const hf__redis_config *config, const char *host, hf_error *err)
+int hf__tls_new(hf__tls **result, const hf__tls_config *config, const char *host, hf_error *err)
 {
     hf__tls *tls = calloc(1, sizeof *tls);
     int      status = HF_OK;

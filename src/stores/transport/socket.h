@@ -6,8 +6,8 @@
  * A receive is usually one system call: the socket blocks, with a receive timeout of one slice. Only close to a
  * deadline does it call poll() first.
  */
-#ifndef HF_REDIS_SOCKET_H
-#define HF_REDIS_SOCKET_H
+#ifndef HF_TRANSPORT_SOCKET_H
+#define HF_TRANSPORT_SOCKET_H
 
 #include <stddef.h>
 #include <stdint.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* A growing byte buffer. See buffer.h. */
-#include "stores/redis/protocol/buffer.h"
+#include "base/buffer.h"
 
 #include <stdlib.h>
 #include <string.h>
