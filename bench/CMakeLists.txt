@@ -8,7 +8,8 @@ target_link_libraries(holdfast_bench PRIVATE Holdfast::holdfast PkgConfig::SQLIT
 pkg_check_modules(BENCH_HIREDIS IMPORTED_TARGET hiredis)
 if(BENCH_HIREDIS_FOUND)
   add_executable(bench-redis main.c common.c redis/table.c redis/capture.c redis/pair.c redis/threads.c redis/turns.c
-                             redis/handoff.c redis/idle.c redis/redlock.c ${PROJECT_SOURCE_DIR}/tests/lib/redis_server.c
+                             redis/handoff.c redis/idle.c redis/redlock.c redis/server_time.c
+                             ${PROJECT_SOURCE_DIR}/tests/lib/redis_server.c
                              ${PROJECT_SOURCE_DIR}/tests/lib/server.c)
   target_include_directories(bench-redis PRIVATE ${CMAKE_CURRENT_SOURCE_DIR} ${CMAKE_CURRENT_SOURCE_DIR}/redis
                                                  ${PROJECT_SOURCE_DIR}/tests)

@@ -31,11 +31,17 @@ COLUMNS = [
     ("herd_requests", "50 waiters, each", "requests"),
     ("idle_requests", "20 idle waiters", "requests/s"),
 ]
+SERVER_COLUMNS = [
+    ("server_us", "server time of a pair", "us"),
+    ("full_pairs", "full server", "pairs/s"),
+    ("full_pipelined_pairs", "full server, pipelined", "pairs/s"),
+    ("delayed_us", "hand-over, 1 ms each way", "us"),
+]
 
 
 class Library:
-    def __init__(self, name, argv, absent=None, env=None):
-        self.name, self.argv, self.absent, self.env = name, argv, absent, env
+    def __init__(self, name, argv, absent=None, env=None, query=""):
+        self.name, self.argv, self.absent, self.env, self.query = name, argv, absent, env, query
 
 
 def fetched(options, folder, name, argv, env=None):
@@ -65,6 +71,8 @@ def libraries(options):
     own, python = options.agent, [sys.executable, "-B", os.path.join(HERE, "python", "agent.py")]
     redis = [
         Library("Holdfast", [own, "holdfast"]),
+        Library("Holdfast, layout=plain", [own, "holdfast"], query="?layout=plain"),
+        *(Library("Holdfast, baseline", [own, "holdfast"], env={"LD_LIBRARY_PATH": path}) for path in options.baseline),
         Library("by hand (hiredis)", [own, "bare"]),
         fetched(options, "redisson", "Redisson",
                 lambda path: ["java", *JAVA, "-cp", f"{path}/jars/*:{path}/bench", "RedissonAgent"]),
@@ -104,10 +112,14 @@ class Group:
         if library.absent:
             return
         log = os.path.join(options.folder, library.name.split()[0].replace("/", "-") + ".log")
+
+        def start_agent(url: str) -> Agent:
+            return Agent(library.argv, url + library.query, log, library.env)
+
         try:
-            agents = [Agent(library.argv, url, log, library.env) for _ in range(2)]
+            agents = [start_agent(url) for _ in range(2)]
             row["version"] = agents[0].version
-            row["subject"] = scenarios.Subject(library.name, agents, server, options)
+            row["subject"] = scenarios.Subject(library.name, agents, server, options, start_agent)
             self.measure(row, scenarios.warm)
         except (Failed, OSError) as error:
             self.leave_out(row, error)
@@ -151,11 +163,11 @@ def progress(options, text):
         print(text, file=sys.stderr, flush=True)
 
 
-def run(options, group):
+def run(options, group, rounds_by_name=scenarios.ROUNDS):
     for scenario in scenarios.ONCE:
         progress(options, f"{group.title}: {scenario.__name__}")
         group.round(scenario)
-    for name, scenario in scenarios.ROUNDS.items():
+    for name, scenario in rounds_by_name.items():
         if options.scenario and name not in options.scenario:
             continue
         rounds = 1 if name == "idle" else options.rounds
@@ -170,7 +182,7 @@ def make_redis(options, candidates):
     group = Group("Redis", f"{server.about}; a PING takes {server.trip_us():.0f} us")
     for library in filter(lambda one: wanted(options, one), candidates):
         group.begin(options, library, options.redis, server)
-    run(options, group)
+    run(options, group, scenarios.REDIS_ROUNDS)
     return group
 
 
@@ -216,16 +228,24 @@ def cell(row, key):
     return show(value) + (f" ({ratio:.2f})" if ratio is not None else "")
 
 
-def print_group(group):
-    used = [column for column in COLUMNS if any(row["figures"].get(column[0]) is not None for row in group.rows)]
+def print_table(group: Group, columns: list[tuple[str, str, str]]) -> None:
+    used = [column for column in columns if any(row["figures"].get(column[0]) is not None for row in group.rows)]
+    if not used:
+        return
     lines = [["", ""] + [head for _, head, _ in used], ["", "version"] + [unit for _, _, unit in used]]
     present = [row for row in group.rows if not row["absent"]]
     lines += [[row["name"], row["version"]] + [cell(row, key) for key, _, _ in used] for row in present]
     widths = [max(len(line[i]) for line in lines) for i in range(len(lines[0]))]
-    print(f"\n{group.title}: {group.server}")
+    print()
     for line in lines:
         print("  " + "  ".join(text.ljust(width) if i < 2 else text.rjust(width)
                                for i, (text, width) in enumerate(zip(line, widths))).rstrip())
+
+
+def print_group(group: Group) -> None:
+    print(f"\n{group.title}: {group.server}")
+    print_table(group, COLUMNS)
+    print_table(group, SERVER_COLUMNS)
     for row in group.rows:
         if row["absent"]:
             print(f"  {row['name']}: left out: {row['absent']}")
@@ -239,23 +259,33 @@ def open_output(name):
         raise argparse.ArgumentTypeError(str(error)) from error
 
 
+def library_folder(name: str) -> str:
+    path = os.path.join(os.environ.get("HF_PEERS_FROM", ""), name)
+    if not os.path.exists(os.path.join(path, "libholdfast.so.0")):
+        raise argparse.ArgumentTypeError(f"{path} has no libholdfast.so.0")
+    return path
+
+
 def options_read():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--redis", required=True, help="URL of a dedicated Redis server")
     parser.add_argument("--zookeeper", required=True, help="URL of a dedicated ZooKeeper server")
     parser.add_argument("--agent", required=True, help="the C agent (build/bench/peers/peers_agent)")
+    parser.add_argument("--proxy", required=True, help="the proxy (build/bench/peers/peers_delay_proxy)")
+    parser.add_argument("--baseline", metavar="FOLDER", type=library_folder, action="append", default=[],
+                        help="also measure the libholdfast.so.0 in FOLDER on Redis")
     parser.add_argument("--folder", required=True, help="a fresh directory for logs and files")
     parser.add_argument("--fetched", default="", help="directory of the fetched libraries (default: Debian's only)")
     parser.add_argument("--only", type=lambda text: text.lower().split(","), help="comma-separated library names")
-    parser.add_argument("--scenario", type=lambda text: text.split(","), help=",".join(scenarios.ROUNDS))
+    parser.add_argument("--scenario", type=lambda text: text.split(","), help=",".join(scenarios.REDIS_ROUNDS))
     parser.add_argument("--rounds", type=int, default=5)
     parser.add_argument("--quick", action="store_true", help="run one short round as a smoke test")
     parser.add_argument("--json", metavar="FILE", type=open_output, help="also write the results to FILE")
     parser.add_argument("--quiet", action="store_true", help="do not print progress")
     options = parser.parse_args()
-    unknown = set(options.scenario or ()) - set(scenarios.ROUNDS)
+    unknown = set(options.scenario or ()) - set(scenarios.REDIS_ROUNDS)
     if unknown:
-        parser.error(f"unknown scenario {', '.join(sorted(unknown))}; one of: {', '.join(scenarios.ROUNDS)}")
+        parser.error(f"unknown scenario {', '.join(sorted(unknown))}; one of: {', '.join(scenarios.REDIS_ROUNDS)}")
     options.warm_ms, options.round_ms, options.names, options.idle_s = 2000, 600, 1000, 4
     options.handoffs, options.herd_turns = 12, 6
     if options.quick:
@@ -269,7 +299,7 @@ def main():
     began = time.monotonic()
     redis, zookeeper, etcd, machine = libraries(options)
     groups = [make_redis(options, redis), make_zookeeper(options, zookeeper, etcd), make_machine(options, machine)]
-    print("Ratios to Holdfast are in parentheses; lower is better."
+    print("Ratios to Holdfast are in parentheses; lower is better, except for pairs/s."
           f" Medians of {options.rounds} rounds, one run of {time.monotonic() - began:.0f} s.")
     for group in groups:
         print_group(group)

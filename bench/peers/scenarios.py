@@ -5,8 +5,11 @@ import itertools
 import random
 import statistics
 import time
+from collections.abc import Iterator
 
-from agents import Failed
+import replay
+import servers
+from agents import Agent, Failed
 
 numbers = itertools.count(1)
 CLOCK_SKEW_NS = 2000000  # tolerated difference between the clocks of two runtimes
@@ -27,11 +30,12 @@ def turns_of(reply):
 class Subject:
     """One library on one store, with two agent processes."""
 
-    def __init__(self, name, agents, server, options):
+    def __init__(self, name, agents, server, options, start_agent):
         self.name = name
         self.agents = agents
         self.server = server
         self.options = options
+        self.start_agent = start_agent  # takes a URL
 
     def requests(self, scenario):
         """Returns the scenario's result and the number of server requests during it (None if unknown)."""
@@ -78,14 +82,13 @@ def reentry(subject):
     return {"reentry_ns": per_item(reply, 1) if reply else None}
 
 
-def handoff(subject):
-    """One process holds the lock while the other starts to wait, and releases it after a random time. Then they swap
-    roles. If both competed freely, the holder in a polling library would usually reacquire before the waiter polls, and
+def handoff_us(subject: Subject, roles: Iterator[list[Agent]]) -> float:
+    """One process holds the lock while the other starts to wait, and releases it after a random time.
+    If both competed freely, the holder in a polling library would usually reacquire before the waiter polls, and
     only the lucky polls would be measured."""
     gaps = []
     while len(gaps) < subject.options.handoffs:
-        i = len(gaps)
-        name, first, second = new_name(), subject.agents[i % 2], subject.agents[1 - i % 2]
+        name, (first, second) = new_name(), next(roles)
         first.send("turns", name, 1, 1, random.randint(50000, 120000), 0)
         time.sleep(0.03)  # lets the first agent acquire
         second.send("turns", name, 1, 1, 0, 0)
@@ -95,7 +98,43 @@ def handoff(subject):
         if entered < left - CLOCK_SKEW_NS:
             raise Failed(f"{subject.name} granted the lock before its holder released it")
         gaps.append((entered - left) / 1000)
-    return {"handoff_us": statistics.median(gaps)}
+    return statistics.median(gaps)
+
+
+def handoff(subject: Subject) -> dict[str, float]:
+    return {"handoff_us": handoff_us(subject, itertools.cycle([subject.agents, subject.agents[::-1]]))}
+
+
+def delay(subject: Subject) -> dict[str, float]:
+    """A hand-over to a waiter that is 1 ms away from the server in each direction."""
+    with servers.delayed(subject.options.proxy, subject.server.port, 1000) as port:
+        waiter = subject.start_agent(f"redis://127.0.0.1:{port}")
+        try:
+            waiter.request("pairs", new_name(), subject.options.round_ms)
+            return {"delayed_us": handoff_us(subject, itertools.repeat([subject.agents[0], waiter]))}
+        finally:
+            waiter.close()
+
+
+def record_pairs(subject: Subject, name: str, count: int) -> replay.Recording:
+    agent = subject.agents[0]
+    agent.request("turns", name, 1, 2, 0, 0)
+    return replay.record(subject.server.port, name, lambda: agent.request("turns", name, 1, count, 0, 0))
+
+
+def server(subject: Subject) -> dict[str, float]:
+    """The server's time in the commands of a pair: 500 pairs pipelined, best of three."""
+    recording = record_pairs(subject, new_name(), 500)
+    return {"server_us": min(replay.script_time_us(subject.server.port, recording) for _ in range(3)) / 500}
+
+
+def full(subject: Subject) -> dict[str, float]:
+    """The pairs per second of a server that 64 connections keep busy."""
+    def rate(pipelined: bool) -> float:
+        name = new_name()
+        return 16e6 / replay.saturate(subject.server.port, name, record_pairs(subject, name, 16), 64, pipelined)
+
+    return {"full_pairs": rate(False), "full_pipelined_pairs": rate(True)}
 
 
 def herd(subject):
@@ -128,3 +167,4 @@ def idle(subject):
 ONCE = [memory]
 ROUNDS = {"uncontended": uncontended, "many": many, "reentry": reentry, "handoff": handoff, "herd": herd,
           "idle": idle}
+REDIS_ROUNDS = {**ROUNDS, "server": server, "full": full, "delay": delay}

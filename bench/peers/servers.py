@@ -1,10 +1,12 @@
 # SPDX-License-Identifier: MIT
 """Queries the servers of bench/peers for their version, request count and round-trip time."""
+import contextlib
 import shutil
 import socket
 import statistics
 import subprocess
 import time
+from collections.abc import Iterator
 
 
 def query(port, request, until=None):
@@ -92,6 +94,18 @@ class Etcd:
         self.process.kill()
         self.process.wait()
         self.log.close()
+
+
+@contextlib.contextmanager
+def delayed(proxy: str, port: int, delay_us: int) -> Iterator[int]:
+    """Yields a port that leads to `port` with a delay in each direction."""
+    argv = ["setpriv", "--pdeathsig", "KILL", "--", proxy, str(port), str(delay_us)]
+    with subprocess.Popen(argv, stdout=subprocess.PIPE) as process:
+        assert process.stdout
+        try:
+            yield int(process.stdout.readline())
+        finally:
+            process.kill()
 
 
 def free_ports(count):

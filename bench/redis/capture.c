@@ -37,6 +37,16 @@ hf_client *redis_client(redis_server *server)
     return client;
 }
 
+double script_time_us(redis_server *server)
+{
+    const char *line = strstr(redis_text(server, "INFO commandstats"), "cmdstat_evalsha:");
+    double      us = 0;
+
+    if (line == NULL || sscanf(line, "cmdstat_evalsha:calls=%*d,usec=%lf", &us) != 1)
+        fail("the server reports no EVALSHA");
+    return us;
+}
+
 redisReply *bare_send(redisContext *context, const bare_command *command)
 {
     redisReply *reply = redisCommandArgv(context, command->argc, command->argv, command->lens);

@@ -12,6 +12,7 @@ bench_fn bench_redis_pair;    /* uncontended acquire + release against a bare hi
 bench_fn bench_redis_threads; /* 16 threads of one client against 16 bare connections */
 bench_fn bench_redis_handoff; /* hand-over between two processes against a bare client */
 bench_fn bench_redis_herd;    /* requests for each hand-over, with many waiters */
+bench_fn bench_redis_server;  /* the server's time for each kind of operation */
 bench_fn bench_redis_idle;    /* the server load of idle waiters */
 bench_fn bench_redis_redlock; /* Redlock on five servers against one server and five in sequence */
 
@@ -39,6 +40,9 @@ bool bare_granted(const redisReply *reply);
 
 /* Acquires and releases `count` times. Returns pairs per second. */
 double bare_loop(redisContext *context, const bare_pair *pair, int count);
+
+/* Returns the server's time in EVALSHA since redis_reset_stats(). */
+double script_time_us(redis_server *server);
 
 /* Opens a Holdfast client on this server. */
 hf_client *redis_client(redis_server *server);

@@ -163,6 +163,7 @@ turns_result turns_run(redis_server *server, const turns_setup *setup)
     }
     bench_must(failed ? HF_EUNREACHABLE : HF_OK, NULL, "worker process");
     result.commands = (double)redis_commands(server) / s->turns;
+    result.script_us = script_time_us(server) / s->turns;
     result.median_us = bench_quantile(s->took_us, (size_t)s->count, 0.5);
     result.p90_us = bench_quantile(s->took_us, (size_t)s->count, 0.9);
     result.longest_us = bench_quantile(s->took_us, (size_t)s->count, 1);

@@ -20,6 +20,7 @@ typedef struct turns_setup {
 typedef struct turns_result {
     double median_us, p90_us, longest_us; /* from the call of a release until another worker acquires */
     double commands;                      /* server commands per acquire */
+    double script_us;                     /* the server's time in scripts per acquire */
 } turns_result;
 
 turns_result turns_run(redis_server *server, const turns_setup *setup);

@@ -27,7 +27,8 @@ static void open_client(const char *url)
 {
     hf_error err;
 
-    must(hf_open(&client, url, NULL, &err), &err, "open");
+    /* The server refuses an attempt after this timeout, and ../replay.py sends attempts again later. */
+    must(hf_open(&client, url, HF_CLIENT_OPTIONS(.server_timeout_ms = 60000), &err), &err, "open");
 }
 
 static owner *owner_new(const char *name)
