@@ -26,6 +26,7 @@ add_executable(holdfast_cli
   common/holder.c
   common/log.c
   common/secret.c
+  common/slot.c
   common/store.c
   common/table.c
   common/text.c

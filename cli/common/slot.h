@@ -1,0 +1,18 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * A slot is a numbered mutex that accompanies a lock, such as "gpus#holdfast-permit-0". Slots give permits their
+ * numbers and --queue its places, on every store. Listings leave them out.
+ */
+#ifndef CLI_SLOT_H
+#define CLI_SLOT_H
+
+#include <holdfast.h>
+
+enum slot_kind { SLOT_PERMIT, SLOT_QUEUE };
+
+/* Writes the name of a slot into `text`, and returns it. Clients of all versions must agree on these names. */
+const char *slot_name(const char *lock_name, enum slot_kind kind, int64_t number, char text[HF_NAME_MAX + 1]);
+
+bool slot_is_name(const char *name, size_t length);
+
+#endif
