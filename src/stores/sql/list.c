@@ -76,7 +76,8 @@ static bool report_item(const hf__sql_list_item *item, int64_t position, int64_t
                               .weight = place->kind == HF_KIND_SEMAPHORE ? place->weight : 1,
                               .limit = place->kind == HF_KIND_SEMAPHORE ? place->capacity : 0,
                               .fence = place->ticket,
-                              .holder = item->holder};
+                              .holder = item->holder,
+                              .detached = hf__sql_is_detached(place)};
 
     entry.holder.left_ms = hf__ms_until(place->expires_us, now_us);
     hf__id_hex(&place->id, entry.claim);

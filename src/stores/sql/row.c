@@ -6,10 +6,10 @@
 #include "base/id.h"
 #include "base/name.h"
 
-static void copy_id(hf_id *id, const hf__sql_value *value)
+void hf__sql_bytes_read(void *to, size_t size, const hf__sql_value *column)
 {
-    memset(id, 0, sizeof *id);
-    memcpy(id->bytes, value->bytes, value->len < sizeof id->bytes ? value->len : sizeof id->bytes);
+    memset(to, 0, size);
+    memcpy(to, column->bytes, column->len < size ? column->len : size);
 }
 
 static int64_t clamp(int64_t number, int64_t min, int64_t max)
@@ -26,13 +26,13 @@ void hf__sql_place_read(hf__place *place, const hf__sql_value *columns)
 {
     memset(place, 0, sizeof *place);
     place->ticket = clamp(columns[0].number, 1, HF__SQL_TIME_MAX_US); /* 0 would mean "not queued" */
-    copy_id(&place->id, &columns[1]);
+    hf__sql_bytes_read(&place->id, sizeof(hf_id), &columns[1]);
     place->kind = (int)columns[2].number;
     place->mode = (int)columns[3].number;
     place->capacity = clamp(columns[4].number, 1, HF_LIMIT_MAX);
     place->weight = place->weight_before = clamp(columns[5].number, 1, place->capacity);
     place->expires_us = hf__sql_time_read(&columns[6]);
-    copy_id(&place->liveness.client, &columns[7]);
+    hf__sql_bytes_read(&place->liveness.client, sizeof(hf_id), &columns[7]);
     place->liveness.device = columns[8].number;
     place->liveness.inode = columns[9].number;
 }
@@ -74,4 +74,19 @@ bool hf__sql_was_released(const hf__place *place)
     static const hf_id no_client;
 
     return place != NULL && hf__id_equal(&place->liveness.client, &no_client);
+}
+
+bool hf__sql_is_detached(const hf__place *place)
+{
+    char client[HF_ID_HEX];
+
+    hf__id_hex(&place->liveness.client, client);
+    return strcmp(client, HF__SQL_DETACHED_HEX) == 0;
+}
+
+hf__place *hf__sql_find_grant(const hf__queue *queue, const hf_id *id)
+{
+    hf__place *place = hf__queue_find(queue, id);
+
+    return place != NULL && !hf__sql_was_released(place) && hf__queue_granted(queue, place) ? place : NULL;
 }

@@ -27,6 +27,16 @@ void hf__sql_conflict_error(const hf__place *other, const char *name, size_t len
 /* Whether the claim was released and is only being kept. A late attempt must not revive it. False for NULL. */
 bool hf__sql_was_released(const hf__place *place);
 
+/* The client of a detached claim, in hex. Clients that know no tokens see a foreign holder with a lease. */
+#define HF__SQL_DETACHED_HEX "ffffffffffffffffffffffffffffffff"
+bool hf__sql_is_detached(const hf__place *place);
+
+/* The place of this claim if it is granted and was not released, or NULL. */
+hf__place *hf__sql_find_grant(const hf__queue *queue, const hf_id *id);
+
+/* Reads a column of a fixed size. A value of another size is truncated or padded with zeros. */
+void hf__sql_bytes_read(void *to, size_t size, const hf__sql_value *column);
+
 /* Reads a time or a ticket. Rows are untrusted, so the value is clamped to between 0 and about 9,000 years. No sum,
  * difference or mark can then overflow. */
 #define HF__SQL_TIME_MAX_US (INT64_MAX / 32)

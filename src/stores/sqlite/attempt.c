@@ -144,11 +144,21 @@ static int refuse(hf__txn *txn, hf_request *request, const hf__place *place)
     return read_holder(txn, first_live(&txn->queue), &verdict->holder);
 }
 
-static void grant(hf__txn *txn, hf_request *request, const hf__place *place)
+static int grant(hf__txn *txn, hf_request *request, const hf__place *place, const hf__sql_mark *mark)
 {
     request->verdict.answer = HF_GRANTED;
     request->verdict.fence = place->ticket;
     request->verdict.lease_ms = left_ms(txn, place);
+    return hf__sql_mark_must_count(mark, request->claim) ? hf__txn_write_mark(txn, request) : HF_OK;
+}
+
+/* Contract 15: the claim leaves the queue. */
+static int answer_marked(hf__txn *txn, hf_request *request, const hf__sql_mark *mark)
+{
+    hf__place *place = hf__queue_find(&txn->queue, &request->claim->id);
+
+    hf__sql_mark_answer(mark, request);
+    return place != NULL ? hf__txn_remove(txn, place) : HF_OK;
 }
 
 /* Rule 13 of <holdfast/store.h>: the claim is not queued. */
@@ -159,7 +169,7 @@ static int conflict(hf__txn *txn, hf_request *request, const hf__place *other)
     return read_holder(txn, other, &request->verdict.holder);
 }
 
-static int decide(hf__txn *txn, hf_request *request)
+static int decide_by_queue(hf__txn *txn, hf_request *request, const hf__sql_mark *mark)
 {
     hf_claim        *claim = request->claim;
     hf__queue       *queue = &txn->queue;
@@ -186,16 +196,28 @@ static int decide(hf__txn *txn, hf_request *request)
         fits = place != NULL ? hf__queue_granted(queue, place)
                              : hf__queue_fits(queue, hf__claim_capacity(claim), hf__claim_weight(claim));
     }
+    if (status == HF_OK && hf__sql_mark_refuses(mark, claim, fits))
+        return answer_marked(txn, request, mark);
     if (status == HF_OK && place != NULL)
         status = extend(txn, claim, place);
     else if (status == HF_OK && (fits || request->queue))
         status = join(txn, claim, &place);
     if (status != HF_OK)
         return status;
-    if (!fits)
-        return refuse(txn, request, place);
-    grant(txn, request, place);
-    return HF_OK;
+    return fits ? grant(txn, request, place, mark) : refuse(txn, request, place);
+}
+
+static int decide(hf__txn *txn, hf_request *request)
+{
+    hf__sql_marks marks = {.first = NULL};
+    int           status = request->claim->once != NULL ? hf__txn_read_mark(txn, &marks) : HF_OK;
+
+    if (status == HF_OK && hf__sql_mark_refuses(marks.first, request->claim, false))
+        status = answer_marked(txn, request, marks.first);
+    else if (status == HF_OK)
+        status = decide_by_queue(txn, request, marks.first);
+    hf__sql_marks_clear(&marks);
+    return status;
 }
 
 /* The releaser should have woken all waiters that were granted together, but it may have died first. So each granted

@@ -142,6 +142,18 @@ static int conn_commit(void *arg, hf_error *err)
     return status;
 }
 
+/* Syncs the write-ahead log. If a checkpoint has reset the log since the commit, it has synced the database. */
+static int conn_sync(void *arg, hf_error *err)
+{
+    hf__conn     *conn = arg;
+    sqlite3_file *log = NULL;
+    int           result = sqlite3_file_control(conn->db, "main", SQLITE_FCNTL_JOURNAL_POINTER, &log);
+
+    if (result == SQLITE_OK)
+        result = log->pMethods->xSync(log, SQLITE_SYNC_NORMAL);
+    return result == SQLITE_OK ? HF_OK : hf__conn_fail(conn, result, err);
+}
+
 static int conn_now(void *arg, int64_t *now_us, hf_error *err)
 {
     (void)arg;
@@ -202,13 +214,25 @@ static int step_rows(sqlite3_stmt *statement, hf__sql_row_fn *row, void *arg)
     return result;
 }
 
+static int prepare(hf__conn *conn, const char *text, sqlite3_stmt **statement, hf_error *err)
+{
+    if (sqlite3_prepare_v3(conn->db, text, -1, SQLITE_PREPARE_PERSISTENT, statement, NULL) == SQLITE_OK)
+        return HF_OK;
+    return hf__conn_fail(conn, sqlite3_extended_errcode(conn->db), err);
+}
+
 static int conn_run(void *arg, int number, const hf__sql_value *args, int count, hf__sql_row_fn *row, void *row_arg,
                     int64_t *changed, hf_error *err)
 {
     hf__conn     *conn = arg;
+    int           status = conn->statements[number] != NULL
+                               ? HF_OK
+                               : prepare(conn, hf__sqlite_statements[number], &conn->statements[number], err);
     sqlite3_stmt *statement = conn->statements[number];
     int           result = SQLITE_OK;
 
+    if (status != HF_OK)
+        return status;
     for (int i = 0; i < count && result == SQLITE_OK; i++)
         result = bind_value(statement, i + 1, &args[i]);
     if (result == SQLITE_OK)
@@ -225,6 +249,7 @@ const hf__txn_conn_ops hf__conn_ops = {
     .begin = conn_begin,
     .commit = conn_commit,
     .rollback = conn_rollback,
+    .sync = conn_sync,
     .now = conn_now,
     .ticket = conn_ticket,
     .run = conn_run,
@@ -253,18 +278,11 @@ int hf__conn_query(hf__conn *conn, const char *sql, char *text, size_t size, hf_
     return result == SQLITE_ROW || result == SQLITE_DONE ? HF_OK : hf__conn_fail(conn, result, err);
 }
 
-static int prepare(hf__conn *conn, const char *text, sqlite3_stmt **statement, hf_error *err)
-{
-    if (sqlite3_prepare_v3(conn->db, text, -1, SQLITE_PREPARE_PERSISTENT, statement, NULL) == SQLITE_OK)
-        return HF_OK;
-    return hf__conn_fail(conn, sqlite3_extended_errcode(conn->db), err);
-}
-
-static int prepare_all(hf__conn *conn, hf_error *err)
+static int prepare_common(hf__conn *conn, hf_error *err)
 {
     int status = HF_OK;
 
-    for (int i = 0; i < HF__SQL_STATEMENTS && status == HF_OK; i++)
+    for (int i = 0; i < HF__SQL_DETACH && status == HF_OK; i++)
         status = prepare(conn, hf__sqlite_statements[i], &conn->statements[i], err);
     return status;
 }
@@ -304,7 +322,7 @@ static int set_up(hf__conn *conn, hf_error *err)
     if (status == HF_OK)
         status = hf__meta_open(conn, err);
     if (status == HF_OK)
-        status = prepare_all(conn, err);
+        status = prepare_common(conn, err);
     return status == HF_OK ? hf__wal_files_open(conn->wal_files, conn->path, err) : status;
 }
 

@@ -6,6 +6,7 @@
 #include "stores/sqlite/transaction.h"
 
 #define HF__SQLITE_SCHEMA_VERSION 1
+#define HF__SQLITE_DETACHED "x'" HF__SQL_DETACHED_HEX "'"
 
 extern const char *const hf__sqlite_schema;
 extern const char *const hf__sqlite_statements[HF__SQL_STATEMENTS];

@@ -101,16 +101,20 @@ static int write_tickets(hf__conn *conn, hf_error *err)
     return hf__conn_exec(conn, sql, err);
 }
 
-/* A reboot has ended all holders, so their claims are deleted. */
+/* A reboot has ended all clients, so their claims are deleted. The leases of detached claims move to this boot's
+ * clock, by the wall time between the two boots. A wall clock that went back counts as no time. */
 static int begin_boot(hf__conn *conn, hf_error *err)
 {
-    char sql[300];
+    long long began_us = hf__wall_us() - hf__now_us();
+    char      sql[512];
 
     snprintf(sql, sizeof sql,
-             "DELETE FROM holdfast_claim;"
+             "DELETE FROM holdfast_claim WHERE client <> " HF__SQLITE_DETACHED ";"
+             "UPDATE holdfast_claim SET expires_us = expires_us + life_device - %lld, life_device = %lld"
+             " WHERE life_device < %lld;"
              "INSERT INTO holdfast_meta (key, value) VALUES ('schema', %d), ('boot', '%.36s')"
              " ON CONFLICT (key) DO UPDATE SET value = excluded.value",
-             HF__SQLITE_SCHEMA_VERSION, conn->meta.boot);
+             began_us, began_us, began_us, HF__SQLITE_SCHEMA_VERSION, conn->meta.boot);
     return hf__conn_exec(conn, sql, err);
 }
 
@@ -188,13 +192,14 @@ static int init_state(hf__conn *conn, hf_error *err)
     int64_t tables;
     int     status;
 
-    status = query_number(conn, "SELECT count(*) FROM sqlite_schema WHERE name IN ('holdfast_meta', 'holdfast_claim')",
-                          &tables, err);
+    status = query_number(
+        conn, "SELECT count(*) FROM sqlite_schema WHERE name IN ('holdfast_meta', 'holdfast_claim', 'holdfast_mark')",
+        &tables, err);
     if (status == HF_OK)
         status = hf__conn_exec(conn, "BEGIN IMMEDIATE", err);
     if (status != HF_OK)
         return status;
-    if (tables != 2)
+    if (tables != 3)
         status = hf__conn_exec(conn, hf__sqlite_schema, err);
     if (status == HF_OK)
         status = check_state(conn, err);

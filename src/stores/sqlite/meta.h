@@ -29,7 +29,7 @@ typedef struct hf__meta {
     sqlite3_stmt *write_ceiling;
 } hf__meta;
 
-/* Makes or checks the tables; after a reboot removes all claims and sets the base. */
+/* Makes or checks the tables; after a reboot removes the claims that are not detached, and sets the base. */
 int  hf__meta_open(struct hf__conn *conn, hf_error *err);
 void hf__meta_close(hf__meta *meta);
 

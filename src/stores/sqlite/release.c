@@ -43,6 +43,26 @@ static int release_claim(hf__txn *txn, const hf_request *request, hf__place *pla
     return hf__txn_remove(txn, place);
 }
 
+/* Whether an earlier copy of this request has made the mark done. */
+static int find_completion(hf__txn *txn, hf_request *request)
+{
+    hf__sql_marks marks = {.first = NULL};
+    int           status = hf__txn_read_mark(txn, &marks);
+
+    request->verdict.found = hf__sql_mark_done_by(marks.first, request->claim);
+    hf__sql_marks_clear(&marks);
+    return status;
+}
+
+/* Contract 17. `place` is NULL if the claim has no row. */
+static int complete(hf__txn *txn, hf_request *request, hf__place *place)
+{
+    bool granted = hf__sql_find_grant(&txn->queue, &request->claim->id) != NULL;
+    int  status = granted ? hf__txn_write_mark(txn, request) : find_completion(txn, request);
+
+    return status == HF_OK && place != NULL ? hf__txn_remove(txn, place) : status;
+}
+
 int hf__txn_release(hf__txn *txn, hf_request *request, hf__txn_wakes *wakes)
 {
     hf_claim  *claim = request->claim;
@@ -55,7 +75,10 @@ int hf__txn_release(hf__txn *txn, hf_request *request, hf__txn_wakes *wakes)
         return status;
     place = hf__queue_find(&txn->queue, &claim->id);
     request->verdict.found = place != NULL;
-    if (place != NULL)
+    txn->durable = request->complete || claim->detached;
+    if (request->complete)
+        status = complete(txn, request, place);
+    else if (place != NULL)
         status = release_claim(txn, request, place);
     return status == HF_OK ? hf__txn_commit(txn) : hf__txn_rollback(txn, status);
 }
@@ -90,7 +113,10 @@ int hf__txn_break(hf__txn *txn, hf_request *request, hf__txn_wakes *wakes)
     status = hf__txn_begin(txn, request->name, request->name_len, request->deadline_us, wakes, &request->err);
     if (status != HF_OK)
         return status;
-    status = break_claims(txn, request->claim_hex != NULL ? &id : NULL, &request->verdict.removed);
+    if (request->claim_hex == NULL)
+        status = hf__txn_remove_mark(txn, &request->verdict.removed);
+    if (status == HF_OK)
+        status = break_claims(txn, request->claim_hex != NULL ? &id : NULL, &request->verdict.removed);
     if (status == HF_OK)
         status = hf__txn_commit(txn);
     else

@@ -57,6 +57,15 @@ static bool is_read_only(const hf_request *request)
     return true;
 }
 
+static bool extends_detached(const hf_request *request)
+{
+    for (size_t i = 0; i < request->count; i++) {
+        if (request->renewals[i].claim->detached && request->renewals[i].answer == HF_RENEWAL_RENEWED)
+            return true;
+    }
+    return false;
+}
+
 static int fail_all(hf__txn *txn, hf_request *request, int status)
 {
     for (size_t i = 0; i < request->count; i++)
@@ -80,5 +89,7 @@ int hf__txn_renew(hf__txn *txn, hf_request *request)
         status = renew_one(txn, &request->renewals[i]);
     if (status == HF_OK)
         status = txn->ops->commit(txn->conn, &request->err);
+    if (status == HF_OK && extends_detached(request))
+        status = txn->ops->sync(txn->conn, &request->err);
     return status == HF_OK ? HF_OK : fail_all(txn, request, status);
 }

@@ -155,6 +155,20 @@ static void do_list(sqlite_store *store, hf_request *request)
     hf__sql_list_free(list);
 }
 
+static void do_list_marks(sqlite_store *store, hf_request *request)
+{
+    hf__sql_marks marks = {.first = NULL};
+
+    request->status = lock_until(store, request->deadline_us, &request->err);
+    if (request->status != HF_OK)
+        return;
+    request->status = hf__txn_list_marks(&store->txn, request, &marks);
+    hf__fair_mutex_unlock(&store->mutex);
+    if (request->status == HF_OK)
+        hf__sql_marks_report(&marks, request);
+    hf__sql_marks_clear(&marks);
+}
+
 static void do_check(sqlite_store *store, hf_request *request)
 {
     hf__findings findings;
@@ -196,6 +210,13 @@ static void sqlite_begin(hf_store *base, hf_request *request)
         break;
     case HF_VERB_LIST:
         do_list(store, request);
+        break;
+    case HF_VERB_LIST_MARKS:
+        do_list_marks(store, request);
+        break;
+    case HF_VERB_DETACH:
+    case HF_VERB_ATTACH:
+        run_and_wake(store, request, hf__txn_detach_or_attach, request->claim->name, request->claim->name_len);
         break;
     case HF_VERB_CHECK:
         do_check(store, request);
@@ -378,7 +399,7 @@ const hf_store_ops hf__sqlite_ops = {
     .scheme = "sqlite",
     .size = sizeof(sqlite_store),
     .caps = HF_CAP_IN_CALL | HF_CAP_FIFO | HF_CAP_FENCE | HF_CAP_KEEP | HF_CAP_SEMAPHORE | HF_CAP_RW | HF_CAP_FAIR |
-            HF_CAP_SAME_CLOCK,
+            HF_CAP_SAME_CLOCK | HF_CAP_ONCE | HF_CAP_DETACH,
     .open = sqlite_open,
     .close = sqlite_close,
     .begin = sqlite_begin,

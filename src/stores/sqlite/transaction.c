@@ -78,7 +78,7 @@ int hf__txn_begin(hf__txn *txn, const char *name, size_t len, int64_t deadline_u
 
     txn->name = name;
     txn->name_len = len;
-    txn->dirty = false;
+    txn->dirty = txn->durable = false;
     txn->wakes = wakes;
     txn->err = err;
     wakes->count = 0;
@@ -125,7 +125,9 @@ int hf__txn_commit(hf__txn *txn)
         return hf__txn_rollback(txn, HF_OK);
     hf__queue_to_wake(&txn->queue, hf__txn_add_wake, txn->wakes);
     status = txn->ops->commit(txn->conn, txn->err);
-    return status == HF_OK ? HF_OK : hf__txn_rollback(txn, status);
+    if (status != HF_OK)
+        return hf__txn_rollback(txn, status);
+    return txn->durable ? txn->ops->sync(txn->conn, txn->err) : HF_OK;
 }
 
 typedef struct dead_scan {

@@ -15,9 +15,10 @@
 #define HF_STORES_SQLITE_TRANSACTION_H
 
 #include "stores/sql/list.h"
+#include "stores/sql/mark.h"
 
 /* The statements, as "(arguments) -> result columns". `place` and `holder` are the column groups of
- * stores/sql/row.h. Names are compared byte by byte. */
+ * stores/sql/row.h, `mark` and `outcome` those of stores/sql/mark.h. Names are compared byte by byte. */
 enum hf__sql_statement {
     HF__SQL_QUEUE,   /* (name) -> place; by ticket */
     HF__SQL_HOLDER,  /* (name ticket) -> holder */
@@ -32,6 +33,14 @@ enum hf__sql_statement {
     HF__SQL_NAME,    /* (name now) -> place holder name; unexpired claims, by ticket */
     HF__SQL_ALL,     /* (now) -> as NAME, for all names, by name and ticket */
     HF__SQL_OWNERS,  /* -> name client inode; by name */
+
+    /* The rest are prepared at their first use. `wall` is the wall clock. */
+    HF__SQL_DETACH,      /* (name ticket expires wall_at_boot): never shortens the lease */
+    HF__SQL_MARK,        /* (wall name) -> mark result */
+    HF__SQL_ALL_MARKS,   /* (wall) -> mark; by name */
+    HF__SQL_WRITE_MARK,  /* (outcome wall): copies the holder from the claim's row */
+    HF__SQL_DELETE_MARK, /* (wall name): deletes an unexpired mark */
+    HF__SQL_SWEEP_MARKS, /* (wall): deletes some expired marks */
     HF__SQL_STATEMENTS
 };
 
@@ -41,6 +50,9 @@ typedef struct hf__txn_conn_ops {
     int (*begin)(void *conn, bool write, int64_t deadline_us, hf_error *err);
     int (*commit)(void *conn, hf_error *err);
     void (*rollback)(void *conn);
+
+    /* Makes the commits so far survive a power failure. It holds no lock on the file. */
+    int (*sync)(void *conn, hf_error *err);
 
     /* The store's clock, and a ticket above both `above` and the name's earlier tickets. ticket() needs a write
      * transaction. */
@@ -90,7 +102,8 @@ typedef struct hf__txn {
     const char    *name;
     size_t         name_len;
     int64_t        now_us;
-    bool           dirty; /* something was written */
+    bool           dirty;   /* something was written */
+    bool           durable; /* the change outlives this boot, so the commit is synced */
     hf__txn_wakes *wakes;
     hf_error      *err;
 } hf__txn;
@@ -100,6 +113,8 @@ int hf__txn_attempt(hf__txn *txn, hf_request *request, hf__txn_wakes *wakes);
 int hf__txn_release(hf__txn *txn, hf_request *request, hf__txn_wakes *wakes);
 int hf__txn_renew(hf__txn *txn, hf_request *request);
 int hf__txn_break(hf__txn *txn, hf_request *request, hf__txn_wakes *wakes);
+int hf__txn_detach_or_attach(hf__txn *txn, hf_request *request, hf__txn_wakes *wakes);
+int hf__txn_list_marks(hf__txn *txn, hf_request *request, hf__sql_marks *marks);
 
 /* Removes expired claims and those of dead clients from one name's queue. */
 int hf__txn_reap(hf__txn *txn, const char *name, size_t len, int64_t deadline_us, hf__txn_wakes *wakes, hf_error *err);
@@ -132,5 +147,10 @@ int hf__txn_remove(hf__txn *txn, hf__place *place);
 /* Deletes blockers of `place` whose clients are dead, until only live blockers remain. A NULL `place` stands for the
  * end of the queue. With `all`, every other claim is checked. */
 int hf__txn_remove_dead(hf__txn *txn, const hf__place *place, bool all);
+
+/* The mark of the transaction's name. hf__txn_write_mark() needs the row of the request's claim. */
+int hf__txn_read_mark(hf__txn *txn, hf__sql_marks *marks);
+int hf__txn_write_mark(hf__txn *txn, const hf_request *request);
+int hf__txn_remove_mark(hf__txn *txn, int64_t *removed);
 
 #endif

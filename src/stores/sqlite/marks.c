@@ -1,0 +1,49 @@
+/* SPDX-License-Identifier: MIT */
+/* Reads and writes marks. They outlive a boot, so they expire by the wall clock. */
+#include "base/clock.h"
+#include "stores/sqlite/transaction.h"
+
+static int read_marks(hf__txn *txn, int statement, const char *name, size_t len, hf__sql_marks *marks)
+{
+    hf__sql_value args[] = {HF__NUMBER(hf__wall_us()), HF__BYTES(name, len)};
+    int           status =
+        txn->ops->run(txn->conn, statement, args, name != NULL ? 2 : 1, hf__sql_marks_row, marks, NULL, txn->err);
+
+    return status == HF_OK ? hf__sql_marks_status(marks, txn->err) : status;
+}
+
+int hf__txn_read_mark(hf__txn *txn, hf__sql_marks *marks)
+{
+    return read_marks(txn, HF__SQL_MARK, txn->name, txn->name_len, marks);
+}
+
+/* Each write also deletes some expired marks, so they cannot accumulate. */
+int hf__txn_write_mark(hf__txn *txn, const hf_request *request)
+{
+    hf__sql_value now = HF__NUMBER(hf__wall_us()), args[] = {[HF__SQL_OUTCOME_ARGS] = now};
+    int           status = hf__txn_run(txn, HF__SQL_SWEEP_MARKS, &now, 1);
+
+    hf__sql_outcome_args(request, args);
+    return status == HF_OK ? hf__txn_run(txn, HF__SQL_WRITE_MARK, args, HF__SQL_OUTCOME_ARGS + 1) : status;
+}
+
+int hf__txn_remove_mark(hf__txn *txn, int64_t *removed)
+{
+    hf__sql_value args[] = {HF__NUMBER(hf__wall_us()), HF__BYTES(txn->name, txn->name_len)};
+
+    txn->dirty = true;
+    return txn->ops->run(txn->conn, HF__SQL_DELETE_MARK, args, 2, NULL, NULL, removed, txn->err);
+}
+
+int hf__txn_list_marks(hf__txn *txn, hf_request *request, hf__sql_marks *marks)
+{
+    int status = txn->ops->begin(txn->conn, false, request->deadline_us, &request->err);
+
+    if (status != HF_OK)
+        return status;
+    txn->err = &request->err;
+    status = read_marks(txn, request->name != NULL ? HF__SQL_MARK : HF__SQL_ALL_MARKS, request->name, request->name_len,
+                        marks);
+    txn->ops->rollback(txn->conn);
+    return status;
+}
