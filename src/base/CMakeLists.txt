@@ -1,2 +1,2 @@
-target_sources(holdfast_objects PRIVATE buffer.c clock.c error.c fair_mutex.c fork.c heap.c id.c loop.c name.c
-                                        options.c password.c resolve.c thread.c url.c)
+target_sources(holdfast_objects PRIVATE base64url.c buffer.c clock.c error.c fair_mutex.c fork.c heap.c id.c loop.c
+                                        name.c options.c password.c resolve.c sha256.c thread.c url.c)

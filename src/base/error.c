@@ -18,6 +18,9 @@
     X(HF_LOST)                                                                                                         \
     X(HF_NOT_OWNER)                                                                                                    \
     X(HF_WOULD_DEADLOCK)                                                                                               \
+    X(HF_DONE)                                                                                                         \
+    X(HF_MISMATCH)                                                                                                     \
+    X(HF_GAVE_UP)                                                                                                      \
     X(HF_EINVALID)                                                                                                     \
     X(HF_EUNSUPPORTED)                                                                                                 \
     X(HF_ECONFLICT)                                                                                                    \

@@ -1,5 +1,7 @@
 # Listed from the bottom up: a file calls only files that are listed before it.
 target_sources(holdfast_objects PRIVATE
+  # values
+  holder.c once.c token.c
   # state
   client.c lock.c stats.c waiters.c local_queue.c schedule.c callbacks.c call.c
   # grants
@@ -7,6 +9,6 @@ target_sources(holdfast_objects PRIVATE
   # state machines
   acquire.c release.c
   # drivers
-  acquire_blocking.c all.c worker.c renewer.c
+  acquire_blocking.c all.c detach.c worker.c renewer.c
   # public functions
-  api/handle.c api/locking.c api/async.c api/admin.c api/open.c)
+  api/handle.c api/locking.c api/async.c api/once.c api/tokens.c api/admin.c api/metrics.c api/open.c)

@@ -13,8 +13,8 @@
 #include <pthread.h>
 #include <stddef.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
-#include <time.h>
 #include <utlist.h>
 
 #include "base/clock.h"
@@ -24,15 +24,16 @@
 #include "base/thread.h"
 #include "core/client.h"
 #include "core/held_grant.h"
+#include "core/holder.h"
 #include "core/local_queue.h"
 #include "core/lock.h"
+#include "core/once.h"
 #include "core/pending_release.h"
 #include "core/reentry.h"
 #include "core/stats.h"
 #include "core/waiters.h"
 
-#define SHOWN_NAME 100 /* buffer sizes for parts of messages */
-#define SHOWN_HOLDER 300
+#define SHOWN_NAME 100
 
 #define BACKOFF_MIN_MS 50
 #define BACKOFF_MAX_MS 1000
@@ -41,32 +42,12 @@
 
 #define YIELD_MS 100 /* a waiter keeps yielding this long, because it gets the same notifications as its rivals */
 
-/* Formats the known parts of "HOST pid 12 PROGRAM (NOTE) since TIME". The strings are escaped, because another
- * process wrote them. */
-static void describe_holder(const hf_holder *holder, char *text, size_t size)
-{
-    char      host[80], program[48], note[80], since[32] = "";
-    time_t    seconds = (time_t)(holder->since_ms / 1000);
-    struct tm utc;
-
-    hf__name_show(holder->host, strnlen(holder->host, sizeof holder->host), host, sizeof host);
-    hf__name_show(holder->program, strnlen(holder->program, sizeof holder->program), program, sizeof program);
-    hf__name_show(holder->note, strnlen(holder->note, sizeof holder->note), note, sizeof note);
-    if (holder->since_ms > 0 && gmtime_r(&seconds, &utc) != NULL)
-        strftime(since, sizeof since, " since %Y-%m-%d %H:%M:%SZ", &utc);
-    if (host[0] == '\0' && holder->pid == 0)
-        snprintf(text, size, "another owner%s", since);
-    else
-        snprintf(text, size, "%s pid %" PRId64 "%s%s%s%s%s%s", host, holder->pid, program[0] != '\0' ? " " : "",
-                 program, note[0] != '\0' ? " (" : "", note, note[0] != '\0' ? ")" : "", since);
-}
-
 static int fail_busy(const hf_lock *lock, const hf_holder *holder, int64_t place, hf_error *err)
 {
-    char name[SHOWN_NAME], holder_text[SHOWN_HOLDER], queue[48] = "";
+    char name[SHOWN_NAME], holder_text[HF_SHOWN_HOLDER], queue[48] = "";
 
     hf__name_show(lock->name, lock->name_len, name, sizeof name);
-    describe_holder(holder, holder_text, sizeof holder_text);
+    hf__holder_show(holder, "since", holder_text);
     if (place > 0)
         snprintf(queue, sizeof queue, "; place %" PRId64 " in the queue", place);
     hf__fail(err, HF_BUSY, "\"%s\" is held by %s%s", name, holder_text, queue);
@@ -130,6 +111,7 @@ static int finish(hf__acquire *a, int status)
     hf__waiters_remove(&client->waiters, &a->waiter);
     if (a->held != NULL)
         hf__held_grant_unref(a->held);
+    free(a->mark.result);
     if (a->occupies_handle && status != HF_OK) {
         a->lock->occupied = false;
         hf__lock_wake_acquires(a->lock);
@@ -155,6 +137,14 @@ static int64_t request_deadline(const hf__acquire *a, int64_t now_us)
     return client->close_by_us < deadline_us ? client->close_by_us : deadline_us;
 }
 
+static void copy_mark(hf_request *request, const hf_mark *mark, const unsigned char digest[HF_DIGEST_SIZE],
+                      const void *result)
+{
+    hf__acquire *a = (hf__acquire *)((char *)request - offsetof(hf__acquire, request));
+
+    hf__mark_copy(&a->mark, &a->lock->terms, mark, digest, result);
+}
+
 static int send_attempt(hf__acquire *a, int64_t now_us)
 {
     hf_store *store = a->lock->client->store;
@@ -164,6 +154,7 @@ static int send_attempt(hf__acquire *a, int64_t now_us)
     memset(&a->request, 0, sizeof a->request);
     a->request.verb = HF_VERB_ATTEMPT;
     a->request.claim = &a->held->claim;
+    a->request.marked = copy_mark;
     a->request.queue = a->until_us > now_us;
     a->request.yield = a->yields || now_us < a->yields_until_us;
     a->yields = a->handed_over = false;
@@ -200,7 +191,6 @@ static int on_undo_reply(hf__acquire *a, int64_t now_us)
 {
     if (a->request.status != HF_OK) {
         a->lock->client->stats.server_errors++;
-        a->held->claim.note = "";
         hf__pending_release_add(a->held, &a->request, now_us);
         a->held = NULL;
         if (a->status == HF_BUSY && a->request.err.status != HF_OK) { /* the failure is newer than the refusal */
@@ -284,6 +274,15 @@ static int on_refused(hf__acquire *a, int64_t now_us)
     return wait_until(a, a->request.queue && renew_us < wake_us ? renew_us : wake_us, HF__PHASE_WAIT);
 }
 
+/* The store has removed the claim (contract 15). Only an attempt that is still on its way could bring it back. */
+static int on_marked(hf__acquire *a, int64_t now_us)
+{
+    a->needs_undo = a->held->not_after_us != 0;
+    a->status = hf__mark_report(&a->mark, a->lock, &a->err);
+    hf__local_queue_dissolve(a);
+    return give_up(a, now_us);
+}
+
 /* Returns true if a retry may succeed soon. */
 static bool is_transient(int status)
 {
@@ -319,6 +318,8 @@ static int on_attempt_reply(hf__acquire *a, int64_t now_us)
     switch (a->request.verdict.answer) {
     case HF_GRANTED:
         return on_granted(a, now_us);
+    case HF_MARKED:
+        return on_marked(a, now_us);
     case HF_CONFLICTED:
         a->err = a->request.err;
         a->err.status = a->status = HF_ECONFLICT;

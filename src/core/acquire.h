@@ -18,6 +18,7 @@
 
 #include <holdfast/store.h>
 
+#include "core/once.h"
 #include "core/waiters.h"
 
 struct hf__held_grant;
@@ -87,6 +88,7 @@ struct hf__acquire {
 
     hf_holder holder; /* from the last refusal */
     int64_t   place;
+    hf__mark  mark; /* written while the store has the request */
 
     int        status; /* the result; provisional until the phase is DONE */
     hf_request request;

@@ -53,6 +53,12 @@ int hf__client_check_fork(const hf_client *client, hf_error *err)
     return hf__fail(err, HF_EFORKED, "this client belongs to the parent process; open one in the child");
 }
 
+int hf__client_unsupported(const hf_client *client, const char *what, hf_error *err)
+{
+    return hf__fail(err, HF_EUNSUPPORTED, "the store %s: has no %s%s%s", client->scheme, what,
+                    client->lacks != NULL ? ": " : "", client->lacks != NULL ? client->lacks : "");
+}
+
 int hf__client_enter(hf_client *client, hf_error *err)
 {
     if (client->closed)

@@ -53,6 +53,7 @@ struct hf_client {
     hf_store       *store; /* NULL after hf_close() */
     const char     *scheme;
     unsigned        caps;
+    const char     *lacks; /* hf_store.lacks */
     hf__fork_guard *guard;
     hf_store_env    env;
     hf_holder       info; /* host, pid and note of this client; owns the strings of env */
@@ -76,6 +77,9 @@ void hf__client_unref(hf_client *client);
 /* Under the mutex. These bracket a call that may use the store. Entering returns HF_OK or HF_ECLOSED. */
 int  hf__client_enter(hf_client *client, hf_error *err);
 void hf__client_leave(hf_client *client);
+
+/* Returns HF_EUNSUPPORTED, with the store's reason for lacking `what`. */
+int hf__client_unsupported(const hf_client *client, const char *what, hf_error *err);
 
 /* Returns HF_EFORKED in a forked child, otherwise HF_OK. */
 int hf__client_check_fork(const hf_client *client, hf_error *err);

@@ -11,6 +11,7 @@
 #include "core/client.h"
 #include "core/local_queue.h"
 #include "core/lock.h"
+#include "core/once.h"
 #include "core/schedule.h"
 #include "core/stats.h"
 
@@ -36,6 +37,16 @@ static int64_t first_lease_ms(const hf_lock *lock)
     return lock->max_hold_ms > 0 && lock->max_hold_ms < lease_ms ? lock->max_hold_ms : lease_ms;
 }
 
+/* Returns false if out of memory. */
+static bool copy_terms(hf__held_grant *held, const hf_lock *lock)
+{
+    held->once = hf__once_new(&lock->terms, lock->note);
+    if (held->once == NULL)
+        return false;
+    held->claim.once = &held->once->terms;
+    return true;
+}
+
 hf__held_grant *hf__held_grant_new(hf_lock *lock, uint64_t owner, hf__thread *thread)
 {
     size_t          size = sizeof(hf__held_grant) + sizeof owner + lock->name_len + 1;
@@ -44,7 +55,8 @@ hf__held_grant *hf__held_grant_new(hf_lock *lock, uint64_t owner, hf__thread *th
     if (held == NULL)
         return NULL;
     memset(held, 0, size);
-    if (!hf__client_new_id(lock->client, &held->claim.id) || !hf__schedule_reserve_retry(lock->client)) {
+    if (!hf__client_new_id(lock->client, &held->claim.id) || !hf__schedule_reserve_retry(lock->client) ||
+        (lock->once && !copy_terms(held, lock))) {
         free(held);
         return NULL;
     }
@@ -83,6 +95,7 @@ void hf__held_grant_unref(hf__held_grant *held)
         free(levels);
         levels = next;
     }
+    hf__once_free(held->once);
     hf__thread_unref(held->thread);
     free(held);
 }
@@ -157,6 +170,11 @@ static void table_remove(hf__held_grant *held)
     client->stats.holds--;
 }
 
+void hf__held_grant_drop_note(hf__held_grant *held)
+{
+    held->claim.note = held->once != NULL ? held->once->note : "";
+}
+
 void hf__held_grant_note_request(hf__held_grant *held, int64_t lease_ms, int64_t deadline_us)
 {
     int64_t until_us = hf__after_ms(deadline_us, lease_ms);
@@ -173,11 +191,11 @@ bool hf__held_grant_activate(hf__held_grant *held, const hf_verdict *verdict, in
 
     if (!hf__schedule_reserve_renewal(client) || !table_add(held))
         return false;
-    if (verdict->lease_ms < lease_ms)
+    if (verdict->lease_ms < lease_ms || held->attached) /* an attach reports the rest of the lease */
         lease_ms = verdict->lease_ms;
-    held->store_lease_ms = lease_ms;
+    held->store_lease_ms = held->attached ? held->claim.lease_ms : lease_ms;
     held->state = HF__GRANT_HELD;
-    held->fence = verdict->fence;
+    held->claim.fence = verdict->fence;
     held->votes = verdict->votes;
     held->granted_us = now_us;
     held->hold_until_us = lock->max_hold_ms > 0 ? hf__after_ms(now_us, lock->max_hold_ms) : HF_NEVER_US;
@@ -185,7 +203,7 @@ bool hf__held_grant_activate(hf__held_grant *held, const hf_verdict *verdict, in
     lock->grant_links++;
     hf__held_grant_enter(held, lock, lock->mode);
     client->stats.holds++;
-    held->claim.note = ""; /* the store has the note, and the handle that owns it may be freed first */
+    hf__held_grant_drop_note(held);
     schedule_renewal(held, next_renewal_us(held, verdict->again_ms, sent_us, now_us));
     return true;
 }
@@ -281,7 +299,7 @@ static void unlink_levels(hf__levels *levels)
 }
 
 /* The first record is embedded in the grant and is reused. The others are freed. */
-void hf__held_grant_detach(hf__held_grant *held, const hf_lock *lock)
+void hf__held_grant_unlink(hf__held_grant *held, const hf_lock *lock)
 {
     hf__levels *levels = find_levels(held, lock);
 
@@ -388,12 +406,13 @@ static int64_t retry_us(const hf__held_grant *held, int64_t now_us)
     return hf__after_ms(now_us, pause_ms);
 }
 
-/* HF_RENEWAL_UNKNOWN leaves the deadline unchanged (contract 8). */
+/* HF_RENEWAL_UNKNOWN leaves the deadline unchanged (contract 8). Beside a detach, "gone" may only mean that the store
+ * no longer knows the claim in its old form. */
 void hf__held_grant_renewed(hf__held_grant *held, const hf_renewal *renewal, int64_t sent_us, int64_t now_us)
 {
     if (held->state != HF__GRANT_HELD || hf__held_grant_is_lost(held, now_us))
         return;
-    switch (renewal->answer) {
+    switch (renewal->answer == HF_RENEWAL_GONE && held->detaching ? HF_RENEWAL_UNKNOWN : renewal->answer) {
     case HF_RENEWAL_RENEWED: {
         int64_t deadline_us = hf__held_grant_deadline(held, renewal->lease_ms, sent_us);
         if (deadline_us > held->deadline_us)
@@ -417,7 +436,7 @@ void hf__held_grant_renewed(hf__held_grant *held, const hf_renewal *renewal, int
 void hf__held_grant_describe(hf__held_grant *held, int64_t now_us, hf_grant *grant)
 {
     memset(grant, 0, sizeof *grant);
-    grant->fence = held->fence;
+    grant->fence = held->claim.fence;
     grant->lease_ms = held->claim.lease_ms;
     grant->left_ms = held->state == HF__GRANT_HELD ? hf__ms_until(held->deadline_us, now_us) : 0;
     grant->level = (int)(hf__held_grant_levels(held, HF_MODE_EXCLUSIVE) + hf__held_grant_levels(held, HF_MODE_SHARED));

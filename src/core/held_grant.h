@@ -19,6 +19,7 @@
 
 struct hf_client;
 struct hf_lock;
+struct hf__once;
 
 enum hf__held_grant_state {
     HF__GRANT_CLAIM,    /* not granted yet: belongs to an acquire in progress */
@@ -30,7 +31,7 @@ enum hf__held_grant_state {
 /* The levels of a grant that were acquired through one handle. */
 typedef struct hf__levels {
     struct hf__levels *next;
-    struct hf_lock    *lock;          /* NULL: the handle is detached */
+    struct hf_lock    *lock;          /* NULL: the handle is gone */
     bool               loss_reported; /* counted in lock->lost_count */
     unsigned           exclusive, shared;
 } hf__levels;
@@ -48,7 +49,7 @@ typedef struct hf__held_grant {
     struct hf_client      *client;
     hf_claim               claim;
     hf__thread            *thread; /* a reference; NULL: owned by a handle */
-    int64_t                fence;
+    struct hf__once       *once;   /* NULL: an ordinary lock */
     int64_t                granted_us;
     int64_t                deadline_us;   /* local: counted from before the request was sent */
     int64_t                hold_until_us; /* max_hold_ms; HF_NEVER_US: no bound */
@@ -61,6 +62,8 @@ typedef struct hf__held_grant {
     unsigned char          state;          /* enum hf__held_grant_state */
     bool                   fixed;          /* a fixed lease is checked but not renewed */
     bool                   notified;       /* a notification came after the last renewal was sent */
+    bool                   attached;       /* made by hf_attach(): only an explicit release ends it in the store */
+    bool                   detaching;      /* the request of hf_detach() is in flight */
     int                    votes;          /* the number of servers that granted it */
     bool                   in_local_queue; /* counted in its local queue's live_grants */
     size_t                 key_len;
@@ -79,6 +82,9 @@ hf__held_grant *hf__held_grant_find(struct hf_client *client, uint64_t owner, co
  * Returns false if out of memory. */
 bool hf__held_grant_activate(hf__held_grant *held, const hf_verdict *verdict, int64_t sent_us, int64_t now_us);
 
+/* Call when the claim may outlive the handle that owns its note. The store has the note by then. */
+void hf__held_grant_drop_note(hf__held_grant *held);
+
 /* Call before sending a request that may extend the store's lease. Updates leased_until_us. */
 void hf__held_grant_note_request(hf__held_grant *held, int64_t lease_ms, int64_t deadline_us);
 
@@ -90,7 +96,7 @@ bool hf__held_grant_enter(hf__held_grant *held, struct hf_lock *lock, int mode);
 bool hf__held_grant_leave(hf__held_grant *held, struct hf_lock *lock, int mode);
 
 /* Drops the levels of a handle that is about to be freed, and all pointers to it. */
-void hf__held_grant_detach(hf__held_grant *held, const struct hf_lock *lock);
+void hf__held_grant_unlink(hf__held_grant *held, const struct hf_lock *lock);
 
 bool     hf__held_grant_has_level(const hf__held_grant *held, const struct hf_lock *lock);
 unsigned hf__held_grant_levels(const hf__held_grant *held, int mode);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* A client's local queues, keyed by name, kind, mode and weight. */
+/* A client's local queues, keyed by name, kind, mode, weight and request. */
 #include "core/local_queue.h"
 
 #include <stddef.h>
@@ -18,7 +18,8 @@
 
 typedef struct key_prefix {
     int64_t weight;
-    int     kind, mode;
+    int16_t kind, mode;
+    int32_t digest_len; /* 0: not a claim of hf_once() */
 } key_prefix;
 
 typedef struct hf__local_queue {
@@ -32,20 +33,21 @@ typedef struct hf__local_queue {
     int64_t                      status_us;
     hf_error                     err; /* of a failure */
     hf_holder                    blocker;
-    char                         key[]; /* a key_prefix, then the name */
+    char                         key[]; /* a key_prefix, the name, the digest */
 } hf__local_queue;
 
-#define KEY_MAX (sizeof(key_prefix) + HF_NAME_MAX)
+#define KEY_MAX (sizeof(key_prefix) + HF_NAME_MAX + HF_DIGEST_SIZE)
 
 static size_t make_key(char *key, const hf_claim *claim)
 {
-    key_prefix prefix;
+    key_prefix prefix = {claim->weight, (int16_t)claim->kind, (int16_t)claim->mode,
+                         claim->once != NULL ? HF_DIGEST_SIZE : 0};
 
-    memset(&prefix, 0, sizeof prefix);
-    prefix = (key_prefix){.weight = claim->weight, .kind = claim->kind, .mode = claim->mode};
     memcpy(key, &prefix, sizeof prefix);
     memcpy(key + sizeof prefix, claim->name, claim->name_len);
-    return sizeof prefix + claim->name_len;
+    if (claim->once != NULL)
+        memcpy(key + sizeof prefix + claim->name_len, claim->once->digest, HF_DIGEST_SIZE);
+    return sizeof prefix + claim->name_len + (size_t)prefix.digest_len;
 }
 
 static hf__local_queue *find(const hf_client *client, const hf_claim *claim)
@@ -68,7 +70,7 @@ static hf__local_queue *find_or_add(hf_client *client, const hf_claim *claim)
 
     if (queue != NULL)
         return queue;
-    queue = malloc(sizeof *queue + sizeof(key_prefix) + claim->name_len);
+    queue = malloc(sizeof *queue + sizeof(key_prefix) + claim->name_len + HF_DIGEST_SIZE);
     if (queue == NULL)
         return NULL;
     memset(queue, 0, offsetof(hf__local_queue, err));
@@ -109,7 +111,6 @@ static void remove_member(hf__local_queue *queue, hf__acquire *acquire)
     acquire->queue = NULL;
 }
 
-/* Readers do not exclude each other. Once one is granted, all of them send attempts. */
 static void dissolve(hf__local_queue *queue)
 {
     hf__acquire *member;
@@ -120,12 +121,22 @@ static void dissolve(hf__local_queue *queue)
     }
 }
 
+void hf__local_queue_dissolve(hf__acquire *acquire)
+{
+    hf__local_queue *queue = acquire->queue;
+
+    if (queue == NULL)
+        return;
+    dissolve(queue);
+    drop_if_idle(acquire->lock->client, queue);
+}
+
 /* A grant that followed a refusal without a hand-over resets the count, because other clients could compete. */
 static void record_grant(hf__local_queue *queue, const hf__acquire *acquire, struct hf__held_grant *held)
 {
     queue->local_grants = acquire->handed_over || !acquire->refused ? queue->local_grants + 1 : 0;
     if (held->claim.mode == HF_MODE_SHARED) {
-        dissolve(queue);
+        dissolve(queue); /* readers do not exclude each other */
         return;
     }
     held->in_local_queue = true;

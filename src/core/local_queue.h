@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
  * Local queues reduce the load on a store that does not order waiters. A client's waiters for the same name, kind,
- * mode and weight form a queue, and only its head sends attempts.
+ * mode, weight and request (hf_once) form a queue, and only its head sends attempts.
  *
  * Every hand-over still goes through the store, so that the fence rises. When this client releases a grant, the
  * head's attempt follows the release in the same write. After LOCAL_GRANTS_MAX such grants in a row, the head yields
@@ -27,6 +27,9 @@ bool hf__local_queue_join(hf__acquire *acquire);
 /* Removes the acquire from its queue, if it is in one. `held` is the grant that it got, or NULL. Wakes the new head,
  * unless this client holds the name exclusively. */
 void hf__local_queue_leave(hf__acquire *acquire, struct hf__held_grant *held);
+
+/* Empties the acquire's queue, if it is in one. All members then send their own attempts at once. */
+void hf__local_queue_dissolve(hf__acquire *acquire);
 
 /* Returns true while the acquire is not the head, or this client holds the name itself. */
 bool hf__local_queue_must_wait(const hf__acquire *acquire, int64_t now_us);

@@ -12,6 +12,7 @@
 
 struct hf__acquire;
 struct hf__all;
+struct hf__result;
 
 struct hf_lock {
     hf_client  *client; /* NULL: hf_all */
@@ -34,6 +35,10 @@ struct hf_lock {
     bool                lost_orphaned; /* see hf__lock_lost_orphan() */
     unsigned            lost_count;    /* lost grants that have not been released yet */
     int                 lost_fd;       /* -1: not created yet */
+
+    bool               once; /* made by hf_once() */
+    hf_once_terms      terms;
+    struct hf__result *result; /* of the last HF_DONE, or NULL */
 
     struct hf__all *all; /* hf_all only */
     size_t          name_len;

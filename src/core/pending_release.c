@@ -12,6 +12,7 @@
 #include "base/heap.h"
 #include "core/client.h"
 #include "core/held_grant.h"
+#include "core/once.h"
 #include "core/renewer.h"
 #include "core/schedule.h"
 
@@ -34,7 +35,7 @@ void hf__pending_release_add(hf__held_grant *held, const hf_request *release, in
     held->pending_downgrade = release->to_shared;
     held->keep_until_us = release->keep_ms > 0 ? hf__after_ms(now_us, release->keep_ms) : 0;
     held->retries = 0;
-    held->claim.note = "";
+    hf__held_grant_drop_note(held);
     if (held->retry_timer.place != 0)
         hf__held_grant_unref(held); /* the earlier pending release already has a reference */
     else
@@ -105,8 +106,10 @@ static void handle_reply(hf_client *client, hf__release_retry *retry, int64_t no
     bool            delivered = retry->request.status == HF_OK;
     bool superseded = held->retry_timer.place != 0; /* by a newer pending release, which has its own reference */
 
-    if (delivered)
+    if (delivered) {
         hf__client_note_release(client, &retry->request, now_us);
+        held->pending_downgrade = false;
+    }
     retry_free(&client->renewer, retry);
     if (!delivered)
         client->stats.server_errors++;
@@ -163,6 +166,7 @@ static void prepare(hf__release_retry *retry, hf__held_grant *held, int64_t now_
     request->not_after_us = held->not_after_us;
     if (held->keep_until_us > 0)
         request->keep_ms = hf__ms_until(held->keep_until_us, now_us);
+    hf__once_fill_release(held->once, request);
     request->deadline_us = deadline_us < bound_us ? deadline_us : bound_us;
     request->owner = retry;
     request->done = retry_done;

@@ -7,6 +7,7 @@
 #include "core/release.h"
 
 #include <pthread.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/clock.h"
@@ -19,6 +20,7 @@
 #include "core/held_grant.h"
 #include "core/local_queue.h"
 #include "core/lock.h"
+#include "core/once.h"
 #include "core/pending_release.h"
 
 static void fill_request(hf__release *release, int64_t now_us)
@@ -38,6 +40,7 @@ static void fill_request(hf__release *release, int64_t now_us)
     request->to_shared = release->downgrade;
     if (!release->was_lost && !release->downgrade && held_ms < held->min_hold_ms)
         request->keep_ms = held->min_hold_ms - held_ms;
+    hf__once_fill_release(held->once, request);
     client->stats.releases++;
 }
 
@@ -63,6 +66,10 @@ static void end_grant(hf__release *release, hf__held_grant *held, int64_t now_us
         vacate_handle(release); /* the callback that is awaited below may be in the handle queue */
     hf__callbacks_cancel(client, held, NULL);
     client->stats.released++;
+    if (release->result != NULL && !release->was_lost) { /* HF_LOST promises that nothing is marked */
+        held->once->result = release->result;
+        release->result = NULL;
+    }
     fill_request(release, hf__now_us());
     if (client->closed || release->was_lost || release->request.keep_ms > 0)
         hf__local_queue_grant_ended(held);
@@ -103,7 +110,7 @@ static int leave(hf__release *release, hf__held_grant *held, int64_t now_us, hf_
     return HF_OK;
 }
 
-int hf__release_begin(hf__release *release, hf_lock *lock, hf_error *err)
+int hf__release_begin(hf__release *release, hf_lock *lock, hf__result *result, hf_error *err)
 {
     hf_client      *client = lock->client;
     hf__held_grant *held;
@@ -112,6 +119,7 @@ int hf__release_begin(hf__release *release, hf_lock *lock, hf_error *err)
     release->held = NULL;
     release->next = NULL;
     release->lock = lock;
+    release->result = result;
     release->was_lost = release->downgrade = release->vacates_handle = false;
     pthread_mutex_lock(&client->mutex);
     status = hf__client_enter(client, err);
@@ -123,6 +131,20 @@ int hf__release_begin(hf__release *release, hf_lock *lock, hf_error *err)
             hf__client_leave(client);
     }
     pthread_mutex_unlock(&client->mutex);
+    free(release->result);
+    return status;
+}
+
+/* From hf_complete(), HF_EINVALID and HF_EEXHAUSTED would tell the caller that it still holds the grant. */
+static int failure_status(const hf_request *request, hf_error *err)
+{
+    bool misleading = request->complete && (request->status == HF_EINVALID || request->status == HF_EEXHAUSTED);
+    int  status = misleading ? HF_EUNREACHABLE : request->status;
+
+    if (err != NULL) {
+        *err = request->err;
+        err->status = status;
+    }
     return status;
 }
 
@@ -135,9 +157,7 @@ static int release_status(hf__release *release, hf_error *err)
         release->held->client->stats.server_errors++;
     if (release->was_lost)
         return lost_status(err);
-    if (release->request.status != HF_OK && err != NULL)
-        *err = release->request.err;
-    return release->request.status;
+    return release->request.status == HF_OK ? HF_OK : failure_status(&release->request, err);
 }
 
 /* Under the mutex. */
@@ -189,15 +209,36 @@ static void send_release(hf_client *client, hf__release *release, int64_t bound_
         client->store->ops->begin(client->store, next);
 }
 
-int hf__release_until(hf_lock *lock, int64_t bound_us, hf_error *err)
+static int release_blocking(hf_lock *lock, hf__result *result, int64_t bound_us, hf_error *err)
 {
     hf__release release;
-    int         status = hf__release_begin(&release, lock, err);
+    int         status = hf__release_begin(&release, lock, result, err);
 
     if (release.held == NULL)
         return status;
     send_release(lock->client, &release, bound_us);
     return hf__release_finish(&release, err);
+}
+
+int hf__release_until(hf_lock *lock, int64_t bound_us, hf_error *err)
+{
+    return release_blocking(lock, NULL, bound_us, err);
+}
+
+int hf__complete(hf_lock *lock, hf__result *result, hf_error *err)
+{
+    return release_blocking(lock, result, HF_NEVER_US, err);
+}
+
+void hf__release_forget(hf__held_grant *held)
+{
+    hf__release release = {.lock = held->levels.lock, .vacates_handle = held->thread == NULL && !held->client->closed};
+
+    hf__held_grant_end(held, hf__now_us());
+    hf__local_queue_grant_ended(held);
+    vacate_handle(&release);
+    hf__callbacks_cancel(held->client, held, NULL);
+    hf__held_grant_unref(held);
 }
 
 /* Under the mutex. Returns a grant with levels through this handle. Tries the caller's first, to avoid a scan. */
@@ -220,18 +261,20 @@ static void drop_level(hf__release *release, hf_lock *lock)
     hf__held_grant *held = any_grant_of(lock);
 
     *release = (hf__release){.lock = lock};
-    if (held != NULL)
+    if (held != NULL && held->attached)
+        hf__release_forget(held);
+    else if (held != NULL)
         leave(release, held, hf__now_us(), NULL);
 }
 
-static void detach_from_grants(hf_lock *lock)
+static void unlink_from_grants(hf_lock *lock)
 {
     hf__held_grant *held, *next;
 
     if (lock->grant_links == 0)
         return;
     HASH_ITER (hh, lock->client->grants, held, next)
-        hf__held_grant_detach(held, lock);
+        hf__held_grant_unlink(held, lock);
 }
 
 void hf__release_all_of_handle(hf_lock *lock, int64_t bound_us)
@@ -254,7 +297,7 @@ void hf__release_all_of_handle(hf_lock *lock, int64_t bound_us)
     }
     if (open)
         hf__client_leave(client);
-    detach_from_grants(lock);
+    unlink_from_grants(lock);
     pthread_mutex_unlock(&client->mutex);
 }
 
@@ -274,6 +317,10 @@ void hf__release_all_of_client(hf_client *client, int64_t bound_us)
 
     pthread_mutex_lock(&client->mutex);
     while (client->grants != NULL) {
+        if (client->grants->attached) {
+            hf__release_forget(client->grants);
+            continue;
+        }
         end_all_levels(&release, client->grants);
         pthread_mutex_unlock(&client->mutex);
         send_release(client, &release, bound_us);

@@ -10,11 +10,13 @@
 
 struct hf__acquire;
 struct hf__held_grant;
+struct hf__result;
 
 /* One release in progress. */
 typedef struct hf__release {
     struct hf__held_grant *held; /* a reference; NULL: nothing is to be sent */
     hf_lock               *lock;
+    struct hf__result     *result; /* of hf_complete(), until the grant takes it over */
     hf_request             request;
     struct hf__acquire    *next;  /* the local waiter to hand over to, or NULL */
     hf_claim               claim; /* a copy for a downgrade, because the grant lives on */
@@ -25,8 +27,8 @@ typedef struct hf__release {
 
 /* Does the local part of a release. If release->held is NULL afterwards, the returned status is final. Otherwise the
  * caller begins release->request, then the request of release->next if there is one, and calls hf__release_finish()
- * after the reply. */
-int hf__release_begin(hf__release *release, hf_lock *lock, hf_error *err);
+ * after the reply. Takes over `result`, which is NULL except for hf_complete(). */
+int hf__release_begin(hf__release *release, hf_lock *lock, struct hf__result *result, hf_error *err);
 
 /* Handles the store's reply, or its absence. Returns the status for hf_release(). */
 int hf__release_finish(hf__release *release, hf_error *err);
@@ -34,10 +36,16 @@ int hf__release_finish(hf__release *release, hf_error *err);
 /* Implements hf_release() for a single lock. After bound_us the release becomes a pending release. */
 int hf__release_until(hf_lock *lock, int64_t bound_us, hf_error *err);
 
-/* Releases all levels that any owner holds through this handle. bound_us is as above. */
+/* Implements hf_complete(). Takes over `result`. */
+int hf__complete(hf_lock *lock, struct hf__result *result, hf_error *err);
+
+/* Under the mutex, which it may unlock to wait for a callback. Ends a grant locally and leaves it in the store. */
+void hf__release_forget(struct hf__held_grant *held);
+
+/* Releases all levels that any owner holds through this handle, but forgets an attached grant. bound_us is as above. */
 void hf__release_all_of_handle(hf_lock *lock, int64_t bound_us);
 
-/* Releases all grants of a closing client. bound_us is as above. */
+/* Releases all grants of a closing client, but forgets attached ones. bound_us is as above. */
 void hf__release_all_of_client(hf_client *client, int64_t bound_us);
 
 #endif

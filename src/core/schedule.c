@@ -24,9 +24,10 @@ bool hf__schedule_reserve_renewal(hf_client *client)
     return hf__heap_reserve(&client->renewer.renewals, count) && hf__heap_reserve(&client->renewer.deadlines, count);
 }
 
+/* Each call in progress may have a claim that is not in the table: an acquire not yet, a release no longer. */
 bool hf__schedule_reserve_retry(hf_client *client)
 {
-    size_t count = (size_t)client->stats.holds + client->stats.waiting + client->renewer.pending_count + 1;
+    size_t count = (size_t)client->stats.holds + client->active + client->renewer.pending_count + 1;
 
     return hf__heap_reserve(&client->renewer.pending_releases, count);
 }

@@ -314,14 +314,16 @@ int hf__worker_acquire(hf_lock *lock, int64_t wait_ms, hf_done_fn *done, void *a
     return HF_OK;
 }
 
-int hf__worker_release(hf_lock *lock, hf_done_fn *done, void *arg)
+int hf__worker_release(hf_lock *lock, struct hf__result *result, hf_done_fn *done, void *arg)
 {
     hf__op *op;
     int     status = op_new(&op, lock, OP_RELEASE, done, arg);
 
-    if (status != HF_OK)
+    if (status != HF_OK) {
+        free(result);
         return status;
-    op->status = hf__release_begin(&op->release, lock, &op->err);
+    }
+    op->status = hf__release_begin(&op->release, lock, result, &op->err);
     op->step = op->release.held != NULL ? HF__NEXT_SEND : HF__NEXT_DONE;
     op_launch(op);
     return HF_OK;

@@ -15,6 +15,7 @@
 #include "base/loop.h"
 
 struct hf__op;
+struct hf__result;
 
 typedef struct hf__worker {
     hf__loop loop;
@@ -34,9 +35,10 @@ int64_t hf__worker_step(void *client);
 /* Cancels the operations of a handle that is about to be freed, and waits for them. Their `done` is not called. */
 void hf__worker_cancel(struct hf_lock *lock);
 
-/* These implement hf_acquire_start(), hf_release_start(), hf_fd() and hf_dispatch() for valid arguments. */
+/* These implement hf_acquire_start(), hf_release_start(), hf_fd() and hf_dispatch() for valid arguments. A release
+ * with a result, which it takes over, is hf_complete_start(). */
 int hf__worker_acquire(hf_lock *lock, int64_t wait_ms, hf_done_fn *done, void *arg);
-int hf__worker_release(hf_lock *lock, hf_done_fn *done, void *arg);
+int hf__worker_release(hf_lock *lock, struct hf__result *result, hf_done_fn *done, void *arg);
 int hf__worker_fd(hf_client *client);
 int hf__worker_dispatch(hf_client *client);
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* Administration: hf_list(), hf_break(), hf_check() and hf_stats(). */
+/* Administration: hf_list(), hf_list_marks(), hf_break(), hf_check() and hf_stats(). */
 #include <pthread.h>
+#include <stddef.h>
 #include <string.h>
 
 #include "base/clock.h"
@@ -32,22 +33,58 @@ static int run_request(hf_client *client, hf_request *request, hf_error *err)
     return status;
 }
 
+static int run_listing(hf_client *client, hf_request *request, hf_error *err)
+{
+    int status = hf__client_check_fork(client, err);
+
+    if (status != HF_OK)
+        return status;
+    if (request->name != NULL) {
+        request->name_len = strlen(request->name);
+        if ((status = hf__name_check(request->name, request->name_len, err)) != HF_OK)
+            return status;
+    }
+    if (request->verb == HF_VERB_LIST_MARKS && !hf__client_can(client, HF_CAP_ONCE))
+        return HF_OK;
+    return run_request(client, request, err);
+}
+
+typedef struct entry_callback {
+    hf_entry_fn *each;
+    void        *arg;
+} entry_callback;
+
+/* A store without tokens may have been compiled with an hf_entry that ends before `detached`. */
+static bool widen_entry(const hf_entry *entry, void *arg)
+{
+    const entry_callback *callback = arg;
+    hf_entry              whole = {.detached = false};
+
+    memcpy(&whole, entry, offsetof(hf_entry, detached));
+    return callback->each(&whole, callback->arg);
+}
+
 int hf_list(hf_client *client, const char *name, hf_entry_fn *each, void *arg, hf_error *err)
 {
-    hf_request request = {.verb = HF_VERB_LIST, .each = each, .each_arg = arg};
-    int        status;
+    hf_request     request = {.verb = HF_VERB_LIST, .name = name, .each = each, .each_arg = arg};
+    entry_callback callback = {each, arg};
 
     if (client == NULL || each == NULL)
         return hf__fail(err, HF_EINVALID, "hf_list needs a client and a function to call");
-    if ((status = hf__client_check_fork(client, err)) != HF_OK)
-        return status;
-    if (name != NULL) {
-        request.name = name;
-        request.name_len = strlen(name);
-        if ((status = hf__name_check(name, request.name_len, err)) != HF_OK)
-            return status;
+    if (!hf__client_can(client, HF_CAP_DETACH)) {
+        request.each = widen_entry;
+        request.each_arg = &callback;
     }
-    return run_request(client, &request, err);
+    return run_listing(client, &request, err);
+}
+
+int hf_list_marks(hf_client *client, const char *name, hf_mark_fn *each, void *arg, hf_error *err)
+{
+    hf_request request = {.verb = HF_VERB_LIST_MARKS, .name = name, .each_mark = each, .each_arg = arg};
+
+    if (client == NULL || each == NULL)
+        return hf__fail(err, HF_EINVALID, "hf_list_marks needs a client and a function to call");
+    return run_listing(client, &request, err);
 }
 
 int hf_break(hf_client *client, const char *name, const char *claim, int64_t *removed, hf_error *err)

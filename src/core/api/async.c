@@ -32,7 +32,7 @@ int hf_release_start(hf_lock *lock, hf_done_fn *done, void *arg)
 {
     int status = check_start(lock, done);
 
-    return status == HF_OK ? hf__worker_release(lock, done, arg) : status;
+    return status == HF_OK ? hf__worker_release(lock, NULL, done, arg) : status;
 }
 
 int hf_fd(hf_client *client)

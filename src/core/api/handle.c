@@ -21,9 +21,10 @@
 #include "core/release.h"
 #include "core/worker.h"
 
+#define KEEP_MS INT64_C(86400000)
 #define NOTE_MAX (sizeof((hf_holder *)0)->note - 1)
 
-static int check_duration(int64_t ms, int64_t min_ms, const char *what, hf_error *err)
+int hf__duration_check(int64_t ms, int64_t min_ms, const char *what, hf_error *err)
 {
     if (ms == 0 || (ms >= min_ms && ms <= HF_LEASE_MAX_MS))
         return HF_OK;
@@ -37,10 +38,10 @@ static int check_options(const hf_options *options, int kind, hf_error *err)
         return hf__fail(err, HF_EINVALID, "invalid owner %d; use HF_OWNER_THREAD or HF_OWNER_HANDLE", options->owner);
     if (options->weight != 0 && kind != HF_KIND_SEMAPHORE)
         return hf__fail(err, HF_EINVALID, "only a semaphore's grants have a weight");
-    if (check_duration(options->lease_ms, HF_LEASE_MIN_MS, "a lease", err) != HF_OK ||
-        check_duration(options->max_hold_ms, HF_LEASE_MIN_MS, "max_hold_ms", err) != HF_OK)
+    if (hf__duration_check(options->lease_ms, HF_LEASE_MIN_MS, "a lease", err) != HF_OK ||
+        hf__duration_check(options->max_hold_ms, HF_LEASE_MIN_MS, "max_hold_ms", err) != HF_OK)
         return HF_EINVALID;
-    return check_duration(options->min_hold_ms, 1, "min_hold_ms", err);
+    return hf__duration_check(options->min_hold_ms, 1, "min_hold_ms", err);
 }
 
 static int check_permits(int64_t limit, int64_t weight, hf_error *err)
@@ -64,10 +65,7 @@ static int check_store(const hf_client *client, int kind, const hf_options *opti
         what = "fair locks";
     else if (options->min_hold_ms > 0 && !hf__client_can(client, HF_CAP_KEEP))
         what = "minimum hold";
-    if (what == NULL)
-        return HF_OK;
-    return hf__fail(err, HF_EUNSUPPORTED, "the store %s: has no %s%s%s", client->scheme, what,
-                    client->store->lacks != NULL ? ": " : "", client->store->lacks != NULL ? client->store->lacks : "");
+    return what == NULL ? HF_OK : hf__client_unsupported(client, what, err);
 }
 
 static hf_lock *lock_alloc(const char *name, size_t name_len, const char *note)
@@ -104,7 +102,7 @@ static void lock_fill(hf_lock *lock, const hf_options *options, int kind, int mo
 }
 
 /* Takes a reference to the client. Fails if the client is closed. */
-static int attach_to_client(hf_lock *lock, hf_client *client, hf_error *err)
+static int join_client(hf_lock *lock, hf_client *client, hf_error *err)
 {
     int status;
     int result = 0;
@@ -121,8 +119,8 @@ static int attach_to_client(hf_lock *lock, hf_client *client, hf_error *err)
     return status;
 }
 
-static int lock_new(hf_lock **lock, hf_client *client, const char *name, int kind, int mode, int64_t limit,
-                    const hf_options *given, hf_error *err)
+int hf__lock_new(hf_lock **lock, hf_client *client, const char *name, int kind, int mode, int64_t limit,
+                 const hf_options *given, hf_error *err)
 {
     hf_options options;
     size_t     name_len;
@@ -147,7 +145,7 @@ static int lock_new(hf_lock **lock, hf_client *client, const char *name, int kin
     if (*lock == NULL)
         return hf__fail(err, HF_EEXHAUSTED, "out of memory for a handle");
     lock_fill(*lock, &options, kind, mode, limit);
-    status = attach_to_client(*lock, client, err);
+    status = join_client(*lock, client, err);
     if (status != HF_OK) {
         free(*lock);
         *lock = NULL;
@@ -155,25 +153,41 @@ static int lock_new(hf_lock **lock, hf_client *client, const char *name, int kin
     return status;
 }
 
+int hf__lock_set_once(hf_lock *lock, const hf_once_terms *terms, hf_error *err)
+{
+    if (hf__duration_check(terms->keep_ms, HF_LEASE_MIN_MS, "keep_ms", err) != HF_OK)
+        return HF_EINVALID;
+    if (terms->tries < 0)
+        return hf__fail(err, HF_EINVALID, "%" PRId64 " tries are invalid: give 1 or more, or 0 for no bound",
+                        terms->tries);
+    if (!hf__client_can(lock->client, HF_CAP_ONCE))
+        return hf__client_unsupported(lock->client, "marks for `once`", err);
+    lock->once = lock->by_handle = true;
+    lock->terms = *terms;
+    if (terms->keep_ms == 0)
+        lock->terms.keep_ms = KEEP_MS;
+    return HF_OK;
+}
+
 int hf_mutex(hf_lock **lock, hf_client *client, const char *name, const hf_options *options, hf_error *err)
 {
-    return lock_new(lock, client, name, HF_KIND_MUTEX, HF_MODE_EXCLUSIVE, 1, options, err);
+    return hf__lock_new(lock, client, name, HF_KIND_MUTEX, HF_MODE_EXCLUSIVE, 1, options, err);
 }
 
 int hf_reader(hf_lock **lock, hf_client *client, const char *name, const hf_options *options, hf_error *err)
 {
-    return lock_new(lock, client, name, HF_KIND_RW, HF_MODE_SHARED, 1, options, err);
+    return hf__lock_new(lock, client, name, HF_KIND_RW, HF_MODE_SHARED, 1, options, err);
 }
 
 int hf_writer(hf_lock **lock, hf_client *client, const char *name, const hf_options *options, hf_error *err)
 {
-    return lock_new(lock, client, name, HF_KIND_RW, HF_MODE_EXCLUSIVE, 1, options, err);
+    return hf__lock_new(lock, client, name, HF_KIND_RW, HF_MODE_EXCLUSIVE, 1, options, err);
 }
 
 int hf_semaphore(hf_lock **lock, hf_client *client, const char *name, int64_t limit, const hf_options *options,
                  hf_error *err)
 {
-    return lock_new(lock, client, name, HF_KIND_SEMAPHORE, HF_MODE_COUNTED, limit, options, err);
+    return hf__lock_new(lock, client, name, HF_KIND_SEMAPHORE, HF_MODE_COUNTED, limit, options, err);
 }
 
 /* A handle-owned lock that is listed twice would wait for itself. */
@@ -185,6 +199,10 @@ static int check_members(hf_lock *const members[], size_t count, hf_error *err)
             return status;
         if (members[i]->all != NULL)
             return hf__fail(err, HF_EUNSUPPORTED, "a member of hf_all cannot be an hf_all itself");
+        if (members[i]->once)
+            return hf__fail(
+                err, HF_EUNSUPPORTED,
+                "a member of hf_all cannot be an hf_once, because each round would use up a try; acquire it first");
         for (size_t j = 0; j < i; j++)
             if (members[i] == members[j] && members[i]->by_handle)
                 return hf__fail(err, HF_EINVALID, "a handle-owned lock is listed twice among the members of hf_all");
@@ -226,6 +244,11 @@ int hf__lock_check(const hf_lock *lock, hf_error *err)
     return hf__client_check_fork(lock->client, err);
 }
 
+const char *hf_name(const hf_lock *lock)
+{
+    return lock != NULL && lock->all == NULL ? lock->name : NULL;
+}
+
 int hf_lost_fd(hf_lock *lock)
 {
     int status = hf__lock_check(lock, NULL);
@@ -264,6 +287,7 @@ void hf_free(hf_lock *lock)
     pthread_mutex_unlock(&client->mutex);
     if (lock->lost_fd >= 0)
         close(lock->lost_fd);
+    free(lock->result);
     free(lock);
     hf__client_unref(client);
 }

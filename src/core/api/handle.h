@@ -1,11 +1,21 @@
 /* SPDX-License-Identifier: MIT */
-/* The check that each public function makes on its handle. */
+/* Creating and checking handles, for the other public functions. */
 #ifndef HF_CORE_API_HANDLE_H
 #define HF_CORE_API_HANDLE_H
 
-#include <holdfast.h>
+#include <holdfast/store.h>
 
 /* Returns HF_OK, HF_EINVALID for NULL, or HF_EFORKED. */
 int hf__lock_check(const hf_lock *lock, hf_error *err);
+
+/* Returns HF_EINVALID unless `ms` is 0, or from min_ms to HF_LEASE_MAX_MS. */
+int hf__duration_check(int64_t ms, int64_t min_ms, const char *what, hf_error *err);
+
+/* Implements hf_mutex() and its siblings. */
+int hf__lock_new(hf_lock **lock, hf_client *client, const char *name, int kind, int mode, int64_t limit,
+                 const hf_options *given, hf_error *err);
+
+/* Turns a new mutex into a handle of hf_once(). Returns HF_OK, HF_EINVALID or HF_EUNSUPPORTED. */
+int hf__lock_set_once(hf_lock *lock, const hf_once_terms *terms, hf_error *err);
 
 #endif

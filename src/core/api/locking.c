@@ -57,7 +57,7 @@ int64_t hf_fence(hf_lock *lock)
     pthread_mutex_lock(&lock->client->mutex);
     held = hf__caller_grant(lock);
     if (held != NULL)
-        fence = held->fence;
+        fence = held->claim.fence;
     pthread_mutex_unlock(&lock->client->mutex);
     return fence;
 }

@@ -147,6 +147,7 @@ static int store_open(hf_client *client, const hf_store_ops *ops, const hf_url *
         return status;
     }
     client->caps = client->store->caps;
+    client->lacks = client->store->lacks;
     client->polls_store = ops->doze != NULL && !client->manual;
     status = take_store_url(client, err);
     if (status != HF_OK || trace == NULL || trace[0] == '\0' || strcmp(trace, "0") == 0)

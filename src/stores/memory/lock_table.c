@@ -78,18 +78,38 @@ static void table_free(lock_table *table)
         queue_free(table, queue);
     DL_FOREACH_SAFE (table->tombstones, entry, later)
         free(entry);
+    hf__heap_finish(&table->marks.by_expiry);
     pthread_cond_destroy(&table->posted);
     pthread_mutex_destroy(&table->mutex);
     free(table);
 }
 
+/* Under tables_mutex, which is all that guards a table without clients. */
+static bool is_needed(lock_table *table, int64_t now_us)
+{
+    const claim_row *row;
+
+    if (table->refs > 0)
+        return true;
+    for (const lock_queue *queue = table->queues; queue != NULL; queue = queue->hh.next)
+        DL_FOREACH (queue->rows, row)
+            if (row->detached && row->expires_us > now_us)
+                return true;
+    hf__mark_table_expire(&table->marks, now_us);
+    return table->marks.by_name != NULL;
+}
+
 void hf__lock_table_close(lock_table *table)
 {
+    lock_table *each, *next;
+
     pthread_mutex_lock(&tables_mutex);
-    if (--table->refs == 0) {
-        DL_DELETE(tables, table);
-        table_free(table);
-    }
+    table->refs--;
+    DL_FOREACH_SAFE (tables, each, next)
+        if (!is_needed(each, hf__now_us())) {
+            DL_DELETE(tables, each);
+            table_free(each);
+        }
     pthread_mutex_unlock(&tables_mutex);
 }
 
@@ -223,12 +243,31 @@ void hf__lock_table_remove_expired(lock_table *table, lock_queue *queue, int64_t
         hf__lock_table_grant_waiters(table, queue);
 }
 
-static int by_name(const lock_queue *a, const lock_queue *b)
+static int compare_names(const char *a, size_t a_len, const char *b, size_t b_len)
 {
-    size_t common_len = a->name_len < b->name_len ? a->name_len : b->name_len;
-    int    order = memcmp(a->name, b->name, common_len);
+    int order = memcmp(a, b, a_len < b_len ? a_len : b_len);
 
-    return order != 0 ? order : (a->name_len > b->name_len) - (a->name_len < b->name_len);
+    return order != 0 ? order : (a_len > b_len) - (a_len < b_len);
+}
+
+static int compare_queues(const lock_queue *a, const lock_queue *b)
+{
+    return compare_names(a->name, a->name_len, b->name, b->name_len);
+}
+
+static int compare_marks(const mark_row *a, const mark_row *b)
+{
+    return compare_names(a->mark.name, a->mark.name_len, b->mark.name, b->mark.name_len);
+}
+
+void hf__lock_table_sort_marks(lock_table *table)
+{
+    HASH_SORT(table->marks.by_name, compare_marks);
+}
+
+bool hf__lock_table_lists(const hf_request *request, const char *name, size_t len)
+{
+    return request->name == NULL || compare_names(request->name, request->name_len, name, len) == 0;
 }
 
 void hf__lock_table_visit(lock_table *table, const hf_request                                        *request,
@@ -237,11 +276,10 @@ void hf__lock_table_visit(lock_table *table, const hf_request                   
     lock_queue *queue, *next;
     claim_row  *row;
 
-    HASH_SORT(table->queues, by_name);
+    HASH_SORT(table->queues, compare_queues);
     HASH_ITER (hh, table->queues, queue, next) {
         int64_t place = 0;
-        if (request->name != NULL &&
-            (queue->name_len != request->name_len || memcmp(queue->name, request->name, request->name_len) != 0))
+        if (!hf__lock_table_lists(request, queue->name, queue->name_len))
             continue;
         DL_FOREACH (queue->rows, row)
             if (!each(queue, row, row->granted ? 0 : ++place, arg))

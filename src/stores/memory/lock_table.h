@@ -17,12 +17,13 @@
 #include <holdfast/store.h>
 
 #include "base/table.h"
+#include "stores/memory/marks.h"
 
 struct memory_store;
 
 typedef struct claim_row {
     struct claim_row    *prev, *next;
-    struct memory_store *store; /* the claim's client; NULL: closed, or released with keep_ms */
+    struct memory_store *store; /* the claim's client; NULL: closed, detached, or released with keep_ms */
     hf_id                id;
     int64_t              ticket;
     int64_t              weight;
@@ -31,6 +32,7 @@ typedef struct claim_row {
     bool                 granted;  /* the row fits the capacity */
     bool                 watching; /* the client wants notifications */
     bool                 pending;  /* a notification fell due while the row was not watched */
+    bool                 detached; /* held by a token */
     hf_holder            holder;
 } claim_row;
 
@@ -62,6 +64,7 @@ typedef struct lock_table {
     pthread_cond_t     posted; /* a store's count of posts in progress became 0 */
     lock_queue        *queues;
     tombstone         *tombstones;
+    mark_table         marks;
     int64_t            ticket_floor; /* the highest ticket of all dropped queues */
 
     notification *outbox; /* to be posted after the mutex is unlocked */
@@ -70,7 +73,8 @@ typedef struct lock_table {
     char name[];
 } lock_table;
 
-/* Finds or creates the table and takes a reference. Returns NULL if out of memory. */
+/* Finds or creates the table and takes a reference. Returns NULL if out of memory. A table outlives its clients
+ * while it has marks or detached grants. */
 lock_table *hf__lock_table_open(const char *name);
 void        hf__lock_table_close(lock_table *table);
 
@@ -82,10 +86,18 @@ void hf__lock_table_visit(lock_table *table, const hf_request *request,
                           bool (*each)(const lock_queue *queue, const claim_row *row, int64_t place, void *arg),
                           void *arg);
 
+/* Sorts table->marks.by_name. */
+void hf__lock_table_sort_marks(lock_table *table);
+
+/* Returns true if the listing asks for this name, or for all names. */
+bool hf__lock_table_lists(const hf_request *request, const char *name, size_t len);
+
 /* These are in operations.c. They fill request->status and request->verdict. */
 void hf__lock_table_attempt(lock_table *table, struct memory_store *store, hf_request *request, int64_t now_us);
 void hf__lock_table_release(lock_table *table, hf_request *request, int64_t now_us);
 void hf__lock_table_renew(lock_table *table, hf_request *request, int64_t now_us);
+void hf__lock_table_detach(lock_table *table, hf_request *request, int64_t now_us);
+void hf__lock_table_attach(lock_table *table, hf_request *request, int64_t now_us);
 void hf__lock_table_break(lock_table *table, hf_request *request, int64_t now_us);
 
 /* ---- Queues and rows, for operations.c ---- */

@@ -34,7 +34,7 @@ static int memory_open(hf_store *base, const hf_url *url, hf_error *err)
 }
 
 /* Claims that outlive their client get no more notifications. */
-static bool detach_store(const lock_queue *queue, const claim_row *row, int64_t place, void *arg)
+static bool forget_store(const lock_queue *queue, const claim_row *row, int64_t place, void *arg)
 {
     (void)queue;
     (void)place;
@@ -50,7 +50,7 @@ static void memory_close(hf_store *base)
     const hf_request all = {0};
 
     pthread_mutex_lock(&table->mutex);
-    hf__lock_table_visit(table, &all, detach_store, store);
+    hf__lock_table_visit(table, &all, forget_store, store);
     while (store->posting > 0)
         pthread_cond_wait(&table->posted, &table->mutex);
     pthread_mutex_unlock(&table->mutex);
@@ -81,8 +81,11 @@ static void post_all(lock_table *table)
 /* A copy of one row. It is reported after the mutex is unlocked, because `each` may call the library. */
 typedef struct list_item {
     struct list_item *next;
-    hf_entry          entry;
-    char              name[];
+    union {
+        hf_entry entry;
+        hf_mark  mark;
+    };
+    char name[];
 } list_item;
 
 typedef struct listing {
@@ -91,15 +94,26 @@ typedef struct listing {
     bool       failed;
 } listing;
 
-static bool list_row(const lock_queue *queue, const claim_row *row, int64_t place, void *arg)
+static list_item *add_item(listing *list, const char *name, size_t name_len)
 {
-    listing   *list = arg;
-    list_item *item = calloc(1, sizeof *item + queue->name_len + 1);
+    list_item *item = calloc(1, sizeof *item + name_len + 1);
 
     list->failed = item == NULL;
     if (item == NULL)
+        return NULL;
+    memcpy(item->name, name, name_len);
+    *list->end = item;
+    list->end = &item->next;
+    return item;
+}
+
+static bool list_row(const lock_queue *queue, const claim_row *row, int64_t place, void *arg)
+{
+    listing   *list = arg;
+    list_item *item = add_item(list, queue->name, queue->name_len);
+
+    if (item == NULL)
         return false;
-    memcpy(item->name, queue->name, queue->name_len);
     item->entry = (hf_entry){
         .name = item->name,
         .name_len = queue->name_len,
@@ -111,12 +125,27 @@ static bool list_row(const lock_queue *queue, const claim_row *row, int64_t plac
         .limit = queue->limit,
         .fence = row->ticket,
         .holder = row->holder,
+        .detached = row->detached,
     };
     item->entry.holder.left_ms = hf__ms_until(row->expires_us, list->now_us);
     hf__id_hex(&row->id, item->entry.claim);
-    *list->end = item;
-    list->end = &item->next;
     return true;
+}
+
+static void list_marks(lock_table *table, const hf_request *request, listing *list)
+{
+    hf__mark_table_expire(&table->marks, list->now_us);
+    hf__lock_table_sort_marks(table);
+    for (const mark_row *row = table->marks.by_name; row != NULL; row = row->hh.next) {
+        list_item *item;
+        if (!hf__lock_table_lists(request, row->mark.name, row->mark.name_len))
+            continue;
+        item = add_item(list, row->mark.name, row->mark.name_len);
+        if (item == NULL)
+            return;
+        item->mark = hf__mark_row_describe(row, list->now_us);
+        item->mark.name = item->name;
+    }
 }
 
 static void report_listing(listing *list, const hf_request *request)
@@ -125,7 +154,9 @@ static void report_listing(listing *list, const hf_request *request)
 
     for (list_item *item = list->first; item != NULL;) {
         list_item *next = item->next;
-        if (more && item->entry.holder.left_ms > 0)
+        if (more && request->verb == HF_VERB_LIST_MARKS)
+            more = request->each_mark(&item->mark, request->each_arg);
+        else if (more && item->entry.holder.left_ms > 0)
             more = request->each(&item->entry, request->each_arg);
         free(item);
         item = next;
@@ -137,7 +168,10 @@ static void memory_list(memory_store *store, hf_request *request, int64_t now_us
     listing list = {.end = &list.first, .now_us = now_us};
 
     pthread_mutex_lock(&store->table->mutex);
-    hf__lock_table_visit(store->table, request, list_row, &list);
+    if (request->verb == HF_VERB_LIST_MARKS)
+        list_marks(store->table, request, &list);
+    else
+        hf__lock_table_visit(store->table, request, list_row, &list);
     pthread_mutex_unlock(&store->table->mutex);
     report_listing(&list, request);
     if (list.failed)
@@ -157,12 +191,17 @@ static void apply_request(memory_store *store, hf_request *request, int64_t now_
     lock_table *table = store->table;
 
     pthread_mutex_lock(&table->mutex);
+    hf__mark_table_expire(&table->marks, now_us);
     if (request->verb == HF_VERB_ATTEMPT)
         hf__lock_table_attempt(table, store, request, now_us);
     else if (request->verb == HF_VERB_RELEASE)
         hf__lock_table_release(table, request, now_us);
     else if (request->verb == HF_VERB_RENEW)
         hf__lock_table_renew(table, request, now_us);
+    else if (request->verb == HF_VERB_DETACH)
+        hf__lock_table_detach(table, request, now_us);
+    else if (request->verb == HF_VERB_ATTACH)
+        hf__lock_table_attach(table, request, now_us);
     else
         hf__lock_table_break(table, request, now_us);
     post_all(table);
@@ -174,7 +213,7 @@ static void memory_begin(hf_store *base, hf_request *request)
     int64_t       now_us = hf__now_us();
 
     request->status = HF_OK;
-    if (request->verb == HF_VERB_LIST)
+    if (request->verb == HF_VERB_LIST || request->verb == HF_VERB_LIST_MARKS)
         memory_list(store, request, now_us);
     else if (request->verb == HF_VERB_CHECK)
         memory_check(request);
@@ -227,7 +266,7 @@ const hf_store_ops hf__memory_ops = {
     .scheme = "memory",
     .size = sizeof(memory_store),
     .caps = HF_CAP_LATE | HF_CAP_FIFO | HF_CAP_FENCE | HF_CAP_KEEP | HF_CAP_SEMAPHORE | HF_CAP_RW | HF_CAP_FAIR |
-            HF_CAP_SAME_CLOCK,
+            HF_CAP_SAME_CLOCK | HF_CAP_ONCE | HF_CAP_DETACH,
     .open = memory_open,
     .close = memory_close,
     .begin = memory_begin,

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* Attempt, release, renew and break on a lock table, following the contract of <holdfast/store.h>. */
+/* The operations on a lock table, following the contract of <holdfast/store.h>. */
 #include <stdlib.h>
 #include <string.h>
 #include <utlist.h>
@@ -13,6 +13,12 @@
 
 #define READERS_MAX INT64_C(1000000)
 #define RENEWALS_PER_LEASE 3 /* of a place in the queue */
+
+/* A row that keep_ms or a closed client has left behind only waits for its expiry. */
+static bool is_live(const claim_row *row, int64_t now_us)
+{
+    return row != NULL && row->expires_us > now_us && (row->store != NULL || row->detached);
+}
 
 static bool has_tombstone(lock_table *table, const hf_id *id, int64_t now_us)
 {
@@ -121,6 +127,14 @@ static int64_t left_ms(const claim_row *row, int64_t now_us)
     return hf__ms_until(row->expires_us, now_us);
 }
 
+static void extend(claim_row *row, int64_t lease_ms, int64_t now_us)
+{
+    int64_t until_us = hf__after_ms(now_us, lease_ms);
+
+    if (until_us > row->expires_us)
+        row->expires_us = until_us;
+}
+
 /* Fills in a refusal from the rows ahead of `own`, or from all rows if `own` is NULL. */
 static void describe_refusal(const lock_queue *queue, const claim_row *own, hf_verdict *verdict, int64_t now_us)
 {
@@ -174,15 +188,25 @@ static void fill_verdict(const lock_queue *queue, claim_row *row, hf_request *re
     verdict->fence = row->ticket;
 }
 
+static void remove_claim(lock_table *table, lock_queue *queue, claim_row *row)
+{
+    hf__lock_table_row_remove(queue, row);
+    hf__lock_table_grant_waiters(table, queue);
+}
+
 static void attempt_in(lock_table *table, lock_queue *queue, struct memory_store *store, hf_request *request,
                        int64_t now_us)
 {
     hf_claim  *claim = request->claim;
     claim_row *row = hf__lock_table_row_find(queue, &claim->id);
-    int64_t    until_us = hf__after_ms(now_us, claim->lease_ms);
 
     if (row != NULL && row->store == NULL) {
         request->status = hf__fail(&request->err, HF_EUNREACHABLE, "the claim was released");
+        return;
+    }
+    if (claim->once != NULL && hf__mark_table_answer(&table->marks, request, queue->rows == row, now_us)) {
+        if (row != NULL)
+            remove_claim(table, queue, row);
         return;
     }
     if (row == NULL && request->place_until_us > now_us) {
@@ -203,9 +227,10 @@ static void attempt_in(lock_table *table, lock_queue *queue, struct memory_store
         return;
     }
     claim->mark = row->ticket;
-    if (until_us > row->expires_us)
-        row->expires_us = until_us;
+    extend(row, claim->lease_ms, now_us);
     fill_verdict(queue, row, request, now_us);
+    if (request->verdict.answer == HF_GRANTED && claim->once != NULL && claim->once->counted)
+        hf__mark_table_write(&table->marks, request, &row->holder, now_us);
 }
 
 void hf__lock_table_attempt(lock_table *table, struct memory_store *store, hf_request *request, int64_t now_us)
@@ -238,15 +263,26 @@ static void release_row(lock_table *table, lock_queue *queue, claim_row *row, co
     if (request->keep_ms > 0 && row->granted) {
         row->expires_us = hf__after_ms(now_us, request->keep_ms);
         row->store = NULL;
+        row->detached = false;
         hf__lock_table_notify_first_waiter(table, queue);
     } else if (request->to_shared) {
         row->mode = HF_MODE_SHARED;
         row->weight = 1;
         hf__lock_table_grant_waiters(table, queue);
     } else {
-        hf__lock_table_row_remove(queue, row);
-        hf__lock_table_grant_waiters(table, queue);
+        remove_claim(table, queue, row);
     }
+}
+
+/* Contract 17. Returns false if the request has failed. */
+static bool complete(lock_table *table, hf_request *request, int64_t now_us)
+{
+    const claim_row *row = hf__lock_table_find(table, request->claim);
+
+    if (is_live(row, now_us) && row->granted && !hf__mark_table_write(&table->marks, request, &row->holder, now_us))
+        return false;
+    request->verdict.found = hf__mark_table_done_by(&table->marks, request->claim);
+    return true;
 }
 
 void hf__lock_table_release(lock_table *table, hf_request *request, int64_t now_us)
@@ -258,11 +294,14 @@ void hf__lock_table_release(lock_table *table, hf_request *request, int64_t now_
         request->status = hf__fail(&request->err, HF_EEXHAUSTED, "out of memory for a tombstone");
         return;
     }
+    if (request->complete && !complete(table, request, now_us))
+        return;
     if (queue == NULL)
         return;
     hf__lock_table_remove_expired(table, queue, now_us);
     row = hf__lock_table_row_find(queue, &request->claim->id);
-    request->verdict.found = row != NULL;
+    if (!request->complete)
+        request->verdict.found = row != NULL;
     if (row != NULL)
         release_row(table, queue, row, request, now_us);
     hf__lock_table_queue_drop_if_idle(table, queue);
@@ -271,14 +310,12 @@ void hf__lock_table_release(lock_table *table, hf_request *request, int64_t now_
 static int renew_one(lock_table *table, const hf_renewal *renewal, int64_t now_us)
 {
     claim_row *row = hf__lock_table_find(table, renewal->claim);
-    int64_t    until_us = hf__after_ms(now_us, renewal->lease_ms);
 
-    if (row == NULL || row->expires_us <= now_us || row->store == NULL) /* a row left by keep_ms is not renewed */
+    if (!is_live(row, now_us))
         return HF_RENEWAL_GONE;
     if (renewal->lease_ms == 0)
         return HF_RENEWAL_HELD;
-    if (until_us > row->expires_us)
-        row->expires_us = until_us;
+    extend(row, renewal->lease_ms, now_us);
     return HF_RENEWAL_RENEWED;
 }
 
@@ -286,6 +323,39 @@ void hf__lock_table_renew(lock_table *table, hf_request *request, int64_t now_us
 {
     for (size_t i = 0; i < request->count; i++)
         request->renewals[i].answer = renew_one(table, &request->renewals[i], now_us);
+}
+
+void hf__lock_table_attach(lock_table *table, hf_request *request, int64_t now_us)
+{
+    const claim_row *row = hf__lock_table_find(table, request->claim);
+
+    if (!is_live(row, now_us) || !row->detached)
+        return;
+    request->verdict.found = true;
+    request->verdict.lease_ms = left_ms(row, now_us);
+}
+
+void hf__lock_table_detach(lock_table *table, hf_request *request, int64_t now_us)
+{
+    claim_row *row = hf__lock_table_find(table, request->claim);
+
+    if (!is_live(row, now_us) || !row->granted)
+        return;
+    extend(row, request->claim->lease_ms, now_us);
+    row->detached = true;
+    row->store = NULL;
+    request->verdict.found = true;
+    request->verdict.lease_ms = left_ms(row, now_us);
+}
+
+static void break_mark(lock_table *table, hf_request *request)
+{
+    mark_row *row = hf__mark_table_find(&table->marks, request->name, request->name_len);
+
+    if (row == NULL)
+        return;
+    hf__mark_table_remove(&table->marks, row);
+    request->verdict.removed++;
 }
 
 void hf__lock_table_break(lock_table *table, hf_request *request, int64_t now_us)
@@ -298,6 +368,8 @@ void hf__lock_table_break(lock_table *table, hf_request *request, int64_t now_us
         request->status = hf__fail(&request->err, HF_EINVALID, "invalid claim id");
         return;
     }
+    if (request->claim_hex == NULL)
+        break_mark(table, request);
     if (queue == NULL)
         return;
     hf__lock_table_remove_expired(table, queue, now_us);

@@ -33,7 +33,8 @@ typedef struct trace_call {
     int64_t begun_us;
 } trace_call;
 
-static const char *const operation_names[] = {"?", "attempt", "release", "renew", "list", "break", "check"};
+static const char *const operation_names[] = {"?",     "attempt", "release",    "renew",  "list",
+                                              "break", "check",   "list-marks", "detach", "attach"};
 
 static void claim_text(const hf_claim *claim, char *text, size_t size)
 {
@@ -77,11 +78,19 @@ static void reply_text(const hf_request *request, char *text, size_t size)
         snprintf(text, size, "%s: %s", hf_status_name(request->status), request->err.text);
     else if (request->verb == HF_VERB_ATTEMPT && v->answer == HF_GRANTED)
         snprintf(text, size, "granted fence=%" PRId64 " lease=%" PRId64 " votes=%d", v->fence, v->lease_ms, v->votes);
+    else if (request->verb == HF_VERB_ATTEMPT && v->answer == HF_MARKED)
+        snprintf(text, size, "marked");
     else if (request->verb == HF_VERB_ATTEMPT)
         snprintf(text, size, "%s place=%" PRId64 " again=%" PRId64, v->answer == HF_CONFLICTED ? "conflict" : "refused",
                  v->place, v->again_ms);
+    else if (request->claim != NULL && !v->found)
+        snprintf(text, size, "nothing there");
+    else if (request->verb == HF_VERB_DETACH || request->verb == HF_VERB_ATTACH)
+        snprintf(text, size, "held lease=%" PRId64, v->lease_ms);
+    else if (request->complete)
+        snprintf(text, size, "completed result=%zu", request->result_len);
     else if (request->verb == HF_VERB_RELEASE)
-        snprintf(text, size, v->found ? "released" : "nothing there");
+        snprintf(text, size, "released");
     else if (request->verb == HF_VERB_RENEW)
         snprintf(text, size, "renewed=%zu held=%zu gone=%zu unknown=%zu", count_answers(request, HF_RENEWAL_RENEWED),
                  count_answers(request, HF_RENEWAL_HELD), count_answers(request, HF_RENEWAL_GONE),

@@ -1,0 +1,96 @@
+/* SPDX-License-Identifier: MIT */
+/* Work that is done once: hf_once(), hf_complete() and hf_result(). */
+#include <pthread.h>
+#include <string.h>
+
+#include "base/error.h"
+#include "base/options.h"
+#include "base/sha256.h"
+#include "core/api/handle.h"
+#include "core/client.h"
+#include "core/lock.h"
+#include "core/once.h"
+#include "core/release.h"
+#include "core/worker.h"
+
+static int apply_options(hf_lock *lock, const hf_once_options *given, hf_error *err)
+{
+    hf_once_options once;
+    hf_once_terms   terms = {0};
+    int             status = hf__options_copy(&once, sizeof once, given, "the options of hf_once", err);
+
+    if (status != HF_OK)
+        return status;
+    if (once.request == NULL && once.request_len > 0)
+        return hf__fail(err, HF_EINVALID, "request_len is %zu, but the request is NULL", once.request_len);
+    terms.keep_ms = once.keep_ms;
+    terms.tries = once.tries;
+    terms.counted = once.tries > 0 || once.request != NULL;
+    if (once.request != NULL)
+        hf__sha256(once.request, once.request_len > 0 ? once.request_len : strlen(once.request), terms.digest);
+    return hf__lock_set_once(lock, &terms, err);
+}
+
+int hf_once(hf_lock **lock, hf_client *client, const char *name, const hf_once_options *once, const hf_options *options,
+            hf_error *err)
+{
+    int status = hf_mutex(lock, client, name, options, err);
+
+    if (status != HF_OK)
+        return status;
+    status = apply_options(*lock, once, err);
+    if (status != HF_OK) {
+        hf_free(*lock);
+        *lock = NULL;
+    }
+    return status;
+}
+
+static int copy_result(hf__result **copy, const hf_lock *lock, const void *result, size_t len, hf_error *err)
+{
+    int status = hf__lock_check(lock, err);
+
+    if (status != HF_OK)
+        return status;
+    if (!lock->once)
+        return hf__fail(err, HF_EINVALID, "only a handle of hf_once can be completed; use hf_release");
+    if (len > HF_RESULT_MAX)
+        return hf__fail(err, HF_EINVALID, "a result has at most %d bytes, this one has %zu", HF_RESULT_MAX, len);
+    if (result == NULL && len > 0)
+        return hf__fail(err, HF_EINVALID, "result_len is %zu, but the result is NULL", len);
+    *copy = hf__result_new(result, len);
+    return *copy != NULL ? HF_OK : hf__fail(err, HF_EEXHAUSTED, "out of memory for a result");
+}
+
+int hf_complete(hf_lock *lock, const void *result, size_t result_len, hf_error *err)
+{
+    hf__result *copy = NULL;
+    int         status = copy_result(&copy, lock, result, result_len, err);
+
+    return status == HF_OK ? hf__complete(lock, copy, err) : status;
+}
+
+int hf_complete_start(hf_lock *lock, const void *result, size_t result_len, hf_done_fn *done, void *arg)
+{
+    hf__result *copy = NULL;
+    int         status = done != NULL ? copy_result(&copy, lock, result, result_len, NULL) : HF_EINVALID;
+
+    return status == HF_OK ? hf__worker_release(lock, copy, done, arg) : status;
+}
+
+int64_t hf_result(hf_lock *lock, void *buffer, size_t size)
+{
+    int64_t len;
+    int     status = hf__lock_check(lock, NULL);
+
+    if (status != HF_OK)
+        return status;
+    if (!lock->once || (buffer == NULL && size > 0))
+        return HF_EINVALID;
+    pthread_mutex_lock(&lock->client->mutex);
+    len = lock->result != NULL ? (int64_t)lock->result->len : HF_EINVALID;
+    if (len > 0 && size > 0)
+        memcpy(buffer, lock->result->bytes, (size_t)len < size ? (size_t)len : size);
+    pthread_mutex_unlock(&lock->client->mutex);
+    return len;
+}

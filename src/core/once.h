@@ -1,0 +1,43 @@
+/* SPDX-License-Identifier: MIT */
+/* The data of hf_once(): results, and the meaning of a mark for an acquire. */
+#ifndef HF_CORE_ONCE_H
+#define HF_CORE_ONCE_H
+
+#include <holdfast/store.h>
+
+typedef struct hf__result {
+    size_t len;
+    char   bytes[];
+} hf__result;
+
+/* The parts of a claim that a pending hf_complete() needs after the handle is freed. */
+typedef struct hf__once {
+    hf_once_terms terms;
+    char          note[sizeof((hf_holder *)0)->note];
+    hf__result   *result; /* given to hf_complete(); NULL: a release marks nothing */
+} hf__once;
+
+/* A copy of the mark that an attempt has met. */
+typedef struct hf__mark {
+    int         status; /* HF_DONE, HF_MISMATCH or HF_GAVE_UP */
+    int64_t     tries;
+    hf_holder   holder;
+    hf__result *result; /* NULL: out of memory */
+} hf__mark;
+
+/* These return NULL if out of memory. Free a result with free(). */
+hf__result *hf__result_new(const void *bytes, size_t len);
+hf__once   *hf__once_new(const hf_once_terms *terms, const char *note);
+void        hf__once_free(hf__once *once);
+
+/* Makes the release a `complete` if the work has a result. `once` may be NULL. */
+void hf__once_fill_release(const hf__once *once, hf_request *release);
+
+/* Replaces *copy by the arguments of hf_request.marked(). */
+void hf__mark_copy(hf__mark *copy, const hf_once_terms *terms, const hf_mark *mark, const unsigned char *digest,
+                   const void *result);
+
+/* Under the mutex. Returns the acquire's status and fills *err. For HF_DONE, moves the result to the handle. */
+int hf__mark_report(hf__mark *mark, hf_lock *lock, hf_error *err);
+
+#endif

@@ -1,0 +1,44 @@
+/* SPDX-License-Identifier: MIT */
+/* The marks of a lock table (contracts 15 to 18). All functions run under the table's mutex. */
+#ifndef HF_STORES_MEMORY_MARKS_H
+#define HF_STORES_MEMORY_MARKS_H
+
+#include <holdfast/store.h>
+
+#include "base/heap.h"
+#include "base/table.h"
+
+typedef struct mark_row {
+    hf__timer      expiry; /* first, so that a timer is also its row */
+    UT_hash_handle hh;
+    hf_mark        mark;
+    hf_id          claim; /* of the last grant */
+    unsigned char  digest[HF_DIGEST_SIZE];
+    const char    *result;
+    char           bytes[]; /* the name, then the result */
+} mark_row;
+
+typedef struct mark_table {
+    mark_row *by_name;
+    hf__heap  by_expiry;
+} mark_table;
+
+/* Call before any other function, so that none of them meets an expired mark. */
+void hf__mark_table_expire(mark_table *marks, int64_t now_us);
+
+mark_row *hf__mark_table_find(mark_table *marks, const char *name, size_t len);
+void      hf__mark_table_remove(mark_table *marks, mark_row *row);
+
+/* Returns the row's mark with the time that it has left. */
+hf_mark hf__mark_row_describe(const mark_row *row, int64_t now_us);
+
+/* Answers the attempt with HF_MARKED if contract 15 says so, and then returns true. */
+bool hf__mark_table_answer(mark_table *marks, hf_request *attempt, bool would_be_granted, int64_t now_us);
+
+/* Records a granted attempt (contract 16) or a `complete` (17). Fails the request and returns false if out of memory. */
+bool hf__mark_table_write(mark_table *marks, hf_request *request, const hf_holder *holder, int64_t now_us);
+
+/* Returns true if this claim has made the name's mark done. */
+bool hf__mark_table_done_by(mark_table *marks, const hf_claim *claim);
+
+#endif
