@@ -1,0 +1,93 @@
+/* SPDX-License-Identifier: MIT */
+/* Gives each lock a group, merges the groups with equal labels, and folds all but the busiest into one. */
+#include "monitor/prefixes.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/exposition.h"
+
+/* A prefix is the first `depth` non-empty parts of a name. */
+static size_t prefix_length(const char *name, const struct monitor_options *options)
+{
+    size_t length = 0;
+
+    for (size_t part = 0; part < options->depth && name[length] != '\0'; part++) {
+        length += strspn(name + length, options->separators);
+        length += strcspn(name + length, options->separators);
+    }
+    return length;
+}
+
+static int by_label(const void *a, const void *b)
+{
+    return strcmp(((const struct prefix *)a)->label, ((const struct prefix *)b)->label);
+}
+
+/* Age breaks ties, so that short locks with ever new names do not displace a stuck one. */
+static int busiest_first(const void *a, const void *b)
+{
+    const struct usage *x = &((const struct prefix *)a)->usage, *y = &((const struct prefix *)b)->usage;
+    int64_t             order = (y->held + y->waiting) - (x->held + x->waiting);
+
+    if (order == 0)
+        order = y->holder_age_ms - x->holder_age_ms;
+    if (order == 0)
+        order = (y->done + y->undone) - (x->done + x->undone);
+    return order != 0 ? (order > 0) - (order < 0) : by_label(a, b);
+}
+
+static void absorb(struct prefix *sum, struct prefix *more)
+{
+    usage_add(&sum->usage, &more->usage);
+    free(more->label);
+}
+
+static void merge_equal(struct prefixes *prefixes)
+{
+    struct prefix *all = prefixes->all;
+    size_t         kept = 0;
+
+    qsort(all, prefixes->count, sizeof(*all), by_label);
+    for (size_t i = 0; i < prefixes->count; i++) {
+        if (kept > 0 && by_label(&all[kept - 1], &all[i]) == 0)
+            absorb(&all[kept - 1], &all[i]);
+        else
+            all[kept++] = all[i];
+    }
+    prefixes->count = kept;
+}
+
+static bool fold_rest(struct prefixes *prefixes, size_t top)
+{
+    struct prefix other = {strdup(EXPOSITION_OTHER), USAGE_NONE};
+
+    qsort(prefixes->all, prefixes->count, sizeof(other), busiest_first);
+    while (prefixes->count > top)
+        absorb(&other, &prefixes->all[--prefixes->count]);
+    prefixes->all[prefixes->count++] = other;
+    return other.label != NULL;
+}
+
+bool prefixes_sum(struct prefixes *prefixes, const struct inventory *inventory, const struct monitor_options *options)
+{
+    *prefixes = (struct prefixes){.all = calloc(inventory->count + 1, sizeof(struct prefix))};
+    if (prefixes->all == NULL)
+        return false;
+    for (size_t i = 0; i < inventory->count; i++) {
+        const struct lock *lock = &inventory->locks[i];
+        char              *label = exposition_label(lock->name, prefix_length(lock->name, options));
+        if (label == NULL)
+            return false;
+        prefixes->all[prefixes->count++] = (struct prefix){label, lock->usage};
+    }
+    merge_equal(prefixes);
+    return fold_rest(prefixes, options->top);
+}
+
+void prefixes_finish(struct prefixes *prefixes)
+{
+    for (size_t i = 0; i < prefixes->count; i++)
+        free(prefixes->all[i].label);
+    free(prefixes->all);
+}
