@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/slot.h"
 #include "monitor/clock.h"
 
 struct listing {
@@ -59,9 +60,11 @@ static struct lock *lock_for(struct listing *listing, const char *bytes, size_t 
 static bool add_claim(const hf_entry *entry, void *arg)
 {
     struct listing *listing = arg;
-    struct lock    *lock = lock_for(listing, entry->name, entry->name_len);
-    hf_entry       *claims = lock != NULL ? grow(lock->claims, lock->claim_count, sizeof(*claims)) : NULL;
 
+    if (slot_is_name(entry->name, entry->name_len))
+        return true; /* its owner is already counted at the lock itself */
+    struct lock *lock = lock_for(listing, entry->name, entry->name_len);
+    hf_entry    *claims = lock != NULL ? grow(lock->claims, lock->claim_count, sizeof(*claims)) : NULL;
     if (claims == NULL) {
         listing->exhausted = true;
         return false;
