@@ -34,6 +34,8 @@ extern const api_group group_event_loop;  /* the non-blocking calls */
 extern const api_group group_process;     /* fork, signals, descriptors */
 extern const api_group group_children;    /* forked children with clients of their own */
 extern const api_group group_operator;    /* list, break, check, stats */
+extern const api_group group_once;        /* work that is done once */
+extern const api_group group_tokens;      /* lock here, unlock there */
 
 /* ---- Durations. The cases must pass even if a thread or a server stalls for a second. */
 
@@ -80,6 +82,23 @@ hf_snapshot stats_of(hf_client *client);
 
 /* Like must_hold(), but waits on Redlock, where a call may return before a minority of servers has processed it. */
 void assert_claims(hf_client *client, const char *name, int held, int waiting);
+
+/* A case with two clients, about a feature that some stores lack. On those it checks the refusal of `probe` instead. */
+typedef struct pair_case {
+    void (*run)(hf_client *a, hf_client *b);
+    int (*probe)(hf_client *client, hf_error *err);
+} pair_case;
+
+#define PAIR_CASE(run, probe)                                                                                          \
+    {                                                                                                                  \
+#run, run_pair_case, NULL, NULL, (&(pair_case){run, probe})                                                    \
+    }
+
+void run_pair_case(void **state);
+int  probe_once(hf_client *client, hf_error *err);
+int  probe_tokens(hf_client *client, hf_error *err);
+
+hf_lock *must_once(hf_client *client, const char *name, const hf_once_options *once, const hf_options *options);
 
 /* The calls of a lost callback. */
 typedef struct loss_record {

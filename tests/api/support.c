@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* Helpers that several groups use; see suite.h. */
+#include <string.h>
+
 #include "suite.h"
 
 hf_client *open_client(void)
@@ -21,6 +23,52 @@ void assert_claims(hf_client *client, const char *name, int held, int waiting)
         must_reach(client, name, held, waiting);
     else
         must_hold(client, name, held, waiting);
+}
+
+void run_pair_case(void **state)
+{
+    const pair_case *test = *state;
+    hf_client       *a = open_client(), *b = open_client();
+    hf_error         err;
+    int              status = test->probe(a, &err);
+
+    if (status == HF_EUNSUPPORTED && (store_is("redlock:") || store_is("zookeeper:"))) {
+        assert_non_null(strstr(err.text, "has no "));
+        assert_non_null(strstr(strstr(err.text, "has no "), ": ")); /* the reason follows */
+    } else {
+        assert_status_err(HF_OK, status, &err);
+        test->run(a, b);
+    }
+    must_close(a);
+    must_close(b);
+}
+
+int probe_once(hf_client *client, hf_error *err)
+{
+    hf_lock *lock;
+    int      status = hf_once(&lock, client, "probe", NULL, NULL, err);
+
+    hf_free(lock);
+    return status;
+}
+
+int probe_tokens(hf_client *client, hf_error *err)
+{
+    hf_lock *lock = must_mutex(client, "probe", NULL);
+    char     token[HF_TOKEN_SIZE];
+    int      status = hf_detach(lock, 0, token, err);
+
+    hf_free(lock);
+    return status == HF_NOT_OWNER ? HF_OK : status;
+}
+
+hf_lock *must_once(hf_client *client, const char *name, const hf_once_options *once, const hf_options *options)
+{
+    hf_lock *lock;
+    hf_error err;
+
+    assert_status_err(HF_OK, hf_once(&lock, client, name, once, options, &err), &err);
+    return lock;
 }
 
 void record_loss(hf_lock *lock, void *arg)

@@ -71,7 +71,7 @@ hf_claim claim_counted(const char *name, int64_t limit, int64_t weight)
     return claim_first(&kind, name);
 }
 
-static void must_succeed(party *p, hf_request *request)
+void must_succeed(party *p, hf_request *request)
 {
     party_request(p, request);
     if (request->status != HF_OK)

@@ -89,7 +89,8 @@ static void add_all(const suite_spec *spec, const suite_entry *entries, unsigned
 int suite_run(const suite_spec *store)
 {
     static const suite_entry *const groups[] = {suite_attempt,     suite_release, suite_renew,         suite_queue,
-                                                suite_kinds_tests, suite_admin,   suite_notifications, suite_threads};
+                                                suite_kinds_tests, suite_admin,   suite_notifications, suite_threads,
+                                                suite_marks,       suite_detach};
     static suite_spec               spec;
 
     spec = *store;

@@ -84,6 +84,7 @@ hf_claim claim_new_id(hf_claim claim);
 void party_request(party *p, hf_request *request);
 
 /* These run one operation, which must not fail. */
+void       must_succeed(party *p, hf_request *request);
 hf_verdict attempt(party *p, hf_claim *claim, bool queue);
 hf_verdict release(party *p, hf_claim *claim);
 hf_verdict release_keep(party *p, hf_claim *claim, int64_t keep_ms);
@@ -155,7 +156,7 @@ typedef struct suite_entry {
 } suite_entry;
 
 extern const suite_entry suite_attempt[], suite_release[], suite_renew[], suite_queue[], suite_kinds_tests[],
-    suite_admin[], suite_notifications[], suite_threads[];
+    suite_admin[], suite_notifications[], suite_threads[], suite_marks[], suite_detach[];
 
 /* Runs all tests that the store supports. Returns the exit code for main(). */
 int suite_run(const suite_spec *spec);

@@ -1,0 +1,314 @@
+/* SPDX-License-Identifier: MIT */
+/* Marks: contracts 15 to 18. */
+#include <string.h>
+
+#include "base/clock.h"
+#include "base/id.h"
+#include "conformance/suite.h"
+
+#define KEEP_MS 600000
+
+static const hf_once_terms plain = {.keep_ms = KEEP_MS};
+static const hf_once_terms two_tries = {.keep_ms = KEEP_MS, .tries = 2, .counted = true};
+static const hf_once_terms request_x = {.keep_ms = KEEP_MS, .counted = true, .digest = {0xff, 0, '\'', [31] = 1}};
+static const hf_once_terms request_y = {.keep_ms = KEEP_MS, .counted = true, .digest = {0xff, 0, '\'', [31] = 2}};
+
+/* The last mark that an attempt or a listing has reported. */
+static struct {
+    int           count;
+    hf_mark       mark;
+    unsigned char digest[HF_DIGEST_SIZE];
+    char          result[HF_RESULT_MAX];
+} seen;
+
+static void on_marked(hf_request *request, const hf_mark *mark, const unsigned char digest[HF_DIGEST_SIZE],
+                      const void *result)
+{
+    (void)request;
+    seen.count++;
+    seen.mark = *mark;
+    memcpy(seen.digest, digest, HF_DIGEST_SIZE);
+    if (mark->result_len > 0)
+        memcpy(seen.result, result, mark->result_len);
+}
+
+static bool on_listed(const hf_mark *mark, void *arg)
+{
+    (void)arg;
+    seen.count++;
+    seen.mark = *mark;
+    return true;
+}
+
+static hf_claim claim_once(const char *name, const hf_once_terms *terms)
+{
+    hf_claim claim = claim_first(&kind_mutex, name);
+
+    claim.once = terms;
+    return claim;
+}
+
+static int answer(party *p, hf_claim *claim)
+{
+    hf_request request = {.verb = HF_VERB_ATTEMPT, .claim = claim, .queue = true, .marked = on_marked};
+
+    seen.count = 0;
+    must_succeed(p, &request);
+    assert_int_equal(seen.count > 0, request.verdict.answer == HF_MARKED);
+    if (request.verdict.answer == HF_GRANTED)
+        claim->fence = request.verdict.fence;
+    return request.verdict.answer;
+}
+
+/* A new claim whose first attempt must get this answer. */
+static hf_claim expect(int expected, party *p, const char *name, const hf_once_terms *terms)
+{
+    hf_claim claim = claim_once(name, terms);
+
+    assert_int_equal(answer(p, &claim), expected);
+    return claim;
+}
+
+static bool complete(party *p, hf_claim *claim, const void *result, size_t len)
+{
+    hf_request request = {
+        .verb = HF_VERB_RELEASE, .claim = claim, .complete = true, .result = result, .result_len = len};
+
+    must_succeed(p, &request);
+    return request.verdict.found;
+}
+
+static void fail_a_try(party *p, const char *name, const hf_once_terms *terms)
+{
+    hf_claim claim = expect(HF_GRANTED, p, name, terms);
+
+    assert_true(release(p, &claim).found);
+}
+
+static int count_marks(party *p, const char *name)
+{
+    hf_request request = {.verb = HF_VERB_LIST_MARKS, .name = name, .name_len = strlen(name), .each_mark = on_listed};
+
+    seen.count = 0;
+    must_succeed(p, &request);
+    return seen.count;
+}
+
+static void assert_done_by(const hf_claim *claim, size_t result_len)
+{
+    int64_t now_ms = hf__wall_us() / HF_US_PER_MS;
+
+    assert_true(seen.mark.done);
+    assert_int_equal(seen.mark.tries, 1);
+    assert_int_equal(seen.mark.fence, claim->fence);
+    assert_int_equal(seen.mark.result_len, result_len);
+    assert_string_equal(seen.mark.holder.host, "the-host");
+    assert_string_equal(seen.mark.holder.program, "the-program");
+    assert_string_equal(seen.mark.holder.note, "the-note");
+    assert_in_range(seen.mark.holder.since_ms, now_ms - LONG_MS, now_ms + LONG_MS);
+    assert_in_range(seen.mark.holder.left_ms, KEEP_MS - LONG_MS, KEEP_MS + LONG_MS);
+}
+
+static void a_done_mark_answers_with_its_result(suite_state *s)
+{
+    static const size_t lengths[] = {0, 1, HF_RESULT_MAX};
+    static char         result[HF_RESULT_MAX];
+
+    for (size_t i = 0; i < sizeof result; i++)
+        result[i] = (char)i;
+    for (size_t i = 0; i < sizeof lengths / sizeof lengths[0]; i++) {
+        hf_claim first = expect(HF_GRANTED, s->a, fresh_name(), &plain);
+        assert_true(complete(s->a, &first, result, lengths[i]));
+        expect(HF_MARKED, s->b, first.name, &plain);
+        assert_done_by(&first, lengths[i]);
+        assert_memory_equal(seen.result, result, lengths[i]);
+        assert_memory_equal(seen.digest, plain.digest, HF_DIGEST_SIZE);
+        assert_int_equal(count_marks(s->b, first.name), 1);
+        assert_done_by(&first, lengths[i]);
+        assert_holds(s->b, first.name, 0, 0);
+    }
+}
+
+static void a_marked_waiter_leaves_the_queue(suite_state *s)
+{
+    hf_claim first = claim_once(fresh_name(), &plain), waiter;
+
+    first.fair = (party_caps(s->a) & HF_CAP_FAIR) != 0;
+    waiter = claim_new_id(first);
+    assert_int_equal(answer(s->a, &first), HF_GRANTED);
+    assert_int_equal(answer(s->b, &waiter), HF_REFUSED);
+    assert_true(complete(s->a, &first, "", 0));
+    assert_int_equal(answer(s->b, &waiter), HF_MARKED);
+    assert_holds(s->a, first.name, 0, 0);
+}
+
+/* The repeated attempt finds its place gone, which must not look like a break (contract 14). */
+static void a_waiter_that_missed_its_answer_gets_it_again(suite_state *s)
+{
+    hf_claim first = expect(HF_GRANTED, s->a, fresh_name(), &plain);
+    hf_claim waiter = expect(HF_REFUSED, s->b, first.name, &plain);
+
+    assert_true(complete(s->a, &first, "", 0));
+    for (int i = 0; i < 2; i++) {
+        hf_request request = {.verb = HF_VERB_ATTEMPT, .claim = &waiter, .queue = true, .marked = on_marked};
+        request.place_until_us = ends_after(LONG_MS / 2);
+        must_succeed(s->b, &request);
+        assert_int_equal(request.verdict.answer, HF_MARKED);
+    }
+}
+
+static void ordinary_claims_ignore_the_mark(suite_state *s)
+{
+    hf_claim first = expect(HF_GRANTED, s->a, fresh_name(), &plain);
+    hf_claim ordinary = expect(HF_REFUSED, s->b, first.name, NULL);
+
+    assert_true(complete(s->a, &first, "", 0));
+    assert_int_equal(answer(s->b, &ordinary), HF_GRANTED);
+    expect(HF_MARKED, s->a, first.name, &plain);
+    assert_true(release(s->b, &ordinary).found);
+    expect(HF_MARKED, s->b, first.name, &plain);
+}
+
+static void another_digest_is_marked_from_the_first_grant_on(suite_state *s)
+{
+    hf_claim first = expect(HF_GRANTED, s->a, fresh_name(), &request_x);
+
+    expect(HF_MARKED, s->b, first.name, &request_y);
+    assert_false(seen.mark.done);
+    assert_memory_equal(seen.digest, request_x.digest, HF_DIGEST_SIZE);
+    assert_holds(s->b, first.name, 1, 0);
+    assert_true(release(s->a, &first).found);
+    expect(HF_MARKED, s->b, first.name, &plain);
+    first = expect(HF_GRANTED, s->b, first.name, &request_x);
+    assert_true(complete(s->b, &first, "", 0));
+    expect(HF_MARKED, s->a, first.name, &request_y);
+    assert_memory_equal(seen.digest, request_x.digest, HF_DIGEST_SIZE);
+    assert_int_equal(seen.mark.tries, 2);
+}
+
+static void a_mark_expires(suite_state *s)
+{
+    const hf_once_terms brief = {.keep_ms = HF_LEASE_MIN_MS, .tries = 1, .counted = true};
+    hf_claim            first = expect(HF_GRANTED, s->a, fresh_name(), &brief);
+    int64_t             until_us = ends_after(LONG_MS / 2);
+
+    assert_true(complete(s->a, &first, "old", 3));
+    sleep_ms(2 * brief.keep_ms);
+    while (count_marks(s->b, first.name) > 0 && hf__now_us() < until_us)
+        sleep_ms(50);
+    fail_a_try(s->b, first.name, &request_x);
+    assert_int_equal(count_marks(s->a, first.name), 1);
+    assert_false(seen.mark.done);
+    assert_int_equal(seen.mark.tries, 1);
+    assert_int_equal(seen.mark.result_len, 0);
+}
+
+static void each_grant_uses_one_try(suite_state *s)
+{
+    const char *name = fresh_name();
+    hf_claim    last, waiter;
+
+    fail_a_try(s->a, name, &two_tries);
+    last = expect(HF_GRANTED, s->a, name, &two_tries);
+    assert_int_equal(answer(s->a, &last), HF_GRANTED);
+    waiter = expect(HF_REFUSED, s->b, name, &two_tries); /* the last try may still succeed */
+    assert_true(release(s->a, &last).found);
+    assert_int_equal(answer(s->b, &waiter), HF_MARKED);
+    expect(HF_MARKED, s->a, name, &two_tries);
+    assert_false(seen.mark.done);
+    assert_int_equal(seen.mark.tries, 2);
+    assert_holds(s->a, name, 0, 0);
+}
+
+static void an_uncounted_try_leaves_no_mark(suite_state *s)
+{
+    const char *name = fresh_name();
+
+    fail_a_try(s->a, name, &plain);
+    assert_int_equal(count_marks(s->b, name), 0);
+}
+
+static void a_complete_may_be_repeated(suite_state *s)
+{
+    hf_claim first = expect(HF_GRANTED, s->a, fresh_name(), &request_x);
+
+    assert_true(complete(s->a, &first, "r", 1));
+    assert_true(complete(s->a, &first, "r", 1));
+    expect(HF_MARKED, s->b, first.name, &request_x);
+    assert_done_by(&first, 1);
+}
+
+static void an_expired_grant_marks_nothing(suite_state *s)
+{
+    hf_claim sleeper = claim_once(fresh_name(), &plain);
+
+    sleeper.lease_ms = SHORT_MS;
+    if (!grant_short_lease(s, &sleeper, &sleeper.fence))
+        return;
+    wait_for_expiry(s, &sleeper, sleeper.lease_ms);
+    assert_false(complete(s->a, &sleeper, "late", 4));
+    assert_int_equal(count_marks(s->b, sleeper.name), 0);
+}
+
+static void a_lost_grant_does_not_touch_its_successor(suite_state *s)
+{
+    hf_claim lost = expect(HF_GRANTED, s->a, fresh_name(), &plain), next;
+
+    assert_int_equal(break_claims(s->b, lost.name, NULL), 1);
+    next = expect(HF_GRANTED, s->b, lost.name, &plain);
+    assert_false(complete(s->a, &lost, "late", 4));
+    assert_int_equal(count_marks(s->b, lost.name), 0);
+    assert_true(complete(s->b, &next, "r", 1));
+    assert_false(complete(s->a, &lost, "late", 4));
+    expect(HF_MARKED, s->a, lost.name, &plain);
+    assert_done_by(&next, 1);
+}
+
+static void a_break_removes_the_mark(suite_state *s)
+{
+    hf_claim first = expect(HF_GRANTED, s->a, fresh_name(), &plain);
+
+    assert_true(complete(s->a, &first, "", 0));
+    assert_int_equal(break_claims(s->b, first.name, NULL), 1);
+    first = expect(HF_GRANTED, s->a, first.name, &request_x);
+    assert_int_equal(break_claims(s->b, first.name, NULL), 2);
+    assert_false(complete(s->a, &first, "", 0));
+    assert_int_equal(count_marks(s->b, first.name), 0);
+}
+
+static void a_break_of_one_claim_keeps_the_mark(suite_state *s)
+{
+    hf_claim first = expect(HF_GRANTED, s->a, fresh_name(), &request_x);
+    char     hex[HF_ID_HEX];
+
+    hf__id_hex(&first.id, hex);
+    assert_int_equal(break_claims(s->b, first.name, hex), 1);
+    assert_false(complete(s->a, &first, "", 0));
+    assert_int_equal(count_marks(s->b, first.name), 1);
+    assert_false(seen.mark.done);
+}
+
+static void a_store_without_marks_says_why(suite_state *s)
+{
+    assert_true((party_caps(s->a) & HF_CAP_ONCE) != 0 || party_store(s->a)->lacks != NULL);
+}
+
+const suite_entry suite_marks[] = {
+    {"15 a done mark answers with its result", a_done_mark_answers_with_its_result, false, HF_CAP_ONCE},
+    {"15 a marked waiter leaves the queue", a_marked_waiter_leaves_the_queue, false, HF_CAP_ONCE},
+    {"15 a waiter that missed its answer gets it again", a_waiter_that_missed_its_answer_gets_it_again, false,
+     HF_CAP_ONCE},
+    {"15 ordinary claims ignore the mark", ordinary_claims_ignore_the_mark, false, HF_CAP_ONCE},
+    {"15 another digest is marked from the first grant on", another_digest_is_marked_from_the_first_grant_on, false,
+     HF_CAP_ONCE},
+    {"15 a mark expires", a_mark_expires, false, HF_CAP_ONCE},
+    {"16 each grant uses one try", each_grant_uses_one_try, false, HF_CAP_ONCE},
+    {"16 an uncounted try leaves no mark", an_uncounted_try_leaves_no_mark, false, HF_CAP_ONCE},
+    {"17 a complete may be repeated", a_complete_may_be_repeated, false, HF_CAP_ONCE},
+    {"17 an expired grant marks nothing", an_expired_grant_marks_nothing, false, HF_CAP_ONCE},
+    {"17 a lost grant does not touch its successor", a_lost_grant_does_not_touch_its_successor, false, HF_CAP_ONCE},
+    {"18 a break removes the mark", a_break_removes_the_mark, false, HF_CAP_ONCE},
+    {"18 a break of one claim keeps the mark", a_break_of_one_claim_keeps_the_mark, false, HF_CAP_ONCE},
+    {"15 a store without marks says why", a_store_without_marks_says_why, false, 0},
+    {NULL, NULL, false, 0},
+};
