@@ -5,6 +5,8 @@
  *
  * If a queued claim fits, it renews its row. That proves that the row still existed after the read. The claim still
  * fits then, because the sum of the weights ahead of it can only shrink.
+ *
+ * For a claim with `once`, the same round trips count the try and end by reading the mark.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -24,75 +26,21 @@
 typedef enum next_step { DONE, FAILED, READ_AGAIN, JOIN_AGAIN } next_step;
 
 typedef struct attempt_state {
-    hf__db      *db;
-    hf_request  *request;
-    hf_claim    *claim;
-    hf__slot    *slot;
-    hf__batch    batch;
-    hf__db_queue q;
-    int          rounds;
-    bool         fresh;      /* the claim joined in this call */
-    bool         woken;      /* a notification caused this attempt */
-    bool         missed;     /* the predecessor left after the queue was read */
-    bool         doubt;      /* an attempt of this claim was sent more than once */
-    uint64_t     wake_count; /* the waiters' wake count before the queue was read */
-    int          status;
+    hf__db       *db;
+    hf_request   *request;
+    hf_claim     *claim;
+    hf__slot     *slot;
+    hf__batch     batch;
+    hf__db_queue  q;
+    hf__sql_marks marks; /* the name's mark, if the claim has `once` */
+    int           rounds;
+    bool          fresh;      /* the claim joined in this call */
+    bool          woken;      /* a notification caused this attempt */
+    bool          missed;     /* the predecessor left after the queue was read */
+    bool          doubt;      /* an attempt of this claim was sent more than once */
+    uint64_t      wake_count; /* the waiters' wake count before the queue was read */
+    int           status;
 } attempt_state;
-
-/* ---- Reading a queue --------------------------------------------------------------------------------------------- */
-
-#define HOLDER_COLUMN HF__SQL_PLACE_COLUMNS
-#define NOW_COLUMN (HOLDER_COLUMN + HF__SQL_HOLDER_COLUMNS)
-
-bool hf__db_queue_row(void *arg, const hf__sql_value *columns, int count)
-{
-    hf__db_queue *q = arg;
-    hf__place     read, *place;
-
-    if (count <= NOW_COLUMN)
-        return true;
-    q->now_us = hf__sql_time_read(&columns[NOW_COLUMN]);
-    if (columns[0].len == 0)
-        return true;
-    hf__sql_place_read(&read, columns);
-    if (read.mode == 0) { /* a tombstone */
-        q->tombstones++;
-        q->tombstone = q->tombstone || (q->id != NULL && hf__id_equal(&read.id, q->id) && read.expires_us > q->now_us);
-        return true;
-    }
-    place = hf__queue_add(&q->queue);
-    if (place == NULL) {
-        q->failed = true;
-        return true;
-    }
-    *place = read;
-    if (!q->has_holder && place->expires_us > q->now_us) {
-        q->has_holder = true;
-        hf__sql_holder_read(&q->holder, columns + HOLDER_COLUMN);
-        q->holder.left_ms = hf__ms_until(place->expires_us, q->now_us);
-    }
-    return true;
-}
-
-void hf__db_queue_restart(void *arg)
-{
-    hf__db_queue *q = arg;
-
-    q->queue.count = q->tombstones = 0;
-    q->has_holder = q->failed = q->tombstone = false;
-}
-
-bool hf__db_queue_expired(const hf__db_queue *q, const hf__place *before)
-{
-    for (size_t i = 0; i < q->queue.count; i++) {
-        const hf__place *place = &q->queue.places[i];
-        if (before != NULL && place->ticket > before->ticket)
-            return false;
-        if (place->expires_us <= q->now_us)
-            return true;
-    }
-    return false;
-}
 
 /* ---- Round trips ------------------------------------------------------------------------------------------------- */
 
@@ -102,16 +50,49 @@ static bool fail(attempt_state *op, int status, const char *message)
     return false;
 }
 
-/* The batch ends with a statement that reads the queue. */
+static hf__sql_value name_of(const attempt_state *op)
+{
+    return HF__BYTES(op->claim->name, op->claim->name_len);
+}
+
+/* The rows of the queue and of the mark differ in their number of columns. */
+static bool on_row(void *arg, const hf__sql_value *columns, int count)
+{
+    attempt_state *op = arg;
+
+    return hf__db_queue_row(&op->q, columns, count) && hf__sql_marks_row(&op->marks, columns, count);
+}
+
+static void discard_rows(void *arg)
+{
+    attempt_state *op = arg;
+
+    hf__db_queue_restart(&op->q);
+    hf__sql_marks_clear(&op->marks);
+}
+
+/* Runs the batch, and reads the mark last: a predecessor that has left the queue has written it by then. */
 static bool round_trip(attempt_state *op, hf__reply *reply)
 {
-    reply->row = hf__db_queue_row;
-    reply->arg = &op->q;
-    reply->restart = hf__db_queue_restart;
-    hf__db_queue_restart(&op->q);
-    op->wake_count = hf__db_waiters_wake_count(&op->db->waiters);
+    hf__sql_value name = name_of(op);
+
+    reply->row = on_row;
+    reply->arg = op;
+    reply->restart = discard_rows;
+    discard_rows(op);
+    if (op->claim->once != NULL)
+        hf__batch_add(&op->batch, HF__DB_MARK, &name, 1);
     op->status = hf__db_round_trip(op->db, op->slot, &op->batch, op->request->deadline_us, reply, &op->request->err);
-    if (op->status != HF_OK)
+    if (op->status == HF_OK)
+        op->status = hf__sql_marks_status(&op->marks, &op->request->err);
+    return op->status == HF_OK;
+}
+
+/* The batch ends with a statement that reads the queue. */
+static bool read_queue(attempt_state *op, hf__reply *reply)
+{
+    op->wake_count = hf__db_waiters_wake_count(&op->db->waiters);
+    if (!round_trip(op, reply))
         return false;
     if (op->q.failed)
         return fail(op, HF_EEXHAUSTED, "out of memory while reading the claims of a name");
@@ -119,40 +100,52 @@ static bool round_trip(attempt_state *op, hf__reply *reply)
     return true;
 }
 
+static bool counts_tries(const attempt_state *op)
+{
+    return op->claim->once != NULL && op->claim->once->counted;
+}
+
 static bool is_alone(const attempt_state *op)
 {
     return op->q.queue.count == 1 && op->q.tombstones == 0;
 }
 
-static hf__sql_value name_of(const attempt_state *op)
+/* On a name that is done, the batch writes nothing. */
+static void add_join(attempt_state *op, bool create_row)
 {
-    return HF__BYTES(op->claim->name, op->claim->name_len);
+    const hf_once_terms *once = op->claim->once;
+    hf__sql_value        args[] = {name_of(op), once != NULL ? HF__BYTES(once->digest, HF_DIGEST_SIZE) : HF__NUMBER(0)};
+
+    if (create_row)
+        hf__batch_add(&op->batch, once != NULL ? HF__DB_CREATE_ROW_ONCE : HF__DB_CREATE_ROW, args, 2);
+    hf__batch_add(&op->batch, HF__DB_BEGIN, NULL, 0);
+    hf__batch_add(&op->batch, once != NULL ? HF__DB_TICKET_ONCE : HF__DB_TICKET, args, 2);
+    hf__db_add_join(op->db, &op->batch, op->request, HF__DB_JOIN);
+    if (counts_tries(op))
+        hf__db_add_write_mark(&op->batch, op->request);
+    hf__batch_add(&op->batch, HF__DB_COMMIT, NULL, 0);
+    hf__batch_add(&op->batch, HF__DB_QUEUE, args, 1);
 }
 
-/* Takes one round trip even for a new name: if this client has not seen the name, the batch creates its row. */
+/* Takes one round trip even for a new name: if this client has not seen the name, the batch creates its row. Names
+ * with `once` are mostly new, so they stay out of the hints. */
 static bool join(attempt_state *op)
 {
-    hf__sql_value name = name_of(op);
-    bool          create_row = !hf__db_has_seen(op->db, op->claim);
+    bool once = op->claim->once != NULL, create_row = once || !hf__db_has_seen(op->db, op->claim);
 
     for (int rounds = 0; rounds < ROUNDS_MAX; rounds++, create_row = true) {
         int64_t   changed[6] = {0}, *from = changed + create_row;
         hf__reply reply = {.changed = changed, .capacity = 6};
         hf__batch_clear(&op->batch);
-        if (create_row)
-            hf__batch_add(&op->batch, HF__DB_CREATE_ROW, &name, 1);
-        hf__batch_add(&op->batch, HF__DB_BEGIN, NULL, 0);
-        hf__batch_add(&op->batch, HF__DB_TICKET, &name, 1);
-        hf__db_add_join(op->db, &op->batch, op->request, HF__DB_JOIN);
-        hf__batch_add(&op->batch, HF__DB_COMMIT, NULL, 0);
-        hf__batch_add(&op->batch, HF__DB_QUEUE, &name, 1);
-        if (!round_trip(op, &reply))
+        add_join(op, create_row);
+        if (!read_queue(op, &reply))
             return false;
         op->doubt = op->doubt || reply.in_doubt;
         op->fresh = from[2] == 1;
-        if (from[1] == 0)
+        if (from[1] == 0 && !hf__sql_mark_refuses(op->marks.first, op->claim, false))
             continue; /* the row is missing, or a sweep has just deleted it */
-        hf__db_update_hint(op->db, op->claim, op->fresh && is_alone(op));
+        if (!once)
+            hf__db_update_hint(op->db, op->claim, op->fresh && is_alone(op));
         return true;
     }
     return fail(op, HF_EUNREACHABLE, "the lock's row keeps being deleted by another client");
@@ -166,7 +159,7 @@ static bool read_ahead(attempt_state *op, int64_t ticket)
     op->fresh = false;
     hf__batch_clear(&op->batch);
     hf__batch_add(&op->batch, HF__DB_AHEAD, args, 2);
-    return round_trip(op, &reply);
+    return read_queue(op, &reply);
 }
 
 /* Deletes the expired claims and wakes their successors. */
@@ -213,6 +206,29 @@ static int renew(attempt_state *op, const hf__place *place, bool enters)
     if (passes_on && changed[0] > 0)
         hf__db_waiters_wake(&op->db->waiters, op->db->base.env, op->claim->name, op->claim->name_len, place->ticket);
     return changed[0] > 0;
+}
+
+/* Renews the claim on the condition that it fits, without reading the queue. This is the shortcut of a woken waiter.
+ * Semaphores skip it, because they must also release their named lock. */
+static bool try_enter(attempt_state *op)
+{
+    bool      counts = counts_tries(op);
+    int64_t   changed[2] = {0};
+    hf__reply reply = {.changed = changed, .capacity = 2};
+
+    hf__batch_clear(&op->batch);
+    if (counts)
+        hf__batch_add(&op->batch, HF__DB_BEGIN, NULL, 0);
+    hf__db_add_enter(&op->batch, op->claim, op->claim->lease_ms);
+    if (counts) {
+        hf__db_add_write_mark(&op->batch, op->request);
+        hf__batch_add(&op->batch, HF__DB_COMMIT, NULL, 0);
+    }
+    if (!round_trip(op, &reply) || changed[counts ? 1 : 0] == 0 || hf__sql_mark_must_count(op->marks.first, op->claim))
+        return false;
+    op->request->verdict = (hf_verdict){
+        .answer = HF_GRANTED, .fence = hf__cookie_ticket(op->claim->mark), .lease_ms = op->claim->lease_ms};
+    return true;
 }
 
 /* ---- Refusals ---------------------------------------------------------------------------------------------------- */
@@ -302,12 +318,12 @@ static void refuse(attempt_state *op, const hf__place *place)
     verdict->holder = op->q.holder;
     ms = ahead.count > 0 ? (ahead.first_end_us - op->q.now_us + HF_US_PER_MS - 1) / HF_US_PER_MS : 1;
     if (place != NULL) {
+        const hf__place *pred = predecessor(&op->q.queue, place, &ahead);
+        bool behind_token = pred != NULL && hf__sql_is_detached(pred); /* such readers all poll as the head does */
         verdict->place = hf__queue_position(&op->q.queue, place);
         verdict->lease_ms = hf__ms_until(place->expires_us, op->q.now_us);
         ms = ms < op->claim->lease_ms / 3 ? ms : op->claim->lease_ms / 3;
-        max_ms = register_waiter(op, predecessor(&op->q.queue, place, &ahead), &ahead, ms)
-                     ? ms
-                     : poll_ms(op, place, verdict->place);
+        max_ms = register_waiter(op, pred, &ahead, ms) ? ms : poll_ms(op, place, behind_token ? 1 : verdict->place);
         ms = op->missed ? 1 : ms < max_ms ? ms : max_ms;
     }
     verdict->again_ms = ms > 0 ? ms : 1;
@@ -359,6 +375,8 @@ static next_step decide_present(attempt_state *op, hf__place *place)
     int64_t left_ms = hf__ms_until(place->expires_us, op->q.now_us);
     int     renewed = 1;
 
+    if (granted && hf__sql_mark_must_count(op->marks.first, op->claim))
+        return try_enter(op) ? DONE : op->status == HF_OK ? JOIN_AGAIN : FAILED;
     if (op->fresh ? granted && may_be_awaited(op, place) : granted || is_stale(op, place)) {
         renewed = renew(op, place, granted);
         if (renewed > 0 && op->claim->lease_ms > left_ms) {
@@ -376,22 +394,26 @@ static next_step decide_present(attempt_state *op, hf__place *place)
     return DONE;
 }
 
-static void set_mark(attempt_state *op, const hf__place *place)
+static void set_cookie(attempt_state *op, const hf__place *place)
 {
     if (place == NULL)
         op->claim->mark = 0;
     else if (op->fresh)
-        op->claim->mark = hf__mark(place->ticket, is_alone(op), op->slot->number);
-    else if (hf__mark_ticket(op->claim->mark) != place->ticket)
-        op->claim->mark = hf__mark(place->ticket, false, HF__POOL_ANY); /* slot unknown */
+        op->claim->mark = hf__cookie(place->ticket, is_alone(op), op->slot->number);
+    else if (hf__cookie_ticket(op->claim->mark) != place->ticket)
+        op->claim->mark = hf__cookie(place->ticket, false, HF__POOL_ANY); /* slot unknown */
     if (place != NULL && op->doubt)
-        op->claim->mark |= HF__MARK_DOUBT;
+        op->claim->mark |= HF__COOKIE_DOUBT;
 }
 
 static next_step decide(attempt_state *op)
 {
     hf__place *place = hf__queue_find(&op->q.queue, &op->claim->id);
 
+    if (hf__sql_mark_refuses(op->marks.first, op->claim, false)) {
+        set_cookie(op, place);
+        return DONE; /* see answer_marked() */
+    }
     if (op->q.tombstone && op->request->place_until_us != 0) {
         fail(op, HF_CANCELLED, "the claim was broken while it waited");
         return FAILED;
@@ -400,7 +422,7 @@ static next_step decide(attempt_state *op)
         fail(op, HF_EUNREACHABLE, "the claim was released");
         return FAILED;
     }
-    set_mark(op, place);
+    set_cookie(op, place);
     if (hf__db_queue_expired(&op->q, place)) {
         bool mine = place != NULL && place->expires_us <= op->q.now_us;
         if (!reap(op))
@@ -428,45 +450,25 @@ static bool was_woken(attempt_state *op)
     return woken;
 }
 
-/* A woken waiter most likely fits. So it renews on the condition that it fits, without reading the queue. Semaphores
- * skip this shortcut, because they must also release their named lock. */
-static bool try_enter(attempt_state *op)
-{
-    int64_t       changed[1] = {0}, ticket = hf__mark_ticket(op->claim->mark);
-    hf__reply     reply = {.changed = changed, .capacity = 1};
-    hf__sql_value args[] = {name_of(op), HF__NUMBER(ticket), HF__BYTES(op->claim->id.bytes, sizeof op->claim->id.bytes),
-                            HF__NUMBER(hf__after_ms(0, op->claim->lease_ms))};
-
-    hf__batch_clear(&op->batch);
-    hf__batch_add(&op->batch, HF__DB_ENTER, args, 4);
-    op->status = hf__db_round_trip(op->db, op->slot, &op->batch, op->request->deadline_us, &reply, &op->request->err);
-    if (op->status != HF_OK || changed[0] == 0)
-        return false;
-    op->request->verdict.answer = HF_GRANTED;
-    op->request->verdict.fence = ticket;
-    op->request->verdict.lease_ms = op->claim->lease_ms;
-    return true;
-}
-
 /* Repeats the attempt while the queue changes under it, up to ROUNDS_MAX times. */
 static next_step try_rounds(attempt_state *op)
 {
     next_step step = op->claim->mark != 0 ? READ_AGAIN : JOIN_AGAIN;
     int64_t   last;
 
-    if (step == JOIN_AGAIN && hf__db_may_be_uncontended(op->db, op->claim, &last)) {
+    if (step == JOIN_AGAIN && op->claim->once == NULL && hf__db_may_be_uncontended(op->db, op->claim, &last)) {
         bool granted;
         op->status = hf__db_uncontended_join(op->db, op->slot, &op->batch, op->request, last, &granted);
         op->doubt = op->doubt || op->slot->in_doubt;
         if (granted && op->doubt)
-            op->claim->mark |= HF__MARK_DOUBT;
+            op->claim->mark |= HF__COOKIE_DOUBT;
         if (op->status != HF_OK || granted)
             return op->status == HF_OK ? DONE : FAILED;
     }
     if (op->woken && (try_enter(op) || op->status != HF_OK))
         return op->status == HF_OK ? DONE : FAILED;
     for (; op->rounds < ROUNDS_MAX && step > FAILED; op->rounds++) {
-        if (step == READ_AGAIN && read_ahead(op, hf__mark_ticket(op->claim->mark)) &&
+        if (step == READ_AGAIN && read_ahead(op, hf__cookie_ticket(op->claim->mark)) &&
             hf__queue_find(&op->q.queue, &op->claim->id) == NULL && !op->q.tombstone)
             step = JOIN_AGAIN;
         if (op->status == HF_OK && step == JOIN_AGAIN)
@@ -476,6 +478,33 @@ static next_step try_rounds(attempt_state *op)
     if (step > FAILED)
         fail(op, HF_EUNREACHABLE, "the lock's queue kept changing during the attempt");
     return step;
+}
+
+/* The first claim with `once` adds the table of marks to an older database. */
+static void try_rounds_with_marks(attempt_state *op)
+{
+    try_rounds(op);
+    if (op->slot->error_class == HF__ERROR_NO_TABLE && op->db->create) {
+        op->status = hf__db_create_marks(op->db, op->slot, &op->batch, op->request);
+        if (op->status == HF_OK)
+            try_rounds(op);
+    }
+    hf__db_explain_marks(op->db, op->slot, op->status, &op->request->err);
+}
+
+/* Contract 15: the mark overrides the queue's verdict. The release takes a connection of its own. */
+static int answer_marked(attempt_state *op)
+{
+    hf_request release = {.verb = HF_VERB_RELEASE, .claim = op->claim, .deadline_us = op->request->deadline_us};
+    int        status = op->claim->mark != 0 ? hf__db_release(op->db, &release) : HF_OK;
+
+    if (status != HF_OK) {
+        op->request->err = release.err;
+        return status;
+    }
+    op->claim->mark = 0;
+    hf__sql_mark_answer(op->marks.first, op->request);
+    return HF_OK;
 }
 
 /* The core forgets a claim that has no place. If a copy of the attempt may still arrive, the request fails instead,
@@ -490,20 +519,26 @@ int hf__db_attempt(hf__db *db, hf_request *request)
 {
     hf_claim     *claim = request->claim;
     attempt_state op = {.db = db, .request = request, .claim = claim, .q = {.id = &claim->id}};
-    int number = claim->kind == HF_KIND_SEMAPHORE && db->named_locks ? hf__mark_slot(claim->mark) : HF__POOL_ANY;
+    int           number = claim->kind == HF_KIND_SEMAPHORE ? hf__db_slot_of(db, claim) : HF__POOL_ANY;
 
     if (hf__claim_weight(claim) < 1 || hf__claim_weight(claim) > hf__claim_capacity(claim))
         return hf__fail(&request->err, HF_EINVALID, "a claim for %lld of %lld can never be granted",
                         (long long)hf__claim_weight(claim), (long long)hf__claim_capacity(claim));
-    op.doubt = hf__mark_in_doubt(claim->mark);
+    op.doubt = hf__cookie_in_doubt(claim->mark);
     op.woken = was_woken(&op); /* a woken waiter gets a connection before new claims */
     op.status = (op.woken ? hf__db_checkout_urgent : hf__db_checkout)(db, number, request->deadline_us, &op.slot,
                                                                       &op.batch, &request->err);
     if (op.status != HF_OK)
         return op.status;
-    try_rounds(&op);
+    if (claim->once != NULL)
+        try_rounds_with_marks(&op);
+    else
+        try_rounds(&op);
     fail_if_in_doubt(&op);
     hf__db_checkin(db, op.slot, &op.batch);
+    if (op.status == HF_OK && hf__sql_mark_refuses(op.marks.first, claim, request->verdict.answer == HF_GRANTED))
+        op.status = answer_marked(&op);
+    hf__sql_marks_clear(&op.marks);
     hf__queue_free(&op.q.queue);
     if (op.status == HF_OK && (request->verdict.answer != HF_REFUSED || request->verdict.place == 0))
         hf__db_waiters_remove(&db->waiters, &claim->id);

@@ -37,6 +37,20 @@ void hf__db_check_claims(hf__db_check *check)
     hf__db_report(check->request, 0, "claims", "%s in the table", text);
 }
 
+/* A missing table is no fault, because ordinary locks do not need it. */
+void hf__db_check_marks(hf__db_check *check)
+{
+    char text[64];
+
+    hf__db_check_query(check, "SELECT COUNT(*) FROM holdfast_mark", text, sizeof text);
+    if (hf__db_marks_unavailable(check->slot))
+        hf__db_report(check->request, 0, "marks",
+                      "the table holdfast_mark is missing or not readable; only `once` needs it (`holdfast schema %s`)",
+                      check->db->base.ops->scheme);
+    else
+        hf__db_report(check->request, 0, "marks", "%s in the table", text);
+}
+
 /* Replaces a callback that has asked to stop. */
 static bool ignore_finding(const hf_finding *finding, void *arg)
 {

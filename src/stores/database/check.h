@@ -15,9 +15,10 @@ typedef struct hf__db_check {
 /* Runs a query. The result is "" if the server does not support it. */
 void hf__db_check_query(hf__db_check *check, const char *sql, char *text, size_t size);
 
-/* These report the offset of the server's clock, and the number of claims. */
+/* These report the offset of the server's clock, and the numbers of claims and marks. */
 void hf__db_check_clock(hf__db_check *check);
 void hf__db_check_claims(hf__db_check *check);
+void hf__db_check_marks(hf__db_check *check);
 
 /* Reports one finding, unless the callback has asked to stop. */
 void hf__db_report(hf_request *request, int severity, const char *topic, const char *format, ...)

@@ -20,6 +20,11 @@
 #include "base/loop.h"
 #include "stores/database/pool.h"
 #include "stores/database/waiters.h"
+#include "stores/sql/mark.h"
+
+#define HF__DB_CAPS                                                                                                    \
+    (HF_CAP_LATE | HF_CAP_FIFO | HF_CAP_FENCE | HF_CAP_KEEP | HF_CAP_SEMAPHORE | HF_CAP_RW | HF_CAP_FAIR |             \
+     HF_CAP_ONCE | HF_CAP_DETACH)
 
 /*
  * The statements that a dialect provides, as "(arguments) -> result columns". `now` is the server's clock in
@@ -59,6 +64,21 @@ enum hf__db_statement {
     HF__DB_BEGIN_SWEEP,      /* (now floor interval): raises the ticket floor if a sweep is due */
     HF__DB_IDLE,             /* (before limit) -> names whose last ticket is older */
     HF__DB_DELETE_ROW,       /* (name before): deletes the lock's row if it is still that old */
+
+    /* These directly follow a JOIN or an ENTER in its transaction, and act only if it has entered the claim.
+     * `outcome` and `mark` are the groups of stores/sql/mark.h. */
+    HF__DB_DETACH,    /* (name id) */
+    HF__DB_COUNT_TRY, /* (outcome tries): writes the mark, unless it refuses the claim or has counted it */
+    HF__DB_MARK_DONE, /* (outcome) */
+
+    HF__DB_CREATE_ROW_ONCE, /* (name digest): CREATE_ROW, unless the mark is done or has another digest */
+    HF__DB_TICKET_ONCE,     /* (name digest): TICKET, on the same condition */
+    HF__DB_MARK,            /* (name) -> mark result */
+    HF__DB_ALL_MARKS,       /* -> mark; by name */
+    HF__DB_DELETE_MARK,     /* (name): deletes an unexpired mark */
+    HF__DB_EXPIRED_MARKS,   /* (now limit) -> name */
+    HF__DB_DROP_MARK,       /* (name now): deletes the mark if it has expired */
+    HF__DB_CREATE_MARKS,    /* adds holdfast_mark to the other tables */
     HF__DB_STATEMENTS
 };
 
@@ -119,6 +139,7 @@ typedef struct hf__db {
     hf_request      sweep;
     bool            sweep_started; /* `sweep` is in flight */
     int64_t         sweep_us;
+    bool            sweep_unfinished; /* the last sweep left rows, so this client continues it soon */
 } hf__db;
 
 /* ---- For the stores ---------------------------------------------------------------------------------------------- */
@@ -151,7 +172,7 @@ int64_t hf__db_deadline(const hf__db *db);
 /* The name of a claim's named lock (GET_LOCK). */
 void hf__db_named_lock(const hf_id *id, char named_lock[HF__NAMED_LOCK_SIZE]);
 
-/* Deletes all expired claims, and the rows of names whose last ticket is older than older_us. */
+/* Deletes expired claims and marks, and the rows of names whose last ticket is older than older_us. Returns HF_BUSY if it had no time for all of them. */
 int hf__db_sweep(hf__db *db, hf__slot *slot, int64_t older_us, int64_t interval_us, int64_t deadline_us, hf_error *err);
 
 /* ---- Internal to this folder ------------------------------------------------------------------------------------- */
@@ -165,6 +186,20 @@ int hf__db_release(hf__db *db, hf_request *request);
 int hf__db_break(hf__db *db, hf_request *request);
 int hf__db_renew(hf__db *db, hf_request *request);
 int hf__db_list(hf__db *db, hf_request *request);
+int hf__db_list_marks(hf__db *db, hf_request *request);
+int hf__db_detach(hf__db *db, hf_request *request);
+int hf__db_attach(hf__db *db, hf_request *request);
+
+/* Steps of a request that concern marks (marks.c). The last two write request->verdict. */
+void hf__db_add_write_mark(hf__batch *batch, const hf_request *request);
+int  hf__db_create_marks(hf__db *db, hf__slot *slot, hf__batch *batch, hf_request *request);
+int  hf__db_find_completion(hf__db *db, hf__slot *slot, hf__batch *batch, hf_request *request);
+int  hf__db_remove_mark(hf__db *db, hf__slot *slot, hf__batch *batch, hf_request *request);
+
+/* Whether the slot's last batch failed for lack of a table or a privilege. If so, hf__db_explain_marks() writes the
+ * remedy into `err`. It returns `status`. */
+bool hf__db_marks_unavailable(const hf__slot *slot);
+int  hf__db_explain_marks(const hf__db *db, const hf__slot *slot, int status, hf_error *err);
 
 /* This client's own waiters that a release must wake. */
 #define HF__DB_WAKES_MAX 32
@@ -174,29 +209,35 @@ typedef struct hf__db_wakes {
     bool   more; /* `ids` overflowed: wake all waiters of the name */
 } hf__db_wakes;
 
-/* hf_claim.mark packs the claim's ticket, whether the queue was empty when it joined, and the slot that holds its
- * named lock. HF__MARK_DOUBT means that an attempt was sent twice, so a copy may still arrive after the release. */
-#define HF__MARK_DOUBT 8
-#define HF__MARK_SLOTS 16
-static inline int64_t hf__mark(int64_t ticket, bool uncontended, int slot)
+/* The cookie in hf_claim.mark packs the claim's ticket, whether the queue was empty when it joined, and the slot that holds its
+ * named lock. HF__COOKIE_DOUBT means that an attempt was sent twice, so a copy may still arrive after the release. */
+#define HF__COOKIE_DOUBT 8
+#define HF__COOKIE_SLOTS 16
+static inline int64_t hf__cookie(int64_t ticket, bool uncontended, int slot)
 {
-    return (ticket * 2 + uncontended) * HF__MARK_SLOTS + slot + 1;
+    return (ticket * 2 + uncontended) * HF__COOKIE_SLOTS + slot + 1;
 }
-static inline int64_t hf__mark_ticket(int64_t mark)
+static inline int64_t hf__cookie_ticket(int64_t cookie)
 {
-    return mark / HF__MARK_SLOTS / 2;
+    return cookie / HF__COOKIE_SLOTS / 2;
 }
-static inline bool hf__mark_uncontended(int64_t mark)
+static inline bool hf__cookie_uncontended(int64_t cookie)
 {
-    return mark / HF__MARK_SLOTS % 2 == 1;
+    return cookie / HF__COOKIE_SLOTS % 2 == 1;
 }
-static inline int hf__mark_slot(int64_t mark)
+static inline int hf__cookie_slot(int64_t cookie)
 {
-    return mark > 0 ? (int)(mark % HF__MARK_DOUBT) - 1 : HF__POOL_ANY;
+    return cookie > 0 ? (int)(cookie % HF__COOKIE_DOUBT) - 1 : HF__POOL_ANY;
 }
-static inline bool hf__mark_in_doubt(int64_t mark)
+static inline bool hf__cookie_in_doubt(int64_t cookie)
 {
-    return mark > 0 && (mark & HF__MARK_DOUBT) != 0;
+    return cookie > 0 && (cookie & HF__COOKIE_DOUBT) != 0;
+}
+
+/* The slot that holds the claim's named lock, or HF__POOL_ANY. The slot in a token's cookie is another client's. */
+static inline int hf__db_slot_of(const hf__db *db, const hf_claim *claim)
+{
+    return db->named_locks && !claim->detached ? hf__cookie_slot(claim->mark) : HF__POOL_ANY;
 }
 
 /* The fast path for an uncontended name (uncontended.c). hf__db_uncontended_join() sets *granted if it succeeds.
@@ -221,6 +262,7 @@ void hf__db_checkin(hf__db *db, hf__slot *slot, hf__batch *batch);
 
 /* Waking waiters; each function is described in notify.c. */
 void hf__db_add_unlock(const hf__db *db, hf__batch *batch, const hf__place *place);
+void hf__db_add_own_unlock(const hf__db *db, hf__batch *batch, const hf_claim *claim);
 void hf__db_unlock_on_undo(hf__batch *batch, const hf_id *id);
 void hf__db_add_notify(const hf__db *db, hf__batch *batch, const char *name, size_t len, bool first);
 bool hf__db_wakes_row(void *wakes, const hf__sql_value *columns, int count);
@@ -244,6 +286,13 @@ typedef struct hf__db_queue {
 bool hf__db_queue_row(void *arg, const hf__sql_value *columns, int count);
 void hf__db_queue_restart(void *arg);
 bool hf__db_queue_expired(const hf__db_queue *queue, const hf__place *before);
+
+/* Adds HF__DB_QUEUE to the batch, and runs it. */
+int hf__db_read_queue(hf__db *db, hf__slot *slot, hf__batch *batch, hf_request *request, hf__sql_value name,
+                      hf__db_queue *q);
+
+/* Adds HF__DB_ENTER. In a transaction, the claim then stays granted until the commit. */
+void hf__db_add_enter(hf__batch *batch, const hf_claim *claim, int64_t lease_ms);
 
 /* Records a reading of the server's clock that has just arrived. */
 void hf__db_record_clock(hf__db *db, int64_t now_us);

@@ -15,6 +15,7 @@ typedef enum hf__error_class {
     HF__ERROR_LOST,     /* the connection is unusable; the batch may have run */
     HF__ERROR_UNMET,    /* a statement's condition was not met */
     HF__ERROR_NO_TABLE, /* a table is missing */
+    HF__ERROR_DENIED,   /* a privilege is missing */
     HF__ERROR_REFUSED,  /* any other error from the server */
 } hf__error_class;
 

@@ -32,6 +32,12 @@ void hf__db_add_unlock(const hf__db *db, hf__batch *batch, const hf__place *plac
         add_unlock(batch, &place->id);
 }
 
+void hf__db_add_own_unlock(const hf__db *db, hf__batch *batch, const hf_claim *claim)
+{
+    if (db->named_locks)
+        add_unlock(batch, &claim->id);
+}
+
 /* Makes the rollback of a failed batch also release the claim's named lock. */
 void hf__db_unlock_on_undo(hf__batch *batch, const hf_id *id)
 {

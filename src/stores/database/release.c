@@ -48,18 +48,8 @@ static int round_trip(release_state *op, int64_t *changed, size_t capacity, bool
 
 static int read_queue(release_state *op, hf__db_queue *q)
 {
-    hf__sql_value name = HF__BYTES(op->name, op->len);
-    hf__reply     reply = {.row = hf__db_queue_row, .arg = q, .restart = hf__db_queue_restart};
-    int           status;
-
     hf__batch_clear(&op->batch);
-    hf__batch_add(&op->batch, HF__DB_QUEUE, &name, 1);
-    status = hf__db_round_trip(op->db, op->slot, &op->batch, op->request->deadline_us, &reply, &op->request->err);
-    if (status == HF_OK && q->failed)
-        return hf__fail(&op->request->err, HF_EEXHAUSTED, "out of memory while reading the claims of a name");
-    if (status == HF_OK)
-        hf__db_record_clock(op->db, q->now_us);
-    return status;
+    return hf__db_read_queue(op->db, op->slot, &op->batch, op->request, HF__BYTES(op->name, op->len), q);
 }
 
 /* ---- Release ----------------------------------------------------------------------------------------------------- */
@@ -70,10 +60,8 @@ static int read_queue(release_state *op, hf__db_queue *q)
 
 static void add_own_unlock(release_state *op)
 {
-    hf__place place = {.id = op->request->claim->id, .liveness = {.client = op->db->base.env->client, .device = 1}};
-
     op->unlocks = op->batch.count;
-    hf__db_add_unlock(op->db, &op->batch, &place);
+    hf__db_add_own_unlock(op->db, &op->batch, op->request->claim);
     op->unlocks = op->batch.count - op->unlocks;
 }
 
@@ -86,7 +74,7 @@ static int remove_claim(release_state *op, int64_t ticket)
     bool          in_doubt;
     int           status;
 
-    if (hf__mark_uncontended(op->request->claim->mark)) {
+    if (hf__cookie_uncontended(op->request->claim->mark)) {
         status = hf__db_uncontended_leave(op->db, op->slot, &op->batch, op->request, &op->wakes);
         if (status != HF_OK || op->request->verdict.found)
             return status;
@@ -112,7 +100,7 @@ static int64_t late_until_us(const release_state *op)
 {
     int64_t until_us = op->request->unanswered ? op->request->not_after_us : 0, resent_until_us;
 
-    if (!hf__mark_in_doubt(op->request->claim->mark))
+    if (!hf__cookie_in_doubt(op->request->claim->mark))
         return until_us;
     resent_until_us = hf__after_ms(hf__db_clock_us(&op->db->base), op->db->base.env->server_timeout_ms);
     return resent_until_us > until_us ? resent_until_us : until_us;
@@ -172,16 +160,42 @@ static int keep_or_downgrade(release_state *op, int64_t ticket)
     return status;
 }
 
+/* Contract 17. If this batch writes no mark, an earlier copy of the request may have. */
+static int complete(release_state *op, int64_t ticket, bool late)
+{
+    enum { MARKED = 2, STATEMENTS = 5 };
+    hf_request   *request = op->request;
+    hf__sql_value args[] = {OWN_ARGS(op, ticket)};
+    int64_t       changed[STATEMENTS] = {0};
+    int           status;
+
+    hf__batch_add(&op->batch, HF__DB_BEGIN, NULL, 0);
+    hf__db_add_enter(&op->batch, request->claim, 0);
+    hf__db_add_write_mark(&op->batch, request);
+    hf__batch_add(&op->batch, HF__DB_CLEAR, args, 3);
+    hf__batch_add(&op->batch, HF__DB_COMMIT, NULL, 0);
+    add_own_unlock(op);
+    status = round_trip(op, changed, STATEMENTS, false, NULL);
+    if (status == HF_OK && late)
+        status = remove_with_tombstone(op, ticket);
+    if (status != HF_OK)
+        return hf__db_explain_marks(op->db, op->slot, status, &request->err);
+    request->verdict.found = changed[MARKED] > 0;
+    return request->verdict.found ? HF_OK : hf__db_find_completion(op->db, op->slot, &op->batch, request);
+}
+
 static int release_claim(release_state *op)
 {
     hf_request  *request = op->request;
-    int64_t      ticket = hf__mark_ticket(request->claim->mark);
-    bool         late = request->unanswered || hf__mark_in_doubt(request->claim->mark);
+    int64_t      ticket = hf__cookie_ticket(request->claim->mark);
+    bool         late = request->unanswered || hf__cookie_in_doubt(request->claim->mark);
     hf__db_queue q = {.id = &request->claim->id};
     hf__place   *place;
     bool         granted;
     int          status;
 
+    if (request->complete)
+        return complete(op, ticket, late);
     if (!request->to_shared && request->keep_ms <= 0)
         return late ? remove_with_tombstone(op, ticket) : remove_claim(op, ticket);
     status = read_queue(op, &q);
@@ -200,7 +214,7 @@ int hf__db_release(hf__db *db, hf_request *request)
 {
     const hf_claim *claim = request->claim;
     release_state   op = {.db = db, .request = request, .name = claim->name, .len = claim->name_len};
-    int             number = db->named_locks ? hf__mark_slot(claim->mark) : HF__POOL_ANY, status;
+    int             number = hf__db_slot_of(db, claim), status;
 
     hf__db_waiters_remove(&db->waiters, &claim->id); /* the claim stops waiting even if the release fails */
     status = hf__db_checkout_urgent(db, number, request->deadline_us, &op.slot, &op.batch, &request->err);
@@ -212,7 +226,7 @@ int hf__db_release(hf__db *db, hf_request *request)
         return status;
     hf__db_wakes_post(db, &op.wakes, claim->name, claim->name_len);
     if (!db->has_notify)
-        hf__db_waiters_wake(&db->waiters, db->base.env, claim->name, claim->name_len, hf__mark_ticket(claim->mark));
+        hf__db_waiters_wake(&db->waiters, db->base.env, claim->name, claim->name_len, hf__cookie_ticket(claim->mark));
     return HF_OK;
 }
 
@@ -287,7 +301,7 @@ static int remove_broken(release_state *op, const hf__db_queue *q)
     hf__db_add_notify(op->db, &op->batch, op->name, op->len, true);
     status = hf__db_round_trip(op->db, op->slot, &op->batch, op->request->deadline_us, &reply, &op->request->err);
     if (status == HF_OK)
-        op->request->verdict.removed = count;
+        op->request->verdict.removed += count;
     return status;
 }
 
@@ -331,7 +345,10 @@ int hf__db_break(hf__db *db, hf_request *request)
     status = hf__db_checkout(db, HF__POOL_ANY, request->deadline_us, &op.slot, &op.batch, &request->err);
     if (status != HF_OK)
         return status;
-    status = read_queue(&op, &q);
+    if (request->claim_hex == NULL) /* first, so that the next waiter does not find the mark */
+        status = hf__db_remove_mark(db, op.slot, &op.batch, request);
+    if (status == HF_OK)
+        status = read_queue(&op, &q);
     if (status == HF_OK) {
         select_broken(&q, request->claim_hex != NULL ? &id : NULL);
         status = remove_broken(&op, &q);

@@ -55,7 +55,7 @@ static void add_one(renew_state *op, size_t i)
     const hf_renewal *renewal = op->chunk[i];
     const hf_claim   *claim = renewal->claim;
     bool              inspect = renewal->lease_ms <= 0;
-    hf__sql_value     args[] = {HF__BYTES(claim->name, claim->name_len), HF__NUMBER(hf__mark_ticket(claim->mark)),
+    hf__sql_value     args[] = {HF__BYTES(claim->name, claim->name_len), HF__NUMBER(hf__cookie_ticket(claim->mark)),
                                 HF__BYTES(claim->id.bytes, sizeof claim->id.bytes),
                                 HF__NUMBER(inspect ? (int64_t)i : hf__after_ms(0, renewal->lease_ms)), HF__NUMBER(0)};
 

@@ -1,16 +1,16 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * The sweep deletes expired claims that no attempt has removed, and the rows of long-unused names. One client sweeps
+ * The sweep deletes expired claims that no attempt has removed, expired marks, and the rows of long-unused names. One client sweeps
  * at a time. It raises the ticket floor first, so the tickets of a recreated row stay above the old ones.
  */
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/clock.h"
 #include "base/error.h"
 #include "stores/database/database.h"
 
 #define ROWS_MAX 500 /* rows of each table per round */
-#define ROUNDS 20
 
 typedef struct row {
     char   *name;
@@ -59,6 +59,7 @@ typedef struct sweep_state {
     int64_t   deadline_us;
     hf_error *err;
     rows      found;
+    bool      more; /* a table may have more rows to delete */
 } sweep_state;
 
 static int round_trip(sweep_state *s, hf__reply *reply)
@@ -75,6 +76,7 @@ static int find(sweep_state *s, int statement, const hf__sql_value *args, int co
     hf__batch_clear(&s->batch);
     hf__batch_add(&s->batch, statement, args, count);
     status = round_trip(s, &reply);
+    s->more = s->more || s->found.count == ROWS_MAX;
     if (status == HF_OK && s->found.failed)
         return hf__fail(s->err, HF_EEXHAUSTED, "out of memory for a sweep");
     return status;
@@ -103,7 +105,7 @@ static bool on_clock_row(void *arg, const hf__sql_value *columns, int count)
     return true;
 }
 
-/* Sets *ours if a sweep is due and this client has won it. *cutoff_us is the new floor. */
+/* Sets *won if a sweep is due and this client has won it. *cutoff_us is the new floor. */
 static int begin_sweep(sweep_state *s, int64_t older_us, int64_t interval_us, int64_t *cutoff_us, bool *won)
 {
     int64_t   now_us = 0, changed[1] = {0};
@@ -124,25 +126,47 @@ static int begin_sweep(sweep_state *s, int64_t older_us, int64_t interval_us, in
     return status;
 }
 
-static int sweep_both(sweep_state *s, int64_t cutoff_us)
+static int sweep_claims(sweep_state *s)
 {
-    hf__sql_value max = HF__NUMBER(ROWS_MAX), idle[] = {HF__NUMBER(cutoff_us), HF__NUMBER(ROWS_MAX)};
-    int           status;
+    int status = find(s, HF__DB_EXPIRED, &HF__NUMBER(ROWS_MAX), 1);
 
-    for (int round = 0; round < ROUNDS; round++) {
-        size_t found;
-        status = find(s, HF__DB_EXPIRED, &max, 1);
-        if (status == HF_OK)
-            status = remove_found(s, HF__DB_DROP, NULL);
-        found = s->found.count;
-        if (status == HF_OK)
-            status = find(s, HF__DB_IDLE, idle, 2);
-        if (status == HF_OK)
-            status = remove_found(s, HF__DB_DELETE_ROW, &cutoff_us);
-        if (status != HF_OK || (found < ROWS_MAX && s->found.count < ROWS_MAX))
-            return status;
-    }
+    return status == HF_OK ? remove_found(s, HF__DB_DROP, NULL) : status;
+}
+
+static int sweep_older(sweep_state *s, int select, int remove, int64_t before_us)
+{
+    hf__sql_value args[] = {HF__NUMBER(before_us), HF__NUMBER(ROWS_MAX)};
+    int           status = find(s, select, args, 2);
+
+    return status == HF_OK ? remove_found(s, remove, &before_us) : status;
+}
+
+static int sweep_marks(sweep_state *s, int64_t now_us)
+{
+    bool more = s->more;
+    int  status = sweep_older(s, HF__DB_EXPIRED_MARKS, HF__DB_DROP_MARK, now_us);
+
+    if (!hf__db_marks_unavailable(s->slot))
+        return status;
+    s->more = more;
     return HF_OK;
+}
+
+/* Begins no round in the second half of its time, because a timeout would cost the connection. */
+static int sweep_tables(sweep_state *s, int64_t now_us, int64_t cutoff_us)
+{
+    int64_t until_us = hf__now_us() / 2 + s->deadline_us / 2;
+    int     status;
+
+    do {
+        s->more = false;
+        status = sweep_claims(s);
+        if (status == HF_OK)
+            status = sweep_marks(s, now_us);
+        if (status == HF_OK)
+            status = sweep_older(s, HF__DB_IDLE, HF__DB_DELETE_ROW, cutoff_us);
+    } while (status == HF_OK && s->more && hf__now_us() < until_us);
+    return s->more && (status == HF_OK || status == HF_EUNREACHABLE) ? HF_BUSY : status;
 }
 
 int hf__db_sweep(hf__db *db, hf__slot *slot, int64_t older_us, int64_t interval_us, int64_t deadline_us, hf_error *err)
@@ -158,7 +182,7 @@ int hf__db_sweep(hf__db *db, hf__slot *slot, int64_t older_us, int64_t interval_
     hf__batch_init(&s->batch, db->driver->dialect, db->ascii);
     status = begin_sweep(s, older_us, interval_us, &cutoff_us, &won);
     if (status == HF_OK && won)
-        status = sweep_both(s, cutoff_us);
+        status = sweep_tables(s, cutoff_us + older_us, cutoff_us);
     rows_clear(&s->found);
     hf__batch_free(&s->batch);
     free(s);

@@ -184,7 +184,7 @@ int hf__db_uncontended_join(hf__db *db, hf__slot *slot, hf__batch *batch, hf_req
     *granted = status == HF_OK && ticket > 0 && (has_idle_column || changed[2] == 1);
     if (!*granted)
         return status;
-    claim->mark = hf__mark(ticket, true, slot->number);
+    claim->mark = hf__cookie(ticket, true, slot->number);
     request->verdict.answer = HF_GRANTED;
     request->verdict.fence = ticket;
     request->verdict.lease_ms = claim->lease_ms;
@@ -215,8 +215,7 @@ int hf__db_uncontended_leave(hf__db *db, hf__slot *slot, hf__batch *batch, hf_re
 {
     const hf_claim *claim = request->claim;
     bool            has_idle_column = batch->dialect->has_idle_column;
-    hf__place       place = {.id = claim->id, .liveness = {.client = db->base.env->client, .device = 1}};
-    hf__sql_value   args[] = {HF__BYTES(claim->name, claim->name_len), HF__NUMBER(hf__mark_ticket(claim->mark)),
+    hf__sql_value   args[] = {HF__BYTES(claim->name, claim->name_len), HF__NUMBER(hf__cookie_ticket(claim->mark)),
                               HF__BYTES(claim->id.bytes, sizeof claim->id.bytes)};
     int64_t         changed[2] = {0};
     leave_result    result = {0, 0};
@@ -226,7 +225,7 @@ int hf__db_uncontended_leave(hf__db *db, hf__slot *slot, hf__batch *batch, hf_re
 
     hf__batch_clear(batch);
     hf__batch_add(batch, HF__DB_FAST_LEAVE, args, 3);
-    hf__db_add_unlock(db, batch, &place);
+    hf__db_add_own_unlock(db, batch, claim);
     reply.read_limit = 1;
     status = hf__db_round_trip(db, slot, batch, request->deadline_us, &reply, &request->err);
     if (status != HF_OK)
@@ -236,7 +235,7 @@ int hf__db_uncontended_leave(hf__db *db, hf__slot *slot, hf__batch *batch, hf_re
     request->verdict.found = result.deleted > 0 || reply.in_doubt;
     hf__db_wakes_restart(wakes);
     if (!has_idle_column && result.deleted > 0)
-        remember_idle(db, claim, hf__mark_ticket(claim->mark));
+        remember_idle(db, claim, hf__cookie_ticket(claim->mark));
     if (has_idle_column && request->verdict.found && result.idle == 0)
         hf__db_notify(db, slot, batch, claim->name, claim->name_len, false, request->deadline_us);
     return HF_OK;

@@ -11,6 +11,7 @@
 #define WORKERS_MAX 2 /* the other connections are left to callers of drive() */
 #define VERB_SWEEP 100
 #define SWEEP_MS INT64_C(600000)      /* minimum interval between two sweeps of a database, by any client */
+#define SWEEP_PAUSE_MS 1000           /* before an unfinished sweep continues */
 #define IDLE_MS INT64_C(86400000)     /* a lock's row is deleted a day after its last ticket */
 #define FIRST_SWEEP_MS INT64_C(60000) /* delay of a client's first sweep */
 #define EARLY_SWEEP_ODDS 20           /* one in this many clients sweeps at once, since all may be short-lived */
@@ -38,8 +39,8 @@ static int sweep(hf__db *db, hf_request *request)
 
     if (status != HF_OK)
         return status;
-    status =
-        hf__db_sweep(db, slot, IDLE_MS * HF_US_PER_MS, SWEEP_MS * HF_US_PER_MS, request->deadline_us, &request->err);
+    status = hf__db_sweep(db, slot, IDLE_MS * HF_US_PER_MS, db->sweep_unfinished ? 0 : SWEEP_MS * HF_US_PER_MS,
+                          request->deadline_us, &request->err);
     hf__db_checkin(db, slot, &batch);
     return status;
 }
@@ -55,6 +56,12 @@ static int run_operation(hf__db *db, hf_request *request)
         return hf__db_renew(db, request);
     case HF_VERB_LIST:
         return hf__db_list(db, request);
+    case HF_VERB_LIST_MARKS:
+        return hf__db_list_marks(db, request);
+    case HF_VERB_DETACH:
+        return hf__db_detach(db, request);
+    case HF_VERB_ATTACH:
+        return hf__db_attach(db, request);
     case HF_VERB_BREAK:
         return hf__db_break(db, request);
     case HF_VERB_CHECK:
@@ -207,10 +214,16 @@ void hf__db_drive(hf_store *store, hf_request *request)
 static void sweep_done(hf_request *request)
 {
     hf__db *db = request->owner;
+    bool    unfinished = request->status == HF_BUSY;
 
     pthread_mutex_lock(&db->workers_mutex);
     db->sweep_started = false;
+    db->sweep_unfinished = unfinished;
+    if (unfinished)
+        db->sweep_us = hf__after_ms(hf__now_us(), SWEEP_PAUSE_MS);
     pthread_mutex_unlock(&db->workers_mutex);
+    if (unfinished)
+        hf__loop_wake(&db->timeouts);
 }
 
 /* Moves expired requests to the list `overdue`, and lowers *next_us to the next deadline. The caller holds

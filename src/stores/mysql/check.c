@@ -54,7 +54,8 @@ static void check_tables(hf__db_check *c)
 
     hf__db_check_query(c,
                        "SELECT COUNT(*) FROM information_schema.tables WHERE table_schema=DATABASE()"
-                       " AND table_name NOT IN ('holdfast_lock','holdfast_claim','holdfast_meta','holdfast_view')",
+                       " AND table_name NOT IN"
+                       " ('holdfast_lock','holdfast_claim','holdfast_mark','holdfast_meta','holdfast_view')",
                        text, sizeof text);
     if (strcmp(text, "0") == 0)
         hf__db_report(c->request, 0, "tables", "in a database of their own");
@@ -114,5 +115,6 @@ int hf__mysql_check(hf__db *db, hf__slot *slot, hf_request *request)
     hf__db_check_clock(&c);
     check_waiting(&c);
     hf__db_check_claims(&c);
+    hf__db_check_marks(&c);
     return c.status;
 }

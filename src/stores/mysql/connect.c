@@ -13,6 +13,7 @@
 
 #include "base/error.h"
 #include "stores/database/failover.h"
+#include "stores/database/fork_lock.h"
 #include "stores/mysql/dialect.h"
 #include "stores/mysql/errors.h"
 #include "stores/mysql/io.h"
@@ -29,25 +30,10 @@
 #define LENIENT_TLS_VERSION 30400                /* the client library's version: see check_tls() */
 #define TLS_VERIFY_STATUS (enum mariadb_value)37 /* MARIADB_TLS_VERIFY_STATUS, which older headers do not have */
 
-/* ---- Descriptors and forks --------------------------------------------------------------------------------------- */
-
-/* The library creates sockets without close-on-exec. This lock makes fork() wait until the flag is set. */
-static pthread_mutex_t fork_lock = PTHREAD_MUTEX_INITIALIZER;
-static pthread_once_t  init_once = PTHREAD_ONCE_INIT;
-
-static void fork_lock_acquire(void)
-{
-    pthread_mutex_lock(&fork_lock);
-}
-
-static void fork_lock_release(void)
-{
-    pthread_mutex_unlock(&fork_lock);
-}
+static pthread_once_t init_once = PTHREAD_ONCE_INIT;
 
 static void init_process(void)
 {
-    pthread_atfork(fork_lock_acquire, fork_lock_release, fork_lock_release);
     mysql_library_init(0, NULL, NULL);
 }
 
@@ -142,11 +128,11 @@ static int connect_start(hf__my_conn *conn, const char *host, const char *passwo
     const hf__my_target *t = conn->target;
     int                  wait;
 
-    fork_lock_acquire();
+    hf__db_fork_lock();
     wait = mysql_real_connect_start(made, conn->mysql, host, t->user, password, t->database, t->port, t->socket,
                                     CLIENT_FOUND_ROWS | CLIENT_MULTI_STATEMENTS);
     close_on_exec(conn->mysql);
-    fork_lock_release();
+    hf__db_fork_unlock();
     return wait;
 }
 
@@ -154,10 +140,10 @@ static int connect_resume(hf__my_conn *conn, MYSQL **made, int ready)
 {
     int wait;
 
-    fork_lock_acquire();
+    hf__db_fork_lock();
     wait = mysql_real_connect_cont(made, conn->mysql, ready);
     close_on_exec(conn->mysql);
-    fork_lock_release();
+    hf__db_fork_unlock();
     return wait;
 }
 

@@ -9,7 +9,25 @@
 #define NOW "TIMESTAMPDIFF(MICROSECOND,'1970-01-01 00:00:00',SYSDATE(6))"
 #define NO_CLIENT "X'00000000000000000000000000000000'"
 
-/* The row of holdfast_meta is inserted last, so its presence proves that all tables exist. */
+#define MARK_TABLE                                                                                                     \
+    "CREATE TABLE IF NOT EXISTS holdfast_mark (\n"                                                                     \
+    "  name VARBINARY(1024) NOT NULL PRIMARY KEY,\n"                                                                   \
+    "  id BINARY(16) NOT NULL COMMENT 'of the claim that wrote the mark',\n"                                           \
+    "  digest BINARY(32) NOT NULL COMMENT 'of the request',\n"                                                         \
+    "  done TINYINT NOT NULL,\n"                                                                                       \
+    "  tries BIGINT NOT NULL,\n"                                                                                       \
+    "  fence BIGINT NOT NULL,\n"                                                                                       \
+    "  expires_us BIGINT NOT NULL,\n"                                                                                  \
+    "  written_us BIGINT NOT NULL,\n"                                                                                  \
+    "  host VARCHAR(255) CHARACTER SET utf8mb4 NOT NULL,\n"                                                            \
+    "  program VARCHAR(255) CHARACTER SET utf8mb4 NOT NULL,\n"                                                         \
+    "  note VARCHAR(255) CHARACTER SET utf8mb4 NOT NULL,\n"                                                            \
+    "  pid BIGINT NOT NULL,\n"                                                                                         \
+    "  result MEDIUMBLOB NOT NULL,\n"                                                                                  \
+    "  KEY holdfast_mark_expiry (expires_us)\n"                                                                        \
+    ") ENGINE=InnoDB ROW_FORMAT=DYNAMIC"
+
+/* The row of holdfast_meta is inserted last, so its presence proves that the tables of ordinary locks exist. */
 static const char schema[] =
     "CREATE TABLE IF NOT EXISTS holdfast_lock (\n"
     "  name VARBINARY(1024) NOT NULL PRIMARY KEY COMMENT 'bytes, compared as such',\n"
@@ -26,14 +44,14 @@ static const char schema[] =
     "  expires_us BIGINT NOT NULL COMMENT 'microseconds since 1970, UTC, by this server',\n"
     "  queued_us BIGINT NOT NULL,\n"
     "  entered_us BIGINT NOT NULL COMMENT '0: it has not seen yet that it holds',\n"
-    "  client BINARY(16) NOT NULL COMMENT 'zeros: nobody any more',\n"
+    "  client BINARY(16) NOT NULL COMMENT 'zeros: released, ones: detached',\n"
     "  bell TINYINT NOT NULL COMMENT '1: waiters may wait for the named lock holdfast:<id>',\n"
     "  host VARCHAR(255) CHARACTER SET utf8mb4 NOT NULL,\n"
     "  program VARCHAR(255) CHARACTER SET utf8mb4 NOT NULL,\n"
     "  note VARCHAR(255) CHARACTER SET utf8mb4 NOT NULL,\n"
     "  pid BIGINT NOT NULL,\n"
     "  PRIMARY KEY (name, ticket)\n"
-    ") ENGINE=InnoDB ROW_FORMAT=DYNAMIC;\n"
+    ") ENGINE=InnoDB ROW_FORMAT=DYNAMIC;\n" MARK_TABLE ";\n"
     "CREATE TABLE IF NOT EXISTS holdfast_meta (\n"
     "  id INT NOT NULL PRIMARY KEY,\n"
     "  version INT NOT NULL,\n"
@@ -86,13 +104,32 @@ static const char view[] =
     " VALUES (IF(ROW_COUNT()=1 AND LAST_INSERT_ID()<=?13,?1,NULL),LAST_INSERT_ID(),?2,?3,?4,?5,?6," NOW                \
     "+?7,LAST_INSERT_ID(),LAST_INSERT_ID(),?8," named_lock ",?9,?10,?11,?12)"
 
+/* The floor is read under a lock, so that no sweep raises it and removes the row in between. */
+#define CREATE_ROW(condition)                                                                                          \
+    "INSERT IGNORE INTO holdfast_lock (name,tail) SELECT ?1,floor FROM holdfast_meta WHERE id=1" condition             \
+    " LOCK IN SHARE MODE"
+
+#define MARK                                                                                                           \
+    "name,id,digest,done,tries,fence,expires_us-" NOW ",LENGTH(result),host,program,note,pid,written_us DIV 1000"
+#define NO_MARK(such)                                                                                                  \
+    " AND NOT EXISTS (SELECT 1 FROM holdfast_mark m WHERE m.name=?1 AND m.expires_us>" NOW " AND (" such "))"
+#define UNMARKED NO_MARK("m.done=1 OR m.digest<>?2")
+#define JUST_ENTERED "c.name=?1 AND c.id=?2 AND c.entered_us>0 AND ROW_COUNT()=1"
+
+/* The assignments run from left to right, so `tries` sees the old row. */
+#define WRITE_MARK(condition)                                                                                          \
+    "INSERT INTO holdfast_mark (name,id,digest,done,tries,fence,expires_us,written_us,host,program,note,pid,result)"   \
+    " SELECT c.name,c.id,?3,?4,1,c.ticket," NOW "+?5," NOW ",c.host,c.program,c.note,c.pid,?6"                         \
+    " FROM holdfast_claim c WHERE " JUST_ENTERED condition " ON DUPLICATE KEY UPDATE"                                  \
+    " tries=IF(holdfast_mark.expires_us>VALUES(written_us),tries+(holdfast_mark.id<>?2),1),id=?2,digest=?3,done=?4,"   \
+    "fence=VALUES(fence),expires_us=VALUES(expires_us),written_us=VALUES(written_us),host=VALUES(host),"               \
+    "program=VALUES(program),note=VALUES(note),pid=VALUES(pid),result=VALUES(result)"
+
 static const char *const statements[HF__DB_STATEMENTS] = {
     [HF__DB_CLOCK] = "SELECT " NOW,
     [HF__DB_BEGIN] = "START TRANSACTION",
     [HF__DB_COMMIT] = "COMMIT",
-    /* The floor is read under a lock, so that no sweep raises it and removes the row in between. */
-    [HF__DB_CREATE_ROW] = "INSERT IGNORE INTO holdfast_lock (name,tail) SELECT ?1,floor FROM holdfast_meta WHERE id=1"
-                          " LOCK IN SHARE MODE",
+    [HF__DB_CREATE_ROW] = CREATE_ROW(""),
     [HF__DB_TICKET] = "UPDATE holdfast_lock SET tail=GREATEST(tail+1," NOW ") WHERE name=?1",
     [HF__DB_JOIN] = JOIN("0"),
     [HF__DB_JOIN_LOCKED] = JOIN("COALESCE(GET_LOCK(?15,0),0)"),
@@ -139,6 +176,17 @@ static const char *const statements[HF__DB_STATEMENTS] = {
         "UPDATE holdfast_meta SET swept_us=?1,floor=GREATEST(floor,?2) WHERE id=1 AND swept_us<=?1-?3",
     [HF__DB_IDLE] = "SELECT name FROM holdfast_lock WHERE tail<?1 LIMIT ?2",
     [HF__DB_DELETE_ROW] = "DELETE FROM holdfast_lock WHERE name=?1 AND tail<?2",
+    [HF__DB_DETACH] = "UPDATE holdfast_claim c SET client=X'" HF__SQL_DETACHED_HEX "',bell=0 WHERE " JUST_ENTERED,
+    [HF__DB_COUNT_TRY] = WRITE_MARK(NO_MARK("m.done=1 OR m.digest<>?3 OR m.id=?2 OR (?7>0 AND m.tries>=?7)")),
+    [HF__DB_MARK_DONE] = WRITE_MARK(""),
+    [HF__DB_CREATE_ROW_ONCE] = CREATE_ROW(UNMARKED),
+    [HF__DB_TICKET_ONCE] = "UPDATE holdfast_lock SET tail=GREATEST(tail+1," NOW ") WHERE name=?1" UNMARKED,
+    [HF__DB_MARK] = "SELECT " MARK ",result FROM holdfast_mark WHERE name=?1 AND expires_us>" NOW,
+    [HF__DB_ALL_MARKS] = "SELECT " MARK " FROM holdfast_mark WHERE expires_us>" NOW " ORDER BY name",
+    [HF__DB_DELETE_MARK] = "DELETE FROM holdfast_mark WHERE name=?1 AND expires_us>" NOW,
+    [HF__DB_EXPIRED_MARKS] = "SELECT name FROM holdfast_mark WHERE expires_us<=?1 LIMIT ?2",
+    [HF__DB_DROP_MARK] = "DELETE FROM holdfast_mark WHERE name=?1 AND expires_us<=?2",
+    [HF__DB_CREATE_MARKS] = MARK_TABLE,
 };
 
 const hf__dialect hf__mysql_dialect = {

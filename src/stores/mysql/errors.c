@@ -23,6 +23,8 @@ static hf__error_class classify_number(unsigned number)
         return HF__ERROR_UNMET;
     case 1146: /* no such table */
         return HF__ERROR_NO_TABLE;
+    case 1142: /* no privilege on the table, which may not exist */
+        return HF__ERROR_DENIED;
     case 1040: /* too many connections */
     case 1203:
     case 1226:

@@ -84,5 +84,6 @@ int hf__postgres_check(hf__db *db, hf__slot *slot, hf_request *request)
     hf__db_check_clock(&c);
     check_waiting(&c);
     hf__db_check_claims(&c);
+    hf__db_check_marks(&c);
     return c.status;
 }

@@ -3,35 +3,15 @@
 #include "stores/postgres/connect.h"
 
 #include <poll.h>
-#include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/error.h"
 #include "stores/database/failover.h"
+#include "stores/database/fork_lock.h"
 #include "stores/postgres/dialect.h"
 #include "stores/postgres/errors.h"
 #include "stores/postgres/pooled.h"
-
-/* While connecting, libpq and its dependencies hold internal locks, which would stay locked in a forked child. This
- * lock makes fork() wait for the current step. */
-static pthread_mutex_t fork_lock = PTHREAD_MUTEX_INITIALIZER;
-static pthread_once_t  init_once = PTHREAD_ONCE_INIT;
-
-static void fork_lock_acquire(void)
-{
-    pthread_mutex_lock(&fork_lock);
-}
-
-static void fork_lock_release(void)
-{
-    pthread_mutex_unlock(&fork_lock);
-}
-
-static void init_process(void)
-{
-    pthread_atfork(fork_lock_acquire, fork_lock_release, fork_lock_release);
-}
 
 /* ---- The session ------------------------------------------------------------------------------------------------- */
 
@@ -75,9 +55,9 @@ static int connect_by(hf__pg_conn *conn, int64_t deadline_us, hf_error *err)
             return hf__pg_not_connected(conn, err);
         if (hf__pg_wait(conn, step == PGRES_POLLING_READING ? POLLIN : POLLOUT, deadline_us) == 0)
             return hf__pg_timed_out(conn, NULL, err);
-        fork_lock_acquire();
+        hf__db_fork_lock();
         step = PQconnectPoll(conn->pg);
-        fork_lock_release();
+        hf__db_fork_unlock();
     }
     return HF_OK;
 }
@@ -86,9 +66,9 @@ void hf__pg_close(void *arg)
 {
     hf__pg_conn *conn = arg;
 
-    fork_lock_acquire();
+    hf__db_fork_lock();
     PQfinish(conn->pg);
-    fork_lock_release();
+    hf__db_fork_unlock();
     free(conn->scratch);
     conn->pg = NULL;
     conn->scratch = NULL;
@@ -118,9 +98,9 @@ static PGconn *start(const hf__pg_target *t, int host, const char *address)
     values[count++] = t->ports[host];
     keywords[count] = NULL;
     values[count] = NULL;
-    fork_lock_acquire();
+    hf__db_fork_lock();
     PGconn *pg = PQconnectStartParams(keywords, values, 0);
-    fork_lock_release();
+    hf__db_fork_unlock();
     return pg;
 }
 
@@ -151,7 +131,6 @@ int hf__pg_connect(void *arg, void *target, int64_t deadline_us, hf_error *err)
     hf__pg_target     *t = target;
     const hf__failover failover = {t->hosts, t->host_count, &t->last, 0, connect_to, conn};
 
-    pthread_once(&init_once, init_process);
     conn->target = t;
     return hf__failover_connect(&failover, deadline_us, err);
 }

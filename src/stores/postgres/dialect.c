@@ -9,7 +9,25 @@
 #define NOW "(extract(epoch FROM clock_timestamp())*1000000)::bigint"
 #define NO_CLIENT "'\\x00000000000000000000000000000000'::bytea"
 
-/* The row of holdfast_meta is inserted last, so its presence proves that all tables exist. */
+#define MARK_TABLE                                                                                                     \
+    "CREATE TABLE IF NOT EXISTS holdfast_mark (\n"                                                                     \
+    "  name bytea PRIMARY KEY,\n"                                                                                      \
+    "  id bytea NOT NULL,         -- of the claim that wrote the mark\n"                                               \
+    "  digest bytea NOT NULL,     -- of the request\n"                                                                 \
+    "  done smallint NOT NULL,\n"                                                                                      \
+    "  tries bigint NOT NULL,\n"                                                                                       \
+    "  fence bigint NOT NULL,\n"                                                                                       \
+    "  expires_us bigint NOT NULL,\n"                                                                                  \
+    "  written_us bigint NOT NULL,\n"                                                                                  \
+    "  host text NOT NULL,\n"                                                                                          \
+    "  program text NOT NULL,\n"                                                                                       \
+    "  note text NOT NULL,\n"                                                                                          \
+    "  pid bigint NOT NULL,\n"                                                                                         \
+    "  result bytea NOT NULL\n"                                                                                        \
+    ");\n"                                                                                                             \
+    "CREATE INDEX IF NOT EXISTS holdfast_mark_expiry ON holdfast_mark (expires_us)"
+
+/* The row of holdfast_meta is inserted last, so its presence proves that the tables of ordinary locks exist. */
 static const char schema[] =
     "CREATE TABLE IF NOT EXISTS holdfast_lock (\n"
     "  name bytea PRIMARY KEY,\n"
@@ -27,13 +45,13 @@ static const char schema[] =
     "  expires_us bigint NOT NULL, -- microseconds since 1970, UTC, by this server\n"
     "  queued_us bigint NOT NULL,\n"
     "  entered_us bigint NOT NULL, -- 0 where it has not seen yet that it holds\n"
-    "  client bytea NOT NULL,     -- zeros: nobody any more\n"
+    "  client bytea NOT NULL,     -- zeros: released, ones: detached\n"
     "  host text NOT NULL,\n"
     "  program text NOT NULL,\n"
     "  note text NOT NULL,\n"
     "  pid bigint NOT NULL,\n"
     "  PRIMARY KEY (name, ticket)\n"
-    ") WITH (fillfactor = 50);\n"
+    ") WITH (fillfactor = 50);\n" MARK_TABLE ";\n"
     "CREATE TABLE IF NOT EXISTS holdfast_meta (\n"
     "  id integer PRIMARY KEY,\n"
     "  version integer NOT NULL,\n"
@@ -128,14 +146,32 @@ const char hf__postgres_prepare[] =
     " AND (w.taken<=w.capacity OR ($3=1 AND w.taken-w.weight<=w.capacity))"
     ";";
 
+/* The floor is read under a lock, so that no sweep raises it and removes the row in between. */
+#define CREATE_ROW(condition)                                                                                          \
+    "INSERT INTO holdfast_lock (name,tail) SELECT ?1,floor FROM holdfast_meta WHERE id=1" condition                    \
+    " FOR SHARE ON CONFLICT DO NOTHING"
+
+#define MARK "name,id,digest,done,tries,fence,expires_us-" NOW ",length(result),host,program,note,pid,written_us/1000"
+#define NO_MARK(such)                                                                                                  \
+    " AND NOT EXISTS (SELECT 1 FROM holdfast_mark m WHERE m.name=?1 AND m.expires_us>" NOW " AND (" such "))"
+#define UNMARKED NO_MARK("m.done=1 OR m.digest<>?2")
+#define JUST_ENTERED "c.name=?1 AND c.id=?2 AND c.entered_us>0 AND c.xmin=pg_current_xact_id()::xid"
+
+/* Statements on holdfast_mark are not prepared, because the table may be added during the session. */
+#define WRITE_MARK(condition)                                                                                          \
+    "INSERT INTO holdfast_mark (name,id,digest,done,tries,fence,expires_us,written_us,host,program,note,pid,result)"   \
+    " SELECT c.name,c.id,?3,?4,1,c.ticket," NOW "+?5," NOW ",c.host,c.program,c.note,c.pid,?6"                         \
+    " FROM holdfast_claim c WHERE " JUST_ENTERED condition " ON CONFLICT (name) DO UPDATE SET"                         \
+    " tries=CASE WHEN holdfast_mark.expires_us>excluded.written_us"                                                    \
+    " THEN holdfast_mark.tries+(holdfast_mark.id<>?2)::int ELSE 1 END,id=?2,digest=?3,done=?4,"                        \
+    "fence=excluded.fence,expires_us=excluded.expires_us,written_us=excluded.written_us,host=excluded.host,"           \
+    "program=excluded.program,note=excluded.note,pid=excluded.pid,result=excluded.result"
+
 static const char *const statements[HF__DB_STATEMENTS] = {
     [HF__DB_CLOCK] = "SELECT " NOW,
     [HF__DB_BEGIN] = "BEGIN",
     [HF__DB_COMMIT] = "COMMIT",
-    /* The floor is read under a lock, so that no sweep raises it and removes the row in between. */
-    [HF__DB_CREATE_ROW] =
-        "INSERT INTO holdfast_lock (name,tail) SELECT ?1,floor FROM holdfast_meta WHERE id=1 FOR SHARE"
-        " ON CONFLICT DO NOTHING",
+    [HF__DB_CREATE_ROW] = CREATE_ROW(""),
     [HF__DB_TICKET] = "EXECUTE hf_ticket(?1)",
     [HF__DB_JOIN] = "EXECUTE hf_join(?1,?2,?3,?4,?5,?6,?7,?8,?9,?10,?11,?12,?13,?14)",
     [HF__DB_JOIN_LOCKED] = "SELECT 0",
@@ -170,6 +206,19 @@ static const char *const statements[HF__DB_STATEMENTS] = {
         "UPDATE holdfast_meta SET swept_us=?1,floor=greatest(floor,?2) WHERE id=1 AND swept_us<=?1-?3",
     [HF__DB_IDLE] = "SELECT name FROM holdfast_lock WHERE tail<?1 LIMIT ?2",
     [HF__DB_DELETE_ROW] = "DELETE FROM holdfast_lock WHERE name=?1 AND tail<?2",
+    [HF__DB_DETACH] = "UPDATE holdfast_claim c SET client='\\x" HF__SQL_DETACHED_HEX "'::bytea WHERE " JUST_ENTERED,
+    [HF__DB_COUNT_TRY] = WRITE_MARK(NO_MARK("m.done=1 OR m.digest<>?3 OR m.id=?2 OR (?7>0 AND m.tries>=?7)")),
+    [HF__DB_MARK_DONE] = WRITE_MARK(""),
+    [HF__DB_CREATE_ROW_ONCE] = CREATE_ROW(UNMARKED),
+    [HF__DB_TICKET_ONCE] = "UPDATE holdfast_lock SET tail=greatest(tail+1," NOW "),idle=0 WHERE name=?1" UNMARKED,
+    [HF__DB_MARK] = "SELECT " MARK ",result FROM holdfast_mark WHERE name=?1 AND expires_us>" NOW,
+    [HF__DB_ALL_MARKS] = "SELECT " MARK " FROM holdfast_mark WHERE expires_us>" NOW " ORDER BY name",
+    [HF__DB_DELETE_MARK] = "DELETE FROM holdfast_mark WHERE name=?1 AND expires_us>" NOW,
+    [HF__DB_EXPIRED_MARKS] = "SELECT name FROM holdfast_mark WHERE expires_us<=?1 LIMIT ?2",
+    [HF__DB_DROP_MARK] = "DELETE FROM holdfast_mark WHERE name=?1 AND expires_us<=?2",
+    /* The table belongs in the schema of the others, which need not be the first of this role's search path. */
+    [HF__DB_CREATE_MARKS] = "BEGIN;SELECT set_config('search_path',relnamespace::regnamespace::text,true)"
+                            " FROM pg_class WHERE oid='holdfast_lock'::regclass;" MARK_TABLE ";COMMIT",
 };
 
 const hf__dialect hf__postgres_dialect = {

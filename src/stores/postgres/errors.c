@@ -16,6 +16,7 @@ hf__error_class hf__pg_classify(const char *state)
         {"23505", HF__ERROR_RETRY},    {"42P07", HF__ERROR_RETRY}, {"42710", HF__ERROR_RETRY},
         {"42P01", HF__ERROR_NO_TABLE}, {"25006", HF__ERROR_LOST},  {"53300", HF__ERROR_LOST},
         {"57", HF__ERROR_LOST},        {"08", HF__ERROR_LOST},     {"25", HF__ERROR_LOST},
+        {"42501", HF__ERROR_DENIED},
     };
 
     for (size_t i = 0; i < sizeof known / sizeof known[0]; i++)

@@ -103,7 +103,7 @@ static void create_no_makes_nothing(void **state)
     assert_non_null(strstr(err.text, "holdfast schema"));
     assert_string_equal(db_query("SELECT COUNT(*) FROM information_schema.tables WHERE table_schema='bare'"), "0");
     must_close(db_open(namespace_url("bare", "")));
-    assert_string_equal(db_query("SELECT COUNT(*) FROM information_schema.tables WHERE table_schema='bare'"), "4");
+    assert_string_equal(db_query("SELECT COUNT(*) FROM information_schema.tables WHERE table_schema='bare'"), "5");
 }
 
 /* A permanent error is reported as a refusal, not as an unreachable server. */

@@ -1,0 +1,110 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * The table of marks. Only a transaction that has locked the row of a granted claim writes a mark. The successor
+ * reads the mark after it has seen that row deleted, so it cannot miss a completion.
+ *
+ * An older database lacks the table, and a user may lack privileges on it. Only a claim with `once` needs it.
+ */
+#include "base/error.h"
+#include "stores/database/database.h"
+
+bool hf__db_marks_unavailable(const hf__slot *slot)
+{
+    return slot->error_class == HF__ERROR_NO_TABLE || slot->error_class == HF__ERROR_DENIED;
+}
+
+int hf__db_explain_marks(const hf__db *db, const hf__slot *slot, int status, hf_error *err)
+{
+    int sys = err->sys;
+
+    if (status == HF_OK || !hf__db_marks_unavailable(slot))
+        return status;
+    hf__fail(err, status,
+             "the lock database %.160s: %s; `once` needs the table holdfast_mark. Have the owner run the output of"
+             " `holdfast schema %s` and grant SELECT, INSERT, UPDATE and DELETE on that table",
+             db->url, slot->error_class == HF__ERROR_DENIED ? "permission denied" : "a table is missing",
+             db->base.ops->scheme);
+    err->sys = sys;
+    return status;
+}
+
+int hf__db_create_marks(hf__db *db, hf__slot *slot, hf__batch *batch, hf_request *request)
+{
+    hf__reply reply = {.row = NULL};
+
+    request->err = (hf_error){0};
+    hf__batch_clear(batch);
+    hf__batch_add(batch, HF__DB_CREATE_MARKS, NULL, 0);
+    return hf__db_round_trip(db, slot, batch, request->deadline_us, &reply, &request->err);
+}
+
+void hf__db_add_write_mark(hf__batch *batch, const hf_request *request)
+{
+    hf__sql_value args[] = {[HF__SQL_OUTCOME_ARGS] = HF__NUMBER(request->claim->once->tries)};
+
+    hf__sql_outcome_args(request, args);
+    hf__batch_add(batch, request->verb == HF_VERB_RELEASE ? HF__DB_MARK_DONE : HF__DB_COUNT_TRY, args,
+                  HF__SQL_OUTCOME_ARGS + 1);
+}
+
+/* A NULL `name` stands for all names. */
+static int read_marks(hf__db *db, hf__slot *slot, hf__batch *batch, hf_request *request, const hf__sql_value *name,
+                      hf__sql_marks *marks)
+{
+    hf__reply reply = {.row = hf__sql_marks_row, .arg = marks, .restart = hf__sql_marks_clear};
+    int       status;
+
+    hf__batch_clear(batch);
+    hf__batch_add(batch, name != NULL ? HF__DB_MARK : HF__DB_ALL_MARKS, name, name != NULL);
+    status = hf__db_round_trip(db, slot, batch, request->deadline_us, &reply, &request->err);
+    return status == HF_OK ? hf__sql_marks_status(marks, &request->err) : status;
+}
+
+int hf__db_find_completion(hf__db *db, hf__slot *slot, hf__batch *batch, hf_request *request)
+{
+    const hf_claim *claim = request->claim;
+    hf__sql_marks   marks = {.first = NULL};
+    int             status = read_marks(db, slot, batch, request, &HF__BYTES(claim->name, claim->name_len), &marks);
+
+    request->verdict.found = hf__sql_mark_done_by(marks.first, claim);
+    hf__sql_marks_clear(&marks);
+    return status;
+}
+
+static int ignore_unavailable(const hf__slot *slot, int status, hf_error *err)
+{
+    if (!hf__db_marks_unavailable(slot))
+        return status;
+    *err = (hf_error){0};
+    return HF_OK;
+}
+
+int hf__db_remove_mark(hf__db *db, hf__slot *slot, hf__batch *batch, hf_request *request)
+{
+    hf__reply reply = {.changed = &request->verdict.removed, .capacity = 1};
+    int       status;
+
+    hf__batch_clear(batch);
+    hf__batch_add(batch, HF__DB_DELETE_MARK, &HF__BYTES(request->name, request->name_len), 1);
+    status = hf__db_round_trip(db, slot, batch, request->deadline_us, &reply, &request->err);
+    return ignore_unavailable(slot, status, &request->err);
+}
+
+int hf__db_list_marks(hf__db *db, hf_request *request)
+{
+    hf__sql_value name = HF__BYTES(request->name, request->name_len);
+    hf__sql_marks marks = {.first = NULL};
+    hf__slot     *slot;
+    hf__batch     batch;
+    int           status = hf__db_checkout(db, HF__POOL_ANY, request->deadline_us, &slot, &batch, &request->err);
+
+    if (status != HF_OK)
+        return status;
+    status = read_marks(db, slot, &batch, request, request->name != NULL ? &name : NULL, &marks);
+    status = ignore_unavailable(slot, status, &request->err);
+    hf__db_checkin(db, slot, &batch);
+    if (status == HF_OK)
+        hf__sql_marks_report(&marks, request);
+    hf__sql_marks_clear(&marks);
+    return status;
+}
