@@ -127,16 +127,15 @@ static void a_killed_query_grants_nothing(void **state)
     must_close(b);
 }
 
-/* Many held names need few sessions, and refused attempts leak none. */
-static void many_names_and_refusals_leak_no_session(void **state)
+/* Holds many names, and returns the number of sessions that refused attempts then add. */
+static int64_t sessions_added_by_refusals(void)
 {
     enum { NAMES = 12, FAILURES = 1000 };
     hf_client *a = db_open(own_url()), *b = db_open(own_url());
     hf_lock   *held[NAMES], *refused = must_mutex(b, "many/0", NULL);
-    int64_t    before;
+    int64_t    before, added;
     char       name[32];
 
-    (void)state;
     for (int i = 0; i < NAMES; i++) {
         snprintf(name, sizeof name, "many/%d", i);
         held[i] = must_mutex(a, name, NULL);
@@ -147,7 +146,8 @@ static void many_names_and_refusals_leak_no_session(void **state)
     assert_true(before > 0 && before < 20);
     for (int i = 0; i < FAILURES; i++)
         assert_status(HF_BUSY, hf_acquire(refused, HF_NOWAIT, NULL, NULL));
-    db_await(count_sessions(), 1, before + 2); /* each client's sweep may have opened one */
+    added = atoll(db_query(count_sessions())) - before;
+    assert_true(added <= 2);
     for (int i = 0; i < NAMES; i++) {
         assert_true(hf_left(held[i]) > 0);
         must_release(held[i]);
@@ -157,6 +157,15 @@ static void many_names_and_refusals_leak_no_session(void **state)
     must_close(a);
     must_close(b);
     db_await(count_sessions(), 0, 0);
+    return added;
+}
+
+/* One client in twenty sweeps at once, which may open a session. A leak would show with every pair of clients. */
+static void many_names_and_refusals_leak_no_session(void **state)
+{
+    (void)state;
+    for (int pairs = 1; sessions_added_by_refusals() > 0; pairs++)
+        assert_true(pairs < 6);
 }
 
 /* Counts the sockets that a newly started program inherits. */

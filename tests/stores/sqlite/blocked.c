@@ -144,6 +144,34 @@ static void a_loss_is_reported_while_the_store_is_blocked(void **state)
     must_close(client);
 }
 
+/* The time from the local deadline to the callback, while a renewal is blocked with a long server timeout. */
+static int64_t loss_delay_ms(void)
+{
+    int        lost = 0;
+    hf_client *client = must_open_with(HF_CLIENT_OPTIONS(.server_timeout_ms = 20000, .watchdog_ms = 1000));
+    hf_lock   *lock = must_mutex(client, "prompt", HF_OPTIONS(.lost = count_loss, .lost_arg = &lost));
+
+    must_acquire(lock, 20000);
+    block();
+    int64_t deadline_ms = now_ms() + hf_left(lock);
+    while (__atomic_load_n(&lost, __ATOMIC_ACQUIRE) == 0 && now_ms() < deadline_ms + SLACK_MS)
+        sleep_ms(5);
+    int64_t delay_ms = now_ms() - deadline_ms;
+    unblock();
+    assert_status(HF_LOST, hf_release(lock, NULL));
+    hf_free(lock);
+    must_close(client);
+    return delay_ms;
+}
+
+/* A stall delays one callback. A defect would delay all of them. */
+static void a_blocked_renewal_does_not_delay_the_loss(void **state)
+{
+    (void)state;
+    for (int losses = 1; loss_delay_ms() > 300; losses++)
+        assert_true(losses < 6);
+}
+
 /* The release reports its failure, and is delivered when the store recovers. */
 static void an_undelivered_release_is_delivered_later(void **state)
 {
@@ -453,6 +481,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_wait_outlasts_a_short_blockage, begin, end),
         cmocka_unit_test_setup_teardown(a_held_lock_outlasts_a_blockage, begin, end),
         cmocka_unit_test_setup_teardown(a_loss_is_reported_while_the_store_is_blocked, begin, end),
+        cmocka_unit_test_setup_teardown(a_blocked_renewal_does_not_delay_the_loss, begin, end),
         cmocka_unit_test_setup_teardown(an_undelivered_release_is_delivered_later, begin, end),
         cmocka_unit_test_setup_teardown(closing_is_bounded_though_the_store_is_silent, begin, end),
         cmocka_unit_test_setup_teardown(start_and_dispatch_do_not_block_though_the_store_is_silent, begin, end),

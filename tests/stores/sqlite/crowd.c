@@ -4,6 +4,7 @@
 #include <stdatomic.h>
 #include <stdio.h>
 #include <sys/mman.h>
+#include <sys/prctl.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -40,79 +41,103 @@ static void many_processes_exclude_each_other(void **state)
     munmap(page, sizeof *page);
 }
 
-/* Acquires and releases a private name until the time is over. Returns 0 if every call succeeded. */
-static int run_busy_client(int64_t until_us)
+/* Shared by the busy processes. */
+typedef struct busy_page {
+    atomic_int  opened;
+    atomic_bool started, stopped;
+    atomic_long calls;
+    long        overtaken[BUSY]; /* the most calls of others during one call of this process */
+} busy_page;
+
+/* Acquires and releases a private name until it is stopped. Returns 0 if every call succeeded. */
+static int run_busy_client(busy_page *page, int number)
 {
     hf_client *client;
     hf_lock   *lock;
     char       name[32];
-    int        status = HF_OK;
+    int        status = hf_open(&client, PROCESS_URL, HF_CLIENT_OPTIONS(.server_timeout_ms = 20000), NULL);
 
     snprintf(name, sizeof name, "busy:%d", (int)getpid());
-    while (hf_open(&client, PROCESS_URL, NULL, NULL) != HF_OK)
-        continue; /* all processes open at the same moment */
-    status = hf_mutex(&lock, client, name, NULL, NULL);
-    while (status == HF_OK && hf__now_us() < until_us) {
-        status = hf_acquire(lock, HF_NOWAIT, NULL, NULL);
-        if (status == HF_OK)
-            status = hf_release(lock, NULL);
+    if (status == HF_OK)
+        status = hf_mutex(&lock, client, name, NULL, NULL);
+    for (page->opened++; !page->started;)
+        sleep_ms(100);
+    for (bool held = false; status == HF_OK && !page->stopped; held = !held) {
+        long before = page->calls;
+        status = held ? hf_release(lock, NULL) : hf_acquire(lock, HF_NOWAIT, NULL, NULL);
+        long others = page->calls++ - before;
+        if (others > page->overtaken[number])
+            page->overtaken[number] = others;
     }
     return status == HF_OK ? 0 : 1;
 }
 
-/* Each process gets the write lock before the server timeout, even if clients are killed during their turn. A few
- * may fail if the machine stalls. */
-static void no_busy_process_starves(void **state)
+/* The processes begin together, when all have opened the file. */
+static busy_page *start_busy_clients(pid_t *pids, int count)
 {
-    int64_t until_us = hf__after_ms(hf__now_us(), 6000);
-    pid_t   pids[BUSY];
-    int     how, starved = 0;
+    busy_page *page = mmap(NULL, sizeof *page, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    int64_t    until_us = hf__after_ms(hf__now_us(), 60000);
 
-    (void)state;
-    for (int i = 0; i < BUSY; i++) {
+    assert_true(page != MAP_FAILED);
+    for (int i = 0; i < count; i++) {
         pids[i] = fork();
         assert_true(pids[i] >= 0);
         if (pids[i] == 0) {
-            alarm(60);
-            _exit(run_busy_client(until_us));
+            prctl(PR_SET_PDEATHSIG, SIGKILL);
+            _exit(run_busy_client(page, i));
         }
     }
+    for (; page->opened < count; sleep_ms(10))
+        assert_true(hf__now_us() < until_us);
+    page->started = true;
+    return page;
+}
+
+/* No call waits for a third of the run, even if clients are killed during their turn. The run is measured in calls,
+ * so a stalled writer, which stops all processes, does not count. A few processes may stall by themselves. */
+static void no_busy_process_starves(void **state)
+{
+    pid_t      pids[BUSY];
+    busy_page *page = start_busy_clients(pids, BUSY);
+    int64_t    until_us = hf__after_ms(hf__now_us(), 30000);
+    int        how, starved = 0;
+
+    (void)state;
     for (int i = 0; i < KILLED; i++) {
-        sleep_ms(3000 / KILLED);
+        sleep_ms(4000 / KILLED);
         kill(pids[i], SIGKILL);
     }
+    while (page->calls < 100 * BUSY && hf__now_us() < until_us)
+        sleep_ms(50);
+    page->stopped = true;
     for (int i = 0; i < BUSY; i++) {
         assert_int_equal(waitpid(pids[i], &how, 0), pids[i]);
-        starved += i >= KILLED && (!WIFEXITED(how) || WEXITSTATUS(how) != 0);
+        assert_true(i < KILLED || how == 0);
+        starved += page->overtaken[i] > page->calls / 3;
     }
-    print_message("busy: %d of %d processes had a call that was not answered\n", starved, BUSY - KILLED);
+    print_message("busy: %d of %d processes starved in %ld calls\n", starved, BUSY, (long)page->calls);
     assert_true(starved <= BUSY / 40);
+    munmap(page, sizeof *page);
 }
 
 /* The write queue's page is a mapped file. Truncating it, as a copy over it does, must not crash a client. */
 static void a_truncated_write_queue_crashes_no_client(void **state)
 {
-    int64_t until_us = hf__after_ms(hf__now_us(), 3000), limit_us = hf__after_ms(until_us, 20000);
-    pid_t   pids[BUSY / 2];
-    int     how, cuts = 0;
+    pid_t      pids[BUSY / 2];
+    busy_page *page = start_busy_clients(pids, BUSY / 2);
+    int64_t    until_us = hf__after_ms(hf__now_us(), 3000), limit_us = hf__after_ms(until_us, 20000);
+    int        how, cuts = 0;
 
     (void)state;
-    for (int i = 0; i < BUSY / 2; i++) {
-        pids[i] = fork();
-        assert_true(pids[i] >= 0);
-        if (pids[i] == 0) {
-            alarm(60);
-            run_busy_client(until_us);
-            _exit(0);
-        }
-    }
     for (; hf__now_us() < until_us || (cuts == 0 && hf__now_us() < limit_us); sleep_ms(20))
         cuts += truncate(PROCESS_FILE "-clients/.write-queue", 0) == 0;
+    page->stopped = true;
     assert_true(cuts > 0);
     for (int i = 0; i < BUSY / 2; i++) {
         assert_int_equal(waitpid(pids[i], &how, 0), pids[i]);
         assert_true(WIFEXITED(how));
     }
+    munmap(page, sizeof *page);
 }
 
 int main(int argc, char **argv)

@@ -23,6 +23,7 @@
 
 #define URL "sqlite:process.db"
 #define PROCESS_FILE "process.db"
+#define SLOW_US (2 * HF_US_PER_S) /* less than the slice that ends a wait after a lost wake */
 
 static const suite_spec spec = {"sqlite", &hf__sqlite_ops, URL};
 
@@ -56,10 +57,10 @@ static void killed_holder_lets_the_next_in(void **state)
 {
     party   *p = party_open(&spec, "waiter");
     int64_t  killed_us;
-    unsigned attempts = 0;
+    unsigned attempts = 0, slow = 0;
 
     (void)state;
-    for (int i = 0; i < 5; i++) {
+    for (int i = 0; i < 20; i++) {
         helper  *holder = start("hold", "kill");
         hf_claim one = claim_first(&kind_mutex, "kill");
         expect_line(holder, "held");
@@ -69,8 +70,10 @@ static void killed_holder_lets_the_next_in(void **state)
         helper_signal(holder, SIGKILL);
         assert_true(enter(p, &one, 20000, &attempts));
         assert_true(hf__now_us() - killed_us < 5 * HF_US_PER_S); /* the retry timer is 10 s */
+        slow += hf__now_us() - killed_us > SLOW_US;
         release(p, &one);
     }
+    assert_in_range(slow, 0, 1);
     party_close(p);
 }
 
@@ -180,11 +183,12 @@ static void waiters_sleep(void **state)
 
 static void hand_off_is_quick(void **state)
 {
+    enum { ROUNDS = 40 };
     party  *p = party_open(&spec, "holder");
-    int64_t total_us = 0, fastest_us = INT64_MAX;
+    int64_t total_us = 0, fastest_us = INT64_MAX, slow = 0;
 
     (void)state;
-    for (int i = 0; i < 10; i++) {
+    for (int i = 0; i < ROUNDS; i++) {
         hf_claim one = claim_first(&kind_mutex, "hand-off");
         helper  *h;
         char     line[64];
@@ -197,12 +201,14 @@ static void hand_off_is_quick(void **state)
         release(p, &one);
         assert_true(helper_line(h, line, sizeof line));
         int64_t took_us = strtoll(line, NULL, 10) - released_us;
+        assert_true(took_us < 5 * HF_US_PER_S); /* a missed notification costs 10 s */
+        slow += took_us > SLOW_US;
         total_us += took_us;
         fastest_us = took_us < fastest_us ? took_us : fastest_us;
         helper_signal(h, SIGKILL);
     }
-    print_message("hand-off between two processes: %lld us on average\n", (long long)total_us / 10);
-    assert_true(total_us < 5 * HF_US_PER_S); /* a single missed wake costs 10 s */
+    print_message("hand-off between two processes: %lld us on average\n", (long long)total_us / ROUNDS);
+    assert_in_range(slow, 0, 1); /* the machine may stall once */
     assert_true(fastest_us < 50 * HF_US_PER_MS);
     party_close(p);
 }
