@@ -1,7 +1,9 @@
 # The stores on a database server. The same programs run on MySQL and on PostgreSQL.
 hf_test_program(test_database_faults SOURCES server_faults.c fixture.c)
 hf_test_program(test_database_crowd SOURCES crowd.c)
-hf_test_program(test_database_operation SOURCES operation.c sessions.c doctor.c tls.c poolers.c fixture.c)
+hf_test_program(test_database_operation SOURCES operation.c sessions.c doctor.c tls.c poolers.c fixture.c
+                LIBS test_sql_once)
+hf_test_program(test_database_once SOURCES once.c fixture.c LIBS test_sql_once)
 hf_test_program(test_database_lost_replies SOURCES lost_replies.c fixture.c)
 hf_test_program(test_database_hosts SOURCES hosts.c fixture.c LIBS ${CMAKE_DL_LIBS})
 hf_test_program(test_database_clock SOURCES clock.c fixture.c)
@@ -16,6 +18,7 @@ function(hf_database_tests db)
   hf_test_command(NAME faults-${db}-operation COMMAND test_database_operation ${db} ${guards} TIMEOUT 300)
   hf_test_command(NAME faults-${db}-lost-replies COMMAND test_database_lost_replies ${db} ${guards} TIMEOUT 180)
   hf_test_command(NAME faults-${db}-hosts COMMAND test_database_hosts ${db} ${guards} TIMEOUT 180)
+  hf_test_command(NAME faults-${db}-once COMMAND test_database_once ${db} ${guards} TIMEOUT 180)
   # No other library may be preloaded beside a sanitizer.
   if(NOT HF_SANITIZE)
     hf_test_command(NAME faults-${db}-clock COMMAND test_database_clock ${db} $<TARGET_FILE:test_skew> ${guards}

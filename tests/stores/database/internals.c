@@ -427,6 +427,19 @@ static void names_are_bytes(void **state)
     }
 }
 
+static void the_sweep_deletes_expired_marks(void **state)
+{
+    (void)state;
+    count(a, "INSERT INTO holdfast_mark VALUES ('sweep:expired','','',1,1,1,1,1,'','','',0,''),"
+             "('sweep:live','','',1,1,1,9000000000000000,1,'','','',0,'')");
+    sweep_all(a);
+    assert_int_equal(count(a, "SELECT COUNT(*) FROM holdfast_mark WHERE name='sweep:expired'"), 0);
+    assert_int_equal(count(a, "SELECT COUNT(*) FROM holdfast_mark WHERE name='sweep:live'"), 1);
+    count(a, "ALTER TABLE holdfast_mark RENAME TO aside");
+    sweep_all(a); /* succeeds without the table */
+    count(a, "ALTER TABLE aside RENAME TO holdfast_mark");
+}
+
 static int open_parties(void **state)
 {
     (void)state;
@@ -455,6 +468,7 @@ int db_internals_run(const hf_store_ops *ops, const char *url)
         cmocka_unit_test(a_fast_path_attempt_is_idempotent),
         cmocka_unit_test(an_expired_claim_leaves_no_row),
         cmocka_unit_test(the_sweep_deletes_idle_names_and_expired_claims),
+        cmocka_unit_test(the_sweep_deletes_expired_marks),
         cmocka_unit_test(a_break_on_another_connection_wakes_the_waiter),
         cmocka_unit_test(a_break_is_remembered_as_long_as_the_place),
         cmocka_unit_test(renewals_go_before_queued_attempts),

@@ -14,6 +14,7 @@
 
 #include "fixture.h"
 #include "lib/server.h"
+#include "stores/sql/once_helpers.h"
 
 /* ---- PgBouncer --------------------------------------------------------------------------------------------------- */
 
@@ -147,6 +148,26 @@ static void locks_work_through_a_transaction_pooler(void **state)
     must_hold(clients[0], "pooled", 0, 0);
     must_close(clients[0]);
     must_close(clients[1]);
+    pooler_end(pid);
+}
+
+/* The first completion also has to create the table of marks. */
+static void marks_and_tokens_work_through_a_transaction_pooler(void **state)
+{
+    pid_t      pid = pooler_start(2);
+    hf_client *client = pooler_open(), *other = db_open(pooler_url(""));
+    char       token[HF_TOKEN_SIZE];
+
+    (void)state;
+    db_do("DROP TABLE holdfast_mark");
+    assert_int_equal(count_marks(other), 0);
+    complete_name(client, "pooled/once", HF_ONCE_OPTIONS(.tries = 1));
+    expect_done(other, "pooled/once", NULL);
+    detach_name(client, "pooled/token", 0, token);
+    must_close(client);
+    release_token(other, token);
+    must_hold(other, "pooled/token", 0, 0);
+    must_close(other);
     pooler_end(pid);
 }
 
@@ -318,6 +339,7 @@ static void waiters_poll_on_a_galera_node(void **state)
 int db_poolers_group(void)
 {
     const struct CMUnitTest postgres[] = {cmocka_unit_test(locks_work_through_a_transaction_pooler),
+                                          cmocka_unit_test(marks_and_tokens_work_through_a_transaction_pooler),
                                           cmocka_unit_test(no_setting_stays_in_a_pooled_session),
                                           cmocka_unit_test(a_standby_behind_a_pooler_is_waited_out),
                                           cmocka_unit_test(a_release_succeeds_with_a_full_notify_queue)};
