@@ -249,7 +249,7 @@ typedef struct hf_options {
  *                same limit.
  * hf_all         all of `count` locks or none. The members may be of different clients. The caller still owns them, and
  *                they must outlive this handle. Only the members' options apply, so pass NULL. A lost callback is
- *                refused with HF_EUNSUPPORTED.
+ *                refused with HF_EUNSUPPORTED, and so is a member made by hf_once().
  *                It waits only while it holds no member. Fences are read per member (hf_fence).
  *
  * Returns HF_OK, HF_EINVALID, HF_EUNSUPPORTED (with the reason), HF_EEXHAUSTED, HF_EFORKED, HF_ECLOSED.
@@ -373,7 +373,7 @@ typedef struct hf_once_options {
  * HF_GAVE_UP   `tries` grants have ended without hf_complete().
  *
  * A holder that dies between its work and hf_complete() leaves the name undone. Make the work safe to repeat, and
- * guard it with the fence.
+ * guard it with the fence. min_hold_ms applies only to a try that fails.
  */
 HF_API int hf_once(hf_lock **lock, hf_client *client, const char *name, const hf_once_options *once,
                    const hf_options *options, hf_error *err);
@@ -382,7 +382,8 @@ HF_API int hf_once(hf_lock **lock, hf_client *client, const char *name, const hf
  * Marks the name done and releases it, in one step of the store. The result is copied, and may be empty.
  *
  * Returns HF_OK; HF_LOST (the grant had ended, and nothing was marked); HF_NOT_OWNER; HF_EINVALID or HF_EEXHAUSTED (the
- * grant is still held); HF_EUNREACHABLE (the outcome is unknown; the client retries in the background).
+ * grant is still held); HF_EUNREACHABLE or another failure (the outcome is unknown; the client retries in the
+ * background).
  */
 HF_API int hf_complete(hf_lock *lock, const void *result, size_t result_len, hf_error *err);
 HF_API int hf_complete_start(hf_lock *lock, const void *result, size_t result_len, hf_done_fn *done, void *arg);
@@ -400,13 +401,15 @@ HF_API int64_t hf_result(hf_lock *lock, void *buffer, size_t size);
  * client and its process, and is not renewed. It lasts at least lease_ms from now (0: the lock's own lease).
  *
  * Returns HF_OK (the handle holds nothing now); HF_LOST; HF_NOT_OWNER; HF_EINVALID (a re-entered grant);
- * HF_EUNSUPPORTED (with the reason); HF_EUNREACHABLE. Unless it returns HF_OK, the owner must still release.
+ * HF_EUNSUPPORTED (by the store, or for an hf_all, min_hold_ms or max_hold_ms); or another failure. Unless it returns
+ * HF_OK, the owner must still release.
  */
 HF_API int hf_detach(hf_lock *lock, int64_t lease_ms, char token[HF_TOKEN_SIZE], hf_error *err);
 
 /*
  * Creates a handle that owns the grant of a token, in any client of the same store. The token stays valid. Only
- * hf_renew() extends that grant, and only hf_release() releases it: hf_free() and hf_close() leave it in the store.
+ * hf_renew() extends that grant, and only hf_release() or hf_complete() releases it: hf_free() and hf_close() leave it
+ * in the store. The handle does not learn of renewals through other handles.
  *
  * Returns HF_OK; HF_LOST (the grant has ended); HF_EINVALID (not a token); or another failure. *lock is NULL unless
  * HF_OK. `grant` may be NULL.

@@ -59,6 +59,11 @@
  *     failed detach the core may still renew and release the claim as before.
  *  20 Any client may attach, renew and release a copy of a detached claim. An attach changes nothing. A detach and an
  *     attach set verdict.found, and verdict.lease_ms to the rest of the lease.
+ *
+ *  A store may save a waiter its last attempt.
+ *
+ *  21 If a refused attempt had `accepts_grant`, the store may grant the claim later, for a shorter lease, and call
+ *     post_grant(). The core may ignore that call. It then repeats the attempt or releases the claim.
  */
 
 #include <holdfast.h>
@@ -191,7 +196,7 @@ struct hf_request {
     int64_t place_until_us;
 
     /* Attempt: passes the mark of an HF_MARKED answer to the core, which copies it. The function takes no lock, and any
-     * thread may call it. `result` has mark->result_len bytes. */
+     * thread may call it. `request` must not be a copy. `result` has mark->result_len bytes. */
     void (*marked)(hf_request *request, const hf_mark *mark, const unsigned char digest[HF_DIGEST_SIZE],
                    const void *result);
 
@@ -200,6 +205,8 @@ struct hf_request {
     size_t      result_len;
 
     hf_mark_fn *each_mark; /* list marks: uses `name` and `each_arg`, and is called like `each` */
+
+    bool accepts_grant; /* attempt: contract 21 */
 };
 
 /* The core's services to a store. Valid until close() returns. */
@@ -220,6 +227,10 @@ typedef struct hf_store_env {
     const char *note;
     int64_t     pid;
     int64_t     server_timeout_ms;
+
+    /* Like post_claim(), for a claim that is already granted (contract 21). Its lease began no earlier than since_us,
+     * on the clock of request->deadline_us. */
+    void (*post_grant)(void *core, const hf_id *claim, int64_t fence, int64_t lease_ms, int64_t since_us);
 } hf_store_env;
 
 enum hf_capability {

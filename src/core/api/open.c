@@ -58,6 +58,15 @@ static void core_post_claim(void *core, const hf_id *claim)
     pthread_mutex_unlock(&client->mutex);
 }
 
+static void core_post_grant(void *core, const hf_id *claim, int64_t fence, int64_t lease_ms, int64_t since_us)
+{
+    hf_client *client = core;
+
+    pthread_mutex_lock(&client->mutex);
+    hf__waiters_post_grant(&client->waiters, claim, (hf__posted_grant){fence, lease_ms, since_us});
+    pthread_mutex_unlock(&client->mutex);
+}
+
 static int check_options(const hf_client_options *options, hf_error *err)
 {
     if (options->watchdog_ms != 0 && (options->watchdog_ms < HF_LEASE_MIN_MS || options->watchdog_ms > HF_LEASE_MAX_MS))
@@ -99,6 +108,7 @@ static hf_client *client_new(const hf_client_options *options, bool manual)
         .core = client,
         .post = core_post,
         .post_claim = core_post_claim,
+        .post_grant = core_post_grant,
         .host = client->info.host,
         .program = client->info.program,
         .note = client->info.note,
