@@ -34,9 +34,6 @@ static void handle_termination(void (*handler)(int))
 /* Returns false if the terminal is unknown or cannot move its cursor. */
 static bool begin_terminal(void)
 {
-    /* An exported $LINES or $COLUMNS would otherwise fix the size for good. */
-    use_env(FALSE);
-    use_tioctl(TRUE);
     if (newterm(NULL, stdout, stdin) == NULL)
         return false;
     if (tigetstr("cup") == NULL) {
@@ -105,8 +102,11 @@ static int run_session(hf_client *client, const struct monitor_options *options)
 int screen_run(struct monitor_options *options)
 {
     hf_client *client;
-    int        code = monitor_open(&client, options);
 
+    /* With these set, ncurses would ignore a resize. The environment may change only before the first thread starts. */
+    unsetenv("LINES");
+    unsetenv("COLUMNS");
+    int code = monitor_open(&client, options);
     if (code < 0)
         code = run_session(client, options);
     hf_close(client, 0);
