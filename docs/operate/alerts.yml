@@ -1,0 +1,67 @@
+# Alert rules for Prometheus. Adapt the thresholds to your jobs.
+groups:
+  - name: holdfast
+    rules:
+      - alert: HoldfastStoreDown
+        # The node exporter keeps serving an old file, so an old timestamp counts as down too.
+        expr: holdfast_store_scrape_success == 0 or time() - holdfast_store_scrape_timestamp_seconds > 300
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.instance }} has no current view of the lock store {{ $labels.store }}"
+          action: >-
+            Run "holdfast metrics" on that host; its message names the cause. If the store is unreachable, restore it:
+            no lock can be acquired, and holders lose theirs when their leases end. If only the list times out, raise
+            --timeout. If the command succeeds, repair the timer that runs it.
+
+      - alert: HoldfastStoreUnsafe
+        expr: max by (store, topic) (holdfast_store_finding_severity) == 2
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The finding {{ $labels.topic }} endangers locks in {{ $labels.store }}"
+          action: Run "holdfast doctor", and follow the advice in the rows marked DANGER.
+
+      - alert: HoldfastLockStuck
+        # A leader holds its lock for good. Exclude the prefixes of leaders here and in the next rule.
+        expr: max by (store, prefix) (holdfast_store_oldest_holder_age_seconds{prefix!~"leader"}) > 3600
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: "A lock under {{ $labels.prefix }} has been held for {{ $value | humanizeDuration }}"
+          action: >-
+            Run "holdfast top", which lists the oldest holder first. If its job hangs, end that process. Break the lock
+            only if it is a forgotten token, or if you cannot reach the holder.
+
+      - alert: HoldfastLongWait
+        # Some waiters on Redis have no age. For them, the second part finds a queue that is never empty.
+        expr: >-
+          max by (store, prefix) (holdfast_store_oldest_waiter_age_seconds{prefix!~"leader"}) > 300
+          or max by (store, prefix) (
+            min_over_time(holdfast_store_waiting{prefix!~"leader"}[5m]) > 0
+            and holdfast_store_waiting offset 5m
+            and holdfast_store_waiting
+            unless holdfast_store_oldest_waiter_age_seconds
+          )
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Locks under {{ $labels.prefix }} have been waited for longer than five minutes"
+          action: >-
+            Run "holdfast top --sort waiters", and press Enter for the queue. If the holder never changes, its job may
+            hang. If it does change, shorten the work under the lock, split the lock, or make it fair.
+
+      - alert: HoldfastLockLost
+        # increase() misses a loss in the first run of a job, so runs are judged by their timestamp.
+        expr: increase(holdfast_client_lost_total[15m]) > 0 or time() - holdfast_run_last_loss_timestamp_seconds < 900
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.instance }} lost {{ or $labels.name \"a lock\" }}"
+          action: >-
+            Check the guarded data, because the work was interrupted or overlapped with the next holder. Then look for
+            an outage of the store, a paused machine, a break, or a job that outlasted its lease or --max-hold.
