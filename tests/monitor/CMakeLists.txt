@@ -1,0 +1,24 @@
+# Tests of hf_metrics(), holdfast metrics, holdfast top and --metrics-dir. They use the fixtures of tests/cli.
+# Those that need Prometheus or a large store are not listed here; the script `run` starts them.
+hf_test(NAME api-metrics SOURCES client.c GUARDS core)
+
+if(NOT HF_CLI OR NOT HF_EXAMPLES)
+  return()
+endif()
+set(parts metrics runs top)
+if(HF_TEST_REDIS)
+  list(APPEND parts redis)
+endif()
+if(NOT TARGET PkgConfig::NCURSES)
+  list(APPEND parts no_screen)
+elseif(HF_TEST_REDIS)
+  list(APPEND parts screen)
+endif()
+foreach(part ${parts})
+  hf_test_command(
+    NAME cli-monitor-${part}
+    COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run ${PROJECT_BINARY_DIR} ${part}
+    GUARDS cli
+    TIMEOUT 240
+    ENV HF_TEST_PYTHON=${HF_PYTHON})
+endforeach()

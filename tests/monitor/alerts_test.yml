@@ -1,0 +1,70 @@
+# For `promtool test rules`. Each alert has series that must fire it, and series that must not.
+rule_files: [../../docs/operate/alerts.yml]
+tests:
+  - interval: 1m
+    input_series:
+      - {series: 'holdfast_store_scrape_success{store="down"}', values: 0x10}
+      - {series: 'holdfast_store_scrape_success{store="blip"}', values: 1x8 0 0}
+      - {series: 'holdfast_store_scrape_timestamp_seconds{store="stale"}', values: 0x10}
+      - {series: 'holdfast_store_scrape_timestamp_seconds{store="fresh"}', values: 0+60x10}
+    promql_expr_test:
+      - expr: count by (alertname, store) (ALERTS{alertstate="firing"})
+        eval_time: 10m
+        exp_samples:
+          - {labels: '{alertname="HoldfastStoreDown", store="down"}', value: 1}
+          - {labels: '{alertname="HoldfastStoreDown", store="stale"}', value: 1}
+
+  - interval: 1m
+    input_series:
+      - {series: 'holdfast_store_finding_severity{topic="eviction", instance="a"}', values: 2x10}
+      - {series: 'holdfast_store_finding_severity{topic="eviction", instance="b"}', values: 2x10}
+      - {series: 'holdfast_store_finding_severity{topic="version"}', values: 1x10}
+    promql_expr_test:
+      - expr: count by (alertname, topic) (ALERTS{alertstate="firing"})
+        eval_time: 10m
+        exp_samples:
+          - {labels: '{alertname="HoldfastStoreUnsafe", topic="eviction"}', value: 1}
+
+  - interval: 1m
+    input_series:
+      - {series: 'holdfast_store_oldest_holder_age_seconds{prefix="nightly"}', values: 3300+60x10}
+      - {series: 'holdfast_store_oldest_holder_age_seconds{prefix="leader"}', values: 9000+60x10}
+      - {series: 'holdfast_store_oldest_holder_age_seconds{prefix="order"}', values: 0+60x10}
+    promql_expr_test:
+      - expr: count by (alertname, prefix) (ALERTS{alertstate="firing"})
+        eval_time: 5m
+        exp_samples: []
+      - expr: count by (alertname, prefix) (ALERTS{alertstate="firing"})
+        eval_time: 10m
+        exp_samples:
+          - {labels: '{alertname="HoldfastLockStuck", prefix="nightly"}', value: 1}
+
+  - interval: 1m
+    input_series:
+      - {series: 'holdfast_store_oldest_waiter_age_seconds{prefix="slow"}', values: 0+60x10}
+      - {series: 'holdfast_store_oldest_waiter_age_seconds{prefix="brisk"}', values: 2x10}
+      - {series: 'holdfast_store_waiting{prefix="brisk"}', values: 9x10}
+      - {series: 'holdfast_store_waiting{prefix="ageless"}', values: 3x10}
+      - {series: 'holdfast_store_waiting{prefix="ageless-new"}', values: _x7 3x3}
+    promql_expr_test:
+      - expr: count by (alertname, prefix) (ALERTS{alertstate="firing"})
+        eval_time: 10m
+        exp_samples:
+          - {labels: '{alertname="HoldfastLongWait", prefix="slow"}', value: 1}
+          - {labels: '{alertname="HoldfastLongWait", prefix="ageless"}', value: 1}
+
+  - interval: 1m
+    input_series:
+      - {series: 'holdfast_client_lost_total{instance="service"}', values: 0x20 1x20}
+      - {series: 'holdfast_client_lost_total{instance="long-ago"}', values: 4x41}
+      - {series: 'holdfast_run_last_loss_timestamp_seconds{instance="first-run"}', values: _x20 1200x20}
+      - {series: 'holdfast_run_last_loss_timestamp_seconds{instance="never"}', values: 0x41}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 25m
+        exp_samples:
+          - {labels: '{alertname="HoldfastLockLost", instance="service"}', value: 1}
+          - {labels: '{alertname="HoldfastLockLost", instance="first-run"}', value: 1}
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 40m
+        exp_samples: []

@@ -1,0 +1,91 @@
+# SPDX-License-Identifier: MIT
+"""The programs of the Prometheus project read all three outputs, the alert rules and the dashboard's queries."""
+import json
+import pathlib
+import shutil
+import socket
+import subprocess
+import urllib.parse
+
+from conftest import CLOSED_ADDRESS, SHORT_LEASE, until
+from monitoring import HOSTILE, OPERATE, get, queue_up, start_example
+
+for program in ("promtool", "prometheus", "prometheus-node-exporter"):
+    assert shutil.which(program), f"{program} is missing; run scripts/install-packages ci"
+
+
+def promtool(*args, input=None):
+    subprocess.run(["promtool", *args], input=input, check=True)
+
+
+def serve(sandbox, ready_path, *argv):
+    """Starts a server on a reserved port, and returns its address."""
+    def is_ready():
+        assert process.poll() is None, f"{argv[0]} has ended"
+        try:
+            return get(f"http://{address}{ready_path}")
+        except OSError:
+            return False
+
+    with socket.socket() as reservation:
+        reservation.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+        reservation.bind(("127.0.0.1", 0))
+        address = "%s:%d" % reservation.getsockname()
+        process = sandbox.start_other(*argv, f"--web.listen-address={address}", "--log.level=error", stderr=None)
+        until(is_ready, f"{argv[0]} is ready", 60)
+    return address
+
+
+def write_textfiles(redis):
+    for name in HOSTILE:
+        assert redis.code("run", "--metrics-dir", "metrics", name, "true") == 0
+        redis.hold(name)
+    loser = redis.hold("loser", "--metrics-dir", "metrics", *SHORT_LEASE)
+    assert redis.code("break", "--yes", "loser") == 0 and redis.wait(loser) == 79
+    redis.hold("order:1")
+    queue_up(redis, "order:1")
+    redis.server.command("CONFIG", "SET", "maxmemory", "1gb", "maxmemory-policy", "allkeys-lru")
+    assert redis.code("metrics", "--marks", "--output", "metrics/up.prom") == 0
+    assert redis.code("metrics", "--store", f"redis://{CLOSED_ADDRESS}", "--output", "metrics/down.prom") == 69
+
+
+def start_prometheus(sandbox):
+    """Returns a function that evaluates a query."""
+    exporter = serve(sandbox, "/metrics", "prometheus-node-exporter", "--collector.disable-defaults",
+                     "--collector.textfile", "--collector.textfile.directory=metrics")
+    targets = [exporter, urllib.parse.urlsplit(start_example(sandbox)).netloc]
+    pathlib.Path(sandbox.path("prometheus.yml")).write_text(json.dumps({
+        "global": {"scrape_interval": "1s", "evaluation_interval": "1s"},
+        "rule_files": [str(OPERATE / "alerts.yml")],
+        "scrape_configs": [{"job_name": "test", "static_configs": [{"targets": targets}]}]}))
+    address = serve(sandbox, "/-/ready", "prometheus", "--config.file=prometheus.yml", "--storage.tsdb.path=data")
+    url = f"http://{address}/api/v1/query?query="
+    return lambda expression: json.loads(get(url + urllib.parse.quote(expression)))["data"]["result"]
+
+
+def test_rules():
+    promtool("check", "rules", OPERATE / "alerts.yml")
+    promtool("test", "rules", pathlib.Path(__file__).with_name("alerts_test.yml"))
+
+
+def test_from_the_locks_to_the_dashboard(redis):
+    def labels(expression, label):
+        return {series["metric"][label] for series in query(expression)}
+
+    write_textfiles(redis)
+    for file in pathlib.Path(redis.dir).glob("metrics/*.prom"):
+        promtool("check", "metrics", input=file.read_bytes())
+        print(f"promtool accepts {file.name}")
+    query = start_prometheus(redis)
+    until(lambda: query("sum(up) == 2") and query("node_textfile_scrape_error == 0"), "both targets are scraped", 60)
+    until(lambda: labels("holdfast_store_held", "prefix") >= set(HOSTILE.values()), "the prefixes arrive")
+    until(lambda: labels("holdfast_run_finished_total", "name") >= set(HOSTILE.values()), "the names arrive")
+
+    panels = json.loads((OPERATE / "dashboard.json").read_text())["panels"]
+    expressions = [target["expr"] for panel in panels for target in panel.get("targets", [])]
+    for expression in expressions:
+        filled = expression.replace("$store", redis.store).replace("$__rate_interval", "1m")
+        until(lambda: any(series["value"][1] != "NaN" for series in query(filled)), f"{filled} has a value")
+    alerts = {"HoldfastStoreDown", "HoldfastStoreUnsafe", "HoldfastLockLost"}
+    until(lambda: labels("ALERTS", "alertname") == alerts, "the staged faults raise their alerts")
+    print(f"Prometheus has values for all {len(expressions)} dashboard queries; active alerts:", *sorted(alerts))
