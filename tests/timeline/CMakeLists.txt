@@ -3,12 +3,14 @@
 #   play      plays one file of traces/: what happens when, and the whole expected log
 #   schedule  random schedules with faults, by seed
 #   mutant_*  schedule built on a copy of one source with one rule broken; it must fail
-set(SIM_SOURCES sim.c net.c)
-set(SIM_INCLUDES ${PROJECT_SOURCE_DIR}/tests ${PROJECT_SOURCE_DIR}/src)
+add_library(timeline_sim OBJECT sim.c net.c)
+target_include_directories(timeline_sim PUBLIC ${PROJECT_SOURCE_DIR}/tests ${PROJECT_SOURCE_DIR}/src
+                                               ${PROJECT_SOURCE_DIR}/include)
+add_library(timeline_schedule_main OBJECT schedule.c)
+target_link_libraries(timeline_schedule_main PRIVATE timeline_sim)
 
-add_executable(timeline_play play.c ${SIM_SOURCES})
-target_include_directories(timeline_play PRIVATE ${SIM_INCLUDES})
-target_link_libraries(timeline_play PRIVATE holdfast_objects)
+add_executable(timeline_play play.c)
+target_link_libraries(timeline_play PRIVATE timeline_sim holdfast_objects)
 
 file(GLOB traces CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/traces/*.trace)
 foreach(trace ${traces})
@@ -16,9 +18,8 @@ foreach(trace ${traces})
   hf_test_command(NAME timeline-${name} GUARDS core memory COMMAND timeline_play ${trace})
 endforeach()
 
-add_executable(timeline_schedule schedule.c ${SIM_SOURCES})
-target_include_directories(timeline_schedule PRIVATE ${SIM_INCLUDES})
-target_link_libraries(timeline_schedule PRIVATE holdfast_objects)
+add_executable(timeline_schedule)
+target_link_libraries(timeline_schedule PRIVATE timeline_schedule_main timeline_sim holdfast_objects)
 hf_test_command(NAME timeline-schedule GUARDS core memory
                 COMMAND timeline_schedule --steps 1000000 TIMEOUT 300)
 hf_test_command(NAME timeline-schedule-unordered GUARDS core memory
@@ -39,9 +40,8 @@ function(timeline_mutant name rule source)
     DEPENDS ${PROJECT_SOURCE_DIR}/src/${source} ${CMAKE_CURRENT_SOURCE_DIR}/mutant.cmake
     VERBATIM)
   # The linker finds the copy's symbols first, so it never takes the original from the archive.
-  add_executable(timeline_mutant_${name} schedule.c ${SIM_SOURCES} ${copy})
-  target_include_directories(timeline_mutant_${name} PRIVATE ${SIM_INCLUDES})
-  target_link_libraries(timeline_mutant_${name} PRIVATE holdfast_static)
+  add_executable(timeline_mutant_${name} ${copy})
+  target_link_libraries(timeline_mutant_${name} PRIVATE timeline_schedule_main timeline_sim holdfast_static)
   hf_test_command(NAME timeline-mutant-${name} GUARDS core memory
                   COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/must_fail.sh ${rule} $<TARGET_FILE:timeline_mutant_${name}>
                           $<$<BOOL:${M_UNORDERED}>:--unordered>)
