@@ -123,7 +123,7 @@ static void options_of_older_and_newer_headers_are_handled(void **state)
 static void every_status_has_a_name(void **state)
 {
     (void)state;
-    for (int status = HF_ECLOSED; status <= HF_WOULD_DEADLOCK; status++) {
+    for (int status = HF_ECLOSED; status <= HF_GAVE_UP; status++) {
         assert_memory_equal(hf_status_name(status), "HF_", 3);
         assert_string_not_equal(hf_status_name(status), "HF_UNKNOWN");
     }

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 
 #include "lib/apitest.h"
+#include "lib/failing_malloc.h"
 
 static char **server_args;
 
@@ -35,6 +36,55 @@ static void several_allocations_fail_on_sqlite(void **state)
     oom_sweep("sqlite:", &(struct oom_options){.row = 8, .stride = 7});
 }
 
+/* Repeats a call that has run out of memory. Only one allocation fails, so the second call must succeed. */
+#define RETRIED(call) ((status = (call)) == HF_EEXHAUSTED ? (call) : status)
+
+static void do_once_through_a_token(hf_client *client)
+{
+    hf_lock *lock, *attached;
+    char     token[HF_TOKEN_SIZE];
+    int      status;
+
+    assert_status(HF_OK, RETRIED(hf_once(&lock, client, "n", HF_ONCE_OPTIONS(.request = "r"), NULL, NULL)));
+    assert_status(HF_OK, RETRIED(hf_acquire(lock, HF_NOWAIT, NULL, NULL)));
+    assert_status(HF_OK, RETRIED(hf_detach(lock, 0, token, NULL)));
+    assert_status(HF_OK, RETRIED(hf_attach(&attached, client, token, NULL, NULL)));
+    status = RETRIED(hf_complete(attached, "result", 6, NULL));
+    assert_true(status == HF_OK || status == HF_EUNREACHABLE);
+    hf_free(attached);
+    assert_status(HF_DONE, RETRIED(hf_acquire(lock, 20000, NULL, NULL)));
+    assert_int_equal(hf_result(lock, NULL, 0), 6);
+    hf_free(lock);
+}
+
+/* Returns false if there is no n-th allocation. */
+static bool fail_in_once(long n)
+{
+    hf_client *client;
+    bool       reached;
+
+    assert_status(HF_OK, hf_open(&client, "memory:", NULL, NULL));
+    blocks_fail(n, 1, true);
+    do_once_through_a_token(client);
+    reached = blocks_stop_failing();
+    assert_status(HF_OK, hf_break(client, "n", NULL, NULL, NULL));
+    must_close(client);
+    return reached;
+}
+
+static void one_allocation_fails_in_once_and_tokens(void **state)
+{
+    (void)state;
+    long n = 1, before;
+
+    fail_in_once(n); /* libraries keep some allocations after their first use */
+    before = blocks_count();
+    while (fail_in_once(n))
+        n++;
+    assert_true(n > 10);
+    assert_int_equal(blocks_count(), before);
+}
+
 static void one_allocation_fails_on_a_server(void **state)
 {
     (void)state;
@@ -47,9 +97,8 @@ int main(int argc, char **argv)
         cmocka_unit_test(one_allocation_fails_on_a_server),
     };
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(one_allocation_fails_on_memory),
-        cmocka_unit_test(one_allocation_fails_on_sqlite),
-        cmocka_unit_test(several_allocations_fail_on_memory),
+        cmocka_unit_test(one_allocation_fails_on_memory),          cmocka_unit_test(one_allocation_fails_on_sqlite),
+        cmocka_unit_test(one_allocation_fails_in_once_and_tokens), cmocka_unit_test(several_allocations_fail_on_memory),
         cmocka_unit_test(several_allocations_fail_on_sqlite),
     };
     server_args = argv;

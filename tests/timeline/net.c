@@ -35,6 +35,10 @@ typedef struct message {
     hf_claim       *claims;
     char          **names, **notes;
     size_t          count;
+    hf_once_terms   terms;
+    hf_mark         mark; /* this and the digest: of an HF_MARKED reply */
+    unsigned char   digest[HF_DIGEST_SIZE];
+    char           *result; /* of that reply, or of a `complete` */
 } message;
 
 typedef struct notification {
@@ -68,18 +72,38 @@ static void message_free(message *m)
     free(m->notes);
     free(m->names);
     free(m->claims);
+    free(m->result);
     if (m->copy.verb == HF_VERB_RENEW)
         free(m->copy.renewals);
     free(m);
 }
 
+static char *copy_bytes(const void *bytes, size_t len)
+{
+    return memcpy(calloc(1, len + 1), bytes, len);
+}
+
 static void copy_claim(message *m, size_t i, const hf_claim *claim)
 {
-    m->names[i] = calloc(1, claim->name_len + 1);
-    memcpy(m->names[i], claim->name, claim->name_len);
+    m->names[i] = copy_bytes(claim->name, claim->name_len);
     m->claims[i] = *claim;
     m->claims[i].name = m->names[i];
     m->claims[i].note = m->notes[i] = strdup(claim->note);
+    if (claim->once != NULL) {
+        m->terms = *claim->once;
+        m->claims[i].once = &m->terms;
+    }
+}
+
+static void copy_mark(hf_request *copy, const hf_mark *mark, const unsigned char digest[HF_DIGEST_SIZE],
+                      const void *result)
+{
+    message *m = copy->owner;
+
+    m->mark = *mark;
+    m->mark.name = m->names[0];
+    memcpy(m->digest, digest, HF_DIGEST_SIZE);
+    m->result = copy_bytes(result, mark->result_len);
 }
 
 static void copy_request(message *m, hf_request *request)
@@ -87,6 +111,10 @@ static void copy_request(message *m, hf_request *request)
     bool renew = request->verb == HF_VERB_RENEW;
 
     m->copy = *request;
+    m->copy.owner = m;
+    m->copy.marked = copy_mark;
+    if (request->complete)
+        m->copy.result = m->result = copy_bytes(request->result, request->result_len);
     m->original = request;
     m->count = renew ? request->count : request->claim != NULL ? 1 : 0;
     m->claims = calloc(m->count + 1, sizeof *m->claims);
@@ -111,6 +139,8 @@ static const char *attempt_text(const hf_request *r, char *text, size_t size)
         snprintf(text, size, "%s", hf_status_name(r->status));
     else if (v->answer == HF_GRANTED)
         snprintf(text, size, "granted fence=%" PRId64 " lease=%" PRId64, v->fence, v->lease_ms);
+    else if (v->answer == HF_MARKED)
+        snprintf(text, size, "marked");
     else if (v->answer == HF_CONFLICTED)
         snprintf(text, size, "conflict");
     else
@@ -127,6 +157,8 @@ static void log_executed(const message *m)
 
     if (r->verb == HF_VERB_ATTEMPT)
         sim_log(letter, "  store: attempt %s: %s", r->claim->name, attempt_text(r, text, sizeof text));
+    else if (r->complete)
+        sim_log(letter, "  store: complete %s: %s", r->claim->name, r->verdict.found ? "done" : "nothing");
     else if (r->verb == HF_VERB_RELEASE)
         sim_log(letter, "  store: release %s%s%s: %s", r->claim->name, r->to_shared ? " to shared" : "",
                 r->keep_ms > 0 ? " keep" : "",
@@ -166,6 +198,8 @@ static void complete(message *m, bool answered)
         original->status = m->copy.status;
         original->verdict = m->copy.verdict;
         original->err = m->copy.err;
+        if (m->copy.verdict.answer == HF_MARKED)
+            original->marked(original, &m->mark, m->digest, m->result);
         for (size_t i = 0; m->copy.verb == HF_VERB_RENEW && i < m->count; i++)
             original->renewals[i].answer = m->copy.renewals[i].answer;
         if (original->claim != NULL)

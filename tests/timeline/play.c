@@ -4,15 +4,17 @@
  * differ, and prints both. `play --print FILE` prints the log only.
  *
  *      <ms> <peer> open watchdog=<ms>
- *      <ms> <peer> acquire <kind> <name> [wait=<ms>|forever] [lease= max= min= weight= limit= fair]
- *      <ms> <peer> release|cancel|left <kind> <name>
+ *      <ms> <peer> acquire <kind> <name> [wait=<ms>|forever] [lease= max= min= weight= limit= keep= tries= fair]
+ *      <ms> <peer> release|complete|cancel|left <kind> <name>
  *      <ms> <peer> break - <name>
  *      <ms> <peer> stop|cont|kill
  *      <ms> <peer> net [out= in= notify= lose-requests= lose-replies= lose-notifications= late= cuts=]
  *      <ms> - unordered
  *      <ms> - end
  *
- * A kind is mutex, reader, writer or semaphore. The options of a handle are those of its first mention. Several handles
+ * A kind is mutex, once, reader, writer or semaphore. The result of a `complete` is the peer's letter.
+ *
+ * The options of a handle are those of its first mention. Several handles
  * of a peer for one name differ by what follows a # (n#1, n#2). "unordered": see sim_unordered().
  */
 #include <stdio.h>
@@ -75,6 +77,10 @@ static hf_lock *make(const handle *h, const char *line, hf_error *err)
     options.lost_arg = (void *)h;
     if (strcmp(h->kind, "mutex") == 0)
         hf_mutex(&lock, h->peer->client, name, &options, err);
+    else if (strcmp(h->kind, "once") == 0)
+        hf_once(&lock, h->peer->client, name,
+                HF_ONCE_OPTIONS(.keep_ms = value_of(line, "keep", 0), .tries = value_of(line, "tries", 0)), &options,
+                err);
     else if (strcmp(h->kind, "reader") == 0)
         hf_reader(&lock, h->peer->client, name, &options, err);
     else if (strcmp(h->kind, "writer") == 0)
@@ -107,10 +113,12 @@ static handle *handle_get(sim_peer *peer, const char *kind, const char *name, co
 static void acquired(hf_lock *lock, int status, const hf_grant *grant, const hf_error *err, void *arg)
 {
     handle *h = arg;
+    char    result;
 
-    (void)lock;
     (void)err;
-    if (status == HF_OK)
+    if (status == HF_DONE && hf_result(lock, &result, 1) == 1)
+        sim_log(h->peer->letter, "acquire %s: HF_DONE by %c", h->name, result);
+    else if (status == HF_OK)
         sim_log(h->peer->letter, "acquire %s: granted, fence=%lld left=%lld waited=%lld", h->name,
                 (long long)grant->fence, (long long)grant->left_ms, (long long)grant->waited_us / 1000);
     else
@@ -156,6 +164,9 @@ static void run_command(sim_peer *peer, const char *command, const char *kind, c
                          handle_get(peer, kind, name, line));
     else if (strcmp(command, "release") == 0)
         hf_release_start(handle_get(peer, kind, name, line)->lock, released, handle_get(peer, kind, name, line));
+    else if (strcmp(command, "complete") == 0)
+        hf_complete_start(handle_get(peer, kind, name, line)->lock, &peer->letter, 1, released,
+                          handle_get(peer, kind, name, line));
     else if (strcmp(command, "cancel") == 0)
         hf_cancel(handle_get(peer, kind, name, line)->lock);
     else if (strcmp(command, "left") == 0)
