@@ -1,9 +1,10 @@
 # The command. It is a user of the library like any other: it includes <holdfast.h> and nothing of src/.
 #
-#   run/     holdfast run
-#   admin/   ls, show, break, doctor and schema
+#   run/     run, once and lock: the subcommands that wait for a lock
+#   admin/   ls, show, break, renew, unlock, doctor and schema
 #   bench/   holdfast bench
-#   common/  code that those three share; they do not include each other
+#   monitor/ metrics and top
+#   common/  code that those share; they do not include each other
 hf_need_module(SMARTCOLS smartcols libsmartcols-dev)
 
 include(CheckSymbolExists)
@@ -13,18 +14,23 @@ add_executable(holdfast_cli
   main.c
   admin/admin.c
   admin/break.c
+  admin/cells.c
   admin/doctor.c
   admin/ls.c
+  admin/marks.c
   admin/schema.c
   admin/show.c
+  admin/token.c
   bench/bench.c
   bench/contended.c
   bench/support.c
   bench/uncontended.c
   common/duration.c
+  common/exposition.c
   common/help.c
   common/holder.c
   common/log.c
+  common/run_metrics.c
   common/secret.c
   common/slot.c
   common/store.c
@@ -34,10 +40,18 @@ add_executable(holdfast_cli
   run/display.c
   run/guardian.c
   run/guardian_loop.c
+  run/helper.c
+  run/hook.c
   run/job.c
+  run/lock.c
   run/nested.c
+  run/numbers.c
+  run/once.c
   run/options.c
+  run/relay.c
+  run/request.c
   run/run.c
+  run/session.c
   run/signals.c
   run/supervise.c
   run/terminal.c
@@ -45,6 +59,7 @@ add_executable(holdfast_cli
   $<IF:$<BOOL:${HF_HAVE_MALLINFO2}>,bench/heap_glibc.c,bench/heap_unknown.c>)
 target_include_directories(holdfast_cli PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(holdfast_cli PRIVATE Holdfast::holdfast PkgConfig::SMARTCOLS)
+add_subdirectory(monitor)
 # A relative RPATH makes the installed tree relocatable, and ldconfig unnecessary.
 set_target_properties(holdfast_cli PROPERTIES OUTPUT_NAME holdfast
                                               INSTALL_RPATH "$ORIGIN/../${CMAKE_INSTALL_LIBDIR}")

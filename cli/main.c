@@ -14,13 +14,34 @@
 #include "common/log.h"
 #include "common/subcommands.h"
 
+static const struct subcommand {
+    const char *name;
+    int (*main)(int argc, char **argv);
+    const char *arguments, *summary;
+} subcommands[] = {
+    {"run", run_main, "[options] NAME [--] COMMAND [argument...]", "run a command while holding the lock NAME"},
+    {"once", run_main, "[options] NAME [--] COMMAND [argument...]", "run a command unless it has already succeeded"},
+    {"lock", lock_main, "[options] --lease TIME NAME", "take a lock and print a token for it"},
+    {"renew", renew_main, "[options] TOKEN", "extend the lease of a token"},
+    {"unlock", unlock_main, "[options] TOKEN", "release the lock of a token"},
+    {"ls", ls_main, "[options] [PATTERN]", "list the locks in use, and the marks of 'once'"},
+    {"show", show_main, "[options] NAME", "show the holders, waiters and mark of a lock"},
+    {"break", break_main, "[options] NAME", "take a lock away from its holders, and forget its mark"},
+    {"doctor", doctor_main, "[options]", "check the store for settings that endanger locks"},
+    {"top", top_main, "[options] [FILTER]", "watch the locks live"},
+    {"metrics", metrics_main, "[options]", "print the state of the store for Prometheus"},
+    {"bench", bench_main, "[options] [SCENARIO...]", "benchmark the store"},
+    {"schema", schema_main, "mysql|postgresql|sqlite", "print the SQL that creates a store's tables"},
+    {NULL, NULL, NULL, NULL},
+};
+
 /* Opens /dev/null on closed standard descriptors. Otherwise a file of the store could become standard output. */
-static void fill_standard_descriptors(void)
+static void fill_standard_descriptors(int mode)
 {
     int fd;
 
     do {
-        fd = open("/dev/null", O_RDWR);
+        fd = open("/dev/null", mode);
     } while (fd >= 0 && fd <= STDERR_FILENO);
     if (fd >= 0)
         close(fd);
@@ -34,37 +55,54 @@ static void print_version(void)
            (unsigned)(version & 0xff), hf_schemes());
 }
 
+static void print_help(void)
+{
+    for (const struct subcommand *each = subcommands; each->name != NULL; each++)
+        printf("%-6s holdfast %s %s\n", each == subcommands ? "Usage:" : "", each->name, each->arguments);
+    puts("       holdfast --help | --version\n\nHolds a lock while a command runs, on one machine or across many.\n");
+    for (const struct subcommand *each = subcommands; each->name != NULL; each++)
+        printf("  %-8s %s\n", each->name, each->summary);
+    puts("\nSee 'holdfast SUBCOMMAND --help' and the manual, holdfast(1).\n");
+    help_store();
+}
+
+static const char *join_names(char *text, size_t size)
+{
+    size_t used = 0;
+
+    for (const struct subcommand *each = subcommands; each->name != NULL && used < size; each++)
+        used += (size_t)snprintf(text + used, size - used, "%s%s", used > 0 ? ", " : "", each->name);
+    return text;
+}
+
 static int dispatch(int argc, char **argv)
 {
-    static const struct {
-        const char *name;
-        int (*main)(int, char **);
-    } subcommands[] = {{"run", run_main},       {"ls", ls_main},       {"show", show_main},    {"break", break_main},
-                       {"doctor", doctor_main}, {"bench", bench_main}, {"schema", schema_main}};
+    char names[200];
 
     if (argc < 2)
-        return log_usage("", "missing command; one of: run, ls, show, break, doctor, bench, schema");
+        return log_usage("", "missing command; one of: %s", join_names(names, sizeof(names)));
     if (strcmp(argv[1], "--help") == 0 || strcmp(argv[1], "-h") == 0) {
-        help_main();
+        print_help();
         return CODE_OK;
     }
     if (strcmp(argv[1], "--version") == 0 || strcmp(argv[1], "-V") == 0) {
         print_version();
         return CODE_OK;
     }
-    for (size_t i = 0; i < sizeof(subcommands) / sizeof(subcommands[0]); i++)
-        if (strcmp(argv[1], subcommands[i].name) == 0)
-            return subcommands[i].main(argc - 1, argv + 1);
-    return log_usage("", "unknown command '%s'; one of: run, ls, show, break, doctor, bench, schema", argv[1]);
+    for (const struct subcommand *each = subcommands; each->name != NULL; each++)
+        if (strcmp(argv[1], each->name) == 0)
+            return each->main(argc - 1, argv + 1);
+    return log_usage("", "unknown command '%s'; one of: %s", argv[1], join_names(names, sizeof(names)));
 }
 
 int main(int argc, char **argv)
 {
-    fill_standard_descriptors();
+    /* `lock` must notice that its token cannot be printed. */
+    fill_standard_descriptors(argc > 1 && strcmp(argv[1], "lock") == 0 ? O_RDONLY : O_RDWR);
     /* Only character widths depend on the locale. Numbers and messages do not. */
     setlocale(LC_CTYPE, "");
     int code = dispatch(argc, argv);
-    if (fflush(stdout) != 0 && code == CODE_OK) {
+    if ((fflush(stdout) != 0 || ferror(stdout)) && code == CODE_OK) {
         log_message("cannot write to standard output: %s", strerror(errno));
         code = CODE_SYSTEM;
     }

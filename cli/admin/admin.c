@@ -15,11 +15,19 @@
 #define TIMEOUT_MAX_MS 600000
 
 static const struct option long_options[] = {
-    {"json", no_argument, NULL, 'j'},          {"names", no_argument, NULL, 'n'},
-    {"null", no_argument, NULL, '0'},          {"claim", required_argument, NULL, 'c'},
-    {"yes", no_argument, NULL, 'y'},           {"store", required_argument, NULL, 'S'},
-    {"timeout", required_argument, NULL, 'T'}, {"polite", no_argument, NULL, 'p'},
-    {"help", no_argument, NULL, 'h'},          {NULL, 0, NULL, 0},
+    {"json", no_argument, NULL, 'j'},
+    {"names", no_argument, NULL, 'n'},
+    {"null", no_argument, NULL, '0'},
+    {"claim", required_argument, NULL, 'c'},
+    {"yes", no_argument, NULL, 'y'},
+    {"store", required_argument, NULL, 'S'},
+    {"timeout", required_argument, NULL, 'T'},
+    {"polite", no_argument, NULL, 'p'},
+    {"marks", no_argument, NULL, 'm'},
+    {"lease", required_argument, NULL, 'l'},
+    {"fence", no_argument, NULL, 'f'},
+    {"help", no_argument, NULL, 'h'},
+    {NULL, 0, NULL, 0},
 };
 
 static int parse_timeout(struct admin_options *options)
@@ -28,6 +36,14 @@ static int parse_timeout(struct admin_options *options)
         options->timeout_ms <= TIMEOUT_MAX_MS)
         return -1;
     return log_usage(options->subcommand, "--timeout takes a duration from 10ms to 10m, not '%s'", optarg);
+}
+
+static int parse_lease(struct admin_options *options)
+{
+    if (duration_parse(optarg, &options->lease_ms) && options->lease_ms >= HF_LEASE_MIN_MS &&
+        options->lease_ms <= HF_LEASE_MAX_MS)
+        return -1;
+    return log_usage(options->subcommand, "--lease takes a duration from 100ms to 366d, not '%s'", optarg);
 }
 
 static int parse_option(struct admin_options *options, int option, const char *allowed, void (*help)(void))
@@ -44,6 +60,10 @@ static int parse_option(struct admin_options *options, int option, const char *a
         return log_help_hint(options->subcommand);
     if (strchr(allowed, option) == NULL)
         return log_usage(options->subcommand, "%s has no such option", options->subcommand);
+    if (option == 'l')
+        return parse_lease(options);
+    options->marks = options->marks || option == 'm';
+    options->fence = options->fence || option == 'f';
     options->json = options->json || option == 'j';
     options->names = options->names || option == 'n' || option == '0';
     options->null = options->null || option == '0';
@@ -65,12 +85,12 @@ int admin_parse(struct admin_options *options, int argc, char **argv, const char
             return code;
     }
     if (argc - optind > 1)
-        return log_usage(argv[0], "%s takes one name at most", argv[0]);
+        return log_usage(argv[0], "%s takes one argument at most", argv[0]);
     options->operand = argv[optind];
     return -1;
 }
 
-int admin_open(hf_client **client, struct admin_options *options)
+static int open_store(hf_client **client, struct admin_options *options)
 {
     hf_error err;
     char    *inherited = secret_take_environment();
@@ -89,6 +109,23 @@ int admin_open(hf_client **client, struct admin_options *options)
     secret_wipe_environment();
     secret_free(url);
     return status == HF_OK ? -1 : store_log_open_error(&err, removed);
+}
+
+int admin_main(const struct admin_command *command, int argc, char **argv)
+{
+    struct admin_options options;
+    hf_client           *client = NULL;
+    int                  code = admin_parse(&options, argc, argv, command->allowed, command->help);
+
+    if (code < 0 && command->check != NULL)
+        code = command->check(&options);
+    if (code < 0)
+        code = open_store(&client, &options);
+    secret_free(options.store);
+    if (code < 0)
+        code = command->run(client, &options);
+    hf_close(client, 0);
+    return code;
 }
 
 const char *kind_name(int kind)

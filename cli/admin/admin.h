@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* Options and client setup shared by ls, show, break and doctor. */
+/* Options and client setup shared by ls, show, break, renew, unlock and doctor. */
 #ifndef CLI_ADMIN_H
 #define CLI_ADMIN_H
 
@@ -9,10 +9,13 @@
 
 struct admin_options {
     const char *subcommand;
-    const char *operand; /* NAME or PATTERN; NULL: none given */
+    const char *operand; /* NAME, PATTERN or TOKEN; NULL: none given */
     char       *store;
     int64_t     timeout_ms; /* --timeout; 0: the library's default */
     const char *claim;      /* --claim */
+    int64_t     lease_ms;   /* --lease; 0: that of the token */
+    bool        fence;
+    bool        marks;
     bool        json;
     bool        names;
     bool        null; /* print names unescaped and NUL-terminated */
@@ -21,11 +24,18 @@ struct admin_options {
 };
 
 /* Fills *options. Returns -1 to continue, or an exit code. `allowed` has a letter for each accepted option: j(son),
- * n(ames), 0 (null), c(laim), y(es), p(olite). */
+ * n(ames), 0 (null), c(laim), y(es), p(olite), m(arks), l(ease), f(ence). */
 int admin_parse(struct admin_options *options, int argc, char **argv, const char *allowed, void (*help)(void));
 
-/* Opens the store. Returns -1 on success, or an exit code. */
-int admin_open(hf_client **client, struct admin_options *options);
+struct admin_command {
+    const char *allowed; /* see admin_parse() */
+    void (*help)(void);
+    int (*check)(struct admin_options *options); /* returns -1 to continue, or an exit code; may be NULL */
+    int (*run)(hf_client *client, const struct admin_options *options);
+};
+
+/* Parses and checks the command line, opens the store and runs the subcommand. Returns the exit code. */
+int admin_main(const struct admin_command *command, int argc, char **argv);
 
 const char *kind_name(int kind);
 const char *mode_name(int mode);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* `holdfast break NAME`: removes claims, or asks their holders to stop. Prompts first unless --yes is given. */
+/* `holdfast break NAME`: removes claims and the mark, or asks holders to stop. Prompts first unless --yes is given. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -7,155 +7,244 @@
 #include <unistd.h>
 
 #include "admin/admin.h"
+#include "admin/marks.h"
 #include "common/exit.h"
 #include "common/help.h"
 #include "common/holder.h"
 #include "common/log.h"
-#include "common/secret.h"
+#include "common/slot.h"
 #include "common/store.h"
 #include "common/subcommands.h"
 #include "common/text.h"
 
-#define CLAIM_SIZE sizeof(((hf_entry *)0)->claim)
+#define NUMBERS_SEARCHED 256 /* a higher number stays taken until its holder notices the break */
 
-/* The claims shown to the user. Only these are broken, and not a claim that is granted while the prompt is open. */
-struct prompt {
-    const char *claim; /* --claim */
-    bool        polite;
-    char (*shown)[CLAIM_SIZE];
-    size_t count, capacity;
-    bool   failed;
+/* What a break would remove. The names inside are not valid. */
+struct targets {
+    const char *claim; /* --claim; NULL: all grants */
+    hf_entry   *entries;
+    size_t      count;
+    bool        failed; /* out of memory */
+    bool        marked;
+    hf_mark     mark;
 };
 
-static bool remember(struct prompt *prompt, const char *claim)
-{
-    if (prompt->count == prompt->capacity) {
-        size_t capacity = prompt->capacity * 2 + 8;
-        void  *more = reallocarray(prompt->shown, capacity, CLAIM_SIZE);
-        if (more == NULL)
-            return false;
-        prompt->shown = more;
-        prompt->capacity = capacity;
-    }
-    memcpy(prompt->shown[prompt->count++], claim, CLAIM_SIZE);
-    return true;
-}
+struct breaking {
+    hf_client                  *client;
+    const struct admin_options *options;
+    char                       *escaped_name, *store;
+    struct targets              targets;
+    int64_t                     removed; /* claims */
+    bool                        mark_removed;
+    hf_error                    err;
+};
 
-static bool print_claim(const hf_entry *entry, void *arg)
+static bool add_claim(const hf_entry *entry, void *arg)
 {
-    struct prompt *prompt = arg;
+    struct targets *targets = arg;
 
-    if (prompt->claim != NULL ? strcmp(prompt->claim, entry->claim) != 0 : !entry->held)
+    if (targets->claim != NULL ? strcmp(targets->claim, entry->claim) != 0 : !entry->held)
         return true;
-    if (!remember(prompt, entry->claim)) {
-        prompt->failed = true;
+    hf_entry *more = reallocarray(targets->entries, targets->count + 1, sizeof(*more));
+    targets->failed = more == NULL;
+    if (more == NULL)
         return false;
-    }
-    char *holder = holder_format(&entry->holder);
-    fprintf(stderr, "%s %s\n", entry->held ? "held" : "waited for", holder != NULL ? holder : "");
-    free(holder);
+    targets->entries = more;
+    more[targets->count++] = *entry;
     return true;
 }
 
-/* Returns -1 to continue, or CODE_OK if the user declines. */
-static int confirm(const struct prompt *prompt, const char *shown, const char *store)
+static bool add_mark(const hf_mark *mark, void *arg)
 {
-    char answer[16];
+    struct targets *targets = arg;
 
-    if (prompt->count == 0)
-        return -1;
-    if (prompt->polite)
-        fprintf(stderr, "Holders may ignore the request. Ask them to release %s in store %s? [y/N] ", shown, store);
-    else
-        fprintf(stderr, "Holders will not notice until their next renewal. Break %s in store %s? [y/N] ", shown, store);
-    if (fgets(answer, sizeof(answer), stdin) != NULL && (*answer == 'y' || *answer == 'Y'))
-        return -1;
-    fprintf(stderr, "Nothing was %s.\n", prompt->polite ? "requested" : "broken");
-    return CODE_OK;
+    targets->marked = true;
+    targets->mark = *mark;
+    return false;
 }
 
-/* Breaks the shown claims that still exist. Returns -1 on success, or an exit code. */
-static int break_shown(hf_client *client, const char *name, const struct prompt *prompt, int64_t *removed)
+static int find_targets(struct breaking *breaking, struct targets *targets)
 {
-    hf_error err;
+    const struct admin_options *options = breaking->options;
 
-    for (size_t i = 0; i < prompt->count; i++) {
+    *targets = (struct targets){.claim = options->claim};
+    int status = hf_list(breaking->client, options->operand, add_claim, targets, &breaking->err);
+    if (targets->failed) {
+        breaking->err = (hf_error){.status = HF_EEXHAUSTED, .text = "out of memory"};
+        return HF_EEXHAUSTED;
+    }
+    if (status != HF_OK || options->claim != NULL || options->polite)
+        return status;
+    status = hf_list_marks(breaking->client, options->operand, add_mark, targets, &breaking->err);
+    return status == HF_EREFUSED ? HF_OK : status;
+}
+
+/* Frees `holder`. */
+static void print_target(const char *state, char *holder)
+{
+    fprintf(stderr, "%s %s\n", state, holder != NULL ? holder : "");
+    free(holder);
+}
+
+static bool confirm(const struct breaking *breaking)
+{
+    const struct targets *targets = &breaking->targets;
+    char                  answer[16];
+
+    if (targets->count == 0 && !targets->marked)
+        return true;
+    for (size_t i = 0; i < targets->count; i++) {
+        const hf_entry *entry = &targets->entries[i];
+        print_target(entry->detached ? "held with a token"
+                     : entry->held   ? "held"
+                                     : "waited for",
+                     holder_format(&entry->holder));
+    }
+    if (targets->marked)
+        print_target(mark_state(&targets->mark), holder_format_at(&targets->mark.holder));
+    fprintf(stderr, "%s %s in store %s? [y/N] ",
+            breaking->options->polite ? "Holders may ignore the request. Ask them to release"
+            : targets->count > 0      ? "Holders will not notice until their next renewal. Break"
+                                      : "The next 'holdfast once' will run its command again. Forget",
+            breaking->escaped_name, breaking->store);
+    return fgets(answer, sizeof(answer), stdin) != NULL && (*answer == 'y' || *answer == 'Y');
+}
+
+static int break_now(struct breaking *breaking)
+{
+    const struct admin_options *options = breaking->options;
+    int status = hf_break(breaking->client, options->operand, options->claim, &breaking->removed, &breaking->err);
+
+    breaking->mark_removed = breaking->targets.marked && breaking->removed > 0;
+    breaking->removed -= breaking->mark_removed;
+    return status;
+}
+
+static bool was_shown(const struct targets *shown, const hf_entry *entry)
+{
+    for (size_t i = 0; i < shown->count; i++)
+        if (strcmp(shown->entries[i].claim, entry->claim) == 0)
+            return true;
+    return false;
+}
+
+/* The store removes a mark only together with all grants, so nothing may be new since the prompt. */
+static int break_shown_mark(struct breaking *breaking)
+{
+    const struct targets *shown = &breaking->targets;
+    struct targets        now;
+    int                   status = find_targets(breaking, &now);
+    bool                  same =
+        now.marked && now.mark.done == shown->mark.done && now.mark.holder.since_ms == shown->mark.holder.since_ms;
+
+    for (size_t i = 0; i < now.count; i++)
+        same = same && was_shown(shown, &now.entries[i]);
+    free(now.entries);
+    if (status == HF_OK && !same)
+        log_message("%s has changed since the prompt; run 'holdfast break' again", breaking->escaped_name);
+    return status == HF_OK && same ? break_now(breaking) : status;
+}
+
+/* Spares a claim that was granted while the prompt was open. */
+static int break_shown(struct breaking *breaking)
+{
+    const struct targets *shown = &breaking->targets;
+    int                   status = HF_OK;
+
+    if (shown->marked)
+        return break_shown_mark(breaking);
+    for (size_t i = 0; i < shown->count && status == HF_OK; i++) {
         int64_t one = 0;
-        if (hf_break(client, name, prompt->shown[i], &one, &err) != HF_OK)
-            return log_error(&err);
-        *removed += one;
+        status = hf_break(breaking->client, breaking->options->operand, shown->entries[i].claim, &one, &breaking->err);
+        breaking->removed += one;
     }
-    return -1;
+    return status;
 }
 
-static int confirm_and_break(hf_client *client, const struct admin_options *options, const char *shown,
-                             const char *store, int64_t *removed)
+static bool may_have_numbers(const hf_entry *entry)
 {
-    struct prompt prompt = {.claim = options->claim, .polite = options->polite};
-    hf_error      err;
-    int           code;
-
-    if (hf_list(client, options->operand, print_claim, &prompt, &err) != HF_OK) {
-        code = log_error(&err);
-    } else if (prompt.failed) {
-        log_message("out of memory");
-        code = CODE_SYSTEM;
-    } else {
-        code = confirm(&prompt, shown, store);
-        if (code < 0)
-            code = break_shown(client, options->operand, &prompt, removed);
-    }
-    free(prompt.shown);
-    return code;
+    return entry->held && entry->mode == HF_MODE_COUNTED && entry->weight <= SLOT_WEIGHT_MAX && !entry->detached &&
+           entry->holder.pid > 0;
 }
 
-static int break_named(hf_client *client, const struct admin_options *options, const char *shown, const char *store)
+static bool is_broken_holder(const struct targets *broken, const hf_holder *holder)
 {
-    hf_error err;
-    int64_t  removed = 0;
-
-    if (!options->yes) {
-        int code = confirm_and_break(client, options, shown, store, &removed);
-        if (code >= 0)
-            return code;
-    } else if (hf_break(client, options->operand, options->claim, &removed, &err) != HF_OK) {
-        return log_error(&err);
+    for (size_t i = 0; i < broken->count; i++) {
+        const hf_holder *other = &broken->entries[i].holder;
+        if (other->pid == holder->pid && strncmp(other->host, holder->host, sizeof(holder->host)) == 0)
+            return true;
     }
-    printf("%s: %" PRId64 " claim%s %s in store %s\n", shown, removed, removed == 1 ? "" : "s",
-           options->polite ? "asked" : "removed", store);
+    return false;
+}
+
+/* Frees the numbers of broken permits. Otherwise, or if this fails, the next holder waits until the old one notices. */
+static void break_numbers(const struct breaking *breaking)
+{
+    const struct targets *broken = &breaking->targets;
+    char                  name[HF_NAME_MAX + 1];
+    int64_t               missing = 0;
+    int                   status = HF_OK;
+
+    for (size_t i = 0; i < broken->count; i++)
+        missing += may_have_numbers(&broken->entries[i]) ? broken->entries[i].weight : 0;
+    for (int i = 0; status == HF_OK && missing > 0 && i < broken->entries[0].limit && i < NUMBERS_SEARCHED; i++) {
+        struct targets slot = {0};
+        slot_name(breaking->options->operand, SLOT_PERMIT, i, name);
+        status = hf_list(breaking->client, name, add_claim, &slot, NULL);
+        if (slot.count > 0 && is_broken_holder(broken, &slot.entries[0].holder)) {
+            status = hf_break(breaking->client, name, slot.entries[0].claim, NULL, NULL);
+            missing--;
+        }
+        free(slot.entries);
+    }
+}
+
+static int break_targets(struct breaking *breaking)
+{
+    const struct admin_options *options = breaking->options;
+    int                         status = find_targets(breaking, &breaking->targets);
+
+    /* --yes also breaks a lock that cannot be listed. */
+    if (status != HF_OK && (!options->yes || status == HF_EUNREACHABLE))
+        return log_error(&breaking->err);
+    if (!options->yes && !confirm(breaking)) {
+        fprintf(stderr, "Nothing was %s.\n", options->polite ? "requested" : "broken");
+        return CODE_OK;
+    }
+    if ((options->yes ? break_now(breaking) : break_shown(breaking)) != HF_OK)
+        return log_error(&breaking->err);
+    if (!options->polite && breaking->removed > 0)
+        break_numbers(breaking);
+    printf("%s: %s%" PRId64 " claim%s %s in store %s\n", breaking->escaped_name,
+           breaking->mark_removed ? "the mark and " : "", breaking->removed, breaking->removed == 1 ? "" : "s",
+           options->polite ? "asked" : "removed", breaking->store);
     return CODE_OK;
 }
 
 static int break_lock(hf_client *client, const struct admin_options *options)
 {
-    char *shown = text_escape(options->operand, strlen(options->operand)), *store = store_describe(client);
-    int   code = CODE_SYSTEM;
+    struct breaking breaking = {.client = client, .options = options};
 
-    if (shown != NULL && store != NULL)
-        code = break_named(client, options, shown, store);
-    else
-        log_message("out of memory");
-    free(shown);
-    free(store);
+    breaking.escaped_name = text_escape(options->operand, strlen(options->operand));
+    breaking.store = store_describe(client);
+    int code =
+        breaking.escaped_name != NULL && breaking.store != NULL ? break_targets(&breaking) : log_errno("cannot start");
+    free(breaking.targets.entries);
+    free(breaking.escaped_name);
+    free(breaking.store);
     return code;
+}
+
+static int check(struct admin_options *options)
+{
+    if (options->operand == NULL)
+        return log_usage("break", "missing lock NAME");
+    if (!options->yes && !isatty(STDIN_FILENO))
+        return log_usage("break", "standard input is not a terminal; confirm with --yes");
+    return -1;
 }
 
 int break_main(int argc, char **argv)
 {
-    struct admin_options options;
-    hf_client           *client = NULL;
-    int                  code = admin_parse(&options, argc, argv, "cyp", help_break);
-
-    if (code < 0 && options.operand == NULL)
-        code = log_usage("break", "missing lock NAME");
-    if (code < 0 && !options.yes && !isatty(STDIN_FILENO))
-        code = log_usage("break", "standard input is not a terminal; confirm with --yes");
-    if (code < 0)
-        code = admin_open(&client, &options);
-    secret_free(options.store);
-    if (code >= 0)
-        return code;
-    code = break_lock(client, &options);
-    hf_close(client, 0);
-    return code;
+    return admin_main(&(struct admin_command){"cyp", help_break, check, break_lock}, argc, argv);
 }

@@ -8,7 +8,6 @@
 #include "common/exit.h"
 #include "common/help.h"
 #include "common/log.h"
-#include "common/secret.h"
 #include "common/store.h"
 #include "common/subcommands.h"
 #include "common/table.h"
@@ -70,27 +69,22 @@ static int check_store(hf_client *client, struct report *report)
     return CODE_DANGER;
 }
 
+static int doctor(hf_client *client, const struct admin_options *options)
+{
+    struct report report = {.json = options->json};
+
+    table_begin(&report.table, "findings", options->json ? keys : columns, COUNT, options->json);
+    int code = check_store(client, &report);
+    table_end(&report.table);
+    return code;
+}
+
+static int check(struct admin_options *options)
+{
+    return options->operand == NULL ? -1 : log_usage("doctor", "doctor takes no name: it examines the whole store");
+}
+
 int doctor_main(int argc, char **argv)
 {
-    struct admin_options options;
-    hf_client           *client = NULL;
-    int                  code = admin_parse(&options, argc, argv, "j", help_doctor);
-    struct report        report = {.json = options.json};
-
-    if (code < 0 && options.operand != NULL)
-        code = log_usage("doctor", "doctor takes no name: it examines the whole store");
-    if (code < 0)
-        code = admin_open(&client, &options);
-    secret_free(options.store);
-    if (code >= 0)
-        return code;
-    if (table_begin(&report.table, "findings", options.json ? keys : columns, COUNT, options.json)) {
-        code = check_store(client, &report);
-        table_end(&report.table);
-    } else {
-        log_message("out of memory");
-        code = CODE_SYSTEM;
-    }
-    hf_close(client, 0);
-    return code;
+    return admin_main(&(struct admin_command){"j", help_doctor, check, doctor}, argc, argv);
 }

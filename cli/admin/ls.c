@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* `holdfast ls`: one row per name. hf_list() groups its entries by name, so one name is accumulated at a time. */
+/* `holdfast ls`: one row per lock, then one per mark. hf_list() groups its entries by name. */
 #include <fnmatch.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -7,84 +7,70 @@
 #include <unistd.h>
 
 #include "admin/admin.h"
-#include "common/duration.h"
+#include "admin/cells.h"
+#include "admin/marks.h"
 #include "common/exit.h"
 #include "common/help.h"
 #include "common/log.h"
-#include "common/secret.h"
+#include "common/slot.h"
 #include "common/subcommands.h"
 #include "common/table.h"
 #include "common/text.h"
 
 static const struct table_column columns[] = {
-    {"NAME", TABLE_TEXT},  {"KIND", TABLE_TEXT},   {"HELD", TABLE_NUMBER},  {"WAITING", TABLE_NUMBER},
-    {"HOST", TABLE_TEXT},  {"PID", TABLE_NUMBER},  {"PROGRAM", TABLE_TEXT}, {"NOTE", TABLE_TEXT},
-    {"SINCE", TABLE_TEXT}, {"LEFT", TABLE_NUMBER},
+    {"NAME", TABLE_TEXT}, {"KIND", TABLE_TEXT}, {"HELD", TABLE_NUMBER}, {"WAITING", TABLE_NUMBER}, HOLDER_COLUMNS,
 };
 
 static const struct table_column keys[] = {
-    {"name", TABLE_TEXT},    {"name_hex", TABLE_TEXT},  {"kind", TABLE_TEXT},       {"limit", TABLE_NUMBER},
-    {"held", TABLE_NUMBER},  {"waiting", TABLE_NUMBER}, {"host", TABLE_TEXT},       {"pid", TABLE_NUMBER},
-    {"program", TABLE_TEXT}, {"note", TABLE_TEXT},      {"since_ms", TABLE_NUMBER}, {"left_ms", TABLE_NUMBER},
+    {"name", TABLE_TEXT},   {"name_hex", TABLE_TEXT},  {"kind", TABLE_TEXT}, {"limit", TABLE_NUMBER},
+    {"held", TABLE_NUMBER}, {"waiting", TABLE_NUMBER}, HOLDER_KEYS,          {"detached", TABLE_BOOLEAN},
 };
-
-#define COUNT(array) (sizeof(array) / sizeof((array)[0]))
 
 struct listing {
     const struct admin_options *options;
     struct table                table;
+    struct table                marks;                 /* used for JSON only */
     char                        name[HF_NAME_MAX + 1]; /* the current name */
     size_t                      name_len;              /* 0: none yet */
     int                         kind;
     int64_t                     limit, held, waiting;
-    hf_holder                   holder; /* the first holder */
+    hf_holder                   holder;   /* the first holder */
+    bool                        detached; /* of the first holder */
 };
-
-static char *field(const struct listing *listing, const char *text, size_t size)
-{
-    return cell_text(text, strnlen(text, size), listing->options->json);
-}
 
 static void add_text_row(struct listing *listing)
 {
-    const hf_holder *holder = &listing->holder;
-    bool             held = listing->held > 0;
-    char             text[40];
-    char            *cells[COUNT(columns)] = {
-                   cell_text(listing->name, listing->name_len, false),
-                   strdup(kind_name(listing->kind)),
-                   cell_number(listing->held),
-                   cell_number(listing->waiting),
-        held ? field(listing, holder->host, sizeof(holder->host)) : NULL,
-        held ? cell_positive(holder->pid) : NULL,
-        held ? field(listing, holder->program, sizeof(holder->program)) : NULL,
-        held ? field(listing, holder->note, sizeof(holder->note)) : NULL,
-        held ? cell_time(holder->since_ms) : NULL,
-        held ? strdup(duration_format(holder->left_ms, text, sizeof(text))) : NULL,
-    };
+    char *cells[COUNT(columns)] = {cell_text(listing->name, listing->name_len, false), strdup(kind_name(listing->kind)),
+                                   cell_number(listing->held), cell_number(listing->waiting)};
 
+    if (listing->held > 0)
+        cells_holder_text(cells + COUNT(columns) - HOLDER_CELLS, &listing->holder, listing->detached);
+    table_row(&listing->table, cells);
+}
+
+static void add_mark_row(struct listing *listing, const hf_mark *mark)
+{
+    char *cells[COUNT(columns)] = {cell_text(mark->name, mark->name_len, false), strdup(mark_state(mark)),
+                                   cell_number(0), cell_number(0)};
+
+    cells_holder_text(cells + COUNT(columns) - HOLDER_CELLS, &mark->holder, false);
     table_row(&listing->table, cells);
 }
 
 static void add_json_row(struct listing *listing)
 {
-    const hf_holder *holder = &listing->holder;
-    bool             held = listing->held > 0;
-    char            *cells[COUNT(keys)] = {
-                   cell_text(listing->name, listing->name_len, true),
-        text_is_json_safe(listing->name, listing->name_len) ? NULL : text_hex(listing->name, listing->name_len),
-                   strdup(kind_name(listing->kind)),
+    char *cells[COUNT(keys)] = {
+        cell_text(listing->name, listing->name_len, true),
+        cell_name_hex(listing->name, listing->name_len),
+        strdup(kind_name(listing->kind)),
         listing->kind == HF_KIND_SEMAPHORE ? cell_number(listing->limit) : NULL,
-                   cell_number(listing->held),
-                   cell_number(listing->waiting),
-        held ? field(listing, holder->host, sizeof(holder->host)) : NULL,
-        held ? cell_positive(holder->pid) : NULL,
-        held ? field(listing, holder->program, sizeof(holder->program)) : NULL,
-        held ? field(listing, holder->note, sizeof(holder->note)) : NULL,
-        held ? cell_positive(holder->since_ms) : NULL,
-        held ? cell_number(holder->left_ms) : NULL,
+        cell_number(listing->held),
+        cell_number(listing->waiting),
+        [COUNT(keys) - 1] = cell_number(listing->held > 0 && listing->detached),
     };
 
+    if (listing->held > 0)
+        cells_holder_json(cells + COUNT(keys) - 1 - HOLDER_CELLS, &listing->holder);
     table_row(&listing->table, cells);
 }
 
@@ -115,12 +101,17 @@ static void flush_name(struct listing *listing)
     listing->name_len = 0;
 }
 
-static void begin_name(struct listing *listing, const hf_entry *entry)
+/* Returns false if the name does not match the pattern. */
+static bool begin_name(struct listing *listing, const char *name, size_t length)
 {
-    listing->name_len = entry->name_len < HF_NAME_MAX ? entry->name_len : HF_NAME_MAX;
-    memcpy(listing->name, entry->name, listing->name_len);
-    listing->name[listing->name_len] = '\0';
+    const char *pattern = listing->options->operand;
+
+    length = length < HF_NAME_MAX ? length : HF_NAME_MAX;
+    memcpy(listing->name, name, length);
+    listing->name[length] = '\0';
+    listing->name_len = pattern == NULL || fnmatch(pattern, listing->name, 0) == 0 ? length : 0;
     listing->held = listing->waiting = 0;
+    return listing->name_len > 0;
 }
 
 static bool add_entry(const hf_entry *entry, void *arg)
@@ -129,54 +120,65 @@ static bool add_entry(const hf_entry *entry, void *arg)
 
     if (entry->name_len != listing->name_len || memcmp(entry->name, listing->name, entry->name_len) != 0) {
         flush_name(listing);
-        begin_name(listing, entry);
-        if (listing->options->operand != NULL && fnmatch(listing->options->operand, listing->name, 0) != 0) {
-            listing->name_len = 0;
+        if (slot_is_name(entry->name, entry->name_len) || !begin_name(listing, entry->name, entry->name_len))
             return true;
-        }
     }
     listing->kind = entry->kind;
     listing->limit = entry->limit;
-    if (entry->held && listing->held++ == 0)
+    if (entry->held && listing->held++ == 0) {
         listing->holder = entry->holder;
+        listing->detached = entry->detached;
+    }
     listing->waiting += !entry->held;
+    return true;
+}
+
+static bool add_mark(const hf_mark *mark, void *arg)
+{
+    struct listing *listing = arg;
+
+    if (!begin_name(listing, mark->name, mark->name_len))
+        return true;
+    if (listing->options->names)
+        print_name(listing);
+    else if (listing->options->json)
+        marks_add_json(&listing->marks, mark);
+    else
+        add_mark_row(listing, mark);
     return true;
 }
 
 static int list(hf_client *client, struct listing *listing)
 {
-    hf_error err;
+    const struct admin_options *options = listing->options;
+    hf_error                    err;
 
-    if (hf_list(client, NULL, add_entry, listing, &err) != HF_OK)
+    if (!options->marks && hf_list(client, NULL, add_entry, listing, &err) != HF_OK)
         return log_error(&err);
     flush_name(listing);
-    if (!listing->options->names && !table_print(&listing->table)) {
-        log_message("cannot print the list");
-        return CODE_SYSTEM;
-    }
+    /* A script that breaks every listed name must not make finished work run again. */
+    int code = options->marks || !options->names ? marks_list(client, NULL, add_mark, listing) : -1;
+    if (code >= 0)
+        return code;
+    if (!options->names && !table_print_with(&listing->table, &listing->marks))
+        return log_errno("cannot print the list");
     return CODE_OK;
+}
+
+static int ls(hf_client *client, const struct admin_options *options)
+{
+    struct listing listing = {.options = options};
+    bool           json = options->json;
+
+    table_begin(&listing.table, "locks", json ? keys : columns, json ? COUNT(keys) : COUNT(columns), json);
+    marks_begin_json(&listing.marks);
+    int code = list(client, &listing);
+    table_end(&listing.table);
+    table_end(&listing.marks);
+    return code;
 }
 
 int ls_main(int argc, char **argv)
 {
-    struct admin_options options;
-    hf_client           *client = NULL;
-    int                  code = admin_parse(&options, argc, argv, "jn0", help_ls);
-    struct listing       listing = {.options = &options};
-
-    if (code < 0)
-        code = admin_open(&client, &options);
-    secret_free(options.store);
-    if (code >= 0)
-        return code;
-    if (table_begin(&listing.table, "locks", options.json ? keys : columns, options.json ? COUNT(keys) : COUNT(columns),
-                    options.json)) {
-        code = list(client, &listing);
-        table_end(&listing.table);
-    } else {
-        log_message("out of memory");
-        code = CODE_SYSTEM;
-    }
-    hf_close(client, 0);
-    return code;
+    return admin_main(&(struct admin_command){"jn0m", help_ls, NULL, ls}, argc, argv);
 }

@@ -11,20 +11,22 @@
 
 enum {
     CODE_OK = 0,
-    CODE_USAGE = 64,   /* invalid command line; nothing was done */
-    CODE_STORE = 69,   /* the store cannot be reached, is not built in, or refuses */
-    CODE_SYSTEM = 71,  /* out of memory, processes or descriptors */
-    CODE_BUSY = 75,    /* not acquired; -E sets another */
-    CODE_NESTED = 76,  /* an outer run holds the lock, so the wait would never end */
-    CODE_REMOVED = 77, /* this waiter was removed by `holdfast break --claim` */
-    CODE_DANGER = 78,  /* doctor: a finding endangers locks */
-    CODE_LOST = 79,    /* the lock was lost or expired while the command ran */
+    CODE_USAGE = 64,    /* invalid command line; nothing was done */
+    CODE_MISMATCH = 65, /* once: the name is bound to another request */
+    CODE_STORE = 69,    /* the store cannot be reached, is not built in, or refuses */
+    CODE_SYSTEM = 71,   /* out of memory, processes or descriptors */
+    CODE_BUSY = 75,     /* not acquired; -E sets another */
+    CODE_NESTED = 76,   /* an outer run holds the lock, so the wait would never end */
+    CODE_REMOVED = 77,  /* this waiter was removed by `holdfast break --claim` */
+    CODE_DANGER = 78,   /* doctor: a finding endangers locks */
+    CODE_LOST = 79,     /* the lock was lost or has expired */
+    CODE_GAVE_UP = 80,  /* once: all tries have failed */
     CODE_CANNOT_RUN = 126,
     CODE_NOT_FOUND = 127,
     CODE_SIGNAL = 128 /* plus the number of the signal */
 };
 
-/* Maps an error status of the library (below 0) to an exit code. */
+/* Maps a failure of the library, or HF_LOST, to an exit code. */
 int exit_code_of(int status);
 
 #endif

@@ -11,53 +11,80 @@ static void put(const char *text)
     fputs(text, stdout);
 }
 
-static void put_store(void)
+void help_store(void)
 {
     printf("The store URL comes from --store or $HOLDFAST_STORE. The default is a per-user file (sqlite:).\n"
            "Schemes (those in brackets are not in this build): %s\n",
            hf_schemes());
 }
 
-void help_main(void)
+static void put_wait_options(void)
 {
-    put("Usage: holdfast run [options] NAME [--] COMMAND [argument...]\n"
-        "       holdfast run [options] NAME -c 'SHELL COMMAND'\n"
-        "       holdfast ls [options] [PATTERN]\n"
-        "       holdfast show [options] NAME\n"
-        "       holdfast break [options] NAME\n"
-        "       holdfast doctor [options]\n"
-        "       holdfast bench [options] [SCENARIO...]\n"
-        "       holdfast schema mysql|postgresql|sqlite\n"
-        "       holdfast --help | --version\n"
-        "\n"
-        "Holds a lock while a command runs, on one machine or across many.\n"
-        "\n"
-        "  run     run a command while holding the lock NAME\n"
-        "  ls      list the locks that are held or waited for\n"
-        "  show    show the holders and waiters of a lock\n"
-        "  break   take a lock away from its holders\n"
-        "  doctor  check the store for settings that endanger locks\n"
-        "  bench   benchmark the store\n"
-        "  schema  print the SQL that creates a store's tables\n"
-        "\n"
-        "See 'holdfast SUBCOMMAND --help' and the manual, holdfast(1).\n"
-        "\n");
-    put_store();
+    put("  -n, --nonblock          fail at once if the lock is busy\n"
+        "  -w, --wait TIME         wait at most TIME (default: no limit)\n"
+        "      --queue N           fail if N others are already waiting with --queue\n"
+        "      --fair              first come, first served\n"
+        "  -E, --conflict-exit-code [OWN=]CODE\n"
+        "                          exit with CODE instead of holdfast's own code OWN (default: 75, not acquired)\n"
+        "  -q, --quiet             print no message if the lock is busy\n");
 }
 
-static void put_codes(void)
+static void put_kind_options(void)
 {
-    put("Exit codes (-E replaces those of holdfast itself):\n"
-        "  the command's own, or 128 + the signal that ended it\n"
+    put("  -s, --shared            acquire a read lock\n"
+        "  -x, --exclusive         acquire a write lock, which excludes readers (-s)\n"
+        "      --permits N         use a semaphore with N permits\n"
+        "      --weight N          take N of the permits\n");
+}
+
+static void put_command_options(void)
+{
+    put("  -c, --command SCRIPT    run SCRIPT with $SHELL or /bin/sh\n"
+        "      --max-hold TIME     hold the lock for at most TIME; COMMAND gets SIGTERM at TIME minus the grace\n"
+        "      --lease TIME        use a fixed lease, never renewed; COMMAND gets SIGTERM at TIME minus the grace\n"
+        "      --watchdog TIME     length of the automatically renewed lease (default: 30s)\n"
+        "      --on-loss ACTION    what to do to COMMAND if the lock is lost: term (default), kill, stop or ignore\n"
+        "      --on-end SCRIPT     run SCRIPT when COMMAND exits (HOLDFAST_LOST=0) or the lock is lost (1)\n"
+        "      --revocable, --heed treat a polite 'holdfast break' as a loss of the lock (zookeeper: only)\n"
+        "      --grace TIME        time from SIGTERM to SIGKILL (default: 5s, at most a third of the lease)\n"
+        "      --metrics-dir DIR   add this run's figures to a file in DIR, for the node exporter\n"
+        "      --note TEXT         description shown to other clients (default: the name of COMMAND)\n");
+}
+
+static void put_last_options(void)
+{
+    put("      --store URL         where the lock is kept\n"
+        "      --verbose           report the wait and its outcome\n"
+        "      --help\n"
+        "\n"
+        "TIME: seconds (0.5), or with a unit: 250ms, 30s, 5m, 1h, 1d.\n");
+}
+
+static void put_variables(void)
+{
+    put("COMMAND gets HOLDFAST_NAME, HOLDFAST_FENCE (a number that rises with each grant of NAME) and, with --lease,\n"
+        "HOLDFAST_DEADLINE (seconds on CLOCK_BOOTTIME, the clock of the first number in /proc/uptime).\n");
+}
+
+static void put_wait_codes(void)
+{
+    put("\n"
+        "Exit codes (-E replaces those of holdfast itself):\n"
         "  64   invalid command line\n"
         "  69   the store cannot be reached, is not in this build, or refuses; NAME is in use as another kind\n"
-        "  71   out of memory, processes or descriptors\n"
+        "  71   out of memory, processes or descriptors; output cannot be written\n"
         "  75   not acquired (see -E)\n"
         "  76   an outer 'holdfast run' holds NAME, so waiting would deadlock\n"
-        "  77   this waiter was removed (see 'holdfast break')\n"
-        "  79   the lock was lost or expired while the command ran\n"
+        "  77   this waiter was removed (see 'holdfast break')\n");
+}
+
+static void put_command_codes(void)
+{
+    put_wait_codes();
+    put("  79   the lock was lost or expired while the command ran\n"
         "  126  the command cannot be run\n"
         "  127  the command was not found\n"
+        "  otherwise the command's own, or 128 + the signal that ended it\n"
         "\n");
 }
 
@@ -67,60 +94,127 @@ void help_run(void)
         "       holdfast run [options] NAME -c 'SHELL COMMAND'\n"
         "\n"
         "Waits for the lock NAME, runs COMMAND, releases the lock when COMMAND ends.\n"
+        "\n");
+    put_wait_options();
+    put_kind_options();
+    put("      --at-least TIME     keep the lock for at least TIME, even if COMMAND exits sooner\n"
+        "      --standby           after a loss, wait for the lock again and restart COMMAND\n");
+    put_command_options();
+    put_last_options();
+    put_variables();
+    put("With --permits N it gets HOLDFAST_PERMIT, the lowest number from 0 to N-1 that no other command has.\n");
+    put_command_codes();
+    help_store();
+}
+
+void help_once(void)
+{
+    put("Usage: holdfast once [options] NAME [--] COMMAND [argument...]\n"
+        "       holdfast once [options] NAME -c 'SHELL COMMAND'\n"
         "\n"
-        "  -n, --nonblock          fail at once if the lock is busy\n"
-        "  -w, --wait TIME         wait at most TIME (default: no limit)\n"
-        "  -E, --conflict-exit-code [OWN=]CODE\n"
-        "                          exit with CODE instead of holdfast's own code OWN (default: 75, not acquired)\n"
-        "  -q, --quiet             print no message if the lock is busy\n"
-        "  -s, --shared            acquire a read lock\n"
-        "  -x, --exclusive         acquire a write lock, which excludes readers (-s)\n"
-        "      --permits N         use a semaphore with N permits\n"
-        "      --weight N          take N of the permits\n"
-        "      --fair              first come, first served\n"
-        "  -c, --command SCRIPT    run SCRIPT with $SHELL or /bin/sh\n"
-        "      --at-least TIME     keep the lock for at least TIME, even if COMMAND exits sooner\n"
-        "      --max-hold TIME     hold the lock for at most TIME; COMMAND gets SIGTERM at TIME minus the grace\n"
-        "      --lease TIME        use a fixed lease, never renewed; COMMAND gets SIGTERM at TIME minus the grace\n"
-        "      --watchdog TIME     length of the automatically renewed lease (default: 30s)\n"
-        "      --on-loss ACTION    what to do to COMMAND if the lock is lost: term (default), kill, stop or ignore\n"
-        "      --revocable, --heed treat a polite 'holdfast break' as a loss of the lock (zookeeper: only)\n"
-        "      --grace TIME        time from SIGTERM to SIGKILL (default: 5s, at most a third of the lease)\n"
-        "      --note TEXT         description shown to other clients (default: the name of COMMAND)\n"
-        "      --store URL         where the lock is kept\n"
-        "      --verbose           report the wait, the acquire and the release\n"
+        "Runs COMMAND under the lock NAME, and marks NAME done if COMMAND exits with 0. Callers that waited or come\n"
+        "later then exit with 0 without running it. If COMMAND fails or loses the lock, the next caller runs it.\n"
+        "\n"
+        "      --keep TIME         how long the store remembers the outcome (default: 1d)\n"
+        "      --result            if NAME is done, print the standard output of the run that did it (up to 64 KiB)\n"
+        "      --no-result         keep COMMAND's output out of the store, and let it write directly to a terminal\n"
+        "      --request FILE|TEXT bind NAME to the contents of FILE (-: standard input), or else to TEXT\n"
+        "      --request-file FILE, --request-text TEXT\n"
+        "                          the same without guessing\n"
+        "      --tries N           give up after N failures, until --keep is over or 'holdfast break' is run\n");
+    put_wait_options();
+    put_command_options();
+    put_last_options();
+    put_variables();
+    put_command_codes();
+    put("Exit codes if NAME has a mark:\n"
+        "  0    already done; --verbose says by whom and when\n"
+        "  65   NAME is bound to another request\n"
+        "  80   all tries have failed\n"
+        "\n");
+    help_store();
+}
+
+void help_lock(void)
+{
+    put("Usage: holdfast lock [options] --lease TIME NAME\n"
+        "\n"
+        "Waits for the lock NAME, prints a token and exits. The lock stays held until its lease ends or any machine\n"
+        "runs 'holdfast unlock TOKEN'. Only 'holdfast renew TOKEN' extends it.\n"
+        "\n"
+        "      --lease TIME        how long the lock is held (required)\n"
+        "      --fence             print the fence after the token\n"
+        "      --note TEXT         description shown to other clients\n");
+    put_wait_options();
+    put_kind_options();
+    put_last_options();
+    put_wait_codes();
+    put("  79   the lock was lost before its token was made\n"
+        "\n");
+    help_store();
+}
+
+static void put_token_options(void)
+{
+    put("      --store URL   where the lock is kept\n"
+        "      --timeout TIME\n"
+        "                    time limit for a reply from the store (default: 2s)\n"
         "      --help\n"
         "\n"
-        "TIME: seconds (0.5), or with a unit: 250ms, 30s, 5m, 1h, 1d.\n"
-        "COMMAND gets HOLDFAST_NAME, HOLDFAST_FENCE (a number that rises with each grant of NAME) and, with --lease,\n"
-        "HOLDFAST_DEADLINE (seconds on CLOCK_BOOTTIME, the clock of the first number in /proc/uptime).\n"
+        "TOKEN is the output of 'holdfast lock', or - to read it from standard input.\n"
+        "\n"
+        "Exit codes:\n"
+        "  64   invalid command line or token\n"
+        "  69   the store cannot be reached, is not in this build, or refuses\n"
+        "  79   the lock had expired, or was broken or released; nothing was changed\n"
         "\n");
-    put_codes();
-    put_store();
+    help_store();
+}
+
+void help_renew(void)
+{
+    put("Usage: holdfast renew [options] TOKEN\n"
+        "\n"
+        "Extends the lease of the lock that TOKEN holds. It never shortens the lease.\n"
+        "\n"
+        "      --lease TIME  hold the lock for TIME from now (default: the lease given to 'holdfast lock')\n"
+        "      --fence       print the fence\n");
+    put_token_options();
+}
+
+void help_unlock(void)
+{
+    put("Usage: holdfast unlock [options] TOKEN\n"
+        "\n"
+        "Releases the lock that TOKEN holds.\n"
+        "\n");
+    put_token_options();
 }
 
 void help_ls(void)
 {
     put("Usage: holdfast ls [options] [PATTERN]\n"
         "\n"
-        "Lists the locks that are held or waited for. PATTERN is a shell pattern (* ? [a-z]) for their names.\n"
+        "Lists the locks that are held or waited for, then the marks of 'holdfast once'.\n"
+        "PATTERN is a shell pattern (* ? [a-z]) for their names.\n"
         "\n"
         "      --json        print JSON\n"
-        "      --names       print only the names, one per line\n"
+        "      --marks       list only the marks\n"
+        "      --names       print only the names, one per line; those of marks only with --marks\n"
         "      --null        print only the names, NUL-terminated, for xargs -0\n"
         "      --store URL   where the locks are kept\n"
         "      --timeout TIME\n"
         "                    time limit for a reply from the store (default: 2s)\n"
         "      --help\n"
         "\n");
-    put_store();
+    help_store();
 }
 
 void help_show(void)
 {
     put("Usage: holdfast show [options] NAME\n"
         "\n"
-        "Shows each claim on the lock NAME: the holders, then the waiters in queue order.\n"
+        "Shows each claim on the lock NAME: the holders, then the waiters in queue order, then its mark.\n"
         "\n"
         "      --json        print JSON\n"
         "      --store URL   where the lock is kept\n"
@@ -128,7 +222,7 @@ void help_show(void)
         "                    time limit for a reply from the store (default: 2s)\n"
         "      --help\n"
         "\n");
-    put_store();
+    help_store();
 }
 
 void help_break(void)
@@ -137,6 +231,7 @@ void help_break(void)
         "\n"
         "Takes the lock NAME away from all its holders. They notice at their next renewal.\n"
         "Until then they may run at the same time as the next holder.\n"
+        "It also forgets the mark of NAME, so that 'holdfast once' runs its command again.\n"
         "\n"
         "      --claim ID    remove only this claim, held or waiting (see 'holdfast show')\n"
         "      --polite      only ask the holder to release the lock (zookeeper: only)\n"
@@ -146,7 +241,7 @@ void help_break(void)
         "                    time limit for a reply from the store (default: 2s)\n"
         "      --help\n"
         "\n");
-    put_store();
+    help_store();
 }
 
 void help_doctor(void)
@@ -168,7 +263,48 @@ void help_doctor(void)
         "  71   out of memory or descriptors\n"
         "  78   a finding endangers locks\n"
         "\n");
-    put_store();
+    help_store();
+}
+
+void help_top(void)
+{
+    put("Usage: holdfast top [options] [FILTER]\n"
+        "\n"
+        "Shows the locks live, the oldest first. FILTER is a part of their names, or a shell pattern.\n"
+        "\n"
+        "      --once            print the table once; the default without a terminal\n"
+        "      --sort KEY        age (default), waiters, left, name or holder\n"
+        "      --reverse         reverse the order\n"
+        "      --interval TIME   pause between lists (default and minimum: 1s); a long list lengthens it\n"
+        "      --marks           also show the marks of 'holdfast once'\n"
+        "      --store URL       the store\n"
+        "      --timeout TIME    time limit for a list or another reply from the store (default: 5s)\n"
+        "      --help\n"
+        "\n"
+        "Keys: Up and Down select, Enter shows a queue, Esc goes back, / filters, s sorts, r reverses,\n"
+        "b breaks after a question, q quits.\n"
+        "\n");
+    help_store();
+}
+
+void help_metrics(void)
+{
+    put("Usage: holdfast metrics [options]\n"
+        "\n"
+        "Prints holders and waiters by name prefix, the findings of doctor and the round-trip time, for Prometheus.\n"
+        "If the store is down, it prints holdfast_store_up 0 and exits with 69.\n"
+        "\n"
+        "      --output FILE     replace FILE atomically, for the node exporter's textfile collector\n"
+        "      --top N           report the N busiest prefixes, and sum the rest (default: 20)\n"
+        "      --depth N         a prefix is the first N parts of a name (default: 1)\n"
+        "      --separators TEXT the characters between the parts (default: /:)\n"
+        "      --label TEXT      value of the label 'store' (default: the URL without its password)\n"
+        "      --marks           also count the marks of 'holdfast once'\n"
+        "      --store URL       the store\n"
+        "      --timeout TIME    time limit for a list or another reply from the store (default: 5s)\n"
+        "      --help\n"
+        "\n");
+    help_store();
 }
 
 void help_bench(void)
@@ -198,7 +334,7 @@ void help_bench(void)
         "      --timeout N    time limit for a reply from the store (default: 2s)\n"
         "  -h, --help\n"
         "\n");
-    put_store();
+    help_store();
 }
 
 void help_schema(void)

@@ -29,7 +29,7 @@ static char *escape_field(const char *field, size_t size)
     return text_escape(field, strnlen(field, size));
 }
 
-char *holder_format(const hf_holder *holder)
+static char *format(const hf_holder *holder, const char *preposition)
 {
     char *host = escape_field(holder->host, sizeof(holder->host));
     char *program = escape_field(holder->program, sizeof(holder->program));
@@ -37,7 +37,7 @@ char *holder_format(const hf_holder *holder)
     char *text = NULL, since[40] = "", at[32], pid[24] = "";
 
     if (holder->since_ms > 0)
-        snprintf(since, sizeof(since), " since %s", holder_time(holder->since_ms, at, sizeof(at)));
+        snprintf(since, sizeof(since), " %s %s", preposition, holder_time(holder->since_ms, at, sizeof(at)));
     if (holder->pid > 0)
         snprintf(pid, sizeof(pid), ":%" PRId64, holder->pid);
     if (host != NULL && program != NULL && note != NULL) {
@@ -50,4 +50,14 @@ char *holder_format(const hf_holder *holder)
     free(program);
     free(note);
     return text;
+}
+
+char *holder_format(const hf_holder *holder)
+{
+    return format(holder, "since");
+}
+
+char *holder_format_at(const hf_holder *holder)
+{
+    return format(holder, "at");
 }

@@ -27,20 +27,21 @@ static struct {
     char            text[16384];
 } queue = {.lock = PTHREAD_MUTEX_INITIALIZER};
 
-static void write_all(const char *text, size_t length)
+int write_all(int fd, const char *text, size_t length)
 {
     while (length > 0) {
-        ssize_t       written = write(STDERR_FILENO, text, length);
-        struct pollfd writable = {STDERR_FILENO, POLLOUT, 0};
+        ssize_t       written = write(fd, text, length);
+        struct pollfd writable = {fd, POLLOUT, 0};
         if (written >= 0) {
             text += written;
             length -= (size_t)written;
         } else if (errno == EAGAIN) {
             poll(&writable, 1, -1);
         } else if (errno != EINTR) {
-            return;
+            return errno;
         }
     }
+    return 0;
 }
 
 static void *writer_main(void *arg)
@@ -56,7 +57,7 @@ static void *writer_main(void *arg)
         queue.length = 0;
         queue.writing = true;
         pthread_mutex_unlock(&queue.lock);
-        write_all(text, length);
+        write_all(STDERR_FILENO, text, length);
         pthread_mutex_lock(&queue.lock);
         queue.writing = false;
         pthread_cond_broadcast(&queue.changed);
@@ -109,7 +110,7 @@ void log_raw(const char *text)
     size_t length = strlen(text);
 
     if (!queue.threaded) {
-        write_all(text, length);
+        write_all(STDERR_FILENO, text, length);
         return;
     }
     pthread_mutex_lock(&queue.lock);
@@ -164,6 +165,8 @@ int log_usage(const char *subcommand, const char *format, ...)
 int exit_code_of(int status)
 {
     switch (status) {
+    case HF_LOST:
+        return CODE_LOST;
     case HF_EINVALID:
         return CODE_USAGE;
     case HF_EEXHAUSTED:
@@ -177,4 +180,10 @@ int log_error(const hf_error *err)
 {
     log_message("%s", err->text);
     return exit_code_of(err->status);
+}
+
+int log_errno(const char *what)
+{
+    log_message("%s: %s", what, strerror(errno));
+    return CODE_SYSTEM;
 }

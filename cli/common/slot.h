@@ -8,6 +8,8 @@
 
 #include <holdfast.h>
 
+#define SLOT_WEIGHT_MAX 16 /* a heavier grant gets no numbers, since each number costs a lock */
+
 enum slot_kind { SLOT_PERMIT, SLOT_QUEUE };
 
 /* Writes the name of a slot into `text`, and returns it. Clients of all versions must agree on these names. */

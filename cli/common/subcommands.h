@@ -3,11 +3,16 @@
 #ifndef CLI_SUBCOMMANDS_H
 #define CLI_SUBCOMMANDS_H
 
-int run_main(int argc, char **argv);
+int run_main(int argc, char **argv); /* also `once` */
+int lock_main(int argc, char **argv);
+int renew_main(int argc, char **argv);
+int unlock_main(int argc, char **argv);
 int ls_main(int argc, char **argv);
 int show_main(int argc, char **argv);
 int break_main(int argc, char **argv);
 int doctor_main(int argc, char **argv);
+int top_main(int argc, char **argv);
+int metrics_main(int argc, char **argv);
 int bench_main(int argc, char **argv);
 int schema_main(int argc, char **argv);
 

@@ -66,7 +66,9 @@ static struct libscols_column *add_column(struct libscols_table *scols, const st
         return NULL;
     if (wanted->type == TABLE_PROSE)
         scols_column_set_wrapfunc(column, prose_chunk, prose_next, NULL);
-    scols_column_set_json_type(column, wanted->type == TABLE_NUMBER ? SCOLS_JSON_NUMBER : SCOLS_JSON_STRING);
+    scols_column_set_json_type(column, wanted->type == TABLE_NUMBER    ? SCOLS_JSON_NUMBER
+                                       : wanted->type == TABLE_BOOLEAN ? SCOLS_JSON_BOOLEAN
+                                                                       : SCOLS_JSON_STRING);
     return column;
 }
 
@@ -83,6 +85,7 @@ bool table_begin(struct table *table, const char *name, const struct table_colum
     for (size_t i = 0; i < count; i++) {
         if (add_column(scols, &columns[i]) == NULL) {
             table_end(table);
+            table->failed = true;
             return false;
         }
     }
@@ -91,7 +94,7 @@ bool table_begin(struct table *table, const char *name, const struct table_colum
 
 void table_row(struct table *table, char **cells)
 {
-    struct libscols_line *line = scols_table_new_line(table->scols, NULL);
+    struct libscols_line *line = table->failed ? NULL : scols_table_new_line(table->scols, NULL);
 
     table->failed = table->failed || line == NULL;
     for (size_t i = 0; i < table->columns; i++) {
@@ -107,6 +110,24 @@ bool table_print(struct table *table)
     if (table->failed)
         return false;
     return scols_print_table(table->scols) == 0 && fflush(stdout) == 0;
+}
+
+/* libsmartcols prints one list per object, so the two objects are joined as text. */
+bool table_print_with(struct table *table, struct table *extra)
+{
+    char *first = NULL, *second = NULL;
+
+    if (table->failed || extra->failed)
+        return false;
+    if (scols_table_is_empty(extra->scols))
+        return table_print(table);
+    bool printed = scols_print_table_to_string(table->scols, &first) == 0 &&
+                   scols_print_table_to_string(extra->scols, &second) == 0;
+    const char *end = printed ? strrchr(first, ']') : NULL, *start = printed ? strchr(second, '{') : NULL;
+    printed = end != NULL && start != NULL && printf("%.*s],%s\n", (int)(end - first), first, start + 1) > 0;
+    free(first);
+    free(second);
+    return printed && fflush(stdout) == 0;
 }
 
 void table_end(struct table *table)

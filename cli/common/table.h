@@ -8,7 +8,7 @@
 #include <stdint.h>
 
 /* TABLE_PROSE is for the last column, and is word-wrapped on a terminal. */
-enum table_type { TABLE_TEXT, TABLE_NUMBER, TABLE_PROSE };
+enum table_type { TABLE_TEXT, TABLE_NUMBER, TABLE_BOOLEAN, TABLE_PROSE };
 
 struct table_column {
     const char     *name; /* heading, or key in JSON */
@@ -21,7 +21,7 @@ struct table {
     bool                   failed; /* a row could not be allocated */
 };
 
-/* `name` is the key of the list in JSON. Returns false if out of memory. */
+/* `name` is the key of the list in JSON. Returns false if out of memory; printing then fails too. */
 bool table_begin(struct table *table, const char *name, const struct table_column *columns, size_t count, bool json);
 
 /* Adds a row and takes ownership of the cells. NULL is an empty cell (null in JSON). */
@@ -29,6 +29,10 @@ void table_row(struct table *table, char **cells);
 
 /* Prints to standard output. Returns false on failure. */
 bool table_print(struct table *table);
+
+/* Like table_print(). If the JSON table `extra` has rows, they become a second list in the same object. */
+bool table_print_with(struct table *table, struct table *extra);
+
 void table_end(struct table *table);
 
 /* Each returns an allocated cell, or NULL for an empty one. Text is escaped for JSON or for a terminal. */

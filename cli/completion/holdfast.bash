@@ -5,80 +5,80 @@
 _holdfast_names()
 {
     local IFS=$'\n'
-    COMPREPLY=($(compgen -W '$(timeout 1 holdfast ls --names 2>/dev/null)' -- "$cur"))
+    local names=$({ timeout 1 holdfast ls --names && timeout 1 holdfast ls --names --marks; } 2>/dev/null)
+    COMPREPLY=($(compgen -W '$names' -- "$cur"))
 }
 
-# Succeeds if there is no operand yet between the subcommand and the current word.
-_holdfast_operands()
+_holdfast_takes_value()
 {
-    local i count=0
-    for ((i = 2; i < cword; i++)); do
-        case ${words[i]} in
-            -w | -E | -c | --wait | --timeout | --conflict-exit-code | --command | --permits | --weight | --at-least | \
-                --max-hold | --lease | --watchdog | --on-loss | --grace | --note | --store | --claim | --seconds)
-                ((i++))
-                ;;
-            --) return 1 ;;
-            -*) ;;
-            *)
-                ((count++))
-                # The command follows NAME.
-                [[ $subcommand == run ]] && break
-                ;;
-        esac
+    case $1 in
+        -w | -E | -c | --wait | --timeout | --conflict-exit-code | --command | --permits | --weight | --at-least | \
+            --max-hold | --lease | --watchdog | --on-loss | --on-end | --grace | --note | --store | --claim | \
+            --seconds | --queue | --keep | --tries | --request | --request-file | --request-text | --metrics-dir | \
+            --sort | --interval | --output | --top | --depth | --separators | --label) ;;
+        *) return 1 ;;
+    esac
+}
+
+# Sets $operand to the index of the first operand. It is at least $cword if there is none before the current word.
+_holdfast_find_operand()
+{
+    for ((operand = 2; operand < cword; operand++)); do
+        if _holdfast_takes_value "${words[operand]}"; then
+            ((operand++))
+        elif [[ ${words[operand]} != -* ]]; then
+            return
+        fi
     done
-    return $((count > 0))
 }
 
 _holdfast()
 {
-    local cur prev words cword split
+    local cur prev words cword split operand
     _init_completion || return
 
     if ((cword == 1)); then
-        COMPREPLY=($(compgen -W 'run ls show break doctor bench schema --help --version' -- "$cur"))
+        local subcommands='run once lock renew unlock ls show break doctor top metrics bench schema'
+        COMPREPLY=($(compgen -W "$subcommands --help --version" -- "$cur"))
         return
     fi
     local subcommand=${words[1]}
 
-    if [[ $subcommand == run ]] && ! _holdfast_operands; then
+    _holdfast_find_operand
+    if [[ $subcommand == @(run|once) ]] && ((operand < cword)); then
+        # The command follows "--", or else NAME.
         local i
-        for ((i = 2; i < cword; i++)); do
-            [[ ${words[i]} == -- ]] && break
+        for ((i = operand + 1; i < cword; i++)); do
+            [[ ${words[i]} == -- ]] && operand=$i && break
         done
-        if ((i == cword)); then
-            # No "--": the command follows the first word that is not an option.
-            for ((i = 2; i < cword; i++)); do
-                [[ ${words[i]} != -* && ${words[i - 1]} != -* ]] && break
-            done
-        fi
-        _command_offset $((i + 1))
+        _command_offset $((operand + 1))
         return
     fi
 
     case $prev in
-        --on-loss)
-            COMPREPLY=($(compgen -W 'term kill stop ignore' -- "$cur"))
-            return
-            ;;
-        --store)
-            COMPREPLY=($(compgen -W 'sqlite:' -- "$cur"))
-            return
-            ;;
-        -w | --wait | --timeout | --at-least | --max-hold | --lease | --watchdog | --grace | -E | \
-            --conflict-exit-code | --permits | --weight | --note | --claim | --seconds | -c | --command)
-            return
-            ;;
+        --on-loss) COMPREPLY=($(compgen -W 'term kill stop ignore' -- "$cur")) ;;
+        --sort) COMPREPLY=($(compgen -W 'age waiters left name holder' -- "$cur")) ;;
+        --store) COMPREPLY=($(compgen -W 'sqlite:' -- "$cur")) ;;
+        --request | --request-file | --output) _filedir ;;
+        --metrics-dir) _filedir -d ;;
     esac
+    _holdfast_takes_value "$prev" && return
 
+    local waiting='--nonblock --wait --queue --fair --conflict-exit-code --quiet --lease --note --verbose'
+    local kinds='--shared --exclusive --permits --weight'
+    local running='--command --max-hold --watchdog --on-loss --on-end --grace --revocable --heed --metrics-dir'
     local options='--help --store'
     case $subcommand in
-        run)
-            options+=' --nonblock --wait --conflict-exit-code --quiet --shared --exclusive --permits --weight --fair'
-            options+=' --command --at-least --max-hold --lease --watchdog --on-loss --grace --note --verbose'
-            options+=' --revocable --heed'
+        run) options+=" $waiting $kinds $running --at-least --standby" ;;
+        once)
+            options+=" $waiting $running --keep --tries --result --no-result --request --request-file --request-text"
             ;;
-        ls) options+=' --json --names --null --timeout' ;;
+        lock) options+=" $waiting $kinds --fence" ;;
+        renew) options+=' --lease --fence --timeout' ;;
+        unlock) options+=' --timeout' ;;
+        ls) options+=' --json --marks --names --null --timeout' ;;
+        top) options+=' --once --sort --reverse --interval --marks --timeout' ;;
+        metrics) options+=' --output --top --depth --separators --label --marks --timeout' ;;
         bench) options+=' --json --seconds --timeout' ;;
         show | doctor) options+=' --json --timeout' ;;
         break) options+=' --claim --polite --yes --timeout' ;;
@@ -89,7 +89,7 @@ _holdfast()
     elif [[ $subcommand == bench ]]; then
         local scenarios='mutex fair reader semaphore reentry names renewal threads handoff herd waits'
         COMPREPLY=($(compgen -W "$scenarios" -- "$cur"))
-    elif [[ $subcommand != doctor ]] && _holdfast_operands; then
+    elif [[ $subcommand != @(doctor|metrics|renew|unlock) ]] && ((operand >= cword)); then
         _holdfast_names
     fi
 } && complete -F _holdfast holdfast

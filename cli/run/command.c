@@ -15,20 +15,22 @@
 
 extern char **environ;
 
-static bool is_ours(const char *entry)
+/* The permit of an outer run stays valid inside a run of another kind. */
+static bool is_ours(const char *entry, bool semaphore)
 {
     return strncmp(entry, "HOLDFAST_NAME=", 14) == 0 || strncmp(entry, "HOLDFAST_FENCE=", 15) == 0 ||
-           strncmp(entry, "HOLDFAST_DEADLINE=", 18) == 0;
+           strncmp(entry, "HOLDFAST_DEADLINE=", 18) == 0 || strncmp(entry, "HOLDFAST_LOST=", 14) == 0 ||
+           (semaphore && strncmp(entry, "HOLDFAST_PERMIT=", 16) == 0);
 }
 
-char **command_environment(const char *name, const struct guardian_page *page, bool fixed)
+char **command_environment(const char *name, const struct guardian_page *page, bool fixed, bool semaphore)
 {
     size_t count = 0, used = 0;
     char  *own;
 
     while (environ[count] != NULL)
         count++;
-    char **envp = calloc(count + 4, sizeof(*envp));
+    char **envp = calloc(count + 5, sizeof(*envp));
     if (envp == NULL)
         return NULL;
     if (asprintf(&own, "HOLDFAST_NAME=%s", name) < 0) {
@@ -39,9 +41,11 @@ char **command_environment(const char *name, const struct guardian_page *page, b
     envp[used++] = (char *)page->fence;
     if (fixed)
         envp[used++] = (char *)page->deadline;
+    if (semaphore)
+        envp[used++] = (char *)page->permit;
     /* Drop the values of an outer run. */
     for (size_t i = 0; i < count; i++)
-        if (!is_ours(environ[i]))
+        if (!is_ours(environ[i], semaphore))
             envp[used++] = environ[i];
     return envp;
 }
@@ -73,6 +77,8 @@ void command_exec(const struct guardian_plan *plan, struct guardian_page *page, 
         tcsetpgrp(plan->terminal, getpid());
     if (clock_now_us() >= atomic_load(&page->deadline_us) - plan->margin_us && plan->policy != LOSS_IGNORE)
         fail_start(page, ETIME);
+    if (plan->output > 0)
+        dup2(plan->output, STDOUT_FILENO);
     signals_restore(plan->signals);
     execvpe(plan->argv[0], plan->argv, plan->envp);
     fail_start(page, errno);

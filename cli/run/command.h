@@ -5,10 +5,10 @@
 
 #include "run/guardian.h"
 
-/* Returns the current environment, whose passwords are already wiped, plus HOLDFAST_NAME, HOLDFAST_FENCE and, for a
- * fixed lease, HOLDFAST_DEADLINE. The last two point into the shared page and are filled in after the acquire.
- * Returns NULL if out of memory. */
-char **command_environment(const char *name, const struct guardian_page *page, bool fixed);
+/* Returns the current environment, whose passwords are already wiped, plus HOLDFAST_NAME, HOLDFAST_FENCE,
+ * HOLDFAST_DEADLINE for a fixed lease, and HOLDFAST_PERMIT for a semaphore. The last three point into the shared page
+ * and are filled in after the acquire. Returns NULL if out of memory. */
+char **command_environment(const char *name, const struct guardian_page *page, bool fixed, bool semaphore);
 void   command_environment_free(char **envp);
 
 /* Runs in the guardian's child: creates a process group, restores the signals and calls exec. Async-signal-safe. */

@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "run/clock.h"
+#include "run/helper.h"
 #include "run/job.h"
 
 bool guardian_map(struct guardian *guardian)
@@ -25,24 +26,10 @@ bool guardian_map(struct guardian *guardian)
 
 bool guardian_start(struct guardian *guardian, const struct guardian_plan *plan)
 {
-    int sockets[2];
-
-    if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC | SOCK_NONBLOCK, 0, sockets) != 0)
-        return false;
-    guardian->pid = fork();
-    if (guardian->pid == 0) {
-        close(sockets[0]);
-        guardian_loop(plan, guardian->page, sockets[1]);
-    }
-    int error = errno;
-    close(sockets[1]);
-    if (guardian->pid < 0) {
-        close(sockets[0]);
-        errno = error;
-        return false;
-    }
-    guardian->socket = sockets[0];
-    return true;
+    guardian->pid = helper_fork("holdfast-guard", &guardian->socket);
+    if (guardian->pid == 0)
+        guardian_loop(plan, guardian->page, guardian->socket);
+    return guardian->pid > 0;
 }
 
 void guardian_begin(struct guardian *guardian)
@@ -88,14 +75,8 @@ void guardian_force(struct guardian *guardian, int number)
 
 void guardian_finish(struct guardian *guardian)
 {
-    if (guardian->pid > 0) {
-        /* SIGKILL, because the guardian has no work left and may be stopped. */
-        kill(guardian->pid, SIGKILL);
-        while (waitpid(guardian->pid, NULL, 0) < 0 && errno == EINTR)
-            ;
-    }
-    if (guardian->socket >= 0)
-        close(guardian->socket);
+    if (guardian->pid > 0)
+        helper_end(guardian->pid, guardian->socket);
     if (guardian->page != NULL)
         munmap(guardian->page, sizeof(*guardian->page));
     *guardian = (struct guardian){.socket = -1};
@@ -114,7 +95,7 @@ static int64_t takeover_kill_us(const struct guardian *guardian, const struct gu
 
 /* Signals only the process group. This process may have unrelated children from before its exec, as in sh -c 'server
  * & exec holdfast run ...'. */
-int guardian_take_over(struct guardian *guardian, const struct guardian_plan *plan)
+int guardian_take_over(struct guardian *guardian, const struct guardian_plan *plan, bool *terminated)
 {
     struct job    job = {.group = atomic_load(&guardian->page->group)};
     struct pollfd signals = {plan->signals->fd, POLLIN, 0};
@@ -130,11 +111,14 @@ int guardian_take_over(struct guardian *guardian, const struct guardian_plan *pl
             end = status;
         job_signal(&job, clock_now_us() >= kill_at ? SIGKILL : 0);
         poll(&signals, 1, 10);
-        while ((number = signals_next(plan->signals)) != 0)
-            if (signals_is_termination(number))
+        while ((number = signals_next(plan->signals)) != 0) {
+            if (signals_is_termination(number)) {
                 kill_at = clock_now_us(); /* the group has already received SIGTERM */
-            else
+                *terminated = true;
+            } else {
                 job_signal(&job, number);
+            }
+        }
     }
     return end;
 }

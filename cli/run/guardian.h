@@ -23,6 +23,7 @@
 #include <stdint.h>
 #include <sys/types.h>
 
+#include "run/hook.h"
 #include "run/signals.h"
 
 enum loss_policy { LOSS_TERM, LOSS_KILL, LOSS_STOP, LOSS_IGNORE };
@@ -33,6 +34,7 @@ struct guardian_page {
     _Atomic int64_t term_lead_us; /* SIGTERM precedes the deadline by this much: at most the grace */
     char            fence[40];    /* HOLDFAST_FENCE=..., written before the command starts */
     char            deadline[48]; /* HOLDFAST_DEADLINE=... */
+    char            permit[200];  /* HOLDFAST_PERMIT=... */
     _Atomic bool    foreground;   /* the command makes itself the terminal's foreground group */
 
     _Atomic int  group;       /* the command's process group, 0 before its start and after its end */
@@ -46,6 +48,8 @@ struct guardian_plan {
     char *const          *envp;
     const struct signals *signals;
     int                   terminal; /* descriptor or -1 */
+    int                   output;   /* the command's standard output; 0: inherited */
+    struct hook           hook;
     enum loss_policy      policy;
     int64_t               grace_us;  /* from SIGTERM to SIGKILL */
     int64_t               margin_us; /* SIGKILL precedes the deadline by this much */
@@ -60,7 +64,7 @@ enum guardian_message_type {
     GUARDIAN_STARTED, /* value: group */
     GUARDIAN_STOPPED, /* value: signal that stopped the command */
     GUARDIAN_FROZEN,  /* LOSS_STOP has stopped the command */
-    GUARDIAN_ENDED    /* value: wait status. If page->lost is set, no descendant is left. */
+    GUARDIAN_ENDED    /* value: wait status. If the guardian ended the command, no descendant is left. */
 };
 
 struct guardian_message {
@@ -101,8 +105,8 @@ void guardian_force(struct guardian *guardian, int number);
 void guardian_finish(struct guardian *guardian);
 
 /* Takes over from a dead guardian: terminates the command's group and forwards signals until the group is empty. A
- * termination signal cuts the grace period short. Returns the command's wait status. */
-int guardian_take_over(struct guardian *guardian, const struct guardian_plan *plan);
+ * termination signal cuts the grace period short and sets *terminated. Returns the command's wait status. */
+int guardian_take_over(struct guardian *guardian, const struct guardian_plan *plan, bool *terminated);
 
 /* The main loop of the guardian process. */
 _Noreturn void guardian_loop(const struct guardian_plan *plan, struct guardian_page *page, int socket);

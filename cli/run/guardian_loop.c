@@ -92,12 +92,21 @@ static void terminate_with_grace(struct guard *guard)
         terminate_by(guard, grace_end_us < last ? grace_end_us : last);
 }
 
+/* With LOSS_IGNORE, only a hook that has not run yet depends on the deadline. */
+static bool ignores_loss(const struct guard *guard)
+{
+    return guard->plan->policy == LOSS_IGNORE && (guard->plan->hook.pid <= 0 || atomic_load(&guard->page->lost));
+}
+
 /* Applies the loss policy: the lock is lost, or its deadline is near. */
 static void handle_loss(struct guard *guard)
 {
-    if (guard->plan->policy == LOSS_IGNORE || guard->state != RUNNING)
+    if (ignores_loss(guard) || guard->state != RUNNING)
         return;
     atomic_store(&guard->page->lost, true);
+    hook_send(&guard->plan->hook, HOOK_LOST);
+    if (guard->plan->policy == LOSS_IGNORE)
+        return;
     if (guard->plan->policy == LOSS_STOP) {
         job_signal_all(&guard->job, SIGSTOP);
         guard->state = FROZEN;
@@ -128,6 +137,8 @@ static void start(struct guard *guard)
     for (int fd = 0; null >= 0 && fd <= 2; fd++)
         dup2(null, fd);
     close(null);
+    if (guard->plan->output > 0)
+        close(guard->plan->output);
 }
 
 static void forward_signal(struct guard *guard, int number)
@@ -144,6 +155,7 @@ static void forward_signal(struct guard *guard, int number)
 static void handle_run_death(struct guard *guard)
 {
     guard->orphan = true;
+    hook_send(&guard->plan->hook, HOOK_LOST);
     if (guard->state == IDLE || guard->state == DONE)
         _exit(0);
     if (guard->state == RUNNING)
@@ -204,10 +216,11 @@ static int64_t next_us(const struct guard *guard)
 
     switch (guard->state) {
     case RUNNING:
-        if (guard->plan->policy == LOSS_IGNORE)
+        if (ignores_loss(guard))
             return NEVER_US;
         /* A grace period shorter than the margin must not postpone SIGKILL. */
-        if (guard->plan->policy == LOSS_TERM && atomic_load(&guard->page->term_lead_us) > guard->plan->margin_us)
+        if ((guard->plan->policy == LOSS_TERM || guard->plan->policy == LOSS_IGNORE) &&
+            atomic_load(&guard->page->term_lead_us) > guard->plan->margin_us)
             return atomic_load(&guard->page->deadline_us) - atomic_load(&guard->page->term_lead_us);
         return last_us(guard);
     case ENDING:
@@ -242,12 +255,8 @@ static void set_timer(struct guard *guard)
 
 static void prepare(struct guard *guard)
 {
-    sigset_t all, child;
+    sigset_t child;
 
-    sigfillset(&all);
-    sigprocmask(SIG_SETMASK, &all, NULL);
-    setpgid(0, 0);
-    prctl(PR_SET_NAME, "holdfast-guard");
     /* Adopt orphaned descendants, including those that left the group. */
     prctl(PR_SET_CHILD_SUBREAPER, 1);
     sigemptyset(&child);

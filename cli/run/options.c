@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* Parses the command line of `holdfast run`, and validates the combination of options. */
+/* Parses the command line of `holdfast run`, `once` and `lock`, and validates the combination of options. */
 #include "run/options.h"
 
 #include <getopt.h>
@@ -18,6 +18,7 @@
 
 #define WATCHDOG_MS 30000 /* the library's default for --watchdog */
 #define DEFAULT_GRACE_MS 5000
+#define QUEUE_MAX 1000 /* each place costs a request */
 
 enum {
     OPTION_STORE = 256,
@@ -33,39 +34,86 @@ enum {
     OPTION_GRACE,
     OPTION_NOTE,
     OPTION_VERBOSE,
+    OPTION_QUEUE,
+    OPTION_ON_END,
+    OPTION_STANDBY,
+    OPTION_METRICS_DIR,
+    OPTION_KEEP,
+    OPTION_TRIES,
+    OPTION_RESULT,
+    OPTION_NO_RESULT,
+    OPTION_REQUEST,
+    OPTION_REQUEST_FILE,
+    OPTION_REQUEST_TEXT,
+    OPTION_FENCE,
 };
 
-static const struct option long_options[] = {
-    {"nonblock", no_argument, NULL, 'n'},
-    {"nb", no_argument, NULL, 'n'},
-    {"wait", required_argument, NULL, 'w'},
-    {"timeout", required_argument, NULL, 'w'},
-    {"shared", no_argument, NULL, 's'},
-    {"exclusive", no_argument, NULL, 'x'},
-    {"conflict-exit-code", required_argument, NULL, 'E'},
-    {"command", required_argument, NULL, 'c'},
-    {"quiet", no_argument, NULL, 'q'},
-    {"verbose", no_argument, NULL, OPTION_VERBOSE},
-    {"store", required_argument, NULL, OPTION_STORE},
-    {"fair", no_argument, NULL, OPTION_FAIR},
-    {"revocable", no_argument, NULL, OPTION_REVOCABLE},
-    {"heed", no_argument, NULL, OPTION_REVOCABLE},
-    {"at-least", required_argument, NULL, OPTION_AT_LEAST},
-    {"permits", required_argument, NULL, OPTION_PERMITS},
-    {"weight", required_argument, NULL, OPTION_WEIGHT},
-    {"lease", required_argument, NULL, OPTION_LEASE},
-    {"watchdog", required_argument, NULL, OPTION_WATCHDOG},
-    {"max-hold", required_argument, NULL, OPTION_MAX_HOLD},
-    {"on-loss", required_argument, NULL, OPTION_ON_LOSS},
-    {"grace", required_argument, NULL, OPTION_GRACE},
-    {"note", required_argument, NULL, OPTION_NOTE},
-    {"help", no_argument, NULL, 'h'},
-    {NULL, 0, NULL, 0},
+enum { RUN = 1 << MODE_RUN, ONCE = 1 << MODE_ONCE, LOCK = 1 << MODE_LOCK, ALL = RUN | ONCE | LOCK };
+
+static const struct {
+    struct option option;
+    int           modes;
+} all_options[] = {
+    {{"nonblock", no_argument, NULL, 'n'}, ALL},
+    {{"nb", no_argument, NULL, 'n'}, ALL},
+    {{"wait", required_argument, NULL, 'w'}, ALL},
+    {{"timeout", required_argument, NULL, 'w'}, ALL},
+    {{"shared", no_argument, NULL, 's'}, RUN | LOCK},
+    {{"exclusive", no_argument, NULL, 'x'}, RUN | LOCK},
+    {{"conflict-exit-code", required_argument, NULL, 'E'}, ALL},
+    {{"command", required_argument, NULL, 'c'}, RUN | ONCE},
+    {{"quiet", no_argument, NULL, 'q'}, ALL},
+    {{"verbose", no_argument, NULL, OPTION_VERBOSE}, ALL},
+    {{"store", required_argument, NULL, OPTION_STORE}, ALL},
+    {{"fair", no_argument, NULL, OPTION_FAIR}, ALL},
+    {{"revocable", no_argument, NULL, OPTION_REVOCABLE}, RUN | ONCE},
+    {{"heed", no_argument, NULL, OPTION_REVOCABLE}, RUN | ONCE},
+    {{"at-least", required_argument, NULL, OPTION_AT_LEAST}, RUN},
+    {{"permits", required_argument, NULL, OPTION_PERMITS}, RUN | LOCK},
+    {{"weight", required_argument, NULL, OPTION_WEIGHT}, RUN | LOCK},
+    {{"lease", required_argument, NULL, OPTION_LEASE}, ALL},
+    {{"watchdog", required_argument, NULL, OPTION_WATCHDOG}, RUN | ONCE},
+    {{"max-hold", required_argument, NULL, OPTION_MAX_HOLD}, RUN | ONCE},
+    {{"on-loss", required_argument, NULL, OPTION_ON_LOSS}, RUN | ONCE},
+    {{"grace", required_argument, NULL, OPTION_GRACE}, RUN | ONCE},
+    {{"note", required_argument, NULL, OPTION_NOTE}, ALL},
+    {{"help", no_argument, NULL, 'h'}, ALL},
+    {{"queue", required_argument, NULL, OPTION_QUEUE}, ALL},
+    {{"on-end", required_argument, NULL, OPTION_ON_END}, RUN | ONCE},
+    {{"standby", no_argument, NULL, OPTION_STANDBY}, RUN},
+    {{"metrics-dir", required_argument, NULL, OPTION_METRICS_DIR}, RUN | ONCE},
+    {{"keep", required_argument, NULL, OPTION_KEEP}, ONCE},
+    {{"tries", required_argument, NULL, OPTION_TRIES}, ONCE},
+    {{"result", no_argument, NULL, OPTION_RESULT}, ONCE},
+    {{"no-result", no_argument, NULL, OPTION_NO_RESULT}, ONCE},
+    {{"request", required_argument, NULL, OPTION_REQUEST}, ONCE},
+    {{"request-file", required_argument, NULL, OPTION_REQUEST_FILE}, ONCE},
+    {{"request-text", required_argument, NULL, OPTION_REQUEST_TEXT}, ONCE},
+    {{"fence", no_argument, NULL, OPTION_FENCE}, LOCK},
+    /* Abbreviations that scripts may use, and that newer options would make ambiguous. */
+    {{"q", no_argument, NULL, 'q'}, RUN},
+    {{"qu", no_argument, NULL, 'q'}, RUN},
+    {{"st", required_argument, NULL, OPTION_STORE}, RUN},
+    {{"m", required_argument, NULL, OPTION_MAX_HOLD}, RUN},
+    {{"o", required_argument, NULL, OPTION_ON_LOSS}, RUN},
+    {{"on", required_argument, NULL, OPTION_ON_LOSS}, RUN},
+    {{"on-", required_argument, NULL, OPTION_ON_LOSS}, RUN},
+};
+
+#define OPTION_COUNT (sizeof(all_options) / sizeof(all_options[0]))
+
+static const struct {
+    const char *short_options;
+    void (*help)(void);
+} modes[] = {
+    [MODE_RUN] = {"+nw:sxeE:c:qh", help_run},
+    [MODE_ONCE] = {"+nw:E:c:qh", help_once},
+    [MODE_LOCK] = {"nw:sxeE:qh", help_lock},
 };
 
 static bool invalid_value(const char *option, const char *value, const char *expected)
 {
-    log_usage("run", "%s takes %s, not '%s'", option, expected, value);
+    log_message("%s takes %s, not '%s'", option, expected, value);
     return false;
 }
 
@@ -74,6 +122,14 @@ static bool read_duration(const char *option, int64_t min_ms, int64_t *duration_
     if (duration_parse(optarg, duration_ms) && *duration_ms >= min_ms)
         return true;
     return invalid_value(option, optarg, "a duration such as 10, 0.5, 250ms, 5m or 1h");
+}
+
+/* Reads a duration within the library's bounds for a lease. */
+static bool read_lease(const char *option, int64_t *duration_ms)
+{
+    if (duration_parse(optarg, duration_ms) && *duration_ms >= HF_LEASE_MIN_MS && *duration_ms <= HF_LEASE_MAX_MS)
+        return true;
+    return invalid_value(option, optarg, "a duration from 100ms to 366d, such as 30, 5m or 12h");
 }
 
 static bool parse_number(const char *text, int64_t min, int64_t max, int64_t *number)
@@ -136,21 +192,89 @@ static bool read_policy(struct run_options *options)
 static bool set_kind(struct run_options *options, enum run_kind kind)
 {
     if (options->kind != RUN_MUTEX && options->kind != kind) {
-        log_usage("run", "-s, -x and --permits are mutually exclusive");
+        log_message("-s, -x and --permits are mutually exclusive");
         return false;
     }
     options->kind = kind;
     return true;
 }
 
-static void set_shell(struct run_options *options, char *script)
+static char **shell_command(char *argv[4], char *script)
 {
     char *shell = getenv("SHELL");
 
-    options->shell[0] = shell != NULL && *shell != '\0' ? shell : (char *)"/bin/sh";
-    options->shell[1] = (char *)"-c";
-    options->shell[2] = script;
-    options->argv = options->shell;
+    argv[0] = shell != NULL && *shell != '\0' ? shell : (char *)"/bin/sh";
+    argv[1] = (char *)"-c";
+    argv[2] = script;
+    return argv;
+}
+
+static bool set_request(struct run_options *options, enum request_source source)
+{
+    if (options->request != NULL) {
+        log_message("give only one request");
+        return false;
+    }
+    options->request = optarg;
+    options->request_source = source;
+    return true;
+}
+
+static bool parse_once_option(struct run_options *options, int option)
+{
+    switch (option) {
+    case OPTION_KEEP:
+        return read_lease("--keep", &options->keep_ms);
+    case OPTION_TRIES:
+        return read_number("--tries", 1, INT32_MAX, &options->tries);
+    case OPTION_RESULT:
+        options->result = true;
+        return true;
+    case OPTION_NO_RESULT:
+        options->no_result = true;
+        return true;
+    case OPTION_REQUEST:
+        return set_request(options, REQUEST_FILE_OR_TEXT);
+    case OPTION_REQUEST_FILE:
+        return set_request(options, REQUEST_FILE);
+    case OPTION_REQUEST_TEXT:
+        return set_request(options, REQUEST_TEXT);
+    default:
+        return false; /* an unknown option, which getopt has reported */
+    }
+}
+
+static bool parse_command_option(struct run_options *options, int option)
+{
+    switch (option) {
+    case 'c':
+        options->argv = shell_command(options->shell, optarg);
+        return true;
+    case OPTION_REVOCABLE:
+        options->revocable = true;
+        return true;
+    case OPTION_AT_LEAST:
+        return read_duration("--at-least", 0, &options->min_hold_ms);
+    case OPTION_WATCHDOG:
+        return read_duration("--watchdog", HF_LEASE_MIN_MS, &options->watchdog_ms);
+    case OPTION_MAX_HOLD:
+        return read_duration("--max-hold", HF_LEASE_MIN_MS, &options->max_hold_ms);
+    case OPTION_ON_LOSS:
+        return read_policy(options);
+    case OPTION_GRACE:
+        return read_duration("--grace", 0, &options->grace_ms);
+    case OPTION_ON_END:
+        shell_command(options->on_end, optarg);
+        return true;
+    case OPTION_STANDBY:
+        options->standby = true;
+        return true;
+    case OPTION_METRICS_DIR:
+        options->metrics_dir = optarg;
+        return *optarg != '\0' || invalid_value("--metrics-dir", optarg, "a directory");
+    default:
+        return parse_once_option(options, option);
+    }
 }
 
 /* Returns false, after logging the reason, if the option is invalid. */
@@ -169,45 +293,31 @@ static bool parse_option(struct run_options *options, int option)
         return set_kind(options, RUN_WRITER);
     case 'E':
         return read_code(options);
-    case 'c':
-        set_shell(options, optarg);
-        return true;
     case 'q':
         options->quiet = true;
         return true;
     case OPTION_VERBOSE:
         options->verbose = true;
         return true;
-    case OPTION_STORE:
-        return store_parse_option("run", &options->store) < 0;
     case OPTION_FAIR:
         options->fair = true;
         return true;
-    case OPTION_REVOCABLE:
-        options->revocable = true;
-        return true;
-    case OPTION_AT_LEAST:
-        return read_duration("--at-least", 0, &options->min_hold_ms);
     case OPTION_PERMITS:
         return set_kind(options, RUN_SEMAPHORE) && read_number("--permits", 1, INT64_MAX, &options->permits);
     case OPTION_WEIGHT:
         return read_number("--weight", 1, INT64_MAX, &options->weight);
     case OPTION_LEASE:
-        return read_duration("--lease", HF_LEASE_MIN_MS, &options->lease_ms);
-    case OPTION_WATCHDOG:
-        return read_duration("--watchdog", HF_LEASE_MIN_MS, &options->watchdog_ms);
-    case OPTION_MAX_HOLD:
-        return read_duration("--max-hold", HF_LEASE_MIN_MS, &options->max_hold_ms);
-    case OPTION_ON_LOSS:
-        return read_policy(options);
-    case OPTION_GRACE:
-        return read_duration("--grace", 0, &options->grace_ms);
+        return read_lease("--lease", options->mode == MODE_LOCK ? &options->token_lease_ms : &options->lease_ms);
     case OPTION_NOTE:
         options->note = optarg;
         return true;
+    case OPTION_QUEUE:
+        return read_number("--queue", 0, QUEUE_MAX, &options->queue);
+    case OPTION_FENCE:
+        options->fence = true;
+        return true;
     default:
-        log_help_hint("run");
-        return false;
+        return parse_command_option(options, option);
     }
 }
 
@@ -230,7 +340,7 @@ static int check_grace(struct run_options *options)
         options->grace_ms = max < DEFAULT_GRACE_MS ? max : DEFAULT_GRACE_MS;
     if (options->grace_ms <= max)
         return -1;
-    return log_usage("run",
+    return log_usage(options->subcommand,
                      "a grace of %" PRId64 " ms is more than a third of the lease of %" PRId64
                      " ms; lower --grace, or raise --watchdog or --lease",
                      options->grace_ms, options_lease_ms(options));
@@ -239,53 +349,81 @@ static int check_grace(struct run_options *options)
 static int check(struct run_options *options)
 {
     if (options->weight > 0 && options->kind != RUN_SEMAPHORE)
-        return log_usage("run", "--weight requires --permits");
+        return log_usage(options->subcommand, "--weight requires --permits");
     if (options->weight > options->permits)
-        return log_usage("run", "--weight %" PRId64 " exceeds --permits %" PRId64, options->weight, options->permits);
+        return log_usage(options->subcommand, "--weight %" PRId64 " exceeds --permits %" PRId64, options->weight,
+                         options->permits);
     if (options->lease_ms > 0 && options->watchdog_ms > 0)
-        return log_usage("run", "--lease (fixed) and --watchdog (renewed) are mutually exclusive");
-    return check_grace(options);
+        return log_usage(options->subcommand, "--lease (fixed) and --watchdog (renewed) are mutually exclusive");
+    if (options->standby && (options->policy == LOSS_STOP || options->policy == LOSS_IGNORE))
+        return log_usage(options->subcommand, "--standby restarts the command, so it needs --on-loss term or kill");
+    if (options->result && options->no_result)
+        return log_usage(options->subcommand, "--result and --no-result are mutually exclusive");
+    if (options->mode != MODE_LOCK)
+        return check_grace(options);
+    if (options->token_lease_ms == 0)
+        return log_usage(options->subcommand, "missing --lease TIME, which ends a lock that is never unlocked");
+    /* A token never shortens a lease. */
+    options->watchdog_ms = options->token_lease_ms < WATCHDOG_MS ? options->token_lease_ms : WATCHDOG_MS;
+    return -1;
 }
 
 /* Parses the operands: NAME [--] COMMAND..., or NAME [-c SCRIPT] as in flock(1). */
 static int parse_operands(struct run_options *options, char **operands)
 {
     if (*operands == NULL)
-        return log_usage("run", "missing lock NAME");
+        return log_usage(options->subcommand, "missing lock NAME");
     options->name = *operands++;
+    if (options->mode == MODE_LOCK)
+        return *operands == NULL ? -1 : log_usage("lock", "lock takes one NAME and no command; see 'holdfast run'");
     bool dashes = *operands != NULL && strcmp(*operands, "--") == 0;
     if (dashes)
         operands++;
     if (!dashes && options->argv == NULL && *operands != NULL &&
         (strcmp(*operands, "-c") == 0 || strcmp(*operands, "--command") == 0)) {
         if (operands[1] == NULL || operands[2] != NULL)
-            return log_usage("run", "-c takes exactly one argument after the name");
-        set_shell(options, operands[1]);
+            return log_usage(options->subcommand, "-c takes exactly one argument after the name");
+        options->argv = shell_command(options->shell, operands[1]);
         return -1;
     }
     if (options->argv != NULL)
-        return *operands == NULL ? -1 : log_usage("run", "give either -c or a COMMAND, not both");
+        return *operands == NULL ? -1 : log_usage(options->subcommand, "give either -c or a COMMAND, not both");
     if (*operands == NULL)
-        return log_usage("run", "missing COMMAND");
+        return log_usage(options->subcommand, "missing COMMAND");
     options->argv = operands;
     return -1;
 }
 
+static int parse_options(struct run_options *options, int argc, char **argv)
+{
+    struct option long_options[OPTION_COUNT + 1] = {0};
+    int           option, code = -1;
+
+    for (size_t i = 0, used = 0; i < OPTION_COUNT; i++)
+        if (all_options[i].modes & 1 << options->mode)
+            long_options[used++] = all_options[i].option;
+    while (code < 0 &&
+           (option = getopt_long(argc, argv, modes[options->mode].short_options, long_options, NULL)) != -1) {
+        if (option == 'h') {
+            modes[options->mode].help();
+            code = CODE_OK;
+        } else if (option == OPTION_STORE) {
+            code = store_parse_option(options->subcommand, &options->store);
+        } else if (!parse_option(options, option)) {
+            code = log_help_hint(options->subcommand);
+        }
+    }
+    return code;
+}
+
 int options_parse(struct run_options *options, int argc, char **argv)
 {
-    int option, code;
-
-    *options = (struct run_options){.wait_ms = HF_FOREVER, .grace_ms = -1};
+    *options = (struct run_options){.subcommand = argv[0], .wait_ms = HF_FOREVER, .grace_ms = -1, .queue = -1};
+    options->mode = strcmp(argv[0], "once") == 0 ? MODE_ONCE : strcmp(argv[0], "lock") == 0 ? MODE_LOCK : MODE_RUN;
     for (int i = 0; i < 256; i++)
         options->codes[i] = (uint8_t)i;
-    while ((option = getopt_long(argc, argv, "+nw:sxeE:c:qh", long_options, NULL)) != -1) {
-        if (option == 'h') {
-            help_run();
-            return CODE_OK;
-        }
-        if (!parse_option(options, option))
-            return CODE_USAGE;
-    }
-    code = parse_operands(options, argv + optind);
+    int code = parse_options(options, argc, argv);
+    if (code < 0)
+        code = parse_operands(options, argv + optind);
     return code >= 0 ? code : check(options);
 }

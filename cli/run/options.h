@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* The command line of `holdfast run`. */
+/* The command line of `holdfast run`, `once` and `lock`. */
 #ifndef CLI_OPTIONS_H
 #define CLI_OPTIONS_H
 
@@ -7,20 +7,28 @@
 #include <stdint.h>
 
 #include "run/guardian.h"
+#include "run/request.h"
 
+enum run_mode { MODE_RUN, MODE_ONCE, MODE_LOCK };
 enum run_kind { RUN_MUTEX, RUN_READER, RUN_WRITER, RUN_SEMAPHORE };
 
 struct run_options {
+    const char      *subcommand;
+    enum run_mode    mode;
     const char      *name;
-    char           **argv;     /* the command; ends with NULL */
-    char            *shell[4]; /* storage for argv with -c */
-    char            *store;    /* --store, including its password, or NULL; free with secret_free() */
+    char           **argv;      /* the command; ends with NULL */
+    char            *shell[4];  /* storage for argv with -c */
+    char            *on_end[4]; /* the command of --on-end; all NULL without it */
+    const char      *metrics_dir;
+    char            *store; /* --store, including its password, or NULL; free with secret_free() */
     const char      *note;
     enum run_kind    kind;
     bool             fair;
     bool             revocable;
     bool             verbose;
     bool             quiet;
+    bool             standby;
+    int64_t          queue; /* -1: no limit */
     int64_t          permits;
     int64_t          weight;
     int64_t          wait_ms;     /* may be HF_NOWAIT or HF_FOREVER */
@@ -31,9 +39,21 @@ struct run_options {
     int64_t          grace_ms;    /* --grace, or its default */
     enum loss_policy policy;
     uint8_t          codes[256]; /* replacement for each of holdfast's own exit codes (-E) */
+
+    /* once */
+    int64_t             keep_ms; /* 0: the library's default */
+    int64_t             tries;
+    const char         *request;
+    enum request_source request_source;
+    bool                result;
+    bool                no_result;
+
+    /* lock */
+    int64_t token_lease_ms; /* its --lease */
+    bool    fence;
 };
 
-/* Fills *options. Returns -1 to continue, or the exit code after --help or a usage error. */
+/* argv[0] is the subcommand. Returns -1 to continue, or the exit code after --help or a usage error. */
 int options_parse(struct run_options *options, int argc, char **argv);
 
 /* Applies -E to one of holdfast's own exit codes. */

@@ -1,53 +1,37 @@
 /* SPDX-License-Identifier: MIT */
-/* `holdfast run`: opens the store, acquires the lock, runs the command, releases and computes the exit code. */
+/* `holdfast run` and `holdfast once`: acquire the lock, run the command, release, and compute the exit code. */
 #include "run/run.h"
 
-#include <errno.h>
-#include <inttypes.h>
-#include <poll.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/wait.h>
-#include <time.h>
+#include <unistd.h>
 
 #include "common/exit.h"
-#include "common/holder.h"
 #include "common/log.h"
-#include "common/secret.h"
-#include "common/store.h"
+#include "common/run_metrics.h"
 #include "common/subcommands.h"
 #include "common/text.h"
 #include "run/clock.h"
 #include "run/command.h"
-#include "run/nested.h"
 
-#define DRAIN_MS 1000      /* time to retry a release that the store did not answer */
-#define FLUSH_STEP_MS 100  /* interval of signal checks while flushing messages */
-#define OPEN_RETRY_MS 250  /* pause between attempts to open the store */
-#define LINGER_MS 60000    /* longest sleep while staying alive for --at-least */
-#define SHORT_FLUSH_MS 500 /* flush timeout where a slow reader must not delay the next step */
+#define LINGER_MS 60000      /* longest sleep while staying alive for --at-least */
+#define FLUSH_MS 500         /* a slow reader of messages delays the command this long at most */
+#define STANDBY_PAUSE_MS 500 /* between two turns, so that repeated losses do not spin */
 
 static int64_t clamp(int64_t value, int64_t min, int64_t max)
 {
     return value < min ? min : value > max ? max : value;
 }
 
-static int log_errno(const char *what)
-{
-    log_message("%s: %s", what, strerror(errno));
-    return CODE_SYSTEM;
-}
-
-/* Builds the environment and forks the guardian. The store must be open, so that the guardian inherits the
- * descriptor that keeps the claim alive. The password must be wiped, so that the guardian does not inherit it. */
-static int make_guardian(struct run *run)
+static int make_plan(struct run *run)
 {
     const struct run_options *options = &run->options;
 
     if (!guardian_map(&run->guardian))
         return log_errno("cannot map memory");
-    char **envp = command_environment(options->name, run->guardian.page, options->lease_ms > 0);
+    char **envp =
+        command_environment(options->name, run->guardian.page, options->lease_ms > 0, options->kind == RUN_SEMAPHORE);
     if (envp == NULL)
         return log_errno("cannot build the command's environment");
     run->plan = (struct guardian_plan){
@@ -59,134 +43,38 @@ static int make_guardian(struct run *run)
         .grace_us = options->grace_ms * 1000,
         .margin_us = clamp(options_lease_ms(options) * 1000 / 20, 20000, 500000),
     };
-    if (!guardian_start(&run->guardian, &run->plan))
-        return log_errno("cannot start the guardian process");
     return -1;
 }
 
-/* The default note is the name of the command. Its arguments are left out, because they may be confidential. */
-static const char *note_of(const struct run_options *options)
-{
-    if (options->note != NULL)
-        return options->note;
-    return options->argv == options->shell ? NULL : basename(options->argv[0]);
-}
-
-/* Subtracts the time elapsed since from_us from the remaining wait. */
-static void deduct_wait(struct run *run, int64_t from_us)
-{
-    int64_t left_ms = run->options.wait_ms - (clock_now_us() - from_us) / 1000;
-
-    run->options.wait_ms = left_ms > 0 ? left_ms : HF_NOWAIT;
-}
-
-/* Retries an unreachable store (a server that is loading or at its client limit) for the duration of -w. Without -w
- * it fails at once, so that a wrong address is noticed. Sets *ended_by to the signal that interrupted it. */
-static int open_client(struct run *run, const hf_client_options *options, int *ended_by, hf_error *err)
-{
-    struct pollfd signal = {.fd = run->signals.fd, .events = POLLIN};
-
-    for (;;) {
-        int64_t from_us = clock_now_us();
-        int     status = hf_open(&run->client, run->options.store, options, err);
-        if (status != HF_EUNREACHABLE || run->options.wait_ms == HF_FOREVER)
-            return status;
-        deduct_wait(run, from_us);
-        if (run->options.wait_ms == HF_NOWAIT)
-            return status;
-        from_us = clock_now_us();
-        if (poll(&signal, 1, (int)clamp(run->options.wait_ms, 1, OPEN_RETRY_MS)) > 0)
-            *ended_by = signals_next(&run->signals);
-        if (signals_is_termination(*ended_by))
-            return status;
-        deduct_wait(run, from_us);
-    }
-}
-
-static int open_store(struct run *run, struct outcome *outcome)
-{
-    hf_error          err;
-    char             *inherited = secret_take_environment(); /* even with --store: the command must not inherit it */
-    hf_client_options options = HF_CLIENT_OPTIONS_INIT;
-
-    if (run->options.store == NULL)
-        run->options.store = inherited;
-    else
-        secret_free(inherited);
-    if (run->options.revocable &&
-        (run->options.store = secret_append_parameter(run->options.store, "revoke=heed")) == NULL)
-        return log_errno("cannot start");
-    options.note = note_of(&run->options);
-    options.watchdog_ms = run->options.watchdog_ms;
-    bool removed = secret_was_removed(run->options.store);
-    int  ended_by = 0, status = open_client(run, &options, &ended_by, &err);
-    secret_wipe_environment();
-    secret_free(run->options.store);
-    run->options.store = NULL;
-    if (signals_is_termination(ended_by))
-        return run_ended(run, outcome, ended_by);
-    if (status != HF_OK)
-        return store_log_open_error(&err, removed);
-    run->store = store_describe(run->client);
-    return run->store != NULL ? -1 : log_errno("cannot start");
-}
-
-static int make_lock(struct run *run)
+/* The store must be open, so that the guardian inherits the descriptor that keeps the claim alive. The password must
+ * be wiped, so that no helper inherits it. The order keeps the relay's pipe and the guardian's socket from the hook. */
+static int start_helpers(struct run *run)
 {
     const struct run_options *options = &run->options;
-    hf_options                lock_options = HF_OPTIONS_INIT;
-    hf_error                  err;
-    int                       status;
+    struct guardian_plan     *plan = &run->plan;
+    int                       code = make_plan(run);
 
-    lock_options.fair = options->fair;
-    lock_options.owner = HF_OWNER_HANDLE;
-    lock_options.lease_ms = options->lease_ms;
-    lock_options.max_hold_ms = options->max_hold_ms;
-    lock_options.min_hold_ms = options->min_hold_ms;
-    lock_options.weight = options->weight;
-    if (options->kind == RUN_READER)
-        status = hf_reader(&run->lock, run->client, options->name, &lock_options, &err);
-    else if (options->kind == RUN_WRITER)
-        status = hf_writer(&run->lock, run->client, options->name, &lock_options, &err);
-    else if (options->kind == RUN_SEMAPHORE)
-        status = hf_semaphore(&run->lock, run->client, options->name, options->permits, &lock_options, &err);
-    else
-        status = hf_mutex(&run->lock, run->client, options->name, &lock_options, &err);
-    return status == HF_OK ? -1 : log_error(&err);
-}
-
-/* A nested run is a mistake and not a busy lock, so it is reported even with --quiet. */
-static int check_nested(const struct run *run)
-{
-    pid_t holder = nested_holder(run->client, &run->options);
-
-    if (holder == 0)
-        return -1;
-    log_message("%s is held by the outer 'holdfast run' (pid %d), so waiting would deadlock; use another name, or "
-                "remove the inner 'holdfast run'",
-                run->escaped_name, (int)holder);
-    return CODE_NESTED;
-}
-
-static int prepare(struct run *run, struct outcome *outcome)
-{
-    int code;
-
-    if (!signals_capture(&run->signals))
-        return log_errno("cannot set up signal handling");
-    run->escaped_name = text_escape(run->options.name, strlen(run->options.name));
-    if (run->escaped_name == NULL)
-        return log_errno("cannot start");
-    code = open_store(run, outcome);
-    if (code < 0)
-        code = check_nested(run);
-    if (code < 0)
-        code = make_lock(run);
-    if (code < 0)
-        code = make_guardian(run);
-    if (code < 0 && !log_start_thread())
-        code = log_errno("cannot start a thread");
+    if (code >= 0)
+        return code;
+    if (options->on_end[0] != NULL && !hook_start(&plan->hook, options->on_end, plan->envp, &run->signals))
+        return log_errno("cannot start the process for --on-end");
+    if (options->mode == MODE_ONCE && !options->no_result && (plan->output = relay_start(&run->relay)) < 0)
+        return log_errno("cannot start the relay process");
+    if (!guardian_start(&run->guardian, plan))
+        code = log_errno("cannot start the guardian process");
+    if (plan->output > 0)
+        close(plan->output);
     return code;
+}
+
+/* Returns the errno value of writing the command's output, or 0. */
+static int end_helpers(struct run *run)
+{
+    hook_finish(&run->plan.hook);
+    guardian_finish(&run->guardian);
+    command_environment_free((char **)run->plan.envp);
+    run->plan = (struct guardian_plan){0};
+    return relay_finish(&run->relay, &run->signals);
 }
 
 static int code_of(const struct run *run, const struct outcome *outcome)
@@ -204,97 +92,131 @@ static int code_of(const struct run *run, const struct outcome *outcome)
     return WEXITSTATUS(outcome->status);
 }
 
-/* Returns the wall-clock time until which the store keeps the lock if the release does not arrive. */
-static int64_t taken_until_ms(const struct run *run)
+/* A failure of the script does not change the exit code. */
+static void await_hook(struct run *run)
 {
-    int64_t left_ms = hf_left(run->lock);
-    int64_t kept_ms = run->options.min_hold_ms - (clock_now_us() - run->granted_us) / 1000;
+    int status = hook_finish(&run->plan.hook);
 
-    return (int64_t)time(NULL) * 1000 + (left_ms > kept_ms ? left_ms : kept_ms);
+    if (WIFSIGNALED(status))
+        log_message("the script of --on-end ran for over a minute or was killed (signal %d)", WTERMSIG(status));
+    else if (status != 0)
+        log_message("the script of --on-end exited with %d", WEXITSTATUS(status));
 }
 
-/* Releases the lock after the command has exited. The result affects the exit code only if the lock was lost. */
+/* The numbers go first, so that the next holder finds them free. Only a loss affects the exit code. */
 static void release_lock(struct run *run, struct outcome *outcome)
 {
-    int64_t until_ms = taken_until_ms(run);
-    int     status = hf_release(run->lock, &run->release_error);
+    bool numbers_held = numbers_release(&run->numbers, run->client);
+    int  status = session_release(run, run->options.min_hold_ms - (clock_now_us() - run->granted_us) / 1000);
 
-    if (status == HF_LOST && !outcome->lost) {
+    if ((status == HF_LOST || !numbers_held) && !outcome->lost) {
         log_message("the lock %s was lost while the command ran", run->escaped_name);
         outcome->lost = true;
     }
-    if (status < 0)
-        run->taken_until_ms = until_ms;
-    else if (run->options.verbose)
+    if (status >= 0 && run->options.verbose)
         log_message("released %s", run->escaped_name);
+}
+
+/* Runs the command under the lock and releases it. Returns the exit code. */
+static int execute(struct run *run, struct outcome *outcome)
+{
+    /* A lock that was handed over starts with a short lease. The grace period needs the full one. */
+    if (run->options.lease_ms == 0 && run->options.max_hold_ms == 0 &&
+        run->grant.left_ms < run->grant.lease_ms * 9 / 10)
+        hf_renew(run->lock, 0, NULL);
+    /* Flush first, so that these messages precede the command's output. */
+    log_flush(FLUSH_MS);
+    run_supervise(run, outcome);
+    await_hook(run);
+    if (run->options.mode == MODE_ONCE && !outcome->lost && outcome->status == 0)
+        return options_code(&run->options, once_complete(run, outcome));
+    release_lock(run, outcome);
+    return code_of(run, outcome);
+}
+
+static void record_metrics(const struct run *run, const struct outcome *outcome, int code)
+{
+    int64_t            now_us = clock_now_us(), granted_us = run->granted_us != 0 ? run->granted_us : now_us;
+    struct run_figures figures = {
+        .acquired = run->granted_us != 0,
+        .lost = outcome->lost,
+        .exit_code = code,
+        .waited_us = granted_us - run->began_us,
+        .held_us = now_us - granted_us,
+    };
+
+    run_metrics_record(run->options.metrics_dir, run->options.name, &figures);
+}
+
+/* One wait, and one run of the command. Returns the exit code. */
+static int take_turn(struct run *run, struct outcome *outcome)
+{
+    int code = run->client == NULL ? session_open(run, outcome) : -1;
+
+    if (code < 0)
+        code = start_helpers(run);
+    if (code < 0)
+        code = run_wait(run, outcome);
+    code = code < 0 ? execute(run, outcome) : options_code(&run->options, code);
+    int write_errno = end_helpers(run);
+    if (code == CODE_OK)
+        code = options_code(&run->options, once_check_output(write_errno));
+    record_metrics(run, outcome, code);
+    return code;
+}
+
+/* Prepares the next turn of --standby. Returns false if there is none. */
+static bool stand_by(struct run *run, struct outcome *outcome)
+{
+    bool again = outcome->lost || (outcome->unreachable && run->options.wait_ms == HF_FOREVER);
+
+    if (!run->options.standby || !again || outcome->terminated || outcome->interrupted)
+        return false;
+    signals_release_job_control(&run->signals);
+    int ended_by = signals_pause(&run->signals, STANDBY_PAUSE_MS);
+    if (ended_by != 0) {
+        run_ended(run, outcome, ended_by);
+        return false;
+    }
+    log_message("standing by for %s", run->escaped_name);
+    *outcome = (struct outcome){0};
+    run->began_us = clock_now_us();
+    run->granted_us = 0;
+    return true;
 }
 
 /* Some stores honour --at-least only while the client is connected. Stays alive that long, or until a termination
  * signal arrives. */
-static void linger(struct run *run, bool ended)
+static void linger(struct run *run)
 {
-    hf_snapshot   stats = {.size = sizeof(stats)};
-    struct pollfd signal = {.fd = run->signals.fd, .events = POLLIN};
+    hf_snapshot stats = {.size = sizeof(stats)};
+    int         ended_by = 0;
 
-    while (!ended && hf_stats(run->client, &stats) == HF_OK && stats.lingers_ms > 0) {
-        int wait_ms = stats.lingers_ms < LINGER_MS ? (int)stats.lingers_ms + 1 : LINGER_MS;
-        if (poll(&signal, 1, wait_ms) > 0)
-            ended = signals_is_termination(signals_next(&run->signals));
-    }
+    while (ended_by == 0 && hf_stats(run->client, &stats) == HF_OK && stats.lingers_ms > 0)
+        ended_by = signals_pause(&run->signals, stats.lingers_ms < LINGER_MS ? (int)stats.lingers_ms + 1 : LINGER_MS);
 }
 
-/* The lock is no longer held, so this can wait for the reader indefinitely. A termination signal ends the wait. */
-static void flush(struct run *run, bool ended)
+static int take_turns(struct run *run, struct outcome *outcome)
 {
-    while (!log_flush(ended ? SHORT_FLUSH_MS : FLUSH_STEP_MS) && !ended)
-        ended = signals_is_termination(signals_next(&run->signals));
-}
+    int code;
 
-static void finish(struct run *run, const struct outcome *outcome)
-{
-    char until[32];
-
-    hf_free(run->lock);
-    /* hf_close() makes the last attempt to deliver a failed release. */
-    if (hf_close(run->client, outcome->unreachable ? 0 : DRAIN_MS) != HF_OK && run->taken_until_ms > 0)
-        log_message("%s could not be released: %s; it may stay taken until %s, unless 'holdfast break' frees it",
-                    run->escaped_name, run->release_error.text, holder_time(run->taken_until_ms, until, sizeof(until)));
-    guardian_finish(&run->guardian);
-    command_environment_free((char **)run->plan.envp);
-    terminal_close(&run->terminal);
-    secret_free(run->options.store);
-    free(run->escaped_name);
-    free(run->store);
+    do {
+        code = take_turn(run, outcome);
+    } while (stand_by(run, outcome));
+    if (run->granted_us != 0 && !outcome->ended)
+        linger(run);
+    return code;
 }
 
 int run_main(int argc, char **argv)
 {
-    struct run     run = {.guardian = {.socket = -1}};
+    struct run     run = RUN_INIT;
     struct outcome outcome = {0};
     int            code = options_parse(&run.options, argc, argv);
 
-    if (code >= 0) {
-        secret_free(run.options.store);
-        return options_code(&run.options, code);
-    }
-    terminal_open(&run.terminal);
-    code = prepare(&run, &outcome);
-    if (code < 0)
-        code = run_wait(&run, &outcome);
-    if (code >= 0) {
-        code = options_code(&run.options, code);
-    } else {
-        /* Flush first, so that these messages precede the command's output. */
-        log_flush(SHORT_FLUSH_MS);
-        run_supervise(&run, &outcome);
-        release_lock(&run, &outcome);
-        linger(&run, outcome.ended);
-        code = code_of(&run, &outcome);
-    }
-    finish(&run, &outcome);
-    flush(&run, outcome.ended);
-    /* A shell aborts its script on Ctrl-C only if the shell received SIGINT too and its child died of it. */
-    if (outcome.interrupted)
-        signals_kill_self(&run.signals, SIGINT, outcome.group);
+    if (code < 0 && run.options.request != NULL)
+        code = request_load(&run.request, run.options.request, run.options.request_source);
+    code = code < 0 ? take_turns(&run, &outcome) : options_code(&run.options, code);
+    session_close(&run, &outcome);
     return code;
 }

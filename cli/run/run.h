@@ -1,12 +1,14 @@
 /* SPDX-License-Identifier: MIT */
-/* State of `holdfast run`, shared by run.c, wait.c and supervise.c. */
+/* State of `holdfast run`, `once` and `lock`, and the steps that run.c and lock.c are made of. */
 #ifndef CLI_RUN_H
 #define CLI_RUN_H
 
 #include <holdfast.h>
 
 #include "run/guardian.h"
+#include "run/numbers.h"
 #include "run/options.h"
+#include "run/relay.h"
 #include "run/signals.h"
 #include "run/terminal.h"
 
@@ -16,15 +18,24 @@ struct run {
     struct terminal      terminal;
     struct guardian      guardian;
     struct guardian_plan plan;
+    struct relay         relay;
+    struct request       request;
+    struct numbers       numbers;
     hf_client           *client;
     hf_lock             *lock;
     hf_grant             grant;
-    int64_t              granted_us;     /* time of the grant */
+    int64_t              began_us;       /* start of the wait */
+    int64_t              granted_us;     /* time of the grant; 0 before it */
     int64_t              taken_until_ms; /* after a failed release: wall-clock expiry of the lock; otherwise 0 */
     hf_error             release_error;  /* why the release failed */
     char                *escaped_name;
     char                *store; /* the store URL, escaped */
 };
+
+#define RUN_INIT                                                                                                       \
+    {                                                                                                                  \
+        .guardian.socket = -1, .terminal.fd = -1, .signals.fd = -1                                                     \
+    }
 
 /* How the command, or the wait, ended. */
 struct outcome {
@@ -33,9 +44,22 @@ struct outcome {
     bool lost;
     bool unreachable; /* the store was unreachable when the wait ended: do not wait for it on close */
     bool ended;       /* a signal or the guardian's death ended the wait */
+    bool terminated;  /* a termination signal was forwarded to the command */
     bool interrupted; /* ended by Ctrl-C on the controlling terminal */
     bool group;       /* only the command's process group received that Ctrl-C */
 };
+
+/* session.c: captures signals, opens the store and creates the handle. Returns -1 to continue, or an exit code. */
+int session_open(struct run *run, struct outcome *outcome);
+
+/* session.c: returns the status of hf_release(). If it fails, the store may keep the lock for kept_ms or its lease. */
+int session_release(struct run *run, int64_t kept_ms);
+
+/* session.c: frees everything, whatever was opened. After Ctrl-C it does not return. */
+void session_close(struct run *run, const struct outcome *outcome);
+
+/* wait.c: returns the rest of -w. */
+int64_t run_wait_left_ms(const struct run *run);
 
 /* wait.c: acquires the lock. Returns -1 if it is held. Otherwise logs the reason, updates *outcome and returns the
  * exit code. */
@@ -46,5 +70,11 @@ int run_ended(const struct run *run, struct outcome *outcome, int ended_by);
 
 /* supervise.c: starts the command and supervises it until it exits. */
 void run_supervise(struct run *run, struct outcome *outcome);
+
+/* once.c: each returns an exit code. They report HF_DONE, HF_MISMATCH or HF_GAVE_UP; mark the name done and release
+ * it; and judge the errno value of writing the output. */
+int once_report_mark(struct run *run, const hf_error *err);
+int once_complete(struct run *run, struct outcome *outcome);
+int once_check_output(int error);
 
 #endif

@@ -2,6 +2,7 @@
 /* Blocks signals and reads them from a signalfd. */
 #include "run/signals.h"
 
+#include <poll.h>
 #include <sys/signalfd.h>
 #include <unistd.h>
 
@@ -54,6 +55,30 @@ bool signals_capture_job_control(struct signals *signals)
     for (size_t i = 0; i < sizeof(job_control) / sizeof(job_control[0]); i++)
         add_unless_ignored(&signals->captured, job_control[i]);
     return capture(signals);
+}
+
+void signals_release_job_control(struct signals *signals)
+{
+    sigset_t released;
+
+    sigemptyset(&released);
+    for (size_t i = 0; i < sizeof(job_control) / sizeof(job_control[0]); i++) {
+        sigdelset(&signals->captured, job_control[i]);
+        if (!sigismember(&signals->mask, job_control[i]))
+            sigaddset(&released, job_control[i]);
+    }
+    capture(signals);
+    sigprocmask(SIG_UNBLOCK, &released, NULL);
+}
+
+int signals_pause(const struct signals *signals, int pause_ms)
+{
+    int number;
+
+    poll(&(struct pollfd){signals->fd, POLLIN, 0}, 1, pause_ms);
+    while ((number = signals_next(signals)) != 0 && !signals_is_termination(number))
+        ;
+    return number;
 }
 
 int signals_next(const struct signals *signals)

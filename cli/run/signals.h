@@ -24,6 +24,12 @@ bool signals_capture(struct signals *signals);
 /* Also captures job control signals and SIGWINCH, to forward them to the command. */
 bool signals_capture_job_control(struct signals *signals);
 
+/* Undoes signals_capture_job_control(). */
+void signals_release_job_control(struct signals *signals);
+
+/* Sleeps at most this long, and consumes pending signals. Returns the first termination signal, or 0. */
+int signals_pause(const struct signals *signals, int pause_ms);
+
 /* Returns the next pending signal, or 0. */
 int signals_next(const struct signals *signals);
 

@@ -33,7 +33,7 @@ struct supervisor {
 /* Reads the clock first, so that the published deadline is never later than the real one. */
 static int64_t publish_deadline(struct run *run)
 {
-    int64_t now_us = clock_now_us(), left_ms = hf_left(run->lock);
+    int64_t now_us = clock_now_us(), left_ms = numbers_left_ms(&run->numbers, run->lock);
 
     if (left_ms > 0)
         atomic_store(&run->guardian.page->deadline_us, now_us + left_ms * 1000);
@@ -57,9 +57,10 @@ static void write_environment(struct run *run)
     snprintf(page->fence, sizeof(page->fence), "HOLDFAST_FENCE=%" PRId64, run->grant.fence);
     snprintf(page->deadline, sizeof(page->deadline), "HOLDFAST_DEADLINE=%" PRId64 ".%03" PRId64, deadline_ms / 1000,
              deadline_ms % 1000);
+    numbers_format(&run->numbers, page->permit, sizeof(page->permit));
 }
 
-static void log_loss(struct supervisor *supervisor)
+static void report_loss(struct supervisor *supervisor)
 {
     static const char *const done[] = {"terminating its processes", "killing its processes", "stopping its processes",
                                        "leaving it running"};
@@ -67,6 +68,7 @@ static void log_loss(struct supervisor *supervisor)
     if (supervisor->outcome->lost)
         return;
     supervisor->outcome->lost = true;
+    hook_send(&supervisor->run->plan.hook, HOOK_LOST);
     log_message("the lock %s is lost or about to expire while the command runs: %s", supervisor->run->escaped_name,
                 done[supervisor->run->options.policy]);
 }
@@ -102,12 +104,12 @@ static void force(struct supervisor *supervisor)
 }
 
 /* Checks the lock and acts on a loss or expiry. The message comes last, so that it delays nothing. */
-static void check_lock(struct supervisor *supervisor, bool lost)
+static void check_lock(struct supervisor *supervisor)
 {
     struct run *run = supervisor->run;
     int64_t     left_ms = publish_deadline(run);
 
-    if (!supervisor->lost && (lost || left_ms == 0))
+    if (!supervisor->lost && left_ms == 0)
         handle_loss(supervisor);
     if (!supervisor->lost)
         supervisor->force_us = last_us(run);
@@ -119,7 +121,7 @@ static void check_lock(struct supervisor *supervisor, bool lost)
     if (late)
         force(supervisor);
     if (supervisor->lost || (late && run->plan.policy != LOSS_IGNORE))
-        log_loss(supervisor);
+        report_loss(supervisor);
 }
 
 static void forward_signals(struct supervisor *supervisor)
@@ -128,6 +130,8 @@ static void forward_signals(struct supervisor *supervisor)
     int              number;
 
     while ((number = signals_next(&supervisor->run->signals)) != 0) {
+        if (signals_is_termination(number))
+            supervisor->outcome->terminated = true;
         /* The shell took the terminal while this process was stopped, and has now resumed it with `fg`. */
         if (number == SIGCONT && terminal->given && terminal_is_foreground(terminal))
             terminal_give(terminal, supervisor->group);
@@ -164,7 +168,7 @@ static void command_ended(struct supervisor *supervisor, int status)
     outcome->status = status;
     outcome->start_errno = atomic_load(&run->guardian.page->start_errno);
     if (atomic_load(&run->guardian.page->lost) || outcome->start_errno == ETIME)
-        log_loss(supervisor);
+        report_loss(supervisor);
     if (WIFSIGNALED(status) && WTERMSIG(status) == SIGINT && ours) {
         outcome->interrupted = true;
         outcome->group = run->terminal.given;
@@ -177,7 +181,8 @@ static void handle_guardian_death(struct supervisor *supervisor)
     struct run *run = supervisor->run;
 
     log_message("the guardian process was killed; terminating the command");
-    int status = guardian_take_over(&run->guardian, &run->plan);
+    hook_send(&run->plan.hook, HOOK_LOST);
+    int status = guardian_take_over(&run->guardian, &run->plan, &supervisor->outcome->terminated);
     atomic_store(&run->guardian.page->lost, true);
     command_ended(supervisor, status);
 }
@@ -219,21 +224,23 @@ static int sleep_ms(const struct supervisor *supervisor)
 void run_supervise(struct run *run, struct outcome *outcome)
 {
     struct supervisor supervisor = {.run = run, .outcome = outcome};
-    struct pollfd     fds[] = {
+    struct pollfd     fds[3 + SLOT_WEIGHT_MAX] = {
             {run->guardian.socket, POLLIN, 0}, {run->signals.fd, POLLIN, 0}, {hf_lost_fd(run->lock), POLLIN, 0}};
 
+    for (int i = 0; i < run->numbers.count; i++)
+        fds[3 + i] = (struct pollfd){hf_lost_fd(run->numbers.slots[i]), POLLIN, 0};
     signals_capture_job_control(&run->signals);
     set_term_lead(run, publish_deadline(run));
     write_environment(run);
     supervisor.force_us = atomic_load(&run->guardian.page->deadline_us);
     atomic_store(&run->guardian.page->foreground, terminal_prepare(&run->terminal));
+    hook_send(&run->plan.hook, HOOK_ARM);
     guardian_begin(&run->guardian);
     while (!supervisor.ended) {
-        poll(fds, 3, sleep_ms(&supervisor));
-        check_lock(&supervisor, fds[2].revents != 0);
+        /* All but the first two descriptors report a loss. */
+        poll(fds, supervisor.lost ? 2 : 3 + (nfds_t)run->numbers.count, sleep_ms(&supervisor));
+        check_lock(&supervisor);
         guardian_reap_others(&run->guardian);
-        if (supervisor.lost)
-            fds[2].fd = -1;
         if (fds[1].revents != 0)
             forward_signals(&supervisor);
         if (fds[0].revents != 0)

@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * Acquires the lock. The main thread polls the client, the signals and the guardian in one loop, so a signal cancels
+ * Acquires the lock and its slots. The main thread polls the client, the signals and the guardian in one loop, so a signal cancels
  * the wait at once and leaves no entry in the queue.
  */
 #include <inttypes.h>
 #include <poll.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -12,62 +13,32 @@
 #include "common/exit.h"
 #include "common/holder.h"
 #include "common/log.h"
+#include "common/slot.h"
 #include "run/clock.h"
 #include "run/display.h"
 #include "run/run.h"
 
-struct acquire_result {
+#define LAST_PLACE_MS 200      /* the place may be about to be freed, or the votes of a majority may be split */
+#define NUMBER_WAIT_US 2000000 /* the shortest wait for a number, even with -n */
+#define PAUSE_MAX_MS 500
+
+struct wait {
+    struct run    *run;
+    struct display display;
+    int            ended_by; /* the signal that cancelled the wait, SIGKILL if the guardian died, or 0 */
+    bool           queue_full;
+
+    /* The last acquire. */
     bool     done;
     int      status;
-    hf_grant grant;
     hf_error err;
 };
 
-static void on_acquire_done(hf_lock *lock, int status, const hf_grant *grant, const hf_error *err, void *arg)
+int64_t run_wait_left_ms(const struct run *run)
 {
-    struct acquire_result *result = arg;
+    int64_t left_ms = run->options.wait_ms - (clock_now_us() - run->began_us) / 1000;
 
-    (void)lock;
-    result->done = true;
-    result->status = status;
-    if (status == HF_OK)
-        result->grant = *grant;
-    else if (err != NULL)
-        result->err = *err;
-}
-
-/* Waits for the result of the acquire. `fd` is the client's descriptor. Returns the signal that cancelled the wait,
- * SIGKILL if the guardian died, or 0. */
-static int await(struct run *run, int fd, struct acquire_result *result, struct display *display)
-{
-    struct pollfd fds[] = {{fd, POLLIN, 0}, {run->signals.fd, POLLIN, 0}, {run->guardian.socket, POLLIN, 0}};
-    int           ended_by = 0;
-
-    while (!result->done) {
-        poll(fds, 3, ended_by != 0 ? -1 : display_tick(display));
-        int number = (fds[1].revents & POLLIN) ? signals_next(&run->signals) : 0;
-        if (number == 0 && fds[2].revents != 0)
-            number = SIGKILL;
-        if (number != 0 && ended_by == 0) {
-            ended_by = number;
-            fds[2].fd = -1;
-            hf_cancel(run->lock);
-        }
-        if (fds[0].revents != 0)
-            hf_dispatch(run->client);
-    }
-    return ended_by;
-}
-
-static int log_busy(const struct run *run, const hf_error *err)
-{
-    char *holder = err->holder.pid != 0 || err->holder.host[0] != '\0' ? holder_format(&err->holder) : NULL;
-
-    if (!run->options.quiet)
-        log_message("%s is held%s%s; not acquired in store %s", run->escaped_name, holder != NULL ? " " : "",
-                    holder != NULL ? holder : "", run->store);
-    free(holder);
-    return CODE_BUSY;
+    return run->options.wait_ms == HF_FOREVER ? HF_FOREVER : left_ms > 0 ? left_ms : HF_NOWAIT;
 }
 
 int run_ended(const struct run *run, struct outcome *outcome, int ended_by)
@@ -77,58 +48,251 @@ int run_ended(const struct run *run, struct outcome *outcome, int ended_by)
     return CODE_SIGNAL + ended_by;
 }
 
-static int stopped_waiting(struct run *run, struct outcome *outcome, const struct acquire_result *result, int ended_by)
+static bool is_outage(int status)
 {
-    if (result->status == HF_OK)
-        hf_release(run->lock, NULL);
-    outcome->ended = true;
-    if (ended_by == SIGKILL) {
+    return status == HF_EUNREACHABLE || status == HF_ENOQUORUM;
+}
+
+static bool is_temporary(int status)
+{
+    return status == HF_BUSY || is_outage(status);
+}
+
+/* A signal ends the pause, and stays pending for the next acquire. */
+static void pause_for(const struct run *run, int pause_ms)
+{
+    poll(&(struct pollfd){run->signals.fd, POLLIN, 0}, 1, pause_ms);
+}
+
+static void on_acquire_done(hf_lock *lock, int status, const hf_grant *grant, const hf_error *err, void *arg)
+{
+    struct wait *wait = arg;
+
+    wait->done = true;
+    wait->status = status;
+    if (status == HF_OK && lock == wait->run->lock)
+        wait->run->grant = *grant;
+    if (err != NULL)
+        wait->err = *err;
+}
+
+/* Waits for the result of an acquire. `fd` is the client's descriptor. */
+static void await(struct wait *wait, hf_lock *lock, int fd)
+{
+    struct run   *run = wait->run;
+    struct pollfd fds[] = {{fd, POLLIN, 0}, {run->signals.fd, POLLIN, 0}, {run->guardian.socket, POLLIN, 0}};
+
+    for (wait->done = false; !wait->done;) {
+        poll(fds, 3, wait->ended_by != 0 ? -1 : display_tick(&wait->display));
+        int number = (fds[1].revents & POLLIN) ? signals_next(&run->signals) : 0;
+        if (number == 0 && fds[2].revents != 0)
+            number = SIGKILL;
+        if (number != 0 && wait->ended_by == 0) {
+            wait->ended_by = number;
+            fds[2].fd = -1;
+            hf_cancel(lock);
+        }
+        if (fds[0].revents != 0)
+            hf_dispatch(run->client);
+    }
+}
+
+/* Like hf_acquire(), but a signal ends it with HF_CANCELLED. */
+static int acquire(struct wait *wait, hf_lock *lock, int64_t wait_ms)
+{
+    /* Without a descriptor the result could never be delivered. */
+    int fd = hf_fd(wait->run->client);
+    int status = fd < 0 ? fd : hf_acquire_start(lock, wait_ms, on_acquire_done, wait);
+
+    if (status != HF_OK) {
+        snprintf(wait->err.text, sizeof(wait->err.text), "cannot acquire %.300s: %s", wait->run->escaped_name,
+                 hf_status_name(status));
+        wait->err.status = status;
+        return status;
+    }
+    await(wait, lock, fd);
+    if (wait->ended_by != 0 && wait->status == HF_OK)
+        hf_release(lock, NULL);
+    return wait->ended_by != 0 ? HF_CANCELLED : wait->status;
+}
+
+/* Sets *slot only if it returns HF_OK. A number has the lease of its permit, and a place is always renewed. */
+static int acquire_slot(struct wait *wait, hf_lock **slot, enum slot_kind kind, int number, int64_t wait_ms)
+{
+    const struct run_options *options = &wait->run->options;
+    hf_options                slot_options = HF_OPTIONS_INIT;
+    hf_lock                  *lock = NULL;
+    char                      name[HF_NAME_MAX + 1];
+
+    slot_options.owner = HF_OWNER_HANDLE;
+    if (kind == SLOT_PERMIT) {
+        slot_options.lease_ms = options->lease_ms;
+        slot_options.max_hold_ms = options->max_hold_ms;
+    }
+    slot_name(options->name, kind, number, name);
+    int status = hf_mutex(&lock, wait->run->client, name, &slot_options, &wait->err);
+    if (status == HF_OK)
+        status = acquire(wait, lock, wait_ms);
+    if (status == HF_OK)
+        *slot = lock;
+    else
+        hf_free(lock);
+    return status;
+}
+
+/* Takes one of the places of --queue. If all are taken, wait->err still names the holder of the lock. */
+static int acquire_place(struct wait *wait, hf_lock **place)
+{
+    int64_t  places = wait->run->options.queue, left_ms = run_wait_left_ms(wait->run);
+    int64_t  last_ms = left_ms < LAST_PLACE_MS ? left_ms : LAST_PLACE_MS;
+    hf_error busy = wait->err;
+    int      status = HF_BUSY;
+
+    for (int i = 0; i < places && status == HF_BUSY; i++)
+        status = acquire_slot(wait, place, SLOT_QUEUE, i, i == places - 1 ? last_ms : HF_NOWAIT);
+    wait->queue_full = status == HF_BUSY;
+    if (wait->queue_full)
+        wait->err = busy;
+    return status;
+}
+
+/* The first attempt takes no place. Of many that start together on a free name, one runs and N others wait. */
+static int acquire_queued(struct wait *wait)
+{
+    struct run *run = wait->run;
+    hf_lock    *place = NULL;
+
+    int status = acquire(wait, run->lock, HF_NOWAIT);
+    if (status != HF_BUSY)
+        return status;
+    status = acquire_place(wait, &place);
+    if (status == HF_OK)
+        status = acquire(wait, run->lock, run_wait_left_ms(run));
+    hf_free(place);
+    return status;
+}
+
+static int acquire_lock(struct wait *wait)
+{
+    struct run *run = wait->run;
+    int         status;
+
+    if (run->options.queue < 0 || run_wait_left_ms(run) == HF_NOWAIT)
+        return acquire(wait, run->lock, run_wait_left_ms(run));
+    while (is_outage(status = acquire_queued(wait)) && run_wait_left_ms(run) > 0)
+        pause_for(run, PAUSE_MAX_MS);
+    return status;
+}
+
+/* Takes the lowest free numbers, one for each permit, or none. */
+static int try_numbers(struct wait *wait)
+{
+    struct run     *run = wait->run;
+    struct numbers *numbers = &run->numbers;
+    int             status = HF_BUSY;
+
+    for (int i = 0; i < run->options.permits && (status == HF_OK || status == HF_BUSY); i++) {
+        status = acquire_slot(wait, &numbers->slots[numbers->count], SLOT_PERMIT, i, HF_NOWAIT);
+        if (status != HF_OK)
+            continue;
+        numbers->values[numbers->count++] = i;
+        if (numbers->count >= run->options.weight)
+            return HF_OK;
+    }
+    numbers_release(numbers, run->client);
+    return status == HF_OK ? HF_BUSY : status;
+}
+
+/* A number is normally free. It can outlast its permit for a moment, if the holder has died or was broken. */
+static int acquire_numbers(struct wait *wait)
+{
+    struct run *run = wait->run;
+    int64_t     at_least_until_us = clock_now_us() + NUMBER_WAIT_US;
+    int         status, pause_ms = 5;
+
+    while (is_temporary(status = try_numbers(wait)) && hf_left(run->lock) > 0 &&
+           (run_wait_left_ms(run) > 0 || clock_now_us() < at_least_until_us)) {
+        pause_ms = 2 * pause_ms < PAUSE_MAX_MS ? 2 * pause_ms : PAUSE_MAX_MS;
+        pause_for(run, pause_ms);
+    }
+    if (status != HF_EREFUSED)
+        return status;
+    /* The account may use the semaphore, but not the names of its slots. */
+    if (!run->options.quiet)
+        log_message("HOLDFAST_PERMIT stays empty: %s", wait->err.text);
+    return HF_OK;
+}
+
+static int acquire_all(struct wait *wait)
+{
+    const struct run_options *options = &wait->run->options;
+    bool numbered = options->mode == MODE_RUN && options->kind == RUN_SEMAPHORE && options->weight <= SLOT_WEIGHT_MAX;
+    int  status;
+
+    do {
+        status = acquire_lock(wait);
+        if (status != HF_OK || !numbered)
+            return status;
+        status = acquire_numbers(wait);
+        if (status != HF_OK)
+            hf_release(wait->run->lock, NULL);
+    } while (is_temporary(status) && run_wait_left_ms(wait->run) > 0);
+    return status;
+}
+
+static int log_busy(const struct wait *wait)
+{
+    const struct run *run = wait->run;
+    const hf_holder  *holder = &wait->err.holder;
+    char             *text = holder->pid != 0 || holder->host[0] != '\0' ? holder_format(holder) : NULL;
+
+    if (!run->options.quiet)
+        log_message("%s is held%s%s%s; not acquired in store %s", run->escaped_name, text != NULL ? " " : "",
+                    text != NULL ? text : "", wait->queue_full ? ", and its queue is full" : "", run->store);
+    free(text);
+    return CODE_BUSY;
+}
+
+/* Logs why the lock was not acquired, and returns the exit code. */
+static int report(const struct wait *wait, struct outcome *outcome, int status)
+{
+    if (wait->ended_by == SIGKILL) {
+        outcome->ended = true;
         log_message("the guardian process was killed");
         return CODE_SYSTEM;
     }
-    return run_ended(run, outcome, ended_by);
-}
-
-static void log_acquired(const struct run *run)
-{
-    char waited[32];
-
-    log_message("acquired %s after %s, fence %" PRId64 ", store %s", run->escaped_name,
-                duration_format(run->grant.waited_us / 1000, waited, sizeof(waited)), run->grant.fence, run->store);
+    if (wait->ended_by != 0)
+        return run_ended(wait->run, outcome, wait->ended_by);
+    switch (status) {
+    case HF_BUSY:
+        return log_busy(wait);
+    case HF_CANCELLED:
+        log_message("%s; store %s", wait->err.text, wait->run->store);
+        return CODE_REMOVED;
+    case HF_DONE:
+    case HF_MISMATCH:
+    case HF_GAVE_UP:
+        return once_report_mark(wait->run, &wait->err);
+    default:
+        outcome->unreachable = is_outage(status);
+        return log_error(&wait->err);
+    }
 }
 
 int run_wait(struct run *run, struct outcome *outcome)
 {
-    struct acquire_result result = {0};
-    struct display        display;
-    int                   fd = hf_fd(run->client);
-    int                   status = fd;
+    struct wait wait = {.run = run};
+    char        waited[32];
 
-    /* Without a descriptor the result could never be delivered. */
-    if (fd >= 0)
-        status = hf_acquire_start(run->lock, run->options.wait_ms, on_acquire_done, &result);
-    if (status != HF_OK) {
-        log_message("cannot acquire %s: %s", run->escaped_name, hf_status_name(status));
-        return exit_code_of(status);
-    }
-    display_begin(&display, run->client, run->options.name, run->escaped_name, run->store, run->options.verbose);
-    int ended_by = await(run, fd, &result, &display);
-    display_end(&display);
-    if (ended_by != 0)
-        return stopped_waiting(run, outcome, &result, ended_by);
-    if (result.status == HF_BUSY)
-        return log_busy(run, &result.err);
-    if (result.status == HF_CANCELLED) {
-        log_message("%s; store %s", result.err.text, run->store);
-        return CODE_REMOVED;
-    }
-    if (result.status != HF_OK) {
-        outcome->unreachable = result.status == HF_EUNREACHABLE || result.status == HF_ENOQUORUM;
-        return log_error(&result.err);
-    }
-    run->grant = result.grant;
+    display_begin(&wait.display, run->client, run->options.name, run->escaped_name, run->store, run->options.verbose);
+    int status = acquire_all(&wait);
+    display_end(&wait.display);
+    if (status != HF_OK)
+        return report(&wait, outcome, status);
     run->granted_us = clock_now_us();
+    duration_format((run->granted_us - run->began_us) / 1000, waited, sizeof(waited));
     if (run->options.verbose)
-        log_acquired(run);
+        log_message("acquired %s after %s, fence %" PRId64 ", store %s", run->escaped_name, waited, run->grant.fence,
+                    run->store);
     return -1;
 }

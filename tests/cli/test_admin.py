@@ -215,14 +215,15 @@ def test_help_manual_and_completion_agree(sandbox):
     with open(os.path.join(ROOT, "cli", "completion", "holdfast.bash")) as file:
         completion = file.read()
     documented = {"--" + name for name in re.findall(r"Fl -([a-z-]+)", manual)} | {"--help", "--version"}
-    for subcommand in ("run", "ls", "show", "break", "doctor", "bench"):
+    for subcommand in "run once lock renew unlock ls show break doctor top metrics bench".split():
         offered = words(sandbox.run(subcommand, "--help").out.decode())
         assert len(offered) >= 3
         for option in offered:
             assert option in documented | {"--help"}, option
             assert option in completion, option
             assert b"unrecognized option" not in sandbox.run(subcommand, option, "--help").err, option
-    for subcommand, expected in (("run", "64 69 71 75 76 77 79 126 127"), ("doctor", "0 64 69 71 78")):
+    for subcommand, expected in (("run", "64 69 71 75 76 77 79 126 127"), ("doctor", "0 64 69 71 78"),
+                                 ("once", "0 64 65 69 71 75 76 77 79 80 126 127"), ("unlock", "64 69 79")):
         codes = set(re.findall(r"(?m)^  (\d+) ", sandbox.run(subcommand, "--help").out.decode()))
         assert codes == set(expected.split())
         assert codes <= set(re.findall(r"(?m)^\.It (\d+)$", manual))
@@ -270,3 +271,6 @@ def test_completion(sandbox):
     assert complete(sandbox, "holdfast", "run", "-w", "5", "stoc") == ["stock"]
     assert "mktemp" in complete(sandbox, "holdfast", "run", "-w", "5", "stock", "--", "mktem")
     assert "mktemp" in complete(sandbox, "holdfast", "run", "stock", "mktem")
+    assert "mktemp" in complete(sandbox, "holdfast", "once", "--keep", "1h", "--result", "stock", "mktem")
+    assert complete(sandbox, "holdfast", "once", "--ke") == ["--keep"]
+    assert complete(sandbox, "holdfast", "unlock", "st") == []

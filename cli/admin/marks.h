@@ -1,0 +1,21 @@
+/* SPDX-License-Identifier: MIT */
+/* The marks of `holdfast once` in the output of ls and show. */
+#ifndef CLI_MARKS_H
+#define CLI_MARKS_H
+
+#include <holdfast.h>
+
+#include "common/table.h"
+
+/* Calls hf_list_marks(). Returns -1 to continue, or an exit code. A refusal is only logged, so that an account without
+ * access to marks can still list locks. */
+int marks_list(hf_client *client, const char *name, hf_mark_fn *each, void *arg);
+
+/* In JSON, marks have a list of their own. A script then never mistakes one for a lock. */
+void marks_begin_json(struct table *table);
+void marks_add_json(struct table *table, const hf_mark *mark);
+
+/* Returns "done" or "tried". */
+const char *mark_state(const hf_mark *mark);
+
+#endif

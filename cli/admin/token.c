@@ -1,0 +1,92 @@
+/* SPDX-License-Identifier: MIT */
+/* `holdfast renew` and `holdfast unlock`: act on the grant of a token that `holdfast lock` printed. */
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "admin/admin.h"
+#include "common/exit.h"
+#include "common/help.h"
+#include "common/log.h"
+#include "common/store.h"
+#include "common/subcommands.h"
+
+#define SPACE " \t\r\n"
+#define BYTE_ORDER_MARK "\xef\xbb\xbf"
+
+/* Replaces the operand with the bare token. Files and CI variables add white space, and `lock --fence` a number. */
+static int read_token(struct admin_options *options)
+{
+    static char text[2 * HF_TOKEN_SIZE];
+    char       *token = text;
+
+    if (options->operand == NULL)
+        return log_usage(options->subcommand, "missing TOKEN; give - to read it from standard input");
+    if (strcmp(options->operand, "-") == 0)
+        text[fread(text, 1, sizeof(text) - 1, stdin)] = '\0';
+    else
+        snprintf(text, sizeof(text), "%s", options->operand);
+    if (strncmp(token, BYTE_ORDER_MARK, strlen(BYTE_ORDER_MARK)) == 0)
+        token += strlen(BYTE_ORDER_MARK);
+    token += strspn(token, SPACE);
+    char *end = token + strcspn(token, SPACE);
+    if (end == token)
+        return log_usage(options->subcommand, "the token is empty; check that 'holdfast lock' succeeded");
+    if (end[strspn(end, SPACE "0123456789")] != '\0')
+        return log_usage(options->subcommand, "expected one token, but found more text after it");
+    *end = '\0';
+    options->operand = token;
+    return -1;
+}
+
+/* In another store the token looks lost too, so the message names the store. */
+static int report(const hf_client *client, int status, const hf_error *err)
+{
+    if (status != HF_LOST)
+        return status == HF_OK ? CODE_OK : log_error(err);
+    char *store = store_describe(client);
+    log_message("%s; store %s", err->text, store != NULL ? store : "?");
+    free(store);
+    return CODE_LOST;
+}
+
+static int renew(hf_client *client, const struct admin_options *options)
+{
+    hf_lock *lock;
+    hf_grant grant;
+    hf_error err;
+    int      status = hf_attach(&lock, client, options->operand, &grant, &err);
+
+    if (status == HF_OK)
+        status = hf_renew(lock, options->lease_ms, &err);
+    if (status == HF_OK && options->fence)
+        printf("%" PRId64 "\n", grant.fence);
+    hf_free(lock);
+    return report(client, status, &err);
+}
+
+static int unlock(hf_client *client, const struct admin_options *options)
+{
+    hf_lock *lock;
+    hf_error err;
+    int      status = hf_attach(&lock, client, options->operand, NULL, &err);
+
+    if (status == HF_OK)
+        status = hf_release(lock, &err);
+    hf_free(lock);
+    int code = report(client, status, &err);
+    if (code == CODE_STORE)
+        log_message("the lock may still be held; run 'holdfast unlock' again");
+    return code;
+}
+
+int renew_main(int argc, char **argv)
+{
+    return admin_main(&(struct admin_command){"lf", help_renew, read_token, renew}, argc, argv);
+}
+
+int unlock_main(int argc, char **argv)
+{
+    return admin_main(&(struct admin_command){"", help_unlock, read_token, unlock}, argc, argv);
+}

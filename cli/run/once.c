@@ -1,0 +1,133 @@
+/* SPDX-License-Identifier: MIT */
+/* What `holdfast once` adds to `run`: it marks a success, and reports the mark of an earlier run. */
+#include <errno.h>
+#include <inttypes.h>
+#include <poll.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "common/duration.h"
+#include "common/exit.h"
+#include "common/holder.h"
+#include "common/log.h"
+#include "run/clock.h"
+#include "run/run.h"
+
+#define CONFIRM_MAX_MS 30000 /* longest wait for a store that has not answered a completion */
+#define CONFIRM_STEP_MS 250
+
+int once_check_output(int error)
+{
+    if (error == 0 || error == EPIPE)
+        return CODE_OK;
+    log_message("the work is done, but its output cannot be written: %s", strerror(error));
+    return CODE_SYSTEM;
+}
+
+/* No lock is held, so a signal may end this process while it waits for the reader. */
+static int print_result(struct run *run)
+{
+    static char result[HF_RESULT_MAX];
+    int64_t     length = hf_result(run->lock, result, sizeof(result));
+    sigset_t    blocked;
+
+    if (length == HF_RESULT_MAX)
+        log_message("the result of %s fills its limit of 64 KiB, and may be incomplete", run->escaped_name);
+    sigprocmask(SIG_SETMASK, &run->signals.mask, &blocked);
+    int error = write_all(STDOUT_FILENO, result, length > 0 ? (size_t)length : 0);
+    sigprocmask(SIG_SETMASK, &blocked, NULL);
+    return once_check_output(error);
+}
+
+int once_report_mark(struct run *run, const hf_error *err)
+{
+    char       *text = holder_format_at(&err->holder), left[32];
+    const char *holder = text != NULL ? text : "earlier";
+
+    duration_format(err->holder.left_ms, left, sizeof(left));
+    if (err->status == HF_MISMATCH)
+        log_message("%s was used for another request %s; use a new name, or forget that one with 'holdfast break'",
+                    run->escaped_name, holder);
+    else if (err->status == HF_GAVE_UP)
+        log_message("%s has failed all its tries (--tries %" PRId64 "), the last %s; it can run again in %s, or after "
+                    "'holdfast break'",
+                    run->escaped_name, run->options.tries, holder, left);
+    else if (run->options.verbose)
+        log_message("%s was already done %s; remembered for another %s in store %s", run->escaped_name, holder, left,
+                    run->store);
+    free(text);
+    if (err->status != HF_DONE)
+        return err->status == HF_MISMATCH ? CODE_MISMATCH : CODE_GAVE_UP;
+    return run->options.result ? print_result(run) : CODE_OK;
+}
+
+static bool copy_mark(const hf_mark *mark, void *arg)
+{
+    *(hf_mark *)arg = *mark;
+    return false;
+}
+
+/* Returns HF_OK if this run's completion has arrived, HF_LOST if it never will, or HF_EUNREACHABLE. */
+static int look_for_mark(const struct run *run)
+{
+    hf_snapshot stats = {.size = sizeof(stats)};
+    hf_mark     mark = {0};
+
+    hf_stats(run->client, &stats);
+    if (hf_list_marks(run->client, run->options.name, copy_mark, &mark, NULL) != HF_OK)
+        return HF_EUNREACHABLE;
+    if (mark.done)
+        return mark.fence == run->grant.fence && mark.holder.pid == getpid() ? HF_OK : HF_LOST;
+    return stats.undelivered > 0 ? HF_EUNREACHABLE : HF_LOST;
+}
+
+/* The client retries an unanswered completion only while this process lives. */
+static int confirm(struct run *run, struct outcome *outcome, int64_t until_us)
+{
+    int status;
+
+    do {
+        outcome->ended = signals_pause(&run->signals, CONFIRM_STEP_MS) != 0;
+        status = look_for_mark(run);
+    } while (status == HF_EUNREACHABLE && !outcome->ended && clock_now_us() < until_us);
+    return status;
+}
+
+/* Returns the length of the result. Work that is done is marked even without its output. */
+static size_t collect_result(struct run *run)
+{
+    int length = run->options.no_result ? 0 : relay_record(&run->relay);
+
+    if (length < 0)
+        log_message("the relay process was killed or stopped, so the result of %s is empty", run->escaped_name);
+    if (length > HF_RESULT_MAX && (run->options.result || run->options.verbose))
+        log_message("only the first 64 KiB of the output are kept as the result of %s", run->escaped_name);
+    return length < 0 ? 0 : length > HF_RESULT_MAX ? HF_RESULT_MAX : (size_t)length;
+}
+
+int once_complete(struct run *run, struct outcome *outcome)
+{
+    hf_error err;
+    size_t   length = collect_result(run);
+    int64_t  left_ms = hf_left(run->lock);
+    int64_t  until_us = clock_now_us() + 1000 * (left_ms < CONFIRM_MAX_MS ? left_ms : CONFIRM_MAX_MS);
+    int      status = hf_complete(run->lock, length > 0 ? run->relay.page->record : "", length, &err);
+
+    if (status == HF_EUNREACHABLE || status == HF_ENOQUORUM)
+        status = confirm(run, outcome, until_us);
+    if (status == HF_LOST) {
+        log_message("the lock %s was lost before the success was recorded; the command may run again",
+                    run->escaped_name);
+        outcome->lost = true;
+        return CODE_LOST;
+    }
+    if (status != HF_OK) {
+        log_message("the command succeeded, but %s may not be marked done and may run again: %s", run->escaped_name,
+                    err.text);
+        return exit_code_of(status);
+    }
+    if (run->options.verbose)
+        log_message("marked %s done", run->escaped_name);
+    return CODE_OK;
+}

@@ -1,0 +1,171 @@
+/* SPDX-License-Identifier: MIT */
+/* The start and the end of `run`, `once` and `lock`: signals, the client and the handle. */
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+#include "common/exit.h"
+#include "common/holder.h"
+#include "common/log.h"
+#include "common/secret.h"
+#include "common/store.h"
+#include "common/text.h"
+#include "run/clock.h"
+#include "run/nested.h"
+#include "run/run.h"
+
+#define DRAIN_MS 1000      /* time to retry a release that the store did not answer */
+#define FLUSH_STEP_MS 100  /* interval of signal checks while flushing messages */
+#define OPEN_RETRY_MS 250  /* pause between attempts to open the store */
+#define SHORT_FLUSH_MS 500 /* flush timeout after a termination signal */
+
+/* The default note is the name of the command. Its arguments are left out, because they may be confidential. */
+static const char *note_of(const struct run_options *options)
+{
+    if (options->note != NULL)
+        return options->note;
+    return options->argv == NULL || options->argv == options->shell ? NULL : basename(options->argv[0]);
+}
+
+/* Retries an unreachable store (a server that is loading or at its client limit) for the duration of -w. Without -w
+ * it fails at once, so that a wrong address is noticed. Sets *ended_by to the signal that interrupted it. */
+static int open_client(struct run *run, const hf_client_options *options, int *ended_by, hf_error *err)
+{
+    for (;;) {
+        int     status = hf_open(&run->client, run->options.store, options, err);
+        int64_t left_ms = run_wait_left_ms(run);
+        if (status != HF_EUNREACHABLE || left_ms == HF_FOREVER || left_ms == HF_NOWAIT)
+            return status;
+        *ended_by = signals_pause(&run->signals, left_ms < OPEN_RETRY_MS ? (int)left_ms : OPEN_RETRY_MS);
+        if (*ended_by != 0)
+            return status;
+    }
+}
+
+static int open_store(struct run *run, struct outcome *outcome)
+{
+    hf_error          err;
+    char             *inherited = secret_take_environment(); /* even with --store: the command must not inherit it */
+    hf_client_options options = HF_CLIENT_OPTIONS_INIT;
+
+    if (run->options.store == NULL)
+        run->options.store = inherited;
+    else
+        secret_free(inherited);
+    if (run->options.revocable &&
+        (run->options.store = secret_append_parameter(run->options.store, "revoke=heed")) == NULL)
+        return log_errno("cannot start");
+    options.note = note_of(&run->options);
+    options.watchdog_ms = run->options.watchdog_ms;
+    bool removed = secret_was_removed(run->options.store);
+    int  ended_by = 0, status = open_client(run, &options, &ended_by, &err);
+    secret_wipe_environment();
+    secret_free(run->options.store);
+    run->options.store = NULL;
+    if (signals_is_termination(ended_by))
+        return run_ended(run, outcome, ended_by);
+    if (status != HF_OK)
+        return store_log_open_error(&err, removed);
+    run->store = store_describe(run->client);
+    return run->store != NULL ? -1 : log_errno("cannot start");
+}
+
+static int make_lock(struct run *run)
+{
+    const struct run_options *options = &run->options;
+    hf_options                lock_options = HF_OPTIONS_INIT;
+    hf_error                  err;
+    int                       status;
+
+    lock_options.fair = options->fair;
+    lock_options.owner = HF_OWNER_HANDLE;
+    lock_options.lease_ms = options->lease_ms;
+    lock_options.max_hold_ms = options->max_hold_ms;
+    lock_options.min_hold_ms = options->min_hold_ms;
+    lock_options.weight = options->weight;
+    if (options->mode == MODE_ONCE)
+        status = hf_once(&run->lock, run->client, options->name,
+                         HF_ONCE_OPTIONS(.keep_ms = options->keep_ms, .tries = options->tries,
+                                         .request = run->request.bytes, .request_len = run->request.length),
+                         &lock_options, &err);
+    else if (options->kind == RUN_READER)
+        status = hf_reader(&run->lock, run->client, options->name, &lock_options, &err);
+    else if (options->kind == RUN_WRITER)
+        status = hf_writer(&run->lock, run->client, options->name, &lock_options, &err);
+    else if (options->kind == RUN_SEMAPHORE)
+        status = hf_semaphore(&run->lock, run->client, options->name, options->permits, &lock_options, &err);
+    else
+        status = hf_mutex(&run->lock, run->client, options->name, &lock_options, &err);
+    return status == HF_OK ? -1 : log_error(&err);
+}
+
+/* A nested run is a mistake and not a busy lock, so it is reported even with --quiet. */
+static int check_nested(const struct run *run)
+{
+    pid_t holder = nested_holder(run->client, &run->options);
+
+    if (holder == 0)
+        return -1;
+    log_message("%s is held by the outer 'holdfast run' (pid %d), so waiting would deadlock; use another name, or "
+                "remove the inner 'holdfast %s'",
+                run->escaped_name, (int)holder, run->options.subcommand);
+    return CODE_NESTED;
+}
+
+int session_open(struct run *run, struct outcome *outcome)
+{
+    int code;
+
+    run->began_us = clock_now_us();
+    terminal_open(&run->terminal);
+    if (!signals_capture(&run->signals))
+        return log_errno("cannot set up signal handling");
+    run->escaped_name = text_escape(run->options.name, strlen(run->options.name));
+    if (run->escaped_name == NULL)
+        return log_errno("cannot start");
+    code = open_store(run, outcome);
+    if (code < 0)
+        code = check_nested(run);
+    if (code < 0)
+        code = make_lock(run);
+    if (code < 0 && !log_start_thread())
+        code = log_errno("cannot start a thread");
+    return code;
+}
+
+int session_release(struct run *run, int64_t kept_ms)
+{
+    int64_t left_ms = hf_left(run->lock);
+    int64_t until_ms = (int64_t)time(NULL) * 1000 + (left_ms > kept_ms ? left_ms : kept_ms);
+    int     status = hf_release(run->lock, &run->release_error);
+
+    run->taken_until_ms = status < 0 ? until_ms : 0;
+    return status;
+}
+
+/* The lock is no longer held, so this can wait for the reader indefinitely. A termination signal ends the wait. */
+static void flush(struct run *run, bool ended)
+{
+    while (!log_flush(ended ? SHORT_FLUSH_MS : FLUSH_STEP_MS) && !ended)
+        ended = signals_is_termination(signals_next(&run->signals));
+}
+
+void session_close(struct run *run, const struct outcome *outcome)
+{
+    char until[32];
+
+    hf_free(run->lock);
+    /* hf_close() makes the last attempt to deliver a failed release. */
+    if (hf_close(run->client, outcome->unreachable ? 0 : DRAIN_MS) != HF_OK && run->taken_until_ms > 0)
+        log_message("%s could not be released: %s; it may stay taken until %s, unless 'holdfast break' frees it",
+                    run->escaped_name, run->release_error.text, holder_time(run->taken_until_ms, until, sizeof(until)));
+    terminal_close(&run->terminal);
+    secret_free(run->options.store);
+    free(run->escaped_name);
+    free(run->store);
+    free(run->request.bytes);
+    flush(run, outcome->ended);
+    /* A shell aborts its script on Ctrl-C only if the shell received SIGINT too and its child died of it. */
+    if (outcome->interrupted)
+        signals_kill_self(&run->signals, SIGINT, outcome->group);
+}
