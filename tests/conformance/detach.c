@@ -137,12 +137,12 @@ static void a_store_without_tokens_says_why(suite_state *s)
 }
 
 const suite_entry suite_detach[] = {
-    {"20 another client attaches renews and releases", another_client_attaches_renews_and_releases, true,
+    {"20: another client attaches renews and releases", another_client_attaches_renews_and_releases, true,
      HF_CAP_DETACH},
-    {"19 the old claim works after a lost reply", the_old_claim_works_after_a_lost_reply, false, HF_CAP_DETACH},
-    {"19 a broken grant cannot be detached", a_broken_grant_cannot_be_detached, false, HF_CAP_DETACH},
-    {"19 a break ends a detached grant", a_break_ends_a_detached_grant, false, HF_CAP_DETACH},
-    {"19 its lease ends a detached grant", its_lease_ends_a_detached_grant, false, HF_CAP_DETACH},
-    {"19 a store without tokens says why", a_store_without_tokens_says_why, false, 0},
+    {"19: the old claim works after a lost reply", the_old_claim_works_after_a_lost_reply, false, HF_CAP_DETACH},
+    {"19: a broken grant cannot be detached", a_broken_grant_cannot_be_detached, false, HF_CAP_DETACH},
+    {"19: a break ends a detached grant", a_break_ends_a_detached_grant, false, HF_CAP_DETACH},
+    {"19: its lease ends a detached grant", its_lease_ends_a_detached_grant, false, HF_CAP_DETACH},
+    {"19: a store without tokens says why", a_store_without_tokens_says_why, false, 0},
     {NULL, NULL, false, 0},
 };

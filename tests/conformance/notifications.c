@@ -217,6 +217,30 @@ static void removal_of_expired_holder_notifies(suite_state *s)
     unwatch(s->b, &two);
 }
 
+/* The store's half of fairness between clients; tests/core/hand_over.c has the core's. A store without order may take
+ * a waiter for dead until it has subscribed, so the first round proves the subscription. */
+static void yielding_attempt_is_refused(suite_state *s)
+{
+    hf_claim one = claim_first(&kind_mutex, fresh_name()), two = claim_second(&kind_mutex, one.name),
+             next = claim_new_id(one);
+    hf_request yielding = {.verb = HF_VERB_ATTEMPT, .claim = &next, .queue = true, .yield = true};
+
+    must_grant(s->a, &one);
+    if (!has_queue_entries(s)) {
+        unsigned seen = settle(s->b, &two);
+        release(s->a, &one);
+        assert_true(party_await(s->b, &two, seen, SOON_MS));
+        one = claim_new_id(one);
+        must_grant(s->a, &one);
+    }
+    must_wait(s->b, &two);
+    release(s->a, &one);
+    must_succeed(s->a, &yielding);
+    unwatch(s->b, &two);
+    assert_int_equal(yielding.verdict.answer, HF_REFUSED);
+    must_grant(s->b, &two);
+}
+
 static void unwatched_is_allowed(suite_state *s)
 {
     hf_claim one = claim_first(&kind_mutex, fresh_name());
@@ -254,6 +278,7 @@ const suite_entry suite_notifications[] = {
     {"6: keeping a name notifies", keep_notifies, false},
     {"6: a release notifies after the first waiter left", second_waiter_is_notified, true},
     {"6: removing an expired holder notifies", removal_of_expired_holder_notifies, false},
+    {"a yielding attempt does not pass a waiter", yielding_attempt_is_refused, false, HF_CAP_FAIR},
     {"unwatch accepts an unwatched claim", unwatched_is_allowed, false},
     {"close works while a claim is watched", close_while_watching, false},
     {NULL, NULL, false},
