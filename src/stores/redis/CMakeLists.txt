@@ -10,8 +10,9 @@ target_sources(holdfast_objects PRIVATE pubsub/listener.c pubsub/messages.c pubs
 target_sources(holdfast_objects PRIVATE sentinel/sentinel.c sentinel/vote.c)
 target_sources(holdfast_objects PRIVATE routing/cluster.c routing/node.c routing/routed_command.c routing/single.c
                                         routing/slots.c routing/topology_refresh.c)
-target_sources(holdfast_objects PRIVATE locks/attempt.c locks/confirm.c locks/fair_entries.c locks/operation.c
-                                        locks/raise_fence.c locks/release.c locks/renew.c)
+target_sources(holdfast_objects PRIVATE locks/attempt.c locks/confirm.c locks/detach.c locks/fair_entries.c
+                                        locks/operation.c locks/raise_fence.c locks/release.c locks/renew.c
+                                        locks/renew_command.c)
 target_sources(holdfast_objects PRIVATE admin/admin.c admin/break.c admin/check.c admin/check_cluster.c
                                         admin/check_info.c admin/check_permissions.c admin/check_sentinel.c
                                         admin/dispatch.c admin/findings.c admin/list.c admin/list_entry.c)
@@ -23,10 +24,10 @@ set_property(GLOBAL APPEND PROPERTY HF_PC_REQUIRES hiredis)
 
 # The Lua scripts are compiled in: hf__script_<name> is lua/<name>.lua with its includes expanded.
 set(scripts
-    attempt_mutex attempt_fair attempt_rw attempt_permits attempt_plain
-    release_mutex release_rw release_permits release_plain
-    renew_mutex renew_rw renew_permits renew_plain
-    fair_entries raise_fence list break check)
+    attempt_mutex attempt_fair attempt_rw attempt_permits attempt_plain attempt_once
+    release_mutex release_rw release_permits release_plain complete
+    renew_mutex renew_rw renew_permits renew_plain detach
+    fair_entries raise_fence list list_marks break check)
 file(GLOB lua CONFIGURE_DEPENDS lua/*.lua)
 list(JOIN scripts "," scripts_joined)
 add_custom_command(

@@ -18,7 +18,7 @@ extern const hf_store_ops hf__redis_sentinel_ops, hf__rediss_sentinel_ops;
 
 static bool is_admin(int verb)
 {
-    return verb == HF_VERB_LIST || verb == HF_VERB_BREAK || verb == HF_VERB_CHECK;
+    return verb == HF_VERB_LIST || verb == HF_VERB_LIST_MARKS || verb == HF_VERB_BREAK || verb == HF_VERB_CHECK;
 }
 
 static void run_admin(hf_store *base, hf_request *request)
@@ -44,7 +44,12 @@ static void redis_begin(hf_store *base, hf_request *request)
     case HF_VERB_RENEW:
         hf__redis_renew(store, request);
         break;
+    case HF_VERB_DETACH:
+    case HF_VERB_ATTACH:
+        hf__redis_detach(store, request);
+        break;
     case HF_VERB_LIST:
+    case HF_VERB_LIST_MARKS:
     case HF_VERB_BREAK:
     case HF_VERB_CHECK:
         if (!request->driven)
@@ -168,20 +173,22 @@ static void redis_close(hf_store *base)
     hf__redis_config_finish(&store->redis.config);
 }
 
+#define CAPS                                                                                                           \
+    (HF_CAP_LATE | HF_CAP_FENCE | HF_CAP_KEEP | HF_CAP_SEMAPHORE | HF_CAP_RW | HF_CAP_FAIR | HF_CAP_ONCE |             \
+     HF_CAP_DETACH)
+
 /* A cluster has no doze(): its waiters listen on several nodes, so the event loop reads the notifications. */
 #define CLUSTER_OPS(name)                                                                                              \
     {                                                                                                                  \
-        .abi = HF_STORE_ABI, .scheme = name, .size = sizeof(hf__redis_store),                                          \
-        .caps = HF_CAP_LATE | HF_CAP_FENCE | HF_CAP_KEEP | HF_CAP_SEMAPHORE | HF_CAP_RW | HF_CAP_FAIR,                 \
-        .open = redis_open, .close = redis_close, .begin = redis_begin, .drive = redis_drive, .watch = redis_watch,    \
+        .abi = HF_STORE_ABI, .scheme = name, .size = sizeof(hf__redis_store), .caps = CAPS, .open = redis_open,        \
+        .close = redis_close, .begin = redis_begin, .drive = redis_drive, .watch = redis_watch,                        \
         .unwatch = redis_unwatch, .clock_us = redis_clock_us                                                           \
     }
 
 #define REDIS_OPS(name)                                                                                                \
     {                                                                                                                  \
-        .abi = HF_STORE_ABI, .scheme = name, .size = sizeof(hf__redis_store),                                          \
-        .caps = HF_CAP_LATE | HF_CAP_FENCE | HF_CAP_KEEP | HF_CAP_SEMAPHORE | HF_CAP_RW | HF_CAP_FAIR,                 \
-        .open = redis_open, .close = redis_close, .begin = redis_begin, .drive = redis_drive, .watch = redis_watch,    \
+        .abi = HF_STORE_ABI, .scheme = name, .size = sizeof(hf__redis_store), .caps = CAPS, .open = redis_open,        \
+        .close = redis_close, .begin = redis_begin, .drive = redis_drive, .watch = redis_watch,                        \
         .unwatch = redis_unwatch, .doze = redis_doze, .rouse = redis_wake, .clock_us = redis_clock_us                  \
     }
 

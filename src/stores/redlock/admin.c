@@ -118,6 +118,7 @@ static void merge(hf_entry *into, const hf_entry *from)
         into->holder.left_ms = from->holder.left_ms;
     if (into->holder.host[0] == '\0')
         into->holder = from->holder;
+    into->detached |= from->detached;
     if (from->fence > into->fence)
         into->fence = from->fence;
 }

@@ -37,17 +37,6 @@ static uint16_t servers_with(const hf__round *round, uint8_t vote)
     return mask;
 }
 
-static int64_t common_lease_ms(const hf__round *round)
-{
-    int64_t leases[HF__REDLOCK_SERVERS_MAX];
-    size_t  count = 0;
-
-    for (size_t i = 0; i < round->quorum.store->count; i++)
-        if (round->votes[i] == HF__VOTE_GRANTED)
-            leases[count++] = round->requests[i].request.verdict.lease_ms;
-    return hf__votes_common(leases, count, round->quorum.store->count);
-}
-
 /* When to retry the servers that did not grant. A server that has not replied yet may still refuse, so it counts
  * too. If a server said when its blocking lease ends, that time is used. */
 static int64_t missing_again_ms(const hf__round *round)
@@ -73,7 +62,7 @@ static int64_t missing_again_ms(const hf__round *round)
 static bool set_grant(hf__round *round)
 {
     hf_request *request = round->quorum.request;
-    int64_t     lease_ms = common_lease_ms(round);
+    int64_t     lease_ms = hf__round_common_lease_ms(round);
     int64_t     took_ms = (hf__now_us() - round->quorum.started_us + HF_US_PER_MS - 1) / HF_US_PER_MS;
 
     if (lease_ms - took_ms - lease_ms / DRIFT_DIVISOR - DRIFT_FIX_MS <= 0)
@@ -324,8 +313,6 @@ static void on_raised(hf__round *round, bool raised)
     end_round(round, raised ? HF__OUTCOME_GRANTED : HF__OUTCOME_NO_QUORUM);
 }
 
-static void send_requests(hf__round *round, uint16_t servers, bool driven);
-
 /* Whether to wait for more replies after a majority has granted. With fences the round waits for all responsive
  * servers, so that a repeated attempt finds the same highest fence. The caller holds the mutex. */
 static bool is_worth_waiting(hf__round *round)
@@ -371,22 +358,11 @@ static void evaluate(hf__quorum_request *quorum)
     }
     pthread_mutex_unlock(&round->quorum.mutex);
     if (outcome == HF__OUTCOME_NEED_SKIPPED)
-        send_requests(round, servers, false);
+        hf__round_send(round, servers, false);
     else if (raises)
         hf__fence_raise(round, servers, round->fence);
     else if (outcome != HF__OUTCOME_WAIT)
         end_round(round, outcome);
-}
-
-static void send_requests(hf__round *round, uint16_t servers, bool driven)
-{
-    for (size_t i = 0; i < round->quorum.store->count; i++)
-        if (servers & 1u << i)
-            hf__server_request_begin(&round->requests[i], driven);
-    pthread_mutex_lock(&round->quorum.mutex);
-    round->sending = false;
-    pthread_mutex_unlock(&round->quorum.mutex);
-    evaluate(&round->quorum);
 }
 
 static uint8_t vote_of(const hf__server_request *sub)
@@ -408,37 +384,16 @@ static uint8_t vote_of(const hf__server_request *sub)
 static void attempt_done(hf_request *request)
 {
     hf__server_request *sub = request->owner;
-    hf__round          *round = sub->round;
-    uint8_t             vote;
 
     hf__server_on_done(sub->server, request->status, request->deadline_us);
-    vote = vote_of(sub);
-    pthread_mutex_lock(&round->quorum.mutex);
-    round->votes[sub->server->index] = vote;
-    pthread_mutex_unlock(&round->quorum.mutex);
-    evaluate(&round->quorum);
-    hf__quorum_unref(&round->quorum);
+    hf__round_count_vote(sub, vote_of(sub));
 }
 
 /* ---- starting the operation ---- */
 
-/* Fails the request if its lease would outlast the time for which a restarted server does not vote. */
-static bool is_too_long(hf__redlock *store, hf_request *request)
-{
-    if (store->durable || request->claim->lease_ms <= store->max_lease_ms)
-        return false;
-    request->status =
-        hf__fail(&request->err, HF_EINVALID,
-                 "a lease of %lld ms is longer than max-lease (%lld ms): a server that restarts would vote before the "
-                 "lease has ended; raise ?max-lease=, or set durable=yes if every server persists all writes",
-                 (long long)request->claim->lease_ms, (long long)store->max_lease_ms);
-    hf__redis_complete(request, request->status, NULL);
-    return true;
-}
-
 void hf__redlock_attempt(hf__redlock *store, hf_request *request)
 {
-    hf__round *round = is_too_long(store, request) ? NULL : hf__round_new(store, request, evaluate);
+    hf__round *round = hf__round_refuse_long_lease(store, request) ? NULL : hf__round_new(store, request, evaluate);
     int64_t    now_us;
 
     if (round == NULL)
@@ -452,6 +407,6 @@ void hf__redlock_attempt(hf__redlock *store, hf_request *request)
         if (hf__server_may_send(&store->servers[i], now_us))
             prepare_attempt(round, i);
     round->sending = true;
-    send_requests(round, round->quorum.contacted, round->original.driven);
+    hf__round_send(round, round->quorum.contacted, round->original.driven);
     hf__quorum_unref(&round->quorum);
 }

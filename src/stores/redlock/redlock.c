@@ -101,8 +101,8 @@ static int redlock_open(hf_store *base, const hf_url *url, hf_error *err)
         close_all(store);
         return status;
     }
-    base->lacks = "independent servers keep no common count and no common order, so two clients that reach different "
-                  "servers could both be admitted";
+    base->lacks = "independent servers keep no common count, no common order and no common record of finished work, so "
+                  "two clients that reach different servers could both be admitted";
     if (!store->fenced)
         base->caps &= ~(unsigned)HF_CAP_FENCE;
     base->caps &= store->servers[0].redis->caps | (unsigned)HF_CAP_FENCE;
@@ -135,6 +135,8 @@ static void redlock_begin(hf_store *base, hf_request *request)
         hf__redlock_release(store, request);
     else if (request->verb == HF_VERB_RENEW)
         hf__redlock_renew(store, request);
+    else if (request->verb == HF_VERB_DETACH || request->verb == HF_VERB_ATTACH)
+        hf__redlock_detach(store, request);
     else if (!is_admin(request->verb)) {
         request->status =
             hf__fail(&request->err, HF_EUNSUPPORTED, "a redlock store does not support operation %d", request->verb);
@@ -174,7 +176,7 @@ const hf_store_ops hf__redlock_ops = {
     .abi = HF_STORE_ABI,
     .scheme = "redlock",
     .size = sizeof(hf__redlock),
-    .caps = HF_CAP_LATE | HF_CAP_KEEP | HF_CAP_RW | HF_CAP_FENCE,
+    .caps = HF_CAP_LATE | HF_CAP_KEEP | HF_CAP_RW | HF_CAP_FENCE | HF_CAP_DETACH,
     .open = redlock_open,
     .close = redlock_close,
     .begin = redlock_begin,

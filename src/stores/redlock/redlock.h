@@ -184,7 +184,7 @@ void hf__quorum_drive(hf__quorum_request *quorum, int64_t until_us);
 /* The deadline for one server's reply. `late`: the server has been silent. */
 int64_t hf__quorum_deadline_us(const hf__quorum_request *quorum, int64_t now_us, bool late);
 
-/* ---- round.c: an attempt or a release on several servers ---- */
+/* ---- round.c: an operation for one claim on several servers ---- */
 
 typedef struct hf__round hf__round;
 
@@ -220,10 +220,22 @@ struct hf__round {
  * runs out, this completes the request and returns NULL. */
 hf__round *hf__round_new(hf__redlock *store, hf_request *request, void (*evaluate)(hf__quorum_request *quorum));
 
+/* Fails the request, and returns true, if its lease would outlast the time for which a restarted server does not vote. */
+bool hf__round_refuse_long_lease(hf__redlock *store, hf_request *request);
+
+/* The lease that a majority of the servers with HF__VOTE_GRANTED have reported. The caller holds the mutex. */
+int64_t hf__round_common_lease_ms(const hf__round *round);
+
 /* Prepare a request to one server, with a copy of the claim, and send it. `done` is always called. */
 hf__server_request *hf__server_request_init(hf__round *round, size_t server, int verb,
                                             void (*done)(hf_request *request));
 void                hf__server_request_begin(hf__server_request *sub, bool driven);
+
+/* Sends the prepared requests to these servers, clears round->sending, and evaluates the round. */
+void hf__round_send(hf__round *round, uint16_t servers, bool driven);
+
+/* Records a server's vote, evaluates the round, and drops that request's reference. */
+void hf__round_count_vote(hf__server_request *sub, uint8_t vote);
 
 /* Reports that too few servers replied, with each server's result. The caller holds the mutex. */
 int hf__round_no_quorum(hf__round *round, const char *what, hf_error *err);
@@ -233,10 +245,11 @@ static inline hf__round *hf__round_of(hf_request *request)
     return ((hf__server_request *)request->owner)->round;
 }
 
-/* ---- attempt.c, release.c, renew.c: begin() ---- */
+/* ---- attempt.c, release.c, renew.c, detach.c: begin() ---- */
 void hf__redlock_attempt(hf__redlock *store, hf_request *request);
 void hf__redlock_release(hf__redlock *store, hf_request *request);
 void hf__redlock_renew(hf__redlock *store, hf_request *request);
+void hf__redlock_detach(hf__redlock *store, hf_request *request); /* also attaches */
 
 /* fence.c: writes a fence back to these servers, then calls round->on_raised() with whether a majority has it. */
 void hf__fence_raise(hf__round *round, uint16_t servers, int64_t fence);

@@ -214,6 +214,8 @@ static int64_t decide_claim(quorum_renewal *r, size_t row)
         again_ms = AGAIN_MIN_MS;
     if (t.gone + t.unknown > 0)
         renewal->again_ms = again_ms < AGAIN_MAX_MS ? again_ms : AGAIN_MAX_MS;
+    if (renewal->claim->detached && renewal->answer == HF_RENEWAL_UNKNOWN)
+        return 0; /* another client may be releasing it, and joins could restore a majority */
     return renewal->answer == HF_RENEWAL_RENEWED ? renewal->lease_ms : renewal->left_ms;
 }
 

@@ -41,6 +41,30 @@ hf__round *hf__round_new(hf__redlock *store, hf_request *request, void (*evaluat
     return round;
 }
 
+bool hf__round_refuse_long_lease(hf__redlock *store, hf_request *request)
+{
+    if (store->durable || request->claim->lease_ms <= store->max_lease_ms)
+        return false;
+    request->status =
+        hf__fail(&request->err, HF_EINVALID,
+                 "a lease of %lld ms is longer than max-lease (%lld ms): a server that restarts would vote before the "
+                 "lease has ended; raise ?max-lease=, or set durable=yes if every server persists all writes",
+                 (long long)request->claim->lease_ms, (long long)store->max_lease_ms);
+    hf__redis_complete(request, request->status, NULL);
+    return true;
+}
+
+int64_t hf__round_common_lease_ms(const hf__round *round)
+{
+    int64_t leases[HF__REDLOCK_SERVERS_MAX];
+    size_t  count = 0;
+
+    for (size_t i = 0; i < round->quorum.store->count; i++)
+        if (round->votes[i] == HF__VOTE_GRANTED)
+            leases[count++] = round->requests[i].request.verdict.lease_ms;
+    return hf__votes_common(leases, count, round->quorum.store->count);
+}
+
 hf__server_request *hf__server_request_init(hf__round *round, size_t i, int verb, void (*done)(hf_request *request))
 {
     hf__server_request *sub = &round->requests[i];
@@ -72,6 +96,28 @@ void hf__server_request_begin(hf__server_request *sub, bool driven)
     hf__redis_ops.begin(sub->server->redis, &sub->request);
 }
 
+void hf__round_send(hf__round *round, uint16_t servers, bool driven)
+{
+    for (size_t i = 0; i < round->quorum.store->count; i++)
+        if (servers & 1u << i)
+            hf__server_request_begin(&round->requests[i], driven);
+    pthread_mutex_lock(&round->quorum.mutex);
+    round->sending = false;
+    pthread_mutex_unlock(&round->quorum.mutex);
+    round->quorum.decide(&round->quorum);
+}
+
+void hf__round_count_vote(hf__server_request *sub, uint8_t vote)
+{
+    hf__round *round = sub->round;
+
+    pthread_mutex_lock(&round->quorum.mutex);
+    round->votes[sub->server->index] = vote;
+    pthread_mutex_unlock(&round->quorum.mutex);
+    round->quorum.decide(&round->quorum);
+    hf__quorum_unref(&round->quorum);
+}
+
 static const char *describe_vote(const hf__round *round, size_t i, char *text, size_t size)
 {
     const hf__server_request *sub = &round->requests[i];
@@ -80,7 +126,7 @@ static const char *describe_vote(const hf__round *round, size_t i, char *text, s
     case HF__VOTE_GRANTED:
         return "granted";
     case HF__VOTE_REFUSED:
-        return "held by another";
+        return round->original.verb == HF_VERB_ATTEMPT ? "held by another" : "not held";
     case HF__VOTE_SKIPPED:
         return "silent";
     case HF__VOTE_PENDING:

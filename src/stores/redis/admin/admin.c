@@ -38,6 +38,17 @@ void hf__admin_keys(const hf__admin *admin, hf__buffer *text, const char *name, 
     hf__buffer_finish(&key);
 }
 
+void hf__admin_mark_key(const hf__admin *admin, hf__buffer *text, const char *name, size_t len)
+{
+    hf__buffer key = {.bytes = NULL};
+
+    if (key_of(admin, &key, name, len))
+        hf__resp_mark(text, key.bytes, key.len);
+    else
+        text->failed = true;
+    hf__buffer_finish(&key);
+}
+
 /* Retries after a lost connection. A break is not retried, because its count of removed claims would be wrong. */
 static redisReply *send_text(const hf__admin *admin, const hf__buffer *text, int *status)
 {

@@ -35,7 +35,7 @@ typedef struct hf__admin {
 } hf__admin;
 
 /* These return the request's status and write request->err. */
-int hf__redis_list(const hf__admin *admin);
+int hf__redis_list(const hf__admin *admin); /* claims or marks */
 int hf__redis_break(const hf__admin *admin);
 int hf__redis_check(const hf__admin *admin);
 
@@ -54,6 +54,9 @@ int hf__check_cluster(const hf__admin *admin, size_t masters, size_t uncovered);
  * expect. */
 void hf__admin_keys(const hf__admin *admin, hf__buffer *text, const char *name, size_t len);
 
+/* Appends the key of a name's mark. */
+void hf__admin_mark_key(const hf__admin *admin, hf__buffer *text, const char *name, size_t len);
+
 /* Sends `text`, frees it, and waits until the request's deadline. If `script` is not NULL, hf__resp_script() must
  * have started `text`. After a failure or an error reply it returns NULL and sets *status and request->err. */
 redisReply *hf__admin_call(const hf__admin *admin, const hf__script *script, hf__buffer *text, int *status);
@@ -64,7 +67,7 @@ redisReply *hf__admin_call_raw(const hf__admin *admin, const hf__script *script,
 /* Like hf__admin_call_raw(), for a command that consists of C strings. */
 redisReply *hf__admin_command(const hf__admin *admin, const char *const words[], int *status);
 
-/* ---- parsing the reply of list.lua (list_entry.c) ---- */
+/* ---- parsing the replies of list.lua and list_marks.lua (list_entry.c) ---- */
 
 typedef struct hf__listed_name {
     const char *name;

@@ -32,8 +32,9 @@ static redisReply *run_script(const hf__admin *admin, const hf_id *id, int *stat
         hf__id_hex(id, hex);
         digits_of(id, digits);
     }
-    hf__resp_script(&text, &hf__script_break, HF__ADMIN_KEYS, 5);
+    hf__resp_script(&text, &hf__script_break, HF__ADMIN_KEYS + 1, 5);
     hf__admin_keys(admin, &text, request->name, request->name_len);
+    hf__admin_mark_key(admin, &text, request->name, request->name_len);
     hf__resp_text(&text, hex);
     hf__resp_text(&text, digits);
     hf__resp_number(&text, admin->config->fair_wait_ms);

@@ -46,11 +46,12 @@ static redisReply *run_script(const hf__admin *admin, int *status)
     char                     uuid[HF__UUID_TEXT];
 
     hf__layout_uuid(&admin->env->client, uuid);
-    hf__resp_script(&text, &hf__script_check, 1, 2 + HF__ADMIN_KEYS + 1 + 3);
+    hf__resp_script(&text, &hf__script_check, 1, 2 + HF__ADMIN_KEYS + 2 + 3);
     add_text(&text, HF__CLIENT_PREFIX, uuid, admin->trial != NULL ? admin->trial : ":check");
     add_text(&text, HF__CLIENT_CHANNEL_PREFIX, uuid, "");
-    hf__resp_number(&text, HF__ADMIN_KEYS + 1);
+    hf__resp_number(&text, HF__ADMIN_KEYS + 2);
     hf__admin_keys(admin, &text, SAMPLE, strlen(SAMPLE));
+    hf__admin_mark_key(admin, &text, SAMPLE, strlen(SAMPLE));
     add_text(&text, HF__CLIENT_PREFIX, uuid, "");
     for (int i = 0; i < 3; i++)
         add_channel(admin, &text, admin->config->cluster, channels[i]);

@@ -47,7 +47,7 @@ static int run_for_name(hf__admin *admin, hf__cluster *cluster)
     for (;;) {
         hf__node *before = admin->node;
         redirect.type = HF__REDIRECT_NONE;
-        status = request->verb == HF_VERB_LIST ? hf__redis_list(admin) : hf__redis_break(admin);
+        status = request->verb == HF_VERB_BREAK ? hf__redis_break(admin) : hf__redis_list(admin);
         if (status == HF_OK || redirect.type == HF__REDIRECT_NONE)
             break;
         if (hf__after_ms(hf__now_us(), PAUSE_MS) >= request->deadline_us) {
@@ -143,7 +143,7 @@ int hf__admin_run_single(hf__router *router, hf_request *request)
                          .env = router->env,
                          .request = request};
 
-    if (request->verb == HF_VERB_LIST)
+    if (request->verb == HF_VERB_LIST || request->verb == HF_VERB_LIST_MARKS)
         return hf__redis_list(&admin);
     return request->verb == HF_VERB_BREAK ? hf__redis_break(&admin) : hf__redis_check(&admin);
 }

@@ -3,6 +3,7 @@
  * The list operation. Listing one name takes one round trip. To list all names, the client uses SCAN (never KEYS) in
  * three passes: zsets, hashes and strings. It recognizes a lock by the names of its companion keys or by the shape
  * of its value, so it also finds the locks of Redisson and of plain clients. It then fetches the details in batches.
+ * A listing of marks works in the same way, with one pass over the keys of marks.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -115,6 +116,22 @@ static int add_companion_key(search *s, const char *key, size_t len)
     return HF_OK;
 }
 
+static bool lists_marks(const hf__admin *admin)
+{
+    return admin->request->verb == HF_VERB_LIST_MARKS;
+}
+
+/* The key of a mark ends with "{N}", or with "N:" if the name contains a brace. */
+static int add_mark_key(search *s, const char *key, size_t len)
+{
+    size_t head = strlen(HF__ONCE_MARK ":");
+
+    if (len < head + 2)
+        return HF_OK;
+    head += key[len - 1] == '}';
+    return add_key(s, key + head, len - head - 1);
+}
+
 /* A listing of a whole cluster passes keys of many slots to list.lua. Redis does not allow these as KEYS, so they
  * are passed at the end of ARGV. */
 static bool has_many_slots(const hf__admin *admin)
@@ -167,12 +184,13 @@ static int add_locks(search *s, const redisReply *keys)
 
 static int add_page(search *s, const char *type, const redisReply *keys)
 {
+    int (*add)(search *, const char *, size_t) = lists_marks(s->admin) ? add_mark_key : add_companion_key;
     int status = HF_OK;
 
-    if (strcmp(type, "zset") != 0)
+    if (!lists_marks(s->admin) && strcmp(type, "zset") != 0)
         return add_locks(s, keys);
     for (size_t i = 0; status == HF_OK && i < keys->elements; i++)
-        status = add_companion_key(s, keys->element[i]->str, keys->element[i]->len);
+        status = add(s, keys->element[i]->str, keys->element[i]->len);
     return status;
 }
 
@@ -194,12 +212,15 @@ static int scan_page(search *s, const char *type, char cursor[32])
     redisReply *reply;
     int         status;
 
-    hf__resp_begin(&text, s->typed ? 6 : 4);
+    hf__resp_begin(&text, s->typed || lists_marks(s->admin) ? 6 : 4);
     hf__resp_text(&text, "SCAN");
     hf__resp_text(&text, cursor);
     hf__resp_text(&text, "COUNT");
     hf__resp_text(&text, SCAN_COUNT);
-    if (s->typed) {
+    if (lists_marks(s->admin)) {
+        hf__resp_text(&text, "MATCH");
+        hf__resp_text(&text, HF__ONCE_MARK ":*");
+    } else if (s->typed) {
         hf__resp_text(&text, "TYPE");
         hf__resp_text(&text, type);
     }
@@ -232,10 +253,11 @@ static int find_all(search *s)
 {
     static const char *const types[] = {"zset", "hash", "string"};
     hf_request              *request = s->admin->request;
+    size_t                   passes = lists_marks(s->admin) ? 1 : sizeof types / sizeof types[0];
     int                      status = HF_OK;
 
     s->typed = scans_types(s->admin);
-    for (size_t i = 0; status == HF_OK && i < sizeof types / sizeof types[0]; i++) {
+    for (size_t i = 0; status == HF_OK && i < passes; i++) {
         char cursor[32] = "0";
         do {
             status = scan_page(s, types[i], cursor);
@@ -257,13 +279,26 @@ static int name_order(const void *a, const void *b)
     return order != 0 ? order : (one->len > two->len) - (one->len < two->len);
 }
 
-/* Runs list.lua for these names. Returns the reply, or NULL. */
+static redisReply *fetch_marks(const hf__admin *admin, const hf__listed_name *names, size_t count, int *status)
+{
+    size_t     keys = has_many_slots(admin) ? 0 : count;
+    hf__buffer text = {.bytes = NULL};
+
+    hf__resp_script(&text, &hf__script_list_marks, keys, count - keys);
+    for (size_t i = 0; i < count; i++)
+        hf__admin_mark_key(admin, &text, names[i].name, names[i].len);
+    return hf__admin_call(admin, &hf__script_list_marks, &text, status);
+}
+
+/* Runs the listing's script for these names. Returns the reply, or NULL. */
 static redisReply *fetch_names(const hf__admin *admin, const hf__listed_name *names, size_t count, int *status)
 {
     bool        plain = admin->config->layout == HF__LAYOUT_PLAIN;
     const char *layout = !plain ? "" : admin->request->name != NULL ? "any" : "plain";
     hf__buffer  text = {.bytes = NULL};
 
+    if (lists_marks(admin))
+        return fetch_marks(admin, names, count, status);
     begin_script(admin, &text, count * HF__ADMIN_KEYS, "show", layout);
     for (size_t i = 0; i < count; i++)
         hf__admin_keys(admin, &text, names[i].name, names[i].len);

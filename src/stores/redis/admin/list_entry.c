@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * Turns a reply of list.lua into entries. The shape of the reply is not trusted, because a server or a proxy may
+ * Turns a reply of list.lua into entries, or one of list_marks.lua into marks. The shape of the reply is not trusted, because a server or a proxy may
  * send anything.
  */
 #include <inttypes.h>
@@ -148,6 +148,7 @@ static void read_note(hf_entry *entry, const redisReply *list, size_t i)
     const char *note = text_at(list, i, &len);
 
     hf__reply_note(&entry->holder, note, len);
+    entry->detached = hf__reply_note_is_detached(note, len);
 }
 
 static void report_grants(reporter *r)
@@ -273,7 +274,7 @@ static void report_foreign_waiters(reporter *r, int64_t place)
     }
 }
 
-static void report_name(reporter *r)
+static void report_claims(reporter *r)
 {
     int64_t place = 0;
 
@@ -285,6 +286,17 @@ static void report_name(reporter *r)
     report_queue(r, &place);
     report_wake(r, &place);
     report_foreign_waiters(r, place);
+}
+
+static void report_name(reporter *r)
+{
+    const hf_request *request = r->admin->request;
+    hf_mark           mark = {.name = r->entry.name, .name_len = r->entry.name_len};
+
+    if (request->verb != HF_VERB_LIST_MARKS)
+        report_claims(r);
+    else if (hf__reply_mark(&mark, r->name))
+        r->more = request->each_mark(&mark, request->each_arg);
 }
 
 int hf__list_report_one(const hf__admin *admin, const redisReply *reply, size_t place, const hf__listed_name *name,

@@ -10,6 +10,7 @@
 #include "stores/redis/protocol/resp.h"
 
 #define TTL_MS 90000
+#define REFRESH_MS (TTL_MS / 3)
 #define RETRY_MS 10000
 
 /* After a failure, other clients only see fewer details until the retry. */
@@ -82,15 +83,27 @@ hf__command *hf__client_info_due(hf__client_info *info, int64_t now_us, int64_t 
     if (now_us < atomic_load_explicit(&info->due_us, memory_order_relaxed) ||
         !atomic_compare_exchange_strong(&info->in_flight, &expected, true))
         return NULL;
-    atomic_store(&info->due_us, hf__after_ms(now_us, TTL_MS / 3));
+    atomic_store(&info->due_us, hf__after_ms(now_us, REFRESH_MS));
     info->command = (hf__command){
         .text = info->text.bytes, .len = info->text.len, .deadline_us = deadline_us, .done = write_done, .owner = info};
     return &info->command;
 }
 
-size_t hf__client_info_note_offset(const hf__client_info *info)
+void hf__client_info_write(const hf__client_info *info, hf__buffer *text, const char *prefix, const char *note)
 {
-    const char *last = memrchr(info->value.bytes, '\n', info->value.len);
+    const char *own_note = strrchr(info->value.bytes, '\n') + 1;
+    char        storage[sizeof(hf_holder)];
+    hf__buffer  all = {.bytes = storage, .capacity = sizeof storage, .borrowed = true};
 
-    return last != NULL ? (size_t)(last - info->value.bytes) + 1 : 0;
+    hf__buffer_add(&all, prefix, strlen(prefix));
+    hf__buffer_add(&all, info->value.bytes, (size_t)(own_note - info->value.bytes));
+    add_line(&all, note != NULL ? note : own_note, true);
+    hf__resp_bytes(text, all.bytes, all.len);
+    text->failed |= all.failed;
+    hf__buffer_finish(&all);
+}
+
+bool hf__client_info_outlasts(int64_t lease_ms)
+{
+    return lease_ms <= TTL_MS - REFRESH_MS;
 }

@@ -31,8 +31,11 @@ void hf__client_info_finish(hf__client_info *info);
 /* Makes the next operation write the key again, because the server may have changed. */
 void hf__client_info_invalidate(hf__client_info *info);
 
-/* The offset of the client's note in `value`. */
-size_t hf__client_info_note_offset(const hf__client_info *info);
+/* Appends the info as one argument, after `prefix`. A `note` that is not NULL replaces the client's. */
+void hf__client_info_write(const hf__client_info *info, hf__buffer *text, const char *prefix, const char *note);
+
+/* Whether the key outlasts a lease that an operation requests now, even if the client dies. */
+bool hf__client_info_outlasts(int64_t lease_ms);
 
 /* Returns a command that the caller must send ahead of its own, or NULL if the key is fresh. Thread-safe. */
 hf__command *hf__client_info_due(hf__client_info *info, int64_t now_us, int64_t deadline_us);

@@ -23,7 +23,7 @@
 
 #define LISTEN_NO_PUBLISH 4 /* flag in the reply: no script can notify this waiter */
 
-enum { RESULT_REFUSED, RESULT_GRANTED, RESULT_CONFLICT, RESULT_LATE, RESULT_TOMBSTONE };
+enum { RESULT_REFUSED, RESULT_GRANTED, RESULT_CONFLICT, RESULT_LATE, RESULT_TOMBSTONE, RESULT_MARKED };
 
 /* The fields of a refusal. */
 enum {
@@ -45,10 +45,9 @@ static void write_mark(const hf__operation *op, int64_t mark)
     hf__mark_write(claim, mark | repeated);
 }
 
-static void parse_grant(hf__operation *op, const redisReply *reply)
+static void parse_grant(hf__operation *op, int64_t lease_ms, const redisReply *fence)
 {
     hf_request *request = op->request;
-    int64_t     lease_ms = hf__reply_number(reply->element[1], 0);
 
     if (lease_ms <= 0) {
         request->status = hf__reply_unexpected(op->routed.node->mux, &request->err);
@@ -56,7 +55,7 @@ static void parse_grant(hf__operation *op, const redisReply *reply)
     }
     request->verdict.answer = HF_GRANTED;
     request->verdict.lease_ms = lease_ms < HF_LEASE_MAX_MS ? lease_ms : HF_LEASE_MAX_MS;
-    request->verdict.fence = hf__reply_number(reply->element[2], 0);
+    request->verdict.fence = hf__reply_number(fence, 0);
     write_mark(op, 0);
     if (request->claim->fair)
         hf__fair_entries_remove(&op->store->fair_entries, &request->claim->id);
@@ -174,15 +173,36 @@ static void parse_conflict(hf__operation *op, const char *kind, const redisReply
                  name, type);
 }
 
+/* The script leaves out the result of another request. */
+static void parse_marked(hf__operation *op, const redisReply *reply)
+{
+    hf_request       *request = op->request;
+    const redisReply *result = reply->element[3];
+    hf_mark           mark = {.name = request->claim->name, .name_len = request->claim->name_len};
+    unsigned char     digest[HF_DIGEST_SIZE];
+
+    if (!hf__reply_mark(&mark, reply->element[1]) || !hf__reply_digest(digest, reply->element[2]) ||
+        result->type != REDIS_REPLY_STRING || result->len > HF_RESULT_MAX) {
+        request->status = hf__reply_unexpected(op->routed.node->mux, &request->err);
+        return;
+    }
+    mark.result_len = result->len;
+    request->verdict.answer = HF_MARKED;
+    request->marked(request, &mark, digest, result->str);
+    if (request->claim->fair)
+        hf__fair_entries_remove(&op->store->fair_entries, &request->claim->id);
+}
+
 /* The core forgets a refused claim that left nothing in the store. But an earlier copy of a repeated attempt may
  * still arrive and be granted. Reporting a failure makes the core release the claim. */
 static void fail_if_repeated(hf__operation *op)
 {
     hf_request *request = op->request;
-    bool        is_forgotten = request->verdict.answer == HF_CONFLICTED || !request->queue;
-    char        address[160];
+    bool        is_forgotten =
+        request->verdict.answer == HF_CONFLICTED || (request->verdict.answer == HF_REFUSED && !request->queue);
+    char address[160];
 
-    if (op->routed.repeats == 0 || request->status != HF_OK || request->verdict.answer == HF_GRANTED || !is_forgotten)
+    if (op->routed.repeats == 0 || request->status != HF_OK || !is_forgotten)
         return;
     request->status = hf__fail(&request->err, HF_EUNREACHABLE,
                                "the connection to the Redis server %s was lost, and the attempt may still arrive there",
@@ -196,8 +216,12 @@ static void on_reply(hf__operation *op, const redisReply *reply)
         reply->type == REDIS_REPLY_ARRAY && reply->elements > 0 ? hf__reply_number(reply->element[0], -1) : -1;
 
     memset(&request->verdict, 0, sizeof request->verdict);
-    if (result == RESULT_GRANTED && reply->elements >= 3) {
-        parse_grant(op, reply);
+    if (reply->type == REDIS_REPLY_STRING && hf__reply_number(reply, INT64_MIN) != INT64_MIN) {
+        parse_grant(op, request->claim->lease_ms, reply);
+    } else if (result == RESULT_GRANTED && reply->elements >= 3) {
+        parse_grant(op, hf__reply_number(reply->element[1], 0), reply->element[2]);
+    } else if (result == RESULT_MARKED && reply->elements >= 4 && request->claim->once != NULL) {
+        parse_marked(op, reply);
     } else if (result == RESULT_REFUSED) {
         parse_refusal(op, reply);
     } else if (result == RESULT_CONFLICT && reply->elements >= 3 && reply->element[1]->type == REDIS_REPLY_STRING) {
@@ -221,41 +245,36 @@ static void on_reply(hf__operation *op, const redisReply *reply)
 /* ARGV[4]: whether a refused claim joins the waiters. */
 enum queue_mode { QUEUE_NO, QUEUE_JOIN, QUEUE_YIELD, QUEUE_STAY };
 
-/* Appends the claim's note. In a cluster it appends the client info, in which the claim's note replaces the
- * client's. */
-static void add_note(hf__operation *op)
+/* Returns the note to store with the claim. It is "" if the client info says the same for long enough. */
+static const char *own_note(const hf__operation *op)
 {
-    static const char mark = HF__NOTE_CLIENT_INFO;
-    const char       *note = op->request->claim->note;
-    const hf__buffer *client_info = &op->store->client_info.value;
-    hf__buffer        all = {.bytes = NULL};
+    const hf_claim *claim = op->request->claim;
+    const char     *client_note = op->store->base.env->note;
 
-    if (!op->store->config.cluster) {
-        hf__resp_text(&op->text, note != NULL ? note : "");
-        return;
-    }
-    hf__buffer_add(&all, &mark, 1);
-    hf__buffer_add(&all, client_info->bytes,
-                   note != NULL ? hf__client_info_note_offset(&op->store->client_info) : client_info->len);
-    if (note != NULL)
-        hf__buffer_add(&all, note, strcspn(note, "\r\n"));
-    hf__resp_bytes(&op->text, all.bytes, all.len);
-    op->text.failed |= all.failed;
-    hf__buffer_finish(&all);
+    if (claim->note == NULL ||
+        (client_note != NULL && strcmp(claim->note, client_note) == 0 && hf__client_info_outlasts(claim->lease_ms)))
+        return "";
+    return claim->note;
 }
 
-/* Appends ARGV[2] to ARGV[6], which all attempt scripts share. */
+/* Appends ARGV[2] to ARGV[4], which all attempt scripts share. */
 static void add_common_args(hf__operation *op, enum queue_mode queue_mode)
 {
-    const hf__redis *store = op->store;
-    const hf_claim  *claim = op->request->claim;
-    hf__buffer      *text = &op->text;
+    hf__resp_number(&op->text, op->request->claim->lease_ms);
+    hf__resp_number(&op->text, hf__operation_not_after(op));
+    hf__resp_number(&op->text, queue_mode);
+}
 
-    hf__resp_number(text, claim->lease_ms);
-    hf__resp_number(text, hf__operation_not_after(op));
-    hf__resp_number(text, queue_mode);
-    hf__resp_number(text, hf__redis_keep_ms(store));
-    add_note(op);
+/* Appends ARGV[5] and ARGV[6]. In a cluster the note holds the whole client info. */
+static void add_keep_and_note(hf__operation *op)
+{
+    static const char prefix[] = {HF__NOTE_CLIENT_INFO, '\0'};
+
+    hf__resp_number(&op->text, hf__redis_keep_ms(op->store));
+    if (op->store->config.cluster)
+        hf__client_info_write(&op->store->client_info, &op->text, prefix, op->request->claim->note);
+    else
+        hf__resp_text(&op->text, own_note(op));
 }
 
 static enum queue_mode queue_mode_of(const hf__operation *op)
@@ -276,11 +295,72 @@ static enum queue_mode wake_list_mode(const hf__operation *op)
                                                                                                      : queue_mode;
 }
 
-static void compose_mutex(hf__operation *op)
+/* The keys and arguments that follow those of a mutex's attempt. */
+enum extra { EXTRA_NONE, EXTRA_TERMS, EXTRA_ONCE };
+
+/* With ?replicas= a waiter accepts no hand-over, because only its own attempt can be confirmed. */
+static enum extra extra_of(const hf__operation *op)
+{
+    const hf_request       *request = op->request;
+    const hf__redis_config *config = &op->store->config;
+
+    if (request->claim->once != NULL)
+        return EXTRA_ONCE;
+    if (!request->accepts_grant || request->claim->fair || config->no_hand_over || config->replicas > 0)
+        return EXTRA_NONE;
+    return hf__listener_is_subscribed(op->routed.node->listener) ? EXTRA_TERMS : EXTRA_NONE;
+}
+
+static void begin_with_extra(hf__operation *op, enum extra extra, const hf__script *script, size_t keys, size_t args)
+{
+    if (extra == EXTRA_ONCE)
+        hf__operation_script(op, &hf__script_attempt_once, keys + 2, args + 6);
+    else if (extra == EXTRA_TERMS)
+        hf__operation_script(op, script, keys + 1, args + 1);
+    else
+        hf__operation_script(op, script, keys, args);
+}
+
+static void add_extra_keys(hf__operation *op, enum extra extra)
+{
+    if (extra != EXTRA_NONE)
+        hf__operation_terms_key(op);
+    if (extra == EXTRA_ONCE)
+        hf__resp_mark(&op->text, op->name, op->name_len);
+}
+
+static void add_extra_args(hf__operation *op, enum extra extra, const hf__script *script)
 {
     const hf_claim *claim = op->request->claim;
 
-    hf__operation_script(op, claim->fair ? &hf__script_attempt_fair : &hf__script_attempt_mutex, 8, 7);
+    if (extra == EXTRA_TERMS)
+        hf__resp_number(&op->text, hf__now_us());
+    if (extra != EXTRA_ONCE)
+        return;
+    hf__resp_text(&op->text, script->name);
+    hf__operation_channel(op, HF__CHANNEL_MUTEX);
+    hf__resp_digest(&op->text, claim->once->digest);
+    hf__resp_number(&op->text, claim->once->tries);
+    hf__resp_number(&op->text, claim->once->counted ? claim->lease_ms + claim->once->keep_ms : 0);
+    hf__client_info_write(&op->store->client_info, &op->text, "", claim->note);
+}
+
+/* Whether ARGV[5] to ARGV[7] of a mutex's attempt can be left out. */
+static bool has_defaults(const hf__operation *op, int64_t fair_wait_ms)
+{
+    return hf__redis_keep_ms(op->store) == HF__FENCE_KEEP_MS && !op->store->config.cluster && own_note(op)[0] == '\0' &&
+           fair_wait_ms == HF__FAIR_WAIT_MS;
+}
+
+static void compose_mutex(hf__operation *op)
+{
+    const hf_claim   *claim = op->request->claim;
+    const hf__script *script = claim->fair ? &hf__script_attempt_fair : &hf__script_attempt_mutex;
+    int64_t    wait_ms = claim->fair ? hf__redis_fair_entry_ms(op->store, claim) : op->store->config.fair_wait_ms;
+    enum extra extra = extra_of(op);
+    bool       brief = extra == EXTRA_NONE && has_defaults(op, wait_ms);
+
+    begin_with_extra(op, extra, script, 8, brief ? 4 : 7);
     hf__operation_lock_key(op);
     hf__operation_key(op, HF__TOKEN);
     hf__operation_tombstone_key(op);
@@ -289,10 +369,14 @@ static void compose_mutex(hf__operation *op)
     hf__operation_key(op, HF__SCORES);
     hf__operation_suffix_key(op, HF__PERMITS);
     hf__operation_key(op, HF__HOLDERS);
+    add_extra_keys(op, extra);
     hf__resp_bytes(&op->text, op->owner, HF__OWNER_TEXT - 1);
     add_common_args(op, claim->fair ? queue_mode_of(op) : wake_list_mode(op));
-    hf__resp_number(&op->text,
-                    claim->fair ? hf__redis_fair_entry_ms(op->store, claim) : op->store->config.fair_wait_ms);
+    if (brief)
+        return;
+    add_keep_and_note(op);
+    hf__resp_number(&op->text, wait_ms);
+    add_extra_args(op, extra, script);
 }
 
 static void compose_rw(hf__operation *op)
@@ -309,6 +393,7 @@ static void compose_rw(hf__operation *op)
     hf__operation_key(op, HF__SCORES);
     hf__resp_bytes(&op->text, op->owner, HF__OWNER_TEXT - 1);
     add_common_args(op, queue_mode_of(op));
+    add_keep_and_note(op);
     hf__resp_text(&op->text, op->request->claim->mode == HF_MODE_EXCLUSIVE ? "1" : "0");
 }
 
@@ -327,6 +412,7 @@ static void compose_permits(hf__operation *op)
     hf__operation_key(op, HF__SCORES);
     hf__resp_bytes(&op->text, op->owner, HF__OWNER_TEXT - 1);
     add_common_args(op, queue_mode_of(op));
+    add_keep_and_note(op);
     hf__resp_number(&op->text, claim->weight);
     hf__resp_number(&op->text, claim->limit);
     hf__operation_channel(op, HF__CHANNEL_PERMITS);
@@ -335,19 +421,23 @@ static void compose_permits(hf__operation *op)
 
 static void compose_plain(hf__operation *op)
 {
-    char token[HF__TOKEN_TEXT];
+    enum extra extra = extra_of(op);
+    char       token[HF__TOKEN_TEXT];
 
     hf__plain_token(op->store, op->request->claim, token);
-    hf__operation_script(op, &hf__script_attempt_plain, 6, 7);
+    begin_with_extra(op, extra, &hf__script_attempt_plain, 6, 7);
     hf__operation_lock_key(op);
     hf__operation_key(op, HF__TOKEN_PLAIN);
     hf__operation_tombstone_key(op);
     hf__operation_key(op, HF__WAKE);
     hf__operation_key(op, HF__HOLDERS);
     hf__operation_suffix_key(op, HF__PERMITS);
+    add_extra_keys(op, extra);
     hf__resp_text(&op->text, token);
     add_common_args(op, wake_list_mode(op));
+    add_keep_and_note(op);
     hf__resp_bytes(&op->text, op->owner, HF__OWNER_TEXT - 1);
+    add_extra_args(op, extra, &hf__script_attempt_plain);
 }
 
 /* Rejects a claim that can never be granted. */

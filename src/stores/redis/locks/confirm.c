@@ -30,6 +30,11 @@ struct hf__confirm {
     hf_request       undo;
 };
 
+bool hf__confirm_applies(const hf_request *request)
+{
+    return request->verb == HF_VERB_ATTEMPT || request->verb == HF_VERB_DETACH || request->complete;
+}
+
 bool hf__confirm_begin(hf__operation *op)
 {
     hf__confirm *confirm = calloc(1, sizeof *confirm);
@@ -66,18 +71,20 @@ static void fail(hf__confirm *confirm, const char *outcome)
     hf__operation *op = confirm->op;
     hf_request    *request = op->request;
     hf_error       cause = confirm->err;
+    const char    *what = request->verb == HF_VERB_ATTEMPT ? "granted" : request->complete ? "marked done" : "detached";
     char           address[160];
 
     memset(&request->verdict, 0, sizeof request->verdict);
     hf__multiplexer_address(confirm->mux, address, sizeof address);
     if (confirm->confirmed < 0)
-        request->status = hf__fail(&request->err, cause.status, "granted by %s, but not confirmed by replicas: %s",
+        request->status = hf__fail(&request->err, cause.status, "%s by %s, but not confirmed by replicas: %s", what,
                                    address, cause.text);
     else
-        request->status = hf__fail(&request->err, HF_ENOQUORUM,
-                                   "granted by %s, but only %" PRId64 " of %d replicas confirmed it in %" PRId64
-                                   " ms; %s (replicas= and replicas-timeout= of the URL)",
-                                   address, confirm->confirmed, op->store->config.replicas, confirm->wait_ms, outcome);
+        request->status =
+            hf__fail(&request->err, HF_ENOQUORUM,
+                     "%s by %s, but only %" PRId64 " of %d replicas confirmed it in %" PRId64
+                     " ms; %s (replicas= and replicas-timeout= of the URL)",
+                     what, address, confirm->confirmed, op->store->config.replicas, confirm->wait_ms, outcome);
     confirm_free(confirm);
     hf__operation_complete(op);
 }
@@ -120,6 +127,8 @@ static void conclude(hf__confirm *confirm)
     } else if (confirm->confirmed >= op->store->config.replicas) {
         confirm_free(confirm);
         hf__operation_complete(op);
+    } else if (request->verb != HF_VERB_ATTEMPT) {
+        fail(confirm, "a failover may lose it");
     } else if (request->queue) { /* the caller retries, and a late release would remove its next grant */
         fail(confirm, "released after the wait");
     } else {
@@ -157,13 +166,13 @@ static void wait_done(hf__command *command, redisReply *reply, const hf_error *e
 bool hf__confirm_on_reply(hf__confirm *confirm)
 {
     const hf_request *request = confirm->op->request;
-    bool              granted = request->status == HF_OK && request->verdict.answer == HF_GRANTED;
+    bool written = request->status == HF_OK && (request->verdict.answer == HF_GRANTED || request->verdict.found);
 
     confirm->generation = hf__multiplexer_generation(confirm->mux);
-    if (!granted)
+    if (!written)
         confirm->op = NULL;
     count_reply(confirm);
-    return granted;
+    return written;
 }
 
 void hf__confirm_resend(hf__confirm *confirm)

@@ -2,7 +2,8 @@
 /*
  * Implements ?replicas=n: a grant is reported only after n replicas have confirmed it. WAIT follows the attempt in
  * the same write. Both use the wait pool, because WAIT covers only the writes of its own connection and blocks that
- * connection. A refusal is reported at once. Renewals and releases are not confirmed.
+ * connection. A refusal is reported at once. Completions and detaches are confirmed like grants, but never undone.
+ * Renewals and other releases are not confirmed.
  *
  * A grant that is not confirmed in time fails with HF_ENOQUORUM. A waiting caller retries and finds its grant again,
  * or releases it when the wait ends. If the caller does not wait, the grant is released at once.
@@ -18,13 +19,15 @@
 
 typedef struct hf__confirm hf__confirm;
 
-/* Sets op->confirm and op->wait_mux before an attempt is sent. Returns false if out of memory. */
+bool hf__confirm_applies(const hf_request *request);
+
+/* Sets op->confirm and op->wait_mux before the operation is sent. Returns false if out of memory. */
 bool hf__confirm_begin(hf__operation *op);
 
-/* Sends `before` (may be NULL), the attempt and WAIT. From then on the confirmation frees itself. */
+/* Sends `before` (may be NULL), the operation and WAIT. From then on the confirmation frees itself. */
 void hf__confirm_submit(hf__confirm *confirm, hf__command *before, bool driven);
 
-/* Call when the attempt has a reply or has failed. Returns true if the confirmation will complete the operation. */
+/* Call when the operation has a reply or has failed. Returns true if the confirmation will complete it. */
 bool hf__confirm_on_reply(hf__confirm *confirm);
 
 /* Call after NOSCRIPT. op->eval is sent once WAIT has returned. */

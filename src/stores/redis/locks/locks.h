@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * The lock operations: attempt, release and renew. Each is one Lua script per claim. begin() builds the command, the
+ * The lock operations: attempt, release, renew and detach. Each is one Lua script per claim. begin() builds the command, the
  * router sends it, and the reply completes the request on whichever thread reads it.
  */
 #ifndef HF_REDIS_LOCKS_H
@@ -25,6 +25,7 @@ typedef struct hf__redis {
 void hf__redis_attempt(hf__redis *store, hf_request *request);
 void hf__redis_release(hf__redis *store, hf_request *request);
 void hf__redis_renew(hf__redis *store, hf_request *request);
+void hf__redis_detach(hf__redis *store, hf_request *request); /* also attaches */
 
 /* Implements drive() for a renewal. */
 void hf__redis_renew_drive(hf_request *request);

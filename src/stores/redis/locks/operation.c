@@ -165,8 +165,7 @@ hf__operation *hf__operation_new(hf__redis *store, hf_request *request, hf__repl
     hf__routed_init(&op->routed, store->router, op->name, op->name_len);
     op->text = (hf__buffer){.bytes = op->storage + key.len, .capacity = capacity, .borrowed = true};
     hf__buffer_finish(&key);
-    memcpy(op->owner, store->client_info.uuid, HF__UUID_TEXT - 1);
-    hf__layout_owner_end(claim, op->owner);
+    hf__redis_owner(store, claim, op->owner);
     request->store_data = op;
     return op;
 }
@@ -192,7 +191,8 @@ void hf__operation_channel(hf__operation *op, const char *word)
 {
     char marked[48];
 
-    snprintf(marked, sizeof marked, "+%s", word);
+    if (op->store->config.cluster)
+        snprintf(marked, sizeof marked, "+%s", word);
     hf__operation_key(op, op->store->config.cluster ? marked : word);
 }
 
@@ -211,12 +211,32 @@ void hf__operation_reader_key(hf__operation *op)
     hf__resp_reader(&op->text, op->name, op->name_len, op->owner);
 }
 
+void hf__operation_terms_key(hf__operation *op)
+{
+    hf__resp_prefix_and(&op->text, HF__WAKE, op->name, op->name_len, HF__TERMS_END, sizeof HF__TERMS_END - 1);
+}
+
+static void write_uuid(const hf__redis *store, const hf_claim *claim, char uuid[HF__UUID_TEXT])
+{
+    if (claim->detached)
+        hf__layout_uuid(&claim->origin, uuid);
+    else
+        memcpy(uuid, store->client_info.uuid, HF__UUID_TEXT);
+}
+
+void hf__redis_owner(const hf__redis *store, const hf_claim *claim, char owner[HF__OWNER_TEXT])
+{
+    write_uuid(store, claim, owner);
+    hf__layout_owner_end(claim, owner);
+}
+
 void hf__plain_token(const hf__redis *store, const hf_claim *claim, char token[HF__TOKEN_TEXT])
 {
-    char hex[HF_ID_HEX];
+    char *uuid = stpcpy(token, "holdfast:");
 
-    hf__id_hex(&claim->id, hex);
-    snprintf(token, HF__TOKEN_TEXT, "holdfast:%s:%s", store->client_info.uuid, hex);
+    write_uuid(store, claim, uuid);
+    uuid[HF__UUID_TEXT - 1] = ':';
+    hf__id_hex(&claim->id, uuid + HF__UUID_TEXT);
 }
 
 int64_t hf__redis_keep_ms(const hf__redis *store)
@@ -238,7 +258,7 @@ hf__command *hf__redis_client_info_due(hf__redis *store, int64_t now_us, int64_t
 void hf__operation_send(hf__operation *op)
 {
     hf__command *before;
-    bool         confirmed = op->request->verb == HF_VERB_ATTEMPT && op->routed.node->wait_pool != NULL;
+    bool         confirmed = op->routed.node->wait_pool != NULL && hf__confirm_applies(op->request);
 
     if (op->compose != NULL)
         op->compose(op);

@@ -24,7 +24,7 @@ struct hf__operation {
     hf_request        *request;
 
     hf__multiplexer    *wait_mux; /* from the wait pool; NULL: use the node's multiplexer */
-    struct hf__confirm *confirm;  /* NULL unless replicas must confirm this attempt */
+    struct hf__confirm *confirm;  /* NULL unless replicas must confirm this operation */
 
     const hf__script  *script;
     hf__reply_handler *on_reply;
@@ -60,6 +60,10 @@ void hf__operation_channel(hf__operation *op, const char *word);
 void hf__operation_suffix_key(hf__operation *op, const char *suffix);
 void hf__operation_tombstone_key(hf__operation *op);
 void hf__operation_reader_key(hf__operation *op);
+void hf__operation_terms_key(hf__operation *op);
+
+/* The owner of a detached claim names the client that acquired it. */
+void hf__redis_owner(const hf__redis *store, const hf_claim *claim, char owner[HF__OWNER_TEXT]);
 
 /* "holdfast:<uuid>:<claim>" */
 #define HF__TOKEN_TEXT 79
@@ -77,7 +81,7 @@ void hf__operation_complete(hf__operation *op);
 /* Sends op->eval after a NOSCRIPT error. */
 void hf__operation_resend(hf__operation *op);
 
-/* Implements drive() for an attempt or a release. */
+/* Implements drive() for an operation on one claim. */
 void hf__operation_drive(hf_request *request);
 
 /* How long a fence outlives its last use. 0 for Redisson's counter, which never expires. */

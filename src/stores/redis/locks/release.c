@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* The release operation. It removes a claim in any state, keeps a grant for a given time, or downgrades a writer. */
+/* The release operation. It removes a claim in any state, keeps a grant for a given time, downgrades a writer, or
+ * completes the work of hf_once(). */
 #include <string.h>
 
 #include "base/clock.h"
@@ -15,7 +16,8 @@ static void on_reply(hf__operation *op, const redisReply *reply)
     memset(&request->verdict, 0, sizeof request->verdict);
     if (found < 0)
         request->status = hf__reply_unexpected(op->routed.node->mux, &request->err);
-    request->verdict.found = found == 1 || (found == 0 && op->routed.repeats > 0); /* an earlier copy removed it */
+    /* An earlier copy may have removed the claim. A completion finds that out from its mark. */
+    request->verdict.found = found == 1 || (found == 0 && op->routed.repeats > 0 && !request->complete);
 }
 
 /* Until when, on the node's clock, an attempt may still arrive; 0 if none can. The core does not know about attempts
@@ -41,18 +43,65 @@ static void add_common_args(hf__operation *op)
     hf__resp_number(&op->text, request->keep_ms > 0 ? request->keep_ms : 0);
 }
 
+/* Whether a mutex's release can leave out the tombstone and the common arguments. */
+static bool has_defaults(const hf__operation *op)
+{
+    return !op->request->complete && op->request->keep_ms <= 0 && late_until_us(op) == 0;
+}
+
+/* A completion runs the mutex's release inside lua/complete.lua, with one more key and six more arguments. */
+static void begin_mutex(hf__operation *op, const hf__script *script, size_t keys, size_t args)
+{
+    if (op->request->complete)
+        hf__operation_script(op, &hf__script_complete, keys + 1, args + 6);
+    else
+        hf__operation_script(op, script, keys, args);
+}
+
+static void add_last_keys(hf__operation *op, bool brief)
+{
+    hf__operation_terms_key(op);
+    hf__operation_key(op, HF__HOLDERS);
+    if (!brief)
+        hf__operation_tombstone_key(op);
+    if (op->request->complete)
+        hf__resp_mark(&op->text, op->name, op->name_len);
+}
+
+static void add_last_args(hf__operation *op, const hf__script *script)
+{
+    const hf_request *request = op->request;
+    const hf_claim   *claim = request->claim;
+
+    add_common_args(op);
+    if (!request->complete)
+        return;
+    hf__resp_text(&op->text, script->name);
+    hf__resp_digest(&op->text, claim->once->digest);
+    hf__resp_number(&op->text, claim->fence);
+    hf__resp_number(&op->text, claim->once->keep_ms);
+    hf__client_info_write(&op->store->client_info, &op->text, "", claim->note);
+    hf__resp_bytes(&op->text, request->result_len > 0 ? request->result : "", request->result_len);
+}
+
 static void compose_mutex(hf__operation *op)
 {
-    hf__operation_script(op, &hf__script_release_mutex, 5, 5);
+    int64_t wait_ms = hf__redis_fair_entry_ms(op->store, op->request->claim);
+    bool    brief = has_defaults(op) && wait_ms == HF__FAIR_WAIT_MS;
+
+    begin_mutex(op, &hf__script_release_mutex, brief ? 7 : 8, brief ? 2 : 5);
     hf__operation_lock_key(op);
     hf__operation_key(op, HF__WAKE);
     hf__operation_key(op, HF__QUEUE);
     hf__operation_key(op, HF__SCORES);
-    hf__operation_tombstone_key(op);
+    hf__operation_key(op, HF__TOKEN);
+    add_last_keys(op, brief);
     hf__resp_bytes(&op->text, op->owner, HF__OWNER_TEXT - 1);
     hf__operation_channel(op, HF__CHANNEL_MUTEX);
-    hf__resp_number(&op->text, hf__redis_fair_entry_ms(op->store, op->request->claim));
-    add_common_args(op);
+    if (brief)
+        return;
+    hf__resp_number(&op->text, wait_ms);
+    add_last_args(op, &hf__script_release_mutex);
 }
 
 static void compose_rw(hf__operation *op)
@@ -92,16 +141,19 @@ static void compose_permits(hf__operation *op)
 
 static void compose_plain(hf__operation *op)
 {
+    bool brief = has_defaults(op);
     char token[HF__TOKEN_TEXT];
 
     hf__plain_token(op->store, op->request->claim, token);
-    hf__operation_script(op, &hf__script_release_plain, 3, 4);
+    begin_mutex(op, &hf__script_release_plain, brief ? 5 : 6, brief ? 2 : 4);
     hf__operation_lock_key(op);
     hf__operation_key(op, HF__WAKE);
-    hf__operation_tombstone_key(op);
+    hf__operation_key(op, HF__TOKEN_PLAIN);
+    add_last_keys(op, brief);
     hf__resp_text(&op->text, token);
     hf__resp_bytes(&op->text, op->owner, HF__OWNER_TEXT - 1);
-    add_common_args(op);
+    if (!brief)
+        add_last_args(op, &hf__script_release_plain);
 }
 
 static void compose(hf__operation *op)
@@ -127,7 +179,7 @@ static void release(hf__redis *store, hf_request *request, bool send_source)
         hf__redis_complete(request, HF_OK, NULL);
         return;
     }
-    op = hf__operation_new(store, request, on_reply, compose, 6);
+    op = hf__operation_new(store, request, on_reply, compose, 8);
     if (op == NULL)
         return;
     if (request->claim->fair)

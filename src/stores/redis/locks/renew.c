@@ -12,7 +12,7 @@
 #include "base/clock.h"
 #include "base/error.h"
 #include "stores/redis/connection/errors.h"
-#include "stores/redis/locks/operation.h"
+#include "stores/redis/locks/renew_command.h"
 #include "stores/redis/protocol/reply.h"
 
 #define CHUNK 128
@@ -136,80 +136,19 @@ static void item_done(hf__command *command, redisReply *reply, const hf_error *e
 
 /* ---- building and sending a batch ---- */
 
-static void add_mutex(hf__buffer *text, const char *name, size_t len, const char *owner, const hf_renewal *renewal)
-{
-    hf__resp_script(text, &hf__script_renew_mutex, 3, 2);
-    hf__resp_bytes(text, name, len);
-    hf__resp_tombstone(text, name, len, &renewal->claim->id);
-    hf__resp_prefix(text, HF__HOLDERS, name, len);
-    hf__resp_text(text, owner);
-    hf__resp_number(text, renewal->lease_ms);
-}
-
-static void add_rw(hf__buffer *text, const char *name, size_t len, const char *owner, const hf_renewal *renewal)
-{
-    hf__resp_script(text, &hf__script_renew_rw, 4, 2);
-    hf__resp_bytes(text, name, len);
-    hf__resp_tombstone(text, name, len, &renewal->claim->id);
-    hf__resp_reader(text, name, len, owner);
-    hf__resp_prefix(text, HF__HOLDERS, name, len);
-    hf__resp_text(text, owner);
-    hf__resp_number(text, renewal->lease_ms);
-}
-
-static void add_permits(hf__buffer *text, const char *name, size_t len, const hf_renewal *renewal, int64_t keep_ms)
-{
-    hf__resp_script(text, &hf__script_renew_permits, 4, 4);
-    hf__resp_bytes(text, name, len);
-    hf__resp_suffix(text, name, len, HF__PERMITS);
-    hf__resp_tombstone(text, name, len, &renewal->claim->id);
-    hf__resp_prefix(text, HF__HOLDERS, name, len);
-    hf__resp_number(text, renewal->lease_ms);
-    hf__resp_number(text, renewal->claim->weight);
-    hf__resp_bytes(text, renewal->claim->id.bytes, sizeof renewal->claim->id.bytes);
-    hf__resp_number(text, keep_ms);
-}
-
-static void add_plain(hf__buffer *text, const char *name, size_t len, const char *token, const hf_renewal *renewal)
-{
-    hf__resp_script(text, &hf__script_renew_plain, 3, 2);
-    hf__resp_bytes(text, name, len);
-    hf__resp_tombstone(text, name, len, &renewal->claim->id);
-    hf__resp_prefix(text, HF__HOLDERS, name, len);
-    hf__resp_text(text, token);
-    hf__resp_number(text, renewal->lease_ms);
-}
-
-static const hf__script *script_of(const hf__redis *store, const hf_claim *claim)
-{
-    if (store->config.layout == HF__LAYOUT_PLAIN)
-        return &hf__script_renew_plain;
-    return claim->kind == HF_KIND_RW          ? &hf__script_renew_rw
-           : claim->kind == HF_KIND_SEMAPHORE ? &hf__script_renew_permits
-                                              : &hf__script_renew_mutex;
-}
-
 static void add_item(batch *b, item *it)
 {
-    const hf_claim *claim = it->renewal->claim;
-    char            storage[HF_NAME_MAX + 256], owner[HF__OWNER_TEXT], token[HF__TOKEN_TEXT];
-    hf__buffer      name = {.bytes = storage, .capacity = sizeof storage, .borrowed = true};
+    const hf_claim          *claim = it->renewal->claim;
+    const hf__renew_command *command = hf__renew_command_of(b->store, claim);
+    char                     storage[HF_NAME_MAX + 256];
+    hf__buffer               name = {.bytes = storage, .capacity = sizeof storage, .borrowed = true};
 
     hf__redis_lock_key(b->store, claim, &name);
-    hf__layout_owner(&b->store->base.env->client, claim, owner);
     hf__routed_init(&it->routed, b->store->router, name.bytes, name.len);
     it->from = b->text.len;
-    it->script = script_of(b->store, claim);
-    if (it->script == &hf__script_renew_plain) {
-        hf__plain_token(b->store, claim, token);
-        add_plain(&b->text, name.bytes, name.len, token, it->renewal);
-    } else if (it->script == &hf__script_renew_rw) {
-        add_rw(&b->text, name.bytes, name.len, owner, it->renewal);
-    } else if (it->script == &hf__script_renew_permits) {
-        add_permits(&b->text, name.bytes, name.len, it->renewal, hf__redis_keep_ms(b->store));
-    } else {
-        add_mutex(&b->text, name.bytes, name.len, owner, it->renewal);
-    }
+    it->script = command->script;
+    hf__resp_script(&b->text, command->script, command->keys, command->args);
+    command->write(&b->text, b->store, name.bytes, name.len, it->renewal);
     it->len = b->text.len - it->from;
     b->text.failed = b->text.failed || name.failed;
     hf__buffer_finish(&name);

@@ -6,43 +6,41 @@
 --          ARGV[7] is how long an entry lives without a refresh (ms; at most the lease).
 -- Writes   The fence, the lock with its TTL, and the queue entry. A repeated attempt refreshes its entry.
 -- Returns  As attempt_mutex.lua. The subscription is 2 if a foreign client holds the lock or is ahead in the queue.
---#include part_fence.lua
---#include part_common.lua
-local time = redis.call('TIME')
-local us = time[1] * 1000000 + time[2]
-if us > tonumber(ARGV[3]) then
-  return {3, us}
-end
-
---#include part_grant.lua
-
+--#include part_deadline.lua
 if redis.call('EXISTS', KEYS[1], KEYS[3], KEYS[5]) == 0 then
-  return grant()
+  --#include part_grant.lua
+  return fence_value
 end
 if redis.call('EXISTS', KEYS[3]) == 1 then
   return {4}
 end
+--#include part_common.lua
+--#include part_note.lua
 --#include part_occupant.lua
 --#include part_queue.lua
 local DAY = 86400000
 local ms = math.floor(us / 1000)
-local wait = tonumber(ARGV[7])
+local wait = tonumber(ARGV[7] or 5000)
 local kind, holder = occupant(KEYS[1], KEYS[7], KEYS[8], ms)
 if kind and kind ~= 'mutex' then
   return {2, kind, holder}
 end
 if holder == ARGV[1] then
-  local left = extend_ttl(KEYS[1], ARGV[2])
+  --#include part_regrant.lua
   dequeue(KEYS[5], KEYS[6], ARGV[1])
-  return {1, math.max(left, tonumber(ARGV[2])), tonumber(redis.call('GET', KEYS[2]) or 0)}
+  return regrant(KEYS[8])
 end
 local head, score = head_of(KEYS[5], KEYS[6], ms, wait, not kind)
 if not kind and (not head or head == ARGV[1]) then
-  local reply = grant()
+  --#include part_fence.lua
+  --#include part_create_hash.lua
+  local fence_value = fence(KEYS[2], ARGV[5], now, us)
+  create_lock(KEYS[1], ARGV[1], ARGV[2])
+  set_note(KEYS[1], KEYS[8], ARGV[1], ARGV[6], ARGV[2])
   if head then
     dequeue(KEYS[5], KEYS[6], head)
   end
-  return reply
+  return fence_value
 end
 
 -- Returns the score for an entry behind the first `last` entries of the queue.
@@ -68,7 +66,7 @@ local function keep_alive(key)
 end
 
 local position, subscription = 0, 0
-local entries = redis.call('LRANGE', KEYS[5], 0, -1)
+local entries = redis.call('LRANGE', KEYS[5], '0', '-1')
 for i = 1, #entries do
   if entries[i] == ARGV[1] then
     position = i
@@ -100,7 +98,7 @@ elseif ARGV[4] == '1' then
     redis.call('PEXPIRE', KEYS[5], DAY)
   end
   position = #entries + 1
-  set_note(KEYS[8], ARGV[1], ARGV[6], DAY)
+  set_note(KEYS[1], KEYS[8], ARGV[1], ARGV[6], DAY)
 end
 if ARGV[4] == '1' then
   subscription = with_poll_flag(subscription)

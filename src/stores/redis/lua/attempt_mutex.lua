@@ -10,6 +10,7 @@
 --          6 scores of the fair queue
 --          7 held permits, in case the name is a semaphore
 --          8 notes of the holders
+--          9 terms of the waiters; only if the claim accepts a hand-over
 -- ARGV     1 owner
 --          2 lease (ms)
 --          3 deadline of this request (server time, us)
@@ -18,8 +19,11 @@
 --          5 TTL of the fence (ms), or '0' for Redisson's counter
 --          6 the claim's note, or ''
 --          7 time for the head of the fair queue to take a free lock (ms)
+--          8 with KEYS[9]: the client's own time before it sent this request (us)
+--          ARGV[5] to ARGV[7] are left out if all have their defaults: a day, no note, and 5 s.
 -- Writes   The fence, the lock with its TTL, and the wake list. A repeated attempt renews its own grant.
--- Returns  {1, remaining lease, fence}   granted
+-- Returns  fence, as a string            granted for the requested lease
+--          {1, remaining lease, fence}   granted earlier
 --          {0, ms until the blocker expires (-1: never), blocking owner, its client info, queue position,
 --              subscription, the blocker's note, its fence}
 --                                        refused
@@ -29,64 +33,61 @@
 --
 -- `subscription` says which channel the waiter needs besides its client's own: 0 none, 1 Redisson's channel of the
 -- lock, 2 Redisson's channel of this fair waiter. 4 is added if the waiter must poll.
---#include part_fence.lua
---#include part_common.lua
-local time = redis.call('TIME')
-local us = time[1] * 1000000 + time[2]
-if us > tonumber(ARGV[3]) then
-  return {3, us}
+--
+-- Lua creates a function each time it passes the definition. The scripts therefore include a part only in the branch
+-- that needs it.
+--#include part_deadline.lua
+local mode = ARGV[4]
+local contended = mode == '3' or redis.call('EXISTS', KEYS[1], KEYS[3], KEYS[4], KEYS[5]) > 0
+
+-- The wake list alone blocks only a claim that yields.
+if contended and (mode == '2' or redis.call('EXISTS', KEYS[1], KEYS[3], KEYS[5]) > 0) then
+  if redis.call('EXISTS', KEYS[3]) == 1 then
+    return {4}
+  end
+  --#include part_common.lua
+  --#include part_occupant.lua
+  local ms = math.floor(us / 1000)
+  local kind, blocker = occupant(KEYS[1], KEYS[7], KEYS[8], ms)
+  if kind and kind ~= 'mutex' then
+    return {2, kind, blocker}
+  end
+  if blocker == ARGV[1] then
+    --#include part_regrant.lua
+    return regrant(KEYS[8])
+  end
+
+  local left
+  if kind then
+    left = redis.call('PTTL', KEYS[1])
+  else
+    --#include part_queue.lua
+    local head, score = head_of(KEYS[5], KEYS[6], ms, tonumber(ARGV[7] or 5000), true)
+    local first = not head and mode == '2' and redis.call('ZRANGE', KEYS[4], '0', '0')[1]
+    if head then
+      blocker, left = head, math.ceil(score - ms)
+    elseif first and first ~= ARGV[1] then
+      blocker, left = first, 100 -- that waiter was notified, but may be dead
+    end
+  end
+
+  if blocker then
+    local subscription = 0
+    if mode ~= '0' then
+      --#include part_terms.lua
+      join_wake_list(KEYS[4], KEYS[9], ARGV[1], left)
+      if not is_holdfast(blocker) and redis.call('ZRANGE', KEYS[4], '0', '0')[1] == ARGV[1] then
+        subscription = 1
+      end
+      subscription = mode == '3' and subscription or with_poll_flag(subscription)
+    end
+    return {0, left, blocker, client_info(blocker), 0, subscription, redis.call('HGET', KEYS[8], blocker) or '',
+            kind and redis.call('GET', KEYS[2]) or ''}
+  end
 end
 
 --#include part_grant.lua
-
-if ARGV[4] ~= '3' and redis.call('EXISTS', KEYS[1], KEYS[3], KEYS[4], KEYS[5]) == 0 then
-  return grant()
+if contended and redis.call('ZREM', KEYS[4], ARGV[1]) == 1 and KEYS[9] then
+  redis.call('HDEL', KEYS[9], ARGV[1])
 end
--- The lock is free, but the wake list is not empty. This is the usual path of a waiter that was just woken.
-if ARGV[4] ~= '2' and redis.call('EXISTS', KEYS[1], KEYS[3], KEYS[5]) == 0 then
-  local reply = grant()
-  redis.call('ZREM', KEYS[4], ARGV[1])
-  return reply
-end
-if redis.call('EXISTS', KEYS[3]) == 1 then
-  return {4}
-end
---#include part_occupant.lua
---#include part_queue.lua
-local ms = math.floor(us / 1000)
-local kind, detail = occupant(KEYS[1], KEYS[7], KEYS[8], ms)
-if kind and kind ~= 'mutex' then
-  return {2, kind, detail}
-end
-if detail == ARGV[1] then
-  local left = extend_ttl(KEYS[1], ARGV[2])
-  return {1, math.max(left, tonumber(ARGV[2])), tonumber(redis.call('GET', KEYS[2]) or 0)}
-end
-local left
-if kind then
-  left = redis.call('PTTL', KEYS[1])
-else
-  local score
-  detail, score = head_of(KEYS[5], KEYS[6], ms, tonumber(ARGV[7]), true)
-  local first = not detail and ARGV[4] == '2' and redis.call('ZRANGE', KEYS[4], 0, 0)[1]
-  if first and first ~= ARGV[1] then
-    detail, score = first, ms + 100 -- that waiter was notified, but may be dead
-  end
-  if not detail then
-    local reply = grant()
-    redis.call('ZREM', KEYS[4], ARGV[1])
-    return reply
-  end
-  left = math.ceil(score - ms)
-end
-
-local subscription = 0
-if ARGV[4] ~= '0' then
-  add_waiter(KEYS[4], ARGV[2], us, ARGV[1], 'NX')
-  if not is_holdfast(detail) and redis.call('ZRANGE', KEYS[4], 0, 0)[1] == ARGV[1] then
-    subscription = 1
-  end
-  subscription = ARGV[4] == '3' and subscription or with_poll_flag(subscription)
-end
-return {0, left, detail, client_info(detail), 0, subscription, redis.call('HGET', KEYS[8], detail) or '',
-        kind and redis.call('GET', KEYS[2]) or ''}
+return fence_value

@@ -24,13 +24,9 @@
 --          the lease if that is longer. A counter without a TTL (Redisson's trySetPermits) gets none, and fixes the
 --          limit.
 -- Returns  As attempt_mutex.lua. The queue position is always 0 and the subscription 1.
+--#include part_deadline.lua
 --#include part_fence.lua
 --#include part_common.lua
-local time = redis.call('TIME')
-local us = time[1] * 1000000 + time[2]
-if us > tonumber(ARGV[3]) then
-  return {3, us}
-end
 if redis.call('EXISTS', KEYS[4]) == 1 then
   return {4}
 end
@@ -61,7 +57,7 @@ end
 -- Reclaim expired permits.
 --#include part_publish.lua
 if value then
-  local expired = redis.call('ZRANGEBYSCORE', KEYS[2], '-inf', string.format('%.0f', ms), 'LIMIT', 0, 1000)
+  local expired = redis.call('ZRANGEBYSCORE', KEYS[2], '-inf', string.format('%.0f', ms), 'LIMIT', '0', '1000')
   while #expired > 0 do
     redis.call('ZREM', KEYS[2], unpack(expired))
     for i = 1, #expired do
@@ -71,7 +67,7 @@ if value then
     if free > 0 then
       publish(ARGV[9], string.format('%.0f', free))
     end
-    expired = redis.call('ZRANGEBYSCORE', KEYS[2], '-inf', string.format('%.0f', ms), 'LIMIT', 0, 1000)
+    expired = redis.call('ZRANGEBYSCORE', KEYS[2], '-inf', string.format('%.0f', ms), 'LIMIT', '0', '1000')
   end
 end
 local held = redis.call('ZCARD', KEYS[2])
@@ -150,20 +146,20 @@ elseif free + held ~= limit then
 end
 local ahead
 if free >= weight and ARGV[4] == '2' then
-  for _, member in ipairs(redis.call('ZRANGEBYSCORE', KEYS[5], string.format('%.0f', us), '+inf', 'LIMIT', 0, 2)) do
+  for _, member in ipairs(redis.call('ZRANGEBYSCORE', KEYS[5], now, '+inf', 'LIMIT', 0, 2)) do
     if member ~= ARGV[1] .. ':' .. ARGV[7] then
       ahead = string.match(member, '^(.*):%d+$')
     end
   end
 end
 if free >= weight and not ahead then
-  local fence_value = fence(KEYS[3], ARGV[5], us)
+  local fence_value = fence(KEYS[3], ARGV[5], now, us)
   -- Call PEXPIRE before creating each key. If the server denies it, the script fails without leaving a permanent key.
   if held == 0 then
     redis.pcall('DEL', KEYS[6]) -- stale notes of permits that Redisson reclaimed
   end
   redis.call('PEXPIRE', KEYS[6], ttl)
-  local record = ARGV[1] .. ' ' .. string.format('%.0f', fence_value) .. ' ' .. ARGV[6]
+  local record = ARGV[1] .. ' ' .. fence_value .. ' ' .. ARGV[6]
   if left == -1 then
     redis.call('HSET', KEYS[6], first, record)
   else
@@ -176,17 +172,17 @@ if free >= weight and not ahead then
   elseif left >= 0 and left < math.max(keep / 2, lease) then
     redis.call('PEXPIRE', KEYS[1], ttl)
   end
-  redis.call('DECRBY', KEYS[1], weight)
+  redis.call('DECRBY', KEYS[1], ARGV[7])
   local failed = set_expiry(string.format('%.0f', ms + lease))
   if failed then
-    redis.call('INCRBY', KEYS[1], weight)
+    redis.call('INCRBY', KEYS[1], ARGV[7])
     return failed
   end
   if left ~= -1 or redis.call('PTTL', KEYS[2]) >= 0 then
     redis.call('PEXPIRE', KEYS[2], ttl)
   end
   redis.call('ZREM', KEYS[5], ARGV[1] .. ':' .. ARGV[7])
-  return {1, lease, fence_value}
+  return fence_value
 end
 
 local next_expiry = redis.call('ZRANGE', KEYS[2], 0, 0, 'WITHSCORES')
@@ -198,8 +194,8 @@ if ahead then
 end
 local subscription = 1
 if ARGV[4] ~= '0' then
-  redis.call('ZREMRANGEBYSCORE', KEYS[5], '-inf', string.format('%.0f', us))
-  add_waiter(KEYS[5], ARGV[2], us + lease * 1000, ARGV[1] .. ':' .. ARGV[7])
+  redis.call('ZREMRANGEBYSCORE', KEYS[5], '-inf', now)
+  add_waiter(KEYS[5], ARGV[2], string.format('%.0f', us + lease * 1000), ARGV[1] .. ':' .. ARGV[7])
   subscription = with_poll_flag(subscription)
 end
 return {0, wait, owner or '', client_info(owner or ''), 0, subscription, note or '', fence_value or ''}

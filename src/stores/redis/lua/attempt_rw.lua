@@ -21,21 +21,16 @@
 -- Writes   The fence, a reader's lease key (whose value is its fence), and the lock, whose TTL is never shortened. A
 --          repeated attempt renews its own grant.
 -- Returns  As attempt_mutex.lua. The queue position is always 0 and the subscription 1.
+--#include part_deadline.lua
 --#include part_fence.lua
---#include part_common.lua
-local time = redis.call('TIME')
-local us = time[1] * 1000000 + time[2]
-if us > tonumber(ARGV[3]) then
-  return {3, us}
-end
 local writer = ARGV[7] == '1'
 local field = writer and ARGV[1] .. ':write' or ARGV[1]
 
 -- `ttl` is the lock's PTTL, which is -2 if the key does not exist.
 local function grant(ttl)
-  local fence_value = fence(KEYS[2], ARGV[5], us)
+  local fence_value = fence(KEYS[2], ARGV[5], now, us)
   if not writer then
-    redis.call('SET', KEYS[5], string.format('%.0f', fence_value), 'PX', ARGV[2])
+    redis.call('SET', KEYS[5], fence_value, 'PX', ARGV[2])
   end
   if ttl == -2 then
     redis.call('PEXPIRE', KEYS[1], ARGV[2])
@@ -47,8 +42,11 @@ local function grant(ttl)
     end
     redis.call('HSET', KEYS[1], field, '1')
   end
-  set_note(KEYS[7], ARGV[1], ARGV[6], ARGV[2] + 60000)
-  return {1, tonumber(ARGV[2]), fence_value}
+  if ARGV[6] ~= '' then
+    --#include part_note.lua
+    set_note(KEYS[1], KEYS[7], ARGV[1], ARGV[6], ARGV[2] + 60000)
+  end
+  return fence_value
 end
 
 if redis.call('EXISTS', KEYS[1], KEYS[3], KEYS[4], KEYS[8]) == 0 then
@@ -57,6 +55,7 @@ end
 if redis.call('EXISTS', KEYS[3]) == 1 then
   return {4}
 end
+--#include part_common.lua
 --#include part_occupant.lua
 --#include part_queue.lua
 
@@ -161,7 +160,7 @@ else
 end
 local subscription = 1
 if ARGV[4] ~= '0' then
-  add_waiter(KEYS[4], ARGV[2], us, field, 'NX')
+  add_waiter(KEYS[4], ARGV[2], 'NX', now, field)
   sweep()
   subscription = with_poll_flag(subscription)
 end

@@ -1,14 +1,14 @@
 -- SPDX-License-Identifier: MIT
--- Forcibly removes one claim, or all grants of a name, and wakes waiters as a release does. A removed waiter gets a
+-- Forcibly removes one claim, or all grants and the mark of a name, and wakes waiters. A removed waiter gets a
 -- tombstone and a notification, so that it stops waiting.
 --
--- KEYS     The keys of one name, as listed in part_inspect.lua.
+-- KEYS     The keys of one name, as listed in part_inspect.lua, and then its mark.
 -- ARGV     1 the claim's id in hexadecimal, or '' for all grants
 --          2 the same id as it appears in an owner (40 decimal digits)
 --          3 time for the head of the fair queue to take a free lock (ms)
 --          4 which strings count as plain locks; see token_of()
 --          5 '+' in a cluster, otherwise ''
--- Returns  {number of removed claims, type}. The type is '' unless the key is not a lock and was left unchanged.
+-- Returns  {number of removed claims and marks, type}. The type is '' unless the key is not a lock and was left unchanged.
 
 --#include part_inspect.lua
 --#include part_common.lua
@@ -159,8 +159,9 @@ local function break_grants()
   return ''
 end
 
+local marks = id == '' and redis.call('DEL', KEYS[8]) or 0
 if belongs_to_alias(lock) then
-  return {0, ''}
+  return {marks, ''}
 end
 local data = break_grants()
 if id ~= '' and removed == 0 then
@@ -171,4 +172,4 @@ if was_head or removed > 0 and redis.call('EXISTS', lock) == 0 then
     wake_first(wake)
   end
 end
-return {removed, data}
+return {removed + marks, data}

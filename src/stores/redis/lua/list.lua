@@ -26,7 +26,7 @@
 --#include part_inspect.lua
 
 local MAX_INFO = 1024 -- bytes; longer client info and notes are ignored
-local INFO_SHOWN = 256 -- bytes of them that are returned
+local INFO_SHOWN = 320 -- bytes of them that are returned
 local MAX_REPLY = 60000 -- elements; the remaining names are left for the next call
 
 local clients, met = {}, {}

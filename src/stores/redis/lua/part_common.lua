@@ -26,38 +26,21 @@ local function extend_ttl(key, ms)
   return left
 end
 
--- Adds a waiter to the wake list, which then lives at least for the lease. `...` may be NX. The ZREM removes nothing.
--- Redis skips its OOM check once a script has written, so a waiter can join even if memory is full.
-local function add_waiter(wake, lease, score, member, ...)
+-- Adds a waiter to the wake list, which then lives at least for the lease, and returns the list's old PTTL. `...` are
+-- the arguments of ZADD. The ZREM removes nothing. Redis skips its OOM check once a script has written, so a waiter can
+-- join even if memory is full.
+local function add_waiter(wake, lease, ...)
   local ttl = extend_ttl(wake, lease)
   redis.call('ZREM', wake, '')
-  local args = {...}
-  args[#args + 1] = string.format('%.0f', score)
-  args[#args + 1] = member
-  redis.call('ZADD', wake, unpack(args))
+  redis.call('ZADD', wake, ...)
   if ttl == -2 then
     redis.call('PEXPIRE', wake, lease)
   end
+  return ttl
 end
 
 -- Adds 4 to the subscription if scripts may not publish (because of an ACL or a managed service). The waiter must then
 -- poll. The probed channel has no subscribers.
 local function with_poll_flag(subscription)
   return type(redis.pcall('PUBLISH', 'holdfast_news:', '')) == 'number' and subscription or subscription + 4
-end
-
--- Stores the note of a holder or waiter for at least `ms`. Notes are only informational, so errors are ignored. If the
--- server denies PEXPIRE, the note is not stored, because it would never expire.
-local function set_note(holders, owner, note, ms)
-  if note == '' then
-    return
-  end
-  local count, ttl = redis.pcall('HLEN', holders), redis.pcall('PTTL', holders)
-  if type(count) == 'number' and count >= 64 then
-    redis.pcall('DEL', holders)
-  end
-  if type(ttl) == 'number' and type(redis.pcall('PEXPIRE', holders, math.max(ttl, ms))) == 'number' then
-    redis.pcall('HSET', holders, owner, note)
-    redis.pcall('PEXPIRE', holders, math.max(ttl, ms))
-  end
 end

@@ -1,11 +1,10 @@
 -- SPDX-License-Identifier: MIT
--- Grants a mutex, using the KEYS and ARGV of attempt_mutex.lua. The first PEXPIRE changes nothing. If the server denies
--- the command, the script fails there, before it creates a key without a TTL.
-local function grant()
-  local fence_value = fence(KEYS[2], ARGV[5], us)
-  redis.call('PEXPIRE', KEYS[1], ARGV[2])
-  redis.call('HSET', KEYS[1], ARGV[1], '1')
-  redis.call('PEXPIRE', KEYS[1], ARGV[2])
-  set_note(KEYS[8], ARGV[1], ARGV[6], ARGV[2] + 60000)
-  return {1, tonumber(ARGV[2]), fence_value}
+-- Grants a mutex that has no fair waiters, and sets `fence_value`. Uses the keys and arguments of attempt_mutex.lua.
+--#include part_fence.lua
+--#include part_create_hash.lua
+local fence_value = fence(KEYS[2], ARGV[5], now, us)
+create_lock(KEYS[1], ARGV[1], ARGV[2])
+if ARGV[6] and ARGV[6] ~= '' then
+  --#include part_sole_note.lua
+  set_sole_note(KEYS[8], ARGV[1], ARGV[6], ARGV[2])
 end

@@ -4,7 +4,7 @@
 -- dead.
 local function dequeue(queue, timeouts, owner)
   redis.call('ZREM', timeouts, owner)
-  redis.call('LREM', queue, 1, owner)
+  redis.call('LREM', queue, '1', owner)
 end
 
 -- expiry_start() and expiry_add() compute the score of an entry from the entries ahead of it. The base is `wait` ms
@@ -35,7 +35,7 @@ end
 -- entry gets one, so that it expires.
 local function head_of(queue, timeouts, ms, wait, free)
   while true do
-    local head = redis.call('LINDEX', queue, 0)
+    local head = redis.call('LINDEX', queue, '0')
     if not head then
       return nil
     end

@@ -1,10 +1,17 @@
 -- SPDX-License-Identifier: MIT
 -- The common end of renew_mutex.lua and renew_plain.lua, after they have verified that the claim holds the lock.
+local has_more_keys = redis.call('EXISTS', KEYS[2], KEYS[3]) > 0
+if has_more_keys and redis.call('EXISTS', KEYS[2]) == 1 then
+  return 3
+end
 if ARGV[2] == '0' then
   return 2
 end
-if redis.call('PTTL', KEYS[1]) < tonumber(ARGV[2]) then
+if redis.call('PTTL', KEYS[1]) < ARGV[2] + 0 then
   redis.call('PEXPIRE', KEYS[1], ARGV[2])
 end
-redis.pcall('PEXPIRE', KEYS[3], ARGV[2] + 60000)
+if has_more_keys then
+  --#include part_extend_notes.lua
+  extend_notes(KEYS[3], ARGV[2])
+end
 return 1

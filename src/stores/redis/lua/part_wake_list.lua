@@ -12,7 +12,7 @@ end
 -- They are dead or disconnected, and a disconnected client retries when it reconnects.
 local function wake_first(wake)
   while true do
-    local first = redis.call('ZRANGE', wake, 0, 0)[1]
+    local first = redis.call('ZRANGE', wake, '0', '0')[1]
     if not first or notify(first) > 0 then
       return first and true
     end

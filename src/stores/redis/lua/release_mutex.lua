@@ -1,63 +1,70 @@
 -- SPDX-License-Identifier: MIT
 -- Removes a claim from a mutex or fair mutex. The claim may be granted, waiting or unknown. For a grant, the script
--- publishes '0' on Redisson's channel. It wakes the head of the fair queue, or else the head of the wake list.
+-- publishes '0' on Redisson's channel. It wakes the head of the fair queue, or else passes the lock on to the head of
+-- the wake list.
 --
 -- KEYS     1 lock
 --          2 wake list
 --          3 fair queue
 --          4 scores of the fair queue
---          5 the claim's tombstone
+--          5 last fence
+--          6 terms of the waiters
+--          7 notes of the holders
+--          8 the claim's tombstone
 -- ARGV     1 owner
 --          2 Redisson's channel
 --          3 how long a fair entry lives without a refresh (ms)
 --          4 deadline of an attempt that got no reply (server time, us), or '0'
 --          5 time for which the lock is to be kept (ms), or '0'
--- Writes   The tombstone. A kept lock gets the new TTL, even if that is shorter.
+--          KEYS[8] and ARGV[3] to ARGV[5] are left out if those arguments have their defaults: 5 s, '0' and '0'.
+-- Writes   The tombstone, and the next holder's grant. A kept lock gets the new TTL, even if that is shorter.
 -- Returns  1 if the claim was granted or waiting, otherwise 0.
 --#include part_publish.lua
-local kept = ARGV[5] ~= '0' and redis.pcall('HEXISTS', KEYS[1], ARGV[1]) == 1
+local late_until, keep = ARGV[4] or '0', ARGV[5] or '0'
+local kept = keep ~= '0' and redis.pcall('HEXISTS', KEYS[1], ARGV[1]) == 1
 local found = kept and 1 or redis.pcall('HDEL', KEYS[1], ARGV[1])
-if type(found) == 'table' then
+if found ~= 1 and type(found) == 'table' then
   if not string.find(found.err, 'wrong kind') then
     return found
   end
   found = 0 -- the key now has another type
 end
-if kept or ARGV[4] ~= '0' then
+if kept or late_until ~= '0' then
   --#include part_tombstone.lua
   if kept then
-    redis.call('PEXPIRE', KEYS[1], ARGV[5])
+    --#include part_extend_notes.lua
+    redis.call('PEXPIRE', KEYS[1], keep)
+    extend_notes(KEYS[7], keep)
   end
-  set_tombstone(KEYS[5], ARGV[4], kept and ARGV[5] + 1000 or 0)
+  set_tombstone(KEYS[8], late_until, kept and keep + 1000 or 0)
 end
-if found == 1 then
-  publish(ARGV[2], '0')
-end
-local waiting = redis.call('EXISTS', KEYS[2], KEYS[3])
-if waiting == 0 then
+local foreign_waiters = found == 1 and publish(ARGV[2], '0')
+if redis.call('EXISTS', KEYS[2], KEYS[3]) == 0 then
   return found
 end
 
--- Fast path for the usual hand-over, before the fair queue's functions are defined. If only one of the two keys exists
--- and the wake list has a waiter, there is no fair queue.
 --#include part_wake_list.lua
-if found == 1 and waiting == 1 and wake_first(KEYS[2]) then
+if found == 1 and redis.call('EXISTS', KEYS[3]) == 0 then
+  if foreign_waiters then -- they are in no list, so they get the lock only if it becomes free
+    wake_first(KEYS[2])
+    return found
+  end
+  --#include part_create_hash.lua
+  --#include part_hand_over.lua
+  pass_on(KEYS[1], KEYS[2], KEYS[5], KEYS[6], KEYS[7], false)
   return found
 end
 --#include part_common.lua
 --#include part_queue.lua
 --#include part_wake_queue.lua
-if found == 1 and redis.call('EXISTS', KEYS[3]) == 0 then
-  wake_first(KEYS[2])
-  return found
-end
-local wait = tonumber(ARGV[3])
+local wait = tonumber(ARGV[3] or 5000)
 local time = redis.call('TIME')
 local ms = time[1] * 1000 + math.floor(time[2] / 1000)
 local was_head = false
 if found == 0 then
-  was_head = redis.call('ZRANGE', KEYS[2], 0, 0)[1] == ARGV[1]
+  was_head = redis.call('ZRANGE', KEYS[2], '0', '0')[1] == ARGV[1]
   found = redis.call('ZREM', KEYS[2], ARGV[1])
+  redis.call('HDEL', KEYS[6], ARGV[1])
   if redis.call('ZREM', KEYS[4], ARGV[1]) == 1 then
     was_head = was_head or redis.call('LINDEX', KEYS[3], 0) == ARGV[1]
     redis.call('LREM', KEYS[3], 1, ARGV[1])

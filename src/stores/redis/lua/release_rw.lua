@@ -18,7 +18,7 @@
 --          shorter. The lock's TTL drops to the longest remaining reader lease, because Redisson's writers wait for it.
 -- Returns  1 if the claim was granted or waiting, otherwise 0.
 --#include part_publish.lua
-local levels = redis.pcall('HMGET', KEYS[1], ARGV[1], ARGV[1] .. ':write')
+local levels = redis.pcall('HMGET', KEYS[1], ARGV[1], ARGV[1] .. ':write', 'mode')
 if levels.err then
   if not string.find(levels.err, 'wrong kind') then
     return levels
@@ -44,6 +44,13 @@ if ARGV[6] == '1' then
   redis.call('HDEL', KEYS[1], field)
   publish(ARGV[2], '1')
   return 1
+end
+
+-- The usual release of the only owner.
+if held == 1 and levels[3] and ARGV[4] == '0' and ARGV[5] == '0' and redis.call('HLEN', KEYS[1]) == 2 then
+  redis.call('DEL', KEYS[1])
+  publish(ARGV[2], writer and '1' or '0')
+  return writer and 1 or redis.call('DEL', KEYS[3])
 end
 
 -- Makes the lock expire with its last reader. `base` and `all` are as in prune_readers().

@@ -14,7 +14,7 @@ if type(held) == 'table' then
   end
   return 3
 end
-if held == 0 or redis.call('EXISTS', KEYS[2]) == 1 then
+if held == 0 then
   return 3
 end
 --#include part_renewed.lua

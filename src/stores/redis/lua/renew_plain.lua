@@ -14,7 +14,7 @@ if type(held) == 'table' then
   end
   return 3
 end
-if held ~= ARGV[1] or redis.call('EXISTS', KEYS[2]) == 1 then
+if held ~= ARGV[1] then
   return 3
 end
 --#include part_renewed.lua

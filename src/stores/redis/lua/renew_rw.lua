@@ -36,5 +36,6 @@ end
 if lease == 0 then
   return 2
 end
-redis.pcall('PEXPIRE', KEYS[4], lease + 60000)
+--#include part_extend_notes.lua
+extend_notes(KEYS[4], lease)
 return 1

@@ -14,14 +14,12 @@
 #define SENTINEL_PORT "26379"
 #define PASSWORD_ENV "HOLDFAST_REDIS_PASSWORD"
 #define SENTINEL_PASSWORD_ENV "HOLDFAST_SENTINEL_PASSWORD"
-#define FAIR_WAIT_MS 5000
-#define FENCE_KEEP_MS (INT64_C(24) * 3600 * 1000)
 #define REPLICAS_MAX 64
 #define REPLICAS_TIMEOUT_MS 1000
 
 #define COMMON                                                                                                         \
     "layout", "prefix", "fence", "fence-keep", "news", "fair-wait", "client-name", "password", "password-file", "db",  \
-        "ca", "cert", "key", "tls-name", "replicas", "replicas-timeout"
+        "ca", "cert", "key", "tls-name", "replicas", "replicas-timeout", "hand-over"
 
 static const char *const known[] = {COMMON, NULL};
 static const char *const known_with_sentinels[] = {
@@ -303,13 +301,15 @@ static int parse_lock_options(hf__redis_config *config, const hf_url *url, hf_er
     bool        plain = false, off = false;
     int         status;
 
-    config->fair_wait_ms = FAIR_WAIT_MS;
-    config->fence_keep_ms = FENCE_KEEP_MS;
+    config->fair_wait_ms = HF__FAIR_WAIT_MS;
+    config->fence_keep_ms = HF__FENCE_KEEP_MS;
     status = parse_choice(&plain, url, "layout", "redisson", "plain", err);
     if (status == HF_OK)
         status = parse_choice(&config->fence_plain_counter, url, "fence", "time", "redisson", err);
     if (status == HF_OK)
         status = parse_choice(&off, url, "news", "on", "off", err);
+    if (status == HF_OK)
+        status = parse_choice(&config->no_hand_over, url, "hand-over", "on", "off", err);
     if (status == HF_OK)
         status = hf__url_duration(&config->fair_wait_ms, url, "fair-wait", TIME_MIN_MS, INT64_C(86400000), err);
     if (status == HF_OK)

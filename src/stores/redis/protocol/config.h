@@ -11,7 +11,7 @@
  * unless the URL has sentinel-tls=no.
  *
  * Options: layout, prefix, fence, fence-keep, news, fair-wait, client-name, password, password-file, db, replicas,
- * replicas-timeout; with TLS also ca, cert, key and tls-name. The password comes from the URL, else from the file,
+ * replicas-timeout, hand-over; with TLS also ca, cert, key and tls-name. The password comes from the URL, else from the file,
  * else from $HOLDFAST_REDIS_PASSWORD. Several hosts are alternative addresses of one master: the client uses the one
  * that is not a replica.
  *
@@ -33,6 +33,10 @@
 
 #include "base/password.h"
 #include "stores/transport/host_list.h"
+
+/* The scripts have the same defaults, so that the usual command needs no arguments for them. */
+#define HF__FAIR_WAIT_MS 5000
+#define HF__FENCE_KEEP_MS INT64_C(86400000)
 
 enum hf__redis_layout {
     HF__LAYOUT_REDISSON = 0,
@@ -72,6 +76,7 @@ struct hf__redis_config {
     char   *prefix;              /* prepended to each key; "" by default, never NULL */
     bool    fence_plain_counter; /* ?fence=redisson: INCR from 1, kept for ever */
     bool    notifications;       /* false: ?news=off, waiters poll */
+    bool    no_hand_over;        /* ?hand-over=off: a waiter is only woken, and takes the lock itself */
     int64_t fair_wait_ms;        /* ?fair-wait: how long a dead waiter can block a fair queue; default 5 s */
     int64_t fence_keep_ms;       /* how long a fence outlives its last use; default one day */
     int     replicas;            /* ?replicas: how many must confirm a grant */

@@ -46,6 +46,50 @@ void hf__reply_note(hf_holder *holder, const char *text, size_t len)
     holder->note[len] = '\0';
 }
 
+bool hf__reply_note_is_detached(const char *text, size_t len)
+{
+    enum { CLIENT_INFO_LINES = 4 };
+    const char *end = text + len;
+    char        line[sizeof HF__NOTE_DETACHED + 1];
+
+    if (len == 0 || text[0] != HF__NOTE_CLIENT_INFO)
+        return false;
+    for (int i = 0; i <= CLIENT_INFO_LINES; i++)
+        take_line(&text, end, line, sizeof line);
+    return strcmp(line, HF__NOTE_DETACHED) == 0;
+}
+
+bool hf__reply_mark(hf_mark *mark, const redisReply *reply)
+{
+    enum { DONE, TRIES, FENCE, SINCE, LEFT, RESULT_LEN, INFO, FIELDS };
+    int64_t result_len, left_ms;
+
+    if (reply->type != REDIS_REPLY_ARRAY || reply->elements < FIELDS ||
+        reply->element[INFO]->type != REDIS_REPLY_STRING)
+        return false;
+    result_len = hf__reply_number(reply->element[RESULT_LEN], -1);
+    left_ms = hf__reply_number(reply->element[LEFT], -1);
+    mark->done = hf__reply_number(reply->element[DONE], 0) == 1;
+    mark->tries = hf__reply_number(reply->element[TRIES], 0);
+    mark->fence = hf__reply_number(reply->element[FENCE], 0);
+    mark->result_len = (size_t)result_len;
+    hf__reply_holder(&mark->holder, reply->element[INFO]->str, reply->element[INFO]->len);
+    mark->holder.since_ms = hf__reply_number(reply->element[SINCE], 0);
+    mark->holder.left_ms = left_ms >= 0 ? left_ms : HF_LEASE_MAX_MS;
+    return result_len >= 0 && result_len <= HF_RESULT_MAX;
+}
+
+bool hf__reply_digest(unsigned char digest[HF_DIGEST_SIZE], const redisReply *reply)
+{
+    if (reply->type != REDIS_REPLY_STRING || strspn(reply->str, "0123456789abcdef") != 2 * HF_DIGEST_SIZE)
+        return false;
+    for (size_t i = 0; i < HF_DIGEST_SIZE; i++) {
+        char pair[] = {reply->str[2 * i], reply->str[2 * i + 1], '\0'};
+        digest[i] = (unsigned char)strtoul(pair, NULL, 16);
+    }
+    return true;
+}
+
 int64_t hf__reply_number(const redisReply *reply, int64_t none)
 {
     char     *end;

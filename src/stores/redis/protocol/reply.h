@@ -7,7 +7,7 @@
 #include <stdint.h>
 
 #include <hiredis/hiredis.h>
-#include <holdfast.h>
+#include <holdfast/store.h>
 
 /* Parses client info (holdfast_client:<uuid>): lines with host, pid, program and note. The text is untrusted. Long
  * fields are truncated, and missing ones stay empty. */
@@ -15,6 +15,12 @@ void hf__reply_holder(hf_holder *holder, const char *text, size_t len);
 
 /* Parses a claim's note. In a cluster it starts with HF__NOTE_CLIENT_INFO and holds the complete client info. */
 void hf__reply_note(hf_holder *holder, const char *text, size_t len);
+
+bool hf__reply_note_is_detached(const char *text, size_t len);
+
+/* Parse a mark (lua/part_mark.lua), except for its name, and a digest. They return false for any other reply. */
+bool hf__reply_mark(hf_mark *mark, const redisReply *reply);
+bool hf__reply_digest(unsigned char digest[HF_DIGEST_SIZE], const redisReply *reply);
 
 /* Returns the value of an integer reply or a numeric string, and `none` for any other reply. */
 int64_t hf__reply_number(const redisReply *reply, int64_t none);

@@ -205,3 +205,20 @@ void hf__resp_reader(hf__buffer *buffer, const char *name, size_t name_len, cons
     snprintf(suffix, sizeof suffix, "%s%s", owner, HF__READER_END);
     hf__resp_suffix(buffer, name, name_len, suffix);
 }
+
+void hf__resp_mark(hf__buffer *buffer, const char *name, size_t name_len)
+{
+    hf__resp_prefix_and(buffer, HF__ONCE_MARK, name, name_len, ":", hf__layout_brackets(name, name_len) == 0 ? 1 : 0);
+}
+
+void hf__resp_digest(hf__buffer *buffer, const unsigned char digest[HF_DIGEST_SIZE])
+{
+    static const char digits[] = "0123456789abcdef";
+    char              hex[2 * HF_DIGEST_SIZE];
+
+    for (size_t i = 0; i < HF_DIGEST_SIZE; i++) {
+        hex[2 * i] = digits[digest[i] >> 4];
+        hex[2 * i + 1] = digits[digest[i] & 0x0f];
+    }
+    hf__resp_bytes(buffer, hex, sizeof hex);
+}

@@ -43,4 +43,8 @@ void hf__resp_eval(hf__buffer *eval, const hf__buffer *buffer, const hf__script 
 void hf__resp_tombstone(hf__buffer *buffer, const char *name, size_t name_len, const hf_id *claim);
 void hf__resp_reader(hf__buffer *buffer, const char *name, size_t name_len, const char *owner);
 
+/* Append the key of a name's mark, and a request's digest in hexadecimal. */
+void hf__resp_mark(hf__buffer *buffer, const char *name, size_t name_len);
+void hf__resp_digest(hf__buffer *buffer, const unsigned char digest[HF_DIGEST_SIZE]);
+
 #endif

@@ -2,6 +2,11 @@ hf_test(NAME conformance-redis-late SOURCES late_requests.c INTERNAL LIBS test_c
         TIMEOUT 120)
 hf_test(NAME faults-redis-deaths SOURCES deaths.c LIBS test_redis_fixture TIMEOUT 120)
 hf_test(NAME faults-redis-replicas SOURCES replicas.c LIBS test_redis_fixture TIMEOUT 120)
+hf_test(NAME faults-redis-once-and-tokens SOURCES once_and_tokens.c LIBS test_redis_fixture)
+hf_test(NAME faults-redis-hand-over SOURCES hand_over.c LIBS test_redis_fixture TIMEOUT 120)
+foreach(variant plain cluster)
+  hf_test_command(NAME faults-redis-hand-over-${variant} COMMAND test_faults-redis-hand-over ${variant} TIMEOUT 120)
+endforeach()
 if(NOT HF_SANITIZE) # no other library may be preloaded beside a sanitizer
   hf_test(NAME faults-redis-clock SOURCES clock.c LIBS test_redis_fixture TIMEOUT 120 ARGS $<TARGET_FILE:test_skew>)
 endif()

@@ -284,6 +284,28 @@ static void a_denied_wait_command_is_reported(void **state)
     must_close(other);
 }
 
+static void a_completion_and_a_detach_succeed_only_when_confirmed(void **state)
+{
+    hf_client *client = must_open_confirmed(CONFIRM_MS, 0);
+    hf_lock   *once, *lock = must_mutex(client, "token", NULL);
+    char       token[HF_TOKEN_SIZE];
+
+    (void)state;
+    assert_status(HF_OK, hf_once(&once, client, "job", NULL, NULL, NULL));
+    must_acquire(once, SOON_MS);
+    must_acquire(lock, SOON_MS);
+    redis_stop(replica);
+    assert_status(HF_ENOQUORUM, hf_complete(once, "result", 6, NULL));
+    assert_status(HF_ENOQUORUM, hf_detach(lock, 600000, token, NULL));
+    redis_cont(replica);
+    assert_soon(hf_detach(lock, 600000, token, NULL) == HF_OK);
+    assert_true(redis_pttl(replica, "token") > 500000);
+    assert_int_equal(redis_int(replica, "EXISTS holdfast_mark:{job}"), 1);
+    hf_free(once);
+    hf_free(lock);
+    assert_status(HF_OK, hf_close(client, SOON_MS)); /* the repeated completion is confirmed */
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -295,6 +317,7 @@ int main(void)
         replica_test(a_connection_lost_before_the_confirmation_leaves_no_claim),
         replica_test(a_denied_wait_command_is_reported),
         replica_test(a_late_undo_does_not_remove_a_later_grant),
+        replica_test(a_completion_and_a_detach_succeed_only_when_confirmed),
     };
 
     return cmocka_run_group_tests_name("redis-replicas", tests, start_servers, stop_servers);

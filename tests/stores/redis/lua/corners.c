@@ -239,8 +239,40 @@ static void an_invalid_fence_prevents_a_grant(void **state)
             assert_int_equal(request.status, HF_EREFUSED);
             assert_non_null(strstr(request.err.text, "holds something else"));
             assert_int_equal(redis_int(server, "EXISTS fenced"), 0);
+            assert_string_equal(redis_text(server, "GET redisson_lock_token:{fenced}"), values[i]);
             redis_do(server, "FLUSHALL");
         }
+    }
+    scenario_end(s);
+}
+
+static int64_t next_fence(party *p)
+{
+    hf_claim claim = claim_first(&kind_mutex, "fenced");
+    int64_t  fence = must_grant(p, &claim);
+
+    release(p, &claim);
+    assert_int_equal(redis_int(server, "GET redisson_lock_token:{fenced}"), fence);
+    return fence;
+}
+
+static void a_fence_rises_and_keeps_its_ttl_whatever_the_last_one_was(void **state)
+{
+    static const char key[] = "redisson_lock_token:{fenced}";
+    suite_state      *s = scenario_begin();
+    long long         first = next_fence(s->a), hour_us = 3600000000;
+
+    (void)state;
+    redis_do(server, "SET %s %lld PX 60000", key, first - hour_us);
+    assert_true(next_fence(s->a) > first);
+    assert_true(redis_pttl(server, key) > 80000000);
+    redis_do(server, "SET %s %lld PX 900000000", key, first + hour_us);
+    assert_int_equal(next_fence(s->a), first + hour_us + 1);
+    assert_true(redis_pttl(server, key) > 800000000);
+    redis_do(server, "SET %s 7", key); /* RFencedLock's counter */
+    for (int i = 0; i < 2; i++) {
+        assert_true(next_fence(s->a) > first);
+        assert_int_equal(redis_pttl(server, key), -1);
     }
     scenario_end(s);
 }
@@ -257,6 +289,7 @@ int main(void)
         cmocka_unit_test(a_short_lease_does_not_shorten_other_permits),
         cmocka_unit_test(the_tombstone_of_a_broken_waiter_lasts_for_its_lease),
         cmocka_unit_test(an_invalid_fence_prevents_a_grant),
+        cmocka_unit_test(a_fence_rises_and_keeps_its_ttl_whatever_the_last_one_was),
     };
     return cmocka_run_group_tests_name("redis, corners", tests, start_server, stop_server);
 }

@@ -13,6 +13,7 @@ import sys
 
 CLIENTS = ["11111111-1111-8111-8111-111111111111", "22222222-2222-8222-8222-222222222222"]
 ONE, TWO, THREE = [f"{CLIENTS[i > 0]}:{i + 1:040d}" for i in range(3)]
+SUBSCRIBED = f"33333333-3333-8333-8333-333333333333:{4:040d}"
 FAR_US = 10**17
 DAY_MS = 86400000
 NAME = "n"
@@ -32,6 +33,7 @@ class Connection:
     def __init__(self, host, port):
         self.socket = socket.create_connection((host, port), timeout=10)
         self.file = self.socket.makefile("rb")
+        self.loaded = {}
 
     def __call__(self, *words):
         text = b"*%d\r\n" % len(words)
@@ -40,6 +42,11 @@ class Connection:
             text += b"$%d\r\n%s\r\n" % (len(word), word)
         self.socket.sendall(text)
         return self.reply()
+
+    def run(self, name, keys, args):
+        if name not in self.loaded:
+            self.loaded[name] = self("SCRIPT", "LOAD", script(name)).decode()
+        return self("EVALSHA", self.loaded[name], len(keys), *keys, *args)
 
     def reply(self):
         line = self.file.readline()[:-2]
@@ -68,6 +75,8 @@ def key(prefix):
 TOKEN, WAKE, QUEUE, SCORES, HOLDERS = map(key, ("redisson_lock_token", "holdfast_wake", "redisson_lock_queue",
                                                 "redisson_lock_timeout", "holdfast_holders"))
 PERMITS = f"{{{NAME}}}:timeout"
+TERMS, MARK = WAKE + ":holdfast_terms", key("holdfast_mark")
+INFO, DIGEST = "host\n1\nprogram\nnote", "0" * 64
 
 
 def tombstone(owner):
@@ -78,53 +87,78 @@ def reader(owner):
     return f"{{{NAME}}}:{owner}:rwlock_timeout:1"
 
 
-def run(conn, name, keys, args):
-    return conn("EVAL", script(name), len(keys), *keys, *args)
+class Nesting:
+    """Stands in for a connection. It runs each script inside `outer`, if given, and adds keys and arguments."""
+
+    def __init__(self, conn, outer, keys, args):
+        self.conn, self.outer, self.keys, self.args = conn, outer, keys, args
+
+    def run(self, name, keys, args):
+        nested = [name] if self.outer else []
+        return self.conn.run(self.outer or name, keys + self.keys, args + nested + self.args)
 
 
 def attempt(conn, kind, owner, lease_ms=30000, note="a note"):
     terms = [lease_ms, FAR_US, 1, DAY_MS, note]
     if kind in ("mutex", "fair"):
         keys = [NAME, TOKEN, tombstone(owner), WAKE, QUEUE, SCORES, PERMITS, HOLDERS]
-        return run(conn, "attempt_" + kind, keys, [owner, *terms, 5000])
+        return conn.run("attempt_" + kind, keys, [owner, *terms, 5000])
     if kind in ("reader", "writer"):
         keys = [NAME, TOKEN, tombstone(owner), WAKE, reader(owner), PERMITS, HOLDERS, QUEUE, SCORES]
-        return run(conn, "attempt_rw", keys, [owner, *terms, int(kind == "writer")])
+        return conn.run("attempt_rw", keys, [owner, *terms, int(kind == "writer")])
     if kind == "permits":
         keys = [NAME, PERMITS, TOKEN, tombstone(owner), WAKE, HOLDERS, QUEUE, SCORES]
-        return run(conn, "attempt_permits", keys, [owner, *terms, 2, 3, key("redisson_sc"), owner[-1] * 16])
+        return conn.run("attempt_permits", keys, [owner, *terms, 2, 3, key("redisson_sc"), owner[-1] * 16])
     keys = [NAME, key("holdfast_fence"), tombstone(owner), WAKE, HOLDERS, PERMITS]
-    return run(conn, "attempt_plain", keys, ["holdfast:" + owner, *terms, owner])
+    return conn.run("attempt_plain", keys, ["holdfast:" + owner, *terms, owner])
 
 
 def release(conn, kind, owner, keep_ms=0, until_us=0, to_shared=0):
     if kind in ("mutex", "fair"):
-        keys = [NAME, WAKE, QUEUE, SCORES, tombstone(owner)]
-        return run(conn, "release_mutex", keys, [owner, key("redisson_lock__channel"), 5000, until_us, keep_ms])
+        keys = [NAME, WAKE, QUEUE, SCORES, TOKEN, TERMS, HOLDERS, tombstone(owner)]
+        return conn.run("release_mutex", keys, [owner, key("redisson_lock__channel"), 5000, until_us, keep_ms])
     if kind in ("reader", "writer"):
         keys = [NAME, WAKE, reader(owner), tombstone(owner), TOKEN]
-        return run(conn, "release_rw", keys,
-                   [owner, key("redisson_rwlock"), int(kind == "writer"), until_us, keep_ms, to_shared, 30000])
+        return conn.run("release_rw", keys,
+                        [owner, key("redisson_rwlock"), int(kind == "writer"), until_us, keep_ms, to_shared, 30000])
     if kind == "permits":
         keys = [NAME, PERMITS, WAKE, HOLDERS, tombstone(owner)]
-        return run(conn, "release_permits", keys, [owner, key("redisson_sc"), 2, until_us, keep_ms, owner[-1] * 16])
-    return run(conn, "release_plain", [NAME, WAKE, tombstone(owner)], ["holdfast:" + owner, owner, until_us, keep_ms])
+        return conn.run("release_permits", keys, [owner, key("redisson_sc"), 2, until_us, keep_ms, owner[-1] * 16])
+    keys = [NAME, WAKE, key("holdfast_fence"), TERMS, HOLDERS, tombstone(owner)]
+    return conn.run("release_plain", keys, ["holdfast:" + owner, owner, until_us, keep_ms])
 
 
 def renew(conn, kind, owner, lease_ms=60000):
     if kind in ("mutex", "fair"):
-        return run(conn, "renew_mutex", [NAME, tombstone(owner), HOLDERS], [owner, lease_ms])
+        return conn.run("renew_mutex", [NAME, tombstone(owner), HOLDERS], [owner, lease_ms])
     if kind in ("reader", "writer"):
-        return run(conn, "renew_rw", [NAME, tombstone(owner), reader(owner), HOLDERS], [owner, lease_ms])
+        return conn.run("renew_rw", [NAME, tombstone(owner), reader(owner), HOLDERS], [owner, lease_ms])
     if kind == "permits":
-        return run(conn, "renew_permits", [NAME, PERMITS, tombstone(owner), HOLDERS],
-                   [lease_ms, 2, owner[-1] * 16, DAY_MS])
-    return run(conn, "renew_plain", [NAME, tombstone(owner), HOLDERS], ["holdfast:" + owner, lease_ms])
+        return conn.run("renew_permits", [NAME, PERMITS, tombstone(owner), HOLDERS],
+                        [lease_ms, 2, owner[-1] * 16, DAY_MS])
+    return conn.run("renew_plain", [NAME, tombstone(owner), HOLDERS], ["holdfast:" + owner, lease_ms])
 
 
 def refresh_entries(conn, kind, owner):
     del kind
-    return run(conn, "fair_entries", [QUEUE, SCORES, NAME], [5000, "", owner])
+    return conn.run("fair_entries", [QUEUE, SCORES, NAME], [5000, "", owner])
+
+
+def attempt_with_terms(conn, kind, owner):
+    return attempt(Nesting(conn, None, [TERMS], [1]), kind, owner)
+
+
+def attempt_once(conn, kind, owner):
+    args = [key("redisson_lock__channel"), DIGEST, 1, DAY_MS, INFO]
+    return attempt(Nesting(conn, "attempt_once", [TERMS, MARK], args), kind, owner)
+
+
+def complete(conn, kind, owner):
+    return release(Nesting(conn, "complete", [MARK], [DIGEST, 1, DAY_MS, INFO, "result"]), kind, owner)
+
+
+def detach(conn, kind, owner):
+    return renew(Nesting(conn, "detach", [], [INFO]), kind, owner)
 
 
 # Each step: the calls that prepare the state, the call under test, and its options. ONLY limits steps to some kinds.
@@ -142,15 +176,25 @@ STEPS = {
     "kept": ([(attempt, ONE, {}), (attempt, TWO, {})], release, {"keep_ms": 5000}),
     "downgraded": ([(attempt, ONE, {})], release, {"to_shared": 1}),
     "entries refreshed": ([(attempt, TWO, {}), (attempt, ONE, {})], refresh_entries, {}),
+    "waits with terms": ([(attempt, TWO, {})], attempt_with_terms, {}),
+    "handed over": ([(attempt, ONE, {}), (attempt_with_terms, SUBSCRIBED, {}), (attempt, TWO, {})], release, {}),
+    "granted once": ([], attempt_once, {}),
+    "completed": ([(attempt_once, ONE, {})], complete, {}),
+    "found done": ([(attempt_once, TWO, {}), (attempt_once, ONE, {}), (complete, TWO, {})], attempt_once, {}),
+    "detached": ([(attempt, ONE, {"note": ""})], detach, {}),
 }
-ONLY = {"downgraded": ("writer",), "entries refreshed": ("fair",)}
+ONLY = {"downgraded": ("writer",), "entries refreshed": ("fair",),
+        **dict.fromkeys(("waits with terms", "handed over"), ("mutex", "plain")),
+        **dict.fromkeys(("granted once", "completed", "found done"), ("mutex", "fair", "plain"))}
 DENIALS = "can't run this command|ACL failure|NOPERM"  # the wording depends on the version
-NEEDS_MEMORY = {"granted", "granted after waiting"}  # all other steps must succeed without memory
+NEEDS_MEMORY = {"granted", "granted once", "granted after waiting"}  # all other steps must succeed without memory
 
 
 class Runner:
     def __init__(self, host, port):
         self.admin, self.user = Connection(host, port), Connection(host, port)
+        self.listener = Connection(host, port)
+        self.listener("SUBSCRIBE", "holdfast_news:" + SUBSCRIBED[:36])
         self.runs, self.failures = 0, []
 
     def allow(self, denied):

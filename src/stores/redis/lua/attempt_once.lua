@@ -1,0 +1,64 @@
+-- SPDX-License-Identifier: MIT
+-- An attempt of hf_once(). It runs the mutex's attempt unless the name's mark answers it (contracts 15 and 16).
+--
+-- KEYS     Those of the nested attempt, then the terms of the waiters and the mark.
+-- ARGV     Those of the nested attempt, none of them left out, then:
+--          1 the name of the nested attempt
+--          2 Redisson's channel
+--          3 digest of the request, in hexadecimal
+--          4 the most tries, or '0'
+--          5 TTL of the mark of a try (ms), or '0' if tries are not counted
+--          6 info of the holder
+-- Returns  {5, the mark as in describe_mark(), its digest, its result}, or else the reply of the nested attempt.
+--#include part_nested.lua
+--#include part_mark.lua
+local terms_key, mark_key = unpack(take_last(KEYS, 2))
+local nested, channel, digest, max_tries, mark_ttl, info = unpack(take_last(ARGV, 6))
+
+local function attempt()
+  if nested == 'attempt_plain' then
+    --#include attempt_plain.lua
+  elseif nested == 'attempt_fair' then
+    --#include attempt_fair.lua
+  else
+    --#include attempt_mutex.lua
+  end
+end
+
+local function release()
+  if nested == 'attempt_plain' then
+    local KEYS, ARGV = {KEYS[1], KEYS[4], KEYS[2], terms_key, KEYS[5]}, {ARGV[1], ARGV[7]}
+    --#include release_plain.lua
+  else
+    local KEYS, ARGV = {KEYS[1], KEYS[4], KEYS[5], KEYS[6], KEYS[2], terms_key, KEYS[8]}, {ARGV[1], channel, ARGV[7]}
+    --#include release_mutex.lua
+  end
+end
+
+-- A claim with a tombstone was released before, and min_hold_ms may still keep its grant.
+local function answer_with(mark)
+  local released = redis.call('EXISTS', KEYS[3]) == 0 and release()
+  if is_error(released) then
+    return released
+  end
+  local result = mark.digest == digest and redis.call('GETRANGE', mark_key, mark.result_at, '-1') or ''
+  return {5, describe_mark(mark_key, mark), mark.digest, result}
+end
+
+local mark = read_mark(mark_key)
+if mark and (mark.done or mark.digest ~= digest) then
+  return answer_with(mark)
+end
+local reply = attempt()
+local granted = type(reply) == 'string' or reply[1] == 1
+if not granted or (mark and mark.owner == ARGV[1]) then
+  return reply
+end
+local tries = mark and mark.tries or 0
+if max_tries ~= '0' and tries >= tonumber(max_tries) then
+  return answer_with(mark)
+end
+if mark_ttl ~= '0' then
+  write_mark(mark_key, {tries = tries + 1, fence = '0', digest = digest, owner = ARGV[1], info = info}, '', mark_ttl)
+end
+return reply

@@ -1,0 +1,148 @@
+/* SPDX-License-Identifier: MIT */
+/* What marks and detached grants need on Redis beyond the store contract. */
+#include <stdio.h>
+#include <string.h>
+
+#include "stores/redis/fixture.h"
+
+#define HOUR_MS 3600000
+
+static hf_lock *must_once(hf_client *client, const char *name)
+{
+    hf_lock *lock;
+
+    assert_status(HF_OK, hf_once(&lock, client, name, HF_ONCE_OPTIONS(.tries = 1), NULL, NULL));
+    return lock;
+}
+
+static void must_do(hf_client *client, const char *name)
+{
+    hf_lock *lock = must_once(client, name);
+
+    must_acquire(lock, HF_NOWAIT);
+    assert_status(HF_OK, hf_complete(lock, name, strlen(name), NULL));
+    assert_status(HF_DONE, hf_acquire(lock, HF_NOWAIT, NULL, NULL));
+    assert_int_equal(hf_result(lock, NULL, 0), strlen(name));
+    hf_free(lock);
+}
+
+static bool append_name(const hf_mark *mark, void *arg)
+{
+    strncat(arg, mark->name, mark->name_len);
+    strcat(arg, " ");
+    return true;
+}
+
+static void names_that_share_their_other_keys_have_separate_marks(void **state)
+{
+    hf_client *client = must_open();
+    char       names[64] = "";
+
+    (void)state;
+    must_do(client, "a");
+    must_do(client, "{a}");
+    must_do(client, "{a}:");
+    assert_status(HF_OK, hf_list_marks(client, NULL, append_name, names, NULL));
+    assert_string_equal(names, "a {a} {a}: ");
+    must_hold(client, NULL, 0, 0);
+    must_close(client);
+}
+
+static void each_step_of_once_is_one_script(void **state)
+{
+    hf_client *client = must_open();
+
+    (void)state;
+    must_do(client, "loads the scripts");
+    redis_reset_stats(server);
+    must_do(client, "counted");
+    assert_int_equal(scripts_run(server), 3);
+    must_close(client);
+}
+
+static void lose_next_reply(void)
+{
+    proxy_add(server_proxy, &(proxy_rule){.way = PROXY_DOWN, .what = PROXY_CUT, .times = 1});
+}
+
+static void lost_replies_change_no_outcome(void **state)
+{
+    hf_client *client = open_proxied();
+    hf_lock   *done = must_once(client, "done"), *broken = must_once(client, "broken");
+
+    (void)state;
+    must_do(client, "loads the scripts");
+    lose_next_reply();
+    must_acquire(done, SOON_MS);
+    lose_next_reply();
+    assert_status(HF_OK, hf_complete(done, NULL, 0, NULL));
+
+    must_acquire(broken, SOON_MS);
+    redis_do(server, "DEL broken");
+    lose_next_reply();
+    assert_status(HF_LOST, hf_complete(broken, NULL, 0, NULL));
+    hf_free(done);
+    hf_free(broken);
+    must_close(client);
+}
+
+static bool copy_entry(const hf_entry *entry, void *arg)
+{
+    *(hf_entry *)arg = *entry;
+    return true;
+}
+
+static void detach_and_leave(int kind, const char *name)
+{
+    hf_client *client = must_open_with(HF_CLIENT_OPTIONS(.note = "deploy"));
+    hf_lock   *lock = lock_of_kind(client, kind, name, 0);
+    char       token[HF_TOKEN_SIZE];
+
+    must_acquire(lock, HF_NOWAIT);
+    assert_status(HF_OK, hf_detach(lock, HOUR_MS, token, NULL));
+    hf_free(lock);
+    must_close(client);
+    redis_do(server, "EVAL %s 0", "redis.call('DEL', unpack(redis.call('KEYS', 'holdfast_client:*')))");
+}
+
+static void must_be_listed_as_detached(hf_client *client, const char *name)
+{
+    hf_entry entry = {0};
+
+    assert_status(HF_OK, hf_list(client, name, copy_entry, &entry, NULL));
+    assert_true(entry.detached);
+    assert_string_not_equal(entry.holder.host, "");
+    assert_string_equal(entry.holder.note, "deploy");
+    assert_true(redis_int(server, "PTTL holdfast_holders:{%s}", name) > HOUR_MS / 2);
+}
+
+static void a_detached_grant_is_described_after_its_client_info_has_expired(void **state)
+{
+    hf_client *client = must_open();
+    hf_lock   *reader = must_reader(client, kind_names[KIND_READER], HF_OPTIONS(.note = "passes by"));
+
+    (void)state;
+    for (int kind = 0; kind < KIND_COUNT; kind++)
+        detach_and_leave(kind, kind_names[kind]);
+    for (int i = 0; i < 70; i++) { /* enough notes to be pruned */
+        must_acquire(reader, HF_NOWAIT);
+        assert_status(HF_OK, hf_renew(reader, 0, NULL));
+        must_release(reader);
+    }
+    assert_true(redis_int(server, "HLEN holdfast_holders:{reader}") < 64);
+    for (int kind = 0; kind < KIND_COUNT; kind++)
+        must_be_listed_as_detached(client, kind_names[kind]);
+    hf_free(reader);
+    must_close(client);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        fixture_test(names_that_share_their_other_keys_have_separate_marks),
+        fixture_test(each_step_of_once_is_one_script),
+        fixture_test(lost_replies_change_no_outcome),
+        fixture_test(a_detached_grant_is_described_after_its_client_info_has_expired),
+    };
+    return cmocka_run_group_tests_name("redis, once and tokens", tests, fixture_start, fixture_stop);
+}
