@@ -13,6 +13,11 @@
 #include "stores/zookeeper/session/io.h"
 #include "stores/zookeeper/session/operation.h"
 #include "stores/zookeeper/session/session.h"
+#include "stores/zookeeper/session/sweep.h"
+
+/* Resuming the session would not help: without a client it expires after its timeout, whatever the lease. */
+static const char no_tokens[] = "a ZooKeeper lock ends with its client's session, so it cannot be left to a token; "
+                                "keep a process that holds the lock (holdfast run), or use another store";
 
 static int zookeeper_open(hf_store *base, const hf_url *url, hf_error *err)
 {
@@ -21,6 +26,7 @@ static int zookeeper_open(hf_store *base, const hf_url *url, hf_error *err)
 
     if (status != HF_OK)
         return status;
+    base->lacks = no_tokens;
     pthread_mutex_init(&zk->mutex, NULL);
     hf__cond_init(&zk->changed);
     zk->deferred_tail = &zk->deferred_completions;
@@ -43,6 +49,7 @@ static void zookeeper_close_store(hf_store *base)
     hf__zk_claim *claim, *next;
     hf__zk_op    *op, *following;
 
+    hf__zk_sweep_await(zk);
     hf__zk_session_close(zk);
     hf__zk_lock(zk);
     DL_FOREACH_SAFE (zk->ops, op, following)
@@ -70,11 +77,13 @@ static hf__zk_step *start_of(const hf_request *request)
     case HF_VERB_ATTEMPT:
         return request->claim->kind == HF_KIND_SEMAPHORE ? hf__zk_semaphore_start : hf__zk_mutex_start;
     case HF_VERB_RELEASE:
-        return hf__zk_release_start;
+        return request->complete ? hf__zk_complete_start : hf__zk_release_start;
     case HF_VERB_RENEW:
         return hf__zk_renew_start;
     case HF_VERB_LIST:
         return hf__zk_list_start;
+    case HF_VERB_LIST_MARKS:
+        return hf__zk_list_marks_start;
     case HF_VERB_BREAK:
         return hf__zk_break_start;
     default:
@@ -85,7 +94,7 @@ static hf__zk_step *start_of(const hf_request *request)
 /* True for operations that pass their results to a callback of the user. */
 static bool reports_results(const hf_request *request)
 {
-    return request->verb == HF_VERB_LIST || request->verb == HF_VERB_CHECK;
+    return request->verb == HF_VERB_LIST || request->verb == HF_VERB_LIST_MARKS || request->verb == HF_VERB_CHECK;
 }
 
 static void zookeeper_begin(hf_store *base, hf_request *request)
@@ -112,6 +121,8 @@ static void report(hf__zk_op *op, const hf_request *request)
 {
     if (request->verb == HF_VERB_LIST)
         hf__zk_list_report(op, request);
+    else if (request->verb == HF_VERB_LIST_MARKS)
+        hf__zk_list_marks_report(op, request);
     else
         hf__zk_check_report(op, request);
 }
@@ -203,7 +214,8 @@ const hf_store_ops hf__zookeeper_ops = {
     .abi = HF_STORE_ABI,
     .scheme = "zookeeper",
     .size = sizeof(hf__zk),
-    .caps = HF_CAP_FIFO | HF_CAP_FENCE | HF_CAP_KEEP | HF_CAP_LINGER | HF_CAP_SEMAPHORE | HF_CAP_RW | HF_CAP_FAIR,
+    .caps = HF_CAP_FIFO | HF_CAP_FENCE | HF_CAP_KEEP | HF_CAP_LINGER | HF_CAP_SEMAPHORE | HF_CAP_RW | HF_CAP_FAIR |
+            HF_CAP_ONCE,
     .open = zookeeper_open,
     .close = zookeeper_close_store,
     .begin = zookeeper_begin,

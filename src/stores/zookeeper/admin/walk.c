@@ -202,6 +202,8 @@ static bool should_visit(const hf__zk_op *op, const hf__zk_walk *walk, size_t de
 {
     if (!walk->all_names)
         return depth == 0 && !walk->kazoo && (strcmp(child, "leases") == 0 || strcmp(child, "locks") == 0);
+    if (strcmp(child, HF__ZK_MARKS_ROOT) == 0)
+        return false;
     return !(strcmp(dir, "/") == 0 && op->zk->config.root[0] == '\0' && strcmp(child, "zookeeper") == 0);
 }
 

@@ -11,6 +11,7 @@
 
 #include "stores/zookeeper/locks/attempt.h"
 #include "stores/zookeeper/locks/locks.h"
+#include "stores/zookeeper/locks/once.h"
 #include "stores/zookeeper/protocol/node_data.h"
 #include "stores/zookeeper/protocol/path.h"
 #include "stores/zookeeper/protocol/queue.h"
@@ -19,7 +20,8 @@
 #include "stores/zookeeper/session/operation.h"
 #include "stores/zookeeper/session/watch.h"
 
-#define PERMIT_CHECKS_MAX 64 /* children that are checked for being permits */
+#define PERMIT_CHECKS_MAX 64                    /* children that are checked for being permits */
+#define LIST_CALLS (1 + HF__ZK_MARK_READ_CALLS) /* the most that send_with_list() adds */
 
 static hf__zk_step on_listed, on_owner_checked, on_blocker_read, on_semaphore_checked, continue_attempt;
 
@@ -30,35 +32,50 @@ static int role_of(const hf_claim *claim)
     return claim->mode == HF_MODE_SHARED ? HF__ZK_READER : HF__ZK_WRITER;
 }
 
+/* Ends the batch with the calls that on_listed() evaluates. */
+static void send_with_list(hf__zk_op *op)
+{
+    hf__zk_children(op, op->claim->queue_dir, NULL);
+    if (op->requested.once != NULL)
+        hf__zk_mark_read(op, op->claim->mark_path);
+    hf__zk_batch_sent(op);
+}
+
+/* The call of the batch that creates the claim's node, or NULL. */
+static const hf__zk_call *find_create(const hf__zk_op *op)
+{
+    for (size_t i = 0; i < op->count; i++)
+        if (op->calls[i].creates)
+            return &op->calls[i];
+    return NULL;
+}
+
 /* The folder is missing: creates it and its ancestors, and tries again. */
 static void create_with_parents(hf__zk_op *op)
 {
     const char *dir = op->claim->queue_dir;
 
-    if (!hf__zk_next_round(op) || !hf__zk_batch(op, hf__zk_depth(dir) + 2, on_listed))
+    if (!hf__zk_next_round(op) || !hf__zk_batch(op, hf__zk_depth(dir) + 1 + LIST_CALLS, on_listed))
         return;
     hf__zk_create_parents(op, dir);
     hf__zk_create_claim(op, dir, role_of(&op->requested));
-    hf__zk_children(op, dir, NULL);
-    hf__zk_batch_sent(op);
+    send_with_list(op);
 }
 
 static void create(hf__zk_op *op)
 {
-    if (!hf__zk_next_round(op) || !hf__zk_batch(op, 2, on_listed))
+    if (!hf__zk_next_round(op) || !hf__zk_batch(op, 1 + LIST_CALLS, on_listed))
         return;
     hf__zk_create_claim(op, op->claim->queue_dir, role_of(&op->requested));
-    hf__zk_children(op, op->claim->queue_dir, NULL);
-    hf__zk_batch_sent(op);
+    send_with_list(op);
 }
 
 static void list_again(hf__zk_op *op)
 {
-    if (!hf__zk_next_round(op) || !hf__zk_batch(op, 2, on_listed))
+    if (!hf__zk_next_round(op) || !hf__zk_batch(op, 1 + LIST_CALLS, on_listed))
         return;
     hf__zk_sync(op, op->claim->queue_dir);
-    hf__zk_children(op, op->claim->queue_dir, NULL);
-    hf__zk_batch_sent(op);
+    send_with_list(op);
 }
 
 static void continue_attempt(hf__zk_op *op)
@@ -69,10 +86,41 @@ static void continue_attempt(hf__zk_op *op)
         list_again(op);
 }
 
+static void on_once_created(hf__zk_op *op)
+{
+    if (hf__zk_batch_rc(op) == ZOK)
+        hf__zk_once_created(op, find_create(op));
+    on_listed(op);
+}
+
+/* Most names of once claims are new, so this creates the folder without asking first. */
+static void create_once(hf__zk_op *op)
+{
+    size_t count = hf__zk_depth(op->claim->queue_dir) + HF__ZK_ONCE_CREATE_CALLS + LIST_CALLS;
+
+    if (!hf__zk_next_round(op) || !hf__zk_batch(op, count, on_once_created))
+        return;
+    hf__zk_create_parents(op, op->claim->queue_dir);
+    hf__zk_once_create(op);
+    send_with_list(op);
+}
+
 void hf__zk_mutex_start(hf__zk_op *op)
 {
-    if (hf__zk_attempt_begin(op))
+    if (!hf__zk_attempt_begin(op))
+        return;
+    if (op->requested.once != NULL && op->claim->node == NULL && !op->claim->in_doubt)
+        create_once(op);
+    else
         continue_attempt(op);
+}
+
+static void grant(hf__zk_op *op)
+{
+    if (op->requested.once != NULL)
+        hf__zk_once_grant(op);
+    else
+        hf__zk_grant(op);
 }
 
 /* A child that is named like a Kazoo permit may be a folder. Only permits are ephemeral. */
@@ -129,7 +177,7 @@ static void on_semaphore_checked(hf__zk_op *op)
     if (used)
         hf__zk_withdraw_conflict(op, HF_KIND_SEMAPHORE, 0);
     else
-        hf__zk_grant(op);
+        grant(op);
 }
 
 /* A waiter's second round trip: watches the predecessor and reads the holder's data. */
@@ -186,7 +234,7 @@ static void grant_unless_semaphore(hf__zk_op *op, const hf__zk_call *children)
              (hf__zk_has_child(children, "leases") || hf__zk_has_child(children, "locks")))
         check_curator_semaphore(op);
     else
-        hf__zk_grant(op);
+        grant(op);
 }
 
 static void apply_decision(hf__zk_op *op, const hf__zk_call *children, const hf__zk_decision *decision)
@@ -278,14 +326,17 @@ static void on_owner_checked(hf__zk_op *op)
 
 static void on_listed(hf__zk_op *op)
 {
-    hf__zk_call       *children = &op->calls[op->count - 1];
-    const hf__zk_call *created = op->count > 1 && op->calls[op->count - 2].creates ? &op->calls[op->count - 2] : NULL;
+    bool               once = op->requested.once != NULL;
+    hf__zk_call       *children = &op->calls[op->count - (once ? LIST_CALLS : 1)];
+    const hf__zk_call *created = find_create(op);
     int                rc = hf__zk_batch_rc(op);
 
     if (rc != ZOK || op->claim->session != op->zk->session) {
         hf__zk_op_fail_rc(op, rc != ZOK ? rc : ZSESSIONEXPIRED);
     } else if (created != NULL && created->rc == ZNONODE && hf__zk_batch_forbidden_rc(op) != ZOK) {
         hf__zk_op_fail_rc(op, hf__zk_batch_forbidden_rc(op));
+    } else if (once && !op->claim->in_doubt && hf__zk_once_end_if_marked(op)) {
+        return;
     } else if (created != NULL && created->rc == ZNONODE) {
         create_with_parents(op);
     } else if (children->rc == ZNONODE) {

@@ -32,6 +32,7 @@ typedef struct hf__zk_c_client {
     HF__ZK_FUNCTION(zoo_recv_timeout);
     HF__ZK_FUNCTION(zoo_add_auth);
     HF__ZK_FUNCTION(zerror);
+    HF__ZK_FUNCTION(is_unrecoverable);
     HF__ZK_FUNCTION(zoo_acreate2);
     HF__ZK_FUNCTION(zoo_adelete);
     HF__ZK_FUNCTION(zoo_aexists);
@@ -41,6 +42,11 @@ typedef struct hf__zk_c_client {
     HF__ZK_FUNCTION(zoo_aget_children);
     HF__ZK_FUNCTION(zoo_awget_children);
     HF__ZK_FUNCTION(zoo_async);
+    HF__ZK_FUNCTION(zoo_amulti);
+    HF__ZK_FUNCTION(zoo_create_op_init);
+    HF__ZK_FUNCTION(zoo_delete_op_init);
+    HF__ZK_FUNCTION(zoo_set_op_init);
+    HF__ZK_FUNCTION(zoo_check_op_init);
     bool is_interposed; /* all calls listed in interpose.h are redirected */
 } hf__zk_c_client;
 

@@ -8,6 +8,7 @@
 
 #include "base/error.h"
 #include "base/url.h"
+#include "stores/zookeeper/protocol/mark_data.h"
 #include "stores/zookeeper/protocol/path.h"
 #include "stores/zookeeper/protocol/queue.h"
 
@@ -103,6 +104,14 @@ static int parse_params(hf__zk_config *config, const hf_url *url, hf_error *err)
     return HF_OK;
 }
 
+static bool make_mark_dirs(hf__zk_config *config)
+{
+    config->marks_root = hf__zk_join(config->root, HF__ZK_MARKS_ROOT);
+    if (config->marks_root != NULL)
+        config->buckets_dir = hf__zk_buckets_dir(config->marks_root, config->rules.layout);
+    return config->buckets_dir != NULL;
+}
+
 int hf__zk_config_make(hf__zk_config *config, const hf_url *url, hf_error *err)
 {
     const char *observe = hf__url_param(url, "observe");
@@ -122,7 +131,7 @@ int hf__zk_config_make(hf__zk_config *config, const hf_url *url, hf_error *err)
     if (url->password != NULL)
         config->digest = make_digest(url->user, url->password);
     config->rules.observe = config->observe;
-    if (config->hosts == NULL || config->root == NULL || config->observe == NULL ||
+    if (config->hosts == NULL || config->root == NULL || config->observe == NULL || !make_mark_dirs(config) ||
         (url->password != NULL && config->digest == NULL))
         status = hf__fail(err, HF_EEXHAUSTED, "out of memory for a store");
     else if (!hf__zk_path_is_valid(config->root))
@@ -139,6 +148,8 @@ void hf__zk_config_finish(hf__zk_config *config)
     free(config->digest);
     free(config->hosts);
     free(config->root);
+    free(config->marks_root);
+    free(config->buckets_dir);
     free(config->observe);
     memset(config, 0, sizeof *config);
 }

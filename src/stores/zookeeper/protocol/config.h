@@ -10,6 +10,8 @@
 typedef struct hf__zk_config {
     char        *hosts;      /* "h1:2181,h2:2181" */
     char        *root;       /* "" or "/a/b": the prefix of every lock's path */
+    char        *marks_root; /* this and the next: see mark_data.h */
+    char        *buckets_dir;
     char        *digest;     /* "user:password", or NULL */
     int          session_ms; /* requested timeout; the server clamps it */
     hf__zk_rules rules;

@@ -85,7 +85,7 @@ static char *put_escaped(char *to, unsigned char byte)
     return to;
 }
 
-/* Writes one component. The caller escapes any slashes in it. */
+/* Writes one component. Any slashes in it are escaped. */
 static char *put_component(char *to, const char *from, size_t len, bool first)
 {
     size_t special = special_at(from, len, first);
@@ -93,7 +93,7 @@ static char *put_component(char *to, const char *from, size_t len, bool first)
     for (size_t i = 0; i < len;) {
         size_t   used;
         unsigned code = decode((const unsigned char *)from + i, len - i, &used);
-        if (used == 0 || !is_allowed(code) || i == special) {
+        if (used == 0 || !is_allowed(code) || code == '/' || i == special) {
             to = put_escaped(to, (unsigned char)from[i++]);
         } else {
             memcpy(to, from + i, used);
@@ -130,22 +130,22 @@ char *hf__zk_path(const char *root, const char *name, size_t name_len)
     to += root_len;
     for (size_t from = 0; from < name_len;) {
         size_t len = component_len(name, name_len, from);
-        char  *start = to + 1, *end;
-        *to = '/';
-        end = put_component(start, name + from, len, from == 0 && root_len == 0);
-        for (char *c = start; c < end; c++) { /* escape the slashes inside the component */
-            if (*c != '/')
-                continue;
-            memmove(c + 3, c + 1, (size_t)(end - c - 1));
-            put_escaped(c, '/');
-            end += 2;
-        }
-        to = end;
+        *to++ = '/';
+        to = put_component(to, name + from, len, from == 0 && root_len == 0);
         from += len;
         if (from < name_len)
             from++; /* skip the separator */
     }
     *to = '\0';
+    return path;
+}
+
+char *hf__zk_flat_path(const char *dir, const char *name, size_t name_len)
+{
+    char *path = malloc(strlen(dir) + 1 + 3 * name_len + 1);
+
+    if (path != NULL)
+        *put_component(path + sprintf(path, "%s/", dir), name, name_len, false) = '\0';
     return path;
 }
 

@@ -19,6 +19,9 @@ bool hf__zk_path_is_valid(const char *path);
 /* The path of a name below `root` ("" or "/a/b"). The caller frees it. NULL: out of memory. */
 char *hf__zk_path(const char *root, const char *name, size_t name_len);
 
+/* The same as one child of `dir`: all slashes of the name are escaped. */
+char *hf__zk_flat_path(const char *dir, const char *name, size_t name_len);
+
 /* Writes the name for a path below `root`, at most `size` bytes. Returns its length, or 0 if the path has no name. */
 size_t hf__zk_name(const char *root, const char *path, char *name, size_t size);
 

@@ -17,6 +17,7 @@
 #include "stores/zookeeper/session/watch.h"
 
 #define BYTES_MAX (16U * 1024 * 1024) /* per reply; the C client has no limit of its own */
+#define NUMBER_SIZE 12                /* a sequence number with its sign and NUL */
 
 /* ---- replies and watch events ---- */
 
@@ -132,6 +133,19 @@ static void on_created(int rc, const char *path, const struct Stat *stat, const 
     reply_end(zk, call);
 }
 
+/* A create in a multi returns no stat. But all changes share one transaction id, which the set returns. */
+static void on_multi(int rc, const void *data)
+{
+    hf__zk_call *call = (hf__zk_call *)(uintptr_t)data;
+    hf__zk      *zk = reply_begin(call, rc, NULL);
+
+    if (call->creates) {
+        call->stat.czxid = call->stat.mzxid;
+        call->stat.ephemeralOwner = call->op->session;
+    }
+    reply_end(zk, call);
+}
+
 static void on_data(int rc, const char *value, int len, const struct Stat *stat, const void *data)
 {
     hf__zk_call *call = (hf__zk_call *)(uintptr_t)data;
@@ -142,6 +156,8 @@ static void on_data(int rc, const char *value, int len, const struct Stat *stat,
         call->data_len = call->data != NULL ? (size_t)len : 0;
         if (call->data != NULL)
             memcpy(call->data, value, (size_t)len);
+        else
+            call->rc = ZSYSTEMERROR;
     }
     reply_end(zk, call);
 }
@@ -263,6 +279,13 @@ hf__zk_call *hf__zk_create(hf__zk_op *op, const char *path, const char *data, si
                                                                      (int)len, acl_of(op->zk), mode, on_created, call));
 }
 
+static void expect_claim_node(hf__zk_call *call)
+{
+    call->creates = true;
+    call->op->claim->creating++;
+    call->op->claim->in_doubt = true;
+}
+
 /* Creates a node of the operation's claim, with op->node_data. */
 static hf__zk_call *create_claim_node(hf__zk_op *op, const char *dir, const char *child, int mode)
 {
@@ -270,9 +293,7 @@ static hf__zk_call *create_claim_node(hf__zk_op *op, const char *dir, const char
     char        *path = hf__zk_join(dir, child);
     int          rc = ZSYSTEMERROR;
 
-    call->creates = true;
-    op->claim->creating++;
-    op->claim->in_doubt = true;
+    expect_claim_node(call);
     if (!is_open(call))
         rc = ZCLOSING;
     else if (path != NULL)
@@ -365,10 +386,70 @@ hf__zk_call *hf__zk_sync(hf__zk_op *op, const char *path)
     return check_queued(call, !is_open(call) ? ZCLOSING : hf__zk_c.zoo_async(op->zk->handle, path, on_string, call));
 }
 
-/* In Kazoo's layout folders are persistent, because a Kazoo lock object creates its folder only once. */
+static bool prepare_claim_node(hf__zk_call *call, const hf__zk_change *change, zoo_op_t *part)
+{
+    size_t size = strlen(change->path) + NUMBER_SIZE;
+
+    expect_claim_node(call);
+    call->path = calloc(1, size);
+    hf__zk_c.zoo_create_op_init(part, change->path, change->data, (int)change->len, acl_of(call->op->zk),
+                                HF__ZK_EPHEMERAL_SEQUENTIAL_NODE, call->path, (int)size);
+    return call->path != NULL;
+}
+
+/* Returns false when out of memory. */
+static bool prepare_change(hf__zk_call *call, const hf__zk_change *change, zoo_op_t *part)
+{
+    const char *data = change->data != NULL ? change->data : "";
+
+    if (change->is_claim)
+        return prepare_claim_node(call, change, part);
+    if (change->type == ZOO_CREATE_OP)
+        hf__zk_c.zoo_create_op_init(part, change->path, data, (int)change->len, acl_of(call->op->zk),
+                                    HF__ZK_PERSISTENT_NODE, NULL, 0);
+    else if (change->type == ZOO_SETDATA_OP)
+        hf__zk_c.zoo_set_op_init(part, change->path, data, (int)change->len, -1, &call->stat);
+    else if (change->type == ZOO_DELETE_OP)
+        hf__zk_c.zoo_delete_op_init(part, change->path, -1);
+    else
+        hf__zk_c.zoo_check_op_init(part, change->path, change->version);
+    return true;
+}
+
+/* On a handle whose session has ended, zoo_amulti() would free an uninitialized pointer. */
+static int send_multi(hf__zk_call *call, const hf__zk_change *changes, size_t count)
+{
+    zoo_op_t parts[HF__ZK_CHANGES_MAX];
+
+    if (!is_open(call) || hf__zk_c.is_unrecoverable(call->op->zk->handle) != ZOK)
+        return ZCLOSING;
+    call->results = calloc(count, sizeof *call->results);
+    if (call->results == NULL)
+        return ZSYSTEMERROR;
+    for (size_t i = 0; i < count; i++)
+        if (!prepare_change(call, &changes[i], &parts[i]))
+            return ZSYSTEMERROR;
+    return hf__zk_c.zoo_amulti(call->op->zk->handle, (int)count, parts, call->results, on_multi, call);
+}
+
+void hf__zk_multi(hf__zk_op *op, const hf__zk_change *changes, size_t count)
+{
+    hf__zk_call *call = add_via_leader(op);
+
+    check_queued(call, send_multi(call, changes, count));
+}
+
+void hf__zk_call_out_of_memory(hf__zk_op *op)
+{
+    check_queued(add(op), ZSYSTEMERROR);
+}
+
+/* In Kazoo's layout folders are persistent, because a Kazoo lock object creates its folder only once. The names of
+ * once claims are the exception: most are used one time, and their folders would pile up. */
 void hf__zk_create_folder(hf__zk_op *op, const char *path, const char *data)
 {
-    int          mode = op->zk->config.rules.layout == HF__ZK_KAZOO ? HF__ZK_PERSISTENT_NODE : HF__ZK_CONTAINER_NODE;
+    bool         persistent = op->zk->config.rules.layout == HF__ZK_KAZOO && op->requested.once == NULL;
+    int          mode = persistent ? HF__ZK_PERSISTENT_NODE : HF__ZK_CONTAINER_NODE;
     hf__zk_call *call = add_via_leader(op);
 
     call->optional = true;

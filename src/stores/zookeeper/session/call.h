@@ -19,6 +19,23 @@ hf__zk_call *hf__zk_set(hf__zk_op *op, const char *path, const char *data, size_
 hf__zk_call *hf__zk_children(hf__zk_op *op, const char *path, hf__zk_watch *watch);
 hf__zk_call *hf__zk_sync(hf__zk_op *op, const char *path);
 
+/* One part of a multi. */
+typedef struct hf__zk_change {
+    int         type; /* ZOO_CREATE_OP, ZOO_DELETE_OP, ZOO_SETDATA_OP or ZOO_CHECK_OP */
+    const char *path, *data;
+    size_t      len;
+    int         version;  /* check: -1 is any */
+    bool        is_claim; /* create: the claim's node, not a persistent one. The multi must also have a set */
+} hf__zk_change;
+
+#define HF__ZK_CHANGES_MAX 4
+
+/* Adds one call that makes all changes or none. Its stat is that of the last set. */
+void hf__zk_multi(hf__zk_op *op, const hf__zk_change *changes, size_t count);
+
+/* Adds a failed call, in place of one whose arguments could not be allocated. */
+void hf__zk_call_out_of_memory(hf__zk_op *op);
+
 /* Creates a folder of the layout's node type. A failure does not fail the batch, because the folder may exist. */
 void hf__zk_create_folder(hf__zk_op *op, const char *path, const char *data);
 

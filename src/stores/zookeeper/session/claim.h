@@ -42,6 +42,12 @@ struct hf__zk_claim {
     hf__zk_claim  *watch_prev, *watch_next;
     bool           watching, pending; /* watched by the core; notified since the last verdict */
     hf__zk_op     *after_cleanup;     /* operations that wait for the cleanup */
+
+    /* Only with `once`. */
+    char    *mark_path, *bucket_path;
+    unsigned bucket;
+    bool     has_mark; /* the mark's node existed when it was last seen */
+    int64_t  tries;    /* including this claim's */
 };
 
 hf__zk_claim *hf__zk_claim_find(hf__zk *zk, const hf_id *id);

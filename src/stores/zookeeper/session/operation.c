@@ -57,6 +57,7 @@ static void call_finish(hf__zk_call *call)
     free(call->names);
     free(call->path);
     free(call->data);
+    free(call->results);
     memset(call, 0, sizeof *call);
 }
 

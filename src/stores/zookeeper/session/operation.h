@@ -24,8 +24,10 @@ struct hf__zk_call {
     size_t        data_len;
     bool          creates;    /* creates a node of the claim */
     bool          via_leader; /* the leader takes part in the reply */
-    bool          optional;   /* creates a folder; if that is forbidden, the folder may still exist */
+    bool          optional;   /* a refusal does not fail the batch: a folder may exist, for example */
     hf__zk_watch *watch;      /* the watch that the call sets */
+
+    zoo_op_result_t *results; /* multi: one for each change */
 };
 
 typedef void hf__zk_step(hf__zk_op *op);
@@ -58,6 +60,7 @@ struct hf__zk_op {
     hf_claim         requested;
     char            *node_data;
     size_t           node_data_len;
+    hf__zk_mark      last_try; /* once: the live mark, which is not done; all zero if there is none */
     /* The result to report once the node is removed. */
     int64_t          place;
     size_t           used; /* permits in use */

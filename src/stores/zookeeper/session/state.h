@@ -23,6 +23,7 @@
 #include "base/table.h"
 #include "stores/zookeeper/net/c_client.h"
 #include "stores/zookeeper/protocol/config.h"
+#include "stores/zookeeper/protocol/mark_data.h"
 
 typedef struct hf__zk        hf__zk;
 typedef struct hf__zk_claim  hf__zk_claim;
@@ -87,6 +88,8 @@ struct hf__zk {
     int64_t            backoff_until_us; /* no new connection before this time */
     hf__zk_driver     *waiting_drivers;
     hf__zk_completion *deferred_completions, **deferred_tail;
+    bool               bucket_exists[HF__ZK_BUCKETS]; /* as far as this client knows */
+    bool               sweeping;
 };
 
 void hf__zk_lock(hf__zk *zk);

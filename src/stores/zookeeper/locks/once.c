@@ -1,0 +1,149 @@
+/* SPDX-License-Identifier: MIT */
+/* See once.h. */
+#include "stores/zookeeper/locks/once.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/error.h"
+#include "base/id.h"
+#include "base/name.h"
+#include "stores/zookeeper/locks/attempt.h"
+#include "stores/zookeeper/protocol/path.h"
+#include "stores/zookeeper/session/call.h"
+#include "stores/zookeeper/session/claim.h"
+#include "stores/zookeeper/session/operation.h"
+#include "stores/zookeeper/session/sweep.h"
+
+/* The path of the claim's node with this sequence number. The caller frees it. NULL: out of memory. */
+static char *node_path(const hf__zk_op *op, const char *number)
+{
+    char child[HF__ZK_PREFIX_SIZE + 32];
+
+    snprintf(child, sizeof child, "%s%s%s", op->claim->prefix, hf__zk_marker(op->zk->config.rules.layout, HF__ZK_MUTEX),
+             number);
+    return hf__zk_join(op->claim->queue_dir, child);
+}
+
+/* A multi cannot check that a node is absent, but it can create and delete it. */
+static void create_unless_marked(hf__zk_op *op, const char *stem)
+{
+    hf__zk_change changes[] = {
+        {.type = ZOO_CREATE_OP, .path = op->claim->mark_path},
+        {.type = ZOO_DELETE_OP, .path = op->claim->mark_path},
+        {.type = ZOO_SETDATA_OP, .path = op->zk->config.buckets_dir},
+        {.type = ZOO_CREATE_OP, .path = stem, .data = op->node_data, .len = op->node_data_len, .is_claim = true},
+    };
+
+    hf__zk_exists(op, op->zk->config.buckets_dir); /* for hf__zk_sweep_is_due() */
+    hf__zk_multi(op, changes, 4);
+}
+
+/* The servers may keep a container for ever if it has never had a child. */
+static void use_folder(hf__zk_op *op, const char *child)
+{
+    hf__zk_change changes[] = {{.type = ZOO_CREATE_OP, .path = child}, {.type = ZOO_DELETE_OP, .path = child}};
+
+    hf__zk_multi(op, changes, 2);
+}
+
+/* A node with the number 0 holds the lock. On a new folder, the try is thus counted before the list has arrived. */
+void hf__zk_once_create(hf__zk_op *op)
+{
+    char *stem = node_path(op, ""), *first = node_path(op, "0000000000");
+
+    if (stem != NULL && first != NULL) {
+        op->claim->has_mark = false;
+        hf__zk_mark_create_folders(op);
+        create_unless_marked(op, stem);
+        if (op->requested.once->counted)
+            hf__zk_mark_write_try(op, first, 1);
+        use_folder(op, stem);
+    } else {
+        hf__zk_call_out_of_memory(op);
+    }
+    free(stem);
+    free(first);
+}
+
+void hf__zk_once_created(hf__zk_op *op, const hf__zk_call *created)
+{
+    const hf__zk_call *before = created - 1;
+
+    hf__zk_mark_note_folders(op, created->rc);
+    if (created->rc == ZOK && hf__zk_sweep_is_due(&before->stat, &created->stat))
+        hf__zk_sweep_start(op->zk);
+}
+
+static void withdraw_marked(hf__zk_op *op, hf__zk_mark *mark)
+{
+    mark->info.name = op->requested.name;
+    mark->info.name_len = op->requested.name_len;
+    op->request->marked(op->request, &mark->info, mark->digest, mark->result);
+    op->answer = HF_MARKED;
+    hf__zk_withdraw(op, NULL);
+}
+
+static void withdraw_invalid(hf__zk_op *op)
+{
+    const char *path = op->claim->mark_path;
+    char        printable[250];
+
+    op->status = hf__fail(&op->err, HF_EREFUSED, "the node \"%s\" is not a valid mark; break the name to remove it",
+                          hf__name_show(path, strlen(path), printable, sizeof printable));
+    hf__zk_withdraw(op, NULL);
+}
+
+bool hf__zk_once_end_if_marked(hf__zk_op *op)
+{
+    hf__zk_mark mark;
+    int         state = hf__zk_mark_from_batch(op, &mark);
+    bool        live = state == HF__ZK_MARK_LIVE;
+
+    if (state == HF__ZK_MARK_INVALID) {
+        withdraw_invalid(op);
+        return true;
+    }
+    if (live && (mark.info.done || memcmp(mark.digest, op->requested.once->digest, HF_DIGEST_SIZE) != 0)) {
+        withdraw_marked(op, &mark);
+        return true;
+    }
+    op->last_try = live ? mark : (hf__zk_mark){0};
+    op->last_try.result = ""; /* the next batch frees the reply */
+    op->last_try.info.result_len = 0;
+    return false;
+}
+
+static void on_counted(hf__zk_op *op)
+{
+    int rc = hf__zk_batch_rc(op), written = op->calls[op->count - 1].rc;
+
+    hf__zk_mark_note_folders(op, written);
+    if (rc != ZOK) {
+        hf__zk_op_fail_rc(op, rc);
+    } else if (written != ZOK) { /* a break or a sweep has removed the node or the mark */
+        hf__zk_op_run(op);
+    } else {
+        op->claim->has_mark = true;
+        hf__zk_grant(op);
+    }
+}
+
+void hf__zk_once_grant(hf__zk_op *op)
+{
+    const hf_once_terms *once = op->requested.once;
+    bool                 is_counted = hf__id_equal(&op->last_try.claim, &op->claim->id);
+    int64_t              by_others = op->last_try.info.tries - is_counted;
+
+    op->claim->tries = by_others + 1;
+    if (once->tries > 0 && by_others >= once->tries) {
+        withdraw_marked(op, &op->last_try);
+    } else if (is_counted || !once->counted) {
+        hf__zk_grant(op);
+    } else if (hf__zk_batch(op, HF__ZK_MARK_FOLDER_CALLS + 1, on_counted)) {
+        hf__zk_mark_create_folders(op);
+        hf__zk_mark_write_try(op, op->claim->node, op->claim->tries);
+        hf__zk_batch_sent(op);
+    }
+}

@@ -1,0 +1,26 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * The steps that a claim with `once` adds to a mutex's attempt (contracts 15 and 16). Call under the mutex.
+ *
+ * The attempt reads the mark after each list of the queue. A completion writes the mark in the transaction that
+ * deletes its node. So a claim that finds its predecessor gone also finds that predecessor's mark.
+ */
+#ifndef HF_ZOOKEEPER_LOCKS_ONCE_H
+#define HF_ZOOKEEPER_LOCKS_ONCE_H
+
+#include "stores/zookeeper/session/mark.h"
+
+#define HF__ZK_ONCE_CREATE_CALLS (HF__ZK_MARK_FOLDER_CALLS + 4)
+
+/* Adds the calls that create the claim's node only if the name has no mark. A done name thus needs no second round
+ * trip to withdraw a node. Pass the reply to the create to hf__zk_once_created(). */
+void hf__zk_once_create(hf__zk_op *op);
+void hf__zk_once_created(hf__zk_op *op, const hf__zk_call *created);
+
+/* Takes the mark from the end of the batch. Returns true if the mark ends the attempt, wherever the claim is queued. */
+bool hf__zk_once_end_if_marked(hf__zk_op *op);
+
+/* Replaces hf__zk_grant(). Counts the try first, or withdraws the claim if no try is left. */
+void hf__zk_once_grant(hf__zk_op *op);
+
+#endif
