@@ -14,7 +14,7 @@ option(HF_INSTALL "install what is built" ${PROJECT_IS_TOP_LEVEL})
 option(HF_STATIC "link every program statically, and build no shared library" OFF)
 option(HF_WERROR "treat warnings as errors" OFF)
 set(HF_STORES "auto" CACHE STRING
-    "stores to build: auto (each whose client library is there) or a list of sqlite;redis;zookeeper;mysql;postgresql")
+    "stores to build: auto (each whose client library is there) or a list of sqlite;redis;zookeeper;etcd;mysql;postgresql")
 set(HF_SANITIZE "" CACHE STRING "sanitizers, as for -fsanitize= (address,undefined or thread)")
 
 if(PROJECT_IS_TOP_LEVEL AND NOT CMAKE_BUILD_TYPE)
