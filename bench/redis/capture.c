@@ -58,6 +58,8 @@ redisReply *bare_send(redisContext *context, const bare_command *command)
 
 bool bare_granted(const redisReply *reply)
 {
+    if (reply->type == REDIS_REPLY_STRING) /* the fence of a new grant */
+        return true;
     return reply->type == REDIS_REPLY_ARRAY && reply->elements > 0 && reply->element[0]->integer == 1;
 }
 
