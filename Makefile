@@ -87,7 +87,7 @@ bench bench-redis:
 
 bench-peers:
 	$(step) "packages"
-	@scripts/install-packages peers
+	@scripts/install-packages test
 	$(step) "configure $(BUILD)/"
 	@$(configure) -DHF_TESTS=ON -DHF_BENCH=ON
 	$(step) "build"
