@@ -35,7 +35,7 @@ hf_mark hf__mark_row_describe(const mark_row *row, int64_t now_us);
 /* Answers the attempt with HF_MARKED if contract 15 says so, and then returns true. */
 bool hf__mark_table_answer(mark_table *marks, hf_request *attempt, bool would_be_granted, int64_t now_us);
 
-/* Records a granted attempt (contract 16) or a `complete` (17). Fails the request and returns false if out of memory. */
+/* Records a grant (contract 16) or a `complete` (17). Fails the request and returns false if out of memory. */
 bool hf__mark_table_write(mark_table *marks, hf_request *request, const hf_holder *holder, int64_t now_us);
 
 /* Returns true if this claim has made the name's mark done. */
