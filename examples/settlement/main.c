@@ -24,24 +24,29 @@ static const char usage[] = "usage: settlement [demo] [options]\n"
                             "  --input FILE   the requests (default: requests.csv of the source tree)\n"
                             "  --workers N    number of worker processes, 2 to 32 (default: 8)\n"
                             "  --folder DIR   parent of the temporary folder (default: $TMPDIR, the build, /tmp)\n"
+                            "  --once         use hf_once() in place of the lock\n"
                             "  --keep         keep the temporary folder and the tables\n"
                             "  --quiet        print only the report\n";
 
 struct options {
     const char *store, *input, *folder;
     int         workers;
-    bool        keep, quiet;
+    bool        once, keep, quiet;
 };
 
 static bool options_read(struct options *options, int argc, char *argv[])
 {
-    static const struct option names[] = {
-        {"store", required_argument, NULL, 's'},   {"input", required_argument, NULL, 'i'},
-        {"workers", required_argument, NULL, 'w'}, {"folder", required_argument, NULL, 'f'},
-        {"keep", no_argument, NULL, 'k'},          {"quiet", no_argument, NULL, 'q'},
-        {"help", no_argument, NULL, 'h'},          {NULL, 0, NULL, 0}};
-    int letter;
-    *options = (struct options){getenv("HOLDFAST_STORE"), SETTLEMENT_INPUT, NULL, 8, false, false};
+    static const struct option names[] = {{"store", required_argument, NULL, 's'},
+                                          {"input", required_argument, NULL, 'i'},
+                                          {"workers", required_argument, NULL, 'w'},
+                                          {"folder", required_argument, NULL, 'f'},
+                                          {"keep", no_argument, NULL, 'k'},
+                                          {"quiet", no_argument, NULL, 'q'},
+                                          {"once", no_argument, NULL, 'o'},
+                                          {"help", no_argument, NULL, 'h'},
+                                          {NULL, 0, NULL, 0}};
+    int                        letter;
+    *options = (struct options){getenv("HOLDFAST_STORE"), SETTLEMENT_INPUT, NULL, 8, false, false, false};
     while ((letter = getopt_long(argc, argv, "", names, NULL)) != -1) {
         switch (letter) {
         case 's':
@@ -55,6 +60,9 @@ static bool options_read(struct options *options, int argc, char *argv[])
             break;
         case 'f':
             options->folder = optarg;
+            break;
+        case 'o':
+            options->once = true;
             break;
         case 'k':
             options->keep = true;
@@ -82,18 +90,22 @@ static void store_choose(const char *url, const char *folder)
 }
 
 /* Opens the store before any child starts, so that a wrong URL is reported once instead of ten times. */
-static void store_try(void)
+static void store_try(bool once)
 {
+    hf_lock   *lock = NULL;
     hf_client *client;
     hf_error   err;
     if (hf_open(&client, NULL, NULL, &err) != HF_OK)
         die("%s", err.text);
     if (strncmp(hf_client_url(client), "memory:", 7) == 0)
         die("memory: works within one process, but this example starts several; choose another store");
+    if (once && hf_once(&lock, client, "settle", NULL, NULL, &err) != HF_OK)
+        die("%s; run the example without --once", err.text);
+    hf_free(lock);
     hf_close(client, 0);
 }
 
-static bool run_once(const struct options *options, const char *folder, const struct mode *mode, struct tally *tally)
+static bool run_mode(const struct options *options, const char *folder, const struct mode *mode, struct tally *tally)
 {
     struct supervisor_options supervisor = {
         .input = options->input, .workers = options->workers, .mode = mode, .quiet = options->quiet};
@@ -108,7 +120,7 @@ static int demo_runs(const struct options *options, const char *folder, const st
     struct tally runs[RUNS_MAX];
     int          count = 0;
     for (; modes[count].name != NULL; count++)
-        if (!run_once(options, folder, &modes[count], &runs[count]))
+        if (!run_mode(options, folder, count == 0 && options->once ? mode_once() : &modes[count], &runs[count]))
             return EXIT_INTERRUPTED;
     report_table(runs, count);
     return report_verdict(runs, count) ? EXIT_SUCCESS : EXIT_FAILURE;
@@ -117,7 +129,7 @@ static int demo_runs(const struct options *options, const char *folder, const st
 static int demo(const struct options *options, const char *folder)
 {
     store_choose(options->store, folder);
-    store_try();
+    store_try(options->once);
     if (!run_is_single_db())
         return demo_runs(options, folder, modes_fenced);
     int code = demo_runs(options, folder, modes_versioned);

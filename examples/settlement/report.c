@@ -25,6 +25,8 @@ static const struct {
     ROW(settled, "answered \"settled\""),
     ROW(declined, "answered \"declined\""),
     ROW(already, "duplicates answered \"already settled\""),
+    ROW(was_settled, "duplicates answered \"settled\" by the mark"),
+    ROW(was_declined, "duplicates answered \"declined\" by the mark"),
     ROW(processing, "duplicates answered \"processing\""),
     ROW(given_up, "given up: the store was unreachable"),
     ROW(unanswered, "not answered: the worker was killed"),
@@ -53,6 +55,11 @@ static void report_row(const struct tally runs[], int count, const char *label, 
     printf("\n");
 }
 
+static bool row_needs_once(size_t at)
+{
+    return at == offsetof(struct tally, was_settled) || at == offsetof(struct tally, was_declined);
+}
+
 void report_table(const struct tally runs[], int count)
 {
     printf("\n  %-46s", "");
@@ -62,7 +69,7 @@ void report_table(const struct tally runs[], int count)
     for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
         if (rows[i].at == HEADING)
             printf("%s\n", rows[i].label);
-        else
+        else if (runs[0].mode->once || !row_needs_once(rows[i].at))
             report_row(runs, count, rows[i].label, rows[i].at);
     }
     printf("  %-46s", "amount overcharged");

@@ -14,14 +14,30 @@
 #include <string.h>
 #include <unistd.h>
 
-const struct mode modes_fenced[] = {{"locked", "with lock", true, false, false, false},
-                                    {"unlocked", "without lock", false, false, false, false},
-                                    {NULL, NULL, false, false, false, false}};
+const struct mode modes_fenced[] = {
+    {.name = "locked", .title = "with lock", .locked = true},
+    {.name = "unlocked", .title = "without lock"},
+    {0},
+};
 
-const struct mode modes_versioned[] = {{"versioned", "with lock", true, true, false, false},
-                                       {"short-leases", "short leases", true, true, false, true},
-                                       {"unversioned", "no version", true, true, true, true},
-                                       {NULL, NULL, false, false, false, false}};
+const struct mode modes_versioned[] = {
+    {.name = "versioned", .title = "with lock", .locked = true, .single_db = true},
+    {.name = "short-leases", .title = "short leases", .locked = true, .single_db = true, .short_leases = true},
+    {.name = "unversioned",
+     .title = "no version",
+     .locked = true,
+     .single_db = true,
+     .any_version = true,
+     .short_leases = true},
+    {0},
+};
+
+const struct mode *mode_once(void)
+{
+    static struct mode once = {.name = "once", .title = "with once", .locked = true, .once = true};
+    once.single_db = run_is_single_db();
+    return &once;
+}
 
 static const struct mode *mode_lookup(const struct mode *list, const char *name)
 {
@@ -33,7 +49,7 @@ static const struct mode *mode_lookup(const struct mode *list, const char *name)
 
 const struct mode *mode_find(const char *name)
 {
-    const struct mode *mode = mode_lookup(modes_fenced, name);
+    const struct mode *mode = strcmp(name, mode_once()->name) == 0 ? mode_once() : mode_lookup(modes_fenced, name);
     if (mode == NULL)
         mode = mode_lookup(modes_versioned, name);
     if (mode == NULL)
@@ -88,6 +104,7 @@ void run_open(struct run *run, const char *folder, const char *input, const stru
     run_location(path, folder, "ledger.db");
     run->job.ledger = ledger_open(path, LEDGER_DELAY_US);
     run->job.client = mode->locked ? run_client() : NULL;
+    run->job.once_prefix = mode->once ? run->shared->once_prefix : NULL;
     run->job.single_db = mode->single_db;
     run->job.any_version = mode->any_version;
     run->job.lease_ms = mode->short_leases ? SHORT_LEASE_MS : 0;

@@ -18,6 +18,8 @@
  *      take the lock
  *      read the order and its version, and mark it settling, if the version is unchanged
  *      insert the charge and mark the order settled in one transaction, if the version is unchanged since the mark
+ *
+ * With hf_once() in place of the lock, the store remembers the outcome and answers the duplicates (settle_with_once).
  */
 #include "settle.h"
 
@@ -26,9 +28,11 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #define TRIES 25
-#define PAUSE_MS 500 /* pause before retrying an unreachable store */
+#define KEEP_MS 600000 /* how long the store remembers an outcome */
+#define PAUSE_MS 500   /* pause before retrying an unreachable store */
 
 static void settle_at(const struct settlement *job, enum point point, const char *order)
 {
@@ -102,18 +106,21 @@ enum reply settle_fenced(const struct settlement *job, hf_lock *lock, const char
     return settle_finish(job, order, fence, payment == LEDGER_CHARGED);
 }
 
+static enum reply reply_without_grant(const hf_error *err)
+{
+    if (err->status != HF_BUSY && err->status != HF_EUNREACHABLE)
+        die("%s", err->text);
+    return err->status == HF_BUSY ? REPLY_PROCESSING : REPLY_UNREACHABLE;
+}
+
 static enum reply settle_locked(const struct settlement *job, hf_lock *lock, const char *order, int64_t amount_cents,
                                 int64_t wait_ms)
 {
     hf_grant grant;
     hf_error err;
     int      status = hf_acquire(lock, wait_ms, &grant, &err);
-    if (status == HF_BUSY)
-        return REPLY_PROCESSING;
-    if (status == HF_EUNREACHABLE)
-        return REPLY_UNREACHABLE;
     if (status != HF_OK)
-        die("%s", err.text);
+        return reply_without_grant(&err);
     if (grant.fence == 0)
         die("%s provides no fences, which this example needs", hf_client_url(job->client));
 
@@ -122,7 +129,8 @@ static enum reply settle_locked(const struct settlement *job, hf_lock *lock, con
     return reply;
 }
 
-static enum reply settle_once(const struct settlement *job, const char *order, int64_t amount_cents, int64_t wait_ms)
+static enum reply settle_with_mutex(const struct settlement *job, const char *order, int64_t amount_cents,
+                                    int64_t wait_ms)
 {
     if (job->client == NULL)
         return settle_fenced(job, NULL, order, amount_cents, 0);
@@ -138,10 +146,49 @@ static enum reply settle_once(const struct settlement *job, const char *order, i
     return reply;
 }
 
+static enum reply settle_unless_done(const struct settlement *job, hf_lock *once, const char *order,
+                                     int64_t amount_cents, int64_t wait_ms)
+{
+    hf_grant grant;
+    hf_error err;
+    int      status = hf_acquire(once, wait_ms, &grant, &err);
+    if (status == HF_DONE) {
+        char first[16] = "";
+        hf_result(once, first, sizeof first - 1);
+        return strcmp(first, "settled") == 0 ? REPLY_WAS_SETTLED : REPLY_WAS_DECLINED;
+    }
+    if (status != HF_OK)
+        return reply_without_grant(&err);
+
+    enum reply reply = settle_fenced(job, once, order, amount_cents, grant.fence);
+    if (reply == REPLY_LOST) {
+        hf_release(once, NULL);
+        return reply;
+    }
+    const char *outcome = orders_status(job->orders, order) == ORDER_SETTLED ? "settled" : "declined";
+    hf_complete(once, outcome, strlen(outcome), NULL); /* if this fails, the next request writes the mark */
+    return reply;
+}
+
+static enum reply settle_with_once(const struct settlement *job, const char *order, int64_t amount_cents,
+                                   int64_t wait_ms)
+{
+    char     name[96];
+    hf_lock *once;
+    hf_error err;
+    snprintf(name, sizeof name, "%s:%s", job->once_prefix, order);
+    if (hf_once(&once, job->client, name, HF_ONCE_OPTIONS(.keep_ms = KEEP_MS), NULL, &err) != HF_OK)
+        die("%s", err.text);
+    enum reply reply = settle_unless_done(job, once, order, amount_cents, wait_ms);
+    hf_free(once);
+    return reply;
+}
+
 enum reply settle(const struct settlement *job, const char *order, int64_t amount_cents, int64_t wait_ms)
 {
     for (int i = 0; i < TRIES; i++) {
-        enum reply reply = settle_once(job, order, amount_cents, wait_ms);
+        enum reply reply = job->once_prefix != NULL ? settle_with_once(job, order, amount_cents, wait_ms)
+                                                    : settle_with_mutex(job, order, amount_cents, wait_ms);
         if (reply != REPLY_LOST && reply != REPLY_UNREACHABLE)
             return reply;
         if (reply == REPLY_LOST && job->lost != NULL)

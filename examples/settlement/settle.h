@@ -9,12 +9,14 @@
 #include <holdfast.h>
 
 enum reply {
-    REPLY_NONE,       /* no reply yet, or the worker died */
-    REPLY_SETTLED,    /* settled by this request */
-    REPLY_DECLINED,   /* the ledger declined this request's charge */
-    REPLY_PROCESSING, /* another worker is settling the order */
-    REPLY_ALREADY,    /* the order had already been settled or had failed */
-    REPLY_GIVEN_UP,   /* the lock store was unreachable for a minute */
+    REPLY_NONE,        /* no reply yet, or the worker died */
+    REPLY_SETTLED,     /* settled by this request */
+    REPLY_DECLINED,    /* the ledger declined this request's charge */
+    REPLY_PROCESSING,  /* another worker is settling the order */
+    REPLY_ALREADY,     /* the order had already been settled or had failed */
+    REPLY_WAS_SETTLED, /* this and the next: the first reply, repeated from the mark of hf_once() */
+    REPLY_WAS_DECLINED,
+    REPLY_GIVEN_UP, /* the lock store was unreachable for a minute */
 
     /* Internal results, after which settle() retries. */
     REPLY_LOST,       /* the lock was lost during the settlement */
@@ -31,6 +33,7 @@ struct settlement {
     void (*at)(enum point point, const char *order, void *arg); /* called at each point; may be NULL */
     void *arg;
     void (*lost)(void *arg); /* called when a lock was lost; may be NULL */
+    const char *once_prefix; /* use hf_once(), with names that begin like this; NULL: use a mutex */
 
     /* Orders and charges share a database, and the order's version replaces the fence. */
     bool    single_db;

@@ -25,8 +25,9 @@ struct fault {
 
 struct shared_state {
     uint32_t              requests;
-    _Atomic int           closing; /* all workers are done, so the sweepers finish and exit */
-    atomic_uint           next;    /* index of the next unassigned request */
+    char                  once_prefix[48]; /* new for each run, because marks outlive it */
+    _Atomic int           closing;         /* all workers are done, so the sweepers finish and exit */
+    atomic_uint           next;            /* index of the next unassigned request */
     atomic_uint           answered;
     atomic_uint           swept; /* orders that a sweep finished */
     atomic_uint           lost;  /* locks lost during a settlement */

@@ -14,7 +14,9 @@
 #include "progress.h"
 
 #include <signal.h>
+#include <stdio.h>
 #include <stdlib.h>
+#include <time.h>
 #include <unistd.h>
 
 #define SWEEPERS 2
@@ -60,6 +62,8 @@ static void supervisor_create(struct supervisor *supervisor, const struct superv
     ledger_close(ledger_create(path));
     run_path(path, options->folder, "shared");
     supervisor->shared = shared_create(path, (uint32_t)supervisor->requests.count);
+    snprintf(supervisor->shared->once_prefix, sizeof supervisor->shared->once_prefix, "settle-%lld-%d",
+             (long long)time(NULL), (int)getpid());
     faults_plan(supervisor->shared, supervisor->orders);
     progress_begin(&supervisor->progress, options->mode->title, (int64_t)supervisor->requests.count, options->quiet);
 }
@@ -167,6 +171,8 @@ static void tally_shared(struct tally *tally, const struct shared_state *shared)
     tally->declined = shared_count(shared, REPLY_DECLINED);
     tally->processing = shared_count(shared, REPLY_PROCESSING);
     tally->already = shared_count(shared, REPLY_ALREADY);
+    tally->was_settled = shared_count(shared, REPLY_WAS_SETTLED);
+    tally->was_declined = shared_count(shared, REPLY_WAS_DECLINED);
     tally->given_up = shared_count(shared, REPLY_GIVEN_UP);
     tally->unanswered = shared_count(shared, REPLY_NONE);
     tally->swept = atomic_load(&shared->swept);

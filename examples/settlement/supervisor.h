@@ -8,7 +8,8 @@
 struct tally {
     int64_t            requests, orders;
     int64_t            settled, declined, processing, already, unanswered, given_up; /* requests, by reply */
-    int64_t            charged, declined_orders;                                     /* orders, by the ledger */
+    int64_t            was_settled, was_declined; /* duplicates that a mark answered */
+    int64_t            charged, declined_orders;  /* orders, by the ledger */
     int64_t            swept, lost;
     int64_t            ledger_refusals, orders_refusals;
     int64_t            killed, stopped, slow, missing; /* faults; missing: planned but not triggered */

@@ -2,13 +2,13 @@
 set(examples ${PROJECT_BINARY_DIR}/examples)
 
 # --- the small programs, on each store that they can run on ---
-foreach(name mutex downgrade semaphore transfer lost epoll uv)
+foreach(name mutex downgrade semaphore transfer lost once token epoll uv)
   if(NOT TARGET example_${name})
     continue()
   endif()
   hf_test_command(NAME example-${name}
                   COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run-example sqlite $<TARGET_FILE:example_${name}>)
-  if(NOT name MATCHES "^(downgrade|lost)$") # those open two clients, which share nothing in memory
+  if(NOT name MATCHES "^(downgrade|lost|token)$") # those open two clients, which share nothing in memory
     hf_test_command(NAME example-${name}-memory
                     COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run-example memory $<TARGET_FILE:example_${name}>)
   endif()
@@ -56,6 +56,8 @@ if(TARGET settlement)
   set(requests ${PROJECT_SOURCE_DIR}/examples/settlement/requests.csv)
   hf_test_command(NAME settlement-demo-short TIMEOUT 120 ENV HF_REQUESTS=3 HF_INPUT=${requests}
                   COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run-demo $<TARGET_FILE:settlement>)
+  hf_test_command(NAME settlement-demo-once TIMEOUT 120 ENV HF_REQUESTS=200 HF_INPUT=${requests}
+                  COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run-demo $<TARGET_FILE:settlement> --once)
   if(HF_TEST_REDIS)
     hf_test_command(NAME settlement-demo-redis TIMEOUT 300
                     COMMAND with_store redis ${CMAKE_CURRENT_SOURCE_DIR}/run-demo $<TARGET_FILE:settlement> --store @URL@)
