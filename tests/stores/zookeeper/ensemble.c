@@ -6,7 +6,8 @@
  * when a loss was reported. Grants must not overlap, fences must rise, and no node may remain.
  *
  * Closing a session from outside is like breaking a lock: the server does not wait for a timeout. The holder must
- * learn of it soon, but the next holder may enter first.
+ * learn of it soon, but the next holder may enter first. That excuses only a grant of the closed session, and only
+ * from the moment of the close.
  *
  * The torture suite covers all kinds of lock, but nearly all its grants are short. Here one grant in eight outlasts
  * the session's validity. So partitions end grants as well as waits, and a loss that is reported late is detected.
@@ -31,12 +32,13 @@
 #define SESSION_MS 3000
 #define STALL_US 200000 /* a longer gap means that the process did not run */
 #define NAME "turns"
+#define CLOSED_LOG "closed" /* the sessions that were closed from outside, and when */
 
 /* ---- a client process ---- */
 
 static int          log_fd = -1, holder_fd = -1;
 static char         number_text;
-static atomic_bool  expire_wanted, expiring, forced, stopping;
+static atomic_bool  expire_wanted, stopping;
 static atomic_llong lost_us;
 
 static void on_signal(int signal)
@@ -57,18 +59,23 @@ typedef struct expirer {
     int        port;
 } expirer;
 
+static void close_session(const expirer *e)
+{
+    long long from_us = now_us(), session = raw_expire(e->client, e->port);
+    FILE     *f = fopen(CLOSED_LOG, "ae");
+
+    fprintf(f, "%lld %lld\n", session, from_us);
+    fclose(f);
+}
+
 static void *keep_expiring(void *arg)
 {
     expirer *e = arg;
 
     while (!atomic_load(&stopping)) {
         sleep_ms(20);
-        if (!atomic_exchange(&expire_wanted, false))
-            continue;
-        atomic_store(&expiring, true);
-        atomic_store(&forced, true);
-        raw_expire(e->client, e->port);
-        atomic_store(&expiring, false);
+        if (atomic_exchange(&expire_wanted, false))
+            close_session(e);
     }
     return NULL;
 }
@@ -92,20 +99,19 @@ static int64_t hold(hf_lock *lock, int64_t for_ms, bool *stalled)
     }
 }
 
-static void run_round(hf_lock *lock, uint64_t *rng)
+static void run_round(hf_client *client, hf_lock *lock, uint64_t *rng)
 {
     hf_grant grant;
     char     line[160];
-    int64_t  entered_us, last_us, ended_us;
+    int64_t  entered_us, last_us, ended_us, session;
     int      len, status;
     bool     stalled;
 
-    if (!atomic_load(&expiring))
-        atomic_store(&forced, false);
     if (hf_acquire(lock, 2000, &grant, NULL) != HF_OK)
         return;
     entered_us = now_us();
-    if (hf_left(lock) == 0) { /* stalled since the grant, so entered_us lies outside of it */
+    session = raw_session_of_grant(client);
+    if (session == 0 || hf_left(lock) == 0) { /* stalled since the grant, so entered_us lies outside of it */
         hf_release(lock, NULL);
         return;
     }
@@ -117,9 +123,9 @@ static void run_round(hf_lock *lock, uint64_t *rng)
     status = hf_release(lock, NULL);
     /* The release cancels the callback, so only a stall lets it run that much later. */
     stalled = stalled || ended_us - last_us > STALL_US || atomic_load(&lost_us) - ended_us > STALL_US;
-    len = snprintf(line, sizeof line, "%lld %lld %lld %lld %d %d\n", (long long)entered_us, (long long)last_us,
-                   (long long)grant.fence, (long long)(stalled ? 0 : atomic_load(&lost_us)), status,
-                   atomic_load(&forced));
+    len =
+        snprintf(line, sizeof line, "%lld %lld %lld %lld %d %lld\n", (long long)entered_us, (long long)last_us,
+                 (long long)grant.fence, (long long)(stalled ? 0 : atomic_load(&lost_us)), status, (long long)session);
     if (write(log_fd, line, (size_t)len) != len)
         _exit(3);
 }
@@ -143,7 +149,7 @@ static int run_worker(const char *url, const char *log, int port)
     e = (expirer){client, port};
     pthread_create(&thread, NULL, keep_expiring, &e);
     while (getppid() != 1 && access(log, F_OK) == 0 && access("stop", F_OK) != 0)
-        run_round(lock, &rng);
+        run_round(client, lock, &rng);
     atomic_store(&stopping, true);
     pthread_join(thread, NULL);
     hf_free(lock);
@@ -256,8 +262,8 @@ static void inject_fault(void)
 }
 
 typedef struct grant_record {
-    long long entered_us, last_us, fence, lost_us;
-    int       status, forced, worker;
+    long long entered_us, last_us, fence, lost_us, session;
+    int       status, worker;
 } grant_record;
 
 static grant_record *grants;
@@ -269,41 +275,57 @@ static void read_log(int number)
     grant_record t = {.worker = number};
 
     assert_non_null(f);
-    while (fscanf(f, "%lld %lld %lld %lld %d %d", &t.entered_us, &t.last_us, &t.fence, &t.lost_us, &t.status,
-                  &t.forced) == 6) {
+    while (fscanf(f, "%lld %lld %lld %lld %d %lld", &t.entered_us, &t.last_us, &t.fence, &t.lost_us, &t.status,
+                  &t.session) == 6) {
         grants = realloc(grants, (grant_count + 1) * sizeof *grants);
         grants[grant_count++] = t;
     }
     fclose(f);
 }
 
-static int by_entry(const void *a, const void *b)
+static int by_fence(const void *a, const void *b)
 {
     const grant_record *x = a, *y = b;
 
-    return x->entered_us < y->entered_us ? -1 : x->entered_us > y->entered_us;
+    return x->fence < y->fence ? -1 : x->fence > y->fence;
+}
+
+static bool was_closed_before(long long session, long long at_us)
+{
+    FILE     *f = fopen(CLOSED_LOG, "re");
+    long long closed, from_us;
+    bool      found = false;
+
+    assert_non_null(f);
+    while (!found && fscanf(f, "%lld %lld", &closed, &from_us) == 2)
+        found = closed == session && from_us < at_us;
+    fclose(f);
+    return found;
 }
 
 static void verify_grants(void)
 {
     int       overlaps = 0, late = 0, unordered = 0, lost = 0, by_force = 0, entries[WORKERS_MAX] = {0};
     long long slowest_us = 0;
+    long long next_us = INT64_MAX; /* the first entry of any grant with a higher fence */
 
-    qsort(grants, grant_count, sizeof *grants, by_entry);
-    for (size_t i = 0; i < grant_count; i++) {
-        entries[grants[i].worker]++;
-        lost += grants[i].status == HF_LOST;
-        if (i == 0)
-            continue;
-        if (grants[i - 1].forced && grants[i - 1].status != HF_OK) {
+    qsort(grants, grant_count, sizeof *grants, by_fence);
+    for (size_t i = grant_count; i-- > 0;) {
+        const grant_record *grant = &grants[i];
+        entries[grant->worker]++;
+        lost += grant->status == HF_LOST;
+        unordered += i > 0 && grant->fence == grants[i - 1].fence;
+        if (grant->status != HF_OK && was_closed_before(grant->session, next_us)) {
             by_force++;
-            if (grants[i - 1].last_us - grants[i].entered_us > slowest_us)
-                slowest_us = grants[i - 1].last_us - grants[i].entered_us;
-            continue;
+            if (grant->last_us - next_us > slowest_us)
+                slowest_us = grant->last_us - next_us;
+        } else {
+            overlaps += grant->last_us > next_us;
+            unordered += grant->entered_us > next_us;
+            late += grant->lost_us > next_us;
         }
-        overlaps += grants[i].entered_us < grants[i - 1].last_us;
-        unordered += grants[i].fence <= grants[i - 1].fence;
-        late += grants[i - 1].lost_us > grants[i].entered_us;
+        if (grant->entered_us < next_us)
+            next_us = grant->entered_us;
     }
     printf("%d faults, %zu grants, %d lost, %d overlaps, %d fences out of order, %d losses reported late\n", faults,
            grant_count, lost, overlaps, unordered, late);
@@ -330,6 +352,7 @@ static void exclusion_under_faults(void **state)
     assert_non_null(getcwd(here, sizeof here));
     snprintf(dir, sizeof dir, "%s/ensemble", here);
     unlink("stop");
+    fclose(fopen(CLOSED_LOG, "we"));
     assert_true(zk_ensemble_start(servers, dir, 200));
     for (int i = 0; i < worker_count; i++)
         worker_start(&workers[i], i, self);

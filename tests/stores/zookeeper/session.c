@@ -4,7 +4,7 @@
 #include "core/client.h"
 #include "lib/apitest.h"
 #include "lib/zkraw.h"
-#include "stores/zookeeper/session/state.h"
+#include "stores/zookeeper/session/claim.h"
 
 static clientid_t id_of(hf_client *client)
 {
@@ -27,9 +27,22 @@ int64_t raw_session_of(hf_client *client)
     return id_of(client).client_id;
 }
 
+int64_t raw_session_of_grant(hf_client *client)
+{
+    hf__zk *zk = (hf__zk *)client->store;
+    int64_t session = 0;
+
+    pthread_mutex_lock(&zk->mutex);
+    for (const hf__zk_claim *claim = zk->claims; claim != NULL; claim = claim->hh.next)
+        if (claim->held)
+            session = claim->session;
+    pthread_mutex_unlock(&zk->mutex);
+    return session;
+}
+
 /* A second handle takes the session over and closes it. The client may take it back first, so this repeats until the
  * session is gone. */
-bool raw_expire(hf_client *client, int port)
+int64_t raw_expire(hf_client *client, int port)
 {
     clientid_t id = id_of(client);
     zhandle_t *twin;
@@ -37,8 +50,8 @@ bool raw_expire(hf_client *client, int port)
     for (int i = 0; i < 50; i++) {
         twin = raw_open(port, 60000, &id);
         if (twin == NULL)
-            return i > 0;
+            return i > 0 ? id.client_id : 0;
         zookeeper_close(twin);
     }
-    return false;
+    return 0;
 }
