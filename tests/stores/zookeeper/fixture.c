@@ -81,6 +81,20 @@ hf_snapshot stats_of(hf_client *client)
     return stats;
 }
 
+int run_once(hf_client *client, const char *name, const hf_once_options *once)
+{
+    hf_lock *lock;
+    hf_error err;
+    int      status;
+
+    assert_status_err(HF_OK, hf_once(&lock, client, name, once, NULL, &err), &err);
+    status = hf_acquire(lock, 20000, NULL, NULL);
+    if (status == HF_OK)
+        assert_status_err(HF_OK, hf_complete(lock, name, strlen(name), &err), &err);
+    hf_free(lock);
+    return status;
+}
+
 /* The socket stays open until the program exits. */
 int closed_port(const char *address, int port)
 {

@@ -44,6 +44,9 @@ void close_client(hf_client *client);
 
 hf_snapshot stats_of(hf_client *client);
 
+/* Acquires the name with hf_once(), and completes it if it is granted. Returns the status of the acquire. */
+int run_once(hf_client *client, const char *name, const hf_once_options *once);
+
 /* Binds a port (0: any) of a loopback address without listening, so that it refuses connections. Returns the port. */
 int closed_port(const char *address, int port);
 

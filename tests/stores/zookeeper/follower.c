@@ -101,6 +101,54 @@ static void a_new_session_creates_its_own_node(void **state)
     close_client(client);
 }
 
+static void *thaw_soon(void *frozen)
+{
+    sleep_ms(20);
+    zk_server_thaw(frozen);
+    return NULL;
+}
+
+/* The follower is frozen while the mark changes. When it resumes, its client's attempt is already waiting there. */
+static void a_lagging_follower_shows_no_stale_mark(void **state)
+{
+    (void)state;
+    int        leader = find_server("Mode: leader"), follower = find_server("Mode: follower");
+    hf_client *ahead, *behind;
+    pthread_t  thread;
+    char       name[32];
+
+    assert_eventually(zk_server_stat(&servers[leader], "zk_synced_followers") == 2);
+    ahead = open_at(servers[leader].port, "", 0, 0);
+    behind = open_at(servers[follower].port, "", 0, 0);
+    for (int i = 0; i < 6; i++) {
+        bool breaks = i % 2 == 1;
+        snprintf(name, sizeof name, "lagging-%d", i / 2);
+        zk_server_freeze(&servers[follower]);
+        assert_status(HF_OK, breaks ? hf_break(ahead, name, NULL, NULL, NULL) : run_once(ahead, name, NULL));
+        assert_int_equal(pthread_create(&thread, NULL, thaw_soon, &servers[follower]), 0);
+        assert_status(breaks ? HF_OK : HF_DONE, run_once(behind, name, NULL));
+        pthread_join(thread, NULL);
+    }
+    close_client(ahead);
+    close_client(behind);
+}
+
+/* This needs the ensemble, whose servers remove empty containers. */
+static void once_leaves_no_folder_even_in_the_kazoo_layout(void **state)
+{
+    (void)state;
+    int        port = servers[find_server("Mode: leader")].port;
+    hf_client *client = open_at(port, "layout=kazoo", 0, 0);
+    zhandle_t *inspector = raw_open(port, 20000, NULL);
+
+    for (int i = 0; i < 2; i++) {
+        assert_status(i == 0 ? HF_OK : HF_DONE, run_once(client, "tidy", NULL));
+        assert_eventually(zoo_exists(inspector, folder_of("tidy"), 0, NULL) == ZNONODE);
+    }
+    zookeeper_close(inspector);
+    close_client(client);
+}
+
 /* Replaces the resolver: "ensemble.test" has three addresses. */
 __attribute__((visibility("default"))) int getaddrinfo(const char *node, const char *service,
                                                        const struct addrinfo *hints, struct addrinfo **found)
@@ -174,6 +222,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(check_accepts_one_host_name_for_all_servers),
         cmocka_unit_test(a_new_session_creates_its_own_node),
+        cmocka_unit_test(once_leaves_no_folder_even_in_the_kazoo_layout),
+        cmocka_unit_test(a_lagging_follower_shows_no_stale_mark),
         cmocka_unit_test(a_grant_ends_in_time_when_its_follower_is_cut_off),
     };
 

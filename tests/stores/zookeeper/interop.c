@@ -214,6 +214,21 @@ static void *competitor_main(void *arg)
     return error != NULL ? thread_error(error) : NULL;
 }
 
+/* Each name has a mark, which no library may take for a contender or a permit. */
+static void assert_once(int expected, const char *name, const char *options)
+{
+    hf_client *client;
+    char       url[200], path[100];
+
+    snprintf(path, sizeof path, "/interop/%s", name);
+    snprintf(url, sizeof url, "zookeeper://127.0.0.1:%d/interop?%s", server.port, options);
+    assert_status(HF_OK, hf_open(&client, url, PATIENT_CLIENT, NULL));
+    assert_status(expected, run_once(client, name, NULL));
+    close_client(client);
+    if (expected == HF_OK) /* the competitors begin without a folder */
+        assert_int_equal(zoo_delete(raw, path, -1), ZOK);
+}
+
 static void compete_with(peer *p, const char *theirs, const char *kind, const char *name, const char *options)
 {
     competitor competitors[THREADS];
@@ -222,6 +237,7 @@ static void compete_with(peer *p, const char *theirs, const char *kind, const ch
     void      *error;
 
     mkdir(in_folder("in", path), 0700);
+    assert_once(HF_OK, name, options);
     write_counter(0);
     fprintf(p->in, "%s /interop/%s %d %d %s\n", theirs, name, rounds, THREADS, folder);
     fflush(p->in);
@@ -243,6 +259,7 @@ static void compete_with(peer *p, const char *theirs, const char *kind, const ch
     else if (strcmp(kind, "semaphore") != 0) /* the peer made as many increments */
         assert_int_equal(read_counter(), 2 * exclusive);
     assert_int_equal(count_holders("", &(bool){false}), 0);
+    assert_once(HF_DONE, name, options);
 }
 
 static void a_mutex_is_shared_with_curator(void **state)
