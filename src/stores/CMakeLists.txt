@@ -5,7 +5,7 @@ add_subdirectory(trace)
 add_subdirectory(sql)
 add_subdirectory(database)
 
-set(stores sqlite redis zookeeper mysql postgresql)
+set(stores sqlite redis zookeeper etcd mysql postgresql)
 set(unknown ${HF_STORES})
 list(REMOVE_ITEM unknown auto ${stores})
 if(unknown)
@@ -53,16 +53,24 @@ if(wanted)
 endif()
 hf_store(sqlite "${SQLITE_FOUND}" "libsqlite3-dev 3.35" sqlite)
 
-hf_wants(redis HIREDIS_FOUND OPENSSL_FOUND)
-if(wanted)
+# Redis and etcd share the transport, which needs OpenSSL.
+pkg_check_modules(OPENSSL QUIET IMPORTED_TARGET GLOBAL openssl>=3)
+
+hf_wants(redis HIREDIS_FOUND)
+if(wanted AND OPENSSL_FOUND)
   pkg_check_modules(HIREDIS QUIET IMPORTED_TARGET GLOBAL hiredis>=0.14)
-  pkg_check_modules(OPENSSL QUIET IMPORTED_TARGET GLOBAL openssl>=3)
 endif()
-set(both_found OFF)
-if(HIREDIS_FOUND AND OPENSSL_FOUND)
-  set(both_found ON)
+hf_store(redis "${HIREDIS_FOUND}" "libhiredis-dev 0.14 and libssl-dev 3" redis redlock)
+
+hf_wants(etcd NGHTTP2_FOUND)
+if(wanted AND OPENSSL_FOUND)
+  pkg_check_modules(NGHTTP2 QUIET IMPORTED_TARGET GLOBAL libnghttp2>=1.40)
 endif()
-hf_store(redis ${both_found} "libhiredis-dev 0.14 and libssl-dev 3" transport redis redlock)
+hf_store(etcd "${NGHTTP2_FOUND}" "libnghttp2-dev 1.40 and libssl-dev 3" etcd)
+
+if(HIREDIS_FOUND OR NGHTTP2_FOUND)
+  add_subdirectory(transport)
+endif()
 
 # The C client of ZooKeeper comes without a pkg-config file. Its header is enough for the store, which loads the client
 # without threads; tests and the benchmark use the one with threads. A static program cannot load it.

@@ -41,6 +41,9 @@ extern const hf_store_ops hf__redlock_ops;
 #ifdef HF_STORE_ZOOKEEPER
 extern const hf_store_ops hf__zookeeper_ops;
 #endif
+#ifdef HF_STORE_ETCD
+extern const hf_store_ops hf__etcd_ops, hf__etcds_ops;
+#endif
 
 static const hf_store_ops *const built_in[] = {
 #ifdef HF_STORE_SQLITE
@@ -50,17 +53,21 @@ static const hf_store_ops *const built_in[] = {
     &hf__mysql_ops,
 #endif
 #ifdef HF_STORE_POSTGRES
-    &hf__postgresql_ops,      &hf__postgres_ops,
+    &hf__postgresql_ops,     &hf__postgres_ops,
 #endif
 #ifdef HF_STORE_REDIS
-    &hf__redis_ops,           &hf__rediss_ops,        &hf__redis_unix_ops,     &hf__redis_sentinel_ops,
-    &hf__rediss_sentinel_ops, &hf__redis_cluster_ops, &hf__rediss_cluster_ops,
+    &hf__redis_ops,          &hf__rediss_ops,          &hf__redis_unix_ops,
+    &hf__redis_sentinel_ops, &hf__rediss_sentinel_ops, &hf__redis_cluster_ops,
+    &hf__rediss_cluster_ops,
 #endif
 #ifdef HF_STORE_REDLOCK
     &hf__redlock_ops,
 #endif
 #ifdef HF_STORE_ZOOKEEPER
     &hf__zookeeper_ops,
+#endif
+#ifdef HF_STORE_ETCD
+    &hf__etcd_ops,           &hf__etcds_ops,
 #endif
     &hf__memory_ops,
 };
@@ -86,13 +93,22 @@ static const struct {
 static const struct {
     const char *scheme, *packages;
 } known[] = {
-    {"sqlite", HF_PACKAGES_SQLITE},         {"memory", ""},
-    {"redis", HF_PACKAGES_REDIS},           {"rediss", HF_PACKAGES_REDIS},
-    {"redis+unix", HF_PACKAGES_REDIS},      {"redis-sentinel", HF_PACKAGES_REDIS},
-    {"rediss-sentinel", HF_PACKAGES_REDIS}, {"redis-cluster", HF_PACKAGES_REDIS},
-    {"rediss-cluster", HF_PACKAGES_REDIS},  {"redlock", HF_PACKAGES_REDIS},
-    {"zookeeper", HF_PACKAGES_ZOOKEEPER},   {"mysql", HF_PACKAGES_MYSQL},
-    {"postgresql", HF_PACKAGES_POSTGRESQL}, {"postgres", HF_PACKAGES_POSTGRESQL},
+    {"sqlite", HF_PACKAGES_SQLITE},
+    {"memory", ""},
+    {"redis", HF_PACKAGES_REDIS},
+    {"rediss", HF_PACKAGES_REDIS},
+    {"redis+unix", HF_PACKAGES_REDIS},
+    {"redis-sentinel", HF_PACKAGES_REDIS},
+    {"rediss-sentinel", HF_PACKAGES_REDIS},
+    {"redis-cluster", HF_PACKAGES_REDIS},
+    {"rediss-cluster", HF_PACKAGES_REDIS},
+    {"redlock", HF_PACKAGES_REDIS},
+    {"zookeeper", HF_PACKAGES_ZOOKEEPER},
+    {"mysql", HF_PACKAGES_MYSQL},
+    {"postgresql", HF_PACKAGES_POSTGRESQL},
+    {"postgres", HF_PACKAGES_POSTGRESQL},
+    {"etcd", HF_PACKAGES_ETCD},
+    {"etcds", HF_PACKAGES_ETCD},
 };
 
 static pthread_mutex_t     mutex = PTHREAD_MUTEX_INITIALIZER; /* guards `registered` */
@@ -111,14 +127,12 @@ static const hf_store_ops *find_in(const hf_store_ops *const *list, size_t count
 
 static const hf_store_ops *find(const char *scheme)
 {
-    const hf_store_ops *ops = find_in(built_in, COUNT(built_in), scheme);
+    const hf_store_ops *ops;
 
-    if (ops != NULL)
-        return ops;
     pthread_mutex_lock(&mutex);
     ops = find_in(registered, registered_count, scheme);
     pthread_mutex_unlock(&mutex);
-    return ops;
+    return ops != NULL ? ops : find_in(built_in, COUNT(built_in), scheme);
 }
 
 /* NULL: the scheme is not one of Holdfast's own. */
@@ -201,11 +215,17 @@ static bool is_valid(const hf_store_ops *ops)
            (ops->watch == NULL) == (ops->unwatch == NULL) && (ops->doze == NULL) == (ops->rouse == NULL);
 }
 
+/* Programs could register a store for etcd before Holdfast had one. They keep theirs. */
+static bool is_reserved(const char *scheme)
+{
+    return packages_for(scheme) != NULL && strcmp(scheme, "etcd") != 0 && strcmp(scheme, "etcds") != 0;
+}
+
 int hf_store_register(const hf_store_ops *ops)
 {
     int status = HF_OK;
 
-    if (ops == NULL || !is_valid(ops) || packages_for(ops->scheme) != NULL)
+    if (ops == NULL || !is_valid(ops) || is_reserved(ops->scheme))
         return HF_EINVALID;
     pthread_mutex_lock(&mutex);
     if (find_in(registered, registered_count, ops->scheme) != NULL)

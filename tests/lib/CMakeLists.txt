@@ -5,7 +5,8 @@ pkg_check_modules(TEST_HIREDIS IMPORTED_TARGET GLOBAL hiredis)
 add_library(test_filter OBJECT filter.c)
 target_link_libraries(test_filter PUBLIC PkgConfig::CMOCKA)
 
-add_library(test_support STATIC apitest.c certs.c child.c dbserver.c netbox.c program.c proxy.c server.c zkserver.c)
+add_library(test_support STATIC apitest.c certs.c child.c dbserver.c etcd_server.c netbox.c program.c proxy.c
+                                server.c zkserver.c)
 target_include_directories(test_support PUBLIC ${PROJECT_SOURCE_DIR}/tests ${PROJECT_SOURCE_DIR}/include)
 target_link_libraries(test_support PUBLIC PkgConfig::CMOCKA Threads::Threads)
 hf_test(NAME lib-proxy SOURCES proxy_test.c)
@@ -57,6 +58,13 @@ if(HF_REDIS_SERVER AND TEST_HIREDIS_FOUND)
   if(HIREDIS_FOUND AND OPENSSL_FOUND)
     set(HF_TEST_REDIS ON PARENT_SCOPE)
   endif()
+endif()
+
+# The other folders add their etcd tests if HF_TEST_ETCD is set.
+find_program(HF_ETCD etcd)
+find_program(HF_ETCDCTL etcdctl)
+if(NGHTTP2_FOUND AND HF_ETCD AND HF_ETCDCTL)
+  set(HF_TEST_ETCD ON PARENT_SCOPE)
 endif()
 
 if(MARIADB_FOUND OR POSTGRES_FOUND)

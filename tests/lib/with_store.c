@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "lib/dbserver.h"
+#include "lib/etcd_server.h"
 #include "lib/program.h"
 #include "lib/zkserver.h"
 #ifdef HF_TEST_REDIS
@@ -23,11 +24,11 @@ static const char usage[] = "usage: with_store STORE [--durable] COMMAND [ARGUME
                             "Starts the servers of STORE, runs the command, and exits as the command does.\n"
                             "In each argument, " PLACEHOLDER " becomes the store's URL.\n"
                             "\n"
-                            "  redis, zookeeper, mysql, postgresql   one server\n"
+                            "  redis, zookeeper, etcd, mysql, postgresql   one server\n"
                             "  redis-sentinel   a master, two replicas and three Sentinels\n"
                             "  redis-cluster    three masters with one replica each\n"
                             "  redlock          five independent servers\n"
-                            "  --durable        Redis and the databases sync each write to the disk\n";
+                            "  --durable        Redis, etcd and the databases sync each write to the disk\n";
 
 static char **command;
 static bool   durable;
@@ -88,6 +89,16 @@ static int with_zookeeper(void)
     return code;
 }
 
+static int with_etcd(void)
+{
+    etcd_server server;
+    bool        started = etcd_start(&server, ".", &(etcd_setup){.durable = durable});
+    int         code = started ? run("etcd://", server.address, "/command") : 2;
+
+    etcd_end(&server);
+    return code;
+}
+
 #ifdef HF_TEST_REDIS
 /* No server fails here, so the failure detectors must not mistake a busy machine for a failure. */
 #define FAILURE_TIMEOUT_MS 5000
@@ -142,10 +153,11 @@ static const struct {
     const char *name;
     int (*run)(void);
 } stores[] = {
-    {"mysql", with_mysql},     {"postgresql", with_postgresql},    {"zookeeper", with_zookeeper},
+    {"mysql", with_mysql},           {"postgresql", with_postgresql},
+    {"zookeeper", with_zookeeper},   {"etcd", with_etcd},
 #ifdef HF_TEST_REDIS
-    {"redis", with_store},     {"redis-sentinel", with_sentinels}, {"redis-cluster", with_cluster},
-    {"redlock", with_redlock},
+    {"redis", with_store},           {"redis-sentinel", with_sentinels},
+    {"redis-cluster", with_cluster}, {"redlock", with_redlock},
 #endif
 };
 

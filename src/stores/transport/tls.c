@@ -9,6 +9,7 @@
 #include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/error.h"
 
@@ -36,9 +37,26 @@ static const char *openssl_error(void)
     return text != NULL ? text : "no reason given";
 }
 
+/* The OpenSSL in a Python wheel or a static program looks in the folder of the distribution that built it. If that
+ * folder is missing and the environment names no other, this system's bundle is used. */
+static bool load_system_cas(SSL_CTX *context)
+{
+    static const char *const bundles[] = {"/etc/ssl/certs/ca-certificates.crt", "/etc/pki/tls/certs/ca-bundle.crt",
+                                          "/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem",
+                                          "/etc/ssl/ca-bundle.pem"};
+    bool                     has_default =
+        getenv(X509_get_default_cert_file_env()) != NULL || getenv(X509_get_default_cert_dir_env()) != NULL ||
+        access(X509_get_default_cert_file(), F_OK) == 0 || access(X509_get_default_cert_dir(), F_OK) == 0;
+
+    for (size_t i = 0; !has_default && i < sizeof bundles / sizeof bundles[0]; i++)
+        if (access(bundles[i], R_OK) == 0)
+            return SSL_CTX_load_verify_file(context, bundles[i]) == 1;
+    return SSL_CTX_set_default_verify_paths(context) == 1;
+}
+
 static int load_files(SSL_CTX *context, const hf__tls_config *config, hf_error *err)
 {
-    if (config->ca_file == NULL && SSL_CTX_set_default_verify_paths(context) != 1)
+    if (config->ca_file == NULL && !load_system_cas(context))
         return hf__fail(err, HF_EINVALID, "cannot load the system's CA certificates: %s", openssl_error());
     if (config->ca_file != NULL && SSL_CTX_load_verify_file(context, config->ca_file) != 1)
         return hf__fail(err, HF_EINVALID, "cannot load the CA certificates of %s: %s", config->ca_file,
@@ -71,7 +89,7 @@ static bool set_name(hf__tls *tls)
     return X509_VERIFY_PARAM_set1_host(param, tls->name, 0) == 1 && SSL_set_tlsext_host_name(tls->ssl, tls->name) == 1;
 }
 
-static bool make_ssl(hf__tls *tls)
+static bool make_ssl(hf__tls *tls, const hf__tls_config *config)
 {
     tls->in = BIO_new(BIO_s_mem());
     tls->out = BIO_new(BIO_s_mem());
@@ -85,7 +103,7 @@ static bool make_ssl(hf__tls *tls)
     BIO_set_mem_eof_return(tls->in, -1);
     SSL_set_bio(tls->ssl, tls->in, tls->out);
     SSL_set_connect_state(tls->ssl);
-    return set_name(tls);
+    return set_name(tls) && (!config->http2 || SSL_set_alpn_protos(tls->ssl, (const unsigned char *)"\2h2", 3) == 0);
 }
 
 int hf__tls_new(hf__tls **result, const hf__tls_config *config, const char *host, hf_error *err)
@@ -110,7 +128,7 @@ int hf__tls_new(hf__tls **result, const hf__tls_config *config, const char *host
         SSL_CTX_set_default_passwd_cb(tls->context, no_passphrase);
         status = load_files(tls->context, config, err);
     }
-    if (status == HF_OK && !make_ssl(tls))
+    if (status == HF_OK && !make_ssl(tls, config))
         status = hf__fail(err, HF_EEXHAUSTED, "cannot start TLS: %s", openssl_error());
     if (status == HF_OK)
         *result = tls;

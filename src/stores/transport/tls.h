@@ -18,6 +18,7 @@ typedef struct hf__tls_config {
     const char *cert_file; /* the client certificate, with key_file; may be NULL */
     const char *key_file;
     const char *tls_name;
+    bool        http2; /* offer HTTP/2 through ALPN */
 } hf__tls_config;
 
 typedef struct hf__tls hf__tls;

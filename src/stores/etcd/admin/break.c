@@ -1,0 +1,70 @@
+/* SPDX-License-Identifier: MIT */
+/* Removes claims and marks by force. Each delete is conditional, so a late copy cannot remove a later key. */
+#include "base/error.h"
+#include "base/name.h"
+#include "stores/etcd/admin/admin.h"
+
+static int commit_delete(hf__etcd_op *op, hf_request *request, const char *key)
+{
+    int status;
+
+    hf__etcd_delete(&op->call.request, HF__THEN, key);
+    op->call.in_doubt = false;
+    status = hf__etcd_commit(op);
+    request->verdict.removed += hf__etcd_succeeded(op->call.reply) || op->call.in_doubt;
+    return status;
+}
+
+static int remove_claim(hf__etcd_op *op, hf_request *request, const hf__etcd_entry *entry)
+{
+    hf__etcd_key key;
+
+    hf__etcd_claim_key(&key, op->etcd->config.folder, request->name, entry->suffix);
+    hf__etcd_if_created(&op->call.request, key.text, entry->created);
+    return commit_delete(op, request, key.text);
+}
+
+static int remove_mark(hf__etcd_op *op, hf_request *request)
+{
+    hf__etcd_key key;
+    int64_t      modified;
+    int          status;
+
+    hf__etcd_get(&op->call.request, HF__THEN, hf__etcd_mark_key(&key, op->etcd->config.folder, request->name));
+    status = hf__etcd_commit(op);
+    if ((modified = hf__etcd_next_get(&op->call.reply).modified) == 0)
+        return status;
+    hf__etcd_if_modified(&op->call.request, key.text, modified);
+    return commit_delete(op, request, key.text);
+}
+
+/* The mark goes first, so that the next holder does not see it. */
+static int remove_mark_and_holders(hf__etcd_op *op, hf_request *request)
+{
+    size_t holders = hf__etcd_holders(op->queue.entries, op->queue.count);
+    int    status = remove_mark(op, request);
+    char   name[100];
+
+    for (size_t i = 0; i < holders && status == HF_OK; i++)
+        status = remove_claim(op, request, &op->queue.entries[i]);
+    if (status == HF_OK && holders == 0 && request->verdict.removed == 0 && op->queue.other_keys > 0)
+        return hf__fail(op->call.err, HF_EREFUSED, "the keys below \"%s\" are not locks, and were left unchanged",
+                        hf__name_show(request->name, request->name_len, name, sizeof name));
+    return status;
+}
+
+int hf__etcd_break(hf__etcd_op *op, hf_request *request)
+{
+    const hf__etcd_entry *entry;
+    hf_id                 id;
+    int                   status;
+
+    if (request->claim_hex != NULL && !hf__id_parse(&id, request->claim_hex))
+        return hf__fail(op->call.err, HF_EINVALID, "a claim's id is 32 hexadecimal digits");
+    if ((status = hf__etcd_fetch_queue(op, request->name)) != HF_OK)
+        return status;
+    if (request->claim_hex == NULL)
+        return remove_mark_and_holders(op, request);
+    entry = hf__etcd_queue_find(&op->queue, &id);
+    return entry != NULL ? remove_claim(op, request, entry) : HF_OK;
+}

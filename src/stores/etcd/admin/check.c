@@ -1,0 +1,191 @@
+/* SPDX-License-Identifier: MIT */
+/* The findings of `holdfast doctor`. */
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdio.h>
+
+#include "base/clock.h"
+#include "base/name.h"
+#include "stores/etcd/admin/admin.h"
+#include "stores/etcd/admin/scan.h"
+#include "stores/etcd/session/session.h"
+
+#define DEFAULT_QUOTA (INT64_C(2) << 30) /* servers before 3.6 do not report theirs */
+#define LONG_HISTORY 100000              /* revisions */
+#define OTHER_KEYS_SHOWN 3
+
+enum { LIST_MEMBERS = 2, MEMBER_IS_LEARNER = 5 };
+enum { STATUS_VERSION = 2, STATUS_DB_SIZE = 3, STATUS_ERRORS = 8, STATUS_QUOTA = 12 };
+
+typedef struct check {
+    hf__etcd_op           *op;
+    const hf_request      *request;
+    const hf__etcd_config *config;
+    size_t                 voters, other_keys;
+    bool                   stopped;
+} check;
+
+__attribute__((format(printf, 4, 5))) static void report(check *c, int severity, const char *topic, const char *format,
+                                                         ...)
+{
+    hf_finding finding = {.severity = severity};
+    va_list    args;
+
+    snprintf(finding.topic, sizeof finding.topic, "%s", topic);
+    va_start(args, format);
+    vsnprintf(finding.text, sizeof finding.text, format, args);
+    va_end(args);
+    c->stopped = c->stopped || !c->request->finding(&finding, c->request->each_arg);
+}
+
+static int check_members(check *c)
+{
+    hf__etcd_call *call = &c->op->call;
+    hf__bytes      member;
+    int            status = hf__etcd_channel_call(&c->op->etcd->channel, HF__ETCD_METHOD("Cluster/MemberList"), call);
+
+    if (status == HF_EUNREACHABLE)
+        return status;
+    while (hf__pb_next(&call->reply, LIST_MEMBERS, &member))
+        c->voters += hf__pb_int(member, MEMBER_IS_LEARNER) == 0;
+    if (status != HF_OK)
+        report(c, HF_NOTABLE, "members", "the members are unknown: %s", call->err->text);
+    else if (c->voters < 3)
+        report(c, HF_NOTABLE, "members", "the cluster has %s: no lock is granted or renewed while a member is down",
+               c->voters == 1 ? "one member" : "two members");
+    else if (c->config->host_count < c->voters)
+        report(c, HF_NOTABLE, "members", "the URL names %zu of %zu members, and the client uses no others",
+               c->config->host_count, c->voters);
+    else
+        report(c, HF_FINE, "members", "%zu members; locks survive the loss of %zu", c->voters, (c->voters - 1) / 2);
+    return HF_OK;
+}
+
+static void check_session(check *c)
+{
+    hf__etcd_session session;
+
+    if (hf__etcd_session_ensure(c->op, &session) != HF_OK)
+        report(c, HF_DANGER, "session", "this client cannot lock: %s", c->op->call.err->text);
+    else
+        report(c, HF_FINE, "session",
+               "a dead holder's locks are free after %" PRId64 " s; an election restarts that time",
+               session.lease.ttl_ms / 1000);
+    report(c, HF_FINE, "names", "the mutex NAME is the same lock as \"etcdctl lock %sNAME\"", c->config->folder);
+    if (!c->config->use_tls)
+        report(c, HF_NOTABLE, "tls", "requests%s travel unencrypted; use etcds:// on an untrusted network",
+               c->config->user != NULL ? " and the password" : "");
+}
+
+/* `fixes` has the first patch release of 3.4, 3.5 and 3.6 without a defect. */
+static bool predates(const char *version, const unsigned fixes[3])
+{
+    unsigned minor, patch;
+
+    return sscanf(version, "3.%4u.%4u", &minor, &patch) == 2 && (minor < 4 || (minor <= 6 && patch < fixes[minor - 4]));
+}
+
+static void report_version(check *c, const char *host, hf__bytes status)
+{
+    char version[24];
+
+    hf__bytes_copy(version, sizeof version, hf__pb_bytes(status, STATUS_VERSION));
+    if (c->voters != 1 && predates(version, (const unsigned[]){31, 13, 0}))
+        report(c, HF_DANGER, "version",
+               "%s runs etcd %s: after its disk or process stalls, a former leader revokes live leases, which "
+               "admits a second holder; upgrade to 3.4.31, 3.5.13 or later, and check fences",
+               host, version);
+    else if (c->voters != 1 && predates(version, (const unsigned[]){42, 28, 9}))
+        report(c, HF_NOTABLE, "version",
+               "%s runs etcd %s: a member that was paused may answer a read with old data; upgrade to 3.4.42, "
+               "3.5.28, 3.6.9 or later",
+               host, version);
+    else
+        report(c, HF_FINE, "version", "%s runs etcd %s", host, version);
+}
+
+static void report_space(check *c, const char *host, hf__bytes status)
+{
+    int64_t   size = hf__pb_int(status, STATUS_DB_SIZE), reported = hf__pb_int(status, STATUS_QUOTA);
+    int64_t   quota = reported > 0 ? reported : DEFAULT_QUOTA;
+    hf__bytes error;
+    char      text[100];
+
+    report(c, size > quota / 5 * 4 ? HF_NOTABLE : HF_FINE, "space",
+           "%s uses %" PRId64 " MiB; %s quota is %" PRId64 " MiB, and a full database grants no locks", host,
+           size >> 20, reported > 0 ? "its" : "the default", quota >> 20);
+    while (hf__pb_next(&status, STATUS_ERRORS, &error))
+        report(c, HF_DANGER, "alarm", "%s reports \"%s\"; no lock is granted until that is resolved", host,
+               hf__name_show(error.at, error.len, text, sizeof text));
+}
+
+/* Each host gets its own channel, and an equal share of the remaining time. */
+static void check_host(check *c, size_t index)
+{
+    hf__etcd_config  config = *c->config;
+    int64_t          left_ms = hf__ms_until(c->op->call.deadline_us, hf__now_us());
+    int64_t          share_ms = left_ms / (int64_t)(config.host_count - index + 1);
+    hf__etcd_call    call = {.deadline_us = hf__after_ms(hf__now_us(), share_ms), .err = c->op->call.err};
+    hf__etcd_channel channel;
+    char             host[80];
+
+    config.hosts += index;
+    config.host_count = 1;
+    snprintf(host, sizeof host, "%s:%s", config.hosts->name, config.hosts->port);
+    if (hf__etcd_channel_init(&channel, &config, left_ms, call.err) == HF_OK &&
+        hf__etcd_channel_call(&channel, HF__ETCD_METHOD("Maintenance/Status"), &call) == HF_OK) {
+        report_version(c, host, call.reply);
+        report_space(c, host, call.reply);
+    } else {
+        report(c, HF_NOTABLE, "member", "the version and the alarms of %s are unknown: %s", host, call.err->text);
+    }
+    hf__etcd_channel_finish(&channel);
+    hf__etcd_call_finish(&call);
+}
+
+/* The first revision can be read only if the history was never compacted. */
+static void check_compaction(check *c)
+{
+    hf__etcd_call *call = &c->op->call;
+
+    hf__etcd_get_range(&call->request, HF__THEN,
+                       &(hf__etcd_range){.prefix = c->config->folder, .limit = 1, .revision = 1});
+    if (hf__etcd_commit(c->op) == HF_OK && hf__etcd_revision(call->reply) > LONG_HISTORY)
+        report(c, HF_NOTABLE, "compaction",
+               "%" PRId64 " revisions were never compacted, and each lock adds two; set --auto-compaction-retention",
+               hf__etcd_revision(call->reply));
+}
+
+static bool report_other_key(const hf__etcd_kv *kv, void *arg)
+{
+    check         *c = arg;
+    const char    *slash = memrchr(kv->key.at, '/', kv->key.len);
+    size_t         name_len = slash != NULL ? (size_t)(slash - kv->key.at) : 0;
+    hf__etcd_entry entry;
+    hf__bytes      name;
+    char           key[90], parent[90];
+
+    if (name_len <= strlen(c->config->folder) || hf__etcd_entry_read(&entry, kv, &name))
+        return true;
+    report(c, HF_NOTABLE, "other keys",
+           "\"%s\" is not a lock: Holdfast ignores it, but \"etcdctl lock %s\" waits until it is deleted",
+           hf__name_show(kv->key.at, kv->key.len, key, sizeof key),
+           hf__name_show(kv->key.at, name_len, parent, sizeof parent));
+    return ++c->other_keys < OTHER_KEYS_SHOWN;
+}
+
+int hf__etcd_check(hf__etcd_op *op, hf_request *request)
+{
+    check c = {.op = op, .request = request, .config = &op->etcd->config};
+    int   status = check_members(&c);
+
+    if (status != HF_OK)
+        return status;
+    check_session(&c);
+    for (size_t i = 0; i < c.config->host_count; i++)
+        check_host(&c, i);
+    check_compaction(&c);
+    if (hf__etcd_scan(op, c.config->folder, report_other_key, &c) != HF_OK)
+        report(&c, HF_NOTABLE, "other keys", "the folder could not be read: %s", op->call.err->text);
+    return HF_OK;
+}

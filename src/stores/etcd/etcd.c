@@ -1,0 +1,168 @@
+/* SPDX-License-Identifier: MIT */
+/* The hf_store_ops of the etcd store. A request runs on the thread that drives it, or else on a worker. */
+#include "base/clock.h"
+#include "base/error.h"
+#include "base/thread.h"
+#include "stores/etcd/admin/admin.h"
+#include "stores/etcd/locks/locks.h"
+#include "stores/etcd/locks/token.h"
+#include "stores/etcd/net/errors.h"
+#include "stores/etcd/session/claim.h"
+#include "stores/etcd/session/session.h"
+#include "stores/etcd/session/timer.h"
+#include "stores/etcd/session/watches.h"
+#include "stores/etcd/workers.h"
+
+typedef struct etcd_store {
+    hf_store         base;
+    hf__etcd         etcd;
+    hf__etcd_watches watches;
+    hf__etcd_workers workers;
+} etcd_store;
+
+static void finish(etcd_store *store)
+{
+    hf__etcd *etcd = &store->etcd;
+
+    hf__etcd_channel_stop(&etcd->channel);
+    hf__etcd_workers_finish(&store->workers);
+    hf__etcd_watches_finish(&store->watches);
+    hf__loop_stop(&etcd->timer);
+    hf__loop_finish(&etcd->timer);
+    hf__etcd_claims_free(etcd);
+    hf__etcd_channel_finish(&etcd->channel);
+    hf__etcd_config_finish(&etcd->config);
+    hf__fair_mutex_finish(&etcd->session_update);
+    pthread_cond_destroy(&etcd->claim_returned);
+    pthread_mutex_destroy(&etcd->mutex);
+}
+
+/* A client without a session can still list, break and check. So neither a full database nor a read-only user makes
+ * the open fail. */
+static int start(hf__etcd *etcd, hf_error *err)
+{
+    hf__etcd_op      op = hf__etcd_op_make(etcd, hf__after_ms(hf__now_us(), etcd->env->server_timeout_ms), err);
+    hf__etcd_session session;
+    int              status = hf__etcd_session_ensure(&op, &session), sys;
+
+    hf__etcd_op_finish(&op);
+    if (status != HF_OK && !hf__etcd_refused_with(err, HF__GRPC_RESOURCE_EXHAUSTED) &&
+        !hf__etcd_refused_with(err, HF__GRPC_PERMISSION_DENIED))
+        return status;
+    sys = hf__loop_start(&etcd->timer, "hf-etcd-timer");
+    return sys == 0 ? HF_OK : hf__fail_sys(err, HF_EEXHAUSTED, sys, "cannot start a thread");
+}
+
+static int init(etcd_store *store, hf_error *err)
+{
+    hf__etcd *etcd = &store->etcd;
+
+    etcd->env = store->base.env;
+    pthread_mutex_init(&etcd->mutex, NULL);
+    hf__cond_init(&etcd->claim_returned);
+    hf__fair_mutex_init(&etcd->session_update);
+    hf__loop_init(&etcd->timer, hf__etcd_timer_step, etcd);
+    hf__etcd_watches_init(&store->watches, etcd->env, &etcd->channel);
+    hf__etcd_workers_init(&store->workers, &store->base);
+    hf__etcd_guard_key(&etcd->guard_key, etcd->config.folder, &etcd->env->client);
+    return hf__etcd_channel_init(&etcd->channel, &etcd->config, etcd->env->server_timeout_ms, err);
+}
+
+static int etcd_open(hf_store *base, const hf_url *url, hf_error *err)
+{
+    etcd_store *store = (etcd_store *)base;
+    hf_error    failure;
+    int         status = hf__etcd_config_read(&store->etcd.config, url, err);
+
+    if (status != HF_OK) {
+        hf__etcd_config_finish(&store->etcd.config);
+        return status;
+    }
+    if (init(store, &failure) == HF_OK && start(&store->etcd, &failure) == HF_OK)
+        return HF_OK;
+    finish(store);
+    if (err != NULL)
+        *err = failure;
+    return failure.status;
+}
+
+static void etcd_close(hf_store *base)
+{
+    etcd_store *store = (etcd_store *)base;
+
+    hf__etcd_sign_off(&store->etcd);
+    finish(store);
+}
+
+static void etcd_drive(hf_store *base, hf_request *request)
+{
+    static int (*const operations[])(hf__etcd_op *, hf_request *) = {
+        [HF_VERB_ATTEMPT] = hf__etcd_attempt,       [HF_VERB_RELEASE] = hf__etcd_release,
+        [HF_VERB_RENEW] = hf__etcd_renew,           [HF_VERB_LIST] = hf__etcd_list,
+        [HF_VERB_BREAK] = hf__etcd_break,           [HF_VERB_CHECK] = hf__etcd_check,
+        [HF_VERB_LIST_MARKS] = hf__etcd_list_marks, [HF_VERB_DETACH] = hf__etcd_detach,
+        [HF_VERB_ATTACH] = hf__etcd_attach,
+    };
+    hf__etcd_op op = hf__etcd_op_make(&((etcd_store *)base)->etcd, request->deadline_us, &request->err);
+
+    request->verdict = (hf_verdict){.answer = HF_REFUSED};
+    request->status = operations[request->verb](&op, request);
+    hf__etcd_op_finish(&op);
+    request->done(request);
+}
+
+static void etcd_begin(hf_store *base, hf_request *request)
+{
+    int sys = request->driven ? 0 : hf__etcd_workers_submit(&((etcd_store *)base)->workers, request);
+
+    if (sys == 0)
+        return;
+    request->status = hf__fail_sys(&request->err, HF_EEXHAUSTED, sys, "cannot start a thread");
+    request->done(request);
+}
+
+static void etcd_watch(hf_store *base, hf_claim *requested, bool dozes)
+{
+    etcd_store           *store = (etcd_store *)base;
+    hf__etcd_blocker      blocker = {.revision = 0};
+    const hf__etcd_claim *claim;
+
+    (void)dozes;
+    pthread_mutex_lock(&store->etcd.mutex);
+    claim = hf__etcd_claim_find(&store->etcd, &requested->id);
+    if (claim != NULL && !claim->taken)
+        blocker = claim->blocker;
+    pthread_mutex_unlock(&store->etcd.mutex);
+    if (blocker.revision != 0)
+        hf__etcd_watch(&store->watches, requested, &blocker);
+    else
+        base->env->post_claim(base->env->core, &requested->id);
+}
+
+static void etcd_unwatch(hf_store *base, hf_claim *claim)
+{
+    hf__etcd_unwatch(&((etcd_store *)base)->watches, claim);
+}
+
+/* The guard stops late requests, so the store needs no clock of the server. */
+static int64_t etcd_clock_us(hf_store *base)
+{
+    (void)base;
+    return hf__now_us();
+}
+
+#define CAPS                                                                                                           \
+    (HF_CAP_FIFO | HF_CAP_FENCE | HF_CAP_KEEP | HF_CAP_SEMAPHORE | HF_CAP_RW | HF_CAP_FAIR | HF_CAP_ONCE |             \
+     HF_CAP_DETACH)
+
+#define OPS(name)                                                                                                      \
+    {                                                                                                                  \
+        .abi = HF_STORE_ABI, .scheme = name, .size = sizeof(etcd_store), .caps = CAPS, .open = etcd_open,              \
+        .close = etcd_close, .begin = etcd_begin, .drive = etcd_drive, .watch = etcd_watch, .unwatch = etcd_unwatch,   \
+        .clock_us = etcd_clock_us                                                                                      \
+    }
+
+extern const hf_store_ops hf__etcd_ops, hf__etcds_ops;
+
+const hf_store_ops hf__etcd_ops = OPS("etcd");
+const hf_store_ops hf__etcds_ops = OPS("etcds");

@@ -1,0 +1,263 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * The attempt. One transaction creates the claim's key and reads the queue. A claim that has its key only reads.
+ *
+ * The fence is the revision of the reply that admits the claim, as in Go's concurrency.Mutex. The key's own revision
+ * could be lower than the fence of a Go client that held the lock meanwhile.
+ */
+#include <inttypes.h>
+#include <sys/param.h>
+
+#include "base/clock.h"
+#include "base/error.h"
+#include "base/name.h"
+#include "stores/etcd/locks/locks.h"
+#include "stores/etcd/locks/once.h"
+#include "stores/etcd/session/lease.h"
+#include "stores/etcd/session/session.h"
+
+#define AGAIN INT32_MAX /* in place of a status: the attempt needs another round */
+#define ATTEMPTS_PER_LEASE 3
+
+typedef struct attempt {
+    hf__etcd_op     *op;
+    hf_request      *request;
+    hf__etcd_key     prefix;
+    hf__etcd_session session;
+    hf__etcd_claim  *claim;
+    bool             was_queued; /* the claim had its key before this round */
+    bool             tentative;  /* the claim does not join if it might have to leave again at once */
+    int64_t          revision;   /* of this round's reply */
+    hf__etcd_mark    mark;
+} attempt;
+
+/* Provides a session, and a live claim of that session. */
+static int prepare(attempt *a)
+{
+    int status = hf__etcd_session_ensure(a->op, &a->session);
+
+    if (status != HF_OK || (hf__etcd_claim_is_live(a->claim) && a->claim->lease == a->session.lease.id))
+        return status;
+    if (a->claim != NULL && (status = hf__etcd_claim_remove(a->op, a->claim, NULL)) != HF_OK)
+        return status;
+    hf__etcd_claim_return(a->op, a->claim);
+    a->claim = hf__etcd_claim_new(a->op->etcd, a->request->claim, a->session.lease.id);
+    return a->claim != NULL ? HF_OK : hf__etcd_no_memory(a->op);
+}
+
+static void add_reads(attempt *a, hf__etcd_branch branch)
+{
+    hf__buffer *txn = &a->op->call.request;
+
+    hf__etcd_get_range(txn, branch, &(hf__etcd_range){.prefix = a->prefix.text, .max_created = a->claim->created});
+    if (a->request->claim->once != NULL)
+        hf__etcd_get(txn, branch, a->mark.key.text);
+}
+
+static void add_join(attempt *a)
+{
+    hf__buffer *txn = &a->op->call.request;
+    const char *guard = a->op->etcd->guard_key.text;
+    bool        only_if_free = a->tentative && !a->request->queue;
+
+    if (a->tentative && a->request->claim->once != NULL) {
+        hf__etcd_if_created(txn, a->mark.key.text, 0);
+        only_if_free |= hf__etcd_add_first_try(a->op, a->request->claim, &a->mark);
+    }
+    hf__etcd_if_modified(txn, guard, a->session.guard);
+    if (only_if_free)
+        hf__etcd_if_empty(txn, a->prefix.text);
+    else
+        hf__etcd_if_created(txn, a->claim->key, 0);
+    hf__etcd_put_value(txn, a->claim->key, a->claim->lease, &a->claim->value);
+    add_reads(a, HF__ELSE);
+    hf__etcd_get(txn, HF__ELSE, guard);
+}
+
+/* Joins the queue if the claim has no key yet. Reads the queue and the mark. */
+static int join_and_read(attempt *a)
+{
+    hf__etcd_op *op = a->op;
+    hf__bytes    reply, range;
+    int          status;
+
+    a->was_queued = a->claim->created != 0;
+    if (!a->was_queued)
+        add_join(a);
+    add_reads(a, HF__THEN);
+    if ((status = hf__etcd_commit(op)) != HF_OK)
+        return status;
+    reply = op->call.reply;
+    a->revision = hf__etcd_revision(reply);
+    if (!a->was_queued && hf__etcd_succeeded(reply))
+        a->claim->created = a->claim->modified = a->revision;
+    range = hf__etcd_next_range(&reply);
+    if (a->request->claim->once != NULL)
+        hf__etcd_mark_read(&a->mark, hf__etcd_next_get(&reply));
+    if (!hf__etcd_succeeded(op->call.reply) && hf__etcd_next_get(&reply).modified != a->session.guard)
+        hf__etcd_session_guard_lost(op->etcd, a->session.guard);
+    return hf__etcd_queue_read(&op->queue, range, a->prefix.text) ? HF_OK : hf__etcd_no_memory(op);
+}
+
+/* Returns the entry of the claim's key. Without one, returns the entry that the claim would have if it joined now. */
+static const hf__etcd_entry *own_entry(attempt *a)
+{
+    hf__etcd_entry *entry = a->op->queue.entries, *end = entry + a->op->queue.count;
+    const char     *suffix = a->claim->key + strlen(a->prefix.text);
+
+    while (entry < end && strcmp(entry->suffix, suffix) != 0)
+        entry++;
+    if (entry == end) {
+        *entry = (hf__etcd_entry){.value = a->claim->value};
+    } else {
+        a->claim->created = entry->created;
+        a->claim->modified = entry->modified;
+    }
+    return entry;
+}
+
+/* The key is gone. If its session still lives, an operator has removed it (contract 14). */
+static int handle_missing_key(attempt *a)
+{
+    int status = hf__etcd_session_renew(a->op, true);
+
+    if (status != HF_OK)
+        return status;
+    a->claim->expires_us = 0;
+    if (hf__etcd_session_now(a->op->etcd).lease.id == a->claim->lease && hf__now_us() < a->request->place_until_us)
+        return hf__fail(a->op->call.err, HF_CANCELLED, "the waiter was removed");
+    return AGAIN;
+}
+
+/* The answer stands even if the delete fails, because the timer repeats it. */
+static int withdraw(attempt *a, int answer)
+{
+    hf__etcd_claim_remove(a->op, a->claim, NULL);
+    a->request->verdict.answer = answer;
+    return HF_OK;
+}
+
+static int report_conflict(attempt *a, const hf__etcd_value *other)
+{
+    const hf_claim *claim = a->request->claim;
+    char            name[100];
+
+    withdraw(a, HF_CONFLICTED);
+    hf__name_show(claim->name, claim->name_len, name, sizeof name);
+    if (other->kind != HF_KIND_SEMAPHORE)
+        hf__fail(a->op->call.err, HF_ECONFLICT, "\"%s\" is in use as a %s", name,
+                 other->kind == HF_KIND_RW ? "reader/writer lock" : "mutex");
+    else if (claim->kind != HF_KIND_SEMAPHORE)
+        hf__fail(a->op->call.err, HF_ECONFLICT, "\"%s\" is in use as a semaphore", name);
+    else
+        hf__fail(a->op->call.err, HF_ECONFLICT, "\"%s\" is in use as a semaphore with limit %" PRId64 ", not %" PRId64,
+                 name, other->limit, claim->limit);
+    return HF_OK;
+}
+
+static int refuse(attempt *a, const hf__etcd_entry *own, size_t place)
+{
+    const hf__etcd_value *first = &a->op->queue.entries[0].value;
+    hf_verdict           *verdict = &a->request->verdict;
+    int64_t               lease_ms = a->request->claim->lease_ms;
+
+    verdict->holder = first->holder;
+    verdict->again_ms = MIN(lease_ms, a->session.lease.ttl_ms) / ATTEMPTS_PER_LEASE;
+    if (first->holder.left_ms > 0 && (!a->request->queue || first->state == HF__ETCD_KEPT))
+        verdict->again_ms = MIN(verdict->again_ms, first->holder.left_ms);
+    if (!a->request->queue && !a->was_queued)
+        return withdraw(a, HF_REFUSED);
+    verdict->place = (int64_t)place;
+    verdict->lease_ms = hf__etcd_claim_extend(a->claim, &a->session, lease_ms);
+    a->claim->blocker = hf__etcd_blocker_of(a->op->queue.entries, own);
+    a->claim->blocker.revision = a->revision;
+    return HF_OK;
+}
+
+/* Claims that enter together would read the same revision, so each of them writes to get its own. */
+static int draw_fence(attempt *a, bool *found)
+{
+    hf__etcd_claim *claim = a->claim;
+    int             status = HF_OK;
+
+    if (claim->value.mode != HF_MODE_EXCLUSIVE && claim->created != a->revision) {
+        status = hf__etcd_claim_write(a->op, claim, &claim->value, claim->lease, found);
+        a->revision = claim->modified;
+    }
+    if (*found) {
+        claim->value.fence = a->revision;
+        claim->outdated = claim->modified != a->revision;
+    }
+    return status;
+}
+
+static int grant(attempt *a)
+{
+    hf_verdict     *verdict = &a->request->verdict;
+    hf__etcd_claim *claim = a->claim;
+    bool            found = true;
+    int             status = HF_OK;
+
+    if (claim->value.fence == 0 && a->request->claim->once != NULL)
+        status = hf__etcd_count_try(a->op, a->request->claim, claim, &a->mark, &found);
+    if (claim->value.fence == 0 && status == HF_OK && found)
+        status = draw_fence(a, &found);
+    if (status != HF_OK || !found)
+        return status != HF_OK ? status : AGAIN;
+    verdict->answer = HF_GRANTED;
+    verdict->fence = claim->value.fence;
+    verdict->lease_ms = hf__etcd_claim_extend(claim, &a->session, a->request->claim->lease_ms);
+    verdict->again_ms = claim->outdated ? HF__ETCD_PUBLISH_MS : 0;
+    return HF_OK;
+}
+
+static int decide(attempt *a)
+{
+    const hf__etcd_entry *entries = a->op->queue.entries, *own = own_entry(a);
+    const hf__etcd_value *conflict = a->was_queued ? NULL : hf__etcd_conflict(entries, own);
+    size_t                count = (size_t)(own - entries) + 1, place = count - hf__etcd_holders(entries, count);
+
+    if (hf__etcd_session_now(a->op->etcd).lease.id != a->claim->lease)
+        return AGAIN;
+    if (a->claim->created != own->created)
+        return handle_missing_key(a);
+    if (a->request->claim->once != NULL && hf__etcd_mark_answers(&a->mark, a->request, place == 0))
+        return withdraw(a, HF_MARKED);
+    if (conflict != NULL)
+        return report_conflict(a, conflict);
+    if (own->created == 0 && (place == 0 || a->request->queue))
+        return AGAIN;
+    return place == 0 ? grant(a) : refuse(a, own, place);
+}
+
+static int run_rounds(attempt *a)
+{
+    int status;
+
+    if (a->claim != NULL && a->claim->value.state == HF__ETCD_KEPT)
+        return hf__fail(a->op->call.err, HF_CANCELLED, "the claim has been released");
+    do {
+        if ((status = prepare(a)) == HF_OK && (status = join_and_read(a)) == HF_OK)
+            status = decide(a);
+        a->tentative = false;
+    } while (status == AGAIN || hf__etcd_lease_was_gone(a->op, status));
+    return status;
+}
+
+int hf__etcd_attempt(hf__etcd_op *op, hf_request *request)
+{
+    const hf_claim *claim = request->claim;
+    const char     *folder = op->etcd->config.folder;
+    attempt         a = {.op = op, .request = request, .tentative = true};
+    int             status;
+
+    if (hf__etcd_is_reserved(folder, hf__bytes_of(hf__etcd_claim_key(&a.prefix, folder, claim->name, ""))))
+        return hf__fail(op->call.err, HF_EINVALID, "on etcd, \"_holdfast\" and the names below it are reserved");
+    if (claim->mode == HF_MODE_COUNTED && claim->weight > claim->limit)
+        return hf__fail(op->call.err, HF_EINVALID, "the weight is above the semaphore's limit");
+    hf__etcd_mark_key(&a.mark.key, folder, claim->name);
+    if ((status = hf__etcd_claim_take(op, &claim->id, &a.claim)) == HF_OK)
+        status = run_rounds(&a);
+    hf__etcd_claim_return(op, a.claim);
+    return status;
+}

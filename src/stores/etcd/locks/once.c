@@ -1,0 +1,129 @@
+/* SPDX-License-Identifier: MIT */
+/* See once.h. */
+#include "stores/etcd/locks/once.h"
+
+#include "stores/etcd/session/lease.h"
+
+#define DELETE_LATER_MAX_MS 10000 /* for longer times the rounding is not worth a request */
+
+void hf__etcd_mark_read(hf__etcd_mark *mark, hf__etcd_kv kv)
+{
+    mark->modified = hf__etcd_value_read(&mark->value, kv.value) ? kv.modified : 0;
+}
+
+static bool is_own(const hf__etcd_mark *mark, const hf_claim *claim)
+{
+    return mark->modified != 0 && hf__id_equal(&mark->value.id, &claim->id);
+}
+
+bool hf__etcd_mark_answers(const hf__etcd_mark *mark, hf_request *request, bool would_enter)
+{
+    const hf_claim      *claim = request->claim;
+    const hf_once_terms *terms = claim->once;
+    hf_mark              shown = hf__etcd_mark_of(&mark->value, (hf__bytes){claim->name, claim->name_len});
+    bool                 differs = memcmp(mark->value.digest, terms->digest, sizeof terms->digest) != 0;
+    bool                 used_up = would_enter && terms->tries > 0 && shown.tries - is_own(mark, claim) >= terms->tries;
+
+    if (mark->modified == 0 || !(shown.done || differs || used_up))
+        return false;
+    request->marked(request, &shown, mark->value.digest, mark->value.result.at);
+    return true;
+}
+
+static hf__etcd_value try_of(const hf__etcd_op *op, const hf_claim *claim, int64_t tries)
+{
+    hf__etcd_value value = hf__etcd_value_of(op->etcd->env, claim);
+
+    value.state = HF__ETCD_TRIED;
+    value.lease_ms += claim->once->keep_ms;
+    value.tries = tries;
+    memcpy(value.digest, claim->once->digest, sizeof value.digest);
+    return value;
+}
+
+bool hf__etcd_add_first_try(hf__etcd_op *op, const hf_claim *requested, const hf__etcd_mark *mark)
+{
+    hf__etcd_value value = try_of(op, requested, 1);
+    int64_t        lease = requested->once->counted ? hf__etcd_shared_lease_find(op->etcd, value.lease_ms) : 0;
+
+    if (lease != 0)
+        hf__etcd_put_value(&op->call.request, mark->key.text, lease, &value);
+    return lease != 0;
+}
+
+/* The mark's lease is rounded up. While the client is open, its timer deletes the mark on time if it is unchanged. */
+static void delete_later(hf__etcd_op *op, const char *key, int64_t modified, int64_t ttl_ms)
+{
+    hf__etcd_claim *claim = ttl_ms < DELETE_LATER_MAX_MS ? hf__etcd_claim_adopt(op->etcd, key, modified, ttl_ms) : NULL;
+
+    if (claim != NULL)
+        claim->value.state = HF__ETCD_DONE;
+    hf__etcd_claim_return(op, claim);
+}
+
+/* A mark that is done replaces the claim's key. */
+static int write_mark(hf__etcd_op *op, const hf__etcd_claim *claim, const char *key, const hf__etcd_value *value,
+                      bool *written)
+{
+    int64_t lease;
+    int     status;
+
+    do {
+        if ((status = hf__etcd_shared_lease(op, value->lease_ms, &lease)) != HF_OK)
+            return status;
+        hf__etcd_if_created(&op->call.request, claim->key, claim->created);
+        hf__etcd_put_value(&op->call.request, key, lease, value);
+        if (value->state == HF__ETCD_DONE)
+            hf__etcd_delete(&op->call.request, HF__THEN, claim->key);
+        status = hf__etcd_claim_commit(op, claim);
+    } while (hf__etcd_lease_was_gone(op, status));
+    *written = hf__etcd_succeeded(op->call.reply);
+    if (*written)
+        delete_later(op, key, hf__etcd_revision(op->call.reply), value->lease_ms);
+    return status;
+}
+
+int hf__etcd_count_try(hf__etcd_op *op, const hf_claim *requested, hf__etcd_claim *claim, const hf__etcd_mark *mark,
+                       bool *found)
+{
+    hf__etcd_value value = try_of(op, requested, mark->value.tries + !is_own(mark, requested));
+
+    claim->value.tries = requested->once->counted ? value.tries : 1;
+    if (!requested->once->counted)
+        return HF_OK;
+    if (!is_own(mark, requested))
+        return write_mark(op, claim, mark->key.text, &value, found);
+    delete_later(op, mark->key.text, mark->modified, value.lease_ms);
+    return HF_OK;
+}
+
+static int write_result(hf__etcd_op *op, const hf_request *request, hf__etcd_claim *claim, const char *key)
+{
+    hf__etcd_value value = try_of(op, request->claim, claim->value.tries);
+
+    value.state = HF__ETCD_DONE;
+    value.lease_ms = request->claim->once->keep_ms;
+    value.fence = claim->value.fence;
+    memcpy(value.holder.note, claim->value.holder.note, sizeof value.holder.note);
+    value.result = (hf__bytes){request->result, request->result_len};
+    return write_mark(op, claim, key, &value, &claim->finished);
+}
+
+int hf__etcd_complete(hf__etcd_op *op, hf_request *request, hf__etcd_claim *claim)
+{
+    hf__etcd_mark mark;
+    const char   *key = hf__etcd_mark_key(&mark.key, op->etcd->config.folder, request->claim->name);
+    int           status = hf__etcd_claim_is_held(claim) ? write_result(op, request, claim, key) : HF_OK;
+
+    request->verdict.found = claim != NULL && claim->finished;
+    if (status != HF_OK || request->verdict.found)
+        return status;
+    if (claim != NULL && (status = hf__etcd_claim_remove(op, claim, NULL)) != HF_OK)
+        return status;
+    /* An earlier copy of this request may have written the mark. */
+    hf__etcd_get(&op->call.request, HF__THEN, key);
+    status = hf__etcd_commit(op);
+    hf__etcd_mark_read(&mark, hf__etcd_next_get(&op->call.reply));
+    request->verdict.found = is_own(&mark, request->claim) && mark.value.state == HF__ETCD_DONE;
+    return status;
+}

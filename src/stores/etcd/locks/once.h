@@ -1,0 +1,30 @@
+/* SPDX-License-Identifier: MIT */
+/* Marks (contracts 15 to 17). Each write of a mark is conditional on the key of the claim that holds the name. */
+#ifndef HF_ETCD_LOCKS_ONCE_H
+#define HF_ETCD_LOCKS_ONCE_H
+
+#include "stores/etcd/session/claim.h"
+
+typedef struct hf__etcd_mark {
+    hf__etcd_key   key;
+    int64_t        modified; /* 0: there is no mark */
+    hf__etcd_value value;    /* its result is valid until the operation's next call */
+} hf__etcd_mark;
+
+void hf__etcd_mark_read(hf__etcd_mark *mark, hf__etcd_kv kv);
+
+/* Returns whether the mark ends an attempt. It has then been passed to the core. */
+bool hf__etcd_mark_answers(const hf__etcd_mark *mark, hf_request *request, bool would_enter);
+
+/* Adds the first try's mark to the transaction of an attempt, if that needs no new lease. If it returns true, the
+ * transaction must require a free name without a mark. */
+bool hf__etcd_add_first_try(hf__etcd_op *op, const hf_claim *requested, const hf__etcd_mark *mark);
+
+/* Counts a new grant, unless the mark already does. Clears *found if the claim's key is gone. */
+int hf__etcd_count_try(hf__etcd_op *op, const hf_claim *requested, hf__etcd_claim *claim, const hf__etcd_mark *mark,
+                       bool *found);
+
+/* A release with `complete`. `claim` may be NULL. */
+int hf__etcd_complete(hf__etcd_op *op, hf_request *request, hf__etcd_claim *claim);
+
+#endif

@@ -1,0 +1,73 @@
+/* SPDX-License-Identifier: MIT */
+/* The release. A plain release only deletes, so it works while the database is full. */
+#include "base/clock.h"
+#include "stores/etcd/locks/locks.h"
+#include "stores/etcd/locks/once.h"
+#include "stores/etcd/locks/token.h"
+#include "stores/etcd/session/lease.h"
+
+/* The key keeps its place in the queue. */
+static int downgrade(hf__etcd_op *op, hf__etcd_claim *claim, bool *found)
+{
+    claim->value.mode = HF_MODE_SHARED;
+    claim->value.lease_ms = hf__ms_until(claim->expires_us, hf__now_us());
+    return hf__etcd_claim_write(op, claim, &claim->value, claim->lease, found);
+}
+
+/* The key moves to a lease of its own, and so outlives the client. While the client is open, its timer deletes the key
+ * on time. */
+static int keep(hf__etcd_op *op, hf__etcd_claim *claim, int64_t keep_ms, bool *found)
+{
+    hf__etcd_lease lease;
+    int            status;
+
+    claim->value.state = HF__ETCD_KEPT;
+    claim->value.lease_ms = keep_ms;
+    claim->expires_us = hf__after_ms(hf__now_us(), keep_ms);
+    if ((status = hf__etcd_lease_grant(op, keep_ms, &lease)) != HF_OK)
+        return status;
+    return hf__etcd_claim_write(op, claim, &claim->value, lease.id, found);
+}
+
+static int release(hf__etcd_op *op, hf_request *request, hf__etcd_claim *claim)
+{
+    bool held = hf__etcd_claim_is_held(claim), *found = &request->verdict.found;
+
+    if (request->complete)
+        return hf__etcd_complete(op, request, claim);
+    if (claim == NULL)
+        return HF_OK;
+    if (request->to_shared)
+        return held ? downgrade(op, claim, found) : HF_OK;
+    if (request->keep_ms > 0 && (held || claim->value.state == HF__ETCD_KEPT))
+        return keep(op, claim, request->keep_ms, found);
+    return hf__etcd_claim_remove(op, claim, found);
+}
+
+/* A claim that this client does not know may be detached. */
+static int release_token(hf__etcd_op *op, hf_request *request)
+{
+    hf__etcd_claim *claim;
+    int             status = hf__etcd_token_adopt(op, request->claim, &claim);
+
+    if (status == HF_OK)
+        status = release(op, request, claim);
+    if (claim == NULL)
+        return status;
+    if (claim->finished)
+        hf__etcd_lease_revoke(op, claim->lease); /* it has no key now, so a failure does no harm */
+    claim->finished = claim->moved = true;
+    hf__etcd_claim_return(op, claim);
+    return status;
+}
+
+int hf__etcd_release(hf__etcd_op *op, hf_request *request)
+{
+    hf__etcd_claim *claim;
+    int             status = hf__etcd_claim_take(op, &request->claim->id, &claim);
+
+    if (status == HF_OK)
+        status = claim != NULL ? release(op, request, claim) : release_token(op, request);
+    hf__etcd_claim_return(op, claim);
+    return status;
+}

@@ -1,0 +1,123 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * The renewal. The session's keepalive renews all keys, so a renewal only checks that they still exist. It reads them:
+ * a member without a quorum would answer a transaction of conditions alone.
+ */
+#include <sys/param.h>
+
+#include "base/clock.h"
+#include "stores/etcd/locks/locks.h"
+#include "stores/etcd/locks/token.h"
+#include "stores/etcd/session/claim.h"
+#include "stores/etcd/session/session.h"
+
+#define REWRITES_MAX 16 /* per batch; each is a round trip */
+
+typedef struct batch {
+    hf_renewal     *renewals[HF__ETCD_TXN_OPS_MAX];
+    hf__etcd_claim *claims[HF__ETCD_TXN_OPS_MAX];
+    size_t          count;
+} batch;
+
+/* Answers the renewal, or takes its claim and adds it to the batch. */
+static int add(hf__etcd_op *op, batch *b, hf_renewal *renewal)
+{
+    hf__etcd_claim *claim;
+    int             status = hf__etcd_claim_take(op, &renewal->claim->id, &claim);
+
+    if (status != HF_OK)
+        return status;
+    if (claim == NULL)
+        return hf__etcd_token_renew(op, renewal);
+    if (hf__etcd_claim_is_live(claim)) {
+        b->renewals[b->count] = renewal;
+        b->claims[b->count++] = claim;
+    } else {
+        renewal->answer = HF_RENEWAL_GONE;
+        hf__etcd_claim_return(op, claim);
+    }
+    return HF_OK;
+}
+
+/* A grant that the session limits is renewed together with the next keepalive, even if its lease is fixed. */
+static void extend(hf_renewal *renewal, hf__etcd_claim *claim, const hf__etcd_session *session)
+{
+    int64_t valid_ms = hf__etcd_claim_extend(claim, session, renewal->lease_ms);
+
+    claim->outdated |= renewal->lease_ms > claim->value.lease_ms;
+    if (claim->outdated)
+        claim->value.lease_ms = MAX(renewal->lease_ms, hf__ms_until(claim->expires_us, hf__now_us()));
+    renewal->answer = renewal->lease_ms > 0 || claim->capped ? HF_RENEWAL_RENEWED : HF_RENEWAL_HELD;
+    if (claim->capped) {
+        renewal->lease_ms = valid_ms;
+        renewal->again_ms = hf__ms_until(hf__etcd_session_due_us(session), hf__now_us()) + 1;
+    }
+}
+
+static int check_keys(hf__etcd_op *op, batch *b)
+{
+    hf__etcd_session session;
+    int              status;
+
+    for (size_t i = 0; i < b->count; i++)
+        hf__etcd_get(&op->call.request, HF__THEN, b->claims[i]->key);
+    if ((status = hf__etcd_commit(op)) != HF_OK)
+        return status;
+    session = hf__etcd_session_now(op->etcd);
+    for (size_t i = 0; i < b->count; i++) {
+        hf__etcd_kv kv = hf__etcd_next_get(&op->call.reply);
+        if (kv.created != 0 && kv.created == b->claims[i]->created && b->claims[i]->lease == session.lease.id)
+            extend(b->renewals[i], b->claims[i], &session);
+        else
+            b->renewals[i]->answer = HF_RENEWAL_GONE;
+    }
+    return HF_OK;
+}
+
+/* An outdated value only misleads hf_list(), so its write may fail. But after a failed detach, the renewal does not
+ * count until the key is back on the session's lease. */
+static void rewrite_keys(hf__etcd_op *op, batch *b)
+{
+    int64_t     now_us = hf__now_us();
+    hf_error    err;
+    hf__etcd_op writes = hf__etcd_op_make(op->etcd, now_us + (op->call.deadline_us - now_us) / 4, &err);
+    bool        found;
+
+    for (size_t i = 0, count = 0; i < b->count; i++) {
+        hf__etcd_claim *claim = b->claims[i];
+        if (b->renewals[i]->answer == HF_RENEWAL_GONE)
+            continue;
+        if (claim->moved || (claim->outdated && count++ < REWRITES_MAX))
+            hf__etcd_claim_write(&writes, claim, &claim->value, claim->lease, &found);
+        if (claim->moved)
+            b->renewals[i]->answer = HF_RENEWAL_UNKNOWN;
+    }
+    hf__etcd_op_finish(&writes);
+}
+
+static int renew_batch(hf__etcd_op *op, hf_renewal *renewals, size_t count)
+{
+    batch b = {.count = 0};
+    int   status = HF_OK;
+
+    for (size_t i = 0; i < count && status == HF_OK; i++)
+        status = add(op, &b, &renewals[i]);
+    if (b.count > 0 && (status = check_keys(op, &b)) == HF_OK)
+        rewrite_keys(op, &b);
+    op->call.in_doubt = false; /* reads and conditional writes do no harm when they are late */
+    for (size_t i = 0; i < b.count; i++)
+        hf__etcd_claim_return(op, b.claims[i]);
+    return status;
+}
+
+int hf__etcd_renew(hf__etcd_op *op, hf_request *request)
+{
+    int status = hf__etcd_session_renew(op, false);
+
+    for (size_t i = 0; i < request->count; i++)
+        request->renewals[i].answer = HF_RENEWAL_UNKNOWN;
+    for (size_t done = 0; done < request->count && status == HF_OK; done += HF__ETCD_TXN_OPS_MAX)
+        status = renew_batch(op, request->renewals + done, MIN(request->count - done, HF__ETCD_TXN_OPS_MAX));
+    /* The answers before a failure count, so a slow link still renews any number of claims. */
+    return request->count > 0 && request->renewals[0].answer != HF_RENEWAL_UNKNOWN ? HF_OK : status;
+}

@@ -1,0 +1,275 @@
+/* SPDX-License-Identifier: MIT */
+/* See channel.h. */
+#include "stores/etcd/net/channel.h"
+
+#include <errno.h>
+#include <poll.h>
+#include <sys/eventfd.h>
+#include <sys/param.h>
+#include <unistd.h>
+
+#include "base/clock.h"
+#include "base/error.h"
+#include "stores/etcd/net/errors.h"
+
+#define FIRST_TRY_MAX_MS 2000 /* a request that a dying leader has swallowed is never answered */
+#define PAUSE_STEP_MS 20
+#define PAUSE_MAX_MS 200
+#define LOGINS_MAX 8 /* per call; each change to users or roles may invalidate a token */
+
+enum { AUTH_NAME = 1, AUTH_PASSWORD = 2, AUTH_TOKEN = 2 };
+
+/* The progress of one call. */
+typedef struct tries {
+    hf__etcd_channel *channel;
+    hf__etcd_call    *call;
+    int64_t           try_ms;
+    size_t            refusing_hosts; /* consecutive connects that failed before their time was over */
+    int               logins;
+} tries;
+
+int hf__etcd_channel_init(hf__etcd_channel *channel, const hf__etcd_config *config, int64_t timeout_ms, hf_error *err)
+{
+    *channel = (hf__etcd_channel){
+        .config = config, .try_ms = MIN(timeout_ms / 3 + 1, FIRST_TRY_MAX_MS), .needs_login = config->user != NULL};
+    pthread_mutex_init(&channel->mutex, NULL);
+    hf__fair_mutex_init(&channel->setup);
+    channel->stop_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+    return channel->stop_fd >= 0 ? HF_OK : hf__fail_sys(err, HF_EEXHAUSTED, errno, "cannot create an eventfd");
+}
+
+void hf__etcd_channel_finish(hf__etcd_channel *channel)
+{
+    hf__grpc_unref(channel->grpc);
+    hf__buffer_finish(&channel->token);
+    hf__fair_mutex_finish(&channel->setup);
+    pthread_mutex_destroy(&channel->mutex);
+    if (channel->stop_fd >= 0)
+        close(channel->stop_fd);
+}
+
+void hf__etcd_channel_stop(hf__etcd_channel *channel)
+{
+    eventfd_write(channel->stop_fd, 1);
+}
+
+bool hf__etcd_channel_pause(hf__etcd_channel *channel, int64_t ms)
+{
+    return poll(&(struct pollfd){.fd = channel->stop_fd, .events = POLLIN}, 1, (int)ms) <= 0;
+}
+
+bool hf__etcd_channel_start(hf__etcd_channel *channel, hf__grpc_stream *stream, const char *method, bool unary)
+{
+    bool ready;
+
+    pthread_mutex_lock(&channel->mutex);
+    ready = channel->grpc != NULL && !channel->needs_login;
+    if (ready)
+        hf__grpc_start(stream, channel->grpc, method, channel->token.len > 0 ? channel->token.bytes : NULL, unary);
+    pthread_mutex_unlock(&channel->mutex);
+    return ready;
+}
+
+static void disconnect(hf__etcd_channel *channel, hf__grpc *grpc)
+{
+    pthread_mutex_lock(&channel->mutex);
+    if (channel->grpc == grpc) {
+        channel->grpc = NULL;
+        hf__grpc_abort(grpc);
+        hf__grpc_unref(grpc);
+    }
+    pthread_mutex_unlock(&channel->mutex);
+}
+
+/* Discards the token, unless another thread has logged in since used_us. */
+static void expire_token(hf__etcd_channel *channel, int64_t used_us)
+{
+    pthread_mutex_lock(&channel->mutex);
+    channel->needs_login |= channel->config->user != NULL && channel->login_us <= used_us;
+    pthread_mutex_unlock(&channel->mutex);
+}
+
+static int64_t try_deadline(const tries *t, int64_t now_us)
+{
+    return MIN(hf__after_ms(now_us, t->try_ms), t->call->deadline_us);
+}
+
+/* A member that answers other calls is only busy. A try that its caller cut short proves nothing. */
+static bool is_silent(hf__etcd_channel *channel, int64_t sent_us)
+{
+    return atomic_load(&channel->replied_us) < sent_us && hf__now_us() >= hf__after_ms(sent_us, channel->try_ms);
+}
+
+/* Completes a unary call on a stream that has been started. */
+static int round_trip(tries *t, hf__grpc_stream *stream, const hf__buffer *request)
+{
+    hf__etcd_call *call = t->call;
+    hf__grpc      *grpc = hf__grpc_ref(stream->grpc);
+    int64_t        sent_us = hf__now_us();
+    int            code, status = HF_OK;
+
+    hf__grpc_send(stream, request);
+    code = hf__grpc_receive(stream, &call->reply_buffer, try_deadline(t, sent_us));
+    hf__grpc_end(stream);
+    call->reply = (hf__bytes){call->reply_buffer.bytes, code == HF__GRPC_OK ? call->reply_buffer.len : 0};
+    if (code == HF__GRPC_OK)
+        atomic_store(&t->channel->replied_us, hf__now_us());
+    else
+        status = hf__etcd_error(call->err, hf__grpc_address(grpc), code, stream->reason);
+    if (code == HF__GRPC_TIMEOUT)
+        t->try_ms *= 2;
+    if (code == HF__GRPC_TIMEOUT ? is_silent(t->channel, sent_us) : status == HF_EUNREACHABLE)
+        disconnect(t->channel, grpc);
+    hf__grpc_unref(grpc);
+    return status;
+}
+
+static int connect_next(tries *t, hf__grpc **grpc)
+{
+    hf__etcd_channel      *channel = t->channel;
+    const hf__etcd_config *config = channel->config;
+    size_t                 turn = channel->turn++;
+    int64_t                until_us = try_deadline(t, hf__now_us());
+    hf__etcd_endpoint      endpoint = {.host = &config->hosts[turn % config->host_count],
+                                       .tls = config->use_tls ? &config->tls : NULL,
+                                       .rotation = turn / config->host_count,
+                                       .stop_fd = channel->stop_fd,
+                                       .resolve_by_us = config->host_count > 1 ? until_us : t->call->deadline_us};
+    int                    status = hf__grpc_open(grpc, &endpoint, until_us, t->call->err);
+
+    t->refusing_hosts = status != HF_OK && hf__now_us() < until_us ? t->refusing_hosts + 1 : 0;
+    if (status != HF_OK) {
+        t->try_ms *= t->refusing_hosts == 0 ? 2 : 1;
+        return status;
+    }
+    pthread_mutex_lock(&channel->mutex);
+    channel->grpc = hf__grpc_ref(*grpc);
+    pthread_mutex_unlock(&channel->mutex);
+    return HF_OK;
+}
+
+static void write_credentials(hf__buffer *request, const hf__etcd_config *config)
+{
+    char *password = config->password_file != NULL ? hf__password_get(config->password_file) : strdup(config->password);
+
+    request->failed = password == NULL;
+    hf__pb_add_bytes(request, AUTH_NAME, hf__bytes_of(config->user));
+    hf__pb_add_bytes(request, AUTH_PASSWORD, hf__bytes_of(password != NULL ? password : ""));
+    hf__password_wipe(password);
+}
+
+/* A server without authentication gives no token. The client then works without one, until a call is refused. */
+static int log_in(tries *t, hf__grpc *grpc)
+{
+    hf__etcd_channel *channel = t->channel;
+    hf__buffer        request = {0};
+    hf__grpc_stream   stream;
+    hf__bytes         token;
+    int               status;
+
+    write_credentials(&request, channel->config);
+    hf__grpc_start(&stream, grpc, HF__ETCD_METHOD("Auth/Authenticate"), NULL, true);
+    status = round_trip(t, &stream, &request);
+    hf__buffer_finish(&request);
+    if (status != HF_OK && !hf__etcd_refused_with(t->call->err, HF__GRPC_UNIMPLEMENTED))
+        return status;
+    token = hf__pb_bytes(t->call->reply, AUTH_TOKEN);
+    pthread_mutex_lock(&channel->mutex);
+    hf__buffer_finish(&channel->token);
+    channel->needs_login = !hf__buffer_add(&channel->token, token.at, token.len);
+    channel->login_us = hf__now_us();
+    pthread_mutex_unlock(&channel->mutex);
+    return HF_OK;
+}
+
+static int timed_out(const tries *t)
+{
+    const hf__etcd_config *config = t->channel->config;
+
+    return hf__fail(t->call->err, HF_EUNREACHABLE, "etcd at %s:%s%s did not reply in time", config->hosts[0].name,
+                    config->hosts[0].port, config->host_count > 1 ? " and its peers" : "");
+}
+
+/* Connects and logs in, unless another thread has done so meanwhile. */
+static int set_up(tries *t)
+{
+    hf__etcd_channel *channel = t->channel;
+    hf__grpc         *grpc;
+    bool              needs_login;
+    int               status;
+
+    if (hf__now_us() >= t->call->deadline_us || !hf__fair_mutex_lock(&channel->setup, t->call->deadline_us))
+        return timed_out(t);
+    pthread_mutex_lock(&channel->mutex);
+    grpc = channel->grpc != NULL ? hf__grpc_ref(channel->grpc) : NULL;
+    needs_login = channel->needs_login;
+    pthread_mutex_unlock(&channel->mutex);
+    status = grpc != NULL ? HF_OK : connect_next(t, &grpc);
+    if (status == HF_OK && needs_login)
+        status = log_in(t, grpc);
+    hf__fair_mutex_unlock(&channel->setup);
+    hf__grpc_unref(grpc);
+    return status;
+}
+
+static int try_once(tries *t, const char *method)
+{
+    hf__grpc_stream stream;
+    int64_t         started_us;
+    int             status;
+
+    if (hf__now_us() >= t->call->deadline_us)
+        return timed_out(t);
+    while (!hf__etcd_channel_start(t->channel, &stream, method, true))
+        if ((status = set_up(t)) != HF_OK)
+            return status;
+    t->refusing_hosts = 0;
+    started_us = hf__now_us();
+    status = round_trip(t, &stream, &t->call->request);
+    t->call->in_doubt |= status == HF_EUNREACHABLE;
+    if (status != HF_OK && hf__etcd_refused_with(t->call->err, HF__GRPC_UNAUTHENTICATED))
+        expire_token(t->channel, started_us);
+    return status;
+}
+
+static bool may_retry(tries *t, int status)
+{
+    if (t->refusing_hosts > 0)
+        return t->refusing_hosts < t->channel->config->host_count;
+    if (hf__etcd_refused_with(t->call->err, HF__GRPC_UNAUTHENTICATED))
+        return t->channel->config->user != NULL && ++t->logins < LOGINS_MAX;
+    return status == HF_EUNREACHABLE;
+}
+
+static int try_until_deadline(tries *t, const char *method)
+{
+    for (int64_t pause_ms = 0;; pause_ms = MIN(pause_ms + PAUSE_STEP_MS, PAUSE_MAX_MS)) {
+        int status = try_once(t, method);
+        if (status == HF_OK || !may_retry(t, status) || hf__after_ms(hf__now_us(), pause_ms) >= t->call->deadline_us ||
+            !hf__etcd_channel_pause(t->channel, pause_ms))
+            return status;
+    }
+}
+
+int hf__etcd_channel_call(hf__etcd_channel *channel, const char *method, hf__etcd_call *call)
+{
+    tries   t = {.channel = channel, .call = call, .try_ms = channel->try_ms};
+    int64_t begun_us = hf__now_us();
+    int     status = call->request.failed ? hf__fail(call->err, HF_EEXHAUSTED, "out of memory for a request")
+                                          : try_until_deadline(&t, method);
+
+    /* A restored cluster does not refuse a token from its lost future, but waits for that future. */
+    if (status == HF_EUNREACHABLE && is_silent(channel, begun_us))
+        expire_token(channel, begun_us);
+    if (status != HF_OK)
+        call->reply = hf__bytes_of("");
+    call->request.len = 0;
+    call->request.failed = false;
+    return status;
+}
+
+void hf__etcd_call_finish(hf__etcd_call *call)
+{
+    hf__buffer_finish(&call->request);
+    hf__buffer_finish(&call->reply_buffer);
+}

@@ -1,0 +1,60 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * Calls to an etcd cluster, from any thread. The channel has one connection at a time, and moves to the URL's next
+ * host after an error or a silence. It logs in when needed, and repeats a call until its deadline. So every request
+ * must be safe to repeat, and safe to execute late.
+ */
+#ifndef HF_ETCD_NET_CHANNEL_H
+#define HF_ETCD_NET_CHANNEL_H
+
+#include <stdatomic.h>
+
+#include "base/fair_mutex.h"
+#include "stores/etcd/net/grpc.h"
+#include "stores/etcd/protocol/config.h"
+
+#define HF__ETCD_METHOD(name) "/etcdserverpb." name
+
+typedef struct hf__etcd_channel {
+    const hf__etcd_config *config;
+    int64_t                try_ms; /* the time for a call's first try; it doubles with each timeout */
+    int                    stop_fd;
+    _Atomic int64_t        replied_us; /* when a call last succeeded */
+    hf__fair_mutex         setup;      /* held while connecting and logging in */
+    size_t                 turn;       /* counts connects; guarded by `setup` */
+
+    pthread_mutex_t mutex; /* guards the members below */
+    hf__grpc       *grpc;  /* NULL: not connected */
+    hf__buffer      token;
+    bool            needs_login;
+    int64_t         login_us;
+} hf__etcd_channel;
+
+/* A series of calls with one deadline. */
+typedef struct hf__etcd_call {
+    int64_t    deadline_us;
+    hf_error  *err;     /* not NULL */
+    hf__buffer request; /* the caller fills it, and each call empties it */
+    hf__bytes  reply;   /* valid until the next call */
+    hf__buffer reply_buffer;
+    bool       in_doubt; /* a request of the series got no definite answer, and may still be executed */
+} hf__etcd_call;
+
+/* Does not connect. Call finish after a failure too. */
+int  hf__etcd_channel_init(hf__etcd_channel *channel, const hf__etcd_config *config, int64_t timeout_ms, hf_error *err);
+void hf__etcd_channel_finish(hf__etcd_channel *channel);
+
+/* Fails all calls, now and later. */
+void hf__etcd_channel_stop(hf__etcd_channel *channel);
+
+/* Returns HF_OK, or a failure as errors.h describes it. */
+int  hf__etcd_channel_call(hf__etcd_channel *channel, const char *method, hf__etcd_call *call);
+void hf__etcd_call_finish(hf__etcd_call *call);
+
+/* Starts a stream on the current connection without blocking. Returns false if a call must connect or log in first. */
+bool hf__etcd_channel_start(hf__etcd_channel *channel, hf__grpc_stream *stream, const char *method, bool unary);
+
+/* Sleeps. Returns false as soon as the channel is stopped. */
+bool hf__etcd_channel_pause(hf__etcd_channel *channel, int64_t ms);
+
+#endif

@@ -1,0 +1,40 @@
+/* SPDX-License-Identifier: MIT */
+/* A TCP connection, with or without TLS. Only open and wait block. One thread at a time may read or flush. */
+#ifndef HF_ETCD_NET_CONNECTION_H
+#define HF_ETCD_NET_CONNECTION_H
+
+#include "base/buffer.h"
+#include "stores/transport/host_list.h"
+#include "stores/transport/tls.h"
+
+typedef struct hf__etcd_endpoint {
+    const hf__host_port  *host;
+    const hf__tls_config *tls;           /* NULL: plaintext */
+    size_t                rotation;      /* selects which of the host's addresses is tried first */
+    int                   stop_fd;       /* every wait ends when this is readable */
+    int64_t               resolve_by_us; /* the deadline of the name lookup */
+} hf__etcd_endpoint;
+
+typedef struct hf__etcd_connection {
+    int        fd, stop_fd;
+    hf__tls   *tls;
+    hf__buffer plaintext;    /* the caller adds its output here */
+    hf__buffer unsent;       /* bytes that the socket has not accepted yet */
+    char       address[272]; /* host:port */
+} hf__etcd_connection;
+
+/* Moves *until_us back by the time of the name lookup, up to resolve_by_us. Call close after a failure too. */
+int  hf__etcd_connection_open(hf__etcd_connection *c, const hf__etcd_endpoint *endpoint, int64_t *until_us,
+                              hf_error *err);
+void hf__etcd_connection_close(hf__etcd_connection *c);
+
+/* Sends as much as the socket accepts. */
+int hf__etcd_connection_flush(hf__etcd_connection *c, hf_error *err);
+
+/* Returns the number of bytes, possibly 0, or a status. If that number is `size`, call it again without waiting. */
+int64_t hf__etcd_connection_read(hf__etcd_connection *c, char *bytes, size_t size, hf_error *err);
+
+/* Polls the socket, and may return early. Returns false if stop_fd is readable. */
+bool hf__etcd_connection_wait(const hf__etcd_connection *c, short events, int64_t until_us);
+
+#endif

@@ -1,0 +1,27 @@
+/* SPDX-License-Identifier: MIT */
+/* An operation serves one request with blocking calls, on one thread. It owns the memory for those calls. */
+#ifndef HF_ETCD_SESSION_OPERATION_H
+#define HF_ETCD_SESSION_OPERATION_H
+
+#include "stores/etcd/protocol/queue.h"
+#include "stores/etcd/session/state.h"
+
+typedef struct hf__etcd_op {
+    hf__etcd      *etcd;
+    hf__etcd_call  call;
+    hf__etcd_queue queue;
+} hf__etcd_op;
+
+hf__etcd_op hf__etcd_op_make(hf__etcd *etcd, int64_t deadline_us, hf_error *err);
+void        hf__etcd_op_finish(hf__etcd_op *op);
+
+int hf__etcd_no_memory(hf__etcd_op *op);
+int hf__etcd_blocked(hf__etcd_op *op); /* the deadline passed while another operation waited for the server */
+
+/* Sends op->call.request as a transaction. */
+int hf__etcd_commit(hf__etcd_op *op);
+
+/* Reads the claims of a name into op->queue. */
+int hf__etcd_fetch_queue(hf__etcd_op *op, const char *name);
+
+#endif
