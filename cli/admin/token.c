@@ -2,14 +2,12 @@
 /* `holdfast renew` and `holdfast unlock`: act on the grant of a token that `holdfast lock` printed. */
 #include <inttypes.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "admin/admin.h"
 #include "common/exit.h"
 #include "common/help.h"
 #include "common/log.h"
-#include "common/store.h"
 #include "common/subcommands.h"
 
 #define SPACE " \t\r\n"
@@ -40,17 +38,6 @@ static int read_token(struct admin_options *options)
     return -1;
 }
 
-/* In another store the token looks lost too, so the message names the store. */
-static int report(const hf_client *client, int status, const hf_error *err)
-{
-    if (status != HF_LOST)
-        return status == HF_OK ? CODE_OK : log_error(err);
-    char *store = store_describe(client);
-    log_message("%s; store %s", err->text, store != NULL ? store : "?");
-    free(store);
-    return CODE_LOST;
-}
-
 static int renew(hf_client *client, const struct admin_options *options)
 {
     hf_lock *lock;
@@ -63,7 +50,7 @@ static int renew(hf_client *client, const struct admin_options *options)
     if (status == HF_OK && options->fence)
         printf("%" PRId64 "\n", grant.fence);
     hf_free(lock);
-    return report(client, status, &err);
+    return status == HF_OK ? CODE_OK : log_error(&err);
 }
 
 static int unlock(hf_client *client, const struct admin_options *options)
@@ -75,7 +62,7 @@ static int unlock(hf_client *client, const struct admin_options *options)
     if (status == HF_OK)
         status = hf_release(lock, &err);
     hf_free(lock);
-    int code = report(client, status, &err);
+    int code = status == HF_OK ? CODE_OK : log_error(&err);
     if (code == CODE_STORE)
         log_message("the lock may still be held; run 'holdfast unlock' again");
     return code;
