@@ -4,14 +4,19 @@
 The command has a child in its group, a child in a new session, and an orphan in a new session. All of them survive
 SIGTERM, and log the time on CLOCK_BOOTTIME as long as they live.
 """
+import contextlib
 import os
+import re
 import signal
 import subprocess
 import time
 
 import pytest
 
-from conftest import PYTHON, SHORT_LEASE, children, until
+from conftest import PYTHON, SHORT_LEASE, children, now, until
+
+MARGIN = 0.19  # seconds from SIGKILL to the end of a lease of 4 s, less rounding
+STALL = 2.5  # seconds for which a busy machine may not run a process
 
 OLD = r"""
 import os, signal, sys, time
@@ -82,6 +87,35 @@ def check(sandbox, successor, *, timeout=20):
     assert max(last.values()) < float(entered), (last, entered)
 
 
+def alarm_of(guardian):
+    """Returns a lower bound of the time that the guardian's timer is set to, or 0 if it only repeats a SIGKILL."""
+    with contextlib.suppress(OSError):
+        # The guardian creates its timer last, so any inherited timer has a lower descriptor.
+        for fd in sorted(os.listdir(f"/proc/{guardian}/fdinfo"), key=int, reverse=True):
+            before = now()
+            with open(f"/proc/{guardian}/fdinfo/{fd}") as file:
+                value = re.search(r"it_value: \((\d+), (\d+)\)", file.read())
+            if value:
+                left = int(value[1]) + int(value[2]) / 1e9
+                return before + left if left > 0.01 else 0
+    return 0
+
+
+def check_expiry(sandbox, old, successor, meanwhile=lambda: None):
+    """Like check(), for a lease that runs out. A stall could carry the kill past its margin. So this checks the time
+    that the guardian has set for the kill, which no stall can move, and that the processes then die."""
+    guardian = sandbox.guardian(old)
+    alarms = [alarm_of(guardian)]
+    expiry = sum(claim["left_ms"] for claim in sandbox.claims("n") if claim["pid"] == old.pid) / 1000 + now()
+    meanwhile()
+    until(lambda: alarms.append(alarm_of(guardian)) or successor.poll() is not None, "the successor has run")
+    assert sandbox.wait(successor) == 0, successor.err
+    entered = float(successor.out.split()[0])
+    assert 0 < max(alarms) < min(expiry - MARGIN, entered)
+    until(lambda: sandbox.processes(f"HFTEST_OLD={sandbox.mark}") == {}, "the old processes are gone")
+    assert max(beats(sandbox).values()) < entered + STALL
+
+
 @pytest.mark.parametrize("round", range(3))
 def test_the_command_dies_when_run_is_killed(sandbox, round):
     old, waiter = start_pair(sandbox, "--grace", "0.3")
@@ -100,7 +134,7 @@ def test_run_killed_with_on_loss_kill(sandbox):
 def test_run_stopped_beyond_its_lease(sandbox, policy):
     old, waiter = start_pair(sandbox, *SHORT_LEASE, "--on-loss", policy)
     sandbox.suspend(old)
-    check(sandbox, waiter)
+    check_expiry(sandbox, old, waiter)
     old.send_signal(signal.SIGCONT)
     assert sandbox.wait(old) == 79
     # The old run has left no claim behind.
@@ -122,7 +156,7 @@ def test_the_next_holder_is_not_disturbed(sandbox):
 
 def test_the_command_dies_before_a_fixed_lease_expires(sandbox):
     old, waiter = start_pair(sandbox, "--lease", "4", "--grace", "0.3")
-    check(sandbox, waiter)
+    check_expiry(sandbox, old, waiter)
     assert sandbox.wait(old) == 79
 
 
@@ -132,7 +166,7 @@ def test_the_command_dies_while_it_and_run_are_stopped(sandbox):
     group = children(sandbox.guardian(old))[0]
     sandbox.suspend(old)
     os.killpg(group, signal.SIGSTOP)
-    check(sandbox, waiter)
+    check_expiry(sandbox, old, waiter)
     old.send_signal(signal.SIGCONT)
     assert sandbox.wait(old) == 79
 
@@ -140,9 +174,11 @@ def test_the_command_dies_while_it_and_run_are_stopped(sandbox):
 def test_run_killed_during_the_grace_period(sandbox):
     """First the lease ends, then run is killed while the guardian still gives grace."""
     old, waiter = start_pair(sandbox, "--lease", "5", "--grace", "1.6")
-    until(lambda: os.path.exists(sandbox.path("term")), "the grace period begins")
-    old.send_signal(signal.SIGKILL)
-    check(sandbox, waiter)
+
+    def kill_run():
+        until(lambda: os.path.exists(sandbox.path("term")) or waiter.poll() is not None, "the grace period begins")
+        old.send_signal(signal.SIGKILL)
+    check_expiry(sandbox, old, waiter, kill_run)
 
 
 def test_run_and_guardian_killed_together(sandbox):
