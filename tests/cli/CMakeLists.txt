@@ -7,16 +7,36 @@ hf_test(NAME cli-guardian SOURCES guardian.c ${cli}/run/guardian.c ${cli}/run/gu
 target_include_directories(test_cli-guardian PRIVATE ${cli})
 target_link_options(test_cli-guardian PRIVATE -Wl,--wrap=setpgid,--wrap=waitpid)
 
-if(HF_CLI)
-  set(parts exit_codes kill loss terminal admin bench)
-  if(HF_TEST_REDIS)
-    list(APPEND parts redis)
-  endif()
-  foreach(part ${parts})
-    hf_test_command(
-      NAME cli-${part}
-      COMMAND ${HF_PYTHON} -B -m pytest -q -rA -s -p no:cacheprovider ${CMAKE_CURRENT_SOURCE_DIR}/test_${part}.py
-      TIMEOUT 240
-      ENV HOLDFAST=$<TARGET_FILE:holdfast_cli> HF_TEST_PYTHON=${HF_PYTHON})
-  endforeach()
+if(NOT HF_CLI)
+  return()
 endif()
+
+set(pytest ${HF_PYTHON} -B -m pytest -q -rA -s -p no:cacheprovider)
+set(env HOLDFAST=$<TARGET_FILE:holdfast_cli> HF_TEST_PYTHON=${HF_PYTHON})
+set(parts exit_codes kill loss terminal admin bench once tokens run_options hosts)
+if(HF_TEST_REDIS)
+  list(APPEND parts redis redis_failures)
+endif()
+foreach(part ${parts})
+  hf_test_command(NAME cli-${part} COMMAND ${pytest} ${CMAKE_CURRENT_SOURCE_DIR}/test_${part}.py TIMEOUT 240 ENV ${env})
+endforeach()
+
+# Several hosts and a server. The test suite has Redis. The target check-hosts has each check-hosts-<store>.
+if(NOT HF_SANITIZE) # a sanitizer's library would have to be preloaded first
+  list(APPEND env HF_SKEW_LIBRARY=$<TARGET_FILE:test_skew>)
+endif()
+set(hosts ${env} ${pytest} ${CMAKE_CURRENT_SOURCE_DIR}/test_hosts.py)
+if(HF_TEST_REDIS)
+  hf_test_command(NAME cli-hosts-redis COMMAND with_store redis env HF_STORE=@URL@ ${hosts} TIMEOUT 240)
+endif()
+set(query_zookeeper ?session=6000)
+set(query_redlock ?durable=yes)
+add_custom_target(check-hosts)
+foreach(store redis redis-sentinel redis-cluster redlock zookeeper etcd mysql postgresql)
+  set(dir ${PROJECT_BINARY_DIR}/run/hosts-${store})
+  file(MAKE_DIRECTORY ${dir})
+  add_custom_target(check-hosts-${store}
+                    COMMAND with_store ${store} env HF_TEST_DIR=${dir} HF_STORE=@URL@${query_${store}} ${hosts}
+                    DEPENDS holdfast_cli test_skew WORKING_DIRECTORY ${dir} USES_TERMINAL VERBATIM)
+  add_dependencies(check-hosts check-hosts-${store})
+endforeach()

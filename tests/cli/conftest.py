@@ -4,6 +4,7 @@
 Every process of a sandbox has a marker in its environment, so leftovers are found in any process group or session.
 """
 import contextlib
+import fcntl
 import json
 import os
 import shutil
@@ -25,6 +26,9 @@ CASE = os.environ.get("HF_CASE", "")
 
 # A lease for tests that wait for a renewal or the expiry. The short grace lets a renewal be almost 2 s late.
 SHORT_LEASE = ("--watchdog", "4", "--grace", "0.3")
+
+# A script that runs until the test calls touch("go").
+AWAIT_GO = "until [ -e go ]; do sleep 0.05; done"
 
 # An address that refuses connections: the port is reserved, but the socket does not listen.
 RESERVED_SOCKET = socket.socket()
@@ -121,10 +125,10 @@ class Sandbox:
     def code(self, *args, **options):
         return self.run(*args, **options).code
 
-    def hold(self, name="name", *options, script="sleep 60", **how):
+    def hold(self, name="name", *options, script="sleep 60", subcommand="run", **how):
         """Starts a run, and returns it once it holds the lock and its command is running."""
         flag = uuid.uuid4().hex
-        process = self.start("run", *options, name, "-c", f": >{flag}; {script}", **how)
+        process = self.start(subcommand, *options, name, "-c", f": >{flag}; {script}", **how)
         until(lambda: os.path.exists(self.path(flag)), f"{name} is held")
         return process
 
@@ -204,6 +208,32 @@ def children(pid):
             return [int(word) for word in file.read().split()]
     except OSError:
         return []
+
+
+@pytest.fixture
+def full_pipe():
+    """A full pipe: yields its write end and a function that drains it."""
+    reader, writer = os.pipe()
+    for end in (reader, writer):
+        fcntl.fcntl(end, fcntl.F_SETFL, os.O_NONBLOCK)
+
+    def fill():
+        try:
+            while True:
+                os.write(writer, b"." * 4096)
+        except BlockingIOError:
+            pass
+
+    def read():
+        try:
+            return os.read(reader, 1 << 20)
+        except BlockingIOError:
+            return b""
+    fill()
+    fcntl.fcntl(writer, fcntl.F_SETFL, 0)
+    yield writer, read
+    os.close(reader)
+    os.close(writer)
 
 
 @pytest.fixture

@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: MIT
 """Losing the lock while all processes are frozen, standard error is blocked, or the guardian is dead."""
 import ctypes
-import fcntl
 import os
 import signal
 import time
@@ -36,32 +35,6 @@ def start_members(sandbox, *options, **how):
 
 def old_processes(sandbox):
     return sandbox.processes(f"HFTEST_OLD={sandbox.mark}")
-
-
-@pytest.fixture
-def full_pipe():
-    """A full pipe: yields its write end and a function that drains it."""
-    reader, writer = os.pipe()
-    for end in (reader, writer):
-        fcntl.fcntl(end, fcntl.F_SETFL, os.O_NONBLOCK)
-
-    def fill():
-        try:
-            while True:
-                os.write(writer, b"." * 4096)
-        except BlockingIOError:
-            pass
-
-    def read():
-        try:
-            return os.read(reader, 1 << 20)
-        except BlockingIOError:
-            return b""
-    fill()
-    fcntl.fcntl(writer, fcntl.F_SETFL, 0)
-    yield writer, read
-    os.close(reader)
-    os.close(writer)
 
 
 class Frozen:

@@ -1,0 +1,166 @@
+# SPDX-License-Identifier: MIT
+"""`holdfast once`: who runs the command, what later callers get, and how marks are listed and broken."""
+import json
+import os
+import pathlib
+import pty
+import signal
+import subprocess
+
+import pytest
+
+from conftest import AWAIT_GO, SHORT_LEASE, until
+
+LIMIT = 65536
+
+
+def result(sandbox):
+    repeated = sandbox.run("once", "--result", "n", "false")
+    assert repeated.code == 0, repeated.err
+    return repeated.out
+
+
+def marks(sandbox):
+    return json.loads(sandbox.run("show", "--json", "n").out).get("marks", [])
+
+
+def test_waiters_and_late_callers_get_the_first_result(sandbox):
+    first = sandbox.hold("n", subcommand="once", script=f"{AWAIT_GO}; echo first; echo noise >&2")
+    waiters = [sandbox.start("once", "--result", "n", "false") for _ in range(3)]
+    sandbox.await_waiter("n", 3)
+    assert sandbox.code("once", "-n", "n", "false") == 75
+    sandbox.touch("go")
+    for process in first, *waiters:
+        assert (sandbox.wait(process), process.out) == (0, b"first\n")
+    late = sandbox.run("once", "-n", "n", "false")
+    assert (late.code, late.out, late.err) == (0, b"", b"")
+    assert f":{first.pid} (holdfast) at ".encode() in sandbox.run("once", "--verbose", "n", "false").err
+    assert sandbox.code("run", "n", "false") == 1
+    assert sandbox.processes() == {}
+
+
+@pytest.mark.parametrize("end, code", [("fails", 3), ("dies", 137), ("loses", 79)])
+def test_the_next_caller_runs_if_the_first(sandbox, end, code):
+    first = sandbox.hold("n", *SHORT_LEASE, subcommand="once", script=f"trap 'exit 0' TERM; {AWAIT_GO}; exit 3")
+    second = sandbox.start("once", "n", "echo", "second")
+    sandbox.await_waiter("n")
+    if end == "fails":
+        sandbox.touch("go")
+    elif end == "dies":
+        first.kill()
+    else:
+        sandbox.run("break", "--yes", "n")
+    assert (sandbox.wait(first), sandbox.wait(second)) == (code, 0)
+    assert result(sandbox) == b"second\n"
+
+
+def test_a_success_after_a_loss_is_not_marked(sandbox):
+    first = sandbox.hold("n", subcommand="once", script=AWAIT_GO)
+    sandbox.run("break", "--yes", "n")
+    sandbox.touch("go")
+    assert sandbox.wait(first) == 79 and marks(sandbox) == []
+
+
+def test_a_mark_ends_by_itself(sandbox):
+    assert sandbox.code("once", "--keep", "100ms", "n", "true") == 0
+    until(lambda: sandbox.code("once", "n", "false") == 1, "the command runs again")
+
+
+@pytest.mark.parametrize("size", [0, LIMIT - 1, LIMIT, LIMIT + 1, 20 * LIMIT])
+def test_binary_output_passes_whole_and_its_beginning_is_kept(sandbox, size):
+    data = os.urandom(size)
+    first = sandbox.run("once", "--result", "n", "cat", input=data)
+    assert first.code == 0 and first.out == data and (b"64 KiB" in first.err) == (size > LIMIT)
+    assert result(sandbox) == data[:LIMIT]
+
+
+def test_no_result_records_nothing(sandbox):
+    assert sandbox.run("once", "--no-result", "n", "echo", "secret").out == b"secret\n"
+    assert result(sandbox) == b""
+
+
+def test_a_background_process_keeps_writing_and_delays_nothing(sandbox):
+    first = sandbox.start("once", "n", "-c", f"echo early; ({AWAIT_GO}; echo late) &")
+    until(lambda: first.poll() == 0, "once exits")
+    assert result(sandbox) == b"early\n"
+    sandbox.touch("go")
+    sandbox.wait(first)
+    assert first.out == b"early\nlate\n"
+    until(lambda: sandbox.processes() == {}, "the relay exits")
+
+
+def test_a_blocked_reader_does_not_delay_the_mark(sandbox, full_pipe):
+    first = sandbox.start("once", "n", "echo", "answer", stdout=full_pipe[0])
+    until(lambda: marks(sandbox), "the mark")
+    assert result(sandbox) == b"answer\n" and first.poll() is None
+    until(lambda: full_pipe[1]().endswith(b"answer\n"), "the output")
+    assert sandbox.wait(first) == 0
+
+
+def test_the_work_is_recorded_without_a_reader(sandbox):
+    reader, writer = os.pipe()
+    os.close(reader)
+    with open(writer, "w") as broken:
+        assert sandbox.code("once", "n", "-c", "echo a; sleep 0.1; echo b", stdout=broken) == 0
+        assert sandbox.code("once", "endless", "yes", stdout=broken) == 128 + signal.SIGPIPE
+    assert result(sandbox) == b"a\nb\n"
+
+
+def test_a_full_disk_is_reported_and_the_result_survives(sandbox):
+    with open("/dev/full", "w") as full:
+        for _ in "first", "repeated":
+            assert sandbox.code("once", "--result", "n", "echo", "answer", stdout=full) == 71
+    assert result(sandbox) == b"answer\n"
+
+
+def test_a_name_is_bound_to_its_request(sandbox):
+    pathlib.Path(sandbox.path("order")).write_bytes(b"pay 5")
+    assert sandbox.run("once", "--request", "-", "n", "cat", input=b"pay 5").out == b"pay 5"
+    for same in "--request=order", "--request=pay 5", "--request-file=order":
+        assert sandbox.code("once", same, "n", "false") == 0, same
+    pathlib.Path(sandbox.path("order")).write_bytes(b"pay 5\0" b"0")
+    for other in "--request=order", "--request-text=order", "--request=", "--quiet":
+        refused = sandbox.run("once", "--result", other, "n", "false")
+        assert (refused.code, refused.out) == (65, b"") and b"another request" in refused.err, other
+
+
+def test_tries_end_until_the_mark_is_broken(sandbox):
+    assert [sandbox.code("once", "--tries", "2", "n", "false") for _ in range(3)] == [1, 1, 80]
+    assert sandbox.code("once", "--tries", "2", "-E", "80=9", "n", "true") == 9
+    assert [(mark["state"], mark["tries"]) for mark in marks(sandbox)] == [("tried", 2)]
+    assert b"the mark and 0 claims removed" in sandbox.run("break", "--yes", "n").out
+    assert sandbox.code("once", "--tries", "2", "n", "true") == 0
+
+
+def test_marks_are_listed_apart_from_locks(sandbox):
+    first = sandbox.run("once", "n", "echo", "answer")
+    sandbox.hold("held")
+    listed = json.loads(sandbox.run("ls", "--json").out)
+    assert [(lock["name"], lock["detached"]) for lock in listed["locks"]] == [("held", False)]
+    assert [(m["name"], m["pid"], m["result_bytes"]) for m in listed["marks"]] == [("n", first.pid, 7)]
+    assert sandbox.run("ls").out.splitlines()[2].split()[:4] == [b"n", b"done", b"0", b"0"]
+    assert sandbox.run("show", "n").out.splitlines()[1].split()[:3] == [b"-", b"done", b"once"]
+    assert sandbox.run("ls", "--names").out == b"held\n"
+    assert sandbox.run("ls", "--names", "--marks").out == b"n\n"
+    assert sandbox.run("ls", "other*").out == b""
+
+
+@pytest.mark.parametrize("changed", [False, True])
+def test_break_forgets_only_the_mark_that_it_showed(sandbox, changed):
+    sandbox.run("once", "--tries", "2", "n", "false")
+    keyboard, terminal = pty.openpty()
+    with open(keyboard, "wb", buffering=0) as keys, open(terminal) as stdin:
+        prompt = sandbox.start("break", "n", stdin=stdin, stderr=subprocess.STDOUT)
+        assert prompt.stdout.readline().startswith(b"tried by ")
+        if changed:
+            sandbox.run("once", "--tries", "2", "n", "true")
+        keys.write(b"y\n")
+        assert sandbox.wait(prompt) == 0
+    assert len(marks(sandbox)) == changed
+
+
+def test_invalid_options_run_nothing(sandbox):
+    for options in ("--keep 0", "--keep 400d", "--tries 0", "--permits 2", "-s", "--standby", "--result --no-result",
+                    "--request-file missing", "--request-file .", "--request a --request b"):
+        assert sandbox.code("once", *options.split(), "n", "false") == 64, options
+    assert sandbox.code("run", "--keep", "1h", "n", "false") == 64

@@ -1,0 +1,63 @@
+# SPDX-License-Identifier: MIT
+"""`once`, --standby and $HOLDFAST_PERMIT when the server stalls, restarts or refuses."""
+import contextlib
+import signal
+
+import pytest
+
+from conftest import AWAIT_GO, SHORT_LEASE, until
+from redis_sandbox import RedisSandbox
+
+
+@pytest.fixture
+def redis():
+    with contextlib.closing(RedisSandbox()) as sandbox:
+        yield sandbox
+
+
+@pytest.fixture
+def unanswered(redis):
+    """A `once` whose command has succeeded, and whose completion the stopped server has not answered."""
+    with open(redis.path("trace"), "w") as trace:
+        once = redis.hold("n", subcommand="once", script=f"{AWAIT_GO}; echo answer", stderr=trace,
+                          env={**redis.env, "HOLDFAST_TRACE": "1"})
+    before = len(redis.read("trace"))
+    redis.server.process.send_signal(signal.SIGSTOP)
+    redis.touch("go")
+    until(lambda: "HF_EUNREACHABLE" in redis.read("trace")[before:], "the completion times out")
+    return once
+
+
+def test_a_completion_without_a_reply_is_confirmed_later(redis, unanswered):
+    redis.server.process.send_signal(signal.SIGCONT)
+    assert redis.wait(unanswered) == 0
+    assert redis.run("once", "--result", "n", "false").out == b"answer\n"
+
+
+def test_a_completion_that_the_server_lost_is_a_loss(redis, unanswered):
+    redis.server.stop()
+    redis.server.start()
+    assert redis.wait(unanswered) == 79
+
+
+def test_an_unconfirmed_completion_is_no_success(redis, unanswered):
+    redis.server.stop()
+    unanswered.terminate()
+    assert redis.wait(unanswered) == 69 and "may run again" in redis.read("trace")
+
+
+def test_standby_outlasts_an_outage(redis):
+    with open(redis.path("log"), "w") as log:
+        leader = redis.hold("n", "--standby", "--queue", "1", *SHORT_LEASE, script=AWAIT_GO, stderr=log)
+    redis.server.stop()
+    until(lambda: "standing by" in redis.read("log"), "the loss")
+    redis.touch("go")
+    redis.server.start()
+    assert redis.wait(leader) == 0
+
+
+def test_an_account_without_access_to_slots_still_gets_its_permit(redis):
+    redis.server.command("ACL", "SETUSER", "joe", "on", ">s3cret", "~pool", "~*{pool}*", "~holdfast_*", "&*", "+@all")
+    redis.use(redis.server.url(user="joe:s3cret@"))
+    done = redis.run("run", "--permits", "2", "pool", "printenv", "HOLDFAST_PERMIT")
+    assert (done.code, done.out) == (0, b"\n") and b"stays empty" in done.err
