@@ -10,7 +10,7 @@ block in any other language fails, unless "<!-- not run: REASON -->" precedes it
 "recipes-redis".
 
 The test substitutes the host locks.example, the group lockers, /var/lib/locks, the program directories and the default
-store. "report" and "mailer" only record that they ran. "sleep" is replaced, so that machine load does not matter:
+store. "report", "mailer" and "docker" only record that they ran. "sleep" is replaced, so that load does not matter:
 "sleep 1" waits until a lock is held, and other sleeps wait until the block reaches its "wait". Only "sleep 60" really
 sleeps, because the example terminates it.
 """
@@ -93,7 +93,7 @@ class Sandbox:
         subprocess.run(["rm", "-rf", self.dir], check=True)
         os.makedirs(self.path("bin"))
         os.symlink(HOLDFAST, self.path("bin/holdfast"))
-        for program in "report", "mailer":
+        for program in "report", "mailer", "docker":
             self.program(program, f'#!/bin/sh\necho {program} "$@" >>"$RAN"\n')
         self.program("sleep", SLEEP)
         self.count = 0
@@ -181,8 +181,8 @@ def run_python(sandbox, block):
 
 
 def run_job(sandbox, where, argv, extra_env):
-    """Checks that the job runs exactly once. With --at-least, a second start stands for a machine with a late clock."""
-    for _ in range(2 if "--at-least" in " ".join(argv) else 1):
+    """Checks that the job runs once. Where the job promises it, a machine with a late clock starts it too."""
+    for _ in range(2 if re.search("--at-least|holdfast once", " ".join(argv)) else 1):
         sandbox.run(argv, where, extra_env)
     if len(sandbox.ran()) != 1:
         raise Failure(f"{where}: {' '.join(argv)} ran its command {len(sandbox.ran())} times")
