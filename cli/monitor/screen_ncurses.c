@@ -12,6 +12,8 @@
 #include "common/log.h"
 #include "monitor/draw.h"
 
+#include <term.h> /* last, because it defines common words such as `columns` as macros */
+
 #define TICK_MS 100  /* how often the loop looks for results */
 #define ESCAPE_MS 50 /* how long Esc waits for the rest of a key sequence */
 #define CONTROL_L 0x0c
@@ -31,15 +33,21 @@ static void handle_termination(void (*handler)(int))
         sigaction(numbers[i], &(struct sigaction){.sa_handler = handler}, NULL);
 }
 
-/* Returns false if the terminal is unknown or cannot move its cursor. */
+static bool can_move_cursor(void)
+{
+    int reason;
+
+    if (setupterm(NULL, STDOUT_FILENO, &reason) != OK)
+        return false;
+    bool can = cursor_address != NULL;
+    del_curterm(cur_term);
+    return can;
+}
+
 static bool begin_terminal(void)
 {
-    if (newterm(NULL, stdout, stdin) == NULL)
+    if (!can_move_cursor() || newterm(NULL, stdout, stdin) == NULL)
         return false;
-    if (tigetstr("cup") == NULL) {
-        endwin();
-        return false;
-    }
     cbreak();
     noecho();
     keypad(stdscr, TRUE);

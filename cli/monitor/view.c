@@ -144,7 +144,7 @@ static char *owner_cell(const hf_holder *holder)
 static const char *kind_of(const struct lock *lock)
 {
     if (lock->claim_count == 0)
-        return lock->usage.done > 0 ? "done" : "failed";
+        return lock->usage.done > 0 ? "done" : "tried";
     if (lock->usage.detached > 0)
         return "token";
     return lock->claims->kind == HF_KIND_SEMAPHORE ? "sem" : lock->claims->kind == HF_KIND_RW ? "rw" : "mutex";

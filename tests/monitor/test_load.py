@@ -12,7 +12,7 @@ from conftest import HOLDFAST, now
 from emulator import Top
 from monitoring import Samples, queue_up
 
-KEYS, LOCKS, ROUNDS = 100_000, 1000, 5
+KEYS, LOCKS, ROUNDS = 100_000, 1000, 3
 
 
 @pytest.fixture

@@ -29,7 +29,7 @@ def test_permits_tokens_and_marks(sandbox):
     assert sandbox.code("once", "--tries", "2", "backup", "false") == 1
     assert list(rows(sandbox)) == ["gpus", "deploy"]
     assert {name: (row["KIND"], row["HELD"]) for name, row in rows(sandbox, "--marks").items()} == {
-        "gpus": ("sem", "3/4"), "deploy": ("token", "1"), "report": ("done", "0"), "backup": ("failed", "0")}
+        "gpus": ("sem", "3/4"), "deploy": ("token", "1"), "report": ("done", "0"), "backup": ("tried", "0")}
 
 
 def test_usage_errors(sandbox):
