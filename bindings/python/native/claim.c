@@ -1,0 +1,328 @@
+/* SPDX-License-Identifier: MIT */
+#include "claim.h"
+
+#include <stdatomic.h>
+#include <string.h>
+
+#include "client.h"
+#include "loss.h"
+#include "object.h"
+#include "status.h"
+#include "wait.h"
+
+typedef struct Claim {
+    PyObject    base;
+    Client     *client; /* a reference */
+    hf_lock    *lock;
+    atomic_bool held; /* granted and not yet released, even if lost */
+    operation   op;   /* the latest; there is one at a time */
+} Claim;
+
+/* The tuple that _options.py calls Spec. */
+typedef struct spec {
+    const char *kind, *name, *note, *request;
+    Py_ssize_t  request_len;
+    long long   lease_ms, max_hold_ms, min_hold_ms, limit, weight, keep_ms, tries;
+    int         fair;
+} spec;
+
+static int create_handle(hf_lock **lock, hf_client *client, const spec *s, hf_error *err)
+{
+    const hf_options *options =
+        HF_OPTIONS(.owner = HF_OWNER_HANDLE, .fair = s->fair, .lease_ms = s->lease_ms, .max_hold_ms = s->max_hold_ms,
+                   .min_hold_ms = s->min_hold_ms, .weight = s->weight, .note = s->note, .lost = loss_callback);
+    const hf_once_options *once = HF_ONCE_OPTIONS(.keep_ms = s->keep_ms, .tries = s->tries, .request = s->request,
+                                                  .request_len = (size_t)s->request_len);
+
+    if (strcmp(s->kind, "mutex") == 0)
+        return hf_mutex(lock, client, s->name, options, err);
+    if (strcmp(s->kind, "reader") == 0)
+        return hf_reader(lock, client, s->name, options, err);
+    if (strcmp(s->kind, "writer") == 0)
+        return hf_writer(lock, client, s->name, options, err);
+    if (strcmp(s->kind, "semaphore") == 0)
+        return hf_semaphore(lock, client, s->name, s->limit, options, err);
+    return hf_once(lock, client, s->name, once, options, err);
+}
+
+static PyObject *wrap_handle(PyTypeObject *type, Client *client, hf_lock *lock, bool held)
+{
+    Claim *self = (Claim *)PyType_GenericAlloc(type, 0);
+
+    if (self == NULL) {
+        hf_free(lock);
+        return NULL;
+    }
+    Py_INCREF(&client->base);
+    self->client = self->op.client = client;
+    self->op.claim = &self->base;
+    self->lock = lock;
+    self->held = held;
+    return &self->base;
+}
+
+static PyObject *claim_new(PyTypeObject *type, PyObject *args, PyObject *Py_UNUSED(keywords))
+{
+    Client  *client;
+    spec     s;
+    hf_lock *lock;
+    hf_error err;
+    int      status;
+
+    if (!PyArg_ParseTuple(args, "O!(sypLLLzLLLLz#):lock", client_type, &client, &s.kind, &s.name, &s.fair, &s.lease_ms,
+                          &s.max_hold_ms, &s.min_hold_ms, &s.note, &s.limit, &s.weight, &s.keep_ms, &s.tries,
+                          &s.request, &s.request_len))
+        return NULL;
+    if ((status = connection_enter(&client->conn)) != HF_OK)
+        return status_result(status, NULL);
+    status = create_handle(&lock, client->conn.client, &s, &err);
+    connection_leave(&client->conn);
+    return status == HF_OK ? wrap_handle(type, client, lock, false) : status_result(status, &err);
+}
+
+static PyObject *claim_attach(PyTypeObject *type, PyObject *args)
+{
+    Client     *client;
+    const char *token;
+    hf_lock    *lock;
+    hf_error    err;
+    int         status;
+
+    if (!PyArg_ParseTuple(args, "O!s:attach", client_type, &client, &token))
+        return NULL;
+    if ((status = connection_enter(&client->conn)) != HF_OK)
+        return status_result(status, NULL);
+    WITHOUT_GIL({
+        status = hf_attach(&lock, client->conn.client, token, NULL, &err);
+        connection_leave(&client->conn);
+    });
+    return status == HF_OK ? wrap_handle(type, client, lock, true) : status_result(status, &err);
+}
+
+/* At exit, a grant is left to hf_close(). It needs one server timeout for all grants, and hf_free() one for each. */
+static void claim_dealloc(Claim *self)
+{
+    if (!self->held)
+        hf_free(self->lock);
+    else if (Py_IsInitialized())
+        WITHOUT_GIL(hf_free(self->lock));
+    Py_DECREF(&self->client->base);
+    object_free(&self->base);
+}
+
+/* ------------------------------------------------------------------ blocking ---------------------------------- */
+
+static PyObject *claim_acquire(Claim *self, PyObject *args)
+{
+    long long wait_ms;
+    int       on_main_thread, status;
+    hf_error  err;
+
+    if (!PyArg_ParseTuple(args, "Lp", &wait_ms, &on_main_thread))
+        return NULL;
+    if (on_main_thread)
+        status = wait_for_lock(self->lock, wait_ms, &err);
+    else
+        WITHOUT_GIL(status = hf_acquire(self->lock, wait_ms, NULL, &err));
+    self->held = status == HF_OK;
+    return PyErr_Occurred() ? NULL : status_result(status, &err);
+}
+
+static PyObject *claim_release(Claim *self, PyObject *args)
+{
+    const char *result;
+    Py_ssize_t  length;
+    hf_error    err;
+    int         status;
+
+    if (!PyArg_ParseTuple(args, "z#", &result, &length))
+        return NULL;
+    self->held = false;
+    WITHOUT_GIL(status = result != NULL ? hf_complete(self->lock, result, (size_t)length, &err)
+                                        : hf_release(self->lock, &err));
+    return status_result(status, &err);
+}
+
+static PyObject *claim_renew(Claim *self, PyObject *args)
+{
+    long long lease_ms;
+    hf_error  err;
+    int       status;
+
+    if (!PyArg_ParseTuple(args, "L", &lease_ms))
+        return NULL;
+    WITHOUT_GIL(status = hf_renew(self->lock, lease_ms, &err));
+    return status_result(status, &err);
+}
+
+static PyObject *claim_detach(Claim *self, PyObject *args)
+{
+    char      token[HF_TOKEN_SIZE];
+    long long lease_ms;
+    hf_error  err;
+    int       status;
+
+    if (!PyArg_ParseTuple(args, "L", &lease_ms))
+        return NULL;
+    self->held = false; /* before the call, or another thread could take the detached grant for a lost one */
+    WITHOUT_GIL(status = hf_detach(self->lock, lease_ms, token, &err));
+    if (status == HF_OK)
+        return PyUnicode_FromString(token);
+    self->held = true;
+    loss_callback(self->lock, NULL); /* a loss during the call went unnoticed */
+    return status_result(status, &err);
+}
+
+/* ------------------------------------------------------------------ non-blocking ------------------------------ */
+
+static void on_done(hf_lock *Py_UNUSED(lock), int status, const hf_grant *grant, const hf_error *err, void *arg)
+{
+    Claim *self = arg;
+
+    self->held = status == HF_OK && grant != NULL;
+    self->op.status = status;
+    if (err != NULL)
+        self->op.err = *err;
+    client_finish(&self->op);
+}
+
+/* The client stays entered during the start, so that hf_close() cannot miss the operation. */
+static int begin_start(Claim *self)
+{
+    int status = connection_enter(&self->client->conn);
+
+    if (status == HF_OK) {
+        Py_INCREF(self->op.claim);
+        self->op.running = true;
+    }
+    return status;
+}
+
+static int end_start(Claim *self, int status)
+{
+    connection_leave(&self->client->conn);
+    if (status != HF_OK) {
+        self->op.running = false;
+        Py_DECREF(self->op.claim);
+    }
+    return status;
+}
+
+static PyObject *claim_start_acquire(Claim *self, PyObject *args)
+{
+    long long wait_ms;
+    int       status;
+
+    if (!PyArg_ParseTuple(args, "L", &wait_ms))
+        return NULL;
+    if ((status = begin_start(self)) == HF_OK)
+        status = end_start(self, hf_acquire_start(self->lock, wait_ms, on_done, self));
+    return status_result(status, NULL);
+}
+
+static PyObject *claim_start_release(Claim *self, PyObject *args)
+{
+    const char *result;
+    Py_ssize_t  length;
+    int         status;
+
+    if (!PyArg_ParseTuple(args, "z#", &result, &length))
+        return NULL;
+    self->held = false;
+    if ((status = begin_start(self)) == HF_OK)
+        status = end_start(self, result != NULL ? hf_complete_start(self->lock, result, (size_t)length, on_done, self)
+                                                : hf_release_start(self->lock, on_done, self));
+    return status_result(status, NULL);
+}
+
+static PyObject *claim_check_outcome(Claim *self, PyObject *Py_UNUSED(args))
+{
+    return status_result(self->op.status, &self->op.err);
+}
+
+static PyObject *claim_cancel(Claim *self, PyObject *Py_UNUSED(args))
+{
+    hf_cancel(self->lock);
+    return status_result(HF_OK, NULL);
+}
+
+/* ------------------------------------------------------------------ properties -------------------------------- */
+
+static bool is_held(Claim *self)
+{
+    return self->held && !connection_is_inherited(&self->client->conn);
+}
+
+static PyObject *claim_held(Claim *self, void *Py_UNUSED(closure))
+{
+    return PyBool_FromLong(is_held(self));
+}
+
+/* Reads `held` last, because a release clears it first. */
+static PyObject *claim_lost(Claim *self, void *Py_UNUSED(closure))
+{
+    return PyBool_FromLong(hf_left(self->lock) == 0 && is_held(self));
+}
+
+static PyObject *claim_running(Claim *self, void *Py_UNUSED(closure))
+{
+    return PyBool_FromLong(self->op.running);
+}
+
+static PyObject *claim_left_ms(Claim *self, void *Py_UNUSED(closure))
+{
+    return PyLong_FromLongLong(hf_left(self->lock));
+}
+
+static PyObject *claim_fence(Claim *self, void *Py_UNUSED(closure))
+{
+    return PyLong_FromLongLong(hf_fence(self->lock));
+}
+
+static PyObject *claim_name(Claim *self, void *Py_UNUSED(closure))
+{
+    return Py_BuildValue("y", hf_name(self->lock));
+}
+
+static PyObject *claim_client(Claim *self, void *Py_UNUSED(closure))
+{
+    return Py_BuildValue("O", self->client);
+}
+
+static PyObject *claim_result(Claim *self, void *Py_UNUSED(closure))
+{
+    int64_t   length = hf_result(self->lock, NULL, 0);
+    PyObject *result;
+
+    if (length < 0)
+        return status_result((int)length, NULL);
+    result = PyBytes_FromStringAndSize(NULL, (Py_ssize_t)length);
+    if (result != NULL)
+        hf_result(self->lock, PyBytes_AsString(result), (size_t)length);
+    return result;
+}
+
+static PyMethodDef methods[] = {
+    {"attach", (PyCFunction)claim_attach, METH_VARARGS | METH_CLASS},
+    {"acquire", (PyCFunction)claim_acquire, METH_VARARGS},
+    {"release", (PyCFunction)claim_release, METH_VARARGS},
+    {"renew", (PyCFunction)claim_renew, METH_VARARGS},
+    {"detach", (PyCFunction)claim_detach, METH_VARARGS},
+    {"start_acquire", (PyCFunction)claim_start_acquire, METH_VARARGS},
+    {"start_release", (PyCFunction)claim_start_release, METH_VARARGS},
+    {"check_outcome", (PyCFunction)claim_check_outcome, METH_NOARGS},
+    {"cancel", (PyCFunction)claim_cancel, METH_NOARGS},
+    {NULL},
+};
+
+static PyGetSetDef properties[] = {
+    {"held", (getter)claim_held},       {"lost", (getter)claim_lost},     {"running", (getter)claim_running},
+    {"left_ms", (getter)claim_left_ms}, {"fence", (getter)claim_fence},   {"name", (getter)claim_name},
+    {"client", (getter)claim_client},   {"result", (getter)claim_result}, {NULL},
+};
+
+static PyType_Slot slots[] = {
+    {Py_tp_new, claim_new}, {Py_tp_dealloc, claim_dealloc}, {Py_tp_methods, methods}, {Py_tp_getset, properties}, {0},
+};
+
+PyType_Spec claim_spec = {"holdfast._native.Claim", sizeof(Claim), 0, Py_TPFLAGS_DEFAULT, slots};

@@ -1,0 +1,214 @@
+/* SPDX-License-Identifier: MIT */
+#include "client.h"
+
+#include <fcntl.h>
+#include <stdlib.h>
+#include <unistd.h>
+#include <utlist.h>
+
+#include "object.h"
+#include "status.h"
+
+PyObject *client_type;
+
+static PyObject *client_new(PyTypeObject *type, PyObject *args, PyObject *Py_UNUSED(keywords))
+{
+    const char *url, *note;
+    long long   watchdog_ms, timeout_ms;
+    Client     *self;
+    hf_error    err;
+    int         status;
+
+    if (!PyArg_ParseTuple(args, "zzLL:Store", &url, &note, &watchdog_ms, &timeout_ms))
+        return NULL;
+    self = (Client *)PyType_GenericAlloc(type, 0);
+    if (self == NULL)
+        return NULL;
+    self->fd = -1;
+    pthread_mutex_init(&self->dispatching, NULL);
+    pthread_mutex_init(&self->mutex, NULL);
+    WITHOUT_GIL(status = connection_open(
+                    &self->conn, url,
+                    HF_CLIENT_OPTIONS(.note = note, .watchdog_ms = watchdog_ms, .server_timeout_ms = timeout_ms),
+                    &err));
+    if (status == HF_OK)
+        return &self->base;
+    Py_DECREF(&self->base);
+    return status_result(status, &err);
+}
+
+static void client_dealloc(Client *self)
+{
+    WITHOUT_GIL(connection_close(&self->conn));
+    if (self->fd >= 0 && !connection_is_inherited(&self->conn)) /* a child may have reused the number */
+        close(self->fd);
+    object_free(&self->base);
+}
+
+static PyObject *client_close(Client *self, PyObject *Py_UNUSED(args))
+{
+    WITHOUT_GIL(connection_close(&self->conn));
+    return status_result(HF_OK, NULL);
+}
+
+static PyObject *client_url(Client *self, PyObject *Py_UNUSED(args))
+{
+    int       status = connection_enter(&self->conn);
+    PyObject *url;
+
+    if (status != HF_OK)
+        return status_result(status, NULL);
+    url = PyBytes_FromString(hf_client_url(self->conn.client));
+    connection_leave(&self->conn);
+    return url;
+}
+
+static PyObject *client_inherited(Client *self, void *Py_UNUSED(closure))
+{
+    return PyBool_FromLong(connection_is_inherited(&self->conn));
+}
+
+/* ------------------------------------------------------------------ event loops ------------------------------- */
+
+void client_finish(operation *op)
+{
+    Client *self = op->client;
+
+    pthread_mutex_lock(&self->mutex);
+    DL_APPEND(self->finished, op);
+    pthread_mutex_unlock(&self->mutex);
+}
+
+static PyObject *client_fileno(Client *self, PyObject *Py_UNUSED(args))
+{
+    int status = connection_enter(&self->conn);
+    int fd;
+
+    if (status != HF_OK)
+        return status_result(status, NULL);
+    pthread_mutex_lock(&self->mutex);
+    if (self->fd < 0)
+        self->fd = fcntl(hf_fd(self->conn.client), F_DUPFD_CLOEXEC, 0);
+    fd = self->fd;
+    pthread_mutex_unlock(&self->mutex);
+    connection_leave(&self->conn);
+    return fd >= 0 ? PyLong_FromLong(fd) : status_result(HF_EEXHAUSTED, NULL);
+}
+
+static operation *take_finished(Client *self)
+{
+    operation *op;
+
+    pthread_mutex_lock(&self->mutex);
+    op = self->finished;
+    if (op != NULL)
+        DL_DELETE(self->finished, op);
+    pthread_mutex_unlock(&self->mutex);
+    return op;
+}
+
+/* Works on a closed client too, because hf_close() finishes the operations in progress. */
+static PyObject *client_dispatch(Client *self, PyObject *Py_UNUSED(args))
+{
+    operation *op = connection_is_inherited(&self->conn) ? NULL : take_finished(self);
+
+    if (op == NULL && connection_enter(&self->conn) == HF_OK) {
+        pthread_mutex_lock(&self->dispatching);
+        hf_dispatch(self->conn.client);
+        pthread_mutex_unlock(&self->dispatching);
+        connection_leave(&self->conn);
+        op = take_finished(self);
+    }
+    if (op == NULL)
+        return status_result(HF_OK, NULL);
+    op->running = false;
+    return op->claim;
+}
+
+/* ------------------------------------------------------------------ administration ---------------------------- */
+
+static bool keep_first_holder(const hf_entry *entry, void *first)
+{
+    *(hf_entry *)first = *entry;
+    return !entry->held;
+}
+
+static PyObject *client_holder(Client *self, PyObject *args)
+{
+    const char *name;
+    hf_entry    first = {0};
+    hf_error    err;
+    int         status;
+
+    if (!PyArg_ParseTuple(args, "y", &name))
+        return NULL;
+    if ((status = connection_enter(&self->conn)) != HF_OK)
+        return status_result(status, NULL);
+    WITHOUT_GIL({
+        status = hf_list(self->conn.client, name, keep_first_holder, &first, &err);
+        connection_leave(&self->conn);
+    });
+    return status == HF_OK && first.held ? status_holder(&first.holder) : status_result(status, &err);
+}
+
+static PyObject *client_break_lock(Client *self, PyObject *args)
+{
+    const char *name;
+    int64_t     removed;
+    hf_error    err;
+    int         status;
+
+    if (!PyArg_ParseTuple(args, "y", &name))
+        return NULL;
+    if ((status = connection_enter(&self->conn)) != HF_OK)
+        return status_result(status, NULL);
+    WITHOUT_GIL({
+        status = hf_break(self->conn.client, name, NULL, &removed, &err);
+        connection_leave(&self->conn);
+    });
+    return status == HF_OK ? PyLong_FromLongLong(removed) : status_result(status, &err);
+}
+
+/* The caller frees *text, even after a failure. The text may grow between two calls of hf_metrics(). */
+static int format_metrics(hf_client *client, char **text)
+{
+    int64_t size = 0, length;
+
+    while ((length = hf_metrics(client, *text, (size_t)size)) >= size) {
+        size = 2 * length + 1;
+        free(*text);
+        if ((*text = malloc((size_t)size)) == NULL)
+            return HF_EEXHAUSTED;
+    }
+    return length < 0 ? (int)length : HF_OK;
+}
+
+static PyObject *client_metrics(Client *self, PyObject *Py_UNUSED(args))
+{
+    int       status = connection_enter(&self->conn);
+    char     *text = NULL;
+    PyObject *result;
+
+    if (status != HF_OK)
+        return status_result(status, NULL);
+    status = format_metrics(self->conn.client, &text);
+    connection_leave(&self->conn);
+    result = status == HF_OK ? PyUnicode_FromString(text) : status_result(status, NULL);
+    free(text);
+    return result;
+}
+
+static PyMethodDef methods[] = {
+    {"close", (PyCFunction)client_close, METH_NOARGS},     {"url", (PyCFunction)client_url, METH_NOARGS},
+    {"fileno", (PyCFunction)client_fileno, METH_NOARGS},   {"dispatch", (PyCFunction)client_dispatch, METH_NOARGS},
+    {"holder", (PyCFunction)client_holder, METH_VARARGS},  {"break_lock", (PyCFunction)client_break_lock, METH_VARARGS},
+    {"metrics", (PyCFunction)client_metrics, METH_NOARGS}, {NULL},
+};
+
+static PyGetSetDef properties[] = {{"inherited", (getter)client_inherited}, {NULL}};
+
+static PyType_Slot slots[] = {
+    {Py_tp_new, client_new}, {Py_tp_dealloc, client_dealloc}, {Py_tp_methods, methods}, {Py_tp_getset, properties}, {0},
+};
+
+PyType_Spec client_spec = {"holdfast._native.Client", sizeof(Client), 0, Py_TPFLAGS_DEFAULT, slots};

@@ -1,0 +1,57 @@
+/* SPDX-License-Identifier: MIT */
+/* The module holdfast._native. src/holdfast/_native.pyi describes its interface. */
+#include "claim.h"
+#include "client.h"
+#include "connection.h"
+#include "loss.h"
+
+static PyMethodDef functions[] = {
+    {"signal_loss", loss_signal, METH_NOARGS},
+    {"wait_for_loss", loss_wait, METH_VARARGS},
+    {NULL},
+};
+
+static PyModuleDef definition = {PyModuleDef_HEAD_INIT, .m_name = "holdfast._native", .m_size = -1,
+                                 .m_methods = functions};
+
+static void after_fork(void)
+{
+    connections_after_fork();
+    loss_init();
+}
+
+/* Py_AtExit() runs after the atexit handlers, and when daemon threads can no longer run. No Python code thus
+ * continues in a critical section whose lock the exit has released. */
+static bool register_handlers(void)
+{
+    if (pthread_atfork(NULL, NULL, after_fork) == 0 && Py_AtExit(connections_close_all) == 0)
+        return true;
+    PyErr_SetString(PyExc_ImportError, "holdfast cannot register its handlers for fork and exit");
+    return false;
+}
+
+static bool add_members(PyObject *module)
+{
+    client_type = PyType_FromSpec(&client_spec);
+    return client_type != NULL && PyObject_SetAttrString(module, "Client", client_type) == 0 &&
+           PyModule_AddObject(module, "Claim", PyType_FromSpec(&claim_spec)) == 0 &&
+           PyModule_AddIntConstant(module, "RESULT_MAX", HF_RESULT_MAX) == 0 &&
+           PyModule_AddObject(module, "VERSION",
+                              PyUnicode_FromFormat("%d.%d.%d", HF_VERSION_MAJOR, HF_VERSION_MINOR, HF_VERSION_PATCH)) ==
+               0;
+}
+
+PyMODINIT_FUNC PyInit__native(void)
+{
+    PyObject *module = PyModule_Create(&definition);
+
+    if (module == NULL)
+        return NULL;
+#ifdef Py_GIL_DISABLED
+    PyUnstable_Module_SetGIL(module, Py_MOD_GIL_NOT_USED);
+#endif
+    loss_init();
+    if (!add_members(module) || !register_handlers())
+        Py_CLEAR(module);
+    return module;
+}

@@ -1,0 +1,17 @@
+/* SPDX-License-Identifier: MIT */
+/* Waits that a signal can interrupt. Call them with the GIL; they release it. */
+#ifndef HOLDFAST_PYTHON_WAIT_H
+#define HOLDFAST_PYTHON_WAIT_H
+
+#include <Python.h>
+#include <holdfast.h>
+#include <semaphore.h>
+
+/* Returns false after wait_ms or a signal. */
+bool wait_for_post(sem_t *semaphore, int64_t wait_ms);
+
+/* hf_acquire() that runs Python's signal handlers while it waits. If a handler raises, the wait ends with that
+ * exception set. The status may be HF_OK even then. */
+int wait_for_lock(hf_lock *lock, int64_t wait_ms, hf_error *err);
+
+#endif

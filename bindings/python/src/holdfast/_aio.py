@@ -1,0 +1,102 @@
+# SPDX-License-Identifier: MIT
+"""Runs the library's non-blocking calls on asyncio event loops.
+
+A loop watches a client's descriptor while it has calls in progress. Loops of several threads may share a client, so
+the loop that wakes first passes each outcome to the loop that waits for it. asyncio is slow to import, so this
+package imports it only in coroutines.
+"""
+
+from __future__ import annotations
+
+import sys
+import threading
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, suppress
+from typing import TYPE_CHECKING
+from weakref import WeakValueDictionary
+
+from ._native import Claim, Client
+
+if TYPE_CHECKING:
+    from asyncio import AbstractEventLoop, Future
+
+# Only a loop's reader keeps its calls alive. The tasks of a closed loop can thus be collected, which ends their waits.
+_calls: WeakValueDictionary[Claim, _Call] = WeakValueDictionary()
+_readers: WeakValueDictionary[tuple[AbstractEventLoop, Client], set[_Call]] = WeakValueDictionary()
+
+
+def running_loop() -> AbstractEventLoop | None:
+    get_loop = getattr(sys.modules.get("asyncio"), "_get_running_loop", None)
+    return get_loop() if get_loop else None
+
+
+def caller() -> object:
+    """Return the current task, or outside of tasks the current thread."""
+    return (running_loop() and sys.modules["asyncio"].current_task()) or threading.current_thread()
+
+
+def call_in(loop: AbstractEventLoop, function: Callable[[], object]) -> None:
+    if loop is running_loop():
+        function()
+    else:
+        with suppress(RuntimeError):  # the loop is closed
+            loop.call_soon_threadsafe(function)
+
+
+class _Call:
+    def __init__(self, loop: AbstractEventLoop) -> None:
+        self.loop = loop
+        self._future: Future[None] | None = None
+
+    def sleep(self) -> Future[None]:
+        self._future = self.loop.create_future()
+        return self._future
+
+    def wake(self) -> None:
+        if self._future and not self._future.done():
+            self._future.set_result(None)
+
+
+def dispatch(client: Client, _keep_alive: object = None) -> None:
+    while claim := client.dispatch():
+        if call := _calls.get(claim):
+            call_in(call.loop, call.wake)
+
+
+@contextmanager
+def _reading(client: Client, call: _Call) -> Iterator[None]:
+    fd = client.fileno()
+    calls = _readers.setdefault((call.loop, client), set())
+    if not calls:
+        call.loop.add_reader(fd, dispatch, client, calls)
+    calls.add(call)
+    try:
+        yield
+    finally:
+        calls.remove(call)
+        if not calls and not client.inherited:  # a forked child shares the loop's epoll set with its parent
+            call.loop.remove_reader(fd)
+
+
+async def run(claim: Claim, start: Callable[[], None]) -> None:
+    """Start a call and await its outcome. Even a cancelled task awaits it, so that `claim.held` is final."""
+    import asyncio
+
+    call = _calls[claim] = _Call(asyncio.get_running_loop())
+    with _reading(claim.client, call):
+        try:
+            start()
+            while claim.running:
+                await call.sleep()
+        except GeneratorExit:  # the coroutine is being collected, and cannot await
+            claim.cancel()
+            dispatch(claim.client)
+            raise
+        except BaseException:
+            claim.cancel()
+            dispatch(claim.client)  # KeyboardInterrupt may have cut a dispatch short
+            while claim.running:
+                with suppress(asyncio.CancelledError):
+                    await call.sleep()
+            raise
+    claim.check_outcome()

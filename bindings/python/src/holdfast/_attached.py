@@ -1,0 +1,53 @@
+# SPDX-License-Identifier: MIT
+"""The lock of a token."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import TYPE_CHECKING, NoReturn
+
+from ._aio import caller
+from ._connection import Connection
+from ._errors import Unsupported
+from ._grants import Grant
+from ._lock import Lock
+from ._loss import LostEvent
+from ._native import Claim, signal_loss
+from ._options import Seconds, Spec
+
+if TYPE_CHECKING:
+    from typing_extensions import Self
+
+
+class AttachedLock(Lock):
+    """A lock that is held from the start. A with statement only releases it."""
+
+    def __init__(self, connection: Connection, token: str) -> None:
+        claim = Claim.attach(connection.client(), token)
+        super().__init__([(connection, Spec("token", claim.name))], 0, None, reentrant=False)
+        self._grants.append(Grant(caller(), [claim]))
+
+    def __reduce__(self) -> NoReturn:
+        raise TypeError("an attached lock cannot be pickled; pass its token")
+
+    def __enter__(self) -> Self:
+        self._require(caller())
+        return self
+
+    async def __aenter__(self) -> Self:
+        return self.__enter__()
+
+    def _new_claims(self) -> NoReturn:
+        raise Unsupported("an attached lock cannot be acquired; use Store.lock()")
+
+    # The library has no lost callback for a token. These two make the reporting thread look at its deadline.
+
+    def renew(self, lease: Seconds | None = None) -> None:
+        try:
+            super().renew(lease)
+        finally:
+            signal_loss()
+
+    def _watch(self, grant: Grant, event: LostEvent, callback: Callable[[], None] | None) -> None:
+        super()._watch(grant, event, callback)
+        signal_loss()

@@ -1,0 +1,143 @@
+# SPDX-License-Identifier: MIT
+"""Acquires and releases the claims of one grant: one claim, or several for `all`.
+
+hf_all() has no non-blocking form, so its algorithm is here: wait for one claim, and try the others. If one is busy,
+release the rest and wait for that one. A caller that holds nothing while it waits cannot deadlock.
+"""
+
+from __future__ import annotations
+
+import logging
+import os
+import threading
+import time
+from collections.abc import Iterator, Sequence
+from contextlib import suppress
+from functools import partial
+
+from . import _aio
+from ._errors import Busy, Error, LockLost, Unreachable
+from ._native import Claim
+from ._options import FOREVER, decode_name
+
+log = logging.getLogger("holdfast")
+
+_PAUSE_MAX_MS = 64
+
+
+class _Rounds:
+    """The order, the waits and the pauses of the attempts on several claims."""
+
+    def __init__(self, claims: Sequence[Claim], wait_ms: int) -> None:
+        self._claims = claims
+        self._blocker = claims[0]
+        self._until_ms = time.monotonic_ns() // 1_000_000 + 1 + wait_ms if wait_ms else 0
+        self._pause_ms = 0
+
+    def left_ms(self) -> int:
+        return min(max(self._until_ms - time.monotonic_ns() // 1_000_000, 0), FOREVER)
+
+    def attempts(self) -> Iterator[tuple[Claim, int]]:
+        yield self._blocker, self.left_ms()
+        for claim in self._claims:
+            if not claim.held:
+                self._blocker = claim
+                yield claim, 0
+        if any(claim.lost for claim in self._claims):
+            raise Busy("a member's lease ended while the other members were being acquired")
+
+    def pause(self) -> float:
+        """Return a random, growing pause in seconds. The application's random generator is left alone."""
+        pause_ms = min(self._pause_ms, self.left_ms())
+        self._pause_ms = min(2 * self._pause_ms + 1, _PAUSE_MAX_MS)
+        return pause_ms / 1000 * os.urandom(1)[0] / 255
+
+
+def acquire(claims: Sequence[Claim], wait_ms: int) -> None:
+    """After an exception some claims may be held, so the caller must undo() them."""
+    on_main_thread = threading.get_ident() == threading.main_thread().ident
+    if len(claims) == 1:
+        claims[0].acquire(wait_ms, on_main_thread)
+        return
+    rounds = _Rounds(claims, wait_ms)
+    while True:
+        try:
+            for claim, claim_wait_ms in rounds.attempts():
+                claim.acquire(claim_wait_ms, on_main_thread)
+            return
+        except Busy:
+            if not rounds.left_ms():
+                raise
+        undo(claims)
+        time.sleep(rounds.pause())
+
+
+async def acquire_async(claims: Sequence[Claim], wait_ms: int) -> None:
+    import asyncio
+
+    if len(claims) == 1:
+        await _aio.run(claims[0], partial(claims[0].start_acquire, wait_ms))
+        return
+    rounds = _Rounds(claims, wait_ms)
+    while True:
+        try:
+            for claim, claim_wait_ms in rounds.attempts():
+                await _aio.run(claim, partial(claim.start_acquire, claim_wait_ms))
+            return
+        except Busy:
+            if not rounds.left_ms():
+                raise
+        await undo_async(claims)
+        await asyncio.sleep(rounds.pause())
+
+
+def release(claims: Sequence[Claim], result: bytes | None = None) -> None:
+    """Release every held claim, even if one release fails or is interrupted."""
+    failures = []
+    for claim in claims:
+        try:
+            if claim.held:
+                claim.release(result)
+        except BaseException as error:
+            failures.append((claim, error))
+    if failures:
+        _raise_worst(failures, result)
+
+
+async def release_async(claims: Sequence[Claim], result: bytes | None = None) -> None:
+    failures = []
+    for claim in claims:
+        try:
+            if claim.held:
+                await _aio.run(claim, partial(claim.start_release, result))
+        except GeneratorExit:
+            raise
+        except BaseException as error:
+            failures.append((claim, error))
+    if failures:
+        _raise_worst(failures, result)
+
+
+def undo(claims: Sequence[Claim]) -> None:
+    with suppress(Error):
+        release(claims)
+
+
+async def undo_async(claims: Sequence[Claim]) -> None:
+    with suppress(Error):
+        await release_async(claims)
+
+
+def lost_error(name: str) -> LockLost:
+    return LockLost(f"the lock {name!r} was lost before its release; another holder may have run at the same time")
+
+
+def _raise_worst(failures: list[tuple[Claim, BaseException]], result: bytes | None) -> None:
+    """An interruption comes first, then a loss. An undelivered release is no error: the work ran under the lock."""
+    failures.sort(key=lambda failure: (isinstance(failure[1], Error), not isinstance(failure[1], LockLost)))
+    for claim, error in failures:
+        if isinstance(error, LockLost):
+            raise lost_error(decode_name(claim.name))
+        if not isinstance(error, Unreachable) or result is not None:
+            raise error
+        log.warning("the release of %r is retried in the background: %s", decode_name(claim.name), error)

@@ -1,0 +1,151 @@
+# SPDX-License-Identifier: MIT
+"""Reports lost locks. One thread per process does so, from the first use of `lost` or `on_lost`."""
+
+from __future__ import annotations
+
+import contextvars
+import os
+import threading
+from collections.abc import Callable, Coroutine, Sequence
+
+from . import _aio
+from ._claims import log
+from ._native import Claim, signal_loss, wait_for_loss
+
+_IDLE_MS = 3_600_000
+
+_watches: set[Watch] = set()
+_threads: dict[int, threading.Thread] = {}  # by process
+_tasks: set[object] = set()  # a loop holds its tasks only weakly
+
+
+class LostEvent(threading.Event):
+    """An event that is set when a lock is lost. It is true when it is set."""
+
+    def __init__(self) -> None:
+        super().__init__()
+        self._claims: Sequence[Claim] = ()
+        self._wakers: list[Callable[[], None]] = []
+
+    def is_set(self) -> bool:
+        # After a pause of the whole process, the caller may run before the thread that sets the event.
+        return super().is_set() or any(claim.lost for claim in self._claims)
+
+    def __bool__(self) -> bool:
+        return self.is_set()
+
+    def set(self) -> None:
+        super().set()
+        for wake in self._wakers.copy():
+            wake()
+
+    def wait(self, timeout: float | None = None) -> bool:
+        return self.is_set() or super().wait(timeout) or self.is_set()
+
+    async def wait_async(self) -> None:
+        """Return when the lock is lost."""
+        import asyncio
+
+        loop, woken = asyncio.get_running_loop(), asyncio.Event()
+
+        def wake() -> None:
+            _aio.call_in(loop, woken.set)
+
+        self._wakers.append(wake)
+        try:
+            if not self.is_set():
+                await woken.wait()
+        finally:
+            self._wakers.remove(wake)
+
+
+class Watch:
+    """Sets an event and runs a callback when one of the claims is lost."""
+
+    def __init__(self, claims: Sequence[Claim], event: LostEvent, callback: Callable[[], None] | None) -> None:
+        self.claims = event._claims = claims
+        self.event = event
+        self._callback = callback
+
+    def start(self) -> None:
+        _start_thread()
+        _watches.add(self)
+        if self.event:
+            signal_loss()
+
+    def stop(self) -> None:
+        if any(claim.lost for claim in self.claims):  # the holder was faster than the reporting thread
+            self.report()
+        _watches.discard(self)
+
+    def report(self) -> None:
+        try:
+            _watches.remove(self)
+        except KeyError:
+            return  # already reported or released
+        if self.event._claims is self.claims:  # or the next grant has taken the event over
+            self.event.set()
+        try:
+            if self._callback:
+                self._callback()
+        except RuntimeError as error:  # no thread can start, or the loop is closed
+            log.error("cannot run the on_lost callback: %s", error)
+
+
+def in_new_thread(callback: Callable[[], object]) -> Callable[[], None]:
+    """A callback that blocks must delay neither other reports nor the exit."""
+
+    def call() -> None:
+        if isinstance(result := callback(), Coroutine):
+            import asyncio
+
+            asyncio.run(result)
+
+    return lambda: threading.Thread(target=call, name="holdfast-on-lost", daemon=True).start()
+
+
+def in_this_loop(callback: Callable[[], object]) -> Callable[[], None]:
+    import asyncio
+
+    loop, context = asyncio.get_running_loop(), contextvars.copy_context()
+
+    def call() -> None:
+        if isinstance(result := callback(), Coroutine):
+            task = loop.create_task(result)
+            _tasks.add(task)
+            task.add_done_callback(_tasks.discard)
+
+    def schedule() -> None:
+        loop.call_soon_threadsafe(call, context=context)
+
+    return schedule
+
+
+def _start_thread() -> None:
+    pid = os.getpid()
+    if pid in _threads:
+        return
+    thread = threading.Thread(target=_run, name="holdfast-losses", daemon=True)
+    if _threads.setdefault(pid, thread) is thread:
+        try:
+            thread.start()
+        except BaseException:
+            del _threads[pid]
+            raise
+
+
+def _run() -> None:
+    while True:
+        wait_for_loss(_report_losses())
+
+
+def _report_losses() -> int:
+    """Return the time to the next deadline. The library signals each loss, except that of an attached token."""
+    wait_ms = _IDLE_MS
+    for watch in _watches.copy():
+        for claim in watch.claims:
+            if claim.lost:
+                watch.report()
+            elif claim.held:
+                wait_ms = min(wait_ms, claim.left_ms + 1)
+    return wait_ms

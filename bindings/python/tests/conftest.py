@@ -1,0 +1,83 @@
+# SPDX-License-Identifier: MIT
+"""A test that asks for `url`, `store` or `other` runs on each store of $HF_STORES."""
+
+import os
+import subprocess
+import sys
+import textwrap
+import uuid
+from contextlib import ExitStack
+
+import pytest
+
+import holdfast
+from support import server
+
+STORES = os.environ.get("HF_STORES", "sqlite redis postgresql zookeeper mysql etcd").split()
+
+
+@pytest.fixture(autouse=True)
+def private_default_store(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setenv("HOLDFAST_STORE", f"sqlite://{tmp_path}/locks.db")
+
+
+@pytest.fixture(scope="session")
+def redis_url():
+    with server("redis") as url:
+        yield url
+
+
+@pytest.fixture(scope="session", params=STORES)
+def url(request, tmp_path_factory):
+    if request.param == "sqlite":
+        yield f"sqlite://{tmp_path_factory.mktemp('store')}/locks.db"
+    else:
+        with server(request.param) as url:
+            yield url
+
+
+@pytest.fixture
+def store(url):
+    with holdfast.Store(url, server_timeout=10) as store:
+        yield store
+
+
+@pytest.fixture
+def other(url):
+    with holdfast.Store(url, note="the other", server_timeout=10) as store:
+        yield store
+
+
+@pytest.fixture
+def local():
+    """The embedded store, for behaviour that does not depend on the store."""
+    with holdfast.Store(server_timeout=10) as store:
+        yield store
+
+
+@pytest.fixture
+def name():
+    return f"order:{uuid.uuid4().hex}"
+
+
+@pytest.fixture
+def python(name, tmp_path):
+    """Start a script in which `store` and `name` are defined."""
+
+    def start(url, code):
+        script = tmp_path / "script.py"
+        script.write_text(
+            "import os, signal, sys, threading, time, holdfast\n"
+            "signal.signal(signal.SIGINT, signal.default_int_handler)\n"
+            f"store, name = holdfast.Store({url!r}, server_timeout=10), {name!r}\n" + textwrap.dedent(code)
+        )
+        process = subprocess.Popen(
+            [sys.executable, "-u", script], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True
+        )
+        stack.enter_context(process)
+        stack.callback(process.kill)
+        return process
+
+    with ExitStack() as stack:
+        yield start

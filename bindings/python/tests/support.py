@@ -1,0 +1,55 @@
+# SPDX-License-Identifier: MIT
+import asyncio
+import functools
+import os
+import re
+import subprocess
+import time
+from contextlib import contextmanager
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[3]
+BUILD = Path(os.environ.get("HF_BUILD", ROOT / "build"))
+PATIENCE = 20  # seconds; below the default lease, so that an expiry cannot pass for a release
+
+
+@contextmanager
+def server(kind):
+    """Start a private server as the C tests do. It ends when its standard input is closed."""
+    command = [BUILD / "tests/lib/with_store", kind, "sh", "-c", 'echo "$0"; cat', "@URL@"]
+    with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as process:
+        url = process.stdout.readline().strip()
+        assert "://" in url
+        yield url
+
+
+def until(condition):
+    deadline = time.monotonic() + PATIENCE
+    while not condition():
+        assert time.monotonic() < deadline
+        time.sleep(0.005)
+
+
+async def until_async(condition):
+    while not condition():
+        await asyncio.sleep(0.005)
+
+
+def in_loop(test):
+    @functools.wraps(test)
+    def run(**fixtures):
+        asyncio.run(asyncio.wait_for(test(**fixtures), 3 * PATIENCE))
+
+    return run
+
+
+def waiting(store):
+    return int(re.search(r"^holdfast_client_waiting (\d+)", store.metrics(), re.M)[1])
+
+
+def is_free(store, name):
+    lock = store.lock(name)
+    acquired = lock.acquire(blocking=False)
+    if acquired:
+        lock.release()
+    return acquired

@@ -1,0 +1,71 @@
+# SPDX-License-Identifier: MIT
+"""The wheel, the command, the demo and the manual."""
+
+import importlib.metadata
+import os
+import re
+import sqlite3
+import subprocess
+import sys
+from contextlib import closing
+from pathlib import Path
+
+import pytest
+
+import holdfast
+from support import ROOT
+
+EXAMPLES = re.findall(
+    r"^```python\n(.*?)^```",
+    "".join((ROOT / page).read_text("utf-8") for page in ("docs/python.md", "README.md")),
+    re.M | re.S,
+)
+
+
+def output(*command, **options):
+    return subprocess.check_output(command, text=True, timeout=120, **options)
+
+
+def test_metadata():
+    assert holdfast.__version__ == importlib.metadata.version("holdfast")
+    assert Path(holdfast.__file__).with_name("py.typed").exists()
+
+
+def test_one_sqlite_in_the_process():
+    maps = output(sys.executable, "-c", "import holdfast, sqlite3; print(open('/proc/self/maps').read())")
+    assert len(set(re.findall(r"/\S*libsqlite3\S*", maps))) == 1
+
+
+def test_the_client_libraries_come_from_the_wheel(store):
+    libraries = re.findall(r"/\S*/lib(?:zookeeper|hiredis|pq|mariadb)\S*", Path("/proc/self/maps").read_text())
+    assert {Path(library).parent.name for library in libraries} <= {"holdfast.libs", "lib"}
+    assert libraries
+
+
+def test_the_command_shares_locks(local, name):
+    with local.lock(name):
+        assert subprocess.run(["holdfast", "run", "-n", name, "--", "true"]).returncode == 75
+
+
+def test_the_job_inherits_nothing_from_python(name):
+    job = ["sh", "-c", 'grep SigIgn /proc/self/status; echo "$LC_CTYPE"']
+    env = {key: value for key, value in os.environ.items() if not key.startswith(("LC_", "LANG"))}
+    assert output("holdfast", "run", name, "--", *job, env=env) == output(*job, env=env)
+
+
+@pytest.mark.parametrize("example", EXAMPLES, ids=range(len(EXAMPLES)))
+def test_example_of_the_manual(example, redis_url):
+    output(sys.executable, "-W", "error", "-c", example.replace("redis://localhost", redis_url))
+
+
+def test_settlement_on_the_tables_of_the_c_ledger(url, monkeypatch):
+    demo = ROOT / "examples/settlement"
+    requests = (demo / "requests.csv").read_text().splitlines(keepends=True)[:101]
+    Path("requests.csv").write_text("".join(requests))
+    schema = re.search(r"schema\[\] = \{(.*?)NULL\};", (demo / "ledger.c").read_text(), re.S)[1]
+    monkeypatch.setenv("HOLDFAST_STORE", url)
+    with closing(sqlite3.connect("ledger.db")) as db:
+        db.executescript(schema.replace('",', ";").replace('"', ""))
+        output(sys.executable, ROOT / "bindings/python/examples/settlement.py", "requests.csv", "ledger.db")
+        charged = [order for (order,) in db.execute("SELECT id FROM settlement_entries ORDER BY id")]
+    assert charged == sorted({line.split(",")[1] for line in requests[1:]})
