@@ -9,11 +9,13 @@
 #   make bench      builds and runs the benchmarks (BENCH=--full: those of minutes too; BENCH=sqlite: one of them)
 #   make bench-redis  the same for the Redis store, on servers that it starts (BENCH=--full, BENCH=pair)
 #   make bench-peers  Holdfast beside other lock libraries, fetched by their ordinary clients: one table (BENCH=--quick)
+#   make bench-python the Python package beside redis-py
 #   make torture    injects faults into the processes and servers of every store, for a minute each
 #                   (TORTURE='--seconds 600': for longer; '--on redis': that store alone; '--help': all options)
 #   make install    [PREFIX=/usr/local] [DESTDIR=...]
 #   make static     builds the command as one file that runs on any Linux, with the stores sqlite and redis
 #   make deb        builds Debian packages into build/deb/
+#   make wheel      builds the Python package, with the library and the command inside, into build/wheel/
 #   make clean      removes build/
 #
 # BUILD=<folder>, JOBS=<n>, TEST_JOBS=<n> and CONFIGURE=<options for cmake> override the defaults.
@@ -33,7 +35,7 @@ configure = cmake -S . -B $(BUILD) -DCMAKE_INSTALL_PREFIX=$(PREFIX) $(CONFIGURE)
 one_run   = $(filter --on --on=% --store --store=% --list --help,$(TORTURE))
 step      = @printf '\n==> %s\n'
 
-.PHONY: all demo test check test-build torture bench bench-redis bench-peers install static deb clean
+.PHONY: all demo test check test-build torture bench bench-redis bench-peers bench-python install static deb wheel clean
 
 all:
 	$(step) "configure $(BUILD)/"
@@ -95,6 +97,10 @@ bench-peers:
 	$(step) "bench"
 	@bench/peers/run $(BUILD) --json $(BUILD)/peers.json $(BENCH)
 
+bench-python: test-build wheel
+	$(step) "bench"
+	@scripts/with-wheel $(BUILD) $(BUILD)/tests/lib/with_store redis python bindings/python/bench/bench.py @URL@
+
 install: all
 	$(step) "install"
 	@DESTDIR=$(DESTDIR) cmake --install $(BUILD)
@@ -119,6 +125,12 @@ deb:
 	@scripts/install-packages deb
 	$(step) "build the Debian packages in $(BUILD)/deb/"
 	@JOBS=$(JOBS) scripts/make-deb $(BUILD)
+
+wheel:
+	$(step) "packages"
+	@scripts/install-packages wheel
+	$(step) "build the wheel in $(BUILD)/wheel/"
+	@JOBS=$(JOBS) scripts/make-wheel $(BUILD)
 
 clean:
 	rm -rf $(BUILD)
