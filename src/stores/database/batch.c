@@ -181,6 +181,14 @@ void hf__batch_add(hf__batch *batch, int statement, const hf__sql_value *args, i
     batch->count++;
 }
 
+void hf__batch_add_item(hf__batch *batch, hf__sql_value value, size_t index, size_t count)
+{
+    put(batch, index == 0 ? "(" : ",", 1);
+    put_value(batch, &value);
+    if (index + 1 == count)
+        put(batch, ")", 1);
+}
+
 void hf__batch_add_text(hf__batch *batch, const char *sql)
 {
     if (batch->count > 0)

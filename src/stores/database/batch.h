@@ -14,6 +14,7 @@ typedef struct hf__dialect {
     const char *const *statements;                 /* by enum hf__db_statement; ?1.. are the arguments */
     const char        *schema;                     /* creates the tables */
     bool               has_idle_column;            /* the fast path uses holdfast_lock.idle */
+    bool               has_writable_cte;           /* HF__DB_MARK_DONE is a whole completion */
     const char        *view;                       /* creates the view for operators */
     const char        *bytes_before, *bytes_after; /* enclose a hex literal of bytes */
     const char        *text_before, *text_after;   /* enclose a hex literal of UTF-8 text */
@@ -35,6 +36,9 @@ void hf__batch_free(hf__batch *batch);
 
 /* Adds one statement. */
 void hf__batch_add(hf__batch *batch, int statement, const hf__sql_value *args, int count);
+
+/* Appends value `index` of a parenthesized list of `count` values to the last statement. */
+void hf__batch_add_item(hf__batch *batch, hf__sql_value value, size_t index, size_t count);
 
 /* Adds trusted SQL text, which may contain several statements. */
 void hf__batch_add_text(hf__batch *batch, const char *sql);

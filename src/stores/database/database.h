@@ -63,13 +63,13 @@ enum hf__db_statement {
     HF__DB_DROP,             /* (name ticket): deletes the claim if it has expired */
     HF__DB_BEGIN_SWEEP,      /* (now floor interval): raises the ticket floor if a sweep is due */
     HF__DB_IDLE,             /* (before limit) -> names whose last ticket is older */
-    HF__DB_DELETE_ROW,       /* (name before): deletes the lock's row if it is still that old */
+    HF__DB_DELETE_ROWS,      /* (before) and a list of names: deletes the rows that are still that old */
 
     /* These directly follow a JOIN or an ENTER in its transaction, and act only if it has entered the claim.
      * `outcome` and `mark` are the groups of stores/sql/mark.h. */
     HF__DB_DETACH,    /* (name id) */
     HF__DB_COUNT_TRY, /* (outcome tries): writes the mark, unless it refuses the claim or has counted it */
-    HF__DB_MARK_DONE, /* (outcome) */
+    HF__DB_MARK_DONE, /* (outcome); with a writable CTE it needs no ENTER, and also does CLEAR */
 
     HF__DB_CREATE_ROW_ONCE, /* (name digest): CREATE_ROW, unless the mark is done or has another digest */
     HF__DB_TICKET_ONCE,     /* (name digest): TICKET, on the same condition */
@@ -77,7 +77,7 @@ enum hf__db_statement {
     HF__DB_ALL_MARKS,       /* -> mark; by name */
     HF__DB_DELETE_MARK,     /* (name): deletes an unexpired mark */
     HF__DB_EXPIRED_MARKS,   /* (now limit) -> name */
-    HF__DB_DROP_MARK,       /* (name now): deletes the mark if it has expired */
+    HF__DB_DROP_MARKS,      /* (now) and a list of names: deletes the marks that have expired */
     HF__DB_CREATE_MARKS,    /* adds holdfast_mark to the other tables */
     HF__DB_STATEMENTS
 };
@@ -172,7 +172,8 @@ int64_t hf__db_deadline(const hf__db *db);
 /* The name of a claim's named lock (GET_LOCK). */
 void hf__db_named_lock(const hf_id *id, char named_lock[HF__NAMED_LOCK_SIZE]);
 
-/* Deletes expired claims and marks, and the rows of names whose last ticket is older than older_us. Returns HF_BUSY if it had no time for all of them. */
+/* Deletes expired claims and marks, and the rows of names whose last ticket is older than older_us. Returns HF_BUSY if
+ * it had no time for all of them. */
 int hf__db_sweep(hf__db *db, hf__slot *slot, int64_t older_us, int64_t interval_us, int64_t deadline_us, hf_error *err);
 
 /* ---- Internal to this folder ------------------------------------------------------------------------------------- */
@@ -209,8 +210,9 @@ typedef struct hf__db_wakes {
     bool   more; /* `ids` overflowed: wake all waiters of the name */
 } hf__db_wakes;
 
-/* The cookie in hf_claim.mark packs the claim's ticket, whether the queue was empty when it joined, and the slot that holds its
- * named lock. HF__COOKIE_DOUBT means that an attempt was sent twice, so a copy may still arrive after the release. */
+/* The cookie in hf_claim.mark packs the claim's ticket, whether the queue was empty when it joined, and the slot
+ * that holds its named lock. HF__COOKIE_DOUBT means that an attempt was sent twice, so a copy may still
+ * arrive after the release. */
 #define HF__COOKIE_DOUBT 8
 #define HF__COOKIE_SLOTS 16
 static inline int64_t hf__cookie(int64_t ticket, bool uncontended, int slot)

@@ -160,27 +160,39 @@ static int keep_or_downgrade(release_state *op, int64_t ticket)
     return status;
 }
 
+/* Returns the index of the statement that writes the mark. */
+static size_t add_completion(release_state *op, int64_t ticket)
+{
+    hf__sql_value args[] = {OWN_ARGS(op, ticket)};
+
+    if (op->batch.dialect->has_writable_cte) {
+        hf__db_add_write_mark(&op->batch, op->request);
+        return 0;
+    }
+    hf__batch_add(&op->batch, HF__DB_BEGIN, NULL, 0);
+    hf__db_add_enter(&op->batch, op->request->claim, 0);
+    hf__db_add_write_mark(&op->batch, op->request);
+    hf__batch_add(&op->batch, HF__DB_CLEAR, args, 3);
+    hf__batch_add(&op->batch, HF__DB_COMMIT, NULL, 0);
+    return 2;
+}
+
 /* Contract 17. If this batch writes no mark, an earlier copy of the request may have. */
 static int complete(release_state *op, int64_t ticket, bool late)
 {
-    enum { MARKED = 2, STATEMENTS = 5 };
-    hf_request   *request = op->request;
-    hf__sql_value args[] = {OWN_ARGS(op, ticket)};
-    int64_t       changed[STATEMENTS] = {0};
-    int           status;
+    enum { STATEMENTS = 5 };
+    hf_request *request = op->request;
+    size_t      marked = add_completion(op, ticket);
+    int64_t     changed[STATEMENTS] = {0};
+    int         status;
 
-    hf__batch_add(&op->batch, HF__DB_BEGIN, NULL, 0);
-    hf__db_add_enter(&op->batch, request->claim, 0);
-    hf__db_add_write_mark(&op->batch, request);
-    hf__batch_add(&op->batch, HF__DB_CLEAR, args, 3);
-    hf__batch_add(&op->batch, HF__DB_COMMIT, NULL, 0);
     add_own_unlock(op);
     status = round_trip(op, changed, STATEMENTS, false, NULL);
     if (status == HF_OK && late)
         status = remove_with_tombstone(op, ticket);
     if (status != HF_OK)
         return hf__db_explain_marks(op->db, op->slot, status, &request->err);
-    request->verdict.found = changed[MARKED] > 0;
+    request->verdict.found = changed[marked] > 0;
     return request->verdict.found ? HF_OK : hf__db_find_completion(op->db, op->slot, &op->batch, request);
 }
 

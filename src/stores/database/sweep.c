@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * The sweep deletes expired claims that no attempt has removed, expired marks, and the rows of long-unused names. One client sweeps
- * at a time. It raises the ticket floor first, so the tickets of a recreated row stay above the old ones.
+ * The sweep deletes expired claims that no attempt has removed, expired marks, and the rows of long-unused names. One
+ * client sweeps at a time. It raises the ticket floor first, so the tickets of a recreated row stay above the old ones.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -83,7 +83,7 @@ static int find(sweep_state *s, int statement, const hf__sql_value *args, int co
 }
 
 /* Deletes each row by its key and rechecks the condition, so that the sweep holds no row that is in use. */
-static int remove_found(sweep_state *s, int statement, const int64_t *before)
+static int remove_claims(sweep_state *s)
 {
     hf__reply reply = {.row = NULL};
 
@@ -92,9 +92,23 @@ static int remove_found(sweep_state *s, int statement, const int64_t *before)
     hf__batch_clear(&s->batch);
     for (size_t i = 0; i < s->found.count; i++) {
         const row    *at = &s->found.list[i];
-        hf__sql_value args[] = {HF__BYTES(at->name, at->len), HF__NUMBER(before != NULL ? *before : at->ticket)};
-        hf__batch_add(&s->batch, statement, args, 2);
+        hf__sql_value args[] = {HF__BYTES(at->name, at->len), HF__NUMBER(at->ticket)};
+        hf__batch_add(&s->batch, HF__DB_DROP, args, 2);
     }
+    return round_trip(s, &reply);
+}
+
+/* Each key of `once` leaves a mark and a lock's row, so these are deleted with one commit. */
+static int remove_names(sweep_state *s, int statement, int64_t before_us)
+{
+    hf__reply reply = {.row = NULL};
+
+    if (s->found.count == 0)
+        return HF_OK;
+    hf__batch_clear(&s->batch);
+    hf__batch_add(&s->batch, statement, &HF__NUMBER(before_us), 1);
+    for (size_t i = 0; i < s->found.count; i++)
+        hf__batch_add_item(&s->batch, HF__BYTES(s->found.list[i].name, s->found.list[i].len), i, s->found.count);
     return round_trip(s, &reply);
 }
 
@@ -130,7 +144,7 @@ static int sweep_claims(sweep_state *s)
 {
     int status = find(s, HF__DB_EXPIRED, &HF__NUMBER(ROWS_MAX), 1);
 
-    return status == HF_OK ? remove_found(s, HF__DB_DROP, NULL) : status;
+    return status == HF_OK ? remove_claims(s) : status;
 }
 
 static int sweep_older(sweep_state *s, int select, int remove, int64_t before_us)
@@ -138,13 +152,13 @@ static int sweep_older(sweep_state *s, int select, int remove, int64_t before_us
     hf__sql_value args[] = {HF__NUMBER(before_us), HF__NUMBER(ROWS_MAX)};
     int           status = find(s, select, args, 2);
 
-    return status == HF_OK ? remove_found(s, remove, &before_us) : status;
+    return status == HF_OK ? remove_names(s, remove, before_us) : status;
 }
 
 static int sweep_marks(sweep_state *s, int64_t now_us)
 {
     bool more = s->more;
-    int  status = sweep_older(s, HF__DB_EXPIRED_MARKS, HF__DB_DROP_MARK, now_us);
+    int  status = sweep_older(s, HF__DB_EXPIRED_MARKS, HF__DB_DROP_MARKS, now_us);
 
     if (!hf__db_marks_unavailable(s->slot))
         return status;
@@ -164,7 +178,7 @@ static int sweep_tables(sweep_state *s, int64_t now_us, int64_t cutoff_us)
         if (status == HF_OK)
             status = sweep_marks(s, now_us);
         if (status == HF_OK)
-            status = sweep_older(s, HF__DB_IDLE, HF__DB_DELETE_ROW, cutoff_us);
+            status = sweep_older(s, HF__DB_IDLE, HF__DB_DELETE_ROWS, cutoff_us);
     } while (status == HF_OK && s->more && hf__now_us() < until_us);
     return s->more && (status == HF_OK || status == HF_EUNREACHABLE) ? HF_BUSY : status;
 }

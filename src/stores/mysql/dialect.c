@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
  * All statements run at READ COMMITTED. There InnoDB takes no gap locks, and subqueries of INSERT and UPDATE read
- * the newest committed data. No statement locks the rows of two names. The clock is SYSDATE(6), the time of
+ * the newest committed data. Only the sweep locks the rows of two names. The clock is SYSDATE(6), the time of
  * evaluation, because a statement may have waited for a lock since it began. The session's time zone is UTC.
  */
 #include "stores/mysql/dialect.h"
@@ -175,7 +175,7 @@ static const char *const statements[HF__DB_STATEMENTS] = {
     [HF__DB_BEGIN_SWEEP] =
         "UPDATE holdfast_meta SET swept_us=?1,floor=GREATEST(floor,?2) WHERE id=1 AND swept_us<=?1-?3",
     [HF__DB_IDLE] = "SELECT name FROM holdfast_lock WHERE tail<?1 LIMIT ?2",
-    [HF__DB_DELETE_ROW] = "DELETE FROM holdfast_lock WHERE name=?1 AND tail<?2",
+    [HF__DB_DELETE_ROWS] = "DELETE FROM holdfast_lock WHERE tail<?1 AND name IN ",
     [HF__DB_DETACH] = "UPDATE holdfast_claim c SET client=X'" HF__SQL_DETACHED_HEX "',bell=0 WHERE " JUST_ENTERED,
     [HF__DB_COUNT_TRY] = WRITE_MARK(NO_MARK("m.done=1 OR m.digest<>?3 OR m.id=?2 OR (?7>0 AND m.tries>=?7)")),
     [HF__DB_MARK_DONE] = WRITE_MARK(""),
@@ -185,7 +185,8 @@ static const char *const statements[HF__DB_STATEMENTS] = {
     [HF__DB_ALL_MARKS] = "SELECT " MARK " FROM holdfast_mark WHERE expires_us>" NOW " ORDER BY name",
     [HF__DB_DELETE_MARK] = "DELETE FROM holdfast_mark WHERE name=?1 AND expires_us>" NOW,
     [HF__DB_EXPIRED_MARKS] = "SELECT name FROM holdfast_mark WHERE expires_us<=?1 LIMIT ?2",
-    [HF__DB_DROP_MARK] = "DELETE FROM holdfast_mark WHERE name=?1 AND expires_us<=?2",
+    /* The +0 keeps InnoDB off the expiry index, which a writer of a mark locks after the row. */
+    [HF__DB_DROP_MARKS] = "DELETE FROM holdfast_mark WHERE expires_us+0<=?1 AND name IN ",
     [HF__DB_CREATE_MARKS] = MARK_TABLE,
 };
 

@@ -205,11 +205,13 @@ static int handle_result(hf__pg_conn *conn, const PGresult *result, hf__reply *r
                     HF__REPLY_BYTES_MAX >> 20);
 }
 
-/* Whether this is a server error in an optional statement (see hf__reply.required). */
+/* Whether this is a server error in an optional statement (see hf__reply.required) that preparing would not mend. */
 static bool may_fail(const hf__reply *reply, const PGresult *result)
 {
+    const char *state = PQresultErrorField(result, PG_DIAG_SQLSTATE);
+
     return reply->required > 0 && reply->count >= reply->required && PQresultStatus(result) == PGRES_FATAL_ERROR &&
-           PQresultErrorField(result, PG_DIAG_SQLSTATE) != NULL;
+           state != NULL && strcmp(state, NO_SUCH_STATEMENT) != 0;
 }
 
 /* Returns the first error, since it causes the later ones in its transaction. Reads all results anyway, so that the

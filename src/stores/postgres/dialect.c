@@ -155,13 +155,14 @@ const char hf__postgres_prepare[] =
 #define NO_MARK(such)                                                                                                  \
     " AND NOT EXISTS (SELECT 1 FROM holdfast_mark m WHERE m.name=?1 AND m.expires_us>" NOW " AND (" such "))"
 #define UNMARKED NO_MARK("m.done=1 OR m.digest<>?2")
+#define IS_FIRST "NOT EXISTS (SELECT 1 FROM holdfast_claim a WHERE a.name=?1 AND a.ticket<c.ticket AND a.weight>0)"
 #define JUST_ENTERED "c.name=?1 AND c.id=?2 AND c.entered_us>0 AND c.xmin=pg_current_xact_id()::xid"
 
 /* Statements on holdfast_mark are not prepared, because the table may be added during the session. */
-#define WRITE_MARK(condition)                                                                                          \
+#define WRITE_MARK(from)                                                                                               \
     "INSERT INTO holdfast_mark (name,id,digest,done,tries,fence,expires_us,written_us,host,program,note,pid,result)"   \
     " SELECT c.name,c.id,?3,?4,1,c.ticket," NOW "+?5," NOW ",c.host,c.program,c.note,c.pid,?6"                         \
-    " FROM holdfast_claim c WHERE " JUST_ENTERED condition " ON CONFLICT (name) DO UPDATE SET"                         \
+    " FROM " from " ON CONFLICT (name) DO UPDATE SET"                                                                  \
     " tries=CASE WHEN holdfast_mark.expires_us>excluded.written_us"                                                    \
     " THEN holdfast_mark.tries+(holdfast_mark.id<>?2)::int ELSE 1 END,id=?2,digest=?3,done=?4,"                        \
     "fence=excluded.fence,expires_us=excluded.expires_us,written_us=excluded.written_us,host=excluded.host,"           \
@@ -205,17 +206,21 @@ static const char *const statements[HF__DB_STATEMENTS] = {
     [HF__DB_BEGIN_SWEEP] =
         "UPDATE holdfast_meta SET swept_us=?1,floor=greatest(floor,?2) WHERE id=1 AND swept_us<=?1-?3",
     [HF__DB_IDLE] = "SELECT name FROM holdfast_lock WHERE tail<?1 LIMIT ?2",
-    [HF__DB_DELETE_ROW] = "DELETE FROM holdfast_lock WHERE name=?1 AND tail<?2",
+    [HF__DB_DELETE_ROWS] = "DELETE FROM holdfast_lock WHERE tail<?1 AND name IN ",
     [HF__DB_DETACH] = "UPDATE holdfast_claim c SET client='\\x" HF__SQL_DETACHED_HEX "'::bytea WHERE " JUST_ENTERED,
-    [HF__DB_COUNT_TRY] = WRITE_MARK(NO_MARK("m.done=1 OR m.digest<>?3 OR m.id=?2 OR (?7>0 AND m.tries>=?7)")),
-    [HF__DB_MARK_DONE] = WRITE_MARK(""),
+    [HF__DB_COUNT_TRY] = WRITE_MARK("holdfast_claim c WHERE " JUST_ENTERED NO_MARK(
+        "m.done=1 OR m.digest<>?3 OR m.id=?2 OR (?7>0 AND m.tries>=?7)")),
+    /* The server runs a pipeline as it arrives. One statement locks no row before the whole result is there. */
+    [HF__DB_MARK_DONE] =
+        "WITH c AS (DELETE FROM holdfast_claim WHERE name=?1 AND id=?2 AND mode<>0 RETURNING *) " WRITE_MARK(
+            "c WHERE " IS_LIVE " AND " IS_FIRST),
     [HF__DB_CREATE_ROW_ONCE] = CREATE_ROW(UNMARKED),
     [HF__DB_TICKET_ONCE] = "UPDATE holdfast_lock SET tail=greatest(tail+1," NOW "),idle=0 WHERE name=?1" UNMARKED,
     [HF__DB_MARK] = "SELECT " MARK ",result FROM holdfast_mark WHERE name=?1 AND expires_us>" NOW,
     [HF__DB_ALL_MARKS] = "SELECT " MARK " FROM holdfast_mark WHERE expires_us>" NOW " ORDER BY name",
     [HF__DB_DELETE_MARK] = "DELETE FROM holdfast_mark WHERE name=?1 AND expires_us>" NOW,
     [HF__DB_EXPIRED_MARKS] = "SELECT name FROM holdfast_mark WHERE expires_us<=?1 LIMIT ?2",
-    [HF__DB_DROP_MARK] = "DELETE FROM holdfast_mark WHERE name=?1 AND expires_us<=?2",
+    [HF__DB_DROP_MARKS] = "DELETE FROM holdfast_mark WHERE expires_us<=?1 AND name IN ",
     /* The table belongs in the schema of the others, which need not be the first of this role's search path. */
     [HF__DB_CREATE_MARKS] = "BEGIN;SELECT set_config('search_path',relnamespace::regnamespace::text,true)"
                             " FROM pg_class WHERE oid='holdfast_lock'::regclass;" MARK_TABLE ";COMMIT",
@@ -225,6 +230,7 @@ const hf__dialect hf__postgres_dialect = {
     .statements = statements,
     .schema = schema,
     .has_idle_column = true,
+    .has_writable_cte = true,
     .view = view,
     .bytes_before = "'\\x",
     .bytes_after = "'::bytea",

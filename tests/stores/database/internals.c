@@ -431,9 +431,10 @@ static void the_sweep_deletes_expired_marks(void **state)
 {
     (void)state;
     count(a, "INSERT INTO holdfast_mark VALUES ('sweep:expired','','',1,1,1,1,1,'','','',0,''),"
+             "('sweep:expired too','','',0,1,1,1,1,'','','',0,''),"
              "('sweep:live','','',1,1,1,9000000000000000,1,'','','',0,'')");
     sweep_all(a);
-    assert_int_equal(count(a, "SELECT COUNT(*) FROM holdfast_mark WHERE name='sweep:expired'"), 0);
+    assert_int_equal(count(a, "SELECT COUNT(*) FROM holdfast_mark WHERE expires_us=1"), 0);
     assert_int_equal(count(a, "SELECT COUNT(*) FROM holdfast_mark WHERE name='sweep:live'"), 1);
     count(a, "ALTER TABLE holdfast_mark RENAME TO aside");
     sweep_all(a); /* succeeds without the table */

@@ -123,6 +123,68 @@ static void lost_replies_count_one_try_and_complete(void **state)
     must_close(client);
 }
 
+static void *complete_with_largest_result(void *lock)
+{
+    static const char result[HF_RESULT_MAX];
+
+    return hf_complete(lock, result, sizeof result, NULL) == HF_OK ? thread_error("a broken grant was completed")
+                                                                   : NULL;
+}
+
+/* Only the first piece of the request arrives, as if the client was stopped while it sent its result. */
+static void half_a_completion_blocks_no_other_client(void **state)
+{
+    hf_client *client = open_via_proxy(), *other = db_open(server.url);
+    hf_lock   *lock;
+    hf_error   err;
+    pthread_t  thread;
+    void      *failure;
+
+    (void)state;
+    assert_status(HF_OK, hf_once(&lock, client, "half", NULL, NULL, NULL));
+    must_acquire(lock, 20000);
+    int rule = proxy_add(relay, &(proxy_rule){.way = PROXY_UP, .what = PROXY_HOLD, .skip = 1});
+    assert_int_equal(pthread_create(&thread, NULL, complete_with_largest_result, lock), 0);
+    assert_true(proxy_await(relay, rule, 1, 20000));
+    assert_string_equal(db_query("SELECT COUNT(*) FROM holdfast_claim WHERE name='half'"), "1");
+    assert_status_err(HF_OK, hf_break(other, "half", NULL, NULL, &err), &err);
+    complete_name(other, "half", NULL);
+    proxy_clear(relay);
+    proxy_release(relay);
+    pthread_join(thread, &failure);
+    assert_null(failure);
+    expect_done(other, "half", NULL);
+    hf_free(lock);
+    must_close(client);
+    must_close(other);
+}
+
+static void a_completion_in_a_new_session_wakes_the_waiter(void **state)
+{
+    hf_client *client = open_via_proxy(), *other = db_open(server.url);
+    hf_lock   *lock, *waiter;
+    acquirer   w;
+
+    (void)state;
+    assert_status(HF_OK, hf_once(&lock, client, "session", NULL, HF_OPTIONS(.lease_ms = LONG_LEASE_MS), NULL));
+    assert_status(HF_OK, hf_once(&waiter, other, "session", NULL, HF_OPTIONS(.lease_ms = LONG_LEASE_MS), NULL));
+    must_acquire(lock, 20000);
+    acquirer_start(&w, waiter, 40000, 0);
+    must_reach(other, "session", 1, 1);
+    proxy_drop(relay, PROXY_RST);
+    if (server.postgres)
+        db_await_listening();
+    assert_status(HF_OK, hf_complete(lock, NULL, 0, NULL));
+    int64_t completed_us = now_us();
+    acquirer_join(&w);
+    assert_status_err(HF_DONE, w.status, &w.err);
+    assert_true(w.entered_us - completed_us < 10000000);
+    hf_free(lock);
+    hf_free(waiter);
+    must_close(client);
+    must_close(other);
+}
+
 /* ---- Waiters behind a token -------------------------------------------------------------------------------------- */
 
 /* The waiter queues before the detach, and the first client stays open. A third client releases. */
@@ -264,6 +326,8 @@ static int run_cases(void)
         cmocka_unit_test(a_free_key_takes_two_trips_and_a_done_key_one),
         cmocka_unit_test(a_done_key_writes_nothing),
         cmocka_unit_test(lost_replies_count_one_try_and_complete),
+        cmocka_unit_test(half_a_completion_blocks_no_other_client),
+        cmocka_unit_test(a_completion_in_a_new_session_wakes_the_waiter),
         cmocka_unit_test(a_release_by_token_admits_the_waiter),
         cmocka_unit_test_setup_teardown(the_first_once_adds_its_table, create_released, drop_released),
         cmocka_unit_test_setup_teardown(a_user_with_the_released_grants_lacks_only_once, create_released,
