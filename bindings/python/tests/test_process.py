@@ -138,6 +138,13 @@ def test_exit_does_not_wait_for_a_frozen_server(python):
         store = holdfast.Store(store.url, server_timeout=3)
         for number in range(200):
             store.lock(str(number)).acquire()
+        import asyncio
+        async def hold(number):
+            async with store.lock(f"task {number % 20}"):
+                await asyncio.sleep(3600)
+        loop = asyncio.new_event_loop()
+        tasks = [loop.create_task(hold(number)) for number in range(40)]
+        loop.run_until_complete(asyncio.sleep(0.2))
         with store.lock(name):
             input("holding\\n")
         """

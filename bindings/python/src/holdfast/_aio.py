@@ -10,11 +10,13 @@ from __future__ import annotations
 
 import sys
 import threading
+import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from typing import TYPE_CHECKING
 from weakref import WeakValueDictionary
 
+from ._errors import Error
 from ._native import Claim, Client
 
 if TYPE_CHECKING:
@@ -78,6 +80,19 @@ def _reading(client: Client, call: _Call) -> Iterator[None]:
             call.loop.remove_reader(fd)
 
 
+def _abandon(claim: Claim) -> None:
+    """End the call of a coroutine that is being collected and cannot await. The exit ends all calls by itself."""
+    if sys.is_finalizing() or claim.client.inherited:
+        return
+    claim.cancel()
+    while claim.running:
+        time.sleep(0.001)
+        dispatch(claim.client)
+    if claim.held:
+        with suppress(Error):
+            claim.release(None)
+
+
 async def run(claim: Claim, start: Callable[[], None]) -> None:
     """Start a call and await its outcome. Even a cancelled task awaits it, so that `claim.held` is final."""
     import asyncio
@@ -88,9 +103,8 @@ async def run(claim: Claim, start: Callable[[], None]) -> None:
             start()
             while claim.running:
                 await call.sleep()
-        except GeneratorExit:  # the coroutine is being collected, and cannot await
-            claim.cancel()
-            dispatch(claim.client)
+        except GeneratorExit:
+            _abandon(claim)
             raise
         except BaseException:
             claim.cancel()

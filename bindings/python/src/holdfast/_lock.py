@@ -4,6 +4,7 @@
 from __future__ import annotations
 
 import functools
+import sys
 from collections.abc import Callable, Coroutine, Sequence
 from typing import TYPE_CHECKING, Any, TypeVar, cast
 from weakref import WeakValueDictionary
@@ -282,7 +283,8 @@ class Lock:
 
     async def _exit_async(self, owner: object, error: BaseException | None, result: bytes | None = None) -> None:
         if isinstance(error, GeneratorExit):  # a coroutine that is being collected cannot await
-            self._exit(owner, error)
+            if not sys.is_finalizing():  # the exit releases all locks under one deadline
+                self._exit(owner, error)
             return
         try:
             if not self._skips_release(owner):
