@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * Acquires the lock and its slots. The main thread polls the client, the signals and the guardian in one loop, so a signal cancels
- * the wait at once and leaves no entry in the queue.
+ * Acquires the lock and its slots. The main thread polls the client, the signals and the guardian in one loop, so a
+ * signal cancels the wait at once and leaves no entry in the queue.
  */
 #include <inttypes.h>
 #include <poll.h>
