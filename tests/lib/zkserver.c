@@ -20,6 +20,13 @@
 #define LOG_HEADER 16 /* bytes */
 #define JARS "/usr/share/java/zookeeper.jar:/usr/share/java/slf4j-simple.jar:/usr/share/java/slf4j-api.jar"
 
+/* These save processor time: no optimising compiler, no verification of classes or of the data tree, and fewer threads
+ * for a request to pass through. A benchmark replaces them with $HF_ZK_JIT. */
+static const char frugal_options[] = "-XX:TieredStopAtLevel=1 -XX:-UsePerfData\n"
+                                     "-XX:+IgnoreUnrecognizedVMOptions -XX:+UnlockDiagnosticVMOptions\n"
+                                     "-XX:-BytecodeVerificationRemote -Dzookeeper.digest.enabled=false\n"
+                                     "-Dzookeeper.nio.numWorkerThreads=0\n";
+
 /* First removes the files that a killed test may have left. */
 static bool configure(zk_server *server, const char *peers)
 {
@@ -31,17 +38,18 @@ static bool configure(zk_server *server, const char *peers)
              "minSessionTimeout=%d\nmaxSessionTimeout=120000\nadmin.enableServer=false\n4lw.commands.whitelist=*\n"
              "initLimit=100\nsyncLimit=10\nforceSync=no\n%s",
              server->tick_ms, server->dir, server->port, 2 * server->tick_ms, peers);
-    return (mkdir(server->dir, 0700) == 0 || errno == EEXIST) && server_write_file(server->dir, "zoo.cfg", text);
+    return (mkdir(server->dir, 0700) == 0 || errno == EEXIST) && server_write_file(server->dir, "zoo.cfg", text) &&
+           server_write_file(server->dir, "jvm.options", frugal_options);
 }
 
 static bool launch(zk_server *server)
 {
-    const char *jit = getenv("HF_ZK_JIT"); /* a benchmark needs the optimising compiler; tests start faster without */
-    char        config[4400], sweep[80];
+    const char *jit = getenv("HF_ZK_JIT");
+    char        config[4400], sweep[80], options[4400];
     const char *argv[] = {"java",
                           "-Xmx96m",
                           "-XX:+UseSerialGC",
-                          jit != NULL ? jit : "-XX:TieredStopAtLevel=1",
+                          jit != NULL ? jit : options,
                           "-Xshare:auto",
                           "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn",
                           "-Dzookeeper.admin.enableServer=false",
@@ -54,6 +62,7 @@ static bool launch(zk_server *server)
                           NULL};
 
     snprintf(config, sizeof config, "%s/zoo.cfg", server->dir);
+    snprintf(options, sizeof options, "@%s/jvm.options", server->dir);
     snprintf(sweep, sizeof sweep, "-Dznode.container.checkIntervalMs=%d", server->sweep_ms);
     server->pid = server_spawn(&(server_process){.argv = argv, .folder = server->dir});
     return server->pid > 0;
