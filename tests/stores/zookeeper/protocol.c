@@ -12,6 +12,7 @@
 
 #include "base/clock.h"
 #include "base/id.h"
+#include "stores/zookeeper/protocol/mark_data.h"
 #include "stores/zookeeper/protocol/node_data.h"
 #include "stores/zookeeper/protocol/path.h"
 #include "stores/zookeeper/protocol/queue.h"
@@ -458,6 +459,42 @@ static void random_node_data_is_parsed_safely(void **state)
     }
 }
 
+/* A client that knows no marks enters no contender, and lists no claim whose folder has no name. */
+static void a_walk_of_the_locks_cannot_reach_the_marks(void **state)
+{
+    (void)state;
+    hf__zk_contender contender;
+    char             name[HF_NAME_MAX];
+
+    assert_int_equal(hf__zk_name("", "/" HF__ZK_MARKS_ROOT, name, sizeof name), 0);
+    for (int layout = HF__ZK_CURATOR; layout <= HF__ZK_KAZOO; layout++) {
+        char *dir = hf__zk_buckets_dir("/" HF__ZK_MARKS_ROOT, layout);
+        assert_true(hf__zk_contender_parse(&(hf__zk_rules){layout, ""}, hf__zk_basename(dir), &contender));
+        free(dir);
+    }
+}
+
+static void a_stored_mark_is_found_and_parsed(void **state)
+{
+    (void)state;
+    static const char data[] = "mark 1 done=1 tries=2 fence=77 keep=31622400000 claim=0123456789abcdef0123456789abcdef "
+                               "digest=00000000000000000000000000000000000000000000000000000000000000fe\n"
+                               "holdfast 1\nhost=north\n\0a\0b";
+    char             *path = hf__zk_mark_path("/m", "jobs/nightly", 12);
+    hf__zk_mark       mark;
+
+    assert_string_equal(path, "/m/37/jobs%2Fnightly");
+    free(path);
+    for (size_t len = 0; len <= strlen(data); len++)
+        assert_false(hf__zk_mark_parse(data, len, &mark));
+    assert_true(hf__zk_mark_parse(data, sizeof data - 1, &mark));
+    assert_true(mark.info.done && mark.info.tries == 2 && mark.info.fence == 77 && mark.keep_ms == HF_LEASE_MAX_MS);
+    assert_int_equal(mark.digest[HF_DIGEST_SIZE - 1], 0xfe);
+    assert_string_equal(mark.info.holder.host, "north");
+    assert_int_equal(mark.info.result_len, 3);
+    assert_memory_equal(mark.result, "a\0b", 3);
+}
+
 static void a_node_name_carries_its_claim_id(void **state)
 {
     (void)state;
@@ -501,6 +538,8 @@ int main(void)
         cmocka_unit_test(a_kazoo_limit_is_parsed),
         cmocka_unit_test(kazoo_permits_and_queues_are_recognized),
         cmocka_unit_test(random_node_data_is_parsed_safely),
+        cmocka_unit_test(a_walk_of_the_locks_cannot_reach_the_marks),
+        cmocka_unit_test(a_stored_mark_is_found_and_parsed),
         cmocka_unit_test(a_node_name_carries_its_claim_id),
     };
 
