@@ -11,7 +11,8 @@ def rows(sandbox, *args):
 
 
 def test_sorts_and_filters(sandbox):
-    pids = {name: sandbox.hold(name, "--lease", lease).pid for name, lease in (("b1", "3h"), ("c1", "2h"), ("a2", "1h"))}
+    leases = {"b1": "3h", "c1": "2h", "a2": "1h"}
+    pids = {name: sandbox.hold(name, "--lease", lease).pid for name, lease in leases.items()}
     queue_up(sandbox, "c1")
     assert list(rows(sandbox, "--once")) == list(rows(sandbox)) == ["b1", "c1", "a2"]
     assert list(rows(sandbox, "--sort", "waiters")) == ["c1", "a2", "b1"]
