@@ -19,6 +19,10 @@
 #define AGAIN INT32_MAX /* in place of a status: the attempt needs another round */
 #define ATTEMPTS_PER_LEASE 3
 
+/* A holder that had to wait is renewed after this time, which writes its fence into its key for hf_list(). Doing so at
+ * once would add a disk write to every hand-over. */
+#define PUBLISH_MS 100
+
 typedef struct attempt {
     hf__etcd_op     *op;
     hf_request      *request;
@@ -207,7 +211,7 @@ static int grant(attempt *a)
     verdict->answer = HF_GRANTED;
     verdict->fence = claim->value.fence;
     verdict->lease_ms = hf__etcd_claim_extend(claim, &a->session, a->request->claim->lease_ms);
-    verdict->again_ms = claim->outdated ? HF__ETCD_PUBLISH_MS : 0;
+    verdict->again_ms = claim->outdated ? PUBLISH_MS : hf__etcd_claim_again_ms(claim, &a->session);
     return HF_OK;
 }
 

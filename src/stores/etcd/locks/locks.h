@@ -5,10 +5,6 @@
 
 #include "stores/etcd/session/operation.h"
 
-/* A holder that had to wait writes its fence into its key after this time, for hf_list(). Doing so at once would add
- * a disk write to every hand-over. */
-#define HF__ETCD_PUBLISH_MS 100
-
 int hf__etcd_attempt(hf__etcd_op *op, hf_request *request);
 int hf__etcd_release(hf__etcd_op *op, hf_request *request);
 int hf__etcd_renew(hf__etcd_op *op, hf_request *request);

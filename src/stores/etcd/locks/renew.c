@@ -39,7 +39,7 @@ static int add(hf__etcd_op *op, batch *b, hf_renewal *renewal)
     return HF_OK;
 }
 
-/* A grant that the session limits is renewed together with the next keepalive, even if its lease is fixed. */
+/* A grant that the session limits gets more time with each keepalive, even if its lease is fixed. */
 static void extend(hf_renewal *renewal, hf__etcd_claim *claim, const hf__etcd_session *session)
 {
     int64_t valid_ms = hf__etcd_claim_extend(claim, session, renewal->lease_ms);
@@ -48,10 +48,9 @@ static void extend(hf_renewal *renewal, hf__etcd_claim *claim, const hf__etcd_se
     if (claim->outdated)
         claim->value.lease_ms = MAX(renewal->lease_ms, hf__ms_until(claim->expires_us, hf__now_us()));
     renewal->answer = renewal->lease_ms > 0 || claim->capped ? HF_RENEWAL_RENEWED : HF_RENEWAL_HELD;
-    if (claim->capped) {
+    renewal->again_ms = hf__etcd_claim_again_ms(claim, session);
+    if (claim->capped)
         renewal->lease_ms = valid_ms;
-        renewal->again_ms = hf__ms_until(hf__etcd_session_due_us(session), hf__now_us()) + 1;
-    }
 }
 
 static int check_keys(hf__etcd_op *op, batch *b)

@@ -171,6 +171,11 @@ int64_t hf__etcd_claim_extend(hf__etcd_claim *claim, const hf__etcd_session *ses
     return MIN(left_ms, validity_ms);
 }
 
+int64_t hf__etcd_claim_again_ms(const hf__etcd_claim *claim, const hf__etcd_session *session)
+{
+    return claim->capped ? hf__ms_until(hf__etcd_session_due_us(session), hf__now_us()) + 1 : 0;
+}
+
 int hf__etcd_claim_commit(hf__etcd_op *op, const hf__etcd_claim *claim)
 {
     int64_t guard;

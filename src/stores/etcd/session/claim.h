@@ -59,6 +59,9 @@ bool hf__etcd_claim_is_held(const hf__etcd_claim *claim);
 /* Never shortens the lease. Returns how much of it the holder may rely on. */
 int64_t hf__etcd_claim_extend(hf__etcd_claim *claim, const hf__etcd_session *session, int64_t lease_ms);
 
+/* The again_ms of a grant. All grants that the session limits are renewed together, right after its keepalive. */
+int64_t hf__etcd_claim_again_ms(const hf__etcd_claim *claim, const hf__etcd_session *session);
+
 /* Commits a transaction that the caller has built. If the claim is in doubt, its success also deletes the guard. */
 int hf__etcd_claim_commit(hf__etcd_op *op, const hf__etcd_claim *claim);
 
