@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include "lib/server.h"
@@ -15,6 +16,8 @@
 #define SINGLE_ELECTION_MS 100 /* a single server waits this long at its start */
 #define CLUSTER_ELECTION_MS 500
 #define HTTP_TIMEOUT_MS 10000
+
+static char output[65536]; /* of the last etcdctl() */
 
 static bool reserve(etcd_server *server, const char *parent, const etcd_setup *setup)
 {
@@ -137,8 +140,10 @@ bool etcd_cluster_start(etcd_server servers[ETCD_CLUSTER_SIZE], const char *pare
 
 void etcd_signal(const etcd_server *server, int number)
 {
-    if (server->pid > 0)
-        kill(server->pid, number);
+    siginfo_t info;
+
+    if (server->pid > 0 && kill(server->pid, number) == 0 && number == SIGSTOP)
+        waitid(P_PID, (id_t)server->pid, &info, WSTOPPED | WEXITED | WNOWAIT);
 }
 
 void etcd_end(etcd_server *server)
@@ -184,9 +189,9 @@ bool etcd_has_stale_leader_defect(const etcd_server *server)
 
 const char *etcdctl(const etcd_server *server, const char *format, ...)
 {
-    static char output[65536];
-    char        command[4 * PATH_MAX];
-    int         used =
+
+    char command[4 * PATH_MAX];
+    int  used =
         sprintf(command, "env -i PATH=\"$PATH\" etcdctl 2>&1 --dial-timeout=20s --command-timeout=20s --endpoints=%s ",
                 server->address);
     va_list args;
@@ -206,4 +211,51 @@ bool etcd_compact(const etcd_server *server, const char *options)
     double revision = etcd_metric(server, "etcd_debugging_mvcc_current_revision");
 
     return revision > 0 && etcdctl(server, "%s compact --physical %.0f", options, revision) != NULL;
+}
+
+bool etcd_fill(const etcd_server *server, const char *options)
+{
+    static char ballast[1000000];
+
+    memset(ballast, 'x', sizeof ballast - 1);
+    server_write_file(server->folder, "ballast", ballast);
+    for (int i = 0; i < 100 && etcdctl(server, "%s put ballast <'%s/ballast'", options, server->folder) != NULL; i++)
+        continue;
+    return strstr(output, "space exceeded") != NULL;
+}
+
+bool etcd_free_space(const etcd_server *server, const char *options)
+{
+    return etcdctl(server, "%s del ballast", options) != NULL &&
+           (etcd_compact(server, options) || strstr(output, "has been compacted") != NULL) &&
+           etcdctl(server, "%s defrag --cluster", options) != NULL &&
+           etcdctl(server, "%s alarm disarm", options) != NULL;
+}
+
+/* An election may fail a command after it has taken effect. */
+static bool administer(const etcd_server *server, const char *options, const char *command, const char *argument)
+{
+    for (int tries = 0; tries < 5; tries++)
+        if (etcdctl(server, "%s %s %s", options, command, argument) != NULL || strstr(output, "already exists") != NULL)
+            return true;
+    fprintf(stderr, "etcdctl %s: %s\n", command, output);
+    return false;
+}
+
+bool etcd_enable_auth(const etcd_server *server, const char *options, const char *user, const char *prefix)
+{
+    char login[100], membership[100];
+
+    snprintf(login, sizeof login, "%s:secret", user);
+    snprintf(membership, sizeof membership, "%s locks", user);
+    return administer(server, options, "user add", "root:root") && administer(server, options, "user add", login) &&
+           administer(server, options, "role add", "locks") &&
+           administer(server, options, "role grant-permission --prefix locks readwrite", prefix) &&
+           administer(server, options, "user grant-role", membership) && administer(server, options, "auth", "enable");
+}
+
+bool etcd_set_password(const etcd_server *server, const char *user, const char *password)
+{
+    return etcdctl(server, "--user=root:root user passwd --interactive=false %s <<END\n%s\nEND", user, password) !=
+           NULL;
 }

@@ -37,8 +37,8 @@ bool etcd_configure(etcd_server *servers, int count, const char *parent, const e
 void etcd_launch(etcd_server *server);
 bool etcd_await(etcd_server *server);
 
-void etcd_signal(const etcd_server *server, int number);
-void etcd_end(etcd_server *server); /* kills the server and removes its folder */
+void etcd_signal(const etcd_server *server, int number); /* after SIGSTOP, waits until it has stopped */
+void etcd_end(etcd_server *server);                      /* kills the server and removes its folder */
 
 /* The sum of the metrics whose lines begin with `prefix`. -1: the server does not answer. */
 double etcd_metric(const etcd_server *server, const char *prefix);
@@ -55,5 +55,15 @@ const char *etcdctl(const etcd_server *server, const char *format, ...) __attrib
 
 /* Compacts the history up to the current revision. `options` go to etcdctl. */
 bool etcd_compact(const etcd_server *server, const char *options);
+
+/* Writes until the quota raises its alarm, and undoes that. */
+bool etcd_fill(const etcd_server *server, const char *options);
+bool etcd_free_space(const etcd_server *server, const char *options);
+
+/* Creates root:root, and a user with the password "secret" that may only read and write below the prefix. */
+bool etcd_enable_auth(const etcd_server *server, const char *options, const char *user, const char *prefix);
+
+/* This also invalidates the user's tokens. */
+bool etcd_set_password(const etcd_server *server, const char *user, const char *password);
 
 #endif

@@ -2,3 +2,19 @@
 hf_test_program(test_conformance-etcd SOURCES contract.c INTERNAL LIBS test_conformance)
 hf_test_command(NAME conformance-etcd COMMAND with_store etcd $<TARGET_FILE:test_conformance-etcd> @URL@?session=120
                 TIMEOUT 400)
+
+add_library(test_etcd_fixture OBJECT fixture.c)
+target_include_directories(test_etcd_fixture PRIVATE ${PROJECT_SOURCE_DIR}/src)
+target_link_libraries(test_etcd_fixture PUBLIC test_support)
+foreach(name client faults cluster security interop)
+  hf_test(NAME etcd-${name} SOURCES ${name}.c INTERNAL LIBS test_etcd_fixture TIMEOUT 240)
+endforeach()
+hf_test_command(NAME etcd-disk COMMAND test_etcd-cluster disk TIMEOUT 240)
+
+if(TARGET test_out_of_memory)
+  hf_test(NAME faults-etcd-out-of-memory SOURCES out_of_memory.c LIBS test_out_of_memory DB etcd ARGS 13 TIMEOUT 240)
+endif()
+if(TARGET holdfast_cli)
+  hf_test_command(NAME etcd-command TIMEOUT 240
+                  COMMAND with_store etcd ${CMAKE_CURRENT_SOURCE_DIR}/command $<TARGET_FILE:holdfast_cli> @URL@)
+endif()

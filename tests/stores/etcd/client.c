@@ -1,0 +1,227 @@
+/* SPDX-License-Identifier: MIT */
+/* A healthy server: URLs, the number of requests, the order of waiters, and keys that are no locks. */
+#include <stdio.h>
+
+#include <holdfast/store.h>
+
+#include "core/stores.h"
+#include "fixture.h"
+#include "lib/server.h"
+
+static etcd_server server;
+
+static hf_client *open_quiet(void)
+{
+    return open_url(WAIT_MS, "etcd://%s" QUIET, server.address);
+}
+
+/* A client repeats a call that takes seconds, so a stall of the machine may add a few requests. */
+static void assert_requests(long before, long count)
+{
+    assert_in_range(etcd_requests(&server, "") - before, count, count + 8);
+}
+
+static void bad_urls_are_explained(void **state)
+{
+    const char *at = server.address;
+
+    (void)state;
+    assert_open_fails(HF_EINVALID, "sesion", "etcd://%s?sesion=5", at);
+    assert_open_fails(HF_EINVALID, "900 seconds", "etcd://%s?session=4000", at);
+    assert_open_fails(HF_EINVALID, "900 seconds", "etcd://%s?session=0", at);
+    assert_open_fails(HF_EINVALID, "900 seconds", "etcd://%s?session=", at);
+    assert_open_fails(HF_EINVALID, "etcds://", "etcd://%s?ca=ca.pem", at);
+    assert_open_fails(HF_EINVALID, "key=", "etcds://%s?cert=client.pem", at);
+    assert_open_fails(HF_EINVALID, "missing.pem", "etcds://%s?ca=missing.pem", at);
+    assert_open_fails(HF_EINVALID, "password", "etcd://user@%s", at);
+    assert_open_fails(HF_EINVALID, "longer", "etcd://%s/%0300d", at, 0);
+    assert_open_fails(HF_EUNREACHABLE, "cannot connect", "etcd://127.0.0.1:%d", server_port());
+    assert_open_fails(HF_EUNREACHABLE, "client port", "etcd://127.0.0.1:%d", server.metrics_port);
+    assert_contains(findings_of(open_url(WAIT_MS, "etcd://%s?session=2m", at)), "after 120 s");
+    assert_contains(findings_of(open_url(WAIT_MS, "etcd://127.0.0.1:%d,%s", server_port(), at)), "after 30 s");
+}
+
+static void the_folder_is_a_prefix_of_the_keys(void **state)
+{
+    hf_client *root = open_quiet();
+
+    (void)state;
+    held_mutex(open_url(WAIT_MS, "etcd://%s/app", server.address), "job");
+    held_mutex(open_url(WAIT_MS, "etcd://%s//app/", server.address), "job");
+    must_hold(root, "app/job", 1, 0);
+    must_hold(root, "/app/job", 1, 0);
+    must_hold(root, NULL, 2, 0);
+    assert_status(HF_EINVALID, hf_acquire(mutex_of(root, "_holdfast"), HF_NOWAIT, NULL, NULL));
+}
+
+static void a_pair_takes_two_requests_and_a_refusal_one(void **state)
+{
+    hf_lock *lock = held_mutex(open_quiet(), "pair"), *rival = mutex_of(open_quiet(), "pair");
+    long     before = etcd_requests(&server, "");
+
+    (void)state;
+    for (int i = 0; i < 50; i++) {
+        must_release(lock);
+        must_acquire(lock, i % 2 == 0 ? HF_NOWAIT : WAIT_MS);
+        assert_status(HF_BUSY, hf_acquire(rival, HF_NOWAIT, NULL, NULL));
+    }
+    assert_requests(before, 50 * 3);
+}
+
+static void once_takes_two_requests_and_a_done_name_one(void **state)
+{
+    hf_client *client = open_quiet();
+    long       before = etcd_requests(&server, "");
+    hf_lock   *lock;
+    char       name[32];
+
+    (void)state;
+    for (int i = 0; i < 40; i++) {
+        snprintf(name, sizeof name, "once-%d", i);
+        assert_status(HF_OK, hf_once(&lock, client, name, HF_ONCE_OPTIONS(.tries = i % 2), NULL, NULL));
+        must_acquire(owned(lock), WAIT_MS);
+        assert_status(HF_OK, hf_complete(lock, "", 0, NULL));
+        assert_status(HF_DONE, hf_acquire(lock, WAIT_MS, NULL, NULL));
+    }
+    assert_requests(before, 40 * 3 + 3); /* the first marks need their leases */
+}
+
+/* There are also more locks than fit into one page of a list, or into one transaction of a renewal. */
+static void one_keepalive_per_period_renews_all_locks(void **state)
+{
+    enum { LOCKS = 520, SESSION_S = 9 };
+    int64_t     from_ms = now_ms();
+    long        before = etcd_requests(&server, "LeaseKeepAlive");
+    hf_client  *client = open_url(WAIT_MS, "etcd://%s/many?session=%d", server.address, SESSION_S);
+    hf_snapshot stats = {.size = sizeof stats};
+    char        name[32];
+
+    (void)state;
+    for (int i = 0; i < LOCKS; i++) {
+        snprintf(name, sizeof name, "lock-%d", i);
+        held_mutex(client, name);
+    }
+    sleep_ms(from_ms + (SESSION_S + 1) * 1000 - now_ms());
+    must_hold(client, NULL, LOCKS, 0);
+    hf_stats(client, &stats);
+    assert_int_equal(stats.lost, 0);
+    long keepalives = etcd_requests(&server, "LeaseKeepAlive") - before;
+    assert_in_range(keepalives, 1, (now_ms() - from_ms) * 3 / (SESSION_S * 1000) + 2);
+}
+
+static void a_release_wakes_only_the_next_waiter(void **state)
+{
+    enum { WAITERS = 20 };
+    static acquirer waiters[WAITERS];
+    hf_client      *client = open_quiet();
+
+    (void)state;
+    for (int counted = 0; counted < 2; counted++) {
+        hf_lock    *first = counted ? owned(must_semaphore(client, "line", 1, NULL)) : mutex_of(client, "line");
+        hf_snapshot before = {.size = sizeof before}, after = before;
+        must_acquire(first, WAIT_MS);
+        hf_stats(client, &before);
+        for (int i = 0; i < WAITERS; i++) {
+            hf_lock *lock = counted ? owned(must_semaphore(client, "line", 1, NULL)) : mutex_of(client, "line");
+            acquirer_start(&waiters[i], lock, 2 * WAIT_MS, 0);
+            WAIT_UNTIL(must_list(client, "line")->waiting == i + 1);
+        }
+        must_release(first);
+        for (int i = 0; i < WAITERS; i++) {
+            assert_enters(&waiters[i]);
+            assert_true(i == 0 || waiters[i].entered_us >= waiters[i - 1].left_us);
+        }
+        hf_stats(client, &after);
+        assert_in_range(after.attempts - before.attempts, WAITERS, 6 * WAITERS); /* waking all would take 11 each */
+    }
+}
+
+static void the_list_shows_the_fence_of_a_former_waiter(void **state)
+{
+    hf_client *client = open_quiet();
+    hf_lock   *first = held_mutex(client, "shown");
+    acquirer   waiter;
+
+    (void)state;
+    acquirer_start(&waiter, mutex_of(client, "shown"), WAIT_MS, -1);
+    WAIT_UNTIL(must_list(client, "shown")->waiting == 1);
+    must_release(first);
+    assert_enters(&waiter);
+    WAIT_UNTIL(must_list(client, "shown")->of[0].fence == waiter.grant.fence);
+}
+
+static void waiters_that_time_out_leave_no_key(void **state)
+{
+    hf_client *client = open_quiet();
+    hf_lock   *holder = held_mutex(open_quiet(), "impatient");
+    acquirer   waiters[10];
+
+    (void)state;
+    for (int i = 0; i < 10; i++)
+        acquirer_start(&waiters[i], mutex_of(client, "impatient"), 100, 0);
+    for (int i = 0; i < 10; i++) {
+        acquirer_join(&waiters[i]);
+        assert_status(HF_BUSY, waiters[i].status);
+    }
+    must_release(holder);
+    assert_int_equal(lease_below(&server, "impatient/"), 0);
+    must_acquire(waiters[0].lock, HF_NOWAIT);
+}
+
+static void plain_and_nested_keys_are_no_locks(void **state)
+{
+    hf_client *client = open_quiet();
+
+    (void)state;
+    assert_non_null(etcdctl(&server, "put a/config precious"));
+    assert_non_null(etcdctl(&server, "put a/b/1f other"));
+    must_hold(client, NULL, 0, 0);
+    assert_status(HF_EREFUSED, hf_break(client, "a", NULL, NULL, NULL));
+    held_mutex(client, "a/b");
+    must_acquire(mutex_of(client, "a"), HF_NOWAIT);
+    assert_status(HF_OK, hf_break(client, "a", NULL, NULL, NULL));
+    must_hold(client, NULL, 1, 0);
+    assert_contains(etcdctl(&server, "get a/config"), "precious");
+    assert_contains(findings_of(client), "\"a/config\" is not a lock");
+}
+
+static void closing_removes_the_session(void **state)
+{
+    held_mutex(open_url(WAIT_MS, "etcd://%s/closed" QUIET, server.address), "job");
+    close_all(state);
+    WAIT_UNTIL(lease_below(&server, "closed/") == 0);
+}
+
+/* The registration is permanent, so this case comes last. */
+static void a_program_keeps_its_own_store_for_etcd(void **state)
+{
+    extern const hf_store_ops hf__memory_ops;
+    static hf_store_ops       own;
+
+    (void)state;
+    own = hf__memory_ops;
+    own.scheme = "etcd";
+    assert_status(HF_OK, hf_store_register(&own));
+    assert_ptr_equal(hf__store_find("etcd", NULL, &(int){0}), &own);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        CASE(bad_urls_are_explained),
+        CASE(the_folder_is_a_prefix_of_the_keys),
+        CASE(a_pair_takes_two_requests_and_a_refusal_one),
+        CASE(once_takes_two_requests_and_a_done_name_one),
+        CASE(a_release_wakes_only_the_next_waiter),
+        CASE(the_list_shows_the_fence_of_a_former_waiter),
+        CASE(waiters_that_time_out_leave_no_key),
+        CASE(plain_and_nested_keys_are_no_locks),
+        CASE(closing_removes_the_session),
+        CASE(one_keepalive_per_period_renews_all_locks),
+        CASE(a_program_keeps_its_own_store_for_etcd),
+    };
+    int failed = etcd_start(&server, ".", &(etcd_setup){0}) ? cmocka_run_group_tests(tests, NULL, NULL) : 2;
+
+    etcd_end(&server);
+    return failed;
+}

@@ -1,0 +1,303 @@
+/* SPDX-License-Identifier: MIT */
+/* One server behind a proxy: lost replies, late requests, lost leases, restarts and a full database. */
+#include <inttypes.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "fixture.h"
+#include "lib/server.h"
+
+enum { FRAME_HEADER = 9, FRAME_DATA = 0, GRPC_PREFIX = 5 };
+
+static etcd_server server;
+static proxy      *front;
+
+/* The first request with the text `wanted` that has passed the proxy. A test delivers it again later. */
+static struct {
+    pthread_mutex_t mutex;
+    const char     *wanted;
+    hf__buffer      request;
+} recorded = {.mutex = PTHREAD_MUTEX_INITIALIZER};
+
+static void record_request(void *arg, int way, const char *bytes, size_t len)
+{
+    (void)arg;
+    pthread_mutex_lock(&recorded.mutex);
+    for (size_t at = 0; way == PROXY_UP && recorded.wanted != NULL && at + FRAME_HEADER < len;) {
+        const unsigned char *frame = (const unsigned char *)bytes + at;
+        size_t               size = (size_t)frame[0] << 16 | (size_t)frame[1] << 8 | frame[2];
+        at += FRAME_HEADER + size;
+        if (at <= len && frame[3] == FRAME_DATA &&
+            memmem(frame + FRAME_HEADER, size, recorded.wanted, strlen(recorded.wanted))) {
+            hf__buffer_add(&recorded.request, frame + FRAME_HEADER + GRPC_PREFIX, size - GRPC_PREFIX);
+            recorded.wanted = NULL;
+        }
+    }
+    pthread_mutex_unlock(&recorded.mutex);
+}
+
+/* The next request with this text gets no reply, and does not reach the server yet. */
+static void delay_request(const char *text)
+{
+    pthread_mutex_lock(&recorded.mutex);
+    recorded.wanted = text;
+    recorded.request.len = 0;
+    pthread_mutex_unlock(&recorded.mutex);
+    proxy_add(front, &(proxy_rule){.way = PROXY_UP, .what = PROXY_CUT, .match = text, .times = 1});
+}
+
+/* Executes the delayed transaction. Without the guard it is the one that Go's concurrency.Mutex sends. */
+static void deliver_request(bool with_guard)
+{
+    hf__buffer txn = {0};
+    hf__bytes  part;
+
+    pthread_mutex_lock(&recorded.mutex);
+    for (int field = 1; field <= HF__ELSE; field++)
+        for (hf__bytes rest = {recorded.request.bytes, recorded.request.len}; hf__pb_next(&rest, field, &part);)
+            if (with_guard || memmem(part.at, part.len, "/clients/", 9) == NULL)
+                hf__pb_add_bytes(&txn, field, part);
+    pthread_mutex_unlock(&recorded.mutex);
+    assert_true(txn.len > 0);
+    assert_true(raw_call(&server, "KV/Txn", &txn, WAIT_MS).len > 0);
+}
+
+static hf_client *open_direct(void)
+{
+    return open_url(WAIT_MS, "etcd://%s" QUIET, server.address);
+}
+
+static hf_client *open_proxied(void)
+{
+    proxy_clear(front);
+    return open_url(WAIT_MS, "etcd://127.0.0.1:%d" QUIET, proxy_port(front));
+}
+
+static void a_late_attempt_leaves_no_key(void **state)
+{
+    hf_client *client = open_proxied();
+
+    (void)state;
+    delay_request("ghost/");
+    must_release(held_mutex(client, "ghost"));
+    held_mutex(client, "writes a new guard");
+    deliver_request(true);
+    must_hold(client, "ghost", 0, 0);
+
+    deliver_request(false); /* the control: the name is now blocked for as long as the client lives */
+    assert_status(HF_BUSY, hf_acquire(mutex_of(open_direct(), "ghost"), HF_NOWAIT, NULL, NULL));
+}
+
+static void a_late_attempt_of_a_refused_claim_leaves_no_key(void **state)
+{
+    hf_client *client = open_proxied();
+    hf_lock   *holder = held_mutex(open_direct(), "refused");
+
+    (void)state;
+    delay_request("refused/");
+    assert_status(HF_BUSY, hf_acquire(mutex_of(client, "refused"), HF_NOWAIT, NULL, NULL));
+    must_release(holder);
+    deliver_request(true);
+    must_hold(client, "refused", 0, 0);
+}
+
+static void a_late_release_spares_the_next_grant(void **state)
+{
+    hf_lock *lock = held_mutex(open_proxied(), "again");
+
+    (void)state;
+    delay_request("again/");
+    must_release(lock);
+    must_acquire(lock, HF_NOWAIT);
+    deliver_request(true);
+    assert_status(HF_OK, hf_renew(lock, 0, NULL));
+}
+
+/* Loses the replies until the server has executed a request. Returns the status of the call. */
+static int with_lost_reply(void *(*call)(void *), hf_lock *lock, int holders)
+{
+    hf_client *observer = open_direct();
+    pthread_t  thread;
+    void      *status;
+
+    proxy_add(front, &(proxy_rule){.way = PROXY_DOWN, .what = PROXY_SWALLOW});
+    assert_int_equal(pthread_create(&thread, NULL, call, lock), 0);
+    WAIT_UNTIL(must_list(observer, hf_name(lock))->held == holders);
+    proxy_clear(front);
+    proxy_drop(front, PROXY_RST);
+    pthread_join(thread, &status);
+    return (int)(intptr_t)status;
+}
+
+static void *call_acquire(void *lock)
+{
+    return (void *)(intptr_t)hf_acquire(lock, HF_NOWAIT, NULL, NULL);
+}
+
+static void *call_release(void *lock)
+{
+    return (void *)(intptr_t)hf_release(lock, NULL);
+}
+
+static void *call_complete(void *lock)
+{
+    return (void *)(intptr_t)hf_complete(lock, "", 0, NULL);
+}
+
+static void lost_replies_change_no_outcome(void **state)
+{
+    hf_client *client = open_proxied();
+    hf_lock   *lock = mutex_of(client, "deaf");
+
+    (void)state;
+    assert_status(HF_OK, with_lost_reply(call_acquire, lock, 1));
+    assert_status(HF_OK, with_lost_reply(call_release, lock, 0));
+    assert_status(HF_OK, hf_once(&lock, client, "creates the lease of the marks", NULL, NULL, NULL));
+    must_acquire(owned(lock), HF_NOWAIT);
+    assert_status(HF_OK, hf_complete(lock, "", 0, NULL));
+    assert_status(HF_OK, hf_once(&lock, client, "deaf", NULL, NULL, NULL));
+    must_acquire(owned(lock), HF_NOWAIT);
+    assert_status(HF_OK, with_lost_reply(call_complete, lock, 0));
+}
+
+static void a_release_and_a_compaction_before_the_watch_wake_the_waiter(void **state)
+{
+    hf_lock   *holder = held_mutex(open_direct(), "compacted");
+    hf_client *client = open_proxied();
+    acquirer   waiter;
+
+    (void)state;
+    int watch = proxy_add(front, &(proxy_rule){.way = PROXY_UP, .what = PROXY_HOLD, .match = "compacted/", .skip = 1});
+    acquirer_start(&waiter, mutex_of(client, "compacted"), WAIT_MS, 0);
+    assert_true(proxy_await(front, watch, 1, WAIT_MS));
+    must_release(holder);
+    assert_true(etcd_compact(&server, ""));
+    proxy_clear(front);
+    proxy_release(front);
+    assert_enters(&waiter);
+}
+
+static void a_waiter_whose_lease_ended_queues_again(void **state)
+{
+    hf_client *client = open_direct(), *expiring = open_direct();
+    hf_lock   *holder = held_mutex(client, "expired"), *other = held_mutex(expiring, "other");
+    acquirer   first, second;
+
+    (void)state;
+    start_waiter(&first, expiring, "expired", 1);
+    start_waiter(&second, client, "expired", 2);
+    assert_non_null(etcdctl(&server, "lease revoke %" PRIx64, lease_below(&server, "other/")));
+    must_release(holder);
+    assert_enters(&first);
+    assert_enters(&second);
+    assert_true(first.entered_us >= second.left_us);
+    assert_status(HF_LOST, hf_renew(other, 0, NULL));
+}
+
+static void restart(const char *script)
+{
+    char command[2 * PATH_MAX];
+
+    server_kill(&server.pid);
+    snprintf(command, sizeof command, "cd '%s' && %s", server.folder, script);
+    assert_int_equal(system(command), 0);
+    etcd_launch(&server);
+    assert_true(etcd_await(&server));
+}
+
+static void holders_and_waiters_survive_a_restart(void **state)
+{
+    hf_lock *holder = held_mutex(open_direct(), "restart");
+    acquirer waiter;
+
+    (void)state;
+    start_waiter(&waiter, open_direct(), "restart", 1);
+    restart("true");
+    assert_status(HF_OK, hf_renew(holder, 0, NULL));
+    must_release(holder);
+    assert_enters(&waiter);
+}
+
+/* The old data brings back a released key, on the lease of a client that still lives. */
+static void a_restore_ends_the_session(void **state)
+{
+    hf_client *client = open_direct();
+    hf_lock   *released = held_mutex(client, "released"), *kept = held_mutex(client, "kept");
+
+    (void)state;
+    restart("cp -r --sparse=always data backup");
+    must_release(released);
+    restart("rm -r data && mv backup data");
+    assert_status(HF_LOST, hf_renew(kept, 0, NULL));
+    held_mutex(client, "new");
+    assert_true(lease_below(&server, "new/") != lease_below(&server, "released/"));
+}
+
+static void count_failure(hf_lock *lock, int status, const hf_grant *grant, const hf_error *err, void *count)
+{
+    (void)lock, (void)grant, (void)err;
+    *(int *)count += status == HF_EUNREACHABLE;
+}
+
+static void calls_to_a_stopped_server_end_in_time(void **state)
+{
+    enum { CALLS = 200, TIMEOUT_MS = 1000 };
+    hf_client *client = open_url(TIMEOUT_MS, "etcd://%s" QUIET, server.address), *observer = open_direct();
+    int        failures = 0;
+    hf_error   err;
+
+    (void)state;
+    etcd_signal(&server, SIGSTOP);
+    int64_t from_ms = now_ms();
+    for (int i = 0; i < CALLS; i++)
+        assert_status(HF_OK, hf_acquire_start(mutex_of(client, "stopped"), HF_NOWAIT, count_failure, &failures));
+    assert_status(HF_EUNREACHABLE, hf_acquire(mutex_of(client, "stopped"), HF_NOWAIT, NULL, &err));
+    assert_contains(err.text, server.address);
+    WAIT_UNTIL(hf_dispatch(client) >= 0 && failures == CALLS);
+    assert_true(now_ms() - from_ms < 10 * TIMEOUT_MS);
+    etcd_signal(&server, SIGCONT);
+    held_mutex(observer, "stopped");
+}
+
+static void a_full_database_still_renews_and_releases(void **state)
+{
+    hf_lock *lock = held_mutex(open_direct(), "full");
+    hf_error err;
+
+    (void)state;
+    assert_true(etcd_fill(&server, ""));
+    assert_status(HF_OK, hf_renew(lock, 0, NULL));
+    must_release(lock);
+    assert_status(HF_EEXHAUSTED, hf_acquire(lock, HF_NOWAIT, NULL, &err));
+    assert_contains(err.text, "alarm disarm");
+    assert_contains(findings_of(open_direct()), "NOSPACE");
+    assert_true(etcd_free_space(&server, ""));
+    must_acquire(lock, HF_NOWAIT);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        CASE(a_late_attempt_leaves_no_key),
+        CASE(a_late_attempt_of_a_refused_claim_leaves_no_key),
+        CASE(a_late_release_spares_the_next_grant),
+        CASE(lost_replies_change_no_outcome),
+        CASE(a_release_and_a_compaction_before_the_watch_wake_the_waiter),
+        CASE(a_waiter_whose_lease_ended_queues_again),
+        CASE(holders_and_waiters_survive_a_restart),
+        CASE(a_restore_ends_the_session),
+        CASE(calls_to_a_stopped_server_end_in_time),
+        CASE(a_full_database_still_renews_and_releases),
+    };
+    int failed = 2;
+
+    if (etcd_start(&server, ".", &(etcd_setup){.settings = "quota-backend-bytes: 2000000\n", .durable = true})) {
+        front = proxy_start(server.address);
+        proxy_tap(front, record_request, NULL);
+        failed = cmocka_run_group_tests(tests, NULL, NULL);
+    }
+    proxy_end(front);
+    etcd_end(&server);
+    return failed;
+}
