@@ -72,3 +72,12 @@ if(ZOOKEEPER_LIB)
   api_test(zookeeper-1 COMMAND test_api zookeeper: GROUPS ${first} GUARDS zookeeper TIMEOUT 600)
   api_test(zookeeper-2 COMMAND test_api zookeeper: GROUPS ${second} GUARDS zookeeper TIMEOUT 600)
 endif()
+
+# Each request costs etcd much processor time, so the groups with many rounds are left out. To run all groups:
+# with_store etcd test_api @URL@?session=120
+if(HF_TEST_ETCD)
+  set(on_etcd COMMAND with_store etcd ${api} @URL@?session=120 GUARDS etcd TIMEOUT 400)
+  api_test(etcd-1 ${on_etcd} GROUPS basic names loss queues operator once tokens)
+  api_test(etcd-2 ${on_etcd} GROUPS rw permits all event_loop)
+  api_test(etcd-3 ${on_etcd} GROUPS leases)
+endif()

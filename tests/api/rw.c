@@ -231,8 +231,8 @@ static void a_short_reader_shortens_no_other_lease(void **state)
     assert_status(HF_LOST, hf_release(short_reader, NULL));
     assert_status(HF_BUSY, hf_acquire(writer, HF_NOWAIT, NULL, NULL));
     must_release(long_reader);
-    /* ZooKeeper's clients and a minority of Redlock's servers may remove a claim late. */
-    must_acquire(writer, store_is("zookeeper:") || store_is("redlock:") ? PROMPT_MS : HF_NOWAIT);
+    /* Clients of ZooKeeper and etcd, and a minority of Redlock's servers, may remove a claim late. */
+    must_acquire(writer, store_is("zookeeper:") || store_is("etcd:") || store_is("redlock:") ? PROMPT_MS : HF_NOWAIT);
     must_release(writer);
     assert_claims(c, "short-reader", 0, 0);
     hf_free(long_reader);

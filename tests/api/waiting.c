@@ -346,7 +346,8 @@ static void waits_for_many_names_leak_nothing(void **state)
     }
     must_reach(client, NULL, 0, 0);
     assert_true(fds_open() <= fds + (store_is("mysql:") ? 24 : 8)); /* MySQL has eight listeners, each with a session */
-    assert_true(threads_running() <= threads + (store_is("mysql:") ? 24 : 8));
+    /* A client of etcd has up to ten workers. */
+    assert_true(threads_running() <= threads + (store_is("mysql:") || store_is("etcd:") ? 24 : 8));
     free(held);
     free(waits);
     must_close(client);
