@@ -34,4 +34,7 @@ foreach(db mysql postgresql)
   endif()
 endforeach()
 
+if(NGHTTP2_FOUND)
+  add_subdirectory(etcd)
+endif()
 add_subdirectory(peers)
