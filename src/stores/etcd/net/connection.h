@@ -23,7 +23,7 @@ typedef struct hf__etcd_connection {
     char       address[272]; /* host:port */
 } hf__etcd_connection;
 
-/* Moves *until_us back by the time of the name lookup, up to resolve_by_us. Call close after a failure too. */
+/* Extends *until_us by the time of the name lookup, up to resolve_by_us. Call close after a failure too. */
 int  hf__etcd_connection_open(hf__etcd_connection *c, const hf__etcd_endpoint *endpoint, int64_t *until_us,
                               hf_error *err);
 void hf__etcd_connection_close(hf__etcd_connection *c);

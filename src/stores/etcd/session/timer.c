@@ -12,7 +12,7 @@
 
 #define RETRY_MS 100
 #define REFUSED_RETRY_MS 1000
-#define SIGN_OFF_MS 500
+#define SIGN_OFF_MAX_MS 5000
 #define LINGER_MS 100 /* a closing client waits for keys that expire this soon; their leases would take seconds */
 
 int64_t hf__etcd_timer_step(void *arg)
@@ -50,9 +50,10 @@ static bool expires_by(hf__etcd *etcd, int64_t by_us)
 
 void hf__etcd_sign_off(hf__etcd *etcd)
 {
-    int64_t  now_us = hf__now_us(), deadline_us = hf__after_ms(now_us, MIN(etcd->env->server_timeout_ms, SIGN_OFF_MS));
-    int64_t  lease = hf__etcd_session_now(etcd).lease.id;
-    hf_error err;
+    int64_t     now_us = hf__now_us();
+    int64_t     deadline_us = hf__after_ms(now_us, MIN(etcd->env->server_timeout_ms / 4, SIGN_OFF_MAX_MS));
+    int64_t     lease = hf__etcd_session_now(etcd).lease.id;
+    hf_error    err;
     hf__etcd_op op = hf__etcd_op_make(etcd, deadline_us, &err);
     bool        revoked = lease != 0 && hf__etcd_lease_revoke(&op, lease) == HF_OK;
 

@@ -8,7 +8,8 @@
 /* The step function of etcd->timer. It blocks during its calls. */
 int64_t hf__etcd_timer_step(void *etcd);
 
-/* Revokes the session's lease, which deletes the client's remaining claims. It gives up after a short time. */
+/* Revokes the session's lease, which deletes the client's remaining claims. It waits for a quarter of the server
+ * timeout at most. */
 void hf__etcd_sign_off(hf__etcd *etcd);
 
 #endif

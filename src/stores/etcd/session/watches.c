@@ -26,7 +26,7 @@ typedef struct hf__etcd_watch {
     UT_hash_handle   by_claim, by_id;
 } watch;
 
-/* The static functions run under the mutex. */
+/* The static functions are called with the mutex held, except for run_listener(). */
 
 static void send_request(hf__etcd_watches *watches, hf__buffer *request, int kind)
 {
