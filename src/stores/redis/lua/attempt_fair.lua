@@ -9,7 +9,7 @@
 --#include part_deadline.lua
 if redis.call('EXISTS', KEYS[1], KEYS[3], KEYS[5]) == 0 then
   --#include part_grant.lua
-  return fence_value
+  return fence
 end
 if redis.call('EXISTS', KEYS[3]) == 1 then
   return {4}
@@ -19,7 +19,7 @@ end
 --#include part_occupant.lua
 --#include part_queue.lua
 local DAY = 86400000
-local ms = math.floor(us / 1000)
+local ms = math.floor(now / 1000)
 local wait = tonumber(ARGV[7] or 5000)
 local kind, holder = occupant(KEYS[1], KEYS[7], KEYS[8], ms)
 if kind and kind ~= 'mutex' then
@@ -32,15 +32,15 @@ if holder == ARGV[1] then
 end
 local head, score = head_of(KEYS[5], KEYS[6], ms, wait, not kind)
 if not kind and (not head or head == ARGV[1]) then
+  local fence_key, fence_keep = KEYS[2], ARGV[5]
   --#include part_fence.lua
+  local lock, holder, lease = KEYS[1], ARGV[1], ARGV[2]
   --#include part_create_hash.lua
-  local fence_value = fence(KEYS[2], ARGV[5], now, us)
-  create_lock(KEYS[1], ARGV[1], ARGV[2])
   set_note(KEYS[1], KEYS[8], ARGV[1], ARGV[6], ARGV[2])
   if head then
     dequeue(KEYS[5], KEYS[6], head)
   end
-  return fence_value
+  return fence
 end
 
 -- Returns the score for an entry behind the first `last` entries of the queue.

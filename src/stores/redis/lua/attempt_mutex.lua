@@ -35,7 +35,7 @@
 -- lock, 2 Redisson's channel of this fair waiter. 4 is added if the waiter must poll.
 --
 -- Lua creates a function each time it passes the definition. The scripts therefore include a part only in the branch
--- that needs it.
+-- that needs it, and the parts of an uncontended grant are statements instead of functions.
 --#include part_deadline.lua
 local mode = ARGV[4]
 local contended = mode == '3' or redis.call('EXISTS', KEYS[1], KEYS[3], KEYS[4], KEYS[5]) > 0
@@ -47,7 +47,7 @@ if contended and (mode == '2' or redis.call('EXISTS', KEYS[1], KEYS[3], KEYS[5])
   end
   --#include part_common.lua
   --#include part_occupant.lua
-  local ms = math.floor(us / 1000)
+  local ms = math.floor(now / 1000)
   local kind, blocker = occupant(KEYS[1], KEYS[7], KEYS[8], ms)
   if kind and kind ~= 'mutex' then
     return {2, kind, blocker}
@@ -90,4 +90,4 @@ end
 if contended and redis.call('ZREM', KEYS[4], ARGV[1]) == 1 and KEYS[9] then
   redis.call('HDEL', KEYS[9], ARGV[1])
 end
-return fence_value
+return fence

@@ -25,14 +25,13 @@
 --          limit.
 -- Returns  As attempt_mutex.lua. The queue position is always 0 and the subscription 1.
 --#include part_deadline.lua
---#include part_fence.lua
 --#include part_common.lua
 if redis.call('EXISTS', KEYS[4]) == 1 then
   return {4}
 end
 local DAY = 86400000
 local keep = ARGV[5] == '0' and DAY or math.min(DAY, tonumber(ARGV[5]))
-local ms = math.floor(us / 1000)
+local ms = math.floor(now / 1000)
 local lease, weight, limit = tonumber(ARGV[2]), tonumber(ARGV[7]), tonumber(ARGV[8])
 local first = string.sub(ARGV[10], 1, 12)
 
@@ -153,13 +152,14 @@ if free >= weight and ARGV[4] == '2' then
   end
 end
 if free >= weight and not ahead then
-  local fence_value = fence(KEYS[3], ARGV[5], now, us)
+  local fence_key, fence_keep = KEYS[3], ARGV[5]
+  --#include part_fence.lua
   -- Call PEXPIRE before creating each key. If the server denies it, the script fails without leaving a permanent key.
   if held == 0 then
     redis.pcall('DEL', KEYS[6]) -- stale notes of permits that Redisson reclaimed
   end
   redis.call('PEXPIRE', KEYS[6], ttl)
-  local record = ARGV[1] .. ' ' .. fence_value .. ' ' .. ARGV[6]
+  local record = ARGV[1] .. ' ' .. fence .. ' ' .. ARGV[6]
   if left == -1 then
     redis.call('HSET', KEYS[6], first, record)
   else
@@ -182,20 +182,20 @@ if free >= weight and not ahead then
     redis.call('PEXPIRE', KEYS[2], ttl)
   end
   redis.call('ZREM', KEYS[5], ARGV[1] .. ':' .. ARGV[7])
-  return fence_value
+  return fence
 end
 
 local next_expiry = redis.call('ZRANGE', KEYS[2], 0, 0, 'WITHSCORES')
 local record = next_expiry[1] and redis.call('HGET', KEYS[6], string.sub(next_expiry[1], 1, 12)) or ''
-local owner, fence_value, note = string.match(record, '^(%S+) (%d+) (.*)$')
+local owner, fence, note = string.match(record, '^(%S+) (%d+) (.*)$')
 local wait = next_expiry[2] and tonumber(next_expiry[2]) < 900000000000000 and next_expiry[2] - ms or -1
 if ahead then
-  owner, fence_value, note, wait = ahead, '', '', 100 -- that waiter was notified, but may be dead
+  owner, fence, note, wait = ahead, '', '', 100 -- that waiter was notified, but may be dead
 end
 local subscription = 1
 if ARGV[4] ~= '0' then
   redis.call('ZREMRANGEBYSCORE', KEYS[5], '-inf', now)
-  add_waiter(KEYS[5], ARGV[2], string.format('%.0f', us + lease * 1000), ARGV[1] .. ':' .. ARGV[7])
+  add_waiter(KEYS[5], ARGV[2], string.format('%.0f', now + lease * 1000), ARGV[1] .. ':' .. ARGV[7])
   subscription = with_poll_flag(subscription)
 end
-return {0, wait, owner or '', client_info(owner or ''), 0, subscription, note or '', fence_value or ''}
+return {0, wait, owner or '', client_info(owner or ''), 0, subscription, note or '', fence or ''}

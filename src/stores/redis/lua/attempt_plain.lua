@@ -34,7 +34,7 @@ if contended then
   --#include part_common.lua
   if held and string.find(held, '^%-?%d+$') then
     --#include part_occupant.lua
-    local kind, detail = occupant(KEYS[1], KEYS[6], KEYS[5], math.floor(us / 1000))
+    local kind, detail = occupant(KEYS[1], KEYS[6], KEYS[5], math.floor(now / 1000))
     if kind == 'semaphore' and redis.call('HEXISTS', KEYS[5], 'limit') == 1 then
       return {2, kind, detail}
     end
@@ -60,8 +60,8 @@ if contended then
   end
 end
 
+local fence_key, fence_keep = KEYS[2], ARGV[5]
 --#include part_fence.lua
-local fence_value = fence(KEYS[2], ARGV[5], now, us)
 redis.call('SET', KEYS[1], ARGV[1], 'PX', ARGV[2])
 if ARGV[6] ~= '' then
   --#include part_sole_note.lua
@@ -70,4 +70,4 @@ end
 if contended and redis.call('ZREM', KEYS[4], ARGV[7]) == 1 and KEYS[7] then
   redis.call('HDEL', KEYS[7], ARGV[7])
 end
-return fence_value
+return fence

@@ -22,15 +22,15 @@
 --          repeated attempt renews its own grant.
 -- Returns  As attempt_mutex.lua. The queue position is always 0 and the subscription 1.
 --#include part_deadline.lua
---#include part_fence.lua
 local writer = ARGV[7] == '1'
 local field = writer and ARGV[1] .. ':write' or ARGV[1]
 
 -- `ttl` is the lock's PTTL, which is -2 if the key does not exist.
 local function grant(ttl)
-  local fence_value = fence(KEYS[2], ARGV[5], now, us)
+  local fence_key, fence_keep = KEYS[2], ARGV[5]
+  --#include part_fence.lua
   if not writer then
-    redis.call('SET', KEYS[5], fence_value, 'PX', ARGV[2])
+    redis.call('SET', KEYS[5], fence, 'PX', ARGV[2])
   end
   if ttl == -2 then
     redis.call('PEXPIRE', KEYS[1], ARGV[2])
@@ -46,7 +46,7 @@ local function grant(ttl)
     --#include part_note.lua
     set_note(KEYS[1], KEYS[7], ARGV[1], ARGV[6], ARGV[2] + 60000)
   end
-  return fence_value
+  return fence
 end
 
 if redis.call('EXISTS', KEYS[1], KEYS[3], KEYS[4], KEYS[8]) == 0 then
@@ -66,11 +66,11 @@ local function renew_grant(own)
   if shared >= 0 and shared < left then
     redis.call('PEXPIRE', KEYS[1], string.format('%.0f', left)) -- a Redisson watchdog may have shortened it
   end
-  local fence_value = redis.call('GET', writer and KEYS[2] or own)
-  return {1, left, tonumber(fence_value or 0)}
+  local fence = redis.call('GET', writer and KEYS[2] or own)
+  return {1, left, tonumber(fence or 0)}
 end
 
-local ms = math.floor(us / 1000)
+local ms = math.floor(now / 1000)
 local held = redis.pcall('HEXISTS', KEYS[1], field) == 1
 if held and (writer or redis.call('EXISTS', KEYS[5]) == 1) then
   return renew_grant(writer and KEYS[1] or KEYS[5])
@@ -107,11 +107,11 @@ end
 -- Removes dead waiters from the wake list whenever it has grown to a multiple of 64. Waiters that joined in the last
 -- second are kept, because they may not have subscribed yet.
 local function sweep()
-  local new = tonumber(redis.call('ZSCORE', KEYS[4], field)) == us
+  local new = tonumber(redis.call('ZSCORE', KEYS[4], field)) == tonumber(now)
   if not new or redis.call('ZCARD', KEYS[4]) % 64 ~= 0 then
     return
   end
-  local old = redis.call('ZRANGEBYSCORE', KEYS[4], '-inf', string.format('%.0f', us - 1000000), 'LIMIT', 0, 1000)
+  local old = redis.call('ZRANGEBYSCORE', KEYS[4], '-inf', string.format('%.0f', now - 1000000), 'LIMIT', 0, 1000)
   local channels = {}
   for i = 1, #old do
     channels[i] = 'holdfast_news:' .. string.sub(old[i], 1, 36)
@@ -134,7 +134,7 @@ if not ahead and (not kind or (detail == 'read' and not writer)) then
 end
 
 -- Find a blocking owner to report, and the time at which the last blocker expires. At most 64 readers are inspected.
-local base, holder, fence_value, left = string.sub(KEYS[6], 1, -8), '', '', ttl
+local base, holder, fence, left = string.sub(KEYS[6], 1, -8), '', '', ttl
 if ahead then
   holder, left = ahead, yields and 100 or 2000 -- retry soon: no message announces that waiter's death
 elseif detail == 'write' then
@@ -143,14 +143,14 @@ elseif detail == 'write' then
       holder = string.sub(name, 1, -7)
     end
   end
-  fence_value = redis.call('GET', KEYS[2]) or ''
+  fence = redis.call('GET', KEYS[2]) or ''
 else
   local readers, last = redis.call('HKEYS', KEYS[1]), -2
   for i = 1, math.min(#readers, 65) do
     if readers[i] ~= 'mode' then
       local own = base .. readers[i] .. ':rwlock_timeout:1'
       holder = readers[i]
-      fence_value = redis.call('GET', own) or ''
+      fence = redis.call('GET', own) or ''
       last = math.max(last, redis.call('PTTL', own))
     end
   end
@@ -164,4 +164,4 @@ if ARGV[4] ~= '0' then
   sweep()
   subscription = with_poll_flag(subscription)
 end
-return {0, left, holder, client_info(holder), 0, subscription, redis.call('HGET', KEYS[7], holder) or '', fence_value}
+return {0, left, holder, client_info(holder), 0, subscription, redis.call('HGET', KEYS[7], holder) or '', fence}

@@ -8,7 +8,8 @@
 --          3 time for the head of the fair queue to take a free lock (ms)
 --          4 which strings count as plain locks; see token_of()
 --          5 '+' in a cluster, otherwise ''
--- Returns  {number of removed claims and marks, type}. The type is '' unless the key is not a lock and was left unchanged.
+-- Returns  {number of removed claims and marks, type}. The type is '' unless the key is not a lock and was left
+--          unchanged.
 
 --#include part_inspect.lua
 --#include part_common.lua

@@ -27,7 +27,7 @@ end
 local function find_grant()
   if nested == 'renew_permits' then
     --#include part_clock.lua
-    return redis.call('ZSCORE', KEYS[2], ARGV[3]) - math.ceil(us / 1000), string.sub(ARGV[3], 1, 12)
+    return redis.call('ZSCORE', KEYS[2], ARGV[3]) - math.ceil(now / 1000), string.sub(ARGV[3], 1, 12)
   end
   local reads = nested == 'renew_rw' and redis.call('HEXISTS', KEYS[1], ARGV[1]) == 1
   return redis.call('PTTL', KEYS[reads and 3 or 1]), nested == 'renew_plain' and string.sub(ARGV[1], 10) or ARGV[1]

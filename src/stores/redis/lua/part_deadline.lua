@@ -1,6 +1,6 @@
 -- SPDX-License-Identifier: MIT
 -- The start of every attempt: rejects a request that arrives after its deadline.
 --#include part_clock.lua
-if us > ARGV[3] + 0 then
-  return {3, us}
+if #now > #ARGV[3] or (#now == #ARGV[3] and now > ARGV[3]) then
+  return {3, now}
 end

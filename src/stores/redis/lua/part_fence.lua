@@ -1,50 +1,43 @@
 -- SPDX-License-Identifier: MIT
--- fence() stores the next fence and returns it as text. It is above the last one and at least the server's time (`now`
--- and `us` of part_clock.lua). The key lives `keep` ms after its last use, but a key without a TTL (Redisson's) gets
--- none. If `keep` is '0', the fence is Redisson's counter, which starts at 1 and never expires.
+-- Stores the next fence in `fence_key`, and as text in `fence`. It is above the last one and at least `now`. The
+-- key lives `fence_keep` ms after its last use, but a key without a TTL (Redisson's) gets none. If `fence_keep` is '0',
+-- the fence is Redisson's counter, which starts at 1 and never expires.
 --
 -- This is the first write of a grant, so a server that is out of memory rejects the attempt here.
-local function fence(key, keep, now, us)
-  local DAY, MINUTE_US = '86400000', 6e7
-  local MAX_FENCE = 9e15 -- Lua numbers are not exact above this, so the fence might not increase
-  local INVALID = 'wrong kind of value in the key of the fence'
-  keep = keep or DAY
-  if keep == '0' then
-    local count = redis.call('INCR', key)
-    if count > MAX_FENCE then
-      error(INVALID)
-    end
+--
+-- One command usually suffices, because a TTL of a day is refreshed only by the first grant in every 100 seconds.
+local DEFAULT_KEEP = '86400000'
+fence_keep = fence_keep or DEFAULT_KEEP
+local fence = now
+local replaced = fence_keep ~= '0' and redis.pcall('SET', fence_key, now, 'XX', 'KEEPTTL', 'GET')
+local has_risen = replaced and #replaced == #now and replaced < now
+if not (has_risen and fence_keep == DEFAULT_KEEP and replaced > string.sub(now, 1, -9)) then
+  -- Lua numbers are not exact above this bound, so the fence might not increase.
+  local function checked(number)
+    return number and number <= 9e15 and number or error('wrong kind of value in the key of the fence')
+  end
+
+  if fence_keep == '0' then
+    local count = checked(redis.call('INCR', fence_key))
     if count > 1e12 then
-      redis.call('PERSIST', key)
+      redis.call('PERSIST', fence_key)
     end
-    return string.format('%.0f', count)
-  end
-
-  -- One command usually suffices, because only the first grant of each minute refreshes a TTL of a day.
-  local stored = redis.pcall('SET', key, now, 'XX', 'KEEPTTL', 'GET')
-  local last = tonumber(stored)
-  if last and last < us then
-    if keep == DAY and last >= us - us % MINUTE_US then
-      return now
-    end
-  elseif type(stored) == 'table' then -- a server before 6.2 lacks these options
-    stored = redis.call('GET', key)
-    last = tonumber(stored)
-  elseif stored then
-    redis.call('SET', key, stored, 'KEEPTTL') -- the time is not the next fence
-  end
-
-  if stored and not (last and last <= MAX_FENCE) then
-    error(INVALID)
-  end
-  if stored and last >= us then
-    now = string.format('%.0f', last + 1)
-  end
-  local left = stored and redis.call('PTTL', key) or 0
-  if left == -1 then
-    redis.call('SET', key, now)
+    fence = string.format('%.0f', count)
   else
-    redis.call('SET', key, now, 'PX', left > keep + 0 and left or keep)
+    local last = replaced
+    if type(replaced) == 'table' then -- a server before 6.2 lacks those options
+      last = redis.call('GET', fence_key)
+    elseif replaced and not (has_risen and tonumber(replaced)) then
+      redis.call('SET', fence_key, replaced, 'KEEPTTL') -- the script may fail before it writes a higher fence
+    end
+    if last and checked(tonumber(last)) >= tonumber(now) then
+      fence = string.format('%.0f', last + 1)
+    end
+    local left = last and redis.call('PTTL', fence_key) or 0
+    if left == -1 then
+      redis.call('SET', fence_key, fence)
+    else
+      redis.call('SET', fence_key, fence, 'PX', left > tonumber(fence_keep) and left or fence_keep)
+    end
   end
-  return now
 end

@@ -1,27 +1,26 @@
 -- SPDX-License-Identifier: MIT
--- Grants a mutex that was just released to the head of the wake list. Needs create_lock() and part_wake_list.lua.
+-- Grants a mutex that was just released to the head of the wake list. Needs part_wake_list.lua.
 --
 -- A waiter that accepts this has recorded its terms (part_terms.lua):
 --   <server time of its attempt> <ms until it retries> <its own time of that attempt> <owner or token> <lease>
 --   <TTL of the fence> <note>
 -- It gets the message "g<claim> <fence> <lease> <its own time> <server time of the attempt> <server time now>".
---#include part_fence.lua
 local FIRST_LEASE = '4000' -- ms; a waiter that is stopped or misses the message blocks the lock this long
 
 -- Makes the second waiter see the first lease, unless it retries within that time anyway.
-local function alert_second(terms, second, us)
+local function alert_second(terms, second, now)
   local asked, left = string.match(redis.call('HGET', terms, second) or '', '^(%d+) (%d+) ')
-  if not asked or asked + left * 1000 > us + FIRST_LEASE * 1000 then
+  if not asked or asked + left * 1000 > now + FIRST_LEASE * 1000 then
     notify(second)
   end
 end
 
 -- Returns true if the lock has a new holder. `plain` is the layout. A published grant is final even if it had no
 -- receiver, because a cluster delivers the message on other nodes too.
-local function hand_over(lock, wake, last_fence, terms, holders, plain)
+local function hand_over(lock, wake, fence_key, terms, holders, plain)
   local first, second = unpack(redis.call('ZRANGE', wake, '0', '1'))
-  local asked, sent, holder, lease, keep, note = string.match(first and redis.call('HGET', terms, first) or '',
-                                                              '^(%d+) %S+ (%d+) (%S+) (%d+) (%d+) (.*)$')
+  local asked, sent, holder, lease, fence_keep, note = string.match(first and redis.call('HGET', terms, first) or '',
+                                                                    '^(%d+) %S+ (%d+) (%S+) (%d+) (%d+) (.*)$')
   if not asked or plain ~= (holder ~= first) then
     return false
   end
@@ -32,17 +31,21 @@ local function hand_over(lock, wake, last_fence, terms, holders, plain)
   end
   --#include part_clock.lua
   if second then
-    alert_second(terms, second, us)
+    alert_second(terms, second, now)
   end
   lease = lease + 0 < FIRST_LEASE + 0 and lease or FIRST_LEASE
-  local fence_value = fence(last_fence, keep, now, us)
-  create_lock(lock, holder, lease)
+  --#include part_fence.lua
+  if plain then
+    redis.call('SET', lock, holder, 'PX', lease)
+  else
+    --#include part_create_hash.lua
+  end
   if note ~= '' then
     --#include part_sole_note.lua
     set_sole_note(holders, plain and string.sub(holder, 10) or holder, note, lease)
   end
   redis.call('ZREM', wake, first)
-  redis.call('PUBLISH', channel, table.concat({'g' .. string.sub(first, 38), fence_value, lease, sent, asked, now}, ' '))
+  redis.call('PUBLISH', channel, table.concat({'g' .. string.sub(first, 38), fence, lease, sent, asked, now}, ' '))
   return true
 end
 

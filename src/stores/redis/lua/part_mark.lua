@@ -22,7 +22,7 @@ end
 local function write_mark(key, mark, result, ttl)
   --#include part_clock.lua
   local head = string.format('%d %.0f %s %.0f %s %d %s\n', mark.done and 1 or 0, mark.tries, mark.fence,
-                             math.floor(us / 1000), mark.digest, #mark.info, mark.owner)
+                             math.floor(now / 1000), mark.digest, #mark.info, mark.owner)
   redis.pcall('HDEL', key, '') -- no-op: Redis skips its OOM check once a script has written
   redis.call('SET', key, head .. mark.info .. result, 'PX', ttl)
 end

@@ -49,7 +49,6 @@ if found == 1 and redis.call('EXISTS', KEYS[3]) == 0 then
     wake_first(KEYS[2])
     return found
   end
-  --#include part_create_hash.lua
   --#include part_hand_over.lua
   pass_on(KEYS[1], KEYS[2], KEYS[5], KEYS[6], KEYS[7], false)
   return found

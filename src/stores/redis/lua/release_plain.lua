@@ -43,9 +43,6 @@ end
 
 --#include part_wake_list.lua
 if found == 1 then
-  local function create_lock(lock, token, lease)
-    redis.call('SET', lock, token, 'PX', lease)
-  end
   --#include part_hand_over.lua
   pass_on(KEYS[1], KEYS[2], KEYS[3], KEYS[4], KEYS[5], true)
   return found
