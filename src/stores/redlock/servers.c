@@ -101,6 +101,8 @@ static void evaluate(hf__server *server, uint64_t generation)
     server->generation = generation;
     server->evaluated = true;
     snprintf(server->run_id, sizeof server->run_id, "%s", info.run_id);
+    if (info.uptime_s > 0) /* a difference of whole seconds, which is up to a second too high */
+        info.uptime_s--;
     server->started_us = info.run_id[0] != '\0' ? now_us - info.uptime_s * HF_US_PER_S : HF_NEVER_US;
     if (store->durable)
         atomic_store(&server->votes_from_us, 0);
