@@ -206,11 +206,12 @@ static void handle_messages(struct supervisor *supervisor)
     }
 }
 
-/* Returns the poll timeout. The published deadline must be refreshed at least every eighth of the lease. */
+/* Returns the poll timeout. The published deadline must be refreshed within an eighth of the time until it. That time
+ * may be much less than the lease, if the store's session is shorter. */
 static int sleep_ms(const struct supervisor *supervisor)
 {
-    int64_t span = options_lease_ms(&supervisor->run->options) / 8;
     int64_t forced = (supervisor->force_us - clock_now_us()) / 1000 + 1;
+    int64_t span = forced / 8 > RETRY_MS ? forced / 8 : RETRY_MS;
 
     if (span > POLL_MAX_MS || supervisor->lost)
         span = POLL_MAX_MS;
