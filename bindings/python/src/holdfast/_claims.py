@@ -16,13 +16,15 @@ from contextlib import suppress
 from functools import partial
 
 from . import _aio
-from ._errors import Busy, Error, LockLost, Unreachable
+from ._errors import Busy, Closed, Error, LockLost, Unreachable
 from ._native import Claim
 from ._options import FOREVER, decode_name
 
 log = logging.getLogger("holdfast")
 
 _PAUSE_MAX_MS = 64
+
+_Failures = list[tuple[Claim, BaseException]]
 
 
 class _Rounds:
@@ -92,10 +94,15 @@ async def acquire_async(claims: Sequence[Claim], wait_ms: int) -> None:
 
 
 def release(claims: Sequence[Claim], result: bytes | None = None) -> None:
-    """Release every held claim, even if one release fails or is interrupted."""
-    failures = []
+    """Release every held claim, even if one release fails or is interrupted.
+
+    hf_left() rounds down, so a release may succeed after `lost` has reported a loss. That still counts as a loss.
+    """
+    failures: _Failures = []
     for claim in claims:
         try:
+            if claim.lost and result is None:
+                failures.append((claim, LockLost()))
             if claim.held:
                 claim.release(result)
         except BaseException as error:
@@ -105,9 +112,11 @@ def release(claims: Sequence[Claim], result: bytes | None = None) -> None:
 
 
 async def release_async(claims: Sequence[Claim], result: bytes | None = None) -> None:
-    failures = []
+    failures: _Failures = []
     for claim in claims:
         try:
+            if claim.lost and result is None:
+                failures.append((claim, LockLost()))
             if claim.held:
                 await _aio.run(claim, partial(claim.start_release, result))
         except GeneratorExit:
@@ -132,9 +141,14 @@ def lost_error(name: str) -> LockLost:
     return LockLost(f"the lock {name!r} was lost before its release; another holder may have run at the same time")
 
 
-def _raise_worst(failures: list[tuple[Claim, BaseException]], result: bytes | None) -> None:
-    """An interruption comes first, then a loss. An undelivered release is no error: the work ran under the lock."""
-    failures.sort(key=lambda failure: (isinstance(failure[1], Error), not isinstance(failure[1], LockLost)))
+def _rank(error: BaseException) -> int:
+    """An interruption comes first. A closed store comes before the loss that it causes."""
+    return {Closed: 1, LockLost: 2}.get(type(error), 3) if isinstance(error, Error) else 0
+
+
+def _raise_worst(failures: _Failures, result: bytes | None) -> None:
+    """An undelivered release is no error: the work ran under the lock."""
+    failures.sort(key=lambda failure: _rank(failure[1]))
     for claim, error in failures:
         if isinstance(error, LockLost):
             raise lost_error(decode_name(claim.name))
