@@ -13,7 +13,7 @@ import time
 
 import pytest
 
-from conftest import PYTHON, SHORT_LEASE, children, now, until
+from conftest import PYTHON, SHORT_LEASE, children, now, state, until
 
 MARGIN = 0.19  # seconds from SIGKILL to the end of a lease of 4 s, less rounding
 STALL = 2.5  # seconds for which a busy machine may not run a process
@@ -87,33 +87,51 @@ def check(sandbox, successor, *, timeout=20):
     assert max(last.values()) < float(entered), (last, entered)
 
 
-def alarm_of(guardian):
-    """Returns a lower bound of the time that the guardian's timer is set to, or 0 if it only repeats a SIGKILL."""
-    with contextlib.suppress(OSError):
-        # The guardian creates its timer last, so any inherited timer has a lower descriptor.
-        for fd in sorted(os.listdir(f"/proc/{guardian}/fdinfo"), key=int, reverse=True):
-            before = now()
-            with open(f"/proc/{guardian}/fdinfo/{fd}") as file:
-                value = re.search(r"it_value: \((\d+), (\d+)\)", file.read())
-            if value:
-                left = int(value[1]) + int(value[2]) / 1e9
-                return before + left if left > 0.01 else 0
-    return 0
+def timer_of(guardian):
+    """Returns the seconds that are left on the guardian's timer, and whether it has fired."""
+    # The guardian creates its timer last, so any inherited timer has a lower descriptor.
+    for fd in sorted(os.listdir(f"/proc/{guardian}/fdinfo"), key=int, reverse=True):
+        with open(f"/proc/{guardian}/fdinfo/{fd}") as file:
+            timer = re.search(r"ticks: (\d+).*it_value: \((\d+), (\d+)\)", file.read(), re.DOTALL)
+        if timer:
+            return int(timer[2]) + int(timer[3]) / 1e9, timer[1] != "0"
+    return 0, False
+
+
+class GuardianWatch:
+    def __init__(self, pid):
+        self.pid = pid
+        self.alarm = 0  # a lower bound of the latest time that the timer was set to
+        self.sleeps = []  # (start, end) of each sample that found the guardian asleep by its own choice
+
+    def sample(self):
+        with contextlib.suppress(OSError):
+            start = now()
+            left, fired = timer_of(self.pid)
+            if left > 0.01:  # a shorter timer only repeats a SIGKILL
+                self.alarm = max(self.alarm, start + left)
+            # A timer that is due and has not fired belongs to a stalled processor.
+            if (left > 0 or fired) and state(self.pid) == "S":
+                self.sleeps.append((start, now()))
 
 
 def check_expiry(sandbox, old, successor, meanwhile=lambda: None):
-    """Like check(), for a lease that runs out. A stall could carry the kill past its margin. So this checks the time
-    that the guardian has set for the kill, which no stall can move, and that the processes then die."""
-    guardian = sandbox.guardian(old)
-    alarms = [alarm_of(guardian)]
+    """Like check(), for a lease that runs out. A stall could carry the kill past its margin, so this checks what no
+    stall can change: the guardian sets its timer early enough, and then does not sleep before it has killed."""
+    watch = GuardianWatch(sandbox.guardian(old))
+    watch.sample()
     expiry = sum(claim["left_ms"] for claim in sandbox.claims("n") if claim["pid"] == old.pid) / 1000 + now()
     meanwhile()
-    until(lambda: alarms.append(alarm_of(guardian)) or successor.poll() is not None, "the successor has run")
+    until(lambda: watch.sample() or successor.poll() is not None, "the successor has run")
     assert sandbox.wait(successor) == 0, successor.err
     entered = float(successor.out.split()[0])
-    assert 0 < max(alarms) < min(expiry - MARGIN, entered)
-    until(lambda: sandbox.processes(f"HFTEST_OLD={sandbox.mark}") == {}, "the old processes are gone")
-    assert max(beats(sandbox).values()) < entered + STALL
+    due = min(expiry - MARGIN, entered)
+    assert 0 < watch.alarm < due
+    until(lambda: watch.sample() or sandbox.processes(f"HFTEST_OLD={sandbox.mark}") == {}, "the old processes are gone")
+    killed = min([entered + STALL] + [end for start, end in watch.sleeps if start > due])
+    last = beats(sandbox)
+    assert last.pop("session") < entered + STALL  # the guardian reaches it only when its parent has exited
+    assert max(last.values()) < killed
 
 
 @pytest.mark.parametrize("round", range(3))
