@@ -120,10 +120,6 @@ static void release_lock(struct run *run, struct outcome *outcome)
 /* Runs the command under the lock and releases it. Returns the exit code. */
 static int execute(struct run *run, struct outcome *outcome)
 {
-    /* A lock that was handed over starts with a short lease. The grace period needs the full one. */
-    if (run->options.lease_ms == 0 && run->options.max_hold_ms == 0 &&
-        run->grant.left_ms < run->grant.lease_ms * 9 / 10)
-        hf_renew(run->lock, 0, NULL);
     /* Flush first, so that these messages precede the command's output. */
     log_flush(FLUSH_MS);
     run_supervise(run, outcome);

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: MIT
-"""`once`, --standby and $HOLDFAST_PERMIT when the server stalls, restarts or refuses."""
+"""`once`, hand-overs, --standby and $HOLDFAST_PERMIT when the server stalls, restarts or refuses."""
 import contextlib
+import os
 import signal
 
 import pytest
@@ -44,6 +45,45 @@ def test_an_unconfirmed_completion_is_no_success(redis, unanswered):
     redis.server.stop()
     unanswered.terminate()
     assert redis.wait(unanswered) == 69 and "may run again" in redis.read("trace")
+
+
+@pytest.fixture
+def heir(redis):
+    """A stopped waiter that Redis has handed the lock to, with a short first lease."""
+    holder = redis.hold("n", script=AWAIT_GO)
+    with open(redis.path("log"), "w") as log:
+        waiter = redis.start("run", "--watchdog", "10m", "--grace", "1m", "n", "-c", ": >ran; sleep 60", stderr=log)
+    until(lambda: redis.server.command("KEYS", "*:holdfast_terms"), "the waiter accepts a hand-over")
+    waiter.send_signal(signal.SIGSTOP)
+    redis.touch("go")
+    assert redis.wait(holder) == 0
+    return waiter
+
+
+def check_full_lease(redis, heir):
+    until(lambda: os.path.exists(redis.path("ran")) or heir.poll() is not None, "the command runs")
+    assert heir.poll() is None, redis.read("log")
+    assert redis.server.command("PTTL", "n") > 500_000
+
+
+def test_a_hand_over_is_extended_before_the_command_starts(redis, heir):
+    heir.send_signal(signal.SIGCONT)
+    check_full_lease(redis, heir)
+
+
+def test_the_wait_goes_on_after_a_lost_hand_over(redis, heir):
+    redis.server.command("DEL", "n")
+    heir.send_signal(signal.SIGCONT)
+    check_full_lease(redis, heir)
+
+
+def test_the_wait_goes_on_if_a_hand_over_cannot_be_extended(redis, heir):
+    redis.server.process.send_signal(signal.SIGSTOP)
+    heir.send_signal(signal.SIGCONT)
+    until(lambda: redis.read("log"), "the outage is reported")
+    redis.server.process.send_signal(signal.SIGCONT)
+    assert "still waiting" in redis.read("log")
+    check_full_lease(redis, heir)
 
 
 def test_standby_outlasts_an_outage(redis):
