@@ -102,19 +102,21 @@ static int write_tickets(hf__conn *conn, hf_error *err)
 }
 
 /* A reboot has ended all clients, so their claims are deleted. The leases of detached claims move to this boot's
- * clock, by the wall time between the two boots. A wall clock that went back counts as no time. */
+ * clock, by the wall time between the two boots. Whatever the wall clock says, the earlier boot lasted until its
+ * newest ticket. */
 static int begin_boot(hf__conn *conn, hf_error *err)
 {
     long long began_us = hf__wall_us() - hf__now_us();
+    long long lasted_us = conn->meta.ceiling - CEILING_AHEAD_US - conn->meta.base_us;
     char      sql[512];
 
     snprintf(sql, sizeof sql,
              "DELETE FROM holdfast_claim WHERE client <> " HF__SQLITE_DETACHED ";"
-             "UPDATE holdfast_claim SET expires_us = expires_us + life_device - %lld, life_device = %lld"
-             " WHERE life_device < %lld;"
+             "UPDATE holdfast_claim SET (expires_us, life_device) = (SELECT expires_us - shift, life_device + shift"
+             " FROM (SELECT max(%lld - life_device, %lld, 0) AS shift));"
              "INSERT INTO holdfast_meta (key, value) VALUES ('schema', %d), ('boot', '%.36s')"
              " ON CONFLICT (key) DO UPDATE SET value = excluded.value",
-             began_us, began_us, began_us, HF__SQLITE_SCHEMA_VERSION, conn->meta.boot);
+             began_us, lasted_us, HF__SQLITE_SCHEMA_VERSION, conn->meta.boot);
     return hf__conn_exec(conn, sql, err);
 }
 

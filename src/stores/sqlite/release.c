@@ -96,6 +96,7 @@ static int break_claims(hf__txn *txn, const hf_id *id, int64_t *removed)
         hf__place *place = &queue->places[i];
         if (place->gone || (id != NULL ? !hf__id_equal(&place->id, id) : i >= granted))
             continue;
+        txn->durable = txn->durable || hf__sql_is_detached(place);
         status = hf__txn_remove(txn, place);
         hf__txn_add_wake(txn->wakes, place); /* wake the broken claim's own client too */
         (*removed)++;
@@ -115,6 +116,7 @@ int hf__txn_break(hf__txn *txn, hf_request *request, hf__txn_wakes *wakes)
         return status;
     if (request->claim_hex == NULL)
         status = hf__txn_remove_mark(txn, &request->verdict.removed);
+    txn->durable = request->verdict.removed > 0;
     if (status == HF_OK)
         status = break_claims(txn, request->claim_hex != NULL ? &id : NULL, &request->verdict.removed);
     if (status == HF_OK)

@@ -64,6 +64,8 @@ static void marks_and_detached_grants_survive_a_reboot(void **state)
     must_close(client);
     query("UPDATE holdfast_meta SET value = 'earlier' WHERE key = 'boot';"
           "UPDATE holdfast_meta SET value = value - 7200000000 WHERE key = 'base_us';"
+          "UPDATE holdfast_meta SET value = (SELECT value FROM holdfast_meta WHERE key = 'base_us')"
+          " WHERE key = 'ceiling';"
           "UPDATE holdfast_claim SET life_device = life_device - 7200000000");
     client = must_open();
     expect_done(client, "job", NULL);
@@ -73,6 +75,22 @@ static void marks_and_detached_grants_survive_a_reboot(void **state)
     release_token(client, token);
     must_hold(client, NULL, 0, 0);
     must_close(client);
+}
+
+/* The file's boot lasted 1,000 hours, and this one seems to begin before it. */
+static void a_reboot_with_a_lost_date_does_not_prolong_a_lease(void **state)
+{
+    char       token[HF_TOKEN_SIZE];
+    hf_client *client = must_open();
+
+    (void)state;
+    detach_name(client, "deploy", HOUR_MS, token);
+    must_close(client);
+    query("UPDATE holdfast_meta SET value = 'earlier' WHERE key = 'boot';"
+          "UPDATE holdfast_meta SET value = value + 3600000000000 WHERE key = 'ceiling';"
+          "UPDATE holdfast_claim SET expires_us = expires_us + 3600000000000, life_device = life_device + 7200000000");
+    must_close(must_open());
+    assert_in_range(query("SELECT expires_us / 1000 FROM holdfast_claim"), HOUR_MS - 60000, HOUR_MS + 60000);
 }
 
 static _Noreturn void detach_and_die(void)
@@ -139,6 +157,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(a_released_file_gets_marks_and_keeps_its_version, begin, end),
         cmocka_unit_test_setup_teardown(marks_and_detached_grants_survive_a_reboot, begin, end),
+        cmocka_unit_test_setup_teardown(a_reboot_with_a_lost_date_does_not_prolong_a_lease, begin, end),
         cmocka_unit_test_setup_teardown(a_detached_grant_survives_a_kill, begin, end),
         cmocka_unit_test_setup_teardown(a_new_mark_sweeps_expired_ones, begin, end),
     };
