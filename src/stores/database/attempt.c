@@ -35,6 +35,7 @@ typedef struct attempt_state {
     hf__sql_marks marks; /* the name's mark, if the claim has `once` */
     int           rounds;
     bool          fresh;      /* the claim joined in this call */
+    bool          idle;       /* the join drew no ticket, and the queue is empty */
     bool          woken;      /* a notification caused this attempt */
     bool          missed;     /* the predecessor left after the queue was read */
     bool          doubt;      /* an attempt of this claim was sent more than once */
@@ -110,16 +111,24 @@ static bool is_alone(const attempt_state *op)
     return op->q.queue.count == 1 && op->q.tombstones == 0;
 }
 
-/* On a name that is done, the batch writes nothing. */
+/* Whether the mark that was read last refuses the claim. */
+static bool is_marked(const attempt_state *op)
+{
+    return hf__sql_mark_refuses(op->marks.first, op->claim, op->idle || op->request->verdict.answer == HF_GRANTED);
+}
+
+/* On a name that is done or given up, the batch writes nothing. */
 static void add_join(attempt_state *op, bool create_row)
 {
     const hf_once_terms *once = op->claim->once;
-    hf__sql_value        args[] = {name_of(op), once != NULL ? HF__BYTES(once->digest, HF_DIGEST_SIZE) : HF__NUMBER(0)};
+    hf__sql_value        args[] = {name_of(op), once != NULL ? HF__BYTES(once->digest, HF_DIGEST_SIZE) : HF__NUMBER(0),
+                                   HF__NUMBER(once != NULL ? once->tries : 0),
+                                   HF__BYTES(op->claim->id.bytes, sizeof op->claim->id.bytes)};
 
     if (create_row)
-        hf__batch_add(&op->batch, once != NULL ? HF__DB_CREATE_ROW_ONCE : HF__DB_CREATE_ROW, args, 2);
+        hf__batch_add(&op->batch, once != NULL ? HF__DB_CREATE_ROW_ONCE : HF__DB_CREATE_ROW, args, 4);
     hf__batch_add(&op->batch, HF__DB_BEGIN, NULL, 0);
-    hf__batch_add(&op->batch, once != NULL ? HF__DB_TICKET_ONCE : HF__DB_TICKET, args, 2);
+    hf__batch_add(&op->batch, once != NULL ? HF__DB_TICKET_ONCE : HF__DB_TICKET, args, 4);
     hf__db_add_join(op->db, &op->batch, op->request, HF__DB_JOIN);
     if (counts_tries(op))
         hf__db_add_write_mark(&op->batch, op->request);
@@ -142,7 +151,8 @@ static bool join(attempt_state *op)
             return false;
         op->doubt = op->doubt || reply.in_doubt;
         op->fresh = from[2] == 1;
-        if (from[1] == 0 && !hf__sql_mark_refuses(op->marks.first, op->claim, false))
+        op->idle = from[1] == 0 && op->q.queue.count == 0;
+        if (from[1] == 0 && !is_marked(op))
             continue; /* the row is missing, or a sweep has just deleted it */
         if (!once)
             hf__db_update_hint(op->db, op->claim, op->fresh && is_alone(op));
@@ -410,7 +420,7 @@ static next_step decide(attempt_state *op)
 {
     hf__place *place = hf__queue_find(&op->q.queue, &op->claim->id);
 
-    if (hf__sql_mark_refuses(op->marks.first, op->claim, false)) {
+    if (is_marked(op)) {
         set_cookie(op, place);
         return DONE; /* see answer_marked() */
     }
@@ -536,7 +546,7 @@ int hf__db_attempt(hf__db *db, hf_request *request)
         try_rounds(&op);
     fail_if_in_doubt(&op);
     hf__db_checkin(db, op.slot, &op.batch);
-    if (op.status == HF_OK && hf__sql_mark_refuses(op.marks.first, claim, request->verdict.answer == HF_GRANTED))
+    if (op.status == HF_OK && is_marked(&op))
         op.status = answer_marked(&op);
     hf__sql_marks_clear(&op.marks);
     hf__queue_free(&op.q.queue);

@@ -71,10 +71,10 @@ enum hf__db_statement {
     HF__DB_COUNT_TRY, /* (outcome tries): writes the mark, unless it refuses the claim or has counted it */
     HF__DB_MARK_DONE, /* (outcome); with a writable CTE it needs no ENTER, and also does CLEAR */
 
-    HF__DB_CREATE_ROW_ONCE, /* (name digest): CREATE_ROW, unless the mark is done or has another digest */
-    HF__DB_TICKET_ONCE,     /* (name digest): TICKET, on the same condition */
+    HF__DB_CREATE_ROW_ONCE, /* (name digest tries id): CREATE_ROW, unless the mark refuses the claim */
+    HF__DB_TICKET_ONCE,     /* (name digest tries id): TICKET, on the same condition */
     HF__DB_MARK,            /* (name) -> mark result */
-    HF__DB_ALL_MARKS,       /* -> mark; by name */
+    HF__DB_MARKS_AFTER,     /* (name limit) -> mark; by name */
     HF__DB_DELETE_MARK,     /* (name): deletes an unexpired mark */
     HF__DB_EXPIRED_MARKS,   /* (now limit) -> name */
     HF__DB_DROP_MARKS,      /* (now) and a list of names: deletes the marks that have expired */

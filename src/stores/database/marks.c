@@ -5,8 +5,12 @@
  *
  * An older database lacks the table, and a user may lack privileges on it. Only a claim with `once` needs it.
  */
+#include <utlist.h>
+
 #include "base/error.h"
 #include "stores/database/database.h"
+
+#define PAGE_MARKS 10000 /* even with the longest names, a page stays below HF__REPLY_BYTES_MAX */
 
 bool hf__db_marks_unavailable(const hf__slot *slot)
 {
@@ -47,15 +51,16 @@ void hf__db_add_write_mark(hf__batch *batch, const hf_request *request)
                   HF__SQL_OUTCOME_ARGS + 1);
 }
 
-/* A NULL `name` stands for all names. */
-static int read_marks(hf__db *db, hf__slot *slot, hf__batch *batch, hf_request *request, const hf__sql_value *name,
-                      hf__sql_marks *marks)
+/* `statement` is HF__DB_MARK or HF__DB_MARKS_AFTER. */
+static int read_marks(hf__db *db, hf__slot *slot, hf__batch *batch, hf_request *request, int statement,
+                      hf__sql_value name, hf__sql_marks *marks)
 {
-    hf__reply reply = {.row = hf__sql_marks_row, .arg = marks, .restart = hf__sql_marks_clear};
-    int       status;
+    hf__sql_value args[] = {name, HF__NUMBER(PAGE_MARKS)};
+    hf__reply     reply = {.row = hf__sql_marks_row, .arg = marks, .restart = hf__sql_marks_clear};
+    int           status;
 
     hf__batch_clear(batch);
-    hf__batch_add(batch, name != NULL ? HF__DB_MARK : HF__DB_ALL_MARKS, name, name != NULL);
+    hf__batch_add(batch, statement, args, 2);
     status = hf__db_round_trip(db, slot, batch, request->deadline_us, &reply, &request->err);
     return status == HF_OK ? hf__sql_marks_status(marks, &request->err) : status;
 }
@@ -64,7 +69,7 @@ int hf__db_find_completion(hf__db *db, hf__slot *slot, hf__batch *batch, hf_requ
 {
     const hf_claim *claim = request->claim;
     hf__sql_marks   marks = {.first = NULL};
-    int             status = read_marks(db, slot, batch, request, &HF__BYTES(claim->name, claim->name_len), &marks);
+    int status = read_marks(db, slot, batch, request, HF__DB_MARK, HF__BYTES(claim->name, claim->name_len), &marks);
 
     request->verdict.found = hf__sql_mark_done_by(marks.first, claim);
     hf__sql_marks_clear(&marks);
@@ -90,6 +95,22 @@ int hf__db_remove_mark(hf__db *db, hf__slot *slot, hf__batch *batch, hf_request 
     return ignore_unavailable(slot, status, &request->err);
 }
 
+static int read_all_marks(hf__db *db, hf__slot *slot, hf__batch *batch, hf_request *request, hf__sql_marks *marks)
+{
+    hf__sql_value after = HF__BYTES("", 0);
+    int           status, count;
+
+    do {
+        hf__sql_marks page = {.first = NULL};
+        status = read_marks(db, slot, batch, request, HF__DB_MARKS_AFTER, after, &page);
+        count = 0;
+        for (const hf__sql_mark *mark = page.first; mark != NULL; mark = mark->next, count++)
+            after = HF__BYTES(mark->info.name, mark->info.name_len);
+        DL_CONCAT(marks->first, page.first);
+    } while (status == HF_OK && count == PAGE_MARKS);
+    return status;
+}
+
 int hf__db_list_marks(hf__db *db, hf_request *request)
 {
     hf__sql_value name = HF__BYTES(request->name, request->name_len);
@@ -100,7 +121,8 @@ int hf__db_list_marks(hf__db *db, hf_request *request)
 
     if (status != HF_OK)
         return status;
-    status = read_marks(db, slot, &batch, request, request->name != NULL ? &name : NULL, &marks);
+    status = request->name != NULL ? read_marks(db, slot, &batch, request, HF__DB_MARK, name, &marks)
+                                   : read_all_marks(db, slot, &batch, request, &marks);
     status = ignore_unavailable(slot, status, &request->err);
     hf__db_checkin(db, slot, &batch);
     if (status == HF_OK)

@@ -345,6 +345,8 @@ static void unlock_on_other_slots(hf__db *db, int done, const hf__db_queue *q, i
     }
 }
 
+/* The queue is read before the mark is removed, so that the run which this permits is not broken. The grants are
+ * removed last, so that the next waiter does not find the mark. */
 int hf__db_break(hf__db *db, hf_request *request)
 {
     release_state op = {.db = db, .request = request, .name = request->name, .len = request->name_len};
@@ -357,10 +359,9 @@ int hf__db_break(hf__db *db, hf_request *request)
     status = hf__db_checkout(db, HF__POOL_ANY, request->deadline_us, &op.slot, &op.batch, &request->err);
     if (status != HF_OK)
         return status;
-    if (request->claim_hex == NULL) /* first, so that the next waiter does not find the mark */
+    status = read_queue(&op, &q);
+    if (status == HF_OK && request->claim_hex == NULL)
         status = hf__db_remove_mark(db, op.slot, &op.batch, request);
-    if (status == HF_OK)
-        status = read_queue(&op, &q);
     if (status == HF_OK) {
         select_broken(&q, request->claim_hex != NULL ? &id : NULL);
         status = remove_broken(&op, &q);

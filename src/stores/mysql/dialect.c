@@ -113,7 +113,8 @@ static const char view[] =
     "name,id,digest,done,tries,fence,expires_us-" NOW ",LENGTH(result),host,program,note,pid,written_us DIV 1000"
 #define NO_MARK(such)                                                                                                  \
     " AND NOT EXISTS (SELECT 1 FROM holdfast_mark m WHERE m.name=?1 AND m.expires_us>" NOW " AND (" such "))"
-#define UNMARKED NO_MARK("m.done=1 OR m.digest<>?2")
+#define GIVEN_UP "?3>0 AND m.tries>=?3 AND m.id<>?4 AND NOT EXISTS (SELECT 1 FROM holdfast_claim a WHERE a.name=?1)"
+#define UNMARKED NO_MARK("m.done=1 OR m.digest<>?2 OR (" GIVEN_UP ")")
 #define JUST_ENTERED "c.name=?1 AND c.id=?2 AND c.entered_us>0 AND ROW_COUNT()=1"
 
 /* The assignments run from left to right, so `tries` sees the old row. */
@@ -182,7 +183,8 @@ static const char *const statements[HF__DB_STATEMENTS] = {
     [HF__DB_CREATE_ROW_ONCE] = CREATE_ROW(UNMARKED),
     [HF__DB_TICKET_ONCE] = "UPDATE holdfast_lock SET tail=GREATEST(tail+1," NOW ") WHERE name=?1" UNMARKED,
     [HF__DB_MARK] = "SELECT " MARK ",result FROM holdfast_mark WHERE name=?1 AND expires_us>" NOW,
-    [HF__DB_ALL_MARKS] = "SELECT " MARK " FROM holdfast_mark WHERE expires_us>" NOW " ORDER BY name",
+    [HF__DB_MARKS_AFTER] =
+        "SELECT " MARK " FROM holdfast_mark WHERE name>?1 AND expires_us>" NOW " ORDER BY name LIMIT ?2",
     [HF__DB_DELETE_MARK] = "DELETE FROM holdfast_mark WHERE name=?1 AND expires_us>" NOW,
     [HF__DB_EXPIRED_MARKS] = "SELECT name FROM holdfast_mark WHERE expires_us<=?1 LIMIT ?2",
     /* The +0 keeps InnoDB off the expiry index, which a writer of a mark locks after the row. */

@@ -154,7 +154,8 @@ const char hf__postgres_prepare[] =
 #define MARK "name,id,digest,done,tries,fence,expires_us-" NOW ",length(result),host,program,note,pid,written_us/1000"
 #define NO_MARK(such)                                                                                                  \
     " AND NOT EXISTS (SELECT 1 FROM holdfast_mark m WHERE m.name=?1 AND m.expires_us>" NOW " AND (" such "))"
-#define UNMARKED NO_MARK("m.done=1 OR m.digest<>?2")
+#define GIVEN_UP "?3>0 AND m.tries>=?3 AND m.id<>?4 AND NOT EXISTS (SELECT 1 FROM holdfast_claim a WHERE a.name=?1)"
+#define UNMARKED NO_MARK("m.done=1 OR m.digest<>?2 OR (" GIVEN_UP ")")
 #define IS_FIRST "NOT EXISTS (SELECT 1 FROM holdfast_claim a WHERE a.name=?1 AND a.ticket<c.ticket AND a.weight>0)"
 #define JUST_ENTERED "c.name=?1 AND c.id=?2 AND c.entered_us>0 AND c.xmin=pg_current_xact_id()::xid"
 
@@ -217,7 +218,8 @@ static const char *const statements[HF__DB_STATEMENTS] = {
     [HF__DB_CREATE_ROW_ONCE] = CREATE_ROW(UNMARKED),
     [HF__DB_TICKET_ONCE] = "UPDATE holdfast_lock SET tail=greatest(tail+1," NOW "),idle=0 WHERE name=?1" UNMARKED,
     [HF__DB_MARK] = "SELECT " MARK ",result FROM holdfast_mark WHERE name=?1 AND expires_us>" NOW,
-    [HF__DB_ALL_MARKS] = "SELECT " MARK " FROM holdfast_mark WHERE expires_us>" NOW " ORDER BY name",
+    [HF__DB_MARKS_AFTER] =
+        "SELECT " MARK " FROM holdfast_mark WHERE name>?1 AND expires_us>" NOW " ORDER BY name LIMIT ?2",
     [HF__DB_DELETE_MARK] = "DELETE FROM holdfast_mark WHERE name=?1 AND expires_us>" NOW,
     [HF__DB_EXPIRED_MARKS] = "SELECT name FROM holdfast_mark WHERE expires_us<=?1 LIMIT ?2",
     [HF__DB_DROP_MARKS] = "DELETE FROM holdfast_mark WHERE expires_us<=?1 AND name IN ",

@@ -98,6 +98,75 @@ static void a_done_key_writes_nothing(void **state)
     must_close(client);
 }
 
+/* A caller that took the lock, however briefly, would make the key look busy to the others. */
+static void a_given_up_key_writes_nothing(void **state)
+{
+    hf_client *client = db_open(server.url);
+    hf_lock   *lock;
+
+    (void)state;
+    assert_status(HF_OK, hf_once(&lock, client, "spent", HF_ONCE_OPTIONS(.tries = 1), NULL, NULL));
+    must_acquire(lock, 20000);
+    must_release(lock);
+    db_do("UPDATE holdfast_lock SET tail=9000000000000000 WHERE name='spent'");
+    assert_status(HF_GAVE_UP, hf_acquire(lock, HF_NOWAIT, NULL, NULL));
+    assert_string_equal(db_query("SELECT tail FROM holdfast_lock WHERE name='spent'"), "9000000000000000");
+    hf_free(lock);
+    must_close(client);
+}
+
+static void *break_again(void *client)
+{
+    return hf_break(client, "again", NULL, NULL, NULL) == HF_OK ? NULL : thread_error("the break failed");
+}
+
+/* The next run begins after the server has deleted the mark, and before the breaking client knows that. */
+static void breaking_a_mark_spares_the_next_run(void **state)
+{
+    hf_client *client = open_via_proxy(), *other = db_open(server.url);
+    hf_lock   *lock;
+    pthread_t  thread;
+    void      *failure;
+
+    (void)state;
+    complete_name(other, "again", NULL);
+    assert_status(HF_OK, hf_once(&lock, other, "again", NULL, NULL, NULL));
+    int rule =
+        proxy_add(relay, &(proxy_rule){.way = PROXY_UP, .what = PROXY_HOLD, .match = "DELETE FROM holdfast_mark"});
+    assert_int_equal(pthread_create(&thread, NULL, break_again, client), 0);
+    assert_true(proxy_await(relay, rule, 1, 20000));
+    proxy_add(relay, &(proxy_rule){.way = PROXY_DOWN, .what = PROXY_HOLD});
+    proxy_release(relay);
+    db_await("SELECT COUNT(*) FROM holdfast_mark WHERE name='again'", 0, 0);
+    must_acquire(lock, 20000);
+    proxy_clear(relay);
+    proxy_release(relay);
+    pthread_join(thread, &failure);
+    assert_null(failure);
+    assert_status(HF_OK, hf_complete(lock, NULL, 0, NULL));
+    hf_free(lock);
+    must_close(client);
+    must_close(other);
+}
+
+static void a_list_of_marks_spans_pages(void **state)
+{
+    hf_client *client = db_open(server.url);
+    char       sql[600];
+
+    (void)state;
+    complete_name(client, "page", NULL);
+    int before = count_marks(client);
+    snprintf(sql, sizeof sql,
+             "INSERT INTO holdfast_mark WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i+1 FROM n WHERE i<100)"
+             " SELECT CONCAT('page/',a.i,'/',b.i)%s,id,digest,done,tries,fence,expires_us,written_us,host,program,"
+             "note,pid,'' FROM holdfast_mark,n a,n b WHERE name='page'",
+             server.postgres ? "::bytea" : "");
+    db_do(sql);
+    assert_int_equal(count_marks(client), before + 10000);
+    must_close(client);
+}
+
 static void lose_next_reply(void)
 {
     proxy_add(relay, &(proxy_rule){.way = PROXY_DOWN, .what = PROXY_CUT, .times = 1});
@@ -325,6 +394,9 @@ static int run_cases(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_free_key_takes_two_trips_and_a_done_key_one),
         cmocka_unit_test(a_done_key_writes_nothing),
+        cmocka_unit_test(a_given_up_key_writes_nothing),
+        cmocka_unit_test(breaking_a_mark_spares_the_next_run),
+        cmocka_unit_test(a_list_of_marks_spans_pages),
         cmocka_unit_test(lost_replies_count_one_try_and_complete),
         cmocka_unit_test(half_a_completion_blocks_no_other_client),
         cmocka_unit_test(a_completion_in_a_new_session_wakes_the_waiter),
