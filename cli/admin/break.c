@@ -17,8 +17,6 @@
 #include "common/subcommands.h"
 #include "common/text.h"
 
-#define NUMBERS_SEARCHED 256 /* a higher number stays taken until its holder notices the break */
-
 /* What a break would remove. The names inside are not valid. */
 struct targets {
     const char *claim; /* --claim; NULL: all grants */
@@ -161,44 +159,6 @@ static int break_shown(struct breaking *breaking)
     return status;
 }
 
-static bool may_have_numbers(const hf_entry *entry)
-{
-    return entry->held && entry->mode == HF_MODE_COUNTED && entry->weight <= SLOT_WEIGHT_MAX && !entry->detached &&
-           entry->holder.pid > 0;
-}
-
-static bool is_broken_holder(const struct targets *broken, const hf_holder *holder)
-{
-    for (size_t i = 0; i < broken->count; i++) {
-        const hf_holder *other = &broken->entries[i].holder;
-        if (other->pid == holder->pid && strncmp(other->host, holder->host, sizeof(holder->host)) == 0)
-            return true;
-    }
-    return false;
-}
-
-/* Frees the numbers of broken permits. Otherwise, or if this fails, the next holder waits until the old one notices. */
-static void break_numbers(const struct breaking *breaking)
-{
-    const struct targets *broken = &breaking->targets;
-    char                  name[HF_NAME_MAX + 1];
-    int64_t               missing = 0;
-    int                   status = HF_OK;
-
-    for (size_t i = 0; i < broken->count; i++)
-        missing += may_have_numbers(&broken->entries[i]) ? broken->entries[i].weight : 0;
-    for (int i = 0; status == HF_OK && missing > 0 && i < broken->entries[0].limit && i < NUMBERS_SEARCHED; i++) {
-        struct targets slot = {0};
-        slot_name(breaking->options->operand, SLOT_PERMIT, i, name);
-        status = hf_list(breaking->client, name, add_claim, &slot, NULL);
-        if (slot.count > 0 && is_broken_holder(broken, &slot.entries[0].holder)) {
-            status = hf_break(breaking->client, name, slot.entries[0].claim, NULL, NULL);
-            missing--;
-        }
-        free(slot.entries);
-    }
-}
-
 static int break_targets(struct breaking *breaking)
 {
     const struct admin_options *options = breaking->options;
@@ -214,7 +174,7 @@ static int break_targets(struct breaking *breaking)
     if ((options->yes ? break_now(breaking) : break_shown(breaking)) != HF_OK)
         return log_error(&breaking->err);
     if (!options->polite && breaking->removed > 0)
-        break_numbers(breaking);
+        slot_break_permits(breaking->client, options->operand, breaking->targets.entries, breaking->targets.count);
     printf("%s: %s%" PRId64 " claim%s %s in store %s\n", breaking->escaped_name,
            breaking->mark_removed ? "the mark and " : "", breaking->removed, breaking->removed == 1 ? "" : "s",
            options->polite ? "asked" : "removed", breaking->store);

@@ -6,7 +6,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#define STEM_MAX 960 /* a longer name is cut here, and its hash is appended */
+#define STEM_MAX 960         /* a longer name is cut here, and its hash is appended */
+#define NUMBERS_SEARCHED 256 /* a higher number stays taken until its holder notices the break */
 
 static const char *const suffixes[] = {[SLOT_PERMIT] = "#holdfast-permit-", [SLOT_QUEUE] = "#holdfast-queue-"};
 
@@ -41,4 +42,44 @@ bool slot_is_name(const char *name, size_t length)
     while (end > 0 && name[end - 1] >= '0' && name[end - 1] <= '9')
         end--;
     return end < length && (ends_with(name, end, suffixes[SLOT_PERMIT]) || ends_with(name, end, suffixes[SLOT_QUEUE]));
+}
+
+static bool may_have_numbers(const hf_entry *entry)
+{
+    return entry->held && entry->mode == HF_MODE_COUNTED && entry->weight <= SLOT_WEIGHT_MAX && !entry->detached &&
+           entry->holder.pid > 0;
+}
+
+static bool is_among(const hf_holder *holder, const hf_entry *entries, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        const hf_holder *other = &entries[i].holder;
+        if (other->pid == holder->pid && strncmp(other->host, holder->host, sizeof(holder->host)) == 0)
+            return true;
+    }
+    return false;
+}
+
+static bool find_grant(const hf_entry *entry, void *arg)
+{
+    *(hf_entry *)arg = *entry;
+    return !entry->held;
+}
+
+void slot_break_permits(hf_client *client, const char *lock_name, const hf_entry *broken, size_t count)
+{
+    char    name[HF_NAME_MAX + 1];
+    int64_t missing = 0;
+    int     status = HF_OK;
+
+    for (size_t i = 0; i < count; i++)
+        missing += may_have_numbers(&broken[i]) ? broken[i].weight : 0;
+    for (int i = 0; status == HF_OK && missing > 0 && i < broken[0].limit && i < NUMBERS_SEARCHED; i++) {
+        hf_entry slot = {0};
+        status = hf_list(client, slot_name(lock_name, SLOT_PERMIT, i, name), find_grant, &slot, NULL);
+        if (slot.held && is_among(&slot.holder, broken, count)) {
+            status = hf_break(client, name, slot.claim, NULL, NULL);
+            missing--;
+        }
+    }
 }

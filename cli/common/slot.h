@@ -17,4 +17,7 @@ const char *slot_name(const char *lock_name, enum slot_kind kind, int64_t number
 
 bool slot_is_name(const char *name, size_t length);
 
+/* Frees the numbers of broken permits. Otherwise, or if this fails, the next holder waits until the old one notices. */
+void slot_break_permits(hf_client *client, const char *lock_name, const hf_entry *broken, size_t count);
+
 #endif
