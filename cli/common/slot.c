@@ -66,6 +66,27 @@ static bool find_grant(const hf_entry *entry, void *arg)
     return !entry->held;
 }
 
+struct search {
+    const hf_holder *holder;
+    bool             found;
+};
+
+static bool find_holder(const hf_entry *entry, void *arg)
+{
+    struct search *search = arg;
+
+    search->found = entry->held && is_among(search->holder, entry, 1);
+    return !search->found;
+}
+
+/* Containers can share a host name and a pid, so a number may belong to another holder than the broken one. */
+static bool may_hold_permit(hf_client *client, const char *lock_name, const hf_holder *holder)
+{
+    struct search search = {.holder = holder};
+
+    return hf_list(client, lock_name, find_holder, &search, NULL) != HF_OK || search.found;
+}
+
 void slot_break_permits(hf_client *client, const char *lock_name, const hf_entry *broken, size_t count)
 {
     char    name[HF_NAME_MAX + 1];
@@ -77,7 +98,7 @@ void slot_break_permits(hf_client *client, const char *lock_name, const hf_entry
     for (int i = 0; status == HF_OK && missing > 0 && i < broken[0].limit && i < NUMBERS_SEARCHED; i++) {
         hf_entry slot = {0};
         status = hf_list(client, slot_name(lock_name, SLOT_PERMIT, i, name), find_grant, &slot, NULL);
-        if (slot.held && is_among(&slot.holder, broken, count)) {
+        if (slot.held && is_among(&slot.holder, broken, count) && !may_hold_permit(client, lock_name, &slot.holder)) {
             status = hf_break(client, name, slot.claim, NULL, NULL);
             missing--;
         }

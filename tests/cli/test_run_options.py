@@ -40,6 +40,18 @@ def test_break_frees_only_the_number_of_the_broken_permit(sandbox):
     assert permit(sandbox, "n", "--permits", "2") == "1"
 
 
+def test_break_spares_the_number_of_a_container_with_the_same_host_and_pid(sandbox):
+    if sandbox.wait(sandbox.start_other("sh", "-c", "unshare -rpf true")) != 0:
+        pytest.skip("no user namespaces")
+    for note in "spared", "broken":
+        sandbox.start_other("unshare", "-rpf", HOLDFAST, "run", "--permits", "2", "--note", note, "n",
+                            "-c", f"echo >{note}; sleep 60")
+        until(lambda: sandbox.read(note), "the command runs")
+    claim, = [claim["claim"] for claim in sandbox.claims("n") if claim["note"] == "broken"]
+    assert sandbox.code("break", "--yes", "--claim", claim, "n") == 0
+    assert [claim["note"] for claim in sandbox.claims("n#holdfast-permit-0")] == ["spared"]
+
+
 def test_the_loss_of_a_number_ends_the_command(sandbox):
     holder = sandbox.hold("n", "--permits", "2", *SHORT_LEASE)
     sandbox.run("break", "--yes", "n#holdfast-permit-0")
