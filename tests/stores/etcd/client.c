@@ -86,12 +86,18 @@ static void once_takes_two_requests_and_a_done_name_one(void **state)
     assert_requests(before, 40 * 3 + 3); /* the first marks need their leases */
 }
 
+/* Counts calls, because newer servers count the end of a stream as a message. */
+static long count_keepalives(void)
+{
+    return (long)etcd_metric(&server, "grpc_server_started_total{grpc_method=\"LeaseKeepAlive\"");
+}
+
 /* There are also more locks than fit into one page of a list, or into one transaction of a renewal. */
 static void one_keepalive_per_period_renews_all_locks(void **state)
 {
     enum { LOCKS = 520, SESSION_S = 9 };
     int64_t     from_ms = now_ms();
-    long        before = etcd_requests(&server, "LeaseKeepAlive");
+    long        before = count_keepalives();
     hf_client  *client = open_url(WAIT_MS, "etcd://%s/many?session=%d", server.address, SESSION_S);
     hf_snapshot stats = {.size = sizeof stats};
     char        name[32];
@@ -105,7 +111,7 @@ static void one_keepalive_per_period_renews_all_locks(void **state)
     must_hold(client, NULL, LOCKS, 0);
     hf_stats(client, &stats);
     assert_int_equal(stats.lost, 0);
-    long keepalives = etcd_requests(&server, "LeaseKeepAlive") - before;
+    long keepalives = count_keepalives() - before;
     assert_in_range(keepalives, 1, (now_ms() - from_ms) * 3 / (SESSION_S * 1000) + 2);
 }
 

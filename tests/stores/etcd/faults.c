@@ -47,8 +47,8 @@ static void delay_request(const char *text)
     proxy_add(front, &(proxy_rule){.way = PROXY_UP, .what = PROXY_CUT, .match = text, .times = 1});
 }
 
-/* Executes the delayed transaction. Without the guard it is the one that Go's concurrency.Mutex sends. */
-static void deliver_request(bool with_guard)
+/* Executes the delayed attempt. Without the guard it is like that of Go's concurrency.Mutex. */
+static void deliver_attempt(bool with_guard)
 {
     hf__buffer txn = {0};
     hf__bytes  part;
@@ -82,10 +82,10 @@ static void a_late_attempt_leaves_no_key(void **state)
     delay_request("ghost/");
     must_release(held_mutex(client, "ghost"));
     held_mutex(client, "writes a new guard");
-    deliver_request(true);
+    deliver_attempt(true);
     must_hold(client, "ghost", 0, 0);
 
-    deliver_request(false); /* the control: the name is now blocked for as long as the client lives */
+    deliver_attempt(false); /* the control: the name is now blocked for as long as the client lives */
     assert_status(HF_BUSY, hf_acquire(mutex_of(open_direct(), "ghost"), HF_NOWAIT, NULL, NULL));
 }
 
@@ -98,7 +98,7 @@ static void a_late_attempt_of_a_refused_claim_leaves_no_key(void **state)
     delay_request("refused/");
     assert_status(HF_BUSY, hf_acquire(mutex_of(client, "refused"), HF_NOWAIT, NULL, NULL));
     must_release(holder);
-    deliver_request(true);
+    deliver_attempt(true);
     must_hold(client, "refused", 0, 0);
 }
 
@@ -110,7 +110,7 @@ static void a_late_release_spares_the_next_grant(void **state)
     delay_request("again/");
     must_release(lock);
     must_acquire(lock, HF_NOWAIT);
-    deliver_request(true);
+    assert_true(raw_call(&server, "KV/DeleteRange", &recorded.request, WAIT_MS).len > 0);
     assert_status(HF_OK, hf_renew(lock, 0, NULL));
 }
 

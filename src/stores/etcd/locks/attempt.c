@@ -58,22 +58,25 @@ static void add_reads(attempt *a, hf__etcd_branch branch)
         hf__etcd_get(txn, branch, a->mark.key.text);
 }
 
+/* A repeated put keeps the key's place in the queue, so usually the guard is the only condition. */
 static void add_join(attempt *a)
 {
     hf__buffer *txn = &a->op->call.request;
     const char *guard = a->op->etcd->guard_key.text;
     bool        only_if_free = a->tentative && !a->request->queue;
+    bool        only_if_unmarked = a->tentative && a->request->claim->once != NULL;
 
-    if (a->tentative && a->request->claim->once != NULL) {
+    if (only_if_unmarked) {
         hf__etcd_if_created(txn, a->mark.key.text, 0);
         only_if_free |= hf__etcd_add_first_try(a->op, a->request->claim, &a->mark);
     }
     hf__etcd_if_modified(txn, guard, a->session.guard);
     if (only_if_free)
         hf__etcd_if_empty(txn, a->prefix.text);
-    else
-        hf__etcd_if_created(txn, a->claim->key, 0);
+
     hf__etcd_put_value(txn, a->claim->key, a->claim->lease, &a->claim->value);
+    if (!only_if_free && !only_if_unmarked)
+        return;
     add_reads(a, HF__ELSE);
     hf__etcd_get(txn, HF__ELSE, guard);
 }
@@ -98,8 +101,10 @@ static int join_and_read(attempt *a)
     range = hf__etcd_next_range(&reply);
     if (a->request->claim->once != NULL)
         hf__etcd_mark_read(&a->mark, hf__etcd_next_get(&reply));
-    if (!hf__etcd_succeeded(op->call.reply) && hf__etcd_next_get(&reply).modified != a->session.guard)
+    if (!hf__etcd_succeeded(op->call.reply) && hf__etcd_next_get(&reply).modified != a->session.guard) {
         hf__etcd_session_guard_lost(op->etcd, a->session.guard);
+        return AGAIN;
+    }
     return hf__etcd_queue_read(&op->queue, range, a->prefix.text) ? HF_OK : hf__etcd_no_memory(op);
 }
 

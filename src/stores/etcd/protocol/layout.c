@@ -76,20 +76,20 @@ void hf__etcd_put_value(hf__buffer *txn, const char *key, int64_t lease, const h
 
     hf__buffer_add(txn, MAGIC, strlen(MAGIC));
     hf__pb_add_bytes(txn, ID, (hf__bytes){(const char *)value->id.bytes, sizeof value->id});
-    hf__pb_add_int(txn, STATE, value->state);
-    hf__pb_add_int(txn, KIND, value->kind);
-    hf__pb_add_int(txn, MODE, value->mode);
-    hf__pb_add_int(txn, LIMIT, value->limit);
-    hf__pb_add_int(txn, WEIGHT, value->weight);
-    hf__pb_add_int(txn, FENCE, value->fence);
-    hf__pb_add_int(txn, LEASE_MS, value->lease_ms);
-    hf__pb_add_int(txn, WRITTEN_MS, hf__wall_us() / HF_US_PER_MS);
-    hf__pb_add_int(txn, SINCE_MS, value->holder.since_ms);
-    hf__pb_add_int(txn, PID, value->holder.pid);
+    hf__pb_add_nonzero(txn, STATE, value->state);
+    hf__pb_add_nonzero(txn, KIND, value->kind);
+    hf__pb_add_nonzero(txn, MODE, value->mode);
+    hf__pb_add_nonzero(txn, LIMIT, value->limit);
+    hf__pb_add_nonzero(txn, WEIGHT, value->weight);
+    hf__pb_add_nonzero(txn, FENCE, value->fence);
+    hf__pb_add_nonzero(txn, LEASE_MS, value->lease_ms);
+    hf__pb_add_nonzero(txn, WRITTEN_MS, hf__wall_us() / HF_US_PER_MS);
+    hf__pb_add_nonzero(txn, SINCE_MS, value->holder.since_ms);
+    hf__pb_add_nonzero(txn, PID, value->holder.pid);
     hf__pb_add_bytes(txn, HOST, hf__bytes_of(value->holder.host));
     hf__pb_add_bytes(txn, PROGRAM, hf__bytes_of(value->holder.program));
     hf__pb_add_bytes(txn, NOTE, hf__bytes_of(value->holder.note));
-    hf__pb_add_int(txn, TRIES, value->tries);
+    hf__pb_add_nonzero(txn, TRIES, value->tries);
     if (value->state >= HF__ETCD_TRIED) {
         hf__pb_add_bytes(txn, DIGEST, (hf__bytes){(const char *)value->digest, sizeof value->digest});
         hf__pb_add_bytes(txn, RESULT, value->result);

@@ -64,6 +64,12 @@ void hf__pb_add_int(hf__buffer *out, int field, int64_t value)
     insert_head(out, out->len, tag_of(field, VARINT), (uint64_t)value);
 }
 
+void hf__pb_add_nonzero(hf__buffer *out, int field, int64_t value)
+{
+    if (value != 0)
+        hf__pb_add_int(out, field, value);
+}
+
 void hf__pb_add_bytes(hf__buffer *out, int field, hf__bytes value)
 {
     if (value.len == 0)

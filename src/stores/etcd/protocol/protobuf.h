@@ -25,7 +25,9 @@ bool hf__bytes_skip(hf__bytes *bytes, const char *prefix);
 /* Copies as much as fits, and adds a NUL. */
 void hf__bytes_copy(char *text, size_t size, hf__bytes bytes);
 
+/* The first always writes its field, as a oneof or a repeated field needs. The others omit 0 and empty values. */
 void hf__pb_add_int(hf__buffer *out, int field, int64_t value);
+void hf__pb_add_nonzero(hf__buffer *out, int field, int64_t value);
 void hf__pb_add_bytes(hf__buffer *out, int field, hf__bytes value);
 
 /* Turns the bytes from offset `start` on into the contents of a field. */

@@ -79,9 +79,9 @@ void hf__etcd_get_range(hf__buffer *txn, hf__etcd_branch branch, const hf__etcd_
     size_t start = txn->len;
 
     hf__etcd_add_prefix_end(txn, RANGE_END, range->prefix);
-    hf__pb_add_int(txn, RANGE_LIMIT, range->limit);
-    hf__pb_add_int(txn, RANGE_AT, range->revision);
-    hf__pb_add_int(txn, RANGE_MAX_CREATED, range->max_created);
+    hf__pb_add_nonzero(txn, RANGE_LIMIT, range->limit);
+    hf__pb_add_nonzero(txn, RANGE_AT, range->revision);
+    hf__pb_add_nonzero(txn, RANGE_MAX_CREATED, range->max_created);
     end_op(txn, start, branch, OP_RANGE, range->from.len > 0 ? range->from : bound_of(range->prefix));
 }
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* Writes etcd's TxnRequest, and reads its TxnResponse. All reads and writes of keys are transactions. No I/O. */
+/* Writes etcd's TxnRequest, and reads its TxnResponse. No I/O. */
 #ifndef HF_ETCD_PROTOCOL_TXN_H
 #define HF_ETCD_PROTOCOL_TXN_H
 

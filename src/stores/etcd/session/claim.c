@@ -176,12 +176,17 @@ int64_t hf__etcd_claim_again_ms(const hf__etcd_claim *claim, const hf__etcd_sess
     return claim->capped ? hf__ms_until(hf__etcd_session_due_us(session), hf__now_us()) + 1 : 0;
 }
 
+static bool is_in_doubt(const hf__etcd_op *op, const hf__etcd_claim *claim)
+{
+    return claim->in_doubt || op->call.in_doubt;
+}
+
 int hf__etcd_claim_commit(hf__etcd_op *op, const hf__etcd_claim *claim)
 {
     int64_t guard;
     int     status;
 
-    if (!claim->in_doubt && !op->call.in_doubt)
+    if (!is_in_doubt(op, claim))
         return hf__etcd_commit(op);
     guard = hf__etcd_session_now(op->etcd).guard;
     hf__etcd_delete(&op->call.request, HF__THEN, op->etcd->guard_key.text);
@@ -220,25 +225,38 @@ int hf__etcd_claim_write(hf__etcd_op *op, hf__etcd_claim *claim, const hf__etcd_
     return HF_OK;
 }
 
+/* Only a mark's key may have been rewritten by another client. */
+static int delete_key(hf__etcd_op *op, const hf__etcd_claim *claim, bool *deleted)
+{
+    int status;
+
+    if (claim->value.state >= HF__ETCD_TRIED)
+        hf__etcd_if_modified(&op->call.request, claim->key, claim->modified);
+    else if (!is_in_doubt(op, claim))
+        return hf__etcd_delete_key(op, claim->key, deleted);
+    hf__etcd_delete(&op->call.request, HF__THEN, claim->key);
+    status = hf__etcd_claim_commit(op, claim);
+    *deleted = hf__etcd_deleted(op->call.reply);
+    return status;
+}
+
 int hf__etcd_claim_remove(hf__etcd_op *op, hf__etcd_claim *claim, bool *found)
 {
     hf__etcd_session session = hf__etcd_session_now(op->etcd);
     bool             was_live = hf__etcd_claim_is_live(claim) && (claim->moved || claim->lease == session.lease.id);
+    bool             deleted;
     int              status;
 
     claim->expires_us = 0;
-    claim->finished = claim->modified == 0 && !claim->in_doubt && !op->call.in_doubt;
+    claim->finished = claim->modified == 0 && !is_in_doubt(op, claim);
     if (claim->finished)
         return HF_OK;
-    if (claim->value.state >= HF__ETCD_TRIED)
-        hf__etcd_if_modified(&op->call.request, claim->key, claim->modified);
-    hf__etcd_delete(&op->call.request, HF__THEN, claim->key);
-    if ((status = hf__etcd_claim_commit(op, claim)) != HF_OK)
+    if ((status = delete_key(op, claim, &deleted)) != HF_OK)
         return status;
     claim->finished = true;
     /* If a repeated delete finds nothing while the lease runs, then its first copy has deleted the key. */
     if (found != NULL && was_live)
-        *found = hf__etcd_deleted(op->call.reply) ||
+        *found = deleted ||
                  (op->call.in_doubt && (claim->moved || hf__etcd_session_validity_ms(&session, claim->lease) > 0));
     return HF_OK;
 }

@@ -4,6 +4,8 @@
 
 #include "base/error.h"
 
+enum { DELETE_KEY = 1, DELETE_COUNT = 2 };
+
 hf__etcd_op hf__etcd_op_make(hf__etcd *etcd, int64_t deadline_us, hf_error *err)
 {
     return (hf__etcd_op){.etcd = etcd, .call = {.deadline_us = deadline_us, .err = err}};
@@ -28,9 +30,9 @@ int hf__etcd_blocked(hf__etcd_op *op)
                     host->name, host->port);
 }
 
-/* Transactions are linearizable, so a lower revision means that the cluster was restored. Released claims may then be
+/* These calls are linearizable, so a lower revision means that the cluster was restored. Released claims may then be
  * back on the session's lease. The client abandons that lease, which ends its grants and lets those claims expire. */
-int hf__etcd_commit(hf__etcd_op *op)
+static int call_kv(hf__etcd_op *op, const char *method)
 {
     hf__etcd *etcd = op->etcd;
     int64_t   before, revision;
@@ -39,7 +41,7 @@ int hf__etcd_commit(hf__etcd_op *op)
     pthread_mutex_lock(&etcd->mutex);
     before = etcd->revision;
     pthread_mutex_unlock(&etcd->mutex);
-    status = hf__etcd_channel_call(&etcd->channel, HF__ETCD_METHOD("KV/Txn"), &op->call);
+    status = hf__etcd_channel_call(&etcd->channel, method, &op->call);
     if (status != HF_OK)
         return status;
     revision = hf__etcd_revision(op->call.reply);
@@ -50,6 +52,21 @@ int hf__etcd_commit(hf__etcd_op *op)
         etcd->revision = revision;
     pthread_mutex_unlock(&etcd->mutex);
     return HF_OK;
+}
+
+int hf__etcd_commit(hf__etcd_op *op)
+{
+    return call_kv(op, HF__ETCD_METHOD("KV/Txn"));
+}
+
+int hf__etcd_delete_key(hf__etcd_op *op, const char *key, bool *deleted)
+{
+    int status;
+
+    hf__pb_add_bytes(&op->call.request, DELETE_KEY, hf__bytes_of(key));
+    status = call_kv(op, HF__ETCD_METHOD("KV/DeleteRange"));
+    *deleted = hf__pb_int(op->call.reply, DELETE_COUNT) > 0;
+    return status;
 }
 
 int hf__etcd_fetch_queue(hf__etcd_op *op, const char *name)

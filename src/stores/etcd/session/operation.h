@@ -21,6 +21,9 @@ int hf__etcd_blocked(hf__etcd_op *op); /* the deadline passed while another oper
 /* Sends op->call.request as a transaction. */
 int hf__etcd_commit(hf__etcd_op *op);
 
+/* Deletes a key without a transaction, which costs the server less. */
+int hf__etcd_delete_key(hf__etcd_op *op, const char *key, bool *deleted);
+
 /* Reads the claims of a name into op->queue. */
 int hf__etcd_fetch_queue(hf__etcd_op *op, const char *name);
 
