@@ -231,6 +231,8 @@ typedef struct hf_store_env {
     /* Like post_claim(), for a claim that is already granted (contract 21). Its lease began no earlier than since_us,
      * on the clock of request->deadline_us. */
     void (*post_grant)(void *core, const hf_id *claim, int64_t fence, int64_t lease_ms, int64_t since_us);
+
+    int64_t watchdog_ms; /* the client's default lease; 0: unknown */
 } hf_store_env;
 
 enum hf_capability {

@@ -114,6 +114,7 @@ static hf_client *client_new(const hf_client_options *options, bool manual)
         .note = client->info.note,
         .pid = client->info.pid,
         .server_timeout_ms = client->server_timeout_ms,
+        .watchdog_ms = client->watchdog_ms,
     };
     client->guard = hf__fork_guard_new();
     if (client->guard == NULL || !hf__id_random(&client->env.client)) {
