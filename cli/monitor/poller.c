@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <sys/param.h>
 
+#include "common/slot.h"
 #include "monitor/clock.h"
 
 #define PAUSE_FACTOR 9 /* lists take a tenth of the time at most */
@@ -52,9 +53,11 @@ static void run_break(struct poller *poller)
 
     pthread_mutex_unlock(&poller->mutex);
     for (size_t i = 0; i < request->count && err.status == HF_OK; i++) {
-        err.status = hf_break(poller->client, request->name, request->claims[i], &one, &err);
+        err.status = hf_break(poller->client, request->name, request->claims[i].claim, &one, &err);
         removed += one;
     }
+    if (err.status == HF_OK && removed > 0)
+        slot_break_permits(poller->client, request->name, request->claims, request->count);
     pthread_mutex_lock(&poller->mutex);
 
     poller->request = NULL;

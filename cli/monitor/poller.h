@@ -10,9 +10,9 @@
 
 /* The claims to break. They are named by id, so a holder that enters while the question is open keeps its lock. */
 struct break_request {
-    char   name[HF_NAME_MAX + 1];
-    size_t count;
-    char   claims[][sizeof(((hf_entry *)0)->claim)];
+    char     name[HF_NAME_MAX + 1];
+    size_t   count;
+    hf_entry claims[]; /* the names inside are not valid */
 };
 
 /* What has happened since the last poller_take(). */

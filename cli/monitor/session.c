@@ -88,7 +88,7 @@ static struct break_request *request_for(const struct view_row *row)
     for (size_t i = 0; i < lock->claim_count; i++) {
         const hf_entry *claim = &lock->claims[i];
         if (*claim->claim != '\0' && (row->claim != NULL ? claim == row->claim : claim->held))
-            memcpy(request->claims[request->count++], claim->claim, sizeof(claim->claim));
+            request->claims[request->count++] = *claim;
     }
     return request;
 }
@@ -117,6 +117,8 @@ static void ask(struct session *session)
         say(session, "Out of memory.");
     } else if (session->breaking) {
         say(session, "The last break still waits for the store.");
+    } else if (row->lock->claim_count == 0) {
+        say(session, "This name has only a mark. 'holdfast break NAME' removes it.");
     } else if (request->count == 0) {
         say(session, "This row has no claim that top can break; see 'holdfast break --help'.");
     } else {

@@ -45,6 +45,29 @@ def test_break_spares_a_holder_that_enters_during_the_question(redis):
     assert [claim["pid"] for claim in redis.claims()] == [successor.pid]
 
 
+def test_break_frees_the_numbers_of_permits(sandbox):
+    def numbers(weight):
+        return sandbox.run("run", "-n", "--permits", "2", "--weight", weight, "n", "printenv", "HOLDFAST_PERMIT").out
+
+    for _ in range(2):
+        sandbox.hold("n", "--permits", "2", "--watchdog", "1h", script="sleep 200")
+    top = Top(sandbox)
+    top.shows("^n .*2/2")
+    top.press("\r" + END + "by").shows("1 claim removed")
+    assert numbers("1") == b"1\n"
+    top.press("\rb").shows("Break n")
+    top.press("y").shows("1 claim removed")
+    assert numbers("2") == b"0,1\n"
+
+
+def test_break_leaves_a_mark(sandbox):
+    assert sandbox.code("once", "report", "true") == 0
+    top = Top(sandbox, "--marks")
+    top.shows("^report +done")
+    top.press("b").shows("only a mark")
+    assert top.press("yq").ends() == sandbox.code("once", "report", "false") == 0
+
+
 def test_scrolls_resizes_and_follows_the_selection(redis):
     add_foreign_locks(redis.server, 50)
     top = Top(redis, LINES="24", COLUMNS="100")
