@@ -1,5 +1,5 @@
 # Tests of hf_metrics(), holdfast metrics, holdfast top and --metrics-dir. They use the fixtures of tests/cli.
-# Those that need Prometheus or a large store are not listed here; the script `run` starts them.
+# Those that need Prometheus, a large store or all servers are not listed here; the script `run` starts them.
 hf_test(NAME api-metrics SOURCES client.c GUARDS core)
 
 if(NOT HF_CLI OR NOT HF_EXAMPLES)

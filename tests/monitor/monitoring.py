@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: MIT
 """Helpers and fixtures, which pytest loads as a plugin. The parsers are those of the Prometheus project."""
+import contextlib
+import ctypes
 import os
 import pathlib
 import urllib.request
@@ -77,6 +79,21 @@ def add_foreign_locks(server, count):
         local key = string.format('lock:%04d', i)
         redis.call('HSET', key, '6f1c1b0e-7d5a-4c1e-9b1a-0123456789ab:1', 1)
         redis.call('PEXPIRE', key, 600000) end""", 0, count)
+
+
+@contextlib.contextmanager
+def many_locks(sandbox, count):
+    """Holds locks in this process, under 50 prefixes."""
+    library = ctypes.CDLL(os.environ["HF_BUILD"] + "/src/libholdfast.so")
+    client, lock = ctypes.c_void_p(), ctypes.c_void_p()
+    assert library.hf_open(ctypes.byref(client), sandbox.store.encode(), None, None) == 0
+    for i in range(count):
+        assert library.hf_mutex(ctypes.byref(lock), client, b"shop%d:order:%d" % (i % 50, i), None, None) == 0
+        assert library.hf_acquire(lock, ctypes.c_int64(5000), None, None) == 0
+    try:
+        yield
+    finally:
+        library.hf_close(client, ctypes.c_int64(1000))
 
 
 @pytest.fixture

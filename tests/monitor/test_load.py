@@ -1,7 +1,5 @@
 # SPDX-License-Identifier: MIT
 """Prints the screen and the figures of docs/operate."""
-import ctypes
-import os
 import re
 import statistics
 import time
@@ -10,7 +8,7 @@ import pytest
 
 from conftest import HOLDFAST, now
 from emulator import Top
-from monitoring import Samples, queue_up
+from monitoring import Samples, many_locks, queue_up
 
 KEYS, LOCKS, ROUNDS = 100_000, 1000, 3
 
@@ -18,14 +16,8 @@ KEYS, LOCKS, ROUNDS = 100_000, 1000, 3
 @pytest.fixture
 def loaded(redis):
     """A Redis on which this process holds LOCKS locks."""
-    library = ctypes.CDLL(os.environ["HF_BUILD"] + "/src/libholdfast.so")
-    client, lock = ctypes.c_void_p(), ctypes.c_void_p()
-    assert library.hf_open(ctypes.byref(client), redis.store.encode(), None, None) == 0
-    for i in range(LOCKS):
-        assert library.hf_mutex(ctypes.byref(lock), client, b"shop%d:order:%d" % (i % 50, i), None, None) == 0
-        assert library.hf_acquire(lock, ctypes.c_int64(5000), None, None) == 0
-    yield redis
-    library.hf_close(client, ctypes.c_int64(1000))
+    with many_locks(redis, LOCKS):
+        yield redis
 
 
 def server_seconds(server):
