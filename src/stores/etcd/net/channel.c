@@ -245,9 +245,12 @@ static int try_until_deadline(tries *t, const char *method)
 {
     for (int64_t pause_ms = 0;; pause_ms = MIN(pause_ms + PAUSE_STEP_MS, PAUSE_MAX_MS)) {
         int status = try_once(t, method);
-        if (status == HF_OK || !may_retry(t, status) || hf__after_ms(hf__now_us(), pause_ms) >= t->call->deadline_us ||
-            !hf__etcd_channel_pause(t->channel, pause_ms))
+        if (status == HF_OK || !may_retry(t, status))
             return status;
+        /* A refusal that another try could have overcome, such as an expired token, must not end a wait. */
+        if (hf__after_ms(hf__now_us(), pause_ms) >= t->call->deadline_us ||
+            !hf__etcd_channel_pause(t->channel, pause_ms))
+            return t->call->err->status = HF_EUNREACHABLE;
     }
 }
 
