@@ -72,7 +72,7 @@ static int etcd_open(hf_store *base, const hf_url *url, hf_error *err)
 {
     etcd_store *store = (etcd_store *)base;
     hf_error    failure;
-    int         status = hf__etcd_config_read(&store->etcd.config, url, err);
+    int         status = hf__etcd_config_read(&store->etcd.config, url, base->env->watchdog_ms, err);
 
     if (status != HF_OK) {
         hf__etcd_config_finish(&store->etcd.config);

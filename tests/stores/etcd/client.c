@@ -38,7 +38,7 @@ static void bad_urls_are_explained(void **state)
     assert_open_fails(HF_EUNREACHABLE, "cannot connect", "etcd://127.0.0.1:%d", server_port());
     assert_open_fails(HF_EUNREACHABLE, "client port", "etcd://127.0.0.1:%d", server.metrics_port);
     assert_contains(findings_of(open_url(WAIT_MS, "etcd://%s?session=2m", at)), "after 120 s");
-    assert_contains(findings_of(open_url(WAIT_MS, "etcd://127.0.0.1:%d,%s", server_port(), at)), "after 30 s");
+    assert_contains(findings_of(open_url(WAIT_MS, "etcd://127.0.0.1:%d,%s", server_port(), at)), "after 900 s");
 }
 
 static void the_folder_is_a_prefix_of_the_keys(void **state)

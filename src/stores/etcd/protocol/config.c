@@ -3,12 +3,13 @@
 #include "stores/etcd/protocol/config.h"
 
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "base/error.h"
 #include "base/url.h"
 
 #define DEFAULT_PORT "2379"
-#define SESSION_S 30
+#define DEFAULT_SESSION_MIN_MS 2000
 #define SESSION_MAX_S 900 /* low enough to refuse a number that was meant as milliseconds */
 
 /* An empty text counts as absent. */
@@ -37,12 +38,13 @@ static int copy_strings(hf__etcd_config *config, const hf_url *url, hf_error *er
     return failed ? hf__fail(err, HF_EEXHAUSTED, "out of memory for a store") : HF_OK;
 }
 
-/* A number without a unit is in seconds, like every TTL in etcd. */
-static int read_session(hf__etcd_config *config, const hf_url *url, hf_error *err)
+/* By default a dead client's locks end with its watchdog's lease, as on other stores.
+ * A number without a unit is in seconds, like every TTL in etcd. */
+static int read_session(hf__etcd_config *config, const hf_url *url, int64_t watchdog_ms, hf_error *err)
 {
     const char *text = hf__url_param(url, "session");
-    int64_t     scale = text == NULL || text[strspn(text, "0123456789")] == '\0' ? 1000 : 1;
-    int64_t     number = SESSION_S;
+    int64_t     scale = text != NULL && text[strspn(text, "0123456789")] == '\0' ? 1000 : 1;
+    int64_t     number = MIN(MAX(watchdog_ms, DEFAULT_SESSION_MIN_MS), SESSION_MAX_S * 1000);
 
     if (hf__url_duration(&number, url, "session", 1000 / scale, SESSION_MAX_S * 1000 / scale, NULL) != HF_OK)
         return hf__fail(err, HF_EINVALID, "invalid session= in the store URL; use 1 to %d seconds, like 30, 30s or 2m",
@@ -81,13 +83,14 @@ static int read_security(hf__etcd_config *config, const hf_url *url, hf_error *e
     return file != NULL ? hf__password_open(&config->password_file, file, err) : HF_OK;
 }
 
-int hf__etcd_config_read(hf__etcd_config *config, const hf_url *url, hf_error *err)
+int hf__etcd_config_read(hf__etcd_config *config, const hf_url *url, int64_t watchdog_ms, hf_error *err)
 {
     static const char *const known[] = {"session", "password-file", "ca", "cert", "key", "tls-name", NULL};
     int                      status;
 
     if ((status = hf__url_check_params(url, known, err)) != HF_OK ||
-        (status = copy_strings(config, url, err)) != HF_OK || (status = read_session(config, url, err)) != HF_OK ||
+        (status = copy_strings(config, url, err)) != HF_OK ||
+        (status = read_session(config, url, watchdog_ms, err)) != HF_OK ||
         (status = read_folder(config, url, err)) != HF_OK || (status = read_security(config, url, err)) != HF_OK)
         return status;
     return hf__host_list_parse(&config->hosts, &config->host_count, url->host, DEFAULT_PORT, err);
