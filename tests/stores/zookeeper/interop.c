@@ -34,7 +34,7 @@ typedef struct peer {
 
 static peer java, python;
 static char folder[3300];
-static int  rounds = 50;
+static int  rounds = 100;
 
 static void run_peer(const char *const argv[], const int in[2], const int out[2], pid_t parent)
 {
