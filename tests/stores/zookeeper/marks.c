@@ -87,6 +87,93 @@ static void a_free_key_takes_two_trips_and_a_done_key_one(void **state)
     assert_int_equal(trips_of("trips/counted", counted, HF_DONE), 1);
 }
 
+/* The servers do this within a minute or so. */
+static void reap_folder(const char *name)
+{
+    int rc = zoo_delete(raw, folder_of(name), -1);
+
+    assert_true(rc == ZOK || rc == ZNONODE);
+}
+
+static void fail_a_try(const char *name, const hf_once_options *once)
+{
+    hf_client *client = open_directly("");
+    hf_lock   *lock = hold_once(client, name, once);
+
+    must_release(lock);
+    hf_free(lock);
+    close_client(client);
+    reap_folder(name);
+}
+
+static int trips_of_a_mutex(const char *name)
+{
+    hf_client *client = open_directly("");
+    hf_lock   *lock = must_mutex(client, name, NULL);
+
+    batches = 0;
+    must_acquire(lock, 20000);
+    must_release(lock);
+    hf_free(lock);
+    close_client(client);
+    print_message("%s: %d round trips\n", name, batches);
+    return batches;
+}
+
+static void a_nightly_key_takes_no_more_trips_than_a_nightly_mutex(void **state)
+{
+    (void)state;
+    const hf_once_options *twice = HF_ONCE_OPTIONS(.tries = 2);
+    int                    pair = trips_of_a_mutex("nightly/mutex");
+
+    for (int night = 0; night < 3; night++) {
+        assert_in_range(trips_of("nightly/plain", HF_ONCE_OPTIONS(.keep_ms = 100), HF_OK), 2, pair);
+        assert_in_range(trips_of("nightly/counted", HF_ONCE_OPTIONS(.keep_ms = 100, .tries = 1), HF_OK), 2, pair);
+        reap_folder("nightly/plain");
+        reap_folder("nightly/counted");
+        sleep_ms(150);
+    }
+    fail_a_try("nightly/failed", twice);
+    assert_in_range(trips_of("nightly/failed", twice, HF_OK), 2, pair);
+}
+
+static void tries_on_new_folders_end_at_the_limit(void **state)
+{
+    (void)state;
+    const hf_once_options *twice = HF_ONCE_OPTIONS(.tries = 2);
+    hf_client             *client = open_directly("");
+
+    fail_a_try("limit", twice);
+    fail_a_try("limit", twice);
+    assert_status(HF_GAVE_UP, run_once(client, "limit", twice));
+    assert_int_equal(listed(client, "limit").tries, 2);
+    close_client(client);
+}
+
+/* The name is completed between the claim's read of the old mark and its write of the try. */
+static void a_late_try_spares_a_new_mark(void **state)
+{
+    (void)state;
+    const hf_once_options *counted = HF_ONCE_OPTIONS(.tries = 5);
+    hf_client             *late = open_via_proxy(""), *client = open_directly("");
+    hf_lock               *lock;
+    acquirer               a = {0};
+    int                    rule;
+
+    fail_a_try("overtaken", counted);
+    rule = proxy_add(server_proxy, &(proxy_rule){.way = PROXY_DOWN, .what = PROXY_HOLD, .match = "mark 1 done=0"});
+    assert_status(HF_OK, hf_once(&lock, late, "overtaken", counted, NULL, NULL));
+    acquirer_start(&a, lock, 60000, -1);
+    assert_true(proxy_await(server_proxy, rule, 1, 20000));
+    assert_status(HF_OK, run_once(client, "overtaken", counted));
+    net_heal(server_proxy);
+    acquirer_join(&a);
+    assert_status(HF_DONE, a.status);
+    hf_free(lock);
+    close_client(late);
+    close_client(client);
+}
+
 /* ---- expiry ---- */
 
 static atomic_llong skew_us;
@@ -312,6 +399,9 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_free_key_takes_two_trips_and_a_done_key_one),
+        cmocka_unit_test(a_nightly_key_takes_no_more_trips_than_a_nightly_mutex),
+        cmocka_unit_test(tries_on_new_folders_end_at_the_limit),
+        cmocka_unit_test(a_late_try_spares_a_new_mark),
         cmocka_unit_test(marks_expire_by_the_servers_clock),
         cmocka_unit_test(a_list_sweeps_expired_marks),
         cmocka_unit_test(a_late_sweep_spares_a_new_mark),

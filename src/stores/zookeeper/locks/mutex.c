@@ -105,6 +105,14 @@ static void create_once(hf__zk_op *op)
     send_with_list(op);
 }
 
+static void recreate_once(hf__zk_op *op, int bucket_version)
+{
+    if (!hf__zk_next_round(op) || !hf__zk_batch(op, HF__ZK_ONCE_RECREATE_CALLS + LIST_CALLS, on_listed))
+        return;
+    hf__zk_once_recreate(op, bucket_version);
+    send_with_list(op);
+}
+
 void hf__zk_mutex_start(hf__zk_op *op)
 {
     if (!hf__zk_attempt_begin(op))
@@ -339,6 +347,8 @@ static void on_listed(hf__zk_op *op)
         return;
     } else if (created != NULL && created->rc == ZNONODE) {
         create_with_parents(op);
+    } else if (once && created != NULL && !op->claim->in_doubt && hf__zk_once_may_recreate(op, created)) {
+        recreate_once(op, hf__zk_once_bucket_version(created));
     } else if (children->rc == ZNONODE) {
         op->claim->in_doubt = false;
         if (!hf__zk_fail_if_broken(op))

@@ -16,6 +16,8 @@
 #include "stores/zookeeper/session/operation.h"
 #include "stores/zookeeper/session/sweep.h"
 
+#define FIRST_NUMBER "0000000000"
+
 /* The path of the claim's node with this sequence number. The caller frees it. NULL: out of memory. */
 static char *node_path(const hf__zk_op *op, const char *number)
 {
@@ -51,14 +53,16 @@ static void use_folder(hf__zk_op *op, const char *child)
 /* A node with the number 0 holds the lock. On a new folder, the try is thus counted before the list has arrived. */
 void hf__zk_once_create(hf__zk_op *op)
 {
-    char *stem = node_path(op, ""), *first = node_path(op, "0000000000");
+    char *stem = node_path(op, ""), *first = node_path(op, FIRST_NUMBER);
 
     if (stem != NULL && first != NULL) {
         op->claim->has_mark = false;
         hf__zk_mark_create_folders(op);
         create_unless_marked(op, stem);
-        if (op->requested.once->counted)
-            hf__zk_mark_write_try(op, first, 1);
+        if (op->requested.once->counted) {
+            hf__zk_exists(op, op->claim->bucket_path); /* for hf__zk_once_bucket_version() */
+            hf__zk_mark_write_try(op, first, -1, 1);
+        }
         use_folder(op, stem);
     } else {
         hf__zk_call_out_of_memory(op);
@@ -74,6 +78,47 @@ void hf__zk_once_created(hf__zk_op *op, const hf__zk_call *created)
     hf__zk_mark_note_folders(op, created->rc);
     if (created->rc == ZOK && hf__zk_sweep_is_due(&before->stat, &created->stat))
         hf__zk_sweep_start(op->zk);
+}
+
+static bool has_created_folder(const hf__zk_op *op)
+{
+    for (size_t i = 0; i < op->count; i++)
+        if (op->calls[i].path != NULL && strcmp(op->calls[i].path, op->claim->queue_dir) == 0)
+            return true;
+    return false;
+}
+
+bool hf__zk_once_may_recreate(const hf__zk_op *op, const hf__zk_call *created)
+{
+    const hf_once_terms *once = op->requested.once;
+    bool                 has_try_left = once->tries == 0 || op->last_try.info.tries < once->tries;
+    bool                 is_counted = hf__id_equal(&op->last_try.claim, &op->claim->id);
+
+    return created->rc == ZNODEEXISTS && once->counted && has_try_left && !is_counted && has_created_folder(op);
+}
+
+int hf__zk_once_bucket_version(const hf__zk_call *created)
+{
+    return created[1].stat.version;
+}
+
+/* A new folder starts at the number 0 again. The delete fails if another contender has come, and the write also fails
+ * if the mark may have changed. hf__zk_once_grant() then counts the try. */
+void hf__zk_once_recreate(hf__zk_op *op, int bucket_version)
+{
+    const char *dir = op->claim->queue_dir;
+    char       *first = node_path(op, FIRST_NUMBER);
+
+    if (first == NULL) {
+        hf__zk_call_out_of_memory(op);
+        return;
+    }
+    hf__zk_delete(op, dir)->optional = true;
+    hf__zk_create_folder(op, dir, "");
+    hf__zk_create_claim(op, dir, HF__ZK_MUTEX);
+    hf__zk_mark_write_try(op, first, bucket_version, op->last_try.info.tries + 1);
+    op->calls[op->count - 1].optional = true;
+    free(first);
 }
 
 static void withdraw_marked(hf__zk_op *op, hf__zk_mark *mark)
@@ -143,7 +188,7 @@ void hf__zk_once_grant(hf__zk_op *op)
         hf__zk_grant(op);
     } else if (hf__zk_batch(op, HF__ZK_MARK_FOLDER_CALLS + 1, on_counted)) {
         hf__zk_mark_create_folders(op);
-        hf__zk_mark_write_try(op, op->claim->node, op->claim->tries);
+        hf__zk_mark_write_try(op, op->claim->node, -1, op->claim->tries);
         hf__zk_batch_sent(op);
     }
 }

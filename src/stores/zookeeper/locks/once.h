@@ -10,7 +10,8 @@
 
 #include "stores/zookeeper/session/mark.h"
 
-#define HF__ZK_ONCE_CREATE_CALLS (HF__ZK_MARK_FOLDER_CALLS + 4)
+#define HF__ZK_ONCE_CREATE_CALLS (HF__ZK_MARK_FOLDER_CALLS + 5)
+#define HF__ZK_ONCE_RECREATE_CALLS 4
 
 /* Adds the calls that create the claim's node only if the name has no mark. A done name thus needs no second round
  * trip to withdraw a node. Pass the reply to the create to hf__zk_once_created(). */
@@ -19,6 +20,13 @@ void hf__zk_once_created(hf__zk_op *op, const hf__zk_call *created);
 
 /* Takes the mark from the end of the batch. Returns true if the mark ends the attempt, wherever the claim is queued. */
 bool hf__zk_once_end_if_marked(hf__zk_op *op);
+
+/* If an expired mark or a failed try has prevented that create, one more round trip can both create the node and count
+ * the try. It replaces the lock's folder, so it is allowed only if this attempt has just created that folder. Call the
+ * first two functions after hf__zk_once_end_if_marked(). The third adds the calls to the next batch. */
+bool hf__zk_once_may_recreate(const hf__zk_op *op, const hf__zk_call *created);
+int  hf__zk_once_bucket_version(const hf__zk_call *created);
+void hf__zk_once_recreate(hf__zk_op *op, int bucket_version);
 
 /* Replaces hf__zk_grant(). Counts the try first, or withdraws the claim if no try is left. */
 void hf__zk_once_grant(hf__zk_op *op);

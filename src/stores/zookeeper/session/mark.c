@@ -56,7 +56,7 @@ void hf__zk_mark_note_folders(hf__zk_op *op, int rc)
 }
 
 /* The write raises the bucket's version, which the sweep checks. */
-static void write_mark(hf__zk_op *op, hf__zk_change guard, hf__zk_mark *mark)
+static void write_mark(hf__zk_op *op, hf__zk_change guard, int bucket_version, hf__zk_mark *mark)
 {
     const hf_claim *requested = op->request->claim;
     hf__buffer      data = {0};
@@ -67,22 +67,23 @@ static void write_mark(hf__zk_op *op, hf__zk_change guard, hf__zk_mark *mark)
         int           type = op->claim->has_mark ? ZOO_SETDATA_OP : ZOO_CREATE_OP;
         hf__zk_change changes[] = {
             guard,
+            {.type = ZOO_CHECK_OP, .path = op->claim->bucket_path, .version = bucket_version},
             {.type = ZOO_SETDATA_OP, .path = op->claim->bucket_path},
             {.type = type, .path = op->claim->mark_path, .data = data.bytes, .len = data.len},
         };
-        hf__zk_multi(op, changes, 3);
+        hf__zk_multi(op, changes, 4);
     } else {
         hf__zk_call_out_of_memory(op);
     }
     hf__buffer_finish(&data);
 }
 
-void hf__zk_mark_write_try(hf__zk_op *op, const char *node, int64_t tries)
+void hf__zk_mark_write_try(hf__zk_op *op, const char *node, int bucket_version, int64_t tries)
 {
     const hf_claim *requested = op->request->claim;
     hf__zk_mark     mark = {.info.tries = tries, .keep_ms = requested->lease_ms + requested->once->keep_ms};
 
-    write_mark(op, (hf__zk_change){.type = ZOO_CHECK_OP, .path = node, .version = -1}, &mark);
+    write_mark(op, (hf__zk_change){.type = ZOO_CHECK_OP, .path = node, .version = -1}, bucket_version, &mark);
 }
 
 void hf__zk_mark_write_done(hf__zk_op *op, const char *node)
@@ -94,5 +95,5 @@ void hf__zk_mark_write_done(hf__zk_op *op, const char *node)
               .result = request->result,
     };
 
-    write_mark(op, (hf__zk_change){.type = ZOO_DELETE_OP, .path = node}, &mark);
+    write_mark(op, (hf__zk_change){.type = ZOO_DELETE_OP, .path = node}, -1, &mark);
 }

@@ -42,8 +42,8 @@ void hf__zk_mark_create_folders(hf__zk_op *op);
 void hf__zk_mark_note_folders(hf__zk_op *op, int rc);
 
 /* Writes the mark of the request's claim in one multi, which fails unless `node` exists. The first function records
- * the claim's try. The second makes the mark done, and deletes the node. */
-void hf__zk_mark_write_try(hf__zk_op *op, const char *node, int64_t tries);
+ * the claim's try, if the bucket has this version (-1: any). The second makes the mark done, and deletes the node. */
+void hf__zk_mark_write_try(hf__zk_op *op, const char *node, int bucket_version, int64_t tries);
 void hf__zk_mark_write_done(hf__zk_op *op, const char *node);
 
 #endif
