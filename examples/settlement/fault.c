@@ -64,6 +64,15 @@ void faults_plan(struct shared_state *shared, struct orders *orders)
     }
 }
 
+/* The worker leaves the job's process group meanwhile. If the shell exits, a job with a stopped member gets SIGHUP. */
+static void fault_stop(void)
+{
+    pid_t group = getpgrp();
+    setpgid(0, 0);
+    kill(getpid(), SIGSTOP);
+    setpgid(0, group);
+}
+
 static void fault_trigger(struct fault *fault)
 {
     switch (fault->kind) {
@@ -71,7 +80,7 @@ static void fault_trigger(struct fault *fault)
         kill(getpid(), SIGKILL);
         break;
     case FAULT_STOP:
-        kill(getpid(), SIGSTOP);
+        fault_stop();
         break;
     case FAULT_SLOW:
         clock_sleep_us(SLOW_MS * 1000);

@@ -48,6 +48,7 @@ static struct process start(struct run *run, int worker)
         perror("fork");
         exit(2);
     }
+    setpgid(0, 0); /* a stopped process gets SIGHUP if its group is orphaned, as when the run's shell exits */
     prctl(PR_SET_PDEATHSIG, SIGKILL);
     if (getppid() == parent)
         work(run, worker);
