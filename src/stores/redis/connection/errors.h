@@ -13,7 +13,7 @@
  * not help. Makes the multiplexer reconnect if the server is no longer the master. */
 int hf__reply_error(hf__multiplexer *mux, const redisReply *reply, hf_error *err);
 
-/* Reports a reply that does not have the expected shape. */
+/* Reports a reply that does not have the expected shape, and makes the multiplexer reconnect. */
 int hf__reply_unexpected(hf__multiplexer *mux, hf_error *err);
 
 #endif

@@ -841,12 +841,12 @@ bool hf__multiplexer_is_open(hf__multiplexer *mux)
     return open;
 }
 
-void hf__multiplexer_reconnect(hf__multiplexer *mux)
+void hf__multiplexer_reconnect(hf__multiplexer *mux, const char *reason)
 {
     hf_error err;
 
     pthread_mutex_lock(&mux->mutex);
-    hf__fail(&err, HF_EUNREACHABLE, "the Redis server %s takes no writes (READONLY)", mux->address);
+    hf__fail(&err, HF_EUNREACHABLE, "the Redis server %s %s", mux->address, reason);
     if (!mux->opening)
         mark_broken(mux, &err);
     if (!mux->leading)

@@ -66,9 +66,10 @@ bool hf__multiplexer_is_open(hf__multiplexer *mux);
 redisReply *hf__multiplexer_call(hf__multiplexer *mux, const char *text, size_t len, int64_t deadline_us,
                                  hf_error *err);
 
-/* Drops the connection because the server is the wrong one (READONLY). Sent commands get their reply or fail with an
- * unknown outcome. The next command resolves the name and connects again. Any thread may call this, also in done(). */
-void hf__multiplexer_reconnect(hf__multiplexer *mux);
+/* Drops the connection. Sent commands get their reply or fail with an unknown outcome, and `reason` follows the
+ * server's address in their message. The next command resolves the name and connects again. Any thread may call this,
+ * also in done(). */
+void hf__multiplexer_reconnect(hf__multiplexer *mux, const char *reason);
 
 /* Call after hf__endpoint_set(). Drops the connection, even one that is still opening, and allows a new one at once.
  * All sent commands fail with an unknown outcome, even if their replies have arrived unread. */

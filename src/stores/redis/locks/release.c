@@ -14,7 +14,7 @@ static void on_reply(hf__operation *op, const redisReply *reply)
     int64_t     found = hf__reply_number(reply, -1);
 
     memset(&request->verdict, 0, sizeof request->verdict);
-    if (found < 0)
+    if (found != 0 && found != 1)
         request->status = hf__reply_unexpected(op->routed.node->mux, &request->err);
     /* An earlier copy may have removed the claim. A completion finds that out from its mark. */
     request->verdict.found = found == 1 || (found == 0 && op->routed.repeats > 0 && !request->complete);

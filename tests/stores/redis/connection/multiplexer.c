@@ -244,19 +244,19 @@ static void reconnect_opens_a_new_connection(void **state)
 
     (void)state;
     fixture_open(&f, redis_url(fixture_server));
-    hf__multiplexer_reconnect(f.mux);
+    hf__multiplexer_reconnect(f.mux, "takes no writes (READONLY)");
     fixture_await_echo(&f);
     assert_int_equal(hf__multiplexer_generation(f.mux), 1);
     echo_prepare(&e, PATIENCE_MS);
     hf__multiplexer_submit(f.mux, &e.command, false);
-    hf__multiplexer_reconnect(f.mux);
+    hf__multiplexer_reconnect(f.mux, "takes no writes (READONLY)");
     echo_await(&e);
     assert_false(e.wrong);
     free(e.text);
     fixture_await_echo(&f);
     /* The handshake rejects a replica. */
     redis_do(fixture_server, "REPLICAOF 127.0.0.1 %d", fixture_dead_port());
-    hf__multiplexer_reconnect(f.mux);
+    hf__multiplexer_reconnect(f.mux, "takes no writes (READONLY)");
     assert_false(fixture_echo(&f, PATIENCE_MS));
     assert_non_null(strstr(f.err.text, "replica"));
     redis_do(fixture_server, "REPLICAOF NO ONE");
@@ -373,7 +373,7 @@ static void running_out_of_descriptors_is_reported(void **state)
     few = before;
     few.rlim_cur = 3;
     setrlimit(RLIMIT_NOFILE, &few);
-    hf__multiplexer_reconnect(f.mux);
+    hf__multiplexer_reconnect(f.mux, "takes no writes (READONLY)");
     while (hf__multiplexer_generation(f.mux) == 0 && fixture_echo(&f, PATIENCE_MS))
         usleep(1000);
     assert_false(fixture_echo(&f, PATIENCE_MS));

@@ -119,7 +119,7 @@ static void inject_fault(stress *c, void *arg)
         proxy_drop(p, hf__random_below(2) == 0 ? PROXY_RST : PROXY_FIN);
         break;
     case 1:
-        hf__multiplexer_reconnect(c->f->mux);
+        hf__multiplexer_reconnect(c->f->mux, "takes no writes (READONLY)");
         break;
     case 2:
         redis_do(fixture_server, "CLIENT KILL TYPE normal SKIPME yes");
@@ -170,7 +170,7 @@ static void signals_do_not_disturb_commands(void **state)
     fixture_open(&f, redis_url(fixture_server));
     run_stress(&c, &f, 500, NULL, NULL);
     for (unsigned i = 1; i <= 3; i++) {
-        hf__multiplexer_reconnect(f.mux);
+        hf__multiplexer_reconnect(f.mux, "takes no writes (READONLY)");
         assert_true(fixture_echo(&f, PATIENCE_MS));
         assert_int_equal(hf__multiplexer_generation(f.mux), i);
     }

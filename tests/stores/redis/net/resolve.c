@@ -140,7 +140,7 @@ static void a_name_that_moved_is_followed(void **state)
     assert_int_equal(server_number(&f), 1);
     redis_do(one, "REPLICAOF 127.0.0.1 %d", redis_port(two));
     atomic_store(&moving_port, redis_port(two));
-    hf__multiplexer_reconnect(f.mux);
+    hf__multiplexer_reconnect(f.mux, "takes no writes (READONLY)");
     await_server(&f, 2);
     assert_int_equal(hf__multiplexer_generation(f.mux), 1);
     redis_do(one, "REPLICAOF NO ONE");
