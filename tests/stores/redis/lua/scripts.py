@@ -221,7 +221,21 @@ class Runner:
             if not re.search(expected, str(reply)):
                 self.failures.append(f"{what}: {reply}")
 
+    def without_set_options(self):
+        """A server before 6.2 rejects the options of the fence's SET, as this one rejects an unknown option."""
+        source = script("attempt_mutex").replace("'KEEPTTL'", "'UNKNOWN'")
+        self.admin.loaded["attempt_mutex"] = self.admin("SCRIPT", "LOAD", source).decode()
+        for last in (0, 10**15, 8 * 10**15):
+            self.admin("FLUSHALL")
+            if last:
+                self.admin("SET", TOKEN, last, "PX", 60000)
+            fence = attempt(self.admin, "mutex", ONE)
+            if fence != self.admin("GET", TOKEN) or int(fence) <= last or self.admin("PTTL", TOKEN) < DAY_MS / 2:
+                self.failures.append(f"without the options of SET: {fence} after {last}")
+        del self.admin.loaded["attempt_mutex"]
+
     def all(self):
+        self.without_set_options()
         for kind in KINDS:
             for name in STEPS:
                 if kind not in ONLY.get(name, KINDS):
