@@ -228,9 +228,10 @@ typedef struct hf_store_env {
     int64_t     pid;
     int64_t     server_timeout_ms;
 
-    /* Like post_claim(), for a claim that is already granted (contract 21). Its lease began no earlier than since_us,
-     * on the clock of request->deadline_us. */
-    void (*post_grant)(void *core, const hf_id *claim, int64_t fence, int64_t lease_ms, int64_t since_us);
+    /* Like post_claim(), for a claim that is already granted (contract 21). The attempt that accepted the grant was
+     * being sent at asked_us, and the lease began no earlier than since_us. Both are on the clock of deadline_us. */
+    void (*post_grant)(void *core, const hf_id *claim, int64_t fence, int64_t lease_ms, int64_t asked_us,
+                       int64_t since_us);
 
     int64_t watchdog_ms; /* the client's default lease; 0: unknown */
 } hf_store_env;

@@ -41,8 +41,7 @@
 #define JITTER_DIVISOR 8     /* the jitter is at most this fraction of the renewal interval */
 
 #define POSTED_RENEWAL_MS 50 /* a posted grant gets its full lease after this time, so a short hold needs no renewal */
-#define POSTED_AGE_DIVISOR                                                                                             \
-    4 /* a posted grant that has used this fraction of its lease is renewed before it is entered */
+#define POSTED_AGE_DIVISOR 4 /* after this fraction of its lease, a posted grant is renewed before it is entered */
 
 #define YIELD_MS 100 /* a waiter keeps yielding this long, because it gets the same notifications as its rivals */
 
@@ -542,13 +541,17 @@ static int resume(hf__acquire *a, int64_t now_us)
     return HF__NEXT_SLEEP;
 }
 
-/* Turns a posted grant into the reply to the last attempt. Returns false if there is none, or if it is too old. */
+/* Turns a posted grant into the reply to the last attempt. Returns false if there is none, or if it is unsafe. */
 static bool take_posted_grant(hf__acquire *a, int64_t now_us)
 {
     const hf__posted_grant *posted = &a->waiter.posted;
 
     if (posted->lease_ms == 0 || a->phase != HF__PHASE_WAIT || a->failures > 0 || is_cancelled(a))
         return false;
+    if (posted->asked_us < a->sent_us || a->waiter.count != a->seen + 1)
+        return false; /* the name may have moved to another server since that attempt */
+    if (a->lock->client->renewer.in_flight)
+        return false; /* the first renewal would have to wait for that reply */
     if (posted->since_us < a->sent_us || posted->since_us > now_us ||
         now_us >= hf__after_ms(posted->since_us, posted->lease_ms / POSTED_AGE_DIVISOR))
         return false;

@@ -406,6 +406,14 @@ static int64_t retry_us(const hf__held_grant *held, int64_t now_us)
     return hf__after_ms(now_us, pause_ms);
 }
 
+/* After hf_renew() with a short lease, the deadline may be nearer than the watchdog's next regular renewal. */
+static int64_t in_time_us(const hf__held_grant *held, int64_t renewal_us, int64_t sent_us)
+{
+    int64_t halfway_us = sent_us + (held->deadline_us - sent_us) / 2;
+
+    return !held->fixed && held->hold_until_us == HF_NEVER_US && halfway_us < renewal_us ? halfway_us : renewal_us;
+}
+
 /* HF_RENEWAL_UNKNOWN leaves the deadline unchanged (contract 8). Beside a detach, "gone" may only mean that the store
  * no longer knows the claim in its old form. */
 void hf__held_grant_renewed(hf__held_grant *held, const hf_renewal *renewal, int64_t sent_us, int64_t now_us)
@@ -418,7 +426,7 @@ void hf__held_grant_renewed(hf__held_grant *held, const hf_renewal *renewal, int
         if (deadline_us > held->deadline_us)
             held->deadline_us = deadline_us;
         held->client->stats.renewed++;
-        schedule_renewal(held, next_renewal_us(held, renewal->again_ms, sent_us, now_us));
+        schedule_renewal(held, in_time_us(held, next_renewal_us(held, renewal->again_ms, sent_us, now_us), sent_us));
         break;
     }
     case HF_RENEWAL_HELD:

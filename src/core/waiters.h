@@ -22,7 +22,7 @@ struct hf__waiters_of_name;
 typedef struct hf__posted_grant {
     int64_t fence;
     int64_t lease_ms; /* 0: there is none */
-    int64_t since_us;
+    int64_t asked_us, since_us;
 } hf__posted_grant;
 
 typedef struct hf__waiter hf__waiter;

@@ -89,7 +89,8 @@ static void enter_by_post(int64_t age_ms)
     hooked.hook = refuse_first;
     start(must_mutex(hooked.client, "n", NULL));
     hooked_pass(POSTED_MS);
-    hooked.env->post_grant(hooked.env->core, &last_claim, 77, POSTED_MS, hf__now_us() - age_ms * HF_US_PER_MS);
+    hooked.env->post_grant(hooked.env->core, &last_claim, 77, POSTED_MS, hf__now_us(),
+                           hf__now_us() - age_ms * HF_US_PER_MS);
     hooked_pass(0);
 }
 

@@ -58,12 +58,13 @@ static void core_post_claim(void *core, const hf_id *claim)
     pthread_mutex_unlock(&client->mutex);
 }
 
-static void core_post_grant(void *core, const hf_id *claim, int64_t fence, int64_t lease_ms, int64_t since_us)
+static void core_post_grant(void *core, const hf_id *claim, int64_t fence, int64_t lease_ms, int64_t asked_us,
+                            int64_t since_us)
 {
     hf_client *client = core;
 
     pthread_mutex_lock(&client->mutex);
-    hf__waiters_post_grant(&client->waiters, claim, (hf__posted_grant){fence, lease_ms, since_us});
+    hf__waiters_post_grant(&client->waiters, claim, (hf__posted_grant){fence, lease_ms, asked_us, since_us});
     pthread_mutex_unlock(&client->mutex);
 }
 

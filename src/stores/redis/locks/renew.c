@@ -34,6 +34,7 @@ struct batch {
     hf_request   *request;
     hf__buffer    text;
     hf__node     *node; /* the node whose multiplexer the caller drives */
+    int64_t       deadline_us;
     bool          driven;
     atomic_bool   finished;
     atomic_bool   loaded;   /* one item has resent the script's source */
@@ -70,8 +71,8 @@ static void item_done(hf__command *command, redisReply *reply, const hf_error *e
 
 static void item_command(item *it, const char *text, size_t len)
 {
-    it->routed.command = (hf__command){
-        .text = text, .len = len, .deadline_us = it->batch->request->deadline_us, .done = item_done, .owner = it};
+    it->routed.command =
+        (hf__command){.text = text, .len = len, .deadline_us = it->batch->deadline_us, .done = item_done, .owner = it};
 }
 
 /* Handles NOSCRIPT. The first item sends the source, and the following ones retry by SHA1. */
@@ -154,6 +155,21 @@ static void add_item(batch *b, item *it)
     hf__buffer_finish(&name);
 }
 
+/* A silent node must not use up the time in which the replies of the other nodes still count. */
+static int64_t batch_deadline_us(const batch *b)
+{
+    int64_t now_us = hf__now_us(), deadline_us = b->request->deadline_us;
+    bool    many_nodes = false;
+
+    for (size_t i = 0; i < b->request->count; i++) {
+        int64_t half_ms = b->items[i].renewal->left_ms / 2;
+        if (half_ms > 0 && hf__after_ms(now_us, half_ms) < deadline_us)
+            deadline_us = hf__after_ms(now_us, half_ms);
+        many_nodes |= b->items[i].routed.node != b->node;
+    }
+    return many_nodes ? deadline_us : b->request->deadline_us;
+}
+
 static batch *batch_new(hf__redis *store, hf_request *request)
 {
     batch *b = calloc(1, sizeof *b + request->count * sizeof b->items[0]);
@@ -173,6 +189,7 @@ static batch *batch_new(hf__redis *store, hf_request *request)
     }
     if (!b->text.failed) {
         b->node = b->items[0].routed.node;
+        b->deadline_us = batch_deadline_us(b);
         store->router->ops->ref(b->node);
         return b;
     }

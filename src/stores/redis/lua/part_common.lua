@@ -26,9 +26,8 @@ local function extend_ttl(key, ms)
   return left
 end
 
--- Adds a waiter to the wake list, which then lives at least for the lease, and returns the list's old PTTL. `...` are
--- the arguments of ZADD. The ZREM removes nothing. Redis skips its OOM check once a script has written, so a waiter can
--- join even if memory is full.
+-- Adds a waiter to the wake list, which then lives at least for the lease. `...` are the arguments of ZADD. The ZREM
+-- removes nothing. Redis skips its OOM check once a script has written, so a waiter can join even if memory is full.
 local function add_waiter(wake, lease, ...)
   local ttl = extend_ttl(wake, lease)
   redis.call('ZREM', wake, '')
@@ -36,7 +35,6 @@ local function add_waiter(wake, lease, ...)
   if ttl == -2 then
     redis.call('PEXPIRE', wake, lease)
   end
-  return ttl
 end
 
 -- Adds 4 to the subscription if scripts may not publish (because of an ACL or a managed service). The waiter must then

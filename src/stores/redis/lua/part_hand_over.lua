@@ -7,12 +7,9 @@
 -- It gets the message "g<claim> <fence> <lease> <its own time> <server time of the attempt> <server time now>".
 local FIRST_LEASE = '4000' -- ms; a waiter that is stopped or misses the message blocks the lock this long
 
--- Makes the second waiter see the first lease, unless it retries within that time anyway.
-local function alert_second(terms, second, now)
-  local asked, left = string.match(redis.call('HGET', terms, second) or '', '^(%d+) (%d+) ')
-  if not asked or asked + left * 1000 > now + FIRST_LEASE * 1000 then
-    notify(second)
-  end
+local function retries_within_first_lease(terms, waiter, now)
+  local asked, left = string.match(redis.call('HGET', terms, waiter) or '', '^(%d+) (%d+) ')
+  return asked and asked + left * 1000 <= now + FIRST_LEASE * 1000
 end
 
 -- Returns true if the lock has a new holder. `plain` is the layout. A published grant is final even if it had no
@@ -30,9 +27,6 @@ local function hand_over(lock, wake, fence_key, terms, holders, plain)
     return false
   end
   --#include part_clock.lua
-  if second then
-    alert_second(terms, second, now)
-  end
   lease = lease + 0 < FIRST_LEASE + 0 and lease or FIRST_LEASE
   --#include part_fence.lua
   if plain then
@@ -45,6 +39,9 @@ local function hand_over(lock, wake, fence_key, terms, holders, plain)
     set_sole_note(holders, plain and string.sub(holder, 10) or holder, note, lease)
   end
   redis.call('ZREM', wake, first)
+  if second and not retries_within_first_lease(terms, second, now) then
+    wake_first(wake) -- its attempt tells it when the first lease ends
+  end
   redis.call('PUBLISH', channel, table.concat({'g' .. string.sub(first, 38), fence, lease, sent, asked, now}, ' '))
   return true
 end

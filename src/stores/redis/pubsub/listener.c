@@ -411,7 +411,8 @@ static void on_grant(hf__listener *listener, const char *text, size_t len)
     server_moved = listener->server_moved;
     pthread_mutex_unlock(&listener->mutex);
     if (!server_moved && listener->env->post_grant != NULL && hf__message_parse_grant(&grant, text, len))
-        listener->env->post_grant(listener->env->core, &grant.claim, grant.fence, grant.lease_ms, grant.since_us);
+        listener->env->post_grant(listener->env->core, &grant.claim, grant.fence, grant.lease_ms, grant.asked_us,
+                                  grant.since_us);
 }
 
 /* On the client's own channel, the payload names a lock or a claim. */

@@ -177,6 +177,7 @@ bool hf__message_parse_grant(hf__grant_message *grant, const char *text, size_t 
     waited_us = fields[GRANTED] - fields[ATTEMPTED];
     grant->fence = fields[FENCE];
     grant->lease_ms = fields[LEASE];
+    grant->asked_us = fields[SENT];
     grant->since_us = fields[SENT] + waited_us - waited_us / DRIFT_DIVISOR;
     return text == end && grant->lease_ms <= HF_LEASE_MAX_MS;
 }

@@ -73,7 +73,8 @@ bool hf__message_matches(const hf__message *message, const hf__pending_subscribe
 typedef struct hf__grant_message {
     hf_id   claim;
     int64_t fence, lease_ms;
-    int64_t since_us; /* on this machine's clock; the lease began no earlier */
+    int64_t asked_us; /* on this machine's clock: when the waiter sent its terms */
+    int64_t since_us; /* on the same clock: the lease began no earlier */
 } hf__grant_message;
 
 /* Parses the payload that lua/part_hand_over.lua publishes, after its "g". Returns false if it is invalid. */

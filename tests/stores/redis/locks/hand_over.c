@@ -7,6 +7,7 @@
  */
 #include <signal.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/wait.h>
 
@@ -83,7 +84,7 @@ static void start_waiting_without_terms(contender *c)
 {
     acquirer_start(&c->acquirer, c->lock, WAIT_MS, -1);
     assert_soon(attempts(c) >= 2);
-    must_list(c->client, NAME); /* its reply follows that of the attempt */
+    must_list(c->client, NAME); /* gives that attempt a round trip of time */
 }
 
 static hf_grant must_enter(contender *c)
@@ -184,6 +185,20 @@ static void a_first_renewal_that_stalls_for_a_second_loses_nothing(void **state)
     finish(&waiter);
 }
 
+static void a_short_renewal_does_not_put_off_the_watchdog(void **state)
+{
+    contender holder = open_holder(), waiter = open_at(direct_url);
+
+    (void)state;
+    start_waiting(&waiter, 1);
+    must_release(holder.lock);
+    must_enter(&waiter);
+    assert_status(HF_OK, hf_renew(waiter.lock, 6000, NULL));
+    assert_soon(hf_left(waiter.lock) > LEASE_MS / 2);
+    finish(&holder);
+    finish(&waiter);
+}
+
 /* ---- waiters that do not take their grant ---- */
 
 static void a_waiter_that_gives_up_passes_its_grant_on(void **state)
@@ -224,6 +239,31 @@ static void a_lost_message_blocks_the_next_waiter_only_for_the_first_lease(void 
     finish(&holder);
     finish(&first);
     finish(&second);
+}
+
+/* As after a failover: the server has lost the grant and refused a later attempt when the old message arrives. */
+static void a_grant_for_an_earlier_attempt_is_not_entered(void **state)
+{
+    contender holder = open_holder(), waiter = open_at(direct_url);
+    char      uuid[40], claim[48], sent[24];
+
+    (void)state;
+    start_waiting(&waiter, 1);
+    const char *terms =
+        redis_text(server, "EVAL %s 1 " TERMS, "return table.concat(redis.call('HGETALL', KEYS[1]), ' ')");
+    assert_int_equal(sscanf(terms, "%36s:%40s %*s %*s %23s", uuid, claim, sent), 3);
+    redis_do(server, "DEL " TERMS);
+    redis_do(server, "PUBLISH holdfast_news:%s c%s", uuid, claim);
+    assert_soon(redis_int(server, "DEL " TERMS) == 1);
+
+    char message[160];
+    snprintf(message, sizeof message, "g%s 1 4000 %s 0 %lld", claim, sent, (now_us() - atoll(sent)) * 100 / 99);
+    redis_do(server, "PUBLISH holdfast_news:%s %s", uuid, message);
+    assert_soon(redis_int(server, "EXISTS " TERMS) == 1); /* it has asked again */
+    must_release(holder.lock);
+    assert_true(must_enter(&waiter).fence > 1);
+    finish(&holder);
+    finish(&waiter);
 }
 
 static int wait_in_child(child *self, const void *arg)
@@ -272,6 +312,20 @@ static void a_dead_waiter_gets_no_grant(void **state)
     must_release(holder.lock);
     assert_int_equal(redis_int(server, "EXISTS " NAME " " WAKE_LIST " " TERMS), 0);
     finish(&holder);
+}
+
+static void the_terms_of_vanished_waiters_are_swept(void **state)
+{
+    contender holder = open_holder(), waiter = open_at(direct_url);
+
+    (void)state;
+    for (int i = 0; i < 63; i++)
+        redis_do(server, "HSET " TERMS " gone:%d terms", i);
+    start_waiting(&waiter, 1);
+    must_release(holder.lock);
+    must_enter(&waiter);
+    finish(&holder);
+    finish(&waiter);
 }
 
 /* ---- waiters that are only woken ---- */
@@ -340,6 +394,8 @@ int main(int argc, char **argv)
     const struct CMUnitTest everywhere[] = {
         cmocka_unit_test(a_stopped_waiter_is_passed_and_does_not_enter_on_its_expired_grant),
         cmocka_unit_test(a_dead_waiter_gets_no_grant),
+        cmocka_unit_test(a_grant_for_an_earlier_attempt_is_not_entered),
+        cmocka_unit_test(the_terms_of_vanished_waiters_are_swept),
         cmocka_unit_test(a_waiter_enters_without_another_attempt),
         cmocka_unit_test(waiters_without_terms_enter_with_their_full_lease),
         cmocka_unit_test(a_waiter_that_needs_replicas_gets_no_unconfirmed_grant),
@@ -348,6 +404,7 @@ int main(int argc, char **argv)
         fixture_test(a_delayed_message_does_not_move_the_deadline),
         fixture_test(a_waiter_that_stalls_for_a_second_gets_its_full_lease),
         fixture_test(a_first_renewal_that_stalls_for_a_second_loses_nothing),
+        fixture_test(a_short_renewal_does_not_put_off_the_watchdog),
         fixture_test(a_waiter_that_gives_up_passes_its_grant_on),
         fixture_test(a_lost_message_blocks_the_next_waiter_only_for_the_first_lease),
     };
