@@ -20,6 +20,9 @@
 # caller's $HOLDFAST_STORE or state directory. The default timeout is 60 s. A sanitizer multiplies each timeout by four.
 hf_need_module(CMOCKA cmocka libcmocka-dev)
 
+# Optimising the tests' own code takes more time than it saves. The library under test is optimised as usual.
+add_compile_options(-O0)
+
 set(HF_SANITIZER_ENV
     "ASAN_OPTIONS=abort_on_error=0:detect_leaks=1:detect_stack_use_after_return=1:strict_string_checks=1"
     "LSAN_OPTIONS=suppressions=${CMAKE_CURRENT_SOURCE_DIR}/lib/leaks.supp:print_suppressions=0"
