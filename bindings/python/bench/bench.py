@@ -29,6 +29,7 @@ import holdfast
 MakeLock = Callable[[str], AbstractContextManager[object]]
 
 ROUNDS, PAIRS, HAND_OVERS, WAITERS, IDLE_SECONDS, TASKS, NAMES = 21, 200, 31, 20, 3, 1000, 100
+PAUSES = 51
 
 
 def with_holdfast(url: str) -> MakeLock:
@@ -66,6 +67,18 @@ def pair_us(*loops: Callable[[], None]) -> list[float]:
         return (time.perf_counter() - begun) * 1e6 / PAIRS
 
     return [median(times) for times in zip(*([measure(loop) for loop in loops] for _ in range(ROUNDS)))]
+
+
+def pair_after_pause_us(*make_locks: MakeLock) -> list[float]:
+    """After a pause, Holdfast's main thread acquires through a helper thread."""
+
+    def measure(make_lock: MakeLock) -> float:
+        time.sleep(0.015)
+        begun = time.perf_counter()
+        run_pairs(make_lock("pair"), 1)
+        return (time.perf_counter() - begun) * 1e6
+
+    return [median(times) for times in zip(*(list(map(measure, make_locks)) for _ in range(PAUSES)))]
 
 
 def take_over(library: Callable[[str], MakeLock], url: str, pipe: Connection) -> None:
@@ -119,6 +132,7 @@ def beside_redis_py(url: str) -> None:
     libraries = (with_holdfast, with_redis_py)
     row(f"beside redis-py {redis.__version__}", "holdfast", "redis-py")
     row("pair, us", *pair_us(*(partial(run_pairs_of_new_locks, library(url)) for library in libraries)))
+    row("pair after a pause, us", *pair_after_pause_us(*(library(url) for library in libraries)))
     row("hand-over, us", *(hand_over_us(library, url) for library in libraries))
     calls, cpu = zip(*(idle_cost(library, url) for library in libraries))
     row(f"{WAITERS} idle waiters, commands/s", *calls)

@@ -13,9 +13,9 @@
 typedef struct Claim {
     PyObject    base;
     Client     *client; /* a reference */
-    hf_lock    *lock;
-    atomic_bool held; /* granted and not yet released, even if lost */
-    operation   op;   /* the latest; there is one at a time */
+    hf_lock    *lock;   /* NULL if an interrupted wait has taken it over */
+    atomic_bool held;   /* granted and not yet released, even if lost */
+    operation   op;     /* the latest; there is one at a time */
 } Claim;
 
 /* The tuple that _options.py calls Spec. */
@@ -121,7 +121,7 @@ static PyObject *claim_acquire(Claim *self, PyObject *args)
     if (!PyArg_ParseTuple(args, "Lp", &wait_ms, &on_main_thread))
         return NULL;
     if (on_main_thread)
-        status = wait_for_lock(self->lock, wait_ms, &err);
+        status = wait_for_lock(&self->lock, wait_ms, &self->client->granted_ms, &err);
     else
         WITHOUT_GIL(status = hf_acquire(self->lock, wait_ms, NULL, &err));
     self->held = status == HF_OK;
@@ -261,7 +261,7 @@ static PyObject *claim_held(Claim *self, void *Py_UNUSED(closure))
 /* Reads `held` last, because a release clears it first. */
 static PyObject *claim_lost(Claim *self, void *Py_UNUSED(closure))
 {
-    return PyBool_FromLong(hf_left(self->lock) == 0 && is_held(self));
+    return PyBool_FromLong(self->lock != NULL && hf_left(self->lock) == 0 && is_held(self));
 }
 
 static PyObject *claim_running(Claim *self, void *Py_UNUSED(closure))
@@ -281,7 +281,7 @@ static PyObject *claim_fence(Claim *self, void *Py_UNUSED(closure))
 
 static PyObject *claim_name(Claim *self, void *Py_UNUSED(closure))
 {
-    return Py_BuildValue("y", hf_name(self->lock));
+    return Py_BuildValue("y", self->lock != NULL ? hf_name(self->lock) : "");
 }
 
 static PyObject *claim_client(Claim *self, void *Py_UNUSED(closure))

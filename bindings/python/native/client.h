@@ -22,6 +22,7 @@ typedef struct operation {
 typedef struct Client {
     PyObject        base;
     connection      conn;
+    int64_t         granted_ms; /* see wait_for_lock(); only the main thread uses it */
     pthread_mutex_t dispatching;
     pthread_mutex_t mutex; /* guards the fields below; taken after `dispatching` */
     operation      *finished;

@@ -3,6 +3,7 @@
 #include "claim.h"
 #include "client.h"
 #include "connection.h"
+#include "guarded.h"
 #include "loss.h"
 
 static PyMethodDef functions[] = {
@@ -35,6 +36,7 @@ static bool add_members(PyObject *module)
     client_type = PyType_FromSpec(&client_spec);
     return client_type != NULL && PyObject_SetAttrString(module, "Client", client_type) == 0 &&
            PyModule_AddObject(module, "Claim", PyType_FromSpec(&claim_spec)) == 0 &&
+           PyModule_AddObject(module, "Guarded", PyType_FromSpec(&guarded_spec)) == 0 &&
            PyModule_AddIntConstant(module, "RESULT_MAX", HF_RESULT_MAX) == 0 &&
            PyModule_AddObject(module, "VERSION",
                               PyUnicode_FromFormat("%d.%d.%d", HF_VERSION_MAJOR, HF_VERSION_MINOR, HF_VERSION_PATCH)) ==

@@ -10,8 +10,11 @@
 /* Returns false after wait_ms or a signal. */
 bool wait_for_post(sem_t *semaphore, int64_t wait_ms);
 
-/* hf_acquire() that runs Python's signal handlers while it waits. If a handler raises, the wait ends with that
- * exception set. The status may be HF_OK even then. */
-int wait_for_lock(hf_lock *lock, int64_t wait_ms, hf_error *err);
+/*
+ * hf_acquire() that runs Python's signal handlers while it waits. If a handler raises, the wait ends with that
+ * exception set. The status may be HF_OK even then. If the store is slow to confirm the withdrawal, the handle is freed
+ * in the background and *lock becomes NULL. *granted_ms keeps the time of the client's last grant between calls.
+ */
+int wait_for_lock(hf_lock **lock, int64_t wait_ms, int64_t *granted_ms, hf_error *err);
 
 #endif

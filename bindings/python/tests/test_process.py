@@ -3,12 +3,13 @@
 
 import os
 import signal
-from contextlib import suppress
+from contextlib import ExitStack, contextmanager, nullcontext, suppress
 from pathlib import Path
 
 import pytest
 import redis
 
+import holdfast
 from support import PATIENCE, is_free, server, until
 
 
@@ -16,6 +17,15 @@ def is_waiting(process):
     """The main thread leaves a wait to the thread hf-wait."""
     with suppress(FileNotFoundError, ProcessLookupError):
         return any(file.read_text() == "hf-wait\n" for file in Path(f"/proc/{process.pid}/task").glob("*/comm"))
+
+
+@contextmanager
+def frozen(pid):
+    os.kill(pid, signal.SIGSTOP)
+    try:
+        yield
+    finally:
+        os.kill(pid, signal.SIGCONT)
 
 
 def test_ctrl_c_ends_a_wait_and_leaves_no_waiter(url, store, name, python):
@@ -31,7 +41,37 @@ def test_ctrl_c_ends_a_wait_and_leaves_no_waiter(url, store, name, python):
         until(lambda: is_waiting(child))
         child.send_signal(signal.SIGINT)
         assert child.stdout.readline() == "interrupted\n"
+        until(lambda: not is_waiting(child))
     assert store.fair(name).acquire(False)
+
+
+@pytest.mark.parametrize("busy", [False, True])
+def test_ctrl_c_does_not_wait_for_a_frozen_server(name, python, busy):
+    code = """
+        store = holdfast.Store(store.url, server_timeout=600)
+        input("connected\\n")
+        try:
+            store.fair(name).acquire()
+        except KeyboardInterrupt:
+            open("interrupted", "w").close()
+            input()
+        """
+    with server("redis") as url, redis.Redis.from_url(url) as client, holdfast.Store(url, server_timeout=10) as store:
+        pid, child = client.info()["process_id"], python(url, code)
+        assert child.stdout.readline() == "connected\n"
+        with store.fair(name) if busy else nullcontext():
+            with ExitStack() as stack:
+                if not busy:
+                    stack.enter_context(frozen(pid))
+                print(file=child.stdin, flush=True)
+                until(lambda: is_waiting(child))
+                if busy:
+                    until(lambda: client.pubsub_channels() or client.pubsub_shardchannels())
+                    stack.enter_context(frozen(pid))
+                child.send_signal(signal.SIGINT)
+                until(Path("interrupted").exists)
+            until(lambda: not is_waiting(child))
+        assert store.fair(name).acquire(timeout=PATIENCE)
 
 
 def test_a_wait_continues_after_a_handler(local, name, python):
@@ -151,9 +191,6 @@ def test_exit_does_not_wait_for_a_frozen_server(python):
     with server("redis") as url, redis.Redis.from_url(url) as client:
         pid, child = client.info()["process_id"], python(url, code)
         assert child.stdout.readline() == "holding\n"
-        os.kill(pid, signal.SIGSTOP)
-        try:
+        with frozen(pid):
             child.communicate("\n", PATIENCE)
-        finally:
-            os.kill(pid, signal.SIGCONT)
     assert child.returncode == 0

@@ -6,7 +6,7 @@ from __future__ import annotations
 import functools
 import sys
 from collections.abc import Callable, Coroutine, Sequence
-from typing import TYPE_CHECKING, Any, TypeVar, cast
+from typing import TYPE_CHECKING, Any, Optional, TypeVar, cast
 from weakref import WeakValueDictionary
 
 from . import _claims, _loss
@@ -15,6 +15,7 @@ from ._connection import Connection
 from ._decorator import is_async
 from ._errors import Busy, Error, InvalidArgument, LockLost, NotHeld, Unsupported
 from ._grants import Grant, Grants
+from ._guarded import guarded
 from ._loss import LostEvent, Watch
 from ._native import Claim
 from ._options import Seconds, Spec, decode_name, duration_ms, timeout_ms
@@ -26,11 +27,23 @@ Function = TypeVar("Function", bound=Callable[..., Any])
 OnLost = Callable[["Lock"], object]
 Target = tuple[Connection, Spec]
 Scheduler = Callable[[Callable[[], object]], Callable[[], None]]
+Journal = list[tuple[Optional[Grant], int]]  # the grant and the depth that a call enters or leaves
 
 # The grants of acquire(). The garbage collector must not end a critical section that has dropped its lock object.
 _pinned: dict[Grant, Grants] = {}
 
 _reentrant_grants: WeakValueDictionary[tuple[Connection, str, bytes], Grants] = WeakValueDictionary()
+
+
+def _undo_entry(lock: Lock, journal: Journal) -> None:
+    if journal:
+        lock._force_leave(*journal[0])
+
+
+def _finish_exit(lock: Lock, journal: Journal) -> None:
+    if not journal:
+        journal.append(lock._level_of(caller()))
+    lock._force_leave(*journal[0])
 
 
 class Lock:
@@ -96,15 +109,22 @@ class Lock:
 
     def acquire(self, blocking: bool = True, timeout: Seconds | None = -1) -> bool:
         """Acquire the lock, or return False if it stays busy. With -1 the lock's own timeout applies, if it has one."""
+        journal: Journal = []
         try:
-            self._acquire(caller(), self._wait_for(blocking, timeout), pin=True)
-        except Busy:
-            return False
+            self._acquire(journal, self._wait_for(blocking, timeout), pin=True)
+        except BaseException as error:
+            _undo_entry(self, journal)
+            if isinstance(error, Busy):
+                return False
+            raise
         return True
 
-    def release(self) -> None:
+    @guarded(_finish_exit)
+    def release(self, journal: Journal) -> None:
         """Release the lock. Raises LockLost if it had ended, and NotHeld if it was not acquired."""
-        self._release(caller())
+        owner = caller()
+        journal.append(self._level_of(owner))
+        self._release(owner)
 
     # The next two are plain functions, so that they see the calling task and not one that wait_for() creates.
 
@@ -140,19 +160,16 @@ class Lock:
             self._remove(grant)
         return token
 
-    def __enter__(self) -> Self:
-        self._acquire(caller(), self._wait_ms, pin=False)
+    @guarded(_undo_entry)
+    def __enter__(self, journal: Journal) -> Self:
+        self._acquire(journal, self._wait_ms, pin=False)
         return self
 
-    def __exit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
-        level = None
-        try:
-            owner = caller()
-            level = self._level_of(owner)
-            self._exit(owner, error)
-        except BaseException:  # a signal handler may have raised before the release began
-            self._force_leave(*(level or self._level_of(caller())))
-            raise
+    @guarded(_finish_exit)
+    def __exit__(self, journal: Journal, kind: object, error: BaseException | None, traceback: object, /) -> None:
+        owner = caller()
+        journal.append(self._level_of(owner))
+        self._exit(owner, error)
 
     async def __aenter__(self) -> Self:
         await self._acquire_async(caller(), self._wait_ms, pin=False)
@@ -190,28 +207,28 @@ class Lock:
     def _new_claims(self) -> Sequence[Claim]:
         return [Claim(connection.client(), spec) for connection, spec in self._targets]
 
-    def _reenter(self, owner: object) -> bool:
+    def _reenter(self, owner: object, journal: Journal) -> bool:
         grant = self._grants.held_by(owner)
         if grant is None:
             return False
         if grant.is_lost():
             raise _claims.lost_error(self.name)
+        journal.append((grant, grant.depth + 1))
         grant.depth += 1
         return True
 
-    def _acquire(self, owner: object, wait_ms: int, pin: bool) -> None:
-        if self._reentrant and self._reenter(owner):
+    def _acquire(self, journal: Journal, wait_ms: int, pin: bool) -> None:
+        """After an exception, the caller must undo the journal's entry."""
+        owner = caller()
+        if self._reentrant and self._reenter(owner, journal):
             return
         grant = Grant(owner, self._new_claims())
-        try:
-            _claims.acquire(grant.claims, wait_ms)
-            self._add(grant, pin, _loss.in_new_thread)
-        except BaseException:
-            self._force_leave(grant, 1)
-            raise
+        journal.append((grant, 1))
+        _claims.acquire(grant.claims, wait_ms)
+        self._add(grant, pin, _loss.in_new_thread)
 
     async def _acquire_async(self, owner: object, wait_ms: int, pin: bool) -> None:
-        if self._reentrant and self._reenter(owner):
+        if self._reentrant and self._reenter(owner, []):
             return
         for connection, _ in self._targets:
             await connection.open_async()

@@ -9,8 +9,10 @@ from contextlib import contextmanager
 from typing import TYPE_CHECKING, Any, overload
 
 from ._aio import caller
+from ._claims import undo
 from ._decorator import is_async
 from ._errors import Done, Holder, InvalidArgument, NotHeld
+from ._guarded import guarded
 from ._lock import Lock
 from ._loss import LostEvent
 from ._native import RESULT_MAX, Claim
@@ -23,6 +25,13 @@ if TYPE_CHECKING:
 
 class _JobLock(Lock):
     """Keeps its claim, which carries the result if the work is done."""
+
+    claims: Sequence[Claim] = ()
+
+    def abandon(self) -> None:
+        for grant in self._grants[:]:
+            self._remove(grant)
+        undo(self.claims)
 
     def _new_claims(self) -> Sequence[Claim]:
         self.claims = super()._new_claims()
@@ -67,6 +76,19 @@ class Job:
         return self._lock.lost
 
 
+def _undo_entry(once: Once, journal: list[Job]) -> None:
+    for job in journal:
+        if job in once._jobs:
+            once._jobs.remove(job)
+        job._lock.abandon()
+
+
+def _finish_exit(once: Once, journal: list[Job]) -> None:
+    if not journal:
+        journal.append(once._current_job())
+    _undo_entry(once, journal)
+
+
 class Once:
     """A context manager and decorator, made by `Store.once()`.
 
@@ -80,8 +102,10 @@ class Once:
     def __reduce__(self) -> tuple[object, ...]:
         return Once, (self._template,)
 
-    def __enter__(self) -> Job:
+    @guarded(_undo_entry)
+    def __enter__(self, journal: list[Job]) -> Job:
         with self._entering() as job:
+            journal.append(job)
             job._lock.__enter__()
         return job
 
@@ -90,13 +114,17 @@ class Once:
             await job._lock.__aenter__()
         return job
 
-    def __exit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
-        job = self._leave()
+    @guarded(_finish_exit)
+    def __exit__(self, journal: list[Job], kind: object, error: BaseException | None, traceback: object, /) -> None:
+        job = self._current_job()
+        journal.append(job)
+        self._jobs.remove(job)
         if job.done_by is None:
             job._lock._exit(job._owner, error, job.result if error is None else None)
 
     async def __aexit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
-        job = self._leave()
+        job = self._current_job()
+        self._jobs.remove(job)
         if job.done_by is None:
             await job._lock._exit_async(job._owner, error, job.result if error is None else None)
 
@@ -134,8 +162,6 @@ class Once:
             job.done, job.done_by, job._result = True, done.holder, job._lock.claims[0].result
         self._jobs.append(job)
 
-    def _leave(self) -> Job:
+    def _current_job(self) -> Job:
         owner, jobs = caller(), self._jobs[:]
-        job = next((job for job in reversed(jobs) if job._owner is owner), jobs[0])
-        self._jobs.remove(job)
-        return job
+        return next((job for job in reversed(jobs) if job._owner is owner), jobs[0])

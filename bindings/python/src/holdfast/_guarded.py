@@ -1,0 +1,39 @@
+# SPDX-License-Identifier: MIT
+"""Methods that a signal handler's exception cannot leave half done."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from types import MethodType
+from typing import TYPE_CHECKING, Any, TypeVar
+
+from ._native import Guarded
+
+if TYPE_CHECKING:
+    from typing_extensions import Concatenate, ParamSpec
+
+    P = ParamSpec("P")
+
+S = TypeVar("S")
+R = TypeVar("R")
+Entry = TypeVar("Entry")
+
+
+class _Method(Guarded):
+    """Unlike its base, it can carry the method's name and docstring."""
+
+
+def guarded(
+    repair: Callable[[Any, list[Entry]], None],
+) -> Callable[[Callable[Concatenate[S, list[Entry], P], R]], Callable[Concatenate[S, P], R]]:
+    """Pass the method an empty journal, in which it notes what it is about to change.
+
+    After any exception, `repair` gets that journal. It is repeated if it is interrupted, so it must be idempotent.
+    """
+
+    def decorate(method: Any) -> Any:
+        wrapper = _Method(method, repair, MethodType, method.__code__.co_argcount - 2)
+        vars(wrapper).update(__name__=method.__name__, __qualname__=method.__qualname__, __doc__=method.__doc__)
+        return wrapper
+
+    return decorate

@@ -1,0 +1,77 @@
+# SPDX-License-Identifier: MIT
+"""A profile function raises where a signal handler can: at each call and return inside the package."""
+
+import inspect
+import itertools
+import sys
+
+import pytest
+
+import holdfast
+
+
+def interruptions(action):
+    """Interrupt the action at its first step, then at its second, and so on. Yield while the exception is alive."""
+
+    def profile(frame, event, _):
+        nonlocal steps_left
+        # Python ignores an exception in a generator that is being collected.
+        if frame.f_globals["__name__"].startswith("holdfast.") and not frame.f_code.co_flags & inspect.CO_GENERATOR:
+            steps_left -= 1
+            if steps_left == 0:
+                raise KeyboardInterrupt
+
+    for step in itertools.count(1):
+        steps_left = step
+        sys.setprofile(profile)
+        try:
+            action()
+        except KeyboardInterrupt:
+            yield step
+        else:
+            assert step > 10 and steps_left > 0
+            return
+        finally:
+            sys.setprofile(None)
+
+
+def enter_and_leave(lock):
+    with lock:
+        pass
+
+
+@pytest.fixture
+def memory():
+    with holdfast.Store("memory:") as store:
+        yield store
+
+
+@pytest.mark.parametrize("kind", ["lock", "all", "once"])
+def test_an_interrupted_with_statement_holds_nothing(memory, name, kind):
+    lock = memory.all(name + "b", name) if kind == "all" else getattr(memory, kind)(name)
+    for step in interruptions(lambda: enter_and_leave(lock)):
+        assert not memory.holder(name) and not memory.holder(name + "b"), step
+        memory.break_lock(name)  # forgets that the work is done
+
+
+def test_an_interrupted_inner_block_leaves_only_its_level(memory, name):
+    lock = memory.lock(name, reentrant=True)
+    lock.acquire()
+    for step in interruptions(lambda: enter_and_leave(lock)):
+        lock.release()
+        assert not lock.locked(), step
+        lock.acquire()
+
+
+def test_an_interrupted_release_releases(memory, name):
+    lock = memory.lock(name)
+    lock.acquire()
+    for step in interruptions(lock.release):
+        assert lock.acquire(False), step
+
+
+def test_a_release_with_wrong_arguments_releases_nothing(memory, name):
+    with memory.lock(name) as lock:
+        with pytest.raises(TypeError):
+            lock.release(2)
+        assert lock.owned()
