@@ -15,6 +15,8 @@ def interruptions(action):
 
     def profile(frame, event, _):
         nonlocal steps_left
+        if event == "return" and frame.f_globals["__name__"] == "holdfast._guarded":
+            return  # no handler runs there; see _guard_in_python()
         # Python ignores an exception in a generator that is being collected.
         if frame.f_globals["__name__"].startswith("holdfast.") and not frame.f_code.co_flags & inspect.CO_GENERATOR:
             steps_left -= 1
