@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* The hf_store_ops of the etcd store. A request runs on the thread that drives it, or else on a worker. */
+#include <sys/param.h>
+
 #include "base/clock.h"
 #include "base/error.h"
 #include "base/thread.h"
@@ -12,6 +14,8 @@
 #include "stores/etcd/session/timer.h"
 #include "stores/etcd/session/watches.h"
 #include "stores/etcd/workers.h"
+
+#define PATIENCE_MIN_MS 600
 
 typedef struct etcd_store {
     hf_store         base;
@@ -53,6 +57,16 @@ static int start(hf__etcd *etcd, hf_error *err)
     return sys == 0 ? HF_OK : hf__fail_sys(err, HF_EEXHAUSTED, sys, "cannot start a thread");
 }
 
+/* The time for three tries. A renewal must reach another host before a short lease ends. */
+static int64_t patience_ms(const hf__etcd *etcd)
+{
+    int64_t lease_ms = MIN(etcd->config.session_ms, etcd->env->watchdog_ms);
+
+    if (etcd->config.host_count == 1)
+        return etcd->env->server_timeout_ms;
+    return MIN(etcd->env->server_timeout_ms, MAX(lease_ms / 2, PATIENCE_MIN_MS));
+}
+
 static int init(etcd_store *store, hf_error *err)
 {
     hf__etcd *etcd = &store->etcd;
@@ -65,7 +79,7 @@ static int init(etcd_store *store, hf_error *err)
     hf__etcd_watches_init(&store->watches, etcd->env, &etcd->channel);
     hf__etcd_workers_init(&store->workers, &store->base);
     hf__etcd_guard_key(&etcd->guard_key, etcd->config.folder, &etcd->env->client);
-    return hf__etcd_channel_init(&etcd->channel, &etcd->config, etcd->env->server_timeout_ms, err);
+    return hf__etcd_channel_init(&etcd->channel, &etcd->config, patience_ms(etcd), err);
 }
 
 static int etcd_open(hf_store *base, const hf_url *url, hf_error *err)

@@ -9,7 +9,15 @@ target_link_libraries(test_etcd_fixture PUBLIC test_support)
 foreach(name client faults cluster security interop)
   hf_test(NAME etcd-${name} SOURCES ${name}.c INTERNAL LIBS test_etcd_fixture TIMEOUT 240)
 endforeach()
-hf_test_command(NAME etcd-disk COMMAND test_etcd-cluster disk TIMEOUT 240)
+
+execute_process(COMMAND sh -c "PATH=$PATH:/usr/sbin:/sbin; unshare -m true && test -w \"$(losetup -f)\" && mkfs.ext4 -V"
+                RESULT_VARIABLE no_loop_devices OUTPUT_QUIET ERROR_QUIET)
+if(no_loop_devices)
+  message(STATUS "Tests: no loop devices here (or no root, or no mkfs.ext4): etcd's disk is not stalled")
+else()
+  hf_test_command(NAME etcd-disk COMMAND test_etcd-cluster disk TIMEOUT 240)
+  set_tests_properties(etcd-disk PROPERTIES SKIP_RETURN_CODE 77)
+endif()
 
 if(TARGET test_out_of_memory)
   hf_test(NAME faults-etcd-out-of-memory SOURCES out_of_memory.c LIBS test_out_of_memory DB etcd ARGS 13 TIMEOUT 240)

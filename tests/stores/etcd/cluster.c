@@ -8,6 +8,7 @@
 #include "lib/server.h"
 
 #define MEMBERS ETCD_CLUSTER_SIZE
+#define SKIPPED 77
 #define SHORT_SESSION "?session=6"
 
 enum { LEASE_ID = 1, LEASE_TTL = 3 };
@@ -45,13 +46,20 @@ static hf_client *open_all(void)
     return open_url(WAIT_MS, "etcd://%s,%s,%s" QUIET, leader->address, follower->address, third->address);
 }
 
-static void doctor_warns_of_a_defective_version(void **state)
+static void doctor_warns_of_a_defective_version_and_of_two_clusters(void **state)
 {
+    etcd_server stranger;
+
     (void)state;
     heal();
     const char *findings = findings_of(open_all());
     assert_contains(findings, "fine members: 3");
     assert_int_equal(strstr(findings, "danger version") != NULL, etcd_has_stale_leader_defect(leader));
+    assert_null(strstr(findings, "danger cluster"));
+    assert_true(etcd_start(&stranger, ".", &(etcd_setup){0}));
+    assert_contains(findings_of(open_url(WAIT_MS, "etcd://%s,%s", leader->address, stranger.address)),
+                    "danger cluster");
+    etcd_end(&stranger);
 }
 
 static void only_a_dead_holder_loses_its_lock_with_the_leader(void **state)
@@ -173,14 +181,14 @@ static void a_stalled_leader_cannot_prolong_a_grant(void **state)
 int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
-        CASE(doctor_warns_of_a_defective_version),
+        CASE(doctor_warns_of_a_defective_version_and_of_two_clusters),
         CASE(only_a_dead_holder_loses_its_lock_with_the_leader),
         CASE(an_attempt_in_a_stopped_leader_leaves_no_key),
         CASE(a_member_without_a_quorum_confirms_nothing),
     };
     const struct CMUnitTest disk_tests[] = {CASE(a_stalled_leader_cannot_prolong_a_grant)};
     bool                    stalls = argc > 1 && strcmp(argv[1], "disk") == 0;
-    int                     failed = 0;
+    int                     failed = SKIPPED;
 
     if (!etcd_configure(members, MEMBERS, ".", &(etcd_setup){.durable = stalls}))
         return 2;

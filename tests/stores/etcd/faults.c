@@ -47,8 +47,8 @@ static void delay_request(const char *text)
     proxy_add(front, &(proxy_rule){.way = PROXY_UP, .what = PROXY_CUT, .match = text, .times = 1});
 }
 
-/* Executes the delayed attempt. Without the guard it is like that of Go's concurrency.Mutex. */
-static void deliver_attempt(bool with_guard)
+/* Executes the delayed transaction. Without the guard, an attempt is like that of Go's concurrency.Mutex. */
+static void deliver_txn(bool with_guard)
 {
     hf__buffer txn = {0};
     hf__bytes  part;
@@ -82,10 +82,10 @@ static void a_late_attempt_leaves_no_key(void **state)
     delay_request("ghost/");
     must_release(held_mutex(client, "ghost"));
     held_mutex(client, "writes a new guard");
-    deliver_attempt(true);
+    deliver_txn(true);
     must_hold(client, "ghost", 0, 0);
 
-    deliver_attempt(false); /* the control: the name is now blocked for as long as the client lives */
+    deliver_txn(false); /* the control: the name is now blocked for as long as the client lives */
     assert_status(HF_BUSY, hf_acquire(mutex_of(open_direct(), "ghost"), HF_NOWAIT, NULL, NULL));
 }
 
@@ -98,7 +98,7 @@ static void a_late_attempt_of_a_refused_claim_leaves_no_key(void **state)
     delay_request("refused/");
     assert_status(HF_BUSY, hf_acquire(mutex_of(client, "refused"), HF_NOWAIT, NULL, NULL));
     must_release(holder);
-    deliver_attempt(true);
+    deliver_txn(true);
     must_hold(client, "refused", 0, 0);
 }
 
@@ -112,6 +112,22 @@ static void a_late_release_spares_the_next_grant(void **state)
     must_acquire(lock, HF_NOWAIT);
     assert_true(raw_call(&server, "KV/DeleteRange", &recorded.request, WAIT_MS).len > 0);
     assert_status(HF_OK, hf_renew(lock, 0, NULL));
+}
+
+/* The late write would move the key back to the session's lease. */
+static void a_late_write_does_not_undo_a_detach(void **state)
+{
+    hf_client *client = open_proxied();
+    hf_lock   *lock = held_mutex(client, "moved");
+    char       token[HF_TOKEN_SIZE];
+
+    (void)state;
+    delay_request("holdfast\n"); /* a value, which the longer lease rewrites */
+    assert_status(HF_OK, hf_renew(lock, 2 * HOUR_MS, NULL));
+    assert_status(HF_OK, hf_detach(lock, 0, token, NULL));
+    deliver_txn(true);
+    assert_status(HF_OK, hf_attach(&lock, client, token, NULL, NULL));
+    must_release(owned(lock));
 }
 
 /* Loses the replies until the server has executed a request. Returns the status of the call. */
@@ -234,6 +250,22 @@ static void a_restore_ends_the_session(void **state)
     assert_true(lease_below(&server, "new/") != lease_below(&server, "released/"));
 }
 
+/* Other writes hide this restore. The writer reuses the restored reader's key, which is at the head of the queue. */
+static void a_claim_does_not_inherit_a_restored_place(void **state)
+{
+    hf_client *client = open_direct();
+    hf_lock   *reader = owned(must_reader(client, "heir", NULL));
+
+    (void)state;
+    must_acquire(reader, HF_NOWAIT);
+    restart("cp -r --sparse=always data backup");
+    must_hold(client, "heir", 1, 0); /* reconnects, so that the release is not in doubt */
+    must_release(reader);
+    restart("rm -r data && mv backup data");
+    must_acquire(owned(must_reader(open_direct(), "heir", NULL)), HF_NOWAIT);
+    assert_status(HF_BUSY, hf_acquire(owned(must_writer(client, "heir", NULL)), 100, NULL, NULL));
+}
+
 static void count_failure(hf_lock *lock, int status, const hf_grant *grant, const hf_error *err, void *count)
 {
     (void)lock, (void)grant, (void)err;
@@ -282,11 +314,13 @@ int main(void)
         CASE(a_late_attempt_leaves_no_key),
         CASE(a_late_attempt_of_a_refused_claim_leaves_no_key),
         CASE(a_late_release_spares_the_next_grant),
+        CASE(a_late_write_does_not_undo_a_detach),
         CASE(lost_replies_change_no_outcome),
         CASE(a_release_and_a_compaction_before_the_watch_wake_the_waiter),
         CASE(a_waiter_whose_lease_ended_queues_again),
         CASE(holders_and_waiters_survive_a_restart),
         CASE(a_restore_ends_the_session),
+        CASE(a_claim_does_not_inherit_a_restored_place),
         CASE(calls_to_a_stopped_server_end_in_time),
         CASE(a_full_database_still_renews_and_releases),
     };

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* TLS, client certificates, passwords, auth tokens and permissions. */
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "fixture.h"
 #include "lib/certs.h"
@@ -31,6 +32,7 @@ static void the_chain_and_the_host_are_checked(void **state)
 {
     (void)state;
     assert_open_fails(HF_EREFUSED, "not trusted", "etcds://%s?%s", secure.address, tls_query("other", "client"));
+    setenv("SSL_CERT_FILE", certs_path("other.pem"), 1); /* the system's bundle is slow to load */
     assert_open_fails(HF_EREFUSED, "not trusted", "etcds://%s", secure.address);
     assert_open_fails(HF_EREFUSED, "mismatch", "etcds://%s?tls-name=elsewhere.example&%s", secure.address,
                       tls_query("ca", "client"));

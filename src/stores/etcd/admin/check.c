@@ -14,6 +14,7 @@
 #define LONG_HISTORY 100000              /* revisions */
 #define OTHER_KEYS_SHOWN 3
 
+enum { RESPONSE_HEADER = 1, HEADER_CLUSTER = 1 };
 enum { LIST_MEMBERS = 2, MEMBER_IS_LEARNER = 5 };
 enum { STATUS_VERSION = 2, STATUS_DB_SIZE = 3, STATUS_ERRORS = 8, STATUS_QUOTA = 12 };
 
@@ -22,6 +23,7 @@ typedef struct check {
     const hf_request      *request;
     const hf__etcd_config *config;
     size_t                 voters, other_keys;
+    int64_t                cluster; /* the id of the first host that has answered */
     bool                   stopped;
 } check;
 
@@ -119,6 +121,17 @@ static void report_space(check *c, const char *host, hf__bytes status)
                hf__name_show(error.at, error.len, text, sizeof text));
 }
 
+static void report_cluster(check *c, const char *host, hf__bytes status)
+{
+    int64_t cluster = hf__pb_int(hf__pb_bytes(status, RESPONSE_HEADER), HEADER_CLUSTER);
+
+    if (c->cluster == 0)
+        c->cluster = cluster;
+    if (cluster != c->cluster)
+        report(c, HF_DANGER, "cluster",
+               "%s belongs to another cluster, with its own locks; list only one cluster in the URL", host);
+}
+
 /* Each host gets its own channel, and an equal share of the remaining time. */
 static void check_host(check *c, size_t index)
 {
@@ -134,6 +147,7 @@ static void check_host(check *c, size_t index)
     snprintf(host, sizeof host, "%s:%s", config.hosts->name, config.hosts->port);
     if (hf__etcd_channel_init(&channel, &config, left_ms, call.err) == HF_OK &&
         hf__etcd_channel_call(&channel, HF__ETCD_METHOD("Maintenance/Status"), &call) == HF_OK) {
+        report_cluster(c, host, call.reply);
         report_version(c, host, call.reply);
         report_space(c, host, call.reply);
     } else {

@@ -81,6 +81,17 @@ static void add_join(attempt *a)
     hf__etcd_get(txn, HF__ELSE, guard);
 }
 
+/* etcd may execute a transaction and then answer that its database is full. */
+static void record_join(attempt *a, int status)
+{
+    const hf__etcd_call *call = &a->op->call;
+
+    a->claim->join_in_doubt |= call->in_doubt;
+    a->claim->may_exist |= call->in_doubt || status == HF_EEXHAUSTED;
+    if (hf__etcd_succeeded(call->reply))
+        a->claim->created = a->claim->modified = hf__etcd_revision(call->reply);
+}
+
 /* Joins the queue if the claim has no key yet. Reads the queue and the mark. */
 static int join_and_read(attempt *a)
 {
@@ -92,12 +103,13 @@ static int join_and_read(attempt *a)
     if (!a->was_queued)
         add_join(a);
     add_reads(a, HF__THEN);
-    if ((status = hf__etcd_commit(op)) != HF_OK)
+    status = hf__etcd_commit(op);
+    if (!a->was_queued)
+        record_join(a, status);
+    if (status != HF_OK)
         return status;
     reply = op->call.reply;
     a->revision = hf__etcd_revision(reply);
-    if (!a->was_queued && hf__etcd_succeeded(reply))
-        a->claim->created = a->claim->modified = a->revision;
     range = hf__etcd_next_range(&reply);
     if (a->request->claim->once != NULL)
         hf__etcd_mark_read(&a->mark, hf__etcd_next_get(&reply));
@@ -135,6 +147,13 @@ static int handle_missing_key(attempt *a)
     a->claim->expires_us = 0;
     if (hf__etcd_session_now(a->op->etcd).lease.id == a->claim->lease && hf__now_us() < a->request->place_until_us)
         return hf__fail(a->op->call.err, HF_CANCELLED, "the waiter was removed");
+    return AGAIN;
+}
+
+/* A restore has brought back an earlier claim's key, whose place this claim must not inherit. */
+static int replace_leftover(attempt *a)
+{
+    a->claim->expires_us = 0;
     return AGAIN;
 }
 
@@ -230,6 +249,8 @@ static int decide(attempt *a)
         return AGAIN;
     if (a->claim->created != own->created)
         return handle_missing_key(a);
+    if (own->created != 0 && own->created <= a->claim->made_at)
+        return replace_leftover(a);
     if (a->request->claim->once != NULL && hf__etcd_mark_answers(&a->mark, a->request, place == 0))
         return withdraw(a, HF_MARKED);
     if (conflict != NULL)

@@ -62,7 +62,7 @@ static void delete_later(hf__etcd_op *op, const char *key, int64_t modified, int
 }
 
 /* A mark that is done replaces the claim's key. */
-static int write_mark(hf__etcd_op *op, const hf__etcd_claim *claim, const char *key, const hf__etcd_value *value,
+static int write_mark(hf__etcd_op *op, hf__etcd_claim *claim, const char *key, const hf__etcd_value *value,
                       bool *written)
 {
     int64_t lease;

@@ -12,6 +12,7 @@
 #include "stores/etcd/session/session.h"
 
 #define REWRITES_MAX 16 /* per batch; each is a round trip */
+#define REWRITE_AGAIN_MS 100
 
 typedef struct batch {
     hf_renewal     *renewals[HF__ETCD_TXN_OPS_MAX];
@@ -80,6 +81,7 @@ static void rewrite_keys(hf__etcd_op *op, batch *b)
     int64_t     now_us = hf__now_us();
     hf_error    err;
     hf__etcd_op writes = hf__etcd_op_make(op->etcd, now_us + (op->call.deadline_us - now_us) / 4, &err);
+    int         status = HF_OK;
     bool        found;
 
     for (size_t i = 0, count = 0; i < b->count; i++) {
@@ -87,7 +89,9 @@ static void rewrite_keys(hf__etcd_op *op, batch *b)
         if (b->renewals[i]->answer == HF_RENEWAL_GONE)
             continue;
         if (claim->moved || (claim->outdated && count++ < REWRITES_MAX))
-            hf__etcd_claim_write(&writes, claim, &claim->value, claim->lease, &found);
+            status = hf__etcd_claim_write(&writes, claim, &claim->value, claim->lease, &found);
+        else if (claim->outdated && status == HF_OK)
+            b->renewals[i]->again_ms = REWRITE_AGAIN_MS;
         if (claim->moved)
             b->renewals[i]->answer = HF_RENEWAL_UNKNOWN;
     }

@@ -28,6 +28,7 @@ static hf__etcd_claim *add(hf__etcd *etcd, const hf_id *id, const char *key)
     claim->taken = true;
     strcpy(claim->key, key);
     pthread_mutex_lock(&etcd->mutex);
+    claim->made_at = etcd->revision;
     if (hf__heap_reserve(&etcd->expiries, HASH_COUNT(etcd->claims) + 1))
         HASH_ADD(hh, etcd->claims, id, sizeof claim->id, claim);
     if (claim->hh.tbl == NULL) {
@@ -176,21 +177,17 @@ int64_t hf__etcd_claim_again_ms(const hf__etcd_claim *claim, const hf__etcd_sess
     return claim->capped ? hf__ms_until(hf__etcd_session_due_us(session), hf__now_us()) + 1 : 0;
 }
 
-static bool is_in_doubt(const hf__etcd_op *op, const hf__etcd_claim *claim)
-{
-    return claim->in_doubt || op->call.in_doubt;
-}
-
-int hf__etcd_claim_commit(hf__etcd_op *op, const hf__etcd_claim *claim)
+int hf__etcd_claim_commit(hf__etcd_op *op, hf__etcd_claim *claim)
 {
     int64_t guard;
     int     status;
 
-    if (!is_in_doubt(op, claim))
+    if (!claim->join_in_doubt)
         return hf__etcd_commit(op);
     guard = hf__etcd_session_now(op->etcd).guard;
     hf__etcd_delete(&op->call.request, HF__THEN, op->etcd->guard_key.text);
     status = hf__etcd_commit(op);
+    claim->join_in_doubt = !hf__etcd_succeeded(op->call.reply);
     hf__etcd_session_guard_lost(op->etcd, guard);
     return status;
 }
@@ -226,13 +223,13 @@ int hf__etcd_claim_write(hf__etcd_op *op, hf__etcd_claim *claim, const hf__etcd_
 }
 
 /* Only a mark's key may have been rewritten by another client. */
-static int delete_key(hf__etcd_op *op, const hf__etcd_claim *claim, bool *deleted)
+static int delete_key(hf__etcd_op *op, hf__etcd_claim *claim, bool *deleted)
 {
     int status;
 
     if (claim->value.state >= HF__ETCD_TRIED)
         hf__etcd_if_modified(&op->call.request, claim->key, claim->modified);
-    else if (!is_in_doubt(op, claim))
+    else if (!claim->join_in_doubt)
         return hf__etcd_delete_key(op, claim->key, deleted);
     hf__etcd_delete(&op->call.request, HF__THEN, claim->key);
     status = hf__etcd_claim_commit(op, claim);
@@ -248,7 +245,7 @@ int hf__etcd_claim_remove(hf__etcd_op *op, hf__etcd_claim *claim, bool *found)
     int              status;
 
     claim->expires_us = 0;
-    claim->finished = claim->modified == 0 && !is_in_doubt(op, claim);
+    claim->finished = claim->modified == 0 && !claim->may_exist;
     if (claim->finished)
         return HF_OK;
     if ((status = delete_key(op, claim, &deleted)) != HF_OK)

@@ -24,13 +24,16 @@ typedef struct hf__etcd_claim {
     hf__etcd_value   value;             /* its fence is 0 until the grant */
     int64_t          lease;             /* of the session in which the claim was made */
     int64_t          created, modified; /* the key's revisions; 0: the key is not known to exist */
+    int64_t          made_at;           /* a revision before the claim; a key that is not newer is a leftover */
     int64_t          expires_us;
-    hf__etcd_blocker blocker;  /* of the last refusal */
-    bool             in_doubt; /* a request for the key may still be executed */
-    bool             outdated; /* the stored value shows an old fence or lease */
-    bool             moved;    /* the key may be on another lease than the session's */
-    bool             capped;   /* the holder was told less than its lease, because the session is shorter */
-    bool             finished; /* the claim is forgotten when it is returned */
+    hf__etcd_blocker blocker;       /* of the last refusal */
+    bool             in_doubt;      /* a request for the key may still be executed */
+    bool             join_in_doubt; /* that request would create the key, and its guard may still exist */
+    bool             may_exist;     /* a failed request may have created the key */
+    bool             outdated;      /* the stored value shows an old fence or lease */
+    bool             moved;         /* the key may be on another lease than the session's */
+    bool             capped;        /* the holder was told less than its lease, because the session is shorter */
+    bool             finished;      /* the claim is forgotten when it is returned */
     char             key[];
 } hf__etcd_claim;
 
@@ -62,8 +65,8 @@ int64_t hf__etcd_claim_extend(hf__etcd_claim *claim, const hf__etcd_session *ses
 /* The again_ms of a grant. All grants that the session limits are renewed together, right after its keepalive. */
 int64_t hf__etcd_claim_again_ms(const hf__etcd_claim *claim, const hf__etcd_session *session);
 
-/* Commits a transaction that the caller has built. If the claim is in doubt, its success also deletes the guard. */
-int hf__etcd_claim_commit(hf__etcd_op *op, const hf__etcd_claim *claim);
+/* Commits a transaction that the caller has built. If a join is in doubt, its success also deletes the guard. */
+int hf__etcd_claim_commit(hf__etcd_op *op, hf__etcd_claim *claim);
 
 /* Stores `value` under the claim's key, on `lease`. *found is false if the key is gone. */
 int hf__etcd_claim_write(hf__etcd_op *op, hf__etcd_claim *claim, const hf__etcd_value *value, int64_t lease,

@@ -140,6 +140,9 @@ int hf__etcd_session_renew(hf__etcd_op *op, bool force)
     session = hf__etcd_session_now(op->etcd);
     if (session.lease.id != 0 && (force || hf__now_us() >= hf__etcd_session_due_us(&session)))
         status = keep_alive(op, session);
+    /* A server may accept the keepalives and refuse the reads. Then the lost grants must be left to expire. */
+    if (status != HF_OK && status != HF_EUNREACHABLE && hf__etcd_session_validity_ms(&session, session.lease.id) == 0)
+        replace(op->etcd, session.lease.id, (hf__etcd_session){0});
     hf__fair_mutex_unlock(&op->etcd->session_update);
     return status;
 }

@@ -4,7 +4,7 @@
  *
  * etcd may execute a request long after it has timed out. A late attempt would create a key that no caller releases,
  * and the session would keep that key alive. So an attempt is conditional on the guard's revision. The client deletes
- * the guard together with any claim that is in doubt, and the next attempt writes a new one.
+ * the guard together with any claim whose attempt is in doubt, and the next attempt writes a new one.
  */
 #ifndef HF_ETCD_SESSION_SESSION_H
 #define HF_ETCD_SESSION_SESSION_H
