@@ -17,7 +17,9 @@
 #include "core/lock.h"
 #include "core/release.h"
 
-#define PAUSE_MAX_MS 64 /* the longest backoff between failed rounds */
+#define BACKOFF_DOUBLINGS 6
+#define BACKOFF_MAX_US 2000000
+#define BACKOFF_SLICE_US 50000 /* a backoff notices a cancel after this time */
 
 typedef struct hf__all {
     pthread_mutex_t mutex;             /* guards the next three fields; not held in calls on members */
@@ -30,6 +32,18 @@ typedef struct hf__all {
     hf_lock        *members[];
 } hf__all;
 
+/* Callers with the same names then begin with the same one, and queue instead of colliding. The sort is stable, because
+ * a writer must stay ahead of a reader of its name. */
+static void copy_sorted(hf_lock *sorted[], hf_lock *const members[], size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        size_t place = i;
+        for (; place > 0 && strcmp(sorted[place - 1]->name, members[i]->name) > 0; place--)
+            sorted[place] = sorted[place - 1];
+        sorted[place] = members[i];
+    }
+}
+
 hf__all *hf__all_new(hf_lock *const members[], size_t count)
 {
     hf__all *all = calloc(1, sizeof *all + count * sizeof all->members[0]);
@@ -37,7 +51,7 @@ hf__all *hf__all_new(hf_lock *const members[], size_t count)
     if (all == NULL)
         return NULL;
     pthread_mutex_init(&all->mutex, NULL);
-    memcpy(all->members, members, count * sizeof all->members[0]);
+    copy_sorted(all->members, members, count);
     all->count = count;
     for (size_t i = 0; i < count; i++)
         if (members[i]->client->server_timeout_ms > all->server_timeout_ms)
@@ -76,26 +90,30 @@ static int64_t remaining_wait_ms(int64_t until_us, int64_t now_us)
     return until_us == HF_NEVER_US ? HF_FOREVER : hf__ms_until(until_us, now_us);
 }
 
-static void back_off(unsigned rounds)
+/* Rivals make each other's rounds fail until their pauses are longer than a round. The pause therefore grows in units of
+ * the time for which the last round held members. */
+static void back_off(unsigned rounds, int64_t held_us, int64_t until_us, const hf__bounds *bounds)
 {
-    int64_t         max_ms = INT64_C(1) << (rounds < 6 ? rounds : 6);
-    int64_t         us = hf__random_below((max_ms < PAUSE_MAX_MS ? max_ms : PAUSE_MAX_MS) * HF_US_PER_MS);
-    struct timespec pause = {.tv_nsec = (long)us * 1000};
+    int64_t unit_us = held_us > HF_US_PER_MS ? held_us : HF_US_PER_MS;
+    int64_t max_us = unit_us << (rounds < BACKOFF_DOUBLINGS ? rounds : BACKOFF_DOUBLINGS);
+    int64_t end_us = hf__now_us() + hf__random_below(max_us < BACKOFF_MAX_US ? max_us : BACKOFF_MAX_US);
+    int64_t left_us;
 
-    nanosleep(&pause, NULL);
+    if (until_us < end_us)
+        end_us = until_us;
+    while ((left_us = end_us - hf__now_us()) > 0 && atomic_load(bounds->cancels) == bounds->cancels_seen)
+        nanosleep(&(struct timespec){.tv_nsec = (left_us < BACKOFF_SLICE_US ? left_us : BACKOFF_SLICE_US) * 1000},
+                  NULL);
 }
 
-/* Waits for *blocking_member, then tries the others. Sets *blocking_member to the member that failed. */
-static int try_round(hf__all *all, size_t *blocking_member, int64_t wait_ms, const hf__bounds *bounds, hf_error *err)
+/* Tries the other members while *blocking_member is held. Sets *blocking_member to the member that failed. */
+static int try_others(hf__all *all, size_t *blocking_member, const hf__bounds *bounds, hf_error *err)
 {
     size_t first = *blocking_member;
-    int    status = hf__acquire_blocking(all->members[first], wait_ms, bounds, NULL, err);
 
-    if (status != HF_OK)
-        return status;
     for (size_t taken = 1; taken < all->count; taken++) {
         size_t next = (first + taken) % all->count;
-        status = hf__acquire_blocking(all->members[next], HF_NOWAIT, bounds, NULL, err);
+        int    status = hf__acquire_blocking(all->members[next], HF_NOWAIT, bounds, NULL, err);
         if (status != HF_OK) {
             *blocking_member = next;
             release_range(all, first, taken, bounds->until_us, NULL);
@@ -110,13 +128,18 @@ static int try_rounds(hf_lock *lock, int64_t until_us, const hf__bounds *bounds,
 {
     hf__all *all = lock->all;
     size_t   blocking_member = 0;
+    int64_t  granted_us = 0;
     unsigned rounds = 0;
     int      status;
 
     do {
         if (rounds++ > 1)
-            back_off(rounds);
-        status = try_round(all, &blocking_member, remaining_wait_ms(until_us, hf__now_us()), bounds, err);
+            back_off(rounds, hf__now_us() - granted_us, until_us, bounds);
+        status = hf__acquire_blocking(all->members[blocking_member], remaining_wait_ms(until_us, hf__now_us()), bounds,
+                                      NULL, err);
+        granted_us = hf__now_us();
+        if (status == HF_OK)
+            status = try_others(all, &blocking_member, bounds, err);
         if (status == HF_OK && hf__all_left(lock) == 0) {
             release_range(all, 0, all->count, bounds->until_us, NULL);
             status = hf__fail(err, HF_BUSY, "a member's lease ended while the other members were being acquired");

@@ -184,6 +184,27 @@ static void two_orders_do_not_deadlock(void **state)
     must_close(other);
 }
 
+/* Sets that began with different members would keep refusing each other on a slow store. */
+static void every_order_begins_with_the_lowest_name(void **state)
+{
+    (void)state;
+    hf_client  *client = open_client(), *other = open_client();
+    hf_lock    *members[2] = {must_mutex(client, "lowest/2", NULL), must_mutex(client, "lowest/1", NULL)};
+    hf_lock    *all = must_all(members, 2), *taken = must_mutex(other, "lowest/1", NULL);
+    hf_snapshot stats = {.size = sizeof stats};
+
+    must_acquire(taken, HF_NOWAIT);
+    assert_status(HF_BUSY, hf_acquire(all, HF_NOWAIT, NULL, NULL));
+    assert_status(HF_OK, hf_stats(client, &stats));
+    assert_int_equal(stats.acquired, 0);
+    hf_free(taken);
+    hf_free(all);
+    hf_free(members[0]);
+    hf_free(members[1]);
+    must_close(client);
+    must_close(other);
+}
+
 static void a_cancel_leaves_no_member_behind(void **state)
 {
     (void)state;
@@ -494,6 +515,7 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(one_busy_member_keeps_all_from_being_held),
     cmocka_unit_test(a_waiting_set_holds_no_member),
     cmocka_unit_test(two_orders_do_not_deadlock),
+    cmocka_unit_test(every_order_begins_with_the_lowest_name),
     cmocka_unit_test(a_cancel_leaves_no_member_behind),
     cmocka_unit_test(members_may_belong_to_several_clients),
     cmocka_unit_test(a_conflict_in_one_member_leaves_none_held),
