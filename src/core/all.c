@@ -90,8 +90,8 @@ static int64_t remaining_wait_ms(int64_t until_us, int64_t now_us)
     return until_us == HF_NEVER_US ? HF_FOREVER : hf__ms_until(until_us, now_us);
 }
 
-/* Rivals make each other's rounds fail until their pauses are longer than a round. The pause therefore grows in units of
- * the time for which the last round held members. */
+/* Rivals make each other's rounds fail until their pauses are longer than a round. The pause therefore grows in
+ * units of the time for which the last round held members. */
 static void back_off(unsigned rounds, int64_t held_us, int64_t until_us, const hf__bounds *bounds)
 {
     int64_t unit_us = held_us > HF_US_PER_MS ? held_us : HF_US_PER_MS;

@@ -90,7 +90,13 @@ void hf__zk_mark_write_done(hf__zk_op *op, const char *node)
 {
     const hf_request *request = op->request;
     hf__zk_mark       mark = {
-              .info = {.done = true, .tries = op->claim->tries, .fence = op->claim->fence, .result_len = request->result_len},
+              .info =
+                  {
+                      .done = true,
+                      .tries = op->claim->tries,
+                      .fence = op->claim->fence,
+                      .result_len = request->result_len,
+            },
               .keep_ms = request->claim->once->keep_ms,
               .result = request->result,
     };
