@@ -73,6 +73,10 @@ static void check_session(check *c)
         report(c, HF_FINE, "session",
                "a dead holder's locks are free after %" PRId64 " s; an election restarts that time",
                session.lease.ttl_ms / 1000);
+    if (c->voters != 1)
+        report(c, HF_NOTABLE, "pauses",
+               "a leader that is paused for over two thirds of the session may revoke live leases when it continues, "
+               "which admits a second holder; check fences");
     report(c, HF_FINE, "names", "the mutex NAME is the same lock as \"etcdctl lock %sNAME\"", c->config->folder);
     if (!c->config->use_tls)
         report(c, HF_NOTABLE, "tls", "requests%s travel unencrypted; use etcds:// on an untrusted network",
