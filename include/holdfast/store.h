@@ -207,6 +207,7 @@ struct hf_request {
     hf_mark_fn *each_mark; /* list marks: uses `name` and `each_arg`, and is called like `each` */
 
     bool accepts_grant; /* attempt: contract 21 */
+    bool has_successor; /* release: an attempt of this client follows at once, which is faster than a posted grant */
 };
 
 /* The core's services to a store. Valid until close() returns. */

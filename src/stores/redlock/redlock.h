@@ -220,7 +220,7 @@ struct hf__round {
  * runs out, this completes the request and returns NULL. */
 hf__round *hf__round_new(hf__redlock *store, hf_request *request, void (*evaluate)(hf__quorum_request *quorum));
 
-/* Fails the request, and returns true, if its lease would outlast the time for which a restarted server does not vote. */
+/* Fails the request, and returns true, if its lease is longer than max-lease. */
 bool hf__round_refuse_long_lease(hf__redlock *store, hf_request *request);
 
 /* The lease that a majority of the servers with HF__VOTE_GRANTED have reported. The caller holds the mutex. */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * The lock operations: attempt, release, renew and detach. Each is one Lua script per claim. begin() builds the command, the
- * router sends it, and the reply completes the request on whichever thread reads it.
+ * The lock operations: attempt, release, renew and detach. Each is one Lua script per claim. begin() builds the
+ * command, the router sends it, and the reply completes the request on whichever thread reads it.
  */
 #ifndef HF_REDIS_LOCKS_H
 #define HF_REDIS_LOCKS_H

@@ -43,10 +43,10 @@ static void add_common_args(hf__operation *op)
     hf__resp_number(&op->text, request->keep_ms > 0 ? request->keep_ms : 0);
 }
 
-/* Whether a mutex's release can leave out the tombstone and the common arguments. */
+/* Whether a mutex's release can leave out the tombstone and the last arguments. */
 static bool has_defaults(const hf__operation *op)
 {
-    return !op->request->complete && op->request->keep_ms <= 0 && late_until_us(op) == 0;
+    return !op->request->complete && !op->request->has_successor && op->request->keep_ms <= 0 && late_until_us(op) == 0;
 }
 
 /* A completion runs the mutex's release inside lua/complete.lua, with one more key and six more arguments. */
@@ -74,6 +74,7 @@ static void add_last_args(hf__operation *op, const hf__script *script)
     const hf_claim   *claim = request->claim;
 
     add_common_args(op);
+    hf__resp_text(&op->text, request->has_successor ? "1" : "0");
     if (!request->complete)
         return;
     hf__resp_text(&op->text, script->name);
@@ -89,7 +90,7 @@ static void compose_mutex(hf__operation *op)
     int64_t wait_ms = hf__redis_fair_entry_ms(op->store, op->request->claim);
     bool    brief = has_defaults(op) && wait_ms == HF__FAIR_WAIT_MS;
 
-    begin_mutex(op, &hf__script_release_mutex, brief ? 7 : 8, brief ? 2 : 5);
+    begin_mutex(op, &hf__script_release_mutex, brief ? 7 : 8, brief ? 2 : 6);
     hf__operation_lock_key(op);
     hf__operation_key(op, HF__WAKE);
     hf__operation_key(op, HF__QUEUE);
@@ -145,7 +146,7 @@ static void compose_plain(hf__operation *op)
     char token[HF__TOKEN_TEXT];
 
     hf__plain_token(op->store, op->request->claim, token);
-    begin_mutex(op, &hf__script_release_plain, brief ? 5 : 6, brief ? 2 : 4);
+    begin_mutex(op, &hf__script_release_plain, brief ? 5 : 6, brief ? 2 : 5);
     hf__operation_lock_key(op);
     hf__operation_key(op, HF__WAKE);
     hf__operation_key(op, HF__TOKEN_PLAIN);

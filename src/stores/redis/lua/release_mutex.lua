@@ -16,7 +16,8 @@
 --          3 how long a fair entry lives without a refresh (ms)
 --          4 deadline of an attempt that got no reply (server time, us), or '0'
 --          5 time for which the lock is to be kept (ms), or '0'
---          KEYS[8] and ARGV[3] to ARGV[5] are left out if those arguments have their defaults: 5 s, '0' and '0'.
+--          6 '1' to only wake the next waiter, because an attempt of this client follows
+--          KEYS[8] and ARGV[3] to ARGV[6] are left out if those arguments have their defaults: 5 s, and then '0'.
 -- Writes   The tombstone, and the next holder's grant. A kept lock gets the new TTL, even if that is shorter.
 -- Returns  1 if the claim was granted or waiting, otherwise 0.
 --#include part_publish.lua
@@ -45,7 +46,7 @@ end
 
 --#include part_wake_list.lua
 if found == 1 and redis.call('EXISTS', KEYS[3]) == 0 then
-  if foreign_waiters then -- they are in no list, so they get the lock only if it becomes free
+  if foreign_waiters or ARGV[6] == '1' then -- those claims are in no list, so they get the lock only if it becomes free
     wake_first(KEYS[2])
     return found
   end

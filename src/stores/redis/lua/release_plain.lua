@@ -12,7 +12,8 @@
 --          2 owner
 --          3 deadline of an attempt that got no reply (server time, us), or '0'
 --          4 time for which the lock is to be kept (ms), or '0'
---          KEYS[6], ARGV[3] and ARGV[4] are left out if both arguments are '0'.
+--          5 '1' to only wake the next waiter, because an attempt of this client follows
+--          KEYS[6] and ARGV[3] to ARGV[5] are left out if those arguments are '0'.
 -- Writes   The tombstone, and the next holder's grant. A kept lock gets the new TTL, even if that is shorter.
 -- Returns  1 if the claim was granted or waiting, otherwise 0.
 local held = redis.pcall('GET', KEYS[1])
@@ -42,7 +43,10 @@ if redis.call('EXISTS', KEYS[2]) == 0 then
 end
 
 --#include part_wake_list.lua
-if found == 1 then
+if found == 1 and ARGV[5] == '1' then
+  wake_first(KEYS[2])
+  return found
+elseif found == 1 then
   --#include part_hand_over.lua
   pass_on(KEYS[1], KEYS[2], KEYS[3], KEYS[4], KEYS[5], true)
   return found

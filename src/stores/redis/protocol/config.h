@@ -11,9 +11,9 @@
  * unless the URL has sentinel-tls=no.
  *
  * Options: layout, prefix, fence, fence-keep, news, fair-wait, client-name, password, password-file, db, replicas,
- * replicas-timeout, hand-over; with TLS also ca, cert, key and tls-name. The password comes from the URL, else from the file,
- * else from $HOLDFAST_REDIS_PASSWORD. Several hosts are alternative addresses of one master: the client uses the one
- * that is not a replica.
+ * replicas-timeout, hand-over; with TLS also ca, cert, key and tls-name. The password comes from the URL, else from the
+ * file, else from $HOLDFAST_REDIS_PASSWORD. Several hosts are alternative addresses of one master: the client uses the
+ * one that is not a replica.
  *
  * In a Sentinel URL, user and password are for the servers. The credentials for the Sentinels come from
  * sentinel-user, sentinel-password, sentinel-password-file or $HOLDFAST_SENTINEL_PASSWORD. Their TLS options are
