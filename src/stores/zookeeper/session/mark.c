@@ -89,17 +89,9 @@ void hf__zk_mark_write_try(hf__zk_op *op, const char *node, int bucket_version, 
 void hf__zk_mark_write_done(hf__zk_op *op, const char *node)
 {
     const hf_request *request = op->request;
-    hf__zk_mark       mark = {
-              .info =
-                  {
-                      .done = true,
-                      .tries = op->claim->tries,
-                      .fence = op->claim->fence,
-                      .result_len = request->result_len,
-            },
-              .keep_ms = request->claim->once->keep_ms,
-              .result = request->result,
-    };
+    hf_mark           info = {.done = true, .tries = op->claim->tries, .fence = op->claim->fence};
+    hf__zk_mark       mark = {.info = info, .keep_ms = request->claim->once->keep_ms, .result = request->result};
 
+    mark.info.result_len = request->result_len;
     write_mark(op, (hf__zk_change){.type = ZOO_DELETE_OP, .path = node}, -1, &mark);
 }
