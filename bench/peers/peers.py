@@ -146,7 +146,8 @@ class Group:
             if subject:
                 for agent in subject.agents:
                     agent.close()
-            row["figures"] = {key: median(values) for key, values in row.pop("rounds").items()}
+            row["figures"] = {key: min(values) if key == "server_us" else median(values)  # noise only adds to it
+                              for key, values in row.pop("rounds").items()}
         ours = self.rows[0]["figures"]
         for row in self.rows:
             row["ratios"] = {key: value / ours[key] for key, value in row["figures"].items()
