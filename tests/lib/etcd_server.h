@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* Private etcd servers on loopback ports. The program is the `etcd` on $PATH. It dies with the thread that started it. */
+/* Private etcd servers on loopback ports, from the `etcd` on $PATH. A server dies with the thread that started it. */
 #ifndef HF_TESTS_ETCD_SERVER_H
 #define HF_TESTS_ETCD_SERVER_H
 
